@@ -288,7 +288,7 @@ type policy struct {
 	//   - when-verified: Work like `enforce`, but forward deliveries that have no signature
 	//     or no event key without a claim. For a payment provider, this value applies only
 	//     if it is set on the route.
-	//   - observe: Forward every delivery, and only count the duplicates.
+	//   - observe: Forward every delivery, count the duplicates and record verified successes.
 	//   - off: Pass all requests through, as if the route did not exist.
 	//
 	// Some presets default to `observe` because enforcing them is unsafe. To override that,

@@ -275,7 +275,7 @@ func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue
 	}
 	between(l, field+".generation", spec.Generation, 1, 1_000_000)
 	if generation := value(spec.Generation); generation > 1 {
-		route.Key = append(slices.Clip(route.Key), keyextract.Selector{Const: "generation-" + strconv.Itoa(generation)})
+		route.Key = append(slices.Clip(route.Key), keyextract.Selector{Const: generationPrefix + strconv.Itoa(generation)})
 	}
 	explicit := l.policyOf(route, nil)
 	rules := l.compileRules(field, route, nil, explicit, q.Route)

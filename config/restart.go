@@ -46,6 +46,3 @@ func (s Store) equal(other Store) bool {
 func (r *Route) Follows(old *Route) bool {
 	return r.Mode == ModeEnforce && old.Mode == ModeEnforce && (r.Name == old.Name || reflect.DeepEqual(r.Pattern, old.Pattern))
 }
-
-// SameKeyRule reports whether r and other build their event keys in the same way.
-func (r *Route) SameKeyRule(other *Route) bool { return reflect.DeepEqual(r.keyedBy, other.keyedBy) }

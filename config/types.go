@@ -195,7 +195,7 @@ type Route struct {
 	// create claims. Such requests may contain users' credentials.
 	Public bool
 
-	keyedBy keyextract.Spec // the key rule, for SameKeyRule
+	keyedBy keyextract.Spec // the key rule, for Config.KeyRules
 }
 
 // NeverStoresRequests reports whether the route stores no requests, even for events whose

@@ -79,15 +79,18 @@ func wantPayments(t *testing.T, shop *harness.Shop, want int) {
 	}
 }
 
+// recent is an age that places an event after the moment at which its route was enforced.
+const recent = -time.Hour
+
 const publicShop = "public_url: https://shop.example\nprobe_interval: 0s\n"
 
 func TestReconcile(t *testing.T) {
 	t.Parallel()
 	const paid, version = "invoice.paid", "2024-06-20"
 	events := []stripeEvent{
-		{"evt_observed", paid, version, 1, 0}, {"evt_done", paid, version, 0, 0},
-		{"evt_second", paid, version, 1, time.Hour}, {"evt_first", paid, version, 1, 2 * time.Hour},
-		{"evt_round", paid, version, 0, 3 * time.Hour}, {"evt_whose", "refund.created", version, 1, 3 * time.Hour},
+		{"evt_observed", paid, version, 1, recent}, {"evt_done", paid, version, 0, recent},
+		{"evt_second", paid, version, 1, recent + time.Minute}, {"evt_first", paid, version, 1, recent + 2*time.Minute},
+		{"evt_round", paid, version, 0, recent + 3*time.Minute}, {"evt_whose", "refund.created", version, 1, recent + 3*time.Minute},
 		{"evt_version", paid, "2019-02-19", 1, 3 * time.Hour}, {"evt_unwanted", "plan.created", version, 1, 3 * time.Hour}, {"evt_old", paid, version, 1, 25 * time.Hour},
 	}
 	shop, sender := harness.NewShop(t, harness.ShopOptions{Work: time.Millisecond, Children: 2}), harness.NewSender()
@@ -109,14 +112,14 @@ func TestReconcile(t *testing.T) {
 		return runScript(t, filepath.Dir(gate.File), "export STRIPE_RECONCILE_KEY=rk_live_...\n"+strings.TrimSpace(page[block].script)+" --api "+api+" "+more)
 	}
 	wantLines(t, reconcile(1, "--to "+observer.URL), "oncegate: nothing was delivered", "exit 1")
-	observer.Stop(t) // flushes the delivery log
+	observer.Stop(t) // saves the observed success
 	wantLines(t, reconcile(1, "--since 40d"), "oncegate: .*retention")
 	wantLines(t, reconcile(1, "--key-file - <<< wrong"), "oncegate: GET /v1/webhook_endpoints: 401: the provider rejected the API key; it must be a restricted key")
-	wantLines(t, reconcile(0, ""), "missing +evt_first", "uncertain +evt_observed", "uncertain +evt_round", "uncertain +evt_whose", "differs +evt_version", "7 events: 1 done before", "exit 1")
+	wantLines(t, reconcile(0, ""), "missing +evt_first", "uncertain +evt_round", "uncertain +evt_whose", "differs +evt_version", "7 events: 2 done before", "exit 1")
 	wantPayments(t, shop, 2)
 
 	wantLines(t, reconcile(1, ""), "delivered +evt_first .*200 fresh\ndelivered +evt_second")
-	wantLines(t, reconcile(1, ""), "7 events: 3 done before, 0 delivered")
+	wantLines(t, reconcile(1, ""), "7 events: 4 done before, 0 delivered")
 	send(gate, events[2], "replay")
 	wantPayments(t, shop, 4)
 	wantLines(t, reconcile(1, "--include evt_whose,evt_version"), "delivered +evt_whose", "differs +evt_version")
@@ -126,7 +129,7 @@ func TestReconcile(t *testing.T) {
 // otherAPIs starts fake Paddle and GitHub APIs. Their pagination links point to another
 // host, which reconcile must not contact.
 func otherAPIs(t *testing.T) string {
-	now := time.Now().UTC().Format(time.RFC3339)
+	now := time.Now().Add(-recent).UTC().Format(time.RFC3339)
 	notification := func(id, status string) string {
 		return fmt.Sprintf(`{"id":"ntf_1","type":"transaction.paid","status":%q,"occurred_at":%q,"payload":{"event_id":%q,"data":{}}}`, status, now, id)
 	}

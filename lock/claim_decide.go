@@ -64,6 +64,9 @@ type Policy struct {
 
 // holds reports whether the policy leaves the unknown claim r to an operator.
 func (p *Policy) holds(r *Record) bool {
+	if r.Reason == ReasonRestored {
+		return p.OnUnknown != WitnessUnknown
+	}
 	return p.OnUnknown == HoldUnknown || p.OnUnknown == RetryUnknown && p.Attempts > 0 && r.NoResponses >= p.Attempts
 }
 

@@ -126,10 +126,15 @@ func (h *handler) switchRoute(ctx context.Context, v *visit) (*view, error) {
 	}
 	to := admin.Switch{OffFor: seconds, Reason: v.PostForm.Get("reason")}
 	if seconds != 0 && v.PostForm.Get("confirm") != route {
+		unresolved, err := h.Service.Unresolved(ctx, route)
+		if err != nil {
+			return nil, err
+		}
 		return &view{Template: "switch", Title: "Switch " + route + " off?", Data: struct {
 			admin.Switch
-			Route string
-		}{to, route}}, nil
+			Route      string
+			Unresolved admin.Page
+		}{to, route, unresolved}}, nil
 	}
 	if err := h.Service.Switch(ctx, route, v.who(), to); err != nil {
 		return nil, err

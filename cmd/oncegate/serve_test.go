@@ -453,7 +453,7 @@ func TestReloadKeepsClaims(t *testing.T) {
 		{"stripe-eu: {path: /stripe/webhook", "set scope: stripe on route stripe-eu", "replay"},
 		{"stripe: {scope: eu, path: /moved", "set scope: stripe on route stripe,", "replay"},
 		{"stripe-eu: {scope: stripe, path: /stripe/webhook", "configuration reloaded", "replay"},
-		{"eu: {scope: stripe, on_mismatch: run, path: /stripe/webhook", "route eu now builds event keys differently", "fresh"},
+		{"eu: {scope: stripe, on_mismatch: run, path: /stripe/webhook", "scope stripe: key rule has changed", "replay"},
 	} {
 		if step.logged != "" {
 			writeFile(t, s.file, strings.Replace(s.configText(app.URL, ""), "stripe: {path: /stripe/webhook", step.route, 1))
@@ -463,6 +463,9 @@ func TestReloadKeepsClaims(t *testing.T) {
 			t.Fatalf("%s: %+v", step.route, a)
 		}
 	}
+	s.acceptKey(t, s.stdout.String())
+	s.signal(t, syscall.SIGHUP)
+	testenv.Eventually(t, "the confirmed rule is in use", func() bool { return (<-s.deliverAsync(t, "evt_1")).Result == "fresh" })
 }
 
 // A restart accepts changes that a reload rejects, so the reload error must list all their
@@ -472,7 +475,7 @@ func TestRejectedReloadWarnsAboutRestart(t *testing.T) {
 	s := serveProcess(t, "http://127.0.0.1:1", "")
 	for _, c := range []struct{ setting, route, logged string }{
 		{"delivery_log_retention: 3d", "stripe-eu: {", "would run again under scope stripe-eu"},
-		{"delivery_log_retention: 3d", "stripe: {on_mismatch: run, ", "route stripe now builds event keys differently"},
+		{"delivery_log_retention: 3d", "stripe: {on_mismatch: run, ", "scope stripe: key rule has changed"},
 		{"namespace: other", "stripe: {", "the inbox will be left behind"},
 	} {
 		writeFile(t, s.file, strings.Replace(s.configText("http://127.0.0.1:1", c.setting), "stripe: {", c.route, 1))

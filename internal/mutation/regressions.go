@@ -574,7 +574,7 @@ var Regressions = []Regression{
 	{"./cmd/oncegate", "TestReloadKeepsClaims", Mutation{"a reload separates a route from its claims", []Edit{{"cmd/oncegate/internal/server/reload.go",
 		`r.Scope != old.Scope && !rescues`, `false && !rescues`}}}},
 	{"./cmd/oncegate", "TestRejectedReloadWarnsAboutRestart", Mutation{"a required restart hides a changed scope", []Edit{{"cmd/oncegate/internal/server/reload.go",
-		`errors.Join(needsRestart(s.current.Load(), c, rekeyed), s.checkInboxRoutesKept(c), err); err != nil {`, "errors.Join(needsRestart(s.current.Load(), c, rekeyed), s.checkInboxRoutesKept(c)); err != nil {\n\t\treturn err\n\t}\n\tif err != nil {"}}}},
+		`errors.Join(needsRestart(s.current.Load(), c), s.checkInboxRoutesKept(c), err); err != nil {`, "errors.Join(needsRestart(s.current.Load(), c), s.checkInboxRoutesKept(c)); err != nil {\n\t\treturn err\n\t}\n\tif err != nil {"}}}},
 	{"./cmd/oncegate", "TestRejectedReloadWarnsAboutRestart", Mutation{"a restart abandons claims without a warning", []Edit{{"cmd/oncegate/internal/server/reload.go",
 		`!before.SharesClaims(next)`, `false`}}}},
 	{"./cmd/oncegate/internal/cli", "TestBulkRetrySeparatesEventsWithEarlierTimeout", Mutation{"a bulk retry includes a 500 that followed a timeout", []Edit{{"cmd/oncegate/internal/cli/decide.go",

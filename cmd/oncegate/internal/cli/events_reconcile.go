@@ -36,7 +36,7 @@ not done. Stripe, Paddle and GitHub are supported. With --apply, re-sign the mis
 and unfinished events and send them through the running oncegate, oldest first.
 
 An event that may have reached the app without a claim is delivered only if you name
-it with --include.
+it with --include. That includes every event from before the route was enforced.
 
 Provide a read-only API key with --key-file or a variable such as
 STRIPE_RECONCILE_KEY. See docs/guides/reconcile.md for the permissions it needs.

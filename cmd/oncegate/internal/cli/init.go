@@ -131,6 +131,7 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan) error {
 	if err := plan.Apply(ctx); err != nil {
 		return err
 	}
+	p.printUnprotectedRoutes(ctx, plan.Config.Routes)
 	fmt.Fprint(p.stdout, "\noncegate is running and nginx was reloaded. Probing the public URL:\n\n")
 	if err := p.printReport(plan.Probe(ctx), false); err != nil {
 		fmt.Fprintln(p.stdout, "\nThe changes were applied, but some probes did not reach oncegate. If the URL "+

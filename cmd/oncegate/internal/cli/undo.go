@@ -64,6 +64,7 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		if err := p.revert(ctx, force, " To remove the program and its claims too: dpkg --purge oncegate"); err != nil {
 			return err
 		}
+		p.printUnprotected(ctx, d, "")
 		return endDrains(ctx, d)
 	})
 	if checked {

@@ -5,9 +5,9 @@
 //
 // An event also has no claim if it arrived before oncegate was installed, arrived in observe
 // mode, or bypassed oncegate. Delivering it again would cause a duplicate. An event
-// therefore counts as missing only if the provider reports that its delivery failed and the
-// delivery log shows no unclaimed delivery. Other such events are uncertain, and are
-// delivered only if an operator names them.
+// therefore counts as missing only if the provider reports that its delivery failed, the
+// route has been enforced since it was created, and the delivery log shows no unclaimed
+// delivery. Other such events are uncertain, and are delivered only if an operator names them.
 //
 // # Deliveries go through oncegate
 //
@@ -26,6 +26,7 @@ import (
 
 	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/lock/continuity"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
 )
@@ -119,7 +120,12 @@ func merged(events []Event) (unique []Event) {
 
 // Compare returns the status of each event without changing anything. deliveries is nil if
 // there is no delivery log.
-func (r *Reconciler) Compare(ctx context.Context, events []Event, store lock.Store, deliveries deliverylog.Store) (items []Item, err error) {
+func (r *Reconciler) Compare(ctx context.Context, events []Event, store continuity.Store, deliveries deliverylog.Store) (items []Item, err error) {
+	complete, err := continuity.CompleteFor(ctx, store, r.Config.Namespace, r.Route.Scope)
+	if err != nil {
+		return nil, err
+	}
+	since := time.Now().Add(-complete)
 	for batch := range slices.Chunk(events, 100) {
 		keys := make([]lock.Key, len(batch))
 		for i, e := range batch {
@@ -134,6 +140,9 @@ func (r *Reconciler) Compare(ctx context.Context, events []Event, store lock.Sto
 				if e.received, err = unclaimed(ctx, deliveries, keys[i]); err != nil {
 					return nil, err
 				}
+			}
+			if e.received == "" && e.Created.Before(since) {
+				e.received = "the event may have run unrecorded; the route's claims are complete only since " + since.UTC().Format(time.RFC3339)
 			}
 			items = append(items, classify(e, &records[i]))
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"oncegate/config"
@@ -42,8 +41,8 @@ func (s *service) reload(c *config.Config, err error) {
 }
 
 func (s *service) applyReload(c *config.Config) error {
-	rekeyed, err := checkClaimsKept(s.current.Load(), c, s.inbox.Status())
-	if err := errors.Join(needsRestart(s.current.Load(), c, rekeyed), s.checkInboxRoutesKept(c), err); err != nil {
+	err := errors.Join(checkClaimsKept(s.current.Load(), c, s.inbox.Status()), s.guard.CheckReload(s.shutdown, guardedScopes(c)))
+	if err := errors.Join(needsRestart(s.current.Load(), c), s.checkInboxRoutesKept(c), err); err != nil {
 		return err
 	}
 	level, err := telemetry.ParseLevel(c.LogLevel)
@@ -64,18 +63,13 @@ func (s *service) applyReload(c *config.Config) error {
 	s.level.Set(level)
 	s.background.Close()
 	s.startBackground(c)
-	for _, name := range rekeyed {
-		s.log.Warn("configuration", "warning", "route "+name+rekeyWarning)
-	}
 	return nil
 }
-
-const rekeyWarning = " now builds event keys differently: an event that is done or held under its old key will run again if it is redelivered"
 
 // needsRestart returns an error if next changes a setting that requires a restart. The error
 // also warns about the restart's side effects, because a new process cannot compare the two
 // configurations.
-func needsRestart(before, next *config.Config, rekeyed []string) error {
+func needsRestart(before, next *config.Config) error {
 	fixed := before.NeedsRestart(next)
 	if len(fixed) == 0 {
 		return nil
@@ -85,30 +79,23 @@ func needsRestart(before, next *config.Config, rekeyed []string) error {
 		text += "\nunless you also move the data, events that are done or held will run again " +
 			"and the inbox will be left behind; drain it first"
 	}
-	for _, name := range rekeyed {
-		text += "\nroute " + name + rekeyWarning
-	}
 	return errors.New(text)
 }
 
 // checkClaimsKept returns an error if a reload would change a route's scope, which would
-// hide its existing claims. It also returns the names of the routes whose key rule changes.
-func checkClaimsKept(before, next *config.Config, inbox map[string]telemetry.Inbox) (rekeyed []string, err error) {
+// hide its existing claims.
+func checkClaimsKept(before, next *config.Config, inbox map[string]telemetry.Inbox) (err error) {
 	for _, r := range next.Routes {
 		// Allow a route to adopt inbox events that have no route. A restart cannot be
 		// required here, because such events make startup fail.
 		status := inbox[r.Scope]
 		rescues := !status.Routed && status.Events > status.Dead
 		for _, old := range before.Routes {
-			switch {
-			case !r.Follows(old):
-			case r.Scope != old.Scope && !rescues:
+			if r.Follows(old) && r.Scope != old.Scope && !rescues {
 				err = errors.Join(err, fmt.Errorf("events that are done or held under scope %s would run again under scope %s; set "+
 					"scope: %[1]s on route %[3]s, or restart if you intend this", old.Scope, r.Scope, r.Name))
-			case !r.SameKeyRule(old):
-				rekeyed = append(rekeyed, r.Name)
 			}
 		}
 	}
-	return slices.Compact(rekeyed), err
+	return err
 }

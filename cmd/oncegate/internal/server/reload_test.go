@@ -23,11 +23,9 @@ func TestReloadReportsEveryChangedRoute(t *testing.T) {
 		}
 		return c
 	}
-	for second, want := range map[string]string{"on_mismatch: run, ": "[b] events", "scope: d, ": "under scope d"} {
-		got := fmt.Sprintln(checkClaimsKept(with("", ""), with("scope: c, ", second), nil))
-		if !strings.Contains(got, "under scope c") || !strings.Contains(got, want) {
-			t.Errorf("with %sthe result does not mention both routes: %s", second, got)
-		}
+	got := fmt.Sprint(checkClaimsKept(with("", ""), with("scope: c, ", "scope: d, "), nil))
+	if !strings.Contains(got, "under scope c") || !strings.Contains(got, "under scope d") {
+		t.Errorf("the error does not mention both routes: %s", got)
 	}
 }
 
@@ -46,7 +44,7 @@ func TestScopesThatMayChange(t *testing.T) {
 		{"new scope has inbox events without a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting}, false},
 		{"new scope already has a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting, Routed: true}, true},
 	} {
-		if _, err := checkClaimsKept(with("a", c.was), with("b", config.ModeEnforce), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.rejected {
+		if err := checkClaimsKept(with("a", c.was), with("b", config.ModeEnforce), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.rejected {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"oncegate/engine"
 	"oncegate/lock"
 	"oncegate/lock/batcher"
+	"oncegate/lock/continuity"
 	"oncegate/lock/journal"
 	"oncegate/lock/storecheck"
 	"oncegate/proxy"
@@ -47,7 +48,8 @@ type service struct {
 	current atomic.Pointer[config.Config]
 	tel     *telemetry.Telemetry
 	store   *storecheck.Store
-	journal *journal.Journal // nil if it could not be opened
+	guard   *continuity.Guard // wraps store for the Gate and the inbox
+	journal *journal.Journal  // nil if it could not be opened
 	gate    *lock.Gate
 	inbox   *inbox.Inbox
 	engine  *engine.Engine
@@ -124,13 +126,17 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 		return err
 	}
 	undo = append(undo, s.store.Close)
+	if err := s.startGuard(ctx, c); err != nil {
+		return err
+	}
+	undo = append(undo, func() error { s.stopGuard(); return nil })
 	s.openJournal(c)
 	undo = append(undo, s.closeJournal)
 	if s.gate, err = s.newGate(c); err != nil {
 		return err
 	}
 	undo = append(undo, func() error { return s.gate.Close(context.WithoutCancel(ctx)) })
-	s.inbox = inbox.New(inbox.Options{Gate: s.gate, Store: s.store, Namespace: c.Namespace, Log: s.log})
+	s.inbox = inbox.New(inbox.Options{Gate: s.gate, Store: s.guard, Namespace: c.Namespace, Log: s.log})
 	undo = append(undo, func() error { s.inbox.Stop(); return nil })
 	budget := s.budgetConnections(c)
 	if err := budget.apply(s.publicListener); err != nil {
@@ -157,6 +163,7 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	if err := s.startProbes(); err != nil {
 		return err
 	}
+	s.followModes()
 	s.startBackground(c)
 	s.openAdmin(c)
 	s.queues.Reload(queues)
@@ -177,9 +184,9 @@ func (s *service) newGate(c *config.Config) (*lock.Gate, error) {
 		o.Seal = ring.SealRecord
 	}
 	if c.Store.Kind == "sqlite" {
-		return lock.NewGate(batcher.NewSerial(s.store, c.StoreTimeout), o), nil
+		return lock.NewGate(batcher.NewSerial(s.guard, c.StoreTimeout), o), nil
 	}
-	return lock.NewGate(batcher.New(s.store, c.StoreTimeout), o), nil
+	return lock.NewGate(batcher.New(s.guard, c.StoreTimeout), o), nil
 }
 
 func listen(field, address string) (net.Listener, error) {

@@ -63,6 +63,7 @@ func (s *service) stop() error {
 	err = errors.Join(err, pending, s.closeAdmin())
 	s.handler.Close()
 	err = errors.Join(err, s.engine.Close())
+	s.stopGuard()
 	err = errors.Join(err, s.closeDeliveryLog(), s.closeJournal(), s.store.Close(), s.closeTelemetry())
 	drained() // wait for the final broker acknowledgements
 	s.serving.Wait()

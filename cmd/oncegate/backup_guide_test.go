@@ -1,0 +1,85 @@
+//go:build integration
+
+package main
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock"
+)
+
+// shell runs a script in the server's folder.
+func (s *fixture) shell(t *testing.T, script string) string {
+	t.Helper()
+	cmd := exec.Command("bash", "-euc", script)
+	cmd.Dir = filepath.Dir(s.file)
+	cmd.Env = append(os.Environ(), "STATE_DIR="+cmd.Dir, "STORE_URL="+s.config(t).Store.URL)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return string(out)
+}
+
+// backupGuideBlock returns the shell block of the backup guide that contains text.
+func backupGuideBlock(t *testing.T, text string) string {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/guides/backup.md")
+	block := regexp.MustCompile("```sh\n([^`]*" + text + "[^`]*)```").FindSubmatch(page)
+	if block == nil {
+		t.Fatalf("the guide has no block with %q: %v", text, err)
+	}
+	return string(block[1])
+}
+
+// The guide has no backup commands for MariaDB and Redis. On those, the event simply stays
+// pending until step 3.
+func TestBackupGuide(t *testing.T) {
+	t.Parallel()
+	commands := map[string][]string{"sqlite": {"VACUUM", "install"}, "postgres": {"pg_dump", "pg_restore"}}
+	for name, store := range testStores {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var effects atomic.Int64
+			app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { effects.Add(1) }))
+			defer app.Close()
+			s := serveProcess(t, app.URL, "mode: inbox\nnamespace: shop\nstore: {accept_risks: [acknowledged], url: '"+store(t)+"'}")
+			awaitDone := func(event string) {
+				testenv.Eventually(t, event+" is done", func() bool { return s.readClaim(t, event).State == lock.StateDone })
+			}
+			s.shell(t, "oncegate inbox pause stripe --reason test")
+			s.stop(t)
+			s.start(t) // with the pause in effect
+			<-s.deliverAsync(t, "evt_old")
+			if blocks := commands[s.config(t).Store.Kind]; blocks != nil {
+				s.shell(t, backupGuideBlock(t, blocks[0])+"oncegate inbox resume stripe")
+				awaitDone("evt_old")
+				s.stop(t)
+				s.shell(t, backupGuideBlock(t, blocks[1]))
+			} else {
+				s.stop(t)
+			}
+
+			// Without its checkpoint file, the server is like a new host.
+			s.shell(t, backupGuideBlock(t, "store restored")+"rm checkpoint-*; oncegate inbox resume stripe")
+			effects.Store(0)
+			s.start(t)
+			<-s.deliverAsync(t, "evt_new")
+			awaitDone("evt_new")
+			if out := s.shell(t, backupGuideBlock(t, "--cause restored")); !strings.Contains(out, "held") || effects.Load() != 1 {
+				t.Fatalf("%d effects after the restore, want 1 and a held event:\n%s", effects.Load(), out)
+			}
+			s.shell(t, "oncegate events retry evt_old --reason checked --yes")
+			awaitDone("evt_old")
+		})
+	}
+}

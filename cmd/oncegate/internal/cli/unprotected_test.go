@@ -1,0 +1,22 @@
+package cli
+
+import (
+	"path/filepath"
+	"testing"
+
+	"oncegate/lock"
+	"oncegate/lock/sqlitelock"
+)
+
+func TestUndoListsHeldEvents(t *testing.T) {
+	r := newUndoFixture(t)
+	r.init("on_unknown: hold\n")
+	store := sqlitelock.Open(filepath.Join(r.system, "oncegate.db"), sqlitelock.Options{})
+	defer store.Close()
+	held := lock.Record{Key: lock.KeyOf("default", "stripe", "evt_held"), Text: "evt_held", State: lock.StateUnknown, Mark: lock.MarkUncertain, Version: lock.NewVersion()}
+	if _, err := store.Apply(t.Context(), []lock.Change{{Next: held}}); err != nil {
+		t.Fatal(err)
+	}
+	r.do("inbox drain stripe --reason leaving", exitOK, "")
+	r.do("undo --force", exitOK, "evt_held")
+}

@@ -1,0 +1,109 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"oncegate/config"
+	"oncegate/engine"
+	"oncegate/lock"
+	"oncegate/lock/continuity"
+	"oncegate/telemetry/outcome"
+)
+
+// startGuard checks the store for a restore and for changed key rules. A changed rule stops
+// the startup, and with it a rolling update. If the store is down or slow, the server starts
+// anyway, and the Guard checks before the first claim.
+func (s *service) startGuard(ctx context.Context, c *config.Config) error {
+	s.guard = continuity.NewGuard(s.store, guardedScopes(c), continuity.Options{
+		Namespace: c.Namespace, Dir: c.StateDir, Timeout: c.StoreTimeout, Log: s.log,
+		Restored: func() { s.tel.Claim(lock.Event{Kind: lock.EventRecordLost, Scope: lock.LeaderScope}) },
+	})
+	ctx, cancel := context.WithTimeout(ctx, c.StoreTimeout)
+	defer cancel()
+	if err := s.guard.Verify(ctx); errors.Is(err, continuity.ErrKeyRuleChanged) {
+		s.stopGuard()
+		return err
+	}
+	return nil
+}
+
+// guardStopTimeout limits the last update of the checkpoint at shutdown.
+const guardStopTimeout = 500 * time.Millisecond
+
+func (s *service) stopGuard() {
+	ctx, cancel := shutdownContext(guardStopTimeout)
+	defer cancel()
+	s.guard.Stop(ctx)
+}
+
+// guardedScopes returns each scope's key rule, and the strictest mode of its routes.
+func guardedScopes(c *config.Config) continuity.Scopes {
+	modes := map[string]continuity.Mode{}
+	for _, r := range c.RoutesAndQueues() {
+		switch {
+		case r.Mode == config.ModeEnforce:
+			modes[r.Scope] = continuity.Enforced
+		case r.Mode == config.ModeObserve && r.Verifier != nil && r.Rules != nil && len(r.Rules.KeyNames()) > 0:
+			modes[r.Scope] = max(modes[r.Scope], continuity.Observed)
+		}
+	}
+	for _, scope := range c.Claims.Scopes {
+		modes[scope.Name] = continuity.Enforced
+	}
+	scopes := continuity.Scopes{}
+	for name, rule := range c.KeyRules() {
+		scopes[name] = continuity.Scope{KeyRule: rule, Mode: modes[name]}
+	}
+	return scopes
+}
+
+// followModes keeps the Guard informed of reloads and of routes that operators switch off.
+// Whenever a scope is no longer enforced, it logs the events that lose their protection.
+func (s *service) followModes() {
+	changed := make(chan struct{}, 1)
+	s.engine.Subscribe(func(t *engine.Table) {
+		s.guard.SetScopes(guardedScopes(t.Config))
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})
+	s.work.Go(func() {
+		logged := map[string]bool{} // by scope, including those that a reload has removed
+		for {
+			select {
+			case <-changed:
+			case <-s.shutdown.Done():
+				return
+			}
+			scopes := guardedScopes(s.engine.Table().Config)
+			for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(logged)), maps.Keys(scopes)) {
+				unprotected := scopes[name].Mode != continuity.Enforced
+				if unprotected && !logged[name] {
+					s.logUnprotected(name)
+				}
+				logged[name] = unprotected
+			}
+		}
+	})
+}
+
+func (s *service) logUnprotected(scope string) {
+	ctx, cancel := context.WithTimeout(s.shutdown, s.current.Load().StoreTimeout)
+	defer cancel()
+	page, err := NewAdmin(s.store, s.store, nil, s.current.Load).Unresolved(ctx, scope)
+	if err != nil && s.shutdown.Err() == nil {
+		s.log.Warn("could not list the held events of a scope that is not enforced", "scope", scope, "error", err)
+	}
+	for i := range page.Events {
+		s.log.Warn("route is not enforced; an event that may have taken effect will run again if it is redelivered",
+			"scope", scope, "key", outcome.Cut(page.Events[i].Key))
+	}
+	if page.More {
+		s.log.Warn("more events are affected; see `oncegate events list --status held,unknown`", "scope", scope)
+	}
+}

@@ -1,0 +1,28 @@
+package config
+
+import "testing"
+
+func TestKeyRuleFingerprint(t *testing.T) {
+	// Stores keep this value. If it changes, every user must confirm a new rule.
+	const stripe = "809f60787cd9"
+	for settings, same := range map[string]bool{
+		"provider: stripe":                                    true,
+		"provider: stripe, mode: observe":                     true,
+		"provider: stripe, mode: inbox":                       true,
+		"provider: stripe, key: {json: /id}":                  true,
+		"provider: stripe, tags: {a: {json: /a}}":             true,
+		"provider: stripe, key: [{json: /type}, {json: /id}]": false,
+		"provider: stripe, key: {json: /id, as: lower}":       false,
+		"provider: stripe, each: /events":                     false,
+		"provider: stripe, on_mismatch: run":                  false,
+		"provider: paddle":                                    false,
+	} {
+		c, err := Load(writeConfig(t, "upstream: http://127.0.0.1:1\nstate_dir: /tmp\nroutes:\n  a: {path: /a, secrets: whsec_of_these_tests_only, "+settings+"}\n"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.KeyRules()["a"]; (got == stripe) != same {
+			t.Errorf("%s: fingerprint %s; should equal %s: %t", settings, got, stripe, same)
+		}
+	}
+}

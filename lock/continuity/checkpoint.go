@@ -1,0 +1,76 @@
+package continuity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"oncegate/lock"
+)
+
+// A checkpoint marks how far the history of a namespace has advanced.
+type checkpoint struct {
+	Timeline lock.Token `json:"timeline"`
+	Counter  uint64     `json:"counter"`
+	// Restored is true while the inbox is being held after a restore.
+	Restored bool `json:"restored,omitempty"`
+}
+
+// continues reports whether c is known to be the same as earlier, or to follow it.
+func (c checkpoint) continues(earlier checkpoint) bool {
+	return earlier != checkpoint{} && !c.Restored && c.Timeline == earlier.Timeline && c.Counter >= earlier.Counter
+}
+
+func (r records) readCheckpoint(ctx context.Context) (*document[checkpoint], error) {
+	found, err := read[checkpoint](ctx, r, "", "checkpoint")
+	if err != nil {
+		return &document[checkpoint]{}, err
+	}
+	return found[0], nil
+}
+
+// A localCopy remembers the last counter that this host wrote on each timeline. The files
+// of earlier timelines are kept, because the same backup may be restored again.
+type localCopy struct {
+	dir    string
+	log    *slog.Logger
+	last   checkpoint // in case the file cannot be written
+	warned bool
+}
+
+func (l *localCopy) path(timeline lock.Token) string {
+	return filepath.Join(l.dir, fmt.Sprintf("checkpoint-%x", timeline[:]))
+}
+
+// load returns zero if the file is missing or damaged.
+func (l *localCopy) load(timeline lock.Token) uint64 {
+	text, _ := os.ReadFile(l.path(timeline))
+	counter, err := strconv.ParseUint(string(text), 10, 64)
+	if err != nil {
+		counter = 0
+	}
+	if l.last.Timeline == timeline {
+		return max(counter, l.last.Counter)
+	}
+	return counter
+}
+
+// save overwrites the file in place with a fixed width, so a crash cannot leave it empty.
+// It does not sync the file, because an outdated copy causes no false alarm.
+func (l *localCopy) save(c checkpoint) {
+	l.last = c
+	_ = os.MkdirAll(l.dir, 0o700) // OpenFile reports the consequence
+	f, err := os.OpenFile(l.path(c.Timeline), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err == nil {
+		_, err = fmt.Fprintf(f, "%020d", c.Counter)
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil && !l.warned {
+		l.warned = true
+		l.log.Warn("could not save the checkpoint in state_dir; a restored store may go unnoticed after a restart", "error", err)
+	}
+}

@@ -1,0 +1,247 @@
+// Package continuity notices when a store no longer describes the events that have run:
+// because it was restored from a backup, or because event keys are now built differently.
+// It needs two kinds of ordinary records, and nothing from the drivers.
+//
+// # The checkpoint
+//
+// Each namespace has a checkpoint, which consists of a random timeline ID and a counter.
+// Replicas increase the counter while they work, and keep a copy in a local file. A lower
+// counter on the same timeline proves that the store has lost a committed write. The inbox
+// is then held, and a new timeline begins, so that other replicas do not hold it again.
+//
+// A different timeline proves nothing. Neither do clocks, idle periods or a missing file,
+// so none of these ever holds an event.
+//
+// # Scope records
+//
+// Each scope has a record with the fingerprint of its key rule. A replica with another rule
+// claims no new events in that scope until an operator calls [AcceptKeyRule]. The record's
+// age also tells for how long the scope's claims are complete; see [CompleteFor].
+package continuity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"oncegate/lock"
+)
+
+// A Store is a lock.Store that can also list records.
+type Store interface {
+	lock.Store
+	lock.Catalog
+}
+
+// Options configures a Guard. All fields are required.
+type Options struct {
+	Namespace string
+	// Dir is the folder for this host's copy of the checkpoint. Processes may share it.
+	Dir string
+	// Timeout limits each read or write of the Guard's own records.
+	Timeout time.Duration
+	Log     *slog.Logger
+	// Restored is called after the Guard has detected a restore and held the inbox.
+	Restored func()
+}
+
+// A Guard wraps a Store. It admits no new events before it has checked their scope's key
+// rule, and offers no inbox events from a store that went back in time. It is safe for
+// concurrent use.
+type Guard struct {
+	Store
+	o       Options
+	records records
+	written atomic.Bool // an event was written since the checkpoint last advanced
+	wake    chan struct{}
+	stop    context.CancelFunc
+	wg      sync.WaitGroup
+
+	syncing chan struct{} // a lock that respects contexts; guards local
+	local   localCopy
+
+	mu       sync.Mutex // guards the fields below
+	scopes   Scopes
+	verdicts map[string]verdict // by scope; missing until the scope has been checked
+	last     checkpoint         // as of the last sync
+}
+
+// A verdict is the result of checking a Scope against its record.
+type verdict struct {
+	scope Scope
+	err   error // nil, or wraps ErrKeyRuleChanged
+}
+
+// interval is how often a busy replica advances the checkpoint.
+const interval = time.Second
+
+// NewGuard returns a Guard without contacting the store. Call Stop before closing the store.
+func NewGuard(store Store, scopes Scopes, o Options) *Guard {
+	ctx, stop := context.WithCancel(context.Background())
+	g := &Guard{
+		Store: store, o: o, records: records{store, o.Namespace, o.Timeout}, stop: stop,
+		wake: make(chan struct{}, 1), syncing: make(chan struct{}, 1),
+		local: localCopy{dir: o.Dir, log: o.Log}, scopes: scopes, verdicts: map[string]verdict{},
+	}
+	g.wg.Go(func() { g.run(ctx) })
+	return g
+}
+
+// Stop ends the background work and advances the checkpoint once more, if ctx allows.
+func (g *Guard) Stop(ctx context.Context) {
+	g.stop()
+	g.wg.Wait()
+	if g.written.Load() {
+		g.catchUp(ctx)
+	}
+}
+
+// SetScopes replaces the scopes. Only those that differ are checked again, so a replica
+// keeps working with its old rule while a confirmed change is rolled out.
+func (g *Guard) SetScopes(scopes Scopes) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.scopes = scopes
+}
+
+// Verify checks the store now. It returns a store error, or ErrKeyRuleChanged if that
+// applies to an enforced scope. In both cases the Guard keeps checking in the background.
+func (g *Guard) Verify(ctx context.Context) error {
+	err := g.sync(ctx, false)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, name := range g.scopes.names() {
+		if v := g.verdicts[name]; v.scope.Mode == Enforced {
+			err = errors.Join(err, v.err)
+		}
+	}
+	return err
+}
+
+// CheckReload returns an error if next would enforce a key rule that is not confirmed. A
+// store outage is an error only if a rule differs from the current one.
+func (g *Guard) CheckReload(ctx context.Context, next Scopes) error {
+	changed, rekeyed := Scopes{}, false
+	g.mu.Lock()
+	for name, s := range next {
+		if old, known := g.scopes[name]; s.Mode == Enforced && s != old {
+			changed[name] = s
+			rekeyed = rekeyed || known && s.KeyRule != old.KeyRule
+		}
+	}
+	g.mu.Unlock()
+	stored, err := g.records.readScopes(ctx, changed.names()...)
+	if err != nil && rekeyed {
+		return fmt.Errorf("could not check whether the changed key rule is confirmed: %w", err)
+	}
+	var errs []error
+	for i, name := range changed.names()[:len(stored)] {
+		errs = append(errs, stored[i].value.check(name, changed[name]))
+	}
+	return errors.Join(errs...)
+}
+
+// Apply implements lock.Store. A changed key rule rejects only the changes that admit a new
+// delivery. Running attempts still settle, and the inbox delivers its events under their old keys.
+func (g *Guard) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	rejected, checked := g.screen(batch)
+	for !checked {
+		if err := g.sync(ctx, false); err != nil {
+			return nil, err
+		}
+		rejected, checked = g.screen(batch)
+	}
+	if slices.ContainsFunc(batch, func(c lock.Change) bool { return c.Next.Role == lock.RoleEvent }) {
+		defer g.written.Store(true)
+	}
+	if rejected == nil {
+		return g.Store.Apply(ctx, batch)
+	}
+	return g.applyRest(ctx, batch, rejected)
+}
+
+// screen returns one result per change if any must be rejected, and otherwise nil. checked
+// is false if a scope has no verdict yet.
+func (g *Guard) screen(batch []lock.Change) (rejected []lock.Result, checked bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i := range batch {
+		c := &batch[i]
+		scope, guarded := g.scopes[c.Next.Scope]
+		if !guarded || !c.Seen || c.Drains {
+			continue
+		}
+		switch v := g.verdicts[c.Next.Scope]; {
+		case v.scope != scope:
+			return nil, false
+		case v.err != nil:
+			if rejected == nil {
+				rejected = make([]lock.Result, len(batch))
+			}
+			rejected[i].Err = fmt.Errorf("%w: %w", lock.ErrUnusable, v.err)
+		}
+	}
+	return rejected, true
+}
+
+// applyRest applies the changes whose result has no error yet, and completes results.
+func (g *Guard) applyRest(ctx context.Context, batch []lock.Change, results []lock.Result) ([]lock.Result, error) {
+	var rest []lock.Change
+	var at []int
+	for i := range batch {
+		if results[i].Err == nil {
+			rest, at = append(rest, batch[i]), append(at, i)
+		}
+	}
+	if len(rest) == 0 {
+		return results, nil
+	}
+	applied, err := g.Store.Apply(ctx, rest)
+	if err != nil {
+		return nil, err
+	}
+	for i := range applied {
+		results[at[i]] = applied[i]
+	}
+	return results, nil
+}
+
+// Due implements lock.Catalog. It reads the checkpoint after the events, so it also notices
+// a restore that happens while oncegate is running.
+func (g *Guard) Due(ctx context.Context, namespace, scope string, limit int) ([]lock.Record, error) {
+	due, err := g.Store.Due(ctx, namespace, scope, limit)
+	if err != nil || len(due) == 0 {
+		return due, err
+	}
+	g.mu.Lock()
+	last := g.last
+	g.mu.Unlock()
+	// This read has its own timeout, because ctx allows for only one round trip.
+	current, err := g.records.readCheckpoint(context.WithoutCancel(ctx))
+	if err != nil {
+		return nil, err
+	}
+	g.written.Store(true)
+	select {
+	case g.wake <- struct{}{}:
+	default:
+	}
+	if !current.value.continues(last) {
+		return nil, nil // the background work finds out why
+	}
+	return due, nil
+}
+
+// Watch implements lock.Watcher. If the store is not a Watcher, it blocks until ctx ends.
+func (g *Guard) Watch(ctx context.Context, settled func(lock.Digest)) error {
+	if w, ok := g.Store.(lock.Watcher); ok {
+		return w.Watch(ctx, settled)
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}

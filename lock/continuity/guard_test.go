@@ -1,0 +1,250 @@
+package continuity_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/continuity"
+	"oncegate/lock/locktest"
+	"oncegate/lock/memlock"
+)
+
+// A fixture is a store that can fail and be restored.
+type fixture struct {
+	*locktest.FlakyStore
+	lock.Catalog
+	t      *testing.T
+	mem    *memlock.Store
+	plan   atomic.Pointer[func(locktest.Call) locktest.Fault]
+	alarms atomic.Int64
+}
+
+func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{t: t, mem: memlock.New()}
+		f.heal()
+		f.Catalog = f.mem
+		f.FlakyStore = locktest.NewFlaky(f.mem, func(c locktest.Call) locktest.Fault { return (*f.plan.Load())(c) })
+		test(t, f)
+	})
+}
+
+func (f *fixture) inject(plan func(locktest.Call) locktest.Fault) { f.plan.Store(&plan) }
+func (f *fixture) heal()                                          { f.inject(func(locktest.Call) locktest.Fault { return locktest.NoFault }) }
+func (f *fixture) goDown()                                        { f.inject(func(locktest.Call) locktest.Fault { return locktest.Before }) }
+
+// want fails the test unless err matches target, which may be nil.
+func (f *fixture) want(err, target error) {
+	f.t.Helper()
+	if !errors.Is(err, target) {
+		f.t.Fatalf("got error %v, want %v", err, target)
+	}
+}
+
+func enforcing(rule string) continuity.Scopes {
+	return continuity.Scopes{"stripe": {KeyRule: rule, Mode: continuity.Enforced}}
+}
+
+func (f *fixture) replica(dir, rule string) *continuity.Guard {
+	g := continuity.NewGuard(f, enforcing(rule), continuity.Options{
+		Namespace: "shop", Dir: dir, Timeout: time.Second, Log: slog.New(slog.DiscardHandler), Restored: func() { f.alarms.Add(1) },
+	})
+	f.t.Cleanup(func() { g.Stop(context.Background()) })
+	return g
+}
+
+// accept stores a pending inbox event.
+func accept(s lock.Store, event string) error {
+	results, err := s.Apply(context.Background(), []lock.Change{{Seen: true, Next: lock.Record{
+		Key: lock.KeyOf("shop", "stripe", event), Text: event, Version: lock.NewVersion(),
+		State: lock.StateAccepted, Mark: lock.MarkAcknowledged, Due: lock.DueNow, Request: lock.Seal([]byte("request")),
+	}}})
+	if err != nil {
+		return err
+	}
+	return results[0].Err
+}
+
+// list returns the records in a state, or all records for StateNone.
+func (f *fixture) list(state lock.State) []lock.Record {
+	found, err := f.mem.List(f.t.Context(), lock.Filter{Namespace: "shop", State: state}, lock.Cursor{}, 10_000)
+	f.want(err, nil)
+	return found
+}
+
+// backUp stores 100 events through g, makes a backup, and lets g work some more.
+func (f *fixture) backUp(g *continuity.Guard) (restore func()) {
+	for i := range 100 {
+		f.want(accept(g, strconv.Itoa(i)), nil)
+	}
+	var keys []lock.Key
+	for _, r := range f.list(lock.StateNone) {
+		keys = append(keys, r.Key)
+	}
+	backup, err := f.mem.Read(f.t.Context(), keys)
+	f.want(err, nil)
+	f.want(accept(g, "later"), nil)
+	time.Sleep(time.Minute)
+	return func() {
+		synctest.Wait()
+		for _, r := range f.list(lock.StateNone) {
+			f.mem.Remove(r.Key)
+		}
+		for _, r := range backup {
+			_, err := f.mem.Apply(f.t.Context(), []lock.Change{{Next: r}})
+			f.want(err, nil)
+		}
+	}
+}
+
+func (f *fixture) wantHeld(events int, alarms int64) {
+	f.t.Helper()
+	if got := len(f.list(lock.StateUnknown)); got != events || f.alarms.Load() != alarms {
+		f.t.Fatalf("%d held events and %d alarms, want %d and %d", got, f.alarms.Load(), events, alarms)
+	}
+}
+
+func TestRunningReplicaNoticesEachRestore(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		g := f.replica(t.TempDir(), "a")
+		restore := f.backUp(g)
+		for i := range int64(2) {
+			restore()
+			if due, err := g.Due(t.Context(), "shop", "stripe", 10); len(due) > 0 || err != nil {
+				t.Fatalf("Due returned %d events and %v, want none", len(due), err)
+			}
+			time.Sleep(time.Minute)
+			f.wantHeld(100, i+1)
+		}
+	})
+}
+
+func TestLateReplicaDoesNotHoldNewEvents(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		dir := t.TempDir()
+		f.backUp(f.replica(dir, "a"))()
+		_, err := continuity.HoldRestored(t.Context(), f, "shop")
+		f.want(err, nil)
+		f.want(accept(f.replica(t.TempDir(), "a"), "new"), nil)
+		f.want(f.replica(dir, "a").Verify(t.Context()), nil)
+		f.wantHeld(100, 0)
+	})
+}
+
+func TestAnyReplicaFinishesAnInterruptedHold(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.backUp(f.replica(t.TempDir(), "a"))()
+		f.inject(func(c locktest.Call) locktest.Fault {
+			if len(c.Batch) > 1 {
+				return locktest.After
+			}
+			return locktest.NoFault
+		})
+		_, err := continuity.HoldRestored(t.Context(), f, "shop")
+		f.want(err, locktest.ErrFault)
+		f.heal()
+		f.want(accept(f.replica(t.TempDir(), "a"), "new"), nil)
+		f.wantHeld(100, 1)
+	})
+}
+
+type fixedWitness lock.WitnessResult
+
+func (w fixedWitness) Ask(context.Context, lock.Question) (lock.WitnessResult, error) {
+	return lock.WitnessResult(w), nil
+}
+
+func TestWitnessResolvesRestoredEvents(t *testing.T) {
+	for result, want := range map[lock.WitnessResult]lock.State{
+		lock.WitnessYes: lock.StateDone, lock.WitnessNo: lock.StateAccepted, lock.WitnessRetry: lock.StateUnknown,
+	} {
+		withFixture(t, func(t *testing.T, f *fixture) {
+			f.want(accept(f, "evt"), nil)
+			_, err := continuity.HoldRestored(t.Context(), f, "shop")
+			f.want(err, nil)
+			gate := lock.NewGate(f, lock.Options{})
+			background := lock.StartBackground(gate, f, lock.BackgroundOptions{Namespace: "shop", Lease: time.Minute, Policies: map[string]*lock.Policy{
+				"stripe": {OnUnknown: lock.WitnessUnknown, Witness: fixedWitness(result)},
+			}})
+			time.Sleep(5 * time.Minute)
+			background.Close()
+			f.want(gate.Close(t.Context()), nil)
+			if found := f.list(want); len(found) != 1 || found[0].Scheduled() != (result == lock.WitnessNo) {
+				t.Errorf("witness result %s: want one %s event, got %+v", result, want, found)
+			}
+		})
+	}
+}
+
+func TestRestartsAndLostRepliesHoldNothing(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.inject(locktest.Seeded(1, 0.2))
+		shared := t.TempDir()
+		var replicas sync.WaitGroup
+		for _, dir := range []string{shared, shared, t.TempDir()} {
+			replicas.Go(func() {
+				for i := range 100 {
+					g := f.replica(dir, "a")
+					if err := accept(g, strconv.Itoa(i)); err != nil && !errors.Is(err, locktest.ErrFault) {
+						t.Error(err)
+					}
+					time.Sleep(2 * time.Second)
+					g.Stop(t.Context())
+				}
+			})
+		}
+		replicas.Wait()
+		f.wantHeld(0, 0)
+	})
+}
+
+func TestKeyRuleChangeDuringRollingUpdate(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		ctx, old := t.Context(), f.replica(t.TempDir(), "a")
+		f.want(old.Verify(ctx), nil)
+
+		// The new replica starts during an outage, and finds the difference afterwards.
+		f.goDown()
+		f.want(old.CheckReload(ctx, enforcing("a")), nil)
+		f.want(old.CheckReload(ctx, enforcing("b")), lock.ErrUnavailable)
+		next := f.replica(t.TempDir(), "b")
+		f.want(next.Verify(ctx), lock.ErrUnavailable)
+		f.heal()
+		f.want(accept(next, "1"), continuity.ErrKeyRuleChanged)
+
+		f.want(continuity.AcceptKeyRule(ctx, f, "shop", "stripe", "b"), nil)
+		time.Sleep(time.Minute)
+		f.want(accept(next, "1"), nil)
+		f.want(accept(old, "2"), nil)
+
+		// The confirmation covers neither another change nor the way back.
+		f.want(next.CheckReload(ctx, enforcing("c")), continuity.ErrKeyRuleChanged)
+		f.want(f.replica(t.TempDir(), "a").Verify(ctx), continuity.ErrKeyRuleChanged)
+	})
+}
+
+func TestClaimsAreCompleteSinceTheLastModeChange(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		for _, step := range []struct {
+			mode continuity.Mode
+			want time.Duration
+		}{{continuity.Observed, 0}, {continuity.Enforced, 0}, {continuity.Enforced, time.Hour}, {continuity.Off, 0}, {continuity.Enforced, 0}} {
+			g := f.replica(t.TempDir(), "a")
+			g.SetScopes(continuity.Scopes{"stripe": {KeyRule: "a", Mode: step.mode}})
+			f.want(g.Verify(t.Context()), nil)
+			g.Stop(t.Context())
+			if got, err := continuity.CompleteFor(t.Context(), f, "shop", "stripe"); got != step.want || err != nil {
+				t.Errorf("%+v: got %s, %v", step, got, err)
+			}
+			time.Sleep(time.Hour)
+		}
+	})
+}

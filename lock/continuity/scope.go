@@ -1,0 +1,102 @@
+package continuity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"oncegate/lock"
+)
+
+// A Mode tells how much of a scope's traffic is recorded.
+type Mode uint8
+
+// Values of Mode.
+const (
+	Off      Mode = iota // nothing
+	Observed             // some successes
+	Enforced             // every attempt
+)
+
+// A Scope describes how this replica uses one scope.
+type Scope struct {
+	// KeyRule is a short fingerprint of the rule that builds event keys. It must not be empty.
+	KeyRule string
+	Mode    Mode
+}
+
+// Scopes contains Scope values by name.
+type Scopes map[string]Scope
+
+func (s Scopes) names() []string { return slices.Sorted(maps.Keys(s)) }
+
+// ErrKeyRuleChanged means that a scope's events were recorded under a different key rule.
+var ErrKeyRuleChanged = errors.New("key rule has changed")
+
+// A scopeRecord is rewritten only when one of its fields changes. Its age is therefore the
+// time since the last event that could leave a gap in the scope's claims.
+type scopeRecord struct {
+	KeyRule  string     `json:"key_rule"`
+	Accepted string     `json:"accepted,omitempty"` // a rule that may replace KeyRule
+	Enforced bool       `json:"enforced"`
+	Timeline lock.Token `json:"timeline"`
+}
+
+func (r records) readScopes(ctx context.Context, names ...string) ([]*document[scopeRecord], error) {
+	return read[scopeRecord](ctx, r, "scope/", names...)
+}
+
+// check returns ErrKeyRuleChanged if s may not write to the scope.
+func (r *scopeRecord) check(name string, s Scope) error {
+	if s.Mode == Off || r.KeyRule == "" || s.KeyRule == r.KeyRule || s.KeyRule == r.Accepted {
+		return nil
+	}
+	return fmt.Errorf("scope %s: %w, in the configuration or in the provider's preset, so events that are done or held would run again "+
+		"if they were redelivered; go back to the previous rule, or confirm the new one with: oncegate store accept-key '%[1]s' %[3]s",
+		name, ErrKeyRuleChanged, s.KeyRule)
+}
+
+// update applies s, which must have passed check, and reports whether the record changed.
+func (r *scopeRecord) update(s Scope, timeline lock.Token) bool {
+	before := *r
+	if s.Mode != Off && s.KeyRule != r.KeyRule {
+		r.KeyRule, r.Accepted = s.KeyRule, ""
+	}
+	r.Enforced, r.Timeline = s.Mode == Enforced, timeline
+	return *r != before
+}
+
+// AcceptKeyRule allows the rule with the given fingerprint to replace the scope's current
+// one, once. The current rule stays valid until a replica starts to use the new one.
+func AcceptKeyRule(ctx context.Context, store Store, namespace, scope, fingerprint string) error {
+	r := records{store, namespace, slowCall}
+	return retryConflicts(func() error {
+		found, err := r.readScopes(ctx, scope)
+		if err != nil {
+			return err
+		}
+		switch d := found[0]; d.value.KeyRule {
+		case "":
+			return fmt.Errorf("the store has no key rule for scope %s; check the scope's name", scope)
+		case fingerprint:
+			return nil
+		default:
+			d.value.Accepted = fingerprint
+			return write(ctx, r, d)
+		}
+	})
+}
+
+// CompleteFor returns the time since the scope was first enforced, or since a later change
+// of its mode or key rule, or a restore. An older event may have run without leaving a
+// claim. The result is zero if the scope has never been used.
+func CompleteFor(ctx context.Context, store Store, namespace, scope string) (time.Duration, error) {
+	found, err := records{store, namespace, slowCall}.readScopes(ctx, scope)
+	if err != nil {
+		return 0, err
+	}
+	return found[0].age, nil
+}

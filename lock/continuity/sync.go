@@ -1,0 +1,151 @@
+package continuity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"oncegate/lock"
+)
+
+// run calls catchUp about once per interval, and sooner when the inbox starts to deliver.
+func (g *Guard) run(ctx context.Context) {
+	wake := g.wake
+	for {
+		select {
+		case <-wake:
+			wake = nil // at most one early call per interval
+		case <-time.After(interval):
+			wake = g.wake
+		case <-ctx.Done():
+			return
+		}
+		g.catchUp(ctx)
+	}
+}
+
+// catchUp syncs if there is a reason to. An idle replica does not contact the store.
+func (g *Guard) catchUp(ctx context.Context) {
+	written := g.written.Swap(false)
+	if !written && len(g.unconfirmed()) == 0 {
+		return
+	}
+	if err := g.sync(ctx, written); err != nil {
+		g.written.Store(true) // try again
+		g.o.Log.Debug("could not update the store's checkpoint", "error", err)
+	}
+}
+
+// unconfirmed returns the scopes that have not passed their check.
+func (g *Guard) unconfirmed() Scopes {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	found := Scopes{}
+	for name, s := range g.scopes {
+		if v := g.verdicts[name]; v.scope != s || v.err != nil {
+			found[name] = s
+		}
+	}
+	return found
+}
+
+// sync checks the checkpoint, optionally advances it, and then checks the scopes.
+func (g *Guard) sync(ctx context.Context, advance bool) error {
+	select {
+	case g.syncing <- struct{}{}:
+		defer func() { <-g.syncing }()
+	case <-ctx.Done():
+		return fmt.Errorf("%w: still checking for a restore or a changed key rule: %w", lock.ErrUnavailable, ctx.Err())
+	}
+	return retryConflicts(func() error {
+		current, err := g.syncCheckpoint(ctx, advance)
+		if err != nil {
+			return err
+		}
+		g.setLast(current)
+		return g.syncScopes(ctx, current.Timeline)
+	})
+}
+
+// syncCheckpoint returns a checkpoint from which it is safe to continue.
+func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, error) {
+	d, err := g.records.readCheckpoint(ctx)
+	switch c := &d.value; {
+	case err != nil:
+		return checkpoint{}, err
+	case d.version == lock.None:
+		c.Timeline = lock.NewToken()
+	case c.Restored || c.Counter < g.local.load(c.Timeline):
+		g.setLast(checkpoint{}) // new events must wait, or they would be held too
+		held, err := g.records.holdRestored(ctx, d)
+		if err == nil {
+			g.o.Log.Error("store went back in time, as after a restore; inbox events are held and recent events are forgotten; see docs/guides/backup.md", "held", held)
+			g.o.Restored()
+		}
+		return d.value, err
+	case advance:
+		c.Counter++
+	default:
+		return d.value, nil
+	}
+	// Save only what the store has confirmed as durable. A value that was merely read may
+	// be lost in a failover without any claim being lost.
+	if err := write(ctx, g.records, d); err != nil {
+		return checkpoint{}, err
+	}
+	g.local.save(d.value)
+	return d.value, nil
+}
+
+// setLast sets g.last. On a new timeline, all scopes must be checked again.
+func (g *Guard) setLast(c checkpoint) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if c.Timeline != g.last.Timeline {
+		clear(g.verdicts)
+	}
+	g.last = c
+}
+
+// syncScopes checks the unconfirmed scopes, and updates the records of those that pass.
+func (g *Guard) syncScopes(ctx context.Context, timeline lock.Token) error {
+	scopes := g.unconfirmed()
+	names := scopes.names()
+	stored, err := g.records.readScopes(ctx, names...)
+	if err != nil {
+		return err
+	}
+	var changed []*document[scopeRecord]
+	for i, d := range stored {
+		if s := scopes[names[i]]; d.value.check(names[i], s) == nil && d.value.update(s, timeline) {
+			changed = append(changed, d)
+		}
+	}
+	if err := write(ctx, g.records, changed...); err != nil {
+		return err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i, name := range names {
+		v := verdict{scopes[name], stored[i].value.check(name, scopes[name])}
+		if v.err != nil && g.verdicts[name].scope != v.scope {
+			g.o.Log.Error("key rule is not confirmed; no new events are recorded in this scope", "scope", name, "error", v.err)
+		}
+		g.verdicts[name] = v
+	}
+	return nil
+}
+
+// maxConflicts limits how often an update is retried after losing a race.
+const maxConflicts = 16
+
+// retryConflicts calls try until it returns something other than errConflict.
+func retryConflicts(try func() error) (err error) {
+	for range maxConflicts {
+		if err = try(); !errors.Is(err, errConflict) {
+			break
+		}
+	}
+	return err
+}
