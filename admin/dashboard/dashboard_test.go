@@ -121,6 +121,16 @@ func TestChangesRequireAuthorization(t *testing.T) {
 	}
 }
 
+func TestSwitchingOffListsHeldEvents(t *testing.T) {
+	r := newFixture(t)
+	r.put("evt_held", lock.Record{State: lock.StateUnknown})
+	own := session.New(operator, "", time.Hour)
+	w := r.send(own.Cookie(), "/switch", url.Values{"csrf": {own.CSRF()}, "route": {"stripe"}, "seconds": {"60"}, "reason": {"r"}})
+	if !strings.Contains(w.Body.String(), "evt_held") {
+		t.Errorf("the confirmation does not list the event: %d %s", w.Code, w.Body)
+	}
+}
+
 func TestLogin(t *testing.T) {
 	r := newFixture(t)
 	for next, want := range map[string]string{"/waiting?cause=timeout": "/waiting?cause=timeout", "//evil": "/", `/\evil`: "/", "/\t/evil": "/", "https://evil": "/"} {

@@ -56,6 +56,25 @@ func TestRestartWithChangedKeyRuleNeedsConfirmation(t *testing.T) {
 	}
 }
 
+func TestReloadWithChangedKeyRuleNeedsConfirmation(t *testing.T) {
+	t.Parallel()
+	app := newSlowApp(t)
+	close(app.release)
+	s := serveProcess(t, app.URL, "")
+	<-s.deliverAsync(t, "")
+	writeFile(t, s.file, s.configText(app.URL, "on_mismatch: run"))
+	s.waitForLog(t, "key rule has changed")
+	if got := <-s.deliverAsync(t, ""); got.Result != "replay" {
+		t.Errorf("duplicate before the confirmation = %+v, want replay", got)
+	}
+	s.acceptKey(t, s.stdout.String())
+	s.signal(t, syscall.SIGHUP)
+	s.waitForLog(t, "configuration reloaded")
+	if got := <-s.deliverAsync(t, ""); got.Result != "fresh" {
+		t.Errorf("duplicate under the new rule = %+v, want fresh", got)
+	}
+}
+
 func TestHeldEventIsListedAndResolvedInObserveMode(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64

@@ -453,7 +453,6 @@ func TestReloadKeepsClaims(t *testing.T) {
 		{"stripe-eu: {path: /stripe/webhook", "set scope: stripe on route stripe-eu", "replay"},
 		{"stripe: {scope: eu, path: /moved", "set scope: stripe on route stripe,", "replay"},
 		{"stripe-eu: {scope: stripe, path: /stripe/webhook", "configuration reloaded", "replay"},
-		{"eu: {scope: stripe, on_mismatch: run, path: /stripe/webhook", "scope stripe: key rule has changed", "replay"},
 	} {
 		if step.logged != "" {
 			writeFile(t, s.file, strings.Replace(s.configText(app.URL, ""), "stripe: {path: /stripe/webhook", step.route, 1))
@@ -463,9 +462,6 @@ func TestReloadKeepsClaims(t *testing.T) {
 			t.Fatalf("%s: %+v", step.route, a)
 		}
 	}
-	s.acceptKey(t, s.stdout.String())
-	s.signal(t, syscall.SIGHUP)
-	testenv.Eventually(t, "the confirmed rule is in use", func() bool { return (<-s.deliverAsync(t, "evt_1")).Result == "fresh" })
 }
 
 // A restart accepts changes that a reload rejects, so the reload error must list all their
