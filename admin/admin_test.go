@@ -104,7 +104,7 @@ func TestFind(t *testing.T) {
 			}
 		})
 	}
-	t.Run("paging returns each event once", func(t *testing.T) { testPaging(t, put, store, d) })
+	t.Run("paging returns each event once", func(t *testing.T) { testPaging(t, put, d) })
 }
 
 func TestFindRejectsBadQueries(t *testing.T) {
@@ -121,11 +121,10 @@ func TestFindRejectsBadQueries(t *testing.T) {
 	}
 }
 
-func testPaging(t *testing.T, put func(scope string, text string, s lock.State, more ...func(*lock.Record)), store *memlock.Store, d *admin.Service) {
+func testPaging(t *testing.T, put func(scope string, text string, s lock.State, more ...func(*lock.Record)), d *admin.Service) {
 	for i := range 1200 {
 		put("stripe", fmt.Sprint("evt_many", i), lock.StateReleased)
 	}
-	store.Advance(2 * time.Hour / 2)
 	for _, q := range []admin.Query{{Limit: 7}, {Limit: 500}, {Limit: 7, Unfinished: true}} {
 		seen := map[string]bool{}
 		for {
@@ -145,7 +144,7 @@ func testPaging(t *testing.T, put func(scope string, text string, s lock.State, 
 			}
 		}
 		all, err := d.Find(t.Context(), admin.Query{Limit: admin.MaxLimit, Unfinished: q.Unfinished})
-		if err != nil || len(seen) != len(all.Events) {
+		if err != nil || len(seen) != len(all.Events) || len(seen) < 1200 && !q.Unfinished {
 			t.Errorf("%+v: paging returned %d of %d events, err = %v", q, len(seen), len(all.Events), err)
 		}
 	}

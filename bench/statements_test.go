@@ -25,7 +25,7 @@ INSERT INTO oncegate_claims (namespace, scope, digest, key_text, role, state, ma
 VALUES ('plain', 'stripe', sha256(:id::text::bytea), 'evt_123456', 0, 1, 0, false, '', 'version number 1', repeat('r', 64)::bytea,
 	now() + interval '30 s', now() + interval '150 s', now(), now(), now(), now())
 ON CONFLICT (namespace, scope, digest) DO NOTHING;
-UPDATE oncegate_claims SET state = 2, reason = 'answered', version = 'version number 2', record = repeat('r', 104)::bytea,
+UPDATE oncegate_claims SET state = 2, reason = 'responded', version = 'version number 2', record = repeat('r', 104)::bytea,
 	response_body = repeat('b', 19)::bytea, lease_until = now(), runs_until = now(), expires_at = now() + interval '35 d', written_at = now()
 WHERE namespace = 'plain' AND scope = 'stripe' AND digest = sha256(:id::text::bytea) AND version = 'version number 1';
 `
@@ -73,7 +73,7 @@ const (
 	last_seen, written_at, lease_until, runs_until)
 VALUES (?, ?, 'plain', 'stripe', 'evt_123456', 0, 1, 0, '', 'version number 1', repeat('r', 64),
 	first_seen, first_seen, first_seen + 30000000, first_seen + 150000000)`
-	mariaSettle = `UPDATE oncegate_claims SET written_at = ?, state = 2, reason = 'answered', version = 'version number 2', record = repeat('r', 104),
+	mariaSettle = `UPDATE oncegate_claims SET written_at = ?, state = 2, reason = 'responded', version = 'version number 2', record = repeat('r', 104),
 	response_body = repeat('b', 19), lease_until = written_at, runs_until = written_at, expires_at = written_at + 3024000000000
 WHERE namespace = 'plain' AND scope = 'stripe' AND digest = ? AND version = 'version number 1'`
 )
