@@ -154,7 +154,7 @@ func (l *loader) trustedProxies() (prefixes []netip.Prefix) {
 		case err != nil:
 			l.errorf(item("trusted_proxies", i), "must be an IP address or a CIDR range, such as 10.0.0.0/8")
 		case prefix != prefix.Masked():
-			l.errorf(item("trusted_proxies", i), "has bits set beyond its prefix length; did you mean %s?", prefix.Masked())
+			l.errorf(item("trusted_proxies", i), "is not the first address of its CIDR range; did you mean %s?", prefix.Masked())
 		default:
 			prefixes = append(prefixes, prefix)
 		}

@@ -52,7 +52,7 @@ func (l *loader) readProviders() {
 		node, field := l.top.Presets[name], "presets."+name
 		p := l.decodeProvider(&node, l.file, field, name)
 		if p != nil && p.Name != name {
-			l.errorf(field+".name", "differs from the preset's key under presets; remove it")
+			l.errorf(field+".name", "differs from the name under which this preset is listed in presets; remove it")
 		}
 		l.addProvider(field, p)
 	}

@@ -72,7 +72,7 @@ func Compile(s Spec) (*Rules, error) {
 	c.batch = s.Each != ""
 	r.key = c.selectors("key", s.Key, true)
 	if c.batch && len(r.key) > 0 && !slices.ContainsFunc(r.key, (*selector).readsItem) {
-		c.errorf("key", "no selector reads from the item, so all items of a batch would have the same key")
+		c.errorf("key", "no selector reads from the batch item, so all items of a batch would have the same key")
 	}
 	c.requireVarying("key", r.key)
 	c.batch = false

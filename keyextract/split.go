@@ -13,11 +13,11 @@ import (
 func (r *Rules) CanSplit() error {
 	switch {
 	case r.label == "":
-		return errors.New("deliveries are not batches, because each is not set")
+		return errors.New("deliveries are not batches, because the route has no each setting")
 	case r.eachXML != nil:
 		return errors.New("an XML batch can only be forwarded whole")
 	case len(r.each) > 1:
-		return errors.New("each selects from nested arrays, and splitting could leave an inner array empty")
+		return errors.New("the each setting selects from nested arrays, and splitting could leave an inner array empty")
 	case slices.ContainsFunc(r.key, (*selector).digestsBody):
 		return errors.New("the key includes the body's digest, which changes when the batch is split")
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-var errNoWrite = errors.New("journal entry is not a valid pending write")
+var errNoWrite = errors.New("journal entry is corrupt")
 
 // A journalEntry is the JSON form of SavedWrite.Text. Durations restart when the entry is
 // loaded, which gives the app too much time rather than too little.

@@ -170,7 +170,7 @@ func signedText(s *verify.Spec) string {
 	case s.HTTP != "":
 		return "depends on the external verifier"
 	case s.Postback != nil:
-		return "nothing: the provider confirms the body"
+		return "nothing: oncegate asks the provider to confirm the body"
 	case s.Token, s.Basic:
 		return "nothing: the secret itself is sent"
 	case s.JWT != "" && s.JSON != "":

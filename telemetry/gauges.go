@@ -45,9 +45,9 @@ type Gauges struct {
 func (t *Telemetry) Observe(g Gauges) error {
 	return errors.Join(
 		t.gauge("oncegate.in_flight", "{delivery}", "Deliveries in flight.", g.InFlight),
-		t.gauge("oncegate.in_flight.size", "By", "Bytes held for deliveries in flight.", g.InFlightBytes),
+		t.gauge("oncegate.in_flight.size", "By", "Bytes of memory reserved for deliveries in flight.", g.InFlightBytes),
 		t.gauge("oncegate.in_flight.unread", "{delivery}", "Deliveries in flight that are still being read and verified.", g.Unread),
-		t.gauge("oncegate.in_flight.unread.size", "By", "Bytes held for deliveries that are still being read and verified.", g.UnreadBytes),
+		t.gauge("oncegate.in_flight.unread.size", "By", "Bytes of memory reserved for deliveries that are still being read and verified.", g.UnreadBytes),
 		t.gauge("oncegate.journal.depth", "{write}", "Writes waiting in the journal for the store.", g.Pending),
 		t.gauge("oncegate.store.up", "", "1 if the last request and the last write to the store succeeded.", boolToInt(g.StoreUp)),
 		t.gauge("oncegate.store.usable", "", "1 if the store passed its last safety check.", boolToInt(g.StoreUsable)),
@@ -55,7 +55,7 @@ func (t *Telemetry) Observe(g Gauges) error {
 		t.claimGauge(g.StoreStats),
 		t.scopeGauge(g.StoreStats),
 		t.expiredGauge(g.StoreStats),
-		t.timestamp("oncegate.purge.last_success.timestamp", "Time of the last successful purge of expired records. Reported by the leader.", t.purgedAt),
+		t.timestamp("oncegate.purge.last_success.timestamp", "Time of the last successful purge of expired records. Only one replica reports this.", t.purgedAt),
 		t.timestamp("oncegate.delivery_log.purge.last_success.timestamp", "Time of the last successful purge of the delivery log, or the start time before the first purge.", g.DeliveryLogPurged),
 		t.total("oncegate.delivery_log.dropped", "{delivery}", "Deliveries missing from the delivery log because its buffer was full or its database was down.", g.Dropped),
 		t.total("oncegate.log.lost", "{line}", "Log lines dropped because the output was blocked or too slow.", g.LogLost),
@@ -120,7 +120,7 @@ func (t *Telemetry) expiredGauge(f func() *lock.Stats) error {
 		return nil
 	}
 	_, err := t.meter.Int64ObservableGauge("oncegate.records_past_retention", metric.WithUnit("{record}"),
-		metric.WithDescription("Expired records that are not yet purged. Reported by the leader."),
+		metric.WithDescription("Expired records that are not yet purged. Only one replica reports this."),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
 			if stats := f(); stats != nil && stats.Surveyed {
 				o.Observe(int64(stats.Expired))
@@ -139,7 +139,7 @@ func (t *Telemetry) claimGauge(f func() *lock.Stats) error {
 	}
 	states := []lock.State{lock.StateRunning, lock.StateDone, lock.StateReleased, lock.StateUnknown, lock.StateTombstone, lock.StateNewer}
 	_, err := t.meter.Int64ObservableGauge("oncegate.claims", metric.WithUnit("{claim}"),
-		metric.WithDescription("Claims in the store, by state. Reported by the leader."),
+		metric.WithDescription("Claims in the store, by state. Only one replica reports this."),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
 			stats := f()
 			if stats == nil {
@@ -175,7 +175,7 @@ func (t *Telemetry) scopeGauge(f func() *lock.Stats) error {
 		return nil
 	}
 	unfinished, err := t.meter.Int64ObservableGauge("oncegate.unfinished_claims", metric.WithUnit("{claim}"),
-		metric.WithDescription("Claims that are not done and whose sender has stopped retrying. Reported by the leader."))
+		metric.WithDescription("Claims that are not done and whose sender has stopped retrying. Only one replica reports this."))
 	oldest, err2 := t.meter.Float64ObservableGauge("oncegate.unknown.oldest", metric.WithUnit("s"),
 		metric.WithDescription("Longest time for which a current claim has been unknown, or 0 if there is none."))
 	if err := errors.Join(err, err2); err != nil {

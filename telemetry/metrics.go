@@ -98,7 +98,7 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 		slow:         m.counter("oncegate.slow_responses", "{response}", "App responses that arrived after the sender's timeout, which usually causes a duplicate."),
 		duplicateAge: m.seconds("oncegate.duplicate.age", age, "Time from the first delivery of an event to a duplicate of it."),
 		waits:        m.seconds("oncegate.wait.duration", wait, "Time a duplicate waited for a running attempt, by result."),
-		claims:       m.seconds("oncegate.claim.duration", store, "Time to begin or read a claim."),
+		claims:       m.seconds("oncegate.claim.duration", store, "Time taken to claim an event or to find its existing claim."),
 		upstream:     m.seconds("oncegate.upstream.duration", app, "Time from sending an attempt to the end of the app's response."),
 		settles:      m.seconds("oncegate.settle.duration", store, "Time to settle an attempt."),
 
@@ -109,7 +109,7 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 		secondRuns:       m.counter("oncegate.possible_second_runs", "{attempt}", "Attempts started after an earlier attempt had an unknown outcome."),
 		late:             m.counter("oncegate.late_responses", "{response}", "2xx responses saved after the attempt had lost its claim."),
 		pending:          m.counter("oncegate.pending_writes", "{write}", "Writes queued for later because the store did not accept them in time."),
-		flushed:          m.counter("oncegate.flushed_writes", "{write}", "Queued writes that were completed or became unnecessary."),
+		flushed:          m.counter("oncegate.flushed_writes", "{write}", "Store writes that were queued for later and have since been saved or become unnecessary."),
 		cacheHits:        m.counter("oncegate.cache_hits", "{delivery}", "Stored responses replayed from memory without querying the store."),
 		swept:            m.counter("oncegate.swept_claims", "{claim}", "Claims with expired leases that the background sweep marked as unknown."),
 		purged:           m.counter("oncegate.purged", "{record}", "Records removed at the end of their retention."),
@@ -132,7 +132,7 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 	}
 	var err error
 	i.roundTripRecords, err = meter.Int64Histogram("oncegate.store.round_trip.records", metric.WithUnit("{record}"),
-		metric.WithDescription("Changes or keys in one round trip to the store."),
+		metric.WithDescription("Number of records written or read in one round trip to the store."),
 		metric.WithExplicitBucketBoundaries(batch...))
 	return i, errors.Join(append(m.errs, err)...)
 }

@@ -24,7 +24,7 @@ type Queue struct {
 // ObserveQueues once.
 func (t *Telemetry) ObserveQueues(status func() []Queue) error {
 	messages, description := metric.WithUnit("{message}"), metric.WithDescription
-	state, err1 := t.meter.Int64ObservableGauge("oncegate.queue.state", description("1 for the state that a queue's consumer is in."))
+	state, err1 := t.meter.Int64ObservableGauge("oncegate.queue.state", description("State of a queue's consumer. The series for the current state is 1."))
 	lag, err2 := t.meter.Int64ObservableGauge("oncegate.queue.lag", messages, description("Messages waiting at the broker, or -1 if unknown. All replicas report the same value."))
 	inFlight, err3 := t.meter.Int64ObservableGauge("oncegate.queue.in_flight", messages, description("Messages that are received and not finished."))
 	oldest, err4 := t.meter.Float64ObservableGauge("oncegate.queue.oldest", metric.WithUnit("s"), description("How long ago the oldest message in flight was received."))

@@ -18,7 +18,7 @@ func (c *compiler) alternatives(field string, s *Spec) scheme {
 	for i := range s.Any {
 		at := fmt.Sprintf("%s.any[%d]", field, i)
 		if s.Any[i].None {
-			c.errorf(at, "none cannot be used as an alternative")
+			c.errorf(at, "none cannot be used as an alternative, because it would accept every request")
 			continue
 		}
 		// The route's secrets are shared by all alternatives, so each may skip those that it

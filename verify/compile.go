@@ -195,7 +195,7 @@ func (c *signedScheme) validate(plain bool, s *Spec) error {
 	case c.fields != nil && !c.text.uses["fields"]:
 		return errors.New("fields: requires {fields} in signed")
 	case (s.Port != "" || s.Decode != "") && c.url == nil:
-		return errors.New("port and decode require {url} in signed")
+		return errors.New("port and decode require {url} in signed, because they apply to the signed URL")
 	case c.each != "" && c.location.kind != "json":
 		return errors.New("each: requires json to locate each item's signature")
 	}

@@ -208,7 +208,7 @@ func (f *fetcher) get(ctx context.Context, q fetchRequest, refresh bool, from ne
 }
 
 // errTooOften means that the rate limit for fetching unknown keys was exceeded.
-var errTooOften error = safeError("too many requests for unknown keys")
+var errTooOften error = safeError("too many requests for unknown keys; not fetching more public keys for now")
 
 // cached returns the cache entry for q and reports whether it can be used without fetching
 // again.

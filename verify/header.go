@@ -75,7 +75,7 @@ func listedHeaders(r *request, list string) (string, error) {
 	}
 	names := strings.Split(text, ",")
 	if len(names) > 64 || !slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, list) }) {
-		return "", &Error{Kind: Malformed, Location: "header " + list, Detail: "must list itself and at most 64 headers"}
+		return "", &Error{Kind: Malformed, Location: "header " + list, Detail: "must list itself among the signed headers, and at most 64 headers in total"}
 	}
 	var b strings.Builder
 	for i, name := range names {

@@ -116,7 +116,7 @@ func (a *publicKeyScheme) matches(key crypto.PublicKey, digest, sig []byte) bool
 
 func (a *publicKeyScheme) checkSecret(secret string) error {
 	if a.secrets == nil {
-		return errors.New("keys are fetched, and no secret is needed")
+		return errors.New("public keys are fetched from the provider, and no secret is needed")
 	}
 	_, err := a.secrets.decode(secret)
 	return err

@@ -77,7 +77,7 @@ func (f *Fields) read(r *request) ([]field, error) {
 	}
 	object, ok := doc.find(f.JSON)
 	if !ok || object.Kind() != '{' {
-		return nil, &Error{Kind: Missing, Location: "json " + f.JSON, Detail: "expected an object of signed members"}
+		return nil, &Error{Kind: Missing, Location: "json " + f.JSON, Detail: "expected a JSON object whose members are signed"}
 	}
 	if err := r.reserve("json "+f.JSON, signedCost*len(object)); err != nil {
 		return nil, err

@@ -130,7 +130,7 @@ func (s *Server) writeEndpoints(in *input) []endpoint {
 			outcomes, err := service.Decide(ctx, d)
 			return Outcomes{outcomes}, err
 		}),
-		post(eventPath+"/assignee", "Assign an event to the caller for one hour.", func(ctx context.Context, m Assignment) (Assignment, error) {
+		post(eventPath+"/assignee", "Assign an event to you for one hour, so that other operators see that you are handling it.", func(ctx context.Context, m Assignment) (Assignment, error) {
 			if len(m.Who) > 64 {
 				return m, invalid("who", "must fit in 64 bytes")
 			}

@@ -11,7 +11,7 @@ func (s *Server) objectLockEndpoints(in *input) []endpoint {
 	list := get("/v1/locks", "List the object locks that are held.", func(ctx context.Context) (admin.ObjectLocks, error) {
 		return s.o.Service.ObjectLocks(ctx, in.Key)
 	}, parameter{"key", &in.Key, "Only objects with this key."})
-	free := post("/v1/locks/release", "Release an object lock if it still has the given version.", func(ctx context.Context, d admin.ObjectLockDecision) (admin.ObjectLockOutcome, error) {
+	free := post("/v1/locks/release", "Release an object lock, unless it has changed since the given version was listed.", func(ctx context.Context, d admin.ObjectLockDecision) (admin.ObjectLockOutcome, error) {
 		d.Who = in.token.Who(d.Who)
 		return s.o.Service.ReleaseObjectLock(ctx, d)
 	})

@@ -60,7 +60,7 @@ func (in *input) listParameters() []parameter {
 		{"needs_attention", &in.NeedsAttention, "Only held and dead events, which wait for an operator."},
 		{"unfinished", &in.Unfinished, "Only events that are not done and whose sender has stopped retrying."},
 		{"cause", &in.Cause, "Only events with this cause. See Event.cause."},
-		{"may_have_effect", &in.MayHaveEffect, "Use yes or no to filter by Event.may_have_effect. Use responded for unknown " +
+		{"may_have_effect", &in.MayHaveEffect, "Use 'yes' or 'no' to filter by whether an attempt may have taken effect. Use responded for unknown " +
 			"outcomes where the app responded to every attempt."},
 		{"key", &in.Key, "Only this event key."},
 		{"key_contains", &in.KeyContains, "Only keys that contain this text."},
@@ -74,7 +74,7 @@ func (in *input) listParameters() []parameter {
 		{"to", timestamp{&in.NotSeenFor}, "Like not_seen_for, but as a timestamp."},
 		{"changed_since", timestamp{&in.ChangedWithin}, "Like changed_within, but as a timestamp. When polling, overlap the periods by the " +
 			"duration of a request and remove duplicates by version."},
-		{"quick", &in.Quick, "Use indexes only. This covers running, failed, unknown, held and dead events, the " +
+		{"quick", &in.Quick, "Search faster by reading only indexed data. This covers running, failed, unknown, held and dead events, the " +
 			"last 300 log entries, and events whose key or tag equals text."},
 		{"by_time", &in.ByTime, "Scan the delivery log backwards, up to 20,000 entries per page. An empty page may still have a next page."},
 		{"sort", &in.Sort, "One of deadline (when the sender stops retrying), newest or oldest. " +

@@ -19,7 +19,7 @@ func ActionLabels(inInbox bool) []ActionLabel {
 	if inInbox {
 		return []ActionLabel{
 			{admin.ActionMarkDone, "It took effect: mark as done", "The event leaves the inbox and is not sent to the app again."},
-			{admin.ActionRetry, "It did not: retry", "The event becomes due now. A pause or an earlier event for the same object still delays it."},
+			{admin.ActionRetry, "It did not: retry", "The inbox sends the event as soon as possible. A pause or an earlier event for the same object still delays it."},
 			{admin.ActionDiscard, "It is not needed: discard", "The only copy of the event is deleted and is not sent to the app."},
 			abandon,
 		}

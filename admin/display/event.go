@@ -18,7 +18,7 @@ func Verdict(c *admin.Event) string {
 	case admin.StatusAbsent:
 		return "no claim: the event was only observed, or its claim has expired"
 	case admin.StatusAlias:
-		return "a secondary key of the event with digest " + c.AliasOf
+		return "a secondary key that refers to the event whose key hash is " + c.AliasOf
 	case admin.StatusRunning:
 		return fmt.Sprintf("attempt %d is running", c.Attempt)
 	case admin.StatusDiscarded:

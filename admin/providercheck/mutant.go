@@ -63,7 +63,7 @@ func (t *Trial) ofField(d *delivery.Delivery, f fields.Field, signed coverage) (
 	if name := f.Selector.Header; strings.Contains(name, "-") {
 		twin := fields.Clone(d)
 		twin.Header.Set(strings.ReplaceAll(name, "-", "_"), fields.Other(f.Value))
-		all = append(all, Mutant{twin, fields.Name(f.Selector), "duplicated under a name that PHP treats as the same", signed.breaks(f, fields.DoubledLast), false})
+		all = append(all, Mutant{twin, fields.Name(f.Selector), "duplicated under another name that PHP treats as the same field", signed.breaks(f, fields.DoubledLast), false})
 	}
 	return all
 }

@@ -157,7 +157,7 @@ func (c *checker) compareKeys(keys map[string]string) {
 		return
 	}
 	if key == keys["probe"] {
-		c.add(Error, "key", "is the same for sample and probe, so distinct events would be dropped as duplicates")
+		c.add(Error, "key", "is the same for sample and probe, which are different events, so distinct events would be dropped as duplicates")
 	}
 	if c.preset.StableRetries == "no" {
 		c.add(Warning, "stable_retries", "a retry has a different key, so it runs again")

@@ -15,7 +15,7 @@ import (
 
 func (c *checker) vectors(ctx context.Context) {
 	if len(c.preset.Vectors) == 0 && c.Route.Verifier != nil {
-		c.add(Warning, "vectors", "none given, so only oncegate's own signatures were tested; add a delivery that the provider signed")
+		c.add(Warning, "vectors", "none given, so only signatures made by oncegate itself were tested; add a delivery that the provider signed")
 	}
 	for i, v := range c.preset.Vectors {
 		field := fmt.Sprintf("vectors[%d]", i)

@@ -65,7 +65,7 @@ type Session struct {
 var ErrEnded = errors.New("the session has ended")
 
 // ErrTooMany means that a token has reached its limit of recorded logouts.
-var ErrTooMany = errors.New("too many sessions of this token have logged out; change the token to end all of its sessions")
+var ErrTooMany = errors.New("too many dashboard sessions of this token have logged out to record another; change the token to end all of its sessions")
 
 const (
 	// TicketTime is how long a ticket may be redeemed.

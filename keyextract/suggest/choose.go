@@ -93,7 +93,7 @@ func is(r role) func(*Field) bool { return func(f *Field) bool { return f.role =
 // warnings lists the risks of a key that the captures cannot rule out.
 func warnings(key []*Field, events, observations int, guessed bool) (all []string) {
 	if events < 2 {
-		all = append(all, "all captures belong to one event; capture other events to check that their keys differ")
+		all = append(all, "all captured requests belong to one event; capture other events to check that their keys differ")
 	}
 	if events == observations {
 		all = append(all, "the captured requests include no retry; to check that the key stays the same, respond to a delivery with 500 and capture the retry")

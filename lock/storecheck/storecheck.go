@@ -354,7 +354,7 @@ func (s *Store) note(err error) {
 	switch {
 	case errors.Is(err, lock.ErrUnusable) && s.rejecting.Load() == nil:
 		if s.loggedUnusable.CompareAndSwap(false, true) {
-			s.o.Log.Error("a call found the store unusable; checking it", "error", err)
+			s.o.Log.Error("a store operation failed because the store is unusable; checking its settings", "error", err)
 		}
 		s.notify()
 	case back:

@@ -157,7 +157,7 @@ func (s *Server) disconnected(p *peer) {
 			if s.stopping.Err() == nil {
 				s.settleUnknown(h, lock.ReasonBroken, outcome.ErrorBroken, "the client disconnected without settling the claim")
 			} else if err := h.attempt.HandOver(); err != nil {
-				s.o.Log.Warn("could not extend a running claim before shutdown; it may become unknown until its client settles it",
+				s.o.Log.Warn("could not extend a running claim's lease before shutdown; it may become unknown until its client settles it",
 					"scope", h.ticket.Key.Scope, "key", outcome.Cut(h.ticket.Text), "error", err)
 			}
 		})

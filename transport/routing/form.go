@@ -13,8 +13,8 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// ErrForm means that a form field may select the handler of a protected route.
-var ErrForm = errors.New("a form field may select the handler of a protected route")
+// ErrForm means that a form field could make the app run a protected webhook handler without verification.
+var ErrForm = errors.New("a form field could make the app run a protected webhook handler without verification")
 
 // Guard wraps the body of a request that matches no route, to prevent a bypass through form
 // fields. WordPress, PrestaShop and Craft can select a handler by a form field as well as by

@@ -40,7 +40,7 @@ func (f *decideFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.as, "as", "", "the `name` to record in the audit log (default: your user name)")
 	flags.BoolVar(&f.yes, "yes", false, "apply the change without a preview or confirmation")
 	flags.BoolVar(&f.all, "all", false, "continue past the first 1,000 matching events")
-	flags.BoolVar(&f.allowMixed, "allow-mixed", false, "allow matching events to differ in status, cause or possible effect")
+	flags.BoolVar(&f.allowMixed, "allow-mixed", false, "proceed even if the selected events differ in status, cause or whether they may have taken effect")
 }
 
 // request returns the decision that the flags describe, without its events.

@@ -55,7 +55,7 @@ Run it as root or as the user that runs oncegate.`,
 	cmd.Flags().StringVar(&flags.laravel, "laravel", "", "check the queue settings of the Laravel app in this `folder`; boots the app as its owner")
 	cmd.Flags().StringVar(&flags.artisan, "artisan", "/usr/share/oncegate/artisan", "with --laravel: the `path` of oncegate's artisan wrapper")
 	cmd.Flags().StringVar(&flags.public, "public", "", "the site's public `URL`, without a path")
-	cmd.Flags().BoolVarP(&flags.verbose, "verbose", "v", false, "with --public: also list the URL variants that pass")
+	cmd.Flags().BoolVarP(&flags.verbose, "verbose", "v", false, "with --public: list every URL that was tested, not only those with problems")
 	cmd.Flags().BoolVar(&flags.asJSON, "json", false, "print JSON")
 	return cmd
 }

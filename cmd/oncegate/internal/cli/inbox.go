@@ -169,7 +169,7 @@ send that test now. If it succeeds, deliveries resume.`,
 		Example: `  oncegate inbox probe stripe`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := p.control(cmd.Context(), &flags, admin.ControlProbe, args[0], "open circuit breakers will now send one event")
+			_, err := p.control(cmd.Context(), &flags, admin.ControlProbe, args[0], "each replica with an open circuit breaker will now send one event")
 			return err
 		},
 	}

@@ -88,7 +88,7 @@ func storedSizeNote(a *deliverylog.Response) string {
 	case a.Stored == a.Size:
 		return ""
 	case a.Stored == 0:
-		return " (not stored; see the route's record setting)"
+		return " (not stored; see the route's store_requests setting)"
 	}
 	return fmt.Sprintf(" (the first %d are stored)", a.Stored)
 }

@@ -109,12 +109,12 @@ func (s *service) switched(ctx context.Context, route, who string, to admin.Swit
 		s.log.Warn("could not write to the audit log", "error", auditErr)
 	}
 	if err := s.fleet.Follow(ctx); err != nil {
-		s.log.Warn("route switch will apply when the store recovers", "error", err)
+		s.log.Warn("the route will be turned on or off when the store recovers", "error", err)
 	}
 }
 
 func (s *service) controlled(scope string, c admin.Control, auditErr error) {
-	s.log.Warn("operator controlled an inbox or queue", "scope", scope, "action", c.Action, "who", c.Who, "reason", c.Reason)
+	s.log.Warn("operator changed the state of an inbox or queue", "scope", scope, "action", c.Action, "who", c.Who, "reason", c.Reason)
 	if auditErr != nil {
 		s.log.Warn("could not write to the audit log", "error", auditErr)
 	}

@@ -56,7 +56,7 @@ func (p *Plan) keepConfig(given Options) (err error) {
 		return err
 	}
 	if up := p.Config.Upstream; p.Config.PublicURL == nil || up.Scheme != "http" || up.Address != p.Inner {
-		return fmt.Errorf("%s has no public_url, or not the upstream that init configured; move the file away and run init again", file)
+		return fmt.Errorf("%s has no public_url, or its upstream differs from the one that init configured; move the file away and run init again", file)
 	}
 	p.note(doctor.OK, "config", file, "was edited and is left unchanged; the nginx configuration is derived from it", "")
 	return nil
@@ -228,7 +228,7 @@ func routeText(name string, h phpapp.Webhook, preset *provider.Preset, secrets [
 		text += "    params: {" + strings.Join(params, ", ") + "}\n"
 	}
 	if preset.Payments {
-		text += setting("    on_unknown: hold", "you decide after a 500 or a lost response: oncegate events list --needs-attention")
+		text += setting("    on_unknown: hold", "after a 500 or a lost response, wait for your decision: oncegate events list --needs-attention")
 	}
 	if h.Provider == "stripe" {
 		text += setting("    tags: {order: {json: /data/object/metadata/order_id}}", "oncegate events list --tag order=4471")
