@@ -61,16 +61,19 @@ func TestReloadWithChangedKeyRuleNeedsConfirmation(t *testing.T) {
 	app := newSlowApp(t)
 	close(app.release)
 	s := serveProcess(t, app.URL, "")
-	<-s.deliverAsync(t, "")
+	// The samples depend on the key rule, so the sender keeps the original configuration.
+	sender := &fixture{file: s.file + ".original", url: s.url}
+	writeFile(t, sender.file, s.configText(app.URL, ""))
+	<-sender.deliverAsync(t, "evt_1")
 	writeFile(t, s.file, s.configText(app.URL, "on_mismatch: run"))
 	s.waitForLog(t, "key rule has changed")
-	if got := <-s.deliverAsync(t, ""); got.Result != "replay" {
+	if got := <-sender.deliverAsync(t, "evt_1"); got.Result != "replay" {
 		t.Errorf("duplicate before the confirmation = %+v, want replay", got)
 	}
 	s.acceptKey(t, s.stdout.String())
 	s.signal(t, syscall.SIGHUP)
 	s.waitForLog(t, "configuration reloaded")
-	if got := <-s.deliverAsync(t, ""); got.Result != "fresh" {
+	if got := <-sender.deliverAsync(t, "evt_1"); got.Result != "fresh" {
 		t.Errorf("duplicate under the new rule = %+v, want fresh", got)
 	}
 }
