@@ -14,9 +14,21 @@ import (
 // files checks the permissions of the configuration files and the state directory.
 func (r *Report) files(o Options) {
 	for _, name := range o.Config.Files() {
+		if isProjected(o, name) {
+			r.add("files", name, OK, "is mounted read-only by Kubernetes", "")
+			continue
+		}
 		r.file(name, o.Config.HasInlineSecrets())
 	}
 	r.stateDir(o)
+}
+
+// isProjected reports whether a file is on a Secret, ConfigMap or similar volume. Its mode
+// cannot be changed, and only the containers that mount it can read it. The kubelet keeps
+// such files in a directory whose name is ".." and a timestamp.
+func isProjected(o Options, name string) bool {
+	real, err := filepath.EvalSymlinks(name)
+	return err == nil && strings.Contains(real, "/..2") && o.inPod()
 }
 
 // file checks the permissions of a configuration or secret file. literal is true if the

@@ -1,9 +1,11 @@
 package doctor
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -76,6 +78,26 @@ func TestStateDirOfAPod(t *testing.T) {
 		})
 		if r[0].Verdict != volume.want {
 			t.Errorf("%s: %+v", name, r)
+		}
+	}
+}
+
+func TestMountedSecretNeedsNoChmod(t *testing.T) {
+	c := load(t, "", "")
+	name := c.Files()[0]
+	data := filepath.Join(t.TempDir(), "..2026_01_02_03_04_05.678", "file")
+	err := errors.Join(os.Mkdir(filepath.Dir(data), 0o755), os.Rename(name, data), os.Chmod(data, 0o666), os.Symlink(data, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for inPod, want := range map[bool]Verdict{true: OK, false: Error} {
+		var r Report
+		r.files(Options{
+			Config: c, writable: func(string) error { return nil }, inPod: func() bool { return inPod },
+			mounts: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(podMounts)), nil },
+		})
+		if r[0].Verdict != want {
+			t.Errorf("in a pod = %v: %+v", inPod, r[0])
 		}
 	}
 }

@@ -95,7 +95,13 @@ func serveIntoPipe(t *testing.T, app string) (*fixture, *os.File) {
 // start runs oncegate with s.file and waits until it is ready.
 func (s *fixture) start(t *testing.T) {
 	t.Helper()
-	s.cmd = exec.Command(cmp.Or(s.program, binary(t)), "serve", "--config", s.file)
+	s.startUntil(t, "/readyz")
+}
+
+// startUntil runs oncegate with extra flags and waits until the probe succeeds.
+func (s *fixture) startUntil(t *testing.T, probe string, flags ...string) {
+	t.Helper()
+	s.cmd = exec.Command(cmp.Or(s.program, binary(t)), append([]string{"serve", "--config", s.file}, flags...)...)
 	s.cmd.Env = s.env
 	s.cmd.Stdout, s.cmd.Stderr = &s.stdout, &s.errs
 	if s.log != nil {
@@ -111,7 +117,7 @@ func (s *fixture) start(t *testing.T) {
 			t.Logf("stderr:\n%s\nlog:\n%s", s.errs.String(), s.stdout.String())
 		}
 	})
-	if err := awaitReady(s.health); err != nil {
+	if err := awaitProbe(s.health, probe); err != nil {
 		t.Fatal(err)
 	}
 }

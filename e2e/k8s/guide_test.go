@@ -103,14 +103,15 @@ func (c cluster) rollOut(t *testing.T) (forwarded func() int) {
 	return forwarded
 }
 
-// blocks returns the guide's shell code blocks.
+// blocks returns the shell code blocks that add and remove the sidecar.
 func blocks(t *testing.T) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile(root + "/docs/guides/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(string(page), -1) {
+	steps, _, _ := strings.Cut(string(page), "\n## Adjust for")
+	for _, m := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(steps, -1) {
 		blocks = append(blocks, m[1])
 	}
 	if len(blocks) != 8 {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 const examples = root + "/deploy/k8s/examples/"
@@ -156,8 +157,10 @@ func checkRunningSidecar(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpe
 	for _, probe := range []*corev1.Probe{c.LivenessProbe, c.ReadinessProbe} {
 		// oncegate is not ready until it has reached its store once.
 		ready := probe == c.LivenessProbe || !slices.Contains(results, "unavailable") && results != nil
-		if err := p.probe(probe); (err == nil) != ready {
-			t.Errorf("probe error = %v, want success = %v", err, ready)
+		if ready {
+			testenv.Eventually(t, "the probe succeeds", func() bool { return p.probe(probe) == nil })
+		} else if p.probe(probe) == nil {
+			t.Error("the pod is ready without a store")
 		}
 	}
 	ports := p.listening(t)
@@ -184,6 +187,11 @@ func checkRunningSidecar(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpe
 	wantResults(t, p, forwarded, results)
 	if out, err := run.exec("check", "--config", "/etc/oncegate/oncegate.yaml"); err != nil || !strings.Contains(out, ", 0 warnings") {
 		t.Errorf("oncegate check failed or warned: %s (%v)", out, err)
+	}
+	if c.Lifecycle != nil {
+		if out, err := run.exec(c.Lifecycle.PreStop.Exec.Command[1:]...); err != nil {
+			t.Errorf("the preStop hook failed: %s (%v)", out, err)
+		}
 	}
 	run.Stop(t)
 	if err := p.probe(c.LivenessProbe); err == nil {
@@ -248,8 +256,8 @@ func TestKindsOfSidecar(t *testing.T) {
 		if always := c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways; always != native {
 			t.Errorf("%s: restartPolicy %v", example, c.RestartPolicy)
 		}
-		if c.Lifecycle != nil {
-			t.Errorf("%s: the sidecar has a lifecycle hook, which would upset the shutdown order", example)
+		if hooked := c.Lifecycle != nil; hooked != native {
+			t.Errorf("%s: preStop hook = %v, want %v", example, hooked, native)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -118,13 +119,18 @@ func (p *pod) client() *http.Client {
 	return &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 }
 
+// appCheckPath is requested by the sidecar to find out whether the app has started.
+const appCheckPath = "/oncegate-ready"
+
 // app starts a server in the pod and returns a function that counts its requests.
 func (p *pod) app(t *testing.T, address string) (count func() int) {
 	t.Helper()
 	l := p.listen(t, address)
 	requests := make(chan struct{}, 100)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		requests <- struct{}{}
+		if r.URL.Path != appCheckPath {
+			requests <- struct{}{}
+		}
 		_, _ = io.WriteString(w, "done")
 	})}
 	served := make(chan error, 1)
@@ -184,17 +190,21 @@ func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map
 	}
 	run.args = append(run.args, "--", "/usr/bin/oncegate")
 	run.env = append(imageEnv(t), "PATH="+os.Getenv("PATH"))
+	args := slices.Clone(c.Args)
 	for _, v := range c.Env {
 		value := v.Value
-		if v.ValueFrom != nil {
+		if v.ValueFrom != nil && v.ValueFrom.SecretKeyRef != nil {
 			if value, ok = secret[v.ValueFrom.SecretKeyRef.Key]; !ok || v.ValueFrom.SecretKeyRef.Name != "oncegate" {
 				t.Fatalf("variable %s refers to a missing secret: %+v", v.Name, v.ValueFrom.SecretKeyRef)
 			}
 		}
 		run.env = append(run.env, v.Name+"="+value)
+		for i := range args {
+			args[i] = strings.ReplaceAll(args[i], "$("+v.Name+")", value)
+		}
 	}
 	run.Process = testenv.Run(t, testenv.Command{
-		Name: "oncegate", Path: lookPath(t, "nsenter"), Args: append(slices.Clone(run.args), "serve", "--config", "/etc/oncegate/oncegate.yaml"), Env: run.env,
+		Name: "oncegate", Path: lookPath(t, "nsenter"), Args: slices.Concat(run.args, args), Env: run.env,
 		Ready: func() error { return p.probe(c.StartupProbe) },
 	})
 	return run

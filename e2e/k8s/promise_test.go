@@ -1,8 +1,10 @@
 package k8s
 
 import (
+	"bufio"
 	"bytes"
 	"database/sql"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -99,7 +101,7 @@ func newPromiseFixture(t *testing.T) *promiseFixture {
 	}
 	t.Cleanup(func() { store.Close() })
 	r := &promiseFixture{shop: harness.NewShop(t, harness.ShopOptions{}), store: store, sender: harness.NewSenderOver(p.client())}
-	r.watchApp(t, p.listen(t, "127.0.0.1:8080"))
+	r.watchApp(t, appCheckListener{p.listen(t, "127.0.0.1:8080")})
 
 	m := configured(t, "laravel/postgres", promiseConfig)
 	secret := map[string]string{"stripe": harness.Secret, "store": login + "127.0.0.1:5432/oncegate"}
@@ -140,6 +142,33 @@ func (r *promiseFixture) watchApp(t *testing.T, l net.Listener) {
 		serving.Wait()
 	})
 }
+
+// An appCheckListener responds to the sidecar's startup check, and passes on every other
+// connection.
+type appCheckListener struct{ net.Listener }
+
+func (l appCheckListener) Accept() (net.Conn, error) {
+	const check = "GET " + appCheckPath + " "
+	for {
+		conn, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		in := bufio.NewReader(conn)
+		if start, _ := in.Peek(len(check)); string(start) != check {
+			return peekedConn{conn, in}, nil
+		}
+		_, _ = io.WriteString(conn, "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n") // the sidecar retries
+		conn.Close()
+	}
+}
+
+type peekedConn struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+func (c peekedConn) Read(b []byte) (int, error) { return c.in.Read(b) }
 
 func (r *promiseFixture) send(t *testing.T, d harness.Delivery) harness.Response {
 	return r.sender.Send(t.Context(), "http://127.0.0.1:9179"+harness.WebhookPath, d)

@@ -97,6 +97,9 @@ func (d *dispatcher) step() (time.Duration, error) {
 func (d *dispatcher) take() (*job, time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.in.suspended.Load() {
+		return nil, pollEvery
+	}
 	s := d.settings()
 	if s == nil || d.paused.Load() || d.in.ctx.Err() != nil || len(d.working) >= s.Concurrency || d.breaker.probing {
 		return nil, pollEvery

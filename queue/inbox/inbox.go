@@ -18,6 +18,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"oncegate/config"
@@ -60,6 +61,8 @@ type Inbox struct {
 	started chan struct{}
 	recount chan struct{} // requests a new count; capacity 1
 	wg      sync.WaitGroup
+
+	suspended atomic.Bool
 
 	mu sync.Mutex // guards the fields below; acquire after dispatcher.mu
 	// dispatchers are kept when a reload removes their scope, because their workers may
@@ -109,6 +112,10 @@ func (in *Inbox) Start() {
 	close(in.started)
 	in.wg.Go(in.keepCounting)
 }
+
+// SetSuspended sets whether this process leaves all attempts to other replicas. A suspended
+// Inbox still counts its backlog and follows operators' controls.
+func (in *Inbox) SetSuspended(suspended bool) { in.suspended.Store(suspended) }
 
 // Stop prevents new attempts. Closing the Gate waits for running attempts or aborts them.
 func (in *Inbox) Stop() {

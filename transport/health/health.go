@@ -46,7 +46,8 @@ type Options struct {
 	Metrics http.Handler
 	// Store returns the last known state of the store. It must not block.
 	Store func() StoreState
-	// Reached reports whether the store has ever been usable. It must not block.
+	// Reached reports whether the store has ever been usable and, for a sidecar, whether the
+	// app has ever responded. It must not block.
 	Reached func() bool
 	Version string
 	Log     *slog.Logger

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"oncegate/transport/connlimit"
@@ -40,6 +41,7 @@ type conn struct {
 	socket *connlimit.Conn
 	blank  *http.Request // template for the connection's requests
 	cancel context.CancelFunc
+	used   atomic.Bool // a request has been served
 
 	*buffers
 	unread   []byte // data that has been received but not yet parsed
@@ -126,7 +128,8 @@ func (c *conn) exchange(req *http.Request) (keep bool) {
 	}
 	clear(w.header)
 	c.server.listener.ConnState(c.socket, http.StateIdle)
-	return c.advance(ending, idle)
+	c.used.Store(true)
+	return c.advance(ending, idle) && !c.server.closeIdle.Load()
 }
 
 // handle calls the handler and returns false if it panics. The panic value is not logged,

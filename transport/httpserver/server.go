@@ -56,9 +56,10 @@ type Server struct {
 
 	implementation Implementation
 
-	draining atomic.Bool
-	sweeping atomic.Bool // a sweep is scheduled
-	serving  sync.WaitGroup
+	draining  atomic.Bool
+	closeIdle atomic.Bool // CloseIdle has been called
+	sweeping  atomic.Bool // a sweep is scheduled
+	serving   sync.WaitGroup
 
 	mu     sync.Mutex // guards the fields below; lock before any conn.mu
 	conns  map[*conn]struct{}
@@ -142,6 +143,18 @@ func (s *Server) EvictStalled() bool { return s.listener.EvictStalled() }
 // connections for Shutdown to close, and so few chances to lose a request that is already on
 // its way.
 func (s *Server) Drain() { s.draining.Store(true) }
+
+// CloseIdle closes the connections that are between requests, now and whenever one becomes
+// idle. New connections are still accepted, and can carry one request. Call Drain first.
+func (s *Server) CloseIdle() {
+	s.closeIdle.Store(true)
+	s.fallback.SetKeepAlivesEnabled(false)
+	s.each(func(c *conn) {
+		if c.used.Load() {
+			c.closeIfIdle()
+		}
+	})
+}
 
 const pollInterval = 10 * time.Millisecond
 

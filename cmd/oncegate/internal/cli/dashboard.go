@@ -22,8 +22,11 @@ contain the admin token.
 
 To reach a remote oncegate, first forward its admin port with one of these:
   ssh -N -L 9181:127.0.0.1:9181 SERVER
-  kubectl port-forward POD 9181`,
+  kubectl port-forward POD 9181
+
+Then run this command on that server or in that pod, and open the link locally.`,
 		Example: `  oncegate dashboard
+  kubectl exec POD -c oncegate -- oncegate dashboard
   oncegate dashboard --admin http://127.0.0.1:9181 --token-file admin.token`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

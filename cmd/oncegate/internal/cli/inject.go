@@ -2,14 +2,18 @@ package cli
 
 import (
 	"errors"
+	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 
 	"oncegate/cmd/oncegate/internal/inject"
+	"oncegate/config"
 )
 
 func (p *program) injectCommand() *cobra.Command {
 	var o inject.Options
+	var file string
 	cmd := &cobra.Command{
 		Use:   "inject",
 		Short: "Add the oncegate sidecar to Kubernetes manifests",
@@ -18,13 +22,21 @@ output. This also works as a Helm post-renderer. See docs/guides/helm.md.
 
 A workload gets the sidecar if you name it with --workload or label it
 oncegate: sidecar. A Service port is redirected to the sidecar only if it targets
-the app's port and all of its pods have the sidecar.`,
-		Example: `  oncegate inject --image registry.example/oncegate --app-port 8000 --workload shop < shop.yaml`,
+the app's port and all of its pods have the sidecar.
+
+The configuration is copied into the pod template. Changing it starts a rollout,
+during which the old pods keep the old configuration.`,
+		Example: `  oncegate inject --config oncegate.yaml --image registry.example/oncegate --app-port 8000 --workload shop < shop.yaml`,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if o.Image == "" || o.AppPort <= 0 && !o.PodsOnly {
 				return &usageError{errors.New("--image and --app-port are required")}
 			}
+			text, err := os.ReadFile(file)
+			if err != nil {
+				return fmt.Errorf("%w; name the sidecar's configuration with --config", err)
+			}
+			o.Config = string(text)
 			out := p.stdout
 			if plain, ok := out.(*plainWriter); ok && !isTerminal(out) {
 				out = plain.w // escaping would corrupt ConfigMap data
@@ -33,6 +45,7 @@ the app's port and all of its pods have the sidecar.`,
 		},
 	}
 	flags := cmd.Flags()
+	flags.StringVarP(&file, "config", "c", config.DefaultPath, "the sidecar's configuration `file`")
 	flags.StringVar(&o.Image, "image", "", "oncegate's `image` in your registry")
 	flags.StringArrayVar(&o.Workloads, "workload", nil, "the `name` of a Deployment, StatefulSet, Rollout or Job (repeatable)")
 	flags.IntVar(&o.AppPort, "app-port", 0, "the `port` on which the app listens in the pod, as in the upstream setting")

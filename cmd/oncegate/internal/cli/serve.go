@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -47,6 +48,17 @@ slow, lines are dropped so that requests are not delayed.`,
 
 func addRoleFlags(cmd *cobra.Command, r *server.Role) {
 	cmd.Flags().BoolVar(&r.DropRoutes, "drop-routes", false, "if the inbox has events for removed routes, mark them as dead instead of failing to start")
+	cmd.Flags().Func("sidecar", "run as a Kubernetes sidecar in this `kind` of pod: web, or worker if it has no web server", func(kind string) error {
+		switch kind {
+		case "web", "": // the manifests pass an empty value for a pod without the annotation
+			r.Pod = server.WebPod
+		case "worker":
+			r.Pod = server.WorkerPod
+		default:
+			return errors.New("must be web or worker")
+		}
+		return nil
+	})
 }
 
 // serve runs the server until it is stopped.

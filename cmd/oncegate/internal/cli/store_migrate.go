@@ -19,11 +19,13 @@ func (p *program) migrateCommand() *cobra.Command {
 		Short: "Create or upgrade the store's tables",
 		Long: `Create or upgrade the tables that this version of oncegate needs. serve does this at
 startup, unless the configuration sets store.migrate: never. It is safe to run this
-command repeatedly, and while oncegate is running.`,
+command repeatedly, and while oncegate is running.
+
+Only the store's settings are read. If ONCEGATE_STORE is set, no file is needed.`,
 		Example: `  oncegate store migrate --config oncegate.yaml`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := p.loadForAdmin(&flags)
+			c, err := config.LoadStore(p.find(flags.options(p.env)))
 			if err != nil {
 				return err
 			}
@@ -42,7 +44,7 @@ command repeatedly, and while oncegate is running.`,
 }
 
 func migrate(ctx context.Context, c *config.Config) (err error) {
-	store, err := stores.New(c.Store, c.MaxStoredBytes())
+	store, err := stores.New(c.Store, 0)
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,8 @@ const sidecarPort = 9179
 // Options configures Run.
 type Options struct {
 	Image string
+	// Config is the text of oncegate.yaml.
+	Config string
 	// Workloads names the workloads that get the sidecar, in addition to those with the
 	// label "oncegate: sidecar".
 	Workloads []string
@@ -50,6 +52,9 @@ func Run(in io.Reader, out io.Writer, o Options) error {
 	for _, m := range all {
 		if m.isWorkload() && (m.isLabelled() || slices.Contains(o.Workloads, m.Metadata.Name)) {
 			if err := m.addSidecar(o.Image); err != nil {
+				return fmt.Errorf("%s: %w", m, err)
+			}
+			if err := m.setConfig(o.Config); err != nil {
 				return fmt.Errorf("%s: %w", m, err)
 			}
 			chosen = append(chosen, m)
@@ -98,6 +103,29 @@ func (m *manifest) addSidecar(image string) error {
 	}
 	field(m.node, "spec", "template", "metadata", "labels", "oncegate").SetString("sidecar")
 	return m.node.Decode(m)
+}
+
+const configVolume = `name: oncegate-config
+downwardAPI:
+  items:
+  - {path: oncegate.yaml, fieldRef: {fieldPath: "metadata.annotations['oncegate/config']"}}
+`
+
+// setConfig stores the configuration in an annotation of the pod template, and mounts it.
+// A ConfigMap would not be safe: Helm changes or deletes it while old pods still need it.
+func (m *manifest) setConfig(text string) error {
+	annotation := field(m.node, "spec", "template", "metadata", "annotations", "oncegate/config")
+	*annotation = yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: text}
+	var source yaml.Node
+	if err := yaml.Unmarshal([]byte(configVolume), &source); err != nil {
+		return err
+	}
+	for _, volume := range field(m.node, "spec", "template", "spec", "volumes").Content {
+		if name := lookup(volume, "name"); name != nil && name.Value == "oncegate-config" {
+			*volume = *source.Content[0]
+		}
+	}
+	return nil
 }
 
 func redirectServices(all, chosen []*manifest, appPort int) error {

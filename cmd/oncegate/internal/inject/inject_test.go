@@ -132,6 +132,33 @@ func TestSidecarCopiesMatch(t *testing.T) {
 	}
 }
 
+func TestMigrationJobCopiesMatch(t *testing.T) {
+	job, err := os.ReadFile("../../../../deploy/k8s/migrate/job.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	template, err := os.ReadFile("../../../../deploy/helm/oncegate/templates/_migrate.tpl")
+	if err != nil || !bytes.Contains(template, job) {
+		t.Errorf("the chart's _migrate.tpl differs from deploy/k8s/migrate/job.yaml (read error: %v)", err)
+	}
+}
+
+// Old pods keep their configuration only if they share no object with the new pods.
+func TestConfigIsPartOfThePodTemplate(t *testing.T) {
+	manifests, o := release, web()
+	for _, o.Config = range []string{"version: 1\n", "version: 1\nlog_level: debug\n"} {
+		var out strings.Builder
+		if err := Run(strings.NewReader(manifests), &out, o); err != nil {
+			t.Fatal(err)
+		}
+		manifests = out.String()
+		if !strings.Contains(manifests, fmt.Sprintf("oncegate/config: %q", o.Config)) ||
+			!strings.Contains(manifests, "annotations['oncegate/config']") || strings.Contains(manifests, "configMap") {
+			t.Errorf("want the configuration mounted from an annotation, got:\n%s", manifests)
+		}
+	}
+}
+
 func FuzzRun(f *testing.F) {
 	f.Add(release)
 	f.Add("kind: Job\nx: &a [*a]")

@@ -49,8 +49,7 @@ func (s *service) applyReload(c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	queues, err := s.queuesOf(c)
-	if err != nil {
+	if err := s.checkRole(c); err != nil {
 		return err
 	}
 	if err := s.claims.Reload(c); err != nil {
@@ -59,7 +58,7 @@ func (s *service) applyReload(c *config.Config) error {
 	if err := s.setConfig(c); err != nil {
 		return errors.Join(err, s.claims.Reload(s.current.Load()))
 	}
-	s.queues.Reload(queues)
+	s.reloadQueues()
 	s.level.Set(level)
 	s.background.Close()
 	s.startBackground(c)

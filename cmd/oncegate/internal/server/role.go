@@ -14,17 +14,15 @@ type Role struct {
 	NoSenders, NoQueues bool
 	// DropRoutes marks inbox events as dead if their route has been removed.
 	DropRoutes bool
+	Pod        PodKind
 }
 
-// queuesOf returns the queues that a process of this role consumes.
-func (r Role) queuesOf(c *config.Config) ([]*config.Queue, error) {
-	switch {
-	case r.NoQueues:
-		return nil, nil
-	case r.NoSenders && len(c.Queues) == 0:
-		return nil, errors.New("the configuration has no queues; see docs/guides/message-brokers.md to add one")
+// checkRole returns an error if c gives a process of this role nothing to do.
+func (r Role) checkRole(c *config.Config) error {
+	if r.NoSenders && len(c.Queues) == 0 {
+		return errors.New("the configuration has no queues; see docs/guides/message-brokers.md to add one")
 	}
-	return c.Queues, nil
+	return nil
 }
 
 // An idleListener never accepts a connection. It replaces the public listener in `oncegate

@@ -68,6 +68,12 @@ type service struct {
 	// ended.
 	background *lock.Background
 
+	// awaitingApp is true while a sidecar's inbox and consumers wait for the app to start.
+	awaitingApp     atomic.Bool
+	podReady        atomic.Bool
+	preStopListener net.Listener // nil outside a pod
+	reloadingQueues sync.Mutex
+
 	publicListener, healthListener, adminListener net.Listener
 	// listenerErr receives the error of a listener that fails.
 	listenerErr chan error
@@ -92,8 +98,7 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 			}
 		}
 	}()
-	queues, err := s.queuesOf(c)
-	if err != nil {
+	if err := s.checkRole(c); err != nil {
 		return err
 	}
 	s.current.Store(c)
@@ -112,6 +117,12 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 			}
 		}
 		undo = append(undo, (*at.listener).Close)
+	}
+	if s.Pod != NoPod {
+		if s.preStopListener, err = listenForPreStop(c.StateDir); err != nil {
+			return fmt.Errorf("--sidecar needs a writable state_dir: %w", err)
+		}
+		undo = append(undo, s.preStopListener.Close)
 	}
 
 	if err := s.openDeliveryLog(c); err != nil {
@@ -138,6 +149,8 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	undo = append(undo, func() error { return s.gate.Close(context.WithoutCancel(ctx)) })
 	s.inbox = inbox.New(inbox.Options{Gate: s.gate, Store: s.guard, Namespace: c.Namespace, Log: s.log})
 	undo = append(undo, func() error { s.inbox.Stop(); return nil })
+	s.awaitingApp.Store(s.Pod == WebPod)
+	s.inbox.SetSuspended(s.Pod == WebPod)
 	budget := s.budgetConnections(c)
 	if err := budget.apply(s.publicListener); err != nil {
 		return fmt.Errorf("listen: %w", err)
@@ -166,8 +179,12 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	s.followModes()
 	s.startBackground(c)
 	s.openAdmin(c)
-	s.queues.Reload(queues)
+	s.reloadQueues()
 	s.listenAndServe(budget.connections)
+	if s.Pod != NoPod {
+		s.work.Go(func() { s.awaitPod(s.shutdown) })
+		s.work.Go(func() { s.servePreStop(s.shutdown) })
+	}
 	return nil
 }
 
@@ -262,7 +279,7 @@ func (s *service) storeState() health.StoreState {
 }
 
 func (s *service) listenAndServe(connections int) {
-	s.health = health.New(health.Options{Metrics: s.tel.Metrics(), Store: s.storeState, Reached: s.store.Reached, Version: s.version, Log: s.log})
+	s.health = health.New(health.Options{Metrics: s.tel.Metrics(), Store: s.storeState, Reached: s.reached, Version: s.version, Log: s.log})
 	s.serving.Go(func() {
 		if err := s.health.Serve(s.healthListener); err != nil {
 			s.listenerErr <- fmt.Errorf("health listener: %w", err)

@@ -35,10 +35,7 @@ func (s *service) stop() error {
 	// Log pending writes first. A Kubernetes sidecar gets only the part of the grace period
 	// that the app did not use, so it may be killed before shutdown finishes.
 	s.logWrites("write is pending at start of shutdown", s.gate.Unsaved())
-	s.inbox.Stop() // the app may be shutting down too
-	s.public.Drain()
-	s.health.Drain()
-	drained := s.queues.Drain()
+	drained := s.beginDrain()
 	if c.DrainDelay > 0 {
 		time.Sleep(c.DrainDelay)
 	}
@@ -71,6 +68,15 @@ func (s *service) stop() error {
 		s.log.Error("shutdown finished with errors", "error", err)
 	}
 	return err
+}
+
+// beginDrain moves work to other replicas without rejecting any request. It may be called
+// repeatedly. The returned function waits until the consumers have stopped.
+func (s *service) beginDrain() (drained func()) {
+	s.inbox.Stop() // the app may be shutting down too
+	s.public.Drain()
+	s.health.Drain()
+	return s.queues.Drain()
 }
 
 // maxLoggedWrites limits how many unsaved writes are logged individually.

@@ -3,6 +3,7 @@ kind: Deployment
 metadata:
   name: {{ .Release.Name }}
 spec:
+  replicas: 2
   selector:
     matchLabels: {app: {{ .Release.Name }}}
   template:
@@ -10,13 +11,21 @@ spec:
       labels:
         app: {{ .Release.Name }}
         {{ include "oncegate.labels" . }}
+      annotations:
+        {{ include "oncegate.annotations" . }}
     spec:
+      terminationGracePeriodSeconds: 60
       securityContext: {runAsNonRoot: true, runAsUser: 33, seccompProfile: {type: RuntimeDefault}}
       initContainers: {{- include "oncegate.container" . | nindent 6 }}
       containers:
       - name: shop
         image: {{ .Values.image }}
         ports: [{name: http, containerPort: 8080}]
+        readinessProbe:
+          httpGet: {path: /up, port: http}
+        # Requests keep arriving for a few seconds after the pod starts terminating.
+        lifecycle:
+          preStop: {exec: {command: [sleep, "5"]}}
         securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       volumes: {{- include "oncegate.volumes" . | nindent 6 }}
 ---
@@ -29,7 +38,8 @@ spec:
     app: {{ .Release.Name }}
     {{ include "oncegate.selector" . }}
   ports:
-  - port: 80
+  - name: http
+    port: 80
     targetPort: {{ include "oncegate.port" . }}
 ---
-{{ include "oncegate.configMap" . }}
+{{ include "oncegate.migration" . }}

@@ -2,10 +2,7 @@
 {{- define "oncegate.container" -}}
 {{- $container := first (include "oncegate.patch" . | fromYaml).spec.template.spec.initContainers -}}
 {{- $_ := set $container "image" (required "oncegate.image must name the image in your registry" .Values.oncegate.image) -}}
-{{- range $container.env }}{{ with .valueFrom }}{{ $_ := set .secretKeyRef "name" (include "oncegate.secretName" $) }}{{ end }}{{ end -}}
-{{- /* The checksum makes a configuration change trigger a rollout. */ -}}
-{{- $sum := dict "name" "CONFIG_SHA256" "value" (include "oncegate.configMap" . | sha256sum) -}}
-{{- $_ := set $container "env" (append $container.env $sum) -}}
+{{- range $container.env }}{{ with (.valueFrom).secretKeyRef }}{{ $_ := set . "name" (include "oncegate.secretName" $) }}{{ end }}{{ end -}}
 {{- with .Values.oncegate.resources }}{{ $_ := set $container "resources" . }}{{ end -}}
 {{- list $container | toYaml -}}
 {{- end }}
@@ -14,7 +11,10 @@
 {{- define "oncegate.volumes" -}}
 {{- $volumes := (include "oncegate.patch" . | fromYaml).spec.template.spec.volumes -}}
 {{- range $volumes -}}
-{{- with .configMap }}{{ $_ := set . "name" (include "oncegate.configMapName" $) }}{{ end -}}
+{{- if .configMap -}}
+{{- $file := dict "path" "oncegate.yaml" "fieldRef" (dict "fieldPath" "metadata.annotations['oncegate/config']") -}}
+{{- $_ := set (unset . "configMap") "downwardAPI" (dict "items" (list $file)) -}}
+{{- end -}}
 {{- with .secret }}{{ $_ := set . "secretName" (include "oncegate.secretName" $) }}{{ end -}}
 {{- end -}}
 {{- toYaml $volumes -}}
@@ -29,15 +29,25 @@
 {{/* The targetPort of the app's Service. */}}
 {{- define "oncegate.port" }}{{ .Values.oncegate.targetPort | default 9179 }}{{ end }}
 
-{{/* The ConfigMap that contains oncegate.yaml. Include it as a separate manifest. */}}
-{{- define "oncegate.configMap" -}}
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ include "oncegate.configMapName" . }}
-data:
-  oncegate.yaml: {{ required "oncegate.config must contain the text of oncegate.yaml" .Values.oncegate.config | quote }}
+{{/*
+The pod annotation that contains oncegate.yaml. A ConfigMap would not be safe: Helm changes or
+deletes it while old pods still need it.
+*/}}
+{{- define "oncegate.annotations" -}}
+oncegate/config: {{ required "oncegate.config must contain the text of oncegate.yaml" .Values.oncegate.config | quote }}
 {{- end }}
 
-{{- define "oncegate.configMapName" }}{{ .Release.Name }}-oncegate{{ end }}
+{{/* A hook that migrates the store if oncegate.migrationSecret is set. Include it as a separate manifest. */}}
+{{- define "oncegate.migration" -}}
+{{- with $secret := .Values.oncegate.migrationSecret -}}
+{{- $job := include "oncegate.job" $ | fromYaml -}}
+{{- $_ := set $job.metadata "name" (printf "%s-oncegate-migrate" (trunc 46 $.Release.Name)) -}}
+{{- $_ := set $job.metadata "annotations" (dict "helm.sh/hook" "pre-install,pre-upgrade") -}}
+{{- $container := first $job.spec.template.spec.containers -}}
+{{- $_ := set $container "image" $.Values.oncegate.image -}}
+{{- range $container.env }}{{ $_ := set .valueFrom.secretKeyRef "name" $secret }}{{ end -}}
+{{- toYaml $job -}}
+{{- end -}}
+{{- end }}
+
 {{- define "oncegate.secretName" }}{{ .Values.oncegate.secret | default "oncegate" }}{{ end }}

@@ -15,10 +15,15 @@ spec:
       - name: oncegate
         image: oncegate
         restartPolicy: Always
+        args: [serve, --config, /etc/oncegate/oncegate.yaml, "--sidecar=$(POD_KIND)"]
+        terminationMessagePolicy: FallbackToLogsOnError
         ports:
         - {name: oncegate, containerPort: 9179}
         - {name: oncegate-health, containerPort: 9180}
         env:
+        # Annotate a pod that has no web server with "oncegate/pod: worker".
+        - name: POD_KIND
+          valueFrom: {fieldRef: {fieldPath: "metadata.annotations['oncegate/pod']"}}
         # Avoid the default port 8080, which the app may be using.
         - {name: ONCEGATE_LISTEN, value: ":9179"}
         - name: ONCEGATE_STORE
@@ -29,6 +34,9 @@ spec:
         - {name: ONCEGATE_TERMINATION_GRACE_PERIOD, value: 30s}
         # A native sidecar receives SIGTERM after the app has exited.
         - {name: ONCEGATE_DRAIN_TIMEOUT, value: 18s}
+        # Stop sending work to the app as soon as the pod starts terminating.
+        lifecycle:
+          preStop: {exec: {command: [/usr/bin/oncegate, prestop]}}
         # The app's containers start after this probe succeeds.
         startupProbe:
           httpGet: {path: /livez, port: 9180}
@@ -40,9 +48,8 @@ spec:
           timeoutSeconds: 5
         readinessProbe:
           httpGet: {path: /readyz, port: 9180}
-          periodSeconds: 5
-          timeoutSeconds: 2
-          failureThreshold: 1
+          periodSeconds: 2
+          timeoutSeconds: 5
         resources:
           requests: {cpu: 50m, memory: 64Mi}
           limits: {memory: 256Mi}

@@ -12,10 +12,15 @@ spec:
       containers:
       - name: oncegate
         image: oncegate
+        args: [serve, --config, /etc/oncegate/oncegate.yaml, "--sidecar=$(POD_KIND)"]
+        terminationMessagePolicy: FallbackToLogsOnError
         ports:
         - {name: oncegate, containerPort: 9179}
         - {name: oncegate-health, containerPort: 9180}
         env:
+        # Annotate a pod that has no web server with "oncegate/pod: worker".
+        - name: POD_KIND
+          valueFrom: {fieldRef: {fieldPath: "metadata.annotations['oncegate/pod']"}}
         # Avoid the default port 8080, which the app may be using.
         - {name: ONCEGATE_LISTEN, value: ":9179"}
         - name: ONCEGATE_STORE
@@ -38,9 +43,8 @@ spec:
           timeoutSeconds: 5
         readinessProbe:
           httpGet: {path: /readyz, port: 9180}
-          periodSeconds: 5
-          timeoutSeconds: 2
-          failureThreshold: 1
+          periodSeconds: 2
+          timeoutSeconds: 5
         resources:
           requests: {cpu: 50m, memory: 64Mi}
           limits: {memory: 256Mi}

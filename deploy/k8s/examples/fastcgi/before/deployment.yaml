@@ -11,6 +11,7 @@ spec:
     metadata:
       labels: {app: api}
     spec:
+      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 33

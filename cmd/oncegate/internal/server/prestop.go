@@ -1,0 +1,83 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+const (
+	// preStopSocket is in the state directory, which only the sidecar mounts. An HTTP endpoint
+	// would let other containers and pods take this pod out of service.
+	preStopSocket  = "prestop.sock"
+	preStopTimeout = 5 * time.Second
+
+	// idleCloseDelay gives busy connections time to end with "Connection: close", which cannot
+	// race with a request. It must be shorter than the app's own preStop hook.
+	idleCloseDelay = 3 * time.Second
+)
+
+// PreStop tells the sidecar that uses stateDir that its pod is terminating. It returns once
+// the sidecar has stopped starting inbox events and queue messages.
+func PreStop(stateDir string) error {
+	conn, err := net.DialTimeout("unix", filepath.Join(stateDir, preStopSocket), preStopTimeout)
+	if err != nil {
+		return fmt.Errorf("could not reach the sidecar: %w; check that it runs with --sidecar", err)
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(preStopTimeout)); err != nil {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, conn); err != nil {
+		return fmt.Errorf("the sidecar did not respond: %w", err)
+	}
+	return nil
+}
+
+func listenForPreStop(stateDir string) (net.Listener, error) {
+	if err := os.MkdirAll(stateDir, 0o700); err != nil {
+		return nil, err
+	}
+	path := filepath.Join(stateDir, preStopSocket)
+	// A crashed sidecar leaves its socket behind.
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return net.Listen("unix", path)
+}
+
+// servePreStop handles calls of [PreStop] until ctx is done. Requests are still served
+// afterwards, because nodes keep routing them to the pod for a few seconds.
+func (s *service) servePreStop(ctx context.Context) {
+	context.AfterFunc(ctx, func() { s.preStopListener.Close() })
+	for ctx.Err() == nil {
+		conn, err := s.preStopListener.Accept()
+		if err != nil {
+			sleep(ctx, 100*time.Millisecond) // for example, out of file descriptors
+			continue
+		}
+		s.log.Info("pod is terminating")
+		s.beginDrain()
+		conn.Close()
+		if sleep(ctx, idleCloseDelay) {
+			// An idle connection could bring a request after the app has stopped.
+			s.public.CloseIdle()
+		}
+	}
+}
+
+// sleep waits for d. It returns false if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,167 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"oncegate/config"
+	"oncegate/transport/forward"
+)
+
+// A PodKind describes the Kubernetes pod in which oncegate is a sidecar.
+//
+// A sidecar starts before the app and receives SIGTERM after it, but must send work only
+// while the app is running. This file handles the start of a pod, and prestop.go its end.
+type PodKind int
+
+// The kinds of pod.
+const (
+	NoPod     PodKind = iota // oncegate is not a sidecar
+	WebPod                   // the app serves the configured upstreams
+	WorkerPod                // the pod has no web server, so oncegate does not wait for one
+)
+
+const (
+	// readyFile, in the state directory, records that the pod has been ready. It contains the
+	// pod's name, because a persistent volume passes the directory on to the next pod.
+	readyFile = "pod-ready"
+
+	// appCheckPath is not expected to exist. A web server passes it to the framework, whose
+	// 404 shows that the whole app is running.
+	appCheckPath    = "/oncegate-ready"
+	appCheckTimeout = 30 * time.Second
+
+	maxPodCheckDelay   = 2 * time.Second
+	podWarningInterval = 10 * time.Second
+)
+
+var errAppUnavailable = errors.New("the app returned status 503")
+
+// reached reports whether this replica has shown that its configuration works.
+func (s *service) reached() bool {
+	if s.Pod == NoPod {
+		return s.store.Reached()
+	}
+	return s.podReady.Load()
+}
+
+// awaitPod marks the pod as ready once the store and the app have responded, and starts
+// the inbox and the consumers once the app can accept work.
+//
+// The pod stays ready if the sidecar restarts, so that it serves pages during a store outage.
+func (s *service) awaitPod(ctx context.Context) {
+	file := filepath.Join(s.current.Load().StateDir, readyFile)
+	pod, _ := os.Hostname() // an empty name still works with an emptyDir
+	saved, err := os.ReadFile(file)
+	s.podReady.Store(err == nil && string(saved) == pod)
+
+	warned := time.Now()
+	for delay := 50 * time.Millisecond; ; delay = min(2*delay, maxPodCheckDelay) {
+		err := s.resumeIfAppResponds(ctx)
+		// An app in maintenance mode cannot accept events, but its rollout must continue.
+		responded := err == nil || errors.Is(err, errAppUnavailable)
+		if responded && s.store.Reached() && !s.podReady.Load() {
+			if err := os.WriteFile(file, []byte(pod), 0o600); err != nil {
+				s.log.Warn("could not record that the pod is ready", "error", err)
+			}
+			s.podReady.Store(true)
+		}
+		if err == nil && s.podReady.Load() {
+			return
+		}
+		if err != nil && time.Since(warned) >= podWarningInterval {
+			warned = time.Now()
+			s.log.Warn("waiting for the app", "error", err, "pod_ready", s.podReady.Load())
+		}
+		if !sleep(ctx, delay) {
+			return
+		}
+	}
+}
+
+// resumeIfAppResponds starts the inbox and the consumers if they are waiting for the app.
+// If they must keep waiting, it returns the reason.
+func (s *service) resumeIfAppResponds(ctx context.Context) error {
+	if !s.awaitingApp.Load() {
+		return nil
+	}
+	if err := checkApp(ctx, s.current.Load()); err != nil {
+		return err
+	}
+	s.awaitingApp.Store(false)
+	s.inbox.SetSuspended(false)
+	s.reloadQueues()
+	return nil
+}
+
+// reloadQueues applies the current configuration to the consumers, unless they are waiting
+// for the app.
+func (s *service) reloadQueues() {
+	s.reloadingQueues.Lock()
+	defer s.reloadingQueues.Unlock()
+	if !s.NoQueues && !s.awaitingApp.Load() {
+		s.queues.Reload(s.current.Load().Queues)
+	}
+}
+
+// checkApp returns an error unless every upstream responds. It returns errAppUnavailable
+// only if there is no other problem.
+func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
+	upstreams := map[config.Upstream]bool{c.Upstream: true}
+	for _, r := range c.RoutesAndQueues() {
+		upstreams[r.Upstream] = true
+	}
+	var host string
+	if c.PublicURL != nil {
+		host = c.PublicURL.Host
+	}
+	for u := range upstreams {
+		if u.Address == "" {
+			continue
+		}
+		switch err := checkUpstream(ctx, u, host); {
+		case errors.Is(err, errAppUnavailable):
+			unavailable = err
+		case err != nil:
+			return fmt.Errorf("upstream %s: GET %s: %w; check the upstream setting, or annotate a pod that has "+
+				"no web server with oncegate/pod: worker", u.Address, appCheckPath, err)
+		}
+	}
+	return unavailable
+}
+
+// checkUpstream sends one request. Connecting would not be enough: the port may use another
+// protocol, and nginx accepts connections before PHP-FPM has started.
+func checkUpstream(ctx context.Context, u config.Upstream, host string) error {
+	app, err := forward.New(forward.Upstream{Scheme: u.Scheme, Address: u.Address, Host: u.Host, Root: u.Root}, forward.Options{})
+	if err != nil {
+		return err
+	}
+	defer app.Close()
+	ctx, cancel := context.WithTimeout(ctx, appCheckTimeout)
+	defer cancel()
+	response, err := app.Forward(ctx, &forward.Request{
+		Method: http.MethodGet, Target: appCheckPath, Host: host, Remote: "127.0.0.1:0", Header: http.Header{"User-Agent": {"oncegate"}},
+	})
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	switch response.Status {
+	case http.StatusBadGateway, http.StatusGatewayTimeout:
+		return fmt.Errorf("the web server returned status %d", response.Status)
+	case http.StatusServiceUnavailable:
+		return errAppUnavailable
+	}
+	body, err := io.ReadAll(io.LimitReader(response.Body, 64))
+	if u.Scheme == "fcgi" && string(body) == "File not found.\n" {
+		return fmt.Errorf("PHP-FPM found no index.php in %s", u.Root)
+	}
+	return err
+}

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"oncegate/internal/testenv"
+)
+
+// A podApp responds with the current value of status, and counts events.
+type podApp struct {
+	*httptest.Server
+	status, events atomic.Int32
+}
+
+func newPodApp(t *testing.T, status int32) *podApp {
+	app := new(podApp)
+	app.status.Store(status)
+	app.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(int(app.status.Load()))
+		if r.Method == http.MethodPost {
+			app.events.Add(1)
+		}
+	}))
+	t.Cleanup(app.Close)
+	return app
+}
+
+// serveSidecar starts a sidecar and waits only until it is live, as the kubelet does.
+func serveSidecar(t *testing.T, kind, app, more string) *fixture {
+	t.Helper()
+	s := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml"), ended: make(chan error, 1)}
+	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	writeFile(t, s.file, s.configText(app, more))
+	s.startUntil(t, "/livez", "--sidecar="+kind)
+	return s
+}
+
+func (s *fixture) wantReady(t *testing.T) {
+	t.Helper()
+	if err := awaitReady(s.health); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (s *fixture) wantNotReady(t *testing.T) {
+	t.Helper()
+	time.Sleep(time.Second) // a wrong result needs time to appear
+	if status, body := s.probe(t, "/readyz"); status != http.StatusServiceUnavailable {
+		t.Errorf("/readyz returned %d %s, want 503", status, body)
+	}
+}
+
+func (s *fixture) preStop(t *testing.T) {
+	t.Helper()
+	if out, err := exec.Command(binary(t), "prestop", "--config", s.file).CombinedOutput(); err != nil {
+		t.Fatalf("prestop: %v: %s", err, out)
+	}
+}
+
+func TestSidecarWithWrongUpstreamIsNotReady(t *testing.T) {
+	t.Parallel()
+	closed := fmt.Sprintf("http://127.0.0.1:%d", testenv.Port(t))
+	otherProtocol := "fcgi://" + newPodApp(t, http.StatusOK).Listener.Addr().String() + "?root=/app"
+	serveSidecar(t, "web", closed, "").wantNotReady(t)
+	serveSidecar(t, "web", otherProtocol, "").wantNotReady(t)
+	serveSidecar(t, "worker", closed, "").wantReady(t)
+}
+
+func TestSidecarSendsInboxEventsOnlyWhileTheAppRuns(t *testing.T) {
+	t.Parallel()
+	app := newPodApp(t, http.StatusBadGateway) // nginx has started, but PHP-FPM has not
+	s := serveSidecar(t, "web", app.URL, "mode: inbox")
+	storeEvent := func(id string, wantSent int32) {
+		t.Helper()
+		if got := <-s.deliverAsync(t, id); got.Status/100 != 2 {
+			t.Fatalf("%s was not stored: %+v", id, got)
+		}
+		time.Sleep(time.Second) // a wrong delivery needs time to appear
+		if n := app.events.Load(); n != wantSent {
+			t.Fatalf("after %s, the app has received %d events, want %d", id, n, wantSent)
+		}
+	}
+	storeEvent("evt_starting", 0)
+	s.wantNotReady(t)
+
+	app.status.Store(http.StatusServiceUnavailable)
+	s.wantReady(t)
+	storeEvent("evt_maintenance", 0)
+
+	app.status.Store(http.StatusOK)
+	testenv.Eventually(t, "the backlog is delivered", func() bool { return app.events.Load() == 2 })
+
+	s.preStop(t)
+	storeEvent("evt_terminating", 2)
+}
+
+func TestSidecarEndsKeepAliveConnectionsAfterPreStop(t *testing.T) {
+	t.Parallel()
+	for _, implementation := range []string{"builtin", "standard"} {
+		t.Run(implementation, func(t *testing.T) {
+			t.Parallel()
+			s := serveSidecar(t, "web", newPodApp(t, http.StatusOK).URL, "http_server: "+implementation)
+			getPage := func(wantClose bool) *testenv.Client {
+				t.Helper()
+				conn := testenv.Dial(t, s.url)
+				if _, err := io.WriteString(conn, "GET /page HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
+					t.Fatal(err)
+				}
+				response, err := http.ReadResponse(conn.Reader, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				response.Body.Close()
+				if response.StatusCode != http.StatusOK || response.Close != wantClose {
+					t.Fatalf("got %s with close = %v, want 200 with %v", response.Status, response.Close, wantClose)
+				}
+				return conn
+			}
+			idle := getPage(false)
+			s.preStop(t)
+			getPage(true)
+			idle.WantClosed(t)
+			getPage(true)
+		})
+	}
+}
+
+func TestSidecarStaysReadyAfterRestartDuringStoreOutage(t *testing.T) {
+	t.Parallel()
+	app := newPodApp(t, http.StatusOK)
+	s := serveSidecar(t, "web", app.URL, "")
+	s.wantReady(t)
+	restart := func() {
+		t.Helper()
+		if err := s.cmd.Process.Kill(); err != nil {
+			t.Fatal(err)
+		}
+		<-s.ended
+		s.startUntil(t, "/livez", "--sidecar=web")
+	}
+	writeFile(t, s.file, s.configText(app.URL, fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/down", testenv.Port(t))))
+	restart()
+	s.wantReady(t)
+	if status := <-s.getAsync(t, "/page"); status != http.StatusOK {
+		t.Errorf("a page returned %d", status)
+	}
+
+	// A new pod that inherits the volume must reach the store itself.
+	writeFile(t, filepath.Join(filepath.Dir(s.file), "pod-ready"), "another-pod")
+	restart()
+	s.wantNotReady(t)
+}
