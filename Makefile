@@ -92,7 +92,7 @@ E2E := $(patsubst %/,%,$(sort $(dir $(shell find $(NESTED) -name '*_test.go' -no
 # Run two packages at a time, starting with the slowest.
 test-nested: ## Run the end-to-end tests
 	@$(MAKE) --no-print-directory --keep-going --jobs=2 --output-sync \
-		$(addprefix test/,e2e e2e/faults e2e/k8s $(filter-out e2e e2e/faults e2e/k8s e2e/flood e2e/apiserver,$(E2E)))
+		$(addprefix test/,e2e e2e/faults e2e/k8s $(filter-out e2e e2e/faults e2e/k8s e2e/flood e2e/cluster,$(E2E)))
 
 # These tests build and run the binary, so Go's test cache cannot tell when they are stale.
 test/%:
@@ -173,27 +173,12 @@ mysql: test-servers ## Run the MariaDB tests on MySQL (MYSQLD=/path/to/mysqld)
 		-skip '^Test(Galera.*|OneStatement|WaitingIsIndexed|Background|StepBackInTimeReadsNoMoreThanItReturns)$$'
 	cd e2e && $(TEST) -count=1 ./faults -run '^Test(Inbox)?Histories$$' -store mariadb
 
-rollouts: ## Simulate ten Kubernetes rollouts with realistic timing
-	cd e2e && $(GO_TEST) -count=1 -timeout 30m -parallel 1 -v -run '^TestPodRollout$$' . -pod.real -pod.rollouts=10 -pod.rate=100
-
 story: test-servers ## Run webhooks, jobs and consumers while killing processes at random
 	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^Test(Pipeline|Consume)$$' -kills 400 -rounds 100
 	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^TestConsume$$/rabbitmq' -quorum
 
-KUBERNETES := bin/kubernetes
-apiserver: $(KUBERNETES)/.built $(KUBERNETES)/helm ## Apply the manifests to a Kubernetes API server, which is built first
-	$(GO) build -o $(KUBERNETES)/oncegate ./cmd/oncegate
-	cd e2e/apiserver && $(GO_TEST) -count=1 -timeout 20m . -programs=$(CURDIR)/$(KUBERNETES)
-
-$(KUBERNETES)/helm:
-	GOBIN=$(CURDIR)/$(KUBERNETES) $(GO) install helm.sh/helm/v4/cmd/helm@v4.2.1
-
-# Kubernetes needs different dependency versions, so it has a separate module file.
-$(KUBERNETES)/.built: e2e/apiserver/kubernetes.mod e2e/apiserver/kubernetes.sum
-	cd e2e/apiserver && $(GO) mod download -modfile=kubernetes.mod github.com/prometheus-operator/prometheus-operator
-	CGO_ENABLED=0 $(GO) build -C e2e/apiserver -modfile=kubernetes.mod -trimpath -o $(CURDIR)/$(KUBERNETES)/ \
-		go.etcd.io/etcd/server/v3 k8s.io/kubernetes/cmd/kube-apiserver k8s.io/kubernetes/cmd/kube-controller-manager k8s.io/kubernetes/cmd/kubectl
-	@touch $@
+test-cluster: test-servers ## Run rollouts and outages on a real Kubernetes node (needs root and micromamba)
+	GO=$(GO) e2e/cluster/run
 
 ##@ Benchmarks
 

@@ -36,8 +36,9 @@ spec:
         image: registry.example/shop:42
         envFrom:
         - secretRef: {name: shop}
+        # PHP-FPM must stop after nginx, which would otherwise return 502.
         lifecycle:
-          preStop: {exec: {command: [sleep, "5"]}}
+          preStop: {exec: {command: [sleep, "8"]}}
         securityContext: *restricted
         volumeMounts:
         - {name: public, mountPath: /shared}

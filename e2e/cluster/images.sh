@@ -1,0 +1,76 @@
+# Functions that build the test images from this machine's packages, without a registry.
+
+# copy_libraries ROOT FILE... copies the shared libraries that the files need into ROOT.
+copy_libraries() {
+	local root=$1
+	shift
+	# ldd fails for static programs, which need no libraries.
+	{ ldd "$@" 2>/dev/null || true; } | sed -nE 's|.*\s(/\S+) \(0x.*|\1|p' | sort -u | xargs -r cp -L --parents -t "$root"
+}
+
+# build_image NAME TAG builds the Dockerfile on standard input into $work/images/NAME.tar.
+build_image() {
+	local context=$work/images/$1 image=registry.example/$1:$2
+	local buildah=(unshare --mount buildah --root "$work/buildah" --runroot "$work/buildah-run" --storage-driver vfs)
+	cat >"$context/Dockerfile"
+	"${buildah[@]}" build --quiet --isolation chroot --log-level error --format docker --tag "$image" "$context"
+	"${buildah[@]}" push --quiet "$image" "docker-archive:$context.tar:$image"
+}
+
+# This uses the last stage of the real Dockerfile. The earlier stages need a registry.
+build_oncegate_image() {
+	local context=$work/images/oncegate
+	mkdir -p "$context"/{files/out/state,libraries}
+	cp -R "$repository/php" "$work/bin/oncegate" "$context/files/out"
+	cp --parents /etc/ssl/certs/ca-certificates.crt "$context/files"
+	copy_libraries "$context/libraries" "$work/bin/oncegate"
+	{
+		sed -nE '/^FROM scratch$/,$ { s|--from=\w+ (--chown=\S+ )?/|\1files/|; p }' "$repository/Dockerfile"
+		echo 'COPY libraries /'
+	} | build_image oncegate 1.0.0
+}
+
+# One image contains Laravel, PHP-FPM, nginx, PostgreSQL and the load generator.
+build_shop_image() {
+	local root=$work/images/shop/root fpm=(/usr/sbin/php-fpm*) postgres=(/usr/lib/postgresql/*) extensions
+	extensions=$(php -r 'echo ini_get("extension_dir");')
+	local files=("$extensions"/{opcache,ctype,mbstring,pdo,pdo_pgsql,tokenizer}.so
+		"${postgres[-1]}"/{bin/{initdb,pg_ctl,postgres,psql},lib/{dict_snowball,plpgsql}.so})
+	mkdir -p "$root"/{bin,tmp,app/{bootstrap/cache,storage},etc/nginx/conf.d}
+	chmod 1777 "$root"/{tmp,app/{bootstrap/cache,storage}}
+	cp -R ../app "$root"
+	cp -R shop/. "$root"
+	cp "$repository/deploy/k8s/examples/laravel/before/default.conf" "$root/etc/nginx/conf.d"
+	cp "$packages/debian/bin/busybox" /usr/sbin/nginx "$work/bin/load" "$root/bin"
+	cp "${fpm[-1]}" "$root/bin/php-fpm"
+	for applet in sh sleep cp kill; do
+		ln -s busybox "$root/bin/$applet"
+	done
+	cp -R --parents /usr/share/{php,postgresql} "$root"
+	cp -L --parents "${files[@]}" /usr/share/zoneinfo/UTC /etc/nginx/fastcgi_params "$root"
+	copy_libraries "$root" "${files[@]}" "$root"/bin/*
+	build_image shop 42 <<-END
+		FROM scratch
+		COPY root /
+		ENV PATH=/bin:${postgres[-1]}/bin
+		STOPSIGNAL SIGQUIT
+		CMD ["php-fpm", "--nodaemonize", "-c", "/etc/php.ini", "--fpm-config", "/etc/php-fpm.conf"]
+	END
+}
+
+build_pause_image() {
+	mkdir -p "$work/images/pause"
+	cp "$packages/debian/bin/busybox" "$work/images/pause"
+	build_image pause 1 <<-END
+		FROM scratch
+		COPY busybox /
+		USER 65535
+		ENTRYPOINT ["/busybox", "sleep", "365d"]
+	END
+}
+
+build_images() {
+	build_oncegate_image
+	build_shop_image
+	build_pause_image
+}

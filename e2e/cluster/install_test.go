@@ -1,0 +1,98 @@
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// A stage is one step in adding the sidecar to a live site.
+type stage int
+
+const (
+	absent   stage = iota
+	podsOnly       // the pods have the sidecar, but the Service still points at the app
+	routed
+)
+
+// An installer applies a site's manifests, with the configuration in production/oncegate.yaml.
+type installer func(*site, stage)
+
+func kustomize(component string) installer {
+	return func(s *site, to stage) {
+		if to == absent {
+			s.run("kubectl apply -k shop")
+			return
+		}
+		components := "../oncegate/deploy/k8s/" + component + "/pods"
+		if to == routed {
+			components += ", ../oncegate/deploy/k8s/service"
+		}
+		s.write("production/kustomization.yaml", `resources: [../shop]
+components: [`+components+`]
+configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
+images: [{name: oncegate, newName: registry.example/oncegate, newTag: 1.0.0}]
+`)
+		s.run("kubectl apply -k production")
+	}
+}
+
+// inject installs the shop as a third-party chart, with oncegate as the post-renderer.
+func inject(s *site, to stage) {
+	command := "helm upgrade --install shop ./chart"
+	if to == absent {
+		s.write("chart/Chart.yaml", "{apiVersion: v2, name: shop, version: 1.0.0}")
+		s.write("chart/templates/shop.yaml", s.run("kubectl kustomize shop"))
+	} else {
+		s.run("[[ -e helm/plugins ]] || helm plugin install oncegate/deploy/helm/post-renderer")
+		command += fmt.Sprintf(" --post-renderer oncegate --post-renderer-args={inject,--config=$PWD/production/oncegate.yaml,"+
+			"--app-port=8080,--image=%s,--pods-only=%t}", image, to == podsOnly)
+	}
+	s.run(command)
+}
+
+// libraryChart installs the example chart. That chart expects an app that is a single
+// container, so this adds PHP-FPM to it.
+func libraryChart(s *site, to stage) {
+	if to == absent {
+		inject(s, absent)
+		return
+	}
+	const chart = "oncegate/deploy/helm/example"
+	if template := s.run("cat " + chart + "/templates/shop.yaml"); !strings.Contains(template, "php-fpm") {
+		s.write(chart+"/templates/shop.yaml", strings.NewReplacer("      volumes:", `        command: [nginx, -e, stderr]
+      - name: php-fpm
+        image: {{ .Values.image }}
+        envFrom: [{secretRef: {name: shop}}]
+        lifecycle: {preStop: {exec: {command: [sleep, "8"]}}}
+        securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+      volumes:`, "readinessProbe:", "readinessProbe:\n          periodSeconds: 2\n          timeoutSeconds: 10").Replace(template))
+		s.run("helm dependency build " + chart)
+	}
+	command := "helm upgrade shop " + chart + " --set-file oncegate.config=production/oncegate.yaml"
+	if to == podsOnly {
+		command += " --set oncegate.targetPort=http,oncegate.migrationSecret=oncegate-migrate"
+	}
+	s.run(command)
+	if to == podsOnly {
+		s.await("kubectl logs job/shop-oncegate-migrate", "is up to date")
+	}
+}
+
+// The API server must accept the examples without a Pod Security warning. The Redis example
+// is left out, because it needs the Prometheus operator.
+func TestExamples(t *testing.T) {
+	s := newSite(t)
+	for _, example := range []string{"laravel/postgres", "laravel/sqlite", "laravel/plain", "fastcgi/after", "job"} {
+		s.run("kubectl apply --dry-run=server --validate=strict --warnings-as-errors -k oncegate/deploy/k8s/examples/" + example)
+	}
+	guide, err := os.ReadFile("../../docs/guides/kubernetes.md")
+	ingress := regexp.MustCompile("(?s)```yaml\n(apiVersion.*?)```").FindSubmatch(guide)
+	if ingress == nil {
+		t.Fatalf("the guide has no Ingress (read error: %v)", err)
+	}
+	s.write("ingress.yaml", string(ingress[1]))
+	s.run("kubectl apply --dry-run=server --validate=strict -f ingress.yaml")
+}

@@ -1,0 +1,161 @@
+// Load sends webhooks and page requests to a Service from inside the cluster.
+//
+// It prints a line when the traffic has started. Each line on standard input replaces the
+// signing secret. At the end of the input, it waits for its requests and prints a JSON report.
+package main
+
+import (
+	"bufio"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+var (
+	site     = flag.String("url", "", "the Service's URL")
+	prefix   = flag.String("prefix", "evt", "the prefix of event IDs")
+	secret   = flag.String("secret", "", "the initial signing secret")
+	copies   = flag.Int("copies", 2, "the number of deliveries of each event; 0 sends only page requests")
+	useInbox = flag.Bool("inbox", true, "also send events to the inbox route")
+)
+
+type generator struct {
+	running sync.WaitGroup
+	secret  atomic.Value
+
+	mu     sync.Mutex // guards report
+	report struct {
+		Pages                               int
+		Events, FailedPages, Unacknowledged []string
+	}
+}
+
+func main() {
+	flag.Parse()
+	var g generator
+	g.secret.Store(*secret)
+	ctx, stop := context.WithCancel(context.Background())
+	g.start(ctx)
+	fmt.Println("started")
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		g.secret.Store(lines.Text())
+	}
+	stop()
+	g.running.Wait()
+	if err := json.NewEncoder(os.Stdout).Encode(g.report); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func (g *generator) start(ctx context.Context) {
+	// The longer pauses leave a connection idle for the whole of the app's preStop hook.
+	for _, pause := range []time.Duration{time.Second, time.Second, time.Second, 7 * time.Second, 11 * time.Second} {
+		client := &http.Client{Timeout: time.Minute, Transport: &http.Transport{}}
+		g.repeat(ctx, pause, func() { g.getPage(client, "/up") })
+	}
+	// Slow requests keep a terminating pod alive after its app has stopped accepting others.
+	g.repeat(ctx, 5*time.Second, func() {
+		g.running.Go(func() { g.getPage(withoutKeepAlive, "/up?seconds=14") })
+	})
+	if *copies == 0 {
+		return
+	}
+	g.repeat(ctx, 2*time.Second, func() { g.sendEvent("stripe", 3) })
+	if *useInbox {
+		// Two pods with one worker each can only just keep up, so the backlog remains.
+		for range 6 {
+			g.sendEvent("inbox", 3)
+		}
+		g.repeat(ctx, 1800*time.Millisecond, func() { g.sendEvent("inbox", 3) })
+	}
+}
+
+var withoutKeepAlive = &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+
+func (g *generator) repeat(ctx context.Context, pause time.Duration, f func()) {
+	g.running.Go(func() {
+		for ctx.Err() == nil {
+			f()
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
+			}
+		}
+	})
+}
+
+func (g *generator) getPage(client *http.Client, path string) {
+	err := check(client.Get(*site + path))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.report.Pages++
+	if err != nil {
+		g.report.FailedPages = append(g.report.FailedPages, fmt.Sprintf("%s %s: %v", time.Now().Format(time.TimeOnly), path, err))
+	}
+}
+
+// sendEvent starts the deliveries of a new event, on which the app will work for some seconds.
+func (g *generator) sendEvent(route string, seconds int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	id := fmt.Sprintf("%s_%s_%d", *prefix, route, len(g.report.Events))
+	g.report.Events = append(g.report.Events, id)
+	body := fmt.Sprintf(`{"id":%q,"object":"event","type":"invoice.paid","seconds":%d}`, id, seconds)
+	for range *copies {
+		g.running.Go(func() {
+			if err := g.deliverWithRetries(route, body); err != nil {
+				g.mu.Lock()
+				defer g.mu.Unlock()
+				g.report.Unacknowledged = append(g.report.Unacknowledged, fmt.Sprintf("%s: %v", id, err))
+			}
+		})
+	}
+}
+
+func (g *generator) deliverWithRetries(route, body string) error {
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(3 * time.Second) {
+		if err := g.deliver(route, body); err == nil || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+func (g *generator) deliver(route, body string) error {
+	request, err := http.NewRequest(http.MethodPost, *site+"/"+route+"/webhook", strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	now := time.Now().Unix()
+	mac := hmac.New(sha256.New, []byte(g.secret.Load().(string)))
+	fmt.Fprintf(mac, "%d.%s", now, body)
+	request.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%x", now, mac.Sum(nil)))
+	request.Header.Set("Content-Type", "application/json")
+	return check(withoutKeepAlive.Do(request))
+}
+
+// check returns an error unless the response is complete and successful.
+func check(response *http.Response, err error) error {
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if _, err := io.Copy(io.Discard, response.Body); err != nil {
+		return err
+	}
+	if response.StatusCode/100 != 2 {
+		return errors.New(response.Status + " " + response.Header.Get("Oncegate-Result"))
+	}
+	return nil
+}

@@ -1,0 +1,249 @@
+package cluster
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+var rollouts = flag.Int("rollouts", 10, "the number of consecutive rollouts")
+
+const (
+	overHTTP    = "http://127.0.0.1:8080"
+	overFastCGI = "fcgi://127.0.0.1:9000?root=/app/public"
+)
+
+func configFor(upstream string) string {
+	return `version: 1
+upstream: ` + upstream + `
+namespace: shop
+store: {migrate: never}
+on_unknown: hold
+routes:
+  stripe:
+    path: /stripe/webhook
+    provider: stripe
+    secrets: [file:/run/secrets/oncegate/stripe, file:/run/secrets/oncegate/stripe-old]
+  inbox:
+    path: /inbox/webhook
+    provider: stripe
+    secrets: [file:/run/secrets/oncegate/stripe, file:/run/secrets/oncegate/stripe-old]
+    mode: inbox
+    concurrency: 1
+`
+}
+
+// TestScenarios checks that every event takes effect once, that none is held, and that no
+// more page requests fail than on the control site.
+func TestScenarios(t *testing.T) {
+	var mu sync.Mutex
+	failedPages := map[string]map[string][]string{} // by site and scenario
+	run := func(name string, scenarios func(*site)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t)
+			mu.Lock()
+			failedPages[name] = s.failedPages
+			mu.Unlock()
+			s.startDatabases()
+			scenarios(s)
+		})
+	}
+	run("control", control)
+	run("http", func(s *site) { s.withSidecar(kustomize("sidecar"), overHTTP, s.operate) })
+	run("fastcgi", func(s *site) { s.withSidecar(kustomize("sidecar"), overFastCGI, s.operate) })
+	run("plain", func(s *site) { s.withSidecar(kustomize("plain"), overHTTP, s.rollOutOnce) })
+	run("chart", func(s *site) { s.withSidecar(libraryChart, overHTTP, s.rollOutOnce) })
+	run("inject", func(s *site) { s.withSidecar(inject, overFastCGI, s.rollOutOnce) })
+
+	t.Cleanup(func() {
+		for name, scenarios := range failedPages {
+			for scenario, failed := range scenarios {
+				if allowed := len(failedPages["control"][scenario]); len(failed) > allowed {
+					t.Errorf("%s, %s: %d pages failed, but only %d without oncegate:\n%s", name, scenario, len(failed), allowed, strings.Join(failed, "\n"))
+				}
+			}
+		}
+	})
+}
+
+// control runs the equivalent of each scenario without oncegate. In scenarios that have no
+// equivalent, such as a store outage, no page may fail.
+func control(s *site) {
+	s.run("kubectl apply -k shop")
+	s.awaitRollout()
+	s.scenario("add", withoutDuplicates, func() { s.rollOut(1) })
+	s.rollOutOnce()
+	s.replacePods()
+	s.scenario("bad config", fullTraffic, func() {
+		s.run(`kubectl patch deployment shop -p '{"spec":{"template":{"spec":{"containers":[{"name":"nginx","args":["-g","typo;"]}]}}}}'`)
+		s.await("kubectl logs -l app=shop -c nginx", "typo")
+		s.run("kubectl rollout undo deployment/shop")
+		s.awaitRollout()
+	})
+	s.scenario("remove", withoutDuplicates, func() { s.rollOut(1) })
+	lost, repeated := s.wrongEffects()
+	s.t.Logf("%d of %d events took effect more than once", len(repeated), len(s.events))
+	if len(lost) > 0 || len(repeated) == 0 {
+		s.t.Errorf("%d events were lost and %d repeated; the app alone should repeat some and lose none", len(lost), len(repeated))
+	}
+}
+
+// withSidecar adds the sidecar to a live site, runs the scenarios, and removes the sidecar.
+func (s *site) withSidecar(install installer, upstream string, scenarios func()) {
+	// The guide tells users to wait after changing the Service.
+	const serviceDelay = 10 * time.Second
+	config := configFor(upstream)
+	s.write("production/oncegate.yaml", config)
+	install(s, absent)
+	s.migrate()
+	s.awaitRollout()
+	s.scenario("add", withoutDuplicates, func() {
+		install(s, podsOnly)
+		s.awaitRollout()
+		install(s, routed)
+		time.Sleep(serviceDelay)
+	})
+	scenarios()
+	s.scenario("bad config", fullTraffic, func() { s.applyBadConfigs(install, config) })
+	s.drain()
+	s.scenario("remove", withoutDuplicates, func() {
+		install(s, podsOnly)
+		time.Sleep(serviceDelay)
+		install(s, absent)
+		s.awaitRollout()
+	})
+	s.wantOneEffectEach()
+}
+
+func (s *site) operate() {
+	s.checkOperatorCommands()
+	s.replacePods()
+	s.scenario("migration", fullTraffic, s.migrate)
+	s.rotateSecret()
+	s.interruptStore()
+}
+
+func (s *site) rollOut(times int) {
+	for range times {
+		s.run("kubectl rollout restart deployment/shop; " + rolloutStatus)
+	}
+	s.awaitRollout()
+}
+
+func (s *site) rollOutOnce() {
+	s.scenario("one rollout", fullTraffic, func() { s.rollOut(1) })
+}
+
+func (s *site) replacePods() {
+	s.scenario("rollouts", fullTraffic, func() { s.rollOut(*rollouts) })
+	s.scenario("pod deletion", fullTraffic, func() {
+		s.run("kubectl delete " + s.pods()[0])
+		s.awaitRollout()
+	})
+	s.scenario("scaling", fullTraffic, func() {
+		for _, replicas := range []string{"4", "1", "2"} {
+			s.run("kubectl scale deployment/shop --replicas=" + replicas)
+			s.awaitRollout()
+		}
+	})
+}
+
+func (s *site) migrate() {
+	s.run(`kubectl delete job oncegate-migrate --ignore-not-found
+		kubectl apply -k migrate
+		kubectl wait --for=condition=Complete --timeout=5m job/oncegate-migrate`)
+}
+
+// refreshVolumes makes the kubelet update mounted files now. It can otherwise take a minute.
+func (s *site) refreshVolumes(pods []string) {
+	s.run("kubectl annotate --overwrite " + strings.Join(pods, " ") + " refreshed=$RANDOM")
+}
+
+func (s *site) rotateSecret() {
+	update := func(key string) {
+		since := time.Now().UTC().Format(time.RFC3339)
+		s.run(fmt.Sprintf(`kubectl patch secret oncegate -p '{"stringData":{%q:%q}}'`, key, secondSecret))
+		pods := s.pods()
+		s.refreshVolumes(pods)
+		for _, pod := range pods {
+			s.await("kubectl logs -c oncegate --since-time="+since+" "+pod, "configuration reloaded")
+		}
+	}
+	s.scenario("new secret", fullTraffic, func() {
+		update("stripe")
+		s.signWith(secondSecret)
+		time.Sleep(5 * time.Second)
+	})
+	s.drain()
+	s.scenario("old secret removal", fullTraffic, func() { update("stripe-old") })
+}
+
+func (s *site) interruptStore() {
+	const (
+		stop   = "kubectl exec tools -- pg_ctl stop -D /data/store"
+		start  = "kubectl exec tools -- pg_ctl start -D /data/store -l /data/store.log"
+		outage = 15 * time.Second
+	)
+	s.scenario("store outage", fullTraffic, func() {
+		time.Sleep(5 * time.Second)
+		s.run(stop)
+		time.Sleep(outage)
+		s.run(start)
+	})
+	s.drain()
+
+	s.run(stop)
+	for _, pod := range s.pods() {
+		s.crashSidecar(pod)
+	}
+	s.run("kubectl wait --for=condition=Ready --timeout=2m pods -l app=shop")
+	s.await("kubectl get endpointslices -o 'jsonpath={..conditions.ready}'", "true true")
+	s.scenario("restarted during an outage", pagesOnly, func() { time.Sleep(outage) })
+	s.run(start)
+}
+
+// crashSidecar ends a sidecar without a graceful shutdown, and waits for its restart.
+func (s *site) crashSidecar(pod string) {
+	s.write("debug.yaml", "securityContext: {runAsUser: 65532}")
+	s.run("kubectl debug " + pod + " --target=oncegate --profile=restricted --custom=debug.yaml --image=registry.example/shop:42 -- kill -QUIT 1")
+	s.await("kubectl get "+pod+" -o 'jsonpath=restarts:{.status.initContainerStatuses[0].restartCount}'", "restarts:1")
+}
+
+// applyBadConfigs checks that each mistake stops the rollout and is explained in the log.
+func (s *site) applyBadConfigs(install installer, good string) {
+	old := s.pods()
+	for _, bad := range []struct{ config, message string }{
+		{strings.Replace(good, "on_unknown", "on_unkown", 1), "on_unkown"},
+		{configFor("http://127.0.0.1:8081"), "connection refused; check the upstream setting"},
+	} {
+		s.write("production/oncegate.yaml", bad.config)
+		install(s, routed)
+		s.refreshVolumes(old)
+		s.await("kubectl logs -l app=shop -c oncegate --ignore-errors", bad.message)
+		now := s.pods()
+		if slices.ContainsFunc(old, func(pod string) bool { return !slices.Contains(now, pod) }) {
+			s.t.Fatalf("the rollout replaced pods: %s became %s", old, now)
+		}
+	}
+	// During the stuck rollout, an old pod's replacement must get the old configuration.
+	s.run("kubectl delete " + old[0])
+	s.await("kubectl get deployment shop -o 'jsonpath=ready:{.status.readyReplicas} new:{.status.updatedReplicas}'", "ready:2 new:1")
+	s.write("production/oncegate.yaml", good)
+	install(s, routed)
+	s.awaitRollout()
+}
+
+func (s *site) checkOperatorCommands() {
+	// doctor may report problems with the test's servers, so its exit status is ignored.
+	if out, _ := s.try(inSidecar + "oncegate doctor"); strings.Contains(out, "chmod") || !strings.Contains(out, "/run/secrets/oncegate/stripe") {
+		s.t.Errorf("doctor should accept the mounted Secret:\n%s", out)
+	}
+	if out := s.run(inSidecar + "oncegate dashboard"); !strings.Contains(out, "http://127.0.0.1:9181/") {
+		s.t.Errorf("want a login link, got: %s", out)
+	}
+}

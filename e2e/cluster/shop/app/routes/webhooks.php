@@ -1,0 +1,24 @@
+<?php
+
+use Illuminate\Http\Request;
+use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Route;
+
+$work = function (Request $request) {
+    // PHP-FPM's stop signal would cut a single long sleep short.
+    for ($end = microtime(true) + $request->input('seconds', 0); microtime(true) < $end;) {
+        usleep(250000);
+    }
+
+    return 'ok';
+};
+
+Route::get('up', $work);
+
+// Every delivery has an effect, even a duplicate.
+Route::post('{route}/webhook', function (Request $request) use ($work) {
+    $work($request);
+    DB::table('effects')->insert(['event' => $request->input('id')]);
+
+    return 'ok';
+});

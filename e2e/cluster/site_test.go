@@ -1,0 +1,151 @@
+package cluster
+
+import (
+	"crypto/rand"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+var kubeContext = flag.String("context", "", "the kubeconfig context of the cluster to use")
+
+const (
+	firstSecret  = "whsec_first_of_the_cluster_tests"
+	secondSecret = "whsec_second_of_the_cluster_tests"
+	image        = "registry.example/oncegate:1.0.0"
+
+	appPort, storePort = 5432, 5433
+	waitLimit          = 5 * time.Minute
+)
+
+// A site is a namespace with a copy of the app, and a directory with its manifests.
+type site struct {
+	t              *testing.T
+	dir, namespace string
+	secret         string         // signs the webhooks
+	loadInput      io.WriteCloser // the standard input of the running load generator
+
+	events      []string            // the IDs of all events that were sent
+	failedPages map[string][]string // by scenario
+}
+
+func newSite(t *testing.T) *site {
+	t.Helper()
+	if *kubeContext == "" {
+		t.Fatal(`no cluster was named; run "make test-cluster"`)
+	}
+	s := &site{t: t, dir: t.TempDir(), secret: firstSecret, failedPages: map[string][]string{}}
+	s.namespace = strings.ToLower("oncegate-" + filepath.Base(t.Name()) + "-" + rand.Text()[:4])
+	for from, to := range map[string]string{"testdata": "", "../../deploy": "oncegate/deploy"} {
+		if err := os.CopyFS(filepath.Join(s.dir, to), os.DirFS(from)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.run("kubectl create namespace $NAMESPACE")
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(s.try(`kubectl get pods; kubectl events --types=Warning | tail; kubectl logs tools --tail=10
+				kubectl logs -l app=shop --all-containers --ignore-errors --prefix`))
+		}
+		s.run("kubectl delete namespace $NAMESPACE --timeout=5m")
+	})
+	s.run(`kubectl label namespace $NAMESPACE pod-security.kubernetes.io/{enforce,warn}=restricted
+		kubectl wait --for=create --timeout=5m serviceaccount/default`)
+	return s
+}
+
+// startDatabases starts PostgreSQL and creates the Secrets. The sidecar's database user has
+// only the privileges that the documentation grants, so a migration must create the tables.
+func (s *site) startDatabases() {
+	s.t.Helper()
+	s.run(`kubectl apply -f tools.yaml
+		kubectl wait --for=condition=Ready --timeout=5m pod/tools
+		host=$(kubectl get pod tools -o jsonpath={.status.podIP})
+		kubectl create secret generic shop --from-literal=DB_{CONNECTION=pgsql,HOST=$host,DATABASE=postgres,USERNAME=postgres}
+		kubectl create secret generic oncegate-migrate --from-literal=store=postgres://postgres@$host:5433/postgres
+		kubectl create secret generic oncegate --from-literal=store=postgres://oncegate@$host:5433/postgres \
+			--from-literal={stripe,stripe-old}=` + firstSecret)
+	page, err := os.ReadFile("../../docs/reference/stores.md")
+	grants := regexp.MustCompile(`(?s)-- PostgreSQL.*?\n(.*?)-- MariaDB`).FindSubmatch(page)
+	if grants == nil {
+		s.t.Fatalf("the documentation has no GRANT statements (read error: %v)", err)
+	}
+	s.sql(storePort, "CREATE ROLE oncegate LOGIN; "+string(grants[1]))
+}
+
+// command returns a bash command in which kubectl and helm use the site's namespace.
+func (s *site) command(script string) *exec.Cmd {
+	cmd := exec.Command("bash", "-euo", "pipefail", "-c", `
+		kubectl() { command kubectl --context "$CONTEXT" --namespace "$NAMESPACE" "$@"; }
+		helm() { command helm --kube-context "$CONTEXT" --namespace "$NAMESPACE" "$@"; }
+		export HELM_{CACHE,CONFIG,DATA}_HOME="$PWD/helm"
+		`+script)
+	cmd.Dir = s.dir
+	cmd.Env = append(os.Environ(), "CONTEXT="+*kubeContext, "NAMESPACE="+s.namespace)
+	return cmd
+}
+
+func (s *site) try(script string) (string, error) {
+	out, err := s.command(script).CombinedOutput()
+	return string(out), err
+}
+
+func (s *site) run(script string) string {
+	s.t.Helper()
+	out, err := s.try(script)
+	if err != nil {
+		s.t.Fatalf("%s\n%s%v", script, out, err)
+	}
+	return out
+}
+
+// await repeats a script until its output contains want.
+func (s *site) await(script, want string) {
+	s.t.Helper()
+	for deadline := time.Now().Add(waitLimit); ; time.Sleep(3 * time.Second) {
+		out, err := s.try(script)
+		if strings.Contains(out, want) {
+			return
+		}
+		if time.Now().After(deadline) {
+			s.t.Fatalf("%s\nnever printed %q; last output: %s (error: %v)", script, want, out, err)
+		}
+	}
+}
+
+func (s *site) write(name, text string) {
+	s.t.Helper()
+	name = filepath.Join(s.dir, name)
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		s.t.Fatal(err)
+	}
+	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *site) sql(port int, statements string) string {
+	s.t.Helper()
+	return s.run(fmt.Sprintf("kubectl exec tools -- psql -At -p %d -c '%s'", port, statements))
+}
+
+func (s *site) pods() []string {
+	s.t.Helper()
+	return strings.Fields(s.run("kubectl get pods -l app=shop -o name"))
+}
+
+const rolloutStatus = "kubectl rollout status --timeout=5m deployment/shop"
+
+// awaitRollout waits until the new pods are ready and the old ones are gone.
+func (s *site) awaitRollout() {
+	s.t.Helper()
+	s.run(rolloutStatus)
+	s.await("kubectl get pods -l app=shop -o 'jsonpath=terminating:{.items[*].metadata.deletionTimestamp};'", "terminating:;")
+}
