@@ -18,7 +18,7 @@ func TestStatusFilterMatchesShownStatus(t *testing.T) {
 	put("stripe", "done", lock.StateDone)
 	put("stripe", "failed", lock.StateReleased)
 	put("stripe", "unknown", lock.StateUnknown)
-	put("stripe", "held", lock.StateUnknown, func(r *lock.Record) { r.NoResponses = 2 })
+	put("stripe", "held", lock.StateUnknown, func(r *lock.Record) { r.NoResponses, r.Unknowns = 2, 2 })
 	put("stripe", "dead", lock.StateDead, acknowledged)
 	put("stripe", "discarded", lock.StateDead, acknowledged)
 	act(t, svc, admin.ActionDiscard, "discarded")

@@ -46,7 +46,7 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 		return WaitsForOperator
 	case s.OnUnknown == lock.WitnessUnknown && min(r.Written, -r.RunsUntil) < witnessTimeout:
 		return WaitsForWitness
-	case s.OnUnknown != lock.RetryUnknown, s.Attempts > 0 && r.NoResponses >= s.Attempts, r.Acknowledged() && !r.Scheduled():
+	case s.OnUnknown != lock.RetryUnknown, s.Attempts > 0 && r.Unknowns >= s.Attempts, r.Acknowledged() && !r.Scheduled():
 		return WaitsForOperator
 	case r.RunsUntil > 0:
 		return WaitsForApp

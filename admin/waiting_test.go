@@ -35,7 +35,7 @@ func TestSortAndFilter(t *testing.T) {
 	store.Advance(time.Minute)
 	put("paddle", "evt_2", lock.StateUnknown, why(lock.ReasonTimeout, "order=4472"))
 	put("paddle", "evt_3", lock.StateUnknown, why(lock.ReasonTimeout), func(r *lock.Record) { r.NoResponses, r.RunsUntil = 1, time.Hour })
-	put("paddle", "evt_4", lock.StateUnknown, why(lock.ReasonTimeout), func(r *lock.Record) { r.NoResponses = 2 })
+	put("paddle", "evt_4", lock.StateUnknown, why(lock.ReasonTimeout), func(r *lock.Record) { r.NoResponses, r.Unknowns = 2, 2 })
 	put("asked", "evt_5", lock.StateUnknown, why(lock.ReasonBroken))
 	put("github", "evt_6", lock.StateReleased, why(lock.ReasonResponded))
 	store.Advance(2 * time.Minute)

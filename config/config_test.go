@@ -108,7 +108,7 @@ func describeFields(b *strings.Builder, indent string, v reflect.Value) {
 		case StatusSet:
 			fmt.Fprintf(b, "%s%s:", indent, name)
 			for status := range value {
-				if value[status] && (status%100 == 0 || !value[status-1]) {
+				if value[status] && (status == 0 || !value[status-1]) {
 					fmt.Fprintf(b, " %d", status)
 				} else if status > 0 && value[status] && (status == len(value)-1 || !value[status+1]) {
 					fmt.Fprintf(b, "..%d", status)

@@ -23,8 +23,6 @@ delivery_log_retention: 35d
 mode: enforce
 on_missing_key: reject
 on_unknown: retry
-max_unknown_attempts: 0
-unknown_statuses: [5xx, -503]
 store_requests: none
 retention: 35d
 lease: 30s

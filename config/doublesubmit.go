@@ -68,12 +68,6 @@ func (l *loader) compileDoubleSubmit(field string, spec routeSpec, preset *provi
 	reject("caller.optional", value(spec.Caller).Optional, "would make all unidentified visitors share one response; remove it, and their requests will pass through")
 	between(l, field+".window", spec.Window, time.Second, day)
 	r.Retention = or(spec.Window, preset.Window)
-	if spec.UnknownStatuses == nil && r.OnUnknown == UnknownRetry {
-		// With on_unknown: retry, the next submission runs after a 500 anyway. Do not mark
-		// such a claim unknown, because unknown claims never expire and anyone can submit a
-		// form.
-		r.UnknownStatuses = StatusSet{502: true, 504: true}
-	}
 	r.DoubleSubmit = &DoubleSubmit{Success: l.successStatuses(field+".success", spec.Success)}
 	if spec.Caller != nil {
 		l.setCaller(field+".caller", *spec.Caller, r.DoubleSubmit)

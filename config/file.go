@@ -67,9 +67,8 @@ type topLevel struct {
 	//
 	// Example: http://127.0.0.1:8000
 	Upstream *string `yaml:"upstream" env:"UPSTREAM"`
-	// How long an idle HTTP connection to the app stays open. It must be shorter than the
-	// app's keep-alive timeout. Set 0 to disable reuse. FastCGI connections are never
-	// reused.
+	// How long an idle HTTP connection to the app stays open. Only pass-through GET and HEAD
+	// requests reuse connections, and never over FastCGI. Set 0 to disable reuse.
 	//
 	// Default: `4s`
 	// Example: 1s
@@ -157,6 +156,7 @@ type topLevel struct {
 	// The directory for temporary upload files. With FastCGI, oncegate reads the whole body
 	// before it calls PHP-FPM, so that slow clients do not occupy workers. A body goes to a
 	// file if it exceeds 1 MiB or memory is short. oncegate leaves 128 MiB of the disk free.
+	// Responses larger than `max_stored_response` are also buffered here.
 	//
 	// Default: `state_dir`
 	// Example: /var/tmp
@@ -334,16 +334,24 @@ type policy struct {
 	//   - hold: Hold the event until an operator decides.
 	//   - witness: Ask the app or its database, using the `witness` rules.
 	OnUnknown *string `yaml:"on_unknown" env:"ON_UNKNOWN"`
-	// With `on_unknown: retry`, the event is held after this many attempts have ended
-	// without a response from the app. The value 0 means no limit.
+	// With `on_unknown: retry`, the event is held after this many unknown outcomes. Timeouts,
+	// broken connections and gateway errors count only while other events succeed, so an
+	// outage of the app holds nothing. The value 0 means no limit.
 	//
-	// Example: 3
+	// Default: `3`, but no limit for jobs, forms and unsigned routes with a `caller`
+	// Example: 10
 	MaxUnknownAttempts *int `yaml:"max_unknown_attempts" env:"MAX_UNKNOWN_ATTEMPTS"`
 	// The response statuses after which the outcome is unknown. List statuses or classes,
 	// and use a minus sign to exclude one. The only 2xx status allowed is 202, for providers
-	// that treat it as partial success.
+	// that treat it as partial success. A list that starts with an exclusion modifies the
+	// inherited list instead of replacing it. A 503 from a gateway is treated like a 502.
 	//
-	// Example: [5xx, -503, 409]
+	// With `on_unknown: hold` or `witness`, 3xx and 4xx statuses are also unknown unless you
+	// exclude them, except for 401, 403, 405, 413, 419, 429 and 431. This does not apply to
+	// forms or to unsigned routes with a `caller`.
+	//
+	// Default: `[5xx, -503]`
+	// Example: [-404]
 	UnknownStatuses []string `yaml:"unknown_statuses" env:"UNKNOWN_STATUSES"`
 	// Which requests are stored with their claims, so that you can inspect or retry them.
 	//   - none: Store a request only when its outcome becomes unknown, until the event is

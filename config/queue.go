@@ -132,8 +132,8 @@ type queueSpec struct {
 	//
 	// Default: `reject`
 	OnMismatch *string `yaml:"on_mismatch"`
-	// With `on_unknown: retry`, the message is held after this many attempts have ended
-	// without a response from the app. The value 0 means no limit.
+	// With `on_unknown: retry`, the message is held after this many unknown outcomes.
+	// The value 0 means no limit.
 	//
 	// Default: the top-level value
 	// Example: 3
@@ -141,7 +141,7 @@ type queueSpec struct {
 	// The response statuses after which the outcome is unknown.
 	//
 	// Default: the top-level value
-	// Example: [502, 504]
+	// Example: [-422]
 	UnknownStatuses []string `yaml:"unknown_statuses"`
 	// Which messages are stored with their claims.
 	//   - none: Only those whose outcome is unknown, until they are done.
@@ -280,6 +280,7 @@ func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue
 	explicit := l.policyOf(route, nil)
 	rules := l.compileRules(field, route, nil, explicit, q.Route)
 	l.setPolicies(field, route, nil, explicit, q.Route)
+	l.setUnknownRules(route, nil, explicit, q.Route)
 	l.checkCustomKey(field, rules, q.Route)
 	l.compileWitness(field, route, q.Route)
 	l.checkRoute(c, field+".", q.Route, explicit)

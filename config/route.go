@@ -75,6 +75,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	l.setPolicies(field, spec, preset, explicit, r)
 	l.compileDoubleSubmit(field, spec, preset, rules, r)
 	setPublic(spec, r)
+	l.setUnknownRules(spec, preset, explicit, r)
 	l.completeWhenVerified(field, spec, r)
 	l.checkCustomKey(field, rules, r)
 	l.checkOneItem(field, rules, r)
@@ -170,11 +171,10 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 	l.setMismatch(spec, preset, p, r)
 	r.OnMissingKey, r.OnUnknown, r.StoreRequests = Fallback(value(p.OnMissingKey)), UnknownPolicy(value(p.OnUnknown)), RecordPolicy(value(p.StoreRequests))
 	r.OnStoreOutage, r.OnOverload = Fallback(or(p.OnStoreOutage, fallback)), Fallback(or(p.OnOverload, fallback))
-	r.MaxUnknownAttempts, r.Redact = value(p.MaxUnknownAttempts), slices.Concat(p.Redact, r.Redact, r.Verifier.Credentials())
+	r.Redact = slices.Concat(p.Redact, r.Redact, r.Verifier.Credentials())
 	for _, name := range p.ReplayHeaders {
 		r.ReplayHeaders = append(r.ReplayHeaders, textproto.CanonicalMIMEHeaderKey(name))
 	}
-	r.UnknownStatuses, _ = parseStatuses(p.UnknownStatuses)
 	r.Wait = or(p.Wait, defaultWait)
 	if p.Wait == nil && r.SenderTimeout > 0 {
 		r.Wait = r.SenderTimeout * 8 / 10

@@ -20,7 +20,7 @@ func TestSharedScopes(t *testing.T) {
 		{"another provider", "s", shared + ", provider: github", "routes.b.scope"},
 		{"another app", "s", scheme + ", upstream: http://127.0.0.1:2", "routes.b.scope"},
 		{"different on_unknown", "s", scheme + ", on_unknown: hold", "routes.b.on_unknown"},
-		{"another number of attempts", "s", scheme + ", max_unknown_attempts: 3", "routes.b.on_unknown"},
+		{"another number of attempts", "s", scheme + ", max_unknown_attempts: 5", "routes.b.on_unknown"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			config, err := Load(writeConfig(t, fmt.Sprintf(route, c.scope, c.more)))

@@ -3,8 +3,11 @@ package config
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
+
+	"oncegate/provider"
 )
 
 var errStatuses = errors.New("must be a status or class from 300 to 599, with a minus sign to exclude it, such as [5xx, -503]")
@@ -38,5 +41,40 @@ func (l *loader) unknownStatuses(field string, texts []string) {
 		if _, _, _, ok := statusRange(text); !ok {
 			l.errorf(item(field, i), "%s", errStatuses)
 		}
+	}
+}
+
+// defaultUnknownAttempts is the default max_unknown_attempts for webhooks and messages.
+const defaultUnknownAttempts = 3
+
+var (
+	// serverErrors is the default unknown_statuses.
+	serverErrors = []string{"5xx", "-503"}
+	// handlerErrors are the other statuses that a handler may return after its effect. The
+	// exclusions come from web servers and middleware, before the handler runs.
+	handlerErrors = []string{"3xx", "4xx", "-401", "-403", "-405", "-413", "-419", "-429", "-431"}
+)
+
+// setUnknownRules sets which responses are unknown outcomes, and how many of them hold an
+// event. The defaults are more lenient on a public route, because unknown claims never
+// expire and anyone could create them there.
+func (l *loader) setUnknownRules(spec routeSpec, preset *provider.Preset, p policy, r *Route) {
+	statuses := p.UnknownStatuses
+	for _, inherited := range [][]string{value(preset).UnknownStatuses, l.top.UnknownStatuses, serverErrors} {
+		if statuses == nil || len(statuses) > 0 && strings.HasPrefix(statuses[0], "-") {
+			statuses = slices.Concat(inherited, statuses)
+		}
+	}
+	switch {
+	case r.OnUnknown != UnknownRetry && !r.Public:
+		statuses = slices.Concat(handlerErrors, statuses)
+	case r.OnUnknown == UnknownRetry && r.DoubleSubmit != nil && spec.UnknownStatuses == nil:
+		statuses = []string{"502", "504"} // the next submission runs after a 500 anyway
+	}
+	r.UnknownStatuses, _ = parseStatuses(statuses) // checkPolicy reports errors
+
+	r.MaxUnknownAttempts = value(p.MaxUnknownAttempts)
+	if p.MaxUnknownAttempts == nil && !r.Public {
+		r.MaxUnknownAttempts = defaultUnknownAttempts
 	}
 }

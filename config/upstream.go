@@ -43,8 +43,7 @@ func (l *loader) upstream(field, text string) Upstream {
 
 // defaultIdle is the default upstream_idle_timeout. It is shorter than common keep-alive
 // timeouts (5s for Apache and Node.js, 75s for nginx), so that oncegate closes idle
-// connections first. If the app closed one while a request was being sent, the outcome would
-// be unknown.
+// connections first.
 const defaultIdle = 4 * time.Second
 
 // ownListener returns the name of oncegate's listener that up points to, or "" if there is

@@ -43,7 +43,9 @@ func TestFailedAttempt(t *testing.T) {
 		secondRuns float64 // expected count of possible second runs on the other replica
 	}{
 		{"a 500 is retried immediately and counted as a possible second run", status(500), 500, "failed", 1},
-		{"a 503 releases the claim", status(503), 503, "failed", 0},
+		{"a 503 with Retry-After releases the claim", func(*harness.Request) harness.Reply {
+			return harness.Reply{Status: 503, Header: []string{"Retry-After: 1"}, Body: []byte("no")}
+		}, 503, "failed", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -103,6 +105,7 @@ func TestFailedWhileTheAppMayRun(t *testing.T) {
 			return harness.Reply{Raw: []byte("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf"), Reset: true}
 		}, 502, "unknown"},
 		{"502", status(502), 502, "failed"},
+		{"a gateway's 503", status(503), 503, "failed"},
 		{"504", status(504), 504, "failed"},
 	} {
 		t.Run(c.name+" is unknown, and not run again before the app limit has passed", func(t *testing.T) {

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"testing"
@@ -15,7 +14,7 @@ import (
 // closes without a response. oncegate must not, because the app may have processed it.
 func TestExactlyOneSend(t *testing.T) {
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
-		if r.Header.Get("X-Warm") != "" || bytes.Contains(r.Body, []byte("evt_000000")) {
+		if r.Header.Get("X-Warm") != "" {
 			return harness.Reply{Body: []byte("warm")}
 		}
 		return harness.Reply{Raw: []byte{}, Close: true}
@@ -24,11 +23,8 @@ func TestExactlyOneSend(t *testing.T) {
 	sender := harness.NewSender()
 	defer sender.Close()
 	warm := func() {
-		// Open reusable connections for both pass-through requests and deliveries.
-		if a := sender.Send(t.Context(), gate.URL+"/warm", harness.Delivery{Header: http.Header{"X-Warm": {"1"}}, Body: []byte("x")}); !a.OK() {
-			t.Fatal(a)
-		}
-		if a := deliver(t, gate, harness.NewEvent(0)); !a.OK() {
+		// Leave an idle connection in the pool.
+		if a := harness.SendRaw(gate.Addr(), []string{"GET /warm HTTP/1.1", "Host: shop.example", "X-Warm: 1"}, nil); !a.OK() {
 			t.Fatal(a)
 		}
 	}
@@ -65,7 +61,11 @@ func TestExactlyOneSend(t *testing.T) {
 					if a.Status != http.StatusBadGateway {
 						t.Errorf("%v, want 502", a)
 					}
-					wantOneRequest(t, app, target)
+					want := 1
+					if body == "" && (method == "GET" || method == "HEAD") {
+						want = 2 // on the idle connection, and then on a new one
+					}
+					wantRequests(t, app, target, want)
 				})
 			}
 		}
@@ -74,7 +74,7 @@ func TestExactlyOneSend(t *testing.T) {
 	t.Run("connections that the app closes when idle", testConnectionsThatAppClosesWhenIdle)
 }
 
-func wantOneRequest(t *testing.T, app *harness.App, target string) {
+func wantRequests(t *testing.T, app *harness.App, target string, want int) {
 	t.Helper()
 	hits := 0
 	for _, r := range app.Requests() {
@@ -82,8 +82,8 @@ func wantOneRequest(t *testing.T, app *harness.App, target string) {
 			hits++
 		}
 	}
-	if hits != 1 {
-		t.Errorf("the app received the request %d times, want 1", hits)
+	if hits != want {
+		t.Errorf("the app received the request %d times, want %d", hits, want)
 	}
 }
 
@@ -93,22 +93,12 @@ func testConnectionsThatAppClosesWhenIdle(t *testing.T) {
 		return harness.Reply{Body: []byte("ok"), CloseAfter: 50 * time.Millisecond}
 	})
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: basicLimits, Routes: route("wait: 1s")})
-	succeeded := 0
 	for i := range rounds {
 		event := harness.NewEvent(i)
-		// A request that races with the close may be lost, but must not be resent.
-		a := deliver(t, gate, event)
-		if a.OK() {
-			succeeded++
-		}
-		if hits := app.Hits(event.ID); hits > 1 || a.OK() && hits != 1 || !a.OK() && a.Result() != "unknown" {
-			t.Errorf("the app got %s %d times: %v", event.ID, hits, a)
+		if a := deliver(t, gate, event); !a.OK() || app.Hits(event.ID) != 1 {
+			t.Errorf("the app got %s %d times: %v", event.ID, app.Hits(event.ID), a)
 		}
 		time.Sleep(50*time.Millisecond - time.Duration(i%10)*100*time.Microsecond) // aim for the moment when the app closes
-	}
-	// Reusing closed connections would lose about half of the requests.
-	if succeeded < rounds*2/3 {
-		t.Errorf("only %d of %d deliveries succeeded", succeeded, rounds)
 	}
 }
 

@@ -166,6 +166,7 @@ func TestReconcilePaddleAndGitHub(t *testing.T) {
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) (reply harness.Reply) {
 		if r.Header.Get("Oncegate-Attempt") == "1" {
 			reply.Status, _ = strconv.Atoi(strings.TrimPrefix(r.Header.Get("Oncegate-Event"), "paddle:evt_"))
+			reply.Header = []string{"Retry-After: 1"}
 		}
 		return reply
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"oncegate/engine/problem"
@@ -26,7 +27,8 @@ func (j *job) run(ctx context.Context, a *lock.Attempt) Result {
 
 	exchangeCtx, cancel := untilLeaseLost(detach(ctx, j.Route.claimed), a)
 	rep, settled := j.forwardAndSettle(exchangeCtx, a)
-	rep.Settled, rep.cancel = settled == lock.SettleSaved, cancel
+	cancel()
+	rep.Settled = settled == lock.SettleSaved
 
 	switch {
 	case settled == lock.SettleFenced && !rep.succeeded():
@@ -64,7 +66,7 @@ func (j *job) forwardAndSettle(ctx context.Context, a *lock.Attempt) (rep reply,
 		header.Set(name, "true")
 	}
 	rep = j.send(ctx, d, header, a.Number(), func() error { return problem.GateError(a.Start()) })
-	if rep.succeeded() && rep.Rest == nil {
+	if rep.succeeded() {
 		j.Throttle.Release()
 	}
 	settleAs = j.Route.outcomeOf(&rep, a.Context().Err() != nil)
@@ -94,14 +96,22 @@ func (r *Route) outcomeOf(rep *reply, shuttingDown bool) lock.Outcome {
 		return lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent}
 	case rep.err != nil:
 		return lock.Outcome{State: lock.StateUnknown, Reason: unknownReason(rep.err, shuttingDown)}
-	case rep.succeeded() && rep.Rest != nil:
+	case rep.succeeded() && rep.oversized():
 		return lock.Outcome{State: lock.StateDone, Reason: lock.ReasonOversized, Response: rep.ForReplay(r.ReplayHeaders)}
 	case rep.succeeded():
 		return lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: rep.ForReplay(r.ReplayHeaders)}
+	case r.isGateway503(rep) && (rep.unknownStatus || r.UnknownStatuses.Has(http.StatusBadGateway)):
+		return lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonBroken}
 	case rep.unknownStatus:
 		return lock.Outcome{State: lock.StateUnknown, Reason: problem.ReasonOf(rep.Status), Responded: !problem.FromGateway(rep.Status)}
 	}
 	return lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonResponded, Unauthenticated: r.Public && problem.DeniesAccess(rep.Status)}
+}
+
+// isGateway503 reports whether rep is a 503 that may come from a server between oncegate and
+// the app. There is no such server with FastCGI.
+func (r *Route) isGateway503(rep *reply) bool {
+	return rep.Status == http.StatusServiceUnavailable && r.Upstream.Scheme != "fcgi" && !problem.AppsOwn503(rep.Header)
 }
 
 func unknownReason(err error, shuttingDown bool) string {

@@ -44,8 +44,8 @@ type Throttle interface {
 	// Acquire waits for permission to send. If it returns false, nothing is sent, the
 	// claim is released, and [Result.Throttled] reports true.
 	Acquire(ctx context.Context) bool
-	// Release is called before the claim is settled, if the app succeeded and its whole
-	// response was read. In all other cases the caller releases the permission itself,
+	// Release is called before the claim is settled, if the app succeeded.
+	// In all other cases the caller releases the permission itself,
 	// which lets it tell its circuit breaker about a failure first.
 	Release()
 }

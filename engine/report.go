@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -35,21 +34,11 @@ func (req *Request) Note(result Result) {
 	}
 }
 
-// NoteTruncated adds an error from [Response.CopyRest] to the report.
-func (req *Request) NoteTruncated(err error) {
-	req.Report.Error, req.Report.Detail = problem.ClassOf(err), "the app's response was truncated after the outcome was recorded"
-}
-
-// Finish ends a delivery that has no sender to respond to. It completes the report,
-// reads the rest of the app's response, and closes the Result.
+// Finish ends a delivery that has no sender to respond to. It completes the report
+// and closes the Result.
 func (req *Request) Finish(result Result) {
 	defer result.Close()
 	req.Note(result)
-	if result.Response != nil {
-		if err := result.Response.CopyRest(io.Discard); err != nil {
-			req.NoteTruncated(err)
-		}
-	}
 	req.Report.Total = time.Since(req.Delivery.Arrived)
 }
 
@@ -102,7 +91,7 @@ func (j *job) noteReply(rep *reply) {
 		j.Report.AppResponse = &lock.Response{Status: rep.Status}
 		return
 	}
-	stored := rep.succeeded() && rep.Rest == nil
+	stored := rep.succeeded() && !rep.oversized()
 	a := rep.withoutBody(rep.succeeded() && !stored, nil)
 	slices.SortStableFunc(a.Header, func(x, y lock.HeaderField) int { return strings.Compare(x.Name, y.Name) })
 	remaining := maxLoggedBytes
@@ -114,7 +103,7 @@ func (j *job) noteReply(rep *reply) {
 	for i := 0; i < len(a.Header) && len(secrets) > 0; i++ {
 		a.Header[i].Value = string(storedrequest.Conceal([]byte(a.Header[i].Value), secrets))
 	}
-	if stored || rep.err == nil && rep.Rest == nil && r.Policy.KeepRequest {
+	if stored || rep.err == nil && !rep.oversized() && r.Policy.KeepRequest {
 		a.Body = storedrequest.Conceal(rep.Body[:min(len(rep.Body), maxLoggedBytes+storedrequest.MaxSecret)], secrets)
 		a.Body = bytes.Clone(a.Body[:min(len(a.Body), maxLoggedBytes)])
 	}

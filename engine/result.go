@@ -84,7 +84,7 @@ func (r *Result) AppDown() bool {
 // Throttled reports whether the request's [Throttle] denied permission to send.
 func (r *Result) Throttled() bool { return errors.Is(r.Err, errThrottled) }
 
-// Close ends the exchange with the app, if it is still open.
+// Close releases the buffer of a large response.
 func (r *Result) Close() {
 	if r.Response != nil {
 		r.Response.close()
@@ -97,46 +97,23 @@ type Response struct {
 	Header http.Header
 	// Body is the whole body if Rest is nil, and otherwise its beginning.
 	Body []byte
-	// Rest is the remainder of a body that is too large to store.
+	// Rest is the buffered remainder of a body that is too large to store.
 	Rest io.ReadCloser
+	// Stub is true if the body was dropped because it could not be buffered.
+	Stub bool
 	// Settled is true if the store has confirmed the outcome of the attempt. It is false
 	// if that write is still pending, or if another attempt took over the claim.
 	Settled bool
-
-	cancel func() // releases the context of the exchange; may be nil
 }
 
 func (r *Response) close() {
 	if r.Rest != nil {
-		_ = r.Rest.Close() // drops the connection, which cannot fail
-	}
-	if r.cancel != nil {
-		r.cancel()
+		_ = r.Rest.Close() // the file is already unlinked
 	}
 }
 
-// CopyRest copies Rest to w. It keeps reading if w fails, because an app whose response
-// is not read may stop in the middle of its work. It returns only read errors.
-func (r *Response) CopyRest(w io.Writer) error {
-	if r.Rest == nil {
-		return nil
-	}
-	buf := make([]byte, 32<<10)
-	for {
-		n, err := r.Rest.Read(buf)
-		if n > 0 {
-			if _, err := w.Write(buf[:n]); err != nil {
-				w = io.Discard
-			}
-		}
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
+// oversized reports whether the body is too large to store.
+func (r *Response) oversized() bool { return r.Rest != nil || r.Stub }
 
 // RetryAfter returns the delay that the Retry-After header asks for (RFC 9110,
 // section 10.2.3), or 0 if there is no valid header.
@@ -158,7 +135,7 @@ func (r *Response) RetryAfter() time.Duration {
 // headers to keep in addition to the standard ones. If the body is too large to store,
 // the result is a stub, which has no body.
 func (r *Response) ForReplay(extraHeaders []string) *lock.Response {
-	if r.Rest != nil {
+	if r.oversized() {
 		return r.withoutBody(true, extraHeaders)
 	}
 	a := r.withoutBody(false, extraHeaders)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"time"
 
@@ -47,7 +48,7 @@ func detach(caller context.Context, until *deadline.Shared) context.Context {
 // errUnauthorized indicates a bug in a caller of Deliver.
 var errUnauthorized = errors.New("internal error: attempt to forward an unauthenticated delivery")
 
-// send forwards d to the app once, and reads as much of the response as can be stored.
+// send forwards d to the app once, and reads the response to its end.
 // If start is not nil, it is called just before the first byte is written. An error
 // from start prevents the request.
 func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header, attempt int, start func() error) (rep reply) {
@@ -85,7 +86,7 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	if err == nil {
 		rep.Status, rep.Header = response.Status, response.Header
 		rep.successStatus, rep.unknownStatus = r.Succeeds(rep.Status), r.UnknownStatuses.Has(rep.Status)
-		rep.Body, rep.Rest, rep.err = readUpTo(response, j.reserveResponse(response.Length))
+		rep.err = j.readBody(&rep.Response, response)
 		j.noteReply(&rep)
 	}
 	app, failed := errors.AsType[*forward.Error](rep.err)
@@ -113,17 +114,24 @@ func (j *job) reserveResponse(length int64) int64 {
 	return min(limit, smallResponse)
 }
 
-// readUpTo reads a response body. If the body is longer than limit, rest is the unread
-// remainder, which the caller must close.
-func readUpTo(response *forward.Response, limit int64) (read []byte, rest io.ReadCloser, err error) {
-	body := response.Body
-	read, err = forward.ReadAll(io.LimitReader(body, limit+1), min(response.Length, limit+1))
-	if err == nil && int64(len(read)) > limit {
-		return read, body, nil
+// readBody reads the whole body of from into r, because an app that dies while responding
+// may not have done its work. The part that is too large to store is buffered separately.
+func (j *job) readBody(r *Response, from *forward.Response) (err error) {
+	defer from.Body.Close()
+	limit := j.reserveResponse(from.Length)
+	r.Body, err = forward.ReadAll(io.LimitReader(from.Body, limit+1), min(from.Length, limit+1))
+	if err != nil || int64(len(r.Body)) <= limit {
+		return err
 	}
-	closeErr := body.Close()
-	if err == nil {
-		err = closeErr
+	r.Rest, err = j.engine.disk.Buffer(from.Body)
+	if _, truncated := errors.AsType[*forward.Error](err); err == nil || truncated {
+		return err
 	}
-	return read, nil, err
+	// A lack of disk space must not change the outcome.
+	j.engine.log.Warn("cannot buffer a large response, so its body is dropped; check client_body_temp_path and client_body_temp_size",
+		"route", j.Route.Name, "error", err)
+	r.Body, r.Stub = nil, true
+	maps.DeleteFunc(r.Header, func(name string, _ []string) bool { return DescribesBody(name) })
+	_, err = io.Copy(io.Discard, from.Body)
+	return err
 }

@@ -85,6 +85,7 @@ func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 		// The owner is still alive, so revert what was counted for the unknown outcome.
 		if r.State == StateUnknown {
 			next.NoResponses--
+			next.Unknowns--
 			if r.Attempt == 1 {
 				next.Mark &^= MarkUncertain
 			}

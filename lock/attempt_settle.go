@@ -47,6 +47,9 @@ func (a *Attempt) Settle(e Outcome) SettleResult {
 	sent := time.Now()
 	ctx := a.g.deadline()
 	a.stop()
+	if e.State == StateDone && !a.req.Policy.Owned {
+		a.g.successes.add(a.req.Items[0].Key.Scope, a.firstByte)
+	}
 	left := a.write(ctx, &e)
 	a.result = SettleSaved
 	switch {
@@ -146,9 +149,9 @@ func (a *Attempt) batchOutcome(e *Outcome) *Outcome {
 // retry within this time continues the attempt numbering.
 const unauthenticatedRetention = time.Hour
 
-// settledRecord returns r updated with the outcome e. The caller must hold a.mu.
-func settledRecord(r *Record, e *Outcome, a *Attempt) Record {
-	next := *r
+// settledRecord returns the record of c, updated with the outcome e. The caller must hold a.mu.
+func settledRecord(c *claim, e *Outcome, a *Attempt) Record {
+	next := c.rec
 	next.Version = NewVersion()
 	next.State, next.Reason = e.State, e.Reason
 	next.Lease, next.RunsUntil = 0, 0
@@ -171,6 +174,7 @@ func settledRecord(r *Record, e *Outcome, a *Attempt) Record {
 			next.RunsUntil = a.appLeft()
 			next.NoResponses++
 		}
+		a.countUnknown(&next, c, e)
 		if next.Request == nil && a.req.storable() {
 			next.Request = Seal(a.req.Request())
 		}
@@ -189,7 +193,7 @@ func settledRecord(r *Record, e *Outcome, a *Attempt) Record {
 func (a *Attempt) settleWrite(c *claim, e *Outcome) *pendingWrite {
 	d := &pendingWrite{
 		key: c.item.Key, token: a.token,
-		change:  Change{Expect: c.rec.Version, Next: settledRecord(&c.rec, e, a)},
+		change:  Change{Expect: c.rec.Version, Next: settledRecord(c, e, a)},
 		lease:   a.req.Policy.Lease,
 		renewed: a.leaseFrom,
 	}

@@ -47,6 +47,7 @@ func (t *Ticket) record(current *Record) *Record {
 	r := &Record{
 		Key: t.Key, Text: t.Text, State: StateRunning, Token: t.Token, Version: NewVersion(), Mark: t.Mark,
 		Attempt: t.Attempt, NoResponses: t.NoResponses, Deliveries: t.Deliveries, Payload: t.Payload, Tags: t.Tags,
+		Unknowns: t.NoResponses, // the two are equal for owned attempts
 	}
 	if t.matches(current) && heldBy(current, current.Token) {
 		r.Token, r.Version, r.Request, r.RunsUntil = current.Token, current.Version, current.Request, current.RunsUntil

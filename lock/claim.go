@@ -15,6 +15,9 @@ type claim struct {
 	previous    *Record   // the record that our begin replaced, if any; kept for yield
 	at          time.Time // when the store call that returned rec was sent
 	lastWitness witnessReply
+	// previousWrite is roughly when the event's previous attempt ended. If none ended without
+	// a response, it is when this attempt began.
+	previousWrite time.Time
 }
 
 // stale reports whether a done record was read so long ago that an operator may have changed

@@ -2,6 +2,7 @@ package lock
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -109,7 +110,7 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 		return err
 	}
 	for i, r := range results {
-		c, previous := of[i], of[i].rec
+		c, previous, readAt := of[i], of[i].rec, cmp.Or(of[i].at, sent)
 		c.rec, c.at, c.known, c.requested = r.Current, sent, true, true
 		if !r.Applied(batch[i]) {
 			continue
@@ -120,6 +121,10 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 			c.previous = nil
 			if previous.Exists() {
 				c.previous = new(previous)
+			}
+			c.previousWrite = sent
+			if previous.NoResponses > 0 {
+				c.previousWrite = readAt.Add(-previous.Written)
 			}
 			q.hold.addClaim(c, sent)
 		case StateUnknown:

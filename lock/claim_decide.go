@@ -38,8 +38,8 @@ type Policy struct {
 	// WitnessResponse is replayed for an event that a witness has confirmed. If it is nil,
 	// an empty 200 response is used.
 	WitnessResponse *Response
-	// Attempts makes RetryUnknown act like HoldUnknown after this many attempts have ended
-	// without a response from the app. Zero means no limit.
+	// Attempts makes RetryUnknown act like HoldUnknown after this many unknown outcomes.
+	// Failures during an outage of the app are not counted. Zero means no limit.
 	Attempts int
 	// RejectMismatch rejects a delivery if the event is done or in the inbox with a
 	// different payload.
@@ -67,7 +67,7 @@ func (p *Policy) holds(r *Record) bool {
 	if r.Reason == ReasonRestored {
 		return p.OnUnknown != WitnessUnknown
 	}
-	return p.OnUnknown == HoldUnknown || p.OnUnknown == RetryUnknown && p.Attempts > 0 && r.NoResponses >= p.Attempts
+	return p.OnUnknown == HoldUnknown || p.OnUnknown == RetryUnknown && p.Attempts > 0 && r.Unknowns >= p.Attempts
 }
 
 // A meaning is the action that a record requires of a delivery.
@@ -143,6 +143,7 @@ func expiredRecord(r *Record, grace time.Duration) Record {
 	}
 	next.State, next.Reason = StateUnknown, ReasonExpired
 	next.NoResponses++
+	next.Unknowns++
 	next.Mark |= MarkUncertain
 	next.Retain = 0
 	next.Lease = 0
@@ -183,6 +184,7 @@ func runningRecord(r *Record, item Item, req *Request, token Token) Record {
 	if r.State != StateTombstone {
 		next.Mark |= r.Mark & MarkUncertain
 		next.NoResponses = r.NoResponses
+		next.Unknowns = r.Unknowns
 		next.Request = r.Request // may be the only copy until the event is done
 	}
 	// A worker is sending the stored request, which does not count as a new delivery.

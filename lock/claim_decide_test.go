@@ -50,11 +50,11 @@ func TestDecide(t *testing.T) {
 		{"unknown, the app has ended", Record{State: StateUnknown, RunsUntil: -5}, retry, meansBegin, 0},
 		{"unknown under hold, the app may be running", Record{State: StateUnknown, RunsUntil: 5}, hold, meansHeld, 0},
 		{"unknown under hold", Record{State: StateUnknown, RunsUntil: -5}, hold, meansHeld, 0},
-		{"unknown, a witness can tell, the app may be running", Record{State: StateUnknown, RunsUntil: 5, NoResponses: 9}, asks, meansWitness, 5},
-		{"unknown, a witness can tell", Record{State: StateUnknown, RunsUntil: -5, NoResponses: 9}, asks, meansWitness, 0},
-		{"two attempts without a response", Record{State: StateUnknown, RunsUntil: -5, NoResponses: 2}, thrice, meansBegin, 0},
-		{"three attempts without a response", Record{State: StateUnknown, RunsUntil: -5, NoResponses: 3}, thrice, meansHeld, 0},
-		{"many attempts without a response, no limit", Record{State: StateUnknown, RunsUntil: -5, NoResponses: 300}, retry, meansBegin, 0},
+		{"unknown, a witness can tell, the app may be running", Record{State: StateUnknown, RunsUntil: 5, Unknowns: 9}, asks, meansWitness, 5},
+		{"unknown, a witness can tell", Record{State: StateUnknown, RunsUntil: -5, Unknowns: 9}, asks, meansWitness, 0},
+		{"two unknown outcomes", Record{State: StateUnknown, RunsUntil: -5, Unknowns: 2}, thrice, meansBegin, 0},
+		{"three unknown outcomes", Record{State: StateUnknown, RunsUntil: -5, Unknowns: 3}, thrice, meansHeld, 0},
+		{"many unknown outcomes, no limit", Record{State: StateUnknown, RunsUntil: -5, Unknowns: 300}, retry, meansBegin, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got, until := decide(&c.rec, &c.policy); got != c.want || until != c.until {

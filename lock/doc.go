@@ -105,6 +105,7 @@
 //	attempt.go          holding claims while the app works
 //	attempt_renew.go    renewing leases
 //	attempt_settle.go   recording the outcome
+//	attempt_limit.go    counting unknown outcomes
 //	attempt_owner.go    a Begin that an external holder may repeat
 //	attempt_suspend.go  suspending an attempt for an external holder
 //	attempt_ticket.go   resuming it in any process, and the shared secret

@@ -43,6 +43,8 @@ type Gate struct {
 	accepts  singleflight.Group
 	queues   queueLocks
 
+	successes successes
+
 	lockQueues  lockQueues
 	releaser    releaser
 	arrivals    groups[arrivals]

@@ -303,7 +303,8 @@ func testHeldAfterTooManyAttempts(t *testing.T, r *fixture) {
 	}
 	r.run(g, two()).Settle(broken)
 	r.run(g, two()).Settle(serverError)
-	r.run(g, two()).Settle(broken)
+	r.run(g, two()).Settle(broken) // not counted, because no other event succeeds
+	r.run(g, two()).Settle(serverError)
 	r.begin(g, two(), lock.Held)
 }
 

@@ -21,10 +21,12 @@ type Record struct {
 	// up a number.
 	Attempt int
 	// NoResponses counts the attempts that became unknown without a response from the app
-	// itself: timeouts, broken connections, expired leases, and 502 or 504 responses.
+	// itself: timeouts, broken connections, expired leases, and gateway errors.
 	NoResponses int
-	Token       Token
-	Version     Version
+	// Unknowns is the number of unknown outcomes that count towards Policy.Attempts.
+	Unknowns int
+	Token    Token
+	Version  Version
 	// Lease is how long a running claim may go without renewal.
 	Lease time.Duration
 	// RunsUntil is how much longer the app may be working on the attempt. After a lease has

@@ -35,7 +35,7 @@ func (r *Record) Decode(b []byte) error {
 	return nil
 }
 
-const lastField = 28
+const lastField = 29
 
 // record encodes or decodes every field. Never reuse a field number. A record that uses a
 // new field must also set a new Mark, because stores decide on expiry without decoding the
@@ -68,7 +68,8 @@ func (c *codec) record(r *Record) {
 	c.blob(25, &r.Request)
 	integer(c, 26, &r.Tries)
 	integer(c, 27, &r.ReadyAt)
-	integer(c, lastField, &r.FailedAt)
+	integer(c, 28, &r.FailedAt)
+	integer(c, lastField, &r.Unknowns)
 }
 
 // A codec appends fields to b or, when decoding, consumes them from b.

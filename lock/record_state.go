@@ -162,7 +162,7 @@ func MarkOf(n int64) Mark {
 const (
 	ReasonResponded = "responded" // the app's response determined the state
 	ReasonUnsent    = "unsent"    // nothing was sent
-	ReasonBroken    = "broken"    // the connection broke after sending began, or a gateway returned 502
+	ReasonBroken    = "broken"    // the connection broke after sending began, or a gateway returned 502 or 503
 	ReasonTimeout   = "timeout"   // the upstream timeout passed, or a gateway returned 504
 	ReasonExpired   = "expired"   // the lease expired
 	ReasonShutdown  = "shutdown"  // the attempt was canceled at the shutdown deadline

@@ -35,7 +35,7 @@ func failures() []failure {
 		{name: "500", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) }, status: 500, result: "failed", state: lock.StateUnknown, reason: lock.ReasonResponded},
 		{name: "501", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(501) }, status: 501, result: "failed", state: lock.StateUnknown, reason: lock.ReasonResponded},
 		{name: "502", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(502) }, status: 502, result: "failed", state: lock.StateUnknown, reason: lock.ReasonBroken, mayStillRun: true},
-		{name: "503", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, status: 503, result: "failed", state: lock.StateReleased, reason: lock.ReasonResponded},
+		{name: "503", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, status: 503, result: "failed", state: lock.StateUnknown, reason: lock.ReasonBroken, mayStillRun: true},
 		{name: "504", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(504) }, status: 504, result: "failed", state: lock.StateUnknown, reason: lock.ReasonTimeout, mayStillRun: true},
 		{name: "404", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) }, status: 404, result: "failed", state: lock.StateReleased, reason: lock.ReasonResponded},
 		{name: "connection refused", url: gone, status: 502, result: "unreached", state: lock.StateReleased, reason: lock.ReasonUnsent},
@@ -200,19 +200,18 @@ func testPOSTIsSentOnce(t *testing.T, open func(*testing.T) store) {
 	for _, path := range []string{"/hooks/acme", "/handshake", "/observed", "/pass"} {
 		for _, name := range []string{"Idempotency-Key", "X-Idempotency-Key", "X-Other"} {
 			for _, body := range []string{`{"id":"x"}`, ""} {
-				// The app responds to the first request on a connection and disconnects
-				// after reading the second.
+				// The app responds to a GET, and disconnects after reading any other request.
 				raw := newRawApp(t, func(c *rawConn) {
-					if _, more := c.request(); more {
+					if req, ok := c.request(); ok && req.Method == http.MethodGet {
 						c.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+						c.request()
 					}
-					c.request()
 				})
 				r := startFixture(t, raw.url, open(t), "namespace: shop\n"+acmeRoute("key: [{header: X-Id}]")+`
   handshake: {path: /handshake, verify: none, key: [{header: X-Id}], handshakes: [{name: h, when: {header: X-Id, present: true}}]}
   observed: {path: /observed, verify: none, key: [{header: X-Id}], mode: observe}
 `)
-				if s := r.send(r.post("/warm", "")); s.status != 200 {
+				if s := r.send(r.getPage()); s.status != 200 {
 					t.Fatal(s)
 				}
 				s := r.send(r.post(path, body, "X-Id", "1", name, "k", "X-Sig", mac(secret, body)))

@@ -51,7 +51,10 @@ func TestMessageVerdicts(t *testing.T) {
 	if got := r.consumes(`{"id":"b"}`, consume.Deferred); got.RetryAfter != 7*time.Second {
 		t.Errorf("%+v", got)
 	}
-	r.app.reply(503, "")
+	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "1")
+		w.WriteHeader(http.StatusServiceUnavailable)
+	})
 	r.consumes(`{"id":"b"}`, consume.Deferred)
 	r.app.reply(500, "")
 	r.consumes(`{"id":"b"}`, consume.Unknown)
@@ -87,7 +90,7 @@ func TestMessageIsSentInItsSlot(t *testing.T) {
 	}
 	try(false, consume.Unsent)
 	r.wantHits(0)
-	r.app.reply(422, "")
+	r.app.reply(403, "")
 	try(true, consume.Failed)
 	r.app.reply(200, "")
 	try(true, consume.Done)
@@ -166,12 +169,6 @@ func TestStoredEventThatNeverFitsSpendsTries(t *testing.T) {
 			r.wantHits(0)
 		})
 	}
-}
-
-func TestMessageThatMayHaveRunSpendsATry(t *testing.T) {
-	r := newQueueFixture(t, newMem(), "20s", jsonID)
-	r.app.reply(502, "")
-	r.consumes(`{"id":"a"}`, consume.Failed)
 }
 
 func TestMessageWaitsForItsPendingWrite(t *testing.T) {

@@ -87,13 +87,13 @@ func testCredentialsInResponseAreRedacted(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: full\nredact: [X-Api-Key]"))
 	r.app.handle(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(500)
-		for _, pad := range []int{0, 4096 - 7} { // the second copy is beyond the 4 KiB limit
-			_, _ = io.WriteString(w, strings.Repeat("x", pad))
-			for _, name := range []string{"Authorization", "Cookie", "X-Api-Key"} {
-				_, _ = io.WriteString(w, name+": "+r.Header.Get(name)+"\n")
-			}
+		page := "session=CANARY-SESSION, token=CANARY-BEARER\n"
+		for _, name := range []string{"Authorization", "Cookie", "X-Api-Key"} {
+			page += name + ": " + r.Header.Get(name) + "\n"
 		}
-		_, _ = io.WriteString(w, "session=CANARY-SESSION, token=CANARY-BEARER")
+		// The last secret straddles the 4 KiB limit, so truncating first would leave a part of it.
+		page += strings.Repeat("x", 4096-len(page)-len("CANARY")) + "CANARY-KEY"
+		_, _ = io.WriteString(w, page)
 	})
 	r.send(r.acme(`{"id":"evt_1"}`, "Authorization", "Bearer CANARY-BEARER", "Cookie", "a=b; session=CANARY-SESSION", "X-Api-Key", "CANARY-KEY"))
 	for _, e := range r.deliveryLog.find(t, 1) {

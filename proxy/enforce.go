@@ -34,7 +34,7 @@ type exchange struct {
 	unauthenticated bool  // counted among the unauthenticated clients
 
 	linger    bool // the response was sent while the body was still arriving
-	truncated bool // the app's response broke off
+	truncated bool // the response was only partly written
 }
 
 // serveDelivery returns when the delivery is finished, even if the sender left earlier.

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -24,10 +25,7 @@ func (x *exchange) respond(result engine.Result) {
 		x.closeIfUnread(result.Err)
 		x.writeRejection(result)
 	case result.Response != nil:
-		if err := x.writeAppResponse(result); err != nil {
-			x.request.NoteTruncated(err)
-			x.truncated = true
-		}
+		x.truncated = x.writeAppResponse(result) != nil
 	default:
 		x.writeStored(result)
 	}
@@ -57,8 +55,8 @@ func (x *exchange) writeRejection(result engine.Result) {
 	row.Write(x.w, row.StatusOn(r.Route), result.RetryAfter, r.EmptyErrorBody)
 }
 
-// writeAppResponse relays the app's response. It returns an error if that response
-// breaks off. Write errors are ignored: they only mean that the sender has left.
+// writeAppResponse relays the app's response. It returns an error if a large body was
+// only partly written.
 func (x *exchange) writeAppResponse(result engine.Result) error {
 	response, header := result.Response, x.w.Header()
 	passthrough.AsIs(header)
@@ -69,12 +67,16 @@ func (x *exchange) writeAppResponse(result engine.Result) error {
 	if response.Rest == nil && bodyAllowed(response.Status) && x.req.Method != http.MethodHead {
 		header.Set("Content-Length", strconv.Itoa(len(response.Body)))
 	}
-	x.w.WriteHeader(response.Status)
-	_, err := x.w.Write(response.Body)
-	if response.Rest != nil && err == nil {
-		_ = http.NewResponseController(x.w).Flush()
+	if response.Stub {
+		header.Set("Oncegate-Answer", "stub")
 	}
-	return response.CopyRest(x.w)
+	x.w.WriteHeader(response.Status)
+	_, _ = x.w.Write(response.Body) // an error only means that the sender has left
+	if response.Rest == nil {
+		return nil
+	}
+	_, err := io.Copy(x.w, response.Rest)
+	return err
 }
 
 // writeStored writes a replayed response or an acknowledgement.

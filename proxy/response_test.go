@@ -205,7 +205,7 @@ func TestLargeResponses(t *testing.T) {
 		}
 		t.Run("only the first event of a batch stores a large response", func(t *testing.T) { testOnlyFirstEventStoresLargeResponse(t, open, serve, limit) })
 		t.Run("the response is read to the end after the sender disconnects", func(t *testing.T) { testSenderLeavesInMiddle(t, open, route, limit) })
-		t.Run("the event stays done if a streamed response is truncated", func(t *testing.T) { testTruncationAfterSettling(t, open, route, serve) })
+		t.Run("a large truncated response makes the outcome unknown", func(t *testing.T) { testLargeTruncatedResponse(t, open, route, serve) })
 		t.Run("a large error response is streamed but not stored", func(t *testing.T) { testLargeFailureStreamsToo(t, open, route) })
 	})
 }
@@ -253,14 +253,12 @@ func testSenderLeavesInMiddle(t *testing.T, open func(*testing.T) store, route s
 	r.wantHits(1)
 }
 
-func testTruncationAfterSettling(t *testing.T, open func(*testing.T) store, route string, serve func(size int64, broken bool) http.HandlerFunc) {
+func testLargeTruncatedResponse(t *testing.T, open func(*testing.T) store, route string, serve func(size int64, broken bool) http.HandlerFunc) {
 	r := newFixture(t, newApp(t), open(t), route)
 	r.app.handle(serve(10<<20, true))
-	if s := r.send(r.acme(`{"id":"evt_1"}`)); s.err == nil {
-		t.Errorf("a truncated response of %d bytes looked complete", len(s.body))
-	}
-	if s := r.expect(r.acme(`{"id":"evt_1"}`), 201, "replay"); s.header.Get("Oncegate-Answer") != "stub" {
-		t.Error("no stub")
+	r.expect(r.acme(`{"id":"evt_1"}`), 502, "unknown")
+	if c := r.claim("acme"); c.State != lock.StateUnknown {
+		t.Errorf("the claim is %s, want unknown", c.State)
 	}
 	r.wantHits(1)
 	eventually(t, func() bool { return strings.Contains(r.log.String(), `"error":"broken"`) })
@@ -269,10 +267,10 @@ func testTruncationAfterSettling(t *testing.T, open func(*testing.T) store, rout
 func testLargeFailureStreamsToo(t *testing.T, open func(*testing.T) store, route string) {
 	r := newFixture(t, newApp(t), open(t), route)
 	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(503)
+		w.WriteHeader(429)
 		io.CopyN(w, zeros{}, 1<<20)
 	})
-	if s := r.expect(r.acme(`{"id":"evt_1"}`), 503, "failed"); len(s.body) != 1<<20 {
+	if s := r.expect(r.acme(`{"id":"evt_1"}`), 429, "failed"); len(s.body) != 1<<20 {
 		t.Errorf("got %d bytes", len(s.body))
 	}
 	if c := r.claim("acme"); c.State != lock.StateReleased {

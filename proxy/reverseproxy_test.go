@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -193,14 +194,15 @@ func TestPassIsSentOnce(t *testing.T) {
 		"a keyed POST without a body":     "POST / HTTP/1.1\r\nHost: h\r\nIdempotency-Key: k\r\nContent-Length: 0\r\n\r\n",
 		"an X-keyed POST without a body":  "POST / HTTP/1.1\r\nHost: h\r\nX-Idempotency-Key: k\r\nContent-Length: 0\r\n\r\n",
 		"a keyed POST without any length": "POST / HTTP/1.1\r\nHost: h\r\nX-Idempotency-Key: k\r\n\r\n",
-		"a GET":                           "GET / HTTP/1.1\r\nHost: h\r\n\r\n",
+		"a GET with a body":               "GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}",
 	} {
 		t.Run(name, func(t *testing.T) {
+			var warm atomic.Bool
 			fixture := startPass(t, func(c *appConn) {
-				if _, more := c.request(); more {
+				if _, more := c.request(); more && !warm.Swap(true) {
 					c.write(okResponse)
+					c.request()
 				}
-				c.request()
 			})
 			c := fixture.dial(t)
 			c.write("GET /warm HTTP/1.1\r\nHost: h\r\n\r\n")

@@ -103,7 +103,7 @@ func TestUnauthenticatedClaimRetention(t *testing.T) {
 		"route-level hold stores the request":                 {"", ", on_unknown: hold", []int{500}, true, forEver},
 		"a denied request is not stored":                      {"", ", on_unknown: hold", []int{401, 302}, false, brief},
 		"a denied request is stored after an unknown outcome": {"", ", store_requests: until-done", []int{500, 401}, true, long},
-		"a 503 is not a denial":                               {"", ", store_requests: until-done", []int{503}, true, long},
+		"a 429 is not a denial":                               {"", ", store_requests: until-done", []int{429}, true, long},
 		"the route can store headers":                         {"", ", store_requests: headers", []int{200}, true, long},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -186,8 +186,8 @@ func TestUnsignedID(t *testing.T) {
 			check(t, github(r, "{}", "D2"), 200, "replay")
 			check(t, github(r, "{}", ""), 422, "unkeyed")
 			r.wantHits(1)
-			r.app.reply(503, "")
-			check(t, github(r, `{"a":1}`, "D3"), 503, "failed")
+			r.app.reply(429, "")
+			check(t, github(r, `{"a":1}`, "D3"), 429, "failed")
 			r.app.handle(nil)
 			check(t, github(r, `{"a":1}`, "D4"), 200, "fresh")
 			if got := r.app.last(t).header.Get("Oncegate-Event"); got != "github:D3" {

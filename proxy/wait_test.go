@@ -299,11 +299,13 @@ func testUnclaimedDeliveryContinues(t *testing.T) {
 	inApp := <-arrived
 	leave()
 	<-first
+	select {
+	case <-inApp.Context().Done():
+		t.Fatal("the app's request was canceled")
+	case <-time.After(time.Second): // time for oncegate to notice that the sender has left
+	}
 	release()
 	r.inFlight(0)
-	if inApp.Context().Err() != nil && r.app.count() != 1 {
-		t.Error("the app's request was canceled")
-	}
 	eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="unclaimed",route="acme"}`) == "1" })
 }
 

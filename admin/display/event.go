@@ -122,6 +122,9 @@ func Outlook(c *admin.Event) (sentences []string) {
 	if next := next(c); next != "" {
 		sentences = append(sentences, next)
 	}
+	if c.OutcomeUnknown && c.Cause == lock.ReasonResponded {
+		sentences = append(sentences, releaseHint(c.AppStatus)...)
+	}
 	if left := MayRunFor(c); left > 0 {
 		sentences = append(sentences, "The app may still be running the attempt for another "+Span(left)+".")
 	}
@@ -161,9 +164,21 @@ func next(c *admin.Event) string {
 	case held && GivenUp(c):
 		return policy + "another delivery would run the event again, but none is expected, so you need to act."
 	case held:
-		return policy + "the attempt limit is reached, so all deliveries are rejected until you act."
+		return policy + "max_unknown_attempts is reached, so all deliveries are rejected until you act."
 	}
 	return policy + "once the app has finished, the next delivery runs the event again, which may repeat its effect."
+}
+
+// releaseHint names the setting that allows retries after a 3xx or 4xx. status is 0 if the
+// delivery log does not have the response.
+func releaseHint(status int) []string {
+	switch status / 100 {
+	case 0:
+		return []string{"The unknown_statuses setting determines which errors are treated as unknown outcomes."}
+	case 3, 4:
+		return []string{fmt.Sprintf("If the app returns %[1]d only when it has changed nothing, set unknown_statuses: [-%[1]d] to allow retries.", status)}
+	}
+	return nil
 }
 
 // EarlierEffectPossible reports whether an earlier attempt may have taken effect, although the last

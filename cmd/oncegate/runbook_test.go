@@ -86,6 +86,7 @@ routes:
     secrets: whsec_of_these_tests_only
     store_requests: until-done
     on_unknown: hold
+    unknown_statuses: [-404]
     on_mismatch: reject
     retry_window: 1s
     sender_timeout: 1s

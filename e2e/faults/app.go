@@ -175,7 +175,11 @@ func respond(c *net.TCPConn, e Behavior, run *Run) (keepOpen bool) {
 	var b bytes.Buffer
 	if e.Status != 0 {
 		body := receipt(run.ID)
-		fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s", e.Status, http.StatusText(e.Status), len(body), body)
+		fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", e.Status, http.StatusText(e.Status))
+		if e.Declined {
+			b.WriteString("Retry-After: 0\r\n")
+		}
+		fmt.Fprintf(&b, "Content-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 	}
 	switch e.Break {
 	case "head":

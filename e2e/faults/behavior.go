@@ -37,6 +37,8 @@ type Behavior struct {
 	Linger time.Duration
 	// Status is the response's status code, or 0 for no response.
 	Status int
+	// Declined adds a Retry-After header to show that the app did no work.
+	Declined bool
 	// Early responds before doing the work, like a gateway that times out while its backend
 	// continues.
 	Early bool
@@ -67,8 +69,11 @@ func bad(rng *rand.Rand) Behavior {
 		{Name: "200 too late", Work: upstreamTimeout + between(rng, 100*ms, 600*ms), Effect: true, Status: 200},
 		{Name: "500 before the effect", Work: w, Status: 500},
 		{Name: "500 after the effect", Work: w, Effect: true, Status: 500},
-		{Name: "503", Work: w, Status: 503},
-		{Name: "404", Work: w, Status: 404},
+		{Name: "503 from the app", Work: w, Status: 503, Declined: true},
+		{Name: "429", Work: w, Status: 429, Declined: true},
+		{Name: "503 while the work continues", Work: between(rng, 300*ms, 1500*ms), Effect: true, Status: 503, Early: true},
+		{Name: "404 before the effect", Work: w, Status: 404},
+		{Name: "404 after the effect", Work: w, Effect: true, Status: 404},
 		{Name: "504 while the work continues", Work: between(rng, 300*ms, 1500*ms), Effect: true, Status: 504, Early: true},
 		{Name: "502 before the effect", Work: w, Status: 502},
 		{Name: "reset before the effect", Work: w, Break: "reset"},

@@ -42,12 +42,12 @@ func (s *sender) work(ctx context.Context, d *Delivery) {
 	// After a slow claim, the run might exceed app_limit, so release it instead.
 	if time.Since(d.Sent) < Spare/4 {
 		switch status, body := s.gates[d.Gate].runApp(d.Event, begun.Attempt); {
-		case status == 0, status == http.StatusBadGateway, status == http.StatusGatewayTimeout:
+		case status == 0, status == http.StatusBadGateway, status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
 			return
 		case status/100 == 2:
 			settle.Outcome, settle.Response = claims.OutcomeDone, string(body)
 			d.Status, d.Result, d.Body = http.StatusOK, "fresh", body
-		case status/100 == 5 && status != http.StatusServiceUnavailable:
+		case status != notRun:
 			settle.Outcome = claims.OutcomeUnknown
 		}
 	}
@@ -65,12 +65,15 @@ func settles(client *claims.Client, settle claims.SettleRequest) bool {
 	return err == nil && reply.Result != claims.Unavailable && reply.Result != claims.Overload
 }
 
+// notRun is the status from runApp if the app was unreachable or declined the request.
+const notRun = -1
+
 // runApp calls the app through the gate's Wire. It returns status 0 if the response is
 // incomplete.
 func (g *gate) runApp(event string, attempt int) (status int, body []byte) {
 	conn, err := net.DialTimeout("tcp", g.toApp.Addr, maxDelay)
 	if err != nil {
-		return http.StatusServiceUnavailable, nil
+		return notRun, nil
 	}
 	defer conn.Close()
 	defer time.AfterFunc(upstreamTimeout, func() { conn.Close() }).Stop()
@@ -83,6 +86,9 @@ func (g *gate) runApp(event string, attempt int) (status int, body []byte) {
 	defer resp.Body.Close()
 	if body, err = io.ReadAll(resp.Body); err != nil {
 		return 0, nil
+	}
+	if resp.Header.Get("Retry-After") != "" {
+		return notRun, nil
 	}
 	return resp.StatusCode, body
 }

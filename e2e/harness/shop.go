@@ -113,6 +113,9 @@ func (s *Shop) Site(listen string, more ...string) string {
 `, s.FPM.Socket)
 }
 
+// Env returns the environment variables that the app needs.
+func (s *Shop) Env() map[string]string { return maps.Clone(s.env) }
+
 // FastCGI returns an upstream URL that connects directly to PHP-FPM.
 func (s *Shop) FastCGI() string {
 	return "fcgi+unix:" + s.FPM.Socket + "?root=" + s.Root + "/public"

@@ -40,7 +40,7 @@ func testKilledAfterParking(r *consumeFixture, q brokerQueue) {
 // must take effect once after the app is fixed and the dead letter is republished.
 func testKilledAfterDeadLetter(r *consumeFixture, q brokerQueue) {
 	fix := r.breakApp()
-	r.killAtAck(q, event("a"), "on_unknown: hold, tries: 1")
+	r.killAtAck(q, event("a"), "on_unknown: hold, unknown_statuses: [-422], tries: 1")
 	dead := q.deadLetters()
 	if len(dead) == 0 {
 		r.t.Fatal("the message was acknowledged before its dead letter was written")

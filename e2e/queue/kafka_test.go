@@ -162,7 +162,7 @@ func TestKafkaRedeliversDeadLetterBehindUnfinishedRecord(t *testing.T) {
 	r, q := kafkaFixture(t)
 	var fixed atomic.Bool
 	r.around = func(id string, effect func()) int {
-		if status := map[string]int{"waits": http.StatusServiceUnavailable, "a-1": http.StatusUnprocessableEntity}[id]; status != 0 && !fixed.Load() {
+		if status := map[string]int{"waits": http.StatusTooManyRequests, "a-1": http.StatusUnprocessableEntity}[id]; status != 0 && !fixed.Load() {
 			return status
 		}
 		effect()

@@ -28,7 +28,7 @@ func TestRepublishedDeadLetterIsDuplicate(t *testing.T) {
 			r, q := newConsumeFixture(t), brokers[name](t).newQueue(t, 0).(rewindableQueue)
 			fix := r.breakApp()
 			q.publish(event("a"))
-			g := r.add("enrol", q, "tries: 1, on_unknown: hold").consume()
+			g := r.add("enrol", q, "tries: 1, on_unknown: hold, unknown_statuses: [-422]").consume()
 			r.awaitEmpty(q)
 			g.Stop(t)
 			q.rewind()

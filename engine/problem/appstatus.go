@@ -2,6 +2,8 @@ package problem
 
 import (
 	"net/http"
+	"slices"
+	"strings"
 
 	"oncegate/lock"
 )
@@ -9,6 +11,23 @@ import (
 // FromGateway reports whether a status may come from a gateway in front of the app. In that
 // case the app may still be running.
 func FromGateway(status int) bool { return status == 502 || status == 504 }
+
+// AppsOwn503 reports whether the headers of a 503 show that the app declined the request.
+// Gateways also return 503, as Apache does when a PHP-FPM worker dies during a request.
+func AppsOwn503(h http.Header) bool {
+	switch {
+	case h.Get("Retry-After") != "":
+		return true
+	case slices.Contains(h["Cache-Control"], "no-cache, private"): // the default of Laravel and Symfony
+		return true
+	case strings.HasPrefix(h.Get("X-Powered-By"), "PHP/"):
+		return true
+	}
+	// "artisan down --render" sends only PHP's default content type. Web servers spell theirs
+	// differently, unless they are serving an error page from a file.
+	isFile := h["Accept-Ranges"] != nil || h["Etag"] != nil || h["Last-Modified"] != nil
+	return h.Get("Content-Type") == "text/html; charset=UTF-8" && !isFile
+}
 
 // ServerError reports whether a status means that the app failed, possibly after partial work.
 func ServerError(status int) bool { return status >= 500 }

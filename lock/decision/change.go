@@ -66,6 +66,7 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 		// Aborting does not decide whether the event took effect.
 		next.Mark = next.Mark.DecidedAs(r.Mark) | lock.MarkUncertain
 		next.NoResponses++
+		next.Unknowns++
 	case Forget:
 		next = lock.Record{
 			Key: r.Key, Role: r.Role, State: lock.StateTombstone, Mark: next.Mark &^ lock.MarkUncertain, Reason: next.Reason,

@@ -133,6 +133,7 @@ func diff(got, want lock.Record) string {
 		{"reason", got.Reason, want.Reason},
 		{"attempt", got.Attempt, want.Attempt},
 		{"attempts without a response", got.NoResponses, want.NoResponses},
+		{"counted unknown outcomes", got.Unknowns, want.Unknowns},
 		{"token", got.Token, want.Token},
 		{"version", got.Version, want.Version},
 		{"group", got.Group, want.Group},

@@ -82,7 +82,8 @@ func verdictFor(result *engine.Result, r *engine.Route) Verdict {
 		switch {
 		case result.State == lock.StateUnknown && r.Policy.OnUnknown != lock.RetryUnknown:
 			return Unknown
-		case result.State == lock.StateReleased && result.Response != nil && result.AppDown():
+		case result.AppDown():
+			// If the message itself causes these failures, max_unknown_attempts holds it.
 			return Deferred
 		}
 		return Failed

@@ -12,7 +12,7 @@ import (
 	"oncegate/transport/forward"
 )
 
-// BenchmarkForward compares this package with http.Transport.
+// BenchmarkForward compares this package with http.Transport, which reuses its connections.
 func BenchmarkForward(b *testing.B) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
@@ -53,6 +53,26 @@ func BenchmarkForward(b *testing.B) {
 	}
 	benchmarkSend(b, "forward", ours)
 	benchmarkSend(b, "transport", theirs)
+}
+
+// BenchmarkConnectionReuse measures the cost of opening a connection for each request.
+func BenchmarkConnectionReuse(b *testing.B) {
+	srv := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer srv.Close()
+	for name, idle := range map[string]time.Duration{"new": 0, "reused": time.Minute} {
+		cl, err := forward.New(forward.Upstream{Scheme: "http", Address: srv.Listener.Addr().String(), IdleTimeout: idle}, forward.Options{})
+		if err != nil {
+			b.Fatal(err)
+		}
+		defer cl.Close()
+		benchmarkSend(b, name, func() error {
+			resp, err := pages{cl}.Forward(b.Context(), getPage())
+			if err != nil {
+				return err
+			}
+			return resp.Body.Close()
+		})
+	}
 }
 
 // benchmarkSend runs send sequentially and in parallel.

@@ -34,8 +34,7 @@ type conn struct {
 	stream net.Conn        // the socket, or a TLS connection over it
 	raw    syscall.RawConn // used to peek at an idle connection; nil if unsupported
 	in     *bufio.Reader
-	limit  int // remaining header bytes allowed; negative means no limit
-	reused bool
+	limit  int       // remaining header bytes allowed; negative means no limit
 	idle   time.Time // when the connection was returned to the pool
 }
 
@@ -89,6 +88,16 @@ func (c *conn) tlsHasBuffered() bool {
 // abort closes the socket without a TLS shutdown, which makes pending reads and writes fail.
 // It may be called from any goroutine.
 func (c *conn) abort() { c.socket.Conn.Close() }
+
+// skipTimeWait makes abort reset a connection to another host. Otherwise each request would
+// occupy a local port for a minute, and the ports would run out at about 470 requests per
+// second. Linux reuses such ports by default only on the loopback interface.
+func (c *conn) skipTimeWait() {
+	tcp, ok := c.socket.Conn.(*net.TCPConn)
+	if ok && !tcp.RemoteAddr().(*net.TCPAddr).IP.IsLoopback() {
+		_ = tcp.SetLinger(0) // fails only if the connection is already closed
+	}
+}
 
 // A dialer makes connections to one upstream.
 type dialer struct {

@@ -2,13 +2,14 @@ package forward
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"sync"
 
 	"oncegate/internal/disk"
 )
 
-// A Disk buffers request bodies that are too large for memory. It limits their total size
+// A Disk buffers bodies that are too large for memory. It limits their total size
 // and keeps a minimum of disk space free. Files are unlinked when they are created, so they
 // disappear even after a crash.
 //
@@ -34,6 +35,32 @@ func (d *Disk) Reserved() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.reserved
+}
+
+// Buffer reads body to its end and returns a copy, which the caller must close. A small body
+// stays in memory. Errors from body are returned unchanged.
+func (d *Disk) Buffer(body io.Reader) (io.ReadCloser, error) {
+	start, err := io.ReadAll(io.LimitReader(body, firstSpool))
+	if err != nil {
+		return nil, err
+	}
+	if len(start) < firstSpool {
+		return memoryBody(start), nil
+	}
+	file, err := d.create(-1)
+	if err != nil {
+		return nil, err
+	}
+	// Hide the file's ReadFrom method, which would bypass the size limits.
+	_, err = io.Copy(struct{ io.Writer }{file}, io.MultiReader(memoryBody(start), body))
+	if err == nil {
+		_, err = file.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
 }
 
 // diskStep is the number of bytes reserved at a time.
@@ -65,7 +92,7 @@ func (d *Disk) release(n int64) {
 	d.reserved -= n
 }
 
-// A spooledBody is a request body in a temporary file.
+// A spooledBody is a body in a temporary file.
 type spooledBody struct {
 	*os.File
 	disk     *Disk

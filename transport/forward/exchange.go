@@ -6,17 +6,12 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"time"
 )
 
 // maxInline is the size of the largest request that is written completely before the
 // response is read. It fits in the socket's buffer, so the write finishes even if the app
 // does not read.
 const maxInline = 64 << 10
-
-// If BeforeFirstByte takes longer than recheckAfter, a reused connection is checked again.
-// Shorter delays are no worse than normal scheduling delays.
-const recheckAfter = 20 * time.Microsecond
 
 // An outgoingRequest is the internal form of a Request or StreamRequest.
 type outgoingRequest struct {
@@ -74,7 +69,7 @@ func (cl *client) start(ctx context.Context, o *outgoingRequest) (*exchange, *ht
 	if err != nil {
 		return nil, nil, x.fail(err)
 	}
-	x.body, x.close = resp.Body, resp.Close
+	x.body, x.close = resp.Body, resp.Close || !o.repeatable()
 	return x, resp, nil
 }
 
@@ -93,54 +88,58 @@ func (cl *client) write(ctx context.Context, o *outgoingRequest) (*exchange, err
 	return cl.send(ctx, o, header)
 }
 
-// send gets a connection and writes data to it. If a reused connection fails before any byte
-// is written, send tries once more on a new connection.
-func (cl *client) send(ctx context.Context, o *outgoingRequest, header []byte) (*exchange, error) {
-	c := cl.pool.get()
-	for {
-		if err := ctx.Err(); err != nil {
-			if c != nil {
-				c.abort()
-			}
-			return nil, unreached(context.Cause(ctx))
-		}
-		if c == nil {
-			var err error
-			if c, err = cl.dialer.dial(ctx); err != nil {
-				return nil, unreached(err)
-			}
-		}
-		if o.before != nil {
-			start := time.Now()
-			if err := o.before(); err != nil {
-				cl.pool.put(c) // nothing was written, so it can be reused
-				return nil, err
-			}
-			if c.reused && time.Since(start) > recheckAfter && !c.reusable() {
-				c.abort()
-				c = nil
-				continue
-			}
-		}
-		x := &exchange{client: cl, ctx: ctx, conn: c, in: c.in, unhook: context.AfterFunc(ctx, c.abort)}
-		c.limit = cl.maxHeader
-		_, x.writeErr = c.stream.Write(header)
-		if x.writeErr == nil {
-			x.sendBody(o)
-			return x, nil
-		}
-		if c.socket.sent.Load() {
-			// The write failed partway. The app may still have responded, for example with
-			// 413, so let readResponse try.
-			return x, nil
-		}
-		x.unhook()
-		c.abort()
-		if !c.reused || ctx.Err() != nil {
-			return nil, failure(ctx, false, x.writeErr)
-		}
-		c = nil
+// send gets a connection and writes data to it. The app may close an idle connection at any
+// moment, so only a repeatable request uses one.
+func (cl *client) send(ctx context.Context, o *outgoingRequest, data []byte) (*exchange, error) {
+	if ctx.Err() != nil {
+		return nil, unreached(context.Cause(ctx))
 	}
+	if o.repeatable() {
+		if x := cl.sendOnIdle(ctx, data); x != nil {
+			return x, nil
+		}
+	}
+	c, err := cl.dialer.dial(ctx)
+	if err != nil {
+		return nil, unreached(err)
+	}
+	if o.before != nil {
+		if err := o.before(); err != nil {
+			c.abort()
+			return nil, err
+		}
+	}
+	x := cl.sendOn(ctx, c, data)
+	switch {
+	case x.writeErr == nil:
+		x.sendBody(o)
+	case !c.socket.sent.Load():
+		return nil, x.fail(x.writeErr)
+	}
+	// If the write failed partway, the app may still have responded, for example with 413.
+	return x, nil
+}
+
+// sendOnIdle writes data to an idle connection and waits for the response to start. It
+// returns nil if there is no such connection, or if the app closes it without responding.
+func (cl *client) sendOnIdle(ctx context.Context, data []byte) *exchange {
+	c := cl.pool.get()
+	if c == nil {
+		return nil
+	}
+	x := cl.sendOn(ctx, c, data)
+	if _, err := c.in.Peek(1); err != nil && ctx.Err() == nil {
+		x.drop()
+		return nil
+	}
+	return x
+}
+
+func (cl *client) sendOn(ctx context.Context, c *conn, data []byte) *exchange {
+	x := &exchange{client: cl, ctx: ctx, conn: c, in: c.in, unhook: context.AfterFunc(ctx, c.abort)}
+	c.limit = cl.maxHeader
+	_, x.writeErr = c.stream.Write(data)
+	return x
 }
 
 // sendBody starts uploading the body, unless the first write included it.
@@ -194,6 +193,9 @@ func (x *exchange) finish() {
 		x.client.pool.put(c)
 		return
 	}
+	if _, overHTTP := x.client.protocol.(http1); overHTTP && whole {
+		c.skipTimeWait()
+	}
 	x.drop()
 }
 
@@ -230,3 +232,9 @@ func (x *exchange) fail(err error) *Error {
 }
 
 func (o *outgoingRequest) upgrades() bool { return o.passThrough && len(o.header["Upgrade"]) > 0 }
+
+// repeatable reports whether the request may be sent twice (RFC 9110, section 9.2.2).
+func (o *outgoingRequest) repeatable() bool {
+	return o.passThrough && o.before == nil && o.length == 0 && o.stream == nil &&
+		(o.method == http.MethodGet || o.method == http.MethodHead)
+}

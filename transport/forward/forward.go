@@ -1,12 +1,12 @@
 // Package forward is the HTTP and FastCGI client that sends requests to the app.
 //
-// # Requests are never retried
+// # Deliveries are never retried
 //
 // Go's http.Transport resends some requests when a reused connection breaks, including those
 // with an Idempotency-Key header. If the app had charged a card before the connection broke,
-// it would charge the card again. This package never resends a request once any byte of it
-// has been written. It only replaces an idle connection that turns out to be closed before
-// the first byte.
+// it would charge the card again. This package sends each request once, on a new connection.
+// The exception is a pass-through GET or HEAD without a body. It may use an idle connection,
+// and is sent once more if the app closes that connection without responding.
 //
 // # Interfaces
 //
@@ -61,8 +61,7 @@ type Request struct {
 	HTTPS bool
 	// BeforeFirstByte, if not nil, is called after connecting and just before the first
 	// write. This is the last chance to check the lease. If it returns an error, nothing is
-	// sent and Forward returns that error. It is called again if the connection has to be
-	// replaced.
+	// sent and Forward returns that error.
 	BeforeFirstByte func() error
 }
 

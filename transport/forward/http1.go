@@ -102,12 +102,5 @@ func (http1) readResponse(x *exchange, o *outgoingRequest) (*http.Response, erro
 // not have one (RFC 9110, section 8.6). The connection cannot be reused then, because the
 // body would be read as the next response.
 func mayHaveStrayBody(method string, resp *http.Response) bool {
-	switch {
-	case method == http.MethodHead:
-		return true
-	case resp.StatusCode == http.StatusNoContent:
-		length := resp.Header.Get("Content-Length")
-		return length != "" && length != "0" || len(resp.TransferEncoding) > 0
-	}
-	return resp.StatusCode == http.StatusNotModified && len(resp.TransferEncoding) > 0
+	return method == http.MethodHead || resp.StatusCode == http.StatusNoContent || resp.StatusCode == http.StatusNotModified
 }

@@ -20,7 +20,7 @@ import (
 	"oncegate/transport/forward"
 )
 
-// The app reads a request on a reused connection and closes it without responding.
+// The app reads a request and closes the connection without responding.
 // http.Transport would resend some of these requests.
 func TestExactlyOneSend(t *testing.T) {
 	headers := map[string][]string{
@@ -33,13 +33,13 @@ func TestExactlyOneSend(t *testing.T) {
 			for _, body := range []string{"", `{"id":"evt_1"}`, strings.Repeat("x", 300<<10)} {
 				t.Run(method+" with "+name+" is sent once", func(t *testing.T) {
 					app := startRaw(t, func(c *rawConn) {
-						if _, more := c.request(); more {
+						if text, _ := c.request(); strings.HasPrefix(text, "GET /page") {
 							c.send(ok)
+							c.request()
 						}
-						c.request()
 					})
 					cl := client(t, app, forward.Options{})
-					mustRead(t, cl, post("warm"))
+					mustRead(t, pages{cl}, getPage())
 					r := post(body, header...)
 					r.Method = method
 					_, _, err := read(t, cl, r)
@@ -47,8 +47,8 @@ func TestExactlyOneSend(t *testing.T) {
 					if got := len(app.seen()); got != 2 {
 						t.Fatalf("the app read %d requests, want the first and one more", got)
 					}
-					if app.connections() != 1 {
-						t.Fatalf("%d connections, want the warmed one only", app.connections())
+					if app.connections() != 2 {
+						t.Fatalf("%d connections, want the idle one and a new one", app.connections())
 					}
 				})
 			}
@@ -58,7 +58,6 @@ func TestExactlyOneSend(t *testing.T) {
 
 func TestIdleClose(t *testing.T) {
 	t.Run("the app closes idle connections", testAppClosesIdleConnections)
-	t.Run("the app closes while the lease is being renewed", testAppClosesWhileLeaseIsBeingRenewed)
 	t.Run("the client closes idle connections", testClientClosesIdleConnections)
 	t.Run("unsolicited data prevents reuse", testUnsolicitedBytes)
 	t.Run("unsolicited data buffered by TLS prevents reuse", testUnsolicitedBytesInTLS)
@@ -75,42 +74,11 @@ func testAppClosesIdleConnections(t *testing.T) {
 	})
 	cl := client(t, app, forward.Options{})
 	for range 200 {
-		mustRead(t, cl, post("{}", "Idempotency-Key", "k"))
+		mustRead(t, pages{cl}, getPage())
 		<-closed
 	}
 	if got := len(app.seen()); got != 200 {
 		t.Fatalf("the app saw %d requests, want 200", got)
-	}
-}
-
-func testAppClosesWhileLeaseIsBeingRenewed(t *testing.T) {
-	leave := make(chan bool)
-	left := make(chan bool)
-	var once sync.Once
-	app := startRaw(t, func(c *rawConn) {
-		c.request()
-		c.send(ok)
-		once.Do(func() { <-leave; c.Close(); close(left) })
-		if _, more := c.request(); more {
-			c.send(ok)
-		}
-	})
-	cl := client(t, app, forward.Options{})
-	mustRead(t, cl, post(""))
-	calls := 0
-	r := post("{}")
-	r.BeforeFirstByte = func() error {
-		calls++
-		if calls == 1 {
-			close(leave)
-			<-left
-			time.Sleep(time.Millisecond) // longer than recheckAfter, like a real renewal
-		}
-		return nil
-	}
-	mustRead(t, cl, r)
-	if calls != 2 {
-		t.Fatalf("BeforeFirstByte was called %d times, want once per connection", calls)
 	}
 }
 
@@ -123,7 +91,7 @@ func testClientClosesIdleConnections(t *testing.T) {
 		gone <- true
 	})
 	cl := clientOf(t, forward.Upstream{Scheme: "http", Address: app.Addr().String(), IdleTimeout: 20 * time.Millisecond}, forward.Options{})
-	mustRead(t, cl, post(""))
+	mustRead(t, pages{cl}, getPage())
 	select {
 	case <-gone:
 	case <-time.After(10 * time.Second):
@@ -145,7 +113,7 @@ func testUnsolicitedBytes(t *testing.T) {
 	})
 	cl := client(t, app, forward.Options{})
 	for range 5 {
-		if _, body := mustRead(t, cl, post("")); body != "ok" {
+		if _, body := mustRead(t, pages{cl}, getPage()); body != "ok" {
 			t.Fatalf("got %q", body)
 		}
 		<-written
@@ -164,7 +132,7 @@ func testUnsolicitedBytesInTLS(t *testing.T) {
 	cl := clientOf(t, forward.Upstream{Scheme: "https", Address: app.Addr().String(), Host: "example.com", IdleTimeout: time.Minute},
 		forward.Options{TLS: &tls.Config{RootCAs: roots}})
 	for range 2 {
-		a, err := cl.Forward(t.Context(), post(""))
+		a, err := pages{cl}.Forward(t.Context(), getPage())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -189,9 +157,6 @@ func TestBeforeFirstByte(t *testing.T) {
 	}
 	r.BeforeFirstByte = func() error { return nil }
 	mustRead(t, cl, r)
-	if app.connections() != 1 {
-		t.Fatal("the unused connection was not kept")
-	}
 }
 
 func TestErrors(t *testing.T) {
@@ -302,7 +267,7 @@ func TestConcurrentRequests(t *testing.T) {
 	for range 16 {
 		wg.Go(func() {
 			for range 50 {
-				if a, body, err := read(t, cl, post("{}")); err != nil || a.Status != http.StatusOK || body != "ok" {
+				if a, body, err := read(t, pages{cl}, getPage()); err != nil || a.Status != http.StatusOK || body != "ok" {
 					t.Errorf("got %v %q %v", a, body, err)
 					return
 				}

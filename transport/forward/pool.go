@@ -56,7 +56,6 @@ func (p *pool) pop() *conn {
 // put adds c to the pool, or closes it if the pool is full.
 func (p *pool) put(c *conn) {
 	c.idle = time.Now()
-	c.reused = true
 	c.socket.sent.Store(false)
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -189,3 +189,18 @@ func stream(app forward.Streamer, req *http.Request) (*http.Response, error) {
 	}
 	return app.Stream(req.Context(), r)
 }
+
+// pages sends requests as pass-through traffic, which may reuse connections.
+type pages struct{ app forward.Streamer }
+
+func (p pages) Forward(ctx context.Context, r *forward.Request) (*forward.Response, error) {
+	resp, err := p.app.Stream(ctx, &forward.StreamRequest{Request: *r}) //nolint:bodyclose // by the caller
+	if err != nil {
+		return nil, err
+	}
+	return &forward.Response{Status: resp.StatusCode, Header: resp.Header, Length: resp.ContentLength, Body: resp.Body}, nil
+}
+
+func getPage() *forward.Request {
+	return &forward.Request{Method: "GET", Target: "/page", Host: "shop.example"}
+}

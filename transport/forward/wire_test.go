@@ -112,12 +112,12 @@ func TestResponses(t *testing.T) {
 		{"HTTP/1.0 without a length", "HTTP/1.0 200 OK\r\n\r\nok", true, 200, "ok", false, false},
 		{"HTTP/1.1 without a length", "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nok", true, 200, "ok", false, false},
 		{"a length, then close", "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok", true, 200, "ok", false, false},
-		{"204", "HTTP/1.1 204 No Content\r\n\r\n", false, 204, "", false, true},
+		{"204", "HTTP/1.1 204 No Content\r\n\r\n", false, 204, "", false, false},
 		{"204 with a non-zero length", "HTTP/1.1 204 No Content\r\nContent-Length: 2\r\n\r\n", false, 204, "", false, false},
 		{"chunked 204", "HTTP/1.1 204 No Content\r\nTransfer-Encoding: chunked\r\n\r\n", false, 204, "", false, false},
-		{"204 with length 0", "HTTP/1.1 204 No Content\r\nContent-Length: 0\r\n\r\n", false, 204, "", false, true},
+		{"204 with length 0", "HTTP/1.1 204 No Content\r\nContent-Length: 0\r\n\r\n", false, 204, "", false, false},
 		{"chunked 304", "HTTP/1.1 304 Not Modified\r\nTransfer-Encoding: chunked\r\n\r\n", false, 304, "", false, false},
-		{"304 with a length", "HTTP/1.1 304 Not Modified\r\nContent-Length: 5\r\n\r\n", false, 304, "", false, true},
+		{"304 with a length", "HTTP/1.1 304 Not Modified\r\nContent-Length: 5\r\n\r\n", false, 304, "", false, false},
 		{"preceding 1xx responses", "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + ok, false, 200, "ok", false, true},
 		{"a redirect is not followed", "HTTP/1.1 302 Found\r\nLocation: /x\r\nContent-Length: 0\r\n\r\n", false, 302, "", false, true},
 		{"more bytes than its length", ok + "more", false, 200, "ok", false, false},
@@ -129,7 +129,7 @@ func TestResponses(t *testing.T) {
 			app := responding(t, tt.response, tt.close)
 			cl := client(t, app, forward.Options{})
 			for range 2 {
-				a, body, err := read(t, cl, post("{}"))
+				a, body, err := read(t, pages{cl}, getPage())
 				if tt.broken {
 					wantError(t, err, forward.Broken, true)
 				} else if err != nil {
@@ -155,7 +155,7 @@ func testHEADHasNoBody(t *testing.T) {
 	for range 2 {
 		r := post("")
 		r.Method = "HEAD"
-		if a, body := mustRead(t, cl, r); body != "" || a.Header.Get("Content-Length") != "2" {
+		if a, body := mustRead(t, pages{cl}, r); body != "" || a.Header.Get("Content-Length") != "2" {
 			t.Fatalf("got %q, length %q", body, a.Header.Get("Content-Length"))
 		}
 	}
@@ -176,7 +176,7 @@ func testHopByHopResponseHeadersAreRemoved(t *testing.T) {
 func testUnreadBodyClosesConnection(t *testing.T) {
 	app := startRaw(t, always(ok))
 	cl := client(t, app, forward.Options{})
-	a, err := cl.Forward(t.Context(), post(""))
+	a, err := pages{cl}.Forward(t.Context(), getPage())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func testUnreadBodyClosesConnection(t *testing.T) {
 	if _, err := a.Body.Read(make([]byte, 1)); err == nil || err == io.EOF {
 		t.Fatalf("reading a closed body: %v", err)
 	}
-	mustRead(t, cl, post(""))
+	mustRead(t, pages{cl}, getPage())
 	if app.connections() != 2 {
 		t.Fatal("a connection with an unread response was reused")
 	}
@@ -264,7 +264,7 @@ func TestUnixSocket(t *testing.T) {
 	app := startRawOn(t, l, always(ok))
 	cl := client(t, app, forward.Options{})
 	for range 3 {
-		mustRead(t, cl, post("{}"))
+		mustRead(t, pages{cl}, getPage())
 	}
 	if app.connections() != 1 {
 		t.Fatalf("%d connections", app.connections())
@@ -296,10 +296,11 @@ func TestTLS(t *testing.T) {
 			t.Fatalf("got %d bytes, want %d", len(got), len(body))
 		}
 	}
+	conns.Store(0)
 	for range 5 {
-		mustRead(t, cl, post(""))
+		mustRead(t, pages{cl}, getPage())
 	}
-	if n := conns.Load(); n > 2 { // the large upload may prevent one reuse
+	if n := conns.Load(); n != 1 {
 		t.Fatalf("sequential requests used %d connections", n)
 	}
 	t.Run("untrusted certificate", func(t *testing.T) {

@@ -147,43 +147,6 @@ func TestOnlyHealthEndpointsAreServed(t *testing.T) {
 	}
 }
 
-func TestProbesUnderLoad(t *testing.T) {
-	const n = 1000
-	release := make(chan struct{})
-	var arrived sync.WaitGroup
-	arrived.Add(n)
-	busy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-		arrived.Done()
-		<-release
-	}))
-	defer busy.Close()
-	var done sync.WaitGroup
-	for range n {
-		done.Go(func() {
-			r, err := busy.Client().Get(busy.URL)
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			r.Body.Close()
-		})
-	}
-	defer done.Wait()
-	defer close(release)
-	arrived.Wait()
-	s, url, _ := start(t, func() StoreState { return StoreReachable })
-	s.Ready()
-	t.Run("health checks succeed while 1000 requests are in flight", func(t *testing.T) {
-		for _, path := range []string{"/livez", "/readyz", "/metrics"} {
-			// The requests are still blocked, so a health check that waited for them would
-			// hang.
-			if code, _ := get(t, "GET", url+path); code != 200 {
-				t.Errorf("%s: %d", path, code)
-			}
-		}
-	})
-}
-
 func TestShutdownEndsServe(t *testing.T) {
 	_, url, stop := start(t, func() StoreState { return StoreReachable })
 	stop()

@@ -86,7 +86,7 @@ func (d *drill) checkOrder(r result) verdict {
 	case rules != nil && rules.Newest != nil && r.runs < r.events && (r.succeeded() || r.held()):
 		return verdict{doctor.OK, fmt.Sprintf("sent %d events in reverse order, and newest_by let %d reach the app", r.events, r.runs), ""}
 	case !r.succeeded():
-		return verdict{doctor.Warning, fmt.Sprintf("the handler responded with %d to an event that arrived out of order", r.status), "providers do not guarantee order; respond with 503 to get a retry, or fetch the missing data"}
+		return verdict{doctor.Warning, fmt.Sprintf("the handler responded with %d to an event that arrived out of order", r.status), "providers do not guarantee order; respond with 503 and Retry-After to get a retry, or fetch the missing data"}
 	case r.runs != r.events:
 		return verdict{doctor.Error, fmt.Sprintf("for %d events the app ran %s", r.events, times(r.runs)), "use `oncegate explain` to check that different events get different keys"}
 	}

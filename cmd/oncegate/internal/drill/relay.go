@@ -66,6 +66,7 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	switch {
 	case failure != nil && failure.Kind == forward.Unreached:
 		r.failed.Store(http.StatusServiceUnavailable)
+		w.Header().Set("Retry-After", "1") // tells the gate that nothing happened
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case !pass || err != nil:
 		r.failed.Store(http.StatusBadGateway)

@@ -1,0 +1,1 @@
+<h1>Back in five minutes</h1>
