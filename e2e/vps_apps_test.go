@@ -77,7 +77,8 @@ func followReadme(t *testing.T, m *vps.Machine) {
 			// The Kubernetes guide's tests build the same overlay.
 		case block[1] == "yaml":
 			m.Write(t, "/root/oncegate.yaml", script)
-			m.Run(t, "BILLING_SECRET="+harness.Secret+" oncegate check")
+			// The sidecar listens on port 9179, which leaves 8080 to the app.
+			m.Run(t, "ONCEGATE_LISTEN=127.0.0.1:9179 BILLING_SECRET="+harness.Secret+" oncegate check")
 		case strings.Contains(script, "oncegate serve"):
 			m.Write(t, "/root/terminal", script)
 			m.Run(t, "systemd-run --same-dir --setenv=HOME=/root bash -e terminal")
