@@ -227,8 +227,8 @@ func (a *Attempt) abandon() {
 }
 
 // yield restores the given claims to their state before the attempt acquired them. It is
-// only used before the attempt is in flight. Writes that do not finish before ctx ends
-// become pending writes.
+// only used before the attempt is returned to a caller. Writes that do not finish before ctx
+// ends are retried in the background.
 func (a *Attempt) yield(ctx context.Context, given []*claim) {
 	if len(given) == 0 {
 		return

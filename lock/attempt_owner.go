@@ -72,8 +72,8 @@ func (g *Gate) beginOrAskAgain(ctx context.Context, req *Request) Decision {
 }
 
 // reclaim restarts the attempt in r, or returns nil if it has ended in the meantime. It
-// writes a new token to fence the process that first began the attempt. That process may
-// believe that its begin failed, and be about to undo it.
+// writes a new token so that the process that first claimed the event no longer holds the
+// claim. That process may believe that its write failed, and be about to undo it.
 func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), g.timeout)
 	defer cancel()

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Renew renews the lease immediately. It returns ErrEnded if the attempt has ended or was
-// fenced, or a store error.
+// Renew renews the lease immediately. It returns ErrEnded if the attempt has ended or its
+// claim was taken over. Other errors come from the store.
 func (a *Attempt) Renew() error {
 	ctx, cancel := context.WithTimeout(context.Background(), a.g.timeout)
 	defer cancel()

@@ -118,8 +118,8 @@ func (g *Gate) SettleTicket(t *Ticket, p *Policy, e Outcome) (Settlement, error)
 	return a.SettleOwned(e), nil
 }
 
-// SettleOwned is like Settle for an attempt on one item. If the attempt succeeded but was
-// fenced, it also reports whether the success was recorded anyway.
+// SettleOwned is like Settle for an attempt on one event. If the attempt succeeded after its
+// claim was taken over, it also reports whether the success was recorded anyway.
 func (a *Attempt) SettleOwned(e Outcome) Settlement {
 	t := a.Ticket()
 	result := a.Settle(e)

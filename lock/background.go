@@ -143,8 +143,8 @@ func (b *Background) once(ctx context.Context) (more bool) {
 	return b.more
 }
 
-// adopt takes over the pending writes that exited processes left in the journal directory.
-// Every replica does this, because the leader may use another directory.
+// adopt takes over the unsaved writes that exited processes left in the journal directory.
+// Every replica does this, because replicas may use different directories.
 func (b *Background) adopt() {
 	journal := b.g.pending.journal
 	if journal == nil {

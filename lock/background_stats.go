@@ -13,10 +13,10 @@ type Stats struct {
 	// every update, subject to Filter.Partial. If a recount reaches MaxUnfinished, the
 	// survey's count is used if it is higher.
 	Claims map[ScopeState]int
-	// Surveyed is true once a survey has finished. Surveys of a large store are rare: the
-	// pause after each is twenty times its duration.
+	// Surveyed is true once a scan of all records has finished. A large store is rarely
+	// scanned: the pause after each scan is twenty times its duration.
 	Surveyed bool
-	// Expired is the number of records past their retention at the last survey.
+	// Expired is the number of records past their retention at the last full scan.
 	Expired int
 	// Unfinished counts, by scope, the claims that are not done although the sender's retry
 	// window has passed. At most MaxUnfinished are counted per state, and released claims

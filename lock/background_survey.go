@@ -62,7 +62,7 @@ func (b *Background) survey(ctx context.Context, s *surveyor) error {
 	return nil
 }
 
-// stats returns the counts from the last survey.
+// stats returns the counts from the last scan of all records.
 func (s *surveyor) stats() *Stats {
 	f := &Stats{Claims: map[ScopeState]int{}, Unfinished: map[string]int{}, Unknown: map[string]time.Duration{}, Surveyed: s.last != nil}
 	if s.last == nil {

@@ -4,7 +4,7 @@ import (
 	"time"
 )
 
-// A claim is a flight's view of one event's record.
+// A claim is this process's copy of one event's record in the store.
 type claim struct {
 	g           *Gate
 	item        Item

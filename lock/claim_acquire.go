@@ -23,7 +23,8 @@ const (
 	pendingRetry = 2 * time.Second
 )
 
-// An acquisition acquires the claims on a set of events for one flight.
+// An acquisition acquires the claims on a set of events. Concurrent deliveries of those
+// events in this process share one acquisition.
 type acquisition struct {
 	g      *Gate
 	claims []*claim // in digest order
@@ -64,7 +65,8 @@ func (q *acquisition) acquire(req *Request) Decision {
 		q.drop(ctx, 0)
 	}
 	if q.hasPending() {
-		// Let the sender wait for the pending write only if the store is reachable.
+		// An earlier write to one of these claims is still being retried. Let the sender
+		// wait for that write only if the store is reachable.
 		if _, err := q.g.read(ctx, q.keys()); err != nil {
 			return q.readFailed(err)
 		}

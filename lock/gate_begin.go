@@ -24,8 +24,9 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 		case !g.knows(req):
 			return unavailable(err)
 		default:
-			// The alias was not saved, so only wait for the existing attempt. An event that
-			// starts without its alias could run again under another key.
+			// The event's second key (req.Alias) was not saved, so only wait for the
+			// existing attempt. If the event started now, a duplicate that matches only the
+			// second key could run it again.
 			follow := *req
 			follow.Alias, follow.Follow = Item{}, true
 			req = &follow
@@ -140,8 +141,8 @@ func (f *flight) endDormant(a *Attempt) {
 	}
 }
 
-// knows reports whether this process has a flight or a pending write for the request's
-// events.
+// knows reports whether this process is already handling a delivery of the request's events,
+// or is still retrying a write to their claims.
 func (g *Gate) knows(req *Request) bool {
 	g.mu.Lock()
 	flying := g.flights[setID(req.inOrder())] != nil

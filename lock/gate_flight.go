@@ -107,8 +107,8 @@ func (f *flight) act(lead *member, d Decision) {
 	case Mismatch:
 		f.reply(lead, d)
 	case Closing:
-		// A route may forward without a claim on Closing, so only one member gets that
-		// verdict.
+		// A route may forward a delivery without a claim when it gets Closing. Give that
+		// verdict to only one of the duplicates, so that they are not all forwarded.
 		f.reply(lead, d)
 		f.replyAll(Decision{Verdict: Busy, RetryAfter: d.RetryAfter})
 	default:

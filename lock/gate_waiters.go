@@ -29,7 +29,7 @@ func (g *Gate) removeWaiter(f *flight) {
 	}
 }
 
-// wake makes the flights that wait for a record read it again.
+// wake tells the deliveries that are waiting for the record d to read it again.
 func (g *Gate) wake(d Digest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -214,8 +214,8 @@ func isStored(r *Record) bool {
 func (a *acceptance) accepted(r *Record, item *Item) Record {
 	next := *r
 	next.Key, next.Text, next.Version = item.Key, item.Text, NewVersion()
-	// Fence any holder whose lease has expired. Otherwise its next write would overwrite the
-	// stored event.
+	// Replace the token, so that an earlier attempt whose lease has expired loses the claim.
+	// Otherwise that attempt's next write would overwrite the stored event.
 	next.Token = NewToken()
 	next.Request, next.Payload, next.Tags = a.request, a.req.payload(item), a.req.Tags
 	next.Deliveries++

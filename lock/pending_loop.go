@@ -106,7 +106,7 @@ func (o *pendingWrites) doneFirst() {
 	slices.SortStableFunc(o.writes, func(a, b *pendingWrite) int { return a.rank() - b.rank() })
 }
 
-// reportFenced reports EventFenced once for each write whose attempt was fenced.
+// reportFenced reports EventFenced once for each write whose attempt has lost its claim.
 func (o *pendingWrites) reportFenced(batch []*pendingWrite) {
 	for _, d := range batch {
 		if d.fenced && !d.reported {

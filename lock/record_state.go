@@ -80,7 +80,8 @@ func (s State) Waiting() bool { return s == StateReleased || s == StateUnknown |
 type Mark uint32
 
 const (
-	// MarkLate means that a fenced attempt received a 2xx and marked the event done.
+	// MarkLate means that an attempt received a 2xx after its claim was taken over, and
+	// still marked the event done.
 	MarkLate Mark = 1 << iota
 	// MarkOperator means that an operator set the state.
 	MarkOperator

@@ -99,7 +99,8 @@ func (l *batchQueue[Q, A]) join(ctx context.Context, requested []Q, bytes int) r
 	} else {
 		l.wait(ctx, c)
 	}
-	// Lead even if ctx has ended, because other calls depend on this round trip.
+	// This call was chosen to send the batch. Send it even if ctx has ended, because the
+	// other calls in the batch are waiting for their results.
 	if l.leader == c {
 		l.flush(c)
 	}
@@ -121,7 +122,7 @@ func (l *batchQueue[Q, A]) newCall() (c *call[Q, A]) {
 	return c
 }
 
-// wait unlocks l.mu until c has ended or has become the leader.
+// wait unlocks l.mu until c has ended or has been chosen to send the next batch.
 func (l *batchQueue[Q, A]) wait(ctx context.Context, c *call[Q, A]) {
 	l.expireAt(c.until)
 	l.mu.Unlock()
@@ -191,7 +192,8 @@ func (l *batchQueue[Q, A]) flush(leader *call[Q, A]) {
 	l.batch.reset()
 	l.startNext()
 	if l.leader != nil && !l.wantsMoreCalls() {
-		// Let the next leader run now, or the store would be idle until this goroutine blocks.
+		// Let the goroutine that sends the next batch run now. Otherwise the store would be
+		// idle until this goroutine blocks.
 		l.yield()
 	}
 }

@@ -61,7 +61,8 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 		next = erased(r)
 	case Release:
 		next.State, next.Retain = lock.StateUnknown, 0
-		// Give a live holder time to notice that it was fenced.
+		// If the attempt's process is still alive, give it time to notice that it has lost
+		// the claim.
 		next.RunsUntil = max(r.RunsUntil, r.Lease, abortGrace)
 		// Aborting does not decide whether the event took effect.
 		next.Mark = next.Mark.DecidedAs(r.Mark) | lock.MarkUncertain
