@@ -20,9 +20,10 @@ func (q *acquisition) needWitness(p *Policy) (claims []*claim) {
 	return claims
 }
 
-// witnessRound asks the witness about each claim once. Members whose wait has ended stay for
-// up to left to receive the results. The round continues without members while it makes
-// progress, so that a large batch is resolved within a sender's few retries.
+// witnessRound asks the witness about each claim once. Deliveries whose wait has ended stay
+// for up to the duration left to receive the results. Even after all deliveries have gone,
+// the round continues while it makes progress, so that a large batch is resolved within a
+// sender's few retries.
 func (f *flight) witnessRound(claims []*claim, req *Request, left time.Duration) {
 	defer func() {
 		f.acquisition.witnessed = time.Now()
@@ -51,8 +52,8 @@ func (f *flight) witnessRound(claims []*claim, req *Request, left time.Duration)
 	}
 }
 
-// awaitWitness waits for the witness's result for c. It starts dismissing departing members
-// after minWait.
+// awaitWitness waits for the witness's result for c. After minWait, it also replies to the
+// deliveries that should stop waiting.
 func (f *flight) awaitWitness(c *claim, request []byte, p *Policy, minWait time.Duration) {
 	replies := make(chan witnessReply, 1)
 	rec := c.rec
@@ -67,7 +68,8 @@ func (f *flight) awaitWitness(c *claim, request []byte, p *Policy, minWait time.
 		}
 	}
 	for {
-		// No member is left to run the attempt, so do not hold its claims during a long round.
+		// No delivery is left to run the attempt, so give its claims back. The remaining
+		// witness queries may take a long time.
 		if f.dismiss() == 0 {
 			f.acquisition.drop(f.g.deadline(), 0)
 		}
