@@ -29,7 +29,7 @@ type holdID struct {
 
 func idOf(t *lock.Ticket) holdID { return holdID{t.Key, t.Token.Owner()} }
 
-// holds is the set of a Server's holds.
+// holds is the set of attempts that a Server renews for its connected clients.
 type holds struct {
 	mu     sync.Mutex // guards the maps
 	byID   map[holdID]*hold
@@ -145,7 +145,7 @@ func (s *Server) suspend(h *hold) {
 	}
 }
 
-// disconnected ends the holds of a closed connection.
+// disconnected ends the attempts that were being renewed for a connection that has closed.
 func (s *Server) disconnected(p *peer) {
 	var all sync.WaitGroup
 	for _, h := range s.holds.of(p) {

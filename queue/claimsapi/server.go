@@ -41,7 +41,8 @@ type Server struct {
 	witnesses  []*scopeWitness
 	handles    handles
 	holds      holds
-	// inFlight counts the holds, plus the begin and peek items that are being served.
+	// inFlight counts the attempts that are renewed for connected clients, plus the begin
+	// and peek items that are being served.
 	inFlight  atomic.Int64
 	items     atomic.Int64        // array items being served
 	bodies    *semaphore.Weighted // bytes of large request bodies

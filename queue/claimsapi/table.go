@@ -17,8 +17,8 @@ type table struct {
 	tokens map[[sha256.Size]byte]config.Grant
 }
 
-// Reload switches to a new configuration. Existing holds keep their old policy. On error,
-// the old configuration stays in effect.
+// Reload switches to a new configuration. Attempts that this server is already renewing keep
+// their old policy. On error, the old configuration stays in effect.
 func (s *Server) Reload(c *config.Config) error {
 	t := &table{Config: c, scopes: map[string]*config.Scope{}, tokens: map[[sha256.Size]byte]config.Grant{}}
 	for _, scope := range c.Claims.Scopes {

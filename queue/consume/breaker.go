@@ -9,7 +9,8 @@ import (
 	"oncegate/queue/internal/circuit"
 )
 
-// lastProbe is the longest delay between probes.
+// lastProbe is the longest delay between probes. A probe is a single message that is sent
+// while the circuit breaker is open, to test whether the app has recovered.
 const lastProbe = 30 * time.Second
 
 // A probe that reaches the app uses up a retry or may need an operator's attention. A probe
@@ -33,7 +34,8 @@ type breaker struct {
 	retries list.List // messages waiting for a retry, longest waiting first
 }
 
-// A pass permits one try. If overdue is set, the message should be parked instead.
+// A pass permits one try at delivering a message. If overdue is set, the message has waited
+// too long and should be moved to the inbox instead.
 type pass struct{ probe, overdue bool }
 
 // admit waits until a message may be tried, and returns false if ctx ends first. If parkAt

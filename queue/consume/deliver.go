@@ -162,7 +162,8 @@ func extractKey(req *engine.Request, m *Request) (err error) {
 	return err
 }
 
-// isBehindParked reports whether an earlier message of the same object is parked.
+// isBehindParked reports whether an earlier message of the same object is waiting in the
+// inbox.
 func (h engineHandler) isBehindParked(r *engine.Route, m *Request) (bool, error) {
 	if m.Object == "" || m.NoneParked {
 		return false, nil
@@ -174,7 +175,8 @@ func (h engineHandler) isBehindParked(r *engine.Route, m *Request) (bool, error)
 	return behind, nil
 }
 
-// objectName returns the name under which the store orders an object's parked messages.
+// objectName returns the name under which the store orders an object's messages in the
+// inbox.
 func objectName(scope, object string) string {
 	if object == "" {
 		return ""

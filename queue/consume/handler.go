@@ -14,9 +14,10 @@ import (
 // begun.
 type Handler interface {
 	// Consume makes at most one attempt. It returns [Held] if earlier messages for the same
-	// object are parked.
+	// object are parked, which means that they were moved to the inbox.
 	Consume(ctx context.Context, r *Request) Result
-	// NoneParked reports whether it is certain that none of the objects has a parked message.
+	// NoneParked reports whether it is certain that none of the objects has a message
+	// waiting in the inbox.
 	NoneParked(scope string, objects []string) bool
 	// Park stores a message in the inbox, after any parked messages for the same object. A
 	// rejected message is stored as a dead letter. If err is nil, the message is safe to
@@ -32,8 +33,8 @@ type Request struct {
 	Delivery delivery.Delivery
 	// Err is copied from Message.Err.
 	Err error
-	// NoneParked is true if the object is known to have no parked messages, which saves a
-	// read.
+	// NoneParked is true if the object is known to have no messages in the inbox. The
+	// Handler then does not need to check the store for them.
 	NoneParked bool
 	// Slot limits how many messages the app gets at a time. It belongs to the current try,
 	// and may be nil.
@@ -65,7 +66,7 @@ const (
 	Busy
 	// Done means that the app responded with 2xx and the store has recorded it.
 	Done
-	// Duplicate means that the event was already done or parked.
+	// Duplicate means that the event was already done or is already in the inbox.
 	Duplicate
 	// Failed means that the attempt failed and may be retried.
 	Failed
@@ -75,8 +76,8 @@ const (
 	// Unknown means that the attempt may have taken effect, and a witness or an operator
 	// must decide.
 	Unknown
-	// Held means that the message must wait for an operator, or for parked messages for the
-	// same object.
+	// Held means that the message must wait for an operator, or for earlier messages of the
+	// same object that are in the inbox.
 	Held
 	// Invalid means that the message can never be delivered, for example because it has no
 	// key.

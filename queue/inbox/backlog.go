@@ -94,8 +94,8 @@ func (in *Inbox) Status() map[string]telemetry.Inbox {
 		all[scope] = telemetry.Inbox{
 			Backlog: backlogs[scope], Routed: true, MaxEvents: s.MaxEvents, MaxBytes: s.MaxBytes,
 			Paused: d.paused.Load(), Draining: d.draining.Load(),
-			// Without events to probe with, the breaker cannot close, so do not report it as
-			// open.
+			// The circuit breaker closes only after an event succeeds. With no events to
+			// send it cannot close, so do not report it as open.
 			BreakerOpen: d.breaker.IsOpen() && backlogs[scope].Events > backlogs[scope].Dead,
 			Workers:     int64(len(d.working)), OutOfOrder: d.outOfOrder.Load(),
 		}

@@ -9,7 +9,8 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// The delay between probes depends on how the last one failed.
+// While the circuit breaker is open, single events (probes) test whether the app has
+// recovered. The delay between probes depends on how the last one failed.
 var (
 	// Each unknown outcome may need an operator's attention, so these probes become rare.
 	unknownBackoff = circuit.Exponential(time.Second, 30*time.Second)

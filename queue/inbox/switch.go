@@ -17,7 +17,8 @@ const (
 	// Drain stops storing new events, while stored ones are still delivered. New events are
 	// forwarded synchronously, or rejected if the route has "order: arrival".
 	Drain Switch = "drain"
-	// TryNow makes an open circuit breaker send a probe immediately. It turns itself off.
+	// TryNow makes an open circuit breaker send one event immediately, to test whether the
+	// app has recovered. The switch turns itself off.
 	TryNow Switch = "try"
 )
 

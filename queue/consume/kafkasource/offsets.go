@@ -16,7 +16,7 @@ import (
 )
 
 // maxUncommitted is how many records may be read after an unfinished record before that
-// record is parked. It limits how many are reread after a crash.
+// record is moved to the inbox. It limits how many records are reread after a crash.
 const maxUncommitted = 10_000
 
 // A partition tracks the progress in a partition while it is assigned to this consumer.
