@@ -78,8 +78,9 @@ func (j *job) notification(series string) *lock.Notification {
 	return &lock.Notification{Series: r.seriesKey(j.Order, series), Scope: r.Scope, ObjectLocks: j.Order.Locks(), Policy: r.Policy}
 }
 
-// sendNotification returns the Result for the notification's own sender, and an outcome with
-// the response for the rest of its series.
+// sendNotification sends a notification to the app. It returns the Result for the
+// notification's own sender, and an outcome with the response for the equivalent
+// notifications that are waiting.
 func (j *job) sendNotification(ctx context.Context, start func() error) (Result, lock.Outcome) {
 	r := j.Route
 	rep := j.send(detach(ctx, r.unclaimed), j.Delivery, forward.EndToEnd(j.Delivery.Header), 0, func() error { return problem.GateError(start()) })

@@ -46,7 +46,8 @@ func (j *job) awaitOrder(ctx context.Context, a *lock.Attempt) (_ Result, ok boo
 	}
 	j.Report.State = a.State()
 	result := Reject(problem.GateError(err))
-	// If it were forwarded now, shutdown would interrupt it and no claim would record that.
+	// During shutdown, never fall back to forwarding the delivery without a claim. Shutdown
+	// would interrupt the request, and nothing would record that it may have taken effect.
 	result.Final = errors.Is(err, lock.ErrClosing)
 	return result, false
 }

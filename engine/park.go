@@ -17,7 +17,8 @@ import (
 // Park stores a broker message in the inbox, so that its queue can move on. On success
 // the Result is Accepted, and Replayed is true if the store already had the event.
 type Park struct {
-	// Object, if not empty, orders the message behind the parked messages of that object.
+	// Object, if not empty, queues the message behind that object's other messages in the
+	// inbox.
 	Object string
 	// Rejected means that the message has no usable key, or has another event's key.
 	// It is then stored as a dead letter under a placeholder key.
@@ -48,7 +49,8 @@ func placeholderKey(d *delivery.Delivery) string {
 	return fmt.Sprintf("%s%x", placeholderPrefix, sha256.Sum256(append([]byte(position+"\n"), d.Body...)))
 }
 
-// IsPlaceholder reports whether an event key looks like that of a rejected, parked message.
+// IsPlaceholder reports whether an event key looks like the substitute key under which a
+// message without a usable key is stored in the inbox.
 func (r *Route) IsPlaceholder(key string) bool {
 	return r.Queue != nil && strings.HasPrefix(key, placeholderPrefix)
 }

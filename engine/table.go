@@ -50,7 +50,7 @@ type Route struct {
 	claimed, unclaimed *deadline.Shared
 }
 
-// newTable requires e.mu.
+// newTable builds the Table for a configuration. The caller must hold e.mu.
 func (e *Engine) newTable(c *config.Config) (*Table, error) {
 	t := &Table{Config: c, Apps: map[config.Upstream]forward.App{}, Needs: needsOf(c)}
 	if c.Upstream != (config.Upstream{}) {

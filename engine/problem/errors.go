@@ -60,7 +60,8 @@ func DecisionError(d *lock.Decision, req *lock.Request) error {
 	return fmt.Errorf("%w: %w", ErrStore, d.Err)
 }
 
-// GateError wraps an error from the Gate in ErrStore, unless it has a row of its own.
+// GateError wraps an error from the Gate in ErrStore, unless [Of] has a more specific
+// response for that error.
 func GateError(err error) error {
 	switch {
 	case err == nil, errors.Is(err, lock.ErrFenced), errors.Is(err, lock.ErrObjectLocked), errors.Is(err, lock.ErrClosing), errors.Is(err, ErrOlder):

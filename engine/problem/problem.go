@@ -45,7 +45,7 @@ func onUnreadableKey(r *config.Route) bool {
 func onOverload(r *config.Route) bool    { return r.OnOverload == config.FallbackForward }
 func onStoreOutage(r *config.Route) bool { return r.OnStoreOutage == config.FallbackForward }
 
-// Of returns the row for an error.
+// Of returns the description of the response to a delivery that failed with err.
 func Of(err error) Row {
 	const request, store = outcome.ErrorRequest, outcome.ErrorStore
 	var (
@@ -118,7 +118,7 @@ func Of(err error) Row {
 	return Row{outcome.Unavailable, 503, true, request, "The delivery could not be handled now.", nil}
 }
 
-// appRow returns the row for an app that did not respond.
+// appRow describes the response that the sender gets when the app did not respond.
 func appRow(err *forward.Error) Row {
 	switch err.Kind {
 	case forward.Invalid:
