@@ -47,8 +47,9 @@ func (x *exchange) unlessEvicted(err error) error {
 	return err
 }
 
-// reserve moves an authenticated delivery out of the Unread share. If there is no capacity
-// it returns ErrOverload, but may still reserve capacity for forwarding without a claim.
+// reserve gives an authenticated delivery capacity from which other requests cannot evict
+// it. If there is none it returns ErrOverload, but may still reserve capacity for forwarding
+// without a claim.
 func (x *exchange) reserve() error {
 	signed := x.inspection.auth == authSignature
 	share := inflight.Unsigned
@@ -58,7 +59,8 @@ func (x *exchange) reserve() error {
 	if x.slot.Move(share) {
 		return nil
 	}
-	// If any route verifies signatures, the overflow share is only for signed deliveries.
+	// The overflow share is the extra capacity for forwarding without a claim under
+	// overload. If any route verifies signatures, only signed deliveries may use it.
 	mayOverflow := signed || !x.table.Needs.Verified
 	if x.route.OnOverload == config.FallbackForward && mayOverflow {
 		x.slot.Move(inflight.Overflow)

@@ -52,7 +52,8 @@ type Handler struct {
 	table atomic.Pointer[table]
 
 	mu sync.Mutex // guards proxies
-	// proxies outlive the configuration that named them, because their tunnels may.
+	// proxies are kept across reloads, because their WebSocket connections may still be
+	// open.
 	proxies map[config.Upstream]*passthrough.ReverseProxy
 }
 
@@ -183,7 +184,7 @@ func (h *Handler) Abort() {
 	}
 }
 
-// Close calls Cut and waits for the remaining deliveries. Call it after closing the Gate
+// Close calls Abort and waits for the remaining deliveries. Call it after closing the Gate
 // and the server, and before closing the Engine.
 func (h *Handler) Close() {
 	h.Abort()

@@ -116,7 +116,8 @@ func (r *fixture) locks(kind string) int {
 	return len(list)
 }
 
-// This holds even if another replica locked the object before.
+// An object lock needs no extra round trip to the store, even if another replica locked the
+// object before.
 func TestLockCostsNoRoundTrip(t *testing.T) {
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)

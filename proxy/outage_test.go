@@ -116,8 +116,8 @@ func testNothingRunsWhileStoreIsDown(t *testing.T, open func(*testing.T) store, 
 			t.Error("no Retry-After")
 		}
 	}
-	// The earlier begin may have been applied and must be undone first, so the result
-	// varies.
+	// The earlier write that claimed the event may have been applied and must be undone
+	// first, so the result varies.
 	if a := r.send(r.acme(`{"id":"evt_1"}`)); a.status != 503 {
 		t.Errorf("got %d %q", a.status, a.result)
 	}

@@ -91,7 +91,8 @@ func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, he
 	return counts, healthy
 }
 
-// common excludes URL variants that a firewall would treat as an attack if they came every hour.
+// common reports whether a URL variant is ordinary enough to probe regularly. A firewall
+// would treat the other variants as an attack if they came every hour.
 func common(s routing.Variant) bool {
 	return s.Common && !strings.Contains(s.Target, "/.") && !strings.Contains(s.Target, "%")
 }
