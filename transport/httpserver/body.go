@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// A body is the body of a plain request. An upload goroutine may still read it after the
-// handler has returned, and must never receive data from the next request.
+// A body is the body of a request that this package serves without net/http. An upload
+// goroutine may still read it after the handler has returned, and must never receive data
+// from the next request.
 type body struct {
 	arrived bool
 

@@ -35,7 +35,8 @@ type buffers struct {
 
 var bufferPool = sync.Pool{New: func() any { return &buffers{out: bufio.NewWriterSize(nil, 4<<10)} }}
 
-// A conn is a connection that has carried only plain requests so far.
+// A conn is a connection that this package serves itself, because none of its requests has
+// needed net/http so far.
 type conn struct {
 	server *Server
 	socket *connlimit.Conn
@@ -59,7 +60,7 @@ func newConn(s *Server, socket *connlimit.Conn) *conn {
 	return &conn{server: s, socket: socket, blank: blank.WithContext(ctx), cancel: cancel}
 }
 
-// serve serves requests until the connection ends or is handed over.
+// serve serves requests until the connection ends or is handed over to net/http.
 func (c *conn) serve() {
 	c.blank.RemoteAddr = c.socket.RemoteAddr().String() // may wait for a PROXY header
 	c.buffers = bufferPool.Get().(*buffers)

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// maxLines is the maximum number of header lines in a plain request.
+// maxLines is the maximum number of header lines that this package parses. A request with
+// more lines is passed to net/http.
 const maxLines = 100
 
 // parseHeader parses the request line and headers at the start of b into req, and returns

@@ -200,7 +200,8 @@ func (s *Server) closeListener() error {
 	return s.listener.Close()
 }
 
-// each calls f for every connection that has not been handed over, and returns their number.
+// each calls f for every connection that has not been handed over to net/http, and returns
+// their number.
 func (s *Server) each(f func(*conn)) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -161,7 +161,8 @@ func (own *usage) fits(mine, n, leaving int64) bool {
 	return own.bytes-leaving+n <= own.maxBytes || own.bytes-leaving == mine
 }
 
-// costliest returns the unread delivery with the largest product of size and age.
+// costliest returns the delivery with the largest product of size and age, among those that
+// are still being read or verified.
 func (l *Limiter) costliest(now time.Time) (worst *Slot) {
 	var cost float64
 	for e := l.unread.Front(); e != nil; e = e.Next() {
@@ -231,7 +232,8 @@ func (l *Limiter) Release(n int64) {
 // A Count is a number of deliveries and the bytes reserved for them.
 type Count struct{ Deliveries, Bytes int64 }
 
-// InFlight returns the total usage and that of the Unread share.
+// InFlight returns the usage of all deliveries, and of those that are still being read or
+// verified.
 func (l *Limiter) InFlight() (all, unread Count) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -124,7 +124,8 @@ func (s *Slot) ForceGrow(n int64) {
 	s.limiter.add(s, n)
 }
 
-// Admitted reports whether the delivery has left the Unread share.
+// Admitted reports whether the delivery has been given capacity beyond the Unread share,
+// which is only for deliveries that are still being read and verified.
 func (s *Slot) Admitted() bool {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()
