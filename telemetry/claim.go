@@ -72,8 +72,8 @@ func (t *Telemetry) roundTrip(ctx context.Context, op options, e lock.Event) {
 	t.roundTripRecords.Record(ctx, int64(e.N), op.record...)
 }
 
-// purgedAt returns the time of the last successful purge. It is zero if there was none, or
-// if another replica is the leader.
+// purgedAt returns when expired records were last deleted successfully. It is zero if that
+// has not happened, or if another replica was elected to do the maintenance.
 func (t *Telemetry) purgedAt() time.Time {
 	if at := t.lastPurge.Load(); at != 0 {
 		return time.Unix(0, at)

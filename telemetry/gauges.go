@@ -29,8 +29,8 @@ type Gauges struct {
 	StoreUsable func() bool
 	// StoreUnknown is the number of safety checks that the store did not allow.
 	StoreUnknown func() int64
-	// StoreStats returns the latest claim counts. It returns nil except on the leader, so
-	// that a sum over all replicas is correct.
+	// StoreStats returns the latest claim counts. It returns nil except on the one replica
+	// that is elected to do maintenance, so that a sum over all replicas is correct.
 	StoreStats func() *lock.Stats
 	// Dropped is the total number of deliveries missing from the delivery log.
 	Dropped func() int64

@@ -26,7 +26,8 @@ const (
 	Assigned NoteKind = "taken/" // an operator is investigating an event
 )
 
-// SetNote sets a note on a subject for the given duration. A duration of 0 clears it.
+// SetNote sets an operator's marker, such as a pause, on a subject for the given duration. A
+// duration of 0 clears the marker.
 func (r Registry) SetNote(ctx context.Context, kind NoteKind, subject, who, reason string, ttl time.Duration) error {
 	if ttl <= 0 {
 		return put[*Note](ctx, r, string(kind)+subject, time.Second, nil)

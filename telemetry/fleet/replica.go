@@ -88,8 +88,8 @@ func (r Registry) Replicas(ctx context.Context) ([]Replica, error) {
 	return replicas, err
 }
 
-// enrol moves a replica to the front of the roster. Live replicas do this regularly, so only
-// stopped ones drop off the end.
+// enrol moves a replica to the front of the shared list of replicas, whose length is
+// limited. Live replicas do this regularly, so only stopped ones drop off the end.
 func (r Registry) enrol(ctx context.Context, id string) error {
 	return update(ctx, r, rosterName, replicaRetention, func(ids *[]string) bool {
 		others := slices.DeleteFunc(*ids, func(other string) bool { return other == id })

@@ -67,7 +67,8 @@ func (s *Store) Write(ctx context.Context, entries []deliverylog.Entry) error {
 			return err
 		}
 		rows, size = append(rows, row{&entries[i], details}), size+rowOverhead+len(details)
-		// SQLite does not write in steps, because each commit would rewrite the same pages.
+		// On SQLite, do not split the write into several small commits, because each commit
+		// would rewrite the same pages.
 		stepDone := s.writer == nil && len(rows)%stepRows == 0 && time.Now().Before(stepsEnd)
 		if !stepDone && size < s.dialect.bytesPerInsert && i < len(entries)-1 {
 			continue
