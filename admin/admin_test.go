@@ -306,7 +306,8 @@ func TestForgetAgain(t *testing.T) {
 	}
 }
 
-// Forget also removes the alias records that contain the event's key.
+// An event can have a second key, whose record contains the event's main key. Forget must
+// remove that record too.
 func TestForgetGuards(t *testing.T) {
 	d, store, put := newService(t)
 	d.Scopes = func() []admin.Scope {

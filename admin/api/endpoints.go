@@ -85,7 +85,8 @@ func (s *Server) trafficEndpoints(in *input) []endpoint {
 		}, in.withinParameter("the whole log")),
 		get("/v1/rejections", "List rejected deliveries, including those that enforce mode would have rejected.", func(ctx context.Context) (r Rejections, _ error) {
 			groups, err := service.Rejections(ctx)
-			// The local samples are most useful when the store is down, so return them anyway.
+			// This replica's own samples of rejected deliveries are most useful when the
+			// store is down, so return them despite the error.
 			if err != nil {
 				r.StoreError = err.Error()
 			}
