@@ -10,8 +10,9 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// guardedKeys returns the key text of the events in guarded scopes that are about to be
-// forgotten. Forgetting erases that text, but forgetGuards needs it to find their aliases.
+// guardedKeys returns the key text of the events that are about to be forgotten, in scopes
+// where an event can have a second key. Forgetting erases that text, but forgetGuards needs
+// it to find the records of the second keys.
 func (svc *Service) guardedKeys(ctx context.Context, decisions []decision.Decision) (map[lock.Key]string, error) {
 	var keys []lock.Key
 	for i := range decisions {
@@ -57,10 +58,11 @@ func (svc *Service) eraseDeliveryLog(ctx context.Context, key lock.Key) error {
 	return svc.DeliveryLog.Scrub(ctx)
 }
 
-// guardTimeout limits the search for an event's aliases, which may scan the whole scope.
+// guardTimeout limits the search for an event's second keys, which may scan the whole scope.
 const guardTimeout = time.Minute
 
-// forgetGuards removes a forgotten event's alias records, because they contain its key.
+// forgetGuards removes the records that map second keys to a forgotten event, because they
+// contain the event's key.
 func (svc *Service) forgetGuards(ctx context.Context, key lock.Key, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, guardTimeout)
 	defer cancel()

@@ -60,7 +60,8 @@ func (stalledCatalog) List(ctx context.Context, _ lock.Filter, _ lock.Cursor, _ 
 	return nil, ctx.Err()
 }
 
-// If the search for aliases hangs, forget still succeeds and reports the problem.
+// If the search for an event's second keys hangs, forget still succeeds and reports the
+// problem.
 func TestForgetWhileStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memlock.New()

@@ -7,7 +7,7 @@ import (
 	"oncegate/admin"
 )
 
-// A ActionLabel is an action with the text that offers it to an operator.
+// An ActionLabel is an action with the text that offers it to an operator.
 type ActionLabel struct {
 	Name          admin.Action
 	Label, Effect string

@@ -88,7 +88,8 @@ const (
 func checkWrites(ctx context.Context, store lock.Store, namespace string) error {
 	record := lock.Record{
 		Key: lock.KeyOf(namespace, ownScope, rand.Text()), Text: "probe",
-		// An unfinished record would appear to need an operator.
+		// Write the test record as done. Otherwise it would look like an event that needs an
+		// operator's attention.
 		State: lock.StateDone, Version: lock.NewVersion(), Retain: ownRetain, Attempt: 1,
 	}
 	expect := lock.None

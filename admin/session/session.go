@@ -68,7 +68,7 @@ var ErrEnded = errors.New("the session has ended")
 var ErrTooMany = errors.New("too many dashboard sessions of this token have logged out to record another; change the token to end all of its sessions")
 
 const (
-	// TicketTime is how long a ticket may be redeemed.
+	// TicketTime is how long a single-use login link stays valid.
 	TicketTime   = 2 * time.Minute
 	storeTimeout = 10 * time.Second
 	maxPerson    = 40
