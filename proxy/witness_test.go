@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -11,12 +12,12 @@ import (
 // TestWitness queries an HTTP witness after an attempt with an unknown outcome.
 func TestWitness(t *testing.T) {
 	const body = `{"id":"evt_1"}`
-	newWitnessed := func(t *testing.T, status *atomic.Int32, more string) *fixture {
+	newWitnessed := func(t *testing.T, reply *atomic.Value, more string) *fixture {
 		witnessServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/effects/evt_1" {
 				t.Errorf("asked for %s", r.URL.Path)
 			}
-			w.WriteHeader(int(status.Load()))
+			fmt.Fprint(w, reply.Load())
 		}))
 		t.Cleanup(witnessServer.Close)
 		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+`
@@ -34,9 +35,9 @@ witness:
 
 	t.Run("yes", func(t *testing.T) { testYes(t, newWitnessed, body) })
 	t.Run("no", func(t *testing.T) {
-		var status atomic.Int32
-		status.Store(404)
-		r := newWitnessed(t, &status, "")
+		var reply atomic.Value
+		reply.Store("no")
+		r := newWitnessed(t, &reply, "")
 		r.expect(r.acme(body), 500, "failed")
 		r.app.reply(200, "done")
 		eventually(t, func() bool { return r.send(r.acme(body)).status == 200 })
@@ -44,16 +45,16 @@ witness:
 	})
 	t.Run("the witness fails and then recovers", func(t *testing.T) { testWitnessCantTell(t, newWitnessed, body) })
 	t.Run("no rule matches the event", func(t *testing.T) {
-		var status atomic.Int32
-		r := newWitnessed(t, &status, "")
+		var reply atomic.Value
+		r := newWitnessed(t, &reply, "")
 		const other = `{"id":"evt_2"}`
 		r.expect(r.acme(other), 500, "failed")
 		eventually(t, func() bool { return r.send(r.acme(other)).result == "held" })
 		r.wantHits(1)
 	})
 	t.Run("otherwise retry", func(t *testing.T) {
-		var status atomic.Int32
-		r := newWitnessed(t, &status, "  - otherwise: retry\n")
+		var reply atomic.Value
+		r := newWitnessed(t, &reply, "  - otherwise: retry\n")
 		const other = `{"id":"evt_2"}`
 		r.expect(r.acme(other), 500, "failed")
 		r.app.reply(200, "done")
@@ -63,10 +64,10 @@ witness:
 	t.Run("after a reload", func(t *testing.T) { testAfterReload(t, newWitnessed) })
 }
 
-func testYes(t *testing.T, newWitnessed func(t *testing.T, status *atomic.Int32, more string) *fixture, body string) {
-	var status atomic.Int32
-	status.Store(204)
-	r := newWitnessed(t, &status, "")
+func testYes(t *testing.T, newWitnessed func(t *testing.T, reply *atomic.Value, more string) *fixture, body string) {
+	var reply atomic.Value
+	reply.Store("yes")
+	r := newWitnessed(t, &reply, "")
 	r.expect(r.acme(body), 500, "failed")
 	eventually(t, func() bool { return r.send(r.acme(body)).status == 202 })
 	if a := r.expect(r.acme(body), 202, "replay"); a.body != "it is done" {
@@ -75,21 +76,21 @@ func testYes(t *testing.T, newWitnessed func(t *testing.T, status *atomic.Int32,
 	r.wantHits(1)
 }
 
-func testWitnessCantTell(t *testing.T, newWitnessed func(t *testing.T, status *atomic.Int32, more string) *fixture, body string) {
-	var status atomic.Int32
-	status.Store(500)
-	r := newWitnessed(t, &status, "")
+func testWitnessCantTell(t *testing.T, newWitnessed func(t *testing.T, reply *atomic.Value, more string) *fixture, body string) {
+	var reply atomic.Value
+	reply.Store("<html>")
+	r := newWitnessed(t, &reply, "")
 	r.expect(r.acme(body), 500, "failed")
 	r.expect(r.acme(body), 503, "settling")
-	status.Store(200)
+	reply.Store("yes")
 	eventually(t, func() bool { return r.send(r.acme(body)).status == 202 })
 	r.wantHits(1)
 }
 
-func testAfterReload(t *testing.T, newWitnessed func(t *testing.T, status *atomic.Int32, more string) *fixture) {
-	var status atomic.Int32
-	status.Store(200)
-	r := newWitnessed(t, &status, "")
+func testAfterReload(t *testing.T, newWitnessed func(t *testing.T, reply *atomic.Value, more string) *fixture) {
+	var reply atomic.Value
+	reply.Store("yes")
+	r := newWitnessed(t, &reply, "")
 	before := r.engine.Witnessed()["acme"]
 	if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID+"\non_unknown: witness\nwitness: {with: {e: {json: /id}}, http: \"http://127.0.0.1:1/{e}\"}"))); err != nil {
 		t.Fatal(err)
@@ -112,8 +113,10 @@ func TestWitnessOfBatch(t *testing.T) {
 		t.Run("only the first event took effect, "+batch, func(t *testing.T) {
 			witnessServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path != "/effects/e1" {
-					w.WriteHeader(404)
+					fmt.Fprint(w, "no")
+					return
 				}
+				fmt.Fprint(w, "yes")
 			}))
 			t.Cleanup(witnessServer.Close)
 			r := newFixture(t, newApp(t), newMem(), acmeRoute(`

@@ -28,10 +28,10 @@
 //
 // # HTTP
 //
-// The witness sends a GET request. 2xx means yes, 404 means no, and any other status is
-// inconclusive. Redirects are not followed. Values are URL-escaped, and the path values "."
-// and ".." are rejected. A wrong URL returns 404 for every event, so test it with an event
-// that is known to have taken effect.
+// The witness sends a GET request, and expects a 2xx response with the body "yes" or "no".
+// Case and surrounding white space are ignored. Any other response is inconclusive, and
+// redirects are not followed. Values are URL-escaped, and the path values "." and ".." are
+// rejected.
 //
 // # Acting on a no
 //

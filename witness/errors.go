@@ -18,8 +18,8 @@ var (
 	// ErrValue means that a value for the query is missing from the request or is unsafe to
 	// use in a URL.
 	ErrValue = errors.New("missing or invalid witness value")
-	// ErrStatus means that an HTTP witness returned a status other than 2xx or 404.
-	ErrStatus = errors.New("expected 2xx or 404")
+	// ErrResponse means that an HTTP witness did not state a result.
+	ErrResponse = errors.New(`expected a 2xx response with the body "yes" or "no"; check the witness's URL and handler`)
 	// ErrTimeout means that the witness did not respond in time.
 	ErrTimeout = errors.New("the witness timed out")
 )

@@ -30,8 +30,9 @@ type Spec struct {
 	//
 	// Example: SELECT 1 FROM payments WHERE invoice = :invoice
 	SQL string `yaml:"sql"`
-	// A URL to GET, with a `{name}` placeholder in its path or query for each value. A
-	// 2xx response means that the event took effect, and 404 means that it did not.
+	// A URL to GET, with a `{name}` placeholder in its path or query for each value. It
+	// must return a 2xx status with the body `yes` if the event took effect, or `no` if it
+	// did not. Any other response is inconclusive.
 	//
 	// Example: http://127.0.0.1:8000/internal/payments/{invoice}
 	HTTP string `yaml:"http"`

@@ -105,7 +105,8 @@ func newWeb(timeout time.Duration) *web {
 	}}
 }
 
-// ask sends the GET request and interprets the status.
+// ask sends the GET request and interprets the response. A status alone proves nothing,
+// because an app also returns 200 or 404 for a wrong URL.
 func (w *web) ask(ctx context.Context, a *address, values map[string]any) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
@@ -123,15 +124,19 @@ func (w *web) ask(ctx context.Context, a *address, values map[string]any) (Resul
 		return Unknown, stripURL(err)
 	}
 	defer resp.Body.Close()
-	// Drain the body, so that the connection can be reused.
-	_, _ = io.CopyN(io.Discard, resp.Body, 16<<10)
-	switch {
-	case resp.StatusCode >= 200 && resp.StatusCode < 300:
-		return Yes, nil
-	case resp.StatusCode == http.StatusNotFound:
-		return No, nil
+	body, err := io.ReadAll(io.LimitReader(resp.Body, 16<<10))
+	if err != nil {
+		return Unknown, stripURL(err)
 	}
-	return Unknown, fmt.Errorf("status %d: %w", resp.StatusCode, ErrStatus)
+	if resp.StatusCode/100 == 2 {
+		switch strings.ToLower(strings.TrimSpace(string(body))) {
+		case "yes":
+			return Yes, nil
+		case "no":
+			return No, nil
+		}
+	}
+	return Unknown, fmt.Errorf("status %d: %w", resp.StatusCode, ErrResponse)
 }
 
 // stripURL removes the URL from an HTTP client error, because it contains values from the

@@ -195,16 +195,17 @@ func TestHTTP(t *testing.T) {
 		if strings.HasSuffix(r.URL.Path, "slow") {
 			<-r.Context().Done()
 		}
+		fmt.Fprint(w, "yes")
 	}))
 	defer app.Close()
 	r := compileRule(t, nil, witness.Spec{HTTP: app.URL + "/effects/{id}?of={id}"}, 30*time.Second)
 	for id, want := range map[string]witness.Result{
-		"s200": witness.Yes, "s204": witness.Yes, "s299": witness.Yes, "s404": witness.No,
+		"s200": witness.Yes, "s201": witness.Yes, "s299": witness.Yes, "s404": witness.Unknown,
 		"s302": witness.Unknown, "s401": witness.Unknown, "s410": witness.Unknown, "s500": witness.Unknown, "s503": witness.Unknown,
 	} {
 		var cause error
 		if want == witness.Unknown {
-			cause = witness.ErrStatus
+			cause = witness.ErrResponse
 		}
 		expectResult(t, r, `{"id":"`+id+`"}`, want, cause)
 	}
@@ -226,6 +227,31 @@ func TestHTTP(t *testing.T) {
 	expectResult(t, hasty, `{"id":"slow"}`, witness.Unknown, witness.ErrTimeout)
 }
 
+func TestHTTPBodyMustStateTheResult(t *testing.T) {
+	for response, want := range map[string]witness.Result{
+		"200 OK\n\nyes":                   witness.Yes,
+		"200 OK\n\n No\r\n":               witness.No,
+		"200 OK\n\n":                      witness.Unknown,
+		"200 OK\n\n<html>secret":          witness.Unknown,
+		"200 OK\n\nnot found":             witness.Unknown,
+		"200 OK\nContent-Length: 9\n\nno": witness.Unknown,
+		"204 No Content\n\n":              witness.Unknown,
+		"404 Not Found\n\n":               witness.Unknown,
+	} {
+		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			conn, _, _ := http.NewResponseController(w).Hijack()
+			fmt.Fprint(conn, "HTTP/1.1 ", response)
+			conn.Close()
+		}))
+		rules := compileRule(t, nil, witness.Spec{HTTP: app.URL + "/{id}"}, 30*time.Second)
+		got, err := rules.Ask(t.Context(), document(`{"id":"1"}`))
+		if got != want || (err != nil) != (want == witness.Unknown) || strings.Contains(fmt.Sprint(err), "secret") {
+			t.Errorf("%q: got %v, %v; want %v", response, got, err, want)
+		}
+		app.Close()
+	}
+}
+
 func TestHTTPUnreachable(t *testing.T) {
 	away := compileRule(t, nil, witness.Spec{HTTP: fmt.Sprintf("http://127.0.0.1:%d/{id}", testenv.Port(t))}, 30*time.Second)
 	if err := expectResult(t, away, `{"id":"customer-secret"}`, witness.Unknown, nil); err == nil || strings.Contains(err.Error(), "secret") {
@@ -239,7 +265,7 @@ func TestHTTPUnreachable(t *testing.T) {
 
 func TestRules(t *testing.T) {
 	paid := "invoice.paid"
-	app := httptest.NewServer(http.NotFoundHandler())
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "no") }))
 	defer app.Close()
 	when := func(kind string) *keyextract.Condition {
 		return &keyextract.Condition{JSON: "/type", In: []string{kind}}

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -55,8 +56,9 @@ func (w *witnessServer) serve(out http.ResponseWriter, r *http.Request) {
 		http.Error(out, err.Error(), http.StatusInternalServerError)
 	case happened[strings.TrimPrefix(r.URL.Path, "/effects/")]:
 		w.yes.Add(1)
+		fmt.Fprint(out, "yes")
 	default:
 		w.no.Add(1)
-		out.WriteHeader(http.StatusNotFound)
+		fmt.Fprint(out, "no")
 	}
 }

@@ -41,8 +41,10 @@ func newConsumeFixture(t *testing.T) *consumeFixture {
 	mux.HandleFunc("POST /enrol", r.enrol)
 	mux.HandleFunc("GET /effects/{id}", func(w http.ResponseWriter, req *http.Request) {
 		if !slices.Contains(r.effects(), req.PathValue("id")) {
-			w.WriteHeader(http.StatusNotFound)
+			fmt.Fprint(w, "no")
+			return
 		}
+		fmt.Fprint(w, "yes")
 	})
 	r.app = httptest.NewServer(mux)
 	t.Cleanup(r.app.Close)
