@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -121,6 +122,42 @@ func TestKafkaRewind(t *testing.T) {
 	q.produce(new(record))
 	readAll()
 	r.wantEffects("a", "a", "a")
+}
+
+// Kafka 3.9 commits offsets by topic name, so it accepts the old topic's offsets for the new
+// topic.
+func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
+	t.Parallel()
+	r, q := newConsumeFixture(t), newKafka(t, kfake.MaxVersions(kversion.V3_9_0())).newTopic(t, 1)
+	publish := func(prefix string, n int) {
+		var messages []message
+		for i := range n {
+			messages = append(messages, event(fmt.Sprint(prefix, i)))
+		}
+		q.publish(messages...)
+	}
+	awaitPause, resume := r.pauseAt("old0")
+	publish("old", 600)
+	r.add("enrol", q, "app_limit: 10m, concurrency: 1").consume()
+	awaitPause()
+	check(t, q.DeleteTopic(q.name))
+	check(t, q.CreateTopic(q.name, 1, nil))
+	publish("new", 700)
+	resume()
+	eventually(t, "the last record has run", func() bool { return slices.Contains(r.effects(), "new699") })
+	r.awaitEmpty(q)
+	if n := strings.Count(strings.Join(r.effects(), " "), "new"); n != 700 {
+		t.Errorf("%d of the new topic's 700 records ran", n)
+	}
+
+	// The new topic's own offsets are still used.
+	r.gate.Stop(t)
+	r.gate.Start(t)
+	publish("later", 1)
+	r.awaitEmpty(q)
+	if n := r.gate.Metric(t, "oncegate_queue_messages_total", "outcome=duplicate"); n != 0 {
+		t.Errorf("%v records were read again after a restart", n)
+	}
 }
 
 // checkBrokers runs check --brokers on one queue.

@@ -43,6 +43,7 @@ type source struct {
 	producer    atomic.Pointer[kgo.Client] // for dead letters
 	newProducer func() (*kgo.Client, error)
 	abort       context.CancelFunc // cancels all operations of both clients
+	origin      origin
 	concurrency int
 	report      func(error)
 	// unreachable is the error from the last ping in Lag. Polls do not report unreachable
@@ -56,6 +57,7 @@ type source struct {
 func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.Source, error) {
 	shutdown, abort := context.WithCancel(context.WithoutCancel(ctx))
 	s := &source{Kafka: c.Kafka, session: ctx, abort: abort, concurrency: c.Concurrency, report: report, partitions: map[int32]*partition{}}
+	s.origin.topic = s.Topic
 	s.newProducer = func() (*kgo.Client, error) {
 		return connect(shutdown, c.Kafka, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.UnknownTopicRetries(1),
 			kgo.ProducerBatchMaxBytes(maxBatch), kgo.MaxDecompressBatchBytes(maxBatch))
@@ -75,12 +77,13 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionBytes), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(commitEvery), kgo.AutoCommitCallback(s.committed),
 		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost),
+		kgo.OnOffsetsFetched(s.origin.findStale), kgo.AdjustFetchOffsetsFn(s.origin.rewindStale),
 		kgo.BlockRebalanceOnPoll(), kgo.WithLogger(stallLog{s}),
 	}
 	if s.InstanceID != "" {
 		options = append(options, kgo.InstanceID(s.InstanceID))
 	}
-	if s.client, err = connect(shutdown, c.Kafka, options...); err != nil {
+	if s.client, err = connect(s.origin.labeling(shutdown), c.Kafka, options...); err != nil {
 		producer.Close()
 		abort()
 		return nil, err
@@ -130,7 +133,7 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 func (s *source) Close(ctx context.Context) error {
 	defer s.abort()
 	defer context.AfterFunc(ctx, s.abort)()
-	err := s.client.CommitMarkedOffsets(ctx)
+	err := s.client.CommitMarkedOffsets(s.origin.labeling(ctx))
 	s.client.CloseAllowingRebalance()
 	s.producer.Load().Close()
 	return err

@@ -141,7 +141,7 @@ func (s *source) lost(_ context.Context, _ *kgo.Client, partitions map[string][]
 
 func (s *source) revoked(ctx context.Context, client *kgo.Client, partitions map[string][]int32) {
 	s.lost(ctx, client, partitions)
-	s.commitFailed(client.CommitMarkedOffsets(ctx))
+	s.commitFailed(client.CommitMarkedOffsets(s.origin.labeling(ctx)))
 }
 
 func (s *source) committed(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
