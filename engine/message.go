@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"oncegate/delivery"
@@ -69,9 +71,27 @@ func (t *Table) AddressMessage(scope string, d *delivery.Delivery) (found *Route
 	return found
 }
 
+// PortableHeader returns the canonical form of a header name, with hyphens in place of all other
+// punctuation. nginx and Apache drop headers whose names contain such characters.
+func PortableHeader(name string) string {
+	return http.CanonicalHeaderKey(strings.Map(func(r rune) rune {
+		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' {
+			return r
+		}
+		return '-'
+	}, name))
+}
+
 // finishMessageHeader adds oncegate's own headers to a message and signs it. This happens
 // after key extraction, so that a key rule cannot mistake a generated ID for the publisher's.
+// It also makes the header names portable, so key rules see them as they were published.
 func (r *Route) finishMessageHeader(header http.Header, d *delivery.Delivery) error {
+	for _, name := range slices.Sorted(maps.Keys(header)) {
+		if portable := PortableHeader(name); portable != name {
+			header[portable] = slices.Concat(header[portable], header[name])
+			delete(header, name)
+		}
+	}
 	for name, values := range d.Header {
 		if forward.Reserved(name) {
 			header[name] = values

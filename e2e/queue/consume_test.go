@@ -32,6 +32,7 @@ func TestConsume(t *testing.T) {
 			if rabbit, ok := b.(rabbitMQ); ok {
 				t.Run("reject", func(t *testing.T) { testReject(t, rabbit) })
 				t.Run("login", func(t *testing.T) { testRabbitMQLogin(t, rabbit) })
+				t.Run("compressed", func(t *testing.T) { testCompressedMessage(t, rabbit) })
 			}
 		})
 	}

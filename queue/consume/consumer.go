@@ -27,6 +27,9 @@ type consumer struct {
 	handler Handler
 	log     *slog.Logger
 
+	// endSession ends the current session. It is set before the session's goroutines start.
+	endSession context.CancelCauseFunc
+
 	window  window
 	breaker breaker
 	limiter *limiter
@@ -38,7 +41,8 @@ type consumer struct {
 }
 
 func newConsumer(q *config.Queue, driver Driver, handler Handler, log *slog.Logger) *consumer {
-	c := &consumer{queue: q, driver: driver, handler: handler, log: log.With("queue", q.Name), limiter: newLimiter(q.Concurrency)}
+	c := &consumer{queue: q, driver: driver, log: log.With("queue", q.Name), limiter: newLimiter(q.Concurrency, stagesOf(q))}
+	c.handler = safeHandler{handler, c.log}
 	c.breaker.log = c.log
 	c.lag.Store(-1)
 	return c
@@ -65,6 +69,7 @@ func (c *consumer) session(ctx context.Context) error {
 	}
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
+	c.endSession = end
 	source, err := c.driver.Open(ctx, &c.queue.Consumer, c.report)
 	if err != nil {
 		return err
@@ -101,6 +106,7 @@ func (c *consumer) check(ctx context.Context) error {
 // receive starts a task for each message. It receives only when the window and the breaker
 // allow it, because the broker may count every receive as a try.
 func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitGroup, idle chan *task) error {
+	defer onPanic(c.log, c.endSession)
 	limits, failures := source.Limits(), 0
 	for c.window.reserve(ctx, limits.Batch, limits.Window) {
 		var messages []*Message
@@ -153,6 +159,7 @@ func runTasks(ctx context.Context, t *task, next <-chan *task) {
 }
 
 func (c *consumer) watchLag(ctx context.Context, source Source) {
+	defer onPanic(c.log, c.endSession)
 	staller, stalls := source.(Staller)
 	for ok := true; ok; ok = sleep(ctx, lagEvery) {
 		if stalls {

@@ -11,6 +11,7 @@
 //	source.go       the interface for brokers
 //	handler.go      the interface for claiming and delivering
 //	deliver.go      the Handler that calls the engine
+//	safe.go         recovering from panics
 //	consumers.go    all queues, and configuration reloads
 //	consumer.go     one queue: connect, receive, drain
 //	window.go       limits and ordering of received messages

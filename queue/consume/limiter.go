@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"oncegate/config"
 )
 
 // Stages is the maximum number of concurrent tries per request slot at the app. One is being
@@ -40,8 +42,17 @@ type limiter struct {
 	succeeded  int           // number of samples, up to averageMemory
 }
 
-func newLimiter(concurrency int) *limiter {
-	l := &limiter{slots: make(chan struct{}, concurrency), tries: make(chan struct{}, Stages*concurrency)}
+// stagesOf returns the maximum number of tries per request slot for q. Under hold there are no
+// extra tries, because an operator would have to resolve each of them after a crash.
+func stagesOf(q *config.Queue) int {
+	if q.OnUnknown == config.UnknownHold {
+		return 1
+	}
+	return Stages
+}
+
+func newLimiter(concurrency, stages int) *limiter {
+	l := &limiter{slots: make(chan struct{}, concurrency), tries: make(chan struct{}, stages*concurrency)}
 	for ; l.withheld < cap(l.tries)-concurrency; l.withheld++ {
 		l.tries <- struct{}{}
 	}

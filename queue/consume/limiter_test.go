@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"oncegate/config"
 )
 
 // fill publishes enough messages to keep the app busy for two seconds.
@@ -33,11 +35,24 @@ func TestClaimLimitAdaptsToStoreLatency(t *testing.T) {
 	}
 }
 
+func TestNothingIsClaimedAheadUnderHold(t *testing.T) {
+	withFixture(t, func(r *fixture) {
+		r.runFor(time.Second) // the policy also applies if a reload sets it
+		r.queue.Route = &config.Route{Name: "enrol", Provider: "fake", OnUnknown: config.UnknownHold}
+		r.runFor(time.Second)
+		r.fill(tryTime)
+		s := r.runFor(time.Minute)
+		if _, claims := r.claims.read(); claims != r.queue.Concurrency || s.Done != 400 {
+			t.Errorf("%d claims at a time, and %d done", claims, s.Done)
+		}
+	})
+}
+
 // The tries run one at a time, because concurrent adjustments of the limit could cancel each
 // other out.
 func TestNothingIsClaimedAheadOfASlowApp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLimiter(2)
+		l := newLimiter(2, Stages)
 		for i := range 2 * averageMemory {
 			p := l.begin(t.Context(), func() bool { return true })
 			time.Sleep(time.Millisecond)

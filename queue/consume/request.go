@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"bytes"
 	"encoding/base64"
 	"net/http"
 	"slices"
@@ -11,6 +12,8 @@ import (
 
 	"oncegate/config"
 	"oncegate/delivery"
+	"oncegate/delivery/phpvars"
+	"oncegate/engine"
 )
 
 // These limits keep requests within the 8 KiB and 100 header lines that most servers accept.
@@ -26,7 +29,7 @@ func requestOf(q *config.Queue, m *Message) *Request {
 	header := make(http.Header, min(len(m.Headers), maxHeaderLines)+4)
 	lines, size := 0, 0
 	for _, h := range m.Headers {
-		name, value := cloudEventsName(h.Name), headerValue(h.Value)
+		name, value := headerName(h.Name), headerValue(h.Value)
 		line := len(name) + len(value)
 		if httpguts.ValidHeaderFieldName(name) && !reserved(name) && line <= maxHeaderLine && size+line <= maxHeaderBytes && lines < maxHeaderLines {
 			header.Add(name, value)
@@ -43,6 +46,7 @@ func requestOf(q *config.Queue, m *Message) *Request {
 	own(delivery.MessageHeader, m.ID)
 	own(delivery.KeyHeader, string(m.Key))
 	own(delivery.SchemaHeader, m.SchemaID)
+	own("Content-Encoding", compression(header, m.Body))
 	if m.Tombstone {
 		own(delivery.TombstoneHeader, "true")
 	}
@@ -55,9 +59,26 @@ func requestOf(q *config.Queue, m *Message) *Request {
 	}
 }
 
-// cloudEventsName converts a CloudEvents header name from the Kafka or AMQP binding to the
-// HTTP binding.
-func cloudEventsName(name string) string {
+// compression returns the HTTP content coding of a body that the message declares as
+// compressed. It also checks the body, because publishers often copy headers to new messages.
+func compression(header http.Header, body []byte) string {
+	declared := strings.ToLower(strings.Join(phpvars.HeaderLines(header, "Message-Content-Encoding"), ","))
+	switch {
+	case strings.Contains(declared, "gzip") && bytes.HasPrefix(body, []byte{0x1f, 0x8b}): // RFC 1952
+		return "gzip"
+	case strings.Contains(declared, "deflate") && bytes.HasPrefix(body, []byte{0x78}): // RFC 1950
+		return "deflate"
+	}
+	return ""
+}
+
+// headerName returns the HTTP name of a message header. Content-* headers get a prefix, so that
+// they cannot change how the request is parsed. CloudEvents headers are converted from the Kafka
+// or AMQP binding to the HTTP binding.
+func headerName(name string) string {
+	if strings.HasPrefix(engine.PortableHeader(name), "Content-") {
+		return "Message-" + name
+	}
 	for _, prefix := range []string{"ce_", "cloudEvents_", "cloudEvents:"} {
 		if attribute, ok := strings.CutPrefix(name, prefix); ok {
 			return "ce-" + attribute
@@ -87,12 +108,7 @@ var reservedNames = []string{
 // reserved reports whether name matches reservedNames. Like CGI, it treats all punctuation
 // as equal.
 func reserved(name string) bool {
-	folded := strings.Map(func(r rune) rune {
-		if 'a' <= r && r <= 'z' || '0' <= r && r <= '9' {
-			return r
-		}
-		return '-'
-	}, strings.ToLower(name))
+	folded := strings.ToLower(engine.PortableHeader(name))
 	return slices.ContainsFunc(reservedNames, func(own string) bool {
 		rest, ok := strings.CutPrefix(folded, own)
 		return ok && (rest == "" || rest[0] == '-')

@@ -26,10 +26,28 @@ func TestHeadersOfAMessage(t *testing.T) {
 	want := http.Header{
 		"Ce-Id": {"1"}, "Hostname": {"web-1"}, "Note": {":YQ0KSG9zdDogYg==:", "two"},
 		"Oncegate-Queue": {"enrol"}, "Oncegate-Message": {"payments/0/7"}, "Oncegate-Message-Key": {":AAE=:"},
-		"Oncegate-Tombstone": {"true"}, "Oncegate-Dropped-Headers": {"7"},
+		"Oncegate-Tombstone": {"true"}, "Oncegate-Dropped-Headers": {"6"}, "Message-Content_length": {"0"},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf(" got %v\nwant %v", got, want)
+	}
+}
+
+// Web frameworks reject a Content-Encoding that they cannot apply to the body.
+func TestContentHeadersOfAMessage(t *testing.T) {
+	for _, c := range []struct{ declared, body, want string }{
+		{"gzip", "\x1f\x8b", "gzip"},
+		{"gzip:UTF-8", "\x1f\x8b", "gzip"},
+		{"deflate", "\x78\x9c", "deflate"},
+		{"gzip", "{}", ""},
+		{"utf-8", "{}", ""},
+	} {
+		m := &Message{Body: []byte(c.body), Headers: []Header{{"content-encoding", c.declared}, {"content-type", "text/xml"}}}
+		h := requestOf(enrol, m).Delivery.Header
+		if h.Get("Content-Encoding") != c.want || h.Get("Message-Content-Encoding") != c.declared ||
+			h.Get("Content-Type") != "" || h.Get("Message-Content-Type") != "text/xml" {
+			t.Errorf("%q: got %v", c, h)
+		}
 	}
 }
 
@@ -48,7 +66,7 @@ func FuzzHeaders(f *testing.F) {
 			t.Fatalf("%q is read as %q, %v", header, read, err)
 		}
 		same := func(own string) bool { return phpvars.SameHeader(name, own) }
-		if (forward.Reserved(name) || slices.ContainsFunc([]string{"Host", "Authorization", "Content-Type"}, same)) && n > 0 && header.Get("Oncegate-Dropped-Headers") == "" {
+		if (forward.Reserved(name) || slices.ContainsFunc([]string{"Host", "Authorization"}, same)) && n > 0 && header.Get("Oncegate-Dropped-Headers") == "" {
 			t.Fatalf("reserved header %q was not dropped", name)
 		}
 	})

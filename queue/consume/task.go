@@ -74,6 +74,7 @@ func (t *task) run(ctx context.Context) {
 	}
 	defer t.window.leave(t.entry)
 	defer t.setUntried(false)
+	defer onPanic(t.log, t.endSession) // before leaving the window, so that no later message overtakes
 	if t.message.Tombstone && t.queue.Kafka.Tombstones == config.TombstonesSkip {
 		t.ack(&t.skipped)
 		return

@@ -2,6 +2,7 @@ package amqpsource
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,7 +17,7 @@ import (
 
 // property matches the header names that are reserved for AMQP properties. It accepts any
 // punctuation, because CGI maps all of it to underscores.
-var property = regexp.MustCompile(`(?i)^amqp[\W_]((message|correlation)[\W_]id|type|exchange)$`)
+var property = regexp.MustCompile(`(?i)^amqp[\W_]((message|correlation|app|user)[\W_]id|reply[\W_]to|type|exchange|expiration|priority|timestamp)$`)
 
 func (s *source) message(d *amqp.Delivery) *consume.Message {
 	m := &consume.Message{Receipt: receipt{s, d}, Owned: s.owned, Key: []byte(d.RoutingKey), Body: d.Body, Deliveries: 1}
@@ -32,18 +33,39 @@ func (s *source) message(d *amqp.Delivery) *consume.Message {
 	add("Amqp-Correlation-Id", d.CorrelationId)
 	add("Amqp-Type", d.Type)
 	add("Amqp-Exchange", d.Exchange)
+	add("Content-Type", d.ContentType)
+	add("Content-Encoding", d.ContentEncoding)
+	add("Amqp-Reply-To", d.ReplyTo)
+	add("Amqp-App-Id", d.AppId)
+	add("Amqp-User-Id", d.UserId)
+	add("Amqp-Expiration", d.Expiration)
+	if d.Priority != 0 {
+		add("Amqp-Priority", fmt.Sprint(d.Priority))
+	}
+	if !d.Timestamp.IsZero() {
+		add("Amqp-Timestamp", d.Timestamp.UTC().Format(time.RFC3339))
+	}
+	var nested []string
 	for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
 		if property.MatchString(name) {
 			continue
 		}
 		switch value := d.Headers[name].(type) {
-		case nil, amqp.Table, []any: // these cannot be represented as HTTP headers
+		case nil:
+		case amqp.Table, []any:
+			nested = append(nested, name)
 		case []byte:
 			add(name, string(value))
 		case time.Time:
 			add(name, value.UTC().Format(time.RFC3339))
 		default:
 			add(name, fmt.Sprint(value))
+		}
+	}
+	// Add these last, so that a large table such as x-death cannot displace other headers.
+	for _, name := range nested {
+		if text, err := json.Marshal(d.Headers[name]); err == nil {
+			add(name, string(text))
 		}
 	}
 	return m

@@ -1,0 +1,48 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+)
+
+var errPanic = errors.New("oncegate panicked; see its log")
+
+// onPanic recovers from a panic, logs it and calls handle. It must be deferred directly. The
+// panic's value is not logged, because it may contain message data.
+func onPanic(log *slog.Logger, handle func(error)) {
+	if p := recover(); p != nil {
+		log.Error("panic while consuming a queue; please report this bug", "type", fmt.Sprintf("%T", p), "stack", string(debug.Stack()))
+		handle(errPanic)
+	}
+}
+
+// A safeHandler confines a panic to its message, which would otherwise crash every replica in
+// turn. If the panic recurs, the message is parked.
+type safeHandler struct {
+	Handler
+	log *slog.Logger
+}
+
+func (h safeHandler) Consume(ctx context.Context, r *Request) (result Result) {
+	defer onPanic(h.log, func(err error) { result = Result{Verdict: Unknown, Reason: err.Error()} })
+	return h.Handler.Consume(ctx, r)
+}
+
+func (h safeHandler) Park(ctx context.Context, r *Request, rejected bool) (bool, error) {
+	stored, err := h.tryPark(ctx, r, rejected)
+	if !errors.Is(err, errPanic) {
+		return stored, err
+	}
+	// A message with an error is stored without extracting its key.
+	unread := *r
+	unread.Err = err
+	return h.tryPark(ctx, &unread, true)
+}
+
+func (h safeHandler) tryPark(ctx context.Context, r *Request, rejected bool) (stored bool, err error) {
+	defer onPanic(h.log, func(cause error) { err = cause })
+	return h.Handler.Park(ctx, r, rejected)
+}

@@ -1,0 +1,56 @@
+package consume
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+)
+
+// A panickyHandler panics whenever it reads a message named poison.
+type panickyHandler struct{ *fixture }
+
+func (panickyHandler) read(req *Request) {
+	if string(req.Delivery.Body) == "poison" && req.Err == nil {
+		panic("secret")
+	}
+}
+
+func (h panickyHandler) Consume(ctx context.Context, req *Request) Result {
+	h.read(req)
+	return h.fixture.Consume(ctx, req)
+}
+
+func (h panickyHandler) Park(ctx context.Context, req *Request, rejected bool) (bool, error) {
+	h.read(req)
+	return h.fixture.Park(ctx, req, rejected)
+}
+
+func TestMessageThatCausesAPanicIsParked(t *testing.T) {
+	var log strings.Builder
+	withFixture(t, func(r *fixture) {
+		r.Handler, r.Log = panickyHandler{r}, slog.New(slog.NewTextHandler(&log, nil))
+		r.publish("poison")
+		r.runFor(time.Minute)
+		r.publish("good")
+		r.runFor(time.Minute)
+		r.want("", "park poison rejected, ack poison, try good, ack good")
+	})
+	if text := log.String(); !strings.Contains(text, "panickyHandler") || strings.Contains(text, "secret") {
+		t.Errorf("the log must contain the stack but not the panic's value:\n%s", text)
+	}
+}
+
+func TestPanicInBrokerClientEndsOnlyTheSession(t *testing.T) {
+	withFixture(t, func(r *fixture) {
+		r.publish("a/1").Receipt = nil
+		r.publish("a/2")
+		r.runFor(time.Minute)
+		r.backlog <- nil
+		r.runFor(time.Minute)
+		r.publish("good")
+		r.runFor(time.Minute)
+		r.want("", "try a/1, close, close, try good, ack good")
+	})
+}
