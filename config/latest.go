@@ -38,9 +38,9 @@ func (l *loader) compileLatest(c *Config, field string, spec routeSpec, tags map
 	}
 	preset := value(r.Preset)
 	if len(spec.Lock) == 0 && preset.Object != nil {
-		kind := order.Kind{Name: r.defaultKind(), Wait: r.Wait, Reject: !r.NeverRetries}
+		kind := order.Kind{Name: r.defaultKind(), Wait: r.Wait}
 		if r.Inbox.On {
-			kind.Wait, kind.Reject = defaultLockWait, true
+			kind.Wait = defaultLockWait
 		}
 		c.kind(kind)
 		rules.Lock, rules.Kinds = l.compileLock(c, field+".lock", []lockSpec{{Key: preset.Object}}, kind.Name, nil)

@@ -25,7 +25,7 @@ func (l *loader) compileObjects(c *Config) {
 		spec, field := l.top.Objects[name], "objects."+name
 		between(l, field+".wait", spec.Wait, time.Millisecond, 10*time.Minute)
 		l.oneOf(field+".on_timeout", spec.OnTimeout, "forward", "reject")
-		c.kind(order.Kind{Name: name, Wait: or(spec.Wait, defaultLockWait), Reject: value(spec.OnTimeout) == "reject"})
+		c.kind(order.Kind{Name: name, Wait: or(spec.Wait, defaultLockWait), Reject: value(spec.OnTimeout) == "reject", Explicit: spec.OnTimeout != nil})
 	}
 }
 
@@ -55,11 +55,28 @@ func (l *loader) compileOrder(c *Config, field string, spec routeSpec, tags map[
 	rules.Delay, rules.Delays = l.compileDelay(field+".delay", spec.Delay, r.Rules)
 	l.compileNewest(field+".newest_by", spec.NewestBy, tags, rules)
 	l.compileLatest(c, field, spec, tags, r, rules)
+	r.setLockDefaults(rules.Kinds)
 	if rules.Lock != nil || rules.Delay != nil || rules.Newest != nil || rules.Latest {
 		r.Ordering = rules
 	}
 	if value(rules.Newest).Older == order.Hold && r.StoreRequests == RecordNone {
 		r.StoreRequests = RecordUntilDone
+	}
+}
+
+// setLockDefaults replaces each kind that has no on_timeout with the route's own copy. The copy
+// rejects a delivery after the wait, unless that would lose the event.
+func (r *Route) setLockDefaults(kinds []*order.Kind) {
+	retried := r.Inbox.On || !r.NeverRetries && !slices.Contains(value(r.Preset).Retries.Final, "any response")
+	copies := map[string]*order.Kind{}
+	for i, kind := range kinds {
+		if kind.Explicit {
+			continue
+		}
+		if copies[kind.Name] == nil {
+			copies[kind.Name] = &order.Kind{Name: kind.Name, Wait: kind.Wait, Reject: retried}
+		}
+		kinds[i] = copies[kind.Name]
 	}
 }
 

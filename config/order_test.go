@@ -33,7 +33,7 @@ func TestOrderErrors(t *testing.T) {
 		{rejecting, orderSecret + orderLock + "provider: github", "loses events because this provider never retries"},
 		{"", orderStripe + "delay: {for: 5m}", "use mode: inbox"},
 		{"", orderStripe + newest + "}", "lock: is missing"},
-		{"", orderStripe + orderLock + newest + "}", "on_timeout: reject"},
+		{"objects: {o: {on_timeout: forward}}", orderStripe + orderLock + newest + "}", "on_timeout: reject"},
 		{rejecting, orderStripe + orderLock + newest + ", on_older: discard}", "types: [orders/updated]"},
 		{rejecting, orderStripe + orderLock + newest + ", timezone: Local}", "timezone: must be UTC"},
 		{rejecting, orderStripe + orderLock + newest + ", object: other}", "newest_by.object: does not appear"},
@@ -122,6 +122,30 @@ func loadGuideExamples(t *testing.T, name string) {
 		o.Env = []string{"STRIPE_WEBHOOK_SECRET=whsec_5d41402abc4b2a76b9719d911017c592", "SHOPIFY_SECRET=5d41402abc4b2a76b9719d911017c592"}
 		if c, err := Load(o); err != nil || len(c.Warnings) > 0 {
 			t.Errorf("example:\n%sgot error %v and warnings %q, want neither", block[1], err, value(c).Warnings)
+		}
+	}
+}
+
+func TestLockTimeoutRejectsIfProviderRetries(t *testing.T) {
+	const routes = "routes:\n" +
+		"  a: {path: /a, " + orderSecret + orderLock + "provider: github}\n" +
+		"  b: {path: /b, " + orderSecret + orderLock + "provider: stripe}\n" +
+		"  c: {path: /c, " + orderSecret + orderLock + "provider: twilio}\n"
+	for objects, want := range map[string]string{
+		"{}":                         "[false true false]",
+		"{o: {wait: 1s}}":            "[false true false]",
+		"{o: {on_timeout: forward}}": "[false false false]",
+	} {
+		c, err := Load(writeConfig(t, "upstream: http://app\npublic_url: https://shop.example\nstate_dir: /tmp\nobjects: "+objects+"\n"+routes))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var rejects []bool
+		for _, r := range c.Routes {
+			rejects = append(rejects, r.Ordering.Kinds[0].Reject)
+		}
+		if fmt.Sprint(rejects) != want {
+			t.Errorf("objects: %s: the routes reject %v, want %s", objects, rejects, want)
 		}
 	}
 }

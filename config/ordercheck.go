@@ -83,7 +83,7 @@ func (l *loader) checkWaits(r *Route) {
 		case r.SenderTimeout > 0 && delay+kind.Wait >= r.SenderTimeout:
 			l.warn(field+".lock", "a delivery that locks %s can wait for %s, but the provider times out after "+
 				"%s; shorten objects.%[1]s.wait or use mode: inbox", kind.Name, readable(delay+kind.Wait), readable(r.SenderTimeout))
-		case kind.Reject && first > time.Minute:
+		case kind.Explicit && kind.Reject && first > time.Minute:
 			l.warn(field+".lock", "a delivery that cannot lock %s is rejected after %s, and %s retries only after %s; use mode: inbox for faster retries", kind.Name, readable(kind.Wait), r.Provider, readable(first))
 		}
 	}

@@ -18,7 +18,8 @@ type objectSpec struct {
 	//   - forward: Run it without the lock, and count it in a metric.
 	//   - reject: Respond with status 503, so that the provider retries.
 	//
-	// Default: `forward`
+	// Default: `reject` if the provider retries, otherwise `forward`
+	// Example: forward
 	OnTimeout *string `yaml:"on_timeout"`
 }
 

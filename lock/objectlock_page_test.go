@@ -1,6 +1,7 @@
 package lock_test
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,19 @@ func (r *fixture) pageAfter(want time.Duration, g *lock.Gate) (end func()) {
 		r.t.Errorf("the page continued after %v, want %v", took, want)
 	}
 	return end
+}
+
+// rejectedAfter checks that a delivery gives up on its object locks after about want.
+func (r *fixture) rejectedAfter(want time.Duration, g *lock.Gate, req *lock.Request) {
+	r.t.Helper()
+	began := time.Now()
+	a, err := r.lockAndStart(g, req)
+	if err == nil {
+		a.Settle(done("ok"))
+	}
+	if took := time.Since(began); !errors.Is(err, lock.ErrObjectLocked) || (took-want).Abs() > 100*time.Millisecond {
+		r.t.Errorf("got error %v after %v, want a rejection after %v", err, took, want)
+	}
 }
 
 func TestPageLock(t *testing.T) {
@@ -118,7 +132,7 @@ func TestPageWithSeveralLocks(t *testing.T) {
 }
 
 func TestPageWithDifferentWaits(t *testing.T) {
-	runInFakeTime(t, "a delivery is not rejected if its lock's holder is queued behind a page", func(t *testing.T, r *fixture) {
+	runInFakeTime(t, "a delivery gets a second wait if its lock's holder is queued behind a page", func(t *testing.T, r *fixture) {
 		g, a, b := r.gate(), aboutOrderAnd("a", "customer"), aboutOnly("b", "customer")
 		a.ObjectLocks[1].Wait, b.ObjectLocks[0].Wait = time.Second, time.Second
 		r.pageAfter(0, g)
@@ -128,7 +142,7 @@ func TestPageWithDifferentWaits(t *testing.T) {
 			time.Sleep(250 * time.Millisecond)
 		}
 		defer wg.Wait()
-		r.startsAfter(2*time.Second, g, b).Settle(done("ok"))
+		r.rejectedAfter(2*time.Second, g, b)
 	})
 	runInFakeTime(t, "the next lock still gets its full wait", func(_ *testing.T, r *fixture) {
 		g, a := r.gate(), aboutOrderAnd("a", "user")
@@ -158,7 +172,7 @@ func TestPagesAtMostDoubleTheWait(t *testing.T) {
 			}
 			time.Sleep(time.Millisecond)
 			defer time.Sleep(6 * lockWait)
-			r.startsAfter(2*lockWait, g, aboutOrderAnd("a", "user")).Settle(done("ok"))
+			r.rejectedAfter(2*lockWait, g, aboutOrderAnd("a", "user"))
 		})
 	}
 	runInFakeTime(t, "a delivery is rejected after a full wait for another delivery", func(_ *testing.T, r *fixture) {

@@ -49,15 +49,13 @@ func (s *lockSet) await(since time.Time, pause func() error) error {
 
 // awaitOne waits for one lock.
 //
-// Anyone can load a page, so a page request must not be able to make a delivery fail or make
-// two deliveries run at once. Therefore:
+// Anyone can load a page, so a page request must not use up a delivery's wait. Therefore:
 //   - When its wait ends, the head of the queue takes the lock away from a page.
-//   - Deliveries behind the head get a second wait and are not rejected.
+//   - Deliveries behind the head get a second wait.
 //   - The time already lost behind pages extends a wait for a delivery, but not a wait for
 //     another page.
 //
-// Because a sender is waiting, the total is capped at twice the longest Wait. A delivery
-// whose wait is shortened by this cap is not rejected.
+// Because a sender is waiting, the total is capped at twice the longest Wait.
 func (s *lockSet) awaitOne(t *lockState, since time.Time, lost time.Duration, pause func() error) (ObjectLockResult, error) {
 	queues, result := &s.g.lockQueues, ObjectLockTaken
 	queues.noteAwaited(s.locks, t.key)
@@ -98,7 +96,7 @@ func (s *lockSet) awaitOne(t *lockState, since time.Time, lost time.Duration, pa
 	if s.worker {
 		return ObjectLockPostponed, nil
 	}
-	if cut := t.Wait+lost > limit+2*lockPoll; t.Required && !cut && !s.behindPage(t, since) {
+	if t.Required {
 		return ObjectLockRejected, nil
 	}
 	return ObjectLockBypassed, nil

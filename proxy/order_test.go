@@ -136,8 +136,8 @@ func TestLockCostsNoRoundTrip(t *testing.T) {
 	})
 }
 
-func TestAfterWait(t *testing.T) {
-	const objects = longTimeouts + "objects: {acme: {wait: 1ms, on_timeout: reject}}"
+func TestLockTimeoutRejectsByDefault(t *testing.T) {
+	const objects = longTimeouts + "objects: {acme: {wait: 1ms}}"
 	r := newFixture(t, newApp(t), newMem(), objects+acmeRoute("each: /events\nkey: {json: /id}\nlock: {key: {json: /order}}"))
 	arrived, release := r.app.hold(t)
 	first := r.sendAsync(r.acme(`{"events":[{"id":1,"order":7},{"id":2,"order":8}]}`))

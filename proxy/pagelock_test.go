@@ -25,20 +25,42 @@ func TestPagesThatTakeNoLock(t *testing.T) {
 	}
 }
 
-func TestStreamReleasesLockAfterHeaders(t *testing.T) {
+func TestReloadedPageWaitsForTheLock(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
+	const target = "/checkout/success?session_id=cs_1"
+	arrived, release := r.app.hold(t)
+	webhook := r.sendAsync(r.checkout("evt_1", "expired", "cs_1"))
+	<-arrived
+	var pages []<-chan clientResponse
+	for range 5 { // one more than may wait
+		pages = append(pages, r.sendAsync(r.visit(target)))
+	}
+	<-arrived
+	release()
+	allOK(t, append(pages, webhook)...)
+	if n := r.sum(skippedPages); n != 1 {
+		t.Errorf("%d requests skipped the lock, want 1", n)
+	}
+}
+
+func TestStreamReleasesLockAfterHeaders(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "pages_in_flight: 1\n"+stripeCheckout)
 	r.app.handle(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Content-Type", "text/event-stream")
 		w.(http.Flusher).Flush()
 		<-req.Context().Done()
 	})
-	for range 2 { // if the first stream kept its lock, the second would be skipped
-		resp, err := sender.RoundTrip(r.visit("/checkout/success?session_id=cs_1"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
+	resp, err := sender.RoundTrip(r.visit("/checkout/success?session_id=cs_1"))
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer resp.Body.Close()
+	// If the stream kept its lock, it would also keep the only place in pages_in_flight.
+	second, err := sender.RoundTrip(r.visit("/checkout/success?session_id=cs_1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer second.Body.Close()
 	if r.sum(skippedPages) != 0 {
 		t.Error("the stream did not release its lock")
 	}

@@ -19,6 +19,8 @@ type Kind struct {
 	Wait time.Duration
 	// Reject is true if a delivery is rejected instead of forwarded when Wait expires.
 	Reject bool
+	// Explicit is true if on_timeout is set. Otherwise Reject depends on the route.
+	Explicit bool
 }
 
 // An Object is something that several events can concern, such as one order.

@@ -103,6 +103,10 @@ func streams(h http.Header) bool {
 // of the rate at which the purge removes them.
 const visitsPerSecond = 100
 
+// maxRepeats limits the concurrent visits of one client to one object. It allows for a
+// customer who reloads a page that is waiting for its lock.
+const maxRepeats = 4
+
 // A visit is one client's request for a page about one object.
 type visit struct {
 	kind, object string
@@ -112,7 +116,8 @@ type visit struct {
 // visits tracks the visits that hold a lock or are waiting for one.
 type visits struct {
 	mu      sync.Mutex // guards the fields below
-	current map[visit]bool
+	current map[visit]int
+	total   int       // the sum of current
 	second  time.Time // start of the current one-second window
 	entered int       // visits started in that window
 }
@@ -123,13 +128,14 @@ func (vs *visits) enter(v visit, limit int) bool {
 	if time.Since(vs.second) >= time.Second {
 		vs.second, vs.entered = time.Now(), 0
 	}
-	if vs.current[v] || len(vs.current) >= limit || vs.entered >= visitsPerSecond {
+	if vs.current[v] >= maxRepeats || vs.total >= limit || vs.entered >= visitsPerSecond {
 		return false
 	}
 	if vs.current == nil {
-		vs.current = make(map[visit]bool)
+		vs.current = make(map[visit]int)
 	}
-	vs.current[v] = true
+	vs.current[v]++
+	vs.total++
 	vs.entered++
 	return true
 }
@@ -137,5 +143,9 @@ func (vs *visits) enter(v visit, limit int) bool {
 func (vs *visits) leave(v visit) {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
-	delete(vs.current, v)
+	vs.total--
+	vs.current[v]--
+	if vs.current[v] == 0 {
+		delete(vs.current, v)
+	}
 }
