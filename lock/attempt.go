@@ -84,8 +84,22 @@ func (a *Attempt) begin() {
 	a.g.wg.Add(1)
 	a.g.inFlight.Add(1)
 	if a.SecondRun() {
-		a.g.observe(Event{Kind: EventSecondRun, Scope: a.req.Items[0].Key.Scope})
+		a.g.observe(a.secondRunEvent())
 	}
+}
+
+// secondRunEvent describes the first of the attempt's events that may already have taken effect.
+func (a *Attempt) secondRunEvent() Event {
+	a.mu.lock()
+	defer a.mu.unlock()
+	e := Event{Kind: EventSecondRun, Scope: a.req.Items[0].Key.Scope}
+	for _, c := range a.claims {
+		if c.rec.Mark&MarkUncertain != 0 && c.previous != nil {
+			e.Text, e.Attempt, e.Reason = c.item.Text, c.rec.Attempt, c.previous.ReasonCode()
+			break
+		}
+	}
+	return e
 }
 
 // Context returns the context for the request to the app. It is canceled when the Gate's

@@ -200,11 +200,11 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 	case mine:
 		a := q.hold
 		q.hold, q.awaited = nil, nil
+		a.locks, q.locks = q.locks, nil
+		a.begin()
 		for _, c := range q.claims {
 			c.previous = nil
 		}
-		a.locks, q.locks = q.locks, nil
-		a.begin()
 		return Decision{Verdict: Run, Attempt: a, Record: a.firstRecord()}
 	}
 	q.drop(ctx, 0)

@@ -186,6 +186,10 @@ type Event struct {
 	Text          string
 	N             int   // number of changes, keys or records involved
 	Err           error // may be nil for a failure that is reported elsewhere
+	// Attempt and Reason are set for EventSecondRun. They are the new attempt's number, and the
+	// reason code of the record that it replaced.
+	Attempt int
+	Reason  string
 }
 
 // An EventKind is the type of an Event.

@@ -7,14 +7,16 @@ import (
 )
 
 // Time limits for all scenarios. The longest run, network delay and app pause together fit
-// within appLimit.
+// within appLimit, which leaves over three seconds for delays on a busy machine.
 const (
-	lease           = time.Second // the minimum that oncegate allows
-	appLimit        = 4500 * time.Millisecond
+	lease           = storeTimeout * 3 / 2 // the minimum that oncegate allows
+	appLimit        = 7500 * time.Millisecond
 	upstreamTimeout = 2 * time.Second
 	storeTimeout    = time.Second
 	// runLimit is the time after which the app abandons a run.
 	runLimit = 2900 * time.Millisecond
+	// spare is how long a request may take to reach the app.
+	spare = appLimit - runLimit
 	// maxAppPause is the longest time for which the app is paused.
 	maxAppPause = 800 * time.Millisecond
 	// maxDelay is the longest delay that a Wire adds.
@@ -46,10 +48,6 @@ type Behavior struct {
 	// that part of the response. Empty keeps it open.
 	Break string
 }
-
-// Clean reports whether the app succeeds well within the timeout, so that no retry is
-// justified.
-func (e Behavior) Clean() bool { return e.Status == 200 && e.Break == "" && e.Work < upstreamTimeout/2 }
 
 // Done reports whether the app sends a complete 2xx.
 func (e Behavior) Done() bool { return e.Status == 200 && e.Break == "" }

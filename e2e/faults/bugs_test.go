@@ -48,7 +48,7 @@ func TestBugsAreFound(t *testing.T) {
 			for _, seed := range seeds {
 				record, _ := faults.RunScenario(t, faults.Options{
 					Binary: &wrong, Store: store, Policy: c.policy, Inbox: inboxes[c.bug], Seed: seed, Events: events, Only: c.only,
-					Env: []string{mutation.Variable + "=" + c.bug}, Retries: 10 * time.Second,
+					Env: []string{mutation.Variable + "=" + c.bug}, Retries: 15 * time.Second,
 				})
 				found = faults.Check(record)
 				i := slices.IndexFunc(found, func(v faults.Violation) bool { return v.Invariant == c.breaks })

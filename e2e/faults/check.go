@@ -15,7 +15,7 @@ const (
 	NoFalseAck  Invariant = "no 2xx without an effect"
 	NoneLost    Invariant = "every event eventually gets a 2xx"
 	OneEffect   Invariant = "one effect under hold and witness"
-	Justified   Invariant = "no second run without a fault"
+	Justified   Invariant = "each second run matches a logged cause"
 	Numbered    Invariant = "each run has a higher attempt number"
 	Counted     Invariant = "each possible second run is counted"
 	NoOverlap   Invariant = "no run while another may still be running"
@@ -34,15 +34,15 @@ func (v Violation) String() string { return fmt.Sprintf("%s: %s: %s", v.Invarian
 
 // Check returns the invariant violations in a scenario's record.
 func Check(r *Record) []Violation {
-	c := &checker{Record: r, runs: map[string][]*Run{}, deliveries: map[string][]*Delivery{}, late: map[attemptID]bool{}}
+	c := &checker{Record: r, runs: map[string][]*Run{}, deliveries: map[string][]*Delivery{}, log: map[string][]LogLine{}}
 	for _, run := range r.Runs {
 		c.runs[run.Event] = append(c.runs[run.Event], run)
 	}
 	for _, d := range r.Deliveries {
 		c.deliveries[d.Event] = append(c.deliveries[d.Event], d)
 	}
-	for _, e := range r.Exchanges {
-		c.late[attemptID{e.Event, e.Attempt}] = e.Replied.IsZero() || e.Replied.Sub(e.Requested) > upstreamTimeout/2
+	for _, l := range r.Log {
+		c.log[l.Event] = append(c.log[l.Event], l)
 	}
 	for _, event := range r.Events {
 		c.acknowledged(event)
@@ -64,15 +64,8 @@ type checker struct {
 	*Record
 	runs       map[string][]*Run
 	deliveries map[string][]*Delivery
-	// late marks the attempts whose response was missing, or so slow that a busy gate may
-	// have timed out.
-	late  map[attemptID]bool
-	found []Violation
-}
-
-type attemptID struct {
-	event   string
-	attempt int
+	log        map[string][]LogLine
+	found      []Violation
 }
 
 func (c *checker) violated(i Invariant, event, format string, args ...any) {
@@ -127,12 +120,13 @@ func (c *checker) order(event string) {
 		before, after := runs[i-1], runs[i]
 		if after.Attempt <= before.Attempt {
 			c.violated(Numbered, event, "a run with number %d, and then one with %d", before.Attempt, after.Attempt)
+			continue
 		}
 		if end := c.end(before); end.After(after.Began) && !c.leapt(before.Began.Add(-lease), after.Began) {
 			c.violated(NoOverlap, event, "attempt %d begins %v before attempt %d ends", after.Attempt, end.Sub(after.Began), before.Attempt)
 		}
 		if !c.justified(before, after) {
-			c.violated(Justified, event, "attempt %d succeeded (%s), and no fault justifies attempt %d", before.Attempt,
+			c.violated(Justified, event, "attempt %d took effect (%s), and no logged cause justifies attempt %d", before.Attempt,
 				BehaviorOf(c.Seed, event, before.Attempt).Name, after.Attempt)
 		}
 	}
@@ -140,6 +134,10 @@ func (c *checker) order(event string) {
 
 // end returns the latest time at which a run can have ended.
 func (c *checker) end(r *Run) time.Time {
+	// The app does no work after runLimit, even if it records the end later.
+	if limit := r.Began.Add(runLimit); r.Ended.After(limit) && r.Effect.Before(limit) {
+		return limit
+	}
 	if !r.Ended.IsZero() {
 		return r.Ended
 	}
@@ -149,52 +147,6 @@ func (c *checker) end(r *Run) time.Time {
 		}
 	}
 	return r.Began.Add(appLimit)
-}
-
-// reconnects is how long a gate may need to save pending outcomes after a partition: one
-// timed-out write, a pause, and a second write that loses a packet. It is shorter than the
-// grace period.
-const reconnects = 2*storeTimeout + 1500*time.Millisecond
-
-// slack allows for the delay between an occurrence and its recorded timestamp.
-const slack = 300 * time.Millisecond
-
-// justified reports whether there is a reason for the second of two runs.
-func (c *checker) justified(before, after *Run) bool {
-	if !BehaviorOf(c.Seed, before.Event, before.Attempt).Clean() || before.Ended.IsZero() || before.Effect.IsZero() {
-		return true
-	}
-	if c.late[attemptID{before.Event, before.Attempt}] {
-		return true
-	}
-	if slices.ContainsFunc(c.Faults, func(t Fault) bool { return t.excuses(before, after) }) {
-		return true
-	}
-	// A clock leap can expire a running attempt's claim, which may have been taken up to one
-	// lease before the run began. It does not affect done claims.
-	return c.leapt(before.Began.Add(-lease-slack), before.Ended.Add(slack))
-}
-
-// excuses reports whether the fault justifies repeating a successful run. It does if the
-// gate that made the run died, missed the response, or was the only one cut off from the
-// store during the grace period. An outage that affects all gates never does.
-func (t *Fault) excuses(before, after *Run) bool {
-	if t.Gate != before.Gate && t.Gate >= 0 || !t.From.Before(after.Began) {
-		return false
-	}
-	since := t.To.After(before.Began.Add(-slack))
-	cutOff, responseLost := t.To.After(after.Began.Add(-reconnects)), since && t.From.Before(before.Ended.Add(slack))
-	switch t.Excuses {
-	case Death:
-		return since
-	case CutOff:
-		return cutOff
-	case Paused:
-		return cutOff || responseLost
-	case ResponseLost:
-		return responseLost
-	}
-	return false
 }
 
 // forgeries checks that no forged request was run or acknowledged.
@@ -264,6 +216,9 @@ func (ck *checker) counts() {
 			for _, event := range ck.Events {
 				for i, r := range ck.runs[event] {
 					again := slices.ContainsFunc(ck.runs[event][:i], func(b *Run) bool { return !b.Effect.IsZero() && b.Effect.Before(r.Began) })
+					if logged, ok := ck.announcement(event, r.Attempt, r.Attempt); ok && logged.Time.Before(l.From) {
+						continue // an earlier process counted it
+					}
 					if again && r.Gate == l.Gate && r.Began.After(l.From.Add(restartOverlap)) && r.Began.Before(c.At) {
 						n++
 					}

@@ -18,7 +18,7 @@ func successfulEvent(t *testing.T) string {
 	t.Helper()
 	for i := range 100 {
 		name := fmt.Sprintf("evt_%d", i)
-		if BehaviorOf(testSeed, name, 1).Clean() {
+		if BehaviorOf(testSeed, name, 1).Done() {
 			return name
 		}
 	}
@@ -93,9 +93,13 @@ func TestCheck(t *testing.T) {
 	e := successfulEvent(t)
 	all := histories(e)
 	maps.Copy(all, secondRuns(e))
+	maps.Copy(all, loggedCauses(e))
 	for name, c := range all {
 		t.Run(name, func(t *testing.T) {
 			c.record.Seed, c.record.Events = testSeed, []string{e}
+			if c.record.Log == nil {
+				c.record.Log = []LogLine{announced(e, "expired")}
+			}
 			var got []Invariant
 			for _, v := range Check(&c.record) {
 				got = append(got, v.Invariant)
@@ -126,12 +130,6 @@ func secondRuns(e string) map[string]checkCase {
 		"the other gate was cut off": {Record{
 			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 1, From: at(120), To: at(4900), Excuses: CutOff}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
 		}, []Invariant{Justified}},
-		"the response may have been lost": {Record{
-			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 0, From: at(150), To: at(300), Excuses: ResponseLost}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
-		}, nil},
-		"the connection to the app failed after the response": {Record{
-			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 0, From: at(2000), To: at(2500), Excuses: ResponseLost}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
-		}, []Invariant{Justified}},
 		"the store's clock was off": {Record{
 			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: -1, From: at(90), To: at(4000)}},
 			Moves: []Move{{From: at(120), To: at(121), By: time.Second}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
@@ -144,13 +142,35 @@ func secondRuns(e string) map[string]checkCase {
 			Policy: Retry, Runs: []*Run{one, two}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
 			Moves: []Move{{From: at(3000), To: at(3001), By: time.Minute, Leap: true}},
 		}, []Invariant{Justified}},
-		"the response was late": {Record{
-			Policy: Retry, Runs: []*Run{one, two}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+	}
+}
+
+func announced(event, cause string) LogLine {
+	return LogLine{Time: at(4995), Msg: secondRunMessage, Event: event, Attempt: 2, Cause: cause}
+}
+
+// loggedCauses returns histories that test how the log is matched with the injected faults.
+func loggedCauses(e string) map[string]checkCase {
+	one, two := run(e, 1, 100), run(e, 2, 5000)
+	history := func(log []LogLine, faults ...Fault) Record {
+		return Record{
+			Policy: Retry, Runs: []*Run{one, two}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)}, Log: log, Faults: faults,
 			Exchanges: []*Exchange{{Event: e, Attempt: 1, Requested: at(100), Replied: at(1500)}},
-		}, nil},
-		"the response was on time": {Record{
-			Policy: Retry, Runs: []*Run{one, two}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
-			Exchanges: []*Exchange{{Event: e, Attempt: 1, Requested: at(100), Replied: at(170)}},
-		}, []Invariant{Justified}},
+		}
+	}
+	failed := func(class string, after int) []LogLine {
+		return []LogLine{{Time: at(100 + after), Event: e, Attempt: 1, Error: class, Micros: int64(after) * 1000}, announced(e, class)}
+	}
+	died, lost := Fault{From: at(120), To: at(300), Excuses: Death}, Fault{From: at(150), To: at(300), Excuses: ResponseLost}
+	unjustified := []Invariant{Justified}
+	return map[string]checkCase{
+		"a logged timeout":                         {history(failed("timeout", 2000)), nil},
+		"a timeout that fired early":               {history(failed("timeout", 500)), unjustified},
+		"a slow response without a logged timeout": {history([]LogLine{announced(e, "expired")}), unjustified},
+		"a connection broke during a fault":        {history(failed("broken", 100), lost), nil},
+		"a connection broke before the fault":      {history(failed("broken", 10), lost), unjustified},
+		"a fault that broke no connection":         {history([]LogLine{announced(e, "expired")}, lost), unjustified},
+		"a second run that was not logged":         {history([]LogLine{}, died), unjustified},
+		"a success was logged as the cause":        {history([]LogLine{announced(e, "responded")}, died), unjustified},
 	}
 }

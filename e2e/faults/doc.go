@@ -23,6 +23,12 @@
 // The guarantees assume that the app finishes within app_limit. The test app ensures this by
 // abandoning slow runs, as PHP-FPM does.
 //
+// # Second runs
+//
+// A run that follows an effect must be announced in a gate's log. If the earlier run succeeded,
+// its gate must also have logged a missing response, or have lost the claim to an injected
+// fault. A failed scenario is never repeated.
+//
 // # Networks
 //
 // When the tests run as root, each gate has its own network namespace, and partitions drop

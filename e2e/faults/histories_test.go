@@ -90,20 +90,13 @@ func chosen(i int) []string {
 	return all[i%len(all):][:1]
 }
 
-// runAndCheck runs one scenario and reports its violations. If the machine stalled during a
-// failed scenario, it tries up to twice more.
+// runAndCheck runs one scenario and reports its violations.
 func runAndCheck(t *testing.T, o faults.Options) (f *faults.Stats) {
 	f = &faults.Stats{}
-	again := false
 	t.Run(fmt.Sprintf("%s/%d", o.Policy, o.Seed), func(t *testing.T) {
 		var record *faults.Record
 		record, f = faults.RunScenario(t, o)
 		found := faults.Check(record)
-		again = len(found) > 0 && record.Stalled() > faults.Spare && o.Try < 2
-		if again {
-			t.Logf("repeating the scenario because the machine stalled for %v; violations were %v\n%s", record.Stalled(), found, faults.Timeline(record, found[0].Event))
-			return
-		}
 		f.Violations = len(found)
 		for _, v := range found {
 			t.Error(v)
@@ -113,9 +106,5 @@ func runAndCheck(t *testing.T, o faults.Options) (f *faults.Stats) {
 				faults.Timeline(record, found[0].Event), strings.Split(t.Name(), "/")[0], o.Seed, o.Store.Name, o.Policy, o.Events, o.Flood, o.Inbox)
 		}
 	})
-	if again {
-		o.Try++
-		return runAndCheck(t, o)
-	}
 	return f
 }

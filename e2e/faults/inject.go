@@ -35,7 +35,7 @@ func (s step) excuse() Excuse {
 	case killApp, pauseApp, wireToApp, cutApp:
 		return ResponseLost
 	case pauseGate:
-		return Paused
+		return CutOff
 	case wireToStore, cutStore, muteStore, cutGate:
 		if s.gate >= 0 {
 			return CutOff

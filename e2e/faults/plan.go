@@ -56,7 +56,6 @@ const (
 	clockForward = "the store's clock is put forward, and then back"
 	clockBack    = "the store's clock is put back, and then forward"
 	clockLeap    = "the store's clock leaps past all limits" // never restored
-	busyMachine  = "the machine is too busy for the test"    // observed, not injected
 )
 
 // kinds returns the faults that a scenario chooses from. Repeated entries are more likely.

@@ -46,10 +46,8 @@ const (
 	NoExcuse Excuse = iota
 	// Death means that the gate's process exited.
 	Death
-	// CutOff means that only this gate could not reach the store.
+	// CutOff means that only this gate could not reach the store, or was frozen.
 	CutOff
-	// Paused means that the gate was frozen, which combines CutOff and ResponseLost.
-	Paused
 	// ResponseLost means that the app's response may not have reached the gate.
 	ResponseLost
 )
@@ -88,6 +86,10 @@ type Record struct {
 	Incarnations []*Incarnation
 	// Exchanges contains the traffic observed between the gates and the app.
 	Exchanges []*Exchange
+	// Log contains the gates' log lines about attempts, in order of time.
+	Log []LogLine
+	// Workers is true if the runs were made by clients of the claims API.
+	Workers bool
 	// Seed determines the app's behaviour; see BehaviorOf.
 	Seed int64
 	// ForgedOK counts the forged requests that got a 2xx.

@@ -24,8 +24,6 @@ type Options struct {
 	Inbox  Inbox
 	Seed   int64
 	Events int
-	// Try numbers the repetitions of a scenario, so that each uses its own namespace.
-	Try int
 	// Flood adds unauthenticated traffic.
 	Flood bool
 	// Workers uses the claims API instead of webhooks.
@@ -84,7 +82,6 @@ type scenario struct {
 	sender   *sender
 	record   *Record
 	injected map[string]int
-	stalls   []Fault // written only by watch; read after it returns
 }
 
 // RunScenario runs a scenario and returns the record to pass to Check, and its statistics.
@@ -102,7 +99,7 @@ func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 	var others, sending sync.WaitGroup
 	defer others.Wait()
 	defer endOperating()
-	others.Go(func() { w.watch(operating) })
+	others.Go(func() { w.record.Log = w.collectLogs(operating) })
 	if len(w.operator.statuses) > 0 {
 		others.Go(func() {
 			if err := w.operator.work(operating); err != nil {
@@ -137,10 +134,6 @@ func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 	w.close(t)
 	endOperating()
 	others.Wait()
-	w.record.Faults = append(w.record.Faults, w.stalls...)
-	if n := len(w.stalls); n > 0 {
-		w.injected[busyMachine] = n
-	}
 	return w.record, w.stats()
 }
 
@@ -148,7 +141,7 @@ func newScenario(t *testing.T, o Options) *scenario {
 	dir := testenv.Dir(t)
 	w := &scenario{
 		Options: o, store: o.Store, ledger: filepath.Join(dir, "ledger"),
-		record: &Record{Policy: o.Policy, Inbox: o.Inbox, Seed: o.Seed}, injected: map[string]int{},
+		record: &Record{Policy: o.Policy, Inbox: o.Inbox, Seed: o.Seed, Workers: o.Workers}, injected: map[string]int{},
 	}
 	w.disk, w.ownDisk = newDisk(t)
 	w.file = filepath.Join(w.disk.dir, "claims.db")
@@ -205,8 +198,8 @@ func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
 	}
 	g.Gate = w.Binary.Serve(t, harness.Config{
 		Upstream: "http://" + g.toApp.Addr, Routes: route, Env: w.Env, StateDir: state, Host: w.host(front, number), Wrapper: wrapper,
-		Top: top + fmt.Sprintf("namespace: w%d-%s-%d\nstore: {url: %q}\nlease: %v\napp_limit: %v\nupstream_timeout: %v\nstore_timeout: %v\ndrain_timeout: 2s\nlog_level: warn\n",
-			w.Seed, w.Policy, w.Try, at, lease, w.appLimit(), upstreamTimeout, storeTimeout),
+		Top: top + fmt.Sprintf("namespace: w%d-%s\nmax_unknown_attempts: 0\nstore: {url: %q}\nlease: %v\napp_limit: %v\nupstream_timeout: %v\nstore_timeout: %v\ndrain_timeout: 2s\nlog_level: warn\n",
+			w.Seed, w.Policy, at, lease, w.appLimit(), upstreamTimeout, storeTimeout),
 	})
 	w.recordStart(g)
 	return g
@@ -241,33 +234,6 @@ func (w *scenario) count(t *testing.T, g *gate) {
 		g.incarnation.Counted = append(g.incarnation.Counted, Count{at, int(n)})
 	} else {
 		t.Logf("could not read the metrics of gate %d: %v", g.number, err)
-	}
-}
-
-// stall is the scheduling delay above which the test records a fault. The gates were
-// probably starved too, and may have missed a response.
-const stall = 500 * time.Millisecond
-
-// Stalled returns the total time for which the machine stalled during the scenario.
-func (r *Record) Stalled() (sum time.Duration) {
-	for _, t := range r.Faults {
-		if t.What == busyMachine {
-			sum += t.To.Sub(t.From)
-		}
-	}
-	return sum
-}
-
-// Spare is the margin between the app's longest run and app_limit. A longer stall violates
-// the assumptions behind the guarantees.
-const Spare = appLimit - runLimit
-
-// watch records the periods in which the machine stalled.
-func (w *scenario) watch(ctx context.Context) {
-	for last := time.Now(); sleep(ctx, 50*ms); last = time.Now() {
-		if now := time.Now(); now.Sub(last) > stall {
-			w.stalls = append(w.stalls, Fault{What: busyMachine, Gate: -1, From: last, To: now, Excuses: ResponseLost})
-		}
 	}
 }
 

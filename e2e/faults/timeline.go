@@ -42,6 +42,11 @@ func Timeline(r *Record, event string) string {
 			add(e.Replied, "the app's response to attempt %d is sent", e.Attempt)
 		}
 	}
+	for _, l := range r.Log {
+		if l.Event == event {
+			add(l.Time, "gate %d logs %q: attempt=%d cause=%s error=%s total_us=%d", l.Gate, l.Msg, l.Attempt, l.Cause, l.Error, l.Micros)
+		}
+	}
 	for _, t := range r.Faults {
 		add(t.From, "- %s", t.What)
 		add(t.To, "- over: %s", t.What)

@@ -39,7 +39,7 @@ func testUnwritable(t *testing.T, start unwritableStore) {
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{} })
 	gate := binary.Serve(t, harness.Config{
 		Upstream: app.URL, Routes: harness.StripeRoute + "    mode: inbox\n    schedule: 1s\n    on_unknown: retry\n",
-		Top: fmt.Sprintf("namespace: shop\nstore: {url: %q}\nlease: 2s\napp_limit: 0s\n", url),
+		Top: fmt.Sprintf("namespace: shop\nstore: {url: %q}\nlease: 3s\napp_limit: 0s\n", url),
 	})
 	sender, acknowledged := harness.NewSender(), 0
 	defer sender.Close()

@@ -40,7 +40,7 @@ func (s *sender) work(ctx context.Context, d *Delivery) {
 	}
 	settle := claims.SettleRequest{Handle: begun.Handle, Outcome: claims.OutcomeReleased}
 	// After a slow claim, the run might exceed app_limit, so release it instead.
-	if time.Since(d.Sent) < Spare/4 {
+	if time.Since(d.Sent) < spare/4 {
 		switch status, body := s.gates[d.Gate].runApp(d.Event, begun.Attempt); {
 		case status == 0, status == http.StatusBadGateway, status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
 			return

@@ -28,6 +28,7 @@ import (
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/deliverylog/sqllog"
 	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
 	"oncegate/transport/health"
 	"oncegate/transport/httpserver"
 )
@@ -240,6 +241,8 @@ func (s *service) claimEvent(e lock.Event) {
 		if p, ok := errors.AsType[*batcher.PanicError](e.Err); ok {
 			s.log.Error("panic during a store operation; please report this bug", "stack", p.Stack)
 		}
+	case lock.EventSecondRun:
+		s.log.Warn("starting a possible second run", "scope", e.Scope, "key", outcome.Cut(e.Text), "attempt", e.Attempt, "cause", e.Reason)
 	case lock.EventRecordLost:
 		s.log.Error("store lost a claim, so duplicates may run again; check whether it was emptied or replaced",
 			"scope", e.Scope, "digest", e.Key.Digest.String())

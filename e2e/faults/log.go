@@ -1,0 +1,45 @@
+package faults
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+)
+
+// secondRunMessage is what a gate logs before it repeats an event that may have taken effect.
+const secondRunMessage = "starting a possible second run"
+
+// A LogLine is a line about one attempt in a gate's log.
+type LogLine struct {
+	Gate    int
+	Time    time.Time
+	Msg     string
+	Event   string `json:"key"`
+	Attempt int
+	// Cause is set for secondRunMessage.
+	Cause string
+	// Error and Micros are the error class and the duration of a delivery.
+	Error  string
+	Micros int64 `json:"total_us"`
+}
+
+// collectLogs reads the gates' logs until ctx is done, and returns the lines in order of time.
+// It reads them periodically, because a flood can push lines out of a process's output buffer.
+func (w *scenario) collectLogs(ctx context.Context) (lines []LogLine) {
+	seen := map[string]bool{}
+	for more := true; more; {
+		more = sleep(ctx, 2*time.Second)
+		for _, g := range w.gates {
+			for _, text := range g.Log(`"attempt":`) {
+				line := LogLine{Gate: g.number}
+				if !seen[text] && json.Unmarshal([]byte(text), &line) == nil {
+					seen[text] = true
+					lines = append(lines, line)
+				}
+			}
+		}
+	}
+	slices.SortFunc(lines, func(a, b LogLine) int { return a.Time.Compare(b.Time) })
+	return lines
+}
