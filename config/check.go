@@ -116,8 +116,8 @@ func (l *loader) checkRoute(c *Config, field string, r *Route, explicit policy) 
 	if r.AppLimit > 0 && r.UpstreamTimeout > r.AppLimit && valid("upstream_timeout", "app_limit") {
 		l.errorf(field+"upstream_timeout", "%s is longer than app_limit (%s); lower it, or raise app_limit if the app can run that long", readable(r.UpstreamTimeout), readable(r.AppLimit))
 	}
-	if c.StoreTimeout > r.Lease && valid("lease", "store_timeout") {
-		l.errorf(field+"lease", "%s is shorter than store_timeout (%s), so one slow renewal would lose the claim; raise lease", readable(r.Lease), readable(c.StoreTimeout))
+	if valid("lease", "store_timeout") {
+		l.checkLease(c, field+"lease", r.Lease)
 	}
 	if r.Retention <= r.RetriesFor && !c.Store.accepts("retention") && valid("retention", "retry_window") {
 		l.errorf(field+"retention", "%s must be longer than the provider keeps retrying (%s), or a late retry would run the "+

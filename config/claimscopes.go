@@ -172,8 +172,8 @@ func (l *loader) compileScope(name string, spec scopeSpec, c *Config) Scope {
 		l.errorf(field+".app_limit", "is missing; set the longest time that a job can run, such as app_limit: 10m "+
 			"(after a crash, the job is not retried before then)")
 	}
-	if c.StoreTimeout > s.Policy.Lease && !l.hasError("lease") && !l.hasError("store_timeout") {
-		l.errorf(field+".lease", "%s is shorter than store_timeout (%s), so one slow renewal would lose the claim; raise lease", readable(s.Policy.Lease), readable(c.StoreTimeout))
+	if !l.hasError("lease") && !l.hasError("store_timeout") {
+		l.checkLease(c, field+".lease", s.Policy.Lease)
 	}
 	route := Route{OnUnknown: UnknownPolicy(value(spec.OnUnknown))}
 	l.compileWitness(field, routeSpec{Witness: spec.Witness, WitnessDB: spec.WitnessDB}, &route)

@@ -394,7 +394,8 @@ type policy struct {
 	// Example: 90d
 	Retention *time.Duration `yaml:"retention" env:"RETENTION"`
 	// How long a running claim stays valid without renewal, from 1s to 10m. If oncegate
-	// crashes, its running events become unknown after this time.
+	// crashes, its running events become unknown after this time. It must be at least 1.5
+	// times `store_timeout`.
 	//
 	// Example: 10s
 	Lease *time.Duration `yaml:"lease" env:"LEASE"`

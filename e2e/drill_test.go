@@ -19,7 +19,7 @@ import (
 func drillFolder(t *testing.T, shop *harness.Shop, top, route string) string {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"oncegate.yaml":  fmt.Sprintf("version: 1\nstate_dir: %s\nupstream: %s\nstore_timeout: 25s\n%s\nroutes:%s    %s\n", dir, shop.URL, top, harness.StripeRoute, route),
+		"oncegate.yaml":  fmt.Sprintf("version: 1\nstate_dir: %s\nupstream: %s\nstore_timeout: 20s\n%s\nroutes:%s    %s\n", dir, shop.URL, top, harness.StripeRoute, route),
 		"count-payments": `php -r 'echo (new PDO("sqlite:` + shop.Root + `/storage/shop.sqlite"))->query("SELECT COUNT(*) FROM payments")->fetchColumn();'`,
 		"kill-workers":   fmt.Sprint("until [ $(./count-payments) -ge 11 ]; do sleep 0.1; done; pkill -KILL --parent ", shop.FPM.Pid()),
 		"paid.json":      `{"id":"evt_1NxV5y2eZvKYlo2C","data":{"object":{"customer":"cus_@id@"}}}`,
@@ -94,7 +94,7 @@ func TestDrillReportsAppFailures(t *testing.T) {
 				}
 				return reply
 			})
-			out := runScript(t, t.TempDir(), fmt.Sprintf("cat > oncegate.yaml <<'END'\nversion: 1\nstate_dir: .\nstaging: true\nupstream: %s\nstore_timeout: 25s\non_unknown: hold\nroutes:%s    mode: %s\nEND\noncegate drill", app.URL, harness.StripeRoute, mode))
+			out := runScript(t, t.TempDir(), fmt.Sprintf("cat > oncegate.yaml <<'END'\nversion: 1\nstate_dir: .\nstaging: true\nupstream: %s\nstore_timeout: 20s\non_unknown: hold\nroutes:%s    mode: %s\nEND\noncegate drill", app.URL, harness.StripeRoute, mode))
 			wantLines(t, out, "error +duplicates .*not accepted", "error +slow response .*not accepted", "ok +lost request .*held", "error +lost response .*not accepted", "exit 1")
 		})
 	}

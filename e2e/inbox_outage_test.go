@@ -110,7 +110,7 @@ func TestInboxOutage(t *testing.T) {
 	}
 	shop := harness.NewShop(t, harness.ShopOptions{Overlay: "inboxoutage", Children: 4})
 	gate := binary.Serve(t, harness.Config{
-		Upstream: shop.FastCGI(), Top: fmt.Sprintf("namespace: outage\nstore: {url: %q}\nstore_timeout: 30s\nlog_level: error\n", store),
+		Upstream: shop.FastCGI(), Top: fmt.Sprintf("namespace: outage\nstore: {url: %q}\nstore_timeout: 20s\nlog_level: error\n", store),
 		Routes: harness.StripeRoute + "    mode: inbox\n    order: arrival\n    lock: {key: {json: /data/object/customer}}\n",
 	})
 	load, effects := outageLoad(*outageFor/outageInterval), shop.Root+"/storage/effects"

@@ -78,7 +78,7 @@ func TestOnceUnderKill(t *testing.T) {
 	// for that on a busy machine.
 	gate := binary.Serve(t, harness.Config{
 		Upstream: shop.URL, Routes: harness.StripeRoute,
-		Top: "lease: 2s\napp_limit: 8s\n",
+		Top: "lease: 3s\napp_limit: 8s\n",
 	})
 
 	var before int // runs that began before the gate's last start

@@ -166,7 +166,7 @@ func TestMutants(t *testing.T) {
 	}
 	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { r.runs[req.URL.Path].Add(1) }))
 	defer app.Close()
-	const top = "log_level: error\nprobe_interval: 0s\nstore_timeout: 30s\npublic_url: " + provider.ExampleURL
+	const top = "log_level: error\nprobe_interval: 0s\nstore_timeout: 20s\npublic_url: " + provider.ExampleURL
 	r.url = binary.Serve(t, harness.Config{Upstream: app.URL, Top: top, Routes: routes.String()}).URL
 	t.Run("presets", func(t *testing.T) {
 		for _, trial := range verified {

@@ -29,7 +29,7 @@ func newReplicas(t *testing.T, appLimit time.Duration) *replicaFixture {
 	}
 	c := harness.Config{
 		Upstream: r.shop.URL, Routes: harness.StripeRoute,
-		Top: fmt.Sprintf("namespace: shop\nstore: {url: %q}\nlease: 2s\napp_limit: %v\n", r.store.URL("postgres"), appLimit),
+		Top: fmt.Sprintf("namespace: shop\nstore: {url: %q}\nlease: 3s\napp_limit: %v\n", r.store.URL("postgres"), appLimit),
 	}
 	r.a, r.b = binary.Serve(t, c), binary.Serve(t, c)
 	return r
@@ -115,7 +115,7 @@ func TestReplicasKilledOrPaused(t *testing.T) {
 		responses := whileSending(t, work, r.gates(), func(busy context.Context) {
 			pause(busy, 500*time.Millisecond)
 			r.b.Pause(t)
-			pause(busy, 8*time.Second) // longer than the lease plus app_limit
+			pause(busy, 9*time.Second) // longer than the lease plus app_limit
 			r.b.Resume(t)
 		})
 		allAccepted(t, work, responses)

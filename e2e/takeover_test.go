@@ -18,9 +18,9 @@ import (
 const basicLimits = "app_limit: 0s\nupstream_timeout: 60s\nmax_body: 1MiB\n"
 
 // With these settings, a duplicate waits long enough to take over a crashed attempt. The
-// lease and the grace period add up to 10 s.
+// lease and the grace period add up to 11 s.
 const (
-	takeoverLimits   = "lease: 2s\nstore_timeout: 2s\napp_limit: 0s\nupstream_timeout: 60s\nmax_body: 1MiB\n"
+	takeoverLimits   = "lease: 3s\nstore_timeout: 2s\napp_limit: 0s\nupstream_timeout: 60s\nmax_body: 1MiB\n"
 	waitsForTakeover = "wait: 30s\n    sender_timeout: 40s"
 )
 
@@ -181,7 +181,7 @@ func TestLongWork(t *testing.T) {
 	t.Parallel()
 	t.Run("the lease is renewed while the app works", func(t *testing.T) {
 		event, app := harness.NewEvent(1), newManualApp(t)
-		a, b := startPair(t, basicLimits+"lease: 5s\nstore_timeout: 5s\n", route("wait: 1s"), app.URL)
+		a, b := startPair(t, basicLimits+"lease: 5s\nstore_timeout: 3s\n", route("wait: 1s"), app.URL)
 		owner := deliverAsync(t, a, event)
 		app.await(t, "1")
 		began := time.Now()

@@ -299,7 +299,7 @@ func testIsNeverForwardedWithoutClaim(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, s, request := retryFixture(t, "store_timeout: 1s\nlease: 1s\n")
+			r, s, request := retryFixture(t, "store_timeout: 1s\nlease: 1500ms\n")
 			trouble(t, r, s)
 			out, err := r.engine.Resend(t.Context(), "acme", request)
 			s.fail(nil)

@@ -210,7 +210,7 @@ func testStoreFailsBeforeFirstByte(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[string]string{"reject": "503 unavailable 0", "forward": "200 unclaimed 1"} {
 		s := &faultyStore{store: newMem()}
-		r := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nlease: 1s\non_store_outage: "+policy))
+		r := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nlease: 1500ms\non_store_outage: "+policy))
 		r.handler.WrapApps(func(a forward.App) forward.App { return slowApp{a} })
 		s.fail(func(_ context.Context, batch []lock.Change) error {
 			if len(batch) > 0 && batch[0].Expect != lock.None {

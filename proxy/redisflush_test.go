@@ -22,7 +22,7 @@ func TestRedisFlushDuringAttempt(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { s.Close() })
-		r := newFixture(t, newApp(t), s, "store_timeout: 6s"+acmeRoute("key: {json: /id}\nwait: 20s\nlease: 6s"))
+		r := newFixture(t, newApp(t), s, "store_timeout: 4s"+acmeRoute("key: {json: /id}\nwait: 20s\nlease: 6s"))
 		arrived, release := r.app.hold(t)
 		first := r.sendAsync(r.acme(`{"id":"e1"}`))
 		<-arrived

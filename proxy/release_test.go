@@ -16,7 +16,7 @@ func TestReleaseCancelsHungAttempt(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		t.Parallel()
-		r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nlease: 2s\nwait: 30s"))
+		r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nlease: 3s\nwait: 30s"))
 		var running, peak atomic.Int64
 		var hung atomic.Bool
 		r.app.handle(func(w http.ResponseWriter, req *http.Request) {

@@ -14,7 +14,7 @@ import (
 
 func TestInboxWithoutItsRoute(t *testing.T) {
 	t.Parallel()
-	const app, settings = "http://127.0.0.1:1", "mode: inbox\nstore_timeout: 25s\ndrain_delay: 0s"
+	const app, settings = "http://127.0.0.1:1", "mode: inbox\nstore_timeout: 20s\ndrain_delay: 0s"
 	s := serveProcess(t, app, settings)
 	if got := <-s.deliverAsync(t, "evt_1"); got.Status != 200 {
 		t.Fatalf("delivery while the app is down = %+v, want 200", got)

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"testing"
+	"time"
 
 	"oncegate/internal/testenv"
 )
@@ -157,7 +158,8 @@ func TestStoreDownLongerThanLeaseAndAppLimit(t *testing.T) {
 	worker, resume := r.pauseAt("a written", noTimeout)
 	store.Kill(t)
 	resume()
-	awaitOutput(t, worker, "taking no jobs") // after store_timeout, which is as long as the lease
+	awaitOutput(t, worker, "taking no jobs") // after store_timeout
+	time.Sleep(5 * time.Second)              // the rest of the lease
 	r.gate.Kill(t)
 	store.Start(t)
 	r.gate.Start(t)

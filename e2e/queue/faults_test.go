@@ -40,7 +40,7 @@ type trap struct {
 // testFaults checks that each event takes effect exactly once despite crashes and restarts.
 func testFaults(t *testing.T, b broker) {
 	r := &faultFixture{consumeFixture: newConsumeFixture(t), byPolicy: map[string]brokerQueue{}}
-	r.store = "namespace: shop\nlease: 2s\napp_limit: 5s\ndrain_timeout: 5s\nstore: redis://" + tap(t, testenv.Redis(t).Addr, r.dropsWrite)
+	r.store = "namespace: shop\nlease: 3s\napp_limit: 5s\ndrain_timeout: 5s\nstore: redis://" + tap(t, testenv.Redis(t).Addr, r.dropsWrite)
 	r.around = r.handle
 	for policy, settings := range map[string]string{"hold": "on_unknown: hold", "witness": r.witness()} {
 		r.byPolicy[policy] = b.newQueue(t, 1000)

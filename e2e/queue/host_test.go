@@ -60,7 +60,7 @@ func newHost(t *testing.T) *host {
 // that finds its claim busy is delayed by one lease.
 func (h *host) serve(top string) *host {
 	if !strings.Contains(top, "lease:") {
-		top += "\nlease: 10s\nstore_timeout: 10s"
+		top += "\nlease: 10s\nstore_timeout: 6s"
 	}
 	h.gate = binary.Serve(h.t, harness.Config{Upstream: "http://127.0.0.1:1", Top: top, Routes: " {}", Env: h.env})
 	return h

@@ -109,7 +109,7 @@ func (r *laravelFixture) servePipeline(payments *topic) []func(*testing.T) {
 	fpm, store := testenv.PHPFPM(r.t, pool), testenv.Redis(r.t)
 	r.gate = binary.Serve(r.t, harness.Config{
 		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + r.dir + "/public", Routes: pipelineRoute, Env: r.env,
-		Top: "lease: 2s\nnamespace: shop\nstore: " + store.URL + witnessed("10s") + "\nqueues:" + fmt.Sprintf(pipelineQueue, "kafka", payments.source()) +
+		Top: "lease: 3s\nnamespace: shop\nstore: " + store.URL + witnessed("10s") + "\nqueues:" + fmt.Sprintf(pipelineQueue, "kafka", payments.source()) +
 			fmt.Sprintf(pipelineQueue, "stream", `redis: {url: "${REDIS_URL}", stream: "${APP_PREFIX}:payments", group: enrol}`),
 	})
 	return []func(*testing.T){killer(r.gate.Process), killer(store.Process), killer(fpm.Process), payments.restart}

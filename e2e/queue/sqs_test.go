@@ -8,7 +8,7 @@ import (
 func TestSQSKeepsARunningMessageInvisible(t *testing.T) {
 	t.Parallel()
 	r, q := newConsumeFixture(t), newSQS(t).create("enrol", 1000)
-	r.store = "lease: 2s"
+	r.store = "lease: 3s"
 	awaitPause, resume := r.pauseAt("slow")
 	q.publish(event("slow"))
 	r.add("enrol", q, "app_limit: 10m").consume()
