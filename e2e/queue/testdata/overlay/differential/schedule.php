@@ -8,13 +8,14 @@ use Illuminate\Console\Scheduling\Schedule;
 use Illuminate\Support\Carbon;
 use Illuminate\Support\Facades\Artisan;
 
+Carbon::setTestNow('2024-01-01 '.file_get_contents(base_path('minute')));
+
 Artisan::command('write {line} {--sleep=0}', function () {
     sleep((int) $this->option('sleep'));
     Ledger::write($this->argument('line'));
 });
 
 app()->afterResolving(Schedule::class, function (Schedule $schedule) {
-    Carbon::setTestNow('2024-01-01 '.file_get_contents(base_path('minute')));
     $writes = fn (string $line) => fn () => Ledger::write($line);
 
     $schedule->call($writes('closure'))->before($writes('before'))->after($writes('after'));
