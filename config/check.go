@@ -141,11 +141,26 @@ func (l *loader) checkRoute(c *Config, field string, r *Route, explicit policy) 
 			"the app skip events whose Oncegate-Attempt is 0, or record each event in the app's transaction "+
 			"(docs/guides/crash-window.md), or set batch: split if the app does not verify the signature", r.OnUnknown)
 	}
-	if r.Payments && r.Mode == ModeEnforce && !r.RunsLatest() && !r.KeySigned && !r.HasSecondaryKey && valid("provider", "mode", "key", "secondary_key", "verify") {
-		l.warn(field+"provider", "%s does not sign the event ID, so anyone who has a copy of a delivery can resend it as a new "+
-			"event; make the app confirm the event with %[1]s before it moves money", cmp.Or(value(r.Preset).Title, "the sender"))
+	if r.Mode == ModeEnforce && !r.RunsLatest() && valid("provider", "mode", "key", "secondary_key", "verify") {
+		l.checkWeakSignature(field+"provider", r)
 	}
 	if r.NeverRetries && r.Mode == ModeEnforce && (explicit.OnStoreOutage != nil || r.Inbox.On) && r.OnStoreOutage == FallbackReject {
 		l.warn(field+"on_store_outage", "reject loses events during a store outage, because this provider never retries")
+	}
+}
+
+// checkWeakSignature warns if a captured delivery can be turned into another event.
+func (l *loader) checkWeakSignature(field string, r *Route) {
+	const unsignedID = "%s does not sign the event ID, so anyone who has a copy of a delivery can resend it as a new event; "
+	sender := cmp.Or(value(r.Preset).Title, "the sender")
+	switch {
+	case r.signsChecksum:
+		l.warn(field, "%s signs only a checksum of the body, so anyone who has a copy of a delivery can forge an event by "+
+			"sending it before the original; make the app confirm the event with %[1]s before it moves money", sender)
+	case r.KeySigned, r.HasSecondaryKey:
+	case r.Payments:
+		l.warn(field, unsignedID+"make the app confirm the event with %[1]s before it moves money", sender)
+	case r.PayloadSigned && r.Preset != nil:
+		l.warn(field, unsignedID+"use HTTPS, and keep webhook requests out of logs", sender)
 	}
 }

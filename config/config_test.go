@@ -129,7 +129,7 @@ func describeFields(b *strings.Builder, indent string, v reflect.Value) {
 			}
 		default:
 			switch {
-			case f.IsZero(), name == "Sample", name == "Probe", name == "Inbox":
+			case f.IsZero(), name == "Sample", name == "Probe", name == "Inbox", name == "Expected":
 			case name == "Rules" || name == "Preset" || name == "Verifier":
 				fmt.Fprintf(b, "%s%s: yes\n", indent, name)
 			case name == "Store":

@@ -455,6 +455,23 @@ type routeSpec struct {
 	//
 	// Example: {query: wc-api, equals: WC_Gateway_Paypal}
 	Match []matchSpec `yaml:"match"`
+	// Declares that the path is also a page, such as the one to which customers return after
+	// paying. GET, HEAD and OPTIONS requests without a body then reach the app without
+	// verification, so the app must not treat them as events.
+	AlsoPage bool `yaml:"also_page"`
+	// The URLs that the provider uses besides the route's own. Verified deliveries to other
+	// URL variants are rejected. `name=*` allows a query field with any value, a lone `*`
+	// allows any field, and a path that ends in `*` is a prefix.
+	//
+	// Default: the equivalent URLs of WordPress, PrestaShop, Craft and OpenCart
+	// Example: ["/stripe/webhook?shop=*", /index.php/stripe/webhook]
+	AcceptURLs []string `yaml:"accept_urls"`
+	// The media types to accept besides the preset's and the usual one for the body, such as
+	// `application/json` for JSON. `*` is a wildcard, and `none` accepts a delivery that has
+	// no `Content-Type`.
+	//
+	// Example: [text/plain]
+	ContentTypes []string `yaml:"content_types"`
 	// The name of the provider's preset, which supplies the signature scheme, the event key
 	// and other defaults. Run `oncegate providers` to list the presets.
 	//
@@ -514,7 +531,8 @@ type routeSpec struct {
 	Batch *string `yaml:"batch"`
 	// A second key for the same event. A delivery is a duplicate if either key is already
 	// known. Use it if the event ID is not signed, so that an attacker cannot resend a
-	// signed body with a new ID.
+	// signed body with a new ID. If two different events have the same secondary key, the
+	// second is lost.
 	//
 	// Default: from the preset
 	// Example: {digest: body}
@@ -603,8 +621,8 @@ type routeSpec struct {
 	// route that shares a scope. If each route must receive every event, use separate scopes
 	// instead.
 	ScopeShared bool `yaml:"scope_shared"`
-	// The HTTP methods that deliver events. Other methods are rejected, except for GET, HEAD
-	// and OPTIONS requests without a body. HEAD is also rejected if GET delivers events.
+	// The HTTP methods that deliver events. Other methods are rejected, except for
+	// `handshakes` and the requests that `also_page` allows.
 	//
 	// Default: from the preset, or `POST`
 	// Example: [POST, PUT]

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -120,7 +121,8 @@ func loadGuideExamples(t *testing.T, name string) {
 	for _, block := range blocks {
 		o := writeConfig(t, "upstream: http://127.0.0.1:1\nstate_dir: /tmp\non_unknown: hold\n"+string(block[1]))
 		o.Env = []string{"STRIPE_WEBHOOK_SECRET=whsec_5d41402abc4b2a76b9719d911017c592", "SHOPIFY_SECRET=5d41402abc4b2a76b9719d911017c592"}
-		if c, err := Load(o); err != nil || len(c.Warnings) > 0 {
+		avoidable := func(warning string) bool { return !strings.Contains(warning, "Shopify does not sign") }
+		if c, err := Load(o); err != nil || slices.ContainsFunc(c.Warnings, avoidable) {
 			t.Errorf("example:\n%sgot error %v and warnings %q, want neither", block[1], err, value(c).Warnings)
 		}
 	}

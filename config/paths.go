@@ -184,6 +184,9 @@ func (l *loader) checkBypasses(r *Route) {
 			l.warn(item(field+".match", i), "requests without this header bypass verification; remove the condition if the app would still run the handler for them")
 		}
 	}
+	if r.Path == "/" && len(r.Pattern.Match) == 0 && r.Verifier != nil && !r.WhenVerified && !r.AlsoPage {
+		l.warn(field+".also_page", "is not set, so visitors cannot open the home page; set also_page: true if the app has one")
+	}
 	switch {
 	case r.Path == "/" && len(r.Pattern.Match) == 0 && !r.Pattern.Prefix:
 		l.warn(field+".path", "matches every %s request to the home page; if the query selects the handler, add a "+

@@ -30,3 +30,16 @@ func TestRoutesThatCanNeverMatchAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestWeakSignaturesCauseAWarning(t *testing.T) {
+	const secret = ", secrets: whsec_5f1c9a7e0b3d4c68a2e1"
+	for settings, want := range map[string]bool{
+		"github" + secret: true, "shopify" + secret: true, "stripe" + secret: false, "razorpay" + secret: false,
+		"paypal, params: {webhook_id: 9XL90610J3647323C}": true,
+	} {
+		got := describeRoutes(t, "hook: {path: /a, provider: "+settings+"}")
+		if strings.Contains(got, "anyone who has a copy of a delivery") != want {
+			t.Errorf("%s: want a warning: %t; got:\n%s", settings, want, got)
+		}
+	}
+}

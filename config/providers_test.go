@@ -99,7 +99,7 @@ func TestEveryPresetSettingExistsOnRoutes(t *testing.T) {
 	// These preset settings are documentation or test data. They do not affect a route.
 	prose := strings.Fields("name title docs confidence sources unconfirmed checked tested_against mode_reason secret setup stable_retries stable_resend success changes_on_retry response notes vectors")
 	onRoute := strings.NewReplacer("object", "lock", "retries", "retry_window", "caller_required", "caller", "needs_app_response", "inbox_response",
-		"time_in_body", "app_checks_time")
+		"time_in_body", "app_checks_time", "query_fields", "accept_urls")
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[provider.Preset]()) {
 		name := f.Tag.Get("yaml")
 		same := func(f reflect.StructField) bool { return f.Tag.Get("yaml") == onRoute.Replace(name) }

@@ -35,7 +35,7 @@ type queueSpec struct {
 	// Example: {url: "${AMQP_URL}", queue: payments}
 	RabbitMQ *RabbitMQ `yaml:"rabbitmq"`
 	// The path of the app's handler, with an optional query. Each message is sent to it as a
-	// POST request. Required.
+	// POST request. oncegate's public listener rejects requests for this handler. Required.
 	//
 	// Example: /internal/enrol
 	Path *string `yaml:"path"`

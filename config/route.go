@@ -52,7 +52,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	l.checkPolicy(field+".", spec.policy)
 	preset := l.preset(field, spec)
 	r := &Route{Name: name, Scope: name, Preset: preset, Pattern: l.pattern(field, spec)}
-	r.Path = r.Pattern.Path
+	r.Path, r.AlsoPage = r.Pattern.Path, l.alsoPage(spec)
 	if spec.Provider != nil {
 		r.Provider = *spec.Provider
 	}

@@ -148,7 +148,8 @@ func (l *loader) compileHandshakes(field string, spec routeSpec, preset *provide
 		}
 		match, err := keyextract.CompileCondition(h.When)
 		l.conditionErrors(at+".when", err)
-		r.Handshakes = append(r.Handshakes, Handshake{Name: h.Name, Methods: methods, Unsigned: h.Unsigned, When: match})
+		fields := slices.Concat(h.QueryFields, queryFieldsIn(h.When))
+		r.Handshakes = append(r.Handshakes, Handshake{Name: h.Name, Methods: methods, Unsigned: h.Unsigned, When: match, QueryFields: fields})
 	}
 }
 

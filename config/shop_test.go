@@ -31,8 +31,8 @@ func TestShopExample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "routes.paypal.provider: PayPal does not sign the event ID") {
-		t.Errorf("got warnings %q, want only the one about PayPal's event ID", c.Warnings)
+	if len(c.Warnings) != 3 || !strings.Contains(c.Warnings[0], "routes.paypal.provider: PayPal signs only a checksum") {
+		t.Errorf("got warnings %q, want only those about the signatures of PayPal, Shopify and GitHub", c.Warnings)
 	}
 	if len(c.Routes) != 7 {
 		t.Fatalf("got %d routes, want 7", len(c.Routes))

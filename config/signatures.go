@@ -14,7 +14,7 @@ import (
 	"oncegate/verify"
 )
 
-// compileVerifier sets r.Verifier, r.KeySigned and r.PayloadSigned.
+// compileVerifier sets r.Verifier and the fields that describe what the signature covers.
 func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset *provider.Preset, rules keyextract.Spec, r *Route) {
 	if l.hasError(field + ".provider") {
 		return // avoid follow-up errors about settings that the preset would supply
@@ -25,6 +25,8 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 		r.KeySigned = preset.KeySigned
 	}
 	r.KeySigned = or(spec.KeySigned, r.KeySigned)
+	r.signsChecksum = slices.ContainsFunc(specs, func(s verify.Spec) bool { return strings.Contains(s.Signed, "{crc32}") })
+	l.compileExpected(field, spec, specs, rules, r)
 	secrets := l.secrets(field, spec.Secrets, preset)
 	params := l.params(field, spec, preset)
 	if len(specs) == 0 || verify.Unverified(specs) {

@@ -128,8 +128,10 @@ type Route struct {
 	Name, Path string // Path is a prefix if Pattern.Prefix is set
 	// Pattern selects the route's requests.
 	Pattern  routing.Pattern
-	Provider string // the preset's name, or empty
-	Scope    string // defaults to Name
+	Expected Expected // applies only if Verifier is set
+	AlsoPage bool     // page views pass through without verification
+	Provider string   // the preset's name, or empty
+	Scope    string   // defaults to Name
 	Methods  []string
 	Mode     Mode
 	Upstream Upstream
@@ -195,7 +197,8 @@ type Route struct {
 	// create claims. Such requests may contain users' credentials.
 	Public bool
 
-	keyedBy keyextract.Spec // the key rule, for Config.KeyRules
+	signsChecksum bool            // the signature covers only a CRC of the body
+	keyedBy       keyextract.Spec // the key rule, for Config.KeyRules
 }
 
 // NeverStoresRequests reports whether the route stores no requests, even for events whose
@@ -224,6 +227,8 @@ type Handshake struct {
 	Methods  []string
 	Unsigned bool // matching requests need no signature
 	When     *keyextract.Match
+	// QueryFields are the fields that an unsigned GET, HEAD or OPTIONS handshake may have.
+	QueryFields []string
 }
 
 // A StatusSet is a set of HTTP statuses.

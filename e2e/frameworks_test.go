@@ -175,6 +175,7 @@ func (f framework) tryForms(t *testing.T, server *testenv.NginxServer) {
 		where += ", match: {query: " + c.Query + ", equals: " + c.In[0] + "}"
 	}
 	gate := binary.Serve(t, harness.Config{Upstream: server.URL, Routes: "\n  hook: {" + where + ", provider: stripe, secrets: " + harness.Secret + "}\n"})
+	f.tryCopies(t, server.Addr, gate.Addr())
 	field := "rest_route=%2Facme%2Fv1%2Fhook"
 	if len(f.pattern.Match) > 0 {
 		field = "wc-api=WC_Gateway_Paypal"
@@ -189,6 +190,31 @@ func (f framework) tryForms(t *testing.T, server *testenv.NginxServer) {
 		}
 		if a := harness.SendRaw(gate.Addr(), lines, []byte("a=b&c=d")); a.Result() != "" || a.Status != http.StatusOK && a.Status != http.StatusNotFound {
 			t.Errorf("%s: an unrelated form was not passed through: %v", target, a)
+		}
+	}
+}
+
+// tryCopies checks that an altered copy of a delivery, for which WordPress returns 200 without
+// running the handler, does not displace the genuine one at any URL that WordPress generates.
+func (f framework) tryCopies(t *testing.T, direct, gate string) {
+	altered, genuine := "/?x=/wp-json/acme/v1/hook", []string{"/wp-json/acme/v1/hook/", "/index.php?rest_route=/acme/v1/hook"}
+	if len(f.pattern.Match) > 0 {
+		altered = "/?wc-api=WC_Gateway_Paypal&wc-api="
+		genuine = []string{"/?wc-api=wc_gateway_paypal", "/wc-api/WC_Gateway_Paypal/", "/de/wc-api/WC_Gateway_Paypal/"}
+	}
+	for i, target := range genuine {
+		d := harness.NewEvent(i).Delivery()
+		send := func(addr, target string) (_ harness.Response, ran bool) {
+			resp := harness.SendRaw(addr, []string{"POST " + target + " HTTP/1.1", "Host: shop.example",
+				"Content-Type: application/json", "Stripe-Signature: " + d.Header.Get("Stripe-Signature")}, d.Body)
+			return resp, bytes.Contains(resp.Body, []byte("the handler"))
+		}
+		if resp, ran := send(direct, altered); ran || !resp.OK() {
+			t.Errorf("control failed: %s is not an ordinary page: %v", altered, resp)
+		}
+		send(gate, altered)
+		if resp, ran := send(gate, target); !ran || resp.Result() != "fresh" {
+			t.Errorf("%s did not run after a copy was sent to %s: %v", target, altered, resp)
 		}
 	}
 }

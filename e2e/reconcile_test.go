@@ -203,7 +203,7 @@ func TestReconcileUnknownGitHubEvent(t *testing.T) {
 	defer sender.Close()
 	mac.Write(body)
 	if a := sender.Send(t.Context(), gate.URL+"/github", harness.Delivery{Body: body, Header: http.Header{
-		"X-Github-Delivery": {"guid-1"}, "X-Github-Hook-Id": {"7"}, "X-Hub-Signature-256": {fmt.Sprintf("sha256=%x", mac.Sum(nil))},
+		"Content-Type": {"application/json"}, "X-Github-Delivery": {"guid-1"}, "X-Github-Hook-Id": {"7"}, "X-Hub-Signature-256": {fmt.Sprintf("sha256=%x", mac.Sum(nil))},
 	}}); a.Result() != "failed" {
 		t.Fatal(a)
 	}

@@ -119,7 +119,7 @@ func TestForgedHeadersAreRemoved(t *testing.T) {
 		"Oncegate_Event: stripe:evt_forged", "ONCEGATE_ATTEMPT: 97", "Oncegate-Result: fresh"}
 
 	for name, first := range map[string][]string{
-		"a delivery":   {"POST " + harness.WebhookPath + " HTTP/1.1", "Host: shop.example", "Stripe-Signature: " + event.Delivery().Header.Get("Stripe-Signature")},
+		"a delivery":   {"POST " + harness.WebhookPath + " HTTP/1.1", "Host: shop.example", "Content-Type: application/json", "Stripe-Signature: " + event.Delivery().Header.Get("Stripe-Signature")},
 		"pass-through": {"POST /elsewhere HTTP/1.1", "Host: shop.example"},
 	} {
 		t.Run(name, func(t *testing.T) {

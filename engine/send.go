@@ -86,6 +86,9 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	if err == nil {
 		rep.Status, rep.Header = response.Status, response.Header
 		rep.successStatus, rep.unknownStatus = r.Succeeds(rep.Status), r.UnknownStatuses.Has(rep.Status)
+		if r.DoubleSubmit != nil && !problem.ServerError(rep.Status) && problem.RedirectsToLogin(rep.Header, d.RawPath()) {
+			rep.successStatus, rep.unknownStatus = false, false // the form's handler did not run
+		}
 		rep.err = j.readBody(&rep.Response, response)
 		j.noteReply(&rep)
 	}

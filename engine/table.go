@@ -148,6 +148,7 @@ func PatternOf(c *config.Config, r *config.Route) routing.Pattern {
 	overHTTP := func(up config.Upstream) bool { return up.Scheme != "" && up.Scheme != "fcgi" }
 	mayStrip := overHTTP(c.Upstream) || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return overHTTP(r.Upstream) })
 	p := r.Pattern
+	p.EventsByGET = slices.Contains(r.Methods, http.MethodGet)
 	p.Enforced = r.Mode == config.ModeEnforce
 	p.NoBaseStripping = !mayStrip || r.Mode != config.ModeEnforce || r.Verifier == nil || r.WhenVerified
 	return p

@@ -5,7 +5,7 @@ import (
 	"compress/flate"
 	"compress/gzip"
 	"compress/zlib"
-	"errors"
+	"fmt"
 	"io"
 )
 
@@ -31,32 +31,35 @@ func (doc *Document) decodeBody(codings []string, body []byte) ([]byte, *Error) 
 	if len(codings) > 1 {
 		return nil, malformed("the body has more than one Content-Encoding")
 	}
-	coding := codings[0]
+	// Measure first, so that a body that can never fit is not mistaken for an overload.
+	size, err := decompress(io.Discard, codings[0], body)
+	if err != nil {
+		return nil, err
+	}
+	size += bytes.MinRead // keeps the buffer from growing
+	if err := doc.reserve(size); err != nil {
+		return nil, err
+	}
+	plain := bytes.NewBuffer(make([]byte, 0, size))
+	_, err = decompress(plain, codings[0], body)
+	return plain.Bytes(), err
+}
+
+// decompress writes the decompressed body to w, and returns its size.
+func decompress(w io.Writer, coding string, body []byte) (int, *Error) {
 	r, err := decoder(coding, body)
 	if err != nil {
-		return nil, malformed("the body does not match its Content-Encoding %s", coding)
+		return 0, malformed("the body does not match its Content-Encoding %s", coding)
 	}
-	limit := min(maxDecoded, max(maxPlain, maxRatio*len(body)))
-	var plain []byte
-	for err == nil {
-		if len(plain) > limit {
-			return nil, malformed("the decompressed body exceeds %d bytes", limit)
-		}
-		if len(plain) == cap(plain) {
-			size := min(max(2*cap(plain), 4*len(body), 512), limit+1)
-			if err := doc.reserve(size); err != nil {
-				return nil, err
-			}
-			plain = append(make([]byte, 0, size), plain...)
-		}
-		var n int
-		n, err = r.Read(plain[len(plain):cap(plain)])
-		plain = plain[:len(plain)+n]
+	limit := int64(min(maxDecoded, max(maxPlain, maxRatio*len(body))))
+	size, err := io.Copy(w, io.LimitReader(r, limit+1))
+	switch {
+	case size > limit:
+		return 0, &Error{Kind: Malformed, Detail: fmt.Sprintf("the decompressed body exceeds %d bytes", limit), Err: ErrTooLarge}
+	case err != nil:
+		return 0, malformed("the %s body is corrupt or truncated", coding)
 	}
-	if !errors.Is(err, io.EOF) {
-		return nil, malformed("the %s body is corrupt or truncated", coding)
-	}
-	return plain, nil
+	return int(size), nil
 }
 
 func decoder(coding string, body []byte) (io.Reader, error) {

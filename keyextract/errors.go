@@ -25,6 +25,9 @@ var (
 	ErrNoCapacity = errors.New("not enough memory to parse the request")
 )
 
+// ErrTooLarge is the cause of a Malformed error for a body that is too large once decompressed.
+var ErrTooLarge = errors.New("too large")
+
 // An Error is returned by [Rules.Extract] and [Match.Matches]. It never contains data from
 // the delivery, so it is safe to log.
 type Error struct {

@@ -62,6 +62,17 @@ func form(pairs ...string) string {
 func handshakes() map[string]*delivery.Delivery {
 	const formType = "application/x-www-form-urlencoded"
 	return map[string]*delivery.Delivery{
+		"adobe-sign/verification":           {Method: "GET", Target: "/x"},
+		"viva/verification":                 {Method: "GET", Target: "/x"},
+		"mailchimp-audience/url-check":      {Method: "GET", Target: "/x"},
+		"messagebird/status-report":         {Method: "GET", Target: "/x"},
+		"intercom/url-check":                {Method: "HEAD", Target: "/x"},
+		"mandrill/url-check":                {Method: "HEAD", Target: "/x"},
+		"trello/url-check":                  {Method: "HEAD", Target: "/x"},
+		"azure-event-grid/abuse-protection": {Method: "OPTIONS", Header: http.Header{"Webhook-Request-Origin": {"a.example"}}},
+		"cloudevents/abuse-protection":      {Method: "OPTIONS", Header: http.Header{"Webhook-Request-Origin": {"a.example"}}},
+		"worldline-direct/verification":     {Method: "GET", Header: http.Header{"X-Gcs-Webhooks-Endpoint-Verification": {"1"}}},
+
 		"amazon-sns/SubscriptionConfirmation":     {Body: []byte(`{"Type":"SubscriptionConfirmation","SubscribeURL":"https://sns.us-west-2.amazonaws.com/?Action=ConfirmSubscription"}`)},
 		"amazon-sns/UnsubscribeConfirmation":      {Body: []byte(`{"Type":"UnsubscribeConfirmation","SubscribeURL":"https://sns.us-west-2.amazonaws.com/?Action=ConfirmSubscription"}`)},
 		"asana/heartbeat":                         {Body: []byte(`{"events":[]}`)},

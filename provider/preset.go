@@ -54,6 +54,13 @@ type Preset struct {
 	Params map[string]Param `yaml:"params"`
 	// The HTTP methods used for events. Default: `[POST]`. Example: `methods: [GET, POST]`.
 	Methods []string `yaml:"methods"`
+	// The unsigned query fields that deliveries may have, besides those that `verify`, `key`
+	// and `tags` read. Use `"*"` if apps choose a URL for each payment or job. Default: none.
+	// Example: `query_fields: [attempt]`.
+	QueryFields []string `yaml:"query_fields"`
+	// The media types that the provider uses, besides the sample's and the usual one for the
+	// body. `*` is a wildcard. Default: none. Example: `content_types: [text/plain]`.
+	ContentTypes []string `yaml:"content_types"`
 
 	// The signature schemes, all of which must pass. Required. Example: `verify: {hmac:
 	// sha256, header: X-Signature}`.
@@ -299,6 +306,9 @@ type Handshake struct {
 	// The condition that identifies the handshake. Required. Example: `when: {json: /type,
 	// equals: ping}`.
 	When keyextract.Condition `yaml:"when"`
+	// The query fields that an unsigned GET, HEAD or OPTIONS handshake may have, besides those
+	// that `when` and `verify` read. Default: none. Example: `query_fields: [nonce]`.
+	QueryFields []string `yaml:"query_fields"`
 }
 
 // A Probe is a delivery that apps accept and ignore, such as a ping or an event of an

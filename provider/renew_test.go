@@ -51,7 +51,7 @@ func TestResignUsesOriginalSecret(t *testing.T) {
 			first, second := mustValue(signing.NewSecret(one)), mustValue(signing.NewSecret(one))
 			app, route := mustValue(verifierOf(p, one, second)), mustValue(verifierOf(p, p.Verify, first, second))
 			d, err := signing.Complete(app, p.Delivery("/hook"), now)
-			if err != nil || route.Verify(t.Context(), d) != nil {
+			if err != nil || route.Verify(t.Context(), d) != nil || app.Verify(t.Context(), d) != nil {
 				continue // the sample belongs to another alternative
 			}
 			maps.Copy(d.Header, mustValue(signing.Sign(route, d, later)))

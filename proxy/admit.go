@@ -31,8 +31,10 @@ func checkMeta(r *config.Route, h requestMeta) error {
 	switch {
 	case !routing.ValidTarget(h.method, h.target):
 		return problem.ErrTarget
-	case !slices.Contains(r.Methods, h.method):
+	case !slices.Contains(r.Methods, h.method) && !(isPageView(h) && verifiesAll(r)):
 		return problem.ErrMethod
+	case !slices.Contains(r.Methods, h.method) && !allowsHandshake(r, h.method):
+		return problem.ErrPageView
 	case !servesHost(r, h):
 		return problem.ErrHost
 	case h.length > r.MaxBody:
@@ -77,6 +79,10 @@ func bodyLimit(r *config.Route, h requestMeta) (int64, error) {
 		return min(r.MaxBody, maxUnsignedHandshake), err
 	}
 	return r.MaxBody, problem.ErrTooLarge
+}
+
+func allowsHandshake(r *config.Route, method string) bool {
+	return slices.ContainsFunc(r.Handshakes, func(h config.Handshake) bool { return slices.Contains(h.Methods, method) })
 }
 
 func allowsUnsignedHandshake(r *config.Route, method string) bool {

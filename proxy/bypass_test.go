@@ -121,7 +121,7 @@ routes:
 `)
 	r.bypasses(t, []bypass{
 		{"another route's handshake", "POST /wc-api/wc_gateway_paypal?x=/woo/hook", "webhook_id=1&txn_id=1", 400},
-		{"GET that another route would pass through", "GET /called/a?x=/woo/hook", "", 400},
+		{"GET that another route would pass through", "GET /called/a?x=/woo/hook", "", 401},
 		{"value that may match either route at one path", "POST /pay?gateway=b%0a", "", 400},
 		{"observed route passes", "POST /pay?gateway=a", "", 200},
 		{"a handshake passes", "POST /woo/hook", "webhook_id=1", 200},
@@ -183,7 +183,7 @@ routes:
 // Laravel responds to OPTIONS with 200, which would mark the event done without running its
 // handler.
 func TestSignedDeliveryPosesAsAnotherMethod(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), "routes:\n  hook: {path: /hook, methods: [POST, PUT], "+signedRoute+"}")
+	r := newFixture(t, newApp(t), newMem(), "routes:\n  hook: {path: /hook, methods: [POST, PUT], accept_urls: '/hook?_method=*', "+signedRoute+"}")
 	send := func(target string, header ...string) *http.Request {
 		return r.post(target, "{}", append(header, "X-Id", "1", "X-Sig", mac(secret, "{}"))...)
 	}

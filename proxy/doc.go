@@ -25,6 +25,8 @@
 //	admit.go         checks that need only the headers
 //	read.go          reads the body
 //	inspect.go       authenticates a delivery and extracts its event keys
+//	expected.go      checks the parts of a delivery that are not signed
+//	queuehandlers.go keeps public requests away from the handlers of queues
 //	capacity.go      accounts for memory and for unauthenticated clients
 //	response.go      writes an engine.Result as an HTTP response
 //	report.go        what is recorded about the exchange

@@ -173,7 +173,7 @@ func (s *submission) share(x *exchange, result engine.Result) {
 	s.forSameCookies = response.ForReplay(append([]string{"Set-Cookie"}, x.route.ReplayHeaders...))
 	s.attempt = x.report.Attempt
 	switch {
-	case x.route.Succeeds(response.Status):
+	case x.route.Succeeds(response.Status) && result.Outcome != outcome.Failed:
 		s.forOtherCookies = response.ForReplay(x.route.ReplayHeaders)
 	case problem.ServerError(response.Status):
 		// The form may have taken effect, so it must not run again. Share only the status,

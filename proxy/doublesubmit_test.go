@@ -258,3 +258,21 @@ func TestDoubleSubmitWindow(t *testing.T) {
 		t.Errorf("the default window is %s", window)
 	}
 }
+
+func TestFormRunsAgainAfterALoginRedirect(t *testing.T) {
+	for _, policy := range []string{"retry", "hold"} {
+		r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, window: 1h, on_unknown: "+policy))
+		for location, want := range map[string]string{
+			"https://shop.example/user/confirm-password": "fresh", "/password/confirm": "fresh", "/de/Login": "fresh",
+			"/users/sign_in": "fresh", "/wp-login.php?a=b": "fresh", "/email/verify": "fresh", "/gate?next=%2Fcheckout": "fresh",
+			"/orders/1/confirm": "replay", "/checkout": "replay", "/products/login-guide": "replay", "/thanks?from=login": "replay",
+		} {
+			r.app.handle(func(w http.ResponseWriter, req *http.Request) { http.Redirect(w, req, location, http.StatusFound) })
+			r.send(r.click("sid=a", "cart="+sha(location)))
+			r.app.reply(200, "ordered")
+			if s := r.send(r.click("sid=a", "cart="+sha(location))); !sameResult(s.result, want) {
+				t.Errorf("%s, after a redirect to %s: got %q, want %q", policy, location, s.result, want)
+			}
+		}
+	}
+}

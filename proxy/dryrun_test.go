@@ -74,9 +74,9 @@ func TestDryRun(t *testing.T) {
 			}
 		})
 	}
-	t.Run("requests that are not deliveries", func(t *testing.T) {
+	t.Run("page views", func(t *testing.T) {
 		d := &delivery.Delivery{Method: http.MethodGet, Target: "/stripe/webhook"}
-		if f := proxy.Explain(t.Context(), proxy.RouteOf(c, routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}), d); !f.Passes {
+		if f := proxy.Explain(t.Context(), proxy.RouteOf(c, routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}), d); f.Passes || f.Status != http.StatusMethodNotAllowed {
 			t.Errorf("%+v", f)
 		}
 		if proxy.RouteOf(c, routing.Request{Target: "/elsewhere"}) != nil || proxy.RouteOf(c, routing.Request{Target: "//stripe/./webhook/?x"}) == nil {

@@ -180,12 +180,15 @@ routes:
   stripe: {path: /stripe/webhook, provider: stripe, secrets: ` + secret + `, app_limit: 0s, wait: 5s}
 `
 
-// acmeRoute returns the configuration of an HMAC-signed route with additional settings.
+// acmeRoute returns the configuration of an HMAC-signed route with additional settings. It
+// accepts any query and Content-Type, because tests use those to control the app.
 func acmeRoute(more string) string {
 	return `
 routes:
   acme:
     path: /hooks/acme
+    accept_urls: "/hooks/acme?*"
+    content_types: ["*/*", none]
     secrets: ` + secret + `
     verify: {hmac: sha256, header: X-Sig, format: "{hex}", signed: "{body}"}
     app_limit: 0s

@@ -18,6 +18,7 @@ import (
 	"oncegate/transport/clientconn"
 	"oncegate/transport/forward"
 	"oncegate/transport/inflight"
+	"oncegate/transport/routing"
 )
 
 // Options configure a Handler.
@@ -61,6 +62,7 @@ type Handler struct {
 // request uses one table from start to end.
 type table struct {
 	*engine.Table
+	public  routing.Table[*engine.Route] // see publicRoutes
 	proxies map[config.Upstream]*passthrough.ReverseProxy
 }
 
@@ -85,7 +87,7 @@ const maxSpooledBody = 256 << 20
 func (h *Handler) setTable(routes *engine.Table) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	t := &table{Table: routes, proxies: map[config.Upstream]*passthrough.ReverseProxy{}}
+	t := &table{Table: routes, public: publicRoutes(routes), proxies: map[config.Upstream]*passthrough.ReverseProxy{}}
 	for u, app := range routes.Apps {
 		if h.proxies[u] == nil {
 			o := passthrough.Options{Report: h.logFailedExchange, Hop: u.Scheme != "fcgi"}
@@ -112,6 +114,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		probe.Pong(w)
 	case !ok:
 		h.passThrough(w, req, t, t.Config.Upstream)
+	case r.Queue != nil:
+		passthrough.Reject(w, problem.ErrQueueHandler)
 	case r.Mode == config.ModeOff:
 		h.passThrough(w, req, t, r.Upstream)
 	case probe.Is(req):
@@ -149,7 +153,7 @@ func (h *Handler) passThrough(w http.ResponseWriter, req *http.Request, t *table
 	}
 	paced := clientconn.NewPacedBody(writer, req, to.Pace(t.Config))
 	defer paced.End()
-	body, err := t.Routes.Guard(routingRequest(req, req.RequestURI), req.Body, enforced)
+	body, err := t.public.Guard(routingRequest(req, req.RequestURI), req.Body, enforced)
 	if err != nil {
 		passthrough.Reject(response, fmt.Errorf("%w: %w", problem.ErrTarget, err))
 		return

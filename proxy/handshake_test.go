@@ -23,7 +23,7 @@ type handshakeCase struct {
 	method, target, body string
 	header               map[string]string
 	signed               bool
-	result               string // "handshake", or empty if the request passes through
+	result               string
 	// near lists variations of the request and their expected results.
 	near []nearMiss
 }
@@ -50,7 +50,7 @@ func handshakeCases() map[string]handshakeCase {
 			{"unsigned", unsigned, 401, "unverified"},
 			{"without a token", body(`{"event":"endpoint.url_validation","payload":{}}`), 200, "fresh"},
 		}},
-		"meta": {"GET", "/hook?hub.mode=subscribe&hub.challenge=1158201444&hub.verify_token=v", "", nil, false, "", nil},
+		"meta": {"GET", "/hook?hub.mode=subscribe&hub.challenge=1158201444&hub.verify_token=v", "", nil, false, "handshake", nil},
 		"amazon-sns": {"POST", "/hook", `{"Type":"SubscriptionConfirmation","MessageId":"m1","Token":"t","TopicArn":"arn:aws:sns:us-west-2:123456789012:MyTopic",` +
 			`"Message":"You have chosen to subscribe","SubscribeURL":"https://sns.us-west-2.amazonaws.com/?Action=ConfirmSubscription","Timestamp":"2012-04-26T20:45:04.751Z",` +
 			`"SignatureVersion":"2","Signature":"@signature@","SigningCertURL":"https://sns.us-west-2.amazonaws.com/cert.pem"}`,
@@ -58,7 +58,7 @@ func handshakeCases() map[string]handshakeCase {
 				{"unsigned", unsigned, 503, "unverified"}, // SNS does not retry after a 4xx
 				{"of another topic", func(c *handshakeCase) { c.body = strings.ReplaceAll(c.body, "MyTopic", "Theirs") }, 503, "unverified"},
 			}},
-		"cloudevents": {"OPTIONS", "/hook", "", map[string]string{"WebHook-Request-Origin": "events.example"}, false, "", nil},
+		"cloudevents": {"OPTIONS", "/hook", "", map[string]string{"WebHook-Request-Origin": "events.example"}, false, "handshake", nil},
 		"asana": {"POST", "/hook", `{}`, map[string]string{"Content-Type": "application/json", "X-Hook-Secret": "s"}, false, "handshake", []nearMiss{
 			{"with an event", body(`{"events":[{"action":"changed"}]}`), 401, "unverified"},
 			{"with events that PHP reads from an object", body(`{"events":{"a":{"action":"changed"}}}`), 401, "unverified"},

@@ -12,7 +12,7 @@ func TestHopByHop(t *testing.T) {
 	route := "\nroutes:\n  github: {path: /github, provider: github, secrets: " + secret + "}\n"
 	ask := func(r *fixture, id string, lines ...string) clientResponse {
 		return r.raw(body, append([]string{
-			"POST /github HTTP/1.1", "Host: h", "X-Hub-Signature-256: sha256=" + mac(secret, body),
+			"POST /github HTTP/1.1", "Host: h", jsonLine, "X-Hub-Signature-256: sha256=" + mac(secret, body),
 			"X-GitHub-Delivery: " + id, "X-GitHub-Event: push", "X-Forwarded-For: 1.2.3.4",
 		}, lines...)...)
 	}
@@ -156,16 +156,16 @@ handshakes:
 			}
 		})
 	})
-	t.Run("a GET challenge passes through", testGETChallengePassesThrough)
+	t.Run("a declared GET challenge passes through", testGETChallengePassesThrough)
 	t.Run("the app's failure is relayed", testAppsFailureAtHandshakeIsReported)
 }
 
 func testGETChallengePassesThrough(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nhandshakes: [{name: h, methods: GET, unsigned: true, when: {query: hub.mode, equals: subscribe}}]"))
 	for i := range 2 {
 		req := r.post("/hooks/acme?hub.mode=subscribe&hub.challenge=x", "")
 		req.Method = "GET"
-		r.expect(req, 200, "")
+		r.expect(req, 200, "handshake")
 		r.wantHits(i + 1)
 	}
 }

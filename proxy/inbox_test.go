@@ -104,7 +104,7 @@ func TestInboxWithStandbyDown(t *testing.T) {
 func TestInboxRenewsSignatureAndFindsRenamedRoute(t *testing.T) {
 	t.Parallel()
 	const body, route = `{"id":"evt_1"}`, "store_timeout: 20s\nroutes:\n  %s: {path: %s, scope: stripe, provider: stripe, mode: %s, secrets: %s}\n"
-	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", "/old", "inbox", secret))
+	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", "/old, accept_urls: '/old?a=*'", "inbox", secret))
 	began := time.Now()
 	r.expect(r.post("/old?a=b", body, "Stripe-Signature", stripeSignature(secret, body, began.Add(-2*time.Minute))), 200, "accepted")
 	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", "/stripe/webhook", "enforce", secret))); err != nil {
@@ -147,7 +147,8 @@ func TestStoredEventNoLongerMatchesRoute(t *testing.T) {
 
 func TestStoredEventWhoseTargetIsInAHeader(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, path_prefix: /hooks/, provider: stripe, secrets: "+secret+"}\n")
+	r := newFixture(t, newApp(t), newMem(), "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, path_prefix: /hooks/, provider: stripe, secrets: "+secret+
+		", accept_urls: [/index.php, /x/hooks/*]}\n")
 	const body = `{"id":"evt_1"}`
 	r.expect(r.post("/index.php", body, "X-Original-Url", "/hooks/a", "Stripe-Signature", stripeSignature(secret, body, time.Now())), 200, "accepted")
 	const next = `{"id":"evt_2"}`

@@ -77,10 +77,25 @@ func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v 
 			in.err = problem.ErrMethod
 		}
 		if in.err == nil {
+			in.err = unlessHandshake(r, d, in.doc, checkExpected(r, d))
+		}
+		if in.err == nil {
 			in.auth = authSignature
 		}
 	}
 	return in
+}
+
+// unlessHandshake returns err, or nil if the verified delivery is a handshake. A handshake
+// claims nothing, so an altered copy cannot displace an event.
+func unlessHandshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, err error) error {
+	if err == nil {
+		return nil
+	}
+	if name, _ := matchHandshake(r, d, doc, false); name != "" {
+		return nil
+	}
+	return err
 }
 
 // identify completes an inspection with the handshake or the events that the delivery carries.
@@ -110,7 +125,8 @@ func identify(ctx context.Context, r *config.Route, d *delivery.Delivery, v veri
 
 // matchHandshake returns the name of the handshake that the delivery matches, or "". If
 // unsigned is true, it considers only handshakes that need no signature, and matches them
-// strictly. It returns an error if there is no capacity to parse the delivery.
+// strictly. It returns an error if there is no capacity to parse the delivery, or if
+// checkChallengeURL rejects it.
 func matchHandshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, unsigned bool) (name string, err error) {
 	if unsigned && (len(d.Body) > maxUnsignedHandshake || !allowsUnsignedHandshake(r, d.Method) || mayChangeMethod(d) || hiddenField.MatchString(d.RawQuery())) {
 		return "", nil
@@ -129,10 +145,19 @@ func matchHandshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Docum
 			return "", err
 		}
 		if err == nil && matches && !(unsigned && doc.IsForm() && hiddenField.Match(d.Body)) {
-			return hs.Name, nil
+			return hs.Name, checkChallengeURL(r, d, hs)
 		}
 	}
 	return "", nil
+}
+
+// checkChallengeURL rejects an unsigned GET, HEAD or OPTIONS handshake with additional query
+// fields, from which the app might read an event.
+func checkChallengeURL(r *config.Route, d *delivery.Delivery, hs config.Handshake) error {
+	if !hs.Unsigned || !verifiesAll(r) || !isPageView(metaOfDelivery(d)) {
+		return nil
+	}
+	return checkURL(r, d.Target, slices.Concat(hs.QueryFields, r.Expected.AuthFields))
 }
 
 // hiddenField matches a query or form field that PHP ignores but other parsers accept: a name

@@ -260,3 +260,9 @@ func TestForms(t *testing.T) {
 		})
 	})
 }
+
+func TestDecompressionBombIsTooLarge(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 32MiB"+acmeRoute(jsonID))
+	bomb := strings.Repeat(gzipOf(strings.Repeat(" ", 1<<20)), 400)
+	r.expect(r.acme(bomb, "Content-Encoding", "gzip"), 413, "malformed")
+}

@@ -15,12 +15,12 @@ routes:
 `
 	r := newFixture(t, newApp(t), newMem(), routes)
 	t.Run("matching requests are verified and claimed", func(t *testing.T) {
-		for i, target := range []string{"/?wc-api=WC_Gateway_Paypal", "/any/page/?x&wc-api=wc_gateway_paypal", "/index.php/wc-api/WC_Gateway_Paypal/"} {
-			if s := r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", "X-Id: "+target, "X-Sig: "+mac(secret, "{}")); s.status != 200 || s.result != "fresh" {
+		for i, target := range []string{"/?wc-api=WC_Gateway_Paypal", "/de/?lang=de&wc-api=wc_gateway_paypal", "/index.php/wc-api/WC_Gateway_Paypal/"} {
+			if s := r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", jsonLine, "X-Id: "+target, "X-Sig: "+mac(secret, "{}")); s.status != 200 || s.result != "fresh" {
 				t.Errorf("%s: got %d %q", target, s.status, s.result)
 			}
 			r.wantHits(i + 1)
-			if s := r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", "X-Id: "+target, "X-Sig: "+mac(secret, "{}")); s.status != 200 || s.result != "replay" {
+			if s := r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", jsonLine, "X-Id: "+target, "X-Sig: "+mac(secret, "{}")); s.status != 200 || s.result != "replay" {
 				t.Errorf("%s again: got %d %q", target, s.status, s.result)
 			}
 		}

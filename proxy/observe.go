@@ -69,7 +69,7 @@ func (x *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser) {
 	defer func() {
 		x.report.Result, x.report.Status, x.report.Error = w.Result, w.Status, w.Class
 	}()
-	guarded, err := x.table.Routes.Guard(routingRequest(req, req.RequestURI), req.Body, enforced)
+	guarded, err := x.table.public.Guard(routingRequest(req, req.RequestURI), req.Body, enforced)
 	if err != nil { // an observed route must not be a bypass for an enforced one
 		paced.End()
 		passthrough.Reject(w, errors.Join(problem.ErrTarget, err))

@@ -9,6 +9,7 @@ import (
 
 	"oncegate/engine"
 	"oncegate/engine/problem"
+	"oncegate/proxy/probe"
 	"oncegate/transport/routing"
 )
 
@@ -16,7 +17,7 @@ import (
 // that some apps use instead of the target. If these name different routes, only the app
 // knows which one would run, so routeOf returns problem.ErrTarget.
 func (t *table) routeOf(req *http.Request) (r *engine.Route, ok bool, err error) {
-	r, ok = t.Routes.Find(routingRequest(req, req.RequestURI))
+	r, ok = t.public.Find(routingRequest(req, req.RequestURI))
 	if ok && t.ambiguous(r, req, req.RequestURI) {
 		return nil, false, problem.ErrTarget
 	}
@@ -27,7 +28,7 @@ func (t *table) routeOf(req *http.Request) (r *engine.Route, ok bool, err error)
 			return nil, false, problem.ErrTarget
 		}
 		for _, target := range routing.TargetsInHeader(name, values, req.RequestURI) {
-			other, found := t.Routes.Find(routingRequest(req, target))
+			other, found := t.public.Find(routingRequest(req, target))
 			if !found {
 				continue
 			}
@@ -50,7 +51,7 @@ func (t *table) ambiguous(r *engine.Route, req *http.Request, target string) boo
 	}
 	verifies := func(r *engine.Route) bool { return requiresSignature(r, req) }
 	open := isOpen(r, req)
-	return t.Routes.Ambiguous(routingRequest(req, target)) || open && t.Routes.MayReachOther(routingRequest(req, target), verifies)
+	return t.public.Ambiguous(routingRequest(req, target)) || open && t.public.MayReachOther(routingRequest(req, target), verifies)
 }
 
 // maxForwardedHosts limits the number of lookups for one request. Each proxy adds one host.
@@ -63,7 +64,7 @@ func (t *table) forwardedToOther(r *engine.Route, req *http.Request, target stri
 	return len(hosts) > maxForwardedHosts || slices.ContainsFunc(hosts, func(host string) bool {
 		forwarded := routingRequest(req, target)
 		forwarded.Host = host
-		other, ok := t.Routes.Find(forwarded)
+		other, ok := t.public.Find(forwarded)
 		return ok && other != r && enforced(other)
 	})
 }
@@ -80,7 +81,7 @@ func mayBeMounted(r, other *engine.Route, req *http.Request) bool {
 // another enforced route.
 func (t *table) selectsOtherRoute(own *engine.Route, req *http.Request, form []byte) bool {
 	other := func(r *engine.Route) bool { return r != own && enforced(r) }
-	guarded, err := t.Routes.Guard(routingRequest(req, req.RequestURI), io.NopCloser(bytes.NewReader(form)), other)
+	guarded, err := t.public.Guard(routingRequest(req, req.RequestURI), io.NopCloser(bytes.NewReader(form)), other)
 	if err == nil {
 		_, err = io.Copy(io.Discard, guarded)
 	}
@@ -88,5 +89,6 @@ func (t *table) selectsOtherRoute(own *engine.Route, req *http.Request, form []b
 }
 
 func routingRequest(req *http.Request, target string) routing.Request {
-	return routing.Request{Method: req.Method, Host: req.Host, Target: target, Header: req.Header}
+	pageView := isPageView(metaOf(req)) && !probe.Is(req)
+	return routing.Request{Method: req.Method, Host: req.Host, Target: target, Header: req.Header, PageView: pageView}
 }

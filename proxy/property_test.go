@@ -118,6 +118,9 @@ func randomRequest(r *fixture, rnd *rand.Rand, sign func(*http.Request, string))
 	good := rnd.IntN(3) == 0
 	req := r.post("/hooks/acme", body, "X-Probe", map[bool]string{true: "good", false: "bad"}[good])
 	req.URL.Path = pick("/hooks/acme", "/hooks/acme", "//hooks/acme/", "/index.php/hooks/acme", "/hooks/%61cme")
+	if good {
+		req.URL.Path = "/hooks/acme"
+	}
 	if strings.Contains(req.URL.Path, "%") {
 		req.URL.Opaque = req.URL.Path
 	}

@@ -11,25 +11,31 @@ import (
 )
 
 // isDelivery reports whether a request on a route's path must be treated as a delivery.
-// A page view, a health check or a CORS preflight is not one.
+// Some handlers accept any method, so a page view counts too, unless the path is declared to
+// be a page or anyone may call it anyway.
 //
-// A request with a body or a method override always counts, because some handlers accept
-// any method. HEAD counts where GET does, because PHP frameworks run the GET handler for it.
+// HEAD counts where GET does, because PHP frameworks run the GET handler for it.
 func isDelivery(r *config.Route, h requestMeta) bool {
-	if r.DoubleSubmit != nil && r.Verifier == nil {
+	switch {
+	case r.DoubleSubmit != nil && r.Verifier == nil:
 		return isSubmission(r, h)
-	}
-	switch h.method {
-	case http.MethodHead:
-		if slices.Contains(r.Methods, http.MethodGet) {
-			return true
-		}
-	case http.MethodGet, http.MethodOptions:
-	default:
+	case !isPageView(h), slices.Contains(r.Methods, h.method):
+		return true
+	case h.method == http.MethodHead && slices.Contains(r.Methods, http.MethodGet):
 		return true
 	}
-	return slices.Contains(r.Methods, h.method) || h.length != 0 || len(methodOverrides(h)) > 0
+	return verifiesAll(r) && !r.AlsoPage && r.DoubleSubmit == nil
 }
+
+// isPageView reports whether a request could be a visit to a page, a health check or a CORS
+// preflight.
+func isPageView(h requestMeta) bool {
+	safe := h.method == http.MethodGet || h.method == http.MethodHead || h.method == http.MethodOptions
+	return safe && h.length == 0 && len(methodOverrides(h)) == 0
+}
+
+// verifiesAll reports whether the route's events must be signed.
+func verifiesAll(r *config.Route) bool { return r.Verifier != nil && !r.WhenVerified }
 
 // methodOverrides returns the methods that the headers or the query ask the app to use
 // instead of the request's own.
@@ -42,9 +48,9 @@ func enforced(r *engine.Route) bool {
 	return r.Mode == config.ModeEnforce && (r.DoubleSubmit == nil || r.Verifier != nil)
 }
 
-// requiresSignature reports whether the route verifies requests like req.
+// requiresSignature reports whether the route rejects unsigned requests like req.
 func requiresSignature(r *engine.Route, req *http.Request) bool {
-	return enforced(r) && r.Verifier != nil && !r.WhenVerified && isDelivery(r.Route, metaOf(req))
+	return r.Queue != nil || enforced(r) && verifiesAll(r.Route) && isDelivery(r.Route, metaOf(req))
 }
 
 // isOpen reports whether the route may let an unauthenticated request like req through.

@@ -45,7 +45,7 @@ func TestShopExample(t *testing.T) {
 		if err := r.engine.Reload(c); err != nil {
 			t.Fatal(err)
 		}
-		d := &delivery.Delivery{Method: "POST", Target: route.Path, Header: http.Header{}, Body: []byte(`{"account":{"id":"a"},"event":{"id":"e"}}`)}
+		d := &delivery.Delivery{Method: "POST", Target: route.Path, Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte(`{"account":{"id":"a"},"event":{"id":"e"}}`)}
 		if route.Preset != nil {
 			d = route.Preset.Delivery(route.Path)
 			d.Target = route.Path

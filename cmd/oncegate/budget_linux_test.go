@@ -180,6 +180,7 @@ func (s *fixture) sendSigned(t *testing.T, i int) int {
 		t.Error(err)
 		return 0
 	}
+	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%x", now, m.Sum(nil)))
 	response, err := http.DefaultClient.Do(req)
 	if err != nil {

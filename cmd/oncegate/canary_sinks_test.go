@@ -50,9 +50,10 @@ redact: [X-Api-Key]
 admin_tokens: {viewer: {token: %s, read_only: true}}
 %s
 routes:
-  stripe: {path: /stripe/webhook, provider: stripe, secrets: "${WEBHOOK_SECRET}", tags: {order: {json: /order}}}
+  stripe: {path: /stripe/webhook, provider: stripe, secrets: "${WEBHOOK_SECRET}", tags: {order: {json: /order}}, accept_urls: "/stripe/webhook?token=*"}
   form:
     path: /form
+    accept_urls: "/form?token=*"
     secrets: "${WEBHOOK_SECRET}"
     verify: {hmac: sha256, header: Stripe-Signature, format: "t={time},v1={hex}", signed: "{time}.{body}", time: {tolerance: 5m, unit: s}}
     key: [{form: id}]

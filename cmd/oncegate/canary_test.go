@@ -194,6 +194,7 @@ func stripeRequest(host, body, secret string) *http.Request {
 	fmt.Fprintf(mac, "%d.%s", at, body)
 	req := httptest.NewRequest(http.MethodPost, (&url.URL{Scheme: "http", Host: host, Path: "/stripe/webhook"}).String(), strings.NewReader(body))
 	req.RequestURI = "" // must be empty in a client request
+	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%s", at, hex.EncodeToString(mac.Sum(nil))))
 	return req
 }

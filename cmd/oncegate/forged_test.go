@@ -42,6 +42,7 @@ func deliverSigned(t *testing.T, addr, body string) {
 		now := time.Now().Unix()
 		m := hmac.New(sha256.New, []byte("whsec_of_these_tests_only"))
 		fmt.Fprintf(m, "%d.%s", now, body)
+		req.Header.Set("Content-Type", "application/json")
 		req.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%x", now, m.Sum(nil)))
 		response, err := sender.NewClient(testenv.WaitLimit).Do(req)
 		if err != nil {

@@ -58,7 +58,7 @@ func testExplain(b *tab) {
 	b.tap("Explain a request")
 	b.check()
 	d := harness.NewEvent(7).Delivery() // of several lines
-	b.fill("Raw HTTP", fmt.Sprintf("POST /stripe/webhook HTTP/1.1\nHost: shop\nStripe-Signature: %s\n\n%s", d.Header.Get("Stripe-Signature"), d.Body))
+	b.fill("Raw HTTP", fmt.Sprintf("POST /stripe/webhook HTTP/1.1\nHost: shop\nContent-Type: application/json\nStripe-Signature: %s\n\n%s", d.Header.Get("Stripe-Signature"), d.Body))
 	b.follow("Explain it")
 	b.shows("The request would be accepted and claimed", "evt_000007")
 }

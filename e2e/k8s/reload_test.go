@@ -55,6 +55,7 @@ func (p *pod) deliver(t *testing.T, event harness.Event, secret string) (int, st
 		t.Error(err)
 		return 0, ""
 	}
+	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%s", now, hex.EncodeToString(mac.Sum(nil))))
 	response, err := p.client().Do(request)
 	if err != nil {

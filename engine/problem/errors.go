@@ -11,6 +11,12 @@ import (
 var (
 	// ErrMethod means that the route does not allow the method.
 	ErrMethod = errors.New("method not allowed on this route")
+	// ErrPageView is the ErrMethod for a request that could be a visit to a page.
+	ErrPageView = fmt.Errorf("%w; if the path is also a page, set also_page: true", ErrMethod)
+	// ErrQueueHandler means that a public request is for the handler of a queue.
+	ErrQueueHandler = errors.New("the path belongs to a queue's handler")
+	// ErrContentType means that apps would disagree about how to parse the body.
+	ErrContentType = errors.New("the Content-Type is repeated, or its parameters do not fit the body")
 	// ErrTooLarge means that the body exceeds the route's max_body.
 	ErrTooLarge = errors.New("the body is larger than the route's max_body")
 	// ErrIncomplete means that the body ended early, arrived too slowly or was unreadable.
@@ -24,6 +30,17 @@ var (
 	// ErrUnsigned means that a delivery on a when-verified route has no signature.
 	ErrUnsigned = errors.New("the delivery has no signature")
 )
+
+// An UnexpectedError means that an unsigned part of a delivery is not what its route expects.
+type UnexpectedError struct {
+	Part string
+	// Adding Value to the route's list Setting would accept the delivery.
+	Setting, Value string
+}
+
+func (e *UnexpectedError) Error() string {
+	return fmt.Sprintf("unexpected %s; if the provider really uses it, add to the route: %s: [%.160q]", e.Part, e.Setting, e.Value)
+}
 
 // Reasons why the Gate does not let a delivery run.
 var (

@@ -49,15 +49,18 @@ func onStoreOutage(r *config.Route) bool { return r.OnStoreOutage == config.Fall
 func Of(err error) Row {
 	const request, store = outcome.ErrorRequest, outcome.ErrorStore
 	var (
-		signature *verify.Error
-		key       *keyextract.Error
-		app       *forward.Error
+		signature  *verify.Error
+		key        *keyextract.Error
+		app        *forward.Error
+		unexpected *UnexpectedError
 	)
 	switch {
 	case errors.Is(err, ErrMethod):
 		return Row{outcome.Malformed, 405, false, request, "This route does not allow the request method.", nil}
 	case errors.Is(err, ErrTooLarge):
 		return Row{outcome.Malformed, 413, false, request, "The request body exceeds this route's size limit.", nil}
+	case errors.Is(err, keyextract.ErrTooLarge):
+		return Row{outcome.Malformed, 413, false, request, "The decompressed body is too large.", onUnreadableKey}
 	case errors.Is(err, lock.ErrTooLarge):
 		return Row{outcome.Malformed, 413, false, request, "The event is too large to store.", nil}
 	case errors.Is(err, forward.ErrTooLarge):
@@ -69,6 +72,12 @@ func Of(err error) Row {
 	case errors.Is(err, ErrHost):
 		// The provider must retry, because the operator can fix the configuration.
 		return Row{outcome.Malformed, 503, true, request, "No route's host setting lists this host for this path.", nil}
+	case errors.As(err, &unexpected):
+		return Row{outcome.Malformed, 503, true, request, "The delivery has an " + unexpected.Error(), nil}
+	case errors.Is(err, ErrContentType):
+		return Row{outcome.Malformed, 400, false, request, "The Content-Type is ambiguous.", nil}
+	case errors.Is(err, ErrQueueHandler):
+		return Row{outcome.Unverified, 403, false, request, "This path accepts only messages from a queue.", nil}
 	case errors.Is(err, inflight.ErrUnread):
 		return Row{outcome.Unread, 503, true, "", "The server is too busy to read and verify this delivery.", nil}
 	case errors.Is(err, inflight.ErrOverload), errors.Is(err, keyextract.ErrNoCapacity):

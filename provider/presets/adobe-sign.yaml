@@ -29,6 +29,10 @@ tags:
   event: {json: /event}
   agreement: {json: /agreement/id}
 
+handshakes:
+  - name: verification
+    methods: [GET]
+    when: {method: true, equals: GET}
 sender_timeout: 10s
 retries:
   for: 72h

@@ -29,6 +29,10 @@ stable_resend: none
 handshakes:
   - name: SubscriptionValidation
     when: {all: [{header: aeg-event-type, equals: SubscriptionValidation}, {json: /0/data/validationCode, present: true}]}
+  - name: abuse-protection
+    methods: [OPTIONS]
+    unsigned: true
+    when: {header: WebHook-Request-Origin, present: true}
 sender_timeout: 30s
 retries:
   for: 24h

@@ -54,6 +54,7 @@ retries:
   first: 2m
   schedule: after 2, 10 and 30 min, unless another policy is set
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 changes_on_retry:
   - x-webhook-attempt, x-webhook-timestamp and x-webhook-signature

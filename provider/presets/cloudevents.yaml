@@ -28,6 +28,11 @@ on_mismatch: replay           # producers may change the body on a retry
 tags:
   type: {first: [{header: ce-type}, {json: /type}]}
 
+handshakes:
+  - name: abuse-protection
+    methods: [OPTIONS]
+    unsigned: true
+    when: {header: WebHook-Request-Origin, present: true}
 sender_timeout: 10s
 retries:
   for: 24h

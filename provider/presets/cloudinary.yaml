@@ -51,6 +51,7 @@ retries:
   first: 3m
   schedule: 3 retries, after 3, 6 and 9 min
   disables: unknown
+query_fields: ["*"]               # apps can set a URL in each API call
 success: ["200"]
 response: ignored
 notes:

@@ -39,6 +39,7 @@ retries:
   schedule: up to 2 retries, about 30 s apart
   final: ["all but 429 and 5xx, and time-outs"]
   disables: unknown
+content_types: [application/*+json]
 success: [2xx]
 changes_on_retry:
   - X-Contentful-Webhook-Request-Attempt, x-contentful-timestamp and x-contentful-signature

@@ -33,6 +33,7 @@ retries:
   for: 156m
   schedule: 4 retries, after 1, 5, 25 and 125 min, if retry_web_hook_events is on
   disables: when the last attempt gets 404 or 410
+content_types: [application/x-www-form-urlencoded]   # an option that leaves the body as JSON
 success: [2xx]
 response: ignored
 notes:

@@ -55,6 +55,7 @@ retries:
   first: 1h
   schedule: hourly 6 times, then every 12 h for 4 days; some products hourly for 7 days
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 response: ignored
 notes:

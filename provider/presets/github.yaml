@@ -44,7 +44,7 @@ on_overload: forward
 max_body: 25MiB
 response: ignored, but shown in GitHub's list of deliveries
 notes:
-  - "The ID header is not signed, so a captured body can be resent under a new ID. To prevent this, set secondary_key: {digest: body}."
+  - "The ID header is not signed, so a captured body can be resent under a new ID. A secondary_key on the body would lose a different event that has the same body."
   - GitHub never retries automatically. Redeliver failed events manually or through the API; they keep their ID.
   - A hook with content type application/x-www-form-urlencoded signs the form text.
 

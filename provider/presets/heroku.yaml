@@ -32,6 +32,7 @@ retries:
   for: 168h
   schedule: 3 days at the sync level (7 days according to an older page); no retries at the notify level
   disables: unknown
+content_types: [application/*+json]
 success: [2xx]
 changes_on_retry:
   - body field webhook_metadata.attempt, and therefore the signature

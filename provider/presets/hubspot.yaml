@@ -54,6 +54,7 @@ retries:
   schedule: up to 10 retries over about 24 h
   final: ["400", "401", "403", "404", "405"]
   disables: unknown
+query_fields: ["*"]               # the signature covers the URL
 success: [2xx]
 # Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, malformed: 503}

@@ -34,6 +34,10 @@ tags:
 handshakes:
   - name: ping
     when: {json: /topic, equals: ping}
+  - name: url-check
+    methods: [HEAD]
+    unsigned: true
+    when: {method: true, equals: HEAD}
 sender_timeout: 5s
 retries:
   for: 10m

@@ -37,6 +37,7 @@ retries:
   for: 2h
   schedule: up to 5 retries, some minutes apart
   disables: unknown
+query_fields: ["*"]               # Jira adds the user, and expands variables in the URL
 success: [2xx]
 changes_on_retry:
   - X-Atlassian-Webhook-Retry

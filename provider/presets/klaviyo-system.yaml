@@ -35,6 +35,7 @@ sender_timeout: 5s
 retries:
   schedule: not known
   disables: unknown
+content_types: [application/*+json]
 success: ["200", "201", "202"]
 changes_on_retry:
   - Klaviyo-Timestamp and Klaviyo-Signature

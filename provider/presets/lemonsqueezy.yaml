@@ -41,6 +41,7 @@ retries:
   for: 5m
   schedule: after 5, 25, 125 s
   disables: unknown
+content_types: [application/*+json]
 success: ["200"]
 response: ignored
 notes:

@@ -39,6 +39,11 @@ on_mismatch: replay
 tags:
   type: {form: type}
 
+handshakes:
+  - name: url-check
+    methods: [GET]
+    unsigned: true
+    when: {method: true, equals: GET}
 sender_timeout: 10s
 retries:
   for: 75m

@@ -41,6 +41,10 @@ handshakes:
       all:
         - {form: mandrill_events, equals: "[]"}
         - {query: mandrill_events, present: false}
+  - name: url-check
+    methods: [HEAD]
+    unsigned: true
+    when: {method: true, equals: HEAD}
 retries:
   for: 8h
   first: 15m

@@ -39,9 +39,14 @@ on_missing_key: forward
 tags:
   type: {json: /type}
 
+handshakes:
+  - name: status-report
+    methods: [GET]
+    when: {method: true, equals: GET}
 retries:
   schedule: not known
   disables: unknown
+query_fields: ["*"]               # the signature covers the URL
 success: [2xx]
 response: ignored
 notes:

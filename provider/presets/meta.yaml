@@ -36,7 +36,9 @@ handshakes:
   - name: challenge
     methods: [GET]
     unsigned: true
-    when: {all: [{query: hub.mode, equals: subscribe}, {query: hub.challenge, present: true}]}
+    when: {method: true, equals: GET}
+    # Meta may send each field under both names, which a condition would reject as ambiguous.
+    query_fields: [hub.mode, hub.challenge, hub.verify_token, hub_mode, hub_challenge, hub_verify_token]
 sender_timeout: 5s
 retries:
   for: 168h

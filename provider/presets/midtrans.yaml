@@ -52,6 +52,7 @@ retries:
   schedule: after 2, 10, 30, 90, 210 min; fewer after 500, 503, 400, 404
   final: ["301", "302", "303"]
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: [2xx]
 # Midtrans retries 4 times after a 503, twice after a 400, and 5 times after unlisted statuses.
 statuses: {unverified: 502, unkeyed: 502, mismatch: 502, malformed: 502}

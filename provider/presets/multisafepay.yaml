@@ -43,6 +43,7 @@ retries:
   first: 15m
   schedule: up to 4 retries, 15 min apart
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 changes_on_retry:
   - Auth, and the query's timestamp
@@ -50,7 +51,7 @@ response: must begin or end with OK
 inbox_response: {header: {Content-Type: text/plain}, body: 'OK'}
 notes:
   - "The query's transactionid is not signed: read order_id from the body."
-  - GET notifications have no body or signature, and are not deduplicated.
+  - "GET notifications have no signature, and are rejected unless the route sets also_page: true. They are never deduplicated."
 
 sample:
   method: POST

@@ -116,6 +116,7 @@ retries:
   for: 15m
   schedule: set in the portal, at most 5 retries 180 s apart; version 1 retries for 30 s
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 response: ignored
 notes:

@@ -42,6 +42,7 @@ sender_timeout: 3s
 retries:
   schedule: as set in the dashboard
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 response: ignored
 notes:

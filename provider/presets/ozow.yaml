@@ -41,6 +41,7 @@ retries:
   for: 24h
   schedule: not published
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 response: ignored
 notes:

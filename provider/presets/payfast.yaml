@@ -40,6 +40,7 @@ retries:
   for: 72h
   schedule: immediately, after 10 min, then with increasing delays
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 response: ignored
 notes:

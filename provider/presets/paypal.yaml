@@ -41,6 +41,8 @@ setup:
 key:
   - {json: /id}
 key_signed: false               # only the body's CRC-32 is signed, and a changed body can have the same CRC
+secondary_key:                  # signed, so that one signature cannot run a second body
+  - {header: Paypal-Transmission-Id}
 stable_retries: "yes"
 stable_resend: "yes"
 on_mismatch: reject
@@ -60,14 +62,14 @@ response: ignored
 notes:
   - webhook_id must be this webhook's ID, not the client ID or an event ID (WH-...). With a wrong value, every delivery is rejected.
   - Paypal-Transmission-Id identifies one delivery, so it is not a safe key.
-  - PayPal signs only a CRC-32 of the body, so anyone who captures a delivery can forge another body. An app that moves money should fetch the event from PayPal by its ID.
+  - PayPal signs only a CRC-32 of the body, so anyone who captures a delivery can forge another body. oncegate rejects the forgery only if the genuine delivery arrived first. An app that moves money should fetch the event from PayPal by its ID.
   - To use PayPal's simulator, set webhook_id to WEBHOOK_ID on a test route. The simulator repeats its events' IDs, so run `oncegate events erase --forget` before sending the same event again.
 
 sample:
   method: POST
   header:
     Content-Type: application/json
-    Paypal-Transmission-Id: 69cd13f0-d67a-11e5-baa3-778b53f4ae55
+    Paypal-Transmission-Id: 69cd13f0-WH-9UG43882HX7271132-6E0871324L7949614   # really a UUID; this one changes with the event ID
     Paypal-Transmission-Time: "2016-02-18T20:01:35Z"
     Paypal-Auth-Algo: SHA256withRSA
     Paypal-Cert-Url: https://api.paypal.com/v1/notifications/certs/CERT-360caa42-fca2a594-oncegate
@@ -77,6 +79,6 @@ sample:
 probe:
   description: an event of the type ONCEGATE.TEST, which PayPal does not use
   header:
-    Paypal-Transmission-Id: '00000000-0000-11e5-8000-000000000000'
+    Paypal-Transmission-Id: 00000000-WH-oncegate_900000000000001
   body: '{"id":"WH-oncegate_900000000000001","event_version":"1.0","resource_type":"oncegate_test","event_type":"ONCEGATE.TEST","resource":{"id":"ONCEGATE-TEST","state":"oncegate_test"}}'
   event_id: 'oncegate_900000000000001'

@@ -61,6 +61,7 @@ retries:
   for: 72h
   schedule: 20 attempts; after 1, 2, 5, 10, 30 min, then hours apart
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 response: ignored
 notes:

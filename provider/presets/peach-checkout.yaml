@@ -43,6 +43,7 @@ retries:
   for: 720h
   schedule: after 1, 2, 4, 8, 15, 30 min, 1 h, then daily for 30 days
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: ["200"]
 response: ignored
 notes:

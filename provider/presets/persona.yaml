@@ -36,6 +36,7 @@ sender_timeout: 5s
 retries:
   schedule: up to 8 attempts, exponential backoff
   disables: unknown
+content_types: [application/*+json]
 success: ["200", "201", "202", "204"]
 changes_on_retry:
   - Persona-Signature and Persona-Webhook-Attempts-Made

@@ -40,6 +40,7 @@ retries:
   for: 24h
   schedule: after 30 s, then 4 times longer each time
   disables: stops retrying when over 90 % failed in 24 h
+query_fields: ["*"]               # apps can set a URL in each API call
 success: ["200"]
 changes_on_retry:
   - Plaid-Verification

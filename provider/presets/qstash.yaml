@@ -37,6 +37,8 @@ retries:
   schedule: 3 retries within 33 min by default; configurable per message, at most a day apart
   final: ["489 with Upstash-NonRetryable-Error"]
   disables: never
+query_fields: ["*"]               # the signature covers the URL
+content_types: ["*/*", none]      # chosen by the publisher
 success: [2xx]
 changes_on_retry:
   - Upstash-Signature and Upstash-Retried

@@ -35,6 +35,7 @@ retries:
   for: 168h
   schedule: after 10, 20, 30 s, 5, 20 min, 2, 4, 6 h, then every 6 h
   disables: unknown
+content_types: [application/*+json]
 success: ["200"]
 response: ignored
 notes:

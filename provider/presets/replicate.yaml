@@ -36,6 +36,7 @@ retries:
   for: 1m
   schedule: only for the last event of a prediction, exponential backoff
   disables: unknown
+query_fields: ["*"]               # apps can set a URL in each API call
 success: [2xx]
 changes_on_retry:
   - webhook-timestamp and webhook-signature (each retry is re-signed)

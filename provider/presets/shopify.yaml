@@ -45,7 +45,7 @@ success: [2xx]
 response: ignored
 notes:
   - Webhooks created in a store's admin use a different secret from app webhooks.
-  - "The ID header is not signed, so a captured body can be resent under a new ID. To prevent this, set secondary_key: {digest: body}."
+  - "The ID header is not signed, so a captured body can be resent under a new ID. Do not use the body as secondary_key: topics such as orders/create and orders/paid can have the same body, and the second would be lost."
   - X-Shopify-Event-Id is shared by all topics that one action fires, so it is not a safe key.
   - Shopify may sign with the old client secret for up to an hour after a change, so configure both.
 

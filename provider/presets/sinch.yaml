@@ -37,6 +37,7 @@ on_missing_key: forward
 retries:
   schedule: exponential backoff
   disables: unknown
+query_fields: ["*"]               # apps can set a URL in each API call
 success: [2xx]
 # Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}

@@ -44,6 +44,7 @@ retries:
   schedule: an example in the specification; 0, 5 s, 5 min, 30 min, 2, 5, 10, 14, 20, 24 h
   final: ["410"]
   disables: after a 410
+content_types: [application/*+json]
 success: [2xx]
 changes_on_retry:
   - webhook-timestamp and webhook-signature (each retry is re-signed)

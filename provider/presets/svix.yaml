@@ -50,6 +50,7 @@ retries:
   for: 28h
   schedule: after 0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h
   disables: after 5 days of failures
+content_types: [application/*+json]
 success: [2xx]
 changes_on_retry:
   - svix-timestamp and svix-signature (each retry is re-signed)

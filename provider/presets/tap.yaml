@@ -52,6 +52,7 @@ tags:
 retries:
   schedule: not known
   disables: unknown
+query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: [2xx]
 response: ignored
 notes:

@@ -37,6 +37,7 @@ sender_timeout: 2s
 retries:
   schedule: depends on the product; then the failover URL is used
   disables: unknown
+query_fields: ["*"]               # apps can set a URL in each API call
 success: [2xx]
 changes_on_retry:
   - body field meta, the time and the signature

@@ -28,6 +28,11 @@ stable_resend: none
 tags:
   type: {json: /action/type}
 
+handshakes:
+  - name: url-check
+    methods: [HEAD]
+    unsigned: true
+    when: {method: true, equals: HEAD}
 sender_timeout: 10s
 retries:
   for: 5m

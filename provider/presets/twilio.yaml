@@ -20,6 +20,14 @@ verify:
       patterns: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[SM]M[A-Za-z0-9]{32}", "form:MessageStatus": "[a-z_-]+", "form:ErrorCode": "[0-9]+",
                "form:msg": "Gather End"}
       port: either
+    - hmac: sha1                  # incoming messages, whose text may resemble an ErrorCode field
+      header: X-Twilio-Signature
+      format: "{base64}"
+      signed: "{url}{fields}"
+      fields: {order: sorted, names: "[A-Z][A-Za-z0-9_.-]*"}
+      # Without MessageStatus and ErrorUrl, the key does not depend on ErrorCode.
+      patterns: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[SM]M[A-Za-z0-9]{32}", "form:MessageStatus": "", "form:ErrorUrl": ""}
+      port: either
     - hmac: sha1                  # JSON: the URL, which contains the body's hash
       header: X-Twilio-Signature
       format: "{base64}"
@@ -35,7 +43,10 @@ setup:
 key:
   - {form: AccountSid, optional: true}
   - {form: MessageStatus, optional: true}
-  - {form: ErrorCode, optional: true}
+  - optional: true
+    first:
+      - {form: ErrorCode, when: {form: MessageStatus, present: true}}
+      - {form: ErrorCode, when: {form: ErrorUrl, present: true}}   # a request to the fallback URL
   - {form: MessageSid}
 key_signed: true
 stable_retries: "yes"
@@ -62,6 +73,7 @@ notes:
   - A TwiML Redirect sends the same message again. Give its target a separate route and scope, or it receives the stored Redirect.
   - public_url must be the URL that Twilio calls; it is tried with and without its port.
   - Form fields are signed without separators, so anyone who captures a request can move text between fields. The fixed format of Twilio's IDs protects the key, unless the attacker also wrote the SMS and put such IDs in its text; each ID then allows one extra run. The app should not trust the boundaries of other fields.
+  - An SMS whose text contains MessageStatus directly followed by a lowercase letter, _ or - is rejected, because it looks like an altered status callback.
   - You can configure both auth tokens during a rotation.
 
 sample:

@@ -37,6 +37,10 @@ tags:
   type: {json: /EventTypeId}
   order: {json: /EventData/OrderCode}
 
+handshakes:
+  - name: verification
+    methods: [GET]
+    when: {method: true, equals: GET}
 retries:
   for: 23h
   first: 1h

@@ -46,6 +46,7 @@ retries:
   schedule: doubling from 5 s to 15 min, after 429 and 5xx; messages for 24 h, receipts for 72 h
   final: ["4xx but 429"]
   disables: unknown
+query_fields: ["*"]               # apps can set a URL in each API call
 success: ["200", "204"]
 # These statuses make Vonage retry a delivery that was rejected by mistake.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}

@@ -30,6 +30,11 @@ tags:
   type: {json: /type}
   order: {json: /payment/paymentOutput/references/merchantReference}
 
+handshakes:
+  - name: verification
+    methods: [GET]
+    unsigned: true
+    when: {header: X-GCS-Webhooks-Endpoint-Verification, present: true}
 retries:
   for: 36h
   first: 10m

@@ -39,6 +39,7 @@ retries:
   first: 15m
   schedule: for a week, delays from 15 min to 2 h
   disables: unknown
+content_types: [application/*+json]
 success: ["200"]
 response: ignored
 notes:

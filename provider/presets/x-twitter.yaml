@@ -36,6 +36,7 @@ handshakes:
     methods: [GET]
     unsigned: true
     when: {query: crc_token, matches: "[^{]+"}
+    query_fields: [nonce]
 sender_timeout: 10s
 retries:
   schedule: unknown; you can request a replay

@@ -38,6 +38,7 @@ retries:
   for: 1h
   schedule: 409 up to 3 times, timeouts up to 5, 429 and 503 if Retry-After is under 60 s
   disables: pauses when 70 % fail within 5 min
+query_fields: ["*"]               # each trigger can add URL parameters
 success: [2xx]
 statuses: {unreached: 503, unknown: 503}   # Zendesk does not retry after a 502 or 504
 changes_on_retry:

@@ -163,7 +163,7 @@ func (c *conn) handOver() {
 	if c.advance(idle, released) {
 		_ = c.socket.SetWriteDeadline(time.Time{}) // net/http will notice if the socket is closed
 		c.socket.Unread(c.unread)
-		c.server.handover.give(c.socket)
+		c.server.handover.give(&framedConn{Conn: c.socket})
 	}
 }
 

@@ -7,6 +7,11 @@ import (
 
 // serveHandedOver serves a request that net/http has read.
 func (s *Server) serveHandedOver(w http.ResponseWriter, r *http.Request) {
+	if faultyFraming(r) {
+		w.Header().Set("Connection", "close")
+		http.Error(w, "400 Bad Request: ambiguous body length", http.StatusBadRequest)
+		return
+	}
 	s.handler.ServeHTTP(&closingWriter{ResponseWriter: w, draining: &s.draining, always: ambiguousFraming(r)}, r)
 }
 

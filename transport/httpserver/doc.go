@@ -6,7 +6,7 @@
 // read, and any body has a Content-Length. Nearly all requests are plain. This package
 // serves them itself, using much less CPU time than net/http.
 //
-// It never rejects or repairs a request. At the first request that is not plain, it hands
+// Its parser never rejects or repairs a request. At the first request that is not plain, it hands
 // the connection and its unread data over to net/http permanently. This covers chunked
 // bodies, upgrades, Expect, HTTP/1.0, slow or large headers, and malformed requests. A fuzz
 // test checks that both servers parse plain requests identically.
@@ -33,6 +33,7 @@
 //	response.go         writing responses
 //	watch.go            detecting disconnects
 //	handover.go         passing connections to net/http
+//	framing.go          rejecting body lengths that net/http would repair
 //	connectionclose.go  deciding when net/http must close a connection
 //	proxyprotocol.go    the PROXY protocol
 package httpserver

@@ -76,7 +76,8 @@ func New(l net.Listener, o Options) *Server {
 	}
 	s.fallback = http.Server{
 		Handler:           http.HandlerFunc(s.serveHandedOver),
-		ConnState:         s.listener.ConnState,
+		ConnState:         s.connState,
+		ConnContext:       withConn,
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,

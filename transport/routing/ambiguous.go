@@ -170,6 +170,9 @@ func MethodsInQuery(target string) []string {
 func MethodsInForm(fields string) (methods []string) {
 	for field := range fieldsOf(fields) {
 		name, value, _ := strings.Cut(field, "=")
+		if !strings.ContainsAny(name, "hH%") {
+			continue // cannot be _method, so avoid allocating on every page view
+		}
 		if vars := phpvars.Name(decodeField(name)); len(vars) > 0 && strings.EqualFold(vars[0], "_method") {
 			methods = append(methods, decodeField(value))
 		}

@@ -9,6 +9,7 @@ import "strings"
 // paths to a front controller in a directory, Symfony strips that many bytes without
 // checking them, so /other/index.php/hook can mean /hook.
 func (t *Table[R]) findWithoutBase(q *lookup, p string, end int) (found *entry[R]) {
+	defer q.endGuess(q.guess(q.barePage(0)))
 	name := strings.LastIndexByte(p[:end], '/')
 	if index := strings.LastIndex(p[:end], "index."); index >= 0 {
 		name = index // the script name may have a prefix, as in /xindex.php
@@ -97,6 +98,7 @@ func (t *Table[R]) findStripped(q *lookup, stripped []string) (e *entry[R]) {
 	if len(stripped) > 1 && len(q.Target) > shortTarget {
 		q.known = map[*Condition]int{}
 	}
+	defer q.endGuess(q.guess(q.barePage(0)))
 	q.stripped = true
 	for i := 0; e == nil && i < len(stripped); i++ {
 		e = t.findExact(q, stripped[i])

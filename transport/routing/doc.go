@@ -10,10 +10,10 @@
 // Broader rules could capture other handlers, so they must be enabled in the [Pattern]:
 // ignoring case, matching a prefix, and selecting the handler by a query field.
 //
-// Generous matching has two costs. If a signed delivery uses a variant that the app does not
-// accept, another page may return 2xx and mark the event as done. Also, a route that accepts
-// unauthenticated requests must not capture those of another route. See
-// [Table.MayReachOther].
+// Generous matching needs three safeguards. The app may treat a variant as another page and
+// return a 2xx, so only a [URLForm] of the route may deliver events. A route that accepts
+// unauthenticated requests must not capture those of another route; see
+// [Table.MayReachOther]. Pages that resemble a route must keep working; see Request.PageView.
 //
 // # Performance
 //

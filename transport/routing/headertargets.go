@@ -1,6 +1,11 @@
 package routing
 
-import "oncegate/delivery/phpvars"
+import (
+	"net/http"
+	"strings"
+
+	"oncegate/delivery/phpvars"
+)
 
 // ScriptNameHeader is the header whose last value Gunicorn removes from the start of the path.
 const ScriptNameHeader = "Script_name"
@@ -18,4 +23,18 @@ func TargetsInHeader(name string, values []string, target string) []string {
 		}
 	}
 	return nil
+}
+
+// OriginalURLs returns the path and query of each header that replaces the whole target.
+func OriginalURLs(h http.Header) (targets []string) {
+	for name, values := range h {
+		if name == ScriptNameHeader {
+			continue
+		}
+		for _, value := range TargetsInHeader(name, values, "") {
+			p, query := cutTarget(value)
+			targets = append(targets, strings.TrimSuffix(p+"?"+query, "?"))
+		}
+	}
+	return targets
 }

@@ -36,6 +36,7 @@ type lookup struct {
 	byPath      bool        // ignore paths inside the query
 	only        *Pattern    // if not nil, ignore all other patterns
 	stripped    bool        // the path came from strippedPaths
+	guessing    bool        // see guess
 	reach       distance    // ignore patterns that are further from the host
 
 	// These caches avoid repeating work for each path in the query.
@@ -44,7 +45,7 @@ type lookup struct {
 }
 
 func (q *lookup) skips(p *Pattern) bool {
-	return q.only != nil && q.only != p || q.stripped && p.NoBaseStripping || p.distanceTo(q.Host) > q.reach
+	return q.only != nil && q.only != p || q.stripped && p.NoBaseStripping || q.guessing && !p.EventsByGET || p.distanceTo(q.Host) > q.reach
 }
 
 // score returns the lowest score of the conditions.
@@ -179,6 +180,9 @@ func (c *Condition) scoreValue(value string) int {
 		return exactMatch
 	}
 	normalized, sure := normalizeValue(value)
+	if !sure && !c.mayBeReducedFrom(value) {
+		return noMatch
+	}
 	if !sure {
 		return possibleMatch
 	}
@@ -191,6 +195,25 @@ func (c *Condition) scoreValue(value string) int {
 		}
 	}
 	return noMatch
+}
+
+// mayBeReducedFrom reports whether an app could turn value into one of the condition's values.
+// It rules out ordinary non-ASCII text, such as a product's name in a URL, if that lacks the
+// necessary letters.
+func (c *Condition) mayBeReducedFrom(value string) bool {
+	if isASCII(value) || strings.Contains(value, "%") {
+		return true
+	}
+	value = strings.ToLower(foldUnicode(value))
+	return slices.ContainsFunc(c.In, func(in string) bool {
+		rest, found := value, true
+		for i := 0; i < len(in) && found; i++ {
+			if isAlnum(in[i]) {
+				_, rest, found = strings.Cut(rest, string(lower(in[i])))
+			}
+		}
+		return found
+	})
 }
 
 // normalizeValue reduces a value to lower-case letters, digits and slashes. sure is false if

@@ -76,7 +76,7 @@ func queryEquivalents(p Pattern) []Pattern {
 		return Condition{Query: name, In: []string{value}, prefix: p.Prefix}
 	}
 	siteWide := func(folder string, match ...Condition) []Pattern {
-		return []Pattern{{Path: "/", Match: append(match, p.Match...), Hosts: p.Hosts, Enforced: p.Enforced, folder: folder}}
+		return []Pattern{{Path: "/", Match: append(match, p.Match...), Hosts: p.Hosts, Enforced: p.Enforced, EventsByGET: p.EventsByGET, folder: folder}}
 	}
 	if folder, rest, ok := strings.Cut(p.Path, "/wc-api/"); ok {
 		return siteWide(folder, is("wc-api", rest))

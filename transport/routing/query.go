@@ -24,6 +24,7 @@ func (t *Table[R]) findInQuery(q *lookup, p string, wanted func(*entry[R]) bool)
 	if len(q.Target) > shortTarget {
 		q.known = map[*Condition]int{}
 	}
+	atFront := front || isFrontController(p)
 	for field := range fieldsOf(q.query) {
 		name, value, _ := strings.Cut(field, "=")
 		for i, text := range []string{value, name} {
@@ -34,11 +35,17 @@ func (t *Table[R]) findInQuery(q *lookup, p string, wanted func(*entry[R]) bool)
 			if c == "/" || strings.Count(c, "/") < 2 && !(front && (i == 1 || slices.Contains(queryPaths, name))) {
 				continue
 			}
-			if e := t.findPath(q, c); e != nil && wanted(e) {
-				return e
+			if i == 1 {
+				name = "" // the name itself is the path
 			}
-			if e := t.findByPrefix(q, c); e != nil && wanted(e) {
-				return e
+			before := q.guess(q.mentionsPath(strings.TrimLeft(decodeField(name), " "), c, atFront))
+			byPath, byPrefix := t.findPath(q, c), t.findByPrefix(q, c)
+			q.endGuess(before)
+			if byPath != nil && wanted(byPath) {
+				return byPath
+			}
+			if byPrefix != nil && wanted(byPrefix) {
+				return byPrefix
 			}
 		}
 	}
@@ -82,6 +89,18 @@ func fieldsOf(query string) iter.Seq[string] {
 				if piece != "" && !yield(piece) {
 					return
 				}
+			}
+		}
+	}
+}
+
+// decodedFields yields the decoded names and values of a query.
+func decodedFields(query string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for field := range strings.SplitSeq(query, "&") {
+			name, value, _ := strings.Cut(field, "=")
+			if field != "" && !yield(decodeField(name), decodeField(value)) {
+				return
 			}
 		}
 	}

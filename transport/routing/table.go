@@ -24,6 +24,8 @@ type Pattern struct {
 	Hosts []string
 	// Enforced gives the pattern precedence for requests whose host no route serves.
 	Enforced bool
+	// EventsByGET makes the pattern ignore Request.PageView.
+	EventsByGET bool
 
 	folder string // the app's directory, in patterns returned by queryEquivalents
 }
@@ -38,6 +40,9 @@ func (p *Pattern) siteWide() bool {
 type Request struct {
 	Method, Host, Target string
 	Header               http.Header
+	// PageView is true if the request could be an ordinary visit to a page. It then does not
+	// match a route whose URL it merely resembles.
+	PageView bool
 }
 
 // A Table finds the route of a request. It is safe for concurrent use once all routes have
@@ -242,6 +247,7 @@ func bestMatch[R any](q *lookup, entries []*entry[R]) (best *entry[R]) {
 // findWithoutExtension finds the route for p after removing extensions, as in /hook.php or
 // Rails's /hook.json, or an index file name.
 func (t *Table[R]) findWithoutExtension(q *lookup, p string) *entry[R] {
+	defer q.endGuess(q.guess(q.barePage(0) && scriptEnd(p, 0) != len(p)))
 	for range 4 {
 		bare, ok := withoutExtension(p)
 		if !ok {

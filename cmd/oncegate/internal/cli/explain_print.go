@@ -10,6 +10,7 @@ import (
 
 	"oncegate/config"
 	"oncegate/delivery/requestdump"
+	"oncegate/engine/problem"
 	"oncegate/proxy"
 	"oncegate/telemetry/outcome"
 	"oncegate/verify"
@@ -231,6 +232,9 @@ func (e *explainer) printResponse() {
 	condition := ""
 	if e.VerifySkipped {
 		condition = ", if the signature is valid"
+	}
+	if e.Err != nil && problem.Of(e.Err).Outcome == outcome.Malformed {
+		e.printf("problem: %v", e.Err)
 	}
 	switch {
 	case e.Result == "":

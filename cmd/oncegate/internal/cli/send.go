@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 
 	"oncegate/cmd/oncegate/internal/sender"
 	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/internal/strictyaml"
 	"oncegate/provider"
 	"oncegate/verify"
@@ -165,7 +167,7 @@ func (p *program) sampler(flags *sendFlags, route *config.Route, target *url.URL
 	if err != nil {
 		return nil, fmt.Errorf("--body: %w", err)
 	}
-	header := map[string]string{"Content-Type": "application/json"}
+	header := map[string]string{"Content-Type": cmp.Or(delivery.MediaTypeOf(body), delivery.JSON)}
 	for _, line := range flags.headers {
 		name, value, ok := strings.Cut(line, ":")
 		value = strings.TrimSpace(value)

@@ -64,7 +64,7 @@ Or send one by hand. If you repeat it, only the first delivery reaches the shop:
 
   body='{"id":"evt_mine","type":"invoice.paid"}'; t=$(date +%%s)
   v1=$(printf '%%s.%%s' "$t" "$body" | openssl dgst -sha256 -hmac %[6]s | sed 's/.* //')
-  curl -i http://%[1]s%[7]s -H "Stripe-Signature: t=$t,v1=$v1" -d "$body"
+  curl -i http://%[1]s%[7]s -H "Stripe-Signature: t=$t,v1=$v1" -H 'Content-Type: application/json' -d "$body"
 
 The log is in %[8]s. Press Ctrl-C to stop.
 `, s.front.Host, s.unprotected.url.Host, s.health, self, s.config, demoSecret, demoPath, s.log, s.token, s.admin)

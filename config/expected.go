@@ -1,0 +1,127 @@
+package config
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"oncegate/delivery"
+	"oncegate/delivery/phpvars"
+	"oncegate/keyextract"
+	"oncegate/transport/routing"
+	"oncegate/verify"
+)
+
+// Expected describes the unsigned parts of a route's deliveries. An attacker who captures a
+// delivery can change these, so that the app returns a 2xx without running the event.
+type Expected struct {
+	URLs []routing.URLForm
+	// URLSigned is true if the signature covers the URL, so that any URL is genuine.
+	URLSigned bool
+	// QueryFields may appear in any of the URLs. AuthFields are those that verification reads.
+	QueryFields, AuthFields []string
+	// ContentTypes are accepted in addition to the usual type for the body's format. They
+	// are patterns for path.Match, or NoContentType.
+	ContentTypes []string
+}
+
+// NoContentType stands for a missing Content-Type header.
+const NoContentType = "none"
+
+var mediaTypePattern = regexp.MustCompile(`^[\w.+*-]+/[\w.+*-]+$`)
+
+// compileExpected sets r.Expected. It requires r.PayloadSigned.
+func (l *loader) compileExpected(field string, spec routeSpec, schemes []verify.Spec, rules keyextract.Spec, r *Route) {
+	preset, e := value(r.Preset), &r.Expected
+	e.URLs = l.urlForms(field+".accept_urls", spec.AcceptURLs, r)
+	e.URLSigned = keySigned(schemes, keyextract.Spec{Key: []keyextract.Selector{{Query: routing.AnyField}}})
+	e.AuthFields = queryFieldsIn(schemes)
+	e.QueryFields = slices.Concat(e.AuthFields, preset.QueryFields,
+		queryFieldsIn([]any{rules, preset.Object, spec.Caller, spec.Lock, spec.Delay, spec.NewestBy, spec.Witness}))
+
+	for i, text := range spec.ContentTypes {
+		if text != NoContentType && !mediaTypePattern.MatchString(text) {
+			l.errorf(item(field+".content_types", i), "must be a media type without parameters, such as text/plain, or none")
+		}
+	}
+	e.ContentTypes = slices.Concat(spec.ContentTypes, preset.ContentTypes)
+	sample := r.Sample.Delivery("")
+	if t := phpvars.MediaType(sample.Header.Get("Content-Type")); len(sample.Body) > 0 && t != delivery.MediaTypeOf(sample.Body) {
+		e.ContentTypes = append(e.ContentTypes, t)
+	}
+
+	checksRemotely := func(s verify.Spec) bool { return s.Postback != nil || s.HTTP != "" }
+	if !r.PayloadSigned && !slices.ContainsFunc(schemes, checksRemotely) && !slices.ContainsFunc(schemes, maySignPayload) {
+		// An attacker could replace the body itself, so these checks would not stop one.
+		e.QueryFields, e.ContentTypes = append(e.QueryFields, routing.AnyField), []string{"*/*", NoContentType}
+	}
+}
+
+// maySignPayload reports whether one of a scheme's alternatives signs the body.
+func maySignPayload(s verify.Spec) bool { return payloadSigned(s.Any) }
+
+func (l *loader) urlForms(field string, texts []string, r *Route) []routing.URLForm {
+	forms := []routing.URLForm{r.Pattern.URLForm()}
+	if texts == nil {
+		return append(forms, r.Pattern.EquivalentURLForms()...)
+	}
+	for i, text := range texts {
+		switch {
+		case !strings.HasPrefix(text, "/"):
+			l.errorf(item(field, i), "must be a path with an optional query, such as /stripe/webhook?shop=*")
+		case !r.Pattern.Matches(r.Methods, strings.ReplaceAll(text, "*", "x")):
+			l.warn(item(field, i), "does not match the route, so requests for it are not protected; give it its own route, "+
+				"unless a gateway rewrites it to the route's path")
+		}
+		forms = append(forms, routing.ParseURLForm(text))
+	}
+	return forms
+}
+
+// queryPlaceholder matches "{query:id}" in a template, and "query:id" as a location.
+var queryPlaceholder = regexp.MustCompile(`(?:^|\{)query(?:_lower)?:([^}]+)`)
+
+// queryFieldsIn returns the query fields that settings refer to. Selectors, conditions and
+// signature schemes nest in many ways, but all use a placeholder or a field named Query.
+func queryFieldsIn(settings any) (names []string) {
+	var visit func(reflect.Value)
+	visit = func(v reflect.Value) {
+		switch v.Kind() {
+		case reflect.Pointer, reflect.Interface:
+			visit(v.Elem())
+		case reflect.Slice, reflect.Map:
+			for key, element := range v.Seq2() {
+				visit(key)
+				visit(element)
+			}
+		case reflect.Struct:
+			for i := range v.NumField() {
+				if f := v.Type().Field(i); f.Name == "Query" && !v.Field(i).IsZero() {
+					names = append(names, v.Field(i).String())
+				} else if f.IsExported() {
+					visit(v.Field(i))
+				}
+			}
+		case reflect.String:
+			for _, match := range queryPlaceholder.FindAllStringSubmatch(v.String(), -1) {
+				names = append(names, match[1])
+			}
+		default:
+		}
+	}
+	visit(reflect.ValueOf(settings))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// alsoPage reports whether the route's path is declared to be a page: by also_page, by an
+// entry under pages, or by a condition that leaves other methods to the app.
+func (l *loader) alsoPage(spec routeSpec) bool {
+	for _, page := range l.top.Pages {
+		if spec.Path != nil && spec.Match == nil && value(page.Path) == *spec.Path {
+			return true
+		}
+	}
+	return spec.AlsoPage || slices.ContainsFunc(spec.Match, func(m matchSpec) bool { return m.Method != nil && !slices.Contains(m.Method, "GET") })
+}

@@ -1,0 +1,100 @@
+package proxy
+
+import (
+	"bytes"
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/delivery/formparts"
+	"oncegate/delivery/phpvars"
+	"oncegate/engine/problem"
+	"oncegate/transport/forward"
+	"oncegate/transport/routing"
+)
+
+// checkExpected rejects a verified delivery whose unsigned parts are not the expected ones.
+// The app might return a 2xx for such a copy without running the event, and the genuine
+// delivery would then count as a duplicate.
+func checkExpected(r *config.Route, d *delivery.Delivery) error {
+	if !slices.Contains(r.Methods, d.Method) {
+		return problem.ErrPageView
+	}
+	if !r.Expected.URLSigned {
+		if err := checkURL(r, d.Target, r.Expected.QueryFields); err != nil {
+			return err
+		}
+	}
+	for _, target := range routing.OriginalURLs(d.Header) {
+		if target == d.Target || target == d.RawPath() {
+			continue
+		}
+		if err := checkURL(r, target, r.Expected.QueryFields); err != nil {
+			return err
+		}
+	}
+	return checkContentType(r, d)
+}
+
+// checkURL requires target to be one of the route's URLs. It may also have the given query fields.
+func checkURL(r *config.Route, target string, fields []string) error {
+	for i := range r.Expected.URLs {
+		if r.Expected.URLs[i].Accepts(target, fields) {
+			return nil
+		}
+	}
+	return &problem.UnexpectedError{Part: "URL", Setting: "accept_urls", Value: r.Pattern.SuggestURLForm(target)}
+}
+
+// checkContentType requires a Content-Type with which the app can parse the body.
+func checkContentType(r *config.Route, d *delivery.Delivery) error {
+	format := delivery.MediaTypeOf(d.Body)
+	if format == "" {
+		return nil
+	}
+	header := d.Header.Get("Content-Type")
+	mediaType, _, _ := strings.Cut(header, ";")
+	mediaType = cmp.Or(strings.TrimSpace(mediaType), config.NoContentType)
+	switch {
+	case slices.Contains(forward.ConnectionOptions(d.Header), "Content-Type"):
+		return problem.ErrHopNamed
+	case slices.ContainsFunc(phpvars.HeaderLines(d.Header, "Content-Type"), func(line string) bool { return line != header }):
+		return problem.ErrContentType
+	case matchesAny(mediaType, r.Expected.ContentTypes...):
+		return nil
+	case !describes(r, mediaType, format):
+		return &problem.UnexpectedError{Part: "Content-Type", Setting: "content_types", Value: mediaType}
+	case format != delivery.JSON && phpvars.MayBeJSON(d.Header, nil), format == delivery.Multipart && !startsWithBoundary(d.Body, header):
+		return problem.ErrContentType
+	}
+	return nil
+}
+
+// describes reports whether a media type is a usual one for a format. Case matters for JSON,
+// because it does in Laravel.
+func describes(r *config.Route, mediaType, format string) bool {
+	switch format {
+	case delivery.JSON:
+		// A built-in preset lists its provider's types.
+		unknownSender := r.Preset == nil || r.Preset.File != ""
+		return mediaType == format || unknownSender && matchesAny(mediaType, "*/json", "application/*+json")
+	case delivery.XML:
+		return matchesAny(mediaType, "*/xml", "application/*+xml")
+	}
+	return strings.EqualFold(mediaType, format)
+}
+
+func matchesAny(mediaType string, patterns ...string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		matched, err := path.Match(pattern, mediaType)
+		return matched && err == nil
+	})
+}
+
+func startsWithBoundary(body []byte, contentType string) bool {
+	first, _, _ := bytes.Cut(bytes.TrimSpace(body), []byte("\n"))
+	return string(bytes.TrimSpace(first)) == "--"+formparts.Boundary(contentType)
+}

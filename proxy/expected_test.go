@@ -1,0 +1,266 @@
+package proxy_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"oncegate/delivery"
+)
+
+// signedAs sends a delivery for signedRoute with a raw target and header lines.
+func (r *fixture) signedAs(id, target, body string, lines ...string) clientResponse {
+	return r.raw(body, append([]string{"POST " + target + " HTTP/1.1", "Host: h", "X-Id: " + id, "X-Sig: " + mac(secret, body)}, lines...)...)
+}
+
+func oneRoute(t *testing.T, settings string) *fixture {
+	return newFixture(t, newApp(t), newMem(), "routes:\n  hook: {"+settings+", "+signedRoute+"}\n")
+}
+
+const jsonLine = "Content-Type: application/json"
+
+func TestOnlyExpectedURLsClaim(t *testing.T) {
+	const (
+		woo = `/?wc-api=wc_stripe /?wc-api=WC_Stripe /index.php?wc-api=wc_stripe /wc-api/wc_stripe /wc-api/WC_Stripe/
+			/index.php/wc-api/wc_stripe/ /de/?wc-api=wc_stripe /pt-br/wc-api/wc_stripe/ /?lang=de&wc-api=wc_stripe`
+		notWoo = `/?wc-api=wc_stripe&wc-api=x /?wc-api=wcstripe /?wc-api[]=wc_stripe /?wc-api=wc_stripe&rest_route=/
+			/wp-login.php?wc-api=wc_stripe /wc-api/wc_stripe?wc-api=x /wp-content/?wc-api=wc_stripe /?lang=#&wc-api=wc_stripe`
+		rest   = "/wp-json/a/v1/b /wp-json/a/v1/b/ /index.php/wp-json/a/v1/b /?rest_route=/a/v1/b /index.php?rest_route=%2Fa%2Fv1%2Fb%2F"
+		presta = "/module/m/c /fr/module/m/c /index.php?controller=c&fc=module&module=m&id_lang=1"
+	)
+	for settings, c := range map[string]struct{ accepted, rejected string }{
+		"path: /stripe/webhook": {"/stripe/webhook /stripe/webhook/ /stripe/webhook?", `/?x=/stripe/webhook /stripe/webhook?type=x
+			/stripe/webhook.json //stripe/webhook /stripe%2Fwebhook /%73tripe/webhook /index.php/stripe/webhook /stripe/webhook#x
+			/stripe/webhook// http://h/stripe/webhook`},
+		"path: /café":                                          {"/caf%C3%A9 /caf%c3%a9", "/cafe"},
+		"path: /Hook, path_ignore_case: true":                  {"/hOOK", "/hook.php"},
+		"path: /pay/index.php":                                 {"/pay/index.php /pay/", "/pay/index.php/x /pay/index"},
+		"path_prefix: /hooks/":                                 {"/hooks /hooks/a/b/ /hooks/a%20b", "/hooks/.. /hooks/%2e%2e/x /hooks/a?b=c /hooks.php"},
+		"path: /a, tags: {shop: {query: shop}}":                {"/a /a?shop=1", "/a?other=1"},
+		"path: /a, match: {query: do, equals: pay}":            {"/a?do=pay", "/a?do=PAY /a?do=pay&do=x"},
+		"path: /wc-api/wc_stripe":                              {woo, notWoo},
+		"path: /, match: {query: wc-api, equals: wc_stripe}":   {woo, notWoo},
+		"path: /shop/wc-api/x":                                 {"/shop/?wc-api=x /shop/de/wc-api/x", "/?wc-api=x /other/wc-api/x"},
+		"path: /wp-json/a/v1/b":                                {rest, "/wp-json/a/v1/b?_envelope"},
+		"path_prefix: /wp-json/a/v1/":                          {rest, "/wp-json/a/v1/b?rest_route=/"},
+		"path: /, match: {query: rest_route, equals: /a/v1/b}": {rest, "/?rest_route=a.v1.b"},
+		"path: /module/m/c":                                    {presta, "/module/m/c?controller=index"},
+		"path: /, match: [{query: fc, equals: module}, {query: module, equals: m}, {query: controller, equals: c}]": {presta, ""},
+		"path: /actions/a/b":                                    {"/actions/a/b?gateway=1 /index.php?p=actions/a/b&gateway=1 /?action=a/b", "/?q=actions/a/b"},
+		"path: /, match: {query: route, equals: a/b}":           {"/index.php?route=a/b&language=en-gb", "/index.php?route=a/b/c"},
+		`path: /a, accept_urls: ["/a?t=*", "/index.php/a?v=1"]`: {"/a /a?t=5 /index.php/a?v=1", "/a?t=1&t=2 /index.php/a?v=2"},
+		`path: /wc-api/x, accept_urls: "/?wc-api=x&*"`:          {"/?wc-api=x&a=1&b", "/de/wc-api/x /?wc-api=x&+wc-api=y /?wc-api=x&rest.route=/"},
+	} {
+		t.Run(settings, func(t *testing.T) {
+			r := oneRoute(t, settings)
+			for target := range strings.FieldsSeq(c.rejected) {
+				if s := r.signedAs("0", target, "{}", jsonLine); s.status != 503 || s.result != "malformed" {
+					t.Errorf("%s: got %d %q, want a rejection", target, s.status, s.result)
+				}
+			}
+			r.wantHits(0)
+			for i, target := range strings.Fields(c.accepted) {
+				if s := r.signedAs(fmt.Sprint(i), target, "{}", jsonLine); s.result != "fresh" {
+					t.Errorf("%s: got %d %q, want it to run: %s", target, s.status, s.result, s.body)
+				}
+			}
+		})
+	}
+}
+
+func gzipOf(text string) string {
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	w.Write([]byte(text))
+	w.Close()
+	return b.String()
+}
+
+func TestOnlyExpectedHeadersClaim(t *testing.T) {
+	const form, parts = "Content-Type: " + urlEncodedForm, "--b\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n1\r\n--b--\r\n"
+	r := oneRoute(t, "path: /hook")
+	for i, c := range []struct{ body, altered, genuine string }{
+		{"{}", "Content-Type: text/plain", jsonLine},
+		{"{}", "X-No-Type: 1", jsonLine + ";charset=ISO-8859-1"},
+		{" []", form, jsonLine + ` ; charset="UTF-8"`},
+		{"{}", "Content-Type: application/JSON", "Content-Type: application/vnd.api+json"},
+		{"{}", jsonLine + "\r\nContent_Type: text/plain", jsonLine},
+		{"{}", jsonLine + "\r\nConnection: content-type", jsonLine},
+		{"{}", jsonLine + "\r\nX-Original-URL: /", jsonLine + "\r\nX-Original-URL: https://h/hook"},
+		{gzipOf("{}"), form + "\r\nContent-Encoding: gzip", jsonLine + "\r\nContent-Encoding: gzip"},
+		{"a=1", jsonLine, form + "; charset=windows-1252"},
+		{"a=&b=1", form + "; charset=/json", form},
+		{"<a/>", jsonLine, "Content-Type: text/xml"},
+		{parts, "Content-Type: multipart/form-data; boundary=c", "Content-Type: multipart/form-data; boundary=b"},
+	} {
+		if s := r.signedAs(fmt.Sprint(i), "/hook", c.body, c.altered); s.status/100 == 2 {
+			t.Errorf("%q with %q: got %d %q, want a rejection", c.body, c.altered, s.status, s.result)
+		}
+		if s := r.signedAs(fmt.Sprint(i), "/hook", c.body, c.genuine); s.result != "fresh" {
+			t.Errorf("%q with %q: got %d %q, want it to run", c.body, c.genuine, s.status, s.result)
+		}
+	}
+}
+
+func TestRejectionNamesTheLineThatAcceptsTheDelivery(t *testing.T) {
+	for _, c := range []struct{ settings, target, header string }{
+		{"path: /hook", "/index.php/hook?token=private", jsonLine},
+		{"path: /hook", "/hook?private", jsonLine},
+		{"path_prefix: /hooks/", "/hooks/private?a=1", jsonLine},
+		{"path: /wc-api/x", "/?wc-api=x&order=private", jsonLine},
+		{"path: /hook", "/hook", "Content-Type: text/plain; charset=utf-8"},
+		{"path: /hook", "/hook", "X-No-Type: 1"},
+	} {
+		send := func(r *fixture) clientResponse { return r.signedAs("1", c.target, "{}", c.header) }
+		var rejection struct{ Detail string }
+		json.Unmarshal([]byte(send(oneRoute(t, c.settings)).body), &rejection)
+		_, line, ok := strings.Cut(rejection.Detail, "add to the route: ")
+		if !ok || strings.Contains(rejection.Detail, "private") {
+			t.Fatalf("%v: the rejection says %q", c, rejection.Detail)
+		}
+		if s := send(oneRoute(t, c.settings+", "+line)); s.result != "fresh" {
+			t.Errorf("%v with %s: got %d %q", c, line, s.status, s.result)
+		}
+		observed := oneRoute(t, c.settings+", mode: observe")
+		send(observed)
+		observed.wantHits(1)
+		eventually(t, func() bool { return strings.Contains(observed.log.String(), strings.ReplaceAll(line, `"`, `\"`)) })
+	}
+}
+
+// TestCatalogue covers each preset's sample. These are the other forms that providers use.
+func TestProvidersOtherFormsAreAccepted(t *testing.T) {
+	for _, c := range []struct{ preset, query, contentType, body string }{
+		{"github", "", urlEncodedForm, "payload=%7B%7D"},
+		{"slack", "", urlEncodedForm, "command=%2Fa&trigger_id=1"},
+		{"quickbooks", "", "application/cloudevents-batch+json", ""},
+		{"jira", "?triggeredByUser=1", "", ""},
+		{"multisafepay", "?transactionid=1&timestamp=2", "", ""},
+		{"payu-eu", "?order=1", "", ""},
+		{"mercado-pago", "?data.id=1&type=payment&source_news=webhooks", "", ""},
+		{"twilio", "?tenant=1", "", ""},
+	} {
+		r := newPresetFixture(t, newMem(), c.preset, "")
+		d := r.route.Preset.Delivery("")
+		d.Target = "/hook" + c.query
+		if c.contentType != "" {
+			d.Header.Set("Content-Type", c.contentType)
+		}
+		if c.body != "" {
+			d.Body = []byte(c.body)
+		}
+		if s := r.send(r.complete(d)); s.status != 200 {
+			t.Errorf("%s: got %d %s", c.preset, s.status, s.body)
+		}
+	}
+}
+
+// wantPages checks which targets an unsigned GET can and cannot reach.
+func (r *fixture) wantPages(t *testing.T, passed, rejected string) {
+	t.Helper()
+	for i, targets := range []string{passed, rejected} {
+		for target := range strings.FieldsSeq(targets) {
+			s := r.raw("", "GET "+target+" HTTP/1.1", "Host: h")
+			if reached := len(r.app.take()) > 0; reached != (i == 0) || s.err != nil {
+				t.Errorf("GET %s: got %d %q (%v); it reached the app: %t", target, s.status, s.result, s.err, reached)
+			}
+		}
+	}
+}
+
+func TestUnsignedGETReachesOnlyPages(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), `
+routes:
+  stripe: {path: /stripe/webhook, `+signedRoute+`}
+  short: {path: /webhook, `+signedRoute+`}
+  tenants: {path_prefix: /hooks/, `+signedRoute+`}
+  woo: {path: /wc-api/wc_stripe, `+signedRoute+`}
+  rest: {path: /wp-json/acme/v1/hook, `+signedRoute+`}
+  called: {path: /sms/status, methods: GET, `+signedRoute+`}
+  meta: {path: /meta, provider: meta, secrets: `+secret+`}
+`)
+	r.wantPages(t, `/ /login?next=/stripe/webhook&a=b /?s=stripe/webhook /?s=webhook&post_type=product
+		/search?q=stripe%2Fwebhook&page=2 /docs?path=/hooks/a /webhook.html?utm_source=x /webhook.png /stripe/webhook.js?ver=1
+		/index.php/admin/hooks/5 /index.php/docs/webhook /wp-json/wc/store/v1/products/caf%C3%A9?a=b
+		/meta?hub.mode=subscribe&hub.challenge=1&hub.verify_token=v&hub_mode=subscribe`,
+		`/stripe/webhook /stripe/webhook?id=evt_x&type=invoice.paid /index.php/stripe/webhook /stripe%2Fwebhook/ /webhook.php
+		/stripe/webhook.json?id=1 /index.php?r=stripe/webhook /?s=/stripe/webhook&id=1 /x?url=stripe/webhook&id=1 /hooks/a.html
+		/index.php/AAAAAA/hooks/a?id=1 /x/?wc-api=wc_stripe /?wc-api=wc_str%C3%A9ipe /?rest_route=/acme/v1/hook
+		/sms/status.html /x?next=/sms/status /meta?id=1 /meta?hub.mode=subscribe&hub.challenge=1&entry[0][id]=1`)
+	for _, method := range []string{"HEAD", "OPTIONS"} {
+		req := r.post("/stripe/webhook?id=evt_x", "")
+		req.Method = method
+		r.expect(req, 405, "malformed")
+	}
+	r.wantHits(0)
+}
+
+func TestDeclaredPageSharesAWebhookPath(t *testing.T) {
+	for _, settings := range []string{"also_page: true", "match: {method: POST}"} {
+		r := oneRoute(t, "path: /pay, "+settings)
+		r.wantPages(t, "/pay /pay?payment_method=card", "/pay?_method=POST")
+		r.expect(r.post("/pay", "{}"), 401, "unverified")
+	}
+}
+
+func TestEndpointChecksOfProvidersAreForwarded(t *testing.T) {
+	for _, c := range []struct {
+		preset, method, query, header string
+	}{
+		{"adobe-sign", "GET", "?token=@signature@", ""},
+		{"viva", "GET", "?token=@signature@", ""},
+		{"mailchimp-audience", "GET", "?token=t", ""},
+		{"azure-event-grid", "OPTIONS", "?token=t", "Webhook-Request-Origin"},
+		{"braintree", "GET", "?bt_challenge=1", ""},
+		{"dropbox", "GET", "?challenge=1", ""},
+		{"okta", "GET", "", "X-Okta-Verification-Challenge"},
+		{"worldline-direct", "GET", "", "X-Gcs-Webhooks-Endpoint-Verification"},
+		{"intercom", "HEAD", "", ""},
+		{"mandrill", "HEAD", "", ""},
+		{"trello", "HEAD", "", ""},
+	} {
+		t.Run(c.preset, func(t *testing.T) {
+			r := newPresetFixture(t, newMem(), c.preset, "")
+			d := &delivery.Delivery{Method: c.method, Target: "/hook" + c.query, Header: http.Header{}}
+			if c.header != "" {
+				d.Header.Set(c.header, "1")
+			}
+			req := requestOf(t, r.fixture, d)
+			if strings.Contains(c.query, "@") {
+				req = r.complete(d)
+			}
+			r.expect(req, 200, "handshake")
+			d.Target = "/hook?id=evt_x"
+			r.send(requestOf(t, r.fixture, d))
+			r.wantHits(1)
+		})
+	}
+}
+
+func TestQueueHandlersAreNotPublic(t *testing.T) {
+	queue := func(name, settings string) string {
+		return "  " + name + ": {sqs: {url: 'http://sqs/1/" + name + "'}, " + settings + "}\n"
+	}
+	r := newFixture(t, newApp(t), newMem(), `
+routes:
+  open: {path_prefix: /internal/, verify: none, mode: off}
+  hook: {path: /hook, `+signedRoute+`}
+queues:
+`+queue("a", "path: '/internal/enrol?from=sqs'")+queue("b", "path: '/ajax.php?action=enrol'")+
+		queue("c", "path: /hook")+queue("d", "path: /orders, upstream: 'http://worker.invalid'"))
+	r.bypasses(t, []bypass{
+		{"the handler", "POST /internal/enrol", "", 403},
+		{"a URL variant", "POST /index.php/internal//enrol/", "", 403},
+		{"a GET", "GET /internal/enrol?id=1", "", 403},
+		{"selected by the query", "POST /ajax.php?action=enrol", "", 403},
+		{"selected by a form", "POST /ajax.php", "action=enrol", 400},
+		{"shared with a webhook", "POST /hook", "", 401},
+		{"another action passes", "POST /ajax.php?action=cart", "", 200},
+		{"another path passes", "POST /internal/other", "", 200},
+		{"the path of another service passes", "POST /orders", "", 200},
+	})
+}

@@ -1,0 +1,41 @@
+package proxy
+
+import (
+	"slices"
+
+	"oncegate/config"
+	"oncegate/engine"
+	"oncegate/transport/routing"
+)
+
+// publicRoutes returns the HTTP routes together with the handlers of queues, so that the same
+// rules prevent bypasses of both.
+func publicRoutes(t *engine.Table) (routes routing.Table[*engine.Route]) {
+	for _, r := range t.Routes.All() {
+		routes.Add(engine.PatternOf(t.Config, r.Route), r)
+	}
+	for _, q := range t.Queues {
+		p := routing.PatternFor(q.Path)
+		p.Enforced = true
+		if p.Path == "/" && p.Match == nil { // keep the home page
+			p.Match = []routing.Condition{{Methods: []string{"POST", "PUT", "PATCH", "DELETE"}}}
+		}
+		if mayBePublic(t.Config, q.Upstream) && !sharesHandler(t, q) {
+			routes.Add(p, q)
+		}
+	}
+	return routes
+}
+
+// mayBePublic reports whether public requests may reach the app at an upstream. Another
+// FastCGI pool usually runs the same app, but another HTTP service has its own paths.
+func mayBePublic(c *config.Config, u config.Upstream) bool {
+	return u.Scheme == "fcgi" || u == c.Upstream || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Upstream == u })
+}
+
+// sharesHandler reports whether a queue's handler also belongs to a route, which then decides
+// who may call it. A prefix does not count unless it requires a signature.
+func sharesHandler(t *engine.Table, q *engine.Route) bool {
+	r, ok := t.Routes.Find(routing.Request{Method: "POST", Host: q.Queue.Host, Target: q.Path})
+	return ok && (!r.Pattern.Prefix || enforced(r) && verifiesAll(r.Route))
+}
