@@ -181,6 +181,10 @@ func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
 	}
 	top, inbox := w.Inbox.settings(number)
 	route := harness.StripeRoute + inbox + "    wait: 1s\n    on_unknown: " + string(w.Policy) + "\n"
+	if w.Policy == Retry {
+		// The app can return 404 after its effect. Only the other policies assume that by default.
+		route += "    unknown_statuses: [404, 5xx, -503]\n"
+	}
 	if w.Policy == Witness {
 		route += "    witness:\n      - with: {event: {json: /id}}\n        http: " + w.witness.URL + "/effects/{event}\n"
 	}
