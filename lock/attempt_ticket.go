@@ -15,9 +15,10 @@ var (
 	errClosing = errors.New("oncegate is stopping")
 )
 
-// A Ticket lets any process continue an Owner's attempt on one item. It contains the fields
-// of the running Record, except for times and bodies. The Gate trusts tickets, so a caller
-// that sends one outside the process must authenticate it.
+// A Ticket identifies an attempt that an external client, such as a queue worker, is
+// running. Any replica can use the ticket to renew or settle that attempt. It contains the
+// fields of the running Record, except for times and bodies. The Gate trusts tickets, so a
+// caller that sends one outside the process must authenticate it.
 type Ticket struct {
 	Key                              Key
 	Text                             string
@@ -34,8 +35,8 @@ func (a *Attempt) Ticket() Ticket {
 	return Ticket{r.Key, r.Text, r.Token, r.Mark, r.Attempt, r.NoResponses, r.Deliveries, r.Payload, r.Tags}
 }
 
-// matches reports whether r belongs to the ticket's attempt. The token may differ if the
-// owner repeated its begin request.
+// matches reports whether r belongs to the ticket's attempt. The tokens may differ, because
+// a client that repeats its request for a claim gets a new token for the same attempt.
 func (t *Ticket) matches(r *Record) bool {
 	return !r.Newer() && (r.Token == t.Token || r.Token.Owner() == t.Token.Owner() && r.Attempt == t.Attempt)
 }
@@ -47,7 +48,7 @@ func (t *Ticket) record(current *Record) *Record {
 	r := &Record{
 		Key: t.Key, Text: t.Text, State: StateRunning, Token: t.Token, Version: NewVersion(), Mark: t.Mark,
 		Attempt: t.Attempt, NoResponses: t.NoResponses, Deliveries: t.Deliveries, Payload: t.Payload, Tags: t.Tags,
-		Unknowns: t.NoResponses, // the two are equal for owned attempts
+		Unknowns: t.NoResponses, // the two are equal for an external client's attempts
 	}
 	if t.matches(current) && heldBy(current, current.Token) {
 		r.Token, r.Version, r.Request, r.RunsUntil = current.Token, current.Version, current.Request, current.RunsUntil
@@ -64,7 +65,8 @@ func (g *Gate) Resume(t *Ticket, p *Policy) (*Attempt, error) {
 		return nil, err
 	}
 	if p.ownerSilent(&current) {
-		// The grace period is only for reporting an outcome, not for more work.
+		// RunsUntil includes a grace period in which the client may still report its
+		// outcome. Subtract that period, because the client must not use it for more work.
 		current.RunsUntil -= g.grace
 	}
 	if !t.matches(&current) || !t.Token.Owner().holds(&current) || current.RunsUntil <= 0 {
@@ -81,7 +83,7 @@ func (g *Gate) Resume(t *Ticket, p *Policy) (*Attempt, error) {
 	return a, nil
 }
 
-// A Settlement is the result of settling an Owner's attempt.
+// A Settlement is the result of settling an attempt that an external client ran.
 type Settlement struct {
 	// Result is SettleFenced only if the outcome was ignored.
 	Result SettleResult
@@ -101,7 +103,8 @@ func (g *Gate) SettleTicket(t *Ticket, p *Policy, e Outcome) (Settlement, error)
 	current, err := g.readOne(t.Key)
 	named := t.matches(&current)
 	switch {
-	// Only a success is queued without first reading the claim.
+	// If the claim cannot be read, only a success is queued to be saved later. The client
+	// must report any other outcome again.
 	case err != nil && !succeeded:
 		return Settlement{}, err
 	case named && current.State == e.State && (e.State != StateUnknown || current.Reason == e.Reason):
@@ -130,7 +133,8 @@ func (a *Attempt) SettleOwned(e Outcome) Settlement {
 		return Settlement{Result: SettlePending}
 	}
 	switch r, err := a.g.readOne(t.Key); {
-	// The outcome has been handled. Repeating the call will report how.
+	// Settle has finished, but we cannot read whether it recorded the success. The client
+	// can find out by settling again.
 	case err != nil:
 		return Settlement{Result: SettlePending}
 	case r.State == StateDone && r.Token.Owner() == a.token.Owner():

@@ -12,7 +12,7 @@ type claim struct {
 	known       bool      // rec is from the latest store call
 	requested   bool      // the store has been asked at least once
 	mine        bool      // our attempt holds the claim, and its mutex guards rec
-	previous    *Record   // the record that our begin replaced, if any; kept for yield
+	previous    *Record   // the record before we claimed the event, if any; restored if we give the claim back
 	at          time.Time // when the store call that returned rec was sent
 	lastWitness witnessReply
 	// previousWrite is roughly when the event's previous attempt ended. If none ended without
@@ -26,16 +26,17 @@ func (c *claim) stale() bool {
 	return c.known && c.rec.State == StateDone && time.Since(c.at) >= CacheTTL
 }
 
-// means returns what a delivery should do with the claim. It extends decide with the last
-// witness result and the grace period of an unresponsive lease holder.
+// means returns what a delivery should do with the claim. Unlike decide, it uses the last
+// witness result, and it gives an unresponsive lease holder time to report its outcome.
 func (c *claim) means(p *Policy) (meaning, time.Duration) {
 	m, until := c.meansIgnoringGrace(p)
 	if !p.ownerSilent(&c.rec) && !holderSilent(&c.rec) {
 		return m, until
 	}
 	if m == meansBegin {
-		// The grace period has ended by the store's clock, but the store may have been down
-		// during it. Take over only after we have had contact for a full grace period.
+		// The lease holder's time to report its outcome (the grace period) has ended, but a
+		// store outage may have prevented the report. Take the claim over only after the
+		// store has been reachable for a full grace period.
 		if left := c.g.grace - c.g.contact.reachableFor(); left > 0 {
 			m, until = meansSettling, left
 		}

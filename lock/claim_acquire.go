@@ -30,8 +30,8 @@ type acquisition struct {
 	claims []*claim // in digest order
 	hold   *Attempt // holds the claims acquired so far, or nil
 	locks  *lockSet // object locks requested together with the claims, or nil
-	// awaited is the claim that the set is waiting for. If it is nil, all claims must be
-	// checked.
+	// awaited is the claim that currently blocks the deliveries. If it is nil, all claims
+	// must be checked.
 	awaited *claim
 	// witnessed is when the last round of witness queries ended.
 	witnessed time.Time
@@ -121,8 +121,8 @@ func (q *acquisition) readFailed(err error) Decision {
 	return unavailable(err)
 }
 
-// hasPending reports whether this process has a pending write on any of the keys. It must
-// not start an attempt until that write is saved.
+// hasPending reports whether this process is still retrying a write to any of the claims. No
+// attempt may start until that write is saved.
 func (q *acquisition) hasPending() bool {
 	for _, c := range q.claims {
 		if q.g.pending.holds(c.item.Key) {
@@ -211,8 +211,9 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 	return q.replay(req)
 }
 
-// closingDecision returns the Closing decision d, creating it if it is nil. It attaches the
-// claim's record if the event must not be forwarded without a claim.
+// closingDecision returns d, the decision that oncegate is shutting down, and creates it if
+// it is nil. It attaches the claim's record if the event must not be forwarded without a
+// claim.
 func (c *claim) closingDecision(d *Decision) *Decision {
 	if d == nil {
 		d = &Decision{Verdict: Closing, RetryAfter: time.Second}
@@ -231,7 +232,7 @@ func (q *acquisition) replay(req *Request) Decision {
 			return replayOf(&c.rec)
 		}
 	}
-	return Decision{Verdict: Busy, RetryAfter: time.Second} // unreachable: all members have the same keys
+	return Decision{Verdict: Busy, RetryAfter: time.Second} // unreachable: q has a claim for each of req's events
 }
 
 // drop gives back the acquired claims from index i on. It abandons the attempt if none
@@ -255,7 +256,8 @@ func (q *acquisition) drop(ctx context.Context, i int) {
 	}
 }
 
-// noteSettled updates which records are still current after a was settled.
+// noteSettled marks the cached records that must be read again now that attempt a is
+// settled.
 func (q *acquisition) noteSettled(a *Attempt) {
 	for _, c := range q.claims {
 		if c.mine {

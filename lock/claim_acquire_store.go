@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// stillWaits rereads only the awaited claim and reports whether it still blocks the set. The
-// other claims may be many and large, and do not matter until it changes.
+// stillWaits rereads only the claim that the deliveries are waiting for, and reports whether
+// they must keep waiting. A batch's other claims may be many and large, and do not matter
+// until that one changes.
 func (q *acquisition) stillWaits(ctx context.Context, p *Policy) (bool, error) {
 	c := q.awaited
 	if c == nil || c.mine {
@@ -50,9 +51,9 @@ func (q *acquisition) refresh(ctx context.Context, readOnly bool) error {
 	return nil
 }
 
-// changes returns the next writes and the claim that each belongs to. It begins no claim
-// that sorts after a blocked one, because that claim would have to be given back
-// immediately.
+// changes returns the next writes and the claim that each belongs to. Events are claimed in
+// a fixed order to prevent deadlocks, so if one event is blocked, the events after it are
+// not claimed.
 func (q *acquisition) changes(req *Request) (batch []Change, of []*claim) {
 	free := !req.Follow && !q.closing
 	for _, c := range q.claims {
@@ -87,7 +88,8 @@ func (q *acquisition) token(req *Request) Token {
 }
 
 // write applies batch and updates the claims from the results. If the store call fails, the
-// begins may still be applied later, so it queues an undo for each.
+// store may still apply the batch later. write then queues a write to undo each claim that
+// it tried to take.
 func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, of []*claim) error {
 	sent := time.Now()
 	// If we crash after this write, the claim becomes unknown when its lease expires.
@@ -104,8 +106,9 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 				undos = append(undos, undoOf(&batch[i], &of[i].rec, req.Policy))
 			}
 		}
-		// If we crash before the undos reach the journal, an applied begin becomes unknown
-		// as above. If we crash afterwards, the next process undoes it.
+		// If we crash before these writes reach the journal, any claim that we did take
+		// becomes unknown when its lease expires. If we crash afterwards, the next process
+		// undoes the claim.
 		q.g.pending.add(undos...)
 		return err
 	}
@@ -135,9 +138,9 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 	return nil
 }
 
-// withoutRequests removes the requests from begins that are too large for the store, and
-// reports whether it changed any. A previously stored request is known to fit, so it is
-// kept, unless its payload differs and the policy rejects mismatches.
+// withoutRequests removes the new requests from a batch of claims that is too large for the
+// store, and reports whether it changed any. A previously stored request is known to fit, so
+// it is kept, unless its payload differs and the policy rejects mismatches.
 func (g *Gate) withoutRequests(req *Request, batch []Change, of []*claim) (changed bool) {
 	for i := range batch {
 		n, previous := &batch[i].Next, of[i].rec.Request

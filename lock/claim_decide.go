@@ -53,12 +53,12 @@ type Policy struct {
 	// KeepDone returns the part of the request to keep after the event is done. If it is
 	// nil, nothing is kept.
 	KeepDone func(request []byte) []byte
-	// Schedule is set only for inbox workers. Only a policy with a Schedule can run
-	// acknowledged events.
+	// Schedule is set only for inbox workers. Only a policy with a Schedule can run events
+	// that are stored in the inbox.
 	Schedule *Schedule
-	// Owned is set if attempts are held by Owners. An owner may report its outcome to any
-	// replica, so a timeout or a broken connection gets the same grace period as an expired
-	// lease.
+	// Owned is set if external clients, such as queue workers, run the attempts. A client
+	// may report its outcome to any replica. After a timeout or a broken connection, it
+	// therefore gets the same extra time to report as after an expired lease.
 	Owned bool
 }
 
@@ -97,7 +97,8 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 	case StateNone, StateReleased, StateTombstone:
 		return meansBegin, 0
 	case StateAccepted, StateDead:
-		// A dead event is never due itself, but it runs with a batch that is.
+		// A dead letter is not retried by itself, but it runs again if another event in the
+		// same request is retried.
 		if r.RunsUntil > 0 {
 			return meansSettling, r.RunsUntil
 		}
@@ -135,7 +136,8 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 func expiredRecord(r *Record, grace time.Duration) Record {
 	next := *r
 	next.Version = NewVersion()
-	// Nothing was sent, and this write prevents the holder from sending later.
+	// The attempt was still waiting to start, so nothing reached the app. Releasing the
+	// claim also prevents the lease holder from sending the request later.
 	if r.Reason == ReasonWaiting {
 		next.State, next.Reason = StateReleased, ReasonUnsent
 		next.Lease, next.RunsUntil, next.Retain = 0, 0, waitingRetention
@@ -157,8 +159,9 @@ func holderSilent(r *Record) bool {
 	return r.State == StateUnknown && (r.Reason == ReasonExpired || strings.HasPrefix(r.Reason, ReasonOperator))
 }
 
-// ownerSilent reports whether r is unknown because one replica lost contact with its Owner.
-// The owner may have reported the outcome to another replica.
+// ownerSilent reports whether r is unknown because one replica lost contact with the
+// external client that ran the attempt. The client may have reported the outcome to another
+// replica.
 func (p *Policy) ownerSilent(r *Record) bool {
 	return p.Owned && r.State == StateUnknown && (r.Reason == ReasonTimeout || r.Reason == ReasonBroken)
 }

@@ -16,47 +16,46 @@ const (
 	wakePause                         = time.Millisecond
 )
 
-// A flight groups the concurrent deliveries of one set of events in this process, so that
-// they share store calls. One goroutine at a time runs the flight and makes all decisions.
-// Members only join, wait and leave.
+// A flight groups this process's concurrent deliveries of the same event or batch, so that
+// they share store calls. The deliveries are called its members. One goroutine at a time
+// makes the decisions for all of them.
 //
-// Most events have no concurrent duplicate. The first member therefore calls the store
-// itself, and the flight is dormant while its attempt runs. The flight gets a goroutine only
-// when a member has to wait.
+// Most events have no concurrent duplicate, so the first delivery calls the store itself.
+// The flight gets its own goroutine only when a delivery has to wait.
 type flight struct {
 	g     *Gate
 	id    Digest
 	items []Item // in digest order
 
 	notified chan struct{} // signals that members or woken has changed
-	dormant  *Attempt      // the running attempt while dormant; guarded by Gate.mu
+	dormant  *Attempt      // the running attempt, while the flight has no goroutine; guarded by Gate.mu
 
 	mu      sync.Mutex // guards members, woken and member.leaving
 	members []*member
 	woken   bool // a record may have changed and should be reread
 
-	// The fields below are used only by the goroutine that runs the flight.
+	// The fields below need no lock, because only one goroutine at a time makes decisions.
 
 	acquisition acquisition
-	// interim is the decision for a member that stops waiting now. It is nil until the store
-	// has been checked.
+	// interim is the decision for a delivery that stops waiting now. It is nil until the
+	// store has been checked.
 	interim *Decision
 	poll    time.Duration
 	// consulted is true if the previous step asked a witness.
 	consulted bool
 }
 
-// A member is one delivery in a flight.
+// A member is one of the concurrent deliveries of an event, waiting for its decision.
 type member struct {
 	req     *Request
 	reply   chan Decision // receives exactly one decision
 	joined  time.Time
-	until   time.Time // when the member stops waiting
+	until   time.Time // when the delivery stops waiting
 	leaving bool
 	waited  bool // waited for another attempt; used only by the flight's goroutine
 }
 
-// notify makes the flight check its members again.
+// notify wakes the goroutine that serves the waiting deliveries. It never blocks.
 func (f *flight) notify() {
 	select {
 	case f.notified <- struct{}{}:
@@ -64,12 +63,12 @@ func (f *flight) notify() {
 	}
 }
 
-// run makes decisions until the flight has no members.
+// run decides what happens to each waiting delivery, and returns when none is left.
 func (f *flight) run() {
 	for {
 		lead := f.lead()
 		if lead == nil {
-			f.acquisition.drop(f.g.deadline(), 0) // no member is left to run the attempt
+			f.acquisition.drop(f.g.deadline(), 0) // no delivery is left to run the attempt
 			if f.end() {
 				return
 			}
@@ -83,12 +82,14 @@ func (f *flight) run() {
 	}
 }
 
-// act handles the decision for the lead member by replying to members or by waiting.
+// act carries out decision d, which was made for the delivery lead. It replies to that
+// delivery or to all of them, or waits for the claim to change.
 func (f *flight) act(lead *member, d Decision) {
 	f.interim = &d
 	minWait := witnessMinWait
-	// With a slow store, witness rounds follow each other directly. If each round delayed
-	// the members, they could never leave.
+	// Deliveries normally wait at least minWait for a witness. Skip that wait if a witness
+	// was just asked: with a slow store, back-to-back queries could otherwise delay them
+	// forever.
 	if f.consulted {
 		minWait = 0
 	}
@@ -118,9 +119,8 @@ func (f *flight) act(lead *member, d Decision) {
 }
 
 // lead replies to the deliveries that should stop waiting, and returns the delivery that
-// would make the next attempt.
-//
-// It prefers the first member without Request.Follow, and returns nil if no members remain.
+// would make the next attempt, or nil if none remain. It prefers deliveries without
+// Request.Follow, because those with it may not start an attempt.
 func (f *flight) lead() *member {
 	f.dismiss()
 	f.mu.Lock()
@@ -136,8 +136,8 @@ func (f *flight) lead() *member {
 	return nil
 }
 
-// end removes the flight from the Gate. It returns false if a member has joined in the
-// meantime.
+// end removes this group of deliveries from the Gate once it is empty. It returns false if
+// another delivery has joined in the meantime.
 func (f *flight) end() bool {
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()
@@ -155,7 +155,8 @@ func (f *flight) end() bool {
 func (f *flight) await(a *Attempt) {
 	f.interim = &Decision{Verdict: Busy, Record: f.interim.Record, RetryAfter: a.req.Policy.Lease}
 	defer func() { f.interim = nil }()
-	// Check first, so that a member that joins after the settle does not get Busy.
+	// Check a.settled first, so that a delivery that arrives after the attempt has ended is
+	// not told that the event is busy.
 	for !isClosed(a.settled) {
 		f.dismiss()
 		select {
@@ -168,9 +169,9 @@ func (f *flight) await(a *Attempt) {
 	f.poll = 0
 }
 
-// sleep waits until the claims may have changed, and dismisses departing members in the
-// meantime. It returns after the growing poll interval, after until, or when the Gate wakes
-// the flight, whichever comes first.
+// sleep waits until the claims may have changed: for the growing poll interval, for the
+// duration until, or for a signal from the Gate, whichever comes first. Meanwhile, it
+// replies to the deliveries that stop waiting.
 func (f *flight) sleep(until time.Duration) {
 	f.poll = min(max(f.poll*3/2, firstPoll), maxPoll)
 	pause := f.poll
@@ -205,7 +206,7 @@ func (f *flight) takeWoken() bool {
 	return woken
 }
 
-// markWaited records that the members who joined before the given time have waited for
+// markWaited records that the deliveries that arrived before the given time have waited for
 // another attempt.
 func (f *flight) markWaited(before time.Time) {
 	f.mu.Lock()
@@ -215,9 +216,9 @@ func (f *flight) markWaited(before time.Time) {
 	}
 }
 
-// dismiss replies to the members that should stop waiting: those that are leaving, have a
-// mismatched payload, or will time out before the claim can change. It returns the number of
-// remaining members.
+// dismiss replies to the deliveries that should stop waiting: those that have given up, have
+// a different payload from the claim's, or will time out before the claim can change. It
+// returns how many are still waiting.
 func (f *flight) dismiss() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -240,7 +241,7 @@ func (f *flight) dismiss() int {
 	return len(stay)
 }
 
-// reply sends d to m and removes m from the flight.
+// reply sends decision d to delivery m and removes m from the waiting deliveries.
 func (f *flight) reply(m *member, d Decision) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -253,7 +254,8 @@ func (f *flight) reply(m *member, d Decision) {
 	m.reply <- f.acquisition.decisionFor(m, d)
 }
 
-// replyAll sends d to all members and removes them. Replays are paced; see wakeAtOnce.
+// replyAll sends d to all waiting deliveries and removes them. It pauses between groups of
+// replays, so that a burst of responses does not delay other events.
 func (f *flight) replyAll(d Decision) {
 	f.mu.Lock()
 	all := f.members
@@ -269,13 +271,14 @@ func (f *flight) replyAll(d Decision) {
 			continue
 		}
 		if d.Verdict == Replay && len(f.items) > 1 {
-			d = f.acquisition.replay(m.req) // members may list the events in different orders
+			d = f.acquisition.replay(m.req) // deliveries may list the events in different orders
 		}
 		m.reply <- f.acquisition.decisionFor(m, d)
 	}
 }
 
-// decisionFor returns d with Waited and Differs set for m.
+// decisionFor adds to d whether delivery m had to wait, and whether its payload differs from
+// the stored one.
 func (q *acquisition) decisionFor(m *member, d Decision) Decision {
 	d.Waited = m.waited
 	d.Differs = m.req.differs(&d.Record)

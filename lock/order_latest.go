@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A run is one request to the app on behalf of all notifications of a series that are
-// waiting in this process.
+// A run is one request to the app on behalf of several waiting notifications, which are
+// deliveries that only report that the same object has changed.
 type run struct {
 	last  atomic.Pointer[position] // the latest notification, whose request is sent
 	ended chan struct{}
@@ -23,9 +23,9 @@ type run struct {
 // and send nothing if start fails. The Outcome must always have a Response.
 type SendFunc func(start func() error) Outcome
 
-// RunLatest merges concurrent notifications of a series. Notifications that arrive while one
-// is running wait. Only the latest of them is then sent, and all receive its response,
-// whether or not it is a success.
+// RunLatest merges concurrent notifications that an object has changed. Notifications with
+// the same n.Series that arrive while one is running wait. Only the latest of them is then
+// sent, and all receive its response, whether or not it is a success.
 //
 // perform is called, on the caller's goroutine, only if n is the one to send. It has not
 // been called if RunLatest returns an error, which is ErrObjectLocked, ErrClosing or a store
@@ -63,24 +63,25 @@ func (g *Gate) RunLatest(n *Notification, perform SendFunc) (*Response, error) {
 		case r.locks != nil:
 			<-r.ended
 		case errors.Is(r.err, ErrObjectLocked) && !first:
-			continue // only the first member's wait has timed out
+			continue // only the first caller's wait for the lock has timed out, so try again
 		}
 		return r.response, r.err
 	}
 }
 
-// retention returns how long to keep the series, which is longer than a notification can
-// wait.
+// retention returns how long to keep the record that orders the object's notifications. The
+// record must outlast any notification that is still waiting.
 func (n *Notification) retention() time.Duration { return time.Hour + n.Policy.AppLimit }
 
-// prepareRun acquires the run's object locks while other notifications join it. It releases
-// them again if another run has already covered these notifications.
+// prepareRun acquires the object locks for r, while more notifications may join r. If the
+// latest of them or a later one has already been sent, it reuses that response and releases
+// the locks.
 func (g *Gate) prepareRun(n *Notification, r *run, since time.Time) {
 	locks := g.newLockSet(n.Series.Namespace, n.ObjectLocks, holderDelivery+": "+n.Scope, n.Policy)
 	s, err := g.lockAndRead(locks, n.Series, since)
 	if last := r.last.Load(); err == nil && s.Arrived > last.number && s.responseFor(last) == nil {
-		// A later notification is waiting in another process, and its run would cover ours.
-		// Give it one chance to acquire the locks.
+		// A later notification is waiting in another process, and sending that one would
+		// make ours unnecessary. Give that process one chance to acquire the locks.
 		locks.giveBack(locks.locks)
 		time.Sleep(4 * lockPoll)
 		s, err = g.lockAndRead(locks, n.Series, time.Now())
@@ -97,7 +98,7 @@ func (g *Gate) prepareRun(n *Notification, r *run, since time.Time) {
 	locks.giveBack(locks.locks)
 }
 
-// lockAndRead acquires the locks and then reads the series.
+// lockAndRead acquires the object locks and then reads the object's ordering record.
 func (g *Gate) lockAndRead(locks *lockSet, k Key, since time.Time) (*series, error) {
 	if err := locks.await(since, func() error { return nil }); err != nil {
 		return nil, err
@@ -105,7 +106,8 @@ func (g *Gate) lockAndRead(locks *lockSet, k Key, since time.Time) (*series, err
 	return g.readSeries(g.deadline(), k)
 }
 
-// responseFor returns the response of a run that covered the notification at p, or nil.
+// responseFor returns the app's response to the notification at p or to a later one. It
+// returns nil if no such response is stored.
 func (s *series) responseFor(p *position) *Response {
 	if s.record.Token != p.series || s.LastRun < p.number {
 		return nil

@@ -20,8 +20,9 @@ func (s Stamp) compare(other Stamp) int {
 	return cmp.Or(cmp.Compare(s.Whole, other.Whole), cmp.Compare(s.Nanos, other.Nanos))
 }
 
-// Older reports whether an event with a later stamp has already taken effect in series k. If
-// not, it adds the attempt's single event to the series.
+// Older reports whether a newer event for the same object has already taken effect,
+// according to the ordering record under k. If not, it adds the attempt's single event to
+// that record.
 //
 // Call it between Await and Start. It returns the same errors as Await, including
 // ErrObjectLocked if a newer event is still running after wait.
@@ -46,9 +47,9 @@ func (a *Attempt) Older(k Key, stamp Stamp, wait time.Duration) (older bool, err
 	}
 }
 
-// compare reports whether event is older than one that has taken effect, and adds it to the
-// candidates if not. It reads the candidates' claims only if one of them is newer or the
-// list needs pruning.
+// compare reports whether event is older than one that has taken effect. If not, it adds
+// event to s.Candidates, the object's recent events. It reads those events' claims only if
+// one of them is newer or the list needs pruning.
 func (g *Gate) compare(ctx context.Context, s *series, event Key, stamp Stamp) (older bool, err error) {
 	s.Candidates = slices.DeleteFunc(s.Candidates, func(c candidate) bool { return c.Digest == event.Digest })
 	newer := func(c candidate) bool { return c.Stamp.compare(stamp) > 0 }

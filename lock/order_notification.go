@@ -6,32 +6,32 @@ import (
 )
 
 // A Notification is a delivery that has no event ID and only reports that an object has
-// changed. It is covered by any run that starts after its arrival and sends this
-// notification or a later one of the same series.
+// changed. It need not reach the app if a later notification with the same Series does.
 type Notification struct {
 	Series      Key          // see SeriesKey
 	Scope       string       // the route's scope
-	ObjectLocks []ObjectLock // not empty, and the same for the whole series
+	ObjectLocks []ObjectLock // not empty, and equal for all notifications with this Series
 	Policy      *Policy
-	// Delay is how long RunLatest waits before the notification may run. The notification
-	// keeps its position in the series.
+	// Delay is how long RunLatest waits before the notification may run. Notifications are
+	// still ordered by their arrival.
 	Delay time.Duration
 }
 
-// A position is a notification's place in its series.
+// A position is a notification's place in the arrival order for its object.
 type position struct {
 	series Token
 	number int64
 }
 
-// arrivals are notifications of one series that are numbered by one write.
+// arrivals are notifications about one object that get their sequence numbers in a single
+// store write.
 type arrivals struct {
 	events []Digest // zero for a notification that is not stored in the inbox
 	before position
 	err    error
 }
 
-// arrive assigns the next position in series k to a notification.
+// arrive gives a notification the next sequence number from the ordering record under k.
 func (g *Gate) arrive(k Key, retain time.Duration, event Digest) (position, error) {
 	var nth int
 	group, first := g.arrivals.join(k, func(a *arrivals) {
@@ -47,8 +47,8 @@ func (g *Gate) arrive(k Key, retain time.Duration, event Digest) (position, erro
 	return position{a.before.series, a.before.number + int64(nth)}, a.err
 }
 
-// number assigns positions, in one write, to the notifications that arrived during the
-// previous write.
+// number gives sequence numbers, in one store write, to all notifications that arrived
+// during the previous write.
 func (g *Gate) number(k Key, retain time.Duration, a *arrivals) error {
 	ctx := g.deadline()
 	unlock, err := g.queues.lock(ctx, k.Digest.String())
@@ -77,7 +77,7 @@ type groups[T any] struct {
 
 type group[T any] struct {
 	value T
-	ready chan struct{} // closed by the first member when value has its result
+	ready chan struct{} // closed by the first caller when value has its result
 }
 
 // join adds the caller to the open group for k, creating it if needed, and calls add with
@@ -97,7 +97,7 @@ func (gs *groups[T]) join(k Key, add func(*T)) (g *group[T], first bool) {
 	return g, first
 }
 
-// seal closes the group for k to new members.
+// seal stops callers from joining the current group for k. Later callers start a new group.
 func (gs *groups[T]) seal(k Key) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()

@@ -13,10 +13,11 @@ import (
 // kind.
 func SeriesKey(namespace, kind, name string) Key { return KeyOf(namespace, objectScope+kind, name) }
 
-// A series is the decoded record under a SeriesKey. Any process may update it by
-// compare-and-set. It is separate from the object's lock, which only the holder may write.
+// A series is an object's ordering record: it tracks which deliveries about the object are
+// the newest. Any process may update it by compare-and-set. It is separate from the object's
+// lock, which only the holder may write.
 type series struct {
-	record Record // its token is constant and identifies this instance of the series
+	record Record // its token changes only if the record is deleted and created again
 
 	// NewestDone is the stamp of the newest event that is known to be done.
 	NewestDone *Stamp `json:"took,omitempty"`
@@ -55,9 +56,9 @@ func (s *series) index(event Digest) int {
 	return slices.IndexFunc(s.Candidates, func(c candidate) bool { return c.Digest == event })
 }
 
-// seriesOf decodes r, or returns a new series if r is absent. The fields are stored in
-// Group, which is not encrypted, so that a lost encryption key cannot block an object
-// forever.
+// seriesOf decodes an object's ordering record from r, or returns a new one if r is absent.
+// The fields are stored in r.Group, which is not encrypted, so that a lost encryption key
+// cannot block an object forever.
 func seriesOf(k Key, r *Record) (*series, error) {
 	if !r.Exists() {
 		return &series{record: Record{Key: k, Role: RoleObject, Token: NewToken()}}, nil
@@ -80,9 +81,9 @@ func (g *Gate) readSeries(ctx context.Context, k Key) (*series, error) {
 	return seriesOf(k, &records[0])
 }
 
-// updateSeries reads the series, calls change, and saves the result if change returns true.
-// It repeats this after a conflict. After a lost reply, change may see its own earlier
-// update.
+// updateSeries reads an object's ordering record, calls change, and saves the result if
+// change returns true. It repeats this after a conflict. If a reply from the store was lost,
+// change may see its own earlier update.
 func (g *Gate) updateSeries(ctx context.Context, k Key, retain time.Duration, drains bool, change func(*series) (bool, error)) error {
 	s, err := g.readSeries(ctx, k)
 	for err == nil {
@@ -102,8 +103,8 @@ func (g *Gate) updateSeries(ctx context.Context, k Key, retain time.Duration, dr
 	return err
 }
 
-// seriesContext returns the context for updating a series. Inbox workers get a longer
-// deadline because no sender is waiting.
+// seriesContext returns the context for updating an object's ordering record. Inbox workers
+// get a longer deadline because no sender is waiting.
 func (a *Attempt) seriesContext() (context.Context, context.CancelFunc) {
 	if a.req.Due != nil {
 		return a.g.backgroundContext(a.g.shutdown)

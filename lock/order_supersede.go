@@ -9,20 +9,21 @@ import (
 )
 
 // maxSuperseded limits how long notifications are skipped in favour of later ones. Without
-// it, a series with constant traffic would never run.
+// it, the app would never hear about an object that changes constantly.
 const maxSuperseded = 30 * time.Second
 
-// Announce adds a notification to its series before it is passed to Accept under the unique
-// key event. Any error comes from the store.
+// Announce records a notification's place in the arrival order for its object. Call it
+// before Accept stores the notification in the inbox under the unique key event. Any error
+// comes from the store.
 func (g *Gate) Announce(n *Notification, event Key) error {
 	_, err := g.arrive(n.Series, n.Policy.Retention, event.Digest)
 	return err
 }
 
 // Superseded reports whether the attempt's inbox notification can be skipped because a later
-// one in series k is done, may have taken effect or is scheduled. Notifications that were
-// announced but never stored do not count. Call it between Await and Start. Any error comes
-// from the store.
+// one about the same object is done, may have taken effect or is scheduled. k is the key of
+// the object's ordering record. Notifications that were passed to Announce but never stored
+// do not count. Call it between Await and Start. Any error comes from the store.
 func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	ctx, cancel := a.seriesContext()
 	defer cancel()
@@ -48,14 +49,14 @@ func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 }
 
 // after returns the claims of the notifications that arrived after event, and the event's
-// number in the series, or an upper bound for it.
+// sequence number, or an upper bound for it.
 func (g *Gate) after(ctx context.Context, s *series, event Key) (number int64, later []Record, err error) {
 	if i := s.index(event.Digest); i >= 0 {
 		later, err = g.claimsOf(ctx, event, s.Candidates[i+1:])
 		return s.Candidates[i].Stamp.Whole, later, err
 	}
-	// The event was pruned from the list, or was announced in another series before a
-	// configuration change. Compare arrival times instead.
+	// The event has no sequence number here: it was pruned from the list, or was numbered
+	// under another key before a configuration change. Compare arrival times instead.
 	claims, err := g.claimsOf(ctx, event, append([]candidate{{Digest: event.Digest}}, s.Candidates...))
 	for i := 1; i < len(claims); i++ {
 		if claims[i].Exists() && claims[i].FirstSeen <= claims[0].FirstSeen {

@@ -98,15 +98,17 @@ func (g *Gate) expireBlockers(ctx context.Context, stuck []*pendingWrite) error 
 	return nil
 }
 
-// countGrace reports EventGrace if the grace period extended next.RunsUntil.
+// countGrace reports EventGrace if the next attempt is delayed to give the holder of an
+// expired lease time to save its outcome.
 func (g *Gate) countGrace(next *Record) {
 	if next.RunsUntil == g.grace {
 		g.observe(Event{Kind: EventGrace, Scope: next.Scope})
 	}
 }
 
-// resolveUndos reads the current record for each undo in writes and computes its change. It
-// drops undos that are no longer needed. If the read fails, it appends all undos to left.
+// resolveUndos prepares the writes that undo a claim that the store never confirmed. It
+// reads each current record, computes the change, and drops writes that are no longer
+// needed. If the read fails, it appends all such writes to left.
 func (g *Gate) resolveUndos(ctx context.Context, writes, left []*pendingWrite) (rest, stillLeft []*pendingWrite, err error) {
 	if !slices.ContainsFunc(writes, func(d *pendingWrite) bool { return d.undo != nil }) {
 		return writes, left, nil

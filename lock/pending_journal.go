@@ -148,7 +148,7 @@ func readSaved(text []byte) (*pendingWrite, error) {
 // saved, so the first renewal is due immediately.
 func (d *pendingWrite) restoreLease(s *journalEntry) error {
 	if s.Held == nil {
-		return nil // an undo, or a claim that was given back
+		return nil // the write undoes or gives back a claim, so there is no lease to renew
 	}
 	if d.undo != nil || s.Lease <= 0 || s.Held.Key != d.key {
 		return errNoWrite
@@ -160,9 +160,10 @@ func (d *pendingWrite) restoreLease(s *journalEntry) error {
 	return nil
 }
 
-// A Journal preserves a Gate's pending writes for the next process. It may return a write
-// that was already applied, which is harmless because writes compare versions. It takes
-// ownership of the texts passed to it and must be safe for concurrent use.
+// A Journal keeps the writes that have not reached the store, so that the next process can
+// retry them. It may return a write that was already applied, which is harmless because
+// writes compare versions. It takes ownership of the texts passed to it and must be safe for
+// concurrent use.
 type Journal interface {
 	// Number reserves a number for a new write. Remove may be called with the number even
 	// before Write.
@@ -176,13 +177,14 @@ type Journal interface {
 	// Take returns the writes that were recovered when the journal was opened. Later calls
 	// return nothing.
 	Take() []SavedWrite
-	// Adopt returns the writes of processes that have exited since then. It may return
-	// writes together with an error.
+	// Adopt returns the writes of processes that have exited since the journal was opened.
+	// It may return writes together with an error.
 	Adopt() ([]SavedWrite, error)
 }
 
-// A SavedWrite is a pending write in a Journal. Text is a JSON object on one line. It can
-// contain the app's response and the request; see Options.Seal.
+// A SavedWrite is a journal entry for a write that has not reached the store. Text is a JSON
+// object on one line. It can contain the app's response and the request, which Options.Seal
+// can encrypt.
 type SavedWrite struct {
 	Number uint64
 	Text   []byte

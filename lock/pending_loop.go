@@ -14,7 +14,7 @@ const (
 	maxFlushBatch = 256
 )
 
-// flush retries the pending writes, with backoff, until none remain.
+// flush retries the writes that have not reached the store, with backoff, until none remain.
 func (o *pendingWrites) flush() {
 	pause := firstFlushPause
 	for {
@@ -43,9 +43,9 @@ func (o *pendingWrites) flush() {
 	}
 }
 
-// round tries to save all pending writes and returns how many it completed. It stops at the
-// first failed round trip. The next round then uses smaller batches and starts with other
-// writes, so that one rejected write cannot block the rest.
+// round sends each unsaved write to the store and returns how many it completed. It stops at
+// the first failed round trip. The next round then uses smaller batches and starts with
+// other writes, so that one rejected write cannot block the rest.
 func (o *pendingWrites) round() (flushed int) {
 	tried, renews := make(map[*pendingWrite]bool), true
 	for batch := o.untried(tried); len(batch) > 0; batch = o.untried(tried) {
@@ -65,9 +65,10 @@ func (o *pendingWrites) round() (flushed int) {
 		}
 		o.batchSize = min(o.batchSize*2, maxFlushBatch)
 		if o.batchSize < maxFlushBatch && renews {
-			// Batches are small after an outage, so the remaining claims could miss their
-			// grace period unless we renew them. Stop renewing after a failure: a renewal
-			// includes the request, and an oversized one would delay every batch.
+			// Batches are small after an outage, so saving all outcomes takes a while. Renew
+			// the remaining leases, so that no other replica takes those claims over. Stop
+			// renewing after a failure: a renewal includes the request, and an oversized one
+			// would delay every batch.
 			renews = o.renew()
 		}
 		select {
@@ -98,7 +99,7 @@ func (o *pendingWrites) untried(tried map[*pendingWrite]bool) (batch []*pendingW
 }
 
 // doneFirst moves writes that mark an event done to the front when the store recovers. If
-// such a write misses its grace period, the event may run twice. Writes that keep failing
+// such a write is late, another replica may run the event again. Writes that keep failing
 // while others succeed are not moved, so that they cannot block the rest.
 func (o *pendingWrites) doneFirst() {
 	o.mu.Lock()
@@ -122,7 +123,7 @@ func isRejection(err error) bool {
 	return !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnusable) && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled)
 }
 
-// batches splits the pending writes into batches of limited size with distinct keys.
+// batches splits the unsaved writes into batches of limited size with distinct keys.
 func (o *pendingWrites) batches(limit int) (batches [][]*pendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -139,14 +140,15 @@ func (o *pendingWrites) batches(limit int) (batches [][]*pendingWrite) {
 	return append(batches, batch)
 }
 
-// renew renews the claims whose outcome is pending, and reports whether it succeeded.
+// renew renews the leases of claims whose outcome is not saved yet, and reports whether it
+// succeeded.
 func (o *pendingWrites) renew() bool {
 	for _, batch := range o.batches(maxFlushBatch) {
 		ctx, cancel := o.g.backgroundContext(o.ctx)
 		err := o.g.renewPending(ctx, batch)
 		cancel()
 		if err != nil {
-			return false // the observer already has the error
+			return false // the store call has already reported the error
 		}
 	}
 	return true

@@ -7,8 +7,9 @@ import (
 	"sync"
 )
 
-// maxPending is the number of pending writes at which senders' deliveries stop starting
-// attempts. During a store outage, every failed begin adds one undo.
+// maxPending is the number of unsaved writes at which deliveries stop starting attempts. The
+// number grows during a store outage, because each unconfirmed claim needs a write to undo
+// it.
 const maxPending = 1 << 16
 
 var (
@@ -20,12 +21,12 @@ var (
 // only while there are any.
 type pendingWrites struct {
 	g       *Gate
-	journal Journal // if nil, pending writes are lost when the process exits
+	journal Journal // if nil, unsaved writes are lost when the process exits
 	seal    func(*Record) error
 
 	mu       sync.Mutex // guards the fields below
 	writes   []*pendingWrite
-	keys     map[Key]int // number of pending writes per key
+	keys     map[Key]int // number of unsaved writes per key
 	doneKeys map[Key]int // number of those that mark the event done
 	flushing bool
 	closed   bool
@@ -52,32 +53,33 @@ func (o *pendingWrites) len() int {
 	return len(o.writes)
 }
 
-// full reports whether the limit on pending writes has been reached.
+// full reports whether too many writes are waiting to be saved to the store.
 func (o *pendingWrites) full() bool { return o.len() >= o.limit }
 
-// rejects reports whether too many writes are pending for req to start. Inbox workers get
-// twice the limit: if the store is full, pending undos need space that only workers can
-// free.
+// rejects reports whether req must not start because too many writes are unsaved. Inbox
+// workers get twice the limit: if the store is full, the unsaved writes need space that only
+// delivering inbox events can free.
 func (o *pendingWrites) rejects(req *Request) bool {
 	return o.full() && (req.Due == nil || o.len() >= 2*o.limit)
 }
 
-// holds reports whether a write on the key is pending.
+// holds reports whether a write to the claim k is waiting to be saved.
 func (o *pendingWrites) holds(k Key) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.keys[k] > 0
 }
 
-// marksDone reports whether a pending write marks the event k as done.
+// marksDone reports whether a write that is waiting to be saved marks the event k as done.
 func (o *pendingWrites) marksDone(k Key) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.doneKeys[k] > 0
 }
 
-// marksAttemptDone is like marksDone, but only for the ticket's attempt. Another attempt's
-// success may still be ignored after an operator's decision.
+// marksAttemptDone reports whether the success of the attempt that t identifies is waiting
+// to be saved. Another attempt's success does not count, because an operator may have
+// overruled that attempt.
 func (o *pendingWrites) marksAttemptDone(t *Ticket) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -10,14 +10,15 @@ import (
 type UnsavedWrite struct {
 	Key  Key
 	Text string // the event key
-	// State is the state that the write would set, or StateNone if it undoes a begin.
+	// State is the state that the write would set, or StateNone if the write undoes a claim
+	// that the store never confirmed.
 	State State
 	// Journaled is true if the write is in the journal, where the next process finds it.
 	Journaled bool
 }
 
-// Unsaved returns the pending writes, starting with those that mark an event done. The
-// result does not change after Close.
+// Unsaved returns the writes that have not reached the store, starting with those that mark
+// an event done. The result does not change after Close.
 func (g *Gate) Unsaved() []UnsavedWrite { return g.pending.left() }
 
 // urgency returns a sort key that is lowest for the writes whose loss matters most.
@@ -42,8 +43,8 @@ func (o *pendingWrites) left() []UnsavedWrite {
 	return left
 }
 
-// close waits for the pending writes until ctx ends. It returns an error if any remaining
-// write is not in the journal.
+// close waits until all writes have reached the store or ctx ends. It returns an error if
+// any remaining write is not in the journal.
 func (o *pendingWrites) close(ctx context.Context) error {
 	o.mu.Lock()
 	o.closed = true

@@ -6,17 +6,18 @@ import (
 )
 
 // A pendingWrite is a write to one claim that is retried until it is saved. It either ends
-// an attempt or undoes a begin that got no reply. It is safe to resend at any time.
+// an attempt or undoes a claim that the store never confirmed. It is safe to resend at any
+// time.
 type pendingWrite struct {
 	key    Key
 	token  Token
 	change Change
-	// undo is the begin to be undone, if any. It is never resent; undoChange computes change
-	// from it and from the current record.
+	// undo, if set, is a write that tried to claim the event but got no reply from the
+	// store. It is never resent. undoChange uses it to compute the change that reverts it.
 	undo      *Change
-	retention time.Duration // for the record that an undo leaves
-	// previous is the record that the begin replaced, or nil. If sameRequest is set, its
-	// request is omitted because the begin wrote the same one.
+	retention time.Duration // how long to keep the record after the claim is undone
+	// previous is the record to restore when the claim is undone, or nil. If sameRequest is
+	// set, its request is omitted because the claim has the same one.
 	previous    *Record
 	sameRequest bool
 
@@ -29,11 +30,12 @@ type pendingWrite struct {
 	// appUntil is the latest time at which the app may be working, or zero if it has
 	// finished.
 	appUntil time.Time
-	// grace is added to RunsUntil when an unknown outcome is written.
+	// grace is how much longer an unknown outcome delays the next attempt, so that the real
+	// outcome can still be reported.
 	grace time.Duration
 
-	// text and target are copies for other goroutines, which must not read change while it
-	// is being flushed.
+	// text and target are copies of the event key and the new state. Other goroutines read
+	// them instead of change, which is modified during retries.
 	text   string
 	target State
 
@@ -47,8 +49,8 @@ type pendingWrite struct {
 	reported bool   // EventFenced has been reported
 }
 
-// undoOf returns the write that undoes begin. previous is the record that begin was meant to
-// replace, and may be absent.
+// undoOf returns the write that reverts begin, a write that tried to claim an event.
+// previous is the record that begin was meant to replace, and may be absent.
 func undoOf(begin *Change, previous *Record, p *Policy) *pendingWrite {
 	kept := *begin
 	d := &pendingWrite{key: begin.Next.Key, token: begin.Next.Token, undo: &kept, retention: p.Retention}
@@ -59,7 +61,7 @@ func undoOf(begin *Change, previous *Record, p *Policy) *pendingWrite {
 		}
 		d.previous = &before
 	}
-	kept.Next.Request = nil // if the begin was applied, the store has the request
+	kept.Next.Request = nil // if the claim was written, the store has the request
 	return d
 }
 
@@ -94,7 +96,7 @@ type flushStep uint8
 
 const (
 	stepWritten flushStep = iota // saved, or no longer needed
-	stepLate                     // saved as done after the attempt was fenced
+	stepLate                     // saved as done after the attempt had lost its claim
 	stepAgain                    // must be sent again with an updated change
 	stepWaits                    // a 2xx blocked by a running attempt or a newer release's record
 )
@@ -148,8 +150,9 @@ func (d *pendingWrite) next(st *Record) flushStep {
 	return stepWritten
 }
 
-// undoChange returns the change that reverts an abandoned begin, or that prevents it from
-// being applied if it is still on its way. It returns false if no change is needed.
+// undoChange returns the change that reverts a claim that the store never confirmed. If the
+// claim has not been written yet, the change makes that write fail when it arrives.
+// undoChange returns false if no change is needed.
 func (d *pendingWrite) undoChange(st *Record) (Change, bool) {
 	begin := d.undo
 	switch {
@@ -171,9 +174,9 @@ func (d *pendingWrite) undoChange(st *Record) (Change, bool) {
 	return Change{}, false
 }
 
-// undoneRecord returns the record that replaces begun when nothing was sent to the app. It
-// restores previous. If there was no previous record, it returns a released claim, because a
-// record must exist to make a delayed begin fail.
+// undoneRecord returns the record that replaces the running claim begun when nothing was
+// sent to the app. It restores previous. If there was no previous record, it returns a
+// released claim, whose existence stops a delayed write from creating the claim again.
 func undoneRecord(begun, previous *Record, reason string, retention time.Duration) (next Record) {
 	if previous == nil {
 		next = *begun

@@ -60,7 +60,8 @@ func endpoint[T any](s *Server, serve func(*call, *T) claims.Reply) operation {
 		body := http.MaxBytesReader(w, c.request.Body, claims.MaxBody)
 		if size > smallBody {
 			if !s.bodies.TryAcquire(size) {
-				// An unread body would close the connection and make its claims unknown.
+				// Discard the body. Otherwise net/http could close the connection, and the
+				// client's running claims would become unknown.
 				_, _ = io.Copy(io.Discard, body)
 				respond(w, http.StatusServiceUnavailable, overload())
 				return

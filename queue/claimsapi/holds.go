@@ -10,14 +10,14 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A hold is an attempt that this process renews while a connection is open. Its fields are
-// guarded by holds.lock for its ID.
+// A hold is an attempt whose lease this server renews while the client stays connected. It
+// is unrelated to the "held" status. Call holds.lock with its ID before using its fields.
 type hold struct {
 	attempt *lock.Attempt
 	ticket  lock.Ticket
 	out     outcome.Outcome
 	started time.Time   // zero if the attempt began in another process
-	timer   *time.Timer // schedules the next review
+	timer   *time.Timer // schedules the next check of whether the attempt has ended
 	peer    *peer       // guarded by holds.mu too
 }
 
@@ -95,23 +95,23 @@ func (hs *holds) of(p *peer) (found []*hold) {
 	return found
 }
 
-// keep arranges the renewal of an attempt. It registers a hold for ByConnection, and
-// otherwise leaves renewal to the client.
+// keep decides who renews an attempt's lease. With ByConnection, this server renews it while
+// the client stays connected. Otherwise the client must renew it.
 func (s *Server) keep(h *hold, by claims.Renewal, c *call) {
 	if by != claims.ByConnection {
 		h.attempt.Suspend()
 		return
 	}
-	c.slots.Add(-1) // transfer the in-flight slot from the call to the hold
+	c.slots.Add(-1) // the attempt keeps the max_in_flight slot after this call ends
 	s.holds.put(h, c.peer)
 	h.timer = time.AfterFunc(min(h.attempt.AppLeft(), reviewEvery), func() { s.review(h) })
 }
 
 const reviewEvery = 5 * time.Second
 
-// review ends a hold that has reached its app limit. It also drops a hold that another
-// replica or an operator has ended, because this process would otherwise keep reporting the
-// key as busy.
+// review marks an attempt as unknown if it has reached its app limit. It also stops renewing
+// an attempt that another replica or an operator has ended, because this process would
+// otherwise keep reporting the key as busy.
 func (s *Server) review(h *hold) {
 	id := idOf(&h.ticket)
 	defer s.holds.lock(context.Background(), id)()
@@ -127,8 +127,8 @@ func (s *Server) review(h *hold) {
 	}
 }
 
-// remove unregisters h and reports whether it was registered. If so, the caller must settle
-// or suspend its attempt.
+// remove deletes h from the attempts that this server renews, and reports whether it was one
+// of them. If so, the caller must settle or suspend the attempt.
 func (s *Server) remove(h *hold) bool {
 	if h == nil || !s.holds.delete(h) {
 		return false
@@ -138,7 +138,7 @@ func (s *Server) remove(h *hold) bool {
 	return true
 }
 
-// suspend stops renewing h without writing to the store. h may be nil.
+// suspend stops renewing the attempt's lease, without writing to the store. h may be nil.
 func (s *Server) suspend(h *hold) {
 	if s.remove(h) {
 		h.attempt.Suspend()

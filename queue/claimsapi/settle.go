@@ -10,8 +10,9 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// withHandle verifies a handle, locks its attempt and calls serve with the attempt's hold.
-// If this process has no such hold, serve gets a temporary one whose attempt is nil.
+// withHandle verifies a handle, the signed string by which a client identifies its attempt.
+// It locks the attempt and calls serve with this server's state for it. If this server is
+// not renewing the attempt, that state's attempt field is nil.
 func (s *Server) withHandle(c *call, handle string, serve func(*hold, *lock.Policy) claims.Reply) claims.Reply {
 	ticket, err := s.handles.open(handle)
 	switch {
@@ -32,8 +33,8 @@ func (s *Server) withHandle(c *call, handle string, serve func(*hold, *lock.Poli
 	defer unlock()
 	h := s.holds.get(id)
 	if h != nil && h.ticket.Attempt == ticket.Attempt && h.ticket.Token != ticket.Token {
-		// The begin call was repeated with a new token. Let the store decide which token is
-		// current.
+		// The client asked for the claim twice, so the attempt has two tokens. Drop our copy
+		// of the attempt, and let the store decide which token is current.
 		s.suspend(h)
 	}
 	if h == nil || h.ticket.Token != ticket.Token {
