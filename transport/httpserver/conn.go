@@ -20,8 +20,8 @@ const (
 	idle      phase = iota // no request is being served
 	receiving              // the request body is still arriving
 	received               // the whole request has arrived
-	overdue                // one sweep has seen the connection in the received phase
-	watched                // watchClient is reading the socket
+	overdue                // still running at a periodic check; the next check starts watchClient
+	watched                // watchClient is reading the socket to detect a disconnect
 	ending                 // the handler has returned
 	released               // closed while idle, hijacked, or handed over to net/http
 )
@@ -173,7 +173,8 @@ func (c *conn) closeIfIdle() {
 	}
 }
 
-// close frees the connection's resources, and closes the socket unless it has been released.
+// close frees the connection's resources. It also closes the socket, unless the socket is
+// already closed or now belongs to a handler or to net/http.
 func (c *conn) close() {
 	c.cancel()
 	c.out.Reset(nil)

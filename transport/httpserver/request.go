@@ -16,8 +16,8 @@ import (
 const maxLines = 100
 
 // parseHeader parses the request line and headers at the start of b into req, and returns
-// their size. If they are incomplete or the request is not plain, it returns false and req
-// must be discarded. It does not retain b.
+// their size. It returns false if they are incomplete, malformed or need net/http, as a
+// chunked body does. req must then be discarded. parseHeader does not retain b.
 func parseHeader(req *http.Request, b []byte) (size int, plain bool) {
 	end := bytes.Index(b, []byte("\r\n\r\n"))
 	if end < 0 {

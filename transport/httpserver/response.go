@@ -17,8 +17,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// A response is the http.ResponseWriter for a plain request. It ignores most write errors,
-// because bufio.Writer returns them again on the final flush.
+// A response is the http.ResponseWriter for a request that is served without net/http. It
+// ignores most write errors, because bufio.Writer returns them again on the final flush.
 type response struct {
 	conn     *conn
 	header   http.Header

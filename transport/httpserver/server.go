@@ -30,7 +30,8 @@ const (
 type Implementation string
 
 const (
-	// Builtin serves plain HTTP/1.1 requests in this package and passes all others to net/http.
+	// Builtin serves common, well-formed HTTP/1.1 requests in this package. It passes all
+	// others, such as chunked uploads and protocol upgrades, to net/http.
 	Builtin Implementation = "builtin"
 	// Standard passes every connection to net/http as soon as its first bytes arrive.
 	Standard Implementation = "standard"
@@ -58,7 +59,7 @@ type Server struct {
 
 	draining  atomic.Bool
 	closeIdle atomic.Bool // CloseIdle has been called
-	sweeping  atomic.Bool // a sweep is scheduled
+	sweeping  atomic.Bool // a check for long-running requests is scheduled
 	serving   sync.WaitGroup
 
 	mu     sync.Mutex // guards the fields below; lock before any conn.mu
@@ -90,9 +91,9 @@ func New(l net.Listener, o Options) *Server {
 	return s
 }
 
-// Serve accepts connections until Shutdown or Close is called. It then waits for the
-// handlers of plain requests and returns nil. If the listener fails, it returns the error
-// immediately.
+// Serve accepts connections until Shutdown or Close is called. It then waits for running
+// handlers, except on connections that were passed to net/http, and returns nil. If the
+// listener fails, it returns the error immediately.
 func (s *Server) Serve() error {
 	// The only possible error is that the handover listener was closed.
 	s.serving.Go(func() { _ = s.fallback.Serve(s.handover) })

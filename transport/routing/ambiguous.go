@@ -59,9 +59,9 @@ func (t *Table[R]) MayReachOther(r Request, protected func(R) bool) bool {
 	})
 }
 
-// rivalByPath reports whether any interpretation of the path matches a rival entry without
-// clearly belonging to found. The order in which the table finds entries may differ from the
-// app's.
+// rivalByPath reports whether an app might read the path as belonging to a route other than
+// found. Only routes for which rival returns true count. All of them are tried, because the
+// app may match routes in a different order than oncegate.
 func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) bool) bool {
 	one, isPlain := plain(q.path)
 	if _, served := cutDocumentRoot(one); isPlain && (one == found.Path || found.Prefix && !served && !strings.Contains(one, ".")) {
@@ -124,9 +124,9 @@ func (p *Pattern) owns(path string, other *Pattern) bool {
 	return end < 0 || end == len(rest)-1 || !strings.Contains(strings.ToLower(rest[strings.IndexByte(rest, '.'):]), strings.ToLower(name))
 }
 
-// isException reports whether a route is a deliberate exception to a wider entry. This
-// requires that the wider entry accepts the route's query values, and that the request has
-// only one value for each of those fields.
+// isException reports whether a route deliberately takes over some requests from wider, a
+// more general route. That is so if wider accepts the route's query values too, and the
+// request has only one value for each of those fields.
 func (t *Table[R]) isException(q *lookup, route int, wider *entry[R]) bool {
 	accepts := func(c *Condition) bool {
 		return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {

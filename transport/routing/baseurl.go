@@ -59,11 +59,12 @@ const (
 )
 
 // strippedPaths returns the paths that Symfony may route by if raw contains "index.php".
-// Symfony then strips the length of the front controller's path, which is unknown here, so
-// every length is tried. Results are truncated to the length needed for matching.
+// Symfony then removes as many leading bytes as there are in the path of the app's entry
+// script. That length is unknown here, so every length is tried. Results are truncated to
+// the length needed for matching.
 //
 // Ordinary pages have index.php as a whole segment and could match a route by accident, as
-// in /index.php/webhooks/. For those, only the length of publicController is tried.
+// in /index.php/webhooks/. For those, only the length of "/public/index.php" is tried.
 func (t *Table[R]) strippedPaths(raw string) (all []string) {
 	names := strings.Count(unescapeOnce(raw), controller)
 	if names == 0 {
@@ -93,7 +94,8 @@ func (t *Table[R]) strippedPaths(raw string) (all []string) {
 	return all
 }
 
-// findStripped finds the route for any of the results of strippedPaths.
+// findStripped finds the route for any of the paths that may remain after Symfony removes
+// the entry script's path from a URL.
 func (t *Table[R]) findStripped(q *lookup, stripped []string) (e *entry[R]) {
 	if len(stripped) > 1 && len(q.Target) > shortTarget {
 		q.known = map[*Condition]int{}

@@ -33,8 +33,8 @@ func (p *Pattern) EquivalentURLForms() []URLForm {
 	return nil
 }
 
-// generatedForms returns a handler's query URL and pretty URLs, with and without the front
-// controller.
+// generatedForms returns the URLs that select a handler by query (/?wc-api=x) and by path
+// (/wc-api/x), each with and without /index.php.
 func generatedForms(byQuery Pattern, pretty []URLForm) (all []URLForm) {
 	var companions []string
 	for _, c := range byQuery.Match {
@@ -58,9 +58,11 @@ func generatedForms(byQuery Pattern, pretty []URLForm) (all []URLForm) {
 	return all
 }
 
-// prettyForms returns the paths that are equivalent to conditions on the query.
+// prettyForms returns the paths that select the same handler as the query conditions in
+// match, such as /wc-api/x for ?wc-api=x.
 func prettyForms(match []Condition) (forms []URLForm) {
-	// add appends dir followed by each value of c. The path replaces c and the implied fields.
+	// add appends one path, dir plus the value, for each value of c. Such a URL no longer
+	// needs c's query field or the fields named in implied.
 	add := func(dir string, c Condition, implied ...string) {
 		rest := slices.DeleteFunc(slices.Clone(match), func(other Condition) bool {
 			return other.Query == c.Query || slices.Contains(implied, other.Query)

@@ -88,10 +88,10 @@ type guardedBody struct {
 	held  []byte // unchecked data; a suffix of in
 	ready []byte // checked data
 	sent  int    // bytes of ready that Read has returned
-	safe  int    // bytes left in PHP's first block
+	safe  int    // bytes left in PHP's first read, which a disconnect cannot truncate
 	err   error
 	chunk [4 << 10]byte
-	pass  bool // the current URL-encoded field is not watched
+	pass  bool // the current URL-encoded field cannot select a protected route
 }
 
 func (g *guardedBody) Read(p []byte) (int, error) {
@@ -141,7 +141,7 @@ func (g *guardedBody) fill() {
 	g.err = err
 }
 
-// release moves n bytes from held to ready.
+// release marks the next n buffered bytes as checked, so that Read can pass them to the app.
 func (g *guardedBody) release(n int) {
 	g.ready = append(g.ready, g.held[:n]...)
 	g.held = g.held[n:]
@@ -178,8 +178,8 @@ func (g *guardedBody) urlencoded(end bool) error {
 	return nil
 }
 
-// irrelevant reports whether a field certainly has none of the watched names. If whole is
-// false, only the start of the field has arrived.
+// irrelevant reports whether a field's name proves that it cannot select a protected route.
+// If whole is false, only the start of the field has arrived.
 func (g *guardedBody) irrelevant(field string, whole bool) bool {
 	name, _, named := strings.Cut(field, "=")
 	truncatable := len(name) > g.safe

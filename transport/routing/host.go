@@ -33,7 +33,9 @@ func (p *Pattern) distanceTo(host string) distance {
 	return otherHost
 }
 
-// nearest calls search with more and more distant patterns, until it finds an entry.
+// nearest returns the first entry that search finds. It searches the routes for the
+// request's host first, then adds the routes for any host, and finally those for other
+// hosts.
 func (t *Table[R]) nearest(q *lookup, search func() *entry[R]) *entry[R] {
 	if !t.usesHost {
 		return search()

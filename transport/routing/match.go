@@ -35,9 +35,9 @@ type lookup struct {
 	implied     [][2]string // name-value pairs implied by the path or found in the form
 	byPath      bool        // ignore paths inside the query
 	only        *Pattern    // if not nil, ignore all other patterns
-	stripped    bool        // the path came from strippedPaths
-	guessing    bool        // see guess
-	reach       distance    // ignore patterns that are further from the host
+	stripped    bool        // the path is what may remain after Symfony removes a prefix
+	guessing    bool        // probably an ordinary page, so match only routes with EventsByGET
+	reach       distance    // ignore patterns that fit the request's host worse than this
 
 	// These caches avoid repeating work for each path in the query.
 	known     map[*Condition]int // results of inRequest; nil disables the cache
@@ -197,9 +197,9 @@ func (c *Condition) scoreValue(value string) int {
 	return noMatch
 }
 
-// mayBeReducedFrom reports whether an app could turn value into one of the condition's values.
-// It rules out ordinary non-ASCII text, such as a product's name in a URL, if that lacks the
-// necessary letters.
+// mayBeReducedFrom reports whether an app that sanitizes value could end up with one of the
+// condition's values. It returns false only for non-ASCII text, such as a product name, that
+// does not contain the letters and digits of any such value in order.
 func (c *Condition) mayBeReducedFrom(value string) bool {
 	if isASCII(value) || strings.Contains(value, "%") {
 		return true

@@ -33,9 +33,9 @@ func (g *guardedBody) multipart(end bool) error {
 	}
 }
 
-// part checks the part at the start of g.held and returns the number of bytes to release.
-// These are its headers, plus its value if the field is watched. It returns 0 if it needs
-// more data.
+// part checks the multipart part at the start of g.held and returns how many bytes may go to
+// the app. These are its headers, plus its value if a protected route has a condition on the
+// field. It returns 0 if it needs more data.
 func (g *guardedBody) part(end bool) (int, error) {
 	size, whole := headerSize(g.held)
 	head := g.held[:size]
@@ -98,9 +98,10 @@ func (g *guardedBody) watches(name string) bool {
 	return g.anyWatched(func(c Condition) bool { return refersTo(strings.TrimLeft(name, " "), c.Query) })
 }
 
-// mentioned reports whether a watched field name appears as a word in a part's irregular
-// headers. This avoids having to predict how PHP parses them. If the headers can be
-// truncated and the condition accepts any value, the start of a word is enough.
+// mentioned reports whether a part's nonstandard headers contain, as a word, the name of a
+// field that can select a protected route. This avoids having to predict how PHP parses
+// them. If the headers can be truncated and the route accepts any value, the start of a word
+// is enough.
 func (g *guardedBody) mentioned(head string, truncatable bool) bool {
 	head = " " + strings.ReplaceAll(head, `\`, "") + " "
 	return g.anyWatched(func(c Condition) bool {

@@ -7,10 +7,12 @@ import (
 
 // Some URL variants also occur as ordinary pages: /webhook.html, /index.php/docs/webhook and
 // /login?next=/webhook all resemble /webhook. A page view has no body, so it can carry an
-// event only in its query. If it cannot, these variants do not match it.
+// event only in its query. If the query cannot contain an event either, such a URL does not
+// match the webhook's route.
 
-// guess marks the next steps of the lookup as guesses if unlikely is true. It returns the
-// argument for endGuess.
+// guess limits the lookup to routes that receive events by GET if unlikely is true, which
+// means that the request is probably for an ordinary page. Pass the result to endGuess to
+// lift the limit.
 func (q *lookup) guess(unlikely bool) (before bool) {
 	before = q.guessing
 	q.guessing = before || unlikely
@@ -40,8 +42,9 @@ const maxPageQuery = 1 << 10
 // decorations are query fields for cache busting and tracking.
 var decorations = []string{"", "v", "ver", "gclid", "fbclid"}
 
-// mentionsPath reports whether the request is a page view in which a query field merely
-// contains the path p. front is true if the request is for a front controller.
+// mentionsPath reports whether the request is a page view whose query contains the path p
+// only as data, as in /login?next=/webhook. front is true if the request is for the app's
+// entry script, which may route by the query.
 func (q *lookup) mentionsPath(field, p string, front bool) bool {
 	switch {
 	case !q.PageView:

@@ -6,8 +6,8 @@ import "strings"
 // /wc-api/x implies wc-api=x.
 var pathFields = []string{"wc-api", "rest_route", "action", "fc", "module", "controller"}
 
-// addImpliedFields records the values that the interpretations of the path imply for the
-// named fields.
+// addImpliedFields records the values that an app could derive from paths for the named
+// query fields. For example, /wc-api/x implies wc-api=x.
 func (q *lookup) addImpliedFields(names, paths []string) {
 	for _, name := range names {
 		for _, p := range paths {
@@ -19,8 +19,8 @@ func (q *lookup) addImpliedFields(names, paths []string) {
 	}
 }
 
-// If a path implies a field more than maxImplied times, the field is assumed to have any
-// value.
+// maxImplied limits how many values of one query field are derived from a path. If the path
+// contains more, the field is assumed to match any value.
 const maxImplied = 4
 
 // anyValue matches every condition value, because normalizeValue cannot normalize it.
@@ -38,9 +38,9 @@ func (q *lookup) unpredictablePath() bool {
 	return strings.Contains(p, "..") && strings.ContainsFunc(p, func(r rune) bool { return r < ' ' || r == '<' })
 }
 
-// addImplied records the values that p implies for one field. The marker may be anywhere in
-// p: WordPress accepts /shop/wc-api/X and /shopwc-api/X, and PrestaShop and Craft add a
-// language prefix.
+// addImplied records the values that an app could derive from path p for one query field.
+// Text such as "wc-api/" counts anywhere in p: WordPress accepts /shop/wc-api/X and
+// /shopwc-api/X, and PrestaShop and Craft add a language prefix.
 func (q *lookup) addImplied(name, p string) {
 	marker := map[string]string{
 		"wc-api": "wc-api/", "rest_route": "wp-json/", "action": "/actions/", "fc": "/module/", "module": "/module/", "controller": "/module/",

@@ -24,7 +24,8 @@ type Pattern struct {
 	Hosts []string
 	// Enforced gives the pattern precedence for requests whose host no route serves.
 	Enforced bool
-	// EventsByGET makes the pattern ignore Request.PageView.
+	// EventsByGET is true if events can arrive as GET requests. All variants of the route's
+	// URL then match, even if the request looks like an ordinary page view.
 	EventsByGET bool
 
 	folder string // the app's directory, in patterns returned by queryEquivalents
@@ -57,7 +58,7 @@ type Table[R any] struct {
 	siteWide      []*entry[R]            // entries that match every path; not included in prefix
 	longest       int                    // length of the longest path
 	single        bool                   // some path has only one segment
-	impliedFields []string               // the pathFields that conditions use
+	impliedFields []string               // query fields in conditions that an app can also derive from the path
 	usesQuery     bool                   // some condition refers to the query
 	usesHost      bool                   // some pattern lists hosts
 }
@@ -340,8 +341,8 @@ func better[R any](q *lookup, best *entry[R], bestScore int, e *entry[R]) (*entr
 	return best, bestScore
 }
 
-// depthIn breaks ties between apps on the same host. The deepest directory that contains the
-// request ranks highest.
+// depthIn ranks patterns that match equally well but belong to apps in different directories
+// of one host. The deepest directory that contains the request's path ranks highest.
 func (p *Pattern) depthIn(q *lookup) int {
 	if p.folder == "" {
 		return 0

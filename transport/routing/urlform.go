@@ -15,7 +15,8 @@ import (
 type URLForm struct {
 	path               string
 	prefix, ignoreCase bool
-	// If localized is true, path follows folder and an optional language code.
+	// If localized is true, the URL consists of folder, an optional language code such as
+	// /en, and path.
 	localized bool
 	folder    string
 
