@@ -78,7 +78,8 @@ func TestWarnsAboutKeyFromOneArrayItem(t *testing.T) {
 	}
 }
 
-// A custom key discards the preset's each, so it is read from the top of the body.
+// A route with its own key rule does not inherit the provider's "each" setting, which
+// locates a batch's events. The key is then read from the whole body, so Load must warn.
 func TestWarnsAboutCustomKeyWithoutEach(t *testing.T) {
 	const route = "upstream: http://127.0.0.1:8000\nstate_dir: /srv\nroutes:\n  shop: {path: /hook, mode: observe, verify: none, provider: %s}\n"
 	for more, want := range map[string]string{

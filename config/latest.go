@@ -8,7 +8,8 @@ import (
 	"oncegate/provider"
 )
 
-// RunsLatest reports whether the route's deliveries are notifications, which have no event key.
+// RunsLatest reports whether the route uses run: latest. Its deliveries then have no event
+// key and only report that an object has changed.
 func (r *Route) RunsLatest() bool { return r.Ordering != nil && r.Ordering.Latest }
 
 // runsLatest reports whether a route uses run: latest. The preset's value applies only if
@@ -44,7 +45,8 @@ func (l *loader) compileLatest(c *Config, field string, spec routeSpec, tags map
 		}
 		c.kind(kind)
 		rules.Lock, rules.Kinds = l.compileLock(c, field+".lock", []lockSpec{{Key: preset.Object}}, kind.Name, nil)
-		// The preset's full_state is valid only for the preset's own object rule.
+		// Inherit full_state (each body contains the object's whole state) only here, where
+		// the provider's preset also defines which object a delivery is about.
 		rules.FullState = preset.FullState && r.Verifier != nil
 	}
 	rules.FullState = or(spec.FullState, rules.FullState)

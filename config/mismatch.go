@@ -61,13 +61,15 @@ func (l *loader) checkOneItem(field string, rules keyextract.Spec, r *Route) {
 	}
 }
 
-// setMismatch sets the route's on_mismatch policy, choosing a default if necessary.
+// setMismatch sets on_mismatch, the policy for a delivery that has a known event key but a
+// different payload.
 //
-// A custom key may be an order ID by mistake, and replaying would then silently drop the
-// order's later events. The default is therefore to reject a mismatch if the payload is
-// signed, which proves that the provider sent it. The same applies to an unsigned key. If
-// the payload is unsigned, rejecting stops no attacker, and batches may legitimately be
-// regrouped. In those cases the mismatch is replayed but still reported.
+// The default is to reject such a delivery if the payload is signed and the key is custom or
+// unsigned. A custom key may be an order ID by mistake, and replaying would then silently
+// drop the order's later events. An unsigned key may have been forged.
+//
+// Otherwise the default is to replay, as it always is for batches, which may be regrouped,
+// and for custom keys if the provider changes the body on retries.
 func (l *loader) setMismatch(spec routeSpec, preset *provider.Preset, p policy, r *Route) {
 	r.CustomKey = preset == nil || spec.Key != nil || spec.Each != nil
 	r.PayloadsVary = p.OnMismatch != nil || !r.CustomKey && r.KeySigned

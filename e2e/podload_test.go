@@ -41,7 +41,8 @@ func TestPodBeyondLimits(t *testing.T) {
 	responses := flood(t, gate, 250)
 
 	t.Run("excess deliveries are rejected", func(t *testing.T) {
-		// Of 250 MiB about a fifth fits into the 64 MiB that may be in flight.
+		// The deliveries total 250 MiB, but oncegate buffers only 64 MiB at a time, so it
+		// must reject most of them.
 		cut := 0
 		for range 150 {
 			// Connections are also at capacity, so a slow sender may be disconnected.

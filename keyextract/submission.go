@@ -59,7 +59,8 @@ func (c *compiler) submission(s *Submission) *submission {
 		return out
 	}
 	if s.Caller != nil {
-		// The caller is also the key's first selector, so its errors are reported there.
+		// Ignore errors in the selector that identifies the user. The same selector is part
+		// of the event key, and compiling the key reports them.
 		out.caller = new(compiler).selector("", *s.Caller, true)
 	}
 	for i, name := range s.Fields.Except {

@@ -134,7 +134,8 @@ func noTime(b *fixture) string {
 	return ""
 }
 
-// scheme is the first scheme, or the first of its alternatives.
+// scheme returns the provider's first signature scheme. If that is a list of alternatives,
+// it returns the first of them.
 func (b *fixture) scheme() verify.Spec {
 	if s := b.Verify[0]; len(s.Any) == 0 {
 		return s

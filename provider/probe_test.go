@@ -11,9 +11,11 @@ import (
 )
 
 var (
-	// pings identifies the probes that use the provider's own ping instead of an invented type.
+	// pings lists the providers whose harmless test event (probe) is their own ping event
+	// instead of an invented type.
 	pings = map[string]string{"github": "ping", "intercom": "ping", "pagerduty": "pagey.ping", "discord-interactions": `"type":1,`, "braintree": "bt_payload=PG5vdGlmaWNhdGlvbj48a2luZD5jaGVjazwva2luZD4"}
-	// envelopeValues are generic values that any probe may share with its sample.
+	// envelopeValues are generic values that may appear in both a provider's harmless test
+	// event and its realistic sample.
 	envelopeValues = []string{
 		"notification_event", "webhook_event", "event_callback", "com.okta.event_hook", "Notification", "event", "webhook", "application",
 		"@signature@", "@time@", "true", "false", "test", "SHA256withRSA", "HmacSHA256", "1700000000",

@@ -74,8 +74,8 @@ func (f *Fields) write(w io.Writer, r *request) error {
 			continue
 		}
 		if fd.name == "" || f.ambiguousName(fd.name) {
-			// Such a name could produce the same signed text as a different set of fields.
-			// Spec.Patterns prevents the same attack on values.
+			// An empty or ambiguous name would let an attacker split the same signed text
+			// into different fields. Spec.Patterns prevents the same attack on values.
 			return &Error{Kind: Malformed, Location: "form", Detail: "a field name is empty, contains a separator, or does not match fields.names"}
 		}
 		if f.ValuesOnly {

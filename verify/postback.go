@@ -111,8 +111,8 @@ func (p *postback) verify(ctx context.Context, r *request) error {
 		return err
 	}
 	response, err := p.post(ctx, r)
-	// A client that disconnects early is also suspect. Otherwise a forger could avoid
-	// detection by always disconnecting.
+	// Restrict clients that disconnect early as well as those that send a forgery. Otherwise
+	// a forger could avoid the stricter limits by always disconnecting.
 	if response == p.forged || ctx.Err() != nil {
 		p.mu.Lock()
 		p.budget.suspect(time.Now(), r.Remote)
@@ -129,8 +129,9 @@ func (p *postback) verify(ctx context.Context, r *request) error {
 	return &Error{Kind: Unavailable, Location: "postback", Detail: "the provider responded with neither " + p.genuine + " nor " + p.forged}
 }
 
-// slotsFor returns the semaphore for a client, or nil if the client is a suspect and
-// suspects have exceeded their rate limit.
+// slotsFor returns the semaphore that limits a client's verification requests to the
+// provider. Clients suspected of forgery share a smaller one, and get nil if they exceed
+// their rate limit.
 func (p *postback) slotsFor(from netip.Addr) chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()

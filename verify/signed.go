@@ -192,7 +192,8 @@ func (c *signedScheme) verifyOne(ctx context.Context, s *scope) error {
 		return &Error{Kind: Mismatch, Location: c.location.String(), Detail: "no signature matches"}
 	}
 	if c.time != nil {
-		// Check the timestamp last, so that Stale implies a valid signature.
+		// Check the timestamp last, so that a delivery is reported as Stale only if its
+		// signature is valid.
 		return c.time.check(s.time, s.r.Arrived)
 	}
 	return nil

@@ -18,9 +18,9 @@ type Comparison struct {
 	Types []string
 	// Zone applies to timestamps without a time zone. If it is nil, they are not compared.
 	Zone *time.Location
-	// Rule is a hash of the settings and is the prefix of every series name. Changing the
-	// settings therefore starts a new series, so that a version number is never compared
-	// with a stored timestamp.
+	// Rule is a hash of the newest_by settings. Only events with the same Rule are compared,
+	// so that after a configuration change a version number is never compared with a stored
+	// timestamp.
 	Rule  string
 	Older OlderPolicy
 }

@@ -43,7 +43,8 @@ type Rules struct {
 	// its rule i.
 	Delay  *keyextract.ObjectRules
 	Delays []time.Duration
-	// Named extracts NameType and NameStamp. It is nil if neither is needed.
+	// Named extracts the event's type and its version or timestamp. It is nil if neither is
+	// needed.
 	Named *keyextract.Rules
 	// Newest is nil unless newest_by is set.
 	Newest *Comparison

@@ -161,7 +161,8 @@ func (c *checker) forgeries() {
 	}
 }
 
-// leapt reports whether the store's clock leapt between two moments.
+// leapt reports whether, between from and to, the store's clock jumped by more than the
+// lease and app_limit.
 func (c *checker) leapt(from, to time.Time) bool {
 	return slices.ContainsFunc(c.Moves, func(m Move) bool { return m.Leap && m.From.Before(to) && m.To.After(from) })
 }

@@ -135,8 +135,8 @@ func TestStoreClock(t *testing.T) {
 			t.Parallel()
 			r := newClockFixture(t, name)
 
-			// Past the lease but not app_limit: no other gate may run the event, and the
-			// original attempt can still complete.
+			// Move the clock past the lease but not app_limit. No other replica may run the
+			// event, and the original attempt can still complete.
 			e := harness.NewEvent(1)
 			first := r.startAttempt(0, e, 1)
 			r.gates[0].Pause(t)
@@ -148,8 +148,9 @@ func TestStoreClock(t *testing.T) {
 			r.wantResult(r.send(1, e), "replay")
 			r.ran(e, 1)
 
-			// Past both: attempt 2 runs concurrently and is counted. The first attempt's
-			// late response must not overwrite it.
+			// Move the clock past both the lease and app_limit. Attempt 2 runs concurrently
+			// and is counted as a possible second run. The first attempt's late response
+			// must not overwrite its outcome.
 			e = harness.NewEvent(2)
 			first = r.startAttempt(0, e, 1)
 			r.gates[0].Pause(t)
@@ -174,8 +175,8 @@ func TestStoreClock(t *testing.T) {
 			}
 			r.ran(e, 2)
 
-			// Backwards: done events stay done, and a crashed attempt's lease just expires
-			// later.
+			// Move the clock backwards. Done events stay done, and a crashed attempt's lease
+			// just expires later.
 			e = harness.NewEvent(3)
 			r.startAttempt(0, e, 1)
 			r.gates[0].Kill(t)

@@ -93,7 +93,8 @@ func (d *operator) round(ctx context.Context, g *gate, status string) error {
 		switch {
 		case happened[c.Key]:
 			done = append(done, ref)
-		// A missing ledger entry is conclusive only once the app can no longer be working.
+		// The app has recorded no effect. That proves a failure only once the app can no
+		// longer be working on the event.
 		case c.MayRunFor != nil && *c.MayRunFor <= 0:
 			retry = append(retry, ref)
 		default:

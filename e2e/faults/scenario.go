@@ -44,8 +44,8 @@ func (o Options) NoFaults() bool { return o.Seed%4 == 3 }
 // four.
 func (o Options) Clocks() bool { return o.Seed%4 == 1 }
 
-// Leaps reports whether the clock also leaps past all limits once. Only the retry policy's
-// guarantees survive that.
+// Leaps reports whether the store's clock also jumps once by more than the lease and
+// app_limit. Only the guarantees of on_unknown: retry still apply after such a jump.
 func (o Options) Leaps() bool { return o.Clocks() && o.Policy == Retry && o.Seed/8%2 == 0 }
 
 // appLimit returns the gates' app_limit setting.

@@ -2,7 +2,8 @@ package queue
 
 import "testing"
 
-// holding is like held, for tests that do not wait for the app limit.
+// holding configures on_unknown: hold with a long app_limit, for tests that do not wait for
+// that limit to pass.
 const holding = "scopes: {jobs: {app_limit: 5m, wait: 0s, on_unknown: hold}}"
 
 func TestOpenTransactionLosesNoJobs(t *testing.T) {

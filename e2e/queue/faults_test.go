@@ -155,6 +155,7 @@ func (r *faultFixture) storm(b broker, replicas ...*harness.Gate) {
 	for _, replica := range replicas {
 		replica.Stop(r.t)
 	}
-	// A restart makes it find the other replicas' inbox events now instead of in a minute.
+	// At startup, this replica finds the inbox events that the others left. Without a
+	// restart, that would take a minute.
 	r.gate.Start(r.t)
 }

@@ -21,7 +21,7 @@ import (
 
 const (
 	cronScope = "scopes: {cron: {app_limit: 5m, on_unknown: hold}}"
-	// cron has a lease that outlasts a restart on a slow machine.
+	// cron is a configuration whose lease outlasts a restart of oncegate on a slow machine.
 	cron = cronScope + "\nlease: 2m\nstore_timeout: 30s"
 )
 

@@ -65,7 +65,8 @@ func (q *sqsQueue) tapAcks(t *testing.T, drop func() bool) string {
 	return tapSource(t, q.source(), q.URL, "AmazonSQS.DeleteMessage", drop)
 }
 
-// expire also allows one more receive, which the dead consumer's last poll may take.
+// expire makes all received messages visible again. It also raises the receive limit by one,
+// because the killed consumer's last poll may still receive a message.
 func (q *sqsQueue) expire() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -61,7 +61,8 @@ func TestJobThatDoesNotRunReleasesItsUniqueLock(t *testing.T) {
 	}
 }
 
-// A second release could remove the lock of a job that was dispatched in the meantime.
+// A skipped job must release Laravel's unique job lock only once. A second release could
+// remove the lock of a job that was dispatched in the meantime.
 func TestSkippedJobReleasesItsUniqueLockOnce(t *testing.T) {
 	r := servedLaravelFixture(t, "database", jobs)
 	r.onBoot(`

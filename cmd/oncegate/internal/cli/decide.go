@@ -23,11 +23,11 @@ type decideFlags struct {
 	reason, as           string
 	yes, all, allowMixed bool
 
-	// For retry.
+	// These flags apply only to `events retry`.
 	force, nextDelivery bool
 	rate                float64
 
-	// For mark-done.
+	// These flags apply only to `events mark-done`.
 	responseStatus int
 	bodyFile       string
 }
@@ -136,8 +136,8 @@ type decisionRun struct {
 	moreNote      string // set if matching events remain after the last page
 }
 
-// find fetches a page. It adds the elapsed time to the query's ages, so that every page
-// covers the same period.
+// find fetches a page of events. The query's time filters are relative to now, so find adds
+// the time since the command started. Every page then covers the same period.
 func (r *decisionRun) find(ctx context.Context, d adminAPI) (admin.Page, error) {
 	q := r.query
 	for _, age := range []*time.Duration{&q.SeenWithin, &q.NotSeenFor} {

@@ -129,8 +129,9 @@ func (p *program) drillRoute(ctx context.Context, f *drillFlags, c *config.Confi
 	return drill.Run(ctx, o)
 }
 
-// drillSamples returns the route's business sample. If --body is set, it returns those
-// bodies instead, with the sample's method, URL and headers.
+// drillSamples returns the provider's realistic sample event, which the app is expected to
+// act on. If --body is set, it returns those bodies instead, with the sample's method, URL
+// and headers.
 func (p *program) drillSamples(f *drillFlags, route *config.Route) (samples []provider.Sample, err error) {
 	base, err := sender.SampleOf(route, "business")
 	if f.bodies == nil {

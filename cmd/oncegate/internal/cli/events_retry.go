@@ -51,8 +51,8 @@ func (r *decisionRun) mayDuplicate(e admin.Event) bool {
 	return r.request.Action == admin.ActionRetry && e.RetryMayDuplicate
 }
 
-// confirmRetry retries r.unconfirmed if the user agrees. No time limit runs during the
-// prompt. The retry names the version that was shown, so it fails if the event has changed.
+// confirmRetry asks the user before retrying an event that could take effect twice. The
+// prompt has no time limit. The retry fails if the event has changed since it was shown.
 func (r *decisionRun) confirmRetry(ctx context.Context) error {
 	e := r.unconfirmed
 	warning := fmt.Sprintf("event %s is %s and may already have taken effect", printable(e.Key), e.Status)

@@ -253,9 +253,9 @@ func (f *sendFlags) checkSample() error {
 	return nil
 }
 
-// checkReach requires --yes before a business sample leaves this machine, because a
-// production app could act on it. It also checks the route's upstream, since a local
-// oncegate would forward the sample there.
+// checkReach requires --yes before a realistic sample event, such as a payment, leaves this
+// machine, because a production app could act on it. It also checks the route's upstream,
+// since a local oncegate would forward the sample there.
 func (f *sendFlags) checkReach(route *config.Route, target *url.URL) error {
 	if f.sample != "business" || f.yes || f.dryRun {
 		return nil

@@ -90,7 +90,8 @@ func (p *program) status(ctx context.Context, flags *statusFlags) error {
 		if s, err = checkAttention(ctx, d); err != nil {
 			return err
 		}
-		// Counting all events is too expensive to do from a timer.
+		// --quiet is meant for periodic checks, so it skips the expensive count of all
+		// events.
 		if !flags.quiet {
 			s.Stats, err = d.Stats(ctx, period)
 		}

@@ -60,7 +60,8 @@ func (s *service) startBackground(c *config.Config) {
 			o.Lease = r.Lease
 		}
 	}
-	// Each round of background work must finish in half a lease, so it cannot be too short.
+	// Enforce a minimum lease, because each round of background work must finish in half of
+	// it.
 	o.Lease = max(o.Lease, minLease)
 	s.background = lock.StartBackground(s.gate, s.store, o)
 }

@@ -14,9 +14,10 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// startGuard checks the store for a restore and for changed key rules. A changed rule stops
-// the startup, and with it a rolling update. If the store is down or slow, the server starts
-// anyway, and the Guard checks before the first claim.
+// startGuard checks whether the store was restored from a backup or a key rule has changed.
+// Either could make done events run again. A changed rule stops the startup, and with it a
+// rolling update. If the store is down or slow, the server starts anyway, and the check runs
+// before the first claim.
 func (s *service) startGuard(ctx context.Context, c *config.Config) error {
 	s.guard = continuity.NewGuard(s.store, guardedScopes(c), continuity.Options{
 		Namespace: c.Namespace, Dir: c.StateDir, Timeout: c.StoreTimeout, Log: s.log,

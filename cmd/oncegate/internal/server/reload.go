@@ -85,8 +85,8 @@ func needsRestart(before, next *config.Config) error {
 // hide its existing claims.
 func checkClaimsKept(before, next *config.Config, inbox map[string]telemetry.Inbox) (err error) {
 	for _, r := range next.Routes {
-		// Allow a route to adopt inbox events that have no route. A restart cannot be
-		// required here, because such events make startup fail.
+		// A route may switch to a scope whose inbox events no route delivers. We cannot ask
+		// for a restart instead, because such events make startup fail.
 		status := inbox[r.Scope]
 		rescues := !status.Routed && status.Events > status.Dead
 		for _, old := range before.Routes {

@@ -16,7 +16,8 @@ import (
 	"oncegate/transport/routing"
 )
 
-// planNginx plans the snippet, the inner server, and the lines that include them.
+// planNginx plans two nginx files and the lines that include them. One sends webhooks to
+// oncegate. The other is a copy of the site's server block, to which oncegate forwards them.
 func (p *Plan) planNginx() error {
 	h := p.host
 	inner, err := p.innerServer()
@@ -205,8 +206,9 @@ func (p *Plan) innerDirectives(b nginxconf.Block) (kept nginxconf.Block) {
 	return kept
 }
 
-// aboutConnection reports whether d must be omitted from the inner server, either because it
-// concerns the client's connection or because the inner server sets it itself.
+// aboutConnection reports whether d must be left out of the copied server block that
+// oncegate forwards to. Either d concerns the client's connection, or the copy sets it
+// itself.
 func aboutConnection(d nginxconf.Directive) bool {
 	switch family, _, _ := strings.Cut(d.Name, "_"); family {
 	case "listen", "ssl", "http2", "http3", "quic", "real":

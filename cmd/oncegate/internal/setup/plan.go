@@ -135,9 +135,9 @@ func (p *Plan) findServers() (err error) {
 	if p.site, err = p.host.findSite(p.Dir, host); err != nil {
 		return err
 	}
-	// Only the main block's rules apply behind oncegate. Routing a different block through
-	// oncegate would bypass its access rules, and could run its webhooks against the wrong
-	// database.
+	// oncegate forwards webhooks to a copy of the site's main nginx server block, so it can
+	// protect only blocks with the same rules. Webhooks for any other block would bypass
+	// that block's access rules, and could run against the wrong database.
 	var alike nginxconf.Block
 	for _, server := range p.site.servers {
 		differs := "also serves the app, but has different access or PHP settings from " + p.site.main.Where()

@@ -78,8 +78,8 @@ func rules(b nginxconf.Block) (found nginxconf.Block) {
 }
 
 // connectionConditions returns the conditions in server that depend on the client's
-// connection, directly or through map, geo or set. The inner server would evaluate them on
-// oncegate's connection instead.
+// connection, directly or through map, geo or set. For a forwarded webhook, nginx would
+// evaluate them on oncegate's connection instead.
 func (s site) connectionConditions(server nginxconf.Directive) nginxconf.Block {
 	all := server.Block.All()
 	names := `scheme|https|server_(addr|port)|(ssl|realip|proxy_protocol)_\w+`
