@@ -77,3 +77,17 @@ func TestInboxSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestHoldWarnsIfProviderDisablesWebhook(t *testing.T) {
+	for route, warned := range map[string]bool{
+		"provider: shopify, mode: enforce, on_unknown: hold": true,
+		"provider: shopify, mode: inbox, on_unknown: hold":   false,
+		"provider: shopify, mode: enforce":                   false,
+		"provider: stripe, mode: enforce, on_unknown: hold":  false,
+	} {
+		c, err := loadInbox(t, "", route)
+		if err != nil || strings.Contains(fmt.Sprint(c.Warnings), "disable the webhook") != warned {
+			t.Errorf("%s: got warnings %v and error %v; want a warning: %v", route, value(c).Warnings, err, warned)
+		}
+	}
+}

@@ -289,6 +289,9 @@ type Retries struct {
 	// Describes when the provider disables a failing endpoint. Default: `unknown`. Example:
 	// `disables: after 3 days of failures`.
 	Disables string `yaml:"disables"`
+	// Whether the failed retries of a single event can be enough to disable the endpoint.
+	// Default: `false`. Example: `one_event_disables: true`.
+	OneEventDisables bool `yaml:"one_event_disables"`
 }
 
 // A Handshake describes a request that is not an event, such as URL verification. It is

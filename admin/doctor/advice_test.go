@@ -23,11 +23,11 @@ func TestPoolBehindALink(t *testing.T) {
 			t.Fatal(err)
 		}
 		pools := filepath.Join(dir, "www.conf")
-		if err := os.WriteFile(pools, []byte("[www]\nlisten = "+socket+"\nrequest_terminate_timeout = 90s\n"), 0o600); err != nil {
+		if err := os.WriteFile(pools, []byte("[www]\nlisten = "+socket+"\nrequest_terminate_timeout = 15s\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		o := Options{Config: load(t, "upstream: fcgi+unix:"+link+"?root=/x\n", ""), FPM: []string{pools}}
-		want(t, Examine(t.Context(), o), "app_limit", OK, "ends a request after 1m30s")
+		want(t, Examine(t.Context(), o), "app_limit", OK, "ends a request after 15s")
 	})
 }
 

@@ -318,22 +318,23 @@ func TestLimits(t *testing.T) {
 		verdict         Verdict
 		text            string
 	}{
-		"three quarters":    {"", www + "request_terminate_timeout = 90s", "", OK, "ends a request after 1m30s"},
+		"time to queue":     {"", www + "request_terminate_timeout = 18s", "", OK, "ends a request after 18s"},
+		"no time to queue":  {"", www + "request_terminate_timeout = 90s", "", Warning, "wait for a free worker"},
 		"a second more":     {"", www + "request_terminate_timeout = 91s", "", Error, "may run for 2m2s"},
 		"the same":          {"", www + "request_terminate_timeout=2m ; two", "", Error, "may run for 2m40s"},
-		"without a unit":    {"", www + "request_terminate_timeout = 60", "", OK, "1m0s"},
+		"without a unit":    {"", www + "request_terminate_timeout = 15", "", OK, "15s"},
 		"none":              {"", www, "", Warning, "no request_terminate_timeout"},
 		"commented out":     {"", www + ";request_terminate_timeout = 30", "", Warning, "no request_terminate_timeout"},
 		"longer":            {"", www + "request_terminate_timeout = 5m", "", Error, "longer than app_limit"},
-		"app_limit is 0":    {"app_limit: 0s\n", www + "request_terminate_timeout = 60", "", Error, "app_limit is 0"},
+		"app_limit is 0":    {"app_limit: 0s\n", www + "request_terminate_timeout = 15", "", Error, "app_limit is 0"},
 		"another pool's":    {"upstream: fcgi+unix:/run/other.sock?root=/x\n", www, "", Skipped, "no PHP-FPM pool"},
-		"its own of two":    {"upstream: fcgi+unix:/run/b.sock?root=/x\n", www + "request_terminate_timeout=1d\n[b]\nlisten=/run/$pool.sock\nrequest_terminate_timeout = 60", "", OK, "1m0s"},
-		"one of two":        {"", www + "request_terminate_timeout=60\n[b]\nlisten=9000\nrequest_terminate_timeout = 1h", "", Warning, "longer than app_limit"},
+		"its own of two":    {"upstream: fcgi+unix:/run/b.sock?root=/x\n", www + "request_terminate_timeout=1d\n[b]\nlisten=/run/$pool.sock\nrequest_terminate_timeout = 15", "", OK, "15s"},
+		"one of two":        {"", www + "request_terminate_timeout=15\n[b]\nlisten=9000\nrequest_terminate_timeout = 1h", "", Warning, "longer than app_limit"},
 		"no file":           {"", "", "", Skipped, "no PHP-FPM pool"},
-		"nginx waits less":  {"", www + "request_terminate_timeout=60", "location / {\n  fastcgi_read_timeout 60;\n}", Warning, "fastcgi_read_timeout is 1m0s"},
-		"nginx waits":       {"", www + "request_terminate_timeout=60", "proxy_read_timeout 3m;", OK, ""},
-		"nginx, commented":  {"", www + "request_terminate_timeout=60", "# proxy_read_timeout 1s;", OK, ""},
-		"nginx, on a line":  {"", www + "request_terminate_timeout=60", "location / { proxy_read_timeout 500ms; }", Warning, "500ms"},
+		"nginx waits less":  {"", www + "request_terminate_timeout=15", "location / {\n  fastcgi_read_timeout 60;\n}", Warning, "fastcgi_read_timeout is 1m0s"},
+		"nginx waits":       {"", www + "request_terminate_timeout=15", "proxy_read_timeout 3m;", OK, ""},
+		"nginx, commented":  {"", www + "request_terminate_timeout=15", "# proxy_read_timeout 1s;", OK, ""},
+		"nginx, on a line":  {"", www + "request_terminate_timeout=15", "location / { proxy_read_timeout 500ms; }", Warning, "500ms"},
 		"not a pool at all": {"", "\x00\xff[", "", Skipped, "no PHP-FPM pool"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -398,7 +399,7 @@ func TestPoolSettingPrecedence(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir, files := t.TempDir(), fstest.MapFS{}
 			o := Options{Config: load(t, "upstream: fcgi://127.0.0.1:9000?root=/x\n", "")}
-			c.files[www] = "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\n" + c.files[www]
+			c.files[www] = "[www]\nlisten = 9000\nrequest_terminate_timeout = 15\n" + c.files[www]
 			for name, text := range c.files {
 				files[name] = (&fstest.MapFile{Data: []byte(text)})
 				if strings.HasSuffix(name, ".conf") {

@@ -92,16 +92,20 @@ func (r *Report) poolLimits(a app, pools []fpmconf.Pool) {
 		if len(serving) > 1 {
 			severity = Warning // the pool may belong to another app
 		}
+		advice := "set app_limit: " + formatDuration(fpmconf.AppLimit(p.Limit))
 		switch ends := fpmconf.EndsWithin(p.Limit); {
 		case a.limit == 0:
-			r.add("app_limit", where, severity, "app_limit is 0, but PHP-FPM keeps running a request after its connection closes", "set app_limit to 4/3 of the pool's request_terminate_timeout")
+			r.add("app_limit", where, severity, "app_limit is 0, but PHP-FPM keeps running a request after its connection closes", advice)
 		case p.Limit == 0:
 			r.add("app_limit", where, Warning, fmt.Sprintf("the pool has no request_terminate_timeout, so a request may still be running when it is retried after app_limit (%s)", formatDuration(a.limit)),
-				fmt.Sprintf("set request_terminate_timeout = %d in the pool", int(fpmconf.LimitFor(a.limit).Seconds())))
+				fmt.Sprintf("set request_terminate_timeout = %d in the pool, and run doctor again", int(fpmconf.LimitFor(a.limit).Seconds())))
 		case ends > a.limit:
 			r.add("app_limit", where, severity, fmt.Sprintf("request_terminate_timeout is %s, so a request may run for %s; that is "+
 				"longer than app_limit (%s), so a retry could overlap it", formatDuration(p.Limit), formatDuration(ends), formatDuration(a.limit)),
-				"set app_limit: "+formatDuration(ends)+"; PHP-FPM can exceed its timeout by a third")
+				advice+"; PHP-FPM can exceed its timeout by a third, and requests can wait for a free worker")
+		case fpmconf.AppLimit(p.Limit) > a.limit:
+			r.add("app_limit", where, Warning, fmt.Sprintf("app_limit (%s) lets a request wait for a free worker for only %s; "+
+				"if the pool is busy for longer, the event can run twice", formatDuration(a.limit), formatDuration(a.limit-ends)), advice)
 		default:
 			r.add("app_limit", where, OK, fmt.Sprintf("%s; the pool ends a request after %s", formatDuration(a.limit), formatDuration(p.Limit)), "")
 		}

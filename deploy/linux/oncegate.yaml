@@ -3,7 +3,7 @@
 version: 1
 state_dir: /var/lib/oncegate
 upstream: http://127.0.0.1:8081     # the app's internal address, not its public one
-app_limit: 120s                     # 4/3 of PHP-FPM's request_terminate_timeout
+app_limit: 120s                     # longest possible request; oncegate doctor suggests a value
 mode: observe                       # change to enforce once signatures verify
 routes:
   stripe:

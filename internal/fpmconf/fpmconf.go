@@ -128,6 +128,16 @@ func EndsWithin(limit time.Duration) time.Duration {
 	return (limit + limit/3 + time.Second - 1).Truncate(time.Second)
 }
 
+// AppLimit returns the recommended app_limit if request_terminate_timeout is limit.
+//
+// That timeout starts only when a worker accepts the request, and PHP-FPM runs a queued request
+// even if its client has gone. Nothing limits the time in the queue, so this is an estimate: it
+// allows for four of the slowest requests per worker, but at least one minute and at most ten.
+func AppLimit(limit time.Duration) time.Duration {
+	running := EndsWithin(limit)
+	return running + min(max(4*running, time.Minute), 10*time.Minute)
+}
+
 // LimitFor returns the longest request_terminate_timeout that stops requests within the
 // given time, but at least one second.
 func LimitFor(within time.Duration) time.Duration {

@@ -35,6 +35,7 @@ retries:
   for: 24h
   schedule: 13 retries, exponential backoff
   disables: when all attempts have failed
+  one_event_disables: true
 success: ["200", "204"]
 response: ignored
 notes:

@@ -36,6 +36,7 @@ retries:
   for: 336h
   schedule: 15 attempts in about 13 h; then the queue is paused, and keeps its events for 14 days
   disables: after 15 failures in a row, until the queue is started again manually
+  one_event_disables: true
 success: ["200"]
 response: ignored
 notes:

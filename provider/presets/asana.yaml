@@ -37,6 +37,7 @@ retries:
   for: 24h
   schedule: with increasing delays for 24 h; then the webhook is deleted
   disables: deletes the webhook after 24 h of failures
+  one_event_disables: true
 success: [2xx]
 response: the handshake response must echo X-Hook-Secret
 

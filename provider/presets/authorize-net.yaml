@@ -37,6 +37,7 @@ retries:
   first: 3m
   schedule: 3 retries 3 min apart, then 3 retries 8 h apart, then 4 retries 48 h apart
   disables: after the last retry
+  one_event_disables: true
 success: ["200"]
 response: ignored
 notes:

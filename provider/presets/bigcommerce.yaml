@@ -40,6 +40,7 @@ retries:
   for: 48h
   schedule: after 60, 180, 300, 600, 900, 1800, 3600, 7200, 21600, 50400, 86400 s
   disables: after 48 h of failures, or 90 days without events
+  one_event_disables: true
 success: [2xx]
 changes_on_retry:
   - webhook-timestamp and webhook-signature (each retry is re-signed)

@@ -41,6 +41,7 @@ retries:
   for: 24h
   schedule: exponential backoff for 24 h; then the subscription is disabled
   disables: after 24 h of failures; the subscription must then be recreated
+  one_event_disables: true
 success: [2xx]
 changes_on_retry:
   - Calendly-Webhook-Signature

@@ -59,6 +59,7 @@ retries:
   for: 24h
   schedule: until it is acknowledged
   disables: after 24 h without an acknowledgement
+  one_event_disables: true
 success: ["200", "201", "202", "204"]
 changes_on_retry:
   - body fields publishDate and publishAttemptCount, and therefore the signature

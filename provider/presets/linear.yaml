@@ -37,6 +37,7 @@ retries:
   for: 8h
   schedule: "1 min, 1 h, 6 h"
   disables: possibly, after the last retry
+  one_event_disables: true
 success: ["200"]
 changes_on_retry:
   - body field webhookTimestamp, and therefore the signature

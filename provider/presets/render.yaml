@@ -39,6 +39,7 @@ retries:
   for: 33h
   schedule: 8 attempts, exponential backoff
   disables: when all attempts of an event have failed
+  one_event_disables: true
 success: [2xx]
 changes_on_retry:
   - webhook-timestamp and webhook-signature (each retry is re-signed)

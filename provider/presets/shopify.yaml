@@ -41,6 +41,7 @@ retries:
   for: 4h
   schedule: 8 retries with exponential backoff over 4 h
   disables: deletes a subscription of the Admin API after 8 failures in a row
+  one_event_disables: true
 success: [2xx]
 response: ignored
 notes:

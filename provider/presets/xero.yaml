@@ -39,6 +39,7 @@ retries:
   for: 24h
   schedule: less and less often for 24 h; then the webhook is disabled
   disables: after 24 h of failures
+  one_event_disables: true
 success: ["200"]
 response: must be empty, without cookies
 empty_error_body: true                        # Xero also requires an empty body with a 401

@@ -40,7 +40,7 @@ func (p *Plan) planConfig(ctx context.Context, given Options) error {
 		return err
 	}
 	for _, path := range slices.Sorted(maps.Keys(p.Names)) {
-		if !slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool { return r.Path == path }) {
+		if !slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool { return address(r.Pattern.Hosts, r.Path) == path }) {
 			return fmt.Errorf("the existing route for %s would be removed; keep it with --route, or delete it from %s yourself", path, file)
 		}
 	}
@@ -73,6 +73,12 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if p.Kind == WordPress && phpapp.IsMultisite(p.site.root) {
+		if hooks, err = p.perSite(ctx, hooks, origins[0]); err != nil {
+			return "", err
+		}
+		origins = origins[:1] // the other names belong to other sites, whose routes probe them
+	}
 	if err := p.chooseAddresses(); err != nil {
 		return "", err
 	}
@@ -88,7 +94,7 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 	if routes == "" {
 		return "", errors.New("found no webhook to protect; fix any problems above, or specify one, such as --route stripe=/stripe/webhook")
 	}
-	return p.topLevel(origins, p.Mode) + routes, nil
+	return p.topLevel(origins, p.Mode) + routes, p.checkEverySite(hooks)
 }
 
 // origins returns the site's public URL, followed by its other URLs.
@@ -155,8 +161,8 @@ func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
 		text += setting("probe_urls: "+list(further), "the site's other names")
 	}
 	return text + setting("state_dir: "+stateDir, "stores the claims; must survive deploys") +
-		setting("app_limit: "+seconds(p.appLimit()), "longest possible request: PHP-FPM's timeout plus a third") +
-		setting("drain_timeout: "+seconds(min(p.appLimit(), assumedLimit)), "how long shutdown waits for running requests") +
+		setting("app_limit: "+seconds(p.appLimit()), "longest possible request: PHP-FPM's timeout plus the wait for a worker") +
+		setting("drain_timeout: "+seconds(min(p.runLimit(), assumedLimit)), "how long shutdown waits for running requests") +
 		"routes:\n"
 }
 
@@ -164,36 +170,91 @@ func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
 // configuration, route adds a warning to the report and returns "".
 func (p *Plan) route(h phpapp.Webhook, before string) string {
 	preset, err := provider.Get(h.Provider)
-	if err != nil || strings.ContainsAny(h.Path, `{$"\`) || strings.ContainsFunc(h.Path, unprintable) {
-		p.note(doctor.Warning, "webhook", h.Path, "skipped: cannot determine the provider or the exact path ("+h.Source+")",
+	where := address(h.Hosts, h.Path)
+	if err != nil || strings.ContainsAny(where, `{$"\`) || strings.ContainsFunc(where, unprintable) {
+		p.note(doctor.Warning, "webhook", where, "skipped: cannot determine the provider or the exact path ("+h.Source+")",
 			"specify both with --route PROVIDER=PATH; if `oncegate providers` does not "+
 				"list the provider, see docs/reference/configuration.md")
 		return ""
 	}
-	name, secrets := p.routeName(h), phpapp.SecretVariables(h.Provider, p.env)
-	text := routeText(name, h, preset, secrets)
+	name, secrets := p.routeName(h), p.secretVariables(h)
+	text := routeText(name, h, preset, secrets) + p.appSettings(h)
 	_, err = p.load(before + text)
 	file := cmp.Or(p.envFile, p.host.envFile())
 	advice := "set it in " + file
 	if errs, ok := errors.AsType[strictyaml.Errors](err); ok {
 		err = errors.New(strings.TrimPrefix(errs[0].Field, "routes."+name+".") + " " + errs[0].Msg)
 		if secrets == nil && strings.HasSuffix(errs[0].Field, ".secrets") {
-			variable := phpapp.Variable(h.Provider, "webhook_secret")
+			variable := variableOf(h, "webhook_secret")
 			err, advice = errors.New(variable+" is not set"), "add the line "+variable+"=... to "+file
 		}
 	}
 	if err != nil {
-		p.note(doctor.Warning, "webhook", h.Path, "skipped: "+err.Error(),
+		p.note(doctor.Warning, "webhook", where, "skipped: "+err.Error(),
 			fmt.Sprintf("%s, and run init again; `oncegate providers %s` explains where to find the value", advice, h.Provider))
 		return ""
 	}
-	p.Names[h.Path] = name
+	p.Names[where] = name
 	if preset.Mode == string(config.ModeObserve) {
-		p.note(doctor.Warning, "webhook", h.Path, preset.Title+", found by "+h.Source+", can only be observed: "+preset.ModeReason, "")
+		p.note(doctor.Warning, "webhook", where, preset.Title+", found by "+h.Source+", can only be observed: "+preset.ModeReason, "")
 	} else {
-		p.note(doctor.OK, "webhook", h.Path, preset.Title+", found by "+h.Source, "")
+		p.note(doctor.OK, "webhook", where, preset.Title+", found by "+h.Source, "")
+	}
+	if preset.Retries.OneEventDisables && preset.Mode == "" && p.Mode == config.ModeEnforce {
+		text += p.inboxSetting(where, preset, before+text)
 	}
 	return text
+}
+
+// inboxSetting returns the line that gives the last route in text an inbox. It returns "" if
+// the provider cannot use one.
+func (p *Plan) inboxSetting(where string, preset *provider.Preset, text string) string {
+	risk := preset.Title + " may disable the webhook if one event keeps failing"
+	line := setting("    mode: inbox", "overrides the mode above; "+risk)
+	if _, err := p.load(text + line); err != nil {
+		p.note(doctor.Warning, "webhook", where, risk+", and an inbox needs further settings", "see docs/guides/inbox.md")
+		return ""
+	}
+	return line
+}
+
+// appSettings returns the route settings that a well-known webhook handler needs.
+func (p *Plan) appSettings(h phpapp.Webhook) string {
+	if pointer := phpapp.CashierCustomer(p.Dir, h.Provider); pointer != "" {
+		return setting("    lock: {object: customer, key: {json: "+pointer+"}}", "Cashier fails if a customer's events run at once")
+	}
+	if strings.HasSuffix(h.Path, phpapp.WooCommerceStripe) {
+		return setting("    success: [200]", "the plugin responds with 204 when it rejects a signature")
+	}
+	return ""
+}
+
+// address identifies a route by its first host, if it has any, and its path.
+func address(hosts []string, path string) string {
+	if len(hosts) == 0 {
+		return path
+	}
+	return strings.ToLower(hosts[0]) + path
+}
+
+// variableOf returns the name of the environment variable for one of a webhook's settings.
+func variableOf(h phpapp.Webhook, name string) string {
+	if h.Site != 0 {
+		name += "_site_" + strconv.Itoa(h.Site)
+	}
+	return phpapp.Variable(h.Provider, name)
+}
+
+// secretVariables returns the variables that contain the webhook's secrets. The sites of a
+// multisite never share one.
+func (p *Plan) secretVariables(h phpapp.Webhook) []string {
+	if h.Site == 0 {
+		return phpapp.SecretVariables(h.Provider, p.env)
+	}
+	if name := variableOf(h, "webhook_secret"); p.env[name] != "" {
+		return []string{name}
+	}
+	return nil
 }
 
 // unprintable reports whether r is not printable. Paths come from the app, which must not be
@@ -203,15 +264,22 @@ func unprintable(r rune) bool { return !strconv.IsPrint(r) }
 // routeName returns a unique name for the webhook's route. A path keeps its previous name,
 // because its claims are stored under that name.
 func (p *Plan) routeName(h phpapp.Webhook) string {
-	name, taken := h.Provider, slices.Collect(maps.Values(p.Names))
-	for n := 2; slices.Contains(taken, name); n++ {
-		name = h.Provider + "-" + strconv.Itoa(n)
+	base := h.Provider
+	if h.Site != 0 {
+		base += "-site-" + strconv.Itoa(h.Site)
 	}
-	return cmp.Or(p.Names[h.Path], name)
+	name, taken := base, slices.Collect(maps.Values(p.Names))
+	for n := 2; slices.Contains(taken, name); n++ {
+		name = base + "-" + strconv.Itoa(n)
+	}
+	return cmp.Or(p.Names[address(h.Hosts, h.Path)], name)
 }
 
 func routeText(name string, h phpapp.Webhook, preset *provider.Preset, secrets []string) string {
 	text := fmt.Sprintf("  %s:\n    path: %q\n    provider: %s\n", name, h.Path, h.Provider)
+	if h.Hosts != nil {
+		text += "    host: " + list(h.Hosts) + "\n"
+	}
 	var references, params []string
 	for _, variable := range secrets {
 		references = append(references, "${"+variable+"}")
@@ -221,7 +289,7 @@ func routeText(name string, h phpapp.Webhook, preset *provider.Preset, secrets [
 	}
 	for _, param := range slices.Sorted(maps.Keys(preset.Params)) {
 		if preset.Params[param].Required {
-			params = append(params, fmt.Sprintf(`%s: "${%s}"`, param, phpapp.Variable(h.Provider, param)))
+			params = append(params, fmt.Sprintf(`%s: "${%s}"`, param, variableOf(h, param)))
 		}
 	}
 	if params != nil {

@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"database/sql"
 	"fmt"
 	"net/url"
 	"os"
@@ -15,9 +16,9 @@ import (
 
 func TestSnippetMatchesURLVariants(t *testing.T) {
 	text := snippet(&config.Config{PublicURL: &url.URL{Scheme: "https"}, Routes: []*config.Route{
-		{Path: "/wc-api/wc_stripe"}, {Path: "/wp-json/paypal/v1/incoming"},
+		{Path: "/wc-api/wc_stripe"}, {Path: "/wp-json/paypal/v1/incoming"}, {Path: "/shop-b/wp-json/mollie/v1/webhook"},
 		{Path: "/", Pattern: routing.Pattern{Match: []routing.Condition{{Query: "pay_hook"}}}},
-	}})
+	}, Queues: []*config.Queue{{Route: &config.Route{Path: "/jobs/enrol?token=secret"}}}})
 	nginx := testenv.Nginx(t, func(listen, dir string) string {
 		return fmt.Sprintf(`upstream oncegate { server unix:%[1]s/s; } server { listen unix:%[1]s/s; return 200 oncegate; }
 server { listen %s; %s location / { return 200 app; } }`, dir, listen, text)
@@ -27,6 +28,7 @@ server { listen %s; %s location / { return 200 app; } }`, dir, listen, text)
 			"/?wc-api=wc_stripe", "/?wc-api=wc%5Fstripe", "/?wc%2Dapi=wc_stripe", "/?+wc-api=wc_stripe", "/?wc-api=wc_<b>str!ipe", "/shopwc-api/wc_stripe",
 			"/?rest_route=/paypal/v1/%69ncoming", "/wp-json/paypal/v1/%2569ncoming", "/?rest_route=%2Fpaypal%252Fv1/incoming",
 			"/#/wc-api/wc_stripe", "/wp-json/paypal/v1/incoming%0a/../x", "/wp-json/paypal/v1/incoming%0a/%2e%2e/x",
+			"/jobs/enrol", "/index.php/jobs/enrol", "/shop-b/?rest_route=/mollie/v1/webhook",
 			"/?pay.hook=1", "/?pay[hook=1", "/?a&%20pay+hook=1",
 		},
 		"app": {"/", "/?wc-ajax=checkout", "/?rest_route=%2Fwp%2Fv2%2Fmedia", "/?s=caf%C3%A9%20100%25&to=%252F..%2Fa%40b%5B%5D", "/a..b"},
@@ -47,4 +49,61 @@ func TestOptionalSegments(t *testing.T) {
 	r.write(t, "current/artisan", `[{"method":"POST","uri":"stripe/webhook/{configKey?}"}]`)
 	_, output := r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/connect"}})
 	wantTexts(t, output, "{webhook /stripe/webhook/{configKey?} warning", `+    path: "/stripe/webhook"`, `+    path: "/stripe/webhook/connect"`)
+}
+
+// networkTables describes four sites. Site 3 does not use Stripe, and site 4 is in a folder.
+const networkTables = `CREATE DATABASE network; USE network;
+CREATE TABLE wp_site AS SELECT 1 id, 'shop.example' domain, '/' path;
+CREATE TABLE wp_sitemeta (meta_id INT, site_id INT, meta_key TEXT, meta_value TEXT);
+CREATE TABLE wp_blogs (blog_id INT, site_id INT DEFAULT 1, domain TEXT, path TEXT, deleted INT DEFAULT 0);
+INSERT INTO wp_blogs (blog_id, domain, path) VALUES (1, 'shop.example', '/'), (2, 'b.example', '/'), (3, 'blog.example', '/'), (4, 'shop.example', '/c/');
+CREATE TABLE wp_options AS SELECT 'active_plugins' option_name, 'a:1:{i:0;s:32:"woocommerce-gateway-stripe/a.php";}' option_value, 'yes' autoload;
+CREATE TABLE wp_2_options AS SELECT * FROM wp_options;
+CREATE TABLE wp_3_options LIKE wp_options;
+CREATE TABLE wp_4_options AS SELECT * FROM wp_options`
+
+func TestMultisiteGetsOneRoutePerShop(t *testing.T) {
+	server := testenv.MariaDB(t)
+	db, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/?multiStatements=true", server.User, server.Password, server.Addr))
+	must(t, err)
+	defer db.Close()
+	_, err = db.Exec(networkTables)
+	must(t, err)
+
+	r := newFixture(t, mainSite+"}")
+	must(t, os.Chmod(r.dir, 0o755)) // WordPress is not run as root
+	r.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/a.php", "<?php")
+	r.write(t, "current/public/wp-config.php", fmt.Sprintf(`<?php
+define('MULTISITE', true);
+const ABSPATH = '/usr/share/wordpress/', DB_NAME = 'network', DB_USER = '%s', DB_PASSWORD = '%s', DB_HOST = '%s';
+$table_prefix = 'wp_';
+require ABSPATH . 'wp-settings.php';`, server.User, server.Password, server.Addr))
+	r.write(t, "current/public/wp-load.php", "<?php require 'DIR/current/public/wp-config.php';")
+
+	const twoSecrets = "STRIPE_WEBHOOK_SECRET_SITE_1=whsec_of_the_first_shop\nSTRIPE_WEBHOOK_SECRET_SITE_2=whsec_of_the_second_shop\n"
+	r.write(t, "current/.env", twoSecrets)
+	_, output := r.plan(t, "current", Options{Kind: WordPress})
+	wantTexts(t, output, "STRIPE_WEBHOOK_SECRET_SITE_4 is not set", "would reject its webhooks")
+
+	r.write(t, "current/.env", twoSecrets+"STRIPE_WEBHOOK_SECRET_SITE_4=whsec_of_the_third_shop\n")
+	p, output := r.plan(t, "current", Options{Kind: WordPress, Mode: config.ModeEnforce})
+	if p.Config == nil || len(p.Config.Routes) != 3 {
+		t.Fatalf("want three routes:\n%s", output)
+	}
+	wantTexts(t, output, `secrets: ["${STRIPE_WEBHOOK_SECRET_SITE_2}"]`)
+	var scopes routing.Table[string]
+	for _, route := range p.Config.Routes {
+		scopes.Add(route.Pattern, route.Scope)
+	}
+	for _, c := range []struct{ host, folder, want string }{
+		{"shop.example", "/", "stripe-site-1"}, {"www.b.example", "/", "stripe-site-2"}, {"shop.example", "/c/", "stripe-site-4"},
+	} {
+		if got, _ := scopes.Find(routing.Request{Method: "POST", Host: c.host, Target: c.folder + "?wc-api=wc_stripe"}); got != c.want {
+			t.Errorf("%s%s has the scope %q, want %s", c.host, c.folder, got, c.want)
+		}
+	}
+	r.writeFiles(t, p)
+	if again, output := r.plan(t, "current", Options{Kind: WordPress}); again.Config == nil || again.Diff() != "" {
+		t.Errorf("the second plan should change nothing:\n%s", output)
+	}
 }

@@ -66,6 +66,11 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 	for _, route := range c.Routes {
 		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(route.Path, route.Pattern.Match))
 	}
+	// oncegate rejects public requests for a queue's handler.
+	for _, queue := range c.Queues {
+		path, _, _ := strings.Cut(queue.Path, "?")
+		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(path, nil))
+	}
 	for _, page := range c.Pages {
 		if page.PathMatches != nil {
 			fmt.Fprintf(&b, "if ($uri ~ %q) { rewrite ^ /.oncegate last; }\n", page.PathMatches)
@@ -104,7 +109,9 @@ func targetPattern(path string, match []routing.Condition) string {
 	if strings.Contains(path, "/wc-api/") {
 		return "wc-api" // WooCommerce strips tags and punctuation from the handler's name
 	}
-	path = strings.TrimPrefix(path, "/wp-json/")
+	if _, route, ok := strings.Cut(path, "/wp-json/"); ok {
+		path = route
+	}
 	path = strings.TrimSuffix(strings.TrimSuffix(path, "/index.php"), ".php")
 	words := strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
 	quote := func(word string) string { return strings.ReplaceAll(regexp.QuoteMeta(word), `"`, `\"`) }

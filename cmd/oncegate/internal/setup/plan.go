@@ -196,7 +196,16 @@ const assumedLimit = 120 * time.Second
 // poolLimit returns the value that request_terminate_timeout will have after Apply.
 func (p *Plan) poolLimit() time.Duration { return cmp.Or(p.AppLimit, p.pool.Limit) }
 
+// appLimit returns how long a request can take, including its wait for a PHP-FPM worker.
 func (p *Plan) appLimit() time.Duration {
+	if p.poolLimit() == 0 {
+		return assumedLimit
+	}
+	return fpmconf.AppLimit(p.poolLimit())
+}
+
+// runLimit returns how long a request can run once a worker has accepted it.
+func (p *Plan) runLimit() time.Duration {
 	return cmp.Or(fpmconf.EndsWithin(p.poolLimit()), assumedLimit)
 }
 
@@ -209,15 +218,18 @@ func (p *Plan) planPool() error {
 			configured = min(configured, route.AppLimit)
 		}
 	}
-	limit, ends := seconds(configured), seconds(p.appLimit())
+	limit, ends := seconds(configured), seconds(p.runLimit())
+	advice := "set app_limit: " + seconds(p.appLimit()) + " in " + p.host.configFile()
 	switch {
 	case p.pool.File == "":
 		p.note(doctor.Warning, "app_limit", p.site.main.Where(), "found no PHP-FPM pool for the site; assuming that requests end within "+limit, "specify the pool's file with --php-fpm, or the limit with --app-limit")
 		return nil
 	case p.poolLimit() == 0:
 		p.note(doctor.Warning, "app_limit", p.pool.File, "no request_terminate_timeout: a request can run for longer than "+limit+" and overlap with its own retry", "--app-limit "+seconds(fpmconf.LimitFor(cmp.Or(configured, assumedLimit)))+" sets this timeout for every page in the pool and reloads PHP-FPM")
+	case configured < p.runLimit():
+		p.note(doctor.Error, "app_limit", p.pool.File, "a request can run for "+ends+", longer than app_limit ("+limit+"), and overlap with its own retry", advice)
 	case configured < p.appLimit():
-		p.note(doctor.Error, "app_limit", p.pool.File, "a request can run for "+ends+", longer than app_limit ("+limit+"), and overlap with its own retry", "set app_limit: "+ends+" in "+p.host.configFile())
+		p.note(doctor.Warning, "app_limit", p.pool.File, "app_limit ("+limit+") leaves a request little time to wait for a free worker, so an event can run twice when the pool is busy", advice)
 	default:
 		p.note(doctor.OK, "app_limit", p.pool.File, "requests time out after "+seconds(p.poolLimit())+", and PHP-FPM stops them within "+ends, "")
 	}

@@ -150,16 +150,19 @@ func TestSecretsOutliveTheRelease(t *testing.T) {
 func TestAppLimit(t *testing.T) {
 	r := newFixture(t, mainSite+toPHP+"}")
 	_, output := r.plan(t, "current", Options{AppLimit: 10 * time.Second})
-	wantTexts(t, output, "+request_terminate_timeout = 10s", "+app_limit: 14s")
+	wantTexts(t, output, "+request_terminate_timeout = 10s", "+app_limit: 74s")
 	p, output := r.plan(t, "current", Options{})
-	wantTexts(t, output, "+app_limit: 80s", "{app_limit DIR/pool.conf ok")
+	wantTexts(t, output, "+app_limit: 400s", "{app_limit DIR/pool.conf ok")
 	r.writeFiles(t, p)
 	written := p.Files[r.configFile()].Written.Text
-	for _, edited := range []string{strings.Replace(written, "app_limit: 80s", "app_limit: 60s", 1), written + "    app_limit: 0s\n"} {
+	for _, edited := range []string{strings.Replace(written, "app_limit: 400s", "app_limit: 60s", 1), written + "    app_limit: 0s\n"} {
 		r.write(t, "etc/oncegate.yaml", edited)
 		_, output = r.plan(t, "current", Options{})
-		wantTexts(t, output, "{app_limit DIR/pool.conf error", "set app_limit: 80s")
+		wantTexts(t, output, "{app_limit DIR/pool.conf error", "set app_limit: 400s")
 	}
+	r.write(t, "etc/oncegate.yaml", written+"    app_limit: 80s\n")
+	_, output = r.plan(t, "current", Options{})
+	wantTexts(t, output, "{app_limit DIR/pool.conf warning", "wait for a free worker", "set app_limit: 400s")
 }
 
 func TestStopTimeoutCoversDrain(t *testing.T) {
@@ -198,7 +201,7 @@ func TestPoolInTwoFiles(t *testing.T) {
 	r.write(t, "zz.conf", "[www]\nrequest_terminate_timeout = 600\n")
 	r.Pools = append(r.Pools, r.dir+"/zz.conf")
 	_, output := r.plan(t, "current", Options{})
-	wantTexts(t, output, "+app_limit: 800s")
+	wantTexts(t, output, "+app_limit: 1400s")
 	_, output = r.plan(t, "current", Options{AppLimit: 10 * time.Second})
 	wantTexts(t, output, "request_terminate_timeout = 600\n+request_terminate_timeout = 10s")
 }

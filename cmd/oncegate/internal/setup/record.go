@@ -15,7 +15,7 @@ type record struct {
 	// Listen and Inner are the addresses chosen for oncegate and the inner nginx server.
 	Listen string `json:"listen"`
 	Inner  string `json:"inner"`
-	// Names maps each webhook path to its route name.
+	// Names maps the address of each webhook to its route name.
 	Names map[string]string `json:"names"`
 	// Nginx is nginx's main file. FPM is PHP-FPM's systemd unit, if init changed its pool.
 	Nginx string `json:"nginx"`

@@ -7,14 +7,18 @@
 //	...
 //	diff, err := host.Undo(ctx, false)
 //
-// # The nginx configuration @P Each of the site's server blocks gets one new line. It
-// includes a snippet that sends webhook requests to oncegate. oncegate forwards them to the
-// "inner server", a copy of the site's server block on the loopback interface, so the site's
-// own rules still apply. @P # Repeating and undoing changes @P A plan describes the desired
-// content of each file, so applying it twice changes nothing. Changes are recorded before
-// they are made. For existing files, only the added line is recorded, so Undo preserves
-// later edits. If nginx, PHP-FPM or oncegate rejects the new files, Apply restores the old
-// ones.
+// # The nginx configuration
+//
+// Each of the site's server blocks gets one new line. It includes a snippet that sends webhook
+// requests to oncegate. oncegate forwards them to the "inner server", a copy of the site's
+// server block on the loopback interface, so the site's own rules still apply.
+//
+// # Repeating and undoing changes
+//
+// A plan describes the desired content of each file, so applying it twice changes nothing.
+// Changes are recorded before they are made. For existing files, only the added line is
+// recorded, so Undo preserves later edits. If nginx, PHP-FPM or oncegate rejects the new
+// files, Apply restores the old ones.
 package setup
 
 import (

@@ -56,6 +56,31 @@ func (p *Plan) webhooks(ctx context.Context) (hooks []phpapp.Webhook, err error)
 	return hooks, nil
 }
 
+// perSite repeats the webhooks for each site of a WordPress multisite.
+func (p *Plan) perSite(ctx context.Context, hooks []phpapp.Webhook, public *url.URL) ([]phpapp.Webhook, error) {
+	sites, err := phpapp.Sites(ctx, p.php, p.site.root, public.Host)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the sites of this WordPress multisite (%w); check that the app's owner can load WordPress "+
+			"from the command line, or follow docs/guides/manual-setup.md and give each shop a route with its own host", err)
+	}
+	p.note(doctor.Warning, "multisite", p.site.root, "each shop gets its own route and secret, and webhooks for any other shop are rejected",
+		"run `oncegate init --apply` whenever you add a shop")
+	return phpapp.PerSite(hooks, sites), nil
+}
+
+// checkEverySite returns an error if a provider has a route on only some sites of a multisite.
+func (p *Plan) checkEverySite(hooks []phpapp.Webhook) error {
+	routed := func(h phpapp.Webhook) bool { return p.Names[address(h.Hosts, h.Path)] != "" }
+	for _, h := range hooks {
+		elsewhere := slices.ContainsFunc(hooks, func(other phpapp.Webhook) bool { return other.Provider == h.Provider && routed(other) })
+		if h.Site != 0 && !routed(h) && elsewhere {
+			return fmt.Errorf("site %d has no %s route, so the other sites' routes would reject its webhooks; fix the problem above, "+
+				"using any random value as the secret if the site does not use this provider", h.Site, h.Provider)
+		}
+	}
+	return nil
+}
+
 // checkLaravel reports problems in the app's CSRF, queue and proxy settings that oncegate
 // cannot fix.
 func (p *Plan) checkLaravel(ctx context.Context, hooks []phpapp.Webhook, public *url.URL) {

@@ -20,15 +20,17 @@ import (
 // Laravel inspects an app that uses Laravel 7 or later.
 type Laravel struct {
 	Dir string
-	// PHP runs php in Dir and returns its standard output. That runs the app's own code,
-	// so it must not be done as root.
-	PHP func(ctx context.Context, stdin string, args ...string) ([]byte, error)
+	PHP PHP
 }
 
-// run runs PHP and decodes the last line of output that is valid JSON. Other lines may be
+// A PHP runs php in the app's directory and returns its standard output. That runs the app's
+// own code, so it must not be done as root.
+type PHP func(ctx context.Context, stdin string, args ...string) ([]byte, error)
+
+// decode runs PHP and decodes the last line of output that is valid JSON. Other lines may be
 // PHP notices.
-func (l Laravel) run(ctx context.Context, into any, stdin string, args ...string) error {
-	out, err := l.PHP(ctx, stdin, args...)
+func (php PHP) decode(ctx context.Context, into any, stdin string, args ...string) error {
+	out, err := php(ctx, stdin, args...)
 	if err != nil {
 		return err
 	}
@@ -54,7 +56,7 @@ func (l Laravel) Webhooks(ctx context.Context, presets []*provider.Preset) (hook
 		return nil, err
 	}
 	var routes []route
-	if err := l.run(ctx, &routes, "", "artisan", "route:list", "--json"); err != nil {
+	if err := l.PHP.decode(ctx, &routes, "", "artisan", "route:list", "--json"); err != nil {
 		for _, p := range packs {
 			if p.path != "" {
 				hooks = append(hooks, Webhook{Path: p.path, Provider: p.provider, Source: "the default of " + p.name})
@@ -102,7 +104,7 @@ var settingsScript string
 // taken into account.
 func (l Laravel) Settings(ctx context.Context) (Settings, error) {
 	s := Settings{TimeoutOf: "config/horizon.php"}
-	if err := l.run(ctx, &s, settingsScript); err != nil {
+	if err := l.PHP.decode(ctx, &s, settingsScript); err != nil {
 		return s, fmt.Errorf("booting the app: %w", err)
 	}
 	if s.Timeout == 0 {

@@ -58,11 +58,28 @@ func installed(dir string) (packs []composerPackage, err error) {
 	return packs, nil
 }
 
+// CashierCustomer returns the JSON pointer to the customer's ID in a provider's events, if the
+// app in dir handles them with Laravel Cashier. Otherwise it returns "". Cashier's handlers
+// fail with a 500 when two events create the same subscription at once.
+func CashierCustomer(dir, provider string) string {
+	pointers := map[string]string{"laravel/cashier": "/data/object/customer", "laravel/cashier-paddle": "/data/customer_id"}
+	packs, _ := installed(dir) // Laravel.Webhooks reports the error
+	for _, p := range packs {
+		if p.provider == provider && pointers[p.name] != "" {
+			return pointers[p.name]
+		}
+	}
+	return ""
+}
+
+// WooCommerceStripe is the webhook path of WooCommerce's Stripe plugin.
+const WooCommerceStripe = "/wc-api/wc_stripe"
+
 // WordPress returns the webhooks of the WooCommerce payment plugins installed under root. It
 // supports the standard layout and Bedrock's.
 func WordPress(root string) (hooks []Webhook) {
 	for _, h := range []struct{ path, provider, plugin string }{
-		{"/wc-api/wc_stripe", "stripe", "woocommerce-gateway-stripe"},
+		{WooCommerceStripe, "stripe", "woocommerce-gateway-stripe"},
 		{"/wp-json/paypal/v1/incoming", "paypal", "woocommerce-paypal-payments"},
 		{"/wp-json/mollie/v1/webhook", "mollie-classic", "mollie-payments-for-woocommerce"},
 		{"/wc-api/tbz_wc_paystack_webhook", "paystack", "woo-paystack"},
@@ -70,7 +87,7 @@ func WordPress(root string) (hooks []Webhook) {
 	} {
 		for content := range strings.FieldsSeq("wp-content app content") {
 			if _, err := os.Stat(filepath.Join(root, content, "plugins", h.plugin)); err == nil {
-				hooks = append(hooks, Webhook{Path: h.path, Provider: h.provider, Source: "the plugin " + h.plugin})
+				hooks = append(hooks, Webhook{Path: h.path, Provider: h.provider, Source: "the plugin " + h.plugin, Plugin: h.plugin})
 				break
 			}
 		}

@@ -20,6 +20,10 @@ type Webhook struct {
 	Optional string // optional segments after Path, such as /{configKey?}
 	Provider string // the preset's name, or empty if not known
 	Source   string // how the webhook was found, for display
+	Plugin   string // the folder of the WordPress plugin that handles it, if known
+	// Site and Hosts are the site's ID and host names in a WordPress multisite.
+	Site  int
+	Hosts []string
 }
 
 // words splits a path or class name into lowercase words. It also returns each adjacent pair

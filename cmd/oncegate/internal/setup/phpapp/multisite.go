@@ -1,0 +1,78 @@
+package phpapp
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"oncegate/internal/untrusted"
+)
+
+// A Site is one site of a WordPress multisite network.
+type Site struct {
+	ID           int
+	Domain, Path string
+	Plugins      []string // the folders of the active plugins
+}
+
+var multisiteConstant = regexp.MustCompile(`(?m)^[^#/*\n]*(?:define\s*\(\s*['"]MULTISITE['"]\s*,|const\s+MULTISITE\s*=)\s*(\w*)`)
+
+// IsMultisite reports whether the WordPress under root is configured as a network of sites. It
+// supports the standard layout and Bedrock's.
+func IsMultisite(root string) bool {
+	if resolved, err := filepath.EvalSymlinks(root); err == nil {
+		root = resolved
+	}
+	return slices.ContainsFunc([]string{"wp-config.php", "../wp-config.php", "../config/application.php"}, func(name string) bool {
+		text, _ := untrusted.ReadFile(filepath.Join(root, name), maxSource) // most of these files do not exist
+		m := multisiteConstant.FindStringSubmatch(string(text))
+		return m != nil && !strings.EqualFold(m[1], "false") && m[1] != "0"
+	})
+}
+
+//go:embed sites.php
+var sitesScript string
+
+// Sites loads the WordPress under root to list the sites of its network. host is one of the
+// network's host names.
+func Sites(ctx context.Context, php PHP, root, host string) (sites []Site, err error) {
+	loader := filepath.Join(root, "wp-load.php")
+	if _, err := os.Stat(loader); err != nil {
+		loader = filepath.Join(root, "wp", "wp-load.php")
+	}
+	err = php.decode(ctx, &sites, sitesScript, "--", loader, host)
+	if err == nil && len(sites) == 0 {
+		err = errors.New("its database contains no sites")
+	}
+	return sites, err
+}
+
+// PerSite returns a copy of each webhook for every site that can receive it. One event can be
+// sent to several shops and must run in each, so shops cannot share a route.
+func PerSite(hooks []Webhook, sites []Site) (all []Webhook) {
+	for _, site := range sites {
+		for _, h := range hooks {
+			if h.Plugin == "" || slices.Contains(site.Plugins, h.Plugin) {
+				h.Site, h.Hosts, h.Path = site.ID, site.hosts(sites), strings.TrimSuffix(site.Path, "/")+h.Path
+				all = append(all, h)
+			}
+		}
+	}
+	return all
+}
+
+// hosts returns the site's host names. WordPress also serves a site with the prefix "www.",
+// unless that name belongs to another site.
+func (s Site) hosts(network []Site) []string {
+	host, _, _ := strings.Cut(s.Domain, ":")
+	taken := slices.ContainsFunc(network, func(other Site) bool { return other.Domain == "www."+s.Domain })
+	if taken || strings.HasPrefix(host, "www.") {
+		return []string{host}
+	}
+	return []string{host, "www." + host}
+}
