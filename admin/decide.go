@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/engine/storedrequest"
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/telemetry/deliverylog"
@@ -21,6 +22,7 @@ type Decision struct {
 	Reason         string  `json:"reason"`                    // the operator's reason, which is saved with each event
 	Force          bool    `json:"force,omitempty"`           // retry even if the app may still be running the last attempt
 	NextDelivery   bool    `json:"next_delivery,omitempty"`   // for retry, allow the next delivery instead of sending the stored request; ignored in the inbox
+	Resign         bool    `json:"re_sign,omitempty"`         // for retry, confirm that the stored request is genuine and sign it with the route's first secret
 	Rate           float64 `json:"rate,omitempty"`            // for retry, the maximum number of stored requests to send per second
 	ResponseStatus int     `json:"response_status,omitempty"` // for mark-done, the 2xx status that later deliveries receive; the default is 200
 	ResponseBody   []byte  `json:"response_body,omitempty"`   // for mark-done, the body that later deliveries receive
@@ -67,6 +69,10 @@ func (svc *Service) Decide(ctx context.Context, req Decision) ([]Outcome, error)
 		}
 		if req.Action == ActionMarkDone {
 			decisions[i].Response = &lock.Response{Status: req.ResponseStatus, Body: req.ResponseBody}
+			decisions[i].EditRequest = storedrequest.KeepDone(svc.routesOf(ref.Scope)...)
+		}
+		if req.Resign {
+			decisions[i].EditRequest = storedrequest.Confirm
 		}
 	}
 	if req.Action == ActionRetry {
@@ -130,8 +136,8 @@ func (svc *Service) check(req *Decision) error {
 		return wrong(fmt.Sprintf("the name and reason must not exceed %d bytes together", maxReason))
 	case req.Rate != 0 && (req.Action != ActionRetry || !(req.Rate >= 0.01)):
 		return wrong("only retry accepts a rate, and it must be at least 0.01")
-	case (req.Force || req.NextDelivery) && req.Action != ActionRetry:
-		return wrong("only retry accepts force and next_delivery")
+	case (req.Force || req.NextDelivery || req.Resign) && req.Action != ActionRetry:
+		return wrong("only retry accepts force, next_delivery and re_sign")
 	}
 	return nil
 }

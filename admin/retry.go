@@ -116,6 +116,9 @@ func (svc *Service) storedRequest(ctx context.Context, w *decision.Decision) (re
 		return nil, nil, err
 	}
 	if request, err = lock.Unseal(records[0].Request); err == nil {
+		if w.EditRequest != nil {
+			request = w.EditRequest(request)
+		}
 		if events, err = svc.Forwardable(w.Key, request); err != nil {
 			err = fmt.Errorf("%w: %w; use --next-delivery (next_delivery in the API) to wait for the sender instead", decision.ErrRejected, err)
 		}

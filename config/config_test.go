@@ -106,6 +106,9 @@ func describeFields(b *strings.Builder, indent string, v reflect.Value) {
 		}
 		switch value := f.Interface().(type) {
 		case StatusSet:
+			if f.IsZero() {
+				continue
+			}
 			fmt.Fprintf(b, "%s%s:", indent, name)
 			for status := range value {
 				if value[status] && (status == 0 || !value[status-1]) {

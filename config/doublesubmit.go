@@ -26,7 +26,7 @@ func (r *Route) Succeeds(status int) bool {
 	if r.DoubleSubmit != nil {
 		return r.DoubleSubmit.Success.Has(status)
 	}
-	return status >= 200 && status < 300
+	return status >= 200 && status < 300 && !r.Declined.Has(status)
 }
 
 // defaultSuccess excludes 307 and 308, which tell the browser to repeat the request.
@@ -60,7 +60,7 @@ func (l *loader) compileDoubleSubmit(field string, spec routeSpec, preset *provi
 	reject("fields", spec.Fields != nil && !slices.ContainsFunc(rules.Key, isSubmission), "applies only to the default key of provider: double-submit; remove it")
 	if value(preset).Window == 0 {
 		reject("window", spec.Window != nil, "applies only to provider: double-submit; use retention for webhooks")
-		reject("success", spec.Success != nil, "applies only to provider: double-submit; for webhooks, only 2xx is a success")
+		r.Declined = l.declinedStatuses(field+".success", spec.Success)
 		return
 	}
 	reject("retention", spec.Retention != nil, "does not apply to forms; use window instead")

@@ -19,7 +19,7 @@ func TestDoubleSubmitIsChecked(t *testing.T) {
 		form + "success: [-302]":                                         "success: must include at least one status",
 		form + "fields: {only: a, except: b}":                            "fields.only: cannot be combined with except",
 		hook + "window: 5s":                                              "window: applies only to provider: double-submit",
-		hook + "success: [3xx]":                                          "success: applies only to provider: double-submit",
+		hook + "success: [3xx]":                                          "success: must contain only 2xx statuses",
 		hook + "fields: {only: a}":                                       "fields: applies only to the default key",
 	} {
 		var got string

@@ -363,6 +363,9 @@ type policy struct {
 	//
 	// `on_unknown: hold` and `on_unknown: witness` change `none` to `until-done`.
 	//
+	// An inbox always stores a request until its event is done. With the default value, it
+	// keeps the request for three more days. Set `until-done` to delete it immediately.
+	//
 	// A route that has a `caller`, verifies no signature and is not an inbox stores requests
 	// only if its own settings ask for it. In a batch, each event stores a copy of the
 	// request. If the copies would exceed 64 MiB in total, none is stored.
@@ -404,9 +407,10 @@ type policy struct {
 	// this time has passed.
 	//
 	// For PHP-FPM, use `request_terminate_timeout` plus a third, because PHP-FPM can enforce
-	// it that late. Set 0 only if the app stops working when the connection closes.
+	// it that late. Add the time that a request can wait for a free worker; `oncegate doctor`
+	// suggests a value. Set 0 only if the app stops working when the connection closes.
 	//
-	// Example: 80s
+	// Example: 400s
 	AppLimit *time.Duration `yaml:"app_limit" env:"APP_LIMIT"`
 	// How long an attempt waits for the app's response. It must not exceed `app_limit`.
 	//
@@ -565,10 +569,12 @@ type routeSpec struct {
 	// Default: `30s`
 	// Example: 2m
 	Window *time.Duration `yaml:"window"`
-	// For `provider: double-submit`: the statuses with which the app accepts the form.
+	// The statuses with which the app accepts an event or a form. A webhook route can list only
+	// 2xx statuses. Any other 2xx then means that the app did nothing: the inbox retries the
+	// event, or the provider receives a 503.
 	//
-	// Default: `[2xx, 3xx, -307, -308]`
-	// Example: [303]
+	// Default: `[2xx]`, or `[2xx, 3xx, -307, -308]` for `provider: double-submit`
+	// Example: [200]
 	Success []string `yaml:"success"`
 	// For `provider: double-submit`: the form fields that are compared to detect a
 	// duplicate. Write either `{only: [names]}` or `{except: [names]}`.

@@ -11,7 +11,7 @@ func (c *Config) MaxStoredBytes() (largest int64) {
 			continue
 		}
 		stored := max(r.MaxBody, r.MaxStoredResponse)
-		if r.StoreRequests == RecordFull {
+		if r.KeepsDoneRequests() {
 			stored = r.MaxBody + r.MaxStoredResponse
 		}
 		largest = max(largest, stored)

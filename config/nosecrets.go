@@ -14,7 +14,7 @@ var signingField = regexp.MustCompile(`^(routes|queues)\.[^.]+\.(verify\b.*\.)?(
 // unreadable. It is for commands that only work with the store.
 //
 // A route whose secrets failed to load has no Verifier. The result must therefore never be
-// used to serve traffic or to redact stored requests.
+// used to serve traffic or to display stored requests.
 func LoadWithoutSecrets(o Options) (*Config, error) {
 	l := &loader{options: o, set: map[string]string{}}
 	config := l.load()

@@ -119,7 +119,11 @@ func loadGuideExamples(t *testing.T, name string) {
 		t.Fatal("no examples", err)
 	}
 	for _, block := range blocks {
-		o := writeConfig(t, "upstream: http://127.0.0.1:1\nstate_dir: /tmp\non_unknown: hold\n"+string(block[1]))
+		top := "upstream: http://127.0.0.1:1\nstate_dir: /tmp\n"
+		if !strings.Contains(string(block[1]), "provider: shopify") {
+			top += "on_unknown: hold\n" // avoids the warning for payment routes
+		}
+		o := writeConfig(t, top+string(block[1]))
 		o.Env = []string{"STRIPE_WEBHOOK_SECRET=whsec_5d41402abc4b2a76b9719d911017c592", "SHOPIFY_SECRET=5d41402abc4b2a76b9719d911017c592"}
 		avoidable := func(warning string) bool { return !strings.Contains(warning, "Shopify does not sign") }
 		if c, err := Load(o); err != nil || slices.ContainsFunc(c.Warnings, avoidable) {

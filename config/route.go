@@ -18,6 +18,9 @@ const (
 	// short timeout.
 	defaultWait            = 4 * time.Second
 	defaultUpstreamTimeout = 120 * time.Second
+	// inboxKeepsDone leaves time to notice that the app acknowledged events without handling
+	// them. The inbox may have their only copy.
+	inboxKeepsDone = 3 * day
 )
 
 func (l *loader) compileRoutes(c *Config) []*Route {
@@ -185,6 +188,9 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 		r.UpstreamTimeout = defaultUpstreamTimeout
 	}
 	r.MaxBody, r.MaxStoredResponse = int64(value(p.MaxBody)), int64(value(p.MaxStoredResponse))
+	if r.Inbox.On && r.StoreRequests == RecordNone && spec.StoreRequests == nil {
+		r.KeepDoneFor = inboxKeepsDone
+	}
 	if (r.OnUnknown == UnknownHold || r.OnUnknown == UnknownWitness) && r.StoreRequests == RecordNone {
 		r.StoreRequests = RecordUntilDone
 	}

@@ -78,3 +78,18 @@ func (l *loader) setUnknownRules(spec routeSpec, preset *provider.Preset, p poli
 		r.MaxUnknownAttempts = defaultUnknownAttempts
 	}
 }
+
+// declinedStatuses returns the 2xx statuses that a webhook's success setting excludes.
+func (l *loader) declinedStatuses(field string, success []string) (declined StatusSet) {
+	if success == nil {
+		return declined
+	}
+	accepted := l.successStatuses(field, success)
+	if slices.Contains(accepted[300:], true) {
+		l.errorf(field, "must contain only 2xx statuses on a webhook route, such as [200]")
+	}
+	for status := 200; status < 300; status++ {
+		declined[status] = !accepted[status]
+	}
+	return declined
+}

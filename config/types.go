@@ -172,6 +172,11 @@ type Route struct {
 	UnknownStatuses          StatusSet      // contains no 2xx status except possibly 202
 	Statuses                 map[string]int // overrides the HTTP status of an Oncegate-Result value
 	StoreRequests            RecordPolicy
+	// KeepDoneFor is how long a done event keeps its request although StoreRequests is not
+	// full. It is set only for an inbox.
+	KeepDoneFor time.Duration
+	// Declined contains the 2xx statuses that the success setting of a webhook excludes.
+	Declined StatusSet
 	// Redact lists the headers to remove from a stored request once its event is done:
 	// those in the redact setting, those that carry the route's secret, and those that the
 	// key hashes.
@@ -204,6 +209,9 @@ type Route struct {
 // NeverStoresRequests reports whether the route stores no requests, even for events whose
 // outcome is unknown.
 func (r *Route) NeverStoresRequests() bool { return r.Public && r.StoreRequests == RecordNone }
+
+// KeepsDoneRequests reports whether an event still has its whole request when it is done.
+func (r *Route) KeepsDoneRequests() bool { return r.StoreRequests == RecordFull || r.KeepDoneFor > 0 }
 
 // RetryWindow returns how long after the first delivery the provider may still retry. An
 // event that is not done by then needs an operator.

@@ -33,6 +33,11 @@ type Delivery struct {
 	// otherwise. It is stored with the request, because the route may have gained a secret
 	// by the time the request is forwarded.
 	Unverified time.Time
+	// Stored reports whether the delivery was read from the store.
+	Stored bool
+	// Resign reports whether a stored delivery is known to be genuine although its signature
+	// may no longer match. It is then signed with the route's first secret.
+	Resign bool
 	// Batch reports whether the delivery was claimed as a batch of events. It is stored with
 	// the request.
 	Batch bool

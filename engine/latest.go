@@ -94,6 +94,7 @@ func (j *job) sendNotification(ctx context.Context, start func() error) (Result,
 	// every new notification would write to the store again.
 	if !rep.succeeded() || len(rep.Body) > smallResponse {
 		settleAs.Response = rep.withoutBody(true, r.ReplayHeaders)
+		settleAs.Response.Status = rep.senderStatus()
 	}
 	return rep.result(), settleAs
 }

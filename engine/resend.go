@@ -16,8 +16,7 @@ import (
 )
 
 // Resend delivers a stored request again for an operator, and returns the recorded outcome.
-// The request was verified when it first arrived. It is re-signed if the signature scheme
-// requires that and the secret is available.
+// One of the route's secrets must still verify the request, unless an operator has confirmed it.
 func (e *Engine) Resend(ctx context.Context, scope string, stored []byte) (outcome.Outcome, error) {
 	d, r, err := e.Table().parseForResend(scope, stored)
 	if err != nil {
@@ -80,7 +79,7 @@ func (e *Engine) CanResend(key lock.Key, stored []byte) ([]lock.Key, error) {
 	return events, nil
 }
 
-// parseForResend parses a stored request, finds its current route and re-signs it.
+// parseForResend parses a stored request, finds its current route and checks its signature.
 func (t *Table) parseForResend(scope string, stored []byte) (*delivery.Delivery, *Route, error) {
 	d, err := storedrequest.Parse(stored)
 	if err != nil {
@@ -94,5 +93,5 @@ func (t *Table) parseForResend(scope string, stored []byte) (*delivery.Delivery,
 			return nil, nil, fmt.Errorf("%w: its path no longer matches an enforced route in scope %s", storedrequest.ErrUnsendable, scope)
 		}
 	}
-	return d, r, storedrequest.SignAgain(r.Verifier, d)
+	return d, r, storedrequest.Authorize(r.Verifier, d)
 }

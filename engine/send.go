@@ -10,6 +10,7 @@ import (
 
 	"oncegate/delivery"
 	"oncegate/engine/problem"
+	"oncegate/engine/storedrequest"
 	"oncegate/internal/deadline"
 	"oncegate/telemetry"
 	"oncegate/telemetry/outcome"
@@ -23,6 +24,7 @@ type reply struct {
 	err      error // set if there is no complete response
 	sent     bool  // false only if the app has certainly seen nothing
 
+	declined      bool // the status is a 2xx that the route's success setting excludes
 	successStatus bool // the route counts the status as a success
 	unknownStatus bool // the status is among the route's unknown_statuses
 }
@@ -36,7 +38,17 @@ func (r *reply) result() Result {
 	if r.succeeded() {
 		return Result{Outcome: outcome.Fresh, Response: new(r.Response)}
 	}
-	return Result{Outcome: outcome.Failed, Response: new(r.Response)}
+	response := r.Response
+	response.Status = r.senderStatus()
+	return Result{Outcome: outcome.Failed, Response: &response}
+}
+
+// senderStatus returns the status for the sender, which would not retry after a 2xx.
+func (r *reply) senderStatus() int {
+	if r.declined {
+		return http.StatusServiceUnavailable
+	}
+	return r.Status
 }
 
 // detach returns a context that carries the caller's trace span, but is not cancelled
@@ -65,6 +77,9 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	if !j.Authorized {
 		return reply{err: errUnauthorized}
 	}
+	if err := storedrequest.Renew(r.Verifier, j.Delivery, header); err != nil {
+		return reply{err: err}
+	}
 	if err := r.finishHeader(header, d); err != nil {
 		return reply{err: err}
 	}
@@ -85,6 +100,7 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	rep.err = err
 	if err == nil {
 		rep.Status, rep.Header = response.Status, response.Header
+		rep.declined = r.Declined.Has(rep.Status)
 		rep.successStatus, rep.unknownStatus = r.Succeeds(rep.Status), r.UnknownStatuses.Has(rep.Status)
 		if r.DoubleSubmit != nil && !problem.ServerError(rep.Status) && problem.RedirectsToLogin(rep.Header, d.RawPath()) {
 			rep.successStatus, rep.unknownStatus = false, false // the form's handler did not run

@@ -20,6 +20,9 @@ type BackgroundOptions struct {
 	// RetryWindows maps each scope to how long its sender keeps retrying. A claim counts as
 	// unfinished if it is not done and has had no delivery for longer than that.
 	RetryWindows map[string]time.Duration
+	// KeepDoneFor maps scopes to how long their done events keep a stored request. In other
+	// scopes, a request lasts as long as its claim.
+	KeepDoneFor map[string]time.Duration
 	// StatsEvery is the interval between statistics updates. The default is one minute.
 	StatsEvery time.Duration
 	// Stats receives the statistics while this replica is the leader. It receives nil when
@@ -45,6 +48,7 @@ type Background struct {
 	stopStats func()    // nil unless statistics are being collected
 	more      bool      // the last purge ran out of time
 	poller    witnessPoller
+	trims     map[string]trimPass // by scope
 }
 
 // StartBackground starts maintenance. Progress and errors go to the Gate's observer.
@@ -64,6 +68,7 @@ func StartBackground(g *Gate, c Catalog, o BackgroundOptions) *Background {
 	b := &Background{g: g, catalog: c, o: o, leader: newLeaderLease(g.store, o.Namespace, "background", o.Lease)}
 	b.shutdown, b.stop = context.WithCancel(context.Background())
 	b.poller = witnessPoller{stopped: make(map[string]Cursor), uncovered: make(map[Key]Version)}
+	b.trims = make(map[string]trimPass)
 	b.led = time.Now()
 	b.done.Go(func() { b.run(b.shutdown) })
 	return b
@@ -101,7 +106,7 @@ func (b *Background) run(ctx context.Context) {
 
 // once runs one round of maintenance if this replica is the leader, and reports whether
 // there is more to purge. The round ends well before the leader lease does. Witnesses can be
-// slow, so they come last and have a later deadline.
+// slow, so they follow the purge and have a later deadline.
 func (b *Background) once(ctx context.Context) (more bool) {
 	whole, cancel := context.WithTimeout(ctx, b.o.Lease*3/4)
 	defer cancel()
@@ -138,6 +143,9 @@ func (b *Background) once(ctx context.Context) (more bool) {
 	}
 	b.startStats()
 	if err := b.pollWitnesses(whole); err != nil && whole.Err() == nil {
+		b.failed(err)
+	}
+	if err := b.trim(whole); err != nil && whole.Err() == nil {
 		b.failed(err)
 	}
 	return b.more

@@ -62,7 +62,7 @@ func (g *Gate) Prepare(ctx context.Context, candidate *Record, p *Policy) (e *Du
 		}
 	}
 	if e.Request, err = Unseal(r.Request); err != nil {
-		if err := g.Undeliverable(e, p); err != nil {
+		if err := g.Undeliverable(e, p, ReasonUnreadable); err != nil {
 			return nil, err
 		}
 		return nil, fmt.Errorf("read the stored request of event %s: %w", r.Digest, err)
@@ -99,18 +99,22 @@ func (g *Gate) mayRunAgain(ctx context.Context, e *DueEvent, p *Policy) (bool, e
 }
 
 // Undeliverable counts a failed try for an event whose request this replica cannot read or
-// send. The event is retried, because another replica may have the necessary encryption key
-// or configuration.
-func (g *Gate) Undeliverable(e *DueEvent, p *Policy) error {
+// send. With ReasonUnreadable the event is retried, because another replica may have the
+// necessary encryption key or configuration. With ReasonUnverified it becomes a dead letter.
+func (g *Gate) Undeliverable(e *DueEvent, p *Policy, reason string) error {
 	next := e.Record
 	switch next.State {
 	case StateRunning:
 		next = expiredRecord(&e.Record, g.grace)
 		next.Version = e.Record.Version
 	case StateAccepted:
-		next.Reason = ReasonUnreadable
+		next.Reason = reason
 	}
-	p.afterFailure(&next, &Outcome{Reason: ReasonUnreadable})
+	giveUp := reason == ReasonUnverified
+	p.afterFailure(&next, &Outcome{Reason: reason, GiveUp: giveUp})
+	if giveUp && next.State == StateDead {
+		next.Reason = reason
+	}
 	_, err := g.rewrite(g.deadline(), &next)
 	return err
 }

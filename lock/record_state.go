@@ -180,6 +180,7 @@ const (
 
 	ReasonStored     = "stored"     // in the inbox and not tried yet
 	ReasonUnreadable = "unreadable" // the stored request cannot be decrypted, or sent with the current route
+	ReasonUnverified = "unverified" // not sent: none of the route's secrets verifies the stored request any more
 	ReasonWaiting    = "waiting"    // not sent yet: waiting for an object lock or a delay
 	ReasonOlder      = "older"      // not sent: a newer event of its object has taken effect
 	ReasonMerged     = "merged"     // not sent: covered by a later notification, or by the same message under its own key
@@ -197,7 +198,7 @@ func Reasons() []string {
 	return []string{
 		ReasonResponded, ReasonUnsent, ReasonBroken, ReasonTimeout, ReasonExpired, ReasonShutdown, ReasonUndone, ReasonYielded,
 		ReasonWitness, ReasonOperator, ReasonOversized, ReasonUpgraded, ReasonAborted, ReasonObserved, ReasonRestored,
-		ReasonStored, ReasonUnreadable,
+		ReasonStored, ReasonUnreadable, ReasonUnverified,
 		ReasonWaiting, ReasonOlder, ReasonMerged,
 	}
 }

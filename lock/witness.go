@@ -122,6 +122,9 @@ func witnessed(r *Record, t WitnessResult, p *Policy) Record {
 	}
 	next.State = StateDone
 	next.Request = nil
+	if request, _ := Unseal(r.Request); request != nil && p.KeepDone != nil { // askWitness has checked the error
+		next.Request = Seal(p.KeepDone(request))
+	}
 	response := p.WitnessResponse
 	if response == nil {
 		response = &Response{Status: 200}

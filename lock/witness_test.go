@@ -381,3 +381,15 @@ func testBackgroundFailureIsReported(t *testing.T, r *fixture) {
 	}
 	b.Close()
 }
+
+func TestWitnessedEventKeepsItsRequest(t *testing.T) {
+	runInFakeTime(t, "with KeepDone", func(t *testing.T, r *fixture) {
+		keep := func(_ *lock.Request, p *lock.Policy) { p.KeepDone = func(b []byte) []byte { return b[:3] } }
+		g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessYes}}
+		r.run(g, witnessed(w, keep)).Settle(broken)
+		r.begin(g, witnessed(w, keep), lock.Replay)
+		if got, err := lock.Unseal(r.record("evt_1").Request); string(got) != "the" {
+			t.Errorf("the stored request is %q (%v)", got, err)
+		}
+	})
+}

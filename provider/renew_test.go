@@ -54,10 +54,21 @@ func TestResignUsesOriginalSecret(t *testing.T) {
 			if err != nil || route.Verify(t.Context(), d) != nil || app.Verify(t.Context(), d) != nil {
 				continue // the sample belongs to another alternative
 			}
-			maps.Copy(d.Header, mustValue(signing.Sign(route, d, later)))
-			tried, d.Arrived = tried+1, later
+			d.Arrived = later
+			rotated := mustValue(verifierOf(p, p.Verify, first))
+			if !mustValue(route.Recognizes(d)) || mustValue(rotated.Recognizes(d)) {
+				t.Errorf("%s, alternative %d: the delivery must be recognized only while its secret is listed", p.Name, i)
+			}
+			maps.Copy(d.Header, mustValue(signing.Renew(route, d, later)))
+			tried++
 			if err := app.Verify(t.Context(), d); err != nil {
 				t.Errorf("%s, alternative %d: %v", p.Name, i, err)
+			}
+			if len(spec.Header) > 0 && !signing.MayExpire(app) {
+				maps.Copy(d.Header, mustValue(signing.Sign(route, d, later)))
+				if err := rotated.Verify(t.Context(), d); err != nil {
+					t.Errorf("%s, alternative %d, after moving to the first secret: %v", p.Name, i, err)
+				}
 			}
 		}
 	}
@@ -78,7 +89,7 @@ func renewed(spec verify.Spec, line string) string {
 	spec.Header = []string{"Sig"}
 	v := mustValue(verify.Compile([]verify.Spec{spec}, verify.Options{Secrets: secrets("new", "old")}))
 	d := &delivery.Delivery{Header: http.Header{"Sig": {line}}, Body: []byte("{}")}
-	return mustValue(signing.Sign(v, d, now.Add(time.Hour))).Get("Sig")
+	return mustValue(signing.Renew(v, d, now.Add(time.Hour))).Get("Sig")
 }
 
 func TestResignPreservesHeaderLayout(t *testing.T) {

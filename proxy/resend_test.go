@@ -2,9 +2,11 @@ package proxy_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"oncegate/admin"
+	"oncegate/config"
 	"oncegate/lock"
 )
 
@@ -31,11 +33,34 @@ func TestResendOfABatch(t *testing.T) {
 	})
 }
 
+func TestMarkDoneFollowsStoreRequests(t *testing.T) {
+	for policy, kept := range map[string]bool{"full": true, "until-done": false} {
+		t.Run(policy, func(t *testing.T) {
+			t.Parallel()
+			r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {json: /id}\non_unknown: hold\nstore_requests: "+policy))
+			r.app.reply(500, "")
+			r.expect(r.acme(`{"id":"evt_1"}`, "Cookie", "CANARY"), 500, "failed")
+			r.decideAll(1, admin.Decision{Action: admin.ActionMarkDone})
+			stored := string(r.becomes("acme", "evt_1", lock.StateDone).Request)
+			if strings.Contains(stored, "evt_1") != kept || strings.Contains(stored, "CANARY") {
+				t.Errorf("the stored request is %q", stored)
+			}
+		})
+	}
+}
+
 // retryAll retries all n events as an operator.
 func (r *fixture) retryAll(n int) []admin.Outcome {
 	r.t.Helper()
+	return r.decideAll(n, admin.Decision{Action: admin.ActionRetry})
+}
+
+// decideAll applies an operator's decision to all n events.
+func (r *fixture) decideAll(n int, all admin.Decision) []admin.Outcome {
+	r.t.Helper()
 	service := &admin.Service{
-		Store: r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.engine.CanResend,
+		Config: func() *config.Config { return r.engine.Table().Config },
+		Store:  r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.engine.CanResend,
 		Resend: func(ctx context.Context, scope string, request []byte) (admin.Run, error) {
 			out, err := r.engine.Resend(ctx, scope, request)
 			return admin.Run{Result: string(out.Result)}, err
@@ -45,7 +70,7 @@ func (r *fixture) retryAll(n int) []admin.Outcome {
 	if err != nil || len(records) != n {
 		r.t.Fatalf("%d claims, %v", len(records), err)
 	}
-	all := admin.Decision{Action: admin.ActionRetry, Who: "alice", Reason: "the app was in maintenance"}
+	all.Who, all.Reason = "alice", "the app was in maintenance"
 	for _, c := range records {
 		all.Events = append(all.Events, admin.Ref{Scope: c.Scope, Digest: c.Digest, Version: c.Version})
 	}

@@ -55,14 +55,16 @@ func (v *Verifier) Tokens() (texts []string) {
 }
 
 // Restore puts the route's first secret back into the query or body field that Redact
-// cleared, so that the app accepts a stored request.
+// cleared, so that the app accepts a stored request. It also replaces an outdated token in
+// the query.
 func (v *Verifier) Restore(d *delivery.Delivery) {
 	if v == nil {
 		return
 	}
 	for _, s := range tokens(v.schemes) {
 		text, err := s.location.one(&scope{r: &request{Delivery: d}, jsonInForm: s.jsonInForm})
-		if raw, secret := s.secrets.source(); text == "" && err != nil && secret == nil && len(raw) > 0 {
+		replace := text == "" && err != nil || s.location.kind == "query"
+		if raw, err := s.secrets.source(); replace && err == nil && len(raw) > 0 {
 			s.put(d, s.before+raw[0]+s.after)
 		}
 	}

@@ -54,6 +54,8 @@ func Cause(status admin.EventStatus, why string) string {
 		return "no attempt has been made yet"
 	case lock.ReasonUnreadable:
 		return "the stored request cannot be decrypted or no longer fits its route"
+	case lock.ReasonUnverified:
+		return "none of the route's secrets verifies the stored request any more"
 	case lock.ReasonOversized:
 		return "the app processed the event, but its response was too large to store"
 	case lock.ReasonUnsent, lock.ReasonUndone, lock.ReasonYielded:
@@ -93,6 +95,8 @@ func Advice(status admin.EventStatus, why string, mayHaveEffect bool) string {
 		return "The app has not seen this event. Retry it to send it, flagged as older, or mark it as done to skip it."
 	case status == admin.StatusFailed, status == admin.StatusHeld && !mayHaveEffect:
 		return "The last attempt had no effect. You can retry the event once the app is healthy."
+	case why == lock.ReasonUnverified:
+		return "If the old secret leaked, check with the provider that the event is genuine. Then run oncegate events retry with --re-sign."
 	case why == lock.ReasonUnreadable:
 		return "See the log for the cause. Restore the encryption key or the route's earlier settings. For a rejected queue message, fix the key rule."
 	case status == admin.StatusDead:

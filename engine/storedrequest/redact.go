@@ -28,15 +28,11 @@ func secretHeader(r *config.Route, name string) bool {
 	return slices.ContainsFunc(credentials, same) || slices.ContainsFunc(r.Redact, same)
 }
 
-// KeepDone returns a function that redacts a stored request when its claim is done. It
-// returns nil if the route keeps nothing after that point.
-func KeepDone(r *config.Route) func([]byte) []byte {
-	var whole bool
-	switch r.StoreRequests {
-	case config.RecordFull:
-		whole = true
-	case config.RecordHeaders:
-	default:
+// KeepDone returns a function that redacts a stored request when its claim is done. The request
+// may belong to any of the routes. KeepDone returns nil if none of them keeps anything.
+func KeepDone(routes ...*config.Route) func([]byte) []byte {
+	whole := slices.ContainsFunc(routes, (*config.Route).KeepsDoneRequests)
+	if !whole && !slices.ContainsFunc(routes, func(r *config.Route) bool { return r.StoreRequests == config.RecordHeaders }) {
 		return nil
 	}
 	return func(stored []byte) []byte {
@@ -44,14 +40,18 @@ func KeepDone(r *config.Route) func([]byte) []byte {
 		if err != nil {
 			return nil // cannot happen for the output of Marshal
 		}
-		k.Partial = !whole
+		k.Partial = k.Partial || !whole
 		if k.Partial {
 			body = nil
 		}
-		d := &delivery.Delivery{Target: k.Target, Header: k.Header, Body: body}
-		r.Verifier.Redact(d)
-		maps.DeleteFunc(d.Header, func(name string, _ []string) bool { return secretHeader(r, name) })
-		k.Target, k.Header, k.Peer = d.Target, d.Header, ""
+		d := &delivery.Delivery{Method: k.Method, Target: k.Target, Host: k.Host, Header: k.Header, Body: body, Resign: k.Resign, Arrived: time.Now()}
+		for _, r := range routes {
+			Edit(r.Verifier, d, func() {
+				r.Verifier.Redact(d)
+				maps.DeleteFunc(d.Header, func(name string, _ []string) bool { return secretHeader(r, name) })
+			})
+		}
+		k.Target, k.Header, k.Peer, k.Resign = d.Target, d.Header, "", d.Resign
 		return k.write(d.Body)
 	}
 }

@@ -5,7 +5,6 @@ package storedrequest
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,8 +14,6 @@ import (
 	"unicode/utf8"
 
 	"oncegate/delivery"
-	"oncegate/verify"
-	"oncegate/verify/signing"
 )
 
 // ErrUnsendable means that a stored request cannot be sent with the current configuration.
@@ -30,8 +27,9 @@ type envelope struct {
 	Header http.Header `json:"header"`
 	// Peer is stored for apps that check the sender's address.
 	Peer string `json:"peer,omitempty"`
-	// Unverified and Batch are copied from the delivery.
+	// Unverified, Resign and Batch are copied from the delivery.
 	Unverified time.Time `json:"unverified,omitzero"`
+	Resign     bool      `json:"resign,omitempty"`
 	Batch      bool      `json:"batch,omitempty"`
 	// Bytes is true if some string is not valid UTF-8, which JSON cannot represent. Every byte
 	// of the target, host and headers is then stored as the code point with the same number.
@@ -42,7 +40,7 @@ type envelope struct {
 
 // Marshal encodes a delivery for storage.
 func Marshal(d *delivery.Delivery) []byte {
-	k := envelope{Method: d.Method, Target: d.Target, Host: d.Host, Header: d.Header, Peer: d.Peer, Unverified: d.Unverified, Batch: d.Batch}
+	k := envelope{Method: d.Method, Target: d.Target, Host: d.Host, Header: d.Header, Peer: d.Peer, Unverified: d.Unverified, Resign: d.Resign, Batch: d.Batch}
 	return k.write(d.Body)
 }
 
@@ -122,33 +120,6 @@ func Parse(stored []byte) (*delivery.Delivery, error) {
 	}
 	return &delivery.Delivery{
 		Method: k.Method, Target: k.Target, Host: k.Host, Header: k.Header, Body: body, Peer: k.Peer,
-		Arrived: time.Now(), Unverified: k.Unverified, Batch: k.Batch,
+		Arrived: time.Now(), Unverified: k.Unverified, Resign: k.Resign, Batch: k.Batch, Stored: true,
 	}, nil
-}
-
-// SignAgain renews the signature of a stored delivery. If the signing key is not available,
-// it keeps the old signature, whose timestamp the app may reject. Every error wraps
-// ErrUnsendable.
-func SignAgain(v *verify.Verifier, d *delivery.Delivery) error {
-	if v == nil {
-		return nil
-	}
-	if original := *d; !d.Unverified.IsZero() { // otherwise signing could turn a forgery into a genuine request
-		original.Arrived = d.Unverified
-		if err := v.Verify(context.Background(), &original); err != nil {
-			return fmt.Errorf("%w: it arrived while its route had no verification, and fails verification now: %w", ErrUnsendable, err)
-		}
-	}
-	v.Restore(d)
-	lines, err := signing.Sign(v, d, d.Arrived)
-	switch {
-	case errors.Is(err, signing.ErrCannotSign):
-		return nil
-	case err != nil:
-		return fmt.Errorf("%w: %w", ErrUnsendable, err)
-	}
-	for name, values := range lines {
-		d.Header[name] = values
-	}
-	return nil
 }

@@ -74,6 +74,15 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 			Attempt: r.Attempt, Deliveries: r.Deliveries, Token: next.Token, Version: next.Version, Retain: next.Retain,
 		}
 	}
+	if d.EditRequest != nil && r.Request != nil {
+		request, err := lock.Unseal(r.Request)
+		switch {
+		case err == nil:
+			next.Request = lock.Seal(d.EditRequest(request))
+		case d.Verb != Done: // a lost encryption key must not prevent finishing an event
+			return next, fmt.Errorf("%s: %w", d.Verb, err)
+		}
+	}
 	next.Normalize()
 	return next, nil
 }

@@ -64,6 +64,9 @@ type Decision struct {
 	// Response is replayed to later deliveries after Done or Discard. If it is nil, an empty
 	// 200 response is used.
 	Response *lock.Response
+	// EditRequest, if not nil, returns a replacement for the stored request. Without it, Done
+	// deletes the request.
+	EditRequest func(request []byte) []byte
 	// Force lets the event run again although the app may still be working on it.
 	Force bool
 	// Retention is how long the record is kept if its new state can expire. Zero means

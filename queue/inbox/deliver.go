@@ -95,8 +95,8 @@ func (v *deliverer) newRequest(d *delivery.Delivery, e *lock.DueEvent) (*engine.
 	if err := extractKeys(req, &e.Record); err != nil {
 		return nil, err
 	}
-	// Sign last, because a rule may read the time of the original signature.
-	return req, storedrequest.SignAgain(r.Verifier, d)
+	// Authorize may sign the request. Do that last, because a rule may read the time of the original signature.
+	return req, storedrequest.Authorize(r.Verifier, d)
 }
 
 // routeOf returns the route by which a stored request arrived. If that path has been
@@ -127,7 +127,7 @@ func (v *deliverer) routeOf(d *delivery.Delivery) (*engine.Route, error) {
 		return nil, fmt.Errorf("%w: it no longer matches the path_prefix or match of route %s; keep a route with the "+
 			"old settings and the same scope until the inbox is drained", storedrequest.ErrUnsendable, first.Name)
 	}
-	d.Target = req.Target
+	storedrequest.Edit(first.Verifier, d, func() { d.Target = req.Target })
 	return first, nil
 }
 

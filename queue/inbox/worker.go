@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"oncegate/engine"
+	"oncegate/engine/storedrequest"
 	"oncegate/lock"
 	"oncegate/telemetry/outcome"
 )
@@ -41,7 +42,7 @@ func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
 		result, err = d.deliver(s, e)
 		if err != nil {
 			d.in.o.Log.Error("cannot send a stored event; it remains in the inbox", "scope", d.name, "digest", e.Record.Digest.String(), "error", err)
-			err = d.in.o.Gate.Undeliverable(e, s.Policy)
+			err = d.in.o.Gate.Undeliverable(e, s.Policy, undeliverableReason(err))
 		} else {
 			err = d.follow(s, e, &result)
 		}
@@ -62,6 +63,13 @@ func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
 		d.storeFailed(err)
 		d.notBefore = time.Now().Add(max(pollEvery, time.Until(d.notBefore)))
 	}
+}
+
+func undeliverableReason(err error) string {
+	if errors.Is(err, storedrequest.ErrUnverified) {
+		return lock.ReasonUnverified
+	}
+	return lock.ReasonUnreadable
 }
 
 // deliver calls s.Deliver and recovers from panics. One bad stored request could otherwise

@@ -14,14 +14,9 @@ import (
 )
 
 // renew re-signs the delivery with the alternatives and secrets that the sender used. The
-// app may know only one of the route's secrets, or use them to distinguish accounts. If no
-// secret matches the delivery, renew uses the first.
+// app may know only one of the route's secrets, or use them to distinguish accounts.
 func (s *signing) renew(scheme verify.Scheme) error {
-	renewals := s.renewals(scheme) // collect them first, because each may change the timestamp
-	if len(renewals) == 0 {
-		return s.apply(scheme)
-	}
-	for _, renew := range renewals {
+	for _, renew := range s.renewals(scheme) { // collect them first, because each may change the timestamp
 		if err := renew(); err != nil {
 			return err
 		}
@@ -36,10 +31,6 @@ func (s *signing) renewals(scheme verify.Scheme) (all []func() error) {
 	case len(spec.Any) > 0:
 		for _, one := range scheme.Alternatives() {
 			all = append(all, s.renewals(one)...)
-		}
-	case spec.Token, spec.Basic:
-		if scheme.Watch(context.Background(), s.d, nil) == nil {
-			all = append(all, func() error { return nil })
 		}
 	case len(spec.Header) == 0, spec.Keys != nil, isPublic(spec):
 	case spec.JWT != "":

@@ -2,9 +2,9 @@
 // re-signs stored requests.
 //
 //	signed, err := signing.Complete(verifier, sample, time.Now())
-//	headers, err := signing.Sign(verifier, stored, time.Now())
+//	headers, err := signing.Renew(verifier, stored, time.Now())
 //
-// A stored request is re-signed with the secrets that originally signed it. Other requests
+// Renew uses the secrets that originally signed the request. Sign and Complete
 // use the route's first suitable secret. A public-key scheme can sign only if its secret is
 // a private key; see [NewTestKey].
 package signing
@@ -37,7 +37,17 @@ const (
 // modify d. The result is empty if no header needs to change. Sign returns ErrCannotSign if
 // the signing key is unavailable, or if it would have to change a timestamp in the body.
 func Sign(v *verify.Verifier, d *delivery.Delivery, now time.Time) (http.Header, error) {
-	s, err := sign(v, d, now, false)
+	s, err := sign(v, d, now, (*signing).apply)
+	if err != nil {
+		return nil, err
+	}
+	return s.set, nil
+}
+
+// Renew is like Sign, but only updates the timestamps of signatures that one of v's secrets
+// has made. It never turns an invalid signature into a valid one.
+func Renew(v *verify.Verifier, d *delivery.Delivery, now time.Time) (http.Header, error) {
+	s, err := sign(v, d, now, (*signing).renew)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +58,7 @@ func Sign(v *verify.Verifier, d *delivery.Delivery, now time.Time) (http.Header,
 // replaces "@signature@", "@time@" and "@bodyhash@" in the body and target. If the scheme
 // expects a JWT in the body, the object at that location becomes the token's payload.
 func Complete(v *verify.Verifier, d *delivery.Delivery, now time.Time) (*delivery.Delivery, error) {
-	s, err := sign(v, d, now, true)
+	s, err := sign(v, d, now, (*signing).complete)
 	if err != nil {
 		return nil, err
 	}
@@ -65,22 +75,24 @@ type signing struct {
 	isSample bool
 }
 
-func sign(v *verify.Verifier, d *delivery.Delivery, now time.Time, isSample bool) (*signing, error) {
+func sign(v *verify.Verifier, d *delivery.Delivery, now time.Time, apply func(*signing, verify.Scheme) error) (*signing, error) {
 	if v == nil {
 		return nil, ErrCannotSign
 	}
-	s := &signing{d: clone(d), now: now, set: http.Header{}, isSample: isSample}
+	s := &signing{d: clone(d), now: now, set: http.Header{}}
 	s.d.Arrived = now
-	apply := s.renew
-	if isSample {
-		apply = s.apply
-	}
 	for _, scheme := range v.Schemes() {
-		if err := apply(scheme); err != nil {
+		if err := apply(s, scheme); err != nil {
 			return nil, err
 		}
 	}
 	return s, nil
+}
+
+// complete signs a sample with scheme.
+func (s *signing) complete(scheme verify.Scheme) error {
+	s.isSample = true
+	return s.apply(scheme)
 }
 
 // apply signs the delivery with scheme.

@@ -45,7 +45,7 @@ func (s *signing) signText(scheme verify.Scheme) error {
 			written = url.QueryEscape(written)
 		}
 		if inHeader {
-			s.header(headerName(spec), written)
+			s.header(s.signatureHeader(spec), written)
 		} else if err := s.replace(markSignature, written); err != nil {
 			return err
 		}
@@ -87,7 +87,18 @@ func timeText(unit string, t time.Time) string {
 	return strconv.FormatInt(t.Unix(), 10)
 }
 
-// headerName is the header that a signature is written to.
+// signatureHeader returns the header to write a signature to. In a stored request, this is
+// the one that contains the old signature.
+func (s *signing) signatureHeader(spec *verify.Spec) string {
+	for _, name := range spec.Header {
+		if !s.isSample && s.d.Header.Get(name) != "" {
+			return name
+		}
+	}
+	return headerName(spec)
+}
+
+// headerName is the default header for a signature.
 func headerName(spec *verify.Spec) string {
 	if prefix, wild := strings.CutSuffix(spec.Header[0], "*"); wild {
 		return prefix + "1"

@@ -24,8 +24,8 @@ type decideFlags struct {
 	yes, all, allowMixed bool
 
 	// These flags apply only to `events retry`.
-	force, nextDelivery bool
-	rate                float64
+	force, nextDelivery, resign bool
+	rate                        float64
 
 	// These flags apply only to `events mark-done`.
 	responseStatus int
@@ -47,7 +47,7 @@ func (f *decideFlags) add(cmd *cobra.Command) {
 func (f *decideFlags) request(action admin.Action) (admin.Decision, error) {
 	d := admin.Decision{
 		Action: action, Who: operatorName(f.as), Reason: f.reason,
-		Force: f.force, NextDelivery: f.nextDelivery, Rate: f.rate, ResponseStatus: f.responseStatus,
+		Force: f.force, NextDelivery: f.nextDelivery, Resign: f.resign, Rate: f.rate, ResponseStatus: f.responseStatus,
 	}
 	switch {
 	case f.reason == "":

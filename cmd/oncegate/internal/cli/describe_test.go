@@ -47,3 +47,10 @@ func TestRequestStorageIsExplained(t *testing.T) {
 		})
 	}
 }
+
+func TestSummaryOfInboxRoute(t *testing.T) {
+	r := &config.Route{Mode: config.ModeEnforce, StoreRequests: config.RecordNone, Inbox: config.Inbox{On: true}}
+	if got, want := describeStoredRequests(r), "stores requests: until done"; got != want {
+		t.Errorf("summary = %q, want %q", got, want)
+	}
+}

@@ -23,11 +23,13 @@ func (p *program) eventsRetryCommand() *cobra.Command {
 		Long: `Run an event again in one of three ways, and report which was used:
 
   - If the event is in the inbox, schedule it for delivery now.
-  - If its request is stored, re-sign and send it. oncegate must be running.
+  - If its request is stored, send it. oncegate must be running.
   - Otherwise, let the provider's next delivery reach the app.
 
 If the event may already have taken effect, you are asked to confirm. Without a
 terminal, pass --yes. Check the app first, because a retry could repeat the effect.
+
+If the route's signing secret has changed since the event arrived, pass --re-sign.
 
 Stored requests are sent one at a time, and the command stops after three failures.
 Events from one batch share a request, so retry them together. The app receives the
@@ -42,6 +44,7 @@ whole batch unless the route sets batch: split.` + decideHelp,
 	flags.add(cmd)
 	cmd.Flags().BoolVar(&flags.force, "force", false, "retry even if the app may still be running the last attempt")
 	cmd.Flags().BoolVar(&flags.nextDelivery, "next-delivery", false, "wait for the provider's next delivery even if the request is stored (not for inbox events)")
+	cmd.Flags().BoolVar(&flags.resign, "re-sign", false, "confirm that the stored request is genuine, and sign it with the route's first secret")
 	cmd.Flags().Float64Var(&flags.rate, "rate", 0, "send at most this `number` of stored requests per second")
 	return cmd
 }

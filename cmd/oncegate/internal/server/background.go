@@ -50,6 +50,7 @@ const statsInterval = time.Minute
 func (s *service) startBackground(c *config.Config) {
 	o := lock.BackgroundOptions{
 		Namespace: c.Namespace, Policies: s.engine.Witnessed(), RetryWindows: retryWindows(c), StatsEvery: statsInterval, Stats: s.stats.set,
+		KeepDoneFor: keepDoneFor(c),
 	}
 	maps.Copy(o.Policies, s.claims.Policies())
 	for _, r := range c.RoutesAndQueues() {
@@ -75,6 +76,22 @@ func retryWindows(c *config.Config) map[string]time.Duration {
 	}
 	for _, s := range c.Claims.Scopes {
 		all[s.Name] = s.RetryWindow()
+	}
+	return all
+}
+
+// keepDoneFor returns the scopes in which the requests of done events expire before their claims.
+func keepDoneFor(c *config.Config) map[string]time.Duration {
+	all := map[string]time.Duration{}
+	for _, r := range c.Routes {
+		if r.KeepDoneFor > 0 {
+			all[r.Scope] = r.KeepDoneFor
+		}
+	}
+	for _, r := range c.RoutesAndQueues() {
+		if r.StoreRequests == config.RecordFull || r.StoreRequests == config.RecordHeaders {
+			delete(all, r.Scope)
+		}
 	}
 	return all
 }

@@ -1,0 +1,193 @@
+package proxy_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/lock"
+	"oncegate/queue/inbox"
+	"oncegate/telemetry/fleet"
+)
+
+const newSecret = "whsec_after_the_rotation"
+
+// A rotation is a route whose secrets can change. Like WooCommerce, its app knows one secret
+// and responds to any other signature with 204.
+type rotation struct {
+	*fixture
+	settings  string
+	appSecret atomic.Value
+	effects   atomic.Int64
+}
+
+func newRotation(t *testing.T, settings string) *rotation {
+	t.Parallel()
+	r := &rotation{settings: settings}
+	r.fixture = newFixture(t, newApp(t), newMem(), r.yaml(secret))
+	r.appSecret.Store(secret)
+	r.app.handle(func(w http.ResponseWriter, req *http.Request) {
+		body, _ := io.ReadAll(req.Body)
+		if req.Header.Get("Stripe-Signature") != stripeSignature(r.appSecret.Load().(string), string(body), signedAt(req.Header)) {
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		r.effects.Add(1)
+	})
+	return r
+}
+
+func signedAt(header http.Header) time.Time {
+	var seconds int64
+	fmt.Sscanf(header.Get("Stripe-Signature"), "t=%d,", &seconds)
+	return time.Unix(seconds, 0)
+}
+
+func (r *rotation) yaml(secrets ...string) string {
+	return fmt.Sprintf("routes:\n  acme: {path: /stripe/webhook, provider: stripe, on_unknown: hold, secrets: [%s], %s}\n", strings.Join(secrets, ", "), r.settings)
+}
+
+func (r *rotation) setSecrets(secrets ...string) {
+	if err := r.engine.Reload(r.load("namespace: shop\n" + r.yaml(secrets...))); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *rotation) event(id int, key string) *http.Request {
+	body := fmt.Sprintf(`{"id":"evt_%d"}`, id)
+	return r.post("/stripe/webhook", body, "Stripe-Signature", stripeSignature(key, body, time.Now()))
+}
+
+func (r *rotation) wantEffects(n int64) {
+	r.t.Helper()
+	if got := r.effects.Load(); got != n {
+		r.t.Errorf("got %d effects, want %d", got, n)
+	}
+}
+
+var retryResigned = admin.Decision{Action: admin.ActionRetry, Resign: true}
+
+// This test follows docs/guides/secret-rotation.md while events keep arriving.
+func TestRotationProcedureLosesNothing(t *testing.T) {
+	r := newRotation(t, "mode: inbox")
+	sent := 0
+	send := func(key string) {
+		for range 10 {
+			r.expect(r.event(sent, key), 200, "accepted")
+			sent++
+		}
+	}
+	r.lockOn(inbox.Pause)
+	r.inbox.Start()
+	send(secret)
+	r.setSecrets(newSecret, secret)
+	send(secret)
+	r.appSecret.Store(newSecret)
+	send(secret)
+	send(newSecret)
+	r.setSecrets(newSecret)
+	r.decideAll(sent, retryResigned)
+	send(newSecret)
+	r.wantHits(0)
+	if err := inbox.Pause.Set(t.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, "acme", false, "operator", ""); err != nil {
+		t.Fatal(err)
+	}
+	for id := range sent {
+		if got := r.ended("acme", fmt.Sprint("evt_", id)); got.State != lock.StateDone {
+			t.Errorf("event %d is %s", id, got.State)
+		}
+	}
+	r.wantEffects(50)
+}
+
+func TestRotationWithoutInboxLosesNothing(t *testing.T) {
+	r := newRotation(t, "success: [200]")
+	r.setSecrets(newSecret, secret)
+	r.expect(r.event(1, secret), 200, "fresh")
+	r.expect(r.event(2, newSecret), 503, "failed") // a 204 would stop the provider's retries
+	r.appSecret.Store(newSecret)
+	r.setSecrets(newSecret)
+	r.expect(r.event(1, newSecret), 200, "replay")
+	r.expect(r.event(2, newSecret), 200, "fresh")
+	r.wantEffects(2)
+}
+
+func TestInboxKeepsEventThatAppRejectsWith2xx(t *testing.T) {
+	r := newRotation(t, "mode: inbox, success: [200], schedule: [1h]")
+	r.expect(r.event(1, secret), 200, "accepted")
+	r.setSecrets(newSecret, secret)
+	r.appSecret.Store(newSecret)
+	r.inbox.Start()
+	r.becomes("acme", "evt_1", lock.StateAccepted)
+	r.decideAll(1, retryResigned)
+	r.becomes("acme", "evt_1", lock.StateDone)
+	r.wantEffects(1)
+}
+
+func TestWronglyDoneInboxEventCanBeRecovered(t *testing.T) {
+	r := newRotation(t, "mode: inbox")
+	r.expect(r.event(1, secret), 200, "accepted")
+	r.setSecrets(newSecret, secret)
+	r.appSecret.Store(newSecret)
+	r.inbox.Start()
+	r.becomes("acme", "evt_1", lock.StateDone)
+	r.wantEffects(0)
+	r.decideAll(1, retryResigned)
+	r.wantEffects(1)
+}
+
+func TestRemovedSecretNeedsConfirmation(t *testing.T) {
+	t.Run("in the inbox", func(t *testing.T) {
+		r := newRotation(t, "mode: inbox")
+		r.expect(r.event(1, secret), 200, "accepted")
+		r.setSecrets(newSecret)
+		r.appSecret.Store(newSecret)
+		r.inbox.Start()
+		for _, next := range []admin.Decision{{Action: admin.ActionRetry}, retryResigned} {
+			if got := r.ended("acme", "evt_1"); got.State != lock.StateDead || got.Reason != "unverified" {
+				t.Fatalf("the event is %s (%s), want an unverified dead letter", got.State, got.Reason)
+			}
+			r.wantHits(0)
+			r.decideAll(1, next)
+		}
+		r.becomes("acme", "evt_1", lock.StateDone)
+		r.wantEffects(1)
+	})
+	t.Run("in a manual retry", func(t *testing.T) {
+		r := newRotation(t, "store_requests: full")
+		r.appSecret.Store(newSecret)
+		r.expect(r.event(1, secret), 204, "fresh")
+		r.setSecrets(newSecret)
+		if o := r.retryAll(1)[0]; o.Applied() || !strings.Contains(o.Error, "--re-sign") {
+			t.Fatalf("got %+v, want a rejection that mentions --re-sign", o)
+		}
+		r.decideAll(1, retryResigned)
+		r.wantEffects(1)
+	})
+}
+
+func TestStoredRequestIsSignedAfterWaitingForLock(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, newApp(t), newMem(), "objects: {all: {wait: 1m}}\nroutes:\n"+
+		"  acme: {path: /stripe/webhook, provider: stripe, on_unknown: hold, lock: {object: all, key: {const: all}}, secrets: "+secret+"}\n")
+	r.app.reply(429, "")
+	r.expect(r.stripe(`{"id":"evt_1"}`), 429, "failed")
+	stored := unsealed(t, r.becomes("acme", "evt_1", lock.StateReleased).Request)
+	arrived, release := r.app.hold(t)
+	other := r.sendAsync(r.stripe(`{"id":"evt_2"}`))
+	<-arrived
+	earliest := time.Now().Add(2 * time.Second).Truncate(time.Second)
+	time.AfterFunc(2*time.Second, release)
+	if _, err := r.engine.Resend(t.Context(), "acme", stored); err != nil {
+		t.Fatal(err)
+	}
+	<-other
+	if at := signedAt(r.app.last(t).header); at.Before(earliest) {
+		t.Errorf("the request was signed at %v, before the lock was released at %v", at, earliest)
+	}
+}
