@@ -200,7 +200,7 @@ func (p *Plan) route(h phpapp.Webhook, before string) string {
 	} else {
 		p.note(doctor.OK, "webhook", where, preset.Title+", found by "+h.Source, "")
 	}
-	if preset.Retries.OneEventDisables && preset.Mode == "" && p.Mode == config.ModeEnforce {
+	if preset.Retries.OneEventDisables && preset.Mode == string(config.ModeEnforce) && p.Mode == config.ModeEnforce {
 		text += p.inboxSetting(where, preset, before+text)
 	}
 	return text
