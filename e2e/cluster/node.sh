@@ -46,7 +46,7 @@ kubeconfig() {
 
 create_node_files() {
 	local root=$work/node token
-	mkdir -p "$root"/{host,proc,sys,dev,run,tmp,var/log,images}
+	mkdir -p "$root"/{host,proc,sys,dev,run,tmp,var/{lib,log},images}
 	cp -R node/. "$packages"/debian/{bin,usr} "$root"
 	cp -L "$packages"/conda/bin/{etcd,kubelet,kube-{apiserver,controller-manager,scheduler,proxy}} \
 		/bin/{mount,umount,socat} "$root/usr/bin"
