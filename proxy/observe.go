@@ -105,9 +105,14 @@ func (x *exchange) inspectObserved(ctx context.Context, body []byte, responded b
 	out.Key, out.MoreKeys = in.values.Keys[0], in.values.Keys[1:]
 	out.Payload, out.Unauthenticated = r.PayloadDigest(d), r.Verifier == nil
 	h.sightings.compare(out, r, in.values)
-	if responded && out.Verified && r.Succeeds(out.Status) {
+	if responded && out.Verified && marksDone(r, out.Status) {
 		h.engine.RecordObserved(r, d, in.values)
 	}
+}
+
+// marksDone reports whether the app's status would mark an event done on an enforced route.
+func marksDone(r *engine.Route, status int) bool {
+	return r.Succeeds(status) && !r.UnknownStatuses.Has(status)
 }
 
 // compare reports whether the delivery is a duplicate, and whether one of its events came
@@ -115,7 +120,7 @@ func (x *exchange) inspectObserved(ctx context.Context, body []byte, responded b
 func (s *sightings) compare(out *outcome.Outcome, r *engine.Route, values keyextract.Values) {
 	var oldest time.Duration
 	out.Duplicate, out.WouldReplay, out.Tags = true, true, values.Tags
-	done := r.Succeeds(out.Status)
+	done := marksDone(r, out.Status)
 	for i, key := range values.Keys {
 		payload := out.Payload
 		if values.Sums != nil {

@@ -44,3 +44,16 @@ func TestObserveRecordsOnlyVerifiedSuccesses(t *testing.T) {
 		t.Errorf("%d records, want only the success, without its request: %+v", r.records(), c)
 	}
 }
+
+func TestObserveDoesNotRecordAnUnknownStatus(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe\nunknown_statuses: [5xx, 202]"))
+	r.app.reply(202, "")
+	r.expect(r.acme(`{"id":"evt_1"}`), 202, "observed")
+	eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "1" })
+	if err := r.engine.Gate().Close(t.Context()); err != nil { // waits for the writes
+		t.Fatal(err)
+	}
+	if n := r.records(); n != 0 {
+		t.Errorf("%d records, want none", n)
+	}
+}
