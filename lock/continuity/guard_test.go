@@ -248,3 +248,16 @@ func TestClaimsAreCompleteSinceTheLastModeChange(t *testing.T) {
 		}
 	})
 }
+
+// An idle replica does not contact the store, so the scope's record is still the backup's.
+func TestClaimsAreIncompleteAsSoonAsARestoreIsDeclared(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.backUp(f.replica(t.TempDir(), "a"))()
+		time.Sleep(time.Hour)
+		_, err := continuity.HoldRestored(t.Context(), f, "shop")
+		f.want(err, nil)
+		if got, err := continuity.CompleteFor(t.Context(), f, "shop", "stripe"); got != 0 || err != nil {
+			t.Errorf("CompleteFor returned %s and %v, want 0", got, err)
+		}
+	})
+}

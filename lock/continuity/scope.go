@@ -92,11 +92,19 @@ func AcceptKeyRule(ctx context.Context, store Store, namespace, scope, fingerpri
 
 // CompleteFor returns the time since the scope was first enforced, or since a later change
 // of its mode or key rule, or a restore. An older event may have run without leaving a
-// claim. The result is zero if the scope has never been used.
+// claim. The result is zero if the scope has not been used since the last restore, or at all.
 func CompleteFor(ctx context.Context, store Store, namespace, scope string) (time.Duration, error) {
-	found, err := records{store, namespace, slowCall}.readScopes(ctx, scope)
+	r := records{store, namespace, slowCall}
+	found, err := r.readScopes(ctx, scope)
 	if err != nil {
 		return 0, err
+	}
+	current, err := r.readCheckpoint(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if current.value.Restored || current.value.Timeline != found[0].value.Timeline {
+		return 0, nil // the scope's record is still the one from the backup
 	}
 	return found[0].age, nil
 }
