@@ -60,7 +60,7 @@ linters:
             - {pkg: oncegate/verify, desc: stores must not parse requests}
             - {pkg: oncegate/keyextract, desc: stores must not parse requests}
         product:
-          files: ["!$test", "!**/internal/testenv/*.go", "!**/locktest/*.go", "!**/e2e/**"]
+          files: ["!$test", "!**/internal/testenv/*.go", "!**/locktest/*.go", "!**/schematest/*.go", "!**/e2e/**"]
           deny:
             - {pkg: testing$, desc: tests only}
             - {pkg: oncegate/internal/testenv, desc: tests only}
@@ -76,3 +76,6 @@ linters:
       # The client returns responses that its callers close.
       - path: transport/forward/
         linters: [bodyclose]
+      # Files with the integration tag add their servers to the tests' lists of stores.
+      - path: integration_test\.go$
+        linters: [gochecknoinits]

@@ -194,7 +194,7 @@ func stream(app forward.Streamer, req *http.Request) (*http.Response, error) {
 type pages struct{ app forward.Streamer }
 
 func (p pages) Forward(ctx context.Context, r *forward.Request) (*forward.Response, error) {
-	resp, err := p.app.Stream(ctx, &forward.StreamRequest{Request: *r}) //nolint:bodyclose // by the caller
+	resp, err := p.app.Stream(ctx, &forward.StreamRequest{Request: *r})
 	if err != nil {
 		return nil, err
 	}

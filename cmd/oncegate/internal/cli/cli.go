@@ -82,8 +82,8 @@ func (p *program) root() *cobra.Command {
 	return root
 }
 
-func init() {
-	// List commands in the order in which they are added. Cobra has only a global for this.
+func init() { //nolint:gochecknoinits // Cobra has only a global for this option
+	// List commands in the order in which they are added.
 	cobra.EnableCommandSorting = false
 }
 
