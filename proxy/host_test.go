@@ -43,3 +43,19 @@ func TestOtherHostsCannotBypassARoute(t *testing.T) {
 	r.sendToShop("a", "a.example", "/?wc-api=wc_stripe", 200, "observed")
 	r.sendToShop("a", "c.example", "/checkout", 200, "")
 }
+
+func TestOpenRouteIsNoBypassForAnUnknownHost(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), `
+routes:
+  shop: {host: shop.example, path: /stripe/webhook, `+signedRoute+`}
+  nested: {host: shop.example, path: /hooks/stripe, `+signedRoute+`}
+  page: {path: /open/page, verify: none, mode: off}
+  rest: {path_prefix: /hooks/, verify: none, mode: off}
+`)
+	r.bypasses(t, []bypass{
+		{"an open route in the query", "POST /stripe/webhook?x=/open/page", "", 400},
+		{"an open prefix", "POST /hooks/stripe", "", 400},
+		{"the open route passes", "POST /open/page?a=1", "", 200},
+		{"the rest of the prefix passes", "POST /hooks/other", "", 200},
+	})
+}

@@ -43,7 +43,7 @@ func (t *Table[R]) MayReachOther(r Request, protected func(R) bool) bool {
 	rival := func(e *entry[R]) bool {
 		return found != nil && e != nil && e.number != found.number && protected(e.route) && e.ServesHost(r.Host)
 	}
-	if found != nil && t.rivalByPath(q, found, rival) {
+	if found != nil && (t.rivalByPath(q, found, rival) || t.rivalOnOtherHost(q, found, protected)) {
 		return true
 	}
 	if q.query == "" && len(t.impliedFields) == 0 {

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -47,6 +48,30 @@ func (t *Table[R]) nearest(q *lookup, search func() *entry[R]) *entry[R] {
 		}
 	}
 	return nil
+}
+
+// rivalOnOtherHost reports whether a request that matches found, a route for any host, also
+// matches a protected route that only other hosts have. The web server may send the request
+// to one of those sites.
+func (t *Table[R]) rivalOnOtherHost(q lookup, found *entry[R], protected func(R) bool) bool {
+	if !t.usesHost || len(found.Hosts) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
+		replaces := func(own *entry[R]) bool {
+			return own.ServesHost(q.Host) && own.Path == e.Path && own.Prefix == e.Prefix && reflect.DeepEqual(own.Match, e.Match)
+		}
+		if !protected(e.route) || slices.ContainsFunc(t.entries, replaces) {
+			return false
+		}
+		alone := q
+		alone.only, alone.reach = &e.Pattern, otherHost
+		if p, ok := plain(q.path); ok && len(e.Match) == 0 && found.owns(p, &e.Pattern) {
+			// The path is clearly found's own, so only the query can select e.
+			return q.query != "" && t.findInQuery(&alone, p, func(*entry[R]) bool { return true }) != nil
+		}
+		return t.findTarget(&alone) != nil
+	})
 }
 
 // ServesHost reports whether the pattern allows the value of a Host header.
