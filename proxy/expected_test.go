@@ -136,6 +136,8 @@ func TestRejectionNamesTheLineThatAcceptsTheDelivery(t *testing.T) {
 func TestProvidersOtherFormsAreAccepted(t *testing.T) {
 	for _, c := range []struct{ preset, query, contentType, body string }{
 		{"github", "", urlEncodedForm, "payload=%7B%7D"},
+		{"github", "?project=1", "", ""},
+		{"woocommerce", "?shop=1", "", ""},
 		{"slack", "", urlEncodedForm, "command=%2Fa&trigger_id=1"},
 		{"quickbooks", "", "application/cloudevents-batch+json", ""},
 		{"jira", "?triggeredByUser=1", "", ""},
