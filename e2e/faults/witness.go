@@ -20,7 +20,7 @@ type witnessServer struct {
 	ledger   string
 	yes, no  atomic.Int64
 	failures atomic.Int64
-	mu       sync.Mutex // guards chance
+	mu       sync.Mutex // guards rng
 	rng      *rand.Rand
 	flaky    bool
 }

@@ -11,8 +11,8 @@ import (
 
 // Time limits for the shutdown steps that follow draining.
 const (
-	responseStopTimeout    = time.Second     // responding to cancelled attempts
-	telemetryStopTimeout   = 3 * time.Second // exporting buffered telemetry
+	responseStopTimeout    = time.Second             // responding to cancelled attempts
+	telemetryStopTimeout   = 2500 * time.Millisecond // exporting buffered telemetry
 	healthStopTimeout      = time.Second
 	adminStopTimeout       = 2 * time.Second
 	deliveryLogStopTimeout = 2500 * time.Millisecond
