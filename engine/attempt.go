@@ -15,7 +15,8 @@ import (
 
 var errThrottled = fmt.Errorf("%w: waiting to send to the app", inflight.ErrOverload)
 
-// run carries out an attempt. The attempt is always settled when run returns.
+// run forwards a claimed delivery to the app, once the ordering rules and the [Throttle]
+// allow it. The attempt is always settled when run returns, even if nothing was sent.
 func (j *job) run(ctx context.Context, a *lock.Attempt) Result {
 	if result, ok := j.awaitOrder(ctx, a); !ok {
 		return result
@@ -89,7 +90,8 @@ func (j *job) settle(a *lock.Attempt, settleAs lock.Outcome) lock.SettleResult {
 	return settled
 }
 
-// outcomeOf maps the result of an exchange to the new state of its claims.
+// outcomeOf converts the app's response, or the error from sending the request, to the
+// outcome that is stored in the claims.
 func (r *Route) outcomeOf(rep *reply, shuttingDown bool) lock.Outcome {
 	switch {
 	case !rep.sent:
@@ -127,7 +129,7 @@ func unknownReason(err error, shuttingDown bool) string {
 	return lock.ReasonBroken
 }
 
-// maxRetryAfter limits the delay that the app can ask for.
+// maxRetryAfter limits the retry delay that the app can request with a Retry-After header.
 const maxRetryAfter = time.Hour
 
 // scheduleRetry sets whether and when the inbox tries the event again.

@@ -22,18 +22,19 @@ const (
 )
 
 const (
-	// maxKeyInName is the longest key in an event's name. A longer key is replaced by its digest.
+	// maxKeyInName is the length in bytes of the longest event key that appears in the
+	// Oncegate-Event header. A longer key is replaced by its digest.
 	maxKeyInName = 256
-	// maxListBytes limits the lists of names and attempt numbers together. Most servers
-	// accept 8 KiB of headers.
+	// maxListBytes limits the combined size of a batch's Oncegate-Event and Oncegate-Attempt
+	// headers. Most servers accept 8 KiB of headers in total.
 	maxListBytes = 4 << 10
 )
 
 // outgoing returns the delivery and the headers to send to the app.
 //
-// If some events of a batch are already done, the app normally still gets the whole
-// batch, because the signature is valid for nothing else. A route that splits batches
-// sends only the new events.
+// If some events of a batch are already done, the app normally still gets the whole batch,
+// because changing the body would invalidate its signature. A route that splits batches
+// sends only the events that are not done.
 func (j *job) outgoing(a *lock.Attempt) (*delivery.Delivery, http.Header) {
 	v, scope := j.Values, j.Route.Scope
 	if v.Items == nil {
@@ -64,9 +65,10 @@ func (j *job) outgoing(a *lock.Attempt) (*delivery.Delivery, http.Header) {
 	return j.Delivery, batchHeader(j.Delivery, scope, keys, attempts)
 }
 
-// batchHeader returns the headers for a batch. keys are in the order of the body. An
-// event that is already done has the attempt number 0. Each list entry depends only on
-// its own event, never on the rest of the batch.
+// batchHeader returns the request headers for a batch, including the lists of its events'
+// names and attempt numbers. keys are in the order of the body. An event that is already
+// done has the attempt number 0. If the lists exceed maxListBytes, the names are omitted,
+// and if necessary only the highest attempt number is sent.
 func batchHeader(d *delivery.Delivery, scope string, keys []string, attempts map[string]int) http.Header {
 	var names, numbers []string
 	highest := 0

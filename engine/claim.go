@@ -45,7 +45,8 @@ func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Resu
 	return nil, result
 }
 
-// replay returns the stored response, if there is capacity for it.
+// replay returns the stored response. It rejects the delivery if the response is large and
+// does not fit in the memory limit for deliveries in flight.
 func (j *job) replay(d *lock.Decision) Result {
 	if size := int64(len(d.Response.Body)); size > smallResponse {
 		if err := j.Slot.Grow(size); err != nil {
@@ -77,7 +78,8 @@ func (r *Route) remainingWait(d *delivery.Delivery) time.Duration {
 	return max(0, r.Wait-time.Since(d.Arrived))
 }
 
-// guardPrefix separates secondary keys from event keys, which never contain a space.
+// guardPrefix is put before a secondary key (an additional key that identifies the same
+// event), so that it cannot collide with an event key. Event keys never contain a space.
 const guardPrefix = " guard "
 
 // maxStoredBatch limits the bytes stored for one batch. Each of its events stores a
@@ -113,14 +115,17 @@ func (r *Route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 	return req
 }
 
-// PayloadDigest returns the digest that detects a different payload under the same key.
+// PayloadDigest returns the digest that is used to detect a different payload under the same
+// event key. Normally it covers the raw body. It is zero on a double-submit route that
+// derives its key from the form.
 //
-// Normally it covers the raw body. If the key stands for a client's whole request, the
-// digest also covers the method and target, and leaves out the boundary of a multipart
-// form, which changes with every try.
+// If MismatchCoversTarget is set, the digest also covers the method and URL. It then leaves
+// out the boundary of a multipart form, which changes each time a client sends the form.
 func (r *Route) PayloadDigest(d *delivery.Delivery) (sum lock.Digest) {
 	if r.DoubleSubmit != nil && !r.CustomKey {
-		// The key already covers the form, and an unkeyed digest would allow guessing a password.
+		// The event key is derived from the form, so there is no mismatch to detect. A
+		// stored hash of the form would also let anyone who reads the store guess a password
+		// in it.
 		return sum
 	}
 	if !r.MismatchCoversTarget {

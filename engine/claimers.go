@@ -28,14 +28,15 @@ func (Direct) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	})
 }
 
-// ViaInbox stores the delivery in the inbox, and does not wait for the app. It falls
-// back to a direct attempt if the inbox is draining or a batch is too large to store.
+// ViaInbox stores the delivery in the inbox, and does not wait for the app. It sends the
+// delivery directly instead if a batch is too large to store, or if an operator is emptying
+// the inbox and the route's ordering rules allow it.
 type ViaInbox struct{}
 
 func (ViaInbox) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	inbox, scope := j.engine.inbox, j.Route.Scope
-	// A drain that could lose events is rejected when an operator requests it. If the
-	// route's settings changed after the request, ignore the drain.
+	// An operator can drain the inbox, which stops it from storing new events. Ignore the
+	// drain if the route's settings have since changed so that it could lose events.
 	draining := !j.Route.DrainLoses() && inbox.Draining(scope)
 	bypass := draining && j.mayBypassInbox()
 
@@ -48,7 +49,8 @@ func (ViaInbox) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 		}
 	}
 	return j.decide(func(req *lock.Request) lock.Decision {
-		// Rejecting an oversized batch would not help: its retries are just as large.
+		// A batch that is too large for the inbox goes directly to the app. Rejecting it
+		// would not help, because its retries are just as large.
 		oversized := tooLargeToStore(j.Delivery, len(req.Items))
 		if oversized && inbox.Paused(scope) {
 			req.Follow, req.Wait = true, 0 // respond to duplicates, but start no attempt
@@ -82,8 +84,9 @@ func (due Due) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	})
 }
 
-// begin does not wait for another attempt, because the worker has other events to
-// deliver. Any delay has already passed: it set the event's first due time.
+// begin claims the inbox event. It does not wait for another attempt, because the worker has
+// other events to deliver. It also skips the route's delay, which the event has already
+// spent in the inbox.
 func (due Due) begin(ctx context.Context, j *job, req *lock.Request) lock.Decision {
 	req.Due, req.Policy, req.Wait, req.Delay = due.Event, j.Route.WorkerPolicy, 0, 0
 	d := j.engine.gate.Begin(ctx, req)
@@ -91,8 +94,9 @@ func (due Due) begin(ctx context.Context, j *job, req *lock.Request) lock.Decisi
 	return d
 }
 
-// Unclaimed forwards the delivery once, without a claim. It is used for handshakes,
-// and on routes that prefer forwarding to rejecting.
+// Unclaimed forwards the delivery once, without a claim. It is used for a provider's
+// endpoint verification requests, and when a route is configured to forward deliveries that
+// it cannot claim.
 type Unclaimed struct {
 	// Outcome is the Result's outcome if the app responds.
 	Outcome outcome.Result
@@ -126,7 +130,8 @@ func (j *job) begin(ctx context.Context, req *lock.Request, draining bool) lock.
 	return j.store(ctx, req, draining)
 }
 
-// store puts the delivery in the inbox. A full or draining inbox accepts only duplicates.
+// store puts the delivery in the inbox. If the inbox is full, or an operator is emptying it
+// (draining), only duplicates of stored or done events are accepted.
 func (j *job) store(ctx context.Context, req *lock.Request, draining bool) lock.Decision {
 	if req.NoStore {
 		// The route no longer stores requests, but an inbox event cannot do without one.

@@ -31,8 +31,8 @@ type Request struct {
 	// Throttle, if not nil, limits how many requests the app gets at a time.
 	Throttle Throttle
 
-	// Slot is the delivery's in-flight capacity. The response is counted against it.
-	// The caller releases it.
+	// Slot is the memory reserved for this delivery. Deliver enlarges the reservation to fit
+	// the response. The caller releases it.
 	Slot *inflight.Slot
 	// Report collects the details for logs and metrics. The caller completes it with
 	// [Request.Note] or [Request.Finish], and records it.
@@ -44,9 +44,9 @@ type Throttle interface {
 	// Acquire waits for permission to send. If it returns false, nothing is sent, the
 	// claim is released, and [Result.Throttled] reports true.
 	Acquire(ctx context.Context) bool
-	// Release is called before the claim is settled, if the app succeeded.
-	// In all other cases the caller releases the permission itself,
-	// which lets it tell its circuit breaker about a failure first.
+	// Release gives the permission back. Deliver calls it only if the app succeeded, just
+	// before settling the claim. After a failure, Deliver's caller must give the permission
+	// back, so it can update its circuit breaker before another delivery is sent.
 	Release()
 }
 
@@ -67,8 +67,9 @@ type job struct {
 	stateAfter func(*lock.Attempt, lock.Outcome) lock.State
 }
 
-// outcomeState is the default for job.stateAfter. It does not read the attempt's record,
-// which a waiting duplicate may already have taken over.
+// outcomeState is the default for job.stateAfter. It returns the state from the outcome
+// instead of the attempt's copy of the claim, because a waiting duplicate may already be
+// reusing that copy.
 func outcomeState(_ *lock.Attempt, e lock.Outcome) lock.State { return e.State }
 
 // Deliver claims the request's events, forwards the delivery to the app at most once,

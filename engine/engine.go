@@ -63,7 +63,7 @@ type Engine struct {
 	disk                forward.Disk
 	resends             sync.WaitGroup
 
-	// unclaimed is the parent context of exchanges that have no claim.
+	// unclaimed is the parent context of requests that are sent to the app without a claim.
 	unclaimed       context.Context
 	cancelUnclaimed context.CancelFunc
 
@@ -165,8 +165,9 @@ func (e *Engine) Witnessed() map[string]*lock.Policy {
 	return policies
 }
 
-// CancelUnclaimed cancels all current and future exchanges with the app that have no
-// claim. Call it when the drain timeout expires. The Gate cancels claimed attempts.
+// CancelUnclaimed cancels all current and future requests to the app that have no claim.
+// Call it when the time for a graceful shutdown runs out. The Gate cancels the requests that
+// have a claim.
 func (e *Engine) CancelUnclaimed() { e.cancelUnclaimed() }
 
 // Close waits for calls to Resend, then closes the connections to apps and witnesses. Call

@@ -20,7 +20,9 @@ import (
 // It has no event key. One run of the app serves all equivalent notifications that are
 // waiting, which together form a series.
 
-// runLatest delivers a notification while its sender waits. It takes no claim.
+// runLatest handles a delivery on a "run: latest" route while its sender waits. Of several
+// equivalent deliveries that are waiting, only the newest reaches the app, and the others
+// share its result. No claim is taken.
 func (j *job) runLatest(ctx context.Context) Result {
 	j.countMissingLocks()
 	j.Report.Tags = j.Values.Tags
@@ -56,9 +58,10 @@ func (j *job) runLatest(ctx context.Context) Result {
 	return Replay(outcome.Failed, shared)
 }
 
-// series returns a name that is the same for notifications that tell the app the same
-// thing. Having the same object is not enough: one order can have several payments, and
-// on an unsigned route a forged request must not replace a genuine one.
+// series returns a hash that is equal for deliveries that may replace each other on a "run:
+// latest" route. It is not enough that they concern the same object: one order can have
+// several payments, and on an unsigned route a forged request must not replace a genuine
+// one.
 func (j *job) series() string {
 	d := j.Delivery
 	series := fmt.Sprintf("%s %q %q %q", d.Method, d.Host, d.Target, j.Order.Type)
@@ -90,8 +93,9 @@ func (j *job) sendNotification(ctx context.Context, start func() error) (Result,
 		settleAs.Response = &lock.Response{Status: row.StatusOn(r.Route), Stub: true}
 		return Reject(rep.err), settleAs
 	}
-	// Do not share an error page, which may contain secrets, or a large body, which
-	// every new notification would write to the store again.
+	// This response is stored for the other waiting senders. Omit the body of an error page,
+	// which may contain secrets. Also omit a large body, because its record is rewritten
+	// whenever another notification arrives.
 	if !rep.succeeded() || len(rep.Body) > smallResponse {
 		settleAs.Response = rep.withoutBody(true, r.ReplayHeaders)
 		settleAs.Response.Status = rep.senderStatus()
@@ -99,9 +103,10 @@ func (j *job) sendNotification(ctx context.Context, start func() error) (Result,
 	return rep.result(), settleAs
 }
 
-// announce prepares a notification for the inbox by giving it a unique event key of the
-// form object/series/random. The key contains the series because a worker could not
-// compute it from a request that has been signed again.
+// announce prepares a "run: latest" delivery for the inbox by giving it a random event key.
+// If the delivery names an object, announce also records its order of arrival, and the key
+// has the form object/hash/random. The hash comes from job.series. It is kept in the key
+// because a worker could not recompute it after the request has been re-signed.
 func (j *job) announce(draining bool) (_ Result, ok bool) {
 	if draining || j.engine.inbox.Full(j.Route.Scope) { // check before anything is written
 		result := Reject(lock.ErrFull)

@@ -21,11 +21,11 @@ import (
 // errNeverFits means that waiting for other deliveries to release capacity would not help.
 var errNeverFits = fmt.Errorf("%w: processing it needs more memory than max_in_flight_bytes allows", forward.ErrTooLarge)
 
-// ReserveBackground reserves size bytes for a broker message or a stored request, and
-// sets d.Grow to reserve more. The caller must leave the returned slot.
+// ReserveBackground reserves size bytes of memory for a broker message or a stored request,
+// and sets d.Grow to reserve more. The caller must call Leave on the returned slot.
 //
-// Such a delivery has no sender that would eventually give up. So if it could never
-// fit, the error is a permanent one. Use [FitsLater] to tell the difference.
+// If the delivery needs more than max_in_flight_bytes by itself, the error is permanent, so
+// that the caller does not retry forever. [FitsLater] reports whether an error is temporary.
 func (e *Engine) ReserveBackground(t *Table, d *delivery.Delivery, size int64) (*inflight.Slot, error) {
 	limit := t.Config.MaxInFlightBytes
 	if size > limit {
@@ -82,9 +82,10 @@ func PortableHeader(name string) string {
 	}, name))
 }
 
-// finishMessageHeader adds oncegate's own headers to a message and signs it. This happens
-// after key extraction, so that a key rule cannot mistake a generated ID for the publisher's.
-// It also makes the header names portable, so key rules see them as they were published.
+// finishMessageHeader prepares a broker message's headers for the app. It converts their
+// names with [PortableHeader], adds oncegate's headers and any missing CloudEvents headers,
+// and signs the request if the queue has a signer. It runs after key extraction, so key
+// rules see the publisher's header names and never a generated ID.
 func (r *Route) finishMessageHeader(header http.Header, d *delivery.Delivery) error {
 	for _, name := range slices.Sorted(maps.Keys(header)) {
 		if portable := PortableHeader(name); portable != name {

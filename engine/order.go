@@ -93,14 +93,16 @@ func (r *Route) doneWithoutApp(reason string) *lock.Outcome {
 	return &lock.Outcome{State: lock.StateDone, Reason: reason, Response: r.Inbox.Response}
 }
 
-// seriesKey identifies a series of events of the delivery's first object. It includes the
-// scope, because an event that one handler received cannot replace another handler's.
+// seriesKey returns the key of the store record that tracks which of an object's events is
+// the newest. It uses the delivery's first object. The key includes the scope, because an
+// event that one handler received cannot replace an event for another handler.
 func (r *Route) seriesKey(v *order.Values, name string) lock.Key {
 	o := v.Objects[0]
 	return lock.SeriesKey(r.Namespace, o.Kind.Name, r.Scope+" "+o.Key+" "+name)
 }
 
-// countMissingLocks counts a delivery that runs without an object lock that it may need.
+// countMissingLocks updates the metrics if the delivery runs without object locks that it
+// may need, because it names too many objects or none.
 func (j *job) countMissingLocks() {
 	switch {
 	case j.Order.TooMany:

@@ -42,8 +42,9 @@ func (p Park) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 
 const placeholderPrefix = "rejected-"
 
-// placeholderKey returns the key under which a rejected message is parked. A message never
-// runs under this key, because its duplicates would not find the claim.
+// placeholderKey returns a substitute key for storing a broker message that has no usable
+// event key. The message is never sent to the app under this key, because its duplicates
+// would have other keys and would run too.
 func placeholderKey(d *delivery.Delivery) string {
 	position := cmp.Or(d.Header.Get(delivery.MessageHeader), rand.Text())
 	return fmt.Sprintf("%s%x", placeholderPrefix, sha256.Sum256(append([]byte(position+"\n"), d.Body...)))
@@ -55,9 +56,11 @@ func (r *Route) IsPlaceholder(key string) bool {
 	return r.Queue != nil && strings.HasPrefix(key, placeholderPrefix)
 }
 
-// Rekey handles a rejected message that an operator has retried. Instead of sending the
-// message, it stores it under the key that the key rule yields now (Superseded). If the
-// message still has no usable key, it becomes a dead letter again (Held).
+// Rekey handles a broker message that became a dead letter because it had no usable key, and
+// that an operator has retried. Instead of sending the message, Rekey stores it in the inbox
+// under the key that the key rule yields now, and reports outcome.Superseded. If there is
+// still no usable key, the message becomes a dead letter again and the result is
+// outcome.Held.
 type Rekey struct{ Event *lock.DueEvent }
 
 func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
@@ -76,8 +79,9 @@ func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 
 	var settleAs lock.Outcome
 	if err == nil {
-		// If we crash after this write, the placeholder becomes unknown, and its next try
-		// finds the event already stored.
+		// If we crash after storing the message under its real key, the claim on its
+		// substitute key becomes unknown. Retrying that claim is safe: it finds the message
+		// already stored.
 		settleAs, err = j.storeRekeyed(ctx, r.claimRequest(j.Delivery, values))
 	}
 	if err != nil {
@@ -90,8 +94,9 @@ func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	return nil, Replay(outcome.Superseded, r.Inbox.Response)
 }
 
-// storeRekeyed stores a message under its real key, and returns the outcome for its
-// placeholder. It returns an error if the key belongs to a different payload.
+// storeRekeyed stores a broker message in the inbox under its real event key. It returns the
+// outcome for the message's old claim, which has a substitute key. It returns an error if
+// the real key belongs to a different payload.
 func (j *job) storeRekeyed(ctx context.Context, req *lock.Request) (lock.Outcome, error) {
 	req.Wait = 0
 	d := j.engine.accept(ctx, req, lock.AcceptOptions{})

@@ -64,10 +64,10 @@ func (j *job) noteDecision(d *lock.Decision, took time.Duration) {
 	j.Route.NoteMismatch(report, d.Verdict)
 }
 
-// NoteMismatch flags a report whose payload differs from the first one with the same key,
-// unless the route expects payloads to vary. A mismatch suggests that the key is not the
-// event's ID. Nothing is flagged while the event is undecided, because its payload may
-// still change.
+// NoteMismatch sets report.Mismatch if the delivery's payload differs from the stored one
+// with the same key, which suggests that the key is not unique. A delivery that was rejected
+// for this reason is always flagged. One that ran or was replayed is flagged unless the
+// route expects payloads to vary. Other verdicts are not flagged.
 func (r *Route) NoteMismatch(report *outcome.Outcome, v lock.Verdict) {
 	decided := v == lock.Run || v == lock.Replay
 	report.Mismatch = v == lock.Mismatch || decided && report.Differs && !r.PayloadsVary
@@ -87,7 +87,8 @@ func (j *job) noteReply(rep *reply) {
 	r := j.Route
 	j.Report.AppStatus, j.Report.AppSize = rep.Status, len(rep.Body)
 	if r.DoubleSubmit != nil {
-		// A visitor's page must not be kept beyond the double-submit window.
+		// On a route that stops double form submissions, the response is a visitor's private
+		// page. Log only its status, because the log outlives the claim.
 		j.Report.AppResponse = &lock.Response{Status: rep.Status}
 		return
 	}

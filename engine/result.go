@@ -27,12 +27,13 @@ type Result struct {
 	// Err is the reason why the delivery was rejected, or why the app did not respond.
 	Err error
 
-	// Replayed accompanies Stored. It is false if the inbox has accepted a new event.
+	// Replayed is true if Stored answers a duplicate or a superseded event. It is false if
+	// Stored acknowledges an event that was just added to the inbox.
 	Replayed bool
-	// RetryAfter accompanies Err. It suggests when to try again.
+	// RetryAfter suggests when to try again. It applies only if Err is set.
 	RetryAfter time.Duration
-	// Final accompanies Err. If it is true, the delivery must not be forwarded without
-	// a claim, whatever the route's fallback policies are.
+	// Final is true if the rejected delivery must not be forwarded without a claim, even on
+	// a route that is configured to do so after errors. It applies only if Err is set.
 	Final bool
 
 	// AppStatus is the status that the app returned, or 0 if it returned none.
@@ -59,8 +60,8 @@ func Replay(o outcome.Result, stored *lock.Response) Result {
 	return Result{Outcome: o, Stored: stored, Replayed: true}
 }
 
-// Attempted reports whether the delivery was tried, so that the Result says something
-// about the health of the app.
+// Attempted reports whether oncegate tried to send the delivery to the app. Only such
+// results show whether the app is healthy.
 func (r *Result) Attempted() bool {
 	switch r.Outcome {
 	case outcome.Fresh, outcome.Failed, outcome.Malformed, outcome.Unreached, outcome.Unknown:
@@ -175,7 +176,8 @@ func (r *Response) withoutBody(stub bool, extraHeaders []string) *lock.Response 
 	return a
 }
 
-// DescribesBody reports whether a header would be wrong in a stub, which has no body.
+// DescribesBody reports whether a header must be removed from a response whose body is
+// omitted.
 func DescribesBody(name string) bool {
 	switch name {
 	case "Content-Digest", "Content-Encoding", "Content-Md5", "Content-Range":

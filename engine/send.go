@@ -43,7 +43,8 @@ func (r *reply) result() Result {
 	return Result{Outcome: outcome.Failed, Response: &response}
 }
 
-// senderStatus returns the status for the sender, which would not retry after a 2xx.
+// senderStatus returns the HTTP status to give the sender. A 2xx that the route counts as a
+// failure is replaced by 503, so that the sender retries.
 func (r *reply) senderStatus() int {
 	if r.declined {
 		return http.StatusServiceUnavailable
@@ -65,7 +66,8 @@ var errUnauthorized = errors.New("internal error: attempt to forward an unauthen
 // from start prevents the request.
 func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header, attempt int, start func() error) (rep reply) {
 	r := j.Route
-	// Over FastCGI the app sees the client's address directly, so oncegate is not a hop.
+	// Over FastCGI the app receives the connection's address as REMOTE_ADDR, so that address
+	// is not appended to X-Forwarded-For.
 	clientip.SetForwarded(header, r.proxies.Trusted, d.Peer, d.Host, r.Upstream.Scheme != "fcgi")
 	ctx, span := j.engine.tel.StartClient(ctx, r.Name, d.Method, attempt)
 	span.Inject(header)
@@ -113,13 +115,14 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	return rep
 }
 
-// smallResponse is the size up to which a response is buffered even if there is no
-// capacity. Most responses are smaller.
+// smallResponse is the size in bytes up to which a response is kept in memory even if
+// max_in_flight_bytes is used up. Most responses are smaller.
 const smallResponse = 8 << 10
 
-// reserveResponse reserves capacity for a response body, and returns how many bytes may
-// be buffered. length is negative if it is unknown. The app has already run, so without
-// capacity the response is treated as too large to store, and not as an error.
+// reserveResponse reserves memory for a response body, and returns how many bytes may be
+// kept in memory. length is negative if it is unknown. A lack of memory is not an error,
+// because the app has already run. The limit is then at most smallResponse, and a longer
+// body is not stored.
 func (j *job) reserveResponse(length int64) int64 {
 	limit := j.Route.MaxStoredResponse
 	size := limit
@@ -146,7 +149,8 @@ func (j *job) readBody(r *Response, from *forward.Response) (err error) {
 	if _, truncated := errors.AsType[*forward.Error](err); err == nil || truncated {
 		return err
 	}
-	// A lack of disk space must not change the outcome.
+	// The body could not be buffered, for example because the disk is full. The app has
+	// already run, so keep its status and drop only the body.
 	j.engine.log.Warn("cannot buffer a large response, so its body is dropped; check client_body_temp_path and client_body_temp_size",
 		"route", j.Route.Name, "error", err)
 	r.Body, r.Stub = nil, true

@@ -27,7 +27,8 @@ type Table struct {
 	All []*Route
 	// Apps has a client for every upstream that the configuration names.
 	Apps map[config.Upstream]forward.App
-	// Needs lists the shares of in-flight capacity that the routes can use.
+	// Needs describes the kinds of traffic that the routes can receive, so that the limiter
+	// can set capacity aside for each.
 	Needs inflight.Needs
 }
 
@@ -45,8 +46,8 @@ type Route struct {
 	proxies clientip.Proxies
 	// finishHeader makes the last changes to the headers of a request to the app.
 	finishHeader func(http.Header, *delivery.Delivery) error
-	// These provide the contexts of exchanges with and without a claim. The contexts
-	// end after upstream_timeout, or at shutdown.
+	// claimed and unclaimed provide the contexts of requests to the app with and without a
+	// claim. The contexts end after upstream_timeout, or at shutdown.
 	claimed, unclaimed *deadline.Shared
 }
 
@@ -140,10 +141,10 @@ func policyOf(r *config.Route, w lock.Witness) *lock.Policy {
 
 // PatternOf returns the pattern that matches a route's requests.
 //
-// Symfony may strip a prefix from a path before it routes the request. Matching such
-// paths can capture ordinary pages, so a pattern does that only if the route enforces
-// a signature. Nothing is stripped over FastCGI, but any HTTP upstream in the
-// configuration might serve the same app.
+// A Symfony app may strip a prefix from a path before routing it, so a longer path can reach
+// the same handler. Matching such paths could also capture ordinary pages, so the pattern
+// does so only if the route rejects unsigned requests. It also requires an HTTP upstream
+// somewhere in the configuration, because no prefix is stripped over FastCGI.
 func PatternOf(c *config.Config, r *config.Route) routing.Pattern {
 	overHTTP := func(up config.Upstream) bool { return up.Scheme != "" && up.Scheme != "fcgi" }
 	mayStrip := overHTTP(c.Upstream) || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return overHTTP(r.Upstream) })

@@ -32,8 +32,8 @@ type Attempt struct {
 	lost context.Context // see Lost
 	lose context.CancelFunc
 
-	// leaseExpiry cancels lost when the lease expires by this process's clock. It is only
-	// used if the policy has no AppLimit.
+	// leaseExpiry cancels the context that [Attempt.Lost] returns when the lease expires by
+	// this process's clock. The timer is nil if the policy has an AppLimit.
 	leaseExpiry *time.Timer
 
 	// mu guards the fields below. It is held during store calls, because each write needs
@@ -106,13 +106,13 @@ func (a *Attempt) secondRunEvent() Event {
 // shutdown deadline passes, but not when the sender disconnects.
 func (a *Attempt) Context() context.Context { return a.g.shutdown }
 
-// Lost returns a context that is canceled when the attempt is fenced or its lease expires by
-// the local clock. The caller must then close the connection to the app, or two attempts
-// could run at once.
+// Lost returns a context that is canceled when the attempt finds that its claim was taken
+// over, or when its lease expires by the local clock. The caller must then close the
+// connection to the app, or two attempts could run at once.
 //
-// This applies only without an AppLimit, when closing the connection stops the app. With an
-// AppLimit the context is never canceled: the app keeps working anyway, and even a late 2xx
-// proves that the event took effect.
+// This applies only if Policy.AppLimit is zero, which means that closing the connection
+// stops the app. With an AppLimit the context is never canceled: the app keeps working
+// anyway, and even a late 2xx proves that the event took effect.
 func (a *Attempt) Lost() context.Context { return a.lost }
 
 // Number returns the attempt number, starting at 1. For a batch it returns the highest

@@ -78,8 +78,10 @@ func TestGrace(t *testing.T) {
 	runInFakeTime(t, "done writes are flushed before undos", testDoneIsFlushedBeforeUndos)
 }
 
-// moments lists the durations of brief recoveries during the outage. rejects is applied to
-// the holder's writes after it.
+// testHolderComesFirst checks that after a store outage, the replica that ran the events
+// saves its outcomes before another replica takes them over. moments lists the durations of
+// brief recoveries during the outage. rejects, if not nil, can fail the first replica's
+// writes once the outage is over.
 func testHolderComesFirst(t *testing.T, r *fixture, moments []time.Duration, rejects func([]lock.Change) error) {
 	fa, fb := &faultyStore{Store: r.store.Sibling()}, &faultyStore{Store: r.store.Sibling()}
 	a, b := r.gate(fa), r.gate(fb)

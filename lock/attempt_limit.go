@@ -5,15 +5,17 @@ import (
 	"time"
 )
 
-// countUnknown updates next.Unknowns for an attempt on c whose outcome is unknown.
+// countUnknown decides whether the unknown outcome e counts towards the limit at which the
+// event is held. If so, it increases next.Unknowns.
 //
-// An error from the app itself always counts. A missing response counts only if the app has
-// processed another event since this event's previous attempt. Otherwise an outage would
-// leave the whole backlog held.
+// For a request to the app, an error response always counts. A missing response counts only
+// if the app has processed another event since this event's previous attempt. Otherwise an
+// outage of the app would leave every waiting event held.
 func (a *Attempt) countUnknown(next *Record, c *claim, e *Outcome) {
 	switch {
 	case a.req.Policy.Owned:
-		// A job that reports a failure is limited by its own queue's retry settings.
+		// For a queued job, count only the attempts that never reported an outcome. If the
+		// job reports a failure, the job queue's own retry limit applies.
 		if !e.Responded {
 			next.Unknowns++
 		}

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// An Owner identifies a lease holder outside this process, such as a queue worker. An owner
-// that misses the response to its begin request may repeat the request. The Owner forms the
-// first half of its attempts' tokens, which is how the repeat is recognized. The zero value
-// means no owner.
+// An Owner identifies an external client, such as a queue worker, that claims events and
+// runs them itself. A client that gets no response may ask for the same claim again. The
+// Gate recognizes the repeated request because the claim's [Token] starts with the client's
+// Owner. The zero value means no owner.
 type Owner [8]byte
 
 // Owner returns the first half of the token. It is only meaningful if the token was created
@@ -25,8 +25,9 @@ func (o Owner) newToken() Token {
 	return t
 }
 
-// holds reports whether r is an attempt that o may continue. The attempt must be running, or
-// be unknown only because contact with o was lost.
+// holds reports whether the claim r belongs to an attempt that the client o may continue.
+// The claim must be running, or be unknown only because its lease expired or the client's
+// connection broke.
 func (o Owner) holds(r *Record) bool {
 	silent := r.State == StateUnknown && (r.Reason == ReasonExpired || r.Reason == ReasonBroken)
 	return r.Token.Owner() == o && (r.State == StateRunning || silent) && !r.Newer()
@@ -60,9 +61,13 @@ func (g *Gate) BeginOwned(ctx context.Context, req *Request) (d Decision, repeat
 
 var errUnwritten = errors.New("an earlier change to this claim has not been saved to the store yet")
 
-// beginOrAskAgain calls Begin, but returns Unavailable if a pending write blocks the key and
-// does not mark it done. That write may settle or undo this owner's own begin, for which
-// other workers have skipped the event, so the owner must try again.
+// beginOrAskAgain calls Begin for an external client. It changes the verdict to Unavailable,
+// which makes the client ask again, if this process is still retrying a write to the claim
+// that does not mark the event done.
+//
+// That write may be giving up a claim that the same client requested earlier. Other workers
+// may have skipped the event because of that claim, so if this client skipped it too, nobody
+// would run it.
 func (g *Gate) beginOrAskAgain(ctx context.Context, req *Request) Decision {
 	d := g.Begin(ctx, req)
 	if d.Verdict == Settling && !d.Record.Exists() && !g.pending.marksDone(req.Items[0].Key) {
@@ -71,9 +76,12 @@ func (g *Gate) beginOrAskAgain(ctx context.Context, req *Request) Decision {
 	return d
 }
 
-// reclaim restarts the attempt in r, or returns nil if it has ended in the meantime. It
-// writes a new token so that the process that first claimed the event no longer holds the
-// claim. That process may believe that its write failed, and be about to undo it.
+// reclaim returns the attempt recorded in r, with a fresh lease, to a client that has
+// repeated its request for the claim. It returns nil if the attempt has ended in the
+// meantime.
+//
+// The replica that handled the first request may believe that its write failed, and be about
+// to undo the claim. reclaim prevents that by giving the claim a new token.
 func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), g.timeout)
 	defer cancel()
@@ -82,7 +90,8 @@ func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 		next.Version, next.Token = NewVersion(), req.Owner.newToken()
 		next.State, next.Reason = StateRunning, ""
 		next.Lease, next.RunsUntil = req.Policy.Lease, req.Policy.Lease+req.Policy.AppLimit
-		// The owner is still alive, so revert what was counted for the unknown outcome.
+		// The claim became unknown because the client seemed to have crashed. The client is
+		// alive and has not started the work, so do not count an unknown outcome.
 		if r.State == StateUnknown {
 			next.NoResponses--
 			next.Unknowns--

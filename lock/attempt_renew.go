@@ -46,8 +46,8 @@ func (a *Attempt) renew(ctx context.Context) error {
 			if a.waiting {
 				next.Reason = ReasonWaiting
 			}
-			// A crash before or after this write has the same result: the old or the new
-			// lease expires.
+			// It does not matter whether we crash just before or just after this renewal. In
+			// both cases the lease eventually expires.
 			batch[i] = Change{Expect: c.rec.Version, Next: next}
 		}
 		results, err := a.g.apply(ctx, batch)
@@ -64,10 +64,10 @@ func (a *Attempt) renew(ctx context.Context) error {
 				if !r.Current.Exists() && c.rec.Exists() {
 					a.g.observe(Event{Kind: EventRecordLost, Scope: c.item.Key.Scope, Key: c.item.Key})
 				}
-				// Nobody has taken over, so retry against the current version (None if the
-				// store lost the record). Keep our other fields: a process that saw the
-				// lease expire recorded an unknown outcome, but the attempt is still
-				// running.
+				// The record changed or was lost, but nobody has taken the claim over. Retry
+				// the renewal with the current version number. Ignore the other stored
+				// fields: another replica may have marked the claim unknown, but we know
+				// that the attempt is still running.
 				c.rec.Version = r.Current.Version
 				again = append(again, c)
 			default:

@@ -15,9 +15,10 @@ type Outcome struct {
 	// Responded is true if the app itself responded, which proves that it has stopped
 	// working on the request. It only matters for StateUnknown.
 	Responded bool
-	// Unauthenticated marks a released attempt that may have come from an unauthenticated
-	// client. Unless the claim already has marks, it is kept for at most an hour and without
-	// its request.
+	// Unauthenticated is true if a released attempt may have come from an unauthenticated
+	// client. So that such clients cannot fill the store, the claim is kept for at most an
+	// hour and without its request. A claim with any [Mark], such as from an earlier unknown
+	// outcome, is kept as usual.
 	Unauthenticated bool
 	// Response is stored for replay. It is required for StateDone.
 	Response *Response
@@ -36,8 +37,9 @@ const (
 	// SettlePending means that the store did not respond in time. The Gate will write the
 	// outcome later.
 	SettlePending
-	// SettleFenced means that the claim was taken over. The outcome is ignored unless it is
-	// StateDone, which is still written when the protocol allows it.
+	// SettleFenced means that the claim was taken over before the outcome was saved. A
+	// failure is then ignored. A success still marks the event done, unless it is done
+	// already or an operator has overruled the attempt.
 	SettleFenced
 )
 
@@ -132,10 +134,11 @@ func (a *Attempt) write(ctx context.Context, e *Outcome) (left []*pendingWrite) 
 // events of one batch.
 const maxBatchResponseBytes = 16 << 20
 
-// batchOutcome returns the outcome for all claims except the delivery's first. Normally each
-// claim stores the full response, because the sender may regroup events into different
-// batches. If that is too large, only the first claim stores the body, which is enough to
-// replay the same batch.
+// batchOutcome returns the outcome to store for the second and later events of a batch.
+// Normally each event stores the full response, because the sender may regroup events into
+// different batches. If the copies would exceed maxBatchResponseBytes, the returned outcome
+// has no response body. A repeat of the same batch still gets the body, from its first
+// event.
 func (a *Attempt) batchOutcome(e *Outcome) *Outcome {
 	if e.State != StateDone || len(a.claims)*len(e.Response.Body) <= maxBatchResponseBytes {
 		return e
@@ -145,8 +148,8 @@ func (a *Attempt) batchOutcome(e *Outcome) *Outcome {
 	return &Outcome{State: e.State, Reason: ReasonOversized, Responded: e.Responded, Response: &stub}
 }
 
-// unauthenticatedRetention is how long a claim is kept after Outcome.Unauthenticated. A
-// retry within this time continues the attempt numbering.
+// unauthenticatedRetention is the longest that a released claim is kept if its delivery may
+// have come from an unauthenticated client. See Outcome.Unauthenticated.
 const unauthenticatedRetention = time.Hour
 
 // settledRecord returns the record of c, updated with the outcome e. The caller must hold a.mu.

@@ -41,9 +41,9 @@ func (t *Ticket) matches(r *Record) bool {
 	return !r.Newer() && (r.Token == t.Token || r.Token.Owner() == t.Token.Owner() && r.Attempt == t.Attempt)
 }
 
-// record rebuilds the running record from the ticket. If the attempt does not hold the
-// current record, the result has a random version. The next write then fails its
-// compare-and-set and returns the real state of the claim.
+// record rebuilds the running claim from the ticket. current is the record in the store. If
+// current no longer belongs to the ticket's attempt, the result has a random version, so
+// that a write based on it fails its compare-and-set instead of overwriting current.
 func (t *Ticket) record(current *Record) *Record {
 	r := &Record{
 		Key: t.Key, Text: t.Text, State: StateRunning, Token: t.Token, Version: NewVersion(), Mark: t.Mark,

@@ -17,7 +17,8 @@ func owned(owner byte) *lock.Request {
 	return &lock.Request{Items: []lock.Item{item("job")}, Policy: ownedPolicy, Owner: lock.Owner{owner}}
 }
 
-// ticket begins and suspends an owner's attempt, and returns its ticket.
+// ticket claims an event as an external queue worker would, and returns the [lock.Ticket]
+// with which any replica can renew or settle the attempt.
 func (r *fixture) ticket(g *lock.Gate, req *lock.Request, wantRepeated bool) *lock.Ticket {
 	r.t.Helper()
 	d, repeated := g.BeginOwned(r.t.Context(), req)

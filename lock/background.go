@@ -105,12 +105,14 @@ func (b *Background) run(ctx context.Context) {
 }
 
 // once runs one round of maintenance if this replica is the leader, and reports whether
-// there is more to purge. The round ends well before the leader lease does. Witnesses can be
-// slow, so they follow the purge and have a later deadline.
+// expired records remain to be deleted. Its deadlines end the round well before the leader's
+// lease expires. Witness queries can be slow, so they run after the deletions and have a
+// later deadline.
 func (b *Background) once(ctx context.Context) (more bool) {
 	whole, cancel := context.WithTimeout(ctx, b.o.Lease*3/4)
 	defer cancel()
-	// The purge has a later deadline than the sweep, which may use all of its time.
+	// Deleting old records gets a later deadline than the search for expired leases, which
+	// runs first. A slow search then still leaves time for deletions.
 	purging, stop := context.WithTimeout(ctx, b.o.Lease*5/8)
 	defer stop()
 	ctx, end := context.WithTimeout(ctx, b.o.Lease/2)

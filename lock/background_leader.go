@@ -9,9 +9,9 @@ import (
 // LeaderScope is the reserved scope of leader leases.
 const LeaderScope = "oncegate:leader"
 
-// A leaderLease elects the replica that does a piece of background work. Another replica
-// takes over when the lease expires. It never becomes unknown, because background work is
-// safe to repeat. It is not safe for concurrent use.
+// A leaderLease elects the replica that does a piece of background work. Another replica can
+// take over as soon as the lease expires, because background work, unlike an event, is safe
+// to repeat. A leaderLease is not safe for concurrent use.
 type leaderLease struct {
 	store Store
 	lease time.Duration

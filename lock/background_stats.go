@@ -8,19 +8,20 @@ import (
 
 // Stats contains counts of the records in a namespace.
 type Stats struct {
-	// Claims counts claims by scope and state, as of the last survey (a scan of all
-	// records). In scopes with a retry window, running and unknown claims are recounted on
-	// every update, subject to Filter.Partial. If a recount reaches MaxUnfinished, the
-	// survey's count is used if it is higher.
+	// Claims counts claims by scope and state, as of the last scan of all records. For the
+	// scopes in BackgroundOptions.RetryWindows, running and unknown claims are also
+	// recounted on every update. A recount may miss running claims (see Filter.Partial). If
+	// it stops at MaxUnfinished, the higher of the two counts is used.
 	Claims map[ScopeState]int
 	// Surveyed is true once a scan of all records has finished. A large store is rarely
 	// scanned: the pause after each scan is twenty times its duration.
 	Surveyed bool
 	// Expired is the number of records past their retention at the last full scan.
 	Expired int
-	// Unfinished counts, by scope, the claims that are not done although the sender's retry
-	// window has passed. At most MaxUnfinished are counted per state, and released claims
-	// come from the last survey. Events that the inbox will retry are excluded.
+	// Unfinished counts, by scope, the events that are not done and that their sender has
+	// stopped retrying. Events that the inbox will retry are excluded. At most MaxUnfinished
+	// are counted per state, and the number of released claims comes from the last scan of
+	// all records.
 	Unfinished map[string]int
 	// Unknown is the age of the oldest unknown outcome in each scope that has a retry
 	// window. At most MaxUnfinished claims are examined.
@@ -30,9 +31,9 @@ type Stats struct {
 // MaxUnfinished limits how many claims of one scope and state are examined for Stats.
 const MaxUnfinished = 10_000
 
-// startStats starts collecting statistics, unless that is already running. It uses its own
-// goroutine, because with many scopes or a slow store an update can take longer than a
-// round.
+// startStats starts the goroutine that collects statistics, unless it is already running.
+// With many scopes or a slow store, collecting takes too long to be part of the main
+// maintenance loop.
 func (b *Background) startStats() {
 	if b.stopStats != nil {
 		return
@@ -66,8 +67,8 @@ func (b *Background) dropStats() {
 	b.o.Stats(nil)
 }
 
-// stats collects and publishes the statistics. It counts running and unknown claims even if
-// the survey fails.
+// stats collects and publishes the statistics. Running and unknown claims are counted
+// separately, so their numbers are updated even if the scan of all records fails.
 func (b *Background) stats(ctx context.Context, s *surveyor) error {
 	surveyErr := b.survey(ctx, s)
 	f := s.stats()

@@ -11,17 +11,20 @@ import (
 // times its duration.
 type survey struct {
 	counts Counts
-	// unfinished counts unfinished released claims by scope, up to MaxUnfinished each.
+	// unfinished counts, by scope, the failed events that their sender has stopped retrying.
+	// Each count is at most MaxUnfinished.
 	unfinished map[string]int
 }
 
 const (
 	surveyPause = 20
-	// A survey that takes longer than surveyTimeout is canceled and reported as failed.
+	// surveyTimeout limits one scan of all records. A slower scan is canceled and reported
+	// as failed.
 	surveyTimeout = 30 * time.Minute
 )
 
-// A surveyor runs one survey at a time. Only the statistics goroutine uses it.
+// A surveyor schedules the scans that count all records, one at a time, and keeps the latest
+// result. Only the statistics goroutine uses it.
 type surveyor struct {
 	last    *survey // nil before the first survey finishes
 	running bool

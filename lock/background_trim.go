@@ -8,7 +8,8 @@ import (
 const (
 	// trimEvery is the pause between two passes over a scope's done events.
 	trimEvery = 12 * time.Hour
-	// trimPage is the number of records that one round examines in each scope.
+	// trimPage is the number of records per scope that one call of Background.trim checks
+	// for old stored requests.
 	trimPage = 1000
 )
 

@@ -15,8 +15,10 @@ type claim struct {
 	previous    *Record   // the record before we claimed the event, if any; restored if we give the claim back
 	at          time.Time // when the store call that returned rec was sent
 	lastWitness witnessReply
-	// previousWrite is roughly when the event's previous attempt ended. If none ended without
-	// a response, it is when this attempt began.
+	// previousWrite is used to check whether the app has processed other events since this
+	// event last failed. If an earlier attempt got no response, it is the time of the
+	// record's last write before we claimed it. Otherwise it is the time at which we claimed
+	// it.
 	previousWrite time.Time
 }
 

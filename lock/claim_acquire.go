@@ -48,12 +48,12 @@ func newAcquisition(g *Gate, items []Item) acquisition {
 	return q
 }
 
-// acquire returns Run with an attempt that holds every event that is not done, or a verdict
-// that explains why it cannot.
+// acquire tries to claim all of the request's events that are not done. It returns Run with
+// the new attempt, or a verdict that explains why no attempt can start.
 //
-// With Busy and Settling it keeps the claims that sort before the first blocked one and
-// gives back the rest. Two overlapping batches could deadlock if they kept all claims, and
-// livelock if they kept none.
+// Events are claimed in a fixed order. If the request must wait for one event, acquire keeps
+// the claims before that event and gives back those after it. Two overlapping batches could
+// deadlock if they kept all claims, and livelock if they kept none.
 func (q *acquisition) acquire(req *Request) Decision {
 	defer q.dropLocks()
 	ctx := q.g.deadline()
@@ -211,9 +211,10 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 	return q.replay(req)
 }
 
-// closingDecision returns d, the decision that oncegate is shutting down, and creates it if
-// it is nil. It attaches the claim's record if the event must not be forwarded without a
-// claim.
+// closingDecision returns d, or a new decision with the verdict Closing if d is nil. Some
+// routes react to Closing by forwarding the event without a claim. If the event may already
+// have taken effect or was superseded by a newer one, closingDecision sets d.Record, which
+// tells them not to.
 func (c *claim) closingDecision(d *Decision) *Decision {
 	if d == nil {
 		d = &Decision{Verdict: Closing, RetryAfter: time.Second}

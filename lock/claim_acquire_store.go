@@ -26,9 +26,9 @@ func (q *acquisition) stillWaits(ctx context.Context, p *Policy) (bool, error) {
 	return c.rec.Version == before && (m == meansWait || m == meansSettling), nil
 }
 
-// refresh rereads the claims that may have changed. Unless readOnly is set, it skips claims
-// that were never requested. Those are inserted without a prior read, so that claiming a new
-// event takes one round trip.
+// refresh rereads the claims that may have changed. Unless readOnly is set, it skips events
+// that it has not looked up in the store before. The caller tries to insert their claims
+// without reading first, so that claiming a new event takes one round trip.
 func (q *acquisition) refresh(ctx context.Context, readOnly bool) error {
 	var keys []Key
 	var of []*claim
@@ -138,9 +138,10 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 	return nil
 }
 
-// withoutRequests removes the new requests from a batch of claims that is too large for the
-// store, and reports whether it changed any. A previously stored request is known to fit, so
-// it is kept, unless its payload differs and the policy rejects mismatches.
+// withoutRequests shrinks a batch of claims that is too large for the store by removing the
+// current delivery's request from each claim. It reports whether it changed any. If an
+// earlier delivery's request is already stored, the claim keeps that one, unless its payload
+// differs and Policy.RejectMismatch is set.
 func (g *Gate) withoutRequests(req *Request, batch []Change, of []*claim) (changed bool) {
 	for i := range batch {
 		n, previous := &batch[i].Next, of[i].rec.Request

@@ -127,12 +127,12 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 	return meansHeld, 0 // never run an event unless its claim is known to be free
 }
 
-// expiredRecord returns the record that replaces the running record r after its lease has
-// expired. It extends RunsUntil to at least grace, so that a holder that could not reach the
-// store has time to save its outcome.
+// expiredRecord returns the record that replaces the running claim r after its lease has
+// expired. If the attempt was still waiting to start, the claim is released.
 //
-// The token stays the same, so the holder can still renew or settle. The writer gains no
-// ownership, and any process can continue from the new record if the writer crashes.
+// Otherwise the claim becomes unknown, and no new attempt may start for at least the
+// duration grace. The claim keeps its token, so a lease holder that was only cut off from
+// the store can still renew the lease or save its outcome.
 func expiredRecord(r *Record, grace time.Duration) Record {
 	next := *r
 	next.Version = NewVersion()
@@ -154,7 +154,8 @@ func expiredRecord(r *Record, grace time.Duration) Record {
 }
 
 // holderSilent reports whether r is unknown because its lease expired or an operator aborted
-// the attempt. The holder may then know an outcome that the store lacks.
+// the attempt. In both cases the process that ran the attempt may still have an outcome to
+// save.
 func holderSilent(r *Record) bool {
 	return r.State == StateUnknown && (r.Reason == ReasonExpired || strings.HasPrefix(r.Reason, ReasonOperator))
 }

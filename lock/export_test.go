@@ -64,7 +64,7 @@ func Resave(text []byte) ([]byte, error) {
 	return d.save(nil)
 }
 
-// Sweep does one round of the sweep.
+// Sweep runs the background check for expired leases once.
 func Sweep(g *Gate, c Catalog, namespace string) {
 	b := &Background{g: g, catalog: c, o: BackgroundOptions{Namespace: namespace}}
 	if err := b.sweep(context.Background()); err != nil {
@@ -72,7 +72,8 @@ func Sweep(g *Gate, c Catalog, namespace string) {
 	}
 }
 
-// LocksInMemory counts the Gate's in-memory entries for object locks and series.
+// LocksInMemory counts the Gate's in-memory entries for object locks and event ordering, so
+// that tests can detect leaks.
 func (g *Gate) LocksInMemory() int {
 	g.lockQueues.mu.Lock()
 	defer g.lockQueues.mu.Unlock()

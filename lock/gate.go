@@ -121,13 +121,13 @@ func (g *Gate) InFlight() int { return int(g.inFlight.Load()) }
 func (g *Gate) Pending() int { return g.pending.len() }
 
 // Close shuts the Gate down gracefully. No new attempts start. Running attempts, waiting
-// deliveries and page requests with object locks continue until ctx ends. Close then cancels
-// the attempts' context and waits for their holders to settle them.
+// deliveries and other requests that use object locks continue until ctx ends. Close then
+// cancels the attempts' context and waits until they are settled.
 //
-// Pending writes are retried until ctx's deadline, but for at least the store timeout,
-// because the journal's disk may not outlive the process. Close returns an error if any
-// write is in neither the store nor the journal; see [Gate.Unsaved]. It may be called more
-// than once.
+// Writes that have not reached the store are retried until ctx's deadline, and for at least
+// the store timeout. This includes writes that are in the journal, because a container's
+// disk may be deleted when it exits. Close returns an error if any write is in neither the
+// store nor the journal; see [Gate.Unsaved]. Close may be called more than once.
 func (g *Gate) Close(ctx context.Context) error {
 	g.mu.Lock()
 	g.closeOnce.Do(func() { close(g.closing) })

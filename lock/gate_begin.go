@@ -36,8 +36,9 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 	m := &member{req: req, joined: now, until: now.Add(req.Wait)}
 	f, first := g.join(m)
 	if f == nil {
-		// The Gate is closing, but we still check the store. Some routes forward without a
-		// claim on Closing, which must not happen to a done or running event.
+		// The Gate is shutting down, but we still check the store. Some routes forward a
+		// delivery without a claim if its verdict is Closing, so a done or running event
+		// must not get that verdict.
 		q := newAcquisition(g, req.inOrder())
 		d := q.acquire(req)
 		if d.Verdict == Unavailable && g.knows(req) {
@@ -96,15 +97,17 @@ func (g *Gate) join(m *member) (f *flight, first bool) {
 	return f, false
 }
 
-// acquireAlone is the fast path that runs on the goroutine of a flight's first member. It
-// returns the decision if that is Run or Replay and no duplicate has joined. Otherwise it
-// starts the flight's goroutine and returns nil.
+// acquireAlone tries to claim the events for m, the first delivery to arrive, on the
+// caller's goroutine. It returns the decision if the verdict is Run or Replay and no
+// duplicate has arrived meanwhile. Otherwise it starts a goroutine that serves all the
+// waiting deliveries and returns nil; m's decision then arrives on m.reply.
 func (f *flight) acquireAlone(m *member) *Decision {
 	g := f.g
 	defer g.wg.Done()
 	returned := false
 	defer func() {
-		// If acquire panicked, keep the flight running so that duplicates do not wait forever.
+		// If acquire panicked, start the goroutine that serves this delivery's duplicates,
+		// so that they do not wait forever.
 		if !returned {
 			m.reply = make(chan Decision, 1)
 			f.reply(m, Decision{})
@@ -129,7 +132,9 @@ func (f *flight) acquireAlone(m *member) *Decision {
 	return &d
 }
 
-// endDormant removes the flight if no duplicate joined it while a was running.
+// endDormant removes f, the group of concurrent deliveries, from the Gate if no duplicate
+// arrived during attempt a. If one did arrive, the goroutine that serves the duplicates
+// removes f later. f may be nil.
 func (f *flight) endDormant(a *Attempt) {
 	if f == nil {
 		return
@@ -170,7 +175,8 @@ func replayOf(r *Record) Decision {
 	return Decision{Verdict: Replay, Record: *r, Response: response}
 }
 
-// errNewer means that an alias, queue or series record cannot be used. See Record.Newer.
+// errNewer means that a supporting record, such as an event's second key or an object's
+// queue, is in a format that this release does not understand. See Record.Newer.
 var errNewer = errors.New("the record was written by a newer version of oncegate; upgrade this replica")
 
 // resolveAlias stores req.Alias as a second key of the request's event and returns req. If

@@ -12,7 +12,8 @@ import (
 const CacheTTL = 2 * time.Second
 
 // A doneCache caches done claims briefly, so that a burst of duplicates does not load the
-// store. It has two generations, and evicts the older one as a whole.
+// store. New entries go into young. When young is full or older than CacheTTL, it replaces
+// old, whose entries are all evicted at once.
 type doneCache struct {
 	limit int64
 	seed  maphash.Seed
@@ -67,8 +68,9 @@ func (m *doneCache) put(r *Record, at time.Time) {
 	delete(g.decoded, hash)
 }
 
-// successor returns an empty generation preallocated to the size of g. That capacity is at
-// most half the limit and is not counted against it.
+// successor returns an empty set of cache entries with as much space preallocated as g uses.
+// Unused space does not count towards the cache's size limit, and is at most half of that
+// limit.
 func (g *generation) successor() generation {
 	return generation{
 		since: time.Now(), encoded: make([]byte, 0, len(g.encoded)),

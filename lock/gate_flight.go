@@ -9,9 +9,10 @@ import (
 const (
 	firstPoll = 25 * time.Millisecond
 	maxPoll   = 200 * time.Millisecond
-	// The first wakeAtOnce waiters are woken together. The rest are woken in groups, with a
-	// pause in between, so that their responses do not delay other deliveries. A group has
-	// wakeSlice waiters, or more if there would be over wakeSlices groups.
+	// These constants pace the replays to a large burst of duplicates, so that other events
+	// are not delayed. The first wakeAtOnce duplicates get their response together. The rest
+	// get it in groups of wakeSlice, wakePause apart. The groups are made larger if there
+	// would be more than about wakeSlices of them.
 	wakeAtOnce, wakeSlice, wakeSlices = 64, 4, 250
 	wakePause                         = time.Millisecond
 )

@@ -411,7 +411,9 @@ func (w *scenario) Ask(_ context.Context, q lock.Question) (lock.WitnessResult, 
 	return lock.WitnessNo, nil
 }
 
-// operator checks the ledger and marks an unknown event done or reopens it.
+// operator simulates a person who resolves an unknown event. If the event took effect in the
+// simulated app, it marks the event done 80% of the time. In all other cases it allows a
+// retry.
 func (w *scenario) operator(id string) {
 	records, err := w.store.Read(context.Background(), []lock.Key{item(id).Key})
 	if err != nil || records[0].State != lock.StateUnknown || records[0].RunsUntil > 0 {
@@ -462,8 +464,9 @@ func (w *scenario) disrupt(i int) {
 	}
 }
 
-// clock moves the store's clock back and forth within the margin w.off. Under RetryUnknown
-// it may also jump past all limits once.
+// clock simulates drift by moving the store's clock back and forth by up to w.off. Under
+// RetryUnknown it may also make one forward jump that is longer than the lease and the app
+// limit.
 func (w *scenario) clock() {
 	ahead := time.Duration(0)
 	for range 6 {

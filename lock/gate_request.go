@@ -86,9 +86,10 @@ const (
 	Unavailable
 	// Closing means that the event could run, but the Gate is shutting down.
 	Closing
-	// Accepted from Accept means that all events are stored or done. From Begin it means
-	// that an event is in the inbox and this caller may not run it now. A sender's delivery
-	// should then be passed to Accept.
+	// Accepted concerns the inbox. If [Gate.Accept] returns it, every event is now in the
+	// inbox or done. If [Gate.Begin] returns it, an event is already in the inbox and the
+	// caller may not run it now; a caller that is handling a provider's delivery should then
+	// call Accept.
 	Accepted
 )
 
@@ -96,9 +97,9 @@ const (
 type Decision struct {
 	Verdict Verdict
 	Attempt *Attempt // set for Run
-	// Record is the record that determined the verdict, or zero if it is not known. With
-	// Closing and Unavailable, it is set only if the event must not be forwarded without a
-	// claim, because it may have taken effect or is superseded.
+	// Record is the record that determined the verdict, or zero if it is not known. If the
+	// verdict is Closing or Unavailable, a non-zero Record tells the caller not to forward
+	// the event without a claim, for example because it may already have taken effect.
 	Record   Record
 	Response *Response // set for Replay
 	// Waited is true if the delivery waited for another attempt.

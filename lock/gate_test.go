@@ -449,7 +449,8 @@ func testClosingGateStartsNoAttempt(t *testing.T, r *fixture) {
 	for range 3 {
 		got[(<-verdict).Verdict]++
 	}
-	// Only one may get Closing, because a route may forward that delivery without a claim.
+	// Only one of the three duplicates may get the verdict Closing, because a route may
+	// forward such a delivery without a claim.
 	if got[lock.Closing] != 1 || got[lock.Busy] != 2 {
 		t.Errorf("verdicts = %v, want one Closing and two Busy", got)
 	}

@@ -37,10 +37,12 @@ func (r *Record) failingFor() time.Duration {
 // delayLeft returns the rest of the event's initial delay, or DueNow if that has passed.
 func (r *Record) delayLeft() time.Duration { return max(r.ReadyAt-r.FirstSeen, DueNow) }
 
-// Normalize enforces the inbox's invariant on a record that is about to be written: an
-// acknowledged event is never released, never expires and always has a due time. The rest of
-// the protocol therefore needs no special cases for the inbox. The Gate normalizes its own
-// writes. Other code that writes claims must call Normalize.
+// Normalize adjusts the record of an inbox event before it is written. The record is the
+// only copy of the event, so until the event is done, it must never expire and must always
+// have a due time. For example, a released event becomes StateAccepted, so that a worker
+// retries it. Records outside the inbox are not changed.
+//
+// The Gate normalizes its own writes. Other code that writes claims must call Normalize.
 func (r *Record) Normalize() {
 	if !r.Acknowledged() {
 		return
@@ -79,7 +81,8 @@ func (r *Record) noteFailure() {
 	}
 }
 
-// Reschedule makes an acknowledged event due immediately and resets its retry count.
+// Reschedule marks the event as being in the inbox, makes it due immediately and resets its
+// retry count.
 func (r *Record) Reschedule() {
 	r.Mark = r.Mark&^inboxMarks | MarkAcknowledged
 	r.Due, r.Tries, r.ReadyAt, r.FailedAt = DueNow, 0, 0, 0
@@ -99,11 +102,13 @@ type Schedule struct {
 	StuckFor time.Duration
 }
 
-// failed records a failed attempt in r and schedules the next one. r's ages must be up to
-// date.
+// failed records a failed attempt in r and schedules the next one. The caller must first
+// bring r.FirstSeen up to date, because it is used to measure how long the event has been
+// failing.
 func (s *Schedule) failed(r *Record, e *Outcome) {
 	step := 0
-	// A request that never reached the app does not count as a try.
+	// A request that never reached the app does not count towards MaxTries, unless the
+	// caller is giving up on the event.
 	if e.Reason != ReasonUnsent || e.GiveUp {
 		step = min(r.Tries, len(s.Backoff)-1)
 		r.Tries++

@@ -119,8 +119,9 @@ func (g *Gate) accept(ctx context.Context, a *acceptance) (d Decision, err error
 		} else if o.Full {
 			return d, ErrFull
 		}
-		// If we crash after this write, the queue lists an event that was never stored. trim
-		// removes such entries.
+		// Add the event to its object's queue before storing the event itself. A crash
+		// between the two writes only leaves an extra queue entry, which Gate.trim removes
+		// later.
 		if next := &batch[0].Next; q != nil && next.Group == o.Object {
 			if err := g.enqueue(ctx, q, next); err != nil {
 				return d, err
@@ -142,8 +143,9 @@ func (g *Gate) accept(ctx context.Context, a *acceptance) (d Decision, err error
 	return Decision{Verdict: Busy, RetryAfter: time.Second}, nil
 }
 
-// read loads the current records if the inbox is full or the event must be queued. Otherwise
-// the first write needs no read. It returns the object's queue, if any.
+// read loads the events' current records if the inbox is full or the event must join an
+// object's queue. It also returns that queue, if any. In all other cases it reads nothing,
+// and the caller assumes that the events are new.
 func (a *acceptance) read(ctx context.Context, g *Gate) (*queue, error) {
 	object := a.options.Object
 	if object == "" && !a.options.Full {
@@ -204,7 +206,8 @@ func (a *acceptance) nothingNew() bool {
 	return true
 }
 
-// isStored reports whether r is acknowledged and has a readable request.
+// isStored reports whether the event is in the inbox with a request that this replica can
+// read.
 func isStored(r *Record) bool {
 	request, err := Unseal(r.Request)
 	return r.Acknowledged() && request != nil && err == nil

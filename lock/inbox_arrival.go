@@ -7,25 +7,29 @@ import (
 	"time"
 )
 
-// When the head of a queue finishes, a separate write makes the next event due. That write
-// may never happen, for example after a crash. The next event therefore also rechecks the
-// queue, at an interval between these bounds that grows while the head keeps failing.
+// minRecheck and maxRecheck bound the interval at which the second event in an object's
+// queue checks whether the first has finished. Normally the worker that finishes the first
+// event makes the second one due, but it may crash before doing so. The interval grows while
+// the first event keeps failing.
 const minRecheck, maxRecheck = 5 * time.Second, 30 * time.Second
 
 const (
-	// fenceRetention is how long fenceAccept's tombstone is kept. It is longer than any
-	// write can be delayed.
+	// fenceRetention is the retention of the placeholder record that fenceAccept creates to
+	// make a delayed write fail. It is longer than any write can be delayed.
 	fenceRetention = 24 * time.Hour
 	// maxTrimmed limits how many entries are removed from a queue in one write.
 	maxTrimmed = 32
 )
 
-// enqueue adds an event to q before its record r is written, and sets r's due time from its
-// position. It writes the queue even if the event is already listed. Another process may
-// have found the record missing and be about to remove the entry, and the new version makes
-// that removal fail.
+// enqueue adds an event to its object's queue q, and sets the due time in the event's record
+// r from its position. Call it before writing r.
+//
+// It writes the queue even if the event is already listed. Another process may be about to
+// remove the entry because r does not exist yet, and changing the queue's version makes that
+// removal fail.
 func (g *Gate) enqueue(ctx context.Context, q *queue, r *Record) error {
-	// The listed events may all be finished, with no worker left to remove them.
+	// Before rejecting the event because the queue is full, remove finished events from it.
+	// If they have all finished, no worker will ever do so.
 	if len(q.waiting) >= MaxQueued {
 		if _, err := g.advance(ctx, q, Never); err != nil {
 			return err
@@ -86,8 +90,9 @@ func (g *Gate) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 	}
 	r.queueFor(time.Duration(position) * recheck(head, stuckFor))
 	if _, err = g.rewrite(ctx, r); err == nil && position == 1 {
-		// The head may have just finished on another replica, which saw e as already due and
-		// did not wake it. Check again now that we have postponed e.
+		// The event ahead of e may have just finished on another replica. That replica would
+		// have left e unchanged, because e was due at the time. We have since postponed e,
+		// so check the queue again.
 		_, err = g.advance(ctx, q, stuckFor)
 	}
 	return false, err
@@ -117,9 +122,10 @@ func (g *Gate) Advance(e *DueEvent, p *Policy) (next Key, ok bool, err error) {
 	return head.Key, head.isDue(), nil
 }
 
-// AdvanceQueue removes finished events from the front of an object's queue and wakes the new
-// head. Call it after finishing queued events outside a worker, because events far back in
-// the queue rarely recheck. It never skips an unfinished event.
+// AdvanceQueue removes finished events from the front of an object's queue and makes the
+// first remaining event due. Code other than an inbox worker, such as an operator's command,
+// should call it after finishing queued events. Otherwise the remaining events wait until
+// their next scheduled check, which can take a long time.
 func AdvanceQueue(ctx context.Context, s Store, namespace, object string) error {
 	_, err := (&Gate{store: s}).advance(ctx, &queue{namespace: namespace, object: object}, Never)
 	return err
@@ -137,8 +143,8 @@ func (g *Gate) advance(ctx context.Context, q *queue, stuckFor time.Duration) (*
 			return nil, err
 		}
 		if trimmed > 0 {
-			// A crash around this write is harmless. The next caller derives the same result
-			// from the events' records.
+			// A crash before or after saving the shortened queue is harmless. The next call
+			// works out again, from the events' records, which entries to remove.
 			applied, err := g.rewrite(ctx, q.record())
 			if err != nil {
 				return nil, err
@@ -154,9 +160,10 @@ func (g *Gate) advance(ctx context.Context, q *queue, stuckFor time.Duration) (*
 	}
 }
 
-// trim removes entries from q until the first two events are acknowledged and the first is
-// not stuck, and returns their records. It may stop early and return none, so that the
-// caller can save the progress before ctx ends.
+// trim removes from the front of q the events that are not in the inbox, or have been
+// failing for so long that others may overtake them. It returns the records of up to two
+// events that are then first, and a count of its steps. It may stop early and return no
+// records, so that the caller can save q before ctx ends.
 func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (front []Record, trimmed int, err error) {
 	start := time.Now()
 	for ; trimmed < maxTrimmed; trimmed++ {
@@ -191,24 +198,27 @@ func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (fron
 	return nil, trimmed, nil
 }
 
-// isStuck reports whether head has been failing for so long that the next event may overtake
-// it. A head that had no chance to run is not stuck: the app may have been unreachable, the
-// object locked or the workers paused.
+// isStuck reports whether head, the first event in an object's queue, has been failing for
+// so long that the next event may overtake it. It returns false if head is running or has
+// had no chance to run again, for example because the app was unreachable, the object was
+// locked or the workers were paused.
 func isStuck(head *Record, stuckFor time.Duration) bool {
 	over := head.failingFor() - stuckFor
 	if over < 0 || head.State == StateRunning {
 		return false
 	}
 	unreached := head.State == StateAccepted && (head.Reason == ReasonUnsent || head.Reason == ReasonWaiting)
-	// The last write was not a failed attempt, which would have set a backoff.
+	// madeDue is true if the last write made the event due immediately, as an operator's
+	// retry does. A failed attempt would have set a delay instead.
 	madeDue := head.Due+head.Written <= DueNow
 	untried := head.isDue() && (head.Written > over || madeDue)
 	return !unreached && !untried
 }
 
-// fenceAccept changes the version of an event that is listed but not stored, and reports
-// whether its entry can be removed. A concurrent Accept then fails its compare-and-set and
-// lists the event again.
+// fenceAccept prepares to remove the queue entry of an event that is not in the inbox, and
+// reports whether the removal is safe. A concurrent Accept may have added the entry and be
+// about to store the event. Unless the event is done, fenceAccept therefore changes its
+// record's version, which makes that Accept start over and add the entry again.
 func (g *Gate) fenceAccept(ctx context.Context, k Key, r *Record) (bool, error) {
 	if r.State == StateDone {
 		return true, nil
@@ -219,7 +229,9 @@ func (g *Gate) fenceAccept(ctx context.Context, k Key, r *Record) (bool, error) 
 	return g.rewrite(ctx, r)
 }
 
-// wakeFront makes a newly promoted head due, and moves the second event's recheck forward.
+// wakeFront updates the due times of the first two events in an object's queue. The first
+// becomes due as soon as its initial delay has passed. The second is scheduled to check soon
+// whether the first has finished.
 func (g *Gate) wakeFront(ctx context.Context, front []Record, stuckFor time.Duration) error {
 	const slack = 100 * time.Millisecond // a smaller gain is not worth a write
 	var batch []Change
@@ -242,12 +254,14 @@ func (g *Gate) wakeFront(ctx context.Context, front []Record, stuckFor time.Dura
 	if len(batch) == 0 {
 		return nil
 	}
-	// Conflicts can be ignored, because the other writer has also checked the queue.
+	// Ignore version conflicts. A process that changed one of these events in the meantime
+	// has checked the queue itself.
 	_, err := g.apply(ctx, batch)
 	return err
 }
 
-// recheck returns how long the event behind head waits before it checks the queue again.
+// recheck returns how long the second event in an object's queue waits before it checks
+// again whether the first event, head, has finished.
 func recheck(head *Record, stuckFor time.Duration) time.Duration {
 	failing := head.failingFor()
 	after := min(max(failing, minRecheck), maxRecheck)

@@ -20,8 +20,9 @@ type DueEvent struct {
 	witnessed witnessReply
 }
 
-// Candidates calls Catalog.Due with the store timeout. The Gate uses the result to detect
-// outages, so that lease holders get a full grace period afterwards.
+// Candidates returns up to limit inbox events that are due; see Catalog.Due. It waits for at
+// most the store timeout. Whether the query succeeds also helps the Gate to detect store
+// outages.
 func (g *Gate) Candidates(c Catalog, namespace, scope string, limit int) ([]Record, error) {
 	due, err := c.Due(g.deadline(), namespace, scope, limit)
 	if err != nil {
@@ -40,7 +41,9 @@ func (g *Gate) Candidates(c Catalog, namespace, scope string, limit int) ([]Reco
 func (g *Gate) Prepare(ctx context.Context, candidate *Record, p *Policy) (e *DueEvent, err error) {
 	e = &DueEvent{Record: *candidate}
 	r := &e.Record
-	// A complete, unqueued record needs no read, because Begin checks its version.
+	// Skip the read if the caller passed the full record of a pending event that is in no
+	// object's queue. If that record is out of date, Begin notices when it compares
+	// versions.
 	if r.Request == nil || r.State != StateAccepted || r.Group != "" {
 		records, err := g.read(g.deadline(), []Key{r.Key})
 		if err != nil {
@@ -146,8 +149,9 @@ func (g *Gate) write(ctx context.Context, r *Record, drains bool) (applied bool,
 	return err == nil && results[0].Applied(change), err
 }
 
-// stillDue reports whether e's record is unchanged since Prepare, as far as the acquisition
-// knows. The other events of its batch run with it even if they are not due.
+// stillDue reports whether the latest copy of the inbox event's record is the one that
+// Prepare found due, or we have already claimed the event. Only e is checked: other events
+// from the same delivery are sent with e even if they are not due.
 func (q *acquisition) stillDue(e *DueEvent) bool {
 	for _, c := range q.claims {
 		if c.item.Key != e.Record.Key {

@@ -21,8 +21,8 @@ const (
 	queueRetention, emptyQueueRetention = 365 * 24 * time.Hour, time.Minute
 )
 
-// A queue is a decoded record in QueueScope. It has no lease, and any process may update it
-// by compare-and-set.
+// A queue lists the inbox events of one object in order of arrival. It is stored as one
+// record in QueueScope, which any process may update by compare-and-set.
 type queue struct {
 	namespace, object string
 	version           Version

@@ -21,10 +21,10 @@ func Internal(scope string) bool { return strings.HasPrefix(scope, ownScope) }
 
 // An ObjectLock requests exclusive access to an object, such as an order.
 //
-// The lock is held for as long as its record is retained, which is until the app can no
-// longer be working. The lock of a crashed holder therefore expires without a sweep. A
-// released lock has no record, so the next holder can insert it in the same round trip as
-// its claim.
+// A lock is a store record that expires once the app can no longer be working on the
+// request, so the lock of a crashed process frees itself. Releasing a lock deletes the
+// record. The next delivery can therefore insert it without a prior read, in the same round
+// trip as its claim.
 type ObjectLock struct {
 	// Kind and Object name the object, in visible ASCII.
 	Kind, Object string

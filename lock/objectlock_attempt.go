@@ -7,7 +7,8 @@ import (
 )
 
 // waitingRetention is the retention of a claim whose lease expired before anything was sent.
-// The sweep does not know the route's retention, so this is longer than any sender retries.
+// The code that finds expired leases does not know the route's retention, so it uses a value
+// that is longer than any sender retries.
 const waitingRetention = 35 * 24 * time.Hour
 
 func (g *Gate) locksOf(req *Request) *lockSet {
@@ -17,8 +18,10 @@ func (g *Gate) locksOf(req *Request) *lockSet {
 	return s
 }
 
-// apply sends an acquisition's changes. To save a round trip, the first batch that begins a
-// claim also requests the object locks, up to the first one that is in use in this process.
+// apply writes a batch of claim changes to the store. To save a round trip, the first batch
+// that claims an event also requests the delivery's object locks, unless the delivery has a
+// Delay. It stops adding locks at the first one that another delivery in this process holds
+// or waits for.
 func (q *acquisition) apply(ctx context.Context, req *Request, batch []Change) ([]Result, error) {
 	begins := func(c Change) bool { return c.Next.State == StateRunning }
 	if len(req.ObjectLocks) == 0 || req.Delay > 0 || q.locks != nil || !slices.ContainsFunc(batch, begins) {
@@ -35,8 +38,8 @@ func (q *acquisition) apply(ctx context.Context, req *Request, batch []Change) (
 	return q.locks.take(ctx, batch, locks...)
 }
 
-// dropLocks releases object locks that were not handed to an attempt. Claims come before
-// object locks, so a delivery must hold no lock while it waits for a claim.
+// dropLocks releases object locks that were not handed to an attempt. To prevent deadlocks,
+// a delivery must hold no object lock while it waits for a claim.
 func (q *acquisition) dropLocks() {
 	if q.locks != nil {
 		q.locks.giveBack(q.locks.locks)
@@ -92,8 +95,8 @@ func (a *Attempt) markWaiting() error {
 	return a.renew(a.g.deadline())
 }
 
-// endWaiting reverts markWaiting and checks that the object locks are still held. The caller
-// must hold a.mu.
+// endWaiting removes the "nothing sent yet" marker (ReasonWaiting) from the claims, and
+// checks that the object locks are still held. The caller must hold a.mu.
 func (a *Attempt) endWaiting(ctx context.Context) error {
 	if a.waiting {
 		a.waiting = false
@@ -104,9 +107,9 @@ func (a *Attempt) endWaiting(ctx context.Context) error {
 	return a.locks.start()
 }
 
-// postpone updates the record of an attempt that waited but sent nothing. Such an attempt
-// uses up no attempt number or try. An inbox event is due again after a short delay that
-// grows with its age.
+// postpone updates the record of an attempt that gave up waiting, for example for an object
+// lock, and sent nothing. The attempt is not counted. An inbox event becomes due again
+// within 30 seconds, and sooner if it arrived recently.
 func (r *Record) postpone() {
 	r.Attempt--
 	if r.Acknowledged() {

@@ -6,9 +6,11 @@ import (
 )
 
 const (
-	// MaxPageLock is the longest that a page request can hold an object lock.
+	// MaxPageLock is the longest that an ordinary, non-webhook request can hold an object
+	// lock. See [Gate.AwaitPage].
 	MaxPageLock = 15 * time.Second
-	// pageBackoff is how long page requests skip locking after a slow store call.
+	// pageBackoff is how long non-webhook requests skip object locks after one of them found
+	// the store slow.
 	pageBackoff = 5 * time.Second
 )
 
@@ -56,8 +58,8 @@ func (s *lockSet) awaitForPage(ctx context.Context, t *lockState, since time.Tim
 	}
 }
 
-// tryForPage acquires the lock if it is free. If the store is slow to respond, it starts the
-// pageBackoff period.
+// tryForPage acquires the lock for a non-webhook request if it is free. If the store is slow
+// to respond, all such requests skip locking for the duration pageBackoff.
 func (s *lockSet) tryForPage(t *lockState) error {
 	slow := time.AfterFunc(s.g.timeout/8, func() { s.g.slowForPage.Store(new(time.Now())) })
 	defer slow.Stop()

@@ -12,7 +12,8 @@ import (
 	"oncegate/lock/locktest"
 )
 
-// pageAfter checks that a page request for object 7 continues after about want.
+// pageAfter requests the lock on object 7 for a non-webhook request, and checks that
+// AwaitPage returns after about the duration want.
 func (r *fixture) pageAfter(want time.Duration, g *lock.Gate) (end func()) {
 	r.t.Helper()
 	began := time.Now()
@@ -200,8 +201,8 @@ func TestPageDuringShutdown(t *testing.T) {
 	})
 }
 
-// An attacker opens 100 pages per second for the objects of upcoming deliveries, and never
-// finishes them.
+// An attacker sends 100 page requests per second that lock the objects of upcoming webhooks
+// and never finish. Each webhook must still get its lock in time.
 func TestManyPages(t *testing.T) {
 	runInFakeTime(t, "each delivery runs exclusively and in time", func(t *testing.T, r *fixture) {
 		gates := []*lock.Gate{r.gate(), r.gate()}

@@ -9,7 +9,8 @@ import (
 const maxLockWaiters = 64
 
 // lockQueues queues this process's deliveries by the object lock that they need. Only the
-// head of each queue calls the store, so a busy object adds no load.
+// first delivery in each queue, called the head, polls the store, so additional waiters do
+// not add to the store's load.
 type lockQueues struct {
 	mu     sync.Mutex // guards the map and each queue's length, moved, pageSeen and awaits
 	queues map[Key]*lockQueue
@@ -30,8 +31,9 @@ type place struct {
 	head  bool
 }
 
-// enter adds t to its queue if necessary, and makes it the head if there is none. It returns
-// false if the queue is full.
+// enter adds t to this process's queue for its object lock, unless t is already there. If no
+// other delivery is at the front of the queue, t takes that place. enter returns false if
+// the queue is full.
 func (qs *lockQueues) enter(t *lockState) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
@@ -81,7 +83,7 @@ func (qs *lockQueues) wanted(k Key) bool {
 	return qs.queues[k] != nil
 }
 
-// stalledFor returns how long q has had the same head.
+// stalledFor returns how long the same delivery has been at the front of q.
 func (qs *lockQueues) stalledFor(q *lockQueue) time.Duration {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
@@ -105,9 +107,10 @@ func (qs *lockQueues) noteAwaited(locks []*lockState, k Key) {
 	}
 }
 
-// pageSince reports whether a page request has blocked the queue for k since the given time,
-// directly or through a lock that the head waits for. The loop ends because locks are
-// acquired in a fixed order and cannot form a cycle.
+// pageSince reports whether a non-webhook request (see [Gate.AwaitPage]) has delayed the
+// deliveries that wait for lock k since the given time. The request may have held k itself,
+// or another lock that k's holder is waiting for. Locks are acquired in a fixed order, so
+// this chain of waits has no cycle.
 func (qs *lockQueues) pageSince(k Key, since time.Time) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()

@@ -8,17 +8,19 @@ import (
 )
 
 const (
-	// Once maxUnsureReleases releases are queued, we drop further releases of locks that may
-	// never have been acquired.
+	// maxUnsureReleases limits the queue of lock releases during a store outage. When the
+	// queue is this long, a release is added only if the store confirmed that we had
+	// acquired the lock. Other locks are left to expire.
 	maxUnsureReleases = 4096
 	releaseBatch      = 128
-	// lateTake is how long a free record is kept to block an acquire that got no reply and
-	// may still reach the store.
+	// lateTake is how long a record that marks a lock as free is kept if our write to
+	// acquire the lock got no reply. If that write reaches the store late, the record makes
+	// it fail.
 	lateTake = time.Minute
 )
 
-// A release is a write that frees an object lock. Unlike a pendingWrite, it is not journaled
-// and blocks no claim, because the lock eventually expires anyway.
+// A release is a write that frees an object lock. A failed release is retried, but is not
+// saved in the journal, because the lock eventually expires anyway.
 type release struct {
 	lockState
 	appUntil time.Time // keep the lock until this time, because the app may still be working
@@ -37,8 +39,8 @@ func (r *release) change() Change {
 	return Change{Expect: r.current.Version, Next: next, Drains: r.held()}
 }
 
-// detach returns the releases for the given locks, and resets the locks so that they can be
-// acquired again.
+// detach returns the writes that free the given locks, without sending them. It resets each
+// lock's local state, so that the lock can be acquired again.
 func (s *lockSet) detach(locks []*lockState, appUntil time.Time) (releases []*release) {
 	for _, t := range locks {
 		if !t.held() {
@@ -52,11 +54,13 @@ func (s *lockSet) detach(locks []*lockState, appUntil time.Time) (releases []*re
 	return releases
 }
 
-// giveBack releases locks in the background. No work may be running under them.
+// giveBack releases locks in the background. The app must not be working on a request that
+// they protect.
 func (s *lockSet) giveBack(locks []*lockState) { s.g.releaseLater(s.detach(locks, time.Time{})) }
 
-// end stops renewal and returns the releases for the outcome e. If the app may still be
-// working, they keep the locks until the app limit. s may be nil.
+// end stops renewing the locks and returns the writes that free them. If the outcome e shows
+// that the app may still be working, the writes instead make the locks expire when the app
+// limit is reached. s may be nil.
 func (s *lockSet) end(e *Outcome) []*release {
 	if s == nil {
 		return nil
@@ -71,8 +75,9 @@ func (s *lockSet) end(e *Outcome) []*release {
 	return s.detach(s.locks, appUntil)
 }
 
-// release sends releases, at most one per lock, in the same round trip as others. It returns
-// the results for others.
+// release frees object locks and applies the unrelated changes in others, all in one round
+// trip. It returns only the results of those changes. releases must not contain the same
+// lock twice.
 func (g *Gate) release(ctx context.Context, others []Change, releases []*release) ([]Result, error) {
 	batch := slices.Clip(others)
 	for _, r := range releases {
@@ -96,8 +101,8 @@ func (g *Gate) release(ctx context.Context, others []Change, releases []*release
 	return results[:len(others)], nil
 }
 
-// A releaser queues background releases. Its goroutine runs only while the queue is not
-// empty.
+// A releaser queues the writes that free object locks in the background. Its goroutine runs
+// only while the queue is not empty.
 type releaser struct {
 	mu      sync.Mutex // guards the fields below
 	waiting []*release

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// A lockSet contains the object locks of one delivery or page request. It is not safe for
-// concurrent use.
+// A lockSet contains the object locks of one request. It is not safe for concurrent use.
 type lockSet struct {
 	g      *Gate
 	locks  []*lockState // sorted in a global order to prevent deadlocks
@@ -35,8 +34,9 @@ func (g *Gate) newLockSet(namespace string, locks []ObjectLock, holder string, p
 	return s
 }
 
-// take tries to acquire or renew locks against their last seen versions, in the same round
-// trip as others. It returns the results for others.
+// take tries to acquire or renew the locks. It succeeds for each lock whose record has not
+// changed since we last saw it. The changes in others are sent in the same round trip, and
+// take returns only their results.
 func (s *lockSet) take(ctx context.Context, others []Change, locks ...*lockState) ([]Result, error) {
 	batch, sent := slices.Clip(others), time.Now()
 	for _, t := range locks {

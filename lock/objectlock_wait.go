@@ -11,17 +11,18 @@ const (
 	// After a process has passed a lock among its own deliveries for lockStreak, it leaves
 	// the lock free for two polls. Otherwise other processes would starve.
 	lockStreak = 500 * time.Millisecond
-	// An inbox worker leaves a queue that has not moved for workerStall. Otherwise one slow
-	// object could occupy all workers.
+	// An inbox worker stops waiting for an object lock if the same other delivery has been
+	// first in line for workerStall. Otherwise one slow object could occupy all workers.
 	workerStall = 250 * time.Millisecond
 )
 
 // ErrClosing means that the Gate was closed before anything was sent.
 var ErrClosing = errors.New("the gate is closing")
 
-// await acquires a delivery's locks in order, and skips optional locks that time out. Waits
-// are measured from since, excluding time spent behind page requests. It calls pause before
-// each wait and stops if that fails.
+// await acquires a delivery's object locks in order. If a wait times out, it returns
+// ErrObjectLocked when the lock is required or the caller is an inbox worker, and otherwise
+// skips the lock. Timeouts are measured from since, and awaitOne may extend them. await
+// calls pause before each wait and stops if pause fails.
 func (s *lockSet) await(since time.Time, pause func() error) error {
 	var lost time.Duration
 	for i, t := range s.locks {
@@ -47,15 +48,17 @@ func (s *lockSet) await(since time.Time, pause func() error) error {
 	return nil
 }
 
-// awaitOne waits for one lock.
+// awaitOne waits for one object lock, normally until t.Wait after since.
 //
-// Anyone can load a page, so a page request must not use up a delivery's wait. Therefore:
-//   - When its wait ends, the head of the queue takes the lock away from a page.
-//   - Deliveries behind the head get a second wait.
-//   - The time already lost behind pages extends a wait for a delivery, but not a wait for
-//     another page.
+// Ordinary page requests can hold locks too (see [Gate.AwaitPage]). Anyone can send those,
+// so they must not be able to make a delivery time out:
+//   - If a page holds the lock when t.Wait has passed, the first waiting delivery takes the
+//     lock away.
+//   - The deliveries behind that one may wait for another t.Wait.
+//   - If another delivery holds the lock, the wait is extended by lost, the time already
+//     spent waiting for pages to free earlier locks.
 //
-// Because a sender is waiting, the total is capped at twice the longest Wait.
+// The sender needs a response, so the total is at most twice the longest Wait in s.
 func (s *lockSet) awaitOne(t *lockState, since time.Time, lost time.Duration, pause func() error) (ObjectLockResult, error) {
 	queues, result := &s.g.lockQueues, ObjectLockTaken
 	queues.noteAwaited(s.locks, t.key)
@@ -92,7 +95,8 @@ func (s *lockSet) awaitOne(t *lockState, since time.Time, lost time.Duration, pa
 			return "", err
 		}
 	}
-	// No sender is waiting, so the event can be retried later.
+	// The lock was not acquired. An inbox worker never continues without it, because the
+	// event can stay in the inbox and be retried later.
 	if s.worker {
 		return ObjectLockPostponed, nil
 	}
@@ -109,8 +113,9 @@ func (s *lockSet) longestWait() (longest time.Duration) {
 	return longest
 }
 
-// behindPage reports whether a page request has delayed the wait for t. If so, it marks the
-// queues of the locks that s holds, because their waiters were delayed too.
+// behindPage reports whether a non-webhook request (see [Gate.AwaitPage]) has delayed the
+// wait for lock t. If so, it records the delay on the other locks that s holds, because
+// deliveries that wait for those were delayed too.
 func (s *lockSet) behindPage(t *lockState, since time.Time) bool {
 	if !s.g.lockQueues.pageSince(t.key, since.Add(-2*lockPoll)) {
 		return false
@@ -130,7 +135,9 @@ func (s *lockSet) takeIfFree(t *lockState) (err error) {
 	return err
 }
 
-// moveUp waits for at most limit until the lock may be free.
+// moveUp waits, for at most limit, until it is worth trying the lock again. The first
+// delivery in line sleeps for one poll interval and rereads the lock. Any other delivery
+// waits to become first.
 func (s *lockSet) moveUp(t *lockState, limit time.Duration) error {
 	q := t.place.queue
 	if t.place.head {

@@ -116,8 +116,8 @@ func TestRunLatest(t *testing.T) {
 
 var workerPolicy = &lock.Policy{Lease: 2 * time.Second, AppLimit: lockAppLimit, Retention: time.Hour, Schedule: &lock.Schedule{Backoff: []time.Duration{time.Hour}}}
 
-// announce adds a notification to the series and stores it. If stored is false, it simulates
-// a crash between the two steps.
+// announce records a notification's order of arrival and then stores it in the inbox. If
+// stored is false, it skips the second step, as after a crash.
 func (r *fixture) announce(g *lock.Gate, id string, stored bool) {
 	req := request(id)
 	req.Request = func() []byte { return []byte(id) }

@@ -37,7 +37,8 @@ type series struct {
 	MergingSince time.Duration `json:"merging_since,omitempty"`
 }
 
-// lastSuccess returns the number of the last notification whose waiting sender got a 2xx.
+// lastSuccess returns the sequence number of the last notification that RunLatest sent and
+// that the app answered with a 2xx.
 func (s *series) lastSuccess() int64 {
 	if s.record.ResponseStatus/100 == 2 {
 		return s.LastRun

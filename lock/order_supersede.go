@@ -30,8 +30,9 @@ func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	event := a.req.Items[0].Key
 	err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, a.req.Due != nil, func(s *series) (bool, error) {
 		number, later, err := a.g.after(ctx, s, event)
-		// lastSuccess covers notifications that RunLatest sent directly, for example while a
-		// disabled inbox is still draining.
+		// A later notification may have bypassed the inbox, for example because the inbox
+		// was turned off while it still contained events. That notification has no claim, so
+		// check lastSuccess as well as the claims.
 		superseded = s.lastSuccess() > number || slices.ContainsFunc(later, wasSent)
 		if superseded || err != nil {
 			return false, err

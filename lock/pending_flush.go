@@ -51,8 +51,8 @@ func (g *Gate) flush(ctx context.Context, writes []*pendingWrite, releases ...*r
 	return left, nil
 }
 
-// shrinkLargest drops a body from the largest write that has one, and reports whether it
-// did.
+// shrinkLargest removes the stored request or response body from the largest write that has
+// one, so that the store may accept the write. It reports whether it removed anything.
 func (g *Gate) shrinkLargest(writes []*pendingWrite) bool {
 	var largest *pendingWrite
 	for _, d := range writes {
@@ -73,8 +73,9 @@ func (g *Gate) reportBodyDropped(k *Key) {
 	g.observe(Event{Kind: EventBodyDropped, Scope: k.Scope, Key: *k})
 }
 
-// expireBlockers records the expired leases of the attempts that block these writes. No
-// other process may be watching those claims.
+// expireBlockers handles successes that cannot be saved because another attempt has taken
+// the claim over and then let its lease expire. It records each expiry in the store, after
+// which the success can be written.
 func (g *Gate) expireBlockers(ctx context.Context, stuck []*pendingWrite) error {
 	if len(stuck) == 0 {
 		return nil
@@ -160,7 +161,8 @@ func (g *Gate) renewPending(ctx context.Context, writes []*pendingWrite) error {
 			d.change.Expect, d.renewed = r.Current.Version, sent
 			g.observe(Event{Kind: EventRenewed, Scope: d.key.Scope})
 		case heldBy(&r.Current, d.token) && r.Current.Version != d.change.Next.Version:
-			// We still hold the claim at another version. The next flush handles all other cases.
+			// The renewal failed only because the record's version changed. We still hold
+			// the claim, so try again with the current version.
 			d.change.Expect, again = r.Current.Version, append(again, d)
 		}
 	}

@@ -11,8 +11,9 @@ import (
 
 var errNoWrite = errors.New("journal entry is corrupt")
 
-// A journalEntry is the JSON form of SavedWrite.Text. Durations restart when the entry is
-// loaded, which gives the app too much time rather than too little.
+// A journalEntry is the JSON form of SavedWrite.Text. Its durations count from the time at
+// which the entry is loaded. After a restart, oncegate may therefore wait longer than
+// necessary for the app to finish, but never too briefly.
 type journalEntry struct {
 	Token     Token
 	Change    *savedChange `json:",omitempty"`

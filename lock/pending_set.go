@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// maxPending is the number of unsaved writes at which deliveries stop starting attempts. The
-// number grows during a store outage, because each unconfirmed claim needs a write to undo
-// it.
+// maxPending is the number of unsaved writes at which deliveries stop starting attempts.
+// Unsaved writes pile up during a store outage, because every try to claim an event that
+// gets no reply must later be undone.
 const maxPending = 1 << 16
 
 var (

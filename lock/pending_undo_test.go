@@ -11,7 +11,8 @@ import (
 	"oncegate/lock/decision"
 )
 
-// replaceableRecords returns one of each kind of record that a begin can replace.
+// replaceableRecords returns one of each kind of record that a new attempt can overwrite
+// when it claims the event.
 func replaceableRecords() map[string]lock.Record {
 	whole := lock.Record{
 		Key: item("evt_1").Key, Text: "evt_1", State: lock.StateReleased, Reason: "operator: rerun by alice: looked",
@@ -62,7 +63,8 @@ func begins(batch []lock.Change) bool {
 	return batch[0].Next.State == lock.StateRunning && batch[0].Expect != lock.None
 }
 
-// undonePolicies varies the request that the undone begin stores.
+// undonePolicies lists variations in whether a new claim stores a request, and which one.
+// Undoing the claim must restore the previous record in each case.
 var undonePolicies = map[string]func(*lock.Request, *lock.Policy){
 	"request not stored": func(a *lock.Request, _ *lock.Policy) { a.Request = func() []byte { return []byte("a delivery") } },
 	"no request":         func(*lock.Request, *lock.Policy) {},

@@ -21,9 +21,10 @@ type pendingWrite struct {
 	previous    *Record
 	sameRequest bool
 
-	// held is the running record, which is renewed with lease while the outcome is pending.
-	// Nothing is renewed if either is unset. renewed is the time of the last renewal, or
-	// zero if the write was loaded from a journal.
+	// These fields are used to keep renewing the claim until the outcome is saved. held is
+	// the running claim and lease is its lease duration; nothing is renewed if either is
+	// unset. renewed is the time of the last renewal, or zero if the write was loaded from a
+	// journal.
 	held    *Record
 	lease   time.Duration
 	renewed time.Time
@@ -174,9 +175,10 @@ func (d *pendingWrite) undoChange(st *Record) (Change, bool) {
 	return Change{}, false
 }
 
-// undoneRecord returns the record that replaces the running claim begun when nothing was
-// sent to the app. It restores previous. If there was no previous record, it returns a
-// released claim, whose existence stops a delayed write from creating the claim again.
+// undoneRecord returns the record that gives back a claim for which nothing was sent to the
+// app. begun is the running claim, and previous is the record that it replaced, which is
+// restored. If previous is nil, the result is a released claim, whose existence stops a
+// delayed write from creating the running claim again.
 func undoneRecord(begun, previous *Record, reason string, retention time.Duration) (next Record) {
 	if previous == nil {
 		next = *begun

@@ -32,13 +32,15 @@ type Record struct {
 	// RunsUntil is how much longer the app may be working on the attempt. After a lease has
 	// expired, it also covers the holder's grace period.
 	RunsUntil time.Duration
-	// Retain is how much longer the record is kept. Zero means forever. Running, unknown and
-	// acknowledged records never expire.
+	// Retain is how much longer the record is kept. Zero means forever. Running claims,
+	// unknown claims and events in the inbox never expire.
 	Retain time.Duration
-	// These fields are zero for events outside the inbox. Due is the time until a worker
-	// next processes the event. Group is the object in whose queue it waits. Tries counts
-	// its failures. ReadyAt and FailedAt are the record's age (FirstSeen) at the end of its
+	// These fields schedule inbox events. Due is the time until a worker next processes the
+	// event. Group names the object in whose queue the event waits. Tries counts the event's
+	// failures. ReadyAt and FailedAt are the record's age (FirstSeen) at the end of its
 	// initial delay and at its first failure.
+	//
+	// Records with RoleObject reuse Group for their own encoded data.
 	Due               time.Duration
 	Group             string
 	Tries             int
@@ -58,7 +60,7 @@ type Record struct {
 	// are sealed (see Seal) and opaque to a store.
 	ResponseStatus               int
 	ResponseHeader, ResponseBody []byte
-	// Request is the sealed stored request, or nil.
+	// Request is the stored request in the format that [Seal] produces, or nil.
 	Request []byte
 	// Payload is the SHA-256 of the delivery's body. Some routes also include the method and
 	// URL.
@@ -71,8 +73,8 @@ type Record struct {
 func (r *Record) Exists() bool { return r.Version != None }
 
 // Decided returns a copy of r as the basis for an operator's decision. The copy has a new
-// version, no lease and a new token, which fences the holder. retain applies if the caller
-// sets a state that can expire.
+// version, no lease and a new token, so an attempt that is still running loses the claim.
+// retain applies if the caller sets a state that can expire.
 func (r *Record) Decided(reason string, retain time.Duration) Record {
 	next := *r
 	next.Version, next.Token = NewVersion(), NewToken()

@@ -37,9 +37,11 @@ func (r *Record) Decode(b []byte) error {
 
 const lastField = 29
 
-// record encodes or decodes every field. Never reuse a field number. A record that uses a
-// new field must also set a new Mark, because stores decide on expiry without decoding the
-// record.
+// record encodes or decodes every field. Never reuse a field number.
+//
+// If you add a field, also set a new Mark on the records that use it. Older releases must
+// not delete such records, and stores look at the marks, not at this encoding, when they
+// decide what to delete.
 func (c *codec) record(r *Record) {
 	c.text(1, &r.Namespace)
 	c.text(2, &r.Scope)

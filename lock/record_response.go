@@ -19,13 +19,14 @@ type Response struct {
 // A HeaderField is one header line of a stored response.
 type HeaderField struct{ Name, Value string }
 
-// sealFormat is the format number in the first byte of a sealed blob. It is followed by the
-// length of the encryption key's ID and the ID itself. A length of zero means that the blob
-// is not encrypted.
+// sealFormat is the format number in the first byte of a stored request, header list or
+// response body. It is followed by the length of the encryption key's ID and the ID itself.
+// A length of zero means that the data is not encrypted.
 const sealFormat = 1
 
-// Seal adds the prefix of an unencrypted stored blob to b. It does not encrypt; package
-// encryption does that. It returns nil if b is nil.
+// Seal converts a request or response to its stored format, by adding a two-byte prefix that
+// means "not encrypted". Package encryption may encrypt the result later. Seal returns nil
+// if b is nil.
 func Seal(b []byte) []byte {
 	if b == nil {
 		return nil
@@ -75,8 +76,9 @@ func (a *Response) Put(r *Record) {
 	}
 }
 
-// stubbed returns a copy of an encoded header list with stubFlag set. An encrypted list from
-// the journal cannot be edited, so it is replaced with an empty one.
+// stubbed returns a copy of a response's encoded headers, flagged to show that the body was
+// omitted. If the headers are encrypted, as they can be in the journal, it returns the flag
+// without any headers.
 func stubbed(header []byte) []byte {
 	if plain, _ := Unseal(header); len(plain) == 0 {
 		return Seal([]byte{stubFlag})

@@ -14,7 +14,8 @@ const (
 	// RoleAlias is a second key for an event. It has no state and points to the event with
 	// Record.AliasOf.
 	RoleAlias
-	// RoleObject is the lock, queue or series of an object that several events change.
+	// RoleObject is an object lock, or a record that tracks the order of one object's
+	// events.
 	RoleObject
 	// RoleLeader is a leader lease or other data that the replicas share.
 	RoleLeader
@@ -104,7 +105,8 @@ const (
 
 // These marks are set while an event is in the inbox.
 const (
-	// MarkAcknowledged is the flag behind Record.Acknowledged.
+	// MarkAcknowledged means that the event is in the inbox and not done. See
+	// [Record.Acknowledged].
 	MarkAcknowledged Mark = 1 << (8 + iota)
 	// markExhausted means that the event has no retries left.
 	markExhausted
@@ -123,8 +125,9 @@ func (m Mark) decided() Mark {
 	return m&^(markDecisions|MarkLate|MarkWitness) | (m+oneDecision)&markDecisions | MarkOperator
 }
 
-// DecidedAs returns m with the decision count of other. Use it for an operator's action that
-// does not decide whether the event took effect.
+// DecidedAs returns m with its count of operator decisions replaced by the count in other.
+// Use it to undo the increment by [Record.Decided] if an operator's action does not decide
+// whether the event took effect. A late success can then still mark the event done.
 func (m Mark) DecidedAs(other Mark) Mark { return m&^markDecisions | other&markDecisions }
 
 // The roles, states and marks that this release understands.

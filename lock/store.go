@@ -76,7 +76,8 @@ type Change struct {
 	// driver need not send it.
 	SameRequest bool
 	// Drains is true if the change is needed to empty the inbox, so even a full store should
-	// try to apply it. This is implied for acknowledged records.
+	// try to apply it. Stores treat changes to inbox events (see Record.Acknowledged) in
+	// this way even if Drains is false.
 	Drains bool
 }
 
@@ -212,7 +213,8 @@ type Filter struct {
 	// LeaseExpired selects running records whose lease has expired.
 	LeaseExpired bool
 	// Recent allows a listing of running records to omit those whose lease expired over five
-	// minutes ago, which the sweep normally has handled. This avoids a table scan.
+	// minutes ago, so that the store can avoid a table scan. Background maintenance has
+	// normally marked such claims unknown already.
 	Recent bool
 	// Partial allows a store that scans its table incrementally to omit running records that
 	// it has not reached yet. Each call continues the scan, so this suits periodic callers.

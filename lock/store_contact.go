@@ -10,15 +10,15 @@ import (
 // that counts as an outage.
 const outageThreshold = time.Second
 
-// gracePeriod returns how long a holder has to save its outcome after its lease is found
-// expired. A process retries pending writes after at most maxFlushPause, and each try takes
-// at most timeout. The period therefore covers one hanging try and one complete try, with a
-// margin for packet loss while the network recovers.
+// gracePeriod returns how long a replica has to save its outcome after its lease is found
+// expired. timeout is the limit for one store call. The period is long enough for one write
+// that times out, the pause before the retry (at most maxFlushPause) and one slow write that
+// succeeds, plus a margin for packet loss.
 func gracePeriod(timeout time.Duration) time.Duration { return 2*timeout + 4*time.Second }
 
-// A contact tracks whether this process can reach the store. A grace period runs on the
-// store's clock and keeps running during an outage, when the holder cannot use it. A process
-// may therefore take over a claim only after it has had uninterrupted contact for a full
+// A contact tracks whether this process can reach the store. A grace period keeps running
+// during a store outage, although the lease holder cannot save its outcome then. A process
+// therefore takes over an expired claim only after the store has been reachable for a full
 // grace period.
 type contact struct {
 	recovered chan struct{} // signaled when the store responds after a failure
@@ -102,8 +102,10 @@ func (c *contact) reachableFor() time.Duration {
 	return time.Since(since)
 }
 
-// probe reads k periodically during a grace period. An idle process would otherwise not
-// notice another outage. At most one probe goroutine runs at a time.
+// probe reads k periodically in the background, for the duration until but at most for one
+// grace period. An expired claim may be taken over only if the store had no outage during
+// the grace period, and an idle process would not notice one without these reads. At most
+// one probe goroutine runs at a time.
 func (g *Gate) probe(k Key, until time.Duration) {
 	c := g.contact
 	c.mu.Lock()
@@ -183,7 +185,8 @@ func (s *reportingStore) Read(ctx context.Context, keys []Key) ([]Record, error)
 	return records, err
 }
 
-// roundTrip updates g.contact and notifies the observer.
+// roundTrip records whether a store call found the store reachable, and reports the call to
+// Options.Observe.
 func (g *Gate) roundTrip(t RoundTrip) {
 	kind := EventReadRoundTrip
 	if t.Writes {

@@ -246,7 +246,7 @@ func testFailedSettleIsSavedLater(t *testing.T, r *fixture) {
 	if took := time.Since(start); took > 2100*time.Millisecond {
 		t.Errorf("Settle returned after %v, want about 2s", took)
 	}
-	// The event is neither run nor replayed until the settle is saved.
+	// The event is neither run nor replayed until its outcome is saved in the store.
 	short := with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = 100 * time.Millisecond })
 	r.begin(a, short, lock.Settling)
 	f.set(nil)

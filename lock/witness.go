@@ -66,9 +66,10 @@ type witnessReply struct {
 // consultWitness asks the policy's witness about the unknown claim r and saves the result.
 // request is used if r has no stored request.
 //
-// A yes marks the claim done immediately. A no releases it only if the app could no longer
-// be working when r was read, and a second query confirms it. The write expects r's version,
-// so the result is never applied to a later attempt.
+// If the witness finds the effect, the claim is marked done. If it finds none, the claim is
+// released, but only if the app could no longer be working when r was read and a second
+// query agrees. The write expects r's version, so the result is never applied to a later
+// attempt.
 func (g *Gate) consultWitness(ctx context.Context, r *Record, request []byte, p *Policy) (s witnessReply) {
 	ctx, cancel := context.WithTimeout(ctx, witnessLimit)
 	defer cancel()

@@ -11,7 +11,7 @@ import (
 )
 
 func TestBackgroundWitnessQueries(t *testing.T) {
-	// unknown creates n unknown claims and one expired claim.
+	// unknown creates n unknown claims, and one done claim that is past its retention.
 	unknown := func(r *fixture, g *lock.Gate, w *fakeWitness, n int) map[string]*lock.Policy {
 		r.run(g, request("old")).Settle(done(""))
 		time.Sleep(2 * time.Hour)

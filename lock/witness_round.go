@@ -20,10 +20,10 @@ func (q *acquisition) needWitness(p *Policy) (claims []*claim) {
 	return claims
 }
 
-// witnessRound asks the witness about each claim once. Deliveries whose wait has ended stay
-// for up to the duration left to receive the results. Even after all deliveries have gone,
-// the round continues while it makes progress, so that a large batch is resolved within a
-// sender's few retries.
+// witnessRound asks the witness about each claim in turn. left is how long deliveries wait
+// for the results even if their own timeout has passed. If no delivery is waiting any more,
+// the queries continue for as long as they resolve claims, so that a large batch is finished
+// before its sender runs out of retries.
 func (f *flight) witnessRound(claims []*claim, req *Request, left time.Duration) {
 	defer func() {
 		f.acquisition.witnessed = time.Now()
@@ -36,8 +36,9 @@ func (f *flight) witnessRound(claims []*claim, req *Request, left time.Duration)
 	for _, c := range claims {
 		start := time.Now()
 		f.awaitWitness(c, request, req.Policy, left)
-		// A WitnessRetry result is not stored, so only this flight knows it. Do not count
-		// its time, or deliveries that cannot wait would always leave before using it.
+		// WitnessRetry (no witness covers the event, so it may run again) is not saved in
+		// the store. Only a delivery that is still waiting can use it, so do not deduct this
+		// query from the deliveries' remaining wait.
 		retry := c.lastWitness.result == WitnessRetry
 		if !retry {
 			left -= time.Since(start)

@@ -100,7 +100,8 @@ func TestWitnessRespectsWait(t *testing.T) {
 	}
 }
 
-// Inbox workers also deliver with a wait of zero.
+// A witness must resolve a batch of unknown events even if the deliveries have a Wait of
+// zero, as those of inbox workers do.
 func TestUnknownBatchResolvesWithoutWaiting(t *testing.T) {
 	for _, c := range []struct {
 		results    string

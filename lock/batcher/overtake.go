@@ -9,9 +9,10 @@ import (
 // progress.
 const maxOvertaking = 2
 
-// mayOvertake records a new call and reports whether it should run in parallel with the
-// batch in progress. When most calls find the queue idle, waiting adds latency and rarely
-// saves a commit. Under more load, batching is faster. The caller must hold l.mu.
+// mayOvertake reports whether a new call should go to the store now, in parallel with the
+// batch in progress. That is allowed only under light load, when waiting for the next batch
+// would add latency and rarely save a commit. mayOvertake also updates the load estimate,
+// l.idleShare. The caller must hold l.mu.
 func (l *batchQueue[Q, A]) mayOvertake() bool {
 	l.idleShare -= l.idleShare / averageWindow
 	if l.leader == nil {

@@ -12,6 +12,7 @@ func (*PanicError) Error() string {
 	return "a store call panicked; this is a bug in oncegate, and the log contains the stack trace"
 }
 
-// Unwrap returns lock.ErrUnusable. This makes the batcher retry each call separately, and
-// prevents the Gate from dropping bodies as it does for a rejected write.
+// Unwrap returns lock.ErrUnusable. The batcher then retries each call of the batch
+// separately. The Gate treats the error as a store outage, so it retries the write unchanged
+// instead of removing its request or response body.
 func (*PanicError) Unwrap() error { return lock.ErrUnusable }

@@ -157,8 +157,8 @@ func (l *batchQueue[Q, A]) expireAt(at time.Time) {
 	}
 }
 
-// expire fails the calls whose deadline has passed. The leader's call ends with its round
-// trip instead.
+// expire fails the calls whose deadline has passed. It skips l.leader, the call that is
+// sending the current batch, which ends when the store call returns.
 func (l *batchQueue[Q, A]) expire() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -176,10 +176,12 @@ func (l *batchQueue[Q, A]) expire() {
 	l.dropEnded()
 }
 
-// flush runs the leader's round trip, with l.mu unlocked, and then wakes the next leader.
+// flush sends the current batch to the store, with l.mu unlocked, and gives each call its
+// results. It then wakes a waiting caller to send the next batch. leader is the current
+// goroutine's own call.
 func (l *batchQueue[Q, A]) flush(leader *call[Q, A]) {
-	// Add calls that arrived while the leader was waking up, unless using the leader's
-	// deadline would shorten theirs by much.
+	// Add the calls that arrived while this goroutine was waking up. The whole batch uses
+	// this call's deadline, so leave out calls whose own deadline is much later.
 	l.gather(leader.until.Add(l.timeout / 16))
 	l.mu.Unlock()
 	l.exchange(&l.batch, leader.until)
@@ -236,7 +238,9 @@ func (l *batchQueue[Q, A]) yield() {
 	runtime.Gosched()
 }
 
-// exchange gets a reply for each call of a batch.
+// exchange sends a batch to the store and records a reply for each of its calls. If the
+// store rejects the batch, exchange resends each call separately, so that one bad call does
+// not fail the others.
 func (l *batchQueue[Q, A]) exchange(b *batch[Q, A], until time.Time) {
 	ctx := b.contextUntil(until)
 	results, err := l.send(ctx, b.requested)
@@ -258,8 +262,8 @@ func (l *batchQueue[Q, A]) exchange(b *batch[Q, A], until time.Time) {
 func (l *batchQueue[Q, A]) send(ctx context.Context, requested []Q) (results []A, err error) {
 	start := time.Now()
 	defer func() {
-		// Recover here, because other calls wait for this goroutine and it may have no HTTP
-		// handler above it to recover.
+		// Turn a panic in the store into an error. Otherwise it would crash the process or
+		// leave the other calls waiting for this goroutine.
 		if recover() != nil {
 			err = &PanicError{Stack: string(debug.Stack())}
 		}
@@ -268,8 +272,8 @@ func (l *batchQueue[Q, A]) send(ctx context.Context, requested []Q) (results []A
 	return l.roundTrip(ctx, requested)
 }
 
-// startNext fills the next batch and wakes its leader. It picks the call with the latest
-// deadline, so that the round trip does not time out early for the others.
+// startNext fills the next batch and wakes one of its callers to send it. The batch uses
+// that caller's deadline, so startNext picks the caller whose deadline is latest.
 func (l *batchQueue[Q, A]) startNext() {
 	if len(l.waiting) == 0 {
 		l.leader = nil

@@ -16,8 +16,9 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// The timeout applies without a context deadline, whether a call leads a round trip, takes
-// part in one or is still queued.
+// The batcher's timeout applies even if the context has no deadline. This must be true for
+// the call that sends a batch, for the other calls in that batch, and for calls that are
+// still queued.
 func TestTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := batcher.New(&slowStore{Store: memlock.New(), latency: time.Hour}, 2*time.Second)
@@ -63,8 +64,8 @@ func TestCallersGetTheirOwnResults(t *testing.T) {
 	all.Wait()
 }
 
-// Under heavy load the first caller waits for the others. Under light load it is sent
-// immediately.
+// Under heavy load, the first call of a batch waits briefly for more calls to join. Under
+// light load, it goes to the store immediately.
 func TestLeaderWaitsOnlyUnderLoad(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const times = 200

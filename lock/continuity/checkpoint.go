@@ -12,7 +12,9 @@ import (
 	"oncegate/lock"
 )
 
-// A checkpoint marks how far the history of a namespace has advanced.
+// A checkpoint is a counter in the store that replicas keep increasing. If it is ever lower
+// than a value that was written earlier, the store has lost writes, as after a restore from
+// a backup. Timeline is a random ID that changes whenever the counter restarts from zero.
 type checkpoint struct {
 	Timeline lock.Token `json:"timeline"`
 	Counter  uint64     `json:"counter"`
@@ -20,7 +22,8 @@ type checkpoint struct {
 	Restored bool `json:"restored,omitempty"`
 }
 
-// continues reports whether c is known to be the same as earlier, or to follow it.
+// continues reports whether c shows that the store has not been restored or replaced since
+// the earlier checkpoint was read. It returns false if earlier is zero.
 func (c checkpoint) continues(earlier checkpoint) bool {
 	return earlier != checkpoint{} && !c.Restored && c.Timeline == earlier.Timeline && c.Counter >= earlier.Counter
 }
@@ -33,8 +36,9 @@ func (r records) readCheckpoint(ctx context.Context) (*document[checkpoint], err
 	return found[0], nil
 }
 
-// A localCopy remembers the last counter that this host wrote on each timeline. The files
-// of earlier timelines are kept, because the same backup may be restored again.
+// A localCopy keeps on disk the last [checkpoint] counter that this host wrote to the store,
+// so that a restore can be detected after a restart. There is one file for each
+// checkpoint.Timeline. Old files are kept, because the same backup may be restored again.
 type localCopy struct {
 	dir    string
 	log    *slog.Logger
@@ -46,7 +50,8 @@ func (l *localCopy) path(timeline lock.Token) string {
 	return filepath.Join(l.dir, fmt.Sprintf("checkpoint-%x", timeline[:]))
 }
 
-// load returns zero if the file is missing or damaged.
+// load returns the last counter that this host wrote for the given checkpoint.Timeline, from
+// the file or from memory. It returns zero if neither has one.
 func (l *localCopy) load(timeline lock.Token) uint64 {
 	text, _ := os.ReadFile(l.path(timeline))
 	counter, err := strconv.ParseUint(string(text), 10, 64)
@@ -59,8 +64,9 @@ func (l *localCopy) load(timeline lock.Token) uint64 {
 	return counter
 }
 
-// save overwrites the file in place with a fixed width, so a crash cannot leave it empty.
-// It does not sync the file, because an outdated copy causes no false alarm.
+// save writes c's counter to the local file. It overwrites the file in place with a fixed
+// width, so a crash cannot erase the previous value. It does not call fsync: an outdated
+// value is lower than the store's, so it cannot be mistaken for a restore.
 func (l *localCopy) save(c checkpoint) {
 	l.last = c
 	_ = os.MkdirAll(l.dir, 0o700) // OpenFile reports the consequence

@@ -41,7 +41,8 @@ type Store interface {
 // Options configures a Guard. All fields are required.
 type Options struct {
 	Namespace string
-	// Dir is the folder for this host's copy of the checkpoint. Processes may share it.
+	// Dir is the folder for this host's copy of the counter that detects a restored store.
+	// Processes may share it.
 	Dir string
 	// Timeout limits each read or write of the Guard's own records.
 	Timeout time.Duration
@@ -50,9 +51,10 @@ type Options struct {
 	Restored func()
 }
 
-// A Guard wraps a Store. It admits no new events before it has checked their scope's key
-// rule, and offers no inbox events from a store that went back in time. It is safe for
-// concurrent use.
+// A Guard wraps a Store to keep events from running again after a key rule change or a
+// restore. It rejects new claims in a scope whose key rule has changed without confirmation.
+// It also hides due inbox events from workers if the store was restored from a backup. It is
+// safe for concurrent use.
 type Guard struct {
 	Store
 	o       Options
@@ -71,13 +73,15 @@ type Guard struct {
 	last     checkpoint         // as of the last sync
 }
 
-// A verdict is the result of checking a Scope against its record.
+// A verdict is the result of comparing a scope's configured key rule with the one recorded
+// in the store.
 type verdict struct {
 	scope Scope
 	err   error // nil, or wraps ErrKeyRuleChanged
 }
 
-// interval is how often a busy replica advances the checkpoint.
+// interval is how often a busy replica increases the counter that detects a restored store
+// (see [checkpoint]).
 const interval = time.Second
 
 // NewGuard returns a Guard without contacting the store. Call Stop before closing the store.
@@ -92,7 +96,8 @@ func NewGuard(store Store, scopes Scopes, o Options) *Guard {
 	return g
 }
 
-// Stop ends the background work and advances the checkpoint once more, if ctx allows.
+// Stop ends the background work. If events were written recently, it increases the counter
+// that detects a restored store once more, unless ctx ends first.
 func (g *Guard) Stop(ctx context.Context) {
 	g.stop()
 	g.wg.Wait()
@@ -101,16 +106,18 @@ func (g *Guard) Stop(ctx context.Context) {
 	}
 }
 
-// SetScopes replaces the scopes. Only those that differ are checked again, so a replica
-// keeps working with its old rule while a confirmed change is rolled out.
+// SetScopes replaces the scopes after a configuration reload. Only scopes whose settings
+// changed are checked against the store again. This replica can therefore keep using its old
+// key rule while other replicas switch to a new one.
 func (g *Guard) SetScopes(scopes Scopes) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.scopes = scopes
 }
 
-// Verify checks the store now. It returns a store error, or ErrKeyRuleChanged if that
-// applies to an enforced scope. In both cases the Guard keeps checking in the background.
+// Verify checks now for a restored store and for changed key rules. It returns a store
+// error, or ErrKeyRuleChanged if an enforced scope's rule has changed without confirmation.
+// After either error, the Guard keeps checking in the background.
 func (g *Guard) Verify(ctx context.Context) error {
 	err := g.sync(ctx, false)
 	g.mu.Lock()
@@ -123,8 +130,9 @@ func (g *Guard) Verify(ctx context.Context) error {
 	return err
 }
 
-// CheckReload returns an error if next would enforce a key rule that is not confirmed. A
-// store outage is an error only if a rule differs from the current one.
+// CheckReload returns an error if the new configuration, next, would enforce a changed key
+// rule that no operator has confirmed with [AcceptKeyRule]. If the store is unreachable, it
+// returns an error only if a rule differs from this replica's current one.
 func (g *Guard) CheckReload(ctx context.Context, next Scopes) error {
 	changed, rekeyed := Scopes{}, false
 	g.mu.Lock()
@@ -146,8 +154,9 @@ func (g *Guard) CheckReload(ctx context.Context, next Scopes) error {
 	return errors.Join(errs...)
 }
 
-// Apply implements lock.Store. A changed key rule rejects only the changes that admit a new
-// delivery. Running attempts still settle, and the inbox delivers its events under their old keys.
+// Apply implements lock.Store. If a scope's key rule has changed without confirmation, Apply
+// rejects the writes that claim or store a new delivery in that scope. Running attempts
+// still settle, and the inbox delivers its events under their old keys.
 func (g *Guard) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	rejected, checked := g.screen(batch)
 	for !checked {
@@ -165,8 +174,9 @@ func (g *Guard) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	return g.applyRest(ctx, batch, rejected)
 }
 
-// screen returns one result per change if any must be rejected, and otherwise nil. checked
-// is false if a scope has no verdict yet.
+// screen finds the changes that must be rejected because their scope's key rule has changed.
+// If there are any, it returns one result per change, with Err set for those. checked is
+// false if a scope's rule has not been compared with the store yet.
 func (g *Guard) screen(batch []lock.Change) (rejected []lock.Result, checked bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -211,8 +221,9 @@ func (g *Guard) applyRest(ctx context.Context, batch []lock.Change, results []lo
 	return results, nil
 }
 
-// Due implements lock.Catalog. It reads the checkpoint after the events, so it also notices
-// a restore that happens while oncegate is running.
+// Due implements lock.Catalog. It returns no events if the store may have been restored from
+// a backup, because they may already have run. It checks for a restore after listing the
+// events, so it cannot miss one that happens during the call.
 func (g *Guard) Due(ctx context.Context, namespace, scope string, limit int) ([]lock.Record, error) {
 	due, err := g.Store.Due(ctx, namespace, scope, limit)
 	if err != nil || len(due) == 0 {

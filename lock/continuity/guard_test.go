@@ -80,7 +80,8 @@ func (f *fixture) list(state lock.State) []lock.Record {
 	return found
 }
 
-// backUp stores 100 events through g, makes a backup, and lets g work some more.
+// backUp stores 100 events through g and makes a backup. It then writes more through g, so
+// that the backup is out of date, and returns a function that restores the backup.
 func (f *fixture) backUp(g *continuity.Guard) (restore func()) {
 	for i := range 100 {
 		f.want(accept(g, strconv.Itoa(i)), nil)
@@ -211,7 +212,8 @@ func TestKeyRuleChangeDuringRollingUpdate(t *testing.T) {
 		ctx, old := t.Context(), f.replica(t.TempDir(), "a")
 		f.want(old.Verify(ctx), nil)
 
-		// The new replica starts during an outage, and finds the difference afterwards.
+		// A replica with the changed key rule "b" starts during a store outage. Once the
+		// store is back, it must notice the change and reject new events.
 		f.goDown()
 		f.want(old.CheckReload(ctx, enforcing("a")), nil)
 		f.want(old.CheckReload(ctx, enforcing("b")), lock.ErrUnavailable)
@@ -225,7 +227,8 @@ func TestKeyRuleChangeDuringRollingUpdate(t *testing.T) {
 		f.want(accept(next, "1"), nil)
 		f.want(accept(old, "2"), nil)
 
-		// The confirmation covers neither another change nor the way back.
+		// Confirming key rule "b" does not allow a further change to "c", or a return to
+		// "a".
 		f.want(next.CheckReload(ctx, enforcing("c")), continuity.ErrKeyRuleChanged)
 		f.want(f.replica(t.TempDir(), "a").Verify(ctx), continuity.ErrKeyRuleChanged)
 	})
@@ -249,7 +252,8 @@ func TestClaimsAreCompleteSinceTheLastModeChange(t *testing.T) {
 	})
 }
 
-// An idle replica does not contact the store, so the scope's record is still the backup's.
+// CompleteFor must return zero as soon as an operator declares a restore, even though no
+// replica has updated the scope's record since the backup.
 func TestClaimsAreIncompleteAsSoonAsARestoreIsDeclared(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
 		f.backUp(f.replica(t.TempDir(), "a"))()

@@ -16,7 +16,8 @@ type records struct {
 	timeout   time.Duration // for each read or write
 }
 
-// slowCall is the timeout of calls for which no delivery waits.
+// slowCall is the timeout for store calls that are not part of a normal delivery, such as an
+// operator's commands and the cleanup after a restore.
 const slowCall = time.Minute
 
 // A document is a decoded record. The value is stored as JSON in Record.Reason, which is

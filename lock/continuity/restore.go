@@ -29,8 +29,10 @@ func HoldRestored(ctx context.Context, store Store, namespace string) (held int,
 	return held, err
 }
 
-// flagRestored stops the inbox on all replicas. The write also proves that d is current: a
-// checkpoint that only seemed old because another process was advancing it fails here.
+// flagRestored records in the store that it was restored, which stops inbox deliveries on
+// all replicas. It returns errConflict if the record has changed since d was read. This
+// prevents a false alarm when d's counter only looks too low because another process has
+// just increased it.
 func (r records) flagRestored(ctx context.Context, d *document[checkpoint]) error {
 	if d.value.Restored {
 		return nil
@@ -39,13 +41,17 @@ func (r records) flagRestored(ctx context.Context, d *document[checkpoint]) erro
 	return write(ctx, r, d)
 }
 
-// holdRestored updates all unfinished events, and then starts a new timeline in d.
+// holdRestored applies [lock.Record.AfterRestore] to all unfinished events, and returns how
+// many it held. It then resets the checkpoint d, which tells all replicas that the restore
+// has been handled.
 func (r records) holdRestored(ctx context.Context, d *document[checkpoint]) (held int, err error) {
-	// If we crash after this write, the next process finds the flag and starts over.
+	// Mark the store as restored first. If we crash while holding the events, the next
+	// process sees the mark and starts over.
 	if err := r.flagRestored(ctx, d); err != nil {
 		return 0, err
 	}
-	// Other replicas may move events meanwhile, normally to a state later in this list.
+	// Other replicas may change an event's state during this scan. The states are ordered so
+	// that such an event normally moves to a state that has yet to be scanned.
 	for _, state := range []lock.State{lock.StateRunning, lock.StateUnknown, lock.StateAccepted, lock.StateDead, lock.StateReleased} {
 		for after := (lock.Cursor{}); ; {
 			keys, err := r.page(ctx, state, after)
@@ -68,7 +74,8 @@ func (r records) holdRestored(ctx context.Context, d *document[checkpoint]) (hel
 	return held, write(ctx, r, d)
 }
 
-// pageSize is small because records include their requests.
+// pageSize is the number of events that are read at a time after a restore. It is small
+// because records include their requests.
 const pageSize = 64
 
 // page returns the keys of the next records in a state.
@@ -82,9 +89,10 @@ func (r records) page(ctx context.Context, state lock.State, after lock.Cursor) 
 	return keys, err
 }
 
-// holdEvents updates the events under keys. It returns errConflict if the checkpoint no
-// longer has the version flagged. Another process has then finished, and the keys may belong
-// to events that arrived afterwards.
+// holdEvents applies [lock.Record.AfterRestore] to the events under keys. flagged is the
+// version of the checkpoint record that marked the store as restored. If that record has
+// changed, holdEvents returns errConflict: another process has finished handling the
+// restore, so the keys may belong to new events that must not be held.
 func (r records) holdEvents(ctx context.Context, keys []lock.Key, flagged lock.Version) (held int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, slowCall)
 	defer cancel()

@@ -36,8 +36,9 @@ func (s Scopes) names() []string { return slices.Sorted(maps.Keys(s)) }
 // ErrKeyRuleChanged means that a scope's events were recorded under a different key rule.
 var ErrKeyRuleChanged = errors.New("key rule has changed")
 
-// A scopeRecord is rewritten only when one of its fields changes. Its age is therefore the
-// time since the last event that could leave a gap in the scope's claims.
+// A scopeRecord stores a scope's key rule and mode. It is rewritten only when one of its
+// fields changes, as after a new key rule, a mode change or a restore. [CompleteFor] uses
+// its age as the time since the last such change.
 type scopeRecord struct {
 	KeyRule  string     `json:"key_rule"`
 	Accepted string     `json:"accepted,omitempty"` // a rule that may replace KeyRule
@@ -49,7 +50,9 @@ func (r records) readScopes(ctx context.Context, names ...string) ([]*document[s
 	return read[scopeRecord](ctx, r, "scope/", names...)
 }
 
-// check returns ErrKeyRuleChanged if s may not write to the scope.
+// check returns ErrKeyRuleChanged if s uses a key rule that is neither the recorded one nor
+// one that an operator has confirmed. It accepts any rule if none is recorded or the scope
+// is off.
 func (r *scopeRecord) check(name string, s Scope) error {
 	if s.Mode == Off || r.KeyRule == "" || s.KeyRule == r.KeyRule || s.KeyRule == r.Accepted {
 		return nil
@@ -59,7 +62,8 @@ func (r *scopeRecord) check(name string, s Scope) error {
 		name, ErrKeyRuleChanged, s.KeyRule)
 }
 
-// update applies s, which must have passed check, and reports whether the record changed.
+// update copies s's key rule and mode, and the current checkpoint.Timeline, into r. It
+// reports whether r changed. Call it only if r.check has accepted s.
 func (r *scopeRecord) update(s Scope, timeline lock.Token) bool {
 	before := *r
 	if s.Mode != Off && s.KeyRule != r.KeyRule {
@@ -90,9 +94,10 @@ func AcceptKeyRule(ctx context.Context, store Store, namespace, scope, fingerpri
 	})
 }
 
-// CompleteFor returns the time since the scope was first enforced, or since a later change
-// of its mode or key rule, or a restore. An older event may have run without leaving a
-// claim. The result is zero if the scope has not been used since the last restore, or at all.
+// CompleteFor returns how far back the scope's claims are complete; an older event may have
+// run without leaving a claim. This is the time since the most recent of: the scope's first
+// use, a change to or from enforce mode, a key rule change, and a restore. The result is
+// zero if the scope has not been used since the last restore, or at all.
 func CompleteFor(ctx context.Context, store Store, namespace, scope string) (time.Duration, error) {
 	r := records{store, namespace, slowCall}
 	found, err := r.readScopes(ctx, scope)

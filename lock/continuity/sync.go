@@ -25,7 +25,8 @@ func (g *Guard) run(ctx context.Context) {
 	}
 }
 
-// catchUp syncs if there is a reason to. An idle replica does not contact the store.
+// catchUp calls sync if events were written since the last call, or if a scope's key rule
+// has not passed its check. Otherwise it does not contact the store.
 func (g *Guard) catchUp(ctx context.Context) {
 	written := g.written.Swap(false)
 	if !written && len(g.unconfirmed()) == 0 {
@@ -37,7 +38,8 @@ func (g *Guard) catchUp(ctx context.Context) {
 	}
 }
 
-// unconfirmed returns the scopes that have not passed their check.
+// unconfirmed returns the scopes whose key rule has not been compared with the store yet, or
+// was rejected.
 func (g *Guard) unconfirmed() Scopes {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -50,7 +52,9 @@ func (g *Guard) unconfirmed() Scopes {
 	return found
 }
 
-// sync checks the checkpoint, optionally advances it, and then checks the scopes.
+// sync checks whether the store was restored from a backup, and then whether any key rule
+// has changed. If advance is true, it also increases the counter that detects restores (see
+// [checkpoint]).
 func (g *Guard) sync(ctx context.Context, advance bool) error {
 	select {
 	case g.syncing <- struct{}{}:
@@ -68,7 +72,9 @@ func (g *Guard) sync(ctx context.Context, advance bool) error {
 	})
 }
 
-// syncCheckpoint returns a checkpoint from which it is safe to continue.
+// syncCheckpoint returns the store's [checkpoint], and creates it if it is missing. If the
+// checkpoint shows that the store was restored, syncCheckpoint first holds the inbox events.
+// Otherwise it increases the counter if advance is true.
 func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, error) {
 	d, err := g.records.readCheckpoint(ctx)
 	switch c := &d.value; {
@@ -89,8 +95,9 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 	default:
 		return d.value, nil
 	}
-	// Save only what the store has confirmed as durable. A value that was merely read may
-	// be lost in a failover without any claim being lost.
+	// Save the counter locally only after the store has confirmed our write. A value that we
+	// merely read may not be replicated yet, and losing it in a failover would look like a
+	// restore.
 	if err := write(ctx, g.records, d); err != nil {
 		return checkpoint{}, err
 	}
@@ -98,7 +105,8 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 	return d.value, nil
 }
 
-// setLast sets g.last. On a new timeline, all scopes must be checked again.
+// setLast sets g.last. A different Timeline means that the store was restored or replaced,
+// so all key rules must then be checked again.
 func (g *Guard) setLast(c checkpoint) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -108,7 +116,8 @@ func (g *Guard) setLast(c checkpoint) {
 	g.last = c
 }
 
-// syncScopes checks the unconfirmed scopes, and updates the records of those that pass.
+// syncScopes compares the key rules that have not passed their check yet with those in the
+// store. It records the rule and mode of each scope that passes.
 func (g *Guard) syncScopes(ctx context.Context, timeline lock.Token) error {
 	scopes := g.unconfirmed()
 	names := scopes.names()

@@ -64,7 +64,8 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 		// If the attempt's process is still alive, give it time to notice that it has lost
 		// the claim.
 		next.RunsUntil = max(r.RunsUntil, r.Lease, abortGrace)
-		// Aborting does not decide whether the event took effect.
+		// Aborting does not decide whether the event took effect. Keep the count of operator
+		// decisions unchanged, so that a late 2xx can still mark the event done.
 		next.Mark = next.Mark.DecidedAs(r.Mark) | lock.MarkUncertain
 		next.NoResponses++
 		next.Unknowns++
@@ -87,7 +88,7 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 	return next, nil
 }
 
-// erased returns r without its bodies.
+// erased returns r without its stored request and response body.
 func erased(r *lock.Record) lock.Record {
 	next := *r
 	next.Version, next.Request = lock.NewVersion(), nil

@@ -25,20 +25,21 @@ const (
 	// Rerun is like Reopen, but requires a stored request. The caller then forwards that
 	// request, unless the event is in the inbox.
 	Rerun
-	// Release aborts a hung attempt and fences its holder: running → unknown. The app limit
-	// still applies. If the attempt later receives a 2xx, the event is marked done unless an
-	// operator has decided otherwise by then.
+	// Release takes the claim away from a hung attempt: running → unknown. The next attempt
+	// still waits until app_limit has passed. If the hung attempt later receives a 2xx, the
+	// event is marked done unless an operator has decided otherwise by then.
 	Release
 	// Forget deletes the event's data except for its digest and counters: released, done →
 	// tombstone.
 	Forget
 	// Discard finishes an inbox event without delivering it: accepted, dead, unknown → done.
 	Discard
-	// Due makes a scheduled inbox event due immediately. Its object's queue and the app
-	// limit still apply.
+	// Due makes a scheduled inbox event due immediately. The event still waits for earlier
+	// events of the same object, and until the app can no longer be working on its previous
+	// attempt.
 	Due
-	// Drop stops retrying an inbox event: accepted, unknown → dead. MarkUncertain is
-	// preserved.
+	// Drop stops retrying an inbox event: accepted, unknown → dead. If the event may have
+	// taken effect, it stays marked with lock.MarkUncertain.
 	Drop
 	// Erase deletes the stored request and response body without changing the state. An
 	// inbox event must be discarded first, because the request is its only copy.
@@ -187,7 +188,8 @@ func decideBatch(ctx context.Context, store lock.Store, decisions []Decision, re
 	advanceQueues(ctx, store, records, results)
 }
 
-// advanceQueues advances each object queue in which a decision has finished an event.
+// advanceQueues unblocks the inbox events that were queued behind an event that a decision
+// has just marked done. previous contains the records before the decisions.
 func advanceQueues(ctx context.Context, store lock.Store, previous []lock.Record, results []Result) {
 	advanced := map[string]bool{}
 	for i := range previous {

@@ -80,7 +80,8 @@ func testJournal(t *testing.T, body []byte, stub bool) {
 
 	wantSealedJournal(t, dir)
 
-	// The key has been rotated meanwhile.
+	// Reopen the journal after a key rotation: k2 now encrypts, and k1 can still decrypt the
+	// pending write.
 	g, _, j = open("k2", "k1")
 	time.Sleep(time.Minute)
 	d := g.Begin(t.Context(), req)

@@ -75,7 +75,8 @@ func (s *Store) Watch(ctx context.Context, settled func(lock.Digest)) error {
 	return ctx.Err()
 }
 
-// OnConnect implements lock.ConnectNotifier. It does nothing if the Backend is not one.
+// OnConnect implements lock.ConnectNotifier. It does nothing if the Backend does not
+// implement that interface.
 func (s *Store) OnConnect(notify func()) {
 	if c, ok := s.Backend.(lock.ConnectNotifier); ok {
 		c.OnConnect(notify)

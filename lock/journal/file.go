@@ -12,8 +12,9 @@ import (
 	"oncegate/lock"
 )
 
-// A payload starts with one of these types and the write's number as a varint. A
-// payloadWrite continues with the write's text.
+// The payload of a journal record starts with one of these type bytes, followed by the
+// write's number as a varint. payloadWrite adds a write, whose JSON text follows.
+// payloadRemove marks an earlier write as completed.
 const (
 	payloadRemove byte = 1
 	payloadWrite  byte = 2

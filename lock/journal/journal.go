@@ -41,8 +41,8 @@ var ErrBusy = errors.New("all journal files are in use by other processes")
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // A Journal is an append-only file of checksummed records, which is compacted as writes
-// complete. It contains responses and stored requests, so only its owner can read it. These
-// are encrypted if the store's are.
+// reach the store. It contains requests and responses, so the file has mode 0600. They are
+// also encrypted if store encryption is configured.
 //
 // It is safe for concurrent use.
 type Journal struct {

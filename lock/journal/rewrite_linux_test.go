@@ -10,7 +10,8 @@ import (
 	"oncegate/lock/journal"
 )
 
-// toRewrite returns a journal with two pending writes. The next write triggers a rewrite.
+// toRewrite returns a journal with two pending writes, whose file is so full that the next
+// write compacts it.
 func toRewrite(t *testing.T, dir string) (j *journal.Journal, path string) {
 	t.Helper()
 	three := journalOf(t, 3)

@@ -61,7 +61,9 @@ func Background(t *testing.T, f BackgroundPlace) {
 	}
 	started, looked := time.Now(), time.Now()
 	begun := 0
-	// Exclude the template record, the running claim, the leader lease and the new claims.
+	// left returns the number of expired records that remain. It subtracts the records that
+	// must stay: the "model" and "live" claims, the leader's lease, and the claims made to
+	// measure latency.
 	left := func() int { return f.Stored(t) - 3 - len(alone) - begun }
 	beside := claims(t, at.s, "beside", 0, func() bool {
 		if time.Since(looked) > 500*time.Millisecond {

@@ -9,9 +9,9 @@ import (
 	"oncegate/lock"
 )
 
-// Benchmark measures the begin and settle of a new event. Each batch contains equal numbers
-// of begins and settles, as it would under load. One operation is one event. meter is called
-// at the start of a measurement and returns a function to call at its end.
+// Benchmark measures the two writes for a new event: claiming it and marking it done. Each
+// batch contains equal numbers of both, as it would under load. One operation is one event.
+// meter is called at the start of a measurement and returns a function to call at its end.
 func Benchmark(b *testing.B, open func(b *testing.B) lock.Store, meter func(b *testing.B) func()) {
 	for _, size := range []int{1, 2, 4, 8, 64} {
 		b.Run(fmt.Sprintf("events=%d", size), func(b *testing.B) {

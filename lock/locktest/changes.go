@@ -73,7 +73,8 @@ func unknown(r lock.Record) lock.Change {
 	})
 }
 
-// tombstone returns a change that replaces r with a tombstone.
+// tombstone returns a change that deletes the event's data from r and keeps only its key and
+// counters. See lock.StateTombstone.
 func tombstone(r lock.Record) lock.Change {
 	return next(r, func(n *lock.Record) {
 		*n = lock.Record{

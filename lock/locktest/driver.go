@@ -139,8 +139,8 @@ func Unreplicated(t *testing.T, s lock.Store) {
 		}
 		current = got[0].Exists()
 	}
-	// This path writes without reading first, so it may time out without seeing the
-	// record.
+	// Without options, Accept writes without reading first, so it may time out before it
+	// sees the existing record. Check only that it rejects the delivery.
 	rejected(lock.AcceptOptions{})
 	for _, o := range []lock.AcceptOptions{{Object: "order:7"}, {Full: true}} {
 		for try := 1; !rejected(o); try++ { // on a busy machine even the read may take too long

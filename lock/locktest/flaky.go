@@ -30,7 +30,7 @@ const (
 // ErrFault is the error of an injected fault. It wraps lock.ErrUnavailable.
 var ErrFault = fmt.Errorf("injected fault: %w", lock.ErrUnavailable)
 
-// A Call describes a store call to a fault plan.
+// A Call describes a store call to the function that chooses its fault. See [NewFlaky].
 type Call struct {
 	// N counts the calls from 0.
 	N int
@@ -40,8 +40,8 @@ type Call struct {
 	Keys []lock.Key
 }
 
-// A FlakyStore injects faults into the calls of a store. It is safe for concurrent use, and
-// never calls its plan concurrently.
+// A FlakyStore injects faults into the calls of a store. It is safe for concurrent use.
+// Calls to the function that chooses the faults never overlap.
 type FlakyStore struct {
 	store lock.Store
 
@@ -56,8 +56,8 @@ func NewFlaky(store lock.Store, plan func(Call) Fault) *FlakyStore {
 	return &FlakyStore{store: store, plan: plan}
 }
 
-// Each returns a plan that injects faults into the first calls, in order. Later calls
-// succeed.
+// Each returns a function for [NewFlaky] that injects the given faults into the first calls,
+// in order. Later calls succeed.
 func Each(faults ...Fault) func(Call) Fault {
 	return func(c Call) Fault {
 		if c.N < len(faults) {
@@ -67,7 +67,8 @@ func Each(faults ...Fault) func(Call) Fault {
 	}
 }
 
-// Seeded returns a plan that injects a random fault with the given probability.
+// Seeded returns a function for [NewFlaky] that injects a random fault into each call with
+// the given probability.
 func Seeded(seed uint64, probability float64) func(Call) Fault {
 	random := rand.New(rand.NewPCG(seed, seed))
 	return func(Call) Fault {

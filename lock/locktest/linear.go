@@ -33,8 +33,9 @@ type response struct {
 	current lock.Version
 }
 
-// register models the store as one version per key. A failed write may take effect at any
-// time after its call. Ordering it last is equivalent to never applying it.
+// register is the model for the linearizability checker: each key has one version, which is
+// changed by compare-and-set. A write that returned an error may take effect at any later
+// time. If it never took effect, the checker can place it after all other operations.
 var register = porcupine.Model{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		parts := map[int][]porcupine.Operation{}
@@ -96,8 +97,9 @@ type history struct {
 	ops   []porcupine.Operation
 }
 
-// relevant returns the operations without failed writes whose version was never observed.
-// Those can always be ordered last, and each would double the checker's search space.
+// relevant returns the operations to check for linearizability. It omits failed writes whose
+// version no client ever saw. They cannot affect the result, and each would double the
+// checker's search space.
 func (h *history) relevant() []porcupine.Operation {
 	seen := map[lock.Version]bool{}
 	for _, op := range h.ops {

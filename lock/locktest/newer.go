@@ -24,7 +24,8 @@ var newerCases = func() (cases []testCase) {
 	return cases
 }()
 
-// newerNeverExpires checks records that would expire if this release understood them.
+// newerNeverExpires checks that records of a newer release are kept after their retention
+// ends. It simulates them by setting column to the unrecognized value n.
 func (p *fixture) newerNeverExpires(column string, n int) {
 	for _, k := range expiringKinds[:3] {
 		k.make(p, k.name)

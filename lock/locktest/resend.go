@@ -68,7 +68,8 @@ var resendCases = []testCase{
 		d := done(r, "x")
 		p.applied(d)
 		p.pass(2 * retain)
-		// The store may report it as applied until the record is purged.
+		// Until the expired record is deleted, the store may report the resent change as
+		// applied.
 		if got := p.send(d); !got.Applied(d) {
 			p.same(got.Current, lock.Record{})
 		}

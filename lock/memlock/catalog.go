@@ -40,7 +40,8 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 	return records, nil
 }
 
-// matches reports whether f selects r. r must come from entry.publish.
+// matches reports whether f selects r. The durations in r must be relative to the current
+// time, as entry.publish returns them.
 func matches(r *lock.Record, f *lock.Filter) bool {
 	switch {
 	case f.Scope != "" && f.Scope != r.Scope,

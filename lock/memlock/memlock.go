@@ -32,7 +32,8 @@ type data struct {
 	ahead   time.Duration // offset from the host's clock
 }
 
-// An entry is a stored record. Its times are in at, and the durations in record are ignored.
+// An entry is a stored record with its absolute times. The record's durations, such as
+// Lease, are recomputed from those times on every read.
 type entry struct {
 	record lock.Record
 	at     timestamps.Moments
@@ -139,8 +140,8 @@ func (s *Store) Remove(k lock.Key) {
 	delete(s.data.records, k)
 }
 
-// Rewrite sets the "role", "state" or "mark" of all records to n, to simulate a newer
-// release.
+// Rewrite sets one field of every record to n. column is "role", "state" or "mark". Tests
+// pass an undefined value to simulate records written by a newer release of oncegate.
 func (s *Store) Rewrite(column string, n int) {
 	s.data.mu.Lock()
 	defer s.data.mu.Unlock()

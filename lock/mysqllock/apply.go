@@ -62,8 +62,10 @@ type batchWrite struct {
 	pending []int // indexes of the changes that have no result yet, sorted by key
 }
 
-// round writes the pending changes, then reads the current row for each rejected change. A
-// change stays pending if its expected version matches that row.
+// round makes one try at writing the changes that have no result yet. It then reads the
+// stored row for each change that was not applied. If the row has the version that the
+// change expects, the change stays in a.pending for the next round. Otherwise the row is the
+// change's result.
 func (a *batchWrite) round(ctx context.Context, round int) error {
 	rejected := a.pending
 	err := a.s.write(ctx, "apply", func() (err error) {
@@ -96,13 +98,14 @@ func (a *batchWrite) round(ctx context.Context, round int) error {
 	return nil
 }
 
-// write applies the pending changes and returns the indexes of those that were rejected.
-// Where possible, the first round assumes that all expected versions match, which needs only
-// one statement.
+// write tries to apply the changes in a.pending, and returns the indexes of those that were
+// not applied. On the first try (round 0) it uses a single statement where possible, which
+// succeeds only if all expected versions match. Otherwise it uses a slower transaction that
+// checks each row.
 func (a *batchWrite) write(ctx context.Context, round int) (rejected []int, err error) {
 	begins := !slices.ContainsFunc(a.pending, func(i int) bool { return a.batch[i].Expect != lock.None })
-	// Object locks leave expired rows behind, so a plain INSERT would usually fail for
-	// them.
+	// An object lock usually still has an expired row from its previous use, so a plain
+	// INSERT would fail with a duplicate key.
 	objectLocks := slices.ContainsFunc(a.pending, func(i int) bool { return a.batch[i].Next.Role == lock.RoleObject })
 	switch {
 	case round == 0 && (!begins || objectLocks) && a.s.server.returning.Load():
@@ -166,7 +169,9 @@ type lockedRow struct {
 	at      timestamps.Moments // First, Last and Expires
 }
 
-// matches reports whether the row has the version that c expects.
+// matches reports whether c should be written, which requires the row to have the version
+// that c expects. An expired row counts as absent. The result is false if c has already been
+// applied.
 func (h *lockedRow) matches(c *lock.Change) bool {
 	switch {
 	case h.version == c.Next.Version:

@@ -16,7 +16,8 @@ import (
 )
 
 // The stored requests in this batch total 18 MB, which exceeds the default
-// max_allowed_packet. Beginning, settling and operators' decisions must still work.
+// max_allowed_packet. It must still be possible to claim and settle the events, and to apply
+// operators' decisions to them.
 func TestLargeBatch(t *testing.T) {
 	server := servers.MariaDB(t)
 	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(server.Database(t))})

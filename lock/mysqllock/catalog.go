@@ -52,7 +52,8 @@ func listQuery(f *lock.Filter, after lock.Cursor, limit int) *columns.Query {
 	}
 	q.Add(` WHERE namespace = ? AND `+unexpired, []byte(f.Namespace))
 	if f.State != lock.StateReleased && columns.Open(f) {
-		// This is true of all such rows, but lets the server read them in index order.
+		// Records in the selected states never expire, so this condition excludes nothing.
+		// It lets the server read the rows in the order of the claims_state index.
 		q.Add(` AND expires_at IS NULL`)
 	}
 	dialect.Select(q, f, after)
@@ -60,7 +61,8 @@ func listQuery(f *lock.Filter, after lock.Cursor, limit int) *columns.Query {
 	return q
 }
 
-// Count implements lock.Catalog. It counts unexpired records from the index alone.
+// Count implements lock.Catalog. To avoid reading unexpired rows, it counts all records in
+// the claims_state index and subtracts the expired ones.
 func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error) {
 	all, expired := map[lock.ScopeState]int{}, map[lock.ScopeState]int{}
 	err := s.read(ctx, "count", func() error {

@@ -24,7 +24,8 @@ var requiredSettings = []struct {
 }
 
 const (
-	// minPacket is enough for a record of defaultRecordSize. It is also MariaDB's default.
+	// minPacket is the smallest max_allowed_packet, in bytes, that Check accepts. It fits a
+	// record of defaultRecordSize, and is MariaDB's default.
 	minPacket = 16 << 20
 	// defaultRecordSize is the sum of the default size limits for a stored request and
 	// response.
@@ -40,8 +41,8 @@ func PacketFor(largest int64) int64 {
 	return min(2*largest+4<<20, maxPacket)
 }
 
-// Check implements lock.Checker. It can report flush, doublewrite, read_only, binlog, packet
-// and engine.
+// Check implements lock.Checker. It looks for unsafe server and table settings, and reports
+// them under the names flush, doublewrite, read_only, binlog, packet and engine.
 func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	settings := map[string]string{}
 	var engine string

@@ -106,9 +106,10 @@ type serverInfo struct {
 	packet    atomic.Int64 // maximum statement size in bytes; 0 until known
 	returning atomic.Bool  // see hasReturning
 	connected func()       // called for each new connection; may be nil
-	// onIdleTimeout is called for each connection that the server will close when it is
-	// idle. It is nil for connections from Connector, which run no transactions and need no
-	// timeout.
+	// onIdleTimeout is called after wait_timeout has been set on a new connection, so that
+	// the pool can close idle connections before the server does. If it is nil, no timeout
+	// is set. [Connector] leaves it nil, because the timeout exists to end abandoned
+	// transactions and its callers run none.
 	onIdleTimeout func()
 }
 
@@ -126,8 +127,9 @@ const (
 	maxIdle          = 25 * time.Second
 )
 
-// setIdleTimeout sets the first timeout that the server supports. Errors are ignored: a
-// pooler may reject both statements, and a broken connection also fails its next statement.
+// setIdleTimeout asks the server to close the connection if it is idle in a transaction
+// (MariaDB) or, failing that, if it is idle at all (MySQL). Errors are ignored: a pooler may
+// reject both settings, and a broken connection also fails its next statement.
 func (c connector) setIdleTimeout(ctx context.Context, e driver.ExecerContext) {
 	if _, err := e.ExecContext(ctx, limitTransaction, nil); err == nil {
 		return
@@ -137,9 +139,9 @@ func (c connector) setIdleTimeout(ctx context.Context, e driver.ExecerContext) {
 	}
 }
 
-// hasReturning selects 1 if INSERT ... RETURNING is safe to use. Only MariaDB 10.11 and
-// later execute the comment. Galera nodes are excluded because they retry statements
-// automatically.
+// hasReturning is a query that selects 1 if INSERT ... RETURNING is safe to use. Only
+// MariaDB 10.11 and later execute the part inside /*M! ... */, so other servers select 0.
+// Galera nodes are excluded because they retry statements automatically.
 const hasReturning = "SELECT 0 /*M!101100 + (@@global.wsrep_on = 0) */"
 
 // Connect implements driver.Connector.

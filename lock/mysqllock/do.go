@@ -25,7 +25,8 @@ func (s *Store) once(f func() error) func() (lost bool, err error) {
 		if err == nil || !isConnectionLost(err) {
 			return false, err
 		}
-		// Close the idle connections too, because they go to the same server.
+		// The server may have restarted or failed over, so the idle connections are probably
+		// broken too. Setting their limit to 0 closes them.
 		s.db.SetMaxIdleConns(0)
 		s.db.SetMaxIdleConns(s.options.Pool)
 		return true, err

@@ -69,7 +69,7 @@ func open(t testing.TB, o mysqllock.Options) *mysqllock.Store {
 	return s
 }
 
-// raw opens a database without the store.
+// raw connects directly to a database, so that a test can run its own SQL.
 func raw(t testing.TB, dsn string) *sql.DB {
 	t.Helper()
 	config, err := mysql.ParseDSN(dsn)

@@ -34,7 +34,8 @@ func TestDeadlock(t *testing.T) {
 	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 	one, two := locktest.Begin("one"), locktest.Begin("two")
 	locktest.MustApply(t, s, one, two)
-	// The store locks rows in digest order, so this session uses the opposite order.
+	// The store locks rows in digest order. To cause a deadlock, the test's transaction
+	// locks them in the opposite order.
 	low, high := one, two
 	if string(one.Next.Digest[:]) > string(two.Next.Digest[:]) {
 		low, high = two, one
@@ -62,8 +63,9 @@ func TestDeadlock(t *testing.T) {
 	}
 }
 
-// A begin that waits for another session's uncommitted insert must return an existing
-// record: the other session's after a commit, or its own after a rollback.
+// Creating a claim blocks while another transaction has inserted the same key but not
+// committed. Apply must then return the other transaction's record if that commits, or the
+// new claim if it rolls back.
 func TestConflict(t *testing.T) {
 	server := servers.MariaDB(t)
 	database := server.Database(t)

@@ -21,7 +21,8 @@ func TestDefaults(t *testing.T) {
 	server := testenv.MariaDB(t, unusualSettings...)
 	database := server.Database(t)
 	admin := raw(t, server.DSN(database))
-	// init_connect applies only to users without the SUPER privilege.
+	// Connect as an ordinary user. The server's init_connect option sets some of the unusual
+	// defaults, and it does not apply to users with the SUPER privilege.
 	exec(t, admin, "CREATE USER 'shop'@'%' IDENTIFIED BY 'one'", "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, INDEX ON "+database+".* TO 'shop'@'%'")
 	url := "mysql://shop:one@" + server.Addr + "/" + database
 	s := openWithCleanup(t, mysqllock.Options{URL: url, Pool: 2})

@@ -45,8 +45,10 @@ func whereKeys(keys []lock.Key) string {
 	return q.String()
 }
 
-// row appends the row for c to an INSERT or REPLACE. old contains the timestamps of the
-// existing row. at is the server's time if this transaction has read it, and otherwise 0.
+// row appends the values for c to the statement, and returns the new row's timestamps. verb
+// is INSERT or REPLACE. old contains the timestamps of the existing row. The parameter at is
+// the server's time in Unix microseconds. If it is 0, the timestamps are offsets, to which
+// the server adds its current time.
 func (q *statement) row(verb string, c *lock.Change, old timestamps.Moments, at int64) timestamps.Moments {
 	if q.Len() == 0 {
 		q.Add(verb + " INTO oncegate_claims (" + columns.Plain + ", written_at, lease_until, runs_until, due_at, expires_at, first_seen, last_seen) VALUES (")
@@ -105,9 +107,12 @@ func (s *Store) exec(ctx context.Context, by execer, q *statement) error {
 	return err
 }
 
-// checkSize returns lock.ErrTooLarge if q exceeds max_allowed_packet. The server would close
-// the connection instead, which looks like an outage. Omitted requests count towards the
-// size. Otherwise an attempt could begin that is too large to renew or settle.
+// checkSize returns lock.ErrTooLarge if q exceeds max_allowed_packet. If q were sent, the
+// server would close the connection, which looks like an outage.
+//
+// A stored request counts towards the size even if q leaves it out because it is unchanged.
+// A later write may have to include the request, and an attempt must not begin if its claim
+// would be too large to renew or settle.
 func (s *Store) checkSize(q *statement) error {
 	if size, packet := int64(q.Len()+q.omitted+64), s.server.packet.Load(); packet > 0 && size > packet {
 		return fmt.Errorf("the statement has %d bytes, but max_allowed_packet is %d: %w", size, packet, lock.ErrTooLarge)

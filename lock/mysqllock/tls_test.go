@@ -22,8 +22,9 @@ import (
 	"oncegate/lock/mysqllock"
 )
 
-// The server's certificate must be verified against the URL's host. tls=test is tls=true
-// with our root certificate.
+// The server's certificate must be verified against the URL's host. The URL parameter
+// tls=test selects the configuration registered below, which is like tls=true but trusts the
+// test's certificate.
 func TestTLS(t *testing.T) {
 	file, roots := certificate(t, "localhost")
 	if err := mysql.RegisterTLSConfig("test", &tls.Config{RootCAs: roots}); err != nil {

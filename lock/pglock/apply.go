@@ -13,8 +13,8 @@ import (
 	"oncegate/lock/internal/recordsort"
 )
 
-// maxRounds limits retries. A rejected change is retried if the conflicting row is gone by
-// the time that we read it.
+// maxRounds limits how often Apply tries to write a change. Another try is needed if, for
+// example, the conflicting row has expired or another change made the whole batch fail.
 const maxRounds = 5
 
 var errContended = fmt.Errorf("gave up after repeated conflicts with concurrent writers: %w", lock.ErrUnavailable)
@@ -59,8 +59,9 @@ func (a *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
 	return a.readConflicts(ctx, c)
 }
 
-// readConflicts reads the current row for each pending change. A change stays pending if its
-// expected version matches that row.
+// readConflicts reads the stored row for each change that was not applied. If the row has
+// the version that the change expects, the change stays in a.pending to be tried again, and
+// an expired row in its way is deleted. Otherwise the row is the change's result.
 func (a *batchWrite) readConflicts(ctx context.Context, c *pgx.Conn) error {
 	rows, err := a.s.rows(ctx, c, recordsort.Keys(a.batch, a.pending))
 	if err != nil {

@@ -18,8 +18,8 @@ func BenchmarkBeginAndSettle(b *testing.B) {
 	}, testenv.Meter)
 }
 
-// BenchmarkDuplicate measures the store call for a duplicate delivery, which is a rejected
-// begin.
+// BenchmarkDuplicate measures the store call for a duplicate delivery, which tries to create
+// a claim that already exists.
 func BenchmarkDuplicate(b *testing.B) {
 	p := servers.Postgres(b)
 	s := open(b, pglock.Options{URL: p.URL(p.Database(b))})

@@ -76,7 +76,8 @@ func parameter(n int, value any) string {
 	return fmt.Sprintf("$%d", n)
 }
 
-// listQuery builds the query for f. If only is not nil, the query is limited to those rows.
+// listQuery builds the query for f. If the slice named only is not nil, the query is limited
+// to the rows with those keys.
 func (s *Store) listQuery(f *lock.Filter, after lock.Cursor, only []rowKey, limit int) *columns.Query {
 	q := s.selectFrom(s.sql.list, f.Namespace, only)
 	q.Add(` AND ` + unexpired)
@@ -94,9 +95,9 @@ func (s *Store) listQuery(f *lock.Filter, after lock.Cursor, only []rowKey, limi
 	return q
 }
 
-// selectFrom starts a query for the records in a namespace. If only is not nil, the query is
-// limited to those rows. OFFSET 0 forces one index lookup for each; see unindexedNamespace
-// for the reason.
+// selectFrom starts a query for the records in a namespace. If the slice named only is not
+// nil, the query is limited to the rows with those keys. OFFSET 0 then forces one index
+// lookup for each key, where the planner might otherwise scan the whole namespace.
 func (s *Store) selectFrom(selection, namespace string, only []rowKey) *columns.Query {
 	q := &columns.Query{Number: parameter}
 	if only == nil {

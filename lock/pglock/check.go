@@ -35,8 +35,9 @@ var tableChecks = []struct{ statement, weakness, detail string }{
 			"not see claims written here; connect to the publisher"},
 }
 
-// Check implements lock.Checker. It can report fsync, full_page_writes, synchronous_commit,
-// isolation, read_only, unlogged, row_security and subscription.
+// Check implements lock.Checker. It looks for unsafe server and table settings, and reports
+// them under the names fsync, full_page_writes, synchronous_commit, isolation, read_only,
+// unlogged, row_security and subscription.
 func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	settings := map[string]string{}
 	var found, table []lock.Weakness
@@ -71,8 +72,9 @@ func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	return append(found, table...), nil
 }
 
-// checkTable runs tableChecks. PostgreSQL-compatible servers may not support them all. Only
-// the first must succeed, because it also detects a missing table.
+// checkTable runs the queries in tableChecks and returns the problems that they find. If a
+// PostgreSQL-compatible server does not support a query, its result is reported as unknown.
+// Any failure of the first query is an error, because it may mean that the table is missing.
 func (s *Store) checkTable(ctx context.Context, c *pgx.Conn) (found []lock.Weakness, err error) {
 	for i, a := range tableChecks {
 		var weak bool

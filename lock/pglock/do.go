@@ -41,7 +41,8 @@ func (s *Store) once(ctx context.Context, f func(*pgx.Conn) error) func() (lost 
 		case !c.Conn().IsClosed():
 			return false, err
 		}
-		// Close the idle connections too, because they go to the same server.
+		// The pool's other connections go to the same server and probably have the same
+		// problem, so close them too.
 		s.pool.Reset()
 		return true, err
 	}

@@ -11,7 +11,8 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// Reading, deleting and reinserting the expired row would take three more round trips.
+// Taking an object lock must overwrite the expired row of its previous holder in one
+// statement. Reading, deleting and reinserting the row would take three more round trips.
 func TestObjectLockReplacesExpiredRowInOneStatement(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)

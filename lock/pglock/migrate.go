@@ -106,8 +106,8 @@ func (s *Store) createMigrationsTable(ctx context.Context, c *pgx.Conn) error {
 	return err
 }
 
-// claimsTableExists reports whether the claims table exists. It assumes so if the server
-// does not support the query.
+// claimsTableExists reports whether the claims table exists. If the server does not support
+// the lookup, claimsTableExists returns true.
 func (s *Store) claimsTableExists(ctx context.Context, c *pgx.Conn) (exists bool, err error) {
 	err = c.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", s.sql.claims).Scan(&exists)
 	if isUnsupported(err) {

@@ -12,8 +12,8 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// early is the number of executions on the tiny table. PostgreSQL caches a generic plan
-// after five.
+// early is how many times the tests run a statement while the table is still tiny. It must
+// exceed five, after which PostgreSQL may cache the statement's plan.
 const early = 8
 
 // onTinyTables runs test on tables that contain one running claim and have autovacuum
@@ -31,7 +31,7 @@ func onTinyTables(t *testing.T, p *testenv.PostgresServer, test func(t *testing.
 }
 
 // Statements that were prepared on a tiny table must not scan it after it has grown. Batched
-// settles must be HOT updates.
+// settles must be heap-only tuple (HOT) updates, which write no index entries.
 func TestPlansStayEfficientAsTableGrows(t *testing.T) {
 	p := servers.Postgres(t)
 	onTinyTables(t, p, func(t *testing.T, s *pglock.Store, database string) {
@@ -72,8 +72,8 @@ func beforeAndAfterGrowth(t *testing.T, limit int, do func(*testing.T, *pglock.S
 	})
 }
 
-// The sweep lists running claims every few seconds. It must not reread the whole last minute
-// each time.
+// The background search for expired leases lists running claims every few seconds. A listing
+// must not reread all claims that were created in the last minute.
 func TestListRunningReadsFewRows(t *testing.T) {
 	beforeAndAfterGrowth(t, grown/10, func(t *testing.T, s *pglock.Store) {
 		if got := runningKeys(t, s, 9); got != "first" {
@@ -95,8 +95,8 @@ func TestPurgeReadsTheTableOnce(t *testing.T) {
 	})
 }
 
-// tableStats closes the store and returns the table's statistics once they show at least
-// awaited updates.
+// tableStats closes the store and returns PostgreSQL's statistics for the claims table. It
+// first waits until the reported number of updates reaches the value of awaited.
 func tableStats(t *testing.T, s *pglock.Store, url string, awaited int) (updates, hot, read int) {
 	s.Close() // sessions flush their statistics when they end
 	c := session(t, url)

@@ -10,7 +10,8 @@ import (
 	"oncegate/lock"
 )
 
-// A purge tracks the progress of one purge pass over a namespace.
+// A purge tracks one pass through the table in search of a namespace's expired records. A
+// pass visits rows in order of opened_at, and each call to Purge continues it by one step.
 type purge struct {
 	// at is the opened_at value where the previous step stopped. past is true if all rows
 	// with exactly that value have been examined.
@@ -22,11 +23,12 @@ type purge struct {
 }
 
 const (
-	// pauseFactor is the minimum ratio of the pause after a pass to the duration of the
-	// pass.
+	// After a complete pass through the table, Purge pauses for at least pauseFactor times
+	// as long as the pass took.
 	pauseFactor = 20
-	// The pause also grows with the number of remaining rows, up to maxPause, because a pass
-	// slows down commits and usually deletes little.
+	// Between passes through the table, Purge pauses for at least pausePerRow for each row
+	// that it examined and kept, up to maxPause. Scanning a large table slows down commits
+	// and usually deletes little.
 	pausePerRow, maxPause = 10 * time.Millisecond, 5 * time.Minute
 )
 
@@ -78,7 +80,8 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 	if p.past {
 		from = "opened_at > $1"
 	}
-	// Neither statement is prepared; see queryUnprepared.
+	// Neither of the next two statements is prepared, because the server could keep using a
+	// plan that it chose while the table was small.
 	until, err := s.openedNth(ctx, c, from, p.at, limit)
 	end = errors.Is(err, pgx.ErrNoRows)
 	if err != nil && !end {

@@ -21,9 +21,12 @@ const (
 	// therefore overlaps the previous one by promptCommit. To catch slower commits, it also
 	// searches each period a second time, after slowCommit has passed.
 	promptCommit, slowCommit = 5 * time.Second, time.Minute
-	// rescanInterval is the time between full scans, which find any rows that were missed.
+	// rescanInterval is the time between scans of the whole table for running claims. These
+	// scans find claims that committed too slowly for refreshRunning's search of recent
+	// rows.
 	rescanInterval = time.Hour
-	// A scan reads scanStep rows per statement, and runs for up to scanTime per refresh.
+	// A scan of the table for running claims reads scanStep rows per statement. Each call to
+	// refreshRunning continues the scan for up to scanTime.
 	scanStep, scanTime = 2000, time.Second
 
 	// A renewal updates opened_at once it is older than reopenAfter. Leases last at most ten
@@ -90,8 +93,9 @@ func indexAfter(rowKeys []rowKey, start rowKey) int {
 	return i
 }
 
-// refreshRunning updates o and continues its scans. Scan progress is kept even after an
-// error.
+// refreshRunning updates the cached keys of running claims in o: it adds claims that have
+// started and removes those that have ended. It also continues any unfinished scan of older
+// rows, whose progress is kept even after an error.
 func (s *Store) refreshRunning(ctx context.Context, c *pgx.Conn, namespace string, o *runningSet) error {
 	var micro int64
 	if err := c.QueryRow(ctx, `SELECT `+micros("now()")).Scan(&micro); err != nil {
@@ -125,7 +129,10 @@ func (s *Store) refreshRunning(ctx context.Context, c *pgx.Conn, namespace strin
 	return nil
 }
 
-// continueScan advances o's scans. It stops after a quarter of the caller's remaining time.
+// continueScan searches older rows for running claims and adds their keys to o. It first
+// finishes the scan that listings wait for (o.scanned), and then the hourly one
+// (o.rescanned). It stops after scanTime, or after a quarter of ctx's remaining time if that
+// is shorter.
 func (s *Store) continueScan(ctx context.Context, c *pgx.Conn, namespace string, o *runningSet) error {
 	start, limit := time.Now(), scanTime
 	if end, bounded := ctx.Deadline(); bounded {
@@ -175,7 +182,9 @@ func (s *Store) selectOpened(namespace string) *columns.Query {
 	return q
 }
 
-// openedBetween selects the rows that may have become visible between two refreshes.
+// openedBetween builds a query for the claims that may have committed since the previous
+// search, which ran at the time last. It includes rows with an earlier opened_at, because
+// that column is set before the commit (see promptCommit).
 func (s *Store) openedBetween(namespace string, last, now time.Time) *columns.Query {
 	q := s.selectOpened(namespace)
 	q.Add(`(opened_at BETWEEN ? AND 'infinity' OR opened_at BETWEEN ? AND ?)`,

@@ -35,8 +35,8 @@ func runningKeys(t *testing.T, lists *pglock.Store, limit int) string {
 	}
 }
 
-// Repeated listings must stay correct, although they use cached keys and read only recently
-// opened rows.
+// Repeated listings of running claims must stay correct, although the store rechecks only
+// the claims that it has cached and those that started recently.
 func TestListRunning(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
@@ -47,7 +47,8 @@ func TestListRunning(t *testing.T) {
 			t.Errorf("listed %q, want %q", got, texts)
 		}
 	}
-	// passed moves opened_at out of the range that a refresh reads.
+	// passed makes all claims look an hour older, so that the store's search for recently
+	// started claims no longer finds them.
 	passed := func() {
 		p.Exec(t, database, "UPDATE oncegate_claims SET opened_at = opened_at - interval '1 hour'")
 	}
@@ -86,7 +87,8 @@ func TestListRunning(t *testing.T) {
 	want("a b c e")
 }
 
-// Purge pauses after a complete pass, so callers can invoke it as often as they like.
+// After Purge has scanned the whole table, it does nothing for a while, so frequent calls do
+// not load the database.
 func TestPurgePauses(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
@@ -146,8 +148,8 @@ func TestRecentIncludesRenewedClaims(t *testing.T) {
 	}
 }
 
-// A replica that becomes the leader again must find the claims that were opened in the
-// meantime.
+// A replica stops listing running claims while another replica does the maintenance. When it
+// lists them again, it must find the claims that started in the meantime.
 func TestListRunningAfterAPause(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)

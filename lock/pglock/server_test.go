@@ -65,8 +65,9 @@ func blocked(t *testing.T, c *pgx.Conn) {
 	t.Fatal("timed out waiting for a blocked statement")
 }
 
-// A begin that waits for another session's uncommitted insert must return an existing
-// record: the other session's after a commit, or its own after a rollback.
+// Creating a claim blocks while another transaction has inserted the same key but not
+// committed. Apply must then return the other transaction's record if that commits, or the
+// new claim if it rolls back.
 func TestConflict(t *testing.T) {
 	p := servers.Postgres(t)
 	url := p.URL(p.Database(t))
@@ -164,7 +165,8 @@ func TestOutage(t *testing.T) {
 	locktest.Outage(t, openWithCleanup(t, pglock.Options{URL: p.URL(database)}), p)
 }
 
-// A settle must be a HOT update: it changes no indexed column and fits into the same page.
+// Settling a claim must be a heap-only tuple (HOT) update, which writes no index entries.
+// That requires the update to change no indexed column and to fit into the row's page.
 func TestSettlesAreHOT(t *testing.T) {
 	p := servers.Postgres(t)
 	url := p.URL(p.Database(t))

@@ -60,7 +60,8 @@ func TestCheckUserSettings(t *testing.T) {
 		if got := locktest.Weaknesses(t, s); got != "row_security" {
 			t.Errorf("unexpected Check result %q", got)
 		}
-		// Even if this risk is accepted, a hidden record must not be claimed again.
+		// Even if the operator ignores the warning about row security, an event whose claim
+		// is hidden by a policy must not be claimed again.
 		p.Exec(t, database, "CREATE POLICY hides ON once.oncegate_claims USING (false) WITH CHECK (true)")
 		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("e")}); !errors.Is(err, lock.ErrUnusable) {
 			t.Errorf("a claim on a hidden record: %v", err)
@@ -77,8 +78,8 @@ func TestCheckUserSettings(t *testing.T) {
 	})
 }
 
-// At stricter isolation levels, concurrent begins may fail, but exactly one must get the
-// claim.
+// At isolation levels above READ COMMITTED, concurrent tries to claim one event may return
+// errors, but exactly one must get the claim.
 func TestIsolation(t *testing.T) {
 	p := servers.Postgres(t)
 	for _, level := range []string{"repeatable read", "serializable"} {

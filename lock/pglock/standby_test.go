@@ -35,7 +35,8 @@ func TestSynchronousStandby(t *testing.T) {
 	}
 	exec(t, admin, "SET synchronous_commit = local")
 	standby("away")
-	// Commits start waiting only after the checkpointer process has reloaded the setting.
+	// Commits wait for the standby only after PostgreSQL's checkpointer process has reloaded
+	// synchronous_standby_names. Running checkpoints ensures that it has.
 	exec(t, admin, "CHECKPOINT")
 	exec(t, admin, "CHECKPOINT")
 	for _, c := range []lock.Change{locktest.Begin("new"), locktest.Settle(begun)} {

@@ -33,7 +33,8 @@ func (a *batchWrite) transact(ctx context.Context, c *pgx.Conn) error {
 		a.results[i] = lock.Result{}
 		args.add(&a.batch[i])
 	}
-	// A statement costs the server more than a row, so use arrays for two or more changes.
+	// Send all changes in one statement, with an array for each column, which is cheaper
+	// than a statement for each change. A single change needs no arrays.
 	text, values := a.s.sql.changeAll, args.Arrays()
 	if len(a.pending) == 1 {
 		text, values = a.s.sql.change, args.Row()
@@ -49,7 +50,9 @@ func (a *batchWrite) transact(ctx context.Context, c *pgx.Conn) error {
 		err = a.applied(rows.Values())
 	}
 	tag, committed := rows.Close()
-	// This statement omits RETURNING, which would cost the server about 6% more.
+	// The statement that inserts a single new record (sql.begin) returns no row, because
+	// RETURNING would cost the server about 6% more. Use the row count to see whether it
+	// inserted the record.
 	if committed == nil && text == a.s.sql.begin && tag.RowsAffected() == 1 {
 		a.results[a.pending[0]].Current = timestamps.Moments{}.Applied(&a.batch[a.pending[0]])
 	}

@@ -16,16 +16,19 @@ import (
 
 const (
 	channel = "oncegate_settled"
-	// probeTime is the timeout for sending a notification or receiving the test
-	// notification.
+	// probeTime is the timeout for sending a notification. It is also how long listen waits
+	// for the notification that it sends to itself to check that LISTEN works.
 	probeTime = 2 * time.Second
-	// A NOTIFY payload must be shorter than 8000 bytes.
+	// perNotification is the maximum number of claim digests in one NOTIFY payload, which
+	// must be shorter than 8000 bytes.
 	perNotification = 100
-	// maxQueued limits the queue of digests to announce. Further digests are dropped, and
-	// waiting requests find the result by polling.
+	// maxQueued limits how many settled claims can wait to be announced with NOTIFY. Further
+	// claims are not announced, so duplicates that wait for them find the outcome by polling
+	// the store.
 	maxQueued = 1000
 	// notifyPause is the delay between notifications, each of which costs the server about
-	// as much as a batch of claims. It is just below the initial polling interval of 25 ms.
+	// as much as a batch of claims. The delay is just below the 25 ms after which a waiting
+	// duplicate would poll the store anyway.
 	notifyPause = 20 * time.Millisecond
 )
 
@@ -196,7 +199,8 @@ func (r *notifier) send() {
 	}
 }
 
-// take returns the next payload.
+// take removes up to perNotification digests from the queue and returns them as a NOTIFY
+// payload, in hex and separated by spaces. It returns "" if the queue is empty.
 func (r *notifier) take() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

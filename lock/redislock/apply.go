@@ -50,8 +50,9 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	return nil, err
 }
 
-// byShard groups the indexes of a batch by shard. The changes in a group can share a script
-// call.
+// byShard splits a batch into groups of changes that can share one script call, and returns
+// their positions in the batch. It groups by namespace and, if slotted is true, also by
+// Redis Cluster slot.
 func byShard(batch []lock.Change, slotted bool) map[shard][]int {
 	indexes := map[shard][]int{}
 	for i := range batch {

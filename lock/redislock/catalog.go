@@ -20,7 +20,8 @@ const (
 	perRead = 64
 	// perScan is the COUNT argument for SCAN.
 	perScan = 1000
-	// maxKeys limits the number of keys that one pass of List returns, to bound memory use.
+	// maxKeys is the maximum number of candidate keys that List reads from one scan, which
+	// bounds its memory use. If List needs more keys, it scans again.
 	maxKeys = 20000
 )
 
@@ -109,8 +110,9 @@ func compare(a, b lock.Key) int {
 	return cmp.Or(cmp.Compare(a.Scope, b.Scope), bytes.Compare(a.Digest[:], b.Digest[:]))
 }
 
-// indexed calls each for the keys in the waiting index if f selects unknown or released
-// claims, and in the running index otherwise.
+// indexed passes the Redis keys of the claims that may match f to the callback each. It
+// reads them from the index of unknown and released claims if f selects one of those states,
+// and from the index of running claims otherwise.
 func (s *Store) indexed(ctx context.Context, f *lock.Filter, each func(string)) error {
 	return s.reading(ctx, "list", func() error {
 		p := s.client.Pipeline()
@@ -202,8 +204,8 @@ func matches(r *lock.Record, f *lock.Filter) bool {
 	return true
 }
 
-// Purge implements lock.Catalog. Redis expires the records itself, so Purge only removes
-// their entries from the waiting index.
+// Purge implements lock.Catalog. Redis deletes expired records itself, so Purge only removes
+// their keys from the sorted sets that index released claims (see waitingKey).
 func (s *Store) Purge(ctx context.Context, namespace string, _ int) (lock.PurgeResult, error) {
 	now, err := s.Now(ctx)
 	if err != nil {

@@ -15,8 +15,9 @@ import (
 	"oncegate/lock"
 )
 
-// Check implements lock.Checker. It can report eviction, persistence, fsync, read_only and
-// packet. In a cluster, it checks every primary.
+// Check implements lock.Checker. It looks for unsafe server settings, and reports them under
+// the names eviction, persistence, fsync, read_only and packet. In a cluster, it checks
+// every primary.
 func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	var mu sync.Mutex // guards found, because cluster nodes are checked concurrently
 	var found []lock.Weakness
@@ -76,7 +77,8 @@ func readServerInfo(ctx context.Context, c *redis.Client) (serverInfo, error) {
 		}
 	}
 	if f["loading"] == "1" {
-		// Until loading ends, INFO reports that the append-only file is disabled.
+		// While Redis loads its data at startup, INFO reports that the append-only file is
+		// disabled even if it is enabled. Fail now instead of reporting a false problem.
 		return nil, fmt.Errorf("%w: the server is still loading its data", lock.ErrUnavailable)
 	}
 	for _, name := range []string{"appendfsync", "no-appendfsync-on-rewrite", "save", "proto-max-bulk-len"} {

@@ -9,7 +9,8 @@ import (
 	"oncegate/lock"
 )
 
-// maxSeen limits the number of keys that Count remembers in order to skip duplicates.
+// maxSeen limits how many keys Count remembers in order to recognize a key that SCAN returns
+// twice.
 const maxSeen = 1 << 16
 
 // Count implements lock.Catalog by scanning all keys in the database. SCAN can repeat keys

@@ -23,7 +23,8 @@ func (s *Store) dueKey(at shard, scope string) string {
 // "<state>:<scope>" is a number of events, and "0:<scope>" is their total size in bytes.
 func (s *Store) backlogKey(at shard) string { return s.waitingKey(at) + "/backlog" }
 
-// shards returns the shards in use: 256 in a cluster, and one otherwise.
+// shards returns the groups into which a namespace's indexes are split. A cluster has 256,
+// one for each hash tag in the keys. A single server has one.
 func (s *Store) shards(ctx context.Context, namespace string) ([]shard, error) {
 	if err := s.probe(ctx, namespace); err != nil {
 		return nil, err
@@ -38,9 +39,11 @@ func (s *Store) shards(ctx context.Context, namespace string) ([]shard, error) {
 	return all, nil
 }
 
-// probe detects a cluster behind a single address. Apply does too, but this process may not
-// have written yet. The probe is a script, because some such services allow plain commands
-// to span slots.
+// probe sets s.slotted if the server is really a cluster behind a single address. Apply also
+// detects such a cluster, but this process may not have written anything yet.
+//
+// probe runs a script with keys from two slots and looks for a CROSSSLOT error. It cannot
+// use a plain command, because some hosted clusters allow those to span slots.
 func (s *Store) probe(ctx context.Context, namespace string) error {
 	if s.slotted.Load() || s.probed.Load() {
 		return nil
@@ -113,7 +116,8 @@ func (s *Store) parseDueReply(reply string) (due []lock.Record, err error) {
 			return nil, errBadReply
 		}
 		r, _, err := decode(&k, value, now)
-		// Return only the key and due time. The caller then reads the record and sees any
+		// If the record is corrupt, or the reply omits its stored request, return only its
+		// key and due time. The caller then reads the full record, which reports any
 		// decoding error.
 		if err != nil || r.Request == nil {
 			r = lock.Record{Key: k, Due: time.Duration(parseMicros(reply)-now) * time.Microsecond, Clock: time.Duration(now) * time.Microsecond}

@@ -105,7 +105,8 @@ func TestClusterFailover(t *testing.T) {
 			await(t, func() bool { return primary(t, replicas[0]) })
 			since = time.Now()
 		})
-		// Without our help, go-redis reloads the slot map only once a minute.
+		// The store must make go-redis look up the new primary promptly. By itself, go-redis
+		// reloads the cluster's layout only once a minute.
 		if took := time.Since(since); took > 40*time.Second {
 			t.Errorf("it took %v to find the new primary", took)
 		}

@@ -19,9 +19,12 @@ type shard struct {
 	slot      int // the first byte of their digests, or anySlot
 }
 
-// anySlot identifies the single shard of a server that is not a cluster. List reads the
-// indexes of both layouts, so claims can be moved between a single server and a cluster.
-// Inbox events cannot, because their indexes are read only in the current layout.
+// anySlot is the slot number for a server that is not a cluster. Such a server has one set
+// of indexes per namespace, whereas a cluster has one for each of the slots 0 to 255.
+//
+// List reads all 257 sets, so it still finds claims after the data is moved between a single
+// server and a cluster. Inbox events are not found after such a move, because only the inbox
+// indexes for the current kind of server are read.
 const anySlot = 256
 
 func (s *Store) appendShard(b []byte, at shard) []byte {
@@ -51,9 +54,10 @@ func (s *Store) waitingKey(at shard) string {
 	return string(s.appendShard(make([]byte, 0, 128), at)) + ":waiting"
 }
 
-// absentKey returns a key that never exists. While a slot is being migrated, Redis Cluster
-// rejects multi-key scripts that declare a missing key. Scripts that access undeclared keys
-// rely on this rejection, because those keys might be on the other node.
+// absentKey returns a key that never exists. Scripts declare it so that they cannot run
+// while Redis Cluster is moving their slot to another node: during a move, Redis rejects a
+// multi-key script if a declared key is missing. Running then would be unsafe, because the
+// scripts also access undeclared keys, which might already have moved.
 func (s *Store) absentKey(at shard) string {
 	return string(s.appendShard(make([]byte, 0, 128), at)) + ":absent"
 }

@@ -14,7 +14,8 @@ import (
 	"oncegate/lock/redislock"
 )
 
-// While Redis loads its append-only file, INFO reports that the file is disabled.
+// While Redis loads its append-only file, INFO reports that the file is disabled. Check must
+// report such a server as unavailable, and not as lacking persistence.
 func TestLoadingServerIsUnavailable(t *testing.T) {
 	dir, port := testenv.Dir(t), strconv.Itoa(testenv.Port(t))
 	start := func() (stop func()) {

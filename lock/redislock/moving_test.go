@@ -71,7 +71,8 @@ func (m move) end() {
 	}
 }
 
-// beginIn returns a begin for an event whose digest starts with the byte slot.
+// beginIn returns a change that claims a new event whose digest starts with the byte slot.
+// That byte determines the record's cluster slot.
 func beginIn(slot byte, name string) lock.Change {
 	for n := 0; ; n++ {
 		if c := locktest.Begin(name + strconv.Itoa(n)); c.Next.Digest[0] == slot {
@@ -129,8 +130,9 @@ func TestInboxInAMovingSlot(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := openWithCleanup(t, redislock.Options{URL: "redis+cluster://" + nodes[0].Addr, Prefix: fmt.Sprint("case", i, ":")})
-			// The running and unknown claims make the index keys that the script declares
-			// exist.
+			// Also store a running and an unknown claim, so that the slot's two claim
+			// indexes exist. If they were missing, that alone would make Redis reject
+			// apply.lua during the move.
 			e, running, unknown := accepted(beginIn(byte(i), "e")), beginIn(byte(i), "running"), beginIn(byte(i), "unknown")
 			unknown.Next.State = lock.StateUnknown
 			locktest.MustApply(t, s, e, running, unknown)

@@ -11,8 +11,8 @@ import (
 	"oncegate/lock"
 )
 
-// A replication specifies how many replicas must confirm a write, and whether it must be on
-// their disks.
+// A replication specifies how many Redis replicas must confirm a write, and whether they
+// must first save it to disk.
 type replication struct {
 	replicas int
 	onDisk   bool
@@ -101,8 +101,9 @@ func (s *Store) byNode(ctx context.Context, calls []scriptCall, f replication) (
 	return groups, nil
 }
 
-// reloadSlots refreshes a cluster client's slot map. When byNode bypasses the client's
-// routing, the client would otherwise take minutes to notice a change.
+// reloadSlots makes a cluster client look up again which node serves each slot. Writes that
+// wait for Redis replicas go directly to a node (see byNode), so the cluster client does not
+// see their errors and would take minutes to notice a failover.
 func (s *Store) reloadSlots(ctx context.Context) {
 	if cluster, is := s.client.(*redis.ClusterClient); is {
 		cluster.ReloadState(ctx)

@@ -30,7 +30,8 @@ const (
 	atRest    = atRetain + timeSize
 )
 
-// appendValue appends the encoding of r, without the stamp section.
+// appendValue appends the Redis value for r to b. It omits the leading format byte and
+// timestamps, which apply.lua adds using the server's clock.
 func appendValue(b []byte, r *lock.Record) []byte {
 	var retain int64
 	if r.Expires() {
@@ -44,9 +45,10 @@ func appendValue(b []byte, r *lock.Record) []byte {
 	return rest.Encode(b)
 }
 
-// ttl returns the Redis TTL for a record. It is slightly longer than the retention in the
-// value, which is authoritative. Up to 1/64 is added at random, because Redis stalls when
-// many keys expire at once.
+// ttl returns the Redis TTL for a record: its retention period, plus one second, plus a
+// random extra of up to 1/64 of the period. The extra spreads out deletions, because Redis
+// stalls when many keys expire at once. Readers still treat the record as expired as soon as
+// its retention period ends.
 func ttl(r *lock.Record) (milliseconds int64) {
 	retain := r.Retain.Milliseconds()
 	return retain + retain/64*int64(binary.BigEndian.Uint16(r.Version[14:]))/math.MaxUint16 + 1000
@@ -57,7 +59,8 @@ func parseMicros(s string) int64 {
 	return int64(math.Float64frombits(binary.LittleEndian.Uint64([]byte(s[:timeSize]))))
 }
 
-// parseStamp decodes the stamp section at the start of s.
+// parseStamp decodes the first seen, last seen and written times, which follow the format
+// byte at the start of the stored value s.
 func parseStamp(s string) timestamps.Moments {
 	return timestamps.Moments{First: parseMicros(s[1:]), Last: parseMicros(s[1+timeSize:]), Written: parseMicros(s[1+2*timeSize:])}
 }

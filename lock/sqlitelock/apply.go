@@ -13,16 +13,17 @@ import (
 	"oncegate/lock/internal/timestamps"
 )
 
-// OR FAIL avoids a statement journal, which we do not need because any error rolls back the
-// transaction. We use selectExpected instead of RETURNING, which would create a temporary
-// table each time.
+// SQL statements for applying changes. With OR FAIL, SQLite keeps no journal for undoing a
+// single statement. We need none, because any error rolls back the whole transaction. The
+// statements avoid RETURNING, which would create a temporary table each time.
 const (
 	written      = `version, ` + columns.Content + `, ` + columns.Times
 	values       = `?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?`
 	insertRecord = `INSERT OR FAIL INTO claims (` + columns.Key + `, ` + written + `) VALUES (?, ?, ?, ` + values + `) ON CONFLICT DO NOTHING`
 
 	byKey = ` FROM claims WHERE namespace = ? AND scope = ? AND digest = ?`
-	// Parameters: now, the key.
+	// selectRecord reads one record. Its parameters are the current time, namespace, scope
+	// and digest.
 	selectRecord = `SELECT ` + columns.Plain + `, ` + columns.Moments + `, ?` + byKey
 )
 
@@ -31,11 +32,13 @@ var (
 	unexpired     = `(expires_at IS NULL OR expires_at > ? OR NOT ` + columns.Known("") + `)`
 	pastRetention = `(expires_at <= ? AND ` + columns.Known("") + `)`
 
-	// Parameters: the key, the version, now.
+	// expected matches an unexpired row that has a given version. Its parameters are the
+	// namespace, scope, digest, version and current time.
 	expected       = `namespace = ? AND scope = ? AND digest = ? AND version = ? AND ` + unexpired
 	selectExpected = `SELECT rowid, first_seen, last_seen FROM claims WHERE ` + expected
-	// Parameters: the new values, the results of selectExpected, and the parameters of
-	// selectExpected.
+	// updateRecord overwrites a row if it still has the expected version. Its parameters are
+	// the new column values, then the row's rowid, first_seen and last_seen, then the key,
+	// expected version and current time.
 	updateRecord = `UPDATE OR FAIL claims NOT INDEXED SET (` + written + `) = (` + values + `)
 		WHERE rowid = ? AND first_seen = ? AND last_seen = ? AND ` + expected
 )
@@ -165,7 +168,8 @@ func bindExpected(s *sqliteconn.Stmt, c *lock.Change, now int64) {
 	s.Int(now)
 }
 
-// bind binds the columns that are written.
+// bind binds r's version, content and timestamps as the next parameters of s. A zero
+// timestamp becomes NULL.
 func (w *writer) bind(s *sqliteconn.Stmt, r *lock.Record, at timestamps.Moments) {
 	s.Blob(r.Version[:])
 	w.encoder.WriteContent(s, r)

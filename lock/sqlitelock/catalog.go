@@ -90,7 +90,7 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (lock.Pu
 	return lock.PurgeResult{Removed: n, More: n == limit}, nil
 }
 
-// query runs a query of the catalog and calls each for every row.
+// query runs q on a read-only connection and calls each for every row.
 func (s *Store) query(ctx context.Context, q *columns.Query, each func(*sql.Rows) error) error {
 	done, err := s.calls.Begin()
 	if err != nil {

@@ -6,8 +6,9 @@ import (
 	"oncegate/lock"
 )
 
-// Check implements lock.Checker. It can report filesystem. Fatal problems, such as missing
-// support for a write-ahead log, instead make every call fail with lock.ErrUnusable.
+// Check implements lock.Checker. It reports a weakness named "filesystem" if the database
+// is, or may be, on a network file system. Fatal problems, such as missing support for a
+// write-ahead log, instead make every call fail with lock.ErrUnusable.
 func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	done, err := s.calls.Begin()
 	if err != nil {

@@ -13,23 +13,29 @@ const (
 	// checkpoints for the disk, so many small checkpoints affect latency less than a few
 	// large ones.
 	betweenCheckpoints = 60 * time.Millisecond
-	// The log is truncated after truncateAfter without writes. Unless it contains erased
-	// data, this happens at most once per truncateEvery.
+	// The write-ahead log is truncated when there has been no write for truncateAfter, but
+	// at most once per truncateEvery. These limits do not apply if the log contains data
+	// that an operator has erased.
 	truncateAfter = time.Second
 	truncateEvery = 10 * time.Minute
 	// closeLimit is how long close tries to truncate the log.
 	closeLimit = 2 * time.Second
-	// longLog is the size in pages (8 MiB) above which the log should be restarted.
+	// longLog is the size in pages (8 MiB) above which the write-ahead log is copied
+	// completely into the database, so that SQLite can reuse the log from its start.
 	longLog = 2048
 )
 
 // A checkpointer copies committed pages from the write-ahead log into the database in the
 // background. With SQLite's automatic checkpoints, about one commit in a hundred would have
-// to do this work. The log restarts only when all of it has been copied, which never happens
-// beside a busy writer. The writer therefore copies the last pages itself (see finish).
+// to do this work.
 //
-// The log is truncated promptly if it contains erased data. Otherwise its file is reused,
-// because a commit that grows the file must also wait for the file system's journal.
+// SQLite reuses the log from its start only when every page has been copied. Under constant
+// writes the checkpointer never catches up, so the goroutine that runs write transactions
+// copies the last pages itself (see finish).
+//
+// The log is truncated promptly if it contains data that an operator has erased. Otherwise
+// it is rarely truncated, because a commit that grows the file must also wait for the file
+// system's journal.
 type checkpointer struct {
 	notified   chan struct{}
 	almostDone atomic.Bool // all but a few pages of a long log have been copied
@@ -87,8 +93,9 @@ func (c *checkpointer) run(ctx context.Context) {
 // checkpoint copies the log into the database. Errors are ignored, because the data stays
 // safe in the log until a later checkpoint.
 func (c *checkpointer) checkpoint() {
-	// If the log is long, a second pass copies the pages that were committed during the
-	// first. That leaves few pages for the writer to copy in finish.
+	// If the write-ahead log exceeds longLog, a second pass copies the pages that were
+	// committed during the first. That leaves few pages for finish, which delays writes
+	// while it runs.
 	for range 2 {
 		if pages, err := c.conn.Checkpoint(sqliteconn.Passive); err != nil || pages <= longLog {
 			return
@@ -97,8 +104,9 @@ func (c *checkpointer) checkpoint() {
 	c.almostDone.Store(true)
 }
 
-// finish copies the remaining pages of a long log. The writer calls it between transactions,
-// with its own connection.
+// finish copies the last pages of the write-ahead log, if the log exceeded longLog and the
+// background checkpoint has copied the rest. Store.write calls it between transactions, so
+// that this process adds no pages meanwhile.
 func (c *checkpointer) finish(writer *sqliteconn.Conn) {
 	if c.almostDone.CompareAndSwap(true, false) {
 		_, _ = writer.Checkpoint(sqliteconn.Passive) // a failure is harmless; see checkpoint

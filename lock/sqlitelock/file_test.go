@@ -161,8 +161,9 @@ func newerSchema(t *testing.T, path string) {
 	}
 }
 
-// A begin that waits for another connection's uncommitted insert must return an existing
-// record: the other connection's after a commit, or its own after a rollback.
+// Creating a claim blocks while another transaction has inserted the same key but not
+// committed. Apply must then return the other transaction's record if that commits, or the
+// new claim if it rolls back.
 func conflict(t *testing.T, path string) {
 	s := open(t, path, sqlitelock.Options{})
 	if err := apply(s, locktest.Begin("model")); err != nil {
@@ -336,7 +337,8 @@ func erasedFromLog(t *testing.T, path string) {
 	until(t, "neither file holds the body", func() bool { return !containsCanary(t, path) && !containsCanary(t, path+"-wal") })
 }
 
-// erasedDuringWrites uses a body that is too large for later commits to overwrite by chance.
+// erasedDuringWrites checks that an erased response disappears from disk while other writes
+// continue. The response is too large for those writes to overwrite it by chance.
 func erasedDuringWrites(t *testing.T, path string) {
 	s, done, erase := open(t, path, sqlitelock.Options{}), withBody("evt_1"), locktest.Begin("evt_1")
 	done.Next.ResponseBody = bytes.Repeat(done.Next.ResponseBody, 100)
@@ -371,8 +373,8 @@ func backgroundCheckpoint(t *testing.T, path string) {
 	until(t, "the file holds the body", func() bool { return containsCanary(t, path) })
 }
 
-// logRestarts writes continuously. If the log never restarted, it would grow to the total
-// size of all writes.
+// logRestarts checks that the write-ahead log stays small under continuous writes. If SQLite
+// never reused the log from its start, it would grow to the total size of all writes.
 func logRestarts(t *testing.T, path string) {
 	const events, body = 320, 256 << 10
 	s := open(t, path, sqlitelock.Options{})

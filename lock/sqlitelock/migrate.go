@@ -18,7 +18,8 @@ var migrations embed.FS
 
 const (
 	schemaVersion = 1
-	// applicationID marks a file as ours.
+	// applicationID is stored in SQLite's file header to identify an oncegate database. It
+	// is "once" in ASCII.
 	applicationID = 0x6f6e6365
 )
 

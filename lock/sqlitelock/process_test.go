@@ -18,7 +18,9 @@ import (
 
 const fileVariable = "SQLITELOCK_TEST_FILE"
 
-// TestMain runs count instead of the tests if fileVariable is set.
+// TestMain lets TestProcesses use the test binary as a child process. If the environment
+// variable named by fileVariable is set, the binary increments a counter in that database
+// instead of running tests.
 func TestMain(m *testing.M) {
 	if path := os.Getenv(fileVariable); path != "" {
 		if err := count(path); err != nil {

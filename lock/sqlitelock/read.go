@@ -13,7 +13,8 @@ import (
 // which costs several times as much as one lookup.
 const perRead = 8
 
-// Parameters: the current time, then perRead keys, padded with NULLs.
+// selectRecords reads up to perRead records. Its parameters are the current time, then the
+// namespace, scope and digest of each key. Unused parameters are NULL.
 var selectRecords = `SELECT ` + columns.Plain + `, ` + columns.Moments + `, ? FROM (VALUES (?, ?, ?)` + strings.Repeat(`, (?, ?, ?)`, perRead-1) +
 	`) CROSS JOIN claims INDEXED BY claims_key ON namespace = column1 AND scope = column2 AND digest = column3`
 

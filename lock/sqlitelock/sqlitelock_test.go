@@ -49,7 +49,7 @@ func advanceTime(t testing.TB, path string, d time.Duration) {
 	}
 }
 
-// raw opens the file without the store.
+// raw opens the database file directly, so that a test can run its own SQL.
 func raw(t testing.TB, path string) *sql.DB {
 	t.Helper()
 	db, err := sql.Open("sqlite", "file:"+escape(path)+"?_pragma=busy_timeout(10000)")

@@ -55,7 +55,8 @@ func (s *Store) transact(ctx context.Context, do func(*writer) error) error {
 	}
 }
 
-// write is the goroutine that owns the writer. It ends when jobs is closed.
+// write runs the transactions from s.jobs one at a time, until that channel is closed. It is
+// the only goroutine that uses the write connection, which it opens on demand.
 func (s *Store) write() {
 	defer close(s.stopped)
 	var w *writer

@@ -9,7 +9,9 @@ import (
 	"oncegate/lock"
 )
 
-// callBackend runs call if the backend has ever passed a check, and records the result.
+// callBackend runs call, and uses its error to track whether the backend is reachable. If
+// the backend has never passed a safety check, callBackend returns lock.ErrUnavailable
+// without running call.
 func callBackend[T any](s *Store, op string, call func() (T, error)) (T, error) {
 	if !s.ready() {
 		var none T
@@ -40,7 +42,9 @@ func (s *Store) write(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	return results, err
 }
 
-// applyExisting fails the changes that have Seen set with why, and applies the others.
+// applyExisting applies a batch while the store is failing its safety check. Changes caused
+// by new deliveries (Change.Seen) fail with the error why. Other changes, such as renewals
+// and settles, are applied.
 func (s *Store) applyExisting(ctx context.Context, batch []lock.Change, why error) ([]lock.Result, error) {
 	results := make([]lock.Result, len(batch))
 	var old []lock.Change

@@ -41,7 +41,8 @@ type Backend interface {
 
 // Options configures Open.
 type Options struct {
-	// Accept lists the names of weaknesses to tolerate.
+	// Accept lists the unsafe settings to tolerate, by their [lock.Weakness] names, such as
+	// "fsync".
 	Accept []string
 	// Local is true for a store on this host's disk. Open then fails if the store is
 	// unavailable, because that is unlikely to be temporary.
@@ -73,8 +74,8 @@ const (
 	minCheckInterval = time.Second
 )
 
-// A Store passes calls to a Backend once that has passed a check. It is safe for concurrent
-// use.
+// A Store wraps a Backend, and rejects calls until the Backend's settings have passed a
+// safety check. It is safe for concurrent use.
 type Store struct {
 	backend Backend
 	o       Options
@@ -87,8 +88,9 @@ type Store struct {
 	// rejecting is the reason why new claims are rejected, or nil.
 	rejecting atomic.Pointer[error]
 	unknown   atomic.Int64
-	// failures counts failed calls, each of which may indicate a failover. checkedFailures
-	// is its value at the start of the last conclusive check.
+	// failures counts the calls that found the store unavailable. checkedFailures is the
+	// count at the start of the last check that reached the store. If they differ, a
+	// failover may have switched to a server whose settings have not been checked.
 	failures, checkedFailures atomic.Uint64
 	// loggedUnusable is true if a call's ErrUnusable was logged since the last successful
 	// check.
@@ -252,7 +254,9 @@ func (s *Store) recheck(shutdown context.Context) error {
 	default: // still unreachable, so calls fail anyway
 		return err
 	}
-	// Update this last, or new claims could pass before rejecting is set.
+	// Updating checkedFailures lets new claims proceed without waiting for a check. It must
+	// therefore come after s.rejecting is set, or a claim could be written to a store that
+	// has just failed its check.
 	s.checkedFailures.Store(failures)
 	return err
 }
@@ -300,8 +304,9 @@ func sleep(shutdown context.Context, d time.Duration) bool {
 	}
 }
 
-// runCheck checks the backend and returns a WeakError for weaknesses that are confirmed and
-// not accepted.
+// runCheck checks the backend's settings within the time limit. It returns a WeakError for
+// unsafe settings that Options.Accept does not list. A setting that could not be read is
+// only logged and counted.
 func (s *Store) runCheck(ctx context.Context, limit time.Duration) error {
 	s.checking.Lock()
 	defer s.checking.Unlock()
@@ -333,7 +338,9 @@ func (s *Store) runCheck(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
-// logTolerated logs the accepted and unverifiable weaknesses if they have changed.
+// logTolerated warns about unsafe settings that the operator has accepted, and about
+// settings that could not be read. It logs nothing if both lists are the same as after the
+// previous check.
 func (s *Store) logTolerated(accepted, unknown []lock.Weakness) {
 	now := fmt.Sprint(accepted, unknown)
 	if now == s.logged {
@@ -348,7 +355,8 @@ func (s *Store) logTolerated(accepted, unknown []lock.Weakness) {
 	}
 }
 
-// note records the result of a call and requests a check if necessary.
+// note updates the store's State from the error of a backend call. It requests a safety
+// check if the store has just become unusable, or is reachable again after an outage.
 func (s *Store) note(err error) {
 	back := s.reached(err)
 	switch {
@@ -383,12 +391,12 @@ func (s *Store) State() State { return State(s.state.Load()) }
 // with a full disk is reachable but not up. Up does not contact the store.
 func (s *Store) Up() bool { return s.State() == Reachable && !s.unwritable.Load() }
 
-// Unknown returns the number of weaknesses that the last check could not verify, excluding
-// accepted ones.
+// Unknown returns the number of store settings that the last safety check could not read,
+// excluding those in Options.Accept.
 func (s *Store) Unknown() int { return int(s.unknown.Load()) }
 
-// Usable reports whether the backend passed its last conclusive check, so that it accepts
-// new claims.
+// Usable reports whether new claims are allowed, which requires that the backend passed the
+// last safety check that could reach it.
 func (s *Store) Usable() bool { return s.ready() && s.rejecting.Load() == nil }
 
 // Reached reports whether the backend has ever passed a check.

@@ -196,7 +196,8 @@ func TestStoreDownAtStartup(t *testing.T) {
 	})
 }
 
-// Creating tables may take longer than the startup timeout.
+// The first check may exceed the startup timeout, for example because it creates tables. A
+// background check with a longer timeout must then make the store usable.
 func TestSlowCheckFinishesInBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := func(ctx context.Context) ([]lock.Weakness, error) {
@@ -403,7 +404,8 @@ func withCheckedStore(t *testing.T, f func(t *testing.T, s *Store, b *connecting
 	})
 }
 
-// A store may have unsafe settings when it returns from an outage.
+// A store may have unsafe settings when it returns from an outage, so it must be checked
+// again before new events are claimed.
 func TestUnusableAfterOutage(t *testing.T) {
 	t.Run("the first begin after an outage waits for a check", func(t *testing.T) {
 		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {
@@ -476,7 +478,8 @@ func TestReadAfterOutageTriggersCheck(t *testing.T) {
 	})
 }
 
-// A store can also become unusable without a visible outage.
+// A store's settings can become unsafe without an outage, so other signs, such as a new
+// connection, must also trigger a check.
 func TestCheckTriggers(t *testing.T) {
 	t.Run("a new connection triggers a check", func(t *testing.T) {
 		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {

@@ -61,8 +61,9 @@ type Wrapper struct {
 	reads, writes chan struct{} // semaphores that limit concurrent calls
 }
 
-// Pool sets the number of connections, and must be called first. A quarter of them, but at
-// least one, are reserved for writes. One is reserved for reads.
+// Pool sets the size of the connection pool, and must be called before the other methods. A
+// quarter of the connections, but at least one, are reserved for writes. One connection is
+// reserved for reads.
 func (w *Wrapper) Pool(connections int) {
 	w.reads, w.writes = make(chan struct{}, connections-max(1, connections/4)), make(chan struct{}, connections-1)
 	w.ready = lazyinit.New()
@@ -103,8 +104,8 @@ func (w *Wrapper) call(ctx context.Context, slots chan struct{}, op string, f fu
 	return err
 }
 
-// Twice calls f with the same retry as Write, but skips the connection limit, Begin and
-// Prepare.
+// Twice calls f, and calls it once more if f reports a lost connection. Unlike Write, it
+// does not wait for a free connection, register the call with Begin, or run Prepare.
 func (w *Wrapper) Twice(ctx context.Context, op string, f func() (lost bool, err error)) error {
 	if err := ctx.Err(); err != nil {
 		return w.Failed(op, err)

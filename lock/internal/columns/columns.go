@@ -24,15 +24,17 @@ const (
 	// WithoutRequest is Content without the request column.
 	WithoutRequest = small + `, response_body`
 
-	// Listed replaces Plain in listings. It omits the response body, and returns one
-	// placeholder byte for a stored request.
+	// Listed is the column list for listing records. It is like Plain, but selects NULL for
+	// the response body. In place of a stored request, it selects one arbitrary byte to show
+	// that a request exists.
 	Listed = Key + `, version, ` + small + `, NULL, CASE WHEN request IS NOT NULL THEN substr(version, 1, 1) END`
 
 	small = `role, state, mark, key_text, reason, tags, record`
 )
 
-// Known returns an SQL condition for the rows that are not [lock.Record.Newer]. Only these
-// rows can expire. prefix is empty or a table name followed by a dot.
+// Known returns an SQL condition for the rows whose role, state and mark this release
+// understands. Other rows were written by a newer release (see [lock.Record.Newer]) and must
+// not be treated as expired. prefix is empty or a table name followed by a dot.
 func Known(prefix string) string {
 	return fmt.Sprintf("(%[1]srole BETWEEN 0 AND %[2]d AND %[1]sstate BETWEEN 0 AND %[3]d AND %[1]smark BETWEEN 0 AND %[4]d"+
 		" AND (%[1]sstate <> 0 OR %[1]srole <> 0))", prefix, lock.LastRole, lock.LastState, lock.KnownMarks)
@@ -89,12 +91,13 @@ type Row struct {
 	Expired bool
 }
 
-// Moments selects the columns of Times for Scan, in a table that stores them as
-// microseconds.
+// Moments lists the timestamp columns as [Scan] expects them, with NULL replaced by 0. It is
+// for tables that store times as Unix microseconds.
 const Moments = `lease_until, runs_until, coalesce(due_at, 0), coalesce(expires_at, 0), first_seen, last_seen, written_at`
 
-// Scan reads a row that consists of Plain or Listed, then Moments, then the store's current
-// time. It returns lock.ErrUnusable if the row is malformed.
+// Scan reads one record from a query result. The query must select the columns in [Plain],
+// [Listed] or [Due], then those in [Moments], then the store's current time in Unix
+// microseconds. Scan returns lock.ErrUnusable if the row is malformed.
 func Scan(from interface{ Scan(...any) error }) (Row, error) {
 	var v struct {
 		r                           lock.Record
@@ -133,9 +136,10 @@ func (w *Row) Read() lock.Record {
 	return w.Record
 }
 
-// Against compares the row with a change that the last statement did not apply. It returns
-// the record to report for c, and whether c's expected version matches so that it can still
-// be applied.
+// Against decides whether to retry a change c that the database has just rejected, given the
+// row that is stored now. matches is true if the row has the version that c expects, so that
+// a retry can succeed. current is the stored record. An expired row counts as absent, unless
+// an earlier try of c wrote it.
 func (w *Row) Against(c *lock.Change) (current lock.Record, matches bool) {
 	if w.Record.Version == c.Next.Version {
 		return w.Record, false

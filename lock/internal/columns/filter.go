@@ -45,7 +45,8 @@ type Dialect struct {
 	Contains func(column string) string
 	// Ago returns an expression for the store's current time minus a duration.
 	Ago func(time.Duration) (text string, args []any)
-	// Reason returns the condition that the reason column, up to ": ", equals code.
+	// Reason returns the SQL condition that a row has the given reason code. The reason
+	// column contains either "code" or "code: details".
 	Reason func(code string) (text string, args []any)
 }
 
@@ -97,7 +98,8 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 	}
 }
 
-// Open reports whether f selects only running, waiting or accepted records.
+// Open reports whether f selects only unfinished claims: those that are running, pending in
+// the inbox, or in a state for which [lock.State.Waiting] is true.
 func Open(f *lock.Filter) bool {
 	return f.LeaseExpired || f.State == lock.StateRunning || f.State.Waiting() || f.State == lock.StateAccepted
 }

@@ -27,7 +27,7 @@ func AppendTags(b []byte, tags []string) []byte {
 	return b
 }
 
-// Tag returns the bytes that an encoded list contains if and only if it includes tag.
+// Tag returns the bytes to search for in the tags column to find the rows that have tag.
 func Tag(tag string) []byte { return []byte(separator + escaped(tag) + separator) }
 
 // ParseTags decodes what AppendTags encoded.

@@ -8,8 +8,8 @@ import (
 	"oncegate/lock"
 )
 
-// Moments are the times of one record, in microseconds since 1970 by the store's clock.
-// Zero Due and Expires mean none.
+// Moments are the times of one record, in microseconds since 1970 by the store's clock. Due
+// is zero if the record has no due time, and Expires is zero if it never expires.
 type Moments struct {
 	Lease, Runs          int64
 	Due, Expires         int64
@@ -39,15 +39,18 @@ func Of(c *lock.Change, old Moments, now int64) Moments {
 // Expired reports whether the record's retention has ended.
 func (m Moments) Expired(now int64) bool { return m.Expires != 0 && m.Expires <= now }
 
-// Publish sets r's remaining durations and ages relative to now.
+// Publish converts the times in m to durations relative to now, and stores them in r. For
+// example, r.Lease becomes the time left on the lease, and r.FirstSeen becomes the record's
+// age.
 func (m Moments) Publish(r *lock.Record, now int64) {
 	r.Lease, r.RunsUntil = micros(m.Lease-now), micros(m.Runs-now)
 	r.Due, r.Retain = left(m.Due, now), left(m.Expires, now)
 	r.FirstSeen, r.LastSeen, r.Written = micros(now-m.First), micros(now-m.Last), micros(now-m.Written)
 }
 
-// Applied returns the record just after c was applied: c.Next with the ages from m. It only
-// uses m.First, m.Last and m.Written.
+// Applied returns the record as a read would find it immediately after c was written. The
+// result is c.Next, with FirstSeen and LastSeen measured back from the time of the write.
+// Only m.First, m.Last and m.Written need to be set.
 func (m Moments) Applied(c *lock.Change) lock.Record {
 	r := c.Next
 	r.FirstSeen, r.LastSeen, r.Written = micros(m.Written-m.First), micros(m.Written-m.Last), 0
