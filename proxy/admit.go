@@ -69,8 +69,10 @@ func anyDisallowed(r *config.Route, overrides []string) bool {
 // maxUnsignedHandshake limits the body of an unsigned handshake. Real ones are tiny.
 const maxUnsignedHandshake = 64 << 10
 
-// bodyLimit returns the largest allowed body, and the error for a larger one. A request
-// without a signature can only be a handshake, so its error is the missing signature.
+// bodyLimit returns the largest allowed body in bytes, and the error to report for a larger
+// one. If a route requires signatures except on handshakes (a provider's test of the
+// endpoint), an unsigned request gets the much smaller limit for handshakes. Above that
+// limit, the request is rejected for its missing signature.
 func bodyLimit(r *config.Route, h requestMeta) (int64, error) {
 	if r.Verifier == nil || r.WhenVerified || !allowsUnsignedHandshake(r, h.method) {
 		return r.MaxBody, problem.ErrTooLarge

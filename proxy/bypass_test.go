@@ -132,7 +132,8 @@ routes:
 	})
 }
 
-// Either the signed or the unprotected route may have the prefix "/".
+// A route with the prefix "/" matches the whole site. No bypass may be possible, whether
+// that route is the one that requires signatures or the unprotected one.
 func TestBypassesOfAWholeSite(t *testing.T) {
 	newFixture(t, newApp(t), newMem(), `
 routes:
@@ -152,7 +153,9 @@ routes:
 	})
 }
 
-// /index.php/admin/ has the same length as /public/index.php, so Symfony may strip it.
+// Symfony may remove as many leading bytes from a path as there are in /public/index.php.
+// The prefix /index.php/admin/ has that length, so an admin page can resemble a webhook's
+// path.
 func TestPagesAffectedByBaseStripping(t *testing.T) {
 	const routes = `
 routes:
@@ -196,8 +199,8 @@ func TestSignedDeliveryPosesAsAnotherMethod(t *testing.T) {
 
 const signedRoute = `verify: {hmac: sha256, header: X-Sig}, secrets: ` + secret + `, key: {header: X-Id}`
 
-// A bypass is an unsigned request and its expected status. It must reach the app only if
-// that is 200.
+// A bypass is an unsigned request and its expected status. The request may reach the app
+// only if the expected status is 200.
 type bypass struct {
 	name, request, form string
 	status              int

@@ -8,9 +8,10 @@ import (
 	"oncegate/transport/inflight"
 )
 
-// A delivery starts in the limiter's Unread share, where it can be evicted to make space
-// for another. Once it is authenticated, it reserves capacity in a share from which it
-// cannot be evicted. Unauthenticated clients therefore cannot crowd out verified deliveries.
+// The in-flight limiter has a separate budget for each kind of traffic (see
+// [inflight.Share]). A new delivery counts against the Unread budget, and may be evicted to
+// make space for another. Once authenticated, the delivery moves to a budget without
+// eviction. Unauthenticated clients therefore cannot crowd out verified deliveries.
 
 // trackCapacity lets the limiter evict the delivery. If verification may have to fetch
 // keys, eviction also cancels the returned context.
@@ -24,7 +25,8 @@ func (x *exchange) trackCapacity(ctx context.Context) (context.Context, context.
 	return ctx, cancel
 }
 
-// releaseCapacity releases everything that the exchange is counted against.
+// releaseCapacity stops counting the request against the in-flight limits and the limit on
+// unauthenticated clients.
 func (x *exchange) releaseCapacity() {
 	x.slot.Leave()
 	if x.unauthenticated {
@@ -47,9 +49,10 @@ func (x *exchange) unlessEvicted(err error) error {
 	return err
 }
 
-// reserve gives an authenticated delivery capacity from which other requests cannot evict
-// it. If there is none it returns ErrOverload, but may still reserve capacity for forwarding
-// without a claim.
+// reserve gives an authenticated delivery capacity that other requests cannot take away. If
+// no capacity is left, reserve returns ErrOverload. If the route forwards deliveries without
+// a claim under overload, reserve first tries to get the extra capacity that is set aside
+// for that purpose.
 func (x *exchange) reserve() error {
 	signed := x.inspection.auth == authSignature
 	share := inflight.Unsigned

@@ -257,8 +257,9 @@ func testResendRenewsSignature(t *testing.T, keep func(record string) (*fixture,
 	r.expect(r.stripe(`{"id":"evt_1","card":"4242"}`), 200, "replay")
 }
 
-// retryFixture returns a fixture whose fallback policies are all "forward", and a stored
-// request that an operator has chosen to retry.
+// retryFixture returns a fixture whose route forwards deliveries that it cannot claim, as in
+// a store outage. It also returns the fixture's store, and a stored request that an operator
+// has chosen to retry.
 func retryFixture(t *testing.T, settings string) (*fixture, *faultyStore, []byte) {
 	route := acmeRoute(jsonID + "\nstore_requests: full\nretry_window: 0s\non_store_outage: forward\non_overload: forward\non_missing_key: forward\non_unknown: hold")
 	s := &faultyStore{store: newMem()}

@@ -34,11 +34,13 @@ func isSubmission(r *config.Route, h requestMeta) bool {
 	return err == nil
 }
 
-// identifyForm extracts a form's key before it reserves capacity. A second click needs no
-// capacity, and must not be forwarded just because there was none to recognize it.
+// identifyForm extracts a form's key without first reserving capacity to forward the form.
+// This way a second click is recognized as a duplicate even under overload, when it might
+// otherwise be forwarded without a claim.
 //
-// A large form fits in the Unread share only if it is alone there. If it does not fit,
-// identifyForm reserves capacity and tries again.
+// Parsing a large form can exceed the memory budget for new requests ([inflight.Unread]). If
+// that happens, identifyForm moves the request to the budget for unsigned deliveries and
+// tries again.
 func (x *exchange) identifyForm(ctx context.Context) inspection {
 	first := x.identify(ctx)
 	if !errors.Is(first.err, inflight.ErrUnread) {
@@ -89,8 +91,10 @@ type submission struct {
 	unknown         *engine.Result // set if the app received the form but did not respond
 }
 
-// cookieDigest returns a digest of the request's cookies, unless the route already identifies
-// callers by cookie. Knowing a visitor's CSRF token must not be enough to get their session.
+// cookieDigest returns a digest of the request's cookies. A duplicate receives the first
+// response's Set-Cookie headers only if the digests match, so that knowing a visitor's CSRF
+// token is not enough to get their session. The digest is zero if the route already
+// identifies callers by cookie.
 func (x *exchange) cookieDigest() (sum lock.Digest) {
 	if x.route.DoubleSubmit.ByCookie {
 		return sum
@@ -121,7 +125,9 @@ func (all *submissions) submit(ctx context.Context, x *exchange) engine.Result {
 	return result
 }
 
-// join handles a form for which there is no capacity. It can only wait for an identical one.
+// join handles a form that arrives when there is no capacity to claim it. If an identical
+// form is running, join waits for its result. Otherwise the route's overload policy decides
+// whether the form is rejected or forwarded without a claim.
 func (all *submissions) join(ctx context.Context, x *exchange, noCapacity error) engine.Result {
 	found, running := all.running.Load(x.route.ClaimKey(x.request.Values.Keys[0]))
 	if !running {
@@ -135,7 +141,9 @@ func (all *submissions) join(ctx context.Context, x *exchange, noCapacity error)
 	return engine.Reject(noCapacity)
 }
 
-// await returns the result for a later click. ok is false if there is nothing to share.
+// await waits for s to finish, and returns the result for x, a duplicate of the same form.
+// The result is a busy rejection if the route's wait expires first. ok is false if s ended
+// without a response that x may receive.
 func (s *submission) await(ctx context.Context, x *exchange) (_ engine.Result, ok bool) {
 	ctx, cancel := context.WithDeadline(ctx, x.arrived.Add(x.route.Wait))
 	defer cancel()

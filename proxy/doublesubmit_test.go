@@ -33,8 +33,9 @@ func takeOrders(t *testing.T, a *app, status int) chan<- struct{} {
 	return open
 }
 
-// secondClick sends a form and returns once it is waiting for the first click. It detects
-// this in the goroutine stacks, so callers must not run in parallel.
+// secondClick sends a duplicate form, and returns once oncegate has made it wait for the
+// original. It detects the wait by searching all goroutine stacks, so tests that call it
+// must not run in parallel.
 func (r *fixture) secondClick(req *http.Request) <-chan clientResponse {
 	stacks := make([]byte, 4<<20)
 	waiting := func() int {
@@ -200,7 +201,8 @@ func TestDoubleSubmitWithStalledClient(t *testing.T) {
 	r.wantHits(1)
 }
 
-// A form that could not be read may be a second click, so it must not be forwarded.
+// If there is no capacity to read a form, oncegate cannot tell whether it is a duplicate,
+// and must not forward it.
 func TestDoubleSubmitWithoutCapacityToReadIt(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 8MiB\n"+checkoutRoute("caller: {form: _token}")+webhookBeside)

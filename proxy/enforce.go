@@ -73,7 +73,8 @@ func (x *exchange) serve() {
 	x.enforce(evictable)
 }
 
-// enforce is the path of a delivery on an enforced route.
+// enforce handles a delivery on a route in enforce mode, from the first checks to the
+// response.
 func (x *exchange) enforce(ctx context.Context) {
 	if err := x.admit(ctx); err != nil {
 		x.reject(err)
@@ -92,7 +93,8 @@ func (x *exchange) enforce(ctx context.Context) {
 	x.respond(result)
 }
 
-// admit rejects what it can before the body is read.
+// admit runs the checks that do not need the body, and returns an error if the request must
+// be rejected.
 func (x *exchange) admit(ctx context.Context) error {
 	if x.route.Verifier == nil && !x.countUnauthenticated(ctx) {
 		return inflight.ErrOverload

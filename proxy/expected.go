@@ -16,9 +16,10 @@ import (
 	"oncegate/transport/routing"
 )
 
-// checkExpected rejects a verified delivery whose unsigned parts are not the expected ones.
-// The app might return a 2xx for such a copy without running the event, and the genuine
-// delivery would then count as a duplicate.
+// checkExpected rejects a verified delivery with an unexpected method, URL or Content-Type.
+// Signatures rarely cover these, so an attacker could alter them in a copy of a genuine
+// delivery. If the app returned a 2xx for the copy without running the event, the genuine
+// delivery would be blocked as a duplicate.
 func checkExpected(r *config.Route, d *delivery.Delivery) error {
 	if !slices.Contains(r.Methods, d.Method) {
 		return problem.ErrPageView
@@ -39,7 +40,8 @@ func checkExpected(r *config.Route, d *delivery.Delivery) error {
 	return checkContentType(r, d)
 }
 
-// checkURL requires target to be one of the route's URLs. It may also have the given query fields.
+// checkURL returns an error unless target is one of the route's URLs. fields names the
+// additional query fields that target may have.
 func checkURL(r *config.Route, target string, fields []string) error {
 	for i := range r.Expected.URLs {
 		if r.Expected.URLs[i].Accepts(target, fields) {
@@ -78,7 +80,8 @@ func checkContentType(r *config.Route, d *delivery.Delivery) error {
 func describes(r *config.Route, mediaType, format string) bool {
 	switch format {
 	case delivery.JSON:
-		// A built-in preset lists its provider's types.
+		// Allow other JSON media types only for senders without a built-in preset. A
+		// built-in preset already lists the types that its provider uses.
 		unknownSender := r.Preset == nil || r.Preset.File != ""
 		return mediaType == format || unknownSender && matchesAny(mediaType, "*/json", "application/*+json")
 	case delivery.XML:

@@ -132,7 +132,8 @@ func TestRejectionNamesTheLineThatAcceptsTheDelivery(t *testing.T) {
 	}
 }
 
-// TestCatalogue covers each preset's sample. These are the other forms that providers use.
+// Some providers also send queries and content types that differ from their preset's sample
+// request. These must be accepted too. TestCatalogue covers the samples themselves.
 func TestProvidersOtherFormsAreAccepted(t *testing.T) {
 	for _, c := range []struct{ preset, query, contentType, body string }{
 		{"github", "", urlEncodedForm, "payload=%7B%7D"},
@@ -161,7 +162,8 @@ func TestProvidersOtherFormsAreAccepted(t *testing.T) {
 	}
 }
 
-// wantPages checks which targets an unsigned GET can and cannot reach.
+// wantPages checks that an unsigned GET reaches the app for each target in passed, and for
+// no target in rejected. Both lists are separated by whitespace.
 func (r *fixture) wantPages(t *testing.T, passed, rejected string) {
 	t.Helper()
 	for i, targets := range []string{passed, rejected} {

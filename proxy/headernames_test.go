@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// A conflicting variant of Content-Type makes a form ambiguous.
+// PHP can read a header such as Content_Type as Content-Type. If a request has both with
+// different values, oncegate cannot know how the app will parse the form.
 func TestContentTypeVariants(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {form: id}"))
 	for _, line := range []string{"Content_Type: application/json", "content.type: text/plain", "Content_Type: multipart/form-data; boundary=x"} {

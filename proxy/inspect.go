@@ -30,8 +30,8 @@ type inspection struct {
 	err       error                // why the delivery cannot be claimed
 }
 
-// An authMethod is the reason why a delivery may reach the app on an enforced route. With
-// authNone it never does, even if its sender will not retry.
+// An authMethod is the reason why a delivery may reach the app on an enforced route. A
+// delivery with authNone is never forwarded, even if its sender will not retry.
 type authMethod int
 
 const (
@@ -57,7 +57,9 @@ func inspect(ctx context.Context, r *config.Route, d *delivery.Delivery, v verif
 	return identify(ctx, r, d, v, authenticate(ctx, r, d, v))
 }
 
-// authenticate starts an inspection. It sets either auth or err.
+// authenticate decides whether a delivery may reach the app. In the returned inspection,
+// either auth gives the reason for allowing the delivery, or err gives the reason for
+// rejecting it.
 func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier) (in inspection) {
 	in.doc = keyextract.Parse(d)
 	in.handshake, in.err = matchHandshake(r, d, in.doc, true)
@@ -86,8 +88,9 @@ func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v 
 	return in
 }
 
-// unlessHandshake returns err, or nil if the verified delivery is a handshake. A handshake
-// claims nothing, so an altered copy cannot displace an event.
+// unlessHandshake returns err, or nil if the verified delivery is a handshake (a provider's
+// test of the endpoint). A handshake creates no claim, so even an altered copy cannot make a
+// genuine event look like a duplicate.
 func unlessHandshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, err error) error {
 	if err == nil {
 		return nil
@@ -135,8 +138,9 @@ func matchHandshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Docum
 		if unsigned && !hs.Unsigned || !slices.Contains(hs.Methods, d.Method) {
 			continue
 		}
-		// The app must see what we see. It would not if we read JSON that it reads as a
-		// form, or if the body is compressed, which PHP does not undo.
+		// Accept an unsigned handshake only if the app will parse the body as we do. That
+		// rules out JSON that is labelled as a form, and compressed bodies, which PHP does
+		// not decompress.
 		if unsigned && (hs.When.ReadsJSON() && doc.IsForm() || len(d.Codings()) > 0) {
 			continue
 		}
@@ -211,8 +215,10 @@ func checkHopHeaders(ctx context.Context, r *config.Route, d *delivery.Delivery,
 	return nil
 }
 
-// hopHeaderError interprets an error from checking the stripped delivery. A lack of capacity
-// becomes ErrUnread, so that the unchecked delivery is never forwarded.
+// hopHeaderError converts an error from checking a delivery again without its hop-by-hop
+// headers. Normally such an error means that the signature or key depends on those headers.
+// If the check merely ran out of capacity, ErrOverload is wrapped in ErrUnread, so that the
+// overload policy cannot forward the unchecked delivery.
 func hopHeaderError(err error) error {
 	switch {
 	case errors.Is(err, errNoSpare), errors.Is(err, inflight.ErrUnread):

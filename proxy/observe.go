@@ -115,8 +115,9 @@ func marksDone(r *engine.Route, status int) bool {
 	return r.Succeeds(status) && !r.UnknownStatuses.Has(status)
 }
 
-// compare reports whether the delivery is a duplicate, and whether one of its events came
-// earlier with a different payload. A batch is a duplicate if none of its events is new.
+// compare checks a delivery's events against those seen recently. It records in out whether
+// the delivery is a duplicate, and whether the app accepted one of the events earlier with a
+// different payload. A batch is a duplicate if none of its events is new.
 func (s *sightings) compare(out *outcome.Outcome, r *engine.Route, values keyextract.Values) {
 	var oldest time.Duration
 	out.Duplicate, out.WouldReplay, out.Tags = true, true, values.Tags
@@ -145,7 +146,8 @@ func (s *sightings) compare(out *outcome.Outcome, r *engine.Route, values keyext
 // errNoSpare means that an observed delivery could not be inspected with the spare capacity.
 var errNoSpare = errors.New("not inspected: not enough spare memory")
 
-// noteRejection reports why an enforced route would have rejected the delivery.
+// noteRejection records in out why an enforced route would not have claimed the delivery,
+// and whether that route would have rejected it.
 func noteRejection(out *outcome.Outcome, r *engine.Route, err error) {
 	if errors.Is(err, errNoSpare) {
 		out.Detail = errNoSpare.Error() // not a finding about the delivery

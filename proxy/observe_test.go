@@ -291,7 +291,8 @@ func testStoppingLetsAttemptsFinish(t *testing.T, open func(*testing.T) store) {
 	<-arrived
 	closed := make(chan error, 1)
 	go func() { closed <- r.gate.Close(context.Background()) }()
-	// Wait until the Gate is closing. An earlier delivery would block in the app.
+	// Wait until the Gate has started to shut down. A delivery sent before that would be
+	// forwarded and block in the test app.
 	probe := &lock.Request{
 		Items:  []lock.Item{{Key: lock.KeyOf("shop", "acme", "probe"), Text: "probe"}},
 		Policy: &lock.Policy{Lease: time.Minute, Retention: time.Hour}, Follow: true,

@@ -55,7 +55,8 @@ func TestStreamReleasesLockAfterHeaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	// If the stream kept its lock, it would also keep the only place in pages_in_flight.
+	// The first response is still streaming, but must have released its object lock.
+	// Otherwise it would use up pages_in_flight, and this request could not take a lock.
 	second, err := sender.RoundTrip(r.visit("/checkout/success?session_id=cs_1"))
 	if err != nil {
 		t.Fatal(err)

@@ -69,10 +69,11 @@ func (t *table) forwardedToOther(r *engine.Route, req *http.Request, target stri
 	})
 }
 
-// mayBeMounted reports whether a request may stay on r although its path matches other once
-// the script name is removed. A front proxy sets that name on every request for an app that
-// is mounted in a subdirectory. This is safe if other has no verification to bypass, or if
-// it belongs to a different app and r verifies the request.
+// mayBeMounted reports whether route r may handle a request whose path also matches route
+// other once the prefix in the script name header is removed. Such requests can be genuine:
+// a front proxy sends that header for an app that is mounted in a subdirectory. They are
+// safe if other requires no signature, or if other belongs to a different app and r verifies
+// the request.
 func mayBeMounted(r, other *engine.Route, req *http.Request) bool {
 	return !requiresSignature(other, req) || other.Upstream != r.Upstream && !isOpen(r, req)
 }

@@ -8,8 +8,9 @@ import (
 	"oncegate/transport/routing"
 )
 
-// publicRoutes returns the HTTP routes together with the handlers of queues, so that the same
-// rules prevent bypasses of both.
+// publicRoutes returns the routing table of the public listener. Besides the HTTP routes, it
+// contains the app paths to which queue messages are delivered, so that public requests for
+// any URL variant of those paths can be rejected.
 func publicRoutes(t *engine.Table) (routes routing.Table[*engine.Route]) {
 	for _, r := range t.Routes.All() {
 		routes.Add(engine.PatternOf(t.Config, r.Route), r)
@@ -33,8 +34,9 @@ func mayBePublic(c *config.Config, u config.Upstream) bool {
 	return u.Scheme == "fcgi" || u == c.Upstream || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Upstream == u })
 }
 
-// sharesHandler reports whether a queue's handler also belongs to a route, which then decides
-// who may call it. A prefix does not count unless it requires a signature.
+// sharesHandler reports whether the app path that receives q's messages also belongs to an
+// HTTP route. If so, that route decides who may call the path. A route that matches by path
+// prefix counts only if it is enforced and requires a signature.
 func sharesHandler(t *engine.Table, q *engine.Route) bool {
 	r, ok := t.Routes.Find(routing.Request{Method: "POST", Host: q.Queue.Host, Target: q.Path})
 	return ok && (!r.Pattern.Prefix || enforced(r) && verifiesAll(r.Route))

@@ -11,8 +11,9 @@ import (
 	"oncegate/queue/consume"
 )
 
-// retryRejected parks the messages as if they had no usable key, and then retries them as an
-// operator. It returns their placeholder keys.
+// retryRejected stores the messages in the inbox as if they had no usable event key, and
+// then retries them as an operator. It returns the placeholder keys under which they were
+// stored.
 func (r *fixture) retryRejected(bodies ...string) (keys []string) {
 	r.t.Helper()
 	for _, body := range bodies {

@@ -10,11 +10,12 @@ import (
 	"oncegate/transport/routing"
 )
 
-// isDelivery reports whether a request on a route's path must be treated as a delivery.
-// Some handlers accept any method, so a page view counts too, unless the path is declared to
-// be a page or anyone may call it anyway.
+// isDelivery reports whether a request on a route's path must be treated as a delivery. Some
+// webhook handlers accept any method, so on a route that requires signatures even a plain
+// GET is a delivery, unless the route is configured to serve a page or form too.
 //
-// HEAD counts where GET does, because PHP frameworks run the GET handler for it.
+// If the route accepts GET deliveries, HEAD is also a delivery, because PHP frameworks run
+// the GET handler for it.
 func isDelivery(r *config.Route, h requestMeta) bool {
 	switch {
 	case r.DoubleSubmit != nil && r.Verifier == nil:

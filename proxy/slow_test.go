@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// PHP keeps running after its client disconnects.
+// PHP keeps running after its client disconnects, so a disconnect must not release the
+// page's object lock.
 func TestPageKeepsItsLockWhenItsVisitorLeaves(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
 	arrived, release := r.app.hold(t)

@@ -14,8 +14,8 @@ import (
 	"oncegate/lock"
 )
 
-// noRetryRoute is a route whose sender never retries, so its fallback policies default to
-// "forward".
+// noRetryRoute returns a route whose sender never retries. By default, such a route forwards
+// a verified delivery that it cannot claim, for example under overload.
 func noRetryRoute(more string) string { return acmeRoute(jsonID + "\nretry_window: 0s\n" + more) }
 
 // stall starts n deliveries with invalid signatures, and stops each after sending part of

@@ -91,7 +91,8 @@ func TestPresetOptions(t *testing.T) {
 	})
 }
 
-// Clients make a new boundary each time they send a form.
+// Clients choose a new multipart boundary each time they send a form. A retry must still be
+// recognized as the same request.
 func TestUploadThatIsRetried(t *testing.T) {
 	t.Parallel()
 	r := hookFixture(t, "idempotency-key", "caller: {header: Authorization}")

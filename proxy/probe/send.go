@@ -94,8 +94,9 @@ func (p Prober) methods() []string {
 
 func (p Prober) acceptsUnsigned() bool { return p.Route.Verifier == nil || p.Route.WhenVerified }
 
-// Send sends one probe to a raw target at an origin (scheme and host). It does not
-// distinguish Nobody from Other.
+// Send sends one probe to a raw target at an origin (scheme and host). Unlike Survey, it
+// does not check whether the path exists in the app, so even an ordinary 404 is reported as
+// [Other].
 func (p Prober) Send(ctx context.Context, origin *url.URL, target string) Reply {
 	return p.send(ctx, p.Route.Pattern.Method(p.methods()), origin, target)
 }

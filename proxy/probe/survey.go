@@ -15,8 +15,8 @@ import (
 // An Origin is a scheme and host at which routes are probed.
 type Origin struct {
 	*url.URL
-	// Public is true if senders use this origin, so oncegate must respond. At other origins
-	// it is enough that no handler responds.
+	// Public is true if senders use this origin, so probes must reach oncegate. At other
+	// origins, a probe passes as long as it does not reach the app's webhook handler.
 	Public bool
 }
 

@@ -114,8 +114,8 @@ func (s *Server) reserve(c *call) bool {
 	return true
 }
 
-// reserveResponse reserves memory for a stored response until the call ends. It returns
-// false if there is not enough.
+// reserveResponse reserves size bytes of memory for a stored response until the call ends.
+// It returns false if too little memory is left. Small responses are not counted.
 func (s *Server) reserveResponse(c *call, size int64) bool {
 	if size <= smallResponse {
 		return true

@@ -80,7 +80,8 @@ type secrets struct {
 // secretTTL is how long the secret is cached.
 const secretTTL = time.Minute
 
-// current returns the secret for a new handle. It fails only if the store does.
+// current returns the secret with which to sign a new handle. It returns an error only if
+// the secret must be fetched from the store and that fails.
 func (h *handles) current() (lock.Token, error) {
 	if s := h.known.Load(); s == nil || time.Since(s.fetched) > secretTTL {
 		if err := h.fetch(); err != nil {

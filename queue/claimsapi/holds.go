@@ -127,8 +127,8 @@ func (s *Server) review(h *hold) {
 	}
 }
 
-// remove deletes h from the attempts that this server renews, and reports whether it was one
-// of them. If so, the caller must settle or suspend the attempt.
+// remove deletes h from the attempts that this server renews, and reports whether h was one
+// of them. If it was, the caller must settle or suspend the attempt.
 func (s *Server) remove(h *hold) bool {
 	if h == nil || !s.holds.delete(h) {
 		return false
@@ -145,7 +145,9 @@ func (s *Server) suspend(h *hold) {
 	}
 }
 
-// disconnected ends the attempts that were being renewed for a connection that has closed.
+// disconnected marks as unknown the attempts that this server was renewing for a connection
+// that has closed. During shutdown it extends their leases instead, so that the clients can
+// settle them after the restart.
 func (s *Server) disconnected(p *peer) {
 	var all sync.WaitGroup
 	for _, h := range s.holds.of(p) {

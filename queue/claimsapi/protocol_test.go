@@ -42,7 +42,8 @@ func TestOnce(t *testing.T) {
 	})
 }
 
-// A scope that used to be a broker queue may still contain parked messages or dead letters.
+// A scope that used to be a broker queue may still have messages in the inbox. The claims
+// API must report their keys as held.
 func TestInboxEventIsHeld(t *testing.T) {
 	for name, o := range map[string]lock.AcceptOptions{"parked": {}, "dead": {Dead: lock.ReasonUnreadable}} {
 		t.Run(name, func(t *testing.T) {

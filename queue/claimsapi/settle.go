@@ -11,8 +11,8 @@ import (
 )
 
 // withHandle verifies a handle, the signed string by which a client identifies its attempt.
-// It locks the attempt and calls serve with this server's state for it. If this server is
-// not renewing the attempt, that state's attempt field is nil.
+// It then calls serve, while blocking other calls for the same attempt. In the hold that
+// serve receives, the attempt field is nil unless this server is renewing the lease.
 func (s *Server) withHandle(c *call, handle string, serve func(*hold, *lock.Policy) claims.Reply) claims.Reply {
 	ticket, err := s.handles.open(handle)
 	switch {

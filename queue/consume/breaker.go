@@ -13,8 +13,10 @@ import (
 // while the circuit breaker is open, to test whether the app has recovered.
 const lastProbe = 30 * time.Second
 
-// A probe that reaches the app uses up a retry or may need an operator's attention. A probe
-// that is not sent costs nothing, so it is repeated more often.
+// These are the delays between probes, the test messages that an open circuit breaker lets
+// through. A failed probe that reached the app uses up a retry or may need an operator's
+// attention. One that never reached the app costs nothing, so the next probe can follow
+// sooner.
 var (
 	sentBackoff   = circuit.Exponential(100*time.Millisecond, lastProbe)
 	unsentBackoff = circuit.Exponential(100*time.Millisecond, 2*time.Second)
@@ -39,7 +41,8 @@ type breaker struct {
 type pass struct{ probe, overdue bool }
 
 // admit waits until a message may be tried, and returns false if ctx ends first. If parkAt
-// is set and passes while the breaker is open, it returns an overdue pass.
+// is not zero and the circuit breaker is still open at that time, admit returns with overdue
+// set, and the caller should move the message to the inbox.
 func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pass, bool) {
 	b.Lock()
 	defer b.Unlock()
@@ -71,7 +74,9 @@ func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pa
 	return pass{}, false
 }
 
-// stillValid reports whether p may still be used after waiting for a slot.
+// stillValid reports whether the permission that admit gave still applies. While the message
+// waited for the concurrency limit, the queue may have been paused or the circuit breaker
+// may have opened.
 func (b *breaker) stillValid(p pass) bool {
 	b.Lock()
 	defer b.Unlock()

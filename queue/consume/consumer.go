@@ -103,8 +103,9 @@ func (c *consumer) check(ctx context.Context) error {
 	return err
 }
 
-// receive starts a task for each message. It receives only when the window and the breaker
-// allow it, because the broker may count every receive as a try.
+// receive fetches messages from the broker and starts a task for each. It waits while too
+// many messages are unfinished or the circuit breaker wants no more, because the broker may
+// count every fetch towards a message's retry limit.
 func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitGroup, idle chan *task) error {
 	defer onPanic(c.log, c.endSession)
 	limits, failures := source.Limits(), 0

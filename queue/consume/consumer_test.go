@@ -70,7 +70,9 @@ func TestBatchSharesParkedCheck(t *testing.T) {
 		c := newConsumer(&r.queue, Driver{}, r, r.Log)
 		c.newTasks([]*Message{r.publish("a/1")})[0].run(r.t.Context())
 		for _, task := range c.newTasks([]*Message{r.publish("a/2"), r.publish("b/1"), r.publish("b/2")}) {
-			// b/2 needs its own check, because b/1 could be parked after the shared one.
+			// The batch shares one check for earlier messages in the inbox. Message b/2 must
+			// not rely on it, because its predecessor b/1 could be moved to the inbox after
+			// that check.
 			task.run(r.t.Context())
 			if task.request.NoneParked == (task.message.ID == "b/2") {
 				t.Errorf("%s: unexpected NoneParked = %t", task.message.ID, task.request.NoneParked)
@@ -163,7 +165,8 @@ func TestParkAfterAppliesWhileBreakerIsOpen(t *testing.T) {
 		"a full inbox":           {Deferred, errUnavailable, 0},
 	} {
 		withFixture(t, func(r *fixture) {
-			// After this time, every message has had its first try as a probe.
+			// The open circuit breaker lets one message through at a time. This is long
+			// enough for every message to be tried once.
 			const tried = 4 * time.Minute
 			r.parkErr, r.queue.ParkAfter, r.queue.Tries = c.parkErr, tried, 1000
 			end := time.Now().Add(tried + r.queue.ParkAfter)
@@ -235,7 +238,8 @@ func TestAnOpenBreakerReceivesNothing(t *testing.T) {
 			r.publish(fmt.Sprint(i))
 			r.runFor(time.Second)
 		}
-		// One Receive call was already waiting when the breaker opened.
+		// Expect one more message than it takes to open the circuit breaker, because one
+		// Receive call was already waiting when it opened.
 		if s := r.runFor(time.Minute); s.InFlight != circuit.Threshold+1 {
 			t.Errorf("unexpected status %+v", s)
 		}

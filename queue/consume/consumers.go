@@ -20,8 +20,8 @@ type Consumers struct {
 	Drivers map[string]Driver
 	Handler Handler
 	Log     *slog.Logger
-	// Shared provides operators' switches, such as pause. They are ignored if its Store is
-	// nil.
+	// Shared is where the consumers read operators' controls, such as pause (see
+	// [inbox.Switch]). If Shared.Store is nil, the controls are not read.
 	Shared fleet.Registry
 
 	running sync.WaitGroup
@@ -88,8 +88,9 @@ func (cs *Consumers) start(q *config.Queue, predecessor <-chan struct{}) entry {
 	return e
 }
 
-// watchSwitches applies the scope's inbox switches to a consumer. While the store is down,
-// the last known state stays in effect.
+// watchSwitches checks the store once a second for an operator's request to pause the queue
+// or to try a message now, and applies it to the consumer. While the store is down, the
+// consumer stays paused or running as it was.
 func (cs *Consumers) watchSwitches(ctx context.Context, e entry) {
 	for tick := time.Tick(time.Second); ctx.Err() == nil; {
 		reading, cancel := context.WithTimeout(ctx, fleet.Interval)

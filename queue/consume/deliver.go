@@ -64,8 +64,9 @@ func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
 func verdictFor(result *engine.Result, r *engine.Route) Verdict {
 	switch result.Outcome {
 	case outcome.Fresh:
-		// Do not acknowledge until the store has the outcome. If this host is lost along
-		// with its journal, only the message can bring the event back.
+		// Do not acknowledge the message until the store has the outcome. Until then the
+		// outcome exists only on this host. If the host were lost, we would need the
+		// broker's redelivery to resolve the event.
 		if !result.Response.Settled {
 			return Busy
 		}
@@ -83,7 +84,8 @@ func verdictFor(result *engine.Result, r *engine.Route) Verdict {
 		case result.State == lock.StateUnknown && r.Policy.OnUnknown != lock.RetryUnknown:
 			return Unknown
 		case result.AppDown():
-			// If the message itself causes these failures, max_unknown_attempts holds it.
+			// Deferred does not use up a retry. A message that itself crashes the app still
+			// cannot loop forever, because its event is held after max_unknown_attempts.
 			return Deferred
 		}
 		return Failed
@@ -119,7 +121,9 @@ func (h engineHandler) Park(ctx context.Context, m *Request, rejected bool) (sto
 	return true, nil
 }
 
-// NoneParked returns false if the store fails. Each message's own try then reports the error.
+// NoneParked reports whether none of the objects has a message waiting in the inbox. If the
+// store fails, it returns false. Consume then repeats the check for each message, and
+// reports the error.
 func (h engineHandler) NoneParked(scope string, objects []string) bool {
 	names := make([]string, len(objects))
 	for i, object := range objects {
@@ -134,8 +138,9 @@ func (h engineHandler) NoneParked(scope string, objects []string) bool {
 	return false
 }
 
-// newRequest reserves capacity for a message. The caller must leave the request's Slot.
-// Messages need no verification, because the broker controls who may publish.
+// newRequest builds the engine request for a message and reserves capacity for it. The
+// caller must call Slot.Leave to release that capacity. Messages need no verification,
+// because the broker controls who may publish.
 func (h engineHandler) newRequest(m *Request) (*engine.Request, error) {
 	t, d := h.engine.Table(), new(m.Delivery)
 	r := t.AddressMessage(m.Scope, d)

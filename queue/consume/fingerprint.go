@@ -14,10 +14,12 @@ const FingerprintHeader = "oncegate-fingerprint"
 // maxFingerprinted limits the number of hashes in a fingerprint. Each takes 12 bytes.
 const maxFingerprinted = 128
 
-// Fingerprint binds a dead letter's original message ID to its parts: key, body, and headers
-// or fields. Services often copy headers to new messages. Without the fingerprint, a message
-// that inherited the ID would be mistaken for a duplicate. It is not a signature, because
-// any publisher can compute one.
+// Fingerprint returns hashes of a message's ID and parts (key, body, and headers or fields).
+//
+// A dead letter carries its original ID in a header, so that it keeps its event key if it is
+// requeued. Services often copy headers to new messages, which would then be mistaken for
+// duplicates. The ID is therefore trusted only if the fingerprint matches. A fingerprint is
+// not a signature, because any publisher can compute one.
 func Fingerprint(id string, parts []Header) string {
 	sums := digests(id, parts)
 	return strings.Join(sums[:min(len(sums), maxFingerprinted)], ".")

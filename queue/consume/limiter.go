@@ -8,8 +8,8 @@ import (
 	"oncegate/config"
 )
 
-// Stages is the maximum number of concurrent tries per request slot at the app. One is being
-// claimed, one is at the app, and one is being settled.
+// Stages is how many messages may be in progress for each concurrent request that the app is
+// allowed: one being claimed, one at the app, and one being settled.
 const Stages = 3
 
 const (
@@ -26,12 +26,14 @@ const (
 	averageMemory = 16
 )
 
-// A limiter limits concurrent requests to the app and concurrent tries.
+// A limiter limits concurrent requests to the app, and concurrent tries. A try covers
+// claiming a message, sending it to the app and settling the claim.
 //
-// Extra tries keep the app busy while the store is writing, but a crash can leave each of
-// them unknown. The limiter therefore allows only as many as Little's law requires:
-// concurrency × store latency ÷ app latency, doubled because writes finish in batches. For a
-// slow app, this rounds down to zero.
+// Allowing more tries than requests keeps the app busy while the store is writing, but a
+// crash can leave each extra message with an unknown outcome. The limiter therefore allows
+// only as many extra tries as Little's law requires: concurrency × store latency ÷ app
+// latency, doubled because writes finish in batches. For a slow app, this rounds down to
+// zero.
 type limiter struct {
 	slots chan struct{} // one element per request at the app
 	tries chan struct{} // one element per try, plus withheld elements that lower the limit
@@ -42,8 +44,9 @@ type limiter struct {
 	succeeded  int           // number of samples, up to averageMemory
 }
 
-// stagesOf returns the maximum number of tries per request slot for q. Under hold there are no
-// extra tries, because an operator would have to resolve each of them after a crash.
+// stagesOf returns how many of q's messages may be in progress for each concurrent request
+// to the app. With "on_unknown: hold" the result is 1, because after a crash an operator
+// would have to resolve every message that was claimed in advance.
 func stagesOf(q *config.Queue) int {
 	if q.OnUnknown == config.UnknownHold {
 		return 1
@@ -111,7 +114,9 @@ func (p *permit) lap() time.Duration {
 	return p.since.Sub(before)
 }
 
-// end releases the permit and moves the limit on tries one step towards its target.
+// end releases the permit and updates the average latencies of the store and the app. It
+// then moves the limit on concurrent tries, by at most one, towards the number needed to
+// keep the app busy.
 func (p *permit) end(v Verdict) {
 	p.Release()
 	l := p.limiter

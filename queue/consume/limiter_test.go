@@ -48,8 +48,9 @@ func TestNothingIsClaimedAheadUnderHold(t *testing.T) {
 	})
 }
 
-// The tries run one at a time, because concurrent adjustments of the limit could cancel each
-// other out.
+// With a slow app, the limiter must not let messages be claimed before the app can take
+// them. The test handles one message at a time, because concurrent adjustments of the limit
+// could cancel each other out.
 func TestNothingIsClaimedAheadOfASlowApp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLimiter(2, Stages)

@@ -19,8 +19,9 @@ func onPanic(log *slog.Logger, handle func(error)) {
 	}
 }
 
-// A safeHandler confines a panic to its message, which would otherwise crash every replica in
-// turn. If the panic recurs, the message is parked.
+// A safeHandler recovers from panics in a Handler. Otherwise the broker would redeliver the
+// message that caused the panic, and crash every replica in turn. A message that keeps
+// causing panics is moved to the inbox.
 type safeHandler struct {
 	Handler
 	log *slog.Logger
@@ -36,7 +37,8 @@ func (h safeHandler) Park(ctx context.Context, r *Request, rejected bool) (bool,
 	if !errors.Is(err, errPanic) {
 		return stored, err
 	}
-	// A message with an error is stored without extracting its key.
+	// Key extraction may have caused the panic. Set Err so that Park skips that step, and
+	// store the message as a dead letter.
 	unread := *r
 	unread.Err = err
 	return h.tryPark(ctx, &unread, true)

@@ -24,8 +24,9 @@ type task struct {
 	message *Message
 	entry   *windowEntry
 	request *Request
-	// noneParked is a check for parked messages that is shared by the received batch. If it
-	// is nil, each try does its own check.
+	// noneParked reports whether the inbox has no earlier messages for the objects of the
+	// received batch. The batch's tasks share this one store lookup. If noneParked is nil,
+	// each try does its own lookup.
 	noneParked func() bool
 
 	began    time.Time // time of the first try whose verdict was not Unsent
@@ -38,9 +39,10 @@ type task struct {
 	untried  bool      // counted in breaker.untried
 }
 
-// newTasks creates a task for each message. Messages that are first in the window for their
-// object share one check for parked messages. This is safe because their predecessors have
-// finished and cannot be parked later.
+// newTasks creates a task for each message. Before a message runs, the inbox must be checked
+// for earlier messages of the same object. Messages with no unfinished predecessor in this
+// consumer share one such check. Its result stays valid, because no predecessor remains that
+// could still be moved to the inbox.
 func (c *consumer) newTasks(messages []*Message) []*task {
 	var objects []string
 	noneParked := sync.OnceValue(func() bool { return len(objects) > 1 && c.handler.NoneParked(c.queue.Scope, objects) })
@@ -63,8 +65,9 @@ func (c *consumer) newTask(m *Message) *task {
 	return t
 }
 
-// run returns when the message is finished or this session no longer owns it. In that case
-// the session has also lost the messages after it, so ordering is preserved.
+// run tries the message until it is finished, or until this consumer loses it through a
+// disconnect, shutdown or rebalance. Giving up on a lost message preserves ordering, because
+// the consumer has also lost the later messages of the same object.
 func (t *task) run(ctx context.Context) {
 	if t.message.Owned != nil {
 		ctx = t.message.Owned
@@ -91,9 +94,10 @@ func (t *task) run(ctx context.Context) {
 	}
 }
 
-// try waits for the breaker and the limiter, then passes the message to the handler. If the
-// message cannot be sent by parkAt, try returns the previous result, so that finish parks
-// it.
+// try waits until the circuit breaker and the concurrency limit allow the message, then
+// passes it to the handler. ok is false if ctx ends first. If the message cannot be sent by
+// t.parkAt, try returns the previous result again, so that the caller moves the message to
+// the inbox.
 func (t *task) try(ctx context.Context) (result Result, ok bool) {
 	for {
 		p, ok := t.breaker.admit(ctx, t.untried, t.parkAt)
@@ -178,8 +182,9 @@ func (t *task) setUntried(untried bool) {
 	t.untried = untried
 }
 
-// finish acknowledges, parks, returns or dead-letters the message as r requires. It returns
-// false if the task should try again.
+// finish acts on the result of a try. It acknowledges the message, moves it to the inbox,
+// returns it to the broker or dead-letters it. It returns false if none of these happened
+// and the task should try again.
 func (t *task) finish(ctx context.Context, r Result) bool {
 	redriver, redrives := t.message.Receipt.(Redriver)
 	spent := t.failures-t.deferred >= t.queue.Tries
@@ -191,11 +196,14 @@ func (t *task) finish(ctx context.Context, r Result) bool {
 	case r.Verdict == Unsent, ctx.Err() != nil:
 		return false
 	case r.Verdict == Held, r.Verdict == Unknown && spent:
-		// Never dead-letter this message. If it were requeued, it could get a new key and
-		// run twice.
+		// Move the message to the inbox, never to the broker's dead-letter queue. It may
+		// have taken effect, and a requeued dead letter could get a new event key and run
+		// twice.
 		return t.park(ctx, r)
 	case r.Verdict == Invalid && t.message.SchemaID != "":
-		// The key rule cannot read schema registry data. The message itself may be fine.
+		// Key rules cannot read a body in a schema registry's binary format. The message
+		// itself may be fine, so keep it in the inbox instead of the broker's dead-letter
+		// queue.
 		return t.park(ctx, r)
 	case redrives && (r.Verdict == Failed || r.Verdict == Invalid):
 		if redriver.Redrive(ctx, t.backoff(t.message.Deliveries, r)) {
@@ -203,8 +211,8 @@ func (t *task) finish(ctx context.Context, r Result) bool {
 		}
 		return true
 	case t.message.Err != nil:
-		// Park only if there is no dead-letter queue at all, because the stored request may
-		// lack the unreadable data.
+		// The message could not be converted to a request, so a copy in the inbox may be
+		// incomplete. Use the inbox only if the broker has no dead-letter queue at all.
 		err := t.deadLetter(ctx, r)
 		return err == nil || errors.Is(err, ErrNoDeadLetters) && t.park(ctx, r)
 	case r.Verdict == Invalid, r.Verdict == Failed && spent:

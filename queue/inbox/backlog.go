@@ -104,7 +104,8 @@ func (in *Inbox) Status() map[string]telemetry.Inbox {
 	return all
 }
 
-// Backlogs returns the last count, plus the events that this process has stored since.
+// Backlogs returns the size of each scope's inbox when it was last counted in the store,
+// plus the events that this process has stored since.
 func (in *Inbox) Backlogs() lock.Backlogs {
 	in.mu.Lock()
 	defer in.mu.Unlock()

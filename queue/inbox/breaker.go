@@ -12,16 +12,18 @@ import (
 // While the circuit breaker is open, single events (probes) test whether the app has
 // recovered. The delay between probes depends on how the last one failed.
 var (
-	// Each unknown outcome may need an operator's attention, so these probes become rare.
+	// unknownBackoff applies after an unknown outcome. It grows to a long delay, because
+	// each such outcome may need an operator's attention.
 	unknownBackoff = circuit.Exponential(time.Second, 30*time.Second)
 	outageBackoff  = circuit.Exponential(time.Second, 4*time.Second)
-	// Some healthy apps respond with a 4xx to all but a few event types, so these stay frequent.
+	// rejectionBackoff applies after the app rejects an event. It grows slowly, because some
+	// healthy apps respond with a 4xx to all but a few event types.
 	rejectionBackoff = circuit.Linear(5*time.Millisecond, 4*time.Second)
 )
 
-// A breaker adds the inbox's choice of probes to a [circuit.Breaker]. An event that fails as a
-// probe becomes due later, so the next probe is a different event. The dispatcher's mutex
-// guards the breaker.
+// A breaker is a [circuit.Breaker] that also chooses the probes, the single events that test
+// whether the app has recovered. A failed probe's event is rescheduled for later, so the
+// next probe uses a different event. The dispatcher's mutex guards the breaker.
 type breaker struct {
 	circuit.Breaker[lock.Key]
 	probing bool     // a probe is in flight
@@ -29,8 +31,10 @@ type breaker struct {
 	newest  lock.Key // the most recently stored event; zero once it has been a probe
 }
 
-// choose returns the newest event for every second probe. Otherwise many bad events at the
-// front of the backlog would keep the breaker open although the app is healthy.
+// choose returns the most recently stored event for every second test of the app while the
+// breaker is open. If ok is false, the caller uses the next due event. Testing only the
+// oldest events would let a run of bad ones keep the breaker open although the app is
+// healthy.
 func (b *breaker) choose() (k lock.Key, ok bool) {
 	if b.IsOpen() && b.probes%2 == 1 {
 		k, b.newest = b.newest, k

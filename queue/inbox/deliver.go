@@ -71,7 +71,9 @@ func (v *deliverer) deliver(ctx context.Context, e *lock.DueEvent) (engine.Resul
 	return result, nil
 }
 
-// postponeIfFitsLater keeps a temporary lack of capacity from making an event undeliverable.
+// postponeIfFitsLater converts a temporary lack of capacity into an Overload result, so that
+// the event is tried again later. It returns other errors unchanged, which marks the event
+// as undeliverable.
 func postponeIfFitsLater(err error) (engine.Result, error) {
 	if engine.FitsLater(err) {
 		return engine.Result{Outcome: outcome.Overload, Err: err}, nil

@@ -15,14 +15,15 @@ const (
 	// pollEvery is the interval for polling the store, which finds retries and events stored
 	// by other replicas.
 	pollEvery = 500 * time.Millisecond
-	// pollSize is the maximum number of candidates read by one poll.
+	// pollSize is the maximum number of due events that one poll reads from the store.
 	pollSize = 256
 	// rateSlack is how much the rate limit may catch up after a late timer.
 	rateSlack = 10 * time.Millisecond
 )
 
-// A dispatcher assigns the due events of one scope to workers. It reserves nothing in the
-// store, so any replica can take a candidate until its attempt begins.
+// A dispatcher assigns the due events of one scope to workers. It keeps a list of due
+// events, called candidates, but does not reserve them in the store. Another replica can
+// therefore take any of them until its attempt begins here.
 type dispatcher struct {
 	in    *Inbox
 	name  string
@@ -140,8 +141,9 @@ func (d *dispatcher) poll(s *Scope) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	// If a full page ends with the same key as before, we are making no progress, so do
-	// not poll again immediately.
+	// A full page suggests that more events are due, so allow another poll as soon as these
+	// are taken. The exception is a page that ends with the same key as the previous full
+	// page, which means that we are making no progress.
 	if len(due) == limit {
 		d.behind, d.last = due[limit-1].Key != d.last, due[limit-1].Key
 	}
@@ -155,9 +157,9 @@ func (d *dispatcher) poll(s *Scope) error {
 	return nil
 }
 
-// avoidContention reduces conflicts with a replica that has the same candidates. It jumps to
-// a random position, and clears the cached requests so that each record is reread before its
-// attempt. d.mu must be held.
+// avoidContention reduces conflicts with another replica that is working through the same
+// due events. It rotates our list to a random position, and clears the cached requests so
+// that each record is reread before its attempt. d.mu must be held.
 func (d *dispatcher) avoidContention() {
 	at := rand.N(len(d.candidates) + 1)
 	d.candidates = slices.Concat(d.candidates[at:], d.candidates[:at])
@@ -166,8 +168,8 @@ func (d *dispatcher) avoidContention() {
 	}
 }
 
-// offerNew adds a newly stored event to the candidates, unless older events are waiting in
-// the store.
+// offerNew queues a newly stored event for the workers, without waiting for a poll. It skips
+// this if older due events are still waiting in the store, or if the queue is full.
 func (d *dispatcher) offerNew(r lock.Record) {
 	if len(r.Request) > lock.MaxDueRequest {
 		r.Request = nil
@@ -182,8 +184,8 @@ func (d *dispatcher) offerNew(r lock.Record) {
 	}
 }
 
-// offerNext adds an event to the candidates after the previous event for its object has
-// finished.
+// offerNext queues an event for the workers, without waiting for a poll. It is called when
+// the previous event for the same object has finished.
 func (d *dispatcher) offerNext(k lock.Key) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

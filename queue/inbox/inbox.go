@@ -68,8 +68,8 @@ type Inbox struct {
 	// dispatchers are kept when a reload removes their scope, because their workers may
 	// still be running.
 	dispatchers map[string]*dispatcher
-	// backlogs is the last count, plus the events that this process has stored since it
-	// began.
+	// backlogs is the size of each scope's inbox when it was last counted in the store, plus
+	// the events that this process has stored since that count began.
 	backlogs lock.Backlogs
 	stored   lock.Backlogs // since the last count began
 }

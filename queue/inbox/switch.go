@@ -70,8 +70,9 @@ func (d *dispatcher) readSwitches() error {
 	d.draining.Store(on[Drain] != nil)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	// Exclude this read from the candidates' age. On a slow store, they would otherwise
-	// always be too old to use.
+	// The due events from the last poll are used only until pollEvery has passed. Do not
+	// count the time spent reading the switches, or on a slow store those events would
+	// always expire before a worker could take them.
 	d.polled = d.polled.Add(time.Since(start))
 	if on[TryNow] != nil {
 		d.breaker.ProbeAfter(0)

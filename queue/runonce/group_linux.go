@@ -21,9 +21,9 @@ type group struct {
 	// cmd is reaped last, so that its PID cannot be reused while we still send signals to
 	// it.
 	cmd *exec.Cmd
-	// watchdog is the group leader, which kills the group if this process dies. The
-	// parent-death signal alone would not reach the command's children. It is nil if /bin/sh
-	// is missing.
+	// watchdog is a shell that leads the process group, and kills the group if this process
+	// dies. The parent-death signal alone would not reach the command's children. watchdog
+	// is nil if /bin/sh is missing.
 	watchdog *exec.Cmd
 	stdin    io.Writer // the watchdog's input
 }

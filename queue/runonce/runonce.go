@@ -75,7 +75,8 @@ func (j *Job) Run(ctx context.Context) (status int, err error) {
 		claim.Result, claim.Holder, begin.Scope, begin.Key)
 }
 
-// begin asks for the claim. It retries a Settling result if the delay fits into the
+// begin asks for the claim. If the previous run's outcome is still being resolved
+// ([claims.Settling]), begin asks again, provided that the suggested delay fits into the
 // remaining wait and timeout. This is needed after a restart, when oncegate waits for a
 // grace period before it takes over any claim.
 func (j *Job) begin(ctx context.Context, begin claims.BeginRequest) (claims.Reply, error) {
@@ -128,7 +129,7 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 	case result.interrupted:
 		end.Outcome, end.Detail, stopped = claims.OutcomeUnknown, "a signal interrupted the command's background tasks", true
 	case out.writeFailed.Load(): // a broken pipe may have stopped the command at any point
-		end.Outcome, end.Detail, stopped = claims.OutcomeUnknown, end.Detail+", after its output could not be forwarded", true
+		end.Outcome, end.Detail, stopped = claims.OutcomeUnknown, end.Detail+"; the command's output could not be forwarded, which may have stopped it early", true
 	case slices.Contains(j.UnknownExits, status):
 		end.Outcome = claims.OutcomeUnknown
 	}
@@ -160,8 +161,8 @@ func (j *Job) renew(ctx context.Context, claim *claims.Reply, lost context.Cance
 				return
 			case <-time.After(claim.Lease.Duration() / 3):
 			}
-			// Do not cancel this call when the command exits, because that would close the
-			// connection.
+			// Do not cancel this call when the command exits. Canceling would close the
+			// connection, which makes the claim unknown before we can settle it.
 			ctx, cancel := context.WithTimeout(ctx, j.Timeout)
 			reply, err := j.Client.Renew(ctx, claims.RenewRequest{Handle: claim.Handle, Renew: claims.ByConnection})
 			cancel()

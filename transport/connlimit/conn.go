@@ -113,8 +113,9 @@ func (c *Conn) beginHeader(n int) {
 	}
 }
 
-// SetReadDeadline implements net.Conn. http.Server calls it twice between requests: when the
-// connection becomes idle, and when the next request begins.
+// SetReadDeadline implements net.Conn. It also detects the start of a request, because
+// http.Server calls it twice between requests: first when the connection becomes idle, and
+// again when the next request begins.
 func (c *Conn) SetReadDeadline(t time.Time) error {
 	if c.betweenRequests.Load() {
 		switch c.deadlines.Add(1) {

@@ -10,8 +10,8 @@ import (
 // connection therefore evicts one that has been waiting for its client, starting with the
 // longest wait. Legitimate clients rarely keep the server waiting.
 const (
-	// Connections that have waited for longWait are evicted before those that have only
-	// exceeded the grace period.
+	// Connections that have waited at least longWait for their client are evicted first. If
+	// there are none, a wait of Options.Grace is enough.
 	longWait = time.Second
 	// minRate is the rate in bytes per second below which a transfer counts as stalled.
 	minRate = 1 << 10
@@ -20,9 +20,10 @@ const (
 	scanLimit = 64
 )
 
-// victim returns the connection to evict, or nil. It prefers lingering and stalled
-// connections to idle ones, because a request may be on its way over an idle connection. It
-// never picks one that is only waiting for the app. The caller must hold l.mu.
+// victim returns the connection to evict, or nil. It prefers connections that are about to
+// close or whose client has stalled. Idle connections come last, because a request may
+// already be on its way over them. It never picks a connection that is only waiting for the
+// app. The caller must hold l.mu.
 func (l *Listener) victim(at time.Duration) *Conn {
 	lingered, oldestIdle := l.first(lingering), l.first(idle)
 	waited := longest(at, l.first(inHeader), l.slowest(at))

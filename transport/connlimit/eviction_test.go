@@ -15,7 +15,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A fixture is a server with few slots and no timeouts.
+// A fixture is a server with a low connection limit and no timeouts.
 type fixture struct {
 	*Listener
 	release chan struct{} // close to let /slow respond
@@ -173,7 +173,8 @@ func TestVictimAmongActiveConnections(t *testing.T) {
 	})
 }
 
-// Transferred bytes reduce the stall time.
+// The time that a connection has spent waiting for its client is reduced for each byte
+// transferred, so that a slow but steady client does not count as stalled.
 func TestStall(t *testing.T) {
 	var stall stall
 	step := func(took time.Duration, n int) {

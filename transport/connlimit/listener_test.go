@@ -13,7 +13,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// serveTwo starts a server with two slots. /slow responds when release is closed.
+// serveTwo starts a server that allows two connections. /slow responds when release is
+// closed.
 func serveTwo(t *testing.T) (l *Listener, release chan struct{}) {
 	t.Helper()
 	inner, err := net.Listen("tcp", "127.0.0.1:0")

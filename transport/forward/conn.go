@@ -89,9 +89,10 @@ func (c *conn) tlsHasBuffered() bool {
 // It may be called from any goroutine.
 func (c *conn) abort() { c.socket.Conn.Close() }
 
-// skipTimeWait makes abort reset a connection to another host. Otherwise each request would
-// occupy a local port for a minute, and the ports would run out at about 470 requests per
-// second. Linux reuses such ports by default only on the loopback interface.
+// skipTimeWait makes a connection to another host close with a TCP reset, which avoids the
+// TIME_WAIT state. Otherwise each request would occupy a local port for a minute, and the
+// ports would run out at about 470 requests per second. Loopback connections are left alone,
+// because Linux reuses their ports by default.
 func (c *conn) skipTimeWait() {
 	tcp, ok := c.socket.Conn.(*net.TCPConn)
 	if ok && !tcp.RemoteAddr().(*net.TCPAddr).IP.IsLoopback() {

@@ -88,8 +88,9 @@ func (cl *client) write(ctx context.Context, o *outgoingRequest) (*exchange, err
 	return cl.send(ctx, o, header)
 }
 
-// send gets a connection and writes data to it. The app may close an idle connection at any
-// moment, so only a repeatable request uses one.
+// send gets a connection and writes data to it. Only a request that is safe to send twice
+// may reuse an idle connection. The app can close such a connection at any moment, and we
+// could not tell whether it had processed the request.
 func (cl *client) send(ctx context.Context, o *outgoingRequest, data []byte) (*exchange, error) {
 	if ctx.Err() != nil {
 		return nil, unreached(context.Cause(ctx))

@@ -64,8 +64,8 @@ func appendSize(b []byte, n int) []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(n)|1<<31)
 }
 
-// appendParams appends the same variables as nginx's fastcgi_params file, with the front
-// controller as the script. SERVER_PORT comes from the Host header or the scheme.
+// appendParams appends the same variables as nginx's fastcgi_params file. The script to run
+// is always index.php. SERVER_PORT comes from the Host header or the scheme.
 func (f *fastCGI) appendParams(b []byte, o *outgoingRequest) ([]byte, error) {
 	if !httpguts.ValidHeaderFieldName(o.method) {
 		return b, errMethod

@@ -110,7 +110,9 @@ func TestWatch(t *testing.T) {
 	})
 }
 
-// watchClient reads one byte, which may be the first half of an extra CRLF after a POST.
+// Some clients send an extra CRLF after a POST. During a slow request, the one-byte read
+// that detects disconnects may consume the CR. The next request must still be parsed
+// correctly.
 func TestLineEndAfterASlowPost(t *testing.T) {
 	reply := make(chan struct{})
 	r := newFixture(t, func(w http.ResponseWriter, r *http.Request) {

@@ -18,7 +18,8 @@ import (
 type framedConn struct {
 	*connlimit.Conn
 
-	// Read may be ahead of the handler, so both count requests, starting at 1.
+	// scanned is the number of requests whose start Read has seen, and served is the number
+	// that have reached the handler. They can differ because net/http reads ahead.
 	scanned, served int64
 	faulty          atomic.Int64 // the first faulty request, or 0
 	finished        atomic.Bool  // no further request will be served
@@ -94,7 +95,9 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
-// faultyFraming reports whether a request must be rejected. Call it once for each request.
+// faultyFraming reports whether r must be rejected because its headers declared the body's
+// length ambiguously (see framedConn). It counts the connection's requests, so call it
+// exactly once for each.
 func faultyFraming(r *http.Request) bool {
 	c := r.Context().Value(connKey{}).(*framedConn)
 	c.served++

@@ -19,7 +19,9 @@ func TestFaultyFramingIsRejected(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			first := testenv.Dial(t, newFixture(t, echo).addr)
 			io.WriteString(first, request)
-			// The same text is harmless in a body, and is still found in a later request.
+			// The malformed request's text must be accepted as the body of another request,
+			// but still be rejected when it arrives as a later request on the same
+			// connection.
 			later := testenv.Dial(t, newStandardFixture(t, echo).addr)
 			io.WriteString(later, posting("/1", request)+"\r\n"+posting("/2", "b")+request)
 			wantResponses(t, later, "net/http /1 "+request, "net/http /2 b")

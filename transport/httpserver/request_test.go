@@ -89,8 +89,8 @@ func readByNetHTTP(b []byte) (all []parsedRequest) {
 	return all
 }
 
-// FuzzPlain checks that net/http parses every plain request identically, and agrees on where
-// it ends.
+// FuzzPlain checks that if this package's parser accepts a request, net/http parses it
+// identically and agrees on where it ends.
 func FuzzPlain(f *testing.F) {
 	for _, head := range slices.Concat(plainRequests, otherRequests) {
 		f.Add([]byte(head + "\r\nbody"))

@@ -243,8 +243,8 @@ func (w socketWriter) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// arm sets the socket's write deadline. It skips extensions of less than about 3%, because
-// resetting a timer may wake a thread.
+// arm sets the socket's write deadline. It keeps the old deadline if the new one is later by
+// less than about 3% of the remaining time, because resetting a timer may wake a thread.
 func (w socketWriter) arm(deadline time.Time) error {
 	if later := deadline.Sub(w.armed); later == 0 || 0 < later && later < time.Until(deadline)/32 {
 		return nil

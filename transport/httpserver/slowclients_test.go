@@ -20,7 +20,7 @@ func readsAll(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Slow clients that occupy every slot must not lock out other clients.
+// Slow clients that use up the connection limit must not lock out other clients.
 func TestSlowClientsAreEvicted(t *testing.T) {
 	for _, implementation := range []Implementation{Builtin, Standard} {
 		t.Run(string(implementation), func(t *testing.T) { testSlowClientsAreEvicted(t, implementation) })

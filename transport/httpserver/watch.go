@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Detecting a disconnect requires reading from the socket. net/http starts a goroutine for
-// this on every request. Here a periodic sweep starts one only for requests that are still
-// running after one to two intervals.
+// sweepInterval is the time between checks for long-running requests. Detecting a disconnect
+// needs a goroutine that reads from the socket. net/http starts one for every request, but
+// this package does so only if a request is still running at two consecutive checks.
 const sweepInterval = 40 * time.Millisecond
 
 // bodyReceived records that the whole request has been read from the socket.

@@ -38,8 +38,8 @@ const (
 )
 
 // A Limiter limits the deliveries in flight and the memory used by their bodies, parsed
-// values and responses. It enforces a total limit and a limit for each share. Call Limit
-// before using it. A Limiter is safe for concurrent use.
+// values and responses. It enforces a total limit, and a limit for each kind of traffic (see
+// [Share]). Call Limit before using it. A Limiter is safe for concurrent use.
 type Limiter struct {
 	mu       sync.Mutex // guards the fields below
 	total    int64      // bytes
@@ -47,13 +47,15 @@ type Limiter struct {
 	shares   [shares]usage
 
 	unread list.List // slots in the Unread share, oldest first, excluding dropped ones
-	// leaving counts the bytes that dropped deliveries are about to release.
+	// leaving is the number of bytes still reserved by deliveries that were aborted to free
+	// capacity. These bytes are about to be released.
 	leaving int64
 	freed   chan struct{} // closed to wake waiters; nil if there are none
 }
 
-// A usage tracks one share and its limits. A delivery that is alone in the share may exceed
-// maxBytes, because it could otherwise never be admitted.
+// A usage tracks the capacity that one kind of traffic (a [Share]) is using, and its limits.
+// If there is only one delivery of that kind, it may exceed maxBytes. Otherwise a large
+// delivery could never be admitted.
 type usage struct {
 	deliveries, maxDeliveries int
 	bytes, maxBytes           int64
@@ -62,8 +64,8 @@ type usage struct {
 // minUnread is the lowest limit on the number of deliveries being read at once.
 const minUnread = 64
 
-// Limit sets the total limits and divides them among the needed shares. Verified gets the
-// remainder.
+// Limit sets the total limits on deliveries and bytes, and derives limits for each kind of
+// traffic that need lists. Verified deliveries get the bytes that are left over.
 func (l *Limiter) Limit(deliveries int, bytes int64, need Needs) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -95,14 +97,14 @@ func (l *Limiter) Limit(deliveries int, bytes int64, need Needs) {
 	set(Verified, deliveries, rest)
 }
 
-// Needs lists the shares that a configuration uses.
+// Needs lists the kinds of traffic (see [Share]) for which a configuration needs capacity.
 type Needs struct {
 	Verified, Overflow, Unsigned, Spare bool
 	Largest                             int64 // maximum body size in bytes
 }
 
-// Enter adds a delivery to the Unread share. If the share is full, it drops the oldest
-// delivery.
+// Enter starts counting a new delivery among those that are being read and verified. If
+// there are too many of those, it aborts the oldest one.
 func (l *Limiter) Enter(s *Slot) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,7 +133,8 @@ func (l *Limiter) Admit(s *Slot, bytes int64) bool {
 	return true
 }
 
-// drop aborts an unread delivery by interrupting its read and cancelling its verification.
+// drop aborts a delivery that has not been verified yet, by interrupting its read and
+// cancelling its verification. l.mu must be held.
 func (l *Limiter) drop(s *Slot) {
 	l.unread.Remove(s.element)
 	l.shares[Unread].deliveries--
@@ -147,8 +150,8 @@ func (l *Limiter) drop(s *Slot) {
 	}
 }
 
-// fits reports whether s could grow by n bytes after dropped deliveries have released
-// leaving bytes.
+// fits reports whether s can reserve n more bytes within the limits. leaving is a number of
+// bytes to treat as free, because aborted deliveries are about to release them.
 func (l *Limiter) fits(s *Slot, n, leaving int64) bool {
 	own := &l.shares[s.share]
 	if s.share == Unread {
@@ -206,8 +209,8 @@ func (l *Limiter) add(s *Slot, n int64) {
 	}
 }
 
-// Reserve reserves n bytes of the Spare share and reports whether they were available. It
-// implements forward.MemoryBudget.
+// Reserve reserves n bytes for buffering a pass-through or observed request (see [Spare]),
+// and reports whether they were available. It implements forward.MemoryBudget.
 func (l *Limiter) Reserve(n int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -50,8 +50,9 @@ func (s *Slot) Dropped() bool {
 	return s.dropped
 }
 
-// Move moves the delivery and its bytes from Unread to another share. It reports whether
-// that share had capacity.
+// Move counts a delivery that has been read against the limits of another kind of traffic,
+// such as [Verified], instead of [Unread]. If the delivery does not fit there, Move changes
+// nothing and returns false.
 func (s *Slot) Move(to Share) bool {
 	l := s.limiter
 	l.mu.Lock()
@@ -79,9 +80,9 @@ func (s *Slot) Move(to Share) bool {
 // do so immediately.
 const leavingTime = time.Second
 
-// Grow reserves n more bytes. If necessary, it drops other unread deliveries, starting with
-// the largest product of size and age. If it fails, it returns ErrUnread for an unread
-// delivery and ErrOverload otherwise.
+// Grow reserves n more bytes. To make space, it may abort other deliveries that are still
+// being read or verified, starting with the largest product of size and age. On failure it
+// returns ErrUnread if s itself is still being read or verified, and ErrOverload otherwise.
 func (s *Slot) Grow(n int64) error {
 	l := s.limiter
 	l.mu.Lock()
@@ -124,8 +125,8 @@ func (s *Slot) ForceGrow(n int64) {
 	s.limiter.add(s, n)
 }
 
-// Admitted reports whether the delivery has been given capacity beyond the Unread share,
-// which is only for deliveries that are still being read and verified.
+// Admitted reports whether the delivery has capacity to be forwarded, because [Slot.Move] or
+// [Limiter.Admit] has succeeded. Until then, it has capacity only to be read and verified.
 func (s *Slot) Admitted() bool {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()

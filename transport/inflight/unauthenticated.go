@@ -42,7 +42,8 @@ func (s *UnauthenticatedLimiter) Enter(ctx context.Context) bool {
 	default:
 	}
 	limit := time.Now().Add(evictTime)
-	// Evicting a verified delivery frees no slot here, so several evictions may be needed.
+	// The evicted connection may belong to a signed delivery, which does not count against
+	// this limit. Several evictions may therefore be needed to free a slot.
 	for s.evict != nil && s.evict() && time.Now().Before(limit) {
 		again := time.NewTimer(evictInterval)
 		select {

@@ -69,8 +69,8 @@ func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) 
 	}
 	var all, stripped []string
 	for _, e := range t.entries {
-		// If the entries share a path or match every path, the caller compares their
-		// conditions instead.
+		// Skip a route that has the same path as found, or that matches every path. The path
+		// cannot tell such routes apart, so MayReachOther compares their conditions instead.
 		if !rival(e) || e.siteWide() && (!e.Prefix || found.siteWide()) || e.Path == found.Path && e.Prefix == found.Prefix {
 			continue
 		}
@@ -95,9 +95,10 @@ func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) 
 	return false
 }
 
-// owns reports whether a path that also matches other clearly belongs to p. It ignores
-// index.php and document root directories, unless they are inside the part that other
-// matches.
+// owns reports whether a path that matches both p and other clearly belongs to p. For
+// example, /hooks/github belongs to the route with exactly that path, rather than to the
+// prefix /hooks/. An index.php segment or a leading directory such as /public is ignored,
+// unless it lies under other's path.
 func (p *Pattern) owns(path string, other *Pattern) bool {
 	own, wider := p.Path, other.Path
 	if p.IgnoreCase {
@@ -117,16 +118,18 @@ func (p *Pattern) owns(path string, other *Pattern) bool {
 	if !ok || !other.Prefix || !strings.HasPrefix(own, wider) {
 		return false
 	}
-	// A script may be a front controller that routes by the rest of the path, so the rest
-	// must not contain the last segment of other's path.
+	// If the path continues after a script name, as in /x.php/hooks/, the script may route
+	// by that remainder. The path is then ambiguous if the remainder contains the last
+	// segment of other's path.
 	end := scriptEnd(rest, 0)
 	name := wider[strings.LastIndexByte(strings.TrimSuffix(wider, "/"), '/')+1:]
 	return end < 0 || end == len(rest)-1 || !strings.Contains(strings.ToLower(rest[strings.IndexByte(rest, '.'):]), strings.ToLower(name))
 }
 
-// isException reports whether a route deliberately takes over some requests from wider, a
-// more general route. That is so if wider accepts the route's query values too, and the
-// request has only one value for each of those fields.
+// isException reports whether the numbered route is a deliberate special case of wider, a
+// more general route. For example, a route for ?wc-api=paypal is a special case of one for
+// any wc-api value. The request must also have only one value for each query field that
+// wider tests, so that the app cannot pick another.
 func (t *Table[R]) isException(q *lookup, route int, wider *entry[R]) bool {
 	accepts := func(c *Condition) bool {
 		return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {

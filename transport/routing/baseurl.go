@@ -2,12 +2,13 @@ package routing
 
 import "strings"
 
-// findWithoutBase finds the route for a path from which Symfony strips a base URL. The
-// script name ends at p[end].
+// findWithoutBase finds the route for a path after removing its base URL, the leading part
+// that Symfony takes to be the location of the app's entry script. The script name ends at
+// p[end].
 //
-// For an app in /shop, /shop/index.php/hook means /shop/hook. If the server rewrites all
-// paths to a front controller in a directory, Symfony strips that many bytes without
-// checking them, so /other/index.php/hook can mean /hook.
+// For an app in /shop, /shop/index.php/hook means /shop/hook. If the web server sends every
+// path to an entry script in a subdirectory, Symfony removes as many bytes as that script's
+// path has, without comparing them. /other/index.php/hook can then mean /hook.
 func (t *Table[R]) findWithoutBase(q *lookup, p string, end int) (found *entry[R]) {
 	defer q.endGuess(q.guess(q.barePage(0)))
 	name := strings.LastIndexByte(p[:end], '/')
@@ -54,7 +55,8 @@ func straddles(prefix, folder, rest string) bool {
 const (
 	controller       = "index.php"
 	publicController = "/public/" + controller
-	// maxController is the assumed maximum length of a front controller's path.
+	// maxController is the assumed maximum length of the URL path of an app's entry script,
+	// such as /public/index.php.
 	maxController = 64
 )
 

@@ -61,8 +61,8 @@ func generatedForms(byQuery Pattern, pretty []URLForm) (all []URLForm) {
 // prettyForms returns the paths that select the same handler as the query conditions in
 // match, such as /wc-api/x for ?wc-api=x.
 func prettyForms(match []Condition) (forms []URLForm) {
-	// add appends one path, dir plus the value, for each value of c. Such a URL no longer
-	// needs c's query field or the fields named in implied.
+	// add appends the path dir+value for each value that c accepts. The path replaces c's
+	// query field and the fields named in implied, so the new URL does not require those.
 	add := func(dir string, c Condition, implied ...string) {
 		rest := slices.DeleteFunc(slices.Clone(match), func(other Condition) bool {
 			return other.Query == c.Query || slices.Contains(implied, other.Query)

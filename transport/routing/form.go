@@ -16,9 +16,9 @@ import (
 // ErrForm means that a form field could make the app run a protected webhook handler without verification.
 var ErrForm = errors.New("a form field could make the app run a protected webhook handler without verification")
 
-// Guard wraps the body of a request that matches no route, to prevent a bypass through form
-// fields. WordPress, PrestaShop and Craft can select a handler by a form field as well as by
-// the query.
+// Guard wraps the body of an unverified request, to prevent a bypass through form fields.
+// WordPress, PrestaShop and Craft can select a handler by a form field as well as by the
+// query.
 //
 // The body fails with ErrForm before it yields a field that selects a route for which
 // protected returns true. Guard checks the first 64 KiB immediately and may return ErrForm
@@ -225,8 +225,9 @@ func equalIgnoringPunctuation(a, b string) bool {
 	return true
 }
 
-// matchesTruncatedName reports whether truncating name could produce an empty field that
-// satisfies c.
+// matchesTruncatedName reports whether a form that is cut off in the middle of a field's
+// name could satisfy c. For example, "wc-apix=1" can be cut to "wc-api", which satisfies a
+// condition that accepts any value of wc-api.
 func (c *Condition) matchesTruncatedName(name string) bool {
 	return len(c.In) == 0 && len(name) >= len(c.Query) && equalIgnoringPunctuation(name[:len(c.Query)], c.Query)
 }
@@ -247,8 +248,9 @@ func (c *Condition) truncatedValue(value string, escapes bool) string {
 	return value
 }
 
-// selectsRoute records a field and reports whether the request now matches a protected
-// route. If truncatable is true, it also considers prefixes of the field.
+// selectsRoute records a form field and reports whether the request now matches a protected
+// route. If truncatable is true, the client could cut the field short by disconnecting, so
+// prefixes of its name and value count too.
 func (g *guardedBody) selectsRoute(name, value string, escaped, truncatable bool) bool {
 	name, escapes := strings.TrimLeft(name, " "), escaped && strings.Contains(value, "%")
 	if escaped {

@@ -25,7 +25,8 @@ func TargetsInHeader(name string, values []string, target string) []string {
 	return nil
 }
 
-// OriginalURLs returns the path and query of each header that replaces the whole target.
+// OriginalURLs returns the path and query from each X-Original-URL and X-Rewrite-URL header.
+// Some apps use these instead of the request's own target.
 func OriginalURLs(h http.Header) (targets []string) {
 	for name, values := range h {
 		if name == ScriptNameHeader {

@@ -39,7 +39,8 @@ type lookup struct {
 	guessing    bool        // probably an ordinary page, so match only routes with EventsByGET
 	reach       distance    // ignore patterns that fit the request's host worse than this
 
-	// These caches avoid repeating work for each path in the query.
+	// These caches avoid repeating work when a query contains many values that look like
+	// paths, as in ?r=/webhook, each of which is looked up separately.
 	known     map[*Condition]int // results of inRequest; nil disables the cache
 	canonical string             // canonical path of the target, computed on first use
 }
@@ -48,7 +49,8 @@ func (q *lookup) skips(p *Pattern) bool {
 	return q.only != nil && q.only != p || q.stripped && p.NoBaseStripping || q.guessing && !p.EventsByGET || p.distanceTo(q.Host) > q.reach
 }
 
-// score returns the lowest score of the conditions.
+// score returns how well the request satisfies all of the conditions: noMatch, possibleMatch
+// or exactMatch. The condition that matches worst decides.
 func (q *lookup) score(all []Condition) int {
 	worst := exactMatch
 	for i := range all {
@@ -84,8 +86,8 @@ func (q *lookup) inRequest(c *Condition) int {
 	return noMatch
 }
 
-// inQuery scores a query. It checks every occurrence of the field, because PHP uses the last
-// one and other platforms use the first.
+// inQuery returns how well a raw query satisfies c. It checks every occurrence of c's field,
+// because PHP uses the last one and other platforms use the first.
 func (c *Condition) inQuery(query string) (best int) {
 	if query == "" || !mayContainField(query, c.Query) {
 		return noMatch
@@ -97,7 +99,9 @@ func (c *Condition) inQuery(query string) (best int) {
 	return best
 }
 
-// better updates the score best with one more query field.
+// better returns how well a query satisfies c after one more field, given best, the score of
+// the earlier fields. If c's field is repeated with a value that c rejects, an earlier
+// exactMatch drops to possibleMatch, because apps differ in which value they use.
 func (c *Condition) better(best int, name, value string) int {
 	name, value = decodeField(name), decodeField(value)
 	vars, want := phpvars.Name(name), phpvars.Name(c.Query)
@@ -133,8 +137,8 @@ func mayContainField(query, name string) bool {
 	return strings.Contains(query, core)
 }
 
-// inPath scores the text after an encoded '?' or '&' in a path, which a rewrite rule may
-// turn into a query.
+// inPath returns possibleMatch if the text after an encoded '?' or '&' in path p satisfies
+// c. A web server's rewrite rule may turn that text into a query.
 func (c *Condition) inPath(p string) int {
 	if strings.IndexByte(p, '%') < 0 {
 		return noMatch

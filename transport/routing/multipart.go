@@ -11,8 +11,9 @@ import (
 // line in two.
 const maxHeader = 4 << 10
 
-// multipart checks the data after every delimiter, wherever it occurs. PHP also recognizes
-// delimiters inside long lines and after the closing delimiter.
+// multipart checks the buffered data of a multipart form for fields that select a protected
+// route. It treats every occurrence of the boundary as the start of a part, because PHP also
+// recognizes boundaries inside long lines and after the closing one.
 func (g *guardedBody) multipart(end bool) error {
 	for {
 		at := bytes.Index(g.held, g.delimiter)
@@ -98,10 +99,11 @@ func (g *guardedBody) watches(name string) bool {
 	return g.anyWatched(func(c Condition) bool { return refersTo(strings.TrimLeft(name, " "), c.Query) })
 }
 
-// mentioned reports whether a part's nonstandard headers contain, as a word, the name of a
-// field that can select a protected route. This avoids having to predict how PHP parses
-// them. If the headers can be truncated and the route accepts any value, the start of a word
-// is enough.
+// mentioned reports whether the headers of a multipart part contain, as a whole word, the
+// name of a field that can select a protected route. It is used for unusually formatted
+// headers, where we cannot predict which field name PHP will find. If the client could cut
+// the headers short and the route accepts any value, a word that only starts with the name
+// counts too.
 func (g *guardedBody) mentioned(head string, truncatable bool) bool {
 	head = " " + strings.ReplaceAll(head, `\`, "") + " "
 	return g.anyWatched(func(c Condition) bool {

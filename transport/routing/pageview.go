@@ -10,9 +10,9 @@ import (
 // event only in its query. If the query cannot contain an event either, such a URL does not
 // match the webhook's route.
 
-// guess limits the lookup to routes that receive events by GET if unlikely is true, which
-// means that the request is probably for an ordinary page. Pass the result to endGuess to
-// lift the limit.
+// guess tells the lookup whether the request is unlikely to be a webhook, because it looks
+// like a visit to an ordinary page. If unlikely is true, only routes that receive events by
+// GET can match. Pass the result to endGuess to restore the previous setting.
 func (q *lookup) guess(unlikely bool) (before bool) {
 	before = q.guessing
 	q.guessing = before || unlikely
@@ -21,8 +21,8 @@ func (q *lookup) guess(unlikely bool) (before bool) {
 
 func (q *lookup) endGuess(before bool) { q.guessing = before }
 
-// barePage reports whether the request is a page view with at most n query fields that could
-// carry data.
+// barePage reports whether the request looks like a visit to a page and has at most n query
+// fields, not counting those for tracking or cache busting.
 func (q *lookup) barePage(n int) bool {
 	if !q.PageView || len(q.query) > maxPageQuery {
 		return false
@@ -36,7 +36,8 @@ func (q *lookup) barePage(n int) bool {
 	return n >= 0
 }
 
-// maxPageQuery bounds the work of barePage, which runs for each path in the query.
+// maxPageQuery is the length in bytes of the longest query that can count as an ordinary
+// page visit. It limits the cost of barePage, which may run many times for one request.
 const maxPageQuery = 1 << 10
 
 // decorations are query fields for cache busting and tracking.

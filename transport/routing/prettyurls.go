@@ -23,13 +23,14 @@ func (q *lookup) addImpliedFields(names, paths []string) {
 // contains more, the field is assumed to match any value.
 const maxImplied = 4
 
-// anyValue matches every condition value, because normalizeValue cannot normalize it.
+// anyValue stands for a field whose value cannot be predicted. normalizeValue cannot
+// normalize "%", so every condition treats it as a possible match.
 const anyValue = "%"
 
-// unpredictablePath reports whether WordPress might find a handler that interpretations
-// misses. WordPress routes by the raw path, including fragments and dot segments. It removes
-// PATH_INFO wherever that occurs, and ends names at a newline or tag. Browsers never send
-// such paths.
+// unpredictablePath reports whether the path is so unusual that we cannot predict which
+// handler WordPress would run: it has a fragment, or has ".." together with a control
+// character or '<'. Browsers never send such paths. WordPress routes by the raw path,
+// removes PATH_INFO wherever that occurs, and ends names at a newline or HTML tag.
 func (q *lookup) unpredictablePath() bool {
 	if raw, _, _ := strings.Cut(q.Target, "?"); strings.Contains(raw, "#") {
 		return true

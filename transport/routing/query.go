@@ -7,11 +7,13 @@ import (
 	"strings"
 )
 
-// queryPaths are the query fields from which front controllers read a path. A value with a
-// single segment counts as a path only in these fields.
+// queryPaths are the query fields from which frameworks read the path to route by, as in
+// /?q=webhook. In other fields, a value counts as a path only if it has at least two
+// segments.
 var queryPaths = []string{"", "q", "s", "r", "p", "route", "url", "_url", "uri", "path", "kohana_uri", "rest_route", "request", "_route_"}
 
-// Lookups cache condition scores for targets longer than shortTarget bytes.
+// shortTarget is the length in bytes above which a request target is costly to scan
+// repeatedly. For longer targets, a lookup caches the result of each route condition.
 const shortTarget = 128
 
 // findInQuery finds the route for a path inside the query, as used by CodeIgniter

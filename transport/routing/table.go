@@ -69,7 +69,8 @@ type entry[R any] struct {
 	number int // identifies the route, which may have several entries
 }
 
-// Add adds a route under its pattern and under equivalent query patterns.
+// Add adds a route. If the pattern's path has an equivalent query, such as /?wc-api=x for
+// /wc-api/x, the route matches that too.
 func (t *Table[R]) Add(p Pattern, route R) {
 	if t.exact == nil {
 		t.exact, t.byAlias, t.folded = map[string][]*entry[R]{}, map[string][]*entry[R]{}, map[string][]*entry[R]{}

@@ -25,8 +25,9 @@ type PageLocks struct {
 	visits visits
 }
 
-// Await delays a request for a configured page until it has its object's lock or the wait
-// expires. It returns nil if the request asked for no lock.
+// Await delays a request for a configured page until the request has its object lock or the
+// wait expires. It returns nil at once if the request needs no lock, or if too many requests
+// are asking for locks.
 func (p *PageLocks) Await(req *http.Request, c *config.Config) *PageLock {
 	page := pageOf(c, req)
 	if page == nil || prefetch(req.Header) || req.Header.Get("Upgrade") == "websocket" {
@@ -57,8 +58,9 @@ type PageLock struct {
 	outlasts bool
 }
 
-// End ends the visit, and releases the lock unless the app is still running. It does nothing
-// if t is nil.
+// End stops counting the request against the limits on page locks. It also releases the
+// object lock, unless the app may still be working on the request. It does nothing if t is
+// nil.
 func (t *PageLock) End() {
 	if t == nil {
 		return
@@ -99,8 +101,9 @@ func streams(h http.Header) bool {
 	return strings.HasPrefix(h.Get("Content-Type"), "text/event-stream")
 }
 
-// visitsPerSecond limits the store writes that unauthenticated clients can cause, to a tenth
-// of the rate at which the purge removes them.
+// visitsPerSecond limits how many page requests may ask for an object lock each second.
+// Anyone can request a page, and each lock writes a record to the store. The limit is a
+// tenth of the rate at which expired records are purged.
 const visitsPerSecond = 100
 
 // maxRepeats limits the concurrent visits of one client to one object. It allows for a
@@ -113,7 +116,7 @@ type visit struct {
 	client       netip.Addr
 }
 
-// visits tracks the visits that hold a lock or are waiting for one.
+// visits counts the page requests that hold an object lock or are waiting for one.
 type visits struct {
 	mu      sync.Mutex // guards the fields below
 	current map[visit]int

@@ -44,7 +44,8 @@ type ReverseProxy struct {
 type Options struct {
 	// Report is called once for each failed exchange whose client is still connected.
 	Report func(*http.Request, error)
-	// Hop is true if the app sees oncegate as its peer.
+	// Hop is true if the app sees oncegate's address as the remote address of a request.
+	// This is so over HTTP, whereas FastCGI passes on the client's address.
 	Hop bool
 	// MaxBody is the default limit on a body, in bytes. Zero means no limit.
 	MaxBody int64
@@ -90,7 +91,8 @@ func (p *ReverseProxy) Serve(w http.ResponseWriter, r *http.Request, c *config.C
 		}
 	}
 	if upload.Unfinished() {
-		// Otherwise the server would read the rest of the body as the next request.
+		// Close the connection, or the server would parse the unread part of the body as the
+		// next request.
 		w.Header().Set("Connection", "close")
 	}
 	if err != nil {
@@ -99,7 +101,9 @@ func (p *ReverseProxy) Serve(w http.ResponseWriter, r *http.Request, c *config.C
 		panic(http.ErrAbortHandler) // a partial response must not look complete
 	}
 	paced.End()
-	// Without a Content-Length the client may be waiting for the connection to close.
+	// Discard the rest of the upload, so that closing the connection does not reset it. Skip
+	// this if the response has no Content-Length, because the client may then be waiting for
+	// the close to mark the end of the response.
 	if upload.Unfinished() && w.Header().Get("Content-Length") != "" {
 		clientconn.Linger(w, upload)
 	}
@@ -182,8 +186,9 @@ func (p *ReverseProxy) relay(w http.ResponseWriter, r *http.Request, resp *http.
 
 var copyBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
 
-// copyBody copies a response body. It flushes before it waits for the app, but sends a
-// response that arrived in one piece in one piece.
+// copyBody copies the app's response body to the client. It flushes before any read that may
+// block, so that streamed responses are not delayed. If the body has a known length and is
+// already readable, the headers are sent together with its first part.
 func copyBody(w http.ResponseWriter, resp *http.Response) error {
 	buf := copyBuffers.Get().(*[32 << 10]byte)
 	defer copyBuffers.Put(buf)
@@ -232,7 +237,8 @@ func (p *ReverseProxy) tunnel(w http.ResponseWriter, resp *http.Response) error 
 	var up sync.WaitGroup
 	defer up.Wait()
 	defer end()
-	// Read only what the server has buffered. Its reader treats a half close as a disconnect.
+	// Take the bytes that the HTTP server has already buffered, then read directly from the
+	// connection. The server's own reader would treat a half close as a disconnect.
 	sent := io.MultiReader(io.LimitReader(buffered, int64(buffered.Reader.Buffered())), client)
 	up.Go(func() {
 		if _, err := io.Copy(app, sent); err != nil || app.CloseWrite() != nil {

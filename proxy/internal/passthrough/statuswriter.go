@@ -24,7 +24,8 @@ type StatusWriter struct {
 // Unwrap is for http.ResponseController.
 func (w *StatusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// failed records a failure. If the response has not started, it gets the row's result.
+// failed records the error class of a failure. If w sends a result header and has not sent
+// it yet, failed also changes that header's value to row.Outcome.
 func (w *StatusWriter) failed(row *problem.Row) {
 	w.Class = row.Class
 	if w.Result != "" && w.Status == 0 {

@@ -23,8 +23,9 @@ func Driver() consume.Driver { return consume.Driver{Check: check, Open: new(dri
 
 type driver struct {
 	// suspect is the set of queues (*config.RabbitMQ) that may contain an unparsable
-	// message. Such a message closes the connection, which uses up a delivery of every
-	// prefetched message. These queues are therefore read one message at a time.
+	// message. Receiving such a message closes the connection, and RabbitMQ counts that
+	// against the delivery limit of every prefetched message. These queues are therefore
+	// read one message at a time.
 	suspect sync.Map
 }
 

@@ -62,7 +62,8 @@ func (s *source) message(d *amqp.Delivery) *consume.Message {
 			add(name, fmt.Sprint(value))
 		}
 	}
-	// Add these last, so that a large table such as x-death cannot displace other headers.
+	// Add tables and arrays last. The headers that reach the app are limited in size, and a
+	// large table such as x-death must not displace the simple values.
 	for _, name := range nested {
 		if text, err := json.Marshal(d.Headers[name]); err == nil {
 			add(name, string(text))
@@ -122,8 +123,9 @@ func (s *source) publisher(ctx context.Context) (_ *connection, err error) {
 	return s.publishing, err
 }
 
-// publish sends m and waits for the confirmation. The broker also confirms unroutable
-// messages, after returning them.
+// publish sends m and waits for the broker's confirmation. A confirmation alone does not
+// prove that the queue exists: the broker sends an unroutable message back and then confirms
+// it. publish reports that as errUnroutable.
 func publish(ctx context.Context, channel *amqp.Channel, queue string, m amqp.Publishing) error {
 	returned := channel.NotifyReturn(make(chan amqp.Return, 2))
 	confirmation, err := channel.PublishWithDeferredConfirmWithContext(ctx, "", queue, true, false, m)

@@ -91,8 +91,9 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 	return s, nil
 }
 
-// Limits uses a large window. Kafka does not count deliveries, and many records may be
-// waiting on the same key.
+// Limits allows many unfinished records at once, so that records queued behind one key do
+// not hold up other keys. Reading ahead uses up no retries, because Kafka does not count
+// deliveries.
 func (s *source) Limits() consume.Limits {
 	return consume.Limits{Window: 256 + consume.Stages*s.concurrency, Batch: 64, Receivers: 1}
 }

@@ -51,7 +51,8 @@ func (o *origin) label(topicID [16]byte) string {
 	return fmt.Sprintf("%s%x", o.prefix, topicID)
 }
 
-// findStale compares the group's fetched offsets with the current topic.
+// findStale records in o.stale the partitions whose committed offsets belong to a deleted
+// topic of the same name.
 func (o *origin) findStale(ctx context.Context, client *kgo.Client, fetched *kmsg.OffsetFetchResponse) error {
 	cluster, topicID, err := identify(ctx, client, o.topic)
 	if err != nil {
@@ -71,7 +72,8 @@ func (o *origin) findStale(ctx context.Context, client *kgo.Client, fetched *kms
 	return nil
 }
 
-// rewindStale starts the stale partitions at their oldest record. The client calls it right
+// rewindStale restarts a partition at its oldest record if findStale found that its
+// committed offset belongs to a deleted topic. The Kafka client calls rewindStale right
 // after findStale.
 func (o *origin) rewindStale(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	o.mu.Lock()

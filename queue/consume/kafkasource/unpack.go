@@ -11,16 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// usualRatio is the highest compression ratio at which fetchBytes alone is a sufficient
-// memory limit.
+// usualRatio is the highest compression ratio at which a batch's memory is not tracked. Up
+// to this ratio, the limit on the compressed size of a fetch (fetchBytes) keeps memory use
+// low enough.
 const usualRatio = 32
 
 const (
-	// Fixed memory costs in bytes: per record and per header in the client, and for our
-	// copies of a header.
+	// These are the fixed memory costs, in bytes, of a record in the Kafka client, of a
+	// header in the Kafka client, and of oncegate's own copies of a header.
 	recordSize, headerSize, headerCopies = 168, 40, 72
-	// Header copies are counted only beyond manyHeaders per record, because few records are
-	// copied at a time.
+	// manyHeaders is the number of headers per record for which the memory estimate ignores
+	// oncegate's own copies. Only a few records are copied at a time, so the copies matter
+	// only if a record has very many headers.
 	manyHeaders = 1 << 10
 	// maxOverhead limits the fixed costs of a batch, in addition to maxBatch. It allows
 	// 130,000 records with 20 headers each, which is more than fit into Kafka's default 1
@@ -52,7 +54,8 @@ func (u *unpacker) Decompress(packed []byte, codec kgo.CompressionCodecType) ([]
 	if size <= usualRatio*int64(len(packed)) {
 		return batch, nil
 	}
-	// Only the garbage collector knows when all records of a batch are unreachable.
+	// A batch counts against the limit until it is garbage collected. At the limit, run the
+	// collector, so that finished batches are freed before this one is fetched again.
 	if u.held.Add(size)-size >= maxBatch {
 		u.held.Add(-size)
 		runtime.GC()

@@ -146,9 +146,10 @@ func (s *source) ensureGroup(ctx context.Context) error {
 	return nil
 }
 
-// handleMissingGroup ends the session, so that the next one recreates the group at the
-// oldest entry. If that could run old entries twice, it returns an error for the operator
-// instead.
+// handleMissingGroup returns the error for a consumer group that no longer exists. Normally
+// this is ErrSessionOver, so that the consumer reconnects and recreates the group at the
+// oldest entry. If some entries are older than the claim retention, that could run them
+// twice, so the error asks the operator to act instead.
 func (s *source) handleMissingGroup(ctx context.Context, cause error) error {
 	switch old, err := outlivesClaims(ctx, s.client, s.settings); {
 	case err != nil:

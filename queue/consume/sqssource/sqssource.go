@@ -120,8 +120,9 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 
 func (s *source) fifo() bool { return strings.HasSuffix(s.SQS.URL, ".fifo") }
 
-// Limits receives one message at a time from FIFO queues. SQS then withholds the rest of the
-// message group, so a failure does not use up tries of the following messages.
+// Limits sets the batch size to 1 for FIFO queues. SQS then withholds the rest of a message
+// group while one message runs. With larger batches, each failure would also raise the
+// receive count of the messages behind it.
 func (s *source) Limits() consume.Limits {
 	batch := maxBatch
 	if s.fifo() {
