@@ -30,8 +30,9 @@ func Actions() []Action {
 	return []Action{ActionRetry, ActionMarkDone, ActionDiscard, ActionAbandon, ActionErase, ActionForget}
 }
 
-// actionRules gives each action's change to the claim, and describes the events that allow
-// it. For a retry, retryVerb may choose a different change.
+// actionRules maps each action to the operation (verb) that package decision performs on the
+// claim. appliesTo describes, for error messages, which events allow the action. For a
+// retry, [Service.retryVerb] may choose a different verb.
 var actionRules = map[Action]struct {
 	verb      decision.Verb
 	appliesTo string
@@ -54,7 +55,8 @@ const (
 	RetryNextDelivery RetryMethod = "next-delivery" // let the sender's next delivery reach the app
 )
 
-// retryMethod returns the method that a retry of r uses by default.
+// retryMethod returns how an operator's retry would run the event r again, unless the
+// operator sets Decision.NextDelivery.
 func (svc *Service) retryMethod(r *lock.Record) RetryMethod {
 	dropsBody := func(route *config.Route) bool { return route.StoreRequests == config.RecordHeaders }
 	switch {
@@ -66,7 +68,9 @@ func (svc *Service) retryMethod(r *lock.Record) RetryMethod {
 	return RetrySend
 }
 
-// retryVerb returns the change to the claim that retries r.
+// retryVerb chooses the operation that carries out an operator's retry of the event r. Due
+// skips an inbox event's delay, Rerun prepares for sending the stored request now, and
+// Reopen lets the next delivery or an inbox worker run the event.
 func (svc *Service) retryVerb(r *lock.Record, req *Decision) decision.Verb {
 	scope := svc.scope(r.Scope)
 	automatic := r.Scheduled() && scope.OnUnknown == lock.RetryUnknown && scope.status(r) == StatusUnknown
@@ -81,8 +85,9 @@ func (svc *Service) retryVerb(r *lock.Record, req *Decision) decision.Verb {
 	return decision.Reopen
 }
 
-// planRetries chooses the verb of each decision. If an event changes after it is read here,
-// the decision fails its version check, so an outdated choice is never applied.
+// planRetries reads each decision's event from the store and sets the decision's Verb to the
+// kind of retry that suits the event. If an event changes after it is read here, the
+// decision fails its version check, so an outdated choice is never applied.
 func (svc *Service) planRetries(ctx context.Context, req *Decision, decisions []decision.Decision) error {
 	for chunk := range slices.Chunk(decisions, 64) {
 		keys := make([]lock.Key, len(chunk))
@@ -103,9 +108,10 @@ func (svc *Service) planRetries(ctx context.Context, req *Decision, decisions []
 	return nil
 }
 
-// checkAction returns an error that explains why req cannot be applied to r, or nil if it
-// can. The rules are in package lock/decision. This function rewrites their errors to use
-// the event statuses that operators see.
+// checkAction returns an error that explains why the operator's action in req is not allowed
+// for the event r, or nil if it is allowed. Package lock/decision defines the rules, but its
+// errors name internal claim states, so checkAction rewords them with the event statuses
+// that operators see.
 func (svc *Service) checkAction(r *lock.Record, req *Decision) error {
 	rule, scope := actionRules[req.Action], svc.scope(r.Scope)
 	if req.Action == ActionRetry {

@@ -72,11 +72,14 @@ type Scope struct {
 	// Retention is how long a settled claim is kept. RetryWindow is how long the sender
 	// keeps retrying an event.
 	Retention, RetryWindow time.Duration
-	// Guarded is true if events may have a second key, which is stored as an alias record.
+	// Guarded is true if the scope's events may have a secondary key, by which duplicates
+	// are also recognized. The store keeps that key in an alias record that points to the
+	// claim.
 	Guarded bool
 	// Tags are the names of the tags that the scope's routes extract.
 	Tags []string
-	// OnUnknown and Attempts have the same meaning as in lock.Policy.
+	// OnUnknown decides what follows an unknown outcome. Attempts is the number of unknown
+	// outcomes after which an event is held. See [lock.Policy].
 	OnUnknown lock.UnknownPolicy
 	Attempts  int
 
@@ -102,8 +105,9 @@ var (
 	ErrNoForwarding = errors.New("only a running oncegate can send a stored request; connect to one with --admin URL")
 )
 
-// scope returns the named scope. If it is not configured, scope returns an orphaned one, so
-// that operators can still act on its events.
+// scope returns the settings of the named scope. If the scope is not configured, it returns
+// a placeholder marked as orphaned, so that operators can still act on events that remain in
+// the store.
 func (svc *Service) scope(name string) Scope {
 	for _, s := range svc.Scopes() {
 		if s.Name == name {
@@ -113,7 +117,9 @@ func (svc *Service) scope(name string) Scope {
 	return Scope{Name: name, orphaned: true}
 }
 
-// read reads the records that an operator asked for. It hides oncegate's internal records.
+// read returns the store's records for keys that an operator supplied. It returns
+// ErrNotFound if a key's scope is not valid text or is reserved for oncegate's internal
+// records.
 func (svc *Service) read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
 	for _, key := range keys {
 		if lock.Internal(key.Scope) || !plainText(key.Scope) {

@@ -272,7 +272,9 @@ func wantBadDecisionsRejected(t *testing.T, d *admin.Service, refs []admin.Ref) 
 	}
 }
 
-// Forget must be repeatable, because with Redis each replica has its own delivery log.
+// Forgetting an event a second time must succeed and delete its log entries again. With
+// Redis each replica has its own delivery log, so the operator repeats the action on every
+// replica.
 func TestForgetAgain(t *testing.T) {
 	d, _, put := newService(t)
 	put("stripe", "evt_1", lock.StateDone)
@@ -306,8 +308,8 @@ func TestForgetAgain(t *testing.T) {
 	}
 }
 
-// An event can have a second key, whose record contains the event's main key. Forget must
-// remove that record too.
+// With the secondary_key setting, the store has alias records that contain the event's key.
+// Forgetting the event must remove those records too.
 func TestForgetGuards(t *testing.T) {
 	d, store, put := newService(t)
 	d.Scopes = func() []admin.Scope {

@@ -11,10 +11,12 @@ import (
 )
 
 const (
-	// sortByTime marks cursors that point into the delivery log instead of the claims.
+	// sortByTime is the sort name in the page cursor of a Query.ByTime search. Such a cursor
+	// is a position in the delivery log, not in the list of claims.
 	sortByTime = "by_time"
-	// One page of results scans at most stepsPerPage × stepEntries log entries. A step must
-	// be larger than a batch, because all entries of a batch share one timestamp.
+	// To fill one page of results, a search queries the delivery log at most stepsPerPage
+	// times, for stepEntries entries each. Queries resume by timestamp, and all events of a
+	// batched delivery share one timestamp, so stepEntries must exceed the largest batch.
 	stepsPerPage, stepEntries = 10, 2000
 )
 
@@ -37,8 +39,9 @@ func entryPosition(e *deliverylog.Entry) position {
 
 func (p position) moment() time.Time { return time.Unix(0, -int64(p.Rank)).UTC() }
 
-// byTime scans the delivery log backwards, for filters that no index supports. It advances
-// s.after as it goes.
+// byTime returns a page of matching events by scanning the delivery log from newest to
+// oldest. It serves filters that no index supports, and advances the page cursor s.after as
+// it goes.
 func (s *selection) byTime(ctx context.Context) (Page, error) {
 	if s.service.DeliveryLog == nil {
 		return Page{}, malformed("the search", "the delivery log is disabled; use `oncegate events list`, which searches the store")
@@ -62,7 +65,8 @@ func (s *selection) byTime(ctx context.Context) (Page, error) {
 
 func (s *selection) passed(e deliverylog.Entry) bool { return !s.ahead(entryPosition(&e)) }
 
-// step returns the next log entries after the cursor, newest first.
+// step returns up to stepEntries delivery log entries that the search has not scanned yet,
+// newest first. more reports whether older entries may remain.
 func (s *selection) step(ctx context.Context) (entries []deliverylog.Entry, more bool, err error) {
 	q := s.window(stepEntries)
 	if s.after != nil {
@@ -72,8 +76,9 @@ func (s *selection) step(ctx context.Context) (entries []deliverylog.Entry, more
 	slices.SortFunc(entries, func(a, b deliverylog.Entry) int { return entryPosition(&a).compare(entryPosition(&b)) })
 	more = len(entries) == stepEntries
 	if more {
-		// The limit may have cut off entries with the oldest timestamp. Leave all entries
-		// with that timestamp to the next step.
+		// The query hit its limit, so it may have returned only some of the entries that
+		// share the oldest timestamp. Drop those entries, so that the next query reads them
+		// together, unless that would leave nothing new to return.
 		oldest := entries[stepEntries-1].Last
 		if i := slices.IndexFunc(entries, func(e deliverylog.Entry) bool { return e.Last.Equal(oldest) }); i > 0 && !s.passed(entries[i-1]) {
 			entries = entries[:i]
@@ -82,8 +87,9 @@ func (s *selection) step(ctx context.Context) (entries []deliverylog.Entry, more
 	return slices.DeleteFunc(entries, s.passed), more, err
 }
 
-// representsEvent reports whether the log entry should add its event to the results. That is
-// the event's first delivery or, with a Result filter, a delivery with that result.
+// representsEvent reports whether a delivery log entry makes its event a candidate for the
+// search results. If the query filters by Result, entries with that result do. Otherwise
+// deliveries that are not duplicates do. Entries outside the query's scope never do.
 func (s *selection) representsEvent(e *deliverylog.Entry) bool {
 	if s.q.Scope != "" && e.Key.Scope != s.q.Scope {
 		return false
@@ -91,7 +97,9 @@ func (s *selection) representsEvent(e *deliverylog.Entry) bool {
 	return e.Result == s.q.Result || s.q.Result == "" && e.Kind == deliverylog.KindDelivery && !e.Duplicate
 }
 
-// fill adds the entries' events to the page if they match the query, until the page is full.
+// fill looks up the events that the delivery log entries refer to, and adds those that match
+// the query to page until it is full. It moves the cursor s.after to the last entry that it
+// examined.
 func (s *selection) fill(ctx context.Context, page *Page, entries []deliverylog.Entry) error {
 	end := entryPosition(&entries[len(entries)-1])
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e deliverylog.Entry) bool { return !s.representsEvent(&e) })

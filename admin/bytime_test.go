@@ -29,8 +29,9 @@ func (x *timeIndex) Find(_ context.Context, q deliverylog.Query) ([]deliverylog.
 	return found, nil
 }
 
-// Each batch of 70 entries shares a timestamp, so steps and pages end in the middle of a
-// batch.
+// A Query.ByTime search must find every match while reading a limited part of the delivery
+// log for each page. The log entries share timestamps in groups of 70, so the search has to
+// resume among entries with equal timestamps.
 func TestSearchByTimeIsBoundedAndMissesNothing(t *testing.T) {
 	d, _, put := newService(t)
 	index, now := &timeIndex{}, time.Now()

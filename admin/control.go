@@ -33,8 +33,9 @@ type setting struct {
 	on bool
 }
 
-// switches returns the switches to set for the action, in order. Pause and drain must never
-// both be on, because draining sends new events straight to the app.
+// switches returns the flags that c.Action turns on or off in the store, in the order to
+// write them, or nil for an unknown action. Pause and drain must never both be on: a
+// draining inbox sends new events straight to the app, which would defeat the pause.
 func (c *Control) switches() []setting {
 	return map[string][]setting{
 		ControlPause:  {{inbox.Drain, false}, {inbox.Pause, true}},
@@ -44,8 +45,9 @@ func (c *Control) switches() []setting {
 	}[c.Action]
 }
 
-// Control saves c and returns the affected scope. Replicas apply it within
-// inbox.SwitchDelay, and it survives restarts. Control returns ErrQuery or a store error.
+// Control pauses, resumes, drains or probes an inbox or queue, and returns the affected
+// scope. The change is saved in the store, so it survives restarts, and replicas apply it
+// within inbox.SwitchDelay. The error is ErrQuery or a store error.
 func (svc *Service) Control(ctx context.Context, c Control) (scope string, err error) {
 	switch lasts := c.Action == ControlPause || c.Action == ControlDrain; {
 	case c.switches() == nil:
@@ -69,8 +71,9 @@ func (svc *Service) Control(ctx context.Context, c Control) (scope string, err e
 	return scope, nil
 }
 
-// controlScope returns the scope that c applies to. It rejects a pause that would have no
-// effect, because the operator would wrongly assume that deliveries have stopped.
+// controlScope returns the scope that c.Name refers to, or an error if c.Action does not
+// suit that scope. For example, it rejects pausing a route that has no inbox, because the
+// operator would wrongly assume that deliveries have stopped.
 func (svc *Service) controlScope(ctx context.Context, c *Control) (string, error) {
 	scope := svc.scopeOf(c.Name)
 	routes := svc.routesOf(scope)

@@ -81,7 +81,8 @@ func (svc *Service) Decide(ctx context.Context, req Decision) ([]Outcome, error)
 	return svc.apply(ctx, &req, decisions)
 }
 
-// apply writes decisions that do not send a request to the app.
+// apply writes the decisions to the store, logs those that succeed, and returns one outcome
+// for each. It never sends a request to the app.
 func (svc *Service) apply(ctx context.Context, req *Decision, decisions []decision.Decision) ([]Outcome, error) {
 	texts, err := svc.guardedKeys(ctx, decisions)
 	if err != nil {
@@ -142,8 +143,8 @@ func (svc *Service) check(req *Decision) error {
 	return nil
 }
 
-// retention returns the scope's retention. For a scope that is no longer configured, it
-// returns a period that exceeds every provider's retry window.
+// retention returns how long the scope keeps a settled claim. For a scope that is no longer
+// configured, it returns the default of 35 days.
 func (svc *Service) retention(scope string) time.Duration {
 	if s := svc.scope(scope); s.Retention > 0 {
 		return s.Retention
@@ -160,8 +161,9 @@ func (svc *Service) outcomeOf(req *Decision, d *decision.Decision, result *decis
 	}
 	switch err := result.Err; {
 	case errors.Is(err, decision.ErrRejected) && req.Action == ActionForget && o.Status == StatusForgotten:
-	// Forgetting an event twice succeeds. With Redis, each replica has its own delivery
-	// log, so the operator has to repeat the action on each of them.
+	// The event was already forgotten. Treat that as success, so that the caller still
+	// deletes its delivery log entries. With Redis, each replica has its own delivery log,
+	// so the operator has to repeat the action on every replica.
 	case errors.Is(err, decision.ErrRejected):
 		o.Code, o.Error = codeOf(err), "rejected: "+cmp.Or(svc.checkAction(r, req), err).Error()
 	case err != nil:
@@ -197,8 +199,9 @@ func (svc *Service) followUp(ctx context.Context, req *Decision, w *decision.Dec
 	}
 }
 
-// writeAuditLog records a decision. For forget, it first deletes the event's log entries,
-// and it omits the event key.
+// writeAuditLog records an operator's decision about one event. For ActionForget, it first
+// deletes the event's existing log entries, and leaves the event key's text out of the new
+// entry.
 func (svc *Service) writeAuditLog(ctx context.Context, req *Decision, key lock.Key, o *Outcome) error {
 	if svc.DeliveryLog == nil {
 		return nil

@@ -65,8 +65,9 @@ func (c *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 	c.Deliveries = max(c.Deliveries, deliveries)
 }
 
-// markup matches HTML tags, scripts and styles, even in a truncated page. The text of HTML
-// comments is kept, because Laravel's debug page starts with the exception in a comment.
+// markup matches the parts to strip from an HTML response: tags, scripts and styles, even if
+// they are cut off. For an HTML comment it matches only the delimiters, because Laravel's
+// debug page starts with the exception message in a comment.
 var markup = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?is)<!--|-->|<(style|script).*?(</(style|script)>|$)|<[^>]*>?`)
 })

@@ -29,8 +29,9 @@ const (
 	StatusAbsent    EventStatus = "absent"    // no claim: the event was only observed, or its claim expired
 )
 
-// statusStates lists the claim states that an event with each status can have. The first
-// row that starts with a state gives that state's default status.
+// statusStates maps each user-facing status to the claim states that an event with that
+// status can have in the store. The order matters, because defaultStatus uses the first
+// match: done must come before discarded, and unknown before held.
 var statusStates = []struct {
 	status EventStatus
 	states []lock.State
@@ -55,7 +56,8 @@ func Statuses() (names []string) {
 	return names
 }
 
-// defaultStatus returns the status of an event that is neither held nor discarded.
+// defaultStatus converts a claim state to its usual user-facing status. It never returns
+// held or discarded, which depend on more than the state (see [Scope.status]).
 func defaultStatus(state lock.State) EventStatus {
 	for _, row := range statusStates {
 		if row.states[0] == state {

@@ -15,7 +15,7 @@ type Failure struct {
 	Code   string
 }
 
-// Failures returns all known mappings.
+// Failures lists the errors that have their own HTTP status and API error code.
 func Failures() []Failure {
 	return []Failure{
 		{ErrQuery, http.StatusBadRequest, "malformed"},
@@ -28,7 +28,8 @@ func Failures() []Failure {
 	}
 }
 
-// FailureOf returns the mapping for err. Unknown errors map to status 500.
+// FailureOf returns the HTTP status and API error code for err. Errors that are not listed
+// in [Failures] get status 500 and the code "failed".
 func FailureOf(err error) Failure {
 	for _, f := range Failures() {
 		if errors.Is(err, f.Err) {

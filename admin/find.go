@@ -30,7 +30,8 @@ type Page struct {
 const (
 	// listPage is the number of records to fetch from the store at a time.
 	listPage = 2000
-	// maxNewest limits how deep a listing that is sorted by newest can be paged.
+	// maxNewest is the maximum number of records that one store query fetches for
+	// SortNewest. Paging beyond that many records fails.
 	maxNewest = 50_000
 	// recentEntries is the number of delivery log entries that a quick search scans.
 	recentEntries = 300
@@ -70,7 +71,8 @@ func (svc *Service) find(ctx context.Context, q Query) (Page, error) {
 	return page, svc.addAssignees(ctx, page.Events)
 }
 
-// gather builds a page, using the cheapest lookup that the query allows.
+// gather returns one page of matching events, using the cheapest lookup that the query
+// allows.
 func (s *selection) gather(ctx context.Context) (_ Page, err error) {
 	switch {
 	case s.q.Result != "":
@@ -90,7 +92,8 @@ func (s *selection) gather(ctx context.Context) (_ Page, err error) {
 func (s *selection) byKey(ctx context.Context) error {
 	err := s.read(ctx, s.service.keys(s.q.Scope, s.q.Key), nil)
 	exact := func(c candidate) bool { return c.record.Digest == lock.KeyOf("", "", s.q.Key).Digest }
-	// Prefer an exact match to the numeric form of the key, which is a different event.
+	// A search for the key "42" also looks up "#42", which is how the JSON number 42 is
+	// stored. These are different events, so keep only the exact match if there is one.
 	if slices.ContainsFunc(s.candidates, exact) {
 		s.candidates = slices.DeleteFunc(s.candidates, func(c candidate) bool { return !exact(c) })
 	}
@@ -108,7 +111,9 @@ func (s *selection) byResult(ctx context.Context) error {
 	return s.byDeliveryLog(ctx, q)
 }
 
-// quickSearch uses indexed lookups only. See Query.Quick.
+// quickSearch collects matching events without scanning the whole store. It considers events
+// whose key or tag equals the search text, events with recent deliveries, and events in
+// openStates.
 func (s *selection) quickSearch(ctx context.Context) error {
 	queries := []deliverylog.Query{s.window(recentEntries)}
 	if text := s.q.Text; text != "" {
@@ -119,7 +124,8 @@ func (s *selection) quickSearch(ctx context.Context) error {
 		tagged := s.window(MaxTimeline)
 		tagged.TagValue = text[strings.Index(text, "=")+1:]
 		queries = append(queries, tagged)
-		// An event that was only observed has log entries but no claim.
+		// Also look the keys up in the delivery log, because an event that arrived in
+		// observe mode may have log entries but no claim.
 		for _, key := range keys {
 			queries = append(queries, deliverylog.Query{Scope: key.Scope, Digest: key.Digest, Limit: MaxTimeline})
 		}
@@ -137,7 +143,8 @@ func (s *selection) quickSearch(ctx context.Context) error {
 	return nil
 }
 
-// byDeliveryLog reads the events of the log entries that match q, newest first.
+// byDeliveryLog finds the delivery log entries that match q, and considers their events for
+// the search results, newest first.
 func (s *selection) byDeliveryLog(ctx context.Context, q deliverylog.Query) error {
 	if s.service.DeliveryLog == nil {
 		return nil
@@ -158,8 +165,9 @@ func (s *selection) byDeliveryLog(ctx context.Context, q deliverylog.Query) erro
 	return s.read(ctx, keys, known)
 }
 
-// read adds the matching events among keys until the page is full. An event that was only
-// observed has no claim, so it is built from its log entries in known.
+// read fetches the claims for keys and adds those that match the query to the results, until
+// it has more than a page. An event that arrived in observe mode may have no claim. It is
+// then built from its delivery log entries, which the caller passes in known.
 func (s *selection) read(ctx context.Context, keys []lock.Key, known map[lock.Key][]deliverylog.Entry) error {
 	observed := func(e deliverylog.Entry) bool { return e.Result == string(outcome.Observed) }
 	taken := 0
@@ -186,7 +194,8 @@ func (s *selection) read(ctx context.Context, keys []lock.Key, known map[lock.Ke
 	return nil
 }
 
-// byListing lists the store's records, one state at a time.
+// byListing collects matching events with Catalog.List. If the query allows only certain
+// claim states, it lists each of them separately.
 func (s *selection) byListing(ctx context.Context) error {
 	list := s.walk
 	if s.q.Sort == SortNewest && s.totals == nil {
@@ -206,7 +215,8 @@ func (s *selection) byListing(ctx context.Context) error {
 	return nil
 }
 
-// A listing is a filter for the store, plus a predicate for the records that it returns.
+// A listing describes one scan of the store. The store applies Filter, and counts then
+// reports whether each returned record belongs in the search results.
 type listing struct {
 	lock.Filter
 	counts func(*lock.Record) bool
@@ -219,7 +229,9 @@ func (s *selection) filter(state lock.State) listing {
 		SeenWithin: q.SeenWithin, NotSeenFor: q.NotSeenFor, Recent: q.Quick,
 	}
 	if state == lock.StateDone && !slices.Contains(strings.Split(q.Status, ","), string(StatusDone)) {
-		// Only discarded events are wanted, so let the store skip the many ordinary done ones.
+		// The query asks for discarded events, which are stored in the done state with an
+		// operator's reason. Filter by that reason, so that the store skips the many
+		// ordinary done events.
 		f.Reason = lock.ReasonOperator
 	}
 	if state == lock.StateNewer {
@@ -228,8 +240,10 @@ func (s *selection) filter(state lock.State) listing {
 	return listing{f, s.selects}
 }
 
-// byText pushes the Text filter down to the store, as one listing for the key and one for
-// each tag. A record that matches several listings counts only in the first.
+// byText splits the store scan l into several, so that the store itself searches for
+// Query.Text: one scan matches event keys, and one matches each tag. A record that several
+// scans return is counted only once. l is not split if there is no search text, or if its
+// state has few enough records to filter in memory.
 func (s *selection) byText(l listing) []listing {
 	if s.q.Text == "" || slices.Contains(openStates, l.State) {
 		return []listing{l}
@@ -247,8 +261,9 @@ func (s *selection) byText(l listing) []listing {
 	return listings
 }
 
-// walk reads a listing in the store's order. It can stop after a full page only if the query
-// needs neither sorting nor totals.
+// walk scans the records that l selects, in the store's order, and adds the matching ones to
+// the results. If the query needs neither sorting nor totals, it stops once it has more than
+// a page. Otherwise it must read them all.
 func (s *selection) walk(ctx context.Context, l listing) error {
 	short := s.q.Sort == "" && s.totals == nil
 	after, taken := lock.Cursor{}, 0
@@ -273,8 +288,10 @@ func (s *selection) walk(ctx context.Context, l listing) error {
 	}
 }
 
-// newest lets the store sort by last change. The store has no cursor for that order, so
-// newest repeats the query with a growing limit until the results fill the page.
+// newest collects a page of the records that l selects, most recently changed first. The
+// store can sort in that order but cannot resume from a cursor. So newest always reads from
+// the start, skips the records of earlier pages, and repeats the query with a larger limit
+// until the page is full.
 func (s *selection) newest(ctx context.Context, l listing) error {
 	l.Newest = true
 	for limit := s.q.Limit + 256; ; limit = min(4*limit, maxNewest) {

@@ -10,9 +10,10 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// guardedKeys returns the key text of the events that are about to be forgotten, in scopes
-// where an event can have a second key. Forgetting erases that text, but forgetGuards needs
-// it to find the records of the second keys.
+// guardedKeys returns the event key, as text, of each event that the decisions will forget,
+// if its scope uses the secondary_key setting. Call it before applying the decisions:
+// forgetting erases the text, and forgetGuards needs it afterwards to find the event's alias
+// records.
 func (svc *Service) guardedKeys(ctx context.Context, decisions []decision.Decision) (map[lock.Key]string, error) {
 	var keys []lock.Key
 	for i := range decisions {
@@ -58,11 +59,13 @@ func (svc *Service) eraseDeliveryLog(ctx context.Context, key lock.Key) error {
 	return svc.DeliveryLog.Scrub(ctx)
 }
 
-// guardTimeout limits the search for an event's second keys, which may scan the whole scope.
+// guardTimeout is the time limit for forgetGuards, which may have to scan a whole scope to
+// find an event's alias records.
 const guardTimeout = time.Minute
 
-// forgetGuards removes the records that map second keys to a forgotten event, because they
-// contain the event's key.
+// forgetGuards removes the alias records of an event that an operator has deleted with
+// ActionForget. An alias record maps a secondary key to the event. It contains the event
+// key, text, which must not remain in the store.
 func (svc *Service) forgetGuards(ctx context.Context, key lock.Key, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, guardTimeout)
 	defer cancel()

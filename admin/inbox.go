@@ -80,8 +80,9 @@ func (svc *Service) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 		}
 		in := svc.inboxOf(scope, backlogs[scope], replicas)
 		in.Paused = on[inbox.Pause]
-		// A drain is ignored if the route has since been changed so that draining would lose
-		// events.
+		// Do not report a drain that the replicas ignore. They ignore it if the route's
+		// settings have changed since the operator started the drain, so that draining would
+		// now lose events.
 		if !svc.drainLoses(scope) {
 			in.Draining = on[inbox.Drain]
 		}
@@ -99,8 +100,10 @@ func (svc *Service) drainLoses(scope string) bool {
 	return slices.ContainsFunc(svc.routesOf(scope), (*config.Route).DrainLoses)
 }
 
-// unreached computes Inbox.Unreached. This detects an app that is down when traffic is low:
-// a few events do not open the circuit breaker, become overdue or use up their attempts.
+// unreached samples the scope's pending events whose last attempt could not reach the app,
+// and returns the longest time that one has waited, in seconds. This reveals an app that is
+// down when traffic is low. Nothing else would, because a few such events neither open the
+// circuit breaker, become overdue nor use up their attempts.
 func (svc *Service) unreached(ctx context.Context, scope string) (longest float64, _ error) {
 	records, err := svc.Catalog.List(ctx, lock.Filter{Namespace: svc.Namespace, Scope: scope, State: lock.StateAccepted, Reason: lock.ReasonUnsent}, lock.Cursor{}, 64)
 	for i := range records {

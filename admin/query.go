@@ -38,8 +38,9 @@ type Query struct {
 	// With Result, SeenWithin applies to the matching delivery instead. ChangedWithin limits
 	// the age of the last change of any kind.
 	SeenWithin, NotSeenFor, ChangedWithin time.Duration
-	// Quick uses indexed lookups only. It covers unfinished events that are not pending,
-	// recent deliveries, and events whose whole key or tag equals Text.
+	// Quick avoids scanning the whole store, and so may miss older events. It finds running,
+	// failed, unknown, held and dead events, events with recent deliveries, and events whose
+	// whole key or tag value equals Text.
 	Quick bool
 	// ByTime scans the delivery log backwards. Each page scans a limited number of entries,
 	// so an empty page may still have a next page.
@@ -124,7 +125,8 @@ func (q *Query) states() (states []lock.State, err error) {
 	return slices.Compact(states), nil
 }
 
-// matches reports whether r passes all filters except Text.
+// matches reports whether the record r, from scope s, passes the query's filters. The caller
+// must apply the Text and Result filters separately.
 func (q *Query) matches(r *lock.Record, s *Scope) bool {
 	switch {
 	case lock.Internal(r.Scope),
@@ -199,8 +201,9 @@ func toggleHash(tag string) string {
 	return name + "=#" + value
 }
 
-// checkFilterNames returns an error if q names a scope or tag that is not configured. Call
-// it only after an empty search, so that events from an earlier configuration can be found.
+// checkFilterNames returns an error if q names a scope or tag that is not configured, which
+// is probably a typo. Call it only after a search has found nothing, because the store may
+// have events whose scope or tag has since been removed from the configuration.
 func (svc *Service) checkFilterNames(q *Query) error {
 	var names []string
 	for _, s := range svc.Scopes() {

@@ -24,7 +24,8 @@ type Rejection struct {
 	Samples  []deliverylog.RejectionSample `json:"samples,omitempty"`  // the latest example of each distinct error, newest first
 }
 
-// advice explains a result. It returns "" if the result is not a rejection.
+// advice explains why deliveries are rejected with the given Oncegate-Result value, such as
+// "unverified", and what to check. It returns "" if the value is not a rejection.
 func advice(word string) string {
 	switch outcome.Result(word) {
 	case outcome.Unverified:

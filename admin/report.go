@@ -55,9 +55,9 @@ type Figure struct {
 	Money money.Sums `json:"money,omitempty"` // the total per currency, in thousandths of the major unit
 }
 
-// Report summarizes the period within, extended back to a full hour. If bucket is not zero,
-// it also splits the counts into periods of that length. It reads one record per hour, and
-// returns ErrQuery or a store error.
+// Report summarizes the deliveries from within ago until now. Counts are stored per hour, so
+// the start is rounded down to a full hour. If bucket is not zero, the report also splits
+// the counts into periods of that length. The error is ErrQuery or a store error.
 func (svc *Service) Report(ctx context.Context, within, bucket time.Duration) (*Report, error) {
 	switch {
 	case within <= 0 || within > fleet.Retention:

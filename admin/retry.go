@@ -16,8 +16,9 @@ import (
 // the app is still broken, each further attempt would risk another unknown outcome.
 const MaxFailures = 3
 
-// retry first applies all retries that send nothing, in one batch. It then sends the stored
-// requests of the other events.
+// retry carries out an operator's retry and returns the outcomes in the order of decisions.
+// It first handles, in one call, the events that need only a change to their claim, such as
+// inbox events. It then sends the stored requests of the other events to the app.
 func (svc *Service) retry(ctx context.Context, req *Decision, decisions []decision.Decision) ([]Outcome, error) {
 	if err := svc.planRetries(ctx, req, decisions); err != nil {
 		return nil, err
@@ -46,10 +47,13 @@ func (svc *Service) retry(ctx context.Context, req *Decision, decisions []decisi
 	return outcomes, nil
 }
 
-// resendEach reopens events and sends their stored requests one at a time, so that the
-// remaining events are unchanged if it stops early. Events from the same batch request are
-// reopened together. Otherwise the batch would be sent once per event, or be blocked by its
-// other events.
+// resendEach retries events by sending their stored requests to the app, one request at a
+// time. It makes an event runnable only just before sending it, so if it stops early, the
+// remaining events are unchanged.
+//
+// Events that arrived in the same batch share one request, and are retried together.
+// Otherwise the request would be sent once per event, or be rejected because its other
+// events are still held.
 func (svc *Service) resendEach(ctx context.Context, req *Decision, decisions []decision.Decision) []Outcome {
 	outcomes := make([]Outcome, len(decisions))
 	left := make(map[lock.Key]int, len(decisions)) // indexes of the events not yet handled
@@ -90,7 +94,9 @@ func (svc *Service) resendEach(ctx context.Context, req *Decision, decisions []d
 	return outcomes
 }
 
-// awaitResend waits until next. If the event must be skipped, it sets the outcome's Code.
+// awaitResend waits until next, the earliest time at which the rate limit allows another
+// stored request to be sent. The returned Outcome has the Code "skipped" if ctx is done or
+// if MaxFailures requests have already failed.
 func awaitResend(ctx context.Context, w *decision.Decision, failures int, next time.Time) Outcome {
 	o := Outcome{Scope: w.Key.Scope, Digest: w.Key.Digest}
 	if failures == MaxFailures {
@@ -107,9 +113,10 @@ func awaitResend(ctx context.Context, w *decision.Decision, failures int, next t
 	return o
 }
 
-// storedRequest returns an event's stored request and the keys of all events in it. It
-// returns an error if the request cannot be sent. A missing request or a stale version is
-// left for decision.Decide to report.
+// storedRequest returns an event's stored request and the keys of all events in that
+// request, or an error if the request cannot be sent. If no request is stored or the event
+// has changed since the operator saw it, all results are nil, because decision.Decide
+// reports those problems later.
 func (svc *Service) storedRequest(ctx context.Context, w *decision.Decision) (request []byte, events []lock.Key, _ error) {
 	records, err := svc.Store.Read(ctx, []lock.Key{w.Key})
 	if err != nil || records[0].Request == nil || records[0].Version != w.Version {
@@ -126,8 +133,10 @@ func (svc *Service) storedRequest(ctx context.Context, w *decision.Decision) (re
 	return request, events, err
 }
 
-// resend reopens the events of one request and sends the request once. The attempt continues
-// if the operator disconnects, and is limited by the route's upstream_timeout.
+// resend applies the decisions, which let the events of one stored request run again, and
+// sends the request to the app once if any decision succeeds. It writes the results to
+// outcomes. The attempt continues if the operator disconnects, and is limited by the route's
+// upstream_timeout.
 func (svc *Service) resend(ctx context.Context, req *Decision, request []byte, decisions []decision.Decision, outcomes []*Outcome) {
 	forward := sync.OnceValues(func() (Run, error) {
 		return svc.Resend(context.WithoutCancel(ctx), decisions[0].Key.Scope, request)
@@ -167,8 +176,9 @@ func (o *Outcome) Succeeded() bool {
 	return o.Applied() && (o.Run == nil || slices.Contains(done, outcome.Result(o.Run.Result)))
 }
 
-// Failed reports whether a retry was attempted and failed. A request counts once towards
-// MaxFailures, however many events it contains.
+// Failed reports whether the action hit an unexpected error, or sent a stored request
+// without completing the event. It is false for an event that was merely skipped or
+// rejected. A bulk retry uses it to count towards MaxFailures.
 func (o *Outcome) Failed() bool { return o.Code == "failed" || o.Run != nil && !o.Succeeded() }
 
 // Events returns the current state of the given events, in order, so that an operator can

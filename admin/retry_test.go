@@ -14,7 +14,8 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// A recordingLog is a delivery log whose writes fail once their context is done.
+// A recordingLog is a delivery log that collects entries in memory. Write returns an error
+// if its context is done.
 type recordingLog struct {
 	deliverylog.Store
 	entries []deliverylog.Entry
@@ -25,7 +26,8 @@ func (f *recordingLog) Write(ctx context.Context, entries []deliverylog.Entry) e
 	return ctx.Err()
 }
 
-// A retry reaches the audit log no matter how long the app takes.
+// An operator's retry must be written to the audit log no matter how long the app takes to
+// respond.
 func TestSlowRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, kept := memlock.New(), &recordingLog{}
@@ -52,7 +54,7 @@ func TestSlowRetry(t *testing.T) {
 	})
 }
 
-// A stalledCatalog blocks until the context is done.
+// A stalledCatalog simulates a hung store: List blocks until its context is done.
 type stalledCatalog struct{ lock.Catalog }
 
 func (stalledCatalog) List(ctx context.Context, _ lock.Filter, _ lock.Cursor, _ int) ([]lock.Record, error) {
@@ -60,7 +62,8 @@ func (stalledCatalog) List(ctx context.Context, _ lock.Filter, _ lock.Cursor, _ 
 	return nil, ctx.Err()
 }
 
-// If the search for an event's second keys hangs, forget still succeeds and reports the
+// Forgetting an event also searches the store for the alias records of its secondary keys.
+// If that search hangs, the event must still be forgotten, and the outcome must report the
 // problem.
 func TestForgetWhileStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -83,7 +86,8 @@ func TestForgetWhileStalled(t *testing.T) {
 	})
 }
 
-// An event announces what a retry will do, and the retry then does exactly that.
+// For each kind of event, Event.RetryMethod must predict how an operator's retry actually
+// runs it.
 func TestRetryMethods(t *testing.T) {
 	request := lock.Seal([]byte("POST"))
 	inbox := func(state lock.State, mark lock.Mark) lock.Record {
@@ -137,7 +141,8 @@ func TestRetryNeedsForceWhileAppMayBeRunning(t *testing.T) {
 	})
 }
 
-// newRetryService returns a service with one event, evt_1, and a flag that Resend sets.
+// newRetryService returns a service with one event, evt_1. *sent becomes true when the
+// service sends a stored request to the app.
 func newRetryService(t *testing.T, record *lock.Record) (svc *admin.Service, sent *bool) {
 	svc, _, put := newService(t)
 	sent = new(false)

@@ -92,8 +92,8 @@ func (svc *Service) routesOf(scope string) (routes []*config.Route) {
 	return routes
 }
 
-// Routes returns the configured routes. It asks the store which of them are switched off,
-// and returns the store's error.
+// Routes returns the configured routes, including whether an operator has switched each one
+// off. That information is in the store, so Routes fails if the store does.
 func (svc *Service) Routes(ctx context.Context) ([]Route, error) {
 	off, err := svc.Shared().Notes(ctx, fleet.Off, svc.RouteNames())
 	if err != nil {

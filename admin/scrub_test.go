@@ -67,8 +67,8 @@ func testScrub(t *testing.T, verb string) {
 	}
 }
 
-// filesWith returns the files that contain text, either raw or as base64 like the delivery
-// log.
+// filesWith returns the names of the files that match pattern and contain text. It also
+// searches for text in base64, which is how the delivery log stores bodies.
 func filesWith(t *testing.T, pattern string, text []byte) (names []string) {
 	t.Helper()
 	paths, _ := filepath.Glob(pattern)

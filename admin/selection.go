@@ -23,8 +23,9 @@ const (
 // Sorts returns the valid values of Query.Sort.
 func Sorts() []string { return []string{SortDeadline, SortNewest, SortOldest} }
 
-// A position is a record's place in a sort order, and serves as the page cursor. It is based
-// on the store's clock, so every replica computes the same position at any time.
+// A position is a record's place in the sorted search results. The position of a page's last
+// record is the cursor for the next page. For records from Catalog.List, Rank is computed
+// from the store's clock, so a cursor remains valid later and on other replicas.
 type position struct {
 	Sort string
 	Rank time.Duration
@@ -46,15 +47,16 @@ type candidate struct {
 	read   time.Time
 }
 
-// A selection builds one sorted page from any number of unsorted records. It keeps only
-// about two pages in memory.
+// A selection holds the state of one event search. It receives matching records in any order
+// and builds one sorted page from them, keeping only about two pages of records in memory.
 type selection struct {
 	service  *Service
 	q        Query
 	states   []lock.State
 	textTags []string
 	scopes   map[string]*Scope
-	// paged is true if all records come from Catalog.List. Only those have stable positions.
+	// paged is true if the search reads all records with Catalog.List. Only List reports the
+	// store's clock, which is needed to turn a record's age into a cursor for the next page.
 	paged      bool
 	after      *position // nil on the first page
 	candidates []candidate
@@ -66,8 +68,8 @@ func (svc *Service) newSelection(q Query) (s *selection, err error) {
 		return nil, err
 	}
 	if q.Route != "" {
-		// Links from alerts may name a queue or a claims API scope here, because the metrics
-		// label those as routes.
+		// Accept the name of a queue or a claims API scope as q.Route too. Metrics put those
+		// names in the route label, so links from alerts pass them as routes.
 		q.Scope = svc.scopeOf(q.Route)
 		if _, err := svc.route(q.Route); err != nil && svc.scope(q.Scope).orphaned {
 			return nil, err
@@ -155,7 +157,8 @@ func (s *selection) position(r *lock.Record) position {
 
 func (s *selection) ahead(p position) bool { return s.after == nil || p.compare(*s.after) > 0 }
 
-// add adds a matching record, and reports whether it comes after the cursor.
+// add counts a matching record in the totals. If the record sorts after the end of the
+// previous page, add also keeps it as a candidate for this page and returns true.
 func (s *selection) add(r *lock.Record) bool {
 	now, at := time.Now(), s.position(r)
 	if s.totals != nil {
@@ -176,8 +179,9 @@ func (s *selection) add(r *lock.Record) bool {
 	return true
 }
 
-// trim sorts the candidates and keeps one more than a page. It also removes duplicates,
-// because a record can be found through two indexes or change state during the search.
+// trim sorts the records found so far and keeps the first Limit+1. The extra one shows that
+// another page exists. trim also removes duplicates, because a record can be found through
+// two indexes or change state during the search.
 func (s *selection) trim() {
 	slices.SortFunc(s.candidates, func(a, b candidate) int { return a.at.compare(b.at) })
 	seen := make(map[lock.Cursor]bool, len(s.candidates))

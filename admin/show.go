@@ -59,8 +59,9 @@ func (svc *Service) ShowKey(ctx context.Context, scope, text string, body bool) 
 	return svc.histories(ctx, keys, body)
 }
 
-// keys returns the store keys that text could refer to in the given scope, or in all scopes.
-// If text is a number, its numeric form is included.
+// keys returns the store keys that an event key typed by an operator could refer to. If
+// scope is empty, it covers all configured scopes, and also tries text as scope:key. For
+// digits such as "42", it includes "#42", which is how a JSON number is stored.
 func (svc *Service) keys(scope, text string) (keys []lock.Key) {
 	for _, s := range svc.Scopes() {
 		if scope == "" || s.Name == scope {
@@ -80,8 +81,8 @@ func (svc *Service) keys(scope, text string) (keys []lock.Key) {
 	return keys
 }
 
-// numericKey returns the key that keyextract would produce if text were a JSON number. Other
-// text is returned unchanged.
+// numericKey prefixes a string of digits with "#", which is how an event key is stored if it
+// was extracted from a JSON number. Other text is returned unchanged.
 func numericKey(text string) string {
 	if text == "" || strings.Trim(text, "0123456789") != "" {
 		return text

@@ -84,8 +84,9 @@ type ReplicaChange struct {
 // maxChanges limits History.Changes.
 const maxChanges = 20
 
-// changes returns the latest replica changes between five minutes before the event's first
-// delivery and its last change.
+// changes returns the replica starts, stops and reloads that happened around the event c:
+// from five minutes before its first delivery until shortly after its last change. It keeps
+// the latest maxChanges of them, oldest first.
 func changes(replicas []fleet.Replica, c *Event) (all []ReplicaChange) {
 	for _, r := range replicas {
 		add := func(at time.Time, what string) {

@@ -18,8 +18,9 @@ const (
 	WaitsForOperator = "operator" // nothing happens until an operator acts
 )
 
-// witnessTimeout is how long a witness gets to settle a claim after the app has finished. It
-// is queried many times in that period. After that, the event is shown as held.
+// witnessTimeout is how long an unknown event is shown as waiting for the witness. If the
+// witness has not determined the outcome by then, the event is shown as held. The period
+// starts when the attempt's app_limit ends or the claim last changed, whichever is later.
 const witnessTimeout = 10 * time.Minute
 
 // waitingFor returns what the event is waiting for, or "" if it is finished.
@@ -58,8 +59,9 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 	return WaitsForDelivery
 }
 
-// gaveUp reports whether the sender's retry window, counted from the first delivery, has
-// passed.
+// gaveUp reports whether the sender's retry window, counted from the event's first delivery,
+// has passed. It is always false for an inbox event, which does not depend on the sender's
+// retries.
 func (s *Scope) gaveUp(r *lock.Record) bool {
 	return !r.Acknowledged() && s.RetryWindow > 0 && r.FirstSeen > s.RetryWindow
 }

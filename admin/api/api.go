@@ -46,8 +46,8 @@ type Options struct {
 	Tokens func() []Token
 	// Rejected returns samples of the deliveries that this replica rejected.
 	Rejected func() []deliverylog.RejectionSample
-	// Hosts are the names allowed in the Host header, in addition to IP addresses and
-	// localhost.
+	// Hosts lists extra names, in lower case, that are allowed in the Host header. IP
+	// addresses, localhost and the host of the admin_url setting are always allowed.
 	Hosts []string
 	Log   *slog.Logger
 }
@@ -67,7 +67,8 @@ const (
 	maxConcurrent  = 16
 	maxBody        = 1 << 20
 	queryTimeout   = time.Minute
-	// A retry waits for the app's responses, so decisions get a long timeout.
+	// decisionTimeout limits requests that make changes. It is long because an operator's
+	// retry sends stored requests to the app and waits for each response.
 	decisionTimeout = 30 * time.Minute
 )
 
@@ -128,7 +129,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mux.ServeHTTP(w, r)
 }
 
-// serve authorizes a request and calls the i-th endpoint.
+// serve authorizes a request and handles it with the endpoint at index i of
+// [Server.endpoints].
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, i int) {
 	who, ok := s.authenticate(w, r)
 	if !ok {
@@ -153,7 +155,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, i int) {
 	if e.writes {
 		limit = decisionTimeout
 	}
-	// This fails only if the connection does not support deadlines.
+	// Ignore the error: if the connection does not support deadlines, the context below
+	// still limits the work.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit))
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
@@ -192,7 +195,8 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (Token, bo
 	return who, true
 }
 
-// wrongToken logs an invalid token, at most once per second.
+// wrongToken logs that the client at the address remote sent an invalid token. It logs at
+// most once per second across all clients.
 func (s *Server) wrongToken(remote string) {
 	now := time.Now().Unix()
 	if last := s.lastTokenWarning.Load(); last != now && s.lastTokenWarning.CompareAndSwap(last, now) {
@@ -200,7 +204,8 @@ func (s *Server) wrongToken(remote string) {
 	}
 }
 
-// allowedHost reports whether a Host header refers to this listener.
+// allowedHost reports whether a Host header names localhost, an IP address, one of
+// Options.Hosts or the host of admin_url. Rejecting other names prevents DNS rebinding.
 func (s *Server) allowedHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -232,6 +237,6 @@ func problem(w http.ResponseWriter, status int, code, detail string) {
 func writeJSON(w http.ResponseWriter, status int, kind string, body any) {
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
-	// An error means that the client has disconnected.
+	// The status is already written, so a failure cannot be reported to the client.
 	_ = json.NewEncoder(w).Encode(body)
 }

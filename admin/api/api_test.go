@@ -82,7 +82,7 @@ func newFixture(t *testing.T) *fixture {
 	return r
 }
 
-// fill writes the three claims and their log entries.
+// fill writes one done, one unknown and one failed event to the store and the delivery log.
 func (r *fixture) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
 	for text, state := range map[string]lock.State{"evt_done": lock.StateDone, "evt_unknown": lock.StateUnknown, "evt_released": lock.StateReleased} {
 		rec := lock.Record{
@@ -234,7 +234,7 @@ func conforms(t *testing.T, what string, schema json.RawMessage, text string) {
 	}
 }
 
-// The client returns the same values and errors as the service.
+// A Client must return the same values and errors as the admin.Service behind the API.
 func TestClient(t *testing.T) {
 	r := newFixture(t)
 	c := r.client(t)

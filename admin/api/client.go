@@ -36,7 +36,9 @@ func (e *APIError) Error() string {
 	return fmt.Sprintf("the admin API responded with %d: %s", e.Status, e.Detail)
 }
 
-// Is lets errors.Is match the admin.Service error that caused the response.
+// Is reports whether the server would send e's error code for target. For example,
+// errors.Is(e, admin.ErrNotFound) works as it does with a local admin.Service. The generic
+// code "failed" matches nothing.
 func (e *APIError) Is(target error) bool {
 	return e.Code != "failed" && e.Code == admin.FailureOf(target).Code
 }

@@ -36,7 +36,8 @@ func post[B, R any](path, summary string, do func(context.Context, B) (R, error)
 	}
 }
 
-// endpoints returns all endpoints, bound to one request's input.
+// endpoints returns all API endpoints. Their handlers read their arguments from in, so the
+// server builds a new list for each request.
 func (s *Server) endpoints(in *input) []endpoint {
 	deciding := s.writeEndpoints(in)
 	for i := range deciding {
@@ -85,8 +86,9 @@ func (s *Server) trafficEndpoints(in *input) []endpoint {
 		}, in.withinParameter("the whole log")),
 		get("/v1/rejections", "List rejected deliveries, including those that enforce mode would have rejected.", func(ctx context.Context) (r Rejections, _ error) {
 			groups, err := service.Rejections(ctx)
-			// This replica's own samples of rejected deliveries are most useful when the
-			// store is down, so return them despite the error.
+			// If the store fails, report the error in a field and still respond
+			// successfully. The response also has samples of rejected deliveries from this
+			// replica's memory, which are most useful during a store outage.
 			if err != nil {
 				r.StoreError = err.Error()
 			}

@@ -13,9 +13,10 @@ import (
 // attacker has planted.
 const dontFollow = syscall.O_NOFOLLOW | syscall.O_NONBLOCK
 
-// checkOwner rejects a file that is world-readable or world-writable, or that has an
-// untrusted owner. It trusts the current user, root, and the directory's owner unless the
-// directory is world-writable. The last case lets root read the service's token.
+// checkOwner returns an error if f is not a regular file, is world-readable or
+// world-writable, or has an untrusted owner. The current user and root are always trusted.
+// The owner of the file's directory, dir, is also trusted unless dir is world-writable. That
+// lets root read a token file that belongs to the user who runs oncegate.
 func checkOwner(f *os.File, dir string) error {
 	info, err := f.Stat()
 	if err != nil {

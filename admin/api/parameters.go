@@ -24,7 +24,8 @@ type parameter struct {
 	description string
 }
 
-// A timestamp parameter is an RFC 3339 time that is converted to an age.
+// A timestamp is the destination of a query parameter that is given as an RFC 3339 time.
+// Parsing sets *age to how long ago that time was.
 type timestamp struct{ age *time.Duration }
 
 // An input holds a request's parsed parameters. Each endpoint uses some of the fields.
@@ -85,7 +86,8 @@ func (in *input) listParameters() []parameter {
 	}
 }
 
-// invalid returns an ErrQuery. Callers must not include the given value, which could be a
+// invalid returns an error that wraps admin.ErrQuery, such as "key is invalid: it is
+// required". The arguments must not quote the value that the client sent, which could be a
 // secret.
 func invalid(what, must string) error {
 	return fmt.Errorf("%s is %w: it %s", what, admin.ErrQuery, must)
@@ -119,7 +121,8 @@ func (in *input) read(r *http.Request, parameters []parameter) error {
 	return nil
 }
 
-// set parses a value. If the value is invalid, it returns the requirement that was not met.
+// set parses text into p.value. It returns "" on success, or else a phrase for the error
+// message, such as "must be a whole number".
 func (p parameter) set(text string) (must string) {
 	var err error
 	switch to := p.value.(type) {
@@ -161,7 +164,8 @@ func setAge(to *time.Duration, age time.Duration) (must string) {
 	return ""
 }
 
-// encode builds a query string from the parameters that are set.
+// encode converts parameters to query values. It omits timestamps, and zero values other
+// than integers.
 func encode(parameters ...parameter) url.Values {
 	values := url.Values{}
 	for _, p := range parameters {

@@ -8,21 +8,25 @@ import (
 )
 
 const (
-	// shownHeader is sent with a live update request. It contains the time of the view that
-	// the browser is showing.
+	// shownHeader is the header that the dashboard's script sends when it refreshes a page
+	// automatically. Its value is the time at which the data now on the page was read
+	// (view.AsOf).
 	shownHeader = "Oncegate-Shown"
 	maxCached   = 32
 )
 
-// A viewCache lets browsers that show the same screen share one store query. A live update
-// reuses a cached view if it is newer than the browser's. Opening a screen always queries
-// the store. Views contain no session data until they are rendered.
+// A viewCache lets browsers that show the same dashboard page share one store query. An
+// automatic refresh reuses the cached data if it is newer than what the browser shows,
+// whereas opening a page always queries the store. Sharing between operators is safe because
+// session data is added only later, during rendering.
 type viewCache struct {
 	mu    sync.Mutex       // guards views
 	views map[string]*view // by request URI, kept for one refresh interval
 }
 
-// through returns the screen's view, from the cache if possible. The caller may modify it.
+// through returns the data for the requested page. It uses the cache for an automatic
+// refresh if possible, and otherwise calls s. A POST clears the cache. The caller may set
+// fields of the returned view without affecting the cache.
 func (c *viewCache) through(ctx context.Context, v *visit, s screen) (*view, error) {
 	target := v.URL.RequestURI()
 	if v.Method == http.MethodPost {

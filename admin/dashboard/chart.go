@@ -39,7 +39,8 @@ const (
 	minHeight            = 3 // keeps one failure among thousands visible
 )
 
-// seriesOf returns the index of the series that shows a result.
+// seriesOf returns the index in chart.Series under which a delivery result, such as "fresh"
+// or "replay", is counted.
 func seriesOf(word string) int {
 	switch result := outcome.Result(word); {
 	case result == outcome.Fresh:

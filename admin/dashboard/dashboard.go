@@ -45,7 +45,9 @@ type Options struct {
 type handler struct {
 	Options
 	sessions *session.Manager
-	// Reads and writes have separate limits, so that slow retries cannot block viewing.
+	// readSlots and writeSlots are semaphores that limit concurrent requests. They are
+	// separate, so that slow actions, such as retrying many events, cannot stop pages from
+	// loading.
 	readSlots, writeSlots chan struct{}
 	cache                 viewCache
 }
@@ -54,14 +56,15 @@ const (
 	maxConcurrent = 8
 	maxForm       = 1 << 20
 	readTimeout   = time.Minute
-	// A retry waits for the app's responses, so decisions get a long timeout.
+	// decisionTimeout limits requests that make changes. It is long because an operator's
+	// retry sends stored requests to the app and waits for each response.
 	decisionTimeout = 30 * time.Minute
 
 	securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 )
 
-// An access is the set of requirements for a screen.
+// An access level states what a request needs in order to open a dashboard page.
 type access int
 
 const (
@@ -71,7 +74,7 @@ const (
 	writeAccess        // also a token that is not read-only
 )
 
-// A visit is one request for a screen.
+// A visit is one HTTP request to the dashboard, with its response writer and login session.
 type visit struct {
 	*http.Request
 	w       http.ResponseWriter
@@ -81,7 +84,8 @@ type visit struct {
 
 func (v *visit) who() string { return v.session.Token.Who(v.session.Person) }
 
-// A screen returns the view to render, or nil if it has written the response itself.
+// A screen is the handler of one dashboard page. It returns the data to render, or nil if it
+// has written the response itself, as for a redirect.
 type screen func(context.Context, *visit) (*view, error)
 
 // New returns the dashboard's handler.
@@ -132,7 +136,8 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s scre
 	if a == writeAccess {
 		limit, slots = decisionTimeout, h.writeSlots
 	}
-	// This fails only if the connection does not support deadlines.
+	// Ignore the error: if the connection does not support deadlines, the context below
+	// still limits the work.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit + readTimeout))
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
@@ -149,7 +154,8 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s scre
 	}
 }
 
-// within wraps the screen so that it first waits for a free slot.
+// within returns a handler that runs s while holding one slot of the semaphore slots. The
+// handler waits for a free slot until its context is done.
 func (s screen) within(slots chan struct{}) screen {
 	return func(ctx context.Context, v *visit) (*view, error) {
 		select {
@@ -191,7 +197,8 @@ func (v *visit) redirect(to string) (*view, error) {
 // link builds a URL from a path and name-value pairs. It omits empty values.
 func link(path string, pairs ...string) string { return relink(path, url.Values{}, pairs...) }
 
-// relink is like link, but starts from the values in form.
+// relink builds a URL from path and the query values in form, overridden by the given
+// name-value pairs. An empty value removes its parameter.
 func relink(path string, form url.Values, pairs ...string) string {
 	values := url.Values{}
 	set := func(name, value string) {

@@ -48,7 +48,8 @@ func newFixture(t testing.TB) *fixture {
 	}}
 }
 
-// put creates or overwrites a claim, and returns its form reference.
+// put creates or overwrites a claim, and returns the value that selects its event in a
+// dashboard form (see refOf).
 func (r *fixture) put(key string, record lock.Record) string {
 	record.Key, record.Text, record.Version = lock.KeyOf("shop", "stripe", key), key, lock.NewVersion()
 	if _, err := r.service.Store.Apply(r.Context(), []lock.Change{{Expect: r.claim(key).Version, Next: record}}); err != nil {

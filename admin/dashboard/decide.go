@@ -46,9 +46,11 @@ func choices(events ...admin.Event) (all []choice) {
 	return all
 }
 
-// refOf identifies an event in a form, as the operator saw it. It normally includes the
-// version. Running and pending events get new versions faster than a person can type a
-// reason, so they are identified by their progress instead.
+// refOf returns the form value that identifies an event and its current state. When the form
+// is submitted, the value is computed again to detect whether the event has changed. The
+// state is normally the claim's version. Running and pending events can get a new version
+// while the operator is still typing, so their attempt number or failure count is used
+// instead.
 func refOf(c *admin.Event) string {
 	if c.Status == admin.StatusRunning {
 		return fmt.Sprintf("%s running-%d %s", c.Digest, c.Attempt, c.Scope)
@@ -137,8 +139,9 @@ func (p *proposal) find(ctx context.Context, service *admin.Service, listURL str
 	return err
 }
 
-// leaveOutSince moves events that changed after the list was shown to p.Changed. It allows
-// one second of tolerance, because event times are late by up to one store round trip.
+// leaveOutSince moves events from p.Events to p.Changed if they changed after shown, the
+// time at which the operator's list was loaded. It tolerates one second, because an event's
+// times are computed from ages that the store reports, and so can be late by one round trip.
 func (p *proposal) leaveOutSince(shown time.Time) {
 	p.Events = slices.DeleteFunc(p.Events, func(c admin.Event) bool {
 		since := c.Changed

@@ -9,7 +9,8 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// screens returns the navigation links, omitting features that are not in use.
+// screens returns the names of the pages in the navigation bar, omitting features that are
+// not in use.
 func (h *handler) screens() []string {
 	c, names := h.Service.Settings(), []string{"now", "waiting", "search", "routes"}
 	if slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Inbox.On }) || h.Service.CachedBacklogs != nil && len(h.Service.CachedBacklogs()) > 0 {
@@ -24,7 +25,8 @@ func (h *handler) screens() []string {
 	return append(names, "rejected", "decisions", "report", "status")
 }
 
-// controls are the buttons of an inbox or a queue.
+// controls is the template data for the pause, resume, drain and probe buttons of an inbox
+// or queue.
 type controls struct {
 	Name, Back                     string
 	Paused, Draining, Open, Drains bool

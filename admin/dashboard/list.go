@@ -32,7 +32,8 @@ type menu struct {
 	Options     []string
 }
 
-// queryOf reads the filters of /waiting or /search.
+// queryOf builds an event query from the filter form of the page at path, which is /waiting
+// or /search.
 func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	q = admin.Query{
 		Text: strings.TrimSpace(form.Get("q")), Scope: form.Get("scope"), Route: form.Get("route"), Status: form.Get("status"),
@@ -51,7 +52,8 @@ func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	return q, err
 }
 
-// ageOf parses a duration, or a UTC time from a datetime-local input, as an age.
+// ageOf parses a time filter and returns how far in the past it lies. text is a duration
+// such as "2h" or a UTC time such as "2026-01-31T14:05". Empty text gives 0.
 func ageOf(text string) (time.Duration, error) {
 	if at, err := time.Parse("2006-01-02T15:04", text); err == nil {
 		return max(time.Since(at), time.Nanosecond), nil

@@ -13,8 +13,9 @@ import (
 
 const cookieName = "oncegate_session"
 
-// admit checks the session and parses the form. If the request is not allowed, it returns
-// the view to show instead.
+// admit checks that the request meets the access level a, and parses its form. If the
+// request is not allowed, admit returns the login or error page to show instead. It returns
+// an error if the page needs the store and the store failed during the session check.
 func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, storeErr error) {
 	limit := int64(4 << 10)
 	if a != public {

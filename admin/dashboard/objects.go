@@ -37,9 +37,10 @@ func (h *handler) locks(ctx context.Context, kind, key string) ([]admin.ObjectLo
 	return slices.DeleteFunc(found.Locks, func(t admin.ObjectLock) bool { return kind != "" && t.Kind != kind }), err
 }
 
-// unlock releases an object lock if it still has the holder that the operator saw. It
-// compares tokens, because the version changes on every renewal and the holder's name is the
-// same for all attempts of an event.
+// unlock releases an object lock if it still has the holder that the operator saw. The
+// holder is identified by the lock's Token. The lock's version would not work, because every
+// lease renewal changes it. Nor would the holder's name, which all attempts of an event
+// share.
 func (h *handler) unlock(ctx context.Context, v *visit) (*view, error) {
 	form, outcome := v.PostForm, admin.ObjectLockOutcome{}
 	locks, err := h.locks(ctx, form.Get("kind"), form.Get("key"))

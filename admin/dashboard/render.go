@@ -28,8 +28,9 @@ var files embed.FS
 type view struct {
 	Template, Title string
 	Status          int // 0 means 200
-	// The script refreshes Live screens. If Revision has changed, it offers a reload
-	// instead, so that rows do not move just as the operator clicks.
+	// If Live is true, the browser refreshes the page automatically. Revision is a hash of
+	// the events shown. If a refresh finds a different Revision, the browser offers a reload
+	// instead of updating the page, so that rows do not move just as the operator clicks.
 	Live     bool
 	Revision string
 	Data     any
@@ -45,8 +46,9 @@ type view struct {
 
 const (
 	minRefresh = 5 * time.Second
-	// A screen refreshes after refreshFactor times its query time. That limits an open
-	// screen to 0.5% of one core.
+	// Between automatic refreshes, a page waits at least refreshFactor times as long as its
+	// data took to load. An open page therefore keeps the server busy at most 0.5% of the
+	// time.
 	refreshFactor = 200
 	// maxBody limits how much of a body is shown, in bytes.
 	maxBody = 64 << 10
@@ -136,8 +138,9 @@ func assetURL(name string) (string, error) {
 
 func serveAsset(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
-	// During a rollout, the hash may belong to another release. Allow caching only if it
-	// matches.
+	// The URL contains a hash of the file's content. During a rollout, a browser may ask
+	// this replica for another release's version of the file, so allow caching only if the
+	// hash matches the file that we serve.
 	if own, err := assetURL(name); err == nil && own == r.URL.RequestURI() {
 		w.Header().Set("Cache-Control", "max-age=31536000, immutable")
 	}

@@ -7,7 +7,8 @@ import (
 	"oncegate/admin"
 )
 
-// An ActionLabel is an action with the text that offers it to an operator.
+// An ActionLabel is the text that the dashboard shows for an action: a short label and a
+// description of its effect.
 type ActionLabel struct {
 	Name          admin.Action
 	Label, Effect string
@@ -53,8 +54,9 @@ func AvailableActions(c *admin.Event) string {
 	return "Available actions: " + cmp.Or(strings.Join(commands, ", "), "none") + "."
 }
 
-// Command returns the shell command that applies an action to an event, or that displays it
-// if action is "show". The reason is left empty, so pasting the command changes nothing.
+// Command returns the shell command that applies an action to an event, or that displays the
+// event if action is "show". The required --reason flag is left empty, so a pasted command
+// changes nothing until the operator fills it in.
 func Command(c *admin.Event, action admin.Action) string {
 	line := "oncegate events " + subcommand(action) + " --scope=" + quoted(c.Scope)
 	if action != "show" {

@@ -9,7 +9,8 @@ import (
 	"oncegate/admin"
 )
 
-// Headline returns the number and total amount of the events that need attention.
+// Headline returns a title that gives the number of events that need attention and the total
+// money involved.
 func Headline(s *admin.Sum) string {
 	if s.Count == 0 {
 		return "No events need attention"
@@ -17,8 +18,9 @@ func Headline(s *admin.Sum) string {
 	return strings.TrimSuffix(Count(s.Count, "event needs", "events need")+" attention: "+s.Money.String(), ": ")
 }
 
-// Stakes describes how long the events have waited, their next deadline, and what happens if
-// nobody acts.
+// Stakes returns a paragraph about the events that need attention, which s summarizes. It
+// says when the oldest arrived, when the next sender stops retrying, and what happens if
+// nobody acts. It returns "" if there are no events.
 func Stakes(s *admin.Sum) string {
 	if s.Count == 0 {
 		return ""
@@ -49,7 +51,9 @@ func Deadline(s *admin.Sum) string {
 	return "sender stops retrying " + Relative(*s.NextDeadline)
 }
 
-// Kind describes what the events in a group have in common.
+// Kind returns a label for a group of events, such as "the app did not respond in time". The
+// label gives the cause of their status and, where needed, whether they may have taken
+// effect.
 func Kind(g *admin.Group) string {
 	switch {
 	case g.Status == admin.StatusDead:

@@ -173,8 +173,9 @@ func next(c *admin.Event) string {
 	return policy + "once the app has finished, the next delivery runs the event again, which may repeat its effect."
 }
 
-// releaseHint names the setting that allows retries after a 3xx or 4xx. status is 0 if the
-// delivery log does not have the response.
+// releaseHint returns advice about the unknown_statuses setting, for an event whose outcome
+// is unknown because the app responded with the given HTTP status. status is 0 if the
+// response was not logged. There is advice only for 0, 3xx and 4xx.
 func releaseHint(status int) []string {
 	switch status / 100 {
 	case 0:
@@ -185,8 +186,9 @@ func releaseHint(status int) []string {
 	return nil
 }
 
-// EarlierEffectPossible reports whether an earlier attempt may have taken effect, although the last
-// attempt got a response or had no effect. Such an event looks safer to retry than it is.
+// EarlierEffectPossible reports whether an event looks safer to retry than it is, because an
+// attempt before the last one may have taken effect. For example, the first attempt timed
+// out, and the second could not connect to the app.
 func EarlierEffectPossible(c *admin.Event) bool {
 	switch {
 	case c.OutcomeUnknown:

@@ -65,7 +65,8 @@ func InboxLines(in *admin.Inbox) []Line {
 	}
 }
 
-// A Problem is an issue with an inbox or queue. Senders do not notice these.
+// A Problem is an issue with an inbox or queue, such as a growing backlog, together with
+// advice for the operator.
 type Problem struct {
 	Text, Advice string
 	Screen       string // the dashboard path that shows the details

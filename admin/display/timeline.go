@@ -9,8 +9,8 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// Timeline merges an event's timeline with the replica changes, which get the kind
-// "replica".
+// Timeline returns an event's log entries, oldest first, merged with the replica starts,
+// stops and reloads in h.Changes. The entries made from h.Changes have the Kind "replica".
 func Timeline(h *admin.History) []admin.TimelineEntry {
 	all := slices.Clone(h.Timeline)
 	for _, c := range h.Changes {

@@ -84,7 +84,8 @@ type Options struct {
 	//
 	// fileSystem returns the type of network file system that contains path, or "".
 	fileSystem func(path string) (name string, known bool)
-	// inPod reports whether the process runs in Kubernetes. mounts opens its mountinfo.
+	// inPod reports whether the process runs in Kubernetes. mounts opens
+	// /proc/self/mountinfo.
 	inPod  func() bool
 	mounts func() (io.ReadCloser, error)
 	// writable returns an error if files cannot be created in dir.

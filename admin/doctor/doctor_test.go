@@ -21,7 +21,8 @@ import (
 	"oncegate/proxy/probe"
 )
 
-// find returns the most severe finding of a check.
+// find returns the most severe finding in r for the check named what, such as "store". It
+// fails the test if there is none.
 func find(t *testing.T, r Report, what string) Finding {
 	t.Helper()
 	found := Finding{}
@@ -43,7 +44,8 @@ func want(t *testing.T, r Report, what string, v Verdict, text string) {
 	}
 }
 
-// load builds a configuration from extra top-level lines and extra route lines.
+// load returns a minimal configuration with one route. top and route contain YAML to add at
+// the top level and to the route.
 func load(t *testing.T, top, route string) *config.Config {
 	t.Helper()
 	dir := t.TempDir()

@@ -23,9 +23,10 @@ func (r *Report) files(o Options) {
 	r.stateDir(o)
 }
 
-// isProjected reports whether a file is on a Secret, ConfigMap or similar volume. Its mode
-// cannot be changed, and only the containers that mount it can read it. The kubelet keeps
-// such files in a directory whose name is ".." and a timestamp.
+// isProjected reports whether a file is on a Kubernetes Secret, ConfigMap or similar volume.
+// Such a file's permissions need no check, because it is read-only and visible only to the
+// containers that mount it. It is recognized by its directory, which the kubelet names with
+// ".." and a timestamp, as in "..2026_01_31".
 func isProjected(o Options, name string) bool {
 	real, err := filepath.EvalSymlinks(name)
 	return err == nil && strings.Contains(real, "/..2") && o.inPod()
@@ -52,7 +53,8 @@ func (r *Report) file(name string, literal bool) {
 	}
 }
 
-// isYAML distinguishes configuration files from files that contain only secrets.
+// isYAML reports whether name has a YAML extension. The permission check treats YAML files
+// as configuration and all other files as secrets.
 func isYAML(name string) bool {
 	ext := filepath.Ext(name)
 	return ext == ".yaml" || ext == ".yml"
@@ -102,9 +104,9 @@ func existing(path string) string {
 	return path
 }
 
-// inRelease reports whether a deployment would replace dir. That is assumed for the app's
-// own directory, and for anything under "releases", which zero-downtime deployment tools
-// use.
+// inRelease reports whether deploying the app is likely to replace dir. This is the case if
+// dir is within the app's own directory, or under a directory named "releases", where
+// zero-downtime deployment tools keep each version of an app.
 func inRelease(dir string, c *config.Config) bool {
 	parts := strings.Split(dir, "/")
 	for _, part := range parts[:len(parts)-1] {

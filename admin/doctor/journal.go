@@ -53,8 +53,9 @@ func isPodVolume(o Options, dir string, mode fs.FileMode) bool {
 	return ephemeralMount(mounts, dir) == emptyDir
 }
 
-// ephemeralMount describes the mount that contains path if it is deleted with the pod.
-// Otherwise it returns "". See proc(5) for the mountinfo format.
+// ephemeralMount checks whether path is on storage that is deleted with the pod. If so, it
+// returns a description such as "an emptyDir", and otherwise "". See proc(5) for the
+// mountinfo format.
 func ephemeralMount(mountinfo io.Reader, path string) (what string) {
 	longest := -1
 	lines := bufio.NewScanner(mountinfo)

@@ -51,7 +51,8 @@ func TestJournal(t *testing.T) {
 	})
 }
 
-// A permissive mode is safe on a pod's own volume, because only its containers can mount it.
+// doctor must accept loose permissions on a state directory that is the pod's own volume,
+// such as an emptyDir, because only the pod's containers can access it.
 func TestStateDirOfAPod(t *testing.T) {
 	const emptyDir = "/pods/6a1c/volumes/kubernetes.io~empty-dir/oncegate-state"
 	for name, volume := range map[string]struct {

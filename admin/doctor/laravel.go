@@ -14,8 +14,10 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// laravel runs the checks in oncegate's artisan wrapper. Only PHP can read the app's
-// configuration, and socket permissions must be tested as the app's user.
+// laravel checks a Laravel app's queue settings by running "oncegate:doctor" through
+// oncegate's wrapper for the artisan command. The checks need a separate process, because
+// only PHP can read the app's configuration, and access to oncegate's socket must be tested
+// as the app's user.
 func (r *Report) laravel(ctx context.Context, o Options) {
 	if o.Laravel == "" {
 		return

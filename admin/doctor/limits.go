@@ -68,8 +68,10 @@ next:
 	return apps
 }
 
-// poolLimits checks the PHP-FPM pool at the app's socket. If the upstream is a web server,
-// the pool is unknown, so it checks all of them.
+// poolLimits compares app_limit with the request timeout of the PHP-FPM pool that serves the
+// app, and warns if display_errors is on. For a FastCGI upstream, it finds the pool by its
+// address. For an HTTP upstream, it cannot tell which pool serves the app, so it checks
+// every pool.
 func (r *Report) poolLimits(a app, pools []fpmconf.Pool) {
 	var serving []fpmconf.Pool
 	for _, p := range pools {
@@ -146,8 +148,10 @@ func (r *Report) nginxLimits(name string, c *config.Config) {
 // nginxFallback matches directives that send a failed request to another server.
 var nginxFallback = regexp.MustCompile(`(?m)^[^#\n]*?\b(server\s[^;#\n]*\bbackup\b|error_page\s[^;#\n]*\b50[0-4]\b[^;#\n]*\s(?:@|/\S*\.php))[^;\n]*;`)
 
-// nginxBypass warns about fallbacks that bypass oncegate. An attacker can trigger them by
-// cutting off a request or by using up all connections.
+// nginxBypass warns if the nginx configuration sends a request elsewhere when oncegate
+// fails, through a backup server or an error_page. An attacker could provoke such a failure,
+// by cutting off a request or using up all connections, and so reach the app without
+// verification.
 func (r *Report) nginxBypass(name string, data []byte) {
 	if m := nginxFallback.FindSubmatch(data); m != nil {
 		directive, _, _ := strings.Cut(string(m[1]), " ")

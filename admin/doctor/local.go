@@ -11,8 +11,9 @@ import (
 	"oncegate/config"
 )
 
-// localRules finds nginx rules that allow only localhost. Requests that pass through
-// oncegate come from localhost, so such a rule would allow everyone.
+// localRules warns about nginx rules that grant access to localhost. If oncegate forwards to
+// nginx on the same machine, every request appears to come from localhost, so such a rule
+// would admit everyone.
 func (r *Report) localRules(o Options) {
 	r.clientAddress(o.Config)
 	if !behindHTTP(o.Config) {
@@ -38,8 +39,9 @@ func (r *Report) localRules(o Options) {
 	}
 }
 
-// clientAddress warns if oncegate listens on loopback, and so must be behind a proxy, but
-// trusts no proxy.
+// clientAddress warns if oncegate listens on a loopback address and trusted_proxies is
+// empty. Outside requests must then arrive through a local web server, and the app would see
+// that server's address instead of the client's.
 func (r *Report) clientAddress(c *config.Config) {
 	host, _, err := net.SplitHostPort(c.Listen)
 	addr, addrErr := netip.ParseAddr(host)
@@ -60,8 +62,9 @@ func behindHTTP(c *config.Config) bool {
 }
 
 var (
-	// These match loopback addresses in allow directives, comparisons, and geo or map
-	// blocks.
+	// The first three patterns match loopback addresses in an nginx configuration: in allow
+	// directives, in comparisons, and in geo or map blocks. The last two match the
+	// directives that restore the client's real address.
 	allowsLocal = regexp.MustCompile(`(?:^|[\s;{])allow\s+["']?(?:127\.[0-9.]+(?:/[0-9]+)?|::1(?:/128)?|localhost)["']?\s*;`)
 	asksLocal   = regexp.MustCompile(`\$(?:remote_addr|realip_remote_addr|binary_remote_addr)\b[^;{]*(?:127\.0\.0|127\\\.0|::1)`)
 	geoLocal    = regexp.MustCompile(`^\s*["']?(?:127\.0\.0\.[0-9]+|127\.0\.0\.0/8|::1)["']?\s+[^\s;]+\s*;`)

@@ -19,7 +19,9 @@ func ParsePublic(text string) error {
 	return nil
 }
 
-// public probes every URL variant of every route through the public address.
+// public sends test requests to the site's public address, to check that webhooks cannot
+// bypass oncegate. For each route that is not off, it tries the path and variants that the
+// app may treat as the same path, such as one with a trailing slash.
 func (r *Report) public(ctx context.Context, o Options) {
 	c := o.Config
 	if c.PublicURL == nil || c.ProbeInterval == 0 {

@@ -13,8 +13,9 @@ import (
 	"oncegate/transport/routing"
 )
 
-// site starts a web server that sends all routes to oncegate, except targets that start with
-// bypass. Its app matches paths loosely and rejects unsigned requests.
+// site starts a fake public web server and returns its URL. It answers probes of the routes
+// as oncegate would, unless the request's path starts with bypass. It answers other requests
+// like an app that matches paths loosely and rejects unsigned requests.
 func site(t *testing.T, c *config.Config, bypass string) string {
 	var table routing.Table[*config.Route]
 	for _, route := range c.Routes {

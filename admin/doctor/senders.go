@@ -8,7 +8,9 @@ import (
 	"oncegate/config"
 )
 
-// senders compares each route's retention and wait with its sender's behaviour.
+// senders checks two settings of each route that is not off. Claims must be retained for
+// longer than the sender retries, and a duplicate must not wait for a response for longer
+// than the sender's timeout.
 func (r *Report) senders(c *config.Config) {
 	for _, route := range c.Routes {
 		if route.Mode == config.ModeOff {

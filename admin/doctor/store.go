@@ -62,7 +62,8 @@ func (r *Report) storeFailed(where, doing string, err error) {
 	r.add("store", where, Error, "cannot be "+doing+": "+err.Error(), advice)
 }
 
-// fileSystem reports network file systems, on which SQLite's locking is unreliable.
+// fileSystem checks that the SQLite file is not on a network file system, where SQLite's
+// locking is unreliable.
 func (r *Report) fileSystem(o Options) {
 	path := existing(o.Config.Store.Path)
 	name, known := o.fileSystem(path)
@@ -78,7 +79,7 @@ func (r *Report) fileSystem(o Options) {
 	}
 }
 
-// The scope and lifetime of the test record.
+// The scope and lifetime of the record that checkWrites creates to test the store.
 const (
 	ownScope  = "oncegate-doctor"
 	ownRetain = time.Second
@@ -122,9 +123,10 @@ type clock interface {
 	Now(ctx context.Context) (time.Time, error)
 }
 
-// Limits on the clock difference to the store. Leases use only the store's clock, so skew
-// cannot cause a second run. However, signature timestamps are checked against the local
-// clock, usually with a tolerance of five minutes.
+// If the local clock and the store's clock differ by more than these durations, doctor
+// reports a warning or an error. Leases use only the store's clock, so a difference cannot
+// make an event run twice. However, a wrong local clock can make valid signatures look
+// expired.
 const (
 	clockWarning = 2 * time.Second
 	clockError   = time.Minute

@@ -64,8 +64,9 @@ func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) {
 	r.add("upstream", where, OK, "accepts connections", "")
 }
 
-// scripts warns about PHP scripts at a route's path. A web server would run them, but
-// oncegate's FastCGI client always runs index.php.
+// scripts warns if a route's path corresponds to a PHP script of its own, such as
+// webhook.php for /webhook. A web server might run that script, but oncegate's FastCGI
+// client always runs index.php, so the script would never see the webhook.
 func (r *Report) scripts(c *config.Config, up config.Upstream) {
 	for _, route := range c.RoutesAndQueues() {
 		p, _, _ := strings.Cut(route.Path, "?")
@@ -94,8 +95,9 @@ func dialUpstream(ctx context.Context, up config.Upstream) (net.Conn, error) {
 	return (&net.Dialer{}).DialContext(ctx, network, up.Address)
 }
 
-// leadsBack reports whether oncegate responds at the upstream's address. It avoids the
-// routes' paths, because a webhook handler may run for any method.
+// leadsBack pings the upstream's address and reports whether oncegate answers instead of the
+// app. If the ping's path matches a route, it returns false without sending anything,
+// because the ping could trigger the app's webhook handler.
 func leadsBack(ctx context.Context, o Options, up config.Upstream) bool {
 	var routes routing.Table[bool]
 	for _, route := range o.Config.Routes {

@@ -11,12 +11,13 @@ import (
 	"oncegate/verify"
 )
 
-// A coverage lists the schemes that signed a delivery. It works out which fields they sign
-// independently of package verify, so that it can detect mistakes there.
+// A coverage is the list of signature schemes that protect a delivery. Its methods work out
+// which parts of the request are signed. They deliberately share no logic with package
+// verify, so that they can detect mistakes there.
 type coverage []verify.Spec
 
-// coverage returns the route's schemes. Among alternatives, it picks the first that verifies
-// d.
+// coverage returns the signature schemes that protect the delivery d. Where the route
+// accepts any of several schemes, it picks the first one that verifies d.
 func (t *Trial) coverage(ctx context.Context, d *delivery.Delivery) coverage {
 	if t.Route.Verifier == nil {
 		return nil
@@ -34,7 +35,7 @@ func (t *Trial) coverage(ctx context.Context, d *delivery.Delivery) coverage {
 	return specs
 }
 
-// body reports whether each byte of the body is signed.
+// body reports whether any of the signature schemes covers the entire request body.
 func (c coverage) body() bool {
 	return slices.ContainsFunc(c, func(s verify.Spec) bool {
 		overText := s.HMAC+s.ECDSA+s.RSA != "" || s.Ed25519
@@ -49,16 +50,21 @@ func (c coverage) breaks(f fields.Field, edit fields.Edit) bool {
 	}
 	return slices.ContainsFunc(c, func(s verify.Spec) bool {
 		at := relative(&s, f.Selector)
-		// An extra, invalid signature is allowed next to a valid one.
+		// The field contains the signature itself. Removing it must fail verification, and
+		// so must altering it, unless its format has a free-form part. Duplicating it need
+		// not, because an invalid signature is allowed next to a valid one.
 		if carries(&s, at) {
 			return edit == fields.Dropped || edit == fields.Altered && !strings.Contains(s.Format, "{any}")
 		}
-		// A missing field may be signed in the same way as an empty one.
+		// Any edit of a signed field must fail verification, except for removing an empty
+		// field: a missing field may be signed as if it were empty.
 		return signs(&s, at) && (edit != fields.Dropped || f.Value != "")
 	})
 }
 
-// relative makes a selector relative to the scheme's JSON form field and batch item.
+// relative rewrites a field's selector so that it can be compared with the JSON pointers in
+// the signature scheme s. If s reads its JSON from a form field, the form field's name is
+// dropped. If s signs each item of a batch, a pointer such as /items/0/id becomes /id.
 func relative(s *verify.Spec, at keyextract.Selector) keyextract.Selector {
 	switch {
 	case at.Form != s.JSONInForm:
@@ -103,7 +109,8 @@ func signs(s *verify.Spec, at keyextract.Selector) bool {
 	return hasPlaceholder(s, "json:"+at.JSON, "sorted_json") || strings.Contains(s.Signed, "{amount:"+at.JSON+",")
 }
 
-// hasPlaceholder reports whether the scheme's template contains any of the placeholders.
+// hasPlaceholder reports whether s.Signed, the template of the signed text, contains any of
+// the named placeholders. For example, "body" matches {body}.
 func hasPlaceholder(s *verify.Spec, placeholders ...string) bool {
 	text := strings.ToLower(strings.ReplaceAll(s.Signed, "?}", "}"))
 	return slices.ContainsFunc(placeholders, func(p string) bool { return strings.Contains(text, "{"+strings.ToLower(p)+"}") })

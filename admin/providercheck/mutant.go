@@ -17,22 +17,24 @@ import (
 	"oncegate/keyextract/fields"
 )
 
-// A Mutant is a genuine delivery that was modified without knowing the secret.
+// A Mutant is a correctly signed delivery that was then modified and not signed again, as an
+// attacker without the secret could do.
 type Mutant struct {
 	*delivery.Delivery
 	// Field and Edit describe the change, such as "json /id" and "dropped".
 	Field, Edit string
 	// Signed is true if signed data was changed, so the mutant must be rejected.
 	Signed bool
-	// Rekeys is true if the change affects a key that the preset declares as unsigned. Every
-	// other mutant must be rejected or keep its event key.
+	// Rekeys is true if the change may legitimately produce a different event key, because
+	// the preset declares that the signature does not cover the key. If it is false, the
+	// modified delivery must be rejected or keep its event key.
 	Rekeys bool
 }
 
 func (m Mutant) String() string { return m.Field + " " + m.Edit }
 
-// Mutants yields a genuine delivery with each field and header altered, dropped and
-// doubled, and with its body in other encodings.
+// Mutants yields modified copies of the signed delivery d. In each copy, one field or header
+// is altered, removed or duplicated, or the body is encoded differently.
 func (t *Trial) Mutants(ctx context.Context, d *delivery.Delivery) iter.Seq[Mutant] {
 	return func(yield func(Mutant) bool) {
 		signed := t.coverage(ctx, d)
@@ -68,14 +70,17 @@ func (t *Trial) ofField(d *delivery.Delivery, f fields.Field, signed coverage) (
 	return all
 }
 
-// rekeys reports whether the preset allows a change to this field to produce a new event.
+// rekeys reports whether changing the field at may legitimately turn a delivery into a new
+// event. This is the case if the field helps to identify the event and the preset declares
+// that the event key is not signed.
 func (t *Trial) rekeys(at keyextract.Selector) bool {
 	byBody := t.Route.OnMismatch == config.MismatchRun && at.Header+at.Query == ""
 	return !t.Route.KeySigned && (byBody || reads(t.Route.Preset.Key, at))
 }
 
-// reads reports whether any of the key's selectors depends on the field at. Pointers are
-// compared by suffix, because the key's are relative to a batch item.
+// reads reports whether the event key that the selectors in key extract depends on the field
+// at. JSON and XML paths are compared by suffix, because in a batch the key's /id refers to
+// a field such as /items/0/id.
 func reads(key []keyextract.Selector, at keyextract.Selector) bool {
 	return slices.ContainsFunc(key, func(p keyextract.Selector) bool {
 		switch {
@@ -183,7 +188,8 @@ func (c *checker) checkMutants(ctx context.Context, s Sample, d *delivery.Delive
 	}
 }
 
-// list adds a finding with the first few items. It does nothing if there are none.
+// list adds a finding that consists of text followed by up to four of the items. It does
+// nothing if items is empty.
 func (c *checker) list(level Level, field, text string, items []string) {
 	const limit = 4
 	items = slices.Compact(items)

@@ -178,7 +178,8 @@ func (c *checker) compareKeys(keys map[string]string) {
 	}
 }
 
-// gaps warns about information that the file lacks.
+// gaps reports the warnings from compiling the preset. It also warns if the provider file
+// has no verification, no harmless test event or no retry period.
 func (c *checker) gaps() {
 	for _, w := range c.warnings {
 		field, text, _ := strings.Cut(w, ": ")

@@ -16,7 +16,8 @@ import (
 // A file maps the fields of a provider file to their YAML values.
 type file map[string]string
 
-// validFile uses GitHub's published example as its test vector.
+// validFile is a provider file without errors. Its test vector is the example signature from
+// GitHub's documentation.
 var validFile = file{
 	"verify":  `{hmac: sha256, header: X-Sig}`,
 	"key":     `{json: /id}`,
@@ -26,7 +27,8 @@ var validFile = file{
 	"vectors": `{secret: "It's a Secret to Everybody", body: "Hello, World!", header: {X-T: "1767225600", X-Sig: 757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17}}`,
 }
 
-// preset loads validFile with f's fields replacing its own.
+// preset writes and loads a provider file that consists of validFile, overridden by the
+// fields in f.
 func (f file) preset(t *testing.T) *provider.Preset {
 	t.Helper()
 	all, text := maps.Clone(validFile), ""
@@ -79,7 +81,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// If Mutant.Signed were wrong, a verifier that ignores a field would pass the checks.
+// Mutant.Signed must be set on each modified delivery whose change affects signed data.
+// Check relies on it to detect a verifier that wrongly accepts such a change.
 func TestMutantsKnowWhatIsSigned(t *testing.T) {
 	trial, err := NewTrial(file{"verify": `{hmac: sha256, header: X-Sig, signed: "{header:x-id}.{time}.{json:/id}", time: {header: X-T}}`}.preset(t))
 	if err != nil {

@@ -15,8 +15,9 @@ func defaultStatus(word string) int {
 	return cmp.Or(map[string]int{"malformed": 400, "unverified": 401, "mismatch": 409, "unkeyed": 422, "unreached": 502, "unknown": 504}[word], 503)
 }
 
-// statuses checks that the provider retries after every kind of rejection. The cause may be
-// temporary, such as a secret rotation or a store outage.
+// statuses checks that oncegate never rejects a delivery with an HTTP status that makes the
+// provider stop retrying. Otherwise a temporary problem, such as a secret rotation or a
+// store outage, would lose the event.
 func (c *checker) statuses() {
 	p := c.preset
 	if p.Mode == "observe" || p.Retries.Never {
@@ -42,8 +43,9 @@ func (c *checker) statuses() {
 	}
 }
 
-// finalStatuses parses an item of retries.final into a predicate. It returns nil if the item
-// is invalid.
+// finalStatuses parses a pattern from a provider file's retries.final, such as "410" or "4xx
+// but 429". It returns a function that reports whether an HTTP status matches, or nil if the
+// pattern is invalid.
 func finalStatuses(final string) func(status int) bool {
 	class, _, _ := strings.Cut(final, " ")
 	_, but, _ := strings.Cut(final, " but ")

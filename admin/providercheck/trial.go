@@ -19,8 +19,9 @@ import (
 // A Trial is a test route for a preset, with newly generated secrets.
 type Trial struct {
 	Route *config.Route
-	// Secret is the route's secret. TestKey replaces the keys that the route would download,
-	// and is empty if there are none.
+	// Secret is the route's signing secret. If the route would normally download the
+	// provider's public keys, TestKey is a generated key that is used instead. Otherwise
+	// TestKey is empty.
 	Secret, TestKey string
 
 	warnings []string
@@ -53,7 +54,8 @@ type Sample struct {
 	provider.Sample
 }
 
-// Samples returns the preset's sample, retry and probe, omitting any that it lacks.
+// Samples returns the example deliveries that the preset defines: a realistic event
+// ("sample"), a redelivery of it ("sample.retry") and a harmless test event ("probe").
 func (t *Trial) Samples() (all []Sample) {
 	s := t.Route.Sample
 	if !s.Empty() {
@@ -92,7 +94,9 @@ func (t *Trial) key(d *delivery.Delivery) (string, error) {
 	return strings.Join(values.Keys, " "), err
 }
 
-// handshake returns the name of the handshake that d matches, or "".
+// handshake returns the name of the route's handshake rule that d matches, or "". A
+// handshake is a request that carries no event, such as a provider's check of the webhook
+// URL.
 func (t *Trial) handshake(d *delivery.Delivery) string {
 	for _, h := range t.Route.Handshakes {
 		if matches, err := h.When.Matches(keyextract.Parse(d)); err == nil && matches && slices.Contains(h.Methods, d.Method) {

@@ -37,7 +37,9 @@ func (c *checker) vector(ctx context.Context, v provider.Vector) error {
 		return fmt.Errorf("the secret or params do not fit the scheme: %w", err)
 	}
 	d := provider.Sample{Method: v.Method, Header: v.Header, Body: v.Body}.WithDefaults(c.preset.Methods).Delivery(to.RequestURI())
-	// Verify the vector as of its own timestamp.
+	// The test vector was signed in the past, so its timestamp would be rejected as too old.
+	// Verify it once to learn that timestamp, and then again as if it had arrived at that
+	// time.
 	var signed time.Time
 	d.Arrived = c.now
 	err = verifier.Watch(ctx, d, func(seen verify.Comparison) { signed = cmp.Or(signed, seen.At) })
@@ -45,8 +47,9 @@ func (c *checker) vector(ctx context.Context, v provider.Vector) error {
 		d.Arrived = signed
 		err = verifier.Verify(ctx, d)
 	}
-	// Watch does not report a token's time. A Stale error still means that the signature is
-	// valid.
+	// Tolerate a Stale error, which means that the signature is valid but too old. It still
+	// occurs for signed tokens (JWTs), because Watch does not report their timestamp, so the
+	// arrival time could not be set back.
 	if e, ok := errors.AsType[*verify.Error](err); ok && e.Kind != verify.Stale {
 		return fmt.Errorf("%w; compare signed, format and encoding with the provider's documentation, and check that the body is exact", err)
 	}

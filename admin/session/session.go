@@ -140,9 +140,10 @@ func (m *Manager) open(as, signed string) (*Session, error) {
 	return nil, ErrEnded
 }
 
-// valid checks that New could have created the session. Any token holder, even a read-only
-// one, can sign a session of any size and lifetime, and logging out writes its ID to the
-// store.
+// valid reports whether a session is unexpired and within the limits on lifetime, ID length
+// and name length. A correct signature does not ensure this, because anyone who has a token,
+// even a read-only one, can sign a session. Logging out saves the session's ID until it
+// expires, so oversized sessions could be used to fill the store.
 func (m *Manager) valid(s *Session) bool {
 	left := time.Until(s.Expires)
 	return left > 0 && left <= m.Longest()+maxSkew && len(s.ID) <= maxID && utf8.RuneCountInString(s.Person) <= maxPerson
@@ -167,8 +168,9 @@ func (m *Manager) Check(ctx context.Context, cookie string) (*Session, error) {
 }
 
 // End ends a session on all replicas. If it returns a store error, the session has ended
-// only on this replica. It returns ErrEnded if the session had already ended, and ErrTooMany
-// if the session remains valid.
+// only on this replica. It returns ErrEnded if the session had already ended. If the token
+// has reached its limit of recorded logouts, End returns ErrTooMany and the session stays
+// valid.
 func (m *Manager) End(ctx context.Context, s *Session) error {
 	here, recorded := m.endHere(s)
 	if !recorded {
@@ -202,8 +204,10 @@ func (m *Manager) endHere(s *Session) (before, recorded bool) {
 	return before, recorded
 }
 
-// Redeem exchanges a ticket for a session, or returns ErrEnded. Operators need the dashboard
-// during a store outage, so a ticket then works once per replica.
+// Redeem exchanges the ticket from a single-use login link for a session. It returns
+// ErrEnded if the ticket is invalid, expired or already used. Store errors are ignored, so
+// that operators can log in during an outage. In an outage, a ticket can therefore be used
+// once on each replica.
 func (m *Manager) Redeem(ctx context.Context, ticket string, ttl time.Duration) (*Session, error) {
 	s, err := m.open(asTicket, ticket)
 	if err == nil {

@@ -41,8 +41,10 @@ func backupGuideBlock(t *testing.T, text string) string {
 	return string(block[1])
 }
 
-// The guide has no backup commands for MariaDB and Redis. On those, the event simply stays
-// pending until step 3.
+// TestBackupGuide runs the commands in docs/guides/backup.md. An inbox event that was
+// pending in the backup must be held after the restore, and not run again. For stores
+// without backup commands in the guide, the test leaves the event pending and starts at
+// `oncegate store restored`.
 func TestBackupGuide(t *testing.T) {
 	t.Parallel()
 	commands := map[string][]string{"sqlite": {"VACUUM", "install"}, "postgres": {"pg_dump", "pg_restore"}}
@@ -69,7 +71,8 @@ func TestBackupGuide(t *testing.T) {
 				s.stop(t)
 			}
 
-			// Without its checkpoint file, the server is like a new host.
+			// Also delete the checkpoint file, with which oncegate could detect the restore
+			// by itself. This simulates restoring onto a new host.
 			s.shell(t, backupGuideBlock(t, "store restored")+"rm checkpoint-*; oncegate inbox resume stripe")
 			effects.Store(0)
 			s.start(t)

@@ -192,8 +192,9 @@ func (s *fixture) sendSigned(t *testing.T, i int) int {
 	return response.StatusCode
 }
 
-// sendHostile sends a and returns the status and result. oncegate may also close the
-// connection.
+// sendHostile sends the forged request a, and returns the response's status and
+// Oncegate-Result. The test does not fail if oncegate closes the connection instead of
+// responding.
 func (s *fixture) sendHostile(t *testing.T, a hostileRequest) string {
 	req, err := http.NewRequest(http.MethodPost, (&url.URL{Scheme: "http", Host: s.url, Path: "/" + a.route}).String(), bytes.NewReader(a.body))
 	if err != nil {

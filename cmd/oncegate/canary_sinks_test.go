@@ -29,7 +29,9 @@ const (
 	canaryHeader = "HEADER_OF_THE_COLLECTOR"
 )
 
-// serveCanaries starts oncegate with those secrets, exporting telemetry to collector.
+// serveCanaries starts oncegate with canarySecret, canaryToken and canaryHeader as its
+// secrets, so that tests can search its output for them. It exports telemetry to the URL
+// collector.
 func serveCanaries(t *testing.T, app, collector, more string) *fixture {
 	t.Helper()
 	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
@@ -62,8 +64,9 @@ routes:
 	return s
 }
 
-// sinks returns every output and stored file of the running oncegate, by name. Base64 text
-// is decoded too, because JSON encodes bodies that way.
+// sinks returns the content of each place where the running oncegate could leak data, such
+// as its log, metrics and database, keyed by a description. Stored data and API responses
+// include their decoded base64, because JSON encodes bodies that way.
 func (s *fixture) sinks(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -207,8 +210,9 @@ func TestCrashDumpDoesNotLeak(t *testing.T) {
 	wantNoCanaries(t, "the log", s.stdout.String())
 }
 
-// While the store is locked, the journal may contain only what the claim would contain, and
-// must encrypt it if a key is set. The entry must disappear after it reaches the store.
+// While the store is unavailable, results wait in the journal file. That file must contain
+// no more request or response data than the store would, and must encrypt it if
+// encryption_keys is set. The data must leave the file once it reaches the store.
 func TestJournalDoesNotLeak(t *testing.T) {
 	t.Parallel()
 	const key = "\nencryption_keys: [{id: k1, key: MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=}]"

@@ -18,15 +18,18 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A canary is a marker that the test puts into an input and then searches for in every
-// output. The failing event uses a different prefix, because its request is always stored.
+// canary returns a marker string that the test puts into an input and then searches for in
+// every output. failing does the same for the event that the app answers with a 500. That
+// event needs its own markers, because its outcome is unknown, so oncegate is allowed to
+// store its request.
 func canary(word string) string  { return "CANARY-" + word + "." }
 func failing(word string) string { return "CANARYF-" + word + "." }
 
-// Canaries in the request's URL and headers.
+// headerCanaries names the marker strings (see canary) that the test puts in a request's URL
+// and headers.
 var headerCanaries = []string{"HEADER", "QUERY", "AGENT", "TRACE", "STATE"}
 
-// Canaries in the request body.
+// bodyCanaries names the marker strings (see canary) that the test puts in a request's body.
 var bodyCanaries = []string{"BODY", "JSONKEY", "TAG"}
 
 // Request data, responses and secrets must not appear in any output or file, except as
@@ -63,8 +66,9 @@ func TestSensitiveDataDoesNotLeak(t *testing.T) {
 	}
 }
 
-// checkCanaries checks that each output contains the canaries that the store_requests policy
-// allows, and no others.
+// checkCanaries checks which of the test's marker strings appear in each output in out.
+// record is the value of store_requests, which determines where request and response data
+// may appear.
 func checkCanaries(t *testing.T, record string, out map[string]string) {
 	t.Helper()
 	inResponses := []string{canary("RESPONSE"), canary("LINK"), failing("LINK")}
@@ -109,8 +113,8 @@ func canaries(as func(string) string, list []string) (all []string) {
 	return all
 }
 
-// wantNoCanaries fails if text contains a secret, or a canary that does not start with one
-// of allowed.
+// wantNoCanaries fails the test if text contains one of the test's secrets or marker strings
+// (see canary). It ignores markers that start with a string in allowed.
 func wantNoCanaries(t *testing.T, where, text string, allowed ...string) {
 	t.Helper()
 	for _, word := range allowed {
@@ -123,7 +127,8 @@ func wantNoCanaries(t *testing.T, where, text string, allowed ...string) {
 	}
 }
 
-// canaryApp returns 500 for evt_failed and 200 otherwise. All responses contain canaries.
+// canaryApp returns 500 for evt_failed and 200 otherwise. Its headers and bodies contain
+// marker strings, so that the test can see where responses end up.
 func canaryApp(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	as, status, reply := canary, http.StatusOK, canary("RESPONSE")
@@ -139,8 +144,8 @@ func canaryApp(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, reply)
 }
 
-// sendCanaries sends successful, failing, rejected and pass-through requests. Four of them
-// are logged with an event key.
+// sendCanaries sends successful, failing, rejected and pass-through requests that contain
+// marker strings. Four of the requests end up in the delivery log.
 func (s *fixture) sendCanaries(t *testing.T, app string) {
 	t.Helper()
 	send := func(want int, req *http.Request) {
@@ -173,7 +178,8 @@ func (s *fixture) sendCanaries(t *testing.T, app string) {
 	send(200, page)
 }
 
-// canaryRequest returns a signed delivery with canaries in its query and headers.
+// canaryRequest returns a signed delivery with marker strings in its query and headers. The
+// function as, which is canary or failing, creates the markers.
 func canaryRequest(host, body string, as func(string) string, secret string) *http.Request {
 	req := stripeRequest(host, body, secret)
 	req.URL.RawQuery = "token=" + as("QUERY")

@@ -61,7 +61,9 @@ func TestReloadWithChangedKeyRuleNeedsConfirmation(t *testing.T) {
 	app := newSlowApp(t)
 	close(app.release)
 	s := serveProcess(t, app.URL, "")
-	// The samples depend on the key rule, so the sender keeps the original configuration.
+	// deliverAsync builds its request from the fixture's configuration file. Give it a copy
+	// of the original file, so that it sends the same event after the server's key rule
+	// changes.
 	sender := &fixture{file: s.file + ".original", url: s.url}
 	writeFile(t, sender.file, s.configText(app.URL, ""))
 	<-sender.deliverAsync(t, "evt_1")

@@ -181,7 +181,8 @@ func (c *tally) sum() (sum int) {
 }
 
 // statusCounts waits until the given number of deliveries is logged, and returns the counts
-// from `oncegate status`. The store and the API must agree.
+// from `oncegate status`. It checks that the command gives the same counts with and without
+// --admin.
 func (r *replica) statusCounts(t *testing.T, deliveries int) (c tally) {
 	t.Helper()
 	var byAPI string
@@ -254,7 +255,8 @@ func (r *replica) order(t *testing.T, more ...string) map[string]int {
 	return countResults(t, &history)
 }
 
-// orderByHTTP is like order, but calls the admin API directly.
+// orderByHTTP finds the event for order 4471 through plain HTTP requests to the admin API,
+// and counts its deliveries by result.
 func (r *replica) orderByHTTP(t *testing.T) map[string]int {
 	t.Helper()
 	token, err := api.ReadToken(r.dir)

@@ -43,7 +43,8 @@ func (s suite) Run() int {
 
 // limitRaceDetectorToServe puts a wrapper on PATH that runs `serve` with the race detector
 // and other commands without it. The detector would make the hundreds of short commands ten
-// times slower. testscript deletes the files.
+// times slower. The wrapper needs no cleanup, because it is in testscript's temporary
+// directory.
 func limitRaceDetectorToServe() error {
 	self, err := exec.LookPath("oncegate")
 	if err != nil {

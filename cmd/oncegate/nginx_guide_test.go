@@ -33,7 +33,8 @@ type guideFixture struct {
 	backend string
 }
 
-// heredoc returns the contents that the guide writes to file.
+// heredoc returns the text that the guide's `cat > FILE <<'EOF'` command writes to the given
+// file.
 func (g *guideFixture) heredoc(t *testing.T, file string) string {
 	t.Helper()
 	found := regexp.MustCompile(`(?s)\ncat > `+regexp.QuoteMeta(file)+` <<'EOF'\n(.*?\n)EOF\n`).FindAllStringSubmatch(g.guide, -1)
@@ -141,7 +142,8 @@ func (a attack) send(address string) (int, error) {
 	return readStatus(conn), nil
 }
 
-// attacks returns requests that are rejected before their body is read.
+// attacks returns malformed and unsigned requests that try to make nginx bypass oncegate,
+// for example by being rejected while nginx is still sending their body.
 func attacks() (all []attack) {
 	headerSets := []string{
 		"X-Attack: a\x01b\r\n", "X-Attack: a\x7fb\r\n", "Host: a\"b\r\n", "Host: a<b\r\n", "Host: a b\r\n",

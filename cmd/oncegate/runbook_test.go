@@ -179,7 +179,8 @@ func (n *runbookFixture) sh(t *testing.T, text string) (out string, code int) {
 	return string(both), cmd.ProcessState.ExitCode()
 }
 
-// key returns the key of an event to which the subcommand applies.
+// key returns the key of an event whose status allows `oncegate events VERB`. Except for
+// "show", each call returns a different event.
 func (n *runbookFixture) key(t *testing.T, verb string) string {
 	t.Helper()
 	if verb == "show" {

@@ -98,7 +98,8 @@ func (s *fixture) start(t *testing.T) {
 	s.startUntil(t, "/readyz")
 }
 
-// startUntil runs oncegate with extra flags and waits until the probe succeeds.
+// startUntil runs oncegate with extra flags and waits until the health endpoint at the path
+// probe, such as "/livez", returns 200.
 func (s *fixture) startUntil(t *testing.T, probe string, flags ...string) {
 	t.Helper()
 	s.cmd = exec.Command(cmp.Or(s.program, binary(t)), append([]string{"serve", "--config", s.file}, flags...)...)
@@ -470,8 +471,9 @@ func TestReloadKeepsClaims(t *testing.T) {
 	}
 }
 
-// A restart accepts changes that a reload rejects, so the reload error must list all their
-// consequences.
+// When a reload fails because a setting needs a restart, the error must also warn about any
+// change that would run events again or abandon the inbox. The operator will restart next,
+// and the new process does not know the old configuration.
 func TestRejectedReloadWarnsAboutRestart(t *testing.T) {
 	t.Parallel()
 	s := serveProcess(t, "http://127.0.0.1:1", "")

@@ -154,7 +154,8 @@ func TestSidecarStaysReadyAfterRestartDuringStoreOutage(t *testing.T) {
 		t.Errorf("a page returned %d", status)
 	}
 
-	// A new pod that inherits the volume must reach the store itself.
+	// Simulate a new pod that inherits the volume. It must ignore the previous pod's
+	// pod-ready file, and stay unready until it has reached the store.
 	writeFile(t, filepath.Join(filepath.Dir(s.file), "pod-ready"), "another-pod")
 	restart()
 	s.wantNotReady(t)

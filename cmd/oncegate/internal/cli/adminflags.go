@@ -53,11 +53,13 @@ func (f *adminFlags) add(cmd *cobra.Command) {
 	flags.BoolVar(&f.asJSON, "json", false, "print JSON, one object per line")
 }
 
-// errAskRunning is a hint that accompanies configuration errors, because an operator's shell
-// often lacks the service's environment variables.
+// errAskRunning is appended to the error when a command cannot load the configuration.
+// Loading often fails only because the operator's shell lacks the service's environment
+// variables, and --admin works without a configuration.
 var errAskRunning = errors.New("to query a running oncegate instead, pass --admin http://127.0.0.1:9181")
 
-// withAdmin calls do with a time limit and the adminAPI that the flags select.
+// withAdmin calls do with a client for the admin API if --admin is set, and otherwise with a
+// Service that opens the store directly. The context passed to do has a time limit.
 func (p *program) withAdmin(ctx context.Context, f *adminFlags, do func(context.Context, adminAPI) error) error {
 	limit := commandTimeout
 	if f.admin != "" {
@@ -95,8 +97,9 @@ func (p *program) withLocalAdmin(ctx context.Context, f *configFlags, do func(co
 	})
 }
 
-// loadForAdmin loads the configuration for a command that neither verifies nor signs
-// requests, so that operators can run it without access to the signing secrets.
+// loadForAdmin loads the configuration for an administrative command. Unless f.needSecrets
+// is set, it skips the signing secrets, so that operators who cannot read them can still run
+// the command.
 func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
 	o := p.find(f.options(p.env))
 	if f.needSecrets {
@@ -105,7 +108,8 @@ func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
 	return config.LoadWithoutSecrets(o)
 }
 
-// Time limits for direct store access and for API calls, which may have to wait for the app.
+// commandTimeout limits a command that opens the store directly. apiTimeout limits one that
+// calls the admin API, and is longer because a retry waits for the app's response.
 const (
 	commandTimeout = 30 * time.Second
 	apiTimeout     = 10 * time.Minute

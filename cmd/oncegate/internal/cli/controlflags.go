@@ -24,9 +24,9 @@ func (f *controlFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.as, "as", "", "the `name` to record in the audit log (default: your user name)")
 }
 
-// control applies verb to the named inbox or queue, and prints effect. After a pause or
-// drain it waits until the replicas have had time to notice, so that a script can safely
-// continue.
+// control pauses, resumes, drains or probes the named inbox or queue, according to verb.
+// effect is the message to print on success. After a pause or drain, control waits until all
+// replicas have had time to apply it, so that a script's next command can rely on it.
 func (p *program) control(ctx context.Context, f *controlFlags, verb, name, effect string) (scope string, err error) {
 	err = p.withAdmin(ctx, &f.adminFlags, func(ctx context.Context, d adminAPI) (err error) {
 		scope, err = d.Control(ctx, admin.Control{Name: name, Action: verb, Who: operatorName(f.as), Reason: f.reason})

@@ -96,14 +96,16 @@ func (p *program) decide(ctx context.Context, action admin.Action, flags *decide
 		return err
 	}
 	if flags.all {
-		// Only the default order stays stable while events are being changed.
+		// Page by scope and key hash, the default order. Sorting by time could skip or
+		// repeat events, because applying the action changes their position.
 		q.Sort = ""
 	}
 	run := &decisionRun{
 		program: p, flags: flags, request: request, query: q,
 		began: time.Now(), byKey: len(args) == 1, kinds: map[string]int{},
 	}
-	// Each page gets its own time limit.
+	// Call withAdmin once per page of events, so that its time limit applies to each page
+	// and not to the whole command.
 	for more := true; more; more = run.query.After != "" {
 		if err := p.withAdmin(ctx, &flags.adminFlags, run.next); err != nil {
 			return err
@@ -148,7 +150,9 @@ func (r *decisionRun) find(ctx context.Context, d adminAPI) (admin.Page, error) 
 	return d.Find(ctx, q)
 }
 
-// next processes one page. It sets r.query.After if another page should follow.
+// next fetches one page of matching events and applies the action to them. Without --yes, it
+// may instead preview them or set a retry aside for confirmation. It sets r.query.After if
+// another page should follow.
 func (r *decisionRun) next(ctx context.Context, d adminAPI) error {
 	page, err := r.find(ctx, d)
 	r.query.After = ""
@@ -176,9 +180,10 @@ func (r *decisionRun) next(ctx context.Context, d adminAPI) error {
 	return r.applyPage(ctx, d, page)
 }
 
-// countKinds adds events to the counts by status, cause and possible effect, and describes
-// each kind seen so far. An action that is safe after a 500 may be unsafe after a timeout,
-// so a bulk change should cover only one kind.
+// countKinds groups events by status, cause and whether they may have taken effect. It
+// returns one line for each group, with a count that includes earlier pages. The caller uses
+// this to detect a mixed selection, because an action that is safe after a 500 may be unsafe
+// after a timeout.
 func (r *decisionRun) countKinds(events []admin.Event) (lines []string) {
 	if r.request.Action == admin.ActionErase {
 		return nil // erasing does not affect whether an event runs
@@ -293,7 +298,8 @@ func (r *decisionRun) printResult(text string, events ...admin.Event) error {
 	return nil
 }
 
-// finish returns an error if the action failed for any event, or if --all missed some.
+// finish returns an error if the action failed for any event, or if --all was given but the
+// command could not fetch every matching event.
 func (r *decisionRun) finish() error {
 	if r.moreNote != "" {
 		fmt.Fprintln(r.stderr, r.moreNote)

@@ -165,8 +165,9 @@ func TestRetryReportsEachOutcome(t *testing.T) {
 	}
 }
 
-// Every API call sends the batch's request again, so all events of a batch must be in one
-// call, even if they are on different pages.
+// Events that arrived in one batch share a stored request, which each admin API call sends
+// to the app once. `events retry` must therefore put them all in one call, even if the
+// search returns them on different pages.
 func TestRetryKeepsABatchTogether(t *testing.T) {
 	const batches, events = 11, 100
 	d := failedEvents(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })

@@ -12,9 +12,9 @@ import (
 	"oncegate/config"
 )
 
-// describe prints the summary of a configuration that serve and check show. It contains no
-// secrets. The addresses are passed separately because port 0 is resolved only when
-// listening.
+// describe prints the configuration summary that the serve and check commands show. The
+// summary contains no secrets. The listeners' addresses are passed separately from c, so
+// that serve can show the actual port when the configuration asks for port 0.
 func describe(w io.Writer, c *config.Config, listen, health, adminAddr string) error {
 	upstream := c.Upstream.String()
 	if c.Upstream.Scheme == "" {

@@ -127,7 +127,8 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// Other tests run the code blocks in the docs. This one checks commands in running text.
+// Every `oncegate ...` command that the docs mention in inline code must use existing
+// subcommands and flags. Other tests run the code blocks.
 func TestDocsMentionOnlyExistingCommands(t *testing.T) {
 	var pages []string
 	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {

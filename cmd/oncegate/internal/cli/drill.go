@@ -71,7 +71,8 @@ func (p *program) drill(ctx context.Context, f *drillFlags) error {
 	case len(routes) > 1 && f.bodies != nil:
 		return &usageError{fmt.Errorf("--body needs --route, one of: %s", routeNames(c))}
 	}
-	// Skipping every route must not look like success.
+	// Report a route that drill cannot test as skipped. If it cannot test any route, report
+	// errors instead, so that the command does not succeed without testing anything.
 	ifUnsupported := doctor.Error
 	if slices.ContainsFunc(routes, func(r *config.Route) bool { return drill.SkipReason(r) == "" }) {
 		ifUnsupported = doctor.Skipped

@@ -100,7 +100,8 @@ func effectCell(e *admin.Event) string {
 	return "-"
 }
 
-// tagsCell lists the order and the amount first, so that they survive truncation.
+// tagsCell formats an event's tags for the table. The order number and the amount come
+// first, so that they remain visible if the cell is truncated.
 func tagsCell(e *admin.Event) string {
 	var tags []string
 	if e.Amount != "" {

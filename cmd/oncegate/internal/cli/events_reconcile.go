@@ -152,8 +152,9 @@ func compareWithClaims(ctx context.Context, r *reconcile.Reconciler, events []re
 	return items, err
 }
 
-// printItems lists the events that were not already done, and prints totals. It returns
-// errReported if any event is neither done nor in progress.
+// printItems prints the result of reconciling: the events that were not already done
+// followed by totals, or every event with --json. It returns errReported if any event is
+// neither done nor in progress.
 func (p *program) printItems(items []reconcile.Item, f *reconcileFlags) (err error) {
 	counts := map[reconcile.Status]int{}
 	table := newProseTable(p.stdout)

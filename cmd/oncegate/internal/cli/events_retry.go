@@ -73,8 +73,9 @@ func (r *decisionRun) confirmRetry(ctx context.Context) error {
 	})
 }
 
-// queueResends queues the events whose stored request must be sent, and returns the others.
-// Only a running oncegate can send a request, so this switches the run to the admin API.
+// queueResends sets aside, for resendAll, the events whose retry sends a stored request to
+// the app, and returns the other events. Only a running oncegate can send a request, so if
+// there are any, the rest of the command uses the admin API instead of opening the store.
 func (r *decisionRun) queueResends(ctx context.Context, events []admin.Event) (rest []admin.Event, err error) {
 	if r.request.Action != admin.ActionRetry || r.request.NextDelivery {
 		return events, nil
@@ -102,8 +103,9 @@ func (r *decisionRun) queueResends(ctx context.Context, events []admin.Event) (r
 	return rest, nil
 }
 
-// A resendQueue groups events from all pages by their stored request. The events of a batch
-// share one request, and retrying them in separate calls would send it several times.
+// A resendQueue collects the events that `events retry` will send again, grouped by their
+// stored request. The events of a batch share one request, and retrying them in separate API
+// calls would send that request several times.
 type resendQueue struct {
 	groups [][]admin.Event
 	index  map[[sha256.Size]byte]int // from a request's hash to its position in groups
@@ -117,7 +119,8 @@ func (q *resendQueue) add(ctx context.Context, d adminAPI, events []admin.Event)
 		i := len(q.groups)
 		switch stored, err := d.Request(ctx, e.Scope, e.Digest); {
 		case errors.Is(err, admin.ErrNoRequest):
-		// Give the event its own group. The retry will report the problem.
+		// Without its stored request, the event cannot be grouped with others. Retry it on
+		// its own, and let the server report any problem then.
 		case err != nil:
 			return err
 		default:
@@ -135,8 +138,10 @@ func (q *resendQueue) add(ctx context.Context, d adminAPI, events []admin.Event)
 	return nil
 }
 
-// resendAll makes one API call for each queued request. That way results are printed as they
-// arrive, and a lost reply leaves the outcome of only one request unknown.
+// resendAll retries the events in r.resends, with one admin API call for each stored
+// request. Separate calls let it print results as they arrive, and if a call's response is
+// lost, only one request's outcome is uncertain. It skips the remaining events after an API
+// error or admin.MaxFailures failed retries.
 func (r *decisionRun) resendAll(ctx context.Context) (err error) {
 	failures, next := 0, time.Now()
 	for _, events := range r.resends.groups {

@@ -42,7 +42,9 @@ event is not found.`,
 }
 
 func (p *program) showKey(ctx context.Context, flags *showFlags, key string) error {
-	// Redacting a request relies on the route's verifier, which cannot be built without secrets.
+	// --request removes signatures and credentials from the stored request before printing
+	// it. The route's verifier knows where they are, and it cannot be built without the
+	// signing secrets.
 	flags.needSecrets = flags.request
 	return p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, d adminAPI) error {
 		histories, err := d.ShowKey(ctx, flags.scope, key, flags.body)

@@ -36,7 +36,7 @@ func (e *explainer) print(ctx context.Context) {
 		e.printf("  warning: %s", warning)
 	}
 	if on := proxy.RouteOf(e.config, routingRequest(d)); on == nil || on.Name != e.route.Name {
-		e.printf("  the request does not match this route's path, %s", e.route.Path)
+		e.printf("  this route would not handle the request; check its path (%s), host and match settings", e.route.Path)
 	}
 	if e.Passes {
 		e.printf("response: from the app; this request is not a delivery, so it is passed through")
@@ -71,8 +71,8 @@ func (e *explainer) printSignature(ctx context.Context) {
 	}
 }
 
-// printChecks prints the first few signature checks. If a check failed, it is the last one
-// and is always printed.
+// printChecks prints the first few signature checks, and counts the rest. If the last check
+// failed, it is printed as well.
 func (e *explainer) printChecks() {
 	checks := e.Trace.Checks
 	shown := min(len(checks), proxy.MaxExplained)
@@ -206,8 +206,9 @@ func (e *explainer) printItems() {
 	}
 }
 
-// printFound prints the values that selectors found in a batch item. Item 0 is the whole
-// delivery.
+// printFound prints the values that the route's selectors extracted from one item of a
+// batch. Items are numbered from 1, and 0 selects the values that belong to the delivery as
+// a whole.
 func (e *explainer) printFound(item int) {
 	for _, f := range e.Found.Found {
 		if f.Item != item {

@@ -19,8 +19,8 @@ func checkInstalled(t *testing.T, system string, want int, env []string, args ..
 	return out.String(), errOut.String()
 }
 
-// Each subtest adds a configuration that takes precedence over the previous ones. The
-// upstream's port identifies the file.
+// Each subtest adds a configuration file that must take precedence over the previous ones.
+// Each file has a different upstream port, so the output shows which was loaded.
 func TestConfigSearchOrder(t *testing.T) {
 	system, here, named := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "named.yaml")
 	t.Chdir(here)

@@ -53,7 +53,8 @@ func (p *program) healthAddress(flags *configFlags) string {
 		}
 	}
 	o := flags.options(p.env)
-	// Unlike p.find, this prints nothing, because health checks run every few seconds.
+	// Call config.Find directly, because p.find would print the file's name, and health
+	// checks run every few seconds.
 	config.Find(&o, p.systemDir)
 	if c, err := config.Load(o); err == nil {
 		return c.Health

@@ -230,7 +230,8 @@ func (p *program) awaitEmpty(ctx context.Context, flags *adminFlags, scope strin
 				display.InboxState(&left), left.Pending, left.Running, left.Unknown, left.Dead)
 		}
 		select {
-		// Poll less often if counting is slow, because it competes with deliveries.
+		// Poll less often if the last query was slow, because counting a large inbox puts
+		// load on the store and delays the deliveries that we are waiting for.
 		case <-time.After(min(max(time.Second, 4*time.Since(began)), time.Until(deadline))):
 		case <-ctx.Done():
 			return ctx.Err()

@@ -77,7 +77,8 @@ func (p *program) once(ctx context.Context, flags *onceFlags, args []string) err
 
 	command := exec.Command(args[0], args[1:]...)
 	command.Env, command.Stdout, command.Stderr = p.env, unescaped(p.stdout), unescaped(p.stderr)
-	// A background process group is suspended if it reads from the terminal.
+	// Pass standard input on only if it is not a terminal. The command runs in a background
+	// process group, so the kernel would suspend it if it read from the terminal.
 	if file, ok := p.stdin.(*os.File); !ok || !isTerminal(file) {
 		command.Stdin = p.stdin
 	}

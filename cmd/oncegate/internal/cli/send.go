@@ -226,8 +226,9 @@ func (p *program) sendRoute(flags *sendFlags, target *url.URL) (*config.Config, 
 	return nil, nil, fmt.Errorf("route %q: %w; available routes: %s", name, errNotFound, routeNames(c))
 }
 
-// asProvider rewrites errors about the route that sendRoute built, so that they name
-// --provider instead of --route.
+// asProvider rewrites configuration errors to name --provider instead of --route. The send
+// command implements --provider by passing a made-up --route value to the configuration
+// loader, so the errors would otherwise name a flag that the user did not use.
 func asProvider(err error) error {
 	var configErrs strictyaml.Errors
 	if errors.As(err, &configErrs) {

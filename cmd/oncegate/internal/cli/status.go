@@ -124,7 +124,8 @@ type statusResult struct {
 
 // checkAttention looks for events, inboxes and queues that need a person.
 func checkAttention(ctx context.Context, d adminAPI) (s statusResult, err error) {
-	// Use the short limit for API calls too, so that a hung oncegate is reported promptly.
+	// With --admin, ctx has the long apiTimeout. Shorten it, so that a hung oncegate is
+	// reported promptly.
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	dashboardURL, err := d.DashboardURL(ctx)

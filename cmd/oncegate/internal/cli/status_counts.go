@@ -27,7 +27,8 @@ func printDeliveryCounts(w io.Writer, s *admin.Stats) error {
 	return writeTable(w, rows)
 }
 
-// printEventCounts prints a column for each common status, and for any other that occurs.
+// printEventCounts prints a table of event counts, with a row for each scope and a column
+// for each status. Less common statuses get a column only if some event has them.
 func printEventCounts(w io.Writer, s *admin.Stats) error {
 	statuses := []admin.EventStatus{admin.StatusDone, admin.StatusRunning, admin.StatusFailed, admin.StatusUnknown, admin.StatusHeld}
 	for _, name := range admin.Statuses() {

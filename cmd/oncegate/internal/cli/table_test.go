@@ -44,7 +44,8 @@ func TestTablesFit120Columns(t *testing.T) {
 	}
 }
 
-// Operators copy keys from the table, so tags must be truncated first.
+// If the event table is too wide, it must truncate the tags and not the event key, which
+// operators copy into other commands.
 func TestEventTableKeepsKeysWhole(t *testing.T) {
 	const key = "72d3162e-cc78-11e3-81ab-4c9367dc0958"
 	event := admin.Event{

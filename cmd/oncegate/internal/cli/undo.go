@@ -32,16 +32,17 @@ you pass --force. All inboxes must be drained first, even with --force.`,
 	return cmd
 }
 
-// undo reverts init. It fails if an inbox is not drained, because the store has the only
-// copy of those events. If the store cannot be read, undo continues, so that a broken
-// installation can be removed.
+// undo reverts the changes of `oncegate init`. It fails if an inbox is not drained, because
+// the providers will not resend the events in it. If the store cannot be read, undo warns
+// and continues, so that a broken installation can be removed.
 func (p *program) undo(ctx context.Context, force bool) error {
 	if _, err := os.Stat(p.systemDir + "/init.json"); os.IsNotExist(err) {
 		_, err = fmt.Fprintln(p.stdout, "Nothing to undo: this server has no changes from init.")
 		return err
 	}
-	// This marker file tells the package's purge script to keep the store. The script cannot
-	// check the inbox itself after the configuration is gone.
+	// If the inboxes cannot be checked, we create this marker file. It tells the Debian
+	// package's purge script to keep the store, which may contain undelivered events. The
+	// script cannot check for itself, because undo removes the configuration.
 	marker, checked := p.systemDir+"/inbox-left", false
 	flags := configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
 	storeCtx, cancel := context.WithTimeout(ctx, commandTimeout)
@@ -77,8 +78,9 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	return p.revert(ctx, force, "")
 }
 
-// endDrains clears the drain flag of every route, including former inbox routes, so that a
-// later installation on the same store does not start out draining.
+// endDrains resumes every route on which an operator ran `oncegate inbox drain`, even if the
+// route no longer uses an inbox. A drain is saved in the store, so it would otherwise still
+// apply after oncegate is installed again.
 func endDrains(ctx context.Context, d *admin.Service) error {
 	for _, r := range d.Settings().Routes {
 		on, err := inbox.Switches(ctx, d.Shared(), r.Scope)

@@ -9,9 +9,10 @@ import (
 	"oncegate/config"
 )
 
-// printUnprotected lists the events of a scope, or of all scopes, that can run again now that
-// oncegate no longer stops them. A failure is only a warning, because switching oncegate off
-// must work without the store.
+// printUnprotected is called after enforcement is turned off. It lists the held and unknown
+// events that may have taken effect, because a redelivery would now run them again. An empty
+// scope selects all scopes. A store error is only a warning, because turning oncegate off
+// must work while the store is down.
 func (p *program) printUnprotected(ctx context.Context, d *admin.Service, scope string) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
@@ -28,7 +29,8 @@ func (p *program) printUnprotected(ctx context.Context, d *admin.Service, scope 
 	}
 }
 
-// printUnprotectedRoutes calls printUnprotected for the installed routes that are not enforced.
+// printUnprotectedRoutes warns, for each route that is not in enforce mode, about the events
+// that may have taken effect and that a redelivery would run again.
 func (p *program) printUnprotectedRoutes(ctx context.Context, routes []*config.Route) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()

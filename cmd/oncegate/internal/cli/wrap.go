@@ -7,9 +7,9 @@ import (
 	"text/tabwriter"
 )
 
-// newProseTable returns a table whose last column contains sentences, which must not be
-// truncated. On a terminal they are wrapped. Otherwise each row stays on one line, for
-// tools such as grep. Every row must end with a newline.
+// newProseTable returns a table writer for rows whose last column contains sentences. On a
+// terminal, long rows are wrapped instead of truncated. For a pipe or file, each row stays
+// on one line, so that tools such as grep work. Every row must end with a newline.
 func newProseTable(w io.Writer) *tabwriter.Writer {
 	if isTerminal(w) {
 		w = &rowWrapper{w: w}
@@ -37,8 +37,8 @@ func (r *rowWrapper) Write(p []byte) (int, error) {
 	}
 }
 
-// wrapRow breaks an aligned row at spaces to fit maxTableWidth. Continuation lines start
-// under the last column, or in the middle of the line if that column is too narrow.
+// wrapRow breaks a formatted table row at spaces to fit maxTableWidth. Continuation lines
+// are indented to the start of the last column, but by no more than half of maxTableWidth.
 func wrapRow(row string) string {
 	indent := min(strings.LastIndex(row, "  ")+columnGap, maxTableWidth/2)
 	var out strings.Builder

@@ -28,7 +28,9 @@ func (d *drill) counts(r result) string {
 	return fmt.Sprintf("the app ran %s, effects: %d (expected %d)", times(r.runs), r.effects, d.perEvent)
 }
 
-// checkFirst checks a normal delivery and records its number of effects for the later steps.
+// checkFirst checks the drill's first scenario, a delivery without faults. It saves the
+// number of effects that the event had in the app, which later scenarios expect from each
+// event.
 func (d *drill) checkFirst(r result) verdict {
 	d.perEvent = max(0, r.effects)
 	switch {

@@ -37,17 +37,18 @@ type Event func(n int, now time.Time) (*delivery.Delivery, error)
 type Options struct {
 	Config *config.Config
 	Route  *config.Route
-	// NewEvents returns one or more new events in chronological order. Only the "reordered"
-	// step uses more than the first.
+	// NewEvents returns one or more events with new IDs, oldest first. The "reordered"
+	// scenario sends them all, and every other scenario sends only the first.
 	NewEvents func() ([]Event, error)
 	// Effects returns the total number of effects in the app, such as rows inserted. If it
 	// is nil, requests to the app are counted instead.
 	Effects func(context.Context) (int, error)
-	// KillWorker kills the app's worker processes. If it is nil, that step is skipped.
+	// KillWorker kills the app's worker processes. If it is nil, the "killed worker"
+	// scenario is skipped.
 	KillWorker func(context.Context) error
 }
 
-// A drill is one run on one route.
+// A drill holds the state for running all failure scenarios against one route.
 type drill struct {
 	Options
 	relay  *relay
@@ -72,8 +73,9 @@ func SkipReason(r *config.Route) string {
 	return ""
 }
 
-// Run drills one route as if it were enforced. Failed checks appear in the report. An error
-// means that the drill could not finish, or is [ErrNotStaging].
+// Run runs all failure scenarios against one route, in enforce mode whatever the route's own
+// mode is. Failed checks appear in the report. Run returns [ErrNotStaging] unless the
+// configuration sets staging: true, and another error if it could not finish.
 func Run(ctx context.Context, o Options) (report doctor.Report, err error) {
 	if !o.Config.Staging {
 		return nil, ErrNotStaging
@@ -95,7 +97,7 @@ func Run(ctx context.Context, o Options) (report doctor.Report, err error) {
 	return d.report, nil
 }
 
-// runStep runs one step with new events and adds its result to the report.
+// runStep runs one failure scenario with new events and adds its result to the report.
 func (d *drill) runStep(ctx context.Context, s step) error {
 	if s.skipAdvice != "" {
 		d.add(s.name, verdict{doctor.Skipped, "skipped", s.skipAdvice})

@@ -43,8 +43,9 @@ func (s server) stop() error {
 	return err
 }
 
-// A gate is an in-process oncegate with one route. Each step gets a new gate, so that locks
-// and retries from earlier steps cannot affect it.
+// A gate is an in-process oncegate with one route and an in-memory store. Each failure
+// scenario gets a new one, so that locks and retries from earlier scenarios cannot affect
+// it.
 type gate struct {
 	server
 	tel     *telemetry.Telemetry

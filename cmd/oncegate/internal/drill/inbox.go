@@ -10,7 +10,8 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// shortSchedule returns a version of s that gives up within retryFor.
+// shortSchedule shortens the inbox's retry schedule s to at most five attempts a few seconds
+// apart, so that the inbox gives up before the drill stops waiting (see retryFor).
 func shortSchedule(s lock.Schedule) lock.Schedule {
 	s.Backoff = []time.Duration{retryEvery, time.Second, 3 * time.Second, 10 * time.Second}
 	if most := len(s.Backoff) + 1; s.MaxTries == 0 || s.MaxTries > most {
@@ -19,8 +20,9 @@ func shortSchedule(s lock.Schedule) lock.Schedule {
 	return s
 }
 
-// awaitInbox waits until the inbox workers have finished or given up on this step's events.
-// It returns the result that a sender would have received without the inbox.
+// awaitInbox waits until the inbox workers have delivered or given up on the current
+// scenario's events. It converts their state to the response that a sender would have
+// received without an inbox, so that the same checks work for both kinds of route.
 func (d *drill) awaitInbox(ctx context.Context) (result, error) {
 	const maxEvents = 1000
 	for lastRun := time.Now(); ; {

@@ -14,11 +14,13 @@ import (
 	"oncegate/transport/forward"
 )
 
-// A fault is injected into one request. It may call run to send the request to the app. It
-// returns true to pass the response on, or false to abort the connection.
+// A fault simulates a failure of one request from oncegate to the app. It calls run if the
+// request should reach the app. It returns true to give the app's response to oncegate, or
+// false to abort the connection.
 type fault func(run func()) (pass bool)
 
-// A relay forwards requests from the gate to the app and injects faults.
+// A relay is a proxy between the drill's oncegate and the app. It injects faults and counts
+// the requests that reach the app.
 type relay struct {
 	server
 	app    forward.App
@@ -109,7 +111,8 @@ func (r *relay) run(req *http.Request) (*forward.Response, []byte, error) {
 	return response, body, err
 }
 
-// failure returns the status of the last failed request since takeRuns, or 0.
+// failure returns the HTTP status of the last failed request in the current scenario, or 0
+// if none has failed.
 func (r *relay) failure() int { return int(r.failed.Load()) }
 
 func (r *relay) takeRuns() (n int, sawFailure bool) {

@@ -25,7 +25,7 @@ type step struct {
 	breaksApp bool
 }
 
-// A result contains the observations from one step.
+// A result contains what the drill observed during one failure scenario.
 type result struct {
 	status  int            // status of the last response, or of the one that failed
 	outcome outcome.Result // Oncegate-Result of that response
@@ -64,8 +64,8 @@ func (d *drill) steps() []step {
 	}
 }
 
-// withFault returns a step function that injects f into an event's first delivery, and
-// retries if the outcome is unknown.
+// withFault returns a scenario that injects f into an event's first delivery. If the outcome
+// is unknown, the scenario redelivers the event, as a provider would.
 func (d *drill) withFault(f fault) func(context.Context, []Event) (result, error) {
 	return func(ctx context.Context, events []Event) (result, error) {
 		d.relay.arm(f)
@@ -156,7 +156,9 @@ const (
 	retryFor   = 30 * time.Second
 )
 
-// retry redelivers an event until it succeeds, is held or is rejected by the app.
+// retry redelivers an event for as long as an earlier attempt is still running, and for up
+// to retryFor after other temporary failures. It returns the last result. On an inbox route
+// it delivers only once, because the inbox does the retrying.
 func (d *drill) retry(ctx context.Context, e Event) (result, error) {
 	for began := time.Now(); ; {
 		r, err := d.send(ctx, d.gate.addr, e, 1)

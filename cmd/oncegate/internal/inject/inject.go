@@ -131,8 +131,10 @@ func (m *manifest) setConfig(text string) error {
 func redirectServices(all, chosen []*manifest, appPort int) error {
 	protected := false
 	for _, service := range all {
-		// Skip unlabelled headless Services. Pods may use them for peer discovery, which a
-		// narrower selector would break.
+		// Skip manifests other than Services, and headless Services without the label
+		// "oncegate: sidecar". Redirecting a Service limits it to pods that have the
+		// sidecar, which could break the peer discovery that headless Services are often
+		// used for.
 		if service.Kind != "Service" || service.Spec.ClusterIP == "None" && !service.isLabelled() {
 			continue
 		}
@@ -143,8 +145,10 @@ func redirectServices(all, chosen []*manifest, appPort int) error {
 		}
 		protected = protected || redirected
 		for _, m := range selected {
-			// Only the label distinguishes an app on an unexpected port from a worker's
-			// metrics endpoint.
+			// Record what the check after this loop needs. A workload with no redirected
+			// Service is an error only if one of its Services has the label "oncegate:
+			// sidecar". An unlabelled Service may just expose something else, such as a
+			// worker's metrics.
 			m.served, m.protected = m.served || service.isLabelled(), m.protected || redirected
 		}
 	}
@@ -161,8 +165,9 @@ func redirectServices(all, chosen []*manifest, appPort int) error {
 	return nil
 }
 
-// redirect points the Service's app ports at the sidecar, and reports whether there were
-// any. selected contains the workloads that the Service selects.
+// redirect changes each port of the Service m that targets the app so that it targets the
+// sidecar, and reports whether it found such a port. selected contains the workloads that
+// the Service selects.
 func (m *manifest) redirect(selected []*manifest, appPort int) (redirected bool, _ error) {
 	for i, port := range m.Spec.Ports {
 		target := cmp.Or(port.TargetPort, port.Port)
@@ -181,8 +186,9 @@ func (m *manifest) redirect(selected []*manifest, appPort int) (redirected bool,
 			}
 		}
 		*field(field(m.node, "spec", "ports").Content[i], "targetPort") = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(sidecarPort)}
-		// Unlike a named port, a numeric targetPort applies to every selected pod, including
-		// those of CronJobs and hooks. Select only pods that have the sidecar.
+		// Limit the Service to pods that have the sidecar. A named targetPort skips pods
+		// that lack the port, but the numeric one set above does not. Traffic could
+		// otherwise go to CronJob or Helm hook pods that share the app's labels.
 		field(m.node, "spec", "selector", "oncegate").SetString("sidecar")
 		redirected = true
 	}

@@ -143,7 +143,8 @@ func TestMigrationJobCopiesMatch(t *testing.T) {
 	}
 }
 
-// Old pods keep their configuration only if they share no object with the new pods.
+// The configuration must be in the pod template and not in a ConfigMap. During a rollout,
+// changing a shared ConfigMap would also change the configuration of the old pods.
 func TestConfigIsPartOfThePodTemplate(t *testing.T) {
 	manifests, o := release, web()
 	for _, o.Config = range []string{"version: 1\n", "version: 1\nlog_level: debug\n"} {

@@ -15,8 +15,9 @@ import (
 // needs.
 type manifest struct {
 	node *yaml.Node
-	// A workload is served if a labelled Service selects it, and protected if a redirected
-	// Service selects it.
+	// These fields are set for workloads. served is true if a Service with the label
+	// "oncegate: sidecar" selects the workload. protected is true if a Service that now
+	// targets the sidecar selects it.
 	served, protected bool
 
 	Kind     string
@@ -66,7 +67,8 @@ func read(in io.Reader) (documents []*yaml.Node, all []*manifest, err error) {
 		}
 		unfold(n)
 		if isEditable(n) {
-			// Decoding the whole node rejects recursive aliases and excessive expansion.
+			// Decode the document only to validate it. The decoder rejects YAML aliases that
+			// are recursive or expand excessively, which expanded does not check for.
 			if err := n.Decode(new(any)); err != nil {
 				return nil, nil, err
 			}
@@ -125,8 +127,8 @@ func (m *manifest) hasContainer() bool {
 	return slices.ContainsFunc(m.Spec.Template.Spec.InitContainers, func(c container) bool { return c.Name == "oncegate" })
 }
 
-// hasSidecar reports whether the pods have both the container and the label that redirected
-// Services select.
+// hasSidecar reports whether the workload's pods have both the oncegate container and the
+// label "oncegate: sidecar", by which Services select them.
 func (m *manifest) hasSidecar() bool {
 	return m.hasContainer() && m.Spec.Template.Metadata.Labels["oncegate"] == "sidecar"
 }
@@ -162,8 +164,9 @@ func (m *manifest) selects(workload *manifest) bool {
 	return len(m.Spec.Selector) > 0 && workload.isWorkload() && (here == there || here == "" || there == "")
 }
 
-// expanded returns a copy of n with its aliases expanded. Otherwise a label added to the
-// pods would also appear in a selector that shares their anchor.
+// expanded returns a deep copy of n in which YAML aliases are replaced by their values, so
+// that each part can be edited separately. For example, if the pod's labels and the
+// workload's selector share an anchor, adding a label must not change the selector.
 func expanded(n *yaml.Node) *yaml.Node {
 	if n.Alias != nil {
 		return expanded(n.Alias)

@@ -12,8 +12,9 @@ import (
 	"time"
 )
 
-// An API is a read-only client for a provider's API. It sends requests only to URL and uses
-// only the query of pagination links, so the key never goes to another host.
+// An API is a read-only client for a provider's API. To keep the API key from reaching
+// another host, it sends every request to the base address in URL. It follows no redirects,
+// and takes only the query string from a link to the next page.
 type API struct {
 	URL string
 	Key string `json:"-"` // never printed
@@ -21,7 +22,8 @@ type API struct {
 	read int64 // total bytes read
 }
 
-// Limits on the bytes per run, the pages per list and the tries per request.
+// Limits on the use of a provider's API: the total bytes that one API value reads, the pages
+// fetched for one list, and the tries for one request.
 const (
 	maxRead  = 512 << 20
 	maxPages = 2000

@@ -24,9 +24,9 @@ var errDiffers = errors.New("cannot rebuild the webhook from the API's data")
 // each failure may leave an event unknown.
 const maxFailures = 3
 
-// Deliver sends the missing and unfinished items, one at a time, to the oncegate at the
-// given URL, and updates their statuses. If it returns an error, the remaining items were
-// not sent.
+// Deliver sends the items whose status is Missing or Unfinished, one at a time, to the
+// oncegate at the given URL, and updates their statuses. If it returns an error, it has
+// stopped without sending the later items.
 func (r *Reconciler) Deliver(ctx context.Context, at *url.URL, items []Item) error {
 	client := probe.NewClient(r.Route.UpstreamTimeout + r.Route.Wait + time.Minute)
 	reply := probe.Prober{Client: client, Namespace: r.Config.Namespace, Route: r.Route}.Send(ctx, at, r.Route.Pattern.Target())
@@ -70,8 +70,9 @@ func (r *Reconciler) send(ctx context.Context, client *http.Client, at *url.URL,
 	if d.Header, d.Body, err = e.fetch(ctx); err != nil {
 		return 0, "", err
 	}
-	// A request that does not match the route would reach the app with a valid signature but
-	// without a claim.
+	// Check that the rebuilt request matches the route before signing it. Otherwise oncegate
+	// would pass it through, and the app would run the event with no protection against
+	// duplicates.
 	r.Config.AsPublic(d, r.Route)
 	if !r.matchesRoute(d.Target, d.Header) {
 		return 0, "", fmt.Errorf("%w: the request does not meet the route's match conditions", errDiffers)
@@ -96,8 +97,9 @@ func (r *Reconciler) send(ctx context.Context, client *http.Client, at *url.URL,
 	return resp.StatusCode, outcome.Result(resp.Header.Get("Oncegate-Result")), resp.Body.Close()
 }
 
-// signed returns d with a new signature. It fails if signing changed the body, which happens
-// if customer data looks like a placeholder of signing.Complete.
+// signed returns d with a new signature, or an error if signing changed the body. That can
+// happen because signing.Complete fills in placeholders such as @time@, and the event's own
+// data may contain such text.
 func signed(route *config.Route, d *delivery.Delivery) (*delivery.Delivery, error) {
 	done, err := signing.Complete(route.Verifier, d, time.Now())
 	if err == nil && !bytes.Equal(done.Body, d.Body) {

@@ -46,8 +46,10 @@ func Lookup(name string) (Provider, error) {
 
 const noFailedDelivery = "the provider reports no failed delivery"
 
-// isRouteEndpoint reports whether a webhook endpoint at the provider belongs to the route.
-// It also compares the host, because a staging site has the same path.
+// isRouteEndpoint reports whether a webhook endpoint registered with the provider, given by
+// its ID and URL, belongs to the route. If r.Endpoint is set, only the ID is compared.
+// Otherwise both the URL's path and its host must match, because a staging site often uses
+// the same path.
 func (r *Reconciler) isRouteEndpoint(id, address string) bool {
 	if r.Endpoint != "" {
 		return id == r.Endpoint

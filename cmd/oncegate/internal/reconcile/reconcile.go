@@ -37,9 +37,9 @@ type Event struct {
 	Type    string    `json:"type"`
 	Created time.Time `json:"created"`
 
-	// received explains why the app has probably received the event, and unclear explains
-	// why the provider cannot tell. Both are empty if the provider reports that delivery
-	// failed.
+	// received, if not empty, is a reason to believe that the app may already have received
+	// the event. unclear, if not empty, is the reason why the provider's data does not show
+	// whether it did. Either one keeps the event from being classified as Missing.
 	received, unclear string
 	differs           string // why the webhook cannot be rebuilt from the API's data
 	fetch             func(context.Context) (http.Header, []byte, error)
@@ -97,15 +97,16 @@ func (r *Reconciler) List(ctx context.Context, within time.Duration) ([]Event, e
 	if err != nil {
 		return nil, err
 	}
-	// Providers list the newest first. Reversing keeps events with equal timestamps in
-	// order.
+	// Providers list the newest event first. Reverse the list before the stable sort, so
+	// that events with equal timestamps also end up oldest first.
 	slices.Reverse(events)
 	slices.SortStableFunc(events, func(a, b Event) int { return a.Created.Compare(b.Created) })
 	return merged(events), nil
 }
 
-// merged combines the entries that have the same key. If any delivery may have reached the
-// app, the combined event records that.
+// merged returns one Event for each event key, because a provider may list every delivery
+// separately. If any of an event's deliveries may have reached the app, the result keeps the
+// reason in its received or unclear field.
 func merged(events []Event) (unique []Event) {
 	at := map[string]int{}
 	for _, e := range events {

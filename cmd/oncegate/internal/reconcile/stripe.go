@@ -53,7 +53,8 @@ func (a *API) stripeList(ctx context.Context, path string, query url.Values) (al
 	return all, err
 }
 
-// listStripe lists the account's own events, not those of connected accounts.
+// listStripe returns the Stripe events created from since onwards to which the route's
+// endpoint subscribes. It does not cover the events of Stripe Connect's connected accounts.
 func (r *Reconciler) listStripe(ctx context.Context, since time.Time) (events []Event, err error) {
 	endpoints, err := r.API.stripeList(ctx, "/v1/webhook_endpoints", url.Values{})
 	if err != nil {
@@ -85,8 +86,10 @@ func (r *Reconciler) listStripe(ctx context.Context, since time.Time) (events []
 	return events, nil
 }
 
-// stripeEvent converts a Stripe event. Stripe reports how many endpoints have not received
-// an event but not which ones, so the result can be unclear.
+// stripeEvent converts the Stripe event o to an Event. failed is true if Stripe lists it as
+// undelivered. Stripe reports how many endpoints have not received an event but not which
+// ones, so with several endpoints it may be unclear whether the route's endpoint, ours,
+// missed it.
 func stripeEvent(o stripeObject, failed bool, ours stripeObject, endpoints []stripeObject) Event {
 	e := Event{Key: o.ID, Type: o.Type, Created: time.Unix(o.Created, 0), fetch: fixedBody(o.raw)}
 	recipients := 0

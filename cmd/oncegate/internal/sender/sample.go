@@ -69,12 +69,14 @@ func NewBodySampler(route *config.Route, target *url.URL, header map[string]stri
 	return s, nil
 }
 
-// idReplacement returns the text that identifies the sample's event, and the text that
-// replaces it to produce id. If id is empty, a random ID is used.
+// idReplacement returns the text substitution that gives the sample the event ID id, or a
+// random ID if id is empty. key is the sample's current event key. The caller replaces from
+// with to throughout the request.
 func idReplacement(sample *provider.Sample, key, id string) (from, to string, err error) {
 	from, number := lastPart(key)
-	// sample.EventID may omit a fixed prefix, such as Twilio's "SM". If id includes a
-	// prefix, replace the whole ID.
+	// sample.EventID may be only the part of the ID after a fixed prefix, such as the "123"
+	// of Twilio's "SM123". Normally only that part is replaced. If the requested id starts
+	// with the prefix or is as long as the whole ID, replace the whole ID.
 	prefix, ends := strings.CutSuffix(from, sample.EventID)
 	whole := ends && prefix != "" && !sample.EventIDBase64 && (strings.HasPrefix(id, prefix) || len(id) == len(from))
 	if sample.EventID != "" && !whole {
@@ -176,7 +178,8 @@ func lastPart(key string) (part string, number bool) {
 }
 
 // randomIDLike returns a random ID in the same format as id. It keeps the prefix up to the
-// last underscore, and the class of each character after it.
+// last underscore, such as "evt_". After that, it replaces digits with digits and letters
+// with letters of the same case.
 func randomIDLike(id string) string {
 	keep := strings.LastIndexByte(id, '_') + 1
 	letters := "abcdefghijklmnopqrstuvwxyz"
@@ -211,7 +214,8 @@ func replaceID(d *delivery.Delivery, from, to string) {
 	}
 }
 
-// SampleOf returns the route's "test" or "business" sample.
+// SampleOf returns one of the route's example events. If kind is "business", it is a
+// realistic event that the app may act on. Otherwise it is a harmless test event.
 func SampleOf(route *config.Route, kind string) (provider.Sample, error) {
 	sample := route.Sample
 	if kind != "business" {

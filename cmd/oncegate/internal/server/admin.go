@@ -24,8 +24,9 @@ func NewAdmin(store lock.Store, catalog lock.Catalog, deliveryLog deliverylog.St
 	}
 }
 
-// scopesOf returns the scopes of all routes and queues, and of the claims API. If routes
-// share a scope, it gets the largest of their limits.
+// scopesOf returns the scopes of all routes and queues, and of the claims API. A scope that
+// several routes share gets the largest retention, retry window and max_unknown_attempts
+// among them.
 func scopesOf(c *config.Config) (scopes []admin.Scope) {
 	at := map[string]int{}
 	for _, r := range c.RoutesAndQueues() {
@@ -77,7 +78,8 @@ func (s *service) openAdmin(c *config.Config) {
 	})
 }
 
-// tokensOf returns the token from the state folder, followed by the configured tokens.
+// tokensOf returns all valid admin tokens: own, which is the generated token from the state
+// folder, followed by those in the admin_tokens setting.
 func tokensOf(c *config.Config, own string) []api.Token {
 	tokens := []api.Token{{Name: config.OwnToken, Secret: own}}
 	for _, t := range c.AdminTokens {

@@ -9,15 +9,16 @@ import (
 	"oncegate/lock"
 )
 
-// statsCache contains the latest store statistics. They are nil if another replica collects
-// them.
+// A statsCache keeps the latest counts of the store's claims for the metrics. Only one
+// replica collects these statistics, so the cache is empty on the others.
 type statsCache struct {
 	mu     sync.Mutex // guards the fields below
 	latest *lock.Stats
 	at     time.Time
 }
 
-// last returns the cached statistics, with their ages advanced to the present.
+// last returns the cached statistics, or nil if there are none. It adds the time since they
+// were collected to the ages of unknown events, so that those ages are current.
 func (f *statsCache) last() *lock.Stats {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -40,8 +41,8 @@ func (f *statsCache) set(latest *lock.Stats) {
 	f.latest, f.at = latest, time.Now()
 }
 
-// statsInterval is how often statistics are collected. Counting millions of claims takes
-// seconds.
+// statsInterval is how often the store's claims are counted for the metrics. It is long
+// because counting millions of claims takes seconds.
 const statsInterval = time.Minute
 
 // startBackground starts expiring leases, purging old records and collecting statistics.
@@ -61,8 +62,9 @@ func (s *service) startBackground(c *config.Config) {
 			o.Lease = r.Lease
 		}
 	}
-	// Enforce a minimum lease, because each round of background work must finish in half of
-	// it.
+	// One replica does the background work under a lease of its own, and each round of that
+	// work must finish within half of the lease. Set a minimum, so that a route with a very
+	// short lease cannot leave too little time.
 	o.Lease = max(o.Lease, minLease)
 	s.background = lock.StartBackground(s.gate, s.store, o)
 }
@@ -80,7 +82,9 @@ func retryWindows(c *config.Config) map[string]time.Duration {
 	return all
 }
 
-// keepDoneFor returns the scopes in which the requests of done events expire before their claims.
+// keepDoneFor returns, by scope, how long a stored request is kept after its event is done.
+// It omits scopes that set no such period, and scopes in which any route keeps requests for
+// as long as the claim.
 func keepDoneFor(c *config.Config) map[string]time.Duration {
 	all := map[string]time.Duration{}
 	for _, r := range c.Routes {

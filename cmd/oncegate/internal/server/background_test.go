@@ -8,8 +8,8 @@ import (
 	"oncegate/config"
 )
 
-// Routes that are off must be included, so that turning a route off does not resolve alerts
-// about its unknown events.
+// retryWindows must include routes that are off. Otherwise turning a route off would silence
+// the alerts about its unknown events.
 func TestRetryWindows(t *testing.T) {
 	const hour = time.Hour
 	got := retryWindows(&config.Config{Routes: []*config.Route{

@@ -19,9 +19,10 @@ const (
 	socketBuffer = 16 << 10
 )
 
-// affordableConnections lowers connections to the number that fits in memory after reserving
-// inFlight bytes for bodies. It reserves 50% extra, because a growing body is copied. fits
-// is false if not even the minimum number fits.
+// affordableConnections returns how many connections fit in memory bytes, up to the given
+// number. It first reserves 1.5 times inFlight bytes for bodies, because a body's buffer is
+// copied as it grows. If fewer than 64 connections fit, it allows 64 anyway and sets fits to
+// false.
 func affordableConnections(connections int, memory, inFlight int64) (n int, fits bool) {
 	const minimum = 64
 	if memory == math.MaxInt64 {
@@ -37,8 +38,9 @@ type connBudget struct {
 	socketBuffer int // in bytes; 0 keeps the kernel's default
 }
 
-// budgetConnections computes the connection limit. Unless GOMEMLIMIT is set, it also lowers
-// Go's memory limit to leave space for socket buffers.
+// budgetConnections derives the limit on public connections from the limits on memory and
+// file descriptors. If Go's memory limit came from the cgroup, it also lowers that limit,
+// because the kernel's socket buffers count against the cgroup too.
 func (s *service) budgetConnections(c *config.Config) connBudget {
 	memory := debug.SetMemoryLimit(-1)
 	n, fits := affordableConnections(maxConnections(), memory, c.MaxInFlightBytes)

@@ -15,9 +15,9 @@ import (
 )
 
 // startGuard checks whether the store was restored from a backup or a key rule has changed.
-// Either could make done events run again. A changed rule stops the startup, and with it a
-// rolling update. If the store is down or slow, the server starts anyway, and the check runs
-// before the first claim.
+// Either could make done events run again. A changed key rule is an error, so the server
+// does not start and a rolling update halts. If the store is down or slow, the server starts
+// anyway, and the check runs before the first claim.
 func (s *service) startGuard(ctx context.Context, c *config.Config) error {
 	s.guard = continuity.NewGuard(s.store, guardedScopes(c), continuity.Options{
 		Namespace: c.Namespace, Dir: c.StateDir, Timeout: c.StoreTimeout, Log: s.log,
@@ -32,7 +32,8 @@ func (s *service) startGuard(ctx context.Context, c *config.Config) error {
 	return nil
 }
 
-// guardStopTimeout limits the last update of the checkpoint at shutdown.
+// guardStopTimeout limits how long shutdown waits for the continuity.Guard to update its
+// checkpoint, which the next start uses to detect a store that was restored from a backup.
 const guardStopTimeout = 500 * time.Millisecond
 
 func (s *service) stopGuard() {
@@ -62,8 +63,9 @@ func guardedScopes(c *config.Config) continuity.Scopes {
 	return scopes
 }
 
-// followModes keeps the Guard informed of reloads and of routes that operators switch off.
-// Whenever a scope is no longer enforced, it logs the events that lose their protection.
+// followModes passes each scope's new mode to the continuity.Guard after a reload or after
+// an operator switches a route off or on. When a scope stops being enforced, it logs the
+// held and unknown events that a redelivery would now run again.
 func (s *service) followModes() {
 	changed := make(chan struct{}, 1)
 	s.engine.Subscribe(func(t *engine.Table) {

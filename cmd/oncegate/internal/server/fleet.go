@@ -25,7 +25,8 @@ type membership struct {
 	off []string   // the routes that an operator has switched off
 }
 
-// record adds a delivery's outcome to the delivery log and the shared counters.
+// record adds a delivery's outcome to the delivery log, and to the hourly counts that this
+// replica saves in the store for reports.
 func (s *service) record(o *outcome.Outcome) {
 	s.recorder.Record(o)
 	s.fleet.counter.Count(o)
@@ -63,8 +64,8 @@ func (s *service) sharedSamples() []deliverylog.RejectionSample {
 	return samples
 }
 
-// leaveFleet publishes the final counters in the background. The returned function waits for
-// that to finish.
+// leaveFleet starts saving this replica's final delivery counts in the store and marking the
+// replica as stopped. The returned function waits for these writes.
 func (s *service) leaveFleet() (wait func()) {
 	s.fleet.stop()
 	var leaving sync.WaitGroup

@@ -13,13 +13,17 @@ import (
 )
 
 const (
-	// preStopSocket is in the state directory, which only the sidecar mounts. An HTTP endpoint
-	// would let other containers and pods take this pod out of service.
+	// preStopSocket is the Unix socket through which `oncegate prestop` tells the sidecar
+	// that its pod is terminating. It is in the state directory, which only the sidecar
+	// mounts. An HTTP endpoint would let other containers and pods take this pod out of
+	// service.
 	preStopSocket  = "prestop.sock"
 	preStopTimeout = 5 * time.Second
 
-	// idleCloseDelay gives busy connections time to end with "Connection: close", which cannot
-	// race with a request. It must be shorter than the app's own preStop hook.
+	// idleCloseDelay is how long after the preStop hook the sidecar closes idle connections.
+	// Closing one can lose a request that the client is just sending, so connections first
+	// get this time to end safely with a "Connection: close" response. The delay must be
+	// shorter than the app's own preStop hook.
 	idleCloseDelay = 3 * time.Second
 )
 
@@ -52,8 +56,9 @@ func listenForPreStop(stateDir string) (net.Listener, error) {
 	return net.Listen("unix", path)
 }
 
-// servePreStop handles calls of [PreStop] until ctx is done. Requests are still served
-// afterwards, because nodes keep routing them to the pod for a few seconds.
+// servePreStop waits for calls of [PreStop] until ctx is done, and starts draining when one
+// arrives. The sidecar keeps serving HTTP requests while it drains, because Kubernetes
+// routes traffic to a terminating pod for a few more seconds.
 func (s *service) servePreStop(ctx context.Context) {
 	context.AfterFunc(ctx, func() { s.preStopListener.Close() })
 	for ctx.Err() == nil {
@@ -66,7 +71,8 @@ func (s *service) servePreStop(ctx context.Context) {
 		s.beginDrain()
 		conn.Close()
 		if sleep(ctx, idleCloseDelay) {
-			// An idle connection could bring a request after the app has stopped.
+			// Close idle keep-alive connections. Otherwise a client could reuse one to send
+			// a request after the app has stopped.
 			s.public.CloseIdle()
 		}
 	}

@@ -65,9 +65,10 @@ func (s *service) applyReload(c *config.Config) error {
 	return nil
 }
 
-// needsRestart returns an error if next changes a setting that requires a restart. The error
-// also warns about the restart's side effects, because a new process cannot compare the two
-// configurations.
+// needsRestart returns an error if next changes a setting that cannot be reloaded. If a
+// restart with next would no longer see the existing claims, the error warns that events
+// would run again. The restarted process could not give this warning, because it does not
+// know the old configuration.
 func needsRestart(before, next *config.Config) error {
 	fixed := before.NeedsRestart(next)
 	if len(fixed) == 0 {
@@ -81,12 +82,12 @@ func needsRestart(before, next *config.Config) error {
 	return errors.New(text)
 }
 
-// checkClaimsKept returns an error if a reload would change a route's scope, which would
-// hide its existing claims.
+// checkClaimsKept returns an error if a reload would change a route's scope. Claims are
+// looked up by scope, so the route's done and held events would run again.
 func checkClaimsKept(before, next *config.Config, inbox map[string]telemetry.Inbox) (err error) {
 	for _, r := range next.Routes {
-		// A route may switch to a scope whose inbox events no route delivers. We cannot ask
-		// for a restart instead, because such events make startup fail.
+		// As an exception, allow the change if the new scope has undelivered inbox events
+		// and no route, so that those events get delivered.
 		status := inbox[r.Scope]
 		rescues := !status.Routed && status.Events > status.Dead
 		for _, old := range before.Routes {

@@ -105,9 +105,9 @@ func Run(ctx context.Context, opts Options) error {
 // minProcs returns the lowest useful GOMAXPROCS.
 //
 // With one thread, everything stalls while SQLite waits for the disk. This also affects
-// Redis setups, whose delivery log is in SQLite. If claims are in SQLite, two are not enough
-// either: the writer, which every delivery waits for, must queue for a thread after each
-// fsync, while checkpoints and the delivery log occupy others.
+// Redis setups, whose delivery log is in SQLite. If claims are in SQLite, two threads are
+// not enough either. SQLite's checkpoints and the delivery log can occupy both, which delays
+// the goroutine that writes claims and thus every delivery.
 func minProcs(c *config.Config) int {
 	if c.Store.Kind == "sqlite" {
 		return 4

@@ -65,8 +65,9 @@ type service struct {
 	recorder    *deliverylog.Recorder
 	public      *httpserver.Server
 	stats       statsCache
-	// background needs no lock: reloads replace it, and stop uses it only after reloads have
-	// ended.
+	// background expires leases and purges old records. The field needs no mutex: after
+	// startup only the configuration watcher replaces it, and stop waits for the watcher to
+	// exit before using it.
 	background *lock.Background
 
 	// awaitingApp is true while a sidecar's inbox and consumers wait for the app to start.
@@ -78,8 +79,8 @@ type service struct {
 	publicListener, healthListener, adminListener net.Listener
 	// listenerErr receives the error of a listener that fails.
 	listenerErr chan error
-	// work tracks the configuration watcher and the probes. They run until endWork cancels
-	// shutdown.
+	// work tracks goroutines such as the configuration watcher and the URL probes. They run
+	// until the context in the shutdown field is cancelled by a call to endWork.
 	work     sync.WaitGroup
 	shutdown context.Context
 	endWork  context.CancelFunc
@@ -106,8 +107,8 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	s.listenerErr = make(chan error, 3)
 	s.shutdown, s.endWork = context.WithCancel(context.Background())
 
-	// Listen first. An address in use is the most common error, and reporting it should not
-	// depend on the store.
+	// Open the listeners first. "Address already in use" is the most common startup error,
+	// and it should be reported even if the store is slow or down.
 	for _, at := range []struct {
 		field, address string
 		listener       *net.Listener
@@ -304,8 +305,9 @@ func (s *service) listenAndServe(connections int) {
 	s.health.Ready()
 }
 
-// evictStalled reads s.public at call time, because the handler is created before the
-// server.
+// evictStalled asks the public server to close a stalled connection. The proxy handler is
+// given this method instead of s.public.EvictStalled, because s.public is still nil when the
+// handler is created.
 func (s *service) evictStalled() bool { return s.public.EvictStalled() }
 
 func (s *service) publicAddr() string { return s.publicListener.Addr().String() }

@@ -28,12 +28,14 @@ const (
 )
 
 const (
-	// readyFile, in the state directory, records that the pod has been ready. It contains the
-	// pod's name, because a persistent volume passes the directory on to the next pod.
+	// readyFile is created in the state directory when the pod first becomes ready, so that
+	// a restarted sidecar is ready at once. It contains the pod's name, so that a new pod on
+	// the same persistent volume ignores it.
 	readyFile = "pod-ready"
 
-	// appCheckPath is not expected to exist. A web server passes it to the framework, whose
-	// 404 shows that the whole app is running.
+	// appCheckPath is the URL path that the sidecar requests to see whether the app has
+	// started. The app need not define it. A web server passes unknown paths to the app's
+	// framework, so even a 404 shows that the app is running.
 	appCheckPath    = "/oncegate-ready"
 	appCheckTimeout = 30 * time.Second
 
@@ -43,7 +45,8 @@ const (
 
 var errAppUnavailable = errors.New("the app returned status 503")
 
-// reached reports whether this replica has shown that its configuration works.
+// reached reports whether this replica has reached its store at least once, which the
+// readiness check requires. In a pod with a web server, the app must also have responded.
 func (s *service) reached() bool {
 	if s.Pod == NoPod {
 		return s.store.Reached()
@@ -51,10 +54,11 @@ func (s *service) reached() bool {
 	return s.podReady.Load()
 }
 
-// awaitPod marks the pod as ready once the store and the app have responded, and starts
-// the inbox and the consumers once the app can accept work.
+// awaitPod marks the pod as ready once the store and the app have responded. It starts the
+// inbox workers and queue consumers once the app can accept work.
 //
-// The pod stays ready if the sidecar restarts, so that it serves pages during a store outage.
+// If the sidecar restarts in a pod that was ready before, it is ready immediately. Otherwise
+// a restart during a store outage would take the app's ordinary pages offline.
 func (s *service) awaitPod(ctx context.Context) {
 	file := filepath.Join(s.current.Load().StateDir, readyFile)
 	pod, _ := os.Hostname() // an empty name still works with an emptyDir
@@ -64,7 +68,8 @@ func (s *service) awaitPod(ctx context.Context) {
 	warned := time.Now()
 	for delay := 50 * time.Millisecond; ; delay = min(2*delay, maxPodCheckDelay) {
 		err := s.resumeIfAppResponds(ctx)
-		// An app in maintenance mode cannot accept events, but its rollout must continue.
+		// Count a 503 as a response when deciding whether the pod is ready. An app in
+		// maintenance mode returns 503, and its rollout would otherwise never finish.
 		responded := err == nil || errors.Is(err, errAppUnavailable)
 		if responded && s.store.Reached() && !s.podReady.Load() {
 			if err := os.WriteFile(file, []byte(pod), 0o600); err != nil {
@@ -85,8 +90,9 @@ func (s *service) awaitPod(ctx context.Context) {
 	}
 }
 
-// resumeIfAppResponds starts the inbox and the consumers if they are waiting for the app.
-// If they must keep waiting, it returns the reason.
+// resumeIfAppResponds checks whether the app has started and, if so, starts the inbox
+// workers and queue consumers. Otherwise it returns the check's error. It does nothing if
+// they were not waiting for the app.
 func (s *service) resumeIfAppResponds(ctx context.Context) error {
 	if !s.awaitingApp.Load() {
 		return nil
@@ -100,8 +106,9 @@ func (s *service) resumeIfAppResponds(ctx context.Context) error {
 	return nil
 }
 
-// reloadQueues applies the current configuration to the consumers, unless they are waiting
-// for the app.
+// reloadQueues starts, stops or updates the queue consumers to match the current
+// configuration. It does nothing with --no-queues, or while a sidecar is waiting for the app
+// to start.
 func (s *service) reloadQueues() {
 	s.reloadingQueues.Lock()
 	defer s.reloadingQueues.Unlock()
@@ -110,8 +117,8 @@ func (s *service) reloadQueues() {
 	}
 }
 
-// checkApp returns an error unless every upstream responds. It returns errAppUnavailable
-// only if there is no other problem.
+// checkApp sends a test request to every upstream, and returns an error if one fails. It
+// returns errAppUnavailable if the only failures are responses with status 503.
 func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
 	upstreams := map[config.Upstream]bool{c.Upstream: true}
 	for _, r := range c.RoutesAndQueues() {
@@ -136,8 +143,9 @@ func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
 	return unavailable
 }
 
-// checkUpstream sends one request. Connecting would not be enough: the port may use another
-// protocol, and nginx accepts connections before PHP-FPM has started.
+// checkUpstream requests appCheckPath from u, and returns an error if the app is not serving
+// requests. Merely connecting would not show that: the port may use another protocol, and
+// nginx accepts connections before PHP-FPM has started.
 func checkUpstream(ctx context.Context, u config.Upstream, host string) error {
 	app, err := forward.New(forward.Upstream{Scheme: u.Scheme, Address: u.Address, Host: u.Host, Root: u.Root}, forward.Options{})
 	if err != nil {

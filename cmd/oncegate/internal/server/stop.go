@@ -32,8 +32,9 @@ func shutdownContext(limit time.Duration) (context.Context, context.CancelFunc) 
 //  4. Close the delivery log, the journal, the store and telemetry.
 func (s *service) stop() error {
 	c := s.current.Load()
-	// Log pending writes first. A Kubernetes sidecar gets only the part of the grace period
-	// that the app did not use, so it may be killed before shutdown finishes.
+	// Log the results that have not reached the store now, in case we are killed before
+	// shutdown finishes. Kubernetes stops a sidecar after the app, so little of the pod's
+	// terminationGracePeriodSeconds may be left.
 	s.logWrites("write is pending at start of shutdown", s.gate.Unsaved())
 	drained := s.beginDrain()
 	if c.DrainDelay > 0 {
@@ -70,8 +71,9 @@ func (s *service) stop() error {
 	return err
 }
 
-// beginDrain moves work to other replicas without rejecting any request. It may be called
-// repeatedly. The returned function waits until the consumers have stopped.
+// beginDrain stops starting inbox events and queue messages, disables keep-alive and reports
+// this replica as not ready. HTTP requests are still served. It may be called repeatedly.
+// The returned function waits until the queue consumers have stopped.
 func (s *service) beginDrain() (drained func()) {
 	s.inbox.Stop() // the app may be shutting down too
 	s.public.Drain()
@@ -102,7 +104,8 @@ func (s *service) logUnsaved(unsaved []lock.UnsavedWrite) {
 		"unsaved", len(unsaved), "would_be_done", done, "in_journal", journaled, "not_listed", max(0, len(unsaved)-maxLoggedWrites), "journal_dir", s.current.Load().JournalDir)
 }
 
-// logWrites logs a line for each write.
+// logWrites logs message once for each write that has not reached the store, up to
+// maxLoggedWrites times.
 func (s *service) logWrites(message string, unsaved []lock.UnsavedWrite) {
 	for _, l := range unsaved[:min(len(unsaved), maxLoggedWrites)] {
 		would := l.State.String()

@@ -9,9 +9,10 @@ import (
 	"oncegate/config"
 )
 
-// startWorkers starts the inbox workers. It fails if the inbox has events that no route
-// would deliver, unless DropRoutes is set. If the store is down or slow, it skips that
-// check, and only a metric reports such events.
+// startWorkers starts the inbox workers, after checking for inbox events whose route has
+// been removed. With DropRoutes it marks such events as dead, and otherwise it returns an
+// error. If the store is down or slow, it fails with DropRoutes and otherwise skips the
+// check.
 func (s *service) startWorkers(ctx context.Context, c *config.Config) error {
 	counting, cancel := context.WithTimeout(ctx, c.StoreTimeout)
 	defer cancel()

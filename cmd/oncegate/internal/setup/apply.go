@@ -46,8 +46,9 @@ func (p *Plan) Apply(ctx context.Context) error {
 	return nil
 }
 
-// withRecord returns the planned changes with the record file first, so that Undo knows
-// about every file even if the process crashes partway.
+// withRecord returns the planned file changes, preceded by a write of init.json, which lists
+// them for Undo. Because init.json is written first, Undo knows about every file even if the
+// process crashes partway.
 func (p *Plan) withRecord() (changes, error) {
 	text, err := json.MarshalIndent(p.record, "", "  ")
 	return append(changes{{p.host.recordFile(), p.recorded, content{Text: string(text) + "\n", Mode: 0o600}}}, p.changes...), err

@@ -49,7 +49,8 @@ func read(path string) (content, error) {
 	return content{Text: string(text), Mode: info.Mode().Perm()}, err
 }
 
-// put atomically replaces path with c and preserves its owner.
+// put atomically replaces the file at path with c, keeping the file's owner. If c is the
+// zero value, put removes the file.
 func put(path string, c content) error {
 	if !c.exists() {
 		return os.Remove(path)
@@ -57,7 +58,8 @@ func put(path string, c content) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	// Use a hidden directory so that wildcard includes do not pick it up.
+	// Write the new file in a hidden directory first, so that a wildcard include in nginx or
+	// PHP-FPM cannot load it before it is complete.
 	scratch, err := os.MkdirTemp(filepath.Dir(path), ".oncegate")
 	if err != nil {
 		return err

@@ -20,9 +20,9 @@ import (
 	"oncegate/provider"
 )
 
-// planConfig plans oncegate.yaml. If the user has edited the file, it is left unchanged and
-// the nginx configuration is derived from it. given contains only this run's options,
-// without the saved ones.
+// planConfig generates oncegate.yaml and adds it to the plan. If the user has edited the
+// file, planConfig loads it unchanged instead. given contains the options from this command
+// line, without those remembered from earlier runs of init.
 func (p *Plan) planConfig(ctx context.Context, given Options) error {
 	file := p.host.configFile()
 	now, err := read(file)
@@ -119,7 +119,9 @@ func (p *Plan) origins() ([]*url.URL, error) {
 	return all, nil
 }
 
-// chooseAddresses picks two free ports, in a range that app servers rarely use.
+// chooseAddresses picks free loopback ports for oncegate (p.Listen) and for the nginx server
+// that it forwards to (p.Inner), unless an earlier run chose them. It uses a range that app
+// servers rarely use.
 func (p *Plan) chooseAddresses() error {
 	const first, last = 9170, 9179
 	for port := last; port >= first && p.Inner == ""; port-- {
@@ -166,8 +168,9 @@ func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
 		"routes:\n"
 }
 
-// route returns the YAML for a webhook's route. If appending it to before gives an invalid
-// configuration, route adds a warning to the report and returns "".
+// route returns the YAML for a webhook's route. before is the configuration text generated
+// so far, which is needed to validate the route. If the route is not valid, route adds a
+// warning to the report and returns "".
 func (p *Plan) route(h phpapp.Webhook, before string) string {
 	preset, err := provider.Get(h.Provider)
 	where := address(h.Hosts, h.Path)
@@ -206,8 +209,9 @@ func (p *Plan) route(h phpapp.Webhook, before string) string {
 	return text
 }
 
-// inboxSetting returns the line that gives the last route in text an inbox. It returns "" if
-// the provider cannot use one.
+// inboxSetting returns a "mode: inbox" line to append to text, a configuration that ends
+// with the route for this provider. If that line would make the configuration invalid, it
+// adds a warning to the report and returns "".
 func (p *Plan) inboxSetting(where string, preset *provider.Preset, text string) string {
 	risk := preset.Title + " may disable the webhook if one event keeps failing"
 	line := setting("    mode: inbox", "overrides the mode above; "+risk)
@@ -218,7 +222,8 @@ func (p *Plan) inboxSetting(where string, preset *provider.Preset, text string) 
 	return line
 }
 
-// appSettings returns the route settings that a well-known webhook handler needs.
+// appSettings returns the extra YAML that a route needs if Laravel Cashier or WooCommerce's
+// Stripe plugin handles its webhook. Otherwise it returns "".
 func (p *Plan) appSettings(h phpapp.Webhook) string {
 	if pointer := phpapp.CashierCustomer(p.Dir, h.Provider); pointer != "" {
 		return setting("    lock: {object: customer, key: {json: "+pointer+"}}", "Cashier fails if a customer's events run at once")
@@ -245,8 +250,9 @@ func variableOf(h phpapp.Webhook, name string) string {
 	return phpapp.Variable(h.Provider, name)
 }
 
-// secretVariables returns the variables that contain the webhook's secrets. The sites of a
-// multisite never share one.
+// secretVariables returns the names of the environment variables that contain the webhook's
+// signing secrets. In a WordPress multisite, each site has its own variable, such as
+// STRIPE_WEBHOOK_SECRET_SITE_2.
 func (p *Plan) secretVariables(h phpapp.Webhook) []string {
 	if h.Site == 0 {
 		return phpapp.SecretVariables(h.Provider, p.env)
@@ -257,12 +263,13 @@ func (p *Plan) secretVariables(h phpapp.Webhook) []string {
 	return nil
 }
 
-// unprintable reports whether r is not printable. Paths come from the app, which must not be
-// able to inject control characters into root's files or terminal.
+// unprintable reports whether r is not printable. It is used to reject webhook paths that
+// the app reports. init runs as root, so a compromised app must not be able to put control
+// characters into the generated files or the terminal.
 func unprintable(r rune) bool { return !strconv.IsPrint(r) }
 
-// routeName returns a unique name for the webhook's route. A path keeps its previous name,
-// because its claims are stored under that name.
+// routeName returns a unique name for the webhook's route. If an earlier run of init named
+// the route, that name is reused, because the route's claims are stored under it.
 func (p *Plan) routeName(h phpapp.Webhook) string {
 	base := h.Provider
 	if h.Site != 0 {

@@ -51,7 +51,8 @@ func TestOptionalSegments(t *testing.T) {
 	wantTexts(t, output, "{webhook /stripe/webhook/{configKey?} warning", `+    path: "/stripe/webhook"`, `+    path: "/stripe/webhook/connect"`)
 }
 
-// networkTables describes four sites. Site 3 does not use Stripe, and site 4 is in a folder.
+// networkTables creates the database of a WordPress multisite with four sites. Site 3 does
+// not use the Stripe plugin, and site 4 is at the path /c/ on site 1's domain.
 const networkTables = `CREATE DATABASE network; USE network;
 CREATE TABLE wp_site AS SELECT 1 id, 'shop.example' domain, '/' path;
 CREATE TABLE wp_sitemeta (meta_id INT, site_id INT, meta_key TEXT, meta_value TEXT);

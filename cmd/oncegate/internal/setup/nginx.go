@@ -31,7 +31,8 @@ func (p *Plan) planNginx() error {
 	if !h.includes(p.site.http, h.innerFile()) {
 		return fmt.Errorf("%s: the http block does not include %s; add `include %s/*.conf;` to it", p.site.http.Where(), h.innerFile(), filepath.Dir(h.innerFile()))
 	}
-	// Insert from last to first so that the remaining offsets stay valid.
+	// Add the include line to the last server block first, because inserting text shifts the
+	// byte offsets of the blocks after it.
 	for _, server := range slices.Backward(p.site.servers) {
 		if h.includes(server, h.snippet()) {
 			continue
@@ -57,8 +58,9 @@ func snippet(c *config.Config) string {
 	b.WriteString("# Written by oncegate init. Sends webhooks to oncegate, including all variants of their URLs.\n")
 	b.WriteString("set $oncegate_target $uri?$args;\n")
 	b.WriteString("if ($uri = " + probe.PingPath + ") { rewrite ^ /.oncegate last; }\n")
-	// nginx does not decode the query, and $uri omits fragments and segments removed by
-	// "..".
+	// Also send oncegate any URL that could hide a webhook's path from the patterns below.
+	// They match $uri and $args, but nginx does not decode $args, and $uri omits fragments
+	// and segments removed by "..".
 	b.WriteString(`# Encoded letters, fragments and ".." can disguise a webhook's path. Browsers do not send them.
 if ($oncegate_target ~* "%(25)*(2[de]|3[0-9]|[46][1-9a-f]|5[0-9af]|7[0-9a])") { rewrite ^ /.oncegate last; }
 if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
@@ -66,7 +68,9 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 	for _, route := range c.Routes {
 		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(route.Path, route.Pattern.Match))
 	}
-	// oncegate rejects public requests for a queue's handler.
+	// Also send oncegate public requests for the paths where the app receives queue
+	// messages, so that oncegate can reject them. Otherwise anyone could post a message to
+	// the app.
 	for _, queue := range c.Queues {
 		path, _, _ := strings.Cut(queue.Path, "?")
 		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(path, nil))
@@ -172,9 +176,10 @@ server {
 `, p.site.main.File, c.Listen, c.Upstream.Address, seconds(longestAttempt(c)+10*time.Second), p.innerBlock(p.site.main.Block).Format("    ")), nil
 }
 
-// innerBlock copies a block and passes the public scheme and port to PHP. It adds them only
-// to blocks that already have a fastcgi_param, because adding the first one would stop the
-// block from inheriting the others.
+// innerBlock adapts an nginx block for the loopback copy of the site that oncegate forwards
+// to. It adds fastcgi_param directives so that PHP sees the public scheme and port. It does
+// so only if the block already has a fastcgi_param, because in nginx a block that has any
+// stops inheriting its parent's.
 func (p *Plan) innerBlock(b nginxconf.Block) nginxconf.Block {
 	b = p.innerDirectives(b)
 	if b.Named("fastcgi_param") == nil {
@@ -213,9 +218,10 @@ func (p *Plan) innerDirectives(b nginxconf.Block) (kept nginxconf.Block) {
 	return kept
 }
 
-// aboutConnection reports whether d must be left out of the copied server block that
-// oncegate forwards to. Either d concerns the client's connection, or the copy sets it
-// itself.
+// aboutConnection reports whether the nginx directive d must be left out of the loopback
+// copy of the site that oncegate forwards to. This applies to directives about the client's
+// connection, such as listen and ssl_certificate, and to those that innerServer writes
+// itself, such as access_log.
 func aboutConnection(d nginxconf.Directive) bool {
 	switch family, _, _ := strings.Cut(d.Name, "_"); family {
 	case "listen", "ssl", "http2", "http3", "quic", "real":

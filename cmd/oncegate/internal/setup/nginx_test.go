@@ -9,8 +9,8 @@ import (
 	"oncegate/config"
 )
 
-// If nginx did not send pages to oncegate, they would silently run without their object
-// lock.
+// Config.Pages lists browser pages that need an object lock, such as a checkout's success
+// page. nginx must send them to oncegate too, or they would silently run without the lock.
 func TestSnippetSendsPages(t *testing.T) {
 	text := snippet(&config.Config{
 		PublicURL: &url.URL{Scheme: "https"},

@@ -45,8 +45,9 @@ func (p pool) version() string {
 
 func (p pool) unit() string { return "php" + p.version() + "-fpm.service" }
 
-// php runs the pool's PHP version in the app's directory with a clean environment, and
-// returns its standard output. It discards standard error, which may contain secrets.
+// php runs the PHP command line in the app's directory with a clean environment, and returns
+// its standard output. It prefers the PHP version of the site's PHP-FPM pool. It discards
+// standard error, which may contain secrets.
 func (p *Plan) php(ctx context.Context, stdin string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

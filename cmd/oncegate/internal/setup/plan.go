@@ -80,7 +80,8 @@ func (p *Plan) loadRecord(o Options) (err error) {
 	if p.record, p.recorded, err = p.host.readRecord(); err != nil {
 		return err
 	}
-	// Zero-downtime deploy tools point this link at the active release.
+	// If the directory contains a link named "current", use that as the app's directory.
+	// Zero-downtime deployment tools point it at the active release.
 	if _, err := os.Readlink(filepath.Join(o.Dir, "current")); err == nil && o.Dir != "" {
 		o.Dir = filepath.Join(o.Dir, "current")
 	}
@@ -97,8 +98,10 @@ func (p *Plan) loadRecord(o Options) (err error) {
 	return nil
 }
 
-// followLink replaces p.Dir with the symbolic link through which nginx reaches it, if there
-// is one. Under sudo, "." resolves to a release directory that a later deploy will delete.
+// followLink replaces p.Dir with the symbolic link through which nginx reaches the same
+// directory, if there is one. For example, shop/releases/42 becomes shop/current, which
+// remains valid after the next deployment. p.Dir can be such a release directory if the user
+// passed "." under sudo.
 func (p *Plan) followLink() error {
 	s, err := p.host.findSite(p.Dir, "")
 	if err != nil {
@@ -135,9 +138,10 @@ func (p *Plan) findServers() (err error) {
 	if p.site, err = p.host.findSite(p.Dir, host); err != nil {
 		return err
 	}
-	// oncegate forwards webhooks to a copy of the site's main nginx server block, so it can
-	// protect only blocks with the same rules. Webhooks for any other block would bypass
-	// that block's access rules, and could run against the wrong database.
+	// Protect only the nginx server blocks whose access and PHP settings match the site's
+	// main block, because oncegate forwards all webhooks to a copy of that block. If we sent
+	// it the webhooks of a block with different settings, they would skip that block's
+	// access rules and could run against the wrong database.
 	var alike nginxconf.Block
 	for _, server := range p.site.servers {
 		differs := "also serves the app, but has different access or PHP settings from " + p.site.main.Where()
@@ -159,8 +163,9 @@ func (p *Plan) findServers() (err error) {
 	return err
 }
 
-// planEnv links oncegate's env file to the app's .env file, unless the user has already put
-// variables in it.
+// planEnv chooses and reads the file that provides oncegate's secrets. It plans to make
+// oncegate's own env file a link to the app's .env, unless the user has already put
+// variables in oncegate's file.
 func (p *Plan) planEnv() error {
 	ours, apps := p.host.envFile(), filepath.Join(p.Dir, ".env")
 	now, err := read(ours)
@@ -204,7 +209,8 @@ func (p *Plan) appLimit() time.Duration {
 	return fpmconf.AppLimit(p.poolLimit())
 }
 
-// runLimit returns how long a request can run once a worker has accepted it.
+// runLimit returns how long a request can run once a PHP-FPM worker has accepted it, or
+// assumedLimit if the pool has no timeout.
 func (p *Plan) runLimit() time.Duration {
 	return cmp.Or(fpmconf.EndsWithin(p.poolLimit()), assumedLimit)
 }

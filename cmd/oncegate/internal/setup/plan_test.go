@@ -49,7 +49,8 @@ func (r fixture) write(t *testing.T, name, text string) {
 	must(t, put(filepath.Join(r.dir, name), content{Text: strings.ReplaceAll(text, "DIR", r.dir), Mode: 0o644}))
 }
 
-// plan plans the app in folder. It also returns the diff, report and error as one string.
+// plan runs Host.Plan for the app in folder. It returns the plan, and one string with the
+// plan's diff, report and error.
 func (r fixture) plan(t *testing.T, folder string, o Options) (*Plan, string) {
 	o.Dir = filepath.Join(r.dir, folder)
 	if o.Kind == "" {
@@ -175,8 +176,9 @@ func TestStopTimeoutCoversDrain(t *testing.T) {
 	wantTexts(t, output, "+TimeoutStopSec=115s", "+Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=115s")
 }
 
-// Purging the package keeps the configuration if the inbox has events, but may remove the
-// drop-in. The unit's own stop timeout must therefore be long enough too.
+// The stop timeout in the packaged systemd unit must cover any drain_timeout that init
+// writes. init normally sets the timeout in a drop-in file, but purging the package can
+// remove that file and keep oncegate.yaml.
 func TestUnitWithoutDropInCoversDrain(t *testing.T) {
 	find := func(file, pattern string) string {
 		text, err := os.ReadFile(file)

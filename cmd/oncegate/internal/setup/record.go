@@ -37,8 +37,8 @@ type addedLine struct {
 	Mark string `json:"mark"`
 }
 
-// readRecord returns the record and the content of its file. Both are empty if init has not
-// been applied.
+// readRecord reads init.json, which lists the changes that init has applied, and returns it
+// both parsed and raw. Both results are empty if the file does not exist.
 func (h Host) readRecord() (record, content, error) {
 	r := record{Names: map[string]string{}, Files: map[string]writtenFile{}, Lines: map[string]addedLine{}}
 	file, err := read(h.recordFile())
@@ -60,8 +60,8 @@ func (e *EditedError) Error() string {
 	return "nothing was changed, because these manual edits would be lost:\n\n" + e.Diff + "\n" + e.Advice
 }
 
-// write plans a file that init owns. It returns an *EditedError if the file has manual
-// edits.
+// write adds a generated file to the plan, without writing it yet. It returns an
+// *EditedError if that would overwrite content that init did not write.
 func (p *Plan) write(path, text string, mode fs.FileMode) error {
 	now, err := read(path)
 	if err != nil {

@@ -45,8 +45,9 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	return undo.diff(), os.Remove(h.recordFile())
 }
 
-// planUndo returns the changes that revert the record, and the manual edits that they would
-// discard. A file or line that is already deleted does not count as an edit.
+// planUndo returns the file changes that revert what init applied, and the user's manual
+// edits that reverting would discard. A file or line that the user has already deleted does
+// not count as an edit.
 func (r record) planUndo() (undo, edits changes, err error) {
 	for _, path := range slices.Sorted(maps.Keys(r.Lines)) {
 		now, err := read(path)
@@ -68,7 +69,9 @@ func (r record) planUndo() (undo, edits changes, err error) {
 		}
 		file := r.Files[path]
 		if file.Written.Link != "" && now.Link == "" {
-			// The user replaced the link with a file of secrets. Do not show or remove it.
+			// init made this path a link to the app's .env, but it is no longer a link. It
+			// may now contain the user's own secrets, so neither remove it nor show it in
+			// the diff.
 			continue
 		}
 		if now.exists() && !now.same(file.Written) {

@@ -34,7 +34,9 @@ func (p *Plan) webhooks(ctx context.Context) (hooks []phpapp.Webhook, err error)
 		p.note(doctor.Warning, "routes", p.Dir, err.Error(), "run the command as the app's owner to see the error, or specify webhooks with --route")
 	}
 	for i, h := range found {
-		// Do not use path_prefix, because each path may have a different secret.
+		// A Laravel route such as /webhook/{configKey?} also serves longer paths. Warn about
+		// them instead of covering them all with path_prefix, because each may have a
+		// different secret.
 		if h.Optional != "" {
 			p.note(doctor.Warning, "webhook", h.Path+h.Optional, "the paths below "+h.Path+" are NOT protected automatically, because each may have its own secret",
 				"add each path that a provider calls, such as --route "+cmp.Or(h.Provider, "PROVIDER")+"="+h.Path+"/connect")

@@ -24,9 +24,10 @@ const (
 
 // OpenDeliveryLog opens the delivery log. It returns nil if the log is disabled.
 //
-// PostgreSQL and MySQL keep the log in a separate table. SQLite uses a separate file, so
-// that claims never wait for it. With Redis, memory is too expensive, so each replica logs
-// its own deliveries to a SQLite file in its state folder.
+// With PostgreSQL and MySQL, the log is a table in the store's database. With SQLite it is a
+// separate file, so that writing a claim never waits for a log write. In Redis the log would
+// use too much memory, so each replica logs its own deliveries to a SQLite file in its state
+// folder.
 func OpenDeliveryLog(c *config.Config) (*sqllog.Store, error) {
 	if c.DeliveryLogRetention == 0 {
 		return nil, nil

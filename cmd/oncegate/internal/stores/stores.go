@@ -73,8 +73,9 @@ func Keyring(c *config.Config) (*encryption.Keyring, error) {
 	return encryption.NewKeyring(keys)
 }
 
-// pgMode converts store.exec_mode to the driver's choice about prepared statements: detect,
-// always or never.
+// pgMode converts the store.exec_mode setting to the PostgreSQL driver's mode. With "auto",
+// the driver detects whether prepared statements work. With "cache_statement" it always uses
+// them, and with other values it never does.
 func pgMode(execMode string) pglock.Mode {
 	switch execMode {
 	case "", "auto":

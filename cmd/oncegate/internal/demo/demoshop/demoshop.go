@@ -43,8 +43,8 @@ type Shop struct {
 	rejected int
 }
 
-// New returns a shop that accepts webhooks signed with secret. Each takes the duration work
-// to process, which simulates database and mail calls.
+// New returns a shop that accepts webhooks signed with secret. work is how long the shop
+// sleeps for each webhook, to simulate database and mail calls.
 func New(secret string, work time.Duration) *Shop {
 	return &Shop{secret: secret, work: work, effects: map[string]*Effect{}}
 }
@@ -117,8 +117,9 @@ func (s *Shop) webhook(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(response)
 }
 
-// charge records a charge and returns its unique number, which makes a second run's response
-// differ from the first. ok is false if the shop is full.
+// charge records a charge for the event and returns a new charge number. The number goes
+// into the response, so that a second run can be told from a replay. ok is false if the
+// event is new and the shop already has maxEvents events.
 func (s *Shop) charge(event string) (number int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +144,7 @@ func (s *Shop) enrol(event string) {
 	s.effects[event].Enrolments++
 }
 
-// front lists the most recent events.
+// front serves the shop's front page, which lists the 50 most recent events.
 func (s *Shop) front(w http.ResponseWriter) {
 	effects := s.Effects()
 	var page strings.Builder

@@ -20,9 +20,9 @@ var (
 	errWrong    = errors.New("signature does not match")
 )
 
-// check verifies a Stripe-Signature header (docs.stripe.com/webhooks, "verify
-// manually"): v1 is the hex HMAC-SHA256 of "<t>.<body>" under the endpoint's
-// secret, and there may be several.
+// check verifies a Stripe-Signature header of the form "t=TIME,v1=SIGNATURE". The header may
+// have several v1 values, and one must be the hex HMAC-SHA256 of "TIME.BODY" under secret.
+// See "verify manually" at docs.stripe.com/webhooks.
 func check(header string, body []byte, secret string, now time.Time) error {
 	var at string
 	var given []string

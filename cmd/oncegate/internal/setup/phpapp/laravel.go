@@ -118,7 +118,8 @@ func (l Laravel) Settings(ctx context.Context) (Settings, error) {
 	return s, err
 }
 
-// These capture a job's timeout if it is a number or a product of numbers.
+// These patterns capture a Laravel job's timeout in PHP source, such as `public $timeout = 5
+// * 60;` or `#[Timeout(300)]`. They accept only numbers and products of numbers.
 var (
 	timeoutProperty  = regexp.MustCompile(`public\s+(?:\??int\s+)?\$timeout\s*=([\d_*\s]+);`)
 	timeoutAttribute = regexp.MustCompile(`(?:#\[|,)\s*(?:\w*\\)*Timeout\(\s*(?:\w+:)?([\d_*\s]+)\)`)

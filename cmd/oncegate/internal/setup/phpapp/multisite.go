@@ -52,8 +52,10 @@ func Sites(ctx context.Context, php PHP, root, host string) (sites []Site, err e
 	return sites, err
 }
 
-// PerSite returns a copy of each webhook for every site that can receive it. One event can be
-// sent to several shops and must run in each, so shops cannot share a route.
+// PerSite returns a copy of each webhook for every site of a WordPress network, except sites
+// where the webhook's plugin is inactive. Each site needs its own route, because a provider
+// may send one event to several sites, and a shared route would block all but the first as
+// duplicates.
 func PerSite(hooks []Webhook, sites []Site) (all []Webhook) {
 	for _, site := range sites {
 		for _, h := range hooks {

@@ -34,7 +34,7 @@ func knownPackages() []composerPackage {
 // maxLock is the size limit for composer.lock, in bytes.
 const maxLock = 16 << 20
 
-// installed returns the known packages that composer.lock lists.
+// installed returns the entries of knownPackages that the composer.lock in dir lists.
 func installed(dir string) (packs []composerPackage, err error) {
 	file := filepath.Join(dir, "composer.lock")
 	text, err := untrusted.ReadFile(file, maxLock)
@@ -45,7 +45,8 @@ func installed(dir string) (packs []composerPackage, err error) {
 	}
 	var lock struct{ Packages []struct{ Name string } }
 	if err := json.Unmarshal(text, &lock); err != nil {
-		// Omit err, which quotes the content. The file could be a link to a secret.
+		// Omit err, because it quotes part of the file. We may be running as root, and the
+		// app's owner could have made composer.lock a link to a secret file.
 		return nil, fmt.Errorf("%s is not a valid Composer lock file", file)
 	}
 	for _, p := range knownPackages() {
@@ -58,9 +59,10 @@ func installed(dir string) (packs []composerPackage, err error) {
 	return packs, nil
 }
 
-// CashierCustomer returns the JSON pointer to the customer's ID in a provider's events, if the
-// app in dir handles them with Laravel Cashier. Otherwise it returns "". Cashier's handlers
-// fail with a 500 when two events create the same subscription at once.
+// CashierCustomer returns the JSON pointer to the customer's ID in a provider's events, if
+// the app in dir handles them with Laravel Cashier. Otherwise it returns "". The caller uses
+// the ID for an object lock, because Cashier fails with a 500 when two events create the
+// same subscription at once.
 func CashierCustomer(dir, provider string) string {
 	pointers := map[string]string{"laravel/cashier": "/data/object/customer", "laravel/cashier-paddle": "/data/customer_id"}
 	packs, _ := installed(dir) // Laravel.Webhooks reports the error

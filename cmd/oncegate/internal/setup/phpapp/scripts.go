@@ -47,7 +47,9 @@ func eachSource(dir string, f func(name, text string)) error {
 // webhook-like name or read a provider's signature header.
 func Scripts(root string, presets []*provider.Preset) (hooks []Webhook, err error) {
 	err = eachSource(root, func(name, text string) {
-		// A route for the front controller would match every form on the site.
+		// Skip scripts that do not read the request body. Also skip index.php: it usually
+		// handles every URL, so a route for it would treat the site's ordinary forms as
+		// webhooks.
 		if name == "index.php" || !strings.Contains(text, "php://input") && !strings.Contains(text, "$_POST") {
 			return
 		}
