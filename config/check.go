@@ -42,7 +42,8 @@ const (
 	storedResponseLimit = 16 << 20
 )
 
-// checkPolicy validates each setting of p on its own. Errors name the setting with prefix.
+// checkPolicy validates each setting of p on its own. In errors, prefix (such as
+// "routes.stripe.") is put before the setting's name.
 func (l *loader) checkPolicy(prefix string, p policy) {
 	l.oneOf(prefix+"mode", p.Mode, string(ModeEnforce), inboxMode, whenVerified, string(ModeObserve), string(ModeOff))
 	l.oneOf(prefix+"on_unknown", p.OnUnknown, "retry", "hold", "witness")
@@ -153,7 +154,8 @@ func (l *loader) checkRoute(c *Config, field string, r *Route, explicit policy) 
 	}
 }
 
-// checkWeakSignature warns if a captured delivery can be turned into another event.
+// checkWeakSignature warns if the signature covers so little that an attacker who has a copy
+// of one delivery could forge another event from it.
 func (l *loader) checkWeakSignature(field string, r *Route) {
 	const unsignedID = "%s does not sign the event ID, so anyone who has a copy of a delivery can resend it as a new event; "
 	sender := cmp.Or(value(r.Preset).Title, "the sender")

@@ -25,8 +25,8 @@ type claimsTokenSpec struct {
 	Scopes []string `yaml:"scopes"`
 }
 
-// Claims configures the claims API. It is the zero value if no scopes are defined, and the
-// API is then disabled.
+// Claims configures the claims API, through which job workers claim their work directly. If
+// the scopes setting is empty, Claims is the zero value and the API is disabled.
 type Claims struct {
 	// Addresses are unix:/path, or host:port on loopback.
 	Addresses []string

@@ -98,8 +98,8 @@ type Scope struct {
 // done.
 func (s *Scope) RetryWindow() time.Duration { return unknownRetryWindow }
 
-// The scopes that the Laravel worker uses for jobs and for updating batch counters. Defining
-// the first one also defines the second.
+// The Laravel worker claims jobs in jobsScope, and updates of a job batch's counters in
+// batchesScope. If the user configures jobsScope, batchesScope is added automatically.
 const (
 	jobsScope    = "jobs"
 	batchesScope = "jobs/batches"

@@ -17,7 +17,8 @@ var (
 	visible128 = regexp.MustCompile(`^[\x21-\x7e]{1,128}$`)
 )
 
-// maxRoutes limits the number of distinct label values in metrics and logs.
+// maxRoutes is the maximum number of routes, and also of queues, scopes and provider files.
+// It keeps the number of distinct label values in metrics bounded.
 const maxRoutes = 1000
 
 // clientBodyMinRate is the average rate, in bytes per second, below which an upload
@@ -169,8 +170,9 @@ func item(field string, i int) string { return fmt.Sprintf("%s[%d]", field, i) }
 // chain.
 const maxSecretFile = 64 << 10
 
-// secret resolves a secret and registers it for redaction. If text is file:/path, secret
-// returns the file's content without one trailing newline, which editors often add.
+// secret returns the value of a secret setting, and remembers it so that it can be removed
+// from error messages. The value is text itself, unless text is file:/path. Then it is the
+// file's content without one trailing newline, which editors often add.
 func (l *loader) secret(field, text string) string {
 	path, ok := strings.CutPrefix(text, "file:")
 	if ok {

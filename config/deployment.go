@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// AfterDrain is the time that shutdown needs for the final responses, the delivery log,
-// telemetry and probes. It is in addition to drain_delay, drain_timeout and one
-// store_timeout for handing over background work.
+// AfterDrain is the time reserved at the end of a shutdown to send the last responses and to
+// stop the delivery log, telemetry and probes. A whole shutdown can take drain_delay +
+// drain_timeout + store_timeout + AfterDrain.
 const AfterDrain = 10 * time.Second
 
-// checkDeployment checks the configuration against termination_grace_period and multi_host.
+// checkDeployment records an error if a shutdown could take longer than
+// termination_grace_period, or if multi_host is combined with SQLite.
 func (l *loader) checkDeployment(c *Config) {
 	needs := c.DrainDelay + c.DrainTimeout + c.StoreTimeout + AfterDrain
 	if killed := value(l.top.TerminationGracePeriod); killed > 0 && needs > killed && !l.hasError("drain_delay") && !l.hasError("drain_timeout") && !l.hasError("store_timeout") {

@@ -63,7 +63,8 @@ func parseDotenv(data []byte, env map[string]string) (map[string]dotenvValue, er
 	}
 	text := strings.TrimPrefix(string(data), "\uFEFF")
 	values, missing := map[string]string{}, map[string]string{}
-	// Count the expanded bytes, because each line A=${A}${A} doubles the size of A.
+	// Count the bytes that ${NAME} references insert, so that their total can be limited.
+	// Otherwise a small file could exhaust memory by repeating the line A=${A}${A}.
 	inserted := 0
 	lookup := func(name string) (string, bool) {
 		value, ok := env[name]

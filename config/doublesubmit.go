@@ -14,8 +14,8 @@ import (
 type DoubleSubmit struct {
 	// Success contains the statuses with which the app accepts a form.
 	Success StatusSet
-	// Caller extracts the caller from the request headers. It is nil if finding the caller
-	// may require the body.
+	// Caller extracts the header or cookie that identifies the visitor. It is nil if the
+	// route's caller setting has a condition or reads anything else, such as a form field.
 	Caller *keyextract.Rules
 	// ByCookie is true if a cookie identifies the caller.
 	ByCookie bool
@@ -29,11 +29,12 @@ func (r *Route) Succeeds(status int) bool {
 	return status >= 200 && status < 300 && !r.Declined.Has(status)
 }
 
-// defaultSuccess excludes 307 and 308, which tell the browser to repeat the request.
+// defaultSuccess lists the statuses that mean by default that the app accepted a form. It
+// excludes 307 and 308, which tell the browser to repeat the request.
 var defaultSuccess = []string{"2xx", "3xx", "-307", "-308"}
 
-// withSubmission returns a copy of key in which each submission digest uses the route's
-// caller and fields settings.
+// withSubmission returns a copy of key in which every {digest: submission} selector, which
+// hashes a submitted form, is given the route's caller and fields settings.
 func withSubmission(key []keyextract.Selector, spec routeSpec) []keyextract.Selector {
 	key = slices.Clone(key)
 	for i := range key {
@@ -46,8 +47,9 @@ func withSubmission(key []keyextract.Selector, spec routeSpec) []keyextract.Sele
 
 func isSubmission(p keyextract.Selector) bool { return p.Digest == keyextract.DigestSubmission }
 
-// compileDoubleSubmit compiles the form settings if the preset has a window, and rejects
-// them otherwise.
+// compileDoubleSubmit sets r.DoubleSubmit if the route deduplicates form submissions, which
+// its preset indicates with a nonzero Window. On other routes, it rejects the settings that
+// are only for forms and sets r.Declined.
 func (l *loader) compileDoubleSubmit(field string, spec routeSpec, preset *provider.Preset, rules keyextract.Spec, r *Route) {
 	if l.hasError(field + ".provider") {
 		return
@@ -84,7 +86,8 @@ func (l *loader) setCaller(field string, caller keyextract.Selector, form *Doubl
 	form.ByCookie = !slices.ContainsFunc(places, func(p keyextract.Selector) bool { return p.Cookie == "" })
 	inBody := func(p keyextract.Selector) bool { return p.Cookie+p.Header == "" || p.When != nil }
 	if caller.When == nil && !slices.ContainsFunc(places, inBody) {
-		// Any errors were already recorded when the key was compiled.
+		// The caller selector is also part of the event key, so compileRules has already
+		// reported any errors in it.
 		form.Caller, _ = keyextract.Compile(keyextract.Spec{Key: []keyextract.Selector{digested(caller)}})
 	}
 	if strings.HasSuffix(caller.Cookie, "_session") || strings.HasSuffix(caller.Cookie, "-session") {

@@ -111,7 +111,8 @@ func (l *loader) parseEnvironment(into any, vars map[string]string, prefix strin
 		var parse env.ParseError
 		if errors.As(err, &parse) {
 			problem.Field = variableOf[parse.Name]
-			// The env package leaves a pointer to a zero value, which would count as set.
+			// After a parse error, the env package leaves the field pointing to a zero
+			// value. Reset it to nil, so that the setting counts as unset.
 			reflect.ValueOf(into).Elem().FieldByName(parse.Name).SetZero()
 			// ParseError does not implement Unwrap, so inspect its Err field.
 			if known := (envValueError{}); errors.As(parse.Err, &known) {

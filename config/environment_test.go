@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Only a trailing newline is removed from the password. Secrets created with echo end in
-// one.
+// ONCEGATE_STORE_PASSWORD must keep its spaces and special characters. Only a trailing
+// newline is removed, because a secret that was created with echo ends in one.
 func TestPasswordFromEnvironment(t *testing.T) {
 	for password, want := range map[string]string{
 		" p@ss/w#rd ": "postgres://u:%20p%40ss%2Fw%23rd%20@127.0.0.1:1/db",
@@ -33,7 +33,8 @@ func TestPasswordFromEnvironment(t *testing.T) {
 	}
 }
 
-// A sidecar gets the store's URL from a Secret and its other store settings from the file.
+// The file may configure the store without a URL, because a Kubernetes sidecar gets the URL
+// from an environment variable.
 func TestStoreWithoutURL(t *testing.T) {
 	const text = `version: 1
 upstream: http://127.0.0.1:8000

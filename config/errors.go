@@ -60,8 +60,9 @@ func (l *loader) setBy(field string) (string, bool) {
 	return by, ok
 }
 
-// hasError reports whether a field, its parent or one of its children has an error. An error
-// on a route as a whole does not count for the route's fields.
+// hasError reports whether an error was recorded for field, for a setting that contains it,
+// or for a setting inside it. As an exception, an error for a whole route ("routes.a") does
+// not count for the route's settings ("routes.a.path").
 func (l *loader) hasError(field string) bool {
 	if by, ok := l.setBy(field); ok {
 		field = by

@@ -89,8 +89,9 @@ func cutVariables(text string) (shape string, names []string, err error) {
 	return b.String(), names, nil
 }
 
-// urlEscaper returns a function that escapes the value of the variable at index i of shape,
-// according to the URL component at that index.
+// urlEscaper returns a function that escapes a variable's value for insertion into a URL.
+// shape is the URL with a NUL byte in place of each variable, and i is the offset of that
+// byte. Values in the scheme or host are validated, and all others are percent-encoded.
 func urlEscaper(shape string) func(i int, name, value string) (string, error) {
 	_, rest, hasAuthority := strings.Cut(shape, "://")
 	authority := len(shape) - len(rest)

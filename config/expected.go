@@ -13,13 +13,17 @@ import (
 	"oncegate/verify"
 )
 
-// Expected describes the unsigned parts of a route's deliveries. An attacker who captures a
-// delivery can change these, so that the app returns a 2xx without running the event.
+// Expected lists the URLs, query fields and content types that a route's genuine deliveries
+// use. Signatures rarely cover these. Unless they are checked, an attacker could resend a
+// captured delivery with other values, so that the app ignores it but returns a 2xx, which
+// marks the event done.
 type Expected struct {
 	URLs []routing.URLForm
-	// URLSigned is true if the signature covers the URL, so that any URL is genuine.
+	// URLSigned is true if the signature covers the URL. The URL of a verified delivery is
+	// then known to come from the provider.
 	URLSigned bool
-	// QueryFields may appear in any of the URLs. AuthFields are those that verification reads.
+	// QueryFields names the query parameters that are allowed with any entry of URLs.
+	// AuthFields is the subset that is read to verify a delivery.
 	QueryFields, AuthFields []string
 	// ContentTypes are accepted in addition to the usual type for the body's format. They
 	// are patterns for path.Match, or NoContentType.
@@ -31,7 +35,7 @@ const NoContentType = "none"
 
 var mediaTypePattern = regexp.MustCompile(`^[\w.+*-]+/[\w.+*-]+$`)
 
-// compileExpected sets r.Expected. It requires r.PayloadSigned.
+// compileExpected sets r.Expected. r.PayloadSigned must have been computed before the call.
 func (l *loader) compileExpected(field string, spec routeSpec, schemes []verify.Spec, rules keyextract.Spec, r *Route) {
 	preset, e := value(r.Preset), &r.Expected
 	e.URLs = l.urlForms(field+".accept_urls", spec.AcceptURLs, r)
@@ -57,12 +61,15 @@ func (l *loader) compileExpected(field string, spec routeSpec, schemes []verify.
 
 	checksRemotely := func(s verify.Spec) bool { return s.Postback != nil || s.HTTP != "" }
 	if !r.PayloadSigned && !slices.ContainsFunc(schemes, checksRemotely) && !slices.ContainsFunc(schemes, maySignPayload) {
-		// An attacker could replace the body itself, so these checks would not stop one.
+		// Nothing authenticates the body, so an attacker who captured a delivery could
+		// simply replace it. Restricting query fields and content types would not help, so
+		// allow them all.
 		e.QueryFields, e.ContentTypes = append(e.QueryFields, routing.AnyField), []string{"*/*", NoContentType}
 	}
 }
 
-// maySignPayload reports whether one of a scheme's alternatives signs the body.
+// maySignPayload reports whether at least one of the alternative schemes in s.Any signs the
+// body.
 func maySignPayload(s verify.Spec) bool { return payloadSigned(s.Any) }
 
 func (l *loader) urlForms(field string, texts []string, r *Route) []routing.URLForm {
@@ -83,11 +90,13 @@ func (l *loader) urlForms(field string, texts []string, r *Route) []routing.URLF
 	return forms
 }
 
-// queryPlaceholder matches "{query:id}" in a template, and "query:id" as a location.
+// queryPlaceholder matches a setting's reference to a query parameter, written as
+// "{query:id}" or "query:id", and captures the parameter's name.
 var queryPlaceholder = regexp.MustCompile(`(?:^|\{)query(?:_lower)?:([^}]+)`)
 
-// queryFieldsIn returns the query fields that settings refer to. Selectors, conditions and
-// signature schemes nest in many ways, but all use a placeholder or a field named Query.
+// queryFieldsIn returns the sorted names of the query parameters that are mentioned anywhere
+// in settings. It walks the value by reflection, and looks for struct fields named Query and
+// for strings such as "{query:id}".
 func queryFieldsIn(settings any) (names []string) {
 	var visit func(reflect.Value)
 	visit = func(v reflect.Value) {
@@ -119,8 +128,9 @@ func queryFieldsIn(settings any) (names []string) {
 	return slices.Compact(names)
 }
 
-// alsoPage reports whether the route's path is declared to be a page: by also_page, by an
-// entry under pages, or by a condition that leaves other methods to the app.
+// alsoPage reports whether the route's path also serves a web page to visitors. It does if
+// the route sets also_page, if the pages setting lists the same path and the route has no
+// match conditions, or if a match condition excludes GET.
 func (l *loader) alsoPage(spec routeSpec) bool {
 	for _, page := range l.top.Pages {
 		if spec.Path != nil && spec.Match == nil && value(page.Path) == *spec.Path {

@@ -44,8 +44,9 @@ func tooBroad(prefixes []netip.Prefix) bool {
 	return v4 >= 1/float64(uint64(1)<<broadV4Bits) || v6 >= 1/float64(uint64(1)<<broadV6Bits)
 }
 
-// covered reports whether p is contained in another prefix. Of two equal prefixes, only the
-// later one is covered.
+// covered reports whether the address range p lies within one of the ranges that are listed
+// before or after it. An identical range counts only if it comes before p, so that the first
+// of two duplicates is not reported as covered.
 func covered(p netip.Prefix, before, after []netip.Prefix) bool {
 	for _, other := range after {
 		if p != other && inPrefixes(p, other) {

@@ -40,6 +40,7 @@ const configVariable = envPrefix + "CONFIG"
 // error instead of a silent fallback to another file.
 func exists(name string) bool {
 	_, err := os.Stat(name)
-	// Treat an inaccessible working directory as having no configuration.
+	// Any error for a relative path counts as a missing file, because the user may not have
+	// access to the working directory.
 	return err == nil || !errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(name)
 }

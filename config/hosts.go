@@ -25,14 +25,16 @@ func (l *loader) hosts(field string, names []string) (hosts []string) {
 	return hosts
 }
 
-// shareHost reports whether two patterns have equal precedence on some host.
+// shareHost reports whether a and b list a common host, or both list no hosts. In either
+// case, a request's host is not enough to choose between them.
 func shareHost(a, b routing.Pattern) bool {
 	inB := func(host string) bool { return slices.Contains(b.Hosts, host) }
 	return len(a.Hosts)+len(b.Hosts) == 0 || slices.ContainsFunc(a.Hosts, inB)
 }
 
-// Origin returns the address at which the route is reached. This is site, with the route's
-// first host if the route does not serve the site's own. Origin returns nil if site is nil.
+// Origin returns the scheme and host at which the route is reached, given the site's public
+// URL. If the route accepts the host of site, or site is nil, Origin returns site. Otherwise
+// it substitutes the first name in the route's host setting.
 func (r *Route) Origin(site *url.URL) *url.URL {
 	if site == nil || r.Pattern.ServesHost(site.Host) {
 		return site

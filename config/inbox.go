@@ -26,7 +26,8 @@ type Inbox struct {
 	On bool
 	// Response is sent to the provider once its event is stored.
 	Response *lock.Response
-	// Arrival is true for order: arrival.
+	// Arrival is true if events for the same object are delivered in the order of their
+	// arrival (order: arrival).
 	Arrival bool
 	// Concurrency limits the attempts that one process runs at a time. Interval is the
 	// minimum time between the starts of two attempts.
@@ -89,9 +90,9 @@ func (l *loader) backoff(field string, delays []time.Duration) []time.Duration {
 	return delays
 }
 
-// DrainLoses reports whether draining the route's inbox could lose events. During a drain,
-// events with an object lock or a delay may be rejected, which loses them if the provider
-// never retries.
+// DrainLoses reports whether new events could be lost while an operator drains (empties) the
+// route's inbox. During a drain, oncegate may reject deliveries that need an object lock or
+// a delay, and a provider that never retries does not send them again.
 func (r *Route) DrainLoses() bool { return r.Inbox.On && r.NeverRetries && r.Ordering != nil }
 
 // interval converts a rate such as 10/s to the time between attempts. It returns 0 for no

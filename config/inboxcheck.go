@@ -52,7 +52,8 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 	}
 }
 
-// lossless lists the risks that cannot make a store lose a confirmed write.
+// lossless lists the values of store.accept_risks that do not allow a store to lose a
+// confirmed write.
 var lossless = []string{"retention", "read_only", "packet"}
 
 // checkDurable records an error if store.accept_risks allows the store to lose events that

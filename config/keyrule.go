@@ -10,10 +10,11 @@ import (
 	"oncegate/keyextract"
 )
 
-// KeyRules returns a fingerprint of the way in which each scope builds its event keys.
-// Double-submit routes are left out, because their claims last only seconds.
+// KeyRules returns a hash of each scope's key rules, by scope name. Routes that deduplicate
+// form submissions are left out, because their claims are short-lived.
 //
-// Stores keep these fingerprints. A release must not change one unless it changes the keys.
+// The hashes are saved in the store to detect changes to a key rule. A new version of
+// oncegate must therefore compute the same hash for as long as it extracts the same keys.
 func (c *Config) KeyRules() map[string]string {
 	rules := map[string][]string{}
 	for _, r := range c.RoutesAndQueues() {
@@ -33,11 +34,12 @@ func (c *Config) KeyRules() map[string]string {
 	return fingerprints
 }
 
-// generationPrefix starts the constant that a queue's generation adds to its key.
+// generationPrefix starts the text, such as "generation-2", that is added to a queue's event
+// keys if its generation setting is greater than 1.
 const generationPrefix = "generation-"
 
-// keyRule returns the route's key rule as text. It omits a queue's generation, whose only
-// purpose is to run messages again.
+// keyRule returns the route's key rule as text, for detecting accidental changes. It omits a
+// queue's generation setting, which users change on purpose to run old messages again.
 func (r *Route) keyRule() string {
 	spec := r.keyedBy
 	spec.Key = slices.DeleteFunc(slices.Clone(spec.Key), func(s keyextract.Selector) bool {
@@ -46,8 +48,10 @@ func (r *Route) keyRule() string {
 	return canonicalRule(reflect.ValueOf(spec))
 }
 
-// canonicalRule encodes a part of a key rule. It omits unset fields, so that adding a
-// setting changes no fingerprint, and differences that cannot change an existing key.
+// canonicalRule encodes a key rule, or a value inside one, as text for hashing. It omits
+// unset fields, so that adding a field to the Go types does not change existing hashes. It
+// also ignores Optional and the case of header names, which cannot change an existing event
+// key.
 func canonicalRule(v reflect.Value) string {
 	var parts []string
 	switch v = reflect.Indirect(v); v.Kind() {

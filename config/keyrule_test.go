@@ -3,7 +3,8 @@ package config
 import "testing"
 
 func TestKeyRuleFingerprint(t *testing.T) {
-	// Stores keep this value. If it changes, every user must confirm a new rule.
+	// This hash of Stripe's key rule is saved in users' stores. If a code change altered it,
+	// oncegate would report a changed key rule to all of them after an upgrade.
 	const stripe = "c53710273fdb"
 	for settings, same := range map[string]bool{
 		"provider: stripe":                                    true,

@@ -43,7 +43,8 @@ func (l *loader) adminTokens() (tokens []AdminToken) {
 		seen[token] = name
 		tokens = append(tokens, AdminToken{Name: name, Token: token, ReadOnly: spec.ReadOnly})
 	}
-	// Record this error last, because it would suppress the errors of individual tokens.
+	// Record this error last. Once admin_tokens as a whole has an error, errorf ignores
+	// errors for the individual tokens.
 	if misnamed {
 		l.errs = append(l.errs, l.locate("admin_tokens", "token names must be 1 to 64 letters, digits, - and _"))
 	}

@@ -8,9 +8,8 @@ import (
 	"oncegate/verify"
 )
 
-// keySigned reports whether each selector of the key is covered by one of the signature
-// schemes. If that is unclear, it returns false, which is the safe choice: a different body
-// with a known key is then rejected instead of treated as a duplicate.
+// keySigned reports whether every value in the event key is signed by one of the schemes in
+// specs. When in doubt it returns false, so that the route treats its keys as forgeable.
 func keySigned(specs []verify.Spec, rules keyextract.Spec) bool {
 	if len(rules.Key) == 0 {
 		return false
@@ -30,7 +29,8 @@ func signs(s verify.Spec, p keyextract.Selector) bool {
 	case p.Const != "":
 		return true
 	case len(s.Any) > 0:
-		// The sender chooses the alternative, so all of them must sign the value.
+		// A delivery needs to pass only one of the schemes in s.Any, so the value counts as
+		// signed only if all of them sign it.
 		return !slices.ContainsFunc(s.Any, func(one verify.Spec) bool { return !signs(one, p) })
 	case s.HTTP != "": // we cannot know what an external verifier checks
 		return false

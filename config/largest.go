@@ -3,8 +3,8 @@ package config
 import "oncegate/internal/strictyaml"
 
 // MaxStoredBytes returns the largest amount of request and response data that one claim can
-// store. It counts the request on every route, because a claim stores its request when its
-// outcome becomes unknown.
+// store. It allows for a request even with store_requests: none, because a request is still
+// stored if its outcome becomes unknown.
 func (c *Config) MaxStoredBytes() (largest int64) {
 	for _, r := range c.RoutesAndQueues() {
 		if r.Mode != ModeEnforce {

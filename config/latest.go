@@ -21,13 +21,15 @@ func runsLatest(spec routeSpec, preset *provider.Preset) bool {
 	return preset != nil && preset.Run == "latest" && spec.Key == nil
 }
 
-// withoutKey returns rules that extract the tags but no event key. They also read the
-// method, because keyextract rejects empty rules.
+// withoutKey returns rules that extract the same tags but no event key. It adds an unused
+// selector for the HTTP method, because there may be no tags and keyextract.Compile rejects
+// empty rules.
 func withoutKey(rules keyextract.Spec) keyextract.Spec {
 	return keyextract.Spec{Tags: rules.Tags, Named: map[string]keyextract.Selector{"method": {Method: true}}}
 }
 
-// compileLatest completes rules for run: latest.
+// compileLatest compiles the route's run and full_state settings into rules. A route with
+// run: latest and no lock setting gets its object lock from the preset.
 func (l *loader) compileLatest(c *Config, field string, spec routeSpec, tags map[string]keyextract.Selector, r *Route, rules *order.Rules) {
 	l.oneOf(field+".run", spec.Run, "each", "latest")
 	rules.Latest = runsLatest(spec, r.Preset)
@@ -45,8 +47,9 @@ func (l *loader) compileLatest(c *Config, field string, spec routeSpec, tags map
 		}
 		c.kind(kind)
 		rules.Lock, rules.Kinds = l.compileLock(c, field+".lock", []lockSpec{{Key: preset.Object}}, kind.Name, nil)
-		// Inherit full_state (each body contains the object's whole state) only here, where
-		// the provider's preset also defines which object a delivery is about.
+		// The preset's FullState promises that each body contains the whole state of the
+		// object that the preset selects. It may be false of an object that the user
+		// selects, so it is inherited only together with the preset's lock rule.
 		rules.FullState = preset.FullState && r.Verifier != nil
 	}
 	rules.FullState = or(spec.FullState, rules.FullState)

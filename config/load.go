@@ -161,7 +161,8 @@ func (l *loader) readVariables() {
 	}
 }
 
-// read reads a file of at most limit bytes and records it as a source.
+// read reads a file of at most limit bytes. It adds the file to l.sources, even on failure,
+// so that a later change to the file triggers a reload.
 func (l *loader) read(name string, limit int64) ([]byte, error) {
 	data, err := untrusted.ReadFile(name, limit)
 	l.sources = append(l.sources, sourceOf(name, limit, data, err))

@@ -62,14 +62,13 @@ func (l *loader) checkOneItem(field string, rules keyextract.Spec, r *Route) {
 }
 
 // setMismatch sets on_mismatch, the policy for a delivery that has a known event key but a
-// different payload.
-//
-// The default is to reject such a delivery if the payload is signed and the key is custom or
-// unsigned. A custom key may be an order ID by mistake, and replaying would then silently
-// drop the order's later events. An unsigned key may have been forged.
-//
-// Otherwise the default is to replay, as it always is for batches, which may be regrouped,
-// and for custom keys if the provider changes the body on retries.
+// different payload. The default comes from the first case that applies:
+//   - Batches: replay, because the provider may resend an event in a different batch.
+//   - The route has its own key rule and the provider changes the body on retries: replay.
+//   - The payload is signed and the route has its own key rule: reject. The rule may select
+//     an order ID by mistake, and replaying would silently drop the order's later events.
+//   - The payload is signed but the key is not: reject, because the key may be forged.
+//   - Otherwise: replay.
 func (l *loader) setMismatch(spec routeSpec, preset *provider.Preset, p policy, r *Route) {
 	r.CustomKey = preset == nil || spec.Key != nil || spec.Each != nil
 	r.PayloadsVary = p.OnMismatch != nil || !r.CustomKey && r.KeySigned

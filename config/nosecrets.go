@@ -7,7 +7,8 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// signingField matches the settings that are used only to verify or sign requests.
+// signingField matches the paths of settings that are used only to verify or sign requests,
+// such as routes.stripe.secrets.
 var signingField = regexp.MustCompile(`^(routes|queues)\.[^.]+\.(verify\b.*\.)?(secrets|test_key|params)\b`)
 
 // LoadWithoutSecrets is like [Load], but tolerates signing secrets that are missing or

@@ -15,7 +15,8 @@ const (
 	maxOrderRules   = 64
 )
 
-// compileObjects compiles the object kinds that are listed under objects.
+// compileObjects compiles the objects setting, which configures the object lock for each
+// kind of object, such as "order" or "customer".
 func (l *loader) compileObjects(c *Config) {
 	for _, name := range slices.Sorted(maps.Keys(l.top.Objects)) {
 		if !routeName.MatchString(name) {
@@ -64,8 +65,10 @@ func (l *loader) compileOrder(c *Config, field string, spec routeSpec, tags map[
 	}
 }
 
-// setLockDefaults replaces each kind that has no on_timeout with the route's own copy. The copy
-// rejects a delivery after the wait, unless that would lose the event.
+// setLockDefaults chooses this route's default for on_timeout. A delivery that does not get
+// its object lock in time is rejected if the provider or the inbox will retry it, and is
+// forwarded otherwise. Routes share the Kind values, so the affected entries of kinds are
+// replaced with copies.
 func (r *Route) setLockDefaults(kinds []*order.Kind) {
 	retried := r.Inbox.On || !r.NeverRetries && !slices.Contains(value(r.Preset).Retries.Final, "any response")
 	copies := map[string]*order.Kind{}
@@ -80,9 +83,9 @@ func (r *Route) setLockDefaults(kinds []*order.Kind) {
 	}
 }
 
-// defaultKind returns the object kind for lock rules that do not name one. It uses the
-// scope, so that a renamed route that keeps its scope also keeps its locks and ordering
-// state.
+// defaultKind returns the kind of object for lock rules that have no object setting. This is
+// the route's scope, so that a route that is renamed but keeps its scope also keeps its
+// object locks. If the scope is not a valid name for a kind, the route's name is used.
 func (r *Route) defaultKind() string {
 	if routeName.MatchString(r.Scope) {
 		return r.Scope
@@ -90,7 +93,8 @@ func (r *Route) defaultKind() string {
 	return r.Name
 }
 
-// compileLock compiles lock rules. A rule that names no object kind uses the kind own.
+// compileLock compiles lock rules, and also returns the kind of object that each rule locks.
+// The parameter own is the kind for rules that have no object setting.
 func (l *loader) compileLock(c *Config, field string, specs []lockSpec, own string, events *keyextract.Rules) (*keyextract.ObjectRules, []*order.Kind) {
 	var cases []keyextract.Case
 	var kinds []*order.Kind

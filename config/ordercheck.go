@@ -10,7 +10,8 @@ import (
 
 // checkOrder checks that the ordering settings of routes, pages and objects are consistent.
 func (l *loader) checkOrder(c *Config) {
-	// Both maps are keyed by object kind. The values of compared are route names.
+	// named contains the kinds of object that some route locks. compared maps a kind to the
+	// name of a route that applies newest_by to it.
 	named, compared := map[string]bool{}, map[string]string{}
 	for _, r := range c.Routes {
 		if r.Ordering == nil {

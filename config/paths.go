@@ -102,8 +102,9 @@ func (l *loader) match(field string, specs []matchSpec) (all []routing.Condition
 	return all
 }
 
-// checkSatisfiable rejects a condition that no request can meet together with the earlier
-// ones. Every request would bypass the route.
+// checkSatisfiable records an error if no request can meet both the match condition c and
+// the route's earlier conditions. Such a route would never match, and so would protect
+// nothing.
 func (l *loader) checkSatisfiable(field string, c routing.Condition, earlier []routing.Condition) {
 	invalid := func(v string) bool { return v != strings.TrimSpace(v) || strings.ContainsAny(v, "\r\n\x00") }
 	switch {
@@ -158,8 +159,9 @@ func (l *loader) checkPaths(routes []*Route) {
 	}
 }
 
-// checkScript rejects a path to a PHP script other than index.php if the upstream is
-// FastCGI. index.php would run instead and might return 200, marking the event done.
+// checkScript rejects a route whose path names a PHP script, such as /ipn.php, if the
+// upstream is FastCGI. Over FastCGI, oncegate always runs index.php, which might return 200
+// without handling the event.
 func (l *loader) checkScript(field string, r *Route) {
 	p, _, _ := strings.Cut(r.Path, "?") // a queue's path may have a query
 	if r.Pattern.Prefix {

@@ -30,7 +30,9 @@ func TestRejectsPlaceholderSecrets(t *testing.T) {
 			if err == nil || c != nil || !strings.Contains(err.Error(), "routes.shop.secrets") {
 				t.Fatalf("got error %v, want the secret to be rejected", err)
 			}
-			// Skip the file path, which contains the test's name.
+			// Look for the secret only in the text after the setting's name. The error
+			// starts with a temporary file's path, which contains the subtest's name and
+			// could match the secret.
 			_, messages, _ := strings.Cut(err.Error(), "routes.shop.secrets")
 			if text := strings.TrimSpace(secret); len(text) > 6 && strings.Contains(messages, text) {
 				t.Errorf("the error reveals the secret: %v", err)

@@ -156,7 +156,8 @@ func (l *loader) preset(field string, spec routeSpec) *provider.Preset {
 
 func (l *loader) unknownProvider(field, name string) {
 	if dir := l.providersDir(); dir != "" && provider.ValidName(name) {
-		// Record the missing file as a source, so that creating it triggers a reload.
+		// Try to read the file that would define this provider. That adds it to the watched
+		// files, so creating it triggers a reload.
 		_, _ = l.read(filepath.Join(dir, name+".yaml"), strictyaml.MaxBytes)
 	}
 	names, err := l.providers.Names()
@@ -170,8 +171,8 @@ func (l *loader) unknownProvider(field, name string) {
 	}
 }
 
-// setTraits copies the remaining provider properties to r, preferring the route's values to
-// the preset's.
+// setTraits sets the fields of r that need no validation. Each comes from the route's
+// settings if it is set there, and otherwise from the preset.
 func setTraits(spec routeSpec, preset *provider.Preset, r *Route) {
 	of := value(preset)
 	r.Payments, r.EmptyErrorBody = or(spec.Payments, of.Payments), or(spec.EmptyErrorBody, of.EmptyErrorBody)

@@ -78,7 +78,8 @@ func TestProviderFiles(t *testing.T) {
 	}
 }
 
-// Both creating a missing provider file and editing an existing one must count as changes.
+// The configuration must be reloaded both when a missing provider file is created and when
+// that file is edited.
 func TestProviderFilesAreWatched(t *testing.T) {
 	o := withProviders(t, acmeRoute, nil)
 	for _, text := range []string{acmeFile, acmeFile + "empty_error_body: true\n"} {

@@ -207,11 +207,11 @@ type Consumer struct {
 	KeyedByMessageID   bool
 	Concurrency, Tries int
 	Backoff, ParkAfter time.Duration
-	// Visibility is how long the broker hides a received message from other consumers unless
-	// it is renewed.
+	// Visibility is how long the broker hides a received message from other consumers,
+	// unless the consumer extends that time.
 	Visibility time.Duration
-	// MaxBrokerRetention is the longest message retention that the broker may have, or 0 for
-	// no limit.
+	// MaxBrokerRetention is the longest time for which the broker may be configured to keep
+	// messages, or 0 for no limit. A message that outlived its claim could run again.
 	MaxBrokerRetention time.Duration
 }
 
@@ -251,13 +251,14 @@ func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 	return queues
 }
 
-// queueWait is short because a waiting duplicate occupies a slot that another message could
-// use.
+// queueWait is how long a duplicate message waits for the running attempt at its event. It
+// is short because the waiting message counts toward the queue's concurrency limit.
 const queueWait = 500 * time.Millisecond
 
-// queuePolicies compiles a queue's key and policies with the code for routes. A broker can
-// always redeliver, so messages are never forwarded without a claim. The stored response is
-// small because no sender reads it.
+// queuePolicies compiles a queue's key and policies by expressing them as route settings.
+// Some settings are fixed. A message that cannot be claimed is never forwarded, because the
+// broker can keep it. At most 4 KiB of the app's response is stored, because it is never
+// replayed to a provider.
 func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue) {
 	reject := new("reject")
 	route := routeSpec{Key: spec.Key, Tags: spec.Tags, Witness: spec.Witness, WitnessDB: spec.WitnessDB, policy: policy{

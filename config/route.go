@@ -14,12 +14,13 @@ import (
 var methodName = regexp.MustCompile(`^[A-Z]{1,32}$`)
 
 const (
-	// defaultWait applies if the provider's timeout is not known. It is 80% of 5s, a typical
-	// short timeout.
+	// defaultWait is how long a duplicate waits for the running attempt if the provider's
+	// timeout is not known. It is 80% of 5s, a typical short timeout.
 	defaultWait            = 4 * time.Second
 	defaultUpstreamTimeout = 120 * time.Second
-	// inboxKeepsDone leaves time to notice that the app acknowledged events without handling
-	// them. The inbox may have their only copy.
+	// inboxKeepsDone is how long an inbox event keeps its request by default after it is
+	// done. If the app returned a 2xx without handling the event, an operator has this long
+	// to notice and retry it.
 	inboxKeepsDone = 3 * day
 )
 
@@ -196,8 +197,9 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 	}
 }
 
-// setPublic sets r.Public. Anyone can create claims on a public route, so it does not
-// inherit request storage from the top level, which is intended for webhooks.
+// setPublic sets r.Public, which is true if the route serves the app's own users and
+// oncegate does not authenticate them. Anyone could fill the store through such a route, so
+// it stores requests only if its own settings or a witness require that.
 func setPublic(spec routeSpec, r *Route) {
 	r.Public = r.DoubleSubmit != nil || spec.Caller != nil && r.Verifier == nil && !r.Inbox.On
 	if r.Public && spec.StoreRequests == nil && r.OnUnknown != UnknownWitness && value(spec.OnUnknown) != "hold" {

@@ -12,8 +12,9 @@ import (
 	"oncegate/provider"
 )
 
-// compileRules compiles the route's key, tags and handshakes into r. It returns the rules as
-// configured, before the caller and body digest are added to the key.
+// compileRules compiles the route's key, tags and handshakes into r. The compiled key can
+// have two extra selectors: the caller setting, and a hash of the body for on_mismatch: run.
+// The returned Spec has neither.
 func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Preset, p policy, r *Route) keyextract.Spec {
 	rules := keyextract.Spec{Key: spec.Key, Each: value(spec.Each), SecondaryKey: spec.SecondaryKey, Tags: map[string]keyextract.Selector{}}
 	if preset != nil {
@@ -87,8 +88,8 @@ func digested(p keyextract.Selector) keyextract.Selector {
 	return p
 }
 
-// digestedHeaders returns the headers that the selectors hash. They are treated as
-// credentials.
+// digestedHeaders returns the names of the headers that selectors read with "as: sha256".
+// Such headers are assumed to contain credentials, and are redacted from stored requests.
 func digestedHeaders(selectors []keyextract.Selector) (names []string) {
 	for i := range selectors {
 		p := &selectors[i]
@@ -100,8 +101,9 @@ func digestedHeaders(selectors []keyextract.Selector) (names []string) {
 	return names
 }
 
-// ruleErrors records keyextract's errors under field. shift is 1 if the caller was prepended
-// to the key, so that indexes can be mapped back to the user's list.
+// ruleErrors records the errors from keyextract.Compile under field. shift is 1 if the
+// route's caller setting was inserted as the key's first selector, and 0 otherwise. With
+// shift 1, an error in key[0] is reported for caller, one in key[1] for key[0], and so on.
 func (l *loader) ruleErrors(field string, err error, shift int) {
 	var errs keyextract.SpecErrors
 	if err != nil && !errors.As(err, &errs) {

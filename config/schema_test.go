@@ -14,8 +14,9 @@ import (
 	"oncegate/verify"
 )
 
-// rawFields describes the settings that are first decoded as yaml.Node. Each of the
-// forms is either a value of an accepted Go type or a schema.
+// rawFields describes the settings whose Go type is yaml.Node, so that their schema cannot
+// be derived from the type. forms lists what such a setting accepts. Each entry is either a
+// JSON Schema or a Go value from whose type one is generated.
 var rawFields = map[string]struct {
 	typeName string
 	forms    []any
@@ -57,7 +58,8 @@ func fieldSchema(b *schematest.Builder, owner reflect.Type, field reflect.Struct
 	case forms != nil:
 		return schematest.AnyOf(forms...)
 	case field.Type == reflect.TypeFor[SASLMechanism]():
-		// Only suggest the values, because Kafka's own spellings are valid too.
+		// List the SASL mechanisms as examples, not as an enum, because other spellings such
+		// as SCRAM-SHA-256 are valid too.
 		return schematest.Schema{"type": "string", "examples": values}
 	case values != nil && typeName(field.Type) == "string":
 		return b.Scalar(schematest.Schema{"enum": values})
@@ -84,7 +86,8 @@ func TestSchema(t *testing.T) {
 		})
 	}
 
-	// Each template must be accepted with the right text and rejected with the wrong one.
+	// The schema must accept each template if its @ is replaced by right, and reject it if
+	// the @ is replaced by wrong.
 	for _, c := range []struct{ template, right, wrong string }{
 		{"@: http://app", "upstream", "upstrem"},
 		{"on_unknown: @", "hold", "held"},

@@ -116,9 +116,10 @@ func (l *loader) schemeSecrets(field string, specs []verify.Spec, preset *provid
 	}
 }
 
-// testKey returns specs with test_key in place of the provider's fetched keys, and warns
-// about it. It also warns about a private key in secrets, which is the equivalent for
-// providers whose public key is configured directly.
+// testKey applies the test_key setting, whose value is text. It returns specs changed to
+// verify with that key instead of fetching the provider's public keys, or unchanged if text
+// is nil. It warns about a test_key and about any private key in secrets, because both are
+// only for testing.
 func (l *loader) testKey(field string, text *string, specs []verify.Spec, secrets []string) []verify.Spec {
 	for i, secret := range secrets {
 		if strings.HasPrefix(strings.TrimSpace(secret), "-----BEGIN") && strings.Contains(secret, "PRIVATE KEY-----") {

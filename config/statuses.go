@@ -50,14 +50,16 @@ const defaultUnknownAttempts = 3
 var (
 	// serverErrors is the default unknown_statuses.
 	serverErrors = []string{"5xx", "-503"}
-	// handlerErrors are the other statuses that a handler may return after its effect. The
-	// exclusions come from web servers and middleware, before the handler runs.
+	// handlerErrors are the 3xx and 4xx statuses that the app may return even though the
+	// event took effect. The statuses with a minus sign are excluded, because web servers
+	// and middleware send them before the app's handler runs.
 	handlerErrors = []string{"3xx", "4xx", "-401", "-403", "-405", "-413", "-419", "-429", "-431"}
 )
 
-// setUnknownRules sets which responses are unknown outcomes, and how many of them hold an
-// event. The defaults are more lenient on a public route, because unknown claims never
-// expire and anyone could create them there.
+// setUnknownRules sets which response statuses mean an unknown outcome, and after how many
+// unknown outcomes an event is held. If anyone can send requests to the route (r.Public),
+// the defaults have fewer such statuses and no limit on attempts. Otherwise anyone could
+// fill the store with unknown or held claims, which never expire.
 func (l *loader) setUnknownRules(spec routeSpec, preset *provider.Preset, p policy, r *Route) {
 	statuses := p.UnknownStatuses
 	for _, inherited := range [][]string{value(preset).UnknownStatuses, l.top.UnknownStatuses, serverErrors} {

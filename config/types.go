@@ -146,7 +146,8 @@ type Route struct {
 	// sign.
 	Verifier *verify.Verifier
 	// Rules extracts the event key and tags. It is nil if the route has neither, which is
-	// possible only if it is not enforced. The caller, if set, is the key's first selector.
+	// possible only if the route is not enforced. If the route has a caller setting, the key
+	// starts with the value that identifies the client.
 	Rules           *keyextract.Rules
 	Batches         bool // a delivery may contain several events
 	SplitBatches    bool // the app receives only the new events of a batch
@@ -154,12 +155,13 @@ type Route struct {
 	KeySigned       bool // the signature covers the key
 	PayloadSigned   bool // the signature covers all or part of the body
 	CustomKey       bool // the key rule does not come from a preset
-	// PayloadsVary is true if different payloads with the same key are expected, either
-	// because on_mismatch is set or because the preset's key is signed. Otherwise a mismatch
-	// is reported to operators.
+	// PayloadsVary is true if deliveries with the same event key are expected to have
+	// different payloads at times. This is assumed if on_mismatch is set, or if the key rule
+	// comes from a preset and the key is signed. If PayloadsVary is false, such deliveries
+	// are reported to operators.
 	PayloadsVary bool
-	// RejectUnfinishedMismatch is true if a mismatch is rejected even when the event is not
-	// done.
+	// RejectUnfinishedMismatch is true if a delivery with a known event key but a different
+	// payload is rejected even when the event is not done yet.
 	RejectUnfinishedMismatch bool
 	Handshakes               []Handshake
 	OnMissingKey             Fallback
@@ -172,10 +174,11 @@ type Route struct {
 	UnknownStatuses          StatusSet      // contains no 2xx status except possibly 202
 	Statuses                 map[string]int // overrides the HTTP status of an Oncegate-Result value
 	StoreRequests            RecordPolicy
-	// KeepDoneFor is how long a done event keeps its request although StoreRequests is not
-	// full. It is set only for an inbox.
+	// KeepDoneFor is how long the request stays in the store after its event is done. It is
+	// nonzero only for inbox routes that would otherwise delete the request immediately.
 	KeepDoneFor time.Duration
-	// Declined contains the 2xx statuses that the success setting of a webhook excludes.
+	// Declined contains the 2xx statuses that do not count as success, because the route's
+	// success setting leaves them out.
 	Declined StatusSet
 	// Redact lists the headers to remove from a stored request once its event is done:
 	// those in the redact setting, those that carry the route's secret, and those that the

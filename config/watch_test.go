@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// A watchFixture watches a configuration in a temporary directory. After each reload,
-// results receives the new lease (such as "11s") to identify the configuration, or "errors".
+// A watchFixture runs a Watcher on a temporary directory. Tests tell versions of the
+// configuration apart by their lease setting. After each reload, results receives that
+// setting (such as "11s"), or "errors" if loading failed.
 type watchFixture struct {
 	t       *testing.T
 	dir     string
@@ -147,7 +148,8 @@ func TestWatchSecretFile(t *testing.T) {
 	w.want("10s")
 	w.replace("secrets/stripe", "\n")
 	w.want("errors")
-	// A secret that is new in the configuration is watched too.
+	// If a reloaded configuration refers to a new secret file, changes to that file must
+	// trigger a reload too.
 	w.write("others/stripe", "third-one\n")
 	w.replace("oncegate.yaml", watchedFile(11, "file:"+w.path("others/stripe")))
 	w.want("11s")

@@ -14,8 +14,9 @@ func pointOf(path string) point { return point{filepath.Dir(path), filepath.Base
 // maxLinks is Linux's limit on the symbolic links in one path.
 const maxLinks = 40
 
-// pointsOf returns the directory entries that determine which file path refers to. These are
-// all symbolic links in the path, and the file itself or the first missing component.
+// pointsOf returns the directory entries to watch in order to notice changes to the file at
+// path. These are every symbolic link on the way to the file, and the file itself. If a
+// component of the path is missing, the list ends with that component.
 func pointsOf(path string) (points []point) {
 	path, err := filepath.Abs(path)
 	if err != nil {

@@ -9,8 +9,9 @@ import (
 // Codings returns the compression codings listed in Content-Encoding, in order and in lower
 // case. It ignores other values, such as "identity" and "UTF-8".
 //
-// Callers must read the body the same way as the app does. A crafted body can be one valid
-// form as sent, and a different valid form after decompression.
+// If there are any, callers must decompress or reject the body instead of parsing its raw
+// bytes. An attacker can craft a body that has one set of form fields as sent, and a
+// different set after decompression.
 func (d *Delivery) Codings() []string {
 	var codings []string
 	for word := range strings.SplitSeq(strings.Join(phpvars.HeaderLines(d.Header, "Content-Encoding"), ","), ",") {

@@ -26,17 +26,19 @@ type Delivery struct {
 	Body []byte
 	// Peer is the connection's remote address and port, or empty if unknown.
 	Peer string
-	// Arrived is the time when the request's headers had been read. Signature timestamps are
-	// compared with it, so that waiting cannot invalidate a signature.
+	// Arrived is the time when the request's headers had been read. A signature's age is
+	// measured at this time, so that the signature cannot expire while the request waits
+	// inside oncegate.
 	Arrived time.Time
-	// Unverified is the arrival time if the route did not check signatures, and zero
-	// otherwise. It is stored with the request, because the route may have gained a secret
-	// by the time the request is forwarded.
+	// Unverified equals Arrived if the route did not check signatures when the delivery
+	// arrived, and is zero otherwise. It is stored with the request, so that the request is
+	// not mistaken for a verified one if the route starts to check signatures later.
 	Unverified time.Time
 	// Stored reports whether the delivery was read from the store.
 	Stored bool
-	// Resign reports whether a stored delivery is known to be genuine although its signature
-	// may no longer match. It is then signed with the route's first secret.
+	// Resign is true if a stored delivery is known to be genuine, although its signature may
+	// no longer match. Before such a delivery is forwarded, oncegate signs it again with the
+	// route's first secret.
 	Resign bool
 	// Batch reports whether the delivery was claimed as a batch of events. It is stored with
 	// the request.

@@ -84,7 +84,8 @@ func itemsXML(elements []element, path []string) ([]int, *Error) {
 	return found, nil
 }
 
-// items returns the token indexes of a batch's items. each is the result of cutAtWildcards.
+// items returns the token indexes of a batch's items. The parameter each is the JSON pointer
+// to the batch's array, split at its wildcards by cutAtWildcards.
 func (t *jsonTree) items(each [][]string) ([]int, *Error) {
 	arrays := []int{0}
 	for _, pointer := range each {
@@ -176,8 +177,8 @@ func (it item) sum() (sum [32]byte) {
 	return sum
 }
 
-// write hashes the value at i. It includes each token's span to make the structure
-// unambiguous.
+// write adds the JSON value at token i to h. It includes the size of every object and array,
+// so that [[1],2] and [[1,2]] have different hashes.
 func (t *jsonTree) write(h hash.Hash, i int) {
 	for end := t.next(i); i < end; i++ {
 		var head [5]byte

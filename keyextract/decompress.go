@@ -31,7 +31,8 @@ func (doc *Document) decodeBody(codings []string, body []byte) ([]byte, *Error) 
 	if len(codings) > 1 {
 		return nil, malformed("the body has more than one Content-Encoding")
 	}
-	// Measure first, so that a body that can never fit is not mistaken for an overload.
+	// Decompress once without keeping the output, to learn its size before reserving memory.
+	// An oversized body is then reported as too large, not as a temporary lack of memory.
 	size, err := decompress(io.Discard, codings[0], body)
 	if err != nil {
 		return nil, err

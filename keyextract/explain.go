@@ -14,12 +14,13 @@ type Explanation struct {
 
 // A Finding is the result of one selector.
 type Finding struct {
-	// Of is "key", "secondary_key" or "tag NAME".
+	// Of names the setting that contains the selector: "key", "secondary_key" or "tag NAME".
 	Of string
 	// Item is the 1-based number of the batch item, or 0 for the whole delivery.
 	Item int
 	// Location identifies the selector, such as "json /id". For a "first" selector, it is
-	// the alternative that was used.
+	// the alternative that was used, or a list of all alternatives if none had a usable
+	// value.
 	Location string
 	// Value is the selected value. Its Kind is 0 if it is absent, null or blank. An object
 	// or array has no Text.

@@ -101,9 +101,9 @@ func (v *Values) Size() int {
 	return size
 }
 
-// keyText reads the selectors and joins their values into a key. It returns "" if no value
-// that identifies the event is present. If shared is not nil, it supplies the values that
-// are the same for every batch item.
+// keyText reads the selectors in parts and joins their values into a key. It returns "" if
+// no value that identifies the event is present. For a batch, shared can avoid repeated
+// work: if parts[i] does not depend on the batch item, its value is taken from shared[i].
 func keyText(doc *Document, from item, parts []*selector, shared []Value) (string, *Error) {
 	var few [4]Value
 	values := few[:0]

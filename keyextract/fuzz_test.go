@@ -154,8 +154,8 @@ func FuzzJSONAgainstStdlib(f *testing.F) {
 	})
 }
 
-// decodeStrict decodes body with encoding/json. ok is false for input on which the two
-// parsers may legitimately differ.
+// decodeStrict decodes body with encoding/json. ok is false for input that encoding/json and
+// package keyextract may legitimately read differently, such as invalid UTF-8.
 func decodeStrict(body []byte) (root any, ok bool) {
 	if !json.Valid(body) || !utf8.Valid(body) || bytes.Contains(bytes.ToLower(body), []byte(`\ud`)) ||
 		bytes.Count(body, []byte("["))+bytes.Count(body, []byte("{")) > 500 {

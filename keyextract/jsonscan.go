@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// A jsonScanner validates JSON syntax (RFC 8259) and indexes the tokens in one pass.
-// Duplicate names and invalid UTF-8 are checked later, and only along the path of a pointer.
+// A jsonScanner validates JSON syntax (RFC 8259) and indexes the tokens in one pass. It
+// accepts duplicate member names and invalid UTF-8. Those are rejected later, and only in
+// the parts of the document that a selector visits.
 type jsonScanner struct {
 	*jsonTree
 	at       int // offset in src

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// jws compiles Selector.JWS.
+// jws compiles a selector's jws setting, which is the JSON pointer to a signed token (JWS)
+// in the body. The selector then reads its value from that token's payload.
 func (c *compiler) jws(field, pointer string, p *selector) {
 	token := c.pointer(field, pointer)
 	if p.in != inJSON || p.inItem || len(token) >= len(p.path) || !slices.Equal(token, p.path[:len(token)]) {
@@ -16,8 +17,9 @@ func (c *compiler) jws(field, pointer string, p *selector) {
 	p.in, p.name, p.tokenDepth = inJWS, pointer, len(token)
 }
 
-// findInJWS resolves the selector's pointer inside a JWS payload. It also accepts a plain
-// object instead of the JWS, as found in unsigned samples.
+// findInJWS reads the selector's value from the payload of a signed token (JWS) in the body.
+// If the body has a plain JSON object in place of the token, as a preset's unsigned sample
+// does, the value is read from that object.
 func (p *selector) findInJWS(doc *Document) (Value, *Error) {
 	body, err := doc.jsonBody()
 	if err != nil {

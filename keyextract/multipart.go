@@ -19,8 +19,9 @@ func (doc *Document) multipartFields(body []byte, boundary string) ([]field, *Er
 		}
 		f := field{name: name}
 		if part.File {
-			// PHP keeps files separate from fields, but some frameworks merge them, so a
-			// file conflicts with a field of the same name.
+			// Some frameworks merge uploaded files with the form's fields. Record a file
+			// named x as the field x[], so that readField reports a conflict if the form
+			// also has a field x.
 			f.name = append(name, phpvars.AnyItem)
 		}
 		if phpvars.TooDeep(f.name) {

@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// A Case is one rule in ObjectRules.
+// A Case is one rule for finding the object, such as an order, that an event is about. If
+// When matches, Key selects the object's ID.
 type Case struct {
 	When *Condition // nil always matches
 	Key  []Selector
-	// Also continues with the next case even if this one yields a key.
+	// If Also is true, the next Case is tried even when this one yields a key.
 	Also bool
 }
 
@@ -124,8 +125,8 @@ func (c *objectCase) read(doc *Document, from item) (string, *Error) {
 	return key, nil
 }
 
-// readsCookie reports whether the value may come from a cookie. Cookies are hashed before
-// they are stored.
+// readsCookie reports whether p or one of its alternatives reads a cookie. Cookies may be
+// credentials, so an object key contains only a hash of such a value.
 func (p *selector) readsCookie() bool {
 	return p.in == inCookie || slices.ContainsFunc(p.first, (*selector).readsCookie)
 }

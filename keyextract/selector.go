@@ -42,7 +42,9 @@ type selector struct {
 	inItem   bool // in a batch's item, not the whole body
 	as       string
 	when     *Match
-	// tokenDepth is the number of elements of path that locate the JWS.
+	// tokenDepth applies if the value is inside a signed token (JWS). path[:tokenDepth]
+	// locates the token in the body, and the rest of path locates the value in the token's
+	// payload.
 	tokenDepth int
 	submission *submission
 }
@@ -179,9 +181,9 @@ func (p *selector) findPath(raw string) (Value, *Error) {
 	return textValue(plain), nil
 }
 
-// findFirst returns the first string or number among the alternatives. Failing that, it
-// returns the first boolean or container, so that callers can distinguish an unusable value
-// from an absent one.
+// findFirst returns the first string or number that the selectors in p.first find. Failing
+// that, it returns the first boolean, object or array, so that callers can distinguish an
+// unusable value from an absent one.
 func (p *selector) findFirst(doc *Document, from item) (Value, *Error) {
 	var other Value
 	for _, alternative := range p.first {

@@ -21,9 +21,9 @@ const DigestSubmission = "submission"
 
 // A Submission configures a selector whose Digest is DigestSubmission.
 type Submission struct {
-	// Caller, if not nil, selects a secret, such as a session cookie, to include in the
-	// hash. It stops someone who can read the key from guessing a password or card number in
-	// the form.
+	// Caller, if not nil, selects a visitor's secret, such as a session cookie, that is
+	// hashed together with the form. Without it, someone who can read the event key could
+	// recover a password or card number from the form by hashing guesses.
 	Caller *Selector
 	Fields Fields
 }
@@ -39,9 +39,9 @@ type Fields struct {
 	Only []string `yaml:"only"`
 }
 
-// meaningHeaders are the headers that change the meaning of an otherwise identical form: its
-// method, its user, the response format, or whether it is only validated (Laravel
-// Precognition).
+// meaningHeaders are hashed together with a form, because two submissions that differ in one
+// of these headers are not duplicates. They can change the HTTP method, the user or the
+// response format, or ask the app only to validate the form (Laravel Precognition).
 var meaningHeaders = []string{
 	"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "Authorization", "Idempotency-Key",
 	"Accept", "X-Requested-With", "Precognition", "Precognition-Validate-Only",
@@ -86,7 +86,8 @@ func (s *submission) digest(doc *Document) (Value, *Error) {
 		}
 		writeFramed(h, caller.Text)
 	}
-	// Ignore the port, because cookies apply to every port of a host.
+	// Hash the host without its port. Browsers send the same session cookie to every port of
+	// a host, so a different port does not mean a different submission.
 	writeFramed(h, d.Method, (&url.URL{Host: d.Host}).Hostname(), d.Target)
 	for _, name := range meaningHeaders {
 		writeFramed(h, phpvars.HeaderLines(d.Header, name)...)
@@ -174,7 +175,8 @@ func (f *fieldDigest) readJSON(body []byte) *Error {
 	return nil
 }
 
-// add hashes a field unless the except or only list excludes it.
+// add hashes a field unless the fields.except or fields.only setting excludes it. The
+// _method field, which overrides the HTTP method, is always hashed.
 func (f *fieldDigest) add(name string, head, value []byte) {
 	variable := phpvars.Name(name)
 	covers := func(other []string) bool {

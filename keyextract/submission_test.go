@@ -98,8 +98,8 @@ func TestCookie(t *testing.T) {
 	}
 }
 
-// FuzzSubmission checks that every body yields a key and that different callers never share
-// one.
+// FuzzSubmission checks that every form body yields an event key, and that two visitors who
+// submit the same body get different keys.
 func FuzzSubmission(f *testing.F) {
 	f.Add(urlEncoded, []byte("t=1&&=&a[=2"))
 	f.Add("application/json", []byte(`{"t":1,"":{}}`))

@@ -10,8 +10,8 @@ import (
 // MaxKeyText is the maximum length of an event key or secondary key, in bytes.
 const MaxKeyText = 16 << 10
 
-// absent encodes an absent value that is not at the start of a key. It cannot collide with a
-// string, in which "%" is encoded as %25.
+// absent is written into a key in place of a missing optional value, except at the start of
+// the key. No real value has this encoding, because a "%" in a value is written as %25.
 const absent = "%-"
 
 const upperHex = "0123456789ABCDEF"

@@ -25,20 +25,21 @@ type Values struct {
 	// Keys lists the distinct event keys in order of first occurrence. There is only one
 	// unless the delivery is a batch.
 	Keys []string
-	// Sums has the hash of the first batch item for each of Keys, or is nil if the delivery
-	// is not a batch. Conflicting reports whether two items have the same key but different
-	// content.
+	// Sums[i] is the hash of the first batch item whose key is Keys[i]. Sums is nil if the
+	// delivery is not a batch. Conflicting reports whether two items have the same key but
+	// different content.
 	Sums        [][32]byte
 	Conflicting bool
 	// Items maps each batch item to the index of its key in Keys. It is nil if the delivery
 	// is not a batch.
 	Items []int
-	// SecondaryKey is the second key. It is empty if none is configured or all of its values are
-	// optional and absent.
+	// SecondaryKey is the value extracted by Spec.SecondaryKey. It is empty if that rule is
+	// not set, or if all of its values are optional and absent.
 	SecondaryKey string
 	// Tags are sorted "name=value" strings; those that had no value are left
 	// out.
 	Tags []string
-	// Named are the named values; those that could not be read are left out.
+	// Named contains the results of the selectors in Spec.Named, except those that could not
+	// be read.
 	Named map[string]Value
 }

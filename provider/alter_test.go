@@ -20,8 +20,9 @@ type leaf struct {
 	optional bool
 }
 
-// leaves returns, for each selector of the key, the alternatives that have a value in the
-// sample.
+// leaves returns the selectors of the event key that find a value in the preset's sample
+// request. There is one list per part of the key, because a "first" selector can have
+// several such alternatives.
 func (b *fixture) leaves(t *testing.T) (all [][]leaf) {
 	t.Helper()
 	if strings.HasPrefix(b.Each, "form:") {
@@ -57,14 +58,16 @@ func (b *fixture) leaves(t *testing.T) (all [][]leaf) {
 	return all
 }
 
-// settable reports whether alter can change the leaf's value.
+// settable reports whether l reads a JSON value, a form field or a header. These are the
+// values that fixture.alter can change.
 func (l leaf) settable() bool { return l.JSON != "" || l.Form != "" || l.Header != "" }
 
 // absent is a special value that makes alter remove the field.
 var absent = json.RawMessage("absent")
 
-// alter returns a copy of d with the leaf set to a JSON value. In a batch, it changes the
-// first item. Headers and form fields get the unquoted text.
+// alter returns a copy of d in which the field that l selects is set to value. In a batch,
+// it changes the first item. value is JSON, and is unquoted if the field is a header or form
+// field.
 func (b *fixture) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.RawMessage) *delivery.Delivery {
 	t.Helper()
 	c := *d
@@ -92,7 +95,8 @@ func (b *fixture) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.R
 	return &c
 }
 
-// pointer returns the leaf's JSON pointer from the root of the body.
+// pointer returns the JSON pointer, from the root of the body, of the value that l selects.
+// In a batch, it points into the first item.
 func (b *fixture) pointer(l leaf) string {
 	switch {
 	case b.Each == "" || l.Root:
@@ -221,7 +225,8 @@ func asMultipart(t *testing.T, d *delivery.Delivery) *delivery.Delivery {
 	return &c
 }
 
-// twice returns a copy of d in which the leaf is repeated with a different value.
+// twice returns a copy of d in which the field that l selects appears twice, with different
+// values.
 func (b *fixture) twice(t *testing.T, d *delivery.Delivery, l leaf) *delivery.Delivery {
 	t.Helper()
 	c := *d
@@ -241,7 +246,8 @@ func (b *fixture) twice(t *testing.T, d *delivery.Delivery, l leaf) *delivery.De
 	return &c
 }
 
-// doubled writes the member at a pointer twice.
+// doubled returns a copy of the JSON body in which the object member at pointer appears
+// twice.
 func doubled(t *testing.T, body []byte, pointer string) []byte {
 	t.Helper()
 	parent, name := pointer[:strings.LastIndex(pointer, "/")], pointer[strings.LastIndex(pointer, "/")+1:]

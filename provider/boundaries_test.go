@@ -108,7 +108,9 @@ func shiftedForms(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery)
 					with(i, 1, pair{text[:n], text[n:m]}, pair{text[m:], ""})
 				}
 			}
-			// Put the text in a field with an empty name, which sorts first.
+			// Merge the first fields into the value of one field with an empty name. The
+			// empty name sorts first, so a scheme that joins sorted fields without
+			// separators would sign the same text.
 			var rest string
 			for _, f := range sorted[:min(i+1, len(sorted))] {
 				rest += f.name + f.value

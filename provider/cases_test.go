@@ -266,7 +266,9 @@ func TestBatches(t *testing.T) {
 	}
 }
 
-// A delivery signed with webhook-* headers must not be able to add an unsigned svix-id.
+// Svix accepts either webhook-* or svix-* headers. If a delivery is signed with the first
+// set, an attacker must not be able to change its event key by adding an unsigned svix-id
+// header.
 func TestSvixID(t *testing.T) {
 	b := get(t, "svix")
 	d := b.sample("")

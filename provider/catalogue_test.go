@@ -206,8 +206,8 @@ func (b *fixture) testMutatedBody(t *testing.T) {
 	}
 }
 
-// stride returns the distance between mutated bytes. It skips most bytes for P-521, which is
-// slow.
+// stride returns the step with which tests go through a request to corrupt its bytes. It is
+// 1, except for ECDSA with SHA-512 (P-521), which is too slow to verify once for every byte.
 func (b *fixture) stride() int {
 	if b.scheme().ECDSA == "sha512" {
 		return 17
@@ -215,7 +215,8 @@ func (b *fixture) stride() int {
 	return 1
 }
 
-// testMutatedHeaders is like testMutatedBody, for header values.
+// testMutatedHeaders flips one bit at a time in the header values of a signed request. If
+// the request still passes verification, a signed event key must not have changed.
 func (b *fixture) testMutatedHeaders(t *testing.T) {
 	d := b.sign(t, b.sample(""), now)
 	key := b.key(d)
@@ -230,9 +231,12 @@ func (b *fixture) testMutatedHeaders(t *testing.T) {
 			if b.verifier.Verify(context.Background(), &c) != nil {
 				continue
 			}
-			// The signer writes "oncegate" for {any}, which is not signed.
+			// If the signature's format starts with {any}, verification ignores that part of
+			// the header, so it may change. Package signing fills it with "oncegate".
 			free := strings.HasPrefix(b.scheme().Format, "{any}") && i/8 < len("oncegate")
-			// Inside an envelope, the case of hex digits and a test key's ID do not matter.
+			// A signature that is wrapped in base64 or JSON may survive a flipped bit too.
+			// After decoding, the flip may only change the case of a hex digit, or the key
+			// ID, which a test key ignores.
 			free = free || b.scheme().Envelope != nil && b.scheme().Envelope.Kind != verify.EnvelopeJWS
 			if !free && signature(b.Verify, name) && !strings.EqualFold(string(text), values[0]) {
 				t.Fatalf("%s with %q: accepted", name, text)

@@ -65,8 +65,9 @@ func TestUnsignedAdditionsAreRejected(t *testing.T) {
 	}
 }
 
-// TestFormInDisguise combines a signed form with unsigned content that the app would read
-// instead.
+// TestFormInDisguise checks that a correctly signed form is rejected if an attacker adds
+// unsigned content that the app would read instead, such as surrounding JSON or an uploaded
+// file.
 func TestFormInDisguise(t *testing.T) {
 	inJSON := func(_ *testing.T, d *delivery.Delivery) {
 		d.Body = fmt.Appendf(nil, `{"status":"success","z":TRUE,"x":"&%s&"}`, d.Body) // only PHP accepts TRUE in JSON

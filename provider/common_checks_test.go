@@ -39,7 +39,8 @@ func (b *fixture) testMissingValues(t *testing.T) {
 	}
 }
 
-// testNumbers checks that numbers that are equal as floats still yield different keys.
+// testNumbers checks that different JSON numbers yield different event keys, even if they
+// would be equal after conversion to float64.
 func (b *fixture) testNumbers(t *testing.T) {
 	for _, part := range b.leaves(t) {
 		if len(part) == 0 || part[0].JSON == "" || selects(b.Key, part[0]) || part[0].As == "float" { // "as: float" merges them on purpose
@@ -116,7 +117,8 @@ func (b *fixture) testEachSelector(t *testing.T) {
 	}
 }
 
-// selects reports whether a "when" condition in key depends on l.
+// selects reports whether a selector in key has a "when" condition that tests the same JSON
+// field as l.
 func selects(key []keyextract.Selector, l leaf) bool {
 	return slices.ContainsFunc(key, func(p keyextract.Selector) bool {
 		return p.When != nil && p.When.JSON == l.JSON || selects(p.First, l)
@@ -156,7 +158,8 @@ func (b *fixture) testBatch(t *testing.T) {
 	}
 }
 
-// testForm checks that a form has the same key as multipart, and no key as text/plain.
+// testForm checks that the sample form keeps its event key when it is sent as
+// multipart/form-data, and has no key when it is sent as text/plain.
 func (b *fixture) testForm(t *testing.T) {
 	d := b.sample("")
 	if got := b.key(asMultipart(t, d)); got != b.key(d) {
@@ -170,7 +173,8 @@ func (b *fixture) testForm(t *testing.T) {
 	}
 }
 
-// testBytes checks that even changes that parsers ignore invalidate the signature.
+// testBytes checks that changing the body invalidates the signature, even if a parser would
+// ignore the change, as with a trailing newline.
 func (b *fixture) testBytes(t *testing.T) {
 	d := b.sign(t, b.sample(""), now)
 	for what, body := range map[string]string{

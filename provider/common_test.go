@@ -9,13 +9,14 @@ import (
 	"oncegate/verify"
 )
 
-// commonChecks lists failures seen in production that every preset is tested for. skip
-// returns the reason if a check does not apply to a preset.
+// commonChecks lists the tests that run for every preset. If a test does not apply to a
+// preset, its skip function returns the reason.
 var commonChecks = []struct {
 	id   string
 	skip func(*fixture) string
 	test func(*fixture, *testing.T)
-	// minPresets guards against a skip function that accidentally excludes too many presets.
+	// minPresets is the minimum number of presets for which the test must run. It catches a
+	// skip function that excludes too many.
 	minPresets int
 }{
 	{"missing values yield no key", withoutKey, (*fixture).testMissingValues, 55},

@@ -9,12 +9,14 @@ import (
 	"oncegate/verify"
 )
 
-// Facts returns the valid values of Review.Read.
+// Facts returns the topics of a preset that its author can check against the provider's
+// documentation or code. A preset lists the checked topics in Review.Read.
 func Facts() []string {
 	return []string{"signature", "key", "retries", "timeout", "statuses", "secret", "setup"}
 }
 
-// Assumed returns the Facts that were not checked against a source.
+// Assumed returns the topics from [Facts], such as "retries", that the preset's author did
+// not check against a source.
 func (r Review) Assumed() []string {
 	return slices.DeleteFunc(Facts(), func(fact string) bool { return slices.Contains(r.Read, fact) })
 }

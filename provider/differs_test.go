@@ -13,8 +13,9 @@ import (
 	"oncegate/delivery"
 )
 
-// hasEventID lists the presets whose key includes a unique event ID from the provider. Other
-// presets combine several fields, so TestNoWrongKey checks that they combine enough.
+// hasEventID lists the presets whose key includes a unique event ID from the provider.
+// TestNoWrongKey skips them. For the other presets, it checks that the key has enough fields
+// to tell events apart.
 var hasEventID = []string{
 	"adobe-sign", "aftership", "airwallex", "amazon-sns", "apple-app-store-v2", "asaas", "attio", "auth0-logs", "authorize-net",
 	"azure-event-grid", "bigcommerce", "bitbucket", "box", "btcpay", "chargebee", "checkout-com", "circleci", "clerk", "cloudevents",
@@ -56,8 +57,9 @@ var ignoredFields = map[string][]string{
 	"xero":           {"resourceUrl", "tenantType", "EventSequence", "entropy"},
 }
 
-// descriptiveFields lists more fields that need not affect the key, separated by spaces.
-// They only describe the object that the key identifies.
+// descriptiveFields lists, by preset, the space-separated fields that TestNoWrongKey may
+// change without changing the event key. They are details, such as a title, that do not
+// distinguish one event from another.
 var descriptiveFields = map[string]string{
 	"adyen":            "additionalData operations paymentMethod",
 	"adyen-platform":   "accountHolder /balance category creationDate direction /events/ reason reference /data/type",
@@ -104,8 +106,9 @@ var descriptiveFields = map[string]string{
 	"xendit":           "reference_id payment_request_id customer_id country capture channel_code metadata",
 }
 
-// TestNoWrongKey changes one field of each sample at a time. The key must change unless the
-// field is listed above.
+// TestNoWrongKey changes one field of a preset's sample request at a time. The event key
+// must change too, unless the field is in ignoredFields or descriptiveFields. Presets with a
+// unique event ID are skipped.
 func TestNoWrongKey(t *testing.T) {
 	used := map[string]bool{}
 	for _, p := range all(t) {

@@ -85,7 +85,8 @@ func secretCells(p *Preset) []string {
 	return []string{marked(p, "signature", p.SignedBy()), p.Secret.What, marked(p, "secret", p.Secret.Where)}
 }
 
-// marked appends a dagger to text if the fact was not checked against a source.
+// marked appends a footnote mark (†) to text unless the preset's author checked the topic
+// fact, such as "retries", against a source. Empty and "unknown" texts get no mark.
 func marked(p *Preset, fact, text string) string {
 	if text == "" || text == "unknown" || slices.Contains(p.Checked.Read, fact) {
 		return text

@@ -72,7 +72,8 @@ func TestSimilarEventsHaveDistinctKeys(t *testing.T) {
 	}
 }
 
-// Stored claims survive upgrades, so adding a selector for one event type must not change
+// A claim that was stored before an upgrade blocks duplicates only if the event still gets
+// the same key. Extending a preset's key rule for one event type must therefore not change
 // the keys of other types.
 func TestKeysAreStableAcrossVersions(t *testing.T) {
 	for _, c := range [][3]string{
@@ -89,8 +90,9 @@ func TestKeysAreStableAcrossVersions(t *testing.T) {
 	}
 }
 
-// Events that can legitimately repeat with identical bodies must have no key and be
-// forwarded.
+// Some providers send identical bodies for separate events, such as two declined payments
+// for one order. Such events must get no key and be forwarded, or the second would be
+// dropped as a duplicate.
 func TestRepeatableEventsAreForwarded(t *testing.T) {
 	for name, body := range map[string]string{
 		"revolut-merchant": `{"event":"ORDER_PAYMENT_DECLINED","order_id":"O"}`,
@@ -133,8 +135,8 @@ func TestSignedTexts(t *testing.T) {
 	}
 }
 
-// If a modified body still has a valid signature, it must have the same key or the same
-// secondary key.
+// Some changes to a body, such as writing 1 as 1.0, leave the signature valid. The changed
+// delivery must still be recognized as a duplicate, by its key or its secondary key.
 func TestEquivalentBodiesAreDuplicates(t *testing.T) {
 	for name, change := range map[string]*strings.Replacer{
 		"nowpayments": strings.NewReplacer("5077125051", "5077125051.0", "155.38559757", "1.5538559757e2"),
@@ -170,8 +172,8 @@ func TestSecondaryKeyTellsMerchantsApart(t *testing.T) {
 	}
 }
 
-// A signature for one event type must not verify a body of another type, in which different
-// fields are unsigned.
+// Some providers sign different fields for each event type. An attacker must not be able to
+// reuse a signature by moving the signed text into the fields of another event type.
 func TestSignatureIsBoundToEventType(t *testing.T) {
 	for name, disguise := range map[string]func(body, signed string) string{
 		"paymob": func(_, signed string) string {

@@ -8,8 +8,9 @@ import (
 	"oncegate/keyextract"
 )
 
-// Adding an unsigned header must not turn an event into a handshake. Otherwise anyone who
-// captures a delivery could run it again.
+// A handshake, such as a provider's URL check, is forwarded without duplicate detection.
+// Adding an unsigned header must not make an event look like one, or anyone who captured a
+// delivery could run it again.
 func TestHandshakeHeaders(t *testing.T) {
 	for _, p := range all(t) {
 		for _, h := range p.Handshakes {

@@ -282,9 +282,10 @@ func TestWiseSubscription(t *testing.T) {
 	}
 }
 
-// Conversation events (IM...) must be rejected. They would all share the message's ID as
-// their key. Forwarding them without a key is unsafe too, because an attacker can plant such
-// an ID in the text of an SMS.
+// The twilio preset must reject Twilio Conversations events, whose MessageSid starts with
+// IM. Different events for one message would get the same key. Forwarding them without a key
+// would be unsafe too: an attacker could put such an ID into the text of an SMS, and then
+// disguise that signed delivery as a Conversations event.
 func TestTwilioConversation(t *testing.T) {
 	b := get(t, "twilio")
 	for sid, want := range map[string]bool{"SM": true, "MM": true, "IM": false} {

@@ -31,8 +31,9 @@ func TestSNSHosts(t *testing.T) {
 	}
 }
 
-// A field that is forbidden in the body of an unsigned handshake must also be forbidden in
-// the query, because Laravel merges the two.
+// Some providers check a URL with an unsigned request (a handshake), which must not contain
+// an event's fields. Those fields must be forbidden in the query as well as in the body,
+// because Laravel merges the two.
 func TestUnsignedQuery(t *testing.T) {
 	t.Run("asana", func(t *testing.T) {
 		p, err := Get("asana")

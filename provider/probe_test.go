@@ -20,7 +20,8 @@ var (
 		"notification_event", "webhook_event", "event_callback", "com.okta.event_hook", "Notification", "event", "webhook", "application",
 		"@signature@", "@time@", "true", "false", "test", "SHA256withRSA", "HmacSHA256", "1700000000",
 	}
-	// sharedValues lists other values that a probe may share with its sample, by preset.
+	// sharedValues lists, by preset, further values that may appear in both the harmless
+	// test event (probe) and the realistic sample.
 	sharedValues = map[string][]string{
 		"amazon-sns": {"arn:aws:sns:us-west-2:123456789012:MyTopic", "https://sns.us-west-2.amazonaws.com/SimpleNotificationService-oncegate.pem"}, // required for verification
 		"contentful": {"x-contentful-signed-headers,x-contentful-timestamp"},
@@ -75,8 +76,8 @@ func values(s Sample) (all []string) {
 	return all
 }
 
-// TestProbes checks that probes, which oncegate send uses by default, cannot be mistaken for
-// real events.
+// TestProbes checks that an app cannot mistake a preset's probe for a real event. The probe
+// is the harmless test event that "oncegate send" sends by default.
 func TestProbes(t *testing.T) {
 	for _, p := range all(t) {
 		t.Run(p.Name, func(t *testing.T) {
@@ -92,7 +93,8 @@ func TestProbes(t *testing.T) {
 			case p.Name != "braintree" && !random.MatchString(probe.EventID):
 				t.Errorf("the ID %q is too short; generated IDs could collide with real ones", probe.EventID)
 			}
-			// The probe must not reuse values from the realistic sample.
+			// The harmless test event (probe) must not reuse values from the realistic
+			// sample, such as an event type or ID that the app might act on.
 			for _, value := range values(p.Sample) {
 				if len(value) < 4 || slices.Contains(envelopeValues, value) || slices.Contains(sharedValues[p.Name], value) || plainVersion.MatchString(value) {
 					continue
@@ -114,5 +116,6 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// plainVersion matches version numbers and currency codes, which are harmless to share.
+// plainVersion matches version numbers and currency codes. A preset's harmless test event
+// may have the same ones as its realistic sample.
 var plainVersion = regexp.MustCompile(`^v?[0-9]{1,4}([.-][0-9]{1,2}){0,2}$|^[A-Z]{3}$`)

@@ -31,8 +31,9 @@ func verifierOf(p *Preset, specs []verify.Spec, texts ...string) (*verify.Verifi
 	return verify.Compile(specs, o)
 }
 
-// Re-signing must use the sender's scheme and secret. Here the app knows only one
-// alternative and the route's second secret.
+// A stored request must be re-signed with the scheme and secret that the provider used. In
+// this test, the app accepts only that scheme, and knows only the second of the route's
+// secrets.
 func TestResignUsesOriginalSecret(t *testing.T) {
 	later, tried := now.Add(48*time.Hour), 0
 	for _, p := range all(t) {

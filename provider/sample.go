@@ -26,10 +26,12 @@ func (p *Preset) KeySpec() keyextract.Spec {
 	return keyextract.Spec{Key: p.Key, Each: p.Each, Single: p.Single, SecondaryKey: p.SecondaryKey, Tags: p.Tags}
 }
 
-// ProbeSample returns the preset's probe as a Sample.
+// ProbeSample returns the preset's probe, a harmless event that is sent to test a route, as
+// a Sample.
 func (p *Preset) ProbeSample() Sample { return p.Probe.AsSample(p.Sample) }
 
-// Delivery returns the preset's sample as an unsigned delivery. See [Sample.Delivery].
+// Delivery returns the preset's example request as an unsigned delivery. See
+// [Sample.Delivery].
 func (p *Preset) Delivery(target string) *delivery.Delivery { return p.Sample.Delivery(target) }
 
 // AsSample converts the probe to a Sample, using the method, target and headers of s as

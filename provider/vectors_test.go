@@ -19,7 +19,8 @@ import (
 	"oncegate/verify"
 )
 
-// TestVectors verifies published signatures with the presets.
+// TestVectors checks that the presets accept signed example requests that providers and
+// others have published.
 func TestVectors(t *testing.T) {
 	for _, v := range vectors {
 		t.Run(v.preset, func(t *testing.T) {
@@ -45,7 +46,8 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// A preset's tested_against must mention a vector if and only if the tests have one.
+// A preset's tested_against field must mention a test vector (a published, signed example
+// request) if and only if the tests contain one for that preset.
 func TestVectorsAreNamed(t *testing.T) {
 	for _, p := range all(t) {
 		here := slices.ContainsFunc(vectors, func(v vector) bool { return v.preset == p.Name })

@@ -21,8 +21,9 @@ func (c *compiler) alternatives(field string, s *Spec) scheme {
 			c.errorf(at, "none cannot be used as an alternative, because it would accept every request")
 			continue
 		}
-		// The route's secrets are shared by all alternatives, so each may skip those that it
-		// cannot decode. An alternative's own secrets must all be valid.
+		// An alternative without its own secrets uses the route's. It may skip those that it
+		// cannot decode, because they may be meant for another alternative. If it has its
+		// own secrets, all of them must be valid.
 		a = append(a, c.scheme(at, &s.Any[i], len(s.Any[i].Secrets) == 0))
 	}
 	if len(c.errs) > before {
@@ -49,8 +50,9 @@ func (a anyScheme) verify(ctx context.Context, r *request) error {
 	return a.first(func(s scheme) error { return s.verify(ctx, r) })
 }
 
-// first returns nil as soon as try succeeds for an alternative. Otherwise it returns the
-// error of the alternative that got furthest.
+// first returns nil as soon as try succeeds for one of the alternative schemes. If all fail,
+// it returns the error with the highest Kind, which is the most informative. For example, a
+// wrong signature is reported in preference to a missing one.
 func (a anyScheme) first(try func(scheme) error) error {
 	var best error
 	for _, s := range a {

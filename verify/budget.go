@@ -13,10 +13,13 @@ const (
 	maxSuspects = 4096
 )
 
-// A budget limits the outgoing requests that unauthenticated clients can trigger. A client
-// that caused a failed lookup becomes a suspect and uses a separate rate limiter, so that it
-// cannot block the provider's lookups. Clients are identified by network prefix. Behind an
-// untrusted proxy, they all share one prefix.
+// A budget rate-limits the requests that oncegate sends to a provider in order to verify
+// deliveries, such as downloads of public keys. Anyone can trigger these requests. After a
+// client causes one that fails, its network is "suspect" for a while and uses a separate
+// limiter, so that it cannot use up the allowance for genuine deliveries.
+//
+// Behind a proxy that is not in trusted_proxies, all clients appear to be in the same
+// network.
 type budget struct {
 	clean, suspicious rateLimiter
 	suspects          map[netip.Prefix]time.Time // when each suspicion expires
@@ -33,7 +36,8 @@ func (b *budget) suspected(now time.Time, from netip.Addr) bool {
 	return now.Before(b.suspects[network(from)])
 }
 
-// suspect marks the network of from as suspect after a failed lookup.
+// suspect records that the client at address from may have sent a forged delivery. For the
+// duration suspectFor, its whole network uses the rate limiter for suspicious clients.
 func (b *budget) suspect(now time.Time, from netip.Addr) {
 	if b.suspects == nil || len(b.suspects) >= maxSuspects {
 		b.suspects = map[netip.Prefix]time.Time{} // the rate limits still apply after this reset
@@ -48,7 +52,8 @@ func network(a netip.Addr) netip.Prefix {
 	if a.Is6() {
 		bits = 48
 	}
-	// All clients without an address share the zero prefix.
+	// An unknown (zero) address yields the zero prefix, so all such clients count as one
+	// network.
 	p, _ := a.Prefix(bits)
 	return p
 }

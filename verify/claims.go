@@ -15,7 +15,8 @@ import (
 	"oncegate/delivery"
 )
 
-// setClaims validates and stores the required claims, expanding their parameters.
+// setClaims validates and stores the JWT claims that a token must have. It replaces each
+// {param:NAME} in them with the value from params.
 func (t *jwtScheme) setClaims(claims *Claims, params map[string]string) error {
 	if claims == nil {
 		return errors.New("is required with jwt; list the claims that the token must contain")
@@ -42,8 +43,8 @@ func (t *jwtScheme) setClaims(claims *Claims, params map[string]string) error {
 		t.claims.Equals[name] = fill(text)
 	}
 	if t.keys != nil && t.keys.post == nil && len(t.claims.Audience) == 0 {
-		// A public key set signs tokens for all of the provider's customers. Without an
-		// audience check, any of their tokens would pass.
+		// The provider uses its published keys for all of its customers. Without an audience
+		// check, a token that was issued for another customer would be accepted.
 		return errors.New("audience: is required when keys come from a public URL")
 	}
 	if t.trust != nil && len(claims.Audience)+len(claims.Equals)+len(claims.Payload) == 0 {
@@ -57,7 +58,7 @@ func (t *jwtScheme) setClaims(claims *Claims, params map[string]string) error {
 	return errors.Join(open, err)
 }
 
-// check validates the claims of a token whose signature has been verified.
+// check validates the JWT claims of a token whose signature has been verified.
 func (t *jwtScheme) check(r *request, std jwt.Claims, all map[string]any) error {
 	mismatch := func(claim string) error {
 		return &Error{Kind: Mismatch, Location: t.location.String(), Detail: "claim " + claim + " does not have the expected value"}
@@ -93,7 +94,9 @@ func (t *jwtScheme) check(r *request, std jwt.Claims, all map[string]any) error 
 	return t.checkTime(r.Arrived, std)
 }
 
-// bindings returns the claims that tie a token to this delivery.
+// bindings returns the JWT claims that a token must have in order to be valid for d, by
+// claim name. Depending on the configuration, they contain the hash of d's body, its URL, or
+// the hash of its URL.
 func (t *jwtScheme) bindings(d *delivery.Delivery) (map[string]string, error) {
 	digest := func(text []byte) string {
 		sum := sha256.Sum256(text)

@@ -66,8 +66,9 @@ func (c *compiler) check(field string, err error) bool {
 	return err == nil
 }
 
-// scheme compiles one spec. It returns nil only after recording an error. If alternative is
-// set, the scheme skips secrets that it cannot decode.
+// scheme compiles one spec. It returns nil only after recording an error. alternative is
+// true if the spec is in an "any" list and shares the route's secrets with the other
+// entries. The scheme then skips secrets that it cannot decode.
 func (c *compiler) scheme(field string, s *Spec, alternative bool) scheme {
 	schemeNames := s.schemeNames()
 	if len(schemeNames) != 1 {
@@ -126,7 +127,8 @@ func (o *Options) secretsOf(s *Spec) Secrets {
 	return func() ([]string, error) { return nil, nil }
 }
 
-// signed compiles a scheme that signs a text.
+// signed compiles an hmac, hash, ed25519, ecdsa or rsa scheme. These all verify a signature
+// over text that is built from the request.
 func (c *compiler) signed(field string, s *Spec, schemeName string, alternative bool) scheme {
 	out := &signedScheme{lower: s.Lowercase, fields: s.Fields, headers: s.Headers, jsonInForm: s.JSONInForm, each: s.Each, absent: s.ForbiddenHeaders, params: c.o.Params}
 	out.self = Scheme{s, out, &c.o}
@@ -209,8 +211,8 @@ func (c *signedScheme) validate(plain bool, s *Spec) error {
 	return nil
 }
 
-// engine returns the scheme's cryptographic engine and its signature size in bytes, or 0 if
-// the size varies.
+// engine returns the part of the scheme that does the cryptography, and the size of a
+// signature in bytes (0 if it varies).
 func (c *compiler) engine(s *Spec, schemeName string, lenient bool) (engine, int, error) {
 	if schemeName != "hmac" && schemeName != "hash" {
 		return c.publicKey(s, schemeName, lenient)

@@ -30,7 +30,9 @@ func checkCovered(s *Spec, text *template) error {
 	return nil
 }
 
-// write writes the headers named in list, preserving the list's order and case.
+// write writes the text that replaces the {headers} placeholder in the signed text. list
+// contains the names of the signed headers, as sent with the signature. Their order and case
+// are preserved.
 func (h *Headers) write(w io.Writer, header http.Header, list string) error {
 	names := strings.SplitN(list, h.Separator, maxCovered+1)
 	if len(names) > maxCovered {

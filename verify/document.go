@@ -108,8 +108,9 @@ func (r *request) parseJSON(jsonInForm string) (document, error) {
 	return doc, nil
 }
 
-// onlyJSON rejects a JSON body that the app could also parse as a form, or that overrides
-// the HTTP method. Either would let unsigned content change what the app does.
+// onlyJSON rejects a JSON body that the app could also parse as a form, or that has a
+// _method member, which overrides the HTTP method. If only some JSON values are signed, an
+// attacker could use either trick to change what the app does.
 func (r *request) onlyJSON(doc document) error {
 	for _, line := range phpvars.HeaderLines(r.Header, "Content-Type") {
 		kind := phpvars.MediaType(line)

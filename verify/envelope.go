@@ -55,8 +55,9 @@ func compileEnvelope(s *Spec) (*envelope, error) {
 	return &envelope{*e, s.JWSAlgorithm()}, nil
 }
 
-// open unwraps and parses the signatures in lines. If e is nil, it only applies f. The
-// caller must limit the size of lines.
+// open parses the signatures in lines, which are the values of the signature header or
+// field. It first removes the base64, JSON or JWS wrapping that e describes. A nil e means
+// that there is no wrapping. The caller must limit the size of lines.
 func (e *envelope) open(lines []string, f *format) (signatureSet, error) {
 	switch {
 	case e == nil:
@@ -140,8 +141,8 @@ func (e *envelope) members(object []byte) (map[string]string, error) {
 	return texts, nil
 }
 
-// signingInput wraps payload to write the JWS signing input: the protected header, a dot and
-// the base64url payload.
+// signingInput takes a function that writes a payload, and returns a function that writes
+// the text that a JWS signs: the protected header, a dot, and the payload in base64url.
 func signingInput(protected string, payload func(io.Writer, []byte) error) func(io.Writer, []byte) error {
 	return func(w io.Writer, secret []byte) error {
 		if _, err := io.WriteString(w, protected+"."); err != nil {

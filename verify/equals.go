@@ -87,8 +87,10 @@ func (all patternRules) check(s *scope) error {
 	return nil
 }
 
-// checkAbsent rejects a form that lacks the field although the signed text contains its name
-// and value. This happens if an attacker merges the field into a neighbouring one.
+// checkAbsent is called if the rule's field is missing. It rejects the form if the field's
+// name and value nevertheless appear in the signed text. If fields are joined without
+// separators, an attacker can hide one by changing a=1&b=2 to a=1b2, which has the same
+// signature.
 func (one *patternRule) checkAbsent(s *scope) error {
 	if one.joined == nil {
 		return nil

@@ -59,8 +59,10 @@ func (f *externalScheme) verify(ctx context.Context, r *request) error {
 	for _, name := range []string{"Connection", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Expect", "Content-Length"} {
 		req.Header.Del(name)
 	}
-	// Stop the sender from overriding the method. Frameworks respond to OPTIONS with 200,
-	// which would count as verified. This header takes precedence over a _method field.
+	// Force the external verifier to treat the request as a POST. If an attacker could
+	// override the method with OPTIONS, the verifier's framework would respond with 200,
+	// which counts as verified. X-Http-Method-Override is set because it takes precedence
+	// over a _method field in the body.
 	maps.DeleteFunc(req.Header, func(name string, _ []string) bool { return phpvars.OverridesMethod(name) })
 	req.Header.Set("X-Http-Method-Override", http.MethodPost)
 	req.Header.Set("Oncegate-Method", r.Method)

@@ -175,11 +175,12 @@ type fetchRequest struct {
 	grant     grant // how to get the access token, if one is needed
 }
 
-// get returns the response body for q, from the cache if possible. from is the address of
-// the client that needs the key. refresh bypasses the cache, at most once a minute.
+// get returns the response body for the public key request q, from the cache if possible.
+// The parameter from is the address of the delivery's sender, for rate limiting. If refresh
+// is true, get bypasses the cache, but at most once a minute.
 //
-// Cancelling ctx stops the wait but not the fetch, which other deliveries may share. The
-// fetch ends after fetchTimeout.
+// Cancelling ctx stops the wait but not the download, which other deliveries may share. A
+// download times out after fetchTimeout.
 func (f *fetcher) get(ctx context.Context, q fetchRequest, refresh bool, from netip.Addr) ([]byte, error) {
 	if got, ok := f.cached(q, refresh); ok {
 		return got.body, got.err
@@ -240,8 +241,9 @@ func (f *fetcher) mayFetch(q fetchRequest, from netip.Addr) bool {
 	return f.cache[q].worked() || f.budget.spend(f.now(), from)
 }
 
-// store caches the result of a fetch. If the fetch failed, it returns the previous key for
-// up to staleFor.
+// store caches and returns the result of downloading a public key. If the download failed
+// but the cache has a copy that is younger than staleFor, store returns that copy instead of
+// the error.
 func (f *fetcher) store(q fetchRequest, body []byte, err error, from netip.Addr) ([]byte, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -266,7 +268,8 @@ func (f *fetcher) store(q fetchRequest, body []byte, err error, from netip.Addr)
 	return nil, err
 }
 
-// markVerified records that the key verified a signature. Such keys are evicted last.
+// markVerified records that the public key fetched by q has verified a signature. Such keys
+// are the last to be evicted from the cache.
 func (f *fetcher) markVerified(q fetchRequest) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

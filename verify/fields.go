@@ -36,7 +36,8 @@ func (f *Fields) check() error {
 	return nil
 }
 
-// write writes the text of the {fields} placeholder.
+// write joins the request's fields as f specifies, and writes the result to w. The result
+// replaces the {fields} placeholder in the signed text.
 func (f *Fields) write(w io.Writer, r *request) error {
 	fields, err := f.read(r)
 	if err != nil {
@@ -45,7 +46,8 @@ func (f *Fields) write(w io.Writer, r *request) error {
 	if f.Until != "" {
 		if i := slices.IndexFunc(fields, func(fd field) bool { return fd.name == f.Until }); i >= 0 {
 			if i != len(fields)-1 {
-				// Later fields would be unsigned, but the app might trust them.
+				// Only the fields before f.Until are signed. Reject any that follow it,
+				// because the app might trust them.
 				return &Error{Kind: Malformed, Location: "form", Detail: "unsigned fields follow the signature"}
 			}
 			fields = fields[:i]

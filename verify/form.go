@@ -133,7 +133,7 @@ func splitForm(text, at string) ([]field, error) {
 		}
 		f := field{name: n, value: v, variable: phpvars.Name(n)}
 		if phpvars.TooDeep(f.variable) {
-			return nil, &Error{Kind: Malformed, Location: at, Detail: "a field's name has more than 64 indexes"}
+			return nil, &Error{Kind: Malformed, Location: at, Detail: "a field's name has more than 64 indexes, as in a[b][c]..."}
 		}
 		fields = append(fields, f)
 	}
@@ -170,7 +170,7 @@ func (r *request) splitMultipart(boundary string) ([]field, error) {
 		f := field{name: string(part.Name), value: string(part.Value), file: part.File}
 		f.variable = phpvars.Name(f.name)
 		if phpvars.TooDeep(f.variable) {
-			return malformed("a field's name has more than 64 indexes")
+			return malformed("a field's name has more than 64 indexes, as in a[b][c]...")
 		}
 		fields = append(fields, f)
 	}

@@ -26,7 +26,9 @@ type token struct {
 	kind    string // hex, HEX, base64, base64url, time, names, any, or "" for a literal
 }
 
-// parseFormat reads "t={time},v1={hex}" with its list separator.
+// parseFormat compiles a signature format such as "t={time},v1={hex}". list is the separator
+// between its items (here ","), or empty if there is only one. size is the length of a
+// signature in bytes, or 0 if it varies.
 func parseFormat(text, list string, size int) (*format, error) {
 	if text == "" {
 		text = "{hex}"
@@ -118,9 +120,9 @@ func (f *format) read(lines []string) (signatureSet, error) {
 			if more {
 				item, line, more = strings.Cut(line, f.list)
 			}
-			// Tolerate extra whitespace and commas in lists only. A single signature may be
-			// used to detect duplicates, so padding must not create a second valid form of
-			// it.
+			// Ignore surrounding whitespace only if the format is a list. A header with a
+			// single signature may be used as a key to detect duplicates, and an attacker
+			// must not be able to get a new key by adding spaces.
 			if f.list != "" {
 				item = strings.Trim(item, " \t")
 			}
@@ -195,8 +197,9 @@ func (p pattern) match(item string, size int) (itemParts, bool) {
 		case "names":
 			g.names = text
 		case "time":
-			// The timestamp is validated later. In a list without labels, only an all-digit
-			// item can be the timestamp.
+			// If the pattern is just {time}, without a label such as "t=", it would match
+			// every item of the list, so require digits. The timestamp is fully validated
+			// later.
 			if len(p) == 1 && !digits(text) {
 				return itemParts{}, false
 			}

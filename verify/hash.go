@@ -38,8 +38,8 @@ type keyedHash struct {
 	secrets *keyring[*hashKey]
 }
 
-// A hashKey is a secret with a pool of hashers. Reusing an HMAC avoids processing the key
-// again.
+// A hashKey is a decoded secret and a pool of hash.Hash values for it. The pool avoids
+// initializing a new HMAC for every delivery.
 type hashKey struct {
 	secret []byte
 	hashes sync.Pool

@@ -65,9 +65,10 @@ func headerLines(h http.Header, names []string) ([]string, error) {
 	return slices.DeleteFunc(lines, func(line string) bool { return strings.TrimSpace(line) == "" }), nil
 }
 
-// listedHeaders builds the {listed:X} placeholder. The header called list names up to 64
-// headers, including itself. The result joins their "name:value" pairs with semicolons, with
-// names in lowercase.
+// listedHeaders returns the text for the {listed:X} placeholder, where X is the parameter
+// list. The value of header X is a comma-separated list of up to 64 header names, which must
+// include X itself. The result contains those headers as "name:value;name:value", with
+// lowercase names.
 func listedHeaders(r *request, list string) (string, error) {
 	text, err := oneHeader(r.Header, list)
 	if err != nil {

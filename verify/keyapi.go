@@ -11,10 +11,11 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// kidInURL is the {kid} placeholder after URL normalization.
+// kidInURL is the key ID placeholder {kid} as it appears in keys.url once that URL has been
+// percent-encoded.
 const kidInURL = "%7Bkid%7D"
 
-// fromAPI fetches one key by its ID.
+// fromAPI fetches the public key with the ID kid from the provider's API.
 func (k *keySource) fromAPI(ctx context.Context, kid string, from netip.Addr) (keys []crypto.PublicKey, markVerified func(), err error) {
 	q, err := k.apiRequest(kid)
 	if err != nil {
@@ -32,8 +33,9 @@ func (k *keySource) fromAPI(ctx context.Context, kid string, from netip.Addr) (k
 }
 
 func (k *keySource) apiRequest(kid string) (fetchRequest, error) {
-	// The sender controls the key ID. Restrict it so that it cannot redirect our credentials
-	// to another path.
+	// The key ID comes from the unverified request and is inserted into the API's URL.
+	// Restrict its characters, so that an ID such as "../x" cannot make us call another
+	// endpoint with our credentials.
 	const plain = "-_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 	if strings.Contains(k.url, kidInURL) && strings.Trim(kid, plain) != "" {
 		return fetchRequest{}, &Error{Kind: Malformed, Location: "key", Detail: "the key ID may contain only letters, digits, - and _"}

@@ -30,9 +30,10 @@ func compileGrant(o *OAuth, p *allowlist, params map[string]string) (g grant, er
 	return g, nil
 }
 
-// An accessToken caches the result of a route's last token request, including a failure.
-// Providers limit token requests, and an attacker could otherwise use up the quota with
-// invented key IDs.
+// An accessToken caches the OAuth token with which a route downloads public keys, or the
+// error from requesting that token. Providers limit token requests. Without the cache, an
+// attacker could use up the limit by sending deliveries with invented key IDs, each of which
+// triggers a download.
 type accessToken struct {
 	mu    sync.Mutex // guards the fields below; held during a token request, for at most fetchTimeout
 	grant grant

@@ -63,8 +63,9 @@ func (p payloadRule) matches(payload map[string]any) bool {
 	return len(objects) > 0 || strings.HasSuffix(p.path, "?")
 }
 
-// ClaimParents resolves a Claims.Payload path in a token's payload. It returns the objects
-// that contain the path's last member, and the name of that member.
+// ClaimParents looks up a path such as /data/bundleId in a JWT's payload. It returns the
+// path's last name ("bundleId") and the objects at the rest of the path that have a member
+// with that name. There can be several, because a "*" in the path matches any member.
 func ClaimParents(payload map[string]any, path string) (objects []map[string]any, name string) {
 	steps := strings.Split(strings.TrimSuffix(strings.TrimPrefix(path, "/"), "?"), "/")
 	objects, name = []map[string]any{payload}, steps[len(steps)-1]

@@ -37,14 +37,15 @@ type Postback struct {
 	InvalidResponse string `yaml:"invalid_response"`
 }
 
-// Any unauthenticated client can trigger a postback, so its time, size and concurrency are
-// limited.
+// Limits on postbacks, the requests that ask the provider to confirm a delivery. They are
+// needed because any unauthenticated client can trigger a postback.
 const (
 	postbackTimeout     = 10 * time.Second // includes the wait for a slot
 	maxPostback         = 64 << 10
 	maxPostbackResponse = 1 << 10
-	// Concurrent postbacks per route. Clients that recently sent a forgery use separate
-	// slots, so that they cannot crowd out the provider.
+	// The maximum number of concurrent confirmation requests to the provider. Clients that
+	// recently sent a forgery share the separate limit suspectSlots, so that they cannot
+	// delay genuine deliveries.
 	postbackSlots, suspectSlots = 16, 2
 )
 
@@ -111,8 +112,9 @@ func (p *postback) verify(ctx context.Context, r *request) error {
 		return err
 	}
 	response, err := p.post(ctx, r)
-	// Restrict clients that disconnect early as well as those that send a forgery. Otherwise
-	// a forger could avoid the stricter limits by always disconnecting.
+	// Apply stricter rate limits to a client that sent a forgery. Do the same if the client
+	// disconnected, because a forger could otherwise avoid the limits by leaving before the
+	// provider responds.
 	if response == p.forged || ctx.Err() != nil {
 		p.mu.Lock()
 		p.budget.suspect(time.Now(), r.Remote)
@@ -129,9 +131,9 @@ func (p *postback) verify(ctx context.Context, r *request) error {
 	return &Error{Kind: Unavailable, Location: "postback", Detail: "the provider responded with neither " + p.genuine + " nor " + p.forged}
 }
 
-// slotsFor returns the semaphore that limits a client's verification requests to the
-// provider. Clients suspected of forgery share a smaller one, and get nil if they exceed
-// their rate limit.
+// slotsFor returns the semaphore to acquire before asking the provider to confirm a delivery
+// from the given address. Clients suspected of forgery share a smaller semaphore. If they
+// exceed their rate limit, slotsFor returns nil.
 func (p *postback) slotsFor(from netip.Addr) chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -243,9 +243,10 @@ func kindOf(key crypto.PublicKey) string {
 	return ""
 }
 
-// smallOrder reports whether key is a small-order point, such as the all-zero key found in
-// many examples. Anyone can forge signatures for such a key. The function tries a forgery (R
-// = identity, S = 0), which succeeds for about one in eight messages or more.
+// smallOrder reports whether key is a weak Ed25519 key (a small-order point), such as the
+// all-zero key found in many examples. Such a key accepts one fixed signature (R = identity,
+// S = 0) for about one in eight messages or more, so anyone can forge deliveries. The
+// function tries that signature on 128 messages.
 func smallOrder(key ed25519.PublicKey) bool {
 	sig := make([]byte, ed25519.SignatureSize)
 	sig[0] = 1

@@ -14,9 +14,9 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// minRedacted is the minimum length of a secret that Redact searches for everywhere. Shorter
-// secrets could match ordinary text, so they are removed only from their configured
-// location.
+// minRedacted is the length from which Redact removes a secret wherever it appears in a
+// request. A shorter secret could match ordinary text, so it is removed only from the field
+// in which the provider sends it.
 const minRedacted = 8
 
 // Redact removes plaintext secrets, such as tokens and passwords, from d so that it can be
@@ -70,8 +70,8 @@ func (v *Verifier) Restore(d *delivery.Delivery) {
 	}
 }
 
-// HasTokens reports whether d has a value for each token required in the query or body. It
-// does not check that the values are correct.
+// HasTokens reports whether d contains every plaintext secret that v expects in the query or
+// body. It checks only that the fields have a value, not that the value is correct.
 func (v *Verifier) HasTokens(d *delivery.Delivery) bool {
 	if v == nil {
 		return true

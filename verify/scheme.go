@@ -60,7 +60,8 @@ func (s Scheme) Secrets() ([]string, error) {
 	return slices.DeleteFunc(slices.Clone(all), func(text string) bool { return s.scheme.checkSecret(text) != nil }), nil
 }
 
-// Key decodes the text of a secret for a keyed hash.
+// Key decodes secret according to the scheme's encoding setting, and returns the bytes to
+// use as the HMAC or hash key.
 func (s Scheme) Key(secret string) ([]byte, error) {
 	decode, err := hmacKey(s.Spec.Encoding)
 	if err != nil {
@@ -72,8 +73,8 @@ func (s Scheme) Key(secret string) ([]byte, error) {
 // Param replaces each {param:NAME} in text with the route's value.
 func (s Scheme) Param(text string) string { return expandParams(text, s.options.Params) }
 
-// Bindings returns the claims that tie a JWT to d's URL and body. It returns nil for other
-// schemes.
+// Bindings returns the JWT claims that a token needs in order to be valid for d, such as the
+// hash of d's body. It returns nil if s is not a JWT scheme.
 func (s Scheme) Bindings(d *delivery.Delivery) (map[string]string, error) {
 	if t, ok := s.scheme.(*jwtScheme); ok {
 		return t.bindings(d)

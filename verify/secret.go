@@ -18,8 +18,9 @@ import (
 type keyring[K any] struct {
 	source Secrets
 	decode func(text string) (K, error)
-	// lenient skips secrets that cannot be decoded, since they may belong to another
-	// alternative.
+	// If lenient is true, secrets that cannot be decoded are skipped. It is set for the
+	// schemes in an "any" list, which share the route's secrets but may need different
+	// encodings.
 	lenient bool
 
 	mu   sync.Mutex // guards the fields below

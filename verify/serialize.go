@@ -148,8 +148,9 @@ func compareFolded(a, b field) int {
 	return len(a.name) - len(b.name)
 }
 
-// amount builds the {amount:/x,/currency} placeholder. It rejects extra decimal places
-// instead of rounding, because the app would otherwise see unsigned digits.
+// amount returns the text for the {amount:/x,/currency} placeholder: the number at /x, with
+// as many decimal places as the currency uses. A more precise number is rejected. If it were
+// rounded, an attacker could change 1.50 to 1.504 without breaking the signature.
 func (s *scope) amount(pointers string) (string, error) {
 	numberAt, currencyAt, _ := strings.Cut(pointers, ",")
 	number, err := s.json(numberAt)

@@ -76,7 +76,8 @@ func (t *sharedSecret) verify(_ context.Context, r *request) error {
 	if err != nil {
 		return &Error{Kind: Unavailable, Location: locationSecrets, Err: err}
 	}
-	// Compare hashes, so that timing does not reveal the secret's length either.
+	// Compare fixed-size hashes in constant time, so that timing reveals neither the
+	// secret's content nor its length.
 	sum, matches := sha256.Sum256([]byte(given)), 0
 	for _, key := range keys {
 		matches |= subtle.ConstantTimeCompare(sum[:], key[:])

@@ -21,8 +21,9 @@ type engine interface {
 	ready() error
 }
 
-// A signedScheme parses a delivery's signatures, builds the signed text, and passes both to
-// its engine.
+// A signedScheme verifies an hmac, hash, ed25519, ecdsa or rsa signature. It parses the
+// delivery's signatures and builds the text that the provider signed. The embedded engine
+// does the cryptography.
 type signedScheme struct {
 	engine
 	self       Scheme
@@ -120,7 +121,8 @@ func (c *signedScheme) verify(ctx context.Context, r *request) error {
 	return nil
 }
 
-// itemError adds the current item's number to err.
+// itemError adds the number of the batch item that is being verified to err. If items are
+// not signed separately, it returns err unchanged.
 func (s *scope) itemError(err error) error {
 	e, ok := errors.AsType[*Error](err)
 	if !ok || s.item == 0 {
@@ -131,8 +133,8 @@ func (s *scope) itemError(err error) error {
 	return &of
 }
 
-// scopes returns one scope for the whole delivery, or one per item if items are signed
-// separately.
+// scopes returns the inputs for building each text that the provider signed. There is one
+// entry for the whole delivery, or one per batch item if items are signed separately.
 func (c *signedScheme) scopes(r *request) ([]*scope, error) {
 	if c.each == "" {
 		return []*scope{c.scope(r)}, nil

@@ -2,10 +2,11 @@ package verify
 
 import "slices"
 
-// WithTestKey returns a copy of specs that uses the given PEM key instead of fetching keys,
-// and reports whether any scheme changed. If key is a CA certificate, it replaces the pinned
-// roots. The provider's real deliveries then fail verification, so the caller must warn the
-// user.
+// WithTestKey returns a copy of specs that verifies with the given PEM key instead of the
+// provider's published keys, and reports whether any scheme changed. If key is a CA
+// certificate and a scheme has Keys.Roots, key replaces those root certificates.
+//
+// A changed scheme rejects the provider's real deliveries, so the caller must warn the user.
 func WithTestKey(specs []Spec, key string) (with []Spec, used bool) {
 	with = slices.Clone(specs)
 	for i := range with {

@@ -65,7 +65,8 @@ func (c *timing) parse(text string) (time.Time, error) {
 		}
 		return t, nil
 	}
-	// Longer numbers would be dates after the year 33658.
+	// Allow at most 12 digits for seconds and 15 for milliseconds, which is enough until the
+	// year 33658.
 	longest := 12
 	if c.unit != "s" {
 		longest = 15

@@ -11,8 +11,8 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// Unsigned reports whether d has no signature at any location that the schemes use. This is
-// stricter than a Missing error, which also occurs if only the timestamp is absent. If in
+// Unsigned reports whether d carries no signature at all, valid or not. A Missing error from
+// Verify does not prove this, because it also occurs if only the timestamp is absent. If in
 // doubt, as with an unreadable body or an external verifier, Unsigned returns false.
 func (v *Verifier) Unsigned(d *delivery.Delivery) bool {
 	return v != nil && !(&request{Delivery: d}).hasSignature(v.specs)

@@ -242,8 +242,8 @@ func TestBadSecrets(t *testing.T) {
 			}
 		})
 	}
-	// Every encoding of a small-order point must be rejected, because anyone can forge its
-	// signatures.
+	// These are the encodings of weak Ed25519 public keys (small-order points). Each must be
+	// rejected, because anyone can forge signatures for it.
 	for _, y := range []string{
 		"0000000000000000000000000000000000000000000000000000000000000000",
 		"0100000000000000000000000000000000000000000000000000000000000000",
@@ -356,8 +356,9 @@ func TestSignThenVerify(t *testing.T) {
 	}
 }
 
-// A sample has the headers of every alternative. Complete must remove those that the chosen
-// alternative forbids.
+// If a provider has several signature schemes, its sample request has the headers for all of
+// them. Complete signs with one scheme, and must remove the headers that this scheme
+// forbids.
 func TestCompleteRemovesForbiddenHeaders(t *testing.T) {
 	token := verify.Spec{Token: true, Header: []string{"X-Token"}, ForbiddenHeaders: []string{"webhook-id"}}
 	hmac := verify.Spec{HMAC: "sha1", Header: []string{"X-Hub-Signature"}, ForbiddenHeaders: []string{"webhook-id"}}

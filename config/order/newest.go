@@ -9,7 +9,8 @@ import (
 	"oncegate/lock"
 )
 
-// A Comparison is the compiled form of newest_by.
+// A Comparison defines how to tell which of two events for the same object is newer. It is
+// the compiled form of the newest_by setting.
 type Comparison struct {
 	// Of limits the comparison to one object kind. If it is empty, all kinds are compared.
 	Of string

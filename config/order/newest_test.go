@@ -35,7 +35,8 @@ func TestAmbiguousLocalTimeIsNotParsed(t *testing.T) {
 	}
 }
 
-// Formatting a stamp as a number and parsing it again must give the same stamp.
+// FuzzParseStamp checks that a parsed version or timestamp stays the same if it is formatted
+// as a decimal number and parsed again.
 func FuzzParseStamp(f *testing.F) {
 	f.Add("2026-01-01T12:00:00.25Z")
 	f.Add("12.0000000019")

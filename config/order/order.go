@@ -19,7 +19,8 @@ type Kind struct {
 	Wait time.Duration
 	// Reject is true if a delivery is rejected instead of forwarded when Wait expires.
 	Reject bool
-	// Explicit is true if on_timeout is set. Otherwise Reject depends on the route.
+	// Explicit is true if the user set on_timeout. Otherwise each route chooses Reject
+	// according to whether a rejected delivery would be retried.
 	Explicit bool
 }
 
@@ -53,7 +54,7 @@ type Rules struct {
 	Latest, FullState bool
 }
 
-// The values that Rules.Named reads.
+// The names under which Rules.Named extracts an event's type and its version or timestamp.
 const (
 	NameType  = "type"
 	NameStamp = "value"
@@ -71,9 +72,10 @@ type Values struct {
 	Delay time.Duration
 	// Type is the event type. It is empty if it is missing or not needed.
 	Type string
-	// Series names the group of the first object's events with which this event is compared.
-	// It is empty if the event is not compared. Stamp is the event's version or time, or nil
-	// if that cannot be parsed.
+	// To find out whether this event is outdated, its Stamp is compared with those of other
+	// events that have the same Objects[0] and the same Series. By default there is one
+	// Series per event type. An empty Series disables the comparison. Stamp is the event's
+	// version or timestamp, or nil if that cannot be parsed.
 	Series string
 	Stamp  *lock.Stamp
 }

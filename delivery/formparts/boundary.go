@@ -14,7 +14,9 @@ func Boundary(contentType string) string {
 	boundary := params[boundaryWord]
 	php, _ := PHPBoundary(contentType)
 	count := func(s string) int { return strings.Count(strings.ToLower(s), boundaryWord) }
-	// The value itself may contain the word "boundary", as in ----WebKitFormBoundary7MA4.
+	// Require the word "boundary" to appear exactly once, as the parameter's name.
+	// Occurrences inside the parameter's value, as in ----WebKitFormBoundary7MA4, do not
+	// count.
 	if err != nil || boundary != php || count(contentType) != 1+count(boundary) {
 		return ""
 	}

@@ -14,8 +14,9 @@ import (
 // AnyItem represents the empty index in a[], for which PHP picks the next number.
 const AnyItem = "[]"
 
-// MaxNesting is PHP's default max_input_nesting_level. If a name has more indexes, PHP drops
-// the field and the variable's earlier contents.
+// MaxNesting is PHP's default max_input_nesting_level, the limit on the bracketed indexes in
+// a field name such as a[b][c]. If a name exceeds it, PHP discards the whole variable a,
+// including values from earlier fields.
 const MaxNesting = 64
 
 // TooDeep reports whether a name returned by [Name] has more than [MaxNesting] indexes.
@@ -58,8 +59,8 @@ func Name(s string) []string {
 
 var fold = strings.NewReplacer(" ", "_", ".", "_", "[", "_")
 
-// Overlap reports whether two parsed names can refer to the same value, or one to an element
-// of the other.
+// Overlap reports whether two results of [Name] can refer to the same PHP value, or to an
+// array and something inside it. For example, a[b] overlaps a and a[b][c], but not a[c].
 func Overlap(a, b []string) bool {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] && !(a[i] == AnyItem && isDigits(b[i])) && !(b[i] == AnyItem && isDigits(a[i])) {
@@ -78,9 +79,9 @@ func MediaType(contentType string) string {
 	return strings.ToLower(contentType)
 }
 
-// MayBeJSON reports whether an app might treat a form as JSON and so miss its fields. That
-// can happen if the body starts like JSON, or if Laravel considers the Content-Type to be
-// JSON. In the second case, Laravel reads the query instead.
+// MayBeJSON reports whether an app might treat a form body as JSON, and so not see the
+// form's fields. That can happen if the body starts like JSON, or if the Content-Type
+// contains "/json" or "+json" anywhere, which is how Laravel detects JSON.
 func MayBeJSON(h http.Header, body []byte) bool {
 	kind := strings.Join(HeaderLines(h, "Content-Type"), ",")
 	body = bytes.TrimLeft(body, "\ufeff \t\r\n")
@@ -89,7 +90,8 @@ func MayBeJSON(h http.Header, body []byte) bool {
 
 func isDigits(s string) bool { return strings.Trim(s, "0123456789") == "" }
 
-// SameHeader reports whether two header names become the same CGI variable.
+// SameHeader reports whether PHP stores two header names under the same $_SERVER key. For
+// example, X-Id and x_id both become HTTP_X_ID.
 func SameHeader(a, b string) bool {
 	if len(a) != len(b) {
 		return false

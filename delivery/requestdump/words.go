@@ -81,7 +81,8 @@ func rejectExpansion(w *syntax.Word) error {
 // quotes, and the UTF-16 surrogate pairs that browsers write.
 var escapes = regexp.MustCompile(`\\\\|\\['"?]|\\u([dD][89abAB][0-9a-fA-F]{2})\\u([dD][c-fC-F][0-9a-fA-F]{2})`)
 
-// normalizeEscapes rewrites those escapes in w into forms that the library understands.
+// normalizeEscapes rewrites escaped quotes, question marks and UTF-16 surrogate pairs in the
+// $'...' parts of w, so that the shell library decodes them correctly.
 func normalizeEscapes(w *syntax.Word) *syntax.Word {
 	for _, part := range w.Parts {
 		if q, ok := part.(*syntax.SglQuoted); ok && q.Dollar {

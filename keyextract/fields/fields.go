@@ -26,8 +26,8 @@ type Edit string
 const (
 	Altered      Edit = "altered"
 	Dropped      Edit = "dropped"
-	DoubledLast  Edit = "repeated with a different value last"
-	DoubledFirst Edit = "repeated with a different value first"
+	DoubledLast  Edit = "sent twice, with a different value after the original"
+	DoubledFirst Edit = "sent twice, with a different value before the original"
 )
 
 // A Field is one value of a delivery.
@@ -52,7 +52,8 @@ func Name(p keyextract.Selector) string {
 	return strings.Join(words, " ")
 }
 
-// Sources returns the sources set in p as pairs, such as {"json", "/id"}.
+// Sources returns the settings that say where p reads its value, as name and value pairs
+// such as {"json", "/id"}.
 func Sources(p keyextract.Selector) [][2]string {
 	all := [][2]string{{"header", p.Header}, {"query", p.Query}, {"form", p.Form}, {"json", p.JSON}, {"xml", p.XML}, {"digest", p.Digest}}
 	return slices.DeleteFunc(all, func(place [2]string) bool { return place[1] == "" })

@@ -24,7 +24,8 @@ type span struct {
 	separator     string // text between two fields
 }
 
-// field converts s to a Field. with builds a delivery from the edited document.
+// field converts s to a Field. When the Field is edited, it passes the document's new text
+// to the function with, which returns a delivery that contains that text.
 func (s span) field(at keyextract.Selector, with func(string) *delivery.Delivery) Field {
 	return Field{Selector: at, Value: s.value, Edited: func(e Edit) *delivery.Delivery { return with(s.edited(e)) }}
 }
@@ -97,7 +98,8 @@ func jsonSpans(text string) (spans []span) {
 	return spans
 }
 
-// jsonValues returns the text of t and the JSON encoding of a different value.
+// jsonValues returns the text of the JSON scalar t, and a different value, encoded as JSON,
+// that can replace t when the field is edited.
 func jsonValues(t jsontext.Token) (value, other string) {
 	value = t.String()
 	switch t.Kind() {

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// guessEvents groups observations into one event if they differ only in fields that change
-// on a retry.
+// guessEvents decides which captured deliveries belong to the same event, and sets their
+// event names accordingly. Deliveries are grouped if they differ only in fields that may
+// change on a retry.
 func (s *survey) guessEvents() {
 	for i, one := range s.observations {
 		one.event = one.name
@@ -42,11 +43,14 @@ func (s *survey) sameEvent(a, b *observation) bool {
 // A proposed key combines at most maxParts of the maxCandidates most likely fields.
 const maxParts, maxCandidates = 4, 24
 
-// choose returns the lowest-cost combination of fields that is stable within each event and
-// differs between events, or nil if there is none. all must be sorted by cost.
+// choose returns the fields to propose as the event key, or nil if no combination works.
+// Together, their values must be the same in all deliveries of an event and differ between
+// events. Of such combinations, choose prefers the lowest total Field.cost. The argument
+// must be sorted by that cost.
 func (s *survey) choose(all []*Field) (best []*Field) {
 	stable := slices.DeleteFunc(slices.Clone(all), func(f *Field) bool { return f.Split != nil || f.role >= boolean })
-	// If some ID varies, the constant IDs probably identify an account or endpoint.
+	// If some ID field varies between the captured deliveries, drop the ID fields that never
+	// vary. They probably identify an account or endpoint, not an event.
 	if slices.ContainsFunc(stable, func(f *Field) bool { return f.role.identifies() && f.varies }) {
 		stable = slices.DeleteFunc(stable, func(f *Field) bool { return f.role.identifies() && !f.varies })
 	}
@@ -65,7 +69,9 @@ func (s *survey) choose(all []*Field) (best []*Field) {
 		}
 	}
 	extend(nil, stable, 0)
-	// An object can have more kinds of event than the captures show, so add the event type.
+	// If the key uses the ID of an object, such as an order, add the event type. One order
+	// can have several events (paid, refunded), even if the captured deliveries show only
+	// one.
 	if i := slices.IndexFunc(stable, is(kind)); i >= 0 && slices.ContainsFunc(best, is(objectID)) && !slices.ContainsFunc(best, is(kind)) {
 		best = slices.Insert(best, 0, stable[i])
 	}
@@ -77,7 +83,8 @@ func (s *survey) fits(key []*Field) bool {
 	return shared == nil && slices.ContainsFunc(key, func(f *Field) bool { return !f.Selector.Optional })
 }
 
-// missingIDCost penalizes a key without an ID, which may match the captures only by chance.
+// missingIDCost returns a ranking penalty for a candidate key that contains neither an ID
+// nor a hash of the body. Such a key may tell the captured events apart only by chance.
 func missingIDCost(key []*Field) int {
 	if slices.ContainsFunc(key, func(f *Field) bool { return f.role.identifies() || f.role == digest }) {
 		return 0
@@ -90,7 +97,8 @@ func missingIDCost(key []*Field) int {
 
 func is(r role) func(*Field) bool { return func(f *Field) bool { return f.role == r } }
 
-// warnings lists the risks of a key that the captures cannot rule out.
+// warnings lists the ways in which the proposed key could be wrong, even though it works for
+// the captured deliveries.
 func warnings(key []*Field, events, observations int, guessed bool) (all []string) {
 	if events < 2 {
 		all = append(all, "all captured requests belong to one event; capture other events to check that their keys differ")

@@ -19,11 +19,11 @@ import (
 	"oncegate/keyextract/fields"
 )
 
-// A Capture is one delivery.
+// A Capture is a delivery that the user saved as an example of the provider's requests.
 type Capture struct {
 	Name string
-	// Event groups the deliveries of one event. If it is empty in all captures, Propose
-	// guesses the groups.
+	// Event is a label that is the same for all deliveries of one event. If it is empty in
+	// every Capture, Propose guesses which deliveries belong together.
 	Event    string
 	Delivery *delivery.Delivery
 }
@@ -32,8 +32,9 @@ type Capture struct {
 type Field struct {
 	// Selector selects the field. It is optional if some captures lack the field.
 	Selector keyextract.Selector
-	// Shared names two captures of different events that have the same value. Split names
-	// two captures of one event that have different values. Each is nil if there is no such
+	// Shared and Split are counterexamples to using this field alone as the event key.
+	// Shared names two deliveries of different events in which the field is equal. Split
+	// names two deliveries of one event in which it differs. Each is nil if there is no such
 	// pair.
 	Shared, Split []string
 
@@ -58,13 +59,14 @@ type Proposal struct {
 	Warnings []string
 }
 
-// An observation is one occurrence of an event in a capture.
+// An observation contains the field values of one captured delivery or, for a batch, of one
+// item in it.
 type observation struct {
 	name, event string
 	values      map[string]string // by the field's name
 }
 
-// A survey collects the observations of all captures.
+// A survey collects the fields and values found in all captured deliveries.
 type survey struct {
 	observations []*observation
 	fields       map[string]*Field
@@ -109,7 +111,8 @@ func Propose(captures []Capture) Proposal {
 	return p
 }
 
-// add records one observation for c, or one for each item if c is a batch.
+// add records the field values of the captured delivery c. If each is not empty, it locates
+// the array of a batch, and every item is recorded separately.
 func (s *survey) add(c Capture, each string) {
 	if each == "" {
 		one := s.observe(c.Name, c.Event)
@@ -163,8 +166,9 @@ func (s *survey) events() (events [][]string) {
 	return events
 }
 
-// try evaluates a candidate key. It returns the first pair of observations that the key
-// would wrongly merge, and the first pair that it would wrongly separate.
+// try tests a candidate key against the captured deliveries. shared names the first two
+// deliveries of different events that would get the same key. split names the first two
+// deliveries of one event that would get different keys. Both are nil if the key works.
 func (s *survey) try(key ...*Field) (shared, split []string) {
 	text := func(one *observation) (text string) {
 		for _, f := range key {
@@ -186,8 +190,9 @@ func (s *survey) try(key ...*Field) (shared, split []string) {
 	return shared, split
 }
 
-// cutItem splits p's pointer at its first array index. It returns the array in the syntax of
-// Spec.Each, the index, and the rest of the pointer. array is empty if there is no index.
+// cutItem splits p's JSON pointer at its first array index. For /events/2/id, it returns
+// "/events", 2 and "/id". array has the syntax of Spec.Each, and is empty if the pointer
+// does not lead into an array item.
 func cutItem(p keyextract.Selector) (array string, n int, rest string) {
 	steps := strings.Split(p.JSON, "/")
 	for i, step := range steps[:len(steps)-1] {
@@ -207,8 +212,9 @@ func cutItem(p keyextract.Selector) (array string, n int, rest string) {
 	return "", 0, ""
 }
 
-// batchOf returns the location of the event array that all captures share, or "" if there is
-// none.
+// batchOf guesses whether the captured deliveries are batches. If all of them have an array
+// of events at the same location, it returns that location in the syntax of Spec.Each.
+// Otherwise it returns "".
 func batchOf(captures []Capture) (each string) {
 	for _, c := range captures {
 		all := fields.Of(c.Delivery)

@@ -12,8 +12,9 @@ import (
 	"oncegate/keyextract"
 )
 
-// In captures, each line has a body, optional headers and an optional "event: NAME",
-// separated by " | ".
+// proposals lists example deliveries with the expected grouping into events and the expected
+// key rule. Each line of captures is one delivery: a body, optional headers and an optional
+// "event: NAME", separated by " | ".
 var proposals = []struct{ name, captures, events, rule string }{
 	{"event ID and object ID", `
 		{"id":"e1","type":"paid","pending_webhooks":2,"data":{"id":"o1"}} | X-Signature: a
@@ -146,7 +147,8 @@ func keysBy(t *testing.T, rule string, all []Capture) map[string]bool {
 	return keys
 }
 
-// FuzzPropose checks that a field that changes within an event is never proposed.
+// FuzzPropose checks that the proposed key never uses a field that differs between
+// deliveries of the same event.
 func FuzzPropose(f *testing.F) {
 	for _, c := range proposals {
 		f.Add(c.captures)

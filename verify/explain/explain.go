@@ -62,7 +62,8 @@ func checkOf(c *verify.Comparison) Check {
 	return check
 }
 
-// computed returns the prefixes of the expected signatures, or nil for a public-key scheme.
+// computed returns the first 8 characters of the signature that each secret would produce.
+// It returns nil for a public-key scheme.
 func computed(c *verify.Comparison) (prefixes []string) {
 	if c.Scheme.Spec.HMAC+c.Scheme.Spec.Hash == "" {
 		return nil

@@ -48,7 +48,8 @@ func signSorted(s *verify.Spec) {
 	s.Signed = strings.ReplaceAll(cmp.Or(s.Signed, "{body}"), "{body}", "{sorted_json}")
 }
 
-// urlHints tries other URLs that may be registered with the provider.
+// urlHints returns a hint for each variant of the URL with which d's signature would match,
+// such as http instead of https, or an added trailing slash.
 func urlHints(ctx context.Context, v *verify.Verifier, d *delivery.Delivery) (hints []string) {
 	_, options := v.Source()
 	for _, public := range urls(options.PublicURL, d.Host) {
@@ -126,7 +127,9 @@ func passesWithBody(ctx context.Context, v *verify.Verifier, d *delivery.Deliver
 	return v.Verify(ctx, &c) == nil
 }
 
-// passesWith reports whether d passes when v is recompiled with change and o.
+// passesWith reports whether d would pass verification with different settings. It compiles
+// a copy of v with the options o, after applying change (if not nil) to every HMAC and hash
+// scheme.
 func passesWith(ctx context.Context, v *verify.Verifier, d *delivery.Delivery, change func(*verify.Spec), o verify.Options) bool {
 	specs, _ := v.Source()
 	if change != nil {

@@ -89,8 +89,8 @@ func (s jsonStyle) quote(out, plain []byte) []byte {
 	return append(out, '"')
 }
 
-// rewriteForm re-encodes a URL-encoded form, writing spaces as space ("+" or "%20"). It
-// returns other bodies unchanged.
+// rewriteForm re-encodes a URL-encoded form. The parameter space is the encoding to use for
+// a space character: "+" or "%20". Other bodies are returned unchanged.
 func rewriteForm(body []byte, space string) []byte {
 	if !bytes.Contains(body, []byte("=")) {
 		return body

@@ -15,7 +15,7 @@ import (
 	"oncegate/verify"
 )
 
-// keyID is the key ID written into envelopes.
+// keyID is the "kid" value in the signatures that oncegate wraps in JSON or a JWS.
 const keyID = "oncegate"
 
 // coveredNames returns the list of headers that the signature must cover.
@@ -48,7 +48,9 @@ func seal(scheme verify.Scheme, text writer, at, names string) (string, error) {
 	return base64.StdEncoding.EncodeToString(inside), err
 }
 
-// envelopeObject encodes members as JSON, after adding those that e requires.
+// envelopeObject returns the JSON object that wraps a signature or serves as its JWS header.
+// The object contains members, a key ID, the fixed values in e.Equals and, if e.Names is
+// set, the names of the signed headers.
 func envelopeObject(e *verify.Envelope, names string, members map[string]string) ([]byte, error) {
 	members["kid"] = keyID
 	maps.Copy(members, e.Equals)

@@ -13,8 +13,9 @@ import (
 	"oncegate/verify"
 )
 
-// renew re-signs the delivery with the alternatives and secrets that the sender used. The
-// app may know only one of the route's secrets, or use them to distinguish accounts.
+// renew re-signs the delivery with the same schemes and secrets that the provider used.
+// Another of the route's secrets might not work, because the app may know only one of them,
+// or may identify the account by the secret that matches.
 func (s *signing) renew(scheme verify.Scheme) error {
 	for _, renew := range s.renewals(scheme) { // collect them first, because each may change the timestamp
 		if err := renew(); err != nil {
@@ -47,7 +48,7 @@ func (s *signing) renewals(scheme verify.Scheme) (all []func() error) {
 	return all
 }
 
-// withSecret returns a scheme that signs with this secret.
+// withSecret returns a copy of scheme whose only secret is the given one.
 func withSecret(scheme verify.Scheme, secret string) verify.Scheme {
 	scheme.Spec = new(*scheme.Spec)
 	scheme.Spec.Secrets = []string{secret}
@@ -131,7 +132,8 @@ func (s *signing) sentToken(spec *verify.Spec) (*jose.JSONWebSignature, error) {
 	return jose.ParseSignedCompact(line, []jose.SignatureAlgorithm{jose.SignatureAlgorithm(spec.JWT)})
 }
 
-// tokenSigner returns the scheme with the secret that has signed the delivery's token.
+// tokenSigner finds the secret that signed the delivery's JWT, and returns a copy of scheme
+// that uses only that secret. ok is false if no secret matches.
 func (s *signing) tokenSigner(scheme verify.Scheme) (signer verify.Scheme, ok bool) {
 	token, unreadable := s.sentToken(scheme.Spec)
 	secrets, err := scheme.Secrets()
@@ -149,8 +151,9 @@ func (s *signing) tokenSigner(scheme verify.Scheme) (signer verify.Scheme, ok bo
 	return scheme, false
 }
 
-// sentClaims returns the claims of the delivery's token, so that re-signing preserves them.
-// It returns an empty map for a sample.
+// sentClaims returns the JWT claims of the delivery's token, so that re-signing preserves
+// them. It returns an empty map if there is no readable token, or if the delivery is a test
+// sample.
 func (s *signing) sentClaims(spec *verify.Spec) (claims map[string]any) {
 	if token, err := s.sentToken(spec); err == nil && !s.isSample {
 		dec := json.NewDecoder(bytes.NewReader(token.UnsafePayloadWithoutVerification())) // verified on arrival

@@ -54,9 +54,10 @@ func Renew(v *verify.Verifier, d *delivery.Delivery, now time.Time) (http.Header
 	return s.set, nil
 }
 
-// Complete returns a copy of the sample d that is signed at, and arrives at, time now. It
-// replaces "@signature@", "@time@" and "@bodyhash@" in the body and target. If the scheme
-// expects a JWT in the body, the object at that location becomes the token's payload.
+// Complete returns a signed copy of the sample request d, with now as both its signing time
+// and its arrival time. It replaces "@signature@", "@time@" and "@bodyhash@" in the body and
+// target. If the scheme expects a JWT in the body, the object at that location becomes the
+// token's payload.
 func Complete(v *verify.Verifier, d *delivery.Delivery, now time.Time) (*delivery.Delivery, error) {
 	s, err := sign(v, d, now, (*signing).complete)
 	if err != nil {
@@ -71,7 +72,8 @@ type signing struct {
 	d   *delivery.Delivery // working copy
 	now time.Time
 	set http.Header // headers set so far
-	// isSample allows placeholders in the body and target to be replaced.
+	// isSample is true if d is a test sample, not a stored request. Only then may signing
+	// change the body and target, by filling in placeholders such as "@signature@".
 	isSample bool
 }
 
@@ -151,8 +153,9 @@ func (s *signing) header(name, value string) {
 	s.d.Header.Set(name, value)
 }
 
-// removeHeaders deletes headers from a sample, which may include those of other
-// alternatives.
+// removeHeaders deletes the named headers if the delivery is a test sample. A provider with
+// several signature schemes has only one sample, which may contain headers that the chosen
+// scheme forbids.
 func (s *signing) removeHeaders(names []string) {
 	if !s.isSample {
 		return
