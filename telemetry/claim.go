@@ -10,8 +10,8 @@ import (
 	"oncegate/lock"
 )
 
-// Claim updates the metrics for an event from the claim protocol. It is used as the observer
-// of a lock.Gate, and does not block.
+// Claim updates the metrics when a lock.Gate reports activity, such as a lease renewal or a
+// store error. It is used as the Gate's observer, and does not block.
 func (t *Telemetry) Claim(e lock.Event) {
 	ctx := context.Background()
 	l := t.labels.Load()

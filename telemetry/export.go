@@ -21,7 +21,8 @@ import (
 )
 
 // exportEnabled reports whether the environment enables exporting of "TRACES" or "METRICS".
-// The specification exports to localhost by default, but oncegate exports only on request.
+// OpenTelemetry's default is to export to localhost, but oncegate exports only if an
+// exporter or an endpoint is set.
 func exportEnabled(signal string) bool {
 	if strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") {
 		return false

@@ -219,7 +219,8 @@ func TestExportErrorsAreLoggedOnceAMinute(t *testing.T) {
 	}
 	_, log = start(t)
 	otel.Handle(errors.New("collector down"))
-	// Match only the message, because an earlier test's exporter may have logged first.
+	// Do not look for this test's specific error. OpenTelemetry's errors are logged at most
+	// once a minute, and an earlier test's exporter may have reported one first.
 	if !strings.Contains(log.String(), "telemetry export") {
 		t.Error("the SDK's errors do not reach the log")
 	}

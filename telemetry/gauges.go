@@ -18,8 +18,8 @@ type Gauges struct {
 	// InFlight is the number of deliveries in progress. InFlightBytes is the memory used by
 	// their bodies and responses.
 	InFlight, InFlightBytes func() int64
-	// Unread and UnreadBytes cover only the deliveries that are still being read and
-	// verified.
+	// Unread is the number of deliveries that are still being read and verified. UnreadBytes
+	// is the memory reserved for them.
 	Unread, UnreadBytes func() int64
 	// Pending is the number of writes waiting in the journal.
 	Pending func() int64
@@ -27,7 +27,8 @@ type Gauges struct {
 	StoreUp func() bool
 	// StoreUsable reports whether the store passed its last safety check.
 	StoreUsable func() bool
-	// StoreUnknown is the number of safety checks that the store did not allow.
+	// StoreUnknown is the number of store settings whose safety could not be checked, for
+	// example because a hosted Redis disables the CONFIG command.
 	StoreUnknown func() int64
 	// StoreStats returns the latest claim counts. It returns nil except on the one replica
 	// that is elected to do maintenance, so that a sum over all replicas is correct.
@@ -41,7 +42,7 @@ type Gauges struct {
 	DeliveryLogPurged func() time.Time
 }
 
-// Observe starts to report g. Call it once.
+// Observe registers a metric for each function in g that is not nil. Call it once.
 func (t *Telemetry) Observe(g Gauges) error {
 	return errors.Join(
 		t.gauge("oncegate.in_flight", "{delivery}", "Deliveries in flight.", g.InFlight),
@@ -131,8 +132,9 @@ func (t *Telemetry) expiredGauge(f func() *lock.Stats) error {
 }
 
 // claimGauge registers the claim counts by scope and state. States other than running and
-// unknown are reported only after a full count. Scopes that are no longer configured are
-// summed as _OTHER, so that their unknown claims still trigger alerts.
+// unknown are omitted until background maintenance has counted all records in the store.
+// Scopes that are no longer configured are summed as _OTHER, so that their unknown claims
+// still trigger alerts.
 func (t *Telemetry) claimGauge(f func() *lock.Stats) error {
 	if f == nil {
 		return nil

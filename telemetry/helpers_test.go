@@ -34,7 +34,8 @@ var shop = []Route{
 	{Name: "github", Provider: "github", Scope: "code", Path: "/hooks/github", Upstream: Upstream{"http", "ci.internal:9000"}},
 }
 
-// start returns a Telemetry with the shop's routes, and its log.
+// start returns a Telemetry that is configured with the test routes, and the buffer that
+// receives its log.
 func start(t testing.TB) (*Telemetry, *buffer) {
 	t.Helper()
 	log := &buffer{}

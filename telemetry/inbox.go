@@ -22,8 +22,9 @@ type Inbox struct {
 	OutOfOrder                    int64 // total attempts made out of order
 }
 
-// ObserveInbox registers the inbox metrics. status returns the inboxes by scope and must
-// follow the rules of [Gauges]. Call ObserveInbox once.
+// ObserveInbox registers the inbox metrics. Call it once. status returns the inboxes by
+// scope on every scrape. It must be safe for concurrent use, and must not block or query the
+// store.
 func (t *Telemetry) ObserveInbox(status func() map[string]Inbox) error {
 	var errs []error
 	each := func(observe func(o metric.Int64Observer, in *Inbox, scope attribute.KeyValue)) metric.Int64ObservableOption {

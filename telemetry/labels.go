@@ -42,7 +42,7 @@ type labels struct {
 	upstream Upstream // for pass-through requests
 
 	outcome, fromInbox series[outcomeKey]
-	// for deliveries forwarded without a claim
+	// forwarded caches the labels for deliveries that were forwarded without a claim.
 	forwarded series[forwardedKey]
 	route     series[string]
 	scope     series[string]
@@ -68,7 +68,8 @@ type witnessKey struct {
 	result lock.WitnessResult
 }
 
-// A requestKey holds the labels of an HTTP request. Pass it through labels.bound before use.
+// A requestKey contains the metric labels of an HTTP request. Pass it through labels.bound
+// before use, so that clients cannot create unlimited label values.
 type requestKey struct {
 	route  string // empty for pass-through requests
 	method string
@@ -136,7 +137,8 @@ func (l *labels) resultWord(r outcome.Result) outcome.Result {
 	return other
 }
 
-// bound replaces label values that are not in the allowed sets.
+// bound replaces unexpected label values in k with fixed ones, such as _OTHER for an unknown
+// method. This limits the number of metric series that clients can create.
 func (l *labels) bound(k requestKey) requestKey {
 	if k.route != "" {
 		k.route = l.routeName(k.route)

@@ -52,8 +52,8 @@ func (w *LogWriter) Write(line []byte) (int, error) {
 // Lost returns the number of dropped lines.
 func (w *LogWriter) Lost() int64 { return w.lost.Load() }
 
-// Close waits up to limit for the buffered lines to be written. After that, it abandons them
-// and the blocked goroutine.
+// Close waits up to limit for the buffered lines to be written. If the output is still
+// blocked then, Close returns and leaves the background goroutine running.
 func (w *LogWriter) Close(limit time.Duration) {
 	if w.closed.CompareAndSwap(false, true) {
 		close(w.end)

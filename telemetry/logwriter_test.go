@@ -59,7 +59,8 @@ func TestLogReaderStalls(t *testing.T) {
 	})
 }
 
-// The buffer is also limited in bytes.
+// A LogWriter limits the bytes that it buffers as well as the number of lines, so a few very
+// large lines fill its buffer.
 func TestLogOfLargeLines(t *testing.T) {
 	reader := &blockedWriter{held: make(chan struct{})}
 	w := NewLogWriter(reader)

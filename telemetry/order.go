@@ -23,7 +23,8 @@ const (
 	OrderMerged         OrderResult = "merged" // a later notification was sent instead
 )
 
-// Ordered counts an OrderResult. The route must be a configured one.
+// Ordered counts a delivery that was a special case for the route's ordering rules, such as
+// an outdated event. route becomes a metric label, so it must come from the configuration.
 func (t *Telemetry) Ordered(route string, result OrderResult) {
 	t.ordered.Add(context.Background(), 1, orderLabels(route, result))
 }
@@ -43,8 +44,9 @@ func (t *Telemetry) SetOrder(routes, kinds []string) {
 	}
 }
 
-// countObjectLock counts a lock request. The object kind is a safe label, because it comes
-// from the configuration.
+// countObjectLock counts a request for an object lock. e.Scope is the kind of object, such
+// as "customer". It comes from the configuration, so it cannot create unlimited label
+// values.
 func (t *Telemetry) countObjectLock(ctx context.Context, holder string, e lock.Event) {
 	labels := objectLockLabels(e.Scope, holder, e.ObjectLockResult)
 	t.objectLocks.Add(ctx, 1, labels)

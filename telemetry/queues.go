@@ -20,8 +20,8 @@ type Queue struct {
 	Redeliveries int64
 }
 
-// ObserveQueues registers the queue metrics. status must follow the rules of [Gauges]. Call
-// ObserveQueues once.
+// ObserveQueues registers the queue metrics. Call it once. status is called on every scrape.
+// It must be safe for concurrent use, and must not block or query the store.
 func (t *Telemetry) ObserveQueues(status func() []Queue) error {
 	messages, description := metric.WithUnit("{message}"), metric.WithDescription
 	state, err1 := t.meter.Int64ObservableGauge("oncegate.queue.state", description("State of a queue's consumer. The series for the current state is 1."))

@@ -50,7 +50,8 @@ func TestSpans(t *testing.T) {
 	tel, spans := traced(t)
 	r := webhook()
 	ctx, server := tel.StartServer(context.Background(), r, "stripe")
-	// An attempt continues after its sender disconnects.
+	// Use WithoutCancel as the proxy does, because an attempt continues even if its sender
+	// disconnects.
 	cctx, client := tel.StartClient(context.WithoutCancel(ctx), "stripe", "POST", 2)
 	toApp := r.Header.Clone()
 	client.Inject(toApp)

@@ -140,7 +140,8 @@ func (c *compiler) rule(field string, s Spec, last bool) (r rule) {
 	return r
 }
 
-// with compiles the selectors for a rule's values.
+// with compiles a rule's "with" setting, whose selectors pick the request values for the
+// witness's query or URL.
 func (c *compiler) with(field string, selectors map[string]keyextract.Selector) *keyextract.Rules {
 	for name := range selectors {
 		if !isName(name) {
@@ -199,8 +200,9 @@ func (c *compiler) http(rule string, s Spec) *address {
 	return a
 }
 
-// checkNames reports names that are used but not defined in With, or defined but not used.
-// placeholder is the format of a name in the query.
+// checkNames reports placeholders that a rule's query or URL uses but s.With does not
+// define, and names in s.With that are unused. question is "sql" or "http". placeholder
+// formats a name in error messages, as in ":%s".
 func (c *compiler) checkNames(rule, question string, s Spec, names []string, placeholder string) {
 	field := rule + "." + question
 	requested, placeholders := map[string]bool{}, make([]string, len(names))

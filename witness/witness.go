@@ -83,8 +83,9 @@ func (r *rule) names() []string {
 	return r.http.names
 }
 
-// value converts v to a query parameter. PostgreSQL converts text to the required type
-// without loss. Other databases get booleans and 64-bit integers as such.
+// value converts v to a parameter for the rule's query or URL. MySQL and SQLite receive a
+// boolean as a bool, and an integer as an int64 if it fits. Everything else is passed as
+// text, which PostgreSQL converts to the required type itself.
 func (r *rule) value(v keyextract.Value) any {
 	if r.sql == nil || r.sql.db.kind == postgres {
 		return v.Text

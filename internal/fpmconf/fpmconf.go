@@ -9,12 +9,14 @@ import (
 	"time"
 )
 
-// A Pool contains the merged settings of all sections with the same name in one directory.
+// A Pool describes one PHP-FPM worker pool. If the files of one directory have several
+// [name] sections for the pool, their settings are merged.
 type Pool struct {
 	Name, Listen, User string
 	// Limit is request_terminate_timeout, or 0 if there is no timeout.
 	Limit time.Duration
-	// File contains the pool's last setting. End is the byte offset of the end of that line.
+	// File is the path of the file in which the pool's last setting appears. End is the byte
+	// offset of the end of that setting's line.
 	File string
 	End  int
 

@@ -88,7 +88,8 @@ func (c *Conn) Prepare(query string) (*Stmt, error) {
 // means that no transaction was started.
 func (c *Conn) Begin(ctx context.Context, limit time.Duration) (err error) {
 	if c.begin == nil {
-		// This is the number of milliseconds between checks of ctx.
+		// Let SQLite wait only 20 ms for the write lock, so that the loop below can check
+		// ctx between tries.
 		if err := c.Exec("PRAGMA busy_timeout(20)"); err != nil {
 			return err
 		}

@@ -22,7 +22,8 @@ func ParseAliased(data []byte) (*yaml.Node, Errors) {
 	return checked(root)
 }
 
-// nodeCost is the number of bytes charged for each node in addition to its text.
+// nodeCost is the number of bytes that each YAML node counts towards MaxBytes in addition to
+// its text, so that empty nodes also count.
 const nodeCost = 16
 
 // An expansion expands aliases. It stops at the first error.

@@ -121,7 +121,8 @@ func steps(field string) []string {
 	return strings.FieldsFunc(strings.ReplaceAll(field, "[", ".["), func(r rune) bool { return r == '.' || r == ']' })
 }
 
-// descend returns the line and the node one step below n.
+// descend returns the child of n that step names, and the child's line number. step is a
+// mapping key, or a list index written as "[1". The node is nil if there is no such child.
 func descend(n *yaml.Node, step string) (int, *yaml.Node) {
 	if index, ok := strings.CutPrefix(step, "["); ok {
 		i, err := strconv.Atoi(index)

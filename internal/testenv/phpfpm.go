@@ -70,7 +70,8 @@ func newPHPFPM(dir string, pool Pool) (*PHPFPMServer, error) {
 	}
 	f.Process = NewProcess(Command{
 		Name: "php-fpm", Path: path, Args: []string{"--nodaemonize", "--force-stderr", "--fpm-config", file}, Dir: dir, Unprivileged: true,
-		// SIGKILL would leave the worker processes running.
+		// If the test binary dies, send SIGTERM so that PHP-FPM stops its workers. The
+		// default, SIGKILL, would leave them running.
 		DeathSignal: syscall.SIGTERM,
 		Ready:       func() error { return pingFastCGI(f.Socket) },
 	})

@@ -34,8 +34,9 @@ func RabbitMQ(t testing.TB, settings string) *RabbitMQServer {
 		Ready: func() error { return pingWith("127.0.0.1:"+mapper, "\x00\x01n") },
 	})
 	addr := fmt.Sprint("127.0.0.1:", Port(t))
-	// RabbitMQ binds this port on all addresses, which fails for a port that Port has
-	// reserved. Choose one between Port's range and the kernel's ephemeral range.
+	// RabbitMQ binds its clustering port on all addresses. A port from Port would not work,
+	// because Port keeps it bound on 127.0.0.2 as a reservation. Choose one above Port's
+	// range and below the kernel's ephemeral range.
 	distribution := 32000 + Port(t)%768
 	return forTest(t, func(dir string) (*RabbitMQServer, error) {
 		env := []string{

@@ -10,7 +10,7 @@ import (
 const WaitLimit = time.Minute
 
 // Eventually polls cond until it returns true, and fails the test after [WaitLimit]. The
-// failure message includes what.
+// argument named what describes the condition in the failure message.
 func Eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()
 	end := time.Now().Add(WaitLimit)

@@ -61,7 +61,9 @@ const (
 // idempotent.
 type ID [16]byte
 
-// An Entry describes Count similar deliveries, or another occurrence of the given Kind.
+// An Entry is one row of the delivery log. Depending on Kind, it describes a delivery, an
+// inbox attempt, a witness query or an operator's decision. Repeats can share an entry, and
+// Count is their number.
 type Entry struct {
 	ID  ID
 	Key lock.Key
@@ -83,7 +85,8 @@ type Entry struct {
 	Details
 }
 
-// Details contains the optional fields of an entry. A store encrypts them if it has a key.
+// Details contains the optional fields of an entry. They are stored encrypted if an
+// encryption key is configured.
 type Details struct {
 	Text       string    `json:"key,omitempty"`         // the event key
 	Attempt    int       `json:"attempt,omitempty"`     // the number of the attempt that was made or replayed
@@ -145,8 +148,9 @@ func (a *Response) size() int {
 	return n
 }
 
-// LateAfter is the time after an event's first delivery from which a duplicate counts as
-// late. Deduplication with a short window would miss such duplicates.
+// A duplicate counts as late if it arrives more than LateAfter after the event's first
+// delivery. A cache that remembers event IDs for only a few minutes would miss such
+// duplicates.
 const LateAfter = 5 * time.Minute
 
 // ErrBadEntry means that a store rejected the data in an entry, so retrying will not help.

@@ -20,7 +20,8 @@ type allowance struct {
 func (a *allowance) allows(now time.Time, n, burst, perMinute int64) bool {
 	if passed := now.Sub(a.at); passed > 0 {
 		a.at = now
-		// One day empties the bucket, so cap the interval to avoid overflow.
+		// Cap the elapsed time to avoid overflow. This does not change the result, because
+		// even a full bucket drains within a day.
 		a.taken = max(0, a.taken-int64(min(passed, 24*time.Hour).Seconds()*float64(perMinute)/60))
 	}
 	return a.taken+n <= burst

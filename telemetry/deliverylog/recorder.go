@@ -29,11 +29,13 @@ const (
 	writeEvery = time.Second
 	writeTime  = 10 * time.Second
 	purgeEvery = time.Minute
-	// Each purge deletes up to maxPurge more entries than the preceding write added.
+	// One purge deletes up to maxPurge expired entries, plus as many as were just written,
+	// so that purging keeps up with any rate of writes.
 	maxPurge   = 4096
 	purgeBatch = 1024
-	// Similar deliveries within one window share an entry. The window for witness results is
-	// longer, because an inconclusive witness may be polled for days.
+	// Deliveries of an event with the same result (see group) share a log entry if they
+	// arrive within window of the first. Witness results use the longer witnessWindow,
+	// because an inconclusive witness may be polled for days.
 	window        = time.Minute
 	witnessWindow = time.Hour
 	// Limits on the buffer.
@@ -65,8 +67,9 @@ func (g *group) window() time.Duration {
 	return window
 }
 
-// recurs reports whether another delivery could belong to the same group. Each attempt runs
-// only once, and each event is stored only once.
+// recurs reports whether a later delivery could be merged into g's log entry. It returns
+// false for the delivery that ran the event successfully and for the one that added it to
+// the inbox, because those happen only once.
 func (g *group) recurs() bool {
 	return g.result != outcome.Fresh && (g.result != outcome.Accepted || g.duplicate)
 }
@@ -89,7 +92,8 @@ type Recorder struct {
 	full     chan struct{} // signals that a batch is ready; capacity 1
 	stop     context.CancelFunc
 	done     sync.WaitGroup
-	// badEntry logs only the first rejected entry.
+	// badEntry ensures that only one warning is logged about entries that the database
+	// rejects.
 	badEntry sync.Once
 
 	mu     sync.Mutex // guards the fields below
@@ -163,7 +167,9 @@ func (r *Recorder) RecordWitness(key lock.Key, text string, result lock.WitnessR
 	r.add(group{kind: KindWitness, scope: key.Scope, key: text, result: o.Result}, &o)
 }
 
-// add merges an outcome into its group's entry, creating the entry if necessary.
+// add counts a delivery or witness result in the buffered entry for g. It starts a new entry
+// if there is none or the existing one is too old. If a limit prevents that, o is counted as
+// dropped.
 func (r *Recorder) add(g group, o *outcome.Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

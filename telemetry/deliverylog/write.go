@@ -78,9 +78,10 @@ func (f *failureLog) report(err error, more ...any) {
 	f.failing = err != nil
 }
 
-// write writes the entries that are dirty now and returns the number written. Entries that
-// fail or change meanwhile are left for the next call. Otherwise a flood of duplicates would
-// keep this loop rewriting one entry.
+// write saves the entries that have unwritten changes when it is called, and returns the
+// number saved. Changes that arrive meanwhile wait for the next call, because a flood of
+// duplicates could otherwise keep write running forever. An entry whose data the database
+// rejects is dropped. After any other error, the entries stay buffered.
 func (r *Recorder) write(ctx context.Context) (written int, err error) {
 	r.mu.Lock()
 	gathered := len(r.dirty)
@@ -115,11 +116,12 @@ func (r *Recorder) write(ctx context.Context) (written int, err error) {
 	return written, nil
 }
 
-// entryLists pools buffers of several megabytes. Only large writes use it, so the memory is
-// freed when the load drops.
+// entryLists pools the slices that write passes to the store, which can occupy several
+// megabytes. Only large writes use the pool, so its memory is freed when the load drops.
 var entryLists = sync.Pool{New: func() any { return new([]Entry) }}
 
-// take removes up to limit entries from the dirty list and copies them into buf.
+// take removes up to limit entries from the queue of unwritten entries. It returns the
+// entries themselves, and copies in buf that can be used without holding r.mu.
 func (r *Recorder) take(limit int, buf []Entry) (taken []*bufferedEntry, entries []Entry) {
 	r.mu.Lock()
 	n := min(len(r.dirty), limit)
@@ -138,7 +140,8 @@ func (r *Recorder) take(limit int, buf []Entry) (taken []*bufferedEntry, entries
 	return taken, entries
 }
 
-// requeue puts a failed batch back at the front of the dirty list.
+// requeue puts entries whose write failed back at the front of the queue of unwritten
+// entries.
 func (r *Recorder) requeue(taken []*bufferedEntry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -179,8 +182,9 @@ func (r *Recorder) releaseWritten(written []*bufferedEntry) {
 	}
 }
 
-// sweep frees written entries whose window has ended. If the buffer is more than half full,
-// it frees all written entries, and later duplicates start new rows.
+// sweep frees entries that have been written and are too old for further deliveries to be
+// merged into them. If the buffer is more than half full, it frees all written entries, and
+// later duplicates start new rows.
 func (r *Recorder) sweep(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -15,7 +15,9 @@ type Counter struct {
 	cells map[cellKey]*cell
 }
 
-// Senders control none of these fields, so the number of keys is bounded.
+// A cellKey identifies the deliveries that are counted together. Its values come from the
+// configuration or from fixed lists, so senders cannot create an unlimited number of
+// counters.
 type cellKey struct {
 	route             string
 	result, rejection outcome.Result
@@ -33,8 +35,8 @@ type moneyKey struct {
 	currency [3]byte
 }
 
-// Count adds an outcome. It allocates only for the first outcome of each kind since the
-// counts were last saved.
+// Count counts one delivery or inbox attempt. It normally allocates only when it sees a
+// combination of route and result for the first time since the counts were last saved.
 func (c *Counter) Count(o *outcome.Outcome) {
 	key := cellKey{o.Route, o.Result, o.Rejection, o.FromInbox}
 	c.mu.Lock()

@@ -27,8 +27,9 @@ import (
 	"oncegate/lock"
 )
 
-// A Registry reads and writes a namespace's shared documents. It is safe for concurrent use.
-// All errors come from the store.
+// A Registry reads and writes the JSON documents through which a namespace's replicas share
+// their status, such as heartbeats and hourly counts. It is safe for concurrent use. All
+// errors come from the store.
 type Registry struct {
 	Store     lock.Store
 	Namespace string
@@ -39,7 +40,8 @@ const maxTries = 16
 
 func (r Registry) key(name string) lock.Key { return lock.KeyOf(r.Namespace, lock.LeaderScope, name) }
 
-// A document is a decoded value with its metadata.
+// A document is a JSON value that was read from the store, with its age and remaining
+// lifetime.
 type document[T any] struct {
 	value     T
 	exists    bool
@@ -47,14 +49,16 @@ type document[T any] struct {
 	age, left time.Duration // time since the last write and until expiry, by the store's clock
 }
 
-// A flag is a document whose existence matters even if it cannot be decrypted.
+// A flag is a stored value, such as a revocation or an operator's note, that counts as set
+// even on a replica that cannot decrypt it.
 type flag interface {
 	// raise sets the value to use when the document cannot be decrypted.
 	raise()
 }
 
-// decode decodes a record. An unreadable document is treated as missing, unless it is a
-// flag.
+// decode parses the JSON value in a record. An unreadable value is treated as missing, with
+// one exception: if T implements flag and the value cannot be decrypted, it is reported as
+// set.
 func decode[T any](record *lock.Record) document[T] {
 	d := document[T]{exists: true, age: record.Written, left: record.Retain}
 	text, err := lock.Unseal(record.ResponseBody)
@@ -109,8 +113,8 @@ func update[T any](ctx context.Context, r Registry, name string, retain time.Dur
 			Key: key, Text: name, Role: lock.RoleLeader, State: lock.StateDone, Version: lock.NewVersion(),
 			Retain: retain,
 		}}
-		// Store no body for a cleared flag. A replica that lacks the encryption key would
-		// treat any body as a set flag.
+		// A cleared note is encoded as null. Store no body for it, because a replica that
+		// lacks the encryption key treats any encrypted body as a note that is still set.
 		if string(text) != "null" {
 			write.Next.ResponseBody = lock.Seal(text)
 		}

@@ -104,7 +104,9 @@ func (h *Hour) add(routes map[string]Counts) {
 	}
 }
 
-// addHour adds a replica's counts, unless that sequence number was already added.
+// addHour adds one replica's delivery counts to the shared totals for their hour. number
+// increases with each of the replica's additions. If the totals already include that number,
+// addHour does nothing, so a retry cannot count twice.
 func (r Registry) addHour(ctx context.Context, replica string, number uint64, counted *Hour) error {
 	return update(ctx, r, hourKind+hourName(counted.Start), Retention+time.Hour, func(h *Hour) bool {
 		if h.Added[replica] >= number {

@@ -31,7 +31,8 @@ type MemberOptions struct {
 }
 
 const (
-	// Interval is how often a replica publishes its status and reads the route switches.
+	// Interval is how often a replica publishes its status and checks which routes operators
+	// have switched off.
 	Interval   = 5 * time.Second
 	enrolEvery = time.Minute
 	// maxUnsent limits how many hours of counts are buffered during a store outage.
@@ -83,7 +84,8 @@ func (m *Member) Reloaded() {
 	m.self.Reloads = append([]time.Time{time.Now().UTC()}, before[:min(len(before), maxReloads-1)]...)
 }
 
-// Run publishes the status and polls the route switches until ctx is done.
+// Run regularly publishes this replica's status and checks which routes operators have
+// switched off, until ctx is done.
 func (m *Member) Run(ctx context.Context) {
 	for {
 		m.gather()
@@ -108,8 +110,9 @@ func (m *Member) Leave(ctx context.Context) error {
 	return m.share(ctx, ReplicaStopped)
 }
 
-// Follow reads which routes are switched off. Switches expire on time even if the store is
-// down.
+// Follow reads which routes operators have switched off, and calls MemberOptions.Switched if
+// that set has changed. A route is switched off for a limited time, and Follow switches it
+// back on afterwards even if the store is down.
 func (m *Member) Follow(ctx context.Context) error {
 	m.following.Lock()
 	defer m.following.Unlock()
@@ -125,7 +128,9 @@ func (m *Member) Follow(ctx context.Context) error {
 	return err
 }
 
-// gather moves the counter's counts into unsent, under the current hour.
+// gather resets the delivery Counter and queues its counts in m.unsent, to be written to the
+// store. They count towards the current hour or, if the queue is full, towards the last
+// queued hour.
 func (m *Member) gather() {
 	m.counting.Lock()
 	defer m.counting.Unlock()
@@ -194,8 +199,9 @@ func (m *Member) Hours(ctx context.Context, from, to time.Time) ([]Hour, error) 
 	return hours, err
 }
 
-// A timedStore limits each round trip to Interval. With one timeout for a whole update, the
-// last round trip to a slow store would always time out and count as a store failure.
+// A timedStore gives each store call its own timeout of Interval. Publishing a replica's
+// status takes several calls. If they shared one timeout, the last call to a slow but
+// working store would time out and count as a store failure.
 type timedStore struct{ lock.Store }
 
 func (s timedStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {

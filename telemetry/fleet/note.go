@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A Note is a temporary marker that an operator has set, such as a pause or an assignment.
+// A Note is a temporary marker that an operator has set, for example to switch a route off
+// or to show who is investigating an event.
 type Note struct {
 	Who    string    `json:"who"`              // the operator
 	Reason string    `json:"reason,omitempty"` // the operator's reason
@@ -26,8 +27,8 @@ const (
 	Assigned NoteKind = "taken/" // an operator is investigating an event
 )
 
-// SetNote sets an operator's marker, such as a pause, on a subject for the given duration. A
-// duration of 0 clears the marker.
+// SetNote stores an operator's note that expires after ttl. subject identifies what the note
+// applies to, such as the route to switch off. A ttl of 0 clears the note.
 func (r Registry) SetNote(ctx context.Context, kind NoteKind, subject, who, reason string, ttl time.Duration) error {
 	if ttl <= 0 {
 		return put[*Note](ctx, r, string(kind)+subject, time.Second, nil)
@@ -35,8 +36,8 @@ func (r Registry) SetNote(ctx context.Context, kind NoteKind, subject, who, reas
 	return put(ctx, r, string(kind)+subject, ttl, Note{Who: who, Reason: reason})
 }
 
-// Notes returns the active notes by subject. Notes expire by the store's clock, and their
-// times are converted to this host's clock.
+// Notes returns the unexpired notes of one kind for the given subjects, such as route names.
+// Notes expire by the store's clock, and their times are converted to this host's clock.
 func (r Registry) Notes(ctx context.Context, kind NoteKind, subjects []string) (map[string]*Note, error) {
 	documents, err := read[Note](ctx, r, string(kind), subjects...)
 	notes, now := map[string]*Note{}, time.Now()

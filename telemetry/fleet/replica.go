@@ -57,8 +57,9 @@ const (
 	replicaKind = "replica/"
 
 	missingAfter = 30 * time.Second
-	// replicaRetention covers a typical retry window, so that an event's timeline can show
-	// the deployment that interrupted it.
+	// replicaRetention is how long a replica's status is kept after its last heartbeat.
+	// Providers typically retry for this long, so an event's history can still show the
+	// restart that interrupted one of its attempts.
 	replicaRetention = 3 * 24 * time.Hour
 	maxReplicas      = 512
 	maxReloads       = 8
@@ -98,7 +99,8 @@ func (r Registry) enrol(ctx context.Context, id string) error {
 	})
 }
 
-// sample returns the newest sample of each kind from the last 24 hours.
+// sample selects up to maxSamples rejected deliveries from the last 24 hours. Of those with
+// the same route, result and reason, it keeps only the newest.
 func sample(newestFirst []deliverylog.RejectionSample) (kept []deliverylog.RejectionSample) {
 	for _, s := range newestFirst {
 		same := func(k deliverylog.RejectionSample) bool {

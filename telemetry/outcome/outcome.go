@@ -45,8 +45,9 @@ type Outcome struct {
 	Remote  netip.Addr
 	Retry   string
 	Payload lock.Digest
-	// SecondRun is true if the attempt followed one with an unknown outcome. The metric is
-	// counted when the attempt starts instead, so that it includes interrupted attempts.
+	// SecondRun is true if the attempt followed one with an unknown outcome. The
+	// possible_second_runs metric does not use this field. It is incremented when an attempt
+	// starts, so that it includes attempts that never finish.
 	SecondRun bool
 	// Duplicate is true if the event was seen before. Age is the time since its first
 	// delivery, or zero if that is unknown.

@@ -78,7 +78,8 @@ func (b *Builder) Type(t reflect.Type) Schema {
 		b.definitions[name] = nil // stops the recursion if t contains itself
 		b.definitions[name] = b.object(t)
 	}
-	// Draft 7 ignores keywords next to $ref, so leave callers a place to add theirs.
+	// JSON Schema draft 7 ignores keywords next to $ref. Wrap the reference in allOf, so
+	// that keywords that the caller adds still apply.
 	return Schema{"allOf": []Schema{{"$ref": "#/definitions/" + name}}}
 }
 

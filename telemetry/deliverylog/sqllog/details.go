@@ -20,8 +20,9 @@ func (s *Store) seal(e *deliverylog.Entry) ([]byte, error) {
 	return details, nil
 }
 
-// unseal decodes stored details into e. If they are corrupt or their key is missing, it sets
-// Unreadable instead of failing, because the rest of the entry is still useful.
+// unseal decrypts and decodes stored details into e. If they are corrupt or their encryption
+// key is missing, it sets e.Unreadable instead of failing, because the rest of the entry is
+// still useful.
 func (s *Store) unseal(e *deliverylog.Entry, stored []byte) {
 	text := stored
 	if len(stored) == 0 || stored[0] != '{' {

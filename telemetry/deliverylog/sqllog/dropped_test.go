@@ -120,7 +120,8 @@ func testTableIsRecreated(t *testing.T, of func(*testing.T) sharedDatabase) {
 	in.drop()
 	comes("evt_2")
 	for end := time.Now().Add(30 * time.Second); !strings.Contains(log.String(), "delivery log writes have recovered"); time.Sleep(20 * time.Millisecond) {
-		// Watch the log instead of calling Find, which would recreate the table itself.
+		// This loop waits for a log message. It must not poll with Find, because Find would
+		// recreate the table itself.
 		if time.Now().After(end) {
 			t.Fatalf("the table was not recreated; log: %q", log)
 		}

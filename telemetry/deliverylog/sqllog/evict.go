@@ -10,15 +10,17 @@ import (
 )
 
 const (
-	// An eviction deletes 1/evictDivisor of the entries, but at most maxEvicted, so that it
-	// takes only a second or two even in a large file.
+	// When the SQLite file is full, evictOldest deletes the oldest 1/evictDivisor of a
+	// namespace's entries. It deletes at most maxEvicted, so that it takes only a second or
+	// two even in a large file.
 	evictDivisor = 16
 	maxEvicted   = 4 * evictBatch
 	// evictBatch limits the rows in one DELETE, and therefore the growth of the write-ahead
 	// log.
 	evictBatch = 2048
-	// evictTries limits the evictions for one INSERT. Several may be needed, because the
-	// first ones free few whole pages.
+	// evictTries limits how many times one INSERT into a full file deletes old entries and
+	// retries. Several tries may be needed, because the first deletions free few whole
+	// database pages.
 	evictTries = 4
 )
 
@@ -55,8 +57,9 @@ func (s *Store) evictOldest(ctx context.Context, namespace string) error {
 			return err
 		}
 	}
-	// Tags are deleted in whole hours. Include the hour of the oldest remaining entry,
-	// because a flood can fill the file several times within one hour.
+	// Also delete the tags of the deleted entries. Tag rows record only their hour, so
+	// delete all hours up to and including that of the oldest remaining entry. If that hour
+	// were kept, a flood of deliveries within it could fill the file with tags.
 	oldest, err := s.integers(ctx, "SELECT coalesce(min(last_at), ?) FROM @ WHERE namespace = ?", time.Now().UnixMicro(), namespace)
 	if err != nil {
 		return err

@@ -35,8 +35,8 @@ func TestLookup(t *testing.T) {
 		finds(deliverylog.Query{TagValue: "cus_1", Until: now.Add(-time.Hour)}, "old")
 		finds(deliverylog.Query{TagValue: "EUR"})
 
-		// Rewrite the entries without tags. If Purge or Forget left a tag row behind, the
-		// search would find them.
+		// Delete two entries with Purge and Forget, and then write them again without tags.
+		// A search by tag finds them only if their old tag rows were wrongly left behind.
 		entries[1].Tags, entries[2].Tags = nil, nil
 		_, err := s.Purge(t.Context(), "shop", now.Add(-time.Hour), 10)
 		finds(deliverylog.Query{TagValue: "cus_1"}, "new")

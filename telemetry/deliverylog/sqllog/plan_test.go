@@ -21,8 +21,8 @@ func inFile(t *testing.T) *Store {
 	return s
 }
 
-// Without statistics, SQLite tends to scan the time index to avoid a sort. It must use the
-// key index.
+// The query for one event's entries must use the index on digest_prefix. Without table
+// statistics, SQLite tends to scan the index on time instead, to avoid a sort.
 func TestEventIsFoundByItsIndex(t *testing.T) {
 	s := inFile(t)
 	if err := s.Migrate(t.Context()); err != nil {

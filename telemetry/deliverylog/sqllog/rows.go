@@ -14,8 +14,9 @@ import (
 const columns = "id, namespace, scope, digest, first_at, last_at, deliveries, kind, route, provider, result, status, is_duplicate, late, details"
 
 const (
-	// ofNamespace uses nullif to stop the planner from choosing the (namespace, last_at)
-	// index.
+	// ofNamespace is the SQL condition on the namespace for queries that should use the
+	// digest_prefix index. nullif stops the planner from choosing the (namespace, last_at)
+	// index instead.
 	ofNamespace = "nullif(namespace, '') = ?"
 	ofEvent     = ofNamespace + " AND digest_prefix = ? AND digest = ?"
 )

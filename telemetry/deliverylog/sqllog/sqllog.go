@@ -94,7 +94,8 @@ func SQLite(path string, o Options) (*Store, error) {
 	}
 	s := newStore(sql.OpenDB(connector), sqliteDialect, o)
 	s.file = abs
-	// The cache fits all pages of one write, so that no page is written twice.
+	// An 8 MiB page cache is large enough for one batch of entries, so SQLite does not write
+	// a page before the commit and then write it again.
 	s.writer = &sqliteWriter{pragmas: append(pragmas, "cache_size(-8192)", "wal_autocheckpoint(4000)"), sem: make(chan struct{}, 1)}
 	return s, nil
 }

@@ -208,8 +208,8 @@ func testCanceledContext(t *testing.T, ctx context.Context, s *sqllog.Store, fir
 	}
 }
 
-// The claims API uses the scope as the route name, and scopes can be twice as long as route
-// names.
+// Writing an entry must succeed even if its route name exceeds the usual 64 bytes. Entries
+// from the claims API use the scope as their route name, and a scope can have 128 bytes.
 func TestLongNames(t *testing.T) {
 	onStores(t, func(t *testing.T, open opener) {
 		s, e := open(sqllog.Options{}), entry(1, "evt_1", time.Now())

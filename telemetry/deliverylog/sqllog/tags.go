@@ -87,8 +87,9 @@ func (s *Store) tagged(ctx context.Context, q *deliverylog.Query) (prefixes []in
 	return prefixes, nil
 }
 
-// forgetTagRows deletes an event's tag rows. It needs the event's entries to find their
-// hours.
+// forgetTagRows deletes an event's rows from the tags table. Call it before deleting the
+// event's log entries: tag rows are indexed by hour, and the entries show which hours to
+// search.
 func (s *Store) forgetTagRows(ctx context.Context, namespace string, digest lock.Digest) error {
 	prefix := prefixOf(digest)
 	hours, err := s.integers(ctx, "SELECT first_at FROM @ WHERE "+ofEvent+" AND is_duplicate = 0", namespace, prefix, digest[:])

@@ -32,18 +32,19 @@ const onConflict = ` ON CONFLICT (id) DO UPDATE SET last_at = excluded.last_at, 
 const decisionLookup int64 = -1
 
 // Writing one second's entries at once occupies a CPU for 5 to 12 ms, which measurably
-// increases the tail latency of deliveries. Writes of up to maxStepped entries are therefore
-// split into short steps. Larger writes happen only under heavy load, when steps would not
-// help.
+// increases the tail latency of deliveries. On a database server, Write therefore splits up
+// to maxStepped entries into inserts of stepRows rows each. Larger writes happen only under
+// heavy load, when splitting would not help.
 const (
 	maxStepped = 1024
 	stepRows   = 32
-	// After stepTime, the remaining entries are written at once, because the server is
-	// distant or busy.
+	// stepTime limits how long Write keeps sending small inserts. If they take longer, the
+	// database is distant or busy, so the remaining entries are sent in full-size inserts.
 	stepTime = 100 * time.Millisecond
 )
 
-// endOfSteps returns the time at which a write of n entries should stop using short steps.
+// endOfSteps returns the time until which a write of n entries is split into small inserts
+// of stepRows rows. It returns the zero time if n is too large for such splitting.
 func endOfSteps(n int) time.Time {
 	if n > maxStepped {
 		return time.Time{}
@@ -150,8 +151,9 @@ var postgresTagRowColumns = []pgarray.Column{
 // A writable is a row of either table.
 type writable interface{ write(valueWriter) }
 
-// insertPostgres writes rows in one round trip and one commit. It locks the tables in order
-// of name and creation, to avoid a deadlock with tools that drop all tables.
+// insertPostgres writes rows in one round trip and one commit. It writes the entries table
+// before the tags table. A tool that drops all tables by name or by age locks them in the
+// same order, so the two cannot deadlock.
 func (s *Store) insertPostgres(ctx context.Context, rows []row) error {
 	conn, err := s.db.Conn(ctx)
 	if err != nil {
