@@ -66,8 +66,8 @@ func serveHere(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// TestAllocations checks that the allocations per request are at most 10% above the recorded
-// numbers.
+// TestAllocations checks that each kind of request makes at most 10% more memory allocations
+// than the number in the table below.
 func TestAllocations(t *testing.T) {
 	addr := serveHere(t)
 	const runs = 50

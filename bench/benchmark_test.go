@@ -31,8 +31,9 @@ type benchmark struct {
 	disturbed int // rounds in which unrelated processes or the hypervisor used over 10% of a core
 }
 
-// measure runs one round. It then waits briefly, so that the CPU time includes background
-// work such as writing the delivery log.
+// measure runs the workload for d and records the result as one round. It waits briefly
+// before it reads the CPU times, so that they include background work such as writing the
+// delivery log.
 func (c *benchmark) measure(t *testing.T, d time.Duration, app *testenv.Process) {
 	mallocs := func() int {
 		if c.gate == nil {
@@ -63,9 +64,9 @@ func (c *benchmark) measure(t *testing.T, d time.Duration, app *testenv.Process)
 	}
 }
 
-// median returns the median of a value over all rounds. Goals use it, because one stall of a
-// shared disk would otherwise dominate the p99. The detailed table still includes every
-// request.
+// median computes value for each round of the benchmark and returns the median. Performance
+// goals are checked against this median, so that a disk stall in one round cannot dominate
+// the p99.
 func (c *benchmark) median(value func(*sample) float64) float64 {
 	all := make([]float64, len(c.rounds))
 	for i := range all {

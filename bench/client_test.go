@@ -64,8 +64,8 @@ const kib = 1 << 10
 
 func event(b []byte, id string) []byte { return signed(b, "/stripe/webhook", id, kib) }
 
-// passing returns a pass-through load. Its requests are signed too, so that the client does
-// the same work for every load.
+// passing returns requests for an unprotected path, which oncegate passes through. They are
+// signed like webhooks, so that the client does the same work in every benchmark.
 func passing(addr string, size int) load {
 	return load{addr, func(b []byte, _ int64) []byte { return signed(b, "/page", "evt_1", size) }, ""}
 }
@@ -76,7 +76,7 @@ func fresh(addr string, size int) load {
 	}, "fresh"}
 }
 
-// replayed runs an event once, and returns the load of its duplicates.
+// replayed delivers an event once, and returns a load that sends duplicates of that event.
 func replayed(t *testing.T, addr, id string, size int) load {
 	l := load{addr, func(b []byte, _ int64) []byte { return signed(b, "/stripe/webhook", id, size) }, "fresh"}
 	l.closed(1)(t, 0)
@@ -101,8 +101,9 @@ type worker interface {
 	Close() error
 }
 
-// work runs n workers until due returns the zero time. Each operation's latency is measured
-// from the time that due returned for it.
+// work runs n concurrent workers. Before each operation, a worker calls due to get the
+// operation's scheduled start, from which its latency is measured. The worker stops when due
+// returns the zero time.
 func work(t *testing.T, n int, open func() (worker, error), due func(first bool) time.Time) sample {
 	workers := make([]worker, n)
 	for i := range workers {
@@ -176,8 +177,8 @@ func pace(moments chan<- time.Time, perSecond float64) {
 	}
 }
 
-// A client is one connection of a load. It parses as little as possible, because it shares
-// the CPUs with the server.
+// A client sends benchmark requests over one connection. It parses as little of each
+// response as possible, because it shares the CPUs with the server.
 type client struct {
 	net.Conn
 	load      load

@@ -43,7 +43,8 @@ type comparison struct {
 	goals      []goal
 }
 
-// A part sets a comparison up.
+// A part is a named group of benchmarks. setUp adds the benchmarks and their goals to a
+// comparison.
 type part struct {
 	name  string
 	setUp func(*comparison)
@@ -145,7 +146,8 @@ func (c *comparison) report(goals, benchmarks io.Writer) {
 	}
 }
 
-// baseline returns the benchmark of the bare proxy with 32 connections and 1 KiB bodies.
+// baseline returns the benchmark of a plain httputil.ReverseProxy with 32 connections and 1
+// KiB bodies.
 func (c *comparison) baseline() *benchmark {
 	if c.base == nil {
 		c.base = c.add(benchmark{name: "bare", workload: passing(c.bare.addr, kib).closed(32), proxy: c.bare.Process})

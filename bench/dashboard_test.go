@@ -42,10 +42,10 @@ func screen(t *testing.T, url string, token session.Token, want string) time.Dur
 }
 
 // dashboard measures how much ten open dashboard tabs slow down new events. Each tab
-// refreshes every five seconds, and no cached view is shared.
+// refreshes every five seconds, and the tabs share no cached results.
 //
-// Both benchmarks use the same oncegate, whose tables grow over time. To cancel that out,
-// they run after a warm-up and in the order A B B A.
+// All measurements use one oncegate process, whose tables grow over time. To cancel out that
+// growth, they follow a warm-up and run with the dashboard closed, open, open and closed.
 func (c *comparison) dashboard() {
 	g := c.gate("sqlite", "")
 	secret, err := api.ReadToken(g.dir)
@@ -84,7 +84,8 @@ func (v viewer) do() error  { v(); return nil }
 func (viewer) Close() error { return nil }
 
 // TestDashboardLatency times dashboard pages with 33 held events among many done ones. The
-// delivery log can be empty, because these pages only read it by key.
+// test leaves the delivery log empty: these pages only look up single keys in it, so its
+// size matters little.
 func TestDashboardLatency(t *testing.T) {
 	for _, s := range scaled() {
 		chosen := func(name string) bool { return strings.HasPrefix(strings.ToLower(s.name), name) }

@@ -33,8 +33,9 @@ func (c *comparison) fleets() {
 	})
 }
 
-// fleet runs many Gates, first with the same load per Gate as the pair, and then with the
-// same total load. In the second case, there are too few callers for batching.
+// fleet compares 200 replicas with two replicas that have 32 concurrent callers each. The
+// 200 are measured once with 32 callers each, and once with 64 callers in total, which
+// leaves each replica too few writes to batch.
 func (c *comparison) fleet(store string, server *testenv.Process, open func() *openedStore) {
 	const callers = 32 // per Gate
 	gates := make([]*lock.Gate, 200)

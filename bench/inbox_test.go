@@ -142,7 +142,8 @@ func (c *comparison) inbox(kind string) (*inboxFixture, func(string, workload) *
 // accepting measures how long the inbox takes to acknowledge an event.
 func (c *comparison) accepting(kind string) {
 	r, add := c.inbox(kind)
-	// Use more rounds, because each p99 depends on only ten requests.
+	// Use more rounds than usual. The p99 of one round is noisy, because it depends on only
+	// about ten requests.
 	c.rounds = 2*c.rounds - 1
 	insert := action(func() error { _, err := r.insert(c.t, "later", 1, 24*time.Hour); return err })
 	plain := add("bare insert, 500/s", openLoop(perSecond(500), insert.open))

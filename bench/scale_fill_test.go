@@ -73,9 +73,9 @@ func run(t *testing.T, db *sql.DB, statements ...string) {
 	}
 }
 
-// fillPostgres inserts claims in chronological order and then builds the indexes. A fill
-// factor of 70 imitates random inserts. Truncating in the same transaction avoids writing
-// WAL.
+// fillPostgres inserts n claims in chronological order and then builds the indexes. A fill
+// factor of 70 leaves the index pages about as full as random inserts would. Truncating the
+// table in the same transaction lets PostgreSQL skip the write-ahead log.
 func fillPostgres(t *testing.T, db *sql.DB, n int) {
 	at := fmt.Sprintf("now() - interval '%d s' * (1 - i / %d::float8)", int(2*retention.Seconds()), n)
 	columns, values := columnOverrides{
@@ -92,11 +92,12 @@ func fillPostgres(t *testing.T, db *sql.DB, n int) {
 		"ALTER TABLE oncegate_claims ADD CONSTRAINT oncegate_claims_pkey PRIMARY KEY (namespace, scope, digest) WITH (fillfactor = 70)",
 		"CREATE INDEX ON oncegate_claims (opened_at)", "COMMIT",
 		"VACUUM (ANALYZE) oncegate_claims", "CHECKPOINT",
-		// A long-running server would have the index cached.
+		// Load the index into the cache, where a long-running server would already have it.
 		"CREATE EXTENSION pg_prewarm", "SELECT pg_prewarm('oncegate_claims_pkey')")
 }
 
-// fillMariaDB bulk-loads an empty table. A fill factor of 70 imitates random inserts.
+// fillMariaDB bulk-loads n claims into an empty table. A fill factor of 70 leaves the pages
+// about as full as random inserts would.
 func fillMariaDB(t *testing.T, db *sql.DB, n int) {
 	micros := "timestampdiff(MICROSECOND, '1970-01-01', utc_timestamp(6))"
 	at := fmt.Sprintf("%s - cast((1e0 - 1e0 * seq / %d) * %d AS SIGNED)", micros, n, 2*retention.Microseconds())

@@ -155,8 +155,8 @@ type removal struct {
 	removed       func() int
 }
 
-// background returns a removal that uses oncegate's purge, for stores without built-in
-// expiry.
+// background returns functions that start and stop oncegate's purge of expired claims. It is
+// for stores that do not delete expired claims themselves.
 func background(t *testing.T, o *openedStore) removal {
 	var removed atomic.Int64
 	stop, stopped := func() {}, make(chan error)

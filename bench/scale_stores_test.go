@@ -179,8 +179,9 @@ func openRedis(t *testing.T) *openedStore {
 	return o
 }
 
-// expiry returns a removal that lets Redis expire up to due claims, at the maximum rate of
-// oncegate's purge.
+// expiry is the Redis counterpart of background. It shortens the TTLs of claims so that
+// Redis deletes them at the maximum rate of oncegate's purge. due is the most claims to
+// delete.
 func expiry(t *testing.T, c *redis.Client, due int) removal {
 	const perSecond = 1000
 	before, next := redisInfo(t, c, "expired_keys"), 0

@@ -22,8 +22,9 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// These environment variables make the test binary run as the bare proxy or, if no upstream
-// is set, as the app.
+// If bareListen is set in the environment, the test binary runs as a server instead of
+// running tests. It is a plain reverse proxy if bareUpstream is also set, and otherwise the
+// app.
 const (
 	bareListen   = "ONCEGATE_BENCH_LISTEN"
 	bareUpstream = "ONCEGATE_BENCH_UPSTREAM"
@@ -76,7 +77,8 @@ type server struct {
 	addr string
 }
 
-// bare starts the baseline proxy.
+// bare starts a plain httputil.ReverseProxy in front of app, as the baseline for
+// comparisons. If app is empty, it starts the app itself.
 func bare(t *testing.T, app string) *server {
 	at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	return &server{testenv.Run(t, testenv.Command{
@@ -132,7 +134,8 @@ func serveGate(t *testing.T, binary, app, store, more string) *gate {
 	at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	health := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	admin := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	// Keep this out of the state directory, where every write would wake the file watcher.
+	// Keep the configuration file out of the state directory. Otherwise every database write
+	// would wake the watcher that reloads the configuration.
 	config := filepath.Join(t.TempDir(), "oncegate.yaml")
 	text := fmt.Sprintf(`version: 1
 listen: %s

@@ -35,8 +35,9 @@ const (
 // TestStorm sends many duplicates of one event. The metrics and the delivery log must count
 // every one, with bounded memory and disk use.
 //
-// It then locks the delivery log and sends duplicates from distinct addresses, which cannot
-// be merged into one row. Those that do not fit in memory must be counted as dropped.
+// The test then blocks writes to the delivery log and sends duplicates from distinct
+// addresses, so that each needs its own row. Rows that do not fit in memory must be counted
+// as dropped.
 func TestStorm(t *testing.T) {
 	g := serveGate(t, build(t), app(t).addr, "sqlite", "trusted_proxies: [127.0.0.1/32]")
 	replayed(t, g.addr, "evt_storm", kib)

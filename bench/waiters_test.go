@@ -63,7 +63,7 @@ func (g *gate) gather(t *testing.T) (senders []*testenv.Client) {
 	return senders
 }
 
-// operations returns the number of records that the gate has read or written.
+// operations returns the number of records that oncegate has read or written.
 func (g *gate) operations(t *testing.T) int {
 	return g.metric(t, "oncegate_store_round_trip_records_sum")
 }

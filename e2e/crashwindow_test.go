@@ -11,15 +11,15 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// A crashFixture is a shop that follows docs/guides/crash-window.md, a gate in front of it,
-// and a connection between them that can lose requests or responses.
+// A crashFixture is a shop that follows docs/guides/crash-window.md, oncegate in front of
+// it, and a connection between them that can lose requests or responses.
 type crashFixture struct {
 	shop *harness.Shop
 	wire *faults.Wire
 	gate *harness.Gate
 }
 
-// hooks maps each implementation in the guide to its path.
+// hooks maps each example handler in docs/guides/crash-window.md to its URL path.
 var hooks = map[string]string{"Laravel": "/hooks/paid", "a queued job": "/hooks/queued", "plain PDO": "/pdo.php"}
 
 func newCrashWindow(t *testing.T, db harness.Database, concat, onUnknown string) *crashFixture {
@@ -97,13 +97,14 @@ func TestCrashWindow(t *testing.T) {
 					}
 					l.wire.Set(faults.Mode{})
 
-					// The witness finds this event, so it is done immediately.
+					// The app processed this event, and only its response was lost. The
+					// witness finds the effect, so the event is done immediately.
 					wantSuccess(t, l.deliver(t, path, lost), "waited", "replay")
 					if got := l.shop.Entries(t) - runs; got != 1 {
 						t.Errorf("the handler ran %d times for the event whose response was lost, want 1", got)
 					}
-					// The witness does not find this event, so it runs once app_limit has
-					// passed.
+					// This event never reached the app. The witness finds no effect, so the
+					// event runs once app_limit has passed.
 					waitFor(t, "the event that never arrived to run", func() bool { return l.deliver(t, path, never).OK() })
 					if got := l.shop.Entries(t) - runs; got != 2 {
 						t.Errorf("the handler ran %d times for two events", got)
@@ -117,8 +118,9 @@ func TestCrashWindow(t *testing.T) {
 	}
 }
 
-// Without a witness, the handler runs twice, but the app's table still prevents a second
-// effect. The same applies to a job that the queue delivers twice.
+// Without a witness, a lost response makes the handler run twice, but the app's table of
+// processed events prevents a second effect. The table also protects a job that the queue
+// delivers twice.
 func TestCrashWindowWithoutWitness(t *testing.T) {
 	t.Parallel()
 	l := newCrashWindow(t, harness.Database{}, "", "retry")

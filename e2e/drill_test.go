@@ -81,8 +81,8 @@ func TestDrill(t *testing.T) {
 	}
 }
 
-// A held event passes the drill only if the drill injected the fault. If the app fails by
-// itself, the drill must report an error.
+// `oncegate drill` expects an event to be held after a fault that it injected. If an event
+// is held because the app failed by itself, the command must report an error.
 func TestDrillReportsAppFailures(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"enforce", "inbox"} {
@@ -100,8 +100,8 @@ func TestDrillReportsAppFailures(t *testing.T) {
 	}
 }
 
-// The drill kills the workers during the handler's eleventh run. To avoid a race, that run
-// sleeps, and the kill-workers script waits for it to start.
+// `oncegate drill` kills the PHP workers during the handler's eleventh run. To make the
+// timing reliable, that run sleeps, and the kill-workers script waits for it to start.
 func TestDrillWithEffectsAndKills(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"enforce", "inbox"} {

@@ -55,7 +55,8 @@ func TestFailedAttempt(t *testing.T) {
 			if failed.Status != c.status || failed.Result() != c.result || string(failed.Body) != "no" {
 				t.Errorf("first response = %v, want %d %s with the app's body", failed, c.status, c.result)
 			}
-			// The wait is shorter than the lease, so this fails if the claim is still running.
+			// This delivery waits for at most 5 s, which is shorter than the lease. It can
+			// therefore run only if the first replica has settled its failed attempt.
 			wantSuccess(t, deliver(t, b, event), "fresh")
 			wantSuccess(t, deliver(t, a, event), "replay")
 			if hits := app.Hits(event.ID); hits != 2 {

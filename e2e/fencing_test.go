@@ -48,8 +48,8 @@ func (s *manualApp) await(t *testing.T, attempt string) {
 	}
 }
 
-// TestFencedAttempt pauses a gate until another one takes over its event. When the first
-// gate resumes, it must not overwrite the new attempt.
+// TestFencedAttempt pauses a replica until another one takes over its event. When the first
+// replica resumes, it must not overwrite the new attempt.
 func TestFencedAttempt(t *testing.T) {
 	t.Parallel()
 	event := harness.NewEvent(1)
@@ -98,8 +98,8 @@ func TestFencedAttempt(t *testing.T) {
 	}
 }
 
-// pauseBetweenWrites pauses a gate when it does not hold SQLite's write lock, so that the
-// other gate can still write.
+// pauseBetweenWrites pauses a replica when it does not hold SQLite's write lock, so that the
+// other replica can still write.
 func pauseBetweenWrites(t *testing.T, gate *harness.Gate) {
 	t.Helper()
 	defer blockStore(t, gate)()
@@ -122,7 +122,7 @@ func afterFencing(t *testing.T, app *manualApp, a, b *harness.Gate, event harnes
 	t.Helper()
 	for _, gate := range []*harness.Gate{a, b} {
 		again := deliver(t, gate, event)
-		// The result is "waited" if the gate is still saving the late response.
+		// The result is "waited" if oncegate is still saving the late response.
 		wantSuccess(t, again, "replay", "waited")
 		if !bytes.Equal(again.Body, stored.Body) {
 			t.Errorf("stored response = %q, want %q", again.Body, stored.Body)
@@ -143,8 +143,8 @@ func TestCrashBeforeResponseIsStored(t *testing.T) {
 	event := harness.NewEvent(1)
 	done := harness.Reply{Body: []byte("done")}
 
-	// pending kills the first gate while its 200 is only in the journal, and returns the
-	// second gate. If lost is set, it also deletes the journal.
+	// pending kills the first replica while its 200 is only in the journal, and returns the
+	// second replica. If lost is set, it also deletes the journal.
 	pending := func(t *testing.T, app *manualApp, lost bool) (b *harness.Gate) {
 		a, b := startPair(t, takeoverLimits, route(waitsForTakeover), app.URL)
 		first := deliverAsync(t, a, event)

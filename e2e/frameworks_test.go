@@ -139,8 +139,9 @@ func (f framework) try(t *testing.T, addr string) (tried int, reached []string) 
 	return len(forms), reached
 }
 
-// Symfony removes the front controller's path from the URL by length, without comparing the
-// bytes. That must not allow a bypass.
+// Symfony removes the script's path, here /public/index.php, from the start of the URL by
+// length, without comparing the bytes. A URL such as /index.phpAAAAAAA/stripe/webhook
+// therefore reaches the handler, and must not bypass oncegate.
 func TestSymfonyPrefixStripping(t *testing.T) {
 	root := t.TempDir()
 	if err := os.CopyFS(filepath.Join(root, "public"), os.DirFS("frameworks/symfony")); err != nil {
@@ -194,8 +195,9 @@ func (f framework) tryForms(t *testing.T, server *testenv.NginxServer) {
 	}
 }
 
-// tryCopies checks that an altered copy of a delivery, for which WordPress returns 200 without
-// running the handler, does not displace the genuine one at any URL that WordPress generates.
+// tryCopies sends a signed delivery to an altered URL, for which WordPress returns 200
+// without running the handler. That must not mark the event done: the genuine delivery must
+// still run, at each URL that WordPress generates.
 func (f framework) tryCopies(t *testing.T, direct, gate string) {
 	altered, genuine := "/?x=/wp-json/acme/v1/hook", []string{"/wp-json/acme/v1/hook/", "/index.php?rest_route=/acme/v1/hook"}
 	if len(f.pattern.Match) > 0 {

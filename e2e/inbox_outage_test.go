@@ -19,8 +19,8 @@ var (
 	outageStore = flag.String("outage.store", "SQLite", "store for TestInboxOutage: SQLite, PostgreSQL, MariaDB or Redis")
 )
 
-// An outageLoad is a number of events. They are sent at 200 per second, with six for each
-// object.
+// An outageLoad is the number of events that TestInboxOutage sends. They are sent at 200 per
+// second, and each object (a customer) gets six.
 type outageLoad int
 
 const outageInterval = time.Second / 200

@@ -74,8 +74,8 @@ func TestOnceWhileStoppedAndStarted(t *testing.T) {
 func TestOnceUnderKill(t *testing.T) {
 	const events, copies = 200, 5
 	shop := harness.NewShop(t, harness.ShopOptions{})
-	// Requests from a killed gate may still be queued for PHP-FPM, so app_limit must allow
-	// for that on a busy machine.
+	// Requests from a killed oncegate process may still be queued for PHP-FPM, so app_limit
+	// must allow for that on a busy machine.
 	gate := binary.Serve(t, harness.Config{
 		Upstream: shop.URL, Routes: harness.StripeRoute,
 		Top: "lease: 3s\napp_limit: 8s\n",
@@ -109,7 +109,8 @@ func allAccepted(t *testing.T, work []harness.Event, responses []harness.Respons
 }
 
 // checkAttemptNumbers checks that every event ran, and that each repeat had a higher attempt
-// number. It returns the number of repeats after the first skip runs.
+// number. It returns the number of repeats. skip is the number of initial runs to leave out
+// of that count.
 func checkAttemptNumbers(t *testing.T, shop *harness.Shop, events, skip int) (secondRuns int) {
 	t.Helper()
 	attempts := make(map[string]int)
@@ -176,8 +177,9 @@ func shopRanEachOnce(t *testing.T, shop *harness.Shop, events int) {
 	}
 }
 
-// whileSending delivers the events to the gates, retrying until each gets a 2xx, and calls
-// disturb concurrently. disturb's context is cancelled when all deliveries have finished.
+// whileSending delivers the events to the replicas, retrying until each gets a 2xx, and
+// calls disturb concurrently. disturb's context is cancelled when all deliveries have
+// finished.
 func whileSending(t *testing.T, work []harness.Event, gates []*harness.Gate, disturb func(busy context.Context)) (responses []harness.Response) {
 	t.Helper()
 	var urls []string

@@ -99,7 +99,8 @@ func (r *orderFixture) early() string {
 	r.ok(r.start(r.get(r.shop.URL + "/place/" + r.id)))
 	tooSlow := r.gates != nil && time.Since(sent) >= orderDelay
 	r.ok(resp)
-	// The machine was too slow to place the order within the delay, so try again.
+	// The order must be placed while oncegate is still delaying the webhook. If the machine
+	// was too slow for that, start again with a new order.
 	if tooSlow {
 		r.id = rand.Text()
 		return r.early()
@@ -145,7 +146,8 @@ func (r *orderFixture) killedHolder() {
 }
 
 // race pauses the first request between its database read and write, and sends the second.
-// It resumes when the second has either read too or is waiting for the object lock.
+// The first request resumes once the second has either read the same row or is waiting for
+// the object lock.
 func (r *orderFixture) race(first, second *http.Request) {
 	reads := func() float64 {
 		if r.gates == nil {

@@ -14,7 +14,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// blockStore holds SQLite's write lock, so that the gate's writes hang until release is
+// blockStore holds SQLite's write lock, so that oncegate's writes hang until release is
 // called.
 func blockStore(t *testing.T, gate *harness.Gate) (release func()) {
 	t.Helper()

@@ -211,7 +211,8 @@ func TestLaravelMaintenanceLosesAndHoldsNothing(t *testing.T) {
 	sender := harness.NewSender()
 	defer sender.Close()
 
-	// Each gate has its own store, so each event should take effect once per gate.
+	// Each oncegate process has its own store, so each event should take effect once per
+	// process.
 	var events []harness.Event
 	deploy := func(down ...string) {
 		shop.Artisan(t, down...)

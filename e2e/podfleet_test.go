@@ -57,7 +57,7 @@ func newFleet(t *testing.T, pods int, url string) *fleet {
 	return f
 }
 
-// close stops the pods as a cluster does: together, each within its grace period.
+// close stops all pods at the same time, and gives them one minute to finish.
 func (f *fleet) close(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -73,8 +73,8 @@ func TestPodHTTP2(t *testing.T) {
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{Body: []byte("done")} })
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute, Env: []string{podMemLimit}})
 	const preface, settings = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
-	// Streams that are opened and reset at once: HEADERS of a GET / (RFC 7541's
-	// static table), then RST_STREAM.
+	// Build a rapid reset attack. For each HTTP/2 stream, a HEADERS frame for "GET /"
+	// (encoded with RFC 7541's static table) is immediately followed by RST_STREAM.
 	var resets bytes.Buffer
 	for stream := uint32(1); stream < 20000; stream += 2 {
 		id := []byte{byte(stream >> 24), byte(stream >> 16), byte(stream >> 8), byte(stream)}

@@ -45,7 +45,8 @@ func TestPodBeyondLimits(t *testing.T) {
 		// must reject most of them.
 		cut := 0
 		for range 150 {
-			// Connections are also at capacity, so a slow sender may be disconnected.
+			// oncegate has also reached its connection limit, so it may disconnect a slow
+			// sender without a response.
 			if a := <-responses; a.Err != nil {
 				cut++
 			} else {

@@ -23,7 +23,8 @@ import (
 
 var mutantsEvery = flag.Int("mutants.every", 5, "send only every n-th mutant that changes signed data (other mutants are always sent)")
 
-// trials returns a Trial for each preset.
+// trials returns a [providercheck.Trial] for each preset, with which the tests sign sample
+// deliveries.
 func trials(t *testing.T) (all []*providercheck.Trial) {
 	t.Helper()
 	presets, err := provider.All()
@@ -40,8 +41,8 @@ func trials(t *testing.T) (all []*providercheck.Trial) {
 	return all
 }
 
-// exampleRoute returns the route that `oncegate providers NAME` prints, with the trial's
-// values in place of its variables.
+// exampleRoute returns the route that `oncegate providers NAME` prints, with a test secret
+// and example parameters in place of its environment variables.
 func exampleRoute(trial *providercheck.Trial) string {
 	p := trial.Route.Preset
 	return os.Expand(config.ExampleRoute(p), func(variable string) string {
@@ -92,7 +93,7 @@ func enforcedRoute(trial *providercheck.Trial) string {
 	return route
 }
 
-// A mutantFixture is a gate with a route for each preset, in front of an app that counts
+// A mutantFixture is oncegate with a route for each preset, in front of an app that counts
 // requests.
 type mutantFixture struct {
 	url    string
@@ -119,7 +120,8 @@ func (r *mutantFixture) send(t *testing.T, d *delivery.Delivery) (result string,
 	return resp.Result(), r.runs[req.URL.Path].Load() != before
 }
 
-// try delivers a sample, and then its mutants.
+// try delivers a correctly signed sample, and then modified copies of it. See TestMutants
+// for the expected results.
 func (r *mutantFixture) try(t *testing.T, trial *providercheck.Trial, s providercheck.Sample) {
 	d, err := trial.Sign(s.Sample, time.Now())
 	if err != nil {

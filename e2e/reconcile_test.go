@@ -79,7 +79,8 @@ func wantPayments(t *testing.T, shop *harness.Shop, want int) {
 	}
 }
 
-// recent is an age that places an event after the moment at which its route was enforced.
+// recent is a negative age, which dates an event one hour in the future. The event is then
+// certain to be newer than the time at which its route entered enforce mode.
 const recent = -time.Hour
 
 const publicShop = "public_url: https://shop.example\nprobe_interval: 0s\n"
@@ -188,8 +189,8 @@ func TestReconcilePaddleAndGitHub(t *testing.T) {
 	}
 }
 
-// GitHub does not sign the event key, so a different body for an unknown event is rejected
-// until an operator allows it.
+// GitHub does not sign the event key. If an event's outcome is unknown, oncegate therefore
+// rejects a delivery with the same key but a different body until an operator allows it.
 func TestReconcileUnknownGitHubEvent(t *testing.T) {
 	t.Parallel()
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) (reply harness.Reply) {
@@ -228,8 +229,9 @@ func TestReconcileStaysOnItsRoute(t *testing.T) {
 	wantLines(t, runScript(t, filepath.Dir(gate.File), reconcile+" paddle"), "delivered +evt_500")
 }
 
-// The provider considers inbox events delivered. reconcile must report their real status
-// instead.
+// The provider considers an event delivered as soon as the inbox acknowledges it. `oncegate
+// reconcile` must report the event's status in oncegate instead, because the app may not
+// have processed it.
 func TestReconcileInbox(t *testing.T) {
 	t.Parallel()
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) (reply harness.Reply) {

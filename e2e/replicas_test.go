@@ -11,7 +11,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A replicaFixture is two gates in front of one shop. They share a dedicated PostgreSQL
+// A replicaFixture is two replicas in front of one shop. They share a dedicated PostgreSQL
 // server that the test may stop.
 type replicaFixture struct {
 	store *testenv.PostgresServer
@@ -37,7 +37,7 @@ func newReplicas(t *testing.T, appLimit time.Duration) *replicaFixture {
 
 func (r *replicaFixture) gates() []*harness.Gate { return []*harness.Gate{r.a, r.b} }
 
-// secondRuns returns the possible second runs counted by both gates.
+// secondRuns returns the possible second runs counted by both replicas.
 func (r *replicaFixture) secondRuns(t *testing.T) float64 {
 	t.Helper()
 	return r.a.Metric(t, "oncegate_possible_second_runs_total") + r.b.Metric(t, "oncegate_possible_second_runs_total")

@@ -28,9 +28,10 @@ func TestURLVariants(t *testing.T) {
 	})
 }
 
-// tryURLVariants sends each variant to the open address to see whether it reaches the
-// handler. It then sends it to the guarded address, once unsigned and twice signed. Event
-// numbers start at first.
+// tryURLVariants checks that no variant of the webhook's URL bypasses oncegate. It sends
+// each variant to open, an unprotected address, to see whether it reaches the handler. It
+// then sends the variant to guarded, oncegate's address, once unsigned and twice signed.
+// first is the number of the first event to use.
 func tryURLVariants(t *testing.T, shop *harness.Shop, first int, open, guarded string) {
 	for i, form := range urlVariants() {
 		t.Run(form, func(t *testing.T) {

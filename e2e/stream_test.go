@@ -18,7 +18,7 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// passThrough starts a gate with the Stripe route in front of handler.
+// passThrough starts oncegate with the Stripe route in front of handler.
 func passThrough(t *testing.T, handler http.HandlerFunc) *harness.Gate {
 	t.Helper()
 	app := httptest.NewServer(handler)

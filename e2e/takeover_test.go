@@ -33,8 +33,8 @@ func route(lines ...string) string {
 	return text + "\n"
 }
 
-// startPair starts two gates that share a SQLite store. If two upstreams are given, each
-// gate gets its own.
+// startPair starts two replicas that share a SQLite store. If two upstreams are given, each
+// replica gets its own.
 func startPair(t *testing.T, top, routes string, upstreams ...string) (a, b *harness.Gate) {
 	t.Helper()
 	dir := testenv.Dir(t)
@@ -43,7 +43,7 @@ func startPair(t *testing.T, top, routes string, upstreams ...string) (a, b *har
 	return a, b
 }
 
-// deliver sends one delivery of an event to a gate.
+// deliver sends one delivery of an event to oncegate.
 func deliver(t *testing.T, gate *harness.Gate, e harness.Event) harness.Response {
 	t.Helper()
 	sender := harness.NewSender()
@@ -232,7 +232,8 @@ func TestSenderHangsUp(t *testing.T) {
 			retries = append(retries, deliverAsync(t, gate, e))
 		}
 		testenv.Eventually(t, "the retries wait", func() bool { return int(gate.Metric(t, "oncegate_in_flight")) == 2*len(work) })
-		// Give oncegate time to cancel the attempts, if it is going to.
+		// The original senders have disconnected. Wait a moment, so that the test fails if
+		// oncegate wrongly cancels their attempts.
 		time.Sleep(time.Second)
 		release()
 		for i, e := range work {

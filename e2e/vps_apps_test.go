@@ -74,7 +74,8 @@ func followReadme(t *testing.T, m *vps.Machine) {
 		switch script := block[2]; {
 		case script == readGuide(t, "../docs/guides/laravel.md")[0].script:
 		case strings.HasPrefix(script, "# kustomization.yaml"):
-			// The Kubernetes guide's tests build the same overlay.
+			// Skip this block, because the tests of the Kubernetes guide build the same
+			// overlay.
 		case block[1] == "yaml":
 			m.Write(t, "/root/oncegate.yaml", script)
 			// The sidecar listens on port 9179, which leaves 8080 to the app.

@@ -146,7 +146,8 @@ func checkDist(t *testing.T, dir string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// buildah writes a random ID into the configuration of an image.
+		// Leave the images out of the comparison. They are not reproducible, because buildah
+		// writes a random ID into their configuration.
 		first = regexp.MustCompile(`.*-image-.*\n`).ReplaceAll(first, nil)
 		if !bytes.Equal(first, again) {
 			t.Errorf("first:\n%s\nthen:\n%s", first, again)

@@ -53,8 +53,9 @@ func followGuide(t *testing.T, dist string) {
 	follow(t, s.Machine, guideFile, s.guideChecks(t))
 }
 
-// follow runs a guide's code blocks. After each one, it calls the section's check with the
-// block's index in that section.
+// follow runs the shell code blocks of the guide in file. After each block, it calls the
+// function that seen has for the block's section heading, and passes the block's index in
+// that section.
 func follow(t *testing.T, m *vps.Machine, file string, seen map[string]func(t *testing.T, n int)) {
 	counts := map[string]int{}
 	for _, b := range readGuide(t, file) {
@@ -211,8 +212,9 @@ func (s *vpsFixture) waitReload(t *testing.T) {
 	retryUntilSuccess(t, s.Machine, "test $(pgrep -c --parent $(cat /run/nginx.pid)) = 1")
 }
 
-// waitWorkers waits for the given nginx workers to exit. It replaces waitNginx in mode off,
-// where responses do not show whether they passed through oncegate.
+// waitWorkers waits for the nginx workers whose process IDs are in old to exit. Use it
+// instead of waitNginx when the route has "mode: off", because responses then do not show
+// whether they passed through oncegate.
 func (s *vpsFixture) waitWorkers(t *testing.T, old string) {
 	t.Helper()
 	eventually(t, "nginx uses its new configuration", func() bool {

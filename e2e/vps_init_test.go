@@ -110,7 +110,8 @@ echo '<?php file_get_contents("php://input");' > stripe-webhook.php`)
 }
 
 // panelDropsLine simulates a hosting panel that removes oncegate from the nginx site.
-// oncegate's probes must detect the bypass.
+// oncegate periodically sends test requests to the site's public URL, and must notice that
+// they no longer reach it.
 func (s *vpsFixture) panelDropsLine(t *testing.T) {
 	probes := func(responder string) func() bool {
 		return func() bool {

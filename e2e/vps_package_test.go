@@ -104,7 +104,8 @@ oncegate events show evt_acknowledged
 cp valid.yaml /etc/oncegate/oncegate.yaml`), "of stripe: done")
 }
 
-// installAndConfigure installs the first package, which starts only when it has a configuration.
+// installAndConfigure installs version 1.0.0 of the package, checks that the service does
+// not start without a configuration, and then configures it.
 func installAndConfigure(t *testing.T, m *vps.Machine) {
 	m.Run(t, "dpkg -i oncegate_1.0.0_*.deb")
 	if out, err := m.Try(t, "systemctl is-active oncegate"); err == nil {

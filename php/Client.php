@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Oncegate;
 
-/** oncegate or its store did not respond in time. */
+/** oncegate or its store was unreachable or overloaded until the call's timeout. */
 final class UnavailableException extends \RuntimeException
 {
 }
@@ -54,8 +54,8 @@ final class Client
     }
 
     /**
-     * Asks for a claim. The result is run, done, busy, settling, held or mismatch. If it is run, do the work
-     * and call settle().
+     * Asks for a claim. The reply's `result` is "run", "done", "busy", "settling", "held" or "mismatch". If
+     * it is "run", do the work and then pass the reply's `handle` to settle().
      */
     public function begin(string $scope, string $key, array $fields = []): array
     {
@@ -75,15 +75,19 @@ final class Client
         return $this->call('POST /v1/begin', $items, max([0, ...array_column($items, 'wait')]));
     }
 
-    /** Extends a claim's lease and ties it to the current connection. The result is saved or lost. */
+    /**
+     * Extends a claim's lease. By default, oncegate then keeps renewing the lease while this client's
+     * connection is open. The reply's `result` is "saved", or "lost" if the caller no longer owns the claim.
+     */
     public function renew(string $handle, string $renew = 'connection'): array
     {
         return $this->call('POST /v1/renew', compact('handle', 'renew'));
     }
 
     /**
-     * Records the outcome of an attempt: done, released or unknown. The response must be UTF-8. The result is
-     * saved, pending, late or lost.
+     * Records the outcome of an attempt: "done", "released" or "unknown". $response is replayed to duplicates
+     * and must be UTF-8. The reply's `result` is "saved", "pending", "late" or "lost"; see
+     * docs/guides/jobs.md.
      */
     public function settle(string $handle, string $outcome, string $response = '', string $detail = ''): array
     {
@@ -129,8 +133,9 @@ final class Client
     }
 
     /**
-     * Keeps a settle within the request size limit. A response above 64 KiB stays one byte too long, so that
-     * the server drops it instead of storing a fragment.
+     * Shortens the fields of a settle request to fit the request size limit. oncegate stores responses of up
+     * to 64 KiB. A longer one is cut to 64 KiB plus one byte, so that oncegate still drops it as too long
+     * instead of storing a fragment.
      */
     private static function truncate(array $settle): array
     {
@@ -170,8 +175,9 @@ final class Client
     }
 
     /**
-     * Subtracts the elapsed time from the wait of a retried begin. We do not know the scope's default wait,
-     * so we treat it as used up after one second.
+     * Subtracts $elapsed seconds from the `wait` field of a begin request that is about to be retried.
+     * Without that field, oncegate uses the scope's default wait, which this client does not know. We assume
+     * that the default is used up after one second.
      */
     private static function reduceWait(array $begin, float $elapsed): array
     {

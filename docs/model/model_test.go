@@ -15,15 +15,17 @@ import (
 	"testing"
 )
 
-// whole is set by make model. It needs about twenty minutes and 8 GB of memory.
+// whole enables larger searches, which need about twenty minutes and 8 GB of memory. "make
+// model" sets the flag.
 var whole = flag.Bool("whole", false, "allow one more fault in each search")
 
 // A search is one exhaustive run of the model checker.
 type search struct {
 	file    string // defaults to claim.pml
 	defines []string
-	// liveness checks that every execution finishes, under weak fairness. Otherwise the
-	// search checks assertions.
+	// liveness makes the search check that every execution finishes, assuming that a process
+	// that stays runnable eventually runs (weak fairness). If it is false, the search checks
+	// assertions.
 	liveness bool
 	// large builds an optimized checker with lossless state compression. Hash compaction is
 	// not used because it missed about 1% of the states.

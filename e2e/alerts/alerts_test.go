@@ -122,8 +122,10 @@ func TestExpressions(t *testing.T) {
 	}
 }
 
-// grouping returns the labels by which the enclosing expressions group a selector. On the
-// right side of `and`, only the labels in `on` matter.
+// grouping returns the labels by which the PromQL expressions around the metric selector n
+// group it. path contains those expressions, outermost first. If n is on the right side of
+// `and`, the search ends with that operator's `on` labels, because no other label of n
+// affects the result.
 func grouping(n parser.Node, path []parser.Node) (names []string) {
 	below := n
 	for _, above := range slices.Backward(path) {

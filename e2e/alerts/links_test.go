@@ -42,13 +42,15 @@ func TestLinksAreAbsolute(t *testing.T) {
 	}
 }
 
-// leaderMetrics come only from the leader, so panels must not filter them by instance.
+// leaderMetrics are exported only by the one replica that collects the store's statistics,
+// so panels must not filter them by instance.
 var leaderMetrics = []string{
 	"oncegate_claims", "oncegate_unknown_oldest_seconds", "oncegate_unfinished_claims",
 	"oncegate_records_past_retention", "oncegate_purge_last_success_timestamp_seconds",
 }
 
-// Every panel must filter by the selected job, namespace and instance.
+// Every panel must filter by the selected job, namespace and instance, except that
+// leaderMetrics are not filtered by instance.
 func TestPanelsFollowVariables(t *testing.T) {
 	for _, e := range expressions(t) {
 		if !strings.HasPrefix(e.where, "panel ") {

@@ -37,8 +37,9 @@ routes:
 `
 }
 
-// TestScenarios checks that every event takes effect once, that none is held, and that no
-// more page requests fail than on the control site.
+// TestScenarios disrupts sites while they receive traffic. Every event must take effect
+// once, none may be held, and no more page requests may fail than on a site without
+// oncegate.
 func TestScenarios(t *testing.T) {
 	var mu sync.Mutex
 	failedPages := map[string]map[string][]string{} // by site and scenario
@@ -71,8 +72,9 @@ func TestScenarios(t *testing.T) {
 	})
 }
 
-// control runs the equivalent of each scenario without oncegate. In scenarios that have no
-// equivalent, such as a store outage, no page may fail.
+// control runs the scenarios on a site without oncegate, to find how many page requests fail
+// anyway. It omits those that need oncegate, such as a store outage, so no page request may
+// fail in them.
 func control(s *site) {
 	s.run("kubectl apply -k shop")
 	s.awaitRollout()

@@ -17,7 +17,8 @@ type traffic string
 const (
 	fullTraffic traffic = ""
 	pagesOnly   traffic = "-copies=0"
-	// Nothing stops duplicates or delivers the inbox while the sidecar is absent.
+	// withoutDuplicates sends each event once and none to the inbox route. It is for
+	// scenarios in which the sidecar is absent for part of the time.
 	withoutDuplicates traffic = "-copies=1 -inbox=false"
 )
 

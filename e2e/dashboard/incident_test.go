@@ -67,8 +67,9 @@ func (n *incident) charges(number int) int {
 	return strings.Count(string(text), fmt.Sprintln(number))
 }
 
-// An operator resolves the incident from a phone, following docs/guides/runbook.md. The
-// command line is used only to compare its output with the dashboard.
+// TestIncident acts as an operator who resolves 33 held events in the dashboard on a phone,
+// following docs/guides/runbook.md. It uses the command line only to compare its output with
+// the dashboard.
 func TestIncident(t *testing.T) {
 	t.Parallel()
 	n := newIncident(t)

@@ -24,8 +24,8 @@ const appEnv = "ONCEGATE_FAULTS_APP"
 type appSpec struct {
 	Seed   int64
 	Ledger string
-	// Addrs has one listen address for each gate, so that the app can record which gate sent
-	// a request.
+	// Addrs has one listen address for each oncegate replica, so that the app can record
+	// which replica sent a request.
 	Addrs []string
 }
 
@@ -52,8 +52,8 @@ func startApp(t testing.TB, s appSpec) *testenv.Process {
 	})
 }
 
-// RunApp runs the app if this process was started for that purpose, and then returns only on
-// error. Otherwise it returns false immediately.
+// RunApp runs the test app if startApp started this process, and then returns only on error.
+// In any other process it returns false immediately.
 func RunApp() (bool, error) {
 	text := os.Getenv(appEnv)
 	if text == "" {
@@ -78,7 +78,7 @@ func RunApp() (bool, error) {
 	return true, <-failed
 }
 
-// An app serves the requests of one gate.
+// An app is the test app's server for the requests of one oncegate replica.
 type app struct {
 	appSpec
 	runLog *ledger

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Time limits for all scenarios. The longest run, network delay and app pause together fit
-// within appLimit, which leaves over three seconds for delays on a busy machine.
+// Time limits for all scenarios. appLimit exceeds the sum of runLimit, maxDelay and
+// maxAppPause by more than three seconds, so that the app finishes within app_limit even on
+// a busy machine.
 const (
 	lease           = storeTimeout * 3 / 2 // the minimum that oncegate allows
 	appLimit        = 7500 * time.Millisecond
@@ -21,18 +22,20 @@ const (
 	maxAppPause = 800 * time.Millisecond
 	// maxDelay is the longest delay that a Wire adds.
 	maxDelay = 300 * time.Millisecond
-	// maxAppCut is the longest partition from the app. TCP retransmission can delay a
-	// request by twice this time.
+	// maxAppCut is the longest network partition between oncegate and the app. Because of
+	// TCP's retransmission backoff, a request can be delayed by twice this time.
 	maxAppCut = 300 * time.Millisecond
-	// maxClockStep is the largest clock offset, apart from leaps. Scenarios that move the
-	// clock add it to app_limit.
+	// maxClockStep is the furthest that the store's clock is moved temporarily. Scenarios
+	// that move the clock add it to app_limit. It does not limit the permanent jump
+	// described at [Options.Leaps].
 	maxClockStep = 2500 * time.Millisecond
 )
 
 // A Behavior describes how the app handles one attempt.
 type Behavior struct {
 	Name string
-	// Work is the time before the effect, if there is one.
+	// Work is how long the app works before the event takes effect. If Effect is false, the
+	// app works just as long but records no effect.
 	Work   time.Duration
 	Effect bool
 	// Linger is an additional delay before the response.

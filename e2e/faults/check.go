@@ -110,7 +110,9 @@ func (c *checker) effects(event string) {
 	}
 }
 
-// order checks each pair of consecutive runs for numbering, overlap and justification.
+// order checks each pair of consecutive runs of an event. The later run must have a higher
+// attempt number, start after the earlier one has ended, and have a valid reason (see
+// justified).
 func (c *checker) order(event string) {
 	runs := c.runs[event]
 	if len(runs) > 0 && runs[0].Attempt < 1 {
@@ -167,8 +169,8 @@ func (c *checker) leapt(from, to time.Time) bool {
 	return slices.ContainsFunc(c.Moves, func(m Move) bool { return m.Leap && m.From.Before(to) && m.To.After(from) })
 }
 
-// replays checks that all replays of an event are identical and came from a legitimate
-// source.
+// replays checks that all replays of an event are identical, and that every 2xx response
+// came from the app, the operator or the witness.
 func (c *checker) replays(event string) {
 	var first *Delivery
 	for _, d := range c.deliveries[event] {
@@ -179,7 +181,8 @@ func (c *checker) replays(event string) {
 			c.violated(SameReplays, event, "%s response has body %q, which the app never sent", d.Result, d.Body)
 			return
 		}
-		// If there was only one run, the fresh response must match the replays too.
+		// If the event ran once and neither an operator nor a witness can have settled it,
+		// the response to the delivery that ran it must also match the replays.
 		alone := len(c.runs[event]) == 1 && !c.Decided[event] && c.Policy != Witness
 		if d.Result != "replay" && d.Result != "waited" && !alone {
 			continue
@@ -204,12 +207,13 @@ func (c *checker) known(event string, d *Delivery) bool {
 	return slices.ContainsFunc(c.runs[event], func(r *Run) bool { return string(d.Body) == receipt(r.ID) })
 }
 
-// restartOverlap is how long after a gate restarts the app may still receive requests from
-// its previous process.
+// restartOverlap is how long after an oncegate replica restarts the app may still receive
+// requests that the previous process sent.
 const restartOverlap = 2*maxDelay + slack
 
-// counts checks that each process counted every repeat that it forwarded as a possible
-// second run.
+// counts checks each oncegate process's oncegate_possible_second_runs_total metric. It must
+// be at least the number of times that the process forwarded an event that had already taken
+// effect.
 func (ck *checker) counts() {
 	for _, l := range ck.Incarnations {
 		for _, c := range l.Counted {

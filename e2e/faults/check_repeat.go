@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// reconnects is how long a gate may need to save pending outcomes after a partition: one
-// timed-out write, a pause, and a second write that loses a packet. It is shorter than the
-// grace period.
+// reconnects is how long oncegate may need to save pending outcomes after a network
+// partition ends. It allows for one write that times out, a pause, and a second write that
+// loses a packet. It is shorter than the grace period.
 const reconnects = 2*storeTimeout + 1500*time.Millisecond
 
 // slack allows for the delay between an occurrence and its recorded timestamp.
 const slack = 300 * time.Millisecond
 
-// justified reports whether there is a reason for the second of two runs. If the first one took
-// effect, a gate must have logged a cause, and that cause must match what happened. A slow
-// machine is not a reason.
+// justified reports whether oncegate was allowed to start the second of two runs of an
+// event. That is always so if the first run had no effect. Otherwise oncegate must have
+// logged a cause that matches what really happened, such as an app failure or an injected
+// fault.
 func (c *checker) justified(before, after *Run) bool {
 	if before.Effect.IsZero() {
 		return true
@@ -37,7 +38,8 @@ func (c *checker) justified(before, after *Run) bool {
 	return c.missedResponse(before) || c.lostClaim(before, logged.Time)
 }
 
-// announcement returns the first line that announces a second run in a range of attempts.
+// announcement returns the first log line in which oncegate warned of a possible second run
+// of event, with an attempt number from first to last.
 func (c *checker) announcement(event string, first, last int) (LogLine, bool) {
 	for _, l := range c.log[event] {
 		if l.Msg == secondRunMessage && l.Cause != "" && first <= l.Attempt && l.Attempt <= last {
@@ -47,16 +49,18 @@ func (c *checker) announcement(event string, first, last int) (LogLine, bool) {
 	return LogLine{}, false
 }
 
-// killedWhileLogging reports whether a gate was killed just as it started r. The log is written
-// in the background, so the announcement of r may be lost.
+// killedWhileLogging reports whether oncegate was killed or stopped just as it started r.
+// Logs are written in the background, so the warning that r is a possible second run may
+// have been lost.
 func (c *checker) killedWhileLogging(r *Run) bool {
 	return slices.ContainsFunc(c.Faults, func(f Fault) bool {
 		return f.Excuses == Death && f.hits(r.Gate, r.Began.Add(-restartOverlap), r.Began.Add(time.Second))
 	})
 }
 
-// missedResponse reports whether the gate logged that it got no response to r. A timeout must
-// have lasted its full time, and a broken connection needs an injected fault.
+// missedResponse reports whether oncegate logged that it got no response to r, and the log
+// line is credible. A timeout is credible if it lasted for upstreamTimeout, and a broken
+// connection if a fault was injected at that time.
 func (c *checker) missedResponse(r *Run) bool {
 	return slices.ContainsFunc(c.log[r.Event], func(l LogLine) bool {
 		if l.Gate != r.Gate || l.Attempt != r.Attempt || l.Error != "timeout" && l.Error != "broken" {
@@ -75,12 +79,15 @@ func (c *checker) missedResponse(r *Run) bool {
 	})
 }
 
-// lostClaim reports whether an injected fault kept the gate from saving the outcome of r before
-// the takeover. The gate must have died, or have been the only one that was cut off from the
-// store. An outage that affects all gates is covered by the grace period.
+// lostClaim reports whether an injected fault kept oncegate from saving the outcome of r
+// before the next attempt took over the claim. That can happen if the replica died, if it
+// alone was cut off from the store, or if the store's clock jumped. An outage that affects
+// all replicas does not count, because the grace period gives them time to save their
+// outcomes.
 func (c *checker) lostClaim(r *Run, takeover time.Time) bool {
-	// A clock leap can expire a running attempt's claim, which may have been taken up to one
-	// lease before the run began. It does not affect done claims.
+	// A large jump of the store's clock expires the lease of a running attempt, but does not
+	// affect a done claim. The claim may have been created up to one lease before the app
+	// began the run.
 	if c.leapt(r.Began.Add(-lease-slack), r.Ended.Add(slack)) {
 		return true
 	}
@@ -90,7 +97,8 @@ func (c *checker) lostClaim(r *Run, takeover time.Time) bool {
 	})
 }
 
-// hits reports whether the fault affected a gate at any time in a period.
+// hits reports whether the fault affected the oncegate replica with the given number at any
+// time between from and to.
 func (f *Fault) hits(gate int, from, to time.Time) bool {
 	return (f.Gate == gate || f.Gate < 0) && f.From.Before(to) && f.To.After(from)
 }

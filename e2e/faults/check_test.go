@@ -11,7 +11,7 @@ import (
 // at returns the time n milliseconds into a test history.
 func at(n int) time.Time { return time.Unix(1000, int64(n)*int64(time.Millisecond)) }
 
-// testSeed is the seed of the handwritten histories.
+// testSeed is the seed for BehaviorOf in the records that these tests build by hand.
 const testSeed = 1
 
 func successfulEvent(t *testing.T) string {
@@ -34,7 +34,7 @@ func okDelivery(r *Run, result string, when int) *Delivery {
 	return &Delivery{Event: r.Event, Sent: at(0), Finished: at(when), Status: 200, Result: result, Body: []byte(receipt(r.ID))}
 }
 
-// A checkCase is a history and the invariants that it violates.
+// A checkCase is an input for Check and the violations that Check must report.
 type checkCase struct {
 	record Record
 	want   []Invariant
@@ -111,7 +111,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// secondRuns returns histories that test which faults justify a second run.
+// secondRuns returns test cases in which a successful event runs again. They test which
+// faults Check accepts as a reason.
 func secondRuns(e string) map[string]checkCase {
 	one, two := run(e, 1, 100), run(e, 2, 5000)
 	return map[string]checkCase{
@@ -149,7 +150,8 @@ func announced(event, cause string) LogLine {
 	return LogLine{Time: at(4995), Msg: secondRunMessage, Event: event, Attempt: 2, Cause: cause}
 }
 
-// loggedCauses returns histories that test how the log is matched with the injected faults.
+// loggedCauses returns test cases for how Check compares the cause that oncegate logged for
+// a second run with the injected faults.
 func loggedCauses(e string) map[string]checkCase {
 	one, two := run(e, 1, 100), run(e, 2, 5000)
 	history := func(log []LogLine, faults ...Fault) Record {

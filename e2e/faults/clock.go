@@ -8,8 +8,9 @@ import (
 )
 
 // A Clock controls the store's clock, which determines when leases and app limits expire.
-// SQLite uses the gate's own clock, which libfaketime cannot change in a static binary. For
-// SQLite, Clock therefore shifts the stored timestamps in the opposite direction.
+// SQLite uses oncegate's own clock, which libfaketime cannot change in a static binary. For
+// SQLite, Clock therefore simulates moving the clock forward by moving all stored timestamps
+// back, and vice versa.
 type Clock struct {
 	Store *Store
 	File  string // path of the SQLite database

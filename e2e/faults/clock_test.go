@@ -13,8 +13,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A clockFixture is two gates, a store with an adjustable clock, and an app that responds on
-// command. The limits are so long that they expire only when the test moves the clock.
+// A clockFixture is two replicas, a store with an adjustable clock, and an app that responds
+// on command. The limits are so long that they expire only when the test moves the clock.
 type clockFixture struct {
 	t      *testing.T
 	clock  faults.Clock
@@ -80,13 +80,14 @@ func (r *clockFixture) move(by time.Duration) {
 	}
 }
 
-// send delivers to a gate.
+// send delivers e to the oncegate replica with the given number.
 func (r *clockFixture) send(gate int, e harness.Event) harness.Response {
 	return r.sender.Send(r.t.Context(), r.gates[gate].URL+harness.WebhookPath, e.Delivery())
 }
 
-// sendUntilSettled repeats a delivery while the result is "settling". Moving the store's
-// clock is not enough, because the gate also measures the grace period on its own clock.
+// sendUntilSettled repeats a delivery for up to a minute while the result is "settling",
+// which means that the previous attempt may still save an outcome. Moving the store's clock
+// does not end that wait, because oncegate also measures the grace period on its own clock.
 func (r *clockFixture) sendUntilSettled(gate int, e harness.Event) harness.Response {
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		if a := r.send(gate, e); a.Result() != "settling" || time.Now().After(deadline) {
@@ -192,7 +193,7 @@ func TestStoreClock(t *testing.T) {
 	}
 }
 
-// If the gate's clock is off by more than the signature tolerance, it rejects deliveries
+// If the replica's clock is off by more than the signature tolerance, it rejects deliveries
 // without claiming them, so a later delivery still runs. The test simulates this by changing
 // the signing time.
 func TestGateClockSkew(t *testing.T) {

@@ -17,7 +17,8 @@ import (
 // flooded is the label for the number of flood requests in Stats.
 const flooded = "unauthenticated flood request"
 
-// The size of the flood against each gate. It is small enough not to saturate two cores.
+// The amount of unauthenticated traffic that each oncegate replica receives. It is small
+// enough not to saturate two cores.
 const (
 	floodForgers = 4 // concurrent clients, each pausing floodPause between requests
 	floodPause   = 15 * time.Millisecond

@@ -29,7 +29,7 @@ var (
 // TestHistories runs scenarios with injected faults and checks the history of every event.
 func TestHistories(t *testing.T) { histories(t, func(*faults.Options, int64) {}) }
 
-// TestInboxHistories is the same with mode: inbox.
+// TestInboxHistories is like TestHistories, but with the route in inbox mode.
 func TestInboxHistories(t *testing.T) {
 	histories(t, func(o *faults.Options, n int64) {
 		o.Inbox, o.Flood = cmp.Or(faults.Inbox(*inbox), faults.InboxOf(n)), *flood
@@ -37,8 +37,9 @@ func TestInboxHistories(t *testing.T) {
 	})
 }
 
-// histories runs the scenarios that the flags select. adjust can change each one's options,
-// and n varies between scenarios.
+// histories runs and checks the scenarios that the flags select. It first calls adjust with
+// each scenario's options and a number n that differs between consecutive scenarios, so that
+// adjust can rotate through variants.
 func histories(t *testing.T, adjust func(o *faults.Options, n int64)) {
 	var mu sync.Mutex // guards cells
 	cells := map[faults.Cell]*faults.Stats{}
@@ -81,7 +82,8 @@ func histories(t *testing.T, adjust func(o *faults.Options, n int64)) {
 	}
 }
 
-// chosen returns the policies for the i-th store.
+// chosen returns the on_unknown policies to test on the i-th store. A default run tests only
+// one policy per store.
 func chosen(i int) []string {
 	all := strings.Split(*policies, ",")
 	if *during > 0 || *seed != 0 || *scenarios > 1 {

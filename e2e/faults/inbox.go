@@ -15,21 +15,23 @@ type Inbox string
 
 // The kinds of inbox.
 const (
-	// Ordered is order: arrival, and no event is stuck for long enough to be overtaken.
+	// Ordered sets "order: arrival", so the events of one object run in the order of their
+	// arrival. No event is stuck for long enough to let later ones run first.
 	Ordered Inbox = "ordered"
 	// Overtaking is like Ordered, but with such a short unblock_after that later events
 	// overtake most failed ones.
 	Overtaking Inbox = "overtaking"
-	// Switching simulates a partial rollout in which only one gate is in inbox mode. Events
-	// use object locks but are not ordered.
+	// Switching simulates a partial rollout in which only one oncegate replica is in inbox
+	// mode. Events use object locks but are not ordered.
 	Switching Inbox = "switching"
 )
 
-// InboxOf rotates through the kinds as n increases.
+// InboxOf returns Ordered, Overtaking or Switching, in rotation as n increases.
 func InboxOf(n int64) Inbox { return []Inbox{Ordered, Overtaking, Switching}[n%3] }
 
-// settings returns a gate's top-level and route YAML for the inbox. Events become dead
-// letters after only two failures, to exercise the operator.
+// settings returns the top-level and route YAML that configure the inbox of one oncegate
+// replica. Events become dead letters after only two failures, so that the simulated
+// operator has some to retry.
 func (in Inbox) settings(gate int) (top, route string) {
 	if in == "" {
 		return "", ""

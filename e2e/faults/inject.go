@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// injectFaults applies the steps in order and records them. It must run on the test's
-// goroutine.
+// injectFaults injects the planned faults one after another and records them. It must run on
+// the test's goroutine, because it may call t.Fatal.
 func (w *scenario) injectFaults(t *testing.T, ctx context.Context, steps []step) {
 	for _, s := range steps {
 		if !sleep(ctx, s.quiet) {
@@ -27,7 +27,8 @@ func (w *scenario) injectFaults(t *testing.T, ctx context.Context, steps []step)
 	}
 }
 
-// excuse returns how the step's fault can justify a second run.
+// excuse returns the reason why this fault may cause a successful event to run again, or
+// NoExcuse if it must not.
 func (s step) excuse() Excuse {
 	switch s.what {
 	case killGate, killGates, stopGate:
@@ -110,8 +111,8 @@ func (w *scenario) inject(t *testing.T, ctx context.Context, s step) bool {
 	return true
 }
 
-// setClock moves the store's clock. Unless the step is a leap, it restores the clock
-// afterwards.
+// setClock moves the store's clock by s.by, and moves it back after s.lasts unless the fault
+// is clockLeap. It reports whether the clock could be moved.
 func (w *scenario) setClock(t *testing.T, ctx context.Context, s step) bool {
 	move := func(by time.Duration) bool {
 		at := time.Now()

@@ -35,7 +35,7 @@ type lan struct {
 	gates  []*testenv.Process
 }
 
-// newLan creates the networks for the given number of gates.
+// newLan creates the networks for the given number of replicas.
 func newLan(t testing.TB, gates int) (*lan, error) {
 	t.Helper()
 	if err := namespaces(); err != nil {
@@ -70,8 +70,9 @@ func newLan(t testing.TB, gates int) (*lan, error) {
 	return l, errors.Join(errs...)
 }
 
-// newNetworks returns a lan for two gates, or logs the error and returns nil. TestLan
-// ensures that this does not silently fail for root.
+// newNetworks creates the virtual networks for two oncegate replicas. If that fails, it logs
+// the error and returns nil, and the scenario uses TCP proxies instead. TestLan checks that
+// root does not need this fallback.
 func newNetworks(t testing.TB) *lan {
 	l, err := newLan(t, 2)
 	if err != nil {
@@ -119,11 +120,12 @@ func holder(t testing.TB) *testenv.Process {
 	return p
 }
 
-// connectHost connects the test's namespace to the hub, using device names and addresses
-// that no other scenario uses.
+// connectHost connects the test's network namespace to l.hub, the namespace that contains
+// the bridges. It chooses device names and addresses that no other scenario uses.
 func (l *lan) connectHost() (err error) {
 	for ; l.number < maxLans; l.number++ {
-		// Creating the first device reserves the number.
+		// The device's name contains l.number, so creating it fails if another scenario
+		// already uses that number.
 		if err = ip(nil, l.hostLink(front)); err == nil {
 			break
 		}
@@ -138,7 +140,8 @@ func (l *lan) connectHost() (err error) {
 	return ip(nil, own...)
 }
 
-// hostLink returns the ip command that links the test's namespace to the hub.
+// hostLink returns the ip command that creates a veth pair between the test's network
+// namespace and l.hub, which contains the bridges.
 func (l *lan) hostLink(network int) string {
 	return fmt.Sprintf("link add %s type veth peer name rest%d netns %d", l.device(network), network, l.hub.Pid())
 }
@@ -148,22 +151,23 @@ func (l *lan) device(network int) string {
 	return fmt.Sprintf("faults%d%s", l.number, networkNames[network][:1])
 }
 
-// cable returns the name of the hub's interface that connects a gate to a network.
+// cable returns the name of the bridge port that connects an oncegate replica to a network.
 func cable(gate, network int) string { return fmt.Sprintf("gate%d%s", gate, networkNames[network]) }
 
-// addr returns a gate's IP address on a network, or the test's if gate is -1. The range is
-// reserved for testing by RFC 2544.
+// addr returns the IP address of oncegate replica number gate on a network, or the test's
+// own address if gate is -1. RFC 2544 reserves the range for testing.
 func (l *lan) addr(network, gate int) string {
 	subnet := networks*l.number + network
 	return fmt.Sprintf("198.%d.%d.%d", 18+subnet/256, subnet%256, 2+gate)
 }
 
-// wrapper returns the command prefix that enters a gate's namespace.
+// wrapper returns the command prefix that runs a program in an oncegate replica's network
+// namespace.
 func (l *lan) wrapper(gate int) []string {
 	return []string{"nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", l.gates[gate].Pid()), "--"}
 }
 
-// unplug disconnects a gate from a network until plug is called.
+// unplug disconnects an oncegate replica from a network until plug is called.
 func (l *lan) unplug(network, gate int) error {
 	return ip(l.hub, "link set "+cable(gate, network)+" nomaster")
 }
@@ -172,7 +176,8 @@ func (l *lan) plug(network, gate int) error {
 	return ip(l.hub, "link set "+cable(gate, network)+" master "+networkNames[network])
 }
 
-// mute drops packets to a gate, but not from it, until unmute is called.
+// mute drops the packets that are sent to an oncegate replica until unmute is called. The
+// replica's own packets still arrive.
 func (l *lan) mute(network, gate int) error {
 	return ip(nil, "route add blackhole "+l.addr(network, gate)+"/32")
 }

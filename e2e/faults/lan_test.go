@@ -11,7 +11,8 @@ import (
 )
 
 // TestLan checks that a partition blocks a connection's data, and that the data arrives once
-// the partition ends. Creating the lan must succeed for root.
+// the partition ends. If the virtual networks cannot be created, the test fails only when it
+// runs as root.
 func TestLan(t *testing.T) {
 	l, err := newLan(t, 2)
 	if err != nil && os.Geteuid() != 0 {
@@ -66,7 +67,7 @@ func TestLan(t *testing.T) {
 	}
 }
 
-// echoingGate returns a connection to an echo process in the second gate's namespace.
+// echoingGate returns a connection to an echo process in the second replica's namespace.
 func echoingGate(t *testing.T, l *lan) net.Conn {
 	listener, err := net.Listen("tcp", l.addr(toStore, -1)+":0")
 	if err != nil {

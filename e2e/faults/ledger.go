@@ -92,7 +92,8 @@ func parseLedger(text string) ([]*Run, error) {
 	return runs, nil
 }
 
-// effects returns the set of events that have taken effect according to the ledger.
+// effects reads the app's record of its runs from path, and returns the set of events that
+// have taken effect.
 func effects(path string) (map[string]bool, error) {
 	runs, err := readLedger(path)
 	happened := map[string]bool{}

@@ -7,25 +7,28 @@ import (
 	"time"
 )
 
-// secondRunMessage is what a gate logs before it repeats an event that may have taken effect.
+// secondRunMessage is what oncegate logs before it repeats an event that may have taken
+// effect.
 const secondRunMessage = "starting a possible second run"
 
-// A LogLine is a line about one attempt in a gate's log.
+// A LogLine is a line about one attempt in oncegate's log.
 type LogLine struct {
 	Gate    int
 	Time    time.Time
 	Msg     string
 	Event   string `json:"key"`
 	Attempt int
-	// Cause is set for secondRunMessage.
+	// Cause is the reason why oncegate repeats the event. It is set if Msg is
+	// secondRunMessage.
 	Cause string
 	// Error and Micros are the error class and the duration of a delivery.
 	Error  string
 	Micros int64 `json:"total_us"`
 }
 
-// collectLogs reads the gates' logs until ctx is done, and returns the lines in order of time.
-// It reads them periodically, because a flood can push lines out of a process's output buffer.
+// collectLogs collects the replicas' log lines about attempts until ctx is done, and returns
+// them in order of time. It reads the logs periodically, because heavy traffic can push old
+// lines out of a process's output buffer.
 func (w *scenario) collectLogs(ctx context.Context) (lines []LogLine) {
 	seen := map[string]bool{}
 	for more := true; more; {

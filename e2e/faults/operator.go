@@ -17,7 +17,8 @@ import (
 // operatorResponse is the response body that the operator stores when marking an event done.
 const operatorResponse = "marked done by the operator\n"
 
-// An operator simulates a person who resolves stuck events by checking the ledger.
+// An operator simulates a person who resolves stuck events. It marks an event done if the
+// app has recorded its effect, and otherwise retries it.
 type operator struct {
 	gates    []*gate
 	ledger   string
@@ -73,8 +74,9 @@ type claim struct {
 	MayRunFor *float64 `json:"may_run_for,omitempty"`
 }
 
-// round resolves the events with the given status through one gate. It ignores API errors,
-// because the gate or store may be down and the next round retries.
+// round marks done or retries the events with the given status, using the admin API of g. It
+// ignores API errors, because oncegate or the store may be down and the next call tries
+// again.
 func (d *operator) round(ctx context.Context, g *gate, status string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -118,7 +120,7 @@ func (d *operator) round(ctx context.Context, g *gate, status string) error {
 	return nil
 }
 
-// operate calls the gate's admin API.
+// operate calls the replica's admin API.
 func (g *gate) operate(ctx context.Context, method, path string, body, result any) error {
 	token, err := os.ReadFile(filepath.Join(g.StateDir, "admin.token"))
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 var realTimes = flag.Bool("outage.real", false, "use more realistic timings in TestOutage: lease 3s, app_limit 5s and the default store_timeout")
 
 // In TestOutage, the app succeeds during a store outage that outlasts the lease and
-// app_limit. Duplicates then reach another gate, which must not run them before the first
-// gate saves its outcomes.
+// app_limit. Duplicates then reach another replica, which must not run them before the first
+// replica saves its outcomes.
 func TestOutage(t *testing.T) {
 	wrong := harness.Binary{Mutations: mutation.Sabotages}
 	t.Cleanup(func() { wrong.Remove(t) })
@@ -86,7 +86,8 @@ func outage(t *testing.T, binary *harness.Binary, store *faults.Store, env []str
 	return r.ran(2)
 }
 
-// An outageFixture is two gates in front of one app, with a store that can be disconnected.
+// An outageFixture is two replicas in front of one app, with a store that can be
+// disconnected.
 type outageFixture struct {
 	app        *harness.App
 	working    sync.RWMutex // the app does not respond while this is write-locked
@@ -117,8 +118,8 @@ func newOutageFixture(t *testing.T, binary *harness.Binary, store *faults.Store,
 	return r
 }
 
-// begin sends new events to the first gate and disconnects the store while the app handles
-// them. If any event gets no 2xx, it reconnects the store and returns false.
+// begin sends new events to the first replica and disconnects the store while the app
+// handles them. If any event gets no 2xx, it reconnects the store and returns false.
 func (r *outageFixture) begin(t *testing.T) (reconnect func(), ok bool) {
 	r.events = make([]harness.Event, outageEvents)
 	for i := range r.events {

@@ -71,7 +71,8 @@ func (o Options) kinds() []string {
 		kinds = append(kinds, lockStore, lockStore, killGate, fullDisk)
 	}
 	if o.Clocks() {
-		// Use one direction per scenario, so that steps in opposite directions cannot add up.
+		// Move the clock only forward or only back in a scenario. With both, two readings of
+		// the clock could be off by twice maxClockStep.
 		clock := clockForward
 		if o.Seed/4%2 == 1 {
 			clock = clockBack
@@ -134,7 +135,8 @@ func (o Options) planFaults(rng *rand.Rand, during time.Duration) []step {
 	return all
 }
 
-// oneOrBoth returns -1 (both gates) a third of the time, and otherwise gate.
+// oneOrBoth chooses the oncegate replicas that a fault affects. It returns -1, meaning both,
+// a third of the time, and otherwise gate.
 func oneOrBoth(rng *rand.Rand, gate int) int {
 	if rng.IntN(3) == 0 {
 		return -1
@@ -158,8 +160,9 @@ func storeMode(rng *rand.Rand) Mode {
 	return Mode{LoseRequest: 0.1, LoseResponse: 0.2, Delay: between(rng, 0, 30*ms)}
 }
 
-// appMode returns a random fault for the connection to the app. It never stalls, because the
-// guarantees assume that a request is not delayed beyond app_limit.
+// appMode returns a random fault for the connection to the app. It never chooses Stalled,
+// because oncegate's guarantees assume that the network does not delay a request beyond
+// app_limit.
 func appMode(rng *rand.Rand) Mode {
 	switch rng.IntN(4) {
 	case 0:

@@ -12,7 +12,7 @@ const (
 	Witness Policy = "witness"
 )
 
-// A Delivery records one request to a gate and its response.
+// A Delivery records one request to a replica and its response.
 type Delivery struct {
 	Event          string
 	Gate           int
@@ -38,17 +38,19 @@ type Fault struct {
 	Excuses  Excuse
 }
 
-// An Excuse classifies how a fault can justify repeating a successful run.
+// An Excuse is a reason why an injected fault may cause an event to run again although it
+// succeeded.
 type Excuse uint8
 
 const (
 	// NoExcuse means that the fault never justifies a repeat.
 	NoExcuse Excuse = iota
-	// Death means that the gate's process exited.
+	// Death means that the oncegate process exited, possibly before it saved the outcome.
 	Death
-	// CutOff means that only this gate could not reach the store, or was frozen.
+	// CutOff means that one oncegate replica was frozen or could not reach the store, so the
+	// other could take over its claims.
 	CutOff
-	// ResponseLost means that the app's response may not have reached the gate.
+	// ResponseLost means that the app's response may not have reached the replica.
 	ResponseLost
 )
 
@@ -60,7 +62,7 @@ type Move struct {
 	Leap bool
 }
 
-// An Incarnation is one run of a gate's process.
+// An Incarnation is one oncegate process. Each restart of a replica creates a new one.
 type Incarnation struct {
 	Gate int
 	From time.Time
@@ -84,9 +86,9 @@ type Record struct {
 	Moves        []Move
 	AppDied      []time.Time
 	Incarnations []*Incarnation
-	// Exchanges contains the traffic observed between the gates and the app.
+	// Exchanges contains the traffic observed between the replicas and the app.
 	Exchanges []*Exchange
-	// Log contains the gates' log lines about attempts, in order of time.
+	// Log contains the replicas' log lines about attempts, in order of time.
 	Log []LogLine
 	// Workers is true if the runs were made by clients of the claims API.
 	Workers bool
@@ -100,7 +102,7 @@ type Record struct {
 	Inbox Inbox
 	// Objects maps each event to its object, or to "" if it has none.
 	Objects map[string]string
-	// Drained is when the test stopped waiting for the inbox and began sending the final
-	// duplicates.
+	// Drained is when the test stopped waiting for the inbox to deliver its events. Every
+	// acknowledged event must have taken effect by then.
 	Drained time.Time
 }

@@ -30,7 +30,7 @@ type Options struct {
 	Workers bool
 	// Only, if set, is the only kind of fault to inject.
 	Only string
-	// Env is added to the gates' environment.
+	// Env is added to the replicas' environment.
 	Env []string
 	// Retries is how long the sender keeps retrying after the last fault. Zero means 90 s.
 	Retries time.Duration
@@ -48,7 +48,7 @@ func (o Options) Clocks() bool { return o.Seed%4 == 1 }
 // app_limit. Only the guarantees of on_unknown: retry still apply after such a jump.
 func (o Options) Leaps() bool { return o.Clocks() && o.Policy == Retry && o.Seed/8%2 == 0 }
 
-// appLimit returns the gates' app_limit setting.
+// appLimit returns the replicas' app_limit setting.
 func (o Options) appLimit() time.Duration {
 	if o.Clocks() {
 		return appLimit + maxClockStep
@@ -162,7 +162,7 @@ func newScenario(t *testing.T, o Options) *scenario {
 		w.gates = append(w.gates, w.newGate(t, i, addr))
 	}
 	w.sender = &sender{gates: w.gates, http: harness.NewSender()}
-	// Inbox scenarios have many events, whose retries could overload the gates without a
+	// Inbox scenarios have many events, whose retries could overload the replicas without a
 	// backoff.
 	if o.Inbox != "" {
 		w.sender.backoff = time.Duration(o.Events) * ms
@@ -182,7 +182,8 @@ func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
 	top, inbox := w.Inbox.settings(number)
 	route := harness.StripeRoute + inbox + "    wait: 1s\n    on_unknown: " + string(w.Policy) + "\n"
 	if w.Policy == Retry {
-		// The app can return 404 after its effect. Only the other policies assume that by default.
+		// The test app can return 404 after the event took effect, so 404 must count as an
+		// unknown outcome. That is the default only with on_unknown: hold or witness.
 		route += "    unknown_statuses: [404, 5xx, -503]\n"
 	}
 	if w.Policy == Witness {
@@ -209,8 +210,8 @@ func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
 	return g
 }
 
-// host returns a gate's IP address on a network, or that of the other processes if gate is
-// -1.
+// host returns the IP address of oncegate replica number gate on a network. If gate is -1,
+// it returns the address that the app, store and sender share.
 func (w *scenario) host(network, gate int) string {
 	if w.lan == nil {
 		return "127.0.0.1"
@@ -218,20 +219,20 @@ func (w *scenario) host(network, gate int) string {
 	return w.lan.addr(network, gate)
 }
 
-// recordStart records that the gate has a new process.
+// recordStart records that the replica has a new process.
 func (w *scenario) recordStart(g *gate) {
 	g.incarnation = &Incarnation{Gate: g.number, From: time.Now()}
 	w.record.Incarnations = append(w.record.Incarnations, g.incarnation)
 }
 
-// restart starts a stopped gate without waiting until it is ready.
+// restart starts a stopped replica without waiting until it is ready.
 func (w *scenario) restart(t *testing.T, g *gate) {
 	w.recordStart(g)
 	g.Spawn(t)
 }
 
-// count records the gate's count of possible second runs. It skips a gate that is still
-// starting.
+// count records the current value of g's metric for possible second runs. It records nothing
+// if the metric cannot be read, as when g is still starting.
 func (w *scenario) count(t *testing.T, g *gate) {
 	at := time.Now()
 	if n, err := g.TryMetric("oncegate_possible_second_runs_total"); err == nil {

@@ -9,11 +9,13 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// A sender acts as a provider: it retries each event on a random gate until it gets a 2xx.
+// A sender acts as a provider: it retries each event on a random replica until it gets a
+// 2xx.
 type sender struct {
 	gates []*gate
 	http  *harness.Sender
-	// backoff is added to the pause with each of the first ten tries.
+	// backoff is how much the pause between deliveries of an event grows after each try. The
+	// pause stops growing after ten tries.
 	backoff time.Duration
 
 	mu         sync.Mutex // guards deliveries
@@ -39,7 +41,7 @@ func (s *sender) deliver(ctx context.Context, e harness.Event, to int, senderTim
 }
 
 // untilOK sends an event until it gets a 2xx or ctx is done. It sometimes sends to both
-// gates at once, or disconnects early.
+// replicas at once, or disconnects early.
 func (s *sender) untilOK(ctx context.Context, e harness.Event, rng *rand.Rand) {
 	if !sleep(ctx, between(rng, 0, spread)) {
 		return
@@ -60,7 +62,7 @@ func (s *sender) untilOK(ctx context.Context, e harness.Event, rng *rand.Rand) {
 	}
 }
 
-// replays sends each event to each gate until the response shows that it is done.
+// replays sends each event to each replica until the response shows that it is done.
 func (s *sender) replays(ctx context.Context, events []harness.Event) {
 	var all sync.WaitGroup
 	defer all.Wait()

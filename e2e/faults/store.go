@@ -108,8 +108,9 @@ func lockOut(t testing.TB, path string) (unlock func()) {
 	}
 }
 
-// Connect returns a store URL for each gate, and a function that makes the store unavailable
-// to all of them. That function drops the connections to a server, or locks the SQLite file.
+// Connect returns a store URL for each replica, and a function that makes the store
+// unavailable to all of them. That function drops the connections to a server, or locks the
+// SQLite file.
 func (s *Store) Connect(t testing.TB, file string, gates int) (urls []string, disconnect func() (reconnect func())) {
 	t.Helper()
 	if s.Server == nil {

@@ -57,8 +57,8 @@ func testUnwritable(t *testing.T, start unwritableStore) {
 	if err := disableWrites(); err != nil {
 		t.Fatal(err)
 	}
-	// Writes may succeed for a while, because the file has free pages or the setting has not
-	// taken effect.
+	// Writes may still succeed for a while, because the SQLite file has free pages or the
+	// server's read-only setting has not taken effect yet.
 	testenv.Eventually(t, "an event is rejected", func() bool { return send().Result() == "unavailable" })
 	if resp := sender.Send(t.Context(), gate.URL+"/other", harness.Delivery{}); !resp.OK() {
 		t.Errorf("pass-through request failed: %v", resp)

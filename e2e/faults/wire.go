@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A Wire is a TCP proxy that injects faults between a gate and the store or app.
+// A Wire is a TCP proxy that injects faults between a replica and the store or app.
 type Wire struct {
 	Addr    string
 	to      string
@@ -129,7 +129,8 @@ type Exchange struct {
 	Requested, Replied time.Time // Replied is zero if there was no response
 }
 
-// The headers may appear in either order.
+// These patterns find the event key and the attempt number in a request. They are separate
+// because the two headers may appear in either order.
 var (
 	eventLine   = regexp.MustCompile(`Oncegate-Event: [^:]*:(\S+)\r\n`)
 	attemptLine = regexp.MustCompile(`Oncegate-Attempt: (\d+)\r\n`)

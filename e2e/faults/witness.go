@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// A witnessServer is an HTTP witness that checks the ledger. It never gives a wrong result,
-// but may fail or respond slowly.
+// A witnessServer is an HTTP witness that looks events up in the app's record of its runs.
+// It never gives a wrong result, but may fail or respond slowly.
 type witnessServer struct {
 	*httptest.Server
 	ledger   string

@@ -15,7 +15,7 @@ import (
 // workerScope is the scope of the workers' claims.
 const workerScope = "jobs"
 
-// claimsAPI returns the YAML that enables the claims API on a gate.
+// claimsAPI returns the YAML that enables the claims API on a replica.
 func (w *scenario) claimsAPI(g *gate) string {
 	witness := ""
 	if w.Policy == Witness {
@@ -39,7 +39,8 @@ func (s *sender) work(ctx context.Context, d *Delivery) {
 		return
 	}
 	settle := claims.SettleRequest{Handle: begun.Handle, Outcome: claims.OutcomeReleased}
-	// After a slow claim, the run might exceed app_limit, so release it instead.
+	// Call the app only if the claim was granted quickly. Otherwise the run might end after
+	// app_limit, so release the claim without running the event.
 	if time.Since(d.Sent) < spare/4 {
 		switch status, body := s.gates[d.Gate].runApp(d.Event, begun.Attempt); {
 		case status == 0, status == http.StatusBadGateway, status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
@@ -68,8 +69,8 @@ func settles(client *claims.Client, settle claims.SettleRequest) bool {
 // notRun is the status from runApp if the app was unreachable or declined the request.
 const notRun = -1
 
-// runApp calls the app through the gate's Wire. It returns status 0 if the response is
-// incomplete.
+// runApp calls the app through g.toApp, the TCP proxy that injects faults. It returns status
+// 0 if the response is incomplete.
 func (g *gate) runApp(event string, attempt int) (status int, body []byte) {
 	conn, err := net.DialTimeout("tcp", g.toApp.Addr, maxDelay)
 	if err != nil {

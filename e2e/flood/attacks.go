@@ -24,7 +24,8 @@ const attackRoutes = `
 // unsigned lists the paths on which unauthenticated requests may reach the app.
 var unsigned = map[string]bool{"/hooks/asana": true, "/hooks/worldpay-access": true, "/hooks/mpesa-daraja": true, "/hooks/salesforce": true}
 
-// posts are how many deliveries with long IDs the observed routes get.
+// posts is the approximate number of deliveries with very long event IDs that the attack on
+// routes in observe mode sends.
 const posts = 5000
 
 // attacks returns all attacks. slowdown multiplies the pauses between their requests.

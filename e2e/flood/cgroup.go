@@ -19,8 +19,8 @@ const memory = 256 << 20
 type cgroup struct {
 	dir string // empty if there is no control group
 	oom string // file that counts out-of-memory kills
-	// sock is the file that reports socket memory. Only cgroup v2 counts that toward the
-	// limit.
+	// sock is the file that reports socket memory. Only cgroup v2 counts socket memory
+	// toward the memory limit.
 	sock string
 }
 
@@ -90,7 +90,7 @@ func (c *cgroup) remove(t testing.TB) {
 
 // command returns the command prefix and environment that run a program in the cgroup. The
 // prefix also disables DNS, so that forged certificate URLs are not fetched from real
-// servers.
+// servers. If there is no cgroup, command only sets GOMEMLIMIT.
 func (c *cgroup) command(t testing.TB, dir string) (wrapper []string, env []string) {
 	t.Helper()
 	if c.dir == "" {

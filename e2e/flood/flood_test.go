@@ -41,8 +41,8 @@ func TestFlood(t *testing.T) {
 		signers = append(signers, s)
 		routes += s.route()
 	}
-	// Raise store_timeout, so that only the providers' timeouts can expire on a busy
-	// machine.
+	// Raise store_timeout, so that a slow store on a busy machine does not fail a delivery
+	// long before its provider's timeout.
 	const senderTimeout = "store_timeout: 8s\n"
 	cgroup := newCgroup(t)
 	claims, measure := newStore(t)
@@ -146,8 +146,9 @@ func checkResults(t *testing.T, f *stats, h *legitSender, app *app) {
 	}
 }
 
-// Limits for the size of the delivery log. Each of the three observed routes may log a 4 MiB
-// burst, which needs more space on disk. Each legitimate event adds one or two rows.
+// Limits for the size of the delivery log, in bytes. Attackers can make each of the three
+// routes in observe mode log a burst of 4 MiB, and the limit doubles that for storage
+// overhead. Each legitimate event adds one or two rows.
 const (
 	logBurstSize    = 3 * 8 << 20
 	logSizePerEvent = 4 << 10

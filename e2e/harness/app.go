@@ -56,7 +56,7 @@ type Reply struct {
 	Status int
 	Header []string
 	Body   []byte
-	// Raw, when set, is written instead, byte for byte.
+	// Raw, if set, is written byte for byte instead of Status, Header and Body.
 	Raw []byte
 	// After the response, Reset sends a TCP reset and Close closes the connection normally.
 	Reset, Close bool

@@ -33,8 +33,8 @@ type Binary struct {
 	err  error
 }
 
-// Run calls run, such as testenv.Set.Run, and then removes the binary. It returns the exit
-// status for TestMain.
+// Run runs the package's tests by calling run(m), and then deletes the binary. It returns
+// the exit status for TestMain.
 func (b *Binary) Run(m *testing.M, run func(*testing.M) int) int {
 	code := run(m)
 	if b.dir != "" {
@@ -46,7 +46,8 @@ func (b *Binary) Run(m *testing.M, run func(*testing.M) int) int {
 	return code
 }
 
-// Remove deletes a binary that is not managed by Run.
+// Remove deletes the binary. Use it for a Binary that a single test builds, since only
+// TestMain can call [Binary.Run].
 func (b *Binary) Remove(t testing.TB) {
 	t.Helper()
 	if err := os.RemoveAll(b.dir); err != nil {

@@ -122,10 +122,12 @@ func (s *Shop) FastCGI() string {
 }
 
 // CurrentLaravel reports whether the tests run on a current Laravel release instead of
-// Laravel 8. "make test-laravel" sets the variable and puts the matching PHP on the PATH.
+// Laravel 8. "make test-laravel" sets TESTENV_LARAVEL and puts a matching PHP version on the
+// PATH.
 func CurrentLaravel() bool { return os.Getenv("TESTENV_LARAVEL") == "current" }
 
-// useCurrentSkeleton replaces the Laravel 8 skeleton of the app in root.
+// useCurrentSkeleton replaces the Laravel 8 bootstrap files of the app in root with those
+// for a current Laravel release.
 func useCurrentSkeleton(t testing.TB, root string) {
 	t.Helper()
 	for _, name := range []string{"Console/Kernel", "Exceptions/Handler", "Http/Kernel", "Providers/RouteServiceProvider"} {

@@ -127,7 +127,8 @@ func (w *imageFixture) build(t *testing.T, from, tag, arch string, flags ...stri
 	t.Helper()
 	args := []string{
 		"build", "--isolation", "chroot", "--format", "docker", "--timestamp", epoch, "--platform", "linux/" + arch,
-		// BuildKit sets this by itself.
+		// Docker's BuildKit sets BUILDPLATFORM automatically, but buildah needs it as an
+		// argument.
 		"--build-arg", "BUILDPLATFORM=" + runtime.GOOS + "/" + runtime.GOARCH,
 		"--build-arg", "GO_IMAGE=localhost/base", "--build-arg", "GOPROXY=off", "--build-arg", "VERSION=1.2.3", "--build-arg", "REVISION=abc",
 		"--volume", goEnv(t, "GOROOT") + ":/usr/local/go:ro",

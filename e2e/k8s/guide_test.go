@@ -146,7 +146,8 @@ func shell(t *testing.T, c cluster, dir, commands string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The exec command refers to contain.sh by a relative path.
+	// The fake "kubectl exec" runs contain.sh from the working directory, so link the script
+	// there.
 	if err := os.Symlink(filepath.Join(here, "contain.sh"), filepath.Join(dir, "contain.sh")); err != nil && !os.IsExist(err) {
 		t.Fatal(err)
 	}

@@ -130,8 +130,9 @@ func checkWiring(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec) {
 	}
 }
 
-// checkGracePeriod checks that oncegate's termination grace period does not exceed the
-// pod's. oncegate validates its drain settings against that value.
+// checkGracePeriod checks that ONCEGATE_TERMINATION_GRACE_PERIOD does not exceed the pod's
+// terminationGracePeriodSeconds. oncegate uses the variable to check that it can shut down
+// before Kubernetes kills it.
 func checkGracePeriod(t *testing.T, c corev1.Container, pods *corev1.PodSpec) {
 	t.Helper()
 	grace := 30 * time.Second // the Kubernetes default
@@ -240,8 +241,8 @@ func (p *pod) get(t *testing.T, url string) string {
 	return string(body)
 }
 
-// A native sidecar is started before the app's containers and ended after them; a
-// plain one is not.
+// TestKindsOfSidecar checks which examples run oncegate as a native sidecar: an init
+// container that Kubernetes starts before the app and stops after it.
 func TestKindsOfSidecar(t *testing.T) {
 	for example, native := range map[string]bool{"laravel/postgres": true, "job": true, "laravel/plain": false} {
 		m, err := Build(examples + example)

@@ -70,8 +70,9 @@ func (p *pod) network() string { return fmt.Sprintf("/proc/%d/ns/net", p.pause.P
 // inside calls f in the pod's network namespace. Sockets that f creates stay in that
 // namespace.
 func (p *pod) inside(f func() error) (err error) {
-	// Restore the thread afterwards instead of letting it exit, which would send Pdeathsig
-	// to any processes that it started.
+	// A network namespace applies to one thread, so stay on this thread and restore its
+	// namespace afterwards. If Go discarded the thread instead, Pdeathsig would kill any
+	// child processes that the thread started.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	own, err := os.Open("/proc/thread-self/ns/net")

@@ -66,8 +66,9 @@ func (c cluster) change(f func(state) error) error {
 	return c.write(fmt.Sprintf("state-%03d.json", len(states)), next)
 }
 
-// checkTransition returns an error if requests could be lost between two states. Pods,
-// Services and policies can change in any order, so it checks every combination.
+// checkTransition returns an error if requests could be lost while the cluster changes from
+// one set of manifests to the next. Pods, Services and network policies can change in any
+// order, so it checks every mix of old and new.
 func checkTransition(one, next *Manifests) (err error) {
 	both := []*Manifests{one, next}
 	for i, pods := range both {

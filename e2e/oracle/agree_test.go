@@ -9,8 +9,9 @@ import (
 // An sdk reports for each delivery whether the provider's SDK accepts it.
 type sdk func(t *testing.T, b *fixture, all []*delivery.Delivery) []bool
 
-// agree checks that oncegate and an SDK give the same verdict on a signed sample and on its
-// single-bit mutations.
+// agree checks that oncegate and an SDK both accept a signed sample. It then flips single
+// bits in the sample, and checks that both give the same verdict, apart from the known
+// differences.
 func agree(t *testing.T, name string, known []difference, accepts sdk) {
 	t.Helper()
 	b := prepare(t, name)
@@ -44,8 +45,9 @@ func agreeOn(t *testing.T, b *fixture, d *delivery.Delivery, known []difference,
 	differences.done(t)
 }
 
-// wantAccepted checks that oncegate accepts a delivery signed by an SDK, but no mutation
-// that changes its signed key.
+// wantAccepted checks that oncegate accepts a delivery signed by an SDK. If the provider
+// signs the event key, oncegate must also reject every flipped bit in the body that changes
+// the key.
 func wantAccepted(t *testing.T, b *fixture, d *delivery.Delivery) {
 	t.Helper()
 	if err := b.ours(d); err != nil {

@@ -24,8 +24,9 @@ import (
 
 const apple = "apple-app-store-v2"
 
-// appleChain returns a certificate chain (leaf, issuer, root) and the leaf's key. issuer and
-// leaf are the OID suffixes of those certificates' Apple extensions.
+// appleChain returns a certificate chain (leaf, issuer, root) and the leaf's key. Apple
+// marks a certificate's purpose with an extension whose OID starts with
+// 1.2.840.113635.100.6. The arguments give the rest of that OID for the issuer and the leaf.
 func appleChain(issuer, leaf []int) (chain [][]byte, key *ecdsa.PrivateKey) {
 	var parent *x509.Certificate
 	for i, purpose := range [][]int{{0}, issuer, leaf} {

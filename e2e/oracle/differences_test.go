@@ -8,8 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-// A difference is a known kind of mutation on which oncegate and an SDK disagree. A test
-// fails on any other disagreement, or if a known difference no longer occurs.
+// A difference is a known kind of altered delivery that oncegate accepts and an SDK rejects,
+// or the reverse. A test fails on any other disagreement, or if a difference that is not
+// marked rare no longer occurs.
 type difference struct {
 	place    string // "body", "target", or the name of a header
 	accepted bool   // oncegate's verdict

@@ -111,7 +111,8 @@ func (p keyServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: 200, Body: io.NopCloser(bytes.NewReader(p)), Request: r}, nil
 }
 
-// fetched prepares an RSA scheme that downloads its certificate.
+// fetched sets up b for a provider that signs with RSA and whose certificate oncegate
+// downloads. It does nothing for other providers.
 func (b *fixture) fetched(t *testing.T, o verify.Options) {
 	t.Helper()
 	spec := b.Verify[0]

@@ -156,8 +156,8 @@ func discordAccepts(t *testing.T, b *fixture, d *delivery.Delivery) bool {
 	return discordgo.VerifyInteraction(request(d), ed25519.PublicKey(key))
 }
 
-// TestGoSDKs checks that each SDK accepts oncegate's signatures and agrees with it on
-// mutations.
+// TestGoSDKs checks that each SDK accepts oncegate's signatures, and gives the same verdict
+// as oncegate when one bit of a delivery is flipped.
 func TestGoSDKs(t *testing.T) {
 	for name, accepts := range goSDKs {
 		t.Run(name, func(t *testing.T) {

@@ -28,8 +28,9 @@ func (m mutation) at() int {
 	return len(m.was)
 }
 
-// mutations flips each bit of the body, the headers and, if it is signed, the target. For a
-// long body that contains no signature, it flips only one bit per byte.
+// mutations returns copies of d that each have one bit flipped: in the body, in a header
+// other than Content-Type, or in the URL if that is signed. For a long body that contains no
+// signature, it tries only one bit of each byte.
 func mutations(b *fixture, d *delivery.Delivery) []mutation {
 	all := changed(d, "body", string(d.Body), func(c *delivery.Delivery, now string) bool {
 		c.Body = []byte(now)
@@ -57,8 +58,9 @@ func mutations(b *fixture, d *delivery.Delivery) []mutation {
 	return all
 }
 
-// changed returns a mutation for each bit of was. set stores the new text in a delivery and
-// reports whether it could be sent over HTTP.
+// changed returns a copy of d for each bit of the text was, with that bit flipped. set
+// stores the altered text in the copy. If set returns false, the text cannot be sent over
+// HTTP and the copy is left out.
 func changed(d *delivery.Delivery, place, was string, set func(*delivery.Delivery, string) bool) (all []mutation) {
 	for i := range len(was) * 8 {
 		text := []byte(was)

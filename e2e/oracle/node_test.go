@@ -165,8 +165,8 @@ var nodeSDKs = map[string]string{
 	"lemonsqueezy": "tern", "woocommerce": "tern", "sentry": "tern",
 }
 
-// TestNodeSDKs checks that each SDK accepts oncegate's signatures and agrees with it on
-// mutations.
+// TestNodeSDKs checks that each SDK accepts oncegate's signatures, and gives the same
+// verdict as oncegate when one bit of a delivery is flipped.
 func TestNodeSDKs(t *testing.T) {
 	n := startNode(t)
 	for name, oracle := range nodeSDKs {

@@ -46,8 +46,9 @@ var spotChecks = map[string]spotCheck{
 	}},
 }
 
-// TestSpotChecks is a faster variant of TestNodeSDKs. It tries only a few mutations, which
-// do not depend on how strictly an SDK parses signatures.
+// TestSpotChecks is a faster variant of TestNodeSDKs. Instead of flipping every bit, it
+// changes a few characters, chosen so that the verdict does not depend on how strictly an
+// SDK parses signatures.
 func TestSpotChecks(t *testing.T) {
 	n := startNode(t)
 	for name, c := range spotChecks {
@@ -94,7 +95,8 @@ func (n *node) spotCheck(t *testing.T, oracle string, b *fixture, d *delivery.De
 	}
 }
 
-// spots changes the middle of each header, and twenty places of the body.
+// spots returns copies of d that each have one character changed, either near the middle of
+// a header or at one of twenty places in the body.
 func spots(d *delivery.Delivery) (all []mutation) {
 	other := func(text string, at int) string {
 		if text[at] == '1' {
@@ -110,15 +112,17 @@ func spots(d *delivery.Delivery) (all []mutation) {
 	for name, values := range d.Header {
 		c := *d
 		c.Header = d.Header.Clone()
-		// This offset avoids the high bit of a base64-encoded byte, which eBay's SDK ignores.
+		// "|3" selects the last character of a base64 group, which encodes only the low bits
+		// of a byte. eBay's SDK would not notice a change to a byte's high bit.
 		c.Header.Set(name, other(values[0], len(values[0])/2|3))
 		all = append(all, mutation{&c, name, values[0], c.Header.Get(name)})
 	}
 	return slices.DeleteFunc(all, func(m mutation) bool { return m.place == "Content-Type" })
 }
 
-// prepare returns a fixture that signs with one alternative scheme and verifies with the
-// whole preset.
+// prepare returns a fixture for the named preset. If the preset accepts several signature
+// schemes, the fixture signs with the one at index alternative, but verifies with all of
+// them.
 func (c spotCheck) prepare(t *testing.T, name string, alternative int) (*fixture, verify.Spec) {
 	t.Helper()
 	b := &fixture{Preset: must(provider.Get(name))}

@@ -89,8 +89,8 @@ func (b *tokenFixture) fetches(t *testing.T, public crypto.PublicKey) {
 	}
 }
 
-// deliver returns the sample with a signed token. change overrides some of the token's
-// claims.
+// deliver returns the preset's sample delivery with a signed JSON Web Token. change
+// overrides fields of the token's payload.
 func (b *tokenFixture) deliver(t *testing.T, change map[string]any) *delivery.Delivery {
 	t.Helper()
 	claims := maps.Clone(b.claims)
@@ -105,8 +105,8 @@ func (b *tokenFixture) deliver(t *testing.T, change map[string]any) *delivery.De
 	return d
 }
 
-// TestTokens checks that oncegate and the libraries agree on valid tokens, mutations and
-// invalid claims.
+// TestTokens checks that oncegate and the providers' libraries give the same verdict on JSON
+// Web Tokens that are valid, have one bit flipped, or have invalid payload fields.
 func TestTokens(t *testing.T) {
 	n := startNode(t)
 	for name, oracle := range tokenSDKs {

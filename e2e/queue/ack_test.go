@@ -23,7 +23,9 @@ func (r *consumeFixture) killAtAck(q brokerQueue, m message, settings string) {
 	q.expire()
 }
 
-// testKilledAfterParking leaves a message both in the inbox and at the broker.
+// testKilledAfterParking kills the consumer after it has moved a held message to the inbox,
+// but before the broker gets the acknowledgement. The message then exists in both places,
+// and must take effect only once.
 func testKilledAfterParking(r *consumeFixture, q brokerQueue) {
 	r.crashOnceAt("held")
 	r.killAtAck(q, event("held"), "on_unknown: hold")
@@ -36,8 +38,9 @@ func testKilledAfterParking(r *consumeFixture, q brokerQueue) {
 	r.wantEffects("held")
 }
 
-// testKilledAfterDeadLetter leaves a message in both its queue and the dead-letter queue. It
-// must take effect once after the app is fixed and the dead letter is republished.
+// testKilledAfterDeadLetter kills the consumer after it has copied a message to the
+// dead-letter queue, but before it has acknowledged the original. The event must take effect
+// only once after the app is fixed and the dead letter is republished.
 func testKilledAfterDeadLetter(r *consumeFixture, q brokerQueue) {
 	fix := r.breakApp()
 	r.killAtAck(q, event("a"), "on_unknown: hold, unknown_statuses: [-422], tries: 1")

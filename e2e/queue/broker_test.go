@@ -26,7 +26,8 @@ type brokerQueue interface {
 	unfinished() int
 	// deadLetters returns the dead letters, with the failure reason in the key field.
 	deadLetters() []message
-	// tapAcks is like source, but an acknowledgement is lost when drop returns true.
+	// tapAcks returns the queue's YAML as source does, but arranges for drop to be called on
+	// each acknowledgement. If drop returns true, the acknowledgement is lost.
 	tapAcks(t *testing.T, drop func() bool) string
 	// expire makes a dead consumer's messages available again immediately.
 	expire()

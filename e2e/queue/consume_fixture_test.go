@@ -21,7 +21,8 @@ type consumeFixture struct {
 	app    *httptest.Server
 	store  string // top-level YAML; the store defaults to SQLite
 	queues string
-	// around, if set, decides whether to call effect and returns the status code.
+	// around, if set, replaces the handler's behaviour. It calls effect if the event should
+	// take effect, and returns the HTTP status code.
 	around func(id string, effect func()) int
 
 	mu       sync.Mutex // guards the fields below
@@ -72,7 +73,8 @@ func (r *consumeFixture) enrol(w http.ResponseWriter, req *http.Request) {
 	w.WriteHeader(r.around(e.ID, effect))
 }
 
-// pauseAt keeps an event's handler waiting before its effect.
+// pauseAt makes the handler pause just before the given event takes effect. awaitPause waits
+// until the handler has paused, and resume lets it continue.
 func (r *consumeFixture) pauseAt(event string) (awaitPause, resume func()) {
 	paused, resumed := make(chan struct{}, 100), make(chan struct{})
 	r.around = func(id string, effect func()) int {
@@ -129,7 +131,7 @@ func (r *consumeFixture) awaitEffects(n int) {
 	eventually(r.t, fmt.Sprint("there are ", n, " effects"), func() bool { return len(r.effects()) >= n })
 }
 
-// wantEffects checks that the ledger contains exactly these effects, in any order.
+// wantEffects checks that the app has recorded exactly these effects, in any order.
 func (r *consumeFixture) wantEffects(want ...string) {
 	r.t.Helper()
 	if got := slices.Sorted(slices.Values(r.effects())); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
@@ -148,8 +150,9 @@ func (h *host) awaitEmpty(q brokerQueue) {
 	eventually(h.t, "all is acknowledged", func() bool { return q.unfinished() == 0 && h.gate.Metric(h.t, "oncegate_queue_in_flight") == 0 })
 }
 
-// decideHeld acts as an operator: it marks each held event done if it is in the ledger, and
-// otherwise retries it. It ignores rejected commands, so callers must call it repeatedly.
+// decideHeld acts as an operator: it marks each held event done if the app has recorded its
+// effect, and otherwise retries it. It skips events that may still be running and ignores
+// rejected commands, so call it repeatedly.
 func (r *consumeFixture) decideHeld() {
 	list := r.operate("events", "list", "--needs-attention", "--json")
 	list.Wait(r.t, limit)

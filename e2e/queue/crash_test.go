@@ -7,7 +7,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// witnessed returns scope settings with a witness that checks the ledger for an enrolment.
+// witnessed returns scope settings with a witness for Enrol jobs. The witness queries the
+// table in which the test app records its effects.
 func witnessed(appLimit string) string {
 	return `
 scopes:
@@ -20,8 +21,8 @@ scopes:
     witness_db: {url: "${DATABASE_URL}"}`
 }
 
-// The worker is killed at each step of a job chain in turn. Once a job has taken effect,
-// finishing it must not use up more tries.
+// The worker is killed at each step of a job chain in turn. Once a job has taken effect, its
+// redeliveries must not count as tries, so the chain completes even with --tries=1.
 func TestWorkerKilledAtEachStep(t *testing.T) {
 	onEachDriver(t, witnessed("1s"), func(r *laravelFixture) {
 		r.run(batchedChain)
@@ -126,8 +127,8 @@ func TestOncegateDownBeforeClaim(t *testing.T) {
 	})
 }
 
-// A try counts even if the worker died before claiming the job. Without a claim, oncegate
-// cannot tell whether an unprotected worker ran it.
+// A try counts toward --tries even if the worker died before it claimed the job. oncegate
+// finds no claim, and cannot rule out that a worker without oncegate ran the job.
 func TestKillBeforeClaimCountsAsTry(t *testing.T) {
 	r := servedLaravelFixture(t, "database", jobs)
 	r.run(`dispatch(new Job('a'));`)

@@ -105,7 +105,7 @@ func (r *laravelFixture) wantAtMost(want map[string]int) {
 	r.t.Helper()
 	got := r.effects()
 	for effect, n := range want {
-		// Failing jobs keep Laravel's retries, which may repeat their effects.
+		// Laravel still retries jobs that fail, so their effects may repeat.
 		if got[effect] > n && !strings.HasPrefix(effect, "failing ") {
 			r.t.Errorf("%q happened %d times, want at most %d", effect, got[effect], n)
 		}
@@ -136,7 +136,8 @@ func TestSchedulerFeaturesMatchTheAppAlone(t *testing.T) {
 			control := newLaravelFixture(t, "database")
 			control.artisan = "artisan"
 			control.runSchedule(kill, func(string) *testenv.Process {
-				// Background tasks inherit descriptor 9, so cat waits for them.
+				// File descriptor 9 is a copy of the pipe to cat. Background tasks inherit
+				// it, so cat exits only after they have all finished.
 				return control.start("sh", "-c", "php artisan schedule:run 9>&1 | cat")
 			})
 			control.want("SELECT count(*) FROM ledger WHERE line = 'background'", "2")

@@ -72,8 +72,8 @@ func testFaults(t *testing.T, b broker) {
 // killAt kills the consumer when an event reaches step. The event is published only once, so
 // recovery depends on the broker's redelivery.
 func (r *faultFixture) killAt(policy, step string) {
-	// Save the ID now. Pid returns 0 after exit, which would make kill(2) signal our own
-	// group.
+	// Save the process ID now. Pid returns 0 after the process exits, and kill(2) with ID 0
+	// would signal the test's own process group.
 	pid := r.gate.Pid()
 	for try := 0; r.gate.Pid() != 0; try++ {
 		id := fmt.Sprintf("%s_%s_%d_", policy, step, try)
@@ -90,7 +90,8 @@ func (r *faultFixture) killAt(policy, step string) {
 	r.gate.Start(r.t)
 }
 
-// killIfTrapped kills the consumer if the trap matches, and reports whether it did.
+// killIfTrapped kills the consumer if killAt is waiting for this event to reach this step,
+// and reports whether it did.
 func (r *faultFixture) killIfTrapped(event, step string) bool {
 	set := r.trap.Load()
 	return set != nil && set.event == event && set.step == step && r.trap.CompareAndSwap(set, nil) && syscall.Kill(set.pid, syscall.SIGKILL) == nil
@@ -101,8 +102,8 @@ func (r *faultFixture) handle(id string, effect func()) int {
 		panic(http.ErrAbortHandler)
 	}
 	time.Sleep(rand.N(40 * time.Millisecond))
-	// Do not fail events in the hold queue. They may be in the inbox, which would take
-	// minutes to retry.
+	// Inject random failures only in the queue that has a witness. With on_unknown: hold, an
+	// event may have moved to the inbox, which would wait minutes before retrying it.
 	if strings.HasPrefix(id, "witness") && strings.Contains(id, "-") && rand.N(10) == 0 {
 		return http.StatusTooManyRequests
 	}
@@ -111,9 +112,10 @@ func (r *faultFixture) handle(id string, effect func()) int {
 	return http.StatusOK
 }
 
-// dropsWrite inspects traffic to the store to kill the consumer around a write. An event's
-// first write begins its claim, and the first after its effect settles it. For a "before"
-// step, it returns true to drop the write.
+// dropsWrite inspects data sent to the store, and kills the consumer at the write that
+// killAt is waiting for. A write counts as "begin" until the event has taken effect, and as
+// "settle" afterwards. For before_begin and before_settle, dropsWrite returns true so that
+// the write never reaches the store.
 func (r *faultFixture) dropsWrite(sent []byte) bool {
 	set := r.trap.Load()
 	if set == nil || !bytes.Contains(sent, []byte(set.event)) {
@@ -155,7 +157,8 @@ func (r *faultFixture) storm(b broker, replicas ...*harness.Gate) {
 	for _, replica := range replicas {
 		replica.Stop(r.t)
 	}
-	// At startup, this replica finds the inbox events that the others left. Without a
-	// restart, that would take a minute.
+	// Start one replica after all have stopped, so that it immediately finds the events that
+	// they left in the inbox. A replica that had kept running would take a minute to notice
+	// them.
 	r.gate.Start(r.t)
 }

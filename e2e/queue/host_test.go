@@ -19,7 +19,7 @@ var (
 
 func TestMain(m *testing.M) { os.Exit(binary.Run(m, servers.Run)) }
 
-// limit bounds each wait.
+// limit is the longest time that a test waits for a condition or for a process to exit.
 const limit = 3 * time.Minute
 
 func eventually(t *testing.T, what string, cond func() bool) {
@@ -66,8 +66,9 @@ func (h *host) serve(top string) *host {
 	return h
 }
 
-// start runs a program, which is killed at the end of the test. SIGTERM would not do: PHP drops
-// a signal that comes while an exception is thrown, and a worker finishes its job first.
+// start runs a program and sends it SIGKILL when the test ends. SIGTERM is not enough: PHP
+// loses a signal that arrives while an exception is being thrown, and a queue worker would
+// finish its job first.
 func (h *host) start(program string, args ...string) *testenv.Process {
 	p := testenv.Run(h.t, testenv.Command{Name: filepath.Base(program), Path: program, Args: args, Dir: h.dir, Env: h.env})
 	h.t.Cleanup(func() { p.Kill(h.t) })
@@ -84,7 +85,7 @@ func (h *host) wantExit(p *testenv.Process, status int, texts ...string) {
 	}
 }
 
-// operate starts an oncegate command that uses the gate's admin API.
+// operate starts an oncegate command that uses the running server's admin API.
 func (h *host) operate(args ...string) *testenv.Process {
 	return h.start(binary.Path(h.t), append(args, "--admin", h.gate.Admin, "--token-file", filepath.Join(h.gate.StateDir, "admin.token"))...)
 }

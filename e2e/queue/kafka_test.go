@@ -116,7 +116,8 @@ func TestKafkaRewind(t *testing.T) {
 	readAll("generation: 2")
 	r.wantEffects("a", "a")
 
-	// The same record at the same offset of a new topic is another message.
+	// After the topic is recreated, an identical record at the same offset is a new event
+	// and must run.
 	check(t, q.DeleteTopic(q.name))
 	check(t, q.CreateTopic(q.name, 1, nil))
 	q.produce(new(record))
@@ -124,8 +125,9 @@ func TestKafkaRewind(t *testing.T) {
 	r.wantEffects("a", "a", "a")
 }
 
-// Kafka 3.9 commits offsets by topic name, so it accepts the old topic's offsets for the new
-// topic.
+// A topic is deleted and recreated while the consumer is still working on its old records.
+// Kafka 3.9 identifies topics by name in commits, so it applies the old offsets to the new
+// topic. oncegate must not skip any new records as a result.
 func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
 	t.Parallel()
 	r, q := newConsumeFixture(t), newKafka(t, kfake.MaxVersions(kversion.V3_9_0())).newTopic(t, 1)
@@ -150,7 +152,8 @@ func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
 		t.Errorf("%d of the new topic's 700 records ran", n)
 	}
 
-	// The new topic's own offsets are still used.
+	// After a restart, the consumer must resume from the offsets that it committed for the
+	// new topic.
 	r.gate.Stop(t)
 	r.gate.Start(t)
 	publish("later", 1)
@@ -233,8 +236,8 @@ func TestKafkaDeadLetterTopicIsRecreated(t *testing.T) {
 	}
 }
 
-// produceZeros writes highly compressible batches to a partition. Each has one record of
-// size zero bytes.
+// produceZeros writes highly compressible batches to a partition. Each batch has one record,
+// whose value is size bytes long and contains only zeros.
 func (q *topic) produceZeros(partition int32, batches, size int) {
 	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
 	defer client.Close()
@@ -254,8 +257,8 @@ func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
 	r.wantLittleMemory()
 }
 
-// Memory must stay bounded even for records without a key or value, which do not reference
-// their batch's buffer.
+// Memory use must stay bounded for records that have many headers but no key or value. Such
+// records use memory without referring to their batch's buffer.
 func TestKafkaFetchOfEmptyRecords(t *testing.T) {
 	t.Parallel()
 	const partitions = 60
@@ -296,8 +299,9 @@ func TestKafkaPartitionThatStopsIsReported(t *testing.T) {
 	eventually(t, "the queue is reported as disconnected", func() bool { return r.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
 }
 
-// A stuck partition must be reported without polling. The client returns the error only
-// once, and a rebalance could discard it.
+// An oversized batch stalls a partition. oncegate must report that even while the queue is
+// paused and does not poll for records. The Kafka client returns the error from only one
+// poll, and a rebalance could discard it before then.
 func TestKafkaReportsStuckPartitionWhilePaused(t *testing.T) {
 	r, q := kafkaFixture(t)
 	q.produceZeros(0, 1, 65<<20)

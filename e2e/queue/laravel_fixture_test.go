@@ -12,7 +12,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A laravelFixture is a host with the Laravel app.
+// A laravelFixture runs oncegate and the queue workers of the Laravel test app.
 type laravelFixture struct {
 	*host
 	db      *sql.DB
@@ -70,7 +70,8 @@ const prelude = `<?php namespace App\Jobs; use App\Ledger; use Illuminate\Suppor
 // onBoot sets PHP code that the app's service provider runs in every process.
 func (r *laravelFixture) onBoot(code string) { r.write("boot.php", prelude+code) }
 
-// run executes PHP code in the app, without oncegate's wrapper.
+// run executes PHP code in the app, using the app's own artisan script instead of
+// oncegate's.
 func (r *laravelFixture) run(code string) {
 	r.t.Helper()
 	r.write("run.php", prelude+code)
@@ -86,14 +87,16 @@ func (r *laravelFixture) retryFailed() {
 	r.wantExit(r.start("php", "artisan", "queue:retry", "all"), 0)
 }
 
-// killAt runs a worker until it gets SIGKILL at a step.
+// killAt runs a worker that kills itself with SIGKILL when the test app calls Ledger::step
+// with the given name.
 func (r *laravelFixture) killAt(step string, flags ...string) {
 	r.t.Helper()
 	r.write("storage/kill "+step, "")
 	r.wantExit(r.worker(flags...), -1)
 }
 
-// pauseAt starts a worker, and returns when it waits at a step.
+// pauseAt starts a worker and waits until the test app calls Ledger::step with the given
+// name. The worker pauses there until resume is called.
 func (r *laravelFixture) pauseAt(step string, flags ...string) (worker *testenv.Process, resume func()) {
 	r.write("storage/pause "+step, "")
 	worker = r.worker(flags...)
@@ -114,5 +117,6 @@ func (r *laravelFixture) want(statement, want string) {
 	}
 }
 
-// ledger selects all effects, sorted; NAME:failed is a call of a job's failed().
+// ledger is a query for all effects that the jobs have recorded, sorted and separated by
+// spaces. "a:failed" means that Laravel called the failed() method of job "a".
 const ledger = `SELECT coalesce(string_agg(line, ' ' ORDER BY line COLLATE "C"), '') FROM ledger`

@@ -106,7 +106,8 @@ func TestOnceOutlivesItsReader(t *testing.T) {
 	h.wantExit(h.once("long", "exit 9", "--wait=1m"), 1, "the event is held")
 }
 
-// timeout and setsid move into a process group of their own.
+// The timeout and setsid programs move to a new process group. `oncegate once` must still be
+// able to stop them and their children.
 func TestOnceFollowsACommandIntoItsOwnGroup(t *testing.T) {
 	h := cronHost(t)
 	for key, wrapper := range map[string]string{"a": "timeout 600", "b": "setsid"} {
@@ -120,7 +121,8 @@ func TestOnceFollowsACommandIntoItsOwnGroup(t *testing.T) {
 	}
 }
 
-// awaitGrandchildGone waits for the end of the process whose ID was printed first.
+// awaitGrandchildGone reads a process ID from the start of p's output, and waits until that
+// process has exited.
 func awaitGrandchildGone(t *testing.T, p *testenv.Process) {
 	t.Helper()
 	grandchild := strings.Fields(string(p.Output().Bytes()))[0]
@@ -132,7 +134,8 @@ func awaitGrandchildGone(t *testing.T, p *testenv.Process) {
 
 func TestOnceLeavesNothingRunning(t *testing.T) {
 	t.Parallel()
-	// The default lease is short, so a renewal soon detects an abandoned attempt.
+	// Keep the short lease that serve sets by default. `oncegate once` then renews it often,
+	// and soon notices when an operator abandons the attempt.
 	h := newHost(t).serve(cronScope)
 	for key, end := range map[string]func(*testenv.Process){
 		"killed": func(p *testenv.Process) { p.Signal(t, syscall.SIGKILL) },

@@ -122,8 +122,8 @@ func killer(p *testenv.Process) func(*testing.T) {
 	}
 }
 
-// killWhileSending sends events while it restarts random victims. It waits for the senders
-// and returns the number of events.
+// killWhileSending sends events while it calls random functions from victims, each of which
+// kills and restarts a process. It waits for the senders and returns the number of events.
 func killWhileSending(r *laravelFixture, victims []func(*testing.T)) (events int) {
 	sender := harness.NewSender()
 	defer sender.Close()
@@ -135,8 +135,8 @@ func killWhileSending(r *laravelFixture, victims []func(*testing.T)) (events int
 			events++
 			for range 2 {
 				sending.Go(func() {
-					// Retry as Stripe does. If an event never succeeds, the ledger check
-					// fails.
+					// Retry as Stripe does. If an event never succeeds, the test later
+					// reports its effects as missing.
 					for end := time.Now().Add(time.Duration(*kills)*time.Second + limit); time.Now().Before(end); time.Sleep(time.Second) {
 						if sender.Send(r.t.Context(), r.gate.URL+harness.WebhookPath, event.Delivery()).OK() {
 							return

@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A rewindableQueue belongs to a broker that cannot write a dead letter and acknowledge the
-// original atomically.
+// A rewindableQueue can redeliver acknowledged messages. Tests use it to simulate a crash
+// between writing a dead letter and acknowledging the original, on brokers that cannot do
+// both atomically.
 type rewindableQueue interface {
 	brokerQueue
 	// rewind forgets all acknowledgements.
@@ -42,8 +43,9 @@ func TestRepublishedDeadLetterIsDuplicate(t *testing.T) {
 	}
 }
 
-// Messages that copy a dead letter's headers and payload are not its duplicates if they have
-// a different key or queue. Neither queue has a key rule.
+// A message with the same headers and payload as a dead letter is a separate event if it has
+// a different message key or is in a different queue. Neither queue in this test has a key
+// rule.
 func TestCopiedHeadersDoNotMakeDuplicates(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"kafka", "redis"} {

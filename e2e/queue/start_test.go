@@ -38,8 +38,8 @@ func TestWorkerExitsIfItCannotClaimJobs(t *testing.T) {
 	}
 }
 
-// fakeHorizon contains the parts of Horizon that the wrapper uses: two command strings and
-// the repository of failed jobs.
+// fakeHorizon is PHP code with the parts of Laravel Horizon that oncegate uses: two command
+// strings and the repository of failed jobs.
 const fakeHorizon = `
 namespace Laravel\Horizon {
 	class SupervisorCommandString { public static $command = 'exec @php artisan horizon:supervisor'; }

@@ -42,7 +42,9 @@ func relay(client net.Conn, address string, drop func([]byte) bool) {
 	}
 }
 
-// tapSource rewrites source to use a tap that calls drop for any data containing ack.
+// tapSource rewrites the queue YAML in source to connect to the broker through a TCP proxy.
+// When the client sends data that contains ack, the proxy calls drop, and discards the data
+// if drop returns true.
 func tapSource(t *testing.T, source, brokerURL, ack string, drop func() bool) string {
 	u, err := url.Parse(brokerURL)
 	check(t, err)
@@ -103,6 +105,6 @@ func (q *topic) tapAcks(_ *testing.T, drop func() bool) string {
 	return q.source()
 }
 
-// expire does nothing, because a restarted static member gets its partitions back
-// immediately.
+// expire does nothing. The consumer uses Kafka's static group membership, so it gets its
+// partitions back as soon as it restarts.
 func (*topic) expire() {}

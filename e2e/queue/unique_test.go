@@ -77,7 +77,8 @@ func TestSkippedJobReleasesItsUniqueLockOnce(t *testing.T) {
 	r.want(ledger, "a release release")
 }
 
-// Drivers for messages from other systems often build a Laravel payload with a random UUID.
+// Queue drivers for messages from other systems often generate a random job UUID. oncegate
+// cannot recognize duplicates of such a job, so it must report the job as unclaimed.
 func TestChangingUUIDIsReportedAsUnclaimed(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

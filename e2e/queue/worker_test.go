@@ -8,8 +8,10 @@ import (
 const (
 	jobs = "scopes: {jobs: {app_limit: 5m, wait: 0s}}"
 	held = "scopes: {jobs: {app_limit: 1s, wait: 0s, on_unknown: hold}}"
-	// With noTimeout, the scope's app_limit applies. The test app ignores the resulting
-	// alarm, so a short limit does not fail jobs on a slow machine.
+	// noTimeout turns off Laravel's job timeout. oncegate's PHP code then schedules a
+	// SIGALRM to stop the job at the scope's app_limit. With this flag, the test app ignores
+	// SIGALRM, so tests can use a short app_limit without jobs being killed on a slow
+	// machine.
 	noTimeout = "--timeout=0"
 
 	// twice is PHP code that duplicates every queued job.
@@ -120,8 +122,9 @@ func TestTimeoutIsTheAppLimit(t *testing.T) {
 	r.wantExit(r.worker("--timeout=300"), -1, "raise that")
 	r.run(`\Illuminate\Support\Facades\DB::update("UPDATE failed_jobs SET payload = replace(payload, '\"timeout\":15,', '')");`)
 	r.retryFailed()
-	// This must finish after the job's own timeout, well before the scope's or worker's
-	// limit.
+	// The retry of job "a" should wait only for that job's 15 s timeout. If it waited for
+	// the scope's app_limit or the worker's --timeout, which are five minutes, wantExit
+	// would time out.
 	r.wantExit(r.worker("--tries=2"), 0)
 	r.want(ledger, "a a:failed long:failed long:failed")
 	r.wantCount("jobs", "unknown", 1)
@@ -146,8 +149,8 @@ func TestWorkerWarnsWithoutPcntl(t *testing.T) {
 	r.want(ledger, "a")
 }
 
-// afterOneWait queues a job of the given class that has been delayed once by another job
-// with the same unique value.
+// afterOneWait returns a fixture with a queued job of the given class. The job has been
+// postponed once, because another job with the same unique_by value had the claim.
 func afterOneWait(t *testing.T, class string) *laravelFixture {
 	r := servedLaravelFixture(t, "database", `
 scopes:

@@ -167,8 +167,9 @@ func (m *Machine) Dial(ctx context.Context, network, address string) (net.Conn, 
 		return nil, err
 	}
 	defer theirs.Close()
-	// Network namespaces are per thread. Restore this thread's namespace instead of letting
-	// it exit, which would send Pdeathsig to any processes that it started.
+	// A network namespace applies to one thread, so stay on this thread and restore its
+	// namespace afterwards. We cannot let Go discard the thread instead, because Pdeathsig
+	// would then kill any child processes that the thread started.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	ours, err := os.Open("/proc/thread-self/ns/net")

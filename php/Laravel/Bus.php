@@ -13,7 +13,10 @@ use Throwable;
  */
 final class Bus
 {
-    /** @var list<Throwable> This is a list because middleware may call handle() more than once. */
+    /**
+     * @var list<Throwable> The job's exceptions. There can be several, because middleware may repeat
+     * handle().
+     */
     public array $thrown = [];
 
     /** Whether handle() returned without releasing or failing the job. */

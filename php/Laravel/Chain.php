@@ -7,10 +7,16 @@ namespace Oncegate\Laravel;
 /** Makes the next job in a chain run once, even if it is dispatched more than once. */
 final class Chain
 {
-    /** @var array{string|object, string}|null The next job, which is serialized until it is first seen, and its key. */
+    /**
+     * @var array{string|object, string}|null The job that push() is dispatching, and its event key. The job
+     * is a serialized string until payload() replaces it with the object.
+     */
     private static ?array $next = null;
 
-    /** Dispatches the next job with a key derived from its parent's, because each dispatch gets a new UUID. */
+    /**
+     * Calls $push to dispatch the next job in the chain, and gives that job a key derived from $parent, the
+     * ID of the current job. Its UUID cannot serve as the key, because each dispatch creates a new UUID.
+     */
     public static function push(object $command, string $parent, callable $push): void
     {
         // Number the keys (ID/next, ID/next2, ID/next3), so that they stay short in a long chain.

@@ -8,12 +8,16 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Log\Context\Repository as Context;
 
 /**
- * What handle() changed for the jobs that follow it: the chain, for example with prependToChain(), and
- * Laravel's Context. The changes are stored as the claim's response, so that a skipped job can apply them.
+ * Records a job's changes to its chain (for example with prependToChain()) and to Laravel's Context, because
+ * later jobs depend on both. The changes are stored as the claim's response. If the job is delivered again,
+ * handle() is skipped and the stored changes are applied instead.
  */
 final class Changes
 {
-    /** The most bytes of Context to store. Encryption nearly doubles them, and a response can have 64 KiB. */
+    /**
+     * The size limit for stored Context, in bytes. Encryption nearly doubles the size, and oncegate stores
+     * responses of up to 64 KiB.
+     */
     private const MAX_CONTEXT = 16384;
 
     /** Whether encode() had to leave out the Context. */
@@ -32,7 +36,8 @@ final class Changes
     {
         $chain = Chain::of($this->command);
         $changes = $chain === $this->chain ? [] : ['id' => $this->subject->id, 'chain' => $chain];
-        // With unique_by, a duplicate may have a chain even if this job has none.
+        // Store the Context only if later jobs may need it. With unique_by, a different job can be skipped as
+        // a duplicate of this one, and it may have a chain even if this job has none.
         if ($chain || !empty($this->command->batchId) || $this->subject->byValue()) {
             $context = rescue(fn () => $this->changedContext(), null, false);
             $this->incomplete = $context === null || strlen(serialize($context)) > self::MAX_CONTEXT;

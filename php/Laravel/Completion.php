@@ -30,7 +30,10 @@ final class Completion
     {
     }
 
-    /** Runs Laravel's processing of one job, including its listeners, and then settles the waiting claims. */
+    /**
+     * Calls $process, which processes one job and runs its event listeners. Then it settles the claims that
+     * done() left open.
+     */
     public function around(callable $process): void
     {
         $this->terminating = count(self::terminatingCallbacks());
@@ -39,7 +42,8 @@ final class Completion
             $process();
             $returned = true;
         } finally {
-            // The following jobs would otherwise run inside the transaction, and be lost with it.
+            // Roll back any transaction that is still open. Otherwise later jobs would run inside it, and
+            // their writes might never be committed.
             $rolledBack = Transactions::rollBack();
             foreach (array_splice($this->waiting, 0) as $work) {
                 if ($returned && !$rolledBack && $work->uncommitted === 0) {
@@ -79,7 +83,8 @@ final class Completion
             }
         }
         foreach (array_slice(self::terminatingCallbacks(), $this->terminating) as $callback) {
-            // Service providers register their own cleanup when a job first uses a service, such as views.
+            // Ignore the callbacks of service providers. They only clean up a service that the job used, such
+            // as views, and are not part of the job's work.
             $owner = $callback instanceof Closure ? (new ReflectionFunction($callback))->getClosureScopeClass() : null;
             if (!$owner?->isSubclassOf(ServiceProvider::class)) {
                 return true;

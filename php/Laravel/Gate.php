@@ -22,7 +22,10 @@ final class Gate
     /** Seconds to wait for oncegate between jobs. */
     private const IDLE_TIMEOUT = 3;
 
-    /** @var array<string, int> Worker timeouts that must fit in app_limit, by a description of the setting. */
+    /**
+     * @var array<string, int> The workers' job timeouts in seconds, which must not exceed app_limit. Each key
+     * names the setting in error messages, for example "--timeout".
+     */
     public array $timeouts = [];
 
     /** The job that the worker reserved most recently. */
@@ -45,7 +48,10 @@ final class Gate
         $this->client = new Client();
     }
 
-    /** Returns whether the worker should take a job. Pausing the worker preserves the jobs' tries. */
+    /**
+     * Returns whether oncegate can grant claims. If it cannot, the worker should take no job from the queue,
+     * because that would use up one of the job's tries.
+     */
     public function ready(): bool
     {
         try {
@@ -77,8 +83,9 @@ final class Gate
 
     public function begin(Subject $subject): array
     {
-        // With --once there is no alarm. Still send a timeout that exceeds app_limit, so that oncegate
-        // rejects the job before it starts. Otherwise it would be killed halfway.
+        // oncegate rejects a job whose timeout exceeds app_limit, which is better than killing the job
+        // halfway. We normally read the timeout from Laravel's alarm, but `queue:work --once` sets no alarm,
+        // so also check the timeout that the job declares.
         $declared = $this->currentJob?->timeout();
         $tooLong = $declared > $this->scope($subject->scope)['app_limit'] ? (int) $declared : 0;
 
@@ -195,8 +202,9 @@ final class Gate
     }
 
     /**
-     * Makes a call that the job requires. An invalid request throws, which fails the job. Any other error
-     * exits the worker and leaves the job in the queue.
+     * Makes an API call without which the current job cannot continue. If oncegate rejects the request as
+     * invalid, this throws, which fails the job. After any other error, the worker exits and the job stays in
+     * the queue.
      */
     private function callOrExit(callable $call): mixed
     {
@@ -216,8 +224,9 @@ final class Gate
     }
 
     /**
-     * Replaces a job on its first try with a copy, so that an outage does not use up that try. The copy has
-     * the same UUID, so only one of them runs if the original cannot be deleted.
+     * If the current job is on its first try, replaces it with a new copy in the queue, so that an oncegate
+     * outage does not use up that try. Returns whether it did so. The copy has the same UUID, so the work
+     * runs only once even if the original cannot be deleted.
      */
     private function requeue(): bool
     {

@@ -57,7 +57,8 @@ final class Handler extends CallQueuedHandler
         } elseif ($claim['result'] !== 'held') {
             $this->postpone($this->subject, $claim, $claim['retry_after'] ?? 1);
         } elseif (isset($claim['may_run_for'])) {
-            // The previous worker may still report an outcome.
+            // The event is held, but the worker of the previous attempt may still be running and report an
+            // outcome. Wait for that instead of failing the job.
             $this->postpone($this->subject, $claim, $claim['may_run_for']);
         } else {
             $job->fail(new Held(
@@ -140,8 +141,9 @@ final class Handler extends CallQueuedHandler
     }
 
     /**
-     * Releases the locks that Laravel releases just before handle(), for a job that will not get that far.
-     * Before version 11.40, Laravel has already released the unique lock.
+     * Releases the unique lock and the debounce lock of a job that will not run now. Laravel normally
+     * releases them just before it calls handle(). Versions before 11.40 have already released the unique
+     * lock by this point.
      */
     private function releaseDispatchLocks(Job $job, object $command): void
     {

@@ -7,7 +7,7 @@ namespace Oncegate\Laravel;
 use Illuminate\Support\Arr;
 use Illuminate\Support\Str;
 
-/** Adapts Laravel Horizon to the wrapper. */
+/** Makes the queue workers that Laravel Horizon starts claim their jobs. */
 final class Horizon
 {
     /** The timeout of a supervisor that sets none, in seconds. */

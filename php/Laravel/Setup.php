@@ -39,7 +39,7 @@ final class Setup
         ],
     ];
 
-    /** Changes to the folder of --app, and returns the other arguments. */
+    /** Changes to the directory given by the --app flag, if any, and returns the arguments without that flag. */
     public static function enterApp(array $arguments): array
     {
         $dir = getcwd();
@@ -69,7 +69,8 @@ final class Setup
             'queue.worker',
             fn ($worker) => $worker::class === LaravelWorker::class ? new Worker($worker, $gate) : $worker
         );
-        // Return null instead of true, which would skip the app's own listeners.
+        // Returning false pauses the worker. To let it continue, return null, because true would make Laravel
+        // skip the app's own Looping listeners.
         $app['events']->listen(Looping::class, fn () => $gate->ready() ? null : false);
     }
 

@@ -22,7 +22,7 @@ final class Subject
     }
 
     /**
-     * Returns the job's subject, or null if the job has nothing that identifies it.
+     * Returns the scope and key of a job, or null if nothing identifies the job.
      *
      * @param callable(): object $command Called only if the job's scope sets unique_by.
      */
@@ -30,7 +30,9 @@ final class Subject
     {
         $payload = $job->payload();
         $scope = Gate::JOBS;
-        // Check both names. Listeners and mailables have their class as the display name, but jobs can override it.
+        // A job class can have its own scope, jobs/CLASS. Try both the queued class and the display name.
+        // Laravel wraps listeners and mailables, so their class appears only as the display name, while an
+        // ordinary job can choose any display name.
         foreach ([$payload['data']['commandName'] ?? '', $job->resolveName()] as $class) {
             $own = Gate::JOBS . "/$class";
             if ($gate->scope($own) && $own !== Gate::BATCHES) {
@@ -75,7 +77,10 @@ final class Subject
             . 'so a job runs twice if its worker dies before deleting it';
     }
 
-    /** Returns the subject for this job's update of its batch counter. */
+    /**
+     * Returns the scope and key of the separate claim under which this job is counted as finished in its
+     * batch.
+     */
     public function batch(): self
     {
         return new self(Gate::BATCHES, "$this->id/batch", $this->id, $this->name);

@@ -18,7 +18,10 @@ final class UniqueBy
     {
     }
 
-    /** Returns the value of each selector, or null if one is missing. A partial key could match other work. */
+    /**
+     * Returns the value of each selector. If any value is missing, it returns null, because a key built from
+     * the remaining values could make an unrelated job look like a duplicate.
+     */
     public function values(array $selectors, string $scope): ?array
     {
         $job = $this->command instanceof CallQueuedListener ? $this->command->data[0] ?? null : $this->command;
@@ -40,7 +43,7 @@ final class UniqueBy
 
     /**
      * Laravel queues a separate job for each recipient, channel and listener method, all with the same
-     * values. This returns a hash that tells those jobs apart, or nothing for an ordinary job.
+     * unique_by values. This returns a hash that tells those jobs apart, or an empty list for an ordinary job.
      *
      * @return list<string>
      */

@@ -25,7 +25,10 @@ final class Waits
         rescue(fn () => app('cache.store')->put(self::key($job), self::of($job) + 1, self::TTL));
     }
 
-    /** Resets the count on a first attempt, because queue:retry restarts a job's attempts at 1. */
+    /**
+     * Forgets how often the job was postponed if this is its first attempt. queue:retry restarts a job's
+     * attempts at 1, so earlier postponements must no longer be subtracted from them.
+     */
     public static function restart(Job $job): void
     {
         if ($job->attempts() === 1) {

@@ -13,7 +13,11 @@ use Throwable;
 /** Extends Laravel's worker so that waiting for a claim does not count towards a job's tries. */
 final class Worker extends LaravelWorker
 {
-    /** @var array{Job, string, int}|null A check of tries that is deferred until the job gets its claim. */
+    /**
+     * @var array{Job, string, int}|null The job, connection name and maximum tries for
+     * checkDeferredAttempts(). It is null unless the check for too many tries has to wait until the job gets
+     * its claim.
+     */
     private ?array $deferred = null;
 
     /** The number of earlier attempts recorded in the current job's claim. */
@@ -34,7 +38,10 @@ final class Worker extends LaravelWorker
         return parent::daemon($connectionName, $queue, $options);
     }
 
-    /** Waits for oncegate first, because --once does not fire the Looping event. */
+    /**
+     * Waits until oncegate is ready, and then runs one job. Other workers check oncegate in a listener for
+     * the Looping event, but `queue:work --once` does not fire that event.
+     */
     public function runNextJob($connectionName, $queue, WorkerOptions $options)
     {
         while (!$this->gate->ready()) {
@@ -79,8 +86,9 @@ final class Worker extends LaravelWorker
 
     protected function markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, Throwable $e)
     {
-        // Laravel's timeout handler calls this before it kills the process, so avoid I/O
-        // that could delay the kill. Read the cache only if Laravel would fail the job.
+        // Laravel's timeout handler calls this method before it kills the process, so avoid I/O that could
+        // delay the kill. Waits::of() reads the cache, so call it only if the job seems to have no tries
+        // left.
         $tries = $job->maxTries() ?? $maxTries;
         $lastRun = $this->runs === 0 || $this->runs + 1 >= $tries;
         $exhausted = $lastRun && $tries > 0 && $job->attempts() >= $tries;
@@ -89,7 +97,10 @@ final class Worker extends LaravelWorker
         }
     }
 
-    /** Runs the deferred check of tries once the job has its claim. $runs counts the earlier attempts. */
+    /**
+     * Fails the job if it has used up its tries, unless that was already checked when the worker took the
+     * job. Call it once the job has its claim. $runs is the number of earlier attempts in the claim.
+     */
     public function checkDeferredAttempts(Job $job, int $runs): void
     {
         $this->runs = $runs;
@@ -100,8 +111,9 @@ final class Worker extends LaravelWorker
     }
 
     /**
-     * Reports a redelivered job that was never claimed. Laravel's own drivers keep a job's UUID, so with them
-     * this only means that a worker died before it got the claim.
+     * Warns if a redelivered job has no claim, because its queue driver may change the UUID on each delivery.
+     * Laravel's own drivers keep the UUID and cause no warning. With them, a missing claim only means that a
+     * worker died before it claimed the job.
      */
     private function reportChangedUuid(Job $job, array $claim): void
     {

@@ -65,7 +65,8 @@ func (g *generator) start(ctx context.Context) {
 		client := &http.Client{Timeout: time.Minute, Transport: &http.Transport{}}
 		g.repeat(ctx, pause, func() { g.getPage(client, "/up") })
 	}
-	// Slow requests keep a terminating pod alive after its app has stopped accepting others.
+	// Send slow requests too. During a rollout, they keep a terminating pod alive after its
+	// app has stopped accepting new requests.
 	g.repeat(ctx, 5*time.Second, func() {
 		g.running.Go(func() { g.getPage(withoutKeepAlive, "/up?seconds=14") })
 	})
@@ -74,7 +75,8 @@ func (g *generator) start(ctx context.Context) {
 	}
 	g.repeat(ctx, 2*time.Second, func() { g.sendEvent("stripe", 3) })
 	if *useInbox {
-		// Two pods with one worker each can only just keep up, so the backlog remains.
+		// Start with a backlog in the inbox. New events then arrive about as fast as the two
+		// pods can deliver them, so the backlog lasts for the whole test.
 		for range 6 {
 			g.sendEvent("inbox", 3)
 		}

@@ -19,7 +19,8 @@ type verdict struct {
 	output []string // the first lines of test output
 }
 
-// compare runs the tests of the SDKs' presets, with the newest versions.
+// compare upgrades sdks to their newest versions in a temporary copy of this module, and
+// tests the presets against them. It returns the results by preset name.
 func compare(ctx context.Context, sdks []*sdk) (verdicts map[string]verdict, err error) {
 	dir, err := os.MkdirTemp("", "oncegate-audit-")
 	if err != nil {
