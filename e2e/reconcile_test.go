@@ -239,9 +239,9 @@ func TestReconcileInbox(t *testing.T) {
 		return reply
 	})
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: publicShop + "on_unknown: hold\n",
-		Routes: harness.StripeRoute + "    mode: inbox\n    schedule: [1h]\n    give_up_on: [410]\n"})
+		Routes: harness.StripeRoute + "    mode: inbox\n    schedule: [1h]\n    give_up_on: [410]\n    unknown_statuses: [-410]\n"})
 	events := []stripeEvent{{"evt_200", "invoice.paid", "2024-06-20", 1, 0}}
-	for _, id := range []string{"evt_410", "evt_500", "evt_503"} {
+	for _, id := range []string{"evt_410", "evt_500", "evt_429"} {
 		events = append(events, stripeEvent{id, "invoice.paid", "2024-06-20", 0, 0})
 		wantLines(t, runScript(t, filepath.Dir(gate.File), "oncegate send --event "+id), "1 +200 +accepted")
 	}
@@ -251,7 +251,7 @@ func TestReconcileInbox(t *testing.T) {
 	}
 	wantLines(t, reconcile(), "delivered +evt_200 .*200 accepted")
 	eventually(t, "each attempt has ended", func() bool { return len(app.Requests()) >= 4 && !strings.Contains(reconcile(), "running") })
-	wantLines(t, reconcile(), "held +evt_410 .*dead", "held +evt_500 .*unknown", "pending +evt_503", "4 events: 1 done before, 0 delivered now, 2 left", "exit 1")
+	wantLines(t, reconcile(), "held +evt_410 .*dead", "held +evt_500 .*unknown", "pending +evt_429", "4 events: 1 done before, 0 delivered now, 2 left", "exit 1")
 	if n := len(app.Requests()); n != 4 {
 		t.Errorf("the app got %d requests, want 4", n)
 	}

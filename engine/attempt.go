@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"oncegate/engine/problem"
@@ -102,7 +101,7 @@ func (r *Route) outcomeOf(rep *reply, shuttingDown bool) lock.Outcome {
 		return lock.Outcome{State: lock.StateDone, Reason: lock.ReasonOversized, Response: rep.ForReplay(r.ReplayHeaders)}
 	case rep.succeeded():
 		return lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: rep.ForReplay(r.ReplayHeaders)}
-	case r.isGateway503(rep) && (rep.unknownStatus || r.UnknownStatuses.Has(http.StatusBadGateway)):
+	case r.isGateway503(rep) && (rep.unknownStatus || r.UnknownStatuses.Has(problem.StatusBadGateway)):
 		return lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonBroken}
 	case rep.unknownStatus:
 		return lock.Outcome{State: lock.StateUnknown, Reason: problem.ReasonOf(rep.Status), Responded: !problem.FromGateway(rep.Status)}
@@ -113,7 +112,7 @@ func (r *Route) outcomeOf(rep *reply, shuttingDown bool) lock.Outcome {
 // isGateway503 reports whether rep is a 503 that may come from a server between oncegate and
 // the app. There is no such server with FastCGI.
 func (r *Route) isGateway503(rep *reply) bool {
-	return rep.Status == http.StatusServiceUnavailable && r.Upstream.Scheme != "fcgi" && !problem.AppsOwn503(rep.Header)
+	return rep.Status == problem.StatusUnavailable && r.Upstream.Scheme != "fcgi" && !problem.AppsOwn503(rep.Header)
 }
 
 func unknownReason(err error, shuttingDown bool) string {

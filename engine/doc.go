@@ -37,5 +37,6 @@
 //	message.go      headers and memory for broker messages and stored requests
 //	park.go         storing broker messages in the inbox
 //	resend.go       sending a stored request again for an operator
+//	observed.go     recording successes in observe mode
 //	report.go       what is recorded in the delivery log
 package engine

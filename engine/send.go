@@ -47,7 +47,7 @@ func (r *reply) result() Result {
 // failure is replaced by 503, so that the sender retries.
 func (r *reply) senderStatus() int {
 	if r.declined {
-		return http.StatusServiceUnavailable
+		return problem.StatusUnavailable
 	}
 	return r.Status
 }

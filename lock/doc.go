@@ -79,6 +79,7 @@
 //	record.go           everything that is stored about a key
 //	record_state.go     states, marks and reasons
 //	record_response.go  the app's stored response
+//	record_restore.go   updating a record after the store was restored
 //	record_encoding.go  the encoding used by stores and the journal
 //	store.go            the interfaces that a store implements
 //	store_retry.go      retrying failed store calls
@@ -91,6 +92,7 @@
 //	gate_begin.go    Begin, including aliases
 //	gate_flight.go   sharing one request among concurrent duplicates
 //	gate_waiters.go  waking duplicates that wait
+//	gate_observed.go recording successes in observe mode
 //	gate_cache.go    the cache of done claims
 //
 // Acquiring claims:
@@ -156,6 +158,7 @@
 //	background_leader.go  electing the process that runs them
 //	background_sweep.go   finding expired leases
 //	background_purge.go   deleting records past their retention
+//	background_trim.go    deleting the stored requests of old done events
 //	background_stats.go   statistics about the store
 //	background_survey.go  collecting those statistics
 package lock

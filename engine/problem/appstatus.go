@@ -8,6 +8,14 @@ import (
 	"oncegate/lock"
 )
 
+// These statuses have a special meaning when the engine interprets the app's response.
+const (
+	// StatusBadGateway means that a gateway lost its connection to the app.
+	StatusBadGateway = http.StatusBadGateway
+	// StatusUnavailable asks for a retry. Both apps and gateways send it; see [AppsOwn503].
+	StatusUnavailable = http.StatusServiceUnavailable
+)
+
 // FromGateway reports whether a status may come from a gateway in front of the app. In that
 // case the app may still be running.
 func FromGateway(status int) bool { return status == 502 || status == 504 }

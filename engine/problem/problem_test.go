@@ -42,6 +42,11 @@ var responses = []struct {
 	policy string // the setting that allows forwarding without a claim
 }{
 	{"problem.ErrMethod", ErrMethod, "malformed", 405, false, "request", ""},
+	{"problem.ErrPageView", ErrPageView, "malformed", 405, false, "request", ""},
+	{"problem.ErrHost", ErrHost, "malformed", 503, true, "request", ""},
+	{"problem.ErrContentType", ErrContentType, "malformed", 400, false, "request", ""},
+	{"problem.ErrQueueHandler", ErrQueueHandler, "unverified", 403, false, "request", ""},
+	{"keyextract.ErrTooLarge", &keyextract.Error{Kind: keyextract.Malformed, Err: keyextract.ErrTooLarge}, "malformed", 413, false, "request", ""},
 	{"problem.ErrTooLarge", ErrTooLarge, "malformed", 413, false, "request", ""},
 	{"lock.ErrTooLarge", lock.ErrTooLarge, "malformed", 413, false, "request", ""},
 	{"problem.ErrIncomplete", ErrIncomplete, "malformed", 400, false, "request", ""},

@@ -77,7 +77,7 @@ var Sabotages = []Mutation{
 		`&& !holderSilent(&c.rec) {`, `&& !holderSilent(&c.rec) || sabotaged("no-grace") {`}, {"lock/claim_decide.go",
 		"\tnext.RunsUntil = max(next.RunsUntil, grace)\n", "\tif !sabotaged(\"no-grace\") {\n\t\tnext.RunsUntil = max(next.RunsUntil, grace)\n\t}\n"}, {"lock/pending_loop.go",
 		"\t\t\to.doneFirst()\n\t\tcase <-o.ctx.Done():", "\t\t\tif sabotaged(\"no-grace\") {\n\t\t\t\tcontinue\n\t\t\t}\n\t\t\to.doneFirst()\n\t\tcase <-o.ctx.Done():"}, {"lock/pending_loop.go",
-		"\t\t\tpause = min(pause*2, maxFlushPause)\n", "\t\t\tpause = min(pause*2, maxFlushPause)\n\t\t\tif sabotaged(\"no-grace\") {\n\t\t\t\tpause = 20 * maxFlushPause\n\t\t\t}\n"}}},
+		"\t\t\tpause = min(pause*2, maxFlushPause)\n", "\t\t\tpause = min(pause*2, maxFlushPause)\n\t\t\tif sabotaged(\"no-grace\") {\n\t\t\t\tpause = time.Minute\n\t\t\t}\n"}}},
 	{AcceptUnstored, []Edit{{"lock/inbox_accept.go",
 		"\t\t\td = unavailable(err)\n", "\t\t\tif d = unavailable(err); sabotaged(\"accept-unstored\") {\n\t\t\t\td = Decision{Verdict: Accepted}\n\t\t\t}\n"}}},
 	{NoQueue, []Edit{{"lock/inbox_arrival.go",

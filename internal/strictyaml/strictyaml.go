@@ -1,4 +1,5 @@
-// Package strictyaml decodes YAML into structs and rejects anything unexpected. @P
+// Package strictyaml decodes YAML into structs and rejects anything unexpected.
+//
 // Strictness ensures that a misspelled key cannot silently disable a check. All errors are
 // reported together, each with its line and field path.
 //
@@ -12,10 +13,16 @@
 // Only fields with a `yaml:"name"` or `yaml:",inline"` tag are decoded. The supported types
 // are strings, booleans, integers, floats, time.Duration, [Size], slices, map[string]T,
 // structs, and pointers to these. A slice also accepts a single value. A pointer stays nil
-// if its key is absent. A yaml.Node receives the raw node. @P # Rejected input @P The
-// package rejects unknown and duplicate keys, null values, values of the wrong type, tags,
+// if its key is absent. A yaml.Node receives the raw node.
+//
+// # Rejected input
+//
+// The package rejects unknown and duplicate keys, null values, values of the wrong type, tags,
 // anchors, aliases, merge keys, multiple documents, and documents that exceed [MaxBytes] or
-// [MaxDepth]. Use [ParseAliased] to allow anchors, aliases and merge keys. @P # Secrets @P
+// [MaxDepth]. Use [ParseAliased] to allow anchors, aliases and merge keys.
+//
+// # Secrets
+//
 // Errors never quote values, because a value in the wrong field may be a secret.
 package strictyaml
 

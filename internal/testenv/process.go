@@ -51,7 +51,7 @@ type Process struct {
 	command Command
 	output  *Output
 
-	mu     sync.Mutex // guards cmd and ended
+	mu     sync.Mutex // guards cmd and exited
 	cmd    *exec.Cmd
 	exited chan struct{} // closed when cmd has been waited for
 }

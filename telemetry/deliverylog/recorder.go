@@ -87,7 +87,7 @@ type bufferedEntry struct {
 type Recorder struct {
 	o        Options
 	dropped  atomic.Int64
-	purged   atomic.Int64 // see Purged; in Unix nanoseconds
+	purged   atomic.Int64 // see LastPurge; in Unix nanoseconds
 	rejected rejectionRing
 	full     chan struct{} // signals that a batch is ready; capacity 1
 	stop     context.CancelFunc
