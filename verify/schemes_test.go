@@ -51,8 +51,12 @@ func TestShared(t *testing.T) {
 				t.Errorf("Precheck: %v", got)
 			}
 			h, err := signing.Sign(v, d, arrived)
-			if err != nil || c.spec.Query == "" && (h.Get("Authorization") == "") != (c.want == "ok") { // Sign leaves a valid token unchanged
+			if err != nil || c.spec.Query == "" && h.Get("Authorization") == "" {
 				t.Errorf("Sign: %v, %v", h, err)
+			}
+			// A token has no timestamp, so there is nothing to renew.
+			if h, err := signing.Renew(v, d, arrived); err != nil || len(h) > 0 {
+				t.Errorf("Renew: %v, %v", h, err)
 			}
 		})
 	}

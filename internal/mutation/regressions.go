@@ -535,7 +535,7 @@ var Regressions = []Regression{
 	{"./proxy", "TestBypassesOfWordPress", Mutation{"a less strict route is not checked against other routes", []Edit{{"proxy/path.go",
 		`|| open &&`, `|| open && false &&`}}}},
 	{"./proxy", "TestBypasses", Mutation{"a less strict route captures a protected prefix", []Edit{{"transport/routing/ambiguous.go",
-		`found != nil && t.rivalByPath(`, `false && t.rivalByPath(`}}}},
+		`found != nil && (t.rivalByPath(`, `false && (t.rivalByPath(`}}}},
 	{"./proxy", "TestNoBypassByScriptName", Mutation{"SCRIPT_NAME is treated as an ordinary header", []Edit{{"transport/routing/headertargets.go",
 		`ScriptNameHeader = "Script_name"`, `ScriptNameHeader = "None"`}}}},
 	{"./transport/routing", "TestVariants", Mutation{"nothing is stripped before a prefix", []Edit{{"transport/routing/table.go",
