@@ -67,7 +67,7 @@ func (s *sender) replays(ctx context.Context, events []harness.Event) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	slots := make(chan struct{}, 16)
-	for _, e := range events {
+	for _, e := range s.acknowledgedFirst(events) {
 		for to := range s.gates {
 			slots <- struct{}{}
 			all.Go(func() {
@@ -77,6 +77,28 @@ func (s *sender) replays(ctx context.Context, events []harness.Event) {
 			})
 		}
 	}
+}
+
+// acknowledgedFirst moves the events that never got a 2xx to the end. Otherwise they could
+// use up the time for replays, and a repeat of an acknowledged event would go unnoticed.
+func (s *sender) acknowledgedFirst(events []harness.Event) []harness.Event {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	acknowledged := map[string]bool{}
+	for _, d := range s.deliveries {
+		if d.OK() {
+			acknowledged[d.Event] = true
+		}
+	}
+	var first, last []harness.Event
+	for _, e := range events {
+		if acknowledged[e.ID] {
+			first = append(first, e)
+		} else {
+			last = append(last, e)
+		}
+	}
+	return append(first, last...)
 }
 
 // sleep waits for d. It returns false if ctx is done first.
