@@ -86,7 +86,7 @@ test-bench: ## Run short forms of the benchmarks and load tests
 	cd e2e && $(TEST) -count=1 ./flood
 
 test-model: ## Check a small configuration of the protocol model
-	$(GO_TEST) -timeout 1h ./docs/model
+	$(GO_TEST) -timeout 2h ./docs/model
 
 E2E := $(patsubst %/,%,$(sort $(dir $(shell find $(NESTED) -name '*_test.go' -not -path '*/node_modules/*' -not -path '*/testdata/*'))))
 # Run two packages at a time, starting with the slowest.
