@@ -171,7 +171,7 @@ func checkSandbox(t *testing.T, m *vps.Machine) {
 func oncegateFiles(t *testing.T, m *vps.Machine) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}
-	out := m.Run(t, `find / -xdev \( -path /var/lib/dpkg -o -path /var/log -o -path /var/cache -o -path /root -o -path /work -o -path /var/lib/systemd -o -path /tmp -o -path /var/tmp \) -prune -o -print | grep -i oncegate || true`)
+	out := m.Run(t, `find /etc /home /opt /srv /usr /var -xdev \( -path /var/lib/dpkg -o -path /var/log -o -path /var/cache -o -path /var/lib/systemd -o -path /var/tmp \) -prune -o -print | grep -i oncegate || true`)
 	for name := range strings.Lines(out) {
 		names[strings.TrimSpace(name)] = true
 	}
