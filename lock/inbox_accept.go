@@ -213,7 +213,8 @@ func isStored(r *Record) bool {
 	return r.Acknowledged() && request != nil && err == nil
 }
 
-// accepted returns the inbox record that replaces r, which may be absent.
+// accepted returns the record to write in order to put item in the inbox. r is the event's
+// current record, whose state is StateNone if the event is not in the store yet.
 func (a *acceptance) accepted(r *Record, item *Item) Record {
 	next := *r
 	next.Key, next.Text, next.Version = item.Key, item.Text, NewVersion()

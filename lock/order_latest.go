@@ -73,9 +73,11 @@ func (g *Gate) RunLatest(n *Notification, perform SendFunc) (*Response, error) {
 // record must outlast any notification that is still waiting.
 func (n *Notification) retention() time.Duration { return time.Hour + n.Policy.AppLimit }
 
-// prepareRun acquires the object locks for the waiting notifications in r. More
-// notifications may join r meanwhile. If the app has already received the newest one in r,
-// or an even newer one, prepareRun puts the stored response in r and releases the locks.
+// prepareRun acquires the object locks for r, a group of deliveries that all report a change
+// to the same object. More deliveries may join r while it waits.
+//
+// Nothing needs to be sent if a response is already stored for r's last delivery, or for one
+// that arrived after it. In that case, prepareRun sets r.response and releases the locks.
 func (g *Gate) prepareRun(n *Notification, r *run, since time.Time) {
 	locks := g.newLockSet(n.Series.Namespace, n.ObjectLocks, holderDelivery+": "+n.Scope, n.Policy)
 	s, err := g.lockAndRead(locks, n.Series, since)

@@ -37,11 +37,12 @@ func (r *Record) Decode(b []byte) error {
 
 const lastField = 29
 
-// record encodes or decodes every field. Never reuse a field number.
+// record encodes or decodes r, except for FirstSeen, LastSeen and Written. Never reuse a
+// field number.
 //
-// If you add a field, also set a new Mark on the records that use it. Older releases must
-// not delete such records, and stores look at the marks, not at this encoding, when they
-// decide what to delete.
+// If you add a field, also define a new [Mark] flag and set it on the records that use the
+// field. This stops older releases from deleting those records: their cleanup skips records
+// with unknown flags, but does not look for unknown fields.
 func (c *codec) record(r *Record) {
 	c.text(1, &r.Namespace)
 	c.text(2, &r.Scope)

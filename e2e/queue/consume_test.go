@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestConsume runs the same tests on every broker.
+// TestConsume runs the shared consumer tests on every broker, plus some that apply only to
+// certain brokers.
 func TestConsume(t *testing.T) {
 	t.Parallel()
 	for name, start := range brokers {

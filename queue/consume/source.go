@@ -115,8 +115,9 @@ type Blocker interface {
 	Overdue() bool
 }
 
-// CheckRetention returns an error if the broker keeps messages longer than oncegate keeps
-// claims. A negative duration means forever.
+// CheckRetention returns an error if the broker keeps messages at least as long as oncegate
+// keeps claims, unless store.accept_risks includes "retention". kept is how long the broker
+// keeps messages, and a negative value means forever.
 func CheckRetention(c *config.Consumer, kept time.Duration) error {
 	if c.MaxBrokerRetention == 0 || kept >= 0 && kept < c.MaxBrokerRetention {
 		return nil
