@@ -220,7 +220,7 @@ func (s *site) crashSidecar(pod string) {
 func (s *site) applyBadConfigs(install installer, good string) {
 	old := s.pods()
 	for _, bad := range []struct{ config, message string }{
-		{strings.Replace(good, "on_unknown", "on_unkown", 1), "on_unkown"},
+		{strings.Replace(good, "on_unknown", "on_unknown_x", 1), "on_unknown_x"},
 		{configFor("http://127.0.0.1:8081"), "connection refused; check the upstream setting"},
 	} {
 		s.write("production/oncegate.yaml", bad.config)
