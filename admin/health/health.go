@@ -1,0 +1,134 @@
+// Package health decides whether each route, queue and job scope is protected. The status,
+// doctor and init commands, the API, the dashboard, the metrics and the notifications all
+// present its [Report], so that they agree.
+//
+//	report := health.Check(ctx, service)
+//	for _, problem := range report.Failures() {
+//		fmt.Println(problem.Reason, problem.NextStep)
+//	}
+//
+// [Gather] reads the [Facts], and [Evaluate] is a pure function that applies the rules to
+// them. docs/guides/monitoring.md lists when each problem starts and ends.
+package health
+
+import (
+	"slices"
+	"time"
+)
+
+// A State summarizes the health of a route, queue or job scope.
+type State string
+
+// The states.
+const (
+	Failing     State = "failing"     // a person is needed
+	Off         State = "off"         // requests pass through unchecked
+	Observing   State = "observing"   // duplicates are counted, but still reach the app
+	Unconfirmed State = "unconfirmed" // enforced, but no delivery has shown yet that the setup works
+	Protected   State = "protected"   // duplicates are stopped
+)
+
+// States returns all states, from worst to best.
+func States() []State { return []State{Failing, Off, Observing, Unconfirmed, Protected} }
+
+// Label returns the state's name for use in a sentence or a table.
+func (s State) Label() string {
+	if s == Unconfirmed {
+		return "not yet confirmed"
+	}
+	return string(s)
+}
+
+// A Kind classifies a problem. The set is fixed, so that it can be a metric label.
+type Kind string
+
+// The kinds of problem.
+const (
+	KindStopped    Kind = "stopped"    // oncegate is not running
+	KindStore      Kind = "store"      // the store is unreachable or unsafe
+	KindBypassed   Kind = "bypassed"   // requests reach the app without passing through oncegate
+	KindPublicURL  Kind = "public_url" // the route's public URL does not respond
+	KindSignatures Kind = "signatures" // signatures fail, and none succeed
+	KindRejected   Kind = "rejected"   // deliveries are rejected for a reason other than their signature
+	KindApp        Kind = "app"        // the app is unreachable
+	KindAgent      Kind = "agent"      // the transaction agent is missing or cannot work
+	KindHeld       Kind = "held"       // events are held
+	KindDead       Kind = "dead"       // the inbox has dead letters
+	KindInbox      Kind = "inbox"      // the inbox is paused, behind or not being delivered
+	KindInboxFull  Kind = "inbox_full" // the inbox is nearly full
+	KindQueue      Kind = "queue"      // the queue is not being consumed
+	KindJobs       Kind = "jobs"       // jobs are paused or run unprotected
+	KindReplicas   Kind = "replicas"   // a replica went missing or has unsaved results
+	KindNotify     Kind = "notify"     // a notification channel is failing, or none is configured
+)
+
+// A Problem is a failure or a warning. Its text contains no payloads, event keys or secrets.
+type Problem struct {
+	Kind     Kind       `json:"kind"`               // the kind of problem, such as bypassed, signatures or held
+	Route    string     `json:"route,omitempty"`    // the affected route, queue or scope, if the problem is limited to one
+	Warning  bool       `json:"warning,omitempty"`  // the problem does not need a person now
+	Reason   string     `json:"reason"`             // what is wrong
+	NextStep string     `json:"next_step"`          // what to do
+	Count    int        `json:"count,omitempty"`    // the number of affected events or deliveries, if known
+	Since    *time.Time `json:"since,omitempty"`    // when the problem started, if known
+	Deadline *time.Time `json:"deadline,omitempty"` // when the provider next stops retrying an affected event
+
+	// RetryWindow is how long the provider retries an event. It is set if Deadline is.
+	RetryWindow time.Duration `json:"-"`
+}
+
+// A Type tells how work arrives.
+type Type string
+
+// The types.
+const (
+	TypeRoute Type = "route"
+	TypeQueue Type = "queue"
+	TypeJobs  Type = "jobs"
+)
+
+// A Route is the health of a route, queue or job scope.
+type Route struct {
+	Name     string    `json:"name"`                // the name of the route, queue or job scope
+	Type     Type      `json:"type"`                // route, queue or jobs
+	Scope    string    `json:"scope"`               // the scope of the events
+	State    State     `json:"state"`               // protected, observing, off, unconfirmed or failing
+	Reason   string    `json:"reason"`              // why the route is in this state
+	NextStep string    `json:"next_step,omitempty"` // what to do, if anything
+	Problems []Problem `json:"problems,omitempty"`  // the route's own problems, failures first
+	// Enforce mode rejects, or would reject, all of the route's recent deliveries.
+	RejectsAll bool `json:"rejects_all,omitempty"`
+}
+
+// A Report is the health of one namespace, across all of its replicas.
+type Report struct {
+	NeedsAttention bool    `json:"needs_attention"` // at least one problem is more than a warning
+	Headline       string  `json:"headline"`        // a one-line summary
+	Routes         []Route `json:"routes"`          // the routes, queues and job scopes, in the configuration's order
+	// The problems that belong to no configured route, such as a store outage, failures first.
+	Problems []Problem `json:"problems,omitempty"`
+}
+
+// Route returns the health of the named route, queue or job scope, or nil if there is none.
+func (r *Report) Route(name string) *Route {
+	for i := range r.Routes {
+		if r.Routes[i].Name == name {
+			return &r.Routes[i]
+		}
+	}
+	return nil
+}
+
+// AllProblems returns the general problems, followed by those of each route.
+func (r *Report) AllProblems() []Problem {
+	all := slices.Clone(r.Problems)
+	for _, route := range r.Routes {
+		all = append(all, route.Problems...)
+	}
+	return all
+}
+
+// Failures returns the problems that need a person.
+func (r *Report) Failures() []Problem {
+	return slices.DeleteFunc(r.AllProblems(), func(p Problem) bool { return p.Warning })
+}
