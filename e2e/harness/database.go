@@ -2,6 +2,7 @@ package harness
 
 import (
 	"database/sql"
+	"maps"
 	"net"
 	"strconv"
 	"testing"
@@ -50,8 +51,8 @@ func OnMariaDB(t testing.TB, m *testenv.MariaDBServer) Database {
 	}
 }
 
-// onSQLite returns a SQLite database, which is a shop's default.
-func onSQLite(file string) Database {
+// OnSQLite returns a SQLite database, which is a shop's default.
+func OnSQLite(file string) Database {
 	return Database{
 		env:    map[string]string{"DB_CONNECTION": "sqlite", "DB_DATABASE": file},
 		driver: "sqlite", dsn: "file:" + file + "?mode=ro&_pragma=busy_timeout(60000)",
@@ -59,7 +60,11 @@ func onSQLite(file string) Database {
 	}
 }
 
-func (d Database) open(t testing.TB) *sql.DB {
+// Env returns the DB_* variables that connect Laravel to the database.
+func (d Database) Env() map[string]string { return maps.Clone(d.env) }
+
+// Open connects to the database until the test ends. A SQLite database is read-only.
+func (d Database) Open(t testing.TB) *sql.DB {
 	t.Helper()
 	db, err := sql.Open(d.driver, d.dsn)
 	if err != nil {

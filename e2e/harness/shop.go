@@ -61,7 +61,7 @@ func NewShop(t testing.TB, o ShopOptions) *Shop {
 	s := &Shop{Root: testenv.Dir(t) + "/shop"}
 	InstallApp(t, s.Root, o.Overlay)
 	if o.Database.driver == "" {
-		o.Database = onSQLite(s.Root + "/storage/shop.sqlite")
+		o.Database = OnSQLite(s.Root + "/storage/shop.sqlite")
 	}
 	env := map[string]string{
 		"APP_KEY":               appKey(),
@@ -72,7 +72,7 @@ func NewShop(t testing.TB, o ShopOptions) *Shop {
 	s.env = env
 	s.Artisan(t, "migrate", "--force")
 	s.DatabaseURL = o.Database.url
-	s.db = o.Database.open(t)
+	s.db = o.Database.Open(t)
 	s.FPM = testenv.PHPFPM(t, testenv.Pool{Children: o.Children, Env: env})
 	s.NginxServer = testenv.Nginx(t, func(listen, _ string) string { return s.Site(listen) })
 	return s

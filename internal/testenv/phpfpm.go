@@ -32,6 +32,8 @@ type Pool struct {
 	// Global are further lines for the global section, such as
 	// "process_control_timeout = 10s".
 	Global []string
+	// INI are php.ini settings, such as "memory_limit=64M".
+	INI []string
 }
 
 // PHPFPM starts PHP-FPM for one test.
@@ -68,8 +70,12 @@ func newPHPFPM(dir string, pool Pool) (*PHPFPMServer, error) {
 	if err := os.WriteFile(file, []byte(strings.Join(conf, "\n")+"\n"), 0o644); err != nil {
 		return nil, err
 	}
+	args := []string{"--nodaemonize", "--force-stderr", "--fpm-config", file}
+	for _, setting := range pool.INI {
+		args = append(args, "-d", setting)
+	}
 	f.Process = NewProcess(Command{
-		Name: "php-fpm", Path: path, Args: []string{"--nodaemonize", "--force-stderr", "--fpm-config", file}, Dir: dir, Unprivileged: true,
+		Name: "php-fpm", Path: path, Args: args, Dir: dir, Unprivileged: true,
 		// If the test binary dies, send SIGTERM so that PHP-FPM stops its workers. The
 		// default, SIGKILL, would leave them running.
 		DeathSignal: syscall.SIGTERM,

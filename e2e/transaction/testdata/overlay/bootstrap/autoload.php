@@ -1,0 +1,12 @@
+<?php
+
+require_once 'Illuminate/autoload.php';
+require_once 'GuzzleHttp/autoload.php';
+
+// Like Composer's autoloader, this one puts itself ahead of those that are already registered.
+spl_autoload_register(function (string $class): void {
+    $path = preg_replace('#^App/#', 'app/', strtr($class, '\\', '/'));
+    if (preg_match('#^(app|Stripe)/#', $path) && is_file($file = dirname(__DIR__)."/$path.php")) {
+        require $file;
+    }
+}, true, true);

@@ -1,0 +1,3 @@
+<?php
+
+return ['address' => env('PROBE_ADDRESS')];
