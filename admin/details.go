@@ -1,21 +1,21 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"regexp"
+	"net/http"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
 )
 
 const (
-	// excerptLength is the maximum length of Event.AppResponse, in characters.
-	excerptLength = 300
 	// deliveryLogTimeout limits each delivery log query, so that a slow log cannot block a
 	// listing.
 	deliveryLogTimeout = 3 * time.Second
@@ -57,37 +57,30 @@ func (c *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 		}
 		if e.AppStatus != 0 && e.Attempt == c.Attempt {
 			c.AppStatus = e.AppStatus
-			if body && e.Response != nil {
-				c.AppResponse = excerpt(string(e.Response.Body))
-			}
+		}
+		if c.WaitingFor != "" && e.Attempt >= c.Attempt {
+			c.LastError = cmp.Or(attemptError(e, body), c.LastError)
 		}
 	}
 	c.Deliveries = max(c.Deliveries, deliveries)
 }
 
-// markup matches the parts to strip from an HTML response: tags, scripts and styles, even if
-// they are cut off. For an HTML comment it matches only the delimiters, because Laravel's
-// debug page starts with the exception message in a comment.
-var markup = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?is)<!--|-->|<(style|script).*?(</(style|script)>|$)|<[^>]*>?`)
-})
-
-// excerpt returns the start of a response's text. The result is untrusted and must be
-// escaped.
-func excerpt(body string) string {
-	if strings.HasPrefix(strings.TrimSpace(body), "<") {
-		body = markup().ReplaceAllString(body, " ")
+// attemptError describes in one line how the attempt in a log entry failed, as in "500 Server
+// Error". It returns "" if the entry is not a failed attempt. The app's own message is
+// included only if body is true.
+func attemptError(e *deliverylog.Entry, body bool) string {
+	failures := []outcome.Result{outcome.Failed, outcome.Unknown, outcome.Unreached}
+	if e.Kind == deliverylog.KindWitness || !slices.Contains(failures, outcome.Result(e.Result)) {
+		return ""
 	}
-	words := strings.Fields(body)
-	// Error pages often repeat their title as a heading. Show it only once.
-	for n := min(len(words)/2, 8); n > 1; n-- {
-		if slices.Equal(words[:n], words[n:2*n]) {
-			words = words[n:]
-			break
-		}
+	if e.Result != string(outcome.Failed) || e.AppStatus == 0 { // there was no complete response
+		return e.Detail
 	}
-	text := []rune(strings.Join(words, " "))
-	return string(text[:min(len(text), excerptLength)])
+	status, message := strconv.Itoa(e.AppStatus)+" ", http.StatusText(e.AppStatus)
+	if body && e.Response != nil {
+		message = cmp.Or(e.Response.Summary, message)
+	}
+	return strings.TrimSpace(status + strings.TrimPrefix(message, status))
 }
 
 // Shared returns the registry through which the namespace's replicas share their status.

@@ -55,11 +55,12 @@ type Event struct {
 
 	ResponseStatus int      `json:"response_status,omitempty"` // the HTTP status of the stored response
 	AppStatus      int      `json:"app_status,omitempty"`      // the HTTP status of the last attempt, from the delivery log
-	AppResponse    string   `json:"app_response,omitempty"`    // the first 300 characters of the app's last response, if bodies were requested
+	LastError      string   `json:"last_error,omitempty"`      // why the last attempt of an unfinished event failed; includes the app's error message only if bodies were requested
 	Witness        string   `json:"witness,omitempty"`         // the witness's last result, from the delivery log
 	RequestStored  bool     `json:"request_stored"`            // whether the request is stored
 	Payload        string   `json:"payload,omitempty"`         // the SHA-256 of the request body
 	Tags           []string `json:"tags,omitempty"`            // tags, as name=value
+	Type           string   `json:"type,omitempty"`            // the event's type from the tags, such as invoice.paid
 	Order          string   `json:"order,omitempty"`           // the value of the order tag
 	Amount         string   `json:"amount,omitempty"`          // the amount from the tags, such as 19.99 EUR
 	ProviderURL    string   `json:"provider_url,omitempty"`    // a link to the event on the provider's website
@@ -107,6 +108,7 @@ func eventOf(r *lock.Record, now time.Time) Event {
 		ResponseStatus: r.ResponseStatus, RequestStored: r.Request != nil, Tags: r.Tags, Order: outcome.Tag(r.Tags, outcome.TagOrder),
 	}
 	c.MayHaveEffect, c.OutcomeUnknown = mayHaveEffect(r), r.State == lock.StateUnknown
+	c.Type = outcome.EventType(r.Tags)
 	c.InInbox = r.Acknowledged()
 	if c.InInbox {
 		c.Failures, c.Object = r.Tries, r.Group

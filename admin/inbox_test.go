@@ -84,13 +84,13 @@ func TestEraseRemovesOnlyBodies(t *testing.T) {
 		d, _, put := newService(t)
 		personal, key := []byte("alice@example.org"), lock.KeyOf("shop", "stripe", "evt_1")
 		put("stripe", "evt_1", lock.StateDone, (&lock.Response{Status: 200, Body: personal}).Put, func(r *lock.Record) { r.Request = lock.Seal(personal) })
-		facts := deliverylog.Details{Attempt: 1, AppStatus: 200, Response: &deliverylog.Response{Body: personal}}
+		facts := deliverylog.Details{Attempt: 1, AppStatus: 200, Response: &deliverylog.Response{Body: personal, Summary: string(personal)}}
 		if err := d.DeliveryLog.Write(t.Context(), []deliverylog.Entry{{Key: key, Count: 3, Details: facts}}); err != nil {
 			t.Fatal(err)
 		}
 		o, c := act(t, d, "erase", "evt_1")
 		h, err := d.Show(t.Context(), "stripe", key.Digest, true)
-		if err != nil || o.Code != "" || c.Status != "done" || c.Deliveries != 3 || c.RequestStored || c.AppResponse != "" || len(h.Response.Body) > 0 {
+		if err != nil || o.Code != "" || c.Status != "done" || c.Deliveries != 3 || c.RequestStored || h.Timeline[0].Response.Summary != "" || len(h.Response.Body) > 0 {
 			t.Errorf("%+v, %+v, %v", o, h, err)
 		}
 	})

@@ -50,7 +50,7 @@ type Query struct {
 	Sort string
 	// Totals requests Page.Totals, even if that requires reading the whole store.
 	Totals bool
-	// Body requests Event.AppResponse.
+	// Body includes the app's error message in Event.LastError.
 	Body bool
 	// Limit is the page size. After is the previous page's Next.
 	Limit int

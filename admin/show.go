@@ -15,7 +15,6 @@ type History struct {
 	Event            Event           `json:"event"`                        // the event
 	Response         *Response       `json:"response,omitempty"`           // the stored response that duplicates receive
 	Timeline         []TimelineEntry `json:"timeline"`                     // the last 1,000 log entries, oldest first
-	Changes          []ReplicaChange `json:"changes,omitempty"`            // replica starts, stops and reloads around the time of the event
 	WitnessQueries   []string        `json:"witness_queries,omitempty"`    // the queries of the route's witness
 	DeliveryLog      bool            `json:"delivery_log"`                 // false if the delivery log is disabled or unreadable, which leaves the timeline empty
 	DeliveryLogError string          `json:"delivery_log_error,omitempty"` // why the delivery log could not be read
@@ -108,10 +107,6 @@ func (svc *Service) histories(ctx context.Context, keys []lock.Key, body bool) (
 	if len(histories) == 0 {
 		return nil, ErrNotFound
 	}
-	replicas := svc.Status(ctx).Replicas
-	for _, h := range histories {
-		h.Changes = changes(replicas, &h.Event)
-	}
 	return histories, nil
 }
 
@@ -162,7 +157,7 @@ func timelineEntry(e *deliverylog.Entry, body bool) TimelineEntry {
 	m.Text = "" // already in Event.Key
 	if m.Response != nil && !body {
 		bare := *m.Response
-		bare.Body = nil
+		bare.Body, bare.Summary = nil, ""
 		m.Response = &bare
 	}
 	return m

@@ -72,36 +72,3 @@ func (svc *Service) Status(ctx context.Context) *Status {
 func (s *Status) Up() []fleet.Replica {
 	return slices.DeleteFunc(slices.Clone(s.Replicas), func(r fleet.Replica) bool { return r.State != fleet.ReplicaUp })
 }
-
-// A ReplicaChange records that a replica started, reloaded, stopped or went missing.
-type ReplicaChange struct {
-	At      time.Time `json:"at"`      // the time of the change; for a missing replica, when it was last seen
-	What    string    `json:"what"`    // started, reloaded, stopped or missing
-	Host    string    `json:"host"`    // the replica's host
-	Version string    `json:"version"` // the replica's oncegate version
-}
-
-// maxChanges limits History.Changes.
-const maxChanges = 20
-
-// changes returns the replica starts, stops and reloads that happened around the event c:
-// from five minutes before its first delivery until shortly after its last change. It keeps
-// the latest maxChanges of them, oldest first.
-func changes(replicas []fleet.Replica, c *Event) (all []ReplicaChange) {
-	for _, r := range replicas {
-		add := func(at time.Time, what string) {
-			if at.After(c.FirstSeen.Add(-5*time.Minute)) && at.Before(c.Changed.Add(fleet.Interval)) {
-				all = append(all, ReplicaChange{at, what, r.Host, r.Version})
-			}
-		}
-		add(r.Started, "started")
-		for _, at := range r.Reloads {
-			add(at, "reloaded")
-		}
-		if r.State != fleet.ReplicaUp {
-			add(r.LastSeen, r.State)
-		}
-	}
-	slices.SortStableFunc(all, func(a, b ReplicaChange) int { return a.At.Compare(b.At) })
-	return all[max(0, len(all)-maxChanges):]
-}

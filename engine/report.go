@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/engine/errorpage"
 	"oncegate/engine/problem"
 	"oncegate/engine/storedrequest"
 	"oncegate/lock"
@@ -82,7 +83,8 @@ const maxLoggedBytes = 4 << 10
 // noteReply adds the app's response to the report, with secrets concealed.
 //
 // The body of a success is logged, since the claim stores it anyway. An error page may
-// repeat the request, so it is logged only if the route stores whole requests.
+// repeat the request, so the page and its summary are logged only if the route stores whole
+// requests or the request came from the inbox.
 func (j *job) noteReply(rep *reply) {
 	r := j.Route
 	j.Report.AppStatus, j.Report.AppSize = rep.Status, len(rep.Body)
@@ -104,9 +106,30 @@ func (j *job) noteReply(rep *reply) {
 	for i := 0; i < len(a.Header) && len(secrets) > 0; i++ {
 		a.Header[i].Value = string(storedrequest.Conceal([]byte(a.Header[i].Value), secrets))
 	}
-	if stored || rep.err == nil && !rep.oversized() && r.Policy.KeepRequest {
+	logsErrors := rep.err == nil && (r.Policy.KeepRequest || j.Report.FromInbox)
+	if logsErrors && !rep.succeeded() {
+		j.Report.AppError = summarizeError(&rep.Response, secrets)
+	}
+	if stored || logsErrors && !rep.oversized() {
 		a.Body = storedrequest.Conceal(rep.Body[:min(len(rep.Body), maxLoggedBytes+storedrequest.MaxSecret)], secrets)
 		a.Body = bytes.Clone(a.Body[:min(len(a.Body), maxLoggedBytes)])
 	}
 	j.Report.AppResponse = a
+}
+
+// maxErrorPage is how many bytes of an error page are searched for the error message.
+// Laravel's debug page has about 50 kB of styles and scripts before the message.
+const maxErrorPage = 128 << 10
+
+// summarizeError returns the error message in r's body as one short line, without secrets.
+func summarizeError(r *Response, secrets []string) string {
+	page := r.peek(maxErrorPage)
+	truncated := len(page) == maxErrorPage
+	page = storedrequest.Conceal(page, secrets)
+	if truncated { // the page may end with a part of a secret
+		page = page[:max(0, len(page)-storedrequest.MaxSecret)]
+	}
+	// Conceal again, because decoding HTML or JSON can reveal a secret that was escaped.
+	message := storedrequest.Conceal([]byte(errorpage.Message(page)), secrets)
+	return errorpage.Line(string(message))
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bufio"
 	"errors"
 	"io"
 	"net/http"
@@ -111,6 +112,20 @@ func (r *Response) close() {
 	if r.Rest != nil {
 		_ = r.Rest.Close() // the file is already unlinked
 	}
+}
+
+// peek returns up to n bytes from the start of the body, without consuming r.Rest.
+func (r *Response) peek(n int) []byte {
+	if r.Rest == nil || len(r.Body) >= n {
+		return r.Body[:min(len(r.Body), n)]
+	}
+	buffered := bufio.NewReaderSize(r.Rest, n-len(r.Body))
+	r.Rest = struct {
+		io.Reader
+		io.Closer
+	}{buffered, r.Rest}
+	more, _ := buffered.Peek(n - len(r.Body)) // the body may be shorter than n
+	return slices.Concat(r.Body, more)
 }
 
 // oversized reports whether the body is too large to store.

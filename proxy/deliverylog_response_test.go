@@ -159,3 +159,21 @@ func testHeadersAreBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeErrorPageIsSummarizedAndRelayedWhole(t *testing.T) {
+	t.Parallel()
+	// The message comes after max_stored_response, and contains an escaped credential.
+	page := "<style>" + strings.Repeat("x", 50<<10) + "</style><h1>Oops</h1><p>CANARY&amp;TOKEN is invalid</p>" + strings.Repeat("y", 200<<10)
+	for record, want := range map[string]string{"until-done": "Oops [redacted] is invalid", "none": ""} {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_stored_response: 4KiB\nstore_requests: "+record))
+		r.app.handle(leakyApp(500, page))
+		if got := r.send(r.acme(`{"id":"evt_1"}`, "Authorization", "Bearer CANARY&TOKEN")); got.body != page {
+			t.Errorf("store_requests: %s: the sender got %d bytes, want the page's %d", record, len(got.body), len(page))
+		}
+		for _, e := range r.deliveryLog.find(t, 1) {
+			if e.Response.Summary != want {
+				t.Errorf("store_requests: %s: summary = %q, want %q", record, e.Response.Summary, want)
+			}
+		}
+	}
+}

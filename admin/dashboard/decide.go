@@ -99,8 +99,8 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 			kind += " (in the inbox)"
 		}
 		p.Kinds[kind]++
-		if c.AppStatus != 0 {
-			p.Responses[fmt.Sprint(c.AppStatus, " ", strings.TrimPrefix(c.AppResponse, fmt.Sprint(c.AppStatus, " ")))]++
+		if c.LastError != "" {
+			p.Responses[c.LastError]++
 		}
 		if amount, ok := money.Of(c.Tags); ok {
 			p.Money.Add(amount.Code(), amount.Thousandths)

@@ -61,7 +61,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"headline": display.Headline, "lines": display.Lines, "noDeliveryLog": display.NoDeliveryLog, "outcome": display.Outcome,
 		"outlook": display.Outlook, "period": display.Period, "relative": display.Relative, "remarks": display.Remarks,
 		"row": display.RowOf, "sections": display.Sections, "shortened": display.Shortened, "stakes": display.Stakes,
-		"effectNote": display.EffectNote, "kind": display.Kind, "timeline": display.Timeline, "verdict": display.Verdict,
+		"effectNote": display.EffectNote, "kind": display.Kind, "verdict": display.Verdict,
 		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "inboxProblems": display.InboxProblems, "queueProblems": display.QueueProblems,
 
 		"asset": assetURL, "body": bodyText, "eventURL": eventURL, "link": link, "relink": relink, "ref": refOf,

@@ -2,25 +2,11 @@ package display
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"oncegate/admin"
 	"oncegate/telemetry/outcome"
 )
-
-// Timeline returns an event's log entries, oldest first, merged with the replica starts,
-// stops and reloads in h.Changes. The entries made from h.Changes have the Kind "replica".
-func Timeline(h *admin.History) []admin.TimelineEntry {
-	all := slices.Clone(h.Timeline)
-	for _, c := range h.Changes {
-		m := admin.TimelineEntry{At: c.At, Last: c.At, Kind: "replica", Result: c.What}
-		m.Detail = fmt.Sprintf("oncegate %s on %s", c.Version, c.Host)
-		all = append(all, m)
-	}
-	slices.SortStableFunc(all, func(a, b admin.TimelineEntry) int { return a.At.Compare(b.At) })
-	return all
-}
 
 // Remarks returns notes about a timeline entry, or "" if there are none.
 func Remarks(m *admin.TimelineEntry) string {

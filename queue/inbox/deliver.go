@@ -59,13 +59,13 @@ func (v *deliverer) deliver(ctx context.Context, e *lock.DueEvent) (engine.Resul
 		return postponeIfFitsLater(err)
 	}
 	req.Slot = slot
+	req.Report.FromInbox = true
 
 	result := v.engine.Deliver(ctx, req)
 	req.Finish(result)
 	if report := req.Report; report.Settle > 0 { // otherwise no attempt was made
 		// A worker's attempt is not a new delivery, so it is never a duplicate.
 		report.Duplicate, report.Differs, report.Mismatch, report.Age = false, false, false, 0
-		report.FromInbox = true
 		v.engine.Telemetry().Record(context.WithoutCancel(ctx), report)
 	}
 	return result, nil

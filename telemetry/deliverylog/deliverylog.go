@@ -111,10 +111,11 @@ type Details struct {
 
 // A Response is the stored part of the app's response to one attempt.
 type Response struct {
-	Header []HeaderLine `json:"header,omitempty"` // the stored headers
-	Size   int          `json:"size"`             // the body size in bytes; for an oversized body, the number of bytes read
-	Stored int          `json:"stored,omitempty"` // the number of body bytes stored
-	Body   []byte       `json:"body,omitempty"`   // the start of the body
+	Header  []HeaderLine `json:"header,omitempty"`  // the stored headers
+	Size    int          `json:"size"`              // the body size in bytes; for an oversized body, the number of bytes read
+	Stored  int          `json:"stored,omitempty"`  // the number of body bytes stored
+	Body    []byte       `json:"body,omitempty"`    // the start of the body
+	Summary string       `json:"summary,omitempty"` // the error message found in the body
 }
 
 // A HeaderLine is one header line.
@@ -128,7 +129,7 @@ func responseOf(o *outcome.Outcome) *Response {
 	if o.AppResponse == nil {
 		return nil
 	}
-	a := &Response{Size: o.AppSize, Stored: len(o.AppResponse.Body), Body: o.AppResponse.Body}
+	a := &Response{Size: o.AppSize, Stored: len(o.AppResponse.Body), Body: o.AppResponse.Body, Summary: o.AppError}
 	a.Header = slices.Grow(a.Header, len(o.AppResponse.Header))
 	for _, l := range o.AppResponse.Header {
 		a.Header = append(a.Header, HeaderLine(l))
@@ -141,7 +142,7 @@ func (a *Response) size() int {
 	if a == nil {
 		return 0
 	}
-	n := len(a.Body)
+	n := len(a.Body) + len(a.Summary)
 	for _, l := range a.Header {
 		n += len(l.Name) + len(l.Value)
 	}

@@ -39,6 +39,9 @@ type Outcome struct {
 	// number of body bytes that were read. Only the delivery log records them.
 	AppResponse *lock.Response
 	AppSize     int
+	// AppError is the error message in the app's response, as one short line. It may contain
+	// personal data, so only the delivery log records it.
+	AppError string
 	// At is the arrival time, Remote is the client's address, Retry is the provider's retry
 	// header, and Payload is the body's digest. Only the delivery log records them.
 	At      time.Time

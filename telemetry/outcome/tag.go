@@ -17,3 +17,18 @@ func Tag(tags []string, name string) string {
 	}
 	return ""
 }
+
+// typeTags are the names that presets and job workers give to the tag with an event's type,
+// in order of preference. Presets use each provider's own word for it.
+var typeTags = []string{"type", "event", "topic", "job", "trigger", "action", "status"}
+
+// EventType returns the type of the event with the given tags, such as "invoice.paid". It
+// returns "" if no tag contains the type.
+func EventType(tags []string) string {
+	for _, name := range typeTags {
+		if value := Tag(tags, name); value != "" {
+			return value
+		}
+	}
+	return ""
+}

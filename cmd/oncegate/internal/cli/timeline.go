@@ -24,7 +24,7 @@ func printTimeline(w io.Writer, history *admin.History) error {
 	fmt.Fprintln(w)
 	table := newProseTable(w)
 	fmt.Fprintln(table, "  TIME (UTC)\tCOUNT\tRESULT\tSTATUS\tATTEMPT\tTOOK\tFROM\tDETAILS")
-	for _, m := range display.Timeline(history) {
+	for _, m := range history.Timeline {
 		at, remarks := m.At.UTC().Format("2006-01-02 15:04:05.000"), orDash(printable(display.Remarks(&m)))
 		if m.Kind != "delivery" {
 			fmt.Fprintf(table, "  %s\t%s\t%s\t\t\t\t\t%s\n", at, number(m.Count), printable(m.Result), remarks)

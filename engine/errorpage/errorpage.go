@@ -1,0 +1,138 @@
+// Package errorpage finds the error message in the body of an app's error response, so that
+// operators can see why an event failed without reading the whole page.
+package errorpage
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/html"
+)
+
+// Message returns the error message in body, which may be JSON, HTML or plain text, and may
+// be truncated. It returns "" if body is empty or binary. The result is untrusted text of
+// any length. Use [Line] to shorten it.
+func Message(body []byte) string {
+	body = bytes.TrimSpace(body)
+	switch {
+	case bytes.IndexByte(body, 0) >= 0:
+		return ""
+	case bytes.HasPrefix(body, []byte("<")):
+		return fromHTML(body)
+	}
+	return cmp.Or(fromJSON(body), string(body))
+}
+
+// maxLine is the maximum length of the result of Line, in characters.
+const maxLine = 300
+
+// Line returns message as one line of valid UTF-8, with at most 300 characters.
+func Line(message string) string {
+	var line []rune
+	for word := range strings.FieldsSeq(message) {
+		if len(line) > 0 {
+			line = append(line, ' ')
+		}
+		line = append(line, []rune(word)...)
+		if len(line) > maxLine {
+			return string(line[:maxLine-1]) + "…"
+		}
+	}
+	return string(line)
+}
+
+// fromJSON returns the message of a JSON error in the format of Laravel, WordPress or RFC
+// 9457. It returns "" for any other body.
+func fromJSON(body []byte) string {
+	var e struct {
+		Message, Detail, Error string
+		// Laravel adds these fields in debug mode.
+		Exception, File string
+		Line            int
+	}
+	if json.Unmarshal(body, &e) != nil {
+		return ""
+	}
+	if e.Exception != "" && e.File != "" {
+		return fmt.Sprintf("%s: %s (%s:%d)", e.Exception, e.Message, e.File, e.Line)
+	}
+	return cmp.Or(e.Message, e.Detail, e.Error)
+}
+
+var (
+	// ignoredElements contain no text that belongs in an error message.
+	ignoredElements = []string{"title", "style", "script", "noscript", "svg", "button", "nav"}
+	// inlineElements do not separate words.
+	inlineElements = []string{"a", "abbr", "b", "code", "em", "i", "span", "strong"}
+)
+
+// fromHTML returns the first of these that a page has:
+//
+//   - The first line of a comment at the top, before the head. The debug pages of Symfony,
+//     Ignition and Whoops put the exception there.
+//   - The text from the first h1 heading to the end of the next paragraph.
+//   - All visible text.
+//   - The title.
+func fromHTML(body []byte) string {
+	var p page
+	tokens := html.NewTokenizer(bytes.NewReader(body))
+	for !p.complete && tokens.Next() != html.ErrorToken {
+		p.add(tokens.Token())
+	}
+	return cmp.Or(strings.TrimSpace(p.text.String()), p.title)
+}
+
+// A page collects the text of an HTML page for fromHTML.
+type page struct {
+	text       strings.Builder
+	title      string
+	ignoring   string // the name of the open element from ignoredElements, if any
+	pastTop    bool   // a tag other than html has been seen
+	sawHeading bool
+	complete   bool // text contains the whole message
+}
+
+func (p *page) add(t html.Token) {
+	switch t.Type {
+	case html.CommentToken:
+		line, _, _ := strings.Cut(strings.TrimSpace(t.Data), "\n")
+		// Skip Internet Explorer's "[if ...]" comments and XML declarations.
+		if !p.pastTop && line != "" && line[0] != '[' && line[0] != '?' {
+			p.text.WriteString(line)
+			p.complete = true
+		}
+	case html.TextToken:
+		switch p.ignoring {
+		case "":
+			p.text.WriteString(t.Data)
+		case "title":
+			p.title = t.Data
+		}
+	case html.StartTagToken, html.EndTagToken, html.SelfClosingTagToken:
+		p.addTag(t)
+	}
+}
+
+func (p *page) addTag(t html.Token) {
+	p.pastTop = p.pastTop || t.Data != "html"
+	opens, closes := t.Type == html.StartTagToken, t.Type == html.EndTagToken
+	switch {
+	case p.ignoring != "":
+		if closes && t.Data == p.ignoring {
+			p.ignoring = ""
+		}
+	case opens && slices.Contains(ignoredElements, t.Data):
+		p.ignoring = t.Data
+	case opens && t.Data == "h1" && !p.sawHeading:
+		p.sawHeading = true
+		p.text.Reset()
+	case closes && t.Data == "p" && p.sawHeading:
+		p.complete = true
+	case !slices.Contains(inlineElements, t.Data):
+		p.text.WriteByte(' ')
+	}
+}
