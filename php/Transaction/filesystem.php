@@ -1,0 +1,37 @@
+<?php
+
+// Laravel loads the class behind the File facade before Hooks can intercept it. That class calls
+// PHP's file functions by their unqualified names, so PHP looks for them in this namespace first.
+// This file must not declare strict_types, because Laravel relies on arguments being converted.
+
+namespace Illuminate\Filesystem;
+
+use Oncegate\Transaction\Effects;
+
+function file_put_contents(...$arguments)
+{
+    Effects::before(Effects::FILE);
+
+    return \file_put_contents(...$arguments);
+}
+
+function copy(...$arguments)
+{
+    Effects::before(Effects::FILE);
+
+    return \copy(...$arguments);
+}
+
+function rename(...$arguments)
+{
+    Effects::before(Effects::FILE);
+
+    return \rename(...$arguments);
+}
+
+function unlink(...$arguments)
+{
+    Effects::before(Effects::FILE);
+
+    return \unlink(...$arguments);
+}
