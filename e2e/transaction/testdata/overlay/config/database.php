@@ -2,7 +2,7 @@
 
 $connection = [
     'driver' => env('DB_CONNECTION'),
-    'host' => env('DB_HOST'),
+    'host' => env('DB_HOST', 'localhost'),
     'port' => env('DB_PORT'),
     'database' => env('DB_DATABASE'),
     'username' => env('DB_USERNAME'),
