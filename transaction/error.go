@@ -1,0 +1,44 @@
+package transaction
+
+import "cmp"
+
+// An Error is a code that explains why an operation has no outcome.
+type Error string
+
+// Errors that the agent reports. After each of them, the handler has not run.
+const (
+	ErrBadTicket           Error = "bad_ticket"
+	ErrUnreadableKey       Error = "unreadable_key"
+	ErrExpiredTicket       Error = "expired_ticket"
+	ErrWrongBody           Error = "wrong_body"
+	ErrMissingTable        Error = "missing_table"
+	ErrUnsupportedDatabase Error = "unsupported_database"
+	ErrDatabaseUnreachable Error = "database_unreachable"
+	ErrPreload             Error = "preload"
+	ErrOctane              Error = "octane"
+	ErrNotLaravel          Error = "not_laravel"
+)
+
+// Errors that oncegate detects. They do not show whether the handler has run.
+const (
+	ErrNoOutcome  Error = "no_outcome"
+	ErrBadOutcome Error = "bad_outcome"
+)
+
+var messages = map[Error]string{
+	ErrBadTicket:           "the PHP agent rejected the ticket's signature; give transaction_key_file and PHP's oncegate.key_file the same key",
+	ErrUnreadableKey:       "the PHP agent cannot read its key; check that PHP's user can read the file in oncegate.key_file",
+	ErrExpiredTicket:       "the ticket expired before the PHP agent received it; check PHP's request backlog, app_limit and the clocks of both hosts",
+	ErrWrongBody:           "the PHP agent received a different request from the one that oncegate sent; check for a proxy that modifies requests",
+	ErrMissingTable:        "the table oncegate_markers is missing from the app's database; let the app's database user create tables, and oncegate will create it",
+	ErrUnsupportedDatabase: "the PHP agent does not support the app's default database connection; use PostgreSQL, MariaDB, MySQL or SQLite",
+	ErrDatabaseUnreachable: "the PHP agent cannot use the app's database; check the database and PHP's error log",
+	ErrPreload:             "the PHP agent does not work with opcache.preload; remove that setting or transaction: true",
+	ErrOctane:              "the PHP agent does not work with Laravel Octane; use PHP-FPM for this route, or remove transaction: true",
+	ErrNotLaravel:          "the request did not start a Laravel app; check the upstream and PHP's error log",
+	ErrNoOutcome:           "the PHP agent did not respond; check that auto_prepend_file loads the agent and that the web server passes " + Path + " to Laravel",
+	ErrBadOutcome:          "the PHP agent's response is invalid; check that the agent and oncegate have the same version and key",
+}
+
+// Error describes the problem and its fix. The text never comes from the app.
+func (e Error) Error() string { return cmp.Or(messages[e], messages[ErrBadOutcome]) }
