@@ -94,7 +94,9 @@ func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 		// alive and has not started the work, so do not count an unknown outcome.
 		if r.State == StateUnknown {
 			next.NoResponses--
-			next.Unknowns--
+			if !r.InDoubt() {
+				next.Unknowns--
+			}
 			if r.Attempt == 1 {
 				next.Mark &^= MarkUncertain
 			}

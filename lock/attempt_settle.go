@@ -172,16 +172,19 @@ func settledRecord(c *claim, e *Outcome, a *Attempt) Record {
 		}
 	case StateUnknown:
 		next.Retain = 0
-		next.Mark |= MarkUncertain
 		if !e.Responded {
 			next.RunsUntil = a.appLeft()
 			next.NoResponses++
 		}
-		a.countUnknown(&next, c, e)
+		if !next.InDoubt() {
+			next.Mark |= MarkUncertain
+			a.countUnknown(&next, c, e)
+		}
 		if next.Request == nil && a.req.storable() {
 			next.Request = Seal(a.req.Request())
 		}
 	}
+	next.settleTransaction(e)
 	if e.Reason == ReasonWaiting {
 		next.postpone()
 	} else if next.Acknowledged() && e.State != StateDone {

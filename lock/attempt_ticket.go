@@ -25,6 +25,7 @@ type Ticket struct {
 	Token                            Token
 	Mark                             Mark
 	Attempt, NoResponses, Deliveries int
+	Unknowns, Generation             int
 	Payload                          Digest
 	Tags                             []string
 }
@@ -32,7 +33,7 @@ type Ticket struct {
 // Ticket returns the ticket of an attempt that is in flight.
 func (a *Attempt) Ticket() Ticket {
 	r := a.firstRecord()
-	return Ticket{r.Key, r.Text, r.Token, r.Mark, r.Attempt, r.NoResponses, r.Deliveries, r.Payload, r.Tags}
+	return Ticket{r.Key, r.Text, r.Token, r.Mark, r.Attempt, r.NoResponses, r.Deliveries, r.Unknowns, r.Generation, r.Payload, r.Tags}
 }
 
 // matches reports whether r belongs to the ticket's attempt. The tokens may differ, because
@@ -48,7 +49,7 @@ func (t *Ticket) record(current *Record) *Record {
 	r := &Record{
 		Key: t.Key, Text: t.Text, State: StateRunning, Token: t.Token, Version: NewVersion(), Mark: t.Mark,
 		Attempt: t.Attempt, NoResponses: t.NoResponses, Deliveries: t.Deliveries, Payload: t.Payload, Tags: t.Tags,
-		Unknowns: t.NoResponses, // the two are equal for an external client's attempts
+		Unknowns: t.Unknowns, Generation: t.Generation,
 	}
 	if t.matches(current) && heldBy(current, current.Token) {
 		r.Token, r.Version, r.Request, r.RunsUntil = current.Token, current.Version, current.Request, current.RunsUntil

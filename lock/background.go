@@ -15,7 +15,8 @@ type BackgroundOptions struct {
 	// PurgeBatch is the maximum number of records deleted in one transaction. The default is
 	// 500.
 	PurgeBatch int
-	// Policies maps scopes to their policies. Only scopes with a witness are needed.
+	// Policies maps scopes to their policies. Only those with a Witness or ReadMarker are
+	// needed.
 	Policies map[string]*Policy
 	// RetryWindows maps each scope to how long its sender keeps retrying. A claim counts as
 	// unfinished if it is not done and has had no delivery for longer than that.
@@ -49,6 +50,8 @@ type Background struct {
 	more      bool      // the last purge ran out of time
 	poller    witnessPoller
 	trims     map[string]trimPass // by scope
+	// lastMarker contains, by scope, the position at which pollMarkers was interrupted.
+	lastMarker map[string]Cursor
 }
 
 // StartBackground starts maintenance. Progress and errors go to the Gate's observer.
@@ -69,6 +72,7 @@ func StartBackground(g *Gate, c Catalog, o BackgroundOptions) *Background {
 	b.shutdown, b.stop = context.WithCancel(context.Background())
 	b.poller = witnessPoller{stopped: make(map[string]Cursor), uncovered: make(map[Key]Version)}
 	b.trims = make(map[string]trimPass)
+	b.lastMarker = make(map[string]Cursor)
 	b.led = time.Now()
 	b.done.Go(func() { b.run(b.shutdown) })
 	return b
@@ -148,6 +152,9 @@ func (b *Background) once(ctx context.Context) (more bool) {
 		b.failed(err)
 	}
 	if err := b.trim(whole); err != nil && whole.Err() == nil {
+		b.failed(err)
+	}
+	if err := b.pollMarkers(whole); err != nil && whole.Err() == nil {
 		b.failed(err)
 	}
 	return b.more

@@ -35,8 +35,8 @@ type Policy struct {
 	OnUnknown UnknownPolicy
 	// Witness is required if OnUnknown is WitnessUnknown.
 	Witness Witness
-	// WitnessResponse is replayed for an event that a witness has confirmed. If it is nil,
-	// an empty 200 response is used.
+	// WitnessResponse is replayed for an event that a witness or a marker has confirmed.
+	// If it is nil, an empty 200 response is used.
 	WitnessResponse *Response
 	// Attempts makes RetryUnknown act like HoldUnknown after this many unknown outcomes.
 	// Failures during an outage of the app are not counted. Zero means no limit.
@@ -60,14 +60,28 @@ type Policy struct {
 	// may report its outcome to any replica. After a timeout or a broken connection, it
 	// therefore gets the same extra time to report as after an expired lease.
 	Owned bool
+	// Transaction makes attempts run in a transaction of the app's database, together with
+	// a marker. Requests must then have a single item. OnUnknown and Attempts do not apply
+	// to claims that are in doubt; see [Record.InDoubt].
+	Transaction bool
+	// ReadMarker, if not nil, resolves claims that are in doubt in the background.
+	ReadMarker MarkerReader
 }
 
 // holds reports whether the policy leaves the unknown claim r to an operator.
 func (p *Policy) holds(r *Record) bool {
+	if p.markerDecides(r) {
+		return false
+	}
 	if r.Reason == ReasonRestored {
 		return p.OnUnknown != WitnessUnknown
 	}
 	return p.OnUnknown == HoldUnknown || p.OnUnknown == RetryUnknown && p.Attempts > 0 && r.Unknowns >= p.Attempts
+}
+
+// asksWitness reports whether the policy leaves the unknown claim r to its witness.
+func (p *Policy) asksWitness(r *Record) bool {
+	return p.OnUnknown == WitnessUnknown && !p.markerDecides(r)
 }
 
 // A meaning is the action that a record requires of a delivery.
@@ -113,7 +127,7 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 	case StateDone:
 		return meansReplay, 0
 	case StateUnknown:
-		if p.OnUnknown == WitnessUnknown {
+		if p.asksWitness(r) {
 			return meansWitness, max(0, r.RunsUntil)
 		}
 		if p.holds(r) {
@@ -138,15 +152,18 @@ func expiredRecord(r *Record, grace time.Duration) Record {
 	next.Version = NewVersion()
 	// The attempt was still waiting to start, so nothing reached the app. Releasing the
 	// claim also prevents the lease holder from sending the request later.
-	if r.Reason == ReasonWaiting {
+	if r.Reason == ReasonWaiting && r.Mark&markEarlierInDoubt == 0 {
+		next.Mark &^= doubtMarks
 		next.State, next.Reason = StateReleased, ReasonUnsent
 		next.Lease, next.RunsUntil, next.Retain = 0, 0, waitingRetention
 		return next
 	}
 	next.State, next.Reason = StateUnknown, ReasonExpired
 	next.NoResponses++
-	next.Unknowns++
-	next.Mark |= MarkUncertain
+	if !r.InDoubt() {
+		next.Unknowns++
+		next.Mark |= MarkUncertain
+	}
 	next.Retain = 0
 	next.Lease = 0
 	next.RunsUntil = max(next.RunsUntil, grace)
@@ -176,6 +193,7 @@ func runningRecord(r *Record, item Item, req *Request, token Token) Record {
 		Role:       RoleEvent,
 		State:      StateRunning,
 		Attempt:    r.Attempt + 1,
+		Generation: r.Generation,
 		Token:      token,
 		Version:    NewVersion(),
 		Lease:      req.Policy.Lease,
@@ -185,6 +203,7 @@ func runningRecord(r *Record, item Item, req *Request, token Token) Record {
 		Tags:       req.Tags,
 	}
 	next.Mark = r.Mark & markDecisions
+	next.Mark |= req.Policy.transactionMarks(r)
 	if r.State != StateTombstone {
 		next.Mark |= r.Mark & MarkUncertain
 		next.NoResponses = r.NoResponses

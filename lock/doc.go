@@ -117,6 +117,11 @@
 //	witness.go        asking whether an attempt took effect
 //	witness_round.go  asking in the background
 //
+// Transactions in the app's database (see docs/internals/transactions.md):
+//
+//	marker.go             claims whose outcome is recorded by a marker
+//	marker_background.go  reading markers in the background, and when to delete them
+//
 // Object locks:
 //
 //	objectlock.go          the lock on one object

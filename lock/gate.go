@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/internal/deadline"
+	"oncegate/transaction"
 )
 
 // Options configures a Gate.
@@ -190,6 +191,8 @@ type Event struct {
 	// reason code of the record that it replaced.
 	Attempt int
 	Reason  string
+	// Transaction is set for EventMarker, along with Key, Text and Attempt.
+	Transaction *transaction.Outcome
 }
 
 // An EventKind is the type of an Event.
@@ -218,4 +221,5 @@ const (
 	EventPageLock                        // a page request requested an object lock
 	EventJournalError                    // N pending writes could not be saved to disk
 	EventNotLeader                       // another replica does this round of maintenance
+	EventMarker                          // a background query for a marker resolved a claim
 )

@@ -60,6 +60,7 @@ func (r *Record) Normalize() {
 	default:
 		if r.State == StateDead || r.Mark&markExhausted != 0 {
 			r.State, r.Due = StateDead, Never
+			r.IgnoreMarker()
 			r.Mark &^= markQueued
 			r.noteFailure()
 		} else {
@@ -126,7 +127,7 @@ func (s *Schedule) failed(r *Record, e *Outcome) {
 // rescheduled, held for an operator or marked dead.
 func (p *Policy) afterFailure(r *Record, e *Outcome) {
 	p.Schedule.failed(r, e)
-	if r.State != StateUnknown || p.OnUnknown == WitnessUnknown {
+	if r.State != StateUnknown || p.OnUnknown == WitnessUnknown || p.markerDecides(r) {
 		return
 	}
 	if p.holds(r) {

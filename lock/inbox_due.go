@@ -78,7 +78,7 @@ func (g *Gate) Prepare(ctx context.Context, candidate *Record, p *Policy) (e *Du
 // background witness queries.
 func (g *Gate) mayRunAgain(ctx context.Context, e *DueEvent, p *Policy) (bool, error) {
 	r, retrying := &e.Record, *p
-	if p.OnUnknown == WitnessUnknown {
+	if p.asksWitness(r) {
 		e.witnessed = g.consultWitness(ctx, r, nil, p)
 		switch e.witnessed.result {
 		case WitnessYes, WitnessNo:
@@ -95,7 +95,9 @@ func (g *Gate) mayRunAgain(ctx context.Context, e *DueEvent, p *Policy) (bool, e
 		if r.Mark&markExhausted == 0 {
 			return true, nil
 		}
-		next.State = StateDead
+		if !p.markerDecides(r) { // otherwise the marker may yet show that the event is done
+			next.State = StateDead
+		}
 	}
 	_, err := g.rewrite(g.deadline(), &next)
 	return false, err

@@ -142,6 +142,7 @@ func (d *pendingWrite) next(st *Record) flushStep {
 		n.Version = NewVersion()
 		n.Mark |= MarkLate | st.Mark&(MarkUncertain|MarkInbox)
 		n.Attempt = st.Attempt
+		n.Generation = max(n.Generation, st.Generation)
 		n.NoResponses, n.Unknowns = st.NoResponses, st.Unknowns
 		n.Deliveries = st.Deliveries
 		return stepAgain

@@ -25,8 +25,11 @@ type Record struct {
 	NoResponses int
 	// Unknowns is the number of unknown outcomes that count towards Policy.Attempts.
 	Unknowns int
-	Token    Token
-	Version  Version
+	// Generation selects the event's marker in the app's database. It increases when the
+	// event may run again although it took effect, fully or in part.
+	Generation int
+	Token      Token
+	Version    Version
 	// Lease is how long a running claim may go without renewal.
 	Lease time.Duration
 	// RunsUntil is how much longer the app may be working on the attempt. After a lease has

@@ -35,7 +35,7 @@ func (r *Record) Decode(b []byte) error {
 	return nil
 }
 
-const lastField = 29
+const lastField = 30
 
 // record encodes or decodes r, except for FirstSeen, LastSeen and Written. Never reuse a
 // field number.
@@ -72,7 +72,8 @@ func (c *codec) record(r *Record) {
 	integer(c, 26, &r.Tries)
 	integer(c, 27, &r.ReadyAt)
 	integer(c, 28, &r.FailedAt)
-	integer(c, lastField, &r.Unknowns)
+	integer(c, 29, &r.Unknowns)
+	integer(c, lastField, &r.Generation)
 }
 
 // A codec appends fields to b or, when decoding, consumes them from b.

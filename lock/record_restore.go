@@ -23,6 +23,7 @@ func (r *Record) AfterRestore() (next Record, changed bool) {
 	next.NoResponses++
 	next.Lease, next.RunsUntil, next.Due = 0, max(0, r.RunsUntil), Never
 	next.Mark &^= markQueued
+	next.IgnoreMarker() // an attempt since the backup may have had no transaction
 	next.Normalize()
 	return next, true
 }

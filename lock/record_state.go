@@ -117,6 +117,19 @@ const (
 	inboxMarks = MarkAcknowledged | markExhausted | markQueued
 )
 
+// These marks are used if Policy.Transaction is set.
+const (
+	// MarkTransaction means that the latest attempt was given a transaction whose result is
+	// not known yet. See [Record.InDoubt].
+	MarkTransaction Mark = 1 << (11 + iota)
+	// markEarlierInDoubt means that the claim was already in doubt when that attempt began.
+	markEarlierInDoubt
+	// MarkNoTransaction means that an operator chose to run the event without a transaction.
+	MarkNoTransaction
+
+	doubtMarks = MarkTransaction | markEarlierInDoubt
+)
+
 // markNewer flags a record that this release cannot fully decode. It is never written.
 const markNewer Mark = 1 << 31
 
@@ -134,7 +147,7 @@ func (m Mark) DecidedAs(other Mark) Mark { return m&^markDecisions | other&markD
 const (
 	LastRole   = RoleLeader
 	LastState  = StateDead
-	KnownMarks = MarkLate | MarkOperator | MarkWitness | MarkInbox | MarkUncertain | markDecisions | inboxMarks
+	KnownMarks = MarkLate | MarkOperator | MarkWitness | MarkInbox | MarkUncertain | markDecisions | inboxMarks | doubtMarks | MarkNoTransaction
 )
 
 // RoleOf converts a stored number to a Role. An out-of-range number gives a value for which
@@ -187,6 +200,11 @@ const (
 	ReasonWaiting    = "waiting"    // not sent yet: waiting for an object lock or a delay
 	ReasonOlder      = "older"      // not sent: a newer event of its object has taken effect
 	ReasonMerged     = "merged"     // not sent: covered by a later notification, or by the same message under its own key
+
+	ReasonCommitted  = "committed"   // the marker showed that the event's transaction had committed
+	ReasonRolledBack = "rolled-back" // the event's transaction was rolled back
+	ReasonPartial    = "partial"     // the handler had an effect outside its transaction and did not finish
+	ReasonContended  = "contended"   // another transaction had locked the event's marker
 )
 
 // ReasonCode returns the Reason constant at the start of r.Reason, without details such as
@@ -203,5 +221,6 @@ func Reasons() []string {
 		ReasonWitness, ReasonOperator, ReasonOversized, ReasonUpgraded, ReasonAborted, ReasonObserved, ReasonRestored,
 		ReasonStored, ReasonUnreadable, ReasonUnverified,
 		ReasonWaiting, ReasonOlder, ReasonMerged,
+		ReasonCommitted, ReasonRolledBack, ReasonPartial, ReasonContended,
 	}
 }

@@ -116,6 +116,7 @@ func witnessed(r *Record, t WitnessResult, p *Policy) Record {
 	next.Version = NewVersion()
 	next.Reason = ReasonWitness
 	next.Mark |= MarkWitness
+	next.Mark &^= doubtMarks
 	next.Lease, next.RunsUntil, next.Retain = 0, 0, p.Retention
 	if t == WitnessNo {
 		next.State = StateReleased

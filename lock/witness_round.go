@@ -106,7 +106,7 @@ func (b *Background) pollWitnesses(ctx context.Context) error {
 		err := b.pages(ctx, f, k.stopped[scope], func(records []Record) error {
 			for i := range records {
 				r := &records[i]
-				if r.Role != RoleEvent || r.State != StateUnknown || r.Newer() || r.Request == nil || k.uncovered[r.Key] == r.Version {
+				if r.Role != RoleEvent || r.State != StateUnknown || !p.asksWitness(r) || r.Newer() || r.Request == nil || k.uncovered[r.Key] == r.Version {
 					continue
 				}
 				if err := ctx.Err(); err != nil {

@@ -60,7 +60,7 @@ var Sabotages = []Mutation{
 	{NeverAgain, []Edit{{"lock/claim_decide.go",
 		`if p.holds(r) {`, `if sabotaged("never-again") || p.holds(r) {`}}},
 	{HoldRuns, []Edit{{"lock/claim_decide.go",
-		`		if p.OnUnknown == WitnessUnknown {`, "\t\tif p.OnUnknown == HoldUnknown && sabotaged(\"hold-runs\") {\n\t\t\treturn meansBegin, 0\n\t\t}\n\t\tif p.OnUnknown == WitnessUnknown {"}}},
+		`		if p.asksWitness(r) {`, "\t\tif p.OnUnknown == HoldUnknown && sabotaged(\"hold-runs\") {\n\t\t\treturn meansBegin, 0\n\t\t}\n\t\tif p.asksWitness(r) {"}}},
 	{EarlyNo, []Edit{{"lock/witness.go",
 		`if r.RunsUntil > 0 {`, `if r.RunsUntil > 0 && !sabotaged("early-no") {`}}},
 	{LateRenewal, []Edit{{"lock/attempt.go",

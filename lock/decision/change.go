@@ -68,13 +68,16 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 		// decisions unchanged, so that a late 2xx can still mark the event done.
 		next.Mark = next.Mark.DecidedAs(r.Mark) | lock.MarkUncertain
 		next.NoResponses++
-		next.Unknowns++
+		if !r.InDoubt() {
+			next.Unknowns++
+		}
 	case Forget:
 		next = lock.Record{
 			Key: r.Key, Role: r.Role, State: lock.StateTombstone, Mark: next.Mark &^ lock.MarkUncertain, Reason: next.Reason,
 			Attempt: r.Attempt, Deliveries: r.Deliveries, Token: next.Token, Version: next.Version, Retain: next.Retain,
 		}
 	}
+	d.updateTransaction(r, &next)
 	if d.EditRequest != nil && r.Request != nil {
 		request, err := lock.Unseal(r.Request)
 		switch {
@@ -86,6 +89,26 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 	}
 	next.Normalize()
 	return next, nil
+}
+
+// updateTransaction sets the generation and the transaction marks of next, which is the
+// result of applying the decision to r.
+func (d *Decision) updateTransaction(r, next *lock.Record) {
+	if next.InDoubt() {
+		return
+	}
+	next.IgnoreMarker()
+	next.Generation = r.Generation
+	if r.State == lock.StateDone && next.State != lock.StateDone {
+		next.Generation++ // otherwise the event's marker would prevent the next run
+	}
+	switch d.Verb {
+	case Reopen, Rerun, Due, Forget:
+		next.Mark &^= lock.MarkNoTransaction
+		if d.NoTransaction {
+			next.Mark |= lock.MarkNoTransaction
+		}
+	}
 }
 
 // erased returns r without its stored request and response body.

@@ -122,6 +122,7 @@ func anyRecord(r *rand.Rand, i int) lock.Record {
 		Reason:         []string{"", lock.ReasonUndone, lock.ReasonTimeout}[r.IntN(3)],
 		Attempt:        r.IntN(1 << 30),
 		Unknowns:       r.IntN(1 << 30),
+		Generation:     r.IntN(1 << 30),
 		NoResponses:    r.IntN(1 << 30),
 		Token:          lock.NewToken(),
 		Version:        lock.NewVersion(),

@@ -22,17 +22,17 @@ var errHandle = errors.New("invalid handle: it was not issued for this store and
 //   - an HMAC-SHA-256 of everything after it
 //   - handleFormat
 //   - the ticket's token and payload digest
-//   - its mark and three counters, four bytes each
+//   - its mark and five counters, four bytes each
 //   - its scope, key and tags, separated by newlines
 const (
 	handleFormat = 1
-	handleHead   = sha256.Size + 1 + len(lock.Token{}) + len(lock.Digest{}) + 4*4
+	handleHead   = sha256.Size + 1 + len(lock.Token{}) + len(lock.Digest{}) + 6*4
 )
 
 func seal(t *lock.Ticket, secret lock.Token) string {
 	b := append(make([]byte, sha256.Size, 256), handleFormat)
 	b = append(append(b, t.Token[:]...), t.Payload[:]...)
-	for _, n := range []int{int(t.Mark), t.Attempt, t.NoResponses, t.Deliveries} {
+	for _, n := range []int{int(t.Mark), t.Attempt, t.NoResponses, t.Deliveries, t.Unknowns, t.Generation} {
 		b = binary.BigEndian.AppendUint32(b, uint32(n))
 	}
 	b = append(b, t.Key.Scope+"\n"+t.Text...)
@@ -58,6 +58,7 @@ func ticketOf(b []byte, namespace string) *lock.Ticket {
 	b = b[copy(t.Payload[:], b):]
 	number := func(i int) int { return int(binary.BigEndian.Uint32(b[4*i:])) }
 	t.Mark, t.Attempt, t.NoResponses, t.Deliveries = lock.Mark(number(0)), number(1), number(2), number(3)
+	t.Unknowns, t.Generation = number(4), number(5)
 	return t
 }
 
