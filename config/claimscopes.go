@@ -17,6 +17,13 @@ type scopeSpec struct {
 	//
 	// Example: 10m
 	AppLimit *time.Duration `yaml:"app_limit"`
+	// For Laravel: commits a job's database writes in one transaction with a record of
+	// the job, so that a retry after a crash is safe. `on_unknown` then defaults to `hold`,
+	// and applies only after an effect outside the database, such as mail.
+	// It is allowed in the scope `jobs` and the scopes below it.
+	//
+	// Default: inherited, or `false`
+	Transaction *bool `yaml:"transaction"`
 	// What to do when the outcome of an attempt is unknown, for example because the worker
 	// crashed.
 	//   - retry: Allow another attempt after `app_limit` and a grace period of a few
@@ -128,6 +135,9 @@ func (l *loader) compileScopes(c *Config) (scopes []Scope) {
 			}
 			fill(&spec, &above)
 		}
+		if value(spec.Transaction) && spec.OnUnknown == nil {
+			spec.OnUnknown = l.transactionOnUnknown()
+		}
 		fill(&spec, &scopeSpec{OnUnknown: l.top.OnUnknown, MaxUnknownAttempts: l.top.MaxUnknownAttempts, Lease: l.top.Lease, Retention: l.top.Retention})
 		scopes = append(scopes, l.compileScope(name, spec, c))
 	}
@@ -145,6 +155,9 @@ func (l *loader) checkScope(name string, spec scopeSpec, routes []*Route) {
 			l.errorf(field, "is also the name or scope of route %s, so a job with a webhook's event ID "+
 				"would be skipped as a duplicate; choose another name", r.Name)
 		}
+	}
+	if parent, _, _ := strings.Cut(name, "/"); value(spec.Transaction) && parent != jobsScope {
+		l.errorf(field+".transaction", "works only for Laravel's queued jobs; set it on the scope jobs or jobs/CLASS")
 	}
 	l.checkPolicy(field+".", policy{OnUnknown: spec.OnUnknown, MaxUnknownAttempts: spec.MaxUnknownAttempts, Lease: spec.Lease, Retention: spec.Retention, Wait: spec.Wait})
 	between(l, field+".app_limit", spec.AppLimit, time.Second, day)
@@ -166,6 +179,7 @@ func (l *loader) compileScope(name string, spec scopeSpec, c *Config) Scope {
 		Policy: lock.Policy{
 			Lease: value(spec.Lease), AppLimit: value(spec.AppLimit), Attempts: value(spec.MaxUnknownAttempts),
 			Retention: or(spec.UniqueFor, value(spec.Retention)), RejectMismatch: true, RejectUnfinishedMismatch: true,
+			Transaction: value(spec.Transaction),
 		},
 	}
 	if spec.AppLimit == nil {

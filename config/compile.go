@@ -73,6 +73,8 @@ func (l *loader) compile() *Config {
 	l.checkOrder(c)
 	c.Claims = l.compileClaims(c)
 	c.Queues = l.compileQueues(c)
+	c.TransactionKeyFile = value(l.top.TransactionKeyFile)
+	c.TransactionKey = l.transactionKey(c)
 	l.checkLargest(c)
 	return c
 }

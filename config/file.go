@@ -212,6 +212,11 @@ type topLevel struct {
 	//
 	// Example: [{id: k1, key: "file:/run/secrets/k1"}]
 	EncryptionKeys []keySpec `yaml:"encryption_keys"`
+	// The absolute path of a file with a key of at least 32 characters, which oncegate shares
+	// with the PHP agent. It is required if a route or queue has `transaction: true`.
+	//
+	// Example: /etc/oncegate/transaction.key
+	TransactionKeyFile *string `yaml:"transaction_key_file" env:"TRANSACTION_KEY_FILE"`
 	// A directory of your own provider files, each named `NAME.yaml`. Routes refer to them
 	// like built-in presets. A relative path starts at the directory of the configuration
 	// file.
@@ -588,6 +593,11 @@ type routeSpec struct {
 	// Default: from the preset
 	// Example: [{name: ping, when: {json: /type, equals: ping}}]
 	Handshakes []provider.Handshake `yaml:"handshakes"`
+	// For Laravel: commits the handler's database writes in one transaction with a record of
+	// the event, so that a retry after a crash is safe. `on_unknown` then defaults to `hold`,
+	// and applies only after an effect outside the database, such as mail.
+	// It requires the PHP agent and `transaction_key_file`.
+	Transaction bool `yaml:"transaction"`
 	// Rules that identify the object that an event concerns, such as an order. Events for
 	// the same object run one at a time. The first rule that yields an object applies. If
 	// none does, the event runs without a lock and is counted in a metric.

@@ -109,6 +109,7 @@ type loader struct {
 
 	providers        provider.Catalog
 	providersInvalid bool // some provider files have errors
+	onUnknownSet     bool // the top-level on_unknown is not the built-in default
 }
 
 func (l *loader) load() *Config {
@@ -215,6 +216,7 @@ func (l *loader) applyDefaults() {
 		errs = strictyaml.Decode(root, &defaults, strictyaml.Options{})
 	}
 	l.addErrors("defaults.yaml", errs)
+	l.onUnknownSet = l.top.OnUnknown != nil
 	fill(&l.top, &defaults)
 	if l.store.URL == nil && !l.hasError("store") {
 		l.addErrors("defaults.yaml", l.decodeStore(defaults.Store))

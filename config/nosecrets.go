@@ -9,7 +9,7 @@ import (
 
 // signingField matches the paths of settings that are used only to verify or sign requests,
 // such as routes.stripe.secrets.
-var signingField = regexp.MustCompile(`^(routes|queues)\.[^.]+\.(verify\b.*\.)?(secrets|test_key|params)\b`)
+var signingField = regexp.MustCompile(`^(routes|queues)\.[^.]+\.(verify\b.*\.)?(secrets|test_key|params)\b|^transaction_key_file$`)
 
 // LoadWithoutSecrets is like [Load], but tolerates signing secrets that are missing or
 // unreadable. It is for commands that only work with the store.

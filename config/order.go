@@ -51,6 +51,9 @@ func (c *Config) kind(k order.Kind) *order.Kind {
 
 // compileOrder compiles a route's lock, delay, newest_by and run settings.
 func (l *loader) compileOrder(c *Config, field string, spec routeSpec, tags map[string]keyextract.Selector, r *Route) {
+	if r.Transaction && len(spec.Lock) == 0 {
+		spec.Lock = l.transactionLock(field, tags)
+	}
 	rules := &order.Rules{}
 	rules.Lock, rules.Kinds = l.compileLock(c, field+".lock", spec.Lock, r.defaultKind(), r.Rules)
 	rules.Delay, rules.Delays = l.compileDelay(field+".delay", spec.Delay, r.Rules)

@@ -117,6 +117,11 @@ type queueSpec struct {
 	UnblockAfter *time.Duration `yaml:"unblock_after"`
 	// Stops receiving messages and starting attempts.
 	Paused bool `yaml:"paused"`
+	// For Laravel: commits the handler's database writes in one transaction with a record of
+	// the message, so that a retry after a crash is safe. `on_unknown` then defaults to `hold`,
+	// and applies only after an effect outside the database, such as mail.
+	// It requires the PHP agent and `transaction_key_file`.
+	Transaction bool `yaml:"transaction"`
 	// What to do when oncegate cannot tell whether a message took effect.
 	//   - retry: Run the message again. It may take effect twice.
 	//   - hold: Hold the message until an operator decides.
@@ -245,6 +250,7 @@ func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 		if l.compileBroker(field, q) {
 			q.Scope = or(spec.Scope, q.Scope)
 			l.checkQueueScope(c, field, q, queues)
+			l.checkQueueTransaction(field, q)
 			queues = append(queues, q)
 		}
 	}
@@ -261,7 +267,7 @@ const queueWait = 500 * time.Millisecond
 // replayed to a provider.
 func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue) {
 	reject := new("reject")
-	route := routeSpec{Key: spec.Key, Tags: spec.Tags, Witness: spec.Witness, WitnessDB: spec.WitnessDB, policy: policy{
+	route := routeSpec{Key: spec.Key, Tags: spec.Tags, Witness: spec.Witness, WitnessDB: spec.WitnessDB, Transaction: spec.Transaction, policy: policy{
 		OnUnknown: spec.OnUnknown, OnMismatch: new(or(spec.OnMismatch, *reject)), MaxUnknownAttempts: spec.MaxUnknownAttempts, UnknownStatuses: spec.UnknownStatuses,
 		StoreRequests: spec.StoreRequests, Retention: spec.Retention, Lease: spec.Lease, AppLimit: spec.AppLimit, MaxBody: spec.MaxBody,
 		OnMissingKey: reject, OnStoreOutage: reject, OnOverload: reject, Wait: new(queueWait), MaxStoredResponse: new(strictyaml.Size(4 << 10)),

@@ -88,6 +88,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	l.compileOrder(c, field, spec, rules.Tags, r)
 	l.compileInbox(field, &spec.inboxSpec, r)
 	l.checkInbox(c, field, &spec.inboxSpec, r)
+	l.checkRouteTransaction(field, r)
 	l.checkRoute(c, field+".", r, explicit)
 	return r
 }
@@ -146,6 +147,9 @@ func (l *loader) statuses(field string, spec routeSpec, preset *provider.Preset)
 // precedence. Fields that none of them sets are nil.
 func (l *loader) policyOf(spec routeSpec, preset *provider.Preset) policy {
 	p := spec.policy
+	if spec.Transaction && p.OnUnknown == nil {
+		p.OnUnknown = l.transactionOnUnknown()
+	}
 	if preset != nil {
 		of := presetPolicy(preset)
 		fill(&p, &of)
@@ -172,6 +176,7 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 	if r.NeverRetries && !r.Inbox.On {
 		fallback = "forward"
 	}
+	r.Transaction = spec.Transaction
 	l.setMismatch(spec, preset, p, r)
 	r.OnMissingKey, r.OnUnknown, r.StoreRequests = Fallback(value(p.OnMissingKey)), UnknownPolicy(value(p.OnUnknown)), RecordPolicy(value(p.StoreRequests))
 	r.OnStoreOutage, r.OnOverload = Fallback(or(p.OnStoreOutage, fallback)), Fallback(or(p.OnOverload, fallback))

@@ -8,6 +8,7 @@ import (
 	"oncegate/config/order"
 	"oncegate/keyextract"
 	"oncegate/provider"
+	"oncegate/transaction"
 	"oncegate/transport/clientip"
 	"oncegate/transport/httpserver"
 	"oncegate/transport/routing"
@@ -58,6 +59,10 @@ type Config struct {
 	Objects       []*order.Kind // every kind used by objects, routes or pages
 	Pages         []*Page       // sorted by name
 	PagesInFlight int
+
+	TransactionKeyFile string
+	// TransactionKey may be nil if no route or queue uses transactions. It is never printed.
+	TransactionKey transaction.Key `json:"-"`
 
 	Staging       bool          // drills are allowed
 	ProbeInterval time.Duration // 0 disables probes
@@ -139,6 +144,8 @@ type Route struct {
 	// rejected. Mode is then ModeEnforce.
 	WhenVerified bool
 	Inbox        Inbox
+	// Transaction is true if claimed events run in a transaction of the app's database.
+	Transaction bool
 	// Ordering contains the lock, delay, newest_by and run settings. It is nil if none is
 	// set.
 	Ordering *order.Rules
