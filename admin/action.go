@@ -73,9 +73,10 @@ func (svc *Service) retryMethod(r *lock.Record) RetryMethod {
 // Reopen lets the next delivery or an inbox worker run the event.
 func (svc *Service) retryVerb(r *lock.Record, req *Decision) decision.Verb {
 	scope := svc.scope(r.Scope)
-	automatic := r.Scheduled() && scope.OnUnknown == lock.RetryUnknown && scope.status(r) == StatusUnknown
+	retries := scope.OnUnknown == lock.RetryUnknown || scope.markerDecides(r)
+	automatic := r.Scheduled() && retries && scope.status(r) == StatusUnknown
 	switch {
-	case r.State == lock.StateAccepted, automatic && !req.Force:
+	case r.State == lock.StateAccepted, automatic && !req.Force && !req.NoTransaction:
 		// The inbox will retry this event anyway, so only skip its delay. The worker still
 		// waits until the app cannot be running the last attempt.
 		return decision.Due

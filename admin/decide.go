@@ -17,16 +17,17 @@ import (
 
 // A Decision applies an operator's action to a list of events.
 type Decision struct {
-	Action         Action  `json:"action"`                    // the action to apply
-	Who            string  `json:"who,omitempty"`             // the operator; the API prefixes the token's name
-	Reason         string  `json:"reason"`                    // the operator's reason, which is saved with each event
-	Force          bool    `json:"force,omitempty"`           // retry even if the app may still be running the last attempt
-	NextDelivery   bool    `json:"next_delivery,omitempty"`   // for retry, allow the next delivery instead of sending the stored request; ignored in the inbox
-	Resign         bool    `json:"re_sign,omitempty"`         // for retry, confirm that the stored request is genuine and sign it with the route's first secret
-	Rate           float64 `json:"rate,omitempty"`            // for retry, the maximum number of stored requests to send per second
-	ResponseStatus int     `json:"response_status,omitempty"` // for mark-done, the 2xx status that later deliveries receive; the default is 200
-	ResponseBody   []byte  `json:"response_body,omitempty"`   // for mark-done, the body that later deliveries receive
-	Events         []Ref   `json:"events"`                    // 1 to 1,000 events
+	Action         Action  `json:"action"`                        // the action to apply
+	Who            string  `json:"who,omitempty"`                 // the operator; the API prefixes the token's name
+	Reason         string  `json:"reason"`                        // the operator's reason, which is saved with each event
+	Force          bool    `json:"force,omitempty"`               // retry even if the app may still be running the last attempt
+	NextDelivery   bool    `json:"next_delivery,omitempty"`       // for retry, allow the next delivery instead of sending the stored request; ignored in the inbox
+	Resign         bool    `json:"re_sign,omitempty"`             // for retry, confirm that the stored request is genuine and sign it with the route's first secret
+	NoTransaction  bool    `json:"without_transaction,omitempty"` // for retry, run the event without a transaction, and ignore its marker
+	Rate           float64 `json:"rate,omitempty"`                // for retry, the maximum number of stored requests to send per second
+	ResponseStatus int     `json:"response_status,omitempty"`     // for mark-done, the 2xx status that later deliveries receive; the default is 200
+	ResponseBody   []byte  `json:"response_body,omitempty"`       // for mark-done, the body that later deliveries receive
+	Events         []Ref   `json:"events"`                        // 1 to 1,000 events
 }
 
 // An Outcome is the result of a decision for one event.
@@ -65,7 +66,7 @@ func (svc *Service) Decide(ctx context.Context, req Decision) ([]Outcome, error)
 	for i, ref := range req.Events {
 		decisions[i] = decision.Decision{
 			Verb: actionRules[req.Action].verb, Key: lock.Key{Namespace: svc.Namespace, Scope: ref.Scope, Digest: ref.Digest}, Version: ref.Version,
-			Who: req.Who, Why: req.Reason, Force: req.Force, Retention: svc.retention(ref.Scope),
+			Who: req.Who, Why: req.Reason, Force: req.Force, NoTransaction: req.NoTransaction, Retention: svc.retention(ref.Scope),
 		}
 		if req.Action == ActionMarkDone {
 			decisions[i].Response = &lock.Response{Status: req.ResponseStatus, Body: req.ResponseBody}
@@ -137,8 +138,8 @@ func (svc *Service) check(req *Decision) error {
 		return wrong(fmt.Sprintf("the name and reason must not exceed %d bytes together", maxReason))
 	case req.Rate != 0 && (req.Action != ActionRetry || !(req.Rate >= 0.01)):
 		return wrong("only retry accepts a rate, and it must be at least 0.01")
-	case (req.Force || req.NextDelivery || req.Resign) && req.Action != ActionRetry:
-		return wrong("only retry accepts force, next_delivery and re_sign")
+	case (req.Force || req.NextDelivery || req.Resign || req.NoTransaction) && req.Action != ActionRetry:
+		return wrong("only retry accepts force, next_delivery, re_sign and without_transaction")
 	}
 	return nil
 }

@@ -45,6 +45,8 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 		return WaitsForDelivery
 	case r.State != lock.StateUnknown: // dead, or no delivery will run it
 		return WaitsForOperator
+	case s.markerDecides(r):
+		return s.waitingInDoubt(r)
 	case s.OnUnknown == lock.WitnessUnknown && min(r.Written, -r.RunsUntil) < witnessTimeout:
 		return WaitsForWitness
 	case s.OnUnknown != lock.RetryUnknown, s.Attempts > 0 && r.Unknowns >= s.Attempts, r.Acknowledged() && !r.Scheduled():
@@ -57,6 +59,25 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 		return WaitsForWorker
 	}
 	return WaitsForDelivery
+}
+
+// markerDecides reports whether the marker in the app's database will resolve the unknown
+// event r, so that on_unknown does not apply.
+func (s *Scope) markerDecides(r *lock.Record) bool { return s.Transaction && r.InDoubt() }
+
+// waitingInDoubt is like waitingFor, for an event whose marker has not been read yet.
+func (s *Scope) waitingInDoubt(r *lock.Record) string {
+	switch {
+	case r.RunsUntil > 0:
+		return WaitsForApp
+	case r.Scheduled():
+		return WaitsForWorker
+	case !r.Acknowledged() && !s.gaveUp(r):
+		return WaitsForDelivery
+	case min(r.Written, -r.RunsUntil) < witnessTimeout: // no retry will come, but the marker is read in the background
+		return WaitsForApp
+	}
+	return WaitsForOperator
 }
 
 // gaveUp reports whether the sender's retry window, counted from the event's first delivery,

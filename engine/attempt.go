@@ -65,13 +65,18 @@ func (j *job) forwardAndSettle(ctx context.Context, a *lock.Attempt) (rep reply,
 	for _, name := range j.flags {
 		header.Set(name, "true")
 	}
+	j.ticket = a.TransactionTicket()
 	rep = j.send(ctx, d, header, a.Number(), func() error { return problem.GateError(a.Start()) })
+	result := j.Route.outcomeOf(&rep, a.Context().Err() != nil)
+	if result.State != lock.StateDone {
+		j.Route.scheduleRetry(&result, &rep)
+	}
+	if j.ticket != nil {
+		result = j.concludeTransaction(ctx, a, &rep, result)
+	}
+	settleAs = result
 	if rep.succeeded() {
 		j.Throttle.Release()
-	}
-	settleAs = j.Route.outcomeOf(&rep, a.Context().Err() != nil)
-	if settleAs.State != lock.StateDone {
-		j.Route.scheduleRetry(&settleAs, &rep)
 	}
 	return rep, settled
 }

@@ -21,6 +21,9 @@ func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Resu
 	req := j.Route.claimRequest(j.Delivery, j.Values)
 	if j.Order != nil {
 		req.ObjectLocks, req.Delay = j.Order.Locks(), j.Order.Delay
+		if j.Route.Transaction && len(req.ObjectLocks) == 0 {
+			req.ObjectLocks = j.Route.fallbackLock()
+		}
 	}
 	j.claimRequest = req
 

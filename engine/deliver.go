@@ -8,6 +8,7 @@ import (
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/telemetry/outcome"
+	"oncegate/transaction"
 	"oncegate/transport/inflight"
 )
 
@@ -61,6 +62,8 @@ type job struct {
 	engine *Engine
 
 	claimRequest *lock.Request
+	// ticket is nil unless the attempt runs in a transaction of the app's database.
+	ticket *transaction.Ticket
 	// flags are the names of headers that the app receives with the value "true".
 	flags []string
 	// stateAfter returns the state to report once an unsuccessful attempt is settled.

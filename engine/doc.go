@@ -31,6 +31,9 @@
 //	claim.go        the request to the Gate, and its decision
 //	attempt.go      forwarding a claimed delivery and settling the claim
 //	send.go         one exchange with the app
+//	transaction.go  attempts that run in a transaction of the app's database
+//	agent.go        other requests to the PHP agent
+//	markers.go      creating and pruning the PHP agent's marker table
 //	batch.go        the headers that identify events, and splitting of batches
 //	order.go        object locks, and events that arrive late
 //	latest.go       routes with "run: latest"

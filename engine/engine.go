@@ -27,6 +27,9 @@ type Options struct {
 	// SocketBuffer is the size in bytes of the buffers of sockets to the app.
 	// Zero leaves the choice to the kernel.
 	SocketBuffer int
+	// Scan asks the PHP agent to list, after each run, the files that could have undetected
+	// effects. It slows down every delivery.
+	Scan bool
 }
 
 // Inbox is what the Engine needs to know about the inbox. Package queue/inbox implements it.
@@ -56,6 +59,7 @@ type Engine struct {
 	log          *slog.Logger
 	inbox        Inbox
 	socketBuffer int
+	scan         bool
 
 	// Background work has its own limiter, so that a backlog cannot use up the
 	// capacity that HTTP senders need.
@@ -78,7 +82,7 @@ type Engine struct {
 // New returns an Engine. It does not connect to anything yet.
 func New(o Options) (*Engine, error) {
 	e := &Engine{
-		gate: o.Gate, tel: o.Telemetry, log: o.Log, inbox: o.Inbox, socketBuffer: o.SocketBuffer,
+		gate: o.Gate, tel: o.Telemetry, log: o.Log, inbox: o.Inbox, socketBuffer: o.SocketBuffer, scan: o.Scan,
 		apps: make(map[config.Upstream]forward.App),
 	}
 	if e.inbox == nil {
@@ -154,11 +158,11 @@ func (e *Engine) Unread() (deliveries, bytes int64) {
 // OnDisk returns the number of bytes of request bodies that are spooled to disk.
 func (e *Engine) OnDisk() int64 { return e.disk.Reserved() }
 
-// Witnessed returns the policies that have a witness, by scope.
+// Witnessed returns the policies that have a witness or can read markers, by scope.
 func (e *Engine) Witnessed() map[string]*lock.Policy {
 	policies := map[string]*lock.Policy{}
 	for _, r := range e.Table().All {
-		if r.Policy.Witness != nil {
+		if r.Policy.Witness != nil || r.Policy.ReadMarker != nil && policies[r.Scope] == nil {
 			policies[r.Scope] = r.Policy
 		}
 	}

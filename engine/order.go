@@ -101,6 +101,13 @@ func (r *Route) seriesKey(v *order.Values, name string) lock.Key {
 	return lock.SeriesKey(r.Namespace, o.Kind.Name, r.Scope+" "+o.Key+" "+name)
 }
 
+// fallbackLock returns the object lock that a route with transactions takes for all events
+// in which its lock rules find no object.
+func (r *Route) fallbackLock() []lock.ObjectLock {
+	kind := r.Ordering.Kinds[0]
+	return []lock.ObjectLock{{Kind: kind.Name, Object: "(none)", Wait: kind.Wait, Required: true}}
+}
+
 // countMissingLocks updates the metrics if the delivery runs without object locks that it
 // may need, because it names too many objects or none.
 func (j *job) countMissingLocks() {

@@ -24,7 +24,7 @@ type reply struct {
 	err      error // set if there is no complete response
 	sent     bool  // false only if the app has certainly seen nothing
 
-	declined      bool // the status is a 2xx that the route's success setting excludes
+	declined      bool // the status is a 2xx that does not complete the event
 	successStatus bool // the route counts the status as a success
 	unknownStatus bool // the status is among the route's unknown_statuses
 }
@@ -88,7 +88,7 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 
 	prevented := false
 	remote, https := r.proxies.Origin(d.Peer, d.Header)
-	response, err := r.App.Forward(ctx, &forward.Request{
+	req := &forward.Request{
 		Method: d.Method, Target: d.Target, Host: d.Host, Remote: remote, HTTPS: https, Header: header, Body: d.Body,
 		BeforeFirstByte: func() error {
 			if start == nil {
@@ -98,7 +98,11 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 			prevented = err != nil
 			return err
 		},
-	})
+	}
+	if j.ticket != nil {
+		j.addTicket(req)
+	}
+	response, err := r.App.Forward(ctx, req)
 	rep.err = err
 	if err == nil {
 		rep.Status, rep.Header = response.Status, response.Header

@@ -44,6 +44,7 @@ type Route struct {
 	Policy, WorkerPolicy *lock.Policy
 
 	proxies clientip.Proxies
+	agent   *agent // nil if the configuration has no transaction key
 	// finishHeader makes the last changes to the headers of a request to the app.
 	finishHeader func(http.Header, *delivery.Delivery) error
 	// claimed and unclaimed provide the contexts of requests to the app with and without a
@@ -81,9 +82,7 @@ func (e *Engine) newTable(c *config.Config) (*Table, error) {
 // closes, because requests may outlive the configuration that they started with.
 func (e *Engine) addApp(t *Table, u config.Upstream) error {
 	if e.apps[u] == nil {
-		app, err := forward.New(forward.Upstream{
-			Scheme: u.Scheme, Address: u.Address, Host: u.Host, Root: u.Root, IdleTimeout: u.IdleTimeout,
-		}, forward.Options{Log: e.log, Memory: &e.limiter, Disk: &e.disk, SocketBuffer: e.socketBuffer})
+		app, err := forward.New(forwardUpstream(u), forward.Options{Log: e.log, Memory: &e.limiter, Disk: &e.disk, SocketBuffer: e.socketBuffer})
 		if err != nil {
 			return err
 		}
@@ -91,6 +90,10 @@ func (e *Engine) addApp(t *Table, u config.Upstream) error {
 	}
 	t.Apps[u] = e.apps[u]
 	return nil
+}
+
+func forwardUpstream(u config.Upstream) forward.Upstream {
+	return forward.Upstream{Scheme: u.Scheme, Address: u.Address, Host: u.Host, Root: u.Root, IdleTimeout: u.IdleTimeout}
 }
 
 // addRoute builds a Route and appends it to t.All.
@@ -112,6 +115,12 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 		claimed:      deadline.New(e.gate.Context(), configured.UpstreamTimeout),
 		unclaimed:    deadline.New(e.unclaimed, configured.UpstreamTimeout),
 	}
+	// A route without transactions reads markers too, because the setting may have been on
+	// during an earlier attempt.
+	if t.Config.TransactionKey != nil {
+		r.agent = newAgent(t.Config, configured, r.App)
+		r.Policy.ReadMarker = e.markerReader(r)
+	}
 	t.All = append(t.All, r)
 
 	// If several routes share a scope, the first one sets the retry schedule.
@@ -128,6 +137,7 @@ func policyOf(r *config.Route, w lock.Witness) *lock.Policy {
 		RejectMismatch: r.OnMismatch == config.MismatchReject, RejectUnfinishedMismatch: r.RejectUnfinishedMismatch,
 		KeepRequest: r.StoreRequests == config.RecordUntilDone || r.StoreRequests == config.RecordFull,
 		KeepDone:    storedrequest.KeepDone(r),
+		Transaction: r.Transaction, WitnessResponse: r.Inbox.Response,
 	}
 	switch r.OnUnknown {
 	case config.UnknownHold:

@@ -15,6 +15,7 @@ import (
 	"oncegate/proxy/internal/passthrough"
 	"oncegate/proxy/probe"
 	"oncegate/telemetry"
+	"oncegate/transaction"
 	"oncegate/transport/clientconn"
 	"oncegate/transport/forward"
 	"oncegate/transport/inflight"
@@ -112,6 +113,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		passthrough.Reject(w, err)
 	case probe.IsPing(req):
 		probe.Pong(w)
+	case req.URL.Path == transaction.Path:
+		// Variants of the path are harmless, because a ticket header is never passed on.
+		http.NotFound(w, req)
 	case !ok:
 		h.passThrough(w, req, t, t.Config.Upstream)
 	case r.Queue != nil:

@@ -23,7 +23,7 @@ const other = "_OTHER"
 func bounded(e outcome.ErrorClass) outcome.ErrorClass {
 	switch e {
 	case outcome.ErrorNone, outcome.ErrorRefused, outcome.ErrorDNS, outcome.ErrorTLS, outcome.ErrorTimeout, outcome.ErrorBroken,
-		outcome.ErrorUpgraded, outcome.ErrorCanceled, outcome.ErrorStore, outcome.ErrorRequest:
+		outcome.ErrorUpgraded, outcome.ErrorCanceled, outcome.ErrorStore, outcome.ErrorRequest, outcome.ErrorAgent:
 		return e
 	}
 	return other

@@ -40,6 +40,13 @@ func AppsOwn503(h http.Header) bool {
 // ServerError reports whether a status means that the app failed, possibly after partial work.
 func ServerError(status int) bool { return status >= 500 }
 
+// MayBypassAgent reports whether a response with this status can lack the PHP agent's
+// outcome although the agent is installed, because PHP crashed or the web server applied a
+// limit.
+func MayBypassAgent(status int) bool {
+	return ServerError(status) || status == 413 || status == 429 || status == 431
+}
+
 // DeniesAccess reports whether a status rejects the caller or redirects it to a login page.
 func DeniesAccess(status int) bool {
 	return status == 401 || status == 403 || status == 302 || status == 303

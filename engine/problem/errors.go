@@ -60,6 +60,9 @@ var (
 	ErrStore = errors.New("store error")
 )
 
+// ErrAgent means that the PHP agent is missing or failed. It is returned together with the cause.
+var ErrAgent = errors.New("cannot run the event in a transaction")
+
 // DecisionError returns the error for a decision other than Run or Replay.
 func DecisionError(d *lock.Decision, req *lock.Request) error {
 	switch d.Verdict {

@@ -81,7 +81,7 @@ func verdictFor(result *engine.Result, r *engine.Route) Verdict {
 		return Invalid
 	case outcome.Failed, outcome.Unknown:
 		switch {
-		case result.State == lock.StateUnknown && r.Policy.OnUnknown != lock.RetryUnknown:
+		case result.State == lock.StateUnknown && (r.Policy.OnUnknown != lock.RetryUnknown || r.Transaction):
 			return Unknown
 		case result.AppDown():
 			// Deferred does not use up a retry. A message that itself crashes the app still

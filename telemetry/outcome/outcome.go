@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"oncegate/lock"
+	"oncegate/transaction"
 )
 
 // An Outcome describes one delivery and how it was handled. Fields that do not apply are
@@ -80,6 +81,12 @@ type Outcome struct {
 	Slow bool
 	// State is the claim's state after an unsuccessful attempt, and otherwise StateNone.
 	State lock.State
+	// Transaction is the PHP agent's report about the attempt, or nil if there is none.
+	Transaction *transaction.Outcome
+	// AgentResponded is true if the PHP agent worked. AgentError describes why the agent did
+	// not work, and how to fix that.
+	AgentResponded bool
+	AgentError     string
 	// FromInbox is true for an attempt by an inbox worker.
 	FromInbox bool
 	// Stub is true if a response was replayed without its body.

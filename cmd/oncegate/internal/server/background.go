@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"maps"
 	"sync"
 	"time"
@@ -45,7 +46,9 @@ func (f *statsCache) set(latest *lock.Stats) {
 // because counting millions of claims takes seconds.
 const statsInterval = time.Minute
 
-// startBackground starts expiring leases, purging old records and collecting statistics.
+// startBackground starts expiring leases, purging old records, maintaining marker tables
+// and collecting statistics.
+//
 // During a store outage, the last statistics are reported for one lease period and then
 // dropped.
 func (s *service) startBackground(c *config.Config) {
@@ -66,7 +69,16 @@ func (s *service) startBackground(c *config.Config) {
 	// work must finish within half of the lease. Set a minimum, so that a route with a very
 	// short lease cannot leave too little time.
 	o.Lease = max(o.Lease, minLease)
-	s.background = lock.StartBackground(s.gate, s.store, o)
+	background := lock.StartBackground(s.gate, s.store, o)
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var markers sync.WaitGroup
+	markers.Go(func() { s.engine.MaintainMarkers(ctx, s.store, func(string, string) {}) })
+	s.stopBackground = func() {
+		cancel()
+		markers.Wait()
+		background.Close()
+	}
 }
 
 // retryWindows returns how long senders keep retrying, by scope. It includes routes that are

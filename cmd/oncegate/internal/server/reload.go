@@ -60,7 +60,7 @@ func (s *service) applyReload(c *config.Config) error {
 	}
 	s.reloadQueues()
 	s.level.Set(level)
-	s.background.Close()
+	s.stopBackground()
 	s.startBackground(c)
 	return nil
 }

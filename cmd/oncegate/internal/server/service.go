@@ -68,7 +68,7 @@ type service struct {
 	// background expires leases and purges old records. The field needs no mutex: after
 	// startup only the configuration watcher replaces it, and stop waits for the watcher to
 	// exit before using it.
-	background *lock.Background
+	stopBackground func()
 
 	// awaitingApp is true while a sidecar's inbox and consumers wait for the app to start.
 	awaitingApp     atomic.Bool

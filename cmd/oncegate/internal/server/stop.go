@@ -43,7 +43,7 @@ func (s *service) stop() error {
 	// Stop the configuration watcher, so that no reload races with the steps below.
 	s.endWork()
 	s.work.Wait()
-	s.background.Close()
+	s.stopBackground()
 	ctx, cancel := context.WithTimeout(context.Background(), c.DrainTimeout)
 	defer cancel()
 	shut := make(chan error, 1)

@@ -1,0 +1,136 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"oncegate/config"
+	"oncegate/engine/problem"
+	"oncegate/engine/storedrequest"
+	"oncegate/lock"
+	"oncegate/transaction"
+	"oncegate/transport/forward"
+)
+
+const (
+	// agentTimeout limits an operation of the PHP agent that runs no handler.
+	agentTimeout = 30 * time.Second
+	// maxAgentBody limits how much of the response to such an operation is read, in bytes.
+	maxAgentBody = 1 << 20
+)
+
+// An agent is a client of the PHP agent in one route's app. It sends the tickets that do not
+// run an event.
+type agent struct {
+	app              forward.App
+	key              transaction.Key
+	namespace, scope string
+	https            bool
+	// host is the Host header that selects the app. It starts as a guess from the
+	// configuration, and then follows the deliveries to which the PHP agent responded.
+	host atomic.Pointer[string]
+	// tableMissing signals that a delivery did not find the marker table.
+	tableMissing chan struct{}
+}
+
+func newAgent(c *config.Config, r *config.Route, app forward.App) *agent {
+	a := &agent{
+		app: app, key: c.TransactionKey, namespace: c.Namespace, scope: r.Scope, https: c.Proxies().HTTPS,
+		tableMissing: make(chan struct{}, 1),
+	}
+	a.host.Store(new(configuredHost(c, r)))
+	return a
+}
+
+// configuredHost returns the most likely Host header of a route's deliveries.
+func configuredHost(c *config.Config, r *config.Route) string {
+	queue := slices.IndexFunc(c.Queues, func(q *config.Queue) bool { return q.Route == r })
+	switch {
+	case queue >= 0:
+		return c.Queues[queue].Host
+	case len(r.Pattern.Hosts) > 0:
+		return r.Pattern.Hosts[0]
+	case c.PublicURL != nil:
+		return c.PublicURL.Host
+	case strings.HasPrefix(r.Upstream.Scheme, "http"):
+		return r.Upstream.Address
+	}
+	return "localhost"
+}
+
+// AskAgent asks the PHP agent in a route's app to perform transaction.Check or
+// transaction.Install. It needs no Engine and no store. If the app responds but the agent is
+// missing or fails, the error wraps a [transaction.Error].
+func AskAgent(ctx context.Context, c *config.Config, r *config.Route, op transaction.Operation) error {
+	app, err := forward.New(forwardUpstream(r.Upstream), forward.Options{Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	defer app.Close()
+	return newAgent(c, r, app).do(ctx, op)
+}
+
+func (a *agent) newTicket(op transaction.Operation) *transaction.Ticket {
+	return transaction.NewTicket(op, a.namespace, a.scope, agentTimeout)
+}
+
+// do performs an operation that has no parameters.
+func (a *agent) do(ctx context.Context, op transaction.Operation) error {
+	_, err := a.send(ctx, a.newTicket(op), *a.host.Load())
+	return err
+}
+
+// send sends a ticket with an empty body, and returns the PHP agent's outcome.
+func (a *agent) send(ctx context.Context, t *transaction.Ticket, host string) (*transaction.Outcome, error) {
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	t.SetRequest(http.MethodPost, transaction.Path, nil)
+	header := http.Header{transaction.TicketHeader: {a.key.SignTicket(t)}}
+	if a.https {
+		header.Set("X-Forwarded-Proto", "https")
+	}
+	response, err := a.app.Forward(ctx, &forward.Request{Method: t.Method, Target: t.URL, Host: host, Remote: "127.0.0.1:0", HTTPS: a.https, Header: header})
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	_, _ = io.CopyN(io.Discard, response.Body, maxAgentBody) // the outcome is in the headers
+	o, err := a.key.ParseOutcome(response.Header, t)
+	if errors.Is(err, transaction.ErrNoOutcome) && problem.MayBypassAgent(response.Status) {
+		return nil, fmt.Errorf("the app responded with status %d instead of the PHP agent's outcome; check PHP's error log", response.Status)
+	}
+	return o, err
+}
+
+// requestInstall asks [Engine.MaintainMarkers] to create the marker table of the app at
+// host. It does not wait.
+func (a *agent) requestInstall(host string) {
+	a.host.Store(&host)
+	select {
+	case a.tableMissing <- struct{}{}:
+	default:
+	}
+}
+
+// markerReader returns the function with which the Gate reads the markers of a route.
+func (e *Engine) markerReader(r *Route) lock.MarkerReader {
+	return func(ctx context.Context, t *transaction.Ticket, request []byte) (*transaction.Outcome, error) {
+		host := *r.agent.host.Load()
+		if d, err := storedrequest.Parse(request); err == nil {
+			host = d.Host
+		}
+		o, err := r.agent.send(ctx, t, host)
+		if err != nil && ctx.Err() == nil {
+			e.log.Warn("cannot check whether an event's transaction committed; will try again", "route", r.Name, "error", err.Error())
+		}
+		return o, err
+	}
+}

@@ -1,0 +1,99 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/transaction"
+)
+
+const (
+	// agentInterval is the time between checks of a working PHP agent. After a failure, the
+	// pause starts at agentRetry and doubles up to maxAgentRetry.
+	agentInterval = time.Minute
+	agentRetry    = time.Second
+	maxAgentRetry = 15 * time.Second
+	// pruneInterval is the time between deletions of old markers. The PHP agent deletes up to
+	// 10,000 at a time.
+	pruneInterval = 5 * time.Minute
+)
+
+// MaintainMarkers creates and prunes the marker table for each route and queue that
+// currently uses transactions. It returns when ctx ends, or at once if there are none.
+//
+// After each conclusive check of a route's PHP agent, it calls report with a description of
+// the problem, or with "" if the agent works. The calls may be concurrent.
+func (e *Engine) MaintainMarkers(ctx context.Context, catalog lock.Catalog, report func(route, problem string)) {
+	var wg sync.WaitGroup
+	for _, r := range e.Table().All {
+		if r.Transaction && r.Mode == config.ModeEnforce {
+			wg.Go(func() { e.maintainMarkers(ctx, r, catalog, report) })
+		}
+	}
+	wg.Wait()
+}
+
+func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Catalog, report func(route, problem string)) {
+	var pruned time.Time
+	retry := agentRetry
+	for {
+		err := e.ensureTable(ctx, r)
+		if ctx.Err() != nil {
+			return
+		}
+		pause := agentInterval
+		if err == nil {
+			retry = agentRetry
+			report(r.Name, "")
+			if time.Since(pruned) >= pruneInterval {
+				pruned = time.Now()
+				e.pruneMarkers(ctx, r, catalog)
+			}
+		} else {
+			if _, ok := errors.AsType[transaction.Error](err); ok {
+				report(r.Name, err.Error())
+			}
+			if retry == agentRetry { // log only the first failure in a row
+				e.log.Warn("cannot run events in transactions; will try again", "route", r.Name, "error", err.Error())
+			}
+			pause, retry = retry, min(2*retry, maxAgentRetry)
+		}
+		select {
+		case <-time.After(pause):
+		case <-r.agent.tableMissing:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// ensureTable checks a route's PHP agent, and creates the marker table if it is missing.
+func (e *Engine) ensureTable(ctx context.Context, r *Route) error {
+	if err := r.agent.do(ctx, transaction.Check); !errors.Is(err, transaction.ErrMissingTable) {
+		return err
+	}
+	if err := r.agent.do(ctx, transaction.Install); err != nil {
+		return err
+	}
+	e.log.Info("created the table oncegate_markers in the app's database", "route", r.Name)
+	return nil
+}
+
+// pruneMarkers deletes the markers of a route that no claim can need any more.
+func (e *Engine) pruneMarkers(ctx context.Context, r *Route, catalog lock.Catalog) {
+	listing, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	age, err := lock.PruneAge(listing, catalog, r.Namespace, r.Scope, r.Retention)
+	if err == nil {
+		t := r.agent.newTicket(transaction.Prune)
+		t.Retention = int64(age.Seconds())
+		_, err = r.agent.send(ctx, t, *r.agent.host.Load())
+	}
+	if err != nil && ctx.Err() == nil {
+		e.log.Warn("cannot delete old rows from oncegate_markers; will try again", "route", r.Name, "error", err.Error())
+	}
+}

@@ -1,0 +1,118 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"oncegate/engine/problem"
+	"oncegate/lock"
+	"oncegate/transaction"
+	"oncegate/transport/forward"
+)
+
+// addTicket redirects req to the PHP agent, with a ticket that contains the real URL.
+func (j *job) addTicket(req *forward.Request) {
+	j.ticket.SetRequest(req.Method, req.Target, req.Body)
+	j.ticket.Success, j.ticket.Scan = j.Route.successRanges(), j.engine.scan
+	req.Header.Set(transaction.TicketHeader, j.Route.agent.key.SignTicket(j.ticket))
+	req.Target = transaction.Path
+}
+
+// successRanges returns the inclusive ranges of the statuses that complete an event.
+func (r *Route) successRanges() (ranges [][2]int) {
+	for status := 200; status < 300; status++ {
+		last := len(ranges) - 1
+		switch {
+		case !r.Succeeds(status), r.UnknownStatuses.Has(status):
+		case last >= 0 && ranges[last][1] == status-1:
+			ranges[last][1] = status
+		default:
+			ranges = append(ranges, [2]int{status, status})
+		}
+	}
+	return ranges
+}
+
+// concludeTransaction returns the outcome of an attempt that had a ticket. byStatus is the
+// outcome that the response would have without a transaction. concludeTransaction also
+// changes rep, so that the sender receives a success if and only if the event committed.
+func (j *job) concludeTransaction(ctx context.Context, a *lock.Attempt, rep *reply, byStatus lock.Outcome) lock.Outcome {
+	if rep.Status == 0 {
+		return byStatus
+	}
+	o, err := j.readOutcome(ctx, rep)
+	if err != nil {
+		return j.withoutOutcome(rep, byStatus, err)
+	}
+	j.Report.Transaction, j.Report.AgentResponded = o, true
+	j.Route.agent.host.Store(new(j.Delivery.Host))
+
+	settleAs := lock.TransactionOutcome(o, a.Ticket().Mark)
+	switch {
+	case o.Result == transaction.Committed:
+		if o.Earlier || !rep.succeeded() { // the handler's own response is lost
+			rep.replaceWithSuccess(j.Route.Inbox.Response)
+		}
+		return j.Route.outcomeOf(rep, false)
+	case o.Result == transaction.Partial && !o.Earlier && (rep.successStatus || rep.err != nil):
+		settleAs.Responded = false // the handler may have sent its headers early and still be running
+	}
+	if rep.successStatus {
+		rep.successStatus, rep.declined = false, true
+	}
+	if !o.Earlier && o.Result != transaction.Busy { // otherwise the status is not the handler's
+		j.Route.scheduleRetry(&settleAs, rep)
+	}
+	return settleAs
+}
+
+// readOutcome returns the agent's outcome, and removes the agent's headers from rep.
+func (j *job) readOutcome(ctx context.Context, rep *reply) (*transaction.Outcome, error) {
+	agent := j.Route.agent
+	o, err := agent.key.ParseOutcome(rep.Header, j.ticket)
+	rep.Header.Del(transaction.OutcomeHeader)
+	rep.Header.Del(transaction.ErrorHeader)
+	unfinished := errors.Is(err, transaction.ErrNoOutcome) || err == nil && o.Result == transaction.Partial && !o.Earlier
+	if !unfinished || !rep.succeeded() {
+		return o, err
+	}
+	// A handler that sends its headers early prevents the agent from reporting the commit.
+	query := agent.newTicket(transaction.Query)
+	query.Marker = j.ticket.Marker
+	query.Retention = j.ticket.Retention + j.ticket.Timeout // the run's own marker must not look expired
+	if final, err := agent.send(ctx, query, j.Delivery.Host); err == nil && final.Result == transaction.Committed {
+		final.Earlier = false
+		return final, nil
+	}
+	return o, err
+}
+
+// withoutOutcome handles a response that contains no usable outcome because of err. The
+// event is never done after such a response.
+func (j *job) withoutOutcome(rep *reply, byStatus lock.Outcome, err error) lock.Outcome {
+	silent := errors.Is(err, transaction.ErrNoOutcome)
+	if silent && (rep.err != nil || problem.MayBypassAgent(rep.Status)) {
+		return byStatus
+	}
+	j.Report.AgentError = err.Error()
+	if errors.Is(err, transaction.ErrMissingTable) {
+		j.Route.agent.requestInstall(j.Delivery.Host)
+	}
+	rep.err = fmt.Errorf("%w: %w", problem.ErrAgent, err)
+	if silent && rep.successStatus || errors.Is(err, transaction.ErrBadOutcome) {
+		return lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonResponded, Responded: true}
+	}
+	return lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent}
+}
+
+// replaceWithSuccess discards the app's response, and uses the given one instead.
+func (r *reply) replaceWithSuccess(with *lock.Response) {
+	r.close()
+	header := http.Header{}
+	for _, field := range with.Header {
+		header.Add(field.Name, field.Value)
+	}
+	*r = reply{Response: Response{Status: with.Status, Header: header, Body: with.Body}, sent: true, successStatus: true}
+}
