@@ -1,7 +1,9 @@
 package config
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"path/filepath"
 	"regexp"
@@ -183,6 +185,12 @@ func (l *loader) secret(field, text string) string {
 			return ""
 		}
 		data, err := l.read(path, maxSecretFile)
+		if dir := environment(l.options.Env)["CREDENTIALS_DIRECTORY"]; dir != "" && errors.Is(err, fs.ErrPermission) {
+			// systemd's LoadCredential gives a service a copy of a file that only root can read.
+			if copied, copyErr := l.read(filepath.Join(dir, filepath.Base(path)), maxSecretFile); copyErr == nil {
+				data, err = copied, nil
+			}
+		}
 		if err != nil {
 			l.errorf(field, "cannot read the file: %s", err)
 			return ""

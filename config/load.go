@@ -40,6 +40,9 @@ type Options struct {
 	Keys *verify.KeyCache
 	// Memory is the process's memory limit in bytes, or 0 if none is known.
 	Memory int64
+	// Overlay maps file names to content that replaces what is on disk. It allows files to be
+	// validated before they are written.
+	Overlay map[string]string
 }
 
 //go:embed defaults.yaml
@@ -165,6 +168,9 @@ func (l *loader) readVariables() {
 // read reads a file of at most limit bytes. It adds the file to l.sources, even on failure,
 // so that a later change to the file triggers a reload.
 func (l *loader) read(name string, limit int64) ([]byte, error) {
+	if text, ok := l.options.Overlay[name]; ok {
+		return []byte(text), nil
+	}
 	data, err := untrusted.ReadFile(name, limit)
 	l.sources = append(l.sources, sourceOf(name, limit, data, err))
 	return data, err

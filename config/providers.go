@@ -73,16 +73,24 @@ func (l *loader) providerFiles() (files []string) {
 	if l.top.ProvidersDir == nil {
 		return nil
 	}
-	entries, err := os.ReadDir(l.providersDir())
-	if err != nil {
+	dir := l.providersDir()
+	for file := range l.options.Overlay {
+		if filepath.Dir(file) == dir {
+			files = append(files, file)
+		}
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil && files == nil {
 		l.errorf("providers_dir", "cannot be read (%s); set it to a directory of provider files", err)
 	}
 	for _, e := range entries {
 		// Skip hidden files, which editors and ConfigMap mounts create.
 		if ext := filepath.Ext(e.Name()); (ext == ".yaml" || ext == ".yml") && e.Name()[0] != '.' {
-			files = append(files, filepath.Join(l.providersDir(), e.Name()))
+			files = append(files, filepath.Join(dir, e.Name()))
 		}
 	}
+	slices.Sort(files)
+	files = slices.Compact(files)
 	if len(files) > maxRoutes {
 		l.errorf("providers_dir", "contains more than %d files", maxRoutes)
 		return nil
