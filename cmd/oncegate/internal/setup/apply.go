@@ -29,7 +29,9 @@ func (p *Plan) Apply(ctx context.Context) error {
 		return errors.Join(err, removeIfEmpty(made...))
 	}
 	revert := func() error { return errors.Join(all.reversed().apply(), removeIfEmpty(made...)) }
-	err = p.testNginx(ctx)
+	if !p.onlyOff {
+		err = p.testNginx(ctx)
+	}
 	if err == nil && p.changes.touch(p.pool.File) {
 		err = p.testFPM(ctx)
 	}
@@ -74,13 +76,22 @@ func (r record) testFPM(ctx context.Context) error {
 
 func (p *Plan) activate(ctx context.Context) error {
 	// Restart instead of reloading, because systemd passes the secrets only at startup.
-	for _, command := range [][]string{{"systemctl", "daemon-reload"}, {"systemctl", "enable", "oncegate"}, {"systemctl", "restart", "oncegate"}} {
+	for _, command := range [][]string{{"systemctl", "daemon-reload"}, {"systemctl", "enable", p.host.unit()}, {"systemctl", "restart", p.host.unit()}} {
 		if err := run(ctx, command...); err != nil {
 			return err
 		}
 	}
 	if !waitFor(ctx, 30*time.Second, p.ready) {
-		return errors.New("oncegate did not become ready; run `journalctl -u oncegate` to find the cause")
+		return fmt.Errorf("oncegate did not become ready; run `journalctl -u %s` to find the cause", p.host.unit())
+	}
+	if p.onlyOff {
+		return nil
+	}
+	if p.notifies() {
+		// The timer sends a notification if oncegate itself is down.
+		if err := run(ctx, "systemctl", "enable", "--now", p.host.timer()); err != nil {
+			return err
+		}
 	}
 	if p.changes.touch(p.pool.File) {
 		if err := run(ctx, "systemctl", "reload", p.FPM); err != nil {
@@ -91,7 +102,11 @@ func (p *Plan) activate(ctx context.Context) error {
 }
 
 func (p *Plan) ready() bool {
-	resp, err := probe.NewClient(time.Second).Get("http://" + p.Config.Health + "/readyz")
+	path := "/readyz"
+	if p.onlyOff {
+		path = "/livez" // routes that are off do not need the store
+	}
+	resp, err := probe.NewClient(time.Second).Get("http://" + p.Config.Health + path)
 	if err != nil {
 		return false
 	}
@@ -116,6 +131,9 @@ func waitFor(ctx context.Context, limit time.Duration, condition func() bool) bo
 // Probe checks that requests to the routes' public URLs reach oncegate. Call it after Apply.
 // It retries for several seconds, because nginx reloads asynchronously.
 func (p *Plan) Probe(ctx context.Context) (report doctor.Report) {
+	if p.onlyOff {
+		return nil
+	}
 	c := p.Config
 	// During a reload, old nginx workers still send requests directly to the app. Wait for
 	// three successful pings in a row, so that probes do not reach the app's handlers. If

@@ -152,17 +152,26 @@ func (cs changes) touch(path string) bool {
 	return slices.ContainsFunc(cs, func(c change) bool { return sameFile(c.path, path) && !c.from.same(c.to) })
 }
 
-// diff returns a unified diff, without the values of settings that are named like secrets.
+// diff returns a unified diff, without the values of settings that are named like secrets
+// and without the content of files named *.secret.
 func (cs changes) diff() string {
 	secret := regexp.MustCompile(`(?im)((?:secret|password|passwd|db_pass|token|_key|authorization)\w*\]?(?:[ \t]*[=:][ \t]*|[ \t]+))[^\s$=:][^\n]*$`)
-	reference := regexp.MustCompile(`^.\s*(#|server_tokens |secrets: \[("\$\{\w+\}",? ?)+\]$)`)
+	reference := regexp.MustCompile(`^.\s*(#|server_tokens |LoadCredential=|notify: file:|secrets: \[("\$\{\w+\}",? ?)+\]$)`)
 	credentials := regexp.MustCompile(`://[^/\s]*@`)
+	urlPath := regexp.MustCompile(`(https?://[^/\s]+/)[^\s",\]]+`)
 	var b strings.Builder
 	for _, c := range cs {
+		if filepath.Ext(c.path) == ".secret" && !c.from.same(c.to) {
+			fmt.Fprintf(&b, "--- %s\n+++ %[1]s\n(the content is secret)\n", c.path)
+			continue
+		}
 		_, text, _ := strings.Cut(string(diff.Diff(c.path, c.from.bytes(), c.path, c.to.bytes())), "\n")
 		for line := range strings.Lines(text) {
 			if !reference.MatchString(strings.TrimSuffix(line, "\n")) {
 				line = secret.ReplaceAllString(line, "${1}(hidden)")
+			}
+			if filepath.Ext(c.path) == ".yaml" {
+				line = urlPath.ReplaceAllString(line, "${1}(hidden)") // a Slack URL's path is a secret
 			}
 			b.WriteString(credentials.ReplaceAllString(line, "://(hidden)@"))
 		}

@@ -6,9 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/url"
-	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +20,7 @@ import (
 )
 
 // planConfig generates oncegate.yaml and adds it to the plan. If the user has edited the
-// file, planConfig loads it unchanged instead. given contains the options from this command
+// file, planConfig keeps the edits instead. given contains the options from this command
 // line, without those remembered from earlier runs of init.
 func (p *Plan) planConfig(ctx context.Context, given Options) error {
 	file := p.host.configFile()
@@ -47,22 +46,51 @@ func (p *Plan) planConfig(ctx context.Context, given Options) error {
 	return p.write(file, text, 0o644)
 }
 
-func (p *Plan) keepConfig(given Options) (err error) {
+// keepConfig handles an oncegate.yaml that the user has edited.
+func (p *Plan) keepConfig(given Options) error {
 	file := p.host.configFile()
-	if given.Mode != "" || given.Public != "" || given.Routes != nil || given.AppLimit != 0 {
-		return fmt.Errorf("%s was edited, so init will not overwrite it; make this change in the file, then run `oncegate init --apply`", file)
+	if given.Public != "" || given.Routes != nil || given.AppLimit != 0 {
+		return fmt.Errorf("%s was edited, so init cannot apply --public, --route or --app-limit; make this change in the file, then run `oncegate init --apply`", file)
 	}
-	if p.Config, err = config.Load(config.Options{Path: file, EnvFile: p.envFile, Env: []string{"STATE_DIRECTORY=" + stateDir}}); err != nil {
+	if err := p.editConfig(given); err != nil {
 		return err
 	}
 	if up := p.Config.Upstream; p.Config.PublicURL == nil || up.Scheme != "http" || up.Address != p.Inner {
-		return fmt.Errorf("%s has no public_url, or its upstream differs from the one that init configured; move the file away and run init again", file)
+		return fmt.Errorf("%s has no public_url, or its upstream differs from the one that init configured; "+
+			"resolve any held or pending events, move the file away and run init again", file)
 	}
-	p.note(doctor.OK, "config", file, "was edited and is left unchanged; the nginx configuration is derived from it", "")
+	p.note(doctor.OK, "config", file, "was edited, and your edits are kept; the nginx configuration is derived from the file", "")
 	return nil
 }
 
-const stateDir = "/var/lib/oncegate"
+// editConfig applies the given options to the existing oncegate.yaml, and leaves the rest of the
+// file as it is.
+func (p *Plan) editConfig(given Options) error {
+	file, err := filepath.EvalSymlinks(p.host.configFile())
+	if err != nil {
+		return err
+	}
+	now, err := read(file)
+	if err != nil {
+		return err
+	}
+	next := now
+	if given.Mode != "" {
+		next.Text, err = p.setMode(next.Text)
+	}
+	if err == nil && given.Notify != "" {
+		next.Text, err = p.setNotify(next.Text)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	if now.same(p.Files[file].Written) {
+		p.Files[file] = writtenFile{Written: next}
+	}
+	p.changes = append(p.changes, change{file, now, next})
+	p.Config, err = p.load(next.Text)
+	return err
+}
 
 func (p *Plan) configText(ctx context.Context) (string, error) {
 	origins, err := p.origins()
@@ -86,7 +114,7 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 	for _, h := range hooks {
 		// Validate the route in enforce mode, so that switching from observe cannot fail
 		// later.
-		routes += p.route(h, p.topLevel(origins, config.ModeEnforce)+routes)
+		routes += p.route(h, p.topLevel(origins)+routes)
 	}
 	if p.Kind == Laravel {
 		p.checkLaravel(ctx, hooks, origins[0])
@@ -94,7 +122,10 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 	if routes == "" {
 		return "", errors.New("found no webhook to protect; fix any problems above, or specify one, such as --route stripe=/stripe/webhook")
 	}
-	return p.topLevel(origins, p.Mode) + routes, p.checkEverySite(hooks)
+	if err := p.checkEverySite(hooks); err != nil {
+		return "", err
+	}
+	return p.setMode(p.topLevel(origins) + routes)
 }
 
 // origins returns the site's public URL, followed by its other URLs.
@@ -119,41 +150,19 @@ func (p *Plan) origins() ([]*url.URL, error) {
 	return all, nil
 }
 
-// chooseAddresses picks free loopback ports for oncegate (p.Listen) and for the nginx server
-// that it forwards to (p.Inner), unless an earlier run chose them. It uses a range that app
-// servers rarely use.
-func (p *Plan) chooseAddresses() error {
-	const first, last = 9170, 9179
-	for port := last; port >= first && p.Inner == ""; port-- {
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-		if err != nil {
-			continue
-		}
-		l.Close()
-		if p.Listen == "" {
-			p.Listen = l.Addr().String()
-		} else {
-			p.Inner = l.Addr().String()
-		}
-	}
-	if p.Inner == "" {
-		return fmt.Errorf("no two ports between %d and %d are free on 127.0.0.1", first, last)
-	}
-	return nil
-}
-
 // setting formats a line of YAML with a trailing comment.
 func setting(text, comment string) string { return fmt.Sprintf("%-36s # %s\n", text, comment) }
 
 func list(items []string) string { return `["` + strings.Join(items, `", "`) + `"]` }
 
-func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
+func (p *Plan) topLevel(origins []*url.URL) string {
 	text := "# Written by oncegate init. After editing, run: oncegate init --apply\n" +
 		"# All settings: /usr/share/doc/oncegate/docs/reference/configuration.md\nversion: 1\n" +
-		setting("mode: "+string(mode), "observe counts duplicates, enforce stops them, off forwards everything") +
+		setting("mode: enforce", "observe counts duplicates, enforce stops them, off forwards everything") +
+		setting("namespace: "+strconv.Quote(p.Name), "the name under which this site's claims are stored") +
 		setting("listen: "+p.Listen, "where nginx sends the webhooks") +
 		setting("trusted_proxies: 127.0.0.1", "nginx") +
-		setting("upstream: http://"+p.Inner, "the app: "+p.host.innerFile()) +
+		setting("upstream: http://"+p.Inner, "the app: "+p.innerFile()) +
 		setting("public_url: "+origins[0].String(), "the URL that providers call; probed every hour")
 	var further []string
 	for _, u := range origins[1:] {
@@ -162,7 +171,16 @@ func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
 	if further != nil {
 		text += setting("probe_urls: "+list(further), "the site's other names")
 	}
-	return text + setting("state_dir: "+stateDir, "stores the claims; must survive deploys") +
+	if p.host.isAdditional() {
+		text += setting("health: "+p.Health, "health checks and metrics") + setting("admin: "+p.Admin, "the dashboard and the admin API")
+	}
+	if p.hasNotifyFile() {
+		text += setting("notify: file:"+p.host.notifyFile(), "where to report problems")
+	}
+	if len(p.providers) > 0 {
+		text += setting("providers_dir: "+p.host.providersDir(), "your own provider files")
+	}
+	return text + setting("state_dir: "+p.host.stateDir(), "stores the claims; must survive deploys") +
 		setting("app_limit: "+seconds(p.appLimit()), "longest possible request: PHP-FPM's timeout plus the wait for a worker") +
 		setting("drain_timeout: "+seconds(min(p.runLimit(), assumedLimit)), "how long shutdown waits for running requests") +
 		"routes:\n"
@@ -172,30 +190,23 @@ func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
 // so far, which is needed to validate the route. If the route is not valid, route adds a
 // warning to the report and returns "".
 func (p *Plan) route(h phpapp.Webhook, before string) string {
-	preset, err := provider.Get(h.Provider)
+	preset, sender, err := p.sender(h)
 	where := address(h.Hosts, h.Path)
 	if err != nil || strings.ContainsAny(where, `{$"\`) || strings.ContainsFunc(where, unprintable) {
 		p.note(doctor.Warning, "webhook", where, "skipped: cannot determine the provider or the exact path ("+h.Source+")",
 			"specify both with --route PROVIDER=PATH; if `oncegate providers` does not "+
-				"list the provider, see docs/reference/configuration.md")
+				"list the provider, use a provider file as PROVIDER (docs/reference/provider-files.md)")
 		return ""
 	}
-	name, secrets := p.routeName(h), p.secretVariables(h)
-	text := routeText(name, h, preset, secrets) + p.appSettings(h)
-	_, err = p.load(before + text)
-	file := cmp.Or(p.envFile, p.host.envFile())
-	advice := "set it in " + file
-	if errs, ok := errors.AsType[strictyaml.Errors](err); ok {
-		err = errors.New(strings.TrimPrefix(errs[0].Field, "routes."+name+".") + " " + errs[0].Msg)
-		if secrets == nil && strings.HasSuffix(errs[0].Field, ".secrets") {
-			variable := variableOf(h, "webhook_secret")
-			err, advice = errors.New(variable+" is not set"), "add the line "+variable+"=... to "+file
-		}
-	}
-	if err != nil {
-		p.note(doctor.Warning, "webhook", where, "skipped: "+err.Error(),
-			fmt.Sprintf("%s, and run init again; `oncegate providers %s` explains where to find the value", advice, h.Provider))
+	name := p.routeName(h)
+	text := fmt.Sprintf("  %s:\n    path: %q\n", name, h.Path) + sender + routeSettings(h, preset, p.secretVariables(h)) + p.appSettings(h)
+	if _, err := p.load(before + text); err != nil {
+		p.noteInvalidRoute(h, name, err)
 		return ""
+	}
+	if h.SignatureHeader != "" {
+		p.note(doctor.Warning, "key", where, "the sender's event ID is not known, so requests with identical bodies count as one event",
+			"if two different events can have the same body, or a retry can have a different one, change the route's key before you enforce; see docs/guides/event-keys.md")
 	}
 	p.Names[where] = name
 	if preset.Mode == string(config.ModeObserve) {
@@ -203,10 +214,35 @@ func (p *Plan) route(h phpapp.Webhook, before string) string {
 	} else {
 		p.note(doctor.OK, "webhook", where, preset.Title+", found by "+h.Source, "")
 	}
-	if preset.Retries.OneEventDisables && preset.Mode == string(config.ModeEnforce) && p.Mode == config.ModeEnforce {
+	if preset.Retries.OneEventDisables && preset.Mode == string(config.ModeEnforce) {
 		text += p.inboxSetting(where, preset, before+text)
 	}
 	return text
+}
+
+// noteInvalidRoute warns that the named route for h was skipped because loading it failed with
+// err.
+func (p *Plan) noteInvalidRoute(h phpapp.Webhook, name string, err error) {
+	file := p.envFile
+	if file == "" {
+		file = p.host.envFile() + " (create the file with `install -D -m 600 /dev/null " + p.host.envFile() + "`)"
+	}
+	problem, advice := err.Error(), "set it in "+file
+	if errs, ok := errors.AsType[strictyaml.Errors](err); ok {
+		problem = strings.TrimPrefix(errs[0].Field, "routes."+name+".") + " " + errs[0].Msg
+		switch variable := variableOf(h, "webhook_secret"); {
+		case p.secretVariables(h) != nil || !strings.HasSuffix(errs[0].Field, ".secrets"):
+		case h.SecretDigest != "":
+			problem = "no variable contains the signing_secret from config/webhook-client.php"
+		default:
+			problem, advice = variable+" is not set", "add the line "+variable+"=... to "+file
+		}
+	}
+	advice += ", and run init again"
+	if _, err := provider.Get(h.Provider); err == nil {
+		advice += "; `oncegate providers " + h.Provider + "` explains where to find the value"
+	}
+	p.note(doctor.Warning, "webhook", address(h.Hosts, h.Path), "skipped: "+problem, advice)
 }
 
 // inboxSetting returns a "mode: inbox" line to append to text, a configuration that ends
@@ -214,7 +250,7 @@ func (p *Plan) route(h phpapp.Webhook, before string) string {
 // adds a warning to the report and returns "".
 func (p *Plan) inboxSetting(where string, preset *provider.Preset, text string) string {
 	risk := preset.Title + " may disable the webhook if one event keeps failing"
-	line := setting("    mode: inbox", "overrides the mode above; "+risk)
+	line := setting("    mode: inbox", "overrides the mode above; init --mode enforce sets inbox, because "+risk)
 	if _, err := p.load(text + line); err != nil {
 		p.note(doctor.Warning, "webhook", where, risk+", and an inbox needs further settings", "see docs/guides/inbox.md")
 		return ""
@@ -254,6 +290,12 @@ func variableOf(h phpapp.Webhook, name string) string {
 // signing secrets. In a WordPress multisite, each site has its own variable, such as
 // STRIPE_WEBHOOK_SECRET_SITE_2.
 func (p *Plan) secretVariables(h phpapp.Webhook) []string {
+	if h.SecretDigest != "" {
+		if name := phpapp.VariableWithDigest(h.SecretDigest, p.env); name != "" {
+			return []string{name}
+		}
+		return nil
+	}
 	if h.Site == 0 {
 		return phpapp.SecretVariables(h.Provider, p.env)
 	}
@@ -282,8 +324,7 @@ func (p *Plan) routeName(h phpapp.Webhook) string {
 	return cmp.Or(p.Names[address(h.Hosts, h.Path)], name)
 }
 
-func routeText(name string, h phpapp.Webhook, preset *provider.Preset, secrets []string) string {
-	text := fmt.Sprintf("  %s:\n    path: %q\n    provider: %s\n", name, h.Path, h.Provider)
+func routeSettings(h phpapp.Webhook, preset *provider.Preset, secrets []string) (text string) {
 	if h.Hosts != nil {
 		text += "    host: " + list(h.Hosts) + "\n"
 	}
@@ -311,16 +352,14 @@ func routeText(name string, h phpapp.Webhook, preset *provider.Preset, secrets [
 	return text + setting("    store_requests: full", "allows manual retries; requests may contain personal data")
 }
 
-// load loads configuration text in the same way as the serve command.
+// load loads configuration text in the same way as the serve command will after Apply.
 func (p *Plan) load(text string) (*config.Config, error) {
-	f, err := os.CreateTemp("", "oncegate-*.yaml")
-	if err != nil {
-		return nil, err
+	overlay := map[string]string{}
+	for _, c := range p.changes {
+		if c.to.Text != "" {
+			overlay[c.path] = c.to.Text
+		}
 	}
-	defer os.Remove(f.Name())
-	_, err = f.WriteString(text)
-	if err := errors.Join(err, f.Close()); err != nil {
-		return nil, err
-	}
-	return config.Load(config.Options{Path: f.Name(), EnvFile: p.envFile})
+	overlay[p.host.configFile()] = text
+	return config.Load(config.Options{Path: p.host.configFile(), EnvFile: p.envFile, Env: []string{"STATE_DIRECTORY=" + p.host.stateDir()}, Overlay: overlay})
 }

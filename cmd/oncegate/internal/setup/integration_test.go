@@ -15,7 +15,7 @@ import (
 )
 
 func TestSnippetMatchesURLVariants(t *testing.T) {
-	text := snippet(&config.Config{PublicURL: &url.URL{Scheme: "https"}, Routes: []*config.Route{
+	text := Host{}.snippetText(&config.Config{PublicURL: &url.URL{Scheme: "https"}, Routes: []*config.Route{
 		{Path: "/wc-api/wc_stripe"}, {Path: "/wp-json/paypal/v1/incoming"}, {Path: "/shop-b/wp-json/mollie/v1/webhook"},
 		{Path: "/", Pattern: routing.Pattern{Match: []routing.Condition{{Query: "pay_hook"}}}},
 	}, Queues: []*config.Queue{{Route: &config.Route{Path: "/jobs/enrol?token=secret"}}}})

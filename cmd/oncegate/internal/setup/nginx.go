@@ -25,11 +25,11 @@ func (p *Plan) planNginx() error {
 		return err
 	}
 	// The site's server block may pass secrets to PHP, so only root may read the copy.
-	if err := cmp.Or(p.write(h.innerFile(), inner, 0o600), p.write(h.snippet(), snippet(p.Config), 0o644)); err != nil {
+	if err := cmp.Or(p.write(p.innerFile(), inner, 0o600), p.write(h.snippet(), h.snippetText(p.Config), 0o644)); err != nil {
 		return err
 	}
-	if !h.includes(p.site.http, h.innerFile()) {
-		return fmt.Errorf("%s: the http block does not include %s; add `include %s/*.conf;` to it", p.site.http.Where(), h.innerFile(), filepath.Dir(h.innerFile()))
+	if !h.includes(p.site.http, p.innerFile()) {
+		return fmt.Errorf("%s: the http block does not include %s; add `include %s/*.conf;` to it", p.site.http.Where(), p.innerFile(), filepath.Dir(p.innerFile()))
 	}
 	// Add the include line to the last server block first, because inserting text shifts the
 	// byte offsets of the blocks after it.
@@ -37,11 +37,22 @@ func (p *Plan) planNginx() error {
 		if h.includes(server, h.snippet()) {
 			continue
 		}
-		if err := p.insert(server.File, server.Open, "\n    include "+h.snippet()+";", "snippets/oncegate.conf"); err != nil {
+		if err := p.insert(server.File, server.Open, "\n    include "+h.snippet()+";", "snippets/"+filepath.Base(h.snippet())); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// innerFile returns the path of the inner server's file. That is in conf.d, unless nginx loads
+// only sites-enabled, as on CloudPanel.
+func (p *Plan) innerFile() string {
+	h := p.host
+	usual, other := h.nginxFile("conf.d"), h.nginxFile("sites-enabled")
+	if p.Files[other].Written.exists() || !h.includes(p.site.http, usual) && h.includes(p.site.http, other) {
+		return other
+	}
+	return usual
 }
 
 func (h Host) includes(block nginxconf.Directive, file string) bool {
@@ -51,9 +62,9 @@ func (h Host) includes(block nginxconf.Directive, file string) bool {
 	})
 }
 
-// snippet returns the nginx directives that send webhooks to oncegate. They run before nginx
+// snippetText returns the nginx directives that send webhooks to oncegate. They run before nginx
 // selects a location, so none of the site's locations can take precedence.
-func snippet(c *config.Config) string {
+func (h Host) snippetText(c *config.Config) string {
 	var b strings.Builder
 	b.WriteString("# Written by oncegate init. Sends webhooks to oncegate, including all variants of their URLs.\n")
 	b.WriteString("set $oncegate_target $uri?$args;\n")
@@ -72,8 +83,13 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 	// messages, so that oncegate can reject them. Otherwise anyone could post a message to
 	// the app.
 	for _, queue := range c.Queues {
-		path, _, _ := strings.Cut(queue.Path, "?")
-		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(path, nil))
+		pattern := routing.PatternFor(queue.Path)
+		if pattern.Path == "/" && pattern.Match == nil {
+			// Keep the home page independent of oncegate.
+			b.WriteString(`if ($request ~* "^(POST|PUT|PATCH|DELETE) +(\w+://[^/]*)?[/.]*(index\.php[/.]*)?[? ]") { rewrite ^ /.oncegate last; }` + "\n")
+			continue
+		}
+		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(pattern.Path, pattern.Match))
 	}
 	for _, page := range c.Pages {
 		if page.PathMatches != nil {
@@ -84,7 +100,7 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 	}
 	fmt.Fprintf(&b, `location = /.oncegate {
     internal;
-    proxy_pass http://oncegate$request_uri;
+    proxy_pass http://%s$request_uri;
     proxy_http_version 1.1;
     proxy_set_header Host $host;
     proxy_set_header X-Real-IP $remote_addr;
@@ -102,7 +118,7 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
     auth_basic off;
     client_max_body_size 25m;
 }
-`, c.PublicURL.Scheme, seconds(longestAttempt(c)+30*time.Second))
+`, h.upstream(), c.PublicURL.Scheme, seconds(longestAttempt(c)+30*time.Second))
 	return b.String()
 }
 
@@ -110,7 +126,12 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 // in a path or query. It may match too much, which is harmless because oncegate passes other
 // requests through.
 func targetPattern(path string, match []routing.Condition) string {
-	if strings.Contains(path, "/wc-api/") {
+	for _, c := range match {
+		if c.Query == "rest_route" && len(c.In) == 1 {
+			path = "/wp-json" + c.In[0]
+		}
+	}
+	if strings.Contains(path, "/wc-api/") || slices.ContainsFunc(match, func(c routing.Condition) bool { return c.Query == "wc-api" }) {
 		return "wc-api" // WooCommerce strips tags and punctuation from the handler's name
 	}
 	if _, route, ok := strings.Cut(path, "/wp-json/"); ok {
@@ -157,10 +178,14 @@ func (p *Plan) innerServer() (string, error) {
 			}
 		}
 	}
-	c := p.Config
+	c, block := p.Config, p.site.main.Block
+	if block.Named("proxy_set_header") == nil {
+		// Copy the inherited headers too, so that $scheme is replaced in them.
+		block = slices.Concat(p.site.http.Block.Named("proxy_set_header"), block)
+	}
 	return fmt.Sprintf(`# Written by oncegate init. This copy of the site serves the requests that oncegate forwards.
 # After changing %s (for example the PHP version), run: oncegate init --apply
-upstream oncegate {
+upstream %s {
     server %s;
 }
 server {
@@ -169,11 +194,11 @@ server {
     real_ip_header X-Real-IP;
     absolute_redirect off;
     access_log off;
-    fastcgi_read_timeout %[4]s;
-    proxy_read_timeout %[4]s;
+    fastcgi_read_timeout %[5]s;
+    proxy_read_timeout %[5]s;
 
 %s}
-`, p.site.main.File, c.Listen, c.Upstream.Address, seconds(longestAttempt(c)+10*time.Second), p.innerBlock(p.site.main.Block).Format("    ")), nil
+`, p.site.main.File, p.host.upstream(), c.Listen, c.Upstream.Address, seconds(longestAttempt(c)+10*time.Second), p.innerBlock(block).Format("    ")), nil
 }
 
 // innerBlock adapts an nginx block for the loopback copy of the site that oncegate forwards

@@ -12,7 +12,7 @@ import (
 // Config.Pages lists browser pages that need an object lock, such as a checkout's success
 // page. nginx must send them to oncegate too, or they would silently run without the lock.
 func TestSnippetSendsPages(t *testing.T) {
-	text := snippet(&config.Config{
+	text := Host{}.snippetText(&config.Config{
 		PublicURL: &url.URL{Scheme: "https"},
 		Pages:     []*config.Page{{Path: "/checkout/success"}, {PathMatches: regexp.MustCompile(`^/order-received/(\d+)$`)}},
 	})

@@ -9,13 +9,17 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"oncegate/admin/doctor"
 	"oncegate/cmd/oncegate/internal/setup/nginxconf"
 	"oncegate/config"
 	"oncegate/internal/fpmconf"
+	"oncegate/provider"
 )
 
 // ErrNoApp is returned if neither the options nor an earlier run specify an app.
@@ -27,6 +31,8 @@ type Plan struct {
 	Report doctor.Report
 	// Config is the configuration that oncegate will use after Apply.
 	Config *config.Config
+	// NewlyEnforced lists the routes of an existing site that Apply will start to enforce.
+	NewlyEnforced []string
 
 	record           // the record that Apply will write
 	recorded content // the current record file
@@ -36,28 +42,47 @@ type Plan struct {
 	envFile  string // the file that contains the secrets, if any
 	env      map[string]string
 	changes  changes
+
+	others    []record // the server's other sites
+	providers provider.Catalog
+	onlyOff   bool // the plan only switches the routes off
 }
 
 // Plan inspects the host and the app without changing them. After an error, which may be
 // [ErrNoApp] or an [*EditedError], only the returned plan's Report is valid.
 func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 	p := &Plan{host: h}
-	for _, step := range []func() error{
-		func() error { return p.loadRecord(o) },
+	if err := p.loadRecord(o); err != nil {
+		return &Plan{}, err
+	}
+	steps := []func() error{
 		p.followLink,
 		p.planEnv,
 		p.findServers,
+		p.planProviders,
+		func() error { return p.planNotifyFile(o.Notify) },
 		func() error { return p.planConfig(ctx, o) },
 		p.planPool,
 		p.planDropIn,
 		p.planNginx,
-	} {
+		p.planEnforced,
+		p.checkNotify,
+	}
+	// Switching off must work in an emergency, even if the app or nginx's configuration is broken.
+	p.onlyOff = p.recorded.exists() && reflect.DeepEqual(o, Options{Kind: o.Kind, Dir: o.Dir, Mode: config.ModeOff})
+	if p.onlyOff {
+		steps = []func() error{p.planEnv, func() error { return p.editConfig(o) }, p.planEnforced}
+	}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return &Plan{Report: p.Report}, err
 		}
 	}
 	return p, nil
 }
+
+// ConfigDir returns the folder that contains the site's oncegate.yaml.
+func (p *Plan) ConfigDir() string { return p.host.ConfigDir }
 
 // Diff returns what Apply would change, as a unified diff without secrets.
 func (p *Plan) Diff() string { return p.changes.diff() }
@@ -76,26 +101,31 @@ func (p *Plan) note(v doctor.Verdict, what, where, found, advice string) {
 	p.Report = append(p.Report, doctor.Finding{What: what, Where: where, Verdict: v, Found: found, Advice: advice})
 }
 
+// loadRecord selects the site that o refers to, and loads what earlier runs of init did for it.
 func (p *Plan) loadRecord(o Options) (err error) {
+	if o.Dir != "" {
+		// If the directory contains a link named "current", use that as the app's directory.
+		// Zero-downtime deployment tools point it at the active release.
+		if _, err := os.Readlink(filepath.Join(o.Dir, "current")); err == nil {
+			o.Dir = filepath.Join(o.Dir, "current")
+		}
+		if _, err := os.Stat(o.Dir); err != nil {
+			return fmt.Errorf("cannot read the app's directory (%w); run init on the app's server and check the path", err)
+		}
+		if err := p.chooseSite(o); err != nil {
+			return err
+		}
+	}
+	newName := p.Name
 	if p.record, p.recorded, err = p.host.readRecord(); err != nil {
 		return err
 	}
-	// If the directory contains a link named "current", use that as the app's directory.
-	// Zero-downtime deployment tools point it at the active release.
-	if _, err := os.Readlink(filepath.Join(o.Dir, "current")); err == nil && o.Dir != "" {
-		o.Dir = filepath.Join(o.Dir, "current")
-	}
-	if o.Dir != "" && p.Dir != "" && !sameFile(o.Dir, p.Dir) {
-		return fmt.Errorf("oncegate is already set up for %s, and init supports one app per server; run `oncegate undo` first", p.Dir)
-	}
-	p.Options, p.Nginx = o.over(p.Options), p.host.Nginx
+	p.Options, p.Name, p.Nginx = o.over(p.Options), cmp.Or(p.Name, newName), p.host.Nginx
 	if p.Dir == "" {
 		return ErrNoApp
 	}
-	if _, err := os.Stat(p.Dir); err != nil {
-		return fmt.Errorf("cannot read the app's directory (%w); run init on the app's server and check the path", err)
-	}
-	return nil
+	p.others, err = p.host.otherSites()
+	return err
 }
 
 // followLink replaces p.Dir with the symbolic link through which nginx reaches the same
@@ -103,7 +133,7 @@ func (p *Plan) loadRecord(o Options) (err error) {
 // remains valid after the next deployment. p.Dir can be such a release directory if the user
 // passed "." under sudo.
 func (p *Plan) followLink() error {
-	s, err := p.host.findSite(p.Dir, "")
+	s, err := p.host.findSite(p.Dir, p.Name)
 	if err != nil {
 		return nil //nolint:nilerr // findServers reports the error, after planEnv has checked permissions
 	}
@@ -130,12 +160,15 @@ func (p *Plan) configuredURL() (*url.URL, bool) {
 	return config.ParseOrigin(cmp.Or(p.Public, p.env["APP_URL"], p.env["WP_HOME"]))
 }
 
-func (p *Plan) findServers() (err error) {
-	host := ""
+func (p *Plan) configuredHost() string {
 	if u, ok := p.configuredURL(); ok {
-		host = u.Hostname()
+		return u.Hostname()
 	}
-	if p.site, err = p.host.findSite(p.Dir, host); err != nil {
+	return p.Name
+}
+
+func (p *Plan) findServers() (err error) {
+	if p.site, err = p.host.findSite(p.Dir, p.configuredHost()); err != nil {
 		return err
 	}
 	// Protect only the nginx server blocks whose access and PHP settings match the site's
@@ -159,7 +192,15 @@ func (p *Plan) findServers() (err error) {
 		}
 	}
 	p.site.servers = alike
+	for _, front := range p.site.fronts {
+		p.note(doctor.OK, "nginx", front.Where(), "proxies to "+p.site.main.Where()+", so it needs no change", "")
+	}
+	for _, address := range p.site.apache.exposed {
+		p.note(doctor.Warning, "apache", p.site.apache.file, "Apache has `Listen "+address+"`, so anyone who can connect to that port bypasses nginx and oncegate",
+			"block the port in your firewall, or use `Listen 127.0.0.1:"+portIn(address)+"`")
+	}
 	p.pool, err = p.host.poolAt(p.site.fastCGI())
+	p.Pool = p.pool.Listen
 	return err
 }
 
@@ -189,6 +230,8 @@ func (p *Plan) planEnv() error {
 	case now.exists():
 		p.envFile = ours
 	default:
+		// The service needs the file. Undo keeps it, because the user may add secrets to it.
+		p.changes = append(p.changes, change{ours, now, content{Text: "# Variables for oncegate.yaml\n", Mode: 0o600}})
 		return nil
 	}
 	p.env, err = config.ReadDotenv(p.envFile)
@@ -227,6 +270,9 @@ func (p *Plan) planPool() error {
 	limit, ends := seconds(configured), seconds(p.runLimit())
 	advice := "set app_limit: " + seconds(p.appLimit()) + " in " + p.host.configFile()
 	switch {
+	case p.pool.File == "" && p.site.apache.file != "" && p.site.apache.fastCGI == "":
+		p.note(doctor.Warning, "app_limit", p.site.apache.file, "Apache's mod_php cannot stop a request that is waiting; assuming that requests end within "+limit, "if a request can take longer, specify how long with --app-limit")
+		return nil
 	case p.pool.File == "":
 		p.note(doctor.Warning, "app_limit", p.site.main.Where(), "found no PHP-FPM pool for the site; assuming that requests end within "+limit, "specify the pool's file with --php-fpm, or the limit with --app-limit")
 		return nil
@@ -236,15 +282,36 @@ func (p *Plan) planPool() error {
 		p.note(doctor.Error, "app_limit", p.pool.File, "a request can run for "+ends+", longer than app_limit ("+limit+"), and overlap with its own retry", advice)
 	case configured < p.appLimit():
 		p.note(doctor.Warning, "app_limit", p.pool.File, "app_limit ("+limit+") leaves a request little time to wait for a free worker, so an event can run twice when the pool is busy", advice)
+	case p.poolLimit() >= time.Hour:
+		p.note(doctor.Warning, "app_limit", p.pool.File, "requests time out only after "+seconds(p.poolLimit())+", so an event whose response is lost cannot run again for "+limit, "--app-limit 300s lowers this timeout for every page in the pool")
 	default:
 		p.note(doctor.OK, "app_limit", p.pool.File, "requests time out after "+seconds(p.poolLimit())+", and PHP-FPM stops them within "+ends, "")
 	}
-	if p.poolLimit() == p.pool.Limit {
+	return p.planPoolTimeout()
+}
+
+// planPoolTimeout adds request_terminate_timeout to the pool if --app-limit changes it. If init
+// set the timeout for another site in the pool, this site gets its own copy of the line, so that
+// undoing the other site does not remove the timeout.
+func (p *Plan) planPoolTimeout() error {
+	var sharing []string
+	for _, other := range p.others {
+		if other.Pool == p.Pool {
+			sharing = append(sharing, other.Name)
+		}
+	}
+	setByOther := slices.ContainsFunc(p.others, func(other record) bool { return other.Pool == p.Pool && other.PoolTimeout })
+	needsCopy := setByOther && !p.PoolTimeout && p.pool.Limit != 0
+	if p.poolLimit() == p.pool.Limit && !needsCopy {
 		return nil
 	}
-	const mark = "; set by oncegate init"
-	p.FPM = p.pool.unit()
-	return p.insert(p.pool.File, p.pool.End, "\nrequest_terminate_timeout = "+seconds(p.AppLimit)+" "+mark, mark)
+	if sharing != nil && p.poolLimit() != p.pool.Limit {
+		p.note(doctor.Warning, "app_limit", p.pool.File, "the new timeout also applies to "+strings.Join(sharing, ", ")+", whose app_limit may then be too short",
+			"run init with the same --app-limit for each site in the pool")
+	}
+	mark := "; set by oncegate init (" + p.Name + ")"
+	p.FPM, p.PoolTimeout = p.pool.unit(), true
+	return p.insert(p.pool.File, p.pool.End, "\nrequest_terminate_timeout = "+seconds(p.poolLimit())+" "+mark, mark)
 }
 
 func (p *Plan) planDropIn() error {
@@ -252,10 +319,23 @@ func (p *Plan) planDropIn() error {
 	gracePeriod := c.DrainDelay + c.DrainTimeout + max(30*time.Second, c.StoreTimeout+config.AfterDrain)
 	return p.write(p.host.dropIn(), fmt.Sprintf(`# Written by oncegate init. At shutdown, oncegate finishes its requests before the app stops.
 [Unit]
-After=nginx.service %s
+After=nginx.service apache2.service %s
 
 [Service]
 TimeoutStopSec=%s
 Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=%[2]s
-`, p.pool.unit(), seconds(gracePeriod)), 0o644)
+`, p.pool.unit(), seconds(gracePeriod))+p.serviceSettings(), 0o644)
+}
+
+// serviceSettings returns the lines of systemd's [Service] section that only some sites need.
+func (p *Plan) serviceSettings() (lines string) {
+	if p.host.isAdditional() {
+		// By default, systemd runs all instances of a unit as one user. A host name is not a valid
+		// user name, so use the port to make the name unique.
+		lines += "User=oncegate-" + portIn(p.Listen) + "\n"
+	}
+	if p.hasNotifyFile() {
+		lines += "LoadCredential=" + notifyName + ":" + p.host.notifyFile() + "\n"
+	}
+	return lines
 }

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -9,12 +10,27 @@ import (
 	"strings"
 )
 
+const recordName = "init.json"
+
 // A record describes the changes that init has applied. It is saved as init.json.
 type record struct {
 	Options
+	// Name identifies the site, and is the namespace of its claims.
+	Name string `json:"name"`
 	// Listen and Inner are the addresses chosen for oncegate and the inner nginx server.
 	Listen string `json:"listen"`
 	Inner  string `json:"inner"`
+	// Health and Admin are the addresses of those listeners, unless they have their defaults.
+	Health string `json:"health,omitempty"`
+	Admin  string `json:"admin,omitempty"`
+	// Pool is the address of the site's PHP-FPM pool, if one was found.
+	Pool string `json:"pool,omitempty"`
+	// PoolTimeout is true if init added request_terminate_timeout to the pool for this site.
+	PoolTimeout bool `json:"pool_timeout,omitempty"`
+	// Lowered is keyed by the name of a setting, such as routes.shopify.mode.
+	Lowered map[string]loweredMode `json:"lowered,omitempty"`
+	// Enforced lists the names of the enforced routes.
+	Enforced []string `json:"enforced,omitempty"`
 	// Names maps the address of each webhook to its route name.
 	Names map[string]string `json:"names"`
 	// Nginx is nginx's main file. FPM is PHP-FPM's systemd unit, if init changed its pool.
@@ -42,6 +58,9 @@ type addedLine struct {
 func (h Host) readRecord() (record, content, error) {
 	r := record{Names: map[string]string{}, Files: map[string]writtenFile{}, Lines: map[string]addedLine{}}
 	file, err := read(h.recordFile())
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w; run this as root", err)
+	}
 	if err == nil && file.exists() {
 		if err = json.Unmarshal([]byte(file.Text), &r); err != nil {
 			err = fmt.Errorf("%s: %w", h.recordFile(), err)

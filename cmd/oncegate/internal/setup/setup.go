@@ -13,6 +13,15 @@
 // requests to oncegate. oncegate forwards them to the "inner server", a copy of the site's
 // server block on the loopback interface, so the site's own rules still apply.
 //
+// If one block only proxies to another that runs PHP, as on CloudPanel, the line goes into the
+// block that runs PHP.
+//
+// # Several sites
+//
+// Each site has its own oncegate process, secrets and store. The first site uses /etc/oncegate
+// and oncegate.service. An additional site uses /etc/oncegate/sites/NAME and
+// oncegate@NAME.service, where NAME is its host name.
+//
 // # Repeating and undoing changes
 //
 // A plan describes the desired content of each file, so applying it twice changes nothing.
@@ -53,11 +62,13 @@ type Options struct {
 	Mode config.Mode `json:"mode"`
 	// Public is the site's public URL, without a path.
 	Public string `json:"public,omitempty"`
-	// Routes lists webhooks as PROVIDER=PATH. They are added to the detected webhooks,
-	// replacing any with the same path.
+	// Routes lists webhooks as PROVIDER=PATH, where PROVIDER is a name or a provider file.
+	// They are added to the detected webhooks, replacing any with the same path.
 	Routes []string `json:"routes,omitempty"`
 	// AppLimit, if not 0, becomes the pool's request_terminate_timeout.
 	AppLimit time.Duration `json:"app_limit,omitempty"`
+	// Notify is the URL of a notification channel. It is saved in its own file.
+	Notify string `json:"-"`
 }
 
 func (o Options) over(last Options) Options {
@@ -73,21 +84,25 @@ const SystemUnitDir = "/etc/systemd/system"
 
 // A Host is the server that is set up.
 type Host struct {
-	ConfigDir string   // usually /etc/oncegate
+	ConfigDir string   // /etc/oncegate, or the ConfigDir of a [Site]
 	UnitDir   string   // usually /etc/systemd/system
 	Nginx     string   // nginx's main file
+	Apache    string   // Apache's configuration folder, which need not exist
 	Pools     []string // PHP-FPM pool files
 }
 
 func (h Host) configFile() string { return filepath.Join(h.ConfigDir, config.DefaultPath) }
 func (h Host) envFile() string    { return filepath.Join(h.ConfigDir, "env") }
-func (h Host) recordFile() string { return filepath.Join(h.ConfigDir, "init.json") }
-func (h Host) dropIn() string     { return filepath.Join(h.UnitDir, "oncegate.service.d", "init.conf") }
-func (h Host) snippet() string {
-	return filepath.Join(filepath.Dir(h.Nginx), "snippets", "oncegate.conf")
-}
-func (h Host) innerFile() string {
-	return filepath.Join(filepath.Dir(h.Nginx), "conf.d", "oncegate.conf")
+func (h Host) recordFile() string { return filepath.Join(h.ConfigDir, recordName) }
+func (h Host) unit() string       { return "oncegate" + h.suffix("@") + ".service" }
+func (h Host) timer() string      { return "oncegate-attention" + h.suffix("@") + ".timer" }
+func (h Host) dropIn() string     { return filepath.Join(h.UnitDir, h.unit()+".d", "init.conf") }
+func (h Host) stateDir() string   { return "/var/lib/oncegate" + h.suffix("-") }
+func (h Host) upstream() string   { return "oncegate" + h.suffix("-") }
+func (h Host) snippet() string    { return h.nginxFile("snippets") }
+
+func (h Host) nginxFile(folder string) string {
+	return filepath.Join(filepath.Dir(h.Nginx), folder, h.upstream()+".conf")
 }
 
 // run runs a command. If it fails, the error includes its output.

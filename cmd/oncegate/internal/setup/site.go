@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"os"
@@ -20,36 +21,118 @@ type site struct {
 	servers nginxconf.Block
 	main    nginxconf.Directive
 	root    string
+	// fronts contains the public blocks that only proxy to one of servers, as on CloudPanel.
+	fronts nginxconf.Block
+	apache apacheSite // set if main proxies to Apache
 }
 
-// findSite finds the server blocks whose root is the app in dir. It skips blocks that only
-// redirect.
+const otherWebServers = "if Apache or Caddy serves the app without nginx, follow /usr/share/doc/oncegate/docs/guides/apache-and-caddy.md"
+
+// findSite finds the server blocks that serve the app in dir, either from their own root or by
+// proxying. host is the app's public host name, if known. Blocks that only redirect are skipped.
 func (h Host) findSite(dir, host string) (s site, err error) {
 	conf, err := nginxconf.Load(h.Nginx)
 	if err != nil {
-		return s, fmt.Errorf("cannot read nginx's configuration: %w; specify its main file with --nginx, or "+
-			"see docs/guides/other-apps.md if you do not use nginx", err)
+		return s, fmt.Errorf("cannot read nginx's configuration: %w; specify its main file with --nginx, or, "+otherWebServers, err)
 	}
-	for _, s.http = range conf.Named("http") {
-		for _, server := range s.http.Block.Named("server") {
-			root := rootIn(server, dir)
-			if root == "" || server.File == h.innerFile() || server.Block.Named("return") != nil {
-				continue
-			}
-			if s.servers == nil || rank(server, host) > rank(s.main, host) {
-				s.main, s.root = server, root
-			}
-			s.servers = append(s.servers, server)
-		}
+	if blocks := conf.Named("http"); blocks != nil {
+		s.http = blocks[0]
+	}
+	all := filter(s.http.Block.Named("server"), func(d nginxconf.Directive) bool { return !isInnerServer(d) && d.Block.Named("return") == nil })
+	apache := h.findApacheSite(dir)
+	s.servers = filter(all, func(d nginxconf.Directive) bool {
+		return rootIn(d, dir) != "" || onlyProxies(d) && hasName(d, apache.names...)
+	})
+	if s.servers == nil && host != "" {
+		// The host name alone is weak evidence, because a copy of the app may have the same APP_URL.
+		// Do not use a block whose root contains another app.
+		s.servers = filter(all, func(d nginxconf.Directive) bool { return onlyProxies(d) && hasName(d, host) && !hasPHPRoot(d) })
 	}
 	if s.servers == nil {
-		return s, fmt.Errorf("no server block in %s has %s or its public directory as its root; specify the directory that nginx serves", h.Nginx, dir)
+		return s, fmt.Errorf("no server block in %s has %s or its public directory as its root; check the directory\n"+
+			"if nginx proxies to the app, specify the site's URL with --public\n"+otherWebServers, h.Nginx, dir)
 	}
+	s.fronts = filter(all, s.isFront)
+	s.servers = filter(s.servers, func(d nginxconf.Directive) bool { return !s.isFront(d) })
+	s.main = slices.MaxFunc(s.servers, func(a, b nginxconf.Directive) int { return rank(a, host) - rank(b, host) })
+	if onlyProxies(s.main) {
+		s.apache = apache
+	}
+	s.root = cmp.Or(rootIn(s.main, dir), s.apache.root, guessRoot(dir))
 	return s, nil
 }
 
+func filter(b nginxconf.Block, keep func(nginxconf.Directive) bool) (kept nginxconf.Block) {
+	for _, d := range b {
+		if keep(d) {
+			kept = append(kept, d)
+		}
+	}
+	return kept
+}
+
+// isInnerServer reports whether server is the loopback copy that init wrote for any site.
+func isInnerServer(server nginxconf.Directive) bool {
+	listens := server.Block.Named("listen")
+	return strings.HasPrefix(filepath.Base(server.File), "oncegate") && len(listens) == 1 && isLoopback(listens[0].Arg(0))
+}
+
+func hasName(server nginxconf.Directive, names ...string) bool {
+	return slices.ContainsFunc(serverNames(server), func(name string) bool { return slices.Contains(names, name) })
+}
+
+func serverNames(server nginxconf.Directive) (names []string) {
+	for _, d := range server.Block.Named("server_name") {
+		for i := range d.Args {
+			names = append(names, strings.TrimPrefix(d.Arg(i), "."))
+		}
+	}
+	return names
+}
+
+func hasPHPRoot(server nginxconf.Directive) bool {
+	return slices.ContainsFunc(server.Block.All().Named("root"), func(d nginxconf.Directive) bool { return hasIndex(d.Arg(0)) })
+}
+
+func runsPHP(server nginxconf.Directive) bool { return server.Block.All().Named("fastcgi_pass") != nil }
+
+// onlyProxies reports whether server passes requests to another HTTP server instead of PHP-FPM.
+func onlyProxies(server nginxconf.Directive) bool {
+	return !runsPHP(server) && rules(server.Block).All().Named("proxy_pass") != nil
+}
+
+// varnishPort is where CloudPanel's public block sends requests if Varnish is enabled. Varnish
+// forwards them to the block that runs PHP.
+const varnishPort = "6081"
+
+// isFront reports whether server proxies to one of the site's blocks that run PHP.
+func (s site) isFront(server nginxconf.Directive) bool {
+	var ports []string
+	for _, back := range filter(s.servers, runsPHP) {
+		if serverNames(back) != nil && !hasName(server, serverNames(back)...) {
+			continue
+		}
+		for _, listen := range back.Block.Named("listen") {
+			ports = append(ports, portIn(listen.Arg(0)), varnishPort)
+		}
+	}
+	return onlyProxies(server) && slices.ContainsFunc(server.Block.All().Named("proxy_pass"), func(d nginxconf.Directive) bool {
+		u, err := url.Parse(d.Arg(0))
+		if err != nil {
+			return false
+		}
+		address := s.resolve(u.Host)
+		return isLoopback(address) && slices.Contains(ports, portIn(address))
+	})
+}
+
+// public returns the blocks that clients connect to, starting with the one that providers call.
+func (s site) public() nginxconf.Block {
+	return slices.Concat(filter(s.fronts, hasTLS), s.fronts, nginxconf.Block{s.main}, s.servers)
+}
+
 func rank(server nginxconf.Directive, host string) (n int) {
-	if slices.ContainsFunc(server.Block.Named("server_name"), func(d nginxconf.Directive) bool { return slices.Contains(d.Args, host) }) {
+	if hasName(server, host) {
 		n += 2
 	}
 	if hasTLS(server) {
@@ -112,18 +195,41 @@ func rootIn(server nginxconf.Directive, dir string) string {
 			roots = append(roots, location.Block.Named("root")...)
 		}
 	}
+	if roots == nil && onlyProxies(server) {
+		roots = server.Block.All().Named("root") // of the locations for static files
+	}
 	for _, d := range roots {
 		root := d.Arg(0)
 		for _, set := range server.Block.Named("set") {
 			root = strings.Replace(root, set.Arg(0), set.Arg(1), 1)
 		}
-		for folder := range strings.FieldsSeq(". public web public_html htdocs") {
-			if sameFile(root, filepath.Join(dir, folder)) {
-				return root
-			}
+		if isRootOf(dir, root) {
+			return root
 		}
 	}
 	return ""
+}
+
+// rootFolders lists the usual document roots, relative to an app's directory.
+const rootFolders = "public web public_html htdocs ."
+
+func isRootOf(dir, root string) bool {
+	return slices.ContainsFunc(strings.Fields(rootFolders), func(folder string) bool { return sameFile(root, filepath.Join(dir, folder)) })
+}
+
+// guessRoot returns the document root of the app in dir, for use if no web server names one.
+func guessRoot(dir string) string {
+	for folder := range strings.FieldsSeq(rootFolders) {
+		if root := filepath.Join(dir, folder); hasIndex(root) {
+			return root
+		}
+	}
+	return dir
+}
+
+func hasIndex(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "index.php"))
+	return err == nil
 }
 
 func sameFile(a, b string) bool {
@@ -136,20 +242,17 @@ func hasTLS(server nginxconf.Directive) bool {
 	return slices.ContainsFunc(server.Block.Named("listen"), func(d nginxconf.Directive) bool { return slices.Contains(d.Args, "ssl") })
 }
 
-// origins returns one URL for each of the site's host names, starting with those of the main
-// block.
+// origins returns one URL for each of the site's host names, starting with those that
+// providers call.
 func (s site) origins() (all []*url.URL) {
-	for _, server := range append(nginxconf.Block{s.main}, s.servers...) {
+	for _, server := range s.public() {
 		scheme := "http"
 		if hasTLS(server) {
 			scheme = "https"
 		}
-		for _, d := range server.Block.Named("server_name") {
-			for i := range d.Args {
-				host := strings.TrimPrefix(d.Arg(i), ".")
-				if strings.Contains(host, ".") && !strings.ContainsAny(host, "*~$") && !slices.ContainsFunc(all, func(u *url.URL) bool { return u.Host == host }) {
-					all = append(all, &url.URL{Scheme: scheme, Host: host})
-				}
+		for _, host := range serverNames(server) {
+			if strings.Contains(host, ".") && !strings.ContainsAny(host, "*~$") && !slices.ContainsFunc(all, func(u *url.URL) bool { return u.Host == host }) {
+				all = append(all, &url.URL{Scheme: scheme, Host: host})
 			}
 		}
 	}
@@ -160,9 +263,14 @@ func (s site) origins() (all []*url.URL) {
 func (s site) fastCGI() string {
 	passes := s.main.Block.All().Named("fastcgi_pass")
 	if passes == nil {
-		return ""
+		return s.apache.fastCGI
 	}
-	address := passes[0].Arg(0)
+	return s.resolve(passes[0].Arg(0))
+}
+
+// resolve returns the first server of the upstream named address, or address itself if there is
+// no such upstream.
+func (s site) resolve(address string) string {
 	for _, upstream := range s.http.Block.Named("upstream") {
 		if servers := upstream.Block.Named("server"); upstream.Arg(0) == address && servers != nil {
 			address = servers[0].Arg(0)

@@ -13,18 +13,39 @@ import (
 )
 
 // Undo reverts the applied changes, stops oncegate and returns a diff, which is empty if
-// nothing was applied. It does not delete claims. If the files have manual edits and force
-// is false, it changes nothing and returns an [*EditedError].
+// nothing was applied. It does not delete claims or affect other sites. An edited oncegate.yaml is
+// saved under another name. If other files have manual edits and force is false,
+// it changes nothing and returns an [*EditedError].
 func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	r, file, err := h.readRecord()
 	if err != nil || !file.exists() {
 		return "", err
 	}
+	others, err := h.otherSites()
+	if err != nil {
+		return "", err
+	}
+	for _, other := range others {
+		for shared := range other.Files {
+			delete(r.Files, shared)
+		}
+	}
 	undo, edits, err := r.planUndo()
 	if err != nil {
 		return "", err
 	}
-	if edits != nil && !force {
+	diff = undo.diff()
+	if i := slices.IndexFunc(edits, func(c change) bool { return c.path == h.configFile() }); i >= 0 {
+		saved := h.configFile() + ".saved"
+		old, err := read(saved)
+		if err != nil {
+			return "", err
+		}
+		undo = slices.Insert(undo, 0, change{saved, old, edits[i].to})
+		edits = slices.Delete(edits, i, i+1)
+		diff += "\nYour edited configuration was saved as " + saved + ".\n"
+	}
+	if len(edits) > 0 && !force {
 		return "", &EditedError{edits.diff(), "Save the edits that you need, then run `oncegate undo --force`."}
 	}
 	if err := undo.apply(); err != nil {
@@ -42,7 +63,7 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	if err := h.deactivate(ctx, r); err != nil {
 		return "", err // keep the record so that undo can be run again
 	}
-	return undo.diff(), os.Remove(h.recordFile())
+	return diff, os.Remove(h.recordFile())
 }
 
 // planUndo returns the file changes that revert what init applied, and the user's manual
@@ -87,7 +108,7 @@ func (h Host) deactivate(ctx context.Context, r record) error {
 	if err := run(ctx, "systemctl", "try-reload-or-restart", "nginx"); err != nil {
 		return err
 	}
-	err := run(ctx, "systemctl", "disable", "--now", "oncegate")
+	err := run(ctx, "systemctl", "disable", "--now", h.timer(), h.unit())
 	if r.FPM != "" {
 		err = errors.Join(err, run(ctx, "systemctl", "try-reload-or-restart", r.FPM))
 	}

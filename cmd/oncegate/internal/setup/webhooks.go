@@ -10,12 +10,11 @@ import (
 
 	"oncegate/admin/doctor"
 	"oncegate/cmd/oncegate/internal/setup/phpapp"
-	"oncegate/provider"
 )
 
 // webhooks returns the detected webhooks and those from --route, with one entry per path.
 func (p *Plan) webhooks(ctx context.Context) (hooks []phpapp.Webhook, err error) {
-	presets, err := provider.All()
+	presets, err := p.providers.All()
 	if err != nil {
 		return nil, err
 	}
@@ -47,8 +46,8 @@ func (p *Plan) webhooks(ctx context.Context) (hooks []phpapp.Webhook, err error)
 	}
 	for _, route := range p.Routes {
 		name, path, ok := strings.Cut(route, "=")
-		if _, err := provider.Get(name); err != nil || !ok {
-			return nil, fmt.Errorf("--route %s: must be PROVIDER=PATH, such as stripe=/stripe/webhook; run `oncegate providers` for a list", route)
+		if _, err := p.providers.Get(name); err != nil || !ok {
+			return nil, fmt.Errorf("--route %s: must be PROVIDER=PATH, such as stripe=/stripe/webhook; PROVIDER is a name from `oncegate providers`, or a provider file such as acme.yaml", route)
 		}
 		found = append(found, phpapp.Webhook{Path: path, Provider: name, Source: "--route"})
 	}
@@ -102,7 +101,7 @@ func (p *Plan) checkLaravel(ctx context.Context, hooks []phpapp.Webhook, public 
 			fmt.Sprintf("retry_after of %s is %ds, but a job may take %ds (%s), so the queue can run a slow job twice", s.Queue, s.RetryAfter, s.Timeout, s.TimeoutOf),
 			fmt.Sprintf("set retry_after to %d", s.Timeout+30))
 	}
-	switch behindProxy := public.Scheme == "https" && !hasTLS(p.site.main); {
+	switch behindProxy := public.Scheme == "https" && !hasTLS(p.site.public()[0]); {
 	case behindProxy && len(s.Proxies) == 0:
 		p.note(doctor.Warning, "proxies", "TrustProxies", "a proxy in front of nginx terminates TLS, but the app trusts no proxy, so it sees the wrong scheme and client address", "add that proxy's address to TrustProxies")
 	case !behindProxy && (slices.Contains(s.Proxies, "*") || slices.Contains(s.Proxies, "**")):

@@ -64,6 +64,7 @@ func (l Laravel) Webhooks(ctx context.Context, presets []*provider.Preset) (hook
 		}
 		return hooks, fmt.Errorf("php artisan route:list --json: %w", err)
 	}
+	entries, err := l.webhookClientEntries(ctx, routes)
 	login := regexp.MustCompile(`(\\Authenticate|[",]auth)[",:]`)
 	optional := regexp.MustCompile(`(/\{\w+\?\})+$`)
 	for _, r := range routes {
@@ -79,9 +80,10 @@ func (l Laravel) Webhooks(ctx context.Context, presets []*provider.Preset) (hook
 			}
 		}
 		h.Provider = cmp.Or(h.Provider, providerIn(r.URI+" "+r.Name+" "+r.Action, presets))
+		h.useWebhookClient(r.Name, entries, presets)
 		hooks = append(hooks, h)
 	}
-	return hooks, nil
+	return hooks, err
 }
 
 // Settings contains the Laravel settings that affect webhooks.

@@ -24,6 +24,11 @@ type Webhook struct {
 	// Site and Hosts are the site's ID and host names in a WordPress multisite.
 	Site  int
 	Hosts []string
+	// SignatureHeader is set if no preset describes the sender, but the app expects a hex
+	// HMAC-SHA256 of the body in this header. Provider then only names the route.
+	SignatureHeader string
+	// SecretDigest is the hex SHA-256 of the app's signing secret, if known.
+	SecretDigest string
 }
 
 // words splits a path or class name into lowercase words. It also returns each adjacent pair
@@ -76,7 +81,7 @@ func Variable(provider, setting string) string {
 func SecretVariables(provider string, env map[string]string) (names []string) {
 	signing := regexp.MustCompile(`(WEBHOOK|SIGNING|ENDPOINT|HMAC).*(SECRET|KEY|TOKEN)|^(PAYSTACK_SECRET(_KEY)?|SHOPIFY_API_SECRET|TWILIO_(AUTH_)?TOKEN|PAYFAST_PASSPHRASE)$`)
 	spare := regexp.MustCompile(`(^|_)(TEST|SANDBOX|OLD)(_|$)`)
-	brand, _, _ := strings.Cut(provider, "-")
+	brand, _, _ := strings.Cut(strings.ReplaceAll(provider, "_", "-"), "-")
 	for name, value := range env {
 		if value != "" && slices.Contains(words(name), brand) && signing.MatchString(name) && !spare.MatchString(name) {
 			names = append(names, name)

@@ -1,0 +1,82 @@
+package setup
+
+import (
+	"slices"
+	"strings"
+
+	"oncegate/config"
+	"oncegate/internal/strictyaml"
+)
+
+// A loweredMode records that init replaced the value of a mode setting with observe or off.
+type loweredMode struct {
+	From config.Mode `json:"from"`
+	To   config.Mode `json:"to"`
+}
+
+// strictness orders the modes. Those that stop duplicates, such as inbox, rank with enforce.
+func strictness(mode config.Mode) int {
+	lenient := []config.Mode{config.ModeOff, config.ModeObserve}
+	if i := slices.Index(lenient, mode); i >= 0 {
+		return i
+	}
+	return len(lenient)
+}
+
+// setMode returns the configuration text with p.Mode applied. A route's own mode overrides the
+// top-level one, so setMode also lowers every route mode that is stricter than p.Mode. It saves
+// the original values in p.Lowered, and restores them when p.Mode is raised again.
+func (p *Plan) setMode(text string) (_ string, err error) {
+	root, errs := strictyaml.Parse([]byte(text))
+	if errs != nil {
+		return "", errs
+	}
+	paths := [][]string{{"mode"}}
+	for _, name := range strictyaml.Keys(root, "routes") {
+		if path := []string{"routes", name, "mode"}; findSetting(root, path...) != nil {
+			paths = append(paths, path)
+		}
+	}
+	earlier := p.Lowered
+	p.Lowered = map[string]loweredMode{}
+	for _, path := range paths {
+		var current config.Mode
+		if node := findSetting(root, path...); node != nil {
+			current = config.Mode(node.Value)
+		}
+		field, next := strings.Join(path, "."), current
+		if earlier[field].To == current {
+			next = earlier[field].From
+		}
+		if field == "mode" && !slices.Contains([]config.Mode{"inbox", "when-verified"}, next) {
+			next = p.Mode
+		}
+		if strictness(next) > strictness(p.Mode) {
+			p.Lowered[field] = loweredMode{From: next, To: p.Mode}
+			next = p.Mode
+		}
+		if next == current {
+			continue
+		}
+		if text, err = setSetting(text, string(next), path...); err != nil {
+			return "", err
+		}
+	}
+	return text, nil
+}
+
+// planEnforced records which routes will be enforced, and which of them were not before.
+func (p *Plan) planEnforced() error {
+	before := p.Enforced
+	p.Enforced = nil
+	for _, route := range p.Config.Routes {
+		if route.Mode != config.ModeEnforce {
+			continue
+		}
+		p.Enforced = append(p.Enforced, route.Name)
+		if p.recorded.exists() && !slices.Contains(before, route.Name) {
+			p.NewlyEnforced = append(p.NewlyEnforced, route.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package phpapp
+
+import (
+	"context"
+	"crypto/sha256"
+	_ "embed"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"oncegate/provider"
+	"oncegate/verify"
+)
+
+// webhookClient is the prefix of the names of spatie/laravel-webhook-client's routes.
+const webhookClient = "webhook-client"
+
+//go:embed webhookclient.php
+var webhookClientScript string
+
+// A webhookClientEntry is an entry in the configuration of spatie/laravel-webhook-client that
+// uses the package's default signature: a hex HMAC-SHA256 of the body.
+type webhookClientEntry struct {
+	Name, Header string
+	Digest       string // the SHA-256 of the signing secret, in hex
+}
+
+// webhookClientEntries boots the app to read its entries, if any route needs them.
+func (l Laravel) webhookClientEntries(ctx context.Context, routes []route) (entries []webhookClientEntry, err error) {
+	if !slices.ContainsFunc(routes, func(r route) bool { return strings.Contains(r.Name, webhookClient+"-") }) {
+		return nil, nil
+	}
+	if err := l.PHP.decode(ctx, &entries, webhookClientScript); err != nil {
+		return nil, fmt.Errorf("reading config/webhook-client.php: %w", err)
+	}
+	header := regexp.MustCompile(`^[\w-]+$`)
+	return slices.DeleteFunc(entries, func(e webhookClientEntry) bool { return !header.MatchString(e.Header) }), nil
+}
+
+// useWebhookClient completes h from the entry that serves the named route, if there is one.
+func (h *Webhook) useWebhookClient(routeName string, entries []webhookClientEntry, presets []*provider.Preset) {
+	_, name, _ := strings.Cut(routeName, webhookClient+"-")
+	i := slices.IndexFunc(entries, func(e webhookClientEntry) bool { return e.Name == name })
+	if i < 0 {
+		name, _, _ = strings.Cut(name, ".") // the package can append a random token
+		i = slices.IndexFunc(entries, func(e webhookClientEntry) bool { return e.Name == name })
+	}
+	if i < 0 || name == "" {
+		return
+	}
+	h.SecretDigest = entries[i].Digest
+	usesHeader := func(s verify.Spec) bool {
+		return slices.ContainsFunc(s.Header, func(header string) bool { return strings.EqualFold(header, entries[i].Header) })
+	}
+	// Keep a provider that was guessed from the route's name only if its header agrees.
+	if !slices.ContainsFunc(presets, func(p *provider.Preset) bool {
+		return p.Name == h.Provider && slices.ContainsFunc(p.Verify, usesHeader)
+	}) {
+		h.Provider, h.SignatureHeader = webhookClient, entries[i].Header
+	}
+}
+
+// VariableWithDigest returns the name of a variable in env whose value has the given hex SHA-256
+// digest, or "" if there is none.
+func VariableWithDigest(digest string, env map[string]string) string {
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		if env[name] != "" && fmt.Sprintf("%x", sha256.Sum256([]byte(env[name]))) == digest {
+			return name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,80 @@
+package setup
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"oncegate/cmd/oncegate/internal/setup/phpapp"
+	"oncegate/config"
+	"oncegate/provider"
+)
+
+func (h Host) providersDir() string { return filepath.Join(h.ConfigDir, "providers") }
+
+func isProviderFile(name string) bool {
+	return slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(name)) && !strings.HasPrefix(filepath.Base(name), ".")
+}
+
+// planProviders reads the provider files in the site's providers folder, and those that --route
+// names. It plans to copy the latter into the folder, because the service cannot read home
+// directories.
+func (p *Plan) planProviders() error {
+	p.providers = provider.Catalog{}
+	files, err := filepath.Glob(filepath.Join(p.host.providersDir(), "*"))
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		if !isProviderFile(file) {
+			continue
+		}
+		preset, err := config.ReadProvider(file)
+		if err != nil {
+			return err
+		}
+		p.providers[preset.Name] = preset
+	}
+	for i, route := range p.Routes {
+		if file, path, ok := strings.Cut(route, "="); ok && isProviderFile(file) {
+			name, err := p.copyProvider(file)
+			if err != nil {
+				return err
+			}
+			p.Routes[i] = name + "=" + path // later runs use the copy
+		}
+	}
+	return nil
+}
+
+// copyProvider plans to copy a provider file into the site's providers folder, and returns the
+// provider's name.
+func (p *Plan) copyProvider(file string) (name string, err error) {
+	preset, err := config.ReadProvider(file)
+	if err != nil {
+		return "", err
+	}
+	if known := p.providers[preset.Name]; known != nil && sameFile(known.File, file) {
+		return preset.Name, nil
+	}
+	p.providers[preset.Name] = preset
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	return preset.Name, p.write(filepath.Join(p.host.providersDir(), preset.Name+".yaml"), string(text), 0o644)
+}
+
+// sender returns the preset of a webhook's sender, and the route settings that describe the
+// sender.
+func (p *Plan) sender(h phpapp.Webhook) (_ *provider.Preset, settings string, err error) {
+	if h.SignatureHeader != "" {
+		settings = fmt.Sprintf("    verify: {hmac: sha256, header: %q, format: \"{hex}\"}\n", h.SignatureHeader) +
+			setting("    key: {digest: body}", "identical bodies count as one event; prefer an ID, such as {json: /id}")
+		return &provider.Preset{Title: "HMAC-SHA256 in the " + h.SignatureHeader + " header"}, settings, nil
+	}
+	preset, err := p.providers.Get(h.Provider)
+	return preset, "    provider: " + h.Provider + "\n", err
+}

@@ -1,0 +1,148 @@
+package setup
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"oncegate/config"
+)
+
+// sitesFolder is the folder in /etc/oncegate that has a subfolder for each additional site.
+const sitesFolder = "sites"
+
+// A Site is an app that init has set up.
+type Site struct {
+	Name      string // the app's host name when it was set up
+	ConfigDir string // the folder that contains the site's oncegate.yaml
+
+	record record
+}
+
+// Sites returns the sites that init has set up on this server.
+func (h Host) Sites() (sites []Site, err error) {
+	additional, err := filepath.Glob(filepath.Join(h.base(), sitesFolder, "*", recordName))
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range append([]string{filepath.Join(h.base(), recordName)}, additional...) {
+		dir := filepath.Dir(file)
+		r, saved, err := Host{ConfigDir: dir}.readRecord()
+		if err != nil {
+			return nil, err
+		}
+		if saved.exists() {
+			sites = append(sites, Site{r.Name, dir, r})
+		}
+	}
+	return sites, nil
+}
+
+// otherSites returns the records of all sites except the one in h.ConfigDir.
+func (h Host) otherSites() (others []record, err error) {
+	sites, err := h.Sites()
+	for _, s := range sites {
+		if s.ConfigDir != h.ConfigDir {
+			others = append(others, s.record)
+		}
+	}
+	return others, err
+}
+
+// isAdditional reports whether h.ConfigDir belongs to a site other than the server's first.
+func (h Host) isAdditional() bool { return filepath.Base(filepath.Dir(h.ConfigDir)) == sitesFolder }
+
+// base returns the package's configuration folder, which is usually /etc/oncegate.
+func (h Host) base() string {
+	if h.isAdditional() {
+		return filepath.Dir(filepath.Dir(h.ConfigDir))
+	}
+	return h.ConfigDir
+}
+
+// suffix returns the text that makes a name unique to the site: nothing for the server's first
+// site, and otherwise separator followed by the site's name.
+func (h Host) suffix(separator string) string {
+	if h.isAdditional() {
+		return separator + filepath.Base(h.ConfigDir)
+	}
+	return ""
+}
+
+// chooseSite sets p.host.ConfigDir and p.Name for the app in o.Dir, which may be new.
+func (p *Plan) chooseSite(o Options) error {
+	sites, err := p.host.Sites()
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(sites, func(s Site) bool { return sameFile(s.record.Dir, o.Dir) }); i >= 0 {
+		p.host.ConfigDir = sites[i].ConfigDir
+		return nil
+	}
+	if p.Name, err = p.host.siteName(o); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(sites, func(s Site) bool { return s.Name == p.Name }); i >= 0 {
+		return fmt.Errorf("%s is already set up for the app in %s; if that app has moved, run `oncegate undo --site %[1]s` first, "+
+			"and otherwise specify the new app's URL with --public", p.Name, sites[i].record.Dir)
+	}
+	base := p.host.base()
+	own := filepath.Join(base, sitesFolder, p.Name)
+	p.host.ConfigDir = base
+	// Undo keeps a site's folder, so a site that is set up again returns to its old store.
+	if _, err := os.Stat(own); err == nil || len(sites) > 0 && sites[0].ConfigDir == base {
+		p.host.ConfigDir = own
+	}
+	return nil
+}
+
+// siteName returns the public host name of the app in o.Dir, in a form that is valid in a
+// namespace, a file name and a systemd unit's name.
+func (h Host) siteName(o Options) (name string, err error) {
+	p := &Plan{host: h, record: record{Options: o}}
+	p.env, _ = config.ReadDotenv(filepath.Join(o.Dir, ".env")) // the file is optional, and planEnv reports errors
+	if p.site, err = h.findSite(o.Dir, p.configuredHost()); err != nil {
+		return "", err
+	}
+	origins, err := p.origins()
+	if err != nil {
+		return "", err
+	}
+	name = regexp.MustCompile(`^\.|[^a-z0-9.-]`).ReplaceAllString(strings.ToLower(origins[0].Host), "_")
+	return fmt.Sprintf("%.64s", name), nil
+}
+
+// chooseAddresses picks free loopback ports for the site, unless an earlier run chose them. It
+// uses ranges that app servers and hosting panels rarely use.
+func (p *Plan) chooseAddresses() error {
+	if p.Inner != "" {
+		return nil
+	}
+	first, last, wanted := 9170, 9179, []*string{&p.Listen, &p.Inner}
+	if p.host.isAdditional() {
+		first, last, wanted = 29000, 29999, append(wanted, &p.Health, &p.Admin)
+	}
+	var reserved []string // another site's ports look free while its service is stopped
+	for _, other := range p.others {
+		reserved = append(reserved, other.Listen, other.Inner, other.Health, other.Admin)
+	}
+	for port := last; port >= first && len(wanted) > 0; port-- {
+		address := "127.0.0.1:" + strconv.Itoa(port)
+		if slices.Contains(reserved, address) {
+			continue
+		}
+		if l, err := net.Listen("tcp", address); err == nil {
+			l.Close()
+			*wanted[0], wanted = address, wanted[1:]
+		}
+	}
+	if len(wanted) > 0 {
+		return fmt.Errorf("too few ports between %d and %d are free on 127.0.0.1", first, last)
+	}
+	return nil
+}
