@@ -182,23 +182,21 @@ test-cluster: test-servers ## Run rollouts and outages on a real Kubernetes node
 
 ##@ Benchmarks
 
-BENCH_RESULT := bin/bench/$(shell date -u +%Y-%m-%dT%H%M).md
-ROUNDS := 3
+ROUNDS := 9
 # Set AWAKE to an empty value to let idle processors sleep.
 AWAKE := $(CURDIR)/scripts/awake
 
-# PARTS='sqlite|redis' selects parts. OTHERS=PATH compares another build in the same run.
-bench: test-servers ## Measure throughput, latency and CPU use (15 minutes)
+# PARTS='laravel|rates' selects parts. OTHERS=PATH compares another build in the part "rates".
+bench: test-servers ## Compare oncegate with deduplication inside a Laravel app (12 minutes)
 	@mkdir -p bin/bench
-	@GO=$(GO) scripts/build bin/oncegate-bench
-	@$(AWAKE) $(GO_TEST) -count=1 -timeout 15m -run '^TestCompare$$' ./bench -bench.binary=$(CURDIR)/bin/oncegate-bench \
-		-bench.only='$(PARTS)' -bench.others='$(OTHERS)' -bench.rounds=$(ROUNDS) -bench.each=2s -bench.out=$(CURDIR)/$(BENCH_RESULT)
-	@$(if $(PARTS),true,$(MAKE) --no-print-directory bench-consume >>$(BENCH_RESULT))
-	@cat $(BENCH_RESULT)
+	@GO=$(GO) scripts/build bin/bench/oncegate
+	@$(AWAKE) $(GO_TEST) -count=1 -timeout 1h -run '^TestCompare$$' ./bench -bench.binary=$(CURDIR)/bin/bench/oncegate \
+		-bench.only='$(PARTS)' -bench.others='$(OTHERS)' -bench.rounds=$(ROUNDS) -bench.each=1s -bench.out=$(CURDIR)/bin/bench
+	@cat bin/bench/report.md
 
 # SOURCES='kafka|redis' selects brokers.
 bench-consume: ## Compare "oncegate consume" with a plain consumer loop
-	@cd e2e/queue && $(AWAKE) $(GO_TEST) -run '^TestThroughput$$/$(if $(SOURCES),($(SOURCES)),.)' -messages 3000 -repeats $(ROUNDS) | grep -Ev '^(PASS|ok)'
+	@cd e2e/queue && $(AWAKE) $(GO_TEST) -run '^TestThroughput$$/$(if $(SOURCES),($(SOURCES)),.)' -messages 3000 -repeats 3 | grep -Ev '^(PASS|ok)'
 
 SCALE := 10000000
 STORE := postgres,mariadb,redis,sqlite

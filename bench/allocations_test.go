@@ -76,9 +76,9 @@ func TestAllocations(t *testing.T) {
 		load     func() load
 		recorded float64
 	}{
-		{"pass-through", func() load { return passing(addr, kib) }, 65},
-		{"replay", func() load { return replayed(t, addr, "evt_replayed", kib) }, 52},
-		{"fresh", func() load { return fresh(addr, kib) }, 159},
+		{"pass-through", func() load { return passing(addr) }, 65},
+		{"replay", func() load { return replayed(t, addr, "evt_replayed") }, 52},
+		{"fresh", func() load { return fresh(addr) }, 159},
 	} {
 		l, buffer := c.load(), make([]byte, 0, 4*kib)
 		client, err := l.dial()

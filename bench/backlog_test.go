@@ -40,7 +40,7 @@ func TestBacklog(t *testing.T) {
 				}
 				took[i%2] = append(took[i%2], time.Since(start))
 			}
-			t.Logf("p50, p99 to find %d due events: small backlog %s; backlog of %d %s; ratios %s (goal: 1.2)", poll, formatQuantiles(took[0]), *scale, formatQuantiles(took[1]), ratios(took[1], took[0]))
+			t.Logf("p50, p99 to find %d due events: small backlog %s; backlog of %d %s; ratios %s", poll, formatQuantiles(took[0]), *scale, formatQuantiles(took[1]), ratios(took[1], took[0]))
 
 			delivered := *scale / 50
 			fixtures[0].fill(t, delivered, time.Now())

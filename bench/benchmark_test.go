@@ -13,88 +13,107 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"oncegate/internal/testenv"
 )
 
-// A benchmark is one row of the results table: a workload and the processes whose CPU time
-// it measures.
+// A benchmark is a workload and its results.
 type benchmark struct {
-	name         string
-	workload     workload
-	proxy, store *testenv.Process // may be nil
-	gate         *gate            // set if the proxy is oncegate
+	name     string
+	workload workload
+	proxy    *testenv.Process // the process whose CPU time is reported separately, or nil
+	rounds   []round
+}
 
-	sample    // all rounds combined
-	rounds    []sample
-	cpu       [4]time.Duration // of proxy, store, app and client
-	mallocs   int
-	disturbed int // rounds in which unrelated processes or the hypervisor used over 10% of a core
+// A round is the result of running a workload once.
+type round struct {
+	sample
+	proxyCPU, totalCPU time.Duration // the total includes all servers, but not this process
 }
 
 // measure runs the workload for d and records the result as one round. It waits briefly
-// before it reads the CPU times, so that they include background work such as writing the
-// delivery log.
-func (c *benchmark) measure(t *testing.T, d time.Duration, app *testenv.Process) {
-	mallocs := func() int {
-		if c.gate == nil {
-			return 0
-		}
-		return c.gate.metric(t, "go_memstats_mallocs_total")
-	}
-	c.mallocs -= mallocs()
-	before, stolenBefore, start := processes(t), stolen(t), time.Now()
-	s := c.workload(t, d)
-	if c.store != nil || c.gate != nil {
-		time.Sleep(d / 4)
-	}
+// before it reads the CPU times, so that the servers can finish their work.
+func (b *benchmark) measure(t *testing.T, d time.Duration) {
+	before := processes(t)
+	r := round{sample: b.workload(t, d)}
+	time.Sleep(d / 10)
 	after := processes(t)
-	c.mallocs += mallocs()
-	c.rounds = append(c.rounds, s)
-	c.took, c.delays = c.took+s.took, append(c.delays, s.delays...)
-	for i, p := range []*testenv.Process{c.proxy, c.store, app} {
-		if p != nil {
-			c.cpu[i] += after.family(p.Pid()) - before.family(p.Pid())
-		}
-	}
 	self := os.Getpid()
-	c.cpu[3] += after[self].cpu - before[self].cpu
-	others := after.family(1) - before.family(1) - after.family(self) + before.family(self)
-	if others+stolen(t)-stolenBefore > time.Since(start)/10 {
-		c.disturbed++
+	r.totalCPU = after.family(self) - before.family(self) - (after[self].cpu - before[self].cpu)
+	if b.proxy != nil {
+		r.proxyCPU = after.family(b.proxy.Pid()) - before.family(b.proxy.Pid())
 	}
+	b.rounds = append(b.rounds, r)
 }
 
-// median computes value for each round of the benchmark and returns the median. Performance
-// goals are checked against this median, so that a disk stall in one round cannot dominate
-// the p99.
-func (c *benchmark) median(value func(*sample) float64) float64 {
-	all := make([]float64, len(c.rounds))
-	for i := range all {
-		all[i] = value(&c.rounds[i])
-	}
-	slices.Sort(all)
-	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+// rate returns the number of requests per second.
+func (b *benchmark) rate() series {
+	return b.collect(func(r round) float64 { return r.rate() })
 }
 
-func (c *benchmark) rate() float64 { return c.median((*sample).rate) }
-
-func (c *benchmark) p(q float64) float64 { return c.median(func(s *sample) float64 { return s.p(q) }) }
-
-const benchmarkHeading = `| | requests/s | p50 µs | p99 µs | p99.9 µs | CPU µs: proxy | store | app | client | allocations | disturbed rounds |
-|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|
-`
-
-func (c *benchmark) String() string {
-	n, all := len(c.delays), &c.sample
-	text := fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f |", c.name, all.rate(), all.p(0.5), all.p(0.99), all.p(0.999))
-	for _, cpu := range c.cpu {
-		text += fmt.Sprintf(" %d |", cpu.Microseconds()/int64(n))
-	}
-	return strings.ReplaceAll(text+fmt.Sprintf(" %d | %d |", c.mallocs/n, c.disturbed), " 0 ", " ")
+// latency returns the mean latency in milliseconds. A median would be misleading for a mix
+// of new events and duplicates, because it would describe only one of the two kinds.
+func (b *benchmark) latency() series {
+	return b.perRequest(func(r round) (sum time.Duration) {
+		for _, delay := range r.delays {
+			sum += delay
+		}
+		return sum
+	})
 }
 
-// p returns a latency quantile in microseconds.
-func (s *sample) p(q float64) float64 { return float64(quantile(s.delays, q)) / 1e3 }
+func (b *benchmark) proxyCPU() series {
+	return b.perRequest(func(r round) time.Duration { return r.proxyCPU })
+}
+
+func (b *benchmark) totalCPU() series {
+	return b.perRequest(func(r round) time.Duration { return r.totalCPU })
+}
+
+// perRequest converts the total of each round to milliseconds per request.
+func (b *benchmark) perRequest(total func(round) time.Duration) series {
+	return b.collect(func(r round) float64 { return 1000 * total(r).Seconds() / float64(len(r.delays)) })
+}
+
+func (b *benchmark) collect(value func(round) float64) (s series) {
+	for _, r := range b.rounds {
+		s = append(s, value(r))
+	}
+	return s
+}
+
+// A series has one value for each round. Two series are compared round by round, which
+// cancels out slow changes in the speed of the machine.
+type series []float64
+
+func (s series) over(other series) series {
+	ratios := slices.Clone(s)
+	for i := range ratios {
+		ratios[i] /= other[i]
+	}
+	return ratios
+}
+
+func (s series) minus(other series) series {
+	differences := slices.Clone(s)
+	for i := range differences {
+		differences[i] -= other[i]
+	}
+	return differences
+}
+
+// quartiles returns the median and the range that contains the middle half of the values.
+func (s series) quartiles() (low, median, high float64) {
+	sorted, last := slices.Sorted(slices.Values(s)), len(s)-1
+	return sorted[last/4], (sorted[last/2] + sorted[(last+1)/2]) / 2, sorted[last-last/4]
+}
+
+// format returns the median and half of the interquartile range, such as "0.95 ± 0.02".
+func (s series) format(decimals int) string {
+	low, median, high := s.quartiles()
+	return fmt.Sprintf("%.*f ± %.*f", decimals, median, decimals, (high-low)/2)
+}
 
 // A processTable maps each process ID to its CPU time, including that of its exited
 // children.
@@ -120,23 +139,20 @@ func processes(t *testing.T) processTable {
 		}
 		field := func(i int) int { n, _ := strconv.Atoi(fields[i-3]); return n }
 		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-		all[pid] = process{field(4), time.Duration(field(14)+field(15)+field(16)+field(17)) * 10 * time.Millisecond}
+		children := time.Duration(field(16)+field(17)) * 10 * time.Millisecond
+		all[pid] = process{parent: field(4), cpu: cpuTime(pid) + children}
 	}
 	return all
 }
 
-// stolen returns the total CPU time that the hypervisor has withheld from this machine; see
-// proc_stat(5).
-func stolen(t *testing.T) time.Duration {
-	var other, steal int64 // in hundredths of a second
-	stat, err := os.ReadFile("/proc/stat")
-	if err == nil {
-		_, err = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d %d", &other, &other, &other, &other, &other, &other, &other, &steal)
+// cpuTime returns the CPU time of a process, or 0 if the process has exited. It reads the
+// clock that clock_getcpuclockid(3) returns, because /proc rounds to 10 ms.
+func cpuTime(pid int) time.Duration {
+	var used unix.Timespec
+	if err := unix.ClockGettime(int32(^pid<<3|2), &used); err != nil {
+		return 0
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(steal) * 10 * time.Millisecond
+	return time.Duration(used.Nano())
 }
 
 // family returns the CPU time of a process and its descendants.

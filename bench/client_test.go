@@ -34,15 +34,19 @@ type load struct {
 	result string
 }
 
+// anyResult is a load.result that accepts every Oncegate-Result.
+const anyResult = "*"
+
 var requests atomic.Int64
 
 // item is a typical piece of webhook JSON, repeated to pad events.
 const item = `{"object":"line_item","amount":1999,"currency":"eur","description":"A course","livemode":true,"tax":null},`
 
-// signed appends a signed Stripe delivery with a body of about size bytes.
-func signed(b []byte, path, id string, size int) []byte {
+// signed appends a signed Stripe delivery with a body of about 1 KiB.
+func signed(b []byte, path, id string) []byte {
 	now := strconv.FormatInt(time.Now().Unix(), 10)
-	start, end, items := `{"id":"`+id+`","type":"invoice.paid","data":{"object":{"id":"in_1","lines":[`, "{}]}}}", size/len(item)
+	start := `{"id":"` + id + `","type":"invoice.paid","data":{"object":{"id":"in_` + id + `","customer":"cus_` + id + `","lines":[`
+	const end, items = "{}]}}}", kib / len(item)
 	b = fmt.Appendf(b, "POST %s HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: Stripe/1.0\r\nContent-Type: application/json\r\nContent-Length: %d\r\nStripe-Signature: t=%s,v1=",
 		path, len(start)+items*len(item)+len(end), now)
 	signature := len(b)
@@ -62,23 +66,30 @@ func signed(b []byte, path, id string, size int) []byte {
 
 const kib = 1 << 10
 
-func event(b []byte, id string) []byte { return signed(b, "/stripe/webhook", id, kib) }
+func event(b []byte, id string) []byte { return signed(b, "/stripe/webhook", id) }
 
-// passing returns requests for an unprotected path, which oncegate passes through. They are
-// signed like webhooks, so that the client does the same work in every benchmark.
-func passing(addr string, size int) load {
-	return load{addr, func(b []byte, _ int64) []byte { return signed(b, "/page", "evt_1", size) }, ""}
+// pages returns GET requests for an unprotected path.
+func pages(addr string) load {
+	return load{addr, func(b []byte, _ int64) []byte {
+		return append(b, "GET /page HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: Mozilla/5.0\r\n\r\n"...)
+	}, ""}
 }
 
-func fresh(addr string, size int) load {
+// passing returns POST requests for an unprotected path, which oncegate passes through. They
+// are signed like webhooks, so that the client does the same work for both.
+func passing(addr string) load {
+	return load{addr, func(b []byte, _ int64) []byte { return signed(b, "/page", "evt_1") }, ""}
+}
+
+func fresh(addr string) load {
 	return load{addr, func(b []byte, n int64) []byte {
-		return signed(b, "/stripe/webhook", "evt_"+strconv.FormatInt(n, 10), size)
+		return signed(b, "/stripe/webhook", "evt_"+strconv.FormatInt(n, 10))
 	}, "fresh"}
 }
 
 // replayed delivers an event once, and returns a load that sends duplicates of that event.
-func replayed(t *testing.T, addr, id string, size int) load {
-	l := load{addr, func(b []byte, _ int64) []byte { return signed(b, "/stripe/webhook", id, size) }, "fresh"}
+func replayed(t *testing.T, addr, id string) load {
+	l := load{addr, func(b []byte, _ int64) []byte { return signed(b, "/stripe/webhook", id) }, "fresh"}
 	l.closed(1)(t, 0)
 	l.result = "replay"
 	return l
@@ -147,18 +158,15 @@ func closedLoop(n int, open func() (worker, error)) workload {
 
 func (l load) closed(conns int) workload { return closedLoop(conns, l.dial) }
 
-func (l load) open(rate func() float64) workload { return openLoop(rate, l.dial) }
-
-// openLoop returns a workload that schedules operations at random times with the given
-// average rate per second. As with pgbench -R, latency is measured from the scheduled time.
-func openLoop(rate func() float64, open func() (worker, error)) workload {
+// paced returns a workload that sends requests at random times, at the given average rate.
+// Latency is measured from the scheduled time, so it includes any wait for a connection.
+func (l load) paced(perSecond float64) workload {
 	return func(t *testing.T, d time.Duration) sample {
-		perSecond := rate()
 		moments := make(chan time.Time, 1+int(perSecond*d.Seconds()))
 		var clock sync.WaitGroup
 		defer clock.Wait()
 		begin := sync.OnceFunc(func() { clock.Go(func() { pace(moments, perSecond) }) })
-		return work(t, 32, open, func(bool) time.Time { begin(); return <-moments })
+		return work(t, 8, l.dial, func(bool) time.Time { begin(); return <-moments })
 	}
 }
 
@@ -210,7 +218,7 @@ func (c *client) do() error {
 		case "Oncegate-Result:":
 			result = string(value)
 		case "":
-			if !ok || result != c.load.result {
+			if !ok || result != c.load.result && c.load.result != anyResult {
 				return fmt.Errorf("got status 200 = %v and result %q, want 200 and %q", ok, result, c.load.result)
 			}
 			_, err := c.responses.Discard(length)

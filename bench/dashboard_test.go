@@ -3,7 +3,6 @@
 package bench
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,12 +11,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/api"
 	"oncegate/admin/dashboard"
 	"oncegate/admin/session"
 	"oncegate/lock"
@@ -40,48 +37,6 @@ func screen(t *testing.T, url string, token session.Token, want string) time.Dur
 	}
 	return time.Since(start)
 }
-
-// dashboard measures how much ten open dashboard tabs slow down new events. Each tab
-// refreshes every five seconds, and the tabs share no cached results.
-//
-// All measurements use one oncegate process, whose tables grow over time. To cancel out that
-// growth, they follow a warm-up and run with the dashboard closed, open, open and closed.
-func (c *comparison) dashboard() {
-	g := c.gate("sqlite", "")
-	secret, err := api.ReadToken(g.dir)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.fresh("SQLite, warm-up", g, nil, 32)
-	alone := c.fresh("SQLite, dashboard closed", g, nil, 32)
-	watched := c.add(benchmark{name: "fresh, SQLite, ten dashboard tabs", gate: g, workload: func(t *testing.T, d time.Duration) sample {
-		var screens sync.WaitGroup
-		defer screens.Wait()
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		screens.Go(func() {
-			for tick := time.Tick(5 * time.Second / 10); ctx.Err() == nil; {
-				screen(t, "http://"+g.admin, session.Token{Secret: secret}, "No events need attention")
-				select {
-				case <-tick:
-				case <-ctx.Done():
-				}
-			}
-		})
-		return alone.workload(t, d)
-	}})
-	c.benchmarks = append(c.benchmarks, watched, alone)
-	c.throughput(watched, alone, 0.95, 0)
-	first := c.add(benchmark{name: "dashboard home page", gate: g, workload: closedLoop(1, func() (worker, error) {
-		return viewer(func() { screen(c.t, "http://"+g.admin, session.Token{Secret: secret}, "No events need attention") }), nil
-	})})
-	c.cost("ten dashboard tabs, % of one core", 1, 0, func() float64 { return 100 * 2 * first.cpu[0].Seconds() / float64(len(first.delays)) })
-}
-
-type viewer func()
-
-func (v viewer) do() error  { v(); return nil }
-func (viewer) Close() error { return nil }
 
 // TestDashboardLatency times dashboard pages with 33 held events among many done ones. The
 // test leaves the delivery log empty: these pages only look up single keys in it, so its
@@ -107,7 +62,7 @@ func TestDashboardLatency(t *testing.T) {
 					took = append(took, screen(t, server.URL+path, token, "33 events"))
 				}
 				first := took[0].Round(10 * time.Microsecond)
-				t.Logf("%s among %d claims: first %v; p50, p99 %s (goal: 100ms)", path, *scale, first, formatQuantiles(took))
+				t.Logf("%s among %d claims: first %v; p50, p99 %s", path, *scale, first, formatQuantiles(took))
 			}
 		})
 	}

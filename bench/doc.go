@@ -3,10 +3,11 @@
 //
 //	make bench
 //
-// compares oncegate on each store with nginx and a bare httputil.ReverseProxy, in front of
-// an app that responds immediately. Related benchmarks run in alternating rounds, so that
-// background load affects them equally. Their ratios are therefore more reliable than the
-// absolute numbers. results/latest.md contains a run of an earlier build.
+// compares a Laravel app behind oncegate with the same app when it deduplicates events itself.
+// It then measures oncegate's own cost against nginx, httputil.ReverseProxy and pgbench.
+// Related benchmarks run in interleaved rounds, so that background load affects them equally.
+// Their ratios are therefore more reliable than the absolute numbers. The report and a chart
+// are written to bin/bench, and results.md is a copy of one report.
 //
 //	make bench-scale
 //

@@ -22,12 +22,12 @@ import (
 func (c *comparison) fleets() {
 	pg := postgres(c.t)
 	pooled := testenv.PgBouncer(c.t, pg, "max_client_conn = 1000", "default_pool_size = 4").URL(pg.Database(c.t))
-	c.fleet("PgBouncer", pg.Process, func() *openedStore {
+	c.fleet("PgBouncer", func() *openedStore {
 		s, err := pglock.Open(pglock.Options{URL: pooled, Pool: 2, Mode: pglock.ModeExec})
 		return keep(c.t, s, err)
 	})
 	cluster := redisCluster(c.t)
-	c.fleet("Redis Cluster", nil, func() *openedStore {
+	c.fleet("Redis Cluster", func() *openedStore {
 		s, err := redislock.Open(redislock.Options{URL: cluster, Pool: 2})
 		return keep(c.t, s, err)
 	})
@@ -36,7 +36,7 @@ func (c *comparison) fleets() {
 // fleet compares 200 replicas with two replicas that have 32 concurrent callers each. The
 // 200 are measured once with 32 callers each, and once with 64 callers in total, which
 // leaves each replica too few writes to batch.
-func (c *comparison) fleet(store string, server *testenv.Process, open func() *openedStore) {
+func (c *comparison) fleet(store string, open func() *openedStore) {
 	const callers = 32 // per Gate
 	gates := make([]*lock.Gate, 200)
 	if short() {
@@ -52,12 +52,13 @@ func (c *comparison) fleet(store string, server *testenv.Process, open func() *o
 				c.t.Fatal(err)
 			}
 		}
-		name := fmt.Sprintf("%s, %d Gates, %d callers", store, len(gates), callers)
-		return c.add(benchmark{name: name, store: server, workload: closedLoop(callers, func() (worker, error) { return fleet, nil })})
+		name := fmt.Sprintf("%s, %d replicas, %d callers", store, len(gates), callers)
+		return c.add(name, closedLoop(callers, func() (worker, error) { return fleet, nil }), nil)
 	}
-	two := add(gates[:2], 2*callers)
-	c.throughput(add(gates, len(gates)*callers), two, 0.9, 1)
-	c.throughput(add(gates, 2*callers), two, 0, 1)
+	two, busy, quiet := add(gates[:2], 2*callers), add(gates, len(gates)*callers), add(gates, 2*callers)
+	c.measure()
+	c.reportThroughput(two, busy, quiet)
+	c.benchmarks = nil // the next store is measured separately
 }
 
 // A balancer distributes new events over its Gates in rotation.

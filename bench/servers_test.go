@@ -128,8 +128,9 @@ type gate struct {
 	config, dir         string // configuration file and state directory
 }
 
-// serveGate starts oncegate on a store. more is YAML to append after the Stripe route.
-func serveGate(t *testing.T, binary, app, store, more string) *gate {
+// serveGate starts oncegate in front of the upstream URL. more is YAML to append after the
+// settings of the Stripe route.
+func serveGate(t *testing.T, binary, upstream, store, more string) *gate {
 	dir := t.TempDir()
 	at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	health := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
@@ -142,15 +143,18 @@ listen: %s
 health: %s
 admin: %s
 state_dir: %s
-upstream: http://%s
+upstream: %q
 namespace: bench
 log_level: warn
 store_timeout: 9s
 store: %s
 routes:
-  stripe: {path: /stripe/webhook, provider: stripe, secrets: %s}
+  stripe:
+    path: /stripe/webhook
+    provider: stripe
+    secrets: %s
 %s
-`, at, health, admin, dir, app, store, secret, more)
+`, at, health, admin, dir, upstream, store, secret, more)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -39,8 +39,8 @@ const (
 // addresses, so that each needs its own row. Rows that do not fit in memory must be counted
 // as dropped.
 func TestStorm(t *testing.T) {
-	g := serveGate(t, build(t), app(t).addr, "sqlite", "trusted_proxies: [127.0.0.1/32]")
-	replayed(t, g.addr, "evt_storm", kib)
+	g := serveGate(t, build(t), "http://"+app(t).addr, "sqlite", "trusted_proxies: [127.0.0.1/32]")
+	replayed(t, g.addr, "evt_storm")
 	sent := g.storm(t, *stormOf, "replay", func(b []byte, _ int64) []byte { return event(b, "evt_storm") })
 	if n := g.metric(t, `oncegate_duplicates_total{route="stripe"}`); n != sent {
 		t.Errorf("counted %d duplicates, want %d", n, sent)

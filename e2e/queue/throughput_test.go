@@ -81,7 +81,7 @@ func TestThroughput(t *testing.T) {
 	t.Parallel()
 	n := cmp.Or(*measured, 100)
 	fmt.Print("\n| source | concurrency | app workers | plain loop, messages/s | µs of CPU each (busy cores) | consume, messages/s |",
-		" µs of CPU each (busy cores) | ratio | minimum 0.7, goal 0.9 |\n|", strings.Repeat("---|", 9), "\n")
+		" µs of CPU each (busy cores) | ratio |\n|", strings.Repeat("---|", 8), "\n")
 	for _, name := range sources(*measured) {
 		t.Run(name, func(t *testing.T) {
 			b := brokers[name](t)
@@ -91,11 +91,8 @@ func TestThroughput(t *testing.T) {
 					plain = append(plain, newMeter(t, row.workers, row.messages).plainRun(t, filled(t, b, row.messages), row.concurrency))
 					own = append(own, newMeter(t, row.workers, row.messages).ownRun(t, filled(t, b, row.messages), row.concurrency))
 				}
-				ratio, verdict := median(own).rate/median(plain).rate, "met"
-				if ratio < 0.7 {
-					verdict = "**missed**"
-				}
-				fmt.Printf("| %s | %d | %d | %v | %v | %.2f | %s |\n", name, row.concurrency, row.workers, median(plain), median(own), ratio, verdict)
+				ratio := median(own).rate / median(plain).rate
+				fmt.Printf("| %s | %d | %d | %v | %v | %.2f |\n", name, row.concurrency, row.workers, median(plain), median(own), ratio)
 			}
 		})
 	}

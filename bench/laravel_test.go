@@ -1,0 +1,136 @@
+//go:build integration
+
+package bench
+
+import (
+	"crypto/rand"
+	"fmt"
+	mathrand "math/rand/v2"
+	"sync/atomic"
+	"testing"
+
+	"oncegate/internal/testenv"
+)
+
+// senders is the number of connections, and of PHP workers, for measuring throughput.
+const senders = 8
+
+// duplicateShares are the percentages of deliveries that repeat an earlier event.
+var duplicateShares = []int64{0, 10, 50}
+
+// A setup is one way to run the shop's webhook.
+type setup struct {
+	name, addr, target string
+	gate               *testenv.Process // nil if oncegate is not used
+
+	prefix             string // starts the ID of every event that is sent to this setup
+	events, deliveries atomic.Int64
+
+	// These have one benchmark for each of duplicateShares. The busy ones use several
+	// connections, and the quiet ones use one.
+	busy, quiet []*benchmark
+}
+
+// mix returns a load in which the given percentage of deliveries are duplicates.
+func (s *setup) mix(percent int64) load {
+	return load{s.addr, func(b []byte, _ int64) []byte {
+		var event int64
+		// Space the duplicates evenly, so that each round contains the same share.
+		if n := s.deliveries.Add(1); n*percent%100 < percent {
+			event = 1 + mathrand.Int64N(s.events.Load())
+		} else {
+			event = s.events.Add(1)
+		}
+		return signed(b, s.target, fmt.Sprint(s.prefix, event))
+	}, anyResult}
+}
+
+// start delivers a first event. It retries, because oncegate creates the table for
+// "transaction: true" in the background.
+func (s *setup) start(t *testing.T) {
+	s.prefix = "evt_" + rand.Text()
+	s.events.Store(1)
+	testenv.Eventually(t, s.name+" accepts an event", func() bool {
+		sender, err := s.mix(100).dial()
+		if err != nil {
+			return false
+		}
+		defer sender.Close()
+		return sender.do() == nil
+	})
+}
+
+// laravel compares oncegate with its alternative, an insertOrIgnore in the handler's own
+// transaction. Every setup includes nginx and PHP-FPM.
+func (c *comparison) laravel() {
+	t, pg := c.t, postgres(c.t)
+	shop := newShop(t, pg)
+	ini, keyFile := installAgent(t)
+	site, fastCGI := shop.serve(t)
+	siteWithAgent, _ := shop.serve(t, ini...)
+
+	const path = "/stripe/webhook"
+	behindGate := func(name, upstream, store, settings string) *setup {
+		g := serveGate(t, c.binary, upstream, store, settings)
+		return &setup{name: name, addr: g.addr, target: path, gate: g.Process}
+	}
+	unprotected := &setup{name: "Unprotected", addr: site, target: path}
+	inApp := &setup{name: "In-app deduplication", addr: site, target: path + "?deduplicate"}
+	overHTTP := behindGate("oncegate, HTTP", "http://"+site, "sqlite", "")
+	onPostgres := behindGate("oncegate, HTTP, PostgreSQL store", "http://"+site, pg.URL(pg.Database(t)), "")
+	overFastCGI := behindGate("oncegate, FastCGI", fastCGI, "sqlite", "")
+	overFastCGI.addr = nginx(t, overFastCGI.addr).Addr
+	transaction := behindGate("oncegate, HTTP, transaction", "http://"+siteWithAgent, "sqlite",
+		"    transaction: true\ntransaction_key_file: "+keyFile)
+	setups := []*setup{unprotected, inApp, overHTTP, onPostgres, overFastCGI, transaction}
+
+	c.addMixes(setups)
+	repeatsInApp := c.add("Only duplicates, in-app deduplication", inApp.mix(100).closed(senders), nil)
+	repeats := c.add("Only duplicates, oncegate", overHTTP.mix(100).closed(senders), nil)
+	page := c.add("Page without the transaction agent", pages(site).closed(senders), nil)
+	pageWithAgent := c.add("Page with the transaction agent", pages(siteWithAgent).closed(senders), nil)
+	c.measure()
+
+	for _, s := range setups {
+		want := s.events.Load()
+		if s == unprotected {
+			want = s.deliveries.Load()
+		}
+		if got := shop.payments(t, s.prefix); got != want {
+			t.Errorf("%s: got %d payments, want %d", s.name, got, want)
+		}
+	}
+	c.reportMixes(setups, unprotected, inApp)
+	c.reportThroughput(repeatsInApp, repeats)
+	c.reportThroughput(overHTTP.busy[0], transaction.busy[0])
+	c.reportThroughput(page, pageWithAgent)
+	save(t, "performance.svg", chart(setups, inApp))
+}
+
+// addMixes adds the benchmarks of all setups, so that comparable ones run next to each other.
+func (c *comparison) addMixes(setups []*setup) {
+	for _, s := range setups {
+		s.start(c.t)
+	}
+	for _, percent := range duplicateShares {
+		for _, s := range setups {
+			s.busy = append(s.busy, c.add(s.name, s.mix(percent).closed(senders), s.gate))
+		}
+		for _, s := range setups {
+			s.quiet = append(s.quiet, c.add(s.name, s.mix(percent).closed(1), s.gate))
+		}
+	}
+}
+
+func (c *comparison) reportMixes(setups []*setup, unprotected, inApp *setup) {
+	fmt.Fprintf(c.report, "\nThroughput and CPU time per delivery are measured with %d connections, and latency with one.\n", senders)
+	for i, percent := range duplicateShares {
+		c.table(fmt.Sprint(percent, "% duplicates"), "Deliveries/s", "Ratio to in-app", "Added latency, ms", "Total CPU, ms", "oncegate's CPU, ms")
+		for _, s := range setups {
+			busy := s.busy[i]
+			ratio := busy.rate().over(inApp.busy[i].rate())
+			added := s.quiet[i].latency().minus(unprotected.quiet[i].latency())
+			c.row(s.name, busy.rate().format(0), ratio.format(2), added.format(1), busy.totalCPU().format(1), busy.proxyCPU().format(2))
+		}
+	}
+}
