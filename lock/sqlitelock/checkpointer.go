@@ -13,6 +13,9 @@ const (
 	// checkpoints for the disk, so many small checkpoints affect latency less than a few
 	// large ones.
 	betweenCheckpoints = 60 * time.Millisecond
+	// commitsPerCheckpoint is the number of commits that trigger a checkpoint. A checkpoint
+	// needs up to three disk syncs, which would add much to the cost of a few commits.
+	commitsPerCheckpoint = 64
 	// The write-ahead log is truncated when there has been no write for truncateAfter, but
 	// at most once per truncateEvery. These limits do not apply if the log contains data
 	// that an operator has erased.
@@ -38,8 +41,9 @@ const (
 // system's journal.
 type checkpointer struct {
 	notified   chan struct{}
-	almostDone atomic.Bool // all but a few pages of a long log have been copied
-	needsScrub atomic.Bool // the log contains data that a change with Scrub erased
+	commits    atomic.Int64 // since the last checkpoint
+	almostDone atomic.Bool  // all but a few pages of a long log have been copied
+	needsScrub atomic.Bool  // the log contains data that a change with Scrub erased
 	quit       context.CancelFunc
 	done       chan struct{}    // closed when the goroutine has ended
 	conn       *sqliteconn.Conn // used only by the goroutine, and then by close
@@ -56,8 +60,12 @@ func startCheckpointer(path string) (*checkpointer, error) {
 	return c, nil
 }
 
-// notify signals that a transaction has committed.
+// notify records that a transaction has committed, and requests a checkpoint if one is due.
 func (c *checkpointer) notify() {
+	commits := c.commits.Add(1)
+	if commits < commitsPerCheckpoint && !c.needsScrub.Load() {
+		return
+	}
 	select {
 	case c.notified <- struct{}{}:
 	default:
@@ -71,6 +79,9 @@ func (c *checkpointer) run(ctx context.Context) {
 		select {
 		case <-c.notified:
 		case <-idle.C:
+			if c.commits.Load() > 0 {
+				break // too few commits to trigger a checkpoint, but they have waited long enough
+			}
 			if (c.needsScrub.Load() || time.Since(emptied) > truncateEvery) && c.truncate() {
 				emptied = time.Now()
 			}
@@ -93,6 +104,7 @@ func (c *checkpointer) run(ctx context.Context) {
 // checkpoint copies the log into the database. Errors are ignored, because the data stays
 // safe in the log until a later checkpoint.
 func (c *checkpointer) checkpoint() {
+	c.commits.Store(0)
 	// If the write-ahead log exceeds longLog, a second pass copies the pages that were
 	// committed during the first. That leaves few pages for finish, which delays writes
 	// while it runs.
