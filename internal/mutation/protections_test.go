@@ -18,7 +18,7 @@ func TestProtections(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			wantDetected(t, overlay, "./lock", "-timeout", "60s", "-histories", "400", "-failfast")
+			wantDetected(t, overlay, "./lock", "-timeout", "60s", "-histories", "400")
 		})
 	}
 }
@@ -39,10 +39,10 @@ func TestRegressions(t *testing.T) {
 // wantDetected checks that the mutated package compiles and that one of its tests fails.
 func wantDetected(t *testing.T, overlay, pkg string, args ...string) {
 	t.Helper()
-	if out, err := goTest(overlay, pkg, "-run", "^$"); err != nil {
+	out, err := goTest(overlay, pkg, args...)
+	if strings.Contains(out, "[build failed]") {
 		t.Fatalf("the mutation does not compile: %s", out)
 	}
-	out, err := goTest(overlay, pkg, args...)
 	if failed := failures(out); err == nil || failed == "" {
 		t.Errorf("no test detects the mutation: %s", out)
 	} else {
@@ -51,7 +51,9 @@ func wantDetected(t *testing.T, overlay, pkg string, args ...string) {
 }
 
 func goTest(overlay, pkg string, args ...string) (string, error) {
-	cmd := exec.Command("go", append([]string{"test", "-overlay", overlay, "-vet=off", pkg}, args...)...)
+	// Compiling takes longer than most of the tests, so turn off optimization.
+	const compileFast = "-gcflags=oncegate/...=-N -l -dwarf=false"
+	cmd := exec.Command("go", append([]string{"test", "-overlay", overlay, "-vet=off", "-failfast", compileFast, pkg}, args...)...)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	return string(out), err
