@@ -15,6 +15,19 @@ Route::post('stripe/webhook', function (Request $request) {
         view()->addNamespace('laravel-exceptions-renderer', "$directory/resources/exceptions/renderer");
         app()->instance(Renderer::class, app(Renderer::class, ['basePath' => base_path()]));
         set_error_handler(fn () => true, E_WARNING);
+
+        // The page also asks Composer, which this app does not use, for its list of classes.
+        class_alias(get_class(new class {
+            public static function getRegisteredLoaders(): array
+            {
+                return [new self()];
+            }
+
+            public function getClassMap(): array
+            {
+                return [];
+            }
+        }), 'Composer\Autoload\ClassLoader');
     }
 
     throw new RuntimeException('No such price: <gold>');
