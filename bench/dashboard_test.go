@@ -56,7 +56,7 @@ func TestDashboardLatency(t *testing.T) {
 				Service: serviceWithHeld(t, o, 33), Tokens: func() []session.Token { return []session.Token{token} }, Log: slog.Default(),
 			}))
 			defer server.Close()
-			for _, path := range []string{"/", "/waiting", "/search?status=unknown,held,dead,pending"} {
+			for _, path := range []string{"/", "/waiting", "/events?status=unknown,held,dead,pending"} {
 				var took []time.Duration
 				for range 20 {
 					took = append(took, screen(t, server.URL+path, token, "33 events"))

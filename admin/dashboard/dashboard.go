@@ -1,11 +1,13 @@
 // Package dashboard implements the web interface for operators. It gets its data from an
-// admin.Service and most of its wording from package display.
+// admin.Service, each route's state from package health, and most of its wording from
+// package display.
 //
 // # Screens
 //
 // A screen consists of a function that returns a view, and a template. Screens are rendered
 // on the server and work without JavaScript. A small script adds local times, live updates
-// and a "select all" checkbox. No external resources are loaded.
+// and a "select all" checkbox. No external resources are loaded. navigation.go groups the
+// screens under four tabs.
 //
 // # Security
 //
@@ -102,9 +104,9 @@ func New(o Options) http.Handler {
 	on("POST /login", public, h.login)
 	on("POST /logout", loggedIn, h.logout)
 	on("GET /status", loggedIn, h.status)
-	on("GET /{$}", readAccess, h.now)
+	on("GET /{$}", readAccess, h.overview)
 	on("GET /waiting", readAccess, h.waiting)
-	on("GET /search", readAccess, h.search)
+	on("GET /events", readAccess, h.events)
 	on("GET /event", readAccess, h.event)
 	on("GET /routes", readAccess, h.routes)
 	on("GET /inbox", readAccess, h.inbox)
@@ -112,7 +114,7 @@ func New(o Options) http.Handler {
 	on("GET /queues", readAccess, h.queues)
 	on("GET /rejected", readAccess, h.rejected)
 	on("POST /explain", readAccess, h.explain)
-	on("GET /decisions", readAccess, h.decisions)
+	on("GET /audit", readAccess, h.audit)
 	on("GET /report", readAccess, h.report)
 	on("POST /preview", writeAccess, h.preview)
 	on("POST /decide", writeAccess, h.decide)
@@ -121,7 +123,7 @@ func New(o Options) http.Handler {
 	on("POST /unlock", writeAccess, h.unlock)
 	on("POST /switch", writeAccess, h.switchRoute)
 	on("/", loggedIn, func(context.Context, *visit) (*view, error) {
-		return notice(http.StatusNotFound, "Page not found", "Use the links above to open another screen."), nil
+		return notice(http.StatusNotFound, "Page not found", "Use the tabs to open another screen."), nil
 	})
 	mux.HandleFunc("GET /assets/{name}", serveAsset)
 	return http.NewCrossOriginProtection().Handler(mux)
@@ -147,7 +149,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s scre
 		shown, err = h.cache.through(ctx, v, s.within(slots))
 	}
 	if err != nil {
-		shown = h.failed(v, err)
+		shown = h.failed(ctx, v, err)
 	}
 	if shown != nil {
 		h.render(v, shown)
@@ -168,12 +170,12 @@ func (s screen) within(slots chan struct{}) screen {
 	}
 }
 
-func (h *handler) failed(v *visit, err error) *view {
+func (h *handler) failed(ctx context.Context, v *visit, err error) *view {
 	switch f := admin.FailureOf(err); {
 	case time.Since(v.began) >= readTimeout: // the session check succeeded, so the store is up but slow
 		return notice(http.StatusServiceUnavailable, "The query timed out", "The store did not finish within a minute. Narrow the search by route, status or time.")
 	case f.Status == http.StatusServiceUnavailable:
-		return &view{Template: "unavailable", Title: "The store is unavailable", Status: f.Status, Live: v.Method == http.MethodGet, Data: err.Error()}
+		return h.unavailable(ctx, v, err)
 	case errors.Is(err, admin.ErrNotFound):
 		return notice(f.Status, "No such event", "The event is not in the store or the delivery log. It may have expired.")
 	case f.Status == http.StatusInternalServerError && v.Context().Err() == nil:

@@ -224,14 +224,14 @@ func (c indexesOnly) Count(context.Context, string) (lock.Counts, error) {
 	return lock.Counts{}, nil
 }
 
-var screens = []string{"/", "/waiting", "/search", "/event", "/routes", "/inbox", "/objects", "/queues", "/rejected", "/decisions", "/report", "/status"}
+var screens = []string{"/", "/waiting", "/events", "/event", "/routes", "/inbox", "/objects", "/queues", "/rejected", "/audit", "/report", "/status"}
 
 func TestNoScreenReadsTheWholeStore(t *testing.T) {
 	r := newFixture(t)
 	r.put("evt_1", lock.Record{State: lock.StateUnknown})
 	r.service.Catalog = indexesOnly{r.service.Catalog, t}
 	for _, query := range []string{"all=1", "by_time=1", "status=done", "status=newer&sort=oldest", "result=fresh", "from=9d&cause=responded"} {
-		r.send(session.New(operator, "", time.Hour).Cookie(), "/search?"+query, nil)
+		r.send(session.New(operator, "", time.Hour).Cookie(), "/events?"+query, nil)
 		r.send(session.New(operator, "", time.Hour).Cookie(), "/waiting?"+query, nil)
 	}
 	for _, path := range screens {
@@ -255,7 +255,7 @@ func TestRoutesScreenListsJobScopes(t *testing.T) {
 	r := newFixture(t)
 	events := &r.service.Settings().Claims
 	events.Scopes, events.Paused = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "witness"}}, true
-	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>witness", "/search?scope=jobs%2FApp%5CEnrol")
+	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>witness", "/events?scope=jobs%2FApp%5CEnrol")
 	r.shows("/", "Jobs cannot start")
 }
 
@@ -281,7 +281,7 @@ func TestFilterByPossibleEffect(t *testing.T) {
 		r.put(key, record)
 	}
 	for note, want := range map[string]string{"no": "evt_rejected", "responded": "evt_failed", "yes": "evt_failed evt_timed_out"} {
-		body := r.send(session.New(viewer, "", time.Hour).Cookie(), link("/search", "scope", "stripe", "may_have_effect", note), nil).Body.String()
+		body := r.send(session.New(viewer, "", time.Hour).Cookie(), link("/events", "scope", "stripe", "may_have_effect", note), nil).Body.String()
 		for key := range events {
 			if listed := strings.Contains(body, key); listed != strings.Contains(want, key) {
 				t.Errorf("may_have_effect=%s lists %s: %v", note, key, listed)

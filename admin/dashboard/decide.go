@@ -27,23 +27,51 @@ func allInInbox(events []admin.Event) bool {
 	return !slices.ContainsFunc(events, func(c admin.Event) bool { return !c.InInbox })
 }
 
-func choices(events ...admin.Event) (all []choice) {
-	for _, verb := range display.ActionLabels(allInInbox(events)) {
-		ch := choice{ActionLabel: verb}
-		for i := range events {
-			switch c := &events[i]; {
-			case slices.Contains(c.Allowed, verb.Name):
-				ch.Fits++
-			case slices.Contains(c.AllowedWithForce, verb.Name):
-				ch.Early++
-				ch.WhyNot = "the app may still be running the attempt for another " + display.Span(display.MayRunFor(c))
-			default:
-				ch.WhyNot = c.NotAllowed[verb.Name]
-			}
+// choices are the actions that at least one of the selected events allows. Dangerous actions
+// are shown apart from the others, so that nobody picks one by accident.
+type choices struct {
+	Ordinary, Dangerous []choice
+}
+
+func choicesFor(events ...admin.Event) (all choices) {
+	finished := !slices.ContainsFunc(events, func(e admin.Event) bool { return e.WaitingFor != "" })
+	for _, label := range display.ActionLabels(allInInbox(events)) {
+		ch := newChoice(label, events)
+		if ch.Fits+ch.Early == 0 {
+			continue
 		}
-		all = append(all, ch)
+		switch retry := ch.Name == admin.ActionRetry; {
+		case retry && finished:
+			ch.Label, ch.Effect = "Run again", "Lets a finished event reach the app again. If the event is done, its effect is repeated."
+		case retry && ch.Fits == 0:
+			ch.Label, ch.Effect = "Force a retry", "Retries although the app may still be running the last attempt. The event may take effect twice."
+		case !finished && !deletesData(ch.Name):
+			all.Ordinary = append(all.Ordinary, ch)
+			continue
+		}
+		all.Dangerous = append(all.Dangerous, ch)
 	}
 	return all
+}
+
+func deletesData(action admin.Action) bool {
+	return action == admin.ActionDiscard || action == admin.ActionErase || action == admin.ActionForget
+}
+
+func newChoice(label display.ActionLabel, events []admin.Event) choice {
+	ch := choice{ActionLabel: label}
+	for i := range events {
+		switch c := &events[i]; {
+		case slices.Contains(c.Allowed, label.Name):
+			ch.Fits++
+		case slices.Contains(c.AllowedWithForce, label.Name):
+			ch.Early++
+			ch.WhyNot = "the app may still be running the attempt for another " + display.Span(display.MayRunFor(c))
+		default:
+			ch.WhyNot = c.NotAllowed[label.Name]
+		}
+	}
+	return ch
 }
 
 // refOf returns the form value that identifies an event and its current state. When the form
@@ -69,13 +97,22 @@ type proposal struct {
 	Form    url.Values
 	Problem string
 
-	Choices                []choice
+	Choices                choices
 	Kinds, Responses       map[string]int
 	Money                  money.Sums
 	Early, Done, GivenUp   int
 	MayDuplicate, Sendable int
 	InInbox                bool
 }
+
+// An option is the template data for the radio button of one action.
+type option struct {
+	Choice   choice
+	Proposal *proposal
+}
+
+// Option returns the template data for ch's radio button.
+func (p *proposal) Option(ch choice) option { return option{ch, p} }
 
 // propose reads the events that the form selects, by checkbox or by filter.
 func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, err error) {
@@ -88,7 +125,7 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 	} else {
 		err = p.read(ctx, h.Service, form["event"])
 	}
-	p.Choices, p.InInbox = choices(p.Events...), allInInbox(p.Events)
+	p.Choices, p.InInbox = choicesFor(p.Events...), allInInbox(p.Events)
 	for i := range p.Events {
 		c := &p.Events[i]
 		kind := strings.TrimSuffix(string(c.Status)+": "+display.Cause(c.Status, c.Cause), ": ")

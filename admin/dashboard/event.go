@@ -25,7 +25,7 @@ func (v *visit) eventID() (scope string, digest lock.Digest, err error) {
 
 type event struct {
 	*admin.History
-	Choices      []choice
+	Choices      choices
 	Request      *admin.Request
 	NoRequest    string
 	LastResponse *admin.TimelineEntry // the app's last logged response, shown if the claim has none
@@ -41,7 +41,7 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &event{History: history, Choices: choices(history.Event), Place: h.Service.DeliveryLogLocation()}
+	e := &event{History: history, Choices: choicesFor(history.Event), Place: h.Service.DeliveryLogLocation()}
 	if e.Request, err = h.Service.Request(ctx, scope, digest); errors.Is(err, admin.ErrNoRequest) {
 		e.NoRequest = err.Error()
 	} else if err != nil {
@@ -52,7 +52,7 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 			e.LastResponse = m
 		}
 	}
-	return &view{Template: "event", Title: "Event " + display.RowOf(&history.Event).Key, Live: true, Revision: revision(history.Event), Data: e}, nil
+	return &view{Template: "event", Title: "Event " + display.Shortened(history.Event.Key, 60), Live: true, Revision: revision(history.Event), Data: e}, nil
 }
 
 func (h *handler) assign(ctx context.Context, v *visit) (*view, error) {

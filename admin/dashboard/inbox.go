@@ -5,25 +5,9 @@ import (
 	"slices"
 
 	"oncegate/admin"
-	"oncegate/config"
+	"oncegate/admin/health"
 	"oncegate/telemetry/fleet"
 )
-
-// screens returns the names of the pages in the navigation bar, omitting features that are
-// not in use.
-func (h *handler) screens() []string {
-	c, names := h.Service.Settings(), []string{"now", "waiting", "search", "routes"}
-	if slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Inbox.On }) || h.Service.CachedBacklogs != nil && len(h.Service.CachedBacklogs()) > 0 {
-		names = append(names, "inbox")
-	}
-	if len(c.Objects) > 0 {
-		names = append(names, "objects")
-	}
-	if len(c.Queues) > 0 {
-		names = append(names, "queues")
-	}
-	return append(names, "rejected", "decisions", "report", "status")
-}
 
 // controls is the template data for the pause, resume, drain and probe buttons of an inbox
 // or queue.
@@ -44,12 +28,29 @@ func queueControls(of *view, q *admin.QueueStatus) controls {
 
 func (h *handler) inbox(ctx context.Context, _ *visit) (*view, error) {
 	inboxes, err := h.Service.Inboxes(ctx)
-	return &view{Template: "inbox", Title: "Inbox", Live: true, Data: inboxes}, err
+	if err != nil {
+		return nil, err
+	}
+	return &view{Template: "inbox", Title: "Inbox", Live: true, Data: struct {
+		Inboxes []admin.Inbox
+		Health  *health.Report
+	}{inboxes, health.Check(ctx, h.Service)}}, nil
 }
 
 func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
 	queues, err := h.Service.Queues(ctx)
-	return &view{Template: "queues", Title: "Queues", Live: true, Data: queues}, err
+	if err != nil {
+		return nil, err
+	}
+	byName, err := h.trafficByName(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &view{Template: "queues", Title: "Queues", Live: true, Data: struct {
+		Queues  []admin.QueueStatus
+		Traffic map[string]*traffic
+		Health  *health.Report
+	}{queues, byName, health.Check(ctx, h.Service)}}, nil
 }
 
 func (h *handler) control(ctx context.Context, v *visit) (*view, error) {

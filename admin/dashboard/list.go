@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,21 @@ type list struct {
 	Held, Narrow, Quick bool
 }
 
+// An eventTable is the template data for a table of events.
+type eventTable struct {
+	Events     []admin.Event
+	Selectable bool // each row has a checkbox
+	Deadlines  bool // each row shows how long the sender will keep retrying
+}
+
+// Table returns the table of the list's events.
+func (l *list) Table(selectable bool) eventTable { return eventTable{l.Events, selectable, l.Held} }
+
+// HasAmounts reports whether the table needs a column for amounts.
+func (t eventTable) HasAmounts() bool {
+	return slices.ContainsFunc(t.Events, func(e admin.Event) bool { return e.Amount != "" })
+}
+
 // A menu is a drop-down filter.
 type menu struct {
 	Name, Label string
@@ -33,7 +49,7 @@ type menu struct {
 }
 
 // queryOf builds an event query from the filter form of the page at path, which is /waiting
-// or /search.
+// or /events.
 func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	q = admin.Query{
 		Text: strings.TrimSpace(form.Get("q")), Scope: form.Get("scope"), Route: form.Get("route"), Status: form.Get("status"),
@@ -92,7 +108,7 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 		return nil, err
 	}
 	if l.Totals == nil {
-		return nil, fmt.Errorf("the filter is %w: use Search to find finished events or to filter by result", admin.ErrQuery)
+		return nil, fmt.Errorf("the filter is %w: open All events to find finished events or to filter by result", admin.ErrQuery)
 	}
 	title := display.Headline(&l.Totals.Sum)
 	if l.Narrow && l.Totals.Count == 0 {
@@ -101,9 +117,9 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 	return &view{Template: "waiting", Title: title, Live: true, Revision: revision(l.Events...), Data: l}, nil
 }
 
-func (h *handler) search(ctx context.Context, v *visit) (*view, error) {
+func (h *handler) events(ctx context.Context, v *visit) (*view, error) {
 	l, err := h.list(ctx, v)
-	return &view{Template: "search", Title: "Search", Data: l}, err
+	return &view{Template: "events", Title: "Events", Data: l}, err
 }
 
 // revision returns a hash that changes when the set of events or their status changes.

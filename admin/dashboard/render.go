@@ -37,7 +37,7 @@ type view struct {
 
 	// The remaining fields are set by render and the cache.
 	Namespace, Who, CSRF string
-	Screens              []string
+	Tabs, Subtabs        []navLink
 	MayDecide            bool
 	Now, AsOf            time.Time
 	RefreshMillis        int64
@@ -60,26 +60,27 @@ var templates = sync.OnceValue(func() *template.Template {
 		"command": display.Command, "count": display.Count, "deadline": display.Deadline, "givenUp": display.GivenUp,
 		"headline": display.Headline, "lines": display.Lines, "noDeliveryLog": display.NoDeliveryLog, "outcome": display.Outcome,
 		"outlook": display.Outlook, "period": display.Period, "relative": display.Relative, "remarks": display.Remarks,
-		"row": display.RowOf, "sections": display.Sections, "shortened": display.Shortened, "stakes": display.Stakes,
+		"sections": display.Sections, "shortened": display.Shortened, "stakes": display.Stakes,
 		"effectNote": display.EffectNote, "kind": display.Kind, "verdict": display.Verdict,
-		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "inboxProblems": display.InboxProblems, "queueProblems": display.QueueProblems,
+		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "entryTitle": display.EntryTitle,
 
 		"asset": assetURL, "body": bodyText, "eventURL": eventURL, "link": link, "relink": relink, "ref": refOf,
 		"number": money.Grouped, "money": money.Sums.String, "join": strings.Join, "words": strings.Fields, "get": url.Values.Get,
 		"inboxControls": inboxControls, "queueControls": queueControls, "succeeded": (*admin.Outcome).Succeeded,
+		"backlogProblems": backlogProblems, "problemLink": problemLink, "problemSubject": problemSubject, "fragments": fragments,
 		"span":      func(seconds float64) string { return display.Span(admin.Seconds(seconds)) },
 		"millis":    func(micros int64) string { return money.Grouped((micros+500)/1000) + " ms" },
 		"mebibytes": func(n int64) string { return money.Grouped((n + 1<<20 - 1) >> 20) },
 		"iso":       func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") },
 		"utc":       func(t time.Time) string { return t.UTC().Format("Jan 2 15:04:05 UTC") },
-		"local":     func(t time.Time) string { return t.Local().Format("Jan 2 15:04:05 -07:00") },
+		"clock":     func(t time.Time) string { return t.UTC().Format("Jan 2 15:04:05") },
 	}).ParseFS(files, "templates/*.html"))
 })
 
 func (h *handler) render(v *visit, shown *view) {
 	if s := v.session; s != nil {
 		shown.Namespace, shown.Who, shown.CSRF, shown.MayDecide = h.Service.Namespace, v.who(), s.CSRF(), !s.Token.ReadOnly
-		shown.Screens = h.screens()
+		shown.Tabs, shown.Subtabs = h.navigation(v.URL.Path)
 	}
 	shown.Now = time.Now()
 	if shown.AsOf.IsZero() { // error screens are cheap, so refresh them often

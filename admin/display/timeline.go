@@ -8,6 +8,48 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
+// EntryTitle describes a timeline entry in a few words, such as "Attempt 2 succeeded".
+func EntryTitle(m *admin.TimelineEntry) string {
+	switch m.Kind {
+	case "decision":
+		return "Operator's decision: " + m.Result
+	case "witness":
+		return "Witness result: " + m.Result
+	}
+	attempt := fmt.Sprint("Attempt ", m.Attempt)
+	switch outcome.Result(m.Result) {
+	case outcome.Fresh:
+		return attempt + " succeeded"
+	case outcome.Failed:
+		return attempt + " failed"
+	case outcome.Unknown:
+		return attempt + " ended with an unknown outcome"
+	case outcome.Unreached:
+		return "The app could not be reached"
+	case outcome.Accepted:
+		if m.Duplicate {
+			return "Duplicate acknowledged"
+		}
+		return "Delivery acknowledged"
+	case outcome.Replay, outcome.Waited:
+		return "Duplicate stopped"
+	case outcome.Busy, outcome.Settling:
+		return "Duplicate postponed"
+	case outcome.Held:
+		return "Delivery postponed, because the event is held"
+	case outcome.Superseded:
+		return "Skipped in favour of a later event"
+	case outcome.Observed:
+		return "Forwarded in observe mode"
+	case outcome.Unclaimed:
+		return "Forwarded without a claim"
+	}
+	if admin.IsRejection(m.Result) {
+		return "Delivery rejected: " + m.Result
+	}
+	return Capital(m.Result)
+}
+
 // Remarks returns notes about a timeline entry, or "" if there are none.
 func Remarks(m *admin.TimelineEntry) string {
 	switch {

@@ -70,7 +70,7 @@ groups:
         annotations:
           summary: "An event in {{ $labels.scope }} has had an unknown outcome for over 30 minutes. Check whether it took effect."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunknowntoolong'
-          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/search?status=unknown,held&sort=deadline&scope={{ $labels.scope | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/events?status=unknown,held&sort=deadline&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateUnfinished
         expr: max by (job, namespace, scope) (oncegate_unfinished_claims) > 0
@@ -100,7 +100,7 @@ groups:
         annotations:
           summary: "Over 20% of the attempts on {{ $labels.route }} fail or do not reach the app."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateappfailing'
-          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/search?status=unknown,held,failed&route={{ $labels.route | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/events?status=unknown,held,failed&route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnverified
         expr: |
@@ -318,7 +318,7 @@ groups:
         annotations:
           summary: "Leases in {{ $labels.scope }} expired because a process crashed, stalled or lost its store connection."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateleasesexpired'
-          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/search?status=unknown,held&cause=expired'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/events?status=unknown,held&cause=expired'
 
       - alert: OncegateStoreSlow
         expr: |
@@ -360,7 +360,7 @@ groups:
         annotations:
           summary: "The witness for {{ $labels.scope }} is failing or inconclusive, so unknown events are not being resolved."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatewitnessinconclusive'
-          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/search?status=unknown,held&sort=deadline&scope={{ $labels.scope | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/events?status=unknown,held&sort=deadline&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateReloadFailed
         expr: sum by (job, namespace, instance) (increase(oncegate_config_reloads_total{result="failed"}[15m])) > 0

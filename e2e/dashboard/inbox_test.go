@@ -97,7 +97,7 @@ func (r *inboxFixture) deadLetters() {
 		b.tap(decision[1])
 		b.confirm("looked it up")
 	}
-	b.open("/search?status=pending&q=evt_late")
+	b.open("/events?status=pending&q=evt_late")
 	b.follow("evt_late")
 	b.follow("It did not: retry")
 	b.confirm("its order is saved")

@@ -47,9 +47,9 @@ func TestEachScreenAtEachSize(t *testing.T) {
 		g.hold(before, size.claims)
 		before = size.claims
 		for _, screen := range [][2]string{
-			{"/", size.headline}, {"/waiting", size.headline}, {"/search", "Search back in time"},
+			{"/", size.headline}, {"/waiting", size.headline}, {"/events", "Search back in time"},
 			{"/event?scope=stripe&digest=" + lock.KeyOf("", "", "evt_0").Digest.String(), size.event},
-			{"/routes", "on_unknown: hold"}, {"/rejected", "No deliveries were rejected"}, {"/decisions", "No decisions have been made"},
+			{"/routes", "on_unknown: hold"}, {"/rejected", "No deliveries were rejected"}, {"/audit", "No decisions have been made"},
 			{"/status", "The store is healthy"}, {"/report", "Duplicates stopped"},
 			{"/inbox", "no events are stored"}, {"/objects", "No inbox events are queued"}, {"/queues", "No queue"},
 		} {
@@ -59,7 +59,7 @@ func TestEachScreenAtEachSize(t *testing.T) {
 			}
 			b.shows(screen[1])
 			b.checkLayout()
-			if rows := b.count("[type=checkbox][name=event]"); (screen[0] == "/waiting" || screen[0] == "/search") && rows != min(size.claims, 50) {
+			if rows := b.count("[type=checkbox][name=event]"); (screen[0] == "/waiting" || screen[0] == "/events") && rows != min(size.claims, 50) {
 				t.Errorf("%s has %d rows of %d claims", screen[0], rows, size.claims)
 			}
 		}

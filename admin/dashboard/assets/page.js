@@ -23,11 +23,12 @@ function showRelativeTimes() {
 }
 
 function showLocalTimes() {
-  for (const time of all("time[data-local]")) {
+  for (const time of document.querySelectorAll("time[data-local]")) {
     const at = new Date(time.dateTime);
-    const [, month, day, , clock, zone] = at.toString().split(" "); // ECMAScript specifies this format
-    time.textContent = `${month} ${Number(day)} ${clock} ${zone.slice(3, 6)}:${zone.slice(6)}`;
+    const [, month, day, , clock] = at.toString().split(" "); // ECMAScript specifies this format
+    time.textContent = `${month} ${Number(day)} ${clock}`;
   }
+  for (const zone of document.querySelectorAll("[data-zone]")) zone.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
 }
 
 function showSelected() {

@@ -1,0 +1,90 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"oncegate/admin/display"
+	"oncegate/admin/health"
+)
+
+// toneOf returns the CSS class of the overview's headline. It is "good" only if there are
+// routes and all of them are protected.
+func toneOf(r *health.Report) string {
+	unprotected := func(route health.Route) bool { return route.State != health.Protected }
+	switch {
+	case r.NeedsAttention:
+		return "bad"
+	case len(r.Routes) == 0, slices.ContainsFunc(r.Routes, unprotected):
+		return "info"
+	}
+	return "good"
+}
+
+// problemLink returns a link to the screen with the details of p, or nil if there is none.
+func problemLink(p health.Problem) *navLink {
+	switch p.Kind {
+	case health.KindHeld:
+		return &navLink{Label: "Review events", Path: link("/waiting", "status", "held,newer")}
+	case health.KindDead:
+		return &navLink{Label: "Review events", Path: link("/waiting", "status", "dead")}
+	case health.KindSignatures, health.KindRejected:
+		return &navLink{Label: "View rejections", Path: link("/rejected", "route", p.Route)}
+	case health.KindInbox, health.KindInboxFull:
+		return &navLink{Label: "View inbox", Path: "/inbox"}
+	case health.KindQueue:
+		return &navLink{Label: "View queues", Path: "/queues"}
+	}
+	return nil
+}
+
+// problemSubject returns the row heading for a problem that belongs to no configured route.
+func problemSubject(p health.Problem) string {
+	if p.Kind == health.KindNotify {
+		return "Notifications"
+	}
+	return cmp.Or(p.Route, display.Capital(string(p.Kind)))
+}
+
+// backlogProblems returns the problems that keep a scope's inbox or queue from being
+// delivered.
+func backlogProblems(r *health.Report, scope string) []health.Problem {
+	kinds := []health.Kind{health.KindInbox, health.KindInboxFull, health.KindQueue, health.KindApp, health.KindAgent}
+	return slices.DeleteFunc(r.AllProblems(), func(p health.Problem) bool {
+		affected := p.Route
+		if route := r.Route(p.Route); route != nil {
+			affected = route.Scope
+		}
+		return affected != scope || !slices.Contains(kinds, p.Kind)
+	})
+}
+
+// A fragment is a part of a sentence.
+type fragment struct {
+	Text string
+	Code bool
+}
+
+// fragments splits a sentence at backticks, so that a template can format `commands` as code.
+func fragments(sentence string) (all []fragment) {
+	for i, text := range strings.Split(sentence, "`") {
+		all = append(all, fragment{text, i%2 == 1})
+	}
+	return all
+}
+
+// unavailable returns the screen that replaces any other when the store fails with err. The
+// store is also needed to tell whether a session was logged out on another replica, so this
+// screen must contain no event data.
+func (h *handler) unavailable(ctx context.Context, v *visit, err error) *view {
+	return &view{
+		Template: "unavailable", Title: "The store is unavailable", Status: http.StatusServiceUnavailable, Live: v.Method == http.MethodGet,
+		Data: struct {
+			Error  string
+			Health *health.Report
+		}{err.Error(), health.Check(ctx, h.Service)},
+	}
+}

@@ -1,0 +1,72 @@
+package dashboard
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/health"
+)
+
+// traffic is the template data for the delivery counts of one route or of all routes.
+type traffic struct {
+	Figures *admin.Figures
+	Chart   *chart
+}
+
+// trafficByName returns the last day's traffic of each route, queue and job scope.
+func (h *handler) trafficByName(ctx context.Context) (map[string]*traffic, error) {
+	report, err := h.Service.Report(ctx, day, time.Hour)
+	if err != nil {
+		return nil, err
+	}
+	byName := map[string]*traffic{}
+	for _, r := range report.Routes {
+		byName[r.Route] = &traffic{&r.Figures, newChart(r)}
+	}
+	return byName, nil
+}
+
+func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
+	routes, err := h.Service.Routes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byName, err := h.trafficByName(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &view{Template: "routes", Title: "Routes", Live: true, Data: &struct {
+		Routes  []admin.Route
+		Scopes  []admin.JobScope
+		Traffic map[string]*traffic
+		Health  *health.Report
+	}{routes, h.Service.JobScopes(), byName, health.Check(ctx, h.Service)}}, nil
+}
+
+// switchRoute switches a route on, or off after asking for confirmation.
+func (h *handler) switchRoute(ctx context.Context, v *visit) (*view, error) {
+	route := v.PostForm.Get("route")
+	seconds, err := strconv.ParseFloat(v.PostForm.Get("seconds"), 64)
+	if err != nil {
+		return nil, fmt.Errorf("the time is %w", admin.ErrQuery)
+	}
+	to := admin.Switch{OffFor: seconds, Reason: v.PostForm.Get("reason")}
+	if seconds != 0 && v.PostForm.Get("confirm") != route {
+		unresolved, err := h.Service.Unresolved(ctx, route)
+		if err != nil {
+			return nil, err
+		}
+		return &view{Template: "switch", Title: "Switch " + route + " off?", Data: struct {
+			admin.Switch
+			Route      string
+			Unresolved admin.Page
+		}{to, route, unresolved}}, nil
+	}
+	if err := h.Service.Switch(ctx, route, v.who(), to); err != nil {
+		return nil, err
+	}
+	return v.redirect("/routes")
+}
