@@ -1,0 +1,195 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oncegate\Transaction;
+
+use Oncegate\Transaction\Database\Database;
+use PDOException;
+use RuntimeException;
+
+/**
+ * One event's row in the marker table.
+ *
+ * A run inserts the row as "partial" and sets it to "done" just before the commit, so the row is also true after a
+ * commit that the agent did not expect. Until the run commits, the primary key makes other runs of the event wait.
+ *
+ * A run that reaches an external effect inside the app's own transaction cannot commit yet. It writes a "side record"
+ * instead: a second row, or a file on SQLite, that survives a rollback and has the same meaning as a partial marker.
+ */
+final class Marker
+{
+    public function __construct(private Database $db, private Ticket $ticket)
+    {
+    }
+
+    /** Returns an SQL condition that matches the done markers that are older than the ticket's retention. */
+    public static function expired(Database $db, Ticket $ticket): string
+    {
+        return $ticket->retention > 0 ? "state = 'done' AND updated_at < {$db->now()} - $ticket->retention" : '1 = 0';
+    }
+
+    /**
+     * Begins a transaction, inserts the marker and returns null. If the event already has a marker, it returns that
+     * marker's state and leaves no transaction open.
+     */
+    public function acquire(): ?Outcome
+    {
+        $existing = $this->beginAndInsert();
+        // The deletion commits by itself. Otherwise a rollback would restore the old marker, and look like a success.
+        if ($existing?->outcome === Outcome::COMMITTED && $this->deleteIfExpired()) {
+            return $this->beginAndInsert();
+        }
+
+        return $existing;
+    }
+
+    /** Returns the marker's state. It tries to insert the marker, because a SELECT would miss a run in progress. */
+    public function query(): Outcome
+    {
+        $existing = $this->acquire();
+        if ($existing === null) {
+            $this->db->rollBack();
+        }
+
+        return $existing ?? new Outcome(Outcome::ABSENT);
+    }
+
+    /** Throws unless this run's marker still exists. So do setEffect(), setDone() and delete(). */
+    public function verify(): void
+    {
+        if ($this->read($this->db, $this->ticket->marker)?->earlier !== false) {
+            throw new RuntimeException('the marker was rolled back');
+        }
+    }
+
+    public function setEffect(string $effect): void
+    {
+        $this->change("UPDATE {$this->db->table} SET effect = ?", [$effect]);
+    }
+
+    public function setDone(string $result): void
+    {
+        $this->change("UPDATE {$this->db->table} SET state = 'done', result = ?, updated_at = {$this->db->now()}", [
+            $result,
+        ]);
+    }
+
+    public function delete(): void
+    {
+        $this->change("DELETE FROM {$this->db->table}", []);
+    }
+
+    public function writeSideRecord(string $effect): void
+    {
+        $path = $this->db->sideFile($this->ticket->marker);
+        if ($path === null) {
+            $this->insert($this->db->connectAgain(), $this->sideRecordId(), $effect);
+        } elseif (!file_put_contents($path, $effect) || !self::sync($path) || !self::sync(dirname($path))) {
+            throw new RuntimeException("cannot write $path");
+        }
+    }
+
+    public function deleteSideRecord(): void
+    {
+        $path = $this->db->sideFile($this->ticket->marker);
+        if ($path === null) {
+            $this->db->query("DELETE FROM {$this->db->table} WHERE id = ?", [$this->sideRecordId()]);
+        } else {
+            unlink($path);
+        }
+    }
+
+    private function readSideRecord(): ?Outcome
+    {
+        $path = $this->db->sideFile($this->ticket->marker);
+        if ($path === null) {
+            return $this->read($this->db->readsLatest ? $this->db : $this->db->connectAgain(), $this->sideRecordId());
+        }
+        clearstatcache();
+
+        return is_file($path) ? new Outcome(Outcome::PARTIAL, true, @file_get_contents($path) ?: null) : null;
+    }
+
+    private function sideRecordId(): string
+    {
+        return hash('sha256', "{$this->ticket->marker}.partial");
+    }
+
+    private function beginAndInsert(): ?Outcome
+    {
+        $existing = new Outcome(Outcome::BUSY);
+        try {
+            $this->db->begin($this->ticket->timeout);
+            if ($this->db->withShortLockWait(fn () => $this->insert($this->db, $this->ticket->marker, null))) {
+                $existing = $this->readSideRecord();
+            } else {
+                $existing = $this->read($this->db, $this->ticket->marker) ?? $existing;
+            }
+        } catch (PDOException $error) {
+            if (!$this->db->isBusy($error)) {
+                throw $error;
+            }
+        } finally {
+            if ($existing !== null) {
+                $this->db->rollBack();
+            }
+        }
+
+        return $existing;
+    }
+
+    private function insert(Database $db, string $id, ?string $effect): bool
+    {
+        $ticket = $this->ticket;
+        $sql = $db->insertIfAbsent("(id, state, nonce, namespace, scope, event, effect, updated_at)
+            VALUES (?, 'partial', ?, ?, ?, ?, ?, {$db->now()})");
+        // PostgreSQL cannot store a NUL character.
+        $event = str_replace("\0", '', $ticket->event);
+
+        return $db->query($sql, [$id, $ticket->nonce, $ticket->namespace, $ticket->scope, $event, $effect])
+            ->rowCount() === 1;
+    }
+
+    private function read(Database $db, string $id): ?Outcome
+    {
+        $row = $db->query("SELECT state, nonce, effect, result FROM $db->table WHERE id = ?", [$id])->fetch();
+        if ($row === false) {
+            return null;
+        }
+        [$state, $nonce, $effect, $result] = $row;
+
+        return new Outcome(
+            $state === 'done' ? Outcome::COMMITTED : Outcome::PARTIAL,
+            earlier: $nonce !== $this->ticket->nonce,
+            effect: $effect,
+            result: (string) $result,
+        );
+    }
+
+    private function change(string $sql, array $values): void
+    {
+        $values = [...$values, $this->ticket->marker, $this->ticket->nonce];
+        if ($this->db->query("$sql WHERE id = ? AND nonce = ?", $values)->rowCount() !== 1) {
+            throw new RuntimeException('the marker was rolled back');
+        }
+    }
+
+    private function deleteIfExpired(): bool
+    {
+        $from = "FROM {$this->db->table} WHERE id = ? AND " . self::expired($this->db, $this->ticket);
+        // Read first, because even a DELETE that matches nothing can wait for a lock.
+        if ($this->db->query("SELECT 1 $from", [$this->ticket->marker])->fetch() === false) {
+            return false;
+        }
+        $this->db->query("DELETE $from", [$this->ticket->marker]);
+
+        return true;
+    }
+
+    /** Flushes a file or directory to the disk. PHP 8.0 has no function for this. */
+    private static function sync(string $path): bool
+    {
+        return !function_exists('fsync') || fsync(fopen($path, 'r'));
+    }
+}

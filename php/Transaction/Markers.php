@@ -1,0 +1,106 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oncegate\Transaction;
+
+use Closure;
+use Exception;
+use Illuminate\Container\Container;
+use Oncegate\Transaction\Database\Database;
+use Oncegate\Transaction\Database\Unsupported;
+use PDOException;
+
+/** Queries and maintains the marker table. */
+final class Markers
+{
+    private const PRUNE_BATCH_SIZE = 500;
+    private const PRUNE_BATCHES = 20;
+
+    /** Database::createTable() adds the column "result", whose type depends on the database. */
+    private const COLUMNS = '
+        id varchar(64) NOT NULL PRIMARY KEY,
+        state varchar(16) NOT NULL,
+        nonce varchar(64) NOT NULL,
+        namespace text NOT NULL,
+        scope text NOT NULL,
+        event text NOT NULL,
+        effect text,
+        updated_at bigint NOT NULL';
+
+    /** Performs a ticket's query, install, prune or check operation. */
+    public static function operate(Container $app, Ticket $ticket): Outcome
+    {
+        return self::connect($app, fn (Database $db) => match ($ticket->operation) {
+            Ticket::QUERY => (new Marker($db, $ticket))->query(),
+            Ticket::INSTALL => self::install($db),
+            Ticket::PRUNE => self::prune($db, $ticket),
+            Ticket::CHECK => self::check($db),
+        });
+    }
+
+    /** Calls $use with the app's default Database. Returns the result, or an Outcome that describes the failure. */
+    public static function connect(Container $app, Closure $use): Run|Outcome
+    {
+        try {
+            try {
+                return $use(Database::of($app));
+            } catch (PDOException) {
+                // The server may have closed a queue worker's connection while the worker was idle.
+                $app['db']->disconnect();
+                $db = Database::of($app);
+
+                return $db->hasTable() ? $use($db) : Outcome::error('missing_table');
+            }
+        } catch (Unsupported $error) {
+            error_log("oncegate: cannot use the default database connection: {$error->getMessage()}");
+
+            return Outcome::error('unsupported_database');
+        } catch (Exception $error) {
+            error_log("oncegate: cannot write to the table oncegate_markers: database error {$error->getCode()}");
+
+            return Outcome::error('database_unreachable')->causedBy($error);
+        }
+    }
+
+    private static function install(Database $db): Outcome
+    {
+        if (!$db->hasTable()) {
+            $db->createTable(self::COLUMNS);
+        }
+
+        return self::check($db);
+    }
+
+    private static function check(Database $db): Outcome
+    {
+        if (!$db->hasTable()) {
+            return Outcome::error('missing_table');
+        }
+        // A query inserts a row and rolls it back, which shows that the app may write to the table.
+        (new Marker($db, Ticket::fromArray(['marker' => bin2hex(random_bytes(32))])))->query();
+
+        return new Outcome(Outcome::OK);
+    }
+
+    /** Deletes the scope's expired markers. Partial markers never expire, because a held event depends on them. */
+    private static function prune(Database $db, Ticket $ticket): Outcome
+    {
+        $expired = Marker::expired($db, $ticket);
+        $limit = self::PRUNE_BATCH_SIZE;
+        for ($batch = 0; $batch < self::PRUNE_BATCHES; $batch++) {
+            // Deleting by primary key avoids range locks, which would block runs on MySQL.
+            $ids = array_column($db->query(
+                "SELECT id FROM $db->table WHERE namespace = ? AND scope = ? AND $expired LIMIT $limit",
+                [$ticket->namespace, $ticket->scope],
+            )->fetchAll(), 0);
+            if ($ids === []) {
+                break;
+            }
+            $placeholders = implode(', ', array_fill(0, count($ids), '?'));
+            $db->query("DELETE FROM $db->table WHERE id IN ($placeholders) AND $expired", $ids);
+        }
+
+        return new Outcome(Outcome::OK);
+    }
+}

@@ -1,0 +1,391 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oncegate\Transaction;
+
+use Closure;
+use Exception;
+use Illuminate\Container\Container;
+use Illuminate\Database\Connection;
+use Oncegate\Transaction\Database\Database;
+use PDO;
+use PDOException;
+use Throwable;
+
+/**
+ * One run of a handler or job, in a database transaction that also contains the event's Marker.
+ *
+ * The transaction is below Laravel, which does not know about it: the app's own transaction becomes a savepoint. Before
+ * the first external effect, the run commits with a partial marker. From then on, statements pass through unchanged.
+ *
+ * If the transaction is lost, the run exits the process. An exception would let the app catch it or reconnect, and then
+ * write without a marker. A shutdown function can get the outcome from Run::current()->rollBack().
+ */
+final class Run
+{
+    private static ?self $current = null;
+
+    private PDO|Closure|null $appReadPdo;
+    /** Whether the run's transaction has not been committed yet. */
+    private bool $open = true;
+    private ?Throwable $lostBy = null;
+    private ?string $effect = null;
+    private bool $hasSideRecord = false;
+    private bool $inAppTransaction = false;
+    private bool $appTransactionIsEmpty = true;
+    /** @var list<callable> */
+    private array $afterAppTransaction = [];
+
+    private function __construct(
+        private Connection $connection,
+        private Database $db,
+        private Ticket $ticket,
+        private Marker $marker,
+    ) {
+        // A read replica would not see the run's writes.
+        $this->appReadPdo = $connection->getRawReadPdo();
+        $connection->setReadPdo(null);
+    }
+
+    /** Starts a run on the app's default connection. If the handler must not run, it returns the reason instead. */
+    public static function begin(Container $app, Ticket $ticket): self|Outcome
+    {
+        return Markers::connect($app, function (Database $db) use ($app, $ticket): self|Outcome {
+            Connections::guard($app);
+            $marker = new Marker($db, $ticket);
+            $existing = $marker->acquire();
+            if ($existing !== null) {
+                $existing->earlier = $existing->outcome !== Outcome::BUSY;
+
+                return $existing;
+            }
+            // This check follows the insert, so that a query after the deadline cannot miss a run that starts late.
+            if ($ticket->hasExpired()) {
+                $db->rollBack();
+
+                return Outcome::error('expired_ticket');
+            }
+            self::$current = new self($app['db']->connection(), $db, $ticket, $marker);
+            Effects::checkHooks();
+
+            return self::$current;
+        });
+    }
+
+    public static function current(): ?self
+    {
+        return self::$current;
+    }
+
+    /** Marks the event as done and commits. Later runs of the event receive $result in their Outcome. */
+    public function commit(string $result = ''): Outcome
+    {
+        return $this->commitAfter(fn (Marker $marker) => $marker->setDone($result));
+    }
+
+    /** Commits the app's writes but lets the event run again, as a job that releases itself expects. */
+    public function commitWithoutMarker(): Outcome
+    {
+        return $this->commitAfter(fn (Marker $marker) => $marker->delete());
+    }
+
+    /** Discards the uncommitted writes, and returns the state in which that leaves the marker. */
+    public function rollBack(?Throwable $cause = null): Outcome
+    {
+        $this->end();
+        try {
+            $this->connection->rollBack(0);
+            $this->db->rollBack();
+            $outcome = $this->marker->query();
+        } catch (Throwable) {
+            $this->connection->disconnect();
+            $outcome = $this->queryOnNewConnection();
+        }
+        if ($outcome->outcome === Outcome::ABSENT) {
+            $outcome = new Outcome(Outcome::ROLLED_BACK);
+        }
+        $outcome->earlier = $outcome->earlier && $this->isAtomic();
+
+        return $outcome->causedBy($this->lostBy ?? $cause);
+    }
+
+    /** Durably records that the run is about to do something that a rollback cannot undo, such as "sent mail". */
+    public function beforeExternalEffect(string $effect): void
+    {
+        if (!$this->open) {
+            return;
+        }
+        $this->orExit(function () use ($effect): void {
+            if (!$this->inAppTransaction) {
+                $this->commitPartial($effect);
+            } elseif ($this->appTransactionIsEmpty) {
+                $this->commitPartial($effect);
+                $this->db->pdo->beginTransaction();
+            } else {
+                $this->recordPartialWithoutCommit($effect);
+            }
+        });
+    }
+
+    /** Calls $callback when the app's own transaction commits or rolls back, or now if there is none. */
+    public function afterAppTransaction(callable $callback): void
+    {
+        if ($this->inAppTransaction) {
+            $this->afterAppTransaction[] = $callback;
+        } else {
+            $callback();
+        }
+    }
+
+    /** Returns the first external effect, or null if there has been none. */
+    public function effect(): ?string
+    {
+        return $this->effect;
+    }
+
+    public function isAtomic(): bool
+    {
+        return $this->effect === null;
+    }
+
+    /** Reports whether the app has a transaction of its own open inside the run's transaction. */
+    public function inAppTransaction(): bool
+    {
+        return $this->inAppTransaction;
+    }
+
+    /** Reports whether $connection is the one that the run's transaction is on. */
+    public function covers(Connection $connection): bool
+    {
+        return $connection === $this->connection;
+    }
+
+    public function isOpenOn(GuardedPdo $pdo): bool
+    {
+        return $this->open && $pdo->inner === $this->db->pdo;
+    }
+
+    /** Handles one of the app's statements, on any connection. See GuardedPdo::guard(). */
+    public function execute(GuardedPdo $pdo, string $statement, Closure $execute): mixed
+    {
+        $this->detectImplicitEnd();
+        if ($this->open) {
+            $sql = new Sql($statement);
+            $effect = $this->orExit(fn () => $this->externalEffectOf($sql, $pdo));
+            if ($effect !== null) {
+                Effects::before($effect);
+            }
+        }
+        $result = !$this->isOpenOn($pdo) ? $execute() : match ($sql->transactionControl()) {
+            Sql::BEGIN => $this->beginAppTransaction(),
+            Sql::COMMIT => $this->endAppTransaction(commit: true),
+            Sql::ROLLBACK => $this->endAppTransaction(commit: false),
+            null => $this->executeInTransaction($execute),
+        };
+        $this->callAfterAppTransaction();
+
+        return $result;
+    }
+
+    private function externalEffectOf(Sql $sql, GuardedPdo $pdo): ?string
+    {
+        if (!$this->isOpenOn($pdo)) {
+            return match (true) {
+                // Even a read counts here, because the app expects to see the writes that it made before reconnecting.
+                $pdo->connectionName === $this->connection->getName() => 'reconnected to the database',
+                $sql->mayWrite() => 'wrote on another database connection',
+                default => null,
+            };
+        }
+
+        return match (true) {
+            $sql->transactionControl() !== null => null,
+            $this->db->writesNonTransactionalTable($sql) => 'wrote to a table that is not InnoDB',
+            default => $sql->externalEffect(),
+        };
+    }
+
+    private function executeInTransaction(Closure $execute): mixed
+    {
+        $this->appTransactionIsEmpty = false;
+        // Outside its own transaction, the app expects to be able to continue after a failed statement.
+        $needsSavepoint = $this->db->abortsOnError() && !$this->inAppTransaction;
+        if ($needsSavepoint) {
+            $this->orExit(fn () => $this->db->moveSavepoint());
+        }
+        try {
+            return $execute();
+        } catch (PDOException $error) {
+            $this->orExit(fn () => $needsSavepoint ? $this->db->rollBackToSavepoint() : $this->verifyMarker(), $error);
+            throw $error;
+        } finally {
+            $this->detectImplicitEnd();
+        }
+    }
+
+    /** On MySQL, a schema change or a stored procedure can end the transaction. The marker shows how it ended. */
+    private function detectImplicitEnd(): void
+    {
+        if ($this->open && !$this->db->pdo->inTransaction()) {
+            $this->orExit(fn () => $this->commitPartial('ran SQL that committed the transaction'));
+        }
+    }
+
+    private function beginAppTransaction(): void
+    {
+        if ($this->inAppTransaction) {
+            throw new PDOException('There is already an active transaction');
+        }
+        $this->orExit(fn () => $this->db->moveSavepoint());
+        $this->inAppTransaction = true;
+        $this->appTransactionIsEmpty = true;
+    }
+
+    private function endAppTransaction(bool $commit): void
+    {
+        if (!$this->inAppTransaction) {
+            throw new PDOException('There is no active transaction');
+        }
+        $this->inAppTransaction = false;
+        $this->orExit(function () use ($commit): void {
+            // PostgreSQL treats COMMIT as ROLLBACK if a statement in the transaction failed.
+            if (!$commit || !$this->unlessAborted(fn () => $this->db->moveSavepoint())) {
+                $this->db->rollBackToSavepoint();
+            }
+            if ($this->hasSideRecord) {
+                $this->commitPartial($this->effect);
+            }
+        });
+    }
+
+    private function callAfterAppTransaction(): void
+    {
+        if ($this->inAppTransaction) {
+            return;
+        }
+        $callbacks = $this->afterAppTransaction;
+        $this->afterAppTransaction = [];
+        foreach ($callbacks as $callback) {
+            $callback();
+        }
+    }
+
+    private function commitPartial(string $effect): void
+    {
+        $this->marker->setEffect($this->effect ?? $effect);
+        $this->db->commit();
+        $this->effect ??= $effect;
+        $this->open = false;
+        $this->inAppTransaction = false;
+        if ($this->hasSideRecord) {
+            $this->marker->deleteSideRecord();
+        }
+    }
+
+    private function recordPartialWithoutCommit(string $effect): void
+    {
+        // This first check keeps a run that woke up late from making a rolled-back event look partial.
+        $this->verifyMarker();
+        if (!$this->hasSideRecord) {
+            $this->marker->writeSideRecord($effect);
+            $this->hasSideRecord = true;
+            // If the marker is still ours now, then every later run will see the side record.
+            $this->verifyMarker();
+            $this->effect = $effect;
+        }
+    }
+
+    private function commitAfter(Closure $changeMarker): Outcome
+    {
+        if ($this->lostBy !== null) {
+            return $this->rollBack();
+        }
+        try {
+            $this->discardUnfinishedAppTransaction();
+            if ($this->open) {
+                $changeMarker($this->marker);
+                $this->db->commit();
+            } else {
+                $this->changeCommittedMarker($changeMarker);
+            }
+        } catch (Throwable $error) {
+            // The commit may have succeeded even though its reply was lost. rollBack() reads the marker to find out.
+            return $this->rollBack($error);
+        }
+        $this->end();
+
+        return new Outcome(Outcome::COMMITTED, effect: $this->effect);
+    }
+
+    /** Without the agent, the database would roll such a transaction back when the app disconnects. */
+    private function discardUnfinishedAppTransaction(): void
+    {
+        $this->connection->rollBack(0);
+        if ($this->inAppTransaction) {
+            $this->endAppTransaction(commit: false);
+        }
+        $this->callAfterAppTransaction();
+    }
+
+    private function changeCommittedMarker(Closure $changeMarker): void
+    {
+        try {
+            // The change must not become part of a transaction that the app began directly on the PDO.
+            $this->db->rollBack();
+            $changeMarker($this->marker);
+        } catch (PDOException) {
+            $changeMarker(new Marker($this->db->connectAgain(), $this->ticket));
+        }
+    }
+
+    private function queryOnNewConnection(): Outcome
+    {
+        try {
+            return (new Marker($this->db->connectAgain(), $this->ticket))->query();
+        } catch (Exception) {
+            return new Outcome(Outcome::BUSY);
+        }
+    }
+
+    private function end(): void
+    {
+        self::$current = null;
+        $this->open = false;
+        if ($this->connection->getRawReadPdo() === null) {
+            $this->connection->setReadPdo($this->appReadPdo);
+        }
+    }
+
+    private function verifyMarker(): void
+    {
+        // A transaction that is aborted after the app's savepoint still has the marker, but cannot read it.
+        $this->unlessAborted(fn () => $this->marker->verify());
+    }
+
+    /** Calls $statement, and returns false if PostgreSQL rejected it because an earlier statement had failed. */
+    private function unlessAborted(Closure $statement): bool
+    {
+        try {
+            $statement();
+        } catch (PDOException $error) {
+            return $this->db->isAborted($error) ? false : throw $error;
+        }
+
+        return true;
+    }
+
+    /** Returns the result of the agent's own $statements. If they fail, the transaction is lost and PHP exits. */
+    private function orExit(Closure $statements, ?Throwable $cause = null): mixed
+    {
+        if ($this->lostBy === null) {
+            try {
+                return $statements();
+            } catch (Exception $error) {
+                $this->lostBy = $cause ?? $error;
+                error_log("oncegate: stopping the run, because its transaction was lost ({$this->lostBy->getCode()})");
+            }
+        }
+        exit(1);
+    }
+}

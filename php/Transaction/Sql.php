@@ -1,0 +1,85 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oncegate\Transaction;
+
+/** Classifies the app's SQL by its keywords. A statement of an unknown kind counts as an external effect. */
+final class Sql
+{
+    public const BEGIN = 'begin';
+    public const COMMIT = 'commit';
+    public const ROLLBACK = 'rollback';
+
+    private const STRINGS_AND_COMMENTS = '~\'(?:[^\'\\\\]++|\\\\.)*+\'|(\$\w*\$).*?\1|/\*.*?\*/|--[^\n]*~s';
+    private const SCHEMA_CHANGE = '/^(create|alter|drop|truncate|rename)\b/';
+    private const NAMED_LOCK = '/\b(get_lock|pg_(try_)?advisory_lock(_shared)?)\s*\(/';
+    private const TRANSACTIONAL = '/^(select|insert|update|delete|replace|merge|with|values|show|explain|describe
+        |call|do|use|notify|declare|fetch|close|savepoint|release|rollback\s+to|pragma(?!.*=)
+        |set(?!.*\b(transaction|autocommit)\b))\b/sx';
+    private const READ_ONLY = '/^(select|with|values|show|explain|describe|use|set|pragma|savepoint|release|rollback)\b
+        (?!.*\b(into|update|delete)\b)/sx';
+
+    /** The SQL without its string literals and comments. */
+    private string $text;
+    /** @var list<string> The statements in $text, in lower case. */
+    private array $statements;
+
+    public function __construct(string $sql)
+    {
+        $this->text = preg_replace(self::STRINGS_AND_COMMENTS, ' ', $sql) ?? $sql;
+        $this->statements = preg_split('/(^|;)[\s(]*/', strtolower($this->text), flags: PREG_SPLIT_NO_EMPTY);
+    }
+
+    /** Returns BEGIN, COMMIT or ROLLBACK if the SQL does only that, and otherwise null. */
+    public function transactionControl(): ?string
+    {
+        $pattern = '/^(\w+)(\s+(deferred|immediate|exclusive|transaction|work))*\s*$/';
+        preg_match($pattern, implode(';', $this->statements), $match);
+
+        return match ($match[1] ?? null) {
+            'begin', 'start' => self::BEGIN,
+            'commit', 'end' => self::COMMIT,
+            'rollback', 'abort' => self::ROLLBACK,
+            default => null,
+        };
+    }
+
+    /** Returns the reason why the SQL cannot be part of the run's transaction, or null if it can. */
+    public function externalEffect(): ?string
+    {
+        return match (true) {
+            $this->any(self::SCHEMA_CHANGE) => 'changed the database schema',
+            $this->any(self::NAMED_LOCK) => 'took a named database lock',
+            !$this->all(self::TRANSACTIONAL) => 'ran SQL that needs its own transaction',
+            default => null,
+        };
+    }
+
+    public function mayWrite(): bool
+    {
+        return $this->transactionControl() === null && (!$this->all(self::READ_ONLY) || $this->any(self::NAMED_LOCK));
+    }
+
+    /** @return list<string> The tables that MySQL statements may write to, as "table" or "database.table". */
+    public function writtenTables(): array
+    {
+        if (!$this->mayWrite()) {
+            return [];
+        }
+        $keyword = '(?:insert|replace|(?<!key\s)update|into|from|join|ignore|low_priority)';
+        preg_match_all("/\\b(?:$keyword\\s+)+((?:`[^`]+`|[\\w$.])+)/i", $this->text, $matches);
+
+        return str_replace('`', '', $matches[1]);
+    }
+
+    private function any(string $pattern): bool
+    {
+        return preg_grep($pattern, $this->statements) !== [];
+    }
+
+    private function all(string $pattern): bool
+    {
+        return preg_grep($pattern, $this->statements) === $this->statements;
+    }
+}

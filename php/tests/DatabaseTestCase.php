@@ -1,0 +1,106 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oncegate\Tests;
+
+use Illuminate\Config\Repository;
+use Illuminate\Database\DatabaseManager;
+use Illuminate\Database\DatabaseServiceProvider;
+use Illuminate\Database\Schema\Blueprint;
+use Illuminate\Foundation\Application;
+use Oncegate\Transaction\Markers;
+use Oncegate\Transaction\Outcome;
+use Oncegate\Transaction\Run;
+use Oncegate\Transaction\Ticket;
+use PHPUnit\Framework\TestCase;
+
+/**
+ * Provides a Laravel app with empty tables named "entries" and "oncegate_markers".
+ *
+ * The database is a temporary SQLite file, unless the variable TEST_DATABASE_URL names another one.
+ */
+abstract class DatabaseTestCase extends TestCase
+{
+    protected Application $app;
+    protected DatabaseManager $db;
+    /** A second app, which sees only what has been committed. */
+    protected Application $observer;
+    private string $file;
+
+    protected function setUp(): void
+    {
+        $this->file = tempnam(sys_get_temp_dir(), 'oncegate');
+        $this->iniSet('error_log', "$this->file.log");
+        $this->observer = $this->createApp();
+        $this->app = $this->createApp();
+        $this->db = $this->app['db'];
+
+        $schema = $this->observer['db']->getSchemaBuilder();
+        foreach (['oncegate_markers', 'entries', 'extra'] as $table) {
+            $schema->dropIfExists($table);
+        }
+        $schema->create('entries', function (Blueprint $table): void {
+            $table->id();
+            $table->string('name')->unique();
+        });
+        $this->assertSame(Outcome::OK, $this->operate(Ticket::INSTALL)->outcome);
+    }
+
+    protected function tearDown(): void
+    {
+        Run::current()?->rollBack();
+        $this->db->disconnect();
+        $this->observer['db']->disconnect();
+        array_map('unlink', glob("$this->file*"));
+    }
+
+    /** Changes a setting of the app's default connection. */
+    protected function configure(string $setting, mixed $value): void
+    {
+        $this->app['config']["database.connections.main.$setting"] = $value;
+        $this->db->purge();
+    }
+
+    protected function begin(array $fields = []): Run|Outcome
+    {
+        return Run::begin($this->app, self::ticket($fields));
+    }
+
+    protected function operate(string $operation, array $fields = []): Outcome
+    {
+        return Markers::operate($this->observer, self::ticket(['operation' => $operation] + $fields));
+    }
+
+    protected function write(string $name): int
+    {
+        return $this->db->table('entries')->insertGetId(['name' => $name]);
+    }
+
+    protected function assertCommitted(array $names): void
+    {
+        $this->assertSame($names, $this->observer['db']->table('entries')->orderBy('id')->pluck('name')->all());
+    }
+
+    protected function assertOutcome(string $expected, Outcome $actual, mixed ...$fields): void
+    {
+        $this->assertEquals(['outcome' => $expected] + $fields, $actual->toArray());
+    }
+
+    private static function ticket(array $fields): Ticket
+    {
+        return Ticket::fromArray($fields + ['marker' => 'm1', 'scope' => 'stripe', 'timeout' => 600]);
+    }
+
+    private function createApp(): Application
+    {
+        $connection = ['url' => getenv('TEST_DATABASE_URL') ?: null, 'driver' => 'sqlite', 'database' => $this->file];
+        $app = new Application();
+        $app->instance('config', new Repository([
+            'database' => ['default' => 'main', 'connections' => ['main' => $connection, 'other' => $connection]],
+        ]));
+        $app->register(DatabaseServiceProvider::class);
+
+        return $app;
+    }
+}

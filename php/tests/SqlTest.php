@@ -1,0 +1,53 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oncegate\Tests;
+
+use Oncegate\Transaction\Sql;
+use PHPUnit\Framework\TestCase;
+
+final class SqlTest extends TestCase
+{
+    /**
+     * @testWith ["BEGIN DEFERRED TRANSACTION", "begin"]
+     *           [" start transaction;\n", "begin"]
+     *           ["-- note\nCOMMIT", "commit"]
+     *           ["rollback work", "rollback"]
+     *           ["ROLLBACK TO SAVEPOINT trans2", null]
+     *           ["BEGIN; DELETE FROM a", null]
+     */
+    public function testRecognizesTransactionControl(string $sql, ?string $expected): void
+    {
+        $this->assertSame($expected, (new Sql($sql))->transactionControl());
+    }
+
+    /**
+     * @testWith ["(select 1) union (select 2)", null]
+     *           ["insert into a values ('x; drop table a')", null]
+     *           ["do $$ begin perform 1; end $$", null]
+     *           ["select pg_advisory_xact_lock(1)", null]
+     *           ["select 1; TRUNCATE a", "changed the database schema"]
+     *           ["SELECT GET_LOCK('a', 1)", "took a named database lock"]
+     *           ["select pg_try_advisory_lock(1)", "took a named database lock"]
+     *           ["LOCK TABLES a WRITE", "ran SQL that needs its own transaction"]
+     *           ["SET autocommit = 1", "ran SQL that needs its own transaction"]
+     *           ["delete from a; commit", "ran SQL that needs its own transaction"]
+     */
+    public function testFindsExternalEffects(string $sql, ?string $expected): void
+    {
+        $this->assertSame($expected, (new Sql($sql))->externalEffect());
+    }
+
+    /**
+     * @testWith ["select updated_at from a", []]
+     *           ["insert ignore into `shop`.`Logs` values (1)", ["shop.Logs"]]
+     *           ["insert into a values (1) on duplicate key update b = 2", ["a"]]
+     *           ["update a join b on 1 set c = 1", ["a", "b"]]
+     *           ["with x as (select 1) delete from a", ["a"]]
+     */
+    public function testFindsWrittenTables(string $sql, array $expected): void
+    {
+        $this->assertSame($expected, (new Sql($sql))->writtenTables());
+    }
+}
