@@ -19,14 +19,17 @@ use RuntimeException;
  */
 final class Marker
 {
+    private ?SideFiles $sideFiles;
+
     public function __construct(private Database $db, private Ticket $ticket)
     {
+        $this->sideFiles = SideFiles::of($db, $ticket);
     }
 
-    /** Returns an SQL condition that matches the done markers that are older than the ticket's retention. */
+    /** Returns an SQL condition that matches the markers that have reached the ticket's retention. */
     public static function expired(Database $db, Ticket $ticket): string
     {
-        return $ticket->retention > 0 ? "state = 'done' AND updated_at < {$db->now()} - $ticket->retention" : '1 = 0';
+        return $ticket->retention > 0 ? "updated_at <= {$db->now()} - $ticket->retention" : '1 = 0';
     }
 
     /**
@@ -37,7 +40,7 @@ final class Marker
     {
         $existing = $this->beginAndInsert();
         // The deletion commits by itself. Otherwise a rollback would restore the old marker, and look like a success.
-        if ($existing?->outcome === Outcome::COMMITTED && $this->deleteIfExpired()) {
+        if ($existing?->earlier && $this->deleteIfExpired()) {
             return $this->beginAndInsert();
         }
 
@@ -70,9 +73,8 @@ final class Marker
 
     public function setDone(string $result): void
     {
-        $this->change("UPDATE {$this->db->table} SET state = 'done', result = ?, updated_at = {$this->db->now()}", [
-            $result,
-        ]);
+        $now = $this->db->now();
+        $this->change("UPDATE {$this->db->table} SET state = 'done', result = ?, updated_at = $now", [$result]);
     }
 
     public function delete(): void
@@ -82,33 +84,29 @@ final class Marker
 
     public function writeSideRecord(string $effect): void
     {
-        $path = $this->db->sideFile($this->ticket->marker);
-        if ($path === null) {
+        if ($this->sideFiles !== null) {
+            $this->sideFiles->write($this->ticket->marker, $effect);
+        } else {
             $this->insert($this->db->connectAgain(), $this->sideRecordId(), $effect);
-        } elseif (!file_put_contents($path, $effect) || !self::sync($path) || !self::sync(dirname($path))) {
-            throw new RuntimeException("cannot write $path");
         }
     }
 
     public function deleteSideRecord(): void
     {
-        $path = $this->db->sideFile($this->ticket->marker);
-        if ($path === null) {
-            $this->db->query("DELETE FROM {$this->db->table} WHERE id = ?", [$this->sideRecordId()]);
+        if ($this->sideFiles !== null) {
+            $this->sideFiles->delete($this->ticket->marker);
         } else {
-            unlink($path);
+            $this->db->query("DELETE FROM {$this->db->table} WHERE id = ?", [$this->sideRecordId()]);
         }
     }
 
     private function readSideRecord(): ?Outcome
     {
-        $path = $this->db->sideFile($this->ticket->marker);
-        if ($path === null) {
-            return $this->read($this->db->readsLatest ? $this->db : $this->db->connectAgain(), $this->sideRecordId());
+        if ($this->sideFiles !== null) {
+            return $this->sideFiles->read($this->ticket->marker);
         }
-        clearstatcache();
 
-        return is_file($path) ? new Outcome(Outcome::PARTIAL, true, @file_get_contents($path) ?: null) : null;
+        return $this->read($this->db->readsLatest ? $this->db : $this->db->connectAgain(), $this->sideRecordId());
     }
 
     private function sideRecordId(): string
@@ -177,19 +175,15 @@ final class Marker
 
     private function deleteIfExpired(): bool
     {
-        $from = "FROM {$this->db->table} WHERE id = ? AND " . self::expired($this->db, $this->ticket);
+        $deletedFile = $this->sideFiles?->deleteExpired($this->ticket->marker) ?? false;
+        $from = "FROM {$this->db->table} WHERE id IN (?, ?) AND " . self::expired($this->db, $this->ticket);
+        $ids = [$this->ticket->marker, $this->sideRecordId()];
         // Read first, because even a DELETE that matches nothing can wait for a lock.
-        if ($this->db->query("SELECT 1 $from", [$this->ticket->marker])->fetch() === false) {
-            return false;
+        if ($this->db->query("SELECT 1 $from", $ids)->fetch() === false) {
+            return $deletedFile;
         }
-        $this->db->query("DELETE $from", [$this->ticket->marker]);
+        $this->db->query("DELETE $from", $ids);
 
         return true;
-    }
-
-    /** Flushes a file or directory to the disk. PHP 8.0 has no function for this. */
-    private static function sync(string $path): bool
-    {
-        return !function_exists('fsync') || fsync(fopen($path, 'r'));
     }
 }

@@ -83,9 +83,10 @@ final class Markers
         return new Outcome(Outcome::OK);
     }
 
-    /** Deletes the scope's expired markers. Partial markers never expire, because a held event depends on them. */
+    /** Deletes a bounded number of the scope's expired markers and side records. */
     private static function prune(Database $db, Ticket $ticket): Outcome
     {
+        SideFiles::of($db, $ticket)?->deleteExpired('*');
         $expired = Marker::expired($db, $ticket);
         $limit = self::PRUNE_BATCH_SIZE;
         for ($batch = 0; $batch < self::PRUNE_BATCHES; $batch++) {

@@ -97,7 +97,7 @@ final class Run
         try {
             $this->connection->rollBack(0);
             $this->db->rollBack();
-            $outcome = $this->marker->query();
+            $outcome = $this->queryMarker($this->db);
         } catch (Throwable) {
             $this->connection->disconnect();
             $outcome = $this->queryOnNewConnection();
@@ -339,10 +339,19 @@ final class Run
         }
     }
 
+    private function queryMarker(Database $db): Outcome
+    {
+        // Any marker was written after this run began, so it counts however long the run has taken.
+        $ticket = clone $this->ticket;
+        $ticket->retention = 0;
+
+        return (new Marker($db, $ticket))->query();
+    }
+
     private function queryOnNewConnection(): Outcome
     {
         try {
-            return (new Marker($this->db->connectAgain(), $this->ticket))->query();
+            return $this->queryMarker($this->db->connectAgain());
         } catch (Exception) {
             return new Outcome(Outcome::BUSY);
         }

@@ -24,7 +24,7 @@ final class Ticket
     public string $event = '';
     /** The primary key of the event's row in the marker table. */
     public string $marker = '';
-    /** The seconds for which a done marker is valid, or 0 for no limit. */
+    /** The seconds for which a marker is valid, or 0 for no limit. */
     public int $retention = 0;
     /** The seconds for which the transaction may be idle, or 0 to keep the database's setting. */
     public int $timeout = 0;

@@ -77,6 +77,14 @@ abstract class DatabaseTestCase extends TestCase
         return $this->db->table('entries')->insertGetId(['name' => $name]);
     }
 
+    protected function ageMarkers(int $seconds): void
+    {
+        $this->db->table('oncegate_markers')->decrement('updated_at', $seconds);
+        foreach (glob("$this->file-oncegate-*") as $sideFile) {
+            touch($sideFile, time() - $seconds);
+        }
+    }
+
     protected function assertCommitted(array $names): void
     {
         $this->assertSame($names, $this->observer['db']->table('entries')->orderBy('id')->pluck('name')->all());

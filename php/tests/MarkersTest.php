@@ -42,7 +42,7 @@ final class MarkersTest extends DatabaseTestCase
     public function testExpiredMarkerDoesNotReturnAfterRollback(): void
     {
         $this->begin()->commit();
-        $this->db->table('oncegate_markers')->decrement('updated_at', 7200);
+        $this->ageMarkers(7200);
 
         $this->assertOutcome(Outcome::COMMITTED, $this->begin(['retention' => 0]), earlier: true);
         $this->assertOutcome(Outcome::COMMITTED, $this->begin(['retention' => 86400]), earlier: true);
@@ -50,7 +50,35 @@ final class MarkersTest extends DatabaseTestCase
         $this->assertOutcome(Outcome::ABSENT, $this->operate(Ticket::QUERY));
     }
 
-    public function testPruneDeletesOnlyExpiredDoneMarkersOfTheScope(): void
+    public function testRunThatOutlastsTheRetentionStaysPartial(): void
+    {
+        $run = $this->begin(['retention' => 3600]);
+        $run->beforeExternalEffect('sent mail');
+        $this->ageMarkers(7200);
+
+        $this->assertOutcome(Outcome::PARTIAL, $run->rollBack(), effect: 'sent mail');
+    }
+
+    /**
+     * @testWith ["query"]
+     *           ["prune"]
+     */
+    public function testSideRecordExpires(string $operation): void
+    {
+        $run = $this->begin();
+        $this->db->beginTransaction();
+        $this->write('payment');
+        $run->beforeExternalEffect('sent mail');
+        $run->rollBack();
+        $this->ageMarkers(7200);
+
+        $this->operate($operation, ['retention' => 86400]);
+        $this->assertSame(Outcome::PARTIAL, $this->operate(Ticket::QUERY)->outcome);
+        $this->operate($operation, ['retention' => 3600]);
+        $this->assertSame(Outcome::ABSENT, $this->operate(Ticket::QUERY)->outcome);
+    }
+
+    public function testPruneDeletesOnlyExpiredMarkersOfTheScope(): void
     {
         $this->begin(['marker' => 'expired'])->commit();
         $this->begin(['marker' => 'namespace', 'namespace' => 'staging'])->commit();
@@ -58,11 +86,11 @@ final class MarkersTest extends DatabaseTestCase
         $run = $this->begin(['marker' => 'partial']);
         $run->beforeExternalEffect('sent mail');
         $run->rollBack();
-        $this->db->table('oncegate_markers')->decrement('updated_at', 7200);
+        $this->ageMarkers(7200);
         $this->begin(['marker' => 'recent'])->commit();
 
         $this->assertOutcome(Outcome::OK, $this->operate(Ticket::PRUNE, ['retention' => 3600]));
         $remaining = $this->db->table('oncegate_markers')->orderBy('id')->pluck('id')->all();
-        $this->assertSame(['namespace', 'partial', 'recent', 'scope'], $remaining);
+        $this->assertSame(['namespace', 'recent', 'scope'], $remaining);
     }
 }

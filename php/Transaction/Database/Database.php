@@ -140,10 +140,4 @@ abstract class Database
     {
         return false;
     }
-
-    /** Returns a path next to the database if a second connection cannot write during a transaction, or else null. */
-    public function sideFile(string $name): ?string
-    {
-        return null;
-    }
 }

@@ -11,13 +11,9 @@ final class Sqlite extends Database
 {
     private const SQLITE_BUSY = 5;
 
-    private string $path;
-
     /** SQLite has no idle timeout. A frozen run keeps the write lock until its process ends. */
     public function begin(int $idleSeconds): void
     {
-        $this->path ??= $this->query('PRAGMA database_list')->fetchColumn(2)
-            ?: throw new Unsupported('an SQLite database must be in a file');
         $this->pdo->beginTransaction();
         $this->pdo->exec('SAVEPOINT oncegate');
     }
@@ -55,8 +51,9 @@ final class Sqlite extends Database
         return (bool) $this->query('SELECT 1 FROM sqlite_master WHERE name = ?', [$this->table])->fetchColumn();
     }
 
-    public function sideFile(string $name): ?string
+    public function path(): string
     {
-        return "$this->path-oncegate-$name";
+        return $this->query('PRAGMA database_list')->fetchColumn(2)
+            ?: throw new Unsupported('an SQLite database must be in a file');
     }
 }
