@@ -69,6 +69,9 @@ func (c *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 // Error". It returns "" if the entry is not a failed attempt. The app's own message is
 // included only if body is true.
 func attemptError(e *deliverylog.Entry, body bool) string {
+	if e.Kind == deliverylog.KindMarker || e.Transaction != nil && e.Transaction.Earlier {
+		return e.Transaction.String() // the handler gave no response
+	}
 	failures := []outcome.Result{outcome.Failed, outcome.Unknown, outcome.Unreached}
 	if e.Kind == deliverylog.KindWitness || !slices.Contains(failures, outcome.Result(e.Result)) {
 		return ""

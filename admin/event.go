@@ -39,12 +39,14 @@ type Event struct {
 	Deliveries     int         `json:"deliveries"`                // how many deliveries arrived; without a delivery log, only those that started an attempt
 	AliasOf        string      `json:"alias_of,omitempty"`        // for an alias, the digest of the event that it refers to
 
-	MayHaveEffect  bool       `json:"may_have_effect"`           // the event is not done, but an attempt may have taken effect
-	OutcomeUnknown bool       `json:"outcome_unknown,omitempty"` // the event is unknown or held because its last attempt's outcome is unknown
-	InInbox        bool       `json:"in_inbox,omitempty"`        // the sender received a 2xx, so the inbox has the only copy
-	Failures       int        `json:"failures,omitempty"`        // how many inbox attempts have failed
-	DueAt          *time.Time `json:"due_at,omitempty"`          // when the inbox will make the next attempt
-	Object         string     `json:"object,omitempty"`          // the object that orders this event in the inbox, as kind:key
+	MayHaveEffect  bool       `json:"may_have_effect"`               // the event is not done, but an attempt may have taken effect
+	OutcomeUnknown bool       `json:"outcome_unknown,omitempty"`     // the event is unknown or held because its last attempt's outcome is unknown
+	InDoubt        bool       `json:"in_doubt,omitempty"`            // the result of the last attempt's transaction is not known yet, and the event's marker will show it
+	NoTransaction  bool       `json:"without_transaction,omitempty"` // an operator chose to run the event without a transaction
+	InInbox        bool       `json:"in_inbox,omitempty"`            // the sender received a 2xx, so the inbox has the only copy
+	Failures       int        `json:"failures,omitempty"`            // how many inbox attempts have failed
+	DueAt          *time.Time `json:"due_at,omitempty"`              // when the inbox will make the next attempt
+	Object         string     `json:"object,omitempty"`              // the object that orders this event in the inbox, as kind:key
 
 	FirstSeen time.Time `json:"first_seen"`            // the time of the first delivery
 	LastSeen  time.Time `json:"last_seen"`             // the time of the last delivery that changed the claim
@@ -86,6 +88,7 @@ func (c *Event) Ref() Ref { return Ref{c.Scope, c.Digest, c.Version} }
 func (svc *Service) event(r *lock.Record, now time.Time) Event {
 	c, s := eventOf(r, now), svc.scope(r.Scope)
 	c.Status, c.OnUnknown, c.WaitingFor = s.status(r), s.policy(), s.waitingFor(r)
+	c.InDoubt, c.NoTransaction = c.OutcomeUnknown && s.markerDecides(r), r.Mark&lock.MarkNoTransaction != 0
 	if s.hasDeadline(r) {
 		c.GivesUpAt = new(c.FirstSeen.Add(s.RetryWindow))
 	}

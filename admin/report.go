@@ -8,6 +8,7 @@ import (
 
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/money"
+	"oncegate/telemetry/outcome"
 )
 
 // A Report summarizes the deliveries of all replicas over a period. It counts in the same
@@ -47,6 +48,9 @@ type Figures struct {
 	Possible    Figure           `json:"possible_second_runs"`     // attempts that followed one that may have taken effect
 	WouldStop   Figure           `json:"would_stop"`               // observed duplicates of events for which the app had already returned a 2xx
 	WouldReject map[string]int64 `json:"would_reject,omitempty"`   // observed deliveries that enforce mode would have rejected, by result
+
+	Transactions map[string]int64 `json:"transactions,omitempty"` // transactions by result: atomic, committed_with_effect, rolled_back or partial
+	AtomicShare  *float64         `json:"atomic_share,omitempty"` // the share, from 0 to 1, of committed and partial transactions that were fully atomic
 }
 
 // A Figure is a number of deliveries and the sum of their amounts.
@@ -110,6 +114,7 @@ func figuresOf(c *fleet.Counts) Figures {
 	f := Figures{
 		Results: c.Results, Duplicates: c.Duplicates, Late: c.Late, WouldReject: c.WouldReject, Stored: c.Stored, Attempts: c.Attempts,
 		Stopped: of(fleet.Stopped), Avoided: of(fleet.Avoided), Possible: of(fleet.SecondRun), WouldStop: of(fleet.WouldStop),
+		Transactions: c.Transactions, AtomicShare: atomicShare(c.Transactions),
 	}
 	for word, n := range c.Results {
 		f.Deliveries += n
@@ -118,4 +123,14 @@ func figuresOf(c *fleet.Counts) Figures {
 		}
 	}
 	return f
+}
+
+// atomicShare returns the value of Figures.AtomicShare, or nil if no transaction took effect.
+func atomicShare(counts map[string]int64) *float64 {
+	atomic := counts[string(outcome.Atomic)]
+	all := atomic + counts[string(outcome.CommittedWithEffect)] + counts[string(outcome.Partial)]
+	if all == 0 {
+		return nil
+	}
+	return new(float64(atomic) / float64(all))
 }

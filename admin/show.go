@@ -26,7 +26,7 @@ type TimelineEntry struct {
 	At        time.Time `json:"at"`                  // the time of the first occurrence
 	Last      time.Time `json:"last"`                // the time of the last occurrence
 	Count     int       `json:"count"`               // the number of occurrences
-	Kind      string    `json:"kind"`                // delivery, attempt (by the inbox), decision or witness
+	Kind      string    `json:"kind"`                // delivery, attempt (by the inbox), decision, witness or marker (a background check of a transaction)
 	Route     string    `json:"route,omitempty"`     // the route that received the delivery
 	Result    string    `json:"result"`              // the Oncegate-Result value, the operator's action or the witness's result
 	Status    int       `json:"status,omitempty"`    // the HTTP status returned to the sender
@@ -153,6 +153,8 @@ func timelineEntry(e *deliverylog.Entry, body bool) TimelineEntry {
 		m.Kind = "attempt"
 	case deliverylog.KindWitness:
 		m.Kind = "witness"
+	case deliverylog.KindMarker:
+		m.Kind = "marker"
 	}
 	m.Text = "" // already in Event.Key
 	if m.Response != nil && !body {

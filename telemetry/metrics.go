@@ -44,6 +44,7 @@ type instruments struct {
 	storeErrors      metric.Int64Counter
 	journalErrors    metric.Int64Counter
 	witnessQueries   metric.Int64Counter
+	transactions     metric.Int64Counter
 	reloads          metric.Int64Counter
 	decisions        metric.Int64Counter
 	roundTrips       metric.Float64Histogram
@@ -119,6 +120,7 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 		truncated:        m.counter("oncegate.truncated_claims", "{claim}", "Claims saved without their request or response body because they were too large for the store."),
 		journalErrors:    m.counter("oncegate.journal.errors", "{write}", "Queued writes that could not be saved to disk and exist only in memory."),
 		witnessQueries:   m.counter("oncegate.witness.results", "{query}", "Witness queries, by result."),
+		transactions:     m.counter("oncegate.transactions", "{transaction}", "Transactions in the app's database, by result."),
 		reloads:          m.counter("oncegate.config.reloads", "{reload}", "Configuration reloads, by result."),
 		decisions:        m.counter("oncegate.operator.decisions", "{decision}", "Actions on events made through this replica's API or dashboard."),
 		roundTrips:       m.seconds("oncegate.store.round_trip.duration", store, "Time of one round trip to the store."),

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/metric"
 	"go.opentelemetry.io/otel/trace"
 
 	"oncegate/lock"
@@ -38,6 +39,7 @@ func (t *Telemetry) count(ctx context.Context, o *outcome.Outcome) {
 	} else {
 		t.deliveries.Add(ctx, 1, both.add...)
 	}
+	t.CountTransaction(ctx, o.Route, outcome.ClassOfTransaction(o.Transaction))
 	if o.Result.ReachedUnclaimed() {
 		t.unclaimed.Add(ctx, 1, l.forwarded.get(forwardedKey{route, l.resultWord(o.Result), o.Verified}).add...)
 	}
@@ -73,6 +75,15 @@ func (t *Telemetry) count(ctx context.Context, o *outcome.Outcome) {
 	}
 	if o.Settle > 0 {
 		t.settles.Record(ctx, o.Settle.Seconds(), one.record...)
+	}
+}
+
+// CountTransaction counts the end of a transaction, unless class is empty. Record calls it
+// for transactions that end during a delivery.
+func (t *Telemetry) CountTransaction(ctx context.Context, route string, class outcome.TransactionClass) {
+	if class != "" {
+		route = t.labels.Load().routeName(route)
+		t.transactions.Add(ctx, 1, metric.WithAttributes(attribute.String("route", route), attribute.String("result", string(class))))
 	}
 }
 
@@ -140,6 +151,11 @@ func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.Sp
 	number("attempt", o.Attempt)
 	if o.State != lock.StateNone {
 		text("state", o.State.String())
+	}
+	if tx := o.Transaction; tx != nil {
+		text("transaction", string(tx.Result))
+		text("effect", tx.Effect)
+		text("exception", tx.Exception.String())
 	}
 	text("provider", o.Provider)
 	if o.Scope != o.Route {

@@ -80,6 +80,14 @@ func Cause(status admin.EventStatus, why string) string {
 		return "the app processed the event in observe mode"
 	case lock.ReasonRestored:
 		return "the store was restored from a backup, and the event may have run since that backup"
+	case lock.ReasonCommitted:
+		return "the app's response was lost, but its transaction committed"
+	case lock.ReasonRolledBack:
+		return "the transaction was rolled back"
+	case lock.ReasonPartial:
+		return "the handler had an effect outside its transaction and did not finish"
+	case lock.ReasonContended:
+		return "another transaction had locked the event's marker"
 	case lock.ReasonWitness:
 		return "the witness determined the outcome"
 	case lock.ReasonOperator, lock.ReasonAborted:
@@ -103,6 +111,8 @@ func Advice(status admin.EventStatus, why string, mayHaveEffect bool) string {
 		return "You can retry the event once the app is healthy. If an attempt may have taken effect, check in the app first."
 	case status != admin.StatusUnknown && status != admin.StatusHeld:
 		return ""
+	case why == lock.ReasonPartial:
+		return "Check in the app what the handler did. A retry runs the whole handler again, including its external effects."
 	case why == lock.ReasonResponded:
 		return "Check the app's response or log to see whether it failed before or after saving its changes."
 	}
@@ -120,13 +130,19 @@ func Outlook(c *admin.Event) (sentences []string) {
 	case c.Cause != "":
 		sentences = append(sentences, Capital(Cause(c.Status, c.Cause))+".")
 	}
+	if effect, ok := strings.CutPrefix(c.Reason, lock.ReasonPartial+": "); ok {
+		sentences = append(sentences, "First external effect: "+effect+".")
+	}
+	if c.NoTransaction {
+		sentences = append(sentences, "An operator turned the transaction off for this event.")
+	}
 	if note := EffectNote(c); note != "" {
 		sentences = append(sentences, Capital(note)+".")
 	}
 	if next := next(c); next != "" {
 		sentences = append(sentences, next)
 	}
-	if c.OutcomeUnknown && c.Cause == lock.ReasonResponded {
+	if c.OutcomeUnknown && !c.InDoubt && c.Cause == lock.ReasonResponded {
 		sentences = append(sentences, releaseHint(c.AppStatus)...)
 	}
 	if left := MayRunFor(c); left > 0 {
@@ -149,6 +165,10 @@ func next(c *admin.Event) string {
 		return ""
 	case c.WaitingFor == admin.WaitsForExpiry:
 		return "The lease has expired, so the outcome is about to become unknown."
+	case c.InDoubt && held:
+		return "oncegate has not been able to check whether the transaction committed. A retry runs the event only if it did not."
+	case c.InDoubt:
+		return "oncegate will check whether the transaction committed, and allow another attempt if it did not."
 	case c.InInbox && c.OnUnknown != "":
 		return nextInInbox(c)
 	case c.Status == admin.StatusRunning:

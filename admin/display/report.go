@@ -2,6 +2,7 @@ package display
 
 import (
 	"fmt"
+	"math"
 
 	"oncegate/admin"
 	"oncegate/telemetry/money"
@@ -41,6 +42,16 @@ func Lines(f *admin.Figures) []Line {
 			line("Done from the inbox", admin.Figure{Count: taken}, "the app responded with a 2xx"),
 			line("Failed inbox attempts", admin.Figure{Count: all - taken - f.Attempts[superseded]}, "the event stayed in the inbox"))
 	}
+	if len(f.Transactions) > 0 {
+		count := func(class outcome.TransactionClass) admin.Figure {
+			return admin.Figure{Count: f.Transactions[string(class)]}
+		}
+		lines = append(lines,
+			line("Fully atomic", count(outcome.Atomic), AtomicShare(f)+" of the transactions that took effect"),
+			line("Committed with an effect", count(outcome.CommittedWithEffect), "succeeded, with an external effect such as mail"),
+			line("Rolled back", count(outcome.RolledBack), "failed and left nothing in the database"),
+			line("Partial", count(outcome.Partial), "failed after an external effect"))
+	}
 	var rejected admin.Figure
 	for _, n := range f.WouldReject {
 		rejected.Count += n
@@ -51,6 +62,16 @@ func Lines(f *admin.Figures) []Line {
 			line("Enforcing would have rejected", rejected, "unverified or invalid requests that reached the app"))
 	}
 	return lines
+}
+
+// AtomicShare returns the share of fully atomic events as a percentage. It rounds down, so
+// that 100% means all of them.
+func AtomicShare(f *admin.Figures) string {
+	if f.AtomicShare == nil {
+		return "none"
+	}
+	const tolerance = 1e-9 // 0.29 * 100 is slightly below 29
+	return fmt.Sprintf("%.0f%%", math.Floor(*f.AtomicShare*100+tolerance))
 }
 
 // A Section contains the rows for one route, or the totals.

@@ -54,6 +54,8 @@ const (
 	KindWitness
 	// KindAttempt is an inbox worker's attempt to deliver a stored event.
 	KindAttempt
+	// KindMarker is a background query that found the result of an attempt's transaction.
+	KindMarker
 )
 
 // An ID identifies an entry. It is a timestamp followed by random bytes, so that new IDs are
@@ -107,6 +109,8 @@ type Details struct {
 	Why        string    `json:"why,omitempty"`         // the operator's reason
 	State      string    `json:"state,omitempty"`       // the event's status after the decision
 	Unreadable bool      `json:"unreadable,omitempty"`  // the other details are corrupt, or their encryption key is missing
+
+	Transaction *Transaction `json:"transaction,omitempty"` // how the attempt's transaction ended
 }
 
 // A Response is the stored part of the app's response to one attempt.

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"maps"
 	"sync"
 
 	"oncegate/telemetry/deliverylog"
@@ -11,8 +12,9 @@ import (
 // A Counter counts deliveries in memory until a Member saves the counts. The zero value is
 // ready to use. It is safe for concurrent use.
 type Counter struct {
-	mu    sync.Mutex // guards cells and their contents
-	cells map[cellKey]*cell
+	mu           sync.Mutex // guards the maps and their contents
+	cells        map[cellKey]*cell
+	transactions map[string]Counts // by route; only Counts.Transactions is set
 }
 
 // A cellKey identifies the deliveries that are counted together. Its values come from the
@@ -38,6 +40,7 @@ type moneyKey struct {
 // Count counts one delivery or inbox attempt. It normally allocates only when it sees a
 // combination of route and result for the first time since the counts were last saved.
 func (c *Counter) Count(o *outcome.Outcome) {
+	c.CountTransaction(o.Route, outcome.ClassOfTransaction(o.Transaction))
 	key := cellKey{o.Route, o.Result, o.Rejection, o.FromInbox}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,6 +68,22 @@ func (c *Counter) Count(o *outcome.Outcome) {
 	}
 }
 
+// CountTransaction counts the end of a transaction, unless class is empty. Count calls it for
+// transactions that end during a delivery.
+func (c *Counter) CountTransaction(route string, class outcome.TransactionClass) {
+	if class == "" {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.transactions == nil {
+		c.transactions = map[string]Counts{}
+	}
+	counts := c.transactions[route]
+	add(&counts.Transactions, string(class), 1)
+	c.transactions[route] = counts
+}
+
 func effectOf(o *outcome.Outcome) (Effect, bool) {
 	if o.SecondRun {
 		return SecondRun, true
@@ -83,10 +102,11 @@ func effectOf(o *outcome.Outcome) (Effect, bool) {
 // take returns the counts by route and resets the counter.
 func (c *Counter) take() map[string]Counts {
 	c.mu.Lock()
-	cells := c.cells
-	c.cells = nil
+	cells, transactions := c.cells, c.transactions
+	c.cells, c.transactions = nil, nil
 	c.mu.Unlock()
 	routes := map[string]Counts{}
+	maps.Copy(routes, transactions)
 	for key, in := range cells {
 		counts := routes[key.route]
 		counts.Add(&Counts{Duplicates: in.duplicates, Late: in.late, Effects: in.effects})

@@ -20,6 +20,8 @@ type Counts struct {
 	// attempts by result.
 	Stored   int64            `json:"stored,omitempty"`
 	Attempts map[string]int64 `json:"attempts,omitempty"`
+	// Transactions counts transactions by outcome.TransactionClass.
+	Transactions map[string]int64 `json:"transactions,omitempty"`
 	// Effects and Money are indexed by Effect.
 	Effects [effects]int64      `json:"effects"`
 	Money   [effects]money.Sums `json:"money"`
@@ -48,6 +50,9 @@ func (c *Counts) Add(other *Counts) {
 	}
 	for word, n := range other.Attempts {
 		add(&c.Attempts, word, n)
+	}
+	for word, n := range other.Transactions {
+		add(&c.Transactions, word, n)
 	}
 	c.Stored += other.Stored
 	c.Duplicates += other.Duplicates

@@ -25,6 +25,7 @@ type decideFlags struct {
 
 	// These flags apply only to `events retry`.
 	force, nextDelivery, resign bool
+	noTransaction               bool
 	rate                        float64
 
 	// These flags apply only to `events mark-done`.
@@ -47,7 +48,7 @@ func (f *decideFlags) add(cmd *cobra.Command) {
 func (f *decideFlags) request(action admin.Action) (admin.Decision, error) {
 	d := admin.Decision{
 		Action: action, Who: operatorName(f.as), Reason: f.reason,
-		Force: f.force, NextDelivery: f.nextDelivery, Resign: f.resign, Rate: f.rate, ResponseStatus: f.responseStatus,
+		Force: f.force, NextDelivery: f.nextDelivery, Resign: f.resign, NoTransaction: f.noTransaction, Rate: f.rate, ResponseStatus: f.responseStatus,
 	}
 	switch {
 	case f.reason == "":

@@ -238,6 +238,8 @@ func (s *service) claimEvent(e lock.Event) {
 	switch e.Kind {
 	case lock.EventWitness:
 		s.recorder.RecordWitness(e.Key, e.Text, e.WitnessResult, e.Err)
+	case lock.EventMarker:
+		s.recordMarker(&e)
 	case lock.EventStoreError:
 		if p, ok := errors.AsType[*batcher.PanicError](e.Err); ok {
 			s.log.Error("panic during a store operation; please report this bug", "stack", p.Stack)

@@ -1,0 +1,67 @@
+package deliverylog
+
+import (
+	"strings"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+	"oncegate/transaction"
+)
+
+// A Transaction describes how an attempt's transaction in the app's database ended.
+type Transaction struct {
+	Result    transaction.Result `json:"result"`              // committed, rolled_back, partial or busy
+	Earlier   bool               `json:"earlier,omitempty"`   // the result is that of an earlier attempt, so the handler did not run again
+	Effect    string             `json:"effect,omitempty"`    // the first effect outside the transaction, such as "sent mail"
+	Exception string             `json:"exception,omitempty"` // the class and location of the exception that ended the handler
+}
+
+func transactionOf(o *transaction.Outcome) *Transaction {
+	if o == nil {
+		return nil
+	}
+	return &Transaction{Result: o.Result, Earlier: o.Earlier, Effect: o.Effect, Exception: o.Exception.String()}
+}
+
+// String returns a phrase such as "transaction partial (sent mail)", or "" if t is nil.
+func (t *Transaction) String() string {
+	if t == nil {
+		return ""
+	}
+	if t.Result == transaction.Busy {
+		return "transaction blocked by another one"
+	}
+	text := "transaction " + strings.ReplaceAll(string(t.Result), "_", " ")
+	if t.Earlier {
+		text += " in an earlier attempt"
+	}
+	if t.Effect != "" {
+		text += " (" + t.Effect + ")"
+	}
+	if t.Exception != "" {
+		text += " after " + t.Exception
+	}
+	return text
+}
+
+// size returns the approximate memory use in bytes.
+func (t *Transaction) size() int {
+	if t == nil {
+		return 0
+	}
+	return len(t.Effect) + len(t.Exception)
+}
+
+// RecordMarker adds the result of a lock.EventMarker to the buffer. It does no I/O.
+func (r *Recorder) RecordMarker(e *lock.Event) {
+	if r.o.Store == nil {
+		return
+	}
+	found := transaction.Outcome{Result: e.Transaction.Result, Effect: e.Transaction.Effect}
+	if found.Result == transaction.Absent {
+		found.Result = transaction.RolledBack
+	}
+	o := outcome.Outcome{Result: outcome.Result(found.Result), Transaction: &found, At: time.Now()}
+	r.add(group{kind: KindMarker, scope: e.Scope, key: e.Text, result: o.Result, attempt: e.Attempt}, &o)
+}
