@@ -1,0 +1,29 @@
+//go:build integration
+
+package model_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestMarkers(t *testing.T) {
+	for _, c := range []struct{ name, defines, breaks string }{
+		{"the store loses claims and runs wake late", "", ""},
+		{"replicas disagree about the setting", "SWITCH", ""},
+		{"an external effect precedes the partial marker", "BUG_EFFECTFIRST", "once"},
+		{"a locked marker counts as committed", "BUG_BUSYDONE", "complete"},
+		{"interrupted transactions count towards a limit", "BUG_COUNT", "needed"},
+		{"a missing marker counts before the app limit", "SWITCH BUG_EARLY", "once"},
+		{"a missing marker clears an attempt without a ticket", "SWITCH BUG_NOTICKET", "once"},
+		{"an unsent attempt releases a claim that is in doubt", "SWITCH BUG_UNSENT", "once"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			v := search{file: "marker.pml", defines: strings.Fields(c.defines)}.run(t)
+			if c.breaks == "" && v != "" || c.breaks != "" && !strings.Contains(v, "violated "+c.breaks) {
+				t.Errorf("the checker found %q, want a violation of %q", v, c.breaks)
+			}
+		})
+	}
+}
