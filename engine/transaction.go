@@ -80,8 +80,7 @@ func (j *job) readOutcome(ctx context.Context, rep *reply) (*transaction.Outcome
 	}
 	// A handler that sends its headers early prevents the agent from reporting the commit.
 	query := agent.newTicket(transaction.Query)
-	query.Marker = j.ticket.Marker
-	query.Retention = j.ticket.Retention + j.ticket.Timeout // the run's own marker must not look expired
+	query.Marker, query.Retention = j.ticket.Marker, j.ticket.Retention
 	if final, err := agent.send(ctx, query, j.Delivery.Host); err == nil && final.Result == transaction.Committed {
 		final.Earlier = false
 		return final, nil

@@ -26,7 +26,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	r := &fixture{t: t, store: memlock.New(), events: map[lock.EventKind]*atomic.Int64{}}
-	for k := range lock.EventNotLeader + 1 {
+	for k := range lock.EventMarker + 1 {
 		r.events[k] = new(atomic.Int64)
 	}
 	return r

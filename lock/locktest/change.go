@@ -80,6 +80,19 @@ var changeCases = []testCase{
 			p.Fatalf("got %+v", r)
 		}
 	}},
+	{"a claim that is in doubt keeps its generation and delays the pruning of markers", func(p *fixture) {
+		const age = 90 * 24 * time.Hour
+		c := unknown(p.applied(begin("e")))
+		c.Next.Mark, c.Next.Generation = lock.MarkTransaction, 3
+		r := p.applied(c)
+		p.pass(age)
+		if r = p.read(r.Key); !r.InDoubt() || r.Newer() || r.Generation != 3 {
+			p.Fatalf("got %+v", r)
+		}
+		if got, err := lock.PruneAge(p.Context(), p.s, r.Namespace, r.Scope, time.Hour); err != nil || got < age {
+			p.Fatalf("PruneAge = %v, %v; want at least %v", got, err, age)
+		}
+	}},
 	{"a begin can replace a tombstone", func(p *fixture) {
 		r := p.applied(begin("e"))
 		r = p.applied(takeover(p.applied(unknown(r))))

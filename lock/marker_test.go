@@ -1,0 +1,198 @@
+package lock_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/decision"
+	"oncegate/transaction"
+)
+
+// markerRequest returns a request for the event "e" under the hold policy.
+func markerRequest(inTransaction bool) *lock.Request {
+	return with(request("e"), func(req *lock.Request, p *lock.Policy) {
+		p.Transaction, p.OnUnknown, p.Attempts, p.AppLimit = inTransaction, lock.HoldUnknown, 2, time.Minute
+		req.Wait, req.Request = 2*time.Minute, func() []byte { return []byte("request") }
+	})
+}
+
+// runGeneration starts an attempt, which must have a ticket for the given generation.
+func (r *fixture) runGeneration(g *lock.Gate, req *lock.Request, generation int) *lock.Attempt {
+	r.t.Helper()
+	a := r.run(g, req)
+	if ticket := a.TransactionTicket(); ticket == nil || ticket.Generation != generation {
+		r.t.Fatalf("got ticket %+v, want generation %d", ticket, generation)
+	}
+	return a
+}
+
+func (r *fixture) operatorDecides(d decision.Decision) {
+	r.t.Helper()
+	d.Key, d.Version, d.Who, d.Why, d.Force = item("e").Key, r.record("e").Version, "operator", "test", true
+	if err := decision.Decide(r.t.Context(), r.store, []decision.Decision{d})[0].Err; err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// readMarkersAs starts background queries that always have the given result.
+func (r *fixture) readMarkersAs(g *lock.Gate, result transaction.Result) {
+	p := markerRequest(true).Policy
+	p.ReadMarker = func(context.Context, *transaction.Ticket, []byte) (*transaction.Outcome, error) {
+		return &transaction.Outcome{Result: result}, nil
+	}
+	r.t.Cleanup(lock.StartBackground(g, r.store, lock.BackgroundOptions{Namespace: "shop", Policies: map[string]*lock.Policy{"stripe": p}}).Close)
+}
+
+func settleWithReport(a *lock.Attempt, o transaction.Outcome) {
+	a.Settle(lock.TransactionOutcome(&o, a.Ticket().Mark))
+}
+
+func TestMarkersAllowRetries(t *testing.T) {
+	for name, onUnknown := range map[string]lock.UnknownPolicy{"retry": lock.RetryUnknown, "hold": lock.HoldUnknown, "witness": lock.WitnessUnknown} {
+		runInFakeTime(t, "interrupted and rolled-back attempts never count under "+name, func(t *testing.T, r *fixture) {
+			g, req := r.gate(), markerRequest(true)
+			req.Policy.OnUnknown = onUnknown
+			for range 3 {
+				r.runGeneration(g, req, 0).Settle(broken)
+				r.runGeneration(g, req, 0).Settle(serverError)
+				r.runGeneration(g, req, 0).Suspend() // the lease expires
+				settleWithReport(r.runGeneration(g, req, 0), transaction.Outcome{Result: transaction.RolledBack})
+			}
+			if got := r.record("e"); got.State != lock.StateReleased || got.Unknowns != 0 || got.Mark != 0 {
+				t.Errorf("got %+v, want a released claim without unknown outcomes", got)
+			}
+		})
+	}
+	runInFakeTime(t, "a partial run is retried in a new generation until the limit", func(_ *testing.T, r *fixture) {
+		g, req := r.gate(), markerRequest(true)
+		req.Policy.OnUnknown = lock.RetryUnknown
+		for generation := range 2 {
+			settleWithReport(r.runGeneration(g, req, generation), transaction.Outcome{Result: transaction.Partial})
+		}
+		r.begin(g, req, lock.Held)
+	})
+	runInFakeTime(t, "an unexpected partial marker is checked again after the app limit", func(t *testing.T, r *fixture) {
+		g, req, start := r.gate(), markerRequest(true), time.Now()
+		for range 2 {
+			settleWithReport(r.runGeneration(g, req, 0), transaction.Outcome{Result: transaction.Partial, Earlier: true})
+		}
+		r.begin(g, req, lock.Held)
+		if waited := time.Since(start); waited < req.Policy.AppLimit {
+			t.Errorf("the event was held after %v", waited)
+		}
+	})
+}
+
+func TestMarkersWhenSettingChanges(t *testing.T) {
+	runInFakeTime(t, "a missing marker does not clear an attempt without a ticket", func(_ *testing.T, r *fixture) {
+		g := r.gate()
+		r.readMarkersAs(g, transaction.Absent)
+		r.run(g, markerRequest(false)).Settle(broken)
+		time.Sleep(3 * time.Minute)
+		r.begin(g, markerRequest(true), lock.Held)
+	})
+	for _, reason := range []string{lock.ReasonUnsent, lock.ReasonWaiting, lock.ReasonResponded} {
+		runInFakeTime(t, "a claim stays in doubt after an attempt is released as "+reason, func(t *testing.T, r *fixture) {
+			g, off := r.gate(), markerRequest(false)
+			r.run(g, markerRequest(true)).Settle(broken)
+			r.run(g, markerRequest(true)).Settle(lock.Outcome{State: lock.StateReleased, Reason: reason})
+			r.begin(g, off, lock.Held)
+			off = markerRequest(false)
+			off.Policy.OnUnknown = lock.RetryUnknown
+			if !r.run(g, off).SecondRun() {
+				t.Error("the attempt without a ticket is not reported as a possible second run")
+			}
+		})
+	}
+}
+
+func TestMarkersAfterDecisions(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		outcome    lock.Outcome
+		verb       decision.Verb
+		generation int
+	}{
+		{"a done event runs again", done("ok"), decision.Reopen, 1},
+		{"a forgotten event runs again", done("ok"), decision.Forget, 1},
+		{"a partial event runs again", lock.TransactionOutcome(&transaction.Outcome{Result: transaction.Partial}, 0), decision.Reopen, 1},
+		{"an event that is in doubt keeps its marker", broken, decision.Reopen, 0},
+	} {
+		runInFakeTime(t, c.name, func(_ *testing.T, r *fixture) {
+			g := r.gate()
+			r.run(g, markerRequest(true)).Settle(c.outcome)
+			r.operatorDecides(decision.Decision{Verb: c.verb})
+			r.runGeneration(g, markerRequest(true), c.generation)
+		})
+	}
+	runInFakeTime(t, "an event runs without a transaction until the next retry", func(t *testing.T, r *fixture) {
+		g, req := r.gate(), markerRequest(true)
+		r.run(g, req).Settle(broken)
+		r.operatorDecides(decision.Decision{Verb: decision.Reopen, NoTransaction: true})
+		for _, outcome := range []lock.Outcome{released, broken} {
+			a := r.run(g, req)
+			if a.TransactionTicket() != nil {
+				t.Error("the attempt has a ticket")
+			}
+			a.Settle(outcome)
+		}
+		r.begin(g, req, lock.Held)
+		r.operatorDecides(decision.Decision{Verb: decision.Reopen})
+		r.runGeneration(g, req, 0)
+	})
+}
+
+func TestMarkersInBackground(t *testing.T) {
+	for result, want := range map[transaction.Result]struct{ early, late string }{
+		transaction.Committed: {"done committed", "done committed"},
+		transaction.Absent:    {"unknown broken", "released rolled-back"},
+		transaction.Partial:   {"unknown broken", "unknown partial"},
+		transaction.Busy:      {"unknown broken", "unknown broken"},
+	} {
+		runInFakeTime(t, string(result), func(t *testing.T, r *fixture) {
+			g := r.gate()
+			r.run(g, markerRequest(true)).Settle(broken)
+			r.readMarkersAs(g, result)
+			for _, want := range []string{want.early, want.late} { // before and after the app limit
+				time.Sleep(50 * time.Second)
+				if got := r.record("e"); got.State.String()+" "+got.Reason != want || got.InDoubt() != (want == "unknown broken") {
+					t.Errorf("got %+v, want %s", got, want)
+				}
+			}
+		})
+	}
+	for result, want := range map[transaction.Result]lock.State{transaction.Committed: lock.StateDone, transaction.Absent: lock.StateDead} {
+		runInFakeTime(t, "the last try of an inbox event is "+string(result), func(t *testing.T, r *fixture) {
+			g, req := r.gate(), markerRequest(true)
+			req.Policy.Schedule = &lock.Schedule{Backoff: []time.Duration{time.Second}, MaxTries: 1}
+			g.Accept(t.Context(), req, lock.AcceptOptions{})
+			r.run(g, req).Settle(broken)
+			time.Sleep(2 * time.Minute)
+			if due, err := g.Prepare(t.Context(), new(r.record("e")), req.Policy); due != nil || err != nil {
+				t.Fatalf("Prepare = %v, %v; want no further try", due, err)
+			}
+			r.readMarkersAs(g, result)
+			time.Sleep(time.Minute)
+			if got := r.record("e"); got.State != want || got.Mark&lock.MarkUncertain != 0 {
+				t.Errorf("got %+v, want %s", got, want)
+			}
+		})
+	}
+}
+
+func TestMarkersExpire(t *testing.T) {
+	runInFakeTime(t, "retention is measured from the claim's creation", func(t *testing.T, r *fixture) {
+		g, req, start := r.gate(), markerRequest(true), time.Now()
+		for range 2 {
+			a := r.run(g, req)
+			got, want := time.Duration(a.TransactionTicket().Retention)*time.Second, req.Policy.Retention+time.Since(start)
+			if (got - want).Abs() > 3*time.Second {
+				t.Errorf("got retention %v, want about %v", got, want)
+			}
+			a.Settle(broken)
+			time.Sleep(3 * req.Policy.Retention)
+		}
+	})
+}

@@ -1,0 +1,138 @@
+package proxy_test
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"oncegate/lock"
+	"oncegate/transaction"
+)
+
+var transactionKey = transaction.Key(strings.Repeat("k", 32))
+
+// A fakeAgent returns the status and outcome for a ticket. An empty Result omits the outcome.
+type fakeAgent func(*transaction.Ticket) (int, transaction.Outcome)
+
+// newTransactionFixture returns a fixture with the route "acme", whose app is agent.
+func newTransactionFixture(t *testing.T, agent fakeAgent) *fixture {
+	t.Parallel()
+	file := t.TempDir() + "/key"
+	if err := os.WriteFile(file, transactionKey, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r := newFixture(t, newApp(t), newMem(), "transaction_key_file: "+file+`
+objects: {acme: {wait: 10ms}}
+routes:
+  acme: {path: /acme, verify: none, key: {json: /id}, lock: {key: {json: /order}}, success: [200, 201, 204], transaction: true}
+`)
+	r.app.handle(func(w http.ResponseWriter, req *http.Request) {
+		ticket, err := transactionKey.ParseTicket(req.Header.Get(transaction.TicketHeader))
+		if err != nil || req.RequestURI != transaction.Path {
+			t.Errorf("the app received a request for %s: %v", req.RequestURI, err)
+			return
+		}
+		status, o := agent(ticket)
+		if o.Result != "" {
+			o.Nonce = cmp.Or(o.Nonce, ticket.Nonce)
+			w.Header().Set(transaction.OutcomeHeader, transactionKey.SignOutcome(&o))
+		}
+		w.WriteHeader(status)
+	})
+	return r
+}
+
+func TestTransactionResponses(t *testing.T) {
+	type report = transaction.Outcome
+	for _, c := range []struct {
+		name       string
+		appStatus  int
+		run, query report
+		status     int
+		result     string
+		claim      string
+	}{
+		{"committed", 201, report{Result: transaction.Committed}, report{}, 201, "fresh", "done"},
+		{"committed earlier", 503, report{Result: transaction.Committed, Earlier: true}, report{}, 200, "fresh", "done"},
+		{"rolled back", 500, report{Result: transaction.RolledBack}, report{}, 500, "failed", "released"},
+		{"rolled back with a 2xx", 200, report{Result: transaction.RolledBack}, report{}, 503, "failed", "released"},
+		{"partial", 503, report{Result: transaction.Partial}, report{}, 503, "failed", "unknown"},
+		{"early headers, then committed", 201, report{Result: transaction.Partial}, report{Result: transaction.Committed}, 201, "fresh", "done"},
+		{"early headers, still running", 200, report{Result: transaction.Partial}, report{Result: transaction.Partial}, 503, "failed", "in doubt"},
+		{"busy", 503, report{Result: transaction.Busy}, report{}, 503, "failed", "in doubt"},
+		{"crashed", 502, report{}, report{}, 502, "failed", "in doubt"},
+		{"no agent", 404, report{}, report{}, 503, "unreached", "released"},
+		{"no agent and a fallback page", 200, report{}, report{}, 503, "unreached", "in doubt"},
+		{"replayed outcome", 200, report{Result: transaction.Committed, Nonce: "old"}, report{}, 503, "unreached", "in doubt"},
+		{"no table", 503, report{Result: transaction.Failed, Error: transaction.ErrMissingTable}, report{}, 503, "unreached", "released"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newTransactionFixture(t, func(ticket *transaction.Ticket) (int, report) {
+				if ticket.Operation == transaction.Query {
+					return 200, c.query
+				}
+				if ticket.URL != "/acme" || len(ticket.Success) != 2 || ticket.Success[0] != [2]int{200, 201} {
+					t.Errorf("got ticket %+v", ticket)
+				}
+				return c.appStatus, c.run
+			})
+			response := r.expect(r.post("/acme", `{"id":"e"}`, transaction.TicketHeader, "forged"), c.status, c.result)
+			if response.header.Get(transaction.OutcomeHeader) != "" {
+				t.Error("the sender received the agent's outcome")
+			}
+			record := r.claim("acme")
+			got := record.State.String()
+			if record.State == lock.StateUnknown && record.InDoubt() {
+				got = "in doubt"
+			}
+			if got != c.claim {
+				t.Errorf("the claim is %s, want %s", got, c.claim)
+			}
+		})
+	}
+}
+
+func TestTransactionPathIsNotPublic(t *testing.T) {
+	r := newTransactionFixture(t, nil)
+	r.expect(r.post(transaction.Path, "{}"), 404, "")
+	r.wantHits(0)
+}
+
+func TestTransactionLocksEventsWithoutObject(t *testing.T) {
+	// After a 502 the app may still be running, so each event keeps its object lock.
+	r := newTransactionFixture(t, func(*transaction.Ticket) (int, transaction.Outcome) { return 502, transaction.Outcome{} })
+	r.expect(r.post("/acme", `{"id":"a"}`), 502, "failed")
+	r.expect(r.post("/acme", `{"id":"b"}`), 503, "busy")
+	r.expect(r.post("/acme", `{"id":"c","order":1}`), 502, "failed")
+}
+
+func TestTransactionTableIsInstalledAndPruned(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var installs, retention atomic.Int64
+	r := newTransactionFixture(t, func(ticket *transaction.Ticket) (int, transaction.Outcome) {
+		switch ticket.Operation {
+		case transaction.Install:
+			installs.Add(1)
+		case transaction.Prune:
+			retention.Store(ticket.Retention)
+			cancel()
+		}
+		if installs.Load() < 2 { // the first installation fails
+			return 503, transaction.Outcome{Result: transaction.Failed, Error: transaction.ErrMissingTable}
+		}
+		return 200, transaction.Outcome{Result: transaction.OK}
+	})
+	var problems []string
+	r.engine.MaintainMarkers(ctx, r.store, func(_, problem string) { problems = append(problems, problem) })
+	if len(problems) != 2 || problems[0] != transaction.ErrMissingTable.Error() || problems[1] != "" {
+		t.Errorf("got reports %q, want a missing table and then no problem", problems)
+	}
+	if keep := r.engine.Table().All[0].Retention; retention.Load() <= int64(keep.Seconds()) {
+		t.Errorf("markers are pruned after %d seconds, but claims are kept for %v", retention.Load(), keep)
+	}
+}
