@@ -1,0 +1,10 @@
+<?php
+
+return [
+    'default' => env('MAIL_PORT') ? 'smtp' : 'array',
+    'mailers' => [
+        'array' => ['transport' => 'array'],
+        'smtp' => ['transport' => 'smtp', 'host' => '127.0.0.1', 'port' => (int) env('MAIL_PORT')],
+    ],
+    'from' => ['address' => 'shop@shop.example', 'name' => 'Shop'],
+];

@@ -1,0 +1,56 @@
+<?php
+
+use App\Actions;
+use App\Event;
+use App\Probe;
+use Illuminate\Support\Facades\DB;
+
+$subscribe = function (Event $event) {
+    if (DB::table('entries')->where('name', $event->object)->doesntExist()) {
+        $event->write($event->object);
+    }
+};
+
+return [
+    'act' => function (Event $event, string $action, bool $inTransaction = false) {
+        $work = function () use ($event, $action) {
+            $event->write('debit');
+            Probe::point('before action');
+            (new Actions($event))->perform($action);
+            Probe::point('after action');
+            $event->write('credit');
+        };
+        $event->write('order');
+        $inTransaction ? DB::transaction($work) : $work();
+    },
+    'act and roll back' => function (Event $event, string $action) {
+        DB::beginTransaction();
+        (new Actions($event))->perform($action);
+        DB::rollBack();
+    },
+    'count effects' => function (Event $event, string $id) {
+        Probe::$event = null;
+
+        return response((string) (new Actions(new Event($id, '')))->count());
+    },
+    'locate Guzzle' => fn () => response((new ReflectionClass(GuzzleHttp\Client::class))->getFileName()),
+
+    'check, then insert' => $subscribe,
+    'lock, check, then insert' => function (Event $event, bool $inOneTransaction = false) use ($subscribe) {
+        $work = function () use ($event, $subscribe) {
+            DB::table('entries')->count();
+            Probe::point('before lock');
+            DB::transaction(function () use ($event, $subscribe) {
+                DB::table('accounts')->lockForUpdate()->find($event->object);
+                Probe::point('after lock');
+                $subscribe($event);
+            });
+        };
+        $inOneTransaction ? DB::transaction($work) : $work();
+    },
+    'log a failure' => function (Event $event, int $status) {
+        $event->write('log');
+
+        return $status === 500 ? throw new RuntimeException('failed in a test') : response('', $status);
+    },
+];

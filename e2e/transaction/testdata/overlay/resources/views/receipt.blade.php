@@ -1,0 +1,1 @@
+Receipt for {{ $id }}
