@@ -46,6 +46,7 @@ var effects = []effect{
 	{action: "Redis cache add", reason: "wrote to Redis", guard: true},
 	{action: "Redis cache lock", reason: "wrote to Redis", guard: true},
 	{action: "Redis command", reason: "wrote to Redis"},
+	{action: "Predis", reason: "wrote to Redis"},
 	{action: "Redis pipeline", reason: "wrote to Redis"},
 	{action: "another connection", reason: "wrote on another database connection", only: []database{postgres, mariaDB}},
 	{action: "schema change", reason: "changed the database schema", only: databases},
@@ -167,7 +168,7 @@ func TestEffectDetection(t *testing.T) {
 	t.Run("harmless actions stay fully atomic", func(t *testing.T) {
 		for _, action := range []string{
 			"database job", "sync job", "database cache", "array cache", "reads", "Stripe GET",
-			"unused Guzzle client", "rate limiter", "logging", "error report", "view", "session",
+			"unused Guzzle client", "unused drivers", "rate limiter", "logging", "error report", "view", "session",
 		} {
 			if _, outcome := s.runDirectly(t, newEvent("act", action), false); !outcome.Atomic() {
 				t.Errorf("%s: got %+v, want a fully atomic commit", action, outcome)

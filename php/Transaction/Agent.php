@@ -126,7 +126,7 @@ final class Agent
         $this->finished = true;
         $outcome = $succeeded && !$this->sentFailure ? $this->run->commit() : $this->run->rollBack($exception);
         if ($this->ticket->scan) {
-            $outcome->files = Scan::files($this->app->basePath());
+            $outcome->files = Scan::files($this->app);
         }
         if ($succeeded && ($outcome->outcome !== Outcome::COMMITTED || $outcome->earlier)) {
             $this->respondAndExit($outcome);

@@ -4,6 +4,7 @@ namespace App;
 
 use App\Jobs\RunHandler;
 use App\Notifications\TextMessage;
+use Illuminate\Redis\RedisManager;
 use Illuminate\Support\Facades\{Cache, DB, File, Http, Log, Mail, Notification, Process, Queue};
 use Illuminate\Support\Facades\{RateLimiter, Redis, Storage};
 
@@ -48,6 +49,7 @@ class Actions
             'Redis cache add' => Cache::store('redis')->add("seen:$id", 1, 600) && $undetected(),
             'Redis cache lock' => Cache::store('redis')->lock("lock:$id", 600)->get() && $undetected(),
             'Redis command' => Redis::incr($id),
+            'Predis' => $this->predis()->incr($id),
             'Redis pipeline' => Redis::pipeline(fn ($pipeline) => $pipeline->incr($id)),
             'rate-limited callback' => RateLimiter::attempt("limit:$id", 9, fn () => Http::post($url)),
             'another connection' => $second(),
@@ -67,6 +69,10 @@ class Actions
             ],
             'Stripe GET' => (new \Stripe\ApiRequestor())->request('get', $url),
             'unused Guzzle client' => new \GuzzleHttp\Client(),
+            // A class that does not accept its hooks would count as an effect.
+            'unused drivers' => array_map(fn ($class) => new \ReflectionClass("Illuminate\\$class"), [
+                'Cache\ApcStore', 'Cache\MemcachedLock', 'Cache\MemcachedStore', 'Queue\BeanstalkdQueue',
+            ]),
             'rate limiter' => [RateLimiter::hit($id), Redis::throttle($id)->allow(9)->every(9)->then(fn () => null)],
             'logging' => [Log::listen(fn () => [Http::post($url), $second()]), Log::error('logged by a test')],
             'error report' => $this->reportTo($url),
@@ -96,11 +102,19 @@ class Actions
         return $count + count(DB::select("show tables like '$id%'")) + DB::table('myisam')->where('event', $id)->count();
     }
 
+    private function predis(): RedisManager
+    {
+        require_once '/usr/share/php/Predis/Autoloader.php';
+        \Predis\Autoloader::register();
+
+        return new RedisManager(app(), 'predis', config('database.redis'));
+    }
+
     private function takeNamedLock(): bool
     {
         $sql = DB::getDriverName() === 'mysql' ? 'select get_lock(?, 60)' : 'select pg_advisory_lock(?)';
 
-        return (bool) DB::select($sql, [crc32($this->event->id)]);
+        return (bool) DB::select($sql, [(string) crc32($this->event->id)]);
     }
 
     private function sendHeaders(): bool
