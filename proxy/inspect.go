@@ -23,6 +23,7 @@ import (
 // Enforced routes act on it, observed routes record it, and a dry run prints it.
 type inspection struct {
 	auth      authMethod
+	signed    bool                 // the signature is valid, even if the delivery is rejected for another reason
 	handshake string               // the handshake's name, if the delivery is one
 	values    keyextract.Values    // the event keys and tags
 	order     *order.Values        // nil if the route has no ordering rules
@@ -75,6 +76,7 @@ func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v 
 		in.auth = authOpenRoute
 	default:
 		in.err = v.Verify(ctx, d)
+		in.signed = in.err == nil
 		if in.err == nil && (anyDisallowed(r, methodsInBody(d)) || resemblesChallenge(r, d)) {
 			in.err = problem.ErrMethod
 		}

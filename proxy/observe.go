@@ -46,6 +46,7 @@ func (x *exchange) observe(ctx context.Context) {
 		switch {
 		case err != nil:
 			noteRejection(out, x.route, err)
+			x.noteSignature(nil, false, err)
 		case ok:
 			x.inspectObserved(ctx, whole, responded)
 		default:
@@ -95,6 +96,7 @@ func (x *exchange) inspectObserved(ctx context.Context, body []byte, responded b
 	defer func() { h.limiter.Release(taken) }()
 	in := inspect(context.WithoutCancel(ctx), r.Route, d, r.Verifier)
 	out.Verified = in.auth == authSignature
+	defer x.noteSignature(d, in.signed, in.err)
 	if in.err != nil {
 		noteRejection(out, r, in.err)
 		return

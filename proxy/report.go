@@ -3,11 +3,17 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
+	"oncegate/delivery"
+	"oncegate/engine/problem"
+	"oncegate/lock"
 	"oncegate/telemetry/outcome"
+	"oncegate/verify"
 )
 
 // startReport fills in what is known when the delivery arrives.
@@ -26,6 +32,40 @@ func (x *exchange) recordReport(ctx context.Context) {
 		report.Status, report.Error = 0, cmp.Or(report.Error, outcome.ErrorCanceled)
 	}
 	x.h.tel.Record(ctx, report)
+}
+
+// noteSignature adds the result of the signature check to the report. err is the reason for
+// rejecting the delivery, if any. d may be nil unless valid is true.
+func (x *exchange) noteSignature(d *delivery.Delivery, valid bool, err error) {
+	if !valid {
+		x.report.Signature = x.signatureFailure(err)
+		return
+	}
+	x.report.Signature = outcome.SignatureValid
+	if x.report.Payload == (lock.Digest{}) {
+		// Without an event key, only the digest can match a rejected delivery with its retry.
+		x.report.Payload = x.route.PayloadDigest(d)
+	}
+}
+
+// signatureFailure classifies the error of a delivery that was not verified.
+func (x *exchange) signatureFailure(err error) outcome.Signature {
+	if err == nil || x.route.Verifier == nil || !slices.Contains(x.route.Methods, x.req.Method) {
+		return 0
+	}
+	if failure, ok := errors.AsType[*verify.Error](err); ok {
+		switch failure.Kind {
+		case verify.Mismatch, verify.Stale:
+			return outcome.SignatureWrong
+		case verify.Unavailable:
+			return outcome.SignatureUnverifiable
+		}
+		return outcome.SignatureMissing
+	}
+	if (errors.Is(err, problem.ErrTooLarge) || errors.Is(err, problem.ErrHost)) && x.route.Verifier.Precheck(x.req.Header) == nil {
+		return outcome.SignatureUnverifiable
+	}
+	return 0
 }
 
 // retryHeaders are the headers in which providers give the number and reason of a retry.

@@ -17,6 +17,7 @@ import (
 func (x *exchange) respond(result engine.Result) {
 	defer result.Close()
 	x.request.Note(result)
+	x.noteSignature(x.request.Delivery, x.inspection.signed, result.Err)
 	clear(x.w.Header())
 	switch {
 	case result.Err != nil:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -12,21 +13,22 @@ import (
 	"oncegate/transport/routing"
 )
 
-const (
-	// tick is the delay before the first round after a start or reload. It gives the process
-	// time to begin receiving traffic.
-	tick = time.Minute
-	// retry is the delay before a round that found a problem is repeated, so that the alert
-	// clears soon after the fix.
-	retry = 5 * time.Minute
-)
+// tick is how often a route's own URL is probed, and how often a round that found a problem
+// is repeated. It is also the delay before the first round, which gives the process time to
+// begin receiving traffic.
+const tick = time.Minute
 
-// A Monitor probes all routes every probe_interval. Its fields are set before Run and
-// don't change; Report may be called at any time.
+// A Monitor probes each route's own URL every minute, and its common URL variants every
+// probe_interval. Its fields are set before Run and don't change; Report may be called at any
+// time.
 type Monitor struct {
 	Config func() *config.Config // returns the current configuration
 	Client *http.Client
 	Log    *slog.Logger
+	// Probed, if set, receives each route's result after a round. bypass describes a probe
+	// that bypassed oncegate, and unreachable one to the route's own public URL that got no
+	// response. Each is empty if there was no such probe.
+	Probed func(route, bypass, unreachable string)
 
 	last atomic.Pointer[tally]
 }
@@ -54,7 +56,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		case <-time.After(wait):
 		}
 		c, began := m.Config(), time.Now()
-		if c == probed && began.Before(due) {
+		if c == probed && began.Before(due) && m.ownURLsWork(ctx, c) {
 			continue
 		}
 		counts, healthy := m.round(ctx, c)
@@ -64,31 +66,70 @@ func (m *Monitor) Run(ctx context.Context) {
 		m.last.Store(&counts)
 		probed, due = c, began.Add(c.ProbeInterval)
 		if !healthy {
-			due = began.Add(min(c.ProbeInterval, retry))
+			due = began
 		}
 	}
 }
 
-func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, healthy bool) {
-	counts, healthy = tally{}, true
-	for _, route := range c.Routes {
-		if route.Mode == config.ModeOff || c.ProbeInterval == 0 {
+// probedRoutes returns the routes to probe. A route that is off does not respond to probes.
+func probedRoutes(c *config.Config) []*config.Route {
+	return slices.DeleteFunc(slices.Clone(c.Routes), func(r *config.Route) bool { return r.Mode == config.ModeOff || c.ProbeInterval == 0 })
+}
+
+// ownURLsWork sends one probe to each route's public URL, and reports whether all of them
+// reached oncegate.
+func (m *Monitor) ownURLsWork(ctx context.Context, c *config.Config) bool {
+	noVariants := func(routing.Variant) bool { return false }
+	for _, route := range probedRoutes(c) {
+		public := route.Origin(c.PublicURL)
+		if public == nil {
 			continue
 		}
-		for _, at := range Origins(route.Origin(c.PublicURL), c.ProbeURLs) {
-			for _, r := range (Prober{m.Client, c.Namespace, route}).survey(ctx, at, common) {
-				if r.By == None && !at.Public {
-					r.By = Nobody // a closed port is not a bypass
-				}
-				counts[series{route.Name, r.By}]++
-				if r.By != Oncegate && r.By != Nobody && ctx.Err() == nil {
-					healthy = healthy && r.By == Unsure // Unsure triggers no alert
-					m.Log.Warn("probe did not reach oncegate", "route", route.Name, "url", at.String()+r.Target, "detail", r.String())
-				}
+		for _, r := range (Prober{m.Client, c.Namespace, route}).survey(ctx, Origin{public, true}, noVariants) {
+			if r.By != Oncegate {
+				return false
 			}
 		}
 	}
+	return true
+}
+
+func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, healthy bool) {
+	counts, healthy = tally{}, true
+	for _, route := range probedRoutes(c) {
+		origins := Origins(route.Origin(c.PublicURL), c.ProbeURLs)
+		bypass, unreachable := m.probeRoute(ctx, Prober{m.Client, c.Namespace, route}, origins, counts)
+		healthy = healthy && bypass == "" && unreachable == ""
+		if m.Probed != nil && len(origins) > 0 && ctx.Err() == nil {
+			m.Probed(route.Name, bypass, unreachable)
+		}
+	}
 	return counts, healthy
+}
+
+// probeRoute probes one route's common URL variants and adds the replies to counts. It returns
+// the arguments for Monitor.Probed.
+func (m *Monitor) probeRoute(ctx context.Context, p Prober, origins []Origin, counts tally) (bypass, unreachable string) {
+	for _, at := range origins {
+		for i, r := range p.survey(ctx, at, common) {
+			if r.By == None && !at.Public {
+				r.By = Nobody // a closed port is not a bypass
+			}
+			counts[series{p.Route.Name, r.By}]++
+			if r.By == Oncegate || r.By == Nobody || ctx.Err() != nil {
+				continue
+			}
+			url := at.String() + r.Target
+			m.Log.Warn("probe did not reach oncegate", "route", p.Route.Name, "url", url, "detail", r.String())
+			switch {
+			case r.By == Other && bypass == "":
+				bypass = url + ": " + r.String()
+			case r.By == None && i == 0:
+				unreachable = url + ": " + r.String()
+			}
+		}
+	}
+	return bypass, unreachable
 }
 
 // common reports whether a URL variant is ordinary enough to probe regularly. A firewall

@@ -194,16 +194,16 @@ func TestMonitor(t *testing.T) {
 					t.Fatalf("unexpected results without a bypass: %v", m.last.Load())
 				}
 				changed.Store(true)
-				time.Sleep(time.Hour - tick)
-				if probeCount(m, Other) > 0 {
-					t.Fatal("probed before the interval had passed")
-				}
 				time.Sleep(tick)
+				if found, ownURL := probeCount(m, Other) > 0, bypass == "https://shop.example/"; found != ownURL {
+					t.Fatalf("found after a minute = %v, want %v", found, ownURL)
+				}
+				time.Sleep(time.Hour - tick)
 				if probeCount(m, Other) == 0 {
 					t.Fatalf("bypass not found after an hour: %v", m.last.Load())
 				}
 				changed.Store(false)
-				time.Sleep(retry)
+				time.Sleep(tick)
 				if probeCount(m, Other) > 0 {
 					t.Fatal("bypass still reported after it was fixed")
 				}

@@ -1,6 +1,6 @@
 // Package fleet shares status between the replicas of a namespace, so that any replica can
 // report on all of them. It covers heartbeats, hourly delivery counts, samples of rejected
-// deliveries, and operators' notes.
+// deliveries, each route's [Signals], the state of notifications, and operators' notes.
 //
 //	shared := fleet.Registry{Store: store, Namespace: "shop"}
 //	member := fleet.NewMember(shared, fleet.MemberOptions{Counter: counter, ...})
@@ -14,7 +14,8 @@
 //
 // A delivery only increments counters in memory. Every five seconds, each replica reads the
 // route switches and writes two or three documents, regardless of traffic. A crash loses the
-// counts since the last write.
+// counts since the last write. A route with traffic also has its signals written every five
+// seconds, or every second while its deliveries fail.
 package fleet
 
 import (

@@ -1,6 +1,12 @@
 package fleet
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+)
 
 // A RejectedDelivery is a delivery that had a valid signature, was rejected, and has not been
 // accepted since. Repeated deliveries of one event share an entry.
@@ -15,4 +21,63 @@ type RejectedDelivery struct {
 	Status   int       `json:"status"`             // the HTTP status returned to the sender
 	Detail   string    `json:"detail,omitempty"`   // the error message
 	Observed bool      `json:"observed,omitempty"` // the delivery reached the app, but enforce mode would have rejected it
+}
+
+// Limits on each route's list of rejected deliveries.
+const (
+	MaxRejected       = 100
+	rejectedRetention = 7 * 24 * time.Hour
+)
+
+// Temporary reports whether a retry can succeed without a change to the configuration.
+func (d RejectedDelivery) Temporary() bool {
+	switch outcome.Result(d.Result) {
+	case outcome.Unavailable, outcome.Overload, outcome.Unread:
+		return true
+	}
+	return false
+}
+
+// addRejected adds d to the list, or to the entry for the same event.
+func (s *Signals) addRejected(d RejectedDelivery) {
+	same := func(e RejectedDelivery) bool { return e.Key == d.Key && (d.Key != "" || e.Payload == d.Payload) }
+	if i := slices.IndexFunc(s.Rejected, same); i >= 0 {
+		earlier := s.Rejected[i]
+		d.First, d.Last, d.Count = earlier.First, later(earlier.Last, d.Last), earlier.Count+d.Count
+		s.Rejected = slices.Delete(s.Rejected, i, i+1)
+	}
+	s.Rejected = append(s.Rejected, d)
+	if len(s.Rejected) > MaxRejected {
+		// Prefer to drop an event that the provider's retry is likely to deliver.
+		i := max(0, slices.IndexFunc(s.Rejected, RejectedDelivery.Temporary))
+		s.Rejected = slices.Delete(s.Rejected, i, i+1)
+	}
+}
+
+// An acceptance identifies a verified delivery that was not rejected.
+type acceptance struct {
+	at      time.Time
+	key     string
+	payload lock.Digest
+}
+
+// pruneRejected removes the entries that have expired or whose event was accepted later. It
+// reports whether it removed any.
+func (s *Signals) pruneRejected(accepted []acceptance) bool {
+	before := len(s.Rejected)
+	if before == 0 {
+		return false
+	}
+	byKey, byPayload := map[string]time.Time{}, map[string]time.Time{}
+	for _, a := range accepted {
+		byKey[outcome.Cut(a.key)], byPayload[a.payload.String()] = a.at, a.at
+	}
+	s.Rejected = slices.DeleteFunc(s.Rejected, func(d RejectedDelivery) bool {
+		acceptedAt := byPayload[d.Payload]
+		if d.Key != "" {
+			acceptedAt = byKey[d.Key]
+		}
+		return acceptedAt.After(d.Last) || time.Since(d.Last) > rejectedRetention
+	})
+	return len(s.Rejected) < before
 }

@@ -31,6 +31,10 @@ type Load struct {
 
 	Queues  []Queue            `json:"queues,omitempty"`  // the queues that the replica consumes
 	Workers map[string]Workers `json:"workers,omitempty"` // the inbox workers, by scope
+
+	AppErrors     map[string]Check `json:"app_errors,omitempty"`     // the routes and queues whose upstream the replica cannot reach
+	StoreUnusable bool             `json:"store_unusable,omitempty"` // the store rejects the replica's writes, or failed its safety checks
+	Notifies      bool             `json:"notifies,omitempty"`       // the replica has notification channels
 }
 
 // Workers is the status of one inbox's workers on one replica.

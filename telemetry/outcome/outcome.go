@@ -68,6 +68,8 @@ type Outcome struct {
 	// Verified is true if the signature was valid. It is reported only for deliveries that
 	// are forwarded without a claim.
 	Verified bool
+	// Signature is the result of checking the signature of a delivery that came over HTTP.
+	Signature Signature
 	// Unauthenticated is true if the route is in observe mode and checks no signature.
 	Unauthenticated bool
 	// Rejection is the result with which enforce mode would have rejected an observed

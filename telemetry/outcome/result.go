@@ -50,6 +50,28 @@ func (r Result) ReachedUnclaimed() bool {
 	return false
 }
 
+// Rejected reports whether oncegate rejected a delivery with this result. Results that only
+// postpone a duplicate, such as Busy and Held, do not count.
+func (r Result) Rejected() bool {
+	switch r {
+	case Unverified, Unkeyed, Malformed, Mismatch, Unavailable, Overload, Unread:
+		return true
+	}
+	return false
+}
+
+// A Signature is the result of checking a delivery's signature. It is zero if no signature
+// was needed, or if the request did not resemble a delivery.
+type Signature uint8
+
+// Values of Signature.
+const (
+	SignatureValid        Signature = iota + 1
+	SignatureWrong                  // in the provider's format, but wrong or expired
+	SignatureMissing                // absent, or not in the provider's format
+	SignatureUnverifiable           // not checked, because of the body's size, the host or an unavailable key
+)
+
 // An ErrorClass is a category of failure. The set is fixed, so that it can be a metric
 // label.
 type ErrorClass string

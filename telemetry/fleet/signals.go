@@ -1,0 +1,141 @@
+package fleet
+
+import (
+	"context"
+	"time"
+)
+
+// Signals are what the replicas have observed about one route, queue or job scope. Package
+// health draws conclusions from them. Their times come from the replicas' clocks.
+type Signals struct {
+	// SecretsID identifies the signing secrets with which the signatures were checked.
+	SecretsID string `json:"secrets_id,omitempty"`
+	// The times of the last delivery that had a valid signature, the last one that was
+	// deduplicated, and the last verified one that was forwarded without a claim.
+	Verified  time.Time `json:"verified,omitzero"`
+	Accepted  time.Time `json:"accepted,omitzero"`
+	Unclaimed time.Time `json:"unclaimed,omitzero"`
+
+	// The unverified requests since the last valid signature, by outcome.Signature.
+	WrongSignatures   Streak `json:"wrong_signatures,omitzero"`
+	MissingSignatures Streak `json:"missing_signatures,omitzero"`
+	Unverifiable      Streak `json:"unverifiable,omitzero"`
+
+	Gateway   Check `json:"gateway,omitzero"`    // fails if the upstream returned 502, 503 or 504
+	Agent     Check `json:"agent,omitzero"`      // fails if the transaction agent did not work
+	Bypass    Check `json:"bypass,omitzero"`     // fails if a probe bypassed oncegate
+	PublicURL Check `json:"public_url,omitzero"` // fails if a probe got no response
+
+	Rejected []RejectedDelivery `json:"rejected,omitempty"` // oldest first
+}
+
+// A Streak counts the failures since the last success. Last describes the latest failure,
+// even after a success has reset Count.
+type Streak struct {
+	Count  int       `json:"count"`
+	First  time.Time `json:"first"`
+	Last   time.Time `json:"last"`
+	Detail string    `json:"detail,omitempty"` // the latest error message
+}
+
+// merge adds other to s, and leaves out the failures that preceded a success.
+func (s *Streak) merge(other Streak, success time.Time) {
+	s.dropBefore(success)
+	other.dropBefore(success)
+	if other.Count > 0 && (s.Count == 0 || other.First.Before(s.First)) {
+		s.First = other.First
+	}
+	if other.Last.After(s.Last) {
+		s.Last, s.Detail = other.Last, other.Detail
+	}
+	s.Count += other.Count
+}
+
+func (s *Streak) dropBefore(success time.Time) {
+	switch {
+	case s.Count == 0 || !s.Last.After(success):
+		s.Count = 0
+	case s.First.Before(success):
+		// Another replica had the success. Only the last failure is known to be later.
+		s.Count, s.First = 1, s.Last
+	}
+}
+
+// A Check is the latest result of a repeated test. The zero value means that the test has
+// never run.
+type Check struct {
+	At    time.Time `json:"at"`              // when the test last ran
+	Since time.Time `json:"since"`           // when the test last changed between passing and failing
+	Error string    `json:"error,omitempty"` // why the test failed; omitted if it passed
+}
+
+// NewCheck returns the result of a test that has just run. failure is empty if it passed.
+func NewCheck(failure string) Check {
+	now := time.Now().UTC()
+	return Check{At: now, Since: now, Error: failure}
+}
+
+// Failed reports whether the test failed when it last ran.
+func (c Check) Failed() bool { return c.Error != "" }
+
+// Merge returns the later of two results. If they agree, it keeps c.Since.
+func (c Check) Merge(other Check) Check {
+	if other.At.Before(c.At) {
+		return c
+	}
+	if !c.At.IsZero() && c.Failed() == other.Failed() {
+		other.Since = c.Since
+	}
+	return other
+}
+
+// merge adds newer observations to s.
+func (s *Signals) merge(newer *Signals) {
+	if newer.SecretsID != "" && newer.SecretsID != s.SecretsID {
+		// Results with the previous secrets do not show whether the new ones are right.
+		s.SecretsID, s.Verified, s.Accepted = newer.SecretsID, time.Time{}, time.Time{}
+		s.WrongSignatures, s.MissingSignatures, s.Unverifiable = Streak{}, Streak{}, Streak{}
+	}
+	s.Verified = later(s.Verified, newer.Verified)
+	s.Accepted = later(s.Accepted, newer.Accepted)
+	s.Unclaimed = later(s.Unclaimed, newer.Unclaimed)
+	s.WrongSignatures.merge(newer.WrongSignatures, s.Verified)
+	s.MissingSignatures.merge(newer.MissingSignatures, s.Verified)
+	s.Unverifiable.merge(newer.Unverifiable, s.Verified)
+	s.Gateway = s.Gateway.Merge(newer.Gateway)
+	s.Agent = s.Agent.Merge(newer.Agent)
+	s.Bypass = s.Bypass.Merge(newer.Bypass)
+	s.PublicURL = s.PublicURL.Merge(newer.PublicURL)
+	for _, d := range newer.Rejected {
+		s.addRejected(d)
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+const signalsKind = "signals/"
+
+// Signals returns the saved signals of the named routes, queues and job scopes.
+func (r Registry) Signals(ctx context.Context, names []string) (map[string]Signals, error) {
+	documents, err := read[Signals](ctx, r, signalsKind, names...)
+	all := make(map[string]Signals, len(documents))
+	for i := range documents {
+		documents[i].value.pruneRejected(nil)
+		all[names[i]] = documents[i].value
+	}
+	return all, err
+}
+
+// RecordProbe saves the result of a probe that a command sent to a route's public URL and
+// that got a response. bypass is empty if the probe reached oncegate.
+func (r Registry) RecordProbe(ctx context.Context, route, bypass string) error {
+	return update(ctx, r, signalsKind+route, Retention, func(s *Signals) bool {
+		s.merge(&Signals{Bypass: NewCheck(bypass), PublicURL: NewCheck("")})
+		return true
+	})
+}

@@ -1,0 +1,214 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"oncegate/telemetry/outcome"
+)
+
+const (
+	// minSaveInterval limits how often a Tracker saves ahead of its schedule.
+	minSaveInterval = time.Second
+	// A Tracker remembers up to maxAccepted deliveries per route for acceptedMemory, because
+	// another replica may not yet have saved its earlier rejection of the same event.
+	maxAccepted    = 4096
+	acceptedMemory = time.Minute
+)
+
+// A Tracker collects this replica's Signals in memory, and merges them into those in the
+// store. It is safe for concurrent use.
+type Tracker struct {
+	changed chan struct{} // asks Run to save early
+	saving  chan struct{} // a semaphore that serializes Save
+
+	mu     sync.Mutex // guards routes and their contents
+	routes map[string]*tracked
+}
+
+// A tracked is a Tracker's state for one route.
+type tracked struct {
+	unsaved  Signals
+	dirty    bool
+	accepted []acceptance // oldest first
+	// succeeding is true if the last delivery was accepted and no gateway error followed.
+	succeeding bool
+}
+
+// NewTracker returns an empty Tracker.
+func NewTracker() *Tracker {
+	return &Tracker{changed: make(chan struct{}, 1), saving: make(chan struct{}, 1), routes: map[string]*tracked{}}
+}
+
+// Record notes the outcome of a delivery or an attempt. It does no I/O.
+func (t *Tracker) Record(o *outcome.Outcome) {
+	now := time.Now().UTC()
+	s := signalsOf(o, now)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	route := t.add(o.Route, &s)
+	if o.Signature == outcome.SignatureValid && s.Rejected == nil {
+		if len(route.accepted) == maxAccepted {
+			route.accepted = slices.Delete(route.accepted, 0, maxAccepted/4)
+		}
+		route.accepted = append(route.accepted, acceptance{now, o.Key, o.Payload})
+	}
+	// Only a success that follows another success can wait for the next regular save.
+	succeeded := !s.Accepted.IsZero() && !s.Gateway.Failed()
+	if !succeeded || !route.succeeding {
+		t.saveSoon()
+	}
+	route.succeeding = succeeded
+}
+
+// signalsOf returns what one outcome shows about its route.
+func signalsOf(o *outcome.Outcome, now time.Time) (s Signals) {
+	failure := Streak{Count: 1, First: now, Last: now, Detail: outcome.Cut(o.Detail)}
+	switch o.Signature {
+	case outcome.SignatureValid:
+		s.Verified = now
+	case outcome.SignatureWrong:
+		s.WrongSignatures = failure
+	case outcome.SignatureMissing:
+		s.MissingSignatures = failure
+	case outcome.SignatureUnverifiable:
+		s.Unverifiable = failure
+	}
+	switch result := cmp.Or(o.Rejection, o.Result); {
+	case result.Rejected():
+		if o.Signature == outcome.SignatureValid {
+			s.Rejected = []RejectedDelivery{rejectionOf(o, result, now)}
+		}
+	case result == outcome.Unclaimed:
+		if o.Verified {
+			s.Unclaimed = now
+		}
+	case o.Key != "":
+		s.Accepted = now
+	}
+	status := o.AppStatus
+	if o.Result == outcome.Observed && o.Error == outcome.ErrorNone {
+		status = o.Status
+	}
+	if status != 0 {
+		s.Gateway = Check{At: now, Since: now}
+	}
+	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
+		s.Gateway.Error = http.StatusText(status)
+	}
+	if o.AgentResponded || o.AgentError != "" {
+		s.Agent = Check{At: now, Since: now, Error: o.AgentError}
+	}
+	return s
+}
+
+func rejectionOf(o *outcome.Outcome, result outcome.Result, now time.Time) RejectedDelivery {
+	d := RejectedDelivery{
+		Route: o.Route, Payload: o.Payload.String(), First: now, Last: now, Count: 1,
+		Result: string(result), Status: o.Status, Detail: outcome.Cut(o.Detail), Observed: o.Rejection != "",
+	}
+	// After a mismatch, the key belongs to a different event. A batch has no single key.
+	if result != outcome.Mismatch && len(o.MoreKeys) == 0 {
+		d.Key = outcome.Cut(o.Key)
+	}
+	return d
+}
+
+// Add notes observations that do not come from a delivery, such as a probe's result or the ID
+// of new secrets. It does no I/O.
+func (t *Tracker) Add(route string, s *Signals) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.add(route, s)
+	t.saveSoon()
+}
+
+// SetAgent notes the result of checking a route's transaction agent. failure is empty if the
+// agent works.
+func (t *Tracker) SetAgent(route, failure string) { t.Add(route, &Signals{Agent: NewCheck(failure)}) }
+
+// add merges s into the route's unsaved signals. The caller must hold t.mu.
+func (t *Tracker) add(name string, s *Signals) *tracked {
+	route := t.routes[name]
+	if route == nil {
+		route = &tracked{}
+		t.routes[name] = route // names come from the configuration, so the map is bounded
+	}
+	route.unsaved.merge(s)
+	route.dirty = true
+	return route
+}
+
+func (t *Tracker) saveSoon() {
+	select {
+	case t.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Run saves the signals regularly until ctx is done.
+func (t *Tracker) Run(ctx context.Context, r Registry) {
+	for ctx.Err() == nil {
+		_ = t.Save(ctx, r) // the next round retries, and store outages are reported elsewhere
+		select {
+		case <-time.After(minSaveInterval):
+		case <-ctx.Done():
+		}
+		select {
+		case <-time.After(Interval - minSaveInterval):
+		case <-t.changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Save merges the unsaved signals into the store. After an error, it keeps them for the next
+// call. If the store's reply was lost, some failures are then counted twice.
+func (t *Tracker) Save(ctx context.Context, r Registry) error {
+	select {
+	case t.saving <- struct{}{}:
+		defer func() { <-t.saving }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	t.mu.Lock()
+	routes := maps.Clone(t.routes)
+	t.mu.Unlock()
+	for name, route := range routes {
+		if err := t.saveRoute(ctx, Registry{timedStore{r.Store}, r.Namespace}, name, route); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *Tracker) saveRoute(ctx context.Context, r Registry, name string, route *tracked) error {
+	t.mu.Lock()
+	unsaved, dirty, accepted := route.unsaved, route.dirty, slices.Clone(route.accepted)
+	route.unsaved, route.dirty = Signals{SecretsID: unsaved.SecretsID}, false
+	t.mu.Unlock()
+	if !dirty && len(accepted) == 0 {
+		return nil
+	}
+	err := update(ctx, r, signalsKind+name, Retention, func(s *Signals) bool {
+		if dirty {
+			s.merge(&unsaved)
+		}
+		pruned := s.pruneRejected(accepted)
+		return dirty || pruned
+	})
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err != nil {
+		unsaved.merge(&route.unsaved)
+		route.unsaved, route.dirty = unsaved, true
+		return err
+	}
+	route.accepted = slices.DeleteFunc(route.accepted, func(a acceptance) bool { return time.Since(a.at) > acceptedMemory })
+	return nil
+}

@@ -1,0 +1,33 @@
+package telemetry
+
+import (
+	"context"
+	"errors"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/metric"
+)
+
+// A HealthObserver sets the value of one series of a health metric. label is a state or a kind
+// of failure. If a series is set twice, the last value applies.
+type HealthObserver func(route, label string, value int64)
+
+// ObserveHealth registers the metrics for the routes' states and failures. Call it once. Both
+// functions run on every scrape. They must be safe for concurrent use, and must not block or
+// query the store.
+func (t *Telemetry) ObserveHealth(states, failures func(HealthObserver)) error {
+	gauge := func(name, labelName, description string, report func(HealthObserver)) error {
+		_, err := t.meter.Int64ObservableGauge(name, metric.WithDescription(description),
+			metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
+				report(func(route, label string, value int64) {
+					o.Observe(value, metric.WithAttributes(attribute.String("route", route), attribute.String(labelName, label)))
+				})
+				return nil
+			}))
+		return err
+	}
+	return errors.Join(
+		gauge("oncegate.route.state", "state", "1 for the current state of each route, queue and job scope.", states),
+		gauge("oncegate.failing", "kind", "1 for each failure that needs a person. The route is empty for a general failure.", failures),
+	)
+}
