@@ -48,6 +48,7 @@ func (l *loader) compile() *Config {
 	c.Namespace = l.namespace(c.Store.Kind)
 	c.PublicURL = l.publicURL()
 	c.ProbeInterval, c.ProbeURLs = l.probes()
+	c.Notify = l.channels()
 	c.Staging = value(l.top.Staging)
 	c.HTTPServer = httpserver.Implementation(value(l.top.HTTPServer))
 	c.TrustedProxies = l.trustedProxies()

@@ -33,8 +33,8 @@ type topLevel struct {
 	// Example: 127.0.0.1:9281
 	Admin *string `yaml:"admin" env:"ADMIN"`
 	// The URL at which people open the dashboard, without a path. Set it if a proxy is in
-	// front of the `admin` address. The admin server accepts this host name, and `oncegate
-	// status` uses it in links.
+	// front of the `admin` address. The admin server accepts this host name, and
+	// notifications link to it.
 	//
 	// Example: https://oncegate.corp.example
 	AdminURL *string `yaml:"admin_url" env:"ADMIN_URL"`
@@ -92,8 +92,9 @@ type topLevel struct {
 	//
 	// Example: https://shop.example
 	PublicURL *string `yaml:"public_url" env:"PUBLIC_URL"`
-	// How often oncegate sends a probe request to each route through `public_url`, by HTTP
-	// and HTTPS. Probes detect webhooks that bypass oncegate. Set 0 to disable them.
+	// How often oncegate probes the common URL variants of each route through `public_url`, by
+	// HTTP and HTTPS. The route's own URL is probed at least once a minute. Probes detect
+	// webhooks that bypass oncegate. Set 0 to disable them.
 	//
 	// Example: 15m
 	ProbeInterval *time.Duration `yaml:"probe_interval" env:"PROBE_INTERVAL"`
@@ -103,6 +104,13 @@ type topLevel struct {
 	//
 	// Example: [https://www.shop.example]
 	ProbeURLs []string `yaml:"probe_urls" env:"PROBE_URLS"`
+	// Where to send notifications about failures and recoveries: one URL or a list. Use
+	// `smtp://USER:PASSWORD@HOST:PORT?from=ADDRESS&to=ADDRESS` for email, or the URL of a Slack
+	// incoming webhook. Any other HTTP or HTTPS URL receives JSON. The URLs are secrets, so use
+	// a variable or `file:/path`.
+	//
+	// Example: https://hooks.slack.com/services/T000/B000/XXXX
+	Notify []string `yaml:"notify" env:"NOTIFY"`
 	// Marks the app as a test copy. This allows `oncegate drill` to send it events that take
 	// effect.
 	Staging *bool `yaml:"staging" env:"STAGING"`

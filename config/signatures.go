@@ -1,7 +1,10 @@
 package config
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,6 +31,7 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	r.signsChecksum = slices.ContainsFunc(specs, func(s verify.Spec) bool { return strings.Contains(s.Signed, "{crc32}") })
 	l.compileExpected(field, spec, specs, rules, r)
 	secrets := l.secrets(field, spec.Secrets, preset)
+	r.SecretsID = secretsID(r.Provider, secrets)
 	params := l.params(field, spec, preset)
 	if len(specs) == 0 || verify.Unverified(specs) {
 		if len(secrets) > 0 && !l.hasError(field+".verify") {
@@ -188,4 +192,9 @@ func (l *loader) schemeErrors(field string, own, testKey bool, err error) {
 		}
 		l.errorf(at, "%s", f.Msg)
 	}
+}
+
+func secretsID(providerName string, secrets []string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", providerName, slices.Sorted(slices.Values(secrets))))
+	return hex.EncodeToString(sum[:2])
 }

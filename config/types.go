@@ -66,7 +66,8 @@ type Config struct {
 
 	Staging       bool          // drills are allowed
 	ProbeInterval time.Duration // 0 disables probes
-	ProbeURLs     []*url.URL    // scheme and host only
+	Notify        []Channel
+	ProbeURLs     []*url.URL // scheme and host only
 
 	// inlineSecrets is true if the configuration file itself contains secrets.
 	inlineSecrets bool
@@ -152,6 +153,9 @@ type Route struct {
 	// Verifier is nil for verify: none, and for an observed route whose provider does not
 	// sign.
 	Verifier *verify.Verifier
+	// SecretsID changes when the route's provider or signing secrets change. It is too short
+	// to reveal a secret.
+	SecretsID string
 	// Rules extracts the event key and tags. It is nil if the route has neither, which is
 	// possible only if the route is not enforced. If the route has a caller setting, the key
 	// starts with the value that identifies the client.

@@ -1,10 +1,176 @@
-// Package notify sends notifications about changes in health.
 package notify
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/hex"
+	"encoding/json"
 	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/textproto"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/wneessen/go-mail"
+
+	"oncegate/config"
 )
 
-// Test sends a test message about the named site to the channel at rawURL.
-func Test(ctx context.Context, rawURL, site string) error { return errors.ErrUnsupported }
+// sendTimeout limits the sending of one message to one channel.
+const sendTimeout = 15 * time.Second
+
+// Test sends a test message about the named site to the channel at rawURL. Errors never
+// contain the URL.
+func Test(ctx context.Context, rawURL, site string) error {
+	channel, err := config.ParseChannel(rawURL)
+	if err != nil {
+		return fmt.Errorf("the notification URL %w", err)
+	}
+	subject := subjectPrefix(site) + "test message"
+	return send(ctx, channel, &message{Site: site, Subject: subject, Text: subject + "\n\noncegate will report problems here.\n"})
+}
+
+// channelID identifies a channel in a history. It is too short to reveal the URL.
+func channelID(c config.Channel) string {
+	sum := sha256.Sum256([]byte(c.URL().String()))
+	return hex.EncodeToString(sum[:3])
+}
+
+// send sends one message. Its errors are safe to display.
+func send(ctx context.Context, c config.Channel, m *message) error {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	var err error
+	switch c.Kind {
+	case config.ChannelEmail:
+		err = sendEmail(ctx, c, m)
+	case config.ChannelSlack:
+		err = post(ctx, c, map[string]string{"text": slackEscaper.Replace(m.Text)})
+	case config.ChannelWebhook:
+		err = post(ctx, c, m)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %s", c, describe(errors.Join(ctx.Err(), err)))
+	}
+	return nil
+}
+
+// slackEscaper escapes the characters with which Slack marks links and mentions.
+var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+
+// A statusError is an HTTP status other than 2xx.
+type statusError int
+
+func (e statusError) Error() string { return "the server returned status " + strconv.Itoa(int(e)) }
+
+// httpClient follows no redirects, because they can turn the POST into an empty GET.
+var httpClient = &http.Client{
+	Transport:     &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment, MaxResponseHeaderBytes: 64 << 10},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+func post(ctx context.Context, c config.Channel, document any) error {
+	body, err := json.Marshal(document)
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL().String(), bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", "oncegate")
+	resp, err := httpClient.Do(req)
+	if err != nil {
+		return err
+	}
+	resp.Body.Close()
+	if resp.StatusCode/100 != 2 {
+		return statusError(resp.StatusCode)
+	}
+	return nil
+}
+
+func sendEmail(ctx context.Context, c config.Channel, m *message) error {
+	email := mail.NewMsg(mail.WithEncoding(mail.NoEncoding))
+	if err := errors.Join(email.From(c.From), email.To(c.To...)); err != nil {
+		return err
+	}
+	email.Subject(m.Subject)
+	email.SetBodyString(mail.TypeTextPlain, m.Text)
+	client, err := mail.NewClient(c.URL().Hostname(), smtpOptions(ctx, c)...)
+	if err != nil {
+		return err
+	}
+	return client.DialAndSendWithContext(ctx, email)
+}
+
+// smtpOptions returns the options for a connection that is closed when ctx ends. A password
+// never leaves this host without TLS.
+func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
+	u := c.URL()
+	dial := (&net.Dialer{}).DialContext
+	startTLS, auth := mail.TLSOpportunistic, mail.SMTPAuthAutoDiscover
+	address, _ := netip.ParseAddr(u.Hostname()) // a host name gives the zero address
+	switch {
+	case u.Scheme == "smtps":
+		dial, startTLS, auth = (&tls.Dialer{}).DialContext, mail.NoTLS, mail.SMTPAuthPlain
+	case address.IsLoopback() || u.Hostname() == "localhost":
+		// A local mail server rarely has a certificate for this address.
+		startTLS, auth = mail.NoTLS, mail.SMTPAuthPlainNoEnc
+	case u.User != nil:
+		startTLS = mail.TLSMandatory
+	}
+	options := []mail.Option{
+		mail.WithTLSPolicy(startTLS), mail.WithTimeout(sendTimeout), mail.WithoutNoop(),
+		mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) {
+			conn, err := dial(ctx, "tcp", u.Host)
+			if err == nil {
+				context.AfterFunc(ctx, func() { conn.Close() })
+			}
+			return conn, err
+		}),
+	}
+	if u.User != nil {
+		password, _ := u.User.Password()
+		options = append(options, mail.WithSMTPAuth(auth), mail.WithUsername(u.User.Username()), mail.WithPassword(password))
+	}
+	return options
+}
+
+// describe explains why sending failed. It does not use the error's own text, which may
+// contain the channel's URL or a response that repeats a credential.
+func describe(err error) string {
+	var (
+		status      statusError
+		reply       *textproto.Error
+		rejection   *mail.SendError
+		name        *net.DNSError
+		certificate *tls.CertificateVerificationError
+		system      *os.SyscallError
+	)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return "the server did not respond in time"
+	case errors.As(err, &status):
+		return status.Error()
+	case errors.As(err, &reply):
+		return fmt.Sprintf("the server rejected the connection or the login with SMTP code %d", reply.Code)
+	case errors.As(err, &rejection) && rejection.ErrorCode() != 0:
+		return fmt.Sprintf("the server rejected the message with SMTP code %d", rejection.ErrorCode())
+	case errors.As(err, &name):
+		return "the host name could not be resolved"
+	case errors.As(err, &certificate):
+		return "the server's TLS certificate is not valid"
+	case errors.As(err, &system):
+		return system.Err.Error()
+	}
+	return "the server closed the connection, or does not support the required TLS or login method"
+}

@@ -1,0 +1,125 @@
+package notify
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"oncegate/admin/health"
+)
+
+// delays are how long a change must last before it is reported. They hide brief failures, and
+// let related changes share a message.
+type delays struct{ failure, recovery time.Duration }
+
+const (
+	// If a problem returns within flapWindow of its recovery, its next recovery must last for
+	// flapRecovery before it is reported.
+	flapWindow   = time.Hour
+	flapRecovery = 15 * time.Minute
+	// growthInterval limits how often further held or dead events are reported.
+	growthInterval = 15 * time.Minute
+	// reminderInterval is how often a continuing problem is reported again.
+	reminderInterval = 24 * time.Hour
+)
+
+// An incident follows one kind of failure on one route, for one channel.
+type incident struct {
+	Problem  health.Problem `json:"problem"`            // as last reported
+	Started  time.Time      `json:"started"`            // when the failure was first seen
+	Ended    time.Time      `json:"ended,omitzero"`     // zero while the failure continues
+	Reported time.Time      `json:"reported,omitzero"`  // when the failure was last reported
+	Resolved time.Time      `json:"resolved,omitzero"`  // when the recovery was reported
+	Flapping bool           `json:"flapping,omitempty"` // the failure returned soon after a recovery
+	// WarnedUntil is the latest retry deadline that an earlier warning covers.
+	WarnedUntil time.Time `json:"warned_until,omitzero"`
+}
+
+// A history records what one channel has been told. Its keys come from incidentKey.
+type history map[string]*incident
+
+func incidentKey(p *health.Problem) string { return p.Route + " " + string(p.Kind) }
+
+// observe starts and ends incidents to match the current failures.
+func (h history) observe(now time.Time, failures []health.Problem) {
+	current := map[string]bool{}
+	for _, p := range failures {
+		key := incidentKey(&p)
+		current[key] = true
+		if h[key] == nil || !h[key].Resolved.IsZero() {
+			h[key] = &incident{Started: now, Flapping: h[key] != nil}
+		}
+		h[key].Ended = time.Time{}
+		// Follow the count down, so that a new event is noticed after others were handled.
+		h[key].Problem.Count = min(h[key].Problem.Count, p.Count)
+	}
+	for key, in := range h {
+		switch {
+		case current[key]:
+		case in.Reported.IsZero(), !in.Resolved.IsZero() && now.Sub(in.Resolved) > flapWindow:
+			delete(h, key)
+		case in.Ended.IsZero():
+			in.Ended, in.Problem.Count = now, 0
+		}
+	}
+}
+
+// due returns the message to send now, or nil if there is nothing new. Call observe first.
+func (h history) due(now time.Time, failures []health.Problem, wait delays) *message {
+	m, news := &message{Problems: failures}, false
+	for _, p := range failures {
+		in := h[incidentKey(&p)]
+		m.deadlineNear = m.deadlineNear || deadlineNear(now, &p)
+		news = news || in.failureDue(now, &p, wait)
+	}
+	for _, key := range slices.Sorted(maps.Keys(h)) {
+		if h[key].recoveryDue(now, wait) {
+			m.Resolved = append(m.Resolved, h[key].Problem)
+		}
+	}
+	if !news && m.Resolved == nil {
+		return nil
+	}
+	return m
+}
+
+func (in *incident) failureDue(now time.Time, p *health.Problem, wait delays) bool {
+	switch {
+	case in.Reported.IsZero():
+		return now.Sub(in.Started) >= wait.failure
+	case deadlineNear(now, p) && p.Deadline.After(in.WarnedUntil):
+		return true
+	case (p.Kind == health.KindHeld || p.Kind == health.KindDead) && p.Count > in.Problem.Count:
+		return now.Sub(in.Reported) >= growthInterval
+	}
+	return now.Sub(in.Reported) >= reminderInterval
+}
+
+func (in *incident) recoveryDue(now time.Time, wait delays) bool {
+	switch {
+	case in.Ended.IsZero() || !in.Resolved.IsZero():
+		return false
+	case in.Flapping:
+		return now.Sub(in.Ended) >= flapRecovery
+	}
+	return now.Sub(in.Ended) >= wait.recovery
+}
+
+func deadlineNear(now time.Time, p *health.Problem) bool {
+	return p.Deadline != nil && p.Deadline.After(now) && p.Deadline.Sub(now) <= health.DeadlineNotice(p.RetryWindow)
+}
+
+// sent records that the channel has received m.
+func (h history) sent(now time.Time, m *message) {
+	for _, p := range m.Problems {
+		in := h[incidentKey(&p)]
+		in.Problem, in.Reported = p, now
+		if deadlineNear(now, &p) {
+			// One warning also covers the events whose deadlines follow closely.
+			in.WarnedUntil = p.Deadline.Add(max(health.DeadlineNotice(p.RetryWindow), growthInterval))
+		}
+	}
+	for _, p := range m.Resolved {
+		h[incidentKey(&p)].Resolved = now
+	}
+}

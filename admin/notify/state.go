@@ -1,0 +1,135 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"oncegate/admin/health"
+	"oncegate/config"
+	"oncegate/telemetry/fleet"
+)
+
+// A failing channel is retried after as long as it has been failing, within these limits.
+const (
+	minRetry = 5 * time.Second
+	maxRetry = 10 * time.Minute
+)
+
+// A channelState is the saved state of one channel.
+type channelState struct {
+	History  history     `json:"history"`
+	LastSend fleet.Check `json:"last_send,omitzero"`
+}
+
+// A sendFunc sends one message to one channel.
+type sendFunc func(context.Context, config.Channel, *message) error
+
+// A round brings all channels up to date with the current failures.
+type round struct {
+	config   *config.Config
+	failures []health.Problem
+	wait     delays
+	send     sendFunc
+}
+
+// run sends the messages that are due, and returns the new state. Channels are served
+// concurrently, and each has its own history, so that a failing one does not affect others.
+func (r round) run(ctx context.Context, state fleet.Notifications) (fleet.Notifications, error) {
+	var before map[string]*channelState
+	if json.Unmarshal(state.History, &before) != nil {
+		before = nil // without a readable history, current failures are reported again
+	}
+	after := map[string]*channelState{}
+	errs := make([]error, len(r.config.Notify))
+	var sending sync.WaitGroup
+	for i, channel := range r.config.Notify {
+		id := channelID(channel)
+		if after[id] != nil {
+			continue // the channel is listed twice
+		}
+		s := before[id]
+		if s == nil || s.History == nil {
+			s = &channelState{History: history{}}
+		}
+		after[id] = s
+		sending.Go(func() { errs[i] = r.update(ctx, channel, s) })
+	}
+	sending.Wait()
+
+	next := fleet.Notifications{Revision: state.Revision}
+	for _, s := range after {
+		if s.LastSend.Failed() {
+			next.Errors = append(next.Errors, s.LastSend.Error)
+		}
+	}
+	slices.Sort(next.Errors)
+	next.History, _ = json.Marshal(after) // strings, numbers and current times always marshal
+	if !bytes.Equal(next.History, state.History) {
+		next.Revision++
+	}
+	return next, errors.Join(errs...)
+}
+
+// update sends one channel's next message, if one is due.
+func (r round) update(ctx context.Context, channel config.Channel, s *channelState) error {
+	now, last := time.Now().UTC(), s.LastSend
+	s.History.observe(now, r.failures)
+	if last.Failed() && now.Sub(last.At) < min(max(last.At.Sub(last.Since), minRetry), maxRetry) {
+		return nil
+	}
+	m := s.History.due(now, r.failures, r.wait)
+	if m == nil && last.Failed() && len(r.failures) > 0 {
+		m = &message{Problems: r.failures} // only a message can show that the channel works again
+	}
+	if m == nil {
+		return nil
+	}
+	m.render(r.config)
+	switch err := r.send(ctx, channel, m); {
+	case err == nil:
+		s.History.sent(now, m)
+		s.LastSend = fleet.Check{}
+	case ctx.Err() == nil:
+		s.LastSend = last.Merge(fleet.NewCheck(err.Error()))
+		return err
+	}
+	return nil
+}
+
+// maxStateFile limits the size of a state file, in bytes.
+const maxStateFile = 1 << 20
+
+// readState reads a state file in dir. If that fails, it returns an empty state.
+func readState(dir, name string) (state fleet.Notifications) {
+	file, err := os.OpenInRoot(dir, name)
+	if err != nil {
+		return state
+	}
+	defer file.Close()
+	if json.NewDecoder(io.LimitReader(file, maxStateFile)).Decode(&state) != nil {
+		return fleet.Notifications{}
+	}
+	return state
+}
+
+// writeState writes a state file in dir. It follows no links out of dir, because the external
+// check runs as root in a folder that the service can write to.
+func writeState(dir, name string, state fleet.Notifications) error {
+	text, err := json.Marshal(state)
+	if err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return root.WriteFile(name, text, 0o600)
+}

@@ -1,0 +1,117 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"net/mail"
+	"net/url"
+	"strings"
+)
+
+// A ChannelKind is a way of sending notifications.
+type ChannelKind string
+
+// The kinds of channel.
+const (
+	ChannelEmail   ChannelKind = "email"
+	ChannelSlack   ChannelKind = "Slack"
+	ChannelWebhook ChannelKind = "webhook"
+)
+
+const maxChannels = 8
+
+// A Channel is a destination for notifications.
+type Channel struct {
+	Kind ChannelKind
+	From string   // email only
+	To   []string // email only
+
+	url *url.URL
+}
+
+// URL returns the channel's URL, which is a secret. For email, it always has a port.
+func (c Channel) URL() *url.URL { return c.url }
+
+// String names the channel without revealing its URL. It omits a webhook's host, because some
+// services put the token there.
+func (c Channel) String() string {
+	if c.Kind == ChannelEmail {
+		return "email through " + c.url.Host
+	}
+	return string(c.Kind)
+}
+
+var (
+	errChannelURL = errors.New("must start with smtp://, smtps://, https:// or http://, and special characters in a password must be percent-encoded")
+	errEmailURL   = errors.New("must have the form smtp://USER:PASSWORD@HOST:PORT?from=ADDRESS&to=ADDRESS")
+)
+
+// ParseChannel parses a value of the notify setting. Errors never contain the value.
+func ParseChannel(text string) (Channel, error) {
+	u, err := url.Parse(text)
+	switch {
+	case err != nil || u.Hostname() == "":
+		return Channel{}, errChannelURL
+	case u.Scheme == "smtp" || u.Scheme == "smtps":
+		return parseEmailChannel(u)
+	case u.Scheme != "http" && u.Scheme != "https":
+		return Channel{}, errChannelURL
+	case u.Hostname() == "hooks.slack.com":
+		return Channel{Kind: ChannelSlack, url: u}, nil
+	}
+	return Channel{Kind: ChannelWebhook, url: u}, nil
+}
+
+func parseEmailChannel(u *url.URL) (Channel, error) {
+	// A plus sign is part of an address, and does not stand for a space.
+	query, queryErr := url.ParseQuery(strings.ReplaceAll(u.RawQuery, "+", "%2B"))
+	from, fromErr := mail.ParseAddress(query.Get("from"))
+	to, toErr := mail.ParseAddressList(strings.Join(query["to"], ","))
+	if cmp.Or(queryErr, fromErr, toErr) != nil || len(query) != 2 || strings.Trim(u.Path, "/") != "" {
+		return Channel{}, errEmailURL
+	}
+	port := "25"
+	if u.Scheme == "smtps" || u.Port() == "465" {
+		u.Scheme, port = "smtps", "465"
+	}
+	u.Host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port))
+	c := Channel{Kind: ChannelEmail, From: from.String(), url: u}
+	for _, address := range to {
+		c.To = append(c.To, address.String())
+	}
+	return c, nil
+}
+
+// channels compiles the notify setting. It leaves out invalid channels.
+func (l *loader) channels() (channels []Channel) {
+	if len(l.top.Notify) > maxChannels {
+		l.errorf("notify", "has more than %d channels", maxChannels)
+	}
+	for i, text := range l.top.Notify {
+		field := item("notify", i)
+		c, err := ParseChannel(l.secret(field, text))
+		if err == nil {
+			channels = append(channels, c)
+		} else if !l.hasError(field) {
+			l.errorf(field, "%s", err)
+		}
+	}
+	return channels
+}
+
+// LoadForNotifying returns the settings that are needed to contact a running oncegate and to
+// send notifications. If at least one channel is valid, it ignores errors in the
+// configuration, because such an error may be the reason why oncegate is not running.
+func LoadForNotifying(o Options) (*Config, error) {
+	l := &loader{options: o, set: map[string]string{}}
+	if c := l.load(); c != nil && len(c.Notify) > 0 {
+		return &Config{Notify: c.Notify, Namespace: c.Namespace, StateDir: c.StateDir, Admin: c.Admin, AdminURL: c.AdminURL, PublicURL: c.PublicURL}, nil
+	}
+	if len(l.errs) == 0 {
+		l.errorf("notify", "is missing; add at least one notification channel")
+	}
+	l.hideValues()
+	l.errs.Sort()
+	return nil, l.errs.Err()
+}
