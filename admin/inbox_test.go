@@ -3,6 +3,7 @@ package admin_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,7 +11,7 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/display"
+	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
@@ -124,7 +125,7 @@ func TestUnreachableAppAlertsWithOneEvent(t *testing.T) {
 	for _, wantAlert := range []bool{false, true} {
 		store.Advance(10 * time.Minute)
 		all, err := d.Inboxes(t.Context())
-		if text := display.Attention(&admin.Totals{}, display.Problems(all, nil), ""); err != nil || strings.Contains(text, "cannot reach the app") != wantAlert {
+		if text := fmt.Sprint(health.InboxProblems(&all[0])); err != nil || strings.Contains(text, "cannot reach the app") != wantAlert {
 			t.Errorf("%q, %v", text, err)
 		}
 	}

@@ -53,7 +53,7 @@ func advice(word string) string {
 
 // IsRejection reports whether a result means that oncegate rejected the delivery. Results
 // that only postpone a duplicate, such as busy and held, do not count.
-func IsRejection(word string) bool { return advice(word) != "" }
+func IsRejection(word string) bool { return outcome.Result(word).Rejected() }
 
 // maxSamples limits Rejection.Samples.
 const maxSamples = 8

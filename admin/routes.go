@@ -41,15 +41,6 @@ func (svc *Service) Settings() *config.Config {
 	return svc.Config()
 }
 
-// DashboardURL returns admin_url if it is set, or else the admin listener's local URL.
-func (svc *Service) DashboardURL(context.Context) (string, error) {
-	c := svc.Settings()
-	if c.AdminURL != nil {
-		return c.AdminURL.String(), nil
-	}
-	return LocalURL(c.Admin), nil
-}
-
 // LocalURL returns the URL at which a listen address can be reached from the same host.
 func LocalURL(address string) string {
 	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {

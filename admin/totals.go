@@ -2,7 +2,9 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"oncegate/lock"
@@ -33,6 +35,23 @@ type Sum struct {
 	GivenUp      int        `json:"given_up"`                // the number of events that senders no longer retry
 	InInbox      int        `json:"in_inbox"`                // the number of events in the inbox, which have no deadline
 	Money        money.Sums `json:"money,omitempty"`         // the total per currency, in thousandths of the major unit
+}
+
+// Groups summarizes all events that have one of the given statuses. Errors come from the
+// store.
+func (svc *Service) Groups(ctx context.Context, statuses ...EventStatus) ([]Group, error) {
+	names := make([]string, len(statuses))
+	for i, status := range statuses {
+		names[i] = string(status)
+	}
+	s, err := svc.newSelection(Query{Status: strings.Join(names, ","), Totals: true, Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	if err := s.byListing(ctx); err != nil {
+		return nil, err
+	}
+	return s.totals.Groups, nil
 }
 
 func (t *Totals) add(r *lock.Record, s *Scope, now time.Time) {

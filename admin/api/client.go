@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,7 +13,9 @@ import (
 	"time"
 
 	"oncegate/admin"
+	"oncegate/admin/health"
 	"oncegate/lock"
+	"oncegate/telemetry/fleet"
 )
 
 // A Client calls the admin API of a running oncegate. Its methods mirror those of
@@ -132,12 +133,6 @@ func (c *Client) Report(ctx context.Context, within, bucket time.Duration) (*adm
 	return getJSON[*admin.Report](ctx, c, "/v1/report", parameter{name: "within", value: &within}, parameter{name: "bucket", value: &bucket})
 }
 
-// DashboardURL returns the server's admin_url, or the client's URL if that is not set.
-func (c *Client) DashboardURL(ctx context.Context) (string, error) {
-	identity, err := getJSON[Identity](ctx, c, "/v1/whoami")
-	return cmp.Or(identity.DashboardURL, c.origin()), err
-}
-
 func (c *Client) origin() string { return c.URL.Scheme + "://" + c.URL.Host }
 
 // Decide calls [admin.Service.Decide] on the server.
@@ -152,4 +147,15 @@ func (c *Client) Login(ctx context.Context, who string) (string, error) {
 	var login Login
 	err := c.call(ctx, http.MethodPost, "/v1/logins", nil, LoginRequest{who}, &login)
 	return c.origin() + "/" + strings.TrimPrefix(login.Path, "/"), err
+}
+
+// Health calls [health.Check] on the server.
+func (c *Client) Health(ctx context.Context) (*health.Report, error) {
+	return getJSON[*health.Report](ctx, c, "/v1/health")
+}
+
+// RejectedDeliveries calls [admin.Service.RejectedDeliveries] on the server.
+func (c *Client) RejectedDeliveries(ctx context.Context) ([]fleet.RejectedDelivery, error) {
+	all, err := getJSON[RejectedDeliveries](ctx, c, "/v1/rejections/verified")
+	return all.Deliveries, err
 }

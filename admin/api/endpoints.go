@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/admin"
+	"oncegate/admin/health"
 	"oncegate/admin/session"
 )
 
@@ -95,6 +96,10 @@ func (s *Server) trafficEndpoints(in *input) []endpoint {
 			r.Groups, r.Rejected = append([]admin.Rejection{}, groups...), s.o.Rejected()
 			return r, nil
 		}),
+		get("/v1/rejections/verified", "List verified deliveries that were rejected and have not been accepted since.", func(ctx context.Context) (RejectedDeliveries, error) {
+			all, err := service.RejectedDeliveries(ctx)
+			return RejectedDeliveries{all}, err
+		}),
 		post("/v1/routes/{route}/explain", "Explain how a route would handle a request, without forwarding it.", func(ctx context.Context, c Capture) (*admin.Explanation, error) {
 			return service.Explain(ctx, in.route, []byte(c.Request))
 		}),
@@ -108,6 +113,9 @@ func (s *Server) routes(ctx context.Context) (Routes, error) {
 
 func (s *Server) serverEndpoints(in *input) []endpoint {
 	return []endpoint{
+		get("/v1/health", "Get the state and the problems of each route. This works while the store is down.", func(ctx context.Context) (*health.Report, error) {
+			return health.Check(ctx, s.o.Service), nil
+		}),
 		get("/v1/status", "Get the health of the store and the replicas. This works while the store is down.", func(ctx context.Context) (*admin.Status, error) {
 			return s.o.Service.Status(ctx), nil
 		}),

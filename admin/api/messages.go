@@ -5,6 +5,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/fleet"
 )
 
 // Histories is the response to GET /v1/history.
@@ -17,6 +18,11 @@ type Rejections struct {
 	Groups     []admin.Rejection             `json:"groups"`                // the last 24 hours on all replicas, most frequent first
 	StoreError string                        `json:"store_error,omitempty"` // why the groups could not be read
 	Rejected   []deliverylog.RejectionSample `json:"rejected"`              // this replica's last 256 rejections that are not in the delivery log, newest first
+}
+
+// RejectedDeliveries is the response to GET /v1/rejections/verified.
+type RejectedDeliveries struct {
+	Deliveries []fleet.RejectedDelivery `json:"deliveries"` // up to 100 per route from the last seven days, newest first
 }
 
 // Outcomes is the response to POST /v1/decisions.

@@ -76,29 +76,3 @@ func ByDeadline(groups []admin.Group) []admin.Group {
 	slices.SortStableFunc(groups, func(a, b admin.Group) int { return cmp.Compare(deadline(a), deadline(b)) })
 	return groups
 }
-
-// Attention returns an alert message, or "" if nothing needs attention. The first line can
-// serve as a subject. The message contains no event keys, so it is safe to post in a chat.
-func Attention(t *admin.Totals, problems []Problem, pageURL string) string {
-	var b strings.Builder
-	if t.Count > 0 {
-		b.WriteString(waiting(t, pageURL))
-	}
-	for _, problem := range problems {
-		if problem.Urgent {
-			fmt.Fprintf(&b, "%s\n  %s. See %s%s\n", problem.Text, problem.Advice, pageURL, problem.Screen)
-		}
-	}
-	return b.String()
-}
-
-func waiting(t *admin.Totals, pageURL string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n%s\n\n", Headline(&t.Sum), Stakes(&t.Sum))
-	for _, g := range ByDeadline(t.Groups) {
-		count := strings.TrimSuffix(Count(g.Count, "event", "events")+", "+g.Money.String(), ", ")
-		fmt.Fprintf(&b, "  %s: %s; %s; %s\n", g.Scope, count, Kind(&g), Deadline(&g.Sum))
-	}
-	fmt.Fprintf(&b, "\nOpen %s/waiting or run: oncegate events list --needs-attention\n", pageURL)
-	return b.String()
-}

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/admin"
 	"oncegate/config"
 	"oncegate/lock/storecheck"
 )
@@ -67,10 +68,12 @@ type Options struct {
 	Config *config.Config
 	// Store is the configured store. It is nil if the SQLite file does not exist yet.
 	Store storecheck.Backend
+	// Service reads the routes' health from Store. It may be nil.
+	Service *admin.Service
 	// FPM and Nginx are the PHP-FPM pool files and nginx configuration files to check.
 	FPM, Nginx []string
 	// Public is the origin that senders use, such as https://shop.example. If it is empty,
-	// routes are not probed.
+	// public_url is used, unless probes are disabled.
 	Public string
 	// Verbose adds a finding for every URL variant that is probed.
 	Verbose bool
@@ -114,17 +117,17 @@ func Examine(ctx context.Context, o Options) Report {
 	r.files(o)
 	r.journal(o)
 	r.store(ctx, o)
-	r.inboxes(ctx, o)
 	r.upstreams(ctx, o)
 	r.senders(o.Config)
 	r.limits(o)
 	r.laravel(ctx, o)
 	r.localRules(o)
-	r.public(ctx, o)
+	bypassed := r.public(ctx, o)
+	r.health(ctx, o, bypassed)
 	return r
 }
 
-// configuration reports configuration warnings, and each route's mode and verification.
+// configuration reports configuration warnings, and each route's verification.
 func (r *Report) configuration(c *config.Config) {
 	for _, w := range c.Warnings {
 		r.add("config", "-", Warning, w, "")
@@ -133,17 +136,8 @@ func (r *Report) configuration(c *config.Config) {
 		r.add("config", "-", OK, "the configuration is valid", "")
 	}
 	for _, route := range c.Routes {
-		switch {
-		case route.Mode == config.ModeOff:
-			r.add("route", route.Name, Warning, "mode is off, so duplicates reach the app", "set mode: enforce when you are ready")
-		case route.WhenVerified:
+		if route.WhenVerified {
 			r.add("route", route.Name, Warning, "mode is when-verified, so unsigned deliveries always reach the app", "set mode: enforce once no deliveries are reported as unclaimed")
-		case route.Mode == config.ModeObserve:
-			r.add("route", route.Name, Warning, "mode is observe, so duplicates are counted but still reach the app", "set mode: enforce once the counts look right")
-		case route.Inbox.On:
-			r.add("route", route.Name, OK, "inbox at "+route.Path+"; a 2xx means that the event is stored, not that it is done", "")
-		default:
-			r.add("route", route.Name, OK, "enforced at "+route.Path, "")
 		}
 		if route.Verifier == nil {
 			r.add("secrets", route.Name, Warning, "deliveries are not verified, so anyone can block a real event by sending its ID first", "configure verification if the sender signs its requests")

@@ -1,44 +1,54 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
+	"time"
 
-	"oncegate/admin"
-	"oncegate/admin/display"
-	"oncegate/config"
+	"oncegate/admin/health"
+	"oncegate/telemetry/fleet"
 )
 
-// inboxes checks the backlog of each inbox, if the store is reachable.
-func (r *Report) inboxes(ctx context.Context, o Options) {
-	if o.Store == nil || !slices.ContainsFunc(*r, func(f Finding) bool { return f.What == "store" && f.Verdict == OK }) {
-		return
+// health reports the state and the problems of each route, as `oncegate status` does.
+// bypassed has the result for each route that doctor has just probed. That result replaces
+// the one from the last periodic probe.
+func (r *Report) health(ctx context.Context, o Options, bypassed map[string]bool) {
+	facts := &health.Facts{Now: time.Now(), Config: o.Config}
+	if o.Service != nil && slices.ContainsFunc(*r, func(f Finding) bool { return f.What == "store" && f.Verdict == OK }) {
+		facts = health.Gather(ctx, o.Service)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 6*o.Timeout) // counting a large inbox is slow
-	defer cancel()
-	service := &admin.Service{Store: o.Store, Catalog: o.Store, Namespace: o.Config.Namespace, Config: func() *config.Config { return o.Config }}
-	inboxes, err := service.Inboxes(ctx)
-	if err != nil {
-		r.add("inbox", "-", Skipped, "cannot count the events: "+err.Error(), "")
+	running := slices.ContainsFunc(facts.Replicas, func(r fleet.Replica) bool { return r.State == fleet.ReplicaUp })
+	if !running {
+		// doctor is also used before oncegate starts, so this is not an error. Evaluate the
+		// routes as if oncegate were running.
+		r.add("service", "-", Skipped, "no running oncegate was found, so nothing is protected at the moment", "")
+		facts.Replicas = append(facts.Replicas, fleet.Replica{State: fleet.ReplicaUp})
 	}
-	for i := range inboxes {
-		r.inbox(&inboxes[i])
-	}
-}
-
-func (r *Report) inbox(in *admin.Inbox) {
-	problems := display.InboxProblems(in)
-	for _, t := range problems {
-		verdict := Warning
-		if t.Urgent {
-			verdict = Error
+	for name := range bypassed {
+		if s, ok := facts.Signals[name]; ok {
+			s.Bypass, s.PublicURL = fleet.Check{}, fleet.Check{}
+			facts.Signals[name] = s
 		}
-		r.add("inbox", in.Scope, verdict, t.Text, t.Advice)
 	}
-	if in.Dead > 0 {
-		r.add("inbox", in.Scope, Warning, display.Count(int(in.Dead), "event is", "events are")+" dead and will not be retried automatically", "oncegate events list --status dead")
-	} else if problems == nil {
-		r.add("inbox", in.Scope, OK, fmt.Sprintf("%s stored and not done; %d %% full", display.Count(int(in.Events), "event is", "events are"), in.Full), "")
+	report := health.Evaluate(facts)
+	for _, route := range report.Routes {
+		verdict := OK
+		switch {
+		case route.State == health.Off, route.State == health.Observing:
+			verdict = Warning
+		case route.State == health.Failing, bypassed[route.Name], !running:
+			continue // another finding gives the reason
+		case route.State == health.Unconfirmed:
+			verdict = Skipped
+		}
+		r.add(string(route.Type), route.Name, verdict, route.State.Label()+": "+route.Reason, route.NextStep)
+	}
+	for _, p := range report.AllProblems() {
+		verdict := Error
+		if p.Warning {
+			verdict = Warning
+		}
+		r.add(string(p.Kind), cmp.Or(p.Route, "-"), verdict, p.Reason, p.NextStep)
 	}
 }

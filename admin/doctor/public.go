@@ -21,17 +21,22 @@ func ParsePublic(text string) error {
 
 // public sends test requests to the site's public address, to check that webhooks cannot
 // bypass oncegate. For each route that is not off, it tries the path and variants that the
-// app may treat as the same path, such as one with a trailing slash.
-func (r *Report) public(ctx context.Context, o Options) {
+// app may treat as the same path, such as one with a trailing slash. It returns whether
+// each probed route is bypassed.
+func (r *Report) public(ctx context.Context, o Options) map[string]bool {
 	c := o.Config
 	if c.PublicURL == nil || c.ProbeInterval == 0 {
 		r.add("probe", "-", Skipped, "periodic probes are off, so oncegate will not notice if webhooks start to bypass it", "set public_url, and keep probe_interval above 0")
 	}
 	public, ok := config.ParseOrigin(o.Public)
-	if !ok {
-		r.add("public", "-", Skipped, "not checked whether senders can reach oncegate", "run with --public https://shop.example")
-		return
+	if !ok && c.ProbeInterval > 0 {
+		public = c.PublicURL
 	}
+	if public == nil {
+		r.add("public", "-", Skipped, "not checked whether senders can reach oncegate", "run with --public https://shop.example")
+		return nil
+	}
+	bypassed := map[string]bool{}
 	for _, route := range c.Routes {
 		if route.Mode == config.ModeOff {
 			r.add("public", route.Name, Skipped, "not probed: the route is off", "")
@@ -39,9 +44,12 @@ func (r *Report) public(ctx context.Context, o Options) {
 		}
 		p := probe.Prober{Client: probe.NewClient(2 * o.Timeout), Namespace: c.Namespace, Route: route}
 		for _, at := range probe.Origins(route.Origin(public), c.ProbeURLs) {
-			*r = append(*r, Probed(route, at, p.Survey(ctx, at), o.Verbose)...)
+			findings := Probed(route, at, p.Survey(ctx, at), o.Verbose)
+			*r = append(*r, findings...)
+			bypassed[route.Name] = bypassed[route.Name] || findings.Errors() > 0
 		}
 	}
+	return bypassed
 }
 
 // Probed converts one route's probe results to findings. Successful probes with the same

@@ -40,7 +40,7 @@ func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) {
 	where := up.String()
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	conn, err := dialUpstream(ctx, up)
+	conn, err := Dial(ctx, up)
 	if err != nil {
 		r.add("upstream", where, Error, "cannot be reached: "+dialReason(err), "start the app, or fix the upstream setting")
 		return
@@ -83,7 +83,8 @@ func (r *Report) scripts(c *config.Config, up config.Upstream) {
 	}
 }
 
-func dialUpstream(ctx context.Context, up config.Upstream) (net.Conn, error) {
+// Dial connects to an upstream, including the TLS handshake if it uses HTTPS.
+func Dial(ctx context.Context, up config.Upstream) (net.Conn, error) {
 	network := "tcp"
 	if filepath.IsAbs(up.Address) {
 		network = "unix"
@@ -109,7 +110,7 @@ func leadsBack(ctx context.Context, o Options, up config.Upstream) bool {
 	client := probe.NewClient(o.Timeout)
 	client.Transport = &http.Transport{
 		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return dialUpstream(ctx, up) },
+		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return Dial(ctx, up) },
 	}
 	return probe.Ping(ctx, client, "http://"+cmp.Or(publicHost(o), up.Host, "localhost"))
 }

@@ -13,7 +13,10 @@ package health
 
 import (
 	"slices"
+	"strings"
 	"time"
+
+	"oncegate/admin/display"
 )
 
 // A State summarizes the health of a route, queue or job scope.
@@ -57,7 +60,9 @@ const (
 	KindInbox      Kind = "inbox"      // the inbox is paused, behind or not being delivered
 	KindInboxFull  Kind = "inbox_full" // the inbox is nearly full
 	KindQueue      Kind = "queue"      // the queue is not being consumed
-	KindJobs       Kind = "jobs"       // jobs are paused or run unprotected
+	KindJobs       Kind = "jobs"       // jobs are paused
+	KindRetries    Kind = "retries"    // events have failed, and depend on the provider's remaining retries
+	KindUnclaimed  Kind = "unclaimed"  // work ran without a claim
 	KindReplicas   Kind = "replicas"   // a replica went missing or has unsaved results
 	KindNotify     Kind = "notify"     // a notification channel is failing, or none is configured
 )
@@ -75,6 +80,16 @@ type Problem struct {
 
 	// RetryWindow is how long the provider retries an event. It is set if Deadline is.
 	RetryWindow time.Duration `json:"-"`
+}
+
+// Lines describes the problem as plain text: the route and the reason, the provider's deadline
+// if there is one, and the next step.
+func (p *Problem) Lines() []string {
+	lines := []string{strings.TrimPrefix(p.Route+": "+p.Reason, ": ")}
+	if p.Deadline != nil && !p.Warning {
+		lines = append(lines, "The provider's retry deadline is "+display.UTC(*p.Deadline)+".")
+	}
+	return append(lines, p.NextStep)
 }
 
 // A Type tells how work arrives.

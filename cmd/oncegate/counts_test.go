@@ -188,17 +188,18 @@ func (r *replica) statusCounts(t *testing.T, deliveries int) (c tally) {
 	var byAPI string
 	testenv.Eventually(t, "all deliveries to be logged", func() bool {
 		byAPI = r.mustRun(t, "status", "--json", "--admin", "http://"+r.admin)
-		var s admin.Stats
+		var s struct{ Counts admin.Stats }
 		if err := json.Unmarshal([]byte(byAPI), &s); err != nil {
 			t.Fatal(err)
 		}
 		c = tally{results: map[string]int{}}
-		for _, route := range s.Routes {
+		for _, route := range s.Counts.Routes {
 			c.add(tally{results: route.Results, duplicates: route.Duplicates})
 		}
 		return c.sum() >= deliveries
 	})
-	if direct := r.mustRun(t, "status", "--json"); direct != byAPI {
+	_, counts, _ := strings.Cut(byAPI, `"counts":`)
+	if direct := r.mustRun(t, "status", "--json"); !strings.HasSuffix(direct, counts) {
 		t.Errorf("from the store: %s; from the API: %s", direct, byAPI)
 	}
 	return c

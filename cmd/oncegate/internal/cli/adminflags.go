@@ -15,13 +15,15 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/api"
+	"oncegate/admin/health"
 	"oncegate/cmd/oncegate/internal/server"
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/telemetry/fleet"
 )
 
-// adminAPI is implemented by admin.Service, which opens the store directly, and by
+// adminAPI is implemented by localAdmin, which opens the store directly, and by
 // api.Client, which calls a running oncegate.
 type adminAPI interface {
 	Find(ctx context.Context, q admin.Query) (admin.Page, error)
@@ -35,7 +37,15 @@ type adminAPI interface {
 	Inboxes(ctx context.Context) ([]admin.Inbox, error)
 	Queues(ctx context.Context) ([]admin.QueueStatus, error)
 	Control(ctx context.Context, c admin.Control) (scope string, err error)
-	DashboardURL(ctx context.Context) (string, error)
+	Health(ctx context.Context) (*health.Report, error)
+	RejectedDeliveries(ctx context.Context) ([]fleet.RejectedDelivery, error)
+}
+
+// A localAdmin implements adminAPI on a store that the command has opened itself.
+type localAdmin struct{ *admin.Service }
+
+func (a localAdmin) Health(ctx context.Context) (*health.Report, error) {
+	return health.Check(ctx, a.Service), nil
 }
 
 // adminFlags choose between opening the store and calling the admin API.
@@ -74,7 +84,7 @@ func (p *program) withAdmin(ctx context.Context, f *adminFlags, do func(context.
 		}
 		return do(ctx, client)
 	}
-	return p.withLocalAdmin(ctx, &f.configFlags, func(ctx context.Context, d *admin.Service) error { return do(ctx, d) })
+	return p.withLocalAdmin(ctx, &f.configFlags, func(ctx context.Context, d *admin.Service) error { return do(ctx, localAdmin{d}) })
 }
 
 // withLocalAdmin calls do with a Service that opens the store directly.

@@ -52,9 +52,9 @@ func TestBulkRetrySeparatesDeadEventsThatMayHaveRun(t *testing.T) {
 			program: &program{stdout: io.Discard, stderr: io.Discard}, flags: &c.flags, query: c.q, byKey: c.q.Key != "",
 			request: admin.Decision{Action: admin.ActionRetry, Who: "alice", Reason: "r"}, kinds: map[string]int{},
 		}
-		err := run.next(t.Context(), d)
+		err := run.next(t.Context(), localAdmin{d})
 		for run.query.After != "" {
-			err = run.next(t.Context(), d)
+			err = run.next(t.Context(), localAdmin{d})
 		}
 		if left, _ := store.Backlogs(t.Context(), "shop"); !strings.Contains(fmt.Sprint(err), c.want) || left["stripe"].Dead != c.dead {
 			t.Errorf("query %+v: error = %v, remaining backlog = %+v", c.q, err, left)
@@ -93,7 +93,7 @@ func TestBulkRetrySeparatesEventsWithEarlierTimeout(t *testing.T) {
 				query:   admin.Query{Status: "unknown,failed,held", Cause: lock.ReasonResponded, MayHaveEffect: step.effect, Limit: 9},
 				request: admin.Decision{Action: admin.ActionRetry, Who: "alice", Reason: "r"}, kinds: map[string]int{},
 			}
-			fmt.Fprint(&out, run.next(t.Context(), d))
+			fmt.Fprint(&out, run.next(t.Context(), localAdmin{d}))
 			if !regexp.MustCompile(step.want).MatchString(out.String()) {
 				t.Errorf("%s, %+v:\n%s", c.harmless.State, step, &out)
 			}
@@ -222,9 +222,9 @@ func TestBulkActionPagination(t *testing.T) {
 				if c.q.NotSeenFor > 0 {
 					time.Sleep(time.Minute)
 				}
-				err := run.next(t.Context(), d)
+				err := run.next(t.Context(), localAdmin{d})
 				for run.query.After != "" {
-					err = run.next(t.Context(), d)
+					err = run.next(t.Context(), localAdmin{d})
 				}
 				if err == nil {
 					err = run.finish()

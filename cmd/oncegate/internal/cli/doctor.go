@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin/doctor"
+	"oncegate/cmd/oncegate/internal/server"
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
 	"oncegate/internal/strictyaml"
@@ -36,9 +37,11 @@ func (p *program) doctorCommand() *cobra.Command {
 		Long: `Check the configuration, the store, the clocks, the app, PHP-FPM's time limits and
 the permissions of secret files, and suggest a fix for each problem.
 
-With --public, also test that webhooks cannot bypass oncegate. This sends a probe to
-each URL variant of each route, over HTTP and HTTPS. A probe that bypasses oncegate
-reaches the app as an unsigned request without a body.
+The problems that "oncegate status" reports are included.
+
+If public_url or --public is set, also test that webhooks cannot bypass oncegate. This
+sends a probe to each URL variant of each route, over HTTP and HTTPS. A probe that
+bypasses oncegate reaches the app as an unsigned request without a body.
 
 doctor does not fix anything itself. It exits with status 1 if it finds an error.
 Run it as root or as the user that runs oncegate.`,
@@ -54,8 +57,8 @@ Run it as root or as the user that runs oncegate.`,
 	cmd.Flags().StringArrayVar(&flags.nginx, "nginx", nil, "a glob `pattern` for nginx configuration files (repeatable)")
 	cmd.Flags().StringVar(&flags.laravel, "laravel", "", "check the queue settings of the Laravel app in this `folder`; boots the app as its owner")
 	cmd.Flags().StringVar(&flags.artisan, "artisan", "/usr/share/oncegate/artisan", "with --laravel: the `path` of oncegate's artisan wrapper")
-	cmd.Flags().StringVar(&flags.public, "public", "", "the site's public `URL`, without a path")
-	cmd.Flags().BoolVarP(&flags.verbose, "verbose", "v", false, "with --public: list every URL that was tested, not only those with problems")
+	cmd.Flags().StringVar(&flags.public, "public", "", "the site's public `URL`, without a path (default: public_url)")
+	cmd.Flags().BoolVarP(&flags.verbose, "verbose", "v", false, "list every URL that was tested, not only those with problems")
 	cmd.Flags().BoolVar(&flags.asJSON, "json", false, "print JSON")
 	return cmd
 }
@@ -90,13 +93,14 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 			return p.printReport(doctor.Examine(ctx, o), flags.asJSON)
 		}
 	}
-	noMigrate := c.Store
-	noMigrate.Migrate = "never" // doctor must not change the schema
-	store, err := stores.New(noMigrate, c.MaxStoredBytes())
+	noMigrate := *c
+	noMigrate.Store.Migrate = "never" // doctor must not change the schema
+	store, err := stores.Open(&noMigrate)
 	if err != nil {
 		return err
 	}
 	o.Store = store
+	o.Service = server.NewAdmin(store, store, nil, func() *config.Config { return c })
 	report := doctor.Examine(ctx, o)
 	if err := store.Close(); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/display"
+	"oncegate/admin/health"
 )
 
 func (p *program) inboxCommand() *cobra.Command {
@@ -63,8 +64,11 @@ func (p *program) printInboxes(inboxes []admin.Inbox, queues []admin.QueueStatus
 	if err := errors.Join(p.printInboxTable(inboxes), p.printQueueTable(queues)); err != nil {
 		return err
 	}
-	for _, t := range display.Problems(inboxes, queues) {
-		fmt.Fprintf(p.stdout, "\n%s.\n  %s.\n", printable(t.Text), t.Advice)
+	for i := range inboxes {
+		printProblems(p.stdout, health.InboxProblems(&inboxes[i]))
+	}
+	for i := range queues {
+		printProblems(p.stdout, health.QueueProblems(&queues[i], time.Now()))
 	}
 	return nil
 }

@@ -6,22 +6,22 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/display"
+	"oncegate/admin/health"
 	"oncegate/internal/strictyaml"
+	"oncegate/lock"
 )
 
 type statusFlags struct {
 	adminFlags
-	since, exec    string
-	quiet          bool
+	since          string
+	quiet, notify  bool
+	rejected       bool
 	report, asHTML bool
 }
 
@@ -29,21 +29,21 @@ func (p *program) statusCommand() *cobra.Command {
 	var flags statusFlags
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show what needs attention, and count events and duplicates",
-		Long: `Show anything that needs a person, followed by counts of deliveries and events.
-A duplicate is "late" if it arrives more than five minutes after the first delivery.
+		Short: "Show whether each route is protected, and what needs attention",
+		Long: `Show whether each route, queue and job scope is protected, observing, off, not yet
+confirmed or failing, with the reason and the next step. Counts of deliveries and events
+follow. A duplicate is "late" if it arrives more than five minutes after the first.
 
-The exit status is 1 if an event is held or dead, an inbox is 15 minutes behind or
-80% full, a circuit breaker is open, or a queue is not being consumed.
+The exit status is 1 if a person is needed, and 4 if the store or the admin API cannot
+be used. Warnings do not affect the exit status.
 
-For cron or a systemd timer, use --quiet, which prints only those problems. --exec runs
-a shell command if there is a problem or the check itself fails. The command receives
-the message on standard input, its first line in $SUBJECT, and {"text": ...} in $JSON.
+A running oncegate sends its own notifications. To be told when oncegate itself is down,
+run "status --quiet --notify" from cron or a systemd timer.
 
 --report prints a summary of stopped duplicates and rejected deliveries instead, with
 amounts if the routes have amount and currency tags. It does not check for problems.`,
 		Example: `  oncegate status
-  oncegate status --quiet --exec 'mail -s "$SUBJECT" ops@shop.example'
+  oncegate status --rejected
   oncegate status --report --since 30d`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.status(cmd.Context(), &flags) },
@@ -52,7 +52,8 @@ amounts if the routes have amount and currency tags. It does not check for probl
 	f := cmd.Flags()
 	f.StringVar(&flags.since, "since", "", "count deliveries of the last `duration`, such as 1h (default: all logged; with --report: 7d, at most 35d)")
 	f.BoolVarP(&flags.quiet, "quiet", "q", false, "print only what needs attention")
-	f.StringVar(&flags.exec, "exec", "", "a shell `command` that sends a notification when something needs attention")
+	f.BoolVar(&flags.notify, "notify", false, "tell the channels in the notify setting if oncegate has stopped responding, or responds again")
+	f.BoolVar(&flags.rejected, "rejected", false, "list the verified deliveries that were rejected and have not been accepted since")
 	f.BoolVar(&flags.report, "report", false, "print a summary report for the period")
 	f.BoolVar(&flags.asHTML, "html", false, "with --report: print HTML for use in an email")
 	return cmd
@@ -65,8 +66,10 @@ func (f *statusFlags) validate() (time.Duration, error) {
 		return 0, errors.New("--html requires --report")
 	case f.asHTML && f.asJSON:
 		return 0, errors.New("--html and --json cannot be used together")
-	case f.report && (f.quiet || f.exec != ""):
-		return 0, errors.New("--report cannot be used with --quiet or --exec")
+	case f.report && (f.quiet || f.notify):
+		return 0, errors.New("--report cannot be used with --quiet or --notify")
+	case f.rejected && (f.report || f.quiet || f.notify || f.since != ""):
+		return 0, errors.New("--rejected cannot be used with --report, --quiet, --notify or --since")
 	case f.since == "":
 		return 0, nil
 	}
@@ -82,70 +85,61 @@ func (p *program) status(ctx context.Context, flags *statusFlags) error {
 	if err != nil {
 		return &usageError{err}
 	}
-	if flags.report {
-		return p.statusReport(ctx, flags, cmp.Or(period, defaultReportPeriod))
-	}
 	var s statusResult
-	err = p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, d adminAPI) (err error) {
-		if s, err = checkAttention(ctx, d); err != nil {
-			return err
-		}
-		// --quiet is meant for periodic checks, so it skips the expensive count of all
-		// events.
-		if !flags.quiet {
-			s.Stats, err = d.Stats(ctx, period)
-		}
-		return adminError(err)
-	})
-	if err != nil {
-		s.message += fmt.Sprintf("oncegate could not complete its status check\n%v\n", err)
-	} else {
-		err = p.printStatus(&s, flags)
+	switch {
+	case flags.report:
+		return p.statusReport(ctx, flags, cmp.Or(period, defaultReportPeriod))
+	case flags.rejected:
+		return p.statusRejected(ctx, flags)
+	case flags.notify:
+		s.Report, err = p.checkAndNotify(ctx, flags.adminFlags)
+	case flags.quiet: // meant for periodic checks, so skip the expensive count of all events
+		s, err = p.readStatus(ctx, &flags.adminFlags, nil)
+	default:
+		s, err = p.readStatus(ctx, &flags.adminFlags, &period)
 	}
-	if s.message != "" && flags.exec != "" {
-		err = errors.Join(err, p.notify(ctx, flags.exec, s.message))
+	if s.Report == nil {
+		return err
 	}
-	if s.NeedsAttention && err == nil {
+	if err := errors.Join(err, p.printStatus(&s, flags)); err != nil {
+		return err
+	}
+	switch {
+	case s.storeFailed():
+		return errors.Join(errReported, lock.ErrUnavailable)
+	case s.NeedsAttention:
 		return errReported
 	}
-	return err
+	return nil
 }
 
 // A statusResult is the output of `oncegate status`.
 type statusResult struct {
-	NeedsAttention bool                `json:"needs_attention"`
-	Waiting        *admin.Totals       `json:"waiting"` // held and dead events
-	Inboxes        []admin.Inbox       `json:"inboxes,omitempty"`
-	Queues         []admin.QueueStatus `json:"queues,omitempty"`
-	*admin.Stats                       // nil with --quiet
-
-	message string // describes what needs attention; empty if nothing does
+	*health.Report
+	Counts *admin.Stats `json:"counts,omitempty"`
 }
 
-// checkAttention looks for events, inboxes and queues that need a person.
-func checkAttention(ctx context.Context, d adminAPI) (s statusResult, err error) {
-	// With --admin, ctx has the long apiTimeout. Shorten it, so that a hung oncegate is
-	// reported promptly.
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
-	defer cancel()
-	dashboardURL, err := d.DashboardURL(ctx)
-	if err != nil {
-		return s, err
-	}
-	waiting, err := d.Find(ctx, admin.Query{NeedsAttention: true, Limit: 1})
-	if err != nil {
-		return s, err
-	}
-	if s.Inboxes, err = d.Inboxes(ctx); err != nil {
-		return s, err
-	}
-	if s.Queues, err = d.Queues(ctx); err != nil {
-		return s, err
-	}
-	s.Waiting = waiting.Totals
-	s.message = display.Attention(s.Waiting, display.Problems(s.Inboxes, s.Queues), dashboardURL)
-	s.NeedsAttention = s.message != ""
-	return s, nil
+func (s *statusResult) storeFailed() bool {
+	return slices.ContainsFunc(s.Problems, func(p health.Problem) bool { return p.Kind == health.KindStore })
+}
+
+// readStatus returns the health and, unless period is nil, the counts for that period. If only
+// the counts fail, it returns the health together with the error.
+func (p *program) readStatus(ctx context.Context, flags *adminFlags, period *time.Duration) (s statusResult, err error) {
+	err = p.withAdmin(ctx, flags, func(ctx context.Context, d adminAPI) (err error) {
+		// With --admin, ctx has the long apiTimeout. Shorten it, so that a hung oncegate is
+		// reported promptly.
+		prompt, cancel := context.WithTimeout(ctx, commandTimeout)
+		defer cancel()
+		if s.Report, err = d.Health(prompt); err != nil {
+			return err
+		}
+		if period != nil && !s.storeFailed() {
+			s.Counts, err = d.Stats(ctx, *period)
+		}
+		return adminError(err)
+	})
+	return s, err
 }
 
 func (p *program) printStatus(s *statusResult, flags *statusFlags) error {
@@ -153,29 +147,19 @@ func (p *program) printStatus(s *statusResult, flags *statusFlags) error {
 	case flags.asJSON:
 		return json.NewEncoder(p.stdout).Encode(s)
 	case flags.quiet:
-		_, err := fmt.Fprint(p.stdout, s.message)
-		return err
+		if s.NeedsAttention {
+			fmt.Fprintln(p.stdout, s.Headline)
+			printProblems(p.stdout, s.Failures())
+		}
+		return nil
 	}
-	fmt.Fprintln(p.stdout, cmp.Or(s.message, "Nothing needs attention.\n"))
-	if err := printDeliveryCounts(p.stdout, s.Stats); err != nil {
+	if err := printHealth(p.stdout, s.Report); err != nil || s.Counts == nil {
 		return err
 	}
 	fmt.Fprintln(p.stdout)
-	return printEventCounts(p.stdout, s.Stats)
-}
-
-// notify runs the --exec command with message as its input.
-func (p *program) notify(ctx context.Context, command, message string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	subject, _, _ := strings.Cut(message, "\n")
-	asJSON, _ := json.Marshal(map[string]string{"text": shortened(message, 4000)}) // cannot fail for strings
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
-	cmd.Env = slices.Concat(p.env, []string{"SUBJECT=" + subject, "JSON=" + string(asJSON)})
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = strings.NewReader(message), p.stderr, p.stderr, time.Second
-	// ErrWaitDelay is expected from mail(1), whose child process keeps the pipes open.
-	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return fmt.Errorf("--exec: %w; the notification may not have been sent", err)
+	if err := printDeliveryCounts(p.stdout, s.Counts); err != nil {
+		return err
 	}
-	return nil
+	fmt.Fprintln(p.stdout)
+	return printEventCounts(p.stdout, s.Counts)
 }

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"oncegate/admin"
+	"oncegate/admin/health"
 	"oncegate/lock"
 )
 
@@ -28,8 +29,10 @@ func TestTablesFit120Columns(t *testing.T) {
 		"locks": func(p *program) error {
 			return p.printLocks(admin.ObjectLocks{Locks: []admin.ObjectLock{{Key: long, Holder: long}}}, false)
 		},
-		"inboxes":   func(p *program) error { return p.printInboxTable([]admin.Inbox{{Scope: long}}) },
-		"status":    func(p *program) error { return p.printStatus(&statusResult{Stats: stats}, &statusFlags{}) },
+		"inboxes": func(p *program) error { return p.printInboxTable([]admin.Inbox{{Scope: long}}) },
+		"status": func(p *program) error {
+			return p.printStatus(&statusResult{Report: &health.Report{}, Counts: stats}, &statusFlags{})
+		},
 		"providers": func(p *program) error { return p.listProviders(nil) },
 	} {
 		var out strings.Builder

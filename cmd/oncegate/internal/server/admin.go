@@ -69,6 +69,7 @@ func (s *service) openAdmin(c *config.Config) {
 	adminService.Resend, adminService.Forwardable = s.resend, s.engine.CanResend
 	adminService.Decided = s.decided
 	s.joinFleet(adminService)
+	s.startMonitor(adminService)
 	own, err := api.OwnToken(c.StateDir)
 	if err != nil {
 		s.log.Error("could not load or create the admin token file; only admin_tokens will be accepted", "error", err)

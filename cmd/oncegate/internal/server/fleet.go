@@ -18,6 +18,7 @@ import (
 type membership struct {
 	*fleet.Member
 	counter fleet.Counter
+	signals *fleet.Tracker
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
@@ -25,11 +26,12 @@ type membership struct {
 	off []string   // the routes that an operator has switched off
 }
 
-// record adds a delivery's outcome to the delivery log, and to the hourly counts that this
-// replica saves in the store for reports.
+// record adds a delivery's outcome to the delivery log, and to the hourly counts and health
+// signals that this replica saves in the store.
 func (s *service) record(o *outcome.Outcome) {
 	s.recorder.Record(o)
 	s.fleet.counter.Count(o)
+	s.fleet.signals.Record(o)
 }
 
 func (s *service) joinFleet(adminService *admin.Service) {
@@ -42,14 +44,17 @@ func (s *service) joinFleet(adminService *admin.Service) {
 			return fleet.Load{
 				InFlight: inFlight, PendingWrites: int64(s.gate.Pending()), DeliveryLogDropped: s.recorder.Dropped(),
 				Queues: s.queues.Status(), Workers: s.inbox.Workers(),
+				AppErrors: s.monitor.apps.failures(), StoreUnusable: !s.store.Up() || !s.store.Usable(), Notifies: len(s.current.Load().Notify) > 0,
 			}
 		},
 	})
 	adminService.Self, adminService.Hours, adminService.StoreSafe, adminService.Switched = s.fleet.Self, s.fleet.Hours, s.store.Usable, s.switched
 	adminService.CachedBacklogs, adminService.Controlled = s.inbox.Backlogs, s.controlled
+	adminService.Tracker = s.fleet.signals
 	ctx, stop := context.WithCancel(context.Background())
 	s.fleet.stop = stop
 	s.fleet.running.Go(func() { s.fleet.Run(ctx) })
+	s.fleet.running.Go(func() { s.fleet.signals.Run(ctx, adminService.Shared()) })
 }
 
 // sharedSamples returns recent rejections to share with other replicas. Client addresses are
@@ -75,7 +80,12 @@ func (s *service) leaveFleet() (wait func()) {
 		s.fleet.running.Wait()
 		if err := s.fleet.Leave(ctx); err != nil {
 			s.log.Warn("could not save final counters; the dashboard will show this replica as missing", "error", err)
+			return
 		}
+		if err := s.fleet.signals.Save(ctx, fleet.Registry{Store: s.store, Namespace: s.current.Load().Namespace}); err != nil {
+			s.log.Warn("could not save the routes' latest health", "error", err)
+		}
+		s.monitor.notifier.Release(ctx)
 	})
 	return leaving.Wait
 }
@@ -89,6 +99,7 @@ func (s *service) setConfig(c *config.Config) error {
 		return err
 	}
 	s.current.Store(c)
+	s.trackConfig(c)
 	s.fleet.Reloaded()
 	return nil
 }

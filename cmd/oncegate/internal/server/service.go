@@ -60,6 +60,7 @@ type service struct {
 	health  *health.Server
 	admin   *api.Server
 	fleet   membership
+	monitor monitor
 	// deliveryLog is nil if the delivery log is disabled.
 	deliveryLog *sqllog.Store
 	recorder    *deliverylog.Recorder
@@ -72,6 +73,7 @@ type service struct {
 
 	// awaitingApp is true while a sidecar's inbox and consumers wait for the app to start.
 	awaitingApp     atomic.Bool
+	draining        atomic.Bool
 	podReady        atomic.Bool
 	preStopListener net.Listener // nil outside a pod
 	reloadingQueues sync.Mutex
@@ -104,6 +106,8 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 		return err
 	}
 	s.current.Store(c)
+	s.fleet.signals = fleet.NewTracker()
+	s.trackConfig(c)
 	s.listenerErr = make(chan error, 3)
 	s.shutdown, s.endWork = context.WithCancel(context.Background())
 
@@ -169,7 +173,7 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	}
 	undo = append(undo, s.closeClaims)
 	s.queues = &consume.Consumers{Drivers: Brokers(), Handler: consume.NewHandler(s.engine), Log: s.log, Shared: fleet.Registry{Store: s.store, Namespace: c.Namespace}}
-	if err := errors.Join(s.observe(), s.tel.ObserveQueues(s.queues.Metrics)); err != nil {
+	if err := errors.Join(s.observe(), s.tel.ObserveQueues(s.queues.Metrics), s.tel.ObserveHealth(s.monitor.observeStates, s.monitor.observeFailures)); err != nil {
 		return err
 	}
 	if err := s.startWorkers(ctx, c); err != nil {

@@ -75,6 +75,7 @@ func (s *service) stop() error {
 // this replica as not ready. HTTP requests are still served. It may be called repeatedly.
 // The returned function waits until the queue consumers have stopped.
 func (s *service) beginDrain() (drained func()) {
+	s.draining.Store(true)
 	s.inbox.Stop() // the app may be shutting down too
 	s.public.Drain()
 	s.health.Drain()

@@ -1,0 +1,170 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/display"
+	"oncegate/config"
+	"oncegate/telemetry/fleet"
+)
+
+// Evaluate derives the state of each route, queue and job scope from the facts.
+func Evaluate(f *Facts) *Report {
+	report := &Report{Routes: []Route{}}
+	for _, r := range f.Config.Routes {
+		report.Routes = append(report.Routes, f.route(r))
+	}
+	for _, q := range f.Config.Queues {
+		report.Routes = append(report.Routes, f.queue(q))
+	}
+	for _, s := range f.Config.Claims.Scopes {
+		report.Routes = append(report.Routes, f.jobs(s.Name))
+	}
+	outage := f.outage()
+	for i := range report.Routes {
+		report.Routes[i].applyProblems(outage)
+	}
+	report.Problems = failuresFirst(slices.Concat(outage, f.unconfiguredScopes(report.Routes), f.channels(), f.replicas()))
+	report.NeedsAttention = len(report.Failures()) > 0
+	report.Headline = f.headline(report)
+	return report
+}
+
+// applyProblems marks r as failing if there is an outage or r has a failure of its own.
+func (r *Route) applyProblems(outage []Problem) {
+	r.Problems = failuresFirst(r.Problems)
+	for i := range r.Problems {
+		r.Problems[i].Route = r.Name
+	}
+	if all := slices.Concat(outage, r.Problems); len(all) > 0 && !all[0].Warning {
+		r.State, r.Reason, r.NextStep = Failing, all[0].Reason, all[0].NextStep
+	}
+}
+
+func failuresFirst(problems []Problem) []Problem {
+	var failures, warnings []Problem
+	for _, p := range problems {
+		if p.Warning {
+			warnings = append(warnings, p)
+		} else {
+			failures = append(failures, p)
+		}
+	}
+	return append(failures, warnings...)
+}
+
+// outage returns the failure that affects all routes, if there is one.
+func (f *Facts) outage() []Problem {
+	switch {
+	case f.StoreFailed:
+		return []Problem{{
+			Kind: KindStore, Reason: "The store is unreachable or unusable, so new events are rejected or run without protection.",
+			NextStep: "Check the database, and run `oncegate doctor` to see the error.",
+		}}
+	case len(f.running()) == 0:
+		return []Problem{{
+			Kind: KindStopped, Reason: "oncegate is not running, or has stopped responding.",
+			NextStep: "Read oncegate's log, run `oncegate doctor`, and start oncegate again.",
+		}}
+	}
+	return nil
+}
+
+// unconfiguredScopes returns the problems of events whose route was renamed or removed.
+func (f *Facts) unconfiguredScopes(routes []Route) (problems []Problem) {
+	var scopes []string
+	for i := range f.Events {
+		scopes = append(scopes, f.Events[i].Scope)
+	}
+	for i := range f.Inboxes {
+		scopes = append(scopes, f.Inboxes[i].Scope)
+	}
+	slices.Sort(scopes)
+	for _, scope := range slices.Compact(scopes) {
+		if !slices.ContainsFunc(routes, func(r Route) bool { return r.Scope == scope }) {
+			problems = append(problems, f.scopeProblems(scope, 0)...)
+		}
+	}
+	return problems
+}
+
+// channels reports notification channels that fail, or that are needed and missing.
+func (f *Facts) channels() []Problem {
+	// A command may lack the environment variable from which the service gets its channels.
+	configured := len(f.Config.Notify) > 0 || slices.ContainsFunc(f.running(), func(r fleet.Replica) bool { return r.Notifies })
+	switch {
+	case configured && len(f.ChannelErrors) > 0:
+		return []Problem{{
+			Kind: KindNotify, Reason: "Notifications could not be sent: " + strings.Join(f.ChannelErrors, "; ") + ".",
+			NextStep: "Check the `notify` setting and the receiving server. oncegate keeps retrying.",
+		}}
+	case !configured && holdsEvents(f.Config):
+		return []Problem{{
+			Kind: KindNotify, Warning: true, Reason: "`on_unknown: hold` is set without a notification channel, so a held event may go unnoticed.",
+			NextStep: "Set `notify`, unless you use the Prometheus alerts.",
+		}}
+	}
+	return nil
+}
+
+func holdsEvents(c *config.Config) bool {
+	for _, s := range c.Claims.Scopes {
+		if s.OnUnknown == config.UnknownHold {
+			return true
+		}
+	}
+	return slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool {
+		return r.Mode == config.ModeEnforce && r.OnUnknown == config.UnknownHold
+	})
+}
+
+// replicas warns about recent crashes, and about results that are not yet in the store.
+func (f *Facts) replicas() (problems []Problem) {
+	missing, pending := 0, 0
+	for i := range f.Replicas {
+		switch r := &f.Replicas[i]; {
+		case r.State == fleet.ReplicaMissing && f.Now.Sub(r.LastSeen) < time.Hour:
+			missing++
+		case r.State == fleet.ReplicaUp:
+			pending += int(r.PendingWrites)
+		}
+	}
+	if missing > 0 {
+		problems = append(problems, Problem{
+			Kind: KindReplicas, Warning: true, Reason: display.Count(missing, "replica", "replicas") + " went missing in the last hour.",
+			NextStep: "Check the logs for a crash or a lost connection to the store.",
+		})
+	}
+	if pending > 0 {
+		problems = append(problems, Problem{
+			Kind: KindReplicas, Warning: true, Reason: display.Count(pending, "write is", "writes are") + " waiting for the store.",
+			NextStep: "Keep oncegate's state folder until the writes are saved.",
+		})
+	}
+	return problems
+}
+
+func (f *Facts) headline(report *Report) string {
+	failures := report.Failures()
+	if slices.ContainsFunc(failures, func(p Problem) bool { return p.Kind != KindHeld && p.Kind != KindDead }) {
+		return display.Count(len(failures), "problem needs", "problems need") + " attention"
+	}
+	if len(failures) > 0 {
+		return display.Headline(total(f.groups("", admin.StatusHeld, admin.StatusDead)))
+	}
+	counts := map[State]int{}
+	for _, r := range report.Routes {
+		counts[r.State]++
+	}
+	var parts []string
+	for _, state := range States() {
+		if counts[state] > 0 {
+			parts = append(parts, fmt.Sprint(counts[state], " ", state.Label()))
+		}
+	}
+	return strings.TrimSuffix("Nothing needs attention: "+strings.Join(parts, ", "), ": ")
+}

@@ -1,0 +1,101 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/display"
+	"oncegate/config"
+)
+
+// DeadlineNotice returns how long before the end of a provider's retry window an operator
+// should be warned.
+func DeadlineNotice(window time.Duration) time.Duration { return min(window/4, 24*time.Hour) }
+
+// scopeProblems returns the problems of a scope's events and inbox. window is how long the
+// provider retries, or 0 if there is no provider.
+func (f *Facts) scopeProblems(scope string, window time.Duration) (problems []Problem) {
+	if held := f.groups(scope, admin.StatusHeld); held != nil {
+		p := eventsProblem(KindHeld, held, "held", window)
+		p.NextStep = "Run `oncegate events list --needs-attention`. Check in the app whether each event took effect, then retry it or mark it done."
+		problems = append(problems, p)
+	}
+	if dead := f.groups(scope, admin.StatusDead); dead != nil {
+		p := eventsProblem(KindDead, dead, "dead", 0)
+		p.NextStep = "Run `oncegate events list --status dead`. Fix the cause, then retry or discard each event."
+		problems = append(problems, p)
+	}
+	for i := range f.Inboxes {
+		if f.Inboxes[i].Scope == scope {
+			problems = append(problems, InboxProblems(&f.Inboxes[i])...)
+		}
+	}
+	return problems
+}
+
+// retries reports events that have not succeeded although the provider is about to stop
+// retrying them. After that deadline, the events are held.
+func (f *Facts) retries(r *config.Route) []Problem {
+	groups := slices.DeleteFunc(f.groups(r.Scope, admin.StatusFailed, admin.StatusUnknown), func(g admin.Group) bool {
+		return g.NextDeadline == nil
+	})
+	if len(groups) == 0 || r.NeverRetries || r.Public {
+		return nil
+	}
+	p := eventsProblem(KindRetries, groups, "waiting for the provider's retry", r.RetryWindow())
+	p.Warning = p.Deadline.Sub(f.Now) > DeadlineNotice(p.RetryWindow)
+	p.NextStep = "Run `oncegate events list --status failed,unknown`, and fix the cause before the provider stops retrying."
+	return []Problem{p}
+}
+
+// eventsProblem describes a non-empty list of groups that have the same scope. status
+// completes the phrase "3 events are".
+func eventsProblem(kind Kind, groups []admin.Group, status string, window time.Duration) Problem {
+	sum := total(groups)
+	var causes []string
+	for _, g := range groups {
+		causes = append(causes, display.Cause(g.Status, g.Cause))
+	}
+	slices.Sort(causes)
+	p := Problem{Kind: kind, Route: groups[0].Scope, Count: sum.Count, Since: sum.Since}
+	p.Reason = display.Count(sum.Count, "event is ", "events are ") + status + ": " + strings.Join(slices.Compact(causes), "; ") + "."
+	if window > 0 {
+		p.Deadline, p.RetryWindow = sum.NextDeadline, window
+		if sum.GivenUp > 0 {
+			p.Reason += " The provider has stopped retrying " + display.Count(sum.GivenUp, "event.", "events.")
+		}
+	}
+	return p
+}
+
+// groups returns the groups of events with the given statuses. An empty scope selects all.
+func (f *Facts) groups(scope string, statuses ...admin.EventStatus) (groups []admin.Group) {
+	for _, g := range f.Events {
+		if (scope == "" || g.Scope == scope) && slices.Contains(statuses, g.Status) {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+func total(groups []admin.Group) *admin.Sum {
+	sum := &admin.Sum{}
+	for _, g := range groups {
+		sum.Count += g.Count
+		sum.GivenUp += g.GivenUp
+		sum.Since = earlier(sum.Since, g.Since)
+		sum.NextDeadline = earlier(sum.NextDeadline, g.NextDeadline)
+		sum.Money.Merge(g.Money)
+	}
+	return sum
+}
+
+// earlier returns the earlier of two optional times.
+func earlier(a, b *time.Time) *time.Time {
+	if a == nil || b != nil && b.Before(*a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,120 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/display"
+	"oncegate/config"
+	"oncegate/telemetry/fleet"
+)
+
+// queue returns a queue's problems, and the state that it has if none of them is a failure.
+func (f *Facts) queue(q *config.Queue) Route {
+	name, scope := q.Name, q.Scope
+	s := f.Signals[name]
+	h := Route{Name: name, Type: TypeQueue, Scope: scope, State: Protected, Reason: "Duplicate messages are stopped."}
+	if s.Accepted.IsZero() {
+		h.State, h.Reason, h.NextStep = Unconfirmed, "No message has been consumed yet.", "Publish a test message."
+	}
+	h.Problems = slices.Concat(f.app(name), f.scopeProblems(scope, 0))
+	if q.Transaction {
+		h.Problems = append(h.Problems, agent(&s)...)
+	}
+	for i := range f.Queues {
+		// If no replica is running, the missing consumer is not a separate problem.
+		if f.Queues[i].Name == name && len(f.running()) > 0 {
+			h.Problems = append(h.Problems, QueueProblems(&f.Queues[i], f.Now)...)
+		}
+	}
+	return h
+}
+
+// jobs returns a job scope's problems, and the state that it has if none of them is a failure.
+func (f *Facts) jobs(scope string) Route {
+	s := f.Signals[scope]
+	h := Route{Name: scope, Type: TypeJobs, Scope: scope, State: Protected, Reason: "Duplicate jobs are skipped."}
+	if s.Accepted.IsZero() {
+		h.State, h.Reason, h.NextStep = Unconfirmed, "No job has run through oncegate yet.", "Run a test job."
+	}
+	h.Problems = slices.Concat(f.scopeProblems(scope, 0), f.unclaimed(&s))
+	if f.Config.Claims.Paused {
+		h.Problems = append(h.Problems, Problem{
+			Kind: KindJobs, Warning: true, Reason: "Jobs cannot start because `claims_paused` is set.", NextStep: "Remove the setting to resume.",
+		})
+	}
+	return h
+}
+
+const (
+	nearlyFull = 80 // per cent
+	farBehind  = 15 * time.Minute
+)
+
+func by(n *fleet.Note) string {
+	return fmt.Sprintf("by %s, since %s: %s", n.Who, display.UTC(n.Since), n.Reason)
+}
+
+// InboxProblems returns the problems of one inbox.
+func InboxProblems(in *admin.Inbox) (all []Problem) {
+	add := func(urgent bool, text, advice string) {
+		all = append(all, Problem{Kind: KindInbox, Route: in.Scope, Warning: !urgent, Reason: "The inbox " + text + ".", NextStep: advice + "."})
+	}
+	behind := admin.Seconds(in.Overdue)
+	switch {
+	case in.Routes == nil && in.Events > in.Dead:
+		add(true, "contains "+display.Count(int(in.Events-in.Dead), "event", "events")+" but has no route", "Add a route with this scope, or discard the events")
+	case in.Paused != nil:
+		add(behind > farBehind, "is paused "+by(in.Paused), "No events are delivered until you resume the inbox")
+	case in.BreakerOpen != nil && in.Events > in.Dead:
+		add(true, "has an open circuit breaker on "+strings.Join(in.BreakerOpen, ", "), "The app is failing; delivery resumes automatically when it recovers")
+	case admin.Seconds(in.Unreached) > farBehind:
+		add(true, "cannot reach the app, and an event has waited for "+display.Span(admin.Seconds(in.Unreached)), "Start the app, or fix the upstream setting")
+	case behind > farBehind && in.Replicas == 0:
+		add(true, "is "+display.Span(behind)+" behind, and no replica is delivering its events", "Start oncegate")
+	case behind > farBehind:
+		add(true, "is "+display.Span(behind)+" behind", "Increase concurrency or rate, if the app can handle more")
+	}
+	if in.Draining != nil {
+		add(false, "is set to drain "+by(in.Draining), "Until you resume the inbox, new events go straight to the app, or are rejected if the route uses order: arrival")
+	}
+	if in.Full >= nearlyFull {
+		all = append(all, Problem{
+			Kind: KindInboxFull, Route: in.Scope, Reason: fmt.Sprintf("The inbox is %d %% full.", in.Full),
+			NextStep: "A full inbox rejects deliveries. Retry or discard dead events, or increase `backlog`.",
+		})
+	}
+	return all
+}
+
+// QueueProblems returns the problems of one queue.
+func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
+	add := func(urgent bool, text, advice string) {
+		all = append(all, Problem{Kind: KindQueue, Route: q.Name, Warning: !urgent, Reason: "The queue " + text + ".", NextStep: advice + "."})
+	}
+	hosts := map[string][]string{}
+	var dead int64
+	for _, c := range q.Consumers {
+		dead += c.Dead
+		hosts[c.State] = append(hosts[c.State], c.Host)
+	}
+	switch {
+	case q.Paused != nil:
+		add(now.Sub(q.Paused.Since) > farBehind, "is paused "+by(q.Paused), "Messages wait at the broker until its retention deletes them")
+	case len(q.Consumers) == 0:
+		add(true, "has no consumer", "Start oncegate")
+	case hosts[fleet.QueuePaused] != nil:
+		add(false, "is paused on "+strings.Join(hosts[fleet.QueuePaused], ", "), "Remove `paused` from the configuration to resume")
+	case hosts[fleet.QueueDisconnected] != nil:
+		add(true, "cannot be reached from "+strings.Join(hosts[fleet.QueueDisconnected], ", "), "Check the broker")
+	case hosts[fleet.QueueBreakerOpen] != nil:
+		add(true, "has an open circuit breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "), "The app or the store is failing, so messages wait at the broker")
+	}
+	if dead > 0 {
+		add(false, "has moved "+display.Count(int(dead), "message", "messages")+" to its dead-letter queue since oncegate started", "Find the cause in oncegate's log")
+	}
+	return all
+}

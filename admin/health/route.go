@@ -1,0 +1,244 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"oncegate/admin/display"
+	"oncegate/config"
+	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
+)
+
+const (
+	// Anyone can send a request that fails verification. On a route that has worked, such
+	// requests are a failure only if persistentCount of them arrive over at least
+	// persistentPeriod with no valid signature in between, as a provider's retries do.
+	persistentCount  = 3
+	persistentPeriod = time.Minute
+	// rejectedPeriod is how long a rejected event is a failure while others are accepted.
+	rejectedPeriod = time.Hour
+	// warningPeriod is how long a warning about a past delivery is shown.
+	warningPeriod = 24 * time.Hour
+)
+
+// route returns a route's problems, and the state that it has if none of them is a failure.
+func (f *Facts) route(r *config.Route) Route {
+	s := f.Signals[r.Name]
+	h := Route{Name: r.Name, Type: TypeRoute, Scope: r.Scope}
+	h.State, h.Reason, h.NextStep = f.modeState(r, &s)
+	if h.State != Off {
+		h.Problems = slices.Concat(f.probes(&s), signatures(r, &s), f.rejected(r, &s), f.unverifiable(&s), f.retries(r), f.unclaimed(&s))
+	}
+	if r.Transaction && h.State != Off && h.State != Observing {
+		h.Problems = append(h.Problems, agent(&s)...)
+	}
+	h.Problems = slices.Concat(f.app(r.Name), h.Problems, f.scopeProblems(r.Scope, r.RetryWindow()))
+	h.RejectsAll = rejectsAll(&s)
+	return h
+}
+
+func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reason, nextStep string) {
+	const sendTest = "Send a test event from the provider."
+	// An inbox worker's attempt also counts as accepted, but does not test the secrets.
+	confirmed := !s.Accepted.IsZero() && (r.Verifier == nil || !s.Verified.IsZero())
+	switch off := f.Off[r.Name]; {
+	case off != nil:
+		return Off, fmt.Sprintf("The route was switched off by %s until %s.", off.Who, display.UTC(off.Until)), "To enforce sooner, switch the route on in the dashboard."
+	case r.Mode == config.ModeOff:
+		return Off, "The mode is off, so duplicates reach the app.", "Set `mode: enforce` when you are ready."
+	case r.Mode == config.ModeObserve && !confirmed:
+		return Observing, "The mode is observe, and no valid delivery has arrived yet.", sendTest
+	case r.Mode == config.ModeObserve:
+		return Observing, "The mode is observe, so duplicates are counted but still reach the app.", "Set `mode: enforce` once the counts look right."
+	case !confirmed:
+		return Unconfirmed, "The route is enforced, but has not accepted a delivery with its current secrets.", sendTest
+	case r.WhenVerified:
+		return Protected, "Signed duplicates are stopped, but unsigned deliveries always reach the app.", "Set `mode: enforce` once the provider signs every delivery."
+	case !f.probing():
+		return Protected, "Duplicates are stopped, but a bypass would go unnoticed.", "Set `public_url`, and keep `probe_interval` above 0."
+	}
+	return Protected, "Duplicates are stopped.", ""
+}
+
+func (f *Facts) probing() bool {
+	return f.Config.ProbeInterval > 0 && (f.Config.PublicURL != nil || len(f.Config.ProbeURLs) > 0)
+}
+
+func (f *Facts) probes(s *fleet.Signals) (problems []Problem) {
+	if !f.probing() {
+		return nil
+	}
+	if s.Bypass.Failed() {
+		problems = append(problems, Problem{
+			Kind: KindBypassed, Since: &s.Bypass.Since,
+			Reason: "oncegate is bypassed, so duplicates reach the app (" + s.Bypass.Error + ").",
+			NextStep: "Make the web server send this URL to oncegate again, and check the app for duplicate effects. " +
+				"If a firewall sent the response, allow this server's address.",
+		})
+	}
+	if c := s.PublicURL; c.Failed() {
+		// Some servers can never reach their own public address, although providers can.
+		neverReached := s.Bypass.At.IsZero()
+		problems = append(problems, Problem{
+			Kind: KindPublicURL, Since: &c.Since, Warning: neverReached || c.At.Sub(c.Since) < persistentPeriod,
+			Reason:   "The public URL does not respond to probes (" + c.Error + ").",
+			NextStep: "Check the web server, DNS and the TLS certificate, and that this server can reach its own public address.",
+		})
+	}
+	return problems
+}
+
+func persistent(s fleet.Streak) bool {
+	return s.Count >= persistentCount && s.Last.Sub(s.First) >= persistentPeriod
+}
+
+// signatures reports requests that failed verification since the last valid signature.
+func signatures(r *config.Route, s *fleet.Signals) []Problem {
+	p := Problem{Kind: KindSignatures}
+	streak, worked := s.WrongSignatures, !s.Verified.IsZero()
+	switch {
+	case streak.Count > 0:
+		p.Warning = worked && !persistent(streak)
+		p.NextStep = "Compare the route's secret with the one at the provider, check this server's clock, and send a test event from the provider."
+	case !worked && s.MissingSignatures.Count > 0:
+		// Scanners do not sign their requests, so these matter only until the route works.
+		streak = s.MissingSignatures
+		p.Warning = streak.Count < persistentCount
+		p.NextStep = "Check the route's `provider` setting and that the provider signs its webhooks, and send a test event from the provider."
+	default:
+		return nil
+	}
+	p.Count, p.Since = streak.Count, &streak.First
+	p.Reason = fmt.Sprintf("Since %s, %s failed the signature check and none passed (%s).",
+		display.UTC(streak.First), display.Count(streak.Count, "request", "requests"), streak.Detail)
+	if r.Mode == config.ModeObserve {
+		p.Reason += " Enforce mode would reject such requests."
+	} else {
+		p.setDeadline(r, streak.First)
+	}
+	return []Problem{p}
+}
+
+// setDeadline records when the provider stops retrying an event that first arrived at the
+// given time. It does nothing if the provider's retry window is not known.
+func (p *Problem) setDeadline(r *config.Route, arrived time.Time) {
+	if r.RetriesFor > 0 {
+		p.Deadline, p.RetryWindow = new(arrived.Add(r.RetriesFor)), r.RetriesFor
+	}
+}
+
+// rejectsAll reports whether the route has received requests and none was acceptable, or its
+// signatures have stopped matching.
+func rejectsAll(s *fleet.Signals) bool {
+	if !s.Accepted.IsZero() {
+		return s.WrongSignatures.Count >= persistentCount
+	}
+	permanent := func(d fleet.RejectedDelivery) bool { return !d.Temporary() }
+	return s.WrongSignatures.Count+s.MissingSignatures.Count+s.Unverifiable.Count > 0 || slices.ContainsFunc(s.Rejected, permanent)
+}
+
+// rejected reports verified deliveries that were rejected and have not been accepted since.
+func (f *Facts) rejected(r *config.Route, s *fleet.Signals) []Problem {
+	if len(s.Rejected) == 0 {
+		return nil
+	}
+	p := Problem{
+		Kind: KindRejected, Warning: true, Count: len(s.Rejected), Since: &s.Rejected[0].First,
+		NextStep: "Run `oncegate status --rejected` and fix the cause. If the provider does not retry a rejected event, resend it from the provider.",
+	}
+	var results []string
+	observed := true
+	for _, d := range s.Rejected {
+		results = append(results, d.Result)
+		observed = observed && d.Observed
+		p.Warning = p.Warning && !f.needsPerson(r, s, d)
+		p.Since = earlier(p.Since, &d.First)
+	}
+	slices.Sort(results)
+	p.Reason = display.Count(p.Count, "verified delivery would be", "verified deliveries would be") + " rejected in enforce mode"
+	if !observed {
+		p.Reason = display.Count(p.Count, "verified delivery was", "verified deliveries were") + " rejected"
+		p.setDeadline(r, *p.Since)
+	}
+	if p.Count == fleet.MaxRejected {
+		p.Reason = "At least " + p.Reason
+	}
+	// Omit the error messages, which can quote part of a request.
+	p.Reason += " (" + strings.Join(slices.Compact(results), ", ") + ")."
+	return []Problem{p}
+}
+
+// needsPerson reports whether a rejected delivery is a failure and not only a warning.
+func (f *Facts) needsPerson(r *config.Route, s *fleet.Signals, d fleet.RejectedDelivery) bool {
+	noSuccessSince := !s.Accepted.After(d.Last)
+	deadline := d.First.Add(r.RetryWindow())
+	switch {
+	case d.Observed: // the app received the event
+		return noSuccessSince
+	case !d.Temporary() || r.NeverRetries:
+		return noSuccessSince || f.Now.Sub(d.Last) < rejectedPeriod
+	case deadline.Sub(f.Now) < DeadlineNotice(r.RetryWindow()): // the expected retry has not come
+		return f.Now.Sub(deadline) < rejectedPeriod
+	}
+	// A store outage is a failure of its own, which ends when the store recovers.
+	return noSuccessSince && outcome.Result(d.Result) != outcome.Unavailable
+}
+
+// unverifiable reports requests that looked like deliveries, but were rejected before their
+// signature could be checked.
+func (f *Facts) unverifiable(s *fleet.Signals) []Problem {
+	streak := s.Unverifiable
+	if !persistent(streak) && f.Now.Sub(streak.Last) > warningPeriod {
+		return nil
+	}
+	return []Problem{{
+		Kind: KindSignatures, Warning: !persistent(streak), Count: streak.Count,
+		Reason:   fmt.Sprintf("Some signatures could not be checked, most recently on %s (%s).", display.UTC(streak.Last), streak.Detail),
+		NextStep: "If the provider lists failed deliveries at that time, fix the cause and resend the events.",
+	}}
+}
+
+func (f *Facts) unclaimed(s *fleet.Signals) []Problem {
+	if f.Now.Sub(s.Unclaimed) > warningPeriod {
+		return nil
+	}
+	return []Problem{{
+		Kind: KindUnclaimed, Warning: true,
+		Reason:   "Some work ran without protection against duplicates, most recently on " + display.UTC(s.Unclaimed) + ".",
+		NextStep: "Search oncegate's log for the result `unclaimed` to find the cause.",
+	}}
+}
+
+// app reports the replicas that cannot reach the upstream of the named route or queue.
+func (f *Facts) app(name string) []Problem {
+	var hosts []string
+	var check fleet.Check
+	for _, r := range f.running() {
+		if c := r.AppErrors[name]; c.Failed() {
+			hosts, check = append(hosts, r.Host), c
+		}
+	}
+	if hosts == nil {
+		return nil
+	}
+	slices.Sort(hosts)
+	return []Problem{{
+		Kind: KindApp, Since: &check.Since,
+		Reason:   fmt.Sprintf("The app is unreachable from %s (%s).", strings.Join(slices.Compact(hosts), ", "), check.Error),
+		NextStep: "Start the app, or fix the `upstream` setting.",
+	}}
+}
+
+func agent(s *fleet.Signals) []Problem {
+	if !s.Agent.Failed() {
+		return nil
+	}
+	return []Problem{{
+		Kind: KindAgent, Since: &s.Agent.Since,
+		Reason:   "The transaction agent is not working, so events cannot run (" + s.Agent.Error + ").",
+		NextStep: "Run `oncegate doctor` to check the agent's installation.",
+	}}
+}

@@ -1,0 +1,109 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/api"
+	"oncegate/admin/display"
+	"oncegate/admin/health"
+	"oncegate/admin/notify"
+	"oncegate/config"
+)
+
+// printHealth prints the headline, the state of each route, and all problems.
+func printHealth(w io.Writer, report *health.Report) error {
+	fmt.Fprintln(w, report.Headline)
+	table := newProseTable(w)
+	if len(report.Routes) > 0 {
+		fmt.Fprintln(table, "\nNAME\tSTATE\tDETAILS")
+	}
+	for _, r := range report.Routes {
+		details := strings.TrimSpace(r.Reason + " " + r.NextStep)
+		if r.State == health.Failing {
+			details = "See below."
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\n", printable(r.Name), r.State.Label(), printable(details))
+	}
+	err := table.Flush()
+	printProblems(w, report.AllProblems())
+	return err
+}
+
+func printProblems(w io.Writer, problems []health.Problem) {
+	for _, problem := range problems {
+		prefix := "\n"
+		if problem.Warning {
+			prefix = "\nwarning: "
+		}
+		for _, line := range problem.Lines() {
+			fmt.Fprintln(w, prefix+printable(line))
+			prefix = "  "
+		}
+	}
+}
+
+// statusRejected implements `oncegate status --rejected`.
+func (p *program) statusRejected(ctx context.Context, flags *statusFlags) error {
+	return p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, d adminAPI) error {
+		rejected, err := d.RejectedDeliveries(ctx)
+		switch {
+		case err != nil:
+			return err
+		case flags.asJSON:
+			return printJSON(p, rejected)
+		case len(rejected) == 0:
+			_, err := fmt.Fprintln(p.stdout, "no rejected verified deliveries")
+			return err
+		}
+		table := newProseTable(p.stdout)
+		fmt.Fprintln(table, "ROUTE\tFIRST REJECTED\tEVENT\tTIMES\tSTATUS\tREASON")
+		for _, r := range rejected {
+			event, status := r.Key, strconv.Itoa(r.Status)
+			if event == "" {
+				event = fmt.Sprintf("sha256:%.12s", r.Payload)
+			}
+			if r.Observed {
+				status = "observed"
+			}
+			fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\n", printable(r.Route), r.First.UTC().Format(time.RFC3339),
+				printable(display.Shortened(event, 60)), r.Count, status, printable(r.Detail))
+		}
+		return table.Flush()
+	})
+}
+
+// restartAllowance is how long `status --notify` waits before it contacts oncegate a second
+// time, so that a restart is not reported.
+const restartAllowance = 5 * time.Second
+
+// checkAndNotify asks the running oncegate for its health, and sends a notification if it has
+// stopped responding or responds again. It may return both a report and an error.
+func (p *program) checkAndNotify(ctx context.Context, flags adminFlags) (*health.Report, error) {
+	c, err := config.LoadForNotifying(p.find(flags.options(p.env)))
+	if err != nil {
+		return nil, err
+	}
+	if flags.admin == "" {
+		flags.admin = admin.LocalURL(c.Admin)
+	}
+	s, err := p.readStatus(ctx, &flags, nil)
+	if errors.Is(err, api.ErrAPI) {
+		select {
+		case <-time.After(restartAllowance):
+		case <-ctx.Done():
+			return nil, err
+		}
+		s, err = p.readStatus(ctx, &flags, nil)
+	}
+	if s.Report == nil {
+		s.Report = health.Evaluate(&health.Facts{Now: time.Now(), Config: c})
+	}
+	return s.Report, errors.Join(err, notify.External(ctx, c, s.Report))
+}

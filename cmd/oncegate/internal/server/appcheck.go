@@ -1,0 +1,117 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/doctor"
+	"oncegate/config"
+	"oncegate/telemetry/fleet"
+)
+
+const (
+	appCheckInterval = 5 * time.Second
+	appDialTimeout   = 5 * time.Second
+)
+
+// An appChecker tests whether the upstreams are reachable, so that both a failure and its end
+// are noticed on a route without traffic.
+//
+// Normally it only opens a connection, which does not run the app. But a web server accepts
+// connections even if PHP-FPM is down. So after a delivery gets a 502, 503 or 504, the checker
+// sends requests until one succeeds.
+type appChecker struct {
+	// responded is when each upstream last served a test request. Only check uses it.
+	responded map[config.Upstream]time.Time
+
+	mu     sync.Mutex             // guards failed; the map itself is never modified
+	failed map[string]fleet.Check // by the name of the route or queue
+}
+
+// watchApps checks the upstreams regularly until ctx is done.
+func (s *service) watchApps(ctx context.Context, svc *admin.Service) {
+	for s.Pod != WorkerPod && sleep(ctx, appCheckInterval) {
+		c := s.current.Load()
+		var routes []*config.Route
+		// The app is expected to be down while its pod starts or terminates.
+		if starting := s.Pod == WebPod && !s.podReady.Load(); !starting && !s.draining.Load() {
+			routes = c.Routes
+			if !s.NoQueues {
+				routes = c.RoutesAndQueues()
+			}
+		}
+		reading, cancel := context.WithTimeout(ctx, appCheckTimeout)
+		signals, _ := svc.Signals(reading) // without the store, connections can still be tested
+		cancel()
+		s.monitor.apps.check(ctx, c, routes, signals)
+	}
+}
+
+// check tests the upstreams of the given routes, once each.
+func (a *appChecker) check(ctx context.Context, c *config.Config, routes []*config.Route, signals map[string]fleet.Signals) {
+	if a.responded == nil {
+		a.responded = map[config.Upstream]time.Time{}
+	}
+	needsRequest := map[config.Upstream]bool{}
+	for _, r := range routes {
+		gateway := signals[r.Name].Gateway
+		needsRequest[r.Upstream] = needsRequest[r.Upstream] || gateway.Failed() && gateway.At.After(a.responded[r.Upstream])
+	}
+	failures := map[config.Upstream]string{}
+	for u, request := range needsRequest {
+		failures[u] = a.test(ctx, c, u, request)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	failed := map[string]fleet.Check{}
+	for _, r := range routes {
+		if failure := failures[r.Upstream]; failure != "" && ctx.Err() == nil {
+			failed[r.Name] = a.failed[r.Name].Merge(fleet.NewCheck(failure))
+		}
+	}
+	a.failed = failed
+}
+
+// test returns why u is unreachable, or "" if it is reachable.
+func (a *appChecker) test(ctx context.Context, c *config.Config, u config.Upstream, request bool) string {
+	if err := dialUpstream(ctx, u); err != nil {
+		if system, ok := errors.AsType[*os.SyscallError](err); ok {
+			return u.Address + ": " + system.Err.Error()
+		}
+		return err.Error()
+	}
+	if !request {
+		return ""
+	}
+	var host string
+	if c.PublicURL != nil {
+		host = c.PublicURL.Host
+	}
+	began := time.Now()
+	if err := checkUpstream(ctx, u, host); err != nil {
+		return err.Error()
+	}
+	a.responded[u] = began
+	return ""
+}
+
+func dialUpstream(ctx context.Context, u config.Upstream) error {
+	ctx, cancel := context.WithTimeout(ctx, appDialTimeout)
+	defer cancel()
+	conn, err := doctor.Dial(ctx, u)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+// failures returns the failed checks, by the name of the route or queue.
+func (a *appChecker) failures() map[string]fleet.Check {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.failed
+}
