@@ -131,9 +131,12 @@ func (b *tab) tap(words string) {
 	b.page.Mouse.MustMoveTo(at.Get("x").Num(), at.Get("y").Num()).MustClick(proto.InputMouseButtonLeft)
 }
 
-func (b *tab) follow(words string) {
+// follow clicks the given controls in turn, and waits for a page to load after each.
+func (b *tab) follow(controls ...string) {
 	b.t.Helper()
-	b.navigate(func() { b.tap(words) })
+	for _, words := range controls {
+		b.navigate(func() { b.tap(words) })
+	}
 }
 
 func (b *tab) fill(label, text string) {
@@ -190,18 +193,22 @@ func (b *tab) shows(phrases ...string) {
 	}
 }
 
-// waitFor waits until a live update shows the phrase. Updates are rare on a busy machine, so
-// it triggers them with visibilitychange events.
+// waitFor waits until a live update shows the phrase.
 func (b *tab) waitFor(phrase string) {
 	b.t.Helper()
-	var last time.Time
-	eventually(b.t, phrase, func() bool {
-		if time.Since(last) > time.Second {
-			last = time.Now()
-			b.eval(`() => document.dispatchEvent(new Event("visibilitychange"))`)
+	b.waitUntil(phrase, func() bool { return strings.Contains(b.text(), phrase) })
+}
+
+// waitUntil waits until a live update makes the condition true. Updates are rare on a busy
+// machine, so it triggers them with visibilitychange events.
+func (b *tab) waitUntil(what string, condition func() bool) {
+	b.t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(time.Second) {
+		if time.Now().After(deadline) {
+			b.t.Fatalf("timed out waiting for %q:\n%.2000s", what, b.text())
 		}
-		return strings.Contains(b.text(), phrase)
-	})
+		b.eval(`() => document.dispatchEvent(new Event("visibilitychange"))`)
+	}
 }
 
 func (b *tab) checkLayout() {
@@ -238,9 +245,15 @@ func (b *tab) check() {
 	}
 }
 
+// picture saves NAME.png and NAME-phone.png, if the -screenshots flag is set.
 func (b *tab) picture(name string) {
-	if *screenshots != "" {
-		b.eval(`() => scrollTo(0, 0)`)
-		b.page.MustScreenshot(filepath.Join(*screenshots, name+".png"))
+	if *screenshots == "" {
+		return
 	}
+	b.eval(`() => scrollTo(0, 0)`)
+	b.window(1280, 1000, "light")
+	b.page.MustScreenshot(filepath.Join(*screenshots, name+".png"))
+	b.phone()
+	b.page.MustScreenshot(filepath.Join(*screenshots, name+"-phone.png"))
+	os.WriteFile(filepath.Join(*screenshots, name+".html"), []byte("<!doctype html>"+b.page.MustHTML()), 0o644) // TEMP
 }

@@ -63,7 +63,7 @@ func TestInboxObjectsAndQueues(t *testing.T) {
 	r.pauseAndDrain()
 	r.queue()
 	r.unlock()
-	r.b.follow("Decisions")
+	r.b.follow("Audit log")
 	r.b.shows("pause enrol ops for alice: deploy", "drain stripe", "probe stripe", "unlock order:4500", "discard evt_second")
 }
 
@@ -75,23 +75,24 @@ func (r *inboxFixture) deadLetters() {
 	}
 	b.waitFor("6 events need attention: 294.00 EUR")
 	b.waitFor("Stored in the inbox 6 Done from the inbox 0 Failed inbox attempts 6")
-	b.shows("Deliveries 6", "6 are stored in the inbox")
-	b.picture("now-inbox")
+	b.shows("Deliveries 6", "stored in the inbox")
 	if text := r.cli("status", "--quiet"); !strings.Contains(text, "5 events, 245.00 EUR; dead; the app responded with an error, and no attempt took effect") {
 		r.t.Error(text)
 	}
 	r.broken.Store(false)
 	r.deliver(payment("evt_late", "4407"), "accepted") // an open circuit breaker is reported only if an event is waiting
-	b.follow("Inbox")
+	b.follow("Routes", "Inbox")
 	b.waitFor("stripe failing")
 	b.check()
 	b.picture("inbox")
 	b.follow("Probe stripe now")
 	b.follow("Dead events")
+	b.waitFor("500 Mailer is down")
+	b.waitFor("422 No such price")
 	b.follow("Resolve all 6")
 	b.shows("1 dead: the app responded with an error, and an attempt may have taken effect", "These events ended in different ways")
 	for _, decision := range [][2]string{{"no attempt took effect", "It did not: retry"}, {"may have taken effect", "It took effect"}} {
-		b.follow("Now")
+		b.follow("Overview")
 		b.follow(decision[0])
 		b.follow("Resolve all")
 		b.tap(decision[1])
@@ -104,7 +105,7 @@ func (r *inboxFixture) deadLetters() {
 	b.shows("now due in the inbox, waiting for a worker")
 	b.follow("Back to the overview")
 	b.waitFor("Done from the inbox 6")
-	b.shows("No events need attention")
+	b.waitFor("stripe protected")
 	if r.effects("evt_") != 6 || r.effects("4406") != 0 {
 		r.t.Errorf("%d events took effect", r.effects("evt_"))
 	}
@@ -112,11 +113,11 @@ func (r *inboxFixture) deadLetters() {
 }
 
 func (r *inboxFixture) pause(screen, name string) {
-	r.b.follow(screen)
+	r.b.follow("Routes", screen)
 	r.b.tap("Pause " + name)
 	r.b.fill("Reason for the pause", "deploy")
 	r.b.follow("Pause it")
-	r.b.shows(name + " is paused by ops for alice")
+	r.b.shows("Paused by ops for alice: deploy")
 }
 
 func (r *inboxFixture) pauseAndDrain() {
@@ -126,7 +127,7 @@ func (r *inboxFixture) pauseAndDrain() {
 	for _, id := range []string{"evt_first", "evt_second", "evt_third", "evt_third"} {
 		r.deliver(payment(id, hostileOrder), "accepted")
 	}
-	b.follow("Objects")
+	b.follow("Routes", "Objects")
 	b.shows("order:"+hostileOrder+": 3 events in order evt_first pending", "evt_second pending evt_third pending")
 	b.check()
 	b.picture("objects")
@@ -135,7 +136,7 @@ func (r *inboxFixture) pauseAndDrain() {
 	b.picture("event-inbox")
 	b.follow("not needed: discard")
 	b.confirm("cancelled")
-	b.follow("Inbox")
+	b.follow("Routes", "Inbox")
 	b.shows("Pending 2")
 	b.tap("Drain stripe")
 	b.fill("Reason for draining", "downgrade")
@@ -145,7 +146,7 @@ func (r *inboxFixture) pauseAndDrain() {
 		r.t.Errorf("%d of the object's events took effect", r.effects(hostileOrder))
 	}
 	b.follow("Resume stripe")
-	b.follow("Now")
+	b.follow("Overview")
 	b.waitFor("Stored in the inbox 10 Done from the inbox 8")
 	all, tries := r.Metric(r.t, "oncegate_deliveries_total"), r.Metric(r.t, "oncegate_deliveries_total", "by=inbox")
 	b.shows("Deliveries 11 Duplicates stopped 1")
@@ -183,10 +184,9 @@ func (r *inboxFixture) unlock() {
 	take(lock.NewToken())
 	retry := lock.NewToken()
 	for _, want := range []string{"Nothing was changed", "0 objects are locked"} {
-		r.b.follow("Objects")
+		r.b.follow("Routes", "Objects")
 		r.b.tap("Unlock 4500")
 		r.b.fill("Reason", "php-fpm was restarted")
-		r.b.picture("unlock")
 		take(retry)
 		r.b.follow("Release the lock")
 		r.b.shows(want)

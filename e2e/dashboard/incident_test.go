@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 )
 
@@ -24,21 +25,38 @@ type incident struct {
 
 const firstOrder, hangsBefore, hangsAfter, killed, lastOrder = 4400, 4430, 4431, 4432, 4479
 
-func newIncident(t *testing.T) *incident {
+// A phpShop runs testdata/shop.php in PHP-FPM behind nginx.
+type phpShop struct {
+	*testenv.NginxServer
+	dir string
+}
+
+func newPHPShop(t *testing.T, workers int) *phpShop {
 	dir := testenv.Dir(t)
 	if err := errors.Join(os.CopyFS(dir, os.DirFS("testdata")), testenv.Own(dir)); err != nil {
 		t.Fatal(err)
 	}
-	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 5})
-	t.Cleanup(func() { fpm.Signal(t, syscall.SIGTERM); fpm.Wait(t, time.Minute) }) // two of its workers hang
+	fpm := testenv.PHPFPM(t, testenv.Pool{Children: workers})
+	t.Cleanup(func() { fpm.Signal(t, syscall.SIGTERM); fpm.Wait(t, time.Minute) }) // workers may be hanging
 	nginx := testenv.Nginx(t, func(listen, _ string) string {
 		return fmt.Sprintf("server { listen %s; location / { fastcgi_pass unix:%s; include /etc/nginx/fastcgi_params; fastcgi_param SCRIPT_FILENAME %s/shop.php; } }",
 			listen, fpm.Socket, dir)
 	})
-	n := &incident{serve(t, nginx.URL, "app_limit: 10s\nwait: 1s"), dir}
+	return &phpShop{nginx, dir}
+}
+
+// faultyOrder returns an order whose first attempt fails as described in testdata/shop.php.
+func faultyOrder(number int, fault string) harness.Delivery {
+	d := order(number)
+	d.Header.Set("X-Fault", fault)
+	return d
+}
+
+func newIncident(t *testing.T) *incident {
+	shop := newPHPShop(t, 5)
+	n := &incident{serve(t, shop.URL, "app_limit: 10s\nwait: 1s"), shop.dir}
 	faulty := func(number int, fault, want string) {
-		d := order(number)
-		d.Header.Set("X-Fault", fault)
+		d := faultyOrder(number, fault)
 		n.deliver(d, want)
 		n.deliver(d, "held")
 	}
@@ -79,13 +97,12 @@ func TestIncident(t *testing.T) {
 	b.shows(headline, "33 events need attention: 1,617.00 EUR", "30 events: the app responded with an error",
 		"2 events: the app did not respond in time", "1 event: the connection to the app broke")
 	b.check()
-	b.picture("now")
 
 	n.retryServerErrors(b)
 	n.lookUpAndDecide(b, "app broke", killed)
 	n.lookUpAndDecide(b, "in time", hangsAfter)
 	n.lookUpAndDecide(b, "in time", hangsBefore)
-	b.shows("No events need attention")
+	b.waitFor("stripe protected")
 	for number := firstOrder; number <= lastOrder; number++ {
 		n.deliver(order(number), "replay")
 		if n.charges(number) != 1 {
@@ -93,24 +110,20 @@ func TestIncident(t *testing.T) {
 		}
 	}
 	n.compareCounts(b)
-	b.follow("Routes")
-	b.desktop()
-	b.picture("routes")
-	b.follow("Decisions")
+	b.follow("Audit log")
 	b.shows("ops for alice: database was down")
 	if b.count("main li") != 33 {
 		t.Errorf("the audit log shows %d decisions, want 33", b.count("main li"))
 	}
+	b.picture("audit")
 	b.check()
 }
 
 func (n *incident) retryServerErrors(b *tab) {
 	b.follow("30 events")
-	b.shows("responded 500 SQLSTATE[HY000] [2002] Connection refused")
+	b.shows("payment_intent.succeeded", "500 SQLSTATE[HY000] [2002] Connection refused")
 	b.check()
-	b.desktop()
-	b.picture("waiting-wide")
-	b.phone()
+	b.picture("waiting")
 	b.follow("Resolve all 30")
 	b.shows("Resolve 30 events: 1,470.00 EUR", "30 × 500 SQLSTATE")
 	b.tap("It did not: retry")
@@ -128,11 +141,10 @@ func (n *incident) lookUpAndDecide(b *tab, group string, number int) {
 	b.follow(group)
 	b.follow(key)
 	b.shows(slices.Concat(strings.Split(n.cli("events", "show", key), "\n")[1:3],
-		[]string{fmt.Sprint("order ", number), "Cannot abandon: the event is held", "+09:00", "Stripe-Signature: [redacted]", "started oncegate"})...)
+		[]string{fmt.Sprint("order ", number), "Asia/Tokyo", "Stripe-Signature: [redacted]"})...)
 	if number == killed {
 		b.shows("502 Bad Gateway nginx")
 		b.check()
-		b.picture("event")
 	}
 	if n.charges(number) > 0 {
 		b.follow("It took effect")

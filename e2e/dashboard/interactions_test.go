@@ -58,7 +58,7 @@ func testHostile(g *gate, browser *rod.Browser) {
 	harmless()
 	b.confirm(markup)
 	harmless()
-	b.follow("Decisions")
+	b.follow("Audit log")
 	b.shows(markup)
 	harmless()
 }
@@ -74,7 +74,7 @@ func testWithoutScript(g *gate, browser *rod.Browser) {
 	b.tap("wait for the next delivery")
 	b.confirm("no charge")
 	b.shows("the next delivery will reach the app")
-	b.follow("Search")
+	b.follow("Events")
 	b.fill("Order number, event key", "4471")
 	b.enter()
 	b.follow(eventLink)
@@ -124,13 +124,13 @@ func testReadOnly(g *gate, browser *rod.Browser) {
 	b := newTab(g.t, browser, g.Admin)
 	b.open("/")
 	b.login("", readOnlyToken)
-	for _, link := range []string{"Waiting", eventLink, "Routes"} {
+	for _, link := range []string{"Events", "Needs attention", eventLink, "Routes"} {
 		b.follow(link)
 		if b.count("main [method=post] :is(button, input)") > 0 {
 			g.t.Errorf("%s has buttons", link)
 		}
 	}
-	for _, link := range []string{"Search", "Report"} {
+	for _, link := range []string{"Events", "Overview", "Report"} {
 		b.follow(link)
 		b.check()
 	}

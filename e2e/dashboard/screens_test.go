@@ -46,8 +46,12 @@ func TestEachScreenAtEachSize(t *testing.T) {
 	} {
 		g.hold(before, size.claims)
 		before = size.claims
+		overview := size.headline
+		if size.claims == 0 {
+			overview = "not yet confirmed"
+		}
 		for _, screen := range [][2]string{
-			{"/", size.headline}, {"/waiting", size.headline}, {"/events", "Search back in time"},
+			{"/", overview}, {"/waiting", size.headline}, {"/events", "Search back in time"},
 			{"/event?scope=stripe&digest=" + lock.KeyOf("", "", "evt_0").Digest.String(), size.event},
 			{"/routes", "on_unknown: hold"}, {"/rejected", "No deliveries were rejected"}, {"/audit", "No decisions have been made"},
 			{"/status", "The store is healthy"}, {"/report", "Duplicates stopped"},
@@ -64,7 +68,7 @@ func TestEachScreenAtEachSize(t *testing.T) {
 			}
 		}
 	}
-	const keys = `() => [...document.querySelectorAll("a.key")].map((a) => a.innerText).join(" ")`
+	const keys = `() => [...document.querySelectorAll(".events .key")].map((a) => a.innerText).join(" ")`
 	b.open("/waiting")
 	first := b.eval(keys)
 	b.follow("Next page")
