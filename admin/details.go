@@ -83,6 +83,9 @@ func attemptError(e *deliverylog.Entry, body bool) string {
 	if body && e.Response != nil {
 		message = cmp.Or(e.Response.Summary, message)
 	}
+	if t := e.Transaction; t != nil && t.Exception != "" {
+		message += " (" + t.Exception + ")"
+	}
 	return strings.TrimSpace(status + strings.TrimPrefix(message, status))
 }
 

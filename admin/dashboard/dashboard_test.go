@@ -19,6 +19,7 @@ import (
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/lock/memlock"
+	"oncegate/telemetry/fleet"
 	"oncegate/witness"
 )
 
@@ -32,6 +33,7 @@ var (
 type fixture struct {
 	testing.TB
 	service *admin.Service
+	scopes  []admin.Scope
 	replica http.Handler // if nil, each request goes to a new replica
 }
 
@@ -40,11 +42,11 @@ func newFixture(t testing.TB) *fixture {
 	settings := &config.Config{DashboardSessionLifetime: time.Hour, Routes: []*config.Route{{
 		Name: "stripe", Scope: "stripe", Witness: &config.RouteWitness{Rules: []witness.Spec{{SQL: "SELECT 1 FROM paid"}, {HTTP: "http://u:HIDDEN@app/paid?k=HIDDEN"}}},
 	}}}
-	return &fixture{TB: t, service: &admin.Service{
+	scopes := []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
+	return &fixture{TB: t, scopes: scopes, service: &admin.Service{
 		Store: store, Catalog: store, Namespace: "shop", Config: func() *config.Config { return settings },
-		Scopes: func() []admin.Scope {
-			return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
-		},
+		Scopes: func() []admin.Scope { return scopes },
+		Self:   func() fleet.Replica { return fleet.Replica{ID: "one", State: fleet.ReplicaUp} },
 	}}
 }
 
@@ -261,7 +263,7 @@ func TestRoutesScreenListsJobScopes(t *testing.T) {
 
 func (r *fixture) shows(target string, phrases ...string) {
 	r.Helper()
-	body := r.send(session.New(operator, "", time.Hour).Cookie(), target, nil).Body.String()
+	body := r.get(target)
 	for _, phrase := range phrases {
 		if !strings.Contains(body, phrase) {
 			r.Errorf("%s lacks %q: %s", target, phrase, body)

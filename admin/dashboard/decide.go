@@ -103,6 +103,7 @@ type proposal struct {
 	Early, Done, GivenUp   int
 	MayDuplicate, Sendable int
 	InInbox                bool
+	Transaction            bool // at least one of the events runs in a transaction
 }
 
 // An option is the template data for the radio button of one action.
@@ -126,6 +127,9 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 		err = p.read(ctx, h.Service, form["event"])
 	}
 	p.Choices, p.InInbox = choicesFor(p.Events...), allInInbox(p.Events)
+	p.Transaction = slices.ContainsFunc(h.Service.Scopes(), func(s admin.Scope) bool {
+		return s.Transaction && slices.ContainsFunc(p.Events, func(e admin.Event) bool { return e.Scope == s.Name })
+	})
 	for i := range p.Events {
 		c := &p.Events[i]
 		kind := strings.TrimSuffix(string(c.Status)+": "+display.Cause(c.Status, c.Cause), ": ")
@@ -237,6 +241,7 @@ func (p *proposal) decision(who string) (d admin.Decision, problem string) {
 	retry := d.Action == admin.ActionRetry
 	d.Force = retry && p.Form.Has("force")
 	d.NextDelivery = retry && p.Form.Has("next_delivery")
+	d.NoTransaction = retry && p.Form.Has("without_transaction")
 	rate, err := strconv.ParseFloat(cmp.Or(p.Form.Get("rate"), "1"), 64)
 	switch {
 	case d.Action == "" || d.Reason == "" || err != nil:

@@ -11,6 +11,18 @@ import (
 	"oncegate/admin/health"
 )
 
+// A healthTable is the template data for the list of routes with their states.
+type healthTable struct {
+	*health.Report
+	Traffic map[string]*traffic // by route; nil if the store is unavailable
+}
+
+// InOutage reports whether a route fails because of a general problem, such as a store
+// outage. The table describes that problem only once.
+func (t healthTable) InOutage(route health.Route) bool {
+	return slices.ContainsFunc(t.Problems, func(p health.Problem) bool { return p.Route == "" && p.Reason == route.Reason })
+}
+
 // toneOf returns the CSS class of the overview's headline. It is "good" only if there are
 // routes and all of them are protected.
 func toneOf(r *health.Report) string {
@@ -28,9 +40,11 @@ func toneOf(r *health.Report) string {
 func problemLink(p health.Problem) *navLink {
 	switch p.Kind {
 	case health.KindHeld:
-		return &navLink{Label: "Review events", Path: link("/waiting", "status", "held,newer")}
+		return &navLink{Label: "Review events", Path: link("/waiting", "status", "held")}
 	case health.KindDead:
 		return &navLink{Label: "Review events", Path: link("/waiting", "status", "dead")}
+	case health.KindRetries:
+		return &navLink{Label: "View events", Path: link("/events", "status", "failed,unknown", "route", p.Route)}
 	case health.KindSignatures, health.KindRejected:
 		return &navLink{Label: "View rejections", Path: link("/rejected", "route", p.Route)}
 	case health.KindInbox, health.KindInboxFull:
@@ -47,19 +61,6 @@ func problemSubject(p health.Problem) string {
 		return "Notifications"
 	}
 	return cmp.Or(p.Route, display.Capital(string(p.Kind)))
-}
-
-// backlogProblems returns the problems that keep a scope's inbox or queue from being
-// delivered.
-func backlogProblems(r *health.Report, scope string) []health.Problem {
-	kinds := []health.Kind{health.KindInbox, health.KindInboxFull, health.KindQueue, health.KindApp, health.KindAgent}
-	return slices.DeleteFunc(r.AllProblems(), func(p health.Problem) bool {
-		affected := p.Route
-		if route := r.Route(p.Route); route != nil {
-			affected = route.Scope
-		}
-		return affected != scope || !slices.Contains(kinds, p.Kind)
-	})
 }
 
 // A fragment is a part of a sentence.
@@ -84,7 +85,7 @@ func (h *handler) unavailable(ctx context.Context, v *visit, err error) *view {
 		Template: "unavailable", Title: "The store is unavailable", Status: http.StatusServiceUnavailable, Live: v.Method == http.MethodGet,
 		Data: struct {
 			Error  string
-			Health *health.Report
-		}{err.Error(), health.Check(ctx, h.Service)},
+			Health healthTable
+		}{err.Error(), healthTable{Report: health.Check(ctx, h.Service)}},
 	}
 }

@@ -3,6 +3,7 @@ package dashboard
 import (
 	"context"
 	"slices"
+	"time"
 
 	"oncegate/admin"
 	"oncegate/admin/health"
@@ -28,13 +29,7 @@ func queueControls(of *view, q *admin.QueueStatus) controls {
 
 func (h *handler) inbox(ctx context.Context, _ *visit) (*view, error) {
 	inboxes, err := h.Service.Inboxes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return &view{Template: "inbox", Title: "Inbox", Live: true, Data: struct {
-		Inboxes []admin.Inbox
-		Health  *health.Report
-	}{inboxes, health.Check(ctx, h.Service)}}, nil
+	return &view{Template: "inbox", Title: "Inbox", Live: true, Data: inboxes}, err
 }
 
 func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
@@ -42,7 +37,7 @@ func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	byName, err := h.trafficByName(ctx)
+	report, err := h.Service.Report(ctx, day, time.Hour)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +45,7 @@ func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
 		Queues  []admin.QueueStatus
 		Traffic map[string]*traffic
 		Health  *health.Report
-	}{queues, byName, health.Check(ctx, h.Service)}}, nil
+	}{queues, trafficByName(report), health.Check(ctx, h.Service)}}, nil
 }
 
 func (h *handler) control(ctx context.Context, v *visit) (*view, error) {

@@ -17,7 +17,7 @@ type section struct {
 	label string
 	// screens are shown as a second row of tabs. The section's own tab opens the first one.
 	screens []navLink
-	// unlisted are the paths of the section's screens that have no tab.
+	// unlisted are the paths of the section's screens that may have no tab.
 	unlisted []string
 }
 
@@ -26,7 +26,7 @@ func (h *handler) sections() []section {
 	return []section{
 		{"Overview", []navLink{{Path: "/"}}, []string{"/report", "/status"}},
 		{"Events", eventScreens, []string{"/event", "/preview", "/decide", "/explain"}},
-		{"Routes", h.routeScreens(), []string{"/switch"}},
+		{"Routes", h.routeScreens(), []string{"/switch", "/inbox", "/queues", "/objects"}},
 		{"Audit log", []navLink{{Path: "/audit"}}, nil},
 	}
 }

@@ -21,9 +21,9 @@ const (
 )
 
 type overview struct {
-	Health    *health.Report
+	Health    healthTable
 	Tone      string        // see toneOf
-	Attention *admin.Totals // the held and dead events; nil if nothing needs attention
+	Attention []admin.Group // the held and dead events
 	Traffic   *traffic
 	Recent    eventTable
 }
@@ -37,20 +37,16 @@ func (h *handler) overview(ctx context.Context, _ *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &overview{
-		Health:  health.Check(ctx, h.Service),
-		Traffic: &traffic{&report.Total, newChart(report.Routes...)},
-		Recent:  eventTable{Events: recent.Events},
-	}
-	o.Tone = toneOf(o.Health)
-	if o.Health.NeedsAttention {
-		waiting, err := h.Service.Find(ctx, admin.Query{NeedsAttention: true, Limit: 1})
-		if err != nil {
-			return nil, err
-		}
-		o.Attention = waiting.Totals
-	}
-	return &view{Template: "overview", Title: o.Health.Headline, Live: true, Data: o}, nil
+	facts := health.Gather(ctx, h.Service)
+	state := health.Evaluate(facts)
+	automatic := func(g admin.Group) bool { return g.Status != admin.StatusHeld && g.Status != admin.StatusDead }
+	return &view{Template: "overview", Title: state.Headline, Live: true, Data: &overview{
+		Health:    healthTable{state, trafficByName(report)},
+		Tone:      toneOf(state),
+		Attention: slices.DeleteFunc(facts.Events, automatic),
+		Traffic:   &traffic{&report.Total, newChart(report.Routes...)},
+		Recent:    eventTable{Events: recent.Events},
+	}}, nil
 }
 
 func (h *handler) status(ctx context.Context, _ *visit) (*view, error) {

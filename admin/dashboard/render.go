@@ -18,6 +18,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/display"
+	"oncegate/admin/health"
 	"oncegate/telemetry/money"
 )
 
@@ -58,16 +59,16 @@ var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"advice": display.Advice, "byDeadline": display.ByDeadline, "capital": display.Capital, "cause": display.Cause,
 		"command": display.Command, "count": display.Count, "deadline": display.Deadline, "givenUp": display.GivenUp,
-		"headline": display.Headline, "lines": display.Lines, "noDeliveryLog": display.NoDeliveryLog, "outcome": display.Outcome,
+		"lines": display.Lines, "noDeliveryLog": display.NoDeliveryLog, "outcome": display.Outcome,
 		"outlook": display.Outlook, "period": display.Period, "relative": display.Relative, "remarks": display.Remarks,
 		"sections": display.Sections, "shortened": display.Shortened, "stakes": display.Stakes,
 		"effectNote": display.EffectNote, "kind": display.Kind, "verdict": display.Verdict,
-		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "entryTitle": display.EntryTitle,
+		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "entryTitle": display.EntryTitle, "atomicShare": display.AtomicShare,
 
 		"asset": assetURL, "body": bodyText, "eventURL": eventURL, "link": link, "relink": relink, "ref": refOf,
 		"number": money.Grouped, "money": money.Sums.String, "join": strings.Join, "words": strings.Fields, "get": url.Values.Get,
 		"inboxControls": inboxControls, "queueControls": queueControls, "succeeded": (*admin.Outcome).Succeeded,
-		"backlogProblems": backlogProblems, "problemLink": problemLink, "problemSubject": problemSubject, "fragments": fragments,
+		"inboxProblems": health.InboxProblems, "problemLink": problemLink, "problemSubject": problemSubject, "fragments": fragments,
 		"span":      func(seconds float64) string { return display.Span(admin.Seconds(seconds)) },
 		"millis":    func(micros int64) string { return money.Grouped((micros+500)/1000) + " ms" },
 		"mebibytes": func(n int64) string { return money.Grouped((n + 1<<20 - 1) >> 20) },

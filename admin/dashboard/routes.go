@@ -16,17 +16,13 @@ type traffic struct {
 	Chart   *chart
 }
 
-// trafficByName returns the last day's traffic of each route, queue and job scope.
-func (h *handler) trafficByName(ctx context.Context) (map[string]*traffic, error) {
-	report, err := h.Service.Report(ctx, day, time.Hour)
-	if err != nil {
-		return nil, err
-	}
+// trafficByName returns the traffic of each route, queue and job scope in a report.
+func trafficByName(report *admin.Report) map[string]*traffic {
 	byName := map[string]*traffic{}
 	for _, r := range report.Routes {
 		byName[r.Route] = &traffic{&r.Figures, newChart(r)}
 	}
-	return byName, nil
+	return byName
 }
 
 func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
@@ -34,7 +30,7 @@ func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	byName, err := h.trafficByName(ctx)
+	report, err := h.Service.Report(ctx, day, time.Hour)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +39,7 @@ func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
 		Scopes  []admin.JobScope
 		Traffic map[string]*traffic
 		Health  *health.Report
-	}{routes, h.Service.JobScopes(), byName, health.Check(ctx, h.Service)}}, nil
+	}{routes, h.Service.JobScopes(), trafficByName(report), health.Check(ctx, h.Service)}}, nil
 }
 
 // switchRoute switches a route on, or off after asking for confirmation.

@@ -47,9 +47,11 @@ func TestDemoHints(t *testing.T) {
 		results = append(results, string(output))
 	}
 	for _, m := range regexp.MustCompile(`(?m)^  (\S.*?)(?:  +\S.*)?$`).FindAllStringSubmatch(hints, -1) {
-		if strings.Contains(m[1], " status") { // the delivery log is written asynchronously
+		if strings.Contains(m[1], " status") {
+			m[1] = "! " + m[1] // the held event makes the command exit with status 1
+			// The delivery log is written asynchronously.
 			for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-				if figures, err := exec.Command("sh", "-ec", m[1]).Output(); err != nil || strings.Contains(string(figures), " 500 ") {
+				if figures, err := exec.Command("sh", "-ec", m[1]).Output(); err != nil || strings.Contains(string(figures), " 502 ") {
 					break
 				}
 			}
@@ -64,7 +66,7 @@ func TestDemoHints(t *testing.T) {
 	run(manual)
 	for i, want := range []string{
 		`evt_demo\d`, `evt_demo\d`, `oncegate_deliveries_total`, `evt_demo\d`, `order=evt_demo001`, `event evt_demo001 of stripe: done`,
-		`stripe +stripe +500 +100 +400`, `/login\?ticket=`, `"result":"fresh"`, `event evt_demo001 of stripe: done`, `10 |9 `, `Oncegate-Result: fresh`,
+		`(?s)1 event needs attention: 25.00 USD.*is +held.*stripe +stripe +502 +101 +401`, `/login\?ticket=`, `"result":"fresh"`, `event evt_demo001 of stripe: done`, `10 |9 `, `Oncegate-Result: fresh`,
 	} {
 		if i >= len(results) || !regexp.MustCompile(want).MatchString(results[i]) {
 			t.Errorf("hint %d does not print %s: %s", i, want, results[min(i, len(results)-1)])

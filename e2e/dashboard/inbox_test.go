@@ -76,7 +76,7 @@ func (r *inboxFixture) deadLetters() {
 	b.waitFor("6 events need attention: 294.00 EUR")
 	b.waitFor("Stored in the inbox 6 Done from the inbox 0 Failed inbox attempts 6")
 	b.shows("Deliveries 6", "stored in the inbox")
-	if text := r.cli("status", "--quiet"); !strings.Contains(text, "5 events, 245.00 EUR; dead; the app responded with an error, and no attempt took effect") {
+	if text := r.cli("status", "--quiet"); !strings.Contains(text, "6 events are dead: the app responded with an error") {
 		r.t.Error(text)
 	}
 	r.broken.Store(false)
@@ -117,7 +117,7 @@ func (r *inboxFixture) pause(screen, name string) {
 	r.b.tap("Pause " + name)
 	r.b.fill("Reason for the pause", "deploy")
 	r.b.follow("Pause it")
-	r.b.shows("Paused by ops for alice: deploy")
+	r.b.shows("is paused by ops for alice")
 }
 
 func (r *inboxFixture) pauseAndDrain() {

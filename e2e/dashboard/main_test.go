@@ -108,9 +108,11 @@ func (g *gate) cli(args ...string) string {
 func (g *gate) waitForLog(want int) {
 	g.t.Helper()
 	eventually(g.t, "the delivery log", func() bool {
-		var stats struct{ Routes []struct{ Deliveries int } }
+		var stats struct {
+			Counts struct{ Routes []struct{ Deliveries int } }
+		}
 		err, sum := json.Unmarshal([]byte(g.cli("status", "--json")), &stats), 0
-		for _, r := range stats.Routes {
+		for _, r := range stats.Counts.Routes {
 			sum += r.Deliveries
 		}
 		return err == nil && sum == want

@@ -51,6 +51,9 @@ func Run(ctx context.Context, w io.Writer, version string, once bool) (err error
 	if once {
 		return nil
 	}
+	if err := sendHeldEvent(ctx, env); err != nil {
+		return err
+	}
 	if err := printHints(w, env); err != nil {
 		return err
 	}

@@ -76,13 +76,16 @@ state_dir: %q
 upstream: http://%s
 store_timeout: 10s
 drain_timeout: 5s
-store_requests: until-done
+on_unknown: hold
 routes:
   stripe:
     path: %s
     provider: stripe
     secrets: %s
-    tags: {order: {json: /id}}
+    tags:
+      order: {json: /id}
+      amount_minor: {json: /data/object/amount_paid}
+      currency: {json: /data/object/currency}
 `, at.Public, at.Health, at.Admin, dir, s.protected.url.Host, demoPath, demoSecret)
 	if err := os.WriteFile(s.config, []byte(text), 0o600); err != nil {
 		return nil, err

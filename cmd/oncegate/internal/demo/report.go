@@ -40,6 +40,9 @@ The shop's code is the same in both columns.
 func printHints(w io.Writer, s *environment) error {
 	self := selfName()
 	_, err := fmt.Fprintf(w, `
+One more event has just failed with a 500 after the customer was charged. oncegate
+is holding that event instead of charging again. You can resolve it in the dashboard.
+
 The demo is still running. Try these in another terminal:
 
   curl http://%[1]s/           # charges in the shop behind oncegate
@@ -49,7 +52,7 @@ The demo is still running. Try these in another terminal:
   %[4]s events list --tag order=evt_demo001 --config %[5]s
   %[4]s events show evt_demo001 --config %[5]s
   %[4]s status --config %[5]s
-  %[4]s dashboard --config %[5]s
+  %[4]s dashboard --config %[5]s   # prints a login link
 
 Look up an event through the admin API:
 

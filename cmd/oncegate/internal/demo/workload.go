@@ -80,6 +80,26 @@ func (p *workload) send(ctx context.Context, target *url.URL) *demoResult {
 	return s
 }
 
+// sendHeldEvent delivers an event that fails in the protected shop, and repeats it as Stripe
+// would. oncegate holds the event, so the user has something to resolve in the dashboard.
+func sendHeldEvent(ctx context.Context, s *environment) error {
+	event, err := sender.NewSampler(s.route, s.route.Preset.Sample, s.front, demoshop.FailingEvent)
+	if err != nil {
+		return err
+	}
+	client := sender.NewClient(30 * time.Second)
+	for n := range 2 {
+		d, err := event.Signed(n, time.Now())
+		if err != nil {
+			return err
+		}
+		if sender.Deliver(ctx, client, s.front, d).OK() {
+			return fmt.Errorf("%w: %s was not held", errUnexpectedResults, demoshop.FailingEvent)
+		}
+	}
+	return nil
+}
+
 // totals are the numbers in the demo's table.
 type totals struct {
 	sent, good, charges, enrolments, twice int

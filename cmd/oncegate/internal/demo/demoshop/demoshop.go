@@ -31,6 +31,10 @@ const (
 	maxEvents = 10_000
 )
 
+// FailingEvent is the ID of an event whose first run fails with status 500, after the
+// customer has been charged and enrolled.
+const FailingEvent = "evt_demo_held"
+
 // A Shop is a web app with one webhook. It is an http.Handler.
 type Shop struct {
 	secret string
@@ -106,7 +110,10 @@ func (s *Shop) webhook(w http.ResponseWriter, r *http.Request) {
 	}
 	// Like PHP, the shop keeps working if the client disconnects.
 	time.Sleep(s.work)
-	s.enrol(event.ID)
+	if enrolments := s.enrol(event.ID); event.ID == FailingEvent && enrolments == 1 {
+		http.Error(w, "Could not email the receipt: connection to the mail server timed out", http.StatusInternalServerError)
+		return
+	}
 	response, err := json.Marshal(map[string]string{"received": event.ID, "charge": fmt.Sprintf("ch_%d", charge)})
 	if err != nil {
 		http.Error(w, "could not encode the response", http.StatusInternalServerError)
@@ -138,10 +145,12 @@ func (s *Shop) charge(event string) (number int, ok bool) {
 	return s.charges, true
 }
 
-func (s *Shop) enrol(event string) {
+// enrol records an enrolment, and returns the event's number of enrolments.
+func (s *Shop) enrol(event string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.effects[event].Enrolments++
+	return s.effects[event].Enrolments
 }
 
 // front serves the shop's front page, which lists the 50 most recent events.

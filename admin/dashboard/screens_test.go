@@ -1,0 +1,163 @@
+package dashboard
+
+import (
+	"context"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/admin/health"
+	"oncegate/admin/session"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/deliverylog/sqllog"
+	"oncegate/telemetry/fleet"
+	"oncegate/transaction"
+)
+
+func (r *fixture) get(target string) string {
+	return r.send(session.New(operator, "", time.Hour).Cookie(), target, nil).Body.String()
+}
+
+func (r *fixture) eventPath(key string) string {
+	return eventURL("/event", "stripe", r.claim(key).Digest)
+}
+
+// actionButtons returns the actions of the buttons in a piece of HTML.
+func actionButtons(html string) string {
+	var names []string
+	for _, m := range regexp.MustCompile(`name="action" value="(.*?)"`).FindAllStringSubmatch(html, -1) {
+		names = append(names, m[1])
+	}
+	return strings.Join(names, " ")
+}
+
+func TestDangerousActionsAreSeparate(t *testing.T) {
+	r, s := newFixture(t), session.New(operator, "", time.Hour)
+	for key, c := range map[string]struct {
+		record              lock.Record
+		ordinary, dangerous string
+	}{
+		"held":          {lock.Record{State: lock.StateUnknown}, "mark-done retry", "forget"},
+		"may still run": {lock.Record{State: lock.StateUnknown, RunsUntil: time.Hour}, "mark-done", "retry"},
+		"dead":          {lock.Record{State: lock.StateDead, Mark: lock.MarkAcknowledged, Request: []byte{1}}, "mark-done retry", "discard"},
+		"done":          {lock.Record{State: lock.StateDone, Retain: time.Hour}, "", "retry erase forget"},
+	} {
+		ref := r.put(key, c.record)
+		preview := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "event": {ref}}).Body.String()
+		for _, page := range []string{r.get(r.eventPath(key)), preview} {
+			above, below, _ := strings.Cut(page, "Danger zone")
+			if actionButtons(above) != c.ordinary || actionButtons(below) != c.dangerous {
+				t.Errorf("%s: offered %q, and %q as dangerous; want %q and %q", key, actionButtons(above), actionButtons(below), c.ordinary, c.dangerous)
+			}
+			if strings.Contains(page, "abandon") {
+				t.Errorf("%s: the page mentions an action that is not available", key)
+			}
+		}
+	}
+}
+
+func TestListsShowEventTypes(t *testing.T) {
+	r := newFixture(t)
+	for _, tag := range []string{"type=invoice.paid", "event=pull_request", "topic=orders/create", `job=App\Enrol`} {
+		name, eventType, _ := strings.Cut(tag, "=")
+		r.put("evt_"+name, lock.Record{State: lock.StateUnknown, Tags: []string{"action=other", tag}})
+		for _, path := range []string{"/", "/events", "/waiting"} {
+			r.shows(path, "<bdi>"+eventType+"</bdi>")
+		}
+	}
+}
+
+func TestHeadlineIsGreenOnlyIfAllRoutesAreProtected(t *testing.T) {
+	for _, state := range health.States() {
+		report := &health.Report{Routes: []health.Route{{State: health.Protected}, {State: state}}}
+		if tone := toneOf(report); (tone == "good") != (state == health.Protected) {
+			t.Errorf("with a route that is %s, the headline is %s", state, tone)
+		}
+	}
+}
+
+func TestEveryScreenBelongsToOneTab(t *testing.T) {
+	h := &handler{Options: Options{Service: newFixture(t).service}}
+	for _, path := range screens {
+		tabs, _ := h.navigation(path)
+		if current := slices.DeleteFunc(tabs, func(l navLink) bool { return !l.Current }); len(current) != 1 {
+			t.Errorf("%s belongs to the tabs %v", path, current)
+		}
+	}
+}
+
+// log gives the service a delivery log that contains one entry for the event with the given
+// key.
+func (r *fixture) log(key string, e deliverylog.Entry) {
+	store, err := sqllog.SQLite(r.TempDir()+"/deliveries.db", sqllog.Options{})
+	if err != nil {
+		r.Fatal(err)
+	}
+	r.Cleanup(func() { store.Close() })
+	r.service.DeliveryLog = store
+	e.Key, e.Count, e.First, e.Last = lock.KeyOf("shop", "stripe", key), 1, time.Now(), time.Now()
+	if err := store.Write(r.Context(), []deliverylog.Entry{e}); err != nil {
+		r.Fatal(err)
+	}
+}
+
+func TestDeadEventWithoutResponseShowsItsError(t *testing.T) {
+	r := newFixture(t)
+	r.put("evt_1", lock.Record{State: lock.StateDead, Mark: lock.MarkAcknowledged, Request: []byte{1}, Attempt: 1, Reason: lock.ReasonUnsent})
+	r.shows("/waiting", "<samp>Nothing reached the app</samp>")
+	r.log("evt_1", deliverylog.Entry{Kind: deliverylog.KindAttempt, Result: "unreached", Details: deliverylog.Details{Attempt: 1, Detail: "connection refused"}})
+	r.shows("/waiting", "<samp>connection refused</samp>")
+}
+
+func TestTransactionsAreShown(t *testing.T) {
+	r := newFixture(t)
+	r.service.Hours = func(context.Context, time.Time, time.Time) ([]fleet.Hour, error) {
+		counts := fleet.Counts{Results: map[string]int64{"fresh": 3}, Transactions: map[string]int64{"atomic": 3, "partial": 1}}
+		return []fleet.Hour{{Routes: map[string]fleet.Counts{"stripe": counts}}}, nil
+	}
+	r.put("evt_1", lock.Record{State: lock.StateUnknown, Attempt: 1})
+	r.log("evt_1", deliverylog.Entry{Result: "failed", Details: deliverylog.Details{
+		Attempt: 1, AppStatus: 500,
+		Transaction: &deliverylog.Transaction{Result: transaction.Partial, Effect: "sent mail", Exception: "TypeError at app/Pay.php:8"},
+	}})
+	r.shows("/", "75% fully atomic", "500 Internal Server Error (TypeError at app/Pay.php:8)")
+	r.shows("/routes", "75% fully atomic")
+	r.shows(r.eventPath("evt_1"), `is-partial">partial`, "(sent mail) after TypeError at app/Pay.php:8")
+}
+
+func TestRetryWithoutTransaction(t *testing.T) {
+	r, s := newFixture(t), session.New(operator, "", time.Hour)
+	form := url.Values{"csrf": {s.CSRF()}, "event": {r.put("evt_1", lock.Record{State: lock.StateUnknown})}, "action": {"retry"}, "reason": {"r"}}
+	for _, on := range []bool{false, true} {
+		r.scopes[0].Transaction = on
+		if offered := strings.Contains(r.send(s.Cookie(), "/preview", form).Body.String(), "without_transaction"); offered != on {
+			t.Errorf("with transaction: %t, the checkbox is offered: %t", on, offered)
+		}
+	}
+	form.Set("without_transaction", "on")
+	if w := r.send(s.Cookie(), "/decide", form); !r.claim("evt_1").NoTransaction {
+		t.Errorf("the event will still run in a transaction: %s", w.Body)
+	}
+}
+
+type unreachableStore struct{ lock.Store }
+
+func (unreachableStore) Read(context.Context, []lock.Key) ([]lock.Record, error) {
+	return nil, lock.ErrUnavailable
+}
+
+func TestStoreOutageShowsHealthButNoEvents(t *testing.T) {
+	r := newFixture(t)
+	r.put("evt_1", lock.Record{State: lock.StateUnknown})
+	r.service.Store = unreachableStore{r.service.Store}
+	for _, path := range []string{"/", "/waiting", "/routes"} {
+		r.shows(path, "The store is unavailable", ">stripe</a>", "is-failing", "oncegate doctor")
+		if strings.Contains(r.get(path), "evt_1") {
+			t.Errorf("%s shows an event to a session that could not be checked", path)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package dashboard
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+
+	"oncegate/e2e/harness"
+	"oncegate/lock"
+	"oncegate/lock/sqlitelock"
+	"oncegate/telemetry/fleet"
+)
+
+// TestOrdinaryDay visits the main screens of a shop that has a day of traffic and one held
+// event. With -screenshots, it produces the picture in the README.
+func TestOrdinaryDay(t *testing.T) {
+	t.Parallel()
+	g := serve(t, newPHPShop(t, 1).URL, fmt.Sprintf("notify: [%q]", newChannel(t).url))
+	g.addPastTraffic()
+	g.deliverTo("/connect", typedOrder(4466, "payout.paid", 182_450), "")
+	g.deliver(typedOrder(4467, "invoice.paid", 1900), "fresh")
+	g.deliver(typedOrder(4468, "charge.refunded", 2500), "fresh")
+	g.deliver(faultyOrder(4471, "database down"), "failed")
+	g.deliver(order(4471), "held")
+	g.deliver(typedOrder(4472, "checkout.session.completed", 12_900), "fresh")
+	g.waitForLog(6)
+
+	b := g.tab(newBrowser(t), "alice", "/")
+	b.waitFor("duplicates are counted")
+	layout := regexp.MustCompile(`Overview Events Routes Audit log 1 event needs attention.* Health .*stripe failing.* Traffic .* Recent events .*` +
+		`checkout.session.completed evt_\w+ · order 4472 done stripe 129.00 EUR \w+ \d+ \d\d:\d\d:\d\d`)
+	if !layout.MatchString(b.text()) {
+		t.Errorf("the overview does not match %s:\n%s", layout, b.text())
+	}
+	b.picture("overview")
+
+	b.follow(eventLink)
+	timeline := b.eval(`() => document.querySelector(".timeline").innerText`)
+	if times := regexp.MustCompile(`\d\d:\d\d:\d\d| ago`).FindAllString(timeline, -1); len(times) != 2 || b.count(".timeline li") != 2 {
+		t.Errorf("want the event's two deliveries, with one time each:\n%s", timeline)
+	}
+	b.shows("Attempt 1 failed", "Delivery postponed, because the event is held")
+	b.picture("event")
+	b.follow("Events")
+	b.picture("events")
+	b.follow("Routes")
+	b.shows("stripe failing", "connect observing")
+	b.picture("routes")
+}
+
+func typedOrder(number int, eventType string, cents int) harness.Delivery {
+	body := bytes.Replace(order(number).Body, []byte("payment_intent.succeeded"), []byte(eventType), 1)
+	return harness.Event{Body: bytes.Replace(body, []byte("4900"), fmt.Append(nil, cents), 1)}.Delivery()
+}
+
+// addPastTraffic writes delivery counts for the previous 24 hours directly to the store.
+func (g *gate) addPastTraffic() {
+	store := sqlitelock.Open(g.StateDir+"/oncegate.db", sqlitelock.Options{})
+	defer store.Close()
+	for i, events := range []int64{58, 66, 61, 49, 40, 27, 16, 9, 7, 8, 12, 19, 31, 44, 52, 63, 57, 48, 51, 59, 54, 46, 38, 29} {
+		duplicates := events/12 + events%5
+		counts := fleet.Counts{Results: map[string]int64{"fresh": events, "replay": duplicates}, Duplicates: duplicates, Late: duplicates / 4}
+		counts.Effects[fleet.Stopped] = duplicates
+		counts.Money[fleet.Stopped].Add("EUR", 49_000*duplicates)
+		text, err := json.Marshal(fleet.Hour{Routes: map[string]fleet.Counts{"stripe": counts}})
+		if err != nil {
+			g.t.Fatal(err)
+		}
+		name := "hour/" + time.Now().UTC().Add(-time.Duration(i+1)*time.Hour).Format("2006-01-02T15")
+		record := lock.Record{
+			Key: lock.KeyOf("shop", lock.LeaderScope, name), Text: name, Role: lock.RoleLeader, State: lock.StateDone,
+			Version: lock.NewVersion(), Retain: time.Hour, ResponseBody: lock.Seal(text),
+		}
+		if _, err := store.Apply(g.t.Context(), []lock.Change{{Next: record}}); err != nil {
+			g.t.Fatal(err)
+		}
+	}
+}
