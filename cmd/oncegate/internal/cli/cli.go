@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/cmd/oncegate/internal/server"
+	"oncegate/cmd/oncegate/internal/setup"
 	"oncegate/config"
 	"oncegate/internal/strictyaml"
 )
@@ -46,14 +47,16 @@ type program struct {
 	env            []string
 	stdin          io.Reader
 	stdout, stderr io.Writer
-	systemDir      string // where the installed package keeps its configuration
-	interactive    bool   // stdin is a terminal, so commands may prompt
+	systemDir      string       // where the installed package keeps its configuration
+	candidates     []setup.Site // the sites that init has set up, unless --site chose one
+	interactive    bool         // stdin is a terminal, so commands may prompt
 	// began is set once the command line has been parsed. Any earlier error is a usage
 	// error.
 	began bool
 }
 
 func (p *program) root() *cobra.Command {
+	var site string
 	root := &cobra.Command{
 		Use:           "oncegate",
 		Short:         "Make each webhook take effect once",
@@ -63,8 +66,10 @@ func (p *program) root() *cobra.Command {
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		PersistentPreRun: func(*cobra.Command, []string) {
-			p.began = true
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			err := p.selectSite(cmd, site)
+			p.began = err == nil
+			return err
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -73,6 +78,7 @@ func (p *program) root() *cobra.Command {
 	root.SetErr(p.stderr)
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "print the version")
+	root.PersistentFlags().StringVar(&site, "site", "", "the host `name` of the site to use, if init has set up several")
 	addGroup(root, "Getting started:",
 		p.demoCommand(), p.initCommand(), p.checkCommand(), p.serveCommand(), p.sendCommand(), p.statusCommand())
 	addGroup(root, "Operations:", p.eventsCommand(), p.inboxCommand(), p.dashboardCommand(), p.storeCommand())

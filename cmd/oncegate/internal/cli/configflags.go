@@ -37,6 +37,9 @@ func (p *program) find(o config.Options) config.Options {
 		if o.EnvFile != "" {
 			which += ", " + o.EnvFile
 		}
+		if len(p.candidates) > 1 {
+			which += " (choose another site with --site: " + siteNames(p.candidates) + ")"
+		}
 		fmt.Fprintln(p.stderr, "oncegate: reading", which)
 	}
 	return o

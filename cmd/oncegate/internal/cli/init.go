@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os/signal"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,7 +21,7 @@ type initFlags struct {
 	laravel, wordpress, php string
 	nginx, out              string
 	fpm                     []string
-	apply                   bool
+	apply, force            bool
 }
 
 func (p *program) initCommand() *cobra.Command {
@@ -38,16 +37,22 @@ as root.
 With --apply, write the files, start or restart oncegate, reload nginx, and probe the
 public URL. If a step before the probe fails, all changes are rolled back.
 
-You can run init again at any time. It remembers your earlier choices, and does not
-overwrite an oncegate.yaml that you have edited. oncegate undo reverts its changes.`,
+You can run init again at any time. It remembers your earlier choices, and keeps your
+edits and comments in oncegate.yaml. oncegate undo reverts its changes.
+
+To protect several sites on one server, run init for each app's folder. After that,
+choose a site with --site.`,
 		Example: `  # Preview the changes.
   oncegate init --laravel /home/forge/shop
 
   # Apply them. At first, duplicates are only counted.
   oncegate init --laravel /home/forge/shop --apply
 
-  # Start stopping duplicates.
-  oncegate init --mode enforce --apply`,
+  # Start stopping duplicates, and report problems to Slack.
+  oncegate init --mode enforce --notify https://hooks.slack.com/services/... --apply
+
+  # Let all requests through again.
+  oncegate init --mode off --apply`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.setUp(cmd.Context(), &f) },
 	}
@@ -57,11 +62,13 @@ overwrite an oncegate.yaml that you have edited. oncegate undo reverts its chang
 	flags.StringVar(&f.php, "php", "", "the `folder` of any other PHP app")
 	flags.StringVar((*string)(&f.Mode), "mode", "", "the `mode` of the routes: observe (the default on the first run), enforce or off")
 	flags.StringVar(&f.Public, "public", "", "the site's public `URL`, without a path (default: from APP_URL and nginx)")
-	flags.StringArrayVar(&f.Routes, "route", nil, "add a webhook that init did not detect, as `PROVIDER=PATH` (repeatable)")
+	flags.StringArrayVar(&f.Routes, "route", nil, "add a webhook that init did not detect, as `PROVIDER=PATH`; PROVIDER may be a provider file (repeatable)")
 	flags.DurationVar(&f.AppLimit, "app-limit", 0, "make PHP-FPM terminate any request in the site's pool after this time")
 	flags.StringVar(&f.nginx, "nginx", "/etc/nginx/nginx.conf", "nginx's main configuration `file`")
 	flags.StringArrayVar(&f.fpm, "php-fpm", []string{fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
 	flags.StringVar(&f.out, "out", "", "write the files to this `folder` so that you can install them yourself")
+	flags.StringVar(&f.Notify, "notify", "", "report problems to this email (smtp://), Slack or webhook `URL`; --apply sends a test message")
+	flags.BoolVar(&f.force, "force", false, "enforce a route even if all of its observed deliveries would be rejected")
 	flags.BoolVar(&f.apply, "apply", false, "make the changes instead of only showing them")
 	return cmd
 }
@@ -95,59 +102,57 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	if err := f.complete(); err != nil {
 		return &usageError{err}
 	}
+	if err := p.requireOneSite(); err != nil && f.Dir == "" {
+		return err
+	}
 	pools, err := globs("--php-fpm", f.fpm)
 	if err != nil {
 		return err
 	}
-	plan, err := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir, Nginx: f.nginx, Pools: pools}.Plan(ctx, f.Options)
+	plan, err := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir, Nginx: f.nginx, Apache: "/etc/apache2", Pools: pools}.Plan(ctx, f.Options)
 	if errors.Is(err, setup.ErrNoApp) {
 		return &usageError{err}
 	}
-	if diff := plan.Diff(); diff != "" {
-		fmt.Fprintln(p.stdout, diff)
-	} else if err == nil {
-		fmt.Fprint(p.stdout, "All files are up to date.\n\n")
+	if err != nil {
+		return errors.Join(err, p.printFindings(plan.Report))
 	}
-	if plan.Report != nil {
-		err = errors.Join(err, writeReport(p.stdout, plan.Report))
+	p.systemDir = plan.ConfigDir()
+	if !f.force {
+		if err := p.checkSafeToEnforce(ctx, plan); err != nil {
+			return err
+		}
 	}
-	switch {
-	case err != nil:
+	if f.apply {
+		return p.applyPlan(ctx, plan, f)
+	}
+	if err := p.printPreview(plan); err != nil {
 		return err
-	case f.apply:
-		return p.applyPlan(ctx, plan)
-	case f.out != "":
-		fmt.Fprintf(p.stdout, "\nWriting the files to %s. Nothing else is changed.\n", f.out)
+	}
+	if f.out != "" {
+		fmt.Fprintf(p.stdout, "Writing the files to %s. Nothing else is changed.\n", f.out)
 		return plan.Export(f.out)
 	}
-	_, err = fmt.Fprintln(p.stdout, "\nNothing was changed. Add --apply to make these changes. You can revert them with oncegate undo.")
+	_, err = fmt.Fprintln(p.stdout, "Nothing was changed. Add --apply to make these changes. You can revert them with oncegate undo.")
 	return err
 }
 
-func (p *program) applyPlan(ctx context.Context, plan *setup.Plan) error {
-	// Catch signals so that Ctrl-C or a dropped SSH connection causes a rollback.
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	if err := plan.Apply(ctx); err != nil {
+// printPreview prints the routes that the plan would set up, then its findings, and then its diff.
+func (p *program) printPreview(plan *setup.Plan) error {
+	fmt.Fprintf(p.stdout, "With --apply, %s will have these routes:\n", plan.Name)
+	for _, route := range plan.Config.Routes {
+		fmt.Fprintf(p.stdout, "  %s (%s), mode: %s\n", route.Name, route.Path, route.ModeName())
+	}
+	if err := p.printFindings(plan.Report); err != nil {
 		return err
 	}
-	p.printUnprotectedRoutes(ctx, plan.Config.Routes)
-	fmt.Fprint(p.stdout, "\noncegate is running and nginx was reloaded. Probing the public URL:\n\n")
-	if err := p.printReport(plan.Probe(ctx), false); err != nil {
-		fmt.Fprintln(p.stdout, "\nThe changes were applied, but some probes did not reach oncegate. If the URL "+
-			"is wrong, set --public. To revert, run oncegate undo.")
-		return err
+	_, err := fmt.Fprintf(p.stdout, "\n%s\n", cmp.Or(plan.Diff(), "All files are up to date.\n"))
+	return err
+}
+
+func (p *program) printFindings(report doctor.Report) error {
+	if len(report) == 0 {
+		return nil
 	}
 	fmt.Fprintln(p.stdout)
-	for _, route := range plan.Config.Routes {
-		fmt.Fprintf(p.stdout, "%s: %s\n", route.Path, map[config.Mode]string{
-			config.ModeEnforce: "protected. To see whether any events need attention, run oncegate status",
-			config.ModeObserve: "observed; duplicates still reach the app, and oncegate status counts them",
-			config.ModeOff:     "off; all requests are passed through",
-		}[route.Mode])
-	}
-	if plan.Mode != config.ModeEnforce && !slices.ContainsFunc(plan.Config.Routes, func(r *config.Route) bool { return r.Mode == config.ModeEnforce }) {
-		fmt.Fprintln(p.stdout, "To stop duplicates: oncegate init --mode enforce --apply")
-	}
-	return nil
+	return writeReport(p.stdout, report)
 }

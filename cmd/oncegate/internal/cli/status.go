@@ -23,6 +23,7 @@ type statusFlags struct {
 	quiet, notify  bool
 	rejected       bool
 	report, asHTML bool
+	site           string // the name to print, if the command reports on several sites
 }
 
 func (p *program) statusCommand() *cobra.Command {
@@ -46,7 +47,7 @@ amounts if the routes have amount and currency tags. It does not check for probl
   oncegate status --rejected
   oncegate status --report --since 30d`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return p.status(cmd.Context(), &flags) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return p.statusOfSites(cmd.Context(), &flags) },
 	}
 	flags.add(cmd)
 	f := cmd.Flags()
@@ -78,6 +79,24 @@ func (f *statusFlags) validate() (time.Duration, error) {
 		return 0, errors.New("--since must be a positive duration, such as 1h or 7d")
 	}
 	return period, nil
+}
+
+// statusOfSites reports on every site that init has set up, so that a failing site is not
+// overlooked. If the flags select one configuration, it reports only on that.
+func (p *program) statusOfSites(ctx context.Context, flags *statusFlags) (err error) {
+	selected := flags.configFlags != configFlags{} || flags.admin != "" || p.getenv("ONCEGATE_CONFIG") != ""
+	if len(p.candidates) < 2 || selected || flags.report || flags.rejected {
+		return p.status(ctx, flags)
+	}
+	for _, site := range p.candidates {
+		p.systemDir = site.ConfigDir
+		flags.configFlags, flags.site = *p.siteConfig(), site.Name
+		if siteErr := p.status(ctx, flags); siteErr != nil {
+			p.printError(fmt.Errorf("%s: %w", site.Name, siteErr))
+			err = errors.Join(err, siteErr, errReported)
+		}
+	}
+	return err
 }
 
 func (p *program) status(ctx context.Context, flags *statusFlags) error {
@@ -115,6 +134,7 @@ func (p *program) status(ctx context.Context, flags *statusFlags) error {
 
 // A statusResult is the output of `oncegate status`.
 type statusResult struct {
+	Site string `json:"site,omitempty"`
 	*health.Report
 	Counts *admin.Stats `json:"counts,omitempty"`
 }
@@ -143,8 +163,12 @@ func (p *program) readStatus(ctx context.Context, flags *adminFlags, period *tim
 }
 
 func (p *program) printStatus(s *statusResult, flags *statusFlags) error {
+	if flags.site != "" && !flags.asJSON && (s.NeedsAttention || !flags.quiet) {
+		fmt.Fprintf(p.stdout, "\n== %s ==\n", flags.site)
+	}
 	switch {
 	case flags.asJSON:
+		s.Site = flags.site
 		return json.NewEncoder(p.stdout).Encode(s)
 	case flags.quiet:
 		if s.NeedsAttention {

@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
 	"oncegate/cmd/oncegate/internal/setup"
-	"oncegate/config"
 	"oncegate/queue/inbox"
 )
 
@@ -21,9 +19,11 @@ func (p *program) undoCommand() *cobra.Command {
 		Short: "Revert the changes made by init --apply",
 		Long: `Remove the files and lines that init wrote, reload nginx, and stop oncegate. Your own
 changes to the nginx site are kept. The store is kept until you purge the package.
+If the server has several sites, choose one with --site. The others keep working.
 
-If you have edited something that init wrote, undo shows the edit and stops, unless
-you pass --force. All inboxes must be drained first, even with --force.`,
+An edited oncegate.yaml is saved as oncegate.yaml.saved. If you have edited anything
+else that init wrote, undo shows the edit and stops, unless you pass --force.
+All inboxes must be drained first, even with --force.`,
 		Example: `  oncegate undo`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return p.undo(cmd.Context(), force) },
@@ -36,6 +36,9 @@ you pass --force. All inboxes must be drained first, even with --force.`,
 // the providers will not resend the events in it. If the store cannot be read, undo warns
 // and continues, so that a broken installation can be removed.
 func (p *program) undo(ctx context.Context, force bool) error {
+	if err := p.requireOneSite(); err != nil {
+		return err
+	}
 	if _, err := os.Stat(p.systemDir + "/init.json"); os.IsNotExist(err) {
 		_, err = fmt.Fprintln(p.stdout, "Nothing to undo: this server has no changes from init.")
 		return err
@@ -44,10 +47,9 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	// package's purge script to keep the store, which may contain undelivered events. The
 	// script cannot check for itself, because undo removes the configuration.
 	marker, checked := p.systemDir+"/inbox-left", false
-	flags := configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
 	storeCtx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	err := p.withLocalAdmin(storeCtx, &flags, func(storeCtx context.Context, d *admin.Service) error {
+	err := p.withLocalAdmin(storeCtx, p.siteConfig(), func(storeCtx context.Context, d *admin.Service) error {
 		inboxes, err := d.Inboxes(storeCtx)
 		checked = err == nil
 		if !checked {
@@ -95,7 +97,11 @@ func endDrains(ctx context.Context, d *admin.Service) error {
 }
 
 func (p *program) revert(ctx context.Context, force bool, advice string) error {
-	diff, err := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir}.Undo(ctx, force)
+	host := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir}
+	diff, err := host.Undo(ctx, force)
+	if left, _ := host.Sites(); left != nil { // Undo reports errors
+		advice = " These sites still use oncegate: " + siteNames(left)
+	}
 	if err == nil {
 		_, err = fmt.Fprintln(p.stdout, diff+"\nWebhooks go straight to the app again."+advice)
 	}

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 
 	"oncegate/admin"
 	"oncegate/config"
@@ -34,12 +33,11 @@ func (p *program) printUnprotected(ctx context.Context, d *admin.Service, scope 
 func (p *program) printUnprotectedRoutes(ctx context.Context, routes []*config.Route) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	flags := configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
 	for _, r := range routes {
 		if r.Mode == config.ModeEnforce {
 			continue
 		}
-		err := p.withLocalAdmin(ctx, &flags, func(ctx context.Context, d *admin.Service) error {
+		err := p.withLocalAdmin(ctx, p.siteConfig(), func(ctx context.Context, d *admin.Service) error {
 			p.printUnprotected(ctx, d, r.Name)
 			return nil
 		})

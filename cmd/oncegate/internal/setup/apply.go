@@ -87,7 +87,7 @@ func (p *Plan) activate(ctx context.Context) error {
 	if p.onlyOff {
 		return nil
 	}
-	if p.notifies() {
+	if len(p.Config.Notify) > 0 {
 		// The timer sends a notification if oncegate itself is down.
 		if err := run(ctx, "systemctl", "enable", "--now", p.host.timer()); err != nil {
 			return err
@@ -130,9 +130,12 @@ func waitFor(ctx context.Context, limit time.Duration, condition func() bool) bo
 
 // Probe checks that requests to the routes' public URLs reach oncegate. Call it after Apply.
 // It retries for several seconds, because nginx reloads asynchronously.
-func (p *Plan) Probe(ctx context.Context) (report doctor.Report) {
+//
+// bypasses has an entry for each route whose probes gave a clear result. The value describes how
+// a probe bypassed oncegate, or is empty if none did.
+func (p *Plan) Probe(ctx context.Context) (report doctor.Report, bypasses map[string]string) {
 	if p.onlyOff {
-		return nil
+		return nil, nil
 	}
 	c := p.Config
 	// During a reload, old nginx workers still send requests directly to the app. Wait for
@@ -147,17 +150,32 @@ func (p *Plan) Probe(ctx context.Context) (report doctor.Report) {
 		return inARow == 3
 	})
 	waitFor(ctx, 15*time.Second, func() bool {
-		report = nil
+		report, bypasses = nil, map[string]string{}
 		for _, route := range c.Routes {
 			if route.Mode == config.ModeOff {
 				continue
 			}
 			prober := probe.Prober{Client: probe.NewClient(10 * time.Second), Namespace: c.Namespace, Route: route}
 			for _, at := range probe.Origins(route.Origin(c.PublicURL), c.ProbeURLs) {
-				report = append(report, doctor.Probed(route, at, prober.Survey(ctx, at), false)...)
+				results := prober.Survey(ctx, at)
+				report = append(report, doctor.Probed(route, at, results, false)...)
+				if bypass, known := findBypass(at, results); known && bypasses[route.Name] == "" {
+					bypasses[route.Name] = bypass
+				}
 			}
 		}
 		return report.Errors() == 0
 	})
-	return report
+	return report, bypasses
+}
+
+// findBypass describes the first probe of a common URL variant that bypassed oncegate. known is
+// false if the results show neither a bypass nor that the public URL reaches oncegate.
+func findBypass(at probe.Origin, results []probe.Result) (bypass string, known bool) {
+	for _, r := range results {
+		if r.By == probe.Other && r.Common {
+			return at.String() + r.Target + ": " + r.String(), true
+		}
+	}
+	return "", at.Public && len(results) > 0 && results[0].By == probe.Oncegate
 }

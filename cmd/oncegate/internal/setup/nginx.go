@@ -86,7 +86,9 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 		pattern := routing.PatternFor(queue.Path)
 		if pattern.Path == "/" && pattern.Match == nil {
 			// Keep the home page independent of oncegate.
-			b.WriteString(`if ($request ~* "^(POST|PUT|PATCH|DELETE) +(\w+://[^/]*)?[/.]*(index\.php[/.]*)?[? ]") { rewrite ^ /.oncegate last; }` + "\n")
+			b.WriteString(`set $oncegate_request "$request_method $uri";
+if ($oncegate_request ~* "^(?!GET |HEAD )\S+ /+(index\.php/*)?$") { rewrite ^ /.oncegate last; }
+`)
 			continue
 		}
 		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(pattern.Path, pattern.Match))

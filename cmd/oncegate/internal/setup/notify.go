@@ -52,11 +52,9 @@ func (p *Plan) checkNotify() error {
 	holds := slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool {
 		return r.Mode != config.ModeOff && r.OnUnknown == config.UnknownHold
 	})
-	if holds && !p.notifies() {
+	if holds && len(p.Config.Notify) == 0 {
 		p.note(doctor.Warning, "notify", p.host.configFile(), "on_unknown: hold makes a failed event wait for your decision, but no notification channel is set",
 			"add --notify with an email, Slack or webhook URL; see docs/guides/monitoring.md")
 	}
 	return nil
 }
-
-func (p *Plan) notifies() bool { return p.hasNotifyFile() }

@@ -149,7 +149,7 @@ func rules(b nginxconf.Block) (found nginxconf.Block) {
 		d.Block = rules(d.Block)
 		switch {
 		case aboutConnection(d), d.Name == "location" && d.Arg(1) == "/.oncegate":
-		case slices.Contains([]string{"$oncegate_target", "HTTPS", "SERVER_PORT", "REQUEST_SCHEME", "X-Forwarded-Proto", "X-Forwarded-Port"}, d.Arg(0)):
+		case slices.Contains([]string{"$oncegate_target", "$oncegate_request", "HTTPS", "SERVER_PORT", "REQUEST_SCHEME", "X-Forwarded-Proto", "X-Forwarded-Port"}, d.Arg(0)):
 		case d.Name == "include":
 			found = append(found, d.Block...)
 		case d.Block != nil, slices.Contains([]string{"allow", "deny", "auth", "satisfy", "return", "internal"}, family),

@@ -2,6 +2,7 @@ package phpapp
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -47,6 +48,29 @@ const routeList = "Deprecated: something [in] a package\n" +
 	`{"method":"POST","uri":"old\/stripe\/webhooks","action":"Closure","middleware":"web,auth"},` +
 	`{"method":"POST","uri":"stripe\/callback","action":"Closure"},` +
 	`{"method":"GET|HEAD","uri":"docs\/stripe\/webhook","action":"Closure"}]` + "\n"
+
+func TestWebhookClientRoutes(t *testing.T) {
+	presets, err := provider.All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	app := Laravel{t.TempDir(), func(_ context.Context, script string, _ ...string) ([]byte, error) {
+		if script == webhookClientScript {
+			return []byte(`[{"name":"default","header":"Signature"},{"name":"stripe","header":"Signature"},` +
+				`{"name":"lemonsqueezy","header":"X-Signature"},{"name":"hostile","header":"${APP_KEY}"}]`), nil
+		}
+		var routes []route
+		for _, name := range []string{"default.x7Kp", "stripe", "lemonsqueezy", "hostile", "custom"} {
+			routes = append(routes, route{Method: "POST", URI: name, Name: "api.webhook-client-" + name})
+		}
+		return json.Marshal(routes)
+	}}
+	hooks, err := app.Webhooks(t.Context(), presets)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantHooks(t, hooks, "webhook-client=/default.x7Kp", "webhook-client=/stripe", "lemonsqueezy=/lemonsqueezy", "=/hostile", "=/custom")
+}
 
 func TestWebhooks(t *testing.T) {
 	var presets []*provider.Preset

@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/health"
+	"oncegate/admin/notify"
+	"oncegate/cmd/oncegate/internal/setup"
+)
+
+// applyPlan implements `oncegate init --apply`.
+func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags) error {
+	// Catch signals so that Ctrl-C or a dropped SSH connection causes a rollback.
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	if f.Notify != "" {
+		if err := notify.Test(ctx, f.Notify, plan.Name); err != nil {
+			return fmt.Errorf("nothing was changed, because the test message for --notify could not be sent: %w", err)
+		}
+		fmt.Fprintln(p.stdout, "Sent a test message. Check that it has arrived.")
+	}
+	fmt.Fprintf(p.stdout, "Applying the changes for %s...\n\n", plan.Name)
+	if err := plan.Apply(ctx); err != nil {
+		return errors.Join(err, p.printFindings(plan.Report))
+	}
+	probes, bypasses := plan.Probe(ctx)
+	report, result := p.healthAfterRestart(ctx, bypasses)
+	switch {
+	case probes.Errors() > 0:
+		fmt.Fprintln(p.stdout, "Not protected: the changes were applied, but some test requests did not reach oncegate.\n"+
+			"See the errors below. If the URL is wrong, set --public. To revert, run oncegate undo.")
+		result = errReported
+	case result == nil:
+		result = printHealth(p.stdout, report)
+		if plan.Enforced == nil {
+			fmt.Fprintf(p.stdout, "\nTo stop duplicates, run: oncegate init --site %s --mode enforce --apply\n", plan.Name)
+		}
+	}
+	p.printUnprotectedRoutes(ctx, plan.Config.Routes)
+	err := p.printFindings(slices.Concat(plan.Report, probes))
+	fmt.Fprint(p.stdout, "\n", plan.Diff())
+	return errors.Join(result, err)
+}
+
+// healthAfterRestart saves the results of [setup.Plan.Probe] in the store, so that every command
+// knows them at once, and returns the health of the site in p.systemDir.
+func (p *program) healthAfterRestart(ctx context.Context, bypasses map[string]string) (report *health.Report, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*commandTimeout)
+	defer cancel()
+	err = p.withLocalAdmin(ctx, p.siteConfig(), func(ctx context.Context, svc *admin.Service) error {
+		for route, bypass := range bypasses {
+			if err := svc.Shared().RecordProbe(ctx, route, bypass); err != nil {
+				return err
+			}
+		}
+		// The new process publishes its status every few seconds. It also started before nginx was
+		// reloaded, so its first check of the app may have failed.
+		mayBeStale := func(problem health.Problem) bool {
+			return problem.Kind == health.KindStopped || problem.Kind == health.KindApp
+		}
+		for range 20 {
+			report = health.Check(ctx, svc)
+			if !slices.ContainsFunc(report.Failures(), mayBeStale) {
+				break
+			}
+			time.Sleep(time.Second)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("the changes were applied, but the routes' health could not be read: %w", err)
+	}
+	return report, nil
+}
+
+// checkSafeToEnforce returns an error if the plan starts to enforce a route whose observed
+// deliveries would all have been rejected.
+func (p *program) checkSafeToEnforce(ctx context.Context, plan *setup.Plan) error {
+	if plan.NewlyEnforced == nil {
+		return nil
+	}
+	status, err := p.readStatus(ctx, &adminFlags{configFlags: *p.siteConfig()}, nil)
+	if err != nil {
+		fmt.Fprintln(p.stderr, "warning: could not check the observed deliveries:", err)
+		return nil
+	}
+	for _, name := range plan.NewlyEnforced {
+		if route := status.Route(name); route != nil && route.RejectsAll {
+			return fmt.Errorf("nothing was changed, because enforcing %s would reject every delivery that was observed\n%s %s\n"+
+				"After you fix the cause, run `oncegate init --mode observe --apply` and wait for a delivery. To enforce anyway, add --force",
+				name, route.Reason, route.NextStep)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"oncegate/cmd/oncegate/internal/setup"
+	"oncegate/config"
+)
+
+// selectSite points p.systemDir at the site that --site or --config names, on a server where init
+// has set up sites. If neither names one, it selects the first site, and lists all of them in
+// p.candidates.
+func (p *program) selectSite(cmd *cobra.Command, name string) error {
+	sites, err := setup.Host{ConfigDir: p.systemDir}.Sites()
+	if name != "" {
+		if err != nil {
+			return fmt.Errorf("--site: %w", err)
+		}
+		return p.selectNamedSite(cmd, sites, name)
+	}
+	// Ignore err, because only root can list the sites, and most commands do not need them.
+	file := p.getenv("ONCEGATE_CONFIG")
+	if flag := cmd.Flag("config"); flag != nil && flag.Changed {
+		file = flag.Value.String()
+	}
+	if len(sites) > 0 {
+		p.systemDir, p.candidates = sites[0].ConfigDir, sites
+	}
+	dir, _ := filepath.Abs(filepath.Dir(file)) // the working directory if file is empty
+	for _, site := range sites {
+		if site.ConfigDir == dir {
+			p.systemDir = dir
+		}
+	}
+	return nil
+}
+
+func (p *program) selectNamedSite(cmd *cobra.Command, sites []setup.Site, name string) error {
+	i := slices.IndexFunc(sites, func(s setup.Site) bool { return s.Name == name })
+	if i < 0 {
+		return fmt.Errorf("--site: init has not set up a site named %s; the sites on this server are: %s", name, orDash(siteNames(sites)))
+	}
+	for _, other := range []string{"config", "laravel", "wordpress", "php"} {
+		if cmd.Flags().Changed(other) && (other == "config" || cmd.Name() == "init") {
+			return fmt.Errorf("--site and --%s cannot be used together", other)
+		}
+	}
+	p.systemDir = sites[i].ConfigDir
+	if flag := cmd.Flag("config"); flag != nil {
+		return flag.Value.Set(filepath.Join(p.systemDir, config.DefaultPath))
+	}
+	return nil
+}
+
+// requireOneSite returns an error if the server has several sites and --site was not given.
+func (p *program) requireOneSite() error {
+	if len(p.candidates) > 1 {
+		return &usageError{fmt.Errorf("this server has several sites; choose one with --site: %s", siteNames(p.candidates))}
+	}
+	return nil
+}
+
+func siteNames(sites []setup.Site) string {
+	var names []string
+	for _, s := range sites {
+		names = append(names, s.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// siteConfig returns flags that select the configuration in p.systemDir.
+func (p *program) siteConfig() *configFlags {
+	return &configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
+}

@@ -1,0 +1,71 @@
+package setup
+
+import (
+	"strings"
+	"testing"
+
+	"oncegate/config"
+)
+
+func (r fixture) configText(t *testing.T) string {
+	file, err := read(r.configFile())
+	must(t, err)
+	return file.Text
+}
+
+// apply plans the app in folder and writes the files.
+func (r fixture) apply(t *testing.T, folder string, o Options) *Plan {
+	t.Helper()
+	p, output := r.plan(t, folder, o)
+	if p.Config == nil {
+		t.Fatalf("planning failed:\n%s", output)
+	}
+	r.writeFiles(t, p)
+	return p
+}
+
+func TestModeChangesKeepEditsAndRestoreRouteModes(t *testing.T) {
+	r := newFixture(t, mainSite+"}")
+	r.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
+	r.apply(t, "current", Options{Routes: []string{"shopify=/shopify"}})
+	edited := "# mode: mine\n\n" + r.configText(t) + "\n  new: {path: /new, provider: stripe, secrets: whsec_of_these_tests_only, mode: observe}   # not yet\n"
+	r.write(t, "etc/oncegate.yaml", edited)
+	for _, step := range []struct {
+		mode config.Mode
+		want string
+	}{{"enforce", "inbox observe"}, {"off", "off off"}, {"off", "off off"}, {"enforce", "inbox observe"}, {"off", "off off"}, {"observe", "observe observe"}} {
+		routes := r.apply(t, "current", Options{Mode: step.mode}).Config.Routes
+		if got := routes[0].ModeName() + " " + routes[1].ModeName(); got != step.want {
+			t.Errorf("after --mode %s, the routes are %s, want %s", step.mode, got, step.want)
+		}
+	}
+	if got := r.configText(t); got != edited {
+		t.Errorf("the file changed from\n%s\nto\n%s", edited, got)
+	}
+}
+
+func TestSwitchingOffDoesNotCountAsAnEdit(t *testing.T) {
+	r := newFixture(t, mainSite+"}")
+	r.apply(t, "current", Options{})
+	r.apply(t, "current", Options{Mode: config.ModeOff})
+	if p := r.apply(t, "current", Options{Mode: config.ModeEnforce, Routes: []string{"stripe=/more"}}); len(p.NewlyEnforced) != 2 {
+		t.Errorf("newly enforced routes: %v, want two", p.NewlyEnforced)
+	}
+}
+
+func TestSetSettingChangesOnlyTheValue(t *testing.T) {
+	for _, c := range []struct{ text, path, want string }{
+		{"mode:   'a'  # a\n", "mode", "mode:   off  # a\n"},
+		{"a: 1\r\nmode: \"a\"\r\n", "mode", "a: 1\r\nmode: off\r\n"},
+		{"\ufeffmode: ${MODE}", "mode", "\ufeffmode: off"},
+		{"---\n# a\na: 1\n", "mode", "---\n# a\nmode: off\na: 1\n"},
+		{"a: {é: ü, mode: a}", "a mode", "a: {é: ü, mode: off}"},
+		{"a: {b: 1}", "a mode", "a: {mode: off, b: 1}"},
+		{"a:\n   b: 1\n", "a mode", "a:\n   mode: off\n   b: 1\n"},
+		{"mode: >-\n  a\n", "mode", ""},
+	} {
+		if got, err := setSetting(c.text, "off", strings.Fields(c.path)...); got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%q became %q, %v; want %q", c.text, got, err, c.want)
+		}
+	}
+}

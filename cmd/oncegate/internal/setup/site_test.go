@@ -1,0 +1,76 @@
+package setup
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestBlockThatProxiesToThePHPBlockIsLeftAlone(t *testing.T) {
+	const back = "upstream back { server 127.0.0.1:8080; }\nserver { listen 8080; server_name shop.example; root DIR/current/public; " + toPHP + "}"
+	for _, target := range []string{"127.0.0.1:8080", "127.0.0.1:6081", "back"} {
+		r := newFixture(t, mainSite+"location / { proxy_pass http://"+target+"; } }"+back)
+		_, output := r.plan(t, "current", Options{})
+		wantTexts(t, output, "proxies to DIR/nginx.conf:3", "+public_url: https://shop.example", "{app_limit DIR/pool.conf ok")
+	}
+	_, output := newFixture(t, mainSite+"location / { proxy_pass http://127.0.0.1:8000; } }"+back).plan(t, "current", Options{})
+	wantTexts(t, output, "its requests bypass oncegate")
+}
+
+func TestProxyingBlockWithoutRoot(t *testing.T) {
+	const found, missing = "+upstream oncegate", "apache-and-caddy.md"
+	for name, c := range map[string]struct{ more, public, apache, want string }{
+		"root for static files": {more: "location /css { root DIR/current/public; }", want: found},
+		"public URL":            {public: "https://shop.example", want: found},
+		"virtual host":          {apache: "<VirtualHost *:8080>\nServerAlias shop.example\nDocumentRoot \"DIR/current/public\"\n</VirtualHost>", want: "mod_php"},
+		"no evidence":           {want: missing},
+		"another app's root":    {more: "root DIR/other;", public: "https://shop.example", want: missing},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newFixture(t, "server { server_name shop.example; location / { proxy_pass http://127.0.0.1:8080; } "+c.more+" }")
+			r.Apache = r.dir + "/apache"
+			r.write(t, "apache/sites-enabled/shop.conf", c.apache)
+			r.write(t, "other/index.php", "<?php")
+			_, output := r.plan(t, "current", Options{Public: c.public})
+			wantTexts(t, output, c.want)
+			if c.want != missing {
+				if again := r.apply(t, "current", Options{Public: c.public}); again.Diff() == "" || r.apply(t, "current", Options{}).Diff() != "" {
+					t.Error("only the first run should change files")
+				}
+			}
+		})
+	}
+}
+
+func TestSitesShareNoPortsSecretsOrClaims(t *testing.T) {
+	names, servers := []string{"a", "b", "c", "d"}, ""
+	for _, name := range names {
+		servers += "server { server_name " + name + ".example; root DIR/" + name + "; }\n"
+	}
+	r := newFixture(t, servers)
+	for _, name := range names {
+		r.write(t, name+"/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_the_site_named_"+name)
+		r.write(t, name+"/stripe-webhook.php", "php://input")
+	}
+	used := map[string]bool{}
+	for _, name := range names[:3] {
+		p := r.apply(t, name, Options{})
+		env, err := os.Readlink(p.host.envFile())
+		must(t, err)
+		c := p.Config
+		for _, value := range []string{c.Listen, c.Upstream.Address, c.Health, c.Admin, c.Store.Path, c.Namespace, env} {
+			if used[value] {
+				t.Errorf("site %s also uses %s", name, value)
+			}
+			used[value] = true
+		}
+	}
+	for _, name := range names[:3] {
+		if diff := r.apply(t, name, Options{}).Diff(); diff != "" {
+			t.Errorf("the second run for site %s changed:\n%s", name, diff)
+		}
+	}
+	if _, output := r.plan(t, "d", Options{Public: "https://b.example"}); !strings.Contains(output, "already set up") {
+		t.Errorf("two apps got the same name:\n%s", output)
+	}
+}
