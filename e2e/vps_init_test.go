@@ -104,7 +104,7 @@ echo '<?php file_get_contents("php://input");' > stripe-webhook.php`)
 		s.waitReload(t)
 		wantTexts(t, s.Run(t, "oncegate send --count 2 --url 'http://other.example"+app.target+"'"), "fresh", "replay")
 		s.Run(t, "echo '# mine' >> /etc/oncegate/oncegate.yaml")
-		wantTexts(t, s.Run(t, "oncegate init; oncegate undo --force"), "was edited and is left unchanged")
+		wantTexts(t, s.Run(t, "oncegate init; oncegate undo"), "your edits are kept", "oncegate.yaml.saved")
 	}
 	s.Run(t, "rm /etc/nginx/sites-enabled/other; sed -i '$d' /etc/oncegate/env")
 }

@@ -31,6 +31,7 @@ func TestVPS(t *testing.T) {
 	t.Run("guide", func(t *testing.T) { followGuide(t, next) })
 	t.Run("install", func(t *testing.T) { followInstall(t, first, next) })
 	t.Run("init", func(t *testing.T) { followInit(t, next) })
+	t.Run("hosts", func(t *testing.T) { tryHosts(t, next) })
 	t.Run("other apps", func(t *testing.T) { followOtherApps(t, next) })
 }
 

@@ -1,0 +1,80 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"oncegate/e2e/harness"
+)
+
+// tryModeChanges sets up a site with the wrong secret, fixes it, enforces it with notifications,
+// and switches it off while an event is held. The configuration file is edited throughout.
+func tryModeChanges(t *testing.T, s *vpsFixture) {
+	const enforce = "oncegate init --mode enforce --apply"
+	out := s.Run(t, `echo STRIPE_WEBHOOK_SECRET=whsec_of_some_other_endpoint > /etc/oncegate/env
+oncegate init --laravel /home/forge/shop --apply
+echo '    mode: enforce # mine' >> /etc/oncegate/oncegate.yaml
+oncegate init --mode observe --apply`)
+	verdict, _, _ := strings.Cut(out, "+++")
+	wantTexts(t, verdict, "observing", "no notification channel")
+	s.waitNginx(t, true)
+	s.deliverTwice(t, "observed", "observed", 2)
+	s.waitStatus(t, "", `"rejects_all":true`)
+	wantFailure(t, s.Machine, enforce, "would reject every delivery", "--force")
+	s.deliverTwice(t, "observed", "observed", 2)
+	wantTexts(t, s.Run(t, enforce+" --force"), "failing")
+	wantTexts(t, s.Run(t, "echo STRIPE_WEBHOOK_SECRET="+harness.Secret+" > /etc/oncegate/env; oncegate init --apply"), "not yet confirmed")
+	s.deliverTwice(t, "fresh", "replay", 1)
+
+	s.addNotifications(t)
+	held := s.event()
+	s.Run(t, "chmod 0 /home/forge/shop/storage/shop.sqlite")
+	s.deliver(t, held)
+	s.Run(t, "chmod 644 /home/forge/shop/storage/shop.sqlite; until grep -q '\"held\"' /srv/messages; do sleep 1; done")
+
+	out = s.Run(t, "echo 'broken {' > /etc/nginx/conf.d/broken.conf; oncegate init --mode off --apply; rm /etc/nginx/conf.d/broken.conf")
+	wantTexts(t, out, "will run again if they are redelivered", held.ID)
+	s.deliverTwice(t, "", "", 2)
+	s.Run(t, `grep 'mode: off # mine' /etc/oncegate/oncegate.yaml
+oncegate undo
+grep '# mine' /etc/oncegate/oncegate.yaml.saved
+test ! -e /etc/oncegate/notify.secret
+! systemctl is-active oncegate-attention.timer`)
+}
+
+// addNotifications runs init --notify with a channel that appends messages to /srv/messages.
+func (s *vpsFixture) addNotifications(t *testing.T) {
+	const command = "oncegate init --notify http://127.0.0.1:7000/t0ken --apply"
+	wantFailure(t, s.Machine, command, "nothing was changed", "test message")
+	s.Write(t, "/srv/channel.php", `<?php file_put_contents('/srv/messages', file_get_contents('php://input'), FILE_APPEND);`)
+	s.Run(t, "systemd-run php -S 127.0.0.1:7000 /srv/channel.php")
+	retryUntilSuccess(t, s.Machine, "curl http://127.0.0.1:7000")
+	out := s.Run(t, command+"; cat /etc/oncegate/oncegate.yaml; systemctl reload oncegate; systemctl is-active oncegate-attention.timer; grep shop.example /srv/messages")
+	if strings.Contains(out, "t0ken") || strings.Contains(out, "no notification channel") {
+		t.Errorf("init printed the channel's URL, or still warns that there is none:\n%s", out)
+	}
+	wantFailure(t, s.Machine, "runuser -u nobody -- cat /etc/oncegate/notify.secret", "Permission denied")
+}
+
+// tryCustomSenders protects a route that is configured as spatie/laravel-webhook-client does it,
+// and one whose sender is described by a provider file.
+func tryCustomSenders(t *testing.T, s *vpsFixture) {
+	s.Write(t, "/home/forge/shop/config/webhook-client.php", `<?php return ['configs' => [[
+    'name' => 'default', 'signing_secret' => env('PARTNER'), 'signature_header_name' => 'Signature',
+    'signature_validator' => Spatie\WebhookClient\SignatureValidator\DefaultSignatureValidator::class,
+]]];`)
+	s.Write(t, "/root/acme.yaml", "verify: {hmac: sha256, header: Signature}\nkey: {json: /id}\n")
+	s.Run(t, `printf '%s\n' PARTNER=the-secret-of-partner ACME_WEBHOOK_SECRET=the-secret-of-parcels >> /home/forge/shop/.env
+echo "Route::post('partner', fn () => 'ok')->name('webhook-client-default'); Route::post('parcels', fn () => 'ok');" >> /home/forge/shop/routes/webhooks.php
+oncegate init --laravel /home/forge/shop --route acme.yaml=/parcels --apply
+rm acme.yaml
+oncegate init --mode enforce --apply`)
+	s.waitNginx(t, true)
+	for _, name := range []string{"partner", "parcels"} {
+		wantTexts(t, s.Run(t, `body='{"id":"1"}'
+valid=$(php -r 'echo hash_hmac("sha256", $argv[1], "the-secret-of-`+name+`");' "$body")
+for signature in $valid $valid wrong; do
+	curl -s -o /dev/null -w '%{http_code} %header{oncegate-result}, ' -H "Signature: $signature" --json "$body" https://shop.example/`+name+`
+done`), "200 fresh, 200 replay, 401 unverified")
+	}
+}
