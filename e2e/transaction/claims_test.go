@@ -85,7 +85,7 @@ func TestInterruptedEventsAreResolvedWithoutDelivery(t *testing.T) {
 		g.deliverUntilSettled(t, e)
 		s.checkWrites(t, e, bothWrites)
 	}
-	if n := g.Metric(t, "oncegate_transactions_total", `result="partial"`); n != 1 {
+	if n := g.Metric(t, "oncegate_transactions_total", "result=partial"); n != 1 {
 		t.Errorf("the metrics count %v partial transactions, want 1", n)
 	}
 	// The three atomic events include the one that newGate sent.
@@ -138,7 +138,7 @@ func TestSettingChangesBetweenAttempts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		reloads := func() float64 { return g.Metric(t, "oncegate_config_reloads_total", `result="done"`) }
+		reloads := func() float64 { return g.Metric(t, "oncegate_config_reloads_total", "result=done") }
 		before := reloads()
 		writeFile(t, g.File, strings.Replace(string(text), fmt.Sprint("transaction: ", !on), fmt.Sprint("transaction: ", on), 1))
 		testenv.Eventually(t, "the configuration is reloaded", func() bool { return reloads() > before })

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"oncegate/telemetry/outcome"
+	"oncegate/transaction"
 )
 
 const (
@@ -98,7 +99,9 @@ func signalsOf(o *outcome.Outcome, now time.Time) (s Signals) {
 	if status != 0 {
 		s.Gateway = Check{At: now, Since: now}
 	}
-	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
+	// The transaction agent responds with 503 whenever it does not run the handler.
+	fromAgent := o.AgentError != "" || o.Transaction != nil && (o.Transaction.Earlier || o.Transaction.Result == transaction.Busy)
+	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout && !fromAgent {
 		s.Gateway.Error = http.StatusText(status)
 	}
 	if o.AgentResponded || o.AgentError != "" {
