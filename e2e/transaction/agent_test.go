@@ -1,0 +1,287 @@
+package transaction
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
+	"oncegate/transaction"
+)
+
+func TestAgent(t *testing.T) {
+	t.Parallel()
+	for server, modPHP := range map[string]bool{"PHP-FPM": false, "mod_php": true} {
+		if modPHP && harness.CurrentLaravel() {
+			continue
+		}
+		t.Run(server, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, siteOptions{modPHP: modPHP})
+			t.Run("missing table runs nothing", func(t *testing.T) { s.wantAgentError(t, transaction.ErrMissingTable) })
+			s.installMarkerTable(t)
+			t.Run("invalid ticket runs nothing", s.testInvalidTickets)
+			t.Run("app sees the original request", s.testOriginalRequest)
+			t.Run("only a successful handler commits", s.testHandlerEndings)
+			t.Run("request without ticket is unchanged", func(t *testing.T) {
+				control := newSite(t, siteOptions{modPHP: modPHP, noAgent: true})
+				e := newEvent("describe process")
+				wantSameBody(t, s.deliver(t, e), control.deliver(t, e))
+			})
+			t.Run("missing key runs nothing", func(t *testing.T) {
+				if err := os.Remove(s.keyFile); err != nil {
+					t.Fatal(err)
+				}
+				s.wantAgentError(t, transaction.ErrUnreadableKey)
+			})
+		})
+	}
+}
+
+func (s *site) testInvalidTickets(t *testing.T) {
+	e := newEvent("two writes")
+	for name, c := range map[string]struct {
+		change func(*transaction.Ticket)
+		want   transaction.Error
+	}{
+		"expired":        {func(k *transaction.Ticket) { k.Deadline = time.Now().Unix() - 1 }, transaction.ErrExpiredTicket},
+		"another body":   {func(k *transaction.Ticket) { k.SetRequest(k.Method, k.URL, nil) }, transaction.ErrWrongBody},
+		"another method": {func(k *transaction.Ticket) { k.Method = http.MethodPut }, transaction.ErrWrongBody},
+	} {
+		ticket := runTicket(e)
+		c.change(ticket)
+		if response, _, err := s.sendTicket(t, e, ticket); response.OK() || !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v and %v, want %v", name, response, err, c.want)
+		}
+	}
+	forged := e.Delivery()
+	forged.Header.Set(transaction.TicketHeader, transaction.Key("not "+ticketKey).SignTicket(runTicket(e)))
+	for _, path := range []string{transaction.Path, harness.WebhookPath} {
+		response := s.sender.Send(t.Context(), s.url+path, forged)
+		if response.Status != http.StatusForbidden || response.Header.Get(transaction.ErrorHeader) != string(transaction.ErrBadTicket) {
+			t.Errorf("a forged ticket for %s got %v", path, response)
+		}
+	}
+	s.wantNotRun(t, e)
+}
+
+func (s *site) testOriginalRequest(t *testing.T) {
+	e := newEvent("describe request")
+	ticket := runTicket(e)
+	ticket.URL += "?shop=a%20b&ids[]=1&ids[]=2"
+	got, _, err := s.sendTicket(t, e, ticket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantSameBody(t, got, s.sender.Send(t.Context(), s.url+ticket.URL, e.Delivery()))
+}
+
+func (s *site) testHandlerEndings(t *testing.T) {
+	for _, c := range []struct {
+		ending           string
+		status           int
+		reported, marker transaction.Result
+		rows, exception  string
+	}{
+		{"late work, then exception", 500, transaction.RolledBack, transaction.Absent, "", "RuntimeException"},
+		{"inner request, then exception", 500, transaction.RolledBack, transaction.Absent, "", "RuntimeException"},
+		{"exception", 500, transaction.RolledBack, transaction.Absent, "", "RuntimeException"},
+		{"fatal error", 500, transaction.RolledBack, transaction.Absent, "", "ErrorException"},
+		{"status 422", 422, transaction.RolledBack, transaction.Absent, "", ""},
+		{"exit with 400", 400, transaction.RolledBack, transaction.Absent, "", ""},
+		{"early 400", 400, transaction.Busy, transaction.Absent, "", ""},
+		{"early 200, then exception", 200, transaction.Partial, transaction.Partial, "payment", ""},
+		{"exit", 200, transaction.Committed, transaction.Committed, "payment", ""},
+		{"echo", 200, transaction.Committed, transaction.Committed, "payment", ""},
+	} {
+		t.Run(c.ending, func(t *testing.T) {
+			e := newEvent("write and end by", c.ending)
+			response, outcome, err := s.sendTicket(t, e, runTicket(e))
+			if err != nil || response.Status != c.status || outcome.Result != c.reported {
+				t.Fatalf("got %v, %+v and %v; want %d and %s", response, outcome, err, c.status, c.reported)
+			}
+			if want := c.exception + " at " + s.root + "/handlers/agent.php:"; c.exception != "" && !strings.HasPrefix(outcome.Exception.String(), want) {
+				t.Errorf("the exception is %q, want %q", outcome.Exception, want)
+			}
+			testenv.Eventually(t, "the marker is "+string(c.marker), func() bool {
+				query := runTicket(e)
+				query.Operation = transaction.Query
+				_, outcome, err := s.sendTicket(t, e, query)
+				return err == nil && outcome.Result == c.marker
+			})
+			s.wantEntries(t, e, c.rows)
+		})
+	}
+}
+
+func TestMissingAgentCompletesNoEvent(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, siteOptions{noAgent: true})
+	// A catch-all route makes the reserved path look successful.
+	writeFile(t, s.root+"/routes/web.php", `<?php
+		Illuminate\Support\Facades\Route::any('_oncegate/{page}', fn () => 'shop')->withoutMiddleware('web');`)
+	g := s.startGate(t, gateOptions{})
+	e := newEvent("two writes")
+	if response, _, _ := s.sendTicket(t, e, runTicket(e)); !response.OK() {
+		t.Fatalf("the catch-all route returned %v", response)
+	}
+	if response := g.deliver(t, e); response.OK() || g.statusOf(t, e) == "done" {
+		t.Errorf("got %v, and the event is %s", response, g.statusOf(t, e))
+	}
+	s.wantNotRun(t, e)
+	testenv.Eventually(t, "oncegate logs the fix", func() bool { return len(g.Log("auto_prepend_file")) > 0 })
+}
+
+func TestAgentRejectsUnsupportedSetups(t *testing.T) {
+	t.Parallel()
+	t.Run("preload", func(t *testing.T) {
+		t.Parallel()
+		s := newSite(t, siteOptions{ini: []string{"opcache.preload=" + phpFile(t, ""), "opcache.preload_user=nobody"}})
+		s.wantAgentError(t, transaction.ErrPreload)
+	})
+	t.Run("Octane", func(t *testing.T) {
+		t.Parallel()
+		// Octane is not installed, so set the variable by which it identifies its workers.
+		s := newSite(t, siteOptions{ini: []string{"oncegate.prepend_file=" + phpFile(t, `$_SERVER['LARAVEL_OCTANE'] = 1;`)}})
+		s.wantAgentError(t, transaction.ErrOctane)
+	})
+	t.Run("not Laravel", func(t *testing.T) {
+		t.Parallel()
+		s := newSite(t, siteOptions{})
+		writeFile(t, s.root+"/public/index.php", "<?php echo 'another app';")
+		s.wantAgentError(t, transaction.ErrNotLaravel)
+	})
+}
+
+func TestAgentRunsPreviousPrependFile(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, siteOptions{ini: []string{"oncegate.prepend_file=" + phpFile(t, `$prepended = 'global';`)}})
+	s.installMarkerTable(t)
+	e := newEvent("write prepended variable")
+	s.deliver(t, e)
+	s.wantAtomic(t, e)
+	s.wantEntries(t, e, "global global")
+}
+
+func TestAgentWorksWithComposerAndCachedConfiguration(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, siteOptions{})
+	writeFile(t, s.root+"/bootstrap/autoload.php", `<?php
+		require_once 'Illuminate/autoload.php';
+		require_once '/usr/share/php/Composer/Autoload/ClassLoader.php';
+		$loader = new Composer\Autoload\ClassLoader();
+		$loader->addPsr4('App\\', dirname(__DIR__).'/app');
+		$loader->addPsr4('Illuminate\\', dirname(stream_resolve_include_path('Illuminate/autoload.php')));
+		$loader->register(true);`)
+	s.artisan(t, "config:cache")
+	s.artisan(t, "route:cache")
+	writeFile(t, s.root+"/.env", "")
+	s.checkKilledRunRollsBack(t)
+}
+
+func TestAgentWorksThroughPgBouncer(t *testing.T) {
+	t.Parallel()
+	pooler, err := url.Parse(testenv.PgBouncer(t, servers.Postgres(t)).URL(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const emulatePrepares = 20 // PDO::ATTR_EMULATE_PREPARES, which apps need with transaction pooling
+	s := newSite(t, siteOptions{env: map[string]string{
+		"DB_PORT": pooler.Port(), "DB_SETTINGS": fmt.Sprintf(`{"options": {"%d": true}}`, emulatePrepares),
+	}})
+	s.checkKilledRunRollsBack(t)
+}
+
+func (s *site) checkKilledRunRollsBack(t *testing.T) {
+	t.Helper()
+	s.installMarkerTable(t)
+	e := newEvent("purchase", true)
+	s.killAt(t, e, named("end"))
+	if response, _, err := s.sendTicket(t, e, runTicket(e)); !errors.Is(err, transaction.ErrNoOutcome) {
+		t.Errorf("the killed run got %v and %v", response, err)
+	}
+	s.wantEntries(t, e, "")
+	s.wantAtomic(t, e)
+	s.wantEntries(t, e, purchaseRows)
+}
+
+// phpFile returns the path of a new file that contains the PHP code.
+func phpFile(t *testing.T, code string) string {
+	t.Helper()
+	path := testenv.Dir(t) + "/file.php"
+	writeFile(t, path, "<?php "+code)
+	return path
+}
+
+// runTicket returns a valid ticket that runs the event.
+func runTicket(e harness.Event) *transaction.Ticket {
+	ticket := transaction.NewTicket(transaction.Run, "tests", "direct", testenv.WaitLimit)
+	ticket.SetEvent(e.ID, 0)
+	ticket.SetRequest(http.MethodPost, harness.WebhookPath, e.Body)
+	return ticket
+}
+
+// sendTicket signs the ticket and sends it to the agent with the event, as oncegate would.
+func (s *site) sendTicket(t *testing.T, e harness.Event, ticket *transaction.Ticket) (harness.Response, *transaction.Outcome, error) {
+	key := transaction.Key(ticketKey)
+	delivery := e.Delivery()
+	delivery.Header.Set(transaction.TicketHeader, key.SignTicket(ticket))
+	response := s.sender.Send(t.Context(), s.url+transaction.Path, delivery)
+	outcome, err := key.ParseOutcome(response.Header, ticket)
+	return response, outcome, err
+}
+
+func (s *site) installMarkerTable(t *testing.T) {
+	t.Helper()
+	ticket := transaction.NewTicket(transaction.Install, "tests", "direct", testenv.WaitLimit)
+	if response, _, err := s.sendTicket(t, harness.Event{}, ticket); err != nil {
+		t.Fatalf("installing the marker table got %v: %v", response, err)
+	}
+}
+
+// wantAtomic runs the event with a ticket, and checks that it commits without an external effect.
+func (s *site) wantAtomic(t *testing.T, e harness.Event) {
+	t.Helper()
+	testenv.Eventually(t, "the marker is not locked", func() bool {
+		response, outcome, err := s.sendTicket(t, e, runTicket(e))
+		if err != nil || outcome.Result != transaction.Busy && !outcome.Atomic() {
+			t.Fatalf("got %v, %+v and %v; want an atomic commit", response, outcome, err)
+		}
+		return outcome.Atomic()
+	})
+}
+
+// wantAgentError checks that a valid ticket fails and runs nothing, and that the site still
+// handles requests without a ticket.
+func (s *site) wantAgentError(t *testing.T, want transaction.Error) {
+	t.Helper()
+	e := newEvent("two writes")
+	if response, _, err := s.sendTicket(t, e, runTicket(e)); response.OK() || !errors.Is(err, want) {
+		t.Errorf("got %v and %v, want %v", response, err, want)
+	}
+	s.wantNotRun(t, e)
+	if response := s.deliver(t, e); !response.OK() {
+		t.Errorf("a request without a ticket got %v", response)
+	}
+}
+
+func (s *site) wantNotRun(t *testing.T, e harness.Event) {
+	t.Helper()
+	if points := s.points(e); len(points) > 0 {
+		t.Errorf("the handler ran, and passed %q", points)
+	}
+}
+
+func wantSameBody(t *testing.T, got, control harness.Response) {
+	t.Helper()
+	if !got.OK() || !bytes.Equal(got.Body, control.Body) {
+		t.Errorf("got %d %s\nwant %d %s", got.Status, got.Body, control.Status, control.Body)
+	}
+}
