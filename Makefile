@@ -30,7 +30,7 @@ build: ## Build bin/oncegate
 	$(GO) build -trimpath -o bin/oncegate ./cmd/oncegate
 
 help: ## List the targets
-	@awk -F ':.*## ' '/^##@/ { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^##@/ { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' Makefile
 
 test-unit: ## Run the tests that need only Go
 	$(GO) test ./...
@@ -103,13 +103,19 @@ test/%:
 # This is not part of "make test", because Debian's testing suite cannot be pinned to a version.
 # Every user must be able to read LARAVEL_DIR. Delete it to download newer versions.
 LARAVEL_DIR ?= /var/tmp/oncegate-laravel-$(shell id -u)
+ON_CURRENT_LARAVEL = PATH="$(abspath $(LARAVEL_DIR))/path:$$PATH" TESTENV_LARAVEL=current
 LARAVEL_WEBHOOK_TESTS := Test(Laravel.*|Once|OnceUnderKill|ShopRepeatsEffectsWithoutOncegate|ChunkedToPHP|URLVariants.*|MethodOverrides|CrashWindow.*|DoubleClick|Order)
 LARAVEL_WORKER_FILES := e2e/queue/{completion,crash,differential,middleware,start,unique,worker}_test.go
 test-laravel: test-servers ## Run the webhook and worker tests on current PHP and Laravel (needs the network)
 	scripts/current-laravel $(LARAVEL_DIR)
 	workers=$$(grep -ho '^func Test\w*' $(LARAVEL_WORKER_FILES) | cut -d' ' -f2 | paste -sd'|'); \
-	cd e2e && PATH="$(abspath $(LARAVEL_DIR))/path:$$PATH" TESTENV_LARAVEL=current \
-		$(TEST) -count=1 -run "^($(LARAVEL_WEBHOOK_TESTS)|$$workers)\$$" . ./queue
+	cd e2e && $(ON_CURRENT_LARAVEL) $(TEST) -count=1 -run "^($(LARAVEL_WEBHOOK_TESTS)|$$workers)\$$" . ./queue
+	cd e2e && $(ON_CURRENT_LARAVEL) $(TEST) -count=1 ./transaction
+
+test-transactions: test-servers ## Interrupt transactions at every statement, on both Laravel versions (needs the network)
+	scripts/current-laravel $(LARAVEL_DIR)
+	cd e2e && $(TEST) -count=1 -timeout 2h ./transaction -whole
+	cd e2e && $(ON_CURRENT_LARAVEL) $(TEST) -count=1 -timeout 2h ./transaction -whole
 
 model: test-servers ## Check the full protocol model (20 minutes, 8 GB of memory)
 	$(GO_TEST) -count=1 -v -timeout 3h ./docs/model -whole

@@ -29,6 +29,7 @@ func TestAgent(t *testing.T) {
 			s.installMarkerTable(t)
 			t.Run("invalid ticket runs nothing", s.testInvalidTickets)
 			t.Run("app sees the original request", s.testOriginalRequest)
+			t.Run("multipart body is accepted", s.testMultipartBody)
 			t.Run("only a successful handler commits", s.testHandlerEndings)
 			t.Run("request without ticket is unchanged", func(t *testing.T) {
 				control := newSite(t, siteOptions{modPHP: modPHP, noAgent: true})
@@ -81,6 +82,19 @@ func (s *site) testOriginalRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantSameBody(t, got, s.sender.Send(t.Context(), s.url+ticket.URL, e.Delivery()))
+}
+
+func (s *site) testMultipartBody(t *testing.T) {
+	e := newEvent("nothing")
+	e.Body = []byte("--b\r\nContent-Disposition: form-data; name=\"order\"\r\n\r\n42\r\n--b--\r\n")
+	key, ticket, delivery := transaction.Key(ticketKey), runTicket(e), e.Delivery()
+	ticket.URL = "/form"
+	delivery.Header.Set("Content-Type", "multipart/form-data; boundary=b")
+	delivery.Header.Set(transaction.TicketHeader, key.SignTicket(ticket))
+	response := s.sender.Send(t.Context(), s.url+transaction.Path, delivery)
+	if outcome, err := key.ParseOutcome(response.Header, ticket); err != nil || !outcome.Atomic() || string(response.Body) != "42" {
+		t.Errorf("got %v, %+v and %v; want a commit and the form's value", response, outcome, err)
+	}
 }
 
 func (s *site) testHandlerEndings(t *testing.T) {

@@ -2,12 +2,10 @@ package transaction
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"oncegate/e2e/harness"
 	"oncegate/transaction"
@@ -233,18 +231,9 @@ func TestEffectsAreDetectedInLibrariesFromComposer(t *testing.T) {
 // runDirectly sends the event to the agent with a ticket, as oncegate would.
 func (s *site) runDirectly(t *testing.T, e harness.Event, scan bool) (harness.Response, *transaction.Outcome) {
 	t.Helper()
-	key, err := transaction.ParseKey([]byte(ticketKey))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ticket := transaction.NewTicket(transaction.Run, "tests", "direct", time.Minute)
-	ticket.SetEvent(e.ID, 0)
-	ticket.SetRequest(http.MethodPost, harness.WebhookPath, e.Body)
+	ticket := runTicket(e)
 	ticket.Scan = scan
-	delivery := e.Delivery()
-	delivery.Header.Set(transaction.TicketHeader, key.SignTicket(ticket))
-	response := s.sender.Send(t.Context(), s.url+transaction.Path, delivery)
-	outcome, err := key.ParseOutcome(response.Header, ticket)
+	response, outcome, err := s.sendTicket(t, e, ticket)
 	if err != nil {
 		t.Fatalf("%s got %v: %v", e.Body, response, err)
 	}
