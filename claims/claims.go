@@ -26,6 +26,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"oncegate/transaction"
 )
 
 // DefaultAddress is the default address of the claims API.
@@ -89,6 +91,9 @@ type BeginRequest struct {
 	Tags map[string]string `json:"tags,omitzero"`
 	// Data is JSON for the scope's witness. It is stored only if the scope has a witness.
 	Data jsontext.Value `json:"data,omitzero"`
+	// Transaction promises that the client uses Reply.Ticket, as the Laravel worker does. If
+	// it is false, the attempt runs as in a scope without transactions.
+	Transaction bool `json:"transaction,omitzero"`
 }
 
 // A RenewRequest extends a claim's lease. With ByConnection, it also ties the claim to the
@@ -116,6 +121,8 @@ type SettleRequest struct {
 	Response string `json:"response,omitzero"`
 	// Detail is written to the log and the delivery log. It is truncated to 256 bytes.
 	Detail string `json:"detail,omitzero"`
+	// Transaction is the state in which an attempt with a ticket left its marker.
+	Transaction *transaction.Outcome `json:"transaction,omitzero"`
 }
 
 // A PeekRequest asks for the state of a claim without changing it.
@@ -180,6 +187,11 @@ type Reply struct {
 	RetryAfter      Seconds `json:"retry_after,omitzero"`
 	// Holder identifies the worker that made the last attempt.
 	Holder string `json:"holder,omitzero"`
+	// Ticket, if not nil, identifies the marker that must commit together with the work. If
+	// that marker exists, the client must report its state instead of doing the work.
+	Ticket *transaction.Ticket `json:"ticket,omitzero"`
+	// PruneAge, if not zero, asks the client to delete the scope's markers that are older.
+	PruneAge Seconds `json:"prune_age,omitzero"`
 	// Error is a human-readable error message.
 	Error string `json:"error,omitzero"`
 }
@@ -199,4 +211,5 @@ type Scope struct {
 	Value             []string `json:"value,omitzero"`
 	For               Seconds  `json:"for,omitzero"`
 	UnknownExceptions []string `json:"unknown_exceptions,omitzero"`
+	Transaction       bool     `json:"transaction,omitzero"`
 }

@@ -20,6 +20,9 @@ type Outcome struct {
 	// hour and without its request. A claim with any [Mark], such as from an earlier unknown
 	// outcome, is kept as usual.
 	Unauthenticated bool
+	// MarkerAbsent is true if a released attempt has confirmed that the event has no marker.
+	// ReasonRolledBack implies it.
+	MarkerAbsent bool
 	// Response is stored for replay. It is required for StateDone.
 	Response *Response
 	// RetryAfter is the minimum delay before an inbox worker's next attempt. If GiveUp is

@@ -102,7 +102,7 @@ func partialReason(o *transaction.Outcome) string {
 func (r *Record) settleTransaction(e *Outcome) {
 	switch {
 	case r.Mark&MarkTransaction == 0:
-	case r.State == StateReleased && r.Reason != ReasonRolledBack && r.Mark&markEarlierInDoubt != 0:
+	case r.State == StateReleased && r.Reason != ReasonRolledBack && !e.MarkerAbsent && r.Mark&markEarlierInDoubt != 0:
 		// This attempt never reached the marker, so the earlier one may still have committed.
 		r.State, r.Retain = StateUnknown, 0
 	case r.State != StateUnknown:

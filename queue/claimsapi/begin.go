@@ -31,6 +31,10 @@ func (s *Server) begin(c *call, b *claims.BeginRequest) claims.Reply {
 	if err != nil {
 		return s.decline(c, &out, &lock.Decision{Verdict: lock.Unavailable, Err: err})
 	}
+	var pruneAge claims.Seconds
+	if req.Policy.Transaction {
+		pruneAge = s.pruneAge(c, scope) // before the claim, so that it uses none of the app limit
+	}
 	id := holdID{req.Items[0].Key, req.Owner}
 	unlock := s.holds.lock(c.lockWaits, id)
 	if unlock == nil {
@@ -65,10 +69,12 @@ func (s *Server) begin(c *call, b *claims.BeginRequest) claims.Reply {
 		return unavailable()
 	}
 	h := &hold{attempt: a, ticket: a.Ticket(), out: out, started: time.Now()}
+	ticket := transactionTicket(a, req.Policy)
 	s.keep(h, b.Renew, c)
 	return claims.Reply{
 		Result: claims.Run, Handle: seal(&h.ticket, secret), Attempt: h.ticket.Attempt, SecondRun: h.ticket.Mark&lock.MarkUncertain != 0,
 		Lease: claims.SecondsOf(req.Policy.Lease), MayRunFor: claims.SecondsOf(req.Policy.AppLimit - stopTime),
+		Ticket: ticket, PruneAge: pruneAge,
 	}
 }
 

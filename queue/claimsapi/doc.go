@@ -15,5 +15,6 @@
 //	call.go                       decoding, batching and memory limits
 //	validate.go begin.go          begin and peek
 //	settle.go                     renew and settle
+//	transaction.go                attempts that run in the app's database transaction
 //	holds.go handle.go            the state of an attempt between calls
 package claimsapi

@@ -95,7 +95,7 @@ func (r *fixture) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica
 	gate := lock.NewGate(batcher.New(store, r.config.StoreTimeout), lock.Options{StoreTimeout: r.config.StoreTimeout})
 	var err error
 	p.Server, err = New(Options{
-		Config: r.config, Gate: gate, StoreUp: func() bool { return !r.storeDown.Load() }, Log: slog.New(slog.DiscardHandler),
+		Config: r.config, Gate: gate, Catalog: r.store, StoreUp: func() bool { return !r.storeDown.Load() }, Log: slog.New(slog.DiscardHandler),
 		Record: func(_ context.Context, o *outcome.Outcome) {
 			r.mu.Lock()
 			defer r.mu.Unlock()

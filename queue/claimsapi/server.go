@@ -23,8 +23,9 @@ var openAPI []byte
 
 // Options configures a Server. All fields are required.
 type Options struct {
-	Config *config.Config
-	Gate   *lock.Gate
+	Config  *config.Config
+	Gate    *lock.Gate
+	Catalog lock.Catalog
 	// StoreUp reports whether the store is available. It must not do I/O.
 	StoreUp func() bool
 	// Record receives outcomes for telemetry. Their Route is the scope's name.
@@ -41,6 +42,7 @@ type Server struct {
 	witnesses  []*scopeWitness
 	handles    handles
 	holds      holds
+	prunes     pruneSchedule
 	// inFlight counts the attempts that are renewed for connected clients, plus the begin
 	// and peek items that are being served.
 	inFlight  atomic.Int64
@@ -70,6 +72,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{o: o, bodies: semaphore.NewWeighted(largeBodies), responses: semaphore.NewWeighted(largeResponses)}
 	s.handles.gate, s.handles.namespace = o.Gate, o.Config.Namespace
 	s.holds.byID, s.holds.locked = map[holdID]*hold{}, map[holdID]chan struct{}{}
+	s.prunes.last = map[string]time.Time{}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.draining, s.endDrain = context.WithCancel(context.Background())
 

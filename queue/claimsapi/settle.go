@@ -80,6 +80,11 @@ func (s *Server) settle(c *call, item *claims.SettleRequest) claims.Reply {
 		return invalid("outcome must be done, released or unknown")
 	}
 	return s.withHandle(c, item.Handle, func(h *hold, p *lock.Policy) claims.Reply {
+		inTransaction := item.Transaction != nil && h.ticket.Mark&lock.MarkTransaction != 0
+		if inTransaction {
+			item.Transaction.Sanitize()
+			end = withTransaction(end, item.Transaction, h.ticket.Mark)
+		}
 		var settled lock.Settlement
 		var err error
 		if s.remove(h) {
@@ -89,6 +94,9 @@ func (s *Server) settle(c *call, item *claims.SettleRequest) claims.Reply {
 		}
 		if !settled.Repeated && (settled.Result != lock.SettleFenced || end.State == lock.StateDone) {
 			h.out.Detail = outcome.Cut(item.Detail)
+			if inTransaction {
+				describeTransaction(&h.out, item.Transaction)
+			}
 			s.recordOutcome(h, end.State, c.arrived)
 		}
 		switch {

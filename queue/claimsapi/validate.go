@@ -38,6 +38,7 @@ func requestOf(b *claims.BeginRequest, namespace string, scope *config.Scope) (*
 		return nil, err
 	}
 	policy := scope.Policy
+	policy.Transaction = policy.Transaction && b.Transaction
 	if b.AppLimit > 0 {
 		policy.AppLimit = b.AppLimit.Duration()
 	}

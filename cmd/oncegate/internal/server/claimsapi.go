@@ -13,7 +13,7 @@ import (
 // startClaims serves the claims API. It opens no listener if no scopes are configured.
 func (s *service) startClaims(c *config.Config) (err error) {
 	s.claims, err = claimsapi.New(claimsapi.Options{
-		Config: c, Gate: s.gate, Record: s.tel.Record, Log: s.log,
+		Config: c, Gate: s.gate, Catalog: s.store, Record: s.tel.Record, Log: s.log,
 		StoreUp: func() bool { return s.store.Usable() && s.store.State() != storecheck.Unreachable },
 	})
 	if err != nil {

@@ -1,0 +1,86 @@
+package claimsapi
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"oncegate/claims"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+	"oncegate/transaction"
+)
+
+// transactionTicket returns the ticket with which the client runs the attempt, or nil if
+// the attempt has no transaction. The ticket is not signed, because the client asked for it
+// over its own connection.
+func transactionTicket(a *lock.Attempt, p *lock.Policy) *transaction.Ticket {
+	t := a.TransactionTicket()
+	if t != nil {
+		// Let the job's own timeout end a slow job before the database closes its connection.
+		t.Timeout += int64(p.Lease.Seconds())
+	}
+	return t
+}
+
+// withTransaction refines end with the state in which the client left the attempt's marker.
+// It never changes end.State.
+func withTransaction(end lock.Outcome, o *transaction.Outcome, mark lock.Mark) lock.Outcome {
+	if o.Result == transaction.Absent {
+		end.MarkerAbsent = true
+		return end
+	}
+	if refined := lock.TransactionOutcome(o, mark); refined.State == end.State && end.State != lock.StateDone {
+		return refined
+	}
+	return end
+}
+
+// describeTransaction adds the client's report about its transaction to out.
+func describeTransaction(out *outcome.Outcome, o *transaction.Outcome) {
+	switch o.Result {
+	case transaction.Committed, transaction.RolledBack, transaction.Partial, transaction.Busy:
+		out.AgentResponded = true
+		out.Transaction = &transaction.Outcome{Result: o.Result, Earlier: o.Earlier, Effect: o.Effect, Exception: o.Exception}
+	case transaction.Failed:
+		out.AgentError = o.Error.Error()
+		out.Detail = outcome.Cut(out.AgentError)
+	}
+}
+
+// pruneEvery is the shortest time between two requests to prune the markers of one scope.
+const pruneEvery = time.Minute
+
+// A pruneSchedule records when a client was last asked to prune each scope's markers.
+type pruneSchedule struct {
+	mu   sync.Mutex // guards last
+	last map[string]time.Time
+}
+
+// due returns true at most once per pruneEvery for each scope.
+func (p *pruneSchedule) due(scope string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.last[scope]) < pruneEvery {
+		return false
+	}
+	p.last[scope] = time.Now()
+	return true
+}
+
+// pruneAge returns the age from which the client should delete the scope's markers, or 0 if
+// it should delete none. Only clients can reach the database of an app that has no webhooks.
+func (s *Server) pruneAge(c *call, scope *config.Scope) claims.Seconds {
+	if !s.prunes.due(scope.Name) {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(c.request.Context(), c.table.StoreTimeout)
+	defer cancel()
+	age, err := lock.PruneAge(ctx, s.o.Catalog, c.table.Namespace, scope.Name, scope.Policy.Retention)
+	if err != nil {
+		s.o.Log.Warn("could not determine which markers have expired; they will be pruned later", "scope", scope.Name, "error", err)
+		return 0
+	}
+	return claims.SecondsOf(age)
+}
