@@ -87,11 +87,18 @@ final class Client
     /**
      * Records the outcome of an attempt: "done", "released" or "unknown". $response is replayed to duplicates
      * and must be UTF-8. The reply's `result` is "saved", "pending", "late" or "lost"; see
-     * docs/guides/jobs.md.
+     * docs/guides/jobs.md. $transaction is the state of the marker, if the claim had a ticket.
      */
-    public function settle(string $handle, string $outcome, string $response = '', string $detail = ''): array
-    {
-        return $this->call('POST /v1/settle', self::truncate(compact('handle', 'outcome', 'response', 'detail')));
+    public function settle(
+        string $handle,
+        string $outcome,
+        string $response = '',
+        string $detail = '',
+        ?array $transaction = null,
+    ): array {
+        $settle = compact('handle', 'outcome', 'response', 'detail') + array_filter(compact('transaction'));
+
+        return $this->call('POST /v1/settle', self::truncate($settle));
     }
 
     /** Settles up to 100 attempts, each with a handle and outcome. Large requests are split. */

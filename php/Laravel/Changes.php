@@ -32,7 +32,7 @@ final class Changes
     }
 
     /** Returns the response to store. It is encrypted because jobs and hidden Context may contain secrets. */
-    public function encode(): string
+    public function encode(int $maxContext = self::MAX_CONTEXT): string
     {
         $chain = Chain::of($this->command);
         $changes = $chain === $this->chain ? [] : ['id' => $this->subject->id, 'chain' => $chain];
@@ -40,7 +40,7 @@ final class Changes
         // a duplicate of this one, and it may have a chain even if this job has none.
         if ($chain || !empty($this->command->batchId) || $this->subject->byValue()) {
             $context = rescue(fn () => $this->changedContext(), null, false);
-            $this->incomplete = $context === null || strlen(serialize($context)) > self::MAX_CONTEXT;
+            $this->incomplete = $context === null || strlen(serialize($context)) > $maxContext;
             if ($context && !$this->incomplete) {
                 $changes['context'] = $context;
             }

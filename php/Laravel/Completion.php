@@ -5,6 +5,8 @@ declare(strict_types=1);
 namespace Oncegate\Laravel;
 
 use Closure;
+use Illuminate\Bus\Dispatcher;
+use Illuminate\Contracts\Queue\Job;
 use Illuminate\Support\ServiceProvider;
 use ReflectionFunction;
 
@@ -85,13 +87,51 @@ final class Completion
         foreach (array_slice(self::terminatingCallbacks(), $this->terminating) as $callback) {
             // Ignore the callbacks of service providers. They only clean up a service that the job used, such
             // as views, and are not part of the job's work.
-            $owner = $callback instanceof Closure ? (new ReflectionFunction($callback))->getClosureScopeClass() : null;
-            if (!$owner?->isSubclassOf(ServiceProvider::class)) {
+            if (!self::isDefinedIn($callback, ServiceProvider::class)) {
                 return true;
             }
         }
 
         return false;
+    }
+
+    /**
+     * Calls $handle, and then runs the work that it passed to defer() or dispatchAfterResponse(), so that this work
+     * is part of the job's transaction. As in Laravel, an exception in that work does not fail the job.
+     */
+    public function withDeferredWork(Job $job, callable $handle): void
+    {
+        try {
+            $handle();
+        } catch (\Throwable $e) {
+            $this->takeAfterResponseJobs(); // The retry dispatches them again.
+
+            throw $e;
+        }
+        do {
+            foreach (array_filter(self::DEFERRED, [app(), 'bound']) as $class) {
+                app($class)->invokeWhen(fn ($callback) => !$job->hasFailed() || $callback->always);
+            }
+            $jobs = $this->takeAfterResponseJobs();
+            array_map('rescue', $jobs);
+        } while ($jobs);
+    }
+
+    /** Removes and returns the terminating callbacks that dispatchAfterResponse() added during this job. */
+    private function takeAfterResponseJobs(): array
+    {
+        $all = self::terminatingCallbacks();
+        $added = array_slice($all, $this->terminating, preserve_keys: true);
+        $jobs = array_filter($added, fn ($callback) => self::isDefinedIn($callback, Dispatcher::class));
+        (fn () => $this->terminatingCallbacks = array_values(array_diff_key($all, $jobs)))->call(app());
+
+        return $jobs;
+    }
+
+    private static function isDefinedIn(mixed $callback, string $class): bool
+    {
+        return $callback instanceof Closure
+            && is_a((new ReflectionFunction($callback))->getClosureScopeClass()?->name, $class, true);
     }
 
     private static function terminatingCallbacks(): array

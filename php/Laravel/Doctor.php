@@ -6,6 +6,8 @@ namespace Oncegate\Laravel;
 
 use Illuminate\Contracts\Foundation\Application;
 use Oncegate\Client;
+use Oncegate\Transaction\Markers;
+use Oncegate\Transaction\Ticket;
 use Symfony\Component\Finder\Finder;
 
 /** Runs the checks of `oncegate doctor --laravel` inside the app, as the app's user. */
@@ -55,6 +57,9 @@ final class Doctor
                 $this->add((string) $scope, 'error', $found, 'increase unique_for');
             }
         }
+        if (array_column($scopes, 'transaction')) {
+            $this->checkTransactions();
+        }
         if (!function_exists('pcntl_alarm')) {
             $found = 'jobs cannot be stopped at their app limit, so two attempts may overlap';
             $this->add('php', 'warning', $found, 'install pcntl');
@@ -86,6 +91,24 @@ final class Doctor
         }
 
         return $scopes;
+    }
+
+    /** Checks what jobs with `transaction: true` need. It does not create the marker table. */
+    private function checkTransactions(): void
+    {
+        $error = Markers::operate($this->app, Ticket::fromArray(['operation' => Ticket::CHECK]))->error;
+        if ($error === null) {
+            $this->add('transactions', 'ok', 'workers can use the table oncegate_markers');
+        } elseif ($error === 'missing_table') {
+            $advice = "run a job, which creates the table if the app's database user is allowed to";
+            $this->add('transactions', 'warning', 'the table oncegate_markers does not exist yet', $advice);
+        } else {
+            $this->add('transactions', 'error', ...explode('; ', JobTransaction::ERRORS[$error]));
+        }
+        if (in_array(config('cache.stores.' . config('cache.default') . '.driver'), ['array', 'null', null], true)) {
+            $found = 'workers do not share a cache, so a failing job can get more tries than it asks for';
+            $this->add('transactions', 'warning', $found, 'use the database or Redis cache store');
+        }
     }
 
     /** Searches the app's source code for job settings, and returns the longest timeout in seconds. */

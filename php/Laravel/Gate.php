@@ -31,6 +31,9 @@ final class Gate
     /** The job that the worker reserved most recently. */
     public ?Job $currentJob = null;
 
+    /** Whether this process detects external effects, without which it cannot run a job in a transaction. */
+    public bool $detectsEffects = false;
+
     private Client $client;
 
     private ?array $scopes = null;
@@ -81,7 +84,23 @@ final class Gate
         return $this->scopes[$name] ?? null;
     }
 
-    public function begin(Subject $subject): array
+    public function usesTransaction(Subject $subject): bool
+    {
+        return $this->scope($subject->scope)['transaction'] ?? false;
+    }
+
+    /** Returns false if oncegate confirms that no scope uses transactions. It does not wait for oncegate. */
+    public static function mayUseTransactions(): bool
+    {
+        try {
+            return array_column((new Client(timeout: 0))->status()['scopes'], 'transaction') !== [];
+        } catch (UnavailableException|RejectedException) {
+            return true;
+        }
+    }
+
+    /** Asks for a claim. If $transaction is true and the scope uses transactions, the claim has a `ticket`. */
+    public function begin(Subject $subject, bool $transaction = true): array
     {
         // oncegate rejects a job whose timeout exceeds app_limit, which is better than killing the job
         // halfway. We normally read the timeout from Laravel's alarm, but `queue:work --once` sets no alarm,
@@ -93,6 +112,7 @@ final class Gate
             // Updating the batch counter is fast, so the job's timeout does not apply.
             'app_limit' => $subject->scope === self::BATCHES ? 0 : ($timeout ?: $tooLong),
             'wait' => $this->scope($subject->scope)['wait'],
+            'transaction' => $transaction && $this->detectsEffects,
             'tags' => ['job' => $subject->name],
             'data' => ['job' => $subject->name, 'value' => $subject->value],
         ]));
@@ -157,7 +177,7 @@ final class Gate
      */
     public function settle(array $claim, string $outcome, string $response = '', string $detail = ''): void
     {
-        $this->unsent[] = [$claim['handle'], $outcome, $response, $detail];
+        $this->unsent[] = [$claim['handle'], $outcome, $response, $detail, $claim['transaction'] ?? null];
         try {
             $this->withTimeoutPaused(fn () => $this->flush());
         } catch (UnavailableException $e) {
@@ -187,6 +207,9 @@ final class Gate
                 "add `scopes: {jobs: {app_limit: 10m}}` to oncegate's configuration, "
                 . 'and allow jobs/* for this user or token'
             );
+        }
+        if (!$this->detectsEffects && array_column($this->scopes, 'transaction')) {
+            Log::fatal('transactions were turned on after this worker started; start the worker again to use them');
         }
         $limit = $this->scopes[self::JOBS]['app_limit'];
         foreach ($this->timeouts as $setting => $seconds) {
@@ -247,7 +270,7 @@ final class Gate
      * Pauses Laravel's timeout during $call, so that waiting for oncegate cannot fail the job. $call receives
      * the job's remaining time in seconds, or 0 if it has no timeout.
      */
-    private function withTimeoutPaused(callable $call): mixed
+    public function withTimeoutPaused(callable $call): mixed
     {
         $timeout = function_exists('pcntl_alarm') ? pcntl_alarm(0) : 0;
         $this->client->timeout = max($timeout ?: self::JOB_TIMEOUT, self::IDLE_TIMEOUT);

@@ -17,6 +17,8 @@ use Throwable;
  */
 final class Handler extends CallQueuedHandler
 {
+    use RunsInTransaction;
+
     private Job $queued;
 
     private ?Subject $subject = null;
@@ -41,10 +43,15 @@ final class Handler extends CallQueuedHandler
 
             return parent::dispatchThroughMiddleware($job, $command);
         }
-        if ($this->subject->byValue()) {
-            Waits::restart($job);
+        if ($this->subject->byValue() || $this->gate()->usesTransaction($this->subject)) {
+            Counts::restart($job);
         }
         $claim = $this->gate()->begin($this->subject);
+        if (isset($claim['ticket'])) {
+            $this->runInTransaction($job, $command, $claim);
+
+            return;
+        }
         if ($claim['result'] === 'run') {
             $this->run($job, $command, $claim);
 
@@ -75,7 +82,8 @@ final class Handler extends CallQueuedHandler
         $this->dispatcher = $bus;
         try {
             $this->container['queue.worker']->checkDeferredAttempts($job, $claim['attempt'] - 1);
-            $this->gate()->runWithinAppLimit($claim, fn () => $this->execute($job, $command));
+            $dispatch = fn () => parent::dispatchThroughMiddleware($job, $command);
+            $this->gate()->runWithinAppLimit($claim, fn () => $this->execute($dispatch));
         } catch (Throwable $e) {
             $bus->thrown[] = $e;
             $this->settleFailure($claim, $bus, get_debug_type($e));
@@ -84,14 +92,8 @@ final class Handler extends CallQueuedHandler
         } finally {
             $this->dispatcher = $bus->dispatcher;
         }
-        if ($job->isReleased() || $job->hasFailed()) {
-            $this->settleFailure($claim, $bus, $job->hasFailed() ? 'the job failed itself' : 'the job released itself');
-
-            return;
-        }
-        if (!$bus->returned && $this->subject->byValue()) {
-            // Settling as done would skip other jobs with the same key, although the work never ran.
-            $this->settleFailure($claim, $bus, 'a middleware dropped the job');
+        if ($failure = $this->whyUnfinished($job, $bus)) {
+            $this->settleFailure($claim, $bus, $failure);
 
             return;
         }
@@ -103,12 +105,24 @@ final class Handler extends CallQueuedHandler
         }
     }
 
-    /** Runs the middleware and handle(). It throws if they leave a transaction open. */
-    private function execute(Job $job, object $command): void
+    /** Returns why a job that threw no exception is not done, or null if it is done. */
+    private function whyUnfinished(Job $job, Bus $bus): ?string
+    {
+        return match (true) {
+            $job->hasFailed() => 'the job failed itself',
+            $job->isReleased() => 'the job released itself',
+            // Settling as done would skip other jobs with the same key, although the work never ran.
+            !$bus->returned && $this->subject->byValue() => 'a middleware dropped the job',
+            default => null,
+        };
+    }
+
+    /** Calls $work, and throws if it leaves a transaction open. */
+    private function execute(callable $work): void
     {
         $enclosing = Transactions::open();
         try {
-            parent::dispatchThroughMiddleware($job, $command);
+            $work();
         } finally {
             $rolledBack = Transactions::rollBack(except: $enclosing);
         }
@@ -129,15 +143,24 @@ final class Handler extends CallQueuedHandler
 
             return;
         }
+        if ($unknown = $this->unknownException($bus)) {
+            $this->gate()->settle($claim, 'unknown', detail: get_debug_type($unknown));
+        } else {
+            $this->gate()->settle($claim, 'released', detail: $detail);
+        }
+    }
+
+    /** Returns the first of the job's exceptions that the scope lists in unknown_exceptions, or null. */
+    private function unknownException(Bus $bus): ?Throwable
+    {
         $classes = $this->gate()->scope($this->subject->scope)['unknown_exceptions'] ?? [];
         foreach ($bus->thrown as $e) {
             if (array_filter($classes, fn ($class) => $e instanceof $class)) {
-                $this->gate()->settle($claim, 'unknown', detail: get_debug_type($e));
-
-                return;
+                return $e;
             }
         }
-        $this->gate()->settle($claim, 'released', detail: $detail);
+
+        return null;
     }
 
     /**
@@ -183,10 +206,16 @@ final class Handler extends CallQueuedHandler
             return parent::ensureSuccessfulBatchJobIsRecorded($command);
         }
         $counter = $this->subject->batch();
-        $claim = $this->gate()->begin($counter);
-        if ($claim['result'] === 'run') {
+        $update = fn () => parent::ensureSuccessfulBatchJobIsRecorded($command);
+        // An update that always crashes must not be retried for ever. Without a transaction, it is held.
+        $keepsCrashing = $this->queued->attempts() > Worker::MAX_CRASHES
+            && ($this->gate()->peek($counter)['attempt'] ?? 0) > Worker::MAX_CRASHES;
+        $claim = $this->gate()->begin($counter, transaction: !$keepsCrashing);
+        if (isset($claim['ticket'])) {
+            $this->updateBatchInTransaction($counter, $claim, $update);
+        } elseif ($claim['result'] === 'run') {
             try {
-                parent::ensureSuccessfulBatchJobIsRecorded($command);
+                $update();
             } catch (Throwable $e) {
                 $this->gate()->settle($claim, 'unknown');
 
@@ -207,8 +236,8 @@ final class Handler extends CallQueuedHandler
     {
         $seconds = (int) ceil(min(max($seconds, $this->queued->attempts() ** 3 / 1000), 6 * 3600));
         Log::line("$subject is {$claim['result']}; retrying the job in {$seconds}s");
-        if ($subject->byValue()) {
-            Waits::add($this->queued);
+        if ($subject->byValue() || $this->gate()->usesTransaction($subject)) {
+            Counts::add($this->queued, Counts::WAITS);
         }
         $this->queued->release($seconds);
     }

@@ -9,6 +9,7 @@ use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Events\Looping;
 use Illuminate\Queue\Queue;
 use Illuminate\Queue\Worker as LaravelWorker;
+use Oncegate\Transaction\Effects;
 use ReflectionClass;
 use Symfony\Component\Console\Input\InputInterface;
 
@@ -26,6 +27,9 @@ final class Setup
         CallQueuedHandler::class => [
             'getCommand' => 1,
             'dispatchThroughMiddleware' => 2,
+            'resolveHandler' => 2,
+            'setJobInstanceIfNecessary' => 2,
+            'handleModelNotFound' => 2,
             'ensureUniqueJobLockIsReleased' => 1,
             'ensureNextJobInChainIsDispatched' => 1,
             'ensureSuccessfulBatchJobIsRecorded' => 1,
@@ -63,6 +67,12 @@ final class Setup
     {
         self::checkMethods();
         $gate = $app->instance(Gate::class, new Gate());
+        if (Gate::mayUseTransactions()) {
+            Effects::install($app);
+            $gate->detectsEffects = true;
+            // Registering from a shutdown function makes ours the last one, after any that the job adds.
+            register_shutdown_function('register_shutdown_function', [JobTransaction::class, 'atShutdown']);
+        }
         $app->instance(Completion::class, new Completion($gate));
         $app->bind(CallQueuedHandler::class, Handler::class);
         $app->extend(

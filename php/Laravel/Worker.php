@@ -14,6 +14,12 @@ use Throwable;
 final class Worker extends LaravelWorker
 {
     /**
+     * How many crashes of a job with a transaction do not count as tries. The limit stops a job that kills
+     * every worker, for example by running out of memory.
+     */
+    public const MAX_CRASHES = 10;
+
+    /**
      * @var array{Job, string, int}|null The job, connection name and maximum tries for
      * checkDeferredAttempts(). It is null unless the check for too many tries has to wait until the job gets
      * its claim.
@@ -22,6 +28,9 @@ final class Worker extends LaravelWorker
 
     /** The number of earlier attempts recorded in the current job's claim. */
     private int $runs = 0;
+
+    /** The number of tries that the current job has used before, or null if it has no transaction. */
+    private ?int $usedTries = null;
 
     /** Copies the original worker's properties, because its constructor differs between Laravel versions. */
     public function __construct(LaravelWorker $original, private Gate $gate)
@@ -57,6 +66,7 @@ final class Worker extends LaravelWorker
 
     public function process($connectionName, $job, WorkerOptions $options)
     {
+        $this->usedTries = null;
         app(Completion::class)->around(fn () => parent::process($connectionName, $job, $options));
     }
 
@@ -77,7 +87,13 @@ final class Worker extends LaravelWorker
                 $this->reportChangedUuid($job, $claim);
             }
         }
-        if ($claim === null || $claim['result'] === 'free') {
+        if ($claim && $this->gate->usesTransaction($subject)) {
+            $this->deferred = [$job, $connectionName, $maxTries];
+            if ($claim['result'] === 'free' && !isset($claim['attempt'])) {
+                // The job may be crashing before it reaches the deferred check.
+                $this->checkAttempts($job, $connectionName, $maxTries, 0, self::MAX_CRASHES);
+            }
+        } elseif ($claim === null || $claim['result'] === 'free') {
             $this->checkAttempts($job, $connectionName, $maxTries, $claim['attempt'] ?? 0);
         } else {
             $this->deferred = [$job, $connectionName, $maxTries];
@@ -86,13 +102,23 @@ final class Worker extends LaravelWorker
 
     protected function markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, Throwable $e)
     {
-        // Laravel's timeout handler calls this method before it kills the process, so avoid I/O that could
-        // delay the kill. Waits::of() reads the cache, so call it only if the job seems to have no tries
-        // left.
+        // After a timeout, the transaction is still open. Laravel's record of the failure must not be part of it.
+        JobTransaction::abort($e);
         $tries = $job->maxTries() ?? $maxTries;
+        if ($this->usedTries !== null) {
+            Counts::add($job, Counts::TRIES);
+            if ($job->retryUntil() || $this->usedTries + 1 >= $tries) {
+                parent::markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, $e);
+            }
+
+            return;
+        }
+        // Laravel's timeout handler calls this method before it kills the process, so avoid I/O that could
+        // delay the kill. Counts::of() reads the cache, so call it only if the job seems to have no tries
+        // left.
         $lastRun = $this->runs === 0 || $this->runs + 1 >= $tries;
         $exhausted = $lastRun && $tries > 0 && $job->attempts() >= $tries;
-        if ($job->retryUntil() || ($exhausted && $job->attempts() - Waits::of($job) >= $tries)) {
+        if ($job->retryUntil() || ($exhausted && $job->attempts() - Counts::of($job, Counts::WAITS) >= $tries)) {
             parent::markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, $e);
         }
     }
@@ -108,6 +134,20 @@ final class Worker extends LaravelWorker
         if ($deferred === $job) {
             $this->checkAttempts($job, $connectionName, $maxTries, $runs);
         }
+    }
+
+    /** Like checkDeferredAttempts(), for a job with a transaction. Crashes left nothing behind and do not count. */
+    public function checkTransactionTries(Job $job, int $runs): void
+    {
+        $this->usedTries = $job->attempts() > 1 ? Counts::of($job, Counts::TRIES) : 0;
+        [$deferred, $connectionName, $maxTries] = $this->deferred;
+        if ($deferred !== $job) {
+            return;
+        }
+        if ($this->usedTries >= ($job->maxTries() ?? $maxTries)) {
+            parent::markJobAsFailedIfAlreadyExceedsMaxAttempts($connectionName, $job, $maxTries);
+        }
+        $this->checkAttempts($job, $connectionName, $maxTries, $runs, self::MAX_CRASHES);
     }
 
     /**
@@ -130,15 +170,15 @@ final class Worker extends LaravelWorker
 
     /**
      * Fails the job if it has used up its tries. The queue's count includes waits for the claim, so this also
-     * checks $runs, which counts only real attempts.
+     * checks $runs, which counts only real attempts. The job gets $extra more tries than it asks for.
      */
-    private function checkAttempts(Job $job, $connectionName, $maxTries, int $runs): void
+    private function checkAttempts(Job $job, $connectionName, $maxTries, int $runs, int $extra = 0): void
     {
-        $tries = $job->maxTries() ?? $maxTries;
+        $tries = ($job->maxTries() ?? $maxTries) + $extra;
         $spent = ($runs === 0 || $runs >= $tries)
-            && $tries > 0
+            && $tries > $extra
             && $job->attempts() > $tries
-            && $job->attempts() - Waits::of($job) > $tries;
+            && $job->attempts() - Counts::of($job, Counts::WAITS) > $tries;
         if ($spent || $job->retryUntil()) {
             parent::markJobAsFailedIfAlreadyExceedsMaxAttempts($connectionName, $job, $maxTries);
         }

@@ -1,0 +1,176 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oncegate\Laravel;
+
+use ErrorException;
+use Oncegate\Transaction\Markers;
+use Oncegate\Transaction\Outcome;
+use Oncegate\Transaction\Run;
+use Oncegate\Transaction\Ticket;
+use Throwable;
+
+/**
+ * Runs one attempt in a database transaction with a marker, and reports the outcome to oncegate.
+ *
+ * oncegate cannot read a job's marker. After a crash it grants another attempt, which reads the marker and runs
+ * the work only if there is none.
+ */
+final class JobTransaction
+{
+    /** Explains the error codes that are not temporary. */
+    public const ERRORS = [
+        'missing_table' => 'the table oncegate_markers is missing and could not be created; '
+            . "allow the app's database user to create it",
+        'database_unreachable' => 'the table oncegate_markers cannot be used; '
+            . "check that the database is up and that the app's database user may write to the table",
+        'unsupported_database' => 'the default database connection cannot be used; '
+            . 'it must be PostgreSQL, MariaDB, MySQL or SQLite, with no transaction open before the job starts',
+    ];
+
+    /** The largest response that oncegate stores, in bytes. */
+    private const MAX_RESPONSE = 65536;
+
+    private static ?self $running = null;
+
+    /** The marker's latest known state. */
+    public Outcome $outcome;
+
+    /** Whether the work has started. */
+    public bool $started = false;
+
+    /** Whether the work returned, but its commit failed or could not be confirmed. */
+    public bool $commitFailed = false;
+
+    private int $pid;
+
+    /** @param array $claim A reply to begin that has a ticket. */
+    public function __construct(private Gate $gate, private array $claim)
+    {
+        $this->outcome = new Outcome(Outcome::ABSENT);
+        $this->pid = getmypid();
+    }
+
+    /** Rolls back and settles the running transaction, if there is one. The process must end afterwards. */
+    public static function abort(?Throwable $cause): void
+    {
+        $transaction = self::$running;
+        // A process that the job has forked must not end its parent's transaction.
+        if ($transaction?->pid === getmypid()) {
+            $transaction->end(fn (Run $run) => $run->rollBack($cause));
+            $transaction->settleFailure('the worker stopped during the job');
+        }
+    }
+
+    /** Calls abort() after exit() or a fatal error. The retry then does not have to wait for the app limit. */
+    public static function atShutdown(): void
+    {
+        $error = error_get_last();
+        $fatal = ($error['type'] ?? 0) & (E_ERROR | E_COMPILE_ERROR);
+        self::abort($fatal ? new ErrorException(filename: $error['file'], line: $error['line']) : null);
+    }
+
+    /** Reads the marker, and returns whether the work may run. */
+    public function mayRun(): bool
+    {
+        $this->outcome = $this->withTable(fn () => $this->operate(Ticket::QUERY));
+
+        return $this->is(Outcome::ABSENT);
+    }
+
+    /**
+     * Calls $work in the transaction, unless the marker prevents that. If $work throws, its writes are rolled back.
+     *
+     * @param callable(): ?string $work Returns the claim's response, or null to commit but allow another run.
+     */
+    public function run(callable $work): void
+    {
+        $begun = $this->withTable(fn () => Run::begin(app(), Ticket::fromArray($this->claim['ticket'])));
+        if ($begun instanceof Outcome) {
+            $this->outcome = $begun;
+
+            return;
+        }
+        self::$running = $this;
+        $this->started = true;
+        try {
+            $response = $work();
+        } catch (Throwable $e) {
+            $this->end(fn (Run $run) => $run->rollBack($e));
+
+            throw $e;
+        }
+        $this->end(fn (Run $run) => $response === null ? $run->commitWithoutMarker() : $run->commit($response));
+        if (!$this->is(Outcome::COMMITTED) || $this->outcome->earlier) {
+            $this->commitFailed = true;
+        } elseif ($response === null) {
+            $this->outcome = new Outcome(Outcome::ABSENT);
+        } else {
+            $this->outcome->result = $response;
+        }
+    }
+
+    /** Returns whether the outcome is the given constant of Outcome. */
+    public function is(string $outcome): bool
+    {
+        return $this->outcome->outcome === $outcome;
+    }
+
+    /** Settles the claim as done. If oncegate asked this worker to prune the markers, it also does that. */
+    public function settleDone(Completion $completion): void
+    {
+        // If only the marker can store the response, keep the claim open until the job's chain has advanced.
+        $tooLarge = strlen($this->outcome->result) > self::MAX_RESPONSE;
+        $completion->done($this->claimWithOutcome(), $tooLarge ? '' : $this->outcome->result, later: $tooLarge);
+        if (isset($this->claim['prune_age'])) {
+            $retention = (int) $this->claim['prune_age'];
+            $this->gate->withTimeoutPaused(fn () => $this->operate(Ticket::PRUNE, ['retention' => $retention]));
+        }
+    }
+
+    /** Settles the claim as released, or as unknown if some attempt may have taken effect. */
+    public function settleFailure(string $detail = ''): void
+    {
+        if ($this->is(Outcome::ERROR)) {
+            Log::line('cannot run the job: ' . (self::ERRORS[$this->outcome->error] ?? 'its claim has expired'));
+        }
+        $released = $this->is(Outcome::ABSENT) || $this->is(Outcome::ROLLED_BACK) || $this->is(Outcome::ERROR);
+        $this->gate->settle($this->claimWithOutcome(), $released ? 'released' : 'unknown', detail: $detail);
+    }
+
+    private function claimWithOutcome(): array
+    {
+        return ['transaction' => $this->outcome->toArray()] + $this->claim;
+    }
+
+    private function end(callable $commitOrRollBack): void
+    {
+        $this->gate->withTimeoutPaused(function () use ($commitOrRollBack): void {
+            self::$running = null;
+            $this->outcome = $commitOrRollBack(Run::current());
+        });
+    }
+
+    /**
+     * Returns the result of $use, after creating the marker table if necessary. The worker cannot create the
+     * table when it starts, because a tenancy package may select a different database for each job.
+     */
+    private function withTable(callable $use): Run|Outcome
+    {
+        return $this->gate->withTimeoutPaused(function () use ($use): Run|Outcome {
+            $result = $use();
+            if ($result instanceof Run || $result->error !== 'missing_table') {
+                return $result;
+            }
+            $this->operate(Ticket::INSTALL);
+
+            return $use();
+        });
+    }
+
+    private function operate(string $operation, array $fields = []): Outcome
+    {
+        return Markers::operate(app(), Ticket::fromArray(compact('operation') + $fields + $this->claim['ticket']));
+    }
+}
