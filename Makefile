@@ -105,7 +105,7 @@ test/%:
 LARAVEL_DIR ?= /var/tmp/oncegate-laravel-$(shell id -u)
 ON_CURRENT_LARAVEL = PATH="$(abspath $(LARAVEL_DIR))/path:$$PATH" TESTENV_LARAVEL=current
 LARAVEL_WEBHOOK_TESTS := Test(Laravel.*|Once|OnceUnderKill|ShopRepeatsEffectsWithoutOncegate|ChunkedToPHP|URLVariants.*|MethodOverrides|CrashWindow.*|DoubleClick|Order)
-LARAVEL_WORKER_FILES := e2e/queue/{completion,crash,differential,middleware,start,unique,worker}_test.go
+LARAVEL_WORKER_FILES := e2e/queue/{completion,crash,differential,middleware,start,transaction,transaction_kill,unique,worker}_test.go
 test-laravel: test-servers ## Run the webhook and worker tests on current PHP and Laravel (needs the network)
 	scripts/current-laravel $(LARAVEL_DIR)
 	workers=$$(grep -ho '^func Test\w*' $(LARAVEL_WORKER_FILES) | cut -d' ' -f2 | paste -sd'|'); \

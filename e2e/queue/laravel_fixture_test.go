@@ -30,11 +30,11 @@ func newLaravelFixture(t *testing.T, driver string) *laravelFixture {
 	harness.InstallApp(t, r.dir, "testdata/overlay")
 	r.write("vendor/autoload.php", "<?php require_once 'Illuminate/autoload.php';\n")
 	// Creating a schema is faster than creating a database.
-	postgres, name := servers.Postgres(t), "app_"+strings.ToLower(rand.Text())
+	server, name := servers.Postgres(t), "app_"+strings.ToLower(rand.Text())
 	tables, err := os.ReadFile("testdata/schema.sql")
 	check(t, err)
-	postgres.Exec(t, "postgres", "CREATE SCHEMA "+name+"; SET search_path TO "+name+"; "+string(tables))
-	url := postgres.URL("postgres") + "&search_path=" + name
+	server.Exec(t, "postgres", "CREATE SCHEMA "+name+"; SET search_path TO "+name+"; "+string(tables))
+	url := server.URL("postgres") + "&search_path=" + name
 	r.db, err = sql.Open("pgx", url)
 	check(t, err)
 	t.Cleanup(func() { r.db.Close() })

@@ -16,7 +16,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-var kills = flag.Int("kills", 12, "number of random kills in TestPipeline")
+var kills = flag.Int("kills", 12, "number of random kills in the tests that run a webhook and its jobs")
 
 var pipelineEffects = []string{"payment", "database", "redis", "kafka", "stream"}
 
@@ -101,18 +101,23 @@ func (r *laravelFixture) logMissing(events int, payments *topic) {
 func (r *laravelFixture) servePipeline(payments *topic) []func(*testing.T) {
 	payments.settings = ", session_timeout: 2s"
 	r.env = append(r.env, "KAFKA="+payments.addr, "TOPIC="+payments.name, "QUEUE_SECRET=whsec_"+base64.StdEncoding.EncodeToString([]byte(r.dir+payments.name)))
-	pool := testenv.Pool{Children: 8, Env: map[string]string{}}
-	for _, entry := range r.env {
-		name, value, _ := strings.Cut(entry, "=")
-		pool.Env[name] = value
-	}
-	fpm, store := testenv.PHPFPM(r.t, pool), testenv.Redis(r.t)
+	fpm, store := testenv.PHPFPM(r.t, r.pool()), testenv.Redis(r.t)
 	r.gate = binary.Serve(r.t, harness.Config{
 		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + r.dir + "/public", Routes: pipelineRoute, Env: r.env,
 		Top: "lease: 3s\nnamespace: shop\nstore: " + store.URL + witnessed("10s") + "\nqueues:" + fmt.Sprintf(pipelineQueue, "kafka", payments.source()) +
 			fmt.Sprintf(pipelineQueue, "stream", `redis: {url: "${REDIS_URL}", stream: "${APP_PREFIX}:payments", group: enrol}`),
 	})
 	return []func(*testing.T){killer(r.gate.Process), killer(store.Process), killer(fpm.Process), payments.restart}
+}
+
+// pool returns a PHP-FPM pool with the app's environment.
+func (r *laravelFixture) pool() testenv.Pool {
+	pool := testenv.Pool{Children: 8, Env: map[string]string{}}
+	for _, entry := range r.env {
+		name, value, _ := strings.Cut(entry, "=")
+		pool.Env[name] = value
+	}
+	return pool
 }
 
 func killer(p *testenv.Process) func(*testing.T) {

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"oncegate/internal/testenv"
@@ -72,7 +73,7 @@ func TestHorizon(t *testing.T) {
 func (r *laravelFixture) doctor() *testenv.Process {
 	check(r.t, os.RemoveAll(r.dir+"/share"))
 	check(r.t, os.CopyFS(r.dir+"/share", os.DirFS(phpFile(r.t, "")))) // where the app's user can read it
-	r.write(".env", "QUEUE_CONNECTION=database\n")
+	r.write(".env", strings.Join(r.env[1:], "\n"))                    // everything but PATH
 	r.write("oncegate.yaml", "version: 1\nstate_dir: "+r.gate.StateDir+"\n"+jobs)
 	return r.start(binary.Path(r.t), "doctor", "--laravel", r.dir, "--artisan", r.dir+"/share/artisan")
 }

@@ -18,6 +18,7 @@ class Ledger
     /** Marks a point at which a test can kill, hang or pause the worker by creating a file. */
     public static function step(string $name): void
     {
+        event('step');
         if (@unlink(storage_path("kill $name"))) {
             posix_kill(getmypid(), SIGKILL);
         }

@@ -134,6 +134,21 @@ class NeedsPayment implements ShouldQueue
     }
 }
 
+class DeletesPayment implements ShouldQueue
+{
+    use Queueable, SerializesModels;
+
+    public function __construct(public Payment $payment)
+    {
+    }
+
+    public function handle()
+    {
+        $this->payment->delete();
+        Ledger::write('deleted');
+    }
+}
+
 class Releases extends Job
 {
     protected function then()

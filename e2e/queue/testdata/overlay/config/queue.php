@@ -11,6 +11,6 @@ return [
         'down' => ['driver' => 'database', 'table' => 'missing', 'queue' => 'default'],
         'failover' => ['driver' => 'failover', 'connections' => ['down', 'database']],
     ],
-    'batching' => ['database' => 'pgsql', 'table' => 'job_batches'],
-    'failed' => ['driver' => 'database-uuids', 'database' => 'pgsql', 'table' => 'failed_jobs'],
+    'batching' => ['database' => 'main', 'table' => 'job_batches'],
+    'failed' => ['driver' => 'database-uuids', 'database' => 'main', 'table' => 'failed_jobs'],
 ];

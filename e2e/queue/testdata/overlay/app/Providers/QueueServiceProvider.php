@@ -17,6 +17,7 @@ class QueueServiceProvider extends ServiceProvider
         }
         // Unlike --stop-when-empty, this waits for jobs that are reserved or delayed.
         Queue::looping(function () {
+            event('looping'); // Lets a test add jobs before the check below.
             // Never reset shouldQuit, because SIGTERM may have set it.
             if (! env('KEEP_WORKING') && Queue::size() === 0) {
                 $this->app['queue.worker']->shouldQuit = true;

@@ -1,0 +1,97 @@
+package queue
+
+import (
+	"flag"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"oncegate/e2e/harness"
+)
+
+var whole = flag.Bool("whole", false, "run every combination in the transaction tests")
+
+const (
+	// transactional is for tests that do not wait for the app limit.
+	transactional = "scopes: {jobs: {app_limit: 5m, wait: 0s, transaction: true}}"
+	// transactionalShort is for tests that kill workers. Start those workers with noTimeout.
+	transactionalShort = "scopes: {jobs: {app_limit: 3s, wait: 0s, transaction: true}}"
+
+	// loadSteps is PHP code that defines the middleware that throughSteps adds to a job.
+	loadSteps    = `require 'transaction/steps.php';`
+	throughSteps = `->through([new \Illuminate\Queue\Middleware\Steps])`
+)
+
+// A database is the kind of database that the app uses.
+type database string
+
+const (
+	postgres database = "PostgreSQL"
+	mariaDB  database = "MariaDB"
+	sqlite   database = "SQLite"
+)
+
+var databases = []database{postgres, mariaDB, sqlite}
+
+// newLaravelFixtureOn is like newLaravelFixture, with a choice of database.
+func newLaravelFixtureOn(t *testing.T, kind database, driver string) *laravelFixture {
+	r := newLaravelFixture(t, driver)
+	var db harness.Database
+	switch kind {
+	case postgres:
+		return r
+	case mariaDB:
+		db = harness.OnMariaDB(t, servers.MariaDB(t))
+	case sqlite:
+		db = harness.OnSQLite(r.dir + "/storage/shop.sqlite")
+	}
+	for name, value := range db.Env() {
+		r.env = append(r.env, name+"="+value)
+	}
+	tables, err := os.ReadFile("testdata/schema.sql")
+	check(t, err)
+	r.write("schema.sql", string(tables))
+	r.run(`require 'transaction/schema.php';`)
+	r.db = db.Open(t)
+	return r
+}
+
+// wipeStore restarts oncegate with an empty store.
+func (r *laravelFixture) wipeStore(top string) {
+	r.gate.Kill(r.t)
+	r.serve(top)
+}
+
+// effectsOf returns the effects that start with prefix, without that prefix, sorted and
+// separated by spaces. Unlike the query ledger, it works on every database.
+func (r *laravelFixture) effectsOf(prefix string) string {
+	r.t.Helper()
+	rows, err := r.db.Query("SELECT line FROM ledger")
+	check(r.t, err)
+	defer rows.Close()
+	var effects []string
+	for rows.Next() {
+		var line string
+		check(r.t, rows.Scan(&line))
+		if effect, ok := strings.CutPrefix(line, prefix); ok {
+			effects = append(effects, effect)
+		}
+	}
+	check(r.t, rows.Err())
+	slices.Sort(effects)
+	return strings.Join(effects, " ")
+}
+
+// wantNoManualWork checks that no job has failed and no event is held.
+func (r *laravelFixture) wantNoManualWork() {
+	r.t.Helper()
+	r.want("SELECT coalesce(min(exception), '') FROM failed_jobs", "")
+	r.wantNothingHeld()
+}
+
+// supervise runs workers, one at a time, until one of them finds the queue empty.
+func (r *laravelFixture) supervise(flags ...string) {
+	r.t.Helper()
+	eventually(r.t, "the queue is empty", func() bool { return r.worker(flags...).Wait(r.t, limit) == 0 })
+}

@@ -1,0 +1,245 @@
+package queue
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
+)
+
+// databaseOnlyJobs maps the kinds of jobs in transaction/matrix.php to their effects.
+var databaseOnlyJobs = map[string]string{
+	"plain": "a b", "own-transaction": "a b c", "nested": "a b bare", "chain": "a b c", "batch": "a then",
+}
+
+// killAtEveryPoint runs one job for each kind and each point, and kills its worker there. The
+// jobs stay in the queue. It returns a map from the prefix of each job's effects to its kind.
+func (r *laravelFixture) killAtEveryPoint(kinds ...string) map[string]string {
+	r.onBoot(loadSteps + `require 'transaction/matrix.php';`)
+	r.env = append(r.env, "KINDS="+strings.Join(kinds, ","))
+	worker := r.worker(noTimeout, "--tries=1")
+	r.wantExit(worker, 0)
+	r.env = append(r.env, "KINDS=")
+
+	killed := map[string]string{}
+	for _, kind := range kinds {
+		awaitOutput(r.t, worker, kind+" has ")
+		points, err := strconv.Atoi(string(regexp.MustCompile(kind + ` has (\d+)`).FindSubmatch(worker.Output().Bytes())[1]))
+		check(r.t, err)
+		for point := 1; point <= points; point++ {
+			awaitOutput(r.t, worker, fmt.Sprintf("killed %s %d\n", kind, point))
+			killed[fmt.Sprintf("%s %d/", kind, point)] = kind
+		}
+	}
+	r.t.Logf("killed %d jobs", len(killed))
+	return killed
+}
+
+func TestTransactionJobKilledAtEveryPoint(t *testing.T) {
+	t.Parallel()
+	short := map[string][]string{
+		"PostgreSQL/store kept": {"own-transaction", "batch"},
+		"MariaDB/store wiped":   {"plain", "chain"},
+		"SQLite/store kept":     {"nested"},
+	}
+	for _, db := range databases {
+		for _, store := range []string{"kept", "wiped"} {
+			name := fmt.Sprintf("%s/store %s", db, store)
+			kinds := short[name]
+			if *whole {
+				kinds = slices.Sorted(maps.Keys(databaseOnlyJobs))
+			}
+			if kinds == nil {
+				continue
+			}
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				r := newLaravelFixtureOn(t, db, "database")
+				r.serve(transactionalShort)
+				killed := r.killAtEveryPoint(kinds...)
+				if store == "wiped" {
+					r.wipeStore(transactionalShort)
+				}
+				r.supervise(noTimeout, "--tries=1")
+				for prefix, kind := range killed {
+					if got, want := r.effectsOf(prefix), databaseOnlyJobs[kind]; got != want {
+						t.Errorf("%s has the effects %q, want %q", prefix, got, want)
+					}
+				}
+				r.want("SELECT count(*) FROM job_batches WHERE pending_jobs <> 0", "0")
+				r.wantNoManualWork()
+			})
+		}
+	}
+}
+
+// This is the control for TestTransactionJobKilledAtEveryPoint.
+func TestTransactionKillsDamageJobsWithoutOncegate(t *testing.T) {
+	t.Parallel()
+	for tries, damage := range map[string]string{"--tries=1": "a:failed b", "--tries=2": "a a b b"} {
+		r := newLaravelFixture(t, "database")
+		r.artisan = "artisan"
+		killed := slices.Collect(maps.Keys(r.killAtEveryPoint("plain")))
+		r.supervise(tries)
+		if !slices.ContainsFunc(killed, func(prefix string) bool { return r.effectsOf(prefix) == damage }) {
+			t.Errorf("with %s, no job has the effects %q", tries, damage)
+		}
+	}
+}
+
+// onDatabases runs a test on one database, or on all of them with -whole.
+func onDatabases(t *testing.T, short database, test func(*testing.T, database)) {
+	t.Parallel()
+	for _, db := range databases {
+		if *whole || db == short {
+			t.Run(string(db), func(t *testing.T) {
+				t.Parallel()
+				test(t, db)
+			})
+		}
+	}
+}
+
+func TestTransactionJobSendsMailOnceOrIsHeld(t *testing.T) {
+	onDatabases(t, postgres, func(t *testing.T, db database) {
+		r := newLaravelFixtureOn(t, db, "database")
+		r.serve(transactionalShort)
+		killed := r.killAtEveryPoint("mail")
+		r.supervise(noTimeout, "--tries=1")
+		mail, err := os.ReadFile(r.dir + "/mail.log")
+		check(t, err)
+		held := 0
+		for prefix := range killed {
+			// No point is between the partial commit and the mail, so held jobs have sent it too.
+			if n := strings.Count(string(mail), prefix); n != 1 {
+				t.Errorf("%s sent %d messages", prefix, n)
+			}
+			if effects := r.effectsOf(prefix); strings.Contains(effects, "a:failed") {
+				held++
+			} else if effects != "a b" {
+				t.Errorf("%s has the effects %q and is not held", prefix, effects)
+			}
+		}
+		r.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Laravel_Held%'", strconv.Itoa(held))
+
+		key := "jobs:" + r.query("SELECT min(uuid) FROM failed_jobs")
+		r.wantExit(r.operate("events", "show", key), 0, "sent mail")
+		r.wantExit(r.operate("events", "retry", key, "--reason", "checked", "--yes"), 0)
+		r.retryFailed()
+		r.supervise(noTimeout, "--tries=1")
+		r.want("SELECT count(*) FROM failed_jobs", strconv.Itoa(held-1))
+	})
+}
+
+// The queue is on Redis, because a frozen job would lock a queue on SQLite.
+func TestTransactionJobThatWakesLateTakesEffectOnce(t *testing.T) {
+	onDatabases(t, postgres, func(t *testing.T, db database) {
+		for step, inTransaction := range map[string]bool{"before BEGIN": false, "a begun": true, "a written": true, "after COMMIT": false} {
+			t.Run(step, func(t *testing.T) {
+				t.Parallel()
+				r := newLaravelFixtureOn(t, db, "redis")
+				r.serve(transactionalShort)
+				r.onBoot(loadSteps)
+				r.run(`dispatch(new Runs('a', 'Ledger::write("b")'))` + throughSteps + `;`)
+				frozen, unblock := r.pauseAt(step, noTimeout, "--tries=1")
+				frozen.Pause(t)
+				unblock()
+				second := r.worker(noTimeout, "--tries=1")
+				if db == sqlite && inTransaction {
+					awaitOutput(t, second, markerLocked) // SQLite cannot end an idle transaction
+					frozen.Resume(t)
+					r.wantOneRun(frozen, second)
+					return
+				}
+				r.wantExit(second, 0)
+				frozen.Resume(t)
+				r.wantOneRun(frozen)
+			})
+		}
+	})
+}
+
+// markerLocked is what a worker logs if another attempt's transaction is open.
+const markerLocked = "is locked by another transaction"
+
+// wantOneRun waits for the workers to exit, and checks that the job took effect once.
+func (r *laravelFixture) wantOneRun(workers ...*testenv.Process) {
+	r.t.Helper()
+	for _, worker := range workers {
+		worker.Wait(r.t, limit)
+	}
+	if got := r.effectsOf(""); got != "a b" {
+		r.t.Errorf("the effects are %q, want one run", got)
+	}
+	r.wantNoManualWork()
+}
+
+// After the store is wiped, both workers have the claim. Only the marker separates them.
+func TestTransactionJobInTwoWorkersTakesEffectOnce(t *testing.T) {
+	onDatabases(t, mariaDB, func(t *testing.T, db database) {
+		r := newLaravelFixtureOn(t, db, "redis")
+		r.serve(transactional)
+		r.run(`dispatch(new Runs('a', 'DB::transaction(fn () => Ledger::write("b"))'));`)
+		first, resume := r.pauseAt("a written", noTimeout, "--tries=1")
+		r.wipeStore(transactionalShort)
+		second := r.worker(noTimeout, "--tries=1")
+		awaitOutput(t, second, markerLocked)
+		resume()
+		r.wantOneRun(first, second)
+	})
+}
+
+// A webhook records a payment and queues an enrolment, while oncegate, PHP-FPM and the worker
+// are killed at random. There is no witness, and the app has no transaction of its own.
+func TestTransactionFromWebhookToEnrolment(t *testing.T) {
+	onDatabases(t, postgres, func(t *testing.T, db database) {
+		r := newLaravelFixtureOn(t, db, "database")
+		fpm := r.serveWebhookInTransaction()
+		// Ensure that some kills come between two writes.
+		for _, step := range []string{"evt_000001 paid", "evt_000002-enrolment written"} {
+			r.write("storage/kill "+step, "")
+		}
+		r.env = append(r.env, "KEEP_WORKING=1")
+		worker := r.worker(noTimeout, "--tries=1")
+		events := killWhileSending(r, []func(*testing.T){killer(r.gate.Process), killer(fpm), killer(worker)})
+		worker.Kill(t)
+		r.env = append(r.env, "KEEP_WORKING=0")
+		r.supervise(noTimeout, "--tries=1")
+		for i := range events {
+			if got := r.effectsOf(harness.NewEvent(i).ID + "-"); got != "enrolment payment" {
+				t.Errorf("event %d has the effects %q", i, got)
+			}
+		}
+		r.wantNoManualWork()
+	})
+}
+
+// serveWebhookInTransaction starts PHP-FPM with the agent, and oncegate. It returns PHP-FPM.
+func (r *laravelFixture) serveWebhookInTransaction() *testenv.Process {
+	r.write("routes/webhooks.php", prelude+`app('router')->post('stripe/webhook', function () {
+		$id = request()->json('id');
+		Ledger::write("$id-payment");
+		Ledger::step("$id paid");
+		usleep(25_000);
+		dispatch(new Enrol("$id-enrolment", 50));
+		usleep(25_000);
+	});`)
+	r.write("key", strings.Repeat("k", 32))
+	check(r.t, os.CopyFS(r.dir+"/share", os.DirFS(phpFile(r.t, "")))) // where PHP's user can read it
+	pool := r.pool()
+	pool.INI = []string{"auto_prepend_file=" + r.dir + "/share/agent.php", "oncegate.key_file=" + r.dir + "/key"}
+	fpm := testenv.PHPFPM(r.t, pool)
+	r.gate = binary.Serve(r.t, harness.Config{
+		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + r.dir + "/public", Env: r.env,
+		Routes: harness.StripeRoute + "    app_limit: 10s\n    transaction: true\n",
+		Top:    "lease: 3s\ntransaction_key_file: " + r.dir + "/key\n" + transactionalShort,
+	})
+	return fpm.Process
+}

@@ -1,0 +1,154 @@
+package queue
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+func TestTransactionJobOutcomes(t *testing.T) {
+	r := servedLaravelFixture(t, "redis", "scopes: {jobs: {app_limit: 5m, transaction: true, unknown_exceptions: RangeException}}")
+	const sendMail = `app("mailer")->raw("", fn ($m) => $m->to("a@shop.example"));`
+	cases := map[string]struct{ job, want string }{
+		"exception":          {`new Throws('a')`, "a:failed"},
+		"throttled":          {`new Throttled('a')`, "a:failed"},
+		"third try":          {`new Runs('a', 'Ledger::write("b"); throw_if($this->attempts() < 3)')`, "a b"},
+		"no fourth try":      {`new Runs('a', 'throw_if($this->attempts() < 4)')`, "a:failed"},
+		"release":            {`new Releases('a')`, "a a a"},
+		"endless release":    {`new Runs('a', '$this->release()')`, "a a a a:failed"},
+		"release after mail": {`new Runs('a', '` + sendMail + `if ($this->attempts() < 2) $this->release()')`, "a a"},
+		"throw after mail":   {`new Runs('a', 'Ledger::write("b");` + sendMail + `throw_if($this->attempts() < 2)')`, "a:failed b"},
+		"unknown exception":  {`new Runs('a', 'throw_if($this->attempts() < 2, new \RangeException)')`, "a:failed"},
+		"fail":               {`new Fails('a')`, "a a:failed"},
+		"open transaction":   {`new Runs('a', 'Ledger::write("b"); if ($this->attempts() < 2) DB::beginTransaction()')`, "a b"},
+		"failed commit":      {`new FirstCommitFails('a')`, "a"},
+		"middleware throws":  {`(new Job('a'))->through([new ThrowsAfterwards])`, "a:failed"},
+		"middleware catches": {`(new Throws('a'))->through([new Swallows])`, "a"},
+		"middleware drops":   {`(new Job('a'))->through([new Drops])->chain([new Job('b')])`, "b"},
+		"after response":     {`new Runs('a', 'dispatch(new Job("b"))->afterResponse(); throw_if($this->attempts() < 2)')`, "a b"},
+	}
+	r.onBoot(`config(['queue.connections.redis.retry_after' => 3600]); require 'differential/worker.php';`)
+	var code strings.Builder
+	for name, c := range cases {
+		code.WriteString("Ledger::$prefix = '" + name + "/'; dispatch(" + c.job + ");\n")
+	}
+	r.run(code.String())
+	r.wantExit(r.worker("--tries=3"), 0)
+	for name, c := range cases {
+		if got := r.effectsOf(name + "/"); got != c.want {
+			t.Errorf("%s: the effects are %q, want %q", name, got, c.want)
+		}
+	}
+	if held := r.heldFeatures(); len(held) != 2 || held["throw after mail"] != 1 || held["unknown exception"] != 1 {
+		t.Errorf("these jobs are held: %v", held)
+	}
+
+	key := "jobs:" + r.query(`SELECT uuid FROM failed_jobs WHERE payload LIKE '%"feature":"exception"%'`)
+	eventually(t, "the event shows its exception", func() bool {
+		show := r.operate("events", "show", key)
+		r.wantExit(show, 0)
+		return strings.Contains(string(show.Output().Bytes()), "DomainException at ")
+	})
+}
+
+func TestTransactionJobIsNotLostInAKill(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ driver, job, step, want string }{
+		"after delete()":          {"redis", `new Runs('a', '$this->delete()')`, "a written", "a"},
+		"after fail()":            {"database", `(new Fails('a'))` + throughSteps, "after COMMIT", "a a:failed"},
+		"unique until processing": {"sqs", `new UniqueUntilProcessing('a')`, "a written", "a"},
+		"without overlapping":     {"database", `(new Job('a'))->through([new \Illuminate\Queue\Middleware\WithoutOverlapping('key', 1, 2)])`, "a written", "a"},
+		"lock that never expires": {"database", `(new Job('a'))->through([new \Illuminate\Queue\Middleware\WithoutOverlapping('key', null)])`, "a written", "a:failed"},
+		"deferred work":           {"database", `new Runs('a', 'function_exists("defer") ? defer(fn () => dispatch_sync(new Job("b"))) : dispatch(new Job("b"))->afterResponse()')`, "b written", "a b"},
+		"deleted its model":       {"database", `(new DeletesPayment(\App\Models\Payment::create()))` + throughSteps, "after COMMIT", "deleted"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := servedLaravelFixture(t, c.driver, transactionalShort)
+			r.onBoot(loadSteps)
+			r.run("dispatch(" + c.job + ");")
+			r.killAt(c.step, noTimeout, "--tries=1")
+			r.supervise(noTimeout, "--tries=1")
+			r.want(ledger, c.want)
+			r.want("SELECT count(*) FROM failed_jobs", strconv.Itoa(strings.Count(c.want, ":failed")))
+		})
+	}
+}
+
+func TestTransactionTimeoutRollsBackAndUsesATry(t *testing.T) {
+	r := servedLaravelFixture(t, "database", transactional)
+	r.run(`dispatch(new Runs('a', 'Ledger::write("b"); DB::beginTransaction()'));`)
+	for _, want := range []string{"", "a:failed"} {
+		worker, _ := r.pauseAt("a written", "--tries=2")
+		worker.Signal(t, syscall.SIGALRM)
+		r.wantExit(worker, -1)
+		r.want(ledger, want)
+	}
+	r.want("SELECT count(*) FROM failed_jobs", "1")
+	r.wantCount("jobs", "failed", 2)
+}
+
+func TestTransactionJobThatAlwaysCrashesFails(t *testing.T) {
+	r := servedLaravelFixture(t, "database", transactional)
+	r.run(`dispatch(new Runs('a', 'Ledger::write("b"); is_file("fixed") || exit(3)'));`)
+	for range 11 {
+		r.wantExit(r.worker("--tries=1"), 3)
+	}
+	r.wantExit(r.worker("--tries=1"), 0)
+	r.want(ledger, "a:failed")
+
+	r.retryFailed()
+	r.wantExit(r.worker("--tries=1"), 3)
+	r.write("fixed", "")
+	r.wantExit(r.worker("--tries=1"), 0)
+	r.want(ledger, "a a:failed b")
+}
+
+func TestTransactionMarkersExpire(t *testing.T) {
+	const scopes = `scopes: {jobs: {app_limit: 5m, transaction: true}, 'jobs/App\Jobs\Enrol': {unique_by: name, unique_for: 1s}}`
+	r := servedLaravelFixture(t, "database", scopes)
+	for range 2 {
+		time.Sleep(2 * time.Second) // longer than unique_for
+		r.run(`dispatch(new Enrol('a')); dispatch(new Job('b'));`)
+		r.wantExit(r.worker(), 0)
+	}
+	r.want(ledger, "a a b b")
+
+	r.run(`DB::table('oncegate_markers')->where('scope', 'jobs')->limit(1)->update(['updated_at' => 1]); dispatch(new Job('c'));`)
+	killer(r.gate.Process)(t) // after a restart, the first job prunes
+	r.wantExit(r.worker(), 0)
+	r.want("SELECT count(*) FROM oncegate_markers WHERE scope = 'jobs'", "2")
+}
+
+func TestTransactionJobWaitsForAMissingTable(t *testing.T) {
+	r := servedLaravelFixture(t, "database", transactional)
+	// A type with the table's name makes CREATE TABLE fail.
+	r.run(`DB::statement('CREATE DOMAIN oncegate_markers AS int'); dispatch(new Job('a'));`)
+	worker := r.worker("--tries=1")
+	awaitOutput(t, worker, "the table oncegate_markers is missing and could not be created")
+	r.want(ledger, "")
+	check(t, os.Chmod(r.dir+"/claims.sock", 0o666))
+	r.wantExit(r.doctor(), 0, "oncegate_markers does not exist yet")
+
+	r.run(`DB::statement('DROP DOMAIN oncegate_markers');`)
+	r.wantExit(worker, 0)
+	r.want(ledger, "a")
+	r.wantExit(r.doctor(), 0, "workers can use the table")
+}
+
+func TestTransactionSettingAppliesToTheNextJob(t *testing.T) {
+	r := servedLaravelFixture(t, "database", jobs)
+	r.run(`dispatch(new Job('a')); dispatch(new Job('b'));`)
+	worker, resume := r.pauseAt("a pushed")
+	r.wipeStore(transactional)
+	resume()
+	// If oncegate was slow to respond when the worker started, the worker is prepared for transactions.
+	if worker.Wait(t, limit) != 0 {
+		awaitOutput(t, worker, "start the worker again")
+	}
+	r.wantExit(r.worker("--tries=1"), 0)
+	r.want(ledger, "a b")
+	r.want("SELECT count(*) FROM oncegate_markers", "1")
+}
