@@ -1,0 +1,292 @@
+package health_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/health"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/lock/memlock"
+	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
+)
+
+const retryWindow = 72 * time.Hour
+
+// A site is a replica with the route "stripe" and a store that can be switched off.
+type site struct {
+	*memlock.Store
+	t       *testing.T
+	down    bool
+	route   *config.Route
+	config  *config.Config
+	service *admin.Service
+}
+
+func (s *site) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	if s.down {
+		return nil, lock.ErrUnavailable
+	}
+	return s.Store.Read(ctx, keys)
+}
+
+func withSite(t *testing.T, test func(*site)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{Store: memlock.New(), t: t, route: &config.Route{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce, RetriesFor: retryWindow}}
+		s.config = &config.Config{Routes: []*config.Route{s.route}, PublicURL: &url.URL{Host: "shop.example"}, ProbeInterval: time.Hour}
+		s.service = &admin.Service{
+			Store: s, Catalog: s, Namespace: "shop", Config: func() *config.Config { return s.config },
+			Self: func() fleet.Replica { return fleet.Replica{ID: "a", State: fleet.ReplicaUp} },
+			Scopes: func() []admin.Scope {
+				return []admin.Scope{{Name: "stripe", RetryWindow: retryWindow, OnUnknown: lock.HoldUnknown}}
+			},
+		}
+		s.restart("first")
+		test(s)
+	})
+}
+
+// restart replaces the replica's memory, and loads the secrets with the given ID.
+func (s *site) restart(secretsID string) {
+	s.service.Tracker = fleet.NewTracker()
+	s.service.Tracker.Add("stripe", &fleet.Signals{SecretsID: secretsID})
+}
+
+// deliver records a verified delivery of an event.
+func (s *site) deliver(event string, result outcome.Result) {
+	o := outcome.Outcome{Route: "stripe", Result: result, Signature: outcome.SignatureValid, Payload: sha256.Sum256([]byte(event)), Detail: "request text"}
+	if result != outcome.Unkeyed && result != outcome.Overload {
+		o.Key = event
+	}
+	time.Sleep(time.Millisecond)
+	s.service.Tracker.Record(&o)
+}
+
+// unverified records n requests that fail verification, each after the given pause.
+func (s *site) unverified(signature outcome.Signature, n int, pause time.Duration) {
+	for range n {
+		time.Sleep(pause)
+		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Unverified, Signature: signature})
+	}
+}
+
+func (s *site) putClaim(scope string, state lock.State) {
+	r := lock.Record{Key: lock.KeyOf("shop", scope, "evt_1"), State: state, Attempt: 1, Version: lock.NewVersion(), Retain: 10 * retryWindow}
+	if _, err := s.Apply(s.t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// want checks the route's state and the kinds of all failures.
+func (s *site) want(state health.State, kinds ...health.Kind) *health.Report {
+	s.t.Helper()
+	report := health.Check(s.t.Context(), s.service)
+	var got []health.Kind
+	for _, p := range report.Failures() {
+		got = append(got, p.Kind)
+		if p.Reason == "" || p.NextStep == "" || strings.Contains(p.Reason, "request text") {
+			s.t.Errorf("the failure lacks an explanation or quotes the request: %+v", p)
+		}
+	}
+	if report.Routes[0].State != state || fmt.Sprint(got) != fmt.Sprint(kinds) || report.NeedsAttention != (len(kinds) > 0) {
+		s.t.Fatalf("want %s with failures %v; got %+v", state, kinds, report)
+	}
+	return report
+}
+
+func (s *site) wantRejected(n int) []fleet.RejectedDelivery {
+	s.t.Helper()
+	all, err := s.service.RejectedDeliveries(s.t.Context())
+	if err != nil || len(all) != n {
+		s.t.Fatalf("%d rejected deliveries, want %d; error: %v", len(all), n, err)
+	}
+	return all
+}
+
+func TestStateFollowsModeAndFirstDelivery(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.want(health.Unconfirmed)
+		s.deliver("evt_1", outcome.Fresh)
+		s.want(health.Protected)
+		s.restart("first")
+		s.want(health.Protected)
+		s.route.Mode = config.ModeObserve
+		s.want(health.Observing)
+		s.route.Mode = config.ModeOff
+		s.want(health.Off)
+		s.service.Self = nil
+		s.want(health.Failing, health.KindStopped)
+	})
+}
+
+func TestWrongSecretFailsUntilItIsChanged(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.unverified(outcome.SignatureWrong, 1, time.Second)
+		s.want(health.Failing, health.KindSignatures)
+		time.Sleep(2 * retryWindow)
+		s.restart("first")
+		if !s.want(health.Failing, health.KindSignatures).Routes[0].RejectsAll {
+			s.t.Error("RejectsAll is false")
+		}
+		s.restart("second")
+		if s.want(health.Unconfirmed).Routes[0].RejectsAll {
+			s.t.Error("RejectsAll is still true with a new secret")
+		}
+	})
+}
+
+func TestSecretRotatedAtProviderFails(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Fresh)
+		s.unverified(outcome.SignatureWrong, 2, time.Hour)
+		s.want(health.Protected)
+		s.restart("first")
+		s.unverified(outcome.SignatureWrong, 1, time.Hour)
+		s.want(health.Failing, health.KindSignatures)
+		s.deliver("evt_2", outcome.Fresh)
+		s.want(health.Protected)
+	})
+}
+
+func TestJunkDoesNotFailWorkingRoute(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.unverified(outcome.SignatureMissing, 3, time.Second)
+		s.want(health.Failing, health.KindSignatures)
+		s.deliver("evt_1", outcome.Fresh)
+		s.unverified(outcome.SignatureMissing, 100, time.Hour)
+		s.unverified(outcome.SignatureWrong, 100, time.Millisecond)
+		s.want(health.Protected)
+		s.wantRejected(0)
+	})
+}
+
+func TestSuccessOnAnotherReplicaEndsSignatureFailures(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.unverified(outcome.SignatureWrong, 5, time.Minute)
+		slow := s.service.Tracker
+		s.restart("first")
+		s.deliver("evt_1", outcome.Fresh)
+		s.want(health.Protected)
+		s.service.Tracker = slow
+		s.want(health.Protected)
+	})
+}
+
+func TestRejectedDeliveryFailsUntilAccepted(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Unkeyed)
+		s.deliver("evt_1", outcome.Unkeyed)
+		s.deliver("evt_2", outcome.Fresh)
+		s.want(health.Failing, health.KindRejected)
+		s.wantRejected(1)
+		s.restart("first")
+		s.deliver("evt_1", outcome.Fresh)
+		s.want(health.Protected)
+		s.wantRejected(0)
+	})
+}
+
+func TestOldRejectionBecomesWarning(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Unkeyed)
+		time.Sleep(2 * time.Hour)
+		s.want(health.Failing, health.KindRejected)
+		s.deliver("evt_2", outcome.Fresh)
+		s.want(health.Protected)
+		s.wantRejected(1)
+		time.Sleep(7 * 24 * time.Hour)
+		s.wantRejected(0)
+	})
+}
+
+func TestRejectedListIsBounded(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_lost", outcome.Unkeyed)
+		for i := range 3 * fleet.MaxRejected {
+			s.deliver(fmt.Sprint("evt_", i), outcome.Overload)
+		}
+		if oldest := s.wantRejected(fleet.MaxRejected)[fleet.MaxRejected-1]; oldest.Temporary() {
+			s.t.Error("temporary rejections displaced a permanent one")
+		}
+	})
+}
+
+func TestStoreOutageEndsWithoutTrafficAndListsItsRejections(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Fresh)
+		s.down = true
+		s.deliver("evt_2", outcome.Unavailable)
+		s.want(health.Failing, health.KindStore)
+		s.down = false
+		s.want(health.Protected)
+		s.wantRejected(1)
+		time.Sleep(retryWindow - time.Hour)
+		s.want(health.Failing, health.KindRejected)
+	})
+}
+
+func TestBypassSurvivesRestartAndSuccesses(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.service.Tracker.Add("stripe", &fleet.Signals{Bypass: fleet.NewCheck("status 400")})
+		s.want(health.Failing, health.KindBypassed)
+		s.restart("second")
+		s.deliver("evt_1", outcome.Fresh)
+		s.want(health.Failing, health.KindBypassed)
+		if err := s.service.Shared().RecordProbe(s.t.Context(), "stripe", ""); err != nil {
+			s.t.Fatal(err)
+		}
+		s.want(health.Protected)
+	})
+}
+
+func TestMissingAgentFailsOnlyWithTransactions(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.service.Tracker.SetAgent("stripe", "not installed")
+		s.want(health.Unconfirmed)
+		s.route.Transaction = true
+		s.want(health.Failing, health.KindAgent)
+		s.service.Tracker.SetAgent("stripe", "")
+		s.want(health.Unconfirmed)
+	})
+}
+
+func TestFailedEventNeedsAttentionBeforeProviderGivesUp(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Failed)
+		s.putClaim("stripe", lock.StateReleased)
+		s.want(health.Protected)
+		time.Sleep(retryWindow - time.Hour)
+		s.want(health.Failing, health.KindRetries)
+		time.Sleep(2 * time.Hour)
+		s.want(health.Failing, health.KindHeld)
+	})
+}
+
+func TestHeldEventOfRemovedRouteNeedsAttention(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.putClaim("removed", lock.StateUnknown)
+		s.want(health.Unconfirmed, health.KindHeld)
+	})
+}
+
+func TestMissingChannelWarnsAndFailingChannelFails(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.route.OnUnknown = config.UnknownHold
+		if problems := s.want(health.Unconfirmed).Problems; len(problems) != 1 || problems[0].Kind != health.KindNotify {
+			s.t.Errorf("problems = %+v, want a warning about notifications", problems)
+		}
+		s.config.Notify = []config.Channel{{}}
+		if err := s.service.Shared().SaveNotifications(s.t.Context(), fleet.Notifications{Errors: []string{"Slack: status 404"}}); err != nil {
+			s.t.Fatal(err)
+		}
+		s.want(health.Unconfirmed, health.KindNotify)
+	})
+}

@@ -1,0 +1,62 @@
+package health_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/health"
+	"oncegate/config"
+	"oncegate/telemetry/fleet"
+)
+
+func TestInboxProblems(t *testing.T) {
+	routed, note := []string{"stripe"}, &fleet.Note{Who: "alice"}
+	if got := health.InboxProblems(&admin.Inbox{Routes: routed, Events: 2, Full: 79, Overdue: 60}); got != nil {
+		t.Errorf("a healthy inbox has problems: %+v", got)
+	}
+	for _, c := range []struct {
+		in      admin.Inbox
+		warning bool
+		text    string
+	}{
+		{admin.Inbox{Routes: routed, Full: 80}, false, "80 % full"},
+		{admin.Inbox{Events: 2, Unknown: 1, Dead: 1}, false, "1 event but has no route"},
+		{admin.Inbox{Routes: routed, Paused: note}, true, "paused by alice"},
+		{admin.Inbox{Routes: routed, Paused: note, Overdue: 3600}, false, "paused by alice"},
+		{admin.Inbox{Routes: routed, Overdue: 3600}, false, "no replica is delivering"},
+		{admin.Inbox{Routes: routed, Events: 5, BreakerOpen: []string{"pod"}}, false, "open circuit breaker on pod"},
+	} {
+		if got := health.InboxProblems(&c.in); len(got) != 1 || got[0].Warning != c.warning || !strings.Contains(got[0].Reason, c.text) {
+			t.Errorf("got %+v, want %q with Warning = %v", got, c.text, c.warning)
+		}
+	}
+}
+
+func TestQueuesAndJobScopesHaveStates(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "oncegate.yaml")
+	if err := os.WriteFile(file, []byte("{state_dir: /state, claims: 'unix:/run/claims.sock', scopes: {jobs: {app_limit: 1m}}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := config.Load(config.Options{Path: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Queues = []*config.Queue{{Route: &config.Route{Name: "orders", Scope: "orders"}}}
+	f := &health.Facts{Now: time.Now(), Config: c, Replicas: []fleet.Replica{{State: fleet.ReplicaUp}}}
+	want := func(state health.State) {
+		t.Helper()
+		if report := health.Evaluate(f); report.Route("orders").State != state || report.Route("jobs").State != state {
+			t.Errorf("want %s; got %+v", state, report)
+		}
+	}
+	want(health.Unconfirmed)
+	f.Signals = map[string]fleet.Signals{"orders": {Accepted: f.Now}, "jobs": {Accepted: f.Now}}
+	want(health.Protected)
+	f.Queues = []admin.QueueStatus{{Name: "orders", Consumers: []admin.Consumer{{Queue: fleet.Queue{State: fleet.QueueDisconnected}}}}}
+	f.Events = []admin.Group{{Scope: "jobs", Status: admin.StatusHeld, Sum: admin.Sum{Count: 1}}}
+	want(health.Failing)
+}

@@ -1,0 +1,195 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin/health"
+	"oncegate/config"
+	"oncegate/lock/memlock"
+	"oncegate/telemetry/fleet"
+)
+
+var (
+	held     = health.Problem{Kind: health.KindHeld, Route: "stripe", Count: 1}
+	bypassed = health.Problem{Kind: health.KindBypassed, Route: "github"}
+	outage   = health.Problem{Kind: health.KindStore}
+)
+
+const (
+	oneProblem  = "1 problem needs attention"
+	oneResolved = "1 problem resolved"
+)
+
+// A cluster is a set of replicas that share a store, a webhook channel and a Slack channel.
+type cluster struct {
+	t        *testing.T
+	registry fleet.Registry
+	replicas []replica
+	subjects []string // received by the webhook
+
+	slackErr      error
+	slackReceived int
+}
+
+type replica struct {
+	*Notifier
+	config *config.Config
+}
+
+func channel(t *testing.T, url string) config.Channel {
+	t.Helper()
+	c, err := config.ParseChannel(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func withCluster(t *testing.T, test func(*cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{t: t, registry: fleet.Registry{Store: memlock.New(), Namespace: "shop"}}
+		c.replicas = []replica{c.start("a", t.TempDir()), c.start("b", t.TempDir())}
+		test(c)
+	})
+}
+
+func (c *cluster) start(id, stateDir string) replica {
+	n := New(c.registry, id, slog.New(slog.DiscardHandler))
+	n.send = func(_ context.Context, to config.Channel, m *message) error {
+		if to.Kind == config.ChannelWebhook {
+			c.subjects = append(c.subjects, strings.TrimPrefix(m.Subject, "[oncegate shop] "))
+			return nil
+		}
+		if c.slackErr == nil {
+			c.slackReceived++
+		}
+		return c.slackErr
+	}
+	channels := []config.Channel{channel(c.t, "https://hooks.slack.com/services/x"), channel(c.t, "https://ops.example")}
+	return replica{n, &config.Config{Namespace: "shop", StateDir: stateDir, Notify: channels}}
+}
+
+// run lets the replicas see the given problems for a period.
+func (c *cluster) run(period time.Duration, problems ...health.Problem) {
+	for end := time.Now().Add(period); time.Now().Before(end); time.Sleep(max(5*time.Second, period/200)) {
+		for _, r := range c.replicas {
+			r.Update(c.t.Context(), r.config, &health.Report{Problems: problems})
+		}
+	}
+}
+
+// want checks the subjects of the messages since the last call.
+func (c *cluster) want(subjects ...string) {
+	c.t.Helper()
+	if !slices.Equal(c.subjects, subjects) {
+		c.t.Fatalf("messages = %q, want %q", c.subjects, subjects)
+	}
+	c.subjects = nil
+}
+
+func TestOneReplicaSendsGroupedFailuresAndRecoveries(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.run(5*time.Second, held)
+		c.run(time.Hour, held, bypassed)
+		c.want("2 problems need attention")
+		c.run(2 * time.Hour)
+		c.want("2 problems resolved")
+	})
+}
+
+func TestWarningsAndBriefFailuresAreNotSent(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.run(5*time.Second, bypassed)
+		c.run(time.Minute, health.Problem{Kind: health.KindInbox, Warning: true})
+		c.want()
+	})
+}
+
+func TestNextSenderContinuesAfterCrash(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.run(time.Minute, held)
+		c.replicas = c.replicas[1:]
+		c.run(5*time.Minute, held)
+		c.run(time.Minute)
+		c.want(oneProblem, oneResolved)
+	})
+}
+
+func TestFlappingIsReportedTwiceAtMost(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		for range 20 {
+			c.run(time.Minute, bypassed)
+			c.run(2 * time.Minute)
+		}
+		c.want(oneProblem, oneResolved, oneProblem)
+		c.run(flapRecovery)
+		c.want(oneResolved)
+	})
+}
+
+func TestWarnsOnceBeforeRetryDeadline(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		p := held
+		p.Deadline, p.RetryWindow = new(time.Now().Add(4*time.Hour)), 4*time.Hour
+		c.run(170*time.Minute, p)
+		c.want(oneProblem)
+		c.run(time.Hour, p)
+		c.want(oneProblem + "; the provider stops retrying soon")
+		c.run(25*time.Hour, p)
+		c.want(oneProblem) // the daily reminder
+	})
+}
+
+func TestFurtherHeldEventsShareMessage(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		p := held
+		for range 20 {
+			p.Count++
+			c.run(time.Minute, p)
+		}
+		c.want(oneProblem, oneProblem)
+	})
+}
+
+func TestStoreOutageResolvesNothingAndSurvivesRestart(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.run(time.Minute, held)
+		c.want(oneProblem)
+		c.run(50*time.Second, outage)
+		c.want(oneProblem)
+		c.replicas = []replica{c.start("c", c.replicas[0].config.StateDir)}
+		c.run(time.Hour, outage)
+		c.want()
+		c.run(time.Minute, held)
+		c.want(oneResolved)
+	})
+}
+
+func TestAnyReplicaReportsStoreOutage(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.run(time.Minute)
+		c.replicas = c.replicas[1:]
+		c.run(time.Hour, outage)
+		c.want(oneProblem)
+	})
+}
+
+func TestFailingChannelIsRecordedAndRetriedAlone(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		for received, err := range []error{errors.New("status 500"), nil} {
+			c.slackErr = err
+			c.run(time.Hour, held)
+			if saved, _ := c.registry.Notifications(c.t.Context()); len(saved.Errors) != 1-received || c.slackReceived != received {
+				c.t.Errorf("with error %v: saved errors = %q, messages = %d", err, saved.Errors, c.slackReceived)
+			}
+		}
+		c.want(oneProblem)
+	})
+}
