@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -11,8 +12,8 @@ import (
 const SystemDir = "/etc/oncegate"
 
 // Find sets o.Path and o.EnvFile if they are empty. It tries $ONCEGATE_CONFIG, DefaultPath
-// in the working directory, and DefaultPath in the system directory. With the last of these,
-// it also uses the file "env" in that directory, as the systemd unit does.
+// in the working directory, and DefaultPath in the system directory. For a configuration in
+// or below the system directory, it also uses the file "env" beside it, as the service does.
 //
 // Find returns true if it chose the file from $ONCEGATE_CONFIG or the system directory. The
 // caller should then tell the user which file is in use.
@@ -28,10 +29,24 @@ func Find(o *Options, system string) (reported bool) {
 	if o.Path == "" && !exists(DefaultPath) && exists(installed) {
 		o.Path, reported = installed, true
 	}
-	if variables := filepath.Join(system, "env"); o.EnvFile == "" && o.Path == installed && exists(variables) {
-		o.EnvFile = variables
+	if o.EnvFile == "" {
+		o.EnvFile = installedEnvFile(cmp.Or(o.Path, DefaultPath), system)
 	}
 	return reported
+}
+
+// installedEnvFile returns the file "env" beside a configuration that is installed in or below
+// the system directory. It returns "" for any other configuration, or if there is no such file.
+func installedEnvFile(path, system string) string {
+	path, err := filepath.Abs(path)
+	if err != nil || filepath.Base(path) != DefaultPath {
+		return ""
+	}
+	relative, err := filepath.Rel(system, path)
+	if file := filepath.Join(filepath.Dir(path), "env"); err == nil && filepath.IsLocal(relative) && exists(file) {
+		return file
+	}
+	return ""
 }
 
 const configVariable = envPrefix + "CONFIG"
