@@ -56,6 +56,8 @@ func (f Field) Verdict() string {
 		return strings.Join(problems, "; ")
 	case f.role == perAttempt:
 		return "differs between events, but its name suggests that it changes on retries"
+	case !f.retried:
+		return "differs between events, but may change on retries: no retry was captured"
 	}
 	return "stable over retries, differs between events"
 }

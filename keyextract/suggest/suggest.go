@@ -38,9 +38,10 @@ type Field struct {
 	// pair.
 	Shared, Split []string
 
-	name   string
-	role   role
-	varies bool
+	name    string
+	role    role
+	varies  bool
+	retried bool // the captures include a retry
 }
 
 // A Proposal is a suggested key rule with its supporting analysis.
@@ -89,6 +90,7 @@ func Propose(captures []Capture) Proposal {
 		f := s.fields[name]
 		f.Selector.Optional = slices.ContainsFunc(s.observations, func(one *observation) bool { return one.values[name] == "" })
 		f.varies = slices.ContainsFunc(s.observations, func(one *observation) bool { return one.values[name] != s.observations[0].values[name] })
+		f.retried = len(p.Events) < len(s.observations)
 		f.Shared, f.Split = s.try(f)
 		all = append(all, f)
 	}

@@ -162,3 +162,15 @@ func FuzzPropose(f *testing.F) {
 		}
 	})
 }
+
+func TestFieldIsCalledStableOnlyAfterRetry(t *testing.T) {
+	for ids, want := range map[string]bool{"e1 e2": false, "e1 e2 e1": true} {
+		var captures []Capture
+		for id := range strings.FieldsSeq(ids) {
+			captures = append(captures, Capture{Name: id, Delivery: &delivery.Delivery{Header: http.Header{}, Body: []byte(`{"id":"` + id + `"}`)}})
+		}
+		if verdict := Propose(captures).Fields[0].Verdict(); strings.Contains(verdict, "stable") != want {
+			t.Errorf("%s: %s", ids, verdict)
+		}
+	}
+}
