@@ -20,7 +20,7 @@ type timeIndex struct {
 }
 
 func (x *timeIndex) Find(_ context.Context, q deliverylog.Query) ([]deliverylog.Entry, error) {
-	if q.Digest != (lock.Digest{}) {
+	if q.Digests != nil {
 		return nil, nil
 	}
 	found := x.entries[slices.IndexFunc(x.entries, func(e deliverylog.Entry) bool { return q.Until.IsZero() || !e.Last.After(q.Until) }):]

@@ -19,6 +19,8 @@ const (
 	// deliveryLogTimeout limits each delivery log query, so that a slow log cannot block a
 	// listing.
 	deliveryLogTimeout = 3 * time.Second
+	// eventsPerQuery is the number of events whose log entries a listing reads at once.
+	eventsPerQuery = 100
 	// AssignmentTTL is how long an event stays assigned to an operator.
 	AssignmentTTL = time.Hour
 )
@@ -33,14 +35,40 @@ func (svc *Service) addDeliveryLog(ctx context.Context, events []Event, body boo
 	if svc.DeliveryLog == nil {
 		return nil
 	}
-	for i := range events {
-		one, cancel := context.WithTimeout(ctx, deliveryLogTimeout)
-		entries, err := svc.entries(one, events[i].Scope, events[i].Digest)
-		cancel()
-		if err != nil {
+	for batch := range slices.Chunk(events, eventsPerQuery) {
+		if err := svc.addBatchLog(ctx, batch, body); err != nil {
 			return err
 		}
-		events[i].addLogEntries(entries, body)
+	}
+	return nil
+}
+
+// addBatchLog adds details from the delivery log to events, normally with a single query.
+func (svc *Service) addBatchLog(ctx context.Context, events []Event, body bool) error {
+	q := deliverylog.Query{Namespace: svc.Namespace, Limit: MaxTimeline}
+	for i := range events {
+		q.Digests = append(q.Digests, events[i].Digest)
+	}
+	limited, cancel := context.WithTimeout(ctx, deliveryLogTimeout)
+	defer cancel()
+	entries, err := svc.DeliveryLog.Find(limited, q)
+	if err != nil {
+		return err
+	}
+	if half := len(events) / 2; half > 0 && len(entries) == q.Limit {
+		// Events with long histories may have displaced the entries of the others.
+		if err := svc.addBatchLog(ctx, events[:half], body); err != nil {
+			return err
+		}
+		return svc.addBatchLog(ctx, events[half:], body)
+	}
+	byEvent := map[lock.Key][]deliverylog.Entry{}
+	for i := range entries {
+		byEvent[entries[i].Key] = append(byEvent[entries[i].Key], entries[i])
+	}
+	for i := range events {
+		key := lock.Key{Namespace: svc.Namespace, Scope: events[i].Scope, Digest: events[i].Digest}
+		events[i].addLogEntries(byEvent[key], body)
 	}
 	return nil
 }

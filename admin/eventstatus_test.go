@@ -29,7 +29,7 @@ func TestStatusFilterMatchesShownStatus(t *testing.T) {
 			t.Errorf("filter %s returned %+v", status, events)
 		}
 	}
-	want := map[admin.EventStatus]int{"pending": 1, "running": 1, "done": 2, "failed": 1, "unknown": 1, "held": 1, "dead": 1}
+	want := map[admin.EventStatus]int{"pending": 1, "running": 1, "done": 1, "discarded": 1, "failed": 1, "unknown": 1, "held": 1, "dead": 1}
 	if stats, err := svc.Stats(t.Context(), 0); err != nil || !maps.Equal(stats.Events["stripe"], want) {
 		t.Errorf("Stats = %+v, %v; want events %v", stats, err, want)
 	}

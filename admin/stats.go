@@ -13,7 +13,7 @@ type Stats struct {
 	Routes           []RouteStats                   `json:"routes"`                       // deliveries, by route and provider
 	DeliveryLog      bool                           `json:"delivery_log"`                 // false if the delivery log is disabled or unreadable, which leaves routes empty
 	DeliveryLogError string                         `json:"delivery_log_error,omitempty"` // why the delivery log could not be read
-	Events           map[string]map[EventStatus]int `json:"events"`                       // events by scope and status; discarded events count as done
+	Events           map[string]map[EventStatus]int `json:"events"`                       // events by scope and status
 }
 
 // RouteStats counts a route's deliveries that had an event key. A batch counts once for each
@@ -45,7 +45,7 @@ func (svc *Service) Stats(ctx context.Context, within time.Duration) (*Stats, er
 		}
 		s.Events[at.Scope][defaultStatus(at.State)] = n
 	}
-	if err := svc.countHeld(ctx, s); err != nil {
+	if err := svc.countDerived(ctx, s); err != nil {
 		return nil, err
 	}
 	if svc.DeliveryLog == nil {
@@ -77,10 +77,10 @@ func (svc *Service) Stats(ctx context.Context, within time.Duration) (*Stats, er
 	return s, nil
 }
 
-// countHeld moves held events out of the unknown and failed counts. The store cannot count
-// them separately, because it does not know the routes' policies.
-func (svc *Service) countHeld(ctx context.Context, s *Stats) error {
-	page, err := svc.find(ctx, Query{Status: "failed,unknown,held", Totals: true, Limit: 1})
+// countDerived moves held events out of the unknown and failed counts, and discarded events
+// out of the done count. The store counts only claim states, which do not distinguish them.
+func (svc *Service) countDerived(ctx context.Context, s *Stats) error {
+	groups, err := svc.Groups(ctx, StatusFailed, StatusUnknown, StatusHeld, StatusDiscarded)
 	if err != nil {
 		return err
 	}
@@ -88,11 +88,14 @@ func (svc *Service) countHeld(ctx context.Context, s *Stats) error {
 		delete(counts, StatusFailed)
 		delete(counts, StatusUnknown)
 	}
-	for _, g := range page.Totals.Groups {
+	for _, g := range groups {
 		if s.Events[g.Scope] == nil {
 			s.Events[g.Scope] = map[EventStatus]int{}
 		}
 		s.Events[g.Scope][g.Status] += g.Count
+		if g.Status == StatusDiscarded {
+			s.Events[g.Scope][StatusDone] = max(0, s.Events[g.Scope][StatusDone]-g.Count)
+		}
 	}
 	return nil
 }

@@ -191,6 +191,8 @@ type Query struct {
 	Scope     string
 	Digest    lock.Digest
 	Result    string
+	// Digests selects several events at once. Hash collisions can cause false matches.
+	Digests []lock.Digest
 	// TagValue selects events that have a tag with this value, ignoring a leading "#". Hash
 	// collisions can cause false matches. If more than Limit events match, recent days are
 	// preferred. Type, amount and currency tags are not searchable.

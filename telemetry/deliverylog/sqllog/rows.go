@@ -27,9 +27,16 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 		return nil, err
 	}
 	where, args := []string{"namespace = ?"}, []any{q.Namespace}
-	if q.Digest != (lock.Digest{}) {
+	switch {
+	case q.Digest != lock.Digest{}:
 		where[0], args = ofEvent, append(args, prefixOf(q.Digest), q.Digest[:])
-	} else if q.TagValue != "" {
+	case len(q.Digests) > 0:
+		prefixes := make([]int64, len(q.Digests))
+		for i, digest := range q.Digests {
+			prefixes[i] = prefixOf(digest)
+		}
+		where[0] = ofNamespace + " AND digest_prefix IN " + list(prefixes)
+	case q.TagValue != "":
 		prefixes, err := s.tagged(ctx, &q)
 		if err != nil {
 			return nil, s.wrapError("find", err)
@@ -57,7 +64,7 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	}
 	args = append(args, int64(q.Limit))
 	from, order := "@", "last_at DESC, first_at DESC, id"
-	if q.Digest == (lock.Digest{}) && q.TagValue == "" && !q.Decisions {
+	if q.Digest == (lock.Digest{}) && len(q.Digests) == 0 && q.TagValue == "" && !q.Decisions {
 		from, order = "@"+s.dialect.byTime, "last_at DESC" // in any other order MySQL sorts the table
 	}
 	rows, err := s.db.QueryContext(ctx, s.dialect.expand("SELECT "+columns+" FROM "+from+" WHERE "+strings.Join(where, " AND ")+" ORDER BY "+order+" LIMIT ?"), args...)
