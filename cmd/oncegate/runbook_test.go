@@ -204,7 +204,7 @@ var wantOutput = map[string]string{
 	"events mark-done": `: now done`,
 	"events retry":     `: now done: .* 200 \(attempt 2\)|: now due|add --yes to apply retry to \d+ event`,
 	"events abandon":   `: now held`,
-	"status":           `(?m)^stripe +stripe +\d+`,
+	"status":           `(?m)^stripe +(stripe +\d+|.* 409 )`,
 	"store":            `removed \d+ claims?`,
 	"doctor":           `(?m)^ok `,
 	"check":            `stripe`,
@@ -254,7 +254,7 @@ func TestRunbookCommands(t *testing.T) {
 			out, code := n.sh(t, c.text)
 			want, known := wantOutput[name]
 			wantCode := exitOK
-			if name == "status" {
+			if name == "status" && !slices.Contains(words, "--rejected") {
 				wantCode = exitFailed // some events are held
 			}
 			if code != wantCode || !known || !regexp.MustCompile(want).MatchString(out) {

@@ -28,8 +28,19 @@ groups:
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatedown'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
+      # This covers every failure in `oncegate status` that has no alert of its own below.
+      - alert: OncegateNeedsAttention
+        expr: |
+          max by (job, namespace, route, kind) (oncegate_failing{kind!~"store|bypassed|public_url|signatures|rejected|dead|inbox|inbox_full|queue"}) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "oncegate reports the failure '{{ $labels.kind }}'{{ with $labels.route }} on {{ . }}{{ end }}. Run `oncegate status`."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateneedsattention'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/'
+
       - alert: OncegateBypassed
-        expr: max by (job, namespace, route) (oncegate_probes{responder="other"}) > 0
+        expr: max by (job, namespace, route) (oncegate_failing{kind="bypassed"}) > 0
         labels: {severity: page}
         annotations:
           summary: "Requests for {{ $labels.route }} can bypass oncegate, so duplicates can reach the app."
@@ -103,26 +114,21 @@ groups:
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/events?status=unknown,held,failed&route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnverified
-        expr: |
-          sum by (job, namespace, route) (increase(oncegate_deliveries_total{result="unverified"}[15m])) > 5
-            and sum by (job, namespace, route) (increase(oncegate_deliveries_total{result="unverified"}[5m])) > 0
-            and sum by (job, namespace, route) (increase(oncegate_deliveries_total{result="unverified"}[5m] offset 7m)) > 0
-            and sum by (job, namespace, route) (increase(oncegate_deliveries_total{result="unverified"}[15m]))
-              > sum by (job, namespace, route) (increase(oncegate_deliveries_total{result=~"fresh|replay|waited|failed|accepted"}[15m]))
+        expr: max by (job, namespace, route) (oncegate_failing{kind="signatures"}) > 0
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "Most deliveries on {{ $labels.route }} have an invalid signature. The secret may have changed."
+          summary: "Signatures on {{ $labels.route }} are failing, and none succeed. The secret may have changed."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunverified'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
-      - alert: OncegateUnkeyed
-        expr: sum by (job, namespace, route) (increase(oncegate_deliveries_total{result=~"unkeyed|malformed"}[30m])) > 5
+      - alert: OncegateRejected
+        expr: max by (job, namespace, route) (oncegate_failing{kind="rejected"}) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "Deliveries on {{ $labels.route }} are malformed or have no event key. The provider may have changed its format."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunkeyed'
+          summary: "Verified deliveries on {{ $labels.route }} were rejected. Run `oncegate status --rejected`."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegaterejected'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateMismatch

@@ -20,11 +20,13 @@ var scenarios = map[string][]scenario{
 			oncegate_build_info{job="shop",instance="a"} 1x10
 			oncegate_build_info{job="shop",instance="b"} 1x40`, until: 40 * time.Minute},
 	},
+	"OncegateNeedsAttention": {
+		{name: "the failure continues", series: `oncegate_failing{route="stripe",kind="held"} _x5 1x10`, until: 15 * time.Minute, fires: `{kind="held", route="stripe"}`},
+		{name: "a different failure", series: `oncegate_failing{route="stripe",kind="bypassed"} 1x15`, until: 15 * time.Minute},
+	},
 	"OncegateBypassed": {
-		{name: "the web server was changed", series: `oncegate_probes{route="stripe",responder="other"} 0x5 1`, until: 6 * time.Minute, fires: `{route="stripe"}`},
-		{name: "http is redirected", series: `
-			oncegate_probes{route="stripe",responder="other"} 0x15
-			oncegate_probes{route="stripe",responder="nobody"} 8x15`, until: 15 * time.Minute},
+		{name: "the failure continues", series: `oncegate_failing{route="stripe",kind="bypassed"} _x5 1x10`, until: 15 * time.Minute, fires: `{route="stripe"}`},
+		{name: "a different failure", series: `oncegate_failing{route="stripe",kind="held"} 1x15`, until: 15 * time.Minute},
 	},
 	"OncegateProbeFailing": {
 		{name: "the certificate has expired", series: `oncegate_probes{route="stripe",responder="none"} 0x5 1x30`, until: 35 * time.Minute, fires: `{route="stripe"}`},
@@ -106,23 +108,12 @@ var scenarios = map[string][]scenario{
 			oncegate_deliveries_total{route="stripe",result="fresh"} 0+9x40`, until: 40 * time.Minute},
 	},
 	"OncegateUnverified": {
-		{name: "the secret was changed", series: `
-			oncegate_deliveries_total{route="stripe",result="unverified"} 0+1x30
-			oncegate_deliveries_total{route="stripe",result="fresh"} 90x30`, until: 30 * time.Minute, fires: `{route="stripe"}`},
-		{name: "doctor's probes, once", series: `
-			oncegate_deliveries_total{route="stripe",result="unverified"} 0x10 60x40
-			oncegate_deliveries_total{route="stripe",result="fresh"} 9x50`, until: 50 * time.Minute},
-		{name: "a few forgeries while an inbox is paused", series: `
-			oncegate_deliveries_total{route="stripe",result="unverified"} 0+1x30
-			oncegate_deliveries_total{route="stripe",result="accepted"} 0+10x30`, until: 30 * time.Minute},
-		{name: "a few forgeries among valid deliveries", series: `
-			oncegate_deliveries_total{route="stripe",result="unverified"} 0+1x30
-			oncegate_deliveries_total{route="stripe",result="fresh"} 0+10x30`, until: 30 * time.Minute},
+		{name: "the failure continues", series: `oncegate_failing{route="stripe",kind="signatures"} _x5 1x10`, until: 15 * time.Minute, fires: `{route="stripe"}`},
+		{name: "a different failure", series: `oncegate_failing{route="stripe",kind="held"} 1x15`, until: 15 * time.Minute},
 	},
-	"OncegateUnkeyed": {
-		{name: "no key", series: `oncegate_deliveries_total{route="stripe",result="unkeyed"} 0+1x30`, until: 30 * time.Minute, fires: `{route="stripe"}`},
-		{name: "malformed", series: `oncegate_deliveries_total{route="stripe",result="malformed"} 0+1x30`, until: 30 * time.Minute, fires: `{route="stripe"}`},
-		{name: "a single bad delivery", series: `oncegate_deliveries_total{route="stripe",result="unkeyed"} 0x5 1x30`, until: 30 * time.Minute},
+	"OncegateRejected": {
+		{name: "the failure continues", series: `oncegate_failing{route="stripe",kind="rejected"} _x5 1x10`, until: 15 * time.Minute, fires: `{route="stripe"}`},
+		{name: "a different failure", series: `oncegate_failing{route="stripe",kind="held"} 1x15`, until: 15 * time.Minute},
 	},
 	"OncegateMismatch": {
 		{name: "counted before the first scrape", series: `

@@ -8,7 +8,7 @@ import (
 	"oncegate/e2e/vps"
 )
 
-// The packaged systemd timer sends a notification about a held event.
+// The packaged systemd timer sends a notification when oncegate stops and when it returns.
 func TestAttentionTimer(t *testing.T) {
 	t.Parallel()
 	m := vps.Boot(t)
@@ -23,21 +23,23 @@ func TestAttentionTimer(t *testing.T) {
 		}
 		m.Write(t, to, string(content))
 	}
-	m.Write(t, "/usr/local/bin/mail", "#!/bin/sh\n(printf '%s|' \"$@\"; cat) >/run/mailed\n")
-	m.Write(t, "/etc/nginx/sites-enabled/default", "server { listen 127.0.0.1:8000; return 500; }\n")
-	m.Run(t, `chmod +x /usr/bin/oncegate /usr/local/bin/mail; mkdir -p /etc/oncegate; touch /etc/oncegate/env
-		echo '{version: 1, upstream: "http://127.0.0.1:8000", state_dir: /var/lib/oncegate, on_unknown: hold, store_timeout: 20s,
+	m.Write(t, "/etc/nginx/sites-enabled/default", `log_format body escape=none $request_body;
+		server {
+			listen 127.0.0.1:8000;
+			location / { return 200; }
+			location /chat { access_log /run/posted body; proxy_pass http://127.0.0.1:8000/; }
+		}`)
+	m.Run(t, `chmod +x /usr/bin/oncegate; mkdir -p /etc/oncegate; echo CHAT=http://127.0.0.1:8000/chat >/etc/oncegate/env
+		echo '{version: 1, upstream: "http://127.0.0.1:8000", notify: "${CHAT}", store_timeout: 20s,
 			routes: {stripe: {path: /hook, provider: stripe, secrets: whsec_of_these_tests_only}}}' | tr -d '\t' >/etc/oncegate/oncegate.yaml
 		systemctl daemon-reload; systemctl start nginx oncegate
 		until oncegate healthcheck; do sleep 0.1; done
 		systemctl enable --now oncegate-attention.timer; systemctl stop oncegate-attention.timer
-		systemctl start oncegate-attention; test ! -e /run/mailed`)
-	mailed := m.Run(t, "! oncegate send --route stripe; ! systemctl start oncegate-attention; cat /run/mailed")
-	if !strings.Contains(mailed, "-s|1 event needs attention|root|") || !strings.Contains(mailed, "stripe: 1 event; the app responded with an error; sender stops retrying in 2d23h") {
-		t.Errorf("mailed: %s", mailed)
-	}
-	m.Write(t, "/etc/oncegate/attention", `NOTIFY='printf %s "$JSON" >/run/posted'`+"\n")
-	if posted := m.Run(t, "! systemctl start oncegate-attention; cat /run/posted"); !strings.Contains(posted, `{"text":"1 event needs`) {
+		systemctl start oncegate-attention; test ! -s /run/posted`)
+	posted := m.Run(t, `systemctl stop oncegate; ! systemctl start oncegate-attention
+		systemctl start oncegate; until oncegate healthcheck; do sleep 0.1; done
+		systemctl start oncegate-attention; systemctl stop nginx; cat /run/posted`)
+	if !strings.Contains(posted, `"problems":[{"kind":"stopped"`) || !strings.Contains(posted, `"resolved":[{"kind":"stopped"`) {
 		t.Errorf("posted: %s", posted)
 	}
 }
