@@ -219,7 +219,7 @@ func TestEffectsAreDetectedInLibrariesFromComposer(t *testing.T) {
 	writeFile(t, s.root+"/config/composer.php", `<?php
 		require_once '/usr/share/php/Composer/Autoload/ClassLoader.php';
 		$loader = new Composer\Autoload\ClassLoader();
-		$loader->add('Stripe', base_path());
+		$loader->add('', explode(PATH_SEPARATOR, get_include_path()));
 		$loader->register(true);
 		return [];`)
 	s.newGate(t, gateOptions{}) // creates the marker table
