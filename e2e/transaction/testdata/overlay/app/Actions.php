@@ -53,7 +53,7 @@ class Actions
             'Redis pipeline' => Redis::pipeline(fn ($pipeline) => $pipeline->incr($id)),
             'rate-limited callback' => RateLimiter::attempt("limit:$id", 9, fn () => Http::post($url)),
             'another connection' => $second(),
-            'schema change' => DB::statement('create table '.uniqid($id).' (id integer)'),
+            'schema change' => $this->createTable(),
             'named lock' => $this->takeNamedLock() && $undetected(),
             'MyISAM table' => DB::table('myisam')->insert(['event' => $id]),
             'early headers' => $this->sendHeaders() && $undetected(),
@@ -100,6 +100,15 @@ class Actions
         }
 
         return $count + count(DB::select("show tables like '$id%'")) + DB::table('myisam')->where('event', $id)->count();
+    }
+
+    private function createTable(): void
+    {
+        DB::statement('create table '.uniqid($this->event->id).' (id integer)');
+        // MariaDB has committed implicitly, so Laravel's own commit would throw even without the agent.
+        if (DB::transactionLevel() > 0 && ! DB::getPdo()->inTransaction()) {
+            DB::getPdo()->beginTransaction();
+        }
     }
 
     private function predis(): RedisManager
