@@ -37,12 +37,13 @@ return [
     },
 
     'credit two accounts' => function (Event $event, string $first, string $second) {
-        $event->write('payment');
-        DB::transaction(function () use ($first, $second) {
+        $credit = function () use ($first, $second) {
             DB::table('accounts')->where('id', $first)->increment('balance');
             Probe::point('locked the first account');
             DB::table('accounts')->where('id', $second)->increment('balance');
-        }, 3);
+        };
+        rescue(fn () => DB::transaction($credit, 3), null, false);
+        $event->write('payment');
     },
 
     'write and end by' => function (Event $event, string $ending) {
