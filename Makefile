@@ -112,10 +112,13 @@ test-laravel: test-servers ## Run the webhook and worker tests on current PHP an
 	cd e2e && $(ON_CURRENT_LARAVEL) $(TEST) -count=1 -run "^($(LARAVEL_WEBHOOK_TESTS)|$$workers)\$$" . ./queue
 	cd e2e && $(ON_CURRENT_LARAVEL) $(TEST) -count=1 ./transaction
 
+JOB_TRANSACTION_TESTS = $(shell grep -ho '^func Test\w*' e2e/queue/transaction*_test.go | cut -d' ' -f2 | paste -sd'|')
 test-transactions: test-servers ## Interrupt transactions at every statement, on both Laravel versions (needs the network)
 	scripts/current-laravel $(LARAVEL_DIR)
 	cd e2e && $(TEST) -count=1 -timeout 2h ./transaction -whole
 	cd e2e && $(ON_CURRENT_LARAVEL) $(TEST) -count=1 -timeout 2h ./transaction -whole
+	cd e2e && $(TEST) -count=1 -timeout 2h -run '^($(JOB_TRANSACTION_TESTS))$$' ./queue -whole
+	cd e2e && $(ON_CURRENT_LARAVEL) $(TEST) -count=1 -timeout 2h -run '^($(JOB_TRANSACTION_TESTS))$$' ./queue -whole
 
 model: test-servers ## Check the full protocol model (20 minutes, 8 GB of memory)
 	$(GO_TEST) -count=1 -v -timeout 3h ./docs/model -whole
