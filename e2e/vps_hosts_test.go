@@ -170,8 +170,9 @@ func trySeveralSites(t *testing.T, s *vpsFixture) {
 			t.Errorf("staging returned %v, want 200 %q", got, want)
 		}
 	}
+	s.startChannel(t)
 	s.Run(t, `oncegate init --laravel /home/forge/shop --app-limit 60s --mode enforce --apply
-oncegate init --laravel /home/forge/staging --mode enforce --apply`)
+oncegate init --laravel /home/forge/staging --mode enforce --apply --notify `+channelURL)
 	s.waitNginx(t, true)
 
 	// An event that is sent to both sites runs once in each.
@@ -183,7 +184,8 @@ oncegate init --laravel /home/forge/staging --mode enforce --apply`)
 		t.Errorf("the sites made %d and %d payments, want 1 each", one, other)
 	}
 	wantTexts(t, s.Run(t, "curl -si --json {} http://staging.shop.example/index.php/stripe/webhook"), "401", "unverified")
-	s.Run(t, "systemctl start oncegate-attention@staging.shop.example; test $(ps -o uid= -C oncegate | sort -u | wc -l) = 2")
+	s.Run(t, "test $(ps -o uid= -p $(pgrep -d , -f '^/usr/bin/oncegate serve') | sort -u | wc -l) = 2")
+	s.Run(t, "systemctl is-active oncegate-attention@staging.shop.example.timer; systemctl start oncegate-attention@staging.shop.example")
 	for _, command := range []string{"undo", "init --mode off --apply"} {
 		wantFailure(t, s.Machine, "oncegate "+command, "--site: shop.example, staging.shop.example")
 	}

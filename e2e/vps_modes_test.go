@@ -42,13 +42,20 @@ test ! -e /etc/oncegate/notify.secret
 ! systemctl is-active oncegate-attention.timer`)
 }
 
-// addNotifications runs init --notify with a channel that appends messages to /srv/messages.
-func (s *vpsFixture) addNotifications(t *testing.T) {
-	const command = "oncegate init --notify http://127.0.0.1:7000/t0ken --apply"
-	wantFailure(t, s.Machine, command, "nothing was changed", "test message")
+const channelURL = "http://127.0.0.1:7000/t0ken"
+
+// startChannel starts a server at channelURL that appends each notification to /srv/messages.
+func (s *vpsFixture) startChannel(t *testing.T) {
 	s.Write(t, "/srv/channel.php", `<?php file_put_contents('/srv/messages', file_get_contents('php://input'), FILE_APPEND);`)
 	s.Run(t, "systemd-run php -S 127.0.0.1:7000 /srv/channel.php")
 	retryUntilSuccess(t, s.Machine, "curl http://127.0.0.1:7000")
+}
+
+// addNotifications runs init --notify, first while the channel is down.
+func (s *vpsFixture) addNotifications(t *testing.T) {
+	const command = "oncegate init --apply --notify " + channelURL
+	wantFailure(t, s.Machine, command, "nothing was changed", "test message")
+	s.startChannel(t)
 	out := s.Run(t, command+"; cat /etc/oncegate/oncegate.yaml; systemctl reload oncegate; systemctl is-active oncegate-attention.timer; grep shop.example /srv/messages")
 	if strings.Contains(out, "t0ken") || strings.Contains(out, "no notification channel") {
 		t.Errorf("init printed the channel's URL, or still warns that there is none:\n%s", out)
