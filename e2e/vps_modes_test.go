@@ -64,7 +64,8 @@ func (s *vpsFixture) addNotifications(t *testing.T) {
 }
 
 // tryCustomSenders protects a route that is configured as spatie/laravel-webhook-client does it,
-// and one whose sender is described by a provider file.
+// and one whose sender is described by a provider file. It also checks that the verdict mentions an
+// unprotected server block.
 func tryCustomSenders(t *testing.T, s *vpsFixture) {
 	s.Write(t, "/home/forge/shop/config/webhook-client.php", `<?php return ['configs' => [[
     'name' => 'default', 'signing_secret' => env('PARTNER'), 'signature_header_name' => 'Signature',
@@ -75,7 +76,8 @@ func tryCustomSenders(t *testing.T, s *vpsFixture) {
 echo "Route::post('partner', fn () => 'ok')->name('webhook-client-default'); Route::post('parcels', fn () => 'ok');" >> /home/forge/shop/routes/webhooks.php
 oncegate init --laravel /home/forge/shop --route acme.yaml=/parcels --apply
 rm acme.yaml
-oncegate init --mode enforce --apply`)
+echo 'server { listen 81; root /home/forge/shop/public; }' >> `+shopSite)
+	wantTexts(t, s.Run(t, "oncegate init --mode enforce --apply"), "init found 1 error", "its requests bypass oncegate")
 	s.waitNginx(t, true)
 	for _, name := range []string{"partner", "parcels"} {
 		wantTexts(t, s.Run(t, `body='{"id":"1"}'

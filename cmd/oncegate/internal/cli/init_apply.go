@@ -38,6 +38,10 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags)
 			"See the errors below. If the URL is wrong, set --public. To revert, run oncegate undo.")
 		result = errReported
 	case result == nil:
+		// The health model knows nothing about the app's code or about unprobed server blocks.
+		if n := plan.Report.Errors(); n > 0 {
+			report.Headline = "The changes were applied, but init found " + count(n, "error") + " that you need to fix. See the table of checks below."
+		}
 		result = printHealth(p.stdout, report)
 		if plan.Enforced == nil {
 			fmt.Fprintf(p.stdout, "\nTo stop duplicates, run: oncegate init --site %s --mode enforce --apply\n", plan.Name)
