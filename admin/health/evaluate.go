@@ -22,7 +22,7 @@ func Evaluate(f *Facts) *Report {
 		report.Routes = append(report.Routes, f.queue(q))
 	}
 	for _, s := range f.Config.Claims.Scopes {
-		report.Routes = append(report.Routes, f.jobs(s.Name))
+		report.Routes = append(report.Routes, f.jobs(s.Name, s.Policy.Transaction))
 	}
 	outage := f.outage()
 	for i := range report.Routes {

@@ -34,13 +34,16 @@ func (f *Facts) queue(q *config.Queue) Route {
 }
 
 // jobs returns a job scope's problems, and the state that it has if none of them is a failure.
-func (f *Facts) jobs(scope string) Route {
+func (f *Facts) jobs(scope string, transaction bool) Route {
 	s := f.Signals[scope]
 	h := Route{Name: scope, Type: TypeJobs, Scope: scope, State: Protected, Reason: "Duplicate jobs are skipped."}
 	if s.Accepted.IsZero() {
 		h.State, h.Reason, h.NextStep = Unconfirmed, "No job has run through oncegate yet.", "Run a test job."
 	}
 	h.Problems = slices.Concat(f.scopeProblems(scope, 0), f.unclaimed(&s))
+	if transaction {
+		h.Problems = append(h.Problems, agent(&s)...)
+	}
 	if f.Config.Claims.Paused {
 		h.Problems = append(h.Problems, Problem{
 			Kind: KindJobs, Warning: true, Reason: "Jobs cannot start because `claims_paused` is set.", NextStep: "Remove the setting to resume.",

@@ -254,7 +254,7 @@ func TestRunbookCommands(t *testing.T) {
 			out, code := n.sh(t, c.text)
 			want, known := wantOutput[name]
 			wantCode := exitOK
-			if name == "status" && !slices.Contains(words, "--rejected") {
+			if name == "doctor" || name == "status" && !slices.Contains(words, "--rejected") {
 				wantCode = exitFailed // some events are held
 			}
 			if code != wantCode || !known || !regexp.MustCompile(want).MatchString(out) {

@@ -226,7 +226,8 @@ func testCountsMoreClaimsThanSQLiteSortsInMemory(t *testing.T, state string, ins
 	path, args := inside("status", "--config", "/etc/oncegate/oncegate.yaml")
 	cmd := exec.Command(path, args...)
 	cmd.Env = env
-	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "150001") {
+	// The exit status is 1 because oncegate has been stopped.
+	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), "150001") {
 		t.Errorf("%v: %s", err, out)
 	}
 }

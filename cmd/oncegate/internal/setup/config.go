@@ -163,7 +163,7 @@ func (p *Plan) topLevel(origins []*url.URL) string {
 		setting("listen: "+p.Listen, "where nginx sends the webhooks") +
 		setting("trusted_proxies: 127.0.0.1", "nginx") +
 		setting("upstream: http://"+p.Inner, "the app: "+p.innerFile()) +
-		setting("public_url: "+origins[0].String(), "the URL that providers call; probed every hour")
+		setting("public_url: "+origins[0].String(), "the URL that providers call; probed every minute")
 	var further []string
 	for _, u := range origins[1:] {
 		further = append(further, u.String())
