@@ -8,8 +8,10 @@
 
 ARG GO_IMAGE=golang:1.26
 FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS files
-COPY php /src/php
-RUN mkdir /out && mkdir -m 700 /out/state && cp -R /src/php /out/php && chmod -R a+rX /out/php
+WORKDIR /src
+COPY php php
+COPY scripts/copy-php scripts/
+RUN mkdir /out && mkdir -m 700 /out/state && sh scripts/copy-php /out/php
 
 FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS build
 ARG TARGETOS TARGETARCH VERSION
@@ -28,7 +30,7 @@ LABEL org.opencontainers.image.title="oncegate" \
 	org.opencontainers.image.version="$VERSION" \
 	org.opencontainers.image.revision="$REVISION"
 COPY --from=files /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
-# Images that run Laravel queue workers copy the wrapper from here.
+# The wrapper for Laravel's queue workers, and the agent that `init --copy-agent` copies.
 COPY --from=files /out/php /usr/share/oncegate
 COPY --from=files --chown=65532:65532 /out/state /var/lib/oncegate
 COPY --from=build /out/oncegate /usr/bin/oncegate

@@ -21,7 +21,8 @@ build_image() {
 build_oncegate_image() {
 	local context=$work/images/oncegate
 	mkdir -p "$context"/{files/out/state,libraries}
-	cp -R "$repository/php" "$work/bin/oncegate" "$context/files/out"
+	(cd "$repository" && scripts/copy-php "$context/files/out/php")
+	cp "$work/bin/oncegate" "$context/files/out"
 	cp --parents /etc/ssl/certs/ca-certificates.crt "$context/files"
 	copy_libraries "$context/libraries" "$work/bin/oncegate"
 	{

@@ -30,13 +30,17 @@ func kustomize(component string) installer {
 		if to == routed {
 			components += ", ../oncegate/deploy/k8s/service"
 		}
-		s.write("production/kustomization.yaml", `resources: [../shop]
+		s.writeOverlay(components)
+		s.run("kubectl apply -k production")
+	}
+}
+
+func (s *site) writeOverlay(components string) {
+	s.write("production/kustomization.yaml", `resources: [../shop]
 components: [`+components+`]
 configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
 images: [{name: oncegate, newName: registry.example/oncegate, newTag: 1.0.0}]
 `)
-		s.run("kubectl apply -k production")
-	}
 }
 
 // inject installs the shop as a third-party chart, with oncegate as the post-renderer.
@@ -53,25 +57,32 @@ func inject(s *site, to stage) {
 	s.run(command)
 }
 
-// libraryChart installs the example chart. That chart expects an app that is a single
-// container, so this adds PHP-FPM to it.
-func libraryChart(s *site, to stage) {
-	if to == absent {
-		inject(s, absent)
-		return
-	}
+// exampleChart prepares the example chart and returns its path. The chart expects an app that
+// is a single container, so this adds PHP-FPM to it.
+func (s *site) exampleChart() string {
 	const chart = "oncegate/deploy/helm/example"
 	if template := s.run("cat " + chart + "/templates/shop.yaml"); !strings.Contains(template, "php-fpm") {
 		s.write(chart+"/templates/shop.yaml", strings.NewReplacer("      volumes:", `        command: [nginx, -e, stderr]
       - name: php-fpm
         image: {{ .Values.image }}
+        env: {{- include "oncegate.appEnv" . | nindent 8 }}
+        volumeMounts: {{- include "oncegate.appMounts" . | nindent 8 }}
         envFrom: [{secretRef: {name: shop}}]
         lifecycle: {preStop: {exec: {command: [sleep, "8"]}}}
         securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       volumes:`, "readinessProbe:", "readinessProbe:\n          periodSeconds: 2\n          timeoutSeconds: 10").Replace(template))
 		s.run("helm dependency build " + chart)
 	}
-	command := "helm upgrade shop " + chart + " --set-file oncegate.config=production/oncegate.yaml"
+	return chart
+}
+
+// libraryChart installs the example chart.
+func libraryChart(s *site, to stage) {
+	if to == absent {
+		inject(s, absent)
+		return
+	}
+	command := "helm upgrade shop " + s.exampleChart() + " --set-file oncegate.config=production/oncegate.yaml"
 	if to == podsOnly {
 		command += " --set oncegate.targetPort=http,oncegate.migrationSecret=oncegate-migrate"
 	}
@@ -85,7 +96,7 @@ func libraryChart(s *site, to stage) {
 // is left out, because it needs the Prometheus operator.
 func TestExamples(t *testing.T) {
 	s := newSite(t)
-	for _, example := range []string{"laravel/postgres", "laravel/sqlite", "laravel/plain", "fastcgi/after", "job"} {
+	for _, example := range []string{"laravel/postgres", "laravel/sqlite", "laravel/plain", "laravel/transaction", "fastcgi/after", "job"} {
 		s.run("kubectl apply --dry-run=server --validate=strict --warnings-as-errors -k oncegate/deploy/k8s/examples/" + example)
 	}
 	guide, err := os.ReadFile("../../docs/guides/kubernetes.md")

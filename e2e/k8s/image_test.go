@@ -104,8 +104,11 @@ func testImageConfig(t *testing.T, one image) {
 
 func imageFiles(t *testing.T) []string {
 	files := []string{"etc/ssl/certs/ca-certificates.crt", "usr/bin/oncegate"}
-	err := fs.WalkDir(os.DirFS(root+"/php"), ".", func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
+	err := fs.WalkDir(os.DirFS(root+"/php"), ".", func(path string, _ fs.DirEntry, err error) error {
+		if path == "tests" || path == "vendor" {
+			return fs.SkipDir
+		}
+		if path == "artisan" || strings.HasSuffix(path, ".php") {
 			files = append(files, "usr/share/oncegate/"+path)
 		}
 		return err

@@ -2,6 +2,7 @@
 image: registry.example/shop:42
 oncegate:
   image: registry.example/oncegate:1.0.0
+  transaction: false     # loads the PHP agent, for routes with "transaction: true"
   config: |
     version: 1
     upstream: http://127.0.0.1:8080

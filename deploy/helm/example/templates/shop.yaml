@@ -21,6 +21,8 @@ spec:
       - name: shop
         image: {{ .Values.image }}
         ports: [{name: http, containerPort: 8080}]
+        env: {{- include "oncegate.appEnv" . | nindent 8 }}
+        volumeMounts: {{- include "oncegate.appMounts" . | nindent 8 }}
         readinessProbe:
           httpGet: {path: /up, port: http}
         # Requests keep arriving for a few seconds after the pod starts terminating.

@@ -4,7 +4,27 @@
 {{- $_ := set $container "image" (required "oncegate.image must name the image in your registry" .Values.oncegate.image) -}}
 {{- range $container.env }}{{ with (.valueFrom).secretKeyRef }}{{ $_ := set . "name" (include "oncegate.secretName" $) }}{{ end }}{{ end -}}
 {{- with .Values.oncegate.resources }}{{ $_ := set $container "resources" . }}{{ end -}}
-{{- list $container | toYaml -}}
+{{- $containers := list $container -}}
+{{- if .Values.oncegate.transaction -}}
+{{- $added := (include "oncegate.agentPatch" . | fromYaml).spec.template.spec.initContainers -}}
+{{- range list "env" "volumeMounts" }}{{ $_ := set $container . (concat (get $container .) (get (last $added) .)) }}{{ end -}}
+{{- $containers = list (set (first $added) "image" $container.image) $container -}}
+{{- end -}}
+{{- toYaml $containers -}}
+{{- end }}
+
+{{/* Loads the PHP agent if oncegate.transaction is set. Include it under the env of the app's PHP container. */}}
+{{- define "oncegate.appEnv" -}}
+{{- if .Values.oncegate.transaction -}}
+- {name: PHP_INI_SCAN_DIR, value: {{ printf "%s:/oncegate/ini" (.Values.oncegate.phpIniScanDir | default "") | quote }}}
+{{- end -}}
+{{- end }}
+
+{{/* Mounts the PHP agent if oncegate.transaction is set. Include it under the same container's volumeMounts. */}}
+{{- define "oncegate.appMounts" -}}
+{{- if .Values.oncegate.transaction -}}
+- {name: oncegate-agent, mountPath: /oncegate, readOnly: true}
+{{- end -}}
 {{- end }}
 
 {{/* The sidecar's volumes. Include them under the pod's volumes. */}}
@@ -16,6 +36,9 @@
 {{- $_ := set (unset . "configMap") "downwardAPI" (dict "items" (list $file)) -}}
 {{- end -}}
 {{- with .secret }}{{ $_ := set . "secretName" (include "oncegate.secretName" $) }}{{ end -}}
+{{- end -}}
+{{- if .Values.oncegate.transaction -}}
+{{- $volumes = concat $volumes (include "oncegate.agentPatch" . | fromYaml).spec.template.spec.volumes -}}
 {{- end -}}
 {{- toYaml $volumes -}}
 {{- end }}

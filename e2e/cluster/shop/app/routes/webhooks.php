@@ -22,3 +22,13 @@ Route::post('{route}/webhook', function (Request $request) use ($work) {
 
     return 'ok';
 });
+
+// The first run of each event in a pod kills its PHP worker after writing to the database.
+Route::post('{route}/crash', function (Request $request) {
+    DB::table('effects')->insert(['event' => $request->input('id')]);
+    if (@mkdir('/tmp/crashed-'.md5($request->input('id')))) {
+        exec('kill -KILL '.getmypid());
+    }
+
+    return 'ok';
+});

@@ -1,0 +1,67 @@
+package setup
+
+import (
+	"crypto/rand"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+)
+
+// PHPDir is where the Debian package and the container image keep oncegate's PHP files.
+const PHPDir = "/usr/share/oncegate"
+
+// agentINI loads the agent from the directory %[1]s.
+const agentINI = `; Written by oncegate init. PHP must read this file after its other ini files.
+; If one of those sets auto_prepend_file, the agent loads that file too.
+oncegate.prepend_file = "${auto_prepend_file}"
+oncegate.key_file = "%[1]s/key"
+auto_prepend_file = "%[1]s/php/agent.php"
+`
+
+// CopyAgent fills a volume that oncegate's container shares with the app's. It writes these
+// paths below dir, which must be absolute and the same in both containers:
+//
+//	php/              a copy of source, which contains oncegate's PHP files
+//	ini/oncegate.ini  the settings that load the agent
+//	key               the transaction key
+//
+// Every user can read the files, because the containers run as different users. An init
+// container can run more than once, so CopyAgent keeps an existing key and replaces the other
+// files atomically.
+func CopyAgent(source fs.FS, dir string) error {
+	if !plainPath.MatchString(dir) {
+		return fmt.Errorf("cannot use the directory %q in PHP's settings; choose a path without special characters", dir)
+	}
+	if _, err := fs.Stat(source, "agent.php"); err != nil {
+		return fmt.Errorf("cannot find the PHP agent (%w); run this command in oncegate's container image", err)
+	}
+	write := func(name, text string) error { return put(filepath.Join(dir, name), content{Text: text, Mode: 0o644}) }
+	err := fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := fs.ReadFile(source, name)
+		if err != nil {
+			return err
+		}
+		return write("php/"+name, string(text))
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(dir, "key")); err != nil {
+		if err := write("key", newKey()); err != nil {
+			return err
+		}
+	}
+	// Write the settings last, because every page fails if they name a missing file.
+	return write("ini/oncegate.ini", fmt.Sprintf(agentINI, dir))
+}
+
+// plainPath matches paths that need no escaping in ini files, PHP strings or Apache's settings.
+var plainPath = regexp.MustCompile(`^[\pL\pN_./@+-]+$`)
+
+// newKey returns the text of a new transaction key file, with 256 random bits.
+func newKey() string { return rand.Text() + rand.Text() + "\n" }

@@ -1,0 +1,8 @@
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+- ../before
+
+components: [../../../sidecar, ../../../transaction]
+configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
+images: [{name: oncegate, newName: registry.example/oncegate, newTag: 1.0.0}]

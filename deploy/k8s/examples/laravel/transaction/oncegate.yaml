@@ -1,0 +1,9 @@
+version: 1
+upstream: http://127.0.0.1:8080
+namespace: shop
+routes:
+  stripe:
+    path: /stripe/webhook
+    provider: stripe
+    secrets: file:/run/secrets/oncegate/stripe
+    transaction: true     # commit the handler's writes together with a record of the event

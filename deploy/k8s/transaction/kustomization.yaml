@@ -1,0 +1,38 @@
+# Loads the PHP agent that `transaction: true` needs, without changing the app's image. List
+# this component last, so that its init container stays ahead of the sidecar.
+#
+# If the app's image sets PHP_INI_SCAN_DIR, repeat that value in the container's env.
+# Otherwise this component replaces it. See docs/guides/kubernetes.md.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+- values.yaml
+patches:
+- target: {kind: Deployment|StatefulSet|Job, labelSelector: oncegate=sidecar}
+  path: agent.yaml
+# A patch would have to name the app's containers. Replacements can change all of them.
+replacements:
+- source: {kind: AgentValues, fieldPath: volumeMount}
+  targets:
+  - select: {labelSelector: oncegate=sidecar, kind: Deployment}
+    fieldPaths: &mount ["spec.template.spec.containers.*.volumeMounts.[name=oncegate-agent]"]
+    options: {create: true}
+  - select: {labelSelector: oncegate=sidecar, kind: StatefulSet}
+    fieldPaths: *mount
+    options: {create: true}
+  - select: {labelSelector: oncegate=sidecar, kind: Job}
+    fieldPaths: *mount
+    options: {create: true}
+# An index past the end appends to the variable. If the variable was unset, the result starts
+# with an empty entry, which PHP reads as its default directory.
+- source: {kind: AgentValues, fieldPath: iniDirectory}
+  targets:
+  - select: {labelSelector: oncegate=sidecar, kind: Deployment}
+    fieldPaths: &variable ["spec.template.spec.containers.*.env.[name=PHP_INI_SCAN_DIR].value"]
+    options: &append {create: true, delimiter: ":", index: 99}
+  - select: {labelSelector: oncegate=sidecar, kind: StatefulSet}
+    fieldPaths: *variable
+    options: *append
+  - select: {labelSelector: oncegate=sidecar, kind: Job}
+    fieldPaths: *variable
+    options: *append

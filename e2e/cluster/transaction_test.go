@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestTransaction kills a handler after it has written to the database. The event must take
+// effect once on a route with `transaction: true`, and twice on a control route without it.
+func TestTransaction(t *testing.T) {
+	run := func(name, upstream string, install func(*site)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t)
+			s.startDatabases()
+			s.migrate()
+			s.write("production/oncegate.yaml", `version: 1
+upstream: `+upstream+`
+namespace: shop
+store: {migrate: never}
+app_limit: 20s
+routes:
+  atomic: {path: /atomic/crash, provider: stripe, secrets: "file:/run/secrets/oncegate/stripe", transaction: true}
+  control: {path: /control/crash, provider: stripe, secrets: "file:/run/secrets/oncegate/stripe", on_unknown: retry}
+`)
+			install(s)
+			s.awaitRollout()
+			s.killHandlers()
+		})
+	}
+	run("kustomize", overHTTP, func(s *site) {
+		s.writeOverlay("../oncegate/deploy/k8s/sidecar, ../oncegate/deploy/k8s/transaction")
+		s.run("kubectl apply -k production")
+	})
+	run("chart", overFastCGI, func(s *site) {
+		s.run("helm install shop " + s.exampleChart() + " --set-file oncegate.config=production/oncegate.yaml --set oncegate.transaction=true")
+	})
+}
+
+func (s *site) killHandlers() {
+	// Use one pod, because the handler crashes once in each.
+	oncegate := "kubectl exec " + s.pods()[0] + " -c oncegate -- oncegate "
+	s.await(oncegate+"doctor", "the agent is loaded and its table exists")
+	for route, want := range map[string]string{"atomic": "1", "control": "2"} {
+		send := oncegate + "send --route " + route + " --event evt_" + route
+		s.await(send, "replay")
+		got := s.sql(appPort, "SELECT count(*) FROM effects WHERE event = $$evt_"+route+"$$")
+		if got = strings.TrimSpace(got); got != want {
+			s.t.Errorf("the event on route %s has %s effects, want %s", route, got, want)
+		}
+	}
+	s.t.Log(s.run(oncegate + "events show evt_atomic"))
+	s.t.Log(s.run(oncegate + "doctor"))
+	s.drain()
+}

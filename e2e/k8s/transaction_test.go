@@ -1,0 +1,134 @@
+package k8s
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"oncegate/internal/testenv"
+)
+
+const scanDir = "PHP_INI_SCAN_DIR"
+
+var agentMount = corev1.VolumeMount{Name: "oncegate-agent", MountPath: "/oncegate", ReadOnly: true}
+
+func variable(c corev1.Container, name string) string {
+	for _, v := range c.Env {
+		if v.Name == name {
+			return v.Value
+		}
+	}
+	return ""
+}
+
+func TestTransactionChangesOnlyLabelledWorkloads(t *testing.T) {
+	for _, w := range mustBuild(t, "testdata/transaction").Workloads {
+		_, want := Sidecar(&w.Template.Spec)
+		app := w.Template.Spec.Containers[0]
+		if slices.Contains(app.VolumeMounts, agentMount) != want || (variable(app, scanDir) != "") != want {
+			t.Errorf("%s %s: sidecar = %v, but the app has mounts %v and variables %v", w.Kind, w.Name, want, app.VolumeMounts, app.Env)
+		}
+	}
+}
+
+// The init container runs as its manifest describes. PHP must then load the agent from the
+// volume, and keep the settings that it had before.
+func TestTransactionLoadsTheAgent(t *testing.T) {
+	pods := mustBuild(t, examples+"laravel/transaction").Workloads[0].Template
+	checkRestricted(t, pods)
+	volume := runAgentContainer(t, pods.Spec.InitContainers[0])
+	sidecar, _ := Sidecar(&pods.Spec)
+	for _, c := range append(pods.Spec.Containers, sidecar) {
+		if !slices.Contains(c.VolumeMounts, agentMount) {
+			t.Errorf("container %s does not mount the agent read-only: %v", c.Name, c.VolumeMounts)
+		}
+	}
+	loaded := "agent.php " + variable(sidecar, "ONCEGATE_TRANSACTION_KEY_FILE")
+
+	t.Run("default ini directory", func(t *testing.T) {
+		if got, want := runPage(t, volume, variable(pods.Spec.Containers[1], scanDir)), loaded+" pdo"; got != want {
+			t.Errorf("the page printed %q, want %q", got, want)
+		}
+	})
+	t.Run("custom ini directory with a prepend file", func(t *testing.T) {
+		dir := guideDir(t)
+		writeFiles(t, dir, map[string]string{
+			"shop/kustomization.yaml": fmt.Sprintf(`resources: [deployment.yaml]
+patches:
+- target: {kind: Deployment}
+  patch: '[{op: add, path: /spec/template/spec/containers/1/env, value: [{name: %s, value: /oncegate/custom}]}]'
+`, scanDir),
+			"kustomization.yaml": "resources: [shop]\ncomponents: [oncegate/deploy/k8s/sidecar/pods, oncegate/deploy/k8s/transaction]\n",
+		})
+		writeFiles(t, volume, map[string]string{
+			"custom/app.ini":     "auto_prepend_file = /oncegate/custom/monitor.php",
+			"custom/monitor.php": "monitor ",
+		})
+		app := mustBuild(t, dir).Workloads[0].Template.Spec.Containers[1]
+		if got, want := runPage(t, volume, variable(app, scanDir)), "monitor "+loaded; got != want {
+			t.Errorf("the page printed %q, want %q", got, want)
+		}
+	})
+}
+
+func writeFiles(t *testing.T, dir string, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		makeMountPoint(t, filepath.Dir(filepath.Join(dir, name)))
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// runAgentContainer runs the init container c, and returns the directory of its volume.
+func runAgentContainer(t *testing.T, c corev1.Container) string {
+	t.Helper()
+	image, volume := testenv.Dir(t), testenv.Dir(t)
+	copyFile(t, static(t), image+"/usr/bin/oncegate")
+	makeMountPoint(t, image+agentMount.MountPath)
+	output(t, "sh", "-ec", `cd "$0"; scripts/copy-php "$1/usr/share/oncegate"; chmod 755 "$1"; chmod 777 "$2"`, root, image, volume)
+	user := fmt.Sprintf("%d:%d", *c.SecurityContext.RunAsUser, *c.SecurityContext.RunAsGroup)
+	contain := []string{"--mount", "./contain.sh", image, user, volume + "=" + c.VolumeMounts[0].MountPath, "--", "/usr/bin/oncegate"}
+	output(t, "unshare", append(contain, c.Args...)...)
+	return volume
+}
+
+// runPage runs PHP in a container that mounts the agent's volume. It returns the names of the
+// prepend file and the readable key file, followed by "pdo" if that extension is loaded.
+func runPage(t *testing.T, volume, iniDirs string) string {
+	t.Helper()
+	image := testenv.Dir(t)
+	writeFiles(t, image, map[string]string{"page.php": `<?php
+$key = get_cfg_var('oncegate.key_file');
+echo basename(get_included_files()[1]), is_readable($key) ? " $key" : '', extension_loaded('pdo') ? ' pdo' : '';`})
+	output(t, "sh", "-ec", `cd "$0"; chmod 755 .; mkdir usr etc oncegate; ln -s usr/lib usr/lib64 .`, image)
+	return output(t, "unshare", "--mount", "./contain.sh", image, "33:33", "/usr=/usr=ro", "/etc=/etc=ro", volume+"=/oncegate=ro",
+		"--", "env", scanDir+"="+iniDirs, "/usr/bin/php", "/page.php")
+}
+
+func output(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	out, err := exec.Command(program, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %q: %v\n%s", program, args, err, out)
+	}
+	return string(out)
+}
+
+func TestChartHasTheSameAgentPatch(t *testing.T) {
+	patch, err := os.ReadFile(root + "/deploy/k8s/transaction/agent.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	template, err := os.ReadFile(root + "/deploy/helm/oncegate/templates/_agent.tpl")
+	if err != nil || !strings.Contains(string(template), string(patch)) {
+		t.Errorf("the chart's _agent.tpl differs from deploy/k8s/transaction/agent.yaml (read error: %v)", err)
+	}
+}
