@@ -118,6 +118,7 @@ func Examine(ctx context.Context, o Options) Report {
 	r.journal(o)
 	r.store(ctx, o)
 	r.upstreams(ctx, o)
+	r.agents(ctx, o.Config)
 	r.senders(o.Config)
 	r.limits(o)
 	r.laravel(ctx, o)

@@ -18,6 +18,9 @@ func (r *Report) files(o Options) {
 			r.add("files", name, OK, "is mounted read-only by Kubernetes", "")
 			continue
 		}
+		if name == o.Config.TransactionKeyFile && o.inPod() {
+			continue // the app's container reads this file as a different user
+		}
 		r.file(name, o.Config.HasInlineSecrets())
 	}
 	r.stateDir(o)

@@ -1,0 +1,35 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"oncegate/config"
+	"oncegate/engine"
+	"oncegate/transaction"
+)
+
+// agents checks the PHP agent and its table for each route and queue with transaction: true.
+// The check starts the app, but runs no handler and does not create the table.
+func (r *Report) agents(ctx context.Context, c *config.Config) {
+	for _, route := range c.RoutesAndQueues() {
+		if !route.Transaction {
+			continue
+		}
+		err := engine.AskAgent(ctx, c, route, transaction.Check)
+		if err == nil {
+			r.add("agent", route.Name, OK, "the agent is loaded and its table exists", "")
+			continue
+		}
+		verdict := Error
+		if route.Mode != config.ModeEnforce {
+			verdict = Warning // the route does not use the agent yet
+		}
+		found, advice, _ := strings.Cut(err.Error(), "; ")
+		if errors.Is(err, transaction.ErrMissingTable) {
+			advice = "oncegate creates the table when it starts to enforce the route; if it is doing so already, let the app's database user create tables"
+		}
+		r.add("agent", route.Name, verdict, found, advice)
+	}
+}
