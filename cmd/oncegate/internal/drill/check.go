@@ -22,10 +22,14 @@ func times(n int) string {
 
 // counts describes how often the app ran and how many effects it had.
 func (d *drill) counts(r result) string {
-	if d.perEvent == 0 {
-		return "the app ran " + times(r.runs)
+	runs := "the app ran " + times(r.runs)
+	if r.rollbacks > 0 {
+		runs = "the app rolled back " + times(r.rollbacks) + " and committed " + times(r.runs)
 	}
-	return fmt.Sprintf("the app ran %s, effects: %d (expected %d)", times(r.runs), r.effects, d.perEvent)
+	if d.perEvent == 0 {
+		return runs
+	}
+	return fmt.Sprintf("%s, effects: %d (expected %d)", runs, r.effects, d.perEvent)
 }
 
 // checkFirst checks the drill's first scenario, a delivery without faults. It saves the
@@ -34,7 +38,7 @@ func (d *drill) counts(r result) string {
 func (d *drill) checkFirst(r result) verdict {
 	d.perEvent = max(0, r.effects)
 	switch {
-	case r.runs == 0:
+	case r.runs+r.rollbacks == 0:
 		return verdict{doctor.Error, fmt.Sprintf("the app was not reached (%d %s)", r.status, r.outcome), "run `oncegate doctor` to find the cause"}
 	case !r.succeeded():
 		return verdict{doctor.Error, fmt.Sprintf("the handler rejected the event (%d %s)", r.status, r.outcome), "check the app's log, or use --body to send an event that the app accepts"}
@@ -61,6 +65,9 @@ func (d *drill) checkOnce(r result) verdict {
 	remedy := "set on_unknown: hold, or add a witness to the route (docs/guides/crash-window.md)"
 	if d.Route.Witness != nil {
 		remedy = "the witness did not find the handler's effect; fix its query"
+	}
+	if d.Route.Transaction && r.runs == 1 {
+		remedy = "the handler has an effect that the agent cannot detect or roll back; use on_unknown: hold instead of transaction: true"
 	}
 	switch counted := d.perEvent > 0; {
 	case r.missed:

@@ -23,6 +23,8 @@ import (
 	"oncegate/admin/doctor"
 	"oncegate/config"
 	"oncegate/delivery"
+	"oncegate/engine"
+	"oncegate/transaction"
 )
 
 // ErrNotStaging is returned if the configuration does not set staging: true.
@@ -80,6 +82,11 @@ func Run(ctx context.Context, o Options) (report doctor.Report, err error) {
 	if !o.Config.Staging {
 		return nil, ErrNotStaging
 	}
+	if o.Route.Transaction {
+		if err := engine.AskAgent(ctx, o.Config, o.Route, transaction.Install); err != nil {
+			return nil, err
+		}
+	}
 	d := &drill{Options: o}
 	if d.relay, err = startRelay(o.Config, o.Route); err != nil {
 		return nil, err
@@ -92,6 +99,9 @@ func Run(ctx context.Context, o Options) (report doctor.Report, err error) {
 		if i == 0 && d.report.Errors() > 0 {
 			return d.report, nil // the other steps are pointless if a normal delivery fails
 		}
+	}
+	if o.Route.Transaction {
+		d.reportEffects()
 	}
 	d.add("app_limit", d.checkLimit())
 	return d.report, nil
@@ -124,6 +134,7 @@ func (d *drill) runStep(ctx context.Context, s step) error {
 	}
 	runs, sawFailure := d.relay.takeRuns()
 	result.runs, result.effects, result.appFailed = runs, after-before, sawFailure && !s.breaksApp
+	result.rollbacks = d.relay.agent.takeRollbacks()
 	d.add(s.name, s.check(result))
 	return nil
 }

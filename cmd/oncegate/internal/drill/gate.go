@@ -81,7 +81,7 @@ func startGate(ctx context.Context, c *config.Config, r *config.Route, relay str
 	}
 	g.claims = lock.NewGate(g.store, lock.Options{StoreTimeout: c.StoreTimeout})
 	g.inbox = inbox.New(inbox.Options{Gate: g.claims, Store: g.store, Namespace: c.Namespace, Log: log})
-	g.engine, err = engine.New(engine.Options{Config: &own, Gate: g.claims, Inbox: g.inbox, Telemetry: g.tel, Log: log})
+	g.engine, err = engine.New(engine.Options{Config: &own, Gate: g.claims, Inbox: g.inbox, Telemetry: g.tel, Log: log, Scan: true})
 	if err == nil {
 		g.inbox.Attach(g.engine)
 		g.handler = proxy.New(proxy.Options{Engine: g.engine, Log: log})

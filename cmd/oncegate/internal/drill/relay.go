@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/transaction"
 	"oncegate/transport/forward"
 )
 
@@ -20,11 +21,12 @@ import (
 type fault func(run func()) (pass bool)
 
 // A relay is a proxy between the drill's oncegate and the app. It injects faults and counts
-// the requests that reach the app.
+// the requests that reach the app. With transactions, it counts only the runs that took effect.
 type relay struct {
 	server
 	app    forward.App
 	https  bool
+	agent  *agentTap
 	next   atomic.Pointer[fault] // applies only to the next request
 	failed atomic.Int64          // see failure
 
@@ -38,7 +40,7 @@ type relay struct {
 const maxBody = 64 << 20
 
 func startRelay(c *config.Config, route *config.Route) (r *relay, err error) {
-	r = &relay{https: c.PublicURL != nil && c.PublicURL.Scheme == "https"}
+	r = &relay{https: c.PublicURL != nil && c.PublicURL.Scheme == "https", agent: newAgentTap(c, route)}
 	u := route.Upstream
 	if r.app, err = forward.New(forward.Upstream{Scheme: u.Scheme, Address: u.Address, Host: u.Host, Root: u.Root}, forward.Options{}); err != nil {
 		return nil, err
@@ -57,7 +59,8 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	var response *forward.Response
 	var body []byte
 	var err error
-	run := func() { response, body, err = r.run(req) }
+	ticket := r.agent.reissue(req.Header)
+	run := func() { response, body, err = r.run(req, ticket) }
 	pass := true
 	if f := r.next.Swap(nil); f != nil {
 		pass = (*f)(run)
@@ -83,8 +86,8 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// run sends req to the app and reads the whole response.
-func (r *relay) run(req *http.Request) (*forward.Response, []byte, error) {
+// run sends req to the app and reads the whole response. ticket is nil if req has none.
+func (r *relay) run(req *http.Request, ticket *transaction.Ticket) (*forward.Response, []byte, error) {
 	body, err := io.ReadAll(io.LimitReader(req.Body, maxBody))
 	if err != nil {
 		return nil, nil, err
@@ -98,15 +101,19 @@ func (r *relay) run(req *http.Request) (*forward.Response, []byte, error) {
 		defer response.Body.Close()
 		body, err = io.ReadAll(io.LimitReader(response.Body, maxBody))
 	}
+	ran := reached
+	if ticket != nil {
+		ran = response != nil && r.agent.record(ticket, response.Header)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if reached {
+	if ran {
 		r.runs++
 	}
-	if err == nil && response.Status/100 == 2 {
-		r.times = append(r.times, time.Since(began))
-	} else {
+	if err != nil || response.Status/100 != 2 {
 		r.sawFailure = true
+	} else if ran {
+		r.times = append(r.times, time.Since(began))
 	}
 	return response, body, err
 }

@@ -33,6 +33,7 @@ type result struct {
 	// runs is the number of requests that reached the app, and effects is the number of
 	// effects that they caused.
 	runs, effects int
+	rollbacks     int  // runs that the PHP agent rolled back, which runs does not include
 	missed        bool // the fault came too late
 	appFailed     bool // the app failed although the step did not break it
 }
@@ -52,7 +53,7 @@ func (d *drill) steps() []step {
 	if d.KillWorker == nil {
 		killed.skipAdvice = "use --kill-worker with a command that kills the staging app's workers"
 	}
-	return []step{
+	steps := []step{
 		{name: "one event", do: d.withFault(func(run func()) bool { run(); return true }), check: d.checkFirst},
 		alone,
 		{name: "duplicates", do: d.duplicates, check: d.checkOnce},
@@ -60,8 +61,11 @@ func (d *drill) steps() []step {
 		{name: "reordered", do: d.reordered, check: d.checkOrder},
 		{name: "lost request", do: d.withFault(func(func()) bool { return false }), check: d.checkOnce},
 		{name: "lost response", do: d.withFault(func(run func()) bool { run(); return false }), check: d.checkOnce},
-		killed,
 	}
+	if d.Route.Transaction {
+		steps = append(steps, step{name: "rollback", do: d.rollback, check: d.checkOnce, breaksApp: true})
+	}
+	return append(steps, killed)
 }
 
 // withFault returns a scenario that injects f into an event's first delivery. If the outcome
