@@ -12,7 +12,9 @@ import (
 // A Pool describes one PHP-FPM worker pool. If the files of one directory have several
 // [name] sections for the pool, their settings are merged.
 type Pool struct {
-	Name, Listen, User string
+	Name, Listen, User, Chroot string
+	// PHPValues lists the pool's php_value and php_admin_value directives in order.
+	PHPValues []PHPValue
 	// Limit is request_terminate_timeout, or 0 if there is no timeout.
 	Limit time.Duration
 	// File is the path of the file in which the pool's last setting appears. End is the byte
@@ -23,6 +25,12 @@ type Pool struct {
 	// The values of display_errors from php_admin_* directives, which take precedence, and
 	// from php_* directives.
 	adminDisplay, display []string
+}
+
+// A PHPValue is a directive that overrides a php.ini setting for one pool.
+type PHPValue struct {
+	Name, Value, File string
+	Admin             bool // set by php_admin_value
 }
 
 // Append parses a pool file, merges its sections into pools and returns the result. Pass
@@ -43,7 +51,12 @@ func Append(pools []Pool, file string, data []byte) []Pool {
 		}
 		p.File, p.End = file, end-strings.Count(raw, "\n")
 		value = strings.ReplaceAll(value, "$pool", p.Name)
+		if kind, key, _ := strings.Cut(name, "["); kind == "php_value" || kind == "php_admin_value" {
+			p.PHPValues = append(p.PHPValues, PHPValue{strings.Trim(key, `]"'`), value, file, kind == "php_admin_value"})
+		}
 		switch name {
+		case "chroot":
+			p.Chroot = value
 		case "listen":
 			p.Listen = value
 		case "user":

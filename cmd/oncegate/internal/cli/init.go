@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -19,6 +20,8 @@ import (
 type initFlags struct {
 	setup.Options
 	laravel, wordpress, php string
+	copyAgent               string
+	transaction             bool
 	nginx, out              string
 	fpm                     []string
 	apply, force            bool
@@ -54,7 +57,15 @@ choose a site with --site.`,
   # Let all requests through again.
   oncegate init --mode off --apply`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return p.setUp(cmd.Context(), &f) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if f.copyAgent != "" {
+				return p.copyAgent(cmd, f.copyAgent)
+			}
+			if cmd.Flags().Changed("transaction") {
+				f.Transaction = &f.transaction
+			}
+			return p.setUp(cmd.Context(), &f)
+		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.laravel, "laravel", "", "the `folder` of a Laravel app")
@@ -69,8 +80,21 @@ choose a site with --site.`,
 	flags.StringVar(&f.out, "out", "", "write the files to this `folder` so that you can install them yourself")
 	flags.StringVar(&f.Notify, "notify", "", "report problems to this email (smtp://), Slack or webhook `URL`; --apply sends a test message")
 	flags.BoolVar(&f.force, "force", false, "enforce a route even if all of its observed deliveries would be rejected")
+	flags.BoolVar(&f.transaction, "transaction", false, "load the PHP agent and run Laravel's handlers in transactions; read docs/guides/transactions.md first")
+	flags.StringVar(&f.copyAgent, "copy-agent", "", "only write the PHP agent, its ini file and a new key to this `folder`; for init containers")
 	flags.BoolVar(&f.apply, "apply", false, "make the changes instead of only showing them")
 	return cmd
+}
+
+func (p *program) copyAgent(cmd *cobra.Command, dir string) error {
+	if cmd.Flags().NFlag() > 1 || !filepath.IsAbs(dir) {
+		return &usageError{errors.New("--copy-agent needs an absolute path and cannot be used with other flags")}
+	}
+	if err := setup.CopyAgent(os.DirFS(setup.PHPDir), dir); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(p.stdout, "Copied the PHP agent. To load it, append :%s to the app's PHP_INI_SCAN_DIR.\n", filepath.Join(dir, "ini"))
+	return err
 }
 
 func (f *initFlags) complete() (err error) {
@@ -109,7 +133,7 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	if err != nil {
 		return err
 	}
-	plan, err := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir, Nginx: f.nginx, Apache: "/etc/apache2", Pools: pools}.Plan(ctx, f.Options)
+	plan, err := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir, Nginx: f.nginx, Apache: "/etc/apache2", PHPDir: setup.PHPDir, Pools: pools}.Plan(ctx, f.Options)
 	if errors.Is(err, setup.ErrNoApp) {
 		return &usageError{err}
 	}

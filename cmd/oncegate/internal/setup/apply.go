@@ -28,17 +28,26 @@ func (p *Plan) Apply(ctx context.Context) error {
 	if err := all.apply(); err != nil {
 		return errors.Join(err, removeIfEmpty(made...))
 	}
-	revert := func() error { return errors.Join(all.reversed().apply(), removeIfEmpty(made...)) }
+	revert := func() error {
+		return errors.Join(all.reversed().keeping(p.host.loaderFile()).apply(), removeIfEmpty(made...))
+	}
 	if !p.onlyOff {
 		err = p.testNginx(ctx)
 	}
 	if err == nil && p.changes.touch(p.pool.File) {
 		err = p.testFPM(ctx)
 	}
+	if err == nil {
+		err = p.prepareAgent(ctx)
+	}
 	if err != nil {
 		return rollbackError(err, revert())
 	}
-	if err := p.activate(ctx); err != nil {
+	err = p.activate(ctx)
+	if err == nil {
+		err = p.confirmAgent(ctx)
+	}
+	if err != nil {
 		ctx = context.WithoutCancel(ctx)
 		if !p.recorded.exists() {
 			return rollbackError(err, revert(), p.host.deactivate(ctx, p.record))
@@ -75,6 +84,11 @@ func (r record) testFPM(ctx context.Context) error {
 }
 
 func (p *Plan) activate(ctx context.Context) error {
+	if p.reloadsAgent() {
+		if err := p.reloadAgentUnits(ctx); err != nil {
+			return err
+		}
+	}
 	// Restart instead of reloading, because systemd passes the secrets only at startup.
 	for _, command := range [][]string{{"systemctl", "daemon-reload"}, {"systemctl", "enable", p.host.unit()}, {"systemctl", "restart", p.host.unit()}} {
 		if err := run(ctx, command...); err != nil {

@@ -81,6 +81,9 @@ func (p *Plan) editConfig(given Options) error {
 	if err == nil && given.Notify != "" {
 		next.Text, err = p.setNotify(next.Text)
 	}
+	if err == nil && given.Transaction != nil {
+		next.Text, err = p.setTransaction(next.Text)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
@@ -125,7 +128,11 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 	if err := p.checkEverySite(hooks); err != nil {
 		return "", err
 	}
-	return p.setMode(p.topLevel(origins) + routes)
+	text, err := p.setTransaction(p.topLevel(origins) + routes)
+	if err != nil {
+		return "", err
+	}
+	return p.setMode(text)
 }
 
 // origins returns the site's public URL, followed by its other URLs.

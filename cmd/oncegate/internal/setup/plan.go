@@ -42,6 +42,7 @@ type Plan struct {
 	envFile  string // the file that contains the secrets, if any
 	env      map[string]string
 	changes  changes
+	agent    *agentPlan // nil without transactions
 
 	others    []record // the server's other sites
 	providers provider.Catalog
@@ -61,6 +62,7 @@ func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 		p.findServers,
 		p.planProviders,
 		func() error { return p.planNotifyFile(o.Notify) },
+		func() error { return p.planAgent(o) },
 		func() error { return p.planConfig(ctx, o) },
 		p.planPool,
 		p.planDropIn,
@@ -336,6 +338,9 @@ func (p *Plan) serviceSettings() (lines string) {
 	}
 	if p.hasNotifyFile() {
 		lines += "LoadCredential=" + notifyName + ":" + p.host.notifyFile() + "\n"
+	}
+	if p.hasAgent() {
+		lines += "LoadCredential=" + keyName + ":" + p.host.keyFile() + "\n"
 	}
 	return lines
 }

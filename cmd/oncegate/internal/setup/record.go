@@ -36,6 +36,8 @@ type record struct {
 	// Nginx is nginx's main file. FPM is PHP-FPM's systemd unit, if init changed its pool.
 	Nginx string `json:"nginx"`
 	FPM   string `json:"fpm,omitempty"`
+	// AgentUnits lists the systemd units of the PHP servers that init has made load the agent.
+	AgentUnits []string `json:"agent_units,omitempty"`
 	// Files contains the files that init wrote, and Lines the lines that it added to
 	// existing files. Both are keyed by path.
 	Files map[string]writtenFile `json:"files"`

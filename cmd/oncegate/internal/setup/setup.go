@@ -22,6 +22,13 @@
 // and oncegate.service. An additional site uses /etc/oncegate/sites/NAME and
 // oncegate@NAME.service, where NAME is its host name.
 //
+// # The PHP agent
+//
+// For transactions, a new ini file (or an Apache file, with mod_php) sets auto_prepend_file for the
+// site's folders. It names the "loader", a generated PHP file that runs the site's previous prepend
+// file and then, for requests from oncegate, the agent. Every page fails if PHP cannot open the
+// loader, so Plan checks PHP's settings first, and neither Undo nor a rollback deletes the loader.
+//
 // # Repeating and undoing changes
 //
 // A plan describes the desired content of each file, so applying it twice changes nothing.
@@ -67,6 +74,8 @@ type Options struct {
 	Routes []string `json:"routes,omitempty"`
 	// AppLimit, if not 0, becomes the pool's request_terminate_timeout.
 	AppLimit time.Duration `json:"app_limit,omitempty"`
+	// Transaction turns transactions on or off for all routes. Turning them on loads the PHP agent.
+	Transaction *bool `json:"transaction,omitempty"`
 	// Notify is the URL of a notification channel. It is saved in its own file.
 	Notify string `json:"-"`
 }
@@ -76,6 +85,7 @@ func (o Options) over(last Options) Options {
 	return Options{
 		Kind: cmp.Or(o.Kind, last.Kind), Dir: cmp.Or(o.Dir, last.Dir), Mode: cmp.Or(o.Mode, last.Mode, config.ModeObserve),
 		Public: cmp.Or(o.Public, last.Public), Routes: append(routes, o.Routes...), AppLimit: cmp.Or(o.AppLimit, last.AppLimit),
+		Transaction: cmp.Or(o.Transaction, last.Transaction),
 	}
 }
 
@@ -88,6 +98,7 @@ type Host struct {
 	UnitDir   string   // usually /etc/systemd/system
 	Nginx     string   // nginx's main file
 	Apache    string   // Apache's configuration folder, which need not exist
+	PHPDir    string   // contains the PHP agent; usually [PHPDir]
 	Pools     []string // PHP-FPM pool files
 }
 

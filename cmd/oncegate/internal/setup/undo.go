@@ -51,7 +51,7 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	if err := undo.apply(); err != nil {
 		return "", err
 	}
-	err = r.testNginx(ctx)
+	err = errors.Join(r.testNginx(ctx), r.testAgentUnits(ctx))
 	if err == nil && r.FPM != "" {
 		if err = r.testFPM(ctx); errors.Is(err, exec.ErrNotFound) {
 			err = nil // this PHP version has been uninstalled
@@ -112,5 +112,5 @@ func (h Host) deactivate(ctx context.Context, r record) error {
 	if r.FPM != "" {
 		err = errors.Join(err, run(ctx, "systemctl", "try-reload-or-restart", r.FPM))
 	}
-	return errors.Join(err, removeIfEmpty(filepath.Dir(h.dropIn())), run(ctx, "systemctl", "daemon-reload"))
+	return errors.Join(err, r.reloadAgentUnits(ctx), removeIfEmpty(filepath.Dir(h.dropIn())), run(ctx, "systemctl", "daemon-reload"))
 }

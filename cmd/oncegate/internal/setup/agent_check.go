@@ -1,0 +1,184 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"oncegate/cmd/oncegate/internal/setup/nginxconf"
+)
+
+const manualAgentSetup = "load the agent by hand, as described in docs/guides/transactions.md"
+
+// A phpServer is the service that runs a site's PHP code: PHP-FPM, or Apache with mod_php.
+type phpServer struct {
+	unit, user, version string
+	iniDir              string // contains php.ini and conf.d
+}
+
+const apacheUnit = "apache2.service"
+
+func (s phpServer) isModPHP() bool { return s.unit == apacheUnit }
+
+func fpmServer(p pool) phpServer {
+	return phpServer{unit: p.unit(), user: p.User, version: p.version(), iniDir: filepath.Join(p.File, "../..")}
+}
+
+// findPHPServer returns the site's PHP server, or an error if the agent cannot run there.
+func (p *Plan) findPHPServer() (s phpServer, err error) {
+	usesOctane := slices.ContainsFunc(p.site.main.Block.Named("location"), func(d nginxconf.Directive) bool { return d.Arg(0) == "@octane" })
+	switch {
+	case p.Kind != Laravel:
+		return s, errors.New("the agent supports only Laravel apps; see docs/guides/crash-window.md for other apps")
+	case usesOctane, onlyProxies(p.site.main) && p.site.apache.file == "":
+		return s, fmt.Errorf("%s proxies to Octane or another app server, but the agent needs PHP-FPM or mod_php", p.site.main.Where())
+	case p.pool.Chroot != "":
+		return s, fmt.Errorf("%s sets chroot, which hides the agent from PHP; "+manualAgentSetup, p.pool.File)
+	case p.site.apache.file != "" && p.site.apache.fastCGI == "":
+		s = p.host.modPHPServer()
+	default:
+		s = fpmServer(p.pool)
+	}
+	switch {
+	case s.version == "" || s.user == "":
+		return s, errors.New("cannot find the site's PHP version and user; specify the pool's file with --php-fpm, or " + manualAgentSetup)
+	case strings.HasPrefix(s.version, "7."):
+		return s, fmt.Errorf("the site uses PHP %s, but the agent needs PHP 8 or later", s.version)
+	}
+	return s, nil
+}
+
+// modPHPServer describes Debian's mod_php. Fields that cannot be determined are empty.
+func (h Host) modPHPServer() phpServer {
+	s := phpServer{unit: apacheUnit}
+	for _, module := range glob(h.Apache, "mods-enabled/php*.load") {
+		s.version = strings.TrimSuffix(strings.TrimPrefix(filepath.Base(module), "php"), ".load")
+		s.iniDir = filepath.Join(h.Apache, "../php", s.version, "apache2")
+	}
+	variables, err := os.ReadFile(filepath.Join(h.Apache, "envvars"))
+	if match := regexp.MustCompile(`(?m)^export APACHE_RUN_USER=([\w.-]+)`).FindSubmatch(variables); err == nil && match != nil {
+		s.user = string(match[1])
+	}
+	return s
+}
+
+// readPHPSettings returns the settings with which the requests to an nginx server block run.
+func (p *Plan) readPHPSettings(php phpServer, pool pool, server nginxconf.Directive) *phpSettings {
+	s := &phpSettings{root: p.phpRoot()}
+	s.addINIDir(php.iniDir, serverNames(server))
+	s.addPool(pool)
+	s.addNginx(p.site.http, server)
+	if p.site.apache.file != "" {
+		for _, file := range p.host.apacheFiles() {
+			s.addApache(file, php.isModPHP())
+		}
+	}
+	s.addAppFiles(".", php.isModPHP())
+	return s
+}
+
+// checkPHPSettings returns an error if loading the agent would fail or would change how any page
+// runs. Otherwise it returns the site's current auto_prepend_file, whose value may be empty.
+func (p *Plan) checkPHPSettings(php phpServer) (prepend phpSetting, err error) {
+	main := p.readPHPSettings(php, p.pool, p.site.main)
+	if preload := main.get("opcache.preload"); preload.value != "" {
+		return prepend, fmt.Errorf("%s sets opcache.preload, which the agent does not support; remove that setting", preload.file)
+	}
+	prepend = main.get("auto_prepend_file")
+	switch {
+	case sameFile(prepend.value, p.host.agentFile()):
+		return prepend, fmt.Errorf("%s already loads the agent; remove that setting, so that init can manage the agent", prepend.file)
+	case prepend.value != "" && !plainPath.MatchString(prepend.value):
+		return prepend, fmt.Errorf("%s sets auto_prepend_file to a path with variables or special characters; use a plain path there", prepend.file)
+	}
+	others, err := p.otherPHPSettings(php, main)
+	if err != nil {
+		return prepend, err
+	}
+	for _, s := range append(others, main) {
+		if other := s.get("auto_prepend_file"); other.value != prepend.value {
+			return prepend, fmt.Errorf("%s sets an auto_prepend_file that applies to only part of the site; "+manualAgentSetup, cmp.Or(other.file, prepend.file))
+		}
+		if err := cmp.Or(s.err, checkBasedir(s, p.host.PHPDir, p.host.loaderFile(), p.host.keyFile())); err != nil {
+			return prepend, err
+		}
+	}
+	return prepend, nil
+}
+
+// otherPHPSettings returns the settings of the other requests that would load the agent: those
+// for scripts in nearby subfolders, and those to other server blocks with the same document root.
+func (p *Plan) otherPHPSettings(php phpServer, main *phpSettings) ([]*phpSettings, error) {
+	subfolders := &phpSettings{root: main.root, all: slices.Clone(main.all)}
+	subfolders.addAppFiles("*", php.isModPHP())
+	subfolders.addAppFiles("*/*", php.isModPHP())
+	all := []*phpSettings{subfolders}
+	for _, server := range p.site.http.Block.Named("server") {
+		if isInnerServer(server) || rootIn(server, p.Dir) == "" {
+			continue
+		}
+		pool, err := p.host.poolAt(site{http: p.site.http, main: server}.fastCGI())
+		if err != nil {
+			return nil, err
+		}
+		if pool.unit() == php.unit {
+			all = append(all, p.readPHPSettings(php, pool, server))
+		}
+	}
+	return all, nil
+}
+
+// checkBasedir returns an error if an open_basedir setting excludes any of paths. It checks
+// overridden settings too, because a wrong guess about their precedence would break every page.
+func checkBasedir(s *phpSettings, paths ...string) error {
+	for _, setting := range s.all {
+		if setting.name != "open_basedir" || setting.value == "" {
+			continue
+		}
+		missing := slices.Clone(paths)
+		for dir := range strings.SplitSeq(setting.value, ":") {
+			missing = slices.DeleteFunc(missing, func(path string) bool { return isWithin(path, dir) })
+		}
+		if len(missing) > 0 {
+			return fmt.Errorf("open_basedir in %s would stop PHP from loading the agent; append :%s to that setting and run init again",
+				setting.file, strings.Join(missing, ":"))
+		}
+	}
+	return nil
+}
+
+// checkAgentReadable returns an error unless every user can read the agent and reach the site's
+// configuration folder. Checking for one user is not enough, because several pools may serve a site.
+func (h Host) checkAgentReadable() error {
+	if _, err := os.Stat(h.agentFile()); err != nil {
+		return fmt.Errorf("the agent is not installed (%w); install oncegate's Debian package", err)
+	}
+	for _, dir := range []string{h.PHPDir, h.ConfigDir} {
+		for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+			if err := checkPublic(dir); err != nil {
+				return err
+			}
+		}
+	}
+	return filepath.WalkDir(h.PHPDir, func(path string, _ fs.DirEntry, err error) error { return cmp.Or(err, checkPublic(path)) })
+}
+
+// checkPublic returns an error if path exists, but other users cannot read or enter it.
+func checkPublic(path string) error {
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case info.IsDir() && info.Mode()&0o001 == 0:
+		return fmt.Errorf("PHP must be able to enter %s; run `chmod o+x %[1]s`", path)
+	case !info.IsDir() && info.Mode()&0o004 == 0:
+		return fmt.Errorf("PHP must be able to read %s; run `chmod o+r %[1]s`", path)
+	}
+	return nil
+}

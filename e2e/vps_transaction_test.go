@@ -1,0 +1,163 @@
+package e2e
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// prepareFailures gives the shop a prepend file of its own, and makes its handler fail after its
+// writes if storage/fail exists. OPcache is set never to notice changed files, as in production.
+const prepareFailures = `
+sed -i 's|usleep(.*|abort_if(@unlink(storage_path("fail")), 500);|' /home/forge/shop/app/Http/Controllers/StripeWebhookController.php
+echo '<?php header("X-Monitor: on");' > /home/forge/monitor.php
+for dir in /etc/php/*/{fpm,apache2}/conf.d; do
+	printf '%s\n' auto_prepend_file=/home/forge/monitor.php opcache.validate_timestamps=0 opcache.file_update_protection=0 > $dir/50-shop.ini
+done
+systemctl restart 'php*-fpm.service'
+`
+
+const (
+	phpSnapshot   = `find /etc/php /etc/apache2 -type f -exec md5sum {} + | sort`
+	initShop      = "oncegate init --laravel /home/forge/shop --mode enforce --apply"
+	prepareModPHP = prepareApache + `cp nginx-to-apache.conf ` + shopSite + `
+echo Listen 127.0.0.1:8080 > /etc/apache2/ports.conf
+a2dismod -q mpm_event; a2enmod -q mpm_prefork $php
+systemctl restart nginx apache2`
+)
+
+// tryTransactions loads and removes the PHP agent on each kind of server that init supports.
+func tryTransactions(t *testing.T, dist string) {
+	add := func(name, prepare string, test func(*vpsFixture, *testing.T)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newVPSShop(t)
+			upload(t, s.Machine, dist, "*.deb")
+			upload(t, s.Machine, "testdata/hosts", "*")
+			s.Run(t, "dpkg -i oncegate_*.deb"+prepareFailures+prepare)
+			before := s.Run(t, phpSnapshot)
+			s.failOnce(t, 2) // control
+			test(s, t)
+
+			s.Run(t, "oncegate undo; dpkg --purge oncegate; test ! -e /usr/share/oncegate -a ! -e /etc/oncegate")
+			s.waitNginx(t, false)
+			s.checkPage(t)
+			s.deliverTwice(t, "", "", 2)
+			if s.Run(t, phpSnapshot) != before {
+				t.Error("the configuration of PHP or Apache was not restored")
+			}
+		})
+	}
+	add("second site with releases", "", (*vpsFixture).agentOnSecondSite)
+	add("mod_php", prepareModPHP, (*vpsFixture).agentWithInit)
+	add("mod_php by hand", prepareModPHP, (*vpsFixture).agentByHand)
+	for _, layout := range hostLayouts {
+		if layout.guide == "" {
+			add(layout.name, layout.prepare, (*vpsFixture).agentWithInit)
+		}
+	}
+}
+
+// failOnce delivers an event whose first run fails after its writes, and then delivers it again.
+func (s *vpsFixture) failOnce(t *testing.T, wantPayments int) {
+	t.Helper()
+	s.checkPage(t)
+	s.Run(t, "touch /home/forge/shop/storage/fail")
+	e := s.event()
+	first, second := s.deliver(t, e), s.deliver(t, e)
+	if got := s.payments(t, "shop", e.ID); first.OK() || !second.OK() || got != wantPayments {
+		t.Errorf("got %v, then %v, and %d payments; want a failure, a success and %d", first, second, got, wantPayments)
+	}
+}
+
+// checkPage checks that the shop's home page works and runs the shop's own prepend file. It waits
+// for PHP to finish a reload, but does not accept a 500 in the meantime.
+func (s *vpsFixture) checkPage(t *testing.T) {
+	t.Helper()
+	var page string
+	eventually(t, "PHP responds", func() bool {
+		page = s.Run(t, "curl -si --http1.1 https://shop.example/")
+		return !strings.HasPrefix(page, "HTTP/1.1 502") && !strings.HasPrefix(page, "HTTP/1.1 503")
+	})
+	wantTexts(t, page, "200 OK", "X-Monitor: on")
+}
+
+// setupCommands returns the shell commands under one heading of the guide to transactions.
+func setupCommands(t *testing.T, heading string) string {
+	t.Helper()
+	guide, err := os.ReadFile("../docs/guides/transactions.md")
+	_, section, ok := strings.Cut(string(guide), "\n### "+heading+"\n")
+	if !ok {
+		t.Fatalf("the guide has no section %q (read error: %v)", heading, err)
+	}
+	section, _, _ = strings.Cut(section, "\n##")
+	var script strings.Builder
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		script.WriteString(block[1])
+	}
+	return script.String()
+}
+
+func (s *vpsFixture) agentWithInit(t *testing.T) {
+	// Change the installed agent, to see whether PHP still runs that version after an upgrade.
+	s.Run(t, `echo 'header("X-Agent: old");' | sed -i '1r /dev/fd/0' /usr/share/oncegate/agent.php; `+initShop)
+	wantTexts(t, s.Run(t, setupCommands(t, "With init")), "the agent is loaded and its table exists")
+	s.failOnce(t, 1)
+
+	const forgedTicket = "curl -si --http1.1 -H 'Oncegate-Ticket: forged' https://shop.example/"
+	wantTexts(t, s.Run(t, forgedTicket), "X-Agent: old")
+	s.Run(t, "dpkg -i oncegate_*.deb")
+	eventually(t, "PHP runs the new agent", func() bool {
+		out := s.Run(t, forgedTicket)
+		return strings.Contains(out, "bad_ticket") && !strings.Contains(out, "X-Agent")
+	})
+	s.waitNginx(t, true)
+	s.failOnce(t, 1)
+	wantFailure(t, s.Machine, "dpkg --remove oncegate", "oncegate undo")
+}
+
+func (s *vpsFixture) agentByHand(t *testing.T) {
+	s.Run(t, initShop+"\n"+setupCommands(t, "By hand")+`
+printf '%s\n' '    transaction: true' 'transaction_key_file: /etc/oncegate/transaction.key' >> /etc/oncegate/oncegate.yaml
+systemctl restart oncegate`)
+	retryUntilSuccess(t, s.Machine, "oncegate doctor")
+	s.failOnce(t, 1)
+	wantFailure(t, s.Machine, "oncegate undo; dpkg --remove oncegate", "PHP still loads oncegate's agent", "zz-oncegate.ini")
+	s.checkPage(t)
+	s.Run(t, "rm /etc/php/*/apache2/conf.d/zz-oncegate.ini; systemctl reload apache2")
+}
+
+// agentOnSecondSite uses two sites in one pool, both with an open_basedir that excludes the agent.
+// nginx resolves the link to the shop's current release.
+func (s *vpsFixture) agentOnSecondSite(t *testing.T) {
+	s.Run(t, `cd /home/forge
+mkdir releases; mv shop releases/1; ln -s releases/1 shop
+sed -i 's/$document_root/$realpath_root/' /etc/nginx/fastcgi.conf
+echo open_basedir=/home/forge:/usr/share/php:/tmp | tee {shop,staging}/public/.user.ini
+systemctl restart nginx 'php*-fpm.service'
+oncegate init --laravel staging --apply`)
+	const paths = ":/usr/share/oncegate:/etc/oncegate/sites/shop.example/prepend.php:/etc/oncegate/sites/shop.example/transaction.secret"
+	wantFailure(t, s.Machine, initShop+" --transaction", "append "+paths)
+	s.Run(t, "sed -i 's|$|"+paths+"|' /home/forge/shop/public/.user.ini")
+
+	// If the agent cannot create its table, init must roll back.
+	const database = " /home/forge/shop/storage/shop.sqlite; "
+	wantFailure(t, s.Machine, "chmod u-w"+database+initShop+" --transaction", "cannot use transactions", "all changes were rolled back")
+	s.checkPage(t)
+
+	s.Run(t, "chmod u+w"+database+initShop+" --transaction")
+	s.waitNginx(t, true)
+	s.failOnce(t, 1)
+	s.Run(t, "curl -fsS http://staging.shop.example/")
+	wantFailure(t, s.Machine, "runuser -u nobody cat /etc/oncegate/sites/shop.example/transaction.secret", "Permission denied")
+
+	// A deployment keeps the agent.
+	s.Run(t, "cd /home/forge; cp -a releases/1 releases/2; rm -r releases/2/storage; ln -s ../1/storage releases/2; ln -sfn releases/2 shop")
+	s.failOnce(t, 1)
+
+	// Pages keep working even if the package's files disappear.
+	s.Run(t, "rm -r /usr/share/oncegate; systemctl restart 'php*-fpm.service'")
+	s.checkPage(t)
+	s.Run(t, "oncegate undo --site staging.shop.example")
+}
