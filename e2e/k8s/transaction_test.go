@@ -62,7 +62,7 @@ func TestTransactionLoadsTheAgent(t *testing.T) {
 			"shop/kustomization.yaml": fmt.Sprintf(`resources: [deployment.yaml]
 patches:
 - target: {kind: Deployment}
-  patch: '[{op: add, path: /spec/template/spec/containers/1/env, value: [{name: %s, value: /oncegate/custom}]}]'
+  patch: '- {op: add, path: /spec/template/spec/containers/1/env, value: [{name: %s, value: /oncegate/custom}]}'
 `, scanDir),
 			"kustomization.yaml": "resources: [shop]\ncomponents: [oncegate/deploy/k8s/sidecar/pods, oncegate/deploy/k8s/transaction]\n",
 		})

@@ -7,3 +7,4 @@ routes:
     provider: stripe
     secrets: file:/run/secrets/oncegate/stripe
     transaction: true     # commit the handler's writes together with a record of the event
+    # store_requests: full     # keep the requests of done events for retries; they may contain personal data
