@@ -49,7 +49,7 @@ func (s *site) killHandlers() {
 			s.t.Errorf("the event on route %s has %s effects, want %s", route, got, want)
 		}
 	}
-	s.t.Log(s.run(oncegate + "events show evt_atomic"))
-	s.t.Log(s.run(oncegate + "doctor"))
+	s.await(oncegate+"events show evt_atomic", "attempt 2: done")
+	s.run(oncegate + "doctor")
 	s.drain()
 }

@@ -38,6 +38,9 @@ func (p *program) drillCommand() *cobra.Command {
 reordering, slow or truncated responses, lost requests and killed workers. For each
 route, report whether any event took effect twice or was lost.
 
+On a route with transaction: true, also roll one run back, and list the loaded files
+that could have effects that the PHP agent does not detect.
+
 The app really processes these events, so the configuration must set staging: true.
 drill runs its own temporary proxy and leaves no claims in your store.
 
