@@ -144,6 +144,11 @@ func (a *App) serve(c net.Conn) {
 		if err != nil {
 			return
 		}
+		if r.Target == "/oncegate-ready" {
+			// After a gateway error, oncegate checks whether the app is up. That is not a delivery.
+			_, _ = io.WriteString(c, "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
+			return
+		}
 		gone, stopWatching := watch(c, in)
 		r.At, r.Gone = time.Now(), gone
 		a.mu.Lock()
