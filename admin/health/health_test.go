@@ -162,6 +162,7 @@ func TestJunkDoesNotFailWorkingRoute(t *testing.T) {
 		s.want(health.Failing, health.KindSignatures)
 		s.deliver("evt_1", outcome.Fresh)
 		s.unverified(outcome.SignatureMissing, 100, time.Hour)
+		s.want(health.Protected)
 		s.unverified(outcome.SignatureWrong, 100, time.Millisecond)
 		s.want(health.Protected)
 		s.wantRejected(0)
