@@ -2,6 +2,8 @@ package engine
 
 import (
 	"bytes"
+	"compress/gzip"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -125,6 +127,11 @@ const maxErrorPage = 128 << 10
 func summarizeError(r *Response, secrets []string) string {
 	page := r.peek(maxErrorPage)
 	truncated := len(page) == maxErrorPage
+	// Apache compresses error pages if the sender accepts gzip.
+	if unzipped, err := gzip.NewReader(bytes.NewReader(page)); err == nil {
+		page, err = io.ReadAll(io.LimitReader(unzipped, maxErrorPage))
+		truncated = err != nil || len(page) == maxErrorPage
+	}
 	page = storedrequest.Conceal(page, secrets)
 	if truncated { // the page may end with a part of a secret
 		page = page[:max(0, len(page)-storedrequest.MaxSecret)]

@@ -2,6 +2,7 @@ package proxy_test
 
 import (
 	"bytes"
+	"compress/gzip"
 	"io"
 	"net/http"
 	"slices"
@@ -174,6 +175,24 @@ func TestLargeErrorPageIsSummarizedAndRelayedWhole(t *testing.T) {
 			if e.Response.Summary != want {
 				t.Errorf("store_requests: %s: summary = %q, want %q", record, e.Response.Summary, want)
 			}
+		}
+	}
+}
+
+func TestCompressedErrorPageIsSummarized(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: full"))
+	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Encoding", "gzip")
+		w.WriteHeader(500)
+		zipped := gzip.NewWriter(w)
+		defer zipped.Close()
+		_, _ = io.WriteString(zipped, "<h1>Oops</h1>")
+	})
+	r.send(r.acme(`{"id":"evt_1"}`))
+	for _, e := range r.deliveryLog.find(t, 1) {
+		if e.Response.Summary != "Oops" {
+			t.Errorf("summary = %q, want Oops", e.Response.Summary)
 		}
 	}
 }

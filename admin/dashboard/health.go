@@ -39,10 +39,8 @@ func toneOf(r *health.Report) string {
 // problemLink returns a link to the screen with the details of p, or nil if there is none.
 func problemLink(p health.Problem) *navLink {
 	switch p.Kind {
-	case health.KindHeld:
-		return &navLink{Label: "Review events", Path: link("/waiting", "status", "held")}
-	case health.KindDead:
-		return &navLink{Label: "Review events", Path: link("/waiting", "status", "dead")}
+	case health.KindHeld, health.KindDead:
+		return &navLink{Label: "Review events", Path: "/waiting"}
 	case health.KindRetries:
 		return &navLink{Label: "View events", Path: link("/events", "status", "failed,unknown", "route", p.Route)}
 	case health.KindSignatures, health.KindRejected:

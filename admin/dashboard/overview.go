@@ -21,11 +21,10 @@ const (
 )
 
 type overview struct {
-	Health    healthTable
-	Tone      string        // see toneOf
-	Attention []admin.Group // the held and dead events
-	Traffic   *traffic
-	Recent    eventTable
+	Health  healthTable
+	Tone    string // see toneOf
+	Traffic *traffic
+	Recent  eventTable
 }
 
 func (h *handler) overview(ctx context.Context, _ *visit) (*view, error) {
@@ -37,15 +36,12 @@ func (h *handler) overview(ctx context.Context, _ *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	facts := health.Gather(ctx, h.Service)
-	state := health.Evaluate(facts)
-	automatic := func(g admin.Group) bool { return g.Status != admin.StatusHeld && g.Status != admin.StatusDead }
+	state := health.Check(ctx, h.Service)
 	return &view{Template: "overview", Title: state.Headline, Live: true, Data: &overview{
-		Health:    healthTable{state, trafficByName(report)},
-		Tone:      toneOf(state),
-		Attention: slices.DeleteFunc(facts.Events, automatic),
-		Traffic:   &traffic{&report.Total, newChart(report.Routes...)},
-		Recent:    eventTable{Events: recent.Events},
+		Health:  healthTable{state, trafficByName(report)},
+		Tone:    toneOf(state),
+		Traffic: &traffic{&report.Total, newChart(report.Routes...)},
+		Recent:  eventTable{Events: recent.Events},
 	}}, nil
 }
 

@@ -41,8 +41,8 @@ func TestDangerousActionsAreSeparate(t *testing.T) {
 		record              lock.Record
 		ordinary, dangerous string
 	}{
-		"held":          {lock.Record{State: lock.StateUnknown}, "mark-done retry", "forget"},
-		"may still run": {lock.Record{State: lock.StateUnknown, RunsUntil: time.Hour}, "mark-done", "retry"},
+		"held":          {lock.Record{State: lock.StateUnknown}, "mark-done retry", "erase"},
+		"may still run": {lock.Record{State: lock.StateUnknown, RunsUntil: time.Hour}, "mark-done", "retry erase"},
 		"dead":          {lock.Record{State: lock.StateDead, Mark: lock.MarkAcknowledged, Request: []byte{1}}, "mark-done retry", "discard"},
 		"done":          {lock.Record{State: lock.StateDone, Retain: time.Hour}, "", "retry erase forget"},
 	} {

@@ -80,17 +80,23 @@ func testSignaturesFailing(s *site) {
 }
 
 func testVerifiedRejected(s *site) {
-	const wrongKey = "    key: {json: /event_id}\n"
-	s.start("", harness.StripeRoute+wrongKey)
-	s.gate.deliver(order(1), "unkeyed")
+	s.start("", harness.StripeRoute)
+	s.confirmProtected()
+	asText := func() harness.Delivery {
+		d := order(2)
+		d.Header.Set("Content-Type", "text/plain")
+		return d
+	}
+	s.gate.deliver(asText(), "")
 	s.wantFailure("rejected")
 	s.tab.follow("View rejections")
 	s.tab.waitFor("1 verified delivery was rejected")
-	s.tab.shows("/event_id")
+	s.tab.shows("content_types")
 	s.tab.check()
+	s.tab.picture("rejected")
 	s.tab.follow("Overview")
-	s.reconfigure(wrongKey, "")
-	s.deliverUntilAccepted(order(1))
+	s.reconfigure("provider: stripe", "provider: stripe\n    content_types: [text/plain]")
+	s.deliverUntilAccepted(asText())
 	s.wantRecovery("rejected")
 }
 
@@ -272,6 +278,14 @@ func (s *site) waitForState(label string) {
 	s.tab.waitUntil("the alarm to end", func() bool { return s.tab.count(".verdict.bad, .is-failing") == 0 })
 }
 
+// exitStatus returns the exit status of `oncegate status` for the given kind of failure.
+func exitStatus(kind string) int {
+	if kind == "store" {
+		return 4
+	}
+	return 1
+}
+
 // waitForProblem waits until `oncegate status` fails with the given kind of problem.
 func (s *site) waitForProblem(kind string) (found problem) {
 	s.t.Helper()
@@ -284,7 +298,7 @@ func (s *site) waitForProblem(kind string) (found problem) {
 			return false
 		}
 		found = failureOf(append(report.Problems, report.Routes[0].Problems...), kind)
-		return code == 1 && found.NextStep != ""
+		return code == exitStatus(kind) && found.NextStep != ""
 	}, "--json")
 	return found
 }
@@ -294,8 +308,8 @@ func (s *site) waitForProblem(kind string) (found problem) {
 func (s *site) wantFailure(kind string) {
 	s.t.Helper()
 	advice := s.waitForProblem(kind).NextStep
-	if text, code := s.status(); code != 1 || !strings.Contains(text, "stripe failing") || !strings.Contains(text, advice) {
-		s.t.Errorf("status exited with %d, want 1, a failing route and %q:\n%s", code, advice, text)
+	if text, code := s.status(); code != exitStatus(kind) || !strings.Contains(text, "stripe failing") || !strings.Contains(text, advice) {
+		s.t.Errorf("status exited with %d, want %d, a failing route and %q:\n%s", code, exitStatus(kind), advice, text)
 	}
 	s.tab.waitFor(strings.ReplaceAll(advice, "`", ""))
 	s.tab.shows("stripe failing")

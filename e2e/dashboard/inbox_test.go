@@ -75,7 +75,7 @@ func (r *inboxFixture) deadLetters() {
 	}
 	b.waitFor("6 events need attention: 294.00 EUR")
 	b.waitFor("Stored in the inbox 6 Done from the inbox 0 Failed inbox attempts 6")
-	b.shows("Deliveries 6", "stored in the inbox")
+	b.shows("Deliveries 6", "6 events are dead")
 	if text := r.cli("status", "--quiet"); !strings.Contains(text, "6 events are dead: the app responded with an error") {
 		r.t.Error(text)
 	}
@@ -91,13 +91,12 @@ func (r *inboxFixture) deadLetters() {
 	b.waitFor("422 No such price")
 	b.follow("Resolve all 6")
 	b.shows("1 dead: the app responded with an error, and an attempt may have taken effect", "These events ended in different ways")
-	for _, decision := range [][2]string{{"no attempt took effect", "It did not: retry"}, {"may have taken effect", "It took effect"}} {
-		b.follow("Overview")
-		b.follow(decision[0])
-		b.follow("Resolve all")
-		b.tap(decision[1])
-		b.confirm("looked it up")
-	}
+	b.follow("Overview", "Review events", "no attempt took effect", "Resolve all 5")
+	b.tap("It did not: retry")
+	b.confirm("the price exists now")
+	b.follow("Overview", "Review events", "Resolve all 1")
+	b.tap("It took effect")
+	b.confirm("looked it up")
 	b.open("/events?status=pending&q=evt_late")
 	b.follow("evt_late")
 	b.follow("It did not: retry")

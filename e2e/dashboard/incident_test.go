@@ -94,9 +94,13 @@ func TestIncident(t *testing.T) {
 	b := n.tab(newBrowser(t), "alice", "/")
 	b.waitFor("Deliveries 114")
 	headline, _, _ := strings.Cut(n.cli("status", "--quiet"), "\n")
-	b.shows(headline, "33 events need attention: 1,617.00 EUR", "30 events: the app responded with an error",
+	b.shows(headline, "33 events need attention: 1,617.00 EUR")
+	b.check()
+	b.follow("Review events")
+	b.shows("30 events: the app responded with an error",
 		"2 events: the app did not respond in time", "1 event: the connection to the app broke")
 	b.check()
+	b.picture("groups")
 
 	n.retryServerErrors(b)
 	n.lookUpAndDecide(b, "app broke", killed)
@@ -135,10 +139,11 @@ func (n *incident) retryServerErrors(b *tab) {
 	b.follow("Back to the overview")
 }
 
-func (n *incident) lookUpAndDecide(b *tab, group string, number int) {
+func (n *incident) lookUpAndDecide(b *tab, cause string, number int) {
 	key := fmt.Sprint("evt_3Q8xLk", number)
 	eventually(n.t, "app_limit to pass", func() bool { return !strings.Contains(n.cli("events", "show", key), "--force") })
-	b.follow(group)
+	b.follow("Review events")
+	b.shows(cause)
 	b.follow(key)
 	b.shows(slices.Concat(strings.Split(n.cli("events", "show", key), "\n")[1:3],
 		[]string{fmt.Sprint("order ", number), "Asia/Tokyo", "Stripe-Signature: [redacted]"})...)

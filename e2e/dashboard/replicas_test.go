@@ -47,8 +47,9 @@ func TestReplicasBehindOneAddress(t *testing.T) {
 	b.shows("The store cannot be used", "this replica")
 	b.follow("Events")
 	b.check()
-	postgres.Start(t)
-	b.waitFor("Nothing was found")
+	b.navigate(func() { postgres.Start(t) }) // the page reloads itself
+	b.follow("Overview")
+	b.waitFor("Recent events")
 
 	balancer.Kill(t)
 	b.waitFor("oncegate is not responding")

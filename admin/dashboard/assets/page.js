@@ -68,6 +68,7 @@ async function refresh() {
   if (response.status === 401) return toast("Your session has ended. Log in again");
   const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
   const next = fresh.querySelector("main[data-refresh]");
+  if (!next && response.ok) return location.reload(); // the store is back, and this screen has no live updates
   if (!next) throw new Error(`status ${response.status}`);
   lastSeen = fresh.getElementById("as-of").dateTime;
   const changed = next.dataset.revision !== main.dataset.revision;
