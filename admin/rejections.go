@@ -35,7 +35,7 @@ func advice(word string) string {
 		return "The sender is genuine, but the route's key rule found no event ID. A new type of " +
 			"event may need a handshake rule or a different key rule."
 	case outcome.Malformed:
-		return "The request used the wrong method, or its body was incomplete, larger than max_body, or ambiguous."
+		return "The request used an unexpected method, URL or Content-Type, or its body was incomplete, larger than max_body, or ambiguous."
 	case outcome.Mismatch:
 		return "A known event key arrived with a different payload. Check that the key rule " +
 			"selects a unique event ID, or the app will miss events."

@@ -244,42 +244,6 @@ func MayRunFor(c *admin.Event) time.Duration {
 	return max(0, admin.Seconds(*c.MayRunFor))
 }
 
-// A Row contains the table cells for one event. An empty cell contains a dash.
-type Row struct {
-	Key, Order, Amount, Cause, WaitsFor, SenderTries, MayRunFor, Response, Request string
-}
-
-// RowOf returns an event's table cells.
-func RowOf(c *admin.Event) Row {
-	dash := func(s string) string { return cmp.Or(s, "-") }
-	row := Row{
-		Key: dash(Shortened(c.Key, 60)), Order: dash(Shortened(c.Order, 40)), Amount: dash(c.Amount), Cause: dash(c.Cause),
-		SenderTries: "-", MayRunFor: "-", Response: "-", Request: "-",
-		WaitsFor: dash(map[string]string{
-			admin.WaitsForOperator: "you", admin.WaitsForApp: "the app", admin.WaitsForDelivery: "a delivery",
-			admin.WaitsForWitness: "the witness", admin.WaitsForExpiry: "lease expiry", admin.WaitsForWorker: "the inbox",
-			admin.WaitsForObject: "an earlier event",
-		}[c.WaitingFor]),
-	}
-	if c.InInbox {
-		row.SenderTries = "acknowledged"
-	} else if GivenUp(c) {
-		row.SenderTries = "stopped"
-	} else if c.GivesUpAt != nil {
-		row.SenderTries = Span(time.Until(*c.GivesUpAt)) + " more"
-	}
-	if left := MayRunFor(c); left > 0 {
-		row.MayRunFor = Span(left)
-	}
-	if status := cmp.Or(c.ResponseStatus, c.AppStatus); status != 0 {
-		row.Response = fmt.Sprint(status)
-	}
-	if c.RequestStored {
-		row.Request = "stored"
-	}
-	return row
-}
-
 // Outcome describes the result of a decision for one event.
 func Outcome(o *admin.Outcome) string {
 	text := "now " + string(o.Status)

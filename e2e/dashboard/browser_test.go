@@ -255,5 +255,4 @@ func (b *tab) picture(name string) {
 	b.page.MustScreenshot(filepath.Join(*screenshots, name+".png"))
 	b.phone()
 	b.page.MustScreenshot(filepath.Join(*screenshots, name+"-phone.png"))
-	os.WriteFile(filepath.Join(*screenshots, name+".html"), []byte("<!doctype html>"+b.page.MustHTML()), 0o644) // TEMP
 }
