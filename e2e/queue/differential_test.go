@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"strings"
@@ -87,36 +86,6 @@ func TestQueueFeaturesMatchTheAppAlone(t *testing.T) {
 					}
 				})
 			}
-		})
-	}
-}
-
-// With a transaction, even killed jobs have the same effects as in an app that is never killed.
-func TestTransactionQueueFeaturesMatchTheAppAlone(t *testing.T) {
-	t.Parallel()
-	healthy := runQueueFeatures(t, "", "").effects()
-	delete(healthy, "failing on exception/a") // the job throws, so its write is rolled back
-	kills := []string{""}
-	if *whole {
-		kills = append(kills, "before effect", "before delete")
-	}
-	for _, kill := range kills {
-		t.Run("kill "+cmp.Or(kill, "never"), func(t *testing.T) {
-			t.Parallel()
-			want, scopes := maps.Clone(healthy), transactional
-			if kill != "" {
-				scopes = transactionalShort
-				want["release/a"] = 1 // the job counts its deliveries, which include the kill and the wait
-			}
-			r := runQueueFeatures(t, scopes, kill)
-			got := r.effects()
-			if kill != "" {
-				got["release/a"] = min(got["release/a"], 1)
-			}
-			if !maps.Equal(got, want) {
-				t.Errorf("the effects differ:\n got %v\nwant %v", got, want)
-			}
-			r.wantNothingHeld()
 		})
 	}
 }

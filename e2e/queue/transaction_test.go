@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"cmp"
+	"maps"
 	"os"
 	"strconv"
 	"strings"
@@ -8,6 +10,42 @@ import (
 	"testing"
 	"time"
 )
+
+// With a transaction, even killed jobs have the same effects as in an app that is never killed.
+func TestTransactionQueueFeaturesMatchTheAppAlone(t *testing.T) {
+	t.Parallel()
+	healthy := runQueueFeatures(t, "", "").effects()
+	delete(healthy, "failing on exception/a") // the job throws, so its write is rolled back
+	scopesByKill := map[string]string{"": transactional}
+	if *whole {
+		scopesByKill["before effect"], scopesByKill["before delete"] = transactionalShort, transactionalShort
+	}
+	for kill, scopes := range scopesByKill {
+		t.Run("kill "+cmp.Or(kill, "never"), func(t *testing.T) {
+			t.Parallel()
+			r := runQueueFeatures(t, scopes, kill)
+			got, want, wantHeld := r.effects(), maps.Clone(healthy), map[string]int{}
+			if kill != "" {
+				// This job runs until its third delivery, and a kill uses up deliveries.
+				got["release/a"], want["release/a"] = min(got["release/a"], 1), 1
+			}
+			if kill == "before effect" {
+				// These kills are inside a notification channel, which is a detected effect.
+				want["notification/notification"]--
+				want["notification/shipped"]--
+				wantHeld["notification"] = 2
+			} else {
+				r.wantNothingHeld()
+			}
+			if !maps.Equal(got, want) {
+				t.Errorf("the effects differ:\n got %v\nwant %v", got, want)
+			}
+			if held := r.heldFeatures(); !maps.Equal(held, wantHeld) {
+				t.Errorf("these features are held: %v; want %v", held, wantHeld)
+			}
+		})
+	}
+}
 
 func TestTransactionJobOutcomes(t *testing.T) {
 	r := servedLaravelFixture(t, "redis", "scopes: {jobs: {app_limit: 5m, transaction: true, unknown_exceptions: RangeException}}")
