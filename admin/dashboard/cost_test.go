@@ -68,3 +68,19 @@ func TestLogoutsDoNotFillTheStore(t *testing.T) {
 		t.Errorf("status after another token's logout = %d, want 401", w.Code)
 	}
 }
+
+type slowCatalog struct{ lock.Catalog }
+
+func (slowCatalog) List(ctx context.Context, _ lock.Filter, _ lock.Cursor, _ int) ([]lock.Record, error) {
+	<-ctx.Done()
+	time.Sleep(time.Second)
+	return nil, ctx.Err()
+}
+
+func TestSlowHealthCheckIsNotShownAsAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFixture(t)
+		r.service.Catalog = slowCatalog{r.service.Catalog}
+		r.shows("/routes", "The query timed out")
+	})
+}

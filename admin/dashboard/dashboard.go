@@ -163,7 +163,12 @@ func (s screen) within(slots chan struct{}) screen {
 		select {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
-			return s(ctx, v)
+			shown, err := s(ctx, v)
+			if err == nil && shown != nil && shown.Live {
+				// A health check that ran out of time would wrongly report a store outage.
+				err = ctx.Err()
+			}
+			return shown, err
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
