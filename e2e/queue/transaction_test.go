@@ -95,12 +95,12 @@ func TestTransactionJobOutcomes(t *testing.T) {
 func TestTransactionJobIsNotLostInAKill(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ driver, job, step, want string }{
-		"after delete()":          {"redis", `new Runs('a', '$this->delete()')`, "a written", "a"},
-		"after fail()":            {"database", `(new Fails('a'))` + throughSteps, "after COMMIT", "a a:failed"},
+		"after delete()":          {"redis", `new Runs('a', '$this->delete()')`, "a begun", "a"},
+		"after fail()":            {"database", `new Runs('a', '$this->fail(); DB::beforeExecuting(fn ($sql) => Ledger::step(strtok($sql, " ")))')`, "delete", "a a:failed"},
 		"unique until processing": {"sqs", `new UniqueUntilProcessing('a')`, "a written", "a"},
 		"without overlapping":     {"database", `(new Job('a'))->through([new \Illuminate\Queue\Middleware\WithoutOverlapping('key', 1, 2)])`, "a written", "a"},
 		"lock that never expires": {"database", `(new Job('a'))->through([new \Illuminate\Queue\Middleware\WithoutOverlapping('key', null)])`, "a written", "a:failed"},
-		"deferred work":           {"database", `new Runs('a', 'function_exists("defer") ? defer(fn () => dispatch_sync(new Job("b"))) : dispatch(new Job("b"))->afterResponse()')`, "b written", "a b"},
+		"deferred work":           {"database", `new Runs('a', 'function_exists("defer") ? defer(fn () => dispatch_sync(new Job("b"))) : dispatch(new Job("b"))->afterResponse()')`, "b begun", "a b"},
 		"deleted its model":       {"database", `(new DeletesPayment(\App\Models\Payment::create()))` + throughSteps, "after COMMIT", "deleted"},
 	} {
 		t.Run(name, func(t *testing.T) {
