@@ -32,7 +32,7 @@ func TestExplainTime(t *testing.T) {
 
 func TestOffline(t *testing.T) {
 	asks := 0
-	o := verify.Options{Params: map[string]string{}, Transport: roundTrip(func(*http.Request) (*http.Response, error) { asks++; return nil, errors.New("asked") })}
+	o := verify.Options{Keys: verify.NewKeyCache(), Transport: roundTrip(func(*http.Request) (*http.Response, error) { asks++; return nil, errors.New("asked") })}
 	for name, spec := range map[string]verify.Spec{
 		"a certificate": {RSA: "sha256", Header: []string{"X-Sig"}, Format: "{base64}", Signed: "{body}", Keys: &verify.Keys{Certificate: "header:X-Cert", Hosts: []string{"keys.example.com"}}},
 		"a verifier":    {HTTP: "https://keys.example.com/check"},
