@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -44,11 +45,8 @@ func OpenDatabase(s DatabaseSpec) (*Database, error) {
 		return nil, errURL // err would quote the URL, including the password
 	}
 	if s.User != "" || s.Password != "" {
-		user := s.User
-		if user == "" && u.User != nil {
-			user = u.User.Username()
-		}
-		u.User = url.UserPassword(user, s.Password)
+		password, _ := u.User.Password()
+		u.User = url.UserPassword(cmp.Or(s.User, u.User.Username()), cmp.Or(s.Password, password))
 	}
 	d := &Database{}
 	switch u.Scheme {

@@ -108,11 +108,16 @@ func TestCredentialsWithSpecialCharacters(t *testing.T) {
 	maria := servers.MariaDB(t)
 	name := maria.Database(t)
 	exec(t, "mysql", maria.DSN(name), append(table, `CREATE USER 'a@b:c/d' IDENTIFIED BY 'p/w@?#%2F:'`, `GRANT SELECT ON *.* TO 'a@b:c/d'`)...)
-	db, err := witness.OpenDatabase(witness.DatabaseSpec{URL: "mysql://" + maria.Addr + "/" + name, User: "a@b:c/d", Password: "p/w@?#%2F:"})
-	if err != nil {
-		t.Fatal(err)
+	for _, spec := range []witness.DatabaseSpec{
+		{URL: "mysql://" + maria.Addr + "/" + name, User: "a@b:c/d", Password: "p/w@?#%2F:"},
+		{URL: "mysql://other:p%2Fw%40%3F%23%252F%3A@" + maria.Addr + "/" + name, User: "a@b:c/d"},
+	} {
+		db, err := witness.OpenDatabase(spec)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer db.Close()
+		expectResult(t, compileRule(t, db, witness.Spec{SQL: "SELECT 1 FROM payments WHERE invoice = :id"}, 30*time.Second), `{"id":"in_1"}`, witness.Yes, nil)
 	}
-	defer db.Close()
-	expectResult(t, compileRule(t, db, witness.Spec{SQL: "SELECT 1 FROM payments WHERE invoice = :id"}, 30*time.Second), `{"id":"in_1"}`, witness.Yes, nil)
 	exec(t, "mysql", maria.DSN(name), `DROP USER 'a@b:c/d'`)
 }
