@@ -27,8 +27,8 @@ const (
 	maxAgentBody = 1 << 20
 )
 
-// An agent is a client of the PHP agent in one route's app. It sends the tickets that do not
-// run an event.
+// An agent is a client of the PHP agent in one route's app. It performs the operations that
+// do not run an event, such as reading a marker or creating the marker table.
 type agent struct {
 	app              forward.App
 	key              transaction.Key

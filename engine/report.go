@@ -84,9 +84,9 @@ const maxLoggedBytes = 4 << 10
 
 // noteReply adds the app's response to the report, with secrets concealed.
 //
-// The body of a success is logged, since the claim stores it anyway. An error page may
-// repeat the request, so the page and its summary are logged only if the route stores whole
-// requests or the request came from the inbox.
+// The body of a successful response is logged, since the claim stores it anyway. An error
+// page may contain data from the request, so the page and its summary are logged only if the
+// route stores whole requests or the request came from the inbox.
 func (j *job) noteReply(rep *reply) {
 	r := j.Route
 	j.Report.AppStatus, j.Report.AppSize = rep.Status, len(rep.Body)

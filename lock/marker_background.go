@@ -113,7 +113,7 @@ func PruneAge(ctx context.Context, c Catalog, namespace, scope string, retention
 }
 
 // eachInDoubt calls do for each claim after the cursor that matches f and is in doubt. The
-// records may lack their requests.
+// records passed to do may omit the stored request.
 func eachInDoubt(ctx context.Context, c Catalog, f Filter, after Cursor, do func(*Record) error) error {
 	const page = 256
 	for {

@@ -31,7 +31,8 @@ type incident struct {
 	Reported time.Time      `json:"reported,omitzero"`  // when the failure was last reported
 	Resolved time.Time      `json:"resolved,omitzero"`  // when the recovery was reported
 	Flapping bool           `json:"flapping,omitempty"` // the failure returned soon after a recovery
-	// WarnedUntil is the latest retry deadline that an earlier warning covers.
+	// WarnedUntil prevents repeated warnings that a provider will soon stop retrying. Only a
+	// retry deadline after this time causes another warning.
 	WarnedUntil time.Time `json:"warned_until,omitzero"`
 }
 

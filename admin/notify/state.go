@@ -16,7 +16,8 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// A failing channel is retried after as long as it has been failing, within these limits.
+// The delay before a channel is retried equals the time for which it has been failing, within
+// these limits.
 const (
 	minRetry = 5 * time.Second
 	maxRetry = 10 * time.Minute
@@ -31,7 +32,8 @@ type channelState struct {
 // A sendFunc sends one message to one channel.
 type sendFunc func(context.Context, config.Channel, *message) error
 
-// A round brings all channels up to date with the current failures.
+// A round sends each channel a message about the failures and recoveries that are due to be
+// reported to it.
 type round struct {
 	config   *config.Config
 	failures []health.Problem

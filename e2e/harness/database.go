@@ -63,7 +63,8 @@ func OnSQLite(file string) Database {
 // Env returns the DB_* variables that connect Laravel to the database.
 func (d Database) Env() map[string]string { return maps.Clone(d.env) }
 
-// Open connects to the database until the test ends. A SQLite database is read-only.
+// Open returns a connection pool that is closed when the test ends. For SQLite, the
+// connections are read-only.
 func (d Database) Open(t testing.TB) *sql.DB {
 	t.Helper()
 	db, err := sql.Open(d.driver, d.dsn)

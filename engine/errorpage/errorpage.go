@@ -46,7 +46,7 @@ func Line(message string) string {
 }
 
 // fromJSON returns the message of a JSON error in the format of Laravel, WordPress or RFC
-// 9457. It returns "" for any other body.
+// 9457. It also accepts a string field named "error". It returns "" for any other body.
 func fromJSON(body []byte) string {
 	var e struct {
 		Message, Detail, Error string

@@ -44,7 +44,8 @@ type Outcome struct {
 	// personal data, so only the delivery log records it.
 	AppError string
 	// At is the arrival time, Remote is the client's address, Retry is the provider's retry
-	// header, and Payload is the body's digest. Only the delivery log records them.
+	// header, and Payload is the body's digest. The delivery log records them. Payload also
+	// appears in the list of rejected deliveries.
 	At      time.Time
 	Remote  netip.Addr
 	Retry   string
