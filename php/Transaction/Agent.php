@@ -125,6 +125,10 @@ final class Agent
     {
         $this->finished = true;
         $outcome = $succeeded && !$this->sentFailure ? $this->run->commit() : $this->run->rollBack($exception);
+        if ($outcome->exception === null) {
+            // The app's exception handler may have turned an exception into a successful response.
+            $outcome->causedBy($exception);
+        }
         if ($this->ticket->scan) {
             $outcome->files = Scan::files($this->app);
         }
@@ -178,7 +182,8 @@ final class Agent
                 @ob_end_clean();
             }
             header_remove();
-            $ok = in_array($outcome->outcome, [Outcome::COMMITTED, Outcome::ABSENT, Outcome::OK], true);
+            // Only a run gets an error status, because a web server that replaces error pages drops the outcome.
+            $ok = $this->ticket->operation !== Ticket::RUN || $outcome->outcome === Outcome::COMMITTED;
             header('Cache-Control: no-store', true, $ok ? 200 : 503);
             $this->report($outcome);
         }
