@@ -34,6 +34,8 @@ final class Run
     private bool $hasSideRecord = false;
     private bool $inAppTransaction = false;
     private bool $appTransactionIsEmpty = true;
+    /** @var array<string, true> The names of the tables that the run may have changed. */
+    private array $changedTables = [];
     /** @var list<callable> */
     private array $afterAppTransaction = [];
 
@@ -181,7 +183,7 @@ final class Run
             Sql::BEGIN => $this->beginAppTransaction(),
             Sql::COMMIT => $this->endAppTransaction(commit: true),
             Sql::ROLLBACK => $this->endAppTransaction(commit: false),
-            null => $this->executeInTransaction($execute),
+            null => $this->executeInTransaction($sql, $execute),
         };
         $this->callAfterAppTransaction();
 
@@ -195,6 +197,8 @@ final class Run
                 // Even a read counts here, because the app expects to see the writes that it made before reconnecting.
                 $pdo->connectionName === $this->connection->getName() => 'reconnected to the database',
                 $sql->mayWrite() => 'wrote on another database connection',
+                // The other connection may lead to the same database, where it cannot see the run's writes yet.
+                $this->usesChangedTable($sql) => 'read a changed table on another connection',
                 default => null,
             };
         }
@@ -206,8 +210,16 @@ final class Run
         };
     }
 
-    private function executeInTransaction(Closure $execute): mixed
+    private function usesChangedTable(Sql $sql): bool
     {
+        return array_intersect($sql->tableNames(), array_keys($this->changedTables)) !== [];
+    }
+
+    private function executeInTransaction(Sql $sql, Closure $execute): mixed
+    {
+        if ($sql->mayWrite()) {
+            $this->changedTables += array_fill_keys($sql->tableNames(), true);
+        }
         $this->appTransactionIsEmpty = false;
         // Outside its own transaction, the app expects to be able to continue after a failed statement.
         $needsSavepoint = $this->db->abortsOnError() && !$this->inAppTransaction;

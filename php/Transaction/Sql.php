@@ -61,16 +61,24 @@ final class Sql
         return $this->transactionControl() === null && (!$this->all(self::READ_ONLY) || $this->any(self::NAMED_LOCK));
     }
 
-    /** @return list<string> The tables that MySQL statements may write to, as "table" or "database.table". */
+    /** @return list<string> The tables that the SQL may write to, as "table" or "database.table". */
     public function writtenTables(): array
     {
-        if (!$this->mayWrite()) {
-            return [];
-        }
-        $keyword = '(?:insert|replace|(?<!key\s)update|into|from|join|ignore|low_priority)';
-        preg_match_all("/\\b(?:$keyword\\s+)+((?:`[^`]+`|[\\w$.])+)/i", $this->text, $matches);
+        return $this->mayWrite() ? $this->tables() : [];
+    }
 
-        return str_replace('`', '', $matches[1]);
+    /** @return list<string> The tables that the SQL reads or writes, without their database or schema. */
+    public function tableNames(): array
+    {
+        return preg_replace('/^.*\./', '', $this->tables());
+    }
+
+    private function tables(): array
+    {
+        $keyword = '(?:insert|replace|(?<!key\s)update|into|from|join|ignore|low_priority)';
+        preg_match_all("/\\b(?:$keyword\\s+)+((?:`[^`]+`|\"[^\"]+\"|[\\w$.])+)/i", $this->text, $matches);
+
+        return str_replace(['`', '"'], '', $matches[1]);
     }
 
     private function any(string $pattern): bool

@@ -185,7 +185,7 @@ final class RunTest extends DatabaseTestCase
         $this->assertSame($replica, $this->db->getReadPdo());
     }
 
-    public function testOnlyWritesOnAnotherConnectionAreEffects(): void
+    public function testWriteOnAnotherConnectionIsAnEffect(): void
     {
         $run = $this->begin();
         $this->db->connection('other')->table('entries')->count();
@@ -193,6 +193,19 @@ final class RunTest extends DatabaseTestCase
 
         $this->db->connection('other')->table('entries')->insert(['name' => 'audit']);
         $this->assertOutcome(Outcome::COMMITTED, $run->commit(), effect: 'wrote on another database connection');
+    }
+
+    public function testAppSeesItsWritesOnAnotherConnection(): void
+    {
+        $this->db->statement('CREATE TABLE extra (id int)');
+        $other = $this->db->connection('other');
+        $run = $this->begin();
+        $this->write('payment');
+        $other->table('extra')->count();
+        $this->assertTrue($run->isAtomic());
+
+        $this->assertSame(1, $other->table('entries')->count());
+        $this->assertOutcome(Outcome::COMMITTED, $run->commit(), effect: 'read a changed table on another connection');
     }
 
     public function testAppSeesItsWritesAfterReconnecting(): void

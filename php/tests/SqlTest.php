@@ -50,4 +50,9 @@ final class SqlTest extends TestCase
     {
         $this->assertSame($expected, (new Sql($sql))->writtenTables());
     }
+
+    public function testTableNamesOmitTheDatabaseAndSchema(): void
+    {
+        $this->assertSame(['a', 'b'], (new Sql('select * from "public"."a" join `shop`.b on 1'))->tableNames());
+    }
 }
