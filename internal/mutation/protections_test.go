@@ -59,13 +59,13 @@ func goTest(overlay, pkg string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// failures returns the lines of go test's output that name a failed or hanging test.
+// failures returns the lines of go test's output that report a failure, a crash or a hang.
 func failures(out string) string {
 	var lines []string
 	running := false
 	for l := range strings.Lines(out) {
 		running = running && strings.HasPrefix(l, "\t")
-		if running || strings.Contains(l, "--- FAIL") || strings.HasPrefix(l, "panic") {
+		if running || strings.Contains(l, "--- FAIL") || strings.HasPrefix(l, "panic") || strings.HasPrefix(l, "fatal error") {
 			lines = append(lines, strings.TrimSpace(l))
 		}
 		running = running || strings.HasPrefix(strings.TrimSpace(l), "running tests:")
