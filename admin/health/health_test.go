@@ -57,7 +57,7 @@ func withSite(t *testing.T, test func(*site)) {
 // restart replaces the replica's memory, and loads the secrets with the given ID.
 func (s *site) restart(secretsID string) {
 	s.service.Tracker = fleet.NewTracker()
-	s.service.Tracker.Add("stripe", &fleet.Signals{SecretsID: secretsID})
+	s.service.Tracker.Add("stripe", &fleet.Signals{SecretsID: secretsID, Path: s.route.Path})
 }
 
 // deliver records a verified delivery of an event.
@@ -124,6 +124,54 @@ func TestStateFollowsModeAndFirstDelivery(t *testing.T) {
 		s.want(health.Off)
 		s.service.Self = nil
 		s.want(health.Failing, health.KindStopped)
+	})
+}
+
+func TestRouteIsNotProtectedUntilReplicasEnforce(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Fresh)
+		for mode, state := range map[string]health.State{"observe": health.Observing, "off": health.Off, "enforce": health.Protected} {
+			s.service.Self = func() fleet.Replica {
+				return fleet.Replica{ID: "a", State: fleet.ReplicaUp, Load: fleet.Load{Modes: map[string]string{"stripe": mode}}}
+			}
+			s.want(state)
+		}
+	})
+}
+
+func TestUnclaimedDeliveryEndsConfirmation(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Fresh)
+		time.Sleep(time.Second)
+		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Unclaimed, Verified: true})
+		s.want(health.Unconfirmed)
+		s.deliver("evt_2", outcome.Fresh)
+		if reason := s.want(health.Protected).Routes[0].Reason; !strings.Contains(reason, "without a claim") {
+			s.t.Errorf("the reason omits the unclaimed delivery: %s", reason)
+		}
+	})
+}
+
+func TestNewPathNeedsNewConfirmation(t *testing.T) {
+	withSite(t, func(s *site) {
+		for _, path := range []string{"/old", "/new"} {
+			s.route.Path = path
+			s.want(health.Unconfirmed)
+			s.restart("first")
+			s.want(health.Unconfirmed)
+			s.deliver("evt_1", outcome.Fresh)
+			s.want(health.Protected)
+		}
+	})
+}
+
+func TestProbeURLsDoNotReplacePublicURL(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.config.PublicURL, s.config.ProbeURLs = nil, []*url.URL{{Host: "10.0.0.7"}}
+		s.deliver("evt_1", outcome.Fresh)
+		if reason := s.want(health.Protected).Routes[0].Reason; !strings.Contains(reason, "unnoticed") {
+			s.t.Errorf("the reason omits that the public URL is not probed: %s", reason)
+		}
 	})
 }
 

@@ -24,6 +24,8 @@ const (
 	warningPeriod = 24 * time.Hour
 )
 
+const findUnclaimed = "Search oncegate's log for the result `unclaimed` to find the cause."
+
 // route returns a route's problems, and the state that it has if none of them is a failure.
 func (f *Facts) route(r *config.Route) Route {
 	s := f.Signals[r.Name]
@@ -37,13 +39,31 @@ func (f *Facts) route(r *config.Route) Route {
 	}
 	h.Problems = slices.Concat(f.app(r.Name), h.Problems, f.scopeProblems(r.Scope, r.RetryWindow()))
 	h.RejectsAll = rejectsAll(&s)
+	if h.State == Protected || h.State == Unconfirmed {
+		f.applyRunningMode(&h)
+	}
 	return h
+}
+
+// applyRunningMode lowers the state of an enforced route if a running replica does not enforce
+// the route. f.Config may come from a file that the replica has not loaded.
+func (f *Facts) applyRunningMode(h *Route) {
+	states := map[config.Mode]State{config.ModeObserve: Observing, config.ModeOff: Off}
+	for _, replica := range f.running() {
+		mode := config.Mode(replica.Modes[h.Name])
+		if state, ok := states[mode]; ok {
+			h.State = state
+			h.Reason = fmt.Sprintf("The configuration enforces the route, but the mode on %s is %s, so duplicates reach the app.", replica.Host, mode)
+			h.NextStep = "Check that replica's log for a failed reload, then reload or restart oncegate."
+			return
+		}
+	}
 }
 
 func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reason, nextStep string) {
 	const sendTest = "Send a test event from the provider."
 	// An inbox worker's attempt also counts as accepted, but does not test the secrets.
-	confirmed := !s.Accepted.IsZero() && (r.Verifier == nil || !s.Verified.IsZero())
+	confirmed := s.Path == r.Path && !s.Accepted.IsZero() && (r.Verifier == nil || !s.Verified.IsZero())
 	switch off := f.Off[r.Name]; {
 	case off != nil:
 		return Off, fmt.Sprintf("The route was switched off by %s until %s.", off.Who, display.UTC(off.Until)), "To enforce sooner, switch the route on in the dashboard."
@@ -53,11 +73,15 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 		return Observing, "The mode is observe, and no valid delivery has arrived yet.", sendTest
 	case r.Mode == config.ModeObserve:
 		return Observing, "The mode is observe, so duplicates are counted but still reach the app.", "Set `mode: enforce` once the counts look right."
+	case s.Unclaimed.After(s.Accepted):
+		return Unconfirmed, "The latest delivery was forwarded without a claim, so its duplicates can reach the app.", findUnclaimed
 	case !confirmed:
-		return Unconfirmed, "The route is enforced, but has not accepted a delivery with its current secrets.", sendTest
+		return Unconfirmed, "The route is enforced, but has not accepted a delivery with its current secrets and path.", sendTest
+	case f.Now.Sub(s.Unclaimed) <= warningPeriod:
+		return Protected, "Duplicates are stopped, except for deliveries that are forwarded without a claim.", findUnclaimed
 	case r.WhenVerified:
 		return Protected, "Signed duplicates are stopped, but unsigned deliveries always reach the app.", "Set `mode: enforce` once the provider signs every delivery."
-	case !f.probing():
+	case !f.probing() || f.Config.PublicURL == nil:
 		return Protected, "Duplicates are stopped, but a bypass would go unnoticed.", "Set `public_url`, and keep `probe_interval` above 0."
 	}
 	return Protected, "Duplicates are stopped.", ""
@@ -208,7 +232,7 @@ func (f *Facts) unclaimed(s *fleet.Signals) []Problem {
 	return []Problem{{
 		Kind: KindUnclaimed, Warning: true,
 		Reason:   "Some work ran without protection against duplicates, most recently on " + display.UTC(s.Unclaimed) + ".",
-		NextStep: "Search oncegate's log for the result `unclaimed` to find the cause.",
+		NextStep: findUnclaimed,
 	}}
 }
 

@@ -234,3 +234,14 @@ func TestMonitorIsOff(t *testing.T) {
 		})
 	}
 }
+
+func TestMonitorReportsNotFoundOrRedirectAtOwnURL(t *testing.T) {
+	c := load(t, "")
+	for name, web := range map[string]site{"not found": http.NotFound, "login redirect": redirect("/login")} {
+		var got string
+		m := &Monitor{Client: web.client(), Log: slog.New(slog.DiscardHandler), Probed: func(_, bypass, _ string) { got = bypass }}
+		if _, healthy := m.round(t.Context(), c); healthy || got == "" {
+			t.Errorf("%s: healthy = %v, bypass = %q", name, healthy, got)
+		}
+	}
+}

@@ -32,6 +32,8 @@ type Load struct {
 	Queues  []Queue            `json:"queues,omitempty"`  // the queues that the replica consumes
 	Workers map[string]Workers `json:"workers,omitempty"` // the inbox workers, by scope
 
+	Modes map[string]string `json:"modes,omitempty"` // each route's mode in the configuration that the replica has loaded
+
 	AppErrors     map[string]Check `json:"app_errors,omitempty"`     // the routes and queues whose upstream the replica cannot reach
 	StoreUnusable bool             `json:"store_unusable,omitempty"` // the store rejects the replica's writes, or failed its safety checks
 	Notifies      bool             `json:"notifies,omitempty"`       // the replica has notification channels

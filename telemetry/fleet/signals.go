@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -10,6 +11,8 @@ import (
 type Signals struct {
 	// SecretsID identifies the signing secrets with which the signatures were checked.
 	SecretsID string `json:"secrets_id,omitempty"`
+	// Path is the path that the route had when the deliveries arrived.
+	Path string `json:"path,omitempty"`
 	// The times of the last delivery that had a valid signature, the last one that was
 	// deduplicated, and the last verified one that was forwarded without a claim.
 	Verified  time.Time `json:"verified,omitzero"`
@@ -91,9 +94,10 @@ func (c Check) Merge(other Check) Check {
 
 // merge adds newer observations to s.
 func (s *Signals) merge(newer *Signals) {
-	if newer.SecretsID != "" && newer.SecretsID != s.SecretsID {
-		// Results with the previous secrets do not show whether the new ones are right.
-		s.SecretsID, s.Verified, s.Accepted = newer.SecretsID, time.Time{}, time.Time{}
+	secretsID, path := cmp.Or(newer.SecretsID, s.SecretsID), cmp.Or(newer.Path, s.Path)
+	if secretsID != s.SecretsID || path != s.Path {
+		// Results with the previous secrets or path do not show whether the new ones are right.
+		s.SecretsID, s.Path, s.Verified, s.Accepted = secretsID, path, time.Time{}, time.Time{}
 		s.WrongSignatures, s.MissingSignatures, s.Unverifiable = Streak{}, Streak{}, Streak{}
 	}
 	s.Verified = later(s.Verified, newer.Verified)

@@ -193,7 +193,7 @@ func (t *Tracker) Save(ctx context.Context, r Registry) error {
 func (t *Tracker) saveRoute(ctx context.Context, r Registry, name string, route *tracked) error {
 	t.mu.Lock()
 	unsaved, dirty, accepted := route.unsaved, route.dirty, slices.Clone(route.accepted)
-	route.unsaved, route.dirty = Signals{SecretsID: unsaved.SecretsID}, false
+	route.unsaved, route.dirty = Signals{SecretsID: unsaved.SecretsID, Path: unsaved.Path}, false
 	t.mu.Unlock()
 	if !dirty && len(accepted) == 0 {
 		return nil

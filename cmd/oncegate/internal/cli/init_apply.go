@@ -95,7 +95,16 @@ func (p *program) checkSafeToEnforce(ctx context.Context, plan *setup.Plan) erro
 		fmt.Fprintln(p.stderr, "warning: could not check the observed deliveries:", err)
 		return nil
 	}
-	for _, name := range plan.NewlyEnforced {
+	return p.checkObserved(&status, plan.NewlyEnforced)
+}
+
+// checkObserved returns an error if one of the named routes would reject all of its observed
+// deliveries. It prints a warning if status cannot show that.
+func (p *program) checkObserved(status *statusResult, routes []string) error {
+	if status.storeFailed() {
+		fmt.Fprintln(p.stderr, "warning: could not check the observed deliveries: the store is unreachable or unusable; run `oncegate doctor`")
+	}
+	for _, name := range routes {
 		if route := status.Route(name); route != nil && route.RejectsAll {
 			return fmt.Errorf("nothing was changed, because enforcing %s would reject every delivery that was observed\n%s %s\n"+
 				"After you fix the cause, run `oncegate init --mode observe --apply` and wait for a delivery. To enforce anyway, add --force",

@@ -43,7 +43,7 @@ func (s *service) joinFleet(adminService *admin.Service) {
 			inFlight, _ := s.engine.InFlight()
 			return fleet.Load{
 				InFlight: inFlight, PendingWrites: int64(s.gate.Pending()), DeliveryLogDropped: s.recorder.Dropped(),
-				Queues: s.queues.Status(), Workers: s.inbox.Workers(),
+				Queues: s.queues.Status(), Workers: s.inbox.Workers(), Modes: routeModes(s.current.Load()),
 				AppErrors: s.monitor.apps.failures(), StoreUnusable: !s.store.Up() || !s.store.Usable(), Notifies: len(s.current.Load().Notify) > 0,
 			}
 		},
@@ -55,6 +55,14 @@ func (s *service) joinFleet(adminService *admin.Service) {
 	s.fleet.stop = stop
 	s.fleet.running.Go(func() { s.fleet.Run(ctx) })
 	s.fleet.running.Go(func() { s.fleet.signals.Run(ctx, adminService.Shared()) })
+}
+
+func routeModes(c *config.Config) map[string]string {
+	modes := make(map[string]string, len(c.Routes))
+	for _, r := range c.Routes {
+		modes[r.Name] = string(r.Mode)
+	}
+	return modes
 }
 
 // sharedSamples returns recent rejections to share with other replicas. Client addresses are

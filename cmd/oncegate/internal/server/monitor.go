@@ -63,10 +63,10 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 	return wait
 }
 
-// trackConfig tells the other replicas which secrets are in use.
+// trackConfig tells the other replicas which secrets and paths are in use.
 func (s *service) trackConfig(c *config.Config) {
 	for _, r := range c.Routes {
-		s.fleet.signals.Add(r.Name, &fleet.Signals{SecretsID: r.SecretsID})
+		s.fleet.signals.Add(r.Name, &fleet.Signals{SecretsID: r.SecretsID, Path: r.Path})
 	}
 }
 
