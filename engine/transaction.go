@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"oncegate/engine/problem"
 	"oncegate/lock"
@@ -16,6 +17,7 @@ import (
 func (j *job) addTicket(req *forward.Request) {
 	j.ticket.SetRequest(req.Method, req.Target, req.Body)
 	j.ticket.Success, j.ticket.Scan = j.Route.successRanges(), j.engine.scan
+	j.ticket.Multipart = strings.HasPrefix(strings.ToLower(req.Header.Get("Content-Type")), "multipart/form-data")
 	req.Header.Set(transaction.TicketHeader, j.Route.agent.key.SignTicket(j.ticket))
 	req.Target = transaction.Path
 }

@@ -46,6 +46,9 @@ type Ticket struct {
 	Body    string   `json:"body"`    // the SHA-256 of the body, in hex
 	Success [][2]int `json:"success"` // the inclusive ranges of response statuses that commit
 	Scan    bool     `json:"scan"`    // asks for Outcome.Files
+	// Multipart tells the agent not to check Body, because PHP does not keep the bytes of a
+	// multipart form.
+	Multipart bool `json:"multipart,omitempty"`
 }
 
 // NewTicket returns a ticket with a new nonce that expires after validFor.

@@ -90,8 +90,15 @@ func (s *site) testMultipartBody(t *testing.T) {
 	key, ticket, delivery := transaction.Key(ticketKey), runTicket(e), e.Delivery()
 	ticket.URL = "/form"
 	delivery.Header.Set("Content-Type", "multipart/form-data; boundary=b")
-	delivery.Header.Set(transaction.TicketHeader, key.SignTicket(ticket))
-	response := s.sender.Send(t.Context(), s.url+transaction.Path, delivery)
+	send := func() harness.Response {
+		delivery.Header.Set(transaction.TicketHeader, key.SignTicket(ticket))
+		return s.sender.Send(t.Context(), s.url+transaction.Path, delivery)
+	}
+	if _, err := key.ParseOutcome(send().Header, ticket); !errors.Is(err, transaction.ErrWrongBody) {
+		t.Errorf("a ticket for another kind of body got %v, want %v", err, transaction.ErrWrongBody)
+	}
+	ticket.Multipart = true
+	response := send()
 	if outcome, err := key.ParseOutcome(response.Header, ticket); err != nil || !outcome.Atomic() || string(response.Body) != "42" {
 		t.Errorf("got %v, %+v and %v; want a commit and the form's value", response, outcome, err)
 	}

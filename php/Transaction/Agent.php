@@ -72,7 +72,7 @@ final class Agent
         $unreadable = $body === '' && stripos($_SERVER['CONTENT_TYPE'] ?? '', 'multipart/form-data') === 0;
 
         return $_SERVER['REQUEST_METHOD'] === $this->ticket->method
-            && ($unreadable || hash('sha256', $body) === $this->ticket->body);
+            && ($unreadable ? $this->ticket->multipart : hash('sha256', $body) === $this->ticket->body);
     }
 
     private function attach(Application $app): void

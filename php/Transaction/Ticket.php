@@ -30,6 +30,8 @@ final class Ticket
     public int $timeout = 0;
     /** The SHA-256 digest of the request body, in hex. */
     public string $body = '';
+    /** Whether the request body is a multipart form. */
+    public bool $multipart = false;
     public string $method = '';
     public string $url = '/';
     /** @var list<array{int, int}> The inclusive ranges of HTTP statuses that commit. */
