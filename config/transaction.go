@@ -111,7 +111,7 @@ func (l *loader) checkQueueTransaction(field string, q *Queue) {
 	l.checkTransactionTimes(field, q.Route)
 	ordered := q.Kafka != nil && q.Kafka.Order != KafkaOrderNone || q.SQS != nil && strings.HasSuffix(q.SQS.URL, ".fifo")
 	if !ordered {
-		l.warn(field+".transaction", "hides a handler's writes until it finishes, and this queue can deliver two messages for one object at the same time; "+
+		l.warn(field+".transaction", "keeps concurrent handlers from seeing each other's writes, and this queue can deliver two messages for one object at the same time; "+
 			"use unique indexes in the app, or one replica with concurrency: 1")
 	}
 }

@@ -172,5 +172,5 @@ func describe(err error) string {
 	case errors.As(err, &system):
 		return system.Err.Error()
 	}
-	return "the server closed the connection, or does not support the required TLS or login method"
+	return "the server may have closed the connection, or may not support the required TLS or login method"
 }

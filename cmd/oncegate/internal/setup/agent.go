@@ -164,7 +164,7 @@ func (p *Plan) setTransaction(text string) (_ string, err error) {
 		accepted++
 	}
 	if accepted == 0 {
-		return "", errors.New("no route can use transactions; run init with --transaction=false first, then fix the problems above")
+		return "", errors.New("no route can use transactions; fix the problems above, or run init with --transaction=false")
 	}
 	return text, nil
 }

@@ -273,7 +273,7 @@ func (p *Plan) planPool() error {
 	advice := "set app_limit: " + seconds(p.appLimit()) + " in " + p.host.configFile()
 	switch {
 	case p.pool.File == "" && p.site.apache.file != "" && p.site.apache.fastCGI == "":
-		p.note(doctor.Warning, "app_limit", p.site.apache.file, "Apache's mod_php cannot stop a request that is waiting; assuming that requests end within "+limit, "if a request can take longer, specify how long with --app-limit")
+		p.note(doctor.Warning, "app_limit", p.site.apache.file, "Apache's mod_php has no time limit for a request that waits for a database or API; assuming that requests end within "+limit, "if a request can take longer, specify how long with --app-limit")
 		return nil
 	case p.pool.File == "":
 		p.note(doctor.Warning, "app_limit", p.site.main.Where(), "found no PHP-FPM pool for the site; assuming that requests end within "+limit, "specify the pool's file with --php-fpm, or the limit with --app-limit")
