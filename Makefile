@@ -69,7 +69,7 @@ test-promise: ## Check that duplicates sent through the sidecar take effect once
 	cd e2e/k8s && $(TEST) -count=1 -v -run '^TestPromise$$' .
 
 # These packages start no goroutines, so they run without the race detector.
-SEQUENTIAL := docs|keyextract|provider|transport/routing
+SEQUENTIAL := cmd/oncegate/internal/setup|docs|keyextract|provider|transport/routing
 
 # The slowest packages start first. GORACE removes the one-second sleep at each process exit.
 test-root: ## Run the root module's unit and integration tests
