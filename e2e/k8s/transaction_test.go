@@ -1,6 +1,7 @@
 package k8s
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -128,7 +129,7 @@ func TestChartHasTheSameAgentPatch(t *testing.T) {
 		t.Fatal(err)
 	}
 	template, err := os.ReadFile(root + "/deploy/helm/oncegate/templates/_agent.tpl")
-	if err != nil || !strings.Contains(string(template), string(patch)) {
+	if err != nil || !bytes.Contains(template, patch) {
 		t.Errorf("the chart's _agent.tpl differs from deploy/k8s/transaction/agent.yaml (read error: %v)", err)
 	}
 }
