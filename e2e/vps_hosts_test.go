@@ -49,7 +49,7 @@ a2enmod -q proxy_fcgi; a2dismod -q $php; a2enconf -q $php-fpm
 systemctl restart nginx apache2`,
 }, {
 	name: "Apache alone", guide: "Apache", plain: "127.0.0.1:80",
-	drop: "sed -i /oncegate/d /etc/apache2/sites-available/shop.conf; systemctl restart apache2",
+	drop: awaitOldApacheWorkers("sed -i /oncegate/d /etc/apache2/sites-available/shop.conf; systemctl reload apache2"),
 	prepare: prepareApache + `systemctl stop nginx; rm /etc/nginx/sites-enabled/*
 a2dismod -q mpm_event; a2enmod -q mpm_prefork $php
 systemctl start apache2`,
@@ -61,6 +61,14 @@ cp Caddyfile /etc/caddy
 usermod --append --groups forge,www-data caddy
 systemctl start caddy`,
 }}
+
+// awaitOldApacheWorkers extends a script that reloads Apache, so that it also waits until the
+// workers with the old configuration have exited. It adds no wait if Apache is not running.
+func awaitOldApacheWorkers(script string) string {
+	return "workers=$(pgrep -u www-data -x apache2 || true)\n" + script + `
+for pid in $workers; do timeout 60 tail --pid=$pid -s 0.1 -f /dev/null; done
+`
+}
 
 // tryHosts sets up oncegate on each kind of server that the guides support.
 func tryHosts(t *testing.T, dist string) {
@@ -104,7 +112,7 @@ func (l hostLayout) try(t *testing.T, s *vpsFixture) {
 		for _, block := range readGuide(t, s.Path("/usr/share/doc/oncegate/docs/guides/apache-and-caddy.md")) {
 			guide[block.section] += block.script
 		}
-		repair, undo = guide[l.guide], guide["Remove oncegate from "+l.guide]
+		repair, undo = awaitOldApacheWorkers(guide[l.guide]), awaitOldApacheWorkers(guide["Remove oncegate from "+l.guide])
 		setup = guide["Start oncegate"] + repair + guide["Check and enforce"]
 	}
 	wantTexts(t, s.Run(t, setup), l.findings...)
