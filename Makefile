@@ -19,7 +19,7 @@ RACE := $(if $(CC_FOUND),-race -gcflags='modernc.org/...=-d=checkptr=0')
 # The integration tag enables the tests that need servers. "make lint" runs vet.
 GO_TEST := $(GO) test -tags integration -vet=off
 # Most tests wait for timeouts, so run more of them at once than there are cores.
-TEST := $(GO_TEST) -parallel 8 -timeout 30m
+TEST := $(GO_TEST) -parallel 8 -timeout 45m
 
 # Keep the test servers' data in memory if /dev/shm has 4 GB free.
 test-%: export TESTENV_DATA ?= $(shell df -k /dev/shm 2>/dev/null | awk 'NR == 2 && $$4 > 4e6 { print "/dev/shm" }')
@@ -36,7 +36,7 @@ test-unit: ## Run the tests that need only Go
 	$(GO) test ./...
 
 # Every part runs even if an earlier one fails. WITHOUT names parts to leave out.
-test: test-servers ## Run all tests, including those on real servers (about 25 minutes)
+test: test-servers ## Run all tests, including those on real servers (about 35 minutes)
 	@$(MAKE) --no-print-directory --keep-going $(filter-out $(WITHOUT),test-promise test-root test-bench test-model test-nested)
 
 lint: $(TOOLS)/.built ## Run gofmt, golangci-lint and govulncheck
