@@ -156,17 +156,28 @@ func TestPageWithDifferentWaits(t *testing.T) {
 }
 
 func TestPagesAtMostDoubleTheWait(t *testing.T) {
-	for name, secondPage := range map[string]bool{"a page holds the first lock": false, "pages hold both locks": true} {
-		runInFakeTime(t, name, func(t *testing.T, r *fixture) {
+	// The delivery needs an order's lock and then a user's lock. Another delivery is ahead of
+	// it in each queue, and a page holds the order's lock.
+	const long = 5 * lockWait
+	for _, tt := range []struct {
+		name       string
+		orderWork  time.Duration // how long the other delivery keeps the order's lock
+		pageOnUser bool
+	}{
+		{"the first lock stays busy", long, false},
+		{"the second lock stays busy", lockWait / 2, false},
+		{"the second lock stays busy after another page", lockWait / 2, true},
+	} {
+		runInFakeTime(t, tt.name, func(t *testing.T, r *fixture) {
 			g, user := r.gate(), aboutOnly("user", "user")
 			r.pageAfter(0, g)
-			if secondPage {
+			if tt.pageOnUser {
 				g.AwaitPage(t.Context(), "shop", "thanks", user.ObjectLocks)
 			}
-			for _, req := range []*lock.Request{about("order", "7"), user} { // long-running deliveries
+			for req, work := range map[*lock.Request]time.Duration{about("order", "7"): tt.orderWork, user: long} {
 				go func() {
 					if a, err := r.lockAndStart(g, req); err == nil {
-						time.Sleep(5 * lockWait)
+						time.Sleep(work)
 						a.Settle(done("ok"))
 					}
 				}()
