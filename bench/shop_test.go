@@ -28,6 +28,8 @@ func newShop(t *testing.T, pg *testenv.PostgresServer) *shop {
 	s := &shop{root: testenv.Dir(t), env: map[string]string{
 		"STRIPE_WEBHOOK_SECRET": secret, "DB_CONNECTION": "pgsql", "DB_PORT": fmt.Sprint(pg.Port),
 		"DB_DATABASE": database, "DB_USERNAME": pg.User, "DB_PASSWORD": pg.Password,
+		// Connecting for each request would make the app slow enough to hide oncegate's cost.
+		"DB_PERSISTENT": "true",
 	}}
 	err := errors.Join(
 		os.CopyFS(s.root, os.DirFS("../e2e/app")),

@@ -6,6 +6,7 @@ $server = [
     'database' => env('DB_DATABASE'),
     'username' => env('DB_USERNAME'),
     'password' => env('DB_PASSWORD', ''),
+    'options' => [PDO::ATTR_PERSISTENT => env('DB_PERSISTENT', false)],
 ];
 
 return [
