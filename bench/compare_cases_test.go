@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,21 +25,28 @@ func (c *comparison) gate(binary, store string) *gate {
 	return serveGate(c.t, binary, "http://"+c.app.addr, store, "")
 }
 
-// rates measures new events that arrive too slowly to share a commit.
+// rates measures new events that arrive too slowly to share a commit. If other binaries are
+// given, it compares their CPU time with that of this build.
 func (c *comparison) rates() {
 	pg := postgres(c.t)
-	for _, binary := range append([]string{c.binary}, strings.Fields(*others)...) {
-		for _, store := range []struct{ name, url string }{{"SQLite", "sqlite"}, {"PostgreSQL", pg.URL(pg.Database(c.t))}} {
-			g := c.gate(binary, store.url)
-			for _, rate := range []float64{50, 500} {
-				c.add(fmt.Sprintf("%s, %s, %v/s", filepath.Base(binary), store.name, rate), fresh(g.addr).paced(rate), g.Process)
+	binaries := append([]string{c.binary}, strings.Fields(*others)...)
+	for _, store := range []struct{ name, url string }{{"SQLite", "sqlite"}, {"PostgreSQL", pg.URL(pg.Database(c.t))}} {
+		var gates []*gate
+		for _, binary := range binaries {
+			gates = append(gates, c.gate(binary, store.url))
+		}
+		for _, rate := range []float64{50, 500} {
+			for i, g := range gates {
+				c.add(fmt.Sprintf("%s, %s, %v/s", filepath.Base(binaries[i]), store.name, rate), fresh(g.addr).paced(rate), g.Process)
 			}
 		}
 	}
 	c.measure()
-	c.table("", "Latency, ms", "oncegate's CPU per event, ms")
-	for _, b := range c.benchmarks {
-		c.row(b.name, b.latency().format(2), b.proxyCPU().format(2))
+	c.table("", "Latency, ms", "oncegate's CPU per event, ms", "CPU relative to this build")
+	for builds := range slices.Chunk(c.benchmarks, len(binaries)) {
+		for _, b := range builds {
+			c.row(b.name, b.latency().format(2), b.proxyCPU().format(2), b.proxyCPU().over(builds[0].proxyCPU()).format(2))
+		}
 	}
 }
 
