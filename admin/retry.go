@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"oncegate/internal/sleep"
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/telemetry/outcome"
@@ -103,11 +104,7 @@ func awaitResend(ctx context.Context, w *decision.Decision, failures int, next t
 		o.Code, o.Error = "skipped", "skipped because three earlier retries failed"
 		return o
 	}
-	select {
-	case <-time.After(time.Until(next)):
-	case <-ctx.Done():
-	}
-	if ctx.Err() != nil {
+	if !sleep.For(ctx, time.Until(next)) {
 		o.Code, o.Error = "skipped", "skipped because the request timed out or was canceled"
 	}
 	return o

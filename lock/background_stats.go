@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // Stats contains counts of the records in a namespace.
@@ -48,9 +50,7 @@ func (b *Background) startStats() {
 			if err := b.stats(ctx, s); err != nil && ctx.Err() == nil {
 				b.failed(err)
 			}
-			select {
-			case <-time.After(b.o.StatsEvery):
-			case <-ctx.Done():
+			if !sleep.For(ctx, b.o.StatsEvery) {
 				return
 			}
 		}

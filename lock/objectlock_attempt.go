@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // waitingRetention is the retention of a claim whose lease expired before anything was sent.
@@ -59,7 +61,7 @@ func (a *Attempt) Await() error {
 		if err := a.markWaiting(); err != nil {
 			return err
 		}
-		if !sleep(a.g.shutdown, time.Until(over)) {
+		if !sleep.For(a.g.shutdown, time.Until(over)) {
 			return ErrClosing
 		}
 	}

@@ -3,6 +3,8 @@ package lock
 import (
 	"context"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 const (
@@ -52,7 +54,7 @@ func (s *lockSet) awaitForPage(ctx context.Context, t *lockState, since time.Tim
 		if t.held() {
 			return result
 		}
-		if left := t.Wait - time.Since(since); left <= 0 || !sleep(ctx, min(2*lockPoll, left)) {
+		if left := t.Wait - time.Since(since); left <= 0 || !sleep.For(ctx, min(2*lockPoll, left)) {
 			return ObjectLockBypassed
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 const (
@@ -133,7 +135,7 @@ func (g *Gate) releaseLater(releases []*release) {
 
 func (g *Gate) releaseAll() {
 	for batch := g.releaser.next(); len(batch) > 0; batch = g.releaser.next() {
-		if _, err := g.release(g.deadline(), nil, batch); err != nil && !sleep(g.shutdown, maxRetryPause) {
+		if _, err := g.release(g.deadline(), nil, batch); err != nil && !sleep.For(g.shutdown, maxRetryPause) {
 			return
 		}
 		g.releaseLater(batch)

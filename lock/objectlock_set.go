@@ -6,6 +6,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // A lockSet contains the object locks of one request. It is not safe for concurrent use.
@@ -116,7 +118,7 @@ func (s *lockSet) keepRenewing() {
 	s.stopRenewing = func() { cancel(); <-stopped }
 	go func() {
 		defer close(stopped)
-		for sleep(ctx, s.lease/9) {
+		for sleep.For(ctx, s.lease/9) {
 			try, done := context.WithTimeout(ctx, s.g.timeout)
 			_ = s.renew(try) // failures go to the observer and do not stop the app
 			done()
@@ -126,14 +128,4 @@ func (s *lockSet) keepRenewing() {
 
 func (s *lockSet) count(t *lockState, result ObjectLockResult, waited time.Duration) {
 	s.g.observe(Event{Kind: s.event, Scope: t.Kind, ObjectLockResult: result, Took: waited})
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

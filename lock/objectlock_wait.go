@@ -3,6 +3,8 @@ package lock
 import (
 	"errors"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 const (
@@ -141,7 +143,7 @@ func (s *lockSet) takeIfFree(t *lockState) (err error) {
 func (s *lockSet) moveUp(t *lockState, limit time.Duration) error {
 	q := t.place.queue
 	if t.place.head {
-		if !sleep(s.g.shutdown, min(lockPoll, limit)) {
+		if !sleep.For(s.g.shutdown, min(lockPoll, limit)) {
 			return ErrClosing
 		}
 		q.since = time.Now()

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // A run is one request to the app on behalf of several waiting notifications, which are
@@ -42,7 +44,7 @@ func (g *Gate) RunLatest(n *Notification, perform SendFunc) (*Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if left := time.Until(due); left > 0 && !sleep(g.shutdown, left) {
+	if left := time.Until(due); left > 0 && !sleep.For(g.shutdown, left) {
 		return nil, ErrClosing
 	}
 	for {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // A Stamp orders the events of one object. It is a timestamp or sequence number with nine
@@ -41,7 +43,7 @@ func (a *Attempt) Older(k Key, stamp Stamp, wait time.Duration) (older bool, err
 		if err := a.markWaiting(); err != nil {
 			return false, err
 		}
-		if !sleep(a.g.shutdown, lockPoll) {
+		if !sleep.For(a.g.shutdown, lockPoll) {
 			return false, ErrClosing
 		}
 	}

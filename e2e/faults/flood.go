@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/sleep"
 )
 
 // flooded is the label for the number of flood requests in Stats.
@@ -66,7 +67,7 @@ func (f *flood) results(t *testing.T) (succeeded, sent int) {
 func (f *flood) forge(ctx context.Context, g *gate, n int) {
 	sender := harness.NewSender()
 	defer sender.Close()
-	for i := n; sleep(ctx, floodPause); i++ {
+	for i := n; sleep.For(ctx, floodPause); i++ {
 		event := harness.NewEvent(i)
 		event.Body = []byte(strings.Replace(string(event.Body), event.ID, "evt_forged_"+rand.Text(), 1))
 		d := event.Delivery()
@@ -103,7 +104,7 @@ func (f *flood) sendSlowly(ctx context.Context, g *gate, body bool) {
 	if body {
 		head += "Content-Type: application/json\r\nStripe-Signature: t=1,v1=00\r\nContent-Length: 100000\r\n\r\n{"
 	}
-	for sleep(ctx, 50*ms) {
+	for sleep.For(ctx, 50*ms) {
 		var d net.Dialer
 		c, err := d.DialContext(ctx, "tcp", g.Addr())
 		if err != nil {
@@ -112,7 +113,7 @@ func (f *flood) sendSlowly(ctx context.Context, g *gate, body bool) {
 		if _, err = fmt.Fprint(c, head); err == nil {
 			f.sent.Add(1)
 		}
-		for err == nil && sleep(ctx, 250*ms) {
+		for err == nil && sleep.For(ctx, 250*ms) {
 			_, err = c.Write([]byte("x"))
 		}
 		_ = c.Close()

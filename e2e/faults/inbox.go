@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/sleep"
 )
 
 // An Inbox selects a scenario's inbox configuration. The zero value means no inbox.
@@ -75,7 +76,7 @@ func (w *scenario) newEvents() []harness.Event {
 func (w *scenario) drain(t *testing.T, ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, w.Retries)
 	defer cancel()
-	for sleep(ctx, 250*ms) {
+	for sleep.For(ctx, 250*ms) {
 		happened, err := effects(w.ledger)
 		if err != nil {
 			t.Fatal(err)

@@ -4,13 +4,15 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // injectFaults injects the planned faults one after another and records them. It must run on
 // the test's goroutine, because it may call t.Fatal.
 func (w *scenario) injectFaults(t *testing.T, ctx context.Context, steps []step) {
 	for _, s := range steps {
-		if !sleep(ctx, s.quiet) {
+		if !sleep.For(ctx, s.quiet) {
 			return
 		}
 		from := time.Now()
@@ -58,7 +60,7 @@ func (w *scenario) inject(t *testing.T, ctx context.Context, s step) bool {
 			w.count(t, g)
 			g.Kill(t)
 		}
-		sleep(ctx, s.lasts)
+		sleep.For(ctx, s.lasts)
 		for _, g := range hit {
 			w.restart(t, g)
 		}
@@ -66,33 +68,33 @@ func (w *scenario) inject(t *testing.T, ctx context.Context, s step) bool {
 		for _, g := range hit {
 			w.count(t, g)
 			g.Stop(t)
-			sleep(ctx, s.lasts/4)
+			sleep.For(ctx, s.lasts/4)
 			w.restart(t, g)
 		}
 	case pauseGate:
 		for _, g := range hit {
 			g.Pause(t)
 		}
-		sleep(ctx, s.lasts)
+		sleep.For(ctx, s.lasts)
 		for _, g := range hit {
 			g.Resume(t)
 		}
 	case killApp:
 		w.app.Kill(t)
 		w.record.AppDied = append(w.record.AppDied, time.Now())
-		sleep(ctx, s.lasts)
+		sleep.For(ctx, s.lasts)
 		w.app.Start(t)
 	case pauseApp:
 		w.app.Pause(t)
-		sleep(ctx, s.lasts)
+		sleep.For(ctx, s.lasts)
 		w.app.Resume(t)
 	case killStore:
 		w.store.Server.Kill(t)
-		sleep(ctx, s.lasts)
+		sleep.For(ctx, s.lasts)
 		w.store.Server.Start(t)
 	case pauseStore:
 		w.store.Server.Pause(t)
-		sleep(ctx, s.lasts)
+		sleep.For(ctx, s.lasts)
 		w.store.Server.Resume(t)
 	case clockForward, clockBack, clockLeap:
 		return w.setClock(t, ctx, s)
@@ -129,9 +131,9 @@ func (w *scenario) setClock(t *testing.T, ctx context.Context, s step) bool {
 	if s.what == clockLeap {
 		return true
 	}
-	sleep(ctx, s.lasts)
+	sleep.For(ctx, s.lasts)
 	// Retry until the clock is restored, so that offsets do not accumulate.
-	for !move(-s.by) && sleep(ctx, 100*ms) {
+	for !move(-s.by) && sleep.For(ctx, 100*ms) {
 	}
 	return true
 }
@@ -142,7 +144,7 @@ func (w *scenario) lockFile(t *testing.T, ctx context.Context, s step) bool {
 		t.Logf("could not lock the SQLite file: %v", err) // the gates held the lock
 		return false
 	}
-	sleep(ctx, s.lasts)
+	sleep.For(ctx, s.lasts)
 	if err := unlock(); err != nil {
 		t.Errorf("unlock the SQLite file: %v", err)
 	}
@@ -157,7 +159,7 @@ func (w *scenario) fillDisk(t *testing.T, ctx context.Context, s step) bool {
 	if err != nil {
 		t.Fatalf("fill the disk: %v", err)
 	}
-	sleep(ctx, s.lasts)
+	sleep.For(ctx, s.lasts)
 	if err := free(); err != nil {
 		t.Fatalf("make room on the disk: %v", err)
 	}
@@ -173,7 +175,7 @@ func (w *scenario) breakWires(ctx context.Context, s step, hit []*gate) {
 		wire.Set(s.mode)
 		defer wire.Set(Mode{})
 	}
-	sleep(ctx, s.lasts)
+	sleep.For(ctx, s.lasts)
 }
 
 // partition creates a network partition. Without namespaces, it approximates one with the
@@ -202,7 +204,7 @@ func (w *scenario) partition(t *testing.T, ctx context.Context, s step, hit []*g
 		}
 	}
 	each(cut)
-	sleep(ctx, s.lasts)
+	sleep.For(ctx, s.lasts)
 	each(restore)
 }
 

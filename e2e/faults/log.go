@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // secondRunMessage is what oncegate logs before it repeats an event that may have taken
@@ -32,7 +34,7 @@ type LogLine struct {
 func (w *scenario) collectLogs(ctx context.Context) (lines []LogLine) {
 	seen := map[string]bool{}
 	for more := true; more; {
-		more = sleep(ctx, 2*time.Second)
+		more = sleep.For(ctx, 2*time.Second)
 		for _, g := range w.gates {
 			for _, text := range g.Log(`"attempt":`) {
 				line := LogLine{Gate: g.number}

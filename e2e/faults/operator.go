@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // operatorResponse is the response body that the operator stores when marking an event done.
@@ -42,7 +44,7 @@ func (o Options) operatorStatuses() (statuses []string) {
 
 // work resolves events once per second until ctx is done.
 func (d *operator) work(ctx context.Context) error {
-	for round := 0; sleep(ctx, time.Second); round++ {
+	for round := 0; sleep.For(ctx, time.Second); round++ {
 		if slices.Contains(d.statuses, "dead") {
 			d.gates[round%len(d.gates)].tryNow(ctx)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/sleep"
 )
 
 // A sender acts as a provider: it retries each event on a random replica until it gets a
@@ -43,7 +44,7 @@ func (s *sender) deliver(ctx context.Context, e harness.Event, to int, senderTim
 // untilOK sends an event until it gets a 2xx or ctx is done. It sometimes sends to both
 // replicas at once, or disconnects early.
 func (s *sender) untilOK(ctx context.Context, e harness.Event, rng *rand.Rand) {
-	if !sleep(ctx, between(rng, 0, spread)) {
+	if !sleep.For(ctx, between(rng, 0, spread)) {
 		return
 	}
 	var twin sync.WaitGroup
@@ -56,7 +57,7 @@ func (s *sender) untilOK(ctx context.Context, e harness.Event, rng *rand.Rand) {
 		if tries == 0 && rng.IntN(3) == 0 {
 			twin.Go(func() { s.deliver(ctx, e, 1-to, 8*time.Second) })
 		}
-		if s.deliver(ctx, e, to, senderTimeout).OK() || !sleep(ctx, between(rng, 50*ms, 500*ms)+time.Duration(min(tries, 10))*s.backoff) {
+		if s.deliver(ctx, e, to, senderTimeout).OK() || !sleep.For(ctx, between(rng, 50*ms, 500*ms)+time.Duration(min(tries, 10))*s.backoff) {
 			return
 		}
 	}
@@ -72,7 +73,7 @@ func (s *sender) replays(ctx context.Context, events []harness.Event) {
 			slots <- struct{}{}
 			all.Go(func() {
 				defer func() { <-slots }()
-				for !s.deliver(ctx, e, to, 8*time.Second).Done() && sleep(ctx, 200*ms) {
+				for !s.deliver(ctx, e, to, 8*time.Second).Done() && sleep.For(ctx, 200*ms) {
 				}
 			})
 		}
@@ -99,14 +100,4 @@ func (s *sender) acknowledgedFirst(events []harness.Event) []harness.Event {
 		}
 	}
 	return append(first, last...)
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // An attack is one kind of hostile traffic, with counters for its results.
@@ -54,10 +56,10 @@ func (h *slowAttack) run(ctx context.Context, a *attack) {
 	defer all.Wait()
 	for i := range h.n {
 		all.Go(func() {
-			sleep(ctx, h.pause*time.Duration(i)/time.Duration(h.n)) // stagger the connections
+			sleep.For(ctx, h.pause*time.Duration(i)/time.Duration(h.n)) // stagger the connections
 			for ctx.Err() == nil {
 				a.got(h.one(ctx, a, i))
-				sleep(ctx, h.pause)
+				sleep.For(ctx, h.pause)
 			}
 		})
 	}
@@ -85,7 +87,7 @@ func (h *slowAttack) one(ctx context.Context, a *attack, i int) (status int) {
 		return 0
 	}
 	if h.noRead {
-		sleep(ctx, noReadTime)
+		sleep.For(ctx, noReadTime)
 		return 0
 	}
 	line := make([]byte, 0, 16)
@@ -137,7 +139,7 @@ func (w *wave) run(ctx context.Context, a *attack) {
 			all.Go(func() { a.got(w.post(ctx, client, a, number)) })
 		}
 		all.Wait()
-		sleep(ctx, w.pause)
+		sleep.For(ctx, w.pause)
 	}
 }
 

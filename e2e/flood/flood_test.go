@@ -15,6 +15,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib" // database/sql driver
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/sleep"
 	"oncegate/internal/testenv"
 )
 
@@ -59,7 +60,7 @@ func TestFlood(t *testing.T) {
 		background.Go(func() { a.run(ctx, a) })
 	}
 	background.Go(func() {
-		for sleep(ctx, 200*time.Millisecond) {
+		for sleep.For(ctx, 200*time.Millisecond) {
 			f.peak, f.sockets = max(f.peak, highWater(t, pid)), max(f.sockets, cgroup.sockets(t))
 			if gate.Pid() != pid {
 				t.Error("oncegate exited during the flood")

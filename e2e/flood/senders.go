@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"oncegate/delivery"
+	"oncegate/internal/sleep"
 	"oncegate/provider"
 	"oncegate/verify"
 	"oncegate/verify/signing"
@@ -112,7 +113,7 @@ func (h *legitSender) deliver(ctx context.Context, rate int) {
 			h.sending.Go(func() { h.send(client, s, id) })
 		case 9:
 			h.sending.Go(func() {
-				sleep(ctx, 3*time.Second)
+				sleep.For(ctx, 3*time.Second)
 				h.send(client, s, id)
 			})
 		}
@@ -166,16 +167,6 @@ func (h *legitSender) try(client *http.Client, s *signer, id string) (err error)
 		return fmt.Errorf("%s %s: %.200s", response.Status, response.Header.Get("Oncegate-Result"), body)
 	}
 	return nil
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 // dialerFrom returns a dialer with the given source address, so that attackers do not

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stripe/stripe-go/v82"
 	"github.com/stripe/stripe-go/v82/webhook"
+
+	"oncegate/internal/sleep"
 )
 
 // An Event is a Stripe event that can be delivered any number of times.
@@ -144,10 +146,7 @@ func (s *Sender) SendUntilOK(ctx context.Context, urls []string, events []Event,
 			if resp.OK() || ctx.Err() != nil || time.Now().After(deadline) {
 				return resp
 			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(100 * time.Millisecond):
-			}
+			sleep.For(ctx, 100*time.Millisecond)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/internal/sleep"
 	"oncegate/lock/internal/schema"
 
 	"github.com/jackc/pgx/v5"
@@ -41,9 +42,7 @@ func (s *Store) migrate(ctx context.Context, allowed bool) error {
 		if err == nil || !isConflict(err) || try == 100 {
 			return err
 		}
-		select {
-		case <-time.After(time.Duration(try) * time.Millisecond):
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Duration(try)*time.Millisecond) {
 			return wrapError("migrate", ctx.Err())
 		}
 	}

@@ -29,6 +29,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"oncegate/internal/sleep"
 	"oncegate/lock"
 )
 
@@ -177,7 +178,7 @@ func Open(ctx context.Context, backend Backend, o Options) (*Store, error) {
 // traffic and an operator may fix the store.
 func (s *Store) keepTrying(shutdown context.Context) bool {
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
-		if !sleep(shutdown, pause) {
+		if !sleep.For(shutdown, pause) {
 			return false
 		}
 		err := s.runCheck(shutdown, max(s.o.Timeout, laterTimeout))
@@ -225,7 +226,7 @@ func (s *Store) waitForNextCheck(shutdown context.Context, pause time.Duration) 
 	s.checking.Lock()
 	soon := time.Until(s.lastCheck.Add(minCheckInterval))
 	s.checking.Unlock()
-	return sleep(shutdown, max(soon, 0))
+	return sleep.For(shutdown, max(soon, 0))
 }
 
 // notify requests a check.
@@ -289,18 +290,6 @@ func (s *Store) awaitCheck(ctx context.Context) error {
 		return p.err
 	case <-ctx.Done():
 		return fmt.Errorf("the store is being checked after an outage: %w: %w", lock.ErrUnavailable, ctx.Err())
-	}
-}
-
-// sleep waits for d. It returns false if shutdown ends first.
-func sleep(shutdown context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-shutdown.Done():
-		return false
 	}
 }
 

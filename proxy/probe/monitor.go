@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/internal/sleep"
 	"oncegate/transport/routing"
 )
 
@@ -50,10 +51,8 @@ func (m *Monitor) Run(ctx context.Context) {
 		if every := m.Config().ProbeInterval; every > 0 {
 			wait = min(wait, every)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 		c, began := m.Config(), time.Now()
 		if c == probed && began.Before(due) && m.ownURLsWork(ctx, c) {

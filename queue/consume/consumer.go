@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/internal/sleep"
 )
 
 const (
@@ -58,7 +59,7 @@ func (c *consumer) run(ctx context.Context) {
 		if time.Since(began) > 2*BrokerTimeout {
 			failures = 1
 		}
-		sleep(ctx, backoff(firstReconnect, lastReconnect, failures))
+		sleep.For(ctx, backoff(firstReconnect, lastReconnect, failures))
 	}
 }
 
@@ -130,7 +131,7 @@ func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitG
 			failures++
 			c.connected.Store(false)
 			c.report(err)
-			sleep(ctx, backoff(firstReconnect, lastReconnect, failures))
+			sleep.For(ctx, backoff(firstReconnect, lastReconnect, failures))
 		default:
 			failures = 0
 			c.connected.Store(true)
@@ -162,7 +163,7 @@ func runTasks(ctx context.Context, t *task, next <-chan *task) {
 func (c *consumer) watchLag(ctx context.Context, source Source) {
 	defer onPanic(c.log, c.endSession)
 	staller, stalls := source.(Staller)
-	for ok := true; ok; ok = sleep(ctx, lagEvery) {
+	for ok := true; ok; ok = sleep.For(ctx, lagEvery) {
 		if stalls {
 			err := staller.Stalled()
 			c.stalled.Store(err != nil)
@@ -184,13 +185,4 @@ func (c *consumer) watchLag(ctx context.Context, source Source) {
 func backoff(first, last time.Duration, n int) time.Duration {
 	d := max(first, min(first<<min(n-1, 20), last))
 	return d + rand.N(d/5+1)
-}
-
-// sleep waits for d and returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

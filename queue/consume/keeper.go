@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"oncegate/internal/sleep"
 )
 
 // KeeperOptions configures a Keeper. The callbacks identify messages by the broker's
@@ -47,7 +49,7 @@ func NewKeeper(session context.Context, o KeeperOptions) *Keeper {
 	k := &Keeper{o: o, session: session, acks: make(chan string, 2048), cancel: cancel, held: map[string]bool{}}
 	k.sending.Go(func() { k.sendAcks(ctx) })
 	k.renewing.Go(func() {
-		for sleep(ctx, o.Visibility/3) {
+		for sleep.For(ctx, o.Visibility/3) {
 			o.Report(k.call(ctx, o.Renew, k.handles()))
 		}
 	})
@@ -103,7 +105,7 @@ func (k *Keeper) handles() []string {
 func (k *Keeper) sendAcks(ctx context.Context) {
 	for first := range k.acks {
 		if len(k.acks) < k.o.Batch-1 {
-			sleep(ctx, ackLinger)
+			sleep.For(ctx, ackLinger)
 		}
 		handles := []string{first}
 		for range len(k.acks) {

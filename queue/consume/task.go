@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/internal/sleep"
 )
 
 const (
@@ -87,7 +88,7 @@ func (t *task) run(ctx context.Context) {
 	t.setUntried(true)
 	for {
 		result, ok := t.try(ctx)
-		if !ok || t.finish(ctx, result) || !sleep(ctx, t.delay(result)) {
+		if !ok || t.finish(ctx, result) || !sleep.For(ctx, t.delay(result)) {
 			return
 		}
 		t.request.NoneParked = false // a Park call that returned an error may still have succeeded

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"oncegate/claims"
+	"oncegate/internal/sleep"
 )
 
 // ErrUnavailable means that oncegate or its store did not respond in time.
@@ -90,9 +91,7 @@ func (j *Job) begin(ctx context.Context, begin claims.BeginRequest) (claims.Repl
 		if err != nil || claim.Result != claims.Settling || pause > j.Timeout+time.Until(waitEnds) {
 			return claim, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return claim, nil
 		}
 	}
@@ -187,9 +186,7 @@ func callWithRetry[T any](ctx context.Context, limit time.Duration, call func(co
 		if reply.Result != claims.Unavailable && reply.Result != claims.Overload {
 			return reply, err
 		}
-		select {
-		case <-time.After(reply.RetryAfter.Duration()):
-		case <-ctx.Done():
+		if !sleep.For(ctx, reply.RetryAfter.Duration()) {
 			return reply, fmt.Errorf("%w: %s", ErrUnavailable, reply.Error)
 		}
 	}

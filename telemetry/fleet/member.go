@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"oncegate/internal/sleep"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 )
@@ -96,9 +97,7 @@ func (m *Member) Run(ctx context.Context) {
 		if err != nil && ctx.Err() == nil { // store outages are reported elsewhere
 			m.o.Log.Debug("cannot publish replica status; will retry", "error", err)
 		}
-		select {
-		case <-time.After(Interval - mathrand.N(Interval/5)): // jitter reduces write conflicts
-		case <-ctx.Done():
+		if !sleep.For(ctx, Interval-mathrand.N(Interval/5)) { // jitter reduces write conflicts
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"oncegate/internal/sleep"
 	"oncegate/telemetry/outcome"
 	"oncegate/transaction"
 )
@@ -158,10 +159,7 @@ func (t *Tracker) saveSoon() {
 func (t *Tracker) Run(ctx context.Context, r Registry) {
 	for ctx.Err() == nil {
 		_ = t.Save(ctx, r) // the next round retries, and store outages are reported elsewhere
-		select {
-		case <-time.After(minSaveInterval):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, minSaveInterval)
 		select {
 		case <-time.After(Interval - minSaveInterval):
 		case <-t.changed:

@@ -21,6 +21,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 var (
@@ -90,10 +92,7 @@ func (g *generator) repeat(ctx context.Context, pause time.Duration, f func()) {
 	g.running.Go(func() {
 		for ctx.Err() == nil {
 			f()
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, pause)
 		}
 	})
 }

@@ -3,11 +3,11 @@ package cli
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
+	"oncegate/internal/sleep"
 	"oncegate/queue/inbox"
 )
 
@@ -36,9 +36,7 @@ func (p *program) control(ctx context.Context, f *controlFlags, verb, name, effe
 		return "", err
 	}
 	if verb == admin.ControlPause || verb == admin.ControlDrain {
-		select {
-		case <-time.After(inbox.SwitchDelay):
-		case <-ctx.Done():
+		if !sleep.For(ctx, inbox.SwitchDelay) {
 			return "", ctx.Err()
 		}
 	}

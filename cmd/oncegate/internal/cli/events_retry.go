@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
+	"oncegate/internal/sleep"
 )
 
 func (p *program) eventsRetryCommand() *cobra.Command {
@@ -155,10 +156,7 @@ func (r *decisionRun) resendAll(ctx context.Context) (err error) {
 			_ = r.printResult(note, events...) // the command fails in any case
 			continue
 		}
-		select {
-		case <-time.After(time.Until(next)):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, time.Until(next))
 		if r.request.Rate > 0 {
 			next = time.Now().Add(admin.Seconds(1 / r.request.Rate))
 		}

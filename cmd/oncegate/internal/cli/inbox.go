@@ -13,6 +13,7 @@ import (
 	"oncegate/admin"
 	"oncegate/admin/display"
 	"oncegate/admin/health"
+	"oncegate/internal/sleep"
 )
 
 func (p *program) inboxCommand() *cobra.Command {
@@ -233,11 +234,9 @@ func (p *program) awaitEmpty(ctx context.Context, flags *adminFlags, scope strin
 				"early with `oncegate events retry`, and see `oncegate events list --needs-attention`",
 				display.InboxState(&left), left.Pending, left.Running, left.Unknown, left.Dead)
 		}
-		select {
 		// Poll less often if the last query was slow, because counting a large inbox puts
 		// load on the store and delays the deliveries that we are waiting for.
-		case <-time.After(min(max(time.Second, 4*time.Since(began)), time.Until(deadline))):
-		case <-ctx.Done():
+		if !sleep.For(ctx, min(max(time.Second, 4*time.Since(began)), time.Until(deadline))) {
 			return ctx.Err()
 		}
 	}

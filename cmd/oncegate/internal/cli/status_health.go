@@ -15,6 +15,7 @@ import (
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
 	"oncegate/config"
+	"oncegate/internal/sleep"
 )
 
 // printHealth prints the headline, the state of each route, and all problems.
@@ -95,9 +96,7 @@ func (p *program) checkAndNotify(ctx context.Context, flags adminFlags) (*health
 	}
 	s, err := p.readStatus(ctx, &flags, nil)
 	if errors.Is(err, api.ErrAPI) {
-		select {
-		case <-time.After(restartAllowance):
-		case <-ctx.Done():
+		if !sleep.For(ctx, restartAllowance) {
 			return nil, err
 		}
 		s, err = p.readStatus(ctx, &flags, nil)

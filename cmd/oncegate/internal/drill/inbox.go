@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/internal/sleep"
 	"oncegate/lock"
 	"oncegate/telemetry/outcome"
 )
@@ -45,8 +46,8 @@ func (d *drill) awaitInbox(ctx context.Context) (result, error) {
 		default:
 			return result{status: d.relay.failure(), outcome: outcome.Failed}, nil
 		}
-		if err := pause(ctx, retryEvery/10); err != nil {
-			return result{}, err
+		if !sleep.For(ctx, retryEvery/10) {
+			return result{}, ctx.Err()
 		}
 	}
 }

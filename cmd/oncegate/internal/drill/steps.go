@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"oncegate/internal/sleep"
 	"oncegate/proxy/probe"
 	"oncegate/telemetry/outcome"
 )
@@ -106,7 +107,7 @@ func (d *drill) slowResponse(ctx context.Context, events []Event) (result, error
 	d.relay.arm(func(run func()) bool {
 		run()
 		hangUp()
-		return pause(ctx, 2*retryEvery) == nil
+		return sleep.For(ctx, 2*retryEvery)
 	})
 	if _, err := d.send(first, d.gate.addr, events[0], 0); err != nil && !errors.Is(err, context.Canceled) {
 		return result{}, err
@@ -140,8 +141,8 @@ func (d *drill) killedWorker(ctx context.Context, events []Event) (r result, err
 	fastest, _ := d.relay.durations()
 	var killer errgroup.Group
 	killer.Go(func() error {
-		if err := pause(ctx, fastest/2); err != nil {
-			return err
+		if !sleep.For(ctx, fastest/2) {
+			return ctx.Err()
 		}
 		return d.KillWorker(ctx)
 	})
@@ -170,8 +171,8 @@ func (d *drill) retry(ctx context.Context, e Event) (result, error) {
 		if again := r.outcome == outcome.Busy || transient && time.Since(began) < retryFor; err != nil || !again || d.Route.Inbox.On {
 			return r, err
 		}
-		if err := pause(ctx, retryEvery); err != nil {
-			return r, err
+		if !sleep.For(ctx, retryEvery) {
+			return r, ctx.Err()
 		}
 	}
 }
@@ -197,13 +198,4 @@ func (d *drill) send(ctx context.Context, addr string, e Event, n int) (result, 
 		return d.awaitInbox(ctx)
 	}
 	return r, err
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 // An API is a read-only client for a provider's API. To keep the API key from reaching
@@ -84,10 +86,8 @@ func (a *API) getWithRetry(ctx context.Context, address string) (*http.Response,
 		if err != nil {
 			seconds = 1 << try
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Duration(seconds)*time.Second) {
 			return nil, ctx.Err()
-		case <-time.After(time.Duration(seconds) * time.Second):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"oncegate/admin"
 	"oncegate/admin/doctor"
 	"oncegate/config"
+	"oncegate/internal/sleep"
 	"oncegate/telemetry/fleet"
 )
 
@@ -34,7 +35,7 @@ type appChecker struct {
 
 // watchApps checks the upstreams regularly until ctx is done.
 func (s *service) watchApps(ctx context.Context, svc *admin.Service) {
-	for s.Pod != WorkerPod && sleep(ctx, appCheckInterval) {
+	for s.Pod != WorkerPod && sleep.For(ctx, appCheckInterval) {
 		c := s.current.Load()
 		var routes []*config.Route
 		// The app is expected to be down while its pod starts or terminates.

@@ -9,6 +9,7 @@ import (
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
 	"oncegate/config"
+	"oncegate/internal/sleep"
 	"oncegate/telemetry"
 	"oncegate/telemetry/fleet"
 )
@@ -36,7 +37,7 @@ func (s *service) startMonitor(svc *admin.Service) {
 	s.work.Go(func() { s.watchApps(s.shutdown, svc) })
 	s.work.Go(func() {
 		for {
-			if wait := s.checkHealth(s.shutdown, svc); !sleep(s.shutdown, wait) {
+			if wait := s.checkHealth(s.shutdown, svc); !sleep.For(s.shutdown, wait) {
 				return
 			}
 		}

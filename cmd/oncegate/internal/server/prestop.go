@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"oncegate/internal/sleep"
 )
 
 const (
@@ -64,26 +66,16 @@ func (s *service) servePreStop(ctx context.Context) {
 	for ctx.Err() == nil {
 		conn, err := s.preStopListener.Accept()
 		if err != nil {
-			sleep(ctx, 100*time.Millisecond) // for example, out of file descriptors
+			sleep.For(ctx, 100*time.Millisecond) // for example, out of file descriptors
 			continue
 		}
 		s.log.Info("pod is terminating")
 		s.beginDrain()
 		conn.Close()
-		if sleep(ctx, idleCloseDelay) {
+		if sleep.For(ctx, idleCloseDelay) {
 			// Close idle keep-alive connections. Otherwise a client could reuse one to send
 			// a request after the app has stopped.
 			s.public.CloseIdle()
 		}
-	}
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

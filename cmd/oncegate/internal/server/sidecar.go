@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/internal/sleep"
 	"oncegate/transport/forward"
 )
 
@@ -84,7 +85,7 @@ func (s *service) awaitPod(ctx context.Context) {
 			warned = time.Now()
 			s.log.Warn("waiting for the app", "error", err, "pod_ready", s.podReady.Load())
 		}
-		if !sleep(ctx, delay) {
+		if !sleep.For(ctx, delay) {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
+	"oncegate/internal/sleep"
 	"oncegate/proxy/probe"
 )
 
@@ -133,10 +134,8 @@ func waitFor(ctx context.Context, limit time.Duration, condition func() bool) bo
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for !condition() {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 250*time.Millisecond) {
 			return false
-		case <-time.After(250 * time.Millisecond):
 		}
 	}
 	return true
