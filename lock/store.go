@@ -3,6 +3,8 @@ package lock
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -231,6 +233,26 @@ type Filter struct {
 	// Newest sorts by the last write, most recent first. It scans all matching records, so
 	// use it only for interactive queries.
 	Newest bool
+}
+
+// Matches reports whether f selects r, which must be a record in f.Namespace. Stores that
+// cannot filter in a query call Matches on each record that they read.
+func (f *Filter) Matches(r *Record) bool {
+	switch {
+	case f.Scope != "" && f.Scope != r.Scope,
+		f.State != StateNone && f.State != r.State,
+		f.Role != RoleEvent && f.Role != r.Role,
+		!strings.Contains(r.Text, f.TextContains),
+		f.Tag != "" && !slices.Contains(r.Tags, f.Tag),
+		f.Newer && !r.Newer(),
+		f.LeaseExpired && (r.State != StateRunning || r.Lease > 0),
+		f.AppFinished && r.RunsUntil > 0,
+		f.SeenWithin > 0 && r.LastSeen > f.SeenWithin,
+		f.NotSeenFor > 0 && r.LastSeen < f.NotSeenFor,
+		f.Reason != "" && f.Reason != r.ReasonCode():
+		return false
+	}
+	return true
 }
 
 // A Watcher is a store that reports changes by other processes, so that waiters wake before

@@ -1,11 +1,7 @@
 package memlock
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	"oncegate/lock"
@@ -26,10 +22,10 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 		if len(records) == limit && !f.Newest {
 			break
 		}
-		if e.expired(now) || after != (lock.Cursor{}) && compare(e.record.Key, start) <= 0 {
+		if e.expired(now) || after != (lock.Cursor{}) && recordsort.Compare(e.record.Key, start) <= 0 {
 			continue
 		}
-		if r := e.publish(now); matches(&r, &f) {
+		if r := e.publish(now); f.Matches(&r) {
 			r.Clock = time.Duration(now) * time.Microsecond
 			records = append(records, r)
 		}
@@ -38,26 +34,6 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 		records = recordsort.Newest(records, limit)
 	}
 	return records, nil
-}
-
-// matches reports whether f selects r. The durations in r must be relative to the current
-// time, as entry.publish returns them.
-func matches(r *lock.Record, f *lock.Filter) bool {
-	switch {
-	case f.Scope != "" && f.Scope != r.Scope,
-		f.State != lock.StateNone && f.State != r.State,
-		f.Role != lock.RoleEvent && f.Role != r.Role,
-		!strings.Contains(r.Text, f.TextContains),
-		f.Tag != "" && !slices.Contains(r.Tags, f.Tag),
-		f.Newer && !r.Newer(),
-		f.LeaseExpired && (r.State != lock.StateRunning || r.Lease > 0),
-		f.AppFinished && r.RunsUntil > 0,
-		f.SeenWithin > 0 && r.LastSeen > f.SeenWithin,
-		f.NotSeenFor > 0 && r.LastSeen < f.NotSeenFor,
-		f.Reason != "" && f.Reason != r.ReasonCode():
-		return false
-	}
-	return true
 }
 
 // Count implements lock.Catalog.
@@ -101,8 +77,4 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (p lock.
 		}
 	}
 	return p, nil
-}
-
-func compare(a, b lock.Key) int {
-	return cmp.Or(cmp.Compare(a.Scope, b.Scope), bytes.Compare(a.Digest[:], b.Digest[:]))
 }

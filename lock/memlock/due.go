@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"oncegate/lock"
+	"oncegate/lock/internal/recordsort"
 )
 
 // Due implements lock.Catalog.
@@ -47,6 +48,6 @@ func (s *Store) acknowledged(ctx context.Context, namespace string) (records []*
 			records = append(records, new(e.publish(now)))
 		}
 	}
-	slices.SortFunc(records, func(a, b *lock.Record) int { return compare(a.Key, b.Key) })
+	slices.SortFunc(records, func(a, b *lock.Record) int { return recordsort.Compare(a.Key, b.Key) })
 	return records, nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/internal/callguard"
+	"oncegate/lock/internal/recordsort"
 	"oncegate/lock/internal/timestamps"
 )
 
@@ -184,6 +185,6 @@ func (s *Store) all(namespace string) ([]entry, int64) {
 	defer s.data.mu.Unlock()
 	entries := slices.Collect(maps.Values(s.data.records))
 	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.record.Namespace != namespace })
-	slices.SortFunc(entries, func(a, b entry) int { return compare(a.record.Key, b.record.Key) })
+	slices.SortFunc(entries, func(a, b entry) int { return recordsort.Compare(a.record.Key, b.record.Key) })
 	return entries, s.data.now()
 }

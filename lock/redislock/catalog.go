@@ -1,12 +1,9 @@
 package redislock
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
@@ -41,7 +38,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 				return nil, err
 			}
 			for i := range found {
-				if found[i].Exists() && matches(&found[i], &f) && (f.Newest || len(records) < limit) {
+				if found[i].Exists() && f.Matches(&found[i]) && (f.Newest || len(records) < limit) {
 					records = append(records, found[i])
 				}
 			}
@@ -72,7 +69,7 @@ func (s *Store) keys(ctx context.Context, f *lock.Filter, after lock.Cursor) (ke
 	take := func(text string) {
 		k, ok := s.parseKey(text)
 		if !ok || k.Namespace != f.Namespace || f.Scope != "" && k.Scope != f.Scope ||
-			after != (lock.Cursor{}) && compare(k, start) <= 0 {
+			after != (lock.Cursor{}) && recordsort.Compare(k, start) <= 0 {
 			return
 		}
 		keys = append(keys, k)
@@ -91,7 +88,7 @@ func (s *Store) keys(ctx context.Context, f *lock.Filter, after lock.Cursor) (ke
 	if err != nil {
 		return nil, false, err
 	}
-	slices.SortFunc(keys, compare)
+	slices.SortFunc(keys, recordsort.Compare)
 	keys = slices.Compact(keys)
 	if len(keys) > maxKeys {
 		keys, all = keys[:maxKeys], false
@@ -101,13 +98,9 @@ func (s *Store) keys(ctx context.Context, f *lock.Filter, after lock.Cursor) (ke
 
 // firstKeys sorts and deduplicates keys, and returns at most maxKeys of them.
 func firstKeys(keys []lock.Key) []lock.Key {
-	slices.SortFunc(keys, compare)
+	slices.SortFunc(keys, recordsort.Compare)
 	keys = slices.Compact(keys)
 	return keys[:min(len(keys), maxKeys)]
-}
-
-func compare(a, b lock.Key) int {
-	return cmp.Or(cmp.Compare(a.Scope, b.Scope), bytes.Compare(a.Digest[:], b.Digest[:]))
 }
 
 // indexed passes the Redis keys of the claims that may match f to the callback each. It
@@ -164,14 +157,7 @@ func (s *Store) scan(ctx context.Context, namespace string, state lock.State, ea
 				}
 			}
 		}
-		switch c := s.client.(type) {
-		case *redis.ClusterClient:
-			return c.ForEachMaster(ctx, node)
-		case *redis.Client:
-			return node(ctx, c)
-		default:
-			return errBadReply
-		}
+		return s.eachPrimary(ctx, node)
 	})
 }
 
@@ -184,24 +170,6 @@ func (s *Store) inState(ctx context.Context, keys []string, state lock.State) (t
 		}
 	}
 	return those, err
-}
-
-// matches reports whether the filter selects r.
-func matches(r *lock.Record, f *lock.Filter) bool {
-	switch {
-	case f.State != lock.StateNone && f.State != r.State,
-		f.Role != lock.RoleEvent && f.Role != r.Role,
-		!strings.Contains(r.Text, f.TextContains),
-		f.Tag != "" && !slices.Contains(r.Tags, f.Tag),
-		f.Newer && !r.Newer(),
-		f.LeaseExpired && (r.State != lock.StateRunning || r.Lease > 0),
-		f.AppFinished && r.RunsUntil > 0,
-		f.SeenWithin > 0 && r.LastSeen > f.SeenWithin,
-		f.NotSeenFor > 0 && r.LastSeen < f.NotSeenFor,
-		f.Reason != "" && f.Reason != r.ReasonCode():
-		return false
-	}
-	return true
 }
 
 // Purge implements lock.Catalog. Redis deletes expired records itself, so Purge only removes

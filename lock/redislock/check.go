@@ -42,14 +42,7 @@ func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 			}
 			return nil
 		}
-		switch c := s.client.(type) {
-		case *redis.ClusterClient:
-			return c.ForEachMaster(ctx, node)
-		case *redis.Client:
-			return node(ctx, c)
-		default:
-			return errBadReply
-		}
+		return s.eachPrimary(ctx, node)
 	})
 	if err != nil {
 		return nil, err

@@ -157,3 +157,14 @@ func (s *Store) pipeTo(
 	}
 	return unknown, nil
 }
+
+// eachPrimary calls f for the server, or concurrently for every primary of a cluster.
+func (s *Store) eachPrimary(ctx context.Context, f func(context.Context, *redis.Client) error) error {
+	switch c := s.client.(type) {
+	case *redis.ClusterClient:
+		return c.ForEachMaster(ctx, f)
+	case *redis.Client:
+		return f(ctx, c)
+	}
+	return errBadReply
+}

@@ -16,7 +16,7 @@ func Of(batch []lock.Change) []int {
 	for i := range indexes {
 		indexes[i] = i
 	}
-	slices.SortFunc(indexes, func(a, b int) int { return compare(&batch[a].Next.Key, &batch[b].Next.Key) })
+	slices.SortFunc(indexes, func(a, b int) int { return Compare(batch[a].Next.Key, batch[b].Next.Key) })
 	return indexes
 }
 
@@ -29,7 +29,8 @@ func Keys(batch []lock.Change, indexes []int) []lock.Key {
 	return keys
 }
 
-func compare(a, b *lock.Key) int {
+// Compare orders keys by namespace, then by scope, and then by digest.
+func Compare(a, b lock.Key) int {
 	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Scope, b.Scope), bytes.Compare(a.Digest[:], b.Digest[:]))
 }
 
@@ -37,7 +38,7 @@ func compare(a, b *lock.Key) int {
 // them.
 func Newest(records []lock.Record, limit int) []lock.Record {
 	slices.SortFunc(records, func(a, b lock.Record) int {
-		return cmp.Or(cmp.Compare(a.Written, b.Written), compare(&a.Key, &b.Key))
+		return cmp.Or(cmp.Compare(a.Written, b.Written), Compare(a.Key, b.Key))
 	})
 	return records[:min(len(records), limit)]
 }
