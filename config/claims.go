@@ -84,7 +84,7 @@ func (l *loader) checkClaimsAddress(field, address string) {
 		return
 	}
 	switch host, port, err := net.SplitHostPort(address); {
-	case err != nil || !validPort(port) || !loopback(host):
+	case err != nil || !validPort(port) || !IsLoopback(host):
 		l.errorf(field, "must be unix:/path or a loopback address such as 127.0.0.1:9182; run oncegate on each host that has workers")
 	case len(l.top.ClaimsTokens) == 0:
 		l.errorf(field, "requires claims_tokens, because any process on this host can connect to a TCP port")

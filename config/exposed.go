@@ -10,7 +10,7 @@ import (
 
 // checkExposed warns about settings that expose the admin server or trust too many proxies.
 func (l *loader) checkExposed(c *Config) {
-	if host, _, err := net.SplitHostPort(c.Admin); err == nil && !loopback(host) {
+	if host, _, err := net.SplitHostPort(c.Admin); err == nil && !IsLoopback(host) {
 		l.warn("admin", "%s is reachable from other machines, and admin tokens are sent unencrypted; listen "+
 			"on 127.0.0.1 and connect through ssh or kubectl port-forward",
 			c.Admin)

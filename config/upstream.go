@@ -57,14 +57,16 @@ func (l *loader) ownListener(up *Upstream) string {
 		if err != nil || up.Host == "" || net.JoinHostPort(up.Host, port) != up.Address {
 			continue
 		}
-		if host == up.Host || loopback(up.Host) && (wildcard(host) || host == "localhost") || up.Host == "localhost" && loopback(host) {
+		if host == up.Host || IsLoopback(up.Host) && (wildcard(host) || host == "localhost") || up.Host == "localhost" && IsLoopback(host) {
 			return at.field
 		}
 	}
 	return ""
 }
 
-func loopback(host string) bool {
+// IsLoopback reports whether host is "localhost" or a loopback IP address. It does not
+// resolve names.
+func IsLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }

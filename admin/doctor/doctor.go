@@ -18,6 +18,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/config"
+	"oncegate/lock/sqlitelock"
 	"oncegate/lock/storecheck"
 )
 
@@ -101,7 +102,7 @@ func Examine(ctx context.Context, o Options) Report {
 		o.Timeout = 5 * time.Second
 	}
 	if o.fileSystem == nil {
-		o.fileSystem = networkFileSystem
+		o.fileSystem = sqlitelock.NetworkFileSystem
 	}
 	if o.writable == nil {
 		o.writable = mayWrite

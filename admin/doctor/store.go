@@ -9,10 +9,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/sqlitelock"
 )
-
-func networkFileSystem(path string) (string, bool) { return sqlitelock.NetworkFileSystem(path) }
 
 // store checks that the store is reachable, safely configured and writable.
 func (r *Report) store(ctx context.Context, o Options) {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/textproto"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -102,7 +103,7 @@ func (a *App) Stop() {
 func (a *App) Requests() []*Request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return append([]*Request(nil), a.requests...)
+	return slices.Clone(a.requests)
 }
 
 // Hits counts the requests whose body contains the text.

@@ -2,6 +2,7 @@ package k8s
 
 import (
 	"fmt"
+	"slices"
 
 	monitoringv1 "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	appsv1 "k8s.io/api/apps/v1"
@@ -118,7 +119,7 @@ func kinds() (*runtime.Scheme, error) {
 
 // Containers returns all containers of a pod, in the order in which they start.
 func Containers(pod *corev1.PodSpec) []corev1.Container {
-	return append(append([]corev1.Container(nil), pod.InitContainers...), pod.Containers...)
+	return slices.Concat(pod.InitContainers, pod.Containers)
 }
 
 // Sidecar returns a pod's oncegate container and reports whether it has one.

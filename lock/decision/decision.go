@@ -46,9 +46,6 @@ const (
 	Erase
 )
 
-// Verbs returns the verbs that are available to operators.
-func Verbs() []Verb { return []Verb{Done, Reopen, Rerun, Release, Forget, Discard, Due, Erase} }
-
 // String returns the verb's name in lower case.
 func (v Verb) String() string {
 	return [...]string{"done", "reopen", "rerun", "release", "forget", "discard", "due", "drop", "erase"}[v]

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 
 	"oncegate/lock"
@@ -140,7 +141,7 @@ func (f *FlakyStore) next(c Call) (fault Fault, late [][]lock.Change) {
 	fault = f.plan(c)
 	switch {
 	case fault == Late && c.Batch != nil:
-		f.late = append(f.late, append([]lock.Change(nil), c.Batch...))
+		f.late = append(f.late, slices.Clone(c.Batch))
 	case fault == NoFault:
 		late, f.late = f.late, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"slices"
 	"time"
 
 	"oncegate/internal/sqliteconn"
@@ -70,7 +71,7 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 // cloneBatch returns a deep copy of batch. A caller that times out may reuse its slices
 // while the writer goroutine is still reading them.
 func cloneBatch(batch []lock.Change) []lock.Change {
-	owned := append([]lock.Change(nil), batch...)
+	owned := slices.Clone(batch)
 	for i := range owned {
 		r := &owned[i].Next
 		r.ResponseHeader = bytes.Clone(r.ResponseHeader)

@@ -18,7 +18,7 @@ func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	if _, err := s.reading(ctx); err != nil {
 		return nil, err
 	}
-	kind, known := networkFileSystem(s.path)
+	kind, known := NetworkFileSystem(s.path)
 	switch {
 	case !known:
 		return []lock.Weakness{{

@@ -2,7 +2,10 @@ package sqlitelock
 
 import "golang.org/x/sys/unix"
 
-func networkFileSystem(path string) (name string, known bool) {
+// NetworkFileSystem returns the type of network file system that contains path, such as
+// "NFS", or "" for a local one. SQLite is unsafe on network file systems. known is false if
+// the type cannot be determined.
+func NetworkFileSystem(path string) (name string, known bool) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(path, &s); err != nil {
 		return "", false

@@ -2,5 +2,5 @@
 
 package sqlitelock
 
-// networkFileSystem is implemented only on Linux.
-func networkFileSystem(string) (name string, known bool) { return "", false }
+// NetworkFileSystem is implemented only on Linux.
+func NetworkFileSystem(string) (name string, known bool) { return "", false }

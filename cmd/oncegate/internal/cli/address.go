@@ -1,9 +1,6 @@
 package cli
 
-import (
-	"net"
-	"net/netip"
-)
+import "net"
 
 // dialAddress converts a listen address to one that can be dialed, by replacing a wildcard
 // host with localhost.
@@ -16,11 +13,4 @@ func dialAddress(address string) string {
 		host = "localhost"
 	}
 	return net.JoinHostPort(host, port)
-}
-
-// isLoopback reports whether host is "localhost" or a loopback IP address. It does not
-// resolve names.
-func isLoopback(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }

@@ -112,7 +112,7 @@ func (p *program) reconciler(f *reconcileFlags, name string) (r *reconcile.Recon
 		return nil, "", err
 	}
 	api := reconcile.API{URL: strings.TrimSuffix(cmp.Or(f.api, provider.URL), "/")}
-	if u, err := url.Parse(api.URL); err != nil || u.User != nil || u.Scheme != "https" && !isLoopback(u.Hostname()) {
+	if u, err := url.Parse(api.URL); err != nil || u.User != nil || u.Scheme != "https" && !config.IsLoopback(u.Hostname()) {
 		return nil, "", &usageError{errors.New("--api must be an https:// URL, because oncegate signs the fetched events and the app trusts them")}
 	}
 	variable := strings.ToUpper(routes[0].Provider) + "_RECONCILE_KEY"

@@ -173,5 +173,5 @@ func relativeTime(left time.Duration) string {
 	if left < 0 {
 		return ago(-left)
 	}
-	return "in " + span(left)
+	return "in " + display.Span(left)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/admin/display"
 	"oncegate/config"
 	"oncegate/delivery/requestdump"
 	"oncegate/engine/problem"
@@ -97,9 +98,9 @@ func (e *explainer) printCheck(check *explain.Check) {
 		of = fmt.Sprintf(" of item %d", check.Item)
 	}
 	e.printf("signature%s in %s", of, check.Location)
-	e.printf("  signed text   %s", shortened(printable(string(check.Signed)), 300))
+	e.printf("  signed text   %s", display.Shortened(printable(string(check.Signed)), 300))
 	for _, given := range check.Given {
-		e.printf("  received      %s", shortened(printable(given), 100))
+		e.printf("  received      %s", display.Shortened(printable(given), 100))
 	}
 	for _, computed := range check.Computed {
 		e.printf("  computed      %s... (first 8 characters)", computed)
@@ -216,7 +217,7 @@ func (e *explainer) printFound(item int) {
 		}
 		value := f.Describe()
 		if f.Usable() {
-			value = shortened(printable(f.Value.Text), 100)
+			value = display.Shortened(printable(f.Value.Text), 100)
 		}
 		e.printf("%-13s %s: %s", f.Of, f.Location, value)
 	}

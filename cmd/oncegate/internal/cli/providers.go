@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"oncegate/admin/display"
 	"oncegate/admin/providercheck"
 	"oncegate/config"
 	"oncegate/provider"
@@ -58,7 +59,7 @@ func (p *program) listProviders(catalog provider.Catalog) error {
 	rows := [][]string{{"NAME", "PROVIDER", "MODE", "RETRIES FOR", "EVENT KEY"}}
 	for _, preset := range presets {
 		key := strings.Join(preset.KeyLabels(), " + ")
-		rows = append(rows, []string{preset.Name, shortened(preset.Title, 30), preset.Mode, orDash(preset.RetriesFor()), orDash(key)})
+		rows = append(rows, []string{preset.Name, display.Shortened(preset.Title, 30), preset.Mode, orDash(preset.RetriesFor()), orDash(key)})
 	}
 	return writeTable(p.stdout, rows)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -263,9 +264,9 @@ func (f *sendFlags) checkReach(route *config.Route, target *url.URL) error {
 	}
 	var remote string
 	switch up := route.Upstream; {
-	case !isLoopback(target.Hostname()):
+	case !config.IsLoopback(target.Hostname()):
 		remote = target.Host
-	case f.provider == "" && up.Host != "" && !isLoopback(up.Host):
+	case f.provider == "" && up.Host != "" && !config.IsLoopback(up.Host):
 		remote = up.Address + ", the upstream of route " + route.Name + ","
 	default:
 		return nil
@@ -399,7 +400,7 @@ func (p *program) printDelivery(s *sender.Sampler) error {
 		return err
 	}
 	fmt.Fprintf(p.stdout, "%s %s HTTP/1.1\r\nHost: %s\r\n", d.Method, d.Target, d.Host)
-	for _, name := range sortedKeys(d.Header) {
+	for _, name := range slices.Sorted(maps.Keys(d.Header)) {
 		for _, value := range d.Header[name] {
 			fmt.Fprintf(p.stdout, "%s: %s\r\n", name, value)
 		}

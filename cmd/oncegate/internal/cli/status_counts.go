@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,7 +45,7 @@ func printEventCounts(w io.Writer, s *admin.Stats) error {
 		header = append(header, strings.ToUpper(string(status)))
 	}
 	rows := [][]string{header}
-	for _, scope := range sortedKeys(s.Events) {
+	for _, scope := range slices.Sorted(maps.Keys(s.Events)) {
 		row := []string{scope}
 		for _, status := range statuses {
 			row = append(row, strconv.Itoa(s.Events[scope][status]))

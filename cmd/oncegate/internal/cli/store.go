@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
+	"oncegate/admin/display"
 )
 
 func (p *program) storeCommand() *cobra.Command {
@@ -65,7 +66,7 @@ func (p *program) printLocks(found admin.ObjectLocks, asJSON bool) error {
 	}
 	rows := [][]string{{"OBJECT", "KEY", "HOLDER", "LOCKED", "EXPIRES IN"}}
 	for _, l := range found.Locks {
-		rows = append(rows, []string{l.Kind, l.Key, l.Holder, since(l.Since), span(max(0, time.Until(l.Until)))})
+		rows = append(rows, []string{l.Kind, l.Key, l.Holder, since(l.Since), display.Span(max(0, time.Until(l.Until)))})
 	}
 	return writeTable(p.stdout, rows)
 }

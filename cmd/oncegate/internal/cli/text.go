@@ -2,8 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -26,8 +24,6 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
-
 // printable makes untrusted text safe to show on one terminal line. It replaces control
 // characters with their Unicode symbols.
 func printable(s string) string {
@@ -42,14 +38,10 @@ func printable(s string) string {
 	}, s)
 }
 
-func shortened(s string, limit int) string { return display.Shortened(s, limit) }
-
 // since formats a past time relative to now.
 func since(at time.Time) string { return ago(time.Since(at)) }
 
-func ago(age time.Duration) string { return span(age) + " ago" }
-
-func span(d time.Duration) string { return display.Span(d) }
+func ago(age time.Duration) string { return display.Span(age) + " ago" }
 
 // count formats n with a noun, as in "1 route" or "2 routes".
 func count(n int, thing string) string {
