@@ -1,5 +1,8 @@
 <?php
 
+// A test that needs more service providers adds this file to its copy of the app.
+$moreProviders = __DIR__.'/../bootstrap/providers-laravel8.php';
+
 return [
     'name' => 'Shop',
     'env' => 'production',
@@ -23,6 +26,7 @@ return [
         Illuminate\Session\SessionServiceProvider::class,
         Illuminate\Translation\TranslationServiceProvider::class,
         Illuminate\View\ViewServiceProvider::class,
+        ...(is_file($moreProviders) ? require $moreProviders : []),
         App\Providers\RouteServiceProvider::class,
     ],
 ];

@@ -1,4 +1,4 @@
 <?php
 
-// Laravel 11 and later read this list. Laravel 8 reads the one in config/app.php.
+// Laravel 11 and later read this list. Laravel 8 reads providers-laravel8.php.
 return [App\Providers\AppServiceProvider::class];
