@@ -9,6 +9,7 @@ import (
 
 	"oncegate/e2e/faults"
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 // A crashFixture is a shop that follows docs/guides/crash-window.md, oncegate in front of
@@ -105,7 +106,7 @@ func TestCrashWindow(t *testing.T) {
 					}
 					// This event never reached the app. The witness finds no effect, so the
 					// event runs once app_limit has passed.
-					waitFor(t, "the event that never arrived to run", func() bool { return l.deliver(t, path, never).OK() })
+					testenv.Eventually(t, "the event that never arrived to run", func() bool { return l.deliver(t, path, never).OK() })
 					if got := l.shop.Entries(t) - runs; got != 2 {
 						t.Errorf("the handler ran %d times for two events", got)
 					}

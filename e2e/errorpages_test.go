@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 // A held or dead event shows the error from each kind of page that Laravel renders for an
@@ -59,7 +60,7 @@ func lastError(t *testing.T, g *harness.Gate, key, status string) string {
 			LastError string `json:"last_error"`
 		}
 	}
-	eventually(t, key+" is "+status+" with an error", func() bool {
+	testenv.Eventually(t, key+" is "+status+" with an error", func() bool {
 		out, err := exec.Command(binary.Path(t), "events", "show", key, "--body", "--json", "--config", g.File).Output()
 		return err == nil && json.Unmarshal(out, &shown) == nil && shown.Event.Status == status && shown.Event.LastError != ""
 	})

@@ -87,7 +87,7 @@ func TestFencedAttempt(t *testing.T) {
 			app.await(t, "2")
 			app.resp["1"] <- late
 			a.Resume(t)
-			waitFor(t, "the first gate to detect the takeover", func() bool {
+			testenv.Eventually(t, "the first gate to detect the takeover", func() bool {
 				return a.Metric(t, "oncegate_fenced_writes_total") > 0
 			})
 			app.resp["2"] <- byTwo
@@ -151,7 +151,7 @@ func TestCrashBeforeResponseIsStored(t *testing.T) {
 		app.await(t, "1")
 		release := blockStore(t, a)
 		app.resp["1"] <- done
-		waitFor(t, "the settle to be pending", func() bool { return a.Metric(t, "oncegate_pending_writes_total") > 0 })
+		testenv.Eventually(t, "the settle to be pending", func() bool { return a.Metric(t, "oncegate_pending_writes_total") > 0 })
 		wantSuccess(t, <-first, "fresh") // sent once the outcome is in the journal
 		a.Kill(t)
 		if lost {
@@ -205,7 +205,7 @@ func testStoreDownDuringSettle(t *testing.T, event harness.Event, done harness.R
 	} else {
 		wantRetryLater(t, again, "unavailable", "settling", "busy")
 	}
-	waitFor(t, "the settle to be written", func() bool { return deliver(t, b, event).Result() == "replay" })
+	testenv.Eventually(t, "the settle to be written", func() bool { return deliver(t, b, event).Result() == "replay" })
 	if hits := app.Hits(event.ID); hits != 1 {
 		t.Errorf("the app ran %d times, want 1", hits)
 	}
@@ -232,7 +232,7 @@ func TestManyDuplicatesOverTwoGates(t *testing.T) {
 				last = time.Now()
 			})
 		}
-		waitFor(t, "all duplicates to be in flight", func() bool {
+		testenv.Eventually(t, "all duplicates to be in flight", func() bool {
 			return a.Metric(t, "oncegate_in_flight")+b.Metric(t, "oncegate_in_flight") == 21
 		})
 		time.Sleep(1500 * time.Millisecond) // let the duplicates reach their longest polling interval

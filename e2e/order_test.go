@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 const (
@@ -93,7 +94,7 @@ func (r *orderFixture) returnPage() string {
 
 func (r *orderFixture) early() string {
 	sent, resp := time.Now(), r.start(r.event(0, "payment_intent.succeeded", "succeeded", 1))
-	eventually(r.T, "the webhook has finished or is being delayed", func() bool {
+	testenv.Eventually(r.T, "the webhook has finished or is being delayed", func() bool {
 		return len(resp) > 0 || r.gates != nil && time.Since(sent) > orderDelay/2
 	})
 	r.ok(r.start(r.get(r.shop.URL + "/place/" + r.id)))
@@ -130,11 +131,11 @@ func (r *orderFixture) notifications() string {
 func (r *orderFixture) killedHolder() {
 	r.write("slow", "")
 	r.start(r.event(0, "customer.subscription.created", "incomplete", 1))
-	eventually(r.T, "the handler has started", func() bool { return r.readCount() == 1 })
+	testenv.Eventually(r.T, "the handler has started", func() bool { return r.readCount() == 1 })
 	r.gates[0].Kill(r.T)
 	os.Remove(r.file("slow"))
 	next := r.start(r.event(1, "customer.subscription.updated", "active", 2))
-	eventually(r.T, "the next event waits", func() bool { return strings.Contains(r.command("events", "list", "--cause", "waiting"), "evt_") })
+	testenv.Eventually(r.T, "the next event waits", func() bool { return strings.Contains(r.command("events", "list", "--cause", "waiting"), "evt_") })
 	if out := r.command("store", "locks"); !strings.Contains(out, r.id+"  delivery: stripe:evt_") {
 		r.Errorf("store locks does not list the lock:\n%s", out)
 	}
@@ -157,9 +158,9 @@ func (r *orderFixture) race(first, second *http.Request) {
 	}
 	r.write("slow", "")
 	a := r.start(first)
-	eventually(r.T, "the first request has read the row", func() bool { return r.readCount() == 1 })
+	testenv.Eventually(r.T, "the first request has read the row", func() bool { return r.readCount() == 1 })
 	before, b := reads(), r.start(second)
-	eventually(r.T, "the second request has read the row or is waiting", func() bool { return r.readCount() == 2 || reads() > before+5 })
+	testenv.Eventually(r.T, "the second request has read the row or is waiting", func() bool { return r.readCount() == 2 || reads() > before+5 })
 	os.Remove(r.file("slow"))
 	r.ok(a)
 	r.ok(b)

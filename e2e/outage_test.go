@@ -123,13 +123,13 @@ func testProbesUnderLoadAndAtShutdown(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "all requests at the app", func() bool { return len(app.Requests()) == inFlight })
+	testenv.Eventually(t, "all requests at the app", func() bool { return len(app.Requests()) == inFlight })
 
 	probe(t, gate, "/livez", http.StatusOK)
 	probe(t, gate, "/readyz", http.StatusOK)
 
 	gate.Signal(t, syscall.SIGTERM)
-	waitFor(t, "the readiness probe to fail", func() bool {
+	testenv.Eventually(t, "the readiness probe to fail", func() bool {
 		status, _ := healthStatus(gate, "/readyz")
 		return status == http.StatusServiceUnavailable
 	})
@@ -157,16 +157,4 @@ func healthStatus(gate *harness.Gate, path string) (status int, err error) {
 		return 0, fmt.Errorf("health: %w", err)
 	}
 	return response.StatusCode, response.Body.Close()
-}
-
-// waitFor polls until happened returns true.
-func waitFor(t *testing.T, what string, happened func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(testenv.WaitLimit)
-	for !happened() {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
 }

@@ -250,7 +250,7 @@ func TestReconcileInbox(t *testing.T) {
 		return runScript(t, filepath.Dir(gate.File), "oncegate events reconcile stripe --apply --include all --key-file - <<< rk_live_... --api "+api)
 	}
 	wantLines(t, reconcile(), "delivered +evt_200 .*200 accepted")
-	eventually(t, "each attempt has ended", func() bool { return len(app.Requests()) >= 4 && !strings.Contains(reconcile(), "running") })
+	testenv.Eventually(t, "each attempt has ended", func() bool { return len(app.Requests()) >= 4 && !strings.Contains(reconcile(), "running") })
 	wantLines(t, reconcile(), "held +evt_410 .*dead", "held +evt_500 .*unknown", "pending +evt_429", "4 events: 1 done before, 0 delivered now, 2 left", "exit 1")
 	if n := len(app.Requests()); n != 4 {
 		t.Errorf("the app got %d requests, want 4", n)

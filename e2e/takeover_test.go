@@ -164,7 +164,7 @@ func testWaitBelowTheLease(t *testing.T, event harness.Event) {
 	a.Kill(t)
 	wantRetryLater(t, deliver(t, b, event), "busy", "settling")
 	var last harness.Response
-	waitFor(t, "the takeover", func() bool {
+	testenv.Eventually(t, "the takeover", func() bool {
 		last = deliver(t, b, event)
 		if !last.OK() {
 			wantRetryLater(t, last, "busy", "settling")

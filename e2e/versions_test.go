@@ -53,7 +53,7 @@ func TestUpgradeAndBack(t *testing.T) {
 				var got []harness.Response
 				var traffic sync.WaitGroup
 				traffic.Go(func() { got = sender.SendUntilOK(t.Context(), urls, work, 6) })
-				eventually(t, "half of the new events have come", func() bool { return shop.Payments(t) >= events-10 })
+				testenv.Eventually(t, "half of the new events have come", func() bool { return shop.Payments(t) >= events-10 })
 				leaving.Stop(t)
 				traffic.Wait()
 				responses.check(t, work, got)

@@ -8,11 +8,12 @@ import (
 
 	"oncegate/e2e/harness"
 	"oncegate/e2e/vps"
+	"oncegate/internal/testenv"
 )
 
 func retryUntilSuccess(t *testing.T, m *vps.Machine, script string) {
 	t.Helper()
-	eventually(t, script, func() bool { _, err := m.Try(t, script); return err == nil })
+	testenv.Eventually(t, script, func() bool { _, err := m.Try(t, script); return err == nil })
 }
 
 // followOtherApps runs the commands in docs/guides/other-apps.md for each kind of app, and

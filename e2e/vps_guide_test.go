@@ -8,6 +8,7 @@ import (
 
 	"oncegate/e2e/harness"
 	"oncegate/e2e/vps"
+	"oncegate/internal/testenv"
 )
 
 const guideFile = "../docs/guides/manual-setup.md"
@@ -197,7 +198,7 @@ func (s *vpsFixture) checkMetrics(t *testing.T) {
 func (s *vpsFixture) waitNginx(t *testing.T, through bool) {
 	t.Helper()
 	defer s.waitReload(t)
-	eventually(t, "nginx uses its new configuration", func() bool {
+	testenv.Eventually(t, "nginx uses its new configuration", func() bool {
 		a := s.sender.Send(t.Context(), "https://shop.example"+harness.WebhookPath, harness.Delivery{Body: []byte("{}")})
 		// A 502 means that an old worker cannot reach oncegate, or that PHP-FPM is
 		// reloading.
@@ -217,7 +218,7 @@ func (s *vpsFixture) waitReload(t *testing.T) {
 // whether they passed through oncegate.
 func (s *vpsFixture) waitWorkers(t *testing.T, old string) {
 	t.Helper()
-	eventually(t, "nginx uses its new configuration", func() bool {
+	testenv.Eventually(t, "nginx uses its new configuration", func() bool {
 		return s.Run(t, "for pid in "+old+"; do test ! -e /proc/$pid || echo $pid; done") == ""
 	})
 }
@@ -232,7 +233,7 @@ func (s *vpsFixture) workers(t *testing.T) string {
 // returns before that.
 func (s *vpsFixture) waitMode(t *testing.T, mode string) {
 	t.Helper()
-	eventually(t, "the log shows the mode "+mode, func() bool {
+	testenv.Eventually(t, "the log shows the mode "+mode, func() bool {
 		out := s.Run(t, "journalctl -u oncegate --no-pager -o cat | grep 'configuration reloaded' | tail -n 1 || true")
 		return strings.Contains(out, "stripe "+mode+" ")
 	})
@@ -275,12 +276,12 @@ func (s *vpsFixture) killDuringAttempt(t *testing.T) {
 	defer s.Run(t, "sed -i '$d'"+dotenv+"; systemctl restart 'php*-fpm.service'")
 	responses := make(chan harness.Response, 1)
 	go func() { responses <- s.deliver(t, e) }()
-	eventually(t, "the shop works on the event", func() bool { return s.payments(t, "shop", e.ID) > 0 })
+	testenv.Eventually(t, "the shop works on the event", func() bool { return s.payments(t, "shop", e.ID) > 0 })
 	s.Run(t, "systemctl kill --signal=SIGKILL oncegate")
 	if a := <-responses; a.Status != 502 {
 		t.Errorf("interrupted delivery got %v, want nginx's 502", a)
 	}
-	eventually(t, "systemd has started oncegate again", func() bool {
+	testenv.Eventually(t, "systemd has started oncegate again", func() bool {
 		_, err := s.Try(t, "oncegate healthcheck")
 		return err == nil
 	})
@@ -301,7 +302,7 @@ func (s *vpsFixture) checkWhileStopped(t *testing.T) {
 		t.Errorf("a delivery while oncegate is stopped got %v, want nginx's 502", a)
 	}
 	s.Run(t, "systemctl start oncegate")
-	eventually(t, "oncegate is ready", func() bool {
+	testenv.Eventually(t, "oncegate is ready", func() bool {
 		_, err := s.Try(t, "oncegate healthcheck")
 		return err == nil
 	})
@@ -336,7 +337,7 @@ rm /etc/systemd/system/oncegate.service.d/php-fpm.conf
 systemctl daemon-reload
 systemctl restart oncegate
 `)
-	eventually(t, "oncegate is ready", func() bool {
+	testenv.Eventually(t, "oncegate is ready", func() bool {
 		_, err := s.Try(t, "oncegate healthcheck")
 		return err == nil
 	})

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 // snapshot is a command that prints the state of the system files that init may change.
@@ -120,9 +121,9 @@ func (s *vpsFixture) panelDropsLine(t *testing.T) {
 		}
 	}
 	s.Run(t, "systemctl set-environment ONCEGATE_PROBE_INTERVAL=1s; systemctl restart oncegate; systemctl unset-environment ONCEGATE_PROBE_INTERVAL")
-	eventually(t, "probes reach oncegate", probes("oncegate"))
+	testenv.Eventually(t, "probes reach oncegate", probes("oncegate"))
 	s.Run(t, "sed -i /oncegate/d "+shopSite+"; systemctl reload nginx")
-	eventually(t, "probes bypass oncegate", probes("other"))
+	testenv.Eventually(t, "probes bypass oncegate", probes("other"))
 	s.waitNginx(t, false)
 	wantFailure(t, s.Machine, "oncegate doctor --public https://shop.example", "https://shop.example/stripe/webhook", "http://shop.example/stripe/webhook", `status 400 from "nginx"`)
 }

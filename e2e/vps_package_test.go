@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"oncegate/e2e/vps"
+	"oncegate/internal/testenv"
 )
 
 // upload copies the release files that match pattern to /root on the machine.
@@ -38,7 +39,7 @@ func packageLifecycle(t *testing.T, first, next string) {
 
 	installAndConfigure(t, m)
 	ready := func() bool { _, err := m.Try(t, "oncegate healthcheck"); return err == nil }
-	eventually(t, "oncegate is ready", ready)
+	testenv.Eventually(t, "oncegate is ready", ready)
 
 	t.Run("sandbox", func(t *testing.T) { checkSandbox(t, m) })
 
@@ -50,7 +51,7 @@ func packageLifecycle(t *testing.T, first, next string) {
 
 	t.Run("an upgrade with an invalid configuration keeps the old version running", func(t *testing.T) { testUpgradeWithInvalidConfig(t, m, pid) })
 	m.Run(t, "dpkg --configure -a")
-	eventually(t, "the new version is ready", func() bool {
+	testenv.Eventually(t, "the new version is ready", func() bool {
 		out, err := m.Try(t, "oncegate healthcheck")
 		return err == nil && strings.Contains(out, `"version":"1.1.0"`)
 	})
@@ -68,7 +69,7 @@ func packageLifecycle(t *testing.T, first, next string) {
 	m.Run(t, "test -e /etc/oncegate/oncegate.yaml && test -e /var/lib/oncegate/oncegate.db && ! test -e /usr/bin/oncegate")
 
 	m.Run(t, "dpkg -i oncegate_1.1.0_*.deb && systemctl enable --now oncegate")
-	eventually(t, "oncegate is ready again", ready)
+	testenv.Eventually(t, "oncegate is ready again", ready)
 	if out := m.Run(t, send); !strings.Contains(out, "replay") {
 		t.Errorf("the event was not replayed after reinstalling: %s", out)
 	}

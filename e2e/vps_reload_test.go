@@ -93,7 +93,7 @@ func (d *deployment) release(t *testing.T, n int, conf, secret string) {
 // reloads waits until at least n reloads have had the given result.
 func (d *deployment) reloads(t *testing.T, result string, n float64) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%v reloads that were %s", n, result), func() bool {
+	testenv.Eventually(t, fmt.Sprintf("%v reloads that were %s", n, result), func() bool {
 		return d.Metric(t, "oncegate_config_reloads_total", "result="+result) >= n
 	})
 }

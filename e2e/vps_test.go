@@ -18,7 +18,6 @@ import (
 
 	"oncegate/e2e/harness"
 	"oncegate/e2e/vps"
-	"oncegate/internal/testenv"
 )
 
 // TestVPS builds a release and tests the package and the setup guides on a simulated server
@@ -195,15 +194,4 @@ func selfSigned(t *testing.T, host string) (certificate, key string) {
 	}
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})),
 		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: coded}))
-}
-
-// eventually polls until cond returns true.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testenv.WaitLimit); !cond(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for condition: %s", what)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
 }

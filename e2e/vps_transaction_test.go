@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
 // prepareFailures gives the shop a prepend file of its own, and makes its handler fail after its
@@ -76,7 +78,7 @@ func (s *vpsFixture) failOnce(t *testing.T, wantPayments int) {
 func (s *vpsFixture) checkPage(t *testing.T) {
 	t.Helper()
 	var page string
-	eventually(t, "PHP responds", func() bool {
+	testenv.Eventually(t, "PHP responds", func() bool {
 		page = s.Run(t, "curl -si --http1.1 https://shop.example/")
 		return !strings.HasPrefix(page, "HTTP/1.1 502") && !strings.HasPrefix(page, "HTTP/1.1 503")
 	})
@@ -108,7 +110,7 @@ func (s *vpsFixture) agentWithInit(t *testing.T) {
 	const forgedTicket = "curl -si --http1.1 -H 'Oncegate-Ticket: forged' https://shop.example/"
 	wantTexts(t, s.Run(t, forgedTicket), "X-Agent: old")
 	s.Run(t, "dpkg -i oncegate_*.deb")
-	eventually(t, "PHP runs the new agent", func() bool {
+	testenv.Eventually(t, "PHP runs the new agent", func() bool {
 		out := s.Run(t, forgedTicket)
 		return strings.Contains(out, "bad_ticket") && !strings.Contains(out, "X-Agent")
 	})
