@@ -1,7 +1,6 @@
 package proxy_test
 
 import (
-	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -17,7 +16,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -47,7 +45,7 @@ type fixture struct {
 	handler     *proxy.Handler
 	tel         *telemetry.Telemetry
 	front       *proxy.Server
-	log         *lockedBuffer
+	log         *testenv.Buffer
 	deliveryLog *logStore
 	url         string // the app's URL
 }
@@ -64,7 +62,7 @@ func newFixture(t testing.TB, a *app, s store, yaml string) *fixture {
 // startFixture starts a fixture with the given upstream URL.
 func startFixture(t testing.TB, url string, s store, yaml string) *fixture {
 	t.Helper()
-	r := &fixture{t: t, store: s, url: url, log: new(lockedBuffer), deliveryLog: &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}}
+	r := &fixture{t: t, store: s, url: url, log: new(testenv.Buffer), deliveryLog: &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}}
 	c := r.load(yaml)
 	logger := slog.New(slog.NewJSONHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	var err error
@@ -326,33 +324,6 @@ func (r *fixture) wantHits(n int) {
 	if got := r.app.count(); got != n {
 		r.t.Errorf("the app was reached %d times, want %d", got, n)
 	}
-}
-
-// A lockedBuffer is a log that may be read while it is written.
-type lockedBuffer struct {
-	mu sync.Mutex // guards b
-	b  bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
-}
-
-// take returns and clears the buffer's contents.
-func (b *lockedBuffer) take() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.b.String()
-	b.b.Reset()
-	return s
 }
 
 func newMem() store { return memlock.New() }

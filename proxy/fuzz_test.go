@@ -36,7 +36,7 @@ func FuzzHandler(f *testing.F) {
 			r.sendFuzzed(t, target, header, body)
 		}
 		eventually(t, func() bool { n, _ := r.engine.InFlight(); return n == 0 })
-		if strings.Contains(r.log.take(), "panic") {
+		if strings.Contains(r.log.Take(), "panic") {
 			t.Error("the handler panicked")
 		}
 		for _, hit := range r.app.take() {

@@ -193,10 +193,10 @@ func testObserveMatchesEnforce(t *testing.T) {
 		},
 	} {
 		enforced := rejects.send(make(rejects))
-		watches.log.take()
+		watches.log.Take()
 		watches.expect(make(watches), 200, "observed")
 		line := ""
-		eventually(t, func() bool { line += watches.log.take(); return strings.Contains(line, `"result":"observed"`) })
+		eventually(t, func() bool { line += watches.log.Take(); return strings.Contains(line, `"result":"observed"`) })
 		want := ""
 		if enforced.status != 200 {
 			want = fmt.Sprintf(`"would_reject":%q`, enforced.result)

@@ -177,7 +177,7 @@ func recordedApp(w http.ResponseWriter, r *http.Request) {
 func recordOne(to *strings.Builder, r *fixture, req *http.Request) {
 	req.URL.Host, req.Host = r.front.Listener.Addr().String(), "shop.example"
 	fmt.Fprintf(to, "\n> %s %s\n", req.Method, req.URL.RequestURI())
-	r.log.take()
+	r.log.Take()
 	a := r.send(req)
 	fmt.Fprintf(to, "< %d %s\n", a.status, wholeness(a.err))
 	writeHeader(to, "< ", a.header)
@@ -191,7 +191,7 @@ func recordOne(to *strings.Builder, r *fixture, req *http.Request) {
 		writeHeader(to, "app ", hit.header)
 		fmt.Fprintf(to, "app %s\n", shortBody(hit.body))
 	}
-	for line := range strings.Lines(r.log.take()) {
+	for line := range strings.Lines(r.log.Take()) {
 		writeLogged(to, line)
 	}
 }

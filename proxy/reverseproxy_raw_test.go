@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/internal/testenv"
 	"oncegate/proxy/internal/passthrough"
 	"oncegate/transport/clientconn"
 	"oncegate/transport/forward"
@@ -22,7 +23,7 @@ import (
 type passFixture struct {
 	front  *Server
 	pass   *passthrough.ReverseProxy
-	errors *lockedBuffer // the server's log
+	errors *testenv.Buffer // the server's log
 
 	mu       sync.Mutex // guards the fields below
 	requests []string   // the complete requests that the app received
@@ -43,7 +44,7 @@ func startPass(t *testing.T, serve func(*appConn)) *passFixture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fixture := &passFixture{errors: new(lockedBuffer)}
+	fixture := &passFixture{errors: new(testenv.Buffer)}
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {
@@ -166,24 +167,6 @@ func (c *rawClient) readResponse(t *testing.T, method string) (*http.Response, s
 		t.Fatal(err)
 	}
 	return resp, string(b)
-}
-
-// A lockedBuffer is a log that may be read while it is written.
-type lockedBuffer struct {
-	mu sync.Mutex // guards b
-	b  bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
 }
 
 const okResponse = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"

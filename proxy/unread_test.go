@@ -169,7 +169,7 @@ func testPanicReleasesCapacity(t *testing.T) {
 	}()
 	r.wantHits(0)
 	r.inFlight(0)
-	r.log.take()
+	r.log.Take()
 }
 
 func testUnsignedRoutesLeaveCapacity(t *testing.T) {

@@ -104,9 +104,9 @@ func validLine(name, value string) bool {
 // served serves a request and returns the fields of its log line, or nil if it was not a
 // delivery.
 func served(r *fixture, req *http.Request) map[string]any {
-	r.log.take()
+	r.log.Take()
 	r.handler.ServeHTTP(httptest.NewRecorder(), req)
-	for line := range strings.Lines(r.log.take()) {
+	for line := range strings.Lines(r.log.Take()) {
 		var fields map[string]any
 		if json.Unmarshal([]byte(line), &fields) == nil && fields["result"] != nil {
 			return fields

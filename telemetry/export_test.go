@@ -19,6 +19,7 @@ import (
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
 
+	"oncegate/internal/testenv"
 	"oncegate/telemetry/outcome"
 )
 
@@ -206,7 +207,7 @@ func TestExporterDelaysNothing(t *testing.T) {
 }
 
 func TestExportErrorsAreLoggedOnceAMinute(t *testing.T) {
-	log := &buffer{}
+	log := &testenv.Buffer{}
 	h := &errorHandler{log: NewLogger(log, slog.LevelInfo)}
 	for range 1000 {
 		h.handle(errors.New("collector " + strings.Repeat("x", 10_000)))

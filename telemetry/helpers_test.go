@@ -1,33 +1,15 @@
 package telemetry
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"log/slog"
 	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
-
-// A buffer may be written to and read concurrently.
-type buffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *buffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *buffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
-}
 
 var shop = []Route{
 	{Name: "stripe", Provider: "stripe", Path: "/stripe/webhook"},
@@ -36,9 +18,9 @@ var shop = []Route{
 
 // start returns a Telemetry that is configured with the test routes, and the buffer that
 // receives its log.
-func start(t testing.TB) (*Telemetry, *buffer) {
+func start(t testing.TB) (*Telemetry, *testenv.Buffer) {
 	t.Helper()
-	log := &buffer{}
+	log := &testenv.Buffer{}
 	tel, err := New(context.Background(), Options{Log: NewLogger(log, slog.LevelDebug), Version: "1.2.3"})
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ func TestDemoHints(t *testing.T) {
 	t.Parallel()
 	cmd := exec.Command(binary(t), "demo")
 	cmd.Env = append(os.Environ(), "TMPDIR="+testenv.Dir(t))
-	var out lockedBuffer
+	var out testenv.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

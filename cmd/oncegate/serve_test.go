@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -57,7 +55,7 @@ type fixture struct {
 	env          []string // defaults to the test's environment
 	url, health  string
 	adminURL     string
-	stdout, errs lockedBuffer
+	stdout, errs testenv.Buffer
 	log          *os.File // if set, receives standard output
 	ended        chan error
 }
@@ -247,23 +245,6 @@ func (s *fixture) readClaim(t *testing.T, event string) (r lock.Record) {
 		t.Fatal(err)
 	}
 	return r
-}
-
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
 }
 
 // After SIGTERM, oncegate reports not ready, accepts connections for drain_delay, finishes

@@ -226,7 +226,7 @@ func (s *Store) waitForNextCheck(shutdown context.Context, pause time.Duration) 
 	s.checking.Lock()
 	soon := time.Until(s.lastCheck.Add(minCheckInterval))
 	s.checking.Unlock()
-	return sleep.For(shutdown, max(soon, 0))
+	return sleep.For(shutdown, soon)
 }
 
 // notify requests a check.

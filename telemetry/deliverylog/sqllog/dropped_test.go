@@ -3,11 +3,9 @@
 package sqllog_test
 
 import (
-	"bytes"
 	"database/sql"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -92,7 +90,7 @@ func TestTableDropped(t *testing.T) {
 
 func testTableIsRecreated(t *testing.T, of func(*testing.T) sharedDatabase) {
 	in := of(t)
-	log := &lines{}
+	log := &testenv.Buffer{}
 	r := deliverylog.NewRecorder(deliverylog.Options{
 		Namespace: "shop", Store: in.open(sqllog.Options{}), Retention: time.Hour, Log: slog.New(slog.NewTextHandler(log, nil)),
 	})
@@ -136,22 +134,4 @@ func testTableIsRecreated(t *testing.T, of func(*testing.T) sharedDatabase) {
 	if n := r.Dropped(); n != 0 {
 		t.Errorf("%d were dropped", n)
 	}
-}
-
-// lines is a log buffer that is safe for concurrent use.
-type lines struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
 }
