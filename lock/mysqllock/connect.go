@@ -30,9 +30,6 @@ func newConnector(o *Options, l *serverInfo) (driver.Connector, error) {
 	if err != nil {
 		return nil, errURL
 	}
-	if o.TLS != nil {
-		config.TLS = o.TLS
-	}
 	if config.Timeout == 0 {
 		config.Timeout = 5 * time.Second
 	}
@@ -52,25 +49,11 @@ func newConnector(o *Options, l *serverInfo) (driver.Connector, error) {
 	config.Params["autocommit"] = "1"
 	config.Params["completion_type"] = "'NO_CHAIN'"
 	config.Params["sql_select_limit"] = "18446744073709551615"
-	if o.Password != nil {
-		if err := config.Apply(mysql.BeforeConnect(passwordFrom(o.Password))); err != nil {
-			return nil, fmt.Errorf("mysql: %w", err)
-		}
-	}
 	inner, err := mysql.NewConnector(config)
 	if err != nil {
 		return nil, errURL
 	}
 	return connector{inner, l, int64(config.MaxAllowedPacket)}, nil
-}
-
-func passwordFrom(ask func(context.Context) (string, error)) func(context.Context, *mysql.Config) error {
-	return func(ctx context.Context, config *mysql.Config) (err error) {
-		if config.Passwd, err = ask(ctx); err != nil {
-			return fmt.Errorf("password: %w", err)
-		}
-		return nil
-	}
 }
 
 func parse(text string) (*mysql.Config, error) {

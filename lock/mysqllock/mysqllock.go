@@ -31,7 +31,6 @@ package mysqllock
 
 import (
 	"context"
-	"crypto/tls"
 	"database/sql"
 	"fmt"
 	"sync/atomic"
@@ -46,11 +45,6 @@ type Options struct {
 	// URL is mysql://user:password@host:port/database, with the parameters
 	// of go-sql-driver.
 	URL string
-	// Password, if not nil, is called for each new connection, which allows password
-	// rotation. It should return quickly.
-	Password func(context.Context) (string, error)
-	// TLS, if not nil, overrides the TLS settings in URL.
-	TLS *tls.Config
 	// Pool is the maximum number of connections. It must be at least 2. Zero means 4.
 	Pool int
 	// MaxRecordSize is the largest combined size of a stored request and response, in bytes.

@@ -3,7 +3,6 @@
 package mysqllock_test
 
 import (
-	"context"
 	"database/sql"
 	"errors"
 	"strings"
@@ -178,24 +177,22 @@ func TestFailover(t *testing.T) {
 	})
 }
 
-func TestPassword(t *testing.T) {
+func TestStoreIsUnavailableWhilePasswordIsRejected(t *testing.T) {
 	server := testenv.MariaDB(t)
 	database := server.Database(t)
 	admin := raw(t, server.DSN(database))
 	exec(t, admin, "CREATE USER 'shop'@'%' IDENTIFIED BY 'p@ss/1'", "GRANT ALL ON "+database+".* TO 'shop'@'%'")
-	password := "p@ss/1"
 	s := openWithCleanup(t, mysqllock.Options{
-		URL:      strings.Replace(server.URL(database), "once:once@", "shop:n%40ne@", 1),
-		Password: func(context.Context) (string, error) { return password, nil },
+		URL: strings.Replace(server.URL(database), "once:once@", "shop:p%40ss%2F1@", 1),
 	})
 	locktest.MustApply(t, s, locktest.Begin("a"))
 	exec(t, admin, "ALTER USER 'shop'@'%' IDENTIFIED BY 'zwei'")
 	kill(t, admin, "shop")
 	_, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("b")})
-	if !errors.Is(err, lock.ErrUnavailable) || strings.Contains(err.Error(), "p@ss") {
+	if !errors.Is(err, lock.ErrUnavailable) || strings.Contains(err.Error(), "p@ss") || strings.Contains(err.Error(), "p%40ss") {
 		t.Fatalf("with the old password: %v", err)
 	}
-	password = "zwei"
+	exec(t, admin, "ALTER USER 'shop'@'%' IDENTIFIED BY 'p@ss/1'")
 	locktest.MustApply(t, s, locktest.Begin("b"))
 }
 

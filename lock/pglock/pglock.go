@@ -26,7 +26,6 @@ package pglock
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"sync"
@@ -44,11 +43,6 @@ import (
 type Options struct {
 	// URL is a PostgreSQL connection string. It may list several hosts.
 	URL string
-	// Password, if not nil, is called for each new connection, which allows password
-	// rotation. It should return quickly.
-	Password func(context.Context) (string, error)
-	// TLS, if not nil, overrides the TLS settings in URL.
-	TLS *tls.Config
 	// Schema is the schema that contains the tables. If it is empty, the search path is
 	// used.
 	Schema string
@@ -134,12 +128,6 @@ func (s *Store) newPool(config *pgxpool.Config) (*pgxpool.Pool, error) {
 	if cc.ConnectTimeout == 0 {
 		cc.ConnectTimeout = 5 * time.Second
 	}
-	if s.options.TLS != nil {
-		cc.TLSConfig = s.options.TLS
-		for _, f := range cc.Fallbacks {
-			f.TLSConfig = s.options.TLS
-		}
-	}
 	if _, set := cc.RuntimeParams["application_name"]; !set {
 		cc.RuntimeParams["application_name"] = "oncegate"
 	}
@@ -157,19 +145,11 @@ func (s *Store) newPool(config *pgxpool.Config) (*pgxpool.Pool, error) {
 func (s *Store) OnConnect(callback func()) { s.connected = callback }
 
 // beforeConnect completes the configuration of one new connection.
-func (s *Store) beforeConnect(ctx context.Context, cc *pgx.ConnConfig) error {
+func (s *Store) beforeConnect(_ context.Context, cc *pgx.ConnConfig) error {
 	cc.DefaultQueryExecMode = pgx.QueryExecModeCacheStatement
 	if s.unprepared.Load() {
 		cc.DefaultQueryExecMode = pgx.QueryExecModeExec
 	}
-	if s.options.Password == nil {
-		return nil
-	}
-	password, err := s.options.Password(ctx)
-	if err != nil {
-		return fmt.Errorf("password: %w", err)
-	}
-	cc.Password = password
 	return nil
 }
 

@@ -201,17 +201,14 @@ func TestSettlesAreHOT(t *testing.T) {
 	}
 }
 
-// Options.Password is called for each new connection.
-func TestPassword(t *testing.T) {
+func TestStoreIsUnavailableWhilePasswordIsRejected(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
 	p.Exec(t, database, "CREATE ROLE "+database+" LOGIN PASSWORD 'one'; GRANT CREATE ON DATABASE "+database+" TO "+database)
 	t.Cleanup(func() { p.Exec(t, database, "DROP OWNED BY "+database+"; DROP ROLE "+database) })
-	password := "one"
 	s := openWithCleanup(t, pglock.Options{
-		URL:      strings.Replace(p.URL(database), "once:once@", database+"@", 1),
-		Schema:   "own",
-		Password: func(context.Context) (string, error) { return password, nil },
+		URL:    strings.Replace(p.URL(database), "once:once@", database+":one@", 1),
+		Schema: "own",
 	})
 	locktest.MustApply(t, s, locktest.Begin("a"))
 	p.Exec(t, database, "ALTER ROLE "+database+" PASSWORD 'zwei'; "+
@@ -223,7 +220,7 @@ func TestPassword(t *testing.T) {
 	if strings.Contains(err.Error(), "'one'") || strings.Contains(err.Error(), ":one@") {
 		t.Errorf("the password is in %q", err)
 	}
-	password = "zwei"
+	p.Exec(t, database, "ALTER ROLE "+database+" PASSWORD 'one'")
 	locktest.MustApply(t, s, locktest.Begin("b"))
 }
 

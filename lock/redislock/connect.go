@@ -31,7 +31,7 @@ func NewClient(o *Options) (redis.UniversalClient, error) {
 			return nil, errURL
 		}
 		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
-			&c.ReadTimeout, &c.WriteTimeout, &c.CredentialsProviderContext, &c.TLSConfig, &c.OnConnect}, c.Username)
+			&c.ReadTimeout, &c.WriteTimeout, &c.TLSConfig, &c.OnConnect})
 		c.DialTimeout = cmp.Or(c.DialTimeout, 5*time.Second)
 		return redis.NewClient(c), nil
 	case "cluster":
@@ -40,7 +40,7 @@ func NewClient(o *Options) (redis.UniversalClient, error) {
 			return nil, errURL
 		}
 		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
-			&c.ReadTimeout, &c.WriteTimeout, &c.CredentialsProviderContext, &c.TLSConfig, &c.OnConnect}, c.Username)
+			&c.ReadTimeout, &c.WriteTimeout, &c.TLSConfig, &c.OnConnect})
 		return redis.NewClusterClient(c), nil
 	case "sentinel":
 		c, err := redis.ParseFailoverURL(url)
@@ -53,7 +53,7 @@ func NewClient(o *Options) (redis.UniversalClient, error) {
 			c.Username, c.Password = cmp.Or(c.Username, c.SentinelUsername), c.SentinelPassword
 		}
 		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
-			&c.ReadTimeout, &c.WriteTimeout, &c.CredentialsProviderContext, &c.TLSConfig, &c.OnConnect}, c.Username)
+			&c.ReadTimeout, &c.WriteTimeout, &c.TLSConfig, &c.OnConnect})
 		return redis.NewFailoverClient(c), nil
 	}
 	return nil, errURL
@@ -64,17 +64,15 @@ type sharedOptions struct {
 	retries, dialRetries, pool *int
 	contextTimeout, anonymous  *bool
 	readTimeout, writeTimeout  *time.Duration
-	credentials                *func(context.Context) (string, string, error)
 	tls                        **tls.Config
 	onConnect                  *func(context.Context, *redis.Conn) error
 }
 
 // setUp copies o into c, disables automatic retries and enables context deadlines.
-func (o *Options) setUp(c sharedOptions, user string) {
+func (o *Options) setUp(c sharedOptions) {
 	*c.retries, *c.dialRetries, *c.pool = -1, 1, o.Pool
 	*c.contextTimeout, *c.anonymous = true, true
 	*c.readTimeout, *c.writeTimeout = replyTimeout, replyTimeout
-	*c.credentials = credentials(o, user)
 	*c.onConnect = func(context.Context, *redis.Conn) error {
 		if o.connected != nil {
 			o.connected()
@@ -83,16 +81,5 @@ func (o *Options) setUp(c sharedOptions, user string) {
 	}
 	if o.TLS != nil {
 		*c.tls = o.TLS
-	}
-}
-
-// credentials returns a credentials provider, or nil if Options.Password is not set.
-func credentials(o *Options, user string) func(context.Context) (string, string, error) {
-	if o.Password == nil {
-		return nil
-	}
-	return func(ctx context.Context) (string, string, error) {
-		password, err := o.Password(ctx)
-		return user, password, err
 	}
 }

@@ -26,7 +26,6 @@
 package redislock
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
 	"sync/atomic"
@@ -49,9 +48,6 @@ type Options struct {
 	// username and password parameters set the primary's. Other parameters are passed to
 	// go-redis.
 	URL string
-	// Password, if not nil, is called for each new connection, which allows password
-	// rotation. It should return quickly.
-	Password func(context.Context) (string, error)
 	// TLS, if not nil, overrides the TLS settings in URL.
 	TLS *tls.Config
 	// Pool is the maximum number of connections per node. It must be at least 2. Zero means

@@ -129,23 +129,21 @@ func TestReplicas(t *testing.T) {
 	replica.Resume(t)
 }
 
-func TestPassword(t *testing.T) {
+func TestStoreIsUnavailableWhilePasswordIsRejected(t *testing.T) {
 	server := testenv.Redis(t)
 	admin := raw(t, server.Addr)
 	do(t, admin, "ACL", "SETUSER", "shop", "on", "~*", "+@all", "-config", ">p@ss/1")
-	password := "p@ss/1"
 	s := openWithCleanup(t, redislock.Options{
-		URL:      "redis://shop@" + server.Addr,
-		Password: func(context.Context) (string, error) { return password, nil },
+		URL: "redis://shop:p%40ss%2F1@" + server.Addr,
 	})
 	locktest.MustApply(t, s, locktest.Begin("a"))
 	do(t, admin, "ACL", "SETUSER", "shop", "<p@ss/1", ">zwei")
 	do(t, admin, "CLIENT", "KILL", "USER", "shop")
 	_, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("b")})
-	if !errors.Is(err, lock.ErrUnavailable) || strings.Contains(err.Error(), "p@ss") {
+	if !errors.Is(err, lock.ErrUnavailable) || strings.Contains(err.Error(), "p@ss") || strings.Contains(err.Error(), "p%40ss") {
 		t.Fatalf("with the old password: %v", err)
 	}
-	password = "zwei"
+	do(t, admin, "ACL", "SETUSER", "shop", ">p@ss/1")
 	locktest.MustApply(t, s, locktest.Begin("b"))
 	// This user may not run CONFIG GET.
 	if got := locktest.Weaknesses(t, s); got != "fsync?" {
