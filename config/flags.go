@@ -8,9 +8,9 @@ import (
 
 // Flags contains the settings given on the command line. Empty fields are ignored.
 type Flags struct {
-	Listen, Health, Admin string
-	StateDir, Upstream    string
-	Mode, LogLevel        string
+	Listen, Health     string
+	StateDir, Upstream string
+	Mode, LogLevel     string
 	// Routes defines routes without a configuration file. Each has the form NAME=PATH, where
 	// NAME is a preset. Its secret comes from a variable such as STRIPE_WEBHOOK_SECRET.
 	Routes []string
@@ -27,7 +27,6 @@ func (l *loader) applyFlags() {
 	}{
 		{"--listen", "listen", f.Listen, &l.top.Listen},
 		{"--health", "health", f.Health, &l.top.Health},
-		{"--admin", "admin", f.Admin, &l.top.Admin},
 		{"--state-dir", "state_dir", f.StateDir, &l.top.StateDir},
 		{"--upstream", "upstream", f.Upstream, &l.top.Upstream},
 		{"--mode", "mode", f.Mode, &l.top.Mode},

@@ -197,7 +197,7 @@ func telemetryUpstream(u config.Upstream) telemetry.Upstream {
 func telemetryRoutes(c *config.Config) []telemetry.Route {
 	var routes []telemetry.Route
 	for _, r := range c.RoutesAndQueues() {
-		routes = append(routes, telemetry.Route{Name: r.Name, Provider: r.Provider, Scope: r.Scope, Path: r.Path, Upstream: telemetryUpstream(r.Upstream)})
+		routes = append(routes, telemetry.Route{Name: r.Name, Scope: r.Scope, Path: r.Path, Upstream: telemetryUpstream(r.Upstream)})
 	}
 	for _, s := range c.Claims.Scopes {
 		routes = append(routes, telemetry.Route{Name: s.Name})

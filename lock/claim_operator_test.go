@@ -35,17 +35,16 @@ func TestOperatorDecisions(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		since func(r *fixture, b *lock.Gate) // runs between the abort and the 2xx
-		after func(r *fixture, b *lock.Gate)
 		want  lock.State
 		body  string
 	}{
-		{"marks the event done", nil, nil, lock.StateDone, "late"},
+		{"marks the event done", nil, lock.StateDone, "late"},
 		{"is ignored if an operator has reopened the event", func(r *fixture, _ *lock.Gate) {
 			r.decide("evt_1", decision.Reopen, func(w *decision.Decision) { w.Force = true })
-		}, nil, lock.StateReleased, ""},
+		}, lock.StateReleased, ""},
 		{"does not replace the operator's response", func(r *fixture, _ *lock.Gate) {
 			r.decide("evt_1", decision.Done, func(w *decision.Decision) { w.Response = &lock.Response{Status: 200, Body: []byte("operator")} })
-		}, nil, lock.StateDone, "operator"},
+		}, lock.StateDone, "operator"},
 	} {
 		runInFakeTime(t, "the 2xx of an aborted attempt "+c.name, func(t *testing.T, r *fixture) {
 			a, b := r.gate(), r.gate()

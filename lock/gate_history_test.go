@@ -87,7 +87,6 @@ func (c *scenarioCounts) check(t *testing.T) {
 // faults.
 type scenario struct {
 	t     *testing.T
-	seed  uint64
 	store *memlock.Store
 	start time.Time
 
@@ -114,7 +113,6 @@ type scenario struct {
 type ledger struct {
 	held    time.Time // the earliest possible start of the last run's lease
 	until   time.Time // the app is working on it until then
-	runs    int
 	effects int
 	// reviewed is the number of effects at the operator's last decision.
 	reviewed  int
@@ -125,7 +123,7 @@ type ledger struct {
 }
 
 func newScenario(t *testing.T, seed uint64) *scenario {
-	w := &scenario{t: t, seed: seed, store: memlock.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
+	w := &scenario{t: t, store: memlock.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
 	w.random = rand.New(rand.NewPCG(seed, 1))
 	w.policy = &lock.Policy{
 		Lease:           w.upTo(3*time.Second) + time.Second,
@@ -359,7 +357,6 @@ func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
 		w.counts.SecondRuns++
 	}
 	l.until = now.Add(latency)
-	l.runs++
 	w.counts.Runs++
 	if breaks {
 		w.counts.Broken++

@@ -16,7 +16,6 @@ type Witness interface {
 
 // A Question identifies an event whose last outcome is unknown.
 type Question struct {
-	Key  Key
 	Text string // the event key
 	// Request is the encoded delivery from Request.Request.
 	Request []byte
@@ -102,7 +101,7 @@ func (g *Gate) askWitness(ctx context.Context, r *Record, request []byte, p *Pol
 	if request == nil {
 		return WitnessInconclusive, errNoRequest
 	}
-	t, err = p.Witness.Ask(ctx, Question{Key: r.Key, Text: r.Text, Request: request})
+	t, err = p.Witness.Ask(ctx, Question{Text: r.Text, Request: request})
 	if err != nil {
 		t = WitnessInconclusive
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 var shop = []Route{
-	{Name: "stripe", Provider: "stripe", Path: "/stripe/webhook"},
-	{Name: "github", Provider: "github", Scope: "code", Path: "/hooks/github", Upstream: Upstream{"http", "ci.internal:9000"}},
+	{Name: "stripe", Path: "/stripe/webhook"},
+	{Name: "github", Scope: "code", Path: "/hooks/github", Upstream: Upstream{"http", "ci.internal:9000"}},
 }
 
 // start returns a Telemetry that is configured with the test routes, and the buffer that

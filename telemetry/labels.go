@@ -17,7 +17,7 @@ import (
 // A Route supplies the label values for a configured route, so that they never come from a
 // request.
 type Route struct {
-	Name, Provider string
+	Name string
 	// Scope defaults to Name.
 	Scope string
 	// Path is the configured path.

@@ -150,11 +150,11 @@ func goEnv(t *testing.T, name string) string {
 type image struct {
 	Architecture string
 	Config       struct {
-		User                  string
-		Env, Cmd, Entrypoint  []string
-		ExposedPorts, Volumes map[string]struct{}
-		Labels                map[string]string
-		Healthcheck           struct{ Test []string }
+		User                 string
+		Env, Cmd, Entrypoint []string
+		ExposedPorts         map[string]struct{}
+		Labels               map[string]string
+		Healthcheck          struct{ Test []string }
 	}
 	// layers contains the layer digests.
 	layers []string
@@ -167,7 +167,6 @@ func (w *imageFixture) push(t *testing.T, tag string) (i image) {
 	w.buildah(t, w.dir, "push", "--remove-signatures", tag, "dir:"+out)
 	type blob struct {
 		Digest string
-		Size   int64
 	}
 	var manifest struct {
 		Config blob

@@ -24,7 +24,6 @@ type Manifests struct {
 	Policies    []*networkingv1.NetworkPolicy
 	Claims      []*corev1.PersistentVolumeClaim
 	PodMonitors []*monitoringv1.PodMonitor
-	Secrets     map[string]*corev1.Secret
 	// Objects contains the YAML of every manifest.
 	Objects []Object
 }
@@ -35,7 +34,6 @@ type Object struct{ Kind, Namespace, Name, Text string }
 // A Workload is a Deployment, StatefulSet or Job.
 type Workload struct {
 	Kind, Name string
-	Replicas   int32
 	Template   *corev1.PodTemplateSpec
 	Deployment *appsv1.Deployment // nil for others
 }
@@ -62,7 +60,7 @@ func Build(folder string) (*Manifests, error) {
 }
 
 func newManifests() *Manifests {
-	return &Manifests{ConfigMaps: map[string]*corev1.ConfigMap{}, Secrets: map[string]*corev1.Secret{}}
+	return &Manifests{ConfigMaps: map[string]*corev1.ConfigMap{}}
 }
 
 func (m *Manifests) add(text []byte) error {
@@ -80,21 +78,17 @@ func (m *Manifests) add(text []byte) error {
 	}
 	switch o := object.(type) {
 	case *appsv1.Deployment:
-		replicas := int32(1)
-		if o.Spec.Replicas != nil {
-			replicas = *o.Spec.Replicas
-		}
-		m.Workloads = append(m.Workloads, Workload{"Deployment", o.Name, replicas, &o.Spec.Template, o})
+		m.Workloads = append(m.Workloads, Workload{"Deployment", o.Name, &o.Spec.Template, o})
 	case *appsv1.StatefulSet:
-		m.Workloads = append(m.Workloads, Workload{"StatefulSet", o.Name, 1, &o.Spec.Template, nil})
+		m.Workloads = append(m.Workloads, Workload{"StatefulSet", o.Name, &o.Spec.Template, nil})
 	case *batchv1.Job:
-		m.Workloads = append(m.Workloads, Workload{"Job", o.Name, 1, &o.Spec.Template, nil})
+		m.Workloads = append(m.Workloads, Workload{"Job", o.Name, &o.Spec.Template, nil})
 	case *corev1.Service:
 		m.Services = append(m.Services, o)
 	case *corev1.ConfigMap:
 		m.ConfigMaps[o.Name] = o
 	case *corev1.Secret:
-		m.Secrets[o.Name] = o
+		// Secrets are only validated.
 	case *corev1.PersistentVolumeClaim:
 		m.Claims = append(m.Claims, o)
 	case *networkingv1.NetworkPolicy:

@@ -240,8 +240,8 @@ func (s *site) aroundCommit(t *testing.T, before, after string) {
 
 // A claimView contains the fields of an event in the admin API that these tests need.
 type claimView struct {
-	Status, Reason string
-	Attempt        int
+	Status  string
+	Attempt int
 }
 
 // claimOf returns the event's claim, or the zero value if there is none.

@@ -16,10 +16,8 @@ const apacheModules = "/usr/lib/apache2/modules"
 // An ApacheServer is a running Apache HTTP Server. SIGUSR1 reloads it gracefully.
 type ApacheServer struct {
 	*Process
-	// Addr is the host:port to connect to, and URL is "http://" + Addr.
-	Addr, URL string
-	// Config is the path of the main configuration file.
-	Config string
+	// URL has the form http://host:port.
+	URL string
 }
 
 // Apache starts Apache for one test, with the modules for rewriting URLs and for proxying
@@ -98,6 +96,6 @@ TypesConfig /dev/null
 				return pingTCP(addr)
 			},
 		}),
-		Addr: addr, URL: "http://" + addr, Config: file,
+		URL: "http://" + addr,
 	}, nil
 }

@@ -37,8 +37,6 @@ type Call struct {
 	N int
 	// Batch contains the changes of a write, and is nil for a read.
 	Batch []lock.Change
-	// Keys contains the keys of a read, and is nil for a write.
-	Keys []lock.Key
 }
 
 // A FlakyStore injects faults into the calls of a store. It is safe for concurrent use.
@@ -104,7 +102,7 @@ func (f *FlakyStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Res
 
 // Read implements lock.Store.
 func (f *FlakyStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
-	fault, late := f.next(Call{Keys: keys})
+	fault, late := f.next(Call{})
 	if err := f.send(ctx, late); err != nil {
 		return nil, err
 	}

@@ -40,11 +40,10 @@ type Shop struct {
 	secret string
 	work   time.Duration
 
-	mu       sync.Mutex // guards the fields below
-	effects  map[string]*Effect
-	order    []string // event IDs, in order of first run
-	charges  int
-	rejected int
+	mu      sync.Mutex // guards the fields below
+	effects map[string]*Effect
+	order   []string // event IDs, in order of first run
+	charges int
 }
 
 // New returns a shop that accepts webhooks signed with secret. work is how long the shop
@@ -62,13 +61,6 @@ func (s *Shop) Effects() []Effect {
 		all[i] = *s.effects[event]
 	}
 	return all
-}
-
-// Rejected returns how many deliveries had no valid signature.
-func (s *Shop) Rejected() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.rejected
 }
 
 // ServeHTTP serves the webhook and a front page that lists the charges.
@@ -90,9 +82,6 @@ func (s *Shop) webhook(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err := check(r.Header.Get("Stripe-Signature"), body, s.secret, time.Now()); err != nil {
-		s.mu.Lock()
-		s.rejected++
-		s.mu.Unlock()
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}

@@ -95,9 +95,6 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 	if got := s.Effects(); len(got) != 0 {
 		t.Errorf("Effects() = %+v, want none", got)
 	}
-	if s.Rejected() != 2 {
-		t.Errorf("Rejected() = %d, want 2", s.Rejected())
-	}
 	for _, target := range []string{"/stripe/webhook", "/x"} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
