@@ -47,7 +47,8 @@ type Service struct {
 	// Hours, if set, returns the hourly delivery counts of all replicas, including counts
 	// that this replica has not saved yet.
 	Hours func(ctx context.Context, from, to time.Time) ([]fleet.Hour, error)
-	// Tracker, if set, has this replica's signals that are not saved yet.
+	// Tracker, if set, contains this replica's unsaved observations about each route, such as
+	// signature failures. [Service.Signals] saves them before it reads the store.
 	Tracker *fleet.Tracker
 	// CachedBacklogs, if set, returns the latest inbox sizes without querying the store.
 	CachedBacklogs func() lock.Backlogs

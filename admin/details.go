@@ -19,7 +19,7 @@ const (
 	// deliveryLogTimeout limits each delivery log query, so that a slow log cannot block a
 	// listing.
 	deliveryLogTimeout = 3 * time.Second
-	// eventsPerQuery is the number of events whose log entries a listing reads at once.
+	// eventsPerQuery is the maximum number of events that one delivery log query covers.
 	eventsPerQuery = 100
 	// AssignmentTTL is how long an event stays assigned to an operator.
 	AssignmentTTL = time.Hour
@@ -56,7 +56,8 @@ func (svc *Service) addBatchLog(ctx context.Context, events []Event, body bool) 
 		return err
 	}
 	if half := len(events) / 2; half > 0 && len(entries) == q.Limit {
-		// Events with long histories may have displaced the entries of the others.
+		// The query reached its limit, so some events' entries may be missing. Query each half
+		// of the events separately.
 		if err := svc.addBatchLog(ctx, events[:half], body); err != nil {
 			return err
 		}
@@ -94,11 +95,12 @@ func (c *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 }
 
 // attemptError describes in one line how the attempt in a log entry failed, as in "500 Server
-// Error". It returns "" if the entry is not a failed attempt. The app's own message is
-// included only if body is true.
+// Error". It quotes the app's response body only if body is true. If the entry records a
+// result that was read from the event's marker, attemptError describes that result instead.
+// For all other entries, it returns "".
 func attemptError(e *deliverylog.Entry, body bool) string {
 	if e.Kind == deliverylog.KindMarker || e.Transaction != nil && e.Transaction.Earlier {
-		return e.Transaction.String() // the handler gave no response
+		return e.Transaction.String() // the result comes from the marker, not from a response
 	}
 	failures := []outcome.Result{outcome.Failed, outcome.Unknown, outcome.Unreached}
 	if e.Kind == deliverylog.KindWitness || !slices.Contains(failures, outcome.Result(e.Result)) {

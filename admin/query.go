@@ -50,7 +50,9 @@ type Query struct {
 	Sort string
 	// Totals requests Page.Totals, even if that requires reading the whole store.
 	Totals bool
-	// Body includes the app's error message in Event.LastError.
+	// Body allows Event.LastError to quote the error message from the body of the app's
+	// response, which may contain personal data. If Body is false, LastError uses the standard
+	// text of the HTTP status instead, such as "Internal Server Error".
 	Body bool
 	// Limit is the page size. After is the previous page's Next.
 	Limit int

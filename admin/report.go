@@ -125,7 +125,8 @@ func figuresOf(c *fleet.Counts) Figures {
 	return f
 }
 
-// atomicShare returns the value of Figures.AtomicShare, or nil if no transaction took effect.
+// atomicShare returns the fraction of committed and partial transactions that were fully
+// atomic, or nil if there were no such transactions.
 func atomicShare(counts map[string]int64) *float64 {
 	atomic := counts[string(outcome.Atomic)]
 	all := atomic + counts[string(outcome.CommittedWithEffect)] + counts[string(outcome.Partial)]

@@ -11,7 +11,9 @@ import (
 // Errors come from the store.
 func (svc *Service) Signals(ctx context.Context) (map[string]fleet.Signals, error) {
 	if svc.Tracker != nil {
-		// If the store rejects writes, the signals that were saved earlier are still useful.
+		// Save this replica's latest observations, so that the read below includes them.
+		// Ignore an error, because the observations that are already in the store are still
+		// useful.
 		_ = svc.Tracker.Save(ctx, svc.Shared())
 	}
 	c := svc.Settings()

@@ -77,8 +77,9 @@ func (svc *Service) Stats(ctx context.Context, within time.Duration) (*Stats, er
 	return s, nil
 }
 
-// countDerived moves held events out of the unknown and failed counts, and discarded events
-// out of the done count. The store counts only claim states, which do not distinguish them.
+// countDerived corrects s.Events for the statuses held and discarded, which the store does not
+// count separately. It moves held events out of the unknown and failed counts, and discarded
+// events out of the done count.
 func (svc *Service) countDerived(ctx context.Context, s *Stats) error {
 	groups, err := svc.Groups(ctx, StatusFailed, StatusUnknown, StatusHeld, StatusDiscarded)
 	if err != nil {

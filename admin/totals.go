@@ -37,8 +37,8 @@ type Sum struct {
 	Money        money.Sums `json:"money,omitempty"`         // the total per currency, in thousandths of the major unit
 }
 
-// Groups summarizes all events that have one of the given statuses. Errors come from the
-// store.
+// Groups counts the events that have one of the given statuses, grouped by scope, status and
+// cause. It returns an error if the store cannot be read.
 func (svc *Service) Groups(ctx context.Context, statuses ...EventStatus) ([]Group, error) {
 	names := make([]string, len(statuses))
 	for i, status := range statuses {

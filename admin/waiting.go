@@ -65,7 +65,8 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 // event r, so that on_unknown does not apply.
 func (s *Scope) markerDecides(r *lock.Record) bool { return s.Transaction && r.InDoubt() }
 
-// waitingInDoubt is like waitingFor, for an event whose marker has not been read yet.
+// waitingInDoubt returns the value of Event.WaitingFor for an unknown event whose marker has
+// not been read yet.
 func (s *Scope) waitingInDoubt(r *lock.Record) string {
 	switch {
 	case r.RunsUntil > 0:

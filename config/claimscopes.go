@@ -17,10 +17,11 @@ type scopeSpec struct {
 	//
 	// Example: 10m
 	AppLimit *time.Duration `yaml:"app_limit"`
-	// For Laravel: commits a job's database writes in one transaction with a record of
-	// the job, so that a retry after a crash is safe. `on_unknown` then defaults to `hold`,
-	// and applies only after an effect outside the database, such as mail.
-	// It is allowed in the scope `jobs` and the scopes below it.
+	// For Laravel: commits a job's database writes in one transaction with a record of the
+	// job, so that a retry after a crash cannot repeat those writes. This setting is allowed
+	// only in the scope `jobs` and in scopes named `jobs/CLASS`. `on_unknown` still applies if
+	// a job fails after an effect outside the database, such as sending mail. Its default
+	// becomes `hold`, unless you set `on_unknown` at the top level or in a parent scope.
 	//
 	// Default: inherited, or `false`
 	Transaction *bool `yaml:"transaction"`

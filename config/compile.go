@@ -187,7 +187,8 @@ func (l *loader) secret(field, text string) string {
 		}
 		data, err := l.read(path, maxSecretFile)
 		if dir := environment(l.options.Env)["CREDENTIALS_DIRECTORY"]; dir != "" && errors.Is(err, fs.ErrPermission) {
-			// systemd's LoadCredential gives a service a copy of a file that only root can read.
+			// This process may not read the secret file. Try the readable copy that systemd's
+			// LoadCredential setting puts in $CREDENTIALS_DIRECTORY.
 			if copied, copyErr := l.read(filepath.Join(dir, filepath.Base(path)), maxSecretFile); copyErr == nil {
 				data, err = copied, nil
 			}

@@ -92,9 +92,10 @@ type topLevel struct {
 	//
 	// Example: https://shop.example
 	PublicURL *string `yaml:"public_url" env:"PUBLIC_URL"`
-	// How often oncegate probes the common URL variants of each route through `public_url`, by
-	// HTTP and HTTPS. The route's own URL is probed at least once a minute. Probes detect
-	// webhooks that bypass oncegate. Set 0 to disable them.
+	// How often oncegate checks that webhooks cannot bypass it through a variant of a route's
+	// URL, such as one with a trailing slash. The probes go to `public_url`, by HTTP and
+	// HTTPS. The route's exact URL is probed at least once a minute. Set 0 to disable all
+	// periodic probes.
 	//
 	// Example: 15m
 	ProbeInterval *time.Duration `yaml:"probe_interval" env:"PROBE_INTERVAL"`
@@ -602,9 +603,10 @@ type routeSpec struct {
 	// Example: [{name: ping, when: {json: /type, equals: ping}}]
 	Handshakes []provider.Handshake `yaml:"handshakes"`
 	// For Laravel: commits the handler's database writes in one transaction with a record of
-	// the event, so that a retry after a crash is safe. `on_unknown` then defaults to `hold`,
-	// and applies only after an effect outside the database, such as mail.
-	// It requires the PHP agent and `transaction_key_file`.
+	// the event, so that a retry after a crash cannot repeat those writes. This setting
+	// requires the PHP agent and `transaction_key_file`. `on_unknown` still applies if the
+	// handler fails after an effect outside the database, such as sending mail. Its default
+	// becomes `hold`, unless you set `on_unknown` at the top level.
 	Transaction bool `yaml:"transaction"`
 	// Rules that identify the object that an event concerns, such as an order. Events for
 	// the same object run one at a time. The first rule that yields an object applies. If

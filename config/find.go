@@ -11,9 +11,10 @@ import (
 // SystemDir is the configuration directory of a system-wide installation.
 const SystemDir = "/etc/oncegate"
 
-// Find sets o.Path and o.EnvFile if they are empty. It tries $ONCEGATE_CONFIG, DefaultPath
-// in the working directory, and DefaultPath in the system directory. For a configuration in
-// or below the system directory, it also uses the file "env" beside it, as the service does.
+// Find sets o.Path and o.EnvFile if they are empty. For o.Path, it tries $ONCEGATE_CONFIG,
+// DefaultPath in the working directory, and DefaultPath in the system directory. If the
+// configuration is installed in or below the system directory, o.EnvFile becomes the file
+// "env" beside it, so that commands see the same variables as the service.
 //
 // Find returns true if it chose the file from $ONCEGATE_CONFIG or the system directory. The
 // caller should then tell the user which file is in use.
@@ -35,8 +36,9 @@ func Find(o *Options, system string) (reported bool) {
 	return reported
 }
 
-// installedEnvFile returns the file "env" beside a configuration that is installed in or below
-// the system directory. It returns "" for any other configuration, or if there is no such file.
+// installedEnvFile returns the path of the file "env" in the same directory as the
+// configuration file at path. It returns "" unless "env" exists, the configuration file has
+// the default name, and both are in or below the directory system.
 func installedEnvFile(path, system string) string {
 	path, err := filepath.Abs(path)
 	if err != nil || filepath.Base(path) != DefaultPath {

@@ -112,7 +112,7 @@ type loader struct {
 
 	providers        provider.Catalog
 	providersInvalid bool // some provider files have errors
-	onUnknownSet     bool // the top-level on_unknown is not the built-in default
+	onUnknownSet     bool // the user set on_unknown at the top level
 }
 
 func (l *loader) load() *Config {

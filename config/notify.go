@@ -33,8 +33,8 @@ type Channel struct {
 // URL returns the channel's URL, which is a secret. For email, it always has a port.
 func (c Channel) URL() *url.URL { return c.url }
 
-// String names the channel without revealing its URL. It omits a webhook's host, because some
-// services put the token there.
+// String names the channel without revealing its URL. It omits even the host name of a
+// webhook, because some services put a secret token in the host name.
 func (c Channel) String() string {
 	if c.Kind == ChannelEmail {
 		return "email through " + c.url.Host
@@ -64,7 +64,8 @@ func ParseChannel(text string) (Channel, error) {
 }
 
 func parseEmailChannel(u *url.URL) (Channel, error) {
-	// A plus sign is part of an address, and does not stand for a space.
+	// Escape plus signs, as in ops+alerts@example.com, which ParseQuery would turn into
+	// spaces.
 	query, queryErr := url.ParseQuery(strings.ReplaceAll(u.RawQuery, "+", "%2B"))
 	from, fromErr := mail.ParseAddress(query.Get("from"))
 	to, toErr := mail.ParseAddressList(strings.Join(query["to"], ","))
@@ -83,10 +84,11 @@ func parseEmailChannel(u *url.URL) (Channel, error) {
 	return c, nil
 }
 
-// channels compiles the notify setting. It leaves out invalid channels.
+// channels parses the URLs in the notify setting. It records an error for each invalid URL,
+// and returns the valid channels.
 func (l *loader) channels() (channels []Channel) {
 	if len(l.top.Notify) > maxChannels {
-		l.errorf("notify", "has more than %d channels", maxChannels)
+		l.errorf("notify", "has more than %d channels; remove some, or list several recipients in one email URL", maxChannels)
 	}
 	for i, text := range l.top.Notify {
 		field := item("notify", i)

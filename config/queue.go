@@ -118,9 +118,10 @@ type queueSpec struct {
 	// Stops receiving messages and starting attempts.
 	Paused bool `yaml:"paused"`
 	// For Laravel: commits the handler's database writes in one transaction with a record of
-	// the message, so that a retry after a crash is safe. `on_unknown` then defaults to `hold`,
-	// and applies only after an effect outside the database, such as mail.
-	// It requires the PHP agent and `transaction_key_file`.
+	// the message, so that a retry after a crash cannot repeat those writes. This setting
+	// requires the PHP agent and `transaction_key_file`. `on_unknown` still applies if the
+	// handler fails after an effect outside the database, such as sending mail. Its default
+	// becomes `hold`, unless you set `on_unknown` at the top level.
 	Transaction bool `yaml:"transaction"`
 	// What to do when oncegate cannot tell whether a message took effect.
 	//   - retry: Run the message again. It may take effect twice.

@@ -9,13 +9,16 @@ import (
 	"oncegate/transaction"
 )
 
-// transactionKey reads the file named by transaction_key_file. It returns nil if that
-// setting is absent, or if the file is unusable and no route or queue needs the key.
+// transactionKey reads the key from the file named by transaction_key_file. It returns nil if
+// the setting is absent or the file is unusable. That is a configuration error only if a route
+// or queue has transaction: true.
 func (l *loader) transactionKey(c *Config) transaction.Key {
 	const field = "transaction_key_file"
 	needed := slices.ContainsFunc(c.RoutesAndQueues(), func(r *Route) bool { return r.Transaction })
 	if !needed {
-		// The key is still useful for events from a time when transactions were on.
+		// No route or queue uses transactions, so discard any errors from the code below.
+		// Still try to read the key, which is needed to check the markers of events that ran
+		// before transactions were turned off.
 		defer func(before int) { l.errs = l.errs[:before] }(len(l.errs))
 	}
 	if !filepath.IsAbs(c.TransactionKeyFile) {
@@ -30,8 +33,9 @@ func (l *loader) transactionKey(c *Config) transaction.Key {
 }
 
 // transactionOnUnknown returns the default on_unknown for a route, queue or scope with
-// transaction: true. The policy then applies only to events that partly took effect, which
-// are not safe to retry.
+// transaction: true. The default is the user's top-level on_unknown, if set, and otherwise
+// hold. With transactions, on_unknown applies mainly to partial attempts, and retrying those
+// would repeat their external effects.
 func (l *loader) transactionOnUnknown() *string {
 	if l.onUnknownSet {
 		return l.top.OnUnknown
@@ -39,12 +43,17 @@ func (l *loader) transactionOnUnknown() *string {
 	return new(string(UnknownHold))
 }
 
-// objectTags are the tags that identify the object of an event, in order of preference.
+// objectTags are the names of the tags that can identify the object, such as an order, that an
+// event concerns. A tag is a named value that a route extracts from each delivery. Earlier
+// names are preferred.
 var objectTags = []string{"object", "order", "payment", "resource", "reference", "transaction"}
 
-// transactionLock returns the lock rules for a route that has transaction: true and no lock
-// setting. A transaction hides a handler's writes until it commits, so two events for one
-// object could otherwise both find that a row is missing and both insert the row.
+// transactionLock returns the default object lock rules for a route with transaction: true.
+// The rules lock on the first of objectTags that the route extracts. If the route extracts
+// none of them, all its events share one lock.
+//
+// The lock is needed because a transaction hides a handler's writes until it commits. Two
+// concurrent events for one object could both find that a row is missing, and both insert it.
 func (l *loader) transactionLock(field string, tags map[string]keyextract.Selector) []lockSpec {
 	for _, name := range objectTags {
 		if selector, ok := tags[name]; ok {
@@ -69,9 +78,11 @@ func (l *loader) checkRouteTransaction(field string, r *Route) {
 	case r.Batches:
 		l.errorf(at, "cannot be used with batches (each), because one transaction records only one event; use on_unknown: hold or witness instead")
 	case r.RunsLatest():
-		l.errorf(at, "cannot be used with run: latest, because such notifications have no event key and are meant to run again; remove one of the two")
+		l.errorf(at, "cannot be used with run: latest, because a transaction records an event key and deliveries on such a route have none; remove transaction: true, or use run: each with a key")
 	case r.Public:
-		l.errorf(at, "cannot be used for forms or for unsigned routes with a caller, because the client needs a response that a crash would lose; remove it")
+		l.errorf(at, "cannot be used for forms, or on a route that has the caller setting and verifies no signature; "+
+			"these routes serve users who need the app's own response, which oncegate cannot recover if the app crashes after committing; "+
+			"remove transaction: true from this route")
 	case r.WhenVerified:
 		l.errorf(at, "cannot be used with mode: when-verified, which forwards unsigned deliveries without a transaction; use mode: enforce or inbox")
 	case synchronous && (r.NeverRetries || slices.Contains(retries.Final, "any response")):
@@ -102,8 +113,9 @@ func (l *loader) checkAlwaysClaimed(field string, r *Route) {
 	}
 }
 
-// checkQueueTransaction validates a queue with transaction: true. Messages take no object
-// lock, so only the broker's ordering keeps the messages for one object apart.
+// checkQueueTransaction validates a queue with transaction: true. It warns if the broker does
+// not deliver messages in order. Queues have no object locks, so two messages for one object
+// could then run at the same time.
 func (l *loader) checkQueueTransaction(field string, q *Queue) {
 	if !q.Transaction {
 		return
@@ -111,16 +123,18 @@ func (l *loader) checkQueueTransaction(field string, q *Queue) {
 	l.checkTransactionTimes(field, q.Route)
 	ordered := q.Kafka != nil && q.Kafka.Order != KafkaOrderNone || q.SQS != nil && strings.HasSuffix(q.SQS.URL, ".fifo")
 	if !ordered {
-		l.warn(field+".transaction", "keeps concurrent handlers from seeing each other's writes, and this queue can deliver two messages for one object at the same time; "+
-			"use unique indexes in the app, or one replica with concurrency: 1")
+		l.warn(field+".transaction", "hides a handler's writes until it commits, and this queue can deliver two messages for one object at the same time, "+
+			"so both handlers could insert the same row; add unique indexes to the app's tables, or run one replica with concurrency: 1")
 	}
 }
 
 func (l *loader) checkTransactionTimes(field string, r *Route) {
 	switch {
 	case r.AppLimit == 0:
-		l.errorf(field+".app_limit", "must not be 0 with transaction: true, because PHP keeps running after its connection closes; set the longest time that a request can take")
+		l.errorf(field+".app_limit", "must not be 0 with transaction: true, "+
+			"because 0 means that the app stops when its connection closes, and PHP keeps running; set the longest time that a request can take")
 	case r.Retention < r.AppLimit:
-		l.errorf(field+".retention", "must be at least app_limit (%s) with transaction: true, or an event's marker could expire while a retry waits for PHP", readable(r.AppLimit))
+		l.errorf(field+".retention", "must be at least app_limit (%s) with transaction: true, "+
+			"or an event's marker could be deleted while a retry is still waiting for a PHP worker, and the event would run twice; increase retention", readable(r.AppLimit))
 	}
 }

@@ -78,8 +78,9 @@ func (t *Telemetry) count(ctx context.Context, o *outcome.Outcome) {
 	}
 }
 
-// CountTransaction counts the end of a transaction, unless class is empty. Record calls it
-// for transactions that end during a delivery.
+// CountTransaction increments the metric of finished transactions for the route and class. It
+// does nothing if class is empty. [Telemetry.Record] calls it for each delivery, so call it
+// directly only for a result that a background check of a marker found.
 func (t *Telemetry) CountTransaction(ctx context.Context, route string, class outcome.TransactionClass) {
 	if class != "" {
 		route = t.labels.Load().routeName(route)

@@ -13,7 +13,7 @@ func (v *Verifier) Offline() (*Verifier, error) {
 	}
 	o := v.options
 	o.Transport = offlineTransport{}
-	o.Keys = nil // the shared cache would fetch keys with its own transport
+	o.Keys = nil // the shared cache of public keys has its own transport, which would still use the network
 	return Compile(v.specs, o)
 }
 

@@ -165,7 +165,9 @@ func (s screen) within(slots chan struct{}) screen {
 			defer func() { <-slots }()
 			shown, err := s(ctx, v)
 			if err == nil && shown != nil && shown.Live {
-				// A health check that ran out of time would wrongly report a store outage.
+				// Screens that refresh automatically may run a health check, which reports an
+				// expired ctx as a store outage. Return ctx's error, if any, instead of
+				// showing that false outage.
 				err = ctx.Err()
 			}
 			return shown, err

@@ -27,8 +27,9 @@ func allInInbox(events []admin.Event) bool {
 	return !slices.ContainsFunc(events, func(c admin.Event) bool { return !c.InInbox })
 }
 
-// choices are the actions that at least one of the selected events allows. Dangerous actions
-// are shown apart from the others, so that nobody picks one by accident.
+// choices lists the actions that at least one of the selected events allows. An action is
+// dangerous if it deletes data, forces a retry, or changes only finished events. Those actions
+// are shown separately, so that nobody picks one by accident.
 type choices struct {
 	Ordinary, Dangerous []choice
 }
@@ -42,7 +43,7 @@ func choicesFor(events ...admin.Event) (all choices) {
 		}
 		switch retry := ch.Name == admin.ActionRetry; {
 		case retry && finished:
-			ch.Label, ch.Effect = "Run again", "Lets a finished event reach the app again. If the event is done, its effect is repeated."
+			ch.Label, ch.Effect = "Run again", "Lets a finished event reach the app again. If the event has already taken effect, it may do so a second time."
 		case retry && ch.Fits == 0:
 			ch.Label, ch.Effect = "Force a retry", "Retries although the app may still be running the last attempt. The event may take effect twice."
 		case !finished && !deletesData(ch.Name):

@@ -17,8 +17,9 @@ type healthTable struct {
 	Traffic map[string]*traffic // by route; nil if the store is unavailable
 }
 
-// InOutage reports whether a route fails because of a general problem, such as a store
-// outage. The table describes that problem only once.
+// InOutage reports whether route is failing because of a problem that affects all routes, such
+// as a store outage. The table describes such a problem in a row of its own, instead of
+// repeating it for each route.
 func (t healthTable) InOutage(route health.Route) bool {
 	return slices.ContainsFunc(t.Problems, func(p health.Problem) bool { return p.Route == "" && p.Reason == route.Reason })
 }
@@ -61,7 +62,7 @@ func problemSubject(p health.Problem) string {
 	return cmp.Or(p.Route, display.Capital(string(p.Kind)))
 }
 
-// A fragment is a part of a sentence.
+// A fragment is a part of a sentence that is displayed either as plain text or as code.
 type fragment struct {
 	Text string
 	Code bool
@@ -75,9 +76,9 @@ func fragments(sentence string) (all []fragment) {
 	return all
 }
 
-// unavailable returns the screen that replaces any other when the store fails with err. The
-// store is also needed to tell whether a session was logged out on another replica, so this
-// screen must contain no event data.
+// unavailable returns the error screen that is shown when the store fails with err. The screen
+// must contain no event data: without the store, oncegate cannot check whether the user's
+// session was logged out on another replica.
 func (h *handler) unavailable(ctx context.Context, v *visit, err error) *view {
 	return &view{
 		Template: "unavailable", Title: "The store is unavailable", Status: http.StatusServiceUnavailable, Live: v.Method == http.MethodGet,

@@ -34,7 +34,8 @@ type eventTable struct {
 	Deadlines  bool // each row shows how long the sender will keep retrying
 }
 
-// Table returns the table of the list's events.
+// Table returns the template data for a table of l's events. If selectable is true, each row
+// has a checkbox.
 func (l *list) Table(selectable bool) eventTable { return eventTable{l.Events, selectable, l.Held} }
 
 // HasAmounts reports whether the table needs a column for amounts.
@@ -108,7 +109,7 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 		return nil, err
 	}
 	if l.Totals == nil {
-		return nil, fmt.Errorf("the filter is %w: open All events to find finished events or to filter by result", admin.ErrQuery)
+		return nil, fmt.Errorf("the filter is %w: this screen lists only events that need attention; use the All events tab to find finished events or to filter by result", admin.ErrQuery)
 	}
 	title := display.Headline(&l.Totals.Sum)
 	if l.Narrow && l.Totals.Count == 0 {

@@ -15,9 +15,11 @@ type navLink struct {
 // A section is a group of screens with one tab in the main navigation.
 type section struct {
 	label string
-	// screens are shown as a second row of tabs. The section's own tab opens the first one.
+	// screens are shown as a second row of tabs, if there are several. The section's tab in
+	// the main navigation opens the first screen.
 	screens []navLink
-	// unlisted are the paths of the section's screens that may have no tab.
+	// unlisted are additional URL paths at which the section's tab is highlighted, such as
+	// /event for the Events section.
 	unlisted []string
 }
 

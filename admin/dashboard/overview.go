@@ -22,7 +22,7 @@ const (
 
 type overview struct {
 	Health  healthTable
-	Tone    string // see toneOf
+	Tone    string // the headline's CSS class: good, bad or info
 	Traffic *traffic
 	Recent  eventTable
 }

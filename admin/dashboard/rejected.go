@@ -32,7 +32,8 @@ func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
 }
 
 func (h *handler) explain(ctx context.Context, v *visit) (*view, error) {
-	// Browsers submit a text area's line breaks as CRLF, but signed bodies use LF.
+	// Browsers submit a text area's line breaks as CRLF. Providers normally send LF in a body,
+	// so convert the line breaks back, or the pasted request's signature would not match.
 	pasted := strings.ReplaceAll(v.PostForm.Get("request"), "\r\n", "\n")
 	explanation, err := h.Service.Explain(ctx, v.PostForm.Get("route"), []byte(pasted))
 	return &view{Template: "explain", Title: "How the route would handle this request", Data: explanation}, err

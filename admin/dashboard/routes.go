@@ -42,12 +42,13 @@ func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
 	}{routes, h.Service.JobScopes(), trafficByName(report), health.Check(ctx, h.Service)}}, nil
 }
 
-// switchRoute switches a route on, or off after asking for confirmation.
+// switchRoute switches a route off for the number of seconds in the form, or back on if that
+// number is 0. Before switching a route off, it asks the operator to confirm.
 func (h *handler) switchRoute(ctx context.Context, v *visit) (*view, error) {
 	route := v.PostForm.Get("route")
 	seconds, err := strconv.ParseFloat(v.PostForm.Get("seconds"), 64)
 	if err != nil {
-		return nil, fmt.Errorf("the time is %w", admin.ErrQuery)
+		return nil, fmt.Errorf("the time for which to switch the route off is %w: use a number of seconds", admin.ErrQuery)
 	}
 	to := admin.Switch{OffFor: seconds, Reason: v.PostForm.Get("reason")}
 	if seconds != 0 && v.PostForm.Get("confirm") != route {

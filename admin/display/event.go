@@ -166,7 +166,7 @@ func next(c *admin.Event) string {
 	case c.WaitingFor == admin.WaitsForExpiry:
 		return "The lease has expired, so the outcome is about to become unknown."
 	case c.InDoubt && held:
-		return "oncegate has not been able to check whether the transaction committed. A retry runs the event only if it did not."
+		return "oncegate has not been able to check whether the transaction committed. A retry checks again, and runs the event only if the transaction did not commit."
 	case c.InDoubt:
 		return "oncegate will check whether the transaction committed, and allow another attempt if it did not."
 	case c.InInbox && c.OnUnknown != "":

@@ -64,13 +64,14 @@ func Lines(f *admin.Figures) []Line {
 	return lines
 }
 
-// AtomicShare returns the share of fully atomic events as a percentage. It rounds down, so
-// that 100% means all of them.
+// AtomicShare returns the percentage of committed and partial transactions that were fully
+// atomic, or "none" if there were no such transactions. It rounds down, so "100%" means that
+// every one was fully atomic.
 func AtomicShare(f *admin.Figures) string {
 	if f.AtomicShare == nil {
 		return "none"
 	}
-	const tolerance = 1e-9 // 0.29 * 100 is slightly below 29
+	const tolerance = 1e-9 // in floating point, 0.29 * 100 would otherwise round down to 28
 	return fmt.Sprintf("%.0f%%", math.Floor(*f.AtomicShare*100+tolerance))
 }
 

@@ -129,7 +129,8 @@ func Examine(ctx context.Context, o Options) Report {
 	return r
 }
 
-// configuration reports configuration warnings, and each route's verification.
+// configuration reports the configuration's warnings, and whether each route verifies its
+// deliveries.
 func (r *Report) configuration(c *config.Config) {
 	for _, w := range c.Warnings {
 		r.add("config", "-", Warning, w, "")

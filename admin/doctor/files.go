@@ -19,7 +19,7 @@ func (r *Report) files(o Options) {
 			continue
 		}
 		if name == o.Config.TransactionKeyFile && o.inPod() {
-			continue // the app's container reads this file as a different user
+			continue // skip the permission check: the app's container must read the key as a different user
 		}
 		r.file(name, o.Config.HasInlineSecrets())
 	}

@@ -10,9 +10,9 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// health reports the state and the problems of each route, as `oncegate status` does.
-// bypassed has the result for each route that doctor has just probed. That result replaces
-// the one from the last periodic probe.
+// health reports the state and the problems of each route, as `oncegate status` does. bypassed
+// has an entry for each route that doctor has just probed, which is true if the probes found
+// an error. For those routes, health ignores the older probe results in the store.
 func (r *Report) health(ctx context.Context, o Options, bypassed map[string]bool) {
 	facts := &health.Facts{Now: time.Now(), Config: o.Config}
 	if o.Service != nil && slices.ContainsFunc(*r, func(f Finding) bool { return f.What == "store" && f.Verdict == OK }) {
@@ -20,8 +20,9 @@ func (r *Report) health(ctx context.Context, o Options, bypassed map[string]bool
 	}
 	running := slices.ContainsFunc(facts.Replicas, func(r fleet.Replica) bool { return r.State == fleet.ReplicaUp })
 	if !running {
-		// doctor is also used before oncegate starts, so this is not an error. Evaluate the
-		// routes as if oncegate were running.
+		// People also run doctor before they start oncegate, so having no running replica is
+		// not an error. Add a made-up replica, or Evaluate would report every route as
+		// failing.
 		r.add("service", "-", Skipped, "no running oncegate was found, so nothing is protected at the moment", "")
 		facts.Replicas = append(facts.Replicas, fleet.Replica{State: fleet.ReplicaUp})
 	}
@@ -38,7 +39,7 @@ func (r *Report) health(ctx context.Context, o Options, bypassed map[string]bool
 		case route.State == health.Off, route.State == health.Observing:
 			verdict = Warning
 		case route.State == health.Failing, bypassed[route.Name], !running:
-			continue // another finding gives the reason
+			continue // the failure, bypass or stopped service is reported separately
 		case route.State == health.Unconfirmed:
 			verdict = Skipped
 		}

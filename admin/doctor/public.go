@@ -20,9 +20,9 @@ func ParsePublic(text string) error {
 }
 
 // public sends test requests to the site's public address, to check that webhooks cannot
-// bypass oncegate. For each route that is not off, it tries the path and variants that the
-// app may treat as the same path, such as one with a trailing slash. It returns whether
-// each probed route is bypassed.
+// bypass oncegate. For each route that is not off, it tries the path and variants that the app
+// may treat as the same path, such as one with a trailing slash. The result maps the name of
+// each probed route to whether its probes found an error, such as a bypass.
 func (r *Report) public(ctx context.Context, o Options) map[string]bool {
 	c := o.Config
 	if c.PublicURL == nil || c.ProbeInterval == 0 {

@@ -10,8 +10,9 @@ import (
 	"oncegate/transaction"
 )
 
-// agents checks the PHP agent and its table for each route and queue with transaction: true.
-// The check starts the app, but runs no handler and does not create the table.
+// agents checks that the PHP agent is loaded and that the marker table exists, for each route
+// and queue with transaction: true. The check boots the Laravel app, but runs no handler and
+// does not create the table.
 func (r *Report) agents(ctx context.Context, c *config.Config) {
 	for _, route := range c.RoutesAndQueues() {
 		if !route.Transaction {
@@ -28,7 +29,7 @@ func (r *Report) agents(ctx context.Context, c *config.Config) {
 		}
 		found, advice, _ := strings.Cut(err.Error(), "; ")
 		if errors.Is(err, transaction.ErrMissingTable) {
-			advice = "oncegate creates the table when it starts to enforce the route; if it is doing so already, let the app's database user create tables"
+			advice = "oncegate creates the table when it starts to enforce the route; if the route is already enforced, grant the app's database user permission to create tables"
 		}
 		r.add("agent", route.Name, verdict, found, advice)
 	}

@@ -12,7 +12,8 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// Evaluate derives the state of each route, queue and job scope from the facts.
+// Evaluate derives the health of each route, queue and job scope from the observations in f.
+// It does no I/O.
 func Evaluate(f *Facts) *Report {
 	report := &Report{Routes: []Route{}}
 	for _, r := range f.Config.Routes {
@@ -34,7 +35,8 @@ func Evaluate(f *Facts) *Report {
 	return report
 }
 
-// applyProblems marks r as failing if there is an outage or r has a failure of its own.
+// applyProblems sorts r's problems so that warnings come last, and labels them with r's name.
+// It marks r as failing if outage is not empty or one of r's problems is more than a warning.
 func (r *Route) applyProblems(outage []Problem) {
 	r.Problems = failuresFirst(r.Problems)
 	for i := range r.Problems {
@@ -57,7 +59,8 @@ func failuresFirst(problems []Problem) []Problem {
 	return append(failures, warnings...)
 }
 
-// outage returns the failure that affects all routes, if there is one.
+// outage returns a problem if the store is unusable or no replica is running. Either failure
+// affects all routes.
 func (f *Facts) outage() []Problem {
 	switch {
 	case f.StoreFailed:
@@ -74,7 +77,8 @@ func (f *Facts) outage() []Problem {
 	return nil
 }
 
-// unconfiguredScopes returns the problems of events whose route was renamed or removed.
+// unconfiguredScopes returns the problems, such as held events, of scopes that none of the
+// given routes uses. Such scopes remain in the store after a route is renamed or removed.
 func (f *Facts) unconfiguredScopes(routes []Route) (problems []Problem) {
 	var scopes []string
 	for i := range f.Events {
@@ -92,9 +96,11 @@ func (f *Facts) unconfiguredScopes(routes []Route) (problems []Problem) {
 	return problems
 }
 
-// channels reports notification channels that fail, or that are needed and missing.
+// channels returns a failure if notifications cannot be sent. It returns a warning if
+// on_unknown: hold is in use and no notification channel is configured.
 func (f *Facts) channels() []Problem {
-	// A command may lack the environment variable from which the service gets its channels.
+	// Also check whether a running replica has channels. They may be set by an environment
+	// variable that the service has, but that a command such as `oncegate status` lacks.
 	configured := len(f.Config.Notify) > 0 || slices.ContainsFunc(f.running(), func(r fleet.Replica) bool { return r.Notifies })
 	switch {
 	case configured && len(f.ChannelErrors) > 0:
@@ -142,7 +148,7 @@ func (f *Facts) replicas() (problems []Problem) {
 	if pending > 0 {
 		problems = append(problems, Problem{
 			Kind: KindReplicas, Warning: true, Reason: display.Count(pending, "write is", "writes are") + " waiting for the store.",
-			NextStep: "Keep oncegate's state folder until the writes are saved.",
+			NextStep: "Do not delete oncegate's state directory, which keeps these writes until the store accepts them.",
 		})
 	}
 	return problems

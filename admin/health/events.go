@@ -10,8 +10,8 @@ import (
 	"oncegate/config"
 )
 
-// DeadlineNotice returns how long before the end of a provider's retry window an operator
-// should be warned.
+// DeadlineNotice returns how far in advance to warn an operator that a provider will stop
+// retrying an event. window is the total time for which the provider retries.
 func DeadlineNotice(window time.Duration) time.Duration { return min(window/4, 24*time.Hour) }
 
 // scopeProblems returns the problems of a scope's events and inbox. window is how long the
@@ -35,8 +35,9 @@ func (f *Facts) scopeProblems(scope string, window time.Duration) (problems []Pr
 	return problems
 }
 
-// retries reports events that have not succeeded although the provider is about to stop
-// retrying them. After that deadline, the events are held.
+// retries reports the route's failed and unknown events that are waiting for the provider to
+// send them again. The problem is a warning at first, and becomes a failure when the provider
+// is about to stop retrying one of the events.
 func (f *Facts) retries(r *config.Route) []Problem {
 	groups := slices.DeleteFunc(f.groups(r.Scope, admin.StatusFailed, admin.StatusUnknown), func(g admin.Group) bool {
 		return g.NextDeadline == nil
@@ -50,8 +51,10 @@ func (f *Facts) retries(r *config.Route) []Problem {
 	return []Problem{p}
 }
 
-// eventsProblem describes a non-empty list of groups that have the same scope. status
-// completes the phrase "3 events are".
+// eventsProblem returns one problem that summarizes the events in groups. There must be at
+// least one group, and all must have the same scope. status is the wording for the message,
+// such as "held" in "3 events are held". window is how long the provider retries, or 0 to omit
+// the provider's deadline.
 func eventsProblem(kind Kind, groups []admin.Group, status string, window time.Duration) Problem {
 	sum := total(groups)
 	var causes []string
@@ -70,7 +73,8 @@ func eventsProblem(kind Kind, groups []admin.Group, status string, window time.D
 	return p
 }
 
-// groups returns the groups of events with the given statuses. An empty scope selects all.
+// groups returns the summaries in f.Events that have the given scope and one of the given
+// statuses. An empty scope matches every scope.
 func (f *Facts) groups(scope string, statuses ...admin.EventStatus) (groups []admin.Group) {
 	for _, g := range f.Events {
 		if (scope == "" || g.Scope == scope) && slices.Contains(statuses, g.Status) {

@@ -27,20 +27,25 @@ type Facts struct {
 	ChannelErrors []string
 }
 
-// gatherTimeout allows for counting a large number of unfinished events. A store that does
-// not respond at all is detected within seconds, by [admin.Service.Status].
+// gatherTimeout limits the duration of Gather. It is long because Gather may have to count
+// many unfinished events. Detecting an unresponsive store does not take this long, because
+// [admin.Service.Status] has a shorter timeout of its own.
 const gatherTimeout = time.Minute
 
-// Check returns the current health. It works even when the store is down.
+// Check returns the current health of all routes, queues and job scopes. If the store is down,
+// the report lists the outage as a problem.
 func Check(ctx context.Context, svc *admin.Service) *Report { return Evaluate(Gather(ctx, svc)) }
 
-// Gather reads the facts from the store. It sets Facts.StoreFailed if a query fails.
+// Gather collects the observations that [Evaluate] needs, mostly from the store. It sets
+// Facts.StoreFailed if a query fails or a replica reports that it cannot use the store.
 func Gather(ctx context.Context, svc *admin.Service) *Facts {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	status := svc.Status(ctx)
 	f := &Facts{Config: svc.Settings(), Replicas: status.Replicas}
-	// A store may serve reads although it is full or unsafe. Only a replica notices that.
+	// A store that is full or has failed its safety checks may still serve reads, so also
+	// check what the replicas report about it. A replica uses only its own report. A command,
+	// which has no replica ID, uses the reports of all running replicas.
 	unusable := slices.ContainsFunc(status.Up(), func(r fleet.Replica) bool {
 		return r.StoreUnusable && (status.Replica == "" || r.ID == status.Replica)
 	})

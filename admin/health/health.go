@@ -22,9 +22,9 @@ import (
 // A State summarizes the health of a route, queue or job scope.
 type State string
 
-// The states.
+// Values of State.
 const (
-	Failing     State = "failing"     // a person is needed
+	Failing     State = "failing"     // a problem needs an operator's attention
 	Off         State = "off"         // requests pass through unchecked
 	Observing   State = "observing"   // duplicates are counted, but still reach the app
 	Unconfirmed State = "unconfirmed" // enforced, but no delivery has shown yet that the setup works
@@ -51,7 +51,7 @@ const (
 	KindStore      Kind = "store"      // the store is unreachable or unsafe
 	KindBypassed   Kind = "bypassed"   // requests reach the app without passing through oncegate
 	KindPublicURL  Kind = "public_url" // the route's public URL does not respond
-	KindSignatures Kind = "signatures" // signatures fail, and none succeed
+	KindSignatures Kind = "signatures" // requests fail the signature check, or cannot be checked
 	KindRejected   Kind = "rejected"   // deliveries are rejected for a reason other than their signature
 	KindApp        Kind = "app"        // the app is unreachable
 	KindAgent      Kind = "agent"      // the transaction agent is missing or cannot work
@@ -62,12 +62,13 @@ const (
 	KindQueue      Kind = "queue"      // the queue is not being consumed
 	KindJobs       Kind = "jobs"       // jobs are paused
 	KindRetries    Kind = "retries"    // events have failed, and depend on the provider's remaining retries
-	KindUnclaimed  Kind = "unclaimed"  // work ran without a claim
+	KindUnclaimed  Kind = "unclaimed"  // a delivery or job ran without a claim
 	KindReplicas   Kind = "replicas"   // a replica went missing or has unsaved results
 	KindNotify     Kind = "notify"     // a notification channel is failing, or none is configured
 )
 
-// A Problem is a failure or a warning. Its text contains no payloads, event keys or secrets.
+// A Problem is either a failure, which needs an operator's attention now, or a warning, which
+// does not. Its text contains no payloads, event keys or secrets.
 type Problem struct {
 	Kind     Kind       `json:"kind"`               // the kind of problem, such as bypassed, signatures or held
 	Route    string     `json:"route,omitempty"`    // the affected route, queue or scope, if the problem is limited to one
@@ -76,7 +77,7 @@ type Problem struct {
 	NextStep string     `json:"next_step"`          // what to do
 	Count    int        `json:"count,omitempty"`    // the number of affected events or deliveries, if known
 	Since    *time.Time `json:"since,omitempty"`    // when the problem started, if known
-	Deadline *time.Time `json:"deadline,omitempty"` // when the provider next stops retrying an affected event
+	Deadline *time.Time `json:"deadline,omitempty"` // the next time at which the provider stops retrying one of the affected events
 
 	// RetryWindow is how long the provider retries an event. It is set if Deadline is.
 	RetryWindow time.Duration `json:"-"`
@@ -92,10 +93,10 @@ func (p *Problem) Lines() []string {
 	return append(lines, p.NextStep)
 }
 
-// A Type tells how work arrives.
+// A Type tells whether a [Route] describes an HTTP route, a message queue or a job scope.
 type Type string
 
-// The types.
+// Values of Type.
 const (
 	TypeRoute Type = "route"
 	TypeQueue Type = "queue"
@@ -120,7 +121,8 @@ type Report struct {
 	NeedsAttention bool    `json:"needs_attention"` // at least one problem is more than a warning
 	Headline       string  `json:"headline"`        // a one-line summary
 	Routes         []Route `json:"routes"`          // the routes, queues and job scopes, in the configuration's order
-	// The problems that belong to no configured route, such as a store outage, failures first.
+	// The problems that are not specific to a configured route, such as a store outage.
+	// Failures come before warnings.
 	Problems []Problem `json:"problems,omitempty"`
 }
 
@@ -134,7 +136,7 @@ func (r *Report) Route(name string) *Route {
 	return nil
 }
 
-// AllProblems returns the general problems, followed by those of each route.
+// AllProblems returns r.Problems, followed by the problems of each route.
 func (r *Report) AllProblems() []Problem {
 	all := slices.Clone(r.Problems)
 	for _, route := range r.Routes {
@@ -143,7 +145,7 @@ func (r *Report) AllProblems() []Problem {
 	return all
 }
 
-// Failures returns the problems that need a person.
+// Failures returns all problems except warnings.
 func (r *Report) Failures() []Problem {
 	return slices.DeleteFunc(r.AllProblems(), func(p Problem) bool { return p.Warning })
 }

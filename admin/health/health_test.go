@@ -54,7 +54,8 @@ func withSite(t *testing.T, test func(*site)) {
 	})
 }
 
-// restart replaces the replica's memory, and loads the secrets with the given ID.
+// restart simulates a restart of the replica, which loses its unsaved observations. Pass a
+// new secretsID to simulate a change of the route's signing secrets.
 func (s *site) restart(secretsID string) {
 	s.service.Tracker = fleet.NewTracker()
 	s.service.Tracker.Add("stripe", &fleet.Signals{SecretsID: secretsID, Path: s.route.Path})

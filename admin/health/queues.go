@@ -12,7 +12,8 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// queue returns a queue's problems, and the state that it has if none of them is a failure.
+// queue returns a queue's state and problems. It never sets the state Failing, which
+// [Route.applyProblems] later derives from the problems.
 func (f *Facts) queue(q *config.Queue) Route {
 	name, scope := q.Name, q.Scope
 	s := f.Signals[name]
@@ -25,7 +26,8 @@ func (f *Facts) queue(q *config.Queue) Route {
 		h.Problems = append(h.Problems, agent(&s)...)
 	}
 	for i := range f.Queues {
-		// If no replica is running, the missing consumer is not a separate problem.
+		// If no replica is running, the report already says that oncegate is stopped. Do not
+		// also report that the queue has no consumer.
 		if f.Queues[i].Name == name && len(f.running()) > 0 {
 			h.Problems = append(h.Problems, QueueProblems(&f.Queues[i], f.Now)...)
 		}
@@ -33,7 +35,8 @@ func (f *Facts) queue(q *config.Queue) Route {
 	return h
 }
 
-// jobs returns a job scope's problems, and the state that it has if none of them is a failure.
+// jobs returns a job scope's state and problems. It never sets the state Failing, which
+// [Route.applyProblems] later derives from the problems.
 func (f *Facts) jobs(scope string, transaction bool) Route {
 	s := f.Signals[scope]
 	h := Route{Name: scope, Type: TypeJobs, Scope: scope, State: Protected, Reason: "Duplicate jobs are skipped."}
@@ -53,7 +56,7 @@ func (f *Facts) jobs(scope string, transaction bool) Route {
 }
 
 const (
-	nearlyFull = 80 // per cent
+	nearlyFull = 80 // per cent of the inbox's capacity
 	farBehind  = 15 * time.Minute
 )
 
@@ -69,17 +72,19 @@ func InboxProblems(in *admin.Inbox) (all []Problem) {
 	behind := admin.Seconds(in.Overdue)
 	switch {
 	case in.Routes == nil && in.Events > in.Dead:
-		add(true, "contains "+display.Count(int(in.Events-in.Dead), "event", "events")+" but has no route", "Add a route with this scope, or discard the events")
+		add(true, "contains "+display.Count(int(in.Events-in.Dead), "event", "events")+" that cannot be delivered, because no configured route or queue has the scope "+in.Scope,
+			"Set `scope: "+in.Scope+"` on the route that should deliver the events, or remove them with `oncegate events discard`")
 	case in.Paused != nil:
 		add(behind > farBehind, "is paused "+by(in.Paused), "No events are delivered until you resume the inbox")
 	case in.BreakerOpen != nil && in.Events > in.Dead:
-		add(true, "has an open circuit breaker on "+strings.Join(in.BreakerOpen, ", "), "The app is failing; delivery resumes automatically when it recovers")
+		add(true, "has an open circuit breaker on "+strings.Join(in.BreakerOpen, ", "),
+			"oncegate has suspended delivery because the app keeps failing. Check the app's log. Delivery resumes automatically when the app recovers")
 	case admin.Seconds(in.Unreached) > farBehind:
 		add(true, "cannot reach the app, and an event has waited for "+display.Span(admin.Seconds(in.Unreached)), "Start the app, or fix the upstream setting")
 	case behind > farBehind && in.Replicas == 0:
 		add(true, "is "+display.Span(behind)+" behind, and no replica is delivering its events", "Start oncegate")
 	case behind > farBehind:
-		add(true, "is "+display.Span(behind)+" behind", "Increase concurrency or rate, if the app can handle more")
+		add(true, "is "+display.Span(behind)+" behind", "If the app can handle more load, increase the route's `concurrency` or `rate` setting")
 	}
 	if in.Draining != nil {
 		add(false, "is set to drain "+by(in.Draining), "Until you resume the inbox, new events go straight to the app, or are rejected if the route uses order: arrival")
@@ -106,15 +111,16 @@ func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 	}
 	switch {
 	case q.Paused != nil:
-		add(now.Sub(q.Paused.Since) > farBehind, "is paused "+by(q.Paused), "Messages wait at the broker until its retention deletes them")
+		add(now.Sub(q.Paused.Since) > farBehind, "is paused "+by(q.Paused), "Run `oncegate inbox resume "+q.Name+"` before the waiting messages expire at the broker")
 	case len(q.Consumers) == 0:
 		add(true, "has no consumer", "Start oncegate")
 	case hosts[fleet.QueuePaused] != nil:
 		add(false, "is paused on "+strings.Join(hosts[fleet.QueuePaused], ", "), "Remove `paused` from the configuration to resume")
 	case hosts[fleet.QueueDisconnected] != nil:
-		add(true, "cannot be reached from "+strings.Join(hosts[fleet.QueueDisconnected], ", "), "Check the broker")
+		add(true, "cannot be reached from "+strings.Join(hosts[fleet.QueueDisconnected], ", "), "Check that the broker is running, and that the queue's address and credentials are correct")
 	case hosts[fleet.QueueBreakerOpen] != nil:
-		add(true, "has an open circuit breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "), "The app or the store is failing, so messages wait at the broker")
+		add(true, "has an open circuit breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "),
+			"The app or the store keeps failing, so oncegate leaves messages at the broker. Find the cause in oncegate's log")
 	}
 	if dead > 0 {
 		add(false, "has moved "+display.Count(int(dead), "message", "messages")+" to its dead-letter queue since oncegate started", "Find the cause in oncegate's log")

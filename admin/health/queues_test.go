@@ -24,7 +24,7 @@ func TestInboxProblems(t *testing.T) {
 		text    string
 	}{
 		{admin.Inbox{Routes: routed, Full: 80}, false, "80 % full"},
-		{admin.Inbox{Events: 2, Unknown: 1, Dead: 1}, false, "1 event but has no route"},
+		{admin.Inbox{Events: 2, Unknown: 1, Dead: 1}, false, "1 event that cannot be delivered"},
 		{admin.Inbox{Routes: routed, Paused: note}, true, "paused by alice"},
 		{admin.Inbox{Routes: routed, Paused: note, Overdue: 3600}, false, "paused by alice"},
 		{admin.Inbox{Routes: routed, Overdue: 3600}, false, "no replica is delivering"},

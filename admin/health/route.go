@@ -13,12 +13,15 @@ import (
 )
 
 const (
-	// Anyone can send a request that fails verification. On a route that has worked, such
-	// requests are a failure only if persistentCount of them arrive over at least
-	// persistentPeriod with no valid signature in between, as a provider's retries do.
+	// Anyone can send a request with a bad signature, so one such request does not make a
+	// working route fail. The route fails once persistentCount of them have arrived, spread
+	// over at least persistentPeriod, with no valid signature in between. A provider's retries
+	// produce that pattern when the route's secret is wrong.
 	persistentCount  = 3
 	persistentPeriod = time.Minute
-	// rejectedPeriod is how long a rejected event is a failure while others are accepted.
+	// rejectedPeriod is how long a route stays failing after it has rejected a verified
+	// delivery, even if it accepts other deliveries meanwhile. If the provider was expected to
+	// retry the delivery, the period starts when the provider stops retrying.
 	rejectedPeriod = time.Hour
 	// warningPeriod is how long a warning about a past delivery is shown.
 	warningPeriod = 24 * time.Hour
@@ -26,7 +29,8 @@ const (
 
 const findUnclaimed = "Search oncegate's log for the result `unclaimed` to find the cause."
 
-// route returns a route's problems, and the state that it has if none of them is a failure.
+// route returns a route's state and problems. It never sets the state Failing, which
+// [Route.applyProblems] later derives from the problems.
 func (f *Facts) route(r *config.Route) Route {
 	s := f.Signals[r.Name]
 	h := Route{Name: r.Name, Type: TypeRoute, Scope: r.Scope}
@@ -45,8 +49,9 @@ func (f *Facts) route(r *config.Route) Route {
 	return h
 }
 
-// applyRunningMode lowers the state of an enforced route if a running replica does not enforce
-// the route. f.Config may come from a file that the replica has not loaded.
+// applyRunningMode changes the state of an enforced route to Observing or Off if a running
+// replica has the route in that mode. The modes can differ if the configuration file was
+// edited and the replica has not reloaded it.
 func (f *Facts) applyRunningMode(h *Route) {
 	states := map[config.Mode]State{config.ModeObserve: Observing, config.ModeOff: Off}
 	for _, replica := range f.running() {
@@ -62,7 +67,9 @@ func (f *Facts) applyRunningMode(h *Route) {
 
 func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reason, nextStep string) {
 	const sendTest = "Send a test event from the provider."
-	// An inbox worker's attempt also counts as accepted, but does not test the secrets.
+	// A route is confirmed once it has accepted a delivery at its current path. If the route
+	// checks signatures, also require a valid one, because s.Accepted is set by inbox attempts
+	// too, and those do not test the signing secrets.
 	confirmed := s.Path == r.Path && !s.Accepted.IsZero() && (r.Verifier == nil || !s.Verified.IsZero())
 	switch off := f.Off[r.Name]; {
 	case off != nil:
@@ -82,7 +89,7 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 	case r.WhenVerified:
 		return Protected, "Signed duplicates are stopped, but unsigned deliveries always reach the app.", "Set `mode: enforce` once the provider signs every delivery."
 	case !f.probing() || f.Config.PublicURL == nil:
-		return Protected, "Duplicates are stopped, but a bypass would go unnoticed.", "Set `public_url`, and keep `probe_interval` above 0."
+		return Protected, "Duplicates are stopped, but oncegate would not notice if webhooks started to bypass it.", "Set `public_url`, and keep `probe_interval` above 0."
 	}
 	return Protected, "Duplicates are stopped.", ""
 }
@@ -100,11 +107,12 @@ func (f *Facts) probes(s *fleet.Signals) (problems []Problem) {
 			Kind: KindBypassed, Since: &s.Bypass.Since,
 			Reason: "oncegate is bypassed, so duplicates reach the app (" + s.Bypass.Error + ").",
 			NextStep: "Make the web server send this URL to oncegate again, and check the app for duplicate effects. " +
-				"If a firewall sent the response, allow this server's address.",
+				"If the response to oncegate's probe came from a firewall instead of the app, allow this server's IP address in the firewall.",
 		})
 	}
 	if c := s.PublicURL; c.Failed() {
-		// Some servers can never reach their own public address, although providers can.
+		// Some servers cannot reach their own public address, although providers can. If no
+		// probe has ever received a response, a failed probe is therefore only a warning.
 		neverReached := s.Bypass.At.IsZero()
 		problems = append(problems, Problem{
 			Kind: KindPublicURL, Since: &c.Since, Warning: neverReached || c.At.Sub(c.Since) < persistentPeriod,
@@ -128,7 +136,8 @@ func signatures(r *config.Route, s *fleet.Signals) []Problem {
 		p.Warning = worked && !persistent(streak)
 		p.NextStep = "Compare the route's secret with the one at the provider, check this server's clock, and send a test event from the provider."
 	case !worked && s.MissingSignatures.Count > 0:
-		// Scanners do not sign their requests, so these matter only until the route works.
+		// Report unsigned requests only until the route has seen a valid signature. After
+		// that, they probably come from bots and not from the provider.
 		streak = s.MissingSignatures
 		p.Warning = streak.Count < persistentCount
 		p.NextStep = "Check the route's `provider` setting and that the provider signs its webhooks, and send a test event from the provider."
@@ -154,8 +163,9 @@ func (p *Problem) setDeadline(r *config.Route, arrived time.Time) {
 	}
 }
 
-// rejectsAll reports whether the route has received requests and none was acceptable, or its
-// signatures have stopped matching.
+// rejectsAll reports whether enforce mode appears to reject every delivery to the route. If
+// the route has accepted a delivery before, that takes persistentCount wrong signatures since
+// the last valid one. Otherwise, one failed verification or one permanent rejection is enough.
 func rejectsAll(s *fleet.Signals) bool {
 	if !s.Accepted.IsZero() {
 		return s.WrongSignatures.Count >= persistentCount
@@ -190,24 +200,27 @@ func (f *Facts) rejected(r *config.Route, s *fleet.Signals) []Problem {
 	if p.Count == fleet.MaxRejected {
 		p.Reason = "At least " + p.Reason
 	}
-	// Omit the error messages, which can quote part of a request.
+	// List only the names of the results, such as "unkeyed". The rejections' error messages
+	// can quote part of a request, which must not appear in a notification.
 	p.Reason += " (" + strings.Join(slices.Compact(results), ", ") + ")."
 	return []Problem{p}
 }
 
-// needsPerson reports whether a rejected delivery is a failure and not only a warning.
+// needsPerson reports whether the rejected delivery d needs an operator's attention now. If it
+// does not, d causes only a warning.
 func (f *Facts) needsPerson(r *config.Route, s *fleet.Signals, d fleet.RejectedDelivery) bool {
 	noSuccessSince := !s.Accepted.After(d.Last)
 	deadline := d.First.Add(r.RetryWindow())
 	switch {
-	case d.Observed: // the app received the event
+	case d.Observed: // in observe mode, the app still received the event
 		return noSuccessSince
 	case !d.Temporary() || r.NeverRetries:
 		return noSuccessSince || f.Now.Sub(d.Last) < rejectedPeriod
-	case deadline.Sub(f.Now) < DeadlineNotice(r.RetryWindow()): // the expected retry has not come
+	case deadline.Sub(f.Now) < DeadlineNotice(r.RetryWindow()): // the provider's retries end soon, or have ended
 		return f.Now.Sub(deadline) < rejectedPeriod
 	}
-	// A store outage is a failure of its own, which ends when the store recovers.
+	// Ignore a delivery that was rejected because the store was unavailable. The outage is
+	// reported separately, and the route should stop failing as soon as the store recovers.
 	return noSuccessSince && outcome.Result(d.Result) != outcome.Unavailable
 }
 
@@ -231,7 +244,7 @@ func (f *Facts) unclaimed(s *fleet.Signals) []Problem {
 	}
 	return []Problem{{
 		Kind: KindUnclaimed, Warning: true,
-		Reason:   "Some work ran without protection against duplicates, most recently on " + display.UTC(s.Unclaimed) + ".",
+		Reason:   "Some events ran without protection against duplicates, most recently on " + display.UTC(s.Unclaimed) + ".",
 		NextStep: findUnclaimed,
 	}}
 }

@@ -23,7 +23,7 @@ import (
 	"oncegate/config"
 )
 
-// sendTimeout limits the sending of one message to one channel.
+// sendTimeout is the time allowed for sending one message to one channel.
 const sendTimeout = 15 * time.Second
 
 // Test sends a test message about the named site to the channel at rawURL. Errors never
@@ -37,13 +37,14 @@ func Test(ctx context.Context, rawURL, site string) error {
 	return send(ctx, channel, &message{Site: site, Subject: subject, Text: subject + "\n\noncegate will report problems here.\n"})
 }
 
-// channelID identifies a channel in a history. It is too short to reveal the URL.
+// channelID returns the key under which a channel's state is saved. The key is a short hash of
+// the channel's URL, because the URL itself is a secret.
 func channelID(c config.Channel) string {
 	sum := sha256.Sum256([]byte(c.URL().String()))
 	return hex.EncodeToString(sum[:3])
 }
 
-// send sends one message. Its errors are safe to display.
+// send sends m to the channel c. Its errors contain neither the channel's URL nor credentials.
 func send(ctx context.Context, c config.Channel, m *message) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
@@ -112,8 +113,9 @@ func sendEmail(ctx context.Context, c config.Channel, m *message) error {
 	return client.DialAndSendWithContext(ctx, email)
 }
 
-// smtpOptions returns the options for a connection that is closed when ctx ends. A password
-// never leaves this host without TLS.
+// smtpOptions returns the SMTP client options for the email channel c. If c has a login, the
+// options require TLS, unless the mail server is on this host. The connection is closed when
+// ctx ends.
 func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
 	u := c.URL()
 	dial := (&net.Dialer{}).DialContext
@@ -123,7 +125,7 @@ func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
 	case u.Scheme == "smtps":
 		dial, startTLS, auth = (&tls.Dialer{}).DialContext, mail.NoTLS, mail.SMTPAuthPlain
 	case address.IsLoopback() || u.Hostname() == "localhost":
-		// A local mail server rarely has a certificate for this address.
+		// Skip STARTTLS, because a mail server's certificate is rarely valid for localhost.
 		startTLS, auth = mail.NoTLS, mail.SMTPAuthPlainNoEnc
 	case u.User != nil:
 		startTLS = mail.TLSMandatory

@@ -18,7 +18,8 @@ import (
 	"oncegate/config"
 )
 
-// A mailSession accepts the password "hunter2", and passes on each recipient and message.
+// A mailSession accepts the password "hunter2", and sends each recipient and message to
+// the received channel.
 type mailSession struct{ received chan string }
 
 func (mailSession) Reset()                               {}
@@ -112,7 +113,8 @@ func TestErrorsExplainWithoutRevealingURL(t *testing.T) {
 	redirecting, _ := webServer(t, http.StatusFound)
 	untrusted := httptest.NewTLSServer(nil)
 	defer untrusted.Close()
-	// 0.0.0.0 reaches this host, but counts as a remote server.
+	// 0.0.0.0 reaches this host but is not a loopback address, so oncegate requires TLS before
+	// it sends the password.
 	remoteMail := strings.Replace(mail, "127.0.0.1", "0.0.0.0", 1)
 	for url, want := range map[string]string{
 		missing + "/hunter2":                           "status 404",

@@ -8,22 +8,26 @@ import (
 	"oncegate/admin/health"
 )
 
-// delays are how long a change must last before it is reported. They hide brief failures, and
-// let related changes share a message.
+// delays sets how long a failure or a recovery must last before a notification is sent.
+// Waiting avoids notifications about brief failures, and lets failures that start close
+// together share one message.
 type delays struct{ failure, recovery time.Duration }
 
 const (
-	// If a problem returns within flapWindow of its recovery, its next recovery must last for
-	// flapRecovery before it is reported.
+	// A failure is flapping if it returns within flapWindow after it was reported as resolved.
+	// To avoid a stream of messages, a flapping failure must stay away for flapRecovery before
+	// it is reported as resolved again.
 	flapWindow   = time.Hour
 	flapRecovery = 15 * time.Minute
-	// growthInterval limits how often further held or dead events are reported.
+	// growthInterval is the minimum time between notifications that the number of held or dead
+	// events has grown.
 	growthInterval = 15 * time.Minute
 	// reminderInterval is how often a continuing problem is reported again.
 	reminderInterval = 24 * time.Hour
 )
 
-// An incident follows one kind of failure on one route, for one channel.
+// An incident records when one kind of failure started and ended on one route, and when one
+// channel was notified about it.
 type incident struct {
 	Problem  health.Problem `json:"problem"`            // as last reported
 	Started  time.Time      `json:"started"`            // when the failure was first seen
@@ -36,12 +40,15 @@ type incident struct {
 	WarnedUntil time.Time `json:"warned_until,omitzero"`
 }
 
-// A history records what one channel has been told. Its keys come from incidentKey.
+// A history records the failures that one channel has been or will be notified about. Its keys
+// come from incidentKey.
 type history map[string]*incident
 
 func incidentKey(p *health.Problem) string { return p.Route + " " + string(p.Kind) }
 
-// observe starts and ends incidents to match the current failures.
+// observe updates h to match the current failures. It adds an entry for each new failure, and
+// marks the entries of failures that have disappeared as ended. It deletes entries that are no
+// longer needed.
 func (h history) observe(now time.Time, failures []health.Problem) {
 	current := map[string]bool{}
 	for _, p := range failures {
@@ -51,7 +58,9 @@ func (h history) observe(now time.Time, failures []health.Problem) {
 			h[key] = &incident{Started: now, Flapping: h[key] != nil}
 		}
 		h[key].Ended = time.Time{}
-		// Follow the count down, so that a new event is noticed after others were handled.
+		// A notification is sent when the number of held or dead events exceeds the saved
+		// count. Lower that count as operators resolve events, so that the next new event
+		// exceeds it.
 		h[key].Problem.Count = min(h[key].Problem.Count, p.Count)
 	}
 	for key, in := range h {
@@ -65,7 +74,8 @@ func (h history) observe(now time.Time, failures []health.Problem) {
 	}
 }
 
-// due returns the message to send now, or nil if there is nothing new. Call observe first.
+// due returns the notification to send now, or nil if no failure, reminder or recovery is due.
+// The caller must first pass the same failures to [history.observe].
 func (h history) due(now time.Time, failures []health.Problem, wait delays) *message {
 	m, news := &message{Problems: failures}, false
 	for _, p := range failures {
@@ -116,7 +126,8 @@ func (h history) sent(now time.Time, m *message) {
 		in := h[incidentKey(&p)]
 		in.Problem, in.Reported = p, now
 		if deadlineNear(now, &p) {
-			// One warning also covers the events whose deadlines follow closely.
+			// m warned that the provider will soon stop retrying an event. Do not warn again
+			// for other events whose retries end shortly afterwards.
 			in.WarnedUntil = p.Deadline.Add(max(health.DeadlineNotice(p.RetryWindow), growthInterval))
 		}
 	}

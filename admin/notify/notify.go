@@ -1,10 +1,13 @@
 // Package notify tells people about the failures in a [health.Report], by email, Slack or a
 // generic webhook.
 //
-// Each replica has a [Notifier]. The one that has a lease in the store sends the messages,
-// and saves there what each channel has been told. Two failures cannot be reported that way,
-// so their state is kept in local files. A store outage is reported by each replica that it
-// affects, and a stopped oncegate by a separate process that calls [External].
+// Each replica has a [Notifier]. The replicas compete for a lease in the store, and only the
+// holder sends messages. The holder records the sent messages in the store, so that the next
+// holder does not repeat them.
+//
+// Two failures cannot be reported through the lease. A store outage is reported by each
+// replica that it affects. A stopped oncegate is reported by a separate process that calls
+// [External]. Messages about these two failures are recorded in local files.
 //
 // A message is recorded after it is sent, so a crash can repeat a message but not lose it.
 package notify
@@ -25,12 +28,15 @@ import (
 const (
 	failureDelay  = 10 * time.Second
 	recoveryDelay = 30 * time.Second
-	// standbyDelay replaces failureDelay for a store outage on replicas that did not have the
-	// lease. They cannot tell whether the replica that had it has reported the outage.
+	// standbyDelay is how long a replica waits before it reports a store outage, if another
+	// replica was responsible for notifications. A short outage then causes only one message.
+	// Every replica reports a longer outage, because without the store it cannot tell whether
+	// another replica has done so.
 	standbyDelay = time.Minute
 
 	storeTimeout = 10 * time.Second
-	// lease covers reading the state, sending, and saving the state.
+	// lease is how long a replica has the sole right to send notifications. It is long enough
+	// to read the notification history from the store, send the messages and save the history.
 	lease = 3*storeTimeout + sendTimeout
 
 	outageFile   = "notified-store.json"
@@ -44,10 +50,11 @@ type Notifier struct {
 	log      *slog.Logger
 	send     sendFunc
 
-	leased  bool // this replica had the lease when the store last responded
-	standby bool // another replica had the lease then
-	// The latest states are also kept in memory, so that a full store or disk does not cause
-	// repeated messages.
+	leased  bool // this replica held the lease for sending when the store last responded
+	standby bool // another replica held that lease when the store last responded
+	// shared and outage record which messages were sent. They are copies of the record in the
+	// store and of the local file about store outages. The copies prevent repeated messages
+	// when the store or the disk is too full to save a change.
 	shared, outage fleet.Notifications
 }
 
@@ -64,7 +71,8 @@ func (n *Notifier) Update(ctx context.Context, c *config.Config, report *health.
 	}
 	outage := failuresOf(report, health.KindStore)
 	err := n.updateOutage(ctx, c, outage)
-	// During an outage the report is incomplete, so other failures would seem to have ended.
+	// During a store outage, the report lacks the failures that are read from the store, such
+	// as held events. Skip the update, or those failures would be announced as resolved.
 	if len(outage) == 0 {
 		err = errors.Join(err, n.updateShared(ctx, c, report.Failures()))
 	}
@@ -106,7 +114,9 @@ func (n *Notifier) updateShared(ctx context.Context, c *config.Config, failures 
 	return errors.Join(err, n.registry.SaveNotifications(ctx, n.shared))
 }
 
-// acquire tries to take or renew the lease. If it succeeds, it returns the saved state.
+// acquire tries to take or renew the lease that makes this replica the sender of
+// notifications, and sets n.leased accordingly. If this replica has the lease, acquire returns
+// the notification history from the store.
 func (n *Notifier) acquire(ctx context.Context) (fleet.Notifications, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -122,16 +132,17 @@ func (n *Notifier) acquire(ctx context.Context) (fleet.Notifications, error) {
 	return n.registry.Notifications(ctx)
 }
 
-// Release shortens this replica's lease, so that another replica can take over promptly.
+// Release shortens this replica's lease for sending notifications to one second, so that
+// another replica can take over promptly.
 func (n *Notifier) Release(ctx context.Context) {
 	if n.leased {
-		_, _ = n.registry.LeaseNotifier(ctx, n.replica, time.Second) // otherwise the lease just expires later
+		_, _ = n.registry.LeaseNotifier(ctx, n.replica, time.Second) // after an error, the lease expires at its normal time
 	}
 }
 
-// External reports that oncegate has stopped, or that it is running again. It is for a check
-// that runs regularly outside oncegate. It ignores all other failures, because a running
-// oncegate reports those itself.
+// External sends a notification if report shows that oncegate has stopped, or is running
+// again. A separate process must call it regularly, because a stopped oncegate cannot report
+// itself. External ignores all other failures, which a running oncegate reports.
 func External(ctx context.Context, c *config.Config, report *health.Report) error {
 	before := readState(c.StateDir, externalFile)
 	after, err := round{c, failuresOf(report, health.KindStopped), delays{}, send}.run(ctx, before)

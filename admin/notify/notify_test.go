@@ -76,7 +76,7 @@ func (c *cluster) start(id, stateDir string) replica {
 	return replica{n, &config.Config{Namespace: "shop", StateDir: stateDir, Notify: channels}}
 }
 
-// run lets the replicas see the given problems for a period.
+// run repeatedly calls Update on each replica with the given problems, until period has passed.
 func (c *cluster) run(period time.Duration, problems ...health.Problem) {
 	for end := time.Now().Add(period); time.Now().Before(end); time.Sleep(max(5*time.Second, period/200)) {
 		for _, r := range c.replicas {

@@ -16,14 +16,15 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// The delay before a channel is retried equals the time for which it has been failing, within
-// these limits.
+// After a failed send, oncegate waits before it tries the channel again. The wait is as long
+// as the channel has been failing so far, but at least minRetry and at most maxRetry.
 const (
 	minRetry = 5 * time.Second
 	maxRetry = 10 * time.Minute
 )
 
-// A channelState is the saved state of one channel.
+// A channelState records what one channel has been notified about, and whether the last send
+// failed.
 type channelState struct {
 	History  history     `json:"history"`
 	LastSend fleet.Check `json:"last_send,omitzero"`
@@ -32,8 +33,8 @@ type channelState struct {
 // A sendFunc sends one message to one channel.
 type sendFunc func(context.Context, config.Channel, *message) error
 
-// A round sends each channel a message about the failures and recoveries that are due to be
-// reported to it.
+// A round is one pass over all channels, which sends each channel the notification that is
+// due, if any.
 type round struct {
 	config   *config.Config
 	failures []health.Problem
@@ -41,8 +42,9 @@ type round struct {
 	send     sendFunc
 }
 
-// run sends the messages that are due, and returns the new state. Channels are served
-// concurrently, and each has its own history, so that a failing one does not affect others.
+// run sends the messages that are due. state records what was sent before, and run returns an
+// updated copy. Channels are handled concurrently and recorded separately, so that a failing
+// channel does not affect the others.
 func (r round) run(ctx context.Context, state fleet.Notifications) (fleet.Notifications, error) {
 	var before map[string]*channelState
 	if json.Unmarshal(state.History, &before) != nil {
@@ -72,7 +74,7 @@ func (r round) run(ctx context.Context, state fleet.Notifications) (fleet.Notifi
 		}
 	}
 	slices.Sort(next.Errors)
-	next.History, _ = json.Marshal(after) // strings, numbers and current times always marshal
+	next.History, _ = json.Marshal(after) // cannot fail for these strings, numbers and times
 	if !bytes.Equal(next.History, state.History) {
 		next.Revision++
 	}
@@ -88,7 +90,7 @@ func (r round) update(ctx context.Context, channel config.Channel, s *channelSta
 	}
 	m := s.History.due(now, r.failures, r.wait)
 	if m == nil && last.Failed() && len(r.failures) > 0 {
-		m = &message{Problems: r.failures} // only a message can show that the channel works again
+		m = &message{Problems: r.failures} // repeat the failures, to test whether the channel works again
 	}
 	if m == nil {
 		return nil
@@ -108,7 +110,8 @@ func (r round) update(ctx context.Context, channel config.Channel, s *channelSta
 // maxStateFile limits the size of a state file, in bytes.
 const maxStateFile = 1 << 20
 
-// readState reads a state file in dir. If that fails, it returns an empty state.
+// readState reads the record of sent notifications from the named file in dir. If the file is
+// missing or invalid, it returns an empty record.
 func readState(dir, name string) (state fleet.Notifications) {
 	file, err := os.OpenInRoot(dir, name)
 	if err != nil {
@@ -121,8 +124,9 @@ func readState(dir, name string) (state fleet.Notifications) {
 	return state
 }
 
-// writeState writes a state file in dir. It follows no links out of dir, because the external
-// check runs as root in a folder that the service can write to.
+// writeState writes the record of sent notifications to the named file in dir. It follows no
+// symbolic links that lead out of dir. [External] may run as root, so the service's user could
+// otherwise plant a link in dir and make root overwrite any file.
 func writeState(dir, name string, state fleet.Notifications) error {
 	text, err := json.Marshal(state)
 	if err != nil {

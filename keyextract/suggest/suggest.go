@@ -41,7 +41,7 @@ type Field struct {
 	name    string
 	role    role
 	varies  bool
-	retried bool // the captures include a retry
+	retried bool // at least two of the captured requests belong to the same event
 }
 
 // A Proposal is a suggested key rule with its supporting analysis.

@@ -54,7 +54,8 @@ const (
 	KindWitness
 	// KindAttempt is an inbox worker's attempt to deliver a stored event.
 	KindAttempt
-	// KindMarker is a background query that found the result of an attempt's transaction.
+	// KindMarker is a background check of an event's marker, which showed how an attempt's
+	// transaction ended.
 	KindMarker
 )
 
@@ -191,7 +192,8 @@ type Query struct {
 	Scope     string
 	Digest    lock.Digest
 	Result    string
-	// Digests selects several events at once. Hash collisions can cause false matches.
+	// Digests selects the entries of several events, by the hashes of their keys. Only a
+	// prefix of each hash is compared, so the result may include entries of other events.
 	Digests []lock.Digest
 	// TagValue selects events that have a tag with this value, ignoring a leading "#". Hash
 	// collisions can cause false matches. If more than Limit events match, recent days are

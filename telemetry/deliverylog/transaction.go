@@ -53,7 +53,8 @@ func (t *Transaction) size() int {
 	return len(t.Effect) + len(t.Exception)
 }
 
-// RecordMarker adds the result of a lock.EventMarker to the buffer. It does no I/O.
+// RecordMarker buffers a log entry for a background check of an event's marker. e must be a
+// [lock.EventMarker]. A missing marker is logged as a rollback. RecordMarker does no I/O.
 func (r *Recorder) RecordMarker(e *lock.Event) {
 	if r.o.Store == nil {
 		return

@@ -68,8 +68,9 @@ func (c *Counter) Count(o *outcome.Outcome) {
 	}
 }
 
-// CountTransaction counts the end of a transaction, unless class is empty. Count calls it for
-// transactions that end during a delivery.
+// CountTransaction adds one to the route's count of transactions that ended as class
+// describes. It does nothing if class is empty. [Counter.Count] calls it for each delivery, so
+// call it directly only for a result that a background check of a marker found.
 func (c *Counter) CountTransaction(route string, class outcome.TransactionClass) {
 	if class == "" {
 		return

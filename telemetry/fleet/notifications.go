@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Notifications is the state that one sender of notifications passes on to the next.
+// Notifications records which notifications were sent and which channels are failing. It is
+// saved so that a replica that takes over the sending does not repeat messages.
 type Notifications struct {
 	// Revision increases with each change.
 	Revision int64 `json:"revision"`
@@ -35,8 +36,9 @@ func (r Registry) SaveNotifications(ctx context.Context, n Notifications) error 
 	return put(ctx, r, notificationsName, Retention, n)
 }
 
-// LeaseNotifier makes a replica the only sender of notifications for the next ttl, by the
-// store's clock. It returns false if another replica has the lease.
+// LeaseNotifier takes or renews a lease that makes replica the only sender of notifications.
+// The lease lasts for ttl, measured by the store's clock. LeaseNotifier returns false if
+// another replica has the lease.
 func (r Registry) LeaseNotifier(ctx context.Context, replica string, ttl time.Duration) (leased bool, err error) {
 	err = update(ctx, r, notifierName, ttl, func(holder *string) bool {
 		leased = *holder == "" || *holder == replica

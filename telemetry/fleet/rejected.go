@@ -38,7 +38,8 @@ func (d RejectedDelivery) Temporary() bool {
 	return false
 }
 
-// addRejected adds d to the list, or to the entry for the same event.
+// addRejected appends d to s.Rejected, merging it with any earlier entry for the same event.
+// If the list then exceeds MaxRejected, one entry is dropped.
 func (s *Signals) addRejected(d RejectedDelivery) {
 	same := func(e RejectedDelivery) bool { return e.Key == d.Key && (d.Key != "" || e.Payload == d.Payload) }
 	if i := slices.IndexFunc(s.Rejected, same); i >= 0 {
@@ -48,7 +49,8 @@ func (s *Signals) addRejected(d RejectedDelivery) {
 	}
 	s.Rejected = append(s.Rejected, d)
 	if len(s.Rejected) > MaxRejected {
-		// Prefer to drop an event that the provider's retry is likely to deliver.
+		// The list is full. Drop the oldest temporary rejection, because the provider's retry
+		// of that event will probably succeed. If there is none, drop the oldest entry.
 		i := max(0, slices.IndexFunc(s.Rejected, RejectedDelivery.Temporary))
 		s.Rejected = slices.Delete(s.Rejected, i, i+1)
 	}
@@ -61,8 +63,8 @@ type acceptance struct {
 	payload lock.Digest
 }
 
-// pruneRejected removes the entries that have expired or whose event was accepted later. It
-// reports whether it removed any.
+// pruneRejected removes the entries of s.Rejected that are older than rejectedRetention, or
+// whose event has a later delivery in accepted. It reports whether it removed any.
 func (s *Signals) pruneRejected(accepted []acceptance) bool {
 	before := len(s.Rejected)
 	if before == 0 {

@@ -6,20 +6,24 @@ import (
 	"time"
 )
 
-// Signals are what the replicas have observed about one route, queue or job scope. Package
-// health draws conclusions from them. Their times come from the replicas' clocks.
+// Signals are what the replicas have observed about one route, queue or job scope, such as
+// signature failures and probe results. Package health derives the route's health from them.
+// Their times come from the replicas' clocks.
 type Signals struct {
 	// SecretsID identifies the signing secrets with which the signatures were checked.
 	SecretsID string `json:"secrets_id,omitempty"`
 	// Path is the path that the route had when the deliveries arrived.
 	Path string `json:"path,omitempty"`
-	// The times of the last delivery that had a valid signature, the last one that was
-	// deduplicated, and the last verified one that was forwarded without a claim.
+	// Verified is the time of the last delivery with a valid signature. Accepted is the time
+	// of the last delivery or attempt that had an event key and was not rejected. A delivery
+	// with the result "unclaimed" does not count as accepted, and sets Unclaimed instead if it
+	// was verified.
 	Verified  time.Time `json:"verified,omitzero"`
 	Accepted  time.Time `json:"accepted,omitzero"`
 	Unclaimed time.Time `json:"unclaimed,omitzero"`
 
-	// The unverified requests since the last valid signature, by outcome.Signature.
+	// These fields count the requests since the last valid signature whose signature was
+	// wrong, was missing, or could not be checked.
 	WrongSignatures   Streak `json:"wrong_signatures,omitzero"`
 	MissingSignatures Streak `json:"missing_signatures,omitzero"`
 	Unverifiable      Streak `json:"unverifiable,omitzero"`
@@ -32,8 +36,8 @@ type Signals struct {
 	Rejected []RejectedDelivery `json:"rejected,omitempty"` // oldest first
 }
 
-// A Streak counts the failures since the last success. Last describes the latest failure,
-// even after a success has reset Count.
+// A Streak counts the failures since the last success. Last and Detail describe the latest
+// failure, even after a success has reset Count.
 type Streak struct {
 	Count  int       `json:"count"`
 	First  time.Time `json:"first"`
@@ -41,7 +45,8 @@ type Streak struct {
 	Detail string    `json:"detail,omitempty"` // the latest error message
 }
 
-// merge adds other to s, and leaves out the failures that preceded a success.
+// merge adds the failures in other to s. success is the time of the latest success, and
+// failures before that time are no longer counted.
 func (s *Streak) merge(other Streak, success time.Time) {
 	s.dropBefore(success)
 	other.dropBefore(success)
@@ -59,7 +64,8 @@ func (s *Streak) dropBefore(success time.Time) {
 	case s.Count == 0 || !s.Last.After(success):
 		s.Count = 0
 	case s.First.Before(success):
-		// Another replica had the success. Only the last failure is known to be later.
+		// A success, seen by another replica, falls between the first and the last failure.
+		// The times of the other failures are not recorded, so count only the last one.
 		s.Count, s.First = 1, s.Last
 	}
 }
@@ -81,7 +87,8 @@ func NewCheck(failure string) Check {
 // Failed reports whether the test failed when it last ran.
 func (c Check) Failed() bool { return c.Error != "" }
 
-// Merge returns the later of two results. If they agree, it keeps c.Since.
+// Merge returns the more recent of c and other. If both passed or both failed, the result
+// keeps c.Since.
 func (c Check) Merge(other Check) Check {
 	if other.At.Before(c.At) {
 		return c
@@ -135,8 +142,9 @@ func (r Registry) Signals(ctx context.Context, names []string) (map[string]Signa
 	return all, err
 }
 
-// RecordProbe saves the result of a probe that a command sent to a route's public URL and
-// that got a response. bypass is empty if the probe reached oncegate.
+// RecordProbe saves the result of a probe that a command sent to a route's public URL. Call it
+// only if the probe got a response. bypass describes how the probe bypassed oncegate, and is
+// empty if the probe reached oncegate.
 func (r Registry) RecordProbe(ctx context.Context, route, bypass string) error {
 	return update(ctx, r, signalsKind+route, Retention, func(s *Signals) bool {
 		s.merge(&Signals{Bypass: NewCheck(bypass), PublicURL: NewCheck("")})

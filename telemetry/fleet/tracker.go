@@ -15,16 +15,19 @@ import (
 )
 
 const (
-	// minSaveInterval limits how often a Tracker saves ahead of its schedule.
+	// minSaveInterval is the shortest time that [Tracker.Run] waits between two saves.
 	minSaveInterval = time.Second
-	// A Tracker remembers up to maxAccepted deliveries per route for acceptedMemory, because
-	// another replica may not yet have saved its earlier rejection of the same event.
+	// Accepting an event removes it from the store's list of rejected deliveries. Another
+	// replica may save an earlier rejection of that event late, so a Tracker keeps repeating
+	// the removal for the duration acceptedMemory. It does so for up to maxAccepted deliveries
+	// per route.
 	maxAccepted    = 4096
 	acceptedMemory = time.Minute
 )
 
-// A Tracker collects this replica's Signals in memory, and merges them into those in the
-// store. It is safe for concurrent use.
+// A Tracker collects this replica's observations about each route (see [Signals]) in memory,
+// and merges them with the other replicas' observations in the store. It is safe for
+// concurrent use.
 type Tracker struct {
 	changed chan struct{} // asks Run to save early
 	saving  chan struct{} // a semaphore that serializes Save
@@ -38,7 +41,8 @@ type tracked struct {
 	unsaved  Signals
 	dirty    bool
 	accepted []acceptance // oldest first
-	// succeeding is true if the last delivery was accepted and no gateway error followed.
+	// succeeding is true if the last delivery was accepted, and the upstream did not respond
+	// to it with 502, 503 or 504.
 	succeeding bool
 }
 
@@ -47,7 +51,8 @@ func NewTracker() *Tracker {
 	return &Tracker{changed: make(chan struct{}, 1), saving: make(chan struct{}, 1), routes: map[string]*tracked{}}
 }
 
-// Record notes the outcome of a delivery or an attempt. It does no I/O.
+// Record updates the route's [Signals] with the outcome of a delivery or an attempt. It does
+// no I/O.
 func (t *Tracker) Record(o *outcome.Outcome) {
 	now := time.Now().UTC()
 	s := signalsOf(o, now)
@@ -60,7 +65,8 @@ func (t *Tracker) Record(o *outcome.Outcome) {
 		}
 		route.accepted = append(route.accepted, acceptance{now, o.Key, o.Payload})
 	}
-	// Only a success that follows another success can wait for the next regular save.
+	// A failure, or the first success after one, can change the route's health, so save it
+	// promptly. Further successes can wait for the next regular save.
 	succeeded := !s.Accepted.IsZero() && !s.Gateway.Failed()
 	if !succeeded || !route.succeeding {
 		t.saveSoon()
@@ -68,7 +74,8 @@ func (t *Tracker) Record(o *outcome.Outcome) {
 	route.succeeding = succeeded
 }
 
-// signalsOf returns what one outcome shows about its route.
+// signalsOf converts the outcome of one delivery or attempt to observations about the route's
+// health, such as whether the signature was valid.
 func signalsOf(o *outcome.Outcome, now time.Time) (s Signals) {
 	failure := Streak{Count: 1, First: now, Last: now, Detail: outcome.Cut(o.Detail)}
 	switch o.Signature {
@@ -100,7 +107,9 @@ func signalsOf(o *outcome.Outcome, now time.Time) (s Signals) {
 	if status != 0 {
 		s.Gateway = Check{At: now, Since: now}
 	}
-	// The transaction agent responds with 503 whenever it does not run the handler.
+	// A 502, 503 or 504 normally means that the web server cannot reach the app. The PHP agent
+	// also responds with 503 when it does not run the handler, so exclude the agent's
+	// responses.
 	fromAgent := o.AgentError != "" || o.Transaction != nil && (o.Transaction.Earlier || o.Transaction.Result == transaction.Busy)
 	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout && !fromAgent {
 		s.Gateway.Error = http.StatusText(status)
@@ -116,7 +125,9 @@ func rejectionOf(o *outcome.Outcome, result outcome.Result, now time.Time) Rejec
 		Route: o.Route, Payload: o.Payload.String(), First: now, Last: now, Count: 1,
 		Result: string(result), Status: o.Status, Detail: outcome.Cut(o.Detail), Observed: o.Rejection != "",
 	}
-	// After a mismatch, the key belongs to a different event. A batch has no single key.
+	// Omit the event key for a batch, which has several keys. Also omit it after a mismatch,
+	// in which the key is already claimed by an event with a different payload. Entries
+	// without a key are identified by the hash of their body.
 	if result != outcome.Mismatch && len(o.MoreKeys) == 0 {
 		d.Key = outcome.Cut(o.Key)
 	}
@@ -168,8 +179,9 @@ func (t *Tracker) Run(ctx context.Context, r Registry) {
 	}
 }
 
-// Save merges the unsaved signals into the store. After an error, it keeps them for the next
-// call. If the store's reply was lost, some failures are then counted twice.
+// Save merges this replica's unsaved observations into the store. After an error, it keeps
+// them for the next call. If the write succeeded but the store's reply was lost, the next call
+// counts the same rejected requests a second time.
 func (t *Tracker) Save(ctx context.Context, r Registry) error {
 	select {
 	case t.saving <- struct{}{}:

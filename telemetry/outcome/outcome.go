@@ -86,8 +86,8 @@ type Outcome struct {
 	State lock.State
 	// Transaction is the PHP agent's report about the attempt, or nil if there is none.
 	Transaction *transaction.Outcome
-	// AgentResponded is true if the PHP agent worked. AgentError describes why the agent did
-	// not work, and how to fix that.
+	// AgentResponded is true if the PHP agent reported the result of a transaction. If the
+	// agent is missing or failed, AgentError describes the cause and how to fix it.
 	AgentResponded bool
 	AgentError     string
 	// FromInbox is true for an attempt by an inbox worker.

@@ -60,8 +60,8 @@ func (r Result) Rejected() bool {
 	return false
 }
 
-// A Signature is the result of checking a delivery's signature. It is zero if no signature
-// was needed, or if the request did not resemble a delivery.
+// A Signature is the result of checking a delivery's signature. It is zero if no signature was
+// needed, or if the request was rejected for an unrelated reason, such as its HTTP method.
 type Signature uint8
 
 // Values of Signature.
@@ -69,7 +69,7 @@ const (
 	SignatureValid        Signature = iota + 1
 	SignatureWrong                  // in the provider's format, but wrong or expired
 	SignatureMissing                // absent, or not in the provider's format
-	SignatureUnverifiable           // not checked, because of the body's size, the host or an unavailable key
+	SignatureUnverifiable           // not checked: the body was too large, the Host was wrong, or the provider's key was unavailable
 )
 
 // An ErrorClass is a category of failure. The set is fixed, so that it can be a metric

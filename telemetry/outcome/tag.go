@@ -18,8 +18,8 @@ func Tag(tags []string, name string) string {
 	return ""
 }
 
-// typeTags are the names that presets and job workers give to the tag with an event's type,
-// in order of preference. Presets use each provider's own word for it.
+// typeTags are the names of the tags that can contain an event's type, in order of preference.
+// There are several because each preset uses its provider's term, such as "topic".
 var typeTags = []string{"type", "event", "topic", "job", "trigger", "action", "status"}
 
 // EventType returns the type of the event with the given tags, such as "invoice.paid". It

@@ -8,9 +8,9 @@ type TransactionClass string
 // Values of TransactionClass.
 const (
 	Atomic              TransactionClass = "atomic"                // committed without a detected external effect
-	CommittedWithEffect TransactionClass = "committed_with_effect" // committed after such an effect
+	CommittedWithEffect TransactionClass = "committed_with_effect" // committed after an external effect
 	RolledBack          TransactionClass = "rolled_back"           // left nothing in the database
-	Partial             TransactionClass = "partial"               // did not finish after an external effect
+	Partial             TransactionClass = "partial"               // failed after an external effect
 )
 
 // ClassOfTransaction classifies the PHP agent's report. It returns "" if o is nil or does

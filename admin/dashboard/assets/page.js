@@ -25,7 +25,7 @@ function showRelativeTimes() {
 function showLocalTimes() {
   for (const time of document.querySelectorAll("time[data-local]")) {
     const at = new Date(time.dateTime);
-    const [, month, day, , clock] = at.toString().split(" "); // ECMAScript specifies this format
+    const [, month, day, , clock] = at.toString().split(" "); // always like "Mon Jan 05 2026 14:05:09 ..."
     time.textContent = `${month} ${Number(day)} ${clock}`;
   }
   for (const zone of document.querySelectorAll("[data-zone]")) zone.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -68,7 +68,7 @@ async function refresh() {
   if (response.status === 401) return toast("Your session has ended. Log in again");
   const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
   const next = fresh.querySelector("main[data-refresh]");
-  if (!next && response.ok) return location.reload(); // the store is back, and this screen has no live updates
+  if (!next && response.ok) return location.reload(); // a store outage ended, and the requested screen cannot be updated in place
   if (!next) throw new Error(`status ${response.status}`);
   lastSeen = fresh.getElementById("as-of").dateTime;
   const changed = next.dataset.revision !== main.dataset.revision;
