@@ -10,7 +10,8 @@ resources:
 patches:
 - target: {kind: Deployment|StatefulSet|Job, labelSelector: oncegate=sidecar}
   path: agent.yaml
-# A patch would have to name the app's containers. Replacements can change all of them.
+# Mount the agent in all of the app's containers. This uses replacements, because a patch would
+# need the containers' names.
 replacements:
 - source: {kind: AgentValues, fieldPath: volumeMount}
   targets:
@@ -23,8 +24,9 @@ replacements:
   - select: {labelSelector: oncegate=sidecar, kind: Job}
     fieldPaths: *mount
     options: {create: true}
-# An index past the end appends to the variable. If the variable was unset, the result starts
-# with an empty entry, which PHP reads as its default directory.
+# Append the agent's ini directory to the colon-separated list in PHP_INI_SCAN_DIR. kustomize
+# appends because index 99 is past the end of the list. If the variable was unset, the result
+# starts with an empty entry, which PHP reads as its default directory.
 - source: {kind: AgentValues, fieldPath: iniDirectory}
   targets:
   - select: {labelSelector: oncegate=sidecar, kind: Deployment}

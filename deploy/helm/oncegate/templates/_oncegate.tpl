@@ -20,7 +20,7 @@
 {{- end -}}
 {{- end }}
 
-{{/* Mounts the PHP agent if oncegate.transaction is set. Include it under the same container's volumeMounts. */}}
+{{/* Mounts the PHP agent if oncegate.transaction is set. Include it under the volumeMounts of the app's PHP container. */}}
 {{- define "oncegate.appMounts" -}}
 {{- if .Values.oncegate.transaction -}}
 - {name: oncegate-agent, mountPath: /oncegate, readOnly: true}
