@@ -18,7 +18,7 @@
 
 mtype = { FREE, DOUBT, HELD, DONE, ABSENT, PARTIAL };
 
-mtype claim = FREE;    /* DOUBT and HELD include the time in which the attempt runs */
+mtype claim = FREE;    /* during an attempt: DOUBT if the attempt has a ticket, otherwise HELD */
 mtype marker = ABSENT; /* the committed state: ABSENT, PARTIAL or DONE */
 bool locked;           /* an open transaction has inserted the marker */
 bool unprotected;      /* a run was partial or had no ticket */
@@ -85,7 +85,7 @@ end:
 	do
 	:: atomic { attempts < ATTEMPTS && (claim == FREE || claim == DOUBT && appFinished) -> begin(DOUBT, true) }
 
-	/* Background queries. */
+	/* oncegate reads the marker in the background to resolve a claim that is in doubt. */
 	:: atomic { claim == DOUBT && marker == DONE -> claim = DONE; holder = 0 }
 	:: atomic { claim == DOUBT && marker == PARTIAL && appFinished -> claim = HELD }
 	:: atomic { claim == DOUBT && marker == ABSENT && !locked && mayTrustAbsent -> claim = FREE; holder = 0 }
