@@ -23,7 +23,7 @@ final class BufferedJob extends BaseJob implements Job
         $this->queue = $job->getQueue();
     }
 
-    /** Makes the delayed calls on the real job. */
+    /** Passes the delayed calls, such as delete() and release(), to the queue's real job, in order. */
     public function flush(): void
     {
         foreach (array_splice($this->calls, 0) as $call) {

@@ -104,7 +104,7 @@ final class Completion
         try {
             $handle();
         } catch (\Throwable $e) {
-            $this->takeAfterResponseJobs(); // The retry dispatches them again.
+            $this->takeAfterResponseJobs(); // Discard these jobs, because the retry dispatches them again.
 
             throw $e;
         }

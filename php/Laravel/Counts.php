@@ -7,17 +7,18 @@ namespace Oncegate\Laravel;
 use Illuminate\Contracts\Queue\Job;
 
 /**
- * Counts how a job's deliveries ended, because the queue counts every delivery as a try. The counts are in
- * Laravel's cache. The claim cannot track them, because several jobs may share it and it outlives queue:retry.
+ * Counts how often a job was postponed, and how often it used up a try. The queue cannot tell these apart, because
+ * it counts every delivery as a try. The counts are kept in Laravel's cache. They cannot be kept in the claim,
+ * because several jobs may share one claim, and queue:retry does not reset it.
  */
 final class Counts
 {
-    /** The job was postponed without running. If the cache loses this count, the job may fail early. */
+    /** Counts the times that the job was postponed without running. If this count is lost, the job may fail early. */
     public const WAITS = 'waits';
 
     /**
-     * A job with a transaction used up a try, for example by throwing. If the cache loses this count, the job
-     * gets up to Worker::MAX_CRASHES more tries.
+     * Counts the tries that a job with `transaction: true` has used up, for example by throwing. If this count is
+     * lost, the job gets up to Worker::MAX_CRASHES more tries.
      */
     public const TRIES = 'tries';
 
@@ -28,7 +29,10 @@ final class Counts
         return self::all($job)[$kind] ?? 0;
     }
 
-    /** Returns whether an earlier delivery of a job with a transaction ended without being counted. */
+    /**
+     * Returns whether a job with `transaction: true` appears to have crashed before. A crashed worker updates no
+     * count, so the job then has more earlier deliveries than its counts add up to.
+     */
     public static function hasCrashed(Job $job): bool
     {
         return $job->attempts() > 1 && $job->attempts() - 1 > array_sum(self::all($job));

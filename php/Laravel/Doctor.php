@@ -93,20 +93,20 @@ final class Doctor
         return $scopes;
     }
 
-    /** Checks what jobs with `transaction: true` need. It does not create the marker table. */
+    /** Checks that workers have the marker table and the shared cache that `transaction: true` needs. */
     private function checkTransactions(): void
     {
         $error = Markers::operate($this->app, Ticket::fromArray(['operation' => Ticket::CHECK]))->error;
         if ($error === null) {
             $this->add('transactions', 'ok', 'workers can use the table oncegate_markers');
         } elseif ($error === 'missing_table') {
-            $advice = "run a job, which creates the table if the app's database user is allowed to";
+            $advice = "check that the app's database user may create tables; the first job will create the table";
             $this->add('transactions', 'warning', 'the table oncegate_markers does not exist yet', $advice);
         } else {
             $this->add('transactions', 'error', ...explode('; ', JobTransaction::ERRORS[$error]));
         }
         if (in_array(config('cache.stores.' . config('cache.default') . '.driver'), ['array', 'null', null], true)) {
-            $found = 'workers do not share a cache, so a failing job can get more tries than it asks for';
+            $found = 'workers do not share a cache, so a failing job can exceed its maximum number of tries';
             $this->add('transactions', 'warning', $found, 'use the database or Redis cache store');
         }
     }

@@ -31,7 +31,7 @@ final class Gate
     /** The job that the worker reserved most recently. */
     public ?Job $currentJob = null;
 
-    /** Whether this process detects external effects, without which it cannot run a job in a transaction. */
+    /** Whether this process detects external effects. If it does not, it cannot run jobs in transactions. */
     public bool $detectsEffects = false;
 
     private Client $client;
@@ -89,7 +89,10 @@ final class Gate
         return $this->scope($subject->scope)['transaction'] ?? false;
     }
 
-    /** Returns false if oncegate confirms that no scope uses transactions. It does not wait for oncegate. */
+    /**
+     * Asks oncegate whether any scope has `transaction: true`. If the request fails, this method returns true
+     * instead of trying again.
+     */
     public static function mayUseTransactions(): bool
     {
         try {
@@ -99,7 +102,10 @@ final class Gate
         }
     }
 
-    /** Asks for a claim. If $transaction is true and the scope uses transactions, the claim has a `ticket`. */
+    /**
+     * Asks oncegate for a claim. A claim that is granted includes a `ticket` if $transaction is true, the scope has
+     * `transaction: true`, and this process detects external effects.
+     */
     public function begin(Subject $subject, bool $transaction = true): array
     {
         // oncegate rejects a job whose timeout exceeds app_limit, which is better than killing the job

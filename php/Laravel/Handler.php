@@ -117,7 +117,7 @@ final class Handler extends CallQueuedHandler
         };
     }
 
-    /** Calls $work, and throws if it leaves a transaction open. */
+    /** Calls $work. If $work leaves a database transaction open, this method rolls it back and throws. */
     private function execute(callable $work): void
     {
         $enclosing = Transactions::open();
@@ -207,7 +207,8 @@ final class Handler extends CallQueuedHandler
         }
         $counter = $this->subject->batch();
         $update = fn () => parent::ensureSuccessfulBatchJobIsRecorded($command);
-        // An update that always crashes must not be retried for ever. Without a transaction, it is held.
+        // With a transaction, a batch update that always crashes would be retried for ever. After MAX_CRASHES
+        // attempts, run the update without a transaction, so that the next crash leaves its claim held.
         $keepsCrashing = $this->queued->attempts() > Worker::MAX_CRASHES
             && ($this->gate()->peek($counter)['attempt'] ?? 0) > Worker::MAX_CRASHES;
         $claim = $this->gate()->begin($counter, transaction: !$keepsCrashing);

@@ -19,7 +19,7 @@ use Throwable;
  */
 final class JobTransaction
 {
-    /** Explains the error codes that are not temporary. */
+    /** Maps the error codes of an Outcome to messages. Doctor splits each message at "; " into problem and advice. */
     public const ERRORS = [
         'missing_table' => 'the table oncegate_markers is missing and could not be created; '
             . "allow the app's database user to create it",
@@ -37,22 +37,22 @@ final class JobTransaction
     /** The marker's latest known state. */
     public Outcome $outcome;
 
-    /** Whether the work has started. */
+    /** Whether run() has begun the transaction and called the job's code. */
     public bool $started = false;
 
-    /** Whether the work returned, but its commit failed or could not be confirmed. */
+    /** Whether the job's code returned normally, but the commit failed or could not be confirmed. */
     public bool $commitFailed = false;
 
     private int $pid;
 
-    /** @param array $claim A reply to begin that has a ticket. */
+    /** @param array $claim The result of Gate::begin(). It must contain a `ticket`. */
     public function __construct(private Gate $gate, private array $claim)
     {
         $this->outcome = new Outcome(Outcome::ABSENT);
         $this->pid = getmypid();
     }
 
-    /** Rolls back and settles the running transaction, if there is one. The process must end afterwards. */
+    /** Rolls back the running job's transaction, if any, and settles its claim. The process must end afterwards. */
     public static function abort(?Throwable $cause): void
     {
         $transaction = self::$running;
@@ -63,7 +63,10 @@ final class JobTransaction
         }
     }
 
-    /** Calls abort() after exit() or a fatal error. The retry then does not have to wait for the app limit. */
+    /**
+     * Rolls back and settles a job that ended with exit() or a fatal error. If the claim were left unsettled, the
+     * job's next attempt would have to wait for app_limit.
+     */
     public static function atShutdown(): void
     {
         $error = error_get_last();
@@ -71,7 +74,7 @@ final class JobTransaction
         self::abort($fatal ? new ErrorException(filename: $error['file'], line: $error['line']) : null);
     }
 
-    /** Reads the marker, and returns whether the work may run. */
+    /** Looks for the job's marker. Returns true only if there is none and no other attempt is writing one. */
     public function mayRun(): bool
     {
         $this->outcome = $this->withTable(fn () => $this->operate(Ticket::QUERY));
@@ -80,7 +83,8 @@ final class JobTransaction
     }
 
     /**
-     * Calls $work in the transaction, unless the marker prevents that. If $work throws, its writes are rolled back.
+     * Calls $work in a transaction, and sets $this->outcome. If $work throws, its uncommitted writes are rolled
+     * back. $work is not called if the transaction cannot begin, for example because the job already has a marker.
      *
      * @param callable(): ?string $work Returns the claim's response, or null to commit but allow another run.
      */
@@ -111,7 +115,7 @@ final class JobTransaction
         }
     }
 
-    /** Returns whether the outcome is the given constant of Outcome. */
+    /** Returns whether the marker's latest known state is $outcome, such as Outcome::COMMITTED. */
     public function is(string $outcome): bool
     {
         return $this->outcome->outcome === $outcome;
@@ -120,7 +124,9 @@ final class JobTransaction
     /** Settles the claim as done. If oncegate asked this worker to prune the markers, it also does that. */
     public function settleDone(Completion $completion): void
     {
-        // If only the marker can store the response, keep the claim open until the job's chain has advanced.
+        // The response records the job's changes to its chain and Context. If it is too large for the claim, delay
+        // settling until Laravel has dispatched the next job in the chain. After a crash before that point, the
+        // retry reads the response from the marker.
         $tooLarge = strlen($this->outcome->result) > self::MAX_RESPONSE;
         $completion->done($this->claimWithOutcome(), $tooLarge ? '' : $this->outcome->result, later: $tooLarge);
         if (isset($this->claim['prune_age'])) {

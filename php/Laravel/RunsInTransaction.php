@@ -13,7 +13,10 @@ use Oncegate\Transaction\Outcome;
 use Oncegate\Transaction\Run;
 use Throwable;
 
-/** The part of Handler for scopes with `transaction: true`. It is a trait because it calls protected methods. */
+/**
+ * Contains Handler's methods for scopes with `transaction: true`. They are in a trait, and not in a separate class,
+ * because they call protected methods of Laravel's CallQueuedHandler.
+ */
 trait RunsInTransaction
 {
     private function runInTransaction(Job $job, object $command, array $claim): void
@@ -45,8 +48,9 @@ trait RunsInTransaction
     }
 
     /**
-     * Runs the job's middleware and handle(). The transaction begins after any of Laravel's own middleware at the
-     * start of the list. Their locks and counters must be visible to other workers, and must outlast the commit.
+     * Runs the job's middleware and handle(). If the list starts with middleware that Laravel provides, such as
+     * WithoutOverlapping, those run outside the transaction. Other workers must see their locks and counters
+     * immediately, and their locks must not be released before the commit.
      */
     private function sendThroughMiddleware(
         JobTransaction $transaction,
@@ -74,7 +78,10 @@ trait RunsInTransaction
         return (bool) preg_match('/^Illuminate\\\\Queue\\\\Middleware\\\\\w+$/', $class);
     }
 
-    /** Stops WithoutOverlapping::dontRelease() from dropping the job because of the lock that its own crash left. */
+    /**
+     * Makes WithoutOverlapping return a previously crashed job to its queue, even if the job uses dontRelease().
+     * Otherwise the middleware would find the lock that the crashed attempt left behind, and drop the job.
+     */
     private function keepAfterCrash(object|string $middleware): object|string
     {
         if ($middleware instanceof WithoutOverlapping && Counts::hasCrashed($this->queued)) {
@@ -101,7 +108,8 @@ trait RunsInTransaction
                 if ($this->whyUnfinished($job, $bus) === null) {
                     return $changes->encode(maxContext: PHP_INT_MAX);
                 }
-                // No marker will record this run. If possible, commit the release or failure with its writes.
+                // The job is not done, so its writes commit without a marker. If the queue uses the same database
+                // connection, apply the job's release() or fail() now, so that it commits with those writes.
                 if ($this->queueIsInTransaction()) {
                     $job->flush();
                 }
@@ -110,7 +118,8 @@ trait RunsInTransaction
             });
         } finally {
             $this->setJobInstanceIfNecessary($this->queued, $command);
-            // Laravel deletes a committed job later, after it has advanced the job's chain and batch.
+            // Apply the job's delayed calls, such as release(), with two exceptions. If the commit failed, the job
+            // must run again. If the job is done, Laravel deletes it after advancing its chain and batch.
             if (!$transaction->commitFailed && !$transaction->is(Outcome::COMMITTED)) {
                 $job->flush();
             }
@@ -134,7 +143,7 @@ trait RunsInTransaction
                 (new Changes($job, $command, $this->subject))->apply(['response' => $outcome->result]);
             }
         } elseif ($transaction->commitFailed) {
-            // Like a crash, this does not use up a try.
+            // A failed commit does not use up one of the job's tries.
             $transaction->settleFailure('the commit failed');
             Log::line("the commit of $this->subject failed; retrying the job");
             if (!$job->isDeletedOrReleased()) {
@@ -143,7 +152,7 @@ trait RunsInTransaction
         } elseif (!$transaction->started && !$transaction->is(Outcome::ABSENT)) {
             $transaction->settleFailure();
             if ($transaction->is(Outcome::PARTIAL)) {
-                Counts::add($job, Counts::TRIES); // The earlier crash was not rolled back.
+                Counts::add($job, Counts::TRIES); // The earlier attempt had an effect, so it uses up a try.
             }
             $this->postponeTransaction($this->subject, $transaction);
         } else {
@@ -202,7 +211,11 @@ trait RunsInTransaction
         $this->postpone($subject, ['result' => $state], 1);
     }
 
-    /** Checks whether the job itself deleted the model, in an attempt that committed and then crashed. */
+    /**
+     * Handles a job whose Eloquent model no longer exists. The job may have deleted the model itself, in an attempt
+     * that committed and then crashed. Such a job is treated as done, unless it still has a chain or batch to
+     * advance.
+     */
     protected function handleModelNotFound(Job $job, $e)
     {
         $subject = $job->attempts() > 1 ? rescue(fn () => $this->subjectOf($job), null, false) : null;
@@ -210,7 +223,8 @@ trait RunsInTransaction
             return parent::handleModelNotFound($job, $e);
         }
         try {
-            // This closure takes the place of the job, so it runs only if the job has not taken effect.
+            // Claim the job as usual, with a closure in place of its code. The closure runs, and rethrows $e, only
+            // if no earlier attempt has taken effect.
             $this->dispatchThroughMiddleware($job, fn () => throw $e);
         } catch (ModelNotFoundException) {
             return parent::handleModelNotFound($job, $e);

@@ -70,7 +70,8 @@ final class Setup
         if (Gate::mayUseTransactions()) {
             Effects::install($app);
             $gate->detectsEffects = true;
-            // Registering from a shutdown function makes ours the last one, after any that the job adds.
+            // Register atShutdown() only once PHP is shutting down, so that it runs after any shutdown functions
+            // that the job has added.
             register_shutdown_function('register_shutdown_function', [JobTransaction::class, 'atShutdown']);
         }
         $app->instance(Completion::class, new Completion($gate));

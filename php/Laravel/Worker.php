@@ -14,8 +14,8 @@ use Throwable;
 final class Worker extends LaravelWorker
 {
     /**
-     * How many crashes of a job with a transaction do not count as tries. The limit stops a job that kills
-     * every worker, for example by running out of memory.
+     * The number of times that a job with `transaction: true` may crash without using up a try. Without a limit, a
+     * job that always kills its worker, for example by running out of memory, would be retried for ever.
      */
     public const MAX_CRASHES = 10;
 
@@ -90,7 +90,8 @@ final class Worker extends LaravelWorker
         if ($claim && $this->gate->usesTransaction($subject)) {
             $this->deferred = [$job, $connectionName, $maxTries];
             if ($claim['result'] === 'free' && !isset($claim['attempt'])) {
-                // The job may be crashing before it reaches the deferred check.
+                // The tries are normally checked once the job has its claim. oncegate has no record of an attempt,
+                // so the job may be crashing before that point. Check now, so that it is not retried for ever.
                 $this->checkAttempts($job, $connectionName, $maxTries, 0, self::MAX_CRASHES);
             }
         } elseif ($claim === null || $claim['result'] === 'free') {
@@ -102,7 +103,8 @@ final class Worker extends LaravelWorker
 
     protected function markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, Throwable $e)
     {
-        // After a timeout, the transaction is still open. Laravel's record of the failure must not be part of it.
+        // If the job timed out, its transaction is still open. Roll it back first, or Laravel's record of the
+        // failure would be written inside that transaction and lost.
         JobTransaction::abort($e);
         $tries = $job->maxTries() ?? $maxTries;
         if ($this->usedTries !== null) {
@@ -136,7 +138,10 @@ final class Worker extends LaravelWorker
         }
     }
 
-    /** Like checkDeferredAttempts(), for a job with a transaction. Crashes left nothing behind and do not count. */
+    /**
+     * Fails a job with `transaction: true` if it has used up its tries. Up to MAX_CRASHES crashes do not count,
+     * because their writes were rolled back. $runs is the number of earlier attempts that the claim records.
+     */
     public function checkTransactionTries(Job $job, int $runs): void
     {
         $this->usedTries = $job->attempts() > 1 ? Counts::of($job, Counts::TRIES) : 0;
@@ -170,7 +175,7 @@ final class Worker extends LaravelWorker
 
     /**
      * Fails the job if it has used up its tries. The queue's count includes waits for the claim, so this also
-     * checks $runs, which counts only real attempts. The job gets $extra more tries than it asks for.
+     * checks $runs, which counts only real attempts. The job gets $extra tries in addition to its maximum.
      */
     private function checkAttempts(Job $job, $connectionName, $maxTries, int $runs, int $extra = 0): void
     {

@@ -20,7 +20,7 @@ final class Agent
     private ?Run $run = null;
     private bool $finished = false;
     private bool $sentFailure = false;
-    /** The callbacks that the app had registered for after the response when the run began. */
+    /** The app's terminating callbacks, which Laravel calls after the response, as they were before the handler ran. */
     private array $terminatingCallbacks = [];
 
     private function __construct(private Key $key, private Ticket $ticket)
@@ -90,7 +90,8 @@ final class Agent
         });
         $app->afterBootstrapping(BootProviders::class, fn () => $this->begin());
 
-        // Until now the request had oncegate's reserved path, so it could not reach the handler without a transaction.
+        // oncegate sends the request to /_oncegate/transaction, so that it cannot reach the handler without the
+        // agent. Now that the agent is attached to the app, it is safe to restore the webhook's real URL.
         $this->restoreUrl();
     }
 
@@ -168,7 +169,8 @@ final class Agent
             $completed = $error === null && connection_status() === CONNECTION_NORMAL;
             $this->finish($completed && $this->ticket->commitsOn(self::status()), $error);
         } elseif ($this->app === null && self::status() < 500) {
-            // A 5xx is left alone, because it may come from Laravel's maintenance page or a broken deployment.
+            // The script ended without starting Laravel. If its status is a 5xx, that response is sent instead of
+            // this error, because the app may be a Laravel app that is in maintenance mode or badly deployed.
             $this->respondAndExit(Outcome::error('not_laravel'));
         }
     }
@@ -182,7 +184,8 @@ final class Agent
                 @ob_end_clean();
             }
             header_remove();
-            // Only a run gets an error status, because a web server that replaces error pages drops the outcome.
+            // A web server that replaces error pages also drops the Oncegate-Outcome header. Therefore respond with
+            // 200, unless the ticket asked to run the handler and the event has not committed.
             $ok = $this->ticket->operation !== Ticket::RUN || $outcome->outcome === Outcome::COMMITTED;
             header('Cache-Control: no-store', true, $ok ? 200 : 503);
             $this->report($outcome);

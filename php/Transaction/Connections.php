@@ -24,7 +24,10 @@ final class Connections implements Connectors\ConnectorInterface
     {
     }
 
-    /** Guards the app's open connections and those that it opens later. It may be called more than once. */
+    /**
+     * Makes the app's current and future database connections use a GuardedPdo. Connections that are in a
+     * transaction are skipped. It is safe to call this method more than once.
+     */
     public static function guard(Container $app): void
     {
         if (!$app->bound(self::class)) {

@@ -11,10 +11,10 @@ use Illuminate\Notifications\Events\NotificationSending;
 use Illuminate\Queue\DatabaseQueue;
 
 /**
- * Tells the current run when the app is about to do something that a rollback cannot undo.
+ * Detects external effects, such as sending mail, and reports each one to the current Run before it happens.
  *
- * Outside a run, the hooks do nothing. Effects of SQL statements are detected by the run itself.
- * Keep the list in docs/guides/transactions.md the same as this class.
+ * Nothing is reported while there is no Run. Run itself detects the external effects of SQL statements. If you
+ * change what is detected, update the list in docs/guides/transactions.md.
  */
 final class Effects
 {
@@ -31,8 +31,9 @@ final class Effects
         . '|ping|info|time|dbsize|select|getoptions?|_prefix)$/i';
 
     /**
-     * Whatever these methods do is harmless to repeat. A method that runs the handler's own work
-     * as a callback, such as RateLimiter::attempt, must not be listed.
+     * The methods, by class, whose external effects are ignored because they are harmless to repeat. Do not list a
+     * method that calls the handler's own code, such as RateLimiter::attempt, or the effects of that code would be
+     * ignored too.
      */
     private const HARMLESS = [
         // Logging and error reporting
@@ -63,14 +64,18 @@ final class Effects
 
         $app['events']->listen(MessageSending::class, fn () => self::before('sent mail'));
         $app['events']->listen(NotificationSending::class, function (NotificationSending $event): void {
-            // These channels write a row, send mail or queue a job, which are all handled separately.
+            // Skip the channels that write a row, send mail or queue a job. The agent sees those actions when they
+            // happen, and decides then whether they are external effects.
             if (!in_array($event->channel, ['database', DatabaseChannel::class, 'mail', 'broadcast'], true)) {
                 self::before('sent a notification');
             }
         });
     }
 
-    /** Assumes that the current run has an effect if a library was loaded without its hooks. */
+    /**
+     * Reports an external effect if a library that the agent monitors, such as Guzzle, was loaded without the
+     * monitoring code (see Hooks). The library's real effects would otherwise go unnoticed.
+     */
     public static function checkHooks(): void
     {
         if (self::$hooks?->incomplete()) {
@@ -93,7 +98,7 @@ final class Effects
         }
     }
 
-    /** A GET request to Stripe changes nothing. That is not true of every other API. */
+    /** Reports a call to Stripe's API as an external effect, unless it is a GET, which changes nothing at Stripe. */
     public static function beforeStripeRequest(string $method): void
     {
         if (strtolower($method) !== 'get') {
@@ -129,7 +134,7 @@ final class Effects
         };
     }
 
-    /** Returns the statement to insert at the start of each method, in the form that Hooks takes. */
+    /** Returns the library methods to monitor, by class, with the PHP statement that Hooks inserts into each. */
     private static function hooks(): array
     {
         $effects = '\\' . self::class;
@@ -146,7 +151,7 @@ final class Effects
             'Illuminate\Queue\Queue' => ['enqueueUsing' => "\$callback = $effects::wrapPush(\$this, \$callback);"],
             'Illuminate\Redis\Connections\Connection' => [
                 'command' => "$effects::beforeRedisCommand(func_get_arg(0));",
-                // Pipelines and transactions use the client directly, so their commands are not visible.
+                // Redis pipelines and transactions call client() and bypass command(), so assume that they write.
                 'client' => $before(self::REDIS),
             ],
             'League\Flysystem\Filesystem' => [

@@ -29,7 +29,11 @@ final class GuardedPdo extends PDO
         return $pdo instanceof self ? $pdo->inner : $pdo;
     }
 
-    /** Returns the result of $execute, which sends $sql. Returns null if the run replaced $sql with a savepoint. */
+    /**
+     * Passes $sql through the current Run, if any, and returns the result of $execute, which sends $sql to the
+     * database. If the Run emulates a BEGIN, COMMIT or ROLLBACK with a savepoint, $execute is not called and the
+     * result is null.
+     */
     public function guard(string $sql, Closure $execute): mixed
     {
         $this->insertId = null;
@@ -78,7 +82,7 @@ final class GuardedPdo extends PDO
         return $this->guard('ROLLBACK', fn () => $this->inner->rollBack()) ?? true;
     }
 
-    /** Reports the app's own transaction, and hides the run's. */
+    /** Reports whether the app itself has begun a transaction. The agent's enclosing transaction does not count. */
     public function inTransaction(): bool
     {
         $run = Run::current();
@@ -88,7 +92,8 @@ final class GuardedPdo extends PDO
 
     public function lastInsertId(?string $name = null): string|false
     {
-        // On PostgreSQL this call sends a query, which can fail like any other.
+        // On PostgreSQL, lastInsertId() sends a query. Use guard(), so that a failure of that query does not abort
+        // the agent's transaction.
         return $this->insertId ?? $this->guard('SELECT lastval()', fn () => $this->inner->lastInsertId($name));
     }
 

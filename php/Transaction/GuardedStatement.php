@@ -6,7 +6,7 @@ namespace Oncegate\Transaction;
 
 use PDOStatement;
 
-/** A statement that a GuardedPdo prepared. */
+/** A prepared statement that lets the agent inspect its SQL before each execution. See GuardedPdo::guard(). */
 final class GuardedStatement extends PDOStatement
 {
     private function __construct(private GuardedPdo $pdo)

@@ -7,14 +7,14 @@ namespace Oncegate\Transaction;
 // phpcs:disable PSR1.Methods.CamelCapsMethodName -- PHP defines the names of a stream wrapper's methods.
 
 /**
- * A stream wrapper that gives PHP the source of a class with its hooks.
+ * A stream wrapper that lets PHP load a class from memory, after Hooks has modified the class's source.
  *
  * Stack traces show "oncegate://" followed by the real path. OPcache does not cache such paths,
- * so a request without a ticket never receives the hooked class.
+ * so a request without a ticket never receives the modified class.
  */
 final class HookedFile
 {
-    /** @var array<string, string> the sources by URL */
+    /** @var array<string, string> the modified PHP source for each oncegate:// URL */
     private static array $sources = [];
 
     /** @var resource|null set by PHP */
@@ -62,7 +62,7 @@ final class HookedFile
         return false;
     }
 
-    /** Error reporters check whether the files in a stack trace exist. This reports that they do not. */
+    /** Reports that no oncegate:// file exists. Error reporters ask this about the files in a stack trace. */
     public function url_stat(): bool
     {
         return false;

@@ -7,7 +7,7 @@ namespace Oncegate\Transaction;
 use Composer\Autoload\ClassLoader;
 
 /**
- * Inserts a statement at the start of chosen methods while PHP loads their class.
+ * Inserts a PHP statement, called a hook, at the start of chosen methods while PHP loads their class.
  *
  * Guzzle, Redis connections and cache locks raise no event before they act, and apps create some
  * of them with "new", so the container cannot replace them. A hooked class keeps its name, its
@@ -15,7 +15,7 @@ use Composer\Autoload\ClassLoader;
  */
 final class Hooks
 {
-    /** @var array<string, array<string, string>> the hooks that have not been inserted */
+    /** @var array<string, array<string, string>> the statements still to be inserted, by class and methods */
     private array $pending;
 
     /**
@@ -29,7 +29,7 @@ final class Hooks
         spl_autoload_register([$this, 'load'], true, true);
     }
 
-    /** Reports whether any of the classes has been loaded without its hooks. */
+    /** Reports whether PHP has loaded a class that should have been modified, without the inserted statements. */
     public function incomplete(): bool
     {
         foreach (array_keys($this->pending) as $class) {
@@ -54,7 +54,8 @@ final class Hooks
 
             return;
         }
-        // The app may only be asking whether an optional library is installed, which is no failure.
+        // The class could not be found or modified, so let the other autoloaders try. Report a failure only if one
+        // of them loads it, because the app may just be checking whether an optional library is installed.
         foreach (spl_autoload_functions() as $autoloader) {
             if ($autoloader !== [$this, 'load'] && is_callable($autoloader) && !class_exists($class, false)) {
                 $autoloader($class);
@@ -75,8 +76,8 @@ final class Hooks
             }
         }
 
-        // Libraries from a Linux distribution are on the include path. If the app has Composer,
-        // a copy there could be a different version from the one that the app uses.
+        // Search the include path, where Linux distributions install libraries, only if the app does not use
+        // Composer. Otherwise the search could find a different version from the one that the app uses.
         if (class_exists(ClassLoader::class, false)) {
             return null;
         }
@@ -84,7 +85,7 @@ final class Hooks
         return stream_resolve_include_path(strtr($class, '\\', '/') . '.php') ?: null;
     }
 
-    /** Returns the source with the hooks inserted, or null if a hook matches no method. */
+    /** Inserts each statement in $hooks at the start of its methods. Returns null if a statement matches no method. */
     private static function insert(string $source, array $hooks): ?string
     {
         foreach ($hooks as $methods => $statement) {

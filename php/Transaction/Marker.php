@@ -11,8 +11,9 @@ use RuntimeException;
 /**
  * One event's row in the marker table.
  *
- * A run inserts the row as "partial" and sets it to "done" just before the commit, so the row is also true after a
- * commit that the agent did not expect. Until the run commits, the primary key makes other runs of the event wait.
+ * A run inserts the row as "partial", and sets it to "done" just before the final commit. If the transaction
+ * commits early and the handler then fails, the row therefore correctly remains "partial". While the transaction is
+ * open, the primary key makes other runs of the event wait.
  *
  * A run that reaches an external effect inside the app's own transaction cannot commit yet. It writes a "side record"
  * instead: a second row, or a file on SQLite, that survives a rollback and has the same meaning as a partial marker.
@@ -26,7 +27,7 @@ final class Marker
         $this->sideFiles = SideFiles::of($db, $ticket);
     }
 
-    /** Returns an SQL condition that matches the markers that have reached the ticket's retention. */
+    /** Returns an SQL condition that matches markers at least $ticket->retention seconds old, or none if that is 0. */
     public static function expired(Database $db, Ticket $ticket): string
     {
         return $ticket->retention > 0 ? "updated_at <= {$db->now()} - $ticket->retention" : '1 = 0';
@@ -39,7 +40,8 @@ final class Marker
     public function acquire(): ?Outcome
     {
         $existing = $this->beginAndInsert();
-        // The deletion commits by itself. Otherwise a rollback would restore the old marker, and look like a success.
+        // Delete an expired marker outside the handler's transaction. Otherwise a rollback would restore the old
+        // marker, and the failed attempt would appear to have committed.
         if ($existing?->earlier && $this->deleteIfExpired()) {
             return $this->beginAndInsert();
         }
@@ -58,7 +60,7 @@ final class Marker
         return $existing ?? new Outcome(Outcome::ABSENT);
     }
 
-    /** Throws unless this run's marker still exists. So do setEffect(), setDone() and delete(). */
+    /** Throws if the marker that this run inserted no longer exists, which means that it was rolled back. */
     public function verify(): void
     {
         if ($this->read($this->db, $this->ticket->marker)?->earlier !== false) {

@@ -17,7 +17,7 @@ final class Markers
     private const PRUNE_BATCH_SIZE = 500;
     private const PRUNE_BATCHES = 20;
 
-    /** Database::createTable() adds the column "result", whose type depends on the database. */
+    /** The marker table's columns. Database::createTable() adds "result", whose type depends on the database. */
     private const COLUMNS = '
         id varchar(64) NOT NULL PRIMARY KEY,
         state varchar(16) NOT NULL,
@@ -46,7 +46,7 @@ final class Markers
             try {
                 return $use(Database::of($app));
             } catch (PDOException) {
-                // The server may have closed a queue worker's connection while the worker was idle.
+                // Reconnect and try once more, because the database may have closed an idle worker's connection.
                 $app['db']->disconnect();
                 $db = Database::of($app);
 
@@ -57,7 +57,10 @@ final class Markers
 
             return Outcome::error('unsupported_database');
         } catch (Exception $error) {
-            error_log("oncegate: cannot write to the table oncegate_markers: database error {$error->getCode()}");
+            error_log(
+                "oncegate: cannot write to the table oncegate_markers: database error {$error->getCode()}; "
+                . "check that the database is up and that the app's database user may write to the table"
+            );
 
             return Outcome::error('database_unreachable')->causedBy($error);
         }
@@ -77,13 +80,13 @@ final class Markers
         if (!$db->hasTable()) {
             return Outcome::error('missing_table');
         }
-        // A query inserts a row and rolls it back, which shows that the app may write to the table.
+        // Marker::query() inserts a row and rolls it back, which proves that the app may write to the table.
         (new Marker($db, Ticket::fromArray(['marker' => bin2hex(random_bytes(32))])))->query();
 
         return new Outcome(Outcome::OK);
     }
 
-    /** Deletes a bounded number of the scope's expired markers and side records. */
+    /** Deletes the scope's expired markers, at most PRUNE_BATCHES * PRUNE_BATCH_SIZE rows in one call. */
     private static function prune(Database $db, Ticket $ticket): Outcome
     {
         SideFiles::of($db, $ticket)?->deleteExpired('*');

@@ -32,7 +32,7 @@ final class Outcome
     /**
      * @param bool $earlier Whether another run wrote the marker.
      * @param string|null $effect The first external effect, such as "sent mail".
-     * @param string $result The value that was passed to Run::commit(). It is not sent to oncegate.
+     * @param string $result The value that was passed to Run::commit(). toArray() omits it.
      */
     public function __construct(
         public string $outcome,

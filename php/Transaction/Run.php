@@ -16,18 +16,21 @@ use Throwable;
 /**
  * One run of a handler or job, in a database transaction that also contains the event's Marker.
  *
- * The transaction is below Laravel, which does not know about it: the app's own transaction becomes a savepoint. Before
- * the first external effect, the run commits with a partial marker. From then on, statements pass through unchanged.
+ * The transaction begins directly on the PDO, so Laravel does not know about it. A transaction that the app begins
+ * becomes a savepoint. Before the first external effect, the run commits with a partial marker, and later
+ * statements pass through unchanged. If the effect is in the middle of the app's transaction, that commit waits
+ * until the app's transaction ends (see Marker).
  *
- * If the transaction is lost, the run exits the process. An exception would let the app catch it or reconnect, and then
- * write without a marker. A shutdown function can get the outcome from Run::current()->rollBack().
+ * If the database rolls the transaction back, as MySQL does after a deadlock, the run exits PHP. If it threw an
+ * exception instead, the app could catch it and go on writing without a marker. A shutdown function can get the
+ * outcome from Run::current()->rollBack().
  */
 final class Run
 {
     private static ?self $current = null;
 
     private PDO|Closure|null $appReadPdo;
-    /** Whether the run's transaction has not been committed yet. */
+    /** Whether the run's transaction is open. It can commit before the handler ends, because of an external effect. */
     private bool $open = true;
     private ?Throwable $lostBy = null;
     private ?string $effect = null;
@@ -45,7 +48,7 @@ final class Run
         private Ticket $ticket,
         private Marker $marker,
     ) {
-        // A read replica would not see the run's writes.
+        // Send reads to the primary database, because a read replica would not see the uncommitted writes.
         $this->appReadPdo = $connection->getRawReadPdo();
         $connection->setReadPdo(null);
     }
@@ -62,7 +65,8 @@ final class Run
 
                 return $existing;
             }
-            // This check follows the insert, so that a query after the deadline cannot miss a run that starts late.
+            // Check the deadline after inserting the marker. If oncegate finds no marker after the deadline, it can
+            // then be sure that this attempt will never run the handler.
             if ($ticket->hasExpired()) {
                 $db->rollBack();
 
@@ -92,7 +96,7 @@ final class Run
         return $this->commitAfter(fn (Marker $marker) => $marker->delete());
     }
 
-    /** Discards the uncommitted writes, and returns the state in which that leaves the marker. */
+    /** Rolls back the uncommitted writes, and then reads the marker to report whether the event has taken effect. */
     public function rollBack(?Throwable $cause = null): Outcome
     {
         $this->end();
@@ -168,7 +172,10 @@ final class Run
         return $this->open && $pdo->inner === $this->db->pdo;
     }
 
-    /** Handles one of the app's statements, on any connection. See GuardedPdo::guard(). */
+    /**
+     * Runs one of the app's SQL statements, on any connection, after checking whether it is an external effect.
+     * GuardedPdo::guard() describes $execute and the result.
+     */
     public function execute(GuardedPdo $pdo, string $statement, Closure $execute): mixed
     {
         $this->detectImplicitEnd();
@@ -194,7 +201,8 @@ final class Run
     {
         if (!$this->isOpenOn($pdo)) {
             return match (true) {
-                // Even a read counts here, because the app expects to see the writes that it made before reconnecting.
+                // The app has reconnected. Treat even a read as an external effect, which commits the earlier
+                // writes so that the new connection can see them.
                 $pdo->connectionName === $this->connection->getName() => 'reconnected to the database',
                 $sql->mayWrite() => 'wrote on another database connection',
                 // The other connection may lead to the same database, where it cannot see the run's writes yet.
@@ -221,7 +229,8 @@ final class Run
             $this->changedTables += array_fill_keys($sql->tableNames(), true);
         }
         $this->appTransactionIsEmpty = false;
-        // Outside its own transaction, the app expects to be able to continue after a failed statement.
+        // On PostgreSQL, a failed statement aborts the whole transaction. An app that has not begun a transaction
+        // itself expects to continue after an error, so set a savepoint to return to.
         $needsSavepoint = $this->db->abortsOnError() && !$this->inAppTransaction;
         if ($needsSavepoint) {
             $this->orExit(fn () => $this->db->moveSavepoint());
@@ -236,7 +245,10 @@ final class Run
         }
     }
 
-    /** On MySQL, a schema change or a stored procedure can end the transaction. The marker shows how it ended. */
+    /**
+     * Checks whether the app's SQL has ended the transaction, as a schema change or stored procedure can on MySQL.
+     * If the marker still exists, the SQL committed, which counts as an external effect. Otherwise PHP exits.
+     */
     private function detectImplicitEnd(): void
     {
         if ($this->open && !$this->db->pdo->inTransaction()) {
@@ -297,12 +309,14 @@ final class Run
 
     private function recordPartialWithoutCommit(string $effect): void
     {
-        // This first check keeps a run that woke up late from making a rolled-back event look partial.
+        // The database may have rolled the transaction back while PHP was stalled. Check that first, or the code
+        // below would record an event that had no effect as partial.
         $this->verifyMarker();
         if (!$this->hasSideRecord) {
             $this->marker->writeSideRecord($effect);
             $this->hasSideRecord = true;
-            // If the marker is still ours now, then every later run will see the side record.
+            // Check again. If this run still has its marker, no other run of the event started before the effect
+            // was recorded above, so every later run will see that record.
             $this->verifyMarker();
             $this->effect = $effect;
         }
@@ -330,7 +344,7 @@ final class Run
         return new Outcome(Outcome::COMMITTED, effect: $this->effect);
     }
 
-    /** Without the agent, the database would roll such a transaction back when the app disconnects. */
+    /** Rolls back a transaction that the app left open, as the database would when the app disconnects. */
     private function discardUnfinishedAppTransaction(): void
     {
         $this->connection->rollBack(0);
@@ -343,7 +357,8 @@ final class Run
     private function changeCommittedMarker(Closure $changeMarker): void
     {
         try {
-            // The change must not become part of a transaction that the app began directly on the PDO.
+            // Roll back any transaction that the app left open on the PDO, so that the marker's change commits at
+            // once.
             $this->db->rollBack();
             $changeMarker($this->marker);
         } catch (PDOException) {
@@ -353,7 +368,8 @@ final class Run
 
     private function queryMarker(Database $db): Outcome
     {
-        // Any marker was written after this run began, so it counts however long the run has taken.
+        // Turn off expiry. Any marker that exists now was written after this run began, and must not be ignored
+        // even if the run has lasted longer than the retention period.
         $ticket = clone $this->ticket;
         $ticket->retention = 0;
 
@@ -380,7 +396,8 @@ final class Run
 
     private function verifyMarker(): void
     {
-        // A transaction that is aborted after the app's savepoint still has the marker, but cannot read it.
+        // After an error inside the app's own transaction, PostgreSQL rejects every query until the app rolls back.
+        // Skip the check then. The marker is safe, because the app rolls back only to a savepoint that follows it.
         $this->unlessAborted(fn () => $this->marker->verify());
     }
 
@@ -396,7 +413,10 @@ final class Run
         return true;
     }
 
-    /** Returns the result of the agent's own $statements. If they fail, the transaction is lost and PHP exits. */
+    /**
+     * Calls $statements, which runs the agent's own SQL, and returns the result. If this or an earlier call failed,
+     * the marker may have been rolled back, so PHP exits before the app can write without it.
+     */
     private function orExit(Closure $statements, ?Throwable $cause = null): mixed
     {
         if ($this->lostBy === null) {
@@ -404,7 +424,10 @@ final class Run
                 return $statements();
             } catch (Exception $error) {
                 $this->lostBy = $cause ?? $error;
-                error_log("oncegate: stopping the run, because its transaction was lost ({$this->lostBy->getCode()})");
+                error_log(
+                    'oncegate: stopping the handler or job, because its database transaction cannot continue '
+                    . "(error code {$this->lostBy->getCode()}); if this happens again, check the database's log"
+                );
             }
         }
         exit(1);

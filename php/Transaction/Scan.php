@@ -9,12 +9,15 @@ use Illuminate\Contracts\Foundation\Application;
 /**
  * Lists the loaded files that could have an external effect that the agent does not detect.
  *
- * The list is advice for "oncegate drill". A listed call may never run, and a call that is made
- * through a variable is missed.
+ * "oncegate drill" shows the list as a hint. It comes from searching the source for calls such as curl_exec(), so
+ * it includes calls that never run, and misses calls that are made through a variable.
  */
 final class Scan
 {
-    /** The list travels in a response header, and nginx allows 4 KB for all headers by default. */
+    /**
+     * The limit on the total length of the listed paths. They are sent in a response header, and by default nginx
+     * allows 4 KB for all headers.
+     */
     private const MAX_BYTES = 1000;
 
     private const CALLS = '/(?<![\w$>:\\\\])(?<!function )\\\\?('
@@ -24,7 +27,10 @@ final class Scan
         . ')\s*\(|\bnew\s+\\\\?(PDO|mysqli|SQLite3|Redis|Memcached|SoapClient|AMQPConnection)\b'
         . '|\bfile_get_contents\(\s*URL/i';
 
-    /** Laravel, its dependencies and the libraries that Effects covers would appear in every list. */
+    /**
+     * Matches the source of files that are never listed: Laravel, its dependencies, oncegate itself and the
+     * libraries that Effects monitors. They would otherwise be reported for every app.
+     */
     private const KNOWN = '/^(namespace (Illuminate|Symfony|Composer|Carbon|Dotenv|Monolog|GuzzleHttp|Stripe|Predis'
         . '|League\\\\Flysystem|Ramsey|Oncegate)[\\\\;]|(abstract )?class Swift_)/m';
 
@@ -64,7 +70,8 @@ final class Scan
         if (preg_match(self::KNOWN, $source)) {
             return false;
         }
-        // Remove comments and text. A string that starts with a URL is replaced by the word URL.
+        // Remove comments, strings and HTML, so that only code is searched. A string that starts with a URL becomes
+        // the word URL, so that CALLS can match file_get_contents('https://...').
         $code = '';
         foreach (\PhpToken::tokenize($source) as $token) {
             if ($token->is([T_CONSTANT_ENCAPSED_STRING, T_ENCAPSED_AND_WHITESPACE])) {

@@ -9,8 +9,9 @@ use Oncegate\Transaction\Database\Sqlite;
 use RuntimeException;
 
 /**
- * Keeps one scope's side records (see Marker) in files next to an SQLite database, because SQLite does not let a second
- * connection write during a transaction.
+ * Records external effects in files next to an SQLite database, so that the records survive a rollback. On other
+ * databases, Marker writes these "side records" over a second connection, but SQLite allows only one writer at a
+ * time.
  */
 final class SideFiles
 {
@@ -67,7 +68,7 @@ final class SideFiles
         return $deleted;
     }
 
-    /** Flushes a file or directory to the disk. PHP 8.0 has no function for this. */
+    /** Flushes a file or directory to the disk. On PHP 8.0, which lacks fsync(), it does nothing and returns true. */
     private static function sync(string $path): bool
     {
         return !function_exists('fsync') || fsync(fopen($path, 'r'));

@@ -34,7 +34,7 @@ final class Ticket
     public bool $multipart = false;
     public string $method = '';
     public string $url = '/';
-    /** @var list<array{int, int}> The inclusive ranges of HTTP statuses that commit. */
+    /** @var list<array{int, int}> The inclusive ranges of HTTP statuses for which the agent commits. */
     public array $success = [[200, 299]];
     public bool $scan = false;
 
@@ -50,7 +50,7 @@ final class Ticket
         return $ticket;
     }
 
-    /** Parses an Oncegate-Ticket header. Returns null if its signature or version is wrong. */
+    /** Parses an Oncegate-Ticket header. Returns null if it is incomplete, or its signature or version is wrong. */
     public static function verify(string $header, Key $key): ?self
     {
         $fields = $key->verify('ticket', $header);

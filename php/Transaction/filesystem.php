@@ -1,8 +1,9 @@
 <?php
 
-// Laravel loads the class behind the File facade before Hooks can intercept it. That class calls
-// PHP's file functions by their unqualified names, so PHP looks for them in this namespace first.
-// This file must not declare strict_types, because Laravel relies on arguments being converted.
+// These functions detect writes through Laravel's File facade. Hooks cannot modify the facade's class, because
+// Laravel loads it too early. However, that class calls PHP's file functions by their unqualified names, so PHP
+// looks for them in this namespace first. This file must not declare strict_types, because Laravel relies on
+// arguments being converted.
 
 namespace Illuminate\Filesystem;
 

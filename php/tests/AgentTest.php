@@ -13,7 +13,7 @@ final class AgentTest extends DatabaseTestCase
 {
     private const SECRET = 'the-transaction-key-of-the-unit-tests';
 
-    /** A web server that replaces error pages would drop the outcome header of any other response. */
+    /** Queries and checks must return 200, because a web server that replaces error pages drops the outcome header. */
     public function testOperationsWithoutHandlerRespondWith200(): void
     {
         $run = $this->begin();

@@ -13,10 +13,13 @@ use PDO;
 use PDOException;
 use PDOStatement;
 
-/** Sends the agent's own statements. The subclasses contain what differs between databases. */
+/** Runs the agent's own SQL on the app's database. There is one subclass for each kind of database. */
 abstract class Database
 {
-    /** The marker table. Subclasses qualify the name, because the handler may switch to another schema. */
+    /**
+     * The marker table's name. On PostgreSQL and MySQL, begin() prefixes the name with its schema, because the
+     * handler may switch to another schema.
+     */
     public string $table = 'oncegate_markers';
     /** Whether reads in the transaction see everything that other connections have committed. */
     public bool $readsLatest = true;
@@ -25,7 +28,7 @@ abstract class Database
     {
     }
 
-    /** Uses the PDO of the app's default connection. */
+    /** Returns a Database for the app's default connection. Throws Unsupported if the agent cannot use it. */
     public static function of(Container $app): self
     {
         $connection = $app['db']->connection();
@@ -43,7 +46,8 @@ abstract class Database
             throw new Unsupported('its PDO::ATTR_ERRMODE must be PDO::ERRMODE_EXCEPTION');
         }
         if ($pdo->inTransaction() && $connection->transactionLevel() === 0) {
-            // PDO also reports a transaction on a broken connection. In that case, this throws a PDOException.
+            // inTransaction() can also be true if the connection is broken. The query below then throws a
+            // PDOException, so that a broken connection is not mistaken for a transaction that the app left open.
             $pdo->query('SELECT 1');
         }
         if ($pdo->inTransaction() || $connection->transactionLevel() > 0) {
@@ -74,7 +78,10 @@ abstract class Database
         return $statement;
     }
 
-    /** Begins a transaction that the server ends after $idleSeconds without a statement. With 0, it sets no limit. */
+    /**
+     * Begins a transaction. PostgreSQL and MySQL end it after $idleSeconds without a statement. If $idleSeconds is
+     * 0, the server's own timeout applies.
+     */
     abstract public function begin(int $idleSeconds): void;
 
     public function commit(): void
@@ -90,7 +97,7 @@ abstract class Database
         }
     }
 
-    /** Moves the savepoint that begin() created to the current position. */
+    /** Sets the savepoint that rollBackToSavepoint() returns to, replacing the previous one. */
     public function moveSavepoint(): void
     {
         $this->pdo->exec('RELEASE SAVEPOINT oncegate; SAVEPOINT oncegate');
@@ -101,7 +108,7 @@ abstract class Database
         $this->pdo->exec('ROLLBACK TO SAVEPOINT oncegate');
     }
 
-    /** Returns the result of $statements, which may wait at most one second for a lock. */
+    /** Calls $statements with the database's lock timeout set to one second, and returns the result. */
     abstract public function withShortLockWait(Closure $statements): mixed;
 
     /** Returns a statement that inserts $row, written as "(columns) VALUES (...)", unless its primary key exists. */
@@ -130,7 +137,7 @@ abstract class Database
         return false;
     }
 
-    /** Reports whether $error is the rejection of a statement by a transaction in which an earlier one failed. */
+    /** Reports whether $error means that the transaction rejects statements because an earlier one failed. */
     public function isAborted(PDOException $error): bool
     {
         return false;

@@ -8,13 +8,13 @@ use Closure;
 use Oncegate\Transaction\Sql;
 use PDOException;
 
-/** MySQL and MariaDB. */
+/** Runs the agent's SQL on MySQL or MariaDB. */
 final class MySql extends Database
 {
     private const LOCK_WAIT_TIMEOUT = 1205;
     private const DEADLOCK = 1213;
 
-    /** @var array<string, string> The results of engine(), by table. */
+    /** @var array<string, string> A cache of each table's storage engine, such as "InnoDB". */
     private array $engines = [];
 
     public function begin(int $idleSeconds): void
@@ -23,7 +23,8 @@ final class MySql extends Database
         $timeout = $idleSeconds > 0 ? $idleSeconds : '@@wait_timeout';
         $this->pdo->exec("SET @oncegate_wait_timeout = @@wait_timeout, wait_timeout = $timeout");
 
-        // Under REPEATABLE READ, a handler that waits for a row lock would go on reading data from before the wait.
+        // Use READ COMMITTED, unless the app asks for SERIALIZABLE. Under MySQL's default, REPEATABLE READ, a
+        // handler that waits for a row lock would go on reading data from before the wait.
         $this->readsLatest = strtoupper($this->config['isolation_level'] ?? '') !== 'SERIALIZABLE';
         if ($this->readsLatest) {
             $this->pdo->exec('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');

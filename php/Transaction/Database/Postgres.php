@@ -37,7 +37,7 @@ final class Postgres extends Database
     public function withShortLockWait(Closure $statements): mixed
     {
         $this->pdo->exec("SET LOCAL lock_timeout = '1s'");
-        // If the statements fail, the rollback restores the setting.
+        // If $statements throws, the caller rolls back the transaction, which also restores lock_timeout.
         $result = $statements();
         $this->query('SET LOCAL lock_timeout = ?', [$this->appLockTimeout]);
 

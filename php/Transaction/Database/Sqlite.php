@@ -11,7 +11,7 @@ final class Sqlite extends Database
 {
     private const SQLITE_BUSY = 5;
 
-    /** SQLite has no idle timeout. A frozen run keeps the write lock until its process ends. */
+    /** Ignores $idleSeconds, because SQLite has no idle timeout. A handler that hangs keeps the write lock. */
     public function begin(int $idleSeconds): void
     {
         $this->pdo->beginTransaction();
