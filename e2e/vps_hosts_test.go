@@ -99,7 +99,8 @@ func (l hostLayout) try(t *testing.T, s *vpsFixture) {
 	if open := s.variantsReachingHandler(t, l.plain); !slices.Contains(open, "/index.php/stripe/webhook") {
 		t.Errorf("control failed: without oncegate, only these URLs reach the handler: %q", open)
 	}
-	// This page resembles the webhook enough for the web server to send it through oncegate.
+	// This page describes the request that the app received. Its path ends with the webhook's path,
+	// so the web server will send it through oncegate too.
 	const describe = `curl -fsS --interface 127.0.0.9 'https://shop.example/echo/stripe/webhook?a=%2F+b' | grep -o '^.*"route_url"'`
 	s.Run(t, `echo "Route::get('echo/stripe/webhook', EchoController::class);" >> /home/forge/shop/routes/web.php`)
 	retryUntilSuccess(t, s.Machine, describe)
@@ -205,7 +206,8 @@ oncegate init --laravel /home/forge/staging --mode enforce --apply --notify `+ch
 	s.waitNginx(t, true)
 	s.deliverTwice(t, "fresh", "replay", 1)
 
-	// The second site keeps its claims and the pool's timeout when the first is removed.
+	// When oncegate is removed from the shop, staging must keep its claims and the timeout of the
+	// PHP-FPM pool that both sites share.
 	s.Run(t, `oncegate init --laravel /home/forge/staging --mode enforce --apply
 oncegate undo --site shop.example
 grep '^request_terminate_timeout = 60s' /etc/php/*/fpm/pool.d/www.conf`)

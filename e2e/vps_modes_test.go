@@ -7,8 +7,9 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// tryModeChanges sets up a site with the wrong secret, fixes it, enforces it with notifications,
-// and switches it off while an event is held. The configuration file is edited throughout.
+// tryModeChanges sets up a site with the wrong secret, switches to enforce mode, and corrects the
+// secret. It then adds notifications, and switches to off mode while an event is held. A comment
+// that was added to the configuration file by hand must survive every step.
 func tryModeChanges(t *testing.T, s *vpsFixture) {
 	const enforce = "oncegate init --mode enforce --apply"
 	out := s.Run(t, `echo STRIPE_WEBHOOK_SECRET=whsec_of_some_other_endpoint > /etc/oncegate/env
@@ -63,9 +64,9 @@ func (s *vpsFixture) addNotifications(t *testing.T) {
 	wantFailure(t, s.Machine, "runuser -u nobody -- cat /etc/oncegate/notify.secret", "Permission denied")
 }
 
-// tryCustomSenders protects a route that is configured as spatie/laravel-webhook-client does it,
-// and one whose sender is described by a provider file. It also checks that the verdict mentions an
-// unprotected server block.
+// tryCustomSenders protects two routes that have no built-in provider. One is configured through
+// spatie/laravel-webhook-client, and the other through a provider file. The test also checks that
+// init reports an nginx server block that bypasses oncegate.
 func tryCustomSenders(t *testing.T, s *vpsFixture) {
 	s.Write(t, "/home/forge/shop/config/webhook-client.php", `<?php return ['configs' => [[
     'name' => 'default', 'signing_secret' => env('PARTNER'), 'signature_header_name' => 'Signature',

@@ -9,8 +9,9 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// prepareFailures gives the shop a prepend file of its own, and makes its handler fail after its
-// writes if storage/fail exists. OPcache is set never to notice changed files, as in production.
+// prepareFailures is a script that makes the shop's handler return 500 after its database writes
+// if the file storage/fail exists. The script also gives the shop its own auto_prepend_file, and
+// makes OPcache ignore changed files, as in production.
 const prepareFailures = `
 sed -i 's|usleep(.*|abort_if(@unlink(storage_path("fail")), 500);|' /home/forge/shop/app/Http/Controllers/StripeWebhookController.php
 echo '<?php header("X-Monitor: on");' > /home/forge/monitor.php
@@ -130,8 +131,9 @@ systemctl restart oncegate`)
 	s.Run(t, "rm /etc/php/*/apache2/conf.d/zz-oncegate.ini; systemctl reload apache2")
 }
 
-// agentOnSecondSite uses two sites in one pool, both with an open_basedir that excludes the agent.
-// nginx resolves the link to the shop's current release.
+// agentOnSecondSite loads the agent for one of two sites that share a PHP-FPM pool. At first,
+// both have an open_basedir that excludes the agent. The shop's folder is a symbolic link to its
+// current release, and nginx passes the resolved path to PHP.
 func (s *vpsFixture) agentOnSecondSite(t *testing.T) {
 	s.Run(t, `cd /home/forge
 mkdir releases; mv shop releases/1; ln -s releases/1 shop
@@ -154,7 +156,7 @@ oncegate init --laravel staging --apply`)
 	s.Run(t, "curl -fsS http://staging.shop.example/")
 	wantFailure(t, s.Machine, "runuser -u nobody cat /etc/oncegate/sites/shop.example/transaction.secret", "Permission denied")
 
-	// A deployment keeps the agent.
+	// The agent must still be loaded after the shop deploys a new release.
 	s.Run(t, "cd /home/forge; cp -a releases/1 releases/2; rm -r releases/2/storage; ln -s ../1/storage releases/2; ln -sfn releases/2 shop")
 	s.failOnce(t, 1)
 

@@ -38,7 +38,8 @@ routes:
 }
 
 func (s *site) killHandlers() {
-	// Use one pod, because the handler crashes once in each.
+	// Send every delivery to the same pod, because the handler crashes the first time that each pod
+	// sees an event.
 	oncegate := "kubectl exec " + s.pods()[0] + " -c oncegate -- oncegate "
 	s.await(oncegate+"doctor", "the agent is loaded and its table exists")
 	for route, want := range map[string]string{"atomic": "1", "control": "2"} {

@@ -199,8 +199,8 @@ func (b *tab) waitFor(phrase string) {
 	b.waitUntil(phrase, func() bool { return strings.Contains(b.text(), phrase) })
 }
 
-// waitUntil waits until a live update makes the condition true. Updates are rare on a busy
-// machine, so it triggers them with visibilitychange events.
+// waitUntil waits until a live update of the page makes the condition true. The page updates
+// itself rarely on a busy machine, so waitUntil forces updates with visibilitychange events.
 func (b *tab) waitUntil(what string, condition func() bool) {
 	b.t.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(time.Second) {

@@ -162,7 +162,8 @@ func testJunk(s *site) {
 	if text, code := s.status(); code != 0 {
 		s.t.Errorf("after junk, status exited with %d:\n%s", code, text)
 	}
-	// A notification about the junk would be sent no later than one about a later failure.
+	// To show that the invalid requests caused no notification, cause a real failure and wait for
+	// its notification. Any earlier notification has arrived by then.
 	s.gate.deliver(faultyOrder(2, "database down"), "failed")
 	s.wantFailure("held")
 	for _, n := range s.channel.received() {
@@ -336,8 +337,8 @@ type problem struct {
 	NextStep string `json:"next_step"`
 }
 
-// failureOf returns the problem of the given kind that is more than a warning, or else the
-// zero problem.
+// failureOf returns the first problem of the given kind that is not a warning, or the zero value
+// if there is none.
 func failureOf(problems []problem, kind string) problem {
 	for _, p := range problems {
 		if p.Kind == kind && !p.Warning {

@@ -8,7 +8,8 @@ import (
 	"oncegate/e2e/vps"
 )
 
-// The packaged systemd timer sends a notification when oncegate stops and when it returns.
+// The packaged systemd timer sends one notification when oncegate has stopped, and another when
+// oncegate is running again.
 func TestAttentionTimer(t *testing.T) {
 	t.Parallel()
 	m := vps.Boot(t)

@@ -13,12 +13,14 @@ import (
 var whole = flag.Bool("whole", false, "run every combination in the transaction tests")
 
 const (
-	// transactional is for tests that do not wait for the app limit.
+	// transactional turns on transactions for jobs, with an app_limit that no test reaches.
 	transactional = "scopes: {jobs: {app_limit: 5m, wait: 0s, transaction: true}}"
-	// transactionalShort is for tests that kill workers. Start those workers with noTimeout.
+	// transactionalShort has a short app_limit, so that a killed job is retried soon. Start workers
+	// with noTimeout, because a worker's timeout must not exceed app_limit.
 	transactionalShort = "scopes: {jobs: {app_limit: 3s, wait: 0s, transaction: true}}"
 
-	// loadSteps is PHP code that defines the middleware that throughSteps adds to a job.
+	// loadSteps and throughSteps are PHP code. The first defines a middleware that lets a test stop
+	// the worker before BEGIN or after COMMIT, and the second adds it to a job.
 	loadSteps    = `require 'transaction/steps.php';`
 	throughSteps = `->through([new \Illuminate\Queue\Middleware\Steps])`
 )
@@ -63,8 +65,8 @@ func (r *laravelFixture) wipeStore(top string) {
 	r.serve(top)
 }
 
-// effectsOf returns the effects that start with prefix, without that prefix, sorted and
-// separated by spaces. Unlike the query ledger, it works on every database.
+// effectsOf returns the lines that jobs wrote to the ledger table and that start with prefix. The
+// lines are stripped of the prefix, sorted and joined with spaces.
 func (r *laravelFixture) effectsOf(prefix string) string {
 	r.t.Helper()
 	rows, err := r.db.Query("SELECT line FROM ledger")

@@ -14,13 +14,15 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// databaseOnlyJobs maps the kinds of jobs in transaction/matrix.php to their effects.
+// databaseOnlyJobs maps each kind of job in transaction/matrix.php that has no external effect to
+// the lines that one run writes to the ledger table.
 var databaseOnlyJobs = map[string]string{
 	"plain": "a b", "own-transaction": "a b c", "nested": "a b bare", "chain": "a b c", "batch": "a then",
 }
 
-// killAtEveryPoint runs one job for each kind and each point, and kills its worker there. The
-// jobs stay in the queue. It returns a map from the prefix of each job's effects to its kind.
+// killAtEveryPoint runs many copies of each kind of job, and kills the worker at a different
+// point in each copy (see transaction/matrix.php). It does not retry the killed jobs. The result
+// maps the prefix of each copy's ledger lines, such as "plain 7/", to the copy's kind.
 func (r *laravelFixture) killAtEveryPoint(kinds ...string) map[string]string {
 	r.onBoot(loadSteps + `require 'transaction/matrix.php';`)
 	r.env = append(r.env, "KINDS="+strings.Join(kinds, ","))
@@ -80,6 +82,7 @@ func TestTransactionJobKilledAtEveryPoint(t *testing.T) {
 	}
 }
 
+// Without oncegate, killing a worker leaves some jobs half done or makes them take effect twice.
 // This is the control for TestTransactionJobKilledAtEveryPoint.
 func TestTransactionKillsDamageJobsWithoutOncegate(t *testing.T) {
 	t.Parallel()
@@ -117,7 +120,8 @@ func TestTransactionJobSendsMailOnceOrIsHeld(t *testing.T) {
 		check(t, err)
 		held := 0
 		for prefix := range killed {
-			// No point is between the partial commit and the mail, so held jobs have sent it too.
+			// Held jobs must also have sent their mail, because the test never kills a worker between the
+			// commit of the partial marker and the sending.
 			if n := strings.Count(string(mail), prefix); n != 1 {
 				t.Errorf("%s sent %d messages", prefix, n)
 			}
@@ -138,7 +142,8 @@ func TestTransactionJobSendsMailOnceOrIsHeld(t *testing.T) {
 	})
 }
 
-// The queue is on Redis, because a frozen job would lock a queue on SQLite.
+// A worker is suspended until a second worker has retried its job, and then resumes. The queue is
+// on Redis, because on SQLite the suspended worker's transaction would lock the queue's table.
 func TestTransactionJobThatWakesLateTakesEffectOnce(t *testing.T) {
 	onDatabases(t, postgres, func(t *testing.T, db database) {
 		for step, inTransaction := range map[string]bool{"before BEGIN": false, "a begun": true, "a written": true, "after COMMIT": false} {
@@ -181,7 +186,8 @@ func (r *laravelFixture) wantOneRun(workers ...*testenv.Process) {
 	r.wantNoManualWork()
 }
 
-// After the store is wiped, both workers have the claim. Only the marker separates them.
+// The store is wiped while one worker runs a job, so a second worker also gets a claim for it.
+// Only the marker keeps the job from taking effect twice.
 func TestTransactionJobInTwoWorkersTakesEffectOnce(t *testing.T) {
 	onDatabases(t, mariaDB, func(t *testing.T, db database) {
 		r := newLaravelFixtureOn(t, db, "redis")

@@ -26,11 +26,13 @@ func TestTransactionQueueFeaturesMatchTheAppAlone(t *testing.T) {
 			r := runQueueFeatures(t, scopes, kill)
 			got, want, wantHeld := r.effects(), maps.Clone(healthy), map[string]int{}
 			if kill != "" {
-				// This job runs until its third delivery, and a kill uses up deliveries.
+				// The "release" job writes a line and releases itself until its third delivery. Kills also
+				// use up deliveries, so require only that it wrote at least one line.
 				got["release/a"], want["release/a"] = min(got["release/a"], 1), 1
 			}
 			if kill == "before effect" {
-				// These kills are inside a notification channel, which is a detected effect.
+				// Two jobs are killed while they send a notification. That is an external effect, so they are
+				// held instead of retried.
 				want["notification/notification"]--
 				want["notification/shipped"]--
 				wantHeld["notification"] = 2
@@ -155,7 +157,7 @@ func TestTransactionMarkersExpire(t *testing.T) {
 	r.want(ledger, "a a b b")
 
 	r.run(`DB::table('oncegate_markers')->where('scope', 'jobs')->limit(1)->update(['updated_at' => 1]); dispatch(new Job('c'));`)
-	killer(r.gate.Process)(t) // after a restart, the first job prunes
+	killer(r.gate.Process)(t) // after a restart, the first job deletes the expired markers
 	r.wantExit(r.worker(), 0)
 	r.want("SELECT count(*) FROM oncegate_markers WHERE scope = 'jobs'", "2")
 }
@@ -182,7 +184,8 @@ func TestTransactionSettingAppliesToTheNextJob(t *testing.T) {
 	worker, resume := r.pauseAt("a pushed")
 	r.wipeStore(transactional)
 	resume()
-	// If oncegate was slow to respond when the worker started, the worker is prepared for transactions.
+	// The worker normally exits and asks to be restarted. It continues only if oncegate did not
+	// respond when the worker started, because the worker then set up transactions just in case.
 	if worker.Wait(t, limit) != 0 {
 		awaitOutput(t, worker, "start the worker again")
 	}

@@ -145,7 +145,8 @@ func (s *site) testHandlerEndings(t *testing.T) {
 func TestMissingAgentCompletesNoEvent(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, siteOptions{noAgent: true})
-	// A catch-all route makes the reserved path look successful.
+	// Make the app return 200 for the path to which oncegate sends tickets, as an app with a
+	// catch-all route would.
 	writeFile(t, s.root+"/routes/web.php", `<?php
 		Illuminate\Support\Facades\Route::any('_oncegate/{page}', fn () => 'shop')->withoutMiddleware('web');`)
 	g := s.startGate(t, gateOptions{})

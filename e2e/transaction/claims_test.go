@@ -88,7 +88,8 @@ func TestInterruptedEventsAreResolvedWithoutDelivery(t *testing.T) {
 	if n := g.Metric(t, "oncegate_transactions_total", "result=partial"); n != 1 {
 		t.Errorf("the metrics count %v partial transactions, want 1", n)
 	}
-	// The three atomic events include the one that newGate sent.
+	// Three of the four events are fully atomic: committed, rolledBack and the one that newGate
+	// sent.
 	g.awaitOutput(t, "75% of the transactions", "status", "--report")
 
 	g.retryAsOperator(t, partial)

@@ -57,8 +57,8 @@ func TestDrillDemonstratesTheTransaction(t *testing.T) {
 	const (
 		countRows  = `php -r 'echo (new PDO("sqlite:shop.sqlite"))->query("SELECT COUNT(*) FROM entries")->fetchColumn();'`
 		countLines = "cat lines 2>/dev/null | wc -l"
-		// The drill's last scenario makes the eleventh payment. The handler kills itself then,
-		// so the result does not depend on the timing of a kill command.
+		// The eleventh payment is made in the drill's "killed worker" scenario. This handler kills its
+		// own process at that payment, so the test does not depend on the timing of a kill command.
 		crashes = "crash on the eleventh payment"
 	)
 	atomic := []string{

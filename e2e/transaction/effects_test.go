@@ -75,7 +75,8 @@ func TestKillAroundDetectedEffectNeverRepeatsIt(t *testing.T) {
 			t.Parallel()
 			s := newSiteWithServices(t, db)
 			g := s.newGate(t, gateOptions{})
-			// Kill all events first, so that they wait for app_limit together.
+			// Kill every event's first attempt before checking any, so that the waits for app_limit
+			// overlap.
 			var kills []effectKill
 			for _, e := range effects {
 				if e.runsOn(db) {
@@ -108,7 +109,9 @@ func (s *site) checkEffectRepeatsWithoutOncegate(t *testing.T, e effect) {
 	s.wantRowsAndEffects(t, e.action+" without oncegate", event, "order debit credit order debit credit", want)
 }
 
-// killAround runs the effect once to find its points, and then kills a new event at each point.
+// killAround runs a handler with the effect once, to list the points at which PHP can be killed.
+// For each point, it then sends a new event and kills PHP there. Without -whole, it uses only a
+// few of the points, unless the effect is mail.
 func (s *site) killAround(t *testing.T, g *gate, db database, e effect, inTransaction bool) (kills []effectKill) {
 	t.Helper()
 	name := e.action

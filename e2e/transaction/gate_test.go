@@ -55,7 +55,7 @@ func (s *site) startGate(t *testing.T, o gateOptions) *gate {
 	return &gate{newEndpoint(t, process.URL), process}
 }
 
-// An endpoint is a site or a gate, as the sender of a webhook sees it.
+// An endpoint is a URL to which a test sends webhooks: either the app itself or oncegate.
 type endpoint struct {
 	url    string
 	sender *harness.Sender
@@ -101,8 +101,8 @@ func (p endpoint) deliverUntilSettled(t *testing.T, e harness.Event) harness.Res
 
 var lastEvent atomic.Int64
 
-// newEvent returns a new event about a new object. The app runs the named handler from
-// testdata/overlay/handlers, and passes args to it after the event.
+// newEvent returns an event with a new ID, about a new payment intent. The app responds by
+// calling the named function in testdata/overlay/handlers with the event and args.
 func newEvent(handler string, args ...any) harness.Event {
 	return newEventFor(fmt.Sprint("pi_", lastEvent.Add(1)), handler, args...)
 }

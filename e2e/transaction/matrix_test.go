@@ -28,7 +28,8 @@ func TestInterruptedWebhookTakesEffectOnce(t *testing.T) {
 		for j, server := range []string{"PHP-FPM", "mod_php"} {
 			for k, mode := range []string{"enforce", "inbox"} {
 				modPHP := server == "mod_php"
-				// The short form runs each database in one mode on each server.
+				// Without -whole, test only one mode for each pair of database and server. mod_php cannot run
+				// current Laravel.
 				if modPHP && harness.CurrentLaravel() || !*whole && (i+j+k)%2 == 1 {
 					continue
 				}
@@ -45,7 +46,8 @@ func TestInterruptedWebhookTakesEffectOnce(t *testing.T) {
 	}
 }
 
-// This is the control: the same kills cause duplicates or manual work without a transaction.
+// Without a transaction, killing the handler repeats its writes or leaves the event held. This is
+// the control for TestInterruptedWebhookTakesEffectOnce.
 func TestKilledWebhookWithoutTransactionIsRepeatedOrHeld(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, siteOptions{})
@@ -119,7 +121,8 @@ func newWebhookMatrix(t *testing.T, o siteOptions, mode string) *webhookMatrix {
 	return m
 }
 
-// sample returns the places that have one of the names, or all places if -whole is set.
+// sample returns the places at which to interrupt the handler: those with the given names, or all
+// of them if -whole is set.
 func (m *webhookMatrix) sample(t *testing.T, names ...string) []interruption {
 	t.Helper()
 	places := slices.DeleteFunc(slices.Clone(m.places), func(at interruption) bool {
@@ -156,7 +159,8 @@ func (m *webhookMatrix) testKilled(t *testing.T) {
 }
 
 func (m *webhookMatrix) testStoreWiped(t *testing.T) {
-	// With this app limit, the first gate retries nothing before it is killed.
+	// The long app_limit keeps this oncegate process from retrying the events. They are retried
+	// through m.gate, whose store has never seen them.
 	first := m.startGate(t, gateOptions{appLimit: 10 * time.Minute, route: m.options.route})
 	events := m.killEach(t, first, m.sample(t, "committed", "after COMMIT"))
 	first.Kill(t)
@@ -166,7 +170,8 @@ func (m *webhookMatrix) testStoreWiped(t *testing.T) {
 	}
 }
 
-// testFrozen stops a run until oncegate has given up on it and tried again.
+// testFrozen pauses the handler until oncegate has timed out and tried the event again, and then
+// lets the handler continue.
 func (m *webhookMatrix) testFrozen(t *testing.T) {
 	for _, at := range m.sample(t, "committed") {
 		e := newEvent("purchase", at.ownTransaction)
@@ -185,7 +190,8 @@ func (m *webhookMatrix) testFrozen(t *testing.T) {
 	}
 }
 
-// testTwoAttempts uses two gates that share no store, so only the marker separates their runs.
+// testTwoAttempts sends each event through two oncegate processes with separate stores, so only
+// the marker keeps the event from taking effect twice.
 func (m *webhookMatrix) testTwoAttempts(t *testing.T) {
 	other := m.startGate(t, m.options)
 	var events []harness.Event

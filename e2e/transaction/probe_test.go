@@ -13,7 +13,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A point is a place that PHP has reached. testdata/overlay/app/Probe.php lists the names.
+// A point is a place in the test app's code at which PHP reports to the test and waits, so that
+// the test can kill or pause PHP there. testdata/overlay/app/Probe.php lists the names.
 type point struct {
 	Event, Name string
 	PID         int
@@ -33,7 +34,8 @@ type breakpoint struct {
 	action  func(point)
 }
 
-// A probe records the points that the app reports, and runs the breakpoints.
+// A probe is the server to which the test app reports each [point] that it reaches. It records
+// the points and runs the actions of matching breakpoints.
 type probe struct {
 	addr string
 
@@ -92,7 +94,8 @@ func (p *probe) serve(conn net.Conn) {
 	}
 }
 
-// record numbers the point. If a breakpoint matches, record removes it and returns its action.
+// record adds the point to its event's history, and sets at.index. If a breakpoint matches the
+// point, record removes the breakpoint and returns its action.
 func (p *probe) record(at *point) func(point) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -15,7 +15,8 @@ import (
 )
 
 // newSiteWithServices starts a site that can also reach Redis, an HTTP API and a mail server.
-// The last two report the point "received" before they respond.
+// Before they respond, the API and the mail server record a [point] named "received", at which a
+// test can kill PHP.
 func newSiteWithServices(t *testing.T, db database) *site {
 	t.Helper()
 	var started atomic.Pointer[site]

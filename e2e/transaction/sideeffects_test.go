@@ -13,7 +13,8 @@ import (
 
 // These tests cover "How your app behaves differently" in docs/guides/transactions.md.
 
-// whileFrozen delivers the event to p, and calls during while PHP waits at the named point.
+// whileFrozen delivers the event to p, pauses PHP at the named [point], and calls during. It then
+// resumes PHP and checks that the delivery succeeds.
 func (s *site) whileFrozen(t *testing.T, p endpoint, e harness.Event, name string, during func()) {
 	t.Helper()
 	reached, resume := s.freezeAt(t, e, named(name))

@@ -16,7 +16,8 @@ Route::post('stripe/webhook', function (Request $request) {
         app()->instance(Renderer::class, app(Renderer::class, ['basePath' => base_path()]));
         set_error_handler(fn () => true, E_WARNING);
 
-        // The page also asks Composer, which this app does not use, for its list of classes.
+        // The debug page asks Composer for its list of classes. This app has no Composer, so fake
+        // it.
         class_alias(get_class(new class {
             public static function getRegisteredLoaders(): array
             {

@@ -1,8 +1,9 @@
 <?php
 
-// Kills each kind of job in KINDS at every point: at each Ledger::step, before and after each
-// statement, and after each change of the app's own transactions. This includes Laravel's
-// statements that advance a chain or batch and delete the job.
+// Kills the worker at every point of each kind of job in the environment variable KINDS. There is
+// a point at each Ledger::step(), before and after each SQL statement, and after the app begins
+// or commits a transaction. The statements include those with which Laravel advances a chain or
+// batch and deletes the job.
 //
 // The worker first runs each kind once to count its points. It then dispatches one copy for each
 // point. The effects of the copy that is killed at point 7 start with "KIND 7/".
@@ -17,10 +18,10 @@ use Illuminate\Support\Facades\{Bus, DB, Event, Queue};
 
 class Matrix
 {
-    /** The kind and the fatal point of the running job, or null if it must not be killed. */
+    /** The running job's kind and the number of the point at which to kill it, or null for no kill. */
     public static ?array $case = null;
 
-    /** The number of points that the latest job of each kind has passed. */
+    /** For each kind of job, how many possible kill points its latest run has passed. */
     public static array $points = [];
 
     public static function dispatch(string $kind, int $point): void

@@ -1,7 +1,7 @@
 <?php
 
-// The wrapper begins its transaction after Laravel's own middleware. A middleware in Laravel's
-// namespace can therefore stop the worker just before BEGIN and just after COMMIT.
+// oncegate runs Laravel's own job middleware outside the transaction. This middleware is in
+// Laravel's namespace, so that a test can stop the worker just before BEGIN or just after COMMIT.
 
 namespace Illuminate\Queue\Middleware;
 

@@ -8,7 +8,11 @@ use Illuminate\Redis\RedisManager;
 use Illuminate\Support\Facades\{Cache, DB, File, Http, Log, Mail, Notification, Process, Queue};
 use Illuminate\Support\Facades\{RateLimiter, Redis, Storage};
 
-/** The things that a handler can do besides writing rows. Each external effect leaves one countable trace. */
+/**
+ * Performs the actions that a test can ask of a handler, such as sending mail. Each external
+ * effect leaves a trace, such as one byte in a file, so that the test can count how often it
+ * happened.
+ */
 class Actions
 {
     public function __construct(private Event $event)
@@ -19,7 +23,8 @@ class Actions
     {
         $id = $this->event->id;
         $file = storage_path($id);
-        // The test's mail and HTTP servers report this point when they receive it.
+        // This JSON is sent to the test's mail or HTTP server, so that the test can count the
+        // effect and kill this process before the server responds.
         $point = json_encode(['event' => $id, 'name' => 'received', 'pid' => getmypid()]);
         $url = env('API_URL').'/?point='.urlencode($point);
         $job = fn () => new RunHandler($this->event, 'nothing');
@@ -69,7 +74,8 @@ class Actions
             ],
             'Stripe GET' => (new \Stripe\ApiRequestor())->request('get', $url),
             'unused Guzzle client' => new \GuzzleHttp\Client(),
-            // A class that does not accept its hooks would count as an effect.
+            // Check that the agent can insert its monitoring code into these classes. If it
+            // cannot, loading them counts as an external effect.
             'unused drivers' => array_map(fn ($class) => new \ReflectionClass("Illuminate\\$class"), [
                 'Cache\ApcStore', 'Cache\MemcachedLock', 'Cache\MemcachedStore', 'Queue\BeanstalkdQueue',
             ]),
@@ -105,7 +111,8 @@ class Actions
     private function createTable(): void
     {
         DB::statement('create table '.uniqid($this->event->id).' (id integer)');
-        // MariaDB has committed implicitly, so Laravel's own commit would throw even without the agent.
+        // On MariaDB, CREATE TABLE commits the open transaction. Begin another, or Laravel's
+        // commit would throw, with or without the agent.
         if (DB::transactionLevel() > 0 && ! DB::getPdo()->inTransaction()) {
             DB::getPdo()->beginTransaction();
         }

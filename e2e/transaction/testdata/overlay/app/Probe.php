@@ -3,7 +3,8 @@
 namespace App;
 
 /**
- * Reports points to the test, which can kill or freeze this process there.
+ * Tells the test when the app reaches a named point in its code, and waits for the reply. The
+ * test can kill or pause this process in the meantime.
  *
  * A webhook passes "start", the handler's points, "end", "sending" (before the response's headers)
  * and "terminating". Each SQL statement has two points, such as "before insert" and "after insert".

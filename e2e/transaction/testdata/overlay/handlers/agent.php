@@ -7,7 +7,8 @@ use Illuminate\Http\Request;
 use Illuminate\Support\Facades\DB;
 
 return [
-    // Writes "payment enrolment receipt" with each kind of statement.
+    // Uses INSERT, SELECT, UPDATE and DELETE, and leaves the rows "payment", "enrolment" and
+    // "receipt".
     'purchase' => function (Event $event, bool $ownTransaction) {
         $GLOBALS['reportsExit'] = new class {
             public function __destruct()
