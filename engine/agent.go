@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	// agentTimeout limits an operation of the PHP agent that runs no handler.
+	// agentTimeout is the timeout for requests to the PHP agent that do not run an event, such
+	// as reading a marker.
 	agentTimeout = 30 * time.Second
-	// maxAgentBody limits how much of the response to such an operation is read, in bytes.
+	// maxAgentBody is the most bytes that agent.send reads from a response's body.
 	maxAgentBody = 1 << 20
 )
 
@@ -34,8 +35,8 @@ type agent struct {
 	key              transaction.Key
 	namespace, scope string
 	https            bool
-	// host is the Host header that selects the app. It starts as a guess from the
-	// configuration, and then follows the deliveries to which the PHP agent responded.
+	// host is the Host header for requests to the PHP agent. It is first guessed from the
+	// configuration, and then copied from each delivery that reaches the PHP agent.
 	host atomic.Pointer[string]
 	// tableMissing signals that a delivery did not find the marker table.
 	tableMissing chan struct{}

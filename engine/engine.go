@@ -27,8 +27,8 @@ type Options struct {
 	// SocketBuffer is the size in bytes of the buffers of sockets to the app.
 	// Zero leaves the choice to the kernel.
 	SocketBuffer int
-	// Scan asks the PHP agent to list, after each run, the files that could have undetected
-	// effects. It slows down every delivery.
+	// Scan asks the PHP agent to list, after each run, the loaded PHP files that could have
+	// external effects that the agent cannot detect. Scanning slows down every delivery.
 	Scan bool
 }
 

@@ -22,11 +22,12 @@ const (
 	pruneInterval = 5 * time.Minute
 )
 
-// MaintainMarkers creates and prunes the marker table for each route and queue that
-// currently uses transactions. It returns when ctx ends, or at once if there are none.
+// MaintainMarkers creates the marker table and deletes old markers for each enforced route and
+// queue that uses transactions. It returns when ctx ends, or at once if none uses transactions.
 //
-// After each conclusive check of a route's PHP agent, it calls report with a description of
-// the problem, or with "" if the agent works. The calls may be concurrent.
+// It also checks each route's PHP agent regularly, and calls report with a description of the
+// problem, or with "" if the agent works. It does not call report if the app itself is down.
+// The calls may be concurrent.
 func (e *Engine) MaintainMarkers(ctx context.Context, catalog lock.Catalog, report func(route, problem string)) {
 	var wg sync.WaitGroup
 	for _, r := range e.Table().All {

@@ -101,8 +101,8 @@ func (r *Route) seriesKey(v *order.Values, name string) lock.Key {
 	return lock.SeriesKey(r.Namespace, o.Kind.Name, r.Scope+" "+o.Key+" "+name)
 }
 
-// fallbackLock returns the object lock that a route with transactions takes for all events
-// in which its lock rules find no object.
+// fallbackLock returns the object lock for an event in which the route's lock rules find no
+// object. On a route with transactions, all such events share this lock and run one at a time.
 func (r *Route) fallbackLock() []lock.ObjectLock {
 	kind := r.Ordering.Kinds[0]
 	return []lock.ObjectLock{{Kind: kind.Name, Object: "(none)", Wait: kind.Wait, Required: true}}

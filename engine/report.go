@@ -133,7 +133,9 @@ func summarizeError(r *Response, secrets []string) string {
 		truncated = err != nil || len(page) == maxErrorPage
 	}
 	page = storedrequest.Conceal(page, secrets)
-	if truncated { // the page may end with a part of a secret
+	// Drop the end of a truncated page. It may contain the first part of a secret, which
+	// Conceal would not recognize.
+	if truncated {
 		page = page[:max(0, len(page)-storedrequest.MaxSecret)]
 	}
 	// Conceal again, because decoding HTML or JSON can reveal a secret that was escaped.

@@ -115,8 +115,8 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 		claimed:      deadline.New(e.gate.Context(), configured.UpstreamTimeout),
 		unclaimed:    deadline.New(e.unclaimed, configured.UpstreamTimeout),
 	}
-	// A route without transactions reads markers too, because the setting may have been on
-	// during an earlier attempt.
+	// Let the route read markers even if it does not set transaction: true. The setting may
+	// have been on earlier and left claims in doubt.
 	if t.Config.TransactionKey != nil {
 		r.agent = newAgent(t.Config, configured, r.App)
 		r.Policy.ReadMarker = e.markerReader(r)

@@ -37,9 +37,10 @@ func (r *Route) successRanges() (ranges [][2]int) {
 	return ranges
 }
 
-// concludeTransaction returns the outcome of an attempt that had a ticket. byStatus is the
-// outcome that the response would have without a transaction. concludeTransaction also
-// changes rep, so that the sender receives a success if and only if the event committed.
+// concludeTransaction returns the outcome with which to settle an attempt that was sent to the
+// PHP agent. byStatus is the outcome that the response would have without a transaction.
+// concludeTransaction also changes rep, so that the sender receives a success only if the agent
+// has confirmed the commit.
 func (j *job) concludeTransaction(ctx context.Context, a *lock.Attempt, rep *reply, byStatus lock.Outcome) lock.Outcome {
 	if rep.Status == 0 {
 		return byStatus
@@ -54,7 +55,9 @@ func (j *job) concludeTransaction(ctx context.Context, a *lock.Attempt, rep *rep
 	settleAs := lock.TransactionOutcome(o, a.Ticket().Mark)
 	switch {
 	case o.Result == transaction.Committed:
-		if o.Earlier || !rep.succeeded() { // the handler's own response is lost
+		// The event committed, but there is no successful response to relay: either an earlier
+		// attempt ran the handler, or this response failed. Send inbox_response instead.
+		if o.Earlier || !rep.succeeded() {
 			rep.replaceWithSuccess(j.Route.Inbox.Response)
 		}
 		return j.Route.outcomeOf(rep, false)
@@ -64,7 +67,9 @@ func (j *job) concludeTransaction(ctx context.Context, a *lock.Attempt, rep *rep
 	if rep.successStatus {
 		rep.successStatus, rep.declined = false, true
 	}
-	if !o.Earlier && o.Result != transaction.Busy { // otherwise the status is not the handler's
+	// Base the retry on the response only if the handler produced it. If the marker already
+	// existed or was locked, the handler did not run and the status comes from the agent.
+	if !o.Earlier && o.Result != transaction.Busy {
 		j.Route.scheduleRetry(&settleAs, rep)
 	}
 	return settleAs
@@ -80,7 +85,9 @@ func (j *job) readOutcome(ctx context.Context, rep *reply) (*transaction.Outcome
 	if !unfinished || !rep.succeeded() {
 		return o, err
 	}
-	// A handler that sends its headers early prevents the agent from reporting the commit.
+	// The response is a success, but the agent has not reported a commit. The agent reports in
+	// a header, which it cannot add if the handler sent the headers before the commit. Read the
+	// marker to find out whether the transaction committed.
 	query := agent.newTicket(transaction.Query)
 	query.Marker, query.Retention = j.ticket.Marker, j.ticket.Retention
 	if final, err := agent.send(ctx, query, j.Delivery.Host); err == nil && final.Result == transaction.Committed {
@@ -90,8 +97,9 @@ func (j *job) readOutcome(ctx context.Context, rep *reply) (*transaction.Outcome
 	return o, err
 }
 
-// withoutOutcome handles a response that contains no usable outcome because of err. The
-// event is never done after such a response.
+// withoutOutcome returns how to settle an attempt whose response has no valid outcome from the
+// PHP agent. err is the error from readOutcome, and byStatus is the outcome that the response
+// would have without a transaction. The result never marks the event as done.
 func (j *job) withoutOutcome(rep *reply, byStatus lock.Outcome, err error) lock.Outcome {
 	silent := errors.Is(err, transaction.ErrNoOutcome)
 	if silent && (rep.err != nil || problem.MayBypassAgent(rep.Status)) {

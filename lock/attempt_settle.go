@@ -20,8 +20,9 @@ type Outcome struct {
 	// hour and without its request. A claim with any [Mark], such as from an earlier unknown
 	// outcome, is kept as usual.
 	Unauthenticated bool
-	// MarkerAbsent is true if a released attempt has confirmed that the event has no marker.
-	// ReasonRolledBack implies it.
+	// MarkerAbsent is true if the attempt confirmed that the event has no marker, which shows
+	// that no earlier attempt committed. It applies only to StateReleased, and need not be set
+	// if Reason is ReasonRolledBack.
 	MarkerAbsent bool
 	// Response is stored for replay. It is required for StateDone.
 	Response *Response

@@ -60,11 +60,12 @@ type Policy struct {
 	// may report its outcome to any replica. After a timeout or a broken connection, it
 	// therefore gets the same extra time to report as after an expired lease.
 	Owned bool
-	// Transaction makes attempts run in a transaction of the app's database, together with
-	// a marker. Requests must then have a single item. OnUnknown and Attempts do not apply
-	// to claims that are in doubt; see [Record.InDoubt].
+	// Transaction makes each attempt run in a transaction of the app's database, together with
+	// a marker. Each [Request] must then contain only one event. OnUnknown and Attempts do not
+	// apply to claims that are in doubt; see [Record.InDoubt].
 	Transaction bool
-	// ReadMarker, if not nil, resolves claims that are in doubt in the background.
+	// ReadMarker reads an event's marker from the app's database. If it is not nil,
+	// [Background] uses it to resolve claims that are in doubt.
 	ReadMarker MarkerReader
 }
 

@@ -95,7 +95,9 @@ func (g *Gate) mayRunAgain(ctx context.Context, e *DueEvent, p *Policy) (bool, e
 		if r.Mark&markExhausted == 0 {
 			return true, nil
 		}
-		if !p.markerDecides(r) { // otherwise the marker may yet show that the event is done
+		// The event is out of retries. Make it a dead letter, unless its marker may still show
+		// that the last attempt committed.
+		if !p.markerDecides(r) {
 			next.State = StateDead
 		}
 	}

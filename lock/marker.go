@@ -14,8 +14,9 @@ func (r *Record) InDoubt() bool {
 	return r.Mark&MarkTransaction != 0 && (r.State == StateRunning || r.State == StateUnknown)
 }
 
-// IgnoreMarker stops waiting for the result of the event's transaction, if there is one. The
-// event then counts as one that may have taken effect.
+// IgnoreMarker changes a claim that is in doubt so that its marker is no longer consulted, and
+// flags the event as one that may have taken effect. It does nothing unless r has
+// [MarkTransaction].
 func (r *Record) IgnoreMarker() {
 	if r.Mark&MarkTransaction != 0 {
 		r.Mark = r.Mark&^doubtMarks | MarkUncertain
@@ -26,7 +27,9 @@ func (r *Record) IgnoreMarker() {
 // to the unknown claim r.
 func (p *Policy) markerDecides(r *Record) bool { return p.Transaction && r.InDoubt() }
 
-// transactionMarks returns the transaction-related marks for the attempt that follows r.
+// transactionMarks returns the [Mark] flags for a new attempt on the claim r. They record
+// whether the attempt uses a transaction, and whether an earlier transaction's result is still
+// unknown.
 func (p *Policy) transactionMarks(r *Record) Mark {
 	switch {
 	case p.markerDecides(r):
@@ -54,14 +57,16 @@ func (a *Attempt) TransactionTicket() *transaction.Ticket {
 	return a.req.Policy.ticket(transaction.Run, &r)
 }
 
-// markerRounding covers the error from measuring a marker's age in whole seconds.
+// markerRounding is added to a ticket's retention, so that rounding to whole seconds cannot
+// make a valid marker look expired.
 const markerRounding = 2 * time.Second
 
-// ticket returns a ticket for the marker of r.
+// ticket returns a ticket that asks the PHP agent to perform op for the event of the claim r.
 //
-// An event key may run again after the retention period, so an older marker must not stop
-// it. But a marker that one of this claim's attempts wrote must count for as long as the
-// claim exists. The ticket therefore measures the retention back from the claim's creation.
+// The agent ignores markers older than the ticket's Retention, so that an event key can run
+// again after p.Retention. However, a claim can stay in doubt for longer than p.Retention, and
+// its own marker must still count. The ticket's Retention is therefore p.Retention plus the
+// claim's age.
 func (p *Policy) ticket(op transaction.Operation, r *Record) *transaction.Ticket {
 	t := transaction.NewTicket(op, r.Namespace, r.Scope, p.AppLimit)
 	t.SetEvent(r.Text, r.Generation)
@@ -85,8 +90,10 @@ func TransactionOutcome(o *transaction.Outcome, mark Mark) Outcome {
 	case transaction.Failed:
 		return Outcome{State: StateReleased, Reason: ReasonUnsent}
 	case transaction.Partial:
-		// If the claim has no record of the run that wrote the marker, the store has lost
-		// data. That run may still finish, so wait for the app limit and then look again.
+		// The run that left the partial marker has ended if it was this attempt, or an earlier
+		// one that the claim was in doubt about. Otherwise the store has lost its record of
+		// that run, which may still be in progress. Responded is then false, which keeps the
+		// claim in doubt and makes the next attempt wait for app_limit.
 		ended := !o.Earlier || mark&markEarlierInDoubt != 0
 		return Outcome{State: StateUnknown, Reason: partialReason(o), Responded: ended}
 	}
@@ -97,13 +104,16 @@ func partialReason(o *transaction.Outcome) string {
 	return strings.TrimSuffix(ReasonPartial+": "+o.Effect, ": ")
 }
 
-// settleTransaction updates the marks of r, which already has the state and reason of
-// outcome e. It does nothing if the attempt had no transaction.
+// settleTransaction updates whether the claim r is in doubt after an attempt that ended with e.
+// The caller must already have copied e's state and reason to r. A released claim becomes
+// unknown again if an earlier attempt may have committed. settleTransaction does nothing if the
+// attempt had no transaction.
 func (r *Record) settleTransaction(e *Outcome) {
 	switch {
 	case r.Mark&MarkTransaction == 0:
 	case r.State == StateReleased && r.Reason != ReasonRolledBack && !e.MarkerAbsent && r.Mark&markEarlierInDoubt != 0:
-		// This attempt never reached the marker, so the earlier one may still have committed.
+		// This attempt failed without checking the marker, so an earlier attempt may still have
+		// committed. Keep the claim in doubt instead of releasing it.
 		r.State, r.Retain = StateUnknown, 0
 	case r.State != StateUnknown:
 		r.Mark &^= doubtMarks
@@ -112,9 +122,9 @@ func (r *Record) settleTransaction(e *Outcome) {
 	}
 }
 
-// endPartial records that a run ended after only part of its work took effect. The claim
-// becomes an ordinary unknown claim. If its policy or an operator lets the event run again,
-// the partial marker must not prevent that, so the next attempt gets a new generation.
+// endPartial records that an attempt ended after only part of its work took effect. The claim
+// is no longer in doubt, so on_unknown applies. It also gets a new generation, because the
+// partial attempt's marker would otherwise block a retry that on_unknown or an operator allows.
 func (r *Record) endPartial() {
 	r.IgnoreMarker()
 	r.Unknowns++

@@ -8,13 +8,13 @@ import (
 	"oncegate/transaction"
 )
 
-// A MarkerReader sends a query ticket to the app's agent. request is the event's stored
-// request, or nil. The function must be safe for concurrent use.
+// A MarkerReader asks the PHP agent for the state of the marker that t names. request is the
+// event's stored request, or nil. The function must be safe for concurrent use.
 type MarkerReader func(ctx context.Context, t *transaction.Ticket, request []byte) (*transaction.Outcome, error)
 
 // pollMarkers reads the markers of claims that are in doubt, so that the claims are resolved
-// without another delivery. If time runs out or the agent fails, the next round continues
-// with the next claim.
+// without another delivery. If ctx ends or the PHP agent fails, the next call resumes after the
+// last claim that was tried in that scope.
 func (b *Background) pollMarkers(ctx context.Context) error {
 	var errs []error
 	for scope, p := range b.o.Policies {
@@ -36,11 +36,13 @@ func (b *Background) pollMarkers(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// errMarkerUnread means that a MarkerReader failed. Reporting the cause is up to the reader.
+// errMarkerUnread means that a MarkerReader failed. It omits the cause, which the MarkerReader
+// is expected to log.
 var errMarkerUnread = errors.New("the marker could not be read")
 
-// consultMarker reads the marker of an unknown claim and saves the result. The write expects
-// the version that was read before the query, so it never applies to a later attempt.
+// consultMarker reads the marker of a claim that is in doubt, and updates the claim if the
+// marker shows how the attempt ended. The update is skipped if the claim changed in the
+// meantime, so it never overwrites a later attempt.
 func (g *Gate) consultMarker(ctx context.Context, key Key, p *Policy) error {
 	r, err := g.readOne(key)
 	if err != nil || r.State != StateUnknown || !r.InDoubt() || r.Newer() {
@@ -64,14 +66,15 @@ func (g *Gate) consultMarker(ctx context.Context, key Key, p *Policy) error {
 	return err
 }
 
-// resolvedByMarker returns the record that replaces r after a query for its marker. It
-// returns false if the query's outcome is not final.
+// resolvedByMarker returns the record that replaces the claim r, given the PHP agent's report o
+// about its marker. It returns false if the report does not yet show how the attempt ended.
 func (p *Policy) resolvedByMarker(r *Record, o *transaction.Outcome) (next Record, ok bool) {
 	switch {
 	case o.Result == transaction.Committed:
 		next = witnessed(r, WitnessYes, p)
 		next.Reason = ReasonCommitted
-	case r.RunsUntil > 0: // the attempt may yet start or finish
+	case r.RunsUntil > 0:
+		// The app may still be working, so a missing or partial marker is not final.
 		return next, false
 	case o.Result == transaction.Absent:
 		next = witnessed(r, WitnessNo, p)
@@ -81,7 +84,7 @@ func (p *Policy) resolvedByMarker(r *Record, o *transaction.Outcome) (next Recor
 		next.Reason = partialReason(o)
 		next.endPartial()
 		if next.Acknowledged() {
-			next.Due = DueNow // a worker applies OnUnknown
+			next.Due = DueNow // so that an inbox worker picks up the event and applies OnUnknown
 		}
 	default:
 		return next, false
@@ -90,15 +93,16 @@ func (p *Policy) resolvedByMarker(r *Record, o *transaction.Outcome) (next Recor
 	return next, true
 }
 
-// pruneMargin is how long markers are kept after they have expired. It covers claims that
-// change state while PruneAge lists them.
+// pruneMargin is extra time for which expired markers are kept. It is a safety margin in case
+// PruneAge misses a claim that changes state while the claims are being listed.
 const pruneMargin = 24 * time.Hour
 
 // PruneAge returns the age from which a scope's markers can be deleted. The result exceeds
 // both retention and the age of every claim that is in doubt.
 func PruneAge(ctx context.Context, c Catalog, namespace, scope string, retention time.Duration) (time.Duration, error) {
 	var oldest time.Duration
-	// List unknown claims twice, because a retry can start or end between two listings.
+	// List unknown claims both before and after running ones. A retry moves a claim between
+	// those states, so a single listing of each could miss the claim.
 	for _, state := range []State{StateUnknown, StateRunning, StateUnknown} {
 		f := Filter{Namespace: namespace, Scope: scope, State: state}
 		err := eachInDoubt(ctx, c, f, Cursor{}, func(r *Record) error {

@@ -36,7 +36,8 @@ func (r *fixture) operatorDecides(d decision.Decision) {
 	}
 }
 
-// readMarkersAs starts background queries that always have the given result.
+// readMarkersAs starts background maintenance with a fake PHP agent that reports result for
+// every marker.
 func (r *fixture) readMarkersAs(g *lock.Gate, result transaction.Result) {
 	p := markerRequest(true).Policy
 	p.ReadMarker = func(context.Context, *transaction.Ticket, []byte) (*transaction.Outcome, error) {

@@ -156,8 +156,9 @@ func TestPageWithDifferentWaits(t *testing.T) {
 }
 
 func TestPagesAtMostDoubleTheWait(t *testing.T) {
-	// The delivery needs an order's lock and then a user's lock. Another delivery is ahead of
-	// it in each queue, and a page holds the order's lock.
+	// The delivery under test needs the object lock of an order and then that of a user. For
+	// each lock, another delivery is ahead of it. A browser's page request holds the order's
+	// lock.
 	const long = 5 * lockWait
 	for _, tt := range []struct {
 		name       string

@@ -25,8 +25,9 @@ type Record struct {
 	NoResponses int
 	// Unknowns is the number of unknown outcomes that count towards Policy.Attempts.
 	Unknowns int
-	// Generation selects the event's marker in the app's database. It increases when the
-	// event may run again although it took effect, fully or in part.
+	// Generation is part of the primary key of the event's marker. It increases when an
+	// operator retries or forgets a done event, and after a partial attempt, so that the
+	// existing marker does not block the next attempt.
 	Generation int
 	Token      Token
 	Version    Version

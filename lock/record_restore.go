@@ -23,7 +23,9 @@ func (r *Record) AfterRestore() (next Record, changed bool) {
 	next.NoResponses++
 	next.Lease, next.RunsUntil, next.Due = 0, max(0, r.RunsUntil), Never
 	next.Mark &^= markQueued
-	next.IgnoreMarker() // an attempt since the backup may have had no transaction
+	// A missing marker proves nothing after a restore, because an attempt made since the backup
+	// may have run without a transaction.
+	next.IgnoreMarker()
 	next.Normalize()
 	return next, true
 }

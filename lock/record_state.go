@@ -122,7 +122,8 @@ const (
 	// MarkTransaction means that the latest attempt was given a transaction whose result is
 	// not known yet. See [Record.InDoubt].
 	MarkTransaction Mark = 1 << (11 + iota)
-	// markEarlierInDoubt means that the claim was already in doubt when that attempt began.
+	// markEarlierInDoubt means that the claim was already in doubt when its latest attempt
+	// began.
 	markEarlierInDoubt
 	// MarkNoTransaction means that an operator chose to run the event without a transaction.
 	MarkNoTransaction

@@ -163,7 +163,8 @@ func testHeadersAreBounded(t *testing.T) {
 
 func TestLargeErrorPageIsSummarizedAndRelayedWhole(t *testing.T) {
 	t.Parallel()
-	// The message comes after max_stored_response, and contains an escaped credential.
+	// The page's error message starts beyond the first max_stored_response bytes, and contains
+	// the request's bearer token in HTML-escaped form.
 	page := "<style>" + strings.Repeat("x", 50<<10) + "</style><h1>Oops</h1><p>CANARY&amp;TOKEN is invalid</p>" + strings.Repeat("y", 200<<10)
 	for record, want := range map[string]string{"until-done": "Oops [redacted] is invalid", "none": ""} {
 		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_stored_response: 4KiB\nstore_requests: "+record))

@@ -114,7 +114,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case probe.IsPing(req):
 		probe.Pong(w)
 	case req.URL.Path == transaction.Path:
-		// Variants of the path are harmless, because a ticket header is never passed on.
+		// Only oncegate may call the PHP agent's path. An exact match is enough: a request for
+		// a URL variant reaches the app without its ticket header, so the agent ignores it.
 		http.NotFound(w, req)
 	case !ok:
 		h.passThrough(w, req, t, t.Config.Upstream)

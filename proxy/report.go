@@ -43,12 +43,14 @@ func (x *exchange) noteSignature(d *delivery.Delivery, valid bool, err error) {
 	}
 	x.report.Signature = outcome.SignatureValid
 	if x.report.Payload == (lock.Digest{}) {
-		// Without an event key, only the digest can match a rejected delivery with its retry.
+		// Record the payload's digest. A rejected delivery may have no event key, and the
+		// digest is then the only way to recognize that a later retry was accepted.
 		x.report.Payload = x.route.PayloadDigest(d)
 	}
 }
 
-// signatureFailure classifies the error of a delivery that was not verified.
+// signatureFailure returns whether err means that a delivery's signature was wrong, missing or
+// impossible to check. It returns 0 if err is unrelated to the signature.
 func (x *exchange) signatureFailure(err error) outcome.Signature {
 	if err == nil || x.route.Verifier == nil || !slices.Contains(x.route.Methods, x.req.Method) {
 		return 0

@@ -2,10 +2,10 @@ package transaction
 
 import "cmp"
 
-// An Error is a code that explains why an operation has no outcome.
+// An Error is a code that explains why a request to the PHP agent failed.
 type Error string
 
-// Errors that the agent reports. After each of them, the handler has not run.
+// Errors that the PHP agent reports. Each means that the request did not run the app's handler.
 const (
 	ErrBadTicket           Error = "bad_ticket"
 	ErrUnreadableKey       Error = "unreadable_key"
@@ -19,7 +19,8 @@ const (
 	ErrNotLaravel          Error = "not_laravel"
 )
 
-// Errors that oncegate detects. They do not show whether the handler has run.
+// Errors for a response whose outcome header is missing or invalid. The app's handler may or
+// may not have run.
 const (
 	ErrNoOutcome  Error = "no_outcome"
 	ErrBadOutcome Error = "bad_outcome"
@@ -33,7 +34,7 @@ var messages = map[Error]string{
 	ErrMissingTable:        "the table oncegate_markers is missing from the app's database; let the app's database user create tables, and oncegate will create it",
 	ErrUnsupportedDatabase: "the PHP agent does not support the app's default database connection; use PostgreSQL, MariaDB, MySQL or SQLite",
 	ErrDatabaseUnreachable: "the PHP agent cannot use the app's database; check the database and PHP's error log",
-	ErrPreload:             "the PHP agent does not work with opcache.preload; remove that setting or transaction: true",
+	ErrPreload:             "the PHP agent does not work with opcache.preload; remove that setting from PHP, or remove transaction: true",
 	ErrOctane:              "the PHP agent does not work with Laravel Octane; use PHP-FPM for this route, or remove transaction: true",
 	ErrNotLaravel:          "the request did not start a Laravel app; check the upstream and PHP's error log",
 	ErrNoOutcome:           "the PHP agent did not respond; check that auto_prepend_file loads the agent, that the app does not use Octane, and that the web server passes " + Path + " to Laravel",

@@ -39,8 +39,8 @@ const (
 // A Key signs tickets and outcomes.
 type Key []byte
 
-// ParseKey returns the key in the content of a key file. It ignores the surrounding
-// characters that PHP's trim function removes.
+// ParseKey returns the transaction key, given the content of its file. It trims the same
+// characters as PHP's trim function, so that oncegate and the agent use the same key.
 func ParseKey(content []byte) (Key, error) {
 	key := bytes.Trim(content, " \t\n\r\x00\v")
 	if len(key) < minKeyLength {

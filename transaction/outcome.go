@@ -37,7 +37,8 @@ func (op Operation) results() []Result {
 type Outcome struct {
 	Nonce  string `json:"nonce,omitempty"`
 	Result Result `json:"outcome"`
-	// Earlier is true if Result describes the marker of an earlier run.
+	// Earlier is true if the agent found a marker from an earlier attempt, and so did not run
+	// the handler. Result then describes that earlier attempt.
 	Earlier bool `json:"earlier,omitempty"`
 	// Effect is the run's first effect outside the transaction, such as "sent mail".
 	Effect    string     `json:"effect,omitempty"`

@@ -34,7 +34,7 @@ type Ticket struct {
 
 	Namespace  string `json:"namespace"`
 	Scope      string `json:"scope"`
-	Event      string `json:"event"` // the beginning of the event key, for people who read the table
+	Event      string `json:"event"` // the start of the event key, for people who read the marker table
 	Generation int    `json:"generation"`
 	Marker     string `json:"marker"` // the marker's primary key
 	// Retention is the age in seconds from which the agent ignores a marker. Zero means that
@@ -69,7 +69,8 @@ const maxEvent = 191
 // SetEvent makes the ticket refer to the marker of one generation of an event. Each
 // generation can take effect once.
 func (t *Ticket) SetEvent(eventKey string, generation int) {
-	// Changing this format would hide all existing markers. No field can contain a newline.
+	// The hash is the marker's primary key. Never change its input format, or existing markers
+	// would no longer be found. Newlines are safe separators, because no field can contain one.
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s\n%d", t.Namespace, t.Scope, eventKey, generation))
 	t.Event, t.Generation, t.Marker = eventKey[:min(len(eventKey), maxEvent)], generation, hex.EncodeToString(sum[:])
 }

@@ -40,9 +40,9 @@ func AppsOwn503(h http.Header) bool {
 // ServerError reports whether a status means that the app failed, possibly after partial work.
 func ServerError(status int) bool { return status >= 500 }
 
-// MayBypassAgent reports whether a response with this status can lack the PHP agent's
-// outcome although the agent is installed, because PHP crashed or the web server applied a
-// limit.
+// MayBypassAgent reports whether status can result from a PHP crash or from a web server's size
+// or rate limit. Such a response may lack the PHP agent's outcome header even though the agent
+// is installed correctly.
 func MayBypassAgent(status int) bool {
 	return ServerError(status) || status == 413 || status == 429 || status == 431
 }

@@ -27,7 +27,9 @@ func TestProtections(t *testing.T) {
 func TestRegressions(t *testing.T) {
 	for _, m := range mutation.Regressions {
 		t.Run(m.Name, func(t *testing.T) {
-			t.Parallel() // many bugs are detected only after an idle wait of a minute
+			// Run in parallel, because many mutations make a test wait idly for a minute before
+			// it fails.
+			t.Parallel()
 			overlay, err := mutation.Overlay(root, t.TempDir(), m.Mutation)
 			if err != nil {
 				t.Fatal(err)

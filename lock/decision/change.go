@@ -91,8 +91,9 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 	return next, nil
 }
 
-// updateTransaction sets the generation and the transaction marks of next, which is the
-// result of applying the decision to r.
+// updateTransaction sets next's generation, and whether its next attempt may use a transaction.
+// r is the claim before the operator's decision, and next is the claim after it. A claim that
+// is still in doubt is left unchanged.
 func (d *Decision) updateTransaction(r, next *lock.Record) {
 	if next.InDoubt() {
 		return

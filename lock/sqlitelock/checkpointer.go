@@ -14,7 +14,7 @@ const (
 	// large ones.
 	betweenCheckpoints = 60 * time.Millisecond
 	// commitsPerCheckpoint is the number of commits that trigger a checkpoint. A checkpoint
-	// needs up to three disk syncs, which would add much to the cost of a few commits.
+	// needs up to three disk syncs, so waiting spreads that cost over many commits.
 	commitsPerCheckpoint = 64
 	// The write-ahead log is truncated when there has been no write for truncateAfter, but
 	// at most once per truncateEvery. These limits do not apply if the log contains data
@@ -80,7 +80,7 @@ func (c *checkpointer) run(ctx context.Context) {
 		case <-c.notified:
 		case <-idle.C:
 			if c.commits.Load() > 0 {
-				break // too few commits to trigger a checkpoint, but they have waited long enough
+				break // the timer has expired, so checkpoint without waiting for commitsPerCheckpoint
 			}
 			if (c.needsScrub.Load() || time.Since(emptied) > truncateEvery) && c.truncate() {
 				emptied = time.Now()

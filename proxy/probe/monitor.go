@@ -14,21 +14,21 @@ import (
 	"oncegate/transport/routing"
 )
 
-// tick is how often a route's own URL is probed, and how often a round that found a problem
-// is repeated. It is also the delay before the first round, which gives the process time to
-// begin receiving traffic.
+// tick is the time between probes of each route's exact public URL. While probes find a
+// problem, the URL variants are probed this often too. The first probe also waits for one tick,
+// which gives the process time to begin receiving traffic.
 const tick = time.Minute
 
-// A Monitor probes each route's own URL every minute, and its common URL variants every
-// probe_interval. Its fields are set before Run and don't change; Report may be called at any
-// time.
+// A Monitor probes each route's exact public URL every minute, and common variants of that URL
+// every probe_interval. Its fields must not change after Run is called. Report may be called at
+// any time.
 type Monitor struct {
 	Config func() *config.Config // returns the current configuration
 	Client *http.Client
 	Log    *slog.Logger
-	// Probed, if set, receives each route's result after a round. bypass describes a probe
-	// that bypassed oncegate, and unreachable one to the route's own public URL that got no
-	// response. Each is empty if there was no such probe.
+	// Probed, if set, is called after a route's URL variants have been probed. bypass describes
+	// a probe that bypassed oncegate. unreachable describes a probe of the route's exact public
+	// URL that got no response. Each is empty if there was no such probe.
 	Probed func(route, bypass, unreachable string)
 
 	last atomic.Pointer[tally]
@@ -106,8 +106,9 @@ func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, he
 	return counts, healthy
 }
 
-// probeRoute probes one route's common URL variants and adds the replies to counts. It returns
-// the arguments for Monitor.Probed.
+// probeRoute probes one route's common URL variants and adds the replies to counts. bypass
+// describes the first probe that bypassed oncegate. unreachable is set if the route's exact
+// public URL did not respond.
 func (m *Monitor) probeRoute(ctx context.Context, p Prober, origins []Origin, counts tally) (bypass, unreachable string) {
 	for _, at := range origins {
 		for i, r := range p.survey(ctx, at, common) {

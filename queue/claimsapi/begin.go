@@ -33,7 +33,9 @@ func (s *Server) begin(c *call, b *claims.BeginRequest) claims.Reply {
 	}
 	var pruneAge claims.Seconds
 	if req.Policy.Transaction {
-		pruneAge = s.pruneAge(c, scope) // before the claim, so that it uses none of the app limit
+		// pruneAge may query the store. Call it before claiming the job, so that the query's
+		// time does not count towards the job's app_limit.
+		pruneAge = s.pruneAge(c, scope)
 	}
 	id := holdID{req.Items[0].Key, req.Owner}
 	unlock := s.holds.lock(c.lockWaits, id)

@@ -12,20 +12,22 @@ import (
 	"oncegate/transaction"
 )
 
-// transactionTicket returns the ticket with which the client runs the attempt, or nil if
-// the attempt has no transaction. The ticket is not signed, because the client asked for it
-// over its own connection.
+// transactionTicket returns the ticket with which the queue worker runs the attempt, or nil if
+// the attempt has no transaction. The ticket needs no signature, because the worker receives it
+// directly from oncegate in the reply to its begin call.
 func transactionTicket(a *lock.Attempt, p *lock.Policy) *transaction.Ticket {
 	t := a.TransactionTicket()
 	if t != nil {
-		// Let the job's own timeout end a slow job before the database closes its connection.
+		// The database closes a connection whose transaction is idle for t.Timeout. Extend that
+		// limit, so that a slow job reaches its own timeout first.
 		t.Timeout += int64(p.Lease.Seconds())
 	}
 	return t
 }
 
-// withTransaction refines end with the state in which the client left the attempt's marker.
-// It never changes end.State.
+// withTransaction adds details from o, the queue worker's report about its transaction, to end,
+// the outcome with which the worker settles the attempt. For example, it records that a
+// released attempt was rolled back. It never changes end.State.
 func withTransaction(end lock.Outcome, o *transaction.Outcome, mark lock.Mark) lock.Outcome {
 	if o.Result == transaction.Absent {
 		end.MarkerAbsent = true
@@ -69,8 +71,9 @@ func (p *pruneSchedule) due(scope string) bool {
 	return true
 }
 
-// pruneAge returns the age from which the client should delete the scope's markers, or 0 if
-// it should delete none. Only clients can reach the database of an app that has no webhooks.
+// pruneAge returns the age above which the queue worker should delete the scope's markers, or 0
+// if the worker should delete none now. Workers do the deleting because oncegate cannot contact
+// the PHP agent of an app that only runs jobs.
 func (s *Server) pruneAge(c *call, scope *config.Scope) claims.Seconds {
 	if !s.prunes.due(scope.Name) {
 		return 0

@@ -59,7 +59,8 @@ func TestTicketNeedsBothTheSettingAndTheClient(t *testing.T) {
 				t.Errorf("%+v got a ticket", b)
 			}
 		}
-		// The crashed attempt wrote no marker, so a missing marker would prove nothing.
+		// The crashed attempt ran without a transaction, so a missing marker does not show that
+		// it had no effect. The job must be held.
 		c.begin(transactionJob("jobs"), claims.Held)
 	})
 }

@@ -37,7 +37,7 @@ func (p *program) doctorCommand() *cobra.Command {
 		Long: `Check the configuration, the store, the clocks, the app, PHP-FPM's time limits and
 the permissions of secret files, and suggest a fix for each problem.
 
-The problems that "oncegate status" reports are included.
+The report also includes the problems that "oncegate status" finds.
 
 If public_url or --public is set, also test that webhooks cannot bypass oncegate. This
 sends a probe to each URL variant of each route, over HTTP and HTTPS. A probe that

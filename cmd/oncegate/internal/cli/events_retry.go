@@ -46,7 +46,7 @@ whole batch unless the route sets batch: split.` + decideHelp,
 	cmd.Flags().BoolVar(&flags.force, "force", false, "retry even if the app may still be running the last attempt")
 	cmd.Flags().BoolVar(&flags.nextDelivery, "next-delivery", false, "wait for the provider's next delivery even if the request is stored (not for inbox events)")
 	cmd.Flags().BoolVar(&flags.resign, "re-sign", false, "confirm that the stored request is genuine, and sign it with the route's first secret")
-	cmd.Flags().BoolVar(&flags.noTransaction, "without-transaction", false, "run the event without a transaction, and ignore its marker, although transaction: true is set")
+	cmd.Flags().BoolVar(&flags.noTransaction, "without-transaction", false, "override transaction: true, so that the event runs without a transaction and its marker is ignored")
 	cmd.Flags().Float64Var(&flags.rate, "rate", 0, "send at most this `number` of stored requests per second")
 	return cmd
 }

@@ -51,7 +51,7 @@ choose a site with --site.`,
   # Apply them. At first, duplicates are only counted.
   oncegate init --laravel /home/forge/shop --apply
 
-  # Start stopping duplicates, and report problems to Slack.
+  # Block duplicates, and report problems to Slack.
   oncegate init --mode enforce --notify https://hooks.slack.com/services/... --apply
 
   # Let all requests through again.
@@ -81,7 +81,7 @@ choose a site with --site.`,
 	flags.StringVar(&f.Notify, "notify", "", "report problems to this email (smtp://), Slack or webhook `URL`; --apply sends a test message")
 	flags.BoolVar(&f.force, "force", false, "enforce a route even if all of its observed deliveries would be rejected")
 	flags.BoolVar(&f.transaction, "transaction", false, "load the PHP agent and run Laravel's handlers in transactions; read docs/guides/transactions.md first")
-	flags.StringVar(&f.copyAgent, "copy-agent", "", "only write the PHP agent, its ini file and a new key to this `folder`; for init containers")
+	flags.StringVar(&f.copyAgent, "copy-agent", "", "write the PHP agent, its ini file and a transaction key to this `folder`, then exit (for init containers)")
 	flags.BoolVar(&f.apply, "apply", false, "make the changes instead of only showing them")
 	return cmd
 }

@@ -38,7 +38,8 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags)
 			"See the errors below. If the URL is wrong, set --public. To revert, run oncegate undo.")
 		result = errReported
 	case result == nil:
-		// The health model knows nothing about the app's code or about unprobed server blocks.
+		// The health report omits the errors that init found in the app's code and the server's
+		// configuration. Replace its headline, which might otherwise say that all is well.
 		if n := plan.Report.Errors(); n > 0 {
 			report.Headline = "The changes were applied, but init found " + count(n, "error") + " that you need to fix. See the table of checks below."
 		}
@@ -53,8 +54,9 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags)
 	return errors.Join(result, err)
 }
 
-// healthAfterRestart saves the results of [setup.Plan.Probe] in the store, so that every command
-// knows them at once, and returns the health of the site in p.systemDir.
+// healthAfterRestart returns the health of the site in p.systemDir after init has restarted
+// oncegate. It first saves bypasses, the per-route results of [setup.Plan.Probe], in the store,
+// so that this report and later commands reflect those probes.
 func (p *program) healthAfterRestart(ctx context.Context, bypasses map[string]string) (report *health.Report, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*commandTimeout)
 	defer cancel()
@@ -64,8 +66,9 @@ func (p *program) healthAfterRestart(ctx context.Context, bypasses map[string]st
 				return err
 			}
 		}
-		// The new process publishes its status every few seconds. It also started before nginx was
-		// reloaded, so its first check of the app may have failed.
+		// Just after a restart, two failures can be false alarms, so give them time to clear.
+		// oncegate looks stopped until the new process saves its status in the store. The app
+		// looks unreachable if that process checked it before nginx was reloaded.
 		mayBeStale := func(problem health.Problem) bool {
 			return problem.Kind == health.KindStopped || problem.Kind == health.KindApp
 		}
@@ -98,8 +101,8 @@ func (p *program) checkSafeToEnforce(ctx context.Context, plan *setup.Plan) erro
 	return p.checkObserved(&status, plan.NewlyEnforced)
 }
 
-// checkObserved returns an error if one of the named routes would reject all of its observed
-// deliveries. It prints a warning if status cannot show that.
+// checkObserved returns an error if enforcing one of the named routes would reject every
+// delivery that the route has observed. If the store could not be read, it prints a warning.
 func (p *program) checkObserved(status *statusResult, routes []string) error {
 	if status.storeFailed() {
 		fmt.Fprintln(p.stderr, "warning: could not check the observed deliveries: the store is unreachable or unusable; run `oncegate doctor`")

@@ -12,9 +12,11 @@ import (
 	"oncegate/config"
 )
 
-// selectSite points p.systemDir at the site that --site or --config names, on a server where init
-// has set up sites. If neither names one, it selects the first site, and lists all of them in
-// p.candidates.
+// selectSite sets p.systemDir to the configuration folder of one of the sites that init has set
+// up. name is the value of --site.
+//
+// If name is empty, selectSite lists all sites in p.candidates. It then selects the site whose
+// folder contains the configuration file in use, or else the first site.
 func (p *program) selectSite(cmd *cobra.Command, name string) error {
 	sites, err := setup.Host{ConfigDir: p.systemDir}.Sites()
 	if name != "" {
@@ -23,7 +25,8 @@ func (p *program) selectSite(cmd *cobra.Command, name string) error {
 		}
 		return p.selectNamedSite(cmd, sites, name)
 	}
-	// Ignore err, because only root can list the sites, and most commands do not need them.
+	// Ignore the error from Sites: only root can list the sites, and most commands work without
+	// that list.
 	file := p.getenv("ONCEGATE_CONFIG")
 	if flag := cmd.Flag("config"); flag != nil && flag.Changed {
 		file = flag.Value.String()

@@ -35,7 +35,7 @@ func (p *program) statusCommand() *cobra.Command {
 confirmed or failing, with the reason and the next step. Counts of deliveries and events
 follow. A duplicate is "late" if it arrives more than five minutes after the first.
 
-The exit status is 1 if a person is needed, and 4 if the store or the admin API cannot
+The exit status is 1 if you need to act, and 4 if the store or the admin API cannot
 be used. Warnings do not affect the exit status.
 
 A running oncegate sends its own notifications. To be told when oncegate itself is down,
@@ -53,7 +53,7 @@ amounts if the routes have amount and currency tags. It does not check for probl
 	f := cmd.Flags()
 	f.StringVar(&flags.since, "since", "", "count deliveries of the last `duration`, such as 1h (default: all logged; with --report: 7d, at most 35d)")
 	f.BoolVarP(&flags.quiet, "quiet", "q", false, "print only what needs attention")
-	f.BoolVar(&flags.notify, "notify", false, "tell the channels in the notify setting if oncegate has stopped responding, or responds again")
+	f.BoolVar(&flags.notify, "notify", false, "send a notification if the running oncegate has stopped responding or has recovered")
 	f.BoolVar(&flags.rejected, "rejected", false, "list the verified deliveries that were rejected and have not been accepted since")
 	f.BoolVar(&flags.report, "report", false, "print a summary report for the period")
 	f.BoolVar(&flags.asHTML, "html", false, "with --report: print HTML for use in an email")
@@ -81,8 +81,9 @@ func (f *statusFlags) validate() (time.Duration, error) {
 	return period, nil
 }
 
-// statusOfSites reports on every site that init has set up, so that a failing site is not
-// overlooked. If the flags select one configuration, it reports only on that.
+// statusOfSites prints the status of every site that init has set up, so that a failing site is
+// not overlooked. It covers only one site if the user has selected a configuration or an admin
+// URL, or has passed --report or --rejected.
 func (p *program) statusOfSites(ctx context.Context, flags *statusFlags) (err error) {
 	selected := flags.configFlags != configFlags{} || flags.admin != "" || p.getenv("ONCEGATE_CONFIG") != ""
 	if len(p.candidates) < 2 || selected || flags.report || flags.rejected {
@@ -112,7 +113,8 @@ func (p *program) status(ctx context.Context, flags *statusFlags) error {
 		return p.statusRejected(ctx, flags)
 	case flags.notify:
 		s.Report, err = p.checkAndNotify(ctx, flags.adminFlags)
-	case flags.quiet: // meant for periodic checks, so skip the expensive count of all events
+	case flags.quiet:
+		// --quiet is meant for periodic checks, so skip the expensive count of all events.
 		s, err = p.readStatus(ctx, &flags.adminFlags, nil)
 	default:
 		s, err = p.readStatus(ctx, &flags.adminFlags, &period)
@@ -143,8 +145,8 @@ func (s *statusResult) storeFailed() bool {
 	return slices.ContainsFunc(s.Problems, func(p health.Problem) bool { return p.Kind == health.KindStore })
 }
 
-// readStatus returns the health and, unless period is nil, the counts for that period. If only
-// the counts fail, it returns the health together with the error.
+// readStatus returns the health report. Unless period is nil, it adds the counts of events and
+// of that period's deliveries. If counting fails, it returns the report along with the error.
 func (p *program) readStatus(ctx context.Context, flags *adminFlags, period *time.Duration) (s statusResult, err error) {
 	err = p.withAdmin(ctx, flags, func(ctx context.Context, d adminAPI) (err error) {
 		// With --admin, ctx has the long apiTimeout. Shorten it, so that a hung oncegate is

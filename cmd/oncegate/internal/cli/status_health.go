@@ -80,12 +80,13 @@ func (p *program) statusRejected(ctx context.Context, flags *statusFlags) error 
 	})
 }
 
-// restartAllowance is how long `status --notify` waits before it contacts oncegate a second
-// time, so that a restart is not reported.
+// restartAllowance is how long `status --notify` waits before it retries a failed call to the
+// admin API. The retry keeps a brief restart from being reported as an outage.
 const restartAllowance = 5 * time.Second
 
-// checkAndNotify asks the running oncegate for its health, and sends a notification if it has
-// stopped responding or responds again. It may return both a report and an error.
+// checkAndNotify asks the running oncegate for its health report. It sends a notification if
+// that process has stopped responding, or has recovered since the last such notification. It
+// may return both a report and an error.
 func (p *program) checkAndNotify(ctx context.Context, flags adminFlags) (*health.Report, error) {
 	c, err := config.LoadForNotifying(p.find(flags.options(p.env)))
 	if err != nil {

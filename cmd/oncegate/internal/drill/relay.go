@@ -20,8 +20,9 @@ import (
 // false to abort the connection.
 type fault func(run func()) (pass bool)
 
-// A relay is a proxy between the drill's oncegate and the app. It injects faults and counts
-// the requests that reach the app. With transactions, it counts only the runs that took effect.
+// A relay is a proxy between the drill's oncegate and the app. It injects faults and counts the
+// requests that reach the app. On a route with transaction: true, it counts only the requests
+// that the PHP agent reports as committed or partial.
 type relay struct {
 	server
 	app    forward.App

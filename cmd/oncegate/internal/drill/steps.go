@@ -34,7 +34,7 @@ type result struct {
 	// runs is the number of requests that reached the app, and effects is the number of
 	// effects that they caused.
 	runs, effects int
-	rollbacks     int  // runs that the PHP agent rolled back, which runs does not include
+	rollbacks     int  // requests that the PHP agent rolled back; not counted in the runs field
 	missed        bool // the fault came too late
 	appFailed     bool // the app failed although the step did not break it
 }

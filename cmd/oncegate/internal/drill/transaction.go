@@ -13,7 +13,8 @@ import (
 	"oncegate/transaction"
 )
 
-// An agentTap lets the relay read and change the messages between the gate and the PHP agent.
+// An agentTap intercepts the messages between the drill's oncegate and the PHP agent. It
+// rewrites tickets and records the outcomes that the agent reports.
 type agentTap struct {
 	key      transaction.Key
 	validFor time.Duration
@@ -31,13 +32,16 @@ func newAgentTap(c *config.Config, r *config.Route) *agentTap {
 	return &agentTap{key: c.TransactionKey, validFor: longestRun(r), markers: map[string]bool{}}
 }
 
-// reissue replaces the ticket in h and returns the new one. It returns nil if h has no ticket.
+// reissue replaces the ticket in the request headers h with a copy that has a later deadline.
+// If a.failNext is set, the copy also forces a rollback. reissue returns the copy, or nil if h
+// has no valid ticket.
 func (a *agentTap) reissue(h http.Header) *transaction.Ticket {
 	t, err := a.key.ParseTicket(h.Get(transaction.TicketHeader))
 	if err != nil {
 		return nil
 	}
-	// The gate runs with an app_limit of 0, so its own tickets expire at once.
+	// The drill's oncegate has an app_limit of 0, so the tickets that it issues expire at once.
+	// Extend the deadline, or the agent would reject them.
 	t.Deadline, t.Timeout = time.Now().Add(a.validFor).Unix(), int64(a.validFor.Seconds())
 	if t.Operation == transaction.Run && a.failNext.Swap(false) {
 		t.Success = [][2]int{{0, 0}}
@@ -46,9 +50,10 @@ func (a *agentTap) reissue(h http.Header) *transaction.Ticket {
 	return t
 }
 
-// record saves the outcome in the response headers h. It reports whether the outcome reveals a
-// run that took effect and has not been reported yet. A run that was killed after its commit
-// has no outcome, so it is reported when a later ticket finds its marker.
+// record saves the PHP agent's outcome for ticket t, which it reads from the response headers
+// h. It returns true once for each run of the handler that took effect. If PHP was killed
+// between the commit and the response, record returns true later, when another request finds
+// that run's marker.
 func (a *agentTap) record(t *transaction.Ticket, h http.Header) (tookEffect bool) {
 	o, err := a.key.ParseOutcome(h, t)
 	if err != nil {

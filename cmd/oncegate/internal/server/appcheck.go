@@ -19,12 +19,12 @@ const (
 	appDialTimeout   = 5 * time.Second
 )
 
-// An appChecker tests whether the upstreams are reachable, so that both a failure and its end
-// are noticed on a route without traffic.
+// An appChecker tests whether the upstreams are reachable, so that oncegate notices an outage
+// and the recovery even on a route without traffic.
 //
-// Normally it only opens a connection, which does not run the app. But a web server accepts
-// connections even if PHP-FPM is down. So after a delivery gets a 502, 503 or 504, the checker
-// sends requests until one succeeds.
+// Normally it only opens a connection, which does not run the app. However, a web server
+// accepts connections even if PHP-FPM is down. After a delivery gets a 502, 503 or 504, each
+// check therefore also sends a test request, until the app responds to one.
 type appChecker struct {
 	// responded is when each upstream last served a test request. Only check uses it.
 	responded map[config.Upstream]time.Time
@@ -38,7 +38,8 @@ func (s *service) watchApps(ctx context.Context, svc *admin.Service) {
 	for s.Pod != WorkerPod && sleep.For(ctx, appCheckInterval) {
 		c := s.current.Load()
 		var routes []*config.Route
-		// The app is expected to be down while its pod starts or terminates.
+		// Check no routes while the pod starts or oncegate shuts down, because the app may well
+		// be down at those times.
 		if starting := s.Pod == WebPod && !s.podReady.Load(); !starting && !s.draining.Load() {
 			routes = c.Routes
 			if !s.NoQueues {
@@ -46,7 +47,9 @@ func (s *service) watchApps(ctx context.Context, svc *admin.Service) {
 			}
 		}
 		reading, cancel := context.WithTimeout(ctx, appCheckTimeout)
-		signals, _ := svc.Signals(reading) // without the store, connections can still be tested
+		// The signals show which routes recently got a 502, 503 or 504. If they cannot be read
+		// from the store, the check still tests whether each upstream accepts connections.
+		signals, _ := svc.Signals(reading)
 		cancel()
 		s.monitor.apps.check(ctx, c, routes, signals)
 	}
@@ -77,7 +80,8 @@ func (a *appChecker) check(ctx context.Context, c *config.Config, routes []*conf
 	a.failed = failed
 }
 
-// test returns why u is unreachable, or "" if it is reachable.
+// test returns why u is unreachable, or "" if it is reachable. It opens a connection and, if
+// request is true, also sends a test request.
 func (a *appChecker) test(ctx context.Context, c *config.Config, u config.Upstream, request bool) string {
 	if err := dialUpstream(ctx, u); err != nil {
 		if system, ok := errors.AsType[*os.SyscallError](err); ok {

@@ -26,8 +26,8 @@ type membership struct {
 	off []string   // the routes that an operator has switched off
 }
 
-// record adds a delivery's outcome to the delivery log, and to the hourly counts and health
-// signals that this replica saves in the store.
+// record adds a delivery's outcome to the delivery log, to the hourly counts, and to the data
+// from which the route's health is computed.
 func (s *service) record(o *outcome.Outcome) {
 	s.recorder.Record(o)
 	s.fleet.counter.Count(o)

@@ -7,8 +7,9 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// recordMarker logs and counts the result of a transaction that was resolved in the
-// background. The result is attributed to the first route of its scope.
+// recordMarker logs and counts the result of a transaction that oncegate learned by reading the
+// event's marker in the background. e names only a scope, so the result is counted for the
+// first route that uses that scope.
 func (s *service) recordMarker(e *lock.Event) {
 	s.recorder.RecordMarker(e)
 	class := outcome.ClassOfTransaction(e.Transaction)

@@ -15,23 +15,27 @@ import (
 )
 
 const (
-	// How often the health is evaluated, with and without notification channels.
+	// The routes' health is evaluated every notifyInterval if a notification channel is
+	// configured, and every metricsInterval otherwise.
 	notifyInterval  = 5 * time.Second
 	metricsInterval = 15 * time.Second
-	// An evaluation reads every unfinished event. To limit the load on the store, the next
-	// one waits for at least restFactor times as long as it took, up to maxRest.
+	// Evaluating the routes' health reads every unfinished event. To limit the load on the
+	// store, the pause after an evaluation is at least restFactor times that evaluation's
+	// duration, but at most maxRest.
 	restFactor = 20
 	maxRest    = 2 * time.Minute
 )
 
-// A monitor has the latest health of the namespace, and this replica's view of the app.
+// A monitor keeps the latest health report for all routes, the notifier that announces its
+// problems, and the results of this replica's attempts to reach the app.
 type monitor struct {
 	report   atomic.Pointer[health.Report]
 	notifier *notify.Notifier
 	apps     appChecker
 }
 
-// startMonitor starts evaluating the health for the metrics and the notifications.
+// startMonitor starts two background loops. One checks that the app is reachable, and the other
+// evaluates the routes' health for metrics and notifications.
 func (s *service) startMonitor(svc *admin.Service) {
 	s.monitor.notifier = notify.New(svc.Shared(), s.fleet.Self().ID, s.log)
 	s.work.Go(func() { s.watchApps(s.shutdown, svc) })
@@ -44,7 +48,8 @@ func (s *service) startMonitor(svc *admin.Service) {
 	})
 }
 
-// checkHealth evaluates the health once, and returns the time until the next evaluation.
+// checkHealth evaluates the routes' health, saves the report for the metrics, and passes it to
+// the notifier. It returns the time until the next evaluation.
 func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Duration {
 	began := time.Now()
 	facts := health.Gather(ctx, svc)
@@ -64,7 +69,8 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 	return wait
 }
 
-// trackConfig tells the other replicas which secrets and paths are in use.
+// trackConfig adds each route's path and a fingerprint of its signing secrets to the health
+// data that replicas share, so that a change to either can be detected.
 func (s *service) trackConfig(c *config.Config) {
 	for _, r := range c.Routes {
 		s.fleet.signals.Add(r.Name, &fleet.Signals{SecretsID: r.SecretsID, Path: r.Path})
@@ -84,7 +90,9 @@ func (m *monitor) observeFailures(observe telemetry.HealthObserver) {
 	if report == nil {
 		return
 	}
-	// Give each route one series even if it is healthy, so that sums are 0 and not absent.
+	// Report zero problems of one arbitrary kind for every route. A healthy route would
+	// otherwise have no time series, and a query for its total would return nothing instead of
+	// 0.
 	for _, r := range report.Routes {
 		observe(r.Name, string(health.KindHeld), 0)
 	}

@@ -12,7 +12,8 @@ const probeTimeout = 10 * time.Second
 
 // startProbes periodically checks that each route's public URL reaches oncegate.
 func (s *service) startProbes() error {
-	// The engine's configuration also reflects the routes that an operator has switched off.
+	// Use the engine's configuration rather than s.current, because only the engine's shows
+	// which routes an operator has switched off.
 	current := func() *config.Config { return s.engine.Table().Config }
 	m := &probe.Monitor{Config: current, Probed: s.probed, Client: probe.NewClient(probeTimeout), Log: s.log}
 	if err := s.tel.ObserveProbes(m.Report); err != nil {
@@ -24,7 +25,8 @@ func (s *service) startProbes() error {
 
 func (s *service) probed(route, bypass, unreachable string) {
 	signals := fleet.Signals{PublicURL: fleet.NewCheck(unreachable)}
-	// A probe without a response does not show that an earlier bypass was fixed.
+	// If the public URL did not respond and no probe bypassed oncegate, keep the previous
+	// bypass result. An unanswered probe does not show that a bypass was fixed.
 	if bypass != "" || unreachable == "" {
 		signals.Bypass = fleet.NewCheck(bypass)
 	}

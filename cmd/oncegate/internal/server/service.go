@@ -66,9 +66,9 @@ type service struct {
 	recorder    *deliverylog.Recorder
 	public      *httpserver.Server
 	stats       statsCache
-	// background expires leases and purges old records. The field needs no mutex: after
-	// startup only the configuration watcher replaces it, and stop waits for the watcher to
-	// exit before using it.
+	// stopBackground stops the work that startBackground started. The field needs no mutex:
+	// after startup only the configuration watcher replaces it, and stop waits for the watcher
+	// to exit before calling it.
 	stopBackground func()
 
 	// awaitingApp is true while a sidecar's inbox and consumers wait for the app to start.

@@ -12,8 +12,8 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// agentSettingsPrefix starts the name of each file in which init sets auto_prepend_file. It makes
-// PHP and Apache read that file after their others.
+// agentSettingsPrefix starts the name of each file in which init sets auto_prepend_file. PHP
+// and Apache read configuration files in alphabetical order, so "zz" puts init's file last.
 const agentSettingsPrefix = "zz-agent-"
 
 const keyName = "transaction.secret"
@@ -31,14 +31,15 @@ type agentPlan struct {
 
 func (o Options) wantsTransaction() bool { return o.Transaction != nil && *o.Transaction }
 
-// hasAgent reports whether this run of init or an earlier one loads the agent.
+// hasAgent reports whether this run of init, or an earlier one, set up the PHP agent.
 func (r record) hasAgent() bool { return len(r.AgentUnits) > 0 }
 
 // phpRoot returns the document root that the web server passes to PHP.
 func (p *Plan) phpRoot() string { return filepath.Clean(cmp.Or(p.site.apache.root, p.site.root)) }
 
-// planAgent checks that the site can load the PHP agent, and plans the files that load it. given
-// contains only the options from this command line.
+// planAgent checks that the site can load the PHP agent, and plans the files that load it. It
+// does nothing if transactions are off. given contains the options from this command line,
+// without those remembered from earlier runs of init.
 func (p *Plan) planAgent(given Options) error {
 	if !p.wantsTransaction() {
 		return nil
@@ -52,7 +53,8 @@ func (p *Plan) planAgent(given Options) error {
 		return fmt.Errorf("cannot use transactions: %w\nto continue without them, pass --transaction=false", err)
 	}
 	first := len(p.changes)
-	// The settings come last, so that they never name a file that has not been written yet.
+	// Files are written in the order in which they are planned. Plan the auto_prepend_file
+	// setting last, so that it never names a file that does not exist yet.
 	if err := errors.Join(p.planKey(), p.planLoader(prepend), p.planAgentSettings(php)); err != nil {
 		return err
 	}
@@ -75,8 +77,12 @@ func (p *Plan) planKey() error {
 	return err
 }
 
-// planLoader plans the site's new prepend file. That file is not added to p.Files, so Undo keeps
-// it: PHP's workers use the old settings until a reload has finished.
+// planLoader plans prepend.php, the script that PHP will run before each of the site's pages.
+// The script includes the site's previous auto_prepend_file and then, if the request has a
+// ticket, the PHP agent.
+//
+// The script is left out of p.Files so that Undo does not delete it. PHP's workers still need
+// the script until they have reloaded their settings.
 func (p *Plan) planLoader(previous phpSetting) error {
 	text := "<?php\n\n// Written by oncegate init. Every page fails if auto_prepend_file names this file and it is missing.\n"
 	if previous.value != "" {
@@ -118,9 +124,9 @@ func (p *Plan) planAgentSettings(php phpServer) error {
 	return p.write(file, text, 0o644)
 }
 
-// scriptDirs returns the folders in which PHP may be asked to run the scripts of a document root.
-// The web server may resolve the root's links first. If a link leads to one release of the app,
-// the result covers future releases too.
+// scriptDirs returns the folders under which PHP may see the scripts of a document root. These
+// are root itself and, if root contains symbolic links, the resolved path. A resolved path such
+// as shop/releases/42/public is shortened to shop/releases, to cover future deployments.
 func scriptDirs(root string) ([]string, error) {
 	resolved, err := filepath.EvalSymlinks(root)
 	if err != nil || resolved == root {
@@ -138,7 +144,8 @@ func (p *Plan) setTransaction(text string) (_ string, err error) {
 	if p.Transaction == nil {
 		return text, nil
 	}
-	// The key stays when transactions are turned off, so that earlier attempts can be resolved.
+	// Set transaction_key_file even if transactions are being turned off. oncegate needs the
+	// key to read the markers of claims that are still in doubt.
 	if p.hasAgent() {
 		if text, err = setSetting(text, p.host.keyFile(), "transaction_key_file"); err != nil {
 			return "", err

@@ -11,8 +11,9 @@ import (
 	"oncegate/transaction"
 )
 
-// prepareAgent runs after the files are written and before any service is reloaded. It lets PHP
-// read the key, and checks that the reload is safe.
+// prepareAgent makes PHP's user the owner of the transaction key, and checks that PHP can read
+// the agent. If PHP-FPM or Apache will be reloaded, it also validates their configuration. Call
+// it after writing the files and before reloading any service.
 func (p *Plan) prepareAgent(ctx context.Context) error {
 	if p.agent == nil {
 		return nil
@@ -20,15 +21,16 @@ func (p *Plan) prepareAgent(ctx context.Context) error {
 	if err := run(ctx, "chown", "--no-dereference", "--", p.agent.php.user, p.host.keyFile()); err != nil {
 		return err
 	}
-	// A strict umask may have made the site's new folder private.
+	// Check the permissions again, because Apply may just have created the site's configuration
+	// folder under a umask that keeps PHP out.
 	if err := p.host.checkAgentReadable(); err != nil || !p.agent.reload {
 		return err
 	}
 	return p.testAgentUnits(ctx)
 }
 
-// runningAgentUnits returns the members of r.AgentUnits that are running. The others may belong
-// to a PHP version that has been uninstalled.
+// runningAgentUnits returns the systemd units in r.AgentUnits that are active. An inactive unit
+// cannot be reloaded, and may belong to a PHP version that has been uninstalled.
 func (r record) runningAgentUnits(ctx context.Context) []string {
 	return slices.DeleteFunc(slices.Clone(r.AgentUnits), func(unit string) bool { return run(ctx, "systemctl", "is-active", unit) != nil })
 }
@@ -59,8 +61,8 @@ func (r record) reloadAgentUnits(ctx context.Context) error {
 
 func (p *Plan) reloadsAgent() bool { return p.agent != nil && p.agent.reload }
 
-// confirmAgent asks a newly loaded agent to create its table, which shows that the agent works.
-// It retries, because nginx and PHP reload asynchronously.
+// confirmAgent checks that a newly loaded PHP agent works, by asking it to create the marker
+// table. confirmAgent retries for ten seconds, because nginx and PHP reload asynchronously.
 func (p *Plan) confirmAgent(ctx context.Context) (err error) {
 	i := slices.IndexFunc(p.Config.Routes, func(r *config.Route) bool { return r.Transaction })
 	if !p.reloadsAgent() || i < 0 {

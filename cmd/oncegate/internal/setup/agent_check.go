@@ -68,7 +68,7 @@ func (h Host) modPHPServer() phpServer {
 	return s
 }
 
-// readPHPSettings returns the settings with which the requests to an nginx server block run.
+// readPHPSettings returns the PHP settings that apply to requests for an nginx server block.
 func (p *Plan) readPHPSettings(php phpServer, pool pool, server nginxconf.Directive) *phpSettings {
 	s := &phpSettings{root: p.phpRoot()}
 	s.addINIDir(php.iniDir, serverNames(server))
@@ -112,8 +112,10 @@ func (p *Plan) checkPHPSettings(php phpServer) (prepend phpSetting, err error) {
 	return prepend, nil
 }
 
-// otherPHPSettings returns the settings of the other requests that would load the agent: those
-// for scripts in nearby subfolders, and those to other server blocks with the same document root.
+// otherPHPSettings returns the PHP settings for the parts of the site that main does not
+// describe, but that would also load the agent. Those parts are the folders up to two levels
+// below the document root, and each nginx server block that runs the app on the same PHP
+// service.
 func (p *Plan) otherPHPSettings(php phpServer, main *phpSettings) ([]*phpSettings, error) {
 	subfolders := &phpSettings{root: main.root, all: slices.Clone(main.all)}
 	subfolders.addAppFiles("*", php.isModPHP())
@@ -134,8 +136,9 @@ func (p *Plan) otherPHPSettings(php phpServer, main *phpSettings) ([]*phpSetting
 	return all, nil
 }
 
-// checkBasedir returns an error if an open_basedir setting excludes any of paths. It checks
-// overridden settings too, because a wrong guess about their precedence would break every page.
+// checkBasedir returns an error if an open_basedir setting would stop PHP from opening any of
+// paths. It also checks settings that appear to be overridden: if one of them applied after
+// all, PHP could not open its auto_prepend_file, and every page would fail.
 func checkBasedir(s *phpSettings, paths ...string) error {
 	for _, setting := range s.all {
 		if setting.name != "open_basedir" || setting.value == "" {

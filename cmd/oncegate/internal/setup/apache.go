@@ -23,8 +23,8 @@ var (
 	apacheFastCGI     = regexp.MustCompile(`unix:([^|\s]+)\|fcgi:|fcgi://([\w.]+:\d+)`)
 )
 
-// findApacheSite finds the virtual hosts whose DocumentRoot is the app in dir. It reads the
-// usual folders instead of following Include directives.
+// findApacheSite finds the virtual hosts whose DocumentRoot belongs to the app in dir. It reads
+// Apache's standard folders, such as sites-enabled, and does not follow Include directives.
 func (h Host) findApacheSite(dir string) (s apacheSite) {
 	var global strings.Builder
 	var ports []string

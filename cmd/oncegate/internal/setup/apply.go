@@ -144,8 +144,9 @@ func waitFor(ctx context.Context, limit time.Duration, condition func() bool) bo
 // Probe checks that requests to the routes' public URLs reach oncegate. Call it after Apply.
 // It retries for several seconds, because nginx reloads asynchronously.
 //
-// bypasses has an entry for each route whose probes gave a clear result. The value describes how
-// a probe bypassed oncegate, or is empty if none did.
+// bypasses maps a route's name to a description of a probe that bypassed oncegate, or to "" if
+// the public URL reached oncegate and no bypass was found. A route has no entry if the probes
+// showed neither, for example because nothing responded.
 func (p *Plan) Probe(ctx context.Context) (report doctor.Report, bypasses map[string]string) {
 	if p.onlyOff {
 		return nil, nil

@@ -46,7 +46,9 @@ func (p *Plan) planConfig(ctx context.Context, given Options) error {
 	return p.write(file, text, 0o644)
 }
 
-// keepConfig handles an oncegate.yaml that the user has edited.
+// keepConfig plans to keep an oncegate.yaml that the user has edited, changing only what
+// --mode, --notify and --transaction ask for. It rejects options that would regenerate the
+// file.
 func (p *Plan) keepConfig(given Options) error {
 	file := p.host.configFile()
 	if given.Public != "" || given.Routes != nil || given.AppLimit != 0 {
@@ -227,8 +229,8 @@ func (p *Plan) route(h phpapp.Webhook, before string) string {
 	return text
 }
 
-// noteInvalidRoute warns that the named route for h was skipped because loading it failed with
-// err.
+// noteInvalidRoute adds a warning that webhook h was skipped. name is the route that init
+// generated for h, and err is the error from validating that route.
 func (p *Plan) noteInvalidRoute(h phpapp.Webhook, name string, err error) {
 	file := p.envFile
 	if file == "" {

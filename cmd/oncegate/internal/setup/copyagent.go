@@ -12,7 +12,8 @@ import (
 // PHPDir is where the Debian package and the container image keep oncegate's PHP files.
 const PHPDir = "/usr/share/oncegate"
 
-// agentINI loads the agent from the directory %[1]s.
+// agentINI is the template of the php.ini file that loads the PHP agent. Its argument is the
+// directory that [CopyAgent] writes to.
 const agentINI = `; Written by oncegate init. PHP must read this file after its other ini files.
 ; If one of those sets auto_prepend_file, the agent loads that file too.
 oncegate.prepend_file = "${auto_prepend_file}"
@@ -56,7 +57,8 @@ func CopyAgent(source fs.FS, dir string) error {
 			return err
 		}
 	}
-	// Write the settings last, because every page fails if they name a missing file.
+	// Write the ini file last, because every page fails if auto_prepend_file names a missing
+	// file.
 	return write("ini/oncegate.ini", fmt.Sprintf(agentINI, dir))
 }
 

@@ -14,7 +14,8 @@ type loweredMode struct {
 	To   config.Mode `json:"to"`
 }
 
-// strictness orders the modes. Those that stop duplicates, such as inbox, rank with enforce.
+// strictness ranks a mode: 0 for off, 1 for observe, and 2 for every mode that stops
+// duplicates, such as enforce and inbox.
 func strictness(mode config.Mode) int {
 	lenient := []config.Mode{config.ModeOff, config.ModeObserve}
 	if i := slices.Index(lenient, mode); i >= 0 {
@@ -24,8 +25,10 @@ func strictness(mode config.Mode) int {
 }
 
 // setMode returns the configuration text with p.Mode applied. A route's own mode overrides the
-// top-level one, so setMode also lowers every route mode that is stricter than p.Mode. It saves
-// the original values in p.Lowered, and restores them when p.Mode is raised again.
+// top-level one, so setMode also replaces each route mode that is stricter than p.Mode.
+//
+// For example, --mode observe changes a route's "mode: inbox" to observe. The original value is
+// saved in p.Lowered, so that a later --mode enforce restores inbox.
 func (p *Plan) setMode(text string) (_ string, err error) {
 	root, errs := strictyaml.Parse([]byte(text))
 	if errs != nil {
@@ -65,7 +68,8 @@ func (p *Plan) setMode(text string) (_ string, err error) {
 	return text, nil
 }
 
-// planEnforced records which routes will be enforced, and which of them were not before.
+// planEnforced lists the routes that will be enforced in p.Enforced. If init has run for the
+// site before, those that were not enforced then are also listed in p.NewlyEnforced.
 func (p *Plan) planEnforced() error {
 	before := p.Enforced
 	p.Enforced = nil

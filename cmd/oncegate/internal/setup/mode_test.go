@@ -13,7 +13,7 @@ func (r fixture) configText(t *testing.T) string {
 	return file.Text
 }
 
-// apply plans the app in folder and writes the files.
+// apply plans init's changes for the app in folder, and writes the planned files.
 func (r fixture) apply(t *testing.T, folder string, o Options) *Plan {
 	t.Helper()
 	p, output := r.plan(t, folder, o)

@@ -44,8 +44,9 @@ func (p *Plan) planNginx() error {
 	return nil
 }
 
-// innerFile returns the path of the inner server's file. That is in conf.d, unless nginx loads
-// only sites-enabled, as on CloudPanel.
+// innerFile returns the path of the nginx file for the loopback copy of the site, to which
+// oncegate forwards requests. The file is in conf.d, unless nginx loads only sites-enabled, as
+// on CloudPanel.
 func (p *Plan) innerFile() string {
 	h := p.host
 	usual, other := h.nginxFile("conf.d"), h.nginxFile("sites-enabled")
@@ -85,7 +86,8 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 	for _, queue := range c.Queues {
 		pattern := routing.PatternFor(queue.Path)
 		if pattern.Path == "/" && pattern.Match == nil {
-			// Keep the home page independent of oncegate.
+			// This queue's path is the home page. Let GET and HEAD requests go straight to the
+			// app, so that the page still loads if oncegate is down.
 			b.WriteString(`set $oncegate_request "$request_method $uri";
 if ($oncegate_request ~* "^(?!GET |HEAD )\S+ /+(index\.php/*)?$") { rewrite ^ /.oncegate last; }
 `)
@@ -182,7 +184,9 @@ func (p *Plan) innerServer() (string, error) {
 	}
 	c, block := p.Config, p.site.main.Block
 	if block.Named("proxy_set_header") == nil {
-		// Copy the inherited headers too, so that $scheme is replaced in them.
+		// A server block without proxy_set_header inherits those directives from the http
+		// block. Copy them, so that innerBlock can replace their $scheme with the public
+		// scheme.
 		block = slices.Concat(p.site.http.Block.Named("proxy_set_header"), block)
 	}
 	return fmt.Sprintf(`# Written by oncegate init. This copy of the site serves the requests that oncegate forwards.

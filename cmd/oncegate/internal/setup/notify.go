@@ -30,8 +30,9 @@ func (p *Plan) planNotifyFile(url string) error {
 	return err
 }
 
-// setNotify returns the configuration text with a notify setting that names the URL's file. It
-// does not replace channels that the user has configured.
+// setNotify returns the configuration text with a notify setting that refers to the file in
+// which init saves the --notify URL. It returns an error if notify already lists only other
+// channels.
 func (p *Plan) setNotify(text string) (string, error) {
 	value := "file:" + p.host.notifyFile()
 	root, _ := strictyaml.Parse([]byte(text)) // setSetting reports errors

@@ -16,7 +16,8 @@ import (
 // A phpSetting is one assignment of a php.ini setting, in any of the places that PHP supports.
 type phpSetting struct {
 	name, value, file string
-	// admin is true if only another admin setting can override this one.
+	// admin is true for php_admin_value and its equivalents. Only another such assignment can
+	// override this one.
 	admin bool
 }
 
@@ -83,13 +84,15 @@ func (s *phpSettings) addINI(file, text string, admin bool, hosts ...string) {
 }
 
 func (s *phpSettings) addPool(p pool) {
-	// In a pool, the first assignment of a setting wins.
+	// PHP-FPM uses a pool's first assignment of a setting, but s.get prefers the last one
+	// added. Add the assignments in reverse order.
 	for _, value := range slices.Backward(p.PHPValues) {
 		s.add(value.File, value.Name, value.Value, value.Admin)
 	}
 }
 
-// addFastCGI adds a variable that the web server sends to PHP-FPM, if it contains settings.
+// addFastCGI adds the php.ini settings in a PHP_VALUE or PHP_ADMIN_VALUE variable that the web
+// server sends to PHP-FPM. It ignores other variables.
 func (s *phpSettings) addFastCGI(file, name, value string) {
 	if name == "PHP_VALUE" || name == "PHP_ADMIN_VALUE" {
 		s.addINI(file, strings.ReplaceAll(value, `\n`, "\n"), name == "PHP_ADMIN_VALUE")
@@ -108,7 +111,8 @@ var (
 	apacheVariable  = regexp.MustCompile(`\b(PHP_(?:ADMIN_)?VALUE)[ \t]+"?(.*)`)
 )
 
-// addApache adds one of Apache's files, without the virtual hosts and directories of other sites.
+// addApache adds the PHP settings from an Apache configuration file. It skips the VirtualHost
+// and Directory sections of other sites.
 func (s *phpSettings) addApache(file string, modPHP bool) {
 	text := apacheComment.ReplaceAllString(s.read(file), "")
 	for _, host := range apacheVirtualHost.FindAllString(text, -1) {
@@ -151,7 +155,8 @@ func glob(elements ...string) []string {
 	return files
 }
 
-// isWithin reports whether path is dir or is below it, with or without following path's links.
+// isWithin reports whether path is dir or is below dir, either as written or after the symbolic
+// links in path are resolved.
 func isWithin(path, dir string) bool {
 	prefix := strings.TrimSuffix(dir, "/") + "/"
 	resolved, err := filepath.EvalSymlinks(path)

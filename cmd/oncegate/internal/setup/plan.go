@@ -70,7 +70,8 @@ func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 		p.planEnforced,
 		p.checkNotify,
 	}
-	// Switching off must work in an emergency, even if the app or nginx's configuration is broken.
+	// If the only change is --mode off, skip the steps that inspect the app and nginx.
+	// Switching off must work in an emergency, even if one of those is broken.
 	p.onlyOff = p.recorded.exists() && reflect.DeepEqual(o, Options{Kind: o.Kind, Dir: o.Dir, Mode: config.ModeOff})
 	if p.onlyOff {
 		steps = []func() error{p.planEnv, func() error { return p.editConfig(o) }, p.planEnforced}
@@ -232,7 +233,8 @@ func (p *Plan) planEnv() error {
 	case now.exists():
 		p.envFile = ours
 	default:
-		// The service needs the file. Undo keeps it, because the user may add secrets to it.
+		// The systemd service needs an env file to start, so create one without variables. Undo
+		// keeps the file, because the user may add secrets to it.
 		p.changes = append(p.changes, change{ours, now, content{Text: "# Variables for oncegate.yaml\n", Mode: 0o600}})
 		return nil
 	}
@@ -292,9 +294,9 @@ func (p *Plan) planPool() error {
 	return p.planPoolTimeout()
 }
 
-// planPoolTimeout adds request_terminate_timeout to the pool if --app-limit changes it. If init
-// set the timeout for another site in the pool, this site gets its own copy of the line, so that
-// undoing the other site does not remove the timeout.
+// planPoolTimeout adds request_terminate_timeout to the site's PHP-FPM pool if --app-limit
+// differs from the pool's timeout. It also adds the line if init set the timeout for another
+// site in the same pool, so that undoing that site does not remove this site's timeout.
 func (p *Plan) planPoolTimeout() error {
 	var sharing []string
 	for _, other := range p.others {
@@ -332,8 +334,9 @@ Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=%[2]s
 // serviceSettings returns the lines of systemd's [Service] section that only some sites need.
 func (p *Plan) serviceSettings() (lines string) {
 	if p.host.isAdditional() {
-		// By default, systemd runs all instances of a unit as one user. A host name is not a valid
-		// user name, so use the port to make the name unique.
+		// Give each site its own user, because systemd would otherwise run all instances of
+		// oncegate@.service as the same one. Name the user after the site's port, since a host
+		// name is not a valid user name.
 		lines += "User=oncegate-" + portIn(p.Listen) + "\n"
 	}
 	if p.hasNotifyFile() {

@@ -20,14 +20,16 @@ type record struct {
 	// Listen and Inner are the addresses chosen for oncegate and the inner nginx server.
 	Listen string `json:"listen"`
 	Inner  string `json:"inner"`
-	// Health and Admin are the addresses of those listeners, unless they have their defaults.
+	// Health and Admin are the addresses of the health and admin listeners. They are empty for
+	// the server's first site, which uses the default addresses.
 	Health string `json:"health,omitempty"`
 	Admin  string `json:"admin,omitempty"`
 	// Pool is the address of the site's PHP-FPM pool, if one was found.
 	Pool string `json:"pool,omitempty"`
 	// PoolTimeout is true if init added request_terminate_timeout to the pool for this site.
 	PoolTimeout bool `json:"pool_timeout,omitempty"`
-	// Lowered is keyed by the name of a setting, such as routes.shopify.mode.
+	// Lowered contains the modes that --mode observe or --mode off replaced, so that init can
+	// restore them. It is keyed by setting, such as routes.shopify.mode.
 	Lowered map[string]loweredMode `json:"lowered,omitempty"`
 	// Enforced lists the names of the enforced routes.
 	Enforced []string `json:"enforced,omitempty"`
@@ -36,7 +38,8 @@ type record struct {
 	// Nginx is nginx's main file. FPM is PHP-FPM's systemd unit, if init changed its pool.
 	Nginx string `json:"nginx"`
 	FPM   string `json:"fpm,omitempty"`
-	// AgentUnits lists the systemd units of the PHP servers that init has made load the agent.
+	// AgentUnits lists the systemd units (PHP-FPM or Apache) that init has configured to load
+	// the PHP agent.
 	AgentUnits []string `json:"agent_units,omitempty"`
 	// Files contains the files that init wrote, and Lines the lines that it added to
 	// existing files. Both are keyed by path.

@@ -13,8 +13,8 @@
 // requests to oncegate. oncegate forwards them to the "inner server", a copy of the site's
 // server block on the loopback interface, so the site's own rules still apply.
 //
-// If one block only proxies to another that runs PHP, as on CloudPanel, the line goes into the
-// block that runs PHP.
+// If one server block only proxies to another that runs PHP, as on CloudPanel, the snippet is
+// included only in the block that runs PHP.
 //
 // # Several sites
 //
@@ -24,10 +24,13 @@
 //
 // # The PHP agent
 //
-// For transactions, a new ini file (or an Apache file, with mod_php) sets auto_prepend_file for the
-// site's folders. It names the "loader", a generated PHP file that runs the site's previous prepend
-// file and then, for requests from oncegate, the agent. Every page fails if PHP cannot open the
-// loader, so Plan checks PHP's settings first, and neither Undo nor a rollback deletes the loader.
+// For transactions, init generates prepend.php, called the loader. The loader runs the site's
+// previous auto_prepend_file and then, if the request has a ticket, the agent. A new ini file
+// (or an Apache file, with mod_php) makes the loader the auto_prepend_file for the site's
+// folders.
+//
+// Every page fails if PHP cannot open the loader. Plan therefore checks PHP's settings first,
+// and neither Undo nor a rollback deletes the loader.
 //
 // # Repeating and undoing changes
 //

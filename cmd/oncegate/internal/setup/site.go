@@ -21,7 +21,8 @@ type site struct {
 	servers nginxconf.Block
 	main    nginxconf.Directive
 	root    string
-	// fronts contains the public blocks that only proxy to one of servers, as on CloudPanel.
+	// fronts contains the nginx server blocks that accept public requests and only proxy them
+	// to a block in the servers field, as on CloudPanel.
 	fronts nginxconf.Block
 	apache apacheSite // set if main proxies to Apache
 }
@@ -44,8 +45,10 @@ func (h Host) findSite(dir, host string) (s site, err error) {
 		return rootIn(d, dir) != "" || onlyProxies(d) && hasName(d, apache.names...)
 	})
 	if s.servers == nil && host != "" {
-		// The host name alone is weak evidence, because a copy of the app may have the same APP_URL.
-		// Do not use a block whose root contains another app.
+		// No server block names the app's folder, so look for one that proxies the app's host
+		// name. Skip a block whose root contains an index.php, because that block serves
+		// another app. For example, dir may be a staging copy with the same APP_URL as
+		// production.
 		s.servers = filter(all, func(d nginxconf.Directive) bool { return onlyProxies(d) && hasName(d, host) && !hasPHPRoot(d) })
 	}
 	if s.servers == nil {
@@ -71,7 +74,8 @@ func filter(b nginxconf.Block, keep func(nginxconf.Directive) bool) (kept nginxc
 	return kept
 }
 
-// isInnerServer reports whether server is the loopback copy that init wrote for any site.
+// isInnerServer reports whether server is one of the nginx blocks that init generates to
+// receive oncegate's forwarded requests on the loopback interface.
 func isInnerServer(server nginxconf.Directive) bool {
 	listens := server.Block.Named("listen")
 	return strings.HasPrefix(filepath.Base(server.File), "oncegate") && len(listens) == 1 && isLoopback(listens[0].Arg(0))
@@ -126,7 +130,8 @@ func (s site) isFront(server nginxconf.Directive) bool {
 	})
 }
 
-// public returns the blocks that clients connect to, starting with the one that providers call.
+// public returns the site's nginx server blocks, starting with the one that providers most
+// likely connect to. A block can appear more than once.
 func (s site) public() nginxconf.Block {
 	return slices.Concat(filter(s.fronts, hasTLS), s.fronts, nginxconf.Block{s.main}, s.servers)
 }
@@ -196,7 +201,9 @@ func rootIn(server nginxconf.Directive, dir string) string {
 		}
 	}
 	if roots == nil && onlyProxies(server) {
-		roots = server.Block.All().Named("root") // of the locations for static files
+		// A block that proxies to the app may set a root only in its locations for static
+		// files.
+		roots = server.Block.All().Named("root")
 	}
 	for _, d := range roots {
 		root := d.Arg(0)

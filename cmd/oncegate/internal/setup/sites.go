@@ -74,7 +74,8 @@ func (h Host) suffix(separator string) string {
 	return ""
 }
 
-// chooseSite sets p.host.ConfigDir and p.Name for the app in o.Dir, which may be new.
+// chooseSite sets p.host.ConfigDir to the configuration folder for the app in o.Dir. If init
+// has not set up that app yet, chooseSite also sets p.Name to the new site's name.
 func (p *Plan) chooseSite(o Options) error {
 	sites, err := p.host.Sites()
 	if err != nil {
@@ -94,7 +95,8 @@ func (p *Plan) chooseSite(o Options) error {
 	base := p.host.base()
 	own := filepath.Join(base, sitesFolder, p.Name)
 	p.host.ConfigDir = base
-	// Undo keeps a site's folder, so a site that is set up again returns to its old store.
+	// Use sites/NAME if another site occupies the base folder. Also use sites/NAME if it is
+	// left over from before an undo, so that the site gets its old store back.
 	if _, err := os.Stat(own); err == nil || len(sites) > 0 && sites[0].ConfigDir == base {
 		p.host.ConfigDir = own
 	}
@@ -142,7 +144,7 @@ func (p *Plan) chooseAddresses() error {
 		}
 	}
 	if len(wanted) > 0 {
-		return fmt.Errorf("too few ports between %d and %d are free on 127.0.0.1", first, last)
+		return fmt.Errorf("too few ports between %d and %d are free on 127.0.0.1; stop a program that listens in that range, and run init again", first, last)
 	}
 	return nil
 }

@@ -24,8 +24,9 @@ type Webhook struct {
 	// Site and Hosts are the site's ID and host names in a WordPress multisite.
 	Site  int
 	Hosts []string
-	// SignatureHeader is set if no preset describes the sender, but the app expects a hex
-	// HMAC-SHA256 of the body in this header. Provider then only names the route.
+	// SignatureHeader is the header in which the app expects a hex HMAC-SHA256 of the body. It
+	// is set only if no preset describes the sender. In that case, Provider is not the name of
+	// a preset, and is used only to name the route.
 	SignatureHeader string
 	// SecretDigest is the hex SHA-256 of the app's signing secret, if known.
 	SecretDigest string

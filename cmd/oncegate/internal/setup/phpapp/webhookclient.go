@@ -27,7 +27,9 @@ type webhookClientEntry struct {
 	Digest       string // the SHA-256 of the signing secret, in hex
 }
 
-// webhookClientEntries boots the app to read its entries, if any route needs them.
+// webhookClientEntries boots the app and returns the entries of config/webhook-client.php that
+// use the default signature. It returns nil if no route belongs to
+// spatie/laravel-webhook-client.
 func (l Laravel) webhookClientEntries(ctx context.Context, routes []route) (entries []webhookClientEntry, err error) {
 	if !slices.ContainsFunc(routes, func(r route) bool { return strings.Contains(r.Name, webhookClient+"-") }) {
 		return nil, nil
@@ -39,12 +41,14 @@ func (l Laravel) webhookClientEntries(ctx context.Context, routes []route) (entr
 	return slices.DeleteFunc(entries, func(e webhookClientEntry) bool { return !header.MatchString(e.Header) }), nil
 }
 
-// useWebhookClient completes h from the entry that serves the named route, if there is one.
+// useWebhookClient fills in how h is signed, using the entry of config/webhook-client.php that
+// belongs to the Laravel route routeName. It does nothing if there is no such entry.
 func (h *Webhook) useWebhookClient(routeName string, entries []webhookClientEntry, presets []*provider.Preset) {
 	_, name, _ := strings.Cut(routeName, webhookClient+"-")
 	i := slices.IndexFunc(entries, func(e webhookClientEntry) bool { return e.Name == name })
 	if i < 0 {
-		name, _, _ = strings.Cut(name, ".") // the package can append a random token
+		// The Spatie package can append a dot and a random token to the route's name.
+		name, _, _ = strings.Cut(name, ".")
 		i = slices.IndexFunc(entries, func(e webhookClientEntry) bool { return e.Name == name })
 	}
 	if i < 0 || name == "" {
@@ -54,7 +58,8 @@ func (h *Webhook) useWebhookClient(routeName string, entries []webhookClientEntr
 	usesHeader := func(s verify.Spec) bool {
 		return slices.ContainsFunc(s.Header, func(header string) bool { return strings.EqualFold(header, entries[i].Header) })
 	}
-	// Keep a provider that was guessed from the route's name only if its header agrees.
+	// h.Provider was guessed from the Laravel route. Keep the guess only if that provider sends
+	// its signature in the header that the app checks.
 	if !slices.ContainsFunc(presets, func(p *provider.Preset) bool {
 		return p.Name == h.Provider && slices.ContainsFunc(p.Verify, usesHeader)
 	}) {
