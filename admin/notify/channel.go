@@ -37,10 +37,11 @@ func Test(ctx context.Context, rawURL, site string) error {
 	return send(ctx, channel, &message{Site: site, Subject: subject, Text: subject + "\n\noncegate will report problems here.\n"})
 }
 
-// channelID returns the key under which a channel's state is saved. The key is a short hash of
-// the channel's URL, because the URL itself is a secret.
+// channelID identifies a channel in the saved state. It does not depend on the URL's password,
+// because a reader of the store could use the hash to test guesses. The hash is too short to
+// reveal a random token in the rest of the URL.
 func channelID(c config.Channel) string {
-	sum := sha256.Sum256([]byte(c.URL().String()))
+	sum := sha256.Sum256([]byte(c.URL().Redacted()))
 	return hex.EncodeToString(sum[:3])
 }
 

@@ -193,3 +193,31 @@ func TestFailingChannelIsRecordedAndRetriedAlone(t *testing.T) {
 		c.want(oneProblem)
 	})
 }
+
+func TestSavedStateDoesNotDependOnPasswords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		notify := func(passwords ...string) (state string, sent int) {
+			messages := make(chan *message, len(passwords))
+			r := round{config: &config.Config{}, failures: []health.Problem{held}}
+			r.send = func(_ context.Context, _ config.Channel, m *message) error {
+				messages <- m
+				return nil
+			}
+			for _, password := range passwords {
+				r.config.Notify = append(r.config.Notify, channel(t, "https://ops:"+password+"@ops.example"))
+			}
+			next, err := r.run(t.Context(), fleet.Notifications{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(next.History), len(messages)
+		}
+		first, _ := notify("summer")
+		if second, _ := notify("winter"); first != second {
+			t.Errorf("the state depends on the password:\n%s\n%s", first, second)
+		}
+		if _, sent := notify("summer", "winter", "summer"); sent != 2 {
+			t.Errorf("sent %d messages to two different channels", sent)
+		}
+	})
+}

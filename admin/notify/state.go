@@ -54,9 +54,13 @@ func (r round) run(ctx context.Context, state fleet.Notifications) (fleet.Notifi
 	errs := make([]error, len(r.config.Notify))
 	var sending sync.WaitGroup
 	for i, channel := range r.config.Notify {
-		id := channelID(channel)
-		if after[id] != nil {
+		sameURL := func(c config.Channel) bool { return c.URL().String() == channel.URL().String() }
+		if slices.ContainsFunc(r.config.Notify[:i], sameURL) {
 			continue // the channel is listed twice
+		}
+		id := channelID(channel)
+		for after[id] != nil {
+			id += "+" // channels that differ only in their passwords need separate histories
 		}
 		s := before[id]
 		if s == nil || s.History == nil {
