@@ -135,8 +135,14 @@ func (s *selection) quickSearch(ctx context.Context) error {
 			return err
 		}
 	}
+	// Without filters, the newest records of each state fill the page. With filters, a match
+	// may be anywhere, so every record must be read.
+	list := s.walk
+	if s.q == (Query{Quick: true, Sort: SortNewest, Body: s.q.Body, Limit: s.q.Limit}) {
+		list = s.newest
+	}
 	for _, state := range openStates {
-		if err := s.walk(ctx, s.filter(state)); err != nil {
+		if err := list(ctx, s.filter(state)); err != nil {
 			return err
 		}
 	}

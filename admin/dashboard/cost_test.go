@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"regexp"
 	"strings"
@@ -15,12 +16,35 @@ import (
 
 type countingCatalog struct {
 	lock.Catalog
-	lists int
+	lists, records int
 }
 
 func (c *countingCatalog) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	c.lists++
-	return c.Catalog.List(ctx, f, after, limit)
+	found, err := c.Catalog.List(ctx, f, after, limit)
+	c.records += len(found)
+	return found, err
+}
+
+func TestRecentEventsDoNotFetchEveryHeldEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const held = 1000
+		r := newFixture(t)
+		for i := range held {
+			r.put(fmt.Sprint("evt_", i), lock.Record{State: lock.StateUnknown})
+			time.Sleep(time.Millisecond)
+		}
+		catalog := &countingCatalog{Catalog: r.service.Catalog}
+		r.service.Catalog = catalog
+		// The overview needs one scan for its totals.
+		for path, scans := range map[string]int{"/": 1, "/events": 0} {
+			catalog.records = 0
+			r.shows(path, "evt_999")
+			if catalog.records/held != scans {
+				t.Errorf("%s fetched %d records, want %d full scans of %d", path, catalog.records, scans, held)
+			}
+		}
+	})
 }
 
 func TestLiveUpdatesShareQueries(t *testing.T) {
