@@ -93,8 +93,11 @@ func (p *Plan) editConfig(given Options) error {
 		p.Files[file] = writtenFile{Written: next}
 	}
 	p.changes = append(p.changes, change{file, now, next})
-	p.Config, err = p.load(next.Text)
-	return err
+	if p.Config, err = p.load(next.Text); err != nil {
+		return err
+	}
+	p.checkLoweredRoutes(next.Text)
+	return nil
 }
 
 func (p *Plan) configText(ctx context.Context) (string, error) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"oncegate/admin/doctor"
 	"oncegate/config"
 	"oncegate/internal/strictyaml"
 )
@@ -66,6 +67,23 @@ func (p *Plan) setMode(text string) (_ string, err error) {
 		}
 	}
 	return text, nil
+}
+
+// checkLoweredRoutes warns if the user has raised the top-level mode in the configuration text,
+// but a route still has the less strict mode that init gave it.
+func (p *Plan) checkLoweredRoutes(text string) {
+	root, _ := strictyaml.Parse([]byte(text)) // the text has already been loaded
+	top := config.ModeEnforce
+	if node := findSetting(root, "mode"); node != nil {
+		top = config.Mode(node.Value)
+	}
+	for _, route := range p.Config.Routes {
+		if p.Lowered["routes."+route.Name+".mode"].To == route.Mode && strictness(route.Mode) < strictness(top) {
+			p.note(doctor.Warning, "mode", route.Name,
+				"the top-level mode does not apply, because this route has its own `mode: "+string(route.Mode)+"`; duplicates still reach the app",
+				"to enforce this route, run `oncegate init --mode enforce --apply`")
+		}
+	}
 }
 
 // planEnforced lists the routes that will be enforced in p.Enforced. If init has run for the

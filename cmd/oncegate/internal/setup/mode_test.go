@@ -44,6 +44,23 @@ func TestModeChangesKeepEditsAndRestoreRouteModes(t *testing.T) {
 	}
 }
 
+func TestEditedTopLevelModeWarnsAboutRoutesLeftBehind(t *testing.T) {
+	const warning = "the top-level mode does not apply"
+	r := newFixture(t, mainSite+"}")
+	r.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
+	r.apply(t, "current", Options{Routes: []string{"shopify=/shopify"}})
+	check := func(o Options, want bool) {
+		t.Helper()
+		if _, output := r.plan(t, "current", o); strings.Contains(output, warning) != want {
+			t.Errorf("want a warning: %t; got:\n%s", want, output)
+		}
+	}
+	check(Options{}, false)
+	r.write(t, "etc/oncegate.yaml", strings.Replace(r.configText(t), "\nmode: observe", "\nmode: enforce", 1))
+	check(Options{}, true)
+	check(Options{Mode: config.ModeEnforce}, false)
+}
+
 func TestSwitchingOffDoesNotCountAsAnEdit(t *testing.T) {
 	r := newFixture(t, mainSite+"}")
 	r.apply(t, "current", Options{})
