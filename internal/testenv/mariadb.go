@@ -30,7 +30,9 @@ func MariaDB(t testing.TB, options ...string) *MariaDBServer {
 	return forTest(t, func(dir string) (*MariaDBServer, error) { return newMariaDB(dir, options) })
 }
 
-const logSize = "--innodb-log-file-size=32M"
+// logSize keeps the redo log small. Recent MySQL versions have removed this option, and the
+// "loose" prefix makes them ignore it.
+const logSize = "--loose-innodb-log-file-size=32M"
 
 // initMariaDB creates the data directory. It returns the path of the server program and any
 // options specific to it. If TESTENV_MYSQLD is set, that MySQL server is used instead of
