@@ -218,6 +218,24 @@ func TestJunkDoesNotFailWorkingRoute(t *testing.T) {
 	})
 }
 
+func TestStrippedSignaturesWarnUntilOneIsValid(t *testing.T) {
+	withSite(t, func(s *site) {
+		wantWarnings := func(n int) {
+			s.t.Helper()
+			if problems := s.want(health.Protected).Routes[0].Problems; len(problems) != n {
+				s.t.Errorf("problems = %+v, want %d warnings", problems, n)
+			}
+		}
+		s.deliver("evt_1", outcome.Fresh)
+		s.unverified(outcome.SignatureMissing, 100, time.Millisecond)
+		wantWarnings(0)
+		s.unverified(outcome.SignatureMissing, 1, time.Hour)
+		wantWarnings(1)
+		s.deliver("evt_2", outcome.Fresh)
+		wantWarnings(0)
+	})
+}
+
 func TestSuccessOnAnotherReplicaEndsSignatureFailures(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.unverified(outcome.SignatureWrong, 5, time.Minute)

@@ -67,6 +67,7 @@ func (f *Facts) applyRunningMode(h *Route) {
 
 func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reason, nextStep string) {
 	const sendTest = "Send a test event from the provider."
+	const ownMode = " A route's own `mode` overrides the top-level one."
 	// A route is confirmed once it has accepted a delivery at its current path. If the route
 	// checks signatures, also require a valid one, because s.Accepted is set by inbox attempts
 	// too, and those do not test the signing secrets.
@@ -75,11 +76,11 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 	case off != nil:
 		return Off, fmt.Sprintf("The route was switched off by %s until %s.", off.Who, display.UTC(off.Until)), "To enforce sooner, switch the route on in the dashboard."
 	case r.Mode == config.ModeOff:
-		return Off, "The mode is off, so duplicates reach the app.", "Set `mode: enforce` when you are ready."
+		return Off, "The mode is off, so duplicates reach the app.", "Set `mode: enforce` when you are ready." + ownMode
 	case r.Mode == config.ModeObserve && !confirmed:
 		return Observing, "The mode is observe, and no valid delivery has arrived yet.", sendTest
 	case r.Mode == config.ModeObserve:
-		return Observing, "The mode is observe, so duplicates are counted but still reach the app.", "Set `mode: enforce` once the counts look right."
+		return Observing, "The mode is observe, so duplicates are counted but still reach the app.", "Set `mode: enforce` once the counts look right." + ownMode
 	case s.Unclaimed.After(s.Accepted):
 		return Unconfirmed, "The latest delivery was forwarded without a claim, so its duplicates can reach the app.", findUnclaimed
 	case !confirmed:
@@ -136,11 +137,18 @@ func signatures(r *config.Route, s *fleet.Signals) []Problem {
 		p.Warning = worked && !persistent(streak)
 		p.NextStep = "Compare the route's secret with the one at the provider, check this server's clock, and send a test event from the provider."
 	case !worked && s.MissingSignatures.Count > 0:
-		// Report unsigned requests only until the route has seen a valid signature. After
+		// Unsigned requests are a failure only until the route has seen a valid signature. After
 		// that, they probably come from bots and not from the provider.
 		streak = s.MissingSignatures
 		p.Warning = streak.Count < persistentCount
 		p.NextStep = "Check the route's `provider` setting and that the provider signs its webhooks, and send a test event from the provider."
+	case persistent(s.MissingSignatures) && !r.WhenVerified:
+		// A proxy that removes the signature header looks the same as a scanner. This is only
+		// a warning, because a failure would let any client cause a notification.
+		streak = s.MissingSignatures
+		p.Warning = true
+		p.NextStep = "If the provider lists failed deliveries, check that no proxy in front of oncegate removes the signature header. " +
+			"Otherwise the requests came from another client, and you can ignore them."
 	default:
 		return nil
 	}
