@@ -42,6 +42,14 @@ type agent struct {
 	tableMissing chan struct{}
 }
 
+// An agentStatusError is the HTTP status of an error response that has no outcome from the PHP
+// agent. The agent may still be installed, because PHP can fail before the agent responds.
+type agentStatusError int
+
+func (status agentStatusError) Error() string {
+	return fmt.Sprintf("the app responded with status %d instead of the PHP agent's outcome; check PHP's error log", int(status))
+}
+
 func newAgent(c *config.Config, r *config.Route, app forward.App) *agent {
 	a := &agent{
 		app: app, key: c.TransactionKey, namespace: c.Namespace, scope: r.Scope, https: c.Proxies().HTTPS,
@@ -106,7 +114,7 @@ func (a *agent) send(ctx context.Context, t *transaction.Ticket, host string) (*
 	_, _ = io.CopyN(io.Discard, response.Body, maxAgentBody) // the outcome is in the headers
 	o, err := a.key.ParseOutcome(response.Header, t)
 	if errors.Is(err, transaction.ErrNoOutcome) && problem.MayBypassAgent(response.Status) {
-		return nil, fmt.Errorf("the app responded with status %d instead of the PHP agent's outcome; check PHP's error log", response.Status)
+		return nil, agentStatusError(response.Status)
 	}
 	return o, err
 }

@@ -17,6 +17,9 @@ const (
 	agentInterval = time.Minute
 	agentRetry    = time.Second
 	maxAgentRetry = 15 * time.Second
+	// agentGrace is how long checks must keep failing before an agentStatusError is reported.
+	// A deploy or a restart of PHP-FPM causes such errors briefly.
+	agentGrace = time.Minute
 	// pruneInterval is the time between deletions of old markers. The PHP agent deletes up to
 	// 10,000 at a time.
 	pruneInterval = 5 * time.Minute
@@ -39,7 +42,7 @@ func (e *Engine) MaintainMarkers(ctx context.Context, catalog lock.Catalog, repo
 }
 
 func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Catalog, report func(route, problem string)) {
-	var pruned time.Time
+	var pruned, failingSince time.Time
 	retry := agentRetry
 	for {
 		err := e.ensureTable(ctx, r)
@@ -55,11 +58,12 @@ func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Cat
 				e.pruneMarkers(ctx, r, catalog)
 			}
 		} else {
-			if _, ok := errors.AsType[transaction.Error](err); ok {
-				report(r.Name, err.Error())
-			}
-			if retry == agentRetry { // log only the first failure in a row
+			if retry == agentRetry { // the first failure in a row
+				failingSince = time.Now()
 				e.log.Warn("cannot run events in transactions; will try again", "route", r.Name, "error", err.Error())
+			}
+			if agentIsBroken(err, time.Since(failingSince)) {
+				report(r.Name, err.Error())
 			}
 			pause, retry = retry, min(2*retry, maxAgentRetry)
 		}
@@ -70,6 +74,16 @@ func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Cat
 			return
 		}
 	}
+}
+
+// agentIsBroken reports whether a check's error shows that the PHP agent cannot work. A network
+// error does not, because the route's health reports an unreachable app separately.
+func agentIsBroken(err error, failingFor time.Duration) bool {
+	if _, ok := errors.AsType[agentStatusError](err); ok {
+		return failingFor >= agentGrace
+	}
+	_, ok := errors.AsType[transaction.Error](err)
+	return ok
 }
 
 // ensureTable checks a route's PHP agent, and creates the marker table if it is missing.

@@ -1,0 +1,54 @@
+package engine
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/config"
+	"oncegate/transport/forward"
+)
+
+// A brokenApp responds with its status and no outcome. If the status is 0, it is unreachable.
+type brokenApp struct {
+	forward.App
+	status int
+}
+
+func (a brokenApp) Forward(context.Context, *forward.Request) (*forward.Response, error) {
+	if a.status == 0 {
+		return nil, http.ErrServerClosed
+	}
+	return &forward.Response{Status: a.status, Body: http.NoBody}, nil
+}
+
+func TestAgentCheckReportsLastingErrorStatus(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		status int
+		lasts  time.Duration
+		want   string
+	}{
+		{"lasting error", 500, 2 * time.Minute, "status 500"},
+		{"restart of PHP-FPM", 502, 50 * time.Second, ""},
+		{"unreachable app, which is reported separately", 0, time.Hour, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), c.lasts)
+				defer cancel()
+				e, r := &Engine{log: slog.New(slog.DiscardHandler)}, &Route{Route: &config.Route{}}
+				r.agent = newAgent(&config.Config{}, r.Route, brokenApp{status: c.status})
+				var got string
+				e.maintainMarkers(ctx, r, nil, func(_, problem string) { got = problem })
+				if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+					t.Errorf("reported %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}
