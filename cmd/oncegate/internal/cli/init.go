@@ -52,7 +52,7 @@ choose a site with --site.`,
   oncegate init --laravel /home/forge/shop --apply
 
   # Block duplicates, and report problems to Slack.
-  oncegate init --mode enforce --notify https://hooks.slack.com/services/... --apply
+  oncegate init --mode enforce --notify "$SLACK_WEBHOOK_URL" --apply
 
   # Let all requests through again.
   oncegate init --mode off --apply`,
