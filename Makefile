@@ -221,7 +221,8 @@ bench-scale: test-servers ## Measure each store with ten million claims (30 GB o
 dist: $(TOOLS)/.sbom ## Build the binaries, packages and images into dist
 	@scripts/dist
 
-dist-check: test-servers ## Build for every system, and run the arm64 binary under qemu-user
+dist-check: ## Build for every system, and run the arm64 binary under qemu-user
+	@scripts/test-servers qemu-user
 	cd e2e && $(GO_TEST) -count=1 -v -timeout 1h -run '^TestVPS$$/^dist$$' . -release.whole
 
 upgrade: test-servers ## Upgrade from a release and downgrade again under load (UPGRADE_FROM=TAG)
