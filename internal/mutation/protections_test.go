@@ -12,19 +12,28 @@ import (
 
 // TestProtections checks that the tests of package lock detect each removed safeguard.
 func TestProtections(t *testing.T) {
+	args := []string{"-timeout", "2m", "-histories", "400"}
+	wantPass(t, "./lock", args...)
 	for _, m := range mutation.Protections {
 		t.Run(m.Name, func(t *testing.T) {
 			overlay, err := mutation.Overlay(root, t.TempDir(), m)
 			if err != nil {
 				t.Fatal(err)
 			}
-			wantDetected(t, overlay, "./lock", "-timeout", "60s", "-histories", "400")
+			wantDetected(t, overlay, "./lock", args...)
 		})
 	}
 }
 
 // TestRegressions checks that each bug is detected by the tests listed with it.
 func TestRegressions(t *testing.T) {
+	tests := map[string][]string{} // by package
+	for _, m := range mutation.Regressions {
+		tests[m.Package] = append(tests[m.Package], m.Run)
+	}
+	for pkg, names := range tests {
+		wantPass(t, pkg, "-tags", "integration", "-parallel", "8", "-run", strings.Join(names, "|"))
+	}
 	for _, m := range mutation.Regressions {
 		t.Run(m.Name, func(t *testing.T) {
 			// Run in parallel, because many mutations make a test wait idly for a minute before
@@ -36,6 +45,15 @@ func TestRegressions(t *testing.T) {
 			}
 			wantDetected(t, overlay, m.Package, "-tags", "integration", "-timeout", "3m", "-run", m.Run)
 		})
+	}
+}
+
+// wantPass checks that the tests pass without a mutation. A test that always fails would
+// appear to detect every mutation.
+func wantPass(t *testing.T, pkg string, args ...string) {
+	t.Helper()
+	if out, err := goTest("", pkg, args...); err != nil {
+		t.Errorf("the tests of %s fail without a mutation: %s", pkg, out)
 	}
 }
 
