@@ -67,6 +67,6 @@ func observedRecord(r *Record, item *Item, req *Request) (next Record, ok bool) 
 		Mark:    r.Mark & (markDecisions | MarkUncertain | MarkInbox),
 		Attempt: r.Attempt + 1, NoResponses: r.NoResponses, Deliveries: r.Deliveries + 1,
 		Token: NewToken(), Version: NewVersion(), Retain: req.Policy.Retention,
-		Payload: req.payload(item), Tags: req.Tags,
+		Payload: req.payload(item), Tags: req.Tags, Generation: r.Generation,
 	}, true
 }

@@ -128,6 +128,17 @@ func TestMarkersAfterDecisions(t *testing.T) {
 			r.runGeneration(g, markerRequest(true), c.generation)
 		})
 	}
+	runInFakeTime(t, "an observed delivery does not bring back an earlier generation", func(_ *testing.T, r *fixture) {
+		g, req := r.gate(), markerRequest(true)
+		for generation := range 2 {
+			settleWithReport(r.runGeneration(g, req, generation), transaction.Outcome{Result: transaction.Partial})
+			r.operatorDecides(decision.Decision{Verb: decision.Reopen})
+		}
+		g.RecordObserved(req, &lock.Response{Status: 200})
+		time.Sleep(time.Second)
+		r.operatorDecides(decision.Decision{Verb: decision.Reopen})
+		r.runGeneration(g, req, 3)
+	})
 	runInFakeTime(t, "an event runs without a transaction until the next retry", func(t *testing.T, r *fixture) {
 		g, req := r.gate(), markerRequest(true)
 		r.run(g, req).Settle(broken)
