@@ -49,6 +49,7 @@ final class Agent
 
     private static function reject(int $status, string $error): void
     {
+        header('Cache-Control: no-store');
         header("Oncegate-Agent-Error: $error", true, $status);
         exit;
     }

@@ -29,6 +29,15 @@ final class AgentTest extends DatabaseTestCase
         $this->assertSame([503, 'missing_table'], [$status, $outcome['error']]);
     }
 
+    /** Anyone can add a ticket to the request for a page, so a shared cache must not store the rejection. */
+    public function testRejectionOfForgedTicketIsNotCacheable(): void
+    {
+        $response = $this->serve("GET / HTTP/1.0\r\nOncegate-Ticket: forged\r\n\r\n");
+
+        $this->assertStringContainsString('403 Forbidden', $response);
+        $this->assertStringContainsString('Cache-Control: no-store', $response);
+    }
+
     public function testExceptionBehindSuccessfulResponseIsReported(): void
     {
         [, $outcome] = $this->send([]);
