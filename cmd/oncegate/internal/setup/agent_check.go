@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"oncegate/cmd/oncegate/internal/setup/nginxconf"
+	"oncegate/transaction"
 )
 
 const manualAgentSetup = "load the agent by hand, as described in docs/guides/transactions.md"
@@ -184,4 +185,54 @@ func checkPublic(path string) error {
 		return fmt.Errorf("PHP must be able to read %s; run `chmod o+r %[1]s`", path)
 	}
 	return nil
+}
+
+// checkAccessRules returns an error if transactions would let webhooks skip one of nginx's access
+// rules. oncegate sends such webhooks to transaction.Path, so rules for their own path do not apply.
+func (p *Plan) checkAccessRules() error {
+	for _, location := range p.site.main.Block.All().Named("location") {
+		if !restrictsAccess(location) || locationMatches(location, transaction.Path) {
+			continue
+		}
+		for _, route := range p.Config.Routes {
+			if route.Transaction && locationMatches(location, route.Path) {
+				return fmt.Errorf("cannot use transactions: %s restricts access to %s, and webhooks would skip that rule because oncegate sends them to %s; "+
+					"remove the rule if oncegate's verification of the sender is sufficient, or pass --transaction=false", location.Where(), route.Path, transaction.Path)
+			}
+		}
+	}
+	return nil
+}
+
+// restrictsAccess reports whether an nginx block, apart from its nested locations, checks the
+// client's address or credentials.
+func restrictsAccess(block nginxconf.Directive) bool {
+	return slices.ContainsFunc(block.Block, func(d nginxconf.Directive) bool {
+		switch d.Name {
+		case "deny", "auth_basic", "auth_request":
+			return d.Arg(0) != "off"
+		case "location":
+			return false
+		}
+		return restrictsAccess(d)
+	})
+}
+
+// locationMatches reports whether the pattern of an nginx location matches path. It returns false
+// for a regular expression that Go does not support.
+func locationMatches(location nginxconf.Directive, path string) bool {
+	pattern := location.Arg(1)
+	switch location.Arg(0) {
+	case "=":
+		return path == pattern
+	case "^~":
+		return strings.HasPrefix(path, pattern)
+	case "~*":
+		pattern = "(?i)" + pattern
+		fallthrough
+	case "~":
+		matched, err := regexp.MatchString(pattern, path)
+		return matched && err == nil
+	}
+	return strings.HasPrefix(path, location.Arg(0))
 }

@@ -119,3 +119,23 @@ func TestRouteThatCannotUseTransactionsIsReported(t *testing.T) {
 	_, output := r.plan(t, "current", o)
 	wantTexts(t, output, "+    transaction: true", "{transaction mollie-classic warning")
 }
+
+func TestTransactionsDoNotSkipAccessRules(t *testing.T) {
+	const rejected, accepted = "restricts access to /hook", "+    transaction: true"
+	for rules, want := range map[string]string{
+		"location = /hook { allow 192.0.2.1; deny all; }":         rejected,
+		"location /ho { auth_basic provider; }":                   rejected,
+		"location / { location ^~ /hook { auth_request /who; } }": rejected,
+		"location ~* ^/HOOK$ { limit_except GET { deny all; } }":  rejected,
+		"location = /hook { allow all; auth_basic off; }":         accepted,
+		"location / { deny 192.0.2.1; }":                          accepted,
+		"location = /ho { deny all; }":                            accepted,
+		"location /ho { location /home { deny all; } }":           accepted,
+		`location ~ /\.(?!well-known).* { deny all; }`:            accepted,
+	} {
+		t.Run(rules, func(t *testing.T) {
+			_, output := newAgentFixture(t, toPHP+rules).plan(t, "current", withTransaction())
+			wantTexts(t, output, want)
+		})
+	}
+}

@@ -64,6 +64,7 @@ func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 		func() error { return p.planNotifyFile(o.Notify) },
 		func() error { return p.planAgent(o) },
 		func() error { return p.planConfig(ctx, o) },
+		p.checkAccessRules,
 		p.planPool,
 		p.planDropIn,
 		p.planNginx,
