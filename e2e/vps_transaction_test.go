@@ -156,6 +156,11 @@ oncegate init --laravel staging --apply`)
 	s.Run(t, "curl -fsS http://staging.shop.example/")
 	wantFailure(t, s.Machine, "runuser -u nobody cat /etc/oncegate/sites/shop.example/transaction.secret", "Permission denied")
 
+	// After a failed undo has restored the transaction key, PHP must still be able to read the key.
+	wantFailure(t, s.Machine, "echo invalid > /etc/nginx/conf.d/typo.conf; oncegate undo --site shop.example", "all changes were rolled back")
+	s.Run(t, "rm /etc/nginx/conf.d/typo.conf")
+	s.failOnce(t, 1)
+
 	// The agent must still be loaded after the shop deploys a new release.
 	s.Run(t, "cd /home/forge; cp -a releases/1 releases/2; rm -r releases/2/storage; ln -s ../1/storage releases/2; ln -sfn releases/2 shop")
 	s.failOnce(t, 1)

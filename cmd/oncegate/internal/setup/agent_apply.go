@@ -1,7 +1,9 @@
 package setup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -29,10 +31,14 @@ func (p *Plan) prepareAgent(ctx context.Context) error {
 	return p.testAgentUnits(ctx)
 }
 
-// runningAgentUnits returns the systemd units in r.AgentUnits that are active. An inactive unit
-// cannot be reloaded, and may belong to a PHP version that has been uninstalled.
+// isActive reports whether a systemd unit is running. An inactive unit cannot be reloaded, and
+// may belong to a PHP version that has been uninstalled.
+func isActive(ctx context.Context, unit string) bool {
+	return run(ctx, "systemctl", "is-active", unit) == nil
+}
+
 func (r record) runningAgentUnits(ctx context.Context) []string {
-	return slices.DeleteFunc(slices.Clone(r.AgentUnits), func(unit string) bool { return run(ctx, "systemctl", "is-active", unit) != nil })
+	return slices.DeleteFunc(slices.Clone(r.AgentUnits), func(unit string) bool { return !isActive(ctx, unit) })
 }
 
 // testAgentUnits validates the configuration of each PHP server that loads the agent.
@@ -61,11 +67,36 @@ func (r record) reloadAgentUnits(ctx context.Context) error {
 
 func (p *Plan) reloadsAgent() bool { return p.agent != nil && p.agent.reload }
 
+// loadAgent reloads PHP and checks that the agent works, before any webhook depends on it.
+//
+// The check also needs nginx to load the inner server. During that reload, the snippet that sends
+// webhooks to oncegate has its previous content. Webhooks therefore keep their current path to the
+// app, and a rollback cannot leave acknowledged events in an inbox that nothing delivers.
+func (p *Plan) loadAgent(ctx context.Context) error {
+	if !p.reloadsAgent() {
+		return nil
+	}
+	if err := p.reloadAgentUnits(ctx); err != nil {
+		return err
+	}
+	snippet := p.changes[slices.IndexFunc(p.changes, func(c change) bool { return c.path == p.host.snippet() })]
+	emptyFile := content{Mode: snippet.to.Mode}
+	toPrevious := changes{{snippet.path, snippet.to, cmp.Or(snippet.from, emptyFile)}}
+	if err := toPrevious.apply(); err != nil {
+		return err
+	}
+	err := run(ctx, "systemctl", "reload", "nginx")
+	if err == nil {
+		err = p.confirmAgent(ctx)
+	}
+	return errors.Join(err, toPrevious.reversed().apply())
+}
+
 // confirmAgent checks that a newly loaded PHP agent works, by asking it to create the marker
 // table. confirmAgent retries for ten seconds, because nginx and PHP reload asynchronously.
 func (p *Plan) confirmAgent(ctx context.Context) (err error) {
 	i := slices.IndexFunc(p.Config.Routes, func(r *config.Route) bool { return r.Transaction })
-	if !p.reloadsAgent() || i < 0 {
+	if i < 0 {
 		return nil
 	}
 	works := waitFor(ctx, 10*time.Second, func() bool {

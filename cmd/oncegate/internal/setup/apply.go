@@ -15,8 +15,8 @@ import (
 	"oncegate/proxy/probe"
 )
 
-// Apply writes the files and starts oncegate. It reloads nginx only after oncegate is ready.
-// If a step fails, Apply restores the previous files and services.
+// Apply writes the files and starts oncegate. nginx starts to send webhooks to oncegate only
+// after oncegate is ready. If a step fails, Apply restores the previous files and services.
 func (p *Plan) Apply(ctx context.Context) error {
 	if err := run(ctx, "systemctl", "list-unit-files", "--no-legend", "oncegate.service"); err != nil {
 		return fmt.Errorf("nothing was changed: --apply needs systemd and oncegate's Debian package (docs/guides/install.md): %w", err)
@@ -44,14 +44,17 @@ func (p *Plan) Apply(ctx context.Context) error {
 	if err != nil {
 		return rollbackError(err, revert())
 	}
-	err = p.activate(ctx)
+	err = p.loadAgent(ctx)
 	if err == nil {
-		err = p.confirmAgent(ctx)
+		err = p.activate(ctx)
 	}
 	if err != nil {
 		ctx = context.WithoutCancel(ctx)
 		if !p.recorded.exists() {
 			return rollbackError(err, revert(), p.host.deactivate(ctx, p.record))
+		}
+		if p.reloadsAgent() {
+			return rollbackError(err, revert(), p.reloadAgentUnits(ctx), p.activate(ctx))
 		}
 		return rollbackError(err, revert(), p.activate(ctx))
 	}
@@ -85,11 +88,6 @@ func (r record) testFPM(ctx context.Context) error {
 }
 
 func (p *Plan) activate(ctx context.Context) error {
-	if p.reloadsAgent() {
-		if err := p.reloadAgentUnits(ctx); err != nil {
-			return err
-		}
-	}
 	// Restart instead of reloading, because systemd passes the secrets only at startup.
 	for _, command := range [][]string{{"systemctl", "daemon-reload"}, {"systemctl", "enable", p.host.unit()}, {"systemctl", "restart", p.host.unit()}} {
 		if err := run(ctx, command...); err != nil {

@@ -48,6 +48,9 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	if len(edits) > 0 && !force {
 		return "", &EditedError{edits.diff(), "Save the edits that you need, then run `oncegate undo --force`."}
 	}
+	// Delete the transaction key last. A rollback would recreate it with root as its owner, and
+	// the PHP agent could then not read it.
+	undo = undo.keeping(h.keyFile())
 	if err := undo.apply(); err != nil {
 		return "", err
 	}
@@ -62,6 +65,11 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	}
 	if err := h.deactivate(ctx, r); err != nil {
 		return "", err // keep the record so that undo can be run again
+	}
+	if r.hasAgent() {
+		if err := os.RemoveAll(h.keyFile()); err != nil {
+			return "", err
+		}
 	}
 	return diff, os.Remove(h.recordFile())
 }
@@ -109,8 +117,8 @@ func (h Host) deactivate(ctx context.Context, r record) error {
 		return err
 	}
 	err := run(ctx, "systemctl", "disable", "--now", h.timer(), h.unit())
-	if r.FPM != "" {
-		err = errors.Join(err, run(ctx, "systemctl", "try-reload-or-restart", r.FPM))
+	if r.FPM != "" && isActive(ctx, r.FPM) {
+		err = errors.Join(err, run(ctx, "systemctl", "reload", r.FPM))
 	}
 	return errors.Join(err, r.reloadAgentUnits(ctx), removeIfEmpty(filepath.Dir(h.dropIn())), run(ctx, "systemctl", "daemon-reload"))
 }
