@@ -37,7 +37,7 @@ type agent struct {
 	https            bool
 	// host is the Host header for requests to the PHP agent. It is first guessed from the
 	// configuration, and then copied from each delivery that reaches the PHP agent.
-	host atomic.Pointer[string]
+	host *atomic.Pointer[string]
 	// tableMissing signals that a delivery did not find the marker table.
 	tableMissing chan struct{}
 }
@@ -53,10 +53,25 @@ func (status agentStatusError) Error() string {
 func newAgent(c *config.Config, r *config.Route, app forward.App) *agent {
 	a := &agent{
 		app: app, key: c.TransactionKey, namespace: c.Namespace, scope: r.Scope, https: c.Proxies().HTTPS,
-		tableMissing: make(chan struct{}, 1),
+		host: new(atomic.Pointer[string]), tableMissing: make(chan struct{}, 1),
 	}
 	a.host.Store(new(configuredHost(c, r)))
 	return a
+}
+
+// inheritAgentHost makes a new route share its agent's host with the same route in the previous
+// Table, so that a reload does not replace a working host with a guess. It does nothing if
+// previous is nil, or if the upstream or the configured host has changed.
+func (r *Route) inheritAgentHost(previous *Table) {
+	if previous == nil {
+		return
+	}
+	guess := *r.agent.host.Load()
+	for _, old := range previous.All {
+		if old.Name == r.Name && old.agent != nil && old.Upstream == r.Upstream && configuredHost(previous.Config, old.Route) == guess {
+			r.agent.host = old.agent.host
+		}
+	}
 }
 
 // configuredHost returns the most likely Host header of a route's deliveries.

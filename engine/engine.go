@@ -114,7 +114,9 @@ func (e *Engine) Reload(c *config.Config) error {
 	e.disk.Limit(c.ClientBodyTempPath, c.ClientBodyTempSize, diskHeadroom)
 	e.tel.SetRoutes(telemetryUpstream(c.Upstream), telemetryRoutes(c))
 	e.tel.SetOrder(orderedRoutes(c), c.ObjectNames())
-	e.table.Store(t)
+	if old := e.table.Swap(t); old != nil {
+		close(old.replaced)
+	}
 	for _, notify := range e.subscribers {
 		notify(t)
 	}

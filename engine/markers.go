@@ -26,19 +26,28 @@ const (
 )
 
 // MaintainMarkers creates the marker table and deletes old markers for each enforced route and
-// queue that uses transactions. It returns when ctx ends, or at once if none uses transactions.
+// queue that uses transactions. It follows reloads, and returns when ctx ends.
 //
 // It also checks each route's PHP agent regularly, and calls report with a description of the
 // problem, or with "" if the agent works. It does not call report if the app itself is down.
 // The calls may be concurrent.
 func (e *Engine) MaintainMarkers(ctx context.Context, catalog lock.Catalog, report func(route, problem string)) {
-	var wg sync.WaitGroup
-	for _, r := range e.Table().All {
-		if r.Transaction && r.Mode == config.ModeEnforce {
-			wg.Go(func() { e.maintainMarkers(ctx, r, catalog, report) })
+	for ctx.Err() == nil {
+		t := e.Table()
+		current, cancel := context.WithCancel(ctx)
+		var wg sync.WaitGroup
+		for _, r := range t.All {
+			if r.Transaction && r.Mode == config.ModeEnforce {
+				wg.Go(func() { e.maintainMarkers(current, r, catalog, report) })
+			}
 		}
+		select {
+		case <-t.replaced:
+		case <-ctx.Done():
+		}
+		cancel()
+		wg.Wait()
 	}
-	wg.Wait()
 }
 
 func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Catalog, report func(route, problem string)) {

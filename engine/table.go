@@ -30,6 +30,8 @@ type Table struct {
 	// Needs describes the kinds of traffic that the routes can receive, so that the limiter
 	// can set capacity aside for each.
 	Needs inflight.Needs
+
+	replaced chan struct{} // closed when a reload replaces the Table
 }
 
 // A Route is a configured route or queue together with its runtime state.
@@ -54,7 +56,7 @@ type Route struct {
 
 // newTable builds the Table for a configuration. The caller must hold e.mu.
 func (e *Engine) newTable(c *config.Config) (*Table, error) {
-	t := &Table{Config: c, Apps: map[config.Upstream]forward.App{}, Needs: needsOf(c)}
+	t := &Table{Config: c, Apps: map[config.Upstream]forward.App{}, Needs: needsOf(c), replaced: make(chan struct{})}
 	if c.Upstream != (config.Upstream{}) {
 		if err := e.addApp(t, c.Upstream); err != nil {
 			return nil, err
@@ -119,6 +121,7 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 	// have been on earlier and left claims in doubt.
 	if t.Config.TransactionKey != nil {
 		r.agent = newAgent(t.Config, configured, r.App)
+		r.inheritAgentHost(e.Table())
 		r.Policy.ReadMarker = e.markerReader(r)
 	}
 	t.All = append(t.All, r)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"oncegate/lock"
 	"oncegate/transaction"
@@ -108,6 +109,52 @@ func TestTransactionLocksEventsWithoutObject(t *testing.T) {
 	r.expect(r.post("/acme", `{"id":"a"}`), 502, "failed")
 	r.expect(r.post("/acme", `{"id":"b"}`), 503, "busy")
 	r.expect(r.post("/acme", `{"id":"c","order":1}`), 502, "failed")
+}
+
+func TestMarkerMaintenanceFollowsSwitchedRoutes(t *testing.T) {
+	var checks atomic.Int64
+	r := newTransactionFixture(t, func(*transaction.Ticket) (int, transaction.Outcome) {
+		return 200, transaction.Outcome{Result: transaction.OK}
+	})
+	c := r.engine.Table().Config
+	switchOff := func(routes ...string) {
+		if err := r.engine.Reload(c.WithRoutesOff(routes)); err != nil {
+			t.Error(err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	switchOff("acme")
+	defer time.AfterFunc(50*time.Millisecond, func() { switchOff() }).Stop()
+	r.engine.MaintainMarkers(ctx, r.store, func(string, string) {
+		checks.Add(1)
+		cancel()
+	})
+	if checks.Load() == 0 {
+		t.Error("the agent was not checked after the route was switched on")
+	}
+}
+
+func TestAgentHostSurvivesReload(t *testing.T) {
+	r := newTransactionFixture(t, func(*transaction.Ticket) (int, transaction.Outcome) {
+		return 200, transaction.Outcome{Result: transaction.Committed}
+	})
+	r.expect(r.post("/acme", `{"id":"e"}`), 200, "fresh")
+	checkedHost := func() string {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var host atomic.Pointer[string]
+		r.app.handle(func(_ http.ResponseWriter, req *http.Request) { host.Store(&req.Host) })
+		r.engine.MaintainMarkers(ctx, r.store, func(string, string) { cancel() })
+		return *host.Load()
+	}
+	before := checkedHost()
+	if err := r.engine.Reload(r.engine.Table().Config); err != nil {
+		t.Fatal(err)
+	}
+	if after := checkedHost(); after != before {
+		t.Errorf("the agent is checked at %s, but the delivery reached it at %s", after, before)
+	}
 }
 
 func TestTransactionTableIsInstalledAndPruned(t *testing.T) {
