@@ -32,7 +32,7 @@ var messages = map[Error]string{
 	ErrExpiredTicket:       "the ticket expired before the PHP agent received it; check PHP's request backlog, app_limit and the clocks of both hosts",
 	ErrWrongBody:           "the PHP agent received a different request from the one that oncegate sent; check for a proxy that modifies requests",
 	ErrMissingTable:        "the table oncegate_markers is missing from the app's database; let the app's database user create tables, and oncegate will create it",
-	ErrUnsupportedDatabase: "the PHP agent does not support the app's default database connection; use PostgreSQL, MariaDB, MySQL or SQLite",
+	ErrUnsupportedDatabase: "the PHP agent does not support the app's default database connection; use PostgreSQL, MariaDB, MySQL or SQLite, and check PHP's error log for the reason",
 	ErrDatabaseUnreachable: "the PHP agent cannot use the app's database; check the database and PHP's error log",
 	ErrPreload:             "the PHP agent does not work with opcache.preload; remove that setting from PHP, or remove transaction: true",
 	ErrOctane:              "the PHP agent does not work with Laravel Octane; use PHP-FPM for this route, or remove transaction: true",

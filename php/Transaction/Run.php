@@ -180,7 +180,7 @@ final class Run
     {
         $this->detectImplicitEnd();
         if ($this->open) {
-            $sql = new Sql($statement);
+            $sql = Sql::on($pdo, $statement);
             $effect = $this->orExit(fn () => $this->externalEffectOf($sql, $pdo));
             if ($effect !== null) {
                 Effects::before($effect);

@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 namespace Oncegate\Transaction;
 
+use PDO;
+
 /** Classifies the app's SQL by its keywords. A statement of an unknown kind counts as an external effect. */
 final class Sql
 {
@@ -11,7 +13,6 @@ final class Sql
     public const COMMIT = 'commit';
     public const ROLLBACK = 'rollback';
 
-    private const STRINGS_AND_COMMENTS = '~\'(?:[^\'\\\\]++|\\\\.)*+\'|(\$\w*\$).*?\1|/\*.*?\*/|--[^\n]*~s';
     private const SCHEMA_CHANGE = '/^(create|alter|drop|truncate|rename)\b/';
     private const NAMED_LOCK = '/\b(get_lock|pg_(try_)?advisory_lock(_shared)?)\s*\(/';
     private const TRANSACTIONAL = '/^(select|insert|update|delete|replace|merge|with|values|show|explain|describe
@@ -25,10 +26,21 @@ final class Sql
     /** @var list<string> The statements in $text, in lower case. */
     private array $statements;
 
-    public function __construct(string $sql)
+    /** $driver is the name of a PDO driver. $backslashEscapes is whether a backslash is an escape in plain strings. */
+    public function __construct(string $sql, string $driver, bool $backslashEscapes = false)
     {
-        $this->text = preg_replace(self::STRINGS_AND_COMMENTS, ' ', $sql) ?? $sql;
+        $this->text = preg_replace(self::stringsAndComments($driver, $backslashEscapes), ' ', $sql) ?? $sql;
         $this->statements = preg_split('/(^|;)[\s(]*/', strtolower($this->text), flags: PREG_SPLIT_NO_EMPTY);
+    }
+
+    /** Parses $sql with the syntax that the connection currently uses. */
+    public static function on(PDO $pdo, string $sql): self
+    {
+        $driver = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME);
+        // quote() follows MySQL's sql_mode and PostgreSQL's standard_conforming_strings, and sends no query.
+        $backslashEscapes = in_array($driver, ['mysql', 'pgsql'], true) && substr_count($pdo->quote('\\'), '\\') > 1;
+
+        return new self($sql, $driver, $backslashEscapes);
     }
 
     /** Returns BEGIN, COMMIT or ROLLBACK if the SQL does only that, and otherwise null. */
@@ -71,6 +83,36 @@ final class Sql
     public function tableNames(): array
     {
         return preg_replace('/^.*\./', '', $this->tables());
+    }
+
+    /** Returns a regular expression that matches string literals and comments, except inside quoted names. */
+    private static function stringsAndComments(string $driver, bool $backslashEscapes): string
+    {
+        $name = match ($driver) {
+            'pgsql' => self::quoted('"'),
+            'mysql' => self::quoted('"', $backslashEscapes) . '|' . self::quoted('`'),
+            default => self::quoted('"') . '|' . self::quoted('`') . '|\[[^]]*+]',
+        };
+        $string = self::quoted("'", $backslashEscapes);
+        if ($driver === 'pgsql') {
+            // PostgreSQL also has E'...' and $tag$...$tag$.
+            $string .= '|\b[eE]' . self::quoted("'", true) . '|(?<![\w$])(?<tag>\$\w*\$).*?\k<tag>';
+        }
+        $comment = match ($driver) {
+            'pgsql' => '--[^\r\n]*|(?<nested>/\*(?:[^/*]++|(?&nested)|(?!\*/|/\*).)*+\*/)',
+            // MySQL runs the SQL between "/*!" and "*/", so match only those delimiters.
+            'mysql' => '(?:#|--(?!\S))[^\n]*|/\*M?!\d*|\*/(?!\*)|/\*.*?\*/',
+            default => '--[^\n]*|/\*.*?\*/',
+        };
+
+        return "~(?:$name)(*SKIP)(*FAIL)|$string|$comment~s";
+    }
+
+    private static function quoted(string $quote, bool $backslashEscapes = false): string
+    {
+        $content = $backslashEscapes ? "[^$quote\\\\]++|\\\\." : "[^$quote]++";
+
+        return "$quote(?:$content|$quote$quote)*+$quote";
     }
 
     private function tables(): array

@@ -5,6 +5,8 @@ declare(strict_types=1);
 namespace Oncegate\Tests;
 
 use Oncegate\Transaction\Outcome;
+use Oncegate\Transaction\Sql;
+use Oncegate\Transaction\Ticket;
 
 /** @group mysql */
 final class MySqlTest extends DatabaseTestCase
@@ -18,6 +20,22 @@ final class MySqlTest extends DatabaseTestCase
 
         $this->db->table('extra')->insert(['id' => 1]);
         $this->assertOutcome(Outcome::PARTIAL, $run->rollBack(), effect: 'wrote to a table that is not InnoDB');
+    }
+
+    public function testMyIsamMarkerTableIsUnsupported(): void
+    {
+        $this->db->statement('ALTER TABLE oncegate_markers ENGINE MyISAM');
+
+        $this->assertOutcome(Outcome::ERROR, $this->operate(Ticket::CHECK), error: 'unsupported_database');
+    }
+
+    public function testBackslashFollowsTheSqlMode(): void
+    {
+        $effect = fn () => Sql::on($this->db->getPdo(), "SELECT 'C:\\'; COMMIT; -- '")->externalEffect();
+        $this->assertNull($effect());
+
+        $this->db->unprepared("SET sql_mode = 'NO_BACKSLASH_ESCAPES'");
+        $this->assertNotNull($effect());
     }
 
     public function testCommitInStoredProcedureLeavesPartialMarker(): void

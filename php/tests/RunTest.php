@@ -226,6 +226,15 @@ final class RunTest extends DatabaseTestCase
         $this->assertOutcome(Outcome::PARTIAL, $run->rollBack(), effect: 'changed the database schema');
     }
 
+    public function testBackslashInStringDoesNotHideAnEffect(): void
+    {
+        $run = $this->begin();
+        $path = $this->db->getPdo()->quote('C:\\');
+        $this->db->unprepared("DELETE FROM entries WHERE name = $path; CREATE TABLE extra (a char DEFAULT 'a')");
+
+        $this->assertOutcome(Outcome::PARTIAL, $run->rollBack(), effect: 'changed the database schema');
+    }
+
     public function testPersistentConnectionWithTablePrefix(): void
     {
         $this->configure('options', [PDO::ATTR_PERSISTENT => true]);

@@ -19,7 +19,7 @@ final class SqlTest extends TestCase
      */
     public function testRecognizesTransactionControl(string $sql, ?string $expected): void
     {
-        $this->assertSame($expected, (new Sql($sql))->transactionControl());
+        $this->assertSame($expected, (new Sql($sql, 'pgsql'))->transactionControl());
     }
 
     /**
@@ -36,7 +36,7 @@ final class SqlTest extends TestCase
      */
     public function testFindsExternalEffects(string $sql, ?string $expected): void
     {
-        $this->assertSame($expected, (new Sql($sql))->externalEffect());
+        $this->assertSame($expected, (new Sql($sql, 'pgsql'))->externalEffect());
     }
 
     /**
@@ -48,11 +48,43 @@ final class SqlTest extends TestCase
      */
     public function testFindsWrittenTables(string $sql, array $expected): void
     {
-        $this->assertSame($expected, (new Sql($sql))->writtenTables());
+        $this->assertSame($expected, (new Sql($sql, 'mysql'))->writtenTables());
     }
 
     public function testTableNamesOmitTheDatabaseAndSchema(): void
     {
-        $this->assertSame(['a', 'b'], (new Sql('select * from "public"."a" join `shop`.b on 1'))->tableNames());
+        $sql = new Sql('select * from "public"."a" join `shop`.b on 1', 'sqlite');
+
+        $this->assertSame(['a', 'b'], $sql->tableNames());
+    }
+
+    /** @dataProvider quotesAndComments */
+    public function testFollowsTheDriversSyntax(string $driver, string $sql, bool $commits): void
+    {
+        $sql = new Sql($sql, $driver, $driver === 'mysql');
+
+        $this->assertSame($commits, $sql->externalEffect() !== null);
+    }
+
+    public static function quotesAndComments(): array
+    {
+        return [
+            ['pgsql', "select 'C:\\'; commit; select ''", true],
+            ['pgsql', "select name'C:\\'; commit; select ''", true],
+            ['pgsql', "select E'a''\\'; commit'", false],
+            ['pgsql', "select 1 as \"it's\"; commit; select ''", true],
+            ['pgsql', "select 1 /* /* */ it's */; commit; select ''", true],
+            ['pgsql', 'select 1 as a$$; commit; select 1 as b$$', true],
+            ['pgsql', 'select 1 # 2; commit', true],
+            ['sqlite', "select 'C:\\'; commit; select ''", true],
+            ['sqlite', "select 1 as [it's]; commit; select ''", true],
+            ['mysql', "select 'a\\'; commit'", false],
+            ['mysql', "# note; commit\nselect */* ; commit */ from a", false],
+            ['mysql', "select 1; # it's\ncommit; select ''", true],
+            ['mysql', 'select "\\"#" as `#`; commit', true],
+            ['mysql', 'select 1--1; commit', true],
+            ['mysql', 'select 1; /*!50000 commit */', true],
+            ['mysql', '/*!40101 set names utf8mb4 */', false],
+        ];
     }
 }

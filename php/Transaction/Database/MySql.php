@@ -85,7 +85,13 @@ final class MySql extends Database
 
     public function hasTable(): bool
     {
-        return $this->engine('oncegate_markers') === 'InnoDB';
+        return match ($this->engine('oncegate_markers')) {
+            '' => false,
+            'InnoDB' => true,
+            default => throw new Unsupported(
+                'the marker table must use InnoDB; run ALTER TABLE oncegate_markers ENGINE InnoDB'
+            ),
+        };
     }
 
     public function writesNonTransactionalTable(Sql $sql): bool
