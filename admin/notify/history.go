@@ -35,6 +35,9 @@ type incident struct {
 	Reported time.Time      `json:"reported,omitzero"`  // when the failure was last reported
 	Resolved time.Time      `json:"resolved,omitzero"`  // when the recovery was reported
 	Flapping bool           `json:"flapping,omitempty"` // the failure returned soon after a recovery
+	// Due is true once a message about the failure has been due. If the failure ends before the
+	// channel accepts that message, the channel is still told about the recovery.
+	Due bool `json:"due,omitempty"`
 	// WarnedUntil prevents repeated warnings that a provider will soon stop retrying. Only a
 	// retry deadline after this time causes another warning.
 	WarnedUntil time.Time `json:"warned_until,omitzero"`
@@ -66,7 +69,7 @@ func (h history) observe(now time.Time, failures []health.Problem) {
 	for key, in := range h {
 		switch {
 		case current[key]:
-		case in.Reported.IsZero(), !in.Resolved.IsZero() && now.Sub(in.Resolved) > flapWindow:
+		case in.Reported.IsZero() && !in.Due, !in.Resolved.IsZero() && now.Sub(in.Resolved) > flapWindow:
 			delete(h, key)
 		case in.Ended.IsZero():
 			in.Ended, in.Problem.Count = now, 0
@@ -118,6 +121,16 @@ func (in *incident) recoveryDue(now time.Time, wait delays) bool {
 
 func deadlineNear(now time.Time, p *health.Problem) bool {
 	return p.Deadline != nil && p.Deadline.After(now) && p.Deadline.Sub(now) <= health.DeadlineNotice(p.RetryWindow)
+}
+
+// markDue records that the channel must be told about the failures in m, even if they end
+// before m can be sent.
+func (h history) markDue(m *message) {
+	for _, p := range m.Problems {
+		if in := h[incidentKey(&p)]; in.Reported.IsZero() && !in.Due {
+			in.Problem, in.Due = p, true
+		}
+	}
 }
 
 // sent records that the channel has received m.

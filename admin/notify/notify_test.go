@@ -181,6 +181,26 @@ func TestAnyReplicaReportsStoreOutage(t *testing.T) {
 	})
 }
 
+func TestFailureThatEndsWhileChannelIsDownIsReportedOnce(t *testing.T) {
+	for _, p := range []health.Problem{outage, bypassed} {
+		withCluster(t, func(c *cluster) {
+			c.run(time.Minute)
+			c.slackErr = errors.New("no route to host")
+			c.run(50*time.Second, p)
+			c.run(2 * time.Hour)
+			c.slackErr = nil
+			c.run(2 * time.Hour)
+			if c.slackReceived != 1 {
+				c.t.Errorf("%s: the channel received %d messages, want 1", p.Kind, c.slackReceived)
+			}
+			if n := c.replicas[0]; n.outage.Errors != nil || n.shared.Errors != nil {
+				c.t.Errorf("%s: the channel still has an error", p.Kind)
+			}
+			c.want(oneProblem, oneResolved)
+		})
+	}
+}
+
 func TestFailingChannelIsRecordedAndRetriedAlone(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		for received, err := range []error{errors.New("status 500"), nil} {

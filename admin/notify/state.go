@@ -89,10 +89,13 @@ func (r round) run(ctx context.Context, state fleet.Notifications) (fleet.Notifi
 func (r round) update(ctx context.Context, channel config.Channel, s *channelState) error {
 	now, last := time.Now().UTC(), s.LastSend
 	s.History.observe(now, r.failures)
+	m := s.History.due(now, r.failures, r.wait)
+	if m != nil {
+		s.History.markDue(m)
+	}
 	if last.Failed() && now.Sub(last.At) < min(max(last.At.Sub(last.Since), minRetry), maxRetry) {
 		return nil
 	}
-	m := s.History.due(now, r.failures, r.wait)
 	if m == nil && last.Failed() && len(r.failures) > 0 {
 		m = &message{Problems: r.failures} // repeat the failures, to test whether the channel works again
 	}
