@@ -3,8 +3,8 @@ package config
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,9 +31,9 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	r.signsChecksum = slices.ContainsFunc(specs, func(s verify.Spec) bool { return strings.Contains(s.Signed, "{crc32}") })
 	l.compileExpected(field, spec, specs, rules, r)
 	secrets := l.secrets(field, spec.Secrets, preset)
-	r.SecretsID = secretsID(r.Provider, secrets)
 	params := l.params(field, spec, preset)
 	if len(specs) == 0 || verify.Unverified(specs) {
+		r.SecretsID = secretsID(r.Provider, spec, nil, nil)
 		if len(secrets) > 0 && !l.hasError(field+".verify") {
 			l.errorf(field+".secrets", "is set, but this route verifies nothing; set verify or remove secrets")
 		}
@@ -50,6 +50,7 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	}
 	l.schemeSecrets(field+".verify", specs, preset)
 	specs = l.testKey(field, spec.TestKey, specs, secrets)
+	r.SecretsID = secretsID(r.Provider, spec, specs, secrets)
 	if l.hasError(field+".secrets") || l.hasError(field+".test_key") || l.hasError(field+".params") || l.hasError(field+".verify") {
 		return
 	}
@@ -194,7 +195,14 @@ func (l *loader) schemeErrors(field string, own, testKey bool, err error) {
 	}
 }
 
-func secretsID(providerName string, secrets []string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", providerName, slices.Sorted(slices.Values(secrets))))
+// secretsID returns the value of [Route.SecretsID]. The secrets, including those in schemes,
+// must already be resolved.
+func secretsID(providerName string, spec routeSpec, schemes []verify.Spec, secrets []string) string {
+	if spec.Verify.Kind == 0 && spec.TestKey == nil {
+		schemes = nil // omit a preset's schemes, so that upgrading oncegate does not change the ID
+	}
+	settings := []any{providerName, slices.Sorted(slices.Values(secrets)), schemes, spec.Params}
+	text, _ := json.Marshal(settings) // cannot fail for these types
+	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:2])
 }

@@ -153,9 +153,10 @@ type Route struct {
 	// Verifier is nil for verify: none, and for an observed route whose provider does not
 	// sign.
 	Verifier *verify.Verifier
-	// SecretsID changes when the route's provider or signing secrets change. It is a 16-bit
-	// hash that is saved in the store. It cannot reveal a random secret, but it lets a reader of
-	// the store rule out most guesses of a weak one.
+	// SecretsID is a hash of the route's provider, secrets, verify, params and test_key
+	// settings, which is saved in the store to detect that they have changed. It has only 16
+	// bits. It cannot reveal a random secret, but it lets a reader of the store rule out most
+	// guesses of a weak one.
 	SecretsID string
 	// Rules extracts the event key and tags. It is nil if the route has neither, which is
 	// possible only if the route is not enforced. If the route has a caller setting, the key

@@ -69,7 +69,7 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 	return wait
 }
 
-// trackConfig adds each route's path and a fingerprint of its signing secrets to the health
+// trackConfig adds each route's path and a fingerprint of its signature settings to the health
 // data that replicas share, so that a change to either can be detected.
 func (s *service) trackConfig(c *config.Config) {
 	for _, r := range c.Routes {
