@@ -125,11 +125,20 @@ const (
 	apiTimeout     = 10 * time.Minute
 )
 
-// client returns a client for the admin API at --admin.
-func (p *program) client(f *adminFlags) (*api.Client, error) {
+// adminURL parses --admin.
+func (f *adminFlags) adminURL() (*url.URL, error) {
 	at, err := url.Parse(f.admin)
 	if err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Host == "" {
 		return nil, &usageError{errors.New("--admin must be a URL, such as http://127.0.0.1:9181")}
+	}
+	return at, nil
+}
+
+// client returns a client for the admin API at --admin.
+func (p *program) client(f *adminFlags) (*api.Client, error) {
+	at, err := f.adminURL()
+	if err != nil {
+		return nil, err
 	}
 	token, err := p.token(f)
 	if err != nil {

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -95,15 +97,22 @@ func (p *program) checkAndNotify(ctx context.Context, flags adminFlags) (*health
 	if flags.admin == "" {
 		flags.admin = admin.LocalURL(c.Admin)
 	}
-	s, err := p.readStatus(ctx, &flags, nil)
+	at, err := flags.adminURL()
+	if err != nil {
+		return nil, err
+	}
+	// Without a token, still send the request. Even a rejection shows that oncegate is running.
+	token, tokenErr := p.token(&flags)
+	client := &api.Client{URL: at, Token: token, HTTP: &http.Client{Timeout: commandTimeout}}
+	report, err := client.Health(ctx)
 	if errors.Is(err, api.ErrAPI) {
 		if !sleep.For(ctx, restartAllowance) {
 			return nil, err
 		}
-		s, err = p.readStatus(ctx, &flags, nil)
+		report, err = client.Health(ctx)
 	}
-	if s.Report == nil {
-		s.Report = health.Evaluate(&health.Facts{Now: time.Now(), Config: c})
+	if errors.Is(err, api.ErrAPI) {
+		report = health.Evaluate(&health.Facts{Now: time.Now(), Config: c}) // reports that oncegate has stopped
 	}
-	return s.Report, errors.Join(err, notify.External(ctx, c, s.Report))
+	return report, errors.Join(cmp.Or(tokenErr, err), notify.External(ctx, c, cmp.Or(report, &health.Report{})))
 }
