@@ -10,10 +10,10 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// health reports the state and the problems of each route, as `oncegate status` does. bypassed
+// health reports the state and the problems of each route, as `oncegate status` does. probeFailed
 // has an entry for each route that doctor has just probed, which is true if the probes found
 // an error. For those routes, health ignores the older probe results in the store.
-func (r *Report) health(ctx context.Context, o Options, bypassed map[string]bool) {
+func (r *Report) health(ctx context.Context, o Options, probeFailed map[string]bool) {
 	facts := &health.Facts{Now: time.Now(), Config: o.Config}
 	if o.Service != nil && slices.ContainsFunc(*r, func(f Finding) bool { return f.What == "store" && f.Verdict == OK }) {
 		facts = health.Gather(ctx, o.Service)
@@ -26,7 +26,7 @@ func (r *Report) health(ctx context.Context, o Options, bypassed map[string]bool
 		r.add("service", "-", Skipped, "no running oncegate was found, so nothing is protected at the moment", "")
 		facts.Replicas = append(facts.Replicas, fleet.Replica{State: fleet.ReplicaUp})
 	}
-	for name := range bypassed {
+	for name := range probeFailed {
 		if s, ok := facts.Signals[name]; ok {
 			s.Bypass, s.PublicURL = fleet.Check{}, fleet.Check{}
 			facts.Signals[name] = s
@@ -38,8 +38,8 @@ func (r *Report) health(ctx context.Context, o Options, bypassed map[string]bool
 		switch {
 		case route.State == health.Off, route.State == health.Observing:
 			verdict = Warning
-		case route.State == health.Failing, bypassed[route.Name], !running:
-			continue // the failure, bypass or stopped service is reported separately
+		case route.State == health.Failing, probeFailed[route.Name], !running:
+			continue // the failure, failed probe or stopped service is reported separately
 		case route.State == health.Unconfirmed:
 			verdict = Skipped
 		}

@@ -36,7 +36,7 @@ func (r *Report) public(ctx context.Context, o Options) map[string]bool {
 		r.add("public", "-", Skipped, "not checked whether senders can reach oncegate", "run with --public https://shop.example")
 		return nil
 	}
-	bypassed := map[string]bool{}
+	probeFailed := map[string]bool{}
 	for _, route := range c.Routes {
 		if route.Mode == config.ModeOff {
 			r.add("public", route.Name, Skipped, "not probed: the route is off", "")
@@ -46,10 +46,10 @@ func (r *Report) public(ctx context.Context, o Options) map[string]bool {
 		for _, at := range probe.Origins(route.Origin(public), c.ProbeURLs) {
 			findings := Probed(route, at, p.Survey(ctx, at), o.Verbose)
 			*r = append(*r, findings...)
-			bypassed[route.Name] = bypassed[route.Name] || findings.Errors() > 0
+			probeFailed[route.Name] = probeFailed[route.Name] || findings.Errors() > 0
 		}
 	}
-	return bypassed
+	return probeFailed
 }
 
 // Probed converts one route's probe results to findings. Successful probes with the same

@@ -170,7 +170,7 @@ func TestProbeURLsDoNotReplacePublicURL(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.config.PublicURL, s.config.ProbeURLs = nil, []*url.URL{{Host: "10.0.0.7"}}
 		s.deliver("evt_1", outcome.Fresh)
-		if reason := s.want(health.Protected).Routes[0].Reason; !strings.Contains(reason, "unnoticed") {
+		if reason := s.want(health.Protected).Routes[0].Reason; !strings.Contains(reason, "only at the `probe_urls`") {
 			s.t.Errorf("the reason omits that the public URL is not probed: %s", reason)
 		}
 	})

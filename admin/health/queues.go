@@ -120,7 +120,7 @@ func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 		add(true, "cannot be reached from "+strings.Join(hosts[fleet.QueueDisconnected], ", "), "Check that the broker is running, and that the queue's address and credentials are correct")
 	case hosts[fleet.QueueBreakerOpen] != nil:
 		add(true, "has an open circuit breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "),
-			"The app or the store keeps failing, so oncegate leaves messages at the broker. Find the cause in oncegate's log")
+			"Messages stay at the broker because the app or the store keeps failing, or because the queue's key rule matches no message. Find the cause in oncegate's log")
 	}
 	if dead > 0 {
 		add(false, "has moved "+display.Count(int(dead), "message", "messages")+" to its dead-letter queue since oncegate started", "Find the cause in oncegate's log")

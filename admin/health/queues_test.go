@@ -36,6 +36,16 @@ func TestInboxProblems(t *testing.T) {
 	}
 }
 
+func TestOpenQueueBreakerNamesEachCause(t *testing.T) {
+	q := &admin.QueueStatus{Consumers: []admin.Consumer{{Queue: fleet.Queue{State: fleet.QueueBreakerOpen}}}}
+	advice := health.QueueProblems(q, time.Now())[0].NextStep
+	for _, cause := range []string{"app", "store", "key rule"} {
+		if !strings.Contains(advice, cause) {
+			t.Errorf("the advice omits the %s: %s", cause, advice)
+		}
+	}
+}
+
 func TestQueuesAndJobScopesHaveStates(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "oncegate.yaml")
 	if err := os.WriteFile(file, []byte("{state_dir: /state, claims: 'unix:/run/claims.sock', scopes: {jobs: {app_limit: 1m}}}"), 0o600); err != nil {

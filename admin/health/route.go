@@ -84,13 +84,15 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 	case s.Unclaimed.After(s.Accepted):
 		return Unconfirmed, "The latest delivery was forwarded without a claim, so its duplicates can reach the app.", findUnclaimed
 	case !confirmed:
-		return Unconfirmed, "The route is enforced, but has not accepted a delivery with its current secrets and path.", sendTest
+		return Unconfirmed, "The route is enforced, but has not accepted a delivery with its current signature settings and path.", sendTest
 	case f.Now.Sub(s.Unclaimed) <= warningPeriod:
 		return Protected, "Duplicates are stopped, except for deliveries that are forwarded without a claim.", findUnclaimed
 	case r.WhenVerified:
 		return Protected, "Signed duplicates are stopped, but unsigned deliveries always reach the app.", "Set `mode: enforce` once the provider signs every delivery."
-	case !f.probing() || f.Config.PublicURL == nil:
+	case !f.probing():
 		return Protected, "Duplicates are stopped, but oncegate would not notice if webhooks started to bypass it.", "Set `public_url`, and keep `probe_interval` above 0."
+	case f.Config.PublicURL == nil:
+		return Protected, "Duplicates are stopped, but oncegate checks for a bypass only at the `probe_urls`.", "Set `public_url` to the address that providers use."
 	}
 	return Protected, "Duplicates are stopped.", ""
 }
