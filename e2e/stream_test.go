@@ -2,9 +2,8 @@ package e2e
 
 import (
 	"bufio"
-	"crypto/sha256"
 	"fmt"
-	"hash"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -30,16 +29,16 @@ func passThrough(t *testing.T, handler http.HandlerFunc) *harness.Gate {
 func TestHugeBodies(t *testing.T) {
 	const size = 2 << 30
 	gate := passThrough(t, func(w http.ResponseWriter, r *http.Request) {
-		sum := sha256.New()
+		sum := crc32.NewIEEE()
 		n, err := io.Copy(sum, r.Body)
 		if err != nil {
 			t.Errorf("the app got %d bytes, then %v", n, err)
 		}
-		w.Header().Set("Received", fmt.Sprintf("%d %x", n, sum.Sum(nil)))
+		w.Header().Set("Received", fmt.Sprintf("%d %x", n, sum.Sum32()))
 		w.Header().Set("Content-Length", strconv.Itoa(size))
 		_, _ = io.Copy(w, pattern(size)) // the client checks the length
 	})
-	want, got := sha256.New(), sha256.New()
+	want, got := crc32.NewIEEE(), crc32.NewIEEE()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, gate.URL+"/upload", io.TeeReader(pattern(size), want))
 	if err != nil {
 		t.Fatal(err)
@@ -50,18 +49,16 @@ func TestHugeBodies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if received := response.Header.Get("Received"); received != fmt.Sprintf("%d %x", size, sumOf(want)) {
+	if received := response.Header.Get("Received"); received != fmt.Sprintf("%d %x", size, want.Sum32()) {
 		t.Errorf("the app received %s", received)
 	}
-	if n, err := io.Copy(got, response.Body); err != nil || n != size || string(sumOf(got)) != string(sumOf(want)) {
+	if n, err := io.Copy(got, response.Body); err != nil || n != size || got.Sum32() != want.Sum32() {
 		t.Errorf("the client received %d bytes, %v", n, err)
 	}
 	if peak := peakMemory(t, gate.Pid()); peak > 128<<20 {
 		t.Errorf("oncegate used %d MiB, want at most 128", peak>>20)
 	}
 }
-
-func sumOf(h hash.Hash) []byte { return h.Sum(nil) }
 
 // pattern returns a reader of size bytes of deterministic data.
 func pattern(size int64) io.Reader {

@@ -22,7 +22,7 @@ func followOtherApps(t *testing.T, dist string) {
 	m := vps.Boot(t)
 	upload(t, m, dist, "*.deb")
 	apps := t.TempDir()
-	bash(t, "frameworks", `cp -r rails django express "$1"; cd "$1/express"; npm ci --ignore-scripts --no-audit --no-fund
+	bash(t, "frameworks", `cp -r rails django express "$1"; cd "$1/express"; npm ci --prefer-offline --ignore-scripts --no-audit --no-fund
 command -v node > node-path; cp -r "$1"/* "$2"`, apps, m.Path("/srv"))
 	certificate, key := selfSigned(t, "shop.example")
 	m.Write(t, "/etc/ssl/certs/ca-certificates.crt", certificate)

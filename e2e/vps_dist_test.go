@@ -56,7 +56,7 @@ func run(t *testing.T, cmd *exec.Cmd) {
 	}
 }
 
-// copyTree copies the source tree without .git and build output.
+// copyTree copies the source tree without .git, build output and npm packages.
 func copyTree(t *testing.T, from, to string) {
 	t.Helper()
 	err := filepath.WalkDir(from, func(path string, e fs.DirEntry, err error) error {
@@ -68,7 +68,7 @@ func copyTree(t *testing.T, from, to string) {
 			return err
 		}
 		switch {
-		case name == ".git" || name == "bin" || name == "dist":
+		case name == ".git" || name == "bin" || name == "dist" || e.Name() == "node_modules":
 			if e.IsDir() {
 				return filepath.SkipDir
 			}

@@ -28,7 +28,7 @@ var audit string
 var axeSource = sync.OnceValues(func() ([]byte, error) {
 	const file = "node_modules/axe-core/axe.min.js"
 	if _, err := os.Stat(file); err != nil {
-		if out, err := exec.Command("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund").CombinedOutput(); err != nil {
+		if out, err := exec.Command("npm", "ci", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund").CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("installing axe-core: %w\n%s", err, out)
 		}
 	}

@@ -54,7 +54,7 @@ func startNode(t *testing.T) *node {
 		t.Fatal(err)
 	}
 	if there, err := os.Stat(filepath.Join("node", "node_modules", ".package-lock.json")); err != nil || there.ModTime().Before(wanted.ModTime()) {
-		install := exec.Command("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
+		install := exec.Command("npm", "ci", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund")
 		install.Dir = "node"
 		if out, err := install.CombinedOutput(); err != nil {
 			t.Fatalf("installing the SDKs: %v\n%s", err, out)
