@@ -69,30 +69,32 @@ test-promise: ## Check that duplicates sent through the sidecar take effect once
 	cd e2e/k8s && $(TEST) -count=1 -v -run '^TestPromise$$' .
 
 # These packages start no goroutines, so they run without the race detector.
-SEQUENTIAL := cmd/oncegate/internal/setup|docs|keyextract|provider|transport/routing
+SEQUENTIAL := $(addprefix cmd/oncegate/internal/,inject sender setup setup/phpapp) admin/providercheck \
+	config delivery/requestdump docs internal/mutation keyextract provider transport/routing
 
 # The slowest packages start first. GORACE removes the one-second sleep at each process exit.
 test-root: ## Run the root module's unit and integration tests
 	@$(if $(RACE),true,echo "no C compiler: tests run without the race detector")
-	GORACE=atexit_sleep_ms=0 $(TEST) $(RACE) -p 4 -skip '^TestBudget$$' \
-		$$($(GO) list -tags integration ./cmd/... ./proxy ./lock/... ./... | grep -Evx 'oncegate/(bench|docs/model|$(SEQUENTIAL))') \
+	GORACE=atexit_sleep_ms=0 $(TEST) $(RACE) -p 4 \
+		$$($(GO) list -tags integration ./cmd/... ./proxy ./lock/... ./... | grep -vx $(addprefix -e oncegate/,bench docs/model $(SEQUENTIAL))) \
 		|| failed=1; \
-	$(TEST) ./$(subst |, ./,$(SEQUENTIAL)); exit $${failed:-0}
+	$(TEST) $(addprefix ./,$(SEQUENTIAL)); exit $${failed:-0}
 
 # The benchmark keeps its data on disk, because MariaDB does not sync a log on tmpfs.
 test-bench: ## Run short forms of the benchmarks and load tests
 	TESTENV_DATA= $(TEST) ./bench
-	$(TEST) -run '^TestBudget$$' ./cmd/oncegate
 	cd e2e && $(TEST) -count=1 ./flood
 
 test-model: ## Check a small configuration of the protocol model
 	$(GO_TEST) -timeout 2h ./docs/model
 
 E2E := $(patsubst %/,%,$(sort $(dir $(shell find $(NESTED) -name '*_test.go' -not -path '*/node_modules/*' -not -path '*/testdata/*'))))
-# Run two packages at a time, starting with the slowest.
+SLOWEST := e2e e2e/faults e2e/oracle e2e/k8s e2e/queue e2e/dashboard e2e/transaction
+# Run three packages at a time, starting with the slowest. WITH names other targets to run
+# among them.
 test-nested: ## Run the end-to-end tests
-	@$(MAKE) --no-print-directory --keep-going --jobs=2 --output-sync \
-		$(addprefix test/,e2e e2e/faults e2e/k8s $(filter-out e2e e2e/faults e2e/k8s e2e/flood e2e/cluster,$(E2E)))
+	@$(MAKE) --no-print-directory --keep-going --jobs=3 --output-sync $(WITH) \
+		$(addprefix test/,$(SLOWEST) $(filter-out $(SLOWEST) e2e/flood e2e/cluster,$(E2E)))
 
 # These tests build and run the binary, so Go's test cache cannot tell when they are stale.
 test/%:
