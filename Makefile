@@ -11,10 +11,12 @@ TOOLS := bin/tools
 # The end-to-end tests are separate modules, which keeps their dependencies out of go.mod.
 NESTED := $(sort $(patsubst ./%/go.mod,%,$(filter-out ./tools/go.mod,$(shell find . -mindepth 2 -name go.mod -not -path './.git/*'))))
 
-# The race detector needs a C compiler. Pointer checks are off for the SQLite library,
-# because they make it several times slower.
+# The race detector needs a C compiler. Its checks make SQLite's translated C code several
+# times slower, and that code keeps its data outside the Go heap, where the detector cannot
+# see races. The checks are therefore off for that code.
 CC_FOUND := $(shell command -v $$($(GO) env CC) 2>/dev/null)
-RACE := $(if $(CC_FOUND),-race -gcflags='modernc.org/...=-d=checkptr=0')
+RACE := $(if $(CC_FOUND),-race -gcflags='modernc.org/...=-d=checkptr=0' \
+	-gcflags=modernc.org/libc=-race=false -gcflags=modernc.org/sqlite/lib=-race=false)
 
 # The integration tag enables the tests that need servers. "make lint" runs vet.
 GO_TEST := $(GO) test -tags integration -vet=off
