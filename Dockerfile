@@ -1,6 +1,6 @@
 # The image contains a static binary, CA certificates, the PHP files and a state directory.
 #
-#   docker build --build-arg VERSION=1.2.3 .
+#   docker build --build-arg VERSION=0.1.0 .
 #
 # GO_IMAGE must provide Go, a shell and CA certificates. For a reproducible build, pin it
 # by digest and fix the file times (buildah's --timestamp, or BuildKit's SOURCE_DATE_EPOCH

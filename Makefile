@@ -230,7 +230,7 @@ dist-check: ## Build for every system, and run the arm64 binary under qemu-user
 	cd e2e && $(GO_TEST) -count=1 -v -timeout 1h -run '^TestVPS$$/^dist$$' . -release.whole
 
 upgrade: test-servers ## Upgrade from a release and downgrade again under load (UPGRADE_FROM=TAG)
-	@test -n "$(UPGRADE_FROM)" || { echo "set UPGRADE_FROM to a release tag, for example: make upgrade UPGRADE_FROM=v1.0.0" >&2; exit 1; }
+	@test -n "$(UPGRADE_FROM)" || { echo "set UPGRADE_FROM to a release tag, for example: make upgrade UPGRADE_FROM=v0.1.0" >&2; exit 1; }
 	cd e2e && $(GO_TEST) -count=1 -v -timeout 1h -run '^TestUpgradeAndBack$$' . -upgrade.from=$(UPGRADE_FROM)
 
 # The SBOM generator has a separate module file, so that it does not affect the linters' versions.

@@ -4,12 +4,12 @@
 #   docker compose up
 services:
   oncegate:
-    image: oncegate:1.0.0
+    image: oncegate:0.1.0
     build:
       context: ../..
       args:
         GO_IMAGE: ${GO_IMAGE:-golang:1.26}
-        VERSION: 1.0.0
+        VERSION: 0.1.0
     ports:
     - "8080:8080"
     volumes:

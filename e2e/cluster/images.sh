@@ -28,7 +28,7 @@ build_oncegate_image() {
 	{
 		sed -nE '/^FROM scratch$/,$ { s|--from=\w+ (--chown=\S+ )?/|\1files/|; p }' "$repository/Dockerfile"
 		echo 'COPY libraries /'
-	} | build_image oncegate 1.0.0
+	} | build_image oncegate 0.1.0
 }
 
 # One image contains Laravel, PHP-FPM, nginx, PostgreSQL and the load generator.

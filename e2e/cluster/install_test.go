@@ -39,7 +39,7 @@ func (s *site) writeOverlay(components string) {
 	s.write("production/kustomization.yaml", `resources: [../shop]
 components: [`+components+`]
 configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
-images: [{name: oncegate, newName: registry.example/oncegate, newTag: 1.0.0}]
+images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]
 `)
 }
 

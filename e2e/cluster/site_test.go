@@ -19,7 +19,7 @@ var kubeContext = flag.String("context", "", "the kubeconfig context of the clus
 const (
 	firstSecret  = "whsec_first_of_the_cluster_tests"
 	secondSecret = "whsec_second_of_the_cluster_tests"
-	image        = "registry.example/oncegate:1.0.0"
+	image        = "registry.example/oncegate:0.1.0"
 
 	appPort, storePort = 5432, 5433
 	waitLimit          = 5 * time.Minute

@@ -1,7 +1,7 @@
 # Replace registry.example with your own registry.
 image: registry.example/shop:42
 oncegate:
-  image: registry.example/oncegate:1.0.0
+  image: registry.example/oncegate:0.1.0
   transaction: false     # loads the PHP agent, for routes with "transaction: true"
   config: |
     version: 1

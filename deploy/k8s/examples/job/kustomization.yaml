@@ -7,4 +7,4 @@ resources:
 
 components: [../../sidecar]
 configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
-images: [{name: oncegate, newName: registry.example/oncegate, newTag: 1.0.0}]
+images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]

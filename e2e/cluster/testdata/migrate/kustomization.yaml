@@ -1,2 +1,2 @@
 resources: [../oncegate/deploy/k8s/migrate]
-images: [{name: oncegate, newName: registry.example/oncegate, newTag: 1.0.0}]
+images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]
