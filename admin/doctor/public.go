@@ -93,7 +93,7 @@ func probeVerdict(at probe.Origin, r probe.Result, own bool) (v Verdict, advice 
 		return Warning, "check in the app's log whether the webhook handler ran; if so, make the web server send this URL variant to oncegate"
 	case r.Common:
 		return Error, "make the web server send every variant of this path to oncegate, in every " +
-			"server block; see docs/guides/manual-setup.md for nginx"
+			"server block; see docs/guides/manual-setup.md for nginx; in Kubernetes, point the Service at the sidecar"
 	case r.Matched:
 		return Error, "if the app runs the webhook handler for this URL, make the web server send " +
 			"it to oncegate; see docs/reference/url-matching.md"

@@ -24,11 +24,17 @@ func TestGuide(t *testing.T) {
 	shell(t, c, dir, "kubectl apply -k shop")
 	var forwarded func() int
 	for _, block := range blocks(t) {
+		// Add an optional component to the new overlay. The later steps must keep it.
+		block = strings.Replace(block, "sidecar/pods]\n", "sidecar/pods, ../oncegate/deploy/k8s/deadline]\n", 1)
 		// Fill in the placeholder secret.
 		out := shell(t, c, dir, strings.ReplaceAll(block, "whsec_...", "whsec_of_the_reader_of_the_page"))
 		switch {
 		case forwarded == nil && strings.Contains(block, "kubectl apply -k"):
 			forwarded = c.rollOut(t)
+		case strings.Contains(block, "kubectl get service"):
+			if !strings.HasSuffix(out, "9179") {
+				t.Errorf("the output does not end with the sidecar's port: %s", out)
+			}
 		case strings.Contains(block, "--count 2"):
 			if !strings.Contains(out, "fresh") || !strings.Contains(out, "replay") {
 				t.Errorf("two deliveries of one event: %s", out)
@@ -40,6 +46,9 @@ func TestGuide(t *testing.T) {
 	}
 	if forwarded == nil {
 		t.Fatal("nothing was applied")
+	}
+	if overlay := shell(t, c, dir, "cat production/kustomization.yaml"); !strings.Contains(overlay, "k8s/deadline") {
+		t.Errorf("the guide's commands removed an optional component:\n%s", overlay)
 	}
 	c.checkNoDowntime(t)
 }
@@ -103,7 +112,7 @@ func (c cluster) rollOut(t *testing.T) (forwarded func() int) {
 	return forwarded
 }
 
-// blocks returns the shell code blocks that add and remove the sidecar.
+// blocks returns the shell code blocks that add, check and remove the sidecar.
 func blocks(t *testing.T) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile(root + "/docs/guides/kubernetes.md")
@@ -114,7 +123,7 @@ func blocks(t *testing.T) (blocks []string) {
 	for _, m := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(steps, -1) {
 		blocks = append(blocks, m[1])
 	}
-	if len(blocks) != 8 {
+	if len(blocks) != 9 {
 		t.Fatalf("%d blocks of commands", len(blocks))
 	}
 	return blocks

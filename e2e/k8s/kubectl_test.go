@@ -56,6 +56,8 @@ func kubectl(args []string) int {
 		err = c.createSecret(args[3], args[4:])
 	case len(args) > 1 && args[0] == "apply":
 		err = c.apply(args[1:])
+	case strings.Join(args, " ") == "get service shop -o jsonpath={.spec.ports[0].targetPort}":
+		err = c.printTargetPort()
 	case len(args) == 3 && args[0] == "delete":
 		err = c.remove(args[1], args[2])
 	case len(args) == 3 && args[0] == "rollout" && args[1] == "status":
@@ -112,6 +114,20 @@ func (c cluster) apply(args []string) error {
 		}
 		return nil
 	})
+}
+
+// printTargetPort prints the first target port of the cluster's only Service.
+func (c cluster) printTargetPort() error {
+	states, err := c.states()
+	if err != nil {
+		return err
+	}
+	m, err := states[len(states)-1].manifests()
+	if err != nil {
+		return err
+	}
+	fmt.Print(m.Services[0].Spec.Ports[0].TargetPort.String())
+	return nil
 }
 
 func (c cluster) remove(kind, name string) error {
