@@ -77,8 +77,9 @@ func (l *loader) isSet(variable string) bool {
 }
 
 // setByKubernetes reports whether Kubernetes sets this variable in every container when a
-// Service is named oncegate.
+// Service is named oncegate, or oncegate-admin as in deploy/k8s/admin.
 func setByKubernetes(name string) bool {
+	name = strings.Replace(name, envPrefix+"ADMIN_", envPrefix, 1)
 	return strings.HasPrefix(name, envPrefix+"SERVICE_") || name == envPrefix+"PORT" || strings.HasPrefix(name, envPrefix+"PORT_")
 }
 
