@@ -138,7 +138,7 @@ func machine(t *testing.T) string {
 	if latency, _ := os.ReadFile("/dev/cpu_dma_latency"); string(latency) == "\x00\x00\x00\x00" {
 		idle = "kept awake" // see scripts/awake
 	}
-	return fmt.Sprintf("%d CPUs (%s) %s, %s, fsync of a growing file %d µs", runtime.NumCPU(), model, idle, runtime.Version(), quantile(synced.delays, 0.5).Microseconds())
+	return fmt.Sprintf("Measured on %d CPUs (%s) %s, with %s. Appending to a file and syncing it takes %d µs", runtime.NumCPU(), model, idle, runtime.Version(), quantile(synced.delays, 0.5).Microseconds())
 }
 
 type appender struct{ *os.File }

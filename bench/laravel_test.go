@@ -26,8 +26,8 @@ type setup struct {
 	prefix             string // starts the ID of every event that is sent to this setup
 	events, deliveries atomic.Int64
 
-	// These have one benchmark for each of duplicateShares. The busy ones use several
-	// connections, and the quiet ones use one.
+	// busy measures throughput over several connections, and quiet measures latency over one.
+	// Each slice has one benchmark for each percentage in duplicateShares.
 	busy, quiet []*benchmark
 }
 

@@ -35,8 +35,8 @@ type incident struct {
 	Reported time.Time      `json:"reported,omitzero"`  // when the failure was last reported
 	Resolved time.Time      `json:"resolved,omitzero"`  // when the recovery was reported
 	Flapping bool           `json:"flapping,omitempty"` // the failure returned soon after a recovery
-	// Due is true once a message about the failure has been due. If the failure ends before the
-	// channel accepts that message, the channel is still told about the recovery.
+	// Due is true once the failure has been included in a message, even if sending it failed.
+	// If the failure ends while the channel is down, the channel is still told about the recovery.
 	Due bool `json:"due,omitempty"`
 	// WarnedUntil prevents repeated warnings that a provider will soon stop retrying. Only a
 	// retry deadline after this time causes another warning.

@@ -120,8 +120,8 @@ func TestTransactionJobSendsMailOnceOrIsHeld(t *testing.T) {
 		check(t, err)
 		held := 0
 		for prefix := range killed {
-			// Held jobs must also have sent their mail, because the test never kills a worker between the
-			// commit of the partial marker and the sending.
+			// Expect one message even from a held job. The agent marks a job as partial just before it
+			// sends mail, and this test never kills the worker between those two steps.
 			if n := strings.Count(string(mail), prefix); n != 1 {
 				t.Errorf("%s sent %d messages", prefix, n)
 			}

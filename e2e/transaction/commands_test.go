@@ -10,7 +10,8 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// A commandRun is an oncegate command that is run against a site, without a running oncegate.
+// A commandRun describes a CLI command and its expected output. The command contacts the test app
+// directly, so no proxy is started.
 type commandRun struct {
 	route string // further settings of the route
 	args  []string

@@ -109,7 +109,7 @@ final class Handler extends CallQueuedHandler
     private function whyUnfinished(Job $job, Bus $bus): ?string
     {
         return match (true) {
-            $job->hasFailed() => 'the job failed itself',
+            $job->hasFailed() => 'the job marked itself as failed',
             $job->isReleased() => 'the job released itself',
             // Settling as done would skip other jobs with the same key, although the work never ran.
             !$bus->returned && $this->subject->byValue() => 'a middleware dropped the job',

@@ -247,7 +247,8 @@ final class Run
 
     /**
      * Checks whether the app's SQL has ended the transaction, as a schema change or stored procedure can on MySQL.
-     * If the marker still exists, the SQL committed, which counts as an external effect. Otherwise PHP exits.
+     * If the marker still exists, the SQL committed, which counts as an external effect. If the marker is gone,
+     * the SQL rolled back, and PHP exits so that the app cannot write without a marker.
      */
     private function detectImplicitEnd(): void
     {

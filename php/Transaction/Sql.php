@@ -63,7 +63,7 @@ final class Sql
         return match (true) {
             $this->any(self::SCHEMA_CHANGE) => 'changed the database schema',
             $this->any(self::NAMED_LOCK) => 'took a named database lock',
-            !$this->all(self::TRANSACTIONAL) => 'ran SQL that needs its own transaction',
+            !$this->all(self::TRANSACTIONAL) => 'ran SQL that a rollback may not undo',
             default => null,
         };
     }

@@ -26,7 +26,7 @@ final class PostgresTest extends DatabaseTestCase
             $this->assertSame('serializable', $this->show('transaction_isolation'));
         });
 
-        $this->assertOutcome(Outcome::COMMITTED, $run->commit(), effect: 'ran SQL that needs its own transaction');
+        $this->assertOutcome(Outcome::COMMITTED, $run->commit(), effect: 'ran SQL that a rollback may not undo');
     }
 
     public function testSessionSettingsAreRestored(): void

@@ -30,9 +30,9 @@ final class SqlTest extends TestCase
      *           ["select 1; TRUNCATE a", "changed the database schema"]
      *           ["SELECT GET_LOCK('a', 1)", "took a named database lock"]
      *           ["select pg_try_advisory_lock(1)", "took a named database lock"]
-     *           ["LOCK TABLES a WRITE", "ran SQL that needs its own transaction"]
-     *           ["SET autocommit = 1", "ran SQL that needs its own transaction"]
-     *           ["delete from a; commit", "ran SQL that needs its own transaction"]
+     *           ["LOCK TABLES a WRITE", "ran SQL that a rollback may not undo"]
+     *           ["SET autocommit = 1", "ran SQL that a rollback may not undo"]
+     *           ["delete from a; commit", "ran SQL that a rollback may not undo"]
      */
     public function testFindsExternalEffects(string $sql, ?string $expected): void
     {

@@ -13,7 +13,7 @@
 // automatically. The claim protocol does not depend on them.
 //
 // A delivery only increments counters in memory. Every five seconds, each replica reads the
-// route switches and writes two or three documents, regardless of traffic. A crash loses the
+// route switches and writes its heartbeat and any new counts. A crash loses the
 // counts since the last write. A route with traffic also has its signals written every five
 // seconds, or every second while its deliveries fail.
 package fleet

@@ -42,7 +42,7 @@ type tracked struct {
 	dirty    bool
 	accepted []acceptance // oldest first
 	// succeeding is true if the last delivery was accepted, and the upstream did not respond
-	// to it with 502, 503 or 504.
+	// to it with 502, 503 or 504. A 503 from the PHP agent does not count as a failure.
 	succeeding bool
 }
 
