@@ -10,7 +10,7 @@ import (
 // chart returns an SVG bar chart of each setup's throughput relative to that of base, with
 // one panel for each share of duplicates. Whiskers show the interquartile range.
 func chart(setups []*setup, base *setup) string {
-	const left, top, panelWidth, rowHeight, unit = 250, 66, 220, 28, 100 // in pixels; unit is a ratio of 1
+	const left, top, panelWidth, rowHeight, unit = 250, 66, 220, 28, 100 // in pixels; unit is the length of base's bar
 	var svg strings.Builder
 	add := func(format string, args ...any) { fmt.Fprintf(&svg, format+"\n", args...) }
 	bottom := top + rowHeight*len(setups)

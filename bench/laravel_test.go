@@ -18,12 +18,12 @@ const senders = 8
 // duplicateShares are the percentages of deliveries that repeat an earlier event.
 var duplicateShares = []int64{0, 10, 50}
 
-// A setup is one way to run the shop's webhook.
+// A setup is one of the deployments of the Laravel app that are compared, with or without oncegate.
 type setup struct {
 	name, addr, target string
 	gate               *testenv.Process // nil if oncegate is not used
 
-	prefix             string // starts the ID of every event that is sent to this setup
+	prefix             string // the prefix of the event IDs that are sent to this setup
 	events, deliveries atomic.Int64
 
 	// busy measures throughput over several connections, and quiet measures latency over one.
@@ -45,8 +45,8 @@ func (s *setup) mix(percent int64) load {
 	}, anyResult}
 }
 
-// start delivers a first event. It retries, because oncegate creates the table for
-// "transaction: true" in the background.
+// start delivers a first event, and retries until it is accepted. With "transaction: true",
+// deliveries fail until the marker table has been created in the background.
 func (s *setup) start(t *testing.T) {
 	s.prefix = "evt_" + rand.Text()
 	s.events.Store(1)
@@ -107,7 +107,8 @@ func (c *comparison) laravel() {
 	save(t, "performance.svg", chart(setups, inApp))
 }
 
-// addMixes adds the benchmarks of all setups, so that comparable ones run next to each other.
+// addMixes adds a throughput and a latency benchmark for each setup and each percentage of
+// duplicates. Benchmarks that will be compared are added next to each other.
 func (c *comparison) addMixes(setups []*setup) {
 	for _, s := range setups {
 		s.start(c.t)

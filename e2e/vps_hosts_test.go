@@ -14,8 +14,9 @@ type hostLayout struct {
 	name    string
 	prepare string // a script that builds the layout from the files in testdata/hosts
 	plain   string // an address at which the shop accepts plain HTTP
-	// guide is the web server's name in docs/guides/apache-and-caddy.md. If it is empty, the test
-	// runs init, whose output must contain findings.
+	// guide names the web server whose setup steps the test takes from
+	// docs/guides/apache-and-caddy.md. If guide is empty, the test runs init instead, and expects
+	// each string in findings in the output.
 	guide    string
 	findings []string
 	drop     string // a script that removes oncegate from the site, as a hosting panel may do

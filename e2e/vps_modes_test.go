@@ -52,7 +52,8 @@ func (s *vpsFixture) startChannel(t *testing.T) {
 	retryUntilSuccess(t, s.Machine, "curl http://127.0.0.1:7000")
 }
 
-// addNotifications runs init --notify, first while the channel is down.
+// addNotifications checks that `init --notify` fails while the notification channel is down,
+// succeeds once the channel is up, and keeps the channel's URL secret.
 func (s *vpsFixture) addNotifications(t *testing.T) {
 	const command = "oncegate init --apply --notify " + channelURL
 	wantFailure(t, s.Machine, command, "nothing was changed", "test message")

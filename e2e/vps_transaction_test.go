@@ -40,7 +40,7 @@ func tryTransactions(t *testing.T, dist string) {
 			upload(t, s.Machine, "testdata/hosts", "*")
 			s.Run(t, "dpkg -i oncegate_*.deb"+prepareFailures+prepare)
 			before := s.Run(t, phpSnapshot)
-			s.failOnce(t, 2) // control
+			s.failOnce(t, 2) // without oncegate, the retry makes a second payment
 			test(s, t)
 
 			s.Run(t, "oncegate undo; dpkg --purge oncegate; test ! -e /usr/share/oncegate -a ! -e /etc/oncegate")

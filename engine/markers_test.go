@@ -13,7 +13,8 @@ import (
 	"oncegate/transport/forward"
 )
 
-// A brokenApp responds with its status and no outcome. If the status is 0, it is unreachable.
+// A brokenApp responds to every request with the given HTTP status and no outcome header. A status
+// of 0 simulates an unreachable app.
 type brokenApp struct {
 	forward.App
 	status int

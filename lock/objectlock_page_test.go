@@ -162,7 +162,7 @@ func TestPagesAtMostDoubleTheWait(t *testing.T) {
 	const long = 5 * lockWait
 	for _, tt := range []struct {
 		name       string
-		orderWork  time.Duration // how long the other delivery keeps the order's lock
+		orderWork  time.Duration // how long a competing delivery keeps the order's lock
 		pageOnUser bool
 	}{
 		{"the first lock stays busy", long, false},

@@ -16,10 +16,12 @@ import (
 
 var transactionKey = transaction.Key(strings.Repeat("k", 32))
 
-// A fakeAgent returns the status and outcome for a ticket. An empty Result omits the outcome.
+// A fakeAgent returns the HTTP status and the outcome with which the app responds to a ticket. If
+// the outcome's Result is empty, the response has no outcome header.
 type fakeAgent func(*transaction.Ticket) (int, transaction.Outcome)
 
-// newTransactionFixture returns a fixture with the route "acme", whose app is agent.
+// newTransactionFixture returns a fixture whose route "acme" uses transactions. The fake app calls
+// agent to respond to each ticket.
 func newTransactionFixture(t *testing.T, agent fakeAgent) *fixture {
 	t.Parallel()
 	file := t.TempDir() + "/key"
@@ -104,7 +106,8 @@ func TestTransactionPathIsNotPublic(t *testing.T) {
 }
 
 func TestTransactionLocksEventsWithoutObject(t *testing.T) {
-	// After a 502 the app may still be running, so each event keeps its object lock.
+	// Events without an order share one object lock. Event a keeps that lock after its 502, because
+	// the app may still be running. It therefore blocks b, but not c.
 	r := newTransactionFixture(t, func(*transaction.Ticket) (int, transaction.Outcome) { return 502, transaction.Outcome{} })
 	r.expect(r.post("/acme", `{"id":"a"}`), 502, "failed")
 	r.expect(r.post("/acme", `{"id":"b"}`), 503, "busy")

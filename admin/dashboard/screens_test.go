@@ -26,7 +26,7 @@ func (r *fixture) eventPath(key string) string {
 	return eventURL("/event", "stripe", r.claim(key).Digest)
 }
 
-// actionButtons returns the actions of the buttons in a piece of HTML.
+// actionButtons returns the values of the buttons named "action" in html, separated by spaces.
 func actionButtons(html string) string {
 	var names []string
 	for _, m := range regexp.MustCompile(`name="action" value="(.*?)"`).FindAllStringSubmatch(html, -1) {

@@ -183,7 +183,7 @@ func testFailingChannel(s *site) {
 		s.t.Errorf("the dashboard reveals the channel's URL: %s", text)
 	}
 	s.channel.broken.Store(false)
-	s.wantFailure("held") // the notification is sent again
+	s.wantFailure("held") // oncegate retries the notification that it could not send
 	s.retryInDashboard()
 	s.waitForState("protected")
 }

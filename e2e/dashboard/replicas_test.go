@@ -47,7 +47,7 @@ func TestReplicasBehindOneAddress(t *testing.T) {
 	b.shows("The store cannot be used", "this replica")
 	b.follow("Events")
 	b.check()
-	b.navigate(func() { postgres.Start(t) }) // the page reloads itself
+	b.navigate(func() { postgres.Start(t) }) // the page reloads itself once the store is reachable
 	b.follow("Overview")
 	b.waitFor("Recent events")
 

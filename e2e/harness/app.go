@@ -146,7 +146,7 @@ func (a *App) serve(c net.Conn) {
 			return
 		}
 		if r.Target == "/oncegate-ready" {
-			// After a gateway error, oncegate checks whether the app is up. That is not a delivery.
+			// oncegate requests this path to check whether the app is up. Do not record it as a delivery.
 			_, _ = io.WriteString(c, "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
 			return
 		}

@@ -88,7 +88,7 @@ func (m *Manifests) add(text []byte) error {
 	case *corev1.ConfigMap:
 		m.ConfigMaps[o.Name] = o
 	case *corev1.Secret:
-		// Secrets are only validated.
+		// Accept Secrets but do not collect them, because no test inspects them.
 	case *corev1.PersistentVolumeClaim:
 		m.Claims = append(m.Claims, o)
 	case *networkingv1.NetworkPolicy:

@@ -158,7 +158,7 @@ func TestTransactionJobThatWakesLateTakesEffectOnce(t *testing.T) {
 				unblock()
 				second := r.worker(noTimeout, "--tries=1")
 				if db == sqlite && inTransaction {
-					awaitOutput(t, second, markerLocked) // SQLite cannot end an idle transaction
+					awaitOutput(t, second, markerLocked) // SQLite never times out the suspended worker's transaction
 					frozen.Resume(t)
 					r.wantOneRun(frozen, second)
 					return
@@ -208,7 +208,8 @@ func TestTransactionFromWebhookToEnrolment(t *testing.T) {
 	onDatabases(t, postgres, func(t *testing.T, db database) {
 		r := newLaravelFixtureOn(t, db, "database")
 		fpm := r.serveWebhookInTransaction()
-		// Ensure that some kills come between two writes.
+		// Random kills may miss the open transactions, so also kill one webhook and one job just after
+		// a database write.
 		for _, step := range []string{"evt_000001 paid", "evt_000002-enrolment written"} {
 			r.write("storage/kill "+step, "")
 		}

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// With a transaction, even killed jobs have the same effects as in an app that is never killed.
+// Jobs that use Laravel's queue features must have the same effects in a transaction as without
+// oncegate, apart from the exceptions below. With -whole, the test also kills the workers.
 func TestTransactionQueueFeaturesMatchTheAppAlone(t *testing.T) {
 	t.Parallel()
 	healthy := runQueueFeatures(t, "", "").effects()
@@ -184,8 +185,9 @@ func TestTransactionSettingAppliesToTheNextJob(t *testing.T) {
 	worker, resume := r.pauseAt("a pushed")
 	r.wipeStore(transactional)
 	resume()
-	// The worker normally exits and asks to be restarted. It continues only if oncegate did not
-	// respond when the worker started, because the worker then set up transactions just in case.
+	// Transactions were turned on after the worker started, so it normally exits and asks for a
+	// restart. However, a worker that got no response from oncegate at startup has prepared for
+	// transactions anyway, and keeps running. Accept both cases.
 	if worker.Wait(t, limit) != 0 {
 		awaitOutput(t, worker, "start the worker again")
 	}

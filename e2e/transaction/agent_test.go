@@ -280,8 +280,8 @@ func (s *site) wantAtomic(t *testing.T, e harness.Event) {
 	})
 }
 
-// wantAgentError checks that a valid ticket fails and runs nothing, and that the site still
-// handles requests without a ticket.
+// wantAgentError checks that the agent responds to a valid ticket with the error want, without
+// running the handler. Requests without a ticket must still succeed.
 func (s *site) wantAgentError(t *testing.T, want transaction.Error) {
 	t.Helper()
 	e := newEvent("two writes")

@@ -204,7 +204,7 @@ queues:
 		events = append(events, publishAndKill("payments", numbered(i)))
 	}
 
-	// The consumer dies while PHP goes on to commit.
+	// Kill oncegate while PHP is handling a message, and then let PHP commit.
 	orphan := newEvent("two writes")
 	frozen, resume := s.freezeAt(t, orphan, named("end"))
 	publish("payments", orphan)
@@ -228,5 +228,5 @@ queues:
 func TestMissingAgentMakesRouteFail(t *testing.T) {
 	t.Parallel()
 	g := newSite(t, siteOptions{noAgent: true, database: sqlite}).startGate(t, gateOptions{})
-	g.awaitOutput(t, "auto_prepend_file", "status") // no delivery is needed
+	g.awaitOutput(t, "auto_prepend_file", "status") // status reports the missing agent before any delivery
 }

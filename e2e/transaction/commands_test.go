@@ -58,8 +58,9 @@ func TestDrillDemonstratesTheTransaction(t *testing.T) {
 	const (
 		countRows  = `php -r 'echo (new PDO("sqlite:shop.sqlite"))->query("SELECT COUNT(*) FROM entries")->fetchColumn();'`
 		countLines = "cat lines 2>/dev/null | wc -l"
-		// The eleventh payment is made in the drill's "killed worker" scenario. This handler kills its
-		// own process at that payment, so the test does not depend on the timing of a kill command.
+		// crashes names a handler that kills its own process at the eleventh payment, which is the one
+		// in the "killed worker" scenario of `oncegate drill`. The test therefore does not depend on
+		// the timing of a kill command.
 		crashes = "crash on the eleventh payment"
 	)
 	atomic := []string{

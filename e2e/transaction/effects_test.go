@@ -14,9 +14,9 @@ import (
 // An effect is an action in testdata/overlay/app/Actions.php that the agent must detect.
 type effect struct {
 	action string
-	reason string // as the agent reports it
-	// guard is set for an action that blocks its own repetition, as a cache lock does. A retry
-	// would then skip the guarded work instead of repeating it.
+	reason string // the agent's description of the effect
+	// guard is true if a retry would not repeat the action even without oncegate. For example, a
+	// cache lock that the first attempt took makes the retry skip the work.
 	guard bool
 	// only lists the databases to test. The default is MariaDB, or all of them with -whole.
 	only []database

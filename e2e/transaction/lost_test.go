@@ -25,7 +25,7 @@ func TestLostTransaction(t *testing.T) {
 }
 
 func testConnectionClosed(t *testing.T, s *site, g *gate, disconnect string) {
-	const reportsConnection = 1 // the index of the point whose name contains the connection's ID
+	const reportsConnection = 1 // the handler reports "connection ID" as its second probe point
 	for _, ownTransaction := range []bool{false, true} {
 		uninterrupted := newEvent("ignore database errors", ownTransaction)
 		s.deliver(t, uninterrupted)

@@ -17,11 +17,13 @@ import (
 const (
 	// purchaseRows are the rows that one complete run of the "purchase" handler leaves.
 	purchaseRows = "payment enrolment receipt"
-	// crashAppLimit is short, because oncegate waits this long before it retries an event.
+	// crashAppLimit is a short app_limit. oncegate waits this long before it retries an attempt that
+	// got no response.
 	crashAppLimit = 4 * time.Second
 )
 
-// Wherever a handler is interrupted, its event must take effect exactly once and not be held.
+// A handler that only writes to the database must take effect exactly once, wherever it is
+// interrupted. Its event must not be held.
 func TestInterruptedWebhookTakesEffectOnce(t *testing.T) {
 	t.Parallel()
 	for i, db := range databases {
@@ -135,7 +137,8 @@ func (m *webhookMatrix) sample(t *testing.T, names ...string) []interruption {
 	return places
 }
 
-// killEach sends one event to g for each place, and kills PHP there.
+// killEach sends a new event to g for each of the places, and kills PHP when the handler reaches
+// that place. It returns the events.
 func (m *webhookMatrix) killEach(t *testing.T, g *gate, places []interruption) (events []harness.Event) {
 	t.Helper()
 	for _, at := range places {
@@ -145,7 +148,7 @@ func (m *webhookMatrix) killEach(t *testing.T, g *gate, places []interruption) (
 			t.Errorf("a kill at %+v left half of the work: %q", at, rows)
 		}
 		events = append(events, e)
-		// A success between the kills keeps the inbox from pausing its deliveries.
+		// Deliver a successful event, so that repeated kills do not open the inbox's circuit breaker.
 		g.deliverUntilDone(t, newEvent("nothing"))
 	}
 	return events
@@ -159,8 +162,8 @@ func (m *webhookMatrix) testKilled(t *testing.T) {
 }
 
 func (m *webhookMatrix) testStoreWiped(t *testing.T) {
-	// The long app_limit keeps this oncegate process from retrying the events. They are retried
-	// through m.gate, whose store has never seen them.
+	// Simulate a wiped store: kill the first attempts behind a separate oncegate process, and retry
+	// the events through m.gate. The long app_limit keeps the first process from retrying them.
 	first := m.startGate(t, gateOptions{appLimit: 10 * time.Minute, route: m.options.route})
 	events := m.killEach(t, first, m.sample(t, "committed", "after COMMIT"))
 	first.Kill(t)
@@ -178,7 +181,8 @@ func (m *webhookMatrix) testFrozen(t *testing.T) {
 		reached, resume := m.freezeAt(t, e, numbered(at.index))
 		m.gate.deliverUntilReached(t, e, reached)
 		if m.database == sqlite && !at.committed {
-			// SQLite cannot end the frozen run's transaction, so the retry must give up.
+			// SQLite has no timeout for idle transactions, so the paused handler keeps its lock and no
+			// retry can succeed yet. Wait only until a retry has ended.
 			m.gate.deliverUntil(t, e, func(c claimView) bool { return c.Attempt > 1 && c.Status != "running" })
 		} else {
 			m.gate.deliverUntilDone(t, e)
@@ -202,7 +206,7 @@ func (m *webhookMatrix) testTwoAttempts(t *testing.T) {
 		other.deliverUntil(t, e, func(c claimView) bool { return c.Attempt > 0 && c.Status != "running" })
 		resume()
 		m.gate.deliverUntilDone(t, e)
-		other.deliverUntilDone(t, newEvent("nothing")) // keeps the inbox from pausing
+		other.deliverUntilDone(t, newEvent("nothing")) // a success keeps the inbox's circuit breaker closed
 		events = append(events, e)
 	}
 	for _, e := range events {

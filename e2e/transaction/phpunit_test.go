@@ -13,7 +13,8 @@ import (
 // TestPHPUnit runs the tests in php/tests on each database.
 func TestPHPUnit(t *testing.T) {
 	t.Parallel()
-	// PHPUnit must come from the machine's libraries even when PHP and Laravel do not.
+	// Load the system's PHPUnit from /usr/share/php, even if the test uses another installation of
+	// PHP and Laravel.
 	bootstrap := filepath.Join(t.TempDir(), "phpunit.php")
 	writeFile(t, bootstrap, `<?php
 		set_include_path(get_include_path() . ':/usr/share/php');

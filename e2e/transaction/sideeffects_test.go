@@ -95,7 +95,7 @@ func testPageNeedsObjectLock(t *testing.T, s *site, g *gate) {
 	for _, c := range []struct {
 		object string
 		via    endpoint
-		freeze time.Duration // the longest time that the webhook waits for the page to finish
+		freeze time.Duration // how long the test pauses the webhook, unless the page request ends first
 		want   string
 	}{
 		{"page_control", s.endpoint, time.Minute, "1"},

@@ -13,7 +13,10 @@ final class AgentTest extends DatabaseTestCase
 {
     private const SECRET = 'the-transaction-key-of-the-unit-tests';
 
-    /** Queries and checks must return 200, because a web server that replaces error pages drops the outcome header. */
+    /**
+     * The agent must respond to query and check tickets with 200, even to report an error. A web
+     * server that replaces error pages would drop the outcome header.
+     */
     public function testOperationsWithoutHandlerRespondWith200(): void
     {
         $run = $this->begin();

@@ -23,8 +23,8 @@ func (r fixture) fakeCommands(t *testing.T, systemctl string) {
 	t.Setenv("PATH", r.dir+"/bin:"+os.Getenv("PATH"))
 }
 
-// If an inbox acknowledged a webhook during an init that is then rolled back, nothing would
-// deliver that webhook.
+// init must not send webhooks through oncegate until the agent works. Otherwise the inbox could
+// acknowledge a webhook, and never deliver it because init fails and rolls back.
 func TestWebhooksAreNotInterceptedUntilTheAgentWorks(t *testing.T) {
 	r := newAgentFixture(t, toPHP)
 	r.fakeCommands(t, `[ "$*" != "reload nginx" ] || cat DIR/snippets/oncegate.conf >> DIR/loaded`)

@@ -74,7 +74,8 @@ if (! env('KINDS')) {
     return;
 }
 
-// Leave the killed jobs for the next worker that the test starts.
+// Keep killed jobs reserved for an hour, so that this worker does not retry them. The test starts
+// another worker for the retries.
 config(['queue.connections.database.retry_after' => 3600]);
 
 Queue::before(function ($event) {

@@ -87,7 +87,10 @@ class Actions
         };
     }
 
-    /** Counts the traces of the event's effects, except those that the test's servers received. */
+    /**
+     * Counts the event's external effects in files, caches, Redis, queues and the database. The Go
+     * test counts mail and HTTP requests itself.
+     */
     public function count(): int
     {
         $id = $this->event->id;
