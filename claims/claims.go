@@ -91,8 +91,9 @@ type BeginRequest struct {
 	Tags map[string]string `json:"tags,omitzero"`
 	// Data is JSON for the scope's witness. It is stored only if the scope has a witness.
 	Data jsontext.Value `json:"data,omitzero"`
-	// Transaction promises that the client uses Reply.Ticket, as the Laravel worker does. If
-	// it is false, the attempt runs as in a scope without transactions.
+	// Transaction tells the server that the client can run the work in a database transaction,
+	// using [Reply.Ticket]. If it is false, the attempt has no transaction, even in a scope
+	// with transaction: true.
 	Transaction bool `json:"transaction,omitzero"`
 }
 
@@ -121,7 +122,8 @@ type SettleRequest struct {
 	Response string `json:"response,omitzero"`
 	// Detail is written to the log and the delivery log. It is truncated to 256 bytes.
 	Detail string `json:"detail,omitzero"`
-	// Transaction is the state in which an attempt with a ticket left its marker.
+	// Transaction reports how the attempt's database transaction ended. It applies only if the
+	// claim was granted with a [Reply.Ticket].
 	Transaction *transaction.Outcome `json:"transaction,omitzero"`
 }
 
@@ -190,7 +192,7 @@ type Reply struct {
 	// Ticket, if not nil, identifies the marker that must commit together with the work. If
 	// that marker exists, the client must report its state instead of doing the work.
 	Ticket *transaction.Ticket `json:"ticket,omitzero"`
-	// PruneAge, if not zero, asks the client to delete the scope's markers that are older.
+	// PruneAge, if not zero, asks the client to delete the scope's markers above this age.
 	PruneAge Seconds `json:"prune_age,omitzero"`
 	// Error is a human-readable error message.
 	Error string `json:"error,omitzero"`

@@ -187,8 +187,8 @@ func (l *loader) secret(field, text string) string {
 		}
 		data, err := l.read(path, maxSecretFile)
 		if dir := environment(l.options.Env)["CREDENTIALS_DIRECTORY"]; dir != "" && errors.Is(err, fs.ErrPermission) {
-			// This process may not read the secret file. Try the readable copy that systemd's
-			// LoadCredential setting puts in $CREDENTIALS_DIRECTORY.
+			// This process lacks permission to read the secret file. Try the copy that
+			// systemd's LoadCredential setting puts in $CREDENTIALS_DIRECTORY.
 			if copied, copyErr := l.read(filepath.Join(dir, filepath.Base(path)), maxSecretFile); copyErr == nil {
 				data, err = copied, nil
 			}

@@ -43,7 +43,8 @@ type agent struct {
 }
 
 // An agentStatusError is the HTTP status of an error response that has no outcome from the PHP
-// agent. The agent may still be installed, because PHP can fail before the agent responds.
+// agent. It does not prove that the agent is missing, because PHP can fail before the agent
+// responds.
 type agentStatusError int
 
 func (status agentStatusError) Error() string {
@@ -59,9 +60,9 @@ func newAgent(c *config.Config, r *config.Route, app forward.App) *agent {
 	return a
 }
 
-// inheritAgentHost makes a new route share its agent's host with the same route in the previous
-// Table, so that a reload does not replace a working host with a guess. It does nothing if
-// previous is nil, or if the upstream or the configured host has changed.
+// inheritAgentHost keeps the Host header for requests to the PHP agent across a reload, because
+// the value learned from deliveries is more reliable than the configured one. It does nothing
+// if previous is nil, or if the route's upstream or configured host has changed.
 func (r *Route) inheritAgentHost(previous *Table) {
 	if previous == nil {
 		return

@@ -67,8 +67,8 @@ func (j *job) concludeTransaction(ctx context.Context, a *lock.Attempt, rep *rep
 	if rep.successStatus {
 		rep.successStatus, rep.declined = false, true
 	}
-	// Base the retry on the response only if the handler produced it. If the marker already
-	// existed or was locked, the handler did not run and the status comes from the agent.
+	// Use the response to schedule a retry only if the handler produced it. If the marker
+	// already existed or was locked, the response comes from the PHP agent instead.
 	if !o.Earlier && o.Result != transaction.Busy {
 		j.Route.scheduleRetry(&settleAs, rep)
 	}

@@ -80,7 +80,8 @@ func (p *Policy) holds(r *Record) bool {
 	return p.OnUnknown == HoldUnknown || p.OnUnknown == RetryUnknown && p.Attempts > 0 && r.Unknowns >= p.Attempts
 }
 
-// asksWitness reports whether the policy leaves the unknown claim r to its witness.
+// asksWitness reports whether the witness must be asked to resolve r, a claim whose outcome is
+// unknown.
 func (p *Policy) asksWitness(r *Record) bool {
 	return p.OnUnknown == WitnessUnknown && !p.markerDecides(r)
 }

@@ -191,7 +191,8 @@ type Event struct {
 	// reason code of the record that it replaced.
 	Attempt int
 	Reason  string
-	// Transaction is set for EventMarker, along with Key, Text and Attempt.
+	// Transaction is the PHP agent's report about a marker. It is set for EventMarker, along
+	// with Key, Text and Attempt.
 	Transaction *transaction.Outcome
 }
 

@@ -90,10 +90,10 @@ func TransactionOutcome(o *transaction.Outcome, mark Mark) Outcome {
 	case transaction.Failed:
 		return Outcome{State: StateReleased, Reason: ReasonUnsent}
 	case transaction.Partial:
-		// The run that left the partial marker has ended if it was this attempt, or an earlier
-		// one that the claim was in doubt about. Otherwise the store has lost its record of
-		// that run, which may still be in progress. Responded is then false, which keeps the
-		// claim in doubt and makes the next attempt wait for app_limit.
+		// Decide whether the run that wrote the partial marker has ended. It has if it was this
+		// attempt, or an earlier attempt that the claim records as in doubt. Any other run is
+		// unknown to the store and may still be in progress. In that case, a false Responded
+		// keeps the claim in doubt and makes the next attempt wait for app_limit.
 		ended := !o.Earlier || mark&markEarlierInDoubt != 0
 		return Outcome{State: StateUnknown, Reason: partialReason(o), Responded: ended}
 	}

@@ -48,7 +48,7 @@ func (g *Gate) consultMarker(ctx context.Context, key Key, p *Policy) error {
 	if err != nil || r.State != StateUnknown || !r.InDoubt() || r.Newer() {
 		return err
 	}
-	request, _ := Unseal(r.Request) // the query works without the request
+	request, _ := Unseal(r.Request) // ReadMarker also works without the stored request
 	o, err := p.ReadMarker(ctx, p.ticket(transaction.Query, &r), request)
 	if err != nil {
 		return errMarkerUnread

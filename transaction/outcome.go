@@ -19,7 +19,7 @@ const (
 	Busy       Result = "busy"        // another run has locked the marker
 	Absent     Result = "absent"      // a query found no marker
 	OK         Result = "ok"          // an install, prune or check operation succeeded
-	Failed     Result = "error"       // the agent ran nothing; see Outcome.Error
+	Failed     Result = "error"       // the agent could not perform the operation; see Outcome.Error
 )
 
 // results returns the results that the operation can have, apart from Failed.

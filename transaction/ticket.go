@@ -29,7 +29,7 @@ type Ticket struct {
 	Version   int       `json:"version"`
 	Operation Operation `json:"operation"`
 	Nonce     string    `json:"nonce"`    // a random value that the outcome repeats
-	Deadline  int64     `json:"deadline"` // the Unix time after which the agent starts nothing
+	Deadline  int64     `json:"deadline"` // the Unix time at which the ticket expires
 	Timeout   int64     `json:"timeout"`  // how many seconds the transaction may be idle
 
 	Namespace  string `json:"namespace"`
@@ -42,16 +42,16 @@ type Ticket struct {
 	Retention int64 `json:"retention"`
 
 	Method  string   `json:"method"`
-	URL     string   `json:"url"`     // the real path and query
+	URL     string   `json:"url"`     // the webhook's path and query, which the agent restores
 	Body    string   `json:"body"`    // the SHA-256 of the body, in hex
-	Success [][2]int `json:"success"` // the inclusive ranges of response statuses that commit
+	Success [][2]int `json:"success"` // the inclusive ranges of HTTP statuses for which the agent commits
 	Scan    bool     `json:"scan"`    // asks for Outcome.Files
 	// Multipart tells the agent not to check Body, because PHP does not keep the bytes of a
 	// multipart form.
 	Multipart bool `json:"multipart,omitempty"`
 }
 
-// NewTicket returns a ticket with a new nonce that expires after validFor.
+// NewTicket returns a ticket that has a new nonce and expires after validFor.
 func NewTicket(op Operation, namespace, scope string, validFor time.Duration) *Ticket {
 	var nonce [16]byte
 	rand.Read(nonce[:])

@@ -66,7 +66,7 @@ func fromJSON(body []byte) string {
 var (
 	// ignoredElements contain no text that belongs in an error message.
 	ignoredElements = []string{"title", "style", "script", "noscript", "svg", "button", "nav"}
-	// inlineElements do not separate words.
+	// inlineElements are the HTML elements whose tags do not add a space to the extracted text.
 	inlineElements = []string{"a", "abbr", "b", "code", "em", "i", "span", "strong"}
 )
 

@@ -42,8 +42,8 @@ const (
 type checkpointer struct {
 	notified   chan struct{}
 	commits    atomic.Int64 // since the last checkpoint
-	almostDone atomic.Bool  // all but a few pages of a long log have been copied
-	needsScrub atomic.Bool  // the log contains data that a change with Scrub erased
+	almostDone atomic.Bool  // a checkpoint has copied all but a few pages of a long write-ahead log
+	needsScrub atomic.Bool  // the write-ahead log still contains data that an operator has erased
 	quit       context.CancelFunc
 	done       chan struct{}    // closed when the goroutine has ended
 	conn       *sqliteconn.Conn // used only by the goroutine, and then by close

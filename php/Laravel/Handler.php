@@ -111,7 +111,8 @@ final class Handler extends CallQueuedHandler
         return match (true) {
             $job->hasFailed() => 'the job marked itself as failed',
             $job->isReleased() => 'the job released itself',
-            // Settling as done would skip other jobs with the same key, although the work never ran.
+            // A middleware skipped handle(). If other jobs can have the same key, marking the claim as done would make
+            // oncegate skip those jobs too.
             !$bus->returned && $this->subject->byValue() => 'a middleware dropped the job',
             default => null,
         };

@@ -124,9 +124,9 @@ final class JobTransaction
     /** Settles the claim as done. If oncegate asked this worker to prune the markers, it also does that. */
     public function settleDone(Completion $completion): void
     {
-        // The response records the job's changes to its chain and Context. If it is too large for the claim, delay
-        // settling until Laravel has dispatched the next job in the chain. After a crash before that point, the
-        // retry reads the response from the marker.
+        // The outcome's result contains the job's changes to its chain and Context. If it is too large to store in the
+        // claim, delay settling until Laravel has dispatched the next job in the chain. If the worker crashes before
+        // then, the retry reads the result from the marker.
         $tooLarge = strlen($this->outcome->result) > self::MAX_RESPONSE;
         $completion->done($this->claimWithOutcome(), $tooLarge ? '' : $this->outcome->result, later: $tooLarge);
         if (isset($this->claim['prune_age'])) {

@@ -25,8 +25,8 @@ trait RunsInTransaction
         $buffered = new BufferedJob($job);
         $bus = new Bus($this->dispatcher, $buffered);
         try {
-            // On a retry, read the marker first. A job that has committed must not fail for lack of tries, or
-            // wait for a lock that its middleware left behind.
+            // On a retry, check with mayRun() whether an earlier attempt committed. Do so before checking the tries and
+            // running the middleware, either of which could reject a job that is already done.
             if (($claim['attempt'] === 1 && $job->attempts() === 1) || $transaction->mayRun()) {
                 $this->container['queue.worker']->checkTransactionTries($job, $claim['attempt'] - 1);
                 $this->gate()->runWithinAppLimit(
@@ -118,8 +118,9 @@ trait RunsInTransaction
             });
         } finally {
             $this->setJobInstanceIfNecessary($this->queued, $command);
-            // Apply the job's delayed calls, such as release(), with two exceptions. If the commit failed, the job
-            // must run again. If the job is done, Laravel deletes it after advancing its chain and batch.
+            // Apply the job's buffered delete(), release() and fail() calls. Skip them if the commit failed, because
+            // the job must run again. Also skip them if the job is done, because Laravel deletes it after advancing its
+            // chain and batch.
             if (!$transaction->commitFailed && !$transaction->is(Outcome::COMMITTED)) {
                 $job->flush();
             }
@@ -232,7 +233,8 @@ trait RunsInTransaction
         if ($job->isDeletedOrReleased()) {
             return;
         }
-        // A job that cannot be unserialized cannot advance its chain or batch, so Laravel must report it.
+        // The job is done, but it cannot be unserialized without its model, so its chain or batch cannot advance. Let
+        // Laravel handle the missing model if the job has either, or is encrypted and cannot be inspected.
         $serialized = $job->payload()['data']['command'];
         if (!str_starts_with($serialized, 'O:') || preg_match('/"chained";a:[1-9]|"batchId";s:/', $serialized)) {
             return parent::handleModelNotFound($job, $e);

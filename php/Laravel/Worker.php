@@ -90,8 +90,8 @@ final class Worker extends LaravelWorker
         if ($claim && $this->gate->usesTransaction($subject)) {
             $this->deferred = [$job, $connectionName, $maxTries];
             if ($claim['result'] === 'free' && !isset($claim['attempt'])) {
-                // The tries are normally checked once the job has its claim. oncegate has no record of an attempt,
-                // so the job may be crashing before that point. Check now, so that it is not retried for ever.
+                // oncegate has no record of an attempt. If this is a retry, the job may be crashing before it gets
+                // its claim, which is when tries are normally checked. Check them now to prevent endless retries.
                 $this->checkAttempts($job, $connectionName, $maxTries, 0, self::MAX_CRASHES);
             }
         } elseif ($claim === null || $claim['result'] === 'free') {
@@ -174,8 +174,8 @@ final class Worker extends LaravelWorker
     }
 
     /**
-     * Fails the job if it has used up its tries. The queue's count includes waits for the claim, so this also
-     * checks $runs, which counts only real attempts. The job gets $extra tries in addition to its maximum.
+     * Fails the job if it has used up its maximum tries plus $extra. $runs is the number of attempts that the claim
+     * records. It is needed because $job->attempts() also counts deliveries that were postponed without running.
      */
     private function checkAttempts(Job $job, $connectionName, $maxTries, int $runs, int $extra = 0): void
     {

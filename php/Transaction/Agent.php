@@ -20,7 +20,7 @@ final class Agent
     private ?Run $run = null;
     private bool $finished = false;
     private bool $sentFailure = false;
-    /** The app's terminating callbacks, which Laravel calls after the response, as they were before the handler ran. */
+    /** A copy of Laravel's terminating callbacks, which run after the response. It is made before the handler runs. */
     private array $terminatingCallbacks = [];
 
     private function __construct(private Key $key, private Ticket $ticket)
@@ -128,7 +128,8 @@ final class Agent
         $this->finished = true;
         $outcome = $succeeded && !$this->sentFailure ? $this->run->commit() : $this->run->rollBack($exception);
         if ($outcome->exception === null) {
-            // The app's exception handler may have turned an exception into a successful response.
+            // Report the handler's exception even after a commit. The app may have turned the exception into a
+            // successful response.
             $outcome->causedBy($exception);
         }
         if ($this->ticket->scan) {
@@ -159,7 +160,7 @@ final class Agent
         }
     }
 
-    /** Handles a script that ended without returning a response: by exit(), a fatal error or a lost transaction. */
+    /** Finishes the request if Laravel did not handle it to the end, for example after exit() or a fatal error. */
     private function onShutdown(): void
     {
         if ($this->finished) {
@@ -170,8 +171,8 @@ final class Agent
             $completed = $error === null && connection_status() === CONNECTION_NORMAL;
             $this->finish($completed && $this->ticket->commitsOn(self::status()), $error);
         } elseif ($this->app === null && self::status() < 500) {
-            // The script ended without starting Laravel. If its status is a 5xx, that response is sent instead of
-            // this error, because the app may be a Laravel app that is in maintenance mode or badly deployed.
+            // The script ended without starting Laravel. A 5xx response is excluded from this check, because it may
+            // come from a Laravel app that is in maintenance mode or badly deployed.
             $this->respondAndExit(Outcome::error('not_laravel'));
         }
     }
@@ -185,8 +186,8 @@ final class Agent
                 @ob_end_clean();
             }
             header_remove();
-            // A web server that replaces error pages also drops the Oncegate-Outcome header. Therefore respond with
-            // 200, unless the ticket asked to run the handler and the event has not committed.
+            // Prefer status 200, because a web server that replaces error pages would drop the Oncegate-Outcome header.
+            // Use 503 only if the ticket asked to run the handler and the outcome is not COMMITTED.
             $ok = $this->ticket->operation !== Ticket::RUN || $outcome->outcome === Outcome::COMMITTED;
             header('Cache-Control: no-store', true, $ok ? 200 : 503);
             $this->report($outcome);

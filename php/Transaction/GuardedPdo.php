@@ -11,7 +11,7 @@ use PDOStatement;
 /** A PDO that passes each statement through the current Run. Without a run, it behaves like the PDO that it wraps. */
 final class GuardedPdo extends PDO
 {
-    /** MySQL's last insert ID after the app's latest statement. The agent's own statements reset the real one. */
+    /** A copy of MySQL's last insert ID after the app's latest statement. The agent's own SQL resets MySQL's value. */
     private ?string $insertId = null;
 
     /** The parent's constructor is not called, because it would open another connection. */

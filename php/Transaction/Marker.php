@@ -49,7 +49,10 @@ final class Marker
         return $existing;
     }
 
-    /** Returns the marker's state. It tries to insert the marker, because a SELECT would miss a run in progress. */
+    /**
+     * Returns the marker's state. It tries an INSERT and rolls it back, because a SELECT cannot see the uncommitted
+     * marker of a run in progress.
+     */
     public function query(): Outcome
     {
         $existing = $this->acquire();

@@ -11,7 +11,7 @@ final class Outcome
 {
     /** The handler succeeded, and all its writes are committed. */
     public const COMMITTED = 'committed';
-    /** The run left nothing behind, so the event can run again. */
+    /** The run's writes were rolled back and no external effect was detected, so the event can run again. */
     public const ROLLED_BACK = 'rolled_back';
     /** A run reached an external effect and has not succeeded. It may still be running. */
     public const PARTIAL = 'partial';

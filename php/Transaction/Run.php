@@ -201,11 +201,11 @@ final class Run
     {
         if (!$this->isOpenOn($pdo)) {
             return match (true) {
-                // The app has reconnected. Treat even a read as an external effect, which commits the earlier
-                // writes so that the new connection can see them.
+                // The app has reconnected, and its new connection cannot see the run's uncommitted writes. Treat even a
+                // read as an external effect, because reporting an effect makes the run commit early.
                 $pdo->connectionName === $this->connection->getName() => 'reconnected to the database',
                 $sql->mayWrite() => 'wrote on another database connection',
-                // The other connection may lead to the same database, where it cannot see the run's writes yet.
+                // This connection may use the same database as the run, and would then miss its uncommitted writes.
                 $this->usesChangedTable($sql) => 'read a changed table on another connection',
                 default => null,
             };
@@ -274,7 +274,8 @@ final class Run
         }
         $this->inAppTransaction = false;
         $this->orExit(function () use ($commit): void {
-            // PostgreSQL treats COMMIT as ROLLBACK if a statement in the transaction failed.
+            // Emulate the app's COMMIT or ROLLBACK with a savepoint. On PostgreSQL, a COMMIT that follows a failed
+            // statement must roll back, as a real COMMIT would.
             if (!$commit || !$this->unlessAborted(fn () => $this->db->moveSavepoint())) {
                 $this->db->rollBackToSavepoint();
             }
@@ -310,14 +311,14 @@ final class Run
 
     private function recordPartialWithoutCommit(string $effect): void
     {
-        // The database may have rolled the transaction back while PHP was stalled. Check that first, or the code
-        // below would record an event that had no effect as partial.
+        // Check that the transaction still exists before recording the effect. If the database has rolled it back, as
+        // after an idle timeout, the effect will not happen and the event must not become partial.
         $this->verifyMarker();
         if (!$this->hasSideRecord) {
             $this->marker->writeSideRecord($effect);
             $this->hasSideRecord = true;
-            // Check again. If this run still has its marker, no other run of the event started before the effect
-            // was recorded above, so every later run will see that record.
+            // If the transaction was rolled back while the effect was being recorded, another run of the event may have
+            // started without seeing that record. Check the marker again to rule this out.
             $this->verifyMarker();
             $this->effect = $effect;
         }

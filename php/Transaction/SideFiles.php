@@ -19,7 +19,7 @@ final class SideFiles
     {
     }
 
-    /** Returns null unless $db is SQLite. */
+    /** Returns the SideFiles for an SQLite database, or null for any other kind of database. */
     public static function of(Database $db, Ticket $ticket): ?self
     {
         if (!$db instanceof Sqlite) {

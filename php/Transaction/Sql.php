@@ -37,7 +37,8 @@ final class Sql
     public static function on(PDO $pdo, string $sql): self
     {
         $driver = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME);
-        // quote() follows MySQL's sql_mode and PostgreSQL's standard_conforming_strings, and sends no query.
+        // Find out whether a backslash is an escape character by quoting one. PDO::quote() sends no query, and respects
+        // MySQL's sql_mode and PostgreSQL's standard_conforming_strings.
         $backslashEscapes = in_array($driver, ['mysql', 'pgsql'], true) && substr_count($pdo->quote('\\'), '\\') > 1;
 
         return new self($sql, $driver, $backslashEscapes);

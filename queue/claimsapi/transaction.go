@@ -25,9 +25,9 @@ func transactionTicket(a *lock.Attempt, p *lock.Policy) *transaction.Ticket {
 	return t
 }
 
-// withTransaction adds details from o, the queue worker's report about its transaction, to end,
-// the outcome with which the worker settles the attempt. For example, it records that a
-// released attempt was rolled back. It never changes end.State.
+// withTransaction returns end with details added, such as that a released attempt was rolled
+// back. end is the outcome with which a queue worker settles its attempt, and o is the worker's
+// report about its transaction. end.State never changes.
 func withTransaction(end lock.Outcome, o *transaction.Outcome, mark lock.Mark) lock.Outcome {
 	if o.Result == transaction.Absent {
 		end.MarkerAbsent = true

@@ -14,16 +14,15 @@ type Signals struct {
 	SecretsID string `json:"secrets_id,omitempty"`
 	// Path is the path that the route had when the deliveries arrived.
 	Path string `json:"path,omitempty"`
-	// Verified is the time of the last delivery with a valid signature. Accepted is the time
-	// of the last delivery or attempt that had an event key and was not rejected. A delivery
-	// with the result "unclaimed" does not count as accepted, and sets Unclaimed instead if it
-	// was verified.
+	// Verified is the time of the last delivery with a valid signature. Unclaimed is the time
+	// of the last verified delivery with the result "unclaimed". Accepted is the time of the
+	// last delivery or attempt that had an event key and was neither rejected nor unclaimed.
 	Verified  time.Time `json:"verified,omitzero"`
 	Accepted  time.Time `json:"accepted,omitzero"`
 	Unclaimed time.Time `json:"unclaimed,omitzero"`
 
-	// These fields count the requests since the last valid signature whose signature was
-	// wrong, was missing, or could not be checked.
+	// These fields count the requests whose signature was wrong, was missing, or could not be
+	// checked. A valid signature resets the counts.
 	WrongSignatures   Streak `json:"wrong_signatures,omitzero"`
 	MissingSignatures Streak `json:"missing_signatures,omitzero"`
 	Unverifiable      Streak `json:"unverifiable,omitzero"`
@@ -64,8 +63,8 @@ func (s *Streak) dropBefore(success time.Time) {
 	case s.Count == 0 || !s.Last.After(success):
 		s.Count = 0
 	case s.First.Before(success):
-		// A success, seen by another replica, falls between the first and the last failure.
-		// The times of the other failures are not recorded, so count only the last one.
+		// Only failures after the latest success should count, but that success falls between
+		// s.First and s.Last. The last failure is the only one known to have come after it.
 		s.Count, s.First = 1, s.Last
 	}
 }

@@ -17,10 +17,9 @@ import (
 const (
 	// minSaveInterval is the shortest time that [Tracker.Run] waits between two saves.
 	minSaveInterval = time.Second
-	// Accepting an event removes it from the store's list of rejected deliveries. Another
-	// replica may save an earlier rejection of that event late, so a Tracker keeps repeating
-	// the removal for the duration acceptedMemory. It does so for up to maxAccepted deliveries
-	// per route.
+	// A Tracker remembers up to maxAccepted accepted deliveries per route, each for the
+	// duration acceptedMemory. It uses them to remove their events from the store's list of
+	// rejected deliveries, even if another replica is late in saving a rejection.
 	maxAccepted    = 4096
 	acceptedMemory = time.Minute
 )

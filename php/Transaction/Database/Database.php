@@ -70,7 +70,8 @@ abstract class Database
 
     public function query(string $sql, array $values = []): PDOStatement
     {
-        // On PostgreSQL, emulation saves two round trips and works through PgBouncer. Other drivers ignore the option.
+        // On PostgreSQL, an emulated prepared statement saves two round trips and works through PgBouncer. Other
+        // drivers ignore the option.
         $statement = $this->pdo->prepare($sql, [PDO::ATTR_EMULATE_PREPARES => true]);
         $statement->setFetchMode(PDO::FETCH_NUM);
         $statement->execute($values);

@@ -31,7 +31,7 @@ final class Sqlite extends Database
 
     public function createTable(string $columns): void
     {
-        // Inserts into a table without row IDs do not change the app's lastInsertId().
+        // Use WITHOUT ROWID, so that inserting a marker does not change the app's lastInsertId().
         $this->pdo->exec("CREATE TABLE IF NOT EXISTS $this->table ($columns, result text) WITHOUT ROWID");
         $this->pdo->exec("CREATE INDEX IF NOT EXISTS oncegate_markers_updated_at ON $this->table (updated_at)");
     }
