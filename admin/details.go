@@ -94,10 +94,10 @@ func (c *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 	c.Deliveries = max(c.Deliveries, deliveries)
 }
 
-// attemptError describes in one line how the attempt in a log entry failed, as in "500 Server
-// Error". It quotes the app's response body only if body is true. If the entry records a
-// result that was read from the event's marker, attemptError describes that result instead.
-// For all other entries, it returns "".
+// attemptError returns a one-line description of the failed attempt in e, such as "500 Server
+// Error". It quotes the app's response body only if body is true. If e's result was read from the
+// event's marker, attemptError describes that result, even if it is a success. For all other
+// entries, it returns "".
 func attemptError(e *deliverylog.Entry, body bool) string {
 	if e.Kind == deliverylog.KindMarker || e.Transaction != nil && e.Transaction.Earlier {
 		return e.Transaction.String() // the result comes from the marker, not from a response
@@ -106,7 +106,7 @@ func attemptError(e *deliverylog.Entry, body bool) string {
 	if e.Kind == deliverylog.KindWitness || !slices.Contains(failures, outcome.Result(e.Result)) {
 		return ""
 	}
-	if e.Result != string(outcome.Failed) || e.AppStatus == 0 { // there was no complete response
+	if e.Result != string(outcome.Failed) || e.AppStatus == 0 {
 		return e.Detail
 	}
 	status, message := strconv.Itoa(e.AppStatus)+" ", http.StatusText(e.AppStatus)

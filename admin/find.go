@@ -135,8 +135,8 @@ func (s *selection) quickSearch(ctx context.Context) error {
 			return err
 		}
 	}
-	// Without filters, the newest records of each state fill the page. With filters, a match
-	// may be anywhere, so every record must be read.
+	// If the query only asks for the newest events, read just the newest records in each state. For
+	// any other query, an old record may match, so read them all.
 	list := s.walk
 	if s.q == (Query{Quick: true, Sort: SortNewest, Body: s.q.Body, Limit: s.q.Limit}) {
 		list = s.newest

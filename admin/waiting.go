@@ -75,7 +75,9 @@ func (s *Scope) waitingInDoubt(r *lock.Record) string {
 		return WaitsForWorker
 	case !r.Acknowledged() && !s.gaveUp(r):
 		return WaitsForDelivery
-	case min(r.Written, -r.RunsUntil) < witnessTimeout: // no retry will come, but the marker is read in the background
+	case min(r.Written, -r.RunsUntil) < witnessTimeout:
+		// The event will not be retried, but oncegate still tries to read its marker in the
+		// background. Allow witnessTimeout for that before asking an operator.
 		return WaitsForApp
 	}
 	return WaitsForOperator

@@ -15,11 +15,11 @@ type navLink struct {
 // A section is a group of screens with one tab in the main navigation.
 type section struct {
 	label string
-	// screens are shown as a second row of tabs, if there are several. The section's tab in
-	// the main navigation opens the first screen.
+	// screens lists the section's pages. The section's main tab opens the first page. If there are
+	// several pages, they are also shown as a second row of tabs.
 	screens []navLink
-	// unlisted are additional URL paths at which the section's tab is highlighted, such as
-	// /event for the Events section.
+	// unlisted contains the URL paths of pages that belong to the section but have no tab of their
+	// own, such as /event in the Events section.
 	unlisted []string
 }
 

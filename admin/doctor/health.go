@@ -39,7 +39,7 @@ func (r *Report) health(ctx context.Context, o Options, probeFailed map[string]b
 		case route.State == health.Off, route.State == health.Observing:
 			verdict = Warning
 		case route.State == health.Failing, probeFailed[route.Name], !running:
-			continue // the failure, failed probe or stopped service is reported separately
+			continue // another finding describes what is wrong, so omit the route's state
 		case route.State == health.Unconfirmed:
 			verdict = Skipped
 		}

@@ -25,7 +25,7 @@ func (r *Report) agents(ctx context.Context, c *config.Config) {
 		}
 		verdict := Error
 		if route.Mode != config.ModeEnforce {
-			verdict = Warning // the route does not use the agent yet
+			verdict = Warning // the agent is not needed until the route is enforced
 		}
 		found, advice, _ := strings.Cut(err.Error(), "; ")
 		if errors.Is(err, transaction.ErrMissingTable) {

@@ -35,8 +35,9 @@ func Evaluate(f *Facts) *Report {
 	return report
 }
 
-// applyProblems sorts r's problems so that warnings come last, and labels them with r's name.
-// It marks r as failing if outage is not empty or one of r's problems is more than a warning.
+// applyProblems sorts r's problems so that warnings come last, and labels them with r's name. It
+// marks r as failing if one of them is a failure, or if outage, the list of failures that affect
+// all routes, is not empty.
 func (r *Route) applyProblems(outage []Problem) {
 	r.Problems = failuresFirst(r.Problems)
 	for i := range r.Problems {

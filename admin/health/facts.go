@@ -37,15 +37,15 @@ const gatherTimeout = time.Minute
 func Check(ctx context.Context, svc *admin.Service) *Report { return Evaluate(Gather(ctx, svc)) }
 
 // Gather collects the observations that [Evaluate] needs, mostly from the store. It sets
-// Facts.StoreFailed if a query fails or a replica reports that it cannot use the store.
+// Facts.StoreFailed if the store is unreachable or unusable.
 func Gather(ctx context.Context, svc *admin.Service) *Facts {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	status := svc.Status(ctx)
 	f := &Facts{Config: svc.Settings(), Replicas: status.Replicas}
-	// A store that is full or has failed its safety checks may still serve reads, so also
-	// check what the replicas report about it. A replica uses only its own report. A command,
-	// which has no replica ID, uses the reports of all running replicas.
+	// A store that is full or has failed its safety checks may still serve reads, so also check the
+	// replicas' StoreUnusable flags. When Gather runs in a replica, only that replica's flag
+	// counts. When it runs in a CLI command, the flag of any running replica counts.
 	unusable := slices.ContainsFunc(status.Up(), func(r fleet.Replica) bool {
 		return r.StoreUnusable && (status.Replica == "" || r.ID == status.Replica)
 	})

@@ -61,7 +61,7 @@ const (
 	KindInboxFull  Kind = "inbox_full" // the inbox is nearly full
 	KindQueue      Kind = "queue"      // the queue is not being consumed
 	KindJobs       Kind = "jobs"       // jobs are paused
-	KindRetries    Kind = "retries"    // events have failed, and depend on the provider's remaining retries
+	KindRetries    Kind = "retries"    // failed or unknown events are waiting for the provider to send them again
 	KindUnclaimed  Kind = "unclaimed"  // a delivery or job ran without a claim
 	KindReplicas   Kind = "replicas"   // a replica went missing or has unsaved results
 	KindNotify     Kind = "notify"     // a notification channel is failing, or none is configured
@@ -83,8 +83,8 @@ type Problem struct {
 	RetryWindow time.Duration `json:"-"`
 }
 
-// Lines describes the problem as plain text: the route and the reason, the provider's deadline
-// if there is one, and the next step.
+// Lines describes the problem as plain text: the route and the reason, and then the next step. For
+// a failure, it also includes the provider's retry deadline, if there is one.
 func (p *Problem) Lines() []string {
 	lines := []string{strings.TrimPrefix(p.Route+": "+p.Reason, ": ")}
 	if p.Deadline != nil && !p.Warning {

@@ -19,9 +19,9 @@ const (
 	// produce that pattern when the route's secret is wrong.
 	persistentCount  = 3
 	persistentPeriod = time.Minute
-	// rejectedPeriod is how long a route stays failing after it has rejected a verified
-	// delivery, even if it accepts other deliveries meanwhile. If the provider was expected to
-	// retry the delivery, the period starts when the provider stops retrying.
+	// rejectedPeriod is how long a route stays failing after it has rejected a verified delivery
+	// that retries will not fix, even if it accepts other deliveries meanwhile. The period starts
+	// at the rejection or, if a retry could have succeeded, when the provider stops retrying.
 	rejectedPeriod = time.Hour
 	// warningPeriod is how long a warning about a past delivery is shown.
 	warningPeriod = 24 * time.Hour
@@ -68,9 +68,9 @@ func (f *Facts) applyRunningMode(h *Route) {
 func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reason, nextStep string) {
 	const sendTest = "Send a test event from the provider."
 	const ownMode = " A route's own `mode` overrides the top-level one."
-	// A route is confirmed once it has accepted a delivery at its current path. If the route
-	// checks signatures, also require a valid one, because s.Accepted is set by inbox attempts
-	// too, and those do not test the signing secrets.
+	// A route is confirmed once it has accepted a delivery at its current path. If the route checks
+	// signatures, it must also have seen a valid signature. s.Accepted alone does not prove that,
+	// because sending a stored event from the inbox sets it too.
 	confirmed := s.Path == r.Path && !s.Accepted.IsZero() && (r.Verifier == nil || !s.Verified.IsZero())
 	switch off := f.Off[r.Name]; {
 	case off != nil:
@@ -139,14 +139,15 @@ func signatures(r *config.Route, s *fleet.Signals) []Problem {
 		p.Warning = worked && !persistent(streak)
 		p.NextStep = "Compare the route's secret with the one at the provider, check this server's clock, and send a test event from the provider."
 	case !worked && s.MissingSignatures.Count > 0:
-		// Unsigned requests are a failure only until the route has seen a valid signature. After
-		// that, they probably come from bots and not from the provider.
+		// The route has never seen a valid signature, so the unsigned requests may come from the
+		// provider. Report a failure once there are persistentCount of them.
 		streak = s.MissingSignatures
 		p.Warning = streak.Count < persistentCount
 		p.NextStep = "Check the route's `provider` setting and that the provider signs its webhooks, and send a test event from the provider."
 	case persistent(s.MissingSignatures) && !r.WhenVerified:
-		// A proxy that removes the signature header looks the same as a scanner. This is only
-		// a warning, because a failure would let any client cause a notification.
+		// The unsigned requests may come from a bot, or a proxy may be removing the provider's
+		// signature header. Only warn, so that a bot cannot trigger a notification about a working
+		// route.
 		streak = s.MissingSignatures
 		p.Warning = true
 		p.NextStep = "If the provider lists failed deliveries, check that no proxy in front of oncegate removes the signature header. " +
@@ -173,9 +174,10 @@ func (p *Problem) setDeadline(r *config.Route, arrived time.Time) {
 	}
 }
 
-// rejectsAll reports whether enforce mode appears to reject every delivery to the route. If
-// the route has accepted a delivery before, that takes persistentCount wrong signatures since
-// the last valid one. Otherwise, one failed verification or one permanent rejection is enough.
+// rejectsAll reports whether enforce mode appears to reject every delivery to the route. For a
+// route that has accepted a delivery, it returns true after persistentCount wrong signatures with
+// no valid one since. For any other route, it returns true after one failed verification or one
+// permanent rejection.
 func rejectsAll(s *fleet.Signals) bool {
 	if !s.Accepted.IsZero() {
 		return s.WrongSignatures.Count >= persistentCount
@@ -229,8 +231,8 @@ func (f *Facts) needsPerson(r *config.Route, s *fleet.Signals, d fleet.RejectedD
 	case deadline.Sub(f.Now) < DeadlineNotice(r.RetryWindow()): // the provider's retries end soon, or have ended
 		return f.Now.Sub(deadline) < rejectedPeriod
 	}
-	// Ignore a delivery that was rejected because the store was unavailable. The outage is
-	// reported separately, and the route should stop failing as soon as the store recovers.
+	// A delivery that was rejected because the store was unavailable causes only a warning here.
+	// The outage is reported separately, and the route should stop failing when the store recovers.
 	return noSuccessSince && outcome.Result(d.Result) != outcome.Unavailable
 }
 

@@ -37,9 +37,9 @@ func Test(ctx context.Context, rawURL, site string) error {
 	return send(ctx, channel, &message{Site: site, Subject: subject, Text: subject + "\n\noncegate will report problems here.\n"})
 }
 
-// channelID identifies a channel in the saved state. It does not depend on the URL's password,
-// because a reader of the store could use the hash to test guesses. The hash is too short to
-// reveal a random token in the rest of the URL.
+// channelID returns a short hash of c's URL, which identifies the channel in the notification
+// history. The password is left out, so that someone who can read the history cannot use the hash
+// to guess it. The hash is too short to reveal a random token elsewhere in the URL.
 func channelID(c config.Channel) string {
 	sum := sha256.Sum256([]byte(c.URL().Redacted()))
 	return hex.EncodeToString(sum[:3])
@@ -121,7 +121,7 @@ func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
 	u := c.URL()
 	dial := (&net.Dialer{}).DialContext
 	startTLS, auth := mail.TLSOpportunistic, mail.SMTPAuthAutoDiscover
-	address, _ := netip.ParseAddr(u.Hostname()) // a host name gives the zero address
+	address, _ := netip.ParseAddr(u.Hostname()) // for a host name, parsing fails and IsLoopback returns false
 	switch {
 	case u.Scheme == "smtps":
 		dial, startTLS, auth = (&tls.Dialer{}).DialContext, mail.NoTLS, mail.SMTPAuthPlain

@@ -35,8 +35,9 @@ type incident struct {
 	Reported time.Time      `json:"reported,omitzero"`  // when the failure was last reported
 	Resolved time.Time      `json:"resolved,omitzero"`  // when the recovery was reported
 	Flapping bool           `json:"flapping,omitempty"` // the failure returned soon after a recovery
-	// Due is true once the failure has been included in a message, even if sending it failed.
-	// If the failure ends while the channel is down, the channel is still told about the recovery.
+	// Due is true once the failure has been added to a message, even if the message was never
+	// delivered. It keeps the incident in the history, so that a channel that was down for the
+	// whole failure still receives the recovery message.
 	Due bool `json:"due,omitempty"`
 	// WarnedUntil prevents repeated warnings that a provider will soon stop retrying. Only a
 	// retry deadline after this time causes another warning.
@@ -61,9 +62,9 @@ func (h history) observe(now time.Time, failures []health.Problem) {
 			h[key] = &incident{Started: now, Flapping: h[key] != nil}
 		}
 		h[key].Ended = time.Time{}
-		// A notification is sent when the number of held or dead events exceeds the saved
-		// count. Lower that count as operators resolve events, so that the next new event
-		// exceeds it.
+		// Problem.Count is the number of held or dead events that the channel knows about, and a
+		// higher number causes another notification. Lower it when operators resolve events, so
+		// that the next held or dead event is reported.
 		h[key].Problem.Count = min(h[key].Problem.Count, p.Count)
 	}
 	for key, in := range h {
@@ -123,8 +124,8 @@ func deadlineNear(now time.Time, p *health.Problem) bool {
 	return p.Deadline != nil && p.Deadline.After(now) && p.Deadline.Sub(now) <= health.DeadlineNotice(p.RetryWindow)
 }
 
-// markDue records that the channel must be told about the failures in m, even if they end
-// before m can be sent.
+// markDue sets Due on the incidents in m that have not been reported yet. If one of those failures
+// ends before m can be sent, the channel still receives a recovery message.
 func (h history) markDue(m *message) {
 	for _, p := range m.Problems {
 		if in := h[incidentKey(&p)]; in.Reported.IsZero() && !in.Due {

@@ -51,10 +51,10 @@ type Notifier struct {
 	send     sendFunc
 
 	leased  bool // this replica held the lease for sending when the store last responded
-	standby bool // another replica held that lease when the store last responded
-	// shared and outage record which messages were sent. They are copies of the record in the
-	// store and of the local file about store outages. The copies prevent repeated messages
-	// when the store or the disk is too full to save a change.
+	standby bool // another replica held the lease for sending when the store last responded
+	// shared and outage are in-memory copies of the records of sent messages. outage covers store
+	// outages, and is saved in a local file. shared covers the other failures, and is saved in the
+	// store. If saving fails, these copies prevent repeated messages.
 	shared, outage fleet.Notifications
 }
 

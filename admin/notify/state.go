@@ -97,7 +97,9 @@ func (r round) update(ctx context.Context, channel config.Channel, s *channelSta
 		return nil
 	}
 	if m == nil && last.Failed() && len(r.failures) > 0 {
-		m = &message{Problems: r.failures} // repeat the failures, to test whether the channel works again
+		// The last send failed. Send the current failures again to test whether the channel has
+		// recovered.
+		m = &message{Problems: r.failures}
 	}
 	if m == nil {
 		return nil

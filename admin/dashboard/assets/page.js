@@ -68,7 +68,9 @@ async function refresh() {
   if (response.status === 401) return toast("Your session has ended. Log in again");
   const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
   const next = fresh.querySelector("main[data-refresh]");
-  if (!next && response.ok) return location.reload(); // a store outage ended, and the requested screen cannot be updated in place
+  // If the new page has no live updates, show it by reloading. This happens when the "store is
+  // unavailable" screen was shown in place of such a page, and the store has recovered.
+  if (!next && response.ok) return location.reload();
   if (!next) throw new Error(`status ${response.status}`);
   lastSeen = fresh.getElementById("as-of").dateTime;
   const changed = next.dataset.revision !== main.dataset.revision;

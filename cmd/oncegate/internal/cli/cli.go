@@ -48,7 +48,7 @@ type program struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	systemDir      string       // where the installed package keeps its configuration
-	candidates     []setup.Site // the sites that init has set up, unless --site chose one
+	candidates     []setup.Site // all sites that init has set up; empty if --site was given
 	interactive    bool         // stdin is a terminal, so commands may prompt
 	// began is set once the command line has been parsed. Any earlier error is a usage
 	// error.

@@ -55,8 +55,8 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags)
 }
 
 // healthAfterRestart returns the health of the site in p.systemDir after init has restarted
-// oncegate. It first saves bypasses, the per-route results of [setup.Plan.Probe], in the store,
-// so that this report and later commands reflect those probes.
+// oncegate. bypasses contains each route's result from [setup.Plan.Probe]. Those results are first
+// saved in the store, so that this report and later commands include them.
 func (p *program) healthAfterRestart(ctx context.Context, bypasses map[string]string) (report *health.Report, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*commandTimeout)
 	defer cancel()

@@ -112,7 +112,9 @@ func (p *program) checkAndNotify(ctx context.Context, flags adminFlags) (*health
 		report, err = client.Health(ctx)
 	}
 	if errors.Is(err, api.ErrAPI) {
-		report = health.Evaluate(&health.Facts{Now: time.Now(), Config: c}) // reports that oncegate has stopped
+		// The admin API did not respond. Evaluate facts with no replicas, to get a report that says
+		// oncegate has stopped.
+		report = health.Evaluate(&health.Facts{Now: time.Now(), Config: c})
 	}
 	return report, errors.Join(cmp.Or(tokenErr, err), notify.External(ctx, c, cmp.Or(report, &health.Report{})))
 }

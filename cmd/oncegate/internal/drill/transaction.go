@@ -25,7 +25,7 @@ type agentTap struct {
 	markers   map[string]bool // the markers that are known to exist
 	rollbacks int
 	effects   []string // the detected external effects
-	files     []string // the loaded files that could have undetected effects
+	files     []string // PHP files that the handler loaded, and whose external effects the agent cannot detect
 }
 
 func newAgentTap(c *config.Config, r *config.Route) *agentTap {

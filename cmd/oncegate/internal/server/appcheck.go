@@ -26,10 +26,11 @@ const (
 // accepts connections even if PHP-FPM is down. After a delivery gets a 502, 503 or 504, each
 // check therefore also sends a test request, until the app responds to one.
 type appChecker struct {
-	// responded is when each upstream last served a test request. Only check uses it.
+	// responded is when each upstream last served a test request. It needs no lock, because only
+	// the goroutine that calls check uses it.
 	responded map[config.Upstream]time.Time
 
-	mu     sync.Mutex             // guards failed; the map itself is never modified
+	mu     sync.Mutex             // guards the failed map, which is replaced rather than modified
 	failed map[string]fleet.Check // by the name of the route or queue
 }
 
@@ -55,7 +56,8 @@ func (s *service) watchApps(ctx context.Context, svc *admin.Service) {
 	}
 }
 
-// check tests the upstreams of the given routes, once each.
+// check tests whether the routes' upstreams are reachable, and saves the failures in a.failed. An
+// upstream that several routes share is tested only once.
 func (a *appChecker) check(ctx context.Context, c *config.Config, routes []*config.Route, signals map[string]fleet.Signals) {
 	if a.responded == nil {
 		a.responded = map[config.Upstream]time.Time{}

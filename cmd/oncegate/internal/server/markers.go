@@ -7,9 +7,9 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// recordMarker logs and counts the result of a transaction that oncegate learned by reading the
-// event's marker in the background. e names only a scope, so the result is counted for the
-// first route that uses that scope.
+// recordMarker logs and counts a transaction's result after a background check has read it from the
+// event's marker. e has a scope but no route, so the result is counted for the first route that
+// uses that scope.
 func (s *service) recordMarker(e *lock.Event) {
 	s.recorder.RecordMarker(e)
 	class := outcome.ClassOfTransaction(e.Transaction)

@@ -54,7 +54,7 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 	began := time.Now()
 	facts := health.Gather(ctx, svc)
 	if ctx.Err() != nil {
-		return 0 // the cancelled queries would look like a store outage
+		return 0 // discard the facts, because cancelled queries would be reported as a store outage
 	}
 	wait := metricsInterval
 	if len(facts.Config.Notify) > 0 {
@@ -90,9 +90,8 @@ func (m *monitor) observeFailures(observe telemetry.HealthObserver) {
 	if report == nil {
 		return
 	}
-	// Report zero problems of one arbitrary kind for every route. A healthy route would
-	// otherwise have no time series, and a query for its total would return nothing instead of
-	// 0.
+	// Give every route at least one time series, so that a metrics query for a healthy route's
+	// problems returns 0 rather than no data. The choice of KindHeld is arbitrary.
 	for _, r := range report.Routes {
 		observe(r.Name, string(health.KindHeld), 0)
 	}

@@ -66,7 +66,8 @@ func (s *service) servePreStop(ctx context.Context) {
 	for ctx.Err() == nil {
 		conn, err := s.preStopListener.Accept()
 		if err != nil {
-			sleep.For(ctx, 100*time.Millisecond) // for example, out of file descriptors
+			// Accept can fail temporarily, for example if the process is out of file descriptors.
+			sleep.For(ctx, 100*time.Millisecond)
 			continue
 		}
 		s.log.Info("pod is terminating")

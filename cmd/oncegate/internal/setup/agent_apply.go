@@ -41,7 +41,7 @@ func (r record) runningAgentUnits(ctx context.Context) []string {
 	return slices.DeleteFunc(slices.Clone(r.AgentUnits), func(unit string) bool { return !isActive(ctx, unit) })
 }
 
-// testAgentUnits validates the configuration of each PHP server that loads the agent.
+// testAgentUnits validates the configuration of each running PHP server that loads the agent.
 func (r record) testAgentUnits(ctx context.Context) (err error) {
 	for _, unit := range r.runningAgentUnits(ctx) {
 		if unit == apacheUnit {
@@ -69,9 +69,10 @@ func (p *Plan) reloadsAgent() bool { return p.agent != nil && p.agent.reload }
 
 // loadAgent reloads PHP and checks that the agent works, before any webhook depends on it.
 //
-// The check also needs nginx to load the inner server. During that reload, the snippet that sends
-// webhooks to oncegate has its previous content. Webhooks therefore keep their current path to the
-// app, and a rollback cannot leave acknowledged events in an inbox that nothing delivers.
+// The check uses the loopback copy of the site, so nginx must be reloaded too. That reload must not
+// send new webhooks to oncegate yet: if the check failed and init rolled back, events in the inbox
+// would never be delivered. loadAgent therefore restores the previous version of the nginx snippet
+// that routes webhooks, until the check is over.
 func (p *Plan) loadAgent(ctx context.Context) error {
 	if !p.reloadsAgent() {
 		return nil

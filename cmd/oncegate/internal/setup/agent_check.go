@@ -84,8 +84,9 @@ func (p *Plan) readPHPSettings(php phpServer, pool pool, server nginxconf.Direct
 	return s
 }
 
-// checkPHPSettings returns an error if loading the agent would fail or would change how any page
-// runs. Otherwise it returns the site's current auto_prepend_file, whose value may be empty.
+// checkPHPSettings returns the site's current auto_prepend_file, whose value may be empty. It
+// returns an error if opcache.preload, open_basedir or an existing auto_prepend_file prevents init
+// from loading the agent safely.
 func (p *Plan) checkPHPSettings(php phpServer) (prepend phpSetting, err error) {
 	main := p.readPHPSettings(php, p.pool, p.site.main)
 	if preload := main.get("opcache.preload"); preload.value != "" {
@@ -113,10 +114,9 @@ func (p *Plan) checkPHPSettings(php phpServer) (prepend phpSetting, err error) {
 	return prepend, nil
 }
 
-// otherPHPSettings returns the PHP settings for the parts of the site that main does not
-// describe, but that would also load the agent. Those parts are the folders up to two levels
-// below the document root, and each nginx server block that runs the app on the same PHP
-// service.
+// otherPHPSettings returns the PHP settings of the other places where the agent would be loaded:
+// folders up to two levels below the document root, and each nginx server block that runs the app
+// on the same PHP service. main contains the settings of the site's main server block.
 func (p *Plan) otherPHPSettings(php phpServer, main *phpSettings) ([]*phpSettings, error) {
 	subfolders := &phpSettings{root: main.root, all: slices.Clone(main.all)}
 	subfolders.addAppFiles("*", php.isModPHP())
@@ -138,8 +138,8 @@ func (p *Plan) otherPHPSettings(php phpServer, main *phpSettings) ([]*phpSetting
 }
 
 // checkBasedir returns an error if an open_basedir setting would stop PHP from opening any of
-// paths. It also checks settings that appear to be overridden: if one of them applied after
-// all, PHP could not open its auto_prepend_file, and every page would fail.
+// paths. It checks even overridden settings, in case init is wrong about which one PHP uses. Every
+// page would fail if PHP could not open its auto_prepend_file.
 func checkBasedir(s *phpSettings, paths ...string) error {
 	for _, setting := range s.all {
 		if setting.name != "open_basedir" || setting.value == "" {
@@ -188,7 +188,8 @@ func checkPublic(path string) error {
 }
 
 // checkAccessRules returns an error if transactions would let webhooks skip one of nginx's access
-// rules. oncegate sends such webhooks to transaction.Path, so rules for their own path do not apply.
+// rules. On a route with transaction: true, oncegate forwards webhooks to transaction.Path, so
+// nginx does not apply the rules for the route's own path.
 func (p *Plan) checkAccessRules() error {
 	for _, location := range p.site.main.Block.All().Named("location") {
 		if !restrictsAccess(location) || locationMatches(location, transaction.Path) {

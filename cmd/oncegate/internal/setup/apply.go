@@ -117,7 +117,8 @@ func (p *Plan) activate(ctx context.Context) error {
 func (p *Plan) ready() bool {
 	path := "/readyz"
 	if p.onlyOff {
-		path = "/livez" // routes that are off do not need the store
+		// Do not wait for the store, as /readyz would. Routes that are off do not need it.
+		path = "/livez"
 	}
 	resp, err := probe.NewClient(time.Second).Get("http://" + p.Config.Health + path)
 	if err != nil {

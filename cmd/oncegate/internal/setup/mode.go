@@ -69,10 +69,10 @@ func (p *Plan) setMode(text string) (_ string, err error) {
 	return text, nil
 }
 
-// checkLoweredRoutes warns if the user has raised the top-level mode in the configuration text,
-// but a route still has the less strict mode that init gave it.
+// checkLoweredRoutes warns about routes that init set to observe or off, if the user has since
+// changed the top-level mode in the configuration text to a stricter one.
 func (p *Plan) checkLoweredRoutes(text string) {
-	root, _ := strictyaml.Parse([]byte(text)) // the text has already been loaded
+	root, _ := strictyaml.Parse([]byte(text)) // cannot fail, because the same text has already been parsed
 	top := config.ModeEnforce
 	if node := findSetting(root, "mode"); node != nil {
 		top = config.Mode(node.Value)
@@ -86,8 +86,8 @@ func (p *Plan) checkLoweredRoutes(text string) {
 	}
 }
 
-// planEnforced lists the routes that will be enforced in p.Enforced. If init has run for the
-// site before, those that were not enforced then are also listed in p.NewlyEnforced.
+// planEnforced sets p.Enforced to the routes that will be enforced after Apply. For a site that is
+// already set up, it also lists in p.NewlyEnforced the routes that were not enforced before.
 func (p *Plan) planEnforced() error {
 	before := p.Enforced
 	p.Enforced = nil

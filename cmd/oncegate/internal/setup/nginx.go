@@ -86,8 +86,9 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 	for _, queue := range c.Queues {
 		pattern := routing.PatternFor(queue.Path)
 		if pattern.Path == "/" && pattern.Match == nil {
-			// This queue's path is the home page. Let GET and HEAD requests go straight to the
-			// app, so that the page still loads if oncegate is down.
+			// The app receives this queue's messages at /, which is also its home page. Let GET and
+			// HEAD requests go straight to the app, so that the page still loads if oncegate is
+			// down.
 			b.WriteString(`set $oncegate_request "$request_method $uri";
 if ($oncegate_request ~* "^(?!GET |HEAD )\S+ /+(index\.php/*)?$") { rewrite ^ /.oncegate last; }
 `)
@@ -184,9 +185,9 @@ func (p *Plan) innerServer() (string, error) {
 	}
 	c, block := p.Config, p.site.main.Block
 	if block.Named("proxy_set_header") == nil {
-		// A server block without proxy_set_header inherits those directives from the http
-		// block. Copy them, so that innerBlock can replace their $scheme with the public
-		// scheme.
+		// A server block with no proxy_set_header directives inherits those of the http block. Copy
+		// them into the server block, so that innerBlock can replace $scheme in them with the
+		// scheme of the site's public URL.
 		block = slices.Concat(p.site.http.Block.Named("proxy_set_header"), block)
 	}
 	return fmt.Sprintf(`# Written by oncegate init. This copy of the site serves the requests that oncegate forwards.

@@ -30,12 +30,12 @@ func (p *Plan) planNotifyFile(url string) error {
 	return err
 }
 
-// setNotify returns the configuration text with a notify setting that refers to the file in
-// which init saves the --notify URL. It returns an error if notify already lists only other
-// channels.
+// setNotify returns the configuration text with a notify setting that refers to the file in which
+// init saves the --notify URL. It returns an error if the text already has a notify setting and
+// does not refer to that file.
 func (p *Plan) setNotify(text string) (string, error) {
 	value := "file:" + p.host.notifyFile()
-	root, _ := strictyaml.Parse([]byte(text)) // setSetting reports errors
+	root, _ := strictyaml.Parse([]byte(text)) // if the YAML is invalid, setSetting below returns the error
 	switch {
 	case findSetting(root, "notify") == nil:
 		return setSetting(text, value, "notify")
@@ -48,7 +48,7 @@ func (p *Plan) setNotify(text string) (string, error) {
 // hasNotifyFile reports whether --notify was given in this run or an earlier one.
 func (p *Plan) hasNotifyFile() bool { return p.Files[p.host.notifyFile()].Written.exists() }
 
-// checkNotify warns about routes that would hold events without telling anyone.
+// checkNotify warns if a route uses on_unknown: hold and no notification channel is configured.
 func (p *Plan) checkNotify() error {
 	holds := slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool {
 		return r.Mode != config.ModeOff && r.OnUnknown == config.UnknownHold

@@ -16,8 +16,8 @@ import (
 // A phpSetting is one assignment of a php.ini setting, in any of the places that PHP supports.
 type phpSetting struct {
 	name, value, file string
-	// admin is true for php_admin_value and its equivalents. Only another such assignment can
-	// override this one.
+	// admin is true if the value was set with php_admin_value or an equivalent. PHP lets only
+	// another admin value override it.
 	admin bool
 }
 

@@ -295,9 +295,9 @@ func (p *Plan) planPool() error {
 	return p.planPoolTimeout()
 }
 
-// planPoolTimeout adds request_terminate_timeout to the site's PHP-FPM pool if --app-limit
-// differs from the pool's timeout. It also adds the line if init set the timeout for another
-// site in the same pool, so that undoing that site does not remove this site's timeout.
+// planPoolTimeout adds request_terminate_timeout to the site's PHP-FPM pool if --app-limit differs
+// from the pool's timeout. If init already added that setting for another site in the pool, this
+// site gets its own copy, which remains if the user runs undo for the other site.
 func (p *Plan) planPoolTimeout() error {
 	var sharing []string
 	for _, other := range p.others {
@@ -335,9 +335,9 @@ Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=%[2]s
 // serviceSettings returns the lines of systemd's [Service] section that only some sites need.
 func (p *Plan) serviceSettings() (lines string) {
 	if p.host.isAdditional() {
-		// Give each site its own user, because systemd would otherwise run all instances of
-		// oncegate@.service as the same one. Name the user after the site's port, since a host
-		// name is not a valid user name.
+		// Run each additional site as a separate system user. By default, all instances of
+		// oncegate@.service would share one. The user's name contains the site's port, because a
+		// host name is not a valid user name.
 		lines += "User=oncegate-" + portIn(p.Listen) + "\n"
 	}
 	if p.hasNotifyFile() {

@@ -43,7 +43,9 @@ func (p *Plan) planProviders() error {
 			if err != nil {
 				return err
 			}
-			p.Routes[i] = name + "=" + path // later runs use the copy
+			// Replace the provider file's path with the provider's name, so that later runs of init
+			// read the copy in the providers folder.
+			p.Routes[i] = name + "=" + path
 		}
 	}
 	return nil

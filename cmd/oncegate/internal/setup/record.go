@@ -28,8 +28,8 @@ type record struct {
 	Pool string `json:"pool,omitempty"`
 	// PoolTimeout is true if init added request_terminate_timeout to the pool for this site.
 	PoolTimeout bool `json:"pool_timeout,omitempty"`
-	// Lowered contains the modes that --mode observe or --mode off replaced, so that init can
-	// restore them. It is keyed by setting, such as routes.shopify.mode.
+	// Lowered records the previous value of each mode setting that --mode observe or --mode off
+	// changed, so that init can restore it. It is keyed by setting, such as routes.shopify.mode.
 	Lowered map[string]loweredMode `json:"lowered,omitempty"`
 	// Enforced lists the names of the enforced routes.
 	Enforced []string `json:"enforced,omitempty"`

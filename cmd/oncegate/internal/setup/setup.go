@@ -77,7 +77,8 @@ type Options struct {
 	Routes []string `json:"routes,omitempty"`
 	// AppLimit, if not 0, becomes the pool's request_terminate_timeout.
 	AppLimit time.Duration `json:"app_limit,omitempty"`
-	// Transaction turns transactions on or off for all routes. Turning them on loads the PHP agent.
+	// Transaction, if not nil, turns transactions on or off for all routes that support them.
+	// Turning them on loads the PHP agent.
 	Transaction *bool `json:"transaction,omitempty"`
 	// Notify is the URL of a notification channel. It is saved in its own file.
 	Notify string `json:"-"`

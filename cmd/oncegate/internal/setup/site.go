@@ -24,7 +24,7 @@ type site struct {
 	// fronts contains the nginx server blocks that accept public requests and only proxy them
 	// to a block in the servers field, as on CloudPanel.
 	fronts nginxconf.Block
-	apache apacheSite // set if main proxies to Apache
+	apache apacheSite // set if the main server block proxies to Apache
 }
 
 const otherWebServers = "if Apache or Caddy serves the app without nginx, follow /usr/share/doc/oncegate/docs/guides/apache-and-caddy.md"
@@ -105,8 +105,8 @@ func onlyProxies(server nginxconf.Directive) bool {
 	return !runsPHP(server) && rules(server.Block).All().Named("proxy_pass") != nil
 }
 
-// varnishPort is where CloudPanel's public block sends requests if Varnish is enabled. Varnish
-// forwards them to the block that runs PHP.
+// varnishPort is the port of the Varnish cache on a CloudPanel server. If Varnish is enabled, it
+// sits between the public nginx server block and the block that runs PHP.
 const varnishPort = "6081"
 
 // isFront reports whether server proxies to one of the site's blocks that run PHP.
@@ -201,8 +201,8 @@ func rootIn(server nginxconf.Directive, dir string) string {
 		}
 	}
 	if roots == nil && onlyProxies(server) {
-		// A block that proxies to the app may set a root only in its locations for static
-		// files.
+		// In a server block that proxies to the app, the only root directive may be inside a
+		// location for static files, so search nested blocks too.
 		roots = server.Block.All().Named("root")
 	}
 	for _, d := range roots {

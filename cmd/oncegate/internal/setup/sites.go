@@ -57,7 +57,8 @@ func (h Host) otherSites() (others []record, err error) {
 // isAdditional reports whether h.ConfigDir belongs to a site other than the server's first.
 func (h Host) isAdditional() bool { return filepath.Base(filepath.Dir(h.ConfigDir)) == sitesFolder }
 
-// base returns the package's configuration folder, which is usually /etc/oncegate.
+// base returns the top-level configuration folder, usually /etc/oncegate, even if h.ConfigDir is
+// the subfolder of an additional site.
 func (h Host) base() string {
 	if h.isAdditional() {
 		return filepath.Dir(filepath.Dir(h.ConfigDir))
@@ -95,8 +96,9 @@ func (p *Plan) chooseSite(o Options) error {
 	base := p.host.base()
 	own := filepath.Join(base, sitesFolder, p.Name)
 	p.host.ConfigDir = base
-	// Use sites/NAME if another site occupies the base folder. Also use sites/NAME if it is
-	// left over from before an undo, so that the site gets its old store back.
+	// Put the site's configuration in sites/NAME if another site already uses the base folder
+	// (/etc/oncegate). Also do so if sites/NAME remains from an installation that was undone, so
+	// that the site uses the same store as before.
 	if _, err := os.Stat(own); err == nil || len(sites) > 0 && sites[0].ConfigDir == base {
 		p.host.ConfigDir = own
 	}
@@ -129,7 +131,8 @@ func (p *Plan) chooseAddresses() error {
 	if p.host.isAdditional() {
 		first, last, wanted = 29000, 29999, append(wanted, &p.Health, &p.Admin)
 	}
-	var reserved []string // another site's ports look free while its service is stopped
+	// Avoid the other sites' ports, which would look free if their services were stopped.
+	var reserved []string
 	for _, other := range p.others {
 		reserved = append(reserved, other.Listen, other.Inner, other.Health, other.Admin)
 	}

@@ -48,8 +48,8 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	if len(edits) > 0 && !force {
 		return "", &EditedError{edits.diff(), "Save the edits that you need, then run `oncegate undo --force`."}
 	}
-	// Delete the transaction key last. A rollback would recreate it with root as its owner, and
-	// the PHP agent could then not read it.
+	// Keep the transaction key until the rest of Undo has succeeded. If Undo deleted the key now
+	// and then had to restore it, root would own the new file, and the PHP agent could not read it.
 	undo = undo.keeping(h.keyFile())
 	if err := undo.apply(); err != nil {
 		return "", err

@@ -27,9 +27,9 @@ type webhookClientEntry struct {
 	Digest       string // the SHA-256 of the signing secret, in hex
 }
 
-// webhookClientEntries boots the app and returns the entries of config/webhook-client.php that
-// use the default signature. It returns nil if no route belongs to
-// spatie/laravel-webhook-client.
+// webhookClientEntries boots the app and returns the entries of config/webhook-client.php that use
+// the default signature validator of spatie/laravel-webhook-client. It returns nil if no route
+// belongs to that package.
 func (l Laravel) webhookClientEntries(ctx context.Context, routes []route) (entries []webhookClientEntry, err error) {
 	if !slices.ContainsFunc(routes, func(r route) bool { return strings.Contains(r.Name, webhookClient+"-") }) {
 		return nil, nil
