@@ -98,28 +98,33 @@ func (w *Wire) accept() {
 		if err != nil {
 			return // the listener was closed
 		}
-		w.mu.Lock()
-		gone := w.mode.Down
-		w.mu.Unlock()
-		if gone {
-			near.Close()
-			continue
-		}
-		far, err := net.Dial("tcp", w.to)
-		if err != nil {
-			near.Close()
-			continue
-		}
-		if !w.keep(near, far) {
-			return
-		}
-		w.running.Go(func() {
-			w.forward(near, far, func(m Mode) float64 { return m.LoseRequest }, func(text []byte) { w.recordRequest(near, text) })
-		})
-		w.running.Go(func() {
-			w.forward(far, near, func(m Mode) float64 { return m.LoseResponse }, func([]byte) { w.recordResponse(near) })
-		})
+		// Every delivery opens a connection. If they were connected one at a time, a busy machine
+		// could delay a request for longer than app_limit allows.
+		w.running.Go(func() { w.serve(near) })
 	}
+}
+
+// serve connects near to the Wire's target and forwards data in both directions.
+func (w *Wire) serve(near net.Conn) {
+	w.mu.Lock()
+	down := w.mode.Down
+	w.mu.Unlock()
+	if down {
+		near.Close()
+		return
+	}
+	far, err := net.Dial("tcp", w.to)
+	if err != nil {
+		near.Close()
+		return
+	}
+	if !w.keep(near, far) {
+		return
+	}
+	w.running.Go(func() {
+		w.forward(far, near, func(m Mode) float64 { return m.LoseResponse }, func([]byte) { w.recordResponse(near) })
+	})
+	w.forward(near, far, func(m Mode) float64 { return m.LoseRequest }, func(text []byte) { w.recordRequest(near, text) })
 }
 
 // An Exchange records when a Wire saw an attempt's request and response.
