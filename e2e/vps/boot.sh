@@ -1,10 +1,22 @@
 #!/bin/bash
 # Runs as PID 1 in new namespaces and then executes systemd. The root file system is an
 # in-memory overlay on the host's, so all changes disappear on exit. $1 is an empty
-# directory.
+# directory, and $2 is a name for the machine's control group.
 set -euo pipefail
 
 mount --make-rprivate /
+
+# Move into a new control group, and run this script again with that group as the root.
+# Otherwise all machines would share system.slice, and stopping a service on one machine
+# would disturb the service of the same name on the others.
+if [[ $# == 2 ]]; then
+	mount -t cgroup2 cgroup2 "$1"
+	mkdir "$1/$2"
+	echo $$ >"$1/$2/cgroup.procs"
+	umount "$1"
+	exec unshare --cgroup bash "$0" "$1"
+fi
+
 mount -t tmpfs tmpfs "$1"
 mkdir "$1/changes" "$1/work" "$1/root"
 root=$1/root

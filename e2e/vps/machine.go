@@ -12,6 +12,7 @@ package vps
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	_ "embed"
 	"errors"
@@ -64,15 +65,27 @@ func Boot(t testing.TB) *Machine {
 	if err := os.WriteFile(script, bootScript, 0o700); err != nil {
 		t.Fatal(err)
 	}
+	group := "oncegate-vps-" + rand.Text()
+	t.Cleanup(func() { removeControlGroup(t, dir, group) })
 	m := &Machine{}
 	testenv.Run(t, testenv.Command{
 		Name: "the server's systemd", Path: "unshare",
-		Args:  []string{"--mount", "--pid", "--net", "--uts", "--ipc", "--cgroup", "--fork", "--kill-child=SIGKILL", "bash", script, dir},
+		Args:  []string{"--mount", "--pid", "--net", "--uts", "--ipc", "--cgroup", "--fork", "--kill-child=SIGKILL", "bash", script, dir, group},
 		Ready: func() error { return m.booted(script) },
 		// As PID 1, systemd re-executes itself on SIGTERM instead of exiting.
 		StopSignal: syscall.SIGKILL,
 	})
 	return m
+}
+
+// removeControlGroup removes the control group that boot.sh created, once the machine's
+// processes have exited. It uses the empty directory dir as a temporary mount point.
+func removeControlGroup(t testing.TB, dir, group string) {
+	const script = `mount -t cgroup2 cgroup2 "$0" && test -d "$0/$1" || exit 0
+find "$0/$1" -depth -type d -delete`
+	testenv.Eventually(t, "the machine's control group is removed", func() bool {
+		return exec.Command("unshare", "--mount", "--cgroup", "sh", "-c", script, dir, group).Run() == nil
+	})
 }
 
 // booted returns nil once systemd has reached server.target.

@@ -20,3 +20,10 @@ func TestMachine(t *testing.T) {
 		t.Errorf("failing script returned %v and printed %q", err, out)
 	}
 }
+
+func TestMachinesDoNotShareControlGroups(t *testing.T) {
+	const group = "/sys/fs/cgroup/system.slice/sleeper.service"
+	first, second := Boot(t), Boot(t)
+	first.Run(t, "systemd-run --unit sleeper sleep infinity; test -d "+group)
+	second.Run(t, "test ! -e "+group)
+}
