@@ -105,7 +105,7 @@ func setupCommands(t *testing.T, heading string) string {
 func (s *vpsFixture) agentWithInit(t *testing.T) {
 	// Change the installed agent, to see whether PHP still runs that version after an upgrade.
 	s.Run(t, `echo 'header("X-Agent: old");' | sed -i '1r /dev/fd/0' /usr/share/oncegate/agent.php; `+initShop)
-	wantTexts(t, s.Run(t, setupCommands(t, "With init")), "the agent is loaded and its table exists")
+	wantTexts(t, s.Run(t, setupCommands(t, "With init")), "These changes were applied", "the agent is loaded and its table exists")
 	s.failOnce(t, 1)
 
 	const forgedTicket = "curl -si --http1.1 -H 'Oncegate-Ticket: forged' https://shop.example/"

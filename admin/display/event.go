@@ -250,6 +250,8 @@ func Outcome(o *admin.Outcome) string {
 	switch {
 	case o.Run != nil && o.Run.Result == string(outcome.Fresh):
 		text = fmt.Sprintf("now done: sent the stored request, and the app responded with %d (attempt %d)", o.Run.Status, o.Run.Attempt)
+	case o.Run != nil && o.Run.Result == string(outcome.Busy) && o.Run.Attempt == 0:
+		text = "nothing was sent, because the event or its object lock is in use; retry the event later"
 	case o.Run != nil:
 		text = fmt.Sprintf("retried the stored request: attempt %d ended as %s, status %d", o.Run.Attempt, o.Run.Result, o.Run.Status)
 	case o.Code != "":

@@ -50,7 +50,8 @@ func (r *Report) file(name string, literal bool) {
 	case mode&0o004 != 0 && isYAML(name) && literal:
 		r.add("files", name, Error, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode), "chmod o-r "+name+", or move the secrets to environment variables: secrets: ${NAME}")
 	case mode&0o004 != 0 && !isYAML(name):
-		r.add("files", name, Warning, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode), "chmod o-r "+name)
+		r.add("files", name, Warning, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode),
+			"chmod o-r "+name+"; if the app also reads this file, first make sure that the app's user owns the file or is in its group")
 	default:
 		r.add("files", name, OK, fmt.Sprintf("mode %04o", mode), "")
 	}

@@ -109,6 +109,9 @@ func Propose(captures []Capture) Proposal {
 		if f.role == plainID && f.Selector.Header == "" && f.Split != nil {
 			p.Warnings = append(p.Warnings, strings.Join(f.Split, " and ")+" differ in "+f.name+" and would share the key; if they are two events, one would be lost")
 		}
+		if f.Selector.Digest != "" && f.Split != nil {
+			p.Warnings = append(p.Warnings, "retries have different bodies, which oncegate may reject with status 409; if only a counter or timestamp changes, set on_mismatch: replay")
+		}
 	}
 	return p
 }

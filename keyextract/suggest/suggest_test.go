@@ -121,6 +121,15 @@ func TestWarnsAboutDifferingID(t *testing.T) {
 	}
 }
 
+func TestWarnsIfRetriesChangeTheBody(t *testing.T) {
+	for retry, wantWarning := range map[string]bool{`{"event_id":"a","attempt":2}`: true, `{"event_id":"a","attempt":1}`: false} {
+		proposal := Propose(captures(`{"event_id":"a","attempt":1}` + "\n" + retry))
+		if all := fmt.Sprint(proposal.Warnings); strings.Contains(all, "on_mismatch: replay") != wantWarning {
+			t.Errorf("%s: %s", retry, all)
+		}
+	}
+}
+
 // keysBy returns the keys that the YAML rule extracts from the captures.
 func keysBy(t *testing.T, rule string, all []Capture) map[string]bool {
 	t.Helper()

@@ -49,6 +49,7 @@ type program struct {
 	stdout, stderr io.Writer
 	systemDir      string       // where the installed package keeps its configuration
 	candidates     []setup.Site // all sites that init has set up; empty if --site was given
+	announced      string       // the configuration file that find last reported
 	interactive    bool         // stdin is a terminal, so commands may prompt
 	// began is set once the command line has been parsed. Any earlier error is a usage
 	// error.

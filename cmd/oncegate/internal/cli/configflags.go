@@ -30,9 +30,10 @@ func (f *configFlags) options(env []string) config.Options {
 }
 
 // find looks for a configuration in the default locations if o names none, and tells the
-// user which file it found.
+// user once which file it found.
 func (p *program) find(o config.Options) config.Options {
-	if config.Find(&o, p.systemDir) {
+	if config.Find(&o, p.systemDir) && o.Path != p.announced {
+		p.announced = o.Path
 		which := o.Path
 		if o.EnvFile != "" {
 			which += ", " + o.EnvFile

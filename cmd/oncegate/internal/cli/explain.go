@@ -76,6 +76,9 @@ func (p *program) explain(ctx context.Context, flags *explainFlags, file string)
 		return err
 	}
 	requests, err := p.readCapture(file)
+	if errors.Is(err, requestdump.ErrFormat) && filepath.Ext(file) == ".json" {
+		return fmt.Errorf("%w\nIf the file contains only a body, run: oncegate send --route NAME --body %s --dry-run | oncegate explain -", err, printable(file))
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,7 @@ func (e *explainer) printf(format string, args ...any) { fmt.Fprintf(e.out, form
 
 func (e *explainer) print(ctx context.Context) {
 	d := e.request.Delivery
-	e.printf("route %s, %s, %s", e.route.Name, orDash(e.route.Provider), e.route.ModeName())
+	e.printf("route %s, %s, %s", e.route.Name, cmp.Or(e.route.Provider, "custom"), e.route.ModeName())
 	e.printf("%s %s, body of %d bytes", printable(d.Method), printable(d.Target), len(d.Body))
 	for _, warning := range e.request.Warnings {
 		e.printf("  warning: %s", warning)
@@ -183,7 +184,7 @@ func (e *explainer) printKey() {
 		e.printKeyText(strings.Join(e.Values.Keys, " "))
 	}
 	if e.Values.SecondaryKey != "" {
-		e.printf("guard: %s", e.Values.SecondaryKey)
+		e.printf("secondary key: %s", e.Values.SecondaryKey)
 	}
 	if len(e.Values.Tags) > 0 {
 		e.printf("tags: %s", printable(strings.Join(e.Values.Tags, " ")))

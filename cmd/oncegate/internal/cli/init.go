@@ -118,6 +118,11 @@ func (f *initFlags) complete() (err error) {
 	case f.Public != "" && doctor.ParsePublic(f.Public) != nil:
 		return fmt.Errorf("--public %w", doctor.ParsePublic(f.Public))
 	}
+	if f.Notify != "" {
+		if _, err := config.ParseChannel(f.Notify); err != nil {
+			return fmt.Errorf("--notify %w; docs/guides/monitoring.md has examples", err)
+		}
+	}
 	f.nginx, err = filepath.Abs(f.nginx)
 	return err
 }
@@ -156,7 +161,7 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 		fmt.Fprintf(p.stdout, "Writing the files to %s. Nothing else is changed.\n", f.out)
 		return plan.Export(f.out)
 	}
-	_, err = fmt.Fprintln(p.stdout, "Nothing was changed. Add --apply to make these changes. You can revert them with oncegate undo.")
+	_, err = fmt.Fprintln(p.stdout, "Nothing was changed. Add --apply to make these changes. To remove the whole setup later, run oncegate undo.")
 	return err
 }
 

@@ -49,8 +49,13 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags)
 		}
 	}
 	p.printUnprotectedRoutes(ctx, plan.Config.Routes)
-	err := p.printFindings(slices.Concat(plan.Report, probes))
-	fmt.Fprint(p.stdout, "\n", plan.Diff())
+	findings := slices.Concat(plan.Report, probes)
+	err := p.printFindings(findings)
+	if diff := plan.Diff(); diff != "" {
+		// A long diff scrolls the result off the screen, so end with a summary.
+		fmt.Fprintf(p.stdout, "\n%s\nThese changes were applied, and the checks found %s. The results are above the diff.\n",
+			diff, count(findings.Errors(), "error"))
+	}
 	return errors.Join(result, err)
 }
 

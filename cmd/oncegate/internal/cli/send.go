@@ -25,6 +25,7 @@ import (
 	"oncegate/delivery"
 	"oncegate/internal/strictyaml"
 	"oncegate/provider"
+	"oncegate/telemetry/outcome"
 	"oncegate/verify"
 	"oncegate/verify/signing"
 )
@@ -360,6 +361,14 @@ func sendAll(ctx context.Context, s *sender.Sampler, target *url.URL, flags *sen
 	return responses, group.Wait()
 }
 
+// sendAdvice maps the common results of a failed test delivery to the user's next step.
+var sendAdvice = map[string]string{
+	sender.Refused:             "start `oncegate serve`, or check the URL",
+	string(outcome.Unreached):  "oncegate could not connect to the app, so start the app or correct the upstream setting",
+	string(outcome.Unverified): "check that this command and the running oncegate use the same secret",
+	string(outcome.Mismatch):   "an earlier delivery had the same event key but a different body (see the on_mismatch setting)",
+}
+
 // printResponses prints the number of responses for each status and result.
 func (p *program) printResponses(key string, target *url.URL, responses []sender.Response) error {
 	of := "event " + key
@@ -369,11 +378,12 @@ func (p *program) printResponses(key string, target *url.URL, responses []sender
 	fmt.Fprintf(p.stdout, "%s of %s to %s\n\n", countDeliveries(len(responses)), of, target.Redacted())
 	table := tabwriter.NewWriter(p.stdout, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "DELIVERIES\tSTATUS\tRESULT\tSLOWEST")
-	failed := 0
+	failed, advice := 0, ""
 	for _, g := range grouped(responses) {
 		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", g.count, g.status, g.result, g.slowest.Round(time.Millisecond))
 		if !g.good {
 			failed += g.count
+			advice = cmp.Or(advice, sendAdvice[g.result])
 		}
 	}
 	if err := table.Flush(); err != nil {
@@ -383,7 +393,7 @@ func (p *program) printResponses(key string, target *url.URL, responses []sender
 		fmt.Fprintf(p.stderr, "a response had no Oncegate-Result header: either no route matches the path %s, or the server is not oncegate\n", printable(target.EscapedPath()))
 	}
 	if failed > 0 {
-		return fmt.Errorf("%s did not receive a 2xx response", countDeliveries(failed))
+		return fmt.Errorf("%s did not receive a 2xx response; %s", countDeliveries(failed), cmp.Or(advice, "check the logs of oncegate and the app"))
 	}
 	return nil
 }

@@ -23,6 +23,9 @@ type Response struct {
 	Took   time.Duration
 }
 
+// Refused is the Result of a delivery to an address on which no server listens.
+const Refused = "connection refused"
+
 // OK reports whether the status is 2xx.
 func (a Response) OK() bool { return a.Status >= 200 && a.Status <= 299 }
 
@@ -79,7 +82,7 @@ func describeError(err error) string {
 	var urlErr *url.Error
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "connection refused"
+		return Refused
 	case errors.As(err, &urlErr) && urlErr.Timeout():
 		return "timed out"
 	case errors.Is(err, context.Canceled):

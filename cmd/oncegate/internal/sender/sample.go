@@ -64,7 +64,7 @@ func NewBodySampler(route *config.Route, target *url.URL, header map[string]stri
 	s := &Sampler{Route: route, Signer: route.Verifier, First: d, retry: d}
 	var err error
 	if s.Key, err = s.keyOf(d); err != nil {
-		return nil, fmt.Errorf("the body has no event key for route %s: %w", route.Name, err)
+		return nil, fmt.Errorf("the request has no event key for route %s: %w", route.Name, err)
 	}
 	return s, nil
 }

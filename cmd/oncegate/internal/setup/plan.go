@@ -116,6 +116,9 @@ func (p *Plan) loadRecord(o Options) (err error) {
 		if _, err := os.Stat(o.Dir); err != nil {
 			return fmt.Errorf("cannot read the app's directory (%w); run init on the app's server and check the path", err)
 		}
+		if parent := filepath.Dir(o.Dir); o.Kind == Laravel && !hasArtisan(o.Dir) && hasArtisan(parent) {
+			return fmt.Errorf("%s is a folder inside the app; pass the folder that contains artisan: --laravel %s", o.Dir, parent)
+		}
 		if err := p.chooseSite(o); err != nil {
 			return err
 		}
@@ -130,6 +133,12 @@ func (p *Plan) loadRecord(o Options) (err error) {
 	}
 	p.others, err = p.host.otherSites()
 	return err
+}
+
+// hasArtisan reports whether dir contains Laravel's command-line script.
+func hasArtisan(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "artisan"))
+	return err == nil
 }
 
 // followLink replaces p.Dir with the symbolic link through which nginx reaches the same
