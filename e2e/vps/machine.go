@@ -162,14 +162,18 @@ func (m *Machine) Try(t testing.TB, script string) (string, error) {
 	return string(out), err
 }
 
-// Path returns the host's path for a file on the machine.
+// Path returns the host's path for a file on the machine. name must not lead through an
+// absolute symbolic link, because the host would resolve that link to one of its own files.
 func (m *Machine) Path(name string) string { return fmt.Sprintf("/proc/%d/root%s", m.pid, name) }
 
 // Write writes a file on the machine.
 func (m *Machine) Write(t testing.TB, name, text string) {
 	t.Helper()
-	if err := os.WriteFile(m.Path(name), []byte(text), 0o644); err != nil {
-		t.Fatal(err)
+	cmd := m.command(t.Context(), `cat >"$0"`)
+	cmd.Args = append(cmd.Args, name)
+	cmd.Stdin = strings.NewReader(text)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("write %s on the server: %v: %s", name, err, out)
 	}
 }
 

@@ -27,3 +27,15 @@ func TestMachinesDoNotShareControlGroups(t *testing.T) {
 	first.Run(t, "systemd-run --unit sleeper sleep infinity; test -d "+group)
 	second.Run(t, "test ! -e "+group)
 }
+
+func TestWriteDoesNotFollowLinksToTheHost(t *testing.T) {
+	m, dir := Boot(t), t.TempDir()
+	m.Run(t, "mkdir -p "+dir+"; ln -s "+dir+"/target /etc/link")
+	m.Write(t, "/etc/link", "text")
+	if _, err := os.Stat(dir + "/target"); !os.IsNotExist(err) {
+		t.Fatalf("Write created the link's target on the host: %v", err)
+	}
+	if got := m.Run(t, "cat "+dir+"/target"); got != "text" {
+		t.Errorf("the link's target on the machine contains %q, want %q", got, "text")
+	}
+}
