@@ -15,8 +15,8 @@ import (
 )
 
 // newSiteWithServices starts a site that can also reach Redis, an HTTP API and a mail server.
-// Before they respond, the API and the mail server record a [point] named "received", at which a
-// test can kill PHP.
+// A test can kill PHP after the API or the mail server has received a request, but before it
+// responds. That moment is the [point] named "received".
 func newSiteWithServices(t *testing.T, db database) *site {
 	t.Helper()
 	var started atomic.Pointer[site]

@@ -11,12 +11,13 @@ use RuntimeException;
 /**
  * One event's row in the marker table.
  *
- * A run inserts the row as "partial", and sets it to "done" just before the final commit. If the transaction
- * commits early and the handler then fails, the row therefore correctly remains "partial". While the transaction is
- * open, the primary key makes other runs of the event wait.
+ * A run inserts the row as "partial", and sets it to "done" just before the final commit. While the transaction is
+ * open, the primary key makes other runs of the event wait. Before an external effect, such as sending mail, the run
+ * commits early. If the handler then fails, the row remains "partial".
  *
- * A run that reaches an external effect inside the app's own transaction cannot commit yet. It writes a "side record"
- * instead: a second row, or a file on SQLite, that survives a rollback and has the same meaning as a partial marker.
+ * The run cannot commit early if the handler is inside a nested transaction, such as DB::transaction(), and has run SQL
+ * in it. The handler may still roll that SQL back. The run then writes a "side record" instead: a second row, or a file
+ * on SQLite, that survives a rollback and has the same meaning as a partial marker.
  */
 final class Marker
 {
@@ -34,8 +35,9 @@ final class Marker
     }
 
     /**
-     * Begins a transaction, inserts the marker and returns null. If the event already has a marker, it returns that
-     * marker's state and leaves no transaction open.
+     * Begins a transaction, inserts the marker and returns null. If the event has an unexpired marker or side record,
+     * it returns that record's state instead. If a database lock blocks the insert, it returns a BUSY outcome. In both
+     * cases, it leaves no transaction open.
      */
     public function acquire(): ?Outcome
     {
