@@ -124,8 +124,8 @@ func respondAll(conn net.Conn) {
 // A gate is a running oncegate.
 type gate struct {
 	*testenv.Process
-	addr, health, admin string
-	config, dir         string // configuration file and state directory
+	addr, health string
+	dir          string // the state directory
 }
 
 // serveGate starts oncegate in front of the upstream URL. more is YAML to append after the
@@ -172,7 +172,7 @@ routes:
 			return nil
 		},
 	})
-	return &gate{Process: process, addr: at, health: health, admin: admin, config: config, dir: dir}
+	return &gate{Process: process, addr: at, health: health, dir: dir}
 }
 
 var prebuilt = flag.String("bench.binary", "", "oncegate binary to measure (default: build one)")
