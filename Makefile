@@ -173,11 +173,12 @@ flood: test-servers ## Attack a proxy that has a container memory limit (FLOOD_F
 	@cat bin/flood.md
 
 STORM := 1000000
-storm: ## Send a million duplicates, and lock 100,000 objects
+storm: test-servers ## Send a million duplicates, lock 100,000 objects and list 100,000 events
 	$(GO_TEST) -count=1 -v -timeout 1h -run '^TestStorm$$' ./bench -bench.storm=$(STORM)
 	$(GO_TEST) -count=1 -run '^TestMany(Locks|Pages)$$' ./lock -locks=100000
 	$(GO_TEST) -count=1 -run '^TestManyPages$$' ./proxy -pages=20000
 	$(GO_TEST) -count=1 -timeout 1h -run '^TestManyEvents$$' ./queue/inbox -events=100000
+	cd e2e/dashboard && $(GO_TEST) -count=1 -v -run '^TestEachScreenAtEachSize$$' . -thousands=100
 
 # This skips the tests that use MariaDB's own counters, sequences and clustering.
 mysql: export TESTENV_MYSQLD = $(or $(MYSQLD),$(error set MYSQLD to the path of MySQL's mysqld))

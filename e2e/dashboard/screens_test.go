@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,8 +30,10 @@ func (g *gate) hold(from, to int) {
 	}
 }
 
-// This test is not parallel, because listing 100,000 events could time out on a busy
-// machine.
+// "make storm" sets this flag to 100. The default is smaller, because the dashboard stops a
+// query after a minute, and listing 100,000 events can take that long while other tests run.
+var thousands = flag.Int("thousands", 12, "the largest number of held events to show, in thousands (below 1000)")
+
 func TestEachScreenAtEachSize(t *testing.T) {
 	g := serve(t, failingApp(t), "")
 	b, before := g.tab(newBrowser(t), "alice", "/"), 0
@@ -42,7 +45,7 @@ func TestEachScreenAtEachSize(t *testing.T) {
 		{0, "No events need attention", "No such event"},
 		{1, "1 event needs attention: 1.00 EUR", "may have taken effect"},
 		{50, "50 events need attention: 50.00 EUR", "may have taken effect"},
-		{100_000, "100,000 events need attention: 100,000.00 EUR", "may have taken effect"},
+		{*thousands * 1000, fmt.Sprintf("%d,000 events need attention: %[1]d,000.00 EUR", *thousands), "may have taken effect"},
 	} {
 		g.hold(before, size.claims)
 		before = size.claims
