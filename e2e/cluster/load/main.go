@@ -21,8 +21,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"oncegate/internal/sleep"
 )
 
 var (
@@ -92,7 +90,10 @@ func (g *generator) repeat(ctx context.Context, pause time.Duration, f func()) {
 	g.running.Go(func() {
 		for ctx.Err() == nil {
 			f()
-			sleep.For(ctx, pause)
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
+			}
 		}
 	})
 }
