@@ -127,7 +127,7 @@ test-transactions: test-servers ## Interrupt transactions at every statement, on
 model: test-servers ## Check the full protocol model (20 minutes, 8 GB of memory)
 	$(GO_TEST) -count=1 -v -timeout 3h ./docs/model -whole
 
-mutations: ## Remove one safeguard at a time and check that a test fails (1 hour)
+mutations: ## Remove one safeguard at a time and check that a test fails (1 to 2 hours)
 	$(GO) test -count=1 -v -tags mutation -timeout 4h -run '^Test(Protections|Regressions)$$' ./internal/mutation
 
 mutants: ## Send every altered form of every provider's sample delivery

@@ -11,9 +11,15 @@ import (
 	"oncegate/internal/testenv"
 )
 
-func retryUntilSuccess(t *testing.T, m *vps.Machine, script string) {
+// retryUntilSuccess runs script until it succeeds, and returns the output of that run.
+func retryUntilSuccess(t *testing.T, m *vps.Machine, script string) (output string) {
 	t.Helper()
-	testenv.Eventually(t, script, func() bool { _, err := m.Try(t, script); return err == nil })
+	testenv.Eventually(t, script, func() bool {
+		var err error
+		output, err = m.Try(t, script)
+		return err == nil
+	})
+	return output
 }
 
 // followOtherApps runs the commands in docs/guides/other-apps.md for each kind of app, and
@@ -44,7 +50,10 @@ location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 		t.Run(app.name, func(t *testing.T) {
 			m.Run(t, "systemctl stop 'app-*'; : > /srv/ledger; cd /srv/"+app.name+"; systemd-run --same-dir --unit app-"+app.name+" "+app.command)
 			m.Run(t, "until curl -so /dev/null http://127.0.0.1:8000; do systemctl is-active --quiet app-"+app.name+"; sleep 0.2; done")
-			wantTexts(t, m.Run(t, page[1].script+page[3].script), "fresh", "replay", "reached oncegate")
+			wantTexts(t, m.Run(t, page[1].script), "fresh", "replay")
+			// The app was down a moment ago, and doctor reports that until the service's next
+			// periodic check of the app.
+			wantTexts(t, retryUntilSuccess(t, m, page[3].script), "reached oncegate")
 			if ledger := m.Run(t, "cat /srv/ledger"); !regexp.MustCompile(`^evt_\w+\n$`).MatchString(ledger) {
 				t.Errorf("the handler ran for %q", ledger)
 			}
