@@ -1,6 +1,7 @@
 <?php
 
-// The agent commits a Laravel handler's database writes together with a record of the event. Load it in php.ini:
+// The agent records whether a Laravel handler changed anything, so that a failed event can run again safely.
+// Load it in php.ini:
 //
 //     auto_prepend_file = /usr/share/oncegate/agent.php
 //     oncegate.key_file = /etc/oncegate/agent.key
