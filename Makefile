@@ -128,7 +128,7 @@ test-transactions: test-servers ## Run every test of the PHP agent in full, on b
 
 # Most of the time goes on waiting for app_limit, so run all combinations at once.
 agent-webhooks:
-	cd e2e && $(LONG_TEST) -parallel 12 ./agent -whole
+	cd e2e/agent && $(LONG_TEST) -parallel 12 -whole
 
 agent-jobs:
 	cd e2e && $(LONG_TEST) -run '$(AGENT_JOB_TESTS)' ./queue -whole

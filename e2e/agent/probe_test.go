@@ -135,6 +135,7 @@ func (p *probe) killAt(t *testing.T, e harness.Event, matches func(point) bool) 
 		if err := syscall.Kill(at.PID, syscall.SIGKILL); err != nil {
 			t.Errorf("killing PHP at %q: %v", at.Name, err)
 		}
+		phpKills.Add(1)
 	})
 }
 
