@@ -239,7 +239,6 @@ type Filter struct {
 	Namespace string // required
 	Scope     string
 	State     State
-	Role      Role
 	Cause     Cause
 	// TextContains selects records whose event key contains this exact substring.
 	TextContains string
@@ -263,7 +262,6 @@ func (f *Filter) Matches(r *Record) bool {
 	switch {
 	case f.Scope != "" && f.Scope != r.Scope,
 		f.State != StateNone && f.State != r.State,
-		f.Role != RoleEvent && f.Role != r.Role,
 		!strings.Contains(r.Text, f.TextContains),
 		f.Tag != "" && !slices.Contains(r.Tags, f.Tag),
 		f.LeaseExpired && !r.LeaseExpired(),

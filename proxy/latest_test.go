@@ -28,7 +28,7 @@ func (r *fixture) mollie(order int, payment string) *http.Request {
 func (r *fixture) awaitLine(n int) {
 	r.t.Helper()
 	eventually(r.t, func() bool {
-		records, _ := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Role: lock.RoleDocument}, lock.Cursor{}, 100)
+		records, _ := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 100)
 		sum := 0
 		for _, record := range records {
 			var entries []any

@@ -15,10 +15,9 @@ type Inbox struct {
 	// Backlog is the latest count from the store, so all replicas report the same values.
 	lock.Backlog
 	// Routed is true if a route uses the scope. Otherwise the fields below are zero.
-	Routed                        bool
-	MaxEvents, MaxBytes           int64
-	Paused, Draining, BreakerOpen bool
-	Workers                       int64 // busy workers
+	Routed              bool
+	Paused, BreakerOpen bool
+	Workers             int64 // busy workers
 }
 
 // ObserveInbox registers the inbox metrics. Call it once. status returns the inboxes by

@@ -68,8 +68,6 @@ var listCases = []testCase{
 			{"all", lock.Filter{}, `alias done odd_100%\'text released running scope the_lock unknown`},
 			{"scope", lock.Filter{Scope: "Orders"}, "scope"},
 			{"state", lock.Filter{State: lock.StateDone}, "done"},
-			{"role", lock.Filter{Role: lock.RoleAlias}, "alias"},
-			{"another role", lock.Filter{Role: lock.RoleDocument}, "the_lock"},
 			{"part of the text", lock.Filter{TextContains: "un"}, "running unknown"},
 			{"text search has no wildcards", lock.Filter{TextContains: `d_100%\'t`}, `odd_100%\'text`},
 			{"no text matches", lock.Filter{TextContains: "RUN"}, ""},

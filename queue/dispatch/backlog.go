@@ -92,8 +92,9 @@ func (in *Inbox) Status() map[string]telemetry.Inbox {
 		}
 		d.mu.Lock()
 		all[scope] = telemetry.Inbox{
-			Backlog: backlogs[scope], Routed: true, MaxEvents: s.MaxEvents, MaxBytes: s.MaxBytes,
-			Paused: d.paused.Load(), Draining: d.draining.Load(),
+			Backlog: backlogs[scope],
+			Routed:  true,
+			Paused:  d.paused.Load(),
 			// The circuit breaker closes only after an event succeeds. With no events to
 			// send it cannot close, so do not report it as open.
 			BreakerOpen: d.breaker.IsOpen() && backlogs[scope].Events > backlogs[scope].Dead,

@@ -61,9 +61,6 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 	} else if f.State != lock.StateNone {
 		and(`state = ? AND `+KnownFormat, int64(f.State))
 	}
-	if f.Role != lock.RoleEvent {
-		and(`role = ?`, int64(f.Role))
-	}
 	if f.TextContains != "" {
 		and(d.Contains("key_text"), d.text(f.TextContains))
 	}
