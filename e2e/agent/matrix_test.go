@@ -196,6 +196,7 @@ func (m *webhookMatrix) testFrozen(t *testing.T) {
 		m.gate.deliverUntilDone(t, e)
 		m.awaitExits(t, e)
 		m.wantEntries(t, e, purchaseRows)
+		m.gate.deliverUntilDone(t, newEvent("nothing")) // a success keeps the inbox's circuit breaker closed
 	}
 }
 
