@@ -43,6 +43,9 @@ type agentClient struct {
 	host *atomic.Pointer[string]
 	// interrupted carries the runs that block the route to [Engine.unblock].
 	interrupted chan interruptedRun
+	// tableSeen is when the PHP agent first showed that the marker table exists, in Unix
+	// milliseconds. It is zero until then.
+	tableSeen atomic.Int64
 }
 
 // An agentStatusError is the HTTP status of an error response that has no outcome from the PHP
@@ -111,6 +114,15 @@ func (a *agentClient) newTicket(op agent.Operation) *agent.Ticket {
 	t := agent.NewTicket(op, a.namespace, a.scope, agentTimeout)
 	t.Mode = a.mode
 	return t
+}
+
+// noteTable records that the marker table exists now.
+func (a *agentClient) noteTable() { a.tableSeen.CompareAndSwap(0, time.Now().UnixMilli()) }
+
+// tablePredates reports whether the marker table is known to be older than the ticket's attempt.
+func (a *agentClient) tablePredates(t *agent.Ticket) bool {
+	seen := a.tableSeen.Load()
+	return seen != 0 && seen <= t.Since
 }
 
 // do performs an operation that has no parameters.

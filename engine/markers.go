@@ -77,6 +77,7 @@ func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Cat
 		pause := agentInterval
 		if err == nil {
 			retry = agentRetry
+			r.agent.noteTable()
 			report(r.Name, "")
 			if time.Since(pruned) >= pruneInterval {
 				pruned = time.Now()

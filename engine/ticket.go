@@ -27,6 +27,49 @@ func (j *job) addTicket(req *forward.Request) {
 	req.Target = j.Route.AgentPath()
 }
 
+// prepareTable sends a query ahead of the run req if the marker table may not exist yet. The
+// query creates the table. If prepareTable returns an error, the run must not be sent.
+//
+// The PHP agent cannot tell a new table from one that has lost its markers. A run that failed
+// before the table was created would therefore be held, although it changed nothing.
+func (j *job) prepareTable(ctx context.Context, req forward.Request) error {
+	client := j.Route.agent
+	if j.ticket.InDoubt || client.tablePredates(j.ticket) {
+		return nil
+	}
+	// Keep the run's headers and address, so that the web server's access rules treat both alike.
+	query := j.markerQuery()
+	query.Since = j.ticket.Since
+	req.Header = req.Header.Clone()
+	req.Header.Set(agent.TicketHeader, client.key.SignTicket(query))
+	req.Body = nil
+	req.BeforeFirstByte = nil
+
+	response, err := client.app.Forward(ctx, &req)
+	if app, failed := errors.AsType[*forward.Error](err); failed && app.Sent() {
+		return fmt.Errorf("%w: %w", problem.ErrAgent, err)
+	}
+	if err != nil {
+		return err
+	}
+	response.Body.Close()
+
+	_, err = client.key.ParseOutcome(response.Header, query)
+	silent := errors.Is(err, agent.ErrNoOutcome)
+	switch {
+	case err == nil:
+		client.noteTable()
+	case silent && problem.MayBypassAgent(response.Status):
+		j.Report.AppStatus = response.Status
+		return fmt.Errorf("%w: %w", problem.ErrAgent, agentStatusError(response.Status))
+	case silent && j.Route.Succeeds(response.Status):
+		j.Report.AgentError = err.Error()
+		return fmt.Errorf("%w: %w", problem.ErrAgent, err)
+	}
+	// Any other failure is a refusal. If the run is refused too, its claim is released.
+	return nil
+}
+
 func isMultipart(h http.Header) bool {
 	return strings.HasPrefix(strings.ToLower(h.Get("Content-Type")), "multipart/form-data")
 }
@@ -153,10 +196,14 @@ func (j *job) awaitCommit(ctx context.Context, wait time.Duration) *agent.Outcom
 }
 
 func (j *job) readMarker(ctx context.Context) (*agent.Outcome, error) {
+	return j.Route.agent.send(ctx, j.markerQuery(), j.Delivery.Host)
+}
+
+func (j *job) markerQuery() *agent.Ticket {
 	query := j.Route.agent.newTicket(agent.Query)
 	query.Marker = j.ticket.Marker
 	query.Retention = j.ticket.Retention
-	return j.Route.agent.send(ctx, query, j.Delivery.Host)
+	return query
 }
 
 // agentIsMissing reports whether even a ticket that runs no handler gets no outcome.

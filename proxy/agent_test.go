@@ -21,7 +21,7 @@ var agentKey = agent.Key(strings.Repeat("k", 32))
 type fakeAgent func(*agent.Ticket) (int, agent.Outcome)
 
 // newTransactionFixture returns a fixture whose route "acme" uses transactions. The fake app calls
-// agent to respond to each ticket.
+// respond for each ticket, except the query that precedes the first run.
 func newTransactionFixture(t *testing.T, respond fakeAgent) *fixture {
 	t.Parallel()
 	file := t.TempDir() + "/key"
@@ -33,7 +33,17 @@ objects: {acme: {wait: 10ms}}
 routes:
   acme: {path: /acme, verify: none, key: {json: /id}, lock: {key: {json: /order}}, success: [200, 201, 204], agent: transaction}
 `)
-	r.app.handle(func(w http.ResponseWriter, req *http.Request) {
+	r.app.handle(agentHandler(t, func(ticket *agent.Ticket) (int, agent.Outcome) {
+		if precedesRun(ticket) {
+			return 200, agent.Outcome{Result: agent.Absent}
+		}
+		return respond(ticket)
+	}))
+	return r
+}
+
+func agentHandler(t *testing.T, respond fakeAgent) http.HandlerFunc {
+	return func(w http.ResponseWriter, req *http.Request) {
 		ticket, err := agentKey.ParseTicket(req.Header.Get(agent.TicketHeader))
 		if err != nil || req.RequestURI != agent.Path {
 			t.Errorf("the app received a request for %s: %v", req.RequestURI, err)
@@ -45,8 +55,49 @@ routes:
 			w.Header().Set(agent.OutcomeHeader, agentKey.SignOutcome(&o))
 		}
 		w.WriteHeader(status)
-	})
-	return r
+	}
+}
+
+// precedesRun reports whether a ticket is the query that creates the marker table for a run.
+func precedesRun(ticket *agent.Ticket) bool {
+	return ticket.Operation == agent.Query && ticket.Since != 0 && !ticket.InDoubt
+}
+
+func TestQueryPrecedesRunsUntilTheMarkerTableIsSeen(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		status        int          // of the response to the query
+		result        agent.Result // of the query; empty if the agent does not respond
+		queries, runs int64        // for two events
+	}{
+		{"table exists", 200, agent.Absent, 1, 2},
+		{"firewall rejects an empty body", 400, "", 2, 2},
+		{"gateway error", 502, "", 2, 0},
+		{"no agent and a fallback page", 200, "", 2, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var queries, runs atomic.Int64
+			r := newTransactionFixture(t, nil)
+			r.app.handle(agentHandler(t, func(ticket *agent.Ticket) (int, agent.Outcome) {
+				if precedesRun(ticket) {
+					queries.Add(1)
+					return c.status, agent.Outcome{Result: c.result}
+				}
+				runs.Add(1)
+				return 200, agent.Outcome{Result: agent.Committed}
+			}))
+			status, result := 200, "fresh"
+			if c.runs == 0 {
+				status, result = 503, "unreached"
+			}
+			// If the first event were left in doubt, its object lock would block the second.
+			r.expect(r.post("/acme", `{"id":"a"}`), status, result)
+			r.expect(r.post("/acme", `{"id":"b"}`), status, result)
+			if queries.Load() != c.queries || runs.Load() != c.runs {
+				t.Errorf("got %d queries and %d runs, want %d and %d", queries.Load(), runs.Load(), c.queries, c.runs)
+			}
+		})
+	}
 }
 
 func TestTransactionResponses(t *testing.T) {

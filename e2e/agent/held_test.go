@@ -67,6 +67,41 @@ func TestLostMarkerTableHoldsEventsInDoubt(t *testing.T) {
 	})
 }
 
+// A table that is created for the first time must not look like one that has lost its markers.
+func TestFailureBeforeTheMarkerTableExistsHoldsNothing(t *testing.T) {
+	t.Parallel()
+	for name, failure := range map[string]string{
+		"bad deploy": "throw new Error()",
+		"crash":      "posix_kill(getmypid(), 9)",
+		"timeout":    "do { usleep(50000); clearstatcache(); } while (file_exists(__FILE__)); exit",
+		// Kill the run, and also the background checks, which would create the table first.
+		"crash after a query": `
+			$isRun = $_SERVER['REQUEST_URI'] === '` + harness.WebhookPath + `';
+			if ($isRun || !isset($_SERVER['HTTP_STRIPE_SIGNATURE'])) posix_kill(getmypid(), 9);
+			return []`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachMode(t, func(t *testing.T, s *site, mode agent.Mode) {
+				broken := s.root + "/config/broken.php"
+				writeFile(t, broken, "<?php "+failure+";")
+				g := s.startGate(t, gateOptions{mode: mode})
+				e := newEvent("two writes")
+				if response := g.deliver(t, e); response.OK() {
+					t.Fatalf("while the app cannot start, the event got %v", response)
+				}
+
+				if err := os.Remove(broken); err != nil {
+					t.Fatal(err)
+				}
+				if response := g.deliverUntilSettled(t, e); !response.OK() {
+					t.Errorf("after the app has recovered, the event got %v", response)
+				}
+				s.checkWrites(t, e, bothWrites)
+			})
+		})
+	}
+}
+
 func TestFinishedWorkIsRecognised(t *testing.T) {
 	inEachMode(t, func(t *testing.T, s *site, mode agent.Mode) {
 		g := s.newGate(t, gateOptions{mode: mode, top: "lease: 10s", route: []string{"wait: 1s"}})
