@@ -45,8 +45,7 @@ func (s *setup) mix(percent int64) load {
 	}, anyResult}
 }
 
-// start delivers a first event, and retries until it is accepted. With "agent: transaction",
-// deliveries fail until the marker table has been created in the background.
+// start delivers a first event, and retries until it is accepted.
 func (s *setup) start(t *testing.T) {
 	s.prefix = "evt_" + rand.Text()
 	s.events.Store(1)

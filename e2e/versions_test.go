@@ -42,7 +42,7 @@ func TestUpgradeAndBack(t *testing.T) {
 	for name, store := range stores {
 		t.Run(name, func(t *testing.T) {
 			shop := harness.NewShop(t, harness.ShopOptions{Work: 100 * time.Millisecond})
-			c := harness.Config{Upstream: shop.URL, Routes: harness.StripeRoute, StateDir: testenv.Dir(t), Top: fmt.Sprintf("namespace: shop\nstore: {url: %q}\n", store)}
+			c := harness.Config{Upstream: shop.URL, Routes: harness.StripeRoute, StateDir: testenv.DataDir(t), Top: fmt.Sprintf("namespace: shop\nstore: {url: %q}\n", store)}
 			sender, responses := harness.NewSender(), make(firstResponses)
 			defer sender.Close()
 			leaving := old.Serve(t, c)

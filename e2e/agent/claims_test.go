@@ -182,7 +182,7 @@ func TestConsumedMessagesSurviveKills(t *testing.T) {
 	}
 	t.Cleanup(client.Close)
 	configure := func(topic, setting string) harness.Config {
-		return harness.Config{Command: "consume", Upstream: s.url, StateDir: testenv.Dir(t), Routes: " {}", Top: fmt.Sprintf(`
+		return harness.Config{Command: "consume", Upstream: s.url, StateDir: testenv.DataDir(t), Routes: " {}", Top: fmt.Sprintf(`
 app_limit: 10s
 lease: 5s
 agent_key_file: %s

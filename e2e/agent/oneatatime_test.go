@@ -28,7 +28,7 @@ func TestEventsRunOneAtATime(t *testing.T) {
 	for _, db := range []database{postgres, mariaDB} {
 		t.Run(string(db), func(t *testing.T) {
 			t.Parallel()
-			s, store := newSite(t, siteOptions{database: db}), testenv.Dir(t)
+			s, store := newSite(t, siteOptions{database: db}), testenv.DataDir(t)
 			first := s.newReplica(t, store)
 			if *whole || db == mariaDB {
 				t.Run("burst on one replica", func(t *testing.T) { s.testBurst(t, first) })

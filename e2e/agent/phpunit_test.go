@@ -34,7 +34,7 @@ func TestPHPUnit(t *testing.T) {
 			}
 			cmd := exec.CommandContext(t.Context(), "php", bootstrap, "--exclude-group", otherGroups)
 			cmd.Dir = "../../php"
-			cmd.Env = append(os.Environ(), "TEST_DATABASE_URL="+url, "TMPDIR="+testenv.Dir(t))
+			cmd.Env = append(os.Environ(), "TEST_DATABASE_URL="+url, "TMPDIR="+testenv.DataDir(t))
 			if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("\nOK (")) {
 				t.Errorf("phpunit: %v\n%s", err, out)
 			}

@@ -50,7 +50,7 @@ type site struct {
 
 func newSite(t *testing.T, o siteOptions) *site {
 	t.Helper()
-	dir := testenv.Dir(t)
+	dir := testenv.DataDir(t)
 	s := &site{probe: newProbe(t), root: dir + "/app", agentDir: dir + "/php", keyFile: dir + "/key"}
 	harness.InstallApp(t, s.root, "testdata/overlay")
 	if err := os.CopyFS(s.agentDir, os.DirFS("../../php")); err != nil {

@@ -37,7 +37,7 @@ type site struct {
 func newSite(t *testing.T, c configuration) *site {
 	s := &site{config: c, postgres: testenv.Postgres(t), redis: testenv.Redis(t), mail: newMailServer(t), sender: harness.NewSender()}
 	t.Cleanup(s.sender.Close)
-	dir := testenv.Dir(t)
+	dir := testenv.DataDir(t)
 	s.shop.Root = dir + "/app"
 	harness.InstallApp(t, s.shop.Root, "testdata/overlay")
 	writeFile(t, s.shop.Root+"/.env", strings.Join([]string{

@@ -139,7 +139,7 @@ func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 }
 
 func newScenario(t *testing.T, o Options) *scenario {
-	dir := testenv.Dir(t)
+	dir := testenv.DataDir(t)
 	w := &scenario{
 		Options: o, store: o.Store, appDB: filepath.Join(dir, "ledger.db"),
 		record: &Record{Policy: o.Policy, Inbox: o.Inbox, Seed: o.Seed, Workers: o.Workers}, injected: map[string]int{},

@@ -137,7 +137,7 @@ type Gate struct {
 func (b *Binary) Serve(t testing.TB, c Config) *Gate {
 	t.Helper()
 	if c.StateDir == "" {
-		c.StateDir = testenv.Dir(t)
+		c.StateDir = testenv.DataDir(t)
 	}
 	if c.Host == "" {
 		c.Host = "127.0.0.1"

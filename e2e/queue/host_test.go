@@ -52,7 +52,7 @@ type host struct {
 }
 
 func newHost(t *testing.T) *host {
-	dir := testenv.Dir(t)
+	dir := testenv.DataDir(t)
 	return &host{t: t, dir: dir, env: []string{"PATH=" + os.Getenv("PATH"), "ONCEGATE_CLAIMS=unix:" + dir + "/claims.sock"}}
 }
 

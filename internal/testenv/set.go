@@ -21,7 +21,7 @@ type server interface {
 // forTest creates a server in a new directory, starts it, and stops it when the test ends.
 func forTest[S server](t testing.TB, create func(dir string) (S, error)) S {
 	t.Helper()
-	s, err := create(dirIn(t, serversParent()))
+	s, err := create(DataDir(t))
 	if err != nil {
 		t.Fatalf("testenv: %v", err)
 	}

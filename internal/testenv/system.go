@@ -49,6 +49,14 @@ func Dir(t testing.TB) string {
 	return dirIn(t, "")
 }
 
+// DataDir is like [Dir], but creates the directory beside the servers' data, which may be in
+// memory. Use it for SQLite files, whose commits take seconds on a busy disk. The file system
+// may forbid running programs.
+func DataDir(t testing.TB) string {
+	t.Helper()
+	return dirIn(t, serversParent())
+}
+
 // serversParent returns the parent of the servers' data directories, or "" for the default
 // temporary directory. Setting TESTENV_DATA to a tmpfs makes tests faster. Benchmarks leave
 // it unset.
