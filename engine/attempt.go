@@ -28,9 +28,7 @@ func (j *job) run(ctx context.Context, a *object.Attempt) Result {
 		return rejectFinal(errThrottled)
 	}
 
-	exchangeCtx, cancel := untilLeaseLost(detach(ctx, j.Route.claimed), a)
-	rep, settled := j.forwardAndSettle(exchangeCtx, a)
-	cancel()
+	rep, settled := j.forwardAndSettle(ctx, a)
 	j.noteInterrupted(a)
 	rep.Settled = settled == lock.SettleSaved
 
@@ -65,6 +63,14 @@ func (j *job) forwardAndSettle(ctx context.Context, a *object.Attempt) (rep repl
 	settleAs := lock.Outcome{State: lock.StateUnknown, Cause: lock.CauseBroken}
 	defer func() { settled = j.settle(a, settleAs) }()
 
+	if failure := j.prepareTable(ctx, a.Attempt); failure != nil {
+		settleAs = lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnsent}
+		j.Route.scheduleRetry(&settleAs, failure)
+		return *failure, settled
+	}
+
+	ctx, cancel := untilLeaseLost(detach(ctx, j.Route.claimed), a)
+	defer cancel()
 	d, header := j.outgoing(a.Attempt)
 	if j.outOfOrder {
 		header.Set(outOfOrderHeader, "true")

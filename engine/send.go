@@ -101,9 +101,6 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	}
 	if j.ticket != nil {
 		j.addTicket(req)
-		if err := j.prepareTable(ctx, *req); err != nil {
-			return reply{err: err}
-		}
 	}
 	response, err := r.App.Forward(ctx, req)
 	rep.err = err

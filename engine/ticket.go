@@ -27,47 +27,42 @@ func (j *job) addTicket(req *forward.Request) {
 	req.Target = j.Route.AgentPath()
 }
 
-// prepareTable sends a query ahead of the run req if the marker table may not exist yet. The
-// query creates the table. If prepareTable returns an error, the run must not be sent.
+// prepareTable sends a query ahead of the attempt's run if the marker table may not exist yet.
+// The query creates the table. If the query fails, prepareTable returns the reply for the
+// sender, and the run must not be sent.
 //
 // The PHP agent cannot tell a new table from one that has lost its markers. A run that failed
 // before the table was created would therefore be held, although it changed nothing.
-func (j *job) prepareTable(ctx context.Context, req forward.Request) error {
+func (j *job) prepareTable(ctx context.Context, a *lock.Attempt) (failure *reply) {
 	client := j.Route.agent
-	if j.ticket.InDoubt || client.tablePredates(j.ticket) {
+	j.ticket = agent.TicketFor(a)
+	if j.ticket == nil || j.ticket.InDoubt || client.tablePredates(j.ticket) {
 		return nil
 	}
-	// Keep the run's headers and address, so that the web server's access rules treat both alike.
-	query := j.markerQuery()
-	query.Since = j.ticket.Since
-	req.Header = req.Header.Clone()
-	req.Header.Set(agent.TicketHeader, client.key.SignTicket(query))
-	req.Body = nil
-	req.BeforeFirstByte = nil
-
-	response, err := client.app.Forward(ctx, &req)
-	if app, failed := errors.AsType[*forward.Error](err); failed && app.Sent() {
-		return fmt.Errorf("%w: %w", problem.ErrAgent, err)
+	if err := a.Pause(); err != nil {
+		return &reply{err: problem.GateError(err)}
 	}
-	if err != nil {
-		return err
-	}
-	response.Body.Close()
 
-	_, err = client.key.ParseOutcome(response.Header, query)
-	silent := errors.Is(err, agent.ErrNoOutcome)
+	// Only the operation differs from the run, so a server that would accept the run accepts the query.
+	j.ticket.Operation = agent.Query
+	ctx = detach(ctx, j.Route.claimed)
+	report := *j.Report
+	d, header := j.outgoing(a)
+	rep := j.send(ctx, d, header, a.Number(), nil)
+	_, err := j.takeOutcome(&rep)
 	switch {
 	case err == nil:
 		client.noteTable()
-	case silent && problem.MayBypassAgent(response.Status):
-		j.Report.AppStatus = response.Status
-		return fmt.Errorf("%w: %w", problem.ErrAgent, agentStatusError(response.Status))
-	case silent && j.Route.Succeeds(response.Status):
-		j.Report.AgentError = err.Error()
-		return fmt.Errorf("%w: %w", problem.ErrAgent, err)
+		rep.close()
+		*j.Report = report // the query's response is not the event's
+		return nil
+	case rep.err == nil:
+		j.withoutOutcome(ctx, &rep, lock.Outcome{}, err) // adds the cause to rep and the report
+	case rep.sent:
+		// Do not report an unknown outcome, because a query runs no handler.
+		rep.err = fmt.Errorf("%w: %w", problem.ErrAgent, rep.err)
 	}
-	// Any other failure is a refusal. If the run is refused too, its claim is released.
-	return nil
+	return &rep
 }
 
 func isMultipart(h http.Header) bool {
@@ -141,12 +136,17 @@ func endedPartial(o *agent.Outcome) bool {
 	return o.Result == agent.Partial && !o.Earlier
 }
 
-// readOutcome returns the agent's outcome, and removes the agent's headers from rep.
-func (j *job) readOutcome(ctx context.Context, a *lock.Attempt, rep *reply) (*agent.Outcome, error) {
-	client := j.Route.agent
-	o, err := client.key.ParseOutcome(rep.Header, j.ticket)
+// takeOutcome returns the agent's outcome, and removes the agent's headers from rep.
+func (j *job) takeOutcome(rep *reply) (*agent.Outcome, error) {
+	o, err := j.Route.agent.key.ParseOutcome(rep.Header, j.ticket)
 	rep.Header.Del(agent.OutcomeHeader)
 	rep.Header.Del(agent.ErrorHeader)
+	return o, err
+}
+
+// readOutcome is like takeOutcome, but also waits for a handler that has responded early.
+func (j *job) readOutcome(ctx context.Context, a *lock.Attempt, rep *reply) (*agent.Outcome, error) {
+	o, err := j.takeOutcome(rep)
 	partial := err == nil && endedPartial(o)
 	unfinished := partial || errors.Is(err, agent.ErrNoOutcome)
 	if !unfinished || !rep.succeeded() {
@@ -196,14 +196,10 @@ func (j *job) awaitCommit(ctx context.Context, wait time.Duration) *agent.Outcom
 }
 
 func (j *job) readMarker(ctx context.Context) (*agent.Outcome, error) {
-	return j.Route.agent.send(ctx, j.markerQuery(), j.Delivery.Host)
-}
-
-func (j *job) markerQuery() *agent.Ticket {
 	query := j.Route.agent.newTicket(agent.Query)
 	query.Marker = j.ticket.Marker
 	query.Retention = j.ticket.Retention
-	return query
+	return j.Route.agent.send(ctx, query, j.Delivery.Host)
 }
 
 // agentIsMissing reports whether even a ticket that runs no handler gets no outcome.

@@ -64,35 +64,34 @@ func precedesRun(ticket *agent.Ticket) bool {
 }
 
 func TestQueryPrecedesRunsUntilTheMarkerTableIsSeen(t *testing.T) {
+	type report = agent.Outcome
 	for _, c := range []struct {
 		name          string
-		status        int          // of the response to the query
-		result        agent.Result // of the query; empty if the agent does not respond
-		queries, runs int64        // for two events
+		queryStatus   int
+		query         report
+		status        int
+		result        string
+		queries, runs int64 // for two events
 	}{
-		{"table exists", 200, agent.Absent, 1, 2},
-		{"firewall rejects an empty body", 400, "", 2, 2},
-		{"gateway error", 502, "", 2, 0},
-		{"no agent and a fallback page", 200, "", 2, 0},
+		{"table exists", 200, report{Result: agent.Absent}, 200, "fresh", 1, 2},
+		{"table cannot be created", 200, report{Result: agent.Failed, Error: agent.ErrMissingTable}, 503, "unreached", 2, 0},
+		{"gateway error", 502, report{}, 502, "failed", 2, 0},
+		{"no agent and a fallback page", 200, report{}, 503, "unreached", 2, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var queries, runs atomic.Int64
 			r := newTransactionFixture(t, nil)
-			r.app.handle(agentHandler(t, func(ticket *agent.Ticket) (int, agent.Outcome) {
+			r.app.handle(agentHandler(t, func(ticket *agent.Ticket) (int, report) {
 				if precedesRun(ticket) {
 					queries.Add(1)
-					return c.status, agent.Outcome{Result: c.result}
+					return c.queryStatus, c.query
 				}
 				runs.Add(1)
-				return 200, agent.Outcome{Result: agent.Committed}
+				return 200, report{Result: agent.Committed}
 			}))
-			status, result := 200, "fresh"
-			if c.runs == 0 {
-				status, result = 503, "unreached"
-			}
 			// If the first event were left in doubt, its object lock would block the second.
-			r.expect(r.post("/acme", `{"id":"a"}`), status, result)
-			r.expect(r.post("/acme", `{"id":"b"}`), status, result)
+			r.expect(r.post("/acme", `{"id":"a"}`), c.status, c.result)
+			r.expect(r.post("/acme", `{"id":"b"}`), c.status, c.result)
 			if queries.Load() != c.queries || runs.Load() != c.runs {
 				t.Errorf("got %d queries and %d runs, want %d and %d", queries.Load(), runs.Load(), c.queries, c.runs)
 			}

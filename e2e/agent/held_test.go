@@ -67,38 +67,80 @@ func TestLostMarkerTableHoldsEventsInDoubt(t *testing.T) {
 	})
 }
 
+// onBoot makes the app run PHP code each time it starts, until remove is called.
+func (s *site) onBoot(t *testing.T, code string) (remove func()) {
+	file := s.root + "/config/boot.php"
+	writeFile(t, file, "<?php "+code+" return [];")
+	return func() {
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// hangOnBoot is code for onBoot that waits until it is removed.
+const hangOnBoot = "do { usleep(50000); clearstatcache(); } while (file_exists(__FILE__)); exit;"
+
 // A table that is created for the first time must not look like one that has lost its markers.
 func TestFailureBeforeTheMarkerTableExistsHoldsNothing(t *testing.T) {
 	t.Parallel()
 	for name, failure := range map[string]string{
-		"bad deploy": "throw new Error()",
-		"crash":      "posix_kill(getmypid(), 9)",
-		"timeout":    "do { usleep(50000); clearstatcache(); } while (file_exists(__FILE__)); exit",
-		// Kill the run, and also the background checks, which would create the table first.
-		"crash after a query": `
-			$isRun = $_SERVER['REQUEST_URI'] === '` + harness.WebhookPath + `';
-			if ($isRun || !isset($_SERVER['HTTP_STRIPE_SIGNATURE'])) posix_kill(getmypid(), 9);
-			return []`,
+		"bad deploy": "throw new Error();",
+		"crash":      "posix_kill(getmypid(), 9);",
+		"timeout":    hangOnBoot,
+		// Only the delivery's first request survives. The background checks have no signature.
+		"crash after the query": `
+			if (!isset($_SERVER['HTTP_STRIPE_SIGNATURE']) || file_exists(storage_path('queried'))) {
+				posix_kill(getmypid(), 9);
+			}
+			touch(storage_path('queried'));`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			inEachMode(t, func(t *testing.T, s *site, mode agent.Mode) {
-				broken := s.root + "/config/broken.php"
-				writeFile(t, broken, "<?php "+failure+";")
+				repair := s.onBoot(t, failure)
 				g := s.startGate(t, gateOptions{mode: mode})
 				e := newEvent("two writes")
 				if response := g.deliver(t, e); response.OK() {
 					t.Fatalf("while the app cannot start, the event got %v", response)
 				}
-
-				if err := os.Remove(broken); err != nil {
-					t.Fatal(err)
-				}
-				if response := g.deliverUntilSettled(t, e); !response.OK() {
-					t.Errorf("after the app has recovered, the event got %v", response)
-				}
+				repair()
+				g.deliverUntilSettled(t, e)
 				s.checkWrites(t, e, bothWrites)
 			})
 		})
+	}
+}
+
+func TestKillOfOncegateBeforeTheMarkerTableExistsHoldsNothing(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, siteOptions{})
+	repair := s.onBoot(t, "if (isset($_SERVER['HTTP_STRIPE_SIGNATURE'])) touch(storage_path('reached'));"+hangOnBoot)
+	options := gateOptions{mode: agent.Track, top: "lease: 10s", stateDir: testenv.DataDir(t)}
+	g := s.startGate(t, options)
+	e := newEvent("two writes")
+	g.deliverInBackground(t, e)
+	testenv.Eventually(t, "the delivery has reached PHP", func() bool {
+		_, err := os.Stat(s.root + "/storage/reached")
+		return err == nil
+	})
+	g.Kill(t)
+	repair()
+	s.startGate(t, options).deliverUntilSettled(t, e)
+	s.checkWrites(t, e, bothWrites)
+}
+
+func TestAppThatNeedsTheWebhookToStartRunsItsFirstEvent(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, siteOptions{})
+	s.onBoot(t, `
+		if ($_SERVER['REQUEST_URI'] !== '`+harness.WebhookPath+`' || file_get_contents('php://input') === '') {
+			throw new Error();
+		}`)
+	g := s.startGate(t, gateOptions{mode: agent.Track, appLimit: testenv.WaitLimit})
+	for name, via := range map[string]endpoint{"alone": s.endpoint, "through oncegate": g.endpoint} {
+		if response := via.deliver(t, newEvent("two writes")); !response.OK() {
+			t.Errorf("%s, the event got %v", name, response)
+		}
 	}
 }
 

@@ -83,16 +83,15 @@ final class Agent
         if ($this->ticket->operation === Ticket::OUTBOX) {
             $app->beforeBootstrapping(RegisterProviders::class, fn () => Effects::install($app));
         }
-        if ($this->ticket->operation !== Ticket::RUN) {
+        if ($this->ticket->operation === Ticket::RUN) {
+            $app->beforeBootstrapping(RegisterProviders::class, function () use ($app): void {
+                Effects::install($app);
+                Connections::guard($app);
+            });
+            $app->afterBootstrapping(BootProviders::class, fn () => $this->begin());
+        } else {
             $app->afterBootstrapping(BootProviders::class, fn () => $this->operate());
-
-            return;
         }
-        $app->beforeBootstrapping(RegisterProviders::class, function () use ($app): void {
-            Effects::install($app);
-            Connections::guard($app);
-        });
-        $app->afterBootstrapping(BootProviders::class, fn () => $this->begin());
 
         // oncegate sends the request to /_oncegate/agent, so that it cannot reach the handler without the
         // agent. Now that the agent is attached to the app, it is safe to restore the webhook's real URL.

@@ -100,7 +100,6 @@ final class Markers
         if (!$db->hasTable()) {
             $db->createTable(self::COLUMNS);
         }
-        (new TableAge($db))->createdAt();
 
         return self::check($db, $ticket);
     }
@@ -119,6 +118,7 @@ final class Markers
         if (!$db->hasTable() || !Outbox\Table::exists($db)) {
             return Outcome::error('missing_table');
         }
+        (new TableAge($db))->createdAt();
         // Marker::query() inserts a row and rolls it back, which proves that the app may write to the table.
         (new Marker($db, Ticket::fromArray(['marker' => bin2hex(random_bytes(32))])))->query();
 

@@ -58,6 +58,17 @@ final class MarkersTest extends DatabaseTestCase
         $this->assertOutcome(Outcome::ABSENT, $this->operate(Ticket::QUERY, ['since' => PHP_INT_MAX] + $retry));
     }
 
+    /** A schema dump creates the table without its rows. */
+    public function testCheckRecordsTheAgeOfAnEmptyTable(): void
+    {
+        $this->db->statement('DELETE FROM oncegate_markers');
+        $this->assertOutcome(Outcome::OK, $this->operate(Ticket::CHECK));
+        $attempt = ['since' => (int) (microtime(true) * 1000), 'in_doubt' => true];
+        usleep(2000);
+
+        $this->assertOutcome(Outcome::ABSENT, $this->operate(Ticket::QUERY, $attempt));
+    }
+
     public function testUnusableDatabaseIsReported(): void
     {
         $this->configure('url', 'pgsql://127.0.0.1:1/shop');
