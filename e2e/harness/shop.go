@@ -58,7 +58,7 @@ func NewShop(t testing.TB, o ShopOptions) *Shop {
 	if o.Children == 0 {
 		o.Children = 8
 	}
-	s := &Shop{Root: testenv.DataDir(t) + "/shop"}
+	s := &Shop{Root: testenv.Dir(t) + "/shop"}
 	InstallApp(t, s.Root, o.Overlay)
 	if o.Database.driver == "" {
 		o.Database = OnSQLite(s.Root + "/storage/shop.sqlite")
