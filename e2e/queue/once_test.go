@@ -112,7 +112,8 @@ func TestOnceFollowsACommandIntoItsOwnGroup(t *testing.T) {
 	h := cronHost(t)
 	for key, wrapper := range map[string]string{"a": "timeout 600", "b": "setsid"} {
 		for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-			p := h.once(key+s.String(), "exec "+wrapper+" sh -c 'sleep 600 & echo $! started; wait'")
+			// The watchdog learns the command's PID just after the command starts. Wait for that.
+			p := h.once(key+s.String(), "sleep 2; exec "+wrapper+" sh -c 'sleep 600 & echo $! started; wait'")
 			awaitOutput(t, p, "started")
 			p.Signal(t, s)
 			awaitGrandchildGone(t, p)

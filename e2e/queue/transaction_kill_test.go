@@ -249,7 +249,7 @@ func (r *laravelFixture) serveWebhookInTransaction() *testenv.Process {
 		Routes: harness.StripeRoute + "    app_limit: 10s\n    agent: transaction\n    lock: {key: {json: /data/object/id}}\n",
 		Top:    "lease: 3s\nagent_key_file: " + r.dir + "/key\n" + transactionalShort,
 	})
-	// An event that is interrupted before the table first exists is held, as if it had been dropped.
+	// If oncegate is killed just after its first claim and no table exists yet, that event is held.
 	eventually(r.t, "the marker table exists", func() bool {
 		var id string
 		return r.db.QueryRow("SELECT id FROM oncegate_markers").Scan(&id) == nil

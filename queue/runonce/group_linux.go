@@ -42,6 +42,7 @@ func startGroup(cmd *exec.Cmd) (*group, error) {
 	if g.watchdog == nil {
 		g.id = cmd.Process.Pid
 	} else {
+		// If this process is killed before the write, the watchdog misses a group of the command's own.
 		fmt.Fprintln(g.stdin, -cmd.Process.Pid)
 	}
 	return g, nil
