@@ -109,7 +109,8 @@ func (n *Notifier) update(ctx context.Context, c *config.Config, report *health.
 	if n.shared.Revision == saved.Revision {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	// Save during a shutdown too. Otherwise the next sender would never report the recovery.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
 	defer cancel()
 	return errors.Join(err, n.registry.SaveNotifications(ctx, n.shared))
 }

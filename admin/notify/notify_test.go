@@ -127,6 +127,25 @@ func TestNextSenderContinuesAfterCrash(t *testing.T) {
 	})
 }
 
+func TestRecoveryIsSentAfterShutdownDuringAMessage(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		ctx, stop := context.WithCancel(c.t.Context())
+		defer stop()
+		first := c.replicas[0]
+		first.send = func(context.Context, config.Channel, *message) error {
+			stop()
+			return ctx.Err() // the message arrived, but the response did not
+		}
+		for range 2 {
+			first.Update(ctx, first.config, &health.Report{Problems: []health.Problem{held}})
+			time.Sleep(failureDelay)
+		}
+		c.replicas = c.replicas[1:]
+		c.run(5 * time.Minute)
+		c.want(resolved + isHeld)
+	})
+}
+
 func TestFlappingIsReportedTwiceAtMost(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		for range 20 {
