@@ -45,7 +45,8 @@ final class Tracker implements Mode
         if (!$this->follows($pdo)) {
             $writes = $sql->untrackableEffect() !== null || !$this->writes->changeOf($sql)->isEmpty();
 
-            return $writes ? Effects::OTHER_CONNECTION : null;
+            // Once another connection has SQLite's write lock, it is too late to save the marker.
+            return $writes || $sql->beginsWithWriteLock() ? Effects::OTHER_CONNECTION : null;
         }
         if (!$this->writes->changeOf($sql)->isEmpty() && $this->db->writesNonTransactionalTable($sql)) {
             return Effects::NOT_INNODB;

@@ -121,7 +121,7 @@ final class Transaction implements Mode
                 // The app has reconnected, and its new connection cannot see the run's uncommitted writes. Treat even a
                 // read as an external effect, because reporting an effect makes the run commit early.
                 $pdo->connectionName === $this->connection->getName() => 'reconnected to the database',
-                $sql->mayWrite() => Effects::OTHER_CONNECTION,
+                $sql->mayWrite(), $sql->beginsWithWriteLock() => Effects::OTHER_CONNECTION,
                 // This connection may use the same database as the run, and would then miss its uncommitted writes.
                 $this->usesChangedTable($sql) => 'read a changed table on another connection',
                 default => null,
