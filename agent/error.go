@@ -15,6 +15,7 @@ const (
 	ErrUnsupportedDatabase Error = "unsupported_database"
 	ErrDatabaseUnreachable Error = "database_unreachable"
 	ErrCannotGiveWay       Error = "cannot_give_way"
+	ErrSingleWriter        Error = "single_writer"
 	ErrPreload             Error = "preload"
 	ErrOctane              Error = "octane"
 	ErrDoctrine            Error = "doctrine"
@@ -37,6 +38,7 @@ var messages = map[Error]string{
 	ErrUnsupportedDatabase: "the PHP agent does not support the app's default database connection; use PostgreSQL, MariaDB, MySQL or SQLite, and check PHP's error log for the reason",
 	ErrDatabaseUnreachable: "the PHP agent cannot use the app's database; check the database and PHP's error log",
 	ErrCannotGiveWay:       "agent: transaction is not safe on this MySQL server, because a handler's locks could make pages fail with deadlocks; use agent: track, or see docs/reference/agent.md#mysql",
+	ErrSingleWriter:        "agent: transaction is not safe if the app uses SQLite, because a handler would lock the whole database and could make pages fail; use agent: track",
 	ErrPreload:             "the PHP agent does not work with opcache.preload; remove that setting from PHP, or set agent: off",
 	ErrOctane:              "the PHP agent does not work with Laravel Octane; use PHP-FPM for this route, or set agent: off",
 	ErrDoctrine:            "the PHP agent cannot see the writes of laravel-doctrine/orm, so a failed event can repeat them; set agent: off",

@@ -82,16 +82,31 @@ func (s *vpsFixture) checkTracking(t *testing.T) {
 	s.deliverTwice(t, "fresh", "replay", 1)
 }
 
+// moveShopToPostgres is a script that starts PostgreSQL on the machine, and makes the shop use it.
+const moveShopToPostgres = `
+cd /home/forge/shop
+bin=$(ls -dv /usr/lib/postgresql/*/bin | tail -1)
+runuser -u www-data -- $bin/initdb --no-sync --no-locale --auth trust --username postgres storage/db
+runuser -u www-data -- $bin/pg_ctl start --pgdata storage/db --log storage/db.log --options '-F -k /tmp'
+sed -i '/DB_/d' .env
+printf '%s\n' DB_CONNECTION=pgsql DB_DATABASE=postgres DB_USERNAME=postgres >> .env
+runuser -u www-data -- php artisan migrate --force`
+
 // agentWithTransactions checks that the inbox runs an event again after it was rolled back.
 func (s *vpsFixture) agentWithTransactions(t *testing.T) {
+	wantFailure(t, s.Machine, initShop+" --agent transaction", "not safe if the app uses SQLite", "all changes were rolled back")
+	s.checkPage(t)
+
+	s.Run(t, "cp /home/forge/shop/.env /root/sqlite.env"+moveShopToPostgres)
 	s.Run(t, initShop+" --agent transaction; touch /home/forge/shop/storage/fail")
 	s.waitNginx(t, true)
 	e := s.event()
 	wantSuccess(t, s.deliver(t, e), "accepted")
 	s.Run(t, "oncegate inbox drain stripe --reason test; test ! -e /home/forge/shop/storage/fail")
-	if got := s.payments(t, "shop", e.ID); got != 1 {
-		t.Errorf("the event made %d payments, want 1", got)
+	if got := s.Run(t, "psql -h 127.0.0.1 -U postgres -Atc 'SELECT event FROM payments'"); strings.TrimSpace(got) != e.ID {
+		t.Errorf("the payments are for %q, want one for %s", got, e.ID)
 	}
+	s.Run(t, "cp /root/sqlite.env /home/forge/shop/.env")
 }
 
 // checkPage checks that the shop's home page works and runs the shop's own prepend file. It waits

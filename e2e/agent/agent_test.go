@@ -262,6 +262,7 @@ func (s *site) sendTicket(t *testing.T, e harness.Event, ticket *agent.Ticket) (
 func (s *site) installMarkerTable(t *testing.T) {
 	t.Helper()
 	ticket := agent.NewTicket(agent.Install, "tests", "direct", testenv.WaitLimit)
+	ticket.Mode = agent.Track
 	if response, _, err := s.sendTicket(t, harness.Event{}, ticket); err != nil {
 		t.Fatalf("installing the marker table got %v: %v", response, err)
 	}

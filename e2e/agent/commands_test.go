@@ -42,7 +42,7 @@ func TestDoctorChecksTheAgentAndItsTable(t *testing.T) {
 	}
 	doctor(newSite(t, siteOptions{database: sqlite, noAgent: true}), "", "error +agent .*did not respond")
 
-	s := newSite(t, siteOptions{database: sqlite})
+	s := newSite(t, siteOptions{})
 	doctor(s, "", "error +agent .*oncegate_markers is missing")
 	doctor(s, "mode: observe", "warning +agent .*oncegate_markers is missing")
 	s.newGate(t, gateOptions{})

@@ -24,7 +24,7 @@ type contest struct {
 // Nothing crashes in these tests. Each must end in the same way with and without a transaction.
 func TestCompetingRequestsEndAsTheyDoAlone(t *testing.T) {
 	t.Parallel()
-	for _, db := range databases {
+	for _, db := range transactionDatabases {
 		t.Run(string(db), func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, siteOptions{database: db})
@@ -33,7 +33,7 @@ func TestCompetingRequestsEndAsTheyDoAlone(t *testing.T) {
 			}
 			// A lock for each event lets all handlers run at the same time.
 			g := s.newGate(t, gateOptions{appLimit: time.Minute, route: []string{"lock: {key: {json: /id}}"}})
-			for name, test := range contestsOn(db) {
+			for name, test := range contests() {
 				t.Run(name+"/alone", func(t *testing.T) { test(s.newContest(t, db, s.endpoint), t) })
 				t.Run(name+"/transaction", func(t *testing.T) { test(s.newContest(t, db, g.endpoint), t) })
 			}
@@ -50,19 +50,31 @@ func (s *site) prepareMySQL(t *testing.T) {
 	s.query(t, "SET GLOBAL innodb_deadlock_detect = OFF")
 }
 
-func contestsOn(db database) map[string]func(contest, *testing.T) {
+// On SQLite, a page or worker that has read in a transaction cannot wait for a handler's write lock.
+func TestTransactionIsRefusedOnSQLite(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, siteOptions{database: sqlite})
+	for _, via := range []endpoint{s.endpoint, s.newGate(t, gateOptions{mode: agent.Track}).endpoint} {
+		s.newContest(t, sqlite, via).testPageReadsFirst(t)
+		s.newContest(t, sqlite, via).testWorkerTakesAJob(t)
+	}
+	s.wantAgentError(t, agent.ErrSingleWriter)
+	s.checkCommand(t, commandRun{"", []string{"doctor"}, []string{"error +agent .*not safe if the app uses SQLite"}})
+	s.startGate(t, gateOptions{}).awaitOutput(t, "not safe if the app uses SQLite", "status")
+}
+
+func contests() map[string]func(contest, *testing.T) {
 	tests := map[string]func(contest, *testing.T){
-		"block before writing":     func(c contest, t *testing.T) { c.testCacheLock(t, "block", false) },
-		"block after writing":      func(c contest, t *testing.T) { c.testCacheLock(t, "block", true) },
-		"loop after writing":       func(c contest, t *testing.T) { c.testCacheLock(t, "loop", true) },
-		"cache lock as a throttle": contest.testThrottle,
+		"block before writing":        func(c contest, t *testing.T) { c.testCacheLock(t, "block", false) },
+		"block after writing":         func(c contest, t *testing.T) { c.testCacheLock(t, "block", true) },
+		"loop after writing":          func(c contest, t *testing.T) { c.testCacheLock(t, "loop", true) },
+		"cache lock as a throttle":    contest.testThrottle,
+		"page that reads first":       contest.testPageReadsFirst,
+		"worker that takes a job":     contest.testWorkerTakesAJob,
+		"handlers in opposite orders": contest.testOppositeHandlers,
+		"first write waits":           contest.testFirstWriteWaits,
+		"page in the opposite order":  func(c contest, t *testing.T) { c.testOppositePage(t, 0) },
 	}
-	if db == sqlite {
-		return tests // SQLite has no row locks
-	}
-	tests["handlers in opposite orders"] = contest.testOppositeHandlers
-	tests["first write waits"] = contest.testFirstWriteWaits
-	tests["page in the opposite order"] = func(c contest, t *testing.T) { c.testOppositePage(t, 0) }
 	if *whole {
 		// PostgreSQL looks for a deadlock when the page has waited for one second.
 		tests["page that has waited"] = func(c contest, t *testing.T) { c.testOppositePage(t, 900*time.Millisecond) }
@@ -104,6 +116,31 @@ func (c contest) testOppositePage(t *testing.T, pageWaits time.Duration) {
 	c.wantBalances(t, "2 2")
 }
 
+func (c contest) testPageReadsFirst(t *testing.T) {
+	c.requestDuringHandler(t, newEventFor(c.object, "read and then credit", "b"))
+	c.wantBalances(t, "1 1")
+}
+
+func (c contest) testWorkerTakesAJob(t *testing.T) {
+	wantSuccess(t, "queueing the job", c.deliver(t, newEventFor(c.object, "push to the object's queue")))
+	c.requestDuringHandler(t, newEventFor(c.object, "pop from the object's queue"))
+	if got := c.query(t, "SELECT attempts FROM jobs WHERE queue = '"+c.object+"'"); got != "1" {
+		t.Errorf("the job's attempts are %q, want 1", got)
+	}
+}
+
+// requestDuringHandler sends request to the app while a handler that has credited "a" is running.
+func (c contest) requestDuringHandler(t *testing.T, request harness.Event) {
+	t.Helper()
+	response, resume := c.startUntil(t, c.webhooks, newEventFor(c.object, "credit each and ignore errors", "a"), "credited a")
+	page, resumePage := c.startUntil(t, c.endpoint, request, "start")
+	resumePage()
+	time.Sleep(500 * time.Millisecond)
+	resume()
+	wantSuccess(t, "the competing request", <-page)
+	wantSuccess(t, "the first delivery", <-response)
+}
+
 // A handler that has locked nothing cannot cause a deadlock, so it has no reason to give way.
 func (c contest) testFirstWriteWaits(t *testing.T) {
 	page, resumePage := c.startUntil(t, c.endpoint, newEventFor(c.object, "credit all or none", "a"), "credited a")
@@ -128,7 +165,7 @@ func (c contest) testCacheLock(t *testing.T, how string, writesFirst bool) {
 	c.wantEntries(t, e, "payment")
 	if writesFirst {
 		c.wantBalances(t, "2 0")
-	} else if runs := c.timesPassed(e, "start"); runs != 1 && c.database != sqlite {
+	} else if runs := c.timesPassed(e, "start"); runs != 1 {
 		t.Errorf("the handler ran %d times, although it could have waited", runs)
 	}
 }

@@ -23,7 +23,7 @@ type effect struct {
 }
 
 var effects = []effect{
-	{action: "run-time mailer", reason: "sent mail", only: databases},
+	{action: "run-time mailer", reason: "sent mail", only: transactionDatabases},
 	{action: "notification", reason: "sent a notification"},
 	{action: "HTTP client", reason: calledAPI},
 	{action: "HTTP pool", reason: calledAPI},
@@ -33,7 +33,7 @@ var effects = []effect{
 	{action: "Storage", reason: "changed a file"},
 	{action: "File", reason: "changed a file"},
 	{action: "process", reason: "started a process"},
-	{action: "run-time queue", reason: "pushed a job to another queue", only: databases},
+	{action: "run-time queue", reason: "pushed a job to another queue", only: transactionDatabases},
 	{action: "file cache", reason: "wrote to the cache"},
 	{action: "file cache add", reason: "wrote to the cache", guard: true},
 	{action: "file cache lock", reason: "wrote to the cache", guard: true},
@@ -43,9 +43,9 @@ var effects = []effect{
 	{action: "Redis command", reason: "wrote to Redis"},
 	{action: "Predis", reason: "wrote to Redis"},
 	{action: "Redis pipeline", reason: "wrote to Redis"},
-	{action: "another connection", reason: "wrote on another database connection", only: []database{postgres, mariaDB}},
-	{action: "schema change", reason: "changed the database schema", only: databases},
-	{action: "named lock", reason: "took a named database lock", only: []database{postgres, mariaDB}},
+	{action: "another connection", reason: "wrote on another database connection", only: transactionDatabases},
+	{action: "schema change", reason: "changed the database schema", only: transactionDatabases},
+	{action: "named lock", reason: "took a named database lock", only: transactionDatabases},
 	{action: "MyISAM table", reason: "wrote to a table that is not InnoDB", only: []database{mariaDB}},
 	{action: "early headers", reason: "sent the response early"},
 }
@@ -67,7 +67,7 @@ type effectKill struct {
 
 func TestKillAroundDetectedEffectNeverRepeatsIt(t *testing.T) {
 	t.Parallel()
-	for _, db := range databases {
+	for _, db := range transactionDatabases {
 		t.Run(string(db), func(t *testing.T) {
 			t.Parallel()
 			s := newSiteWithServices(t, db)
@@ -195,7 +195,7 @@ func TestEffectDetection(t *testing.T) {
 
 func TestLibraryWithoutHooksCountsAsEffect(t *testing.T) {
 	t.Parallel()
-	s := newSiteWithServices(t, sqlite)
+	s := newSiteWithServices(t, postgres)
 	s.newGate(t, gateOptions{}) // creates the marker table
 	const want = "loaded a library that the agent cannot monitor"
 
@@ -216,7 +216,7 @@ func TestLibraryWithoutHooksCountsAsEffect(t *testing.T) {
 
 func TestEffectsAreDetectedInLibrariesFromComposer(t *testing.T) {
 	t.Parallel()
-	s := newSiteWithServices(t, sqlite)
+	s := newSiteWithServices(t, postgres)
 	writeFile(t, s.root+"/config/composer.php", `<?php
 		require_once '/usr/share/php/Composer/Autoload/ClassLoader.php';
 		$loader = new Composer\Autoload\ClassLoader();

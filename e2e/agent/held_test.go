@@ -21,8 +21,8 @@ import (
 // each database.
 func inEachMode(t *testing.T, test func(*testing.T, *site, agent.Mode)) {
 	t.Parallel()
-	for _, mode := range []agent.Mode{agent.Track, agent.Transaction} {
-		for _, db := range databases {
+	for _, db := range databases {
+		for _, mode := range db.modes() {
 			if db != postgres && !*whole {
 				continue
 			}

@@ -28,8 +28,8 @@ const (
 func TestInterruptedWebhookTakesEffectOnce(t *testing.T) {
 	t.Parallel()
 	// Without -whole, test each database, server and mode at least once.
-	sample := []string{string(postgres) + ",PHP-FPM,inbox", string(mariaDB) + ",PHP-FPM,enforce", string(sqlite) + ",mod_php,enforce"}
-	for _, db := range databases {
+	sample := []string{string(postgres) + ",PHP-FPM,inbox", string(mariaDB) + ",PHP-FPM,enforce", string(postgres) + ",mod_php,enforce"}
+	for _, db := range transactionDatabases {
 		for _, server := range []string{"PHP-FPM", "mod_php"} {
 			for _, mode := range []string{"enforce", "inbox"} {
 				name := fmt.Sprintf("%s,%s,%s", db, server, mode)
@@ -93,21 +93,19 @@ type interruption struct {
 	ownTransaction bool
 	index          int
 	name           string
-	committed      bool // the run has already committed at this point
 }
 
 // A webhookMatrix tests one combination of database, web server and route mode.
 type webhookMatrix struct {
 	*site
-	database database
-	options  gateOptions
-	gate     *gate
-	places   []interruption
+	options gateOptions
+	gate    *gate
+	places  []interruption
 }
 
 func newWebhookMatrix(t *testing.T, o siteOptions, mode string) *webhookMatrix {
 	t.Helper()
-	m := &webhookMatrix{site: newSite(t, o), database: o.database}
+	m := &webhookMatrix{site: newSite(t, o)}
 	m.aroundCommit(t, `\App\Probe::point('before COMMIT');`, `\App\Probe::point('after COMMIT');`)
 	m.options = gateOptions{appLimit: crashAppLimit, route: []string{"mode: " + mode}}
 	if mode == "inbox" {
@@ -120,9 +118,8 @@ func newWebhookMatrix(t *testing.T, o siteOptions, mode string) *webhookMatrix {
 		e := newEvent("purchase", ownTransaction)
 		m.wantAtomic(t, e)
 		m.awaitExits(t, e)
-		names := m.points(e)
-		for i, name := range names {
-			m.places = append(m.places, interruption{ownTransaction, i, name, i >= slices.Index(names, "after COMMIT")})
+		for i, name := range m.points(e) {
+			m.places = append(m.places, interruption{ownTransaction, i, name})
 		}
 	}
 	return m
@@ -185,13 +182,7 @@ func (m *webhookMatrix) testFrozen(t *testing.T) {
 		e := newEvent("purchase", at.ownTransaction)
 		reached, resume := m.freezeAt(t, e, numbered(at.index))
 		m.gate.deliverUntilReached(t, e, reached)
-		if m.database == sqlite && !at.committed {
-			// SQLite has no timeout for idle transactions, so the paused handler keeps its lock and no
-			// retry can succeed yet. Wait only until a retry has ended.
-			m.gate.deliverUntil(t, e, func(c claimView) bool { return c.Attempt > 1 && c.Status != "running" })
-		} else {
-			m.gate.deliverUntilDone(t, e)
-		}
+		m.gate.deliverUntilDone(t, e)
 		resume()
 		m.gate.deliverUntilDone(t, e)
 		m.awaitExits(t, e)

@@ -25,7 +25,7 @@ func (s *site) newReplica(t *testing.T, stateDir string, route ...string) *gate 
 
 func TestEventsRunOneAtATime(t *testing.T) {
 	t.Parallel()
-	for _, db := range []database{postgres, mariaDB} {
+	for _, db := range transactionDatabases {
 		t.Run(string(db), func(t *testing.T) {
 			t.Parallel()
 			s, store := newSite(t, siteOptions{database: db}), testenv.DataDir(t)

@@ -38,11 +38,11 @@ type outboxSetup struct {
 }
 
 // onOutboxSites runs test on a new site for each of the sample's setups, or with -whole for
-// both modes on every database.
+// every database and each of its modes.
 func onOutboxSites(t *testing.T, sample []outboxSetup, test func(*testing.T, *outboxSite)) {
 	t.Parallel()
-	for _, mode := range []agent.Mode{agent.Track, agent.Transaction} {
-		for _, kind := range databases {
+	for _, kind := range databases {
+		for _, mode := range kind.modes() {
 			if setup := (outboxSetup{mode, kind}); *whole || slices.Contains(sample, setup) {
 				t.Run(string(mode)+" on "+string(kind), func(t *testing.T) {
 					t.Parallel()
@@ -72,6 +72,7 @@ func newOutboxSite(t *testing.T, setup outboxSetup) *outboxSite {
 	t.Cleanup(api.Close)
 	s.site = newSite(t, siteOptions{database: setup.kind, env: map[string]string{
 		"API_URL": api.URL, "MAIL_PORT": s.smtp.port, "TENANT_MAIL_PORT": s.tenantSMTP.port, "REDIS_URL": s.redis.URL,
+		"SEPARATE_DB_URL": servers.Postgres(t).URL(servers.Postgres(t).Database(t)),
 	}})
 	return s
 }

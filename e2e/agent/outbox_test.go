@@ -19,7 +19,7 @@ import (
 )
 
 func TestOutboxSendsAfterAnOutage(t *testing.T) {
-	sample := []outboxSetup{{agent.Track, mariaDB}, {agent.Transaction, sqlite}}
+	sample := []outboxSetup{{agent.Track, sqlite}, {agent.Transaction, mariaDB}}
 	onOutboxSites(t, sample, func(t *testing.T, s *outboxSite) {
 		g := s.newGate(t, gateOptions{mode: s.mode})
 		s.smtp.set(mailDown)

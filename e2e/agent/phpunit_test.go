@@ -26,9 +26,9 @@ func TestPHPUnit(t *testing.T) {
 			var url, otherGroups string
 			switch db {
 			case postgres:
-				url, otherGroups = servers.Postgres(t).URL(servers.Postgres(t).Database(t)), "mysql"
+				url, otherGroups = servers.Postgres(t).URL(servers.Postgres(t).Database(t)), "mysql,sqlite"
 			case mariaDB:
-				url, otherGroups = servers.MariaDB(t).URL(servers.MariaDB(t).Database(t)), "pgsql"
+				url, otherGroups = servers.MariaDB(t).URL(servers.MariaDB(t).Database(t)), "pgsql,sqlite"
 			case sqlite:
 				otherGroups = "mysql,pgsql"
 			}

@@ -65,20 +65,22 @@ func TestWhatCountsAsAChange(t *testing.T) {
 			t.Parallel()
 			s := newSiteWithServices(t, db)
 			s.installMarkerTable(t)
-			t.Run("outcomes", s.testOutcomesOfSteps)
-			for _, mode := range []agent.Mode{agent.Track, agent.Transaction} {
+			t.Run("outcomes", func(t *testing.T) { s.testOutcomesOfSteps(t, db) })
+			for _, mode := range db.modes() {
 				t.Run("cache fills under "+string(mode), func(t *testing.T) { s.testCacheFills(t, mode) })
 				t.Run("middleware under "+string(mode), func(t *testing.T) { s.testMiddlewareIsNotDeferred(t, mode) })
 			}
-			t.Run("same work as alone", s.testSameWorkAsAlone)
+			t.Run("same work as alone", func(t *testing.T) { s.testSameWorkAsAlone(t, db) })
 			t.Run("cache expiry", s.testCacheExpiry)
 			t.Run("kill after a plugin's call", s.testKillAfterCallFromPlugin)
-			t.Run("a dump of the app omits the key", s.testDumpOmitsKey)
+			if db == postgres {
+				t.Run("a dump of the app omits the key", s.testDumpOmitsKey)
+			}
 		})
 	}
 }
 
-func (s *site) testOutcomesOfSteps(t *testing.T) {
+func (s *site) testOutcomesOfSteps(t *testing.T, db database) {
 	const (
 		nothing  = "rolled_back"
 		wrote    = "partial: wrote to entries"
@@ -119,7 +121,9 @@ func (s *site) testOutcomesOfSteps(t *testing.T) {
 		{"require Guzzle, HTTP client, throw", unhooked, unhooked},
 	} {
 		s.wantAttempt(t, agent.Track, steps(c.steps), c.track)
-		s.wantAttempt(t, agent.Transaction, steps(c.steps), c.transaction)
+		if slices.Contains(transactionDatabases, db) {
+			s.wantAttempt(t, agent.Transaction, steps(c.steps), c.transaction)
+		}
 	}
 }
 
@@ -149,7 +153,7 @@ func (s *site) testCacheFills(t *testing.T, mode agent.Mode) {
 	}
 }
 
-func (s *site) testSameWorkAsAlone(t *testing.T) {
+func (s *site) testSameWorkAsAlone(t *testing.T, db database) {
 	handlers := []string{
 		// These return without ending their transaction.
 		"begin, Redis job, mail",
@@ -172,7 +176,7 @@ func (s *site) testSameWorkAsAlone(t *testing.T) {
 		control := steps(handler)
 		s.deliver(t, control)
 		want := work(control)
-		for _, mode := range []agent.Mode{agent.Track, agent.Transaction} {
+		for _, mode := range db.modes() {
 			e := steps(handler)
 			outcome := s.attempt(t, e, ticketIn(mode, e))
 			if got := work(e); got != want || !strings.HasPrefix(outcome, "committed") {

@@ -7,9 +7,11 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
+	"oncegate/agent"
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 )
@@ -23,7 +25,19 @@ const (
 	sqlite   database = "SQLite"
 )
 
-var databases = []database{postgres, mariaDB, sqlite}
+var (
+	databases = []database{postgres, mariaDB, sqlite}
+	// transactionDatabases are those on which the agent accepts "agent: transaction".
+	transactionDatabases = []database{postgres, mariaDB}
+)
+
+// modes returns the agent's modes that work on the database.
+func (db database) modes() []agent.Mode {
+	if slices.Contains(transactionDatabases, db) {
+		return []agent.Mode{agent.Track, agent.Transaction}
+	}
+	return []agent.Mode{agent.Track}
+}
 
 // ticketKey is the key that oncegate and the agent share.
 const ticketKey = "the-ticket-key-of-the-end-to-end-tests"

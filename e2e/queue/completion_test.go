@@ -101,6 +101,9 @@ func TestJobThatLeavesATransactionOpenIsNotRepeated(t *testing.T) {
 			if !*whole && db != postgres && c.name != "wrapper" {
 				continue
 			}
+			if db == sqlite && c.name == "transaction" {
+				continue // see TestTransactionWorkerTakesNoJobOnSQLite
+			}
 			t.Run(string(db)+"/"+c.name, func(t *testing.T) {
 				t.Parallel()
 				r := newLaravelFixtureOn(t, db, "redis")

@@ -16,7 +16,7 @@ const (
 // A killed job must be done once, or else be held because it has saved some of its writes.
 // TestTransactionKillsDamageJobsWithoutOncegate is the control.
 func TestTrackedJobKilledAtEveryPoint(t *testing.T) {
-	onDatabases(t, mariaDB, func(t *testing.T, db database) {
+	onDatabases(t, databases, mariaDB, func(t *testing.T, db database) {
 		kinds := []string{"own-transaction"}
 		if *whole {
 			kinds = append(kinds, "plain", "chain")
@@ -91,7 +91,7 @@ func TestTrackedJobOutcomes(t *testing.T) {
 }
 
 func TestTrackedJobThatWakesLateTakesEffectOnce(t *testing.T) {
-	onDatabases(t, postgres, func(t *testing.T, db database) {
+	onDatabases(t, databases, postgres, func(t *testing.T, db database) {
 		r := newLaravelFixtureOn(t, db, "redis")
 		r.serve(trackedShort)
 		r.run(`dispatch(new Runs('a', 'Ledger::step("unchanged"); Ledger::write("b")'));`)

@@ -34,7 +34,11 @@ const (
 	sqlite   database = "SQLite"
 )
 
-var databases = []database{postgres, mariaDB, sqlite}
+var (
+	databases = []database{postgres, mariaDB, sqlite}
+	// transactionDatabases are those on which the agent accepts "agent: transaction".
+	transactionDatabases = []database{postgres, mariaDB}
+)
 
 // newLaravelFixtureOn is like newLaravelFixture, with a choice of database.
 func newLaravelFixtureOn(t *testing.T, kind database, driver string) *laravelFixture {

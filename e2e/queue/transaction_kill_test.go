@@ -49,9 +49,9 @@ func TestTransactionJobKilledAtEveryPoint(t *testing.T) {
 	short := map[string][]string{
 		"PostgreSQL/store kept": {"own-transaction", "batch"},
 		"MariaDB/store wiped":   {"plain", "chain"},
-		"SQLite/store kept":     {"nested"},
+		"MariaDB/store kept":    {"nested"},
 	}
-	for _, db := range databases {
+	for _, db := range transactionDatabases {
 		for _, store := range []string{"kept", "wiped"} {
 			name := fmt.Sprintf("%s/store %s", db, store)
 			kinds := short[name]
@@ -97,10 +97,10 @@ func TestTransactionKillsDamageJobsWithoutOncegate(t *testing.T) {
 	}
 }
 
-// onDatabases runs a test on one database, or on all of them with -whole.
-func onDatabases(t *testing.T, short database, test func(*testing.T, database)) {
+// onDatabases runs a test on the database short, or on all with -whole.
+func onDatabases(t *testing.T, all []database, short database, test func(*testing.T, database)) {
 	t.Parallel()
-	for _, db := range databases {
+	for _, db := range all {
 		if *whole || db == short {
 			t.Run(string(db), func(t *testing.T) {
 				t.Parallel()
@@ -112,7 +112,7 @@ func onDatabases(t *testing.T, short database, test func(*testing.T, database)) 
 
 // The job builds its own mailer, whose mail bypasses the outbox.
 func TestTransactionJobSendsMailOnceOrIsHeld(t *testing.T) {
-	onDatabases(t, postgres, func(t *testing.T, db database) {
+	onDatabases(t, transactionDatabases, postgres, func(t *testing.T, db database) {
 		r := newLaravelFixtureOn(t, db, "database")
 		r.serve(transactionalShort)
 		killed := r.killAtEveryPoint("mail")
@@ -143,11 +143,10 @@ func TestTransactionJobSendsMailOnceOrIsHeld(t *testing.T) {
 	})
 }
 
-// A worker is suspended until a second worker has retried its job, and then resumes. The queue is
-// on Redis, because on SQLite the suspended worker's transaction would lock the queue's table.
+// A worker is suspended until a second worker has retried its job, and then resumes.
 func TestTransactionJobThatWakesLateTakesEffectOnce(t *testing.T) {
-	onDatabases(t, postgres, func(t *testing.T, db database) {
-		for step, inTransaction := range map[string]bool{"before BEGIN": false, "a begun": true, "a written": true, "after COMMIT": false} {
+	onDatabases(t, transactionDatabases, postgres, func(t *testing.T, db database) {
+		for _, step := range []string{"before BEGIN", "a begun", "a written", "after COMMIT"} {
 			t.Run(step, func(t *testing.T) {
 				t.Parallel()
 				r := newLaravelFixtureOn(t, db, "redis")
@@ -158,12 +157,6 @@ func TestTransactionJobThatWakesLateTakesEffectOnce(t *testing.T) {
 				frozen.Pause(t)
 				unblock()
 				second := r.worker(noTimeout, "--tries=1")
-				if db == sqlite && inTransaction {
-					awaitOutput(t, second, markerLocked) // SQLite never times out the suspended worker's transaction
-					frozen.Resume(t)
-					r.wantOneRun(frozen, second)
-					return
-				}
 				r.wantExit(second, 0)
 				frozen.Resume(t)
 				r.wantOneRun(frozen)
@@ -190,7 +183,7 @@ func (r *laravelFixture) wantOneRun(workers ...*testenv.Process) {
 // The store is wiped while one worker runs a job, so a second worker also gets a claim for it.
 // Only the marker keeps the job from taking effect twice.
 func TestTransactionJobInTwoWorkersTakesEffectOnce(t *testing.T) {
-	onDatabases(t, mariaDB, func(t *testing.T, db database) {
+	onDatabases(t, transactionDatabases, mariaDB, func(t *testing.T, db database) {
 		r := newLaravelFixtureOn(t, db, "redis")
 		r.serve(transactional)
 		r.run(`dispatch(new Runs('a', 'DB::transaction(fn () => Ledger::write("b"))'));`)
@@ -206,7 +199,7 @@ func TestTransactionJobInTwoWorkersTakesEffectOnce(t *testing.T) {
 // A webhook records a payment and queues an enrolment, while oncegate, PHP-FPM and the worker
 // are killed at random. There is no witness, and the app has no transaction of its own.
 func TestTransactionFromWebhookToEnrolment(t *testing.T) {
-	onDatabases(t, postgres, func(t *testing.T, db database) {
+	onDatabases(t, transactionDatabases, postgres, func(t *testing.T, db database) {
 		r := newLaravelFixtureOn(t, db, "database")
 		fpm := r.serveWebhookInTransaction()
 		// Random kills may miss the open transactions, so also kill one webhook and one job just after

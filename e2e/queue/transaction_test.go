@@ -109,6 +109,22 @@ func TestTransactionJobIsNotLostInAKill(t *testing.T) {
 	}
 }
 
+func TestTransactionWorkerTakesNoJobOnSQLite(t *testing.T) {
+	t.Parallel()
+	r := newLaravelFixtureOn(t, sqlite, "database")
+	r.serve(transactional)
+	r.run(`dispatch(new Runs('a', 'Ledger::write("b")'));`)
+	refusing := r.worker("--tries=1")
+	awaitOutput(t, refusing, "not safe on SQLite")
+	if attempts := r.query("SELECT attempts FROM jobs"); attempts != "0" {
+		t.Fatalf("the job has used %s attempts, want 0", attempts)
+	}
+	r.wantExit(refusing, 1)
+
+	r.wipeStore(tracked)
+	r.wantOneRun(r.worker("--tries=1"))
+}
+
 func TestTransactionTimeoutRollsBackAndUsesATry(t *testing.T) {
 	r := servedLaravelFixture(t, "database", transactional)
 	r.run(`dispatch(new Runs('a', 'Ledger::write("b"); DB::beginTransaction()'));`)
@@ -191,7 +207,7 @@ func TestTransactionSettingAppliesToTheNextJob(t *testing.T) {
 func TestTransactionJobGivesWayAndRunsLater(t *testing.T) {
 	t.Parallel()
 	const lock = `DB::transaction(fn () => DB::table("ledger")->where("line", "row")->lockForUpdate()->first())`
-	for _, db := range []database{postgres, mariaDB} {
+	for _, db := range transactionDatabases {
 		t.Run(string(db), func(t *testing.T) {
 			t.Parallel()
 			r := newLaravelFixtureOn(t, db, "database")

@@ -112,8 +112,9 @@ final class Markers
 
     private static function check(Database $db, Ticket $ticket): Outcome
     {
-        if (!$db->supports($ticket)) {
-            return Outcome::error('cannot_give_way');
+        $unsafe = $db->checkMode($ticket);
+        if ($unsafe !== null) {
+            return $unsafe;
         }
         if (!$db->hasTable() || !Outbox\Table::exists($db)) {
             return Outcome::error('missing_table');

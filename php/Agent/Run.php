@@ -52,8 +52,9 @@ final class Run
     public static function begin(Container $app, Ticket $ticket): self|Outcome
     {
         return Markers::connect($app, $ticket, function (Database $db) use ($app, $ticket): self|Outcome {
-            if (!$db->supports($ticket)) {
-                return Outcome::error('cannot_give_way');
+            $unsafe = $db->checkMode($ticket);
+            if ($unsafe !== null) {
+                return $unsafe;
             }
             Connections::guard($app);
             $run = new self($app['db']->connection(), $db, $ticket);

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Oncegate\Laravel;
 
 use Illuminate\Contracts\Queue\Job;
+use Oncegate\Agent\Ticket;
 use Oncegate\Client;
 use Oncegate\RejectedException;
 use Oncegate\UnavailableException;
@@ -222,6 +223,9 @@ final class Gate
         }
         if (!$this->detectsEffects && array_column($this->scopes, 'agent')) {
             Log::fatal('the agent was turned on after this worker started; start the worker again to use it');
+        }
+        if (in_array(Ticket::TRANSACTION, array_column($this->scopes, 'agent'), true)) {
+            JobRun::requireTransactions();
         }
         $limit = $this->scopes[self::JOBS]['app_limit'];
         foreach ($this->timeouts as $setting => $seconds) {

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Oncegate\Laravel;
 
 use ErrorException;
+use Oncegate\Agent\Database\Database;
 use Oncegate\Agent\Markers;
 use Oncegate\Agent\Outcome;
 use Oncegate\Agent\Run;
@@ -27,6 +28,8 @@ final class JobRun
             . "check that the database is up and that the app's database user may write to the table",
         'cannot_give_way' => 'agent: transaction could make pages fail with deadlocks on this MySQL server; '
             . 'use agent: track, or see docs/reference/agent.md#mysql',
+        'single_writer' => 'agent: transaction is not safe on SQLite, because a job would lock the whole database; '
+            . 'use agent: track',
         'doctrine' => 'the agent cannot see the writes of laravel-doctrine/orm; set agent: off',
         'unsupported_database' => 'the default database connection cannot be used; '
             . 'it must be PostgreSQL, MariaDB, MySQL or SQLite, with no transaction open before the job starts',
@@ -38,6 +41,8 @@ final class JobRun
     private static ?self $running = null;
 
     private static bool $triedToInstall = false;
+
+    private static bool $checkedDatabase = false;
 
     /** The marker's latest known state. */
     public Outcome $outcome;
@@ -68,7 +73,24 @@ final class JobRun
     {
         if (!self::$triedToInstall) {
             self::$triedToInstall = true;
-            Markers::operate(app(), Ticket::fromArray(['operation' => Ticket::INSTALL]));
+            Markers::operate(app(), Ticket::fromArray(['operation' => Ticket::INSTALL, 'mode' => Ticket::TRACK]));
+        }
+    }
+
+    /**
+     * Exits if the app's database is unsafe for transactions, so that the jobs stay in their queue untouched. It checks
+     * only once. If the database is down then, the check in each job's own run still applies.
+     */
+    public static function requireTransactions(): void
+    {
+        if (self::$checkedDatabase) {
+            return;
+        }
+        self::$checkedDatabase = true;
+        $ticket = Ticket::fromArray(['mode' => Ticket::TRANSACTION]);
+        $unsafe = rescue(fn () => Database::of(app())->checkMode($ticket), report: false);
+        if ($unsafe !== null) {
+            Log::fatal(self::ERRORS[$unsafe->error]);
         }
     }
 

@@ -54,9 +54,9 @@ final class AgentTest extends DatabaseTestCase
     private function send(array $fields): array
     {
         $key = Key::fromString(self::SECRET);
-        $ticket = $key->sign('ticket', $fields + [
+        $ticket = $key->sign('ticket', $fields + self::commonFields() + [
             'version' => Ticket::VERSION, 'nonce' => 'n1', 'deadline' => PHP_INT_MAX,
-            'marker' => 'm1', 'scope' => 'stripe', 'method' => 'GET', 'body' => hash('sha256', ''),
+            'method' => 'GET', 'body' => hash('sha256', ''),
         ]);
         $response = $this->serve("GET /_oncegate/agent HTTP/1.0\r\nOncegate-Ticket: $ticket\r\n\r\n");
         preg_match('/^Oncegate-Outcome: (\S+)/m', $response, $header);

@@ -100,9 +100,15 @@ abstract class DatabaseTestCase extends TestCase
         $this->assertEquals(array_filter(['outcome' => $expected] + $fields), array_filter($found));
     }
 
+    /** Returns the fields that all tickets share. On SQLite, the agent accepts a transaction only for a scan. */
+    protected static function commonFields(): array
+    {
+        return ['marker' => 'm1', 'scope' => 'stripe', 'scan' => !getenv('TEST_DATABASE_URL')];
+    }
+
     private static function ticket(array $fields): Ticket
     {
-        return Ticket::fromArray($fields + ['marker' => 'm1', 'scope' => 'stripe', 'timeout' => 600]);
+        return Ticket::fromArray($fields + self::commonFields() + ['timeout' => 600]);
     }
 
     private function createApp(): Application

@@ -8,6 +8,7 @@ use Closure;
 use Illuminate\Container\Container;
 use Illuminate\Database\Connection;
 use Oncegate\Agent\GuardedPdo;
+use Oncegate\Agent\Outcome;
 use Oncegate\Agent\Sql;
 use Oncegate\Agent\Ticket;
 use PDO;
@@ -177,10 +178,17 @@ abstract class Database
     /** Calls $statements with the database's lock timeout set to one second, and returns the result. */
     abstract public function withShortLockWait(Closure $statements): mixed;
 
-    /** Reports whether the ticket's mode is safe on this server. */
-    public function supports(Ticket $ticket): bool
+    /** Returns an error if the ticket's mode could make the app's other requests fail, and otherwise null. */
+    public function checkMode(Ticket $ticket): ?Outcome
     {
-        return true;
+        // A scan runs only on staging.
+        return $ticket->mode === Ticket::TRANSACTION && !$ticket->scan ? $this->checkLongTransactions() : null;
+    }
+
+    /** Returns an error if it is unsafe to keep this database's locks for a whole handler. */
+    protected function checkLongTransactions(): ?Outcome
+    {
+        return null;
     }
 
     /**

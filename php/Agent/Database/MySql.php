@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace Oncegate\Agent\Database;
 
 use Closure;
+use Oncegate\Agent\Outcome;
 use Oncegate\Agent\Sql;
-use Oncegate\Agent\Ticket;
 use PDOException;
 
 /** Runs the agent's SQL on MySQL or MariaDB. */
@@ -90,14 +90,11 @@ final class MySql extends Database
      * InnoDB detects a deadlock as soon as a statement waits, and rolls back the smaller transaction, which is often a
      * page. On MariaDB a run avoids that by never waiting. MySQL's shortest timeout is one second.
      */
-    public function supports(Ticket $ticket): bool
+    protected function checkLongTransactions(): ?Outcome
     {
-        // A scan runs only on staging.
-        if ($ticket->mode !== Ticket::TRANSACTION || $ticket->scan) {
-            return true;
-        }
+        $canGiveWay = $this->query("SELECT VERSION() LIKE '%MariaDB%' OR NOT @@innodb_deadlock_detect")->fetchColumn();
 
-        return (bool) $this->query("SELECT VERSION() LIKE '%MariaDB%' OR NOT @@innodb_deadlock_detect")->fetchColumn();
+        return $canGiveWay ? null : Outcome::error('cannot_give_way');
     }
 
     public function limitLockWait(float $seconds): void

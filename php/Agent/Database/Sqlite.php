@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Oncegate\Agent\Database;
 
 use Closure;
+use Oncegate\Agent\Outcome;
 use PDOException;
 
 final class Sqlite extends Database
@@ -86,6 +87,15 @@ final class Sqlite extends Database
     {
         return $this->query('PRAGMA database_list')->fetchColumn(2)
             ?: throw new Unsupported('an SQLite database must be in a file');
+    }
+
+    /**
+     * A handler would keep SQLite's only write lock. A page that writes while it is reading, in a transaction or over a
+     * cursor, cannot wait for that lock and fails at once. See https://sqlite.org/c3ref/busy_handler.html.
+     */
+    protected function checkLongTransactions(): Outcome
+    {
+        return Outcome::error('single_writer');
     }
 
     /** Before PHP 8.4, PDO::inTransaction() does not notice when SQL begins or ends a transaction. */

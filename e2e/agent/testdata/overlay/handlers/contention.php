@@ -5,6 +5,7 @@ use App\Probe;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Queue;
 
 $credit = function (Event $event, string $account) {
     DB::table('accounts')->where('id', "$event->object/$account")->increment('balance');
@@ -25,6 +26,18 @@ return [
     },
     'credit all or none' => function (Event $event, string ...$accounts) use ($credit) {
         DB::transaction(fn () => array_map(fn ($account) => $credit($event, $account), $accounts));
+    },
+    'read and then credit' => function (Event $event, string $account) use ($credit) {
+        DB::transaction(function () use ($event, $account, $credit) {
+            DB::table('accounts')->count();
+            $credit($event, $account);
+        });
+    },
+    "push to the object's queue" => function (Event $event) {
+        Queue::connection('database')->push('stdClass', '', $event->object);
+    },
+    "pop from the object's queue" => function (Event $event) {
+        Queue::connection('database')->pop($event->object);
     },
     'hold the cache lock' => function (Event $event) use ($credit, $lock) {
         $lock($event)->block(20, function () use ($event, $credit) {

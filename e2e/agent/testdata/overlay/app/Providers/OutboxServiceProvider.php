@@ -15,8 +15,7 @@ class OutboxServiceProvider extends ServiceProvider
             config(['mail.mailers.smtp.port' => (int) env('TENANT_MAIL_PORT'), 'database.redis.options.prefix' => 'tenant:']);
         }
         if (($_SERVER['HTTP_HOST'] ?? '') === 'separate.example') {
-            touch($file = storage_path('separate.sqlite'));
-            config(['database.default' => 'separate', 'database.connections.separate' => ['driver' => 'sqlite', 'database' => $file]]);
+            config(['database.default' => 'separate', 'database.connections.separate' => ['url' => env('SEPARATE_DB_URL')]]);
         }
         $this->app['events']->listen(function (MessageSent $sent) {
             if (isset($sent->data['receiptFor'])) {
