@@ -119,7 +119,7 @@ func testSQL(t *testing.T, databases []fixture) {
 			expectResult(t, count, `{"id":"in_2"}`, lock.Inconclusive, witness.ErrEmptyRow)
 			for _, sum := range p.sums {
 				t.Run(sum, func(t *testing.T) {
-					r := query(t, p.url, "WITH c AS (SELECT CAST(count(*) AS INTEGER) AS n FROM payments WHERE invoice = :id) SELECT "+sum, 30*time.Second)
+					r := query(t, p.url, "WITH c AS (SELECT count(*) AS n FROM payments WHERE invoice = :id) SELECT "+sum, 30*time.Second)
 					expectResult(t, r, `{"id":"in_1"}`, lock.TookEffect, nil)
 					expectResult(t, r, `{"id":"in_2"}`, lock.Inconclusive, witness.ErrEmptyRow)
 				})

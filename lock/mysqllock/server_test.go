@@ -7,7 +7,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
@@ -123,18 +122,17 @@ func kill(t *testing.T, admin *sql.DB, user string) {
 	}
 }
 
-// lockWait waits until a transaction is blocked on a lock. It polls slowly, because the
-// server refreshes innodb_trx only after 100 ms without reads.
+// lockWait returns once a transaction is waiting for a lock. It does not read innodb_trx, because
+// MySQL cannot list a statement that contains binary values there.
 func lockWait(t *testing.T, db *sql.DB) {
 	t.Helper()
-	for start, n := time.Now(), 0; n == 0; time.Sleep(150 * time.Millisecond) {
-		if err := db.QueryRow("SELECT count(*) FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'").Scan(&n); err != nil {
+	testenv.Eventually(t, "a transaction waits for a lock", func() bool {
+		var engine, name, status string
+		if err := db.QueryRow("SHOW ENGINE INNODB STATUS").Scan(&engine, &name, &status); err != nil {
 			t.Fatal(err)
 		}
-		if time.Since(start) > 20*time.Second {
-			t.Fatal("timed out waiting for a blocked transaction")
-		}
-	}
+		return strings.Contains(status, "TRX HAS BEEN WAITING")
+	})
 }
 
 // The store must recover from outages, including one at startup.

@@ -60,9 +60,13 @@ func (s *Store) RowsRead(t *testing.T) (n int) {
 	if s.dialect.byTime == "" {
 		return 0
 	}
-	err := s.db.QueryRow("SELECT sum(variable_value) FROM information_schema.session_status WHERE variable_name LIKE 'HANDLER_READ%'").Scan(&n)
-	if err != nil {
-		t.Fatal(err)
+	for _, counter := range []string{"first", "key", "last", "next", "prev", "rnd", "rnd_next"} {
+		var name string
+		var rows int
+		if err := s.db.QueryRow("SHOW SESSION STATUS LIKE 'Handler_read_"+counter+"'").Scan(&name, &rows); err != nil {
+			t.Fatal(err)
+		}
+		n += rows
 	}
 	return n
 }
