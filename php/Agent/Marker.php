@@ -100,7 +100,7 @@ final class Marker
      */
     public function cancel(): Outcome
     {
-        // Look first, because on SQLite the insert would wait for a run in progress.
+        // Look first, because a run that has already started cannot be canceled.
         $state = $this->query();
         if ($state->outcome !== Outcome::ABSENT) {
             return $state;
