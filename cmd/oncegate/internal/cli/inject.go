@@ -7,11 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"oncegate/cmd/oncegate/internal/inject"
 	"oncegate/config"
 )
 
 func (p *program) injectCommand() *cobra.Command {
-	var o injectOptions
+	var o inject.Options
 	cmd := &cobra.Command{
 		Use:   "inject",
 		Short: "Add the oncegate sidecar to Kubernetes manifests",
@@ -45,7 +46,7 @@ container's env.`,
 			if plain, ok := out.(*plainWriter); ok && !isTerminal(out) {
 				out = plain.w // escaping would corrupt ConfigMap data
 			}
-			return injectSidecar(p.stdin, out, o)
+			return inject.Run(p.stdin, out, o)
 		},
 	}
 	flags := cmd.Flags()

@@ -1,4 +1,11 @@
-package cli
+// Package inject adds the sidecar to Kubernetes manifests, and routes webhooks to it.
+//
+// Unlike a kustomize patch, it sees all manifests together, so it redirects a Service only
+// if its pods have the sidecar.
+//
+// It edits YAML nodes so that scalars keep their original spelling. This matters because
+// Kubernetes uses YAML 1.1, which interprets values such as 0644 and "on" differently.
+package inject
 
 import (
 	"errors"
@@ -14,16 +21,10 @@ import (
 	"oncegate/deploy/k8s"
 )
 
-// Unlike a kustomize patch, inject sees all manifests together, so it redirects a Service only
-// if its pods have the sidecar.
-//
-// It edits YAML nodes so that scalars keep their original spelling. This matters because
-// Kubernetes uses YAML 1.1, which interprets values such as 0644 and "on" differently.
-
 const sidecarPort = 9179
 
-// injectOptions configures injectSidecar.
-type injectOptions struct {
+// Options configures Run.
+type Options struct {
 	Image string
 	// File and Config are the name and the text of oncegate.yaml.
 	File, Config string
@@ -40,9 +41,9 @@ type injectOptions struct {
 	PHPContainers []string
 }
 
-// injectSidecar reads manifests from in, adds the sidecar and writes them to out. If the manifests
+// Run reads manifests from in, adds the sidecar and writes them to out. If the manifests
 // cannot be changed safely, it returns an error and writes nothing.
-func injectSidecar(in io.Reader, out io.Writer, o injectOptions) error {
+func Run(in io.Reader, out io.Writer, o Options) error {
 	c, err := loadSidecarConfig(&o)
 	if err != nil {
 		return err
@@ -87,7 +88,7 @@ func injectSidecar(in io.Reader, out io.Writer, o injectOptions) error {
 }
 
 // routeTraffic changes the Services or the Ingresses, and returns any manifests to add.
-func routeTraffic(all, chosen []*manifest, c *config.Config, o injectOptions) ([]*yaml.Node, error) {
+func routeTraffic(all, chosen []*manifest, c *config.Config, o Options) ([]*yaml.Node, error) {
 	switch {
 	case o.PodsOnly:
 	case o.WholeSite:
@@ -100,8 +101,8 @@ func routeTraffic(all, chosen []*manifest, c *config.Config, o injectOptions) ([
 	return webhookServices(all, o.AppPort)
 }
 
-func (m *manifest) addSidecar(o injectOptions, c *config.Config) error {
-	pod := yamlField(m.node, "spec", "template", "spec")
+func (m *manifest) addSidecar(o Options, c *config.Config) error {
+	pod := field(m.node, "spec", "template", "spec")
 	if !m.hasContainer() {
 		if err := patchPod(pod, k8s.SidecarPatch); err != nil {
 			return err
@@ -116,11 +117,11 @@ func (m *manifest) addSidecar(o injectOptions, c *config.Config) error {
 		}
 	}
 	for _, name := range []string{"oncegate", "oncegate-agent"} {
-		if container := yamlNamed(yamlField(pod, "initContainers"), name); container != nil {
-			yamlField(container, "image").SetString(o.Image)
+		if container := named(field(pod, "initContainers"), name); container != nil {
+			field(container, "image").SetString(o.Image)
 		}
 	}
-	yamlField(m.node, "spec", "template", "metadata", "labels", "oncegate").SetString("sidecar")
+	field(m.node, "spec", "template", "metadata", "labels", "oncegate").SetString("sidecar")
 	return m.node.Decode(m)
 }
 
@@ -130,7 +131,7 @@ func patchPod(pod *yaml.Node, text string) error {
 	if err := yaml.Unmarshal([]byte(text), &patch); err != nil {
 		return err
 	}
-	mergeLists(pod, yamlField(patch.Content[0], "spec", "template", "spec"))
+	mergeLists(pod, field(patch.Content[0], "spec", "template", "spec"))
 	return nil
 }
 
@@ -142,9 +143,9 @@ volumeMounts: [{name: oncegate-agent, mountPath: /oncegate, readOnly: true}]
 // addAgent loads the agent in the pod's only container, or else in the named ones. The other
 // containers must not get the agent's key.
 func addAgent(pod *yaml.Node, names []string) error {
-	containers := slices.Clone(yamlField(pod, "containers").Content)
+	containers := slices.Clone(field(pod, "containers").Content)
 	if len(containers) > 1 {
-		containers = slices.DeleteFunc(containers, func(c *yaml.Node) bool { return !slices.Contains(names, yamlField(c, "name").Value) })
+		containers = slices.DeleteFunc(containers, func(c *yaml.Node) bool { return !slices.Contains(names, field(c, "name").Value) })
 	}
 	if len(containers) == 0 {
 		return errors.New("the configuration uses the agent, but --php-container names none of the pod's containers; set it to the one that runs PHP")
@@ -159,7 +160,7 @@ func addAgent(pod *yaml.Node, names []string) error {
 		}
 		mergeLists(c, patch.Content[0])
 
-		dirs := yamlLookup(yamlNamed(yamlField(c, "env"), "PHP_INI_SCAN_DIR"), "value")
+		dirs := lookup(named(field(c, "env"), "PHP_INI_SCAN_DIR"), "value")
 		if dirs == nil {
 			return errors.New("cannot add the agent to PHP_INI_SCAN_DIR; give that variable a value instead of valueFrom")
 		}
@@ -179,13 +180,13 @@ downwardAPI:
 // setConfig stores the configuration in an annotation of the pod template, and mounts it.
 // A ConfigMap would not be safe: Helm changes or deletes it while old pods still need it.
 func (m *manifest) setConfig(text string) error {
-	annotation := yamlField(m.node, "spec", "template", "metadata", "annotations", "oncegate/config")
+	annotation := field(m.node, "spec", "template", "metadata", "annotations", "oncegate/config")
 	*annotation = yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: text}
 	var source yaml.Node
 	if err := yaml.Unmarshal([]byte(configVolume), &source); err != nil {
 		return err
 	}
-	if volume := yamlNamed(yamlField(m.node, "spec", "template", "spec", "volumes"), "oncegate-config"); volume != nil {
+	if volume := named(field(m.node, "spec", "template", "spec", "volumes"), "oncegate-config"); volume != nil {
 		*volume = *source.Content[0]
 	}
 	return nil
@@ -254,11 +255,11 @@ func (m *manifest) redirect(selected []*manifest, appPort int) (redirected bool,
 				return false, fmt.Errorf("%s also selects the pods of %s, where port %s is not the app's port; narrow its selector", m, w, target)
 			}
 		}
-		*yamlField(yamlField(m.node, "spec", "ports").Content[i], "targetPort") = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(sidecarPort)}
+		*field(field(m.node, "spec", "ports").Content[i], "targetPort") = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(sidecarPort)}
 		// Limit the Service to pods that have the sidecar. A named targetPort skips pods
 		// that lack the port, but the numeric one set above does not. Traffic could
 		// otherwise go to CronJob or Helm hook pods that share the app's labels.
-		yamlField(m.node, "spec", "selector", "oncegate").SetString("sidecar")
+		field(m.node, "spec", "selector", "oncegate").SetString("sidecar")
 		redirected = true
 	}
 	return redirected, nil

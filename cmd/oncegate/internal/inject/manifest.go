@@ -1,4 +1,4 @@
-package cli
+package inject
 
 import (
 	"cmp"
@@ -92,13 +92,13 @@ func readManifests(in io.Reader) (documents []*yaml.Node, all []*manifest, err e
 }
 
 func isEditable(n *yaml.Node) bool {
-	kind := yamlLookup(n, "kind")
+	kind := lookup(n, "kind")
 	return kind != nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "Rollout", "Job", "Service", "Ingress", "List"}, kind.Value)
 }
 
 // appendManifests appends the manifest n to all, or its items if n is a List.
 func appendManifests(all []*manifest, n *yaml.Node) (_ []*manifest, err error) {
-	items := yamlLookup(n, "items")
+	items := lookup(n, "items")
 	if items == nil {
 		m := &manifest{node: n}
 		return append(all, m), n.Decode(m)
@@ -194,9 +194,9 @@ func expanded(n *yaml.Node) *yaml.Node {
 	return &c
 }
 
-// yamlLookup returns the value of key in the mapping n, following merge keys. It returns nil if
+// lookup returns the value of key in the mapping n, following merge keys. It returns nil if
 // the key is absent.
-func yamlLookup(n *yaml.Node, key string) *yaml.Node {
+func lookup(n *yaml.Node, key string) *yaml.Node {
 	merged := n.Content
 	if n.Kind == yaml.MappingNode {
 		merged = nil
@@ -210,31 +210,31 @@ func yamlLookup(n *yaml.Node, key string) *yaml.Node {
 		}
 	}
 	for _, from := range merged {
-		if value := yamlLookup(from, key); value != nil {
+		if value := lookup(from, key); value != nil {
 			return value
 		}
 	}
 	return nil
 }
 
-// yamlField returns the node at path, creating missing keys along the way.
-func yamlField(n *yaml.Node, path ...string) *yaml.Node {
+// field returns the node at path, creating missing keys along the way.
+func field(n *yaml.Node, path ...string) *yaml.Node {
 	for _, key := range path {
 		if n.Kind != yaml.MappingNode {
 			*n = yaml.Node{Kind: yaml.MappingNode}
 		}
-		if yamlLookup(n, key) == nil {
+		if lookup(n, key) == nil {
 			n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, &yaml.Node{})
 		}
-		n = yamlLookup(n, key)
+		n = lookup(n, key)
 	}
 	return n
 }
 
-// yamlNamed returns the item of list that has the given name, or nil.
-func yamlNamed(list *yaml.Node, name string) *yaml.Node {
+// named returns the item of list that has the given name, or nil.
+func named(list *yaml.Node, name string) *yaml.Node {
 	for _, item := range list.Content {
-		if n := yamlLookup(item, "name"); n != nil && n.Value == name {
+		if n := lookup(item, "name"); n != nil && n.Value == name {
 			return item
 		}
 	}
@@ -246,13 +246,13 @@ func yamlNamed(list *yaml.Node, name string) *yaml.Node {
 func mergeLists(n, patch *yaml.Node) {
 	for pair := range slices.Chunk(patch.Content, 2) {
 		key, items := pair[0].Value, pair[1]
-		if items.Kind != yaml.SequenceNode || yamlLookup(items.Content[0], "name") == nil {
+		if items.Kind != yaml.SequenceNode || lookup(items.Content[0], "name") == nil {
 			continue
 		}
-		list := yamlField(n, key)
+		list := field(n, key)
 		var added []*yaml.Node
 		for _, item := range items.Content {
-			if existing := yamlNamed(list, yamlLookup(item, "name").Value); existing != nil {
+			if existing := named(list, lookup(item, "name").Value); existing != nil {
 				mergeLists(existing, item)
 			} else {
 				added = append(added, item)

@@ -1,4 +1,4 @@
-package cli
+package inject
 
 import (
 	"bytes"
@@ -65,7 +65,7 @@ func TestInjectRoutesOnlyWebhooksByDefault(t *testing.T) {
 	text := helmRelease + ingresses
 	for range 2 { // a second run must change nothing
 		var out strings.Builder
-		if err := injectSidecar(strings.NewReader(text), &out, o); err != nil {
+		if err := Run(strings.NewReader(text), &out, o); err != nil {
 			t.Fatal(err)
 		}
 		text = out.String()
@@ -104,7 +104,7 @@ func TestInjectRoutesQueueHandlers(t *testing.T) {
 	o.WholeSite = false
 	o.Config += "queues: {jobs: {sqs: {url: 'https://sqs.eu-west-1.amazonaws.com/1/jobs'}, path: /internal/jobs, key: [{json: /id}], app_limit: 30s}}"
 	var out strings.Builder
-	if err := injectSidecar(strings.NewReader(helmRelease+ingresses), &out, o); err != nil {
+	if err := Run(strings.NewReader(helmRelease+ingresses), &out, o); err != nil {
 		t.Fatal(err)
 	}
 	const want = "{path: /internal/jobs, pathType: Exact, backend: {service: {name: web-webhooks"
@@ -114,26 +114,26 @@ func TestInjectRoutesQueueHandlers(t *testing.T) {
 }
 
 func TestInjectChecksTheConfiguration(t *testing.T) {
-	edit := func(from, to string) func(*injectOptions) {
-		return func(o *injectOptions) { o.Config = strings.Replace(o.Config, from, to, 1) }
+	edit := func(from, to string) func(*Options) {
+		return func(o *Options) { o.Config = strings.Replace(o.Config, from, to, 1) }
 	}
-	for want, change := range map[string]func(*injectOptions){
+	for want, change := range map[string]func(*Options){
 		"did you mean stripe":              edit("provider: stripe", "provider: strpe"),
 		"secrets: is missing":              edit(`, secrets: "file:/run/secrets/oncegate/stripe"`, ""),
 		"cannot read the file":             edit("oncegate/stripe", "not-mounted/stripe"),
 		"namespace: is required":           edit("namespace: shop", ""),
 		"no Service targets port 8000":     edit("8080", "8000"),
 		"needs 42s to stop":                edit("routes:", "drain_delay: 30s\nroutes:"),
-		"upstream has port 8080":           func(o *injectOptions) { o.AppPort = 9113 },
-		"no Ingress sends /stripe/webhook": func(o *injectOptions) { o.WholeSite = false },
-		"only whole path segments": func(o *injectOptions) {
+		"upstream has port 8080":           func(o *Options) { o.AppPort = 9113 },
+		"no Ingress sends /stripe/webhook": func(o *Options) { o.WholeSite = false },
+		"only whole path segments": func(o *Options) {
 			edit("path: /stripe/webhook", "path_prefix: /hooks/stripe_")(o)
 			o.WholeSite = false
 		},
 	} {
 		o := injectWeb()
 		change(&o)
-		if err := injectSidecar(strings.NewReader(helmRelease), io.Discard, o); err == nil || !strings.Contains(err.Error(), want) {
+		if err := Run(strings.NewReader(helmRelease), io.Discard, o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want %q", err, want)
 		}
 	}
@@ -144,7 +144,7 @@ func TestInjectDerivesSettings(t *testing.T) {
 	o.Config = strings.Replace(o.Config, "provider:", "agent: track, provider:", 1)
 	in := strings.Replace(helmRelease, "      containers:", "      terminationGracePeriodSeconds: 20\n      containers:", 1)
 	var out strings.Builder
-	if err := injectSidecar(strings.NewReader(in), &out, o); err != nil {
+	if err := Run(strings.NewReader(in), &out, o); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"GRACE_PERIOD, value: 20s", "DRAIN_TIMEOUT, value: 8s", ":/oncegate/ini"} {
@@ -154,14 +154,14 @@ func TestInjectDerivesSettings(t *testing.T) {
 	}
 }
 
-func injectWeb() injectOptions {
-	return injectOptions{Image: "oncegate:1", Workloads: []string{"web"}, File: "oncegate.yaml", Config: sidecarConfig, WholeSite: true}
+func injectWeb() Options {
+	return Options{Image: "oncegate:1", Workloads: []string{"web"}, File: "oncegate.yaml", Config: sidecarConfig, WholeSite: true}
 }
 
-// injectSidecar redirects only the Service ports that target the app in pods with the sidecar.
+// Run redirects only the Service ports that target the app in pods with the sidecar.
 func TestInject(t *testing.T) {
 	var once, twice strings.Builder
-	if err := injectSidecar(strings.NewReader(helmRelease), &once, injectWeb()); err != nil {
+	if err := Run(strings.NewReader(helmRelease), &once, injectWeb()); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
@@ -175,7 +175,7 @@ func TestInject(t *testing.T) {
 	}
 	newer := injectWeb()
 	newer.Image = "oncegate:2"
-	err := injectSidecar(strings.NewReader(once.String()), &twice, newer)
+	err := Run(strings.NewReader(once.String()), &twice, newer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func TestRedirectsEveryAppService(t *testing.T) {
 		"headless":  "{kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {clusterIP: None, selector: {part: web}, ports: [{port: 8080}]}}",
 	} {
 		var out strings.Builder
-		err := injectSidecar(strings.NewReader(helmRelease+"---\n"+service), &out, injectWeb())
+		err := Run(strings.NewReader(helmRelease+"---\n"+service), &out, injectWeb())
 		if err != nil || strings.Count(out.String(), "targetPort: 9179") != 2 {
 			t.Errorf("%s: want two redirected Services; got error %v and:\n%s", name, err, &out)
 		}
@@ -203,7 +203,7 @@ func TestRedirectsEveryAppService(t *testing.T) {
 func TestRedirectsLabelledHeadlessService(t *testing.T) {
 	in := strings.Replace(helmRelease, "{name: web}\nspec: {", "{name: web, labels: {oncegate: sidecar}}\nspec: {clusterIP: None, ", 1)
 	var out strings.Builder
-	if err := injectSidecar(strings.NewReader(in), &out, injectWeb()); err != nil || !strings.Contains(out.String(), "targetPort: 9179") {
+	if err := Run(strings.NewReader(in), &out, injectWeb()); err != nil || !strings.Contains(out.String(), "targetPort: 9179") {
 		t.Errorf("want a redirected Service; got error %v and:\n%s", err, &out)
 	}
 }
@@ -222,7 +222,7 @@ func TestServicesLeftAlone(t *testing.T) {
 	} {
 		service := "{kind: Service, spec: " + spec + "}\n"
 		var out strings.Builder
-		if err := injectSidecar(strings.NewReader(helmRelease+worker+service), &out, injectWeb()); err != nil || !strings.HasSuffix(out.String(), service) {
+		if err := Run(strings.NewReader(helmRelease+worker+service), &out, injectWeb()); err != nil || !strings.HasSuffix(out.String(), service) {
 			t.Errorf("%s: want an unchanged Service; got error %v and:\n%s", name, err, &out)
 		}
 	}
@@ -242,7 +242,7 @@ func TestRejectsUnsafeManifests(t *testing.T) {
 {kind: Job, metadata: {name: migrate, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: web}}, spec: {containers: [{name: php}]}}}}`},
 	} {
 		var out strings.Builder
-		err := injectSidecar(strings.NewReader(strings.Replace(helmRelease, edit[0], edit[1], 1)), &out, injectWeb())
+		err := Run(strings.NewReader(strings.Replace(helmRelease, edit[0], edit[1], 1)), &out, injectWeb())
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error = %v, want %s", err, want)
 		}
@@ -278,7 +278,7 @@ func TestConfigIsPartOfThePodTemplate(t *testing.T) {
 	manifests, o := helmRelease, injectWeb()
 	for _, o.Config = range []string{sidecarConfig, sidecarConfig + "log_level: debug\n"} {
 		var out strings.Builder
-		if err := injectSidecar(strings.NewReader(manifests), &out, o); err != nil {
+		if err := Run(strings.NewReader(manifests), &out, o); err != nil {
 			t.Fatal(err)
 		}
 		manifests = out.String()
@@ -302,15 +302,15 @@ func FuzzInject(f *testing.F) {
 		o := injectWeb()
 		o.WholeSite = wholeSite
 		var out strings.Builder
-		if injectSidecar(strings.NewReader(text), &out, o) == nil {
-			if err := injectSidecar(strings.NewReader(out.String()), io.Discard, o); err != nil {
+		if Run(strings.NewReader(text), &out, o) == nil {
+			if err := Run(strings.NewReader(out.String()), io.Discard, o); err != nil {
 				t.Errorf("Run rejected its own output: %v", err)
 			}
 		}
 	})
 }
 
-// injectSidecar must not change the values in manifests that it does not edit.
+// Run must not change the values in manifests that it does not edit.
 func FuzzOtherManifestsUnchanged(f *testing.F) {
 	for _, text := range []string{">\n  a\n    b\n  c\n", ">-\n  a\n\n  b\n   c\n", ">+\n  a\n\n", "|\n\n  a\n", ">\n\n  a\n", "\n- |2\n    a\n  b\n", "|2\n  \ta\n  b\n"} {
 		f.Add(text)
@@ -319,7 +319,7 @@ func FuzzOtherManifestsUnchanged(f *testing.F) {
 		in := "kind: ConfigMap\ntext: " + text + "\n---\n" + helmRelease
 		var out strings.Builder
 		var before, after struct{ Text any }
-		if yaml.Unmarshal([]byte(in), &before) != nil || injectSidecar(strings.NewReader(in), &out, injectWeb()) != nil {
+		if yaml.Unmarshal([]byte(in), &before) != nil || Run(strings.NewReader(in), &out, injectWeb()) != nil {
 			return
 		}
 		err := yaml.Unmarshal([]byte(out.String()), &after)

@@ -1,4 +1,4 @@
-package cli
+package inject
 
 import (
 	"errors"
@@ -14,7 +14,7 @@ import (
 
 // loadSidecarConfig loads the configuration as the sidecar in deploy/k8s will, and sets
 // o.AppPort from it.
-func loadSidecarConfig(o *injectOptions) (*config.Config, error) {
+func loadSidecarConfig(o *Options) (*config.Config, error) {
 	c, err := config.LoadForPod(config.Options{
 		Path:          o.File,
 		Overlay:       map[string]string{o.File: o.Config},
@@ -60,13 +60,13 @@ func (m *manifest) setGracePeriod(c *config.Config) error {
 	if grace < cleanup {
 		return fmt.Errorf("terminationGracePeriodSeconds is %.0f, but the sidecar needs %s to stop; raise it", grace.Seconds(), cleanup)
 	}
-	sidecar := yamlNamed(yamlField(m.node, "spec", "template", "spec", "initContainers"), "oncegate")
+	sidecar := named(field(m.node, "spec", "template", "spec", "initContainers"), "oncegate")
 	for name, value := range map[string]time.Duration{
 		"ONCEGATE_TERMINATION_GRACE_PERIOD": grace,
 		"ONCEGATE_DRAIN_TIMEOUT":            min(c.DrainTimeout, grace-cleanup),
 	} {
-		if variable := yamlNamed(yamlField(sidecar, "env"), name); variable != nil {
-			yamlField(variable, "value").SetString(value.String())
+		if variable := named(field(sidecar, "env"), name); variable != nil {
+			field(variable, "value").SetString(value.String())
 		}
 	}
 	return nil

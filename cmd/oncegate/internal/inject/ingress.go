@@ -1,4 +1,4 @@
-package cli
+package inject
 
 import (
 	"cmp"
@@ -60,13 +60,13 @@ func webhookServices(all []*manifest, appPort int) (added []*yaml.Node, _ error)
 		}
 		service := document.Content[0]
 		if m.Metadata.Namespace != "" {
-			*yamlField(service, "metadata", "namespace") = *yamlField(m.node, "metadata", "namespace")
+			*field(service, "metadata", "namespace") = *field(m.node, "metadata", "namespace")
 		}
 		if m.Spec.Type == "NodePort" { // some cloud load balancers reach only such Services
-			yamlField(service, "spec", "type").SetString(m.Spec.Type)
+			field(service, "spec", "type").SetString(m.Spec.Type)
 		}
-		*yamlField(service, "spec", "selector") = *expanded(yamlField(m.node, "spec", "selector"))
-		yamlField(service, "spec", "selector", "oncegate").SetString("sidecar")
+		*field(service, "spec", "selector") = *expanded(field(m.node, "spec", "selector"))
+		field(service, "spec", "selector", "oncegate").SetString("sidecar")
 		added = append(added, service)
 	}
 	return added, nil
@@ -162,7 +162,7 @@ func (m *manifest) routeRule(all []*manifest, index int, p routing.Pattern, appP
 	if err := node.Encode(path); err != nil {
 		return false, err
 	}
-	paths := yamlField(yamlField(m.node, "spec", "rules").Content[index], "http", "paths")
+	paths := field(field(m.node, "spec", "rules").Content[index], "http", "paths")
 	if old.Path == path.Path && old.PathType == path.PathType {
 		paths.Content[at] = node
 	} else {
