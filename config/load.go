@@ -280,6 +280,27 @@ func LoadForPod(o Options, mounts ...string) (*Config, error) {
 	return config, nil
 }
 
+// publicSetting matches the paths of the settings that say where and how the routes respond. The
+// empty path stands for the whole file.
+var publicSetting = regexp.MustCompile(`^(|version|namespace|public_url|probe_urls.*|mode|routes)$|` +
+	`^routes\.[^.]+(\.(path|path_prefix|host|match|methods|mode|provider)\b.*)?$`)
+
+// LoadPublic is like [Load], but ignores errors in settings that a probe of the public URL does not
+// use. It needs neither secrets nor a store. The result must never be used to serve traffic.
+func LoadPublic(o Options) (*Config, error) {
+	l := &loader{options: o, set: map[string]string{}}
+	config := l.load()
+	if config != nil {
+		l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool { return !publicSetting.MatchString(f.Field) })
+	}
+	l.hideValues()
+	l.errs.Sort()
+	if err := l.errs.Err(); err != nil {
+		return nil, err
+	}
+	return config, nil
+}
+
 // LoadStore loads only the settings that locate the store and the delivery log, and ignores
 // errors in the values of other settings. It needs no file if ONCEGATE_STORE is set. Errors
 // have the same type as those from [Load].

@@ -163,6 +163,7 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	specs = l.testKey(field, spec.TestKey, specs, secrets)
 	r.SecretsID = secretsID(r.Provider, spec, specs, secrets)
 	if l.hasError(field+".secrets") || l.hasError(field+".test_key") || l.hasError(field+".params") || l.hasError(field+".verify") {
+		r.lacksSecrets = true
 		return
 	}
 	options := verify.Options{Keys: l.options.Keys, Route: r.Name, Secrets: func() ([]string, error) { return secrets, nil }, Params: params}

@@ -203,13 +203,16 @@ type Route struct {
 	// Disabled is true for the routes and queues in Config.Disabled.
 	Disabled bool `json:"-"`
 
+	lacksSecrets    bool            // Verifier is nil only because its settings could not be loaded
 	verifiesNothing bool            // the route or its preset has verify: none
 	signsChecksum   bool            // the signature covers only a CRC of the body
 	keyedBy         keyextract.Spec // the key rule, for Config.KeyRules
 }
 
 // RequiresSignature reports whether the route's events must be signed when it is enforced.
-func (r *Route) RequiresSignature() bool { return (r.Verifier != nil || r.Disabled) && !r.WhenVerified }
+func (r *Route) RequiresSignature() bool {
+	return (r.Verifier != nil || r.lacksSecrets || r.Disabled) && !r.WhenVerified
+}
 
 // NeverStoresRequests reports whether the route stores no requests, even for events whose
 // outcome is unknown.

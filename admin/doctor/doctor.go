@@ -79,6 +79,8 @@ type Options struct {
 	// Public is the origin that senders use, such as https://shop.example. If it is empty,
 	// public_url is used, unless probes are disabled.
 	Public string
+	// SkipPublic omits everything about the public address, for a site that is not routed yet.
+	SkipPublic bool
 	// Verbose adds a finding for every URL variant that is probed.
 	Verbose bool
 	// Laravel is the directory of an app whose queue settings to check, if any. Artisan is
@@ -99,10 +101,12 @@ type Options struct {
 	writable func(dir string) error
 }
 
+const defaultTimeout = 5 * time.Second
+
 // Examine runs all checks.
 func Examine(ctx context.Context, o Options) Report {
 	if o.Timeout == 0 {
-		o.Timeout = 5 * time.Second
+		o.Timeout = defaultTimeout
 	}
 	if o.fileSystem == nil {
 		o.fileSystem = sqlitelock.NetworkFileSystem

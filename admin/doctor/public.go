@@ -1,9 +1,11 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 
 	"oncegate/config"
@@ -20,12 +22,36 @@ func ParsePublic(text string) error {
 	return nil
 }
 
+// ExaminePublic only checks that requests to each route's public URL reach oncegate. It uses
+// o.Config, o.Public, o.Verbose and o.Timeout. A route that it cannot confirm is an error.
+func ExaminePublic(ctx context.Context, o Options) Report {
+	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
+	public, ok := config.ParseOrigin(o.Public)
+	if !ok {
+		public = o.Config.PublicURL
+	}
+	var r Report
+	if len(o.Config.Routes) == 0 {
+		r.add("public", "-", Error, "the configuration has no routes", "give the oncegate.yaml that the server uses with --config")
+		return r
+	}
+	r.probeRoutes(ctx, o, public, true)
+	return r
+}
+
 // public sends test requests to the site's public address, to check that webhooks cannot
-// bypass oncegate. For each route that is not off, it tries the path and variants that the app
-// may treat as the same path, such as one with a trailing slash. The result maps the name of
-// each probed route to whether its probes found an error, such as a bypass.
+// bypass oncegate. The result maps the name of each route whose earlier probe results are
+// superseded to whether its probes found an error, such as a bypass.
 func (r *Report) public(ctx context.Context, o Options) map[string]bool {
 	c := o.Config
+	if o.SkipPublic {
+		r.add("public", "-", Skipped, "not checked whether senders can reach oncegate", "run doctor --only-public once webhooks are routed")
+		probeFailed := map[string]bool{}
+		for _, route := range c.Routes {
+			probeFailed[route.Name] = false
+		}
+		return probeFailed
+	}
 	if c.PublicURL == nil || c.ProbeInterval == 0 {
 		r.add("probe", "-", Skipped, "periodic probes are off, so oncegate will not notice if webhooks start to bypass it", "set public_url, and keep probe_interval above 0")
 	}
@@ -33,12 +59,25 @@ func (r *Report) public(ctx context.Context, o Options) map[string]bool {
 	if !ok && c.ProbeInterval > 0 {
 		public = c.PublicURL
 	}
-	if public == nil {
+	// A pod cannot see the resources that route webhooks to it, so only a probe can confirm them.
+	mustConfirm := o.inPod() && len(c.Routes) > 0 && (ok || c.ProbeInterval > 0)
+	return r.probeRoutes(ctx, o, public, mustConfirm)
+}
+
+// probeRoutes tries the path of each route that is not off, and the variants that the app may treat
+// as the same path, such as one with a trailing slash. If mustConfirm is true, it is an error if a
+// route's own URL is not shown to reach oncegate. Its result is that of [Report.public].
+func (r *Report) probeRoutes(ctx context.Context, o Options, public *url.URL, mustConfirm bool) map[string]bool {
+	switch {
+	case public == nil && mustConfirm:
+		r.add("public", "-", Error, "cannot check that webhooks reach oncegate, because public_url is not set", "set public_url to the address that providers use, such as https://shop.example")
+		return nil
+	case public == nil:
 		r.add("public", "-", Skipped, "not checked whether senders can reach oncegate", "run with --public https://shop.example")
 		return nil
 	}
 	probeFailed := map[string]bool{}
-	for _, route := range c.Routes {
+	for _, route := range o.Config.Routes {
 		if route.Mode == config.ModeOff {
 			r.add("public", route.Name, Skipped, "not probed: the route is off", "")
 			continue
@@ -46,9 +85,15 @@ func (r *Report) public(ctx context.Context, o Options) map[string]bool {
 		if route.ProbeExactURL {
 			r.add("public", route.Name, Skipped, "URL variants are not probed, and may bypass oncegate", "make sure that the app verifies signatures itself")
 		}
-		p := probe.Prober{Client: probe.NewClient(2 * o.Timeout), Namespace: c.Namespace, Route: route}
-		for _, at := range probe.Origins(route.Origin(public), c.ProbeURLs) {
-			findings := Probed(route, at, p.Survey(ctx, at), o.Verbose)
+		p := probe.Prober{Client: probe.NewClient(2 * o.Timeout), Namespace: o.Config.Namespace, Route: route}
+		for _, at := range probe.Origins(route.Origin(public), o.Config.ProbeURLs) {
+			results := p.Survey(ctx, at)
+			findings := Probed(route, at, results, o.Verbose)
+			reached := len(results) > 0 && results[0].By == probe.Oncegate
+			if mustConfirm && at.Public && !reached && findings.Errors() == 0 {
+				findings.add("public", route.Name, Error, "could not confirm that webhooks reach oncegate",
+					"follow the advice above, or send a test event from the provider and look for it in oncegate status")
+			}
 			*r = append(*r, findings...)
 			probeFailed[route.Name] = probeFailed[route.Name] || findings.Errors() > 0
 		}
@@ -93,14 +138,20 @@ func probeVerdict(at probe.Origin, r probe.Result, own bool) (v Verdict, advice 
 	switch {
 	case r.By == probe.Oncegate, r.By == probe.Nobody, r.By == probe.None && !at.Public:
 		return OK, ""
+	case r.SiteResponds:
+		return Error, "the site responds, but cannot reach oncegate; check that oncegate is running; in Kubernetes, " +
+			"check that every NetworkPolicy for the pods admits port 9179, and that the Service has endpoints"
 	case r.By == probe.None && own:
-		return Error, "check that senders use this address and that oncegate is running"
+		return Error, "check that senders use this address and that oncegate is running; if this machine cannot " +
+			"reach the site, run doctor --only-public on one that can"
 	case r.By == probe.None:
 		return Warning, "a firewall may be dropping this URL variant; try again"
 	case r.By == probe.Blocked:
 		return Warning, "could not check for a bypass; allow this server's IP address in the firewall"
 	case r.By == probe.Unsure:
 		return Warning, "check in the app's log whether the webhook handler ran; if so, make the web server send this URL variant to oncegate"
+	case own && at.Public:
+		return Error, "make the web server, Ingress or HTTPRoute send this URL to oncegate; see docs/guides/manual-setup.md for nginx"
 	case r.Common:
 		return Error, "make the web server send every variant of this path to oncegate, in every " +
 			"server block; see docs/guides/manual-setup.md for nginx; if an Ingress routes only the exact URL, set probe_exact_url: true"

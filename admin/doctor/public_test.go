@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -91,4 +92,48 @@ func TestPublicExplainsFailures(t *testing.T) {
 	want(t, examine("http://127.0.0.1:1", 0), "public", Error, "connection refused")
 	want(t, examine("http://"+silent.Addr().String(), 5*time.Millisecond), "public", Error, "timed out")
 	want(t, examine("", 0), "public", Skipped, "not checked")
+}
+
+// ingress starts a site that responds to the webhook's path with status, and to other paths with 404.
+func ingress(t *testing.T, status int) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/stripe/webhook" {
+			http.NotFound(w, r)
+			return
+		}
+		w.WriteHeader(status)
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func TestOnlyAProbeThatReachesOncegateConfirmsTheRouting(t *testing.T) {
+	c := load(t, "probe_exact_url: true\n", "")
+	for name, examine := range map[string]func(public string) Report{
+		"only the public URL": func(public string) Report { return ExaminePublic(t.Context(), Options{Config: c, Public: public}) },
+		"in a pod": func(public string) (r Report) {
+			r.public(t.Context(), Options{Config: c, Public: public, inPod: func() bool { return true }})
+			return r
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if r := examine(site(t, c, "-")); r.Errors() > 0 {
+				t.Errorf("a routed site has errors: %+v", r)
+			}
+			for _, test := range []struct{ public, want string }{
+				{"", "public_url is not set"},
+				{ingress(t, http.StatusOK), "Ingress or HTTPRoute"},
+				{ingress(t, http.StatusNotFound), "Ingress or HTTPRoute"},
+				{ingress(t, http.StatusForbidden), "could not confirm"},
+				{ingress(t, http.StatusGatewayTimeout), "admits port 9179"},
+				{"http://127.0.0.1:1", "--only-public"},
+			} {
+				r := examine(test.public)
+				explains := func(f Finding) bool { return f.Verdict == Error && strings.Contains(f.Found+f.Advice, test.want) }
+				if !slices.ContainsFunc(r, explains) {
+					t.Errorf("got %+v, want an error with %q", r, test.want)
+				}
+			}
+		})
+	}
 }

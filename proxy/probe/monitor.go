@@ -33,12 +33,13 @@ type Monitor struct {
 // Findings are the results of probing one route. Each string is empty if no probe found that
 // problem.
 type Findings struct {
-	Reached     bool   // the probe of the exact public URL reached oncegate
-	Unreachable string // why that probe got no response
-	Stripped    string // the signature headers which that probe lost on the way
-	Blocked     string // the first probe of the route's own path that a firewall rejected
-	Bypass      string // the first probe that bypassed oncegate
-	Stranger    string // the ID of a replica at the public address that uses another store
+	Reached      bool   // the probe of the exact public URL reached oncegate
+	Unreachable  string // why that probe got no response
+	SiteResponds bool   // that probe got no response, but another path of the site did
+	Stripped     string // the signature headers which that probe lost on the way
+	Blocked      string // the first probe of the route's own path that a firewall rejected
+	Bypass       string // the first probe that bypassed oncegate
+	Stranger     string // the ID of a replica at the public address that uses another store
 }
 
 func (f Findings) healthy() bool { return f == Findings{Reached: f.Reached} }
@@ -116,6 +117,7 @@ func (m *Monitor) probeRoute(ctx context.Context, p Prober, origins []Origin) (f
 		for i, r := range p.survey(ctx, at, common) {
 			if at.Public && i == 0 {
 				found.Reached = r.By == Oncegate
+				found.SiteResponds = r.SiteResponds
 				found.Stripped = strings.Join(r.Stripped, ", ")
 			}
 			if at.Public && m.isStranger(ctx, r.Replica) {

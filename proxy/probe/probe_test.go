@@ -225,6 +225,18 @@ func TestMonitor(t *testing.T) {
 	}
 }
 
+func TestMonitorTellsABlockedPortFromAnUnreachableSite(t *testing.T) {
+	c := load(t, "")
+	silent := site(func(http.ResponseWriter, *http.Request) {})
+	for want, web := range map[bool]site{true: under("webhook", silent, app), false: silent} {
+		m := &Monitor{Log: slog.New(slog.DiscardHandler)}
+		found := m.probeRoute(t.Context(), Prober{web.client(), c.Namespace, c.Routes[0]}, Origins(c.PublicURL, nil))
+		if found.Unreachable == "" || found.SiteResponds != want {
+			t.Errorf("got %+v, want an unreachable route with SiteResponds = %t", found, want)
+		}
+	}
+}
+
 func TestMonitorIsUnsure(t *testing.T) {
 	c := load(t, "")
 	web := under("index.php", under("webhook", redirect("/"), http.NotFound), func(w http.ResponseWriter, r *http.Request) { Respond(w, r, c.Namespace, "a", c.Routes[0]) })

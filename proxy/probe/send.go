@@ -37,6 +37,9 @@ type Reply struct {
 	Mode   config.Mode // the route's mode, if an oncegate responded
 	Server string      // the Server header: untrusted text of at most 40 characters
 	Err    error       // why there was no response
+	// SiteResponds is true if By is None, but another path at the same origin got a response. The
+	// fault then lies between the site's web server or ingress and oncegate.
+	SiteResponds bool
 
 	// These fields are set only if By is Oncegate.
 	Replica  string   // the ID of the replica: untrusted text of at most 40 characters
@@ -118,7 +121,9 @@ func (p Prober) methods() []string {
 	return p.Route.Methods
 }
 
-func (p Prober) acceptsUnsigned() bool { return p.Route.Verifier == nil || p.Route.WhenVerified }
+// acceptsUnsigned reports whether the app may act on an unsigned request. That is unknown for a
+// route with an invalid configuration.
+func (p Prober) acceptsUnsigned() bool { return !p.Route.RequiresSignature() || p.Route.Disabled }
 
 // Send sends one probe to a raw target at an origin (scheme and host). Unlike Survey, it
 // does not check whether the path exists in the app, so even an ordinary 404 is reported as

@@ -59,6 +59,7 @@ func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Varia
 		if p.blocked(ctx, at, own.Variant, own.Reply) {
 			own.By = Blocked
 		}
+		own.SiteResponds = own.By == None && p.Send(ctx, at.URL, "/"+nobody).By != None
 	} else {
 		own.Reply = p.try(ctx, at, own.Variant)
 	}

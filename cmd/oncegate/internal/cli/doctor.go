@@ -27,6 +27,8 @@ type doctorFlags struct {
 	public     string
 	laravel    string
 	artisan    string
+	onlyPublic bool
+	skipPublic bool
 	asJSON     bool
 	verbose    bool
 }
@@ -45,10 +47,15 @@ If public_url or --public is set, also test that webhooks cannot bypass oncegate
 sends a probe to each URL variant of each route, over HTTP and HTTPS. A probe that
 bypasses oncegate reaches the app as an unsigned request without a body.
 
+--only-public sends only these probes, and fails unless every route's public URL
+reaches oncegate. It needs the configuration file, but no secrets and no store, so
+you can run it on your own machine. In Kubernetes, doctor is always this strict.
+
 doctor does not fix anything itself. It exits with status 1 if it finds an error.
 Run it as root or as the user that runs oncegate.`,
 		Example: `  oncegate doctor
-  oncegate doctor --public https://shop.example --nginx /etc/nginx/sites-enabled/shop`,
+  oncegate doctor --public https://shop.example --nginx /etc/nginx/sites-enabled/shop
+  oncegate doctor --config oncegate.yaml --only-public`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.doctor(cmd.Context(), &flags)
@@ -61,6 +68,10 @@ Run it as root or as the user that runs oncegate.`,
 	cmd.Flags().StringVar(&flags.laravel, "laravel", "", "check the queue settings of the Laravel app in this `folder`; boots the app as its owner")
 	cmd.Flags().StringVar(&flags.artisan, "artisan", "/usr/share/oncegate/artisan", "with --laravel: the `path` of oncegate's artisan wrapper")
 	cmd.Flags().StringVar(&flags.public, "public", "", "the site's public `URL`, without a path (default: public_url)")
+	cmd.Flags().BoolVar(&flags.onlyPublic, "only-public", false, "check only that the public URL reaches oncegate")
+	cmd.Flags().BoolVar(&flags.skipPublic, "skip-public", false, "check everything except the public URL")
+	cmd.MarkFlagsMutuallyExclusive("skip-public", "only-public")
+	cmd.MarkFlagsMutuallyExclusive("skip-public", "public")
 	cmd.Flags().BoolVarP(&flags.verbose, "verbose", "v", false, "list every URL that was tested, not only those with problems")
 	cmd.Flags().BoolVar(&flags.asJSON, "json", false, "print JSON")
 	return cmd
@@ -84,7 +95,11 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 			return &usageError{fmt.Errorf("--public %w", err)}
 		}
 	}
-	c, err := config.Load(p.find(flags.options(p.env)))
+	load := config.Load
+	if flags.onlyPublic {
+		load = config.LoadPublic
+	}
+	c, err := load(p.find(flags.options(p.env)))
 	var configErrs strictyaml.Errors
 	if errors.As(err, &configErrs) {
 		return p.printReport(reportOf(configErrs), flags.asJSON)
@@ -92,12 +107,16 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 		return err
 	}
 	o := doctor.Options{Config: c, FPM: fpm, Nginx: nginx, Apache: apache, Public: flags.public, Verbose: flags.verbose}
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+	if flags.onlyPublic {
+		return p.printReport(doctor.ExaminePublic(ctx, o), flags.asJSON)
+	}
+	o.SkipPublic = flags.skipPublic
 	o.SiteCopy = p.checkSiteCopy(&flags.configFlags)
 	o.Laravel = flags.laravel
 	o.Artisan = flags.artisan
 	o.ClaimsToken = p.getenv("ONCEGATE_CLAIMS_TOKEN")
-	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
-	defer cancel()
 	if c.Store.IsFile() {
 		if _, err := os.Stat(c.Store.Path); errors.Is(err, os.ErrNotExist) {
 			return p.printReport(doctor.Examine(ctx, o), flags.asJSON)

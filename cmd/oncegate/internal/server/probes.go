@@ -31,9 +31,9 @@ func (s *service) sharesStore(ctx context.Context, replica string) bool {
 
 func (s *service) probed(route string, found probe.Findings) {
 	signals := fleet.Signals{PublicURL: fleet.NewCheck(found.Unreachable), Blocked: fleet.NewCheck(found.Blocked)}
-	// If the public URL did not respond and no probe bypassed oncegate, keep the previous
+	// If the site did not respond at all and no probe bypassed oncegate, keep the previous
 	// bypass result. An unanswered probe does not show that a bypass was fixed.
-	if found.Bypass != "" || found.Unreachable == "" {
+	if found.Bypass != "" || found.Unreachable == "" || found.SiteResponds {
 		signals.Bypass = fleet.NewCheck(found.Bypass)
 	}
 	if found.Reached {
