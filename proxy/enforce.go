@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"oncegate/engine"
 	"oncegate/engine/problem"
 	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
 	"oncegate/transport/httpserver"
 	"oncegate/transport/inflight"
 )
@@ -160,10 +162,15 @@ func (x *exchange) screenUnsigned() error {
 	return nil
 }
 
+var errAppStarting = &forward.Error{Kind: forward.Unreached, Err: errors.New("the app is still starting")}
+
 func (x *exchange) deliverEvents(ctx context.Context) engine.Result {
 	var claim engine.Claimer = engine.Direct{}
-	if x.route.Inbox.On {
+	switch {
+	case x.route.Inbox.On:
 		claim = engine.ViaInbox{}
+	case x.h.appStarting(ctx, x.route.Upstream):
+		return engine.Reject(errAppStarting)
 	}
 	return x.fallBack(ctx, x.callEngine(ctx, claim))
 }

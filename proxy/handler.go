@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -30,14 +31,18 @@ type Options struct {
 	Log    *slog.Logger
 	// Replica, if set, returns the ID by which responses to probes identify this replica.
 	Replica func() string
+	// AppStarting, if set, reports whether an upstream accepts requests but cannot run them yet.
+	// Deliveries that would be sent to it at once are then rejected without a claim.
+	AppStarting func(context.Context, config.Upstream) bool
 }
 
 // A Handler serves the public listener. It is safe for concurrent use.
 type Handler struct {
-	engine  *engine.Engine
-	tel     *telemetry.Telemetry
-	log     *slog.Logger
-	replica func() string
+	engine      *engine.Engine
+	tel         *telemetry.Telemetry
+	log         *slog.Logger
+	replica     func() string
+	appStarting func(context.Context, config.Upstream) bool
 
 	limiter         *inflight.Limiter
 	unauthenticated *inflight.ClientLimiter
@@ -73,12 +78,16 @@ func New(o Options) *Handler {
 	if o.Replica == nil {
 		o.Replica = func() string { return "unnamed" }
 	}
+	if o.AppStarting == nil {
+		o.AppStarting = func(context.Context, config.Upstream) bool { return false }
+	}
 	e := o.Engine
 	h := &Handler{
 		engine:          e,
 		tel:             e.Telemetry(),
 		log:             o.Log,
 		replica:         o.Replica,
+		appStarting:     o.AppStarting,
 		limiter:         e.Limiter(),
 		pageLocks:       pageLocks{locker: e.Locker(), tel: e.Telemetry()},
 		bodyTimeout:     30 * time.Second,

@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -61,28 +63,101 @@ func (s *fixture) wantNotReady(t *testing.T) {
 	}
 }
 
+// command runs an oncegate command with the sidecar's configuration, and returns its output.
+func (s *fixture) command(t *testing.T, name string) (string, error) {
+	out, err := exec.Command(binary(t), name, "--config", s.file).CombinedOutput()
+	return string(out), err
+}
+
 func (s *fixture) preStop(t *testing.T) {
 	t.Helper()
-	if out, err := exec.Command(binary(t), "prestop", "--config", s.file).CombinedOutput(); err != nil {
+	if out, err := s.command(t, "prestop"); err != nil {
 		t.Fatalf("prestop: %v: %s", err, out)
 	}
 }
 
-func TestSidecarWithWrongUpstreamIsNotReady(t *testing.T) {
+func TestWrongUpstreamStopsOnlyTheRolloutOfAWholeSite(t *testing.T) {
 	t.Parallel()
 	closed := fmt.Sprintf("http://127.0.0.1:%d", testenv.Port(t))
 	otherProtocol := "fcgi://" + newPodApp(t, http.StatusOK).Listener.Addr().String() + "?root=/app"
-	for _, s := range []*fixture{serveSidecar(t, "web", closed, ""), serveSidecar(t, "web", otherProtocol, "")} {
+	for _, s := range []*fixture{serveSidecar(t, "whole-site", closed, ""), serveSidecar(t, "whole-site", otherProtocol, "")} {
 		s.waitForLog(t, "waiting for the app")
 		s.wantNotReady(t)
 	}
+	serveSidecar(t, "web", closed, "").wantReady(t)
 	serveSidecar(t, "worker", closed, "").wantReady(t)
+}
+
+// A ready pod whose inbox waits for the app must not look healthy.
+func TestStatusReportsAnAppThatNeverRespondedToItsSidecar(t *testing.T) {
+	t.Parallel()
+	s := serveSidecar(t, "web", newPodApp(t, http.StatusBadGateway).URL, "mode: inbox")
+	s.wantReady(t)
+	testenv.Eventually(t, "status reports the app", func() bool {
+		out, _ := s.command(t, "status") // the exit status depends on how long the app has been down
+		return strings.Contains(out, "The app is unreachable")
+	})
+}
+
+func TestOnlyWorkerPodsWaitForTheStore(t *testing.T) {
+	t.Parallel()
+	app := newPodApp(t, http.StatusOK)
+	down := fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/down", testenv.Port(t))
+	worker := serveSidecar(t, "worker", app.URL, down)
+	for _, kind := range []string{"web", "whole-site"} {
+		s := serveSidecar(t, kind, app.URL, down)
+		s.wantReady(t)
+		if status := <-s.getAsync(t, "/page"); status != http.StatusOK {
+			t.Errorf("in a %s pod, a page returned %d", kind, status)
+		}
+	}
+	worker.wantNotReady(t)
+}
+
+func TestWebPodStartsWithAnUnusableStore(t *testing.T) {
+	t.Parallel()
+	corrupt := filepath.Join(testenv.Dir(t), "corrupt.db")
+	writeFile(t, corrupt, strings.Repeat("not a database", 100))
+	serveSidecar(t, "web", newPodApp(t, http.StatusOK).URL, "store: sqlite://"+corrupt).wantReady(t)
+}
+
+func TestSidecarReportsAWrongStoreURL(t *testing.T) {
+	t.Parallel()
+	var messages testenv.Buffer
+	channel := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&messages, r.Body) }))
+	defer channel.Close()
+	app := newPodApp(t, http.StatusOK)
+	s := serveSidecar(t, "web", app.URL, fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/typo\nnotify: %s", testenv.Port(t), channel.URL))
+	s.wantReady(t)
+
+	if got := <-s.deliverAsync(t, "evt_1"); got.Status != http.StatusServiceUnavailable || app.events.Load() > 0 {
+		t.Errorf("a delivery got %+v and ran %d times, want a 503 and no run", got, app.events.Load())
+	}
+	if out, err := s.command(t, "doctor"); err == nil || !regexp.MustCompile(`(?m)^error +store `).MatchString(out) {
+		t.Errorf("doctor ended with %v, want an error about the store:\n%s", err, out)
+	}
+	testenv.Eventually(t, "a notification is sent", func() bool { return strings.Contains(messages.String(), "store is unreachable") })
+}
+
+// Without a readiness probe on the app, a pod receives webhooks as soon as nginx listens.
+func TestSidecarHoldsNoEventWhileTheAppStarts(t *testing.T) {
+	t.Parallel()
+	app := newPodApp(t, http.StatusBadGateway)
+	s := serveSidecar(t, "web", app.URL, "on_unknown: hold")
+	s.wantReady(t)
+	if got := <-s.deliverAsync(t, "evt_1"); got.Result != "unreached" {
+		t.Errorf("while the app starts, got %+v, want unreached", got)
+	}
+	app.status.Store(http.StatusOK)
+	if got := <-s.deliverAsync(t, "evt_1"); got.Result != "fresh" {
+		t.Errorf("as soon as the app has started, got %+v, want fresh", got)
+	}
 }
 
 func TestSidecarSendsInboxEventsOnlyWhileTheAppRuns(t *testing.T) {
 	t.Parallel()
 	app := newPodApp(t, http.StatusBadGateway) // nginx has started, but PHP-FPM has not
-	s := serveSidecar(t, "web", app.URL, "mode: inbox")
+	s := serveSidecar(t, "whole-site", app.URL, "mode: inbox")
 	storeEvent := func(id string, wantSent int32) {
 		t.Helper()
 		if got := <-s.deliverAsync(t, id); got.Status/100 != 2 {
@@ -153,35 +228,22 @@ func TestSidecarEndsKeepAliveConnectionsAfterPreStop(t *testing.T) {
 	getPage(true)
 }
 
-func TestSidecarStaysReadyAfterRestartDuringStoreOutage(t *testing.T) {
+func TestInvalidConfigurationStopsOnlyANewPod(t *testing.T) {
 	t.Parallel()
 	app := newPodApp(t, http.StatusOK)
 	s := serveSidecar(t, "web", app.URL, "")
 	s.wantReady(t)
-	restart := func() {
-		t.Helper()
-		if err := s.cmd.Process.Kill(); err != nil {
-			t.Fatal(err)
-		}
-		<-s.ended
-		s.startUntil(t, "/livez", "--sidecar=web")
+	if err := s.cmd.Process.Kill(); err != nil {
+		t.Fatal(err)
 	}
+	<-s.ended
 	writeFile(t, s.file, s.configText(app.URL, "store: ${DELETED}"))
-	restart()
-	s.wantReady(t)
-	writeFile(t, s.file, s.configText(app.URL, fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/down", testenv.Port(t))))
-	restart()
-	s.wantReady(t)
-	if status := <-s.getAsync(t, "/page"); status != http.StatusOK {
-		t.Errorf("a page returned %d", status)
-	}
+	s.startUntil(t, "/readyz", "--sidecar=web")
 
-	// Simulate a new pod that inherits the volume. It must ignore the previous pod's
-	// pod-ready file, and stay unready until it has reached the store.
+	// A new pod that inherits the volume must ignore the previous pod's file.
 	writeFile(t, filepath.Join(filepath.Dir(s.file), "pod-ready"), "another-pod")
-	checks := app.checks.Load()
-	restart()
-	testenv.Eventually(t, "the new pod checks the app", func() bool { return app.checks.Load() > checks })
-	time.Sleep(time.Second) // a wrong result needs time to appear
-	s.wantNotReady(t)
+	out, err := exec.Command(binary(t), "serve", "--config", s.file, "--sidecar=web").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "DELETED") {
+		t.Errorf("a new pod's sidecar ended with %v, want an error about the variable:\n%s", err, out)
+	}
 }

@@ -19,7 +19,7 @@ func TestAdminService(t *testing.T) {
 		t.Errorf("%d services, and the policy's rules are %+v", len(m.Services), rules)
 	}
 	p := newPod(t)
-	p.start(t, m, &pods.Spec, onPostgres)
+	p.start(t, m, pods, onPostgres)
 	if ports := p.listening(t); !slices.Contains(ports, 9181) {
 		t.Errorf("the pod listens on %v, want 9181 among them", ports)
 	}

@@ -191,7 +191,7 @@ func TestReadmeExampleIsComplete(t *testing.T) {
 		t.Error(err)
 	}
 	p := newPod(t)
-	sidecar := p.start(t, m, &pods.Spec, map[string]string{"stripe": "whsec_of_the_reader_of_the_page", "store": localStore})
+	sidecar := p.start(t, m, pods, map[string]string{"stripe": "whsec_of_the_reader_of_the_page", "store": localStore})
 	out, _ := sidecar.exec("check")
 	wantTexts(t, out, " 0 warnings")
 }

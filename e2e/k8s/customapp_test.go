@@ -53,7 +53,7 @@ func TestCustomApp(t *testing.T) {
 
 	p := newPod(t)
 	forwarded := p.app(t, "127.0.0.1:8081")
-	p.start(t, after, &web.Spec, onPostgres)
+	p.start(t, after, web, onPostgres)
 	if page := p.get(t, "http://127.0.0.1:9179/page"); page != "done" || forwarded() != 1 {
 		t.Errorf("a page through oncegate: %q", page)
 	}

@@ -98,7 +98,7 @@ func (c cluster) rollOut(t *testing.T, store string) (forwarded func() int) {
 	p.hosts = "127.0.0.1 postgres.example\n"
 	p.relay(t, "127.0.0.1:5432", store)
 	forwarded = p.app(t, "127.0.0.1:8080")
-	run := p.start(t, m, &m.Workloads[0].Template.Spec, secrets["oncegate"])
+	run := p.start(t, m, m.Workloads[0].Template, secrets["oncegate"])
 	command := slices.Concat([]string{lookPath(t, "env"), "-i"}, run.env, []string{lookPath(t, "nsenter")}, run.args)
 	if err := c.write(execFile, command); err != nil {
 		t.Fatal(err)

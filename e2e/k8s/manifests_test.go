@@ -138,16 +138,14 @@ func checkGracePeriod(t *testing.T, c corev1.Container, pods *corev1.PodSpec) {
 func checkRunningSidecar(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec, secret map[string]string, app string, results []string) {
 	p := newPod(t)
 	forwarded := p.app(t, app)
-	run := p.start(t, m, &pods.Spec, secret)
+	run := p.start(t, m, pods, secret)
 	c, _ := Sidecar(&pods.Spec)
-	for _, probe := range []*corev1.Probe{c.LivenessProbe, c.ReadinessProbe} {
-		// oncegate is not ready until it has reached its store once.
-		ready := probe == c.LivenessProbe || !slices.Contains(results, "unavailable") && results != nil
-		if ready {
-			testenv.Eventually(t, "the probe succeeds", func() bool { return p.probe(probe) == nil })
-		} else if p.probe(probe) == nil {
-			t.Error("the pod is ready without a store")
-		}
+	// The store may be down. With the whole site, the sidecar waits for the app, and the test's
+	// app cannot speak FastCGI.
+	if results != nil {
+		testenv.Eventually(t, "the pod is ready", func() bool { return p.probe(c.ReadinessProbe) == nil })
+	} else if p.probe(c.ReadinessProbe) == nil {
+		t.Error("the pod is ready without its app")
 	}
 	ports := p.listening(t)
 	for _, declared := range c.Ports {

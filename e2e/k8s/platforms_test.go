@@ -184,7 +184,7 @@ func TestSidecarKeepsTheWebServersAddressRules(t *testing.T) {
 	h.serve(t, "./start", "127.0.0.1:8080")
 	h.relay(t, "127.0.0.1:5432", postgres(t))
 	m := mustBuild(t, examples+"laravel/postgres")
-	h.start(t, m, &m.Workloads[0].Template.Spec, map[string]string{"stripe": harness.Secret, "store": localStore})
+	h.start(t, m, m.Workloads[0].Template, map[string]string{"stripe": harness.Secret, "store": localStore})
 
 	for name, port := range map[string]int{"alone": 8080, "with the sidecar": 9179} {
 		t.Run(name, func(t *testing.T) {

@@ -167,8 +167,9 @@ type container struct {
 
 // start starts the sidecar with the environment, volumes and user from its manifest. secret
 // is the data of the "oncegate" Secret.
-func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map[string]string) *container {
+func (p *pod) start(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec, secret map[string]string) *container {
 	t.Helper()
+	spec := &pods.Spec
 	c, ok := Sidecar(spec)
 	if !ok {
 		t.Fatal("the pod has no oncegate")
@@ -204,6 +205,9 @@ func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map
 		if v.ValueFrom != nil && v.ValueFrom.FieldRef != nil && v.ValueFrom.FieldRef.FieldPath == "status.podIP" {
 			value = podIP
 		}
+		if v.Name == "POD_KIND" {
+			value = pods.Annotations["oncegate/pod"]
+		}
 		run.env = append(run.env, v.Name+"="+value)
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "$("+v.Name+")", value)
@@ -211,7 +215,7 @@ func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map
 	}
 	run.Process = testenv.Run(t, testenv.Command{
 		Name: "oncegate", Path: lookPath(t, "nsenter"), Args: slices.Concat(run.args, args), Env: run.env,
-		Ready: func() error { return p.probe(c.StartupProbe) },
+		Ready: func() error { return p.probe(c.LivenessProbe) },
 	})
 	return run
 }

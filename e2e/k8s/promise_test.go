@@ -104,7 +104,7 @@ func newPromiseFixture(t *testing.T) *promiseFixture {
 
 	m := configured(t, "laravel/postgres", promiseConfig)
 	secret := map[string]string{"stripe": harness.Secret, "store": login + "127.0.0.1:5432/oncegate"}
-	r.sidecar = p.start(t, m, &m.Workloads[0].Template.Spec, secret)
+	r.sidecar = p.start(t, m, m.Workloads[0].Template, secret)
 	r.awaitReady = func() {
 		c, _ := Sidecar(&m.Workloads[0].Template.Spec)
 		for end := time.Now().Add(time.Minute); p.probe(c.ReadinessProbe) != nil; time.Sleep(20 * time.Millisecond) {

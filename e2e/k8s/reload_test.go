@@ -20,7 +20,7 @@ func startPod(t *testing.T, config, app string, secret map[string]string) *pod {
 	t.Helper()
 	m, p := configured(t, "laravel/sqlite", config), newPod(t)
 	p.app(t, app)
-	p.start(t, m, &m.Workloads[0].Template.Spec, secret)
+	p.start(t, m, m.Workloads[0].Template, secret)
 	return p
 }
 

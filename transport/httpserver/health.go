@@ -28,9 +28,9 @@ type HealthOptions struct {
 	Metrics http.Handler
 	// Store returns the last known state of the store. It must not block.
 	Store func() StoreState
-	// Reached reports whether the store has ever been usable and, for a sidecar, whether the
-	// app has ever responded. It must not block.
-	Reached func() bool
+	// Ready reports whether the dependencies that the process waits for at startup, such as the
+	// store, have responded. It must not block.
+	Ready   func() bool
 	Version string
 	Log     *slog.Logger
 }
@@ -39,7 +39,7 @@ type HealthOptions struct {
 // It is safe for concurrent use.
 //
 //	GET /livez    always 200
-//	GET /readyz   200 between Ready and Drain if the store has been reached, otherwise 503
+//	GET /readyz   200 between Ready and Drain if HealthOptions.Ready is true, otherwise 503
 //	GET /metrics  Prometheus metrics
 //
 // The listener shares no limits with the public listener and never queries the store, so it
@@ -50,9 +50,6 @@ type HealthOptions struct {
 // body:
 //
 //	{"status":"ready","store":"unreachable","version":"1.2.3"}
-//
-// A process that has never reached a usable store stays "starting". It is probably
-// misconfigured, and must not replace a working replica.
 type Health struct {
 	http  http.Server
 	phase atomic.Value // starting, ready or draining
@@ -111,7 +108,7 @@ func (s *Health) live(w http.ResponseWriter, _ *http.Request) {
 
 func (s *Health) ready(w http.ResponseWriter, _ *http.Request) {
 	phase := s.phase.Load().(string)
-	if phase == ready && !s.o.Reached() {
+	if phase == ready && !s.o.Ready() {
 		phase = starting
 	}
 	status := http.StatusOK

@@ -23,7 +23,7 @@ func startHealth(t *testing.T, store func() StoreState) (s *Health, url string, 
 				t.Error(err)
 			}
 		}),
-		Store: store, Reached: func() bool { return true }, Version: "1.2.3", Log: slog.New(slog.DiscardHandler),
+		Store: store, Ready: func() bool { return true }, Version: "1.2.3", Log: slog.New(slog.DiscardHandler),
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -116,7 +116,7 @@ func TestHealthStoreOutage(t *testing.T) {
 func TestHealthStoreNeverReached(t *testing.T) {
 	var reached atomic.Bool
 	s := NewHealth(HealthOptions{
-		Store: func() StoreState { return StoreUnreachable }, Reached: reached.Load, Metrics: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler),
+		Store: func() StoreState { return StoreUnreachable }, Ready: reached.Load, Metrics: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler),
 	})
 	s.Ready()
 	check := func(path string, want int, phase string) {

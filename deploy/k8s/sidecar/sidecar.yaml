@@ -19,7 +19,8 @@ spec:
         - {name: oncegate, containerPort: 9179}
         - {name: oncegate-health, containerPort: 9180}
         env:
-        # Annotate a pod that has no web server with "oncegate/pod: worker".
+        # The annotation "oncegate/pod" is "worker" if the pod has no web server, and
+        # "whole-site" if pages pass through the sidecar.
         - name: POD_KIND
           valueFrom: {fieldRef: {fieldPath: "metadata.annotations['oncegate/pod']"}}
         # Avoid the default port 8080, which the app may be using.
@@ -38,17 +39,13 @@ spec:
         # Stop sending work to the app as soon as the pod starts terminating.
         lifecycle:
           preStop: {exec: {command: [/usr/bin/oncegate, prestop]}}
-        # The app's containers start after this probe succeeds.
-        startupProbe:
-          httpGet: {path: /livez, port: 9180}
-          periodSeconds: 1
-          failureThreshold: 60
         livenessProbe:
           httpGet: {path: /livez, port: 9180}
+          initialDelaySeconds: 60
           periodSeconds: 10
           timeoutSeconds: 5
-        # An unready sidecar also stops the pod's pages, so this probe only guards the start.
-        # The liveness probe restarts a sidecar that hangs.
+        # This probe stops a rollout if the sidecar exits on an invalid configuration. An unready
+        # sidecar also stops the pod's pages, so only the liveness probe reacts to one that hangs.
         readinessProbe:
           httpGet: {path: /readyz, port: 9180}
           periodSeconds: 1

@@ -1,6 +1,6 @@
 # Sends all of the site's traffic through the sidecar, and blocks direct access to the app. Copy
 # this directory, and change the name "shop" and the ports to your own. On a live site, apply
-# `sidecar`, `service` and `policy` one at a time.
+# `sidecar` with `pods`, then `service`, and then `policy`.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-components: [service, policy]
+components: [pods, service, policy]

@@ -51,14 +51,16 @@ slow, lines are dropped so that requests are not delayed.`,
 
 func addRoleFlags(cmd *cobra.Command, r *server.Role) {
 	cmd.Flags().BoolVar(&r.DropRoutes, "drop-routes", false, "if the inbox has events for removed routes, mark them as dead instead of failing to start")
-	cmd.Flags().Func("sidecar", "run as a Kubernetes sidecar in this `kind` of pod: web, or worker if it has no web server", func(kind string) error {
+	cmd.Flags().Func("sidecar", "run as a Kubernetes sidecar in this `kind` of pod: web, whole-site if pages pass through it too, or worker if it has no web server", func(kind string) error {
 		switch kind {
 		case "web", "": // the manifests pass an empty value for a pod without the annotation
 			r.Pod = server.WebPod
+		case "whole-site":
+			r.Pod = server.WholeSitePod
 		case "worker":
 			r.Pod = server.WorkerPod
 		default:
-			return errors.New("must be web or worker")
+			return errors.New("must be web, whole-site or worker")
 		}
 		return nil
 	})

@@ -40,9 +40,7 @@ func (s *service) watchApps(ctx context.Context, svc *admin.Service) {
 	for s.Pod != WorkerPod && sleep.For(ctx, appCheckInterval) {
 		c := s.current.Load()
 		var routes []*config.Route
-		// Check no routes while the pod starts or oncegate shuts down, because the app may well
-		// be down at those times.
-		if starting := s.Pod == WebPod && !s.podReady.Load(); !starting && !s.draining.Load() {
+		if !s.draining.Load() { // the app may well stop first
 			routes = c.RoutesAndQueues()
 		}
 		reading, cancel := context.WithTimeout(ctx, appCheckTimeout)
@@ -50,13 +48,14 @@ func (s *service) watchApps(ctx context.Context, svc *admin.Service) {
 		// from the store, the check still tests whether each upstream accepts connections.
 		signals, _ := svc.Signals(reading)
 		cancel()
-		s.monitor.apps.check(ctx, c, routes, signals)
+		s.monitor.apps.check(ctx, c, routes, signals, s.awaitingApp.Load())
 	}
 }
 
 // check tests whether the routes' upstreams are reachable, and saves the failures in a.failed. An
-// upstream that several routes share is tested only once.
-func (a *appChecker) check(ctx context.Context, c *config.Config, routes []*config.Route, signals map[string]fleet.Signals) {
+// upstream that several routes share is tested only once. starting is true if the app has never
+// responded to this sidecar.
+func (a *appChecker) check(ctx context.Context, c *config.Config, routes []*config.Route, signals map[string]fleet.Signals, starting bool) {
 	if a.responded == nil {
 		a.responded = map[config.Upstream]time.Time{}
 	}
@@ -64,7 +63,7 @@ func (a *appChecker) check(ctx context.Context, c *config.Config, routes []*conf
 	for _, r := range routes {
 		gateway := signals[r.Name].Gateway
 		failedSince := gateway.Failed() && gateway.At.After(a.responded[r.Upstream])
-		needsRequest[r.Upstream] = needsRequest[r.Upstream] || failedSince
+		needsRequest[r.Upstream] = needsRequest[r.Upstream] || failedSince || starting
 	}
 	failures := map[config.Upstream]error{}
 	for u, request := range needsRequest {
@@ -96,12 +95,8 @@ func (a *appChecker) test(ctx context.Context, c *config.Config, u config.Upstre
 	if !request {
 		return nil
 	}
-	var host string
-	if c.PublicURL != nil {
-		host = c.PublicURL.Host
-	}
 	began := time.Now()
-	if err := checkUpstream(ctx, u, host); err != nil {
+	if err := checkUpstream(ctx, c, u); err != nil {
 		return err
 	}
 	a.responded[u] = began

@@ -22,7 +22,7 @@ func TestAppCheckNoticesFailureAndRecoveryWithoutTraffic(t *testing.T) {
 	var checker appChecker
 	want := func(failed bool, totalRequests int64) {
 		t.Helper()
-		checker.check(t.Context(), c, c.Routes, signals)
+		checker.check(t.Context(), c, c.Routes, signals, false)
 		if got := checker.failures()["stripe"]; got.Failed() != failed || requests.Load() != totalRequests {
 			t.Fatalf("check = %+v after %d requests, want failed = %v after %d", got, requests.Load(), failed, totalRequests)
 		}
@@ -46,7 +46,7 @@ func TestUnavailablePagesFailOnlyRouteWhoseDeliveryFailed(t *testing.T) {
 		app := config.Upstream{Scheme: "http", Address: web.Listener.Addr().String()}
 		c := &config.Config{Routes: []*config.Route{{Name: "stripe", Upstream: app}, {Name: "github", Upstream: app}}}
 		var checker appChecker
-		checker.check(t.Context(), c, c.Routes, map[string]fleet.Signals{"stripe": {Gateway: fleet.NewCheck(http.StatusText(status))}})
+		checker.check(t.Context(), c, c.Routes, map[string]fleet.Signals{"stripe": {Gateway: fleet.NewCheck(http.StatusText(status))}}, false)
 		if got := checker.failures(); !got["stripe"].Failed() || got["github"].Failed() != otherFails {
 			t.Errorf("after status %d, failures = %+v", status, got)
 		}

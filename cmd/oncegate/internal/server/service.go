@@ -146,15 +146,17 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	undo = append(undo, func() error { return s.gate.Close(context.WithoutCancel(ctx)) })
 	s.inbox = dispatch.New(dispatch.Options{Gate: s.gate, Store: s.guard, Namespace: c.Namespace, Log: s.log})
 	undo = append(undo, func() error { s.inbox.Stop(); return nil })
-	s.awaitingApp.Store(s.Pod == WebPod)
-	s.inbox.SetSuspended(s.Pod == WebPod)
+	s.awaitingApp.Store(s.Pod.servesPages())
+	s.inbox.SetSuspended(s.Pod.servesPages())
 	s.engine, err = engine.New(engine.Options{Config: c, Gate: s.gate, Inbox: s.inbox, Telemetry: s.tel, Log: s.log})
 	if err != nil {
 		return err
 	}
 	undo = append(undo, s.engine.Close)
 	s.inbox.Attach(s.engine)
-	s.handler = proxy.New(proxy.Options{Engine: s.engine, Log: s.log, Replica: func() string { return s.fleet.ID() }})
+	s.handler = proxy.New(proxy.Options{
+		Engine: s.engine, Log: s.log, Replica: func() string { return s.fleet.ID() }, AppStarting: s.appStarting,
+	})
 	if err := s.startClaims(c); err != nil {
 		return err
 	}
@@ -211,8 +213,9 @@ func (s *service) openStore(ctx context.Context, c *config.Config) error {
 	if err != nil {
 		return err
 	}
+	pagesDependOnProcess := s.KeepServing || s.Pod.servesPages()
 	s.store, err = storecheck.Open(ctx, backend, storecheck.Options{
-		Accept: c.Store.AcceptRisks, Local: c.Store.IsFile(), KeepTrying: s.KeepServing, Timeout: c.StoreTimeout, Log: s.log,
+		Accept: c.Store.AcceptRisks, Local: c.Store.IsFile(), KeepTrying: pagesDependOnProcess, Timeout: c.StoreTimeout, Log: s.log,
 	})
 	if err != nil {
 		return errors.Join(fmt.Errorf("store %s: %w", c.Store, err), backend.Close())
@@ -270,7 +273,7 @@ func (s *service) storeState() httpserver.StoreState {
 }
 
 func (s *service) listenAndServe() {
-	s.health = httpserver.NewHealth(httpserver.HealthOptions{Metrics: s.tel.Metrics(), Store: s.storeState, Reached: s.reached, Version: s.version, Log: s.log})
+	s.health = httpserver.NewHealth(httpserver.HealthOptions{Metrics: s.tel.Metrics(), Store: s.storeState, Ready: s.ready, Version: s.version, Log: s.log})
 	s.serving.Go(func() {
 		if err := s.health.Serve(s.healthListener); err != nil {
 			s.listenerErr <- fmt.Errorf("health listener: %w", err)

@@ -23,15 +23,18 @@ type PodKind int
 
 // The kinds of pod.
 const (
-	NoPod     PodKind = iota // oncegate is not a sidecar
-	WebPod                   // the app serves the configured upstreams
-	WorkerPod                // the pod has no web server, so oncegate does not wait for one
+	NoPod        PodKind = iota // oncegate is not a sidecar
+	WebPod                      // the app serves the configured upstreams, and its pages bypass the sidecar
+	WholeSitePod                // the app's pages pass through the sidecar too
+	WorkerPod                   // the pod has no web server, so oncegate does not wait for one
 )
+
+func (k PodKind) servesPages() bool { return k == WebPod || k == WholeSitePod }
 
 const (
 	// readyFile is created in the state directory when the pod first becomes ready, so that
-	// a restarted sidecar is ready at once. It contains the pod's name, so that a new pod on
-	// the same persistent volume ignores it.
+	// a restarted sidecar is ready at once, even if a secret is missing. It contains the pod's
+	// name, so that a new pod on the same persistent volume ignores it.
 	readyFile = "pod-ready"
 
 	// appCheckPath is the URL path that the sidecar requests to see whether the app has
@@ -44,16 +47,18 @@ const (
 	// waits for PHP-FPM. After that it means maintenance, from which webhooks may be exempt.
 	appStartTime = 10 * time.Second
 
+	minPodCheckDelay   = 50 * time.Millisecond
 	maxPodCheckDelay   = 2 * time.Second
 	podWarningInterval = 10 * time.Second
 )
 
-var errAppUnavailable = errors.New("the app returned status 503")
+var (
+	errAppUnavailable = errors.New("the app returned status 503")
+	errBadGateway     = errors.New("the web server cannot reach the app")
+)
 
-// reached reports whether this replica has reached its store at least once, which the
-// readiness check requires without KeepServing. In a pod with a web server, the app must also
-// have responded.
-func (s *service) reached() bool {
+// ready reports whether this replica may receive traffic.
+func (s *service) ready() bool {
 	switch {
 	case s.KeepServing:
 		return true
@@ -78,49 +83,72 @@ func podName() string {
 	return name
 }
 
-// awaitPod marks the pod as ready once the store and the app have responded. It starts the
-// inbox workers and queue consumers once the app can accept work.
+// awaitPod marks the pod as ready. Kubernetes sends no pages to a pod whose sidecar is not
+// ready, so a sidecar waits only for what those pages need.
 //
-// If the sidecar restarts in a pod that was ready before, it is ready immediately. Otherwise
-// a restart during a store outage would take the app's ordinary pages offline.
+// It starts the inbox workers and queue consumers once the app can accept work.
 func (s *service) awaitPod(ctx context.Context) {
-	file := filepath.Join(s.current.Load().StateDir, readyFile)
-	s.podReady.Store(s.KeepServing)
-
-	warned, lastDown := time.Now(), time.Now()
-	for delay := 50 * time.Millisecond; ; delay = min(2*delay, maxPodCheckDelay) {
-		var err error
-		if s.awaitingApp.Load() {
-			err = checkApp(ctx, s.current.Load())
+	switch s.Pod {
+	case WebPod:
+		s.markPodReady()
+		s.awaitApp(ctx, func() {})
+	case WholeSitePod:
+		s.awaitApp(ctx, s.markPodReady)
+	case WorkerPod:
+		for !s.store.Reached() {
+			if !sleep.For(ctx, minPodCheckDelay) {
+				return
+			}
 		}
-		// Count a 503 as a response when deciding whether the pod is ready. An app in
-		// maintenance mode returns 503, and its rollout would otherwise never finish.
-		responded := err == nil || errors.Is(err, errAppUnavailable)
-		if !responded {
+		s.markPodReady()
+	}
+}
+
+func (s *service) markPodReady() {
+	if s.podReady.Load() {
+		return
+	}
+	file := filepath.Join(s.current.Load().StateDir, readyFile)
+	if err := os.WriteFile(file, []byte(podName()), 0o600); err != nil {
+		s.log.Warn("could not record that the pod is ready", "error", err)
+	}
+	s.podReady.Store(true)
+}
+
+// awaitApp checks the app until it can accept work, and then starts the inbox workers and queue
+// consumers. It calls responded after each response from the app.
+func (s *service) awaitApp(ctx context.Context, responded func()) {
+	warned, lastDown := time.Now(), time.Now()
+	for delay := minPodCheckDelay; ; delay = min(2*delay, maxPodCheckDelay) {
+		err := checkApp(ctx, s.current.Load())
+		// A 503 counts as a response. An app in maintenance mode returns it, and its rollout
+		// would otherwise never finish.
+		if err == nil || errors.Is(err, errAppUnavailable) {
+			responded()
+		} else {
 			lastDown = time.Now()
 		}
-		started := err == nil || time.Since(lastDown) >= appStartTime
-		if started && s.awaitingApp.Swap(false) {
+		if err == nil || time.Since(lastDown) >= appStartTime {
+			s.awaitingApp.Store(false)
 			s.inbox.SetSuspended(false)
 			s.reloadQueues()
-		}
-		if responded && s.store.Reached() && !s.podReady.Load() {
-			if err := os.WriteFile(file, []byte(podName()), 0o600); err != nil {
-				s.log.Warn("could not record that the pod is ready", "error", err)
-			}
-			s.podReady.Store(true)
-		}
-		if started && s.podReady.Load() {
 			return
 		}
-		if err != nil && time.Since(warned) >= podWarningInterval {
+		if time.Since(warned) >= podWarningInterval {
 			warned = time.Now()
-			s.log.Warn("waiting for the app", "error", err, "pod_ready", s.podReady.Load())
+			s.log.Warn("waiting for the app", "error", err, "pod_ready", s.ready())
 		}
 		if !sleep.For(ctx, delay) {
 			return
 		}
 	}
+}
+
+// appStarting reports whether the pod's web server is still waiting for the app behind it. A pod
+// receives webhooks in that state unless the app has a readiness probe. The web server's 502
+// would make their outcomes unknown, although they did not run.
+func (s *service) appStarting(ctx context.Context, u config.Upstream) bool {
+	return s.awaitingApp.Load() && errors.Is(checkUpstream(ctx, s.current.Load(), u), errBadGateway)
 }
 
 // reloadQueues starts, stops or updates the queue consumers to match the current
@@ -140,15 +168,11 @@ func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
 	for _, r := range c.RoutesAndQueues() {
 		upstreams[r.Upstream] = true
 	}
-	var host string
-	if c.PublicURL != nil {
-		host = c.PublicURL.Host
-	}
 	for u := range upstreams {
 		if u.Address == "" {
 			continue
 		}
-		switch err := checkUpstream(ctx, u, host); {
+		switch err := checkUpstream(ctx, c, u); {
 		case errors.Is(err, errAppUnavailable):
 			unavailable = err
 		case err != nil:
@@ -162,7 +186,11 @@ func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
 // checkUpstream requests appCheckPath from u, and returns an error if the app is not serving
 // requests. Merely connecting would not show that: the port may use another protocol, and
 // nginx accepts connections before PHP-FPM has started.
-func checkUpstream(ctx context.Context, u config.Upstream, host string) error {
+func checkUpstream(ctx context.Context, c *config.Config, u config.Upstream) error {
+	var host string
+	if c.PublicURL != nil {
+		host = c.PublicURL.Host
+	}
 	app, err := forward.New(forward.Upstream(u), forward.Options{})
 	if err != nil {
 		return err
@@ -179,7 +207,7 @@ func checkUpstream(ctx context.Context, u config.Upstream, host string) error {
 	defer response.Body.Close()
 	switch response.Status {
 	case http.StatusBadGateway, http.StatusGatewayTimeout:
-		return fmt.Errorf("the web server returned status %d", response.Status)
+		return fmt.Errorf("%w (status %d)", errBadGateway, response.Status)
 	case http.StatusServiceUnavailable:
 		return errAppUnavailable
 	}

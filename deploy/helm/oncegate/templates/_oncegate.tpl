@@ -107,6 +107,9 @@ deletes it while old pods still need it.
 */}}
 {{- define "oncegate.annotations" -}}
 oncegate/config: {{ required "oncegate.config must contain the text of oncegate.yaml" .Values.oncegate.config | quote }}
+{{- if eq (include "oncegate.traffic" .) "all" }}
+oncegate/pod: whole-site
+{{- end }}
 {{- end }}
 
 {{/* A hook that migrates the store if oncegate.migrationSecret is set. Include it as a separate manifest. */}}
