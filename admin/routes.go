@@ -97,7 +97,7 @@ func (svc *Service) Routes(ctx context.Context) ([]Route, error) {
 	routes := []Route{}
 	for _, r := range svc.Settings().Routes {
 		routes = append(routes, Route{
-			Name: r.Name, Path: r.Path, Provider: r.Provider, Scope: r.Scope, Mode: r.ModeName(), Off: off[r.Name], Agent: r.Agent,
+			Name: r.Name, Path: r.Pattern.String(), Provider: r.Provider, Scope: r.Scope, Mode: r.ModeName(), Off: off[r.Name], Agent: r.Agent,
 			Verified: r.Verifier != nil, OnUnknown: r.OnUnknown, OnStoreOutage: r.OnStoreOutage, Record: r.StoreRequests,
 			AppLimit: r.AppLimit.Seconds(), RetryWindow: r.RetryWindow().Seconds(), Retention: r.Retention.Seconds(), Tags: svc.tagNames(r.Scope),
 		})

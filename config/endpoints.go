@@ -62,8 +62,8 @@ func (l *loader) checkOneEndpoint(field string, spec routeSpec) {
 
 // checkOwnQuery rejects a credential in the query of a route's path, which appears in logs.
 func (l *loader) checkOwnQuery(field string, r *Route) {
-	for _, c := range r.Pattern.Query {
-		if slices.Contains(r.Expected.AuthFields, c.Query) {
+	for _, c := range slices.Concat(r.Pattern.Match, r.Pattern.Query) {
+		if len(c.In) > 0 && slices.Contains(r.Expected.AuthFields, c.Query) {
 			l.errorf(field+".path", "must not contain the query field %s, which is used for verification; remove it", c.Query)
 		}
 	}

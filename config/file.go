@@ -237,13 +237,14 @@ type topLevel struct {
 
 // routeSpec is one entry under routes.
 type routeSpec struct {
-	// The path of the webhook endpoint. The route also matches URL variants that apps treat
-	// as the same path. Either `path` or `path_prefix` is required. With a `match` on the
-	// query, `path: /` matches every path.
+	// The path and query of the URL that you registered with the provider. The route also
+	// matches URL variants that apps treat as the same. Either `path` or `path_prefix` is
+	// required.
 	//
-	// Routes with different secrets can share a path. If the URL that you registered with the
-	// provider has a fixed query, such as `?version=2`, include it. The route then accepts
-	// only that query, but still protects the whole path.
+	// If the query selects the handler, as in `/?wc-api=acme` or `/index.php?route=acme/hook`,
+	// other pages at that path do not match. Any other field, such as `version=2`, must have the
+	// given value in every verified delivery. Write `order=*` for a value that changes. Routes
+	// with different secrets can share a URL.
 	//
 	// Example: /stripe/webhook
 	Path *string `yaml:"path"`
@@ -263,7 +264,8 @@ type routeSpec struct {
 	Host []string `yaml:"host"`
 	// Conditions on the query, a header or the method that a request must also meet. A
 	// request that fails any condition passes through to the app. Routes on one path must have
-	// the same conditions, or ones that exclude each other.
+	// the same conditions, or ones that exclude each other. A condition on the query overrides
+	// the choice of the fields in `path` that select the handler.
 	//
 	// Example: {query: wc-api, equals: WC_Gateway_Paypal}
 	Match []matchSpec `yaml:"match"`

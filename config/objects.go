@@ -8,6 +8,7 @@ import (
 
 	"oncegate/keyextract"
 	"oncegate/lock/object"
+	"oncegate/transport/routing"
 )
 
 // An ObjectKind is a kind of object, such as "order". All routes and pages that lock this kind
@@ -87,8 +88,9 @@ func (v *ObjectSet) Locks() []object.Lock {
 // time as webhooks for the same object. Its requests are otherwise passed through.
 type Page struct {
 	Name string
-	// One of Path and PathMatches is set.
+	// One of Path and PathMatches is set. Pattern has the same Path, and the conditions on the query.
 	Path        string
+	Pattern     routing.Pattern
 	PathMatches *regexp.Regexp
 	Methods     []string
 	Ordering    *Ordering
@@ -122,7 +124,6 @@ func (l *loader) compilePages(c *Config) {
 
 func (l *loader) setPagePath(field string, spec pageSpec, p *Page) {
 	var err error
-	p.Path = value(spec.Path)
 	switch {
 	case spec.Path != nil && spec.PathMatches != nil:
 		l.errorf(field+".path_matches", "cannot be combined with path")
@@ -130,8 +131,11 @@ func (l *loader) setPagePath(field string, spec pageSpec, p *Page) {
 		if p.PathMatches, err = regexp.Compile(*spec.PathMatches); err != nil {
 			l.errorf(field+".path_matches", "%s", err)
 		}
-	case !isCanonicalPath(p.Path):
-		l.errorf(field+".path", "must be a path without a query or trailing slash, such as /checkout/success")
+	case spec.Path == nil:
+		l.errorf(field+".path", "is missing; set the page's path, such as path: /checkout/success")
+	default:
+		p.Pattern = l.parseURL(field+".path", *spec.Path, nil)
+		p.Path = p.Pattern.Path
 	}
 }
 

@@ -57,8 +57,9 @@ type lockSpec struct {
 
 // pageSpec is one entry under pages.
 type pageSpec struct {
-	// The path of the page. A leading `/index.php` and a trailing slash in requests are
-	// ignored. Either `path` or `path_matches` is required.
+	// The path of the page, with the query if that selects the page, as in `/?wc-ajax=checkout`.
+	// A leading `/index.php` and a trailing slash are ignored. Either `path` or `path_matches` is
+	// required.
 	//
 	// Example: /checkout/success
 	Path *string `yaml:"path"`

@@ -12,7 +12,7 @@ import (
 
 // pattern compiles the settings that select a route's requests.
 func (l *loader) pattern(field string, spec routeSpec) routing.Pattern {
-	p := routing.Pattern{IgnoreCase: spec.PathIgnoreCase}
+	p := routing.Pattern{Match: l.match(field+".match", spec.Match)}
 	switch {
 	case spec.Path != nil && spec.PathPrefix != nil:
 		l.errorf(field+".path_prefix", "cannot be combined with path")
@@ -23,10 +23,10 @@ func (l *loader) pattern(field string, spec routeSpec) routing.Pattern {
 	case spec.Path == nil:
 		l.errorf(field+".path", "is missing; set the webhook's path, such as path: /stripe/webhook")
 	default:
-		p.Path, p.Query = l.pathAndQuery(field+".path", spec)
+		p = l.parseURL(field+".path", *spec.Path, p.Match)
 	}
+	p.IgnoreCase = spec.PathIgnoreCase
 	p.Hosts = l.hosts(field+".host", spec.Host)
-	p.Match = l.match(field+".match", spec.Match)
 	return p
 }
 
@@ -39,26 +39,27 @@ func (l *loader) checkPathPrefix(field, prefix string) {
 	}
 }
 
-// pathAndQuery compiles a route's path setting.
-func (l *loader) pathAndQuery(field string, spec routeSpec) (string, []routing.Condition) {
-	p, text, _ := strings.Cut(*spec.Path, "?")
-	query := routing.ParseQuery(text)
-	selectsHandler := func(c routing.Condition) bool { return routing.MaySelectHandler(p, c.Query) }
-	invalid := func(c routing.Condition) bool { return !queryName(c.Query) || c.In[0] == "" }
+// parseURL compiles the path setting of a route or a page, which may have a query. After an error,
+// the result's Path is empty.
+func (l *loader) parseURL(field, text string, match []routing.Condition) routing.Pattern {
+	p := routing.ParseURL(text, match)
+	at, query, _ := strings.Cut(text, "?")
+	fields := slices.Concat(p.Match[:len(p.Match)-len(match)], p.Query)
 	switch {
-	case pathParameter.MatchString(p):
-		l.rejectParameter(field, p)
-	case spec.Match == nil && slices.ContainsFunc(query, selectsHandler):
-		l.errorf(field, "has a query that may select the handler; use %s", matchFor(*spec.Path))
-	case strings.ContainsAny(text, "*{<#"), slices.ContainsFunc(query, invalid):
-		l.errorf(field, "can have only query fields with fixed values, such as ?version=2; list other fields in accept_urls")
-	case !isCanonicalPath(p):
-		l.errorf(field, "must start with /, and must not contain %%, //, dot segments, a leading /index.php or a trailing slash")
+	case pathParameter.MatchString(at):
+		l.rejectParameter(field, at)
+	case !isCanonicalPath(p.Path):
+		l.errorf(field, "must start with /, and must not contain the host, %%, // or dot segments")
+	case queryPattern.MatchString(query), slices.ContainsFunc(fields, func(c routing.Condition) bool { return !queryName(c.Query) }):
+		l.errorf(field, "has a placeholder or an invalid name in its query; for a value that changes, write *, as in ?version=2&order=*")
 	default:
-		return p, query
+		return p
 	}
-	return "", nil
+	return routing.Pattern{Match: match}
 }
+
+// queryPattern matches placeholders and wildcards in a raw query, other than the value *.
+var queryPattern = regexp.MustCompile(`[{<#]|(^|[^=])\*|\*[^&]`)
 
 // pathParameter matches the start of a parameter or wildcard in the notations of common routers.
 var pathParameter = regexp.MustCompile(`[{*<(\[]|/[:$]`)
@@ -82,20 +83,6 @@ func (l *loader) rejectParameter(field, p string) {
 func isCanonicalPath(p string) bool {
 	return strings.HasPrefix(p, "/") && path.Clean(p) == p && !strings.HasPrefix(p, "/index.php") &&
 		!strings.ContainsAny(p, "?#%") && !strings.ContainsFunc(p, unicode.IsControl)
-}
-
-// matchFor suggests the path and match settings that replace a path with a query.
-func matchFor(p string) string {
-	at, query, _ := strings.Cut(p, "?")
-	name, value, _ := strings.Cut(query, "=")
-	at = strings.TrimSuffix(strings.TrimPrefix(at, "/index.php"), "/")
-	if !safeToPrint(at+name+value) || name == "" {
-		return "match: {query: NAME, equals: VALUE}"
-	}
-	if at == "" {
-		at = "/"
-	}
-	return "path: " + at + ", match: {query: " + name + ", equals: " + value + "}"
 }
 
 func safeToPrint(s string) bool {
@@ -185,12 +172,15 @@ func (l *loader) checkPaths(routes []*Route) {
 		if r.Path == "" {
 			continue
 		}
-		key := r.Path
+		key := r.Pattern.Folder() + r.Path
 		if r.Pattern.IgnoreCase {
 			key = strings.ToLower(key)
 		}
 		for _, other := range at[key] {
-			if r.Pattern.Prefix != other.Pattern.Prefix || !shareHost(r.Pattern, other.Pattern) || routing.Exclusive(r.Pattern.Match, other.Pattern.Match) {
+			if r.Pattern.Prefix != other.Pattern.Prefix || !shareHost(r.Pattern, other.Pattern) {
+				continue
+			}
+			if routing.Exclusive(r.Pattern.Match, other.Pattern.Match) || routing.Independent(r.Pattern.Match, other.Pattern.Match) {
 				continue
 			}
 			field := "routes." + r.Name + ".path"
@@ -233,7 +223,9 @@ func (l *loader) checkBypasses(r *Route) {
 		return
 	}
 	field := "routes." + r.Name
-	for i, c := range r.Pattern.Match {
+	// The conditions from the match setting follow those from the path's query.
+	written := r.Pattern.Match[len(r.Pattern.Match)-len(l.top.Routes[r.Name].Match):]
+	for i, c := range written {
 		if c.Header != "" {
 			l.warn(item(field+".match", i), "requests without this header bypass verification; remove the condition if the app would still run the handler for them")
 		}
@@ -247,8 +239,8 @@ func (l *loader) checkBypasses(r *Route) {
 	}
 	switch {
 	case r.Path == "/" && len(r.Pattern.Match) == 0 && !r.Pattern.Prefix:
-		l.warn(field+".path", "matches every %s request to the home page; if the query selects the handler, add a "+
-			"condition such as match: {query: wc-api, equals: wc_gateway_paypal}", strings.Join(r.Methods, " and "))
+		l.warn(field+".path", "matches every %s request to the home page; if the query selects the handler, "+
+			"include it, as in path: /?wc-api=wc_gateway_paypal", strings.Join(r.Methods, " and "))
 	case r.Pattern.Prefix && r.Path == "/" && len(r.Pattern.Match) == 0:
 		l.warn(field+".path_prefix", "matches every %s request to the whole site", strings.Join(r.Methods, " and "))
 	}

@@ -56,7 +56,9 @@ func TestPathsThatLookLikePatternsAreRejected(t *testing.T) {
 		`path_prefix: "/webhook/*"`:  "use path_prefix: /webhook/",
 		`path: "/shops/{shop}/hook"`: "a route for each",
 		`path: "/{hook}"`:            "a route for each",
-		`path: "/hook?version=*"`:    "accept_urls",
+		`path: "/hook?order={id}"`:   "write *",
+		`path: "/hook?order=wc_*"`:   "write *",
+		`path: "/hook?order=*"`:      "Path: ",
 		`path: "/v1/events:push"`:    "Path: ",
 	} {
 		if got := describeRoutes(t, "hook: {verify: none, mode: off, "+setting+"}"); !strings.Contains(got, want) {

@@ -283,7 +283,7 @@ func (c *Config) LogValue() slog.Value {
 }
 
 // String returns the route's name, mode and path.
-func (r *Route) String() string { return fmt.Sprintf("%s %s %s", r.Name, r.ModeName(), r.Path) }
+func (r *Route) String() string { return fmt.Sprintf("%s %s %s", r.Name, r.ModeName(), &r.Pattern) }
 
 // LogValue implements slog.LogValuer.
 func (r *Route) LogValue() slog.Value { return slog.StringValue(r.String()) }

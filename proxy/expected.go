@@ -46,7 +46,10 @@ func checkURL(r *config.Route, target string, fields []string) error {
 			return nil
 		}
 	}
-	return &problem.UnexpectedError{Part: "URL", Setting: "accept_urls", Value: r.Pattern.SuggestURLForm(target), HasQuery: strings.Contains(target, "?")}
+	return &problem.UnexpectedError{
+		Part: "URL", Setting: "accept_urls", Value: r.Pattern.SuggestURLForm(target),
+		HasQuery: strings.Contains(target, "?"), ChangedFields: r.Pattern.ChangedFields(target),
+	}
 }
 
 // checkContentType requires a Content-Type with which the app can parse the body.

@@ -120,7 +120,7 @@ func pageOf(c *config.Config, req *http.Request) *config.Page {
 		path = "/"
 	}
 	for _, p := range c.Pages {
-		if hasPath(p, path) && slices.Contains(p.Methods, req.Method) {
+		if hasPath(p, path) && p.Pattern.HasQuery(req.RequestURI) && slices.Contains(p.Methods, req.Method) {
 			return p
 		}
 	}
@@ -129,7 +129,8 @@ func pageOf(c *config.Config, req *http.Request) *config.Page {
 
 // hasPath reports whether a canonical path belongs to the page.
 func hasPath(p *config.Page, path string) bool {
-	if p.Path == path {
+	selectedByQuery := p.Path == "/" && p.Pattern.Match != nil // the app reads the query on any path
+	if p.Path == path || selectedByQuery {
 		return true
 	}
 	if p.PathMatches == nil {

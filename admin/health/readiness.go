@@ -27,7 +27,7 @@ var obstacles = []struct {
 		"Check that oncegate can connect to the provider to fetch its keys.",
 	}, {
 		outcome.TrialMalformed, "the request does not have the expected form",
-		"Allow such requests with the route's `accept_urls`, `content_types`, `methods`, `host`, `max_body` or `also_page`.",
+		"Allow such requests with the route's `path`, `accept_urls`, `content_types`, `methods`, `host`, `max_body` or `also_page`.",
 	}, {
 		outcome.TrialBadKey, "the event key is missing or is not unique",
 		"Change the route's `key`, so that it identifies every type of event.",
@@ -37,14 +37,14 @@ var obstacles = []struct {
 // NewTrials returns empty counts for the route's current settings. Each count depends only on the
 // settings that can change its result, so that an unrelated edit does not erase it.
 func NewTrials(c *config.Config, r *config.Route) fleet.Trials {
-	signature := []any{r.Path}
+	signature := []any{r.Pattern.String()}
 	for _, endpoint := range c.Endpoints(r) {
 		signature = append(signature, endpoint.SecretsID)
 	}
 	if r.Expected.URLSigned {
 		signature = append(signature, c.PublicURL)
 	}
-	key := []any{r.Path, c.KeyRules()[r.Scope], r.OnMissingKey, r.OnMismatch, len(r.Handshakes)}
+	key := []any{r.Pattern.String(), c.KeyRules()[r.Scope], r.OnMissingKey, r.OnMismatch, len(r.Handshakes)}
 	form := []any{key, fmt.Sprint(r.Expected), r.Methods, r.Pattern.Hosts, r.Pattern.Match, r.MaxBody, r.AlsoPage}
 	return fleet.Trials{
 		outcome.TrialPassed:         dependsOn(signature, form),
@@ -77,7 +77,8 @@ func (f *Facts) addReadiness(h *Route, r *config.Route) {
 	case problems != nil:
 		h.NextStep = "Do not enforce yet, because the app would miss some deliveries."
 	case passed == 0:
-		h.NextStep = "The app has not accepted a valid delivery with the current settings yet. Send a test event from the provider."
+		h.NextStep = "The app has not accepted a valid delivery with the current settings yet. Send a test event from the provider. " +
+			"If it does not arrive, check that no part of " + r.Pattern.String() + " changes with each order."
 	default:
 		h.ReadyToEnforce = true
 		h.Reason += " The route is ready to enforce, judging by " + display.Count(passed, "delivery", "deliveries") + "."

@@ -80,7 +80,7 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 	// signatures, it must also have seen a valid signature. s.Accepted alone does not prove that,
 	// because sending a stored event from the inbox sets it too.
 	verified := r.Verifier == nil || !s.Verified.IsZero()
-	confirmed := s.Path == r.Path && !s.Accepted.IsZero() && verified
+	confirmed := s.Path == r.Pattern.String() && !s.Accepted.IsZero() && verified
 	switch off := f.Off[r.Name]; {
 	case off != nil:
 		return Off, fmt.Sprintf("The route was switched off by %s until %s.", off.Who, display.UTC(off.Until)), "To enforce sooner, switch the route on in the dashboard."

@@ -3,6 +3,7 @@ package problem
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"oncegate/lock"
 	"oncegate/lock/object"
@@ -39,9 +40,15 @@ type UnexpectedError struct {
 	Setting, Value string
 	// HasQuery is true for a URL with a query, which may belong to another endpoint.
 	HasQuery bool
+	// ChangedFields names the query fields whose values differ from those in the route's path.
+	ChangedFields []string
 }
 
 func (e *UnexpectedError) Error() string {
+	if len(e.ChangedFields) > 0 {
+		return fmt.Sprintf("unexpected %s, whose query differs from the route's; if the value changes with each order, write %s=* in the route's "+
+			"URL; give a second endpoint its own route and secret instead", e.Part, strings.Join(e.ChangedFields, "=* and "))
+	}
 	if e.HasQuery {
 		return fmt.Sprintf("unexpected %s; give a second endpoint its own route and secret, with the query in its path, and share the scope "+
 			"if the app handles both copies of an event; for the only endpoint, add to the route: %s: [%.160q]", e.Part, e.Setting, e.Value)

@@ -13,7 +13,7 @@ func (t *Table[R]) Ambiguous(r Request) bool {
 	q := lookup{Request: r}
 	q.path, q.query = cutTarget(r.Target)
 	_, isPlain := plain(q.path)
-	byQuery := q.query != "" && len(t.impliedFields) > 0
+	byQuery := q.query != "" && t.usesQuery
 	if isPlain && !byQuery {
 		return false
 	}
@@ -22,10 +22,26 @@ func (t *Table[R]) Ambiguous(r Request) bool {
 	if p, ok := unresolved(unescapeAll(q.path)); ok && other(t.find(&lookup{Request: r, path: p})) {
 		return true
 	}
+	if found != nil && byQuery && t.selectsAnother(r, found) {
+		return true
+	}
 	// WordPress and similar apps give the query precedence over the path.
 	atRoot := lookup{Request: r, path: "/", query: q.query}
 	e := t.nearest(&atRoot, func() *entry[R] { return bestMatch(&atRoot, t.siteWide) })
 	return other(e) && slices.ContainsFunc(e.Match, func(c Condition) bool { return slices.Contains(pathFields, c.Query) })
+}
+
+// selectsAnother reports whether the query of a request that matches found also selects another
+// route's handler by other fields. Two plugins of one app may then both run.
+func (t *Table[R]) selectsAnother(r Request, found *entry[R]) bool {
+	q := lookup{Request: r}
+	_, q.query = cutTarget(r.Target)
+	return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
+		if e.number == found.number || !Independent(e.Match, found.Match) {
+			return false
+		}
+		return e.ServesHost(r.Host) && q.score(e.Match) > noMatch && e.matchesPath(r)
+	})
 }
 
 // MayReachOther reports whether a request that matches one route could run the handler of

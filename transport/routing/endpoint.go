@@ -6,14 +6,6 @@ import (
 	"strings"
 )
 
-// ParseQuery returns the value of Pattern.Query for a raw query.
-func ParseQuery(query string) (fields []Condition) {
-	for name, value := range decodedFields(query) {
-		fields = append(fields, Condition{Query: name, In: []string{value}})
-	}
-	return fields
-}
-
 // MaySelectHandler reports whether a query field may choose the handler at path p. That is
 // the case for any field at a site's root, and for well-known fields at a script.
 func MaySelectHandler(p, field string) bool {
@@ -27,7 +19,7 @@ func MaySelectHandler(p, field string) bool {
 // SameURL reports whether two patterns have the same path, hosts and conditions. Their Query
 // may differ.
 func (p *Pattern) SameURL(other *Pattern) bool {
-	if p.Path != other.Path || p.Prefix != other.Prefix || p.IgnoreCase != other.IgnoreCase {
+	if p.Path != other.Path || p.Folder() != other.Folder() || p.Prefix != other.Prefix || p.IgnoreCase != other.IgnoreCase {
 		return false
 	}
 	sameHosts := slices.Equal(slices.Sorted(slices.Values(p.Hosts)), slices.Sorted(slices.Values(other.Hosts)))

@@ -20,7 +20,7 @@ var companionFields = map[string][]string{
 func (p *Pattern) EquivalentURLForms() []URLForm {
 	own := p.URLForm()
 	if equivalents := queryEquivalents(*p); len(equivalents) > 0 {
-		own.path = strings.TrimPrefix(p.Path, equivalents[0].folder)
+		own.path = strings.TrimPrefix(p.Path, equivalents[0].Folder())
 		equivalents[0].Query = p.Query
 		return generatedForms(equivalents[0], []URLForm{own})
 	}
@@ -41,7 +41,9 @@ func generatedForms(byQuery Pattern, pretty []URLForm) (all []URLForm) {
 	for _, c := range byQuery.Match {
 		companions = append(companions, companionFields[c.Query]...)
 	}
-	forms := []URLForm{byQuery.URLForm()}
+	atRoot := byQuery.URLForm()
+	atRoot.path = "/"
+	forms := []URLForm{atRoot}
 	for _, f := range pretty {
 		f.ignoreCase = f.ignoreCase || strings.HasPrefix(f.path, "/wc-api/") || strings.HasPrefix(f.path, "/wp-json/")
 		forms = append(forms, f)
@@ -52,8 +54,8 @@ func generatedForms(byQuery Pattern, pretty []URLForm) (all []URLForm) {
 	}
 	for _, f := range forms {
 		f.localized = companions != nil
-		f.folder = byQuery.folder
-		f.optional = companions
+		f.folder = byQuery.Folder()
+		f.optional = slices.Concat(companions, atRoot.optional)
 		withController := f
 		withController.path = "/" + controller + f.path
 		all = append(all, f, withController)

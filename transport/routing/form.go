@@ -30,7 +30,7 @@ func (t *Table[R]) Guard(r Request, body io.ReadCloser, protected func(R) bool) 
 	g := &guardedBody{ReadCloser: body, q: lookup{Request: r}}
 	g.q.path, g.q.query = cutTarget(r.Target)
 	for _, e := range t.entries {
-		if protected(e.route) && slices.ContainsFunc(e.Match, func(c Condition) bool { return c.Query != "" }) && e.matchesPath(r) {
+		if protected(e.route) && slices.ContainsFunc(e.Match, isOnQuery) && e.matchesPath(r) {
 			g.watched = append(g.watched, e.Match)
 		}
 	}

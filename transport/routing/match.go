@@ -305,6 +305,16 @@ func Exclusive(a, b []Condition) bool {
 	return false
 }
 
+// Independent reports whether a and b each require a query field that the other does not, as the
+// URLs of two plugins do. A genuine delivery then matches only one of them.
+func Independent(a, b []Condition) bool { return hasOwnField(a, b) && hasOwnField(b, a) }
+
+func hasOwnField(own, others []Condition) bool {
+	return slices.ContainsFunc(own, func(c Condition) bool {
+		return isOnQuery(c) && !slices.ContainsFunc(others, func(other Condition) bool { return other.Query == c.Query })
+	})
+}
+
 func excludes(a, b *Condition) bool {
 	switch {
 	case a.Query != "":

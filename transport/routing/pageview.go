@@ -58,6 +58,13 @@ func (q *lookup) mentionsPath(field, p string, front bool) bool {
 	return !front && q.barePage(1)
 }
 
+// HasQuery reports whether a raw target meets the pattern's conditions on the query.
+func (p *Pattern) HasQuery(target string) bool {
+	var q lookup
+	q.path, q.query = cutTarget(target)
+	return q.score(p.Match) > noMatch
+}
+
 // continuesWord reports whether path p continues the last word of a prefix, as /webhooks-guide
 // does for /webhook.
 func continuesWord(p, prefix string) bool {

@@ -6,6 +6,11 @@ import "strings"
 // /wc-api/x implies wc-api=x.
 var pathFields = []string{"wc-api", "rest_route", "action", "fc", "module", "controller"}
 
+// pathMarkers maps each of pathFields to the text in a path after which its value follows.
+var pathMarkers = map[string]string{
+	"wc-api": "wc-api/", "rest_route": "wp-json/", "action": "/actions/", "fc": "/module/", "module": "/module/", "controller": "/module/",
+}
+
 // addImpliedFields records the values that an app could derive from paths for the named
 // query fields. For example, /wc-api/x implies wc-api=x.
 func (q *lookup) addImpliedFields(names, paths []string) {
@@ -45,9 +50,7 @@ func (q *lookup) unpredictablePath() bool {
 // Text such as "wc-api/" counts anywhere in p: WordPress accepts /shop/wc-api/X and
 // /shopwc-api/X, and PrestaShop and Craft add a language prefix.
 func (q *lookup) addImplied(name, p string) {
-	marker := map[string]string{
-		"wc-api": "wc-api/", "rest_route": "wp-json/", "action": "/actions/", "fc": "/module/", "module": "/module/", "controller": "/module/",
-	}[name]
+	marker := pathMarkers[name]
 	for at, n := strings.Index(p, marker), 0; at >= 0; n++ {
 		if n == maxImplied {
 			q.implied = append(q.implied, [2]string{name, anyValue})
@@ -79,7 +82,7 @@ func queryEquivalents(p Pattern) []Pattern {
 		return Condition{Query: name, In: []string{value}, prefix: p.Prefix}
 	}
 	siteWide := func(folder string, match ...Condition) []Pattern {
-		return []Pattern{{Path: "/", Match: append(match, p.Match...), Hosts: p.Hosts, Enforced: p.Enforced, EventsByGET: p.EventsByGET, folder: folder}}
+		return []Pattern{{Path: "/", Entry: folder + "/", Match: append(match, p.Match...), Hosts: p.Hosts, Enforced: p.Enforced, EventsByGET: p.EventsByGET}}
 	}
 	if folder, rest, ok := strings.Cut(p.Path, "/wc-api/"); ok {
 		return siteWide(folder, is("wc-api", rest))

@@ -12,6 +12,9 @@ type Pattern struct {
 	// Path is in the form that Canonical returns. If Prefix is true, it is a path prefix.
 	Path   string
 	Prefix bool
+	// Entry is the path of the URL that is registered with the provider, if it differs from
+	// Path. For example, /shop/index.php?route=x has that script as Entry, and / as Path.
+	Entry string
 	// IgnoreCase makes the path case-insensitive.
 	IgnoreCase bool
 	// NoBaseStripping disables matching of paths from which Symfony may strip a base URL of
@@ -19,8 +22,9 @@ type Pattern struct {
 	NoBaseStripping bool
 	// Match lists further conditions, all of which must be met.
 	Match []Condition
-	// Query lists the query fields of the URL that is registered with the provider. Unlike
-	// Match, it does not limit which requests match. See [Pattern.QueryRank].
+	// Query lists the other query fields of the URL that is registered with the provider. Unlike
+	// Match, it does not limit which requests match. A field without values is optional. See
+	// [Pattern.QueryRank].
 	Query []Condition
 	// Hosts lists the route's hosts in the form that Hostname returns. If it is empty, the
 	// route serves every host for which no other route matches.
@@ -30,8 +34,15 @@ type Pattern struct {
 	// EventsByGET is true if events can arrive as GET requests. All variants of the route's
 	// URL then match, even if the request looks like an ordinary page view.
 	EventsByGET bool
+}
 
-	folder string // the app's directory, in patterns returned by queryEquivalents
+// Folder returns the directory of an app that selects the pattern's handler by the query alone,
+// such as /shop. It returns "" for the site's root, and for other patterns.
+func (p *Pattern) Folder() string {
+	if !p.siteWide() {
+		return ""
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(p.Entry, controller), "/")
 }
 
 // siteWide reports whether the pattern matches every path. An app that selects its handler
@@ -40,7 +51,7 @@ func (p *Pattern) siteWide() bool {
 	if p.Path != "/" {
 		return false
 	}
-	return p.Prefix || slices.ContainsFunc(p.Match, func(c Condition) bool { return c.Query != "" })
+	return p.Prefix || slices.ContainsFunc(p.Match, isOnQuery)
 }
 
 // A Request contains the parts of an HTTP request that are used for routing.
@@ -358,16 +369,17 @@ func better[R any](q *lookup, best *entry[R], bestScore int, e *entry[R]) (*entr
 // depthIn ranks patterns that match equally well but belong to apps in different directories
 // of one host. The deepest directory that contains the request's path ranks highest.
 func (p *Pattern) depthIn(q *lookup) int {
-	if p.folder == "" {
+	folder := p.Folder()
+	if folder == "" {
 		return 0
 	}
 	if q.canonical == "" {
 		q.canonical = Canonical(q.Target) + "/"
 	}
-	if !strings.HasPrefix(q.canonical, p.folder+"/") {
+	if !strings.HasPrefix(q.canonical, folder+"/") {
 		return -1
 	}
-	return len(p.folder)
+	return len(folder)
 }
 
 // matchesPrefix reports whether p starts with prefix. The prefix /hooks/ also matches /hooks

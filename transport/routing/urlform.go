@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"net/url"
 	"path"
 	"regexp"
@@ -15,12 +16,12 @@ import (
 type URLForm struct {
 	path               string
 	prefix, ignoreCase bool
-	// If localized is true, the URL consists of folder, an optional language code such as
-	// /en, and path.
-	localized bool
+	// The URL's path consists of folder and path. If localized is true, a language code such as
+	// /en may come between them.
 	folder    string
+	localized bool
 
-	required []Condition // conditions on the query; others are ignored
+	required []Condition // conditions on the query
 	optional []string    // query fields that may have any value
 }
 
@@ -48,7 +49,35 @@ func ParseURLForm(text string) URLForm {
 
 // URLForm returns the pattern's own URL.
 func (p *Pattern) URLForm() URLForm {
-	return URLForm{path: p.Path, prefix: p.Prefix, ignoreCase: p.IgnoreCase, required: slices.Concat(p.Match, p.Query)}
+	f := URLForm{path: p.ownPath(), prefix: p.Prefix, ignoreCase: p.IgnoreCase, required: p.requiredFields()}
+	for _, c := range p.Query {
+		if len(c.In) == 0 {
+			f.optional = append(f.optional, c.Query)
+		}
+	}
+	return f
+}
+
+// ownPath returns the path of the pattern's own URL.
+func (p *Pattern) ownPath() string { return cmp.Or(p.Entry, p.Path) }
+
+// requiredFields returns one condition for each query field that the pattern's own URL must have.
+func (p *Pattern) requiredFields() (fields []Condition) {
+	for _, c := range p.Match {
+		if isOnQuery(c) {
+			fields = append(fields, c)
+		}
+	}
+	for _, c := range p.Query {
+		switch i := slices.IndexFunc(fields, func(other Condition) bool { return other.Query == c.Query }); {
+		case len(c.In) == 0:
+		case i >= 0:
+			fields[i] = c
+		default:
+			fields = append(fields, c)
+		}
+	}
+	return fields
 }
 
 // Accepts reports whether a raw target has this form. Its query may also contain the given
@@ -65,7 +94,7 @@ var (
 )
 
 func (f *URLForm) acceptsPath(raw string) bool {
-	if raw == f.path && !f.localized {
+	if raw == f.folder+f.path {
 		return true
 	}
 	p := strings.TrimSuffix(unescapeOnce(raw), "/")
@@ -75,14 +104,11 @@ func (f *URLForm) acceptsPath(raw string) bool {
 	if p != "" && p != path.Clean(p) {
 		return false
 	}
-	if !f.localized {
-		return f.isPath(p + "/")
-	}
 	rest, ok := strings.CutPrefix(p+"/", f.folder)
 	if !ok {
 		return false
 	}
-	return f.isPath(rest) || f.isPath(language.ReplaceAllString(rest, "/"))
+	return f.isPath(rest) || f.localized && f.isPath(language.ReplaceAllString(rest, "/"))
 }
 
 // isPath compares p, which ends in a slash, with f.path.
@@ -101,7 +127,7 @@ func (f *URLForm) acceptsQuery(query string, fields []string) bool {
 	listed := func(name string) bool { return slices.Contains(f.optional, name) || slices.Contains(fields, name) }
 	var seen []string
 	for name, value := range decodedFields(query) {
-		i := slices.IndexFunc(f.required, func(c Condition) bool { return c.Query != "" && c.Query == name })
+		i := slices.IndexFunc(f.required, func(c Condition) bool { return c.Query == name })
 		switch {
 		case slices.Contains(seen, name), i >= 0 && !f.required[i].allows(value):
 			return false
@@ -111,7 +137,7 @@ func (f *URLForm) acceptsQuery(query string, fields []string) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(f.required, func(c Condition) bool { return c.Query != "" && !slices.Contains(seen, c.Query) })
+	return !slices.ContainsFunc(f.required, func(c Condition) bool { return !slices.Contains(seen, c.Query) })
 }
 
 // diverts reports whether an additional query field could change the handler.
@@ -157,6 +183,20 @@ func (p *Pattern) SuggestURLForm(target string) string {
 		fields = append(fields, field)
 	}
 	return strings.TrimSuffix(text+"?"+strings.Join(fields, "&"), "?")
+}
+
+// ChangedFields returns the names of the fields in p.Query that have another value in a raw target.
+func (p *Pattern) ChangedFields(target string) (names []string) {
+	_, query := cutTarget(target)
+	for _, c := range p.Query {
+		for name, value := range decodedFields(query) {
+			if name == c.Query && !c.allows(value) {
+				names = append(names, name)
+				break
+			}
+		}
+	}
+	return names
 }
 
 const maxSuggestedFields = 8

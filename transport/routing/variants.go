@@ -26,7 +26,8 @@ type Variant struct {
 func (p *Pattern) Variants(methods []string) (all []Variant) {
 	sure := commonVariants(escaped(strings.TrimSuffix(p.Path, "/")))
 	for _, target := range p.candidates() {
-		bare := strings.TrimSuffix(target, p.query(""))
+		inFolder := strings.TrimPrefix(target, escaped(p.Folder()))
+		bare := strings.TrimSuffix(inFolder, p.query(""))
 		s := Variant{Target: target, Matched: p.Matches(methods, target), Common: slices.Contains(sure, bare)}
 		front, _, hasQuery := strings.Cut(target, "?")
 		atRoot := front == "/" || front == "/index.php"
@@ -53,12 +54,13 @@ func (p *Pattern) Matches(methods []string, target string) bool {
 
 func (p *Pattern) candidates() []string {
 	at := strings.TrimSuffix(p.Path, "/")
+	folder := escaped(p.Folder())
 	var all []string
 	for _, variant := range variantsOf(at) {
-		all = append(all, variant+p.query(variant))
+		all = append(all, folder+variant+p.query(variant))
 	}
 	if at != "" {
-		if !slices.ContainsFunc(p.Match, func(c Condition) bool { return c.Query != "" }) {
+		if !slices.ContainsFunc(p.Match, isOnQuery) {
 			all = append(all, "/?"+escaped(at), "/index.php?"+escaped(at), "/?q="+escaped(strings.TrimPrefix(at, "/")), "/?s="+escaped(at))
 		}
 		all = append(all, escaped(at)+"/oncegate-probe"+p.query(""), swapCase(escaped(at))+p.query(""))
@@ -71,10 +73,10 @@ func (p *Pattern) candidates() []string {
 			break
 		}
 		if c.Query == "wc-api" && len(c.In) > 0 {
-			all = append(all, "/wc-api/"+escaped(c.In[0]), "/oncegate-probe/wc-api/"+escaped(c.In[0])+"/")
+			all = append(all, folder+"/wc-api/"+escaped(c.In[0]), folder+"/oncegate-probe/wc-api/"+escaped(c.In[0])+"/")
 		}
 		if c.Query == "rest_route" && len(c.In) > 0 {
-			all = append(all, "/wp-json/"+escaped(strings.TrimPrefix(c.In[0], "/")))
+			all = append(all, folder+"/wp-json/"+escaped(strings.TrimPrefix(c.In[0], "/")))
 		}
 	}
 	all = slices.DeleteFunc(all, func(s string) bool { return !strings.HasPrefix(s, "/") })
@@ -152,22 +154,29 @@ func swapCase(p string) string {
 
 // query returns the query string to append to target to satisfy the pattern's conditions.
 func (p *Pattern) query(target string) string {
-	q, sep := "", "?"
+	fields := p.requiredFields()
+	if fields == nil {
+		return ""
+	}
 	if strings.Contains(target, "?") {
-		sep = "&"
+		return "&" + formatQuery(fields, "x")
 	}
-	for _, c := range slices.Concat(p.Match, p.Query) {
-		if c.Query == "" {
-			continue
-		}
-		value := "x"
+	return "?" + formatQuery(fields, "x")
+}
+
+// formatQuery returns a raw query that has the first value of each field. A field that accepts
+// any value gets the value other.
+func formatQuery(fields []Condition, other string) string {
+	escape := func(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "%2F", "/") }
+	var pairs []string
+	for _, c := range fields {
+		value := other
 		if len(c.In) > 0 {
-			value = c.In[0]
+			value = escape(c.In[0])
 		}
-		q += sep + url.QueryEscape(c.Query) + "=" + url.QueryEscape(value)
-		sep = "&"
+		pairs = append(pairs, strings.TrimSuffix(escape(c.Query)+"="+value, "="))
 	}
-	return q
+	return strings.Join(pairs, "&")
 }
 
 // Header returns headers that satisfy the pattern's conditions.
@@ -185,7 +194,17 @@ func (p *Pattern) Header() map[string]string {
 }
 
 // Target returns the simplest target that matches the pattern.
-func (p *Pattern) Target() string { return escaped(p.Path) + p.query("") }
+func (p *Pattern) Target() string { return escaped(p.ownPath()) + p.query("") }
+
+// String returns the pattern's path and the query fields that select its handler, for display. It
+// omits the other fields, which may be secret.
+func (p *Pattern) String() string {
+	selectors := slices.DeleteFunc(slices.Clone(p.Match), func(c Condition) bool { return !isOnQuery(c) })
+	if len(selectors) == 0 {
+		return p.Path
+	}
+	return p.ownPath() + "?" + formatQuery(selectors, "*")
+}
 
 // Method returns the first of the methods that the pattern's conditions allow, or methods[0]
 // if they allow none.

@@ -33,7 +33,7 @@ func describe(w io.Writer, c *config.Config, listen, health, adminAddr string) e
 		if by == "" {
 			by = "custom"
 		}
-		fmt.Fprintf(table, "route %s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Path, by, r.ModeName(), c.Store.Kind, describeStoredRequests(r))
+		fmt.Fprintf(table, "route %s\t%s\t%s\t%s\t%s\t%s\n", r.Name, &r.Pattern, by, r.ModeName(), c.Store.Kind, describeStoredRequests(r))
 	}
 	if err := table.Flush(); err != nil {
 		return err

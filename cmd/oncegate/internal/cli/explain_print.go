@@ -39,7 +39,7 @@ func (e *explainer) print(ctx context.Context) {
 		e.printf("  warning: %s", warning)
 	}
 	if !slices.ContainsFunc(proxy.RoutesOf(e.config, d), func(r *config.Route) bool { return r.Name == e.route.Name }) {
-		e.printf("  this route would not handle the request; check its path (%s), host and match settings", e.route.Path)
+		e.printf("  this route would not handle the request; check its path (%s), host and match settings", &e.route.Pattern)
 	}
 	if e.Passes {
 		e.printf("response: from the app; this request is not a delivery, so it is passed through")

@@ -186,7 +186,7 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 func (p *program) printPreview(plan *setup.Plan) error {
 	fmt.Fprintf(p.stdout, "With --apply, %s will have these routes:\n", plan.Name)
 	for _, route := range plan.Config.Routes {
-		fmt.Fprintf(p.stdout, "  %s (%s), mode: %s, agent: %s\n", route.Name, route.Path, route.ModeName(), cmp.Or(route.Agent, agentproto.Off))
+		fmt.Fprintf(p.stdout, "  %s (%s), mode: %s, agent: %s\n", route.Name, &route.Pattern, route.ModeName(), cmp.Or(route.Agent, agentproto.Off))
 	}
 	if err := p.printFindings(plan.Report); err != nil {
 		return err

@@ -34,7 +34,7 @@ type Sampler struct {
 // empty, a random ID is used. An unsuitable ID causes an [EventIDError].
 func NewSampler(route *config.Route, sample provider.Sample, target *url.URL, id string) (*Sampler, error) {
 	at := *target
-	if _, query, ok := strings.Cut(sample.Target, "?"); ok && len(at.Query()) <= len(route.Pattern.Query) {
+	if _, query, ok := strings.Cut(sample.Target, "?"); ok && len(at.Query()) <= ownFields(route) {
 		at.RawQuery = strings.TrimPrefix(at.RawQuery+"&"+query, "&")
 	}
 	s := &Sampler{Route: route, First: deliveryOf(sample.Method, &at, sample.Header, sample.Body)}
@@ -54,6 +54,12 @@ func NewSampler(route *config.Route, sample provider.Sample, target *url.URL, id
 		return nil, fmt.Errorf("the sample has no event key: %w", err)
 	}
 	return s, nil
+}
+
+// ownFields returns the number of query fields in the route's own URL.
+func ownFields(route *config.Route) int {
+	_, query, _ := strings.Cut(route.Pattern.Target(), "?")
+	return len(strings.FieldsFunc(query, func(r rune) bool { return r == '&' }))
 }
 
 // NewBodySampler returns a Sampler that sends body, changing only a signature in it.

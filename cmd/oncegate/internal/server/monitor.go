@@ -88,7 +88,7 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 // data that replicas share, so that a change to either can be detected.
 func (s *service) trackConfig(c *config.Config) {
 	for _, r := range c.Routes {
-		s.fleet.signals.Add(r.Name, &fleet.Signals{SecretsID: r.SecretsID, Path: r.Path, Trials: health.NewTrials(c, r)})
+		s.fleet.signals.Add(r.Name, &fleet.Signals{SecretsID: r.SecretsID, Path: r.Pattern.String(), Trials: health.NewTrials(c, r)})
 	}
 }
 

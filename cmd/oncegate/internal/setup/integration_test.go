@@ -20,39 +20,6 @@ import (
 	"oncegate/transport/routing"
 )
 
-func TestSnippetMatchesURLVariants(t *testing.T) {
-	text := Host{}.snippetText(&config.Config{PublicURL: &url.URL{Scheme: "https"}, Routes: []*config.Route{
-		{Path: "/wc-api/wc_stripe"}, {Path: "/wp-json/paypal/v1/incoming"}, {Path: "/shop-b/wp-json/mollie/v1/webhook"},
-		{Path: "/", Pattern: routing.Pattern{Match: []routing.Condition{{Query: "pay_hook"}}}},
-	}, Queues: []*config.Queue{
-		{Route: &config.Route{Path: "/jobs/enrol?token=secret"}}, {Route: &config.Route{Path: "/?wc-api=x"}},
-		{Route: &config.Route{Path: "/index.php?job=mail"}}, {Route: &config.Route{Path: "/?rest_route=/jobs/v1/run"}}, {Route: &config.Route{Path: "/"}},
-	}})
-	nginx := testenv.Nginx(t, func(listen, dir string) string {
-		return fmt.Sprintf(`upstream oncegate { server unix:%[1]s/s; } server { listen unix:%[1]s/s; return 200 oncegate; }
-server { listen %s; %s location / { return 200 app; } }`, dir, listen, text)
-	})
-	for want, targets := range map[string][]string{
-		"oncegate": {
-			"/?wc-api=wc_stripe", "/?wc-api=wc%5Fstripe", "/?wc%2Dapi=wc_stripe", "/?+wc-api=wc_stripe", "/?wc-api=wc_<b>str!ipe", "/shopwc-api/wc_stripe",
-			"/?rest_route=/paypal/v1/%69ncoming", "/wp-json/paypal/v1/%2569ncoming", "/?rest_route=%2Fpaypal%252Fv1/incoming",
-			"/#/wc-api/wc_stripe", "/wp-json/paypal/v1/incoming%0a/../x", "/wp-json/paypal/v1/incoming%0a/%2e%2e/x",
-			"/jobs/enrol", "/index.php/jobs/enrol", "/shop-b/?rest_route=/mollie/v1/webhook",
-			"/?job=mail", "/wp-json/jobs/v1/run", "/?rest_route=/jobs/v1/run",
-			"/?pay.hook=1", "/?pay[hook=1", "/?a&%20pay+hook=1",
-		},
-		"app": {"/", "/?wc-ajax=checkout", "/?rest_route=%2Fwp%2Fv2%2Fmedia", "/?s=caf%C3%A9%20100%25&to=%252F..%2Fa%40b%5B%5D", "/a..b"},
-	} {
-		for _, target := range targets {
-			client := testenv.Dial(t, nginx.Addr)
-			client.Get(target)
-			if _, got := client.ReadResponse(t); got != want {
-				t.Errorf("%s reached %q, want %s", target, got, want)
-			}
-		}
-	}
-}
-
 func TestOptionalSegments(t *testing.T) {
 	r := newLaravelFixture(t, `Route::post('stripe/webhook/{configKey?}', $ok);`)
 	_, output := r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/connect"}})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -81,15 +80,11 @@ func routeWebhooks(c *config.Config, proxy string) string {
 	b.WriteString("# Written by oncegate init. Sends webhooks to oncegate, including all variants of their URLs.\n")
 	b.WriteString("set $oncegate_target $uri?$args;\n")
 	b.WriteString("if ($uri = " + probe.PingPath + ") { rewrite ^ /.oncegate last; }\n")
-	// Also send oncegate any URL that could hide a webhook's path from the patterns below.
-	// They match $uri and $args, but nginx does not decode $args, and $uri omits fragments
-	// and segments removed by "..".
-	b.WriteString(`# Encoded letters, fragments and ".." can disguise a webhook's path. Browsers do not send them.
-if ($oncegate_target ~* "%(25)*(2[de]|3[0-9]|[46][1-9a-f]|5[0-9af]|7[0-9a])") { rewrite ^ /.oncegate last; }
-if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
-`)
+	b.WriteString("# Encoded letters, fragments and \"..\" can disguise a webhook's path. Browsers do not send them.\n")
+	b.WriteString(sendIf("$oncegate_target", routing.DisguisedTarget))
+	b.WriteString(sendIf("$request_uri", routing.DisguisedRequest))
 	for _, route := range c.Routes {
-		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(route.Path, route.Pattern.Match))
+		b.WriteString(sendPattern("route "+route.Name, route.Pattern))
 	}
 	// Also send oncegate public requests for the paths where the app receives queue
 	// messages, so that oncegate can reject them. Otherwise anyone could post a message to
@@ -105,13 +100,16 @@ if ($oncegate_request ~* "^(?!GET |HEAD )\S+ /+(index\.php/*)?$") { rewrite ^ /.
 `)
 			continue
 		}
-		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(pattern.Path, pattern.Match))
+		b.WriteString(sendPattern("queue "+queue.Name, pattern))
 	}
 	for _, page := range c.Pages {
-		if page.PathMatches != nil {
+		switch {
+		case page.PathMatches != nil:
 			fmt.Fprintf(&b, "if ($uri ~ %q) { rewrite ^ /.oncegate last; }\n", page.PathMatches)
-		} else {
-			fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(page.Path, nil))
+		case page.Path == "/" && page.Pattern.Match == nil:
+			b.WriteString(sendIf("$uri", `^/(index\.php/?)?$`))
+		default:
+			b.WriteString(sendPattern("page "+page.Name, page.Pattern))
 		}
 	}
 	fmt.Fprintf(&b, `location = /.oncegate {
@@ -136,37 +134,18 @@ if ($oncegate_request ~* "^(?!GET |HEAD )\S+ /+(index\.php/*)?$") { rewrite ^ /.
 	return b.String()
 }
 
-// targetPattern returns an nginx regular expression that matches the route's path segments
-// in a path or query. It may match too much, which is harmless because oncegate passes other
-// requests through.
-func targetPattern(path string, match []routing.Condition) string {
-	for _, c := range match {
-		if c.Query == "rest_route" && len(c.In) == 1 {
-			path = "/wp-json" + c.In[0]
-		}
+// sendPattern returns a comment, and the directives that send a pattern's requests to oncegate.
+func sendPattern(comment string, pattern routing.Pattern) string {
+	text := "# " + comment + "\n"
+	for _, expression := range pattern.PCRE() {
+		text += sendIf("$oncegate_target", expression)
 	}
-	if strings.Contains(path, "/wc-api/") || slices.ContainsFunc(match, func(c routing.Condition) bool { return c.Query == "wc-api" }) {
-		return "wc-api" // WooCommerce strips tags and punctuation from the handler's name
-	}
-	if _, route, ok := strings.Cut(path, "/wp-json/"); ok {
-		path = route
-	}
-	path = strings.TrimSuffix(strings.TrimSuffix(path, "/index.php"), ".php")
-	words := strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
-	quote := func(word string) string { return strings.ReplaceAll(regexp.QuoteMeta(word), `"`, `\"`) }
-	for i, w := range words {
-		words[i] = quote(w)
-	}
-	for _, c := range match {
-		if len(words) == 0 && c.Query != "" {
-			// PHP ignores spaces before a name, and converts ".", " " and "[" to "_".
-			words = []string{`(\+|%20)*` + strings.ReplaceAll(quote(c.Query), "_", `([_.+[]|%20|%5b)`)}
-		}
-	}
-	if len(words) == 0 {
-		return "^"
-	}
-	return `([/?&=]|%(25)*2f|\.php)` + strings.Join(words, `([/=]|%(25)*2f)+`) + `([^a-z0-9_-]|$)`
+	return text
+}
+
+// sendIf returns the directive that sends a request to oncegate if an expression matches a variable.
+func sendIf(variable, expression string) string {
+	return "if (" + variable + ` ~* "` + expression + `") { rewrite ^ /.oncegate last; }` + "\n"
 }
 
 func longestAttempt(c *config.Config) (longest time.Duration) {

@@ -1,0 +1,164 @@
+//go:build integration
+
+package setup
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"oncegate/config"
+	"oncegate/internal/testenv"
+	"oncegate/transport/routing"
+)
+
+// startSnippet starts nginx with the snippet for c. It returns a function that requests a raw
+// target, and returns who received it: "oncegate", "app", or "" if nginx rejected it.
+func startSnippet(t *testing.T, c *config.Config) (receiver func(target string) string) {
+	c.PublicURL = &url.URL{Scheme: "https"}
+	nginx := testenv.Nginx(t, func(listen, dir string) string {
+		return fmt.Sprintf(`upstream oncegate { server unix:%[1]s/s; } server { listen unix:%[1]s/s; return 200 oncegate; }
+server { listen %s; %s location / { return 200 app; } }`, dir, listen, Host{}.snippetText(c))
+	})
+	return func(target string) string {
+		client := testenv.Dial(t, nginx.Addr)
+		defer client.Close()
+		client.Get(target)
+		response, body := client.ReadResponse(t)
+		if response.StatusCode == 400 {
+			return ""
+		}
+		return body
+	}
+}
+
+func TestSnippetMatchesURLVariants(t *testing.T) {
+	c := &config.Config{}
+	for _, target := range []string{"/wc-api/wc_stripe", "/wp-json/paypal/v1/incoming", "/shop-b/wp-json/mollie/v1/webhook", "/?pay_hook"} {
+		c.Routes = append(c.Routes, &config.Route{Pattern: routing.ParseURL(target, nil)})
+	}
+	for _, path := range []string{"/jobs/enrol?token=secret", "/?wc-api=x", "/index.php?job=mail", "/?rest_route=/jobs/v1/run", "/"} {
+		c.Queues = append(c.Queues, &config.Queue{Route: &config.Route{Path: path}})
+	}
+	receiver := startSnippet(t, c)
+	for want, targets := range map[string][]string{
+		"oncegate": {
+			"/?wc-api=wc_stripe", "/?wc-api=wc%5Fstripe", "/?wc%2Dapi=wc_stripe", "/?+wc-api=wc_stripe", "/?wc-api=wc_<b>str!ipe", "/shopwc-api/wc_stripe",
+			"/?rest_route=/paypal/v1/%69ncoming", "/wp-json/paypal/v1/%2569ncoming", "/?rest_route=%2Fpaypal%252Fv1/incoming",
+			"/#/wc-api/wc_stripe", "/wp-json/paypal/v1/incoming%0a/../x", "/wp-json/paypal/v1/incoming%0a/%2e%2e/x",
+			"/jobs/enrol", "/index.php/jobs/enrol", "/shop-b/?rest_route=/mollie/v1/webhook",
+			"/?job=mail", "/wp-json/jobs/v1/run", "/?rest_route=/jobs/v1/run",
+			"/?pay.hook=1", "/?pay[hook=1", "/?a&%20pay+hook=1",
+		},
+		"app": {"/", "/?wc-ajax=checkout", "/?rest_route=%2Fwp%2Fv2%2Fmedia", "/?s=caf%C3%A9%20100%25&to=%252F..%2Fa%40b%5B%5D", "/a..b"},
+	} {
+		for _, target := range targets {
+			if got := receiver(target); got != want {
+				t.Errorf("%s reached %q, want %s", target, got, want)
+			}
+		}
+	}
+}
+
+// shopURLs maps the URLs of webhooks to pages of the same shop.
+var shopURLs = map[string][]string{
+	"/?give-listener=stripe": {"/", "/?give-listener=IPN", "/?give-listener=stripe_checkout", "/?s=stripe", "/donate/?give-action=stripe"},
+	"/wp-admin/admin-ajax.php?action=stripe_webhook": {
+		"/wp-admin/admin-ajax.php", "/wp-admin/admin-ajax.php?action=heartbeat", "/wp-admin/admin-ajax.php?action=stripe_webhook_test",
+		"/wp-admin/admin.php?action=stripe_webhook",
+	},
+	"/index.php?route=payment/mollie/webhook": {
+		"/index.php?route=checkout/checkout", "/index.php?route=payment/mollie/return&order_id=7", "/index.php?route=payment%2Fmollie%2Fconfirm",
+		"/index.php?route=product/search&search=caf%C3%A9%20100%25", "/index.php?route=checkout/cart%7Cadd",
+	},
+	"/shop/index.php?option=com_shop&task=notify&order=1001": {"/shop/", "/shop/index.php?option=com_shop&task=checkout&order=1001"},
+	"/index.php?fc=module&module=acme&controller=hook":       {"/index.php?controller=order", "/module/acme/payment", "/index.php?fc=module&module=acme&controller=pay"},
+	"/?wc-api=WC_Gateway_Acme":                               {"/?wc-api=wc_gateway_other", "/wc-api/wc_gateway_other/?order=1%2C2", "/?wc-ajax=checkout"},
+	"/wc-api/acme/":                                          {"/?wc-api=acme_return"},
+	"/?rest_route=/acme/v1/hook":                             {"/wp-json/wc/store/v1/checkout", "/?rest_route=%2Fwp%2Fv2%2Fposts"},
+	"/?acme_ipn":                                             {"/", "/?acme_ipn_log=1", "/?s=acme_ipn"},
+	"/index.php/paypal/ipn/":                                 {"/index.php/paypal/express/", "/blog/paypal-ipn", "/?s=paypal+ipn"},
+	"/modules/gateways/callback/acme.php":                    {"/modules/gateways/callback/acme-return.php"},
+}
+
+func TestSnippetSendsWhatTheRouterMatches(t *testing.T) {
+	for webhook, pages := range shopURLs {
+		t.Run(webhook, func(t *testing.T) {
+			pattern := routing.ParseURL(webhook, nil)
+			receiver := startSnippet(t, &config.Config{Routes: []*config.Route{{Pattern: pattern}}})
+			matched := 0
+			for _, target := range spellingsOf(&pattern) {
+				if !pattern.Matches([]string{"POST"}, target) {
+					continue
+				}
+				matched++
+				if got := receiver(target); got != "oncegate" && got != "" {
+					t.Errorf("%s reached %q, want oncegate", target, got)
+				}
+			}
+			if matched < 40 {
+				t.Errorf("the router matched only %d spellings", matched)
+			}
+			for _, page := range pages {
+				if got := receiver(page); got != "app" {
+					t.Errorf("the page %s reached %q, so it fails while oncegate is down", page, got)
+				}
+			}
+		})
+	}
+}
+
+// spellingsOf returns the known variants of a pattern's URL, and random changes to the URL.
+func spellingsOf(p *routing.Pattern) []string {
+	targets := []string{p.Target()}
+	for _, variant := range p.Variants([]string{"POST"}) {
+		targets = append(targets, variant.Target)
+	}
+	_, query, hasQuery := strings.Cut(p.Target(), "?")
+	if !hasQuery {
+		return targets
+	}
+	additions := strings.Fields(`- _ . + ! / | : @ ; & = ? [ ] [] [a] <b> %20 %2F %2f %7C %5B %5D %00 %0a %21 %25 %2525 %3B %26 %3D %u0041 %C3%A9 %EF%BC%8F é \ x &a=b a=b&`)
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 1000 {
+		changed := query
+		for range 1 + random.IntN(2) {
+			at := random.IntN(len(changed) + 1)
+			end := min(at+random.IntN(2), len(changed))
+			spellings := []string{additions[random.IntN(len(additions))], strings.ToUpper(changed[at:end]), fmt.Sprintf("%%%x", changed[at:end])}
+			changed = changed[:at] + spellings[max(0, random.IntN(6)-3)] + changed[end:]
+		}
+		separator := []string{"?", "?", "?", "?", "%3F", "%253F", "/%26"}[random.IntN(7)]
+		targets = append(targets, strings.TrimSuffix(p.Target(), "?"+query)+separator+changed)
+	}
+	slices.Sort(targets)
+	return slices.Compact(targets)
+}
+
+// nginx must also send the pages that take an object lock, or they would silently run without it.
+func TestSnippetSendsOnlyThePagesThatTakeALock(t *testing.T) {
+	c := &config.Config{Pages: []*config.Page{{PathMatches: regexp.MustCompile(`^/order-received/(\d+)$`)}}}
+	for _, target := range []string{"/checkout/success", "/?wc-ajax=checkout", "/index.php?route=checkout/success"} {
+		pattern := routing.ParseURL(target, nil)
+		c.Pages = append(c.Pages, &config.Page{Path: pattern.Path, Pattern: pattern})
+	}
+	receiver := startSnippet(t, c)
+	homeReceiver := startSnippet(t, &config.Config{Pages: []*config.Page{{Path: "/", Pattern: routing.Pattern{Path: "/"}}}})
+	for target, want := range map[string]string{
+		"/order-received/7": "oncegate", "/checkout/success?id=7": "oncegate", "/?wc-ajax=checkout": "oncegate", "/?route=checkout/success&id=7": "oncegate",
+		"/": "app", "/cart": "app", "/?wc-ajax=add_to_cart": "app", "/index.php?route=checkout/cart": "app",
+	} {
+		if got := receiver(target); got != want {
+			t.Errorf("%s reached %q, want %s", target, got, want)
+		}
+	}
+	for target, want := range map[string]string{"/?id=7": "oncegate", "/index.php": "oncegate", "/cart": "app"} {
+		if got := homeReceiver(target); got != want {
+			t.Errorf("with a lock on the home page, %s reached %q, want %s", target, got, want)
+		}
+	}
+}
