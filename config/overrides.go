@@ -178,6 +178,7 @@ func (l *loader) addFlagRoute(text string) {
 	for _, field := range []string{"path", "provider", "secrets", "params", "caller", "key", "verify"} {
 		l.set["routes."+name+"."+field] = "--route " + name
 	}
+	_, path = CutOrigin(path)
 	spec := routeSpec{Provider: &name, Path: &path}
 	preset, err := l.providers.Get(name)
 	if err == nil && OffersAutoLock(preset) {

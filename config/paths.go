@@ -61,6 +61,18 @@ func (l *loader) parseURL(field, text string, match []routing.Condition) routing
 // queryPattern matches placeholders and wildcards in a raw query, other than the value *.
 var queryPattern = regexp.MustCompile(`[{<#]|(^|[^=])\*|\*[^&]`)
 
+var originPrefix = regexp.MustCompile(`^(?i)https?://[^/?#]+`)
+
+// CutOrigin splits a URL such as https://shop.example?hook=1 into https://shop.example and /?hook=1.
+// If text does not start with an origin, it returns "" and text.
+func CutOrigin(text string) (origin, target string) {
+	origin = originPrefix.FindString(text)
+	if origin == "" {
+		return "", text
+	}
+	return origin, "/" + strings.TrimPrefix(text[len(origin):], "/")
+}
+
 // pathParameter matches the start of a parameter or wildcard in the notations of common routers.
 var pathParameter = regexp.MustCompile(`[{*<(\[]|/[:$]`)
 

@@ -66,3 +66,16 @@ func TestPathsThatLookLikePatternsAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestRouteFlagAcceptsAWholeURL(t *testing.T) {
+	c, err := Load(Options{
+		Flags: Flags{Upstream: "http://127.0.0.1:8000", Routes: []string{"stripe=https://shop.example?give-listener=stripe"}},
+		Env:   []string{"STRIPE_WEBHOOK_SECRET=whsec_5f1c9a7e0b3d4c68a2e1", "STATE_DIRECTORY=" + t.TempDir()},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := c.Routes[0].Pattern.Target(), "/?give-listener=stripe"; got != want {
+		t.Errorf("the route's URL is %s, want %s", got, want)
+	}
+}

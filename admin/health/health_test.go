@@ -19,6 +19,7 @@ import (
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/agentproto"
+	"oncegate/transport/routing"
 )
 
 const retryWindow = 72 * time.Hour
@@ -60,7 +61,7 @@ func withSite(t *testing.T, test func(*site)) {
 // new secretsID to simulate a change of the route's signing secrets.
 func (s *site) restart(secretsID string) {
 	s.service.Tracker = fleet.NewTracker()
-	s.service.Tracker.Add("stripe", &fleet.Signals{SecretsID: secretsID, Path: s.route.Path})
+	s.service.Tracker.Add("stripe", &fleet.Signals{SecretsID: secretsID, Path: s.route.Pattern.String()})
 }
 
 // deliver records a verified delivery of an event.
@@ -169,8 +170,8 @@ func TestUnclaimedDeliveryEndsConfirmation(t *testing.T) {
 
 func TestNewPathNeedsNewConfirmation(t *testing.T) {
 	withSite(t, func(s *site) {
-		for _, path := range []string{"/old", "/new"} {
-			s.route.Path = path
+		for _, path := range []string{"/old", "/new", "/?listener=old", "/?listener=new"} {
+			s.route.Pattern = routing.ParseURL(path, nil)
 			s.want(health.Unconfirmed)
 			s.restart("first")
 			s.want(health.Unconfirmed)
