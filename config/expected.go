@@ -18,6 +18,8 @@ import (
 // marks the event done.
 type Expected struct {
 	URLs []routing.URLForm
+	// AcceptURLs is the text of the accept_urls setting, which URLs includes.
+	AcceptURLs []string
 	// URLSigned is true if the signature covers the URL. The URL of a verified delivery is
 	// then known to come from the provider.
 	URLSigned bool
@@ -38,6 +40,7 @@ var mediaTypePattern = regexp.MustCompile(`^[\w.+*-]+/[\w.+*-]+$`)
 func (l *loader) compileExpected(field string, spec routeSpec, schemes []verify.Spec, rules keyextract.Spec, r *Route) {
 	preset, e := value(r.Preset), &r.Expected
 	e.URLs = l.urlForms(field+".accept_urls", spec.AcceptURLs, r)
+	e.AcceptURLs = spec.AcceptURLs
 	e.URLSigned = keySigned(schemes, keyextract.Spec{Key: []keyextract.Selector{{Query: routing.AnyField}}})
 	e.AuthFields = queryFieldsIn(schemes)
 	e.QueryFields = slices.Concat(e.AuthFields, preset.QueryFields,

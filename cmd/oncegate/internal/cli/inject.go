@@ -16,13 +16,20 @@ func (p *program) injectCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "inject",
 		Short: "Add the oncegate sidecar to Kubernetes manifests",
-		Long: `Read manifests from standard input, add the sidecar, and write them to standard
-output. This also works as a Helm post-renderer. See docs/guides/helm.md.
+		Long: `Read the app's manifests from standard input, add the sidecar, route webhooks to it,
+and write the result to standard output. The changes and any warnings go to standard
+error. See docs/guides/kubernetes.md. This also works as a Helm post-renderer.
 
 A workload gets the sidecar if you name it with --workload or label it
 oncegate: sidecar. Each Service that targets the app's port gets a second Service,
-NAME-webhooks, and the Ingress sends the routes' paths to it. With --whole-site,
-the app's own Service targets the sidecar instead.
+NAME-webhooks. Ingresses and HTTPRoutes send the routes' paths to it, and
+NetworkPolicies admit its port. With --whole-site, the app's own Service targets the
+sidecar instead. If inject cannot be sure of the routing, it writes no manifests and
+explains what to add by hand.
+
+Until the first new pod is ready, requests for the sidecar get a 503. If they might not
+be sent again, inject requires two passes: --pods-only, and after the rollout
+--pods-ready. To undo the routing, apply your own manifests with --pods-only.
 
 The configuration is checked and copied into the pod template. Changing it starts a
 rollout, during which the old pods keep the old configuration.
@@ -31,7 +38,7 @@ If a route has the agent setting, the PHP agent is loaded too. Its deliveries th
 the path /_oncegate/agent, so your web server's access rules for the webhook's path
 no longer apply. If the app's image sets PHP_INI_SCAN_DIR, repeat its value in the
 container's env.`,
-		Example: `  oncegate inject --config oncegate.yaml --image registry.example/oncegate --workload shop < shop.yaml`,
+		Example: `  kubectl kustomize shop | oncegate inject --image registry.example/oncegate --workload shop | kubectl apply -f -`,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if o.Image == "" {
@@ -46,7 +53,12 @@ container's env.`,
 			if plain, ok := out.(*plainWriter); ok && !isTerminal(out) {
 				out = plain.w // escaping would corrupt ConfigMap data
 			}
-			return inject.Run(p.stdin, out, o)
+			report, err := inject.Run(p.stdin, out, o)
+			if err != nil {
+				return err
+			}
+			p.printInjectReport(report)
+			return nil
 		},
 	}
 	flags := cmd.Flags()
@@ -54,8 +66,22 @@ container's env.`,
 	flags.StringVar(&o.Image, "image", "", "oncegate's `image` in your registry")
 	flags.StringArrayVar(&o.Workloads, "workload", nil, "the `name` of a Deployment, StatefulSet, Rollout or Job (repeatable)")
 	flags.IntVar(&o.AppPort, "app-port", 0, "the `port` of the pod's web server, if upstream is not a local HTTP address")
-	flags.BoolVar(&o.PodsOnly, "pods-only", false, "send no traffic to the sidecar; use this as the first step on a live site")
+	flags.BoolVar(&o.PodsOnly, "pods-only", false, "add the sidecar, but send no traffic to it")
+	flags.BoolVar(&o.PodsReady, "pods-ready", false, "confirm that the running pods have the sidecar, or that the site is not live yet")
 	flags.BoolVar(&o.WholeSite, "whole-site", false, "send all of the site's traffic through the sidecar, not only its webhooks")
 	flags.StringArrayVar(&o.PHPContainers, "php-container", nil, "the `name` of the container that gets the agent, if a pod has several (repeatable)")
+	flags.StringArrayVar(&o.Skip, "skip", nil, "a routing resource or policy that you adapt by hand, as `KIND/NAME` (repeatable)")
 	return cmd
+}
+
+func (p *program) printInjectReport(r inject.Report) {
+	for _, line := range r.Changes {
+		fmt.Fprintln(p.stderr, line)
+	}
+	for _, line := range r.Warnings {
+		fmt.Fprintln(p.stderr, "warning:", line)
+	}
+	for _, line := range r.Notes {
+		fmt.Fprintln(p.stderr, "note:", line)
+	}
 }

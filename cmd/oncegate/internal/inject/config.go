@@ -12,9 +12,9 @@ import (
 	"oncegate/lock/witness/sqldriver"
 )
 
-// loadSidecarConfig loads the configuration as the sidecar in deploy/k8s will, and sets
+// loadConfig loads the configuration as the sidecar in deploy/k8s will, and sets
 // o.AppPort from it.
-func loadSidecarConfig(o *Options) (*config.Config, error) {
+func loadConfig(o *Options) (*config.Config, error) {
 	c, err := config.LoadForPod(config.Options{
 		Path:          o.File,
 		Overlay:       map[string]string{o.File: o.Config},
@@ -30,7 +30,7 @@ func loadSidecarConfig(o *Options) (*config.Config, error) {
 	}
 	host, port, _ := net.SplitHostPort(upstream.Address) // a socket has neither
 	switch local := upstream.Scheme == "http" && config.IsLoopback(host); {
-	case !local && o.AppPort == 0 && !o.PodsOnly:
+	case !local && o.AppPort == 0 && (!o.PodsOnly || receivesRequests(c)):
 		return nil, errors.New("upstream is not an HTTP address in the pod; give the port that the app's Service targets with --app-port")
 	case local && o.AppPort != 0 && strconv.Itoa(o.AppPort) != port:
 		return nil, fmt.Errorf("--app-port is %d, but upstream has port %s; correct upstream, or remove --app-port", o.AppPort, port)
@@ -49,25 +49,32 @@ func usesAgent(c *config.Config) bool {
 	return slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool { return r.Agent.On() })
 }
 
-// setGracePeriod makes the sidecar's shutdown fit in the pod's terminationGracePeriodSeconds.
-func (m *manifest) setGracePeriod(c *config.Config) error {
-	grace := 30 * time.Second // Kubernetes' default
-	if seconds := m.Spec.Template.Spec.GracePeriod; seconds != nil {
-		grace = time.Duration(*seconds) * time.Second
+// receivesRequests reports whether the sidecar has anything to do for public requests.
+func receivesRequests(c *config.Config) bool { return len(c.Routes) > 0 || len(c.Pages) > 0 }
+
+// longestRollout is how long a provider must retry for a rollout to lose none of its events.
+const longestRollout = time.Hour
+
+// checkOnePass returns an error if adding the sidecar and routing to it at the same time could
+// lose requests. They get a 503 until the first new pod is ready.
+func (e *editor) checkOnePass() error {
+	const advice = "; first apply the manifests with --pods-only, wait for the rollout, and then apply them with --pods-ready"
+	if e.WholeSite || len(e.config.Pages) > 0 || slices.ContainsFunc(e.config.Routes, func(r *config.Route) bool { return r.AlsoPage }) {
+		return errors.New("pages that pass through the sidecar would fail until the pods have it" + advice)
 	}
-	grace = min(grace, 3*time.Hour) // the setting's maximum
-	cleanup := c.DrainDelay + c.StoreTimeout + config.AfterDrain
-	if grace < cleanup {
-		return fmt.Errorf("terminationGracePeriodSeconds is %.0f, but the sidecar needs %s to stop; raise it", grace.Seconds(), cleanup)
-	}
-	sidecar := named(field(m.node, "spec", "template", "spec", "initContainers"), "oncegate")
-	for name, value := range map[string]time.Duration{
-		"ONCEGATE_TERMINATION_GRACE_PERIOD": grace,
-		"ONCEGATE_DRAIN_TIMEOUT":            min(c.DrainTimeout, grace-cleanup),
-	} {
-		if variable := named(field(sidecar, "env"), name); variable != nil {
-			field(variable, "value").SetString(value.String())
+	for _, r := range e.config.Routes {
+		if !retriesDuringRollout(r) {
+			return fmt.Errorf("webhooks would fail until the pods have the sidecar, and the provider of route %s "+
+				"is not known to retry for long enough"+advice, r.Name)
 		}
 	}
 	return nil
+}
+
+func retriesDuringRollout(r *config.Route) bool {
+	if r.Preset == nil || r.RetriesFor < longestRollout {
+		return false
+	}
+	final := r.Preset.Retries.Final
+	return !slices.Contains(final, "any response") && !slices.Contains(final, "503")
 }

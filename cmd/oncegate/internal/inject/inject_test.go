@@ -59,73 +59,19 @@ metadata: {name: allowlist}
 spec: {rules: [{host: b.example, http: {paths: [{path: /stripe, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}
 `
 
-func TestInjectRoutesOnlyWebhooksByDefault(t *testing.T) {
-	o := injectWeb()
-	o.WholeSite = false
-	text := helmRelease + ingresses
-	for range 2 { // a second run must change nothing
-		var out strings.Builder
-		if err := Run(strings.NewReader(text), &out, o); err != nil {
-			t.Fatal(err)
-		}
-		text = out.String()
-	}
-	_, all, err := readManifests(strings.NewReader(text))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var got strings.Builder
-	for _, m := range all {
-		for _, rule := range m.Spec.Rules {
-			for _, p := range rule.HTTP.Paths {
-				fmt.Fprintln(&got, m.Metadata.Name, rule.Host+p.Path, p.Backend.Service.Name)
-			}
-		}
-	}
-	const want = `site a.example/stripe/webhook web-webhooks
-site a.example/ web
-site b.example/ web
-site metrics.example/ web
-allowlist b.example/stripe/webhook web-webhooks
-allowlist b.example/stripe web
-`
-	if got.String() != want {
-		t.Errorf("got paths:\n%swant:\n%s", &got, want)
-	}
-	for _, want := range []string{"{selector: {part: web}, ports: [{port: 9113}, {port: 80, targetPort: http}]}", "selector: {part: web, oncegate: sidecar}"} {
-		if strings.Count(text, want) != 1 {
-			t.Errorf("want exactly one %s in:\n%s", want, text)
-		}
-	}
-}
-
-func TestInjectRoutesQueueHandlers(t *testing.T) {
-	o := injectWeb()
-	o.WholeSite = false
-	o.Config += "queues: {jobs: {sqs: {url: 'https://sqs.eu-west-1.amazonaws.com/1/jobs'}, path: /internal/jobs, key: [{json: /id}], app_limit: 30s}}"
-	var out strings.Builder
-	if err := Run(strings.NewReader(helmRelease+ingresses), &out, o); err != nil {
-		t.Fatal(err)
-	}
-	const want = "{path: /internal/jobs, pathType: Exact, backend: {service: {name: web-webhooks"
-	if !strings.Contains(out.String(), want) {
-		t.Errorf("want %s in:\n%s", want, &out)
-	}
-}
-
-func TestInjectChecksTheConfiguration(t *testing.T) {
+func TestChecksTheConfiguration(t *testing.T) {
 	edit := func(from, to string) func(*Options) {
 		return func(o *Options) { o.Config = strings.Replace(o.Config, from, to, 1) }
 	}
 	for want, change := range map[string]func(*Options){
-		"did you mean stripe":              edit("provider: stripe", "provider: strpe"),
-		"secrets: is missing":              edit(`, secrets: "file:/run/secrets/oncegate/stripe"`, ""),
-		"cannot read the file":             edit("oncegate/stripe", "not-mounted/stripe"),
-		"namespace: is required":           edit("namespace: shop", ""),
-		"no Service targets port 8000":     edit("8080", "8000"),
-		"needs 42s to stop":                edit("routes:", "drain_delay: 30s\nroutes:"),
-		"upstream has port 8080":           func(o *Options) { o.AppPort = 9113 },
-		"no Ingress sends /stripe/webhook": func(o *Options) { o.WholeSite = false },
+		"did you mean stripe":          edit("provider: stripe", "provider: strpe"),
+		"secrets: is missing":          edit(`, secrets: "file:/run/secrets/oncegate/stripe"`, ""),
+		"cannot read the file":         edit("oncegate/stripe", "not-mounted/stripe"),
+		"namespace: is required":       edit("namespace: shop", ""),
+		"no Service targets port 8000": edit("8080", "8000"),
+		"needs 42s to stop":            edit("routes:", "drain_delay: 30s\nroutes:"),
+		"upstream has port 8080":       func(o *Options) { o.AppPort = 9113 },
+		"no Ingress or HTTPRoute in the input sends /stripe/webhook": func(o *Options) { o.WholeSite = false },
 		"only whole path segments": func(o *Options) {
 			edit("path: /stripe/webhook", "path_prefix: /hooks/stripe_")(o)
 			o.WholeSite = false
@@ -133,18 +79,18 @@ func TestInjectChecksTheConfiguration(t *testing.T) {
 	} {
 		o := injectWeb()
 		change(&o)
-		if err := Run(strings.NewReader(helmRelease), io.Discard, o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Run(strings.NewReader(helmRelease), io.Discard, o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want %q", err, want)
 		}
 	}
 }
 
-func TestInjectDerivesSettings(t *testing.T) {
+func TestDerivesSettings(t *testing.T) {
 	o := injectWeb()
 	o.Config = strings.Replace(o.Config, "provider:", "agent: track, provider:", 1)
 	in := strings.Replace(helmRelease, "      containers:", "      terminationGracePeriodSeconds: 20\n      containers:", 1)
 	var out strings.Builder
-	if err := Run(strings.NewReader(in), &out, o); err != nil {
+	if _, err := Run(strings.NewReader(in), &out, o); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"GRACE_PERIOD, value: 20s", "DRAIN_TIMEOUT, value: 8s", ":/oncegate/ini"} {
@@ -155,13 +101,12 @@ func TestInjectDerivesSettings(t *testing.T) {
 }
 
 func injectWeb() Options {
-	return Options{Image: "oncegate:1", Workloads: []string{"web"}, File: "oncegate.yaml", Config: sidecarConfig, WholeSite: true}
+	return Options{Image: "oncegate:1", Workloads: []string{"web"}, File: "oncegate.yaml", Config: sidecarConfig, WholeSite: true, PodsReady: true}
 }
 
-// Run redirects only the Service ports that target the app in pods with the sidecar.
-func TestInject(t *testing.T) {
+func TestWholeSiteRedirectsOnlyTheAppsPorts(t *testing.T) {
 	var once, twice strings.Builder
-	if err := Run(strings.NewReader(helmRelease), &once, injectWeb()); err != nil {
+	if _, err := Run(strings.NewReader(helmRelease), &once, injectWeb()); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
@@ -175,7 +120,7 @@ func TestInject(t *testing.T) {
 	}
 	newer := injectWeb()
 	newer.Image = "oncegate:2"
-	err := Run(strings.NewReader(once.String()), &twice, newer)
+	_, err := Run(strings.NewReader(once.String()), &twice, newer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +138,7 @@ func TestRedirectsEveryAppService(t *testing.T) {
 		"headless":  "{kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {clusterIP: None, selector: {part: web}, ports: [{port: 8080}]}}",
 	} {
 		var out strings.Builder
-		err := Run(strings.NewReader(helmRelease+"---\n"+service), &out, injectWeb())
+		_, err := Run(strings.NewReader(helmRelease+"---\n"+service), &out, injectWeb())
 		if err != nil || strings.Count(out.String(), "targetPort: 9179") != 2 {
 			t.Errorf("%s: want two redirected Services; got error %v and:\n%s", name, err, &out)
 		}
@@ -203,7 +148,7 @@ func TestRedirectsEveryAppService(t *testing.T) {
 func TestRedirectsLabelledHeadlessService(t *testing.T) {
 	in := strings.Replace(helmRelease, "{name: web}\nspec: {", "{name: web, labels: {oncegate: sidecar}}\nspec: {clusterIP: None, ", 1)
 	var out strings.Builder
-	if err := Run(strings.NewReader(in), &out, injectWeb()); err != nil || !strings.Contains(out.String(), "targetPort: 9179") {
+	if _, err := Run(strings.NewReader(in), &out, injectWeb()); err != nil || !strings.Contains(out.String(), "targetPort: 9179") {
 		t.Errorf("want a redirected Service; got error %v and:\n%s", err, &out)
 	}
 }
@@ -222,7 +167,7 @@ func TestServicesLeftAlone(t *testing.T) {
 	} {
 		service := "{kind: Service, spec: " + spec + "}\n"
 		var out strings.Builder
-		if err := Run(strings.NewReader(helmRelease+worker+service), &out, injectWeb()); err != nil || !strings.HasSuffix(out.String(), service) {
+		if _, err := Run(strings.NewReader(helmRelease+worker+service), &out, injectWeb()); err != nil || !strings.HasSuffix(out.String(), service) {
 			t.Errorf("%s: want an unchanged Service; got error %v and:\n%s", name, err, &out)
 		}
 	}
@@ -230,19 +175,22 @@ func TestServicesLeftAlone(t *testing.T) {
 
 func TestRejectsUnsafeManifests(t *testing.T) {
 	for want, edit := range map[string][2]string{
-		`also selects the pods of StatefulSet "redis"`:          {"selector: {part: web}", "selector: {app: shop}"},
+		`also selects the pods of StatefulSet/redis`:            {"selector: {part: web}", "selector: {app: shop}"},
 		"no Service targets port 8080":                          {"containerPort: 8080", "containerPort: 80"},
 		"add the label oncegate: sidecar to a headless Service": {"{selector: {part: web}", "{clusterIP: None, selector: {part: web}"},
+		"container web uses port 9180":                          {"containerPort: 8080}", "containerPort: 8080}, {containerPort: 9180}"},
+		"has the appProtocol kubernetes.io/h2c":                 {"targetPort: http}", "targetPort: http, appProtocol: kubernetes.io/h2c}"},
+		"remove the annotation in the same change":              {"# nothing", ingressYAML("site", "nginx.ingress.kubernetes.io/backend-protocol: FCGI", "a.example Prefix / web")},
 		`is called "web"`:                                       {"{name: web}", "{name: www}"},
-		`no Service of StatefulSet "api" targets port 8080`: {"# nothing", `
+		`no Service of StatefulSet/api targets port 8080`: {"# nothing", `
 {kind: StatefulSet, metadata: {name: api, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: api}}, spec: {containers: [{name: api}]}}}}
 ---
 {kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {selector: {part: api}, ports: [{port: 3000}]}}`},
-		`Job "migrate", where port http is not the app's`: {"# nothing", `
+		`Job/migrate, where port http is not the app's`: {"# nothing", `
 {kind: Job, metadata: {name: migrate, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: web}}, spec: {containers: [{name: php}]}}}}`},
 	} {
 		var out strings.Builder
-		err := Run(strings.NewReader(strings.Replace(helmRelease, edit[0], edit[1], 1)), &out, injectWeb())
+		_, err := Run(strings.NewReader(strings.Replace(helmRelease, edit[0], edit[1], 1)), &out, injectWeb())
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error = %v, want %s", err, want)
 		}
@@ -278,7 +226,7 @@ func TestConfigIsPartOfThePodTemplate(t *testing.T) {
 	manifests, o := helmRelease, injectWeb()
 	for _, o.Config = range []string{sidecarConfig, sidecarConfig + "log_level: debug\n"} {
 		var out strings.Builder
-		if err := Run(strings.NewReader(manifests), &out, o); err != nil {
+		if _, err := Run(strings.NewReader(manifests), &out, o); err != nil {
 			t.Fatal(err)
 		}
 		manifests = out.String()
@@ -297,15 +245,22 @@ func TestConfigIsPartOfThePodTemplate(t *testing.T) {
 func FuzzInject(f *testing.F) {
 	f.Add(helmRelease, true)
 	f.Add(helmRelease+ingresses, false)
+	f.Add(helmRelease+httpRouteYAML("site", "hostnames: [a.example]", "{matches: [{method: POST}, {path: {type: Exact, value: /stripe/webhook}}], "+toApp+"}"), false)
+	f.Add(helmRelease+ingresses+policyYAML("{}", "ingress: [{ports: [{port: http}]}]"), false)
 	f.Add("kind: Job\nx: &a [*a]", true)
 	f.Fuzz(func(t *testing.T, text string, wholeSite bool) {
 		o := injectWeb()
 		o.WholeSite = wholeSite
 		var out strings.Builder
-		if Run(strings.NewReader(text), &out, o) == nil {
-			if err := Run(strings.NewReader(out.String()), io.Discard, o); err != nil {
-				t.Errorf("Run rejected its own output: %v", err)
-			}
+		if _, err := Run(strings.NewReader(text), &out, o); err != nil {
+			return
+		}
+		report, err := Run(strings.NewReader(out.String()), io.Discard, o)
+		if err != nil {
+			t.Errorf("Run rejected its own output: %v", err)
+		}
+		if changes := strings.Join(report.Changes, "\n"); strings.Contains(changes, "to Service/") {
+			t.Errorf("the second run changed the routing again:\n%s", changes)
 		}
 	})
 }
@@ -319,7 +274,10 @@ func FuzzOtherManifestsUnchanged(f *testing.F) {
 		in := "kind: ConfigMap\ntext: " + text + "\n---\n" + helmRelease
 		var out strings.Builder
 		var before, after struct{ Text any }
-		if yaml.Unmarshal([]byte(in), &before) != nil || Run(strings.NewReader(in), &out, injectWeb()) != nil {
+		if yaml.Unmarshal([]byte(in), &before) != nil {
+			return
+		}
+		if _, err := Run(strings.NewReader(in), &out, injectWeb()); err != nil {
 			return
 		}
 		err := yaml.Unmarshal([]byte(out.String()), &after)

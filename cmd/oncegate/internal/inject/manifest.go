@@ -12,18 +12,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A manifest is the YAML node of a workload, Service or Ingress, with the fields that this
-// package needs.
+// A manifest is the YAML node of a resource, with the fields that this package needs.
 type manifest struct {
 	node *yaml.Node
-	// These fields are set for workloads. served is true if a Service with the label
-	// "oncegate: sidecar" selects the workload. protected is true if a Service that now
-	// targets the sidecar selects it.
-	served, protected bool
 
 	Kind     string
 	Metadata metadata
-	Spec     struct {
+	// Spec has the fields of workloads and Services. It is empty for a resource that this
+	// package cannot edit.
+	Spec struct {
+		Replicas *int
 		Template struct {
 			Metadata metadata
 			Spec     struct {
@@ -36,13 +34,13 @@ type manifest struct {
 		Selector  map[string]yaml.Node
 		Type      string
 		Ports     []servicePort
-		Rules     []ingressRule
 	}
 }
 
 type servicePort struct {
 	Name, Port, Protocol string
 	TargetPort           string `yaml:"targetPort"`
+	AppProtocol          string `yaml:"appProtocol"`
 }
 
 func (p servicePort) target() string { return cmp.Or(p.TargetPort, p.Port) }
@@ -50,26 +48,39 @@ func (p servicePort) target() string { return cmp.Or(p.TargetPort, p.Port) }
 func (p servicePort) isTCP() bool { return cmp.Or(p.Protocol, "TCP") == "TCP" }
 
 type metadata struct {
-	Name, Namespace string
-	Labels          map[string]string
+	Name, Namespace     string
+	Labels, Annotations map[string]string
 }
 
 type container struct {
-	Name  string
-	Ports []struct {
-		Name   string
-		Number int `yaml:"containerPort"`
+	Name      string
+	Ports     []containerPort
+	Lifecycle struct {
+		PreStop map[string]any `yaml:"preStop"`
 	}
 }
 
-// readManifests returns a stream's documents, and the manifests in them that may be edited.
-func readManifests(in io.Reader) (documents []*yaml.Node, all []*manifest, err error) {
+type containerPort struct {
+	Name   string
+	Number int `yaml:"containerPort"`
+}
+
+// A stream is the content of a YAML file of manifests.
+type stream struct {
+	documents []*yaml.Node
+	// manifests are the resources that this package can edit, and others are the rest. Both
+	// include the items of Lists.
+	manifests, others []*manifest
+}
+
+func readStream(in io.Reader) (*stream, error) {
+	s := new(stream)
 	for decoder := yaml.NewDecoder(in); ; {
 		var document yaml.Node
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
-			return documents, all, nil
+			return s, nil
 		} else if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		n := document.Content[0]
 		if n.Kind != yaml.MappingNode {
@@ -80,52 +91,92 @@ func readManifests(in io.Reader) (documents []*yaml.Node, all []*manifest, err e
 			// Decode the document only to validate it. The decoder rejects YAML aliases that
 			// are recursive or expand excessively, which expanded does not check for.
 			if err := n.Decode(new(any)); err != nil {
-				return nil, nil, err
+				return nil, fmt.Errorf("%s: %w", identify(n), err)
 			}
 			n = expanded(n)
-			if all, err = appendManifests(all, n); err != nil {
-				return nil, nil, err
+		}
+		if err := s.add(n); err != nil {
+			return nil, err
+		}
+		s.documents = append(s.documents, n)
+	}
+}
+
+// add records the resource n, or its items if n is a List.
+func (s *stream) add(n *yaml.Node) error {
+	m := identify(n)
+	switch {
+	case !isEditable(n):
+		s.others = append(s.others, m)
+	case m.Kind == "List":
+		for _, item := range find(n, "items").Content {
+			if err := s.add(item); err != nil {
+				return err
 			}
 		}
-		documents = append(documents, n)
+	default:
+		if err := n.Decode(m); err != nil {
+			return fmt.Errorf("%s: %w", m, err)
+		}
+		s.manifests = append(s.manifests, m)
 	}
+	return nil
+}
+
+func (s *stream) write(out io.Writer) error {
+	encoder := yaml.NewEncoder(out)
+	encoder.SetIndent(2)
+	for _, document := range s.documents {
+		if err := encoder.Encode(document); err != nil {
+			return err
+		}
+	}
+	return encoder.Close()
+}
+
+// ofKind returns the editable resources of one kind.
+func (s *stream) ofKind(kind string) []*manifest {
+	return filter(s.manifests, func(m *manifest) bool { return m.Kind == kind })
+}
+
+// editableKinds maps each kind that this package can edit to the start of its apiVersion. Other
+// projects reuse some of the names, as Calico does with NetworkPolicy.
+var editableKinds = map[string]string{
+	"Deployment":    "apps/",
+	"StatefulSet":   "apps/",
+	"DaemonSet":     "apps/",
+	"Rollout":       "argoproj.io/",
+	"Job":           "batch/",
+	"Service":       "v1",
+	"List":          "v1",
+	"Ingress":       "networking.k8s.io/",
+	"NetworkPolicy": "networking.k8s.io/",
+	"HTTPRoute":     "gateway.networking.k8s.io/",
 }
 
 func isEditable(n *yaml.Node) bool {
-	kind := lookup(n, "kind")
-	return kind != nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "Rollout", "Job", "Service", "Ingress", "List"}, kind.Value)
+	group, known := editableKinds[find(n, "kind").Value]
+	return known && strings.HasPrefix(cmp.Or(find(n, "apiVersion").Value, group), group)
 }
 
-// appendManifests appends the manifest n to all, or its items if n is a List.
-func appendManifests(all []*manifest, n *yaml.Node) (_ []*manifest, err error) {
-	items := lookup(n, "items")
-	if items == nil {
-		m := &manifest{node: n}
-		return append(all, m), n.Decode(m)
-	}
-	for _, item := range items.Content {
-		if err == nil && isEditable(item) {
-			all, err = appendManifests(all, item)
-		}
-	}
-	return all, err
+// identify returns a manifest with only the kind, name and namespace of the resource n.
+func identify(n *yaml.Node) *manifest {
+	return &manifest{node: n, Kind: find(n, "kind").Value, Metadata: metadata{
+		Name:      find(n, "metadata", "name").Value,
+		Namespace: find(n, "metadata", "namespace").Value,
+	}}
 }
 
-// unfold changes the style of strings that the YAML encoder would corrupt. The encoder adds
-// lines to folded strings, and writes invalid YAML for a block that starts with a tab.
-func unfold(n *yaml.Node) {
-	if n.Style&yaml.FoldedStyle != 0 {
-		n.Style ^= yaml.FoldedStyle | yaml.LiteralStyle
-	}
-	if strings.HasPrefix(n.Value, "\t") {
-		n.Style |= yaml.DoubleQuotedStyle
-	}
-	for _, child := range n.Content {
-		unfold(child)
-	}
-}
+// String returns KIND/NAME, which is also the form of Options.Skip.
+func (m *manifest) String() string { return m.Kind + "/" + m.Metadata.Name }
 
-func (m *manifest) String() string { return fmt.Sprintf("%s %q", m.Kind, m.Metadata.Name) }
+// decodeSpec stores the resource's spec in the value that v points to.
+func (m *manifest) decodeSpec(v any) error {
+	if err := find(m.node, "spec").Decode(v); err != nil {
+		return fmt.Errorf("%s: %w", m, err)
+	}
+	return nil
+}
 
 func (m *manifest) isWorkload() bool {
 	return m.Kind != "Service" && len(m.Spec.Template.Spec.Containers) > 0
@@ -143,13 +194,18 @@ func (m *manifest) hasSidecar() bool {
 	return m.hasContainer() && m.Spec.Template.Metadata.Labels["oncegate"] == "sidecar"
 }
 
+// containers returns all containers of the workload's pods.
+func (m *manifest) containers() []container {
+	return slices.Concat(m.Spec.Template.Spec.Containers, m.Spec.Template.Spec.InitContainers)
+}
+
 // port resolves a Service's targetPort to a port number in the workload's pods. It returns 0
 // if the name is not found.
 func (m *manifest) port(target string) int {
 	if n, err := strconv.Atoi(target); err == nil {
 		return n
 	}
-	for _, c := range m.Spec.Template.Spec.Containers {
+	for _, c := range m.containers() {
 		for _, p := range c.Ports {
 			if p.Name == target {
 				return p.Number
@@ -162,9 +218,6 @@ func (m *manifest) port(target string) int {
 // selects reports whether Service m selects the workload's pods.
 func (m *manifest) selects(workload *manifest) bool {
 	for name, value := range m.Spec.Selector {
-		if value.Alias != nil {
-			value = *value.Alias
-		}
 		if workload.Spec.Template.Metadata.Labels[name] != value.Value {
 			return false
 		}
@@ -178,86 +231,7 @@ func (m *manifest) sharesNamespace(other *manifest) bool {
 	return here == there || here == "" || there == ""
 }
 
-// expanded returns a deep copy of n in which YAML aliases are replaced by their values, so
-// that each part can be edited separately. For example, if the pod's labels and the
-// workload's selector share an anchor, adding a label must not change the selector.
-func expanded(n *yaml.Node) *yaml.Node {
-	if n.Alias != nil {
-		return expanded(n.Alias)
-	}
-	c := *n
-	c.Anchor = ""
-	c.Content = nil
-	for _, child := range n.Content {
-		c.Content = append(c.Content, expanded(child))
-	}
-	return &c
-}
-
-// lookup returns the value of key in the mapping n, following merge keys. It returns nil if
-// the key is absent.
-func lookup(n *yaml.Node, key string) *yaml.Node {
-	merged := n.Content
-	if n.Kind == yaml.MappingNode {
-		merged = nil
-		for pair := range slices.Chunk(n.Content, 2) {
-			switch pair[0].Value {
-			case key:
-				return pair[1]
-			case "<<":
-				merged = pair[1:]
-			}
-		}
-	}
-	for _, from := range merged {
-		if value := lookup(from, key); value != nil {
-			return value
-		}
-	}
-	return nil
-}
-
-// field returns the node at path, creating missing keys along the way.
-func field(n *yaml.Node, path ...string) *yaml.Node {
-	for _, key := range path {
-		if n.Kind != yaml.MappingNode {
-			*n = yaml.Node{Kind: yaml.MappingNode}
-		}
-		if lookup(n, key) == nil {
-			n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, &yaml.Node{})
-		}
-		n = lookup(n, key)
-	}
-	return n
-}
-
-// named returns the item of list that has the given name, or nil.
-func named(list *yaml.Node, name string) *yaml.Node {
-	for _, item := range list.Content {
-		if n := lookup(item, "name"); n != nil && n.Value == name {
-			return item
-		}
-	}
-	return nil
-}
-
-// mergeLists merges each list of named items in the mapping patch into the same list in n. New
-// items go first. An existing item keeps its values, but its own lists are merged in turn.
-func mergeLists(n, patch *yaml.Node) {
-	for pair := range slices.Chunk(patch.Content, 2) {
-		key, items := pair[0].Value, pair[1]
-		if items.Kind != yaml.SequenceNode || lookup(items.Content[0], "name") == nil {
-			continue
-		}
-		list := field(n, key)
-		var added []*yaml.Node
-		for _, item := range items.Content {
-			if existing := named(list, lookup(item, "name").Value); existing != nil {
-				mergeLists(existing, item)
-			} else {
-				added = append(added, item)
-			}
-		}
-		*list = yaml.Node{Kind: yaml.SequenceNode, Content: append(added, list.Content...)}
-	}
+// filter returns a new slice of the items for which keep returns true.
+func filter[T any](items []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
 }

@@ -1,0 +1,166 @@
+package inject
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// This file follows https://kubernetes.io/docs/concepts/services-networking/network-policies/.
+
+type policySpec struct {
+	PodSelector     labelSelector `yaml:"podSelector"`
+	PolicyTypes     []string      `yaml:"policyTypes"`
+	Ingress, Egress []*policyRule
+}
+
+type policyRule struct {
+	Ports []policyPort
+	To    []struct {
+		PodSelector       *labelSelector `yaml:"podSelector"`
+		NamespaceSelector *labelSelector `yaml:"namespaceSelector"`
+	}
+}
+
+type policyPort struct {
+	Protocol, Port string
+	EndPort        int `yaml:"endPort"`
+}
+
+type labelSelector struct {
+	MatchLabels      map[string]string `yaml:"matchLabels"`
+	MatchExpressions []struct {
+		Key, Operator string
+		Values        []string
+	} `yaml:"matchExpressions"`
+}
+
+// selects reports whether the selector matches the labels of a workload's pods.
+func (s *labelSelector) selects(w *manifest) bool {
+	labels := w.Spec.Template.Metadata.Labels
+	for key, want := range s.MatchLabels {
+		if value, ok := labels[key]; !ok || value != want {
+			return false
+		}
+	}
+	for _, x := range s.MatchExpressions {
+		value, found := labels[x.Key]
+		if x.Operator == "In" || x.Operator == "NotIn" {
+			found = found && slices.Contains(x.Values, value)
+		}
+		if negated := x.Operator == "NotIn" || x.Operator == "DoesNotExist"; found == negated {
+			return false
+		}
+	}
+	return true
+}
+
+// admits reports whether the rule's ports include a TCP port of the workload's pods. An item of a
+// list that a template left empty is nil, and admits everything.
+func (r *policyRule) admits(w *manifest, port int) bool {
+	return r == nil || len(r.Ports) == 0 || slices.ContainsFunc(r.Ports, func(p policyPort) bool {
+		first := w.port(p.Port)
+		return cmp.Or(p.Protocol, "TCP") == "TCP" && (p.Port == "" || first <= port && port <= max(first, p.EndPort))
+	})
+}
+
+// openPolicies makes the NetworkPolicies admit the sidecar's port wherever they admit the app's.
+// Creating a policy instead would close the other ports of pods that had none.
+func (e *editor) openPolicies() error {
+	for _, w := range e.chosen {
+		if err := e.checkEgress(w); err != nil {
+			return err
+		}
+	}
+	for _, w := range e.webWorkloads() {
+		for _, m := range filter(e.ofKind("NetworkPolicy"), func(m *manifest) bool { return !e.skips(m) }) {
+			if err := e.openPolicy(m, w); err != nil {
+				return err
+			}
+		}
+		if err := e.checkOtherPolicies(w); err != nil {
+			return err
+		}
+		e.note("inject cannot see NetworkPolicies outside its input; any that admits port %d of these pods must admit %d too", e.AppPort, sidecarPort)
+	}
+	return nil
+}
+
+// openPolicy changes the rules of the policy m that are about requests to the workload w.
+func (e *editor) openPolicy(m, w *manifest) error {
+	var spec policySpec
+	if err := m.decodeSpec(&spec); err != nil {
+		return err
+	}
+	open := func(direction string, i int, rule *policyRule) {
+		if !rule.admits(w, e.AppPort) || rule.admits(w, sidecarPort) {
+			return
+		}
+		port := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
+		setNumber(field(port, "port"), sidecarPort)
+		field(port, "protocol").SetString("TCP")
+		ports := find(find(m.node, "spec", direction).Content[i], "ports")
+		ports.Content = append(ports.Content, port)
+		e.changed("%s: admits port %d wherever it admits %d", m, sidecarPort, e.AppPort)
+	}
+	if m.sharesNamespace(w) && spec.PodSelector.selects(w) {
+		for i, rule := range spec.Ingress {
+			open("ingress", i, rule)
+		}
+	}
+	for i, rule := range spec.Egress {
+		if rule == nil {
+			continue
+		}
+		for _, to := range rule.To {
+			if to.PodSelector != nil && to.PodSelector.selects(w) && (to.NamespaceSelector != nil || m.sharesNamespace(w)) {
+				open("egress", i, rule)
+				break
+			}
+		}
+	}
+	return nil
+}
+
+// checkEgress warns if the policies may keep the sidecar of the workload w from its store.
+func (e *editor) checkEgress(w *manifest) error {
+	var limiting *manifest
+	for _, m := range e.ofKind("NetworkPolicy") {
+		var spec policySpec
+		if err := m.decodeSpec(&spec); err != nil {
+			return err
+		}
+		limits := slices.Contains(spec.PolicyTypes, "Egress") || len(spec.PolicyTypes) == 0 && len(spec.Egress) > 0
+		if !limits || !m.sharesNamespace(w) || !spec.PodSelector.selects(w) {
+			continue
+		}
+		if slices.ContainsFunc(spec.Egress, func(r *policyRule) bool { return r == nil || len(r.Ports) == 0 && len(r.To) == 0 }) {
+			return nil // policies add up, and this one allows everything
+		}
+		limiting = m
+	}
+	if limiting != nil {
+		e.warn("%s limits outgoing connections from %s; make sure that it allows the store, notify and public_url", limiting, w)
+	}
+	return nil
+}
+
+// checkOtherPolicies returns an error if a network plugin's or a mesh's own kind of policy mentions
+// the app's port, but not the sidecar's.
+func (e *editor) checkOtherPolicies(w *manifest) error {
+	for _, m := range e.others {
+		isPolicy := strings.HasSuffix(m.Kind, "NetworkPolicy") || m.Kind == "AuthorizationPolicy"
+		if !isPolicy || e.skips(m) || !m.sharesNamespace(w) {
+			continue
+		}
+		if contains(m.node, strconv.Itoa(e.AppPort)) && !contains(m.node, strconv.Itoa(sidecarPort)) {
+			return fmt.Errorf("%s mentions port %d and could block the sidecar, but inject cannot change that kind of policy; "+
+				"add port %d beside it, or add --skip %[1]s if it is not about requests to the app", m, e.AppPort, sidecarPort)
+		}
+	}
+	return nil
+}
