@@ -227,7 +227,7 @@ test-large: test-servers ## Lock 100,000 objects, deliver 100,000 events and lis
 
 # This skips the tests that use MariaDB's own counters, sequences and clustering.
 mysql: test-servers ## Run the store's MariaDB tests on MySQL (needs micromamba)
-	$(WITH_MYSQL) $(TEST) -count=1 ./lock/mysqllock ./telemetry/deliverylog/sqllog ./lock/witness \
+	$(WITH_MYSQL) $(TEST) -count=1 ./lock/mysqllock ./telemetry/deliverylog/sqllog \
 		-skip '^Test(Galera.*|RoutineCallsUseIndexes|Background)$$'
 	cd e2e && $(WITH_MYSQL) $(TEST) -count=1 ./faults -run '^Test(Inbox)?Histories$$' -store mariadb
 

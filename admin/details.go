@@ -76,10 +76,7 @@ func (c *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 	deliveries := 0
 	for i := range entries {
 		e := &entries[i]
-		switch e.Kind {
-		case deliverylog.KindWitness:
-			c.Witness = strings.TrimSuffix(e.Result+": "+e.Detail, ": ")
-		case deliverylog.KindDelivery:
+		if e.Kind == deliverylog.KindDelivery {
 			deliveries += e.Count
 		}
 		if e.AppStatus != 0 && e.Attempt == c.Attempt {
@@ -104,7 +101,7 @@ func attemptError(e *deliverylog.Entry, body bool) string {
 		}
 	}
 	failures := []outcome.Result{outcome.Failed, outcome.Unknown, outcome.Unreached}
-	if e.Kind == deliverylog.KindWitness || !slices.Contains(failures, outcome.Result(e.Result)) {
+	if !slices.Contains(failures, outcome.Result(e.Result)) {
 		return ""
 	}
 	if e.Result != string(outcome.Failed) || e.AppStatus == 0 {

@@ -59,7 +59,6 @@ type Event struct {
 	ResponseStatus int      `json:"response_status,omitempty"` // the HTTP status of the stored response
 	AppStatus      int      `json:"app_status,omitempty"`      // the HTTP status of the last attempt, from the delivery log
 	LastError      string   `json:"last_error,omitempty"`      // why the last attempt of an unfinished event failed; includes the app's error message only if bodies were requested
-	Witness        string   `json:"witness,omitempty"`         // the witness's last result, from the delivery log
 	RequestStored  bool     `json:"request_stored"`            // whether the request is stored
 	Payload        string   `json:"payload,omitempty"`         // the SHA-256 of the request body
 	Tags           []string `json:"tags,omitempty"`            // tags, as name=value
@@ -68,7 +67,7 @@ type Event struct {
 	ProviderURL    string   `json:"provider_url,omitempty"`    // a link to the event on the provider's website
 
 	Provider   string               `json:"provider,omitempty"`    // the route's provider
-	OnUnknown  config.UnknownPolicy `json:"on_unknown,omitempty"`  // retry, hold or witness; omitted if the scope is no longer configured
+	OnUnknown  config.UnknownPolicy `json:"on_unknown,omitempty"`  // retry or hold; omitted if the scope is no longer configured
 	WaitingFor string               `json:"waiting_for,omitempty"` // what the event is waiting for; omitted if it is finished
 	GivesUpAt  *time.Time           `json:"gives_up_at,omitempty"` // when the sender will stop retrying
 

@@ -14,7 +14,7 @@ const (
 	StatusRunning   EventStatus = "running"   // an attempt is in progress
 	StatusDone      EventStatus = "done"      // took effect
 	StatusFailed    EventStatus = "failed"    // the last attempt had no effect, and the next delivery will run
-	StatusUnknown   EventStatus = "unknown"   // may have taken effect; a retry or the witness will resolve it
+	StatusUnknown   EventStatus = "unknown"   // may have taken effect; a retry or its marker will resolve it
 	StatusHeld      EventStatus = "held"      // failed or unknown, and only an operator can resolve it
 	StatusDead      EventStatus = "dead"      // the inbox has stopped retrying
 	StatusDiscarded EventStatus = "discarded" // an operator removed it from the inbox

@@ -24,7 +24,7 @@ type Route struct {
 	Mode          string               `json:"mode"`               // the configured mode
 	Off           *fleet.Note          `json:"off,omitempty"`      // set if an operator has switched the route off, which overrides the mode
 	Verified      bool                 `json:"verified"`           // whether the route verifies the sender
-	OnUnknown     config.UnknownPolicy `json:"on_unknown"`         // retry, hold or witness
+	OnUnknown     config.UnknownPolicy `json:"on_unknown"`         // retry or hold
 	Agent         agentproto.Mode      `json:"agent,omitempty"`    // how the PHP agent runs events: off, track or transaction
 	OnStoreOutage config.Fallback      `json:"on_store_outage"`    // how deliveries are handled while the store is down
 	Record        config.RecordPolicy  `json:"store_requests"`     // which requests are stored
@@ -108,7 +108,7 @@ func (svc *Service) Routes(ctx context.Context) ([]Route, error) {
 // A JobScope is a scope of the claims API.
 type JobScope struct {
 	Name      string               `json:"name"`       // the scope's name, which reports list like a route
-	OnUnknown config.UnknownPolicy `json:"on_unknown"` // retry, hold or witness
+	OnUnknown config.UnknownPolicy `json:"on_unknown"` // retry or hold
 	AppLimit  float64              `json:"app_limit"`  // the longest that a job may run, in seconds
 	Retention float64              `json:"retention"`  // how long a settled claim is kept, in seconds
 	Paused    bool                 `json:"paused"`     // claims_paused is set, so no job can start
@@ -189,17 +189,4 @@ func providerURL(pattern string, c *Event) string {
 		return link
 	}
 	return ""
-}
-
-// witnessQueries returns the SQL queries of a route's witness.
-func witnessQueries(r *config.Route) (questions []string) {
-	if r.Witness == nil {
-		return nil
-	}
-	for _, rule := range r.Witness.Rules {
-		if rule.SQL != "" {
-			questions = append(questions, rule.SQL)
-		}
-	}
-	return questions
 }

@@ -87,17 +87,19 @@ func TestTextAndTotals(t *testing.T) {
 	}
 }
 
-// An event is held if its witness has timed out or its route was removed.
+// An event is held if its marker cannot be read or its route was removed.
 func TestStuckEventsAreHeld(t *testing.T) {
 	d, store, put := newService(t)
 	d.Scopes = func() []admin.Scope {
-		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.WitnessUnknown}}
+		return []admin.Scope{{Name: "stripe", RetryWindow: time.Second, Agent: true}}
 	}
-	put("stripe", "the witness can't tell", lock.StateUnknown)
+	inDoubt := func(r *lock.Record) { r.Mark = lock.MarkAgent }
+	put("stripe", "the marker was never read", lock.StateUnknown, inDoubt)
 	store.Advance(11 * time.Minute)
-	put("stripe", "the witness still has time", lock.StateUnknown)
+	put("stripe", "the marker may still be read", lock.StateUnknown, inDoubt)
+	store.Advance(time.Minute)
 	put("renamed", "no route", lock.StateUnknown)
-	if got := inOrder(find(t, d, admin.Query{NeedsAttention: true, Limit: 9})); !slices.Equal(got, []string{"the witness can't tell", "no route"}) {
+	if got := inOrder(find(t, d, admin.Query{NeedsAttention: true, Limit: 9})); !slices.Equal(got, []string{"the marker was never read", "no route"}) {
 		t.Errorf("held: %v", got)
 	}
 }

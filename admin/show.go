@@ -16,20 +16,19 @@ type History struct {
 	Event            Event           `json:"event"`                        // the event
 	Response         *Response       `json:"response,omitempty"`           // the stored response that duplicates receive
 	Timeline         []TimelineEntry `json:"timeline"`                     // the last 1,000 log entries, oldest first
-	WitnessQueries   []string        `json:"witness_queries,omitempty"`    // the queries of the route's witness
 	DeliveryLog      bool            `json:"delivery_log"`                 // false if the delivery log is disabled or unreadable, which leaves the timeline empty
 	DeliveryLogError string          `json:"delivery_log_error,omitempty"` // why the delivery log could not be read
 }
 
 // A TimelineEntry is a group of similar deliveries, an inbox attempt, an operator's decision
-// or a witness's result.
+// or a check of the event's marker.
 type TimelineEntry struct {
 	At        time.Time `json:"at"`                  // the time of the first occurrence
 	Last      time.Time `json:"last"`                // the time of the last occurrence
 	Count     int       `json:"count"`               // the number of occurrences
-	Kind      string    `json:"kind"`                // delivery, attempt (by the inbox), decision, witness or marker (a background check of the agent's marker)
+	Kind      string    `json:"kind"`                // delivery, attempt (by the inbox), decision or marker (a background check of the agent's marker)
 	Route     string    `json:"route,omitempty"`     // the route that received the delivery
-	Result    string    `json:"result"`              // the Oncegate-Result value, the operator's action or the witness's result
+	Result    string    `json:"result"`              // the Oncegate-Result value or the operator's action
 	Status    int       `json:"status,omitempty"`    // the HTTP status returned to the sender
 	Duplicate bool      `json:"duplicate,omitempty"` // the event had been seen before
 	Late      bool      `json:"late,omitempty"`      // the event was first seen more than five minutes earlier
@@ -132,9 +131,6 @@ func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, b
 	if !r.Exists() {
 		*r = absent(key, entries)
 	}
-	for _, route := range svc.routesOf(key.Scope) {
-		history.WitnessQueries = append(history.WitnessQueries, witnessQueries(route)...)
-	}
 	history.Event = svc.event(r, time.Now())
 	if body {
 		history.Event.Attempts = agentproto.AttemptsWithMessages(r.Detail)
@@ -153,8 +149,6 @@ func timelineEntry(e *deliverylog.Entry, body bool) TimelineEntry {
 		m.Kind = "decision"
 	case deliverylog.KindAttempt:
 		m.Kind = "attempt"
-	case deliverylog.KindWitness:
-		m.Kind = "witness"
 	case deliverylog.KindMarker:
 		m.Kind = "marker"
 	}

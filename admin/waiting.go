@@ -14,14 +14,13 @@ const (
 	WaitsForDelivery = "delivery" // the next delivery will start another attempt
 	WaitsForWorker   = "worker"   // the inbox will deliver the event when it is due
 	WaitsForObject   = "object"   // an earlier inbox event for the same object must finish first
-	WaitsForWitness  = "witness"  // the witness is checking whether the event took effect
 	WaitsForOperator = "operator" // nothing happens until an operator acts
 )
 
-// witnessTimeout is how long an unknown event is shown as waiting for the witness. If the
-// witness has not determined the outcome by then, the event is shown as held. The period
-// starts when the attempt's app_limit ends or the claim last changed, whichever is later.
-const witnessTimeout = 10 * time.Minute
+// markerTimeout is how long an unknown event that will not be retried is shown as waiting for
+// its marker to be read. After that, the event is shown as held. The period starts when the
+// attempt's app_limit ends or the claim last changed, whichever is later.
+const markerTimeout = 10 * time.Minute
 
 // waitingFor returns what the event is waiting for, or "" if it is finished.
 func (s *Scope) waitingFor(r *lock.Record) string {
@@ -49,8 +48,6 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 		return s.waitingInDoubt(r)
 	case r.Mark.Has(lock.MarkHold):
 		return WaitsForOperator
-	case s.OnUnknown == lock.WitnessUnknown && min(r.Written, -r.RunsUntil) < witnessTimeout:
-		return WaitsForWitness
 	case s.OnUnknown != lock.RetryUnknown, s.Attempts > 0 && r.Unknowns >= s.Attempts, r.Acknowledged() && !r.Scheduled():
 		return WaitsForOperator
 	case r.RunsUntil > 0:
@@ -77,9 +74,9 @@ func (s *Scope) waitingInDoubt(r *lock.Record) string {
 		return WaitsForWorker
 	case !r.Acknowledged() && !s.gaveUp(r):
 		return WaitsForDelivery
-	case min(r.Written, -r.RunsUntil) < witnessTimeout:
+	case min(r.Written, -r.RunsUntil) < markerTimeout:
 		// The event will not be retried, but oncegate still tries to read its marker in the
-		// background. Allow witnessTimeout for that before asking an operator.
+		// background. Allow markerTimeout for that before asking an operator.
 		return WaitsForApp
 	}
 	return WaitsForOperator
@@ -102,8 +99,6 @@ func (s *Scope) policy() config.UnknownPolicy {
 		return ""
 	case s.OnUnknown == lock.HoldUnknown:
 		return config.UnknownHold
-	case s.OnUnknown == lock.WitnessUnknown:
-		return config.UnknownWitness
 	}
 	return config.UnknownRetry
 }

@@ -25,7 +25,7 @@ func TestSortAndFilter(t *testing.T) {
 			{Name: "github", Retention: time.Hour, RetryWindow: time.Minute, Tags: []string{"repo"}},
 			{Name: "stripe", Retention: time.Hour, RetryWindow: 72 * time.Hour, Tags: []string{"order"}, OnUnknown: lock.HoldUnknown},
 			{Name: "paddle", Retention: time.Hour, RetryWindow: 24 * time.Hour, Tags: []string{"order", "customer"}, Attempts: 2},
-			{Name: "asked", Retention: time.Hour, RetryWindow: 24 * time.Hour, OnUnknown: lock.WitnessUnknown},
+			{Name: "asked", Retention: time.Hour, RetryWindow: 24 * time.Hour, Agent: true, OnUnknown: lock.HoldUnknown},
 		}
 	}
 	why := func(cause lock.Cause, tags ...string) func(*lock.Record) {
@@ -36,7 +36,7 @@ func TestSortAndFilter(t *testing.T) {
 	put("paddle", "evt_2", lock.StateUnknown, why(lock.CauseTimeout, "order=4472"))
 	put("paddle", "evt_3", lock.StateUnknown, why(lock.CauseTimeout), func(r *lock.Record) { r.NoResponses, r.RunsUntil = 1, time.Hour })
 	put("paddle", "evt_4", lock.StateUnknown, why(lock.CauseTimeout), func(r *lock.Record) { r.NoResponses, r.Unknowns = 2, 2 })
-	put("asked", "evt_5", lock.StateUnknown, why(lock.CauseBroken))
+	put("asked", "evt_5", lock.StateUnknown, why(lock.CauseBroken), func(r *lock.Record) { r.Mark = lock.MarkAgent })
 	put("github", "evt_6", lock.StateReleased, why(lock.CauseResponded))
 	store.Advance(2 * time.Minute)
 	put("github", "evt_7", lock.StateReleased, why(lock.CauseUnsent))
@@ -105,7 +105,7 @@ func testWaitingFor(t *testing.T, find func(q admin.Query) admin.Page) {
 	}
 	want := map[string]string{
 		"evt_1": admin.WaitsForOperator, "evt_2": admin.WaitsForDelivery, "evt_3": admin.WaitsForApp, "evt_4": admin.WaitsForOperator,
-		"evt_5": admin.WaitsForWitness, "evt_6": admin.WaitsForOperator, "evt_7": admin.WaitsForDelivery, "#77": admin.WaitsForApp, "evt_9": "",
+		"evt_5": admin.WaitsForDelivery, "evt_6": admin.WaitsForOperator, "evt_7": admin.WaitsForDelivery, "#77": admin.WaitsForApp, "evt_9": "",
 	}
 	for _, c := range find(admin.Query{}).Events {
 		if c.WaitingFor != want[c.Key] || (c.GivesUpAt == nil) != (c.WaitingFor == "") {

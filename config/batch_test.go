@@ -31,8 +31,6 @@ func TestBatch(t *testing.T) {
 		{"the body's digest by on_mismatch", "key: {json: /id}\n    each: /events\n    batch: split\n    on_mismatch: run", false, "batch: cannot be split: the key includes the body's digest"},
 		{"mismatch run", "key: {json: /id}\n    each: /events\n    on_mismatch: run", false, "on_mismatch: run cannot be combined with each"},
 		{"mismatch reject", "key: {json: /id}\n    each: /events\n    on_mismatch: reject", false, "on_mismatch: reject cannot be combined with each"},
-		{"a witness", "key: {json: /id}\n    each: /events\n    on_unknown: witness\n    witness: {with: {e: {json: /events/0/id}}, sql: 'SELECT 1 FROM t WHERE id = :e'}\n    witness_db: {url: 'sqlite:///app.sqlite'}", false, ""},
-		{"a witness, and several arrays", "key: {json: /id}\n    each: /entry/*/changes\n    on_unknown: witness\n    witness: {with: {e: {json: /entry/0/changes/0/id}}, sql: 'SELECT 1 FROM t WHERE id = :e'}\n    witness_db: {url: 'sqlite:///app.sqlite'}", false, "on_unknown: witness needs each event separately"},
 		{"secondary key", "key: {json: /id}\n    each: /events\n    secondary_key: {digest: body}", false, "secondary_key: cannot be combined with each"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

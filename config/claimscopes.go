@@ -1,14 +1,12 @@
 package config
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/witness"
 	"oncegate/transport/agentproto"
 )
 
@@ -39,11 +37,9 @@ type scopeSpec struct {
 // A Scope is a named group of claims, with its policy, for clients of the claims API.
 type Scope struct {
 	Name string
-	// Policy has no witness set; the caller builds one from Witness. Policy.AppLimit is the
-	// longest limit that a client may request.
+	// Policy.AppLimit is the longest limit that a client may request.
 	Policy    lock.Policy
 	OnUnknown UnknownPolicy
-	Witness   *witness.Config
 	Wait      time.Duration
 	// UniqueBy, UniqueFor and UnknownExceptions are sent to the Laravel worker.
 	UniqueBy          []string
@@ -92,12 +88,6 @@ func (s *scopeSpec) inheritScope(parent scopeSpec) {
 	if s.UnknownExceptions == nil {
 		s.UnknownExceptions = parent.UnknownExceptions
 	}
-	if !s.Given["on_unknown"] || s.OnUnknown == UnknownWitness {
-		if s.Witness == nil {
-			s.Witness = parent.Witness
-		}
-		s.WitnessDB = cmp.Or(s.WitnessDB, parent.WitnessDB)
-	}
 	s.inherit(parent.policySpec)
 }
 
@@ -138,6 +128,7 @@ func (l *loader) compileScope(name string, spec scopeSpec, c *Config) Scope {
 	p := l.mergePolicy(spec.policySpec, givenPolicy(Policy{Wait: defaultWait}))
 	s := Scope{
 		Name:              name,
+		OnUnknown:         p.OnUnknown,
 		Wait:              p.Wait,
 		UniqueBy:          spec.UniqueBy,
 		UniqueFor:         value(spec.UniqueFor),
@@ -163,16 +154,8 @@ func (l *loader) compileScope(name string, spec scopeSpec, c *Config) Scope {
 	if !l.hasError("lease") && !l.hasError("store_timeout") {
 		l.checkLease(c, field+".lease", s.Policy.Lease)
 	}
-	route := Route{Policy: p.Policy}
-	l.compileWitness(field, p, &route)
-	s.OnUnknown = route.OnUnknown
-	s.Witness = route.Witness
-	switch s.OnUnknown {
-	case UnknownHold:
+	if s.OnUnknown == UnknownHold {
 		s.Policy.OnUnknown = lock.HoldUnknown
-	case UnknownWitness:
-		s.Policy.OnUnknown = lock.WitnessUnknown
-		s.Policy.KeepRequest = true
 	}
 	return s
 }

@@ -44,7 +44,7 @@ func (l *loader) compileExpected(field string, spec routeSpec, schemes []verify.
 	e.URLSigned = keySigned(schemes, keyextract.Spec{Key: []keyextract.Selector{{Query: routing.AnyField}}})
 	e.AuthFields = queryFieldsIn(schemes)
 	e.QueryFields = slices.Concat(e.AuthFields, preset.QueryFields,
-		queryFieldsIn([]any{rules, preset.Lock, spec.Caller, spec.lock.rules, spec.Witness}))
+		queryFieldsIn([]any{rules, preset.Lock, spec.Caller, spec.lock.rules}))
 	if preset.Retries.Never && spec.AcceptURLs == nil {
 		// Rejecting a URL such as /hook?shop=1 would lose the event.
 		e.QueryFields = append(e.QueryFields, routing.AnyField)

@@ -25,7 +25,7 @@ type fieldComments map[string]string
 // readFieldComments parses the packages that declare settings.
 func readFieldComments(t *testing.T) fieldComments {
 	comments := fieldComments{}
-	for _, pkg := range []string{"config", "keyextract", "provider", "verify", "lock/witness"} {
+	for _, pkg := range []string{"config", "keyextract", "provider", "verify"} {
 		files, err := filepath.Glob("../" + pkg + "/*.go")
 		if err != nil {
 			t.Fatal(err)

@@ -446,23 +446,6 @@ type matchSpec struct {
 	In []string `yaml:"in"`
 }
 
-// witnessDBSpec is the value of witness_db.
-type witnessDBSpec struct {
-	// The database: `postgres://host/db`, `mysql://host/db` (also for MariaDB) or
-	// `sqlite:///path/to/file`. Do not use a read replica, because it may lag. Required.
-	//
-	// Example: mysql://127.0.0.1:3306/shop
-	URL *string `yaml:"url"`
-	// The user name, if the URL contains none. Prefer a user with read-only access.
-	//
-	// Example: oncegate
-	User *string `yaml:"user"`
-	// The password, if the URL contains none. It needs no URL escaping.
-	//
-	// Example: file:/run/secrets/db
-	Password *string `yaml:"password"`
-}
-
 // tokenSpec is one entry under admin_tokens.
 type tokenSpec struct {
 	// The token, which must have at least 20 characters. Required.

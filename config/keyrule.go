@@ -53,7 +53,7 @@ func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Pre
 	}
 	latest := runsLatest(spec, preset)
 	if latest {
-		rules = withoutKey(rules)
+		rules = keyextract.Spec{Tags: rules.Tags}
 	}
 	r.keyedBy = keyextract.Spec{Key: rules.Key, Each: rules.Each}
 	switch {

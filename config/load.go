@@ -16,7 +16,6 @@ import (
 
 	"oncegate/internal/strictyaml"
 	"oncegate/internal/untrusted"
-	"oncegate/lock/witness"
 	"oncegate/provider"
 	"oncegate/verify"
 )
@@ -39,8 +38,6 @@ type Options struct {
 	// ValidateStore, if not nil, checks that the store's driver accepts the URL and options.
 	// It must not connect, and its error must not contain secrets.
 	ValidateStore func(Store) error
-	// WitnessDriver, if not nil, checks the driver's parameters in each witness_db URL.
-	WitnessDriver witness.Driver
 	// Keys, if not nil, caches providers' public keys across reloads.
 	Keys *verify.KeyCache
 	// Overlay maps file names to content that replaces what is on disk. It allows files to be

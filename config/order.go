@@ -260,19 +260,12 @@ func runsLatest(spec routeSpec, preset *provider.Preset) bool {
 	return preset != nil && preset.Run == "latest" && spec.Key == nil
 }
 
-// withoutKey returns rules that extract the same tags but no event key. It adds an unused
-// selector for the HTTP method, because there may be no tags and keyextract.Compile rejects
-// empty rules.
-func withoutKey(rules keyextract.Spec) keyextract.Spec {
-	return keyextract.Spec{Tags: rules.Tags, Named: map[string]keyextract.Selector{"method": {Method: true}}}
-}
-
 func (l *loader) checkLatest(field string, spec routeSpec, r *Route, rules *Ordering) {
 	preset := value(r.Preset)
 	switch {
-	case spec.Key != nil || spec.Each != nil || spec.SecondaryKey != nil || spec.Caller != nil || spec.Witness != nil || preset.Each != "":
+	case spec.Key != nil || spec.Each != nil || spec.SecondaryKey != nil || spec.Caller != nil || preset.Each != "":
 		l.errorf(field+".run", "latest is for notifications without an event key, and cannot be combined with "+
-			"key, each, secondary_key, caller or witness")
+			"key, each, secondary_key or caller")
 	case rules.Lock == nil:
 		l.errorf(field+".lock", "is missing; run: latest needs a rule that identifies the object, such as lock: {key: {form: id}}")
 	case len(preset.Key) > 0:

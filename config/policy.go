@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"net/textproto"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"oncegate/internal/strictyaml"
-	"oncegate/lock/witness"
 	"oncegate/provider"
 	"oncegate/transport/agentproto"
 )
@@ -24,8 +22,7 @@ type Policy struct {
 	// timeout or a crash.
 	//   - retry: Run the event again on its next delivery. It may take effect twice.
 	//   - hold: Hold the event until an operator decides.
-	//   - witness: Ask the app's database, using the `witness` rules.
-	OnUnknown UnknownPolicy `yaml:"on_unknown" default:"retry" oneof:"retry hold witness"`
+	OnUnknown UnknownPolicy `yaml:"on_unknown" default:"retry" oneof:"retry hold"`
 	// With `on_unknown: retry`, the event is held after this many unknown outcomes. The value
 	// 0 means no limit. Failures do not count during an outage of the app: while no event
 	// succeeds, and either the app does not respond or three different events have failed.
@@ -99,7 +96,7 @@ type Policy struct {
 	//     done.
 	//   - full: Store every request for as long as its claim exists.
 	//
-	// `on_unknown: hold` and `on_unknown: witness` change `none` to `until-done`.
+	// `on_unknown: hold` changes `none` to `until-done`.
 	//
 	// An inbox always stores a request until its event is done. With the default value, it
 	// keeps the request for three more days. Set `until-done` to delete it immediately.
@@ -192,23 +189,13 @@ type policySpec struct {
 	// that treat it as partial success. A list that starts with an exclusion modifies the
 	// inherited list instead of replacing it. A 503 from a gateway is treated like a 502.
 	//
-	// With `on_unknown: hold` or `witness`, 3xx and 4xx statuses are also unknown unless you
+	// With `on_unknown: hold`, 3xx and 4xx statuses are also unknown unless you
 	// exclude them, except for 401, 403, 405, 413, 419, 429 and 431. This does not apply to
 	// unsigned routes with a `caller`.
 	//
 	// Default: `[5xx, -503]`
 	// Example: [-404]
 	UnknownStatuses []string `yaml:"unknown_statuses" in:"top route queue"`
-	// With `on_unknown: witness`, the rules that check whether an event took effect. In a
-	// scope, their selectors read the document `{"key": ..., "data": ...}` that the client
-	// sent when it began the attempt.
-	//
-	// Example: {with: {id: {json: /id}}, sql: "SELECT 1 FROM events WHERE id = :id"}
-	Witness []witness.Spec `yaml:"witness" in:"route queue scope"`
-	// The database on which the `witness` rules run their SQL queries.
-	//
-	// Example: {url: "${DATABASE_URL}"}
-	WitnessDB *witnessDBSpec `yaml:"witness_db" in:"route queue scope"`
 
 	// Given names the settings that the user or a preset chose. Defaults are not included.
 	Given strictyaml.Given
@@ -312,7 +299,7 @@ func (r *Route) completePolicy(spec routeSpec, given strictyaml.Given) {
 	if r.Inbox.On && !spec.Given["store_requests"] {
 		r.KeepDoneFor = inboxKeepsDone
 	}
-	if r.OnUnknown == UnknownHold || r.OnUnknown == UnknownWitness {
+	if r.OnUnknown == UnknownHold {
 		r.StoreRequests = RecordUntilDone
 	}
 }
@@ -356,9 +343,8 @@ func neverReplayed(name string) bool {
 type UnknownPolicy string
 
 const (
-	UnknownRetry   UnknownPolicy = "retry"   // run the event again
-	UnknownHold    UnknownPolicy = "hold"    // wait for an operator
-	UnknownWitness UnknownPolicy = "witness" // ask the witness whether it took effect
+	UnknownRetry UnknownPolicy = "retry" // run the event again
+	UnknownHold  UnknownPolicy = "hold"  // wait for an operator
 )
 
 // A Fallback is what happens to a delivery that cannot be claimed. It is the value of
@@ -390,54 +376,3 @@ const (
 	RecordHeaders   RecordPolicy = "headers"    // like none, but keep the headers once the event is done
 	RecordFull      RecordPolicy = "full"       // every request, also after its event is done
 )
-
-// compileWitness validates the route's witness settings and sets r.Witness. It opens no
-// connections.
-func (l *loader) compileWitness(field string, spec policySpec, r *Route) {
-	if r.OnUnknown != UnknownWitness {
-		if spec.Witness != nil || spec.WitnessDB != nil {
-			l.errorf(field+".witness", "requires on_unknown: witness")
-		}
-		return
-	}
-	if len(spec.Witness) == 0 {
-		l.errorf(field+".witness", "is missing; add a witness rule, or use on_unknown: hold")
-		return
-	}
-	if r.Batches && r.Rules != nil {
-		if err := r.Rules.CanSplit(); err != nil {
-			l.errorf(field+".on_unknown", "witness needs each event separately, but this batch cannot be split: %s; use hold", err)
-		}
-	}
-	db, ok := l.witnessDatabase(field+".witness_db", value(spec.WitnessDB))
-	if !ok {
-		return // the rules depend on the database's SQL dialect
-	}
-	c := witness.Config{Rules: spec.Witness, Database: db}
-	for _, e := range c.Check(l.options.WitnessDriver) {
-		l.errorf(field+"."+e.Field, "%s", e.Message)
-	}
-	r.Witness = &c
-}
-
-// witnessDatabase resolves the settings of a witness's database. It returns false after an
-// error.
-func (l *loader) witnessDatabase(field string, spec witnessDBSpec) (witness.DatabaseSpec, bool) {
-	db := witness.DatabaseSpec{URL: value(spec.URL), User: value(spec.User)}
-	if spec.Password != nil {
-		db.Password = l.secret(field+".password", *spec.Password)
-	}
-	if db.URL == "" {
-		l.errorf(field+".url", "is missing; set the URL of the app's database, such as mysql://127.0.0.1:3306/shop")
-		return db, false
-	}
-	if u, err := url.Parse(db.URL); err == nil {
-		if hasUnescapedPassword(u) {
-			l.errorf(field+".url", unescapedPasswordMessage)
-			return db, false
-		}
-		adaptAppURL(u)
-		db.URL = u.String()
-	}
-	return db, true
-}

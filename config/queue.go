@@ -198,7 +198,6 @@ func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue
 	q.completePolicy(route, policy.Given)
 	l.setUnknownRules(policy, q.Route, true)
 	l.checkCustomKey(field, rules, q.Route)
-	l.compileWitness(field, policy, q.Route)
 	l.checkRoute(c, field+".", q.Route, policy.Given)
 }
 

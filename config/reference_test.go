@@ -10,7 +10,6 @@ import (
 
 	"oncegate/internal/strictyaml"
 	"oncegate/keyextract"
-	"oncegate/lock/witness"
 	"oncegate/provider"
 	"oncegate/verify"
 )
@@ -21,7 +20,6 @@ var referenceBlocks = map[string]map[string]any{
 	"configuration.md": {
 		"top level": topLevel{}, "policy": policySpec{}, "route": routeSpec{}, "match": matchSpec{},
 		"store": storeSpec{}, "admin token": tokenSpec{}, "encryption key": keySpec{},
-		"witness": witness.Spec{}, "witness_db": witnessDBSpec{},
 		"scope": scopeSpec{}, "claims token": claimsTokenSpec{}, "inbox": inboxSpec{},
 		"object": objectSpec{}, "lock": lockSpec{}, "page": pageSpec{},
 		"queue": queueSpec{}, "kafka": Kafka{}, "sasl": SASL{}, "sqs": SQS{},
@@ -118,8 +116,6 @@ var typeNames = map[string]string{
 	"provider.Sample":        "[sample](provider-files.md#sample)",
 	"provider.Probe":         "[probe](provider-files.md#probe)",
 	"verify.Spec":            "[signature scheme](#signature-scheme)",
-	"witness.Spec":           "[witness rule](#witness)",
-	"config.witnessDBSpec":   "[mapping](#witness_db)",
 	"config.routeSpec":       "[route](#route)",
 	"config.matchSpec":       "[match condition](#match)",
 	"config.lockSpec":        "[lock rule](#lock)",

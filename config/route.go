@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -76,7 +75,6 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	l.checkPrefix(field, spec, r)
 	l.checkOneEndpoint(field, spec)
 	l.checkOwnQuery(field, r)
-	l.compileWitness(field, policy, r)
 	l.compileOrder(c, field, spec, r)
 	l.compileInbox(field, &spec.inboxSpec, r)
 	l.completeOneAtATime(field, &spec.inboxSpec, r)
@@ -119,11 +117,10 @@ func (l *loader) methods(field string, spec routeSpec, preset *provider.Preset) 
 
 // setPublic sets r.Public, which is true if the route serves the app's own users and
 // oncegate does not authenticate them. Anyone could fill the store through such a route, so
-// it stores requests only if its own settings or a witness require that.
+// it stores requests only if its own settings require that.
 func setPublic(spec routeSpec, r *Route) {
 	r.Public = spec.Caller != nil && r.Verifier == nil && !r.Inbox.On
-	needsRequests := r.OnUnknown == UnknownWitness || spec.OnUnknown == UnknownHold
-	if r.Public && !needsRequests && !spec.Given["store_requests"] {
+	if r.Public && spec.OnUnknown != UnknownHold && !spec.Given["store_requests"] {
 		r.StoreRequests = RecordNone
 	}
 }
@@ -239,8 +236,8 @@ func (l *loader) checkScopes(routes []*Route) {
 			l.warn(field+"scope", "is shared with route %s, which has another upstream; each event will reach only one of the two apps", other.Name)
 		}
 		limitsDiffer := r.Inbox.On == other.Inbox.On && r.MaxUnknownAttempts != other.MaxUnknownAttempts
-		if r.OnUnknown != other.OnUnknown || limitsDiffer || !reflect.DeepEqual(r.Witness, other.Witness) {
-			l.warn(field+"on_unknown", "route %s has the same scope but a different on_unknown, max_unknown_attempts or witness, so the "+
+		if r.OnUnknown != other.OnUnknown || limitsDiffer {
+			l.warn(field+"on_unknown", "route %s has the same scope but a different on_unknown or max_unknown_attempts, so the "+
 				"result depends on which route receives the retry; use the same settings on both", other.Name)
 		}
 	}

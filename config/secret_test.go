@@ -98,9 +98,8 @@ func TestRejectsUnescapedPasswordInURL(t *testing.T) {
 	const head = "upstream: http://127.0.0.1:8000\nnamespace: shop\n"
 	const route = "routes: {shop: {path: /hook, provider: stripe, secrets: s3cret-of-tests"
 	for field, form := range map[string]string{
-		"store.url":      route + "}}\nstore: 'postgres://%s'",
-		"witness_db.url": route + ", on_unknown: witness, witness_db: {url: 'postgres://%s'}, witness: {with: {id: {json: /id}}, sql: 'SELECT 1 FROM t WHERE id = :id'}}}",
-		"rabbitmq.url":   "queues: {q: {path: /q, key: {json: /id}, rabbitmq: {queue: q, url: 'amqp://%s'}}}",
+		"store.url":    route + "}}\nstore: 'postgres://%s'",
+		"rabbitmq.url": "queues: {q: {path: /q, key: {json: /id}, rabbitmq: {queue: q, url: 'amqp://%s'}}}",
 	} {
 		for rest, rejected := range map[string]bool{
 			"app:/Xy9=@db/shop": true, "app:123/Xy9@db/shop": true, "app:?Xy9@db": true, "app:1?Xy9=a@db/shop": true, "app:#Xy9@db/shop": true, "app:p@ss/Xy9@db/shop": true,

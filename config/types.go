@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"oncegate/keyextract"
-	"oncegate/lock/witness"
 	"oncegate/provider"
 	"oncegate/transport/agentproto"
 	"oncegate/transport/httpserver"
@@ -178,9 +177,8 @@ type Route struct {
 	// payload is rejected even when the event is not done yet.
 	RejectUnfinishedMismatch bool
 	Handshakes               []Handshake
-	Witness                  *witness.Config // nil unless OnUnknown is witness
-	UnknownStatuses          StatusSet       // contains no 2xx status except possibly 202
-	Statuses                 map[string]int  // overrides the HTTP status of an Oncegate-Result value
+	UnknownStatuses          StatusSet      // contains no 2xx status except possibly 202
+	Statuses                 map[string]int // overrides the HTTP status of an Oncegate-Result value
 	// KeepDoneFor is how long the request stays in the store after its event is done. It is
 	// nonzero only for inbox routes that would otherwise delete the request immediately.
 	KeepDoneFor time.Duration

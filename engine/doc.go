@@ -32,7 +32,6 @@
 //	claim.go        the request to the Gate, and its decision
 //	attempt.go      forwarding a claimed delivery and settling the claim
 //	send.go         one exchange with the app
-//	witness.go      asking a witness about a stored request
 //	ticket.go       attempts that run with the PHP agent
 //	agent.go        other requests to the PHP agent
 //	markers.go      creating and pruning the PHP agent's marker table

@@ -12,7 +12,6 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/inbox"
 	"oncegate/lock/object"
-	"oncegate/lock/witness"
 	"oncegate/telemetry"
 	"oncegate/transport/forward"
 	"oncegate/transport/inflight"
@@ -49,8 +48,8 @@ func (noWorkers) Full(string) bool     { return false }
 func (noWorkers) Draining(string) bool { return false }
 func (noWorkers) Paused(string) bool   { return false }
 
-// An Engine delivers events to the app. It owns the connections to apps and
-// witnesses, and the limits on what may be in flight. It is safe for concurrent use.
+// An Engine delivers events to the app. It owns the connections to apps, and the limits on
+// what may be in flight. It is safe for concurrent use.
 type Engine struct {
 	gate   *lock.Gate
 	locker *object.Locker
@@ -72,7 +71,6 @@ type Engine struct {
 
 	mu          sync.Mutex // guards the fields below, and serializes reloads
 	apps        map[config.Upstream]forward.App
-	witnesses   witness.Pool
 	subscribers []func(*Table)
 }
 
@@ -163,12 +161,11 @@ func (e *Engine) Unread() (deliveries, bytes int64) {
 // OnDisk returns the number of bytes of request bodies that are spooled to disk.
 func (e *Engine) OnDisk() int64 { return e.disk.Reserved() }
 
-// Witnessed returns the policies that have a witness or can read markers, by scope.
-func (e *Engine) Witnessed() map[string]*lock.Policy {
+// MarkerPolicies returns, for each scope, the first policy that can read markers.
+func (e *Engine) MarkerPolicies() map[string]*lock.Policy {
 	policies := map[string]*lock.Policy{}
 	for _, r := range e.Table().All {
-		firstWithMarker := r.Policy.Marker != nil && policies[r.Scope] == nil
-		if r.Policy.Witness != nil || firstWithMarker {
+		if r.Policy.Marker != nil && policies[r.Scope] == nil {
 			policies[r.Scope] = r.Policy
 		}
 	}
@@ -180,8 +177,8 @@ func (e *Engine) Witnessed() map[string]*lock.Policy {
 // have a claim.
 func (e *Engine) CancelUnclaimed() { e.cancelUnclaimed() }
 
-// Close waits for calls to Resend, then closes the connections to apps and witnesses. Call
-// it after the Gate is closed and all other callers of Deliver have returned.
+// Close waits for calls to Resend, then closes the connections to apps. Call it after
+// the Gate is closed and all other callers of Deliver have returned.
 func (e *Engine) Close() error {
 	e.cancelUnclaimed()
 	e.resends.Wait()
@@ -191,7 +188,7 @@ func (e *Engine) Close() error {
 	for _, app := range e.apps {
 		errs = append(errs, app.Close())
 	}
-	return errors.Join(append(errs, e.witnesses.Close())...)
+	return errors.Join(errs...)
 }
 
 func telemetryUpstream(u config.Upstream) telemetry.Upstream {

@@ -109,15 +109,11 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 	if err := e.addApp(t, configured.Upstream); err != nil {
 		return nil, err
 	}
-	witness, err := e.witnessOf(configured)
-	if err != nil {
-		return nil, err
-	}
 	r := &Route{
 		Route:        configured,
 		Namespace:    t.Config.Namespace,
 		App:          t.Apps[configured.Upstream],
-		Policy:       policyOf(configured, witness),
+		Policy:       policyOf(configured),
 		proxies:      t.Config.Proxies(),
 		finishHeader: func(http.Header, *delivery.Delivery) error { return nil },
 		claimed:      deadline.New(e.gate.Context(), configured.UpstreamTimeout),
@@ -139,7 +135,7 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 }
 
 // policyOf translates a route's settings for the Gate.
-func policyOf(r *config.Route, w lock.Resolver) *lock.Policy {
+func policyOf(r *config.Route) *lock.Policy {
 	p := &lock.Policy{
 		Lease:                    r.Lease,
 		AppLimit:                 r.AppLimit,
@@ -152,12 +148,8 @@ func policyOf(r *config.Route, w lock.Resolver) *lock.Policy {
 		KeepRequest:              r.StoreRequests == config.RecordUntilDone || r.StoreRequests == config.RecordFull,
 		KeepDone:                 storedrequest.KeepDone(r),
 	}
-	switch r.OnUnknown {
-	case config.UnknownHold:
+	if r.OnUnknown == config.UnknownHold {
 		p.OnUnknown = lock.HoldUnknown
-	case config.UnknownWitness:
-		p.OnUnknown = lock.WitnessUnknown
-		p.Witness = w
 	}
 	return p
 }

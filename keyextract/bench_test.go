@@ -31,9 +31,8 @@ func stripeBody() []byte {
 }
 
 var stripeSpec = keyextract.Spec{
-	Key:   []keyextract.Selector{{JSON: "/account", Optional: true}, {JSON: "/id"}},
-	Tags:  map[string]keyextract.Selector{"order": {JSON: "/data/object/metadata/order_id"}, "type": {JSON: "/type"}},
-	Named: map[string]keyextract.Selector{"invoice": {JSON: "/data/object/id"}},
+	Key:  []keyextract.Selector{{JSON: "/account", Optional: true}, {JSON: "/id"}},
+	Tags: map[string]keyextract.Selector{"order": {JSON: "/data/object/metadata/order_id"}, "type": {JSON: "/type"}},
 }
 
 // BenchmarkExtract measures the cost of extra selectors, which share one parse of the body.
@@ -44,7 +43,7 @@ func BenchmarkExtract(b *testing.B) {
 		spec keyextract.Spec
 	}{
 		{"key", keyextract.Spec{Key: stripeSpec.Key}},
-		{"key, tags and named", stripeSpec},
+		{"key and tags", stripeSpec},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			rules, err := keyextract.Compile(c.spec)

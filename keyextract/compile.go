@@ -31,7 +31,6 @@ type Rules struct {
 	single       bool      // one object is a batch of one
 	secondaryKey []*selector
 	tags         []namedSelector
-	named        []namedSelector
 }
 
 type namedSelector struct {
@@ -66,9 +65,6 @@ func Compile(s Spec) (*Rules, error) {
 	if len(s.Key) == 0 && len(s.SecondaryKey) > 0 {
 		c.errorf("secondary_key", "requires key to be set as well")
 	}
-	if len(s.Key) == 0 && len(s.Tags) == 0 && len(s.Named) == 0 {
-		c.errorf("key", "needs at least one selector, such as {json: /id}")
-	}
 	c.batch = s.Each != ""
 	r.key = c.selectors("key", s.Key, true)
 	if c.batch && len(r.key) > 0 && !slices.ContainsFunc(r.key, (*selector).readsItem) {
@@ -82,7 +78,6 @@ func Compile(s Spec) (*Rules, error) {
 		c.errorf("tags", "at most %d tags are allowed", maxTags)
 	}
 	r.tags = c.named("tags", s.Tags)
-	r.named = c.named("named", s.Named)
 	if len(c.errs) > 0 {
 		return nil, c.errs
 	}

@@ -22,7 +22,6 @@ func TestCompileReportsAllErrors(t *testing.T) {
 		spec keyextract.Spec
 		want []string // the invalid fields, in order
 	}{
-		{"nothing", keyextract.Spec{}, []string{"key"}},
 		{"constant key", keyextract.Spec{
 			Key:          parts{{Const: "a"}, {Method: true}, {Path: "^(.*)$"}},
 			SecondaryKey: parts{{First: parts{{JSON: "/id"}, {Const: "none"}}}},
@@ -44,9 +43,9 @@ func TestCompileReportsAllErrors(t *testing.T) {
 		{"batch", keyextract.Spec{Each: "items", Key: parts{{Header: "X-Id"}, {JSON: "/a", Root: true}}}, []string{"each", "key"}},
 		{"XML batch", keyextract.Spec{Each: "xml:items", Key: parts{{JSON: "/a"}}}, []string{"each", "key[0].json"}},
 		{"batch without a key", keyextract.Spec{Each: "/items", Tags: byName{"a": {JSON: "/a"}}}, []string{"each"}},
-		{"secondary key without a key", keyextract.Spec{SecondaryKey: parts{{Digest: "body"}}}, []string{"secondary_key", "key"}},
+		{"secondary key without a key", keyextract.Spec{SecondaryKey: parts{{Digest: "body"}}}, []string{"secondary_key"}},
 		{"tags", keyextract.Spec{Key: parts{{JSON: "/a"}}, Tags: many}, []string{"tags"}},
-		{"names", keyextract.Spec{Tags: byName{"a=b": {JSON: "/a"}}, Named: byName{"": {JSON: "x"}}}, []string{"tags.a=b", "named.", "named..json"}},
+		{"names", keyextract.Spec{Tags: byName{"a=b": {JSON: "/a"}, "": {JSON: "x"}}}, []string{"tags.", "tags..json", "tags.a=b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			rules, err := keyextract.Compile(c.spec)

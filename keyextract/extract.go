@@ -3,7 +3,7 @@ package keyextract
 import "fmt"
 
 // Extract applies the rules to doc. It returns an *Error if a key or the secondary key cannot be
-// read. Tags and named values that cannot be read are omitted.
+// read. Tags that cannot be read are omitted.
 func (r *Rules) Extract(doc *Document) (Values, error) {
 	var v Values
 	var err *Error
@@ -21,14 +21,6 @@ func (r *Rules) Extract(doc *Document) (Values, error) {
 	for _, tag := range r.tags {
 		if value, err := tag.selector.read(doc, item{}); err == nil && value.readable() {
 			v.Tags = append(v.Tags, tag.name+"="+tagText(value.Text))
-		}
-	}
-	for _, n := range r.named {
-		if value, err := n.selector.read(doc, item{}); err == nil && value.readable() {
-			if v.Named == nil {
-				v.Named = make(map[string]Value, len(r.named))
-			}
-			v.Named[n.name] = value
 		}
 	}
 	return v, nil

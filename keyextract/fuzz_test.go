@@ -34,8 +34,7 @@ func sampleRules(t testing.TB) []*keyextract.Rules {
 		{
 			Key:          []keyextract.Selector{{First: []keyextract.Selector{{Header: "X-Id"}, {Digest: "body"}}}},
 			SecondaryKey: []keyextract.Selector{{JSON: "/id", Optional: true}},
-			Tags:         map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {XML: "/a/id"}},
-			Named:        map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {Form: "id"}},
+			Tags:         map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {XML: "/a/id"}, "z": {Form: "id"}},
 		},
 	} {
 		rules, err := keyextract.Compile(spec)
@@ -131,7 +130,7 @@ func FuzzJSONAgainstStdlib(f *testing.F) {
 	}
 	rules := map[string]*keyextract.Rules{}
 	for pointer := range pointers {
-		r, err := keyextract.Compile(keyextract.Spec{Named: map[string]keyextract.Selector{"v": {JSON: pointer}}})
+		r, err := keyextract.Compile(keyextract.Spec{Tags: map[string]keyextract.Selector{"v": {JSON: pointer}}})
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -144,11 +143,7 @@ func FuzzJSONAgainstStdlib(f *testing.F) {
 		}
 		doc := keyextract.Parse(&delivery.Delivery{Body: body})
 		for pointer, path := range pointers {
-			v, err := rules[pointer].Extract(doc)
-			if err != nil {
-				t.Fatalf("%q at %s: %v", body, pointer, err)
-			}
-			got, want := v.Named["v"], walk(root, path)
+			got, want := rules[pointer].Explain(doc, 0).Found[0].Value, walk(root, path)
 			bothPresent := got.Kind != 0 && strings.TrimSpace(want) != ""
 			if bothPresent && got.Text != want {
 				t.Fatalf("%q at %s: got %q, want %q", body, pointer, got.Text, want)

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/textproto"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -131,10 +129,5 @@ func show(v keyextract.Values, err error) string {
 	for _, tag := range v.Tags {
 		fmt.Fprintf(&b, "tag %s\n", tag)
 	}
-	for _, name := range slices.Sorted(maps.Keys(v.Named)) {
-		fmt.Fprintf(&b, "named %s %s %s\n", name, kindNames[v.Named[name].Kind], v.Named[name].Text)
-	}
 	return strings.TrimSpace(b.String())
 }
-
-var kindNames = map[keyextract.Kind]string{keyextract.Text: "text", keyextract.Number: "number", keyextract.Bool: "bool"}

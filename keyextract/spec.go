@@ -106,8 +106,8 @@ type Condition struct {
 
 // A Spec lists the values to extract from a route's deliveries.
 type Spec struct {
-	// Key lists the selectors whose values form the event key. It may be empty if only Tags
-	// or Named are needed.
+	// Key lists the selectors whose values form the event key. If it is empty, deliveries
+	// have no key.
 	Key []Selector `yaml:"key"`
 	// Each marks the body as a batch and locates its events. It has one of these forms:
 	//   - "/events": a JSON pointer to an array. A "*" matches every item of an enclosing
@@ -123,8 +123,6 @@ type Spec struct {
 	SecondaryKey []Selector `yaml:"secondary_key"`
 	// Tags are named values that operators can search for.
 	Tags map[string]Selector `yaml:"tags"`
-	// Named are values for other components, such as the parameters of a witness query.
-	Named map[string]Selector `yaml:"named"`
 }
 
 // KeyNames returns a label such as "json /id" for each selector of the key, in order.

@@ -39,7 +39,4 @@ type Values struct {
 	// Tags are sorted "name=value" strings; those that had no value are left
 	// out.
 	Tags []string
-	// Named contains the results of the selectors in Spec.Named, except those that could not
-	// be read.
-	Named map[string]Value
 }

@@ -24,8 +24,7 @@ type acquisition struct {
 	// awaited is the claim that the last lookup had to wait for, or nil.
 	awaited *claim
 	// poll is the current interval between lookups.
-	poll    time.Duration
-	inquiry inquiry
+	poll time.Duration
 }
 
 // A claim is what an acquisition knows about one event.
@@ -34,8 +33,6 @@ type claim struct {
 	record Record
 	status claimStatus
 	readAt time.Time // when the store call that returned record was sent
-	// resolution is the witness's last result. It may concern an older version of record.
-	resolution Resolution
 }
 
 type claimStatus uint8
@@ -199,18 +196,9 @@ func (q *acquisition) read(ctx context.Context, claims []*claim) error {
 	return nil
 }
 
-// means is like decide, but it also uses what this process knows: the witness's last result,
-// and whether the store has been reachable.
+// means is like decide, but it also considers whether the store has been reachable.
 func (q *acquisition) means(c *claim, p *Policy) (meaning, time.Duration) {
 	m, until := decide(&c.record, p)
-	if m == meansWitness && c.resolution.Version == c.record.Version {
-		switch c.resolution.Finding {
-		case UncoveredRetry:
-			m, until = decide(&c.record, p.With(RetryUnknown))
-		case UncoveredHold:
-			return meansHeld, 0
-		}
-	}
 	if !p.holderSilent(&c.record) {
 		return m, until
 	}
@@ -408,11 +396,8 @@ func (q *acquisition) find(k Key) *claim {
 
 // waitDecision returns the decision for a delivery that must wait for the claim r.
 func waitDecision(r *Record, m meaning, until time.Duration) Decision {
-	switch m {
-	case meansSettling:
+	if m == meansSettling {
 		return Decision{Verdict: Settling, Record: *r, RetryAfter: until, notBefore: time.Now().Add(until)}
-	case meansWitness:
-		return Decision{Verdict: Settling, Record: *r, RetryAfter: max(until, pendingRetry)}
 	}
 	return Decision{Verdict: Busy, Record: *r, RetryAfter: until}
 }
@@ -471,13 +456,10 @@ func (q *acquisition) giveBackAll(ctx context.Context) {
 	}
 }
 
-// awaitChange waits until another lookup is worthwhile: until the witness has responded, this
-// process has changed a claim, or the poll interval or the duration until has passed. It
-// returns false if ctx ends or the Gate shuts down first.
+// awaitChange waits until another lookup is worthwhile: until this process has changed a
+// claim, or the poll interval or the duration until has passed. It returns false if ctx ends
+// or the Gate shuts down first.
 func (q *acquisition) awaitChange(ctx context.Context, until time.Duration) bool {
-	if q.inquiry.running() {
-		return q.inquiry.await(ctx) && q.g.shutdown.Err() == nil
-	}
 	if ctx.Err() != nil {
 		return false
 	}
@@ -517,16 +499,5 @@ func (q *acquisition) learn(records []Record, saved bool, sent time.Time) {
 		case !c.isDone():
 			c.status = claimOutdated
 		}
-	}
-}
-
-// idle reports whether the acquisition has neither acquired claims nor a running inquiry.
-func (q *acquisition) idle() bool { return q.attempt == nil && !q.inquiry.running() }
-
-// finish makes the acquisition idle.
-func (q *acquisition) finish() {
-	q.giveBackAll(q.g.client.Deadline())
-	if q.inquiry.running() {
-		q.inquiry.await(context.Background())
 	}
 }

@@ -119,7 +119,7 @@ func (a *Attempt) begin() {
 	defer a.mu.unlock()
 	if i := slices.IndexFunc(a.claims, (*heldClaim).uncertain); i >= 0 {
 		c := a.claims[i] // only an earlier record can have left the mark
-		a.rerun = !c.previous.Cause.ByOperator() && c.previous.Cause != CauseWitness
+		a.rerun = !c.previous.Cause.ByOperator()
 		a.g.observe(Event{Kind: EventSecondRun, Key: c.item.Key, Text: c.item.Text, Attempt: c.record.Attempt, Cause: c.previous.Cause})
 	}
 	for _, c := range a.claims {
@@ -184,8 +184,7 @@ func (a *Attempt) SecondRun() bool {
 	return slices.ContainsFunc(a.claims, (*heldClaim).uncertain)
 }
 
-// Rerun reports whether the attempt is a [Attempt.SecondRun] that neither an operator nor a
-// witness has approved.
+// Rerun reports whether the attempt is a [Attempt.SecondRun] that no operator has approved.
 func (a *Attempt) Rerun() bool {
 	a.mu.lock()
 	defer a.mu.unlock()

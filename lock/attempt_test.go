@@ -50,14 +50,14 @@ func TestTakeover(t *testing.T) {
 	runInFakeTime(t, "a holder with an expired lease can settle before a takeover", testHolderComesBackBeforeAnybodyTookOver)
 
 	for _, state := range []lock.State{lock.StateReleased, lock.StateDone} {
-		runInFakeTime(t, "a witness result of "+state.String()+" fences the holder although the token is unchanged", func(t *testing.T, r *fixture) { testWitnessEndsHoldersClaim(t, r, state) })
+		runInFakeTime(t, "a resolution as "+state.String()+" fences the holder although the token is unchanged", func(t *testing.T, r *fixture) { testResolutionEndsHoldersClaim(t, r, state) })
 	}
 
 	runInFakeTime(t, "Start fails after a takeover", testStartFailsAfterTakeover)
 	runInFakeTime(t, "Start renews an expired lease that was not taken over", testRenewalBeforeSend)
 }
 
-func testWitnessEndsHoldersClaim(t *testing.T, r *fixture, state lock.State) {
+func testResolutionEndsHoldersClaim(t *testing.T, r *fixture, state lock.State) {
 	a, b := r.Freezable(), r.Gate()
 	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	first := r.Run(a.Gate, hold)
@@ -66,7 +66,7 @@ func testWitnessEndsHoldersClaim(t *testing.T, r *fixture, state lock.State) {
 	r.Begin(b, hold, lock.Held)
 	rec := r.Record("evt_1")
 	next := rec
-	next.Transition(state, lock.CauseWitness)
+	next.Transition(state, lock.CauseCommitted)
 	next.Retain = time.Hour
 	if _, err := r.Store.Apply(context.Background(), []lock.Change{{Expect: rec.Version, Next: next}}); err != nil {
 		t.Fatal(err)

@@ -37,13 +37,7 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 			return place.share(Decision{Verdict: Busy, RetryAfter: busyRetry})
 		}
 
-		d = claims.acquire(req)
-		// A witness that responds quickly may still change the answer for this delivery.
-		if d.temporary() && claims.askWitness(req, place.line.occupied) {
-			d = claims.acquire(req)
-		}
-
-		d = place.share(d)
+		d = place.share(claims.acquire(req))
 		if d.Verdict == Run {
 			place.lendTurn(d.Attempt)
 			return d

@@ -338,10 +338,8 @@ func testClosingGateStartsNoAttempt(t *testing.T, r *fixture) {
 // events that are safe to run may get that.
 func testClosedGateKnowsWhatHasRun(t *testing.T, r *fixture) {
 	here, there := r.Gate(), r.Gate()
-	w := &fakeWitness{Findings: []lock.Finding{lock.TookEffect}}
 	r.Run(there, request("done")).Settle(done("X"))
 	r.Run(there, request("runs"))
-	r.Run(there, witnessed(w)).Settle(broken)
 	r.Run(there, limited("held", lock.HoldUnknown)).Settle(serverError)
 	r.Run(there, limited("may run", lock.RetryUnknown)).Settle(broken)
 	r.Run(there, request("declined")).Settle(released)
@@ -356,7 +354,6 @@ func testClosedGateKnowsWhatHasRun(t *testing.T, r *fixture) {
 		}
 		r.Begin(here, request("runs"), lock.Busy)
 		r.Begin(here, request("new", "runs", "newer"), lock.Busy)
-		r.Begin(here, witnessed(w), lock.Settling)
 		r.Begin(here, limited("held", lock.HoldUnknown), lock.Held)
 		r.Begin(here, limited("may run", lock.RetryUnknown), lock.Settling)
 	}

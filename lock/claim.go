@@ -85,9 +85,8 @@ const (
 	CauseRekeyed    Cause = "rekeyed"    // the message was stored again under its own event key
 )
 
-// Causes that a witness or a marker reports.
+// Causes that the agent or a marker reports.
 const (
-	CauseWitness    Cause = "witness"     // a witness determined the state
 	CauseCommitted  Cause = "committed"   // the marker shows that the handler finished
 	CauseRolledBack Cause = "rolled-back" // the attempt changed nothing, or its changes were rolled back
 	CausePartial    Cause = "partial"     // the handler changed something and did not finish
@@ -108,7 +107,7 @@ func Causes() []Cause {
 	return []Cause{
 		CauseResponded, CauseOversized, CauseUpgraded, CauseBroken, CauseTimeout, CauseExpired, CauseShutdown,
 		CauseUnsent, CauseWaiting, CauseUndone, CauseYielded, CauseStored, CauseUnreadable, CauseUnverified, CauseRekeyed,
-		CauseWitness, CauseCommitted, CauseRolledBack, CausePartial, CauseContended,
+		CauseCommitted, CauseRolledBack, CausePartial, CauseContended,
 		CauseOperator, CauseAborted, CauseDiscarded, CauseObserved, CauseRestored,
 	}
 }

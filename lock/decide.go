@@ -12,7 +12,6 @@ const (
 	meansExpired                 // first record that the lease has expired
 	meansSettling                // wait, because the app may still be working
 	meansHeld                    // reject until an operator or a newer release decides
-	meansWitness                 // ask a witness
 	meansAccepted                // leave the event to a worker
 )
 
@@ -45,9 +44,6 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 	case StateDone:
 		return meansReplay, 0
 	case StateUnknown:
-		if p.AsksWitness(r) {
-			return meansWitness, max(0, r.RunsUntil)
-		}
 		if p.Holds(r) {
 			return meansHeld, 0
 		}

@@ -9,7 +9,6 @@ import (
 func TestDecide(t *testing.T) {
 	retry := Policy{Lease: time.Minute}
 	hold := Policy{Lease: time.Minute, OnUnknown: HoldUnknown}
-	asks := Policy{Lease: time.Minute, OnUnknown: WitnessUnknown, Attempts: 1}
 	thrice := Policy{Lease: time.Minute, Attempts: 3}
 	worker := Policy{Lease: time.Minute, Reschedule: func(*Record, *Outcome) {}}
 	const inbox = MarkAcknowledged
@@ -47,8 +46,6 @@ func TestDecide(t *testing.T) {
 		{"unknown, the app has ended", Record{State: StateUnknown, RunsUntil: -5}, retry, meansBegin, 0},
 		{"unknown under hold, the app may be running", Record{State: StateUnknown, RunsUntil: 5}, hold, meansHeld, 0},
 		{"unknown under hold", Record{State: StateUnknown, RunsUntil: -5}, hold, meansHeld, 0},
-		{"unknown, a witness can tell, the app may be running", Record{State: StateUnknown, RunsUntil: 5, Unknowns: 9}, asks, meansWitness, 5},
-		{"unknown, a witness can tell", Record{State: StateUnknown, RunsUntil: -5, Unknowns: 9}, asks, meansWitness, 0},
 		{"two unknown outcomes", Record{State: StateUnknown, RunsUntil: -5, Unknowns: 2}, thrice, meansBegin, 0},
 		{"three unknown outcomes", Record{State: StateUnknown, RunsUntil: -5, Unknowns: 3}, thrice, meansHeld, 0},
 		{"many unknown outcomes, no limit", Record{State: StateUnknown, RunsUntil: -5, Unknowns: 300}, retry, meansBegin, 0},

@@ -33,7 +33,8 @@
 //
 // The holder of a running claim keeps renewing its lease. An expired lease does not show
 // whether the event took effect, so the claim becomes unknown. The [Policy] then lets the
-// event run again, leaves it to an operator, or asks a [Resolver].
+// event run again or leaves it to an operator. If the attempt ran with the agent, a
+// [Resolver] can find out what it did.
 //
 // No new attempt starts while the app may still be working on the previous one
 // (Record.RunsUntil). After a lease expires, its holder also gets a grace period to save its
@@ -64,8 +65,8 @@
 //	contact.go   a grace period does not run out during a store outage
 //	line.go      concurrent duplicates share their store calls
 //	cache.go     bursts of duplicates are replayed from memory
-//	resolve.go   a witness or a marker resolves an unknown outcome
 //	marker.go    an attempt runs in a transaction of the app's database
+//	resolve.go   that attempt's marker resolves an unknown outcome
 //	schedule.go  a worker runs an acknowledged event
 //	external.go  another process holds the claim
 //	observed.go  an event that ran without a claim is recorded

@@ -129,7 +129,7 @@ func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 }
 
 // Peek returns the record under key and the verdict that Begin would derive from it. For a
-// free claim that is Run, with a nil Attempt. Peek never writes or asks a witness.
+// free claim that is Run, with a nil Attempt. Peek never writes.
 func (g *Gate) Peek(key Key, p *Policy) Decision {
 	pending := g.pending.holds(key)
 	r, err := g.client.Get(context.Background(), key)

@@ -9,10 +9,7 @@ import (
 )
 
 // Short names for the parts of package gatetest that most tests use.
-type (
-	faultyStore = gatetest.FaultyStore
-	fakeWitness = gatetest.Witness
-)
+type faultyStore = gatetest.FaultyStore
 
 const grace = gatetest.Grace
 
@@ -20,7 +17,6 @@ var (
 	item        = gatetest.Item
 	request     = gatetest.Request
 	with        = gatetest.With
-	witnessed   = gatetest.Witnessed
 	done        = gatetest.Done
 	broken      = gatetest.Broken
 	serverError = gatetest.ServerError

@@ -211,13 +211,13 @@ type Event struct {
 	// Key identifies the claim. It is zero if the Event concerns the whole store.
 	Key Key
 	// Text is the event key and Attempt is the attempt's number. They are set for
-	// EventSecondRun and EventResolution.
+	// EventSecondRun and EventResolved.
 	Text    string
 	Attempt int
 	// Cause is set for EventSecondRun. It is the cause of the claim that the attempt replaced.
 	Cause Cause
-	// Resolution is set for EventResolution.
-	Resolution Resolution
+	// Answer is set for EventResolved.
+	Answer Answer
 	// Took is the duration of a round trip.
 	Took time.Duration
 	// N is the number of changes or keys involved.
@@ -233,7 +233,7 @@ const (
 	EventFenced         EventKind = iota // an attempt found that its claim was taken over
 	EventLeaseExpired                    // a running claim was found with an expired lease
 	EventSecondRun                       // an attempt began after one that may have taken effect
-	EventResolution                      // a Resolver was asked about a claim
+	EventResolved                        // a Resolver's answer was saved
 	EventBodyDropped                     // a request or response body was too large to store
 	EventRecordLost                      // the store lost a record that cannot have expired
 	EventWriteRoundTrip                  // a round trip that writes

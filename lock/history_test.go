@@ -76,7 +76,7 @@ func (c *scenarioCounts) add(o *scenarioCounts) {
 func (c *scenarioCounts) check(t *testing.T) {
 	for name, n := range map[string]int{
 		"second runs": c.SecondRuns, "broken attempts": c.Broken, "kills": c.Kills, "freezes": c.Freezes, "faults": c.Faults,
-		"late responses": c.Late, "held": c.Held, "fenced": c.Fenced, "pending": c.Pending, "expired leases": c.Expired, "replays": c.Replays, "swept": c.Swept, "asked witnesses": c.Consulted,
+		"late responses": c.Late, "held": c.Held, "fenced": c.Fenced, "pending": c.Pending, "expired leases": c.Expired, "replays": c.Replays, "swept": c.Swept, "markers read": c.Consulted,
 		"wrong clocks": c.Moved, "clock jumps": c.Jumped,
 	} {
 		if n == 0 {
@@ -131,9 +131,10 @@ func newScenario(t *testing.T, seed uint64) *scenario {
 		Lease:            w.upTo(3*time.Second) + time.Second,
 		AppLimit:         w.upTo(5*time.Second) + 500*time.Millisecond,
 		Retention:        time.Hour,
-		OnUnknown:        lock.UnknownPolicy(w.pick(3)),
-		Witness:          w,
-		ResolvedResponse: &lock.Response{Status: 200, Body: []byte("witness")},
+		OnUnknown:        lock.UnknownPolicy(w.pick(2)),
+		Agent:            w.chance(33),
+		Marker:           w,
+		ResolvedResponse: &lock.Response{Status: 200, Body: []byte("marker")},
 		KeepRequest:      w.chance(50),
 	}
 	w.wait = w.upTo(8 * time.Second)
@@ -350,12 +351,13 @@ func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
 		w.t.Errorf("%s overlaps the previous run by %v", body, l.until.Sub(now))
 	}
 	l.held = now.Add(-w.policy.Lease)
-	if l.effects > l.reviewed {
+	hasMarker := w.policy.Agent && l.effects > 0
+	if l.effects > l.reviewed && !hasMarker {
 		if !a.SecondRun() {
 			w.t.Errorf("%s follows an effect but is not reported as a second run", body)
 		}
 		if w.policy.OnUnknown != lock.RetryUnknown && effect {
-			w.t.Errorf("%s: second effect under hold or witness", body)
+			w.t.Errorf("%s: second effect under hold", body)
 		}
 	}
 	if a.SecondRun() {
@@ -366,7 +368,7 @@ func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
 	if breaks {
 		w.counts.Broken++
 	}
-	happens := effect && kind != 4 && kind != 5
+	happens := effect && kind != 4 && kind != 5 && !hasMarker
 	if happens {
 		// Count the effect immediately, so that an overlapping run detects it.
 		l.effects++
@@ -394,7 +396,7 @@ func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
 	}
 }
 
-// Ask implements lock.Resolver using the effects that are committed so far.
+// Ask implements lock.Resolver as if each effect were committed with a marker.
 func (w *scenario) Ask(_ context.Context, q lock.Question) (lock.Answer, error) {
 	time.Sleep(w.upTo(50 * time.Millisecond))
 	if w.injectFault(20) {
@@ -403,10 +405,10 @@ func (w *scenario) Ask(_ context.Context, q lock.Question) (lock.Answer, error) 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.counts.Consulted++
-	l := w.events[string(q.Request)]
+	l := w.events[q.Claim.Text]
 	for _, at := range l.commits {
 		if !at.After(time.Now()) {
-			l.responses["witness"] = true
+			l.responses["marker"] = true
 			return lock.Answer{Finding: lock.TookEffect}, nil
 		}
 	}

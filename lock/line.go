@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -15,9 +14,8 @@ import (
 // The turn always has exactly one owner: a delivery, its running attempt, or a goroutine
 // that cleans up after it. The line ends when its owner finds nobody to pass the turn to.
 type line struct {
-	lines      *lines
-	id         Digest
-	deliveries atomic.Int64 // the calls of Begin that have joined and not returned
+	lines *lines
+	id    Digest
 
 	// These fields are guarded by lines.mu.
 
@@ -94,12 +92,8 @@ func (g *Gate) joinLine(req *Request) *place {
 		p.waited = p.line.interim != nil
 		p.line.waiting = append(p.line.waiting, p)
 	}
-	p.line.deliveries.Add(1)
 	return p
 }
-
-// occupied reports whether any delivery is still in the line.
-func (l *line) occupied() bool { return l.deliveries.Load() > 0 }
 
 // awaitTurn waits until the delivery has the turn, and returns the acquisition. If another
 // delivery finds the answer first, awaitTurn returns nil and the decision. When ctx ends, it
@@ -244,16 +238,15 @@ func (p *place) lendTurn(a *Attempt) {
 // Each new owner makes a lookup, so the turn goes to the delivery that can keep it longest.
 // Otherwise a stream of duplicates that time out one by one would each call the store.
 func (p *place) leave() {
-	p.line.deliveries.Add(-1)
 	claims := p.claims
 	switch {
 	case claims == nil:
-	case claims.idle():
+	case claims.attempt == nil:
 		p.line.pass(claims, lastToLeave)
 	default:
-		// Do not make the sender wait for the store or a witness.
+		// Do not make the sender wait while its claims are given back.
 		p.g.wg.Go(func() {
-			claims.finish()
+			claims.giveBackAll(p.g.client.Deadline())
 			p.line.pass(claims, lastToLeave)
 		})
 	}

@@ -152,7 +152,6 @@ func TestLine(t *testing.T) {
 	runInFakeTime(t, "a follower gives way to a delivery that may run", testFollowerGivesWay)
 	runInFakeTime(t, "after a failure, the first delivery that may run is next", testTurnAfterFailure)
 	runInFakeTime(t, "a delivery that stops waiting passes on no claims", testOwnerLeavesWithClaims)
-	runInFakeTime(t, "a delivery that stops waiting passes on the witness's answer", testOwnerLeavesDuringInquiry)
 	runInFakeTime(t, "only the deliveries with another payload are rejected", testMismatchInLine)
 	runInFakeTime(t, "duplicates that time out one by one do not add lookups", testStreamOfDuplicates)
 	runInFakeTime(t, "a closing Gate lets nobody forward an event that it is claiming", testClosingDuringClaim)
@@ -207,24 +206,6 @@ func testOwnerLeavesWithClaims(t *testing.T, r *fixture) {
 		if rec.Mark != 0 {
 			t.Errorf("%s: mark = %v, want 0", id, rec.Mark)
 		}
-	}
-}
-
-func testOwnerLeavesDuringInquiry(t *testing.T, r *fixture) {
-	g := r.Gate()
-	req, w := r.unknownBatch(g, 1, "retry", 3*time.Second, 0)
-	start := time.Now()
-	owner := deliver(g, waiting(time.Second, new(*req)))
-	impatient := deliver(g, waiting(2*time.Second, new(*req)))
-	patient := deliver(g, req)
-	r.receive(owner, lock.Settling)
-	r.receive(impatient, lock.Settling)
-	if took := time.Since(start); took != 2*time.Second {
-		t.Errorf("a delivery with a wait of 2s returned after %v", took)
-	}
-	r.receive(patient, lock.Run)
-	if w.Times() != 1 {
-		t.Errorf("the witness was asked %d times, want once", w.Times())
 	}
 }
 
@@ -292,15 +273,13 @@ func TestCrowdedLines(t *testing.T) {
 				s.latency.Store(int64(upTo(20 * time.Millisecond)))
 				gates[i] = r.Gate(s)
 			}
-			w := &byKey{Witness: fakeWitness{Findings: []lock.Finding{lock.Inconclusive}}, latency: upTo(300 * time.Millisecond)}
-			sets := [][]string{{"no 1"}, {"retry 2"}, {"no 1", "retry 2"}, {"retry 2", "no 1"}, {"no 1", "no 3"}}
+			sets := [][]string{{"a"}, {"b"}, {"a", "b"}, {"b", "a"}, {"a", "c"}}
 			outcomes := []lock.Outcome{released, released, released, broken, broken, serverError, serverError, done("ok")}
 
 			var running sync.Map
 			var all sync.WaitGroup
 			for i := range 150 {
-				g, req := gates[random.IntN(2)], witnessed(w)
-				req.Items = request(sets[random.IntN(len(sets))]...).Items
+				g, req := gates[random.IntN(2)], request(sets[random.IntN(len(sets))]...)
 				req.Wait = upTo(2 * time.Second)
 				req.Follow = random.IntN(4) == 0
 				work, outcome := upTo(300*time.Millisecond), outcomes[random.IntN(len(outcomes))]

@@ -64,7 +64,7 @@ func settleWithReport(a *lock.Attempt, o agentproto.Outcome) {
 }
 
 func TestMarkersAllowRetries(t *testing.T) {
-	for name, onUnknown := range map[string]lock.UnknownPolicy{"retry": lock.RetryUnknown, "hold": lock.HoldUnknown, "witness": lock.WitnessUnknown} {
+	for name, onUnknown := range map[string]lock.UnknownPolicy{"retry": lock.RetryUnknown, "hold": lock.HoldUnknown} {
 		runInFakeTime(t, "interrupted and rolled-back attempts never count under "+name, func(t *testing.T, r *fixture) {
 			g, req := r.Gate(), markerRequest(true)
 			req.Policy.OnUnknown = onUnknown

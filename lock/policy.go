@@ -12,10 +12,6 @@ const (
 	RetryUnknown UnknownPolicy = iota
 	// HoldUnknown rejects deliveries until an operator decides.
 	HoldUnknown
-	// WitnessUnknown asks the policy's Witness. The claim becomes done if the event took
-	// effect, and released if it did not. Deliveries are rejected until the witness can
-	// tell.
-	WitnessUnknown
 )
 
 // A Policy contains a route's settings for its claims. It must not be modified while an
@@ -34,15 +30,13 @@ type Policy struct {
 	// Attempts makes RetryUnknown act like HoldUnknown after this many unknown outcomes.
 	// Failures during an outage of the app are not counted. Zero means no limit.
 	Attempts int
-	// Witness looks for the event's effect. It is required if OnUnknown is WitnessUnknown.
-	Witness Resolver
 	// Agent makes the app save a marker with each attempt's changes. Each [Request] must then
 	// contain only one event. OnUnknown and Attempts do not apply to claims that are in doubt;
 	// see [Record.InDoubt].
 	Agent bool
 	// Marker, if not nil, reads the marker of a claim that is in doubt.
 	Marker Resolver
-	// ResolvedResponse is replayed for an event that a Resolver has confirmed. If it is nil,
+	// ResolvedResponse is replayed for an event that its marker has confirmed. If it is nil,
 	// an empty 200 response is used.
 	ResolvedResponse *Response
 
@@ -72,24 +66,12 @@ type Policy struct {
 // Holds reports whether the policy leaves the unknown claim r to an operator.
 func (p *Policy) Holds(r *Record) bool {
 	switch {
-	case p.MarkerDecides(r), p.AsksWitness(r):
+	case p.MarkerDecides(r):
 		return false
 	case p.OnUnknown == HoldUnknown, r.Mark.Has(MarkHold), r.Cause == CauseRestored:
 		return true
 	}
 	return p.Attempts > 0 && r.Unknowns >= p.Attempts
-}
-
-// AsksWitness reports whether the witness must resolve the unknown claim r.
-func (p *Policy) AsksWitness(r *Record) bool {
-	return p.OnUnknown == WitnessUnknown && !p.MarkerDecides(r) && !r.Mark.Has(MarkHold)
-}
-
-// With returns a copy of the policy that treats unknown outcomes in another way.
-func (p *Policy) With(onUnknown UnknownPolicy) *Policy {
-	other := *p
-	other.OnUnknown = onUnknown
-	return &other
 }
 
 // holderSilent reports whether r is unknown although the process that ran its attempt may

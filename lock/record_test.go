@@ -11,6 +11,7 @@ import (
 	"oncegate/lock/decision"
 	"oncegate/lock/janitor"
 	"oncegate/lock/locktest"
+	"oncegate/transport/agentproto"
 )
 
 // newer stores a record in each state, converts them to a newer format, and returns them.
@@ -40,15 +41,14 @@ func (r *fixture) newer() map[string]lock.Record {
 func TestNewer(t *testing.T) {
 	runInFakeTime(t, "a newer record is held and never modified", func(t *testing.T, r *fixture) {
 		previous := r.newer()
-		yes := &fakeWitness{Findings: []lock.Finding{lock.TookEffect}}
 		policies := map[string]func(*lock.Request, *lock.Policy){
 			"retry":    func(*lock.Request, *lock.Policy) {},
 			"mismatch": func(a *lock.Request, p *lock.Policy) { a.Payload, p.RejectMismatch = lock.Digest{9}, true },
-			"witness":  func(_ *lock.Request, p *lock.Policy) { p.OnUnknown, p.Witness = lock.WitnessUnknown, yes },
+			"agent":    func(_ *lock.Request, p *lock.Policy) { p.Agent = true },
 		}
 		g := r.Gate()
 		b := janitor.Start(g, r.Store, janitor.Options{Namespace: "shop", Lease: 3 * time.Second, Policies: map[string]*lock.Policy{
-			"stripe": {OnUnknown: lock.WitnessUnknown, Witness: yes, Lease: time.Second},
+			"stripe": {Agent: true, Marker: fixedMarker(agentproto.Committed), Lease: time.Second},
 		}})
 		defer b.Close()
 		for id := range previous {

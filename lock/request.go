@@ -31,7 +31,7 @@ type Request struct {
 	// Payload is the digest of the delivery's content.
 	Payload Digest
 	Tags    []string
-	// Request, if not nil, returns the encoded delivery for storage and for witnesses.
+	// Request, if not nil, returns the encoded delivery for storage.
 	Request func() []byte
 	// NoStore prevents the request from being stored, for example because it is too large to
 	// store with every event of a batch.

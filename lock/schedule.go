@@ -23,7 +23,7 @@ type Schedule struct {
 const (
 	// DueNow makes an event due immediately. Zero would mean that it has no due time.
 	DueNow = time.Nanosecond
-	// Never is the due time of an event that waits for an operator or a witness. Such events
+	// Never is the due time of an event that waits for an operator or a marker. Such events
 	// still have a due time, so that one index covers all acknowledged events.
 	Never = 100 * 365 * 24 * time.Hour
 )
@@ -100,8 +100,6 @@ func (r *Record) Normalize() {
 // even if they are not due.
 type Due struct {
 	Record Record
-	// Resolution is the result of asking the witness about Record, if the worker did.
-	Resolution Resolution
 }
 
 // stillDue reports whether the event's claim is the one that the worker found due, or we
@@ -114,7 +112,6 @@ func (q *acquisition) stillDue(due *Due) bool {
 	// Reuse the worker's record to save a round trip.
 	if c.status == claimUnread {
 		c.update(due.Record, time.Now())
-		c.resolution = due.Resolution
 	}
 	return c.status == claimAcquired || c.record.Version == due.Record.Version
 }

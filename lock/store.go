@@ -247,8 +247,6 @@ type Filter struct {
 	Tag string
 	// LeaseExpired selects running records whose lease has expired.
 	LeaseExpired bool
-	// AppFinished selects records whose RunsUntil has passed.
-	AppFinished bool
 	// SeenWithin is the maximum, and NotSeenFor the minimum, time since a delivery last
 	// changed the record.
 	SeenWithin, NotSeenFor time.Duration
@@ -266,7 +264,6 @@ func (f *Filter) Matches(r *Record) bool {
 		!strings.Contains(r.Text, f.TextContains),
 		f.Tag != "" && !slices.Contains(r.Tags, f.Tag),
 		f.LeaseExpired && !r.LeaseExpired(),
-		f.AppFinished && r.RunsUntil > 0,
 		f.SeenWithin > 0 && r.LastSeen > f.SeenWithin,
 		f.NotSeenFor > 0 && r.LastSeen < f.NotSeenFor,
 		f.Cause != "" && f.Cause != r.Cause:

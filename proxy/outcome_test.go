@@ -47,7 +47,6 @@ func TestStatusesThatMayFollowAnEffect(t *testing.T) {
 	}{
 		{"on_unknown: retry", []int{500}, []int{302, 404, 422}},
 		{"on_unknown: hold", []int{301, 302, 400, 404, 409, 422, 500}, []int{401, 403, 405, 413, 419, 429, 431}},
-		{"on_unknown: witness\nwitness: [{with: {id: {json: /id}}, sql: 'SELECT :id'}]\nwitness_db: {url: 'sqlite:///app.sqlite'}", []int{302, 404}, []int{401}},
 		{"on_unknown: hold\nunknown_statuses: [-404]", []int{422, 500, 502, 503}, []int{404}},
 		{"on_unknown: hold\nunknown_statuses: [502, 504, 403]", []int{403, 404, 503}, []int{500}},
 	} {

@@ -111,7 +111,7 @@ type generator struct {
 func newGenerator(t *testing.T) *generator {
 	g := &generator{t: t, comments: map[string]string{}, schemas: object{}, enums: map[string][]string{
 		"Event.Status": append(admin.Statuses(), string(admin.StatusAlias), string(admin.StatusAbsent)), "Event.Cause": admin.Causes(),
-		"Event.WaitingFor":    {admin.WaitsForApp, admin.WaitsForExpiry, admin.WaitsForDelivery, admin.WaitsForWorker, admin.WaitsForObject, admin.WaitsForWitness, admin.WaitsForOperator},
+		"Event.WaitingFor":    {admin.WaitsForApp, admin.WaitsForExpiry, admin.WaitsForDelivery, admin.WaitsForWorker, admin.WaitsForObject, admin.WaitsForOperator},
 		"Decision.Action":     {"retry", "mark-done", "discard", "abandon", "erase", "forget"},
 		"Event.RetryMethod":   {"send", "schedule", "next-delivery"},
 		"Outcome.RetryMethod": {"send", "schedule", "next-delivery"},

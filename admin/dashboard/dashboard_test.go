@@ -18,7 +18,6 @@ import (
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/lock/memlock"
-	"oncegate/lock/witness"
 	"oncegate/telemetry/fleet"
 )
 
@@ -38,9 +37,7 @@ type fixture struct {
 
 func newFixture(t testing.TB) *fixture {
 	store := memlock.New()
-	settings := &config.Config{Routes: []*config.Route{{
-		Name: "stripe", Scope: "stripe", Witness: &witness.Config{Rules: []witness.Spec{{SQL: "SELECT 1 FROM paid"}}, Database: witness.DatabaseSpec{URL: "mysql://u:HIDDEN@db/shop"}},
-	}}}
+	settings := &config.Config{Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
 	scopes := []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
 	return &fixture{TB: t, scopes: scopes, service: &admin.Service{
 		Store: store, Catalog: store, Namespace: "shop", Config: func() *config.Config { return settings },
@@ -249,20 +246,11 @@ func TestNoScreenReadsTheWholeStore(t *testing.T) {
 	}
 }
 
-func TestEventShowsWitnessQueries(t *testing.T) {
-	r := newFixture(t)
-	r.put("evt_1", lock.Record{State: lock.StateUnknown})
-	body := r.send(admin.NewSession(operator, "", time.Hour).Cookie(), eventURL("/event", "stripe", r.claim("evt_1").Digest), nil).Body.String()
-	if !strings.Contains(body, "SELECT 1 FROM paid") || strings.Contains(body, "HIDDEN") {
-		t.Errorf("want the witness's query without its secret, got:\n%s", body)
-	}
-}
-
 func TestRoutesScreenListsJobScopes(t *testing.T) {
 	r := newFixture(t)
 	events := &r.service.Settings().Claims
-	events.Scopes, events.Paused = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "witness"}}, true
-	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>witness", "/events?scope=jobs%2FApp%5CEnrol")
+	events.Scopes, events.Paused = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "hold"}}, true
+	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>hold", "/events?scope=jobs%2FApp%5CEnrol")
 	r.shows("/", "Jobs cannot start")
 }
 

@@ -89,8 +89,6 @@ func Cause(status admin.EventStatus, why lock.Cause) string {
 		return "the handler made changes but did not finish"
 	case lock.CauseContended:
 		return "another run had locked the event's marker"
-	case lock.CauseWitness:
-		return "the witness determined the outcome"
 	case lock.CauseAborted:
 		return "an operator aborted the attempt"
 	case lock.CauseOperator, lock.CauseDiscarded:
@@ -179,10 +177,6 @@ func next(c *admin.Event) string {
 		return "The event will run when the sender retries."
 	case c.OnUnknown == config.UnknownHold:
 		return policy + "all deliveries are rejected until you retry the event or mark it as done."
-	case c.OnUnknown == config.UnknownWitness && held:
-		return policy + "the witness has not determined the outcome, so you need to check the app and decide."
-	case c.OnUnknown == config.UnknownWitness:
-		return policy + "the witness will check whether the event took effect."
 	case held && GivenUp(c):
 		return policy + "another delivery would run the event again, but none is expected, so you need to act."
 	case held:
@@ -214,7 +208,7 @@ func EarlierEffectPossible(c *admin.Event) bool {
 	case c.Status == admin.StatusPending, c.Status == admin.StatusDead:
 		return c.MayHaveEffect
 	case c.Status == admin.StatusFailed, c.Status == admin.StatusHeld:
-		return c.MayHaveEffect && !c.Cause.ByOperator() && c.Cause != lock.CauseWitness
+		return c.MayHaveEffect && !c.Cause.ByOperator()
 	}
 	return false
 }

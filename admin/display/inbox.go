@@ -13,8 +13,6 @@ func nextInInbox(c *admin.Event) string {
 		return "The event stays in the inbox until the app responds with a 2xx."
 	case c.WaitingFor == admin.WaitsForObject:
 		return "An earlier event for " + Shortened(c.Object, 60) + " must finish first."
-	case c.WaitingFor == admin.WaitsForWitness:
-		return "The policy is witness: the witness will check whether the event took effect."
 	case c.WaitingFor == admin.WaitsForApp:
 		return "The policy is retry: once the app has finished, the inbox runs the event again, which may repeat its effect."
 	case c.DueAt != nil && time.Until(*c.DueAt) > 0:

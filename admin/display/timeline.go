@@ -13,8 +13,6 @@ func EntryTitle(m *admin.TimelineEntry) string {
 	switch m.Kind {
 	case "decision":
 		return "Operator's decision: " + m.Result
-	case "witness":
-		return "Witness result: " + m.Result
 	case "marker":
 		return fmt.Sprint("Checked the result of attempt ", m.Attempt)
 	}
@@ -57,8 +55,6 @@ func Remarks(m *admin.TimelineEntry) string {
 		return "cannot be decrypted: the key is missing from encryption_keys"
 	case m.Kind == "decision":
 		return fmt.Sprintf("by %s: %s", m.Who, m.Why)
-	case m.Kind == "witness":
-		return strings.TrimSuffix("by the witness: "+m.Detail, ": ")
 	}
 	var words []string
 	for _, w := range []struct {

@@ -24,6 +24,7 @@ const appEnv = "ONCEGATE_FAULTS_APP"
 type appSpec struct {
 	Seed   int64
 	Ledger string
+	Policy Policy
 	// Addrs has one listen address for each oncegate replica, so that the app can record
 	// which replica sent a request.
 	Addrs []string
@@ -115,6 +116,7 @@ func (a *app) serve(c *net.TCPConn) error {
 			return err
 		}
 		run.Event = event.ID
+		run.name = r.Header.Get("Oncegate-Event")
 		run.OutOfOrder = r.Header.Get("Oncegate-Out-Of-Order") != ""
 		var err error
 		if run.Attempt, err = strconv.Atoi(r.Header.Get("Oncegate-Attempt")); err != nil {
@@ -162,12 +164,19 @@ func (a *app) work(e Behavior, run *Run) (finished bool, err error) {
 		return false, a.runLog.recordEnd(run)
 	}
 	if e.Effect {
-		if err := a.runLog.recordEffect(run); err != nil {
+		if err := a.takeEffect(run); err != nil {
 			return false, err
 		}
 	}
 	time.Sleep(e.Linger)
 	return true, a.runLog.recordEnd(run)
+}
+
+func (a *app) takeEffect(run *Run) error {
+	if a.Policy == Recorded {
+		return a.runLog.recordEffectOnce(run)
+	}
+	return a.runLog.recordEffect(run)
 }
 
 // respond writes the planned response, or breaks the connection. It reports whether the

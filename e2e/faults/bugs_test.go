@@ -13,7 +13,7 @@ import (
 // of the expected invariant. Without -whole, it tries one bug for each policy and one for the
 // inbox.
 func TestBugsAreFound(t *testing.T) {
-	sample := []string{mutation.UnknownIsDone, mutation.HoldRuns, mutation.EarlyNo, mutation.NoQueue}
+	sample := []string{mutation.UnknownIsDone, mutation.HoldRuns, mutation.ChangingName, mutation.NoQueue}
 	inboxes := map[string]faults.Inbox{mutation.AcceptUnstored: faults.Ordered, mutation.NoQueue: faults.Ordered}
 	for _, c := range []struct {
 		bug    string
@@ -24,7 +24,7 @@ func TestBugsAreFound(t *testing.T) {
 		{mutation.UnknownIsDone, faults.Retry, faults.NoFalseAck, ""},
 		{mutation.NeverAgain, faults.Retry, faults.NoneLost, ""},
 		{mutation.HoldRuns, faults.Hold, faults.OneEffect, ""},
-		{mutation.EarlyNo, faults.Witness, faults.OneEffect, ""},
+		{mutation.ChangingName, faults.Recorded, faults.OneEffect, ""},
 		{mutation.LateRenewal, faults.Retry, faults.NoneLost, ""},
 		{mutation.DoneAgain, faults.Retry, faults.Justified, ""},
 		{mutation.SameNumber, faults.Retry, faults.Numbered, ""},

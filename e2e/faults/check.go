@@ -14,7 +14,7 @@ type Invariant string
 const (
 	NoFalseAck  Invariant = "no 2xx without an effect"
 	NoneLost    Invariant = "every event eventually gets a 2xx"
-	OneEffect   Invariant = "one effect under hold and witness"
+	OneEffect   Invariant = "one effect under hold, or if the app records its events"
 	Justified   Invariant = "each second run matches a logged cause"
 	Numbered    Invariant = "each run has a higher attempt number"
 	Counted     Invariant = "each possible second run is counted"
@@ -171,7 +171,7 @@ func (c *checker) leapt(from, to time.Time) bool {
 }
 
 // replays checks that all replays of an event are identical, and that every 2xx response
-// came from the app, the operator or the witness.
+// came from the app or the operator.
 func (c *checker) replays(event string) {
 	var first *Delivery
 	for _, d := range c.deliveries[event] {
@@ -182,9 +182,9 @@ func (c *checker) replays(event string) {
 			c.violated(SameReplays, event, "%s response has body %q, which the app never sent", d.Result, d.Body)
 			return
 		}
-		// If the event ran once and neither an operator nor a witness can have settled it,
+		// If the event ran once and no operator can have settled it,
 		// the response to the delivery that ran it must also match the replays.
-		alone := len(c.runs[event]) == 1 && !c.Decided[event] && c.Policy != Witness
+		alone := len(c.runs[event]) == 1 && !c.Decided[event]
 		if d.Result != "replay" && d.Result != "waited" && !alone {
 			continue
 		}
@@ -197,12 +197,8 @@ func (c *checker) replays(event string) {
 	}
 }
 
-// known reports whether the response came from one of the event's runs, the operator or the
-// witness.
+// known reports whether the response came from one of the event's runs or the operator.
 func (c *checker) known(event string, d *Delivery) bool {
-	if len(d.Body) == 0 {
-		return c.Policy == Witness && d.Result != "fresh"
-	}
 	if string(d.Body) == operatorResponse {
 		return c.Decided[event]
 	}

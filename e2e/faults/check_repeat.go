@@ -18,7 +18,7 @@ const slack = 300 * time.Millisecond
 // logged a cause that matches what really happened, such as an app failure or an injected
 // fault.
 func (c *checker) justified(before, after *Run) bool {
-	if before.Effect.IsZero() {
+	if before.Effect.IsZero() && !before.Skipped {
 		return true
 	}
 	// Attempts that never reached the app may lie between the two runs.

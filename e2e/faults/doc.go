@@ -6,7 +6,7 @@
 // # Scenarios
 //
 // A scenario consists of two oncegate processes (gates) that share a store, an app process,
-// a sender and, if the policy needs one, a witness or a simulated operator. Many events run
+// a sender and, if the policy needs one, a simulated operator. Many events run
 // concurrently. The history of an event is everything from its first delivery to its last
 // replay.
 //
@@ -37,7 +37,7 @@
 // # Clocks
 //
 // One scenario in four moves the store's clock (see [Clock]). app_limit is increased by the
-// largest such step, so a step never justifies a second run. Under the retry policy, half of
+// largest such step, so a step never justifies a second run. Under on_unknown: retry, half of
 // these scenarios also make the clock leap past all limits. A running attempt may then be
 // taken over, but the repeat must be numbered and counted, and done events must stay done.
 //

@@ -17,7 +17,7 @@ var (
 	seed      = flag.Int64("seed", 0, "run only the scenario with this seed")
 	first     = flag.Int64("first", 1, "first seed in a series of scenarios")
 	stores    = flag.String("store", "sqlite,postgres,mariadb,redis", "comma-separated list of stores")
-	policies  = flag.String("policy", "retry,hold,witness", "comma-separated list of on_unknown policies")
+	policies  = flag.String("policy", "retry,hold,recorded", "comma-separated list of policies")
 	during    = flag.Duration("for", 0, "minimum duration (default: one scenario per store, rotating through the policies)")
 	events    = flag.Int("events", 40, "number of events in each scenario")
 	scenarios = flag.Int("scenarios", 1, "minimum number of seeds; if more than one, each runs with every policy")

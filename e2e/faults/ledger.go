@@ -6,21 +6,17 @@ import (
 )
 
 // A ledger is the SQLite database in which the app records its runs. It survives if the app
-// is killed. The witness queries it too, so the witness and the checker cannot disagree.
+// is killed.
 type ledger struct{ db *sql.DB }
 
 const ledgerSchema = `
 CREATE TABLE IF NOT EXISTS runs (
 	id TEXT PRIMARY KEY, event TEXT, attempt INTEGER, gate INTEGER, out_of_order BOOLEAN,
+	skipped BOOLEAN DEFAULT FALSE,
 	began INTEGER, effect INTEGER, ended INTEGER -- Unix nanoseconds, or NULL
 );
-CREATE INDEX IF NOT EXISTS runs_by_event ON runs (event)`
-
-// The witness's queries. The flaky one fails one time in ten by parsing invalid JSON.
-const (
-	witnessQuery      = "SELECT 1 FROM runs WHERE event = :event AND effect IS NOT NULL"
-	flakyWitnessQuery = "SELECT 1 WHERE CASE json(iif(random() % 10, '1', 'invalid')) WHEN '1' THEN EXISTS (" + witnessQuery + ") END"
-)
+CREATE INDEX IF NOT EXISTS runs_by_event ON runs (event);
+CREATE TABLE IF NOT EXISTS oncegate_events (event TEXT PRIMARY KEY)`
 
 func openLedger(path string) (*ledger, error) {
 	db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(30000)&_pragma=journal_mode(wal)&_pragma=synchronous(off)")
@@ -43,6 +39,33 @@ func (l *ledger) recordEffect(r *Run) error {
 	return err
 }
 
+// recordEffectOnce is like recordEffect, but follows docs/reference/recorded-events.md. It
+// inserts the event's name in the same transaction, and skips the effect if that row exists.
+func (l *ledger) recordEffectOnce(r *Run) error {
+	tx, err := l.db.Begin()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }() // it does nothing after Commit
+	inserted, err := tx.Exec("INSERT INTO oncegate_events VALUES (?) ON CONFLICT DO NOTHING", r.name)
+	if err != nil {
+		return err
+	}
+	n, err := inserted.RowsAffected()
+	if err != nil {
+		return err
+	}
+	if n == 1 {
+		_, err = tx.Exec("UPDATE runs SET effect = ? WHERE id = ?", time.Now().UnixNano(), r.ID)
+	} else {
+		_, err = tx.Exec("UPDATE runs SET skipped = TRUE WHERE id = ?", r.ID)
+	}
+	if err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
 func (l *ledger) recordEnd(r *Run) error {
 	_, err := l.db.Exec("UPDATE runs SET ended = ? WHERE id = ?", time.Now().UnixNano(), r.ID)
 	return err
@@ -59,11 +82,15 @@ type Run struct {
 	Ended   time.Time // zero if the app was killed
 	// OutOfOrder reports whether the request had the Oncegate-Out-Of-Order header.
 	OutOfOrder bool
+	// Skipped reports whether the run had no effect only because the app had recorded the event.
+	Skipped bool
+
+	name string // the Oncegate-Event header; known only to the app
 }
 
 // runs returns the runs in the order in which they began.
 func (l *ledger) runs() ([]*Run, error) {
-	rows, err := l.db.Query("SELECT id, event, attempt, gate, out_of_order, began, effect, ended FROM runs ORDER BY began")
+	rows, err := l.db.Query("SELECT id, event, attempt, gate, out_of_order, skipped, began, effect, ended FROM runs ORDER BY began")
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +99,7 @@ func (l *ledger) runs() ([]*Run, error) {
 	for rows.Next() {
 		var r Run
 		var began, effect, ended sql.NullInt64
-		if err := rows.Scan(&r.ID, &r.Event, &r.Attempt, &r.Gate, &r.OutOfOrder, &began, &effect, &ended); err != nil {
+		if err := rows.Scan(&r.ID, &r.Event, &r.Attempt, &r.Gate, &r.OutOfOrder, &r.Skipped, &began, &effect, &ended); err != nil {
 			return nil, err
 		}
 		r.Began = timeOf(began)

@@ -2,15 +2,27 @@ package faults
 
 import "time"
 
-// A Policy is a route's on_unknown.
+// A Policy is a way to deal with unknown outcomes.
 type Policy string
 
 // The policies.
 const (
-	Retry   Policy = "retry"
-	Hold    Policy = "hold"
-	Witness Policy = "witness"
+	// Retry is on_unknown: retry.
+	Retry Policy = "retry"
+	// Hold is on_unknown: hold, with an operator.
+	Hold Policy = "hold"
+	// Recorded is on_unknown: retry, with an app that records Oncegate-Event in the transaction
+	// of the event's effect.
+	Recorded Policy = "recorded"
 )
+
+// onUnknown returns the policy's value for on_unknown.
+func (p Policy) onUnknown() string {
+	if p == Hold {
+		return "hold"
+	}
+	return "retry"
+}
 
 // A Delivery records one request to a replica and its response.
 type Delivery struct {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -47,7 +46,7 @@ func (o Options) Clocks() bool { return o.Seed%4 == 1 }
 
 // Leaps reports whether the store's clock also jumps once by more than the lease and
 // app_limit. Only the guarantees of on_unknown: retry still apply after such a jump.
-func (o Options) Leaps() bool { return o.Clocks() && o.Policy == Retry && o.Seed/8%2 == 0 }
+func (o Options) Leaps() bool { return o.Clocks() && o.Policy != Hold && o.Seed/8%2 == 0 }
 
 // appLimit returns the replicas' app_limit setting.
 func (o Options) appLimit() time.Duration {
@@ -158,7 +157,7 @@ func newScenario(t *testing.T, o Options) *scenario {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { w.ledger.db.Close() })
-	spec := appSpec{Seed: o.Seed, Ledger: w.appDB}
+	spec := appSpec{Seed: o.Seed, Ledger: w.appDB, Policy: o.Policy}
 	for range 2 {
 		spec.Addrs = append(spec.Addrs, fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)))
 	}
@@ -185,14 +184,11 @@ func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
 		at = w.store.url(g.toStore.Addr)
 	}
 	top, inbox := w.Inbox.settings(number)
-	route := harness.StripeRoute + inbox + "    wait: 1s\n    on_unknown: " + string(w.Policy) + "\n"
-	if w.Policy == Retry {
+	route := harness.StripeRoute + inbox + "    wait: 1s\n    on_unknown: " + w.Policy.onUnknown() + "\n"
+	if w.Policy != Hold {
 		// The test app can return 404 after the event took effect, so 404 must count as an
-		// unknown outcome. That is the default only with on_unknown: hold or witness.
+		// unknown outcome. That is the default only with on_unknown: hold.
 		route += "    unknown_statuses: [404, 5xx, -503]\n"
-	}
-	if w.Policy == Witness {
-		route += "    " + strings.Join(w.witnessSettings("/id"), "\n    ") + "\n"
 	}
 	state, err := w.disk.folder(fmt.Sprint("state", number))
 	if err != nil {
@@ -213,19 +209,6 @@ func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
 	})
 	w.recordStart(g)
 	return g
-}
-
-// witnessSettings returns the YAML settings of a witness that finds the event's ID at the
-// given JSON pointer.
-func (w *scenario) witnessSettings(pointer string) []string {
-	query := flakyWitnessQuery
-	if w.NoFaults() {
-		query = witnessQuery
-	}
-	return []string{
-		fmt.Sprintf("witness_db: {url: %q}", "sqlite://"+w.appDB),
-		fmt.Sprintf("witness: {with: {event: {json: %s}}, sql: %q}", pointer, query),
-	}
 }
 
 // host returns the IP address of oncegate replica number gate on a network. If gate is -1,

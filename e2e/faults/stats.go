@@ -72,7 +72,7 @@ func Markdown(cells map[Cell]*Stats) string {
 		fmt.Fprintf(&b, "| %s | %s | %d | %d | %d | %d | %d | %d | %d | %d |\n",
 			store, policy, f.Scenarios, f.Events, f.Deliveries, f.Runs, f.FailedEvents, f.Repeats, f.Decisions, f.Violations)
 	}
-	b.WriteString("| store | on_unknown | scenarios | events | deliveries | runs | events with a failed run | runs " +
+	b.WriteString("| store | policy | scenarios | events | deliveries | runs | events with a failed run | runs " +
 		"after an effect | operator decisions | violations |\n")
 	b.WriteString("|---|---|---|---|---|---|---|---|---|---|\n")
 	sorted := slices.SortedFunc(maps.Keys(cells), func(a, b Cell) int {

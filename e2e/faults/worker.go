@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"time"
 
 	"oncegate/queue/claimsapi/claimstest"
@@ -19,11 +18,7 @@ const workerScope = "jobs"
 
 // claimsAPI returns the YAML that enables the claims API on a replica.
 func (w *scenario) claimsAPI(g *gate) string {
-	witness := ""
-	if w.Policy == Witness {
-		witness = ", " + strings.Join(w.witnessSettings("/key"), ", ")
-	}
-	return fmt.Sprintf("claims: %s\nscopes: {%s: {app_limit: %v, wait: 0s, on_unknown: %s%s}}\n", g.claims, workerScope, w.appLimit(), w.Policy, witness)
+	return fmt.Sprintf("claims: %s\nscopes: {%s: {app_limit: %v, wait: 0s, on_unknown: %s}}\n", g.claims, workerScope, w.appLimit(), w.Policy.onUnknown())
 }
 
 // work acts as a queue worker: it claims the event, calls the app and settles the claim. It

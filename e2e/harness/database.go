@@ -18,7 +18,7 @@ import (
 type Database struct {
 	env         map[string]string // Laravel's DB_* variables
 	driver, dsn string            // for sql.Open
-	url         string            // for the witness setting
+	url         string            // for Shop.DatabaseURL
 }
 
 // OnPostgres returns an empty database of a PostgreSQL server.

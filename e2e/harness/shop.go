@@ -45,7 +45,7 @@ type Shop struct {
 	FPM *testenv.PHPFPMServer
 	// Root is the app's folder.
 	Root string
-	// DatabaseURL is the URL of the shop's database, for use in a witness.
+	// DatabaseURL is the URL of the shop's database.
 	DatabaseURL string
 	db          *sql.DB
 	env         map[string]string

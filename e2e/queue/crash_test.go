@@ -7,29 +7,24 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// witnessed returns scope settings with a witness for Enrol jobs. The witness queries the
-// table in which the test app records its effects.
-func witnessed(appLimit string) string {
+// recorded returns the scopes for Recorded jobs, which insert a row of their own with their
+// effect and can therefore be retried after a crash.
+func recorded(appLimit string) string {
 	return `
 scopes:
   jobs: {app_limit: ` + appLimit + `, wait: 0s}
-  jobs/App\Jobs\Enrol:
-    unique_by: name
-    unique_for: 1h
-    on_unknown: witness
-    witness: [{with: {name: {json: /data/value}}, sql: "SELECT 1 FROM ledger WHERE line = :name"}]
-    witness_db: {url: "${DATABASE_URL}"}`
+  jobs/App\Jobs\Recorded: {unique_by: name, unique_for: 1h, on_unknown: retry}`
 }
 
-// The worker is killed at each step of a job chain in turn. Once a job has taken effect, its
+// The worker is killed at each step of a job chain in turn. Once a job is done, its
 // redeliveries must not count as tries, so the chain completes even with --tries=1.
 func TestWorkerKilledAtEachStep(t *testing.T) {
-	onEachDriver(t, witnessed("1s"), func(r *laravelFixture) {
-		r.run(batchedChain)
-		for _, step := range []string{"taken", "a begun", "a written"} {
-			r.killAt(step, noTimeout, "--tries=3")
+	onEachDriver(t, recorded("1s"), func(r *laravelFixture) {
+		r.run(`Bus::batch([[new Recorded('a'), new Job('b')]])->dispatch();`)
+		for _, step := range []string{"taken", "a begun", "a written", "a settled"} {
+			r.killAt(step, noTimeout, "--tries=4")
 		}
-		for _, step := range []string{"a settled", "a pushed", "b settled", "b pushed"} {
+		for _, step := range []string{"a pushed", "b settled", "b pushed"} {
 			r.killAt(step, noTimeout, "--tries=1")
 		}
 		r.wantExit(r.worker(noTimeout, "--tries=1"), 0)

@@ -2,19 +2,17 @@ package queue
 
 import (
 	"bytes"
-	"database/sql"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
-
-	_ "modernc.org/sqlite"
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
@@ -26,12 +24,13 @@ var rounds = flag.Int("rounds", 6, "number of random consumer kills and stops in
 // acknowledgement.
 var steps = []string{"before_begin", "after_begin", "before_effect", "after_effect", "before_settle", "after_settle"}
 
-// A faultFixture has one queue with on_unknown: hold and one with a witness.
+// A faultFixture has one queue with on_unknown: hold and one with on_unknown: retry, whose
+// handler records each event with its effect.
 type faultFixture struct {
 	*consumeFixture
 	byPolicy  map[string]brokerQueue
 	published []string
-	appDB     *sql.DB // contains the effects, for the witness
+	recorded  sync.Map // the handler's table of events
 	trap      atomic.Pointer[trap]
 }
 
@@ -46,12 +45,12 @@ func testFaults(t *testing.T, b broker) {
 	r := &faultFixture{consumeFixture: newConsumeFixture(t), byPolicy: map[string]brokerQueue{}}
 	r.store = "namespace: shop\nlease: 3s\napp_limit: 5s\ndrain_timeout: 5s\nstore: redis://" + tap(t, testenv.Redis(t).Addr, r.dropsWrite)
 	r.around = r.handle
-	for policy, settings := range map[string]string{"hold": "on_unknown: hold", "witness": r.newWitness()} {
+	for _, policy := range []string{"hold", "retry"} {
 		r.byPolicy[policy] = b.newQueue(t, 1000)
 		if topic, ok := r.byPolicy[policy].(*topic); ok {
 			topic.settings = ", session_timeout: 1s"
 		}
-		r.add(policy, r.byPolicy[policy], byID, settings, "tries: 1000")
+		r.add(policy, r.byPolicy[policy], byID, "on_unknown: "+policy, "tries: 1000")
 	}
 	first := r.consume()
 	for policy := range r.byPolicy {
@@ -71,20 +70,6 @@ func testFaults(t *testing.T, b broker) {
 	}
 	r.wantEffects(r.published...)
 	t.Logf("%d events", len(r.published))
-}
-
-// newWitness creates the app's database, and returns the settings of a queue that queries it.
-func (r *faultFixture) newWitness() string {
-	path := r.dir + "/app.sqlite"
-	db, err := sql.Open("sqlite", path+"?_pragma=journal_mode(wal)&_pragma=synchronous(off)&_pragma=busy_timeout(30000)")
-	check(r.t, err)
-	r.t.Cleanup(func() { db.Close() })
-	db.SetMaxOpenConns(1)
-	_, err = db.Exec("CREATE TABLE effects (id TEXT)")
-	check(r.t, err)
-	r.appDB = db
-	return `on_unknown: witness, witness_db: {url: "sqlite://` + path + `"}, ` +
-		`witness: [{with: {id: {json: /id}}, sql: "SELECT 1 FROM effects WHERE id = :id"}]`
 }
 
 // killAt kills the consumer when an event reaches step. The event is published only once, so
@@ -120,14 +105,14 @@ func (r *faultFixture) handle(id string, effect func()) int {
 		panic(http.ErrAbortHandler)
 	}
 	time.Sleep(rand.N(40 * time.Millisecond))
-	// Inject random failures only in the queue that has a witness. With on_unknown: hold, an
+	// Inject random failures only in the queue that retries. With on_unknown: hold, an
 	// event may have moved to the inbox, which would wait minutes before retrying it.
-	if strings.HasPrefix(id, "witness") && strings.Contains(id, "-") && rand.N(10) == 0 {
+	if strings.HasPrefix(id, "retry") && strings.Contains(id, "-") && rand.N(10) == 0 {
 		return http.StatusTooManyRequests
 	}
-	effect()
-	if _, err := r.appDB.Exec("INSERT INTO effects VALUES (?)", id); err != nil {
-		r.t.Error(err)
+	_, known := r.recorded.LoadOrStore(id, true)
+	if !known || strings.HasPrefix(id, "hold") {
+		effect()
 	}
 	r.killIfTrapped(id, "after_effect")
 	return http.StatusOK

@@ -21,9 +21,7 @@ var kills = flag.Int("kills", 12, "number of random kills in the tests that run 
 var pipelineEffects = []string{"payment", "database", "redis", "kafka"}
 
 const pipelineRoute = harness.StripeRoute + `    app_limit: 10s
-    on_unknown: witness
-    witness: [{with: {id: {json: /id}}, sql: "SELECT 1 FROM ledger WHERE line = 'payment/' || :id"}]
-    witness_db: {url: "${DATABASE_URL}"}
+    on_unknown: retry
 `
 
 const pipelineQueue = `
@@ -35,14 +33,12 @@ queues:
     key: {json: /name}
     concurrency: 2
     app_limit: 10s
-    on_unknown: witness
-    witness: [{with: {name: {json: /name}}, sql: "SELECT 1 FROM ledger WHERE line = :name"}]
-    witness_db: {url: "${DATABASE_URL}"}`
+    on_unknown: retry`
 
 // TestPipeline sends duplicate Stripe events through oncegate to Laravel. The app records a
 // payment and queues an enrolment in three ways: Laravel's database and Redis queues, and
-// Kafka. Every effect must happen once while oncegate, its store, PHP-FPM, the
-// workers and Kafka are killed or restarted at random.
+// Kafka. Each handler records its event in its own transaction. Every effect must happen once
+// while oncegate, its store, PHP-FPM, the workers and Kafka are killed or restarted at random.
 func TestPipeline(t *testing.T) {
 	t.Parallel()
 	r, payments := newLaravelFixture(t, "database"), newKafka(t).newTopic(t, 3)
@@ -107,7 +103,7 @@ func (r *laravelFixture) servePipeline(payments *topic) []func(*testing.T) {
 	fpm, store := testenv.PHPFPM(r.t, r.pool()), testenv.Redis(r.t)
 	r.gate = binary.Serve(r.t, harness.Config{
 		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + r.dir + "/public", Routes: pipelineRoute, Env: r.env,
-		Top: "lease: 3s\nnamespace: shop\nstore: " + store.URL + witnessed("10s") + fmt.Sprintf(pipelineQueue, payments.source()),
+		Top: "lease: 3s\nnamespace: shop\nstore: " + store.URL + recorded("10s") + fmt.Sprintf(pipelineQueue, payments.source()),
 	})
 	return []func(*testing.T){killer(r.gate.Process), killer(store.Process), killer(fpm.Process), payments.restart}
 }

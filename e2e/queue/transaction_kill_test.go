@@ -196,7 +196,7 @@ func TestTransactionJobInTwoWorkersTakesEffectOnce(t *testing.T) {
 }
 
 // A webhook records a payment and queues an enrolment, while oncegate, PHP-FPM and the worker
-// are killed at random. There is no witness, and the app has no transaction of its own.
+// are killed at random. The app has no transaction of its own.
 func TestTransactionFromWebhookToEnrolment(t *testing.T) {
 	onDatabases(t, transactionDatabases, postgres, func(t *testing.T, db database) {
 		r := newLaravelFixtureOn(t, db, "database")

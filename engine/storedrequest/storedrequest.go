@@ -1,5 +1,5 @@
-// Package storedrequest defines how a delivery is stored with its claim, for the inbox, a
-// witness or a manual retry. Until the claim is done, the complete request is stored so that
+// Package storedrequest defines how a delivery is stored with its claim, for the inbox or a
+// manual retry. Until the claim is done, the complete request is stored so that
 // it can be sent. It is redacted afterwards, and whenever it is shown to an operator.
 package storedrequest
 

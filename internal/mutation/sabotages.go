@@ -4,7 +4,7 @@ package mutation
 const Variable = "ONCEGATE_SABOTAGE"
 
 // switchPackages are the directories to which every overlay adds a file with switchText.
-var switchPackages = []string{"lock", "lock/inbox"}
+var switchPackages = []string{"engine", "lock", "lock/inbox"}
 
 // switchText lets an edit check whether it is active. The verb is the package's name.
 const switchText = `package %s
@@ -27,8 +27,8 @@ const (
 	NeverAgain = "never-again"
 	// HoldRuns runs held events.
 	HoldRuns = "hold-runs"
-	// EarlyNo believes a witness's "no" while the app may still be working.
-	EarlyNo = "early-no"
+	// ChangingName gives each attempt at an event another Oncegate-Event header.
+	ChangingName = "changing-name"
 	// LateRenewal keeps renewing a settled claim, which turns it from done back into
 	// running.
 	LateRenewal = "late-renewal"
@@ -60,9 +60,9 @@ var Sabotages = []Mutation{
 	{NeverAgain, []Edit{{"lock/decide.go",
 		`if p.Holds(r) {`, `if sabotaged("never-again") || p.Holds(r) {`}}},
 	{HoldRuns, []Edit{{"lock/decide.go",
-		`		if p.AsksWitness(r) {`, "\t\tif p.OnUnknown == HoldUnknown && sabotaged(\"hold-runs\") {\n\t\t\treturn meansBegin, 0\n\t\t}\n\t\tif p.AsksWitness(r) {"}}},
-	{EarlyNo, []Edit{{"lock/resolve.go",
-		`case r.RunsUntil > 0:`, `case r.RunsUntil > 0 && !sabotaged("early-no"):`}}},
+		"case StateUnknown:\n", "case StateUnknown:\n\t\tif p.OnUnknown == HoldUnknown && sabotaged(\"hold-runs\") {\n\t\t\treturn meansBegin, 0\n\t\t}\n"}}},
+	{ChangingName, []Edit{{"engine/batch.go",
+		`header.Set(eventHeader, listed)`, "if sabotaged(\"changing-name\") {\n\t\t\tlisted += numbered\n\t\t}\n\t\theader.Set(eventHeader, listed)"}}},
 	{LateRenewal, []Edit{{"lock/attempt.go",
 		"\ta.stopRenewing()\n", "\tif sabotaged(\"late-renewal\") {\n\t\ta.mu.lock()\n\t\treturn\n\t}\n\ta.stopRenewing()\n"}}},
 	{DoneAgain, []Edit{{"lock/decide.go",

@@ -13,7 +13,6 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/continuity"
-	"oncegate/lock/janitor"
 	"oncegate/lock/locktest"
 	"oncegate/lock/memlock"
 )
@@ -157,34 +156,6 @@ func TestAnyReplicaFinishesAnInterruptedHold(t *testing.T) {
 		f.want(accept(f.replica(t.TempDir(), "a"), "new"), nil)
 		f.wantHeld(100, 1)
 	})
-}
-
-type fixedWitness lock.Finding
-
-func (w fixedWitness) Ask(context.Context, lock.Question) (lock.Answer, error) {
-	return lock.Answer{Finding: lock.Finding(w)}, nil
-}
-
-func TestWitnessResolvesRestoredEvents(t *testing.T) {
-	for result, want := range map[lock.Finding]lock.State{
-		lock.TookEffect: lock.StateDone, lock.NoEffect: lock.StateAccepted, lock.UncoveredRetry: lock.StateUnknown,
-	} {
-		withFixture(t, func(t *testing.T, f *fixture) {
-			f.want(accept(f, "evt"), nil)
-			_, err := continuity.HoldRestored(t.Context(), f, "shop")
-			f.want(err, nil)
-			gate := lock.NewGate(f, lock.Options{})
-			background := janitor.Start(gate, f, janitor.Options{Namespace: "shop", Lease: time.Minute, Policies: map[string]*lock.Policy{
-				"stripe": {OnUnknown: lock.WitnessUnknown, Witness: fixedWitness(result)},
-			}})
-			time.Sleep(5 * time.Minute)
-			background.Close()
-			f.want(gate.Close(t.Context()), nil)
-			if found := f.list(want); len(found) != 1 || found[0].Scheduled() != (result == lock.NoEffect) {
-				t.Errorf("witness result %s: want one %s event, got %+v", result, want, found)
-			}
-		})
-	}
 }
 
 func TestRestartsAndLostRepliesHoldNothing(t *testing.T) {

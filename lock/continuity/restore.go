@@ -134,7 +134,7 @@ func (r records) holdEvents(ctx context.Context, keys []lock.Key, flagged lock.V
 // backup, or false if r needs no change. An unfinished event may have run since the backup.
 //
 // An inbox event would be sent automatically, so it becomes unknown and is held under every
-// policy until an operator or a witness decides. A failed or dead event runs only if its
+// policy until an operator decides. A failed or dead event runs only if its
 // sender or an operator asks for that, so it is only marked as uncertain.
 func afterRestore(r *lock.Record) (next lock.Record, changed bool) {
 	next = *r

@@ -46,7 +46,7 @@ func (in *Inbox) Prepare(ctx context.Context, candidate *lock.Record, p *Policy)
 		}
 	}
 	if r.State == lock.StateUnknown {
-		if again, err := in.mayRunAgain(ctx, e, &p.Claims); err != nil || !again {
+		if again, err := in.mayRunAgain(r, &p.Claims); err != nil || !again {
 			return nil, err
 		}
 	}
@@ -60,20 +60,8 @@ func (in *Inbox) Prepare(ctx context.Context, candidate *lock.Record, p *Policy)
 }
 
 // mayRunAgain reports whether the policy allows an unknown event to run again now. If not,
-// the event is resolved by its witness, marked dead, or left for an operator or the janitor.
-func (in *Inbox) mayRunAgain(ctx context.Context, e *DueEvent, p *lock.Policy) (bool, error) {
-	r := &e.Record
-	if p.AsksWitness(r) {
-		e.Resolution = in.gate.Resolve(ctx, r, nil, p, lock.FromWitness)
-		switch e.Resolution.Finding {
-		case lock.TookEffect, lock.NoEffect:
-			return false, e.Resolution.Err
-		case lock.UncoveredRetry:
-			p = p.With(lock.RetryUnknown)
-		default:
-			p = p.With(lock.HoldUnknown)
-		}
-	}
+// the event is marked dead, or left for an operator or the janitor.
+func (in *Inbox) mayRunAgain(r *lock.Record, p *lock.Policy) (bool, error) {
 	held := p.Holds(r)
 	if !held && !r.Schedule.Exhausted {
 		return true, nil

@@ -71,7 +71,7 @@ func (p *Policy) reschedule(r *lock.Record, o *lock.Outcome) {
 
 	claims := &p.Claims
 	switch {
-	case r.State != lock.StateUnknown, claims.AsksWitness(r), claims.MarkerDecides(r):
+	case r.State != lock.StateUnknown, claims.MarkerDecides(r):
 	case claims.Holds(r):
 		r.Schedule.Due = lock.Never
 	case r.Schedule.Exhausted:
@@ -101,7 +101,7 @@ func (p *Policy) MinPause(r *lock.Record) time.Duration {
 // unknown too.
 func (p *Policy) hasOneAttemptLeft(r *lock.Record) bool {
 	claims := &p.Claims
-	if r.State != lock.StateUnknown || claims.AsksWitness(r) || claims.MarkerDecides(r) {
+	if r.State != lock.StateUnknown || claims.MarkerDecides(r) {
 		return false
 	}
 	return r.Unknowns > 0 && r.Unknowns == claims.Attempts-1

@@ -24,8 +24,7 @@ type Options struct {
 	// PurgeBatch is the maximum number of records deleted in one transaction. The default is
 	// 500.
 	PurgeBatch int
-	// Policies maps scopes to their policies. Only those with a Witness or a Marker are
-	// needed.
+	// Policies maps scopes to their policies. Only those with a Marker are needed.
 	Policies map[string]*lock.Policy
 	// KeepDoneFor maps scopes to how long their done events keep a stored request. In other
 	// scopes, a request lasts as long as its claim.
@@ -51,11 +50,9 @@ type Janitor struct {
 
 	leader *document.Leader
 	trims  map[string]trimPass // by scope
-	// resumeAfter contains the last claim that was tried in each scan that ran out of time.
-	resumeAfter map[scan]lock.Cursor
-	// uncovered contains claims that no witness covers. That result depends only on the
-	// configuration, so the same version is not queried again.
-	uncovered map[lock.Key]lock.Version
+	// resumeAfter contains, by scope, the last claim whose marker was read in a pass that
+	// stopped early.
+	resumeAfter map[string]lock.Cursor
 	// nextRead contains the time at which each partial claim's marker is read again.
 	nextRead map[lock.Key]time.Time
 }
@@ -72,8 +69,7 @@ func Start(g *lock.Gate, c lock.Catalog, o Options) *Janitor {
 		stop:        stop,
 		leader:      document.NewLeader(g.Store(), o.Namespace, "janitor", o.Lease),
 		trims:       make(map[string]trimPass),
-		resumeAfter: make(map[scan]lock.Cursor),
-		uncovered:   make(map[lock.Key]lock.Version),
+		resumeAfter: make(map[string]lock.Cursor),
 		nextRead:    make(map[lock.Key]time.Time),
 	}
 	j.done.Go(func() { j.run(ctx) })
@@ -132,9 +128,8 @@ func (j *Janitor) round(ctx context.Context) (more bool) {
 	j.report(ctx, err)
 
 	// These stages continue in the next round, so running out of time is not a failure.
-	j.report(rest, j.resolve(rest, lock.FromWitness))
 	j.report(rest, j.trim(rest))
-	j.report(rest, j.resolve(rest, lock.FromMarker))
+	j.report(rest, j.resolve(rest))
 	return more
 }
 

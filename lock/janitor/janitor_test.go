@@ -15,10 +15,7 @@ import (
 )
 
 // Short names for the parts of package gatetest that these tests use.
-type (
-	fixture     = gatetest.Fixture
-	fakeWitness = gatetest.Witness
-)
+type fixture = gatetest.Fixture
 
 var (
 	runInFakeTime = gatetest.InFakeTime
@@ -51,7 +48,6 @@ func TestJanitor(t *testing.T) {
 	runInFakeTime(t, "one replica sweeps expired leases", testSweepFindsExpiredLeases)
 	runInFakeTime(t, "another replica takes over when the leader hangs or closes", testLeadIsTakenOverWhenItsReplicaStops)
 	runInFakeTime(t, "only expired records are purged, in batches", testPurgeInBatches)
-	runInFakeTime(t, "witnesses are asked without a delivery", testSweepAsksWitness)
 	runInFakeTime(t, "failures are reported and retried", testFailureIsReported)
 	runInFakeTime(t, "the leader detects that the store was emptied", testStoreIsEmptied)
 	runInFakeTime(t, "a leader's lease in a newer format is not modified", testNewerLease)
@@ -151,29 +147,6 @@ func testPurgeInBatches(t *testing.T, r *fixture) {
 		t.Errorf("purged in steps of %v", steps)
 	}
 	held.Settle(done(""))
-}
-
-func testSweepAsksWitness(t *testing.T, r *fixture) {
-	g, w := r.Gate(), &fakeWitness{Findings: []lock.Finding{lock.NoEffect}}
-	a := gatetest.Witnessed(w, func(_ *lock.Request, p *lock.Policy) { p.AppLimit = 20 * time.Second })
-	r.Run(g, a).Settle(broken)
-	b := janitor.Start(g, r.Store, janitor.Options{Namespace: "shop", Lease: 3 * time.Second, Policies: map[string]*lock.Policy{"stripe": a.Policy}})
-	time.Sleep(19 * time.Second)
-	if w.Times() != 0 {
-		t.Error("the witness was asked before the app limit")
-	}
-	time.Sleep(3 * time.Second)
-	rec := r.WantState("evt_1", lock.StateReleased)
-	if rec.Cause != lock.CauseWitness {
-		t.Errorf("cause = %q, want %q", rec.Cause, lock.CauseWitness)
-	}
-	if rec.Request == nil {
-		t.Error("the stored request was dropped")
-	}
-	if got := w.Times(); got != 2 {
-		t.Errorf("the witness was asked %d times, want 2", got)
-	}
-	b.Close()
 }
 
 func testFailureIsReported(t *testing.T, r *fixture) {

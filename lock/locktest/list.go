@@ -76,7 +76,6 @@ var listCases = []testCase{
 			{"not part of a tag", lock.Filter{Tag: "order=don"}, ""},
 			{"not the end of a tag", lock.Filter{Tag: "rder=done"}, ""},
 			{"lease expired", lock.Filter{LeaseExpired: true}, "running the_lock"},
-			{"app finished", lock.Filter{AppFinished: true, State: lock.StateRunning}, "running the_lock"},
 			{"seen within", lock.Filter{SeenWithin: time.Hour}, `odd_100%\'text scope unknown`},
 			{"not seen for", lock.Filter{NotSeenFor: time.Hour}, "alias done released running the_lock"},
 			{"cause", lock.Filter{Cause: lock.CauseUnsent}, "released"},

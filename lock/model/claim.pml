@@ -23,7 +23,7 @@
  *
  *   exclusive  the app never works on two attempts at once
  *   reported   under RETRY, a run after an effect is marked as a possible second run
- *   once       under HOLD and WITNESS, the event never takes effect twice
+ *   once       under HOLD, the event never takes effect twice
  *   effective  the sender never receives a 2xx without an effect
  *   held       under HOLD, no attempt starts on an unknown or running claim
  *   journaled  under RETRY, the event does not run again while a journal has its 2xx,
@@ -32,7 +32,7 @@
  *   undone     an abandoned begin is never applied after its undo was flushed
  *   settles    (LTL) the event ends up done and its sender is acknowledged
  *
- * Define RETRY, HOLD or WITNESS to select the policy, and a BUG_ macro to seed a bug.
+ * Define RETRY or HOLD to select the policy, and a BUG_ macro to seed a bug.
  * Unused versions and tokens are recycled to keep the state space finite.
  */
 
@@ -146,7 +146,7 @@ byte idle_[2];  /* ticks in which a flusher could have flushed */
 bool excused;   /* an exception to the "journaled" property applies */
 
 /* Each sidecar's next step. It may pause or be killed between steps. */
-mtype = { idle, expiring, witnessing, begin, first, waits, settle };
+mtype = { idle, expiring, begin, first, waits, settle };
 mtype pc[2] = idle;
 
 byte effects;
@@ -345,8 +345,6 @@ inline decide(me) {
 	:: S[me].x.st == unknown ->
 #if defined(HOLD)
 		rest(me)
-#elif defined(WITNESS)
-		pc[me] = witnessing
 #elif defined(BUG_NOWAIT) /* a takeover does not wait for the app */
 		pc[me] = begin
 #else
@@ -425,21 +423,6 @@ end:
 	:: atomic { pc[me] == expiring -> freshVer(S[me].next); GIVE_GRACE(S[me].x);
 		write(me, S[me].x.ver, S[me].x.tok, unknown, S[me].next, S[me].x.tok, 0, S[me].x.runs, true, S[me].x.decisions);
 		if :: S[me].replied -> S[me].next = 0; decide(me) :: else -> rest(me) fi }
-#ifdef WITNESS
-	:: atomic { pc[me] == witnessing && S[me].st == 0 -> /* ask the witness */
-		S[me].st = (effects > 0 -> done : released);
-#ifndef BUG_EARLY /* a witness's no counts before the app limit */
-		if :: S[me].st == released && S[me].x.runs > 0 -> rest(me) :: else fi
-#endif
-		}
-	:: atomic { pc[me] == witnessing && S[me].st != 0 -> freshVer(S[me].next); /* save its result */
-#ifdef BUG_OLDNO /* a no counts for any version */
-		look(me);
-#endif
-		write(me, S[me].x.ver, S[me].x.tok, S[me].st, S[me].next, S[me].x.tok, 0, 0, S[me].x.uncertain, S[me].x.decisions);
-		S[me].st = 0;
-		if :: S[me].replied -> S[me].next = 0; decide(me) :: else -> rest(me) fi }
-#endif
 	:: atomic { pc[me] == begin -> beginIt(me) }
 #ifdef BUG_SENDLATE /* the request is sent without checking the lease */
 	:: atomic { pc[me] == first ->

@@ -85,7 +85,7 @@ func TestModel(t *testing.T) {
 	if *whole {
 		safety, liveness = "FAULTS=2", "FAULTS=1"
 	}
-	for _, policy := range []string{"RETRY", "HOLD", "WITNESS"} {
+	for _, policy := range []string{"RETRY", "HOLD"} {
 		t.Run(policy, func(t *testing.T) {
 			if v := (search{defines: []string{policy, safety}, large: *whole}).run(t); v != "" {
 				t.Error(v)
@@ -111,8 +111,6 @@ func TestSeededBugs(t *testing.T) {
 		{"an expired lease is treated as free, which hides a second run", "RETRY", "BUG_BLIND", "uncertain", false, 1},
 		{"a takeover does not wait for the app", "RETRY", "BUG_NOWAIT", "busy", false, 1},
 		{"a begin omits a long app limit", "RETRY", "BUG_LIMIT APP=4", "busy", false, 1},
-		{"a witness is asked before the app limit", "WITNESS", "BUG_EARLY", "busy", false, 1},
-		{"a witness's no counts for any version", "WITNESS", "BUG_OLDNO", "busy", false, 1},
 		{"an attempt is sent after its lease expired", "RETRY", "BUG_SENDLATE", "busy", false, 1},
 		{"an abandoned begin is not undone", "RETRY", "BUG_NOUNDO", "violated 0", false, 1},
 		{"expired leases are never detected", "RETRY", "BUG_NOEXPIRY", "acceptance cycle", true, 1},

@@ -121,7 +121,6 @@ final class Gate
             'wait' => $this->scope($subject->scope)['wait'],
             'agent' => $withAgent && $this->detectsEffects,
             'tags' => ['job' => $subject->name],
-            'data' => ['job' => $subject->name, 'value' => $subject->value],
         ]));
     }
 

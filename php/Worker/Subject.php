@@ -17,7 +17,6 @@ final class Subject
         public string $key,
         public ?string $id,
         public string $name,
-        public int|string|array|null $value = null,
     ) {
     }
 
@@ -47,14 +46,13 @@ final class Subject
         }
         $id = self::key($payload['oncegate'] ?? self::firstTry($payload) ?? self::uuid($job));
         $key = $values ? self::key(...$values, ...$unique->target()) : $id;
-        $value = count($values) > 1 ? $values : $values[0] ?? null;
         $name = substr(preg_replace('/[^ -~]/', '?', (string) $job->resolveName()), 0, 256);
 
         if ($key === null) {
             return null;
         }
 
-        return new self($scope, $key, $id, $name, strlen(implode($values)) > 2048 ? null : $value);
+        return new self($scope, $key, $id, $name);
     }
 
     /** Returns the job's UUID, or null if it has none or its queue driver invents one on each read. */

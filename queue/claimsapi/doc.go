@@ -8,7 +8,7 @@
 // # Files
 //
 //	server.go listen.go           startup and shutdown
-//	table.go witness.go           compiled configuration
+//	table.go                      compiled configuration
 //	access.go                     authentication and connection limits
 //	peer_linux.go peer_other.go   Unix socket credentials
 //	call.go                       decoding, batching and memory limits

@@ -94,8 +94,7 @@ func (r *fixture) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica
 		return plan(c)
 	})
 	gate := lock.NewGate(batcher.New(store, r.config.StoreTimeout), lock.Options{StoreTimeout: r.config.StoreTimeout})
-	var err error
-	p.Server, err = New(Options{
+	p.Server = New(Options{
 		Config: r.config, Gate: gate, Catalog: r.store, StoreUp: func() bool { return !r.storeDown.Load() }, Log: slog.New(slog.DiscardHandler),
 		Record: func(_ context.Context, o *outcome.Outcome) {
 			r.mu.Lock()
@@ -103,9 +102,6 @@ func (r *fixture) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica
 			r.results = append(r.results, o.Result)
 		},
 	})
-	if err != nil {
-		r.t.Fatal(err)
-	}
 	go p.Serve(p)
 	p.stop = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

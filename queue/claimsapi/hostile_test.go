@@ -231,7 +231,7 @@ var malformed = []string{
 func TestMalformedCallsChangeNothing(t *testing.T) {
 	r := newFixture(t, scopes)
 	p := r.replica()
-	for _, body := range append(malformed, beginHead+strings.Repeat(" ", wire.MaxBody)+"}", beginHead+`,"data":`+strings.Repeat("[", 20_000)) {
+	for _, body := range append(malformed, beginHead+strings.Repeat(" ", wire.MaxBody)+"}", beginHead+`,"tags":`+strings.Repeat("[", 20_000)) {
 		w := post(p, "/v1/begin", body)
 		if w.Code != http.StatusBadRequest {
 			t.Errorf("%.100s: status = %d, want 400", body, w.Code)

@@ -15,7 +15,6 @@ import (
 
 	"oncegate/config"
 	"oncegate/lock"
-	"oncegate/lock/witness"
 	"oncegate/telemetry/outcome"
 )
 
@@ -40,7 +39,6 @@ type Server struct {
 	http       *http.Server
 	operations map[string]operation // by method and path
 	table      atomic.Pointer[table]
-	witnesses  witness.Pool
 	handles    handles
 	holds      holds
 	prunes     pruneSchedule
@@ -69,7 +67,7 @@ const (
 )
 
 // New returns a Server. Close it before closing its Gate.
-func New(o Options) (*Server, error) {
+func New(o Options) *Server {
 	s := &Server{o: o, bodies: semaphore.NewWeighted(largeBodies), responses: semaphore.NewWeighted(largeResponses)}
 	s.handles.gate = o.Gate
 	s.handles.namespace = o.Config.Namespace
@@ -95,7 +93,8 @@ func New(o Options) (*Server, error) {
 		ConnContext: withPeer, ConnState: s.connChanged,
 		ErrorLog: slog.NewLogLogger(o.Log.Handler(), slog.LevelWarn),
 	}
-	return s, s.Reload(o.Config)
+	s.Reload(o.Config)
+	return s
 }
 
 // Serve serves a listener until Close, and then returns nil.
@@ -130,5 +129,5 @@ func (s *Server) Close(ctx context.Context) error {
 	}
 	s.endDrain()
 	s.conns.Wait()
-	return errors.Join(err, s.witnesses.Close())
+	return err
 }

@@ -54,10 +54,6 @@ func requestOf(b *wire.BeginRequest, namespace string, scope *config.Scope) (*lo
 	if b.Payload != "" && req.Payload.UnmarshalText([]byte(b.Payload)) != nil {
 		return nil, errors.New("payload must be a SHA-256 in hex")
 	}
-	if policy.Witness != nil {
-		kept := witnessInput(b)
-		req.Request = func() []byte { return kept }
-	}
 	for name, value := range b.Tags {
 		req.Tags = append(req.Tags, name+"="+value)
 	}
@@ -84,8 +80,6 @@ func validate(b *wire.BeginRequest, scope *config.Scope) error {
 		return errRenewal
 	case !oneLine(b.Holder):
 		return fmt.Errorf("holder must be one line of at most %d bytes", maxTagValue)
-	case len(b.Data) > wire.MaxData:
-		return fmt.Errorf("data must be at most %d bytes", wire.MaxData)
 	case len(b.Tags) > maxTags:
 		return fmt.Errorf("at most %d tags are allowed", maxTags)
 	}

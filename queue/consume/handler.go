@@ -76,8 +76,8 @@ const (
 	// Deferred means that the app is temporarily unavailable. It increases the backoff but
 	// does not count as a try.
 	Deferred
-	// Unknown means that the attempt may have taken effect, and a witness, a
-	// agent's marker or an operator must decide.
+	// Unknown means that the attempt may have taken effect, and the agent's marker or an
+	// operator must decide.
 	Unknown
 	// Held means that the message must wait for an operator, or for earlier messages of the
 	// same object that are in the inbox.

@@ -70,30 +70,17 @@ func TestOutcomeDeterminesNextTry(t *testing.T) {
 	}
 }
 
-type witness lock.Finding
-
-func (w witness) Ask(context.Context, lock.Question) (lock.Answer, error) {
-	time.Sleep(time.Second)
-	return lock.Answer{Finding: lock.Finding(w)}, nil
-}
-
 func TestUnknownFollowsThePolicy(t *testing.T) {
 	for _, c := range []struct {
 		policy lock.UnknownPolicy
-		result lock.Finding
 		runs   int
 		state  lock.State
 	}{
-		{lock.RetryUnknown, 0, 2, lock.StateDead},
-		{lock.HoldUnknown, 0, 1, lock.StateUnknown},
-		{lock.WitnessUnknown, lock.TookEffect, 1, lock.StateDone},
-		{lock.WitnessUnknown, lock.NoEffect, 2, lock.StateDead},
-		{lock.WitnessUnknown, lock.UncoveredHold, 1, lock.StateUnknown},
-		{lock.WitnessUnknown, lock.Inconclusive, 1, lock.StateUnknown},
-		{lock.WitnessUnknown, lock.UncoveredRetry, 2, lock.StateDead},
+		{lock.RetryUnknown, 2, lock.StateDead},
+		{lock.HoldUnknown, 1, lock.StateUnknown},
 	} {
 		bubble(t, func(r *fixture) {
-			r.policy.OnUnknown, r.policy.Witness, r.settings.Schedule.MaxTries = c.policy, witness(c.result), 2
+			r.policy.OnUnknown, r.settings.Schedule.MaxTries = c.policy, 2
 			r.respondWith(serverError)
 			r.replica().accept("e")
 			if runs := r.after(time.Minute); len(runs) != c.runs {

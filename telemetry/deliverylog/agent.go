@@ -57,7 +57,7 @@ func (r *Recorder) RecordMarker(e *lock.Event) {
 	if r.o.Store == nil {
 		return
 	}
-	found := agentproto.OutcomeOf(e.Resolution.Answer)
+	found := agentproto.OutcomeOf(e.Answer)
 	o := outcome.Outcome{Result: outcome.Result(found.Result), Agent: found, At: time.Now()}
 	r.add(group{kind: KindMarker, scope: e.Key.Scope, key: e.Text, result: o.Result, attempt: e.Attempt}, &o)
 }

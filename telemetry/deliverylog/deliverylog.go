@@ -1,5 +1,5 @@
 // Package deliverylog records the history of each event: its deliveries, inbox attempts,
-// witness results and operators' decisions.
+// checks of its marker and operators' decisions.
 //
 //	recorder := deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: store, Log: log})
 //	defer recorder.Close(ctx)
@@ -50,12 +50,10 @@ const (
 	KindDelivery Kind = iota
 	// KindDecision is an operator's decision. Result is the action.
 	KindDecision
-	// KindWitness is a witness query. Result is what the witness reported.
-	KindWitness
 	// KindAttempt is an inbox worker's attempt to deliver a stored event.
 	KindAttempt
-	// KindMarker is a background check of an event's marker, which showed how an attempt's
-	// attempt ended.
+	// KindMarker is a background check of an event's marker, which showed how an attempt
+	// ended.
 	KindMarker
 )
 
@@ -65,7 +63,7 @@ const (
 type ID [16]byte
 
 // An Entry is one row of the delivery log. Depending on Kind, it describes a delivery, an
-// inbox attempt, a witness query or an operator's decision. Repeats can share an entry, and
+// inbox attempt, a marker check or an operator's decision. Repeats can share an entry, and
 // Count is their number.
 type Entry struct {
 	ID  ID

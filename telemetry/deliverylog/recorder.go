@@ -34,10 +34,8 @@ const (
 	maxPurge   = 4096
 	purgeBatch = 1024
 	// Deliveries of an event with the same result (see group) share a log entry if they
-	// arrive within window of the first. Witness results use the longer witnessWindow,
-	// because an inconclusive witness may be polled for days.
-	window        = time.Minute
-	witnessWindow = time.Hour
+	// arrive within window of the first.
+	window = time.Minute
 	// Limits on the buffer.
 	maxEntries = 16 << 10
 	maxBytes   = 16 << 20
@@ -57,14 +55,6 @@ type group struct {
 	status, attempt   int
 	remote            netip.Addr
 	duplicate, late   bool
-}
-
-// window returns how long similar deliveries are merged into one entry.
-func (g *group) window() time.Duration {
-	if g.kind == KindWitness {
-		return witnessWindow
-	}
-	return window
 }
 
 // recurs reports whether a later delivery could be merged into g's log entry. It returns
@@ -156,26 +146,14 @@ func (r *Recorder) recordEvent(o *outcome.Outcome, key string) {
 	r.add(g, o)
 }
 
-// RecordWitness adds a witness result to the buffer. It does no I/O.
-func (r *Recorder) RecordWitness(key lock.Key, text string, result lock.Finding, err error) {
-	if r.o.Store == nil {
-		return
-	}
-	o := outcome.Outcome{Result: outcome.Result(result.String()), At: time.Now()}
-	if err != nil {
-		o.Detail = err.Error()
-	}
-	r.add(group{kind: KindWitness, scope: key.Scope, key: text, result: o.Result}, &o)
-}
-
-// add counts a delivery or witness result in the buffered entry for g. It starts a new entry
+// add counts an outcome in the buffered entry for g. It starts a new entry
 // if there is none or the existing one is too old. If a limit prevents that, o is counted as
 // dropped.
 func (r *Recorder) add(g group, o *outcome.Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.groups[g]
-	if e == nil || o.At.Sub(e.First) >= g.window() {
+	if e == nil || o.At.Sub(e.First) >= window {
 		e = r.newEntry(g, o)
 		if e == nil {
 			r.dropped.Add(1)

@@ -142,8 +142,6 @@ func TestRecorder(t *testing.T) {
 	bubble(t, "duplicates during a write do not cause extra writes", testDuplicatesDuringWrite)
 	bubble(t, "each event in a batch gets an entry", testBatchEntries)
 	bubble(t, "each event in a batch has its own attempt number", testAttemptNumbersInBatch)
-	bubble(t, "witness results are recorded", testWitnessResult)
-	bubble(t, "repeated witness results use one row per hour", testWitnessRowPerHour)
 	bubble(t, "Close flushes the buffer", testCloseFlushes)
 	bubble(t, "expired entries are purged", testRetention)
 	bubble(t, "purging keeps up with a large backlog", testPurgeKeepsUp)
@@ -341,38 +339,6 @@ func testAttemptNumbersInBatch(t *testing.T, r *deliverylog.Recorder, s *fakeSto
 		if want := map[string]int{"evt_1": 1, "evt_2": 0, "evt_3": 3}[e.Text]; e.Attempt != want {
 			t.Errorf("%s has attempt %d, want %d", e.Text, e.Attempt, want)
 		}
-	}
-}
-
-func testWitnessResult(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
-	key := lock.KeyOf("shop", "stripe", "evt_1")
-	for range 3 {
-		r.RecordWitness(key, "evt_1", lock.Inconclusive, errOut)
-	}
-	r.RecordWitness(key, "evt_1", lock.TookEffect, nil)
-	time.Sleep(2 * time.Second)
-	s.wantLogged(t, 2, 4)
-	for _, e := range s.all() {
-		if e.Kind != deliverylog.KindWitness {
-			t.Errorf("Kind = %v, want %v", e.Kind, deliverylog.KindWitness)
-		}
-		if e.Key != key {
-			t.Errorf("Key = %v, want %v", e.Key, key)
-		}
-		if (e.Result == "inconclusive") != (e.Detail == "out") {
-			t.Errorf("result %q has the detail %q, want the error on the inconclusive result only", e.Result, e.Detail)
-		}
-	}
-}
-
-func testWitnessRowPerHour(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
-	key := lock.KeyOf("shop", "stripe", "evt_1")
-	for range 24 * 360 {
-		r.RecordWitness(key, "evt_1", lock.Inconclusive, errOut)
-		time.Sleep(10 * time.Second)
-	}
-	if n := len(s.all()); n != 24 || s.deliveries() != 24*360 {
-		t.Errorf("got %d rows for %d witness queries, want 24 rows", n, s.deliveries())
 	}
 }
 

@@ -189,7 +189,7 @@ func (r *Recorder) sweep(now time.Time) {
 	defer r.mu.Unlock()
 	crowded := r.entries > maxEntries/2 || r.bytes > maxBytes/2
 	for g, e := range r.groups {
-		evictable := crowded || now.Sub(e.First) >= e.group.window()
+		evictable := crowded || now.Sub(e.First) >= window
 		if !e.dirty && evictable {
 			delete(r.groups, g)
 			r.drop(e)

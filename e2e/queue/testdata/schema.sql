@@ -11,5 +11,8 @@ CREATE TABLE sqs (id bigserial, body text, receives int DEFAULT 0, visible_at ti
 CREATE TABLE ledger (id bigserial, line text);
 CREATE TABLE payments (id bigserial, event text, amount int, created_at timestamp, updated_at timestamp);
 
+-- The events that Ledger::once has recorded.
+CREATE TABLE oncegate_events (event varchar(400) PRIMARY KEY);
+
 -- Inserting a duplicate here makes the commit fail.
 CREATE TABLE seats (seat int UNIQUE DEFERRABLE INITIALLY DEFERRED);

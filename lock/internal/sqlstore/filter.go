@@ -70,9 +70,6 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 	if f.LeaseExpired {
 		since(`state = 1 AND lease_until <= `, 0)
 	}
-	if f.AppFinished {
-		since(`runs_until <= `, 0)
-	}
 	if f.State == lock.StateNewer {
 		and(`NOT ` + KnownFormat)
 	} else if f.State != lock.StateNone {

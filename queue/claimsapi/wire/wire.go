@@ -7,8 +7,6 @@ package wire
 import (
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
-
 	"oncegate/transport/agentproto"
 )
 
@@ -18,7 +16,6 @@ const (
 	MaxBody     = 1 << 20  // bytes per call
 	MaxKey      = 1024     // bytes
 	MaxResponse = 64 << 10 // bytes; a larger response is not stored
-	MaxData     = 16 << 10 // bytes
 	MaxWait     = 10 * time.Minute
 )
 
@@ -67,8 +64,6 @@ type BeginRequest struct {
 	Holder string `json:"holder,omitzero"`
 	// Tags are up to 8 values that operators can search for.
 	Tags map[string]string `json:"tags,omitzero"`
-	// Data is JSON for the scope's witness. It is stored only if the scope has a witness.
-	Data jsontext.Value `json:"data,omitzero"`
 	// Agent tells the server that the client can run the work with the PHP agent, using
 	// [Reply.Ticket]. If it is false, the attempt gets no ticket, whatever the scope's settings.
 	Agent bool `json:"agent,omitzero"`

@@ -7,7 +7,6 @@ import (
 
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
-	"oncegate/lock/witness/sqldriver"
 )
 
 // configFlags locate the configuration. Every command that reads it has these flags.
@@ -26,7 +25,7 @@ func (f *configFlags) add(cmd *cobra.Command) {
 }
 
 func (f *configFlags) options(env []string) config.Options {
-	return config.Options{Path: f.path, EnvFile: f.envFile, Env: env, ValidateStore: checkStoreURL, WitnessDriver: sqldriver.Driver{}}
+	return config.Options{Path: f.path, EnvFile: f.envFile, Env: env, ValidateStore: checkStoreURL}
 }
 
 // find returns the options with which a command other than serve loads the configuration. If o

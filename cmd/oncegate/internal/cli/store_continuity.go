@@ -22,8 +22,8 @@ func (p *program) restoredCommand() *cobra.Command {
 		Use:   "restored",
 		Short: "Hold the inbox after restoring the store from a backup",
 		Long: `Run this after you restore the store and before you start oncegate. Events that are
-pending in the backup may have been delivered since. They are held until you or a
-witness decide, even with on_unknown: retry. See docs/guides/backup.md.`,
+pending in the backup may have been delivered since. They are held until you
+decide, even with on_unknown: retry. See docs/guides/backup.md.`,
 		Example: `  oncegate store restored`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -49,11 +49,8 @@ func scopesOf(c *config.Config) (scopes []admin.Scope) {
 		scopes[i].Guarded = scopes[i].Guarded || r.HasSecondaryKey
 		scopes[i].Attempts = higherLimit(scopes[i].Attempts, r.MaxUnknownAttempts)
 		scopes[i].Agent = scopes[i].Agent || r.Agent.On()
-		switch r.OnUnknown {
-		case config.UnknownHold:
+		if r.OnUnknown == config.UnknownHold {
 			scopes[i].OnUnknown = lock.HoldUnknown
-		case config.UnknownWitness:
-			scopes[i].OnUnknown = lock.WitnessUnknown
 		}
 		if r.Rules != nil {
 			scopes[i].Tags = append(scopes[i].Tags, r.Rules.TagNames()...)

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"maps"
 	"sync"
 	"time"
 
@@ -13,11 +12,10 @@ import (
 
 // startBackground starts expiring leases, purging old records and maintaining the agent's tables.
 func (s *service) startBackground(c *config.Config) {
-	o := janitor.Options{Namespace: c.Namespace, Policies: s.engine.Witnessed(), KeepDoneFor: keepDoneFor(c)}
+	o := janitor.Options{Namespace: c.Namespace, Policies: s.engine.MarkerPolicies(), KeepDoneFor: keepDoneFor(c)}
 	o.Purged = s.tel.Purged
 	o.Failed = s.tel.MaintenanceFailed
 	o.StoreLost = func() { s.claimEvent(lock.Event{Kind: lock.EventRecordLost}) }
-	maps.Copy(o.Policies, s.claims.Policies())
 	for _, r := range c.RoutesAndQueues() {
 		if r.Mode != config.ModeEnforce {
 			continue

@@ -11,14 +11,11 @@ import (
 )
 
 // startClaims serves the claims API. It opens no listener if no scopes are configured.
-func (s *service) startClaims(c *config.Config) (err error) {
-	s.claims, err = claimsapi.New(claimsapi.Options{
+func (s *service) startClaims(c *config.Config) error {
+	s.claims = claimsapi.New(claimsapi.Options{
 		Config: c, Gate: s.gate, Catalog: s.store, Record: s.tel.Record, Log: s.log,
 		StoreUp: func() bool { return s.store.Usable() && s.store.State() != storecheck.Unreachable },
 	})
-	if err != nil {
-		return err
-	}
 	for _, address := range c.Claims.Addresses {
 		l, err := claimsapi.Listen(address)
 		if err != nil {

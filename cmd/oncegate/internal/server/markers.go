@@ -6,22 +6,12 @@ import (
 	"oncegate/transport/agentproto"
 )
 
-// recordResolution records what a witness or a marker has shown about a claim.
-func (s *service) recordResolution(e *lock.Event) {
-	switch res := &e.Resolution; {
-	case res.Source == lock.FromWitness:
-		s.recorder.RecordWitness(e.Key, e.Text, res.Finding, res.Err)
-	case res.Saved:
-		s.recordMarker(e)
-	}
-}
-
 // recordMarker logs and counts an attempt's result after a background check has read it from the
 // event's marker. e has a scope but no route, so the result is counted for the first route that
 // uses that scope.
 func (s *service) recordMarker(e *lock.Event) {
 	s.recorder.RecordMarker(e)
-	found := agentproto.OutcomeOf(e.Resolution.Answer)
+	found := agentproto.OutcomeOf(e.Answer)
 	s.log.Info("found the result of an interrupted attempt", "scope", e.Key.Scope, "key", outcome.Cut(e.Text), "attempt", e.Attempt, "agent", found.Result)
 	for _, r := range s.engine.Table().All {
 		if r.Scope == e.Key.Scope {

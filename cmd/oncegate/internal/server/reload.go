@@ -49,12 +49,10 @@ func (s *service) applyReload(c *config.Config) error {
 	if err := s.checkRole(c); err != nil {
 		return err
 	}
-	if err := s.claims.Reload(c); err != nil {
+	if err := s.setConfig(c); err != nil {
 		return err
 	}
-	if err := s.setConfig(c); err != nil {
-		return errors.Join(err, s.claims.Reload(s.current.Load()))
-	}
+	s.claims.Reload(c)
 	s.reloadQueues()
 	s.level.Set(level)
 	s.stopBackground()

@@ -234,8 +234,8 @@ func backendOf(c *config.Config) (storecheck.Backend, error) {
 func (s *service) claimEvent(e lock.Event) {
 	s.tel.Claim(e)
 	switch e.Kind {
-	case lock.EventResolution:
-		s.recordResolution(&e)
+	case lock.EventResolved:
+		s.recordMarker(&e)
 	case lock.EventStoreError:
 		if p, ok := errors.AsType[*batcher.PanicError](e.Err); ok {
 			s.log.Error("panic during a store operation; please report this bug", "stack", p.Stack)

@@ -16,7 +16,6 @@ import (
 	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
 	"oncegate/internal/strictyaml"
-	"oncegate/lock/witness/sqldriver"
 	"oncegate/provider"
 )
 
@@ -455,10 +454,9 @@ func (p *Plan) load(text string) (*config.Config, error) {
 	}
 	overlay[p.host.configFile()] = text
 	return config.Load(config.Options{
-		Path:          p.host.configFile(),
-		EnvFile:       p.envFile,
-		Env:           []string{"STATE_DIRECTORY=" + p.host.stateDir()},
-		Overlay:       overlay,
-		WitnessDriver: sqldriver.Driver{},
+		Path:    p.host.configFile(),
+		EnvFile: p.envFile,
+		Env:     []string{"STATE_DIRECTORY=" + p.host.stateDir()},
+		Overlay: overlay,
 	})
 }

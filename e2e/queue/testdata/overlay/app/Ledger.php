@@ -15,6 +15,16 @@ class Ledger
         DB::table('ledger')->insert(['line' => self::$prefix.$line]);
     }
 
+    /** Calls $work in a transaction that records the event, unless the event is already recorded. */
+    public static function once(string $event, callable $work): void
+    {
+        DB::transaction(function () use ($event, $work) {
+            if (DB::table('oncegate_events')->insertOrIgnore(['event' => $event]) === 1) {
+                $work();
+            }
+        });
+    }
+
     /** Marks a point at which a test can kill, hang or pause the worker by creating a file. */
     public static function step(string $name): void
     {

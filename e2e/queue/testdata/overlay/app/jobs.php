@@ -36,10 +36,15 @@ class Job implements ShouldQueue
     {
         Ledger::step("$this->name begun");
         usleep(500 * $this->milliseconds);
-        Ledger::write($this->name);
+        $this->write($this->name);
         usleep(500 * $this->milliseconds);
         Ledger::step("$this->name written");
         $this->then();
+    }
+
+    protected function write(string $name)
+    {
+        Ledger::write($name);
     }
 
     protected function then()
@@ -61,6 +66,15 @@ class Job implements ShouldQueue
 
 class Enrol extends Job
 {
+}
+
+/** Records its name with its effect, so it is safe to repeat. */
+class Recorded extends Job
+{
+    protected function write(string $name)
+    {
+        Ledger::once("job:$name", fn () => parent::write($name));
+    }
 }
 
 class Encrypted extends Job implements ShouldBeEncrypted

@@ -25,7 +25,7 @@ function once(PDO $db, string $event, ?int $attempt, callable $effect): bool
         if ($db->inTransaction()) {
             $db->rollBack();
         }
-        throw $e; // After this 500, the witness checks whether the commit succeeded.
+        throw $e; // After this 500, the next attempt finds the row if the commit succeeded.
     }
 
     return true;
