@@ -32,23 +32,32 @@ type Retries struct {
 	Underway int `json:"underway"`
 	// Oldest is when the oldest event of each type arrived. See [fleet.AllTypes].
 	Oldest map[string]time.Time `json:"oldest"`
+	// Stuck is the earliest first failure of each type's events that were still being tried
+	// [fleet.StuckAfter] later.
+	Stuck map[string]time.Time `json:"stuck"`
 	// Incomplete is true if there were too many events or types to include all.
 	Incomplete bool `json:"incomplete"`
 }
 
 // Add includes an event in r.Oldest.
 func (r *Retries) Add(eventType string, arrived time.Time) {
-	if r.Oldest == nil {
-		r.Oldest = map[string]time.Time{}
+	r.Oldest = r.with(r.Oldest, eventType, arrived)
+}
+
+// with returns earliest, after lowering its entries for eventType and for all types to at.
+func (r *Retries) with(earliest map[string]time.Time, eventType string, at time.Time) map[string]time.Time {
+	if earliest == nil {
+		earliest = map[string]time.Time{}
 	}
 	for _, name := range []string{fleet.AllTypes, eventType} {
-		switch oldest, known := r.Oldest[name]; {
-		case !known && len(r.Oldest) == fleet.MaxTypes:
+		switch before, known := earliest[name]; {
+		case !known && len(earliest) == fleet.MaxTypes:
 			r.Incomplete = true
-		case !known, arrived.Before(oldest):
-			r.Oldest[name] = arrived
+		case !known, at.Before(before):
+			earliest[name] = at
 		}
 	}
+	return earliest
 }
 
 // addRetry adds the event r to c.Retries if it is being retried.
@@ -61,7 +70,15 @@ func (c *Census) addRetry(r *lock.Record, status EventStatus) {
 	case status != StatusFailed && status != StatusUnknown:
 		return
 	}
-	retries.Add(outcome.EventType(r.Tags), timeAgo(time.Now(), r.FirstSeen))
+	now, eventType := time.Now(), outcome.EventType(r.Tags)
+	retries.Add(eventType, timeAgo(now, r.FirstSeen))
+	failures := r.Attempt
+	if status == StatusRunning {
+		failures--
+	}
+	if failures > 1 && r.FailingFor()-r.Written >= fleet.StuckAfter && !r.Cause.ByOperator() {
+		retries.Stuck = retries.with(retries.Stuck, eventType, timeAgo(now, r.FailingFor()))
+	}
 	c.Retries[r.Scope] = retries
 }
 

@@ -72,6 +72,9 @@ func (j *job) noteDecision(d *lock.Decision, took time.Duration) {
 	if report.Duplicate {
 		report.Age = d.Record.FirstSeen
 	}
+	if report.Attempt > 1 {
+		report.FailingFor = d.Record.FailingFor()
+	}
 	report.Differs = d.Differs || j.Values.Conflicting
 	j.Route.NoteMismatch(report, d.Verdict)
 }

@@ -53,6 +53,15 @@ func (r *Record) NoteFailure() {
 	}
 }
 
+// FailingFor returns the time since an event first failed, or zero for an inbox event that has not
+// failed. An event outside the inbox is first tried when it arrives, so its age is used.
+func (r *Record) FailingFor() time.Duration {
+	if r.Acknowledged() && r.Schedule.FailedAt == 0 {
+		return 0
+	}
+	return max(r.FirstSeen-r.Schedule.FailedAt, 1)
+}
+
 // Normalize adjusts the claim of an acknowledged event before it is written. Until the event
 // is done, the claim must never expire and must always have a due time. For example, a
 // released event becomes StateAccepted, so that a worker retries it. In any record without

@@ -65,6 +65,9 @@ func (x *exchange) signatureFailure(err error) outcome.Signature {
 		case verify.Unavailable:
 			return outcome.SignatureUnverifiable
 		}
+		if x.req.ContentLength == 0 && x.req.URL.RawQuery == "" {
+			return 0 // an empty request is not a delivery
+		}
 		return outcome.SignatureMissing
 	}
 	if x.request.Authorized || errors.Is(err, problem.ErrUnsigned) || errors.Is(err, errNoSpare) {

@@ -42,13 +42,13 @@ func problemLink(p health.Problem) *navLink {
 	switch p.Kind {
 	case health.KindHeld, health.KindDead:
 		return &navLink{Label: "Review events", Path: "/waiting"}
-	case health.KindException, health.KindMismatch, health.KindUnlocked:
+	case health.KindException, health.KindSwallowed, health.KindMismatch, health.KindUnlocked:
 		return &navLink{Label: "View the latest event", Path: cmp.Or(p.Page, "/events")}
 	case health.KindReruns, health.KindRetries, health.KindErrors:
 		return &navLink{Label: "View events", Path: p.Page}
 	case health.KindLost:
 		return &navLink{Label: "View deliveries", Path: link("/rejected", "route", p.Route)}
-	case health.KindSignatures, health.KindRejected:
+	case health.KindSignatures, health.KindUnverified, health.KindRejected:
 		return &navLink{Label: "View rejections", Path: link("/rejected", "route", p.Route)}
 	case health.KindInbox, health.KindInboxFull:
 		return &navLink{Label: "View inbox", Path: "/inbox"}

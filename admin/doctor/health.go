@@ -30,7 +30,6 @@ func (r *Report) health(ctx context.Context, o Options, probeFailed map[string]b
 		if s, ok := facts.Signals[name]; ok {
 			s.Bypass = fleet.Check{}
 			s.Headers.Error = ""
-			s.Blocked = fleet.Check{}
 			s.PublicURL = fleet.Check{}
 			facts.Signals[name] = s
 		}

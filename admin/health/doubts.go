@@ -1,7 +1,9 @@
 package health
 
 import (
+	"maps"
 	"net/url"
+	"slices"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
@@ -42,6 +44,13 @@ func (f *Facts) addDoubts(r *Route) {
 		NextStep: "These events count as done. Check each with `oncegate events show KEY`. To run one again, use `oncegate events retry KEY`, " +
 			"and resend it from the provider if its request is not stored.",
 	})
+	for _, target := range slices.Sorted(maps.Keys(s.Swallowed)) {
+		t := s.Swallowed[target]
+		add(&t, Problem{
+			Kind: KindSwallowed, Subject: target, Reason: "The app responded with a success after a step failed, namely " + t.Detail,
+			NextStep: "These events are done. Check that step for each, and finish it by hand. Running an event again would repeat its other steps.",
+		})
+	}
 	add(&s.Unlocked, Problem{
 		Kind: KindUnlocked, Reason: "Events stopped waiting for their object lock, and ran while another request held it",
 		NextStep: "Check the app for duplicate effects. If the handler is slow, set `mode: inbox`, in which events always wait for each other.",

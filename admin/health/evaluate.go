@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -269,8 +270,12 @@ func (f *Facts) headline(report *Report) string {
 		return f.atLeast(groups) + display.Headline(total(groups))
 	}
 	counts := map[State]int{}
+	var unreached []string
 	for _, r := range report.Routes {
 		counts[r.State]++
+		if r.Unreached {
+			unreached = append(unreached, r.Name)
+		}
 	}
 	var parts []string
 	for _, state := range States() {
@@ -278,9 +283,13 @@ func (f *Facts) headline(report *Report) string {
 			parts = append(parts, fmt.Sprint(counts[state], " ", state.Label()))
 		}
 	}
-	verdict := "Nothing needs attention"
-	if n := len(report.AllProblems()); n > 0 {
-		verdict = display.Count(n, "warning", "warnings")
+	var verdicts []string
+	if unreached != nil {
+		verdicts = append(verdicts, "No webhook has arrived at "+display.Shortened(strings.Join(unreached, " or "), 60)+" yet")
 	}
+	if n := len(report.AllProblems()); n > 0 {
+		verdicts = append(verdicts, display.Count(n, "warning", "warnings"))
+	}
+	verdict := cmp.Or(strings.Join(verdicts, "; "), "Nothing needs attention")
 	return strings.TrimSuffix(verdict+": "+strings.Join(parts, ", "), ": ")
 }

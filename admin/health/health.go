@@ -54,11 +54,12 @@ const (
 	KindUnshared   Kind = "unshared"   // the site's replicas use different stores
 	KindRefused    Kind = "refused"    // oncegate claims no events until a person acts
 	KindBypassed   Kind = "bypassed"   // requests reach the app without passing through oncegate
-	KindPublicURL  Kind = "public_url" // the route's public URL does not respond
-	KindSignatures Kind = "signatures" // requests fail the signature check, or cannot be checked
-	KindRejected   Kind = "rejected"   // deliveries are rejected for a reason other than their signature
+	KindPublicURL  Kind = "public_url" // requests to the route's public URL do not arrive, or lose their headers
+	KindSignatures Kind = "signatures" // signatures fail, and none is valid
+	KindUnverified Kind = "unverified" // deliveries that could have come from anyone were rejected
+	KindRejected   Kind = "rejected"   // verified deliveries are rejected
 	KindApp        Kind = "app"        // the app is unreachable
-	KindErrors     Kind = "errors"     // the events of one type keep failing
+	KindErrors     Kind = "errors"     // events keep failing
 	KindLost       Kind = "lost"       // events failed without a claim, so they must be resent
 	KindAgent      Kind = "agent"      // the PHP agent is missing or cannot work
 	KindHeld       Kind = "held"       // events are held
@@ -70,6 +71,7 @@ const (
 	KindRetries    Kind = "retries"    // unfinished events are waiting for a retry
 	KindReruns     Kind = "reruns"     // events ran again after an unknown outcome
 	KindException  Kind = "exception"  // the app responded with a success after an exception
+	KindSwallowed  Kind = "swallowed"  // the app responded with a success after a call or a mail failed
 	KindMismatch   Kind = "mismatch"   // a duplicate had a different body
 	KindUnlocked   Kind = "unlocked"   // an event stopped waiting for its object lock
 	KindUnclaimed  Kind = "unclaimed"  // a delivery or job ran without a claim
@@ -98,6 +100,10 @@ type Problem struct {
 
 	// Notify is true for a warning that causes a notification, as every failure does.
 	Notify bool `json:"-"`
+	// Subject tells apart the problems of one kind on one route that are notified separately.
+	Subject string `json:"-"`
+	// Until is the last time at which one of the affected events arrived, or zero if that is not known.
+	Until time.Time `json:"-"`
 	// RetryWindow is how long the provider retries an event. It is set if Deadline is.
 	RetryWindow time.Duration `json:"-"`
 }
@@ -125,6 +131,11 @@ func (p *Problem) Lines() []string {
 // been fixed.
 func (p *Problem) CountsEvents() bool {
 	return p.Kind == KindHeld || p.Kind == KindDead || p.Kind == KindLost || p.Kind == KindReruns
+}
+
+// Unfinished reports whether p is about events that have not finished.
+func (p *Problem) Unfinished() bool {
+	return slices.Contains([]Kind{KindErrors, KindRetries, KindHeld, KindDead, KindLost, KindRejected}, p.Kind)
 }
 
 // Advice returns the next step for a user of the command line.
@@ -158,6 +169,8 @@ type Route struct {
 	Unfinished int `json:"unfinished"`
 	// The route is observed, and enforce mode would have passed every recent delivery that the app accepted.
 	ReadyToEnforce bool `json:"ready_to_enforce,omitempty"`
+	// Neither a delivery nor a probe has ever reached the route.
+	Unreached bool `json:"unreached,omitempty"`
 }
 
 // A Report is the health of one namespace, across all of its replicas.

@@ -193,7 +193,7 @@ func TestProbeURLsDoNotReplacePublicURL(t *testing.T) {
 
 func TestWrongSecretFailsUntilItIsChanged(t *testing.T) {
 	withSite(t, func(s *site) {
-		s.unverified(outcome.SignatureWrong, 1, time.Second)
+		s.unverified(outcome.SignatureWrong, 3, time.Minute)
 		s.want(health.Failing, health.KindSignatures)
 		time.Sleep(2 * retryWindow)
 		s.restart("first")
@@ -220,7 +220,6 @@ func TestScannerCausesNoFailure(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.unverified(outcome.SignatureMissing, 100, time.Minute)
 		s.want(health.Unconfirmed)
-		s.service.Tracker.Add("stripe", &fleet.Signals{Headers: fleet.NewCheck("")})
 		s.deliver("evt_1", outcome.Fresh)
 		s.unverified(outcome.SignatureMissing, 100, time.Hour)
 		s.want(health.Protected)
@@ -230,21 +229,46 @@ func TestScannerCausesNoFailure(t *testing.T) {
 	})
 }
 
-func TestStrippedSignaturesWarnUntilOneIsValid(t *testing.T) {
-	withSite(t, func(s *site) {
-		wantWarnings := func(state health.State, n int) {
-			s.t.Helper()
-			if problems := s.want(state).Routes[0].Problems; len(problems) != n {
-				s.t.Errorf("problems = %+v, want %d warnings", problems, n)
+func TestHeadlineSaysThatNothingHasArrived(t *testing.T) {
+	for name, arrive := range map[string]func(*site){
+		"delivery": func(s *site) { s.deliver("evt_1", outcome.Failed) },
+		"probe":    func(s *site) { s.service.Tracker.Add("stripe", &fleet.Signals{Reached: time.Now()}) },
+	} {
+		withSite(t, func(s *site) {
+			const text = "No webhook has arrived at stripe yet"
+			s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Status: 200, Test: true})
+			if got := s.want(health.Unconfirmed).Headline; !strings.HasPrefix(got, text) {
+				s.t.Errorf("headline = %q, want %q", got, text)
 			}
-		}
+			arrive(s)
+			if got := s.want(health.Unconfirmed).Headline; strings.HasPrefix(got, text) {
+				s.t.Errorf("after a %s, headline = %q", name, got)
+			}
+		})
+	}
+}
+
+func TestReplacedContainerDoesNotCount(t *testing.T) {
+	withSite(t, func(s *site) {
 		s.deliver("evt_1", outcome.Fresh)
-		s.unverified(outcome.SignatureMissing, 100, time.Millisecond)
-		wantWarnings(health.Protected, 0)
-		s.unverified(outcome.SignatureMissing, 1, time.Hour)
-		wantWarnings(health.Unconfirmed, 1)
-		s.deliver("evt_2", outcome.Fresh)
-		wantWarnings(health.Protected, 0)
+		facts := health.Gather(s.t.Context(), s.service)
+		facts.Replicas = []fleet.Replica{
+			{State: fleet.ReplicaUp, Started: facts.Now, LastSeen: facts.Now},
+			{State: fleet.ReplicaUp, LastSeen: facts.Now.Add(-time.Second), Load: fleet.Load{Modes: map[string]string{"stripe": "observe"}}},
+		}
+		if got := health.Evaluate(facts).Routes[0]; got.State != health.Protected {
+			s.t.Errorf("route = %+v, want it protected", got)
+		}
+	})
+}
+
+func TestFirstDeployIsNoBypassForFiveMinutes(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.service.Tracker.Add("stripe", &fleet.Signals{Bypass: fleet.NewCheck("status 400")})
+		s.want(health.Unconfirmed)
+		time.Sleep(5 * time.Minute)
+		s.service.Tracker.Add("stripe", &fleet.Signals{Bypass: fleet.NewCheck("status 400")})
+		s.want(health.Failing, health.KindBypassed)
 	})
 }
 
@@ -277,9 +301,10 @@ func TestRejectedDeliveryFailsUntilAccepted(t *testing.T) {
 func TestOldRejectionBecomesWarning(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.deliver("evt_1", outcome.Unkeyed)
-		time.Sleep(25 * time.Hour)
-		s.want(health.Failing, health.KindRejected)
 		s.deliver("evt_2", outcome.Fresh)
+		time.Sleep(23 * time.Hour)
+		s.want(health.Failing, health.KindRejected)
+		time.Sleep(time.Hour)
 		s.want(health.Protected)
 		s.wantRejected(1)
 		time.Sleep(7 * 24 * time.Hour)
@@ -315,7 +340,7 @@ func TestStoreOutageEndsWithoutTrafficAndListsItsRejections(t *testing.T) {
 
 func TestBypassSurvivesRestartAndSuccesses(t *testing.T) {
 	withSite(t, func(s *site) {
-		s.service.Tracker.Add("stripe", &fleet.Signals{Bypass: fleet.NewCheck("status 400")})
+		s.service.Tracker.Add("stripe", &fleet.Signals{Bypass: fleet.NewCheck("status 400"), Reached: time.Now()})
 		s.want(health.Failing, health.KindBypassed)
 		s.restart("second")
 		s.deliver("evt_1", outcome.Fresh)

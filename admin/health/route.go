@@ -12,17 +12,10 @@ import (
 )
 
 const (
-	// Anyone can send a request with a bad signature, so one such request does not make a
-	// working route fail. The route fails once persistentCount of them have arrived, spread
-	// over at least persistentPeriod, with no valid signature in between. A provider's retries
-	// produce that pattern when the route's secret is wrong.
+	// Anyone can send a request with a wrong signature, so it takes persistentCount of them over
+	// persistentPeriod to make a route fail. A provider's retries do that if the secret is wrong.
 	persistentCount  = 3
 	persistentPeriod = time.Minute
-	// mixedPeriod replaces persistentPeriod if bad signatures have been arriving between valid
-	// ones, so that the route does not fail in each pause between deliveries.
-	mixedPeriod = time.Hour
-	// scanPeriod is how long a scanner may keep sending requests to a route without a signature.
-	scanPeriod = time.Hour
 	// deployPeriod is how long the app may fail before the route does. A deploy ends sooner.
 	deployPeriod = 5 * time.Minute
 	// retryGap exceeds the longest delay in the inbox's default schedule. An event that still
@@ -44,7 +37,8 @@ func (f *Facts) route(r *config.Route) Route {
 	h := Route{Name: r.Name, Type: TypeRoute, Scope: r.Scope}
 	h.State, h.Reason, h.NextStep = f.modeState(r, &s)
 	if h.State != Off {
-		h.Problems = slices.Concat(f.probes(&s), f.signatures(r, &s), f.badKeys(r, &s), f.unfinished(r, &s), f.unclaimed(&s))
+		h.Problems = slices.Concat(f.probes(&s), f.unverified(r, &s), f.unfinished(r, &s), f.unclaimed(&s))
+		h.Unreached = s.Arrived.IsZero() && s.Reached.IsZero() && s.Unverified.Last.IsZero()
 	}
 	if r.Agent.On() && h.State != Off && h.State != Observing {
 		h.Problems = append(h.Problems, agent(&s)...)
@@ -62,9 +56,12 @@ func (f *Facts) route(r *config.Route) Route {
 // edited and the replica has not reloaded it.
 func (f *Facts) applyRunningMode(h *Route) {
 	states := map[config.Mode]State{config.ModeObserve: Observing, config.ModeOff: Off}
-	for _, replica := range f.running() {
+	running := f.running()
+	for _, replica := range running {
+		// A container that has just been replaced still counts as running for a while.
+		replaced := slices.ContainsFunc(running, func(r fleet.Replica) bool { return r.Started.After(replica.LastSeen) })
 		mode := config.Mode(replica.Modes[h.Name])
-		if state, ok := states[mode]; ok {
+		if state, ok := states[mode]; ok && !replaced {
 			h.State = state
 			h.Reason = fmt.Sprintf("The configuration enforces the route, but the mode on %s is %s, so duplicates reach the app.", replica.Host, mode)
 			h.NextStep = "Check that replica's log for a failed reload, then reload or restart oncegate."
@@ -96,8 +93,6 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 		return Unconfirmed, "The route is enforced, but has not accepted a delivery with its current signature settings and path.", sendTest
 	case s.Succeeded.IsZero():
 		return Unconfirmed, "Deliveries arrive, but no event has succeeded yet.", "Check the app's log."
-	case persistent(s.MissingSignatures) && !r.WhenVerified && !f.headersArrive(s):
-		return Unconfirmed, "Only unsigned requests have arrived lately.", "Set `public_url`, so that oncegate can check whether a proxy removes the signatures."
 	case f.Now.Sub(s.Unclaimed) <= warningPeriod:
 		return Protected, "Duplicates are stopped, except for deliveries that are forwarded without a claim.", findUnclaimed
 	case r.WhenVerified:
@@ -115,124 +110,71 @@ func (f *Facts) probing() bool {
 	return f.Config.ProbeInterval > 0 && hasURL
 }
 
-// headersArrive reports whether probes show that signatures are passed on to oncegate.
-func (f *Facts) headersArrive(s *fleet.Signals) bool {
-	return f.probing() && !s.Headers.At.IsZero() && !s.Headers.Failed()
-}
-
 func (f *Facts) probes(s *fleet.Signals) (problems []Problem) {
 	if !f.probing() {
 		return nil
 	}
-	if s.Bypass.Failed() {
+	// add reports a failing check of the public URL. Once a delivery has arrived in spite of it, the
+	// provider evidently takes another way than the probes.
+	add := func(c fleet.Check, urgent bool, reason, nextStep string) {
 		problems = append(problems, Problem{
-			Kind: KindBypassed, Since: &s.Bypass.Since,
-			Reason:   "oncegate is bypassed, so duplicates reach the app (" + s.Bypass.Error + ").",
+			Kind: KindPublicURL, Since: &c.Since, Warning: !urgent || s.Arrived.After(c.Since),
+			Reason: reason + " (" + c.Error + ").", NextStep: nextStep,
+		})
+	}
+	lasting := func(c fleet.Check) bool { return c.At.Sub(c.Since) >= deployPeriod }
+	switch c := s.Bypass; {
+	case !c.Failed():
+	case s.Reached.IsZero() && !lasting(c):
+		add(c, false, "The public URL does not lead to this oncegate yet", "Unless a deploy is in progress, make the web server send this URL to oncegate.")
+	default:
+		problems = append(problems, Problem{
+			Kind: KindBypassed, Since: &c.Since,
+			Reason:   "oncegate is bypassed, so duplicates reach the app (" + c.Error + ").",
 			NextStep: "Make the web server send this URL to oncegate again, and check the app for duplicate effects.",
 		})
 	}
-	if c := s.Blocked; c.Failed() {
-		problems = append(problems, Problem{
-			Kind: KindPublicURL, Since: &c.Since, Warning: true,
-			Reason:   "oncegate could not check for a bypass (" + c.Error + ").",
-			NextStep: "Allow this server's IP address in the firewall. If there is no firewall, check that the web server sends this URL to oncegate.",
-		})
-	}
-	if c := s.Headers; c.Failed() && f.Config.PublicURL != nil {
-		// If a signature has been valid since, the provider takes another way or uses other headers.
-		problems = append(problems, Problem{
-			Kind: KindSignatures, Since: &c.Since, Warning: s.Verified.After(c.Since),
-			Reason:   "A proxy removes headers that the signature check needs (" + c.Error + ").",
-			NextStep: "Make the CDN, load balancer or web server in front of oncegate pass these headers on.",
-		})
-	}
-	if c := s.PublicURL; c.Failed() {
-		// Some servers cannot reach their own public address, although providers can.
-		onlyProbesFail := s.Bypass.At.IsZero() || s.Verified.After(c.Since)
-		problems = append(problems, Problem{
-			Kind: KindPublicURL, Since: &c.Since, Warning: onlyProbesFail || c.At.Sub(c.Since) < persistentPeriod,
-			Reason:   "The public URL does not respond to probes, so oncegate could not check for a bypass (" + c.Error + ").",
-			NextStep: "Check the web server, DNS and the TLS certificate, and that this server can reach its own public address.",
-		})
+	switch c := s.PublicURL; {
+	case c.Failed() && s.Reached.IsZero() && s.SiteResponded.Before(c.Since):
+		add(c, false, "oncegate could not check for a bypass, because its probes have never arrived",
+			"Check that `public_url` is the address that providers use, and allow this server's IP address in any firewall.")
+	case c.Failed():
+		add(c, lasting(c), "Probes do not reach oncegate, so webhooks may not either",
+			"Check the CDN, firewall or NetworkPolicy, web server, DNS and TLS certificate. Then send a test event from the provider.")
+	case s.Headers.Failed() && f.Config.PublicURL != nil:
+		add(s.Headers, true, "A proxy removes headers that the signature check needs",
+			"Make the CDN, load balancer or web server in front of oncegate pass these headers on.")
 	}
 	return problems
 }
 
-func persistent(s fleet.Streak) bool {
-	return s.Count >= persistentCount && s.Last.Sub(s.First) >= persistentPeriod
-}
-
-// signatures reports the requests that did not pass verification.
-func (f *Facts) signatures(r *config.Route, s *fleet.Signals) (problems []Problem) {
-	worked := !s.Verified.IsZero()
-	// add reports requests in the provider's format. streak counts those since the last valid one.
-	add := func(streak fleet.Streak, all fleet.Tally, oneIsEnough bool, what, nextStep string) {
-		p := Problem{Kind: KindSignatures, NextStep: nextStep}
-		onlyAPause := all.Count-streak.Count >= persistentCount && streak.Last.Sub(streak.First) < mixedPeriod
-		switch {
-		case persistent(streak) && !onlyAPause, streak.Count > 0 && oneIsEnough:
-			what += " and none passed"
-			p.setDeadline(r, streak.First)
-		case all.Active(f.Now):
-			streak = all.Streak
-			p.Warning = true
-			p.Notify = persistent(streak)
-		default:
-			return
-		}
-		problems = append(problems, p.describing(r, streak, what))
+// unverified reports the rejected deliveries that could have come from anyone.
+func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
+	rejected := "rejected"
+	if r.Mode == config.ModeObserve {
+		rejected = "forwarded, although enforce mode would reject them"
 	}
-	add(s.WrongSignatures, s.AllWrong, !worked, "failed the signature check", secretAdvice(r, s))
-	add(s.Unverifiable, s.AllUnverifiable, false, "could not be verified",
-		"If the provider lists failed deliveries, fix the cause and resend the events.")
-
-	// Unsigned requests may come from a scanner, so they never cause a notification.
-	unsigned := s.MissingSignatures
-	mayBeStripped := persistent(unsigned) && !r.WhenVerified && !f.headersArrive(s)
-	if mayBeStripped || !worked && unsigned.Count > 0 {
-		p := Problem{
-			Kind: KindSignatures, Warning: true,
-			NextStep: "If the provider lists failed deliveries, check the route's `provider` setting, and that no proxy removes the signature header. " +
-				"Otherwise the requests came from another client, and you can ignore them.",
+	if wrong := s.WrongSignatures; wrong.Count >= persistentCount && wrong.Last.Sub(wrong.First) >= persistentPeriod {
+		p := Problem{Kind: KindSignatures, Count: wrong.Count, Since: &wrong.First, NextStep: secretAdvice(r, s)}
+		p.Reason = fmt.Sprintf("Signatures are failing, and none has passed since %s (%s). Deliveries are %s.", display.UTC(wrong.First), wrong.Detail, rejected)
+		if r.Mode != config.ModeObserve {
+			p.setDeadline(r, wrong.First)
 		}
-		problems = append(problems, p.describing(r, unsigned, "failed the signature check and none passed"))
+		return []Problem{p}
 	}
-	return problems
-}
-
-// badKeys reports unsigned requests that are rejected because of their event keys. Without a
-// signature, only their persistence tells the provider's deliveries from a scan.
-func (f *Facts) badKeys(r *config.Route, s *fleet.Signals) []Problem {
-	if r.Public {
+	n := s.Unverified.Count(f.Now)
+	if n == 0 || r.Public {
 		return nil
 	}
-	p := Problem{
-		Kind: KindRejected,
-		NextStep: "If the provider lists failed deliveries, change the route's `key` and resend the events. " +
-			"Otherwise the requests came from another client, and you can ignore them.",
+	advice := "Change the route's `key`, and resend the events."
+	if r.Verifier != nil {
+		advice = "Add the secret of each endpoint to `secrets`, and check that the provider signs every kind of webhook. " + secretAdvice(r, s)
 	}
-	p.Notify = s.ReusedKeys.Active(f.Now) && persistent(s.ReusedKeys.Streak)
-	switch {
-	case s.BadKeys.Active(f.Now) && persistent(s.BadKeys.Streak):
-		p.Warning = s.BadKeys.Last.Sub(s.BadKeys.First) < scanPeriod
-		return []Problem{p.describing(r, s.BadKeys.Streak, "had no usable event key and none was accepted")}
-	case s.ReusedKeys.Active(f.Now):
-		p.Warning = true
-		return []Problem{p.describing(r, s.ReusedKeys.Streak, "had the key of another event and did not reach the app")}
-	}
-	return nil
-}
-
-// describing returns p with the number of requests in streak, and what happened to them.
-func (p *Problem) describing(r *config.Route, streak fleet.Streak, what string) Problem {
-	p.Count = streak.Count
-	p.Since = &streak.First
-	p.Reason = fmt.Sprintf("%s %s (%s), starting on %s.", display.Count(streak.Count, "request", "requests"), what, streak.Detail, display.UTC(streak.First))
-	if r.Mode == config.ModeObserve {
-		p.Reason += " Enforce mode would reject such requests."
-		p.Deadline = nil
-	}
-	return *p
+	return []Problem{{
+		Kind: KindUnverified, Warning: true, Notify: n >= persistentCount, Count: n,
+		Reason:   fmt.Sprintf("Unverified requests were %s: %d in the last day (the latest: %s).", rejected, n, s.Unverified.Detail),
+		NextStep: "If the provider lists no failed deliveries, they came from a scanner. Otherwise: " + advice,
+	}}
 }
 
 // secretAdvice returns the next step for wrong signatures.
@@ -242,8 +184,6 @@ func secretAdvice(r *config.Route, s *fleet.Signals) string {
 	case r.Verifier != nil && r.SecretsID != s.SecretsID:
 		// Only a command can see this. The service has a copy of its variables from when it started.
 		return "The secret has changed since oncegate loaded it, so restart oncegate."
-	case s.AllWrong.Count > s.WrongSignatures.Count:
-		return "If the provider has a second endpoint with this URL, add its secret to `secrets`. " + compare
 	case strings.Contains(r.Pattern.Target(), "wc_stripe"):
 		return "An update of WooCommerce's Stripe plugin can replace the signing secret. " + compare
 	}

@@ -41,7 +41,7 @@ func (f *Facts) runsShort(r *config.Route, deadline time.Time) bool {
 }
 
 // waiting reports the events that will be retried: those with a claim, and those in unclaimed.
-// They are a warning until a whole type keeps failing, or the provider's retries run short.
+// They are a warning until they keep failing, or the provider's retries run short.
 func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.RejectedDelivery) []Problem {
 	retries := f.Events.Retries[r.Scope]
 	retries.Oldest = maps.Clone(retries.Oldest)
@@ -73,12 +73,17 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 		p.Warning = !f.runsShort(r, *p.Deadline)
 	}
 	p.Reason = counted(max(1, p.Count), retries.Incomplete, "event is", "events are") + " waiting for a retry" + inParentheses(causes) + "."
+	if oldest, ok := retries.Oldest[fleet.AllTypes]; ok {
+		p.Since = &oldest
+	}
 
-	switch p.Types, p.Since = f.failingTypes(s, retries); {
-	case p.Since != nil:
+	switch failing := f.failingTypes(r, s, retries, unclaimed); {
+	case len(failing) > 0:
 		p.Kind = KindErrors
 		p.Warning = false
-		p.Reason = "Events keep failing, and none of their type has succeeded since " + display.UTC(*p.Since) + ". " + p.Reason
+		p.Reason = "Events keep failing. " + p.Reason
+		delete(failing, fleet.AllTypes)
+		p.Types = slices.Sorted(maps.Keys(failing))
 		if len(p.Types) > 1 { // a notification cannot name them
 			p.Reason += " " + display.Count(len(p.Types), "type is", "types are") + " failing."
 		}
@@ -88,29 +93,35 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 	return []Problem{p}
 }
 
-// failingTypes returns the types whose events have failed at least deployPeriod apart, without a
-// success since the first. since is the earliest such failure, or nil if there is none.
-func (f *Facts) failingTypes(s *fleet.Signals, retries admin.Retries) (names []string, since *time.Time) {
+// failingTypes returns the set of types that keep failing. Either none of the type's events has
+// succeeded between two failures that are deployPeriod apart, or one of them is stuck.
+func (f *Facts) failingTypes(r *config.Route, s *fleet.Signals, retries admin.Retries, unclaimed []fleet.RejectedDelivery) map[string]bool {
+	failing := map[string]bool{}
+	unsigned := r.Verifier == nil && slices.Contains(f.Config.Routes, r) // a queue needs no signature
 	for _, t := range s.Types {
-		first := t.NewFailures.First
-		// Ignore the failures of events that have since been held, decided or deleted.
-		switch oldest, waiting := retries.Oldest[t.Name]; {
-		case retries.Incomplete && f.Now.Sub(t.Failed) < retryGap: // the list may lack its events
-		case !waiting:
-			continue
-		case oldest.After(first):
-			first = oldest
-		}
-		if t.NewFailures.Count == 0 || t.Failed.Sub(first) < deployPeriod {
-			continue
-		}
-		since = earlier(since, &first)
-		if t.Name != fleet.AllTypes {
-			names = append(names, t.Name)
+		// The census shows which failures belong to events that have since been held, decided or
+		// deleted. An incomplete census may lack a type's events, so recent failures then count anyway.
+		mayBeMissing := func(failed time.Time) bool { return retries.Incomplete && f.Now.Sub(failed) < retryGap }
+
+		oldest, waiting := retries.Oldest[t.Name]
+		lasting := t.NewFailures.Count > 0 && t.Failed.Sub(t.NewFailures.First) >= deployPeriod
+		noneSucceeds := lasting && (waiting && t.Failed.Sub(oldest) >= deployPeriod || mayBeMissing(t.Failed))
+
+		firstFailure, retried := retries.Stuck[t.Name]
+		stuck := retried && t.Stuck.After(firstFailure) || mayBeMissing(t.Stuck)
+		// Without a signature, the event may be a stranger's, which nobody will ever finish.
+		lapsed := unsigned && f.Now.Sub(t.Stuck) >= warningPeriod
+
+		if noneSucceeds || stuck && !lapsed {
+			failing[t.Name] = true
 		}
 	}
-	slices.Sort(names)
-	return names, since
+	for _, d := range unclaimed {
+		if d.Last.Sub(d.First) >= fleet.StuckAfter && f.Now.Sub(d.Last) < warningPeriod {
+			failing[d.Type] = true
+		}
+	}
+	return failing
 }
 
 // lost reports the events that have no claim, and that the provider will soon not retry. The
@@ -126,7 +137,7 @@ func (f *Facts) lost(r *config.Route, s *fleet.Signals, all []fleet.RejectedDeli
 		if len(p.Events) < fleet.MaxKeys {
 			p.Events = append(p.Events, cmp.Or(d.Key, "sha256:"+d.Payload))
 		}
-		if f.Now.Sub(d.First) < r.RetryWindow()+warningPeriod {
+		if f.Now.Sub(d.First) < r.RetryWindow()+warningPeriod || f.Now.Sub(d.Last) < warningPeriod {
 			p.Warning = false
 		}
 	}
@@ -145,8 +156,8 @@ func (f *Facts) rejected(r *config.Route, s *fleet.Signals, all []fleet.Rejected
 	}
 	p.NextStep = "Fix the cause. If the provider does not retry a rejected event, resend it from the provider."
 	for _, d := range all {
-		missedByApp := !d.Observed && f.Now.Sub(d.Last) < warningPeriod
-		if missedByApp || !s.Accepted.After(d.Last) {
+		harmless := d.Observed && s.Accepted.After(d.Last)
+		if !harmless && f.Now.Sub(d.Last) < warningPeriod {
 			p.Warning = false
 		}
 	}
@@ -161,6 +172,9 @@ func unclaimedProblem(kind Kind, s *fleet.Signals, some []fleet.RejectedDelivery
 	for _, d := range some {
 		results = append(results, d.Result)
 		p.Since = earlier(p.Since, &d.First)
+		if d.Last.After(p.Until) {
+			p.Until = d.Last
+		}
 	}
 	p.Reason = counted(p.Count, len(s.Rejected) == fleet.MaxRejected, singular, plural) + inParentheses(results) + "."
 	return p

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"oncegate/admin/health"
+	"oncegate/telemetry/fleet"
 )
 
 // delays sets how long a failure or a recovery must last before a notification is sent.
@@ -40,10 +41,8 @@ type incident struct {
 	Reported time.Time      `json:"reported,omitzero"`  // when the failure was last reported
 	Resolved time.Time      `json:"resolved,omitzero"`  // when the recovery was reported
 	Flapping bool           `json:"flapping,omitempty"` // the failure returned soon after a recovery
-	// Worsened is since when the problem has been a failure. It is zero for a warning.
-	Worsened time.Time `json:"worsened,omitzero"`
-	// Failed is true if the problem has been reported as a failure, and not only as a warning.
-	Failed bool `json:"failed,omitempty"`
+	// Unfinished is when some of the failure's events were last seen unfinished after it had ended.
+	Unfinished time.Time `json:"unfinished,omitzero"`
 	// QuietUntil is the end of the quiet period (see [delays]) that the failure's first report
 	// started. If the failure returns after a recovery, it is not reported before this time.
 	QuietUntil time.Time `json:"quiet_until,omitzero"`
@@ -60,7 +59,13 @@ type incident struct {
 // come from incidentKey.
 type history map[string]*incident
 
-func incidentKey(p *health.Problem) string { return p.Route + " " + string(p.Kind) }
+func incidentKey(p *health.Problem) string {
+	key := p.Route + " " + string(p.Kind)
+	if p.Warning { // its daily limit must not delay a failure
+		key += " warning " + p.Subject
+	}
+	return key
+}
 
 // outageKey is the key of a store outage.
 const outageKey = " " + string(health.KindStore)
@@ -69,16 +74,18 @@ const outageKey = " " + string(health.KindStore)
 // marks the entries of failures that have disappeared as ended. It deletes entries that are no
 // longer needed. If outageOnly is true, it changes only the entry for a store outage.
 func (h history) observe(now time.Time, failures []health.Problem, outageOnly bool) {
-	current, failing := map[string]bool{}, map[string]bool{}
+	current := map[string]bool{}
 	for _, p := range failures {
 		key := incidentKey(&p)
 		current[key] = true
-		failing[key] = failing[key] || !p.Warning
 		switch before := h[key]; {
 		case before == nil:
 			h[key] = &incident{Problem: p, Started: now}
 		case !before.Resolved.IsZero():
 			h[key] = &incident{Problem: p, Started: now, Flapping: true, QuietUntil: before.QuietUntil}
+		case !before.Ended.IsZero() && now.Sub(before.Ended) > flapRecovery:
+			// The recovery was never reported, but the failure's return is news.
+			h[key] = &incident{Problem: before.Problem, Started: now, Due: true}
 		}
 		h[key].Ended = time.Time{}
 		// Problem.Count is the number of held or dead events that the channel knows about, and a
@@ -87,15 +94,10 @@ func (h history) observe(now time.Time, failures []health.Problem, outageOnly bo
 		h[key].Problem.Count = min(h[key].Problem.Count, p.Count)
 	}
 	for key, in := range h {
-		if !failing[key] {
-			in.Worsened = time.Time{}
-		} else if in.Worsened.IsZero() {
-			in.Worsened = now
-		}
 		switch {
 		case current[key]:
 		case outageOnly && key != outageKey:
-		case in.Problem.Warning && !in.Failed:
+		case in.Problem.Warning:
 			// The warning has only expired, which is no recovery. Remember it until it may be sent again.
 			in.Problem.Count = 0
 			if now.Sub(in.Reported) >= reminderInterval {
@@ -114,6 +116,28 @@ func (h history) observe(now time.Time, failures []health.Problem, outageOnly bo
 	}
 }
 
+// noteUnfinished postpones the recovery message of each failure that has ended, until its events
+// have finished. all contains every current problem.
+func (h history) noteUnfinished(now time.Time, all []health.Problem) {
+	for key, in := range h {
+		p := &in.Problem
+		if in.Ended.IsZero() || !in.Resolved.IsZero() || !p.Unfinished() || p.Since == nil {
+			continue
+		}
+		mayShareEvents := func(q health.Problem) bool {
+			later := q.Since != nil && q.Since.After(in.Ended)
+			earlier := !q.Until.IsZero() && q.Until.Before(*p.Since)
+			return q.Route == p.Route && q.Unfinished() && !later && !earlier
+		}
+		switch {
+		case now.Sub(*p.Since) > fleet.RejectedRetention:
+			delete(h, key) // the events may have expired instead of finishing
+		case slices.ContainsFunc(all, mayShareEvents):
+			in.Unfinished = now
+		}
+	}
+}
+
 // due returns the notification to send now, or nil if no failure, reminder or recovery is due.
 // The caller must first pass the same failures to [history.observe].
 func (h history) due(now time.Time, failures []health.Problem, wait delays) *message {
@@ -126,13 +150,14 @@ func (h history) due(now time.Time, failures []health.Problem, wait delays) *mes
 	slices.SortStableFunc(failures, func(a, b health.Problem) int {
 		return h[incidentKey(&a)].Reported.Compare(h[incidentKey(&b)].Reported)
 	})
-	m, news := &message{Problems: failures}, false
+	m, news := &message{}, false
 	for _, p := range failures {
-		in := h[incidentKey(&p)]
-		m.deadlineNear = m.deadlineNear || deadlineNear(now, &p)
-		if in.failureDue(now, &p, wait) && !h.explains(now, &p) {
-			news = true
+		due := h[incidentKey(&p)].failureDue(now, &p, wait) && !h.explains(now, &p)
+		if due || !p.Warning {
+			m.Problems = append(m.Problems, p)
 		}
+		m.deadlineNear = m.deadlineNear || deadlineNear(now, &p)
+		news = news || due
 	}
 	for _, key := range slices.Sorted(maps.Keys(h)) {
 		if h[key].recoveryDue(now, wait) {
@@ -153,7 +178,7 @@ func (h history) explains(now time.Time, p *health.Problem) bool {
 	}
 	return slices.ContainsFunc([]health.Kind{health.KindApp, health.KindAgent, health.KindRefused, health.KindQueue}, func(kind health.Kind) bool {
 		cause := h[incidentKey(&health.Problem{Route: p.Route, Kind: kind})]
-		return cause != nil && cause.Failed && cause.Resolved.IsZero()
+		return cause != nil && !cause.Reported.IsZero() && cause.Resolved.IsZero()
 	})
 }
 
@@ -182,10 +207,12 @@ func (h history) unsettled(now time.Time, wait delays) bool {
 func (in *incident) failureDue(now time.Time, p *health.Problem, wait delays) bool {
 	unreported := func(eventType string) bool { return !slices.Contains(in.Problem.Types, eventType) }
 	switch {
+	case in.Reported.IsZero() && p.Warning:
+		return now.Sub(in.Started) >= wait.recovery // it may share a message with the end of a failure
 	case in.Reported.IsZero():
 		return now.Sub(in.Started) >= wait.failure && !now.Before(in.QuietUntil)
-	case !p.Warning && !in.Failed:
-		return now.Sub(in.Worsened) >= wait.failure
+	case p.Kind == health.KindSwallowed:
+		return p.Since.After(in.Reported) // the count has started again, after a day without a failure
 	case deadlineNear(now, p) && p.Deadline.After(in.WarnedUntil):
 		return true
 	case p.CountsEvents() && p.Count > in.Problem.Count, slices.ContainsFunc(p.Types, unreported):
@@ -196,7 +223,7 @@ func (in *incident) failureDue(now time.Time, p *health.Problem, wait delays) bo
 
 func (in *incident) recoveryDue(now time.Time, wait delays) bool {
 	switch {
-	case in.Ended.IsZero() || !in.Resolved.IsZero():
+	case in.Ended.IsZero(), !in.Resolved.IsZero(), now.Sub(in.Unfinished) < wait.recovery:
 		return false
 	case in.Flapping:
 		return now.Sub(in.Ended) >= flapRecovery
@@ -224,8 +251,7 @@ func (h history) sent(now time.Time, m *message, wait delays) {
 	for _, p := range m.Problems {
 		in := h[incidentKey(&p)]
 		in.Problem = p
-		if !p.Warning && !in.Failed {
-			in.Failed = true
+		if !p.Warning && in.Reported.IsZero() {
 			in.QuietUntil = now.Add(wait.quiet)
 		}
 		in.Reported = now

@@ -102,6 +102,7 @@ func (n *Notifier) update(ctx context.Context, c *config.Config, report *health.
 	}
 	r.outageOnly = false
 	r.failures = report.Notifiable()
+	r.all = report.AllProblems()
 	for i := range r.failures {
 		r.failures[i].Events = nil // event keys must reach neither the channels nor the history
 	}

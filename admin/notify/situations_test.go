@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
+	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +21,7 @@ import (
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/agentproto"
+	"oncegate/verify"
 )
 
 const (
@@ -37,7 +40,8 @@ type shop struct {
 	replicas []shopReplica
 	restarts bool // a replica restarts after each wait
 	turn     int
-	messages []string
+	serial   int // numbers the events and the replicas
+	messages []*message
 }
 
 type shopReplica struct {
@@ -50,26 +54,30 @@ func inEachShop(t *testing.T, test func(*shop)) {
 	for _, replicas := range []int{1, 2} {
 		for _, restarts := range []bool{false, true} {
 			t.Run(fmt.Sprintf("replicas=%d,restarts=%v", replicas, restarts), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					s := &shop{t: t, store: memlock.New(), restarts: restarts}
-					s.config = &config.Config{
-						Namespace: "shop", StateDir: t.TempDir(), Notify: []config.Channel{channel(t, "https://ops.example")},
-						Routes: []*config.Route{{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce, RetriesFor: retryWindow}},
-					}
-					for range replicas {
-						s.replicas = append(s.replicas, s.start())
-					}
-					s.succeed(payment)
-					test(s)
-				})
+				synctest.Test(t, func(t *testing.T) { test(newShop(t, replicas, restarts)) })
 			})
 		}
 	}
 }
 
+// newShop returns a shop whose route checks signatures, and has handled one payment.
+func newShop(t *testing.T, replicas int, restarts bool) *shop {
+	s := &shop{t: t, store: memlock.New(), restarts: restarts}
+	s.config = &config.Config{
+		Namespace: "shop", StateDir: t.TempDir(), Notify: []config.Channel{channel(t, "https://ops.example")},
+		PublicURL: &url.URL{Host: "shop.example"}, ProbeInterval: time.Hour,
+		Routes: []*config.Route{{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce, RetriesFor: retryWindow, Verifier: &verify.Verifier{}}},
+	}
+	for range replicas {
+		s.replicas = append(s.replicas, s.start())
+	}
+	s.succeed(payment)
+	return s
+}
+
 func (s *shop) start() shopReplica {
-	s.turn++
-	id := fmt.Sprint("replica", s.turn)
+	s.serial++
+	id := fmt.Sprint("replica", s.serial)
 	service := &admin.Service{
 		Store: s.store, Catalog: s.store, Namespace: "shop", Tracker: fleet.NewTracker(),
 		Config: func() *config.Config { return s.config },
@@ -81,7 +89,7 @@ func (s *shop) start() shopReplica {
 		if all := fmt.Sprint(*m); strings.Contains(all, "evt_") || strings.Contains(all, payment) {
 			s.t.Errorf("a notification contains a value from an event:\n%s", all)
 		}
-		s.messages = append(s.messages, m.Subject)
+		s.messages = append(s.messages, m)
 		return nil
 	}
 	return shopReplica{service, notifier}
@@ -106,17 +114,24 @@ func (s *shop) record(o *outcome.Outcome) {
 	time.Sleep(time.Millisecond)
 	s.turn++
 	o.Route = "stripe"
+	o.Remote = netip.IPv6Loopback()
+	if s.config.Routes[0].Verifier == nil {
+		o.Signature = 0
+	}
 	s.replicas[s.turn%len(s.replicas)].Tracker.Record(o)
 }
 
-func (s *shop) newKey() string { return fmt.Sprint("evt_", s.turn) }
+func (s *shop) newKey() string {
+	s.serial++
+	return fmt.Sprint("evt_", s.serial)
+}
 
 func verified(key, eventType string, result outcome.Result) *outcome.Outcome {
 	return &outcome.Outcome{Key: key, Tags: []string{"type=" + eventType}, Result: result, Signature: outcome.SignatureValid, Payload: sha256.Sum256([]byte(key))}
 }
 
-// settle saves the state of an event's claim, and returns the number of its attempts.
-func (s *shop) settle(key, eventType string, state lock.State) int {
+// settle saves the state of an event's claim, and returns the claim.
+func (s *shop) settle(key, eventType string, state lock.State) lock.Record {
 	next := lock.Record{Key: lock.KeyOf("shop", "stripe", key), State: state, Cause: lock.CauseResponded, Version: lock.NewVersion(), Tags: []string{"type=" + eventType}}
 	found, err := s.store.Read(s.t.Context(), []lock.Key{next.Key})
 	if err != nil {
@@ -126,13 +141,16 @@ func (s *shop) settle(key, eventType string, state lock.State) int {
 	if _, err := s.store.Apply(s.t.Context(), []lock.Change{{Expect: found[0].Version, Next: next, Seen: true}}); err != nil {
 		s.t.Fatal(err)
 	}
-	return next.Attempt
+	next.FirstSeen = found[0].FirstSeen
+	return next
 }
 
 // attempt simulates an attempt that leaves the event in the given state, and returns key.
 func (s *shop) attempt(key, eventType string, state lock.State) string {
 	o := verified(key, eventType, outcome.Fresh)
-	o.Attempt = s.settle(key, eventType, state)
+	claim := s.settle(key, eventType, state)
+	o.Attempt = claim.Attempt
+	o.FailingFor = claim.FailingFor()
 	if state != lock.StateDone {
 		o.Result = outcome.Failed
 		o.State = state
@@ -190,7 +208,11 @@ func (s *shop) want(want verdict, notifications int, texts ...string) {
 		}
 	}
 	if len(s.messages) != notifications {
-		s.t.Fatalf("notifications = %q, want %d", s.messages, notifications)
+		var subjects []string
+		for _, m := range s.messages {
+			subjects = append(subjects, m.Subject)
+		}
+		s.t.Fatalf("notifications = %q, want %d", subjects, notifications)
 	}
 }
 
@@ -198,8 +220,9 @@ func TestTypeThatKeepsFailingIsNotHiddenByOthers(t *testing.T) {
 	for name, state := range map[string]lock.State{"failed": lock.StateReleased, "unknown": lock.StateUnknown, "in the inbox": lock.StateAccepted} {
 		t.Run(name, func(t *testing.T) {
 			inEachShop(t, func(s *shop) {
+				var keys []string
 				for minute := range 12 {
-					s.attempt(s.newKey(), payment, state)
+					keys = append(keys, s.attempt(s.newKey(), payment, state))
 					s.succeed(ignored)
 					if minute < 5 {
 						s.want(warning, 0)
@@ -208,7 +231,11 @@ func TestTypeThatKeepsFailingIsNotHiddenByOthers(t *testing.T) {
 					}
 				}
 				s.succeed(payment)
-				s.want(warning, 2, "12 events are waiting")
+				s.want(warning, 1, "12 events are waiting")
+				for _, key := range keys {
+					s.attempt(key, payment, lock.StateDone)
+				}
+				s.want(allWell, 2)
 			})
 		})
 	}
@@ -329,55 +356,205 @@ func TestEarlyEventsThatHealOnlyWarn(t *testing.T) {
 	})
 }
 
-func TestRejectionsBesideValidDeliveriesWarnOnceADay(t *testing.T) {
+func TestStuckEventFailsBesideSuccessesUntilItFinishes(t *testing.T) {
 	inEachShop(t, func(s *shop) {
-		for range 12 {
-			s.unverified(outcome.SignatureWrong)
-			s.succeed(payment)
-			s.wait(time.Hour)
-		}
-		s.want(warning, 1, "12 requests", "second endpoint")
-		for range 5 { // a pause between valid deliveries
-			s.unverified(outcome.SignatureWrong)
-			s.want(warning, 1)
-		}
-		s.wait(20 * time.Hour)
-		s.want(warning, 2)
-		s.wait(5 * time.Hour)
-		s.want(allWell, 2)
-		for range 5 {
-			s.succeed(payment)
-			s.unverified(outcome.SignatureWrong)
-			s.want(warning, 2)
-		}
-	})
-}
-
-func TestForgeriesDoNotHideThatEverythingIsRejected(t *testing.T) {
-	inEachShop(t, func(s *shop) {
-		for range 3 {
-			s.unverified(outcome.SignatureWrong)
-			s.succeed(payment)
-			s.wait(time.Minute)
-		}
-		for range 3 {
-			s.unverified(outcome.SignatureWrong)
-			s.wait(30 * time.Minute)
-		}
-		s.want(failing, 2, "none passed", "restart oncegate")
-	})
-}
-
-func TestScannerAndSilenceCauseNoAlarm(t *testing.T) {
-	inEachShop(t, func(s *shop) {
-		for range 5 {
-			s.unverified(outcome.SignatureMissing)
-			s.record(&outcome.Outcome{Result: outcome.Malformed})
-			s.wait(time.Hour)
-		}
+		key := s.fail(payment)
 		s.succeed(payment)
+		s.wait(time.Hour)
+		s.settle(key, payment, lock.StateRunning)
+		s.want(warning, 0)
+		s.attempt(key, payment, lock.StateReleased)
+		s.succeed(payment)
+		s.want(failing, 1, payment)
+		s.wait(30 * time.Hour)
+		s.settle(key, payment, lock.StateRunning)
+		s.want(failing, 2)
+		s.attempt(key, payment, lock.StateDone)
+		s.want(allWell, 3)
+	})
+}
+
+func TestStuckEventWithoutSignatureOrClaimLapsesAfterADay(t *testing.T) {
+	for name, fail := range map[string]func(*shop){
+		"no signature": func(s *shop) {
+			s.config.Routes[0].Verifier = nil
+			s.attempt("evt_odd", payment, lock.StateReleased)
+		},
+		"no claim": func(s *shop) { s.record(verified("evt_odd", payment, outcome.Unavailable)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachShop(t, func(s *shop) {
+				for range 2 {
+					s.wait(time.Hour)
+					fail(s)
+					s.succeed(payment)
+				}
+				s.want(failing, 1)
+				s.wait(24 * time.Hour)
+				s.want(warning, 1)
+			})
+		})
+	}
+}
+
+func TestExpiredRejectionIsNotCalledResolved(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		s.record(verified("evt_odd", payment, outcome.Malformed))
+		s.want(failing, 1)
+		s.wait(8 * 24 * time.Hour)
+		s.want(allWell, 1)
+	})
+}
+
+func TestOldRejectionDoesNotPostponeRecoveryOfOtherEvents(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		s.record(verified("evt_odd", payment, outcome.Malformed))
+		s.want(failing, 1)
+		s.wait(4 * 24 * time.Hour)
+		key := s.attempt(s.newKey(), payment, lock.StateDead)
+		s.want(failing, 2)
+		s.settle(key, payment, lock.StateDone)
+		s.want(warning, 3)
+	})
+}
+
+func TestRejectionsBesideAcceptedDeliveriesWarnOnceADay(t *testing.T) {
+	for name, o := range map[string]outcome.Outcome{
+		"wrong signature": {Result: outcome.Unverified, Signature: outcome.SignatureWrong},
+		"no signature":    {Result: outcome.Unverified, Signature: outcome.SignatureMissing},
+		"no key":          {Result: outcome.Unkeyed},
+		"reused key":      {Result: outcome.Mismatch, Key: "evt_odd"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachShop(t, func(s *shop) {
+				rejectFor := func(hours int) {
+					for range hours {
+						s.record(&o)
+						s.succeed(payment)
+						s.wait(time.Hour)
+					}
+				}
+				rejectFor(12)
+				s.want(warning, 1, "12 in the last day")
+				rejectFor(24)
+				s.want(warning, 2, "23 in the last day")
+				s.wait(23 * time.Hour)
+				sent := len(s.messages)
+				s.want(allWell, sent)
+			})
+		})
+	}
+}
+
+func TestForgeriesDoNotHideOrDelayChangeOfSecret(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		for range 3 {
+			s.unverified(outcome.SignatureWrong)
+			s.succeed(payment)
+		}
+		s.want(warning, 1)
+		for range 3 {
+			s.wait(30 * time.Second)
+			s.unverified(outcome.SignatureWrong)
+		}
+		s.want(failing, 2, "none has passed", "restart oncegate")
+	})
+}
+
+func TestForgeriesDoNotDelayNotificationOfDeadEvent(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		for range 3 {
+			s.wait(30 * time.Second)
+			s.unverified(outcome.SignatureWrong)
+		}
+		s.want(failing, 1)
+		s.settle("evt_odd", payment, lock.StateDead)
+		s.want(failing, 2)
+	})
+}
+
+func TestJunkAndSilenceCauseNoAlarm(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		for range 5 {
+			s.record(&outcome.Outcome{Result: outcome.Malformed})
+			s.want(allWell, 0)
+		}
 		s.wait(30 * 24 * time.Hour)
 		s.want(allWell, 0)
+	})
+}
+
+// blockProbes simulates a probe that is blocked, once a minute.
+func (s *shop) blockProbes(minutes int) {
+	for range minutes {
+		s.wait(time.Minute)
+		s.probe("status 403")
+	}
+}
+
+func TestProbesThatStopArrivingFailUntilADeliveryDoes(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		s.probe("")
+		s.blockProbes(5)
+		s.want(warning, 0, "status 403")
+		s.blockProbes(1)
+		s.want(failing, 1, "do not reach")
+		s.succeed(payment)
+		s.blockProbes(10)
+		s.replicas[0].Tracker.Add("stripe", &fleet.Signals{SecretsID: "rotated"})
+		s.want(warning, 2)
+		s.probe("")
+		s.want(allWell, 2)
+	})
+}
+
+func TestRouteThatAloneDoesNotRespondFails(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		for range 6 {
+			s.wait(time.Minute)
+			s.probe("timed out")
+			s.replicas[0].Tracker.Add("stripe", &fleet.Signals{SiteResponded: time.Now()})
+		}
+		s.want(failing, 1, "NetworkPolicy")
+	})
+}
+
+func TestAllowlistThatWasAlwaysThereSendsNothing(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		s.blockProbes(10)
+		s.want(warning, 0, "could not check")
+	})
+}
+
+func TestSwallowedFailureIsNotifiedOnceForEachHost(t *testing.T) {
+	call := func(host string, result agentproto.StepResult) agentproto.Step {
+		return agentproto.Step{Kind: agentproto.StepCall, Verb: "POST", Name: host, Result: result}
+	}
+	inEachShop(t, func(s *shop) {
+		succeedAfter := func(steps ...agentproto.Step) {
+			o := verified(s.newKey(), payment, outcome.Fresh)
+			o.Agent = &agentproto.Outcome{Result: agentproto.Committed, Steps: steps}
+			s.record(o)
+		}
+		down := call("carrier.example", agentproto.StepUncertain)
+		succeedAfter(down, call("carrier.example", agentproto.StepDone), call("crm.example", agentproto.StepRejected))
+		s.want(allWell, 0)
+		for range 4 {
+			succeedAfter(down, call("crm.example", agentproto.StepDone))
+			s.want(warning, 1, "POST carrier.example", "finish it by hand")
+			s.wait(12 * time.Hour)
+		}
+		succeedAfter(agentproto.Step{Kind: agentproto.StepMail, Name: "Receipt", Result: agentproto.StepNotSent})
+		s.want(warning, 2, "mail Receipt (not sent)")
+		s.wait(25 * time.Hour)
+		s.want(allWell, 2)
+		for i := range 100 {
+			succeedAfter(call(fmt.Sprint("customer", i, ".example"), agentproto.StepUncertain))
+		}
+		s.want(warning, 3)
+		if n := len(s.messages[2].Problems); n > 11 {
+			s.t.Errorf("got %d warnings, want them bounded", n)
+		}
 	})
 }
 
@@ -427,7 +604,7 @@ func TestEveryUnsuccessfulResultFailsItsRoute(t *testing.T) {
 						o.Lost = result == outcome.Unclaimed
 						if claimed {
 							o.State = lock.StateReleased
-							o.Attempt = s.settle(o.Key, payment, o.State)
+							o.Attempt = s.settle(o.Key, payment, o.State).Attempt
 						} else {
 							o.Key = ""
 						}
@@ -462,7 +639,7 @@ func TestSecondFailingTypeIsReportedOnce(t *testing.T) {
 		failForAnHour(payment)
 		s.want(failing, 2)
 		s.succeed(payment)
-		s.want(warning, 3)
+		s.want(warning, 2)
 	})
 }
 
@@ -501,52 +678,6 @@ func TestBusyInboxDoesNotHideFailingType(t *testing.T) {
 	})
 }
 
-func TestUnsignedRouteThatRejectsEverythingFails(t *testing.T) {
-	for _, result := range []outcome.Result{outcome.Unkeyed, outcome.Mismatch} {
-		t.Run(string(result), func(t *testing.T) {
-			inEachShop(t, func(s *shop) {
-				for range 3 {
-					s.wait(30 * time.Minute)
-					s.record(&outcome.Outcome{Result: result})
-				}
-				s.want(failing, 1, "3 requests", "`key`")
-				s.succeed(payment)
-				if result == outcome.Mismatch {
-					s.want(warning, 1, "key of another event")
-					s.wait(24 * time.Hour)
-				}
-				s.wait(time.Minute)
-				s.want(allWell, 2)
-			})
-		})
-	}
-}
-
-func TestScanOfUnsignedRouteOnlyWarns(t *testing.T) {
-	inEachShop(t, func(s *shop) {
-		for range 3 {
-			for range 20 {
-				s.record(&outcome.Outcome{Result: outcome.Unkeyed})
-				s.wait(time.Minute)
-			}
-			s.want(warning, 0, "20 requests")
-			s.wait(25 * time.Hour)
-			s.want(allWell, 0)
-		}
-	})
-}
-
-func TestRequestsWithoutKeyBesideAcceptedOnesCauseNoAlarm(t *testing.T) {
-	inEachShop(t, func(s *shop) {
-		for range 5 {
-			s.succeed(payment)
-			s.record(&outcome.Outcome{Result: outcome.Unkeyed})
-			s.wait(time.Hour)
-		}
-		s.want(allWell, 0)
-	})
-}
-
 func TestClientsOfPublicRouteCannotMakeItFail(t *testing.T) {
 	inEachShop(t, func(s *shop) {
 		s.config.Routes[0].Public = true
@@ -555,16 +686,5 @@ func TestClientsOfPublicRouteCannotMakeItFail(t *testing.T) {
 			s.wait(time.Hour)
 		}
 		s.want(allWell, 0)
-	})
-}
-
-// If the key is not unique, the first event with each key is accepted and the others are lost.
-func TestReusedKeysOnUnsignedRouteWarnBesideAcceptedDeliveries(t *testing.T) {
-	inEachShop(t, func(s *shop) {
-		for range 5 {
-			s.record(&outcome.Outcome{Key: s.succeed(payment), Result: outcome.Mismatch})
-			s.wait(time.Hour)
-		}
-		s.want(warning, 1, "5 requests", "`key`")
 	})
 }

@@ -38,7 +38,8 @@ type sendFunc func(context.Context, config.Channel, *message) error
 // due, if any.
 type round struct {
 	config   *config.Config
-	failures []health.Problem
+	failures []health.Problem // the problems that cause a notification
+	all      []health.Problem // including the other warnings
 	wait     delays
 	send     sendFunc
 	// outageOnly is true if failures other than a store outage are not known.
@@ -125,21 +126,44 @@ func (r round) run(ctx context.Context, before channelStates) (channelStates, er
 	return after, errors.Join(errs...)
 }
 
-// update sends one channel's next message, if one is due.
+// update sends one channel's next messages, if any are due.
 func (r round) update(ctx context.Context, channel config.Channel, s *channelState) error {
-	now, last := time.Now().UTC(), s.LastSend
+	now := time.Now().UTC()
 	s.History.observe(now, r.failures, r.outageOnly)
-	m := s.History.due(now, r.failures, r.wait)
+	if !r.outageOnly {
+		s.History.noteUnfinished(now, r.all)
+	}
+	// The problems that anyone can cause have messages of their own. Otherwise a stranger could
+	// start a quiet period, and so delay the others.
+	var errs []error
+	for _, byAnyone := range []bool{false, true} {
+		other := func(p health.Problem) bool { return anyoneCanCause(p.Kind) != byAnyone }
+		h := maps.Clone(s.History)
+		maps.DeleteFunc(h, func(_ string, in *incident) bool { return other(in.Problem) })
+		errs = append(errs, r.sendDue(ctx, channel, s, h, slices.DeleteFunc(slices.Clone(r.failures), other)))
+	}
+	return errors.Join(errs...)
+}
+
+func anyoneCanCause(kind health.Kind) bool {
+	return kind == health.KindSignatures || kind == health.KindUnverified
+}
+
+// sendDue sends a message about some of the current failures, if one is due. h is their part of
+// s.History.
+func (r round) sendDue(ctx context.Context, channel config.Channel, s *channelState, h history, failures []health.Problem) error {
+	now, last := time.Now().UTC(), s.LastSend
+	m := h.due(now, failures, r.wait)
 	if m != nil {
-		s.History.markDue(m)
+		h.markDue(m)
 	}
 	if last.Failed() && now.Sub(last.At) < min(max(last.At.Sub(last.Since), minRetry), maxRetry) {
 		return nil
 	}
-	if m == nil && last.Failed() && len(r.failures) > 0 {
+	if m == nil && last.Failed() && len(failures) > 0 {
 		// The last send failed. Send the current failures again to test whether the channel has
 		// recovered.
-		m = &message{Problems: r.failures}
+		m = &message{Problems: failures}
 	}
 	if m == nil {
 		return nil
@@ -148,7 +172,7 @@ func (r round) update(ctx context.Context, channel config.Channel, s *channelSta
 	public.render(r.config)
 	switch err := r.send(ctx, channel, public); {
 	case err == nil:
-		s.History.sent(now, m, r.wait)
+		h.sent(now, m, r.wait)
 		s.LastSend = fleet.Check{}
 	case ctx.Err() == nil:
 		s.LastSend = last.Merge(fleet.NewCheck(err.Error()))

@@ -68,7 +68,7 @@ var scenarios = map[string][]scenario{
 		{name: "a replayed duplicate differed", series: `oncegate_payload_mismatches_total{route="orders"} 0x5 1x10`, until: 15 * time.Minute},
 	},
 	"OncegateWarning": {
-		{name: "rejections beside valid deliveries", series: `oncegate_warning{route="stripe",kind="signatures"} _x5 1x10`, until: 15 * time.Minute, fires: `{kind="signatures", route="stripe"}`},
+		{name: "rejections beside valid deliveries", series: `oncegate_warning{route="stripe",kind="unverified"} _x5 1x10`, until: 15 * time.Minute, fires: `{kind="unverified", route="stripe"}`},
 		{name: "reruns have their own alert", series: `oncegate_warning{route="stripe",kind="reruns"} 1x15`, until: 15 * time.Minute},
 	},
 	"OncegateAppFailing": {

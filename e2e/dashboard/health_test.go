@@ -66,6 +66,7 @@ func testBypassed(s *site) {
 	protect := fmt.Sprintf("location ~* webhook { proxy_pass %s; proxy_set_header Host $http_host; }", s.gate.URL)
 	setInclude(protect)
 	s.reconfigure("routes:", "probe_interval: 2s\npublic_url: "+front.URL+"\nroutes:")
+	s.waitForStatus(func(text string, _ int) bool { return strings.HasPrefix(text, "Nothing needs attention") }) // a probe has arrived
 	s.confirmProtected()
 
 	setInclude("") // as a hosting panel does when it rewrites the site
@@ -87,6 +88,11 @@ func testSignaturesFailing(s *site) {
 	s.start("", strings.Replace(harness.StripeRoute, harness.Secret, wrong, 1))
 	s.waitForState("not yet confirmed")
 	s.gate.deliver(order(1), "unverified")
+	s.wantWarning("Unverified requests were rejected")
+	for range 2 { // the provider's retries
+		time.Sleep(31 * time.Second)
+		s.gate.deliver(order(1), "unverified")
+	}
 	s.wantFailure("signatures")
 	s.reconfigure(wrong, harness.Secret)
 	s.deliverUntilAccepted(order(1))
@@ -104,11 +110,11 @@ func testHeaderRemoved(s *site) {
 	s.confirmProtected()
 	s.write(include, `proxy_set_header Stripe-Signature "";`)
 	front.Signal(s.t, syscall.SIGHUP)
-	s.wantFailure("signatures")
+	s.wantFailure("public_url")
 	s.tab.shows("Stripe-Signature")
 	s.write(include, "")
 	front.Signal(s.t, syscall.SIGHUP)
-	s.wantRecovery("signatures")
+	s.wantRecovery("public_url")
 }
 
 func testEveryEventFails(s *site) {

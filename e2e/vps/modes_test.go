@@ -25,7 +25,7 @@ oncegate init --mode observe --apply`)
 	s.waitStatus(t, "", `"not_ready"`)
 	wantFailure(t, s.Machine, enforce, "would miss deliveries", "--force")
 	s.deliverTwice(t, "observed", "observed", 2)
-	wantTexts(t, s.Run(t, enforce+" --force"), "failing")
+	wantTexts(t, s.Run(t, enforce+" --force"), "Unverified requests")
 	wantTexts(t, s.Run(t, "echo STRIPE_WEBHOOK_SECRET="+harness.Secret+" > /etc/oncegate/env; oncegate init --apply"), "not yet confirmed")
 	s.deliverTwice(t, "fresh", "replay", 1)
 

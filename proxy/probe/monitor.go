@@ -28,13 +28,15 @@ type Monitor struct {
 	SharesStore func(ctx context.Context, replica string) bool
 	// Probed, if set, is called after a route's URL variants have been probed.
 	Probed func(route string, found Findings)
+	// Reached, if set, is called when a probe between those rounds reaches oncegate.
+	Reached func(route string)
 }
 
 // Findings are the results of probing one route. Each string is empty if no probe found that
 // problem.
 type Findings struct {
 	Reached      bool   // the probe of the exact public URL reached oncegate
-	Unreachable  string // why that probe got no response
+	Unreachable  string // why that probe got no response, or only a redirect
 	SiteResponds bool   // that probe got no response, but another path of the site did
 	Stripped     string // the signature headers which that probe lost on the way
 	Blocked      string // the first probe of the route's own path that a firewall rejected
@@ -88,6 +90,9 @@ func (m *Monitor) ownURLsWork(ctx context.Context, c *config.Config) bool {
 		for _, r := range (Prober{m.Client, c.Namespace, route}).survey(ctx, Origin{public, true}, noVariants) {
 			if r.By != Oncegate || len(r.Stripped) > 0 || m.isStranger(ctx, r.Replica) {
 				return false
+			}
+			if m.Reached != nil {
+				m.Reached(route.Name)
 			}
 		}
 	}

@@ -97,7 +97,7 @@ func TestIdentifiesResponder(t *testing.T) {
 		"an allowlist's own page":   {under("webhook", deny("<h1>Signature Wines: no entry</h1>"), app), Blocked, Blocked},
 		"a handler's message":       {under("webhook", deny(`{"error":"bad signature"}`), app), Other, Other},
 		"Laravel with a stock page": {laravel(denial, false), Other, Other},
-		"a redirect":                {status(301), Other, Nobody},
+		"a redirect":                {status(301), None, Nobody},
 		"a gateway":                 {status(502), None, None},
 		"a closed port":             {func(http.ResponseWriter, *http.Request) {}, None, None},
 	} {
@@ -295,13 +295,21 @@ func TestMonitorIsOff(t *testing.T) {
 	}
 }
 
-func TestMonitorReportsNotFoundOrRedirectAtOwnURL(t *testing.T) {
+func TestOnlyTheAppsResponseAtOwnURLIsABypass(t *testing.T) {
 	c := load(t, "")
-	for name, web := range map[string]site{"not found": http.NotFound, "login redirect": redirect("/login")} {
-		var got string
-		m := &Monitor{Client: web.client(), Log: slog.New(slog.DiscardHandler), Probed: func(_ string, found Findings) { got = found.Bypass }}
-		if healthy := m.round(t.Context(), c); healthy || got == "" {
-			t.Errorf("%s: healthy = %v, bypass = %q", name, healthy, got)
+	for name, test := range map[string]struct {
+		web    site
+		bypass bool
+	}{
+		"not found":        {http.NotFound, true},
+		"a CDN's redirect": {redirect("https://www.shop.example/stripe/webhook"), false},
+		"a CDN's error":    {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(522) }, false},
+	} {
+		var got Findings
+		m := &Monitor{Client: test.web.client(), Log: slog.New(slog.DiscardHandler), Probed: func(_ string, found Findings) { got = found }}
+		m.round(t.Context(), c)
+		if bypass, unreachable := got.Bypass != "", got.Unreachable != ""; bypass != test.bypass || unreachable == test.bypass {
+			t.Errorf("%s: found %+v, want bypass = %v", name, got, test.bypass)
 		}
 	}
 }

@@ -27,7 +27,7 @@ const (
 	Unsure   Responder = "unsure"   // a different redirect or 404, from a web server or a handler
 	Other    Responder = "other"    // the probe bypassed the route
 	Blocked  Responder = "blocked"  // a firewall rejected the probe
-	None     Responder = "none"     // no response, or a gateway's 502, 503 or 504
+	None     Responder = "none"     // no response, a gateway's error, or a redirect at the public URL itself
 )
 
 // A Reply is the outcome of one probe.
@@ -82,7 +82,7 @@ func (r Reply) String() string {
 		return fmt.Sprintf("status %d, probably from a firewall", r.Status)
 	case r.By == Unsure:
 		return fmt.Sprintf("status %d, which differs from the response for a nonexistent path", r.Status)
-	case r.By == Nobody && r.Status/100 == 3:
+	case r.By != Other && r.Status/100 == 3:
 		return fmt.Sprintf("status %d, a redirect", r.Status)
 	case r.By == Nobody:
 		return fmt.Sprintf("status %d, the same as for a nonexistent path", r.Status)
@@ -174,7 +174,7 @@ func (p Prober) send(ctx context.Context, method string, origin *url.URL, target
 			reply.Replica = fmt.Sprintf("%.40s", seen[0])
 			reply.Stripped = slices.DeleteFunc(placeholders, func(name string) bool { return slices.Contains(seen, name) })
 		}
-	case reply.Status >= http.StatusBadGateway && reply.Status <= http.StatusGatewayTimeout:
+	case reply.Status >= http.StatusBadGateway: // CDNs use statuses up to 530
 		reply.By = None
 	}
 	return reply

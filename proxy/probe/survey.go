@@ -56,10 +56,13 @@ func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Varia
 	own := Result{Variant: routing.Variant{Target: p.Route.Pattern.Target(), Matched: true, Common: true}}
 	if at.Public {
 		own.Reply = p.Send(ctx, at.URL, own.Target)
-		if p.blocked(ctx, at, own.Variant, own.Reply) {
+		own.SiteResponds = own.By == None && p.Send(ctx, at.URL, "/"+nobody).By != None
+		switch {
+		case own.Status/100 == 3:
+			own.By = None // providers do not follow redirects
+		case p.blocked(ctx, at, own.Variant, own.Reply):
 			own.By = Blocked
 		}
-		own.SiteResponds = own.By == None && p.Send(ctx, at.URL, "/"+nobody).By != None
 	} else {
 		own.Reply = p.try(ctx, at, own.Variant)
 	}

@@ -27,7 +27,7 @@ type RejectedDelivery struct {
 // Limits on each route's list of rejected deliveries.
 const (
 	MaxRejected       = 100
-	rejectedRetention = 7 * 24 * time.Hour
+	RejectedRetention = 7 * 24 * time.Hour
 )
 
 // Forwarded reports whether oncegate tried to send the delivery to the app.
@@ -77,7 +77,7 @@ type acceptance struct {
 	payload lock.Digest
 }
 
-// pruneRejected removes the entries of s.Rejected that are older than rejectedRetention, or
+// pruneRejected removes the entries of s.Rejected that are older than RejectedRetention, or
 // whose event has a later delivery in accepted. It reports whether it removed any.
 func (s *Signals) pruneRejected(accepted []acceptance) bool {
 	before := len(s.Rejected)
@@ -93,7 +93,7 @@ func (s *Signals) pruneRejected(accepted []acceptance) bool {
 		if d.Key != "" {
 			acceptedAt = byKey[d.Key]
 		}
-		return acceptedAt.After(d.Last) || time.Since(d.Last) > rejectedRetention
+		return acceptedAt.After(d.Last) || time.Since(d.Last) > RejectedRetention
 	})
 	return len(s.Rejected) < before
 }

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 )
@@ -21,6 +22,9 @@ type Signals struct {
 	Verified  time.Time `json:"verified,omitzero"`
 	Accepted  time.Time `json:"accepted,omitzero"`
 	Unclaimed time.Time `json:"unclaimed,omitzero"`
+	// Arrived is the time of the last request that was verified or accepted. Unlike the fields
+	// above, it outlasts a change of the secrets.
+	Arrived time.Time `json:"arrived,omitzero"`
 	// Tested is the time of the last delivery from `oncegate send` that received a 2xx. Such
 	// deliveries affect no other field except Gateway and Agent.
 	Tested time.Time `json:"tested,omitzero"`
@@ -29,33 +33,28 @@ type Signals struct {
 	Succeeded time.Time   `json:"succeeded,omitzero"`
 	Types     []EventType `json:"types,omitempty"`
 
-	// These fields count the requests whose signature was wrong, was missing, or could not be
-	// checked. A valid signature resets the counts.
-	WrongSignatures   Streak `json:"wrong_signatures,omitzero"`
-	MissingSignatures Streak `json:"missing_signatures,omitzero"`
-	Unverifiable      Streak `json:"unverifiable,omitzero"`
-
-	// AllWrong and AllUnverifiable count the same requests, but a valid signature does not reset
-	// them.
-	AllWrong        Tally `json:"all_wrong,omitzero"`
-	AllUnverifiable Tally `json:"all_unverifiable,omitzero"`
-
-	// BadKeys counts the requests without a signature that were rejected because their event key
-	// was missing or belonged to another payload. An accepted delivery resets the count.
-	BadKeys Tally `json:"bad_keys,omitzero"`
-	// ReusedKeys counts only the latter, but an accepted delivery does not reset it.
-	ReusedKeys Tally `json:"reused_keys,omitzero"`
+	// Unverified counts the deliveries that were rejected and could have come from anyone.
+	Unverified DailyCount `json:"unverified,omitzero"`
+	// WrongSignatures counts the signatures in the provider's format that have not passed since the
+	// last valid one.
+	WrongSignatures Streak `json:"wrong_signatures,omitzero"`
 
 	Reruns     Tally `json:"reruns,omitzero"`     // attempts that followed an unknown outcome without anyone's approval
 	Exceptions Tally `json:"exceptions,omitzero"` // successful responses from a handler that threw an exception
 	Mismatches Tally `json:"mismatches,omitzero"` // accepted duplicates whose body differed unexpectedly
 	Unlocked   Tally `json:"unlocked,omitzero"`   // attempts that ran while another request held their object lock
+	// Swallowed counts the done events in which a call or a mail failed, by host or "mail".
+	Swallowed map[string]Tally `json:"swallowed,omitempty"`
+
+	// Reached is when a probe of the public URL last reached oncegate. SiteResponded is when one last
+	// got no response although another path did, which shows that this server can reach the site.
+	Reached       time.Time `json:"reached,omitzero"`
+	SiteResponded time.Time `json:"site_responded,omitzero"`
 
 	Gateway   Check `json:"gateway,omitzero"`    // fails if the upstream returned 502, 503 or 504
 	Agent     Check `json:"agent,omitzero"`      // fails if the PHP agent did not work
 	Bypass    Check `json:"bypass,omitzero"`     // fails if a probe bypassed oncegate
-	PublicURL Check `json:"public_url,omitzero"` // fails if a probe got no response
-	Blocked   Check `json:"blocked,omitzero"`    // fails if a firewall rejected a probe
+	PublicURL Check `json:"public_url,omitzero"` // fails if a probe reached neither oncegate nor the app
 	Headers   Check `json:"headers,omitzero"`    // fails if a probe lost its signature headers; the error lists them
 
 	// Trials shows whether an observed route is ready to be enforced.
@@ -94,6 +93,40 @@ func (t *Tally) merge(newer *Tally) {
 		}
 	}
 	t.Keys = t.Keys[max(0, len(t.Keys)-MaxKeys):]
+}
+
+// A DailyCount counts the occurrences of the last 24 hours, to the hour.
+type DailyCount struct {
+	Hours  map[int64]int `json:"hours,omitempty"` // by the start of the hour, in Unix seconds
+	Last   time.Time     `json:"last"`
+	Detail string        `json:"detail,omitempty"` // the latest error message
+}
+
+// Count returns the number of occurrences in the hours that began at most TallyPeriod ago.
+func (c *DailyCount) Count(now time.Time) (n int) {
+	for hour, count := range c.Hours {
+		if now.Sub(time.Unix(hour, 0)) <= TallyPeriod {
+			n += count
+		}
+	}
+	return n
+}
+
+func (c *DailyCount) merge(newer *DailyCount) {
+	if newer.Hours == nil {
+		return
+	}
+	if c.Hours == nil {
+		c.Hours = map[int64]int{}
+	}
+	for hour, count := range newer.Hours {
+		c.Hours[hour] += count
+	}
+	maps.DeleteFunc(c.Hours, func(hour int64, _ int) bool { return time.Since(time.Unix(hour, 0)) > TallyPeriod })
+	if !newer.Last.Before(c.Last) {
+		c.Last = newer.Last
+		c.Detail = newer.Detail
+	}
 }
 
 // A Sighting records that a replica responded to a probe.
@@ -173,6 +206,8 @@ func (s *Signals) merge(newer *Signals) {
 	secretsID, path := cmp.Or(newer.SecretsID, s.SecretsID), cmp.Or(newer.Path, s.Path)
 	if path != s.Path {
 		s.Succeeded = time.Time{} // the new path may lead to another handler
+		s.Arrived = time.Time{}
+		s.Reached = time.Time{}
 	}
 	if secretsID != s.SecretsID || path != s.Path {
 		// Results with the previous secrets or path do not show whether the new ones are right.
@@ -182,39 +217,31 @@ func (s *Signals) merge(newer *Signals) {
 		s.Accepted = time.Time{}
 		s.Tested = time.Time{}
 		s.WrongSignatures = Streak{}
-		s.MissingSignatures = Streak{}
-		s.Unverifiable = Streak{}
-		s.AllWrong = Tally{}
-		s.AllUnverifiable = Tally{}
-		s.BadKeys = Tally{}
+		s.Unverified = DailyCount{}
 	}
 	s.Verified = later(s.Verified, newer.Verified)
 	s.Accepted = later(s.Accepted, newer.Accepted)
 	s.Unclaimed = later(s.Unclaimed, newer.Unclaimed)
+	s.Arrived = later(s.Arrived, newer.Arrived)
+	s.Reached = later(s.Reached, newer.Reached)
+	s.SiteResponded = later(s.SiteResponded, newer.SiteResponded)
 	s.Tested = later(s.Tested, newer.Tested)
 	s.Succeeded = later(s.Succeeded, newer.Succeeded)
 	for _, t := range newer.Types {
 		s.addType(t)
 	}
 	s.WrongSignatures.merge(newer.WrongSignatures, s.Verified)
-	s.MissingSignatures.merge(newer.MissingSignatures, s.Verified)
-	s.Unverifiable.merge(newer.Unverifiable, s.Verified)
-	s.AllWrong.merge(&newer.AllWrong)
-	s.AllUnverifiable.merge(&newer.AllUnverifiable)
-	s.BadKeys.dropBefore(s.Accepted)
-	s.BadKeys.merge(&newer.BadKeys)
-	s.BadKeys.dropBefore(s.Accepted) // another replica may have accepted a delivery since
-	s.ReusedKeys.merge(&newer.ReusedKeys)
+	s.Unverified.merge(&newer.Unverified)
 	s.Reruns.merge(&newer.Reruns)
 	s.Exceptions.merge(&newer.Exceptions)
 	s.Mismatches.merge(&newer.Mismatches)
 	s.Unlocked.merge(&newer.Unlocked)
+	s.addSwallowed(newer.Swallowed)
 	s.Trials.merge(newer.Trials)
 	s.Gateway = s.Gateway.Merge(newer.Gateway)
 	s.Agent = s.Agent.Merge(newer.Agent)
 	s.Bypass = s.Bypass.Merge(newer.Bypass)
 	s.PublicURL = s.PublicURL.Merge(newer.PublicURL)
-	s.Blocked = s.Blocked.Merge(newer.Blocked)
 	s.Headers = s.Headers.Merge(newer.Headers)
 	if newer.Stranger.At.After(s.Stranger.At) {
 		s.Stranger = newer.Stranger
@@ -249,7 +276,7 @@ func (r Registry) Signals(ctx context.Context, names []string) (map[string]Signa
 // empty if the probe reached oncegate.
 func (r Registry) RecordProbe(ctx context.Context, route, bypass string) error {
 	return update(ctx, r, signalsKind+route, Retention, func(s *Signals) bool {
-		s.merge(&Signals{Bypass: NewCheck(bypass), PublicURL: NewCheck(""), Blocked: NewCheck("")})
+		s.merge(&Signals{Bypass: NewCheck(bypass), PublicURL: NewCheck(""), Reached: time.Now().UTC()})
 		return true
 	})
 }

@@ -93,27 +93,24 @@ func signalsOf(o *outcome.Outcome, now time.Time) (s Signals) {
 
 // noteDelivery records whether the delivery was verified and accepted.
 func (s *Signals) noteDelivery(o *outcome.Outcome, now time.Time) {
-	failure := Streak{Count: 1, First: now, Last: now, Detail: outcome.Cut(o.Detail)}
-	switch o.Signature {
-	case outcome.SignatureValid:
+	result := cmp.Or(o.Rejection, o.Result)
+	rejected := func(detail string) {
+		s.Unverified = DailyCount{Hours: map[int64]int{now.Truncate(time.Hour).Unix(): 1}, Last: now, Detail: detail}
+	}
+	switch {
+	case o.Signature == outcome.SignatureValid:
 		s.Verified = now
-	case outcome.SignatureWrong:
-		s.WrongSignatures = failure
-		s.AllWrong.Streak = failure
-	case outcome.SignatureMissing:
-		s.MissingSignatures = failure
-	case outcome.SignatureUnverifiable:
-		s.Unverifiable = failure
-		s.AllUnverifiable.Streak = failure
+	case o.Signature == outcome.SignatureMissing:
+		rejected(outcome.Cut(o.Detail))
+	case o.Signature != 0:
+		rejected(outcome.Cut(o.Detail))
+		s.WrongSignatures = Streak{Count: 1, First: now, Last: now, Detail: outcome.Cut(o.Detail)}
+	case result == outcome.Unkeyed:
+		rejected("no event key")
+	case result == outcome.Mismatch:
+		rejected("the key of another event")
 	}
-	badKey := o.Result == outcome.Unkeyed || o.Result == outcome.Mismatch
-	if badKey && o.Signature != outcome.SignatureValid {
-		s.BadKeys.Streak = Streak{Count: 1, First: now, Last: now, Detail: string(o.Result)}
-		if o.Result == outcome.Mismatch {
-			s.ReusedKeys = s.BadKeys
-		}
-	}
-	switch result := cmp.Or(o.Rejection, o.Result); {
+	switch {
 	case result.Rejected():
 	case result == outcome.Unclaimed, o.Lost:
 		if o.Verified {
@@ -121,6 +118,9 @@ func (s *Signals) noteDelivery(o *outcome.Outcome, now time.Time) {
 		}
 	case o.Key != "", result == outcome.Fresh: // a notification has no key
 		s.Accepted = now
+	}
+	if o.Remote.IsValid() || !s.Verified.IsZero() { // not an attempt with a stored request
+		s.Arrived = later(s.Verified, s.Accepted)
 	}
 }
 
@@ -165,6 +165,8 @@ func (s *Signals) noteEvent(o *outcome.Outcome, now time.Time) {
 		t.Failed = now
 		if o.Attempt <= 1 {
 			t.NewFailures = Streak{Count: 1, First: now, Last: now}
+		} else if o.FailingFor+o.Upstream >= StuckAfter {
+			t.Stuck = now
 		}
 	case o.Result == outcome.Fresh, o.Result == outcome.Observed && o.Key != "" && appStatus(o)/100 == 2:
 		s.Succeeded = now
@@ -191,9 +193,17 @@ func (s *Signals) noteDoubts(o *outcome.Outcome, now time.Time) {
 	if o.Mismatch && !o.Result.Rejected() {
 		s.Mismatches = Tally{once, []string{outcome.Cut(o.Key)}}
 	}
-	if a := o.Agent; o.Result == outcome.Fresh && a != nil && a.Exception != nil && !a.Earlier {
+	a := o.Agent
+	switch {
+	case o.Result != outcome.Fresh, a == nil, a.Earlier:
+	case a.Exception != nil:
 		s.Exceptions = Tally{once, []string{outcome.Cut(o.Key)}}
 		s.Exceptions.Detail = a.Exception.String()
+	default:
+		for target, step := range swallowed(a.Steps) {
+			once.Detail = step.String()
+			s.addSwallowed(map[string]Tally{target: {once, []string{outcome.Cut(o.Key)}}})
+		}
 	}
 }
 

@@ -12,12 +12,16 @@ const AllTypes = ""
 // MaxTypes limits the number of event types that are tracked for one route.
 const MaxTypes = 64
 
+// StuckAfter is how long after its first failure an event must fail again to count as stuck.
+const StuckAfter = time.Hour
+
 // An EventType records when the events of one type succeeded and failed. An app responds with a
 // success to the types that it ignores, so one type's success proves nothing about another.
 type EventType struct {
 	Name      string    `json:"name"`
 	Succeeded time.Time `json:"succeeded,omitzero"` // the latest success
 	Failed    time.Time `json:"failed,omitzero"`    // the latest failure, which may be a retry
+	Stuck     time.Time `json:"stuck,omitzero"`     // the latest failure of a stuck event that has a claim
 	// NewFailures counts the failed first attempts since Succeeded. An event that has been
 	// failing since before then has a problem of its own.
 	NewFailures Streak `json:"new_failures,omitzero"`
@@ -33,6 +37,7 @@ func (s *Signals) addType(newer EventType) {
 	}
 	t.Succeeded = later(t.Succeeded, newer.Succeeded)
 	t.Failed = later(t.Failed, newer.Failed)
+	t.Stuck = later(t.Stuck, newer.Stuck)
 	t.NewFailures.merge(newer.NewFailures, t.Succeeded)
 	if len(s.Types) == MaxTypes {
 		i := max(0, slices.IndexFunc(s.Types, func(t EventType) bool { return t.NewFailures.Count == 0 }))

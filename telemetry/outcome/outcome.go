@@ -62,6 +62,9 @@ type Outcome struct {
 	// delivery, or zero if that is unknown.
 	Duplicate bool
 	Age       time.Duration
+	// FailingFor is the time from the event's first failure to the start of this attempt. It is zero
+	// for a first attempt.
+	FailingFor time.Duration
 	// Differs is true if the payload differs from the one recorded in the claim.
 	Differs bool
 	// Mismatch is true if the payload differs and the route does not expect that. It

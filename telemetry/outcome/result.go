@@ -67,7 +67,7 @@ type Signature uint8
 const (
 	SignatureValid        Signature = iota + 1
 	SignatureWrong                  // in the provider's format, but wrong or expired
-	SignatureMissing                // absent, or not in the provider's format
+	SignatureMissing                // absent or not in the provider's format, in a request that has a body or a query
 	SignatureUnverifiable           // in the provider's format, but rejected before it could be checked
 )
 

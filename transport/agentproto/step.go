@@ -28,6 +28,7 @@ const (
 	StepRolledBack StepResult = "rolled_back" // the step was undone
 	StepDone       StepResult = "done"        // the step took effect outside the database
 	StepRejected   StepResult = "rejected"    // the other side refused the step
+	StepNotSent    StepResult = "not_sent"    // a mail did not leave, because its server refused the connection
 	StepUncertain  StepResult = "uncertain"   // the step may or may not have taken effect
 	StepFailed     StepResult = "failed"      // a read did not succeed
 	StepStarted    StepResult = "started"     // the agent sees only the start of such a step
@@ -41,7 +42,7 @@ type Step struct {
 	Kind       StepKind   `json:"kind"`                 // write, call, read, mail, job or other
 	Verb       string     `json:"verb,omitempty"`       // the SQL verb or HTTP method
 	Name       string     `json:"name"`                 // the table, host or class, or a fixed phrase for the kind other
-	Result     StepResult `json:"result"`               // saved, rolled_back, done, rejected, uncertain, failed (a read) or started (the result is not observed)
+	Result     StepResult `json:"result"`               // saved, rolled_back, done, rejected, not_sent, uncertain, failed (a read) or started (the result is not observed)
 	Connection string     `json:"connection,omitempty"` // the database connection of a write, unless it is the default one
 	Reason     string     `json:"reason,omitempty"`     // the reason for the result, such as "status 401" or "timed out"
 	Rows       int        `json:"rows,omitempty"`       // the total number of rows that a write changed, if known
@@ -78,9 +79,9 @@ func (s Step) String() string {
 	return fmt.Sprintf("%s (%s: %s)", s.Action(), s.Result, s.Reason)
 }
 
-// Failed reports whether the step was rejected, failed or has an uncertain result.
+// Failed reports whether the step was rejected or not sent, failed, or has an uncertain result.
 func (s Step) Failed() bool {
-	return s.Result == StepRejected || s.Result == StepUncertain || s.Result == StepFailed
+	return s.Result == StepRejected || s.Result == StepNotSent || s.Result == StepUncertain || s.Result == StepFailed
 }
 
 // TookEffect reports whether the step is known to have changed something.

@@ -130,7 +130,7 @@ func (m *monitor) observeWarnings(observe telemetry.HealthObserver) {
 		return
 	}
 	for _, r := range report.Routes {
-		observe(r.Name, string(health.KindSignatures), 0) // as in observeFailures
+		observe(r.Name, string(health.KindUnverified), 0) // as in observeFailures
 	}
 	for _, p := range report.Notifiable() {
 		if p.Warning {

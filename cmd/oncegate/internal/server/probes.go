@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -16,7 +17,7 @@ func (s *service) startProbes() {
 	// Use the engine's configuration rather than s.current, because only the engine's shows
 	// which routes an operator has switched off.
 	current := func() *config.Config { return s.engine.Table().Config }
-	m := &probe.Monitor{Config: current, SharesStore: s.sharesStore, Probed: s.probed, Client: probe.NewClient(probeTimeout), Log: s.log}
+	m := &probe.Monitor{Config: current, SharesStore: s.sharesStore, Probed: s.probed, Reached: s.reached, Client: probe.NewClient(probeTimeout), Log: s.log}
 	s.work.Go(func() { m.Run(s.shutdown) })
 }
 
@@ -29,14 +30,22 @@ func (s *service) sharesStore(ctx context.Context, replica string) bool {
 	return found || err != nil
 }
 
+func (s *service) reached(route string) {
+	s.fleet.signals.Add(route, &fleet.Signals{PublicURL: fleet.NewCheck(""), Reached: time.Now().UTC()})
+}
+
 func (s *service) probed(route string, found probe.Findings) {
-	signals := fleet.Signals{PublicURL: fleet.NewCheck(found.Unreachable), Blocked: fleet.NewCheck(found.Blocked)}
+	signals := fleet.Signals{PublicURL: fleet.NewCheck(cmp.Or(found.Unreachable, found.Blocked))}
 	// If the site did not respond at all and no probe bypassed oncegate, keep the previous
 	// bypass result. An unanswered probe does not show that a bypass was fixed.
 	if found.Bypass != "" || found.Unreachable == "" || found.SiteResponds {
 		signals.Bypass = fleet.NewCheck(found.Bypass)
 	}
+	if found.SiteResponds {
+		signals.SiteResponded = time.Now().UTC()
+	}
 	if found.Reached {
+		signals.Reached = time.Now().UTC()
 		signals.Headers = fleet.NewCheck(found.Stripped)
 	}
 	if found.Stranger != "" {
