@@ -168,7 +168,7 @@ func (svc *Service) storedRequest(ctx context.Context, w *decision.Decision) (re
 // resend applies the decisions, which let the events of one stored request run again, and
 // sends the request to the app once if any decision succeeds. It returns their
 // outcomes. The attempt continues if the operator disconnects, and is limited by the route's
-// upstream_timeout.
+// app_limit.
 func (svc *Service) resend(ctx context.Context, req *Decision, request []byte, decisions []decision.Decision) []Outcome {
 	outcomes := make([]Outcome, len(decisions))
 	forward := sync.OnceValues(func() (Run, error) {

@@ -111,14 +111,12 @@ type JobScope struct {
 	OnUnknown config.UnknownPolicy `json:"on_unknown"` // retry or hold
 	AppLimit  float64              `json:"app_limit"`  // the longest that a job may run, in seconds
 	Retention float64              `json:"retention"`  // how long a settled claim is kept, in seconds
-	Paused    bool                 `json:"paused"`     // claims_paused is set, so no job can start
 }
 
 // JobScopes returns the configured scopes of the claims API.
 func (svc *Service) JobScopes() (scopes []JobScope) {
-	claims := &svc.Settings().Claims
-	for _, s := range claims.Scopes {
-		scopes = append(scopes, JobScope{s.Name, s.OnUnknown, s.Policy.AppLimit.Seconds(), s.Policy.Retention.Seconds(), claims.Paused})
+	for _, s := range svc.Settings().Claims.Scopes {
+		scopes = append(scopes, JobScope{s.Name, s.OnUnknown, s.Policy.AppLimit.Seconds(), s.Policy.Retention.Seconds()})
 	}
 	return scopes
 }

@@ -23,7 +23,6 @@ func (c *Config) WithRoutesOff(names []string) *Config {
 		if slices.Contains(names, r.Name) {
 			off := *r
 			off.Mode = ModeOff
-			off.WhenVerified = false
 			off.Inbox.On = false
 			switched.Routes[i] = &off
 		}

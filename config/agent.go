@@ -93,8 +93,6 @@ func (l *loader) checkRouteAgent(field string, r *Route) {
 			"set agent: off on this route")
 	case r.Agent == agentproto.Track:
 		// Tracking rolls nothing back, so it needs neither retries nor a claim for every delivery.
-	case r.WhenVerified:
-		l.errorf(at, "cannot be used with mode: when-verified, which forwards unsigned deliveries without a transaction; use mode: enforce or inbox")
 	case synchronous && r.NeverRetries, synchronous && slices.Contains(retries.Final, "any response"):
 		l.errorf(at, "requires mode: inbox, because this provider does not retry, so an event that is rolled back would be lost")
 	case synchronous && retries.OneEventDisables:

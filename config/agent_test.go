@@ -36,7 +36,6 @@ func TestTransactionCombinations(t *testing.T) {
 		{"batch", route(own + "each: /events"), "cannot be used with batches", ""},
 		{"latest", route("provider: mollie-classic"), "cannot be used with run: latest", ""},
 		{"unsigned caller", route("provider: idempotency-key, caller: {header: Authorization}"), "has the caller setting", ""},
-		{"when-verified", route(secret + "provider: stripe, mode: when-verified"), "forwards unsigned deliveries", ""},
 		{"missing key forwarded", route(own + "on_missing_key: forward"), "set on_missing_key: reject", ""},
 		{"outage forwarded", route(own) + "on_store_outage: forward", "set on_store_outage: reject", ""},
 		{"overload forwarded", route(own + "on_overload: forward"), "set on_overload: reject", ""},
@@ -106,7 +105,7 @@ func TestAgentKeyIsRequiredOnlyIfUsed(t *testing.T) {
 }
 
 func TestTrackingKeepsTheRoutesSettings(t *testing.T) {
-	for _, settings := range []string{"provider: stripe", "provider: github", "provider: shopify", "provider: stripe, mode: when-verified"} {
+	for _, settings := range []string{"provider: stripe", "provider: github", "provider: shopify"} {
 		load := func(mode string) *Route {
 			t.Helper()
 			yaml := fmt.Sprintf("routes: {a: {path: /a, secrets: whsec_5d41402abc4b2a76b9719d911017c592, agent: %s, %s}}", mode, settings)

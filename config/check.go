@@ -50,9 +50,6 @@ func (l *loader) checkRoute(c *Config, field string, r *Route, given strictyaml.
 	if r.SenderTimeout > 0 && r.Wait > r.SenderTimeout && valid("wait") {
 		l.warn(field+"wait", "%s is longer than the provider waits for a response (%s), so a duplicate can time out; lower it or remove it", readable(r.Wait), readable(r.SenderTimeout))
 	}
-	if r.AppLimit > 0 && r.UpstreamTimeout > r.AppLimit && valid("upstream_timeout", "app_limit") {
-		l.errorf(field+"upstream_timeout", "%s is longer than app_limit (%s); lower it, or raise app_limit if the app can run that long", readable(r.UpstreamTimeout), readable(r.AppLimit))
-	}
 	if valid("lease", "store_timeout") {
 		l.checkLease(c, field+"lease", r.Lease)
 	}

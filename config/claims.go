@@ -30,7 +30,6 @@ type claimsTokenSpec struct {
 type Claims struct {
 	// Addresses are unix:/path, or host:port on loopback.
 	Addresses []string
-	Paused    bool
 	Scopes    []Scope // sorted by name
 	Tokens    []ClaimsToken
 	// Users maps the user IDs of Unix socket clients to the scopes that they may use.
@@ -68,7 +67,7 @@ func (l *loader) compileClaims(c *Config) (api Claims) {
 		}
 		return api
 	}
-	api = Claims{Addresses: l.top.Claims, Paused: value(l.top.ClaimsPaused), Scopes: l.compileScopes(c)}
+	api = Claims{Addresses: l.top.Claims, Scopes: l.compileScopes(c)}
 	if len(api.Addresses) == 0 {
 		api.Addresses = []string{defaultClaimsAddress}
 	}

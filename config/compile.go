@@ -50,7 +50,6 @@ func (l *loader) compile() *Config {
 	c.PublicURL = l.publicURL()
 	c.ProbeInterval, c.ProbeURLs = l.probes()
 	c.Notify = l.channels()
-	c.Staging = value(l.top.Staging)
 	c.TrustedProxies = l.trustedProxies()
 	c.ProxyProtocol = value(l.top.ProxyProtocol)
 	if c.ProxyProtocol && len(l.top.TrustedProxies) == 0 {

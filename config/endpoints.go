@@ -42,7 +42,7 @@ func (l *loader) endpointConflict(a, b *Route) string {
 		if !queriesDiffer {
 			return "routes that verify nothing need different queries, such as path: /hook?shop=2"
 		}
-	case a.Verifier == nil, b.Verifier == nil, a.WhenVerified, b.WhenVerified:
+	case a.Verifier == nil, b.Verifier == nil:
 		return "both must require a signature, because anyone could otherwise reach the handler through the one that does not"
 	case a.Verifier.Overlaps(b.Verifier) && !signedURLsDiffer:
 		return "both accept the same signatures, so a captured delivery could run again on the other route; give each endpoint its own secret"

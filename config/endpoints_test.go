@@ -43,7 +43,6 @@ func TestRoutesOnOneURL(t *testing.T) {
 		{"one account", pubsub, "?v=2", pubsub, same},
 		{"one password and own secrets", login + firstSecret, "", login + secondSecret, ""},
 		{"only one verifies", stripe, "?v=2", open, "must require a signature"},
-		{"one accepts unsigned requests", stripe + ", mode: when-verified", "", second, "must require a signature"},
 		{"neither verifies", open, "?v=2", open, ""},
 		{"nothing separates them", open, "", open, "different queries"},
 		{"a token in the query", stripe, "?t=a", "verify: {token: true, query: t}, key: {json: /id}, secrets: " + secondSecret, "used for verification"},

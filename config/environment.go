@@ -22,7 +22,6 @@ type envSettings struct {
 	ProbeInterval          string   `env:"PROBE_INTERVAL" yaml:"probe_interval"`
 	ProbeURLs              []string `env:"PROBE_URLS" yaml:"probe_urls"`
 	Notify                 []string `env:"NOTIFY" yaml:"notify"`
-	Staging                string   `env:"STAGING" yaml:"staging"`
 	TrustedProxies         []string `env:"TRUSTED_PROXIES" yaml:"trusted_proxies"`
 	ProxyProtocol          string   `env:"PROXY_PROTOCOL" yaml:"proxy_protocol"`
 	MaxInFlightBytes       string   `env:"MAX_IN_FLIGHT_BYTES" yaml:"max_in_flight_bytes"`
@@ -35,7 +34,6 @@ type envSettings struct {
 	AgentKeyFile           string   `env:"AGENT_KEY_FILE" yaml:"agent_key_file"`
 	ProvidersDir           string   `env:"PROVIDERS_DIR" yaml:"providers_dir"`
 	Claims                 []string `env:"CLAIMS" yaml:"claims"`
-	ClaimsPaused           string   `env:"CLAIMS_PAUSED" yaml:"claims_paused"`
 
 	Mode               string   `env:"MODE" yaml:"mode"`
 	OnUnknown          string   `env:"ON_UNKNOWN" yaml:"on_unknown"`
@@ -51,7 +49,6 @@ type envSettings struct {
 	OnMissingKey       string   `env:"ON_MISSING_KEY" yaml:"on_missing_key"`
 	OnStoreOutage      string   `env:"ON_STORE_OUTAGE" yaml:"on_store_outage"`
 	OnOverload         string   `env:"ON_OVERLOAD" yaml:"on_overload"`
-	UpstreamTimeout    string   `env:"UPSTREAM_TIMEOUT" yaml:"upstream_timeout"`
 	MaxStoredResponse  string   `env:"MAX_STORED_RESPONSE" yaml:"max_stored_response"`
 	Redact             []string `env:"REDACT" yaml:"redact"`
 	ReplayHeaders      []string `env:"REPLAY_HEADERS" yaml:"replay_headers"`

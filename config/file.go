@@ -109,9 +109,6 @@ type topLevel struct {
 	//
 	// Example: https://hooks.slack.com/services/T000/B000/XXXX
 	Notify []string `yaml:"notify"`
-	// Marks the app as a test copy. This allows `oncegate send --scan` to send it events that
-	// take effect.
-	Staging *bool `yaml:"staging"`
 	// The IP addresses or CIDR ranges of the proxies in front of oncegate. Their
 	// `X-Forwarded-*` and `X-Real-IP` headers are trusted and passed to the app. For all
 	// other clients, oncegate replaces these headers. If the list is empty, oncegate trusts
@@ -228,9 +225,6 @@ type topLevel struct {
 	//
 	// Example: {workers: {token: "${CLAIMS_TOKEN}", scopes: [jobs/*]}}
 	ClaimsTokens map[string]claimsTokenSpec `yaml:"claims_tokens"`
-	// Stops the claims API from starting new attempts, so Laravel's workers take no new
-	// jobs. Running attempts can still finish.
-	ClaimsPaused *bool `yaml:"claims_paused"`
 
 	policySpec `yaml:",inline"`
 }

@@ -207,8 +207,7 @@ func (l *loader) standIn(c *Config, r *Route) *Route {
 		Statuses: r.Statuses, EmptyErrorBody: r.EmptyErrorBody,
 		Upstream: r.Upstream, Mode: ModeOff, Disabled: true,
 	}
-	// A route that accepts unsigned requests also lets page views through.
-	s.WhenVerified = r.WhenVerified || r.verifiesNothing
+	s.verifiesNothing = r.verifiesNothing // such a route lets page views through
 	enforces := func(other *Route) bool {
 		return other.Mode != ModeObserve && other.Mode != ModeOff && overlap(r.Pattern, other.Pattern)
 	}

@@ -246,7 +246,7 @@ func (l *loader) checkBypasses(r *Route) {
 				"for them, move the query to the path, such as path: /stripe/webhook?version=2")
 		}
 	}
-	if r.Path == "/" && len(r.Pattern.Match) == 0 && r.Verifier != nil && !r.WhenVerified && !r.AlsoPage {
+	if r.Path == "/" && len(r.Pattern.Match) == 0 && r.Verifier != nil && !r.AlsoPage {
 		l.warn(field+".also_page", "is not set, so visitors cannot open the home page; set also_page: true if the app has one")
 	}
 	switch {

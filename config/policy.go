@@ -32,12 +32,14 @@ type Policy struct {
 	// Example: 10
 	MaxUnknownAttempts int `yaml:"max_unknown_attempts" range:"0 1000000"`
 	// The longest time that the app can spend on one request or job, including time in its
-	// queue. If an attempt gets no response, oncegate starts no other attempt of that event
-	// until this time has passed. A scope must set its own value.
+	// queue. oncegate waits this long for the response. If the connection breaks earlier,
+	// oncegate starts no other attempt of that event until this time has passed. A scope must
+	// set its own value.
 	//
 	// For PHP-FPM, use `request_terminate_timeout` plus a third, because PHP-FPM can enforce
 	// it that late. Add the time that a request can wait for a free worker; `oncegate doctor`
 	// suggests a value. Set 0 only if the app stops working when the connection closes.
+	// oncegate then waits 120 seconds for the response.
 	//
 	// Example: 400s
 	AppLimit time.Duration `yaml:"app_limit" default:"120s" range:"0s 1d"`
@@ -128,11 +130,6 @@ type Policy struct {
 	// Default: `forward` if the provider never retries and the route is not an inbox,
 	// otherwise `reject`
 	OnOverload Fallback `yaml:"on_overload" oneof:"reject forward" in:"top route"`
-	// How long an attempt waits for the app's response. It must not exceed `app_limit`.
-	//
-	// Default: `app_limit`, or `120s` if that is 0
-	// Example: 30s
-	UpstreamTimeout time.Duration `yaml:"upstream_timeout" range:"1ms 1d" in:"top route"`
 	// The largest response body that is stored for replay. For a larger response, only the
 	// status and headers are stored. Set 0 to store no bodies.
 	//
@@ -172,15 +169,12 @@ type policySpec struct {
 	//     duplicates.
 	//   - inbox: Verify and store the event, respond immediately, and deliver it to the app
 	//     in the background.
-	//   - when-verified: Work like `enforce`, but forward deliveries that have no signature
-	//     or no event key without a claim. For a payment provider, this value applies only
-	//     if it is set on the route.
 	//   - observe: Forward every delivery, count the duplicates and record verified successes.
 	//   - off: Pass all requests through, as if the route did not exist.
 	//
 	// Some presets default to `observe` because enforcing them is unsafe. To override that,
 	// set the mode on the route.
-	Mode *string `yaml:"mode" default:"enforce" oneof:"enforce inbox when-verified observe off" in:"top route"`
+	Mode *string `yaml:"mode" default:"enforce" oneof:"enforce inbox observe off" in:"top route"`
 
 	Policy `yaml:",inline"`
 
@@ -262,13 +256,17 @@ func (l *loader) mergePolicy(p, defaults policySpec) policySpec {
 const (
 	// defaultWait is how long a duplicate waits for the running attempt if the provider's
 	// timeout is not known. It is 80% of 5s, a typical short timeout.
-	defaultWait            = 4 * time.Second
-	defaultUpstreamTimeout = 120 * time.Second
+	defaultWait = 4 * time.Second
 	// inboxKeepsDone is how long an inbox event keeps its request by default after it is
 	// done. If the app returned a 2xx without handling the event, an operator has this long
 	// to notice and retry it.
 	inboxKeepsDone = 3 * day
 )
+
+// UpstreamTimeout returns how long oncegate waits for the app's response to a delivery.
+func (p *Policy) UpstreamTimeout() time.Duration {
+	return cmp.Or(p.AppLimit, 120*time.Second)
+}
 
 // completePolicy sets the policies whose defaults depend on the route's other settings.
 // given names the settings that were chosen on the route, in its preset or at the top level.
@@ -285,7 +283,6 @@ func (r *Route) completePolicy(spec routeSpec, given strictyaml.Given) {
 	if !given["wait"] {
 		r.Wait = cmp.Or(r.longestWait(), defaultWait)
 	}
-	r.UpstreamTimeout = cmp.Or(r.UpstreamTimeout, r.AppLimit, defaultUpstreamTimeout)
 
 	r.Redact = slices.Concat(r.Redact, digestedHeaders(r.keyedBy.Key), r.Verifier.Credentials())
 	r.ReplayHeaders = slices.Clone(r.ReplayHeaders)

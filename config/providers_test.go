@@ -32,7 +32,6 @@ func TestProviderFileErrors(t *testing.T) {
 		"statuses: {busy: 200}":                 "statuses.busy: must be between 400 and 599",
 		"on_overload: foward":                   "on_overload: must be one of reject, forward", //nolint:misspell // on purpose
 		"mode: off":                             "mode: must be one of",
-		"mode: when-verified\npayments: true":   "mode: when-verified forwards unsigned requests",
 		"secondary_key: {json: id}":             "secondary_key[0].json: ",
 		"handshakes: {name: a, unsigned: true}": "handshakes[0].when: is missing",
 		"methods: [post]":                       "methods[0]: must be an uppercase HTTP method",
@@ -104,7 +103,7 @@ key_signed: true
 compare_method_and_url: true
 empty_error_body: true
 `
-	const text = "upstream: http://127.0.0.1:1\nmode: when-verified\nproviders_dir: own\nroutes: {a: {path: /a, provider: acme}}"
+	const text = "upstream: http://127.0.0.1:1\nproviders_dir: own\nroutes: {a: {path: /a, provider: acme}}"
 	c, err := Load(withProviders(t, text, map[string]string{"acme.yaml": sender}))
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +111,6 @@ empty_error_body: true
 	r := c.Routes[0]
 	for name, field := range map[string]struct{ got, want bool }{
 		"Payments":             {r.Payments, true},
-		"WhenVerified":         {r.WhenVerified, false},
 		"KeySigned":            {r.KeySigned, true},
 		"MismatchCoversTarget": {r.MismatchCoversTarget, true},
 		"EmptyErrorBody":       {r.EmptyErrorBody, true},

@@ -82,8 +82,6 @@ type queueSpec struct {
 	// Default: `1h`
 	// Example: 10m
 	UnblockAfter *time.Duration `yaml:"unblock_after" range:"1ms 300d"`
-	// Stops receiving messages and starting attempts.
-	Paused bool `yaml:"paused"`
 
 	handlerSpec `yaml:",inline"`
 	policySpec  `yaml:",inline"`
@@ -97,7 +95,6 @@ type Queue struct {
 	Consumer
 	Host, ContentType string
 	Signer            *verify.Verifier // nil if requests are not signed
-	Paused            bool
 }
 
 // Consumer contains the settings of a queue's consumer. If a reload changes any of them, the
@@ -142,7 +139,7 @@ func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 		if l.isUndecodable(field) {
 			continue
 		}
-		q := &Queue{Route: &Route{Name: name, Mode: ModeEnforce, Methods: []string{"POST"}}, Paused: spec.Paused}
+		q := &Queue{Route: &Route{Name: name, Mode: ModeEnforce, Methods: []string{"POST"}}}
 		l.checkSettings(field+".", onQueue, &spec)
 		l.queuePolicies(c, field, spec, q)
 		l.queueConsumer(c, field, spec, q)
@@ -183,9 +180,6 @@ func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue
 	route := routeSpec{handlerSpec: spec.handlerSpec, policySpec: spec.policySpec}
 	policy := l.mergePolicy(spec.policySpec, givenPolicy(queueDefaults))
 	q.Policy = policy.Policy
-	if spec.Given["app_limit"] {
-		q.UpstreamTimeout = spec.AppLimit
-	}
 	q.KeyedByMessageID = len(spec.Key) == 0
 	if q.KeyedByMessageID {
 		route.Key = []keyextract.Selector{{Header: delivery.MessageHeader}}

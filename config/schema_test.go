@@ -83,7 +83,7 @@ func TestSchema(t *testing.T) {
 	validate := func(t *testing.T, text string) error { return schema.Validate(schematest.FromYAML(t, []byte(text))) }
 
 	examples := exampleConfigs(t)
-	examples["short forms"] = []string{"mode: ${MODE}\nlease: ${LEASE}\nstaging: ${STAGING}\napp_limit: 0\nmax_body: 1024\nredact: []"}
+	examples["short forms"] = []string{"mode: ${MODE}\nlease: ${LEASE}\nproxy_protocol: ${PROXY_PROTOCOL}\napp_limit: 0\nmax_body: 1024\nredact: []"}
 	for name, texts := range examples {
 		t.Run("accepts "+name, func(t *testing.T) {
 			for _, text := range texts {
@@ -101,7 +101,7 @@ func TestSchema(t *testing.T) {
 		{"on_unknown: @", "hold", "held"},
 		{"lease: @", "30s", "30"},
 		{"max_body: @", "5MiB", "5mb"},
-		{"staging: @", "true", "sure"},
+		{"probe_exact_url: @", "true", "sure"},
 		{"store: {@: sqlite}", "url", "uri"},
 		{"routes: {a: {@: x}}", "secrets", "secret"},
 		{"routes: {a: {mode: @}}", "enforce", "enforced"},

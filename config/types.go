@@ -56,7 +56,6 @@ type Config struct {
 	// AgentKey may be nil if no route or queue uses the agent. It is never printed.
 	AgentKey agentproto.Key `json:"-"`
 
-	Staging       bool          // `oncegate send --scan` is allowed
 	ProbeInterval time.Duration // 0 disables probes
 	Notify        []Channel
 	ProbeURLs     []*url.URL // scheme and host only
@@ -139,10 +138,7 @@ type Route struct {
 	Methods  []string
 	Mode     Mode
 	Upstream Upstream
-	// WhenVerified is true if unsigned deliveries are forwarded without a claim instead of
-	// rejected. Mode is then ModeEnforce.
-	WhenVerified bool
-	Inbox        Inbox
+	Inbox    Inbox
 	// Ordering contains the lock and run settings. It is nil if neither is
 	// set.
 	Ordering *Ordering
@@ -209,7 +205,7 @@ type Route struct {
 
 // RequiresSignature reports whether the route's events must be signed when it is enforced.
 func (r *Route) RequiresSignature() bool {
-	return (r.Verifier != nil || r.lacksSecrets || r.Disabled) && !r.WhenVerified
+	return r.Verifier != nil || r.lacksSecrets || r.Disabled && !r.verifiesNothing
 }
 
 // NeverStoresRequests reports whether the route stores no requests, even for events whose

@@ -193,31 +193,3 @@ func (m markerReader) Ask(ctx context.Context, q lock.Question) (lock.Answer, er
 	}
 	return o.Answer(q.Claim), nil
 }
-
-// Scan runs the signed delivery d in a transaction that the PHP agent treats as failed. It
-// returns the HTTP status of the handler's response, and an outcome that lists the loaded PHP
-// files whose effects the agent could not detect. It needs no Engine and no store.
-//
-// Effects outside the transaction really happen, so call Scan only for a staging app.
-func Scan(ctx context.Context, c *config.Config, r *config.Route, d *delivery.Delivery) (o *agentproto.Outcome, status int, err error) {
-	app, err := forward.New(forward.Upstream(r.Upstream), forward.Options{Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		return nil, 0, err
-	}
-	defer app.Close()
-	a := newAgent(c, r, app)
-
-	t := agentproto.NewTicket(agentproto.Run, c.Namespace, r.Scope, r.UpstreamTimeout)
-	t.SetRequest(d.Method, d.Target, d.Body)
-	// A run with a detected effect leaves a marker. Use a key that no event has, so that the
-	// marker blocks neither the real event nor another scan.
-	t.SetEvent("scan/"+t.Nonce, 0)
-	t.Multipart = isMultipart(d.Header)
-	t.Success = [][2]int{}          // no status commits
-	t.Mode = agentproto.Transaction // even on a route that only tracks, so that the writes are rolled back
-	t.Scan = true
-
-	ctx, cancel := context.WithTimeout(ctx, r.UpstreamTimeout)
-	defer cancel()
-	return a.exchange(ctx, t, d)
-}

@@ -52,7 +52,7 @@ type Route struct {
 	// finishHeader makes the last changes to the headers of a request to the app.
 	finishHeader func(http.Header, *delivery.Delivery) error
 	// claimed and unclaimed provide the contexts of requests to the app with and without a
-	// claim. The contexts end after upstream_timeout, or at shutdown.
+	// claim. The contexts end after the route's UpstreamTimeout, or at shutdown.
 	claimed, unclaimed *deadline.Shared
 }
 
@@ -116,8 +116,8 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 		Policy:       policyOf(configured),
 		proxies:      t.Config.Proxies(),
 		finishHeader: func(http.Header, *delivery.Delivery) error { return nil },
-		claimed:      deadline.New(e.gate.Context(), configured.UpstreamTimeout),
-		unclaimed:    deadline.New(e.unclaimed, configured.UpstreamTimeout),
+		claimed:      deadline.New(e.gate.Context(), configured.UpstreamTimeout()),
+		unclaimed:    deadline.New(e.unclaimed, configured.UpstreamTimeout()),
 	}
 	// Let the route read markers even if it does not use the agent. The setting may
 	// have been on earlier and left claims in doubt.

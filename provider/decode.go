@@ -84,8 +84,7 @@ func (c *checker) facts(p *Preset) {
 }
 
 func (c *checker) policies(p *Preset) {
-	c.oneOf("mode", p.Mode, "enforce", "when-verified", "observe")
-	c.require(p.Mode != "when-verified" || !p.Payments, "mode", "when-verified forwards unsigned requests; for a payment provider, it can only be set on the route")
+	c.oneOf("mode", p.Mode, "enforce", "observe")
 	c.require(p.Mode != "observe" || p.ModeReason != "", "mode_reason", "is required with mode: observe; explain why the provider cannot be enforced safely")
 	c.oneOf("on_missing_key", p.OnMissingKey, "reject", "forward")
 	c.oneOf("on_mismatch", p.OnMismatch, "replay", "reject", "run")

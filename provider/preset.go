@@ -47,7 +47,6 @@ type Preset struct {
 	// The default mode of routes that use this provider. Default: `enforce`. Example: `mode:
 	// observe`.
 	//   - `enforce`: verify and deduplicate every delivery.
-	//   - `when-verified`: enforce signed deliveries and forward unsigned ones.
 	//   - `observe`: forward everything. Use it if there is no safe key or no signature.
 	Mode string `yaml:"mode"`
 	// Why the mode is not `enforce`. Required with `mode: observe`. Example: `mode_reason:

@@ -63,7 +63,7 @@ var constraints = map[string]schema{
 	"Preset.name":            {"pattern": "^[a-z0-9]+(-[a-z0-9]+)*$"},
 	"Preset.docs":            {"pattern": "^https://"},
 	"Preset.confidence":      {"enum": []any{"high", "medium", "low"}},
-	"Preset.mode":            {"enum": []any{"enforce", "when-verified", "observe"}},
+	"Preset.mode":            {"enum": []any{"enforce", "observe"}},
 	"Preset.stable_retries":  {"enum": []any{"yes", "no", "unknown", "none"}},
 	"Preset.stable_resend":   {"enum": []any{"yes", "no", "unknown", "none"}},
 	"Preset.on_missing_key":  {"enum": []any{"reject", "forward"}},

@@ -43,8 +43,6 @@ func checkMeta(r *config.Route, h requestMeta) error {
 		return nil
 	case anyDisallowed(r, methodOverrides(h)):
 		return problem.ErrMethod
-	case r.WhenVerified:
-		return nil
 	}
 	err := r.Verifier.Precheck(h.header)
 	if err != nil && allowsUnsignedHandshake(r, h.method) && h.length <= maxUnsignedHandshake {
@@ -77,7 +75,7 @@ const maxUnsignedHandshake = 64 << 10
 // endpoint), an unsigned request gets the much smaller limit for handshakes. Above that
 // limit, the request is rejected for its missing signature.
 func bodyLimit(r *config.Route, h requestMeta) (int64, error) {
-	if r.Verifier == nil || r.WhenVerified || !allowsUnsignedHandshake(r, h.method) {
+	if r.Verifier == nil || !allowsUnsignedHandshake(r, h.method) {
 		return r.MaxBody, problem.ErrTooLarge
 	}
 	if err := r.Verifier.Precheck(h.header); err != nil {

@@ -25,7 +25,7 @@ type failure struct {
 	state       lock.State
 	cause       lock.Cause
 	mayStillRun bool // the app may still be running
-	waits       bool // the attempt ends by upstream_timeout
+	waits       bool // the attempt ends at app_limit
 }
 
 func failures() []failure {
@@ -46,7 +46,7 @@ func failures() []failure {
 		{name: "untrusted certificate", url: func(t *testing.T) string {
 			return newTLS(t)
 		}, status: 502, result: "unreached", state: lock.StateReleased, cause: lock.CauseUnsent},
-		{name: "timeout", waits: true, response: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, status: 504, result: "unknown", state: lock.StateUnknown, cause: lock.CauseTimeout, mayStillRun: true},
+		{name: "timeout", waits: true, response: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, status: 504, result: "unknown", state: lock.StateUnknown, cause: lock.CauseTimeout},
 		{name: "reset before the response", response: abort, status: 502, result: "unknown", state: lock.StateUnknown, cause: lock.CauseBroken, mayStillRun: true},
 		{name: "reset during the response", response: func(w http.ResponseWriter, r *http.Request) {
 			io.WriteString(w, "part")
@@ -68,7 +68,10 @@ func failures() []failure {
 func (f failure) fixtures(t *testing.T, s store, limit string) (one, other *fixture) {
 	const route = jsonID + "\nwait: 50ms\n"
 	a := newApp(t)
-	yaml := "namespace: shop\n" + strings.ReplaceAll(acmeRoute(route), "app_limit: 0s", "app_limit: "+limit)
+	if f.waits {
+		limit = "2s"
+	}
+	yaml := "namespace: shop\n" + limitedRoute(route, limit)
 	url := a.URL
 	if f.url != nil {
 		url = f.url(t)
@@ -77,9 +80,6 @@ func (f failure) fixtures(t *testing.T, s store, limit string) (one, other *fixt
 		a.handle(f.response)
 	}
 	other = startFixture(t, a.URL, s, yaml)
-	if f.waits {
-		yaml += "    upstream_timeout: 2s\n"
-	}
 	one = startFixture(t, url, s, yaml)
 	one.app, other.app = a, a
 	return one, other
@@ -198,7 +198,7 @@ func TestAppResponses(t *testing.T) {
 	t.Run("a connection that the app closed is noticed before anything is sent", testClosedConnectionIsDetected)
 	t.Run("1xx responses and trailers are dropped", test1xxAndTrailersAreDropped)
 	t.Run("connection errors are classified in the log", testConnectionErrorClasses)
-	t.Run("upstream_timeout ends the attempt", testUpstreamTimeout)
+	t.Run("app_limit ends the attempt", testUpstreamTimeout)
 	t.Run("the route overrides statuses", testStatusOverrides)
 }
 
@@ -277,7 +277,7 @@ func testConnectionErrorClasses(t *testing.T) {
 }
 
 func testUpstreamTimeout(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nupstream_timeout: 2s"))
+	r := newFixture(t, newApp(t), newMem(), limitedRoute(jsonID, "2s"))
 	_, release := r.app.hold(t)
 	s := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 	select {
@@ -286,7 +286,7 @@ func testUpstreamTimeout(t *testing.T) {
 			t.Errorf("got %d %q", got.status, got.result)
 		}
 	case <-time.After(30 * time.Second):
-		t.Error("upstream_timeout does not end the attempt")
+		t.Error("app_limit does not end the attempt")
 	}
 	release()
 }

@@ -20,7 +20,6 @@ routes:
   rest: {path: /wp-json/acme/v1/hook, `+signedRoute+`}
   plugin: {path_prefix: /wp-json/pay/v1/, `+signedRoute+`}
   open: {path: /open, verify: none, key: {header: X-Id}}
-  lenient: {path: /lenient, mode: when-verified, `+signedRoute+`}
   watched: {path: /watched, mode: observe, `+signedRoute+`}
 `)
 	r.bypasses(t, []bypass{
@@ -56,7 +55,6 @@ routes:
 		{"query on an observed route", "POST /watched?rest_route=/acme/v1/hook", "", 400},
 		{"form on an observed route", "POST /watched", "rest_route=/acme/v1/hook", 400},
 		{"a form on a route that verifies nothing", "POST /open", "rest_route=/acme/v1/hook", 400},
-		{"form on a when-verified route", "POST /lenient", "rest_route=/acme/v1/hook", 400},
 		{"unrelated form passes", "POST /open", "c=d", 200},
 		{"the method in the query", "GET /wp-json/acme/v1/hook?id=1&.method=POST", "", 405},
 		{"dots elsewhere pass", "POST /pages/../x", "", 200},

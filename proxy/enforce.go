@@ -151,13 +151,11 @@ func (x *exchange) deliver(ctx context.Context) engine.Result {
 	return x.deliverEvents(ctx)
 }
 
-// screenUnsigned applies the extra checks for a delivery without a valid signature.
+// screenUnsigned rejects a delivery without a valid signature if the app might pass it to
+// another route's handler.
 func (x *exchange) screenUnsigned() error {
-	switch auth := x.inspection.auth; {
-	case auth != authSignature && x.table.selectsOtherRoute(x.route, x.req, x.request.Delivery.Body):
+	if x.inspection.auth != authSignature && x.table.selectsOtherRoute(x.route, x.req, x.request.Delivery.Body) {
 		return problem.ErrTarget
-	case auth == authOptional && !x.countUnauthenticated():
-		return inflight.ErrOverload
 	}
 	return nil
 }

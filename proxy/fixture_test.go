@@ -241,6 +241,11 @@ routes:
     ` + strings.ReplaceAll(strings.TrimSpace(more), "\n", "\n    ") + "\n"
 }
 
+// limitedRoute is like acmeRoute, with an app_limit.
+func limitedRoute(more, appLimit string) string {
+	return strings.Replace(acmeRoute(more), "app_limit: 0s", "app_limit: "+appLimit, 1)
+}
+
 // acmeRouteFrom is like acmeRoute, for a provider that has the additional settings in sender.
 func acmeRouteFrom(sender, more string) string {
 	return presetYAML("acme", sender) + acmeRoute("provider: acme\n"+more)

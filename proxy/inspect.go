@@ -38,7 +38,6 @@ const (
 	authSignature            // the signature is valid
 	authOpenRoute            // the route verifies nothing
 	authHandshake            // it has the exact shape of an unsigned handshake
-	authOptional             // it is unsigned, and the route's mode is when-verified
 )
 
 // A verifier is the route's Verifier or, in a dry run, a wrapper that traces it.
@@ -68,8 +67,6 @@ func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v 
 	switch {
 	case in.handshake != "":
 		in.auth = authHandshake
-	case r.WhenVerified && r.Verifier.Unsigned(d):
-		in.auth = authOptional
 	case r.Verifier == nil:
 		in.auth = authOpenRoute
 	default:
@@ -103,10 +100,6 @@ func unlessHandshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Docu
 
 // identify completes an inspection with the handshake or the events that the delivery carries.
 func identify(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier, in inspection) inspection {
-	if in.err == nil && in.auth == authOptional {
-		// An unauthenticated client must not use up an event key or get a stored response.
-		in.err = problem.ErrUnsigned
-	}
 	if in.err != nil || in.handshake != "" || r.Rules == nil {
 		return in
 	}

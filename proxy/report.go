@@ -70,7 +70,7 @@ func (x *exchange) signatureFailure(err error) outcome.Signature {
 		}
 		return outcome.SignatureMissing
 	}
-	if x.request.Authorized || errors.Is(err, problem.ErrUnsigned) || errors.Is(err, errNoSpare) {
+	if x.request.Authorized || errors.Is(err, errNoSpare) {
 		return 0
 	}
 	// If the signature is in the body, a scanner's malformed request also passes Precheck.

@@ -107,7 +107,7 @@ func testOnRoute(t *testing.T, header func(more ...string) []string, body func(i
 	r.send(put)
 	leak(t, r)
 
-	r = newFixture(t, r.app, s, acmeRoute(jsonID+"\nupstream_timeout: 2s"))
+	r = newFixture(t, r.app, s, limitedRoute(jsonID, "2s"))
 	r.app.handle(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	good(504, body(`"evt_5"`))
 	leak(t, r)

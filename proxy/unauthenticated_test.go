@@ -11,7 +11,6 @@ func TestUnauthenticatedRequestsAreLimited(t *testing.T) {
 	const others = `
   seen: {path: /hooks/seen, verify: none, key: {json: /id}, mode: observe}
   open: {path: /hooks/open, verify: none, key: {json: /id}, app_limit: 0s}
-  maybe: {path: /hooks/maybe, verify: {token: true, header: X-Token}, secrets: ` + secret + `, key: {json: /id}, mode: when-verified}
   shake: {path: /hooks/shake, verify: {token: true, header: X-Token}, secrets: ` + secret + `, key: {json: /id}, provider: acme}
 `
 	for _, c := range []struct {
@@ -22,7 +21,6 @@ func TestUnauthenticatedRequestsAreLimited(t *testing.T) {
 		{"pages", "/page", nil, "overload"},
 		{"deliveries that are only observed", "/hooks/seen", nil, "overload"},
 		{"deliveries on a route without verification", "/hooks/open", nil, "overload"},
-		{"deliveries that need no signature", "/hooks/maybe", nil, "overload"},
 		{"handshakes that come unsigned", "/hooks/shake", []string{"X-Id", "1"}, "overload"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -46,7 +44,7 @@ func TestUnauthenticatedRequestsAreLimited(t *testing.T) {
 					t.Errorf("got %d %q (%v), want 200", a.status, a.result, a.err)
 				}
 			}
-			r.expect(ask(8), 200, map[string]string{"/page": "", "/hooks/open": "fresh", "/hooks/maybe": "unclaimed", "/hooks/seen": "observed", "/hooks/shake": "handshake"}[c.path])
+			r.expect(ask(8), 200, map[string]string{"/page": "", "/hooks/open": "fresh", "/hooks/seen": "observed", "/hooks/shake": "handshake"}[c.path])
 		})
 	}
 }

@@ -59,18 +59,16 @@ func TestSignatureVariants(t *testing.T) {
 	})
 }
 
-func TestWhenVerifiedPresets(t *testing.T) {
+func TestOptionalTokensAreRequired(t *testing.T) {
 	t.Parallel()
-	const text = ", mode: when-verified"
-	for preset, more := range map[string]string{"netlify": "", "auth0-logs": "", "ozow": text, "peach-checkout": text, "klarna": text} {
+	for preset, keyless := range map[string]string{"netlify": `{"id":"1","form_name":"contact"}`, "auth0-logs": `[{"data":{}}]`} {
 		t.Run(preset, func(t *testing.T) {
-			r := hookFixture(t, preset, "secrets: "+secret+more)
+			r := hookFixture(t, preset, "secrets: "+secret)
 			route := r.load(hookRoute(preset, "secrets: "+secret)).Routes[0]
-			forger := r.load(hookRoute(preset, "secrets: "+sha("other"))).Routes[0]
-			r.expect(catalogueDelivery(t, r, forger, ""), 401, "unverified")
+			r.expect(r.post("/hook", keyless), 401, "unverified")
 			r.expect(catalogueDelivery(t, r, route, ""), 200, "fresh")
 			r.expect(catalogueDelivery(t, r, route, ""), 200, "replay")
-			r.expect(r.post("/hook", "{}"), 200, "unclaimed")
+			r.expect(catalogueDelivery(t, r, route, keyless), 200, "unclaimed")
 			r.wantHits(2)
 		})
 	}

@@ -248,10 +248,8 @@ func TestNoScreenReadsTheWholeStore(t *testing.T) {
 
 func TestRoutesScreenListsJobScopes(t *testing.T) {
 	r := newFixture(t)
-	events := &r.service.Settings().Claims
-	events.Scopes, events.Paused = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "hold"}}, true
+	r.service.Settings().Claims.Scopes = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "hold"}}
 	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>hold", "/events?scope=jobs%2FApp%5CEnrol")
-	r.shows("/", "Jobs cannot start")
 }
 
 func (r *fixture) shows(target string, phrases ...string) {

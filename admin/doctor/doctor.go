@@ -148,9 +148,6 @@ func (r *Report) configuration(c *config.Config) {
 		r.add("config", "-", OK, "the configuration is valid", "")
 	}
 	for _, route := range c.Routes {
-		if route.WhenVerified {
-			r.add("route", route.Name, Warning, "mode is when-verified, so unsigned deliveries always reach the app", "set mode: enforce once no deliveries are reported as unclaimed")
-		}
 		if route.Verifier == nil {
 			r.add("secrets", route.Name, Warning, "deliveries are not verified, so anyone can block a real event by sending its ID first", "configure verification if the sender signs its requests")
 			continue

@@ -67,7 +67,6 @@ const (
 	KindInbox      Kind = "inbox"      // the inbox is paused, behind or not being delivered
 	KindInboxFull  Kind = "inbox_full" // the inbox is nearly full
 	KindQueue      Kind = "queue"      // the queue is not being consumed
-	KindJobs       Kind = "jobs"       // jobs are paused
 	KindRetries    Kind = "retries"    // unfinished events are waiting for a retry
 	KindReruns     Kind = "reruns"     // events ran again after an unknown outcome
 	KindException  Kind = "exception"  // the app responded with a success after an exception

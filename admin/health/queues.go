@@ -51,11 +51,6 @@ func (f *Facts) jobs(scope string, usesAgent bool) Route {
 	if usesAgent {
 		h.Problems = append(h.Problems, agent(&s)...)
 	}
-	if f.Config.Claims.Paused {
-		h.Problems = append(h.Problems, Problem{
-			Kind: KindJobs, Warning: true, Reason: "Jobs cannot start because `claims_paused` is set.", NextStep: "Remove the setting to resume.",
-		})
-	}
 	return h
 }
 
@@ -119,8 +114,6 @@ func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 		all[0].Command = "oncegate inbox resume " + q.Name
 	case len(q.Consumers) == 0:
 		add(true, "has no consumer", "Start oncegate")
-	case hosts[fleet.QueuePaused] != nil:
-		add(false, "is paused on "+strings.Join(hosts[fleet.QueuePaused], ", "), "Remove `paused` from the configuration to resume")
 	case hosts[fleet.QueueDisconnected] != nil:
 		add(true, "cannot be reached from "+strings.Join(hosts[fleet.QueueDisconnected], ", "), "Check that the broker is running, and that the queue's address and credentials are correct")
 	case hosts[fleet.QueueBreakerOpen] != nil:

@@ -88,13 +88,10 @@ func (f *Facts) addReadiness(h *Route, r *config.Route) {
 
 // notReady warns about the recent deliveries that the app accepted and enforce mode would reject.
 func (f *Facts) notReady(r *config.Route, trials fleet.Trials) (problems []Problem) {
-	forwardsUnsigned := r.Preset != nil && r.Preset.Mode == "when-verified" && !r.Payments
 	for _, obstacle := range obstacles {
 		found := trials[obstacle.trial]
 		switch {
 		case f.Now.Sub(found.Last()) > fleet.TrialPeriod:
-			continue
-		case obstacle.trial == outcome.TrialUnsigned && forwardsUnsigned:
 			continue
 		case obstacle.trial == outcome.TrialUnverifiable && trials[outcome.TrialPassed].Last().After(found.Last()):
 			continue // the provider's retry would have passed too

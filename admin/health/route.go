@@ -95,8 +95,6 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 		return Unconfirmed, "Deliveries arrive, but no event has succeeded yet.", "Check the app's log."
 	case f.Now.Sub(s.Unclaimed) <= warningPeriod:
 		return Protected, "Duplicates are stopped, except for deliveries that are forwarded without a claim.", findUnclaimed
-	case r.WhenVerified:
-		return Protected, "Signed duplicates are stopped, but unsigned deliveries always reach the app.", "Set `mode: enforce` once the provider signs every delivery."
 	case !f.probing():
 		return Protected, "Duplicates are stopped, but oncegate would not notice if webhooks started to bypass it.", "Set `public_url`, and keep `probe_interval` above 0."
 	case f.Config.PublicURL == nil:

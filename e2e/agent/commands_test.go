@@ -23,7 +23,7 @@ type commandRun struct {
 func (s *site) checkCommand(t *testing.T, run commandRun) (output string) {
 	t.Helper()
 	dir := t.TempDir()
-	writeFile(t, dir+"/oncegate.yaml", fmt.Sprintf("version: 1\nstaging: true\nstate_dir: %s\nstore_timeout: 20s\nupstream: %s\n"+
+	writeFile(t, dir+"/oncegate.yaml", fmt.Sprintf("version: 1\nstate_dir: %s\nstore_timeout: 20s\nupstream: %s\n"+
 		"namespace: shop\nagent_key_file: %s\nroutes:%s    agent: transaction\n    lock: {key: {json: /data/object/id}}\n    %s\n", dir, s.url, s.keyFile, harness.StripeRoute, run.route))
 	cmd := exec.Command(binary.Path(t), run.args...)
 	cmd.Dir = dir
@@ -89,25 +89,5 @@ func TestDoctorPrintsSQLForAnAppThatMayNotCreateTables(t *testing.T) {
 				t.Errorf("after the SQL ran, an event got %v, want success", response)
 			}
 		})
-	}
-}
-
-func TestSendScansForUndetectedCalls(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, siteOptions{database: sqlite})
-	for handler, want := range map[string][]string{
-		"record a payment":           {"ok +transaction .*fully atomic", "exit 0"},
-		"append a line with Laravel": {"warning +transaction .*not fully atomic", "exit 0"},
-		"append a line with PHP":     {"ok +transaction", "warning +undetected calls .*handlers/scan.php", "exit 0"},
-		"no such handler":            {"oncegate: the handler rejected the event", "exit 1"},
-	} {
-		e := newEventFor("pi_1", handler)
-		body := t.TempDir() + "/event.json"
-		writeFile(t, body, string(e.Body))
-		// A scan must not leave a marker that stops the next one.
-		for range 2 {
-			s.checkCommand(t, commandRun{"", []string{"send", "--body", body, "--scan"}, want})
-		}
-		s.checkWrites(t, e, "")
 	}
 }

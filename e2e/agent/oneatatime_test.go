@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"oncegate/e2e/faults"
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 	"oncegate/transport/agentproto"
@@ -120,10 +122,14 @@ func (s *site) testCanceledTicket(t *testing.T) {
 }
 
 func (s *site) testSlowHandler(t *testing.T) {
-	g := s.newReplica(t, "", "upstream_timeout: 5s")
+	scheme, addr, _ := strings.Cut(s.url, "://")
+	wire := faults.NewWire(t, "127.0.0.1", addr, 0)
+	g := s.newReplica(t, "", "upstream: "+scheme+"://"+wire.Addr)
 	slow, next := newEvent("two writes"), newEvent("two writes")
 	s.whileFrozen(t, g.endpoint, slow, "end", func() {
 		wantSuccess(t, next.ID, g.deliver(t, next))
+		wire.Set(faults.Mode{Down: true}) // oncegate loses the connection, and the handler continues
+		wire.Set(faults.Mode{})
 		g.deliverUntil(t, slow, func(c claimView) bool { return c.Status == "unknown" })
 		time.Sleep(3 * time.Second) // oncegate asks the agent about the slow handler
 		s.wantNotRun(t, next)

@@ -154,7 +154,7 @@ func (s *site) testKillAfterCallFromPlugin(t *testing.T) {
 func (s *site) testDumpOmitsKey(t *testing.T) {
 	reversed := []byte(ticketKey) // the dump includes the request
 	slices.Reverse(reversed)
-	if response, _ := s.runDirectly(t, newEvent("dump the app", string(reversed)), false); string(response.Body) != "[true,false]" {
+	if response, _ := s.runDirectly(t, newEvent("dump the app", string(reversed))); string(response.Body) != "[true,false]" {
 		t.Errorf("got %v, want a dump that contains the key's object but not its secret", response)
 	}
 }

@@ -36,7 +36,7 @@ var scenarios = map[string][]scenario{
 			oncegate_store_errors_total{instance="a"} 0x5 0+5x10
 			oncegate_deliveries_total{instance="a",result="fresh"} 90x15
 			oncegate_deliveries_total{instance="a",result="unclaimed"} 0x5 0+5x10`, until: 15 * time.Minute, fires: `{instance="a"}`},
-		{name: "unsigned requests in when-verified mode", series: `
+		{name: "deliveries without a key under on_missing_key: forward", series: `
 			oncegate_store_errors_total{instance="a"} 3x15
 			oncegate_deliveries_total{instance="a",result="fresh"} 90x15
 			oncegate_deliveries_total{instance="a",result="unclaimed"} 0+5x15`, until: 15 * time.Minute},

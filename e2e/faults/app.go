@@ -154,6 +154,7 @@ func (a *app) run(c *net.TCPConn, run *Run) (keepOpen bool, err error) {
 		return respond(c, e, run), nil
 	}
 	finished, err := a.work(e, run)
+	time.Sleep(e.Linger)
 	return finished && err == nil && respond(c, e, run), err
 }
 
@@ -168,7 +169,6 @@ func (a *app) work(e Behavior, run *Run) (finished bool, err error) {
 			return false, err
 		}
 	}
-	time.Sleep(e.Linger)
 	return true, a.runLog.recordEnd(run)
 }
 

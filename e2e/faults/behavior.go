@@ -10,10 +10,13 @@ import (
 // maxAppPause by more than three seconds, so that the app finishes within app_limit even on
 // a busy machine.
 const (
-	lease           = storeTimeout * 3 / 2 // the minimum that oncegate allows
-	appLimit        = 7500 * time.Millisecond
-	upstreamTimeout = 2 * time.Second
-	storeTimeout    = time.Second
+	lease        = storeTimeout * 3 / 2 // the minimum that oncegate allows
+	appLimit     = 7500 * time.Millisecond
+	storeTimeout = time.Second
+	// workerTimeout is how long a client of the claims API waits for the app.
+	workerTimeout = 2 * time.Second
+	// hang is a delay that outlasts every scenario's app_limit.
+	hang = appLimit + maxClockStep + 200*time.Millisecond
 	// runLimit is the time after which the app abandons a run.
 	runLimit = 2900 * time.Millisecond
 	// spare is how long a request may take to reach the app.
@@ -38,7 +41,7 @@ type Behavior struct {
 	// app works just as long but records no effect.
 	Work   time.Duration
 	Effect bool
-	// Linger is an additional delay before the response.
+	// Linger is a delay between the end of the work and the response.
 	Linger time.Duration
 	// Status is the response's status code, or 0 for no response.
 	Status int
@@ -67,7 +70,7 @@ func good(rng *rand.Rand) Behavior {
 func bad(rng *rand.Rand) Behavior {
 	w := between(rng, 2*ms, 250*ms)
 	all := []Behavior{
-		{Name: "200 too late", Work: upstreamTimeout + between(rng, 100*ms, 600*ms), Effect: true, Status: 200},
+		{Name: "200 too late for a worker", Work: workerTimeout + between(rng, 100*ms, 600*ms), Effect: true, Status: 200},
 		{Name: "500 before the effect", Work: w, Status: 500},
 		{Name: "500 after the effect", Work: w, Effect: true, Status: 500},
 		{Name: "503 from the app", Work: w, Status: 503, Declined: true},
@@ -82,8 +85,8 @@ func bad(rng *rand.Rand) Behavior {
 		{Name: "reset while the work continues", Work: between(rng, 300*ms, 1500*ms), Effect: true, Early: true, Break: "reset"},
 		{Name: "truncated headers", Work: w, Effect: true, Status: 200, Break: "head"},
 		{Name: "truncated body", Work: w, Effect: true, Status: 200, Break: "body"},
-		{Name: "hang before the effect", Work: w, Linger: 2200 * ms, Break: "reset"},
-		{Name: "hang after the effect", Work: w, Effect: true, Linger: 2200 * ms, Break: "reset"},
+		{Name: "hang before the effect", Work: w, Linger: hang, Break: "reset"},
+		{Name: "hang after the effect", Work: w, Effect: true, Linger: hang, Break: "reset"},
 	}
 	return all[rng.IntN(len(all))]
 }

@@ -59,7 +59,7 @@ func (c *checker) killedWhileLogging(r *Run) bool {
 }
 
 // missedResponse reports whether oncegate logged that it got no response to r, and the log
-// line is credible. A timeout is credible if it lasted for upstreamTimeout, and a broken
+// line is credible. A timeout is credible if it lasted for appLimit, and a broken
 // connection if a fault was injected at that time.
 func (c *checker) missedResponse(r *Run) bool {
 	return slices.ContainsFunc(c.log[r.Event], func(l LogLine) bool {
@@ -74,7 +74,7 @@ func (c *checker) missedResponse(r *Run) bool {
 		}
 		took := time.Duration(l.Micros) * time.Microsecond
 		if l.Error == "timeout" {
-			return took >= upstreamTimeout-slack
+			return took >= appLimit-slack
 		}
 		return slices.ContainsFunc(c.Faults, func(f Fault) bool {
 			return f.Excuses == ResponseLost && f.hits(r.Gate, l.Time.Add(-took-slack), l.Time)

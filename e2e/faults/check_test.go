@@ -166,7 +166,7 @@ func loggedCauses(e string) map[string]checkCase {
 	died, lost := Fault{From: at(120), To: at(300), Excuses: Death}, Fault{From: at(150), To: at(300), Excuses: ResponseLost}
 	unjustified := []Invariant{Justified}
 	return map[string]checkCase{
-		"a logged timeout":                         {history(failed("timeout", 2000)), nil},
+		"a logged timeout":                         {history(failed("timeout", 7500)), nil},
 		"a timeout that fired early":               {history(failed("timeout", 500)), unjustified},
 		"a slow response without a logged timeout": {history([]LogLine{announced(e, "expired")}), unjustified},
 		"a connection broke during a fault":        {history(failed("broken", 100), lost), nil},

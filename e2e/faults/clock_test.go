@@ -53,7 +53,7 @@ func newClockFixture(t *testing.T, name string) *clockFixture {
 	for i := range r.gates {
 		r.gates[i] = binary.Serve(t, harness.Config{
 			Upstream: r.app.URL, Routes: harness.StripeRoute + "    wait: 5s\n", // long enough to flush pending writes
-			Top: fmt.Sprintf("namespace: clock\nstore: {url: %q}\nlease: %v\napp_limit: %v\nupstream_timeout: 10m\n",
+			Top: fmt.Sprintf("namespace: clock\nstore: {url: %q}\nlease: %v\napp_limit: %v\n",
 				store.URL(r.clock.File), longLease, longLimit),
 		})
 	}

@@ -59,9 +59,9 @@ const outageEvents = 20
 // outage runs the test and returns how many events ran twice. For each duration in
 // recoveries, the store comes back for that long and then fails again.
 func outage(t *testing.T, binary *harness.Binary, store *faults.Store, env []string, recoveries ...time.Duration) (again int) {
-	lease, limit, top := 1500*time.Millisecond, 4*time.Second, "lease: 1500ms\napp_limit: 4s\nupstream_timeout: 4s\nstore_timeout: 1s\n"
+	lease, limit, top := 1500*time.Millisecond, 4*time.Second, "lease: 1500ms\napp_limit: 4s\nstore_timeout: 1s\n"
 	if *realTimes {
-		lease, limit, top = 3*time.Second, 5*time.Second, "lease: 3s\napp_limit: 5s\nupstream_timeout: 5s\n"
+		lease, limit, top = 3*time.Second, 5*time.Second, "lease: 3s\napp_limit: 5s\n"
 	}
 	r := newOutageFixture(t, binary, store, env, top)
 	reconnect, ok := r.begin(t)

@@ -204,8 +204,8 @@ func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
 	}
 	g.Gate = w.Binary.Serve(t, harness.Config{
 		Upstream: "http://" + g.toApp.Addr, Routes: route, Env: w.Env, StateDir: state, Host: w.host(front, number), Wrapper: wrapper,
-		Top: top + fmt.Sprintf("namespace: w%d-%s\nmax_unknown_attempts: 0\nstore: {url: %q}\nlease: %v\napp_limit: %v\nupstream_timeout: %v\nstore_timeout: %v\ndrain_timeout: 2s\nlog_level: warn\n",
-			w.Seed, w.Policy, at, lease, w.appLimit(), upstreamTimeout, storeTimeout),
+		Top: top + fmt.Sprintf("namespace: w%d-%s\nmax_unknown_attempts: 0\nstore: {url: %q}\nlease: %v\napp_limit: %v\nstore_timeout: %v\ndrain_timeout: 3s\nlog_level: warn\n",
+			w.Seed, w.Policy, at, lease, w.appLimit(), storeTimeout),
 	})
 	w.recordStart(g)
 	return g

@@ -79,7 +79,7 @@ func (g *gate) runApp(event string, attempt int) (status int, body []byte) {
 		return notRun, nil
 	}
 	defer conn.Close()
-	defer time.AfterFunc(upstreamTimeout, func() { conn.Close() }).Stop()
+	defer time.AfterFunc(workerTimeout, func() { conn.Close() }).Stop()
 	payload := fmt.Sprintf(`{"id":%q}`, event)
 	fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: app\r\nOncegate-Event: %s:%s\r\nOncegate-Attempt: %d\r\nContent-Length: %d\r\n\r\n%s", workerScope, event, attempt, len(payload), payload)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)

@@ -11,12 +11,12 @@ import (
 
 // BasicLimits disables app_limit, so that a failed event can be retried without waiting for
 // it.
-const BasicLimits = "app_limit: 0s\nupstream_timeout: 60s\nmax_body: 1MiB\n"
+const BasicLimits = "app_limit: 0s\nmax_body: 1MiB\n"
 
 // With these settings, a duplicate waits long enough to take over a crashed attempt. The
 // lease and the grace period add up to 11 s.
 const (
-	TakeoverLimits   = "lease: 3s\nstore_timeout: 2s\napp_limit: 0s\nupstream_timeout: 60s\nmax_body: 1MiB\n"
+	TakeoverLimits   = "lease: 3s\nstore_timeout: 2s\napp_limit: 0s\nmax_body: 1MiB\n"
 	WaitsForTakeover = "wait: 30s"
 )
 

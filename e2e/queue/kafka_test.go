@@ -304,8 +304,12 @@ func TestKafkaPartitionThatStopsIsReported(t *testing.T) {
 // poll, and a rebalance could discard it before then.
 func TestKafkaReportsStuckPartitionWhilePaused(t *testing.T) {
 	r, q := kafkaFixture(t)
+	r.store += "\nstore: sqlite:" + r.dir + "/claims.db"
+	r.add("enrol", q).consume()
+	r.wantExit(r.operate("inbox", "pause", "enrol", "--reason", "test"), 0)
+	r.gate.Stop(t)
 	q.produceZeros(0, 1, 65<<20)
-	r.add("enrol", q, "paused: true").consume()
+	r.consume()
 	awaitOutput(t, r.gate.Process, "partition 0 is stalled")
 }
 

@@ -93,7 +93,7 @@ func TestFailedWhileTheAppMayRun(t *testing.T) {
 	t.Parallel()
 	event := harness.NewEvent(1)
 	const appLimit = 6 * time.Second
-	limits := fmt.Sprintf("app_limit: %v\nupstream_timeout: 4s\n", appLimit)
+	limits := fmt.Sprintf("app_limit: %v\n", appLimit)
 	for _, c := range []struct {
 		name   string
 		first  func(*harness.Request) harness.Reply

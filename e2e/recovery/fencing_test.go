@@ -189,7 +189,7 @@ func testStoreDownDuringSettle(t *testing.T, event harness.Event, done harness.R
 	t.Parallel()
 	app := newManualApp(t)
 	// The lease is longer than the outage, so no takeover is allowed.
-	a, b := startPair(t, "lease: 1m\napp_limit: 0s\nupstream_timeout: 60s\n", harness.StripeRouteWith("wait: 8s"), app.URL)
+	a, b := startPair(t, "lease: 1m\napp_limit: 0s\n", harness.StripeRouteWith("wait: 8s"), app.URL)
 	first := harness.DeliverAsync(t, a, event)
 	app.await(t, "1")
 	release := blockStore(t, a)

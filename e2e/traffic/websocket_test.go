@@ -88,7 +88,7 @@ func TestWebSocket(t *testing.T) {
 	t.Parallel()
 	app := echoSocket(t)
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute,
-		Top: "app_limit: 1s\nupstream_timeout: 1s\ndrain_timeout: 2s\n"})
+		Top: "app_limit: 1s\ndrain_timeout: 2s\n"})
 
 	t.Run("a session outlives the request timeouts", func(t *testing.T) {
 		status, in, conn := upgrade(t, gate, "/app/key", "websocket")

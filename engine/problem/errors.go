@@ -29,8 +29,6 @@ var (
 	ErrTarget = errors.New("the request URL is invalid or ambiguous")
 	// ErrHost means that the path belongs to a route for another host.
 	ErrHost = errors.New("no route serves this host on this path; if the provider uses the host, add it to a route's host setting")
-	// ErrUnsigned means that a delivery on a when-verified route has no signature.
-	ErrUnsigned = errors.New("the delivery has no signature")
 )
 
 // An UnexpectedError means that an unsigned part of a delivery is not what its route expects.

@@ -40,11 +40,9 @@ type Row struct {
 	forwards func(*config.Route) bool
 }
 
-func onMissingKey(r *config.Route) bool    { return r.OnMissingKey == config.FallbackForward }
-func whenVerified(r *config.Route) bool    { return r.WhenVerified }
-func onUnreadableKey(r *config.Route) bool { return r.WhenVerified && onMissingKey(r) }
-func onOverload(r *config.Route) bool      { return r.OnOverload == config.FallbackForward }
-func onStoreOutage(r *config.Route) bool   { return r.OnStoreOutage == config.FallbackForward }
+func onMissingKey(r *config.Route) bool  { return r.OnMissingKey == config.FallbackForward }
+func onOverload(r *config.Route) bool    { return r.OnOverload == config.FallbackForward }
+func onStoreOutage(r *config.Route) bool { return r.OnStoreOutage == config.FallbackForward }
 
 // Of returns the description of the response to a delivery that failed with err.
 func Of(err error) Row {
@@ -61,7 +59,7 @@ func Of(err error) Row {
 	case errors.Is(err, ErrTooLarge):
 		return Row{outcome.Malformed, 413, false, request, "The request body exceeds this route's size limit.", nil}
 	case errors.Is(err, keyextract.ErrTooLarge):
-		return Row{outcome.Malformed, 413, false, request, "The decompressed body is too large.", onUnreadableKey}
+		return Row{outcome.Malformed, 413, false, request, "The decompressed body is too large.", nil}
 	case errors.Is(err, lock.ErrTooLarge):
 		return Row{outcome.Malformed, 413, false, request, "The event is too large to store.", nil}
 	case errors.Is(err, forward.ErrTooLarge):
@@ -116,8 +114,6 @@ func Of(err error) Row {
 		return Row{outcome.Unavailable, 503, true, request, "This route's configuration is invalid. See oncegate's log.", nil}
 	case errors.Is(err, ErrAgent):
 		return Row{outcome.Unreached, 503, true, outcome.ErrorAgent, "The app cannot run the event at the moment.", nil}
-	case errors.Is(err, ErrUnsigned):
-		return Row{outcome.Unverified, 401, false, request, "The delivery has no signature.", whenVerified}
 	case errors.As(err, &signature) && signature.Kind == verify.Unavailable:
 		return Row{outcome.Unavailable, 503, true, request, "The service needed to verify the signature is unavailable.", nil}
 	case errors.As(err, &signature):
@@ -125,7 +121,7 @@ func Of(err error) Row {
 	case errors.As(err, &key) && key.Kind == keyextract.Missing:
 		return Row{outcome.Unkeyed, 422, false, request, "The delivery has no usable event key.", onMissingKey}
 	case errors.As(err, &key):
-		return Row{outcome.Malformed, 400, false, request, "The delivery's content is malformed or ambiguous.", onUnreadableKey}
+		return Row{outcome.Malformed, 400, false, request, "The delivery's content is malformed or ambiguous.", nil}
 	case errors.As(err, &app):
 		return appRow(app)
 	}

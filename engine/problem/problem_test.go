@@ -56,7 +56,6 @@ var responses = []struct {
 	{"problem.ErrTarget", ErrTarget, "malformed", 400, false, "request", ""},
 	{"problem.ErrDisabled", ErrDisabled, "unavailable", 503, true, "request", ""},
 	{"problem.ErrAgent", ErrAgent, "unreached", 503, true, "agent", ""},
-	{"problem.ErrUnsigned", ErrUnsigned, "unverified", 401, false, "request", ""},
 	{"inflight.ErrOverload", inflight.ErrOverload, "overload", 503, true, "", "on_overload"},
 	{"inflight.ErrUnread", inflight.ErrUnread, "unread", 503, true, "", ""},
 	{"problem.ErrBusy", ErrBusy, "busy", 503, true, "", ""},

@@ -10,8 +10,6 @@ checked:
 unconfirmed:
   - the ID's location, and whether it stays the same on a retry
   - the retry schedule
-mode: when-verified
-mode_reason: the token is optional, and no key can be read from the default content format, JSON Lines
 
 verify:
   token: true
@@ -36,9 +34,10 @@ retries:
   schedule: not published
   disables: pauses a stream that keeps failing
 success: [2xx]
+on_missing_key: forward
 response: ignored
 notes:
-  - Several records as JSON Lines are forwarded without deduplication.
+  - Auth0's token is optional, and its default content format is JSON Lines. An enforced route rejects a delivery that has no token or has several lines, so change both settings first.
 
 sample:
   method: POST

@@ -42,7 +42,7 @@ retries:
 success: ["200", "201", "202", "204"]
 response: ignored
 notes:
-  - 'The route only observes by default. If it reports no would-be rejections, set "mode: when-verified" or "mode: enforce".'
+  - 'The route only observes by default. If it reports no would-be rejections, set "mode: enforce".'
   - The push callbacks of Klarna Payments and Checkout are another product, and not signed.
   - Only 200, 201, 202 and 204 count as success.
 

@@ -11,8 +11,6 @@ checked:
   read: [signature, secret, setup]
 unconfirmed:
   - the retry schedule
-mode: when-verified
-mode_reason: notifications are signed only if you configure a token for each one
 tested_against: "npm jose (the token)"
 
 verify:
@@ -39,9 +37,10 @@ retries:
   schedule: not published
   disables: possibly, after repeated failures
 success: [2xx]
+on_missing_key: forward
 response: ignored
 notes:
-  - 'Each notification has its own optional token. Once all have one, set "mode: enforce".'
+  - Netlify signs a notification only if it has a JWS secret token. Set one on each notification before you enforce the route.
   - The signed data does not include the event type. On a shared route, "deploy succeeded" and "previously failed deploy succeeded" would count as one event.
   - Notifications of forms have no key, and are forwarded without deduplication.
 

@@ -46,7 +46,7 @@ query_fields: ["*"]               # apps and plugins can set a URL for each paym
 success: ["200"]
 response: ignored
 notes:
-  - 'The route only observes by default. If it reports no would-be rejections, set "mode: when-verified" or "mode: enforce".'
+  - 'The route only observes by default. If it reports no would-be rejections, set "mode: enforce".'
   - The customer's browser posts the same fields to SuccessUrl; keep that off this route.
   - Notifications of payouts and refunds are signed in other ways.
 

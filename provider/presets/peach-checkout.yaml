@@ -47,7 +47,7 @@ query_fields: ["*"]               # apps and plugins can set a URL for each paym
 success: ["200"]
 response: ignored
 notes:
-  - 'The route only observes by default. If it reports no would-be rejections, set "mode: when-verified" or "mode: enforce".'
+  - 'The route only observes by default. If it reports no would-be rejections, set "mode: enforce".'
   - A cancelled checkout may still succeed, so checkoutId alone is not a safe key.
 
 sample:

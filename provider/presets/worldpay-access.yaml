@@ -43,7 +43,7 @@ content_types: [application/*+json]
 success: ["200"]
 response: ignored
 notes:
-  - 'Events are unsigned, and therefore rejected, until Worldpay enables signing. Set "mode: when-verified" on the route to forward them in the meantime.'
+  - 'Events are unsigned, and therefore rejected, until Worldpay enables signing. Set "mode: observe" on the route until then.'
   - Only 200 counts as success, and a failing event delays later ones.
 
 sample:

@@ -19,9 +19,6 @@ func (s *Server) begin(c *call, b *wire.BeginRequest) wire.Reply {
 	if err != nil {
 		return invalid("%s", err)
 	}
-	if c.table.Claims.Paused {
-		return wire.Reply{Result: wire.Unavailable, RetryAfter: 5, Error: "claims are paused (claims_paused)"}
-	}
 	out := outcome.Outcome{Scope: scope.Name, Key: b.Key, At: c.arrived, Payload: req.Payload}
 	if !s.reserve(c) {
 		s.record(&out, outcome.Overload)

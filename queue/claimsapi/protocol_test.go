@@ -511,20 +511,18 @@ func TestStatusReportsUniqueFor(t *testing.T) {
 	})
 }
 
-func TestSettleWorksDuringOverloadAndPause(t *testing.T) {
-	for setting, want := range map[string]wire.Result{"claims_paused: false": wire.Overload, "claims_paused: true": wire.Unavailable} {
-		bubble(t, func(t *testing.T, r *fixture) {
-			p := r.replica()
-			c := p.client()
-			run := c.begin(job("pay", wire.ByConnection), wire.Run)
-			full := load(t, scopes+tokens+setting)
-			full.MaxInFlight = 1
-			p.Reload(full)
-			c.begin(job("jobs", ""), want)
-			if status, err := c.Status(t.Context()); err != nil || status.Ready != (want == wire.Overload) {
-				t.Errorf("%s: Status = %+v, %v; want ready unless claims are paused", setting, status, err)
-			}
-			c.settle(run, wire.OutcomeDone, wire.Saved)
-		})
-	}
+func TestSettleWorksDuringOverload(t *testing.T) {
+	bubble(t, func(t *testing.T, r *fixture) {
+		p := r.replica()
+		c := p.client()
+		run := c.begin(job("pay", wire.ByConnection), wire.Run)
+		full := load(t, scopes+tokens)
+		full.MaxInFlight = 1
+		p.Reload(full)
+		c.begin(job("jobs", ""), wire.Overload)
+		if status, err := c.Status(t.Context()); err != nil || !status.Ready {
+			t.Errorf("Status = %+v, %v; want ready", status, err)
+		}
+		c.settle(run, wire.OutcomeDone, wire.Saved)
+	})
 }

@@ -30,7 +30,7 @@ func (s *Server) Reload(c *config.Config) {
 }
 
 func (s *Server) status(w http.ResponseWriter, c *call) {
-	status := wire.Status{Ready: !c.table.Claims.Paused && s.o.StoreUp(), Scopes: map[string]wire.Scope{}}
+	status := wire.Status{Ready: s.o.StoreUp(), Scopes: map[string]wire.Scope{}}
 	for name, scope := range c.table.scopes {
 		if c.grant.Allows(name) {
 			status.Scopes[name] = wire.Scope{

@@ -158,8 +158,10 @@ func (b *breaker) tryNow() {
 func (b *breaker) pause(paused bool) {
 	b.Lock()
 	defer b.Unlock()
-	b.paused = paused
-	b.broadcast()
+	if b.paused != paused {
+		b.paused = paused
+		b.broadcast()
+	}
 }
 
 func (b *breaker) state() (paused, open bool) {

@@ -318,11 +318,9 @@ func TestPause(t *testing.T) {
 			}
 		}
 		r.publish("m")
-		r.queue.Paused = true
-		r.runFor(time.Minute)
 		pause(true)
+		r.runFor(time.Minute)
 		r.Reload(nil) // a new consumer must start paused
-		r.queue.Paused = false
 		if s := r.runFor(time.Minute); s.State != fleet.QueuePaused || s.Lag != 1 {
 			t.Errorf("unexpected status %+v", s)
 		}

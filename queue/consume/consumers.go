@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"reflect"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"oncegate/config"
@@ -33,10 +32,8 @@ type Consumers struct {
 
 type entry struct {
 	*consumer
-	latest *config.Queue
-	stop   context.CancelFunc
-	ended  chan struct{}
-	paused *atomic.Bool // paused by an operator; also true until the switches are first read
+	stop  context.CancelFunc
+	ended chan struct{}
 }
 
 // Reload replaces the set of queues and returns immediately. A consumer whose settings have
@@ -59,8 +56,6 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 		} else {
 			e = cs.start(q, e.ended)
 		}
-		e.latest = q
-		e.breaker.pause(q.Paused || e.paused.Load())
 		e.reachedApp.Store(false)
 		cs.entries = append(cs.entries, e)
 	}
@@ -72,12 +67,10 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 func (cs *Consumers) start(q *config.Queue, predecessor <-chan struct{}) entry {
 	ctx, stop := context.WithCancel(context.Background())
 	e := entry{consumer: newConsumer(q, cs.Drivers[q.Provider], cs.Handler, cs.Log), stop: stop, ended: make(chan struct{})}
-	e.paused = new(atomic.Bool)
 	if cs.Shared.Store != nil {
-		e.paused.Store(true)
+		e.breaker.pause(true) // until the switches have been read
 		cs.running.Go(func() { cs.watchSwitches(ctx, e) })
 	}
-	e.breaker.pause(q.Paused || e.paused.Load())
 	cs.running.Go(func() {
 		defer close(e.ended)
 		if predecessor != nil {
@@ -96,8 +89,8 @@ func (cs *Consumers) watchSwitches(ctx context.Context, e entry) {
 		reading, cancel := context.WithTimeout(ctx, fleet.Interval)
 		on, err := dispatch.Switches(reading, cs.Shared, e.queue.Scope)
 		cancel()
-		if paused := on[dispatch.Pause] != nil; err == nil && e.paused.Swap(paused) != paused {
-			cs.applyPauses()
+		if err == nil {
+			e.breaker.pause(on[dispatch.Pause] != nil)
 		}
 		if on[dispatch.TryNow] != nil {
 			e.breaker.tryNow()
@@ -106,14 +99,6 @@ func (cs *Consumers) watchSwitches(ctx context.Context, e entry) {
 		case <-tick:
 		case <-ctx.Done():
 		}
-	}
-}
-
-func (cs *Consumers) applyPauses() {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	for _, e := range cs.entries {
-		e.breaker.pause(e.latest.Paused || e.paused.Load())
 	}
 }
 

@@ -118,7 +118,7 @@ func TestExtraClaimsAreReleasedWhenAppHangs(t *testing.T) {
 func TestClaimedMessagesAreNotSentAfterDrainOrPause(t *testing.T) {
 	for name, stop := range map[string]func(*fixture){
 		"a drain": func(r *fixture) { r.Drain()() },
-		"a pause": func(r *fixture) { r.queue.Paused = true; r.runFor(time.Minute) },
+		"a pause": func(r *fixture) { r.entries[0].breaker.pause(true); r.runFor(time.Minute) },
 	} {
 		withFixture(t, func(r *fixture) {
 			r.fill(tryTime)

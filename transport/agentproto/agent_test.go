@@ -62,7 +62,7 @@ func TestParseOutcome(t *testing.T) {
 }
 
 func FuzzParseOutcome(f *testing.F) {
-	f.Add(`{"nonce":"n","outcome":"partial","steps":[{"name":"sent\nmail","result":"\u001b"}],"message":"\n","exception":{"class":"A\u0000","file":"a.php","line":1},"files":["b"]}`)
+	f.Add(`{"nonce":"n","outcome":"partial","steps":[{"name":"sent\nmail","result":"\u001b"}],"message":"\n","exception":{"class":"A\u0000","file":"a.php","line":1}}`)
 	f.Add(`{"nonce":"n","outcome":"committed","steps":[{"name":"a` + strings.Repeat("é", 60) + `"}]}`)
 	f.Add(`null`)
 	ticket := &Ticket{Operation: Run, Nonce: "n"}
@@ -75,12 +75,9 @@ func FuzzParseOutcome(f *testing.F) {
 		if err != nil {
 			return
 		}
-		shown := string(o.Result) + o.Steps.String() + o.Message + o.Exception.String() + strings.Join(o.Files, "")
+		shown := string(o.Result) + o.Steps.String() + o.Message + o.Exception.String()
 		if len(o.Steps) > maxSteps {
 			t.Errorf("got %d steps, want at most %d", len(o.Steps), maxSteps)
-		}
-		if len(o.Files) > maxFiles {
-			t.Errorf("got %d files, want at most %d", len(o.Files), maxFiles)
 		}
 		if !utf8.ValidString(shown) {
 			t.Errorf("the outcome is not valid UTF-8: %q", shown)

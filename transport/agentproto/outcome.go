@@ -59,8 +59,6 @@ type Outcome struct {
 	FailedSend bool `json:"failed_send,omitempty"`
 	// SQL accompanies ErrMissingTable. See [MissingTableError].
 	SQL string `json:"sql,omitempty"`
-	// Files lists loaded PHP files that could have effects that the agent does not detect.
-	Files []string `json:"files,omitempty"`
 	// Mode is the mode in which the attempt ran. oncegate sets it, not the agent.
 	Mode Mode `json:"-"`
 }
@@ -91,11 +89,10 @@ func (o *Outcome) ExternalEffects() string {
 	return o.Steps.Where(Step.external).Join(Step.Action)
 }
 
-// Limits on the texts of an Outcome, in bytes, and on the number of its files.
+// Limits on the texts of an Outcome, in bytes.
 const (
 	maxName    = 250
 	maxMessage = 500
-	maxFiles   = 100
 	maxSQL     = 2000
 )
 
@@ -112,14 +109,6 @@ func (o *Outcome) Sanitize() {
 		e.Class = printable(e.Class, maxName)
 		e.File = printable(e.File, maxName)
 	}
-	o.Files = printableList(o.Files, maxFiles, maxName)
-}
-
-func printableList(texts []string, count, length int) (list []string) {
-	for _, text := range texts[:min(len(texts), count)] {
-		list = append(list, printable(text, length))
-	}
-	return list
 }
 
 func printable(s string, limit int) string {

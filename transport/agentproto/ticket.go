@@ -72,7 +72,6 @@ type Ticket struct {
 	URL     string   `json:"url"`     // the webhook's path and query, which the agent restores
 	Body    string   `json:"body"`    // the SHA-256 of the body, in hex
 	Success [][2]int `json:"success"` // the inclusive ranges of HTTP statuses for which the agent commits
-	Scan    bool     `json:"scan"`    // asks for Outcome.Files
 	// Multipart tells the agent not to check Body, because PHP does not keep the bytes of a
 	// multipart form.
 	Multipart bool `json:"multipart,omitempty"`

@@ -136,7 +136,7 @@ const (
 
 // Results of any call.
 const (
-	Unavailable Result = "unavailable" // the store is down or claims are paused; retry later
+	Unavailable Result = "unavailable" // the store is down; retry later
 	Overload    Result = "overload"    // oncegate is at capacity; retry later
 	Invalid     Result = "invalid"     // the request is malformed
 	Forbidden   Result = "forbidden"   // the client is not authorized for this scope
@@ -173,7 +173,7 @@ type Reply struct {
 
 // A Status reports whether oncegate is ready, and lists the scopes that the client may use.
 type Status struct {
-	// Ready is false while the store is down or claims are paused.
+	// Ready is false while the store is down.
 	Ready  bool             `json:"ready"`
 	Scopes map[string]Scope `json:"scopes"`
 }

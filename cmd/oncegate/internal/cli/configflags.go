@@ -79,7 +79,7 @@ func (f *serveFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.overrides.Upstream, "upstream", "", "the app's `URL`, such as http://127.0.0.1:8000")
 	flags.StringArrayVar(&f.overrides.Routes, "route", nil, "define a route as `NAME=PATH`; --route stripe=/stripe/webhook reads STRIPE_WEBHOOK_SECRET (repeatable; default $ONCEGATE_ROUTES)")
 	flags.StringVar(&f.overrides.Listen, "listen", "", "the `address` on which to accept public traffic")
-	flags.StringVar(&f.overrides.Mode, "mode", "", "the default `mode` of routes: enforce, inbox, when-verified, observe or off")
+	flags.StringVar(&f.overrides.Mode, "mode", "", "the default `mode` of routes: enforce, inbox, observe or off")
 }
 
 func (f *serveFlags) options(env []string) config.Options {

@@ -93,9 +93,6 @@ func unverified(r *config.Route) (notes []string) {
 	if r.Verifier == nil {
 		return []string{"signatures are not verified, so the app must authenticate requests itself"}
 	}
-	if r.WhenVerified {
-		return []string{"requests without a signature bypass verification and reach the app without a claim"}
-	}
 	for _, h := range r.Handshakes {
 		if h.Unsigned {
 			notes = append(notes, fmt.Sprintf("requests that match the handshake %q (%s) reach the app without a signature", h.Name, strings.Join(h.Methods, ", ")))

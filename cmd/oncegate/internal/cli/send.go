@@ -47,7 +47,6 @@ type sendFlags struct {
 	count, parallel             int
 	dryRun, yes                 bool
 	sample                      string
-	scan                        bool
 }
 
 func (p *program) sendCommand() *cobra.Command {
@@ -66,10 +65,6 @@ without a provider have no sample, so pass your own with --body.
 
 PayPal, Amazon SNS, Plaid and Pub/Sub sign with their own private keys. To test such
 a route, create a key with --make-key and set it as the route's test_key.
-
---scan sends --body straight to a staging app whose route uses the PHP agent, and
-treats the run as failed. It lists the PHP files with calls that could have effects
-that the agent does not detect. The configuration must set staging: true.
 
 The exit status is 0 if every delivery receives a 2xx response.`,
 		Example: `  oncegate send --route stripe --count 20 --parallel 20
@@ -91,7 +86,6 @@ The exit status is 0 if every delivery receives a 2xx response.`,
 	cmd.Flags().StringVar(&flags.sample, "sample", "test", "the `kind` of sample: test (harmless) or business (the app may act on it)")
 	cmd.Flags().BoolVar(&flags.yes, "yes", false, "with --sample business: allow sending to another machine")
 	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "print the raw request instead of sending it")
-	cmd.Flags().BoolVar(&flags.scan, "scan", false, "with --body: list the calls that a transaction cannot roll back")
 	return cmd
 }
 
@@ -116,11 +110,6 @@ func (p *program) send(ctx context.Context, flags *sendFlags) error {
 	if err != nil {
 		return err
 	}
-	if flags.scan {
-		if err := checkScan(c, route); err != nil {
-			return err
-		}
-	}
 	if target == nil {
 		if target, err = url.Parse("http://" + dialAddress(c.Listen) + route.Pattern.Target()); err != nil {
 			return err
@@ -138,9 +127,6 @@ func (p *program) send(ctx context.Context, flags *sendFlags) error {
 	}
 	if flags.dryRun {
 		return p.printDelivery(s)
-	}
-	if flags.scan {
-		return p.scan(ctx, c, s)
 	}
 	responses, err := sendAll(ctx, s, target, flags)
 	if err != nil {
@@ -254,10 +240,6 @@ func (f *sendFlags) checkSample() error {
 		return &usageError{errors.New("--sample must be test or business")}
 	case f.sample == "business" && f.body != "":
 		return &usageError{errors.New("--sample and --body cannot be used together")}
-	case f.scan && f.body == "":
-		return &usageError{errors.New("--scan requires --body with an event that the handler acts on")}
-	case f.scan && f.url != "":
-		return &usageError{errors.New("--scan and --url cannot be used together, because the event goes to the route's upstream")}
 	case f.yes && f.sample != "business":
 		return &usageError{errors.New("--yes requires --sample business")}
 	}

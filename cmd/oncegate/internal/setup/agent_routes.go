@@ -79,7 +79,7 @@ func (p *Plan) withAgent(text string, route *config.Route, mode agentproto.Mode)
 	if err == nil {
 		text, err = setSetting(text, string(mode), "routes", route.Name, "agent")
 	}
-	if err == nil && mode == agentproto.Transaction && !route.WhenVerified {
+	if err == nil && mode == agentproto.Transaction {
 		// Transactions run one at a time, so events need somewhere to wait.
 		text, err = setSetting(text, "inbox", "routes", route.Name, "mode")
 	}

@@ -312,7 +312,7 @@ func (p *Plan) noteInvalidRoute(h phpapp.Webhook, name string, err error) {
 func (p *Plan) inboxSetting(where string, route *config.Route, text string) string {
 	var risk string
 	switch {
-	case route.Preset == nil || route.Mode != config.ModeEnforce || route.WhenVerified:
+	case route.Preset == nil || route.Mode != config.ModeEnforce:
 		return ""
 	case route.Preset.Retries.OneEventDisables:
 		risk = route.Preset.Title + " may disable the webhook if one event keeps failing"

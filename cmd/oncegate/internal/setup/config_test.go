@@ -157,7 +157,7 @@ func TestNotifyAddsAChannel(t *testing.T) {
 
 func TestNoWarningIsAboutASettingThatInitChose(t *testing.T) {
 	// These warnings are about the provider or the test's secrets, whatever init chooses.
-	unavoidable := regexp.MustCompile(`routes\.[\w-]+\.(provider|verify|secrets|params)\b|when-verified forwards|failed runs are not repeated`)
+	unavoidable := regexp.MustCompile(`routes\.[\w-]+\.(provider|verify|secrets|params)\b|failed runs are not repeated`)
 	presets, err := provider.All()
 	must(t, err)
 	r := newAgentFixture(t, toPHP)

@@ -52,7 +52,7 @@ func (p *Plan) setMode(text string) (_ string, err error) {
 		if earlier[field].To == current {
 			next = earlier[field].From
 		}
-		if field == "mode" && !slices.Contains([]config.Mode{"inbox", "when-verified"}, next) {
+		if field == "mode" && next != "inbox" {
 			next = p.Mode
 		}
 		if strictness(next) > strictness(p.Mode) {

@@ -150,7 +150,7 @@ func sendIf(variable, expression string) string {
 
 func longestAttempt(c *config.Config) (longest time.Duration) {
 	for _, route := range c.Routes {
-		longest = max(longest, route.AppLimit, route.UpstreamTimeout)
+		longest = max(longest, route.UpstreamTimeout())
 	}
 	return longest
 }
