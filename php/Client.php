@@ -87,7 +87,7 @@ final class Client
     /**
      * Records the outcome of an attempt: "done", "released", "unknown" or "held". $response is replayed to duplicates
      * and must be UTF-8. If the claim had a ticket, $agent is the agent's report about the attempt, in the
-     * form of Agent\Outcome::toArray(). The reply's `result` is "saved", "pending", "late" or "lost"; see
+     * form of Agent\Protocol\Outcome::toArray(). The reply's `result` is "saved", "pending", "late" or "lost"; see
      * docs/guides/jobs.md.
      */
     public function settle(

@@ -236,8 +236,8 @@ func (s *site) wantEntries(t *testing.T, e harness.Event, want string) {
 // agent. Call it before the first request.
 func (s *site) aroundCommit(t *testing.T, before, after string) {
 	t.Helper()
-	const commit = "$this->writes->unsaved->commit(fn () => $this->db->commit());"
-	path := s.agentDir + "/Agent/Transaction.php"
+	const commit = "$this->changes->pending->commit(fn () => $this->db->commit());"
+	path := s.agentDir + "/Agent/Modes/Transaction.php"
 	source, err := os.ReadFile(path)
 	if err != nil || !strings.Contains(string(source), commit) {
 		t.Fatalf("cannot find %s in %s (error: %v)", commit, path, err)

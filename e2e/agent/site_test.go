@@ -48,6 +48,7 @@ type siteOptions struct {
 	modPHP   bool              // use Apache with mod_php, which runs only Laravel 8
 	noAgent  bool              // do not load the agent
 	ini      []string          // further php.ini settings
+	pool     []string          // further lines for PHP-FPM's pool
 	env      map[string]string // further variables for the app's .env file
 }
 
@@ -87,11 +88,12 @@ func newSite(t *testing.T, o siteOptions) *site {
 	if !o.noAgent {
 		ini = append(ini, "auto_prepend_file="+s.agentDir+"/agent.php", "oncegate.key_file="+s.keyFile)
 	}
-	start := s.startNginx
+	ini = append(ini, o.ini...)
 	if o.modPHP {
-		start = s.startApache
+		s.endpoint = newEndpoint(t, s.startApache(t, ini))
+	} else {
+		s.endpoint = newEndpoint(t, s.startNginx(t, ini, o.pool))
 	}
-	s.endpoint = newEndpoint(t, start(t, append(ini, o.ini...)))
 	return s
 }
 
@@ -112,9 +114,9 @@ func (s *site) createDatabase(t *testing.T, kind database) map[string]string {
 	return db.Env()
 }
 
-func (s *site) startNginx(t *testing.T, ini []string) (url string) {
+func (s *site) startNginx(t *testing.T, ini, pool []string) (url string) {
 	t.Helper()
-	shop := harness.Shop{Root: s.root, FPM: testenv.PHPFPM(t, testenv.Pool{Children: 6, INI: ini})}
+	shop := harness.Shop{Root: s.root, FPM: testenv.PHPFPM(t, testenv.Pool{Children: 6, INI: ini, Directives: pool})}
 	return testenv.Nginx(t, func(listen, _ string) string { return shop.Site(listen) }).URL
 }
 

@@ -59,11 +59,11 @@ func TestTrackedHandlerNeverRepeatsAChange(t *testing.T) {
 func (s *site) addPointsToTracker(t *testing.T) {
 	t.Helper()
 	for _, p := range []struct{ file, statement, name string }{
-		{"Marker", "$this->checkClaim();", "deadline check"},
-		{"Marker", "$this->delete($db, $this->ticket->marker);", "DELETE"},
+		{"Marker/Marker", "$this->checkClaim();", "deadline check"},
+		{"Marker/Marker", "$this->delete($db, $this->ticket->marker);", "DELETE"},
 		{"Run", "$this->orExit(fn () => $this->mode()->beforeExternalEffect());", "marker"},
-		{"Tracker", "$result = $commit();", "COMMIT"},
-		{"Tracker", "$db->commit();", "COMMIT"},
+		{"Modes/Tracker", "$result = $commit();", "COMMIT"},
+		{"Modes/Tracker", "$db->commit();", "COMMIT"},
 	} {
 		path := s.agentDir + "/Agent/" + p.file + ".php"
 		source, err := os.ReadFile(path)

@@ -9,6 +9,27 @@ use Exception;
 use Illuminate\Container\Container;
 use Illuminate\Database\Connection;
 use Oncegate\Agent\Database\Database;
+use Oncegate\Agent\Effects\CacheLocks;
+use Oncegate\Agent\Effects\Effects;
+use Oncegate\Agent\Effects\OutgoingMessages;
+use Oncegate\Agent\Marker\Marker;
+use Oncegate\Agent\Marker\Markers;
+use Oncegate\Agent\Marker\TableAge;
+use Oncegate\Agent\Modes\GaveWay;
+use Oncegate\Agent\Modes\LockWaits;
+use Oncegate\Agent\Modes\Mode;
+use Oncegate\Agent\Modes\Tracker;
+use Oncegate\Agent\Modes\Transaction;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
+use Oncegate\Agent\Queries\ChangeDetector;
+use Oncegate\Agent\Queries\Connections;
+use Oncegate\Agent\Queries\GuardedPdo;
+use Oncegate\Agent\Queries\OtherTransactions;
+use Oncegate\Agent\Queries\PendingWrites;
+use Oncegate\Agent\Queries\Sql;
+use Oncegate\Agent\Steps\Step;
+use Oncegate\Agent\Steps\Steps;
 use Throwable;
 
 /**
@@ -25,7 +46,7 @@ final class Run
     private static ?self $current = null;
 
     public CacheLocks $cacheLocks;
-    public Sends $sends;
+    public OutgoingMessages $messages;
     public Steps $steps;
     /**
      * Whether GaveWay is thrown instead of exiting PHP, so that a queue worker survives. If the app catches it, each
@@ -34,7 +55,7 @@ final class Run
     public bool $throwsToGiveWay = false;
 
     private Marker $marker;
-    private Writes $writes;
+    private ChangeDetector $changes;
     private OtherTransactions $others;
     private ?Transaction $transaction = null;
     private ?Tracker $tracker = null;
@@ -45,10 +66,10 @@ final class Run
     {
         $this->marker = new Marker($db, $ticket);
         $this->steps = $this->marker->steps;
-        $this->writes = new Writes($ticket->ignore_tables, $connection->getTablePrefix(), $this->steps);
-        $this->others = new OtherTransactions($this, $this->marker->work, $this->writes);
+        $this->changes = new ChangeDetector($ticket->ignore_tables, $connection->getTablePrefix(), $this->steps);
+        $this->others = new OtherTransactions($this, $this->marker->work, $this->changes);
         $this->cacheLocks = new CacheLocks($this, $this->marker->work);
-        $this->sends = new Sends($this, $this->marker->work, $this->writes);
+        $this->messages = new OutgoingMessages($this, $this->marker->work, $this->changes);
     }
 
     /** Starts a run on the app's default connection. If the handler must not run, it returns the reason instead. */
@@ -81,7 +102,7 @@ final class Run
                 return Outcome::error('expired_ticket');
             }
             if ($ticket->mode !== Ticket::TRACK) {
-                $run->transaction = new Transaction($run, $run->connection, $db, $run->marker, $run->writes);
+                $run->transaction = new Transaction($run, $run->connection, $db, $run->marker, $run->changes);
             }
             self::$current = $run;
             Effects::checkHooks();
@@ -122,7 +143,7 @@ final class Run
         } catch (Throwable) {
             $this->connection->disconnect();
         }
-        $this->writes->unsaved->discard();
+        $this->changes->pending->discard();
         $this->others->discardWrites();
         $this->cacheLocks->listRemaining();
         $this->steps->fail($this->stoppedBy ?? $cause);
@@ -131,7 +152,7 @@ final class Run
         if ($outcome->outcome === Outcome::ROLLED_BACK && Effects::hooksAreIncomplete()) {
             $outcome->outcome = Outcome::PARTIAL;
         }
-        $outcome->failed_send = $outcome->outcome === Outcome::ROLLED_BACK && $this->sends->anyFailed;
+        $outcome->failed_send = $outcome->outcome === Outcome::ROLLED_BACK && $this->messages->anyFailed;
 
         return $outcome->causedBy($this->stoppedBy ?? $cause);
     }
@@ -171,7 +192,7 @@ final class Run
         Effects::checkHooks();
 
         $sql = Sql::on($pdo, $statement);
-        $this->writes->noteReads($sql);
+        $this->changes->noteReads($sql);
         $this->exitIfStopped();
         $effect = $this->mode()->externalEffectOf($sql, $pdo);
         if ($effect !== null && $effect !== Effects::OTHER_CONNECTION) {
@@ -181,9 +202,9 @@ final class Run
             return $this->others->execute($pdo, $sql, $effect === Effects::OTHER_CONNECTION, $execute);
         }
         $result = $this->mode()->execute($pdo, $sql, $execute);
-        if ($this->sends->hasWaitingPushes() && !$this->hidesEarlierWrites()) {
+        if ($this->messages->hasWaitingPushes() && !$this->hidesEarlierWrites()) {
             // To the app, an exception here would be a failed COMMIT, and it might run its transaction again.
-            $this->orExit(fn () => $this->sends->pushWaiting());
+            $this->orExit(fn () => $this->messages->pushWaiting());
         }
 
         return $result;
@@ -203,7 +224,7 @@ final class Run
 
     public function hasUncommittedWrites(): bool
     {
-        return !$this->writes->unsaved->isEmpty() || $this->others->haveWrites();
+        return !$this->changes->pending->isEmpty() || $this->others->haveWrites();
     }
 
     /** Reports whether writes from before the app's open transaction are uncommitted, unlike without the agent. */
@@ -226,7 +247,7 @@ final class Run
 
     public function appTransactionHasChanges(): bool
     {
-        return $this->inAppTransaction() && $this->writes->unsaved->changedSince(Unsaved::APP_TRANSACTION);
+        return $this->inAppTransaction() && $this->changes->pending->changedSince(PendingWrites::APP_TRANSACTION);
     }
 
     /** Reports whether the app has uncommitted writes, and the run has not been stopped. */
@@ -317,7 +338,7 @@ final class Run
 
     private function tracker(): Tracker
     {
-        return $this->tracker ??= new Tracker($this, $this->db, $this->marker, $this->writes);
+        return $this->tracker ??= new Tracker($this, $this->db, $this->marker, $this->changes);
     }
 
     private function succeed(?string $result): Outcome
@@ -354,10 +375,10 @@ final class Run
     /** Sends the pushes that wait for a transaction that the app has left open. Alone, they would have been sent. */
     private function pushFromOpenTransaction(): void
     {
-        if ($this->stoppedBy === null && $this->sends->hasWaitingPushes()) {
+        if ($this->stoppedBy === null && $this->messages->hasWaitingPushes()) {
             $this->unwatched(function (): void {
                 $this->transaction->commitEarlierWrites();
-                $this->sends->pushWaiting();
+                $this->messages->pushWaiting();
             });
         }
     }

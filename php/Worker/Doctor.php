@@ -5,9 +5,9 @@ declare(strict_types=1);
 namespace Oncegate\Worker;
 
 use Illuminate\Contracts\Foundation\Application;
+use Oncegate\Agent\Marker\Markers;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Client;
-use Oncegate\Agent\Markers;
-use Oncegate\Agent\Ticket;
 use Symfony\Component\Finder\Finder;
 
 /** Runs the checks of `oncegate doctor --laravel` inside the app, as the app's user. */

@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace Oncegate\Worker;
 
 use Illuminate\Contracts\Queue\Job;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Client;
 use Oncegate\RejectedException;
 use Oncegate\UnavailableException;

@@ -9,7 +9,7 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Contracts\Queue\ShouldBeUniqueUntilProcessing;
 use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Jobs\SyncJob;
-use Oncegate\Agent\GaveWay;
+use Oncegate\Agent\Modes\GaveWay;
 use Oncegate\Agent\Run;
 use Throwable;
 

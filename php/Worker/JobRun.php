@@ -6,10 +6,10 @@ namespace Oncegate\Worker;
 
 use ErrorException;
 use Oncegate\Agent\Database\Database;
-use Oncegate\Agent\Markers;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Marker\Markers;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Run;
-use Oncegate\Agent\Ticket;
 use Throwable;
 
 /**

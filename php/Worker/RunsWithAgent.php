@@ -9,9 +9,9 @@ use Illuminate\Database\Eloquent\ModelNotFoundException;
 use Illuminate\Pipeline\Pipeline;
 use Illuminate\Queue\Jobs\DatabaseJob;
 use Illuminate\Queue\Middleware\WithoutOverlapping;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Run;
-use Oncegate\Agent\Ticket;
 use Throwable;
 
 /**

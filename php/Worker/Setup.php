@@ -10,8 +10,8 @@ use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Events\Looping;
 use Illuminate\Queue\Queue;
 use Illuminate\Queue\Worker as LaravelWorker;
-use Oncegate\Agent\Effects;
-use Oncegate\Agent\Startup;
+use Oncegate\Agent\Effects\Effects;
+use Oncegate\Agent\Hooks\Startup;
 use ReflectionClass;
 use Symfony\Component\Console\Input\InputInterface;
 

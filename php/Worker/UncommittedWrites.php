@@ -6,7 +6,7 @@ namespace Oncegate\Worker;
 
 use Illuminate\Database\Connection;
 use Illuminate\Database\Events\TransactionBeginning;
-use Oncegate\Agent\GuardedPdo;
+use Oncegate\Agent\Queries\GuardedPdo;
 use Oncegate\Agent\Run;
 use PDO;
 use WeakMap;

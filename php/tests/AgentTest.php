@@ -5,9 +5,9 @@ declare(strict_types=1);
 namespace Oncegate\Tests;
 
 use DomainException;
-use Oncegate\Agent\Key;
-use Oncegate\Agent\Outcome;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Protocol\Key;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 
 final class AgentTest extends DatabaseTestCase
 {

@@ -9,11 +9,11 @@ use Illuminate\Database\DatabaseManager;
 use Illuminate\Database\DatabaseServiceProvider;
 use Illuminate\Database\Schema\Blueprint;
 use Illuminate\Foundation\Application;
-use Oncegate\Agent\Markers;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Marker\Markers;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Run;
-use Oncegate\Agent\Step;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Steps\Step;
 use PHPUnit\Framework\TestCase;
 
 /**

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Oncegate\Tests;
 
-use Oncegate\Agent\GuardedPdo;
+use Oncegate\Agent\Queries\GuardedPdo;
 use PDO;
 use PDOException;
 

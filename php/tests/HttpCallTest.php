@@ -9,10 +9,10 @@ use GuzzleHttp\Handler\MockHandler;
 use GuzzleHttp\HandlerStack;
 use GuzzleHttp\Middleware;
 use GuzzleHttp\Psr7\Response;
-use Oncegate\Agent\Effects;
-use Oncegate\Agent\Hooks;
-use Oncegate\Agent\HttpCall;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Effects\Effects;
+use Oncegate\Agent\Effects\HttpCall;
+use Oncegate\Agent\Hooks\Hooks;
+use Oncegate\Agent\Protocol\Ticket;
 
 final class HttpCallTest extends DatabaseTestCase
 {

@@ -4,9 +4,9 @@ declare(strict_types=1);
 
 namespace Oncegate\Tests;
 
-use Oncegate\Agent\Outcome;
-use Oncegate\Agent\Sql;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
+use Oncegate\Agent\Queries\Sql;
 
 /** @group mysql */
 final class MySqlTest extends DatabaseTestCase

@@ -6,7 +6,7 @@ namespace Oncegate\Tests;
 
 use Exception;
 use Illuminate\Pipeline\Pipeline;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Protocol\Outcome;
 use PHPUnit\Framework\TestCase;
 use ReflectionProperty;
 

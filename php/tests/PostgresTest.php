@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Oncegate\Tests;
 
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Protocol\Outcome;
 
 /** @group pgsql */
 final class PostgresTest extends DatabaseTestCase

@@ -5,9 +5,9 @@ declare(strict_types=1);
 namespace Oncegate\Tests;
 
 use Closure;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Run;
-use Oncegate\Agent\Ticket;
 use PDO;
 use PDOStatement;
 

@@ -5,9 +5,9 @@ declare(strict_types=1);
 namespace Oncegate\Tests;
 
 use Illuminate\Database\QueryException;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Run;
-use Oncegate\Agent\Ticket;
 use PDO;
 use RuntimeException;
 

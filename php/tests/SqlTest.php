@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Oncegate\Tests;
 
-use Oncegate\Agent\Sql;
+use Oncegate\Agent\Queries\Sql;
 use PHPUnit\Framework\TestCase;
 
 final class SqlTest extends TestCase

@@ -4,8 +4,8 @@ declare(strict_types=1);
 
 namespace Oncegate\Tests;
 
-use Oncegate\Agent\Outcome;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 
 /** @group sqlite */
 final class SqliteTest extends DatabaseTestCase

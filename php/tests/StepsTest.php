@@ -4,10 +4,10 @@ declare(strict_types=1);
 
 namespace Oncegate\Tests;
 
-use Oncegate\Agent\Outcome;
-use Oncegate\Agent\Report;
-use Oncegate\Agent\Step;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Report;
+use Oncegate\Agent\Protocol\Ticket;
+use Oncegate\Agent\Steps\Step;
 use RuntimeException;
 
 final class StepsTest extends DatabaseTestCase
@@ -79,7 +79,7 @@ final class StepsTest extends DatabaseTestCase
         json_decode('not JSON');
         $this->db->transaction(function () use ($run): void {
             $this->write('received');
-            $run->sends->mail(fn () => null);
+            $run->messages->mail(fn () => null);
         });
 
         $this->assertSame(JSON_ERROR_SYNTAX, json_last_error());

@@ -4,8 +4,8 @@ declare(strict_types=1);
 
 namespace Oncegate\Tests;
 
-use Oncegate\Agent\Key;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Protocol\Key;
+use Oncegate\Agent\Protocol\Ticket;
 use PHPUnit\Framework\TestCase;
 
 final class TicketTest extends TestCase

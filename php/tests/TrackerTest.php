@@ -7,11 +7,11 @@ namespace Oncegate\Tests;
 use Closure;
 use Illuminate\Database\QueryException;
 use Oncegate\Agent\Database\Database;
-use Oncegate\Agent\Marker;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Marker\Marker;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Run;
-use Oncegate\Agent\Step;
-use Oncegate\Agent\Ticket;
+use Oncegate\Agent\Steps\Step;
 
 /** The cases in which the agent exits PHP are tested in e2e/agent. */
 final class TrackerTest extends DatabaseTestCase

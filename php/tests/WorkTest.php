@@ -5,10 +5,10 @@ declare(strict_types=1);
 namespace Oncegate\Tests;
 
 use Closure;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Effects\OutgoingMessages;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Run;
-use Oncegate\Agent\Sends;
-use Oncegate\Agent\Ticket;
 use RuntimeException;
 
 /** A failed run deletes its marker only if it has left no work. */
@@ -61,7 +61,7 @@ final class WorkTest extends DatabaseTestCase
     public function testMailInProgressIsWork(): void
     {
         $run = $this->begin(['mode' => Ticket::TRACK]);
-        $outcome = $run->sends->mail(fn () => $run->rollBack());
+        $outcome = $run->messages->mail(fn () => $run->rollBack());
 
         $this->assertSame(Outcome::PARTIAL, $outcome->outcome);
     }
@@ -144,15 +144,18 @@ final class WorkTest extends DatabaseTestCase
     /** Has the same call stack as Laravel's Queue::push(). */
     private function push(Closure $send): void
     {
-        $enqueueUsing = fn () => Sends::wrapPush($this, $send)('{}');
+        $enqueueUsing = fn () => OutgoingMessages::wrapPush($this, $send)('{}');
         $enqueueUsing();
     }
 
     private function perform(Run $run, string $step): void
     {
         match ($step) {
-            'mail' => $run->sends->mail(fn () => null),
-            'failed mail' => rescue(fn () => $run->sends->mail(fn () => throw new RuntimeException()), report: false),
+            'mail' => $run->messages->mail(fn () => null),
+            'failed mail' => rescue(
+                fn () => $run->messages->mail(fn () => throw new RuntimeException()),
+                report: false,
+            ),
             'write' => $this->write(uniqid()),
             'rejected write' => rescue(fn () => $this->db->table('entries')->insert(['name' => null]), report: false),
             'update nothing' => $this->db->table('entries')->where('id', 0)->update(['name' => '']),

@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace Oncegate\Agent\Database;
 
 use Closure;
-use Oncegate\Agent\Outcome;
-use Oncegate\Agent\Sql;
+use Oncegate\Agent\Protocol\Outcome;
+use Oncegate\Agent\Queries\Sql;
 use PDO;
 use PDOException;
 use PDOStatement;

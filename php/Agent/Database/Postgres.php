@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace Oncegate\Agent\Database;
 
 use Closure;
-use Oncegate\Agent\Sql;
+use Oncegate\Agent\Queries\Sql;
 use PDOException;
 use PDOStatement;
 

@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace Oncegate\Agent\Database;
 
 use Closure;
-use Oncegate\Agent\Outcome;
+use Oncegate\Agent\Protocol\Outcome;
 use PDOException;
 
 final class Sqlite extends Database

@@ -28,7 +28,18 @@ return [
 
         return response((string) (new Actions(new Event($id, '')))->count());
     },
-    'locate Guzzle' => fn () => response((new ReflectionClass(GuzzleHttp\Client::class))->getFileName()),
+    'describe Stripe' => function () {
+        $settings = fn () => [ini_get('include_path'), ini_get('opcache.revalidate_path')];
+        $before = $settings();
+        $class = new ReflectionClass(Stripe\ApiRequestor::class);
+
+        return response()->json([
+            'file' => $class->getFileName(),
+            'line' => $class->getStartLine(),
+            'hits' => opcache_get_status()['scripts'][$class->getFileName()]['hits'] ?? 0,
+            'settingsChanged' => $settings() !== $before,
+        ]);
+    },
 
     'check, then insert' => $subscribe,
     'lock, check, then insert' => function (Event $event, bool $inOneTransaction = false) use ($subscribe) {

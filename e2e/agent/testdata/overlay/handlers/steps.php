@@ -97,6 +97,6 @@ return [
         ini_set('memory_limit', '1G');
         $dump = print_r(app(), true);
 
-        return response()->json([str_contains($dump, 'Agent\Key'), str_contains($dump, strrev($reversedSecret))]);
+        return response()->json([str_contains($dump, 'Protocol\Key'), str_contains($dump, strrev($reversedSecret))]);
     },
 ];
