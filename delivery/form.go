@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// MaxFields is PHP's default max_input_vars. PHP discards any further fields.
+// MaxFields is PHP's default max_input_vars. PHP discards any further fields. Empty fields and
+// those without a name count too.
 const MaxFields = 1000
 
 // Estimated memory overhead, in bytes, of a field and of each [index] in its name.
@@ -65,19 +66,12 @@ func ParseForm(body []byte, boundary string, reserve func(int) error) (fields []
 	if err != nil {
 		return nil, err
 	}
-	variables := 0
 	for i := range fields {
 		f := &fields[i]
 		f.Variable = PHPName(f.Name)
 		if TooDeep(f.Variable) {
 			return nil, ErrTooDeep
 		}
-		if f.Variable != nil {
-			variables++
-		}
-	}
-	if variables > MaxFields {
-		return nil, ErrTooManyFields
 	}
 	return fields, nil
 }
@@ -86,7 +80,10 @@ func urlEncodedFields(body []byte, reserve func(int) error) ([]Field, error) {
 	if len(body) == 0 {
 		return nil, nil
 	}
-	most := min(bytes.Count(body, []byte("&"))+1, MaxFields)
+	most := bytes.Count(body, []byte("&")) + 1
+	if most > MaxFields {
+		return nil, ErrTooManyFields
+	}
 	indexes := min(bytes.Count(body, []byte("["))+bytes.Count(body, []byte("%5")), most*MaxNesting)
 	const copies = 2 // raw and decoded
 	if err := reserve(copies*len(body) + most*fieldCost + indexes*indexCost); err != nil {
@@ -96,9 +93,6 @@ func urlEncodedFields(body []byte, reserve func(int) error) ([]Field, error) {
 	for pair := range strings.SplitSeq(string(body), "&") {
 		if pair == "" {
 			continue
-		}
-		if len(fields) == MaxFields {
-			return nil, ErrTooManyFields
 		}
 		name, value, _ := strings.Cut(pair, "=")
 		fields = append(fields, Field{Name: URLDecode(name), Value: URLDecode(value)})

@@ -10,12 +10,17 @@ import (
 	"strings"
 )
 
-// maxParts is the maximum number of parts, including files. It is the sum of PHP's default
-// max_input_vars and max_file_uploads.
-const maxParts = 1020
-
-// maxPartHeaderBytes limits the size of one part's headers.
-const maxPartHeaderBytes = 16 << 10
+// PHP reads a multipart form through a buffer of 5 KiB. It splits a line that does not fit, so the
+// end of a long header can become a header of its own. A long boundary makes it cut values short.
+const (
+	// MultipartBuffer is the size of that buffer in bytes.
+	MultipartBuffer = 5 << 10
+	// MaxPartHeaders is the maximum size in bytes of one part's headers.
+	MaxPartHeaders = 4 << 10
+	// maxBoundary is the maximum length of a boundary. RFC 2046 allows only 70 bytes, but not
+	// every sender obeys it.
+	maxBoundary = 256
+)
 
 // A Part is one field or file of a form. Its slices point into the original body.
 type Part struct {
@@ -30,11 +35,12 @@ type Part struct {
 //
 // Multipart parsers disagree on details, and mime/multipart does not match PHP. SplitParts
 // therefore accepts only unambiguous bodies: the boundary appears only in delimiters, lines
-// end with CRLF, and headers are not folded.
+// end with CRLF, and headers are short and not folded. It returns [ErrTooManyFields] if there are
+// more than [MaxFields] parts.
 func SplitParts(body []byte, boundary string) ([]Part, error) {
-	sections := bytes.SplitN(body, []byte("--"+boundary), maxParts+3)
-	if len(sections) > maxParts+2 {
-		return nil, fmt.Errorf("more than %d parts", maxParts)
+	sections := bytes.SplitN(body, []byte("--"+boundary), MaxFields+3)
+	if len(sections) > MaxFields+2 {
+		return nil, ErrTooManyFields
 	}
 	last := len(sections) - 1
 	start := string(sections[0][:min(len(sections[0]), 3)])
@@ -88,8 +94,8 @@ func PartName(headers []byte) (name string, plain bool) {
 }
 
 func (p *Part) readHeaders(headers []byte) error {
-	if len(headers) > maxPartHeaderBytes {
-		return fmt.Errorf("a part of the multipart body has more than %d bytes of headers", maxPartHeaderBytes)
+	if len(headers) > MaxPartHeaders {
+		return fmt.Errorf("a part of the multipart body has more than %d bytes of headers", MaxPartHeaders)
 	}
 	var disposition []byte
 	for line := range bytes.SplitSeq(headers, []byte("\r\n")) {
@@ -135,6 +141,9 @@ func Boundary(contentType string) string {
 	// Occurrences inside the parameter's value, as in ----WebKitFormBoundary7MA4, do not
 	// count.
 	if err != nil || boundary != php || count(contentType) != 1+count(boundary) {
+		return ""
+	}
+	if len(boundary) > maxBoundary {
 		return ""
 	}
 	return boundary

@@ -32,8 +32,14 @@ func PHPName(s string) []string {
 	}
 	keys := []string{fold.Replace(variable)}
 	for group := range strings.SplitAfterSeq(brackets, "]") {
-		isIndex := strings.HasPrefix(group, "[") && strings.HasSuffix(group, "]")
-		if !isIndex || TooDeep(keys) {
+		if !strings.HasPrefix(group, "[") {
+			break
+		}
+		// PHP counts a level before it looks for the closing bracket.
+		if len(keys) > MaxNesting {
+			return append(keys, AnyItem)
+		}
+		if !strings.HasSuffix(group, "]") {
 			break
 		}
 		switch index := group[1 : len(group)-1]; index {

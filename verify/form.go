@@ -1,7 +1,6 @@
 package verify
 
 import (
-	"bytes"
 	"slices"
 
 	"oncegate/delivery"
@@ -87,22 +86,15 @@ func (r *request) parseForm() ([]field, error) {
 	return strictForm(r.Body, boundary, "form", func(n int) error { return r.reserve("form", n) })
 }
 
-// strictForm is like delivery.ParseForm, but also rejects invalid escapes, and counts the fields
-// that PHP ignores. An app in another language could read those differently.
+// strictForm is like delivery.ParseForm, but also rejects invalid escapes. An app in another
+// language could read those differently.
 func strictForm(body []byte, boundary, at string, reserve func(int) error) ([]field, error) {
 	fields, err := delivery.ParseForm(body, boundary, reserve)
 	if err != nil {
 		return nil, parseError(at, err)
 	}
-	count := len(fields)
-	if boundary == "" {
-		if !delivery.ValidEscapes(body) {
-			return nil, &Error{Kind: Malformed, Location: at, Detail: "invalid URL encoding"}
-		}
-		count = bytes.Count(body, []byte("&")) + 1
-	}
-	if count > delivery.MaxFields {
-		return nil, parseError(at, delivery.ErrTooManyFields)
+	if boundary == "" && !delivery.ValidEscapes(body) {
+		return nil, &Error{Kind: Malformed, Location: at, Detail: "invalid URL encoding"}
 	}
 	return fields, nil
 }

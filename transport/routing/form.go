@@ -75,7 +75,7 @@ const maxField = 8 << 10
 // block. The prefixes of those fields must be checked too.
 const (
 	urlencodedBlock = 16 << 10
-	multipartBlock  = 5 << 10
+	multipartBlock  = delivery.MultipartBuffer
 )
 
 // A guardedBody checks a form while streaming it to the app.

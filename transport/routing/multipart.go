@@ -7,10 +7,6 @@ import (
 	"oncegate/delivery"
 )
 
-// maxHeader limits the size of a part's headers. It is below 5 KiB, where PHP splits a long
-// line in two.
-const maxHeader = 4 << 10
-
 // multipart checks the buffered data of a multipart form for fields that select a protected
 // route. It treats every occurrence of the boundary as the start of a part, because PHP also
 // recognizes boundaries inside long lines and after the closing one.
@@ -41,7 +37,7 @@ func (g *guardedBody) part(end bool) (int, error) {
 	size, whole := headerSize(g.held)
 	head := g.held[:size]
 	switch {
-	case size > maxHeader, bytes.IndexByte(head, 0) >= 0: // PHP ends a line or the headers at a NUL
+	case size > delivery.MaxPartHeaders, bytes.IndexByte(head, 0) >= 0: // PHP ends a line or the headers at a NUL
 		return 0, ErrForm
 	case !whole && !end:
 		return 0, nil
