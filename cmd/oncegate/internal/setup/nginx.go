@@ -175,9 +175,9 @@ upstream %s {
 // requests from oncegate.
 func (p *Plan) copyServerBlock() (string, error) {
 	for _, server := range p.site.servers {
-		if found := p.site.connectionConditions(server); len(found) > 0 {
+		if found := p.site.connectionRules(server); len(found) > 0 {
 			return "", fmt.Errorf("%s: this rule depends on the client's connection (through a variable such as $realip_remote_addr or "+
-				"$scheme) and would not work behind oncegate; follow docs/guides/manual-setup.md instead", found[0].Where())
+				"$server_port) and would not work behind oncegate; follow docs/guides/manual-setup.md instead", found[0].Where())
 		}
 		for _, d := range server.Block.All() {
 			if strings.HasSuffix(d.Name, "_by_lua_block") || strings.Contains(strings.Join(d.Args, " "), "$ssl_client") {
@@ -290,8 +290,7 @@ func aboutConnection(d directive) bool {
 	case "listen", "ssl", "http2", "http3", "quic", "real":
 		return true
 	case "if":
-		variable, _, _ := strings.Cut(strings.TrimLeft(strings.Join(d.Args, " "), "( "), " ")
-		return slices.Contains([]string{"$scheme", "$https", "$server_port", "$ssl_protocol"}, variable)
+		return testsListener(d)
 	}
 	return slices.Contains([]string{
 		"set_real_ip_from", "absolute_redirect", "access_log",

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -182,36 +181,6 @@ func rules(b directives) (found directives) {
 		}
 	}
 	return found
-}
-
-// connectionConditions returns the conditions in server that depend on the client's
-// connection, directly or through map, geo or set. For a forwarded webhook, nginx would
-// evaluate them on oncegate's connection instead.
-func (s site) connectionConditions(server directive) directives {
-	all := server.Block.All()
-	names := `scheme|https|server_(addr|port)|(ssl|realip|proxy_protocol)_\w+`
-	var variables *regexp.Regexp
-	uses := func(d directive) bool { return variables.MatchString(strings.Join(d.Args, " ")) }
-	for before := ""; before != names; {
-		before, variables = names, regexp.MustCompile(`(?i)\$\{?(`+names+`)\b`)
-		for _, d := range slices.Concat(s.http.Block.Named("map"), s.http.Block.Named("geo"), all.Named("set")) {
-			name := d.Arg(0)
-			if d.Name != "set" {
-				name = d.Arg(max(0, len(d.Args)-1))
-			}
-			name = "|" + regexp.QuoteMeta(strings.ToValidUTF8(strings.TrimPrefix(name, "$"), ""))
-			if strings.Contains(names+"|", name+"|") {
-				continue
-			}
-			if uses(d) || slices.ContainsFunc(d.Block.All(), uses) {
-				names += name
-			}
-		}
-	}
-	return slices.DeleteFunc(all, func(d directive) bool {
-		isCheck := d.Name == "if" || d.Name == "auth_basic"
-		return !isCheck || aboutConnection(d) || !uses(d)
-	})
 }
 
 // rootIn returns the server's document root if it belongs to the app in dir, and ""
