@@ -102,9 +102,11 @@ func TestComposeWithoutPrivileges(t *testing.T) {
 		time.Sleep(30 * time.Second) // the previous container still has the lease for sending notifications
 		s.waitForNotification(t, "STRIPE_WEBHOOK_SECRET")
 
-		// The site also starts if oncegate's files cannot be copied.
+		// If oncegate's files cannot be copied, the site starts only while it observes.
 		s.replace(t, "compose.oncegate.yaml", "--copy-all", "--fail")
 		s.run(t, "docker compose down --volumes\n"+up)
+		s.waitFor(t, s.logs, "webhooks would bypass oncegate")
+		s.run(t, "ONCEGATE_MODE=observe "+up)
 		s.wantSamePages(t, allPages)
 		s.replace(t, "compose.oncegate.yaml", "--fail", "--copy-all")
 		s.run(t, "docker compose up -d --force-recreate")

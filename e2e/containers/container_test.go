@@ -108,6 +108,13 @@ func TestContainer(t *testing.T) {
 				s.waitFor(t, "docker inspect --format '{{.State.Status}}' "+s.name, "exited")
 			}
 
+			s.replace(t, "conf/site.conf", "include /oncegate/nginx/server*.conf;", "")
+			s.build(t)
+			s.deploy(t, "")
+			s.waitFor(t, "docker logs "+s.name+" 2>&1", "webhooks would bypass oncegate")
+			s.waitFor(t, "docker inspect --format '{{.State.Status}}' "+s.name, "exited")
+			wantTexts(t, s.run(t, s.oneOff()+s.name+" php artisan --version"), "Laravel")
+
 			s.run(t, "cp "+image+".Dockerfile Dockerfile")
 			s.build(t)
 			s.deploy(t, "")

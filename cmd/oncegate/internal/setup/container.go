@@ -41,9 +41,13 @@ func (k Container) snippet() string   { return filepath.Join(k.Dir, "server.conf
 //
 // After an error, nginx has no copy of the site. If a route is enforced, webhooks still go to
 // oncegate where possible, and so fail until the error is fixed. Otherwise they go to the app.
+// The file server.conf exists afterwards only if a server block is known to include it.
 func (k Container) Apply(ctx context.Context, c *config.Config) error {
 	// Old files may be the reason that nginx cannot start.
 	if err := cmp.Or(os.RemoveAll(k.Dir), os.MkdirAll(k.Dir, 0o755)); err != nil {
+		return err
+	}
+	if _, err := k.findServers(); err != nil {
 		return err
 	}
 	c = withDisabled(c)
@@ -120,15 +124,14 @@ func (k Container) innerText(c *config.Config) (string, error) {
 	if c.Upstream.Scheme != "http" || c.Upstream.Host != "127.0.0.1" {
 		return "", errors.New("upstream must be a free port on 127.0.0.1, where nginx will listen for oncegate; use http://127.0.0.1:9178")
 	}
-	host := Host{Nginx: k.Nginx, snippetPattern: filepath.Join(k.Dir, "server*.conf")}
-	s, err := k.findSite(host)
+	s, err := k.findSite()
 	if err != nil {
 		return "", err
 	}
 	// PHP must see the scheme and port of nginx's own listener, as it does for pages.
 	local := *c
 	local.PublicURL = listenerOf(s.main)
-	p := &Plan{Config: &local, host: host, site: s}
+	p := &Plan{Config: &local, host: k.host(), site: s}
 	p.Inner = c.Upstream.Address
 	if err := p.checkAgentRoutes(); err != nil {
 		return "", fmt.Errorf("%w (without oncegate.yaml, remove ONCEGATE_AGENT_KEY_FILE)", err)
@@ -137,8 +140,13 @@ func (k Container) innerText(c *config.Config) (string, error) {
 	return "# Written at each start. This copy of the site serves the requests that oncegate forwards.\n" + server, err
 }
 
-// findSite finds the server blocks that include the snippet.
-func (k Container) findSite(h Host) (s site, err error) {
+func (k Container) host() Host {
+	return Host{Nginx: k.Nginx, snippetPattern: filepath.Join(k.Dir, "server*.conf")}
+}
+
+// findServers finds the server blocks that include the snippet.
+func (k Container) findServers() (s site, err error) {
+	h := k.host()
 	conf, err := nginxconf.Load(k.Nginx)
 	if err != nil {
 		return s, fmt.Errorf("cannot read nginx's configuration: %w; run with-oncegate after that file is generated, or set NGINX_CONF to nginx's main file", err)
@@ -152,8 +160,17 @@ func (k Container) findSite(h Host) (s site, err error) {
 	if s.servers == nil {
 		return s, fmt.Errorf("no server block in %s sends webhooks to oncegate; add `include %s;` to the block that serves the app", k.Nginx, h.snippet())
 	}
+	return s, nil
+}
+
+// findSite is like findServers, but also checks that one private copy can serve them all.
+func (k Container) findSite() (site, error) {
+	s, err := k.findServers()
+	if err != nil {
+		return s, err
+	}
 	s.main = slices.MaxFunc(s.servers, func(a, b directive) int { return rank(a, "") - rank(b, "") })
-	if !h.includes(s.http, k.innerFile()) {
+	if !k.host().includes(s.http, k.innerFile()) {
 		return s, fmt.Errorf("%s: add `include %s/http*.conf;` above this server block", s.main.Where(), k.Dir)
 	}
 	settings := func(server directive) string {

@@ -57,7 +57,6 @@ func generated(t *testing.T, file string) string {
 
 func TestContainerThatCannotBeSetUpStillStartsNginx(t *testing.T) {
 	for _, tc := range []struct{ name, http, want string }{
-		{"no include in the server block", httpInclude + "server { listen unix:DIR/site.sock; }", "no server block"},
 		{"no include in the http block", containerSite + "}", "above this server block"},
 		{"two apps", httpInclude + containerSite + "} server { listen unix:DIR/blog.sock; root /blog; " + serverInclude + "}", "different root"},
 		{"client certificates", httpInclude + containerSite + "if ($ssl_client_verify != SUCCESS) { return 403; } }", "would not work behind oncegate"},
@@ -79,6 +78,20 @@ func TestContainerThatCannotBeSetUpStillStartsNginx(t *testing.T) {
 					t.Error("Check returned no error")
 				}
 			})
+		}
+	}
+}
+
+// The start script stops an enforced container if the snippet is missing.
+func TestContainerGetsNoSnippetThatNginxMayIgnore(t *testing.T) {
+	for http, want := range map[string]string{
+		httpInclude + "server { listen unix:DIR/site.sock; }": "no server block",
+		"server {": "cannot read nginx's configuration",
+	} {
+		r := newContainer(t, http)
+		wantTexts(t, fmt.Sprint(r.container.Apply(t.Context(), r.config(t, "ONCEGATE_MODE=enforce"))), want)
+		if generated(t, r.container.snippet()) != "" {
+			t.Errorf("%s: the snippet was written", http)
 		}
 	}
 }
