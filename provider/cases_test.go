@@ -151,6 +151,28 @@ func TestHandshakes(t *testing.T) {
 	}
 }
 
+// With a signed ID, an unsigned part of the key would let a captured delivery run again.
+func TestTypeIsInTheKeyOnlyIfTheIDIsUnsigned(t *testing.T) {
+	for _, c := range []struct{ name, typeHeader, signsID, value string }{
+		{"gitlab", "X-Gitlab-Event", "Webhook-Signature", "v1,c2lnbmVk"},
+		{"contentful", "X-Contentful-Topic", "X-Contentful-Signed-Headers", "x-contentful-timestamp,X-Contentful-Idempotency-Key"},
+	} {
+		b := get(t, c.name)
+		genuine, altered := b.sample(""), b.sample("")
+		genuine.Header.Set("X-Gitlab-Token", "a-secret-token")
+		altered.Header.Set("X-Gitlab-Token", "a-secret-token")
+		altered.Header.Set(c.typeHeader, "ping")
+		if b.key(altered) == b.key(genuine) {
+			t.Errorf("%s, unsigned ID: another type has the same key, %s", c.name, b.key(genuine))
+		}
+		genuine.Header.Set(c.signsID, c.value)
+		altered.Header.Set(c.signsID, c.value)
+		if b.key(altered) != b.key(genuine) {
+			t.Errorf("%s, signed ID: another type has the key %s, want %s", c.name, b.key(altered), b.key(genuine))
+		}
+	}
+}
+
 func TestGitHub(t *testing.T) {
 	b := get(t, "github")
 	d1 := b.sign(t, b.sample(""), now)

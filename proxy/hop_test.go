@@ -24,7 +24,7 @@ func TestHopByHop(t *testing.T) {
 		}
 		got := r.app.last(t)
 		wantHeader(t, got.header, "Oncegate-Attempt", "1")
-		wantHeader(t, got.header, "Oncegate-Event", "github:2")
+		wantHeader(t, got.header, "Oncegate-Event", "github:push/%-/2")
 		got.wantBody(t, body)
 		if got.host != "h" {
 			t.Errorf(`Host = %q, want "h"`, got.host)

@@ -44,6 +44,33 @@ func TestKeysInPresetNotesStopTheirCopies(t *testing.T) {
 	}
 }
 
+// An app that chooses its handler by an unsigned header ignores a copy with another type.
+func TestCopyWithAnotherTypeDoesNotUseUpTheEvent(t *testing.T) {
+	for _, c := range []struct{ name, header string }{
+		{"bitbucket", "X-Event-Key"},
+		{"contentful", "X-Contentful-Topic"},
+		{"gitea-forgejo", "X-Gitea-Event"},
+		{"gitea-forgejo", "X-Forgejo-Event"},
+		{"github", "X-GitHub-Event"},
+		{"linear", "Linear-Event"},
+		{"sentry", "Sentry-Hook-Resource"},
+		{"shopify", "X-Shopify-Topic"},
+	} {
+		t.Run(c.header, func(t *testing.T) {
+			preset, err := provider.Get(c.name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := newPresetFixture(t, newMem(), c.name, "")
+			altered := preset.Delivery("/hook")
+			altered.Header.Set(c.header, "ping")
+			r.expect(r.complete(altered), 200, "fresh")
+			r.expect(r.complete(preset.Delivery("/hook")), 200, "fresh")
+			r.expect(r.complete(preset.Delivery("/hook")), 200, "replay")
+		})
+	}
+}
+
 func TestChangedPayPalCopyIsReplayedAndReported(t *testing.T) {
 	preset, err := provider.Get("paypal")
 	if err != nil {

@@ -23,6 +23,8 @@ setup:
   - Add the webhook with a secret; without one nothing is signed.
 
 key:
+  # The type is not signed, so a copy with another type must not use up the ID.
+  - {header: X-Event-Key, optional: true}
   - {header: X-Hook-UUID, optional: true}
   - {header: X-Request-UUID}
 key_signed: false
@@ -53,7 +55,7 @@ sample:
     X-Hook-UUID: 7a4c1f7e-0a3a-4f0b-8d7d-1d0c7f0c3c51
     X-Request-UUID: 57e7a4a5-3a0c-4f7f-8c31-1f4c34d0e0a5
   body: '{"push":{"changes":[{"new":{"name":"main","target":{"hash":"709d658dc5b6d6afcd46049c2f332ee3f515a67d","type":"commit","message":"Mend the cart","date":"2024-01-01T10:00:00Z","author":{"raw":"Jane Doe <jane@example.com>"}},"type":"branch"},"old":{"type":"branch","name":"main","target":{"type":"commit","hash":"1e65c05c1d5171631d92438a13901ca7dae9618c"}},"created":false,"forced":false,"closed":false,"truncated":false,"commits":[{"type":"commit","hash":"709d658dc5b6d6afcd46049c2f332ee3f515a67d","message":"Mend the cart"}]}]},"repository":{"full_name":"shop/app","type":"repository","name":"app","uuid":"{3f1c2a9e-5b7d-4e68-9a10-2c4d6e8f0a1b}","is_private":true,"scm":"git","workspace":{"slug":"shop"},"links":{"html":{"href":"https://bitbucket.org/shop/app"}}},"actor":{"type":"user","display_name":"Jane Doe","nickname":"jane","account_id":"557058:1c2d"}}'
-  key: 7a4c1f7e-0a3a-4f0b-8d7d-1d0c7f0c3c51/57e7a4a5-3a0c-4f7f-8c31-1f4c34d0e0a5
+  key: repo:push/7a4c1f7e-0a3a-4f0b-8d7d-1d0c7f0c3c51/57e7a4a5-3a0c-4f7f-8c31-1f4c34d0e0a5
 
 probe:
   description: an event with the key oncegate:test, which Bitbucket does not use

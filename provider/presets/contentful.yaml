@@ -23,6 +23,12 @@ setup:
   - Enable request verification for the space, then add the webhook.
 
 key:
+  # The type is not signed, so a copy with another type must not use up the ID.
+  # If the ID is signed, an unsigned type in the key would let a copy run again.
+  - first:
+      - {const: signed, when: {header: x-contentful-signed-headers, matches: "(?i).*x-contentful-idempotency-key.*"}}
+      - {header: X-Contentful-Topic}
+    optional: true
   - {header: X-Contentful-Webhook-Name, optional: true}
   - {header: X-Contentful-Idempotency-Key}
 key_signed: false
@@ -59,7 +65,7 @@ sample:
     X-Contentful-Idempotency-Key: 984411c33c2bb09cd835ff44e66d74ea65b65247e3640e9698b19f85762b272f
     x-contentful-signed-headers: x-contentful-signed-headers,x-contentful-timestamp
   body: '{"sys":{"type":"Entry","id":"3dMzR7fGqUyxqc8mMMyymg","space":{"sys":{"type":"Link","linkType":"Space","id":"cfx4q9zt2lm8"}},"environment":{"sys":{"type":"Link","linkType":"Environment","id":"master"}},"contentType":{"sys":{"type":"Link","linkType":"ContentType","id":"article"}},"revision":1,"createdAt":"2024-01-01T10:00:00Z","updatedAt":"2024-01-01T10:00:00Z"},"fields":{"title":{"en-US":"Hello"}},"metadata":{"tags":[]}}'
-  key: shop/984411c33c2bb09cd835ff44e66d74ea65b65247e3640e9698b19f85762b272f
+  key: ContentManagement.Entry.publish/shop/984411c33c2bb09cd835ff44e66d74ea65b65247e3640e9698b19f85762b272f
 
 probe:
   description: the topic ContentManagement.Oncegate.test, which Contentful does not use

@@ -25,6 +25,10 @@ setup:
   - Add a webhook with the route's public URL and a secret; without one nothing is signed.
 
 key:
+  # The type is not signed, so a copy with another type must not use up the ID.
+  - {header: X-Gogs-Event, optional: true}
+  - {header: X-Forgejo-Event, optional: true}
+  - {header: X-Gitea-Event, optional: true}
   - {first: [{header: X-Gitea-Delivery}, {header: X-Forgejo-Delivery}, {header: X-Gogs-Delivery}]}
 key_signed: false
 stable_retries: none
@@ -52,7 +56,7 @@ sample:
     X-Gitea-Delivery: f6266f16-1bf3-46a5-9ea4-602e06ead473
     X-Gitea-Event: push
   body: '{"ref":"refs/heads/main","before":"28e1879d029cb852e4844d9c718537df08844e03","after":"bffeb74224043ba2feb48d137756c8a9331c449a","repository":{"id":140,"full_name":"shop/site"},"pusher":{"login":"deploy"}}'
-  key: f6266f16-1bf3-46a5-9ea4-602e06ead473
+  key: push/f6266f16-1bf3-46a5-9ea4-602e06ead473
 
 probe:
   description: an event with the invented type or status oncegate_test

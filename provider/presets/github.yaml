@@ -23,6 +23,8 @@ setup:
   - Add the webhook with the content type application/json and a secret; without one nothing is signed.
 
 key:
+  # The type is not signed, so a copy with another type must not use up the ID.
+  - {header: X-GitHub-Event, optional: true}
   # Two hooks that subscribe to the same event send it with the same GUID.
   - {header: X-GitHub-Hook-ID, optional: true}
   - {header: X-GitHub-Delivery}
@@ -47,7 +49,7 @@ notes:
   - "The ID header is not signed, so a captured body can be resent under a new ID. A secondary_key on the body would lose a different event that has the same body."
   - GitHub never retries automatically. Redeliver failed events manually or through the API; they keep their ID.
   - A hook with content type application/x-www-form-urlencoded signs the form text.
-  - "A hook that was added twice runs each event twice. Delete one, or set `key: {header: X-GitHub-Delivery}`. If the app treats the two hooks differently, for example by their query, one copy is then lost."
+  - "A hook that was added twice runs each event twice. Delete one, or set `key: [{header: X-GitHub-Event}, {header: X-GitHub-Delivery}]`. If the app treats the two hooks differently, for example by their query, one copy is then lost."
 
 sample:
   method: POST
@@ -57,7 +59,7 @@ sample:
     X-GitHub-Hook-ID: "292430182"
     X-GitHub-Delivery: 72d3162e-cc78-11e3-81ab-4c9367dc0958
   body: '{"ref":"refs/heads/main","after":"6dcb09b5b57875f334f61aebed695e2e4193db5e","repository":{"full_name":"octo-org/shop","id":186853002,"name":"shop","private":true,"owner":{"name":"octo-org","login":"octo-org","id":6811672,"type":"Organization"},"html_url":"https://github.com/octo-org/shop","description":null,"fork":false,"clone_url":"https://github.com/octo-org/shop.git","ssh_url":"git@github.com:octo-org/shop.git","pushed_at":1704103200,"default_branch":"main"},"before":"1e65c05c1d5171631d92438a13901ca7dae9618c","created":false,"deleted":false,"forced":false,"base_ref":null,"compare":"https://github.com/octo-org/shop/compare/1e65c05...6dcb09b","commits":[{"id":"6dcb09b5b57875f334f61aebed695e2e4193db5e","tree_id":"31b122c26a97cf9af023e9ddab94a82c6e77b0ea","distinct":true,"message":"Mend the cart","timestamp":"2024-01-01T10:00:00Z","url":"https://github.com/octo-org/shop/commit/6dcb09b","author":{"name":"Jane Doe","email":"jane@example.com","username":"jane-doe"},"committer":{"name":"Jane Doe","email":"jane@example.com","username":"jane-doe"},"added":[],"removed":[],"modified":["app/Cart.php"]}],"head_commit":{"id":"6dcb09b5b57875f334f61aebed695e2e4193db5e","tree_id":"31b122c26a97cf9af023e9ddab94a82c6e77b0ea","distinct":true,"message":"Mend the cart","timestamp":"2024-01-01T10:00:00Z","url":"https://github.com/octo-org/shop/commit/6dcb09b","author":{"name":"Jane Doe","email":"jane@example.com","username":"jane-doe"},"committer":{"name":"Jane Doe","email":"jane@example.com","username":"jane-doe"},"added":[],"removed":[],"modified":["app/Cart.php"]},"pusher":{"name":"jane-doe","email":"jane@example.com"},"sender":{"login":"jane-doe","id":583231,"node_id":"MDQ6VXNlcjU4MzIzMQ==","html_url":"https://github.com/jane-doe","type":"User","site_admin":false}}'
-  key: 292430182/72d3162e-cc78-11e3-81ab-4c9367dc0958
+  key: push/292430182/72d3162e-cc78-11e3-81ab-4c9367dc0958
 
 probe:
   description: the ping that GitHub sends when a hook is created

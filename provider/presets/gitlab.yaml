@@ -32,6 +32,10 @@ setup:
   - Add the webhook with a signing token (19.0 and later), otherwise with a secret token.
 
 key:
+  # The type is not signed, so a copy with another type must not use up the ID.
+  # If the ID is signed, an unsigned type in the key would let a copy run again.
+  - {header: X-Gitlab-Event, optional: true,
+     when: {all: [{header: X-Gitlab-Token, present: true}, {header: webhook-signature, present: false}]}}
   - first: [{header: webhook-id}, {header: Idempotency-Key}]
 key_signed: false
 stable_retries: "yes"

@@ -23,6 +23,8 @@ setup:
   - Create the webhook and choose its resource types.
 
 key:
+  # The type is not signed, so a copy with another type must not use up the ID.
+  - {header: Linear-Event, optional: true}
   - {header: Linear-Delivery}
 key_signed: false
 stable_retries: unknown
@@ -52,7 +54,7 @@ sample:
   header: {Content-Type: application/json, Linear-Delivery: 234d1a4e-b617-4388-90fe-adc3633d6b72, Linear-Event: Issue}
   body: '{"action":"create","type":"Issue","data":{"id":"2174add1-f7c8-44e3-bbf3-2d60b5ea8bc9","createdAt":"2024-01-01T10:00:00Z","updatedAt":"2024-01-01T10:00:00Z","number":17,"identifier":"ENG-17","title":"The cart is empty","priority":2,"labels":[],"state":{"name":"Todo","type":"unstarted"},"team":{"key":"ENG","name":"Engineering"}},"webhookTimestamp":1676056940508,"webhookId":"000042e3-d123-4980-b49f-8e140eef9329","createdAt":"2024-01-01T10:00:00Z","organizationId":"dc844923-f9a4-40a3-825c-dea7747e57d6","url":"https://linear.app/shop/issue/ENG-17","actor":{"id":"b5ea5f1f-8adc-4f52-b4bd-ab4e84cf51ba","type":"user","name":"Jane Doe"}}'
   retry: '{"action":"create","type":"Issue","data":{"id":"2174add1-f7c8-44e3-bbf3-2d60b5ea8bc9","createdAt":"2024-01-01T10:00:00Z","updatedAt":"2024-01-01T10:00:00Z","number":17,"identifier":"ENG-17","title":"The cart is empty","priority":2,"labels":[],"state":{"name":"Todo","type":"unstarted"},"team":{"key":"ENG","name":"Engineering"}},"webhookTimestamp":1676057000508,"webhookId":"000042e3-d123-4980-b49f-8e140eef9329","createdAt":"2024-01-01T10:00:00Z","organizationId":"dc844923-f9a4-40a3-825c-dea7747e57d6","url":"https://linear.app/shop/issue/ENG-17","actor":{"id":"b5ea5f1f-8adc-4f52-b4bd-ab4e84cf51ba","type":"user","name":"Jane Doe"}}'
-  key: 234d1a4e-b617-4388-90fe-adc3633d6b72
+  key: Issue/234d1a4e-b617-4388-90fe-adc3633d6b72
 
 probe:
   description: an event of the type OncegateTest, which Linear does not use
