@@ -4,6 +4,7 @@ import (
 	"encoding/csv"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,10 +62,14 @@ func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
 	return out.Error()
 }
 
-// inertCell prefixes text with an apostrophe if a spreadsheet would run it as a formula.
+// formulaStart matches where a formula could begin. In many countries, spreadsheets split a file at
+// semicolons or tabs. They then ignore the quotes of a comma-separated cell.
+var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([ "]*[=+@-])`)
+
+// inertCell inserts an apostrophe wherever a spreadsheet could run a part of text as a formula.
 func inertCell(text string) string {
-	if _, err := strconv.ParseFloat(text, 64); err == nil || strings.IndexAny(text, "=+-@\t\r") != 0 {
+	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		return text
 	}
-	return "'" + text
+	return formulaStart.ReplaceAllString(text, "$1'$2")
 }
