@@ -113,6 +113,9 @@ func (j *job) noteReply(rep *reply) {
 		return remaining < 0
 	})
 	secrets := storedrequest.Secrets(r.Route, j.Delivery.Header)
+	if !rep.succeeded() {
+		secrets = j.secretsInErrors()
+	}
 	for i := 0; i < len(a.Header) && len(secrets) > 0; i++ {
 		a.Header[i].Value = string(storedrequest.Conceal([]byte(a.Header[i].Value), secrets))
 	}
@@ -127,6 +130,12 @@ func (j *job) noteReply(rep *reply) {
 		a.Body = bytes.Clone(a.Body[:min(len(a.Body), maxLoggedBytes)])
 	}
 	j.Report.AppResponse = a
+}
+
+// secretsInErrors returns the secrets that the app could put into an error. An app that receives
+// several routes knows the secrets of them all.
+func (j *job) secretsInErrors() []string {
+	return storedrequest.Secrets(j.Route.Route, j.Delivery.Header, j.Route.allRoutes...)
 }
 
 // noteAgent adds the PHP agent's outcome to the report. If the outcome names an exception, it

@@ -47,8 +47,9 @@ type Route struct {
 	Policy       *lock.Policy
 	WorkerPolicy *inbox.Policy
 
-	proxies httpserver.Proxies
-	agent   *agentClient // nil if the configuration has no agent_key_file
+	allRoutes []*config.Route // the HTTP routes of the same configuration
+	proxies   httpserver.Proxies
+	agent     *agentClient // nil if the configuration has no agent_key_file
 	// finishHeader makes the last changes to the headers of a request to the app.
 	finishHeader func(http.Header, *delivery.Delivery) error
 	// claimed and unclaimed provide the contexts of requests to the app with and without a
@@ -114,6 +115,7 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 		Namespace:    t.Config.Namespace,
 		App:          t.Apps[configured.Upstream],
 		Policy:       policyOf(configured),
+		allRoutes:    t.Config.Routes,
 		proxies:      t.Config.Proxies(),
 		finishHeader: func(http.Header, *delivery.Delivery) error { return nil },
 		claimed:      deadline.New(e.gate.Context(), configured.UpstreamTimeout()),

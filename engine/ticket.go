@@ -144,8 +144,7 @@ func (j *job) takeDetail(o *agentproto.Outcome, claim *lock.Record) *lock.Detail
 		o.Message = "" // it would be kept with the headers after the request's body is deleted
 	}
 	if o.Message != "" {
-		secrets := storedrequest.Secrets(j.Route.Route, j.Delivery.Header)
-		o.Message = string(storedrequest.Conceal([]byte(o.Message), secrets))
+		o.Message = string(storedrequest.Conceal([]byte(o.Message), j.secretsInErrors()))
 	}
 	detail := o.DetailAfter(claim)
 	o.Message = ""

@@ -5,12 +5,14 @@ import (
 	"compress/gzip"
 	"io"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
+	"oncegate/transport/agentproto"
 )
 
 // leakyApp responds with headers that must not be stored.
@@ -89,6 +91,7 @@ func TestAppResponsesInDeliveryLog(t *testing.T) {
 	})
 	t.Run("credentials in the response are redacted", testCredentialsInResponseAreRedacted)
 	t.Run("the route's token is redacted in the response and the request", testRouteTokenIsNotStored)
+	t.Run("signing secrets in an error are redacted", testSigningSecretsAreRedacted)
 	t.Run("the caller's key is redacted", testCallerKeyIsNotStored)
 	t.Run("headers are bounded", testHeadersAreBounded)
 }
@@ -110,6 +113,45 @@ func testCredentialsInResponseAreRedacted(t *testing.T) {
 		if bytes.Contains(e.Response.Body, []byte("CANARY")) || !bytes.Contains(e.Response.Body, []byte("Authorization: [redacted]")) {
 			t.Errorf("stored %q", e.Response.Body)
 		}
+	}
+}
+
+func testSigningSecretsAreRedacted(t *testing.T) {
+	const other = "CANARY-of-another-route"
+	r := newFixture(t, newApp(t), newMem(), `routes:
+  live: {path: /live, provider: github, secrets: `+secret+`, store_requests: full}
+  test: {path: /test, provider: github, secrets: `+other+`}`)
+	r.app.handle(leakyApp(500, "tried "+secret+" and "+other+" in check('"+other[:15]+"...')"))
+	const body = `{"number":1}`
+	r.send(r.post("/live", body, "X-GitHub-Delivery", "1", "X-Hub-Signature-256", "sha256="+mac(secret, body)))
+	const want = "tried [redacted] and [redacted] in check('[redacted]...')"
+	for _, e := range r.deliveryLog.find(t, 1) {
+		if string(e.Response.Body) != want || e.Response.Summary != want {
+			t.Errorf("stored the body %q and the summary %q, want %q", e.Response.Body, e.Response.Summary, want)
+		}
+	}
+}
+
+func TestSigningSecretInAnExceptionIsNotStored(t *testing.T) {
+	t.Parallel()
+	keyFile := t.TempDir() + "/key"
+	if err := os.WriteFile(keyFile, agentKey, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r := newFixture(t, newApp(t), newMem(), "agent_key_file: "+keyFile+`
+routes:
+  acme: {path: /hooks/acme, provider: github, secrets: `+secret+`, success: [200, 201, 204], agent: track, store_requests: full}`)
+	r.app.handle(agentHandler(t, func(ticket *agentproto.Ticket) (int, agentproto.Outcome) {
+		if precedesRun(ticket) {
+			return 200, agentproto.Outcome{Result: agentproto.Absent}
+		}
+		thrown := &agentproto.Exception{Class: "RuntimeException"}
+		return 500, agentproto.Outcome{Result: agentproto.Partial, Exception: thrown, Message: "no match for " + secret}
+	}))
+	r.send(r.post("/hooks/acme", "{}", "X-GitHub-Delivery", "1", "X-Hub-Signature-256", "sha256="+mac(secret, "{}")))
+	const want = "no match for [redacted]"
+	if got := agentproto.AttemptsWithMessages(r.claim("acme").Detail).Last().Message; got != want {
+		t.Errorf("stored the message %q, want %q", got, want)
 	}
 }
 

@@ -28,7 +28,7 @@ func (v *Verifier) Redact(d *delivery.Delivery) {
 	for _, s := range tokens(v.schemes) {
 		s.put(d, "")
 	}
-	for _, text := range v.Tokens() {
+	for _, text := range v.plaintextSecrets() {
 		erase(d, text)
 	}
 	for _, name := range v.Credentials() {
@@ -41,11 +41,29 @@ func (v *Verifier) Redact(d *delivery.Delivery) {
 	}
 }
 
-// Tokens returns the secrets that senders transmit in plaintext.
-func (v *Verifier) Tokens() (texts []string) {
+// Secrets returns the current secrets of all schemes, so that the caller can conceal them. It omits
+// those that cannot be loaded, and may repeat others.
+func (v *Verifier) Secrets() []string {
 	if v == nil {
 		return nil
 	}
+	texts := specSecrets(v.specs)
+	if v.options.Secrets != nil {
+		shared, _ := v.options.Secrets()
+		texts = append(texts, shared...)
+	}
+	return texts
+}
+
+func specSecrets(specs []Spec) (texts []string) {
+	for i := range specs {
+		texts = slices.Concat(texts, specs[i].Secrets, specSecrets(specs[i].Any))
+	}
+	return texts
+}
+
+// plaintextSecrets returns the secrets that senders transmit in plaintext.
+func (v *Verifier) plaintextSecrets() (texts []string) {
 	for _, s := range tokens(v.schemes) {
 		if raw, err := s.secrets.source(); err == nil { // skip secrets that cannot be loaded
 			texts = append(texts, raw...)

@@ -146,10 +146,13 @@ const (
 	MaxSecret = 4 << 10
 )
 
-// Secrets returns the request's credentials and redacted values, so that they can be
-// concealed if the app repeats them in its response.
-func Secrets(r *config.Route, header http.Header) (secrets []string) {
-	secrets = r.Verifier.Tokens()
+// Secrets returns the request's credentials and redacted values, and the signing secrets of r and
+// of the other routes, so that they can be concealed if the app repeats them.
+func Secrets(r *config.Route, header http.Header, others ...*config.Route) (secrets []string) {
+	secrets = r.Verifier.Secrets()
+	for _, other := range others {
+		secrets = append(secrets, other.Verifier.Secrets()...)
+	}
 	for name, values := range header {
 		if !secretHeader(r, name) {
 			continue
@@ -170,10 +173,35 @@ func Secrets(r *config.Route, header http.Header) (secrets []string) {
 	return slices.DeleteFunc(secrets, func(s string) bool { return len(s) < minSecret || len(s) > MaxSecret })
 }
 
-// Conceal replaces exact occurrences of the secrets in text.
+// minFragment is the length in bytes from which the start of a secret is concealed. A stack trace
+// of PHP shows the first 15 bytes of an argument, and a long message is cut short.
+const minFragment = 12
+
+// Conceal replaces each occurrence of a secret in text, even if its end is missing.
 func Conceal(text []byte, secrets []string) []byte {
 	for _, s := range secrets {
-		text = bytes.ReplaceAll(text, []byte(s), []byte(redactedText))
+		start := []byte(s[:min(len(s), minFragment)])
+		var concealed []byte
+		for at := bytes.Index(text, start); at >= 0; at = bytes.Index(text, start) {
+			concealed = append(concealed, text[:at]...)
+			concealed = append(concealed, redactedText...)
+			text = text[at+longestPrefix(text[at:], secrets):]
+		}
+		if concealed != nil {
+			text = append(concealed, text...)
+		}
 	}
 	return text
+}
+
+// longestPrefix returns the length of the longest prefix that text shares with one of the secrets.
+func longestPrefix(text []byte, secrets []string) (longest int) {
+	for _, s := range secrets {
+		n := 0
+		for n < min(len(s), len(text)) && s[n] == text[n] {
+			n++
+		}
+		longest = max(longest, n)
+	}
+	return longest
 }
