@@ -73,7 +73,7 @@ func (svc *Service) retryMethod(r *lock.Record) RetryMethod {
 // Reopen lets the next delivery or an inbox worker run the event.
 func (svc *Service) retryVerb(r *lock.Record, req *Decision) decision.Verb {
 	scope := svc.scope(r.Scope)
-	retries := scope.OnUnknown == lock.RetryUnknown || scope.markerDecides(r)
+	retries := scope.OnUnknown == lock.RetryUnknown || scope.claimPolicy().MarkerDecides(r)
 	automatic := r.Scheduled() && retries && scope.status(r) == StatusUnknown
 	switch {
 	case r.State == lock.StateAccepted, automatic && !req.Force && !req.NoAgent:

@@ -91,7 +91,7 @@ func (svc *Service) event(r *lock.Record, now time.Time) Event {
 		c.OnUnknown = config.UnknownHold
 	}
 	c.WaitingFor = s.waitingFor(r)
-	c.InDoubt = c.OutcomeUnknown && s.markerDecides(r)
+	c.InDoubt = c.OutcomeUnknown && s.claimPolicy().MarkerDecides(r)
 	c.NoAgent = r.Mark&lock.MarkNoAgent != 0
 	if s.hasDeadline(r) {
 		c.GivesUpAt = new(c.FirstSeen.Add(s.RetryWindow))

@@ -44,11 +44,9 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 		return WaitsForDelivery
 	case r.State != lock.StateUnknown: // dead, or no delivery will run it
 		return WaitsForOperator
-	case s.markerDecides(r):
+	case s.claimPolicy().MarkerDecides(r):
 		return s.waitingInDoubt(r)
-	case r.Mark.Has(lock.MarkHold):
-		return WaitsForOperator
-	case s.OnUnknown != lock.RetryUnknown, s.Attempts > 0 && r.Unknowns >= s.Attempts, r.Acknowledged() && !r.Scheduled():
+	case s.claimPolicy().Holds(r), r.Acknowledged() && !r.Scheduled():
 		return WaitsForOperator
 	case r.RunsUntil > 0:
 		return WaitsForApp
@@ -60,9 +58,10 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 	return WaitsForDelivery
 }
 
-// markerDecides reports whether the marker in the app's database will resolve the unknown
-// event r, so that on_unknown does not apply.
-func (s *Scope) markerDecides(r *lock.Record) bool { return s.Agent && r.InDoubt() }
+// claimPolicy returns the settings that determine what follows an unknown outcome.
+func (s *Scope) claimPolicy() *lock.Policy {
+	return &lock.Policy{OnUnknown: s.OnUnknown, Attempts: s.Attempts, Agent: s.Agent}
+}
 
 // waitingInDoubt returns the value of Event.WaitingFor for an unknown event whose marker has
 // not been read yet.

@@ -99,7 +99,7 @@ func (j *job) settle(a *object.Attempt, settleAs lock.Outcome) lock.SettleResult
 	j.Report.Settle = time.Since(start)
 	if settleAs.State != lock.StateDone {
 		j.Report.State = settleAs.State
-		if settled == lock.SettleSaved && a.Request().Due != nil {
+		if settled == lock.SettleSaved && a.Request().Policy.Origin == lock.OriginInbox {
 			j.Report.State = a.Record().State // the retry schedule may have changed it
 		}
 	}

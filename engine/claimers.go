@@ -79,7 +79,7 @@ func (due Due) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 // begin claims the inbox event. It does not wait for another attempt, because the worker has
 // other events to deliver.
 func (due Due) begin(ctx context.Context, j *job, req *lock.Request) lock.Decision {
-	req.Due = &due.Event.Due
+	req.Due = &due.Event.Record
 	req.Policy = &j.Route.WorkerPolicy.Claims
 	req.Wait = 0
 	d := j.engine.gate.Begin(ctx, req)

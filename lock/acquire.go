@@ -112,7 +112,7 @@ func (q *acquisition) try(ctx context.Context, req *Request, closing bool) (d De
 	// Each write returns the current records, so after losing a race we can decide again
 	// without reading.
 	for range MaxRounds {
-		if req.Due != nil && !q.stillDue(req.Due) {
+		if !q.stillDue(req.Due) {
 			return Decision{Verdict: Accepted}, 0
 		}
 		if first := q.claims[0]; first.status != claimAcquired && req.Mismatches(&first.record) {
@@ -158,7 +158,7 @@ func (q *acquisition) refresh(ctx context.Context, p *Policy, mayBegin bool) err
 		if err := q.read(ctx, []*claim{c}); err != nil {
 			return err
 		}
-		m, _ := q.means(c, p)
+		m, _ := q.g.decide(&c.record, p)
 		waits := m == meansWait || m == meansSettling
 		if waits && c.record.Version == before {
 			return nil
@@ -196,24 +196,6 @@ func (q *acquisition) read(ctx context.Context, claims []*claim) error {
 	return nil
 }
 
-// means is like decide, but it also considers whether the store has been reachable.
-func (q *acquisition) means(c *claim, p *Policy) (meaning, time.Duration) {
-	m, until := decide(&c.record, p)
-	if !p.holderSilent(&c.record) {
-		return m, until
-	}
-	// The holder's grace period may have ended during a store outage, when it could not save
-	// its outcome. Take the claim over only after the store has been reachable for a full
-	// grace period.
-	if left := q.g.grace - q.g.contact.reachableFor(); m == meansBegin && left > 0 {
-		m, until = meansSettling, left
-	}
-	if m == meansSettling {
-		q.g.probe(c.item.Key, until)
-	}
-	return m, until
-}
-
 // A claimWrite is a change that begins an attempt or records an expired lease.
 type claimWrite struct {
 	claim  *claim
@@ -228,8 +210,8 @@ func (q *acquisition) plan(req *Request, mayBegin bool) (writes []claimWrite) {
 		if c.status == claimAcquired {
 			continue
 		}
-		change := Change{Expect: c.record.Version, Drains: req.Due != nil}
-		switch m, _ := q.means(c, req.Policy); {
+		change := Change{Expect: c.record.Version, Drains: req.Policy.Origin == OriginInbox}
+		switch m, _ := q.g.decide(&c.record, req.Policy); {
 		case m == meansReplay:
 			continue
 		case m == meansExpired:
@@ -347,7 +329,7 @@ func (q *acquisition) conclude(req *Request, closing bool) (d Decision, keep int
 		if c.status == claimAcquired {
 			continue
 		}
-		switch m, until := q.means(c, req.Policy); {
+		switch m, until := q.g.decide(&c.record, req.Policy); {
 		case m == meansReplay:
 		case m == meansAccepted:
 			return Decision{Verdict: Accepted, Record: c.record}, 0

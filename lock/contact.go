@@ -106,6 +106,22 @@ func (c *contact) successfulWrites() uint64 {
 	return c.writes.successes
 }
 
+// decide is like the function decide, but it also waits out a grace period that a store outage
+// has interrupted. The holder of r could not save its outcome during that outage.
+func (g *Gate) decide(r *Record, p *Policy) (meaning, time.Duration) {
+	m, until := decide(r, p)
+	if !p.holderSilent(r) {
+		return m, until
+	}
+	if left := g.grace - g.contact.reachableFor(); m == meansBegin && left > 0 {
+		m, until = meansSettling, left
+	}
+	if m == meansSettling {
+		g.probe(r.Key, until)
+	}
+	return m, until
+}
+
 // probe reads k periodically in the background, for the duration until but at most for one
 // grace period. An expired claim may be taken over only if the store had no outage during
 // the grace period, and an idle process would not notice one without these reads. At most

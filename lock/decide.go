@@ -21,7 +21,7 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 	if r.Role != RoleEvent {
 		return meansHeld, 0
 	}
-	if r.Acknowledged() && r.State != StateRunning && p.Reschedule == nil {
+	if r.Acknowledged() && r.State != StateRunning && p.Origin != OriginInbox {
 		return meansAccepted, 0
 	}
 	switch r.State {

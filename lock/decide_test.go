@@ -10,7 +10,7 @@ func TestDecide(t *testing.T) {
 	retry := Policy{Lease: time.Minute}
 	hold := Policy{Lease: time.Minute, OnUnknown: HoldUnknown}
 	thrice := Policy{Lease: time.Minute, Attempts: 3}
-	worker := Policy{Lease: time.Minute, Reschedule: func(*Record, *Outcome) {}}
+	worker := Policy{Lease: time.Minute, Origin: OriginInbox}
 	const inbox = MarkAcknowledged
 	for _, c := range []struct {
 		name   string

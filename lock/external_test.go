@@ -179,7 +179,7 @@ func TestOwnerGracePeriodSurvivesRestart(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r, dir := newFixture(t), t.TempDir()
 			g, f, j := r.journaled(dir)
-			a := r.Run(g, with(owned(1), func(_ *lock.Request, p *lock.Policy) { p.Owned = true }))
+			a := r.Run(g, with(owned(1), func(_ *lock.Request, p *lock.Policy) { p.Origin = lock.OriginJob }))
 			f.Set(failWrites)
 			a.Settle(broken)
 			kill(g, f, j)

@@ -75,7 +75,7 @@ func (p *pendingWrites) full() bool { return p.len() >= p.limit }
 // get twice the limit: if the store is full, the unsaved writes need space that only
 // finishing acknowledged events can free.
 func (p *pendingWrites) rejects(req *Request) bool {
-	if req.Due != nil {
+	if req.Policy.Origin == OriginInbox {
 		return p.len() >= 2*p.limit
 	}
 	return p.full()

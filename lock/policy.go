@@ -14,9 +14,28 @@ const (
 	HoldUnknown
 )
 
+// An Origin is where a policy's attempts come from.
+type Origin uint8
+
+const (
+	// OriginDirect is a delivery whose sender waits for the result, and retries the event
+	// until it is done.
+	OriginDirect Origin = iota
+	// OriginInbox is a worker that runs acknowledged events. No other origin may run them. It
+	// needs Policy.Reschedule and Request.Due.
+	OriginInbox
+	// OriginJob is an external client, such as a queue worker, that runs the attempts itself.
+	// It needs Request.Owner. The client may report its outcome to any replica. After a
+	// timeout or a broken connection, it therefore gets the same extra time to report as
+	// after an expired lease.
+	OriginJob
+)
+
 // A Policy contains a route's settings for its claims. It must not be modified while an
 // attempt uses it.
 type Policy struct {
+	Origin Origin
+
 	// Lease is how long a running claim stays valid without renewal. It must be at least one
 	// second.
 	Lease time.Duration
@@ -55,23 +74,17 @@ type Policy struct {
 	KeepDone func(request []byte) []byte
 
 	// Reschedule updates the schedule of an acknowledged event whose attempt did not
-	// succeed. Only workers set it, and only a policy that has it can run such events.
+	// succeed.
 	Reschedule func(*Record, *Outcome)
-	// Owned is set if external clients, such as queue workers, run the attempts. A client
-	// may report its outcome to any replica. After a timeout or a broken connection, it
-	// therefore gets the same extra time to report as after an expired lease.
-	Owned bool
 }
 
 // Holds reports whether the policy leaves the unknown claim r to an operator.
 func (p *Policy) Holds(r *Record) bool {
-	switch {
-	case p.MarkerDecides(r):
+	if p.MarkerDecides(r) {
 		return false
-	case p.OnUnknown == HoldUnknown, r.Mark.Has(MarkHold), r.Cause == CauseRestored:
-		return true
 	}
-	return p.Attempts > 0 && r.Unknowns >= p.Attempts
+	outOfAttempts := p.Attempts > 0 && r.Unknowns >= p.Attempts
+	return p.OnUnknown == HoldUnknown || r.Mark.Has(MarkHold) || outOfAttempts
 }
 
 // holderSilent reports whether r is unknown although the process that ran its attempt may
@@ -87,7 +100,7 @@ func (p *Policy) holderSilent(r *Record) bool {
 // external client that ran the attempt. The client may have reported the outcome to another
 // replica.
 func (p *Policy) ownerSilent(r *Record) bool {
-	if !p.Owned || r.State != StateUnknown {
+	if p.Origin != OriginJob || r.State != StateUnknown {
 		return false
 	}
 	return r.Cause == CauseTimeout || r.Cause == CauseBroken

@@ -43,9 +43,10 @@ type Request struct {
 	Follow bool
 	// Owner identifies a lease holder outside this process. See BeginOwned.
 	Owner Owner
-	// Due is set by a worker to the acknowledged event that it found due, which must be one
-	// of Items.
-	Due *Due
+	// Due is the claim that an inbox worker found due, which must belong to one of Items.
+	// Begin starts an attempt only if that claim has not changed since. Other events from the
+	// same delivery are sent with it even if they are not due.
+	Due *Record
 }
 
 // Storable reports whether the request can be stored with its claims.

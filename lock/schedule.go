@@ -104,25 +104,21 @@ func (r *Record) Normalize() {
 	}
 }
 
-// Due is what a worker knows about an event that it found due. Begin starts an attempt only
-// if the claim has not changed since. Other events from the same delivery are sent with it
-// even if they are not due.
-type Due struct {
-	Record Record
-}
-
-// stillDue reports whether the event's claim is the one that the worker found due, or we
-// have already acquired it.
-func (q *acquisition) stillDue(due *Due) bool {
-	c := q.find(due.Record.Key)
+// stillDue reports whether a worker's event still has the claim that it found due, or we have
+// already acquired that claim. It is true if due is nil.
+func (q *acquisition) stillDue(due *Record) bool {
+	if due == nil {
+		return true
+	}
+	c := q.find(due.Key)
 	if c == nil {
 		return false
 	}
 	// Reuse the worker's record to save a round trip.
 	if c.status == claimUnread {
-		c.update(due.Record, time.Now())
+		c.update(*due, time.Now())
 	}
-	return c.status == claimAcquired || c.record.Version == due.Record.Version
+	return c.status == claimAcquired || c.record.Version == due.Version
 }
 
 // FindDue calls [Catalog.Due], and waits for at most the store timeout. Whether the query

@@ -58,7 +58,7 @@ func (a *Attempt) Settle(o Outcome) SettleResult {
 	sent := time.Now()
 	ctx := a.g.client.Deadline()
 	a.stop()
-	if !a.req.Policy.Owned {
+	if a.req.Policy.Origin != OriginJob {
 		a.g.outages.note(a.req.Items[0].Key, a.firstByte, &o)
 	}
 
@@ -228,7 +228,7 @@ func (a *Attempt) settledRecord(c *heldClaim, o *Outcome) Record {
 // processed another event since this event's previous attempt.
 func (a *Attempt) countUnknown(next *Record, c *heldClaim, o *Outcome) {
 	switch {
-	case a.req.Policy.Owned:
+	case a.req.Policy.Origin == OriginJob:
 		// For a queued job, count only the attempts that never reported an outcome. If the
 		// job reports a failure, the job queue's own retry limit applies.
 		if !o.Responded {

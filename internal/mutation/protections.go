@@ -43,7 +43,7 @@ var Protections = map[string][]Mutation{
 		{"an expired lease is not marked uncertain", []Edit{{"lock/decide.go",
 			`next.Mark |= MarkUncertain`, `next.Mark |= 0`}}},
 		{"the hold policy does not hold", []Edit{{"lock/policy.go",
-			`case p.OnUnknown == HoldUnknown, `, `case `}}},
+			`p.OnUnknown == HoldUnknown || `, ``}}},
 		{"unknown outcomes are not counted", []Edit{{"lock/decide.go",
 			`next.Unknowns = r.Unknowns`, `next.Unknowns = 0`}}},
 		{"a release clears the uncertain mark", []Edit{{"lock/decide.go",

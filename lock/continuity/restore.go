@@ -134,8 +134,8 @@ func (r records) holdEvents(ctx context.Context, keys []lock.Key, flagged lock.V
 // backup, or false if r needs no change. An unfinished event may have run since the backup.
 //
 // An inbox event would be sent automatically, so it becomes unknown and is held under every
-// policy until an operator decides. A failed or dead event runs only if its
-// sender or an operator asks for that, so it is only marked as uncertain.
+// policy until an operator decides. A failed or dead event runs only if its sender or an
+// operator asks for that, so it is only marked as uncertain.
 func afterRestore(r *lock.Record) (next lock.Record, changed bool) {
 	next = *r
 	next.Version = lock.NewVersion()
@@ -147,6 +147,7 @@ func afterRestore(r *lock.Record) (next lock.Record, changed bool) {
 		return next, false
 	}
 	next.Transition(lock.StateUnknown, lock.CauseRestored)
+	next.Mark |= lock.MarkHold
 	next.Token = lock.NewToken()
 	next.Attempt++
 	next.NoResponses++

@@ -10,10 +10,10 @@ import (
 	"oncegate/lock/document"
 )
 
-// A DueEvent is an event that is ready for an attempt. Pass its Due to [lock.Gate.Begin],
-// together with Policy.Claims.
+// A DueEvent is an event that is ready for an attempt. Pass its Record to [lock.Gate.Begin]
+// as Request.Due, together with Policy.Claims.
 type DueEvent struct {
-	lock.Due
+	Record lock.Record
 	// Request is the encoded delivery that was passed to Accept.
 	Request []byte
 	// OutOfOrder is true if this event was overtaken, or overtakes an unfinished event of
@@ -27,7 +27,7 @@ type DueEvent struct {
 // If the stored request cannot be read, Prepare counts a failed try and returns an error
 // that wraps lock.ErrUnreadable. Other errors come from the store.
 func (in *Inbox) Prepare(ctx context.Context, candidate *lock.Record, p *Policy) (e *DueEvent, err error) {
-	e = &DueEvent{Due: lock.Due{Record: *candidate}}
+	e = &DueEvent{Record: *candidate}
 	r := &e.Record
 	// Skip the read if the caller passed the full record of a pending event that is in no
 	// object's queue. If that record is out of date, Begin notices when it compares

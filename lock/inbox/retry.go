@@ -35,6 +35,7 @@ type Policy struct {
 // NewPolicy returns the workers' policy for a route whose deliveries have the policy claims.
 func NewPolicy(claims *lock.Policy, retries Retries) *Policy {
 	p := &Policy{Claims: *claims, Retries: retries}
+	p.Claims.Origin = lock.OriginInbox
 	p.Claims.RejectMismatch = false // a worker sends the request that the claim contains
 	p.Claims.Reschedule = p.reschedule
 	return p

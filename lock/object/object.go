@@ -106,7 +106,7 @@ func (l *Locker) Guard(a *lock.Attempt, locks []Lock) *Attempt {
 	req := a.Request()
 	event := &req.Items[0]
 	s := l.newSet(event.Key.Namespace, locks, holder{Type: Delivery, Name: event.Key.Scope + ":" + event.Text}, req.Policy)
-	s.worker = req.Due != nil
+	s.worker = req.Policy.Origin == lock.OriginInbox
 	return &Attempt{Attempt: a, locks: s}
 }
 

@@ -94,7 +94,7 @@ func deliver(t *testing.T, g *lock.Gate, req *lock.Request, locks ...object.Lock
 	if due == nil {
 		t.Fatalf("%s is not due: %v", req.Items[0].Text, err)
 	}
-	req.Due = &due.Due
+	req.Due = &due.Record
 	req.Policy = &policy.Claims
 	d := g.Begin(t.Context(), req)
 	if d.Verdict != lock.Run {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"oncegate/config"
+	"oncegate/lock"
 	"oncegate/queue/claimsapi/wire"
 )
 
@@ -20,7 +21,7 @@ type table struct {
 func (s *Server) Reload(c *config.Config) {
 	t := &table{Config: c, scopes: map[string]*config.Scope{}, tokens: map[[sha256.Size]byte]config.Grant{}}
 	for _, scope := range c.Claims.Scopes {
-		scope.Policy.Owned = true
+		scope.Policy.Origin = lock.OriginJob
 		t.scopes[scope.Name] = &scope
 	}
 	for _, token := range c.Claims.Tokens {

@@ -212,7 +212,7 @@ func TestUnroutedBetweenTwoTries(t *testing.T) {
 		p := r.idle()
 		p.accept("running")
 		req := r.request("running")
-		req.Due = &lock.Due{Record: r.record("running")}
+		req.Due = new(r.record("running"))
 		req.Policy = &inbox.NewPolicy(&r.policy, r.settings.Schedule).Claims
 		defer p.gate.Begin(r.Context(), req).Attempt.Settle(timedOut)
 		p.SetScopes(nil)

@@ -143,7 +143,7 @@ func (p *replica) deliver(ctx context.Context, e *inbox.DueEvent, policy *lock.P
 	r, id := p.fixture, string(e.Request)
 	req := r.request(id)
 	req.Policy = policy
-	req.Due = &e.Due
+	req.Due = &e.Record
 	d := p.gate.Begin(ctx, req)
 	if d.Verdict == lock.Accepted {
 		return engine.Result{Outcome: outcome.Accepted}

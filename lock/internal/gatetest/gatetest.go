@@ -147,7 +147,7 @@ func (r *Fixture) AsWorker(id string) *lock.Request {
 	req := Request(id)
 	req.Policy.AppLimit = 20 * time.Second
 	req.Policy = &inbox.NewPolicy(req.Policy, inbox.Retries{Backoff: []time.Duration{time.Hour}}).Claims
-	req.Due = &lock.Due{Record: r.Record(id)}
+	req.Due = new(r.Record(id))
 	return req
 }
 
