@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"oncegate/internal/deadline"
@@ -64,6 +65,19 @@ func (c *Client) Apply(ctx context.Context, batch []Change) (results []Result, e
 		return nil
 	})
 	return results, err
+}
+
+// applyOnce is like Apply, but it does not retry, and reports errors in the Results. ctx must
+// end within the timeout.
+func (c *Client) applyOnce(ctx context.Context, batch []Change) []Result {
+	for i := range batch {
+		batch[i].Next.Normalize()
+	}
+	results, err := c.store.Apply(ctx, batch)
+	if err != nil {
+		return slices.Repeat([]Result{{Err: err}}, len(batch))
+	}
+	return results
 }
 
 // Read is like [Store.Read].

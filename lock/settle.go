@@ -54,7 +54,20 @@ const (
 
 // Settle ends the attempt and records its outcome. It must be called only once. It returns
 // when the outcome is durable or the store timeout has passed.
-func (a *Attempt) Settle(o Outcome) SettleResult {
+func (a *Attempt) Settle(o Outcome) SettleResult { return a.SettleWith(o, Companion{}) }
+
+// A Companion is a set of changes to other records that is sent with an attempt's outcome, so
+// that the store can commit them together. The changes are sent once, and are never journalled.
+// Each may be applied or fail independently of the outcome and of the others.
+type Companion struct {
+	Changes []Change
+	// Done receives one Result for each change. It is called while the attempt is still in
+	// flight, and must not block or use the attempt.
+	Done func([]Result)
+}
+
+// SettleWith is like [Attempt.Settle], but adds c to the outcome's first round trip.
+func (a *Attempt) SettleWith(o Outcome, c Companion) SettleResult {
 	sent := time.Now()
 	ctx := a.g.client.Deadline()
 	a.stop()
@@ -65,7 +78,7 @@ func (a *Attempt) Settle(o Outcome) SettleResult {
 	// If we crash before these writes, every claim becomes unknown even if the app
 	// responded. A batch can take several round trips, so a crash can also leave some claims
 	// settled while the others become unknown.
-	left := a.save(ctx, &o)
+	left := a.save(ctx, &o, c)
 
 	// If we crash before the remaining writes reach the journal, the app's response is lost
 	// and the claim becomes unknown. If we crash afterwards, the next process that uses the
@@ -93,7 +106,7 @@ func (a *Attempt) Settle(o Outcome) SettleResult {
 
 // save writes the outcome to every claim and returns the writes that did not finish. The
 // caller must hold a.mu.
-func (a *Attempt) save(ctx context.Context, o *Outcome) (left []*pendingWrite) {
+func (a *Attempt) save(ctx context.Context, o *Outcome, companion Companion) (left []*pendingWrite) {
 	first := a.first()
 	forOthers := a.batchOutcome(o)
 	writes := make([]*pendingWrite, len(a.claims))
@@ -105,7 +118,8 @@ func (a *Attempt) save(ctx context.Context, o *Outcome) (left []*pendingWrite) {
 		}
 	}
 
-	left, err := a.g.pending.send(ctx, writes) // the observer already has the error
+	unsaved := a.sendTogether(ctx, writes, companion)
+	left, err := a.g.pending.send(ctx, unsaved) // the observer already has the error
 	for errors.Is(err, ErrTooLarge) && a.g.pending.shrinkLargest(left) {
 		left, err = a.g.pending.send(ctx, left)
 	}
@@ -121,6 +135,29 @@ func (a *Attempt) save(ctx context.Context, o *Outcome) (left []*pendingWrite) {
 		a.claims[i].record = w.current
 	}
 	return left
+}
+
+// sendTogether makes one try to apply both the writes and the changes of c, and returns the
+// writes that were not applied. It sends nothing if c has no changes.
+func (a *Attempt) sendTogether(ctx context.Context, writes []*pendingWrite, c Companion) (unsaved []*pendingWrite) {
+	if len(c.Changes) == 0 {
+		return writes
+	}
+	batch := make([]Change, 0, len(writes)+len(c.Changes))
+	for _, w := range writes {
+		batch = append(batch, w.due())
+	}
+	batch = append(batch, c.Changes...)
+	results := a.g.client.applyOnce(ctx, batch)
+	c.Done(results[len(writes):])
+	for i, w := range writes {
+		if results[i].Applied(batch[i]) {
+			w.current = results[i].Current
+		} else {
+			unsaved = append(unsaved, w)
+		}
+	}
+	return unsaved
 }
 
 // maxBatchResponseBytes limits the total size of the response bodies that are stored for the

@@ -107,9 +107,9 @@ func (r *fixture) locks(kind string) int {
 	return len(list)
 }
 
-// An object lock adds one round trip to take it and one to release it, even if another replica
-// locked the object before.
-func TestLockCostsTwoRoundTrips(t *testing.T) {
+// An object lock adds one round trip to take it, even if another replica locked the object before.
+// Its release shares a round trip with the outcome.
+func TestLockCostsOneRoundTrip(t *testing.T) {
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
 		replicas := []*fixture{newFixture(t, a, s, stripeCheckout), newFixture(t, a, s, stripeCheckout)}
@@ -120,10 +120,9 @@ func TestLockCostsTwoRoundTrips(t *testing.T) {
 		}
 		for _, r := range replicas {
 			const count = "oncegate_store_round_trip_duration_seconds_count"
-			eventually(t, func() bool { return r.sum(count) >= 3*4 }) // the release follows the response
 			roundTrips, records := r.sum(count), r.roundTripRecords.Load()
-			if roundTrips != 3*4 || records != 3*4 {
-				t.Errorf("three events took %d round trips with %d records, want 12 and 12", roundTrips, records)
+			if roundTrips != 3*3 || records != 3*4 {
+				t.Errorf("three events took %d round trips with %d records, want 9 and 12", roundTrips, records)
 			}
 		}
 	})

@@ -138,7 +138,7 @@ var Protections = map[string][]Mutation{
 		{"a request is sent after its object lock was lost", []Edit{{"lock/object/set.go",
 			`t.held() && t.sent.Before(before)`, `false && t.held() && t.sent.Before(before)`}}},
 		{"a settled attempt keeps its object lock", []Edit{{"lock/object/object.go",
-			`len(releases) > 0 {`, `len(releases) < 0 {`}}},
+			`releases := a.locks.end(&o)`, `releases := a.locks.end(&o)[:0]`}}},
 		{"the queue for an object lock is unbounded", []Edit{{"lock/object/queue.go",
 			`q.length > maxWaiters`, `false && q.length > maxWaiters`}}},
 		{"a replica never yields an object lock to other replicas", []Edit{{"lock/object/wait.go",

@@ -19,7 +19,6 @@ package object
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -123,28 +122,24 @@ func (a *Attempt) Bypassed() bool { return a.locks.bypassed }
 // Start is like [lock.Attempt.Start]. It also returns ErrLocked if a required lock was lost.
 func (a *Attempt) Start() error { return a.Attempt.Start(a.locks.start) }
 
-// Settle is like [lock.Attempt.Settle], and also releases the locks. If the app may still be
-// working, they expire at the app limit instead.
+// Settle is like [lock.Attempt.Settle], and also releases the locks, in the same round trip. If
+// the app may still be working, they expire at the app limit instead. A release that fails is
+// retried in the background.
 func (a *Attempt) Settle(o lock.Outcome) lock.SettleResult {
-	// Send both writes at once, so that the store can commit them together and an outage
-	// delays the sender only once.
-	var released sync.WaitGroup
-	defer released.Wait()
-	if releases := a.locks.end(&o); len(releases) > 0 {
-		for _, r := range releases {
-			if r.held() && time.Now().Before(r.appUntil) {
-				a.kept = append(a.kept, state{Lock: r.Lock, doc: r.doc, token: r.token})
-			}
+	releases := a.locks.end(&o)
+	for _, r := range releases {
+		if r.held() && time.Now().Before(r.appUntil) {
+			a.kept = append(a.kept, state{Lock: r.Lock, doc: r.doc, token: r.token})
 		}
-		l := a.locks.locker
-		released.Add(1)
-		l.gate.Go(func() {
-			defer released.Done()
-			_ = l.release(releases) // the Gate reports store errors
-			l.releaseLater(releases)
-		})
 	}
-	return a.Attempt.Settle(o)
+	l := a.locks.locker
+	changes := changesOf(releases)
+	return a.SettleWith(o, lock.Companion{Changes: changes, Done: func(results []lock.Result) {
+		for i, r := range releases {
+			l.noteRelease(r, changes[i], results[i])
+		}
+		l.releaseLater(releases)
+	}})
 }
 
 // KeepsLocks reports whether Settle left locks to expire at the app limit.

@@ -78,26 +78,39 @@ func (s *set) end(o *lock.Outcome) []*release {
 // release sends releases, which must be for distinct locks, in one round trip. It marks those
 // that need no retry as done.
 func (l *Locker) release(releases []*release) error {
+	batch := changesOf(releases)
+	results, err := l.client.Apply(l.client.Deadline(), batch)
+	for i, r := range releases {
+		result := lock.Result{Err: err}
+		if err == nil {
+			result = results[i]
+		}
+		l.noteRelease(r, batch[i], result)
+	}
+	return err
+}
+
+func changesOf(releases []*release) []lock.Change {
 	batch := make([]lock.Change, len(releases))
 	for i, r := range releases {
 		batch[i] = r.next()
 	}
-	results, err := l.client.Apply(l.client.Deadline(), batch)
-	for _, r := range releases {
-		l.queues.leave(&r.state)
+	return batch
+}
+
+// noteRelease updates r with the result of sending its change, and lets the next request in this
+// process try the lock.
+func (l *Locker) noteRelease(r *release, sent lock.Change, result lock.Result) {
+	l.queues.leave(&r.state)
+	if result.Err != nil {
+		return // the Gate reports store errors
 	}
-	if err != nil {
-		return err
+	wasDelivery := r.held() && !r.heldByPage()
+	r.decode(&result.Current)
+	r.done = result.Applied(sent) || !r.held()
+	if wasDelivery && !r.held() && !r.free() {
+		l.observe(Event{Kind: r.Kind, Holder: Delivery, Result: Lost})
 	}
-	for i, r := range releases {
-		wasDelivery := r.held() && !r.heldByPage()
-		r.decode(&results[i].Current)
-		r.done = results[i].Applied(batch[i]) || !r.held()
-		if wasDelivery && !r.held() && !r.free() {
-			l.observe(Event{Kind: r.Kind, Holder: Delivery, Result: Lost})
-		}
-	}
-	return nil
 }
 
 // A releaser queues the writes that free locks in the background. Its goroutine runs only
