@@ -69,7 +69,7 @@ func (l *loader) adminTokens() (tokens []AdminToken) {
 	// Record this error last. Once admin_tokens as a whole has an error, errorf ignores
 	// errors for the individual tokens.
 	if misnamed {
-		l.errs = append(l.errs, l.locate("admin_tokens", "token names must be 1 to 64 letters, digits, - and _"))
+		l.record("admin_tokens", l.locate("admin_tokens", "token names must be 1 to 64 letters, digits, - and _"))
 	}
 	return tokens
 }

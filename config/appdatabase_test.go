@@ -23,7 +23,7 @@ func TestStoreFromLaravelVariables(t *testing.T) {
 		"DB_URL=sqlite:///app/db.sql":                             "/srv/oncegate.db",
 		"":                                                        "/srv/oncegate.db",
 	} {
-		c, err := LoadStore(Options{Env: strings.Fields("ONCEGATE_STORE=laravel ONCEGATE_STATE_DIR=/srv " + variables)})
+		c, err := Load(Options{Env: strings.Fields("ONCEGATE_STORE=laravel ONCEGATE_STATE_DIR=/srv " + variables)}, SectionState, SectionStore)
 		if err != nil {
 			t.Errorf("%s: cannot load the store: %v", variables, err)
 		} else if got := c.Store.URL + c.Store.Path; got != want {
@@ -37,7 +37,7 @@ func TestStoreRejectsUnusableLaravelVariables(t *testing.T) {
 		"DB_CONNECTION=sqlsrv DB_DATABASE=shop": "DB_CONNECTION",
 		"DB_CONNECTION=mysql":                   "DB_DATABASE",
 	} {
-		_, err := LoadStore(Options{Env: strings.Fields("ONCEGATE_STORE=laravel ONCEGATE_STATE_DIR=/srv " + variables)})
+		_, err := Load(Options{Env: strings.Fields("ONCEGATE_STORE=laravel ONCEGATE_STATE_DIR=/srv " + variables)}, SectionState, SectionStore)
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got the error %v, want one that names %s", variables, err, want)
 		}

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -67,7 +68,7 @@ func (l *loader) compile() *Config {
 	case len(l.order) == 0 && len(l.top.Scopes) == 0 && len(l.top.Queues) == 0:
 		l.errorf("routes", "is missing; define at least one route, queue or scope")
 	case len(l.order) > maxRoutes:
-		l.errorf("routes", "has more than %d routes", maxRoutes)
+		l.record("routes", l.locate("routes", fmt.Sprintf("has more than %d routes", maxRoutes)))
 	default:
 		c.Routes = l.compileRoutes(c)
 	}
@@ -190,9 +191,6 @@ func (l *loader) trustedProxies() (prefixes []netip.Prefix) {
 // item returns the field path of a list's item at index i.
 func item(field string, i int) string { return fmt.Sprintf("%s[%d]", field, i) }
 
-// An unreadSecret is a secret file that could not be read, with the field of its error.
-type unreadSecret struct{ field, path string }
-
 // maxSecretFile is the size limit for a secret file, in bytes. It allows for a certificate
 // chain.
 const maxSecretFile = 64 << 10
@@ -216,8 +214,11 @@ func (l *loader) secret(field, text string) string {
 			}
 		}
 		if err != nil {
+			before := len(l.errs)
 			l.errorf(field, "cannot read the file: %s", err)
-			l.unreadSecrets = append(l.unreadSecrets, unreadSecret{l.locate(field, "").Field, path})
+			if slices.Contains(l.options.PodMounts, filepath.Dir(path)) {
+				l.errs[before:].assign(noSection)
+			}
 			return ""
 		}
 		text = strings.TrimSuffix(strings.TrimSuffix(string(data), "\n"), "\r")

@@ -4,8 +4,12 @@
 //
 // [Load] reads the YAML file and applies environment variables and flags to its top level. A
 // route inherits the settings that it omits from its preset, then from the top level, and
-// then from the defaults. Load returns either a complete [Config] or a list of all errors,
-// each with its file, line and setting.
+// then from the defaults. Load returns either a [Config] or a list of errors, each with its
+// file, line and setting.
+//
+// Every error belongs to a [Section], and to a route if it is about one. A command tells Load
+// which sections it needs. It is not stopped by an error in another section, so a missing
+// secret stops neither the site's pages nor an operator's command.
 //
 // A Config is immutable. To change the configuration, load a new Config and swap the
 // pointer. A [Watcher] loads a new one whenever the files change.
@@ -29,6 +33,7 @@
 //	default:"30s"     its default, for a field of Policy or of the top level
 //	range:"1s 10m"    its lowest and highest value
 //	oneof:"a b"       its allowed values
+//	section:"store"   its [Section]; by default SectionServer, or SectionRoutes on a route
 //
 // A setting for routes alone is a field of Policy with the tag in:"route". If a value must be
 // compiled before use, or belongs only to the top level, add it to a spec type in file.go

@@ -8,6 +8,53 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
+// An Error is a problem with one setting.
+type Error struct {
+	// FieldError is what the user sees. Its Field names a variable or a flag if one has set the
+	// value.
+	strictyaml.FieldError
+	Section Section
+	// Route is the name of the route or queue that has the setting, or "".
+	Route string
+
+	setting string // the setting's path, such as "routes.stripe.secrets[0]"
+}
+
+// Errors lists the problems of a configuration.
+type Errors []Error
+
+// Error returns one line for each problem.
+func (errs Errors) Error() string { return errs.Unwrap().Error() }
+
+// Unwrap returns the problems as a [strictyaml.Errors].
+func (errs Errors) Unwrap() error {
+	fields := make(strictyaml.Errors, len(errs))
+	for i, e := range errs {
+		fields[i] = e.FieldError
+	}
+	return fields
+}
+
+// err returns errs, or nil if it is empty.
+func (errs Errors) err() error {
+	if len(errs) == 0 {
+		return nil
+	}
+	return errs
+}
+
+// in returns the errors that belong to any of the sections.
+func (errs Errors) in(sections Section) Errors {
+	return slices.DeleteFunc(slices.Clone(errs), func(e Error) bool { return !e.Section.Has(sections) })
+}
+
+// assign moves the errors to other sections.
+func (errs Errors) assign(sections Section) {
+	for i := range errs {
+		errs[i].Section = sections
+	}
+}
+
 // maxErrors limits the number of errors recorded for one configuration.
 const maxErrors = 1000
 
@@ -17,7 +64,21 @@ func (l *loader) errorf(field, format string, args ...any) {
 	if len(l.errs) >= maxErrors || l.hasError(field) {
 		return
 	}
-	l.errs = append(l.errs, l.locate(field, fmt.Sprintf(format, args...)))
+	l.record(field, l.locate(field, fmt.Sprintf(format, args...)))
+}
+
+// record adds an error for a setting, even if the setting already has one.
+func (l *loader) record(setting string, f strictyaml.FieldError) {
+	section, route := sectionOf(setting)
+	if l.recognized[route] && within(setting, "routes") && section.Has(SectionPaths) {
+		section = SectionRoutes // the path is readable, but conflicts with something
+	}
+	l.errs = append(l.errs, Error{FieldError: f, Section: section, Route: route, setting: setting})
+}
+
+// recordIn adds an error that is not about one setting.
+func (l *loader) recordIn(sections Section, f strictyaml.FieldError) {
+	l.errs = append(l.errs, Error{FieldError: f, Section: sections})
 }
 
 // hideValues removes secrets and the values of variables from all errors and warnings. It is
@@ -65,12 +126,9 @@ func (l *loader) setBy(field string) (string, bool) {
 // or for a setting inside it. As an exception, an error for a whole route ("routes.a") does
 // not count for the route's settings ("routes.a.path").
 func (l *loader) hasError(field string) bool {
-	if by, ok := l.setBy(field); ok {
-		field = by
-	}
-	for _, f := range l.errs {
-		inParent := f.Field != "" && within(field, f.Field) && !isRoute(f.Field)
-		if f.Field == field || inParent || within(f.Field, field) {
+	for _, e := range l.errs {
+		inParent := e.setting != "" && within(field, e.setting) && !isRoute(e.setting)
+		if e.setting == field || inParent || within(e.setting, field) {
 			return true
 		}
 	}
@@ -80,7 +138,7 @@ func (l *loader) hasError(field string) bool {
 // isUndecodable reports whether a route as a whole has an error, for example because it is
 // not a mapping. Errors about its missing settings would then be noise.
 func (l *loader) isUndecodable(route string) bool {
-	return slices.ContainsFunc(l.errs, func(f strictyaml.FieldError) bool { return f.Field == route })
+	return slices.ContainsFunc(l.errs, func(e Error) bool { return e.setting == route })
 }
 
 func within(inner, outer string) bool {
@@ -103,7 +161,7 @@ func isRoute(field string) bool {
 func (l *loader) addErrors(file string, errs strictyaml.Errors) {
 	for _, f := range errs {
 		f.File = file
-		l.errs = append(l.errs, f)
+		l.record(f.Field, f)
 	}
 }
 

@@ -94,7 +94,7 @@ func TrialRoute(p *provider.Preset, secret, testKey string) (r *Route, warnings 
 		l.errs[i].File = p.File
 		l.errs[i].Field = strings.TrimPrefix(l.errs[i].Field, prefix)
 	}
-	if err := l.errs.Err(); err != nil {
+	if err := l.errs.err(); err != nil {
 		return nil, nil, err
 	}
 	for _, w := range l.warnings {

@@ -35,7 +35,7 @@ type topLevel struct {
 	// notifications link to it.
 	//
 	// Example: https://oncegate.corp.example
-	AdminURL *string `yaml:"admin_url"`
+	AdminURL *string `yaml:"admin_url" section:"notify"`
 	// The directory for the SQLite database, the journal and the admin token. It must
 	// survive deploys. If the app's `.env` has `APP_ENV=local`, the default in your home
 	// directory gets a subdirectory for that project.
@@ -43,7 +43,7 @@ type topLevel struct {
 	// Default: `$STATE_DIRECTORY` (set by systemd), or else `oncegate` in `$XDG_STATE_HOME`
 	// or `~/.local/state`
 	// Example: /var/lib/oncegate
-	StateDir *string `yaml:"state_dir"`
+	StateDir *string `yaml:"state_dir" section:"state"`
 	// The directory for the journal, which saves outcomes on disk while the store is
 	// unavailable. Several processes can share the directory, even from different hosts.
 	//
@@ -72,7 +72,7 @@ type topLevel struct {
 	//
 	// Default: `sqlite`
 	// Example: postgres://db.internal/oncegate
-	Store yaml.Node `yaml:"store"`
+	Store yaml.Node `yaml:"store" section:"store"`
 	// How long a delivery waits for the store. After that, `on_store_outage` applies.
 	//
 	// Example: 5s
@@ -83,12 +83,12 @@ type topLevel struct {
 	//
 	// Default: `default` with SQLite
 	// Example: shop
-	Namespace *string `yaml:"namespace"`
+	Namespace *string `yaml:"namespace" section:"namespace probes"`
 	// The URL of your site as providers call it, without a path. oncegate needs it to verify
 	// signatures that include the URL, and to probe routes.
 	//
 	// Example: https://shop.example
-	PublicURL *string `yaml:"public_url"`
+	PublicURL *string `yaml:"public_url" section:"routes probes"`
 	// How often oncegate checks that webhooks cannot bypass it through a variant of a route's
 	// URL, such as one with a trailing slash. The probes go to `public_url`, by HTTP and
 	// HTTPS. The route's exact URL is probed at least once a minute. Set 0 to disable all
@@ -101,14 +101,14 @@ type topLevel struct {
 	// handler at all.
 	//
 	// Example: [https://www.shop.example]
-	ProbeURLs []string `yaml:"probe_urls"`
+	ProbeURLs []string `yaml:"probe_urls" section:"server probes"`
 	// Where to send notifications about failures and recoveries: one URL or a list. Use
 	// `smtp://USER:PASSWORD@HOST:PORT?from=ADDRESS&to=ADDRESS` for email, or the URL of a Slack
 	// incoming webhook. Any other HTTP or HTTPS URL receives JSON. The URLs are secrets, so use
 	// a variable or `file:/path`.
 	//
 	// Example: https://hooks.slack.com/services/T000/B000/XXXX
-	Notify []string `yaml:"notify"`
+	Notify []string `yaml:"notify" section:"notify"`
 	// The IP addresses or CIDR ranges of the proxies in front of oncegate. Their
 	// `X-Forwarded-*` and `X-Real-IP` headers are trusted and passed to the app. For all
 	// other clients, oncegate replaces these headers. If the list is empty, oncegate trusts
@@ -148,7 +148,7 @@ type topLevel struct {
 	// sender's address and the app's response. Set 0 to disable the delivery log.
 	//
 	// Example: 7d
-	DeliveryLogRetention *time.Duration `yaml:"delivery_log_retention" default:"35d" range:"0s 3650d"`
+	DeliveryLogRetention *time.Duration `yaml:"delivery_log_retention" default:"35d" range:"0s 3650d" section:"store"`
 	// The lowest level that is logged.
 	//   - debug: Log everything, including diagnostic details.
 	//   - info: Log normal activity, warnings and errors.
@@ -159,72 +159,72 @@ type topLevel struct {
 	// the operator in the audit log.
 	//
 	// Example: {alice: {token: "file:/run/secrets/alice"}}
-	AdminTokens map[string]tokenSpec `yaml:"admin_tokens"`
+	AdminTokens map[string]tokenSpec `yaml:"admin_tokens" section:"admin"`
 	// The keys that encrypt stored requests, stored responses and the delivery log. New data
 	// is encrypted with the first key. All keys are used for decryption.
 	//
 	// Example: [{id: k1, key: "file:/run/secrets/k1"}]
-	EncryptionKeys []keySpec `yaml:"encryption_keys"`
+	EncryptionKeys []keySpec `yaml:"encryption_keys" section:"namespace"`
 	// The absolute path of a file with a key of at least 32 characters, which oncegate shares
 	// with the PHP agent. It is required if a route or queue sets `agent`.
 	//
 	// Without a configuration file, it gives every route `agent: track`.
 	//
 	// Example: /etc/oncegate/agent.key
-	AgentKeyFile *string `yaml:"agent_key_file"`
+	AgentKeyFile *string `yaml:"agent_key_file" section:"agent"`
 	// A directory of your own provider files, each named `NAME.yaml`. Routes refer to them
 	// like built-in presets. A relative path starts at the directory of the configuration
 	// file.
 	//
 	// Example: providers
-	ProvidersDir *string `yaml:"providers_dir"`
+	ProvidersDir *string `yaml:"providers_dir" section:"providers"`
 	// Provider files written inline, by name. YAML anchors and `${NAME}` variables are not
 	// supported in them. Use this if you can deploy only one file, as with a ConfigMap.
 	//
 	// Example: {acme: {verify: {hmac: sha256, header: X-Signature}, key: {json: /id}}}
-	Presets map[string]yaml.Node `yaml:"presets"`
+	Presets map[string]yaml.Node `yaml:"presets" section:"providers"`
 	// The webhook endpoints to protect, by name. A name has up to 64 letters, digits, `-`
 	// and `_`. The configuration needs at least one route, queue or scope.
 	//
 	// Example: {stripe: {path: /stripe/webhook, provider: stripe, secrets:
 	// "${STRIPE_WEBHOOK_SECRET}"}}
-	Routes map[string]routeSpec `yaml:"routes"`
+	Routes map[string]routeSpec `yaml:"routes" section:"paths"`
 	// Lock settings for each kind of object that routes and pages lock, by name.
 	//
 	// Example: {order: {wait: 5s, on_timeout: reject}}
-	Objects map[string]objectSpec `yaml:"objects"`
+	Objects map[string]objectSpec `yaml:"objects" section:"routes"`
 	// Pages of the app that take the same object locks as webhooks, by name. A typical
 	// example is the page to which a customer returns after paying.
 	//
 	// Example: {success: {path: /checkout/success, lock: {object: checkout, key: {query:
 	// session_id}}}}
-	Pages map[string]pageSpec `yaml:"pages"`
+	Pages map[string]pageSpec `yaml:"pages" section:"pages"`
 	// The message queues that oncegate consumes and delivers to the app over HTTP, by name.
 	//
 	// Example: {enrol: {sqs: {url: "${QUEUE_URL}"}, path: /internal/enrol}}
-	Queues map[string]queueSpec `yaml:"queues"`
+	Queues map[string]queueSpec `yaml:"queues" section:"paths"`
 	// The scopes in which queue workers can take claims, by name.
 	// Defining a scope enables the claims API.
 	//
 	// Example: {jobs: {app_limit: 10m}}
-	Scopes map[string]scopeSpec `yaml:"scopes"`
+	Scopes map[string]scopeSpec `yaml:"scopes" section:"jobs"`
 	// The addresses of the claims API. Each is `unix:/path` or a loopback address with a
 	// port.
 	//
 	// Default: `unix:/run/oncegate/claims.sock`
 	// Example: 127.0.0.1:9182
-	Claims []string `yaml:"claims"`
+	Claims []string `yaml:"claims" section:"jobs"`
 	// The Unix users who may use the claims API's socket, by name or user ID, with the
 	// scopes that each may use. If neither this setting nor `claims_tokens` is set, anyone
 	// who can open the socket may use every scope.
 	//
 	// Example: {forge: [jobs/*]}
-	ClaimsUsers map[string][]string `yaml:"claims_users"`
+	ClaimsUsers map[string][]string `yaml:"claims_users" section:"jobs"`
 	// The tokens for the claims API, by name. They are required if the API listens on a TCP
 	// port.
 	//
 	// Example: {workers: {token: "${CLAIMS_TOKEN}", scopes: [jobs/*]}}
-	ClaimsTokens map[string]claimsTokenSpec `yaml:"claims_tokens"`
+	ClaimsTokens map[string]claimsTokenSpec `yaml:"claims_tokens" section:"jobs"`
 
 	policySpec `yaml:",inline"`
 }
@@ -241,28 +241,28 @@ type routeSpec struct {
 	// with different secrets can share a URL.
 	//
 	// Example: /stripe/webhook
-	Path *string `yaml:"path"`
+	Path *string `yaml:"path" section:"paths"`
 	// Matches this path and all paths below it. Use it instead of `path` if the app's route
 	// ends in a parameter, as in `/webhook/{type}`.
 	//
 	// Example: /webhook/
-	PathPrefix *string `yaml:"path_prefix"`
+	PathPrefix *string `yaml:"path_prefix" section:"paths"`
 	// Matches the path regardless of case. Set it if the app's router ignores case.
-	PathIgnoreCase bool `yaml:"path_ignore_case"`
+	PathIgnoreCase bool `yaml:"path_ignore_case" section:"paths"`
 	// The host names that the route serves, if several sites share the app. Routes with
 	// different hosts can share a path, and each has its own secrets and scope. A request
 	// for a protected path is rejected if no route serves its host.
 	//
 	// Default: every host for which no other route matches
 	// Example: [shop.example, www.shop.example]
-	Host []string `yaml:"host"`
+	Host []string `yaml:"host" section:"paths"`
 	// Conditions on the query, a header or the method that a request must also meet. A
 	// request that fails any condition passes through to the app. Routes on one path must have
 	// the same conditions, or ones that exclude each other. A condition on the query overrides
 	// the choice of the fields in `path` that select the handler.
 	//
 	// Example: {query: wc-api, equals: WC_Gateway_Paypal}
-	Match []matchSpec `yaml:"match"`
+	Match []matchSpec `yaml:"match" section:"paths"`
 	// Declares that the path is also a page, such as the one to which customers return after
 	// paying. GET, HEAD and OPTIONS requests without a body then reach the app without
 	// verification, so the app must not treat them as events.
@@ -285,23 +285,23 @@ type routeSpec struct {
 	// and other defaults. Run `oncegate providers` to list the presets.
 	//
 	// Example: stripe
-	Provider *string `yaml:"provider"`
+	Provider *string `yaml:"provider" section:"routes probes"`
 	// The signing secrets. A delivery is accepted if it verifies with any of them, so you
 	// can list two while you rotate. Use `file:/path` to read a secret from a file.
 	//
 	// Example: ${STRIPE_WEBHOOK_SECRET}
-	Secrets []string `yaml:"secrets"`
+	Secrets []string `yaml:"secrets" section:"secrets"`
 	// For testing only: your own PEM key, used instead of the keys that oncegate fetches
 	// from providers such as PayPal. Real deliveries are then rejected, and anyone with the
 	// private key can forge events. Create one with `oncegate send --make-key FILE`.
 	//
 	// Example: file:/etc/oncegate/test.pem
-	TestKey *string `yaml:"test_key"`
+	TestKey *string `yaml:"test_key" section:"secrets"`
 	// Other values that the preset needs for verification, by name. `oncegate providers
 	// NAME` lists them.
 	//
 	// Example: {webhook_id: "${PAYPAL_WEBHOOK_ID}"}
-	Params map[string]string `yaml:"params"`
+	Params map[string]string `yaml:"params" section:"secrets"`
 	// How to verify deliveries. If you list several schemes, all of them must pass. Write
 	// `none` to accept deliveries without verification. It is required if the route has no
 	// `provider`.
@@ -373,7 +373,7 @@ type routeSpec struct {
 	//
 	// Default: from the preset, or `POST`
 	// Example: [POST, PUT]
-	Methods []string `yaml:"methods"`
+	Methods []string `yaml:"methods" section:"routes probes"`
 
 	handlerSpec `yaml:",inline"`
 	inboxSpec   `yaml:",inline"`
@@ -409,7 +409,7 @@ type handlerSpec struct {
 	//
 	// Default: the top-level `upstream`
 	// Example: http://127.0.0.1:8001
-	Upstream *string `yaml:"upstream"`
+	Upstream *string `yaml:"upstream" section:"upstream"`
 }
 
 // matchSpec is one condition under a route's match.

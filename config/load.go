@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -43,65 +42,37 @@ type Options struct {
 	// Overlay maps file names to content that replaces what is on disk. It allows files to be
 	// validated before they are written.
 	Overlay map[string]string
+	// PodMounts, if not nil, makes Load check a configuration that will run in a pod. Load then
+	// assumes that the pod has the store's URL, and the secret files in these directories. The
+	// result must never be used to serve traffic.
+	PodMounts []string
 }
 
-// Load reads, compiles and validates a configuration. A non-nil error is a
-// [strictyaml.Errors] that lists every problem, ordered by line.
-func Load(o Options) (*Config, error) {
-	config, _, errs := load(o)
-	if err := errs.Err(); err != nil {
-		return nil, err
-	}
-	return config, nil
+// Load reads, compiles and validates a configuration. It fails if any of the sections in need has
+// an error. Without need, all sections are needed. A non-nil error is an [Errors] that lists the
+// problems in those sections, ordered by line.
+//
+// An error in another section is added to Config.Warnings. With [ForPages], whatever depends on
+// that section is turned off, and described in Config.Disabled. With any other subset, the invalid
+// settings are merely incomplete, so the result must never be used to serve traffic.
+func Load(o Options, need ...Section) (*Config, error) {
+	return newLoader(o, need...).load()
 }
 
-// StateDir returns the configured state directory. It ignores errors in other settings,
-// because a user who queries a running oncegate may not have access to its secrets. It also
-// works without a file. Errors have the same type as those from [Load].
+// StateDir returns the state directory of a configuration that is loaded with only
+// [SectionState]. A user who queries a running oncegate may not have access to its secrets.
 func StateDir(o Options) (string, error) {
-	l := &loader{options: o, set: map[string]string{}}
-	l.readVariables()
-	withoutFile := o.Path == "" && !exists(DefaultPath)
-	if !withoutFile && !l.readFile() {
-		l.hideValues()
-		return "", l.errs.Err()
+	c, err := Load(o, SectionState)
+	if err != nil {
+		return "", err
 	}
-	l.applyEnvironment()
-	l.applyFlags()
-	by, set := l.setBy("state_dir")
-	l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool {
-		inOverride := set && f.Field == by
-		return f.Field != "state_dir" && !inOverride
-	})
-	dir := l.stateDir()
-	l.hideValues()
-	return dir, l.errs.Err()
-}
-
-// load is like Load but also returns every file that it tried to read, so that a Watcher can
-// monitor them.
-func load(o Options) (*Config, []source, strictyaml.Errors) {
-	l := &loader{options: o, set: map[string]string{}}
-	config := l.load()
-	l.hideValues()
-	l.errs.Sort()
-	if len(l.errs) > 0 {
-		return nil, l.sources, l.errs
-	}
-	return l.finish(config), l.sources, nil
-}
-
-// finish adds the warnings and the list of files to c, and returns c.
-func (l *loader) finish(c *Config) *Config {
-	c.Warnings = l.warnings
-	c.sources = l.sources
-	c.inlineSecrets = l.containsSecrets(l.text)
-	return c
+	return c.StateDir, nil
 }
 
 // A loader contains the state of one call to Load.
 type loader struct {
 	options  Options
+	need     Section
 	file     string     // the YAML file's name, or empty if there is no file
 	text     string     // the file's content
 	root     *yaml.Node // the parsed file, or nil
@@ -111,17 +82,55 @@ type loader struct {
 	order    []string          // route names in file order
 	set      map[string]string // top-level field → variable or flag that set it
 	sources  []source
-	errs     strictyaml.Errors
+	errs     Errors
 	warnings []string
 	hidden   []string // secrets to remove from messages
 
-	unreadSecrets    []unreadSecret
-	decodeErrors     int // how many of errs were found before compiling
+	recognized       map[string]bool // the routes whose requests can be recognized, by name
 	providers        provider.Catalog
 	providersInvalid bool // some provider files have errors
 }
 
-func (l *loader) load() *Config {
+func newLoader(o Options, need ...Section) *loader {
+	l := &loader{options: o, need: SectionFile, set: map[string]string{}}
+	for _, section := range need {
+		l.need |= section
+	}
+	if len(need) == 0 {
+		l.need = AllSections
+	}
+	if o.PodMounts != nil {
+		l.options.Env = append(slices.Clip(o.Env), envPrefix+"STORE=postgres://unknown")
+	}
+	return l
+}
+
+// load implements [Load].
+func (l *loader) load() (*Config, error) {
+	c := l.readAndCompile()
+	if len(l.errs) >= maxErrors {
+		l.need = AllSections // a section whose errors were dropped would look valid
+	}
+	l.hideValues()
+	l.errs = l.errs.in(AllSections) // drops those of noSection
+	slices.SortStableFunc(l.errs, func(a, b Error) int { return strictyaml.ByLine(a.FieldError, b.FieldError) })
+	if err := l.errs.in(l.need).err(); err != nil {
+		return nil, err
+	}
+	for _, e := range l.errs {
+		l.warnings = append(l.warnings, e.String())
+	}
+	if len(l.errs) > 0 && l.need == SectionFile|ForPages {
+		c.disable(l.errs)
+	}
+	c.Warnings = l.warnings
+	c.sources = l.sources
+	c.inlineSecrets = l.containsSecrets(l.text)
+	return c, nil
+}
+
+// readAndCompile returns nil if the file is needed and cannot be read.
+func (l *loader) readAndCompile() *Config {
 	l.readVariables()
 	if !l.readFile() {
 		return nil
@@ -133,6 +142,7 @@ func (l *loader) load() *Config {
 	l.applyDefaults()
 	c := l.compile()
 	c.Site = siteOf(l.file)
+	c.providers = l.providers
 	l.checkEnvFile()
 	return c
 }
@@ -164,7 +174,7 @@ func (l *loader) readVariables() {
 			problem.Line = at.line
 			problem.Msg = at.msg
 		}
-		l.errs = append(l.errs, problem)
+		l.recordIn(SectionStore, problem)
 	}
 }
 
@@ -199,8 +209,9 @@ func (l *loader) readFile() bool {
 		if l.options.NoFileHint != "" && errors.Is(err, fs.ErrNotExist) {
 			msg += ", or " + l.options.NoFileHint
 		}
-		l.errs = append(l.errs, strictyaml.FieldError{File: l.file, Msg: msg})
-		return false
+		sections := l.sectionsThatNeedFile()
+		l.recordIn(sections, strictyaml.FieldError{File: l.file, Msg: msg})
+		return !l.need.Has(sections)
 	}
 	root, errs := strictyaml.Parse(data)
 	if errs != nil {
@@ -208,14 +219,27 @@ func (l *loader) readFile() bool {
 			errs[0].Msg += "; note that ${NAME} needs quotes inside {...} and [...]"
 		}
 		l.addErrors(l.file, errs)
+		l.errs.assign(AllSections)
 		return false
 	}
 	l.root = root
 	l.decode("", root, &l.top)
-	l.decodeErrors = len(l.errs)
 	l.order = strictyaml.Keys(root, "routes")
 	l.decodeEither("store", &l.top.Store, &l.store, &l.store.URL)
 	return true
+}
+
+// sectionsThatNeedFile returns the sections that are invalid if the file cannot be read. If the
+// user has no file at all, a few sections can do with their defaults or a variable.
+func (l *loader) sectionsThatNeedFile() Section {
+	if l.options.Path != "" || exists(DefaultPath) {
+		return AllSections
+	}
+	sections := AllSections &^ (SectionFile | SectionState | SectionProviders)
+	if l.vars.env[envPrefix+"STORE"] != "" {
+		sections &^= SectionStore
+	}
+	return sections
 }
 
 // decode decodes n, the value of a field of the configuration file, and records its errors.
@@ -232,110 +256,6 @@ func (l *loader) decodeEither(field string, n *yaml.Node, mapping, short any) {
 	if !n.IsZero() {
 		l.decode(field, n, short)
 	}
-}
-
-// optionalSecret matches the paths of settings that are used only to verify or sign requests,
-// such as routes.stripe.secrets, or to send notifications.
-var optionalSecret = regexp.MustCompile(`^notify\b|^(routes|queues)\.[^.]+\.(verify\b.*\.)?(secrets|test_key|params)\b|^agent_key_file$`)
-
-// LoadWithoutSecrets is like [Load], but tolerates signing secrets and notification URLs that
-// are missing or unreadable. It is for commands that only work with the store.
-//
-// A route whose secrets failed to load has no Verifier. The result must therefore never be
-// used to serve traffic or to display stored requests.
-func LoadWithoutSecrets(o Options) (*Config, error) {
-	l := &loader{options: o, set: map[string]string{}}
-	config := l.load()
-	l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool { return optionalSecret.MatchString(f.Field) })
-	l.hideValues()
-	l.errs.Sort()
-	if err := l.errs.Err(); err != nil {
-		return nil, err
-	}
-	return config, nil
-}
-
-// LoadForPod is like [Load], for a configuration that will run in a pod. It assumes that the pod
-// has the store's URL and the secret files in the directories in mounts. The result must never
-// be used to serve traffic.
-func LoadForPod(o Options, mounts ...string) (*Config, error) {
-	o.Env = append(slices.Clip(o.Env), envPrefix+"STORE=postgres://unknown")
-	l := &loader{options: o, set: map[string]string{}}
-	config := l.load()
-	unchecked := []string{"store.replicas", "store.user"} // these depend on the kind of store
-	for _, secret := range l.unreadSecrets {
-		if slices.Contains(mounts, filepath.Dir(secret.path)) {
-			unchecked = append(unchecked, secret.field)
-		}
-	}
-	l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool { return slices.Contains(unchecked, f.Field) })
-	l.hideValues()
-	l.errs.Sort()
-	if err := l.errs.Err(); err != nil {
-		return nil, err
-	}
-	return config, nil
-}
-
-// publicSetting matches the paths of the settings that say where and how the routes respond. The
-// empty path stands for the whole file.
-var publicSetting = regexp.MustCompile(`^(|version|namespace|public_url|probe_urls.*|mode|routes)$|` +
-	`^routes\.[^.]+(\.(path|path_prefix|host|match|methods|mode|provider)\b.*)?$`)
-
-// LoadPublic is like [Load], but ignores errors in settings that a probe of the public URL does not
-// use. It needs neither secrets nor a store. The result must never be used to serve traffic.
-func LoadPublic(o Options) (*Config, error) {
-	l := &loader{options: o, set: map[string]string{}}
-	config := l.load()
-	if config != nil {
-		l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool { return !publicSetting.MatchString(f.Field) })
-	}
-	l.hideValues()
-	l.errs.Sort()
-	if err := l.errs.Err(); err != nil {
-		return nil, err
-	}
-	return config, nil
-}
-
-// LoadStore loads only the settings that locate the store and the delivery log, and ignores
-// errors in the values of other settings. It needs no file if ONCEGATE_STORE is set. Errors
-// have the same type as those from [Load].
-func LoadStore(o Options) (*Config, error) {
-	l := &loader{options: o, set: map[string]string{}}
-	l.readVariables()
-	c := new(Config)
-	withoutFile := o.Path == "" && !exists(DefaultPath) && l.vars.env[envPrefix+"STORE"] != ""
-	if withoutFile || l.readFile() {
-		l.errs = slices.DeleteFunc(l.errs, unrelatedToStore)
-		l.applyEnvironment()
-		l.applyFlags()
-		l.applyDefaults()
-		c.StateDir = l.stateDir()
-		c.Store = l.compileStore(c.StateDir)
-		c.DeliveryLogRetention = value(l.top.DeliveryLogRetention)
-	}
-	l.hideValues()
-	l.errs.Sort()
-	if err := l.errs.Err(); err != nil {
-		return nil, err
-	}
-	return c, nil
-}
-
-// unrelatedToStore reports whether e is in a setting that LoadStore does not use. It is false
-// for an unknown setting, which may be a misspelling of "store".
-func unrelatedToStore(e strictyaml.FieldError) bool {
-	name := e.Field
-	if i := strings.IndexAny(name, ".["); i >= 0 {
-		name = name[:i]
-	}
-	switch name {
-	case "", "store", "state_dir", "delivery_log_retention":
-		return false
-	}
-	_, known := findSetting(&topLevel{}, name)
-	return known
 }
 
 // SystemDir is the configuration directory of a system-wide installation.

@@ -102,19 +102,3 @@ func (l *loader) channels() (channels []Channel) {
 	}
 	return channels
 }
-
-// LoadForNotifying returns the settings that are needed to contact a running oncegate and to
-// send notifications. If at least one channel is valid, it ignores errors in the
-// configuration, because such an error may be the reason why oncegate is not running.
-func LoadForNotifying(o Options) (*Config, error) {
-	l := &loader{options: o, set: map[string]string{}}
-	if c := l.load(); c != nil && len(c.Notify) > 0 {
-		return &Config{Notify: c.Notify, Namespace: c.Namespace, StateDir: c.StateDir, Admin: c.Admin, AdminURL: c.AdminURL, PublicURL: c.PublicURL, Site: c.Site}, nil
-	}
-	if len(l.errs) == 0 {
-		l.errorf("notify", "is missing; add at least one notification channel")
-	}
-	l.hideValues()
-	l.errs.Sort()
-	return nil, l.errs.Err()
-}

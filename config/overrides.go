@@ -27,7 +27,7 @@ func (l *loader) applyEnvironment() {
 	var given envSettings
 	if err := env.ParseWithOptions(&given, env.Options{Environment: ours, Prefix: envPrefix}); err != nil {
 		// The library's error is left out, because it could quote a value.
-		l.errs = append(l.errs, strictyaml.FieldError{Field: envPrefix + "*", Msg: "cannot read the environment"})
+		l.recordIn(AllSections, strictyaml.FieldError{Field: envPrefix + "*", Msg: "cannot read the environment"})
 		return
 	}
 	if given.Store.URL != "" && l.store.URL != nil {
@@ -101,7 +101,9 @@ func (l *loader) override(spec any, prefix string, given any) (names []string) {
 		variable := envPrefix + text.tag.Get("env")
 		l.set[prefix+s.name] = variable
 		errs := strictyaml.Decode(nodeOf(text.value.Interface()), s.value.Addr().Interface(), strictyaml.Options{Field: variable})
-		l.errs = append(l.errs, errs...)
+		for _, f := range errs {
+			l.record(prefix+s.name, f)
+		}
 		if errs == nil {
 			names = append(names, s.name)
 		}
@@ -152,7 +154,7 @@ func (l *loader) applyFlags() {
 		return
 	}
 	if l.root != nil {
-		l.errs = append(l.errs, strictyaml.FieldError{Field: "--route", Msg: "cannot be combined with a configuration file; add the route to " + l.file})
+		l.recordIn(SectionPaths, strictyaml.FieldError{Field: "--route", Msg: "cannot be combined with a configuration file; add the route to " + l.file})
 		return
 	}
 	l.top.Routes = map[string]routeSpec{}
@@ -163,7 +165,7 @@ func (l *loader) applyFlags() {
 
 func (l *loader) addFlagRoute(text string) {
 	problem := func(msg string) {
-		l.errs = append(l.errs, strictyaml.FieldError{Field: routesVariable + " or --route", Msg: msg})
+		l.recordIn(SectionPaths, strictyaml.FieldError{Field: routesVariable + " or --route", Msg: msg})
 	}
 	name, path, ok := strings.Cut(text, "=")
 	if !ok || !routeName.MatchString(name) {

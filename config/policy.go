@@ -174,7 +174,7 @@ type policySpec struct {
 	//
 	// Some presets default to `observe` because enforcing them is unsafe. To override that,
 	// set the mode on the route.
-	Mode *string `yaml:"mode" default:"enforce" oneof:"enforce inbox observe off" in:"top route"`
+	Mode *string `yaml:"mode" default:"enforce" oneof:"enforce inbox observe off" in:"top route" section:"mode"`
 
 	Policy `yaml:",inline"`
 

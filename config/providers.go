@@ -20,30 +20,14 @@ import (
 	"oncegate/verify"
 )
 
-// Providers returns the providers that the configuration's routes can use. It ignores errors
-// in unrelated settings, because a user who looks up a provider may not have its secret yet.
-// It also works without a file.
-//
-// Errors have the same type as those from [Load]. Even after an error, the catalog contains
-// the providers that could be read.
-func Providers(o Options) (provider.Catalog, error) {
-	l := &loader{options: o, set: map[string]string{}}
-	l.readVariables()
-	withoutFile := o.Path == "" && !exists(DefaultPath)
-	if withoutFile || l.readFile() {
-		l.applyEnvironment()
-		l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool { return f.Field != "providers_dir" && f.Field != "presets" })
-		l.readProviders()
-	}
-	l.hideValues()
-	return l.providers, l.errs.Err()
-}
+// Providers returns the valid providers from providers_dir and presets.
+func (c *Config) Providers() provider.Catalog { return c.providers }
 
 // ReadProvider reads and validates one provider file. Errors have the same type as those
 // from [Load].
 func ReadProvider(file string) (*provider.Preset, error) {
 	l := &loader{}
-	return l.readProvider(file), l.errs.Err()
+	return l.readProvider(file), l.errs.err()
 }
 
 // readProviders reads all providers from providers_dir and presets, even those that no route
@@ -62,6 +46,7 @@ func (l *loader) readProviders() {
 		}
 		l.addProvider(field, p)
 	}
+	l.errs[before:].assign(SectionProviders)
 	l.providersInvalid = len(l.errs) > before
 }
 

@@ -82,7 +82,9 @@ func TestProviderFiles(t *testing.T) {
 func TestProviderFilesAreWatched(t *testing.T) {
 	o := withProviders(t, acmeRoute, nil)
 	for _, text := range []string{acmeFile, acmeFile + "empty_error_body: true\n"} {
-		_, sources, _ := load(o)
+		l := newLoader(o)
+		l.load()
+		sources := l.sources
 		if !slices.Equal(reread(sources), sources) {
 			t.Fatal("a change was reported before the file was written")
 		}

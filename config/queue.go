@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"mime"
 	"net/netip"
@@ -34,7 +35,7 @@ type queueSpec struct {
 	// that `also_page` allows. Required.
 	//
 	// Example: /internal/enrol
-	Path *string `yaml:"path"`
+	Path *string `yaml:"path" section:"paths"`
 	// Declares that the path is also a page. GET, HEAD and OPTIONS requests without a body
 	// then reach the app, so the handler must accept only POST.
 	AlsoPage bool `yaml:"also_page"`
@@ -52,7 +53,7 @@ type queueSpec struct {
 	// Webhooks specification. If you list several, the first is used.
 	//
 	// Example: ${QUEUE_SIGNING_SECRET}
-	Secrets []string `yaml:"secrets"`
+	Secrets []string `yaml:"secrets" section:"secrets"`
 	// A number that is added to every event key. Increase it when you rewind the queue and
 	// want the old messages to run again.
 	//
@@ -127,13 +128,13 @@ func (c *Config) RoutesAndQueues() []*Route {
 
 func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 	if len(l.top.Queues) > maxRoutes {
-		l.errorf("queues", "has more than %d queues", maxRoutes)
+		l.record("queues", l.locate("queues", fmt.Sprintf("has more than %d queues", maxRoutes)))
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.top.Queues)) {
 		field, spec := "queues."+name, l.top.Queues[name]
 		if !routeName.MatchString(name) {
-			l.errorf("queues", "queue names must be 1 to 64 letters, digits, - and _")
+			l.record("queues", l.locate("queues", "queue names must be 1 to 64 letters, digits, - and _"))
 			continue
 		}
 		if l.isUndecodable(field) {

@@ -13,6 +13,7 @@ var methodName = regexp.MustCompile(`^[A-Z]{1,32}$`)
 
 func (l *loader) compileRoutes(c *Config) []*Route {
 	routes := make([]*Route, 0, len(l.order))
+	l.recognized = map[string]bool{}
 	for _, name := range l.order {
 		spec, ok := l.top.Routes[name]
 		if !ok {
@@ -21,7 +22,7 @@ func (l *loader) compileRoutes(c *Config) []*Route {
 		if !routeName.MatchString(name) {
 			f := l.locate("routes."+name, "route names must be 1 to 64 letters, digits, - and _")
 			f.Field = "routes"
-			l.errs = append(l.errs, f)
+			l.record("routes", f)
 			continue
 		}
 		if l.isUndecodable("routes." + name) {
@@ -42,6 +43,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	spec.lock = l.decodeLock(field+".lock", &spec.Lock)
 	preset := l.preset(field, spec)
 	r := &Route{Name: name, Scope: name, Preset: preset, Pattern: l.pattern(field, spec)}
+	l.recognized[name] = true // any error in the pattern has been recorded by now
 	r.Path = r.Pattern.Path
 	r.AlsoPage = l.alsoPage(spec)
 	if spec.Provider != nil {

@@ -76,7 +76,7 @@ type schemeSpec struct {
 	//
 	// Default: the route's secrets
 	// Example: ${BASIC_CREDENTIALS}
-	Secrets []string `yaml:"secrets"`
+	Secrets []string `yaml:"secrets" section:"secrets"`
 }
 
 // timeSpec is the value of time in a schemeSpec.

@@ -112,7 +112,7 @@ func (l *loader) serverStore(store *Store, text string) {
 	case l.store.User == nil && l.store.Password == nil:
 	case u.User != nil:
 		l.errorf("store.url", "contains credentials, but store.user or store.password is also set; use only one of the two forms")
-	case l.store.User == nil && !driver.passwordAlone:
+	case l.store.User == nil && !driver.passwordAlone && l.knowsStore():
 		l.errorf("store.user", "is required with store.password")
 	case l.store.Password == nil:
 		u.User = url.User(user)
@@ -154,7 +154,7 @@ func (l *loader) checkStore(store Store) {
 	if s.Schema != nil && !pgIdentifier.MatchString(*s.Schema) {
 		l.errorf("store.schema", "must be an identifier of at most 63 letters, digits and _")
 	}
-	if s.Replicas != nil {
+	if s.Replicas != nil && l.knowsStore() {
 		l.checkSupported(store, "replicas")
 	}
 	if store.Replicas < 0 || store.Replicas > 16 {
@@ -162,6 +162,9 @@ func (l *loader) checkStore(store Store) {
 	}
 	l.checkRisks(store.Driver())
 }
+
+// knowsStore reports whether the store's URL is the real one, and not a stand-in for a pod's.
+func (l *loader) knowsStore() bool { return l.options.PodMounts == nil }
 
 // checkSupported records an error if the store's driver does not support a setting.
 func (l *loader) checkSupported(store Store, setting string) {

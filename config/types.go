@@ -46,7 +46,7 @@ type Config struct {
 	Queues   []*Queue // sorted by name
 	// Warnings describes risky settings, one per line. They do not prevent startup.
 	Warnings []string
-	// Disabled is empty unless the Config is from [LoadPartial].
+	// Disabled is empty unless the Config was loaded with [ForPages].
 	Disabled Disabled `json:"-"`
 
 	Objects []*ObjectKind // every kind used by objects, routes or pages
@@ -66,6 +66,7 @@ type Config struct {
 
 	// inlineSecrets is true if the configuration file itself contains secrets.
 	inlineSecrets bool
+	providers     provider.Catalog
 	sources       []source // the files that were read, including secret files
 }
 

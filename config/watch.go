@@ -58,9 +58,9 @@ func (w *Watcher) Run(ctx context.Context) {
 
 // reload passes a new configuration to w.Changed, and returns the files that it read.
 func (w *Watcher) reload() []source {
-	config, sources, errs := load(w.Options)
-	w.Changed(config, errs.Err())
-	return sources
+	l := newLoader(w.Options)
+	w.Changed(l.load())
+	return l.sources
 }
 
 // A source records the state of a file at the time when it was read.

@@ -224,7 +224,7 @@ func (s *fixture) forgetAll(t *testing.T) {
 // waitForDeliveryLog waits until the delivery log contains the given number of deliveries.
 func (s *fixture) waitForDeliveryLog(t *testing.T, deliveries int) {
 	t.Helper()
-	c, err := config.LoadWithoutSecrets(config.Options{Path: s.file, Env: s.env})
+	c, err := config.Load(config.Options{Path: s.file, Env: s.env}, config.WithoutSecrets)
 	if err != nil {
 		t.Fatal(err)
 	}

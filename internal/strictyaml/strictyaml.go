@@ -96,12 +96,15 @@ func (fs Errors) Err() error {
 
 // Sort sorts the errors by line. Those without a line come last.
 func (fs Errors) Sort() {
-	slices.SortStableFunc(fs, func(a, b FieldError) int {
-		if (a.Line == 0) != (b.Line == 0) {
-			return cmp.Compare(b.Line, a.Line)
-		}
-		return cmp.Compare(a.Line, b.Line)
-	})
+	slices.SortStableFunc(fs, ByLine)
+}
+
+// ByLine compares two errors by their lines. An error without a line comes last.
+func ByLine(a, b FieldError) int {
+	if (a.Line == 0) != (b.Line == 0) {
+		return cmp.Compare(b.Line, a.Line)
+	}
+	return cmp.Compare(a.Line, b.Line)
 }
 
 // Options configures Decode.

@@ -120,9 +120,9 @@ func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
 	if f.needSecrets {
 		return config.Load(o)
 	}
-	c, err := config.LoadWithoutSecrets(o)
+	c, err := config.Load(o, config.WithoutSecrets)
 	if err != nil && f.allowInvalid {
-		if partial, _ := config.LoadPartial(o); partial != nil && partial.Disabled.Store == nil {
+		if partial, _ := config.Load(o, config.ForPages); partial != nil && partial.Disabled.Store == nil {
 			return partial, nil
 		}
 	}

@@ -95,11 +95,11 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 			return &usageError{fmt.Errorf("--public %w", err)}
 		}
 	}
-	load := config.Load
+	need := config.AllSections
 	if flags.onlyPublic {
-		load = config.LoadPublic
+		need = config.SectionPaths | config.SectionMode | config.SectionProbes
 	}
-	c, err := load(p.find(flags.options(p.env)))
+	c, err := config.Load(p.find(flags.options(p.env)), need)
 	var configErrs strictyaml.Errors
 	if errors.As(err, &configErrs) {
 		return p.printReport(reportOf(configErrs), flags.asJSON)

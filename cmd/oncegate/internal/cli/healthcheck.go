@@ -47,7 +47,7 @@ func (p *program) healthAddress(flags *configFlags) string {
 	// Call config.Find directly, because p.find would print the file's name, and health
 	// checks run every few seconds.
 	config.Find(&o, p.systemDir)
-	if c, err := config.LoadPartial(o); err == nil {
+	if c, err := config.Load(o, config.ForPages); err == nil {
 		return c.Health
 	}
 	return defaultHealth

@@ -147,21 +147,26 @@ func (p *program) fileOrProvider(flags *configFlags, name string) (*provider.Pre
 	if isFile || !provider.ValidName(name) {
 		return config.ReadProvider(name)
 	}
-	catalog, err := config.Providers(p.find(flags.options(p.env)))
+	c, err := config.Load(p.find(flags.options(p.env)), config.SectionProviders)
 	if err != nil {
 		return nil, err
 	}
-	return findProvider(catalog, name)
+	return findProvider(c.Providers(), name)
 }
 
 // catalog returns the providers that could be loaded. Configuration errors are only warnings
 // here, so that users can still look up a provider.
 func (p *program) catalog(flags *configFlags) provider.Catalog {
-	catalog, err := config.Providers(p.find(flags.options(p.env)))
+	o := p.find(flags.options(p.env))
+	c, err := config.Load(o, config.SectionProviders)
 	if err != nil {
 		fmt.Fprintf(p.stderr, "warning: some of your own providers may be missing:\n%v\n", err)
+		c, _ = config.Load(o, config.SectionFile) // an error was printed above
 	}
-	return catalog
+	if c == nil {
+		return nil
+	}
+	return c.Providers()
 }
 
 // findProvider looks up a provider. It also accepts names such as "Stripe" and

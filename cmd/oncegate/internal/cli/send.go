@@ -23,7 +23,6 @@ import (
 	"oncegate/cmd/oncegate/internal/sender"
 	"oncegate/config"
 	"oncegate/delivery"
-	"oncegate/internal/strictyaml"
 	"oncegate/provider"
 	"oncegate/telemetry/outcome"
 	"oncegate/verify"
@@ -222,7 +221,7 @@ func (p *program) sendRoute(flags *sendFlags, target *url.URL) (*config.Config, 
 // command implements --provider by passing a made-up --route value to the configuration
 // loader, so the errors would otherwise name a flag that the user did not use.
 func asProvider(err error) error {
-	var configErrs strictyaml.Errors
+	var configErrs config.Errors
 	if errors.As(err, &configErrs) {
 		for i := range configErrs {
 			if name, ok := strings.CutPrefix(configErrs[i].Field, "--route "); ok {

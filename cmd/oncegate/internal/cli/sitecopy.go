@@ -20,7 +20,7 @@ func (p *program) checkSiteCopy(flags *configFlags) *health.Problem {
 			continue
 		}
 		// The caller reports an invalid configuration.
-		if c, err := config.LoadWithoutSecrets(o); err == nil {
+		if c, err := config.Load(o, config.WithoutSecrets); err == nil {
 			return site.CheckCopy(c)
 		}
 	}

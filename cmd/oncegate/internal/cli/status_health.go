@@ -18,6 +18,7 @@ import (
 	"oncegate/admin/notify"
 	"oncegate/config"
 	"oncegate/internal/sleep"
+	"oncegate/internal/strictyaml"
 )
 
 // printHealth prints the headline, the state of each route, and all problems.
@@ -86,11 +87,24 @@ func (p *program) statusRejected(ctx context.Context, flags *statusFlags) error 
 // admin API. The retry keeps a brief restart from being reported as an outage.
 const restartAllowance = 5 * time.Second
 
+// loadForNotifying loads a configuration that has at least one valid notification channel. It
+// ignores other errors, because they may be the reason why oncegate is not running.
+func loadForNotifying(o config.Options) (*config.Config, error) {
+	if c, err := config.Load(o, config.SectionFile); err != nil || len(c.Notify) > 0 {
+		return c, err
+	}
+	if _, err := config.Load(o); err != nil {
+		return nil, err
+	}
+	missing := strictyaml.FieldError{File: o.Path, Field: "notify", Msg: "is missing; add at least one notification channel"}
+	return nil, config.Errors{{FieldError: missing, Section: config.SectionNotify}}
+}
+
 // checkAndNotify asks the running oncegate for its health report. It sends a notification if
 // that process has stopped responding, or has recovered since the last such notification. It
 // may return both a report and an error.
 func (p *program) checkAndNotify(ctx context.Context, flags adminFlags) (*health.Report, error) {
-	c, err := config.LoadForNotifying(p.find(flags.options(p.env)))
+	c, err := loadForNotifying(p.find(flags.options(p.env)))
 	if err != nil {
 		return nil, err
 	}

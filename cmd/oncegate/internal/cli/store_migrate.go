@@ -25,7 +25,7 @@ Only the store's settings are read. If ONCEGATE_STORE is set, no file is needed.
 		Example: `  oncegate store migrate --config oncegate.yaml`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := config.LoadStore(p.find(flags.options(p.env)))
+			c, err := config.Load(p.find(flags.options(p.env)), config.SectionState, config.SectionStore)
 			if err != nil {
 				return err
 			}

@@ -14,11 +14,12 @@ import (
 // loadConfig loads the configuration as the sidecar in deploy/k8s will, and sets
 // o.AppPort from it.
 func loadConfig(o *Options) (*config.Config, error) {
-	c, err := config.LoadForPod(config.Options{
-		Path:    o.File,
-		Overlay: map[string]string{o.File: o.Config},
-		Env:     []string{fmt.Sprint("ONCEGATE_LISTEN=:", sidecarPort), "ONCEGATE_AGENT_KEY_FILE=/oncegate/key", "STATE_DIRECTORY=/var/lib/oncegate"},
-	}, "/run/secrets/oncegate", "/oncegate")
+	c, err := config.Load(config.Options{
+		Path:      o.File,
+		Overlay:   map[string]string{o.File: o.Config},
+		Env:       []string{fmt.Sprint("ONCEGATE_LISTEN=:", sidecarPort), "ONCEGATE_AGENT_KEY_FILE=/oncegate/key", "STATE_DIRECTORY=/var/lib/oncegate"},
+		PodMounts: []string{"/run/secrets/oncegate", "/oncegate"},
+	})
 	if err != nil {
 		return nil, err
 	}

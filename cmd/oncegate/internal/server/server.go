@@ -70,11 +70,11 @@ func Run(ctx context.Context, opts Options) error {
 	if opts.Role.Pod != NoPod {
 		opts.Role.KeepServing = podWasReady(o)
 	}
-	load := config.Load
+	need := config.AllSections
 	if opts.Role.KeepServing {
-		load = config.LoadPartial
+		need = config.ForPages
 	}
-	c, err := load(o)
+	c, err := config.Load(o, need)
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ type Container struct {
 func (k Container) innerFile() string { return filepath.Join(k.Dir, "http.conf") }
 func (k Container) snippet() string   { return filepath.Join(k.Dir, "server.conf") }
 
-// Apply writes nginx's files for c, which may be from [config.LoadPartial]. It does not reload
+// Apply writes nginx's files for c, which may have disabled routes. It does not reload
 // nginx, and leaves no file that prevents nginx from starting.
 //
 // After an error, nginx has no copy of the site. If a route is enforced, webhooks still go to

@@ -38,13 +38,13 @@ func newContainer(t *testing.T, http string) containerFixture {
 
 // config returns the configuration from the container guide, with more variables.
 func (r containerFixture) config(t *testing.T, env ...string) *config.Config {
-	c, err := config.LoadPartial(config.Options{
+	c, err := config.Load(config.Options{
 		Flags: config.Flags{Routes: []string{"stripe=/stripe/webhook"}},
 		Env: append([]string{
 			"ONCEGATE_UPSTREAM=http://127.0.0.1:9178", "ONCEGATE_STATE_DIR=" + r.dir, "ONCEGATE_NAMESPACE=shop",
 			"ONCEGATE_AGENT_KEY_FILE=" + r.dir + "/key", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only",
 		}, env...),
-	})
+	}, config.ForPages)
 	must(t, err)
 	return c
 }

@@ -25,7 +25,7 @@ func TestStoreConnectsWithTheAppsURL(t *testing.T) {
 		"MySQL hosted":       mariaDB.URL(database) + "?reconnect=true&ssl-mode=PREFERRED&serverVersion=8.0",
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, err := config.LoadStore(config.Options{Env: []string{"ONCEGATE_STORE=" + url, "ONCEGATE_STATE_DIR=/srv"}})
+			c, err := config.Load(config.Options{Env: []string{"ONCEGATE_STORE=" + url, "ONCEGATE_STATE_DIR=/srv"}}, config.SectionState, config.SectionStore)
 			if err != nil {
 				t.Fatal(err)
 			}

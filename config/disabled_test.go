@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestLoadPartialFailsIfPagesCannotBeRecognized(t *testing.T) {
+func TestLoadForPagesFailsIfPagesCannotBeRecognized(t *testing.T) {
 	for _, text := range []string{
 		"routes: {a: {path: /a",
 		"routes: {a: /a}",
@@ -21,20 +21,22 @@ func TestLoadPartialFailsIfPagesCannotBeRecognized(t *testing.T) {
 		"routes: {a: {path: /a}}\nqeues: {}",
 		"routes: {a: {path: /a}}\ntrusted_proxies: [x]",
 		"queues: {q: {rabbitmq: {queue: q}}}",
+		"queues: {q: {path: /q, tries: x}, 'bad name': {path: /r}}",
+		"routes: {a: {path: /a, hosts: x}}",
 	} {
 		files := map[string]string{"f": "state_dir: /s\nupstream: http://app\n" + text}
-		if _, err := LoadPartial(Options{Path: "f", Overlay: files}); err == nil {
+		if _, err := Load(Options{Path: "f", Overlay: files}, ForPages); err == nil {
 			t.Errorf("%q: got no error", text)
 		}
 	}
 }
 
-func TestLoadPartialDoesNotGuessTheStore(t *testing.T) {
-	c, err := LoadPartial(Options{
+func TestLoadForPagesDoesNotGuessTheStore(t *testing.T) {
+	c, err := Load(Options{
 		EnvFile: "/dev/null/.env",
 		Env:     []string{"HOME=/h", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only", "ONCEGATE_STORE=laravel"},
 		Flags:   Flags{Upstream: "http://app", Routes: []string{"stripe=/a"}},
-	})
+	}, ForPages)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,11 +45,11 @@ func TestLoadPartialDoesNotGuessTheStore(t *testing.T) {
 	}
 }
 
-func TestLoadPartialFromVariables(t *testing.T) {
-	c, err := LoadPartial(Options{
+func TestLoadForPagesFromVariables(t *testing.T) {
+	c, err := Load(Options{
 		Env:   []string{"HOME=/h", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only", "ONCEGATE_STORE=postgres://u:1/hunter2@db/shop", "ONCEGATE_NOTIFY=x"},
 		Flags: Flags{Upstream: "http://app", Routes: []string{"stripe=/a", "github=/b", "strpe=/c"}},
-	})
+	}, ForPages)
 	if err != nil {
 		t.Fatal(err)
 	}
