@@ -133,6 +133,9 @@ func (e *Engine) Table() *Table { return e.table.Load() }
 // EveryEventFails calls [lock.Gate.EveryEventFails] for the route's scope.
 func (e *Engine) EveryEventFails(r *Route) bool { return e.gate.EveryEventFails(r.Scope) }
 
+// Store returns the client with which the Engine calls the store.
+func (e *Engine) Store() *lock.Client { return e.gate.Client() }
+
 // Locker returns the Locker through which the Engine takes object locks.
 func (e *Engine) Locker() *object.Locker { return e.locker }
 

@@ -32,6 +32,7 @@
 //	response.go      writes an engine.Result as an HTTP response
 //	report.go        what is recorded about the exchange
 //	observe.go       routes that only report what enforcing would do
+//	duplicates.go    counts the duplicates on those routes
 //	reverseproxy.go  streams the traffic that is not claimed
 //	statuswriter.go  records the status of such a response
 //	pagelock.go      delays a page while a delivery works on its object

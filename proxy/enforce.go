@@ -32,6 +32,7 @@ type exchange struct {
 
 	request    engine.Request // filled in step by step
 	inspection inspection
+	observed   observation // zero unless the delivery was forwarded in observe mode
 	report     outcome.Outcome
 
 	slot            inflight.Slot
@@ -65,8 +66,12 @@ func (x *exchange) serve() {
 	ctx, span := x.h.tel.StartServer(x.req.Context(), x.req, x.route.Name)
 	x.startReport()
 	defer func() {
-		x.recordReport(ctx)
-		span.End(x.report.Status, x.report.Error)
+		x.endReport(ctx)
+		tel := x.h.tel
+		x.afterComparison(func(report *outcome.Outcome) {
+			tel.Record(ctx, report)
+			span.End(report.Status, report.Error)
+		})
 	}()
 
 	if !slices.ContainsFunc(x.route.Endpoints, enforced) {

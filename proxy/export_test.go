@@ -29,3 +29,9 @@ func (h *Handler) WrapApps(wrap func(forward.App) forward.App) {
 		r.App = wrap(r.App)
 	}
 }
+
+// AwaitReports waits until every delivery has been reported.
+func (h *Handler) AwaitReports() { h.deliveries.Wait() }
+
+// MaxUnsignedPerHour is how many observed events without a signature are remembered.
+const MaxUnsignedPerHour = maxUnsignedPerHour

@@ -26,6 +26,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/batcher"
 	"oncegate/lock/memlock"
+	"oncegate/lock/sighting"
 	"oncegate/proxy"
 	"oncegate/queue/consume"
 	"oncegate/queue/dispatch"
@@ -151,8 +152,10 @@ func (r *fixture) records() (n int) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	for _, count := range counts.Claims {
-		n += count
+	for key, count := range counts.Claims {
+		if key.Scope != sighting.Scope {
+			n += count
+		}
 	}
 	return n
 }

@@ -47,7 +47,8 @@ type Handler struct {
 	limiter         *inflight.Limiter
 	unauthenticated *inflight.ClientLimiter
 	webSockets      *inflight.ClientLimiter
-	sightings       sightings
+	comparisons     chan struct{} // a semaphore; see afterComparison
+	unsignedEvents  hourlyCount
 	pageLocks       pageLocks
 	deliveries      sync.WaitGroup
 
@@ -90,6 +91,7 @@ func New(o Options) *Handler {
 		appStarting:     o.AppStarting,
 		limiter:         e.Limiter(),
 		pageLocks:       pageLocks{locker: e.Locker(), tel: e.Telemetry()},
+		comparisons:     make(chan struct{}, maxComparisons),
 		bodyTimeout:     30 * time.Second,
 		responseTimeout: 30 * time.Second,
 		pageTimeout:     2 * time.Minute,

@@ -1,20 +1,16 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/http"
 	"sync"
-	"time"
 
 	"oncegate/config"
 	"oncegate/delivery"
 	"oncegate/engine"
 	"oncegate/engine/problem"
-	"oncegate/keyextract"
-	"oncegate/lock"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/httpserver"
 	"oncegate/transport/inflight"
@@ -141,8 +137,9 @@ func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded b
 	out.Key = in.values.Keys[0]
 	out.MoreKeys = in.values.Keys[1:]
 	out.Payload = r.PayloadDigest(d)
+	out.Tags = in.values.Tags
 	out.Unauthenticated = r.Verifier == nil
-	h.sightings.compare(out, r, in.values)
+	x.observed = observation{in.values, marksDone(r, out.Status)}
 	if responded && out.Verified && marksDone(r, out.Status) {
 		h.engine.RecordObserved(r, d, in.values)
 	}
@@ -167,9 +164,6 @@ func (x *exchange) noteTrial(responded bool) {
 		out.Trial = outcome.TrialMalformed
 	case out.Rejection == outcome.Unkeyed:
 		out.Trial = outcome.TrialBadKey
-	case out.Differs && r.OnMismatch == config.MismatchReject:
-		out.Trial = outcome.TrialBadKey
-		out.Detail = cmp.Or(out.Detail, problem.ErrMismatch.Error())
 	case out.Key != "", r.RunsLatest() && out.Detail == "": // a notification has no key
 		out.Trial = outcome.TrialPassed
 	}
@@ -178,38 +172,6 @@ func (x *exchange) noteTrial(responded bool) {
 // marksDone reports whether the app's status would mark an event done on an enforced route.
 func marksDone(r *engine.Route, status int) bool {
 	return r.Succeeds(status) && !r.UnknownStatuses.Has(status)
-}
-
-// compare checks a delivery's events against those seen recently. It records in out whether
-// the delivery is a duplicate, and whether the app accepted one of the events earlier with a
-// different payload. A batch is a duplicate if none of its events is new.
-func (s *sightings) compare(out *outcome.Outcome, r *engine.Route, values keyextract.Values) {
-	var oldest time.Duration
-	out.Duplicate = true
-	out.WouldReplay = true
-	out.Tags = values.Tags
-	done := marksDone(r, out.Status)
-	for i, key := range values.Keys {
-		payload := out.Payload
-		if values.Sums != nil {
-			payload = values.Sums[i]
-		}
-		before, again := s.note(r.ClaimKey(key), payload, done)
-		out.Duplicate = out.Duplicate && again
-		accepted := before.accepted != lock.Digest{}
-		out.WouldReplay = out.WouldReplay && accepted
-		if accepted && before.accepted != payload {
-			out.Differs = true
-		}
-		if again {
-			oldest = max(oldest, time.Since(before.at))
-		}
-	}
-	out.Differs = out.Differs || values.Conflicting
-	r.NoteMismatch(out, lock.Replay)
-	if out.Duplicate {
-		out.Age = oldest
-	}
 }
 
 // errNoSpare means that an observed delivery could not be inspected with the spare capacity.
@@ -306,49 +268,4 @@ func (w *observedBody) release() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.discard()
-}
-
-// maxSightings is the number of observed events that are remembered.
-const maxSightings = 1 << 16
-
-// sightings remembers the most recent observed events. It is safe for concurrent use.
-type sightings struct {
-	mu    sync.Mutex // guards the fields below
-	first map[lock.Key]sighting
-	order []lock.Key // a ring buffer, for evicting the oldest
-	next  int
-}
-
-// A sighting records when an event was first seen, and the digest of the payload that the
-// app accepted. The digest is zero until the app has accepted the event.
-type sighting struct {
-	at       time.Time
-	accepted lock.Digest
-}
-
-// note records an event, and returns the earlier sighting if there is one.
-func (s *sightings) note(k lock.Key, payload lock.Digest, accepted bool) (before sighting, again bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if first, ok := s.first[k]; ok {
-		if first.accepted == (lock.Digest{}) && accepted {
-			s.first[k] = sighting{first.at, payload}
-		}
-		return first, true
-	}
-	if s.first == nil {
-		s.first = make(map[lock.Key]sighting)
-	}
-	if len(s.order) < maxSightings {
-		s.order = append(s.order, k)
-	} else {
-		delete(s.first, s.order[s.next])
-		s.order[s.next] = k
-		s.next = (s.next + 1) % maxSightings
-	}
-	if !accepted {
-		payload = lock.Digest{}
-	}
-	s.first[k] = sighting{time.Now(), payload}
-	return sighting{}, false
 }

@@ -2,9 +2,11 @@ package proxy_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	"oncegate/lock"
+	"oncegate/proxy"
 )
 
 // A stalledStore accepts no writes until resume is closed.
@@ -65,5 +67,66 @@ func TestObserveDoesNotRecordAnUnknownStatus(t *testing.T) {
 	}
 	if n := r.records(); n != 0 {
 		t.Errorf("%d records, want none", n)
+	}
+}
+
+func TestReplicasCountEachOthersDuplicates(t *testing.T) {
+	routes := acmeRoute(jsonID+"\nmode: observe") + "  open: {path: /open, verify: none, key: {json: /id}, mode: observe}\n"
+	for name, test := range map[string]struct {
+		route    string
+		statuses [2]int // from the app of each replica
+	}{
+		"both succeed":         {"acme", [2]int{200, 200}},
+		"the first one fails":  {"acme", [2]int{500, 200}},
+		"the second one fails": {"acme", [2]int{200, 500}},
+		"unsigned":             {"open", [2]int{200, 200}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			shared := newMem()
+			replicas := []*fixture{newFixture(t, newApp(t), shared, routes), newFixture(t, newApp(t), shared, routes)}
+			const events = 8
+			for i, r := range replicas {
+				r.app.reply(test.statuses[i], "")
+				for event := range events {
+					body := fmt.Sprintf(`{"id":"evt_%d"}`, event)
+					req := r.acme(body)
+					if test.route == "open" {
+						req = r.post("/open", body)
+					}
+					r.expect(req, test.statuses[i], "observed")
+				}
+				deliveries := fmt.Sprintf(`oncegate_deliveries_total{result="observed",route=%q}`, test.route)
+				eventually(t, func() bool { return r.metric(deliveries) == fmt.Sprint(events) })
+			}
+			duplicates := fmt.Sprintf(`oncegate_duplicates_total{route=%q}`, test.route)
+			eventually(t, func() bool { return replicas[1].metric(duplicates) == fmt.Sprint(events) })
+			if got := replicas[0].metric(duplicates); got != "" && got != "0" {
+				t.Errorf("the first replica counted %s duplicates, want none", got)
+			}
+		})
+	}
+}
+
+func TestUnsignedEventsCannotFillTheStore(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID)+"  open: {path: /open, verify: none, each: /events, key: {json: /id}, mode: observe}\n")
+	const batch = 500
+	for first := 0; first < proxy.MaxUnsignedPerHour+batch; first += batch {
+		var ids []string
+		for i := range batch {
+			ids = append(ids, fmt.Sprint("e", first+i))
+		}
+		r.expect(r.post("/open", eventsOf(ids...)), 200, "observed")
+	}
+	r.handler.AwaitReports()
+	counts, err := r.store.Count(t.Context(), "shop")
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored := 0
+	for _, n := range counts.Claims {
+		stored += n
+	}
+	if stored != proxy.MaxUnsignedPerHour {
+		t.Errorf("%d events were remembered, want %d", stored, proxy.MaxUnsignedPerHour)
 	}
 }

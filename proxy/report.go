@@ -24,8 +24,8 @@ func (x *exchange) startReport() {
 	x.report.Retry = retryInfo(x.req.Header)
 }
 
-// recordReport completes the report and sends it to logs and metrics. ctx is the request's.
-func (x *exchange) recordReport(ctx context.Context) {
+// endReport fills in what is known when the response has been sent. ctx is the request's.
+func (x *exchange) endReport(ctx context.Context) {
 	report, timeout := &x.report, x.route.SenderTimeout
 	report.Total = time.Since(report.At)
 	attempted := report.Result == outcome.Fresh || report.Result == outcome.Failed
@@ -34,7 +34,6 @@ func (x *exchange) recordReport(ctx context.Context) {
 		report.Status = 0
 		report.Error = cmp.Or(report.Error, outcome.ErrorCanceled)
 	}
-	x.h.tel.Record(ctx, report)
 }
 
 // noteSignature adds the result of the signature check to the report. err is the reason for

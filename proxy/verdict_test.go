@@ -106,6 +106,7 @@ func validLine(name, value string) bool {
 func served(r *fixture, req *http.Request) map[string]any {
 	r.log.Take()
 	r.handler.ServeHTTP(httptest.NewRecorder(), req)
+	r.handler.AwaitReports()
 	for line := range strings.Lines(r.log.Take()) {
 		var fields map[string]any
 		if json.Unmarshal([]byte(line), &fields) == nil && fields["result"] != nil {

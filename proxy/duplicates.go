@@ -1,0 +1,116 @@
+package proxy
+
+import (
+	"cmp"
+	"sync"
+	"time"
+
+	"oncegate/config"
+	"oncegate/engine"
+	"oncegate/engine/problem"
+	"oncegate/keyextract"
+	"oncegate/lock"
+	"oncegate/lock/sighting"
+	"oncegate/telemetry/outcome"
+)
+
+const (
+	// maxComparisons limits the number of observed deliveries whose reports wait for the store.
+	maxComparisons = 1024
+	// sightingPeriod limits how long an observed event is remembered. Most providers stop
+	// retrying sooner.
+	sightingPeriod = 4 * 24 * time.Hour
+	// maxUnsignedPerHour limits the events of routes without a signature that are compared, because
+	// anyone could fill the store with them.
+	maxUnsignedPerHour = 5000
+)
+
+// An hourlyCount counts events in periods of an hour. It is safe for concurrent use.
+type hourlyCount struct {
+	mu    sync.Mutex // guards the fields below
+	since time.Time
+	n     int
+}
+
+// add adds n, and returns the total for the current period.
+func (c *hourlyCount) add(n int) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.since) >= time.Hour {
+		c.since = time.Now()
+		c.n = 0
+	}
+	c.n += n
+	return c.n
+}
+
+// An observation contains what is needed to compare an observed delivery with earlier ones.
+type observation struct {
+	keyextract.Values
+	accepted bool // the app's status would have marked the events done
+}
+
+// afterComparison finds out whether an observed delivery is a duplicate, and calls record with the
+// completed report. It asks the store in the background, so that no sender waits. If the store
+// fails or falls behind, the delivery is reported as new.
+func (x *exchange) afterComparison(record func(*outcome.Outcome)) {
+	events := len(x.observed.Keys)
+	if events == 0 || !x.report.Verified && x.h.unsignedEvents.add(events) > maxUnsignedPerHour {
+		record(&x.report)
+		return
+	}
+	// The goroutine must not keep the exchange, whose memory is no longer accounted for.
+	h, r, observed, report := x.h, x.route, x.observed, x.report
+	select {
+	case h.comparisons <- struct{}{}:
+		h.deliveries.Go(func() {
+			defer func() { <-h.comparisons }()
+			compare(h.engine.Store(), r, observed, &report)
+			record(&report)
+		})
+	default:
+		record(&report)
+	}
+}
+
+// compare records in out whether the delivery is a duplicate, and whether the app accepted one of
+// its events earlier with a different payload. A batch is a duplicate if none of its events is new.
+func compare(store *lock.Client, r *engine.Route, observed observation, out *outcome.Outcome) {
+	payload := func(i int) lock.Digest {
+		if observed.Sums != nil {
+			return observed.Sums[i]
+		}
+		return out.Payload
+	}
+	events := make([]sighting.Event, len(observed.Keys))
+	for i, key := range observed.Keys {
+		events[i].Key = r.ClaimKey(key)
+		if observed.accepted {
+			events[i].Accepted = payload(i)
+		}
+	}
+	earlier, err := sighting.Note(store.Deadline(), store, events, sightingPeriod)
+	if err != nil {
+		return // an outage is reported elsewhere
+	}
+
+	var oldest time.Duration
+	out.Duplicate = true
+	out.WouldReplay = true
+	out.Differs = observed.Conflicting
+	for i, before := range earlier {
+		accepted := before.Accepted != lock.Digest{}
+		out.Duplicate = out.Duplicate && before.Seen
+		out.WouldReplay = out.WouldReplay && accepted
+		out.Differs = out.Differs || accepted && before.Accepted != payload(i)
+		oldest = max(oldest, before.Age)
+	}
+	if out.Duplicate {
+		out.Age = oldest
+	}
+	r.NoteMismatch(out, lock.Replay)
+	if out.Trial == outcome.TrialPassed && out.Differs && r.OnMismatch == config.MismatchReject {
+		out.Trial = outcome.TrialBadKey
+		out.Detail = cmp.Or(out.Detail, problem.ErrMismatch.Error())
+	}
+}
