@@ -154,6 +154,28 @@ func TestSidecarHoldsNoEventWhileTheAppStarts(t *testing.T) {
 	}
 }
 
+func TestAgentThatBreaksPagesStopsTheRollout(t *testing.T) {
+	t.Parallel()
+	key := filepath.Join(testenv.Dir(t), "key")
+	writeFile(t, key, strings.Repeat("k", 52))
+	withAgent := "namespace: shop\nagent_key_file: " + key
+	broken := serveSidecar(t, "web", newPodApp(t, http.StatusInternalServerError).URL, withAgent)
+
+	// The app fails by itself, but the agent is loaded and responds first.
+	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Oncegate-Ticket") != "" {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		w.WriteHeader(http.StatusInternalServerError)
+	}))
+	defer failing.Close()
+	serveSidecar(t, "web", failing.URL, withAgent).wantReady(t)
+
+	broken.waitForLog(t, "open_basedir")
+	broken.wantNotReady(t)
+}
+
 func TestSidecarSendsInboxEventsOnlyWhileTheAppRuns(t *testing.T) {
 	t.Parallel()
 	app := newPodApp(t, http.StatusBadGateway) // nginx has started, but PHP-FPM has not

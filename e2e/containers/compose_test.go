@@ -114,14 +114,50 @@ func TestComposeWithoutPrivileges(t *testing.T) {
 	})
 }
 
+// poolBasedir is a setting of a PHP-FPM pool that hides the agent.
+const poolBasedir = "php_admin_value[open_basedir] = /app:/usr/share/php:/tmp"
+
+func TestComposeKeepsPagesWithOpenBasedir(t *testing.T) {
+	t.Parallel()
+	guide := readGuide(t, "compose.md")
+	s := newComposeSite(t, "override", "nginx")
+	pool, err := os.ReadFile("testdata/base/etc/php-fpm.conf")
+	must(t, err)
+	s.add(t, "pool.conf", string(pool), poolBasedir)
+	s.replace(t, "compose.yaml", "    env_file:", "    volumes: [./pool.conf:/etc/php-fpm.conf]\n    env_file:")
+	s.run(t, up)
+	s.recordAlone(t)
+
+	s.run(t, guide["sh"][0])
+	s.listComposeFiles(t, guide["ini"][0])
+	s.replace(t, "conf/site.conf", "server {\n", guide["nginx"][0])
+	s.run(t, up)
+	s.waitForGate(t)
+	s.add(t, ".env", guide["ini"][2])
+	s.run(t, guide["sh"][2])
+	s.replace(t, ".env", ":compose.oncegate.yaml", ":compose.oncegate.yaml:compose.oncegate-agent.yaml")
+	loadAgent, send, _ := strings.Cut(guide["sh"][3], up)
+	out, _ := s.try(loadAgent + up)
+	wantTexts(t, out, "open_basedir in /etc/php-fpm.conf", "append :/oncegate/php:/oncegate/key")
+	s.wantSamePages(t, allPages)
+
+	s.replace(t, "pool.conf", poolBasedir, poolBasedir+":/oncegate/php:/oncegate/key")
+	s.run(t, loadAgent+up)
+	s.waitForGate(t)
+	s.wantSamePages(t, allPages)
+	wantTexts(t, s.run(t, send), "fresh", "replay")
+	wantTexts(t, s.run(t, s.inside("/oncegate/bin/oncegate doctor")), agentWorks)
+}
+
 // followComposeGuide takes a project with the named services through the guide. It calls
 // whileEnforced with the start of a command that runs oncegate.
 func followComposeGuide(t *testing.T, s *site, nginx, app string, whileEnforced func(oncegate string)) {
 	guide := readGuide(t, "compose.md")
-	// step runs the first command of a block, which starts the project, and returns the others.
+	// step runs a block until it has started the project, and returns the other commands.
 	step := func(block string) string {
-		start, rest, _ := strings.Cut(strings.ReplaceAll(block, "exec nginx", "exec "+nginx), "\n")
-		s.run(t, start)
+		block = strings.NewReplacer("exec nginx", "exec "+nginx, "--rm app", "--rm "+app).Replace(block)
+		checks, rest, _ := strings.Cut(block, up)
+		s.run(t, checks+up)
 		s.waitForGate(t)
 		s.wantSamePages(t, allPages)
 		return rest

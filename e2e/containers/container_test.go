@@ -124,6 +124,35 @@ func TestContainer(t *testing.T) {
 	}
 }
 
+func TestContainerKeepsPagesWithOpenBasedir(t *testing.T) {
+	t.Parallel()
+	guide := readGuide(t, "container.md")
+	for name, test := range map[string]struct{ setting, command, want string }{
+		"ini":  {"echo open_basedir=/app:/usr/share/php:/tmp | tee -a /etc/php/*/fpm/php.ini", "oncegate doctor", agentWorks},
+		"pool": {"echo '" + poolBasedir + "' >>/etc/php-fpm.conf", "oncegate status", "open_basedir in /etc/php-fpm.conf"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newContainerSite(t, "container", balancerIP)
+			s.run(t, "cp script.Dockerfile Dockerfile")
+			s.add(t, "Dockerfile", "RUN "+test.setting)
+			s.build(t)
+			s.deploy(t, "")
+			s.recordAlone(t)
+
+			s.run(t, guide["sh"][0])
+			s.add(t, "Dockerfile", guide["dockerfile"][0], guide["dockerfile"][2])
+			s.replace(t, "conf/site.conf", "server {\n", guide["nginx"][0])
+			s.build(t)
+			s.deploy(t, "")
+			s.waitForGate(t)
+			s.wantSamePages(t, allPages)
+			s.wantRuns(t, 1)
+			s.waitFor(t, s.inside(test.command), test.want)
+		})
+	}
+}
+
 func TestPaaS(t *testing.T) {
 	t.Parallel()
 	guide := readGuide(t, "paas.md")

@@ -21,6 +21,7 @@ type initFlags struct {
 	setup.Options
 	laravel, wordpress, php string
 	copyAgent, copyAll      string
+	checkAgent              string
 	container               bool
 	nginx, out              string
 	fpm                     []string
@@ -68,6 +69,8 @@ choose a site with --site.`,
 				return p.copyAgent(cmd, f.copyAgent)
 			case f.copyAll != "":
 				return copyAll(cmd, f.copyAll)
+			case f.checkAgent != "":
+				return p.checkAgent(cmd, f.checkAgent)
 			case f.container:
 				return p.setUpContainer(cmd)
 			}
@@ -90,6 +93,7 @@ choose a site with --site.`,
 	flags.StringVar((*string)(&f.Agent), "agent", "", "the `mode` of the PHP agent for webhooks: track (the default for an enforced Laravel site), transaction or off")
 	flags.StringVar(&f.copyAgent, "copy-agent", "", "write the PHP agent, its ini file and a key to this `folder`, then exit (for init containers)")
 	flags.StringVar(&f.copyAll, "copy-all", "", "like --copy-agent, but also write this program to the `folder` (for Compose)")
+	flags.StringVar(&f.checkAgent, "check-agent", "", "fail if an open_basedir in this container hides the agent in this `folder` from PHP (for Compose)")
 	flags.BoolVar(&f.container, "container", false, "write nginx's files to "+setup.ContainerDir+" for the current configuration, then exit (for with-oncegate)")
 	flags.BoolVar(&f.apply, "apply", false, "make the changes instead of only showing them")
 	return cmd

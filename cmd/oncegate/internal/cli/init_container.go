@@ -23,7 +23,15 @@ func copyAll(cmd *cobra.Command, dir string) error {
 // container describes the container that the program may be running in. nginx's file comes from a
 // variable, because the start script, status and doctor must agree on it.
 func (p *program) container() setup.Container {
-	return setup.Container{Dir: setup.ContainerDir, Nginx: cmp.Or(p.getenv("NGINX_CONF"), "/etc/nginx/nginx.conf")}
+	nginx := cmp.Or(p.getenv("NGINX_CONF"), "/etc/nginx/nginx.conf")
+	return setup.Container{Dir: setup.ContainerDir, Nginx: nginx, PHPConfig: append([]string{nginx}, setup.PHPConfig...)}
+}
+
+func (p *program) checkAgent(cmd *cobra.Command, dir string) error {
+	if cmd.Flags().NFlag() > 1 || !filepath.IsAbs(dir) {
+		return &usageError{errors.New("--check-agent needs an absolute path and cannot be used with other flags")}
+	}
+	return setup.CheckBasedir(dir, p.container().PHPConfig)
 }
 
 func (p *program) setUpContainer(cmd *cobra.Command) error {

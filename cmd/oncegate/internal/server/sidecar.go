@@ -8,10 +8,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"oncegate/config"
 	"oncegate/internal/sleep"
+	"oncegate/transport/agentproto"
 	"oncegate/transport/forward"
 )
 
@@ -47,6 +49,10 @@ const (
 	// waits for PHP-FPM. After that it means maintenance, from which webhooks may be exempt.
 	appStartTime = 10 * time.Second
 
+	// agentWaitLimit is how long a pod with the PHP agent stays unready while its app does not
+	// respond, perhaps because the upstream setting is wrong.
+	agentWaitLimit = time.Minute
+
 	minPodCheckDelay   = 50 * time.Millisecond
 	maxPodCheckDelay   = 2 * time.Second
 	podWarningInterval = 10 * time.Second
@@ -55,6 +61,8 @@ const (
 var (
 	errAppUnavailable = errors.New("the app returned status 503")
 	errBadGateway     = errors.New("the web server cannot reach the app")
+	errAgentBreaksPHP = errors.New("PHP fails before the agent responds, so pages would fail too; " +
+		"if you set open_basedir, append :/oncegate to it, and otherwise check PHP's error log")
 )
 
 // ready reports whether this replica may receive traffic.
@@ -88,12 +96,25 @@ func podName() string {
 //
 // It starts the inbox workers and queue consumers once the app can accept work.
 func (s *service) awaitPod(ctx context.Context) {
+	began := time.Now()
 	switch s.Pod {
 	case WebPod:
-		s.markPodReady()
-		s.awaitApp(ctx, func() {})
+		// The agent runs before every page, so a pod that has it waits to see that PHP can load it.
+		if s.current.Load().AgentKeyFile == "" {
+			s.markPodReady()
+		}
+		s.awaitApp(ctx, func(err error) {
+			gaveUp := time.Since(began) >= agentWaitLimit && !errors.Is(err, errAgentBreaksPHP)
+			if responded(err) || gaveUp {
+				s.markPodReady()
+			}
+		})
 	case WholeSitePod:
-		s.awaitApp(ctx, s.markPodReady)
+		s.awaitApp(ctx, func(err error) {
+			if responded(err) {
+				s.markPodReady()
+			}
+		})
 	case WorkerPod:
 		for !s.store.Reached() {
 			if !sleep.For(ctx, minPodCheckDelay) {
@@ -103,6 +124,10 @@ func (s *service) awaitPod(ctx context.Context) {
 		s.markPodReady()
 	}
 }
+
+// responded reports whether a result of checkApp shows that the app is running. A 503 counts,
+// because the rollout of an app in maintenance mode would otherwise never finish.
+func responded(err error) bool { return err == nil || errors.Is(err, errAppUnavailable) }
 
 func (s *service) markPodReady() {
 	if s.podReady.Load() {
@@ -116,16 +141,13 @@ func (s *service) markPodReady() {
 }
 
 // awaitApp checks the app until it can accept work, and then starts the inbox workers and queue
-// consumers. It calls responded after each response from the app.
-func (s *service) awaitApp(ctx context.Context, responded func()) {
+// consumers. It calls checked with the result of each check.
+func (s *service) awaitApp(ctx context.Context, checked func(error)) {
 	warned, lastDown := time.Now(), time.Now()
 	for delay := minPodCheckDelay; ; delay = min(2*delay, maxPodCheckDelay) {
 		err := checkApp(ctx, s.current.Load())
-		// A 503 counts as a response. An app in maintenance mode returns it, and its rollout
-		// would otherwise never finish.
-		if err == nil || errors.Is(err, errAppUnavailable) {
-			responded()
-		} else {
+		checked(err)
+		if !responded(err) {
 			lastDown = time.Now()
 		}
 		if err == nil || time.Since(lastDown) >= appStartTime {
@@ -172,7 +194,13 @@ func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
 		if u.Address == "" {
 			continue
 		}
-		switch err := checkUpstream(ctx, c, u); {
+		err := checkUpstream(ctx, c, u)
+		if responded(err) && c.AgentKeyFile != "" {
+			if err := checkAgentLoads(ctx, c, u); err != nil {
+				return err
+			}
+		}
+		switch {
 		case errors.Is(err, errAppUnavailable):
 			unavailable = err
 		case err != nil:
@@ -187,33 +215,55 @@ func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
 // requests. Merely connecting would not show that: the port may use another protocol, and
 // nginx accepts connections before PHP-FPM has started.
 func checkUpstream(ctx context.Context, c *config.Config, u config.Upstream) error {
-	var host string
-	if c.PublicURL != nil {
-		host = c.PublicURL.Host
+	response, body, err := requestCheck(ctx, c, u, http.Header{})
+	switch {
+	case err != nil:
+		return err
+	case response.Status == http.StatusBadGateway, response.Status == http.StatusGatewayTimeout:
+		return fmt.Errorf("%w (status %d)", errBadGateway, response.Status)
+	case response.Status == http.StatusServiceUnavailable:
+		return errAppUnavailable
+	case u.Scheme == "fcgi" && body == "File not found.\n":
+		return fmt.Errorf("PHP-FPM found no index.php in %s", u.Root)
 	}
+	return nil
+}
+
+// checkAgentLoads returns errAgentBreaksPHP if PHP cannot open the agent. It sends an invalid
+// ticket, which the agent rejects before the app runs, so an app that is failing by itself passes.
+// So does a PHP that is not configured to load the agent.
+func checkAgentLoads(ctx context.Context, c *config.Config, u config.Upstream) error {
+	response, body, err := requestCheck(ctx, c, u, http.Header{agentproto.TicketHeader: {"none"}})
+	if err != nil {
+		return fmt.Errorf("upstream %s: GET %s: %w", u.Address, appCheckPath, err)
+	}
+	// With display_errors, a fatal error has status 200.
+	if response.Status == http.StatusInternalServerError || strings.Contains(body, "Failed opening required") {
+		return errAgentBreaksPHP
+	}
+	return nil
+}
+
+// requestCheck requests appCheckPath from u. It returns the response, which is closed, and the
+// start of its body.
+func requestCheck(ctx context.Context, c *config.Config, u config.Upstream, header http.Header) (*forward.Response, string, error) {
 	app, err := forward.New(forward.Upstream(u), forward.Options{})
 	if err != nil {
-		return err
+		return nil, "", err
 	}
 	defer app.Close()
 	ctx, cancel := context.WithTimeout(ctx, appCheckTimeout)
 	defer cancel()
-	response, err := app.Forward(ctx, &forward.Request{
-		Method: http.MethodGet, Target: appCheckPath, Host: host, Remote: "127.0.0.1:0", Header: http.Header{"User-Agent": {"oncegate"}},
-	})
+	header.Set("User-Agent", "oncegate")
+	request := &forward.Request{Method: http.MethodGet, Target: appCheckPath, Remote: "127.0.0.1:0", Header: header}
+	if c.PublicURL != nil {
+		request.Host = c.PublicURL.Host
+	}
+	response, err := app.Forward(ctx, request)
 	if err != nil {
-		return err
+		return nil, "", err
 	}
 	defer response.Body.Close()
-	switch response.Status {
-	case http.StatusBadGateway, http.StatusGatewayTimeout:
-		return fmt.Errorf("%w (status %d)", errBadGateway, response.Status)
-	case http.StatusServiceUnavailable:
-		return errAppUnavailable
-	}
-	body, err := io.ReadAll(io.LimitReader(response.Body, 64))
-	if u.Scheme == "fcgi" && string(body) == "File not found.\n" {
-		return fmt.Errorf("PHP-FPM found no index.php in %s", u.Root)
-	}
-	return err
+	body, err := io.ReadAll(io.LimitReader(response.Body, 2<<10))
+	return response, string(body), err
 }

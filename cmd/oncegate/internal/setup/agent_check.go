@@ -151,7 +151,7 @@ func checkBasedir(s *phpSettings, paths ...string) error {
 			missing = slices.DeleteFunc(missing, func(path string) bool { return isWithin(path, dir) })
 		}
 		if len(missing) > 0 {
-			return fmt.Errorf("open_basedir in %s would stop PHP from loading the agent; append :%s to that setting and run init again",
+			return fmt.Errorf("open_basedir in %s would stop PHP from loading the agent; append :%s to that setting and try again",
 				setting.file, strings.Join(missing, ":"))
 		}
 	}

@@ -29,15 +29,18 @@ const ContainerDir = "/oncegate/nginx"
 //
 // The wildcards let nginx start without the files.
 type Container struct {
-	Nginx string // nginx's main file
-	Dir   string // contains the generated files
+	Nginx     string   // nginx's main file
+	Dir       string   // contains the generated files; the agent is in its parent
+	PHPConfig []string // see [CheckBasedir]
 }
 
 func (k Container) innerFile() string { return filepath.Join(k.Dir, "http.conf") }
 func (k Container) snippet() string   { return filepath.Join(k.Dir, "server.conf") }
+func (k Container) agentDir() string  { return filepath.Dir(k.Dir) }
 
 // Apply writes nginx's files for c, which may have disabled routes. It does not reload
-// nginx, and leaves no file that prevents nginx from starting.
+// nginx, and leaves no file that prevents nginx from starting. It removes the agent's ini file if
+// that would break PHP's pages.
 //
 // After an error, nginx has no copy of the site. If a route is enforced, webhooks still go to
 // oncegate where possible, and so fail until the error is fixed. Otherwise they go to the app.
@@ -46,6 +49,11 @@ func (k Container) Apply(ctx context.Context, c *config.Config) error {
 	// Old files may be the reason that nginx cannot start.
 	if err := cmp.Or(os.RemoveAll(k.Dir), os.MkdirAll(k.Dir, 0o755)); err != nil {
 		return err
+	}
+	if CheckBasedir(k.agentDir(), k.PHPConfig) != nil {
+		if err := os.RemoveAll(filepath.Join(k.agentDir(), agentINIFile)); err != nil {
+			return err
+		}
 	}
 	if _, err := k.findServers(); err != nil {
 		return err
@@ -135,6 +143,11 @@ func (k Container) innerText(c *config.Config) (string, error) {
 	p.Inner = c.Upstream.Address
 	if err := p.checkAgentRoutes(); err != nil {
 		return "", fmt.Errorf("%w (without oncegate.yaml, remove ONCEGATE_AGENT_KEY_FILE)", err)
+	}
+	if c.AgentKeyFile != "" {
+		if err := CheckBasedir(k.agentDir(), k.PHPConfig); err != nil {
+			return "", err
+		}
 	}
 	server, err := p.copyServerBlock()
 	return "# Written at each start. This copy of the site serves the requests that oncegate forwards.\n" + server, err

@@ -5,6 +5,7 @@ package setup
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"testing"
 
 	"oncegate/config"
@@ -122,4 +123,38 @@ func TestContainerCheckNoticesAnEditedSite(t *testing.T) {
 
 	r.write(t, "site.conf", httpInclude+containerSite+"index app.php; }")
 	wantTexts(t, fmt.Sprint(r.container.Check(c)), "changed since the container started")
+}
+
+func TestContainerLeavesOutAnAgentThatWouldBreakPages(t *testing.T) {
+	r := newContainer(t, httpInclude+containerSite+"}")
+	r.container.PHPConfig = []string{r.dir + "/shop-pool.conf"}
+	r.write(t, "shop-pool.conf", "php_admin_value[open_basedir] = /app")
+	must(t, CopyAgent(r.dir))
+	wantTexts(t, fmt.Sprint(r.container.Apply(t.Context(), r.config(t))), "open_basedir in "+r.dir)
+
+	// with-oncegate then continues without the agent.
+	must(t, r.container.Apply(t.Context(), r.config(t, "ONCEGATE_AGENT_KEY_FILE=")))
+	if ini := generated(t, r.dir+"/"+agentINIFile); ini != "" {
+		t.Errorf("PHP would still load the agent:\n%s", ini)
+	}
+	wantTexts(t, fmt.Sprint(r.container.Check(r.config(t))), "open_basedir")
+}
+
+func TestCopiedAgentExtendsOnlyAnExistingBasedir(t *testing.T) {
+	agent, app := t.TempDir(), t.TempDir()
+	must(t, CopyAgent(agent))
+	page := `<?php echo ini_get('open_basedir'), ' ', is_readable(get_cfg_var('oncegate.key_file')) ? 'key' : '';`
+	must(t, os.WriteFile(app+"/page.php", []byte(page), 0o644))
+	for setting, want := range map[string]string{
+		"":                      " key",
+		"open_basedir =":        " key",
+		"open_basedir = " + app: fmt.Sprintf("%s:%s/php:%[2]s/key key", app, agent),
+	} {
+		must(t, os.WriteFile(app+"/site.ini", []byte(setting), 0o644))
+		php := exec.Command("php", app+"/page.php")
+		php.Env = append(os.Environ(), "PHP_INI_SCAN_DIR="+app+":"+agent+"/ini")
+		if got, err := php.CombinedOutput(); string(got) != want {
+			t.Errorf("with %q, the page printed %q (%v), want %q", setting, got, err, want)
+		}
+	}
 }

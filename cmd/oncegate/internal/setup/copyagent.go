@@ -14,6 +14,8 @@ import (
 // PHPDir is where the Debian package and the container image keep oncegate's PHP files.
 const PHPDir = "/usr/share/oncegate"
 
+const agentINIFile = "ini/oncegate.ini"
+
 // agentINI is the template of the php.ini file that loads the PHP agent. Its argument is the
 // directory that [CopyAgent] writes to.
 const agentINI = `; Written by oncegate init. PHP must read this file after its other ini files.
@@ -21,6 +23,11 @@ const agentINI = `; Written by oncegate init. PHP must read this file after its 
 oncegate.prepend_file = "${auto_prepend_file}"
 oncegate.key_file = "%[1]s/key"
 auto_prepend_file = "%[1]s/php/agent.php"
+
+; Every page fails if open_basedir excludes the agent. If that setting is empty, it must stay so:
+; the next line then starts a section for a host that does not exist, which PHP ignores.
+[${open_basedir}HOST=oncegate.invalid]
+open_basedir = "${open_basedir}:%[1]s/php:%[1]s/key"
 `
 
 // CopyAgent fills a volume that oncegate's container shares with the app's. It writes these
@@ -58,7 +65,7 @@ func CopyAgent(dir string) error {
 	}
 	// Write the ini file last, because every page fails if auto_prepend_file names a missing
 	// file.
-	return write("ini/oncegate.ini", fmt.Sprintf(agentINI, dir))
+	return write(agentINIFile, fmt.Sprintf(agentINI, dir))
 }
 
 // CopyAll is like [CopyAgent], and also writes the running program to bin/oncegate. It lets every

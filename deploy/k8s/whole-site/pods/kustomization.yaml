@@ -8,4 +8,3 @@ patches:
     kind: Deployment
     metadata: {name: shop}
     spec: {template: {metadata: {annotations: {oncegate/pod: whole-site}}}}
-  target: {kind: Deployment, name: shop}
