@@ -8,6 +8,7 @@
         <exclude>
             <group>mysql</group>
             <group>pgsql</group>
+            <group>transaction</group>
         </exclude>
     </groups>
 </phpunit>

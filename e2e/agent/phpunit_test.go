@@ -33,7 +33,7 @@ func TestPHPUnit(t *testing.T) {
 					otherGroups += ",returning" // MySQL has no RETURNING clause
 				}
 			case sqlite:
-				otherGroups = "mysql,pgsql"
+				otherGroups = "mysql,pgsql,transaction"
 			}
 			cmd := exec.CommandContext(t.Context(), "php", bootstrap, "--exclude-group", otherGroups)
 			cmd.Dir = "../../php"

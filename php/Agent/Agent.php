@@ -176,9 +176,6 @@ final class Agent
             // successful response.
             $outcome->causedBy($exception);
         }
-        if ($this->ticket->scan) {
-            $outcome->files = Scan::files($this->app);
-        }
         if ($succeeded && ($outcome->outcome !== Outcome::COMMITTED || $outcome->earlier)) {
             $this->respondAndExit($outcome);
         }

@@ -61,7 +61,7 @@ final class Gate
         try {
             $this->client->timeout = self::IDLE_TIMEOUT;
             $this->flush();
-            $reason = $this->status() ? null : 'claims are paused or the store is unavailable';
+            $reason = $this->status() ? null : 'the store is unavailable';
         } catch (UnavailableException $e) {
             $reason = $e->getMessage();
         } catch (RejectedException $e) {

@@ -108,10 +108,18 @@ abstract class DatabaseTestCase extends TestCase
         $this->assertEquals(array_filter(['outcome' => $expected] + $fields), array_filter($found));
     }
 
-    /** Returns the fields that all tickets share. On SQLite, the agent accepts a transaction only for a scan. */
+    /** Provides the modes that the database allows. The last one is the default of these tests. */
+    public static function modes(): array
+    {
+        $modes = [Ticket::TRACK => [Ticket::TRACK], Ticket::TRANSACTION => [Ticket::TRANSACTION]];
+
+        return getenv('TEST_DATABASE_URL') ? $modes : array_slice($modes, 0, 1);
+    }
+
+    /** Returns the fields that all tickets share. */
     protected static function commonFields(): array
     {
-        return ['marker' => 'm1', 'scope' => 'stripe', 'scan' => !getenv('TEST_DATABASE_URL')];
+        return ['marker' => 'm1', 'scope' => 'stripe', 'mode' => array_key_last(self::modes())];
     }
 
     private static function ticket(array $fields): Ticket

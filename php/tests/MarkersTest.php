@@ -9,6 +9,7 @@ use Oncegate\Agent\Protocol\Ticket;
 
 final class MarkersTest extends DatabaseTestCase
 {
+    /** @group transaction */
     public function testQueryFollowsTheRun(): void
     {
         $this->assertOutcome(Outcome::ABSENT, $this->operate(Ticket::QUERY));
@@ -30,10 +31,7 @@ final class MarkersTest extends DatabaseTestCase
         }
     }
 
-    /**
-     * @testWith ["track"]
-     *           ["transaction"]
-     */
+    /** @dataProvider modes */
     public function testFirstRunCreatesTheTableAndCanBeRetried(string $mode): void
     {
         $this->db->statement('DROP TABLE oncegate_markers');
@@ -69,10 +67,7 @@ final class MarkersTest extends DatabaseTestCase
         $this->assertOutcome(Outcome::ABSENT, $this->operate(Ticket::QUERY, $attempt));
     }
 
-    /**
-     * @testWith ["track"]
-     *           ["transaction"]
-     */
+    /** @dataProvider modes */
     public function testAppsWithDifferentTablePrefixesEachRunAnEventOnce(string $mode): void
     {
         $ticket = ['mode' => $mode, 'marker' => uniqid()];

@@ -13,6 +13,7 @@ use RuntimeException;
 
 final class RunTest extends DatabaseTestCase
 {
+    /** @group transaction */
     public function testWritesCommitWithTheMarker(): void
     {
         $run = $this->begin();
@@ -27,6 +28,7 @@ final class RunTest extends DatabaseTestCase
         $this->assertSame('result', $this->begin()->result);
     }
 
+    /** @group transaction */
     public function testRollbackReportsTheCauseWithoutItsMessage(): void
     {
         $run = $this->begin();
@@ -40,6 +42,7 @@ final class RunTest extends DatabaseTestCase
         $this->assertCommitted([]);
     }
 
+    /** @group transaction */
     public function testCommitRequiresTheRunsOwnMarker(): void
     {
         $run = $this->begin();
@@ -172,6 +175,7 @@ final class RunTest extends DatabaseTestCase
         $this->assertSame(3, $this->write('receipt'));
     }
 
+    /** @group transaction */
     public function testReadsGoToThePrimaryDuringTheRun(): void
     {
         $replica = new PDO('sqlite::memory:');
@@ -194,6 +198,7 @@ final class RunTest extends DatabaseTestCase
         $this->assertOutcome(Outcome::COMMITTED, $run->commit(), effect: 'entries');
     }
 
+    /** @group transaction */
     public function testAppSeesItsWritesOnAnotherConnection(): void
     {
         $this->db->statement('CREATE TABLE extra (id int)');
@@ -207,6 +212,7 @@ final class RunTest extends DatabaseTestCase
         $this->assertOutcome(Outcome::COMMITTED, $run->commit(), effect: 'read a changed table on another connection');
     }
 
+    /** @group transaction */
     public function testAppSeesItsWritesAfterReconnecting(): void
     {
         $run = $this->begin();

@@ -10,22 +10,18 @@ use Oncegate\Agent\Protocol\Ticket;
 /** @group sqlite */
 final class SqliteTest extends DatabaseTestCase
 {
-    public function testTransactionIsRefusedOutsideAScan(): void
+    public function testTransactionIsRefused(): void
     {
-        $this->assertOutcome(Outcome::ERROR, $this->operate(Ticket::CHECK, ['scan' => false]), error: 'single_writer');
-        $this->assertOutcome(Outcome::ERROR, $this->begin(['scan' => false]), error: 'single_writer');
-        $this->assertOutcome(Outcome::COMMITTED, $this->begin(['scan' => false, 'mode' => Ticket::TRACK])->commit());
+        $this->assertOutcome(Outcome::ERROR, $this->operate(Ticket::CHECK, ['mode' => Ticket::TRANSACTION]), error: 'single_writer');
+        $this->assertOutcome(Outcome::ERROR, $this->begin(['mode' => Ticket::TRANSACTION]), error: 'single_writer');
+        $this->assertOutcome(Outcome::COMMITTED, $this->begin()->commit());
     }
 
-    /**
-     * @testWith ["track"]
-     *           ["transaction"]
-     */
-    public function testImmediateTransactionOnAnotherConnectionDoesNotDeadlock(string $mode): void
+    public function testImmediateTransactionOnAnotherConnectionDoesNotDeadlock(): void
     {
         $other = $this->db->connection('other');
         $other->unprepared('PRAGMA busy_timeout = 0');
-        $run = $this->begin(compact('mode'));
+        $run = $this->begin();
         $other->unprepared('BEGIN IMMEDIATE TRANSACTION');
         $this->assertTrue($run->hasTakenEffect(), 'the marker cannot be saved once the other connection has the lock');
         $other->table('entries')->insert(['name' => 'payment']);

@@ -57,10 +57,7 @@ final class StepsTest extends DatabaseTestCase
         $this->assertStringNotContainsString('Lovelace', $report->toJson());
     }
 
-    /**
-     * @testWith ["track"]
-     *           ["transaction"]
-     */
+    /** @dataProvider modes */
     public function testRetryWithoutWorkLeavesNoMarker(string $mode): void
     {
         $run = $this->begin(['mode' => $mode, 'must_work' => true]);
@@ -69,10 +66,7 @@ final class StepsTest extends DatabaseTestCase
         $this->assertOutcome(Outcome::ABSENT, $this->operate(Ticket::QUERY));
     }
 
-    /**
-     * @testWith ["track"]
-     *           ["transaction"]
-     */
+    /** @dataProvider modes */
     public function testRecordingKeepsTheLastJsonError(string $mode): void
     {
         $run = $this->begin(['mode' => $mode]);

@@ -148,10 +148,7 @@ final class TrackerTest extends DatabaseTestCase
         $this->assertOutcome(Outcome::COMMITTED, $run->commit(), steps: $steps);
     }
 
-    /**
-     * @testWith ["track"]
-     *           ["transaction"]
-     */
+    /** @dataProvider modes */
     public function testMarkerListsLaterSteps(string $mode): void
     {
         $run = $this->begin(compact('mode'));

@@ -35,7 +35,7 @@ final class WorkTest extends DatabaseTestCase
      */
     public function testMarkerAfterFailure(string $steps, string $track, string $transaction): void
     {
-        foreach (compact('track', 'transaction') as $mode => $expected) {
+        foreach (array_intersect_key(compact('track', 'transaction'), self::modes()) as $mode => $expected) {
             $run = $this->begin(['mode' => $mode, 'marker' => $mode]);
             foreach (explode(', ', $steps) as $step) {
                 $this->perform($run, $step);
@@ -88,6 +88,7 @@ final class WorkTest extends DatabaseTestCase
     }
 
     /**
+     * @group transaction
      * @testWith ["rollBack", "partial"]
      *           ["commit", "committed"]
      */
@@ -106,6 +107,7 @@ final class WorkTest extends DatabaseTestCase
     }
 
     /**
+     * @group transaction
      * @testWith ["rollBack"]
      *           ["commit"]
      */
@@ -130,7 +132,7 @@ final class WorkTest extends DatabaseTestCase
      */
     public function testRetryMustChangeSomething(string $steps, bool $skipped): void
     {
-        foreach ([Ticket::TRACK, Ticket::TRANSACTION] as $mode) {
+        foreach (array_keys(self::modes()) as $mode) {
             $run = $this->begin(['mode' => $mode, 'marker' => $mode, 'must_work' => true]);
             foreach (explode(', ', $steps) as $step) {
                 $this->perform($run, $step);

@@ -220,8 +220,7 @@ abstract class Database
     /** Returns an error if the ticket's mode could make the app's other requests fail, and otherwise null. */
     public function checkMode(Ticket $ticket): ?Outcome
     {
-        // A scan runs only on staging.
-        return $ticket->mode === Ticket::TRANSACTION && !$ticket->scan ? $this->checkLongTransactions() : null;
+        return $ticket->mode === Ticket::TRANSACTION ? $this->checkLongTransactions() : null;
     }
 
     /** Returns an error if it is unsafe to keep this database's locks for a whole handler. */

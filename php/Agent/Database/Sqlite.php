@@ -13,11 +13,10 @@ final class Sqlite extends Database
     private const SQLITE_BUSY = 5;
     private const SQLITE_CONSTRAINT = 19;
 
-    /** Ignores $idleSeconds, because SQLite has no idle timeout. A handler that hangs keeps the write lock. */
+    /** See checkLongTransactions(). */
     public function begin(int $idleSeconds): void
     {
-        $this->pdo->beginTransaction();
-        $this->pdo->exec('SAVEPOINT oncegate');
+        throw new Unsupported('a handler cannot run in a transaction on SQLite');
     }
 
     public function rollBack(): void
@@ -62,11 +61,6 @@ final class Sqlite extends Database
     public function isDuplicate(PDOException $error): bool
     {
         return ($error->errorInfo[1] ?? null) === self::SQLITE_CONSTRAINT;
-    }
-
-    public function canWaitBeforeWriting(): bool
-    {
-        return false; // Inserting the marker has locked the whole database.
     }
 
     public function hasSpareConnections(): bool

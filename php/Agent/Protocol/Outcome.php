@@ -27,8 +27,6 @@ final class Outcome
     public Report $report;
     /** Whether the handler succeeded without the work that the ticket's must_work requires. */
     public bool $skipped = false;
-    /** @var list<string>|null The loaded files that could have undetected effects. */
-    public ?array $files = null;
     /** The statements with which an administrator can create a missing marker table. */
     public ?string $sql = null;
     /** Whether a mail or a push threw in a run that was rolled back. The server may still have accepted it. */

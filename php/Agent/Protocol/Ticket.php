@@ -51,7 +51,6 @@ final class Ticket
     public string $url = '/';
     /** @var list<array{int, int}> The inclusive ranges of HTTP statuses for which the agent commits. */
     public array $success = [[200, 299]];
-    public bool $scan = false;
 
     /** Builds a ticket from trusted fields, and ignores those that the agent does not use. */
     public static function fromArray(array $fields): self
