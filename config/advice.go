@@ -64,10 +64,13 @@ func (l *loader) checkUnusedSettings(field string, spec routeSpec, r *Route) {
 			}
 		}
 	}
-	if r.RunsLatest() {
+	if r.RunsLatest() && !r.TakesTurns {
 		unused("with run: latest, which uses no event keys", "on_mismatch", "on_missing_key")
 	}
 	switch {
+	case r.TakesTurns:
+		unused("with run: turns, which forwards every request and stores none", "on_mismatch", "on_missing_key", "on_store_outage", "on_overload",
+			"on_unknown", "max_unknown_attempts", "store_requests", "replay_headers", "wait", "success", "tags", "accept_urls", "content_types")
 	case r.RunsLatest() && !r.Inbox.On:
 		unused("with run: latest, which runs every notification and stores none",
 			"on_unknown", "max_unknown_attempts", "store_requests", "replay_headers")
@@ -75,7 +78,7 @@ func (l *loader) checkUnusedSettings(field string, spec routeSpec, r *Route) {
 		unused("with on_unknown: hold", "max_unknown_attempts")
 	}
 	if !r.Inbox.On {
-		unused("on new events without mode: inbox", "concurrency", "rate", "schedule", "give_up_after", "give_up_on", "backlog", "app_checks_time")
+		unused("on new events without mode: inbox", "delay", "concurrency", "rate", "schedule", "give_up_after", "give_up_on", "backlog", "app_checks_time")
 	}
 	if !r.Inbox.Arrival {
 		unused("without order: arrival", "unblock_after")

@@ -76,7 +76,7 @@ func (l *loader) completeOneAtATime(field string, spec *inboxSpec, r *Route) {
 // checkRouteAgent rejects the settings of a webhook route that the agent cannot
 // support.
 func (l *loader) checkRouteAgent(field string, r *Route) {
-	if !r.Agent.On() {
+	if !r.Agent.On() || r.TakesTurns { // checkTurns rejects the agent
 		return
 	}
 	l.checkAgentSettings(field, r)

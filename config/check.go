@@ -95,6 +95,7 @@ func (l *loader) checkWeakSignature(field string, r *Route) {
 		l.warn(field, "%s signs only a checksum of the body, so anyone who has a copy of a delivery can forge an event by "+
 			"sending it before the original; make the app confirm the event with %[1]s before it moves money", sender)
 	case r.KeySigned, r.HasSecondaryKey:
+	case r.MaxDailyEvents > 0: // nothing is signed, and the app is known to verify
 	case r.Payments:
 		l.warn(field, unsignedID+"make the app confirm the event with %[1]s before it moves money", sender)
 	case r.PayloadSigned && r.Preset != nil:

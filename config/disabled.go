@@ -157,7 +157,8 @@ func (c *Config) standIn(r *Route) *Route {
 	}
 	s.verifiesNothing = r.verifiesNothing // such a route lets page views through
 	enforces := func(other *Route) bool {
-		return other.Mode != ModeObserve && other.Mode != ModeOff && overlap(r.Pattern, other.Pattern)
+		forwardsAll := other.Mode == ModeObserve || other.Mode == ModeOff || other.TakesTurns
+		return !forwardsAll && overlap(r.Pattern, other.Pattern)
 	}
 	if slices.ContainsFunc(c.Routes, enforces) {
 		s.Mode = ModeEnforce

@@ -38,6 +38,8 @@ func (l *loader) endpointConflict(a, b *Route) string {
 		return "" // a verifier may be missing only because of that error
 	case a.Upstream != b.Upstream, a.AlsoPage != b.AlsoPage:
 		return "routes on one URL must have the same upstream and also_page"
+	case a.TakesTurns != b.TakesTurns:
+		return "either both or neither must have run: turns"
 	case a.Verifier == nil && b.Verifier == nil:
 		if !queriesDiffer {
 			return "routes that verify nothing need different queries, such as path: /hook?shop=2"

@@ -303,8 +303,8 @@ type routeSpec struct {
 	// Example: {webhook_id: "${PAYPAL_WEBHOOK_ID}"}
 	Params map[string]string `yaml:"params" section:"secrets"`
 	// How to verify deliveries. If you list several schemes, all of them must pass. Write
-	// `none` to accept deliveries without verification. It is required if the route has no
-	// `provider`.
+	// `none` to accept deliveries without verification. It is required if the route has
+	// neither a `provider` nor `run: turns`.
 	//
 	// Default: from the preset
 	// Example: {hmac: sha256, header: X-Signature}
@@ -361,17 +361,21 @@ type routeSpec struct {
 	// Example: auto
 	Lock yaml.Node `yaml:"lock"`
 	lock routeLock // Lock, once it is decoded
-	// Whether deliveries are separate events, or notifications that an object has changed.
+	// Whether duplicates are stopped, or only kept from running at the same time.
 	//   - each: Run every event once.
 	//   - latest: Deliveries have no event key. All of them run, one at a time for each
 	//     object and in the order of their arrival.
+	//   - turns: For senders that only the app can verify. Requests for one object, or else
+	//     identical requests, run one at a time. None is verified, replayed or rejected. The
+	//     preset supplies only its lock rules and its timeout.
 	//
 	// Default: from the preset if the route has no `key`, otherwise `each`
 	Run *string `yaml:"run"`
 	// The HTTP methods that deliver events. Other methods are rejected, except for the
-	// preset's handshakes and the requests that `also_page` allows.
+	// preset's handshakes and the requests that `also_page` allows. With `run: turns`, they
+	// are passed through.
 	//
-	// Default: from the preset, or `POST`
+	// Default: from the preset, or `POST`; with `run: turns`, also `GET`, `PUT`, `PATCH` and `DELETE`
 	// Example: [POST, PUT]
 	Methods []string `yaml:"methods" section:"routes probes"`
 

@@ -16,6 +16,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/inbox"
 	"oncegate/provider"
+	"oncegate/verify"
 	"oncegate/verify/signing"
 )
 
@@ -28,6 +29,12 @@ type inboxSpec struct {
 	// Default: from the preset, or status 200 with an empty body
 	// Example: {status: 202, body: OK}
 	Response *provider.InboxResponse `yaml:"inbox_response"`
+	// How long after its arrival an event is first delivered. The provider gets its response at
+	// once. Use it to let the customer's browser finish a page that the webhook would race.
+	//
+	// Default: no delay
+	// Example: 2m
+	Delay *time.Duration `yaml:"delay" range:"0s 1d"`
 	// The order in which events for the same object are delivered. The object is the first
 	// one that `lock` yields.
 	//   - arrival: If an event was acknowledged before another one arrived, it must be done
@@ -79,7 +86,8 @@ type inboxSpec struct {
 	// Example: {count: 50000, bytes: 1GiB}
 	Backlog backlogSpec `yaml:"backlog"`
 	// Whether the app rejects signatures that are too old. If oncegate cannot re-sign the
-	// provider's requests with a new timestamp, `mode: inbox` requires `false`.
+	// provider's requests with a new timestamp, `mode: inbox` requires `false`. So does
+	// `verify: none`, unless the provider is known to sign no timestamp.
 	//
 	// Default: `true`
 	// Example: false
@@ -106,6 +114,8 @@ type Inbox struct {
 	On bool
 	// Response is sent to the provider once its event is stored.
 	Response *lock.Response
+	// Delay is the time from the arrival of an event to its first attempt.
+	Delay time.Duration
 	// Arrival is true if events for the same object are delivered in the order of their
 	// arrival (order: arrival).
 	Arrival bool
@@ -141,6 +151,9 @@ func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	in.MaxEvents = int64(or(spec.Backlog.Count, 1_000_000))
 	in.MaxBytes = or(spec.Backlog.Bytes, 4<<30)
 	in.Schedule = inbox.Retries{Backoff: l.backoff(field+".schedule", spec.Schedule), StuckFor: or(spec.UnblockAfter, time.Hour)}
+	if in.On {
+		in.Delay = value(spec.Delay)
+	}
 	if spec.Schedule == nil {
 		in.Schedule.LastPause = 12 * time.Minute
 	}
@@ -216,7 +229,9 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 	}
 	preset := value(r.Preset)
 	sender := cmp.Or(preset.Title, "the sender")
-	mayExpire := signing.MayExpire(r.Verifier) || preset.TimeInBody
+	// If oncegate verifies nothing, it has no secret to sign with, but the app may still verify.
+	appVerifiesAlone := r.verifiesNothing && (r.Preset == nil || slices.ContainsFunc(preset.Verify, signsTime))
+	mayExpire := signing.MayExpire(r.Verifier) || preset.TimeInBody || appVerifiesAlone
 	switch {
 	case preset.NeedsAppResponse && spec.Response == nil:
 		l.errorf(field+".mode", "inbox responds before the app runs, but %s uses the app's response (%s); use mode: "+
@@ -248,6 +263,11 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 	}
 }
 
+// signsTime reports whether the app could find a signature of this scheme too old.
+func signsTime(s verify.Spec) bool {
+	return s.Time != nil || s.JWT != "" || strings.Contains(s.Format+s.Signed, "{time}") || slices.ContainsFunc(s.Any, signsTime)
+}
+
 // lossless lists the values of store.accept_risks that do not allow a store to lose a
 // confirmed write.
 var lossless = []string{"retention", "read_only", "packet"}
@@ -268,6 +288,7 @@ func (l *loader) checkSharedInbox(r, first *Route) {
 	own := r.Inbox
 	own.On = first.Inbox.On
 	own.Response = first.Inbox.Response
+	own.Delay = first.Inbox.Delay
 	own.Arrival = first.Inbox.Arrival
 	if r.Inbox.On && !reflect.DeepEqual(own, first.Inbox) {
 		l.warn("routes."+r.Name+".mode", "shares an inbox with route %s, whose rate, schedule and backlog settings apply "+

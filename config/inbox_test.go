@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 func loadInbox(t *testing.T, top, route string) (*Config, error) {
@@ -88,6 +89,28 @@ func TestHoldWarnsIfProviderDisablesWebhook(t *testing.T) {
 		c, err := loadInbox(t, "", route)
 		if err != nil || strings.Contains(fmt.Sprint(c.Warnings), "disable the webhook") != warned {
 			t.Errorf("%s: got warnings %v and error %v; want a warning: %v", route, value(c).Warnings, err, warned)
+		}
+	}
+}
+
+func TestInboxNeedsASignatureThatStaysValid(t *testing.T) {
+	const inbox = "mode: inbox, delay: 2m, "
+	for route, allowed := range map[string]bool{
+		orderStripe:                                              true,
+		"provider: paypal-ipn":                                   true,
+		"provider: github, verify: none":                         true,
+		"provider: stripe, verify: none":                         false,
+		"verify: none, key: {header: X-Id}":                      false,
+		"provider: stripe, verify: none, app_checks_time: false": true,
+	} {
+		c, err := loadOrder(t, "", inbox+route)
+		switch {
+		case !allowed && !strings.Contains(fmt.Sprint(err), "app_checks_time: false"):
+			t.Errorf("%s: got error %v, want one about app_checks_time", route, err)
+		case allowed && err != nil:
+			t.Errorf("%s: %v", route, err)
+		case allowed && c.Routes[0].Inbox.Delay != 2*time.Minute:
+			t.Errorf("%s: the delay is %s, want 2m", route, c.Routes[0].Inbox.Delay)
 		}
 	}
 }

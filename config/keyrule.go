@@ -262,7 +262,9 @@ func (r *Route) setMismatch(spec routeSpec, given bool) {
 func (c *Config) KeyRules() map[string]string {
 	rules := map[string][]string{}
 	for _, r := range c.RoutesAndQueues() {
-		rules[r.Scope] = append(rules[r.Scope], r.keyRule())
+		if !r.TakesTurns {
+			rules[r.Scope] = append(rules[r.Scope], r.keyRule())
+		}
 	}
 	for _, s := range c.Claims.Scopes {
 		rules[s.Name] = []string{canonicalRule(reflect.ValueOf(s.UniqueBy))}

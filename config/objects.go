@@ -36,11 +36,14 @@ const MaxObjects = 16
 // An Ordering contains the compiled lock rules of a route or a page. It does not change and
 // may be used concurrently.
 type Ordering struct {
-	// Lock selects the objects to lock. Kinds[i] is the object kind of its rule i.
+	// Lock selects the objects to lock. Kinds[i] is the object kind of its rule i. With
+	// run: turns, both may be nil.
 	Lock  *keyextract.ObjectRules
 	Kinds []*ObjectKind
-	// Latest is true for run: latest.
+	// Latest is true for run: latest and run: turns.
 	Latest bool
+	// FromPreset is true if a route with run: turns has no rules of its own, but has a preset.
+	FromPreset bool
 }
 
 // An ObjectSet contains the objects that one delivery concerns.
@@ -59,6 +62,9 @@ func (r *Ordering) Read(doc *keyextract.Document) (*ObjectSet, error) {
 		return nil, nil
 	}
 	v := &ObjectSet{}
+	if r.Lock == nil {
+		return v, nil
+	}
 	found, err := r.Lock.Select(doc, MaxObjects*len(r.Kinds)+1) // several rules may select the same object
 	if err != nil {
 		return nil, err

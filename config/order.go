@@ -21,8 +21,8 @@ type objectSpec struct {
 	// Default: 80% of the provider's timeout, or `3s` if that is not known and for pages and inbox events
 	// Example: 5s
 	Wait *time.Duration `yaml:"wait"`
-	// What to do with a delivery that does not get the lock in time. Pages are always
-	// forwarded, and inbox events are always retried later.
+	// What to do with a delivery that does not get the lock in time. Pages and routes with
+	// `run: turns` always forward, and inbox events are always retried later.
 	//   - forward: Run it without the lock, and show a warning in `oncegate status`.
 	//   - reject: Respond with status 503, so that the provider retries.
 	//
@@ -137,7 +137,11 @@ func OffersAutoLock(p *provider.Preset) bool { return p != nil && len(p.Lock) > 
 
 // compileOrder compiles a route's lock and run settings.
 func (l *loader) compileOrder(c *Config, field string, spec routeSpec, r *Route) {
-	l.oneOf(field+".run", spec.Run, "each", "latest")
+	l.oneOf(field+".run", spec.Run, "each", "latest", runTurns)
+	if r.TakesTurns {
+		l.compileTurns(c, field, spec, r)
+		return
+	}
 	ordering := &Ordering{Latest: runsLatest(spec, r.Preset)}
 	preset := value(r.Preset)
 	rules := spec.lock.rules
@@ -247,15 +251,15 @@ func (l *loader) objectRules(field string, cases []keyextract.Case, events *keye
 	return s
 }
 
-// RunsLatest reports whether the route uses run: latest. Its deliveries then have no event
-// key and only report that an object has changed.
+// RunsLatest reports whether the route uses run: latest or run: turns. Its deliveries then have
+// no event key, and all of them run.
 func (r *Route) RunsLatest() bool { return r.Ordering != nil && r.Ordering.Latest }
 
-// runsLatest reports whether a route uses run: latest. The preset's value applies only if
-// the route sets neither run nor key.
+// runsLatest reports whether a route uses run: latest or run: turns. The preset's value applies
+// only if the route sets neither run nor key.
 func runsLatest(spec routeSpec, preset *provider.Preset) bool {
 	if spec.Run != nil {
-		return *spec.Run == "latest"
+		return *spec.Run == "latest" || spec.takesTurns()
 	}
 	return preset != nil && preset.Run == "latest" && spec.Key == nil
 }
@@ -269,7 +273,7 @@ func (l *loader) checkLatest(field string, spec routeSpec, r *Route, rules *Orde
 	case rules.Lock == nil:
 		l.errorf(field+".lock", "is missing; run: latest needs a rule that identifies the object, such as lock: {key: {form: id}}")
 	case len(preset.Key) > 0:
-		l.errorf(field+".run", "latest ignores the event IDs of %s, so duplicates would run again; remove it", r.Provider)
+		l.errorf(field+".run", "latest ignores the event IDs of %s, so duplicates would run again; remove it, or use run: turns if oncegate cannot verify them", r.Provider)
 	}
 }
 
@@ -278,16 +282,14 @@ func (l *loader) checkOrder(c *Config) {
 	// named contains the kinds of object that some route locks.
 	named := map[string]bool{}
 	for _, r := range c.Routes {
-		if r.Ordering == nil {
-			continue
-		}
-		for _, kind := range r.Ordering.Kinds {
+		for _, kind := range r.kinds() {
 			named[kind.Name] = true
 		}
-		if r.Mode == ModeEnforce && !r.Inbox.On {
+		if r.Ordering != nil && r.Mode == ModeEnforce && !r.Inbox.On {
 			l.checkWaits(r)
 		}
 	}
+	l.separateTurns(c)
 	for _, p := range c.Pages {
 		for i, kind := range p.Ordering.Kinds {
 			if !named[kind.Name] && !l.hasError("routes") {

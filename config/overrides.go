@@ -130,7 +130,7 @@ type Flags struct {
 	// Routes defines routes without a configuration file. Each has the form NAME=PATH, where
 	// NAME is a preset. Its secret comes from a variable such as STRIPE_WEBHOOK_SECRET. If
 	// agent_key_file is set, the routes have agent: track. They have lock: auto if the preset
-	// has lock rules.
+	// has lock rules. NAME:turns=PATH selects run: turns, and NAME then need not be a preset.
 	Routes []string
 }
 
@@ -168,6 +168,7 @@ func (l *loader) addFlagRoute(text string) {
 		l.recordIn(SectionPaths, strictyaml.FieldError{Field: routesVariable + " or --route", Msg: msg})
 	}
 	name, path, ok := strings.Cut(text, "=")
+	name, turns := CutTurns(name)
 	if !ok || !routeName.MatchString(name) {
 		problem("must be NAME=PATH, such as stripe=/stripe/webhook")
 		return
@@ -183,6 +184,14 @@ func (l *loader) addFlagRoute(text string) {
 	_, path = CutOrigin(path)
 	spec := routeSpec{Provider: &name, Path: &path}
 	preset, err := l.providers.Get(name)
+	if turns {
+		if err != nil {
+			spec.Provider = nil
+		}
+		spec.Run = new(runTurns)
+		l.top.Routes[name] = spec
+		return
+	}
 	if err == nil && OffersAutoLock(preset) {
 		spec.Lock = *scalarNode(lockAuto)
 	}

@@ -231,7 +231,7 @@ func (l *loader) checkScript(field string, r *Route) {
 // checkBypasses warns about enforced routes that a request can avoid, or that match too
 // much.
 func (l *loader) checkBypasses(r *Route) {
-	if r.Mode != ModeEnforce {
+	if !r.Claims() {
 		return
 	}
 	field := "routes." + r.Name

@@ -111,6 +111,16 @@ type Policy struct {
 	//
 	// Example: 25MiB
 	MaxBody strictyaml.Size `yaml:"max_body" default:"5MiB" range:"1 1GiB" in:"top route queue"`
+	// For a route that verifies nothing: how many new events it claims in a day. This limits
+	// what strangers can store. Further events only take turns, as with `run: turns`, and
+	// duplicates of the stored events are still stopped. The value 0 means no limit.
+	//
+	// A request counts once for each started 4 KiB. Only response bodies of up to 8 KiB are
+	// stored, and the default of `unknown_statuses` is `[502, 504]`.
+	//
+	// Default: from the preset, otherwise no limit
+	// Example: 10000
+	MaxDailyEvents int `yaml:"max_daily_events" range:"0 100000000" in:"route"`
 	// What to do with a delivery that has no usable event key.
 	//   - reject: Respond with an error.
 	//   - forward: Forward it without a claim, so duplicates are not detected.

@@ -42,7 +42,11 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	l.checkSettings(field+".", onRoute, &spec)
 	spec.lock = l.decodeLock(field+".lock", &spec.Lock)
 	preset := l.preset(field, spec)
-	r := &Route{Name: name, Scope: name, Preset: preset, Pattern: l.pattern(field, spec)}
+	if spec.takesTurns() {
+		l.checkTurns(field, spec)
+		preset = turnsPreset(preset)
+	}
+	r := &Route{Name: name, Scope: name, Preset: preset, Pattern: l.pattern(field, spec), TakesTurns: spec.takesTurns()}
 	l.recognized[name] = true // any error in the pattern has been recorded by now
 	r.Path = r.Pattern.Path
 	r.AlsoPage = l.alsoPage(spec)
@@ -69,6 +73,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	r.completePolicy(spec, policy.Given)
 	r.Declined = l.declinedStatuses(field+".success", spec.Success)
 	setPublic(spec, r)
+	l.completeDailyEvents(field, spec, r)
 	l.setUnknownRules(policy, r, r.Inbox.On)
 	l.checkCustomKey(field, rules, r)
 	l.checkOneItem(field, rules, r)
@@ -76,6 +81,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	l.checkOneEndpoint(field, spec)
 	l.checkOwnQuery(field, r)
 	l.compileOrder(c, field, spec, r)
+	l.setIdentical(c, r)
 	l.compileInbox(field, &spec.inboxSpec, r)
 	l.completeOneAtATime(field, &spec.inboxSpec, r)
 	l.checkInbox(c, field, &spec.inboxSpec, r)
@@ -109,6 +115,8 @@ func (l *loader) methods(field string, spec routeSpec, preset *provider.Preset) 
 		l.errorf(field+".methods", "is empty; list at least one method, or remove it to use the default")
 	case spec.Methods != nil:
 		return spec.Methods
+	case spec.takesTurns():
+		return turnsMethods
 	case preset != nil && len(preset.Methods) > 0:
 		return preset.Methods
 	}
@@ -145,7 +153,7 @@ func (l *loader) setMode(field string, spec routeSpec, preset *provider.Preset, 
 	r.Mode = l.mode(field, spec, value(preset))
 	if r.Mode == inboxMode {
 		r.Mode = ModeEnforce
-		r.Inbox.On = true
+		r.Inbox.On = !r.TakesTurns
 	}
 }
 

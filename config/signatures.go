@@ -140,15 +140,11 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	params := l.params(field, spec, preset)
 	if len(specs) == 0 || verify.Unverified(specs) {
 		r.SecretsID = secretsID(r.Provider, spec, nil, nil)
-		if len(secrets) > 0 && !l.hasError(field+".verify") {
+		if len(secrets) > 0 && !l.hasError(field+".verify") && !r.TakesTurns {
 			l.errorf(field+".secrets", "is set, but this route verifies nothing; set verify or remove secrets")
 		}
 		if len(specs) > 0 && r.Mode == ModeEnforce && spec.Caller == nil && !runsLatest(spec, preset) {
-			risk := "send events"
-			if !slices.ContainsFunc(rules.Key, func(p keyextract.Selector) bool { return p.Digest == "body" }) {
-				risk += ", or block real ones by using their IDs first"
-			}
-			l.warn(field+".verify", "deliveries are not verified, so anyone who knows the path can %s", risk)
+			l.warnUnverified(field, rules, r)
 		}
 		return
 	}
@@ -178,12 +174,23 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	r.Verifier = verifier
 }
 
+// warnUnverified warns about what a stranger can do on a route that claims unverified events.
+func (l *loader) warnUnverified(field string, rules keyextract.Spec, r *Route) {
+	const anyone = "deliveries are not verified, so anyone who knows the path can "
+	switch {
+	case !slices.ContainsFunc(rules.Key, func(p keyextract.Selector) bool { return p.Digest == "body" }):
+		l.warn(field+".verify", anyone+"send events, or block real ones by using their IDs first")
+	case r.MaxDailyEvents == 0:
+		l.warn(field+".verify", anyone+"send events and fill the store; set max_daily_events")
+	}
+}
+
 // schemes returns the route's own signature schemes if it has any, and otherwise the
 // preset's.
 func (l *loader) schemes(field string, spec routeSpec, preset *provider.Preset, mode Mode) (specs []verify.Spec) {
 	n := spec.Verify
 	switch {
-	case n.Kind == yaml.ScalarNode && n.Value == "none":
+	case n.Kind == yaml.ScalarNode && n.Value == "none", spec.takesTurns():
 		return []verify.Spec{{None: true}}
 	case n.Kind == yaml.ScalarNode:
 		l.errorf(field+".verify", "must be a scheme, a list of schemes, or none")
@@ -199,7 +206,7 @@ func (l *loader) schemes(field string, spec routeSpec, preset *provider.Preset, 
 	case preset != nil && len(preset.Verify) > 0:
 		return slices.Clone(preset.Verify)
 	case preset == nil && spec.Provider == nil:
-		l.errorf(field+".verify", "is missing; set provider or a signature scheme, or use verify: none to accept requests from anyone")
+		l.errorf(field+".verify", "is missing; set provider or a signature scheme, use run: turns if only the app can verify, or use verify: none to accept requests from anyone")
 	case preset != nil && mode == ModeEnforce:
 		l.errorf(field+".verify", "is missing, and %s does not sign its webhooks; use mode: observe, or verify: none to accept requests from anyone", preset.Name)
 	}

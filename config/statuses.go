@@ -50,6 +50,8 @@ const defaultUnknownAttempts = 3
 var (
 	// serverErrors is the default unknown_statuses.
 	serverErrors = []string{"5xx", "-503"}
+	// gatewayErrors are the statuses after which the app may still be running.
+	gatewayErrors = []string{"502", "504"}
 	// handlerErrors are the 3xx and 4xx statuses that the app may return even though the
 	// event took effect. The statuses with a minus sign are excluded, because web servers
 	// and middleware send them before the app's handler runs.
@@ -61,8 +63,12 @@ var (
 // the defaults have fewer such statuses and no limit on attempts. Otherwise anyone could
 // fill the store with unknown or held claims, which never expire.
 func (l *loader) setUnknownRules(p policySpec, r *Route, retriesItself bool) {
+	defaults := serverErrors
+	if r.MaxDailyEvents > 0 && r.OnUnknown == UnknownRetry {
+		defaults = gatewayErrors // many apps respond to a forgery with 500
+	}
 	statuses := p.UnknownStatuses
-	for _, inherited := range [][]string{value(r.Preset).UnknownStatuses, l.top.UnknownStatuses, serverErrors} {
+	for _, inherited := range [][]string{value(r.Preset).UnknownStatuses, l.top.UnknownStatuses, defaults} {
 		switch {
 		case statuses == nil:
 			statuses = inherited

@@ -143,6 +143,11 @@ type Route struct {
 	// Ordering contains the lock and run settings. It is nil if neither is
 	// set.
 	Ordering *Ordering
+	// TakesTurns is true for run: turns. The route then verifies, stores and rejects nothing.
+	TakesTurns bool
+	// Identical is the kind of lock that identical requests share if they take turns and name no
+	// object. It is nil unless TakesTurns or MaxDailyEvents is set.
+	Identical *ObjectKind
 	// OneAtATime is true for agent: transaction without a lock setting. All of the route's events
 	// then share one lock. A transaction hides its writes until it commits, so two concurrent
 	// handlers could both find that a row is missing, and both insert it.

@@ -11,6 +11,7 @@ import (
 	"oncegate/engine/storedrequest"
 	"oncegate/keyextract"
 	"oncegate/lock"
+	"oncegate/lock/quota"
 	"oncegate/telemetry/outcome"
 )
 
@@ -40,6 +41,17 @@ func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Resu
 	result.RetryAfter = d.RetryAfter
 	result.Final = d.Record.Exists()
 	return nil, result
+}
+
+// TakeQuota counts a new event against its route's max_daily_events, if that is set. It returns
+// [quota.ErrUsedUp] if the event must not be claimed, or an error from the store.
+func (e *Engine) TakeQuota(req *Request) error {
+	r, d := req.Route, req.Delivery
+	if r.MaxDailyEvents == 0 {
+		return nil
+	}
+	size := len(storedrequest.Marshal(d))
+	return e.quota.Take(quota.Request{Key: r.ClaimKey(req.Values.Keys[0]), Size: size, Limit: r.MaxDailyEvents, Retention: r.Retention})
 }
 
 // replay returns the stored response. It rejects the delivery if the response is large and

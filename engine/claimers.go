@@ -100,7 +100,7 @@ func (u Unclaimed) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 }
 
 func (j *job) sendUnclaimed(ctx context.Context, o outcome.Result) Result {
-	rep := j.send(detach(ctx, j.Route.unclaimed), j.Delivery, forward.EndToEnd(j.Delivery.Header), 0, nil)
+	rep := j.send(j.Route.Detach(ctx), j.Delivery, forward.EndToEnd(j.Delivery.Header), 0, nil)
 	j.Report.Lost = o == outcome.Unclaimed && !rep.succeeded()
 	if j.Report.Lost && len(j.Values.Keys) > 0 {
 		j.Report.Key = j.Values.Keys[0]
@@ -135,7 +135,7 @@ func (j *job) store(ctx context.Context, req *lock.Request, draining bool) lock.
 		req = new(*req)
 		req.NoStore = false
 	}
-	o := inbox.AcceptOptions{Full: draining || j.engine.inbox.Full(j.Route.Scope)}
+	o := inbox.AcceptOptions{Full: draining || j.engine.inbox.Full(j.Route.Scope), Delay: j.Route.Inbox.Delay}
 	o.Unverified = func(stored []byte) bool { return j.engine.Table().secretRemoved(j.Route.Scope, stored) }
 	if j.Route.Inbox.Arrival && j.Order != nil && len(j.Order.Objects) > 0 {
 		first := j.Order.Objects[0]

@@ -12,6 +12,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/inbox"
 	"oncegate/lock/object"
+	"oncegate/lock/quota"
 	"oncegate/telemetry"
 	"oncegate/transport/forward"
 	"oncegate/transport/inflight"
@@ -53,6 +54,7 @@ func (noWorkers) Paused(string) bool   { return false }
 type Engine struct {
 	gate   *lock.Gate
 	locker *object.Locker
+	quota  *quota.Counter
 	tel    *telemetry.Telemetry
 	log    *slog.Logger
 	inbox  Inbox
@@ -81,6 +83,7 @@ func New(o Options) (*Engine, error) {
 		apps: make(map[config.Upstream]forward.App),
 	}
 	e.locker = object.NewLocker(o.Gate, o.Telemetry.ObjectLock)
+	e.quota = quota.New(o.Gate.Client())
 	if e.inbox == nil {
 		e.inbox = noWorkers{inbox.New(o.Gate)}
 	}

@@ -78,7 +78,7 @@ func (j *job) runNotification(ctx context.Context) Result {
 	n := &object.Notification{Namespace: r.Namespace, Scope: r.Scope, Locks: j.Order.Locks(), Policy: r.Policy}
 	err := j.engine.locker.RunNotification(n, func(start func() error) lock.Outcome {
 		header := forward.EndToEnd(j.Delivery.Header)
-		rep = j.send(detach(ctx, r.unclaimed), j.Delivery, header, 0, func() error { return problem.GateError(start()) })
+		rep = j.send(r.Detach(ctx), j.Delivery, header, 0, func() error { return problem.GateError(start()) })
 		return r.outcomeOf(&rep, j.engine.unclaimed.Err() != nil)
 	})
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 // NewReport starts the report for a delivery on this route.
 func (r *Route) NewReport(arrived time.Time) outcome.Outcome {
-	return outcome.Outcome{Route: r.Name, Provider: r.Provider, Scope: r.Scope, At: arrived}
+	return outcome.Outcome{Route: r.Name, Provider: r.Provider, Scope: r.Scope, At: arrived, Unauthenticated: r.MaxDailyEvents > 0}
 }
 
 // Note adds the delivery's final Result to the report.

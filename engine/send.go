@@ -58,6 +58,10 @@ func detach(caller context.Context, until *deadline.Shared) context.Context {
 	return telemetry.WithSpanOf(until.Context(), caller)
 }
 
+// Detach returns the context for a request to the app that has no claim. It outlives the caller's
+// context, and ends when the route's time limit for the app has passed, or at shutdown.
+func (r *Route) Detach(caller context.Context) context.Context { return detach(caller, r.unclaimed) }
+
 // errUnauthorized indicates a bug in a caller of Deliver.
 var errUnauthorized = errors.New("internal error: attempt to forward an unauthenticated delivery")
 
@@ -129,6 +133,9 @@ const smallResponse = 8 << 10
 // body is not stored.
 func (j *job) reserveResponse(length int64) int64 {
 	limit := j.Route.MaxStoredResponse
+	if j.Route.MaxDailyEvents > 0 {
+		limit = min(limit, smallResponse) // the app may send a whole page in response to a forgery
+	}
 	size := limit
 	if length >= 0 {
 		size = min(size, length)

@@ -166,8 +166,10 @@ func PatternOf(c *config.Config, r *config.Route) routing.Pattern {
 	overHTTP := func(up config.Upstream) bool { return up.Scheme != "" && up.Scheme != "fcgi" }
 	mayStrip := overHTTP(c.Upstream) || slices.ContainsFunc(c.PublicRoutes(), func(r *config.Route) bool { return overHTTP(r.Upstream) })
 	p := r.Pattern
-	p.EventsByGET = slices.ContainsFunc(c.Endpoints(r), func(r *config.Route) bool { return slices.Contains(r.Methods, http.MethodGet) })
-	p.Enforced = r.Mode == config.ModeEnforce
+	p.EventsByGET = slices.ContainsFunc(c.Endpoints(r), func(r *config.Route) bool {
+		return slices.Contains(r.Methods, http.MethodGet) && !r.TakesTurns
+	})
+	p.Enforced = r.Claims()
 	p.NoBaseStripping = !mayStrip || r.Mode != config.ModeEnforce || !r.RequiresSignature()
 	return p
 }

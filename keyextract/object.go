@@ -104,6 +104,19 @@ func (s *ObjectRules) Select(doc *Document, limit int) ([]Selection, error) {
 	return found, nil
 }
 
+// Malformed reports whether Select skips a value because doc is invalid or ambiguous. It does not
+// look inside the items of a batch.
+func (s *ObjectRules) Malformed(doc *Document) bool {
+	if s.batch != nil {
+		_, err := s.batch.items(doc)
+		return err != nil && err.Kind == Malformed
+	}
+	return slices.ContainsFunc(s.cases, func(c objectCase) bool {
+		_, err := c.read(doc, item{})
+		return err != nil && err.Kind == Malformed
+	})
+}
+
 // read returns the case's key, or "" if the case does not apply.
 func (c *objectCase) read(doc *Document, from item) (string, *Error) {
 	if c.when != nil {

@@ -29,7 +29,7 @@ func TestPresetSettingsAreConsistent(t *testing.T) {
 			for what, wrong := range map[string]bool{
 				"mode_reason must be set if and only if mode is not enforce":       (p.Mode != "enforce") != (p.ModeReason != ""),
 				"is enforced without a key":                                        !observed && len(p.Key) == 0 && p.Run != "latest",
-				"is enforced without verification":                                 !observed && unverified && !p.CallerRequired && p.Run != "latest",
+				"is enforced without verification":                                 !observed && unverified && !p.CallerRequired && p.Run != "latest" && p.MaxDailyEvents == 0,
 				"has a signed key and no signature":                                unverified && p.KeySigned,
 				"sets both retries.never and retries.for":                          p.Retries.Never && p.Retries.For > 0,
 				"never retries, but does not forward during an outage or overload": p.Retries.Never && (p.OnStoreOutage != "forward" || p.OnOverload != "forward"),

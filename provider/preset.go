@@ -153,6 +153,9 @@ type Preset struct {
 	// A default for the route setting of the same name. Default: none. Example: `max_body:
 	// 25MiB`.
 	MaxBody strictyaml.Size `yaml:"max_body"`
+	// A default for the route setting of the same name. Default: none. Example:
+	// `max_daily_events: 2000`.
+	MaxDailyEvents int `yaml:"max_daily_events"`
 	// Additional response headers to store and replay, because the provider requires them.
 	// Default: none. Example: `replay_headers: [X-AdobeSign-ClientId]`.
 	ReplayHeaders []string `yaml:"replay_headers"`

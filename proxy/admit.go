@@ -31,6 +31,8 @@ func checkMeta(r *config.Route, h requestMeta) error {
 	switch {
 	case !routing.ValidTarget(h.method, h.target):
 		return problem.ErrTarget
+	case r.TakesTurns:
+		return nil
 	case !slices.Contains(r.Methods, h.method) && !(isPageView(h) && r.RequiresSignature()):
 		return problem.ErrMethod
 	case !slices.Contains(r.Methods, h.method) && !allowsHandshake(r, h.method):

@@ -57,6 +57,8 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 	switch {
 	case r.Mode == config.ModeObserve:
 		run.Result = outcome.Observed
+	case r.TakesTurns:
+		run.Err = nil // the request is forwarded in any case
 	case run.Err != nil:
 		row := problem.Of(run.Err)
 		run.Result = row.Outcome

@@ -18,7 +18,7 @@ routes:
   asana: {path: /asana, provider: asana, secrets: ` + secret + `}
   sns: {path: /sns, provider: amazon-sns, params: {topic_arn: "arn:aws:sns:us-east-1:1:t"}}
   watched: {path: /watched, provider: mollie-classic, mode: observe}
-  inbox: {path: /inbox, verify: none, key: {json: /id}, mode: inbox, inbox_response: {status: 202}}
+  inbox: {path: /inbox, verify: none, key: {json: /id}, mode: inbox, app_checks_time: false, inbox_response: {status: 202}}
   forwards: {path: /forwards, secrets: ` + secret + `, verify: {hmac: sha256, header: X-Sig}, key: {json: /id}, on_missing_key: forward, max_body: 64B}
 `
 

@@ -8,8 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/config"
 	"oncegate/engine"
 	"oncegate/engine/problem"
+	"oncegate/lock/quota"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/forward"
 	"oncegate/transport/httpserver"
@@ -74,6 +76,10 @@ func (x *exchange) serve() {
 		})
 	}()
 
+	if x.route.TakesTurns && x.route.Mode == config.ModeEnforce {
+		x.takeTurn(ctx)
+		return
+	}
 	if !slices.ContainsFunc(x.route.Endpoints, enforced) {
 		x.observe(ctx)
 		return
@@ -105,6 +111,10 @@ func (x *exchange) enforce(ctx context.Context) {
 		return
 	}
 	result := x.deliver(ctx)
+	if errors.Is(result.Err, quota.ErrUsedUp) {
+		x.forwardOverQuota(ctx, result.Err)
+		return
+	}
 	x.respond(result)
 }
 
@@ -168,6 +178,11 @@ func (x *exchange) screenUnsigned() error {
 var errAppStarting = &forward.Error{Kind: forward.Unreached, Err: errors.New("the app is still starting")}
 
 func (x *exchange) deliverEvents(ctx context.Context) engine.Result {
+	if err := x.h.engine.TakeQuota(&x.request); errors.Is(err, quota.ErrUsedUp) {
+		return engine.Result{Err: err}
+	} else if err != nil {
+		return x.fallBack(ctx, engine.Reject(problem.GateError(err)))
+	}
 	var claim engine.Claimer = engine.Direct{}
 	switch {
 	case x.route.Inbox.On:

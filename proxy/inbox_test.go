@@ -125,7 +125,7 @@ func TestInboxRenewsSignatureAndFindsRenamedRoute(t *testing.T) {
 }
 
 func TestStoredEventNoLongerMatchesRoute(t *testing.T) {
-	const route = "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, verify: none, give_up_after: {tries: 1}, %s}\n"
+	const route = "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, verify: none, app_checks_time: false, give_up_after: {tries: 1}, %s}\n"
 	const byID, byQuery = "key: {json: /0/id}, ", "path: /, match: {query: wc-api, equals: ipn}"
 	for name, c := range map[string]struct{ before, after string }{
 		"the event would reach the home page": {byID + "path: /hooks/a", byID + byQuery},
@@ -190,7 +190,7 @@ func TestInboxRecognizesEarlierDirectDelivery(t *testing.T) {
 
 func TestStoredEventOfARouteThatKeepsNoRequestNow(t *testing.T) {
 	t.Parallel()
-	const route = "routes: {api: {path: /api, verify: none, key: {json: /id}, caller: {header: Authorization}, mode: %s}}"
+	const route = "routes: {api: {path: /api, verify: none, key: {json: /id}, caller: {header: Authorization}, app_checks_time: false, mode: %s}}"
 	before := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "inbox"))
 	for _, r := range []*fixture{before, newFixture(t, before.app, before.store, fmt.Sprintf(route, "enforce"))} {
 		r.expect(r.post("/api", `{"id":"e"}`, "Authorization", "Bearer x"), 200, "accepted")
@@ -275,7 +275,7 @@ func TestDrainingInboxStoresOnlyWhatWouldBeLost(t *testing.T) {
 func TestInboxSignsNothingThatWasNeverVerified(t *testing.T) {
 	t.Parallel()
 	const route = "store_timeout: 20s\nroutes:\n  stripe: {path: /stripe/webhook, mode: inbox, give_up_after: {tries: 1}, %s}\n"
-	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "verify: none, key: {json: /id}"))
+	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "verify: none, app_checks_time: false, key: {json: /id}"))
 	r.expect(r.post("/stripe/webhook", `{"id":"evt_forged"}`), 200, "accepted")
 	r.expect(r.stripe(`{"id":"evt_1"}`), 200, "accepted")
 	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "provider: stripe, secrets: "+secret))); err != nil {

@@ -37,7 +37,7 @@ func (x *exchange) observe(ctx context.Context) {
 	defer func() { // also runs if a broken response aborts the handler
 		whole, ok := seen.end()
 		err := checkMeta(x.route.Route, metaOf(x.req))
-		if err == nil && seen.tooLarge() {
+		if err == nil && seen.tooLarge() && !x.route.TakesTurns {
 			err = problem.ErrTooLarge
 		}
 		switch {
@@ -52,19 +52,20 @@ func (x *exchange) observe(ctx context.Context) {
 		x.noteTrial(responded)
 		seen.release()
 	}()
-	x.forwardAsIs(ctx, body)
+	x.forwardAsIs(ctx, body, outcome.Observed)
 	responded = out.Result == outcome.Observed && out.Error == outcome.ErrorNone
 }
 
-// forwardAsIs streams the delivery to the app like any pass-through request.
-func (x *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser) {
+// forwardAsIs streams the delivery to the app like any pass-through request. result applies if
+// the app responds.
+func (x *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser, result outcome.Result) {
 	req := x.req.WithContext(ctx)
 	req.Body = body
 	to := x.table.proxies[x.route.Upstream]
 	paced := httpserver.NewPacedBody(x.w, req, x.h.uploadTimeout)
 	req.Header = x.req.Header.Clone()
 	req.Header.Del("Upgrade") // an upgraded connection could bypass the route
-	w := &statusWriter{ResponseWriter: x.w, result: outcome.Observed, final: !req.ProtoAtLeast(1, 1)}
+	w := &statusWriter{ResponseWriter: x.w, result: result, final: !req.ProtoAtLeast(1, 1)}
 	defer func() {
 		x.report.Result = w.result
 		x.report.Status = w.status
@@ -83,17 +84,10 @@ func (x *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser) {
 // inspectObserved inspects a delivery after it has been forwarded. responded is true if the
 // app's response was received completely.
 func (x *exchange) inspectObserved(ctx context.Context, body []byte, responded bool) {
-	h := x.h
 	d := delivery.Of(x.req, body, x.arrived, x.remote)
-	var taken int64
-	d.Grow = func(n int64) error {
-		if !h.limiter.Reserve(n) {
-			return errNoSpare
-		}
-		taken += n
-		return nil
-	}
-	defer func() { h.limiter.Release(taken) }()
+	memory := spareMemory{limiter: x.h.limiter}
+	defer memory.release()
+	d.Grow = memory.grow
 	ctx = context.WithoutCancel(ctx)
 	r, in := chooseEndpoint(ctx, x.candidates, d)
 	x.setRoute(r)

@@ -16,24 +16,30 @@ const (
 	maxPageBodies   = 2 * maxVisits // at a time
 )
 
-// peekBody returns the body of req, or nil if the body is large, slow, compressed or broken. In
-// every case, req.Body then still yields the same bytes and the same error.
+// peekPageBody is like peekBody. It returns nil if the body is large, slow or compressed.
 //
 // Interrupting a read would break the connection, so a client that stalls is only noticed when
 // it continues. The caller must limit how long one read can take.
-func peekBody(req *http.Request) []byte {
+func peekPageBody(req *http.Request) []byte {
 	if req.ContentLength > maxPageBody || len(delivery.HeaderLines(req.Header, "Content-Encoding")) > 0 {
 		return nil
 	}
-	b := &peekedBody{ReadCloser: req.Body}
-	req.Body = b
 	start := time.Now()
+	return peekBody(req, func(read []byte) bool { return len(read) <= maxPageBody && time.Since(start) <= maxPageBodyTime })
+}
+
+// peekBody returns the body of req. It returns nil if the body is broken, or if allow returns false
+// for the part that has been read. In every case, req.Body then still yields the same bytes and the
+// same error.
+func peekBody(req *http.Request, allow func(read []byte) bool) []byte {
+	b := &peekedBody{ReadCloser: req.Body, unread: []byte{}}
+	req.Body = b
 	chunk := make([]byte, 4<<10)
 	for b.err == nil {
 		var n int
 		n, b.err = b.ReadCloser.Read(chunk)
 		b.unread = append(b.unread, chunk[:n]...)
-		if len(b.unread) > maxPageBody || time.Since(start) > maxPageBodyTime {
+		if !allow(b.unread) {
 			return nil
 		}
 	}

@@ -41,7 +41,7 @@ func (p *pageLocks) around(w *statusWriter, req *http.Request, c *config.Config,
 	if page.ReadsBody && req.ContentLength != 0 {
 		defer p.bodies.Add(-1)
 		if p.bodies.Add(1) <= maxPageBodies {
-			body = peekBody(req)
+			body = peekPageBody(req)
 		}
 	}
 	if body == nil {

@@ -18,6 +18,8 @@ import (
 // the GET handler for it.
 func isDelivery(r *config.Route, h requestMeta) bool {
 	switch {
+	case r.TakesTurns:
+		return takesTurn(r, h)
 	case !isPageView(h), slices.Contains(r.Methods, h.method):
 		return true
 	case h.method == http.MethodHead && slices.Contains(r.Methods, http.MethodGet):
@@ -41,7 +43,7 @@ func methodOverrides(h requestMeta) []string {
 
 // enforced reports whether requests must be prevented from bypassing the route.
 func enforced(r *engine.Route) bool {
-	return r.Mode == config.ModeEnforce
+	return r.Claims()
 }
 
 // requiresSignature reports whether the route rejects unsigned requests like req.

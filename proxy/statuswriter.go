@@ -44,6 +44,9 @@ func (w *statusWriter) WriteHeader(status int) {
 	if w.lock != nil && isEventStream(w.Header()) {
 		w.lock.end()
 	}
+	if w.result == outcome.Fresh && status >= http.StatusBadRequest {
+		w.result = outcome.Failed
+	}
 	if w.result != "" {
 		w.Header().Set(problem.ResultHeader, string(w.result))
 	}

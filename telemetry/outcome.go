@@ -82,7 +82,7 @@ func attributes(o *outcome.Outcome) []attribute.KeyValue {
 // print writes the log line.
 func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.SpanContext) {
 	level := levelOf(o.Result)
-	if o.SecondRun || o.Mismatch || o.State == lock.StateUnknown {
+	if o.SecondRun || o.Mismatch || o.MissedTurn || o.State == lock.StateUnknown {
 		level = max(level, slog.LevelWarn)
 	}
 	if !t.log.Enabled(ctx, level) {
@@ -135,6 +135,7 @@ func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.Sp
 	flag("mismatch", o.Mismatch)
 	number("repeats", o.Repeats)
 	number("left_out", o.LeftOut)
+	flag("missed_turn", o.MissedTurn)
 	flag("slow", o.Slow)
 	flag("stub", o.Stub)
 	took("total_us", o.Total)

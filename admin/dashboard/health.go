@@ -43,7 +43,9 @@ func problemLink(p health.Problem) *navLink {
 	case health.KindHeld, health.KindDead:
 		return &navLink{Label: "Review events", Path: "/waiting"}
 	case health.KindException, health.KindSwallowed, health.KindMismatch, health.KindUnlocked:
-		return &navLink{Label: "View the latest event", Path: cmp.Or(p.Page, "/events")}
+		if p.Page != "" { // a request that only takes turns is not an event
+			return &navLink{Label: "View the latest event", Path: p.Page}
+		}
 	case health.KindReruns, health.KindRetries, health.KindErrors:
 		return &navLink{Label: "View events", Path: p.Page}
 	case health.KindLost:

@@ -29,16 +29,20 @@ const (
 	Off         State = "off"         // requests pass through unchecked
 	Observing   State = "observing"   // duplicates are counted, but still reach the app
 	Unconfirmed State = "unconfirmed" // enforced, but no delivery has shown yet that the setup works
+	TakingTurns State = "turns"       // requests run one at a time, but duplicates reach the app
 	Protected   State = "protected"   // deliveries verify, events succeed, and claims are durable and shared
 )
 
 // States returns all states, from worst to best.
-func States() []State { return []State{Failing, Off, Observing, Unconfirmed, Protected} }
+func States() []State { return []State{Failing, Off, Observing, Unconfirmed, TakingTurns, Protected} }
 
 // Label returns the state's name for use in a sentence or a table.
 func (s State) Label() string {
-	if s == Unconfirmed {
+	switch s {
+	case Unconfirmed:
 		return "not yet confirmed"
+	case TakingTurns:
+		return "taking turns"
 	}
 	return string(s)
 }
@@ -160,7 +164,7 @@ type Route struct {
 	Name     string    `json:"name"`                // the name of the route, queue or job scope
 	Type     Type      `json:"type"`                // route, queue or jobs
 	Scope    string    `json:"scope"`               // the scope of the events
-	State    State     `json:"state"`               // protected, observing, off, unconfirmed or failing
+	State    State     `json:"state"`               // protected, turns, observing, off, unconfirmed or failing
 	Reason   string    `json:"reason"`              // why the route is in this state
 	NextStep string    `json:"next_step,omitempty"` // what to do, if anything
 	Problems []Problem `json:"problems,omitempty"`  // the route's own problems, failures first

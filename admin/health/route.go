@@ -48,6 +48,7 @@ func (f *Facts) route(r *config.Route) Route {
 	if h.State == Protected || h.State == Unconfirmed {
 		f.applyRunningMode(&h)
 	}
+	f.addTurns(&h, r, &s)
 	return h
 }
 

@@ -38,6 +38,8 @@ type AcceptOptions struct {
 	// Full means that the inbox is at capacity, so only events that are already stored are
 	// accepted.
 	Full bool
+	// Delay is the time from an event's first arrival to its first attempt.
+	Delay time.Duration
 	// Workers, if set, makes an event that has already failed wait for its [Policy.MinPause].
 	Workers *Policy
 	// Dead, if not empty, stores the events as dead letters with this cause.
@@ -316,8 +318,17 @@ func (a *acceptance) accepted(e *event) lock.Record {
 		next.Transition(lock.StateDead, a.options.Dead)
 	default:
 		next.Transition(lock.StateAccepted, lock.CauseStored)
+		next.Schedule.Due = max(next.Schedule.Due, delayLeft(&e.record, a.options.Delay))
 	}
 	return next
+}
+
+// delayLeft returns how much of the delay remains for an event whose current record is r.
+func delayLeft(r *lock.Record, delay time.Duration) time.Duration {
+	if r.State == lock.StateTombstone {
+		return delay
+	}
+	return delay - r.FirstSeen
 }
 
 // conclude combines the records into one decision once no more writes are needed.

@@ -131,7 +131,10 @@ func (q *queue) add(ctx context.Context, r *lock.Record) error {
 			q.Value.Waiting = append(q.Value.Waiting, entry{r.Scope, r.Digest})
 		}
 		applied, err := q.save(ctx, false)
-		if applied && position > 0 {
+		// A blocked event becomes due as soon as it is first, so a delayed one is blocked only
+		// when its delay has ended.
+		delayed := r.State == lock.StateAccepted && !r.IsDue()
+		if applied && position > 0 && !delayed {
 			block(r, time.Duration(position)*minRecheck)
 		}
 		if applied || err != nil {

@@ -83,6 +83,7 @@ type Locker struct {
 	queues      queues
 	releaser    releaser
 	lines       document.Mutex
+	crowd       crowd
 	slowForPage atomic.Pointer[time.Time] // when a page request last found the store slow
 }
 

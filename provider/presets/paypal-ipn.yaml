@@ -11,15 +11,12 @@ checked:
   read: [retries]
 unconfirmed:
   - whether every automatic retry has an identical body; one that differs runs again
-mode: observe
-mode_reason: only the app can verify a notification, so anyone could fill the store with forgeries unless your web server limits them
 
 verify: {none: true}
 secret:
   what: none; the app verifies each notification by sending it back to PayPal
 setup:
   - Use the route's public URL as the account's IPN URL, or as notify_url of each payment.
-  - "Limit the path's request rate, or allow only PayPal's addresses. Then set mode: enforce on the route."
 
 key:
   # The body contains verify_sign, which a forger cannot guess. With another Content-Type, the app
@@ -29,6 +26,7 @@ key:
 key_signed: false
 stable_retries: unknown
 stable_resend: "no"
+max_daily_events: 2000            # anyone can send a notification
 lock:
   - {key: {first: [{form: subscr_id}, {form: recurring_payment_id}]}, continue: true}
   - {key: {first: [{form: parent_txn_id}, {form: txn_id}]}}
@@ -46,6 +44,7 @@ success: ["200"]
 response: ignored
 notes:
   - The app must keep verifying each notification with PayPal.
+  - After 2,000 new notifications in a day, forgeries included, further ones only take turns. A busy shop should raise max_daily_events.
   - Do not use txn_id as the key. The buyer knows it, and many apps respond with 200 to a forgery, which would then block the real notification.
   - A resend from the IPN history has the extra field resend=true, and runs again.
 

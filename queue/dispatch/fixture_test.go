@@ -190,7 +190,7 @@ func (r *fixture) request(ids string) *lock.Request {
 
 // offer simulates a delivery from a sender. An ID such as "a/1" belongs to object "a".
 func (p *replica) offer(id string) lock.Decision {
-	o := inbox.AcceptOptions{Full: p.Full("stripe")}
+	o := inbox.AcceptOptions{Full: p.Full("stripe"), Delay: p.fixture.settings.Delay}
 	if object, _, ordered := strings.Cut(id, "/"); ordered {
 		o.Object = object
 	}

@@ -51,6 +51,9 @@ type Signals struct {
 	Reached       time.Time `json:"reached,omitzero"`
 	SiteResponded time.Time `json:"site_responded,omitzero"`
 
+	MissedTurns Tally `json:"missed_turns,omitzero"` // requests that only take turns, and ran without one
+	OverQuota   Tally `json:"over_quota,omitzero"`   // events that only took turns because of max_daily_events
+
 	Gateway   Check `json:"gateway,omitzero"`    // fails if the upstream returned 502, 503 or 504
 	Agent     Check `json:"agent,omitzero"`      // fails if the PHP agent did not work
 	Bypass    Check `json:"bypass,omitzero"`     // fails if a probe bypassed oncegate
@@ -237,6 +240,8 @@ func (s *Signals) merge(newer *Signals) {
 	s.Mismatches.merge(&newer.Mismatches)
 	s.Unlocked.merge(&newer.Unlocked)
 	s.addSwallowed(newer.Swallowed)
+	s.MissedTurns.merge(&newer.MissedTurns)
+	s.OverQuota.merge(&newer.OverQuota)
 	s.Trials.merge(newer.Trials)
 	s.Gateway = s.Gateway.Merge(newer.Gateway)
 	s.Agent = s.Agent.Merge(newer.Agent)

@@ -190,6 +190,14 @@ func (s *Signals) noteDoubts(o *outcome.Outcome, now time.Time) {
 	if o.Unlocked && (o.Result == outcome.Fresh || o.State == lock.StateUnknown) {
 		s.Unlocked = Tally{once, []string{outcome.Cut(o.Key)}}
 	}
+	// The app rejects a stranger's requests, and nothing can then have happened twice.
+	if o.MissedTurn && o.Status/100 != 4 {
+		s.MissedTurns = Tally{Streak: once}
+		s.MissedTurns.Detail = outcome.Cut(o.Detail)
+	}
+	if o.OverQuota {
+		s.OverQuota = Tally{Streak: once}
+	}
 	if o.Mismatch && !o.Result.Rejected() {
 		s.Mismatches = Tally{once, []string{outcome.Cut(o.Key)}}
 	}

@@ -58,6 +58,10 @@ type Outcome struct {
 	Rerun bool
 	// Unlocked is true if the attempt stopped waiting for an object lock and continued.
 	Unlocked bool
+	// MissedTurn is true if a request that only takes turns ran without one. Detail is the reason.
+	MissedTurn bool
+	// OverQuota is true if the event only took turns because of max_daily_events.
+	OverQuota bool
 	// Duplicate is true if the event was seen before. Age is the time since its first
 	// delivery, or zero if that is unknown.
 	Duplicate bool
@@ -78,7 +82,8 @@ type Outcome struct {
 	Verified bool
 	// Signature is the result of checking the signature of a delivery that came over HTTP.
 	Signature Signature
-	// Unauthenticated is true if the route is in observe mode and checks no signature.
+	// Unauthenticated is true if the route checks no signature, and is in observe mode or sets
+	// max_daily_events. The delivery log limits the rate of such entries.
 	Unauthenticated bool
 	// Rejection is the result with which enforce mode would have rejected an observed
 	// delivery, if any.

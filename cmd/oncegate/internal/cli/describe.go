@@ -39,10 +39,13 @@ func describe(w io.Writer, c *config.Config, listen, health, adminAddr string) e
 		return err
 	}
 	for _, r := range c.Routes {
-		if r.RunsLatest() {
+		switch {
+		case r.TakesTurns:
+			fmt.Fprintf(w, "route %s: %s take turns; duplicates still reach the app\n", r.Name, describeTurns(r))
+		case r.RunsLatest():
 			fmt.Fprintf(w, "route %s: notifications have no event key; each object's notifications run one "+
 				"at a time\n", r.Name)
-		} else if r.CustomKey && r.Mode != config.ModeOff && r.Rules != nil {
+		case r.CustomKey && r.Mode != config.ModeOff && r.Rules != nil:
 			fmt.Fprintf(w, "route %s: %s\n", r.Name, describeKeyRule(r))
 		}
 		for _, passes := range unverified(r) {
@@ -52,6 +55,14 @@ func describe(w io.Writer, c *config.Config, listen, health, adminAddr string) e
 	describeQueues(w, c.Queues)
 	describeScopes(w, &c.Claims)
 	return nil
+}
+
+// describeTurns describes which requests take turns on a route with run: turns.
+func describeTurns(r *config.Route) string {
+	if r.Ordering.Lock == nil {
+		return "identical requests"
+	}
+	return "requests for one object"
 }
 
 func describeScopes(w io.Writer, api *config.Claims) {
@@ -107,7 +118,7 @@ func describeStoredRequests(r *config.Route) string {
 	switch {
 	case r.Mode != config.ModeEnforce:
 		return "stores requests: never (not enforced)"
-	case r.NeverStoresRequests():
+	case r.NeverStoresRequests(), r.TakesTurns:
 		return "stores requests: never"
 	case r.StoreRequests == config.RecordFull:
 		return "stores requests: always"

@@ -1,0 +1,149 @@
+package config
+
+import (
+	"slices"
+	"strings"
+
+	"oncegate/keyextract"
+	"oncegate/provider"
+)
+
+// runTurns is the value of run for a route that only takes turns.
+const runTurns = "turns"
+
+func (s *routeSpec) takesTurns() bool { return value(s.Run) == runTurns }
+
+// CutTurns parses the NAME in a flag such as --route NAME=PATH. It removes the suffix ":turns",
+// which stands for run: turns, and reports whether the suffix was present.
+func CutTurns(text string) (name string, turns bool) { return strings.CutSuffix(text, ":"+runTurns) }
+
+// Claims reports whether the route takes claims, so that requests must not bypass it.
+func (r *Route) Claims() bool { return r.Mode == ModeEnforce && !r.TakesTurns }
+
+// turnsPreset returns the parts of a preset that a route with run: turns uses. p may be nil.
+func turnsPreset(p *provider.Preset) *provider.Preset {
+	if p == nil {
+		return nil
+	}
+	return &provider.Preset{Name: p.Name, Title: p.Title, File: p.File, Lock: p.Lock, SenderTimeout: p.SenderTimeout}
+}
+
+// turnsMethods are the default methods of a route with run: turns. Some senders call back by GET.
+var turnsMethods = []string{"POST", "GET", "PUT", "PATCH", "DELETE"}
+
+// checkTurns rejects the settings that contradict run: turns.
+func (l *loader) checkTurns(field string, spec routeSpec) {
+	reject := func(reason string, names ...string) {
+		for _, name := range names {
+			if s, _ := findSetting(&spec, name); spec.has(s) {
+				l.errorf(field+"."+name, "cannot be combined with run: turns, which %s; remove one of them", reason)
+			}
+		}
+	}
+	const noVerifying = "leaves verification to the app"
+	reject(noVerifying, "secrets", "params", "test_key")
+	if spec.Verify.Value != "none" {
+		reject(noVerifying, "verify")
+	}
+	reject("uses no event keys", "key", "each", "secondary_key", "caller")
+	if value(spec.Mode) == inboxMode {
+		reject("stores nothing", "mode")
+	}
+	if spec.Agent.On() {
+		reject("has no events to record", "agent")
+	}
+}
+
+// compileTurns compiles the lock rules of a route with run: turns. They are the route's own, or
+// else the preset's. There may be none.
+func (l *loader) compileTurns(c *Config, field string, spec routeSpec, r *Route) {
+	ordering := &Ordering{Latest: true}
+	rules := spec.lock.rules
+	var events *keyextract.Rules
+	if len(rules) == 0 && r.Preset != nil {
+		ordering.FromPreset = true
+		rules = lockRulesOf(r.Preset)
+		// If the provider sends batches, its lock rules are relative to each event.
+		events, _ = keyextract.Compile(l.preset(field, spec).KeySpec()) // nil if it has no key rule
+	}
+	ordering.Lock, ordering.Kinds = l.compileLock(c, field+".lock", rules, r.defaultKind(), events)
+	l.setLockDefaults(r, ordering.Kinds, false)
+	for _, kind := range ordering.Kinds {
+		kind.Reject = false
+	}
+	r.Ordering = ordering
+}
+
+// setIdentical sets r.Identical if the route's requests may have to take turns without a claim.
+func (l *loader) setIdentical(c *Config, r *Route) {
+	if !r.TakesTurns && r.MaxDailyEvents == 0 {
+		return
+	}
+	kinds := []*ObjectKind{c.kind(ObjectKind{Name: r.defaultKind(), Wait: defaultLockWait})}
+	l.setLockDefaults(r, kinds, false)
+	r.Identical = kinds[0]
+	r.Identical.Reject = false
+}
+
+// kinds returns the kinds of object that the route can lock.
+func (r *Route) kinds() []*ObjectKind {
+	kinds := slices.Clip(value(r.Ordering).Kinds)
+	if r.Identical != nil {
+		kinds = append(kinds, r.Identical)
+	}
+	return kinds
+}
+
+// unverifiedSuffix is added to the name of a kind of object by separateTurns. The names in a
+// configuration cannot contain a dot.
+const unverifiedSuffix = ".unverified"
+
+// separateTurns gives each route with run: turns its own locks for the kinds of object that a
+// verified route also locks. Anyone can send it requests, which must not delay verified events.
+func (l *loader) separateTurns(c *Config) {
+	verified := map[string]string{} // the name of a route, by the name of a kind that it locks
+	for _, r := range c.Routes {
+		for _, kind := range r.kinds() {
+			if r.Verifier != nil {
+				verified[kind.Name] = r.Name
+			}
+		}
+	}
+	for _, r := range c.Routes {
+		if !r.TakesTurns {
+			continue
+		}
+		for _, kind := range r.kinds() {
+			other, shared := verified[kind.Name]
+			if !shared {
+				continue
+			}
+			if kind.Name != r.defaultKind() {
+				l.warn("routes."+r.Name+".lock", "does not share the lock on %s with route %s, because unverified requests could then block verified ones", kind.Name, other)
+			}
+			kind.Name += unverifiedSuffix // setLockDefaults has given the route its own copy
+			c.kind(*kind)
+		}
+	}
+}
+
+// completeDailyEvents applies max_daily_events, which only a route without verification needs.
+func (l *loader) completeDailyEvents(field string, spec routeSpec, r *Route) {
+	var conflict string
+	switch {
+	case r.MaxDailyEvents == 0:
+		return
+	case r.Verifier != nil:
+		conflict = "is only for routes that verify nothing"
+	case runsLatest(spec, r.Preset):
+		conflict = "is only for routes with an event key"
+	case r.Batches, r.HasSecondaryKey:
+		conflict = "cannot be combined with each or secondary_key"
+	default:
+		return
+	}
+	r.MaxDailyEvents = 0
+	if spec.Given["max_daily_events"] {
+		l.errorf(field+".max_daily_events", "%s; remove it", conflict)
+	}
+}

@@ -1,0 +1,90 @@
+package quota_test
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/memlock"
+	"oncegate/lock/quota"
+)
+
+const retention = 35 * 24 * time.Hour
+
+func event(id any, size int) quota.Request {
+	return quota.Request{Key: lock.KeyOf("shop", "ipn", fmt.Sprint(id)), Size: size, Limit: 3, Retention: retention}
+}
+
+func newCounter(s lock.Store) *quota.Counter { return quota.New(lock.NewClient(s, time.Minute)) }
+
+func want(t *testing.T, c *quota.Counter, req quota.Request, want error) {
+	t.Helper()
+	if err := c.Take(req); !errors.Is(err, want) {
+		t.Errorf("Take returned %v, want %v", err, want)
+	}
+}
+
+func TestReplicasShareOneQuota(t *testing.T) {
+	s := memlock.New()
+	replicas := []*quota.Counter{newCounter(s), newCounter(s)}
+	var admitted atomic.Int64
+	var wg sync.WaitGroup
+	for i := range 50 {
+		wg.Go(func() {
+			if replicas[i%2].Take(event(i, 100)) == nil {
+				admitted.Add(1)
+			}
+		})
+	}
+	wg.Wait()
+	if n := admitted.Load(); n != 3 {
+		t.Errorf("%d events were admitted, want 3", n)
+	}
+}
+
+func TestCopiesCountOnce(t *testing.T) {
+	c := newCounter(memlock.New())
+	for i := range 30 {
+		want(t, c, event(i%3, 100), nil)
+	}
+}
+
+func TestLargeRequestCountsAsSeveral(t *testing.T) {
+	c := newCounter(memlock.New())
+	want(t, c, event("huge", 1<<20), quota.ErrUsedUp)
+	want(t, c, event("large", quota.Unit+1), nil)
+	want(t, c, event("small", 100), nil)
+	want(t, c, event("another", 100), quota.ErrUsedUp)
+}
+
+func TestQuotaReturnsADayAfterItsFirstEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCounter(memlock.New())
+		for i := range 3 {
+			want(t, c, event(i, 100), nil)
+			time.Sleep(7 * time.Hour)
+		}
+		want(t, c, event("late", 100), quota.ErrUsedUp)
+		time.Sleep(3*time.Hour + time.Second)
+		want(t, c, event("late", 100), nil)
+	})
+}
+
+func TestRetriesCannotKeepAClaimForever(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := memlock.New()
+		failing := event("failing", 100)
+		claim := lock.Record{Key: failing.Key, State: lock.StateReleased, Retain: 2 * retention}
+		if _, err := lock.NewClient(s, time.Minute).Replace(t.Context(), lock.None, claim); err != nil {
+			t.Fatal(err)
+		}
+		want(t, newCounter(s), failing, nil)
+		time.Sleep(retention + time.Second)
+		want(t, newCounter(s), failing, quota.ErrUsedUp)
+	})
+}

@@ -1,0 +1,162 @@
+package proxy
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/keyextract"
+	"oncegate/lock/object"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/httpserver"
+	"oncegate/transport/inflight"
+)
+
+// A request that takes turns is passed through like a page, so nothing about its method, size or
+// content can make oncegate reject it. It only waits for its object locks first.
+
+// The reasons for which a request cannot name its objects.
+var (
+	errBodyUnread = errors.New("the body is incomplete, exceeds max_body or does not fit in memory")
+	errNoObject   = errors.New("no lock rule found an object")
+)
+
+// takesTurn reports whether a request on a route with run: turns waits for its turn. A visit to
+// the route's bare URL does not, because it carries no data and may be an ordinary page.
+func takesTurn(r *config.Route, h requestMeta) bool {
+	if !slices.Contains(r.Methods, h.method) {
+		return false
+	}
+	if !isPageView(h) {
+		return true
+	}
+	own := r.Pattern.URLForm()
+	bare := !r.Pattern.Prefix && own.Accepts(h.target, nil)
+	return !bare && !r.AlsoPage
+}
+
+// takeTurn handles a delivery on an enforced route with run: turns.
+func (x *exchange) takeTurn(ctx context.Context) {
+	if !x.countUnauthenticated() {
+		x.reject(inflight.ErrOverload) // as any page would be
+		return
+	}
+	defer x.releaseCapacity()
+	x.w.Timeout = x.h.pageTimeout
+
+	memory := spareMemory{limiter: x.h.limiter}
+	defer memory.release()
+	body, whole := x.peek(&memory)
+	if !whole {
+		x.missTurn(errBodyUnread)
+		x.forwardAsIs(ctx, x.req.Body, outcome.Fresh)
+		return
+	}
+	d := delivery.Of(x.req, body, x.arrived, x.remote)
+	d.Grow = memory.grow
+	x.forwardInTurn(ctx, d, x.objectsOf(d), outcome.Fresh)
+}
+
+// peek reads the body if it is small enough, and leaves it readable. It keeps the connection's
+// own error for the reverse proxy to report.
+func (x *exchange) peek(memory *spareMemory) (body []byte, whole bool) {
+	switch {
+	case x.req.ContentLength == 0:
+		return nil, true
+	case x.req.ContentLength > x.route.MaxBody:
+		return nil, false
+	}
+	defer httpserver.NewPacedBody(x.w, x.req, x.h.uploadTimeout).End()
+	body = peekBody(x.req, func(read []byte) bool {
+		return int64(len(read)) <= x.route.MaxBody && memory.grow(int64(cap(read))-memory.reserved) == nil
+	})
+	return body, body != nil
+}
+
+// objectsOf returns the objects that the route's lock rules find in d, or nil.
+func (x *exchange) objectsOf(d *delivery.Delivery) *config.ObjectSet {
+	rules := x.route.Ordering
+	if rules.Lock == nil {
+		return nil
+	}
+	doc := keyextract.Parse(d)
+	objects, err := rules.Read(doc)
+	switch {
+	case err != nil:
+		x.missTurn(err)
+	case len(objects.Objects) > 0:
+	case !rules.FromPreset || rules.Lock.Malformed(doc):
+		// A preset's rules leave out the types of event that need no lock.
+		x.missTurn(errNoObject)
+	}
+	return objects
+}
+
+// forwardOverQuota handles a new event on a route that has reached max_daily_events.
+func (x *exchange) forwardOverQuota(ctx context.Context, reason error) {
+	x.report.OverQuota = true
+	x.report.Detail = reason.Error()
+	x.forwardInTurn(ctx, x.request.Delivery, x.inspection.order, outcome.Unclaimed)
+}
+
+// forwardInTurn passes d to the app once it has the locks on its objects, or has waited long
+// enough. If it has no objects, it takes turns with identical requests.
+func (x *exchange) forwardInTurn(ctx context.Context, d *delivery.Delivery, objects *config.ObjectSet, result outcome.Result) {
+	r := x.route
+	if objects == nil || len(objects.Objects) == 0 {
+		objects = &config.ObjectSet{Objects: []config.Object{{Kind: r.Identical, Key: digestOf(d)}}}
+	}
+	began := time.Now()
+	turn := x.h.engine.Locker().AwaitTurn(&object.Notification{Namespace: r.Namespace, Scope: r.Scope, Locks: objects.Locks(), Policy: r.Policy})
+	x.report.Waited = time.Since(began)
+	if turn.Missed != nil {
+		x.missTurn(turn.Missed)
+	}
+	defer func() { // also runs if a broken response aborts the handler
+		x.report.Upstream = time.Since(began) - x.report.Waited
+		turn.End(x.report.Error == outcome.ErrorTimeout || x.report.Status == http.StatusGatewayTimeout)
+	}()
+	// The app alone would already have the request, so send it even if the sender has left.
+	x.forwardAsIs(r.Detach(ctx), io.NopCloser(bytes.NewReader(d.Body)), result)
+}
+
+// missTurn reports that the request may run at the same time as another one for its object.
+func (x *exchange) missTurn(reason error) {
+	x.report.MissedTurn = true
+	x.report.Detail = cmp.Or(x.report.Detail, reason.Error())
+}
+
+// digestOf returns a key that identical requests share. It ignores the headers, because senders
+// sign each retry anew.
+func digestOf(d *delivery.Delivery) string {
+	h := sha256.New()
+	fmt.Fprintf(h, "%s %s\n", d.Method, d.Target)
+	h.Write(d.Body)
+	return fmt.Sprintf("sha256-%x", h.Sum(nil))
+}
+
+// A spareMemory is one request's part of the memory for passed-through requests.
+type spareMemory struct {
+	limiter  *inflight.Limiter
+	reserved int64
+}
+
+// grow reserves n more bytes, or returns errNoSpare.
+func (m *spareMemory) grow(n int64) error {
+	if !m.limiter.Reserve(n) {
+		return errNoSpare
+	}
+	m.reserved += n
+	return nil
+}
+
+func (m *spareMemory) release() { m.limiter.Release(m.reserved) }

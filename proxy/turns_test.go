@@ -1,0 +1,233 @@
+package proxy_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"oncegate/lock"
+)
+
+// turnsRoutes has a route without a preset, one with a preset, and a verified route whose locks
+// have the same name as the second one's.
+const turnsRoutes = longTimeouts + `
+objects:
+  gateway: {wait: 1m}
+  stripe: {wait: 1m}
+routes:
+  gateway: {path: /callback, run: turns, max_body: 16KiB}
+  stripe: {path: /tenants, provider: stripe, run: turns}
+  own: {path: /stripe/webhook, provider: stripe, secrets: ` + secret + `, lock: auto}
+`
+
+func paymentEvent(id, payment string) string {
+	return fmt.Sprintf(`{"id":%q,"data":{"object":{"id":%q}}}`, id, payment)
+}
+
+func (r *fixture) request(method, target, body string) *http.Request {
+	req := r.post(target, body)
+	req.Method = method
+	return req
+}
+
+// wantConcurrent checks that the requests are all in the app at the same time.
+func (r *fixture) wantConcurrent(t *testing.T, requests ...*http.Request) {
+	t.Helper()
+	r.app.take()
+	_, release := r.app.hold(t)
+	var responses []<-chan clientResponse
+	for _, req := range requests {
+		responses = append(responses, r.sendAsync(req))
+	}
+	eventually(t, func() bool { return r.app.count() == len(requests) })
+	release()
+	allOK(t, responses...)
+}
+
+const missedTurn = `"missed_turn":true`
+
+func TestRequestsTakeTurnsAcrossReplicas(t *testing.T) {
+	onStores(t, func(t *testing.T, open func(*testing.T) store) {
+		a, s := newApp(t), open(t)
+		one, other := newFixture(t, a, s, turnsRoutes), newFixture(t, a, s, turnsRoutes)
+		wantSerialized(t, one, one.post("/callback", "id=42"), other, other.post("/callback", "id=42", "X-Signature", "new"))
+		wantSerialized(t, one, one.visit("/callback?id=42"), other, other.visit("/callback?id=42"))
+		wantSerialized(t, one, one.post("/tenants", paymentEvent("evt_1", "pi_1")), other, other.post("/tenants", paymentEvent("evt_2", "pi_1")))
+		// The preset's rules find no object in this event.
+		wantSerialized(t, one, one.post("/tenants", paymentEvent("evt_3", "cus_1")), other, other.post("/tenants", paymentEvent("evt_3", "cus_1")))
+		one.wantLogged(missedTurn, 0)
+		other.wantLogged(missedTurn, 0)
+	})
+}
+
+func TestUnrelatedRequestsDoNotTakeTurns(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
+	r.wantConcurrent(t, r.post("/callback", "id=1"), r.post("/callback", "id=2"), r.post("/callback?shop=2", "id=1"),
+		r.post("/tenants", paymentEvent("evt_1", "pi_1")), r.post("/tenants", paymentEvent("evt_2", "pi_2")))
+	r.wantConcurrent(t, r.visit("/callback"), r.visit("/callback"), r.visit("/callback/"), r.visit("/callback/"))
+}
+
+func TestTakingTurnsNeverReplaysOrRejects(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
+	large := strings.Repeat("x", 100<<10)
+	chunked := r.post("/callback", large)
+	chunked.ContentLength = -1
+	for i, c := range []struct {
+		req  *http.Request
+		body string
+	}{
+		{r.post("/callback", "id=42"), "id=42"},
+		{r.post("/callback", "id=42"), "id=42"},
+		{r.post("/callback", ""), ""},
+		{r.post("/callback", large), large},
+		{chunked, large},
+		{r.request("PROPFIND", "/callback", "x"), "x"},
+		{r.request("PUT", "/index.php/callback/?_method=GET", "x"), "x"},
+		{r.post("/tenants", "{", "Content-Encoding", "gzip"), "{"},
+		{r.post("/tenants", `{"id":1,"id":2}`, "Connection", "Content-Type"), `{"id":1,"id":2}`},
+	} {
+		got := r.send(c.req)
+		if want := fmt.Sprint("response ", i+1); got.status != 200 || got.body != want {
+			t.Errorf("request %d: got %d %.80q (%v), want 200 %q", i, got.status, got.body, got.err, want)
+		}
+		r.app.last(t).wantBody(t, c.body)
+	}
+	r.app.reply(400, "bad signature")
+	r.expect(r.post("/callback", "id=42"), 400, "failed").wantBody(t, "bad signature")
+}
+
+func TestFormMaySelectAHandlerThatTakesTurns(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "routes: {a: {path: /, match: {query: wc-api, equals: gateway}, run: turns}}")
+	r.expect(r.post("/page", "wc-api=gateway", "Content-Type", pageForm), 200, "")
+}
+
+func TestMissedTurnForwardsAndWarns(t *testing.T) {
+	t.Run("the wait ends", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), strings.ReplaceAll(turnsRoutes, "wait: 1m", "wait: 1ms, on_timeout: reject"))
+		r.wantConcurrent(t, r.post("/tenants", paymentEvent("evt_1", "pi_1")), r.post("/tenants", paymentEvent("evt_2", "pi_1")))
+		r.wantLogged(missedTurn, 1)
+	})
+	for name, outage := range map[string]func(context.Context, []lock.Change) error{"the store is down": connRefused, "the store hangs": dropped} {
+		t.Run(name, func(t *testing.T) {
+			s := &faultyStore{store: newMem()}
+			r := newFixture(t, newApp(t), s, "store_timeout: 50ms\nroutes: {a: {path: /callback, run: turns}}")
+			s.fail(outage)
+			defer s.fail(nil)
+			r.expect(r.post("/callback", "id=42"), 200, "fresh")
+			r.wantLogged(missedTurn, 1)
+		})
+	}
+	for _, c := range []struct{ name, route, body string }{
+		{"the body is malformed", "provider: stripe", `{"data":`},
+		{"the body is too large", "max_body: 4", "id=42"},
+		{"the route's own rule finds nothing", "lock: {key: {json: /order}}", `{}`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newFixture(t, newApp(t), newMem(), "routes: {a: {path: /callback, run: turns, "+c.route+"}}")
+			r.expect(r.post("/callback", c.body), 200, "fresh")
+			r.wantLogged(missedTurn, 1)
+		})
+	}
+}
+
+func TestTurnOutlastsItsSender(t *testing.T) {
+	a, s := newApp(t), newMem()
+	r, other := newFixture(t, a, s, turnsRoutes), newFixture(t, a, s, turnsRoutes)
+	arrived, release := r.app.hold(t)
+	ctx, hangUp := context.WithCancel(t.Context())
+	running := r.sendAsync(r.post("/callback", "id=42").WithContext(ctx))
+	<-arrived
+	waiting := other.sendAsync(other.post("/callback", "id=42").WithContext(ctx))
+	other.awaitPolling()
+	hangUp()
+	<-running
+	<-waiting
+	other.awaitPolling()
+	r.wantHits(1)
+	release()
+	eventually(t, func() bool { return r.app.count() == 2 })
+}
+
+func TestStrangerFloodsOneObject(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
+	stall, endFlood := context.WithCancel(t.Context())
+	defer endFlood()
+	r.app.handle(func(_ http.ResponseWriter, req *http.Request) {
+		if req.Header.Get("X-Stranger") != "" {
+			<-stall.Done()
+		}
+	})
+	const flood, inLine = 200, 64
+	var forgeries []<-chan clientResponse
+	for range flood {
+		forgeries = append(forgeries, r.sendAsync(r.post("/tenants", paymentEvent("evt_x", "pi_1"), "X-Stranger", "1")))
+	}
+	eventually(t, func() bool { return r.app.count() == flood-inLine })
+
+	// The flood still holds the lock on pi_1, for which a request could wait a minute.
+	r.expect(r.stripe(paymentEvent("evt_1", "pi_1")), 200, "fresh")
+	if n := r.unlocked.Load(); n != 0 {
+		t.Errorf("%d verified events ran without their lock", n)
+	}
+	r.expect(r.post("/tenants", paymentEvent("evt_2", "pi_1")), 200, "fresh")
+	r.expect(r.visit("/"), 200, "")
+	other := newFixture(t, r.app, r.store, turnsRoutes)
+	wantSerialized(t, r, r.post("/tenants", paymentEvent("evt_3", "pi_2")), other, other.post("/tenants", paymentEvent("evt_4", "pi_2")))
+	if n := r.records(); n > 5 {
+		t.Errorf("the store has %d records, want only the verified event and a few locks", n)
+	}
+	endFlood()
+	allOK(t, forgeries...)
+}
+
+const ipnRoute = longTimeouts + "objects: {paypal-ipn: {wait: 1m}}\nroutes: {ipn: {path: /ipn, provider: paypal-ipn, lock: auto, max_daily_events: 3}}"
+
+func (r *fixture) ipn(payment, signature string) *http.Request {
+	return r.post("/ipn", "txn_id="+payment+"&verify_sign="+signature, "Content-Type", pageForm)
+}
+
+func (r *fixture) claims(scope string) []lock.Record {
+	r.t.Helper()
+	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Scope: scope}, lock.Cursor{}, 1000)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return list
+}
+
+func TestEventsBeyondTheDailyLimitOnlyTakeTurns(t *testing.T) {
+	onStores(t, func(t *testing.T, open func(*testing.T) store) {
+		a, s := newApp(t), open(t)
+		one, other := newFixture(t, a, s, ipnRoute), newFixture(t, a, s, ipnRoute)
+		one.expect(one.ipn("T1", "real"), 200, "fresh")
+		for i := range 20 {
+			other.send(other.ipn("T1", fmt.Sprint("guess", i)))
+		}
+		if n := len(one.claims("ipn")); n != 3 {
+			t.Errorf("the store has %d claims, want 3", n)
+		}
+		one.expect(one.ipn("T1", "real"), 200, "replay")
+		one.expect(one.ipn("T2", "real"), 200, "unclaimed")
+		a.last(t).wantBody(t, "txn_id=T2&verify_sign=real")
+		wantSerialized(t, one, one.ipn("T3", "pending"), other, other.ipn("T3", "completed"))
+	})
+}
+
+func TestForgeryThatFailsLeavesNothingForever(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), ipnRoute)
+	r.app.reply(500, "PayPal IPN Request Failure")
+	r.expect(r.ipn("T1", "guess"), 500, "failed")
+	if claim := r.claim("ipn"); !claim.Expires() || claim.Request != nil {
+		t.Errorf("the claim is %s with a request of %d bytes, want one that expires and has none", claim.State, len(claim.Request))
+	}
+}
+
+func TestPageInResponseToAForgeryIsNotStored(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), ipnRoute)
+	page := strings.Repeat("x", 100<<10)
+	r.app.reply(200, page)
+	r.expect(r.ipn("T1", "guess"), 200, "fresh").wantBody(t, page)
+	r.expect(r.ipn("T1", "guess"), 200, "replay").wantBody(t, "")
+}
