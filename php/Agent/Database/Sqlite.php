@@ -13,10 +13,11 @@ final class Sqlite extends Database
     private const SQLITE_BUSY = 5;
     private const SQLITE_CONSTRAINT = 19;
 
-    /** See checkLongTransactions(). */
+    /** Ignores $idleSeconds, because SQLite has no idle timeout. */
     public function begin(int $idleSeconds): void
     {
-        throw new Unsupported('a handler cannot run in a transaction on SQLite');
+        $this->pdo->beginTransaction();
+        $this->pdo->exec('SAVEPOINT oncegate');
     }
 
     public function rollBack(): void
