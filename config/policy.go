@@ -27,10 +27,10 @@ type Policy struct {
 	// 0 means no limit. Failures do not count during an outage of the app: while no event
 	// succeeds, and either the app does not respond or three different events have failed.
 	//
-	// Default: `3` for the inbox and queues; no limit for other routes, for jobs and for
+	// Default: `3` for the inbox; no limit for other routes, for jobs and for
 	// unsigned routes with a `caller`
 	// Example: 10
-	MaxUnknownAttempts int `yaml:"max_unknown_attempts" range:"0 1000000"`
+	MaxUnknownAttempts int `yaml:"max_unknown_attempts" in:"top route scope" range:"0 1000000"`
 	// The longest time that the app can spend on one request or job, including time in its
 	// queue. oncegate waits this long for the response. If the connection breaks earlier,
 	// oncegate starts no other attempt of that event until this time has passed. A scope must

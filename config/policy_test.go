@@ -19,7 +19,7 @@ routes:
   inherits: {path: /a, verify: none, key: {json: /id}}
   zero: {path: /b, verify: none, key: {json: /id}, max_unknown_attempts: 0, wait: 0s, app_limit: 0s}
 queues:
-  enrol: {sqs: {url: "https://sqs.eu-west-1.amazonaws.com/1/enrol"}, path: /enrol, max_unknown_attempts: 0}
+  enrol: {sqs: {url: "https://sqs.eu-west-1.amazonaws.com/1/enrol"}, path: /enrol}
 scopes:
   jobs: {app_limit: 1h, agent: transaction}
   jobs/Zero: {agent: off, max_unknown_attempts: 0}

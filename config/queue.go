@@ -65,14 +65,16 @@ type queueSpec struct {
 	// Default: `8`
 	// Example: 32
 	Concurrency *int `yaml:"concurrency" range:"1 1024"`
-	// The number of failed attempts after which a message becomes a dead letter. An SQS
-	// redrive policy takes precedence.
+	// The number of failed attempts after which a message becomes a dead letter. Failures do
+	// not count while the circuit breaker is open or the app is down, so a message can have more
+	// attempts than this. An SQS redrive policy takes precedence.
 	//
 	// Default: `10`
 	// Example: 5
 	Tries *int `yaml:"tries" range:"1 1000"`
 	// The delay after the first failed attempt. It doubles after each failure, up to one
-	// minute. A delay of more than one minute stays constant.
+	// minute. A delay of more than one minute stays constant. On an SQS queue with a redrive
+	// policy, a failure that counts waits for the queue's visibility timeout instead.
 	//
 	// Default: `1s`
 	// Example: 5s
@@ -107,8 +109,9 @@ type Consumer struct {
 	RabbitMQ *RabbitMQ
 
 	KeyedByMessageID   bool
+	HasDefaultScope    bool
 	Concurrency, Tries int
-	Backoff, ParkAfter time.Duration
+	Backoff            time.Duration
 	// Visibility is how long the broker hides a received message from other consumers,
 	// unless the consumer extends that time.
 	Visibility time.Duration
@@ -146,6 +149,7 @@ func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 		l.queueConsumer(c, field, spec, q)
 		l.queueRequest(c, field, spec, q)
 		if l.compileBroker(field, q) {
+			q.HasDefaultScope = spec.Scope == nil
 			q.Scope = or(spec.Scope, q.Scope)
 			l.checkQueueScope(c, field, q, queues)
 			l.checkQueueAgent(field, q)
@@ -159,10 +163,6 @@ func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 // queueWait is how long a duplicate message waits for the running attempt at its event. It
 // is short because the waiting message counts toward the queue's concurrency limit.
 const queueWait = 500 * time.Millisecond
-
-// parkAfter is how long after its first attempt an unfinished message is moved to the inbox,
-// so that it no longer blocks the queue.
-const parkAfter = 10 * time.Minute
 
 // queueDefaults take precedence over the top level. A message that cannot be claimed is never
 // forwarded, because the broker can keep it. Little of the app's response is stored, because
@@ -191,7 +191,8 @@ func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue
 	}
 	rules := l.compileRules(field, route, nil, q.Route)
 	q.completePolicy(route, policy.Given)
-	l.setUnknownRules(policy, q.Route, true)
+	l.setUnknownRules(policy, q.Route, false)
+	q.MaxUnknownAttempts = 0 // tries is the only limit, even if the top level has another
 	l.checkCustomKey(field, rules, q.Route)
 	l.checkRoute(c, field+".", q.Route, policy.Given)
 }
@@ -200,12 +201,11 @@ func (l *loader) queueConsumer(c *Config, field string, spec queueSpec, q *Queue
 	q.Consumer = Consumer{
 		Kafka: spec.Kafka, SQS: spec.SQS, RabbitMQ: spec.RabbitMQ, KeyedByMessageID: q.KeyedByMessageID,
 		Concurrency: or(spec.Concurrency, 8), Tries: or(spec.Tries, 10),
-		Backoff: or(spec.Backoff, time.Second), ParkAfter: parkAfter, Visibility: q.Lease,
+		Backoff: or(spec.Backoff, time.Second), Visibility: q.Lease,
 	}
 	l.compileInbox(field, &inboxSpec{UnblockAfter: spec.UnblockAfter}, q.Route)
-	if q.Backoff < time.Second {
-		q.Inbox.Schedule.LastPause = 0 // the operator has asked for fast retries
-	}
+	q.Inbox.Schedule.MaxTries = q.Tries
+	q.Inbox.Schedule.MaxAge = 0
 	q.Inbox.Concurrency = min(q.Inbox.Concurrency, q.Concurrency)
 	l.checkDurable(c, field)
 	if !c.Store.accepts("retention") {

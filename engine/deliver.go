@@ -84,9 +84,6 @@ func (e *Engine) Deliver(ctx context.Context, req *Request) Result {
 	attempt, result := req.Claim.claim(ctx, j)
 	if attempt != nil {
 		result = j.run(ctx, e.locker.Guard(attempt, j.objectLocks()))
-		if req.Report.State == lock.StateUnknown {
-			result.MinPause = req.Route.WorkerPolicy.MinPause(new(attempt.Record()))
-		}
 	}
 	result.AppStatus = req.Report.AppStatus
 	result.State = req.Report.State

@@ -133,8 +133,15 @@ func (e *Engine) Subscribe(f func(*Table)) {
 // Table returns the current Table. A delivery should use one Table from start to end.
 func (e *Engine) Table() *Table { return e.table.Load() }
 
-// EveryEventFails calls [lock.Gate.EveryEventFails] for the route's scope.
-func (e *Engine) EveryEventFails(r *Route) bool { return e.gate.EveryEventFails(r.Scope) }
+// ReadClaim returns the claim on one of a route's events. It waits for at most the store timeout.
+func (e *Engine) ReadClaim(r *Route, key string) (lock.Record, error) {
+	client := e.gate.Client()
+	records, err := client.Read(client.Deadline(), []lock.Key{r.ClaimKey(key)})
+	if err != nil {
+		return lock.Record{}, err
+	}
+	return records[0], nil
+}
 
 // Store returns the client with which the Engine calls the store.
 func (e *Engine) Store() *lock.Client { return e.gate.Client() }

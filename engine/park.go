@@ -24,10 +24,17 @@ type Park struct {
 	// Rejected means that the message has no usable key, or has another event's key.
 	// It is then stored as a dead letter under a placeholder key.
 	Rejected bool
+	// Exhausted means that the message has no tries left. It is then stored as a dead letter. Like
+	// one at the broker, it does not block its object.
+	Exhausted bool
 }
 
 func (p Park) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
-	o := inbox.AcceptOptions{Object: p.Object, Full: j.engine.inbox.Full(j.Route.Scope), Workers: j.Route.WorkerPolicy}
+	o := inbox.AcceptOptions{Object: p.Object, Full: j.engine.inbox.Full(j.Route.Scope)}
+	if p.Exhausted {
+		o.Object = ""
+		o.Exhausted = true
+	}
 	if p.Rejected {
 		j.Values.Keys = []string{placeholderKey(j.Delivery)}
 		o.Object = ""

@@ -42,8 +42,6 @@ type Result struct {
 	// State is the state in which an unsuccessful attempt left the claim, such as released,
 	// unknown or dead. It is StateNone if no attempt failed.
 	State lock.State
-	// MinPause is how long the inbox would wait at least before the next attempt, or 0.
-	MinPause time.Duration
 }
 
 // Reject returns the Result for a delivery that failed with err.

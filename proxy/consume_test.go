@@ -48,19 +48,21 @@ func TestMessageVerdicts(t *testing.T) {
 		w.Header().Set("Retry-After", "7")
 		w.WriteHeader(http.StatusTooManyRequests)
 	})
-	if got := r.consumes(`{"id":"b"}`, consume.Deferred); got.RetryAfter != 7*time.Second {
+	if got := r.consumes(`{"id":"b"}`, consume.Failed); got.RetryAfter != 7*time.Second {
 		t.Errorf("RetryAfter = %v, want 7s", got.RetryAfter)
 	}
 	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "1")
 		w.WriteHeader(http.StatusServiceUnavailable)
 	})
-	r.consumes(`{"id":"b"}`, consume.Deferred)
+	if !r.consumes(`{"id":"b"}`, consume.Failed).Unavailable {
+		t.Error("a 503 does not suggest an outage")
+	}
 	r.app.reply(500, "")
 	r.consumes(`{"id":"b"}`, consume.Unknown)
 	r.consumes(`{"id":"b"}`, consume.Held)
 	for _, want := range []bool{true, false} {
-		if stored, err := r.messages.Park(t.Context(), messageOf(`{"id":"b"}`), false); stored != want || err != nil {
+		if stored, err := r.messages.Park(t.Context(), messageOf(`{"id":"b"}`), consume.Held); stored != want || err != nil {
 			t.Errorf("stored: %t, %v", stored, err)
 		}
 	}
@@ -68,30 +70,54 @@ func TestMessageVerdicts(t *testing.T) {
 	r.wantHits(5)
 }
 
-// With few messages, a short outage of the app would otherwise use up all attempts within seconds.
-func TestLastAttemptOfMessageWaitsInTheInbox(t *testing.T) {
-	const body = `{"id":"a"}`
-	r := newQueueFixture(t, newMem(), "20s", jsonID+", on_unknown: retry")
+func TestFailingMessageIsNeverHeldByDefault(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, newApp(t), newMem(), "max_unknown_attempts: 2"+acmeRoute(jsonID)+
+		"\nqueues:\n  enrol: {sqs: {url: 'http://sqs/1/enrol'}, path: /enrol, scope: enrol, "+jsonID+"}")
 	r.app.reply(500, "")
-	for i, want := range []bool{false, true} {
-		if got := r.consumes(body, consume.Failed).MustPause; got != want {
-			t.Errorf("attempt %d: MustPause = %t, want %t", i+1, got, want)
-		}
+	for range 10 {
+		r.consumes(`{"id":"a"}`, consume.Failed)
 	}
-	if _, err := r.messages.Park(t.Context(), messageOf(body), false); err != nil {
-		t.Fatal(err)
-	}
-	if due := r.claim("enrol").Schedule.Due; due < 10*time.Minute || due > 12*time.Minute {
-		t.Errorf("the last attempt is due in %v, want 12m", due)
+	r.wantHits(10)
+}
+
+func TestMessageWithoutTriesIsParkedAsDeadLetter(t *testing.T) {
+	for _, status := range []int{422, 500} {
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			r, m := newQueueFixture(t, newMem(), "20s", jsonID), messageOf(`{"id":"a"}`)
+			r.app.reply(status, "")
+			r.consumes(`{"id":"a"}`, consume.Failed)
+			m.Object = "customer"
+			if _, err := r.messages.Park(t.Context(), m, consume.Failed); err != nil {
+				t.Fatal(err)
+			}
+			if got := r.claim("enrol").State; got != lock.StateDead {
+				t.Errorf("the claim is %v, want dead", got)
+			}
+			if !r.messages.NoneParked("enrol", []string{"customer"}) {
+				t.Error("the dead letter blocks its object")
+			}
+		})
 	}
 }
 
-func TestShortBackoffAlsoAppliesToLastAttempt(t *testing.T) {
-	r := newQueueFixture(t, newMem(), "20s", jsonID+", on_unknown: retry, backoff: 20ms")
+func TestParkedMessageKeepsItsTries(t *testing.T) {
+	r := newQueueFixture(t, newMem(), "20s", jsonID+", tries: 1")
 	r.app.reply(500, "")
-	r.consumes(`{"id":"a"}`, consume.Failed)
-	if r.consumes(`{"id":"a"}`, consume.Failed).MustPause {
-		t.Error("MustPause = true, want false")
+	if _, err := r.messages.Park(t.Context(), messageOf(`{"id":"a"}`), consume.Held); err != nil {
+		t.Fatal(err)
+	}
+	r.inbox.Start()
+	testenv.Eventually(t, "the message is a dead letter", func() bool { return r.claim("enrol").State == lock.StateDead })
+	r.wantHits(1)
+}
+
+func TestInspectFindsHeldMessage(t *testing.T) {
+	r, m := newQueueFixture(t, newMem(), "20s", jsonID+", on_unknown: hold"), messageOf(`{"id":"a"}`)
+	r.app.reply(500, "")
+	r.messages.Consume(t.Context(), m)
+	if got := r.messages.Inspect(t.Context(), m); got != consume.Held {
+		t.Errorf("Inspect = %d, want Held", got)
 	}
 }
 
@@ -132,7 +158,7 @@ func TestMessageThatIsParkedIsFoundAmongMany(t *testing.T) {
 	r.app.reply(500, "")
 	r.consumes(`{"id":"a"}`, consume.Unknown)
 	m.Object = "parked"
-	if _, err := r.messages.Park(t.Context(), m, false); err != nil {
+	if _, err := r.messages.Park(t.Context(), m, consume.Held); err != nil {
 		t.Fatal(err)
 	}
 	for last, want := range map[string]bool{"parked": false, "other": true} {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -142,19 +141,6 @@ func TestErrorsDoNotCountWhileEveryEventFails(t *testing.T) {
 			r.becomes("acme", key, lock.StateDone)
 		}
 	})
-	t.Run("broker messages keep their tries", func(t *testing.T) {
-		r := newQueueFixture(t, newMem(), "20s", jsonID)
-		r.app.reply(500, "")
-		r.consumes(body("b"), consume.Failed)
-		r.consumes(body("c"), consume.Failed)
-		for _, key := range slices.Repeat(keys, 5) {
-			r.consumes(body(key), consume.Deferred)
-		}
-		r.app.handle(nil)
-		for _, key := range keys {
-			r.consumes(body(key), consume.Done)
-		}
-	})
 	t.Run("several bad events are held if others succeed", func(t *testing.T) {
 		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_unknown_attempts: 2"))
 		for round, failing := range [][]string{keys, keys, {"c"}} { // at first, c looks like an outage
@@ -184,15 +170,6 @@ func TestGatewayErrorsCountOnlyWhileOtherEventsSucceed(t *testing.T) {
 		eventually(t, func() bool { return r.app.count() > 4 })
 		r.app.handle(nil)
 		r.becomes("acme", "e", lock.StateDone)
-	})
-	t.Run("an outage uses up no tries of a broker message", func(t *testing.T) {
-		r := newQueueFixture(t, newMem(), "20s", jsonID+", app_limit: 0s")
-		for _, status := range []int{502, 503, 504, 502} {
-			r.app.reply(status, "")
-			r.consumes(body, consume.Deferred)
-		}
-		r.app.handle(nil)
-		r.consumes(body, consume.Done)
 	})
 	t.Run("an event that kills its worker is held", func(t *testing.T) {
 		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_unknown_attempts: 3"))

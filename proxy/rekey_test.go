@@ -19,7 +19,7 @@ func (r *fixture) retryRejected(bodies ...string) (keys []string) {
 	for _, body := range bodies {
 		m := messageOf(body)
 		m.Delivery.Header.Del(delivery.MessageHeader)
-		if stored, err := r.messages.Park(r.t.Context(), m, true); !stored {
+		if stored, err := r.messages.Park(r.t.Context(), m, consume.Invalid); !stored {
 			r.t.Fatalf("Park did not store %s: %v", body, err)
 		}
 	}

@@ -54,7 +54,7 @@ func problemLink(p health.Problem) *navLink {
 		return &navLink{Label: "View rejections", Path: link("/rejected", "route", p.Route)}
 	case health.KindInbox, health.KindInboxFull:
 		return &navLink{Label: "View inbox", Path: "/inbox"}
-	case health.KindQueue:
+	case health.KindQueue, health.KindDeadLetters, health.KindDeleted:
 		return &navLink{Label: "View queues", Path: "/queues"}
 	}
 	return nil

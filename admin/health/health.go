@@ -52,36 +52,38 @@ type Kind string
 
 // The kinds of problem.
 const (
-	KindStopped    Kind = "stopped"    // oncegate is not running
-	KindStore      Kind = "store"      // the store is unreachable or unsafe
-	KindEphemeral  Kind = "ephemeral"  // a deploy erases the store
-	KindUnshared   Kind = "unshared"   // the site's replicas use different stores
-	KindRefused    Kind = "refused"    // oncegate claims no events until a person acts
-	KindBypassed   Kind = "bypassed"   // requests reach the app without passing through oncegate
-	KindPublicURL  Kind = "public_url" // requests to the route's public URL do not arrive, or lose their headers
-	KindSignatures Kind = "signatures" // signatures fail, and none is valid
-	KindUnverified Kind = "unverified" // deliveries that could have come from anyone were rejected
-	KindRejected   Kind = "rejected"   // verified deliveries are rejected
-	KindApp        Kind = "app"        // the app is unreachable
-	KindErrors     Kind = "errors"     // events keep failing
-	KindLost       Kind = "lost"       // events failed without a claim, so they must be resent
-	KindAgent      Kind = "agent"      // the PHP agent is missing or cannot work
-	KindHeld       Kind = "held"       // events are held
-	KindDead       Kind = "dead"       // the inbox has dead letters
-	KindInbox      Kind = "inbox"      // the inbox is paused, behind or not being delivered
-	KindInboxFull  Kind = "inbox_full" // the inbox is nearly full
-	KindQueue      Kind = "queue"      // the queue is not being consumed
-	KindRetries    Kind = "retries"    // unfinished events are waiting for a retry
-	KindReruns     Kind = "reruns"     // events ran again after an unknown outcome
-	KindException  Kind = "exception"  // the app responded with a success after an exception
-	KindSwallowed  Kind = "swallowed"  // the app responded with a success after a call or a mail failed
-	KindMismatch   Kind = "mismatch"   // a duplicate had a different body
-	KindUnlocked   Kind = "unlocked"   // an event stopped waiting for its object lock
-	KindUnclaimed  Kind = "unclaimed"  // a delivery or job ran without a claim
-	KindReplicas   Kind = "replicas"   // a replica went missing or has unsaved results
-	KindNotReady   Kind = "not_ready"  // enforce mode would reject deliveries that the app accepts
-	KindSiteCopy   Kind = "site_copy"  // the copy of the nginx site that serves webhooks is out of date
-	KindNotify     Kind = "notify"     // a notification channel is failing, or none is configured
+	KindStopped     Kind = "stopped"      // oncegate is not running
+	KindStore       Kind = "store"        // the store is unreachable or unsafe
+	KindEphemeral   Kind = "ephemeral"    // a deploy erases the store
+	KindUnshared    Kind = "unshared"     // the site's replicas use different stores
+	KindRefused     Kind = "refused"      // oncegate claims no events until a person acts
+	KindBypassed    Kind = "bypassed"     // requests reach the app without passing through oncegate
+	KindPublicURL   Kind = "public_url"   // requests to the route's public URL do not arrive, or lose their headers
+	KindSignatures  Kind = "signatures"   // signatures fail, and none is valid
+	KindUnverified  Kind = "unverified"   // deliveries that could have come from anyone were rejected
+	KindRejected    Kind = "rejected"     // verified deliveries are rejected
+	KindApp         Kind = "app"          // the app is unreachable
+	KindErrors      Kind = "errors"       // events keep failing
+	KindLost        Kind = "lost"         // events failed without a claim, so they must be resent
+	KindAgent       Kind = "agent"        // the PHP agent is missing or cannot work
+	KindHeld        Kind = "held"         // events are held
+	KindDead        Kind = "dead"         // the inbox has dead letters
+	KindInbox       Kind = "inbox"        // the inbox is paused, behind or not being delivered
+	KindInboxFull   Kind = "inbox_full"   // the inbox is nearly full
+	KindQueue       Kind = "queue"        // the queue is not being consumed
+	KindDeadLetters Kind = "dead_letters" // messages went to the broker's dead-letter queue
+	KindDeleted     Kind = "deleted"      // the broker deleted records that had not been read
+	KindRetries     Kind = "retries"      // unfinished events are waiting for a retry
+	KindReruns      Kind = "reruns"       // events ran again after an unknown outcome
+	KindException   Kind = "exception"    // the app responded with a success after an exception
+	KindSwallowed   Kind = "swallowed"    // the app responded with a success after a call or a mail failed
+	KindMismatch    Kind = "mismatch"     // a duplicate had a different body
+	KindUnlocked    Kind = "unlocked"     // an event stopped waiting for its object lock
+	KindUnclaimed   Kind = "unclaimed"    // a delivery or job ran without a claim
+	KindReplicas    Kind = "replicas"     // a replica went missing or has unsaved results
+	KindNotReady    Kind = "not_ready"    // enforce mode would reject deliveries that the app accepts
+	KindSiteCopy    Kind = "site_copy"    // the copy of the nginx site that serves webhooks is out of date
+	KindNotify      Kind = "notify"       // a notification channel is failing, or none is configured
 )
 
 // A Problem is either a failure, which needs an operator's attention now, or a warning, which
@@ -133,7 +135,7 @@ func (p *Problem) Lines() []string {
 // CountsEvents reports whether p is about events that still need an operator after their cause has
 // been fixed.
 func (p *Problem) CountsEvents() bool {
-	return p.Kind == KindHeld || p.Kind == KindDead || p.Kind == KindLost || p.Kind == KindReruns
+	return slices.Contains([]Kind{KindHeld, KindDead, KindLost, KindReruns, KindDeadLetters, KindDeleted}, p.Kind)
 }
 
 // Unfinished reports whether p is about events that have not finished.

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,10 +32,50 @@ func (f *Facts) queue(q *config.Queue) Route {
 		// If no replica is running, the report already says that oncegate is stopped. Do not
 		// also report that the queue has no consumer.
 		if f.Queues[i].Name == name && len(f.running()) > 0 {
-			h.Problems = append(h.Problems, QueueProblems(&f.Queues[i], f.Now)...)
+			h.Problems = append(h.Problems, f.consumers(q, &f.Queues[i])...)
 		}
 	}
 	return h
+}
+
+// consumers returns the problems of a queue's consumers. If waiting messages make no progress, there
+// is always a failure among them, whatever the cause.
+func (f *Facts) consumers(q *config.Queue, status *admin.QueueStatus) []Problem {
+	all := QueueProblems(status, f.Now)
+	reason := noProgress(q, status)
+	if reason == "" {
+		return all
+	}
+	cause := slices.IndexFunc(all, func(p Problem) bool { return p.Kind == KindQueue })
+	if cause >= 0 {
+		all[cause].Warning = false
+		return all
+	}
+	return append(all, Problem{
+		Kind: KindQueue, Reason: reason, Command: "oncegate inbox status",
+		NextStep: "Find the cause in oncegate's log. If there is none, check the broker's partitions, open transactions and other consumers.",
+	})
+}
+
+// noProgress describes why a queue is stuck, or returns "" if it is not. One idle replica proves
+// nothing, because the others may have all of the messages.
+func noProgress(q *config.Queue, status *admin.QueueStatus) string {
+	if len(status.Consumers) == 0 || status.Paused != nil { // these have their own rules
+		return ""
+	}
+	idle := admin.Seconds(status.Consumers[0].Idle)
+	var oldest time.Duration
+	for _, c := range status.Consumers {
+		idle = min(idle, admin.Seconds(c.Idle))
+		oldest = max(oldest, admin.Seconds(c.Oldest))
+	}
+	switch slowAttempt := 2 * q.AppLimit; {
+	case idle > max(deployPeriod, slowAttempt):
+		return "Messages are waiting, but none has finished for " + display.Span(idle) + "."
+	case oldest > max(farBehind, slowAttempt):
+		return "A message has been waiting for " + display.Span(oldest) + ", and may block others."
+	}
+	return ""
 }
 
 // jobs returns a job scope's state and problems. It never sets the state Failing, which
@@ -101,10 +142,12 @@ func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 		all = append(all, Problem{Kind: KindQueue, Route: q.Name, Warning: !urgent, Reason: "The queue " + text + ".", NextStep: advice + "."})
 	}
 	hosts := map[string][]string{}
-	var dead int64
+	var lastError string
 	var openFor time.Duration
 	for _, c := range q.Consumers {
-		dead += c.Dead
+		if c.State == fleet.QueueDisconnected {
+			lastError = cmp.Or(lastError, c.Error)
+		}
 		openFor = max(openFor, admin.Seconds(c.OpenFor))
 		hosts[c.State] = append(hosts[c.State], c.Host)
 	}
@@ -115,13 +158,57 @@ func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 	case len(q.Consumers) == 0:
 		add(true, "has no consumer", "Start oncegate")
 	case hosts[fleet.QueueDisconnected] != nil:
-		add(true, "cannot be reached from "+strings.Join(hosts[fleet.QueueDisconnected], ", "), "Check that the broker is running, and that the queue's address and credentials are correct")
+		add(true, "cannot be consumed on "+strings.Join(hosts[fleet.QueueDisconnected], ", ")+" ("+cmp.Or(lastError, "it is not connected")+")",
+			"Fix the cause. `oncegate check --brokers` tests the queue's address, credentials and settings")
 	case hosts[fleet.QueueBreakerOpen] != nil:
 		add(openFor >= deployPeriod, "has an open circuit breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "),
-			"Messages stay at the broker because the app or the store keeps failing, or because the queue's key rule matches no message. Find the cause in oncegate's log")
+			"Messages stay at the broker because the app or the store keeps failing, because only bad messages remain, or because the queue's key rule matches no message. Find the cause in oncegate's log")
 	}
-	if dead > 0 {
-		add(false, "has moved "+display.Count(int(dead), "message", "messages")+" to its dead-letter queue since oncegate started", "Find the cause in oncegate's log")
+	return slices.Concat(all, deadLetters(q, now), deletedUnread(q, now))
+}
+
+// manyDeadLetters is the number of dead letters in a row that suggests a fault in the app or the key
+// rule, and not in the messages.
+const manyDeadLetters = 5
+
+// deadLetters reports a queue's recent dead letters. oncegate cannot see what becomes of them at the
+// broker, so the problem ends by itself.
+func deadLetters(q *admin.QueueStatus, now time.Time) []Problem {
+	var dead, inARow int64
+	for _, c := range q.Consumers {
+		if now.Sub(c.LastDead) < warningPeriod {
+			dead += c.Dead
+			inARow += c.DeadInARow
+		}
 	}
-	return all
+	if dead == 0 {
+		return nil
+	}
+	p := Problem{
+		Kind: KindDeadLetters, Route: q.Name, Count: int(dead), Warning: true, Notify: true,
+		Reason:   "The queue has moved " + display.Count(int(dead), "message", "messages") + " to its dead-letter queue since oncegate started.",
+		NextStep: "Find the cause in oncegate's log, and fix it. Then move the dead letters back to the queue.",
+	}
+	if inARow >= manyDeadLetters {
+		p.Warning = false
+		p.Reason += " No message has succeeded since."
+	}
+	return []Problem{p}
+}
+
+func deletedUnread(q *admin.QueueStatus, now time.Time) []Problem {
+	var deleted int64
+	for _, c := range q.Consumers {
+		if now.Sub(c.LastDeleted) < warningPeriod {
+			deleted += c.Deleted
+		}
+	}
+	if deleted == 0 {
+		return nil
+	}
+	return []Problem{{
+		Kind: KindDeleted, Route: q.Name, Count: int(deleted),
+		Reason:   "The broker deleted " + display.Count(int(deleted), "record", "records") + " that the queue had not read.",
+		NextStep: "Publish the missing events again, and check the topic's retention.",
+	}}
 }

@@ -1,6 +1,7 @@
 package health_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -85,4 +86,59 @@ func TestQueuesAndJobScopesHaveStates(t *testing.T) {
 	f.Queues = []admin.QueueStatus{{Name: "orders", Consumers: []admin.Consumer{{Queue: fleet.Queue{State: fleet.QueueDisconnected}}}}}
 	f.Events.Groups = []admin.Group{{Scope: "jobs", Status: admin.StatusHeld, Sum: admin.Sum{Count: 1}}}
 	want(health.Failing)
+}
+
+// queueReport evaluates a queue that has the given consumers.
+func queueReport(q config.Queue, consumers ...fleet.Queue) *health.Report {
+	q.Route = cmp.Or(q.Route, new(config.Route))
+	q.Name = "orders"
+	status := admin.QueueStatus{Name: "orders"}
+	for _, c := range consumers {
+		c.State = cmp.Or(c.State, fleet.QueueConsuming)
+		status.Consumers = append(status.Consumers, admin.Consumer{Queue: c})
+	}
+	return health.Evaluate(&health.Facts{
+		Now: time.Now(), Config: &config.Config{Queues: []*config.Queue{&q}}, Queues: []admin.QueueStatus{status},
+		Replicas: []fleet.Replica{{State: fleet.ReplicaUp}}, Signals: map[string]fleet.Signals{"orders": {Succeeded: time.Now()}},
+	})
+}
+
+func TestQueueHealthFollowsItsMessages(t *testing.T) {
+	now, old := time.Now(), time.Now().Add(-25*time.Hour)
+	slow := config.Queue{Route: new(config.Route)}
+	slow.AppLimit = time.Hour
+	for name, c := range map[string]struct {
+		queue     config.Queue
+		consumers []fleet.Queue
+		notifies  health.Kind
+		fails     bool
+	}{
+		"one dead letter":     {consumers: []fleet.Queue{{Dead: 1, DeadInARow: 1, LastDead: now}}, notifies: health.KindDeadLetters},
+		"only dead letters":   {consumers: []fleet.Queue{{Dead: 50, DeadInARow: 50, LastDead: now}}, notifies: health.KindDeadLetters, fails: true},
+		"old dead letters":    {consumers: []fleet.Queue{{Dead: 50, DeadInARow: 50, LastDead: old}}},
+		"deleted records":     {consumers: []fleet.Queue{{Deleted: 50, LastDeleted: now}}, notifies: health.KindDeleted, fails: true},
+		"no progress":         {consumers: []fleet.Queue{{Idle: 400}, {Idle: 900}}, notifies: health.KindQueue, fails: true},
+		"one idle replica":    {consumers: []fleet.Queue{{Idle: 9000}, {Idle: 1}}},
+		"one stuck partition": {consumers: []fleet.Queue{{Oldest: 1000}, {}}, notifies: health.KindQueue, fails: true},
+		"a slow handler":      {queue: slow, consumers: []fleet.Queue{{Idle: 3000, Oldest: 3000}}},
+	} {
+		report := queueReport(c.queue, c.consumers...)
+		var notifies health.Kind
+		for _, p := range report.Notifiable() {
+			notifies += p.Kind
+		}
+		if notifies != c.notifies {
+			t.Errorf("%s: notifies about %q, want %q", name, notifies, c.notifies)
+		}
+		if fails := report.Route("orders").State == health.Failing; fails != c.fails {
+			t.Errorf("%s: failing = %t, want %t", name, fails, c.fails)
+		}
+	}
+}
+
+func TestDisconnectedQueueShowsItsError(t *testing.T) {
+	report := queueReport(config.Queue{}, fleet.Queue{State: fleet.QueueDisconnected, Error: "the group changed"})
+	if reason := report.Route("orders").Reason; !strings.Contains(reason, "the group changed") {
+		t.Errorf("the reason omits the error: %s", reason)
+	}
 }

@@ -40,8 +40,9 @@ type AcceptOptions struct {
 	Full bool
 	// Delay is the time from an event's first arrival to its first attempt.
 	Delay time.Duration
-	// Workers, if set, makes an event that has already failed wait for its [Policy.MinPause].
-	Workers *Policy
+	// Exhausted stores events that have failed and have no tries left. They become dead letters,
+	// unless they are held.
+	Exhausted bool
 	// Dead, if not empty, stores the events as dead letters with this cause.
 	Dead lock.Cause
 	// Unverified, if set, reports whether the secret that signed a stored request has been
@@ -305,15 +306,14 @@ func (a *acceptance) accepted(e *event) lock.Record {
 	next.Mark |= lock.MarkDeferred
 	next.Reschedule()
 	next.Schedule.Queue = a.options.Object
+	next.Schedule.Exhausted = a.options.Exhausted
 
 	switch {
+	case next.State == lock.StateUnknown && a.req.Policy.Holds(&e.record):
+		next.Schedule.Due = lock.Never
+	case a.options.Exhausted:
+		next.State = lock.StateDead
 	case next.State == lock.StateUnknown:
-		if p := a.options.Workers; p != nil {
-			next.Schedule.Due = max(next.Schedule.Due, p.MinPause(&e.record))
-		}
-		if a.req.Policy.Holds(&e.record) {
-			next.Schedule.Due = lock.Never
-		}
 	case a.options.Dead != "":
 		next.Transition(lock.StateDead, a.options.Dead)
 	default:

@@ -66,7 +66,9 @@ func (p *Policy) reschedule(r *lock.Record, o *lock.Outcome) {
 	if o.RetryRarely {
 		pause = max(pause, p.Retries.doubledPause(r))
 	}
-	pause = max(pause, p.MinPause(r))
+	if p.hasOneAttemptLeft(r) {
+		pause = max(pause, p.Retries.LastPause)
+	}
 	r.Schedule.Blocked = false
 	r.Schedule.Due = max(pause+rand.N(pause/10+1), o.RetryAfter)
 
@@ -88,14 +90,6 @@ func (s *Retries) doubledPause(r *lock.Record) time.Duration {
 		return min(failing, s.MaxAge-failing)
 	}
 	return failing
-}
-
-// MinPause returns Retries.LastPause if that applies to the next attempt of r, and otherwise 0.
-func (p *Policy) MinPause(r *lock.Record) time.Duration {
-	if p.hasOneAttemptLeft(r) {
-		return p.Retries.LastPause
-	}
-	return 0
 }
 
 // hasOneAttemptLeft reports whether r will run again unchecked, and be held if that outcome is

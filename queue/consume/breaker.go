@@ -9,17 +9,21 @@ import (
 	"oncegate/queue/internal/circuit"
 )
 
-// lastProbe is the longest delay between probes. A probe is a single message that is sent
-// while the circuit breaker is open, to test whether the app has recovered.
-const lastProbe = 30 * time.Second
+// A probe is a single message that is sent while the circuit breaker is open, to test whether the
+// app has recovered. These are the longest delays between probes.
+const (
+	// quickProbe applies to a message that has not failed yet. A run of bad messages looks like an
+	// outage, and this is the pace at which the consumer gets past it.
+	quickProbe = 2 * time.Second
+	// slowProbe applies to a message that has failed before, because each attempt may repeat some
+	// of its work. It applies to all messages after an attempt that may need an operator.
+	slowProbe = 30 * time.Second
+)
 
-// These are the delays between probes, the test messages that an open circuit breaker lets
-// through. A failed probe that reached the app uses up a retry or may need an operator's
-// attention. One that never reached the app costs nothing, so the next probe can follow
-// sooner.
+// The delay between probes grows. A probe that never reached the app costs nothing.
 var (
-	sentBackoff   = circuit.Exponential(100*time.Millisecond, lastProbe)
-	unsentBackoff = circuit.Exponential(100*time.Millisecond, 2*time.Second)
+	sentBackoff   = circuit.Exponential(100*time.Millisecond, slowProbe)
+	unsentBackoff = circuit.Exponential(100*time.Millisecond, quickProbe)
 )
 
 // A breaker makes a consumer's goroutines wait while the queue is paused or its
@@ -32,19 +36,17 @@ type breaker struct {
 	monitor                         // guards the fields below
 	circuit circuit.Breaker[string] // identifies messages by their ID
 	opened  time.Time               // when the circuit last opened
-	paused  bool
-	untried int       // messages that are ready and have not been tried yet
-	retries list.List // messages waiting for a retry, longest waiting first
+	probes  int                     // probes that have reached the app and failed since then
+	// untriedAt is when an untried message may be a probe, even if the circuit has none due.
+	untriedAt time.Time
+	paused    bool
+	untried   int       // messages that are ready and have not been tried yet
+	retries   list.List // messages waiting for a retry, longest waiting first
 }
 
-// A pass permits one try at delivering a message. If overdue is set, the message has waited
-// too long and should be moved to the inbox instead.
-type pass struct{ probe, overdue bool }
-
-// admit waits until a message may be tried, and returns false if ctx ends first. If parkAt
-// is not zero and the circuit breaker is still open at that time, admit returns with overdue
-// set, and the caller should move the message to the inbox.
-func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pass, bool) {
+// admit waits until a message may be tried, and reports whether that try is a probe. ok is false
+// if ctx ends first.
+func (b *breaker) admit(ctx context.Context, untried bool) (probe, ok bool) {
 	b.Lock()
 	defer b.Unlock()
 	var element *list.Element
@@ -55,40 +57,36 @@ func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pa
 	}
 	for ctx.Err() == nil {
 		left := b.circuit.UntilProbe()
-		untilPark := time.Until(parkAt)
+		if untried {
+			left = min(left, time.Until(b.untriedAt))
+		}
 		nextRetry := b.untried == 0 && b.retries.Front() == element
-		mayProbe := untried || nextRetry
 		switch {
 		case b.paused:
 			b.wait(ctx, 0)
 		case !b.circuit.IsOpen():
-			return pass{}, true
-		case left <= 0 && mayProbe:
-			b.circuit.ProbeAfter(lastProbe) // in case this probe hangs
-			return pass{probe: true}, true
-		case parkAt.IsZero():
-			b.wait(ctx, left)
-		case untilPark <= 0:
-			return pass{overdue: true}, true
-		case left > 0:
-			b.wait(ctx, min(left, untilPark))
+			return false, true
+		case left <= 0 && (untried || nextRetry):
+			b.circuit.ProbeAfter(slowProbe) // in case this probe hangs
+			b.untriedAt = time.Now().Add(slowProbe)
+			return true, true
 		default:
-			b.wait(ctx, untilPark)
+			b.wait(ctx, left)
 		}
 	}
-	return pass{}, false
+	return false, false
 }
 
-// stillValid reports whether the permission that admit gave still applies. While the message
+// stillAdmits reports whether the permission that admit gave still applies. While the message
 // waited for the concurrency limit, the queue may have been paused or the circuit breaker
 // may have opened.
-func (b *breaker) stillValid(p pass) bool {
+func (b *breaker) stillAdmits(probe bool) bool {
 	b.Lock()
 	defer b.Unlock()
 	if b.paused {
 		return false
 	}
-	return p.probe || !b.circuit.IsOpen()
+	return probe || !b.circuit.IsOpen()
 }
 
 // wanted waits until the consumer should receive messages, and returns how many, up to
@@ -123,14 +121,14 @@ func (b *breaker) succeeded() {
 	b.Lock()
 	defer b.Unlock()
 	if b.circuit.IsOpen() {
-		b.log.Info("circuit breaker closed")
+		b.log.Info("circuit breaker closed", "failed_probes", b.probes)
 		b.broadcast()
 	}
 	b.circuit.Success()
 }
 
 // failed records a message's first failure or a failed probe.
-func (b *breaker) failed(p pass, id string, r Result) {
+func (b *breaker) failed(probe bool, id string, r Result) {
 	b.Lock()
 	defer b.Unlock()
 	backoff := sentBackoff
@@ -138,11 +136,19 @@ func (b *breaker) failed(p pass, id string, r Result) {
 		backoff = unsentBackoff
 	}
 	wasOpen := b.circuit.IsOpen()
-	if !b.circuit.Failure(id, p.probe, backoff) {
+	if !b.circuit.Failure(id, probe, backoff) {
 		return
+	}
+	b.untriedAt = time.Now().Add(quickProbe)
+	if r.Verdict == Unknown {
+		b.untriedAt = time.Now().Add(slowProbe)
+	}
+	if probe && r.Verdict != Unsent && r.Verdict != Invalid {
+		b.probes++
 	}
 	if !wasOpen {
 		b.opened = time.Now()
+		b.probes = 0
 		b.log.Warn("circuit breaker opened; trying one message at a time until one succeeds", "reason", r.Reason)
 	}
 	b.broadcast()

@@ -11,6 +11,7 @@ import (
 
 	"oncegate/config"
 	"oncegate/internal/sleep"
+	"oncegate/telemetry/fleet"
 )
 
 const (
@@ -23,10 +24,15 @@ const (
 
 // A consumer consumes one queue and reconnects when its session ends.
 type consumer struct {
-	queue   *config.Queue
-	driver  Driver
-	handler Handler
-	log     *slog.Logger
+	queue *config.Queue
+	// latest is the queue after the last reload. It has the same consumer settings, but may have
+	// another upstream.
+	latest   atomic.Pointer[config.Queue]
+	driver   Driver
+	handler  Handler
+	checkApp func(context.Context, *config.Queue) error
+	shared   fleet.Registry
+	log      *slog.Logger
 
 	// endSession ends the current session. It is set before the session's goroutines start.
 	endSession context.CancelCauseFunc
@@ -41,11 +47,16 @@ type consumer struct {
 	stats
 }
 
-func newConsumer(q *config.Queue, driver Driver, handler Handler, log *slog.Logger) *consumer {
-	c := &consumer{queue: q, driver: driver, log: log.With("queue", q.Name), limiter: newLimiter(q.Concurrency, stagesOf(q))}
-	c.handler = safeHandler{handler, c.log}
+func (cs *Consumers) newConsumer(q *config.Queue) *consumer {
+	c := &consumer{
+		queue: q, driver: cs.Drivers[q.Provider], checkApp: cs.CheckApp, shared: cs.Shared,
+		log: cs.Log.With("queue", q.Name), limiter: newLimiter(q.Concurrency, stagesOf(q)),
+	}
+	c.latest.Store(q)
+	c.handler = safeHandler{cs.Handler, c.log}
 	c.breaker.log = c.log
 	c.lag.Store(-1)
+	c.progressed.mark()
 	return c
 }
 
@@ -68,6 +79,9 @@ func (c *consumer) session(ctx context.Context) error {
 	if err := c.check(ctx); err != nil {
 		return err
 	}
+	if err := c.checkGroup(ctx); err != nil {
+		return err
+	}
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	c.endSession = end
@@ -83,11 +97,11 @@ func (c *consumer) session(ctx context.Context) error {
 	for range source.Limits().Receivers {
 		work.Go(func() { end(c.receive(ctx, source, &work, idle)) })
 	}
-	c.watchLag(ctx, source)
+	c.watchBacklog(ctx, source)
 	work.Wait()
 
 	c.connected.Store(false)
-	c.lag.Store(-1)
+	c.noteBacklog(Backlog{Waiting: -1})
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	c.report(source.Close(closing))
@@ -160,7 +174,7 @@ func runTasks(ctx context.Context, t *task, next <-chan *task) {
 	}
 }
 
-func (c *consumer) watchLag(ctx context.Context, source Source) {
+func (c *consumer) watchBacklog(ctx context.Context, source Source) {
 	defer onPanic(c.log, c.endSession)
 	staller, stalls := source.(Staller)
 	for ok := true; ok; ok = sleep.For(ctx, lagEvery) {
@@ -170,13 +184,13 @@ func (c *consumer) watchLag(ctx context.Context, source Source) {
 			c.report(err)
 		}
 		call, cancel := context.WithTimeout(ctx, BrokerTimeout)
-		lag, err := source.Lag(call)
+		backlog, err := source.Backlog(call)
 		cancel()
 		if err != nil && ctx.Err() == nil {
-			lag = -1
+			backlog.Waiting = -1
 			c.report(err)
 		}
-		c.lag.Store(lag)
+		c.noteBacklog(backlog)
 	}
 }
 

@@ -15,7 +15,15 @@ import (
 
 func TestMessageOutcomes(t *testing.T) {
 	plain := func(*fixture, *Message) {}
-	redriven := func(_ *fixture, m *Message) { m.Receipt = redrivenReceipt{m.Receipt.(fixtureReceipt)} }
+	redriven := func(_ *fixture, m *Message) { m.Receipt = redrivenReceipt{m.Receipt.(fixtureReceipt), false} }
+	lastReceive := func(r *fixture, m *Message) {
+		m.Receipt = redrivenReceipt{m.Receipt.(fixtureReceipt), true}
+		r.inspection = sequence(Unknown, Held)
+	}
+	inspecting := func(verdicts ...Verdict) func(*fixture, *Message) {
+		return func(r *fixture, _ *Message) { r.queue.Tries, r.inspection = 2, sequence(verdicts...) }
+	}
+	withoutDeadLetters := func(r *fixture, _ *Message) { r.queue.Tries, r.deadLetterErr = 1, errUnavailable }
 	for name, c := range map[string]struct {
 		prepare  func(*fixture, *Message)
 		verdicts []Verdict
@@ -24,18 +32,20 @@ func TestMessageOutcomes(t *testing.T) {
 		"done":                                {plain, []Verdict{Done}, "try m, ack m"},
 		"duplicate":                           {plain, []Verdict{Duplicate}, "try m, ack m"},
 		"waiting does not count as a try":     {plain, []Verdict{Failed, Busy, Unsent, Failed, Done}, "try m, try m, try m, try m, try m, ack m"},
-		"a 503 does not count as a try":       {plain, []Verdict{Deferred, Deferred, Failed, Done}, "try m, try m, try m, try m, ack m"},
 		"tries are exhausted":                 {plain, []Verdict{Failed}, "try m, try m, try m, dead m"},
-		"an unknown outcome is parked":        {plain, []Verdict{Unknown}, "try m, try m, try m, park m, ack m"},
 		"held":                                {plain, []Verdict{Held}, "try m, park m, ack m"},
 		"invalid":                             {plain, []Verdict{Invalid}, "try m, dead m"},
 		"invalid with a schema ID":            {func(_ *fixture, m *Message) { m.SchemaID = "7" }, []Verdict{Invalid}, "try m, park m rejected, ack m"},
 		"dead-lettering fails":                {func(r *fixture, _ *Message) { r.deadLetterErr = errUnavailable }, []Verdict{Invalid}, "try m, dead m, park m rejected, ack m"},
 		"an unreadable message is not parked": {func(r *fixture, m *Message) { r.deadLetterErr, m.Err = errUnavailable, errUnavailable }, []Verdict{Invalid, Duplicate}, "try m, dead m, try m, ack m"},
 		"parking fails":                       {func(r *fixture, _ *Message) { r.parkErr = errUnavailable }, []Verdict{Held, Done}, "try m, park m, try m, ack m"},
-		"too old":                             {func(r *fixture, _ *Message) { r.queue.ParkAfter = time.Second }, []Verdict{Failed}, "try m, try m, park m, ack m"},
-		"blocks too many later messages":      {func(_ *fixture, m *Message) { m.Receipt = overdueReceipt{m.Receipt} }, []Verdict{Unsent, Failed}, "try m, try m, park m, ack m"},
-		"only failures are redriven":          {redriven, []Verdict{Busy, Unsent, Unknown, Failed}, "try m, try m, try m, try m, redrive m"},
+		"only failures are redriven":          {redriven, []Verdict{Busy, Unsent, Failed}, "try m, try m, try m, redrive m"},
+		"no tries and no dead-letter queue":   {withoutDeadLetters, []Verdict{Failed}, "try m, dead m, park m exhausted, ack m"},
+		"half-done work is held":              {plain, []Verdict{Unknown}, "try m, inspect m, park m, ack m"},
+		"a crash after the commit":            {inspecting(Duplicate), []Verdict{Unknown}, "try m, inspect m, ack m"},
+		"a crash before any work":             {inspecting(Unknown, Unknown, Failed), []Verdict{Unknown}, "try m, inspect m, try m, inspect m, inspect m, dead m"},
+		"the last try is half done":           {inspecting(Unknown, Unknown, Held), []Verdict{Unknown}, "try m, inspect m, try m, inspect m, inspect m, park m, ack m"},
+		"the last receive is half done":       {lastReceive, []Verdict{Unknown}, "try m, inspect m, inspect m, park m, ack m"},
 		"tombstone":                           {func(_ *fixture, m *Message) { m.Tombstone = true }, []Verdict{Done}, "ack m"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -47,15 +57,6 @@ func TestMessageOutcomes(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestMessageThatMustPauseIsParked(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.response = sequence(Failed)
-		r.publish("pausing")
-		r.runFor(time.Minute)
-		r.want("", "try pausing, park pausing, ack pausing")
-	})
 }
 
 func TestOrderingIsPerObject(t *testing.T) {
@@ -76,7 +77,7 @@ func TestOrderingIsPerObject(t *testing.T) {
 
 func TestBatchSharesParkedCheck(t *testing.T) {
 	withFixture(t, func(r *fixture) {
-		c := newConsumer(&r.queue, Driver{}, r, r.Log)
+		c := r.newConsumer(&r.queue)
 		c.newTasks([]*Message{r.publish("a/1")})[0].run(r.t.Context())
 		for _, task := range c.newTasks([]*Message{r.publish("a/2"), r.publish("b/1"), r.publish("b/2")}) {
 			// The batch shares one check for earlier messages in the inbox. Message b/2 must
@@ -146,111 +147,6 @@ func TestEmptyHeadersFillTheWindow(t *testing.T) {
 	})
 }
 
-func TestOutageCausesNoDeadLetters(t *testing.T) {
-	for verdict, outage := range map[Verdict]time.Duration{Unsent: time.Hour, Failed: 5 * time.Minute, Deferred: 5 * time.Minute} {
-		withFixture(t, func(r *fixture) {
-			end := time.Now().Add(outage)
-			r.response = func(string, int) Verdict {
-				if time.Now().Before(end) {
-					return verdict
-				}
-				return Done
-			}
-			for i := range 200 {
-				r.publish(fmt.Sprint(i))
-			}
-			during := r.runFor(outage - time.Second)
-			if during.State != fleet.QueueBreakerOpen || during.Lag != 200-fixtureWindow {
-				t.Errorf("status during the outage: %+v", during)
-			}
-			if got, want := during.OpenFor, outage.Seconds(); got < want-10 || got > want {
-				t.Errorf("the breaker has been open for %v seconds, want nearly %v", got, want)
-			}
-			if s := r.runFor(time.Minute); s.State != fleet.QueueConsuming || s.Done != 200 {
-				t.Errorf("status after the outage: %+v", s)
-			}
-		})
-	}
-}
-
-func TestParkAfterAppliesWhileBreakerIsOpen(t *testing.T) {
-	for name, c := range map[string]struct {
-		verdict Verdict
-		parkErr error
-		parked  int64
-	}{
-		"maintenance":            {Deferred, nil, fixtureWindow},
-		"the app fails":          {Failed, nil, fixtureWindow},
-		"the app is unreachable": {Unsent, nil, 0},
-		"a full inbox":           {Deferred, errUnavailable, 0},
-	} {
-		withFixture(t, func(r *fixture) {
-			// The open circuit breaker lets one message through at a time. This is long
-			// enough for every message to be tried once.
-			const tried = 4 * time.Minute
-			r.parkErr, r.queue.ParkAfter, r.queue.Tries = c.parkErr, tried, 1000
-			end := time.Now().Add(tried + r.queue.ParkAfter)
-			r.response = func(string, int) Verdict {
-				if time.Now().Before(end) {
-					return c.verdict
-				}
-				return Done
-			}
-			for i := range fixtureWindow {
-				r.publish(fmt.Sprint(i))
-			}
-			r.runFor(r.queue.ParkAfter)
-			if len(r.with("park")) > 0 {
-				t.Errorf("%s: parked too early: %q", name, r.with("park"))
-			}
-			if s := r.runFor(tried); s.Parked != c.parked || len(r.with("park")) > 10*fixtureWindow {
-				t.Errorf("%s: %+v, after %d calls", name, s, len(r.with("park")))
-			}
-			if s := r.runFor(2 * time.Minute); s.Done+s.Parked != fixtureWindow {
-				t.Errorf("%s, afterwards: %+v", name, s)
-			}
-		})
-	}
-}
-
-func TestUnsentTryDoesNotResetParkAfter(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.limits.Window, r.queue.ParkAfter, r.queue.Tries = 100, 4*time.Minute, 1000
-		r.response = func(name string, n int) Verdict {
-			if name == "first" && n > 1 {
-				return Unsent
-			}
-			return Deferred
-		}
-		r.publish("first")
-		r.runFor(r.queue.Backoff * 3 / 2)
-		for i := range 50 {
-			r.publish(fmt.Sprint(i))
-		}
-		r.runFor(r.queue.ParkAfter)
-		if len(r.with("park first")) != 1 {
-			t.Errorf("events = %q, want the message parked once", r.with("first"))
-		}
-	})
-}
-
-func TestTriedMessageIsParkedWhileAppIsDown(t *testing.T) {
-	for _, messages := range []int64{1, circuit.Threshold} {
-		withFixture(t, func(r *fixture) {
-			r.response = sequence(Deferred, Unsent)
-			for i := range messages {
-				r.publish(fmt.Sprint(i))
-			}
-			if s := r.runFor(r.queue.ParkAfter); s.Parked != 0 {
-				t.Errorf("parked too early: %+v", s)
-			}
-			if s := r.runFor(2 * lastPoll); s.Parked != messages {
-				t.Errorf("want %d parked messages, got %+v", messages, s)
-			}
-		})
-	}
-}
-
 func TestAnOpenBreakerReceivesNothing(t *testing.T) {
 	withFixture(t, func(r *fixture) {
 		r.response = sequence(Unsent)
@@ -280,7 +176,7 @@ func TestPoisonMessagesDoNotKeepBreakerOpen(t *testing.T) {
 		}
 		r.runFor(5 * time.Minute)
 		r.publish("good")
-		if s := r.runFor(lastProbe + time.Second); s.Done != 1 || s.State != fleet.QueueConsuming {
+		if s := r.runFor(quickProbe + time.Second); s.Done != 1 || s.State != fleet.QueueConsuming {
 			t.Errorf("unexpected status %+v", s)
 		}
 	})
@@ -393,30 +289,4 @@ func TestKeeper(t *testing.T) {
 		}
 		r.want("", "ack[a b], renew[c], renew[c], ack[c], release[d]")
 	})
-}
-
-func TestMaintenanceMakesNoDeadLetterOnAQuietQueue(t *testing.T) {
-	for outage, want := range map[time.Duration]fleet.Queue{8 * time.Minute: {Done: 2}, time.Hour: {Parked: 2}} {
-		withFixture(t, func(r *fixture) {
-			end := time.Now().Add(outage)
-			r.response = func(string, int) Verdict {
-				if time.Now().Before(end) {
-					return Deferred
-				}
-				return Done
-			}
-			r.publish("plain")
-			r.publish("sqs").Receipt = redrivenReceipt{fixtureReceipt{r, "sqs"}}
-			s := r.runFor(12 * time.Minute)
-			if s.Done != want.Done {
-				t.Errorf("outage of %v: Done = %v, want %v", outage, s.Done, want.Done)
-			}
-			if s.Parked != want.Parked {
-				t.Errorf("outage of %v: Parked = %v, want %v", outage, s.Parked, want.Parked)
-			}
-			if got := len(r.with("try")); got > 40 {
-				t.Errorf("outage of %v: got %d tries, want at most 40", outage, got)
-			}
-		})
-	}
 }

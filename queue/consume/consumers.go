@@ -18,7 +18,10 @@ type Consumers struct {
 	// Drivers maps broker types to drivers. It must include every type that a queue uses.
 	Drivers map[string]Driver
 	Handler Handler
-	Log     *slog.Logger
+	// CheckApp returns an error if a queue's app is down. It must not deliver a message, and must
+	// limit its own duration.
+	CheckApp func(context.Context, *config.Queue) error
+	Log      *slog.Logger
 	// Shared is where the consumers read operators' controls, such as pause (see
 	// [dispatch.Switch]). If Shared.Store is nil, the controls are not read.
 	Shared fleet.Registry
@@ -56,6 +59,7 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 		} else {
 			e = cs.start(q, e.ended)
 		}
+		e.latest.Store(q)
 		e.reachedApp.Store(false)
 		cs.entries = append(cs.entries, e)
 	}
@@ -66,7 +70,7 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 
 func (cs *Consumers) start(q *config.Queue, predecessor <-chan struct{}) entry {
 	ctx, stop := context.WithCancel(context.Background())
-	e := entry{consumer: newConsumer(q, cs.Drivers[q.Provider], cs.Handler, cs.Log), stop: stop, ended: make(chan struct{})}
+	e := entry{consumer: cs.newConsumer(q), stop: stop, ended: make(chan struct{})}
 	if cs.Shared.Store != nil {
 		e.breaker.pause(true) // until the switches have been read
 		cs.running.Go(func() { cs.watchSwitches(ctx, e) })

@@ -47,14 +47,15 @@ func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
 		return Result{Verdict: Unsent}
 	}
 	req.Finish(result)
+	m.EventKey = req.Report.Key
 
 	// A waiting message is tried repeatedly. Record only attempts and changes of outcome.
 	if result.Outcome != m.Recorded || req.Report.Settle > 0 {
 		m.Recorded = result.Outcome
 		h.engine.Telemetry().Record(context.WithoutCancel(ctx), req.Report)
 	}
-	next := Result{Verdict: h.verdictFor(&result, req.Route), Reason: string(result.Outcome) + ": " + req.Report.Detail}
-	next.MustPause = result.MinPause > 0
+	next := Result{Verdict: verdictFor(&result, req.Route), Reason: string(result.Outcome) + ": " + req.Report.Detail}
+	next.Unavailable = result.AppDown()
 	if response := result.Response; response != nil {
 		next.Reason = fmt.Sprint("the app responded with ", response.Status)
 		next.RetryAfter = response.RetryAfter()
@@ -64,7 +65,7 @@ func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
 }
 
 // verdictFor decides what happens to a message after a delivery.
-func (h engineHandler) verdictFor(result *engine.Result, r *engine.Route) Verdict {
+func verdictFor(result *engine.Result, r *engine.Route) Verdict {
 	switch result.Outcome {
 	case outcome.Fresh:
 		// Do not acknowledge the message until the store has the outcome. Until then the
@@ -84,13 +85,8 @@ func (h engineHandler) verdictFor(result *engine.Result, r *engine.Route) Verdic
 		return Invalid
 	case outcome.Failed, outcome.Unknown:
 		retriesBlindly := r.Policy.OnUnknown == lock.RetryUnknown && !r.Agent.On()
-		switch {
-		case result.State == lock.StateUnknown && !retriesBlindly:
+		if result.State == lock.StateUnknown && !retriesBlindly {
 			return Unknown
-		case result.AppDown(), result.AppStatus >= 500 && h.engine.EveryEventFails(r):
-			// Deferred does not use up a retry. A message that itself crashes the app still
-			// cannot loop forever, because its event is held after max_unknown_attempts.
-			return Deferred
 		}
 		return Failed
 	}
@@ -100,7 +96,29 @@ func (h engineHandler) verdictFor(result *engine.Result, r *engine.Route) Verdic
 	return Unsent
 }
 
-func (h engineHandler) Park(ctx context.Context, m *Request, rejected bool) (stored bool, err error) {
+func (h engineHandler) Inspect(_ context.Context, m *Request) Verdict {
+	r := h.engine.Table().AddressMessage(m.Scope, new(m.Delivery))
+	if r == nil {
+		return Unknown
+	}
+	claim, err := h.engine.ReadClaim(r, m.EventKey)
+	switch {
+	case err != nil, claim.State == lock.StateRunning:
+		return Unknown
+	case claim.State == lock.StateDone, claim.Acknowledged():
+		return Duplicate
+	case claim.State != lock.StateUnknown:
+		return Failed
+	case r.Policy.Holds(&claim):
+		return Held
+	case claim.InDoubt():
+		return Unknown
+	}
+	return Failed
+}
+
+func (h engineHandler) Park(ctx context.Context, m *Request, why Verdict) (stored bool, err error) {
+	rejected := why == Invalid
 	req, err := h.newRequest(m)
 	if err != nil {
 		return false, err
@@ -109,12 +127,12 @@ func (h engineHandler) Park(ctx context.Context, m *Request, rejected bool) (sto
 	if err := extractKey(req, m); err != nil && !rejected {
 		return false, err
 	}
-	req.Claim = engine.Park{Object: objectName(m.Scope, m.Object), Rejected: rejected}
+	req.Claim = engine.Park{Object: objectName(m.Scope, m.Object), Rejected: rejected, Exhausted: why == Failed}
 	result := h.engine.Deliver(ctx, req)
 	defer result.Close()
 	switch {
 	case result.Outcome == outcome.Mismatch && !rejected:
-		return h.Park(ctx, m, true)
+		return h.Park(ctx, m, Invalid)
 	case result.Err != nil:
 		return false, result.Err
 	case result.Replayed:

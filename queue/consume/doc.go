@@ -14,8 +14,10 @@
 //	safe.go         recovering from panics
 //	consumers.go    all queues, and configuration reloads
 //	consumer.go     one queue: connect, receive, drain
+//	rename.go       noticing a renamed Kafka group
 //	window.go       limits and ordering of received messages
-//	task.go         one message, from its first try to its acknowledgement
+//	task.go         the tries of one message
+//	policy.go       what follows a try: a retry, a dead letter or parking
 //	limiter.go      concurrency limits
 //	breaker.go      pausing and the circuit breaker
 //	request.go      converting a message to an HTTP request

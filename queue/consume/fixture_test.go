@@ -31,6 +31,12 @@ type fixture struct {
 	// response returns the verdict of a message's nth try, counting from 1.
 	response               func(name string, n int) Verdict
 	parkErr, deadLetterErr error
+	// inspection returns the result of a message's nth Inspect call.
+	inspection func(name string, n int) Verdict
+	// appIsDown is the result of the separate check. Failures of messages whose name starts with
+	// "gateway" look like an outage, and so cause a check.
+	appIsDown func() bool
+	deleted   atomic.Int64
 
 	// writeTime is the simulated duration of each store write.
 	writeTime        time.Duration
@@ -42,12 +48,20 @@ type fixture struct {
 
 func withFixture(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &fixture{t: t, backlog: make(chan *Message, 1000), breaks: make(chan error), response: sequence(Done), queue: config.Queue{
+		r := &fixture{t: t, backlog: make(chan *Message, 5000), breaks: make(chan error), response: sequence(Done), queue: config.Queue{
 			Route:    &config.Route{Name: "enrol", Provider: "fake"},
-			Consumer: config.Consumer{Kafka: &config.Kafka{Tombstones: "skip"}, Concurrency: 2, Tries: 3, Backoff: time.Second, ParkAfter: 10 * time.Minute},
+			Consumer: config.Consumer{Kafka: &config.Kafka{Tombstones: "skip"}, Concurrency: 2, Tries: 3, Backoff: time.Second},
 		}}
 		r.limits = Limits{Window: fixtureWindow, Batch: 1, Receivers: 1}
 		r.Handler, r.Log = r, slog.New(slog.DiscardHandler)
+		r.inspection = sequence(Held)
+		r.appIsDown = func() bool { return false }
+		r.CheckApp = func(context.Context, *config.Queue) error {
+			if r.appIsDown() {
+				return errUnavailable
+			}
+			return nil
+		}
 		r.Drivers = map[string]Driver{"fake": {
 			Check: func(context.Context, *config.Consumer) ([]string, error) { return nil, nil },
 			Open:  func(context.Context, *config.Consumer, func(error)) (Source, error) { return r, nil },
@@ -108,9 +122,12 @@ func (r *fixture) want(text, events string) {
 
 const fixtureWindow = 20
 
-func (r *fixture) Limits() Limits                     { return r.limits }
-func (r *fixture) Lag(context.Context) (int64, error) { return int64(len(r.backlog)), nil }
-func (r *fixture) Close(context.Context) error        { r.note("close"); return nil }
+func (r *fixture) Limits() Limits              { return r.limits }
+func (r *fixture) Close(context.Context) error { r.note("close"); return nil }
+
+func (r *fixture) Backlog(context.Context) (Backlog, error) {
+	return Backlog{Waiting: int64(len(r.backlog)), Deleted: r.deleted.Swap(0)}, nil
+}
 
 func (r *fixture) Stalled() error {
 	if r.stalls.Load() {
@@ -150,7 +167,12 @@ func (r *fixture) Consume(ctx context.Context, req *Request) Result {
 	if verdict == Done {
 		req.Slot.Release()
 	}
-	return Result{Verdict: verdict, Rejected: strings.HasPrefix(name, "invalid"), MustPause: name == "pausing"}
+	return Result{Verdict: verdict, Rejected: strings.HasPrefix(name, "invalid"), Unavailable: strings.HasPrefix(name, "gateway")}
+}
+
+func (r *fixture) Inspect(_ context.Context, req *Request) Verdict {
+	name := string(req.Delivery.Body)
+	return r.inspection(name, r.note("inspect "+name))
 }
 
 // A gauge tracks a current value and its peak.
@@ -177,8 +199,8 @@ func (r *fixture) NoneParked(_ string, objects []string) bool {
 	return true
 }
 
-func (r *fixture) Park(_ context.Context, req *Request, rejected bool) (bool, error) {
-	r.note("park " + string(req.Delivery.Body) + map[bool]string{true: " rejected"}[rejected])
+func (r *fixture) Park(_ context.Context, req *Request, why Verdict) (bool, error) {
+	r.note("park " + string(req.Delivery.Body) + map[Verdict]string{Invalid: " rejected", Failed: " exhausted"}[why])
 	return true, r.parkErr
 }
 
@@ -196,13 +218,12 @@ func (r fixtureReceipt) DeadLetter(context.Context, string) error {
 	return r.fixture.deadLetterErr
 }
 
-type redrivenReceipt struct{ fixtureReceipt }
-
-func (r redrivenReceipt) Redrive(context.Context, time.Duration) bool {
-	r.fixture.note("redrive " + r.name)
-	return false
+// A redrivenReceipt belongs to a broker that counts tries itself.
+type redrivenReceipt struct {
+	fixtureReceipt
+	last bool
 }
 
-type overdueReceipt struct{ Receipt }
+func (r redrivenReceipt) IsLast() bool { return r.last }
 
-func (overdueReceipt) Overdue() bool { return true }
+func (r redrivenReceipt) Redrive(context.Context, time.Duration) { r.fixture.note("redrive " + r.name) }

@@ -19,10 +19,14 @@ type Handler interface {
 	// NoneParked reports whether it is certain that none of the objects has a message
 	// waiting in the inbox.
 	NoneParked(scope string, objects []string) bool
-	// Park stores a message in the inbox, after any parked messages for the same object. A
-	// rejected message is stored as a dead letter. If err is nil, the message is safe to
-	// acknowledge. stored is false if the store already had the event.
-	Park(ctx context.Context, r *Request, rejected bool) (stored bool, err error)
+	// Inspect returns what has become of the attempt for which Consume returned [Unknown]. That
+	// is Duplicate if it took effect, Held, Failed if the message may run again, or still Unknown.
+	Inspect(ctx context.Context, r *Request) Verdict
+	// Park stores a message in the inbox. A Held message is queued after any parked messages for
+	// the same object. An Invalid one, or a Failed one that has no tries left, is stored as a
+	// dead letter. If err is nil, the message is safe to acknowledge. stored is false if the
+	// store already had the event.
+	Park(ctx context.Context, r *Request, why Verdict) (stored bool, err error)
 }
 
 // A Request is a message that has been converted for delivery to the app.
@@ -41,6 +45,8 @@ type Request struct {
 	Slot engine.Throttle
 	// Recorded is the last result that the Handler reported to telemetry for this message.
 	Recorded outcome.Result
+	// EventKey is the key under which the Handler last claimed this message.
+	EventKey string
 }
 
 // A Result is the outcome of one try.
@@ -53,9 +59,8 @@ type Result struct {
 	Rejected bool
 	// RetryAfter is the delay that the app requested, or 0.
 	RetryAfter time.Duration
-	// MustPause is true if the next attempt must wait for longer than a message may block its
-	// queue. The inbox makes that attempt.
-	MustPause bool
+	// Unavailable is true if the app did not respond, or responded as it does when it is down.
+	Unavailable bool
 }
 
 // A Verdict determines what happens next to a message.
@@ -73,11 +78,8 @@ const (
 	Duplicate
 	// Failed means that the attempt failed and may be retried.
 	Failed
-	// Deferred means that the app is temporarily unavailable. It increases the backoff but
-	// does not count as a try.
-	Deferred
-	// Unknown means that the attempt may have taken effect, and the agent's marker or an
-	// operator must decide.
+	// Unknown means that the attempt failed and may have taken effect, and that the agent's
+	// marker or an operator must decide whether the message runs again.
 	Unknown
 	// Held means that the message must wait for an operator, or for earlier messages of the
 	// same object that are in the inbox.

@@ -21,6 +21,7 @@ type KeeperOptions struct {
 	// concurrent calls to each callback.
 	Batch, Senders int
 
+	// Renew should call [Keeper.Forget] for each message that the broker refuses to renew.
 	Renew, Ack, Release func(ctx context.Context, handles []string) error
 	Report              func(error)
 }
@@ -40,13 +41,13 @@ type Keeper struct {
 	sending, renewing sync.WaitGroup
 
 	mu   sync.Mutex // guards held
-	held map[string]bool
+	held map[string]context.CancelFunc
 }
 
 // NewKeeper returns a Keeper that runs until Close, even after session is canceled.
 func NewKeeper(session context.Context, o KeeperOptions) *Keeper {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(session))
-	k := &Keeper{o: o, session: session, acks: make(chan string, 2048), cancel: cancel, held: map[string]bool{}}
+	k := &Keeper{o: o, session: session, acks: make(chan string, 2048), cancel: cancel, held: map[string]context.CancelFunc{}}
 	k.sending.Go(func() { k.sendAcks(ctx) })
 	k.renewing.Go(func() {
 		for sleep.For(ctx, o.Visibility/3) {
@@ -56,18 +57,26 @@ func NewKeeper(session context.Context, o KeeperOptions) *Keeper {
 	return k
 }
 
-// Hold starts renewing a message.
-func (k *Keeper) Hold(handle string) {
+// Hold starts renewing a message. It returns a context for [Message.Owned], which ends with the
+// session or the renewals.
+func (k *Keeper) Hold(handle string) context.Context {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.held[handle] = true
+	owned, disown := context.WithCancel(k.session)
+	k.held[handle] = disown
+	return owned
 }
 
-// Forget stops renewing a message.
-func (k *Keeper) Forget(handle string) {
+// Forget stops renewing a message, and reports whether it was being renewed.
+func (k *Keeper) Forget(handle string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	delete(k.held, handle)
+	disown, held := k.held[handle]
+	if held {
+		disown()
+		delete(k.held, handle)
+	}
+	return held
 }
 
 // Ack queues an acknowledgement. If the queue is full, it blocks until there is space or the

@@ -118,17 +118,17 @@ func (p *permit) lap() time.Duration {
 // end releases the permit and updates the average latencies of the store and the app. It
 // then moves the limit on concurrent tries, by at most one, towards the number needed to
 // keep the app busy.
-func (p *permit) end(v Verdict) {
+func (p *permit) end(r Result) {
 	p.Release()
 	l := p.limiter
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch v {
-	case Done:
+	switch {
+	case r.Verdict == Done:
 		l.store += (min(p.store+p.lap(), maxStoreTime) - l.store) / averageMemory
 		l.app += (p.app - l.app) / averageMemory
 		l.succeeded = min(l.succeeded+1, averageMemory)
-	case Unsent, Deferred, Unknown:
+	case r.Verdict == Unsent, r.Verdict == Unknown, r.Unavailable:
 		l.store = 0
 	}
 	needed := cap(l.slots) + int(time.Duration(2*cap(l.slots))*l.store/max(l.app, time.Microsecond))

@@ -66,7 +66,7 @@ func TestNothingIsClaimedAheadOfASlowApp(t *testing.T) {
 			time.Sleep(time.Millisecond)
 			p.Acquire(t.Context())
 			time.Sleep(time.Second)
-			p.end(Done)
+			p.end(Result{Verdict: Done})
 			if free := cap(l.tries) - len(l.tries); free != 2 {
 				t.Fatalf("after %d messages, the limit on tries is %d, want 2", i+1, free)
 			}

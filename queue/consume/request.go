@@ -35,9 +35,12 @@ func requestOf(q *config.Queue, m *Message) *Request {
 			lines, size = lines+1, size+line
 		}
 	}
+	dropped := len(m.Headers) - lines
 	own := func(name, value string) {
-		value = headerValue(value)
-		if value != "" && len(value) <= maxHeaderLine {
+		switch value = headerValue(value); {
+		case len(value) > maxHeaderLine:
+			dropped++
+		case value != "":
 			header[name] = []string{value}
 		}
 	}
@@ -49,7 +52,7 @@ func requestOf(q *config.Queue, m *Message) *Request {
 	if m.Tombstone {
 		own(delivery.TombstoneHeader, "true")
 	}
-	if dropped := len(m.Headers) - lines; dropped > 0 {
+	if dropped > 0 {
 		own(delivery.DroppedHeader, strconv.Itoa(dropped))
 	}
 	return &Request{

@@ -35,6 +35,14 @@ func TestHeadersOfAMessage(t *testing.T) {
 	}
 }
 
+func TestOversizedKeyCountsAsDroppedHeader(t *testing.T) {
+	q := &config.Queue{Route: new(config.Route)}
+	header := requestOf(q, &Message{Key: []byte(strings.Repeat("k", maxHeaderLine+1))}).Delivery.Header
+	if got := header.Get(delivery.DroppedHeader); got != "1" {
+		t.Errorf("%s = %q, want 1", delivery.DroppedHeader, got)
+	}
+}
+
 // Web frameworks reject a Content-Encoding that they cannot apply to the body.
 func TestContentHeadersOfAMessage(t *testing.T) {
 	for _, c := range []struct{ declared, body, want string }{

@@ -21,19 +21,19 @@ func onPanic(log *slog.Logger, handle func(error)) {
 
 // A safeHandler recovers from panics in a Handler. Otherwise the broker would redeliver the
 // message that caused the panic, and crash every replica in turn. A message that keeps
-// causing panics is moved to the inbox.
+// causing panics becomes a dead letter.
 type safeHandler struct {
 	Handler
 	log *slog.Logger
 }
 
 func (h safeHandler) Consume(ctx context.Context, r *Request) (result Result) {
-	defer onPanic(h.log, func(err error) { result = Result{Verdict: Unknown, Reason: err.Error()} })
+	defer onPanic(h.log, func(err error) { result = Result{Verdict: Failed, Reason: err.Error()} })
 	return h.Handler.Consume(ctx, r)
 }
 
-func (h safeHandler) Park(ctx context.Context, r *Request, rejected bool) (bool, error) {
-	stored, err := h.tryPark(ctx, r, rejected)
+func (h safeHandler) Park(ctx context.Context, r *Request, why Verdict) (bool, error) {
+	stored, err := h.tryPark(ctx, r, why)
 	if !errors.Is(err, errPanic) {
 		return stored, err
 	}
@@ -41,10 +41,10 @@ func (h safeHandler) Park(ctx context.Context, r *Request, rejected bool) (bool,
 	// store the message as a dead letter.
 	unread := *r
 	unread.Err = err
-	return h.tryPark(ctx, &unread, true)
+	return h.tryPark(ctx, &unread, Invalid)
 }
 
-func (h safeHandler) tryPark(ctx context.Context, r *Request, rejected bool) (stored bool, err error) {
+func (h safeHandler) tryPark(ctx context.Context, r *Request, why Verdict) (stored bool, err error) {
 	defer onPanic(h.log, func(cause error) { err = cause })
-	return h.Handler.Park(ctx, r, rejected)
+	return h.Handler.Park(ctx, r, why)
 }

@@ -22,20 +22,21 @@ func (h panickyHandler) Consume(ctx context.Context, req *Request) Result {
 	return h.fixture.Consume(ctx, req)
 }
 
-func (h panickyHandler) Park(ctx context.Context, req *Request, rejected bool) (bool, error) {
+func (h panickyHandler) Park(ctx context.Context, req *Request, why Verdict) (bool, error) {
 	h.read(req)
-	return h.fixture.Park(ctx, req, rejected)
+	return h.fixture.Park(ctx, req, why)
 }
 
-func TestMessageThatCausesAPanicIsParked(t *testing.T) {
+func TestMessageThatCausesAPanicBecomesDeadLetter(t *testing.T) {
 	var log strings.Builder
 	withFixture(t, func(r *fixture) {
 		r.Handler, r.Log = panickyHandler{r}, slog.New(slog.NewTextHandler(&log, nil))
+		r.deadLetterErr = ErrNoDeadLetters
 		r.publish("poison")
 		r.runFor(time.Minute)
 		r.publish("good")
 		r.runFor(time.Minute)
-		r.want("", "park poison rejected, ack poison, try good, ack good")
+		r.want("", "dead poison, park poison rejected, ack poison, try good, ack good")
 	})
 	if text := log.String(); !strings.Contains(text, "panickyHandler") || strings.Contains(text, "secret") {
 		t.Errorf("the log must contain the stack but not the panic's value:\n%s", text)

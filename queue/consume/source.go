@@ -19,6 +19,9 @@ type Driver struct {
 	// Open starts a session without receiving any messages yet. Canceling ctx stops
 	// receiving, but receipts work until Close. Background errors are passed to report.
 	Open func(ctx context.Context, c *config.Consumer, report func(error)) (Source, error)
+	// IsNewGroup reports whether the consumer group has no offsets in its topic. It is nil for
+	// brokers other than Kafka.
+	IsNewGroup func(ctx context.Context, c *config.Consumer) (bool, error)
 }
 
 // A Source is a session with a broker. However the session ends, the broker must redeliver
@@ -29,12 +32,23 @@ type Source interface {
 	// Receive waits for up to n messages, and may return none. It is called again after any
 	// error except [ErrSessionOver].
 	Receive(ctx context.Context, n int) ([]*Message, error)
-	// Lag returns the number of messages waiting for the consumer group, or -1 if that is
-	// unknown.
-	Lag(ctx context.Context) (int64, error)
+	// Backlog describes the messages that wait at the broker. It is called every few seconds, and
+	// not concurrently with itself. After an error, only Backlog.Waiting is unknown.
+	Backlog(ctx context.Context) (Backlog, error)
 	// Close sends outstanding acknowledgements and returns all other messages to the broker.
 	// It is called last.
 	Close(ctx context.Context) error
+}
+
+// A Backlog describes the messages that wait at a broker.
+type Backlog struct {
+	// Waiting is the number of messages that wait for the consumer group.
+	Waiting int64
+	// Stuck is the longest time for which a partition with waiting messages has not advanced.
+	Stuck time.Duration
+	// Deleted is the number of messages that the broker was found to have deleted unread, since the
+	// previous call.
+	Deleted int64
 }
 
 // A Staller is a Source in which one partition can be blocked while the others continue.
@@ -45,7 +59,9 @@ type Staller interface {
 
 // Limits describes how a source should be read.
 type Limits struct {
-	Window    int // maximum number of running and waiting messages
+	// Window is the number of messages in flight at which the consumer stops receiving. It does not
+	// include those that wait behind another message of their object, or for an outage to end.
+	Window    int
 	Batch     int // maximum number of messages per Receive
 	Receivers int // number of concurrent Receive calls
 	// SlowBatch, if not 0, replaces Batch unless the app is known to be fast. This avoids
@@ -104,15 +120,11 @@ type Receipt interface {
 // A Redriver is a Receipt whose broker counts tries and moves dead letters itself. With
 // other brokers, a failed message waits in this process for its next try.
 type Redriver interface {
-	// Redrive returns the message to the broker for redelivery after delay. If last is true,
-	// the broker will dead-letter it instead.
-	Redrive(ctx context.Context, delay time.Duration) (last bool)
-}
-
-// A Blocker is a Receipt that keeps later messages from being committed.
-type Blocker interface {
-	// Overdue reports whether the message is blocking too many later messages.
-	Overdue() bool
+	// IsLast reports whether the broker will dead-letter the message instead of redelivering it.
+	IsLast() bool
+	// Redrive returns the message to the broker, which redelivers it after its own delay, but
+	// not before atLeast.
+	Redrive(ctx context.Context, atLeast time.Duration)
 }
 
 // CheckRetention returns an error if the broker keeps messages at least as long as oncegate

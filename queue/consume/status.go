@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -14,8 +15,34 @@ import (
 type stats struct {
 	done, duplicates, parked, dead, skipped, redeliveries, lag atomic.Int64
 
+	deadInARow, deleted, stuck atomic.Int64
+	lastDead, lastDeleted      moment
+	// progressed is when a message last finished, or when none was waiting.
+	progressed moment
+
 	connected, stalled atomic.Bool
 	lastError          atomic.Pointer[loggedError]
+}
+
+// A moment is a time that goroutines may mark and read concurrently.
+type moment struct{ at atomic.Pointer[time.Time] }
+
+func (m *moment) mark() { m.at.Store(new(time.Now())) }
+
+// time returns the time of the last call to mark, or the zero time.
+func (m *moment) time() time.Time { return *cmp.Or(m.at.Load(), new(time.Time)) }
+
+func (c *consumer) noteBacklog(b Backlog) {
+	c.lag.Store(b.Waiting)
+	c.stuck.Store(int64(b.Stuck))
+	if inFlight, _ := c.window.inFlight(); inFlight == 0 && b.Waiting == 0 {
+		c.progressed.mark()
+	}
+	if b.Deleted > 0 {
+		c.deleted.Add(b.Deleted)
+		c.lastDeleted.mark()
+		c.log.Error("the broker deleted messages before they were read", "count", b.Deleted)
+	}
 }
 
 // A loggedError is an error message and the time when it was logged.
@@ -54,11 +81,14 @@ func (c *consumer) report(err error) {
 
 func (c *consumer) status() fleet.Queue {
 	inFlight, oldest := c.window.inFlight()
+	oldest = max(oldest, time.Duration(c.stuck.Load()))
 	s := fleet.Queue{
 		Name: c.queue.Name, Source: c.queue.Provider, Scope: c.queue.Scope, State: fleet.QueueConsuming,
 		Lag: c.lag.Load(), InFlight: int64(inFlight), Oldest: oldest.Seconds(),
 		Done: c.done.Load(), Duplicates: c.duplicates.Load(), Parked: c.parked.Load(), Dead: c.dead.Load(),
 		Skipped: c.skipped.Load(), Redeliveries: c.redeliveries.Load(),
+		Idle: time.Since(c.progressed.time()).Seconds(), DeadInARow: c.deadInARow.Load(), LastDead: c.lastDead.time(),
+		Deleted: c.deleted.Load(), LastDeleted: c.lastDeleted.time(),
 	}
 	switch paused, open := c.breaker.state(); {
 	case paused:

@@ -151,7 +151,8 @@ type Queue struct {
 	Error    string  `json:"error,omitempty"` // the latest error within the last minute
 	Lag      int64   `json:"lag"`             // messages waiting at the broker, or -1 if unknown
 	InFlight int64   `json:"in_flight"`       // messages received but not finished
-	Oldest   float64 `json:"oldest"`          // seconds since the oldest unfinished message was received
+	Oldest   float64 `json:"oldest"`          // seconds for which the oldest unfinished message has waited, as far as the consumer knows
+	Idle     float64 `json:"idle"`            // seconds since a message last finished, or since none was waiting
 
 	OpenFor float64 `json:"open_for,omitempty"` // seconds since the circuit breaker opened, in the state breaker_open
 
@@ -161,6 +162,11 @@ type Queue struct {
 	Dead         int64 `json:"dead"`         // messages sent to the broker's dead-letter queue
 	Skipped      int64 `json:"skipped"`      // tombstone messages that were ignored
 	Redeliveries int64 `json:"redeliveries"` // retries by the broker or by the consumer
+
+	DeadInARow  int64     `json:"dead_in_a_row,omitempty"` // dead letters since a message last succeeded
+	LastDead    time.Time `json:"last_dead,omitzero"`      // when the last dead letter was sent
+	Deleted     int64     `json:"deleted,omitempty"`       // Kafka records that the broker deleted before the group had read them
+	LastDeleted time.Time `json:"last_deleted,omitzero"`   // when the consumer last found such records
 }
 
 // The states of a queue's consumer.

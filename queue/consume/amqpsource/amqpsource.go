@@ -11,6 +11,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -20,6 +22,13 @@ import (
 
 // Driver returns the RabbitMQ driver.
 func Driver() consume.Driver { return consume.Driver{Check: check, Open: new(driver).open} }
+
+const (
+	// minPrefetch leaves room for enough failed messages to open the circuit breaker.
+	minPrefetch = 8
+	// pollEvery is the delay between requests for a message beyond the prefetch limit.
+	pollEvery = time.Second
+)
 
 type driver struct {
 	// suspect is the set of queues (*config.RabbitMQ) that may contain an unparsable
@@ -45,6 +54,9 @@ type source struct {
 	deliveries <-chan amqp.Delivery
 	owned      context.Context // canceled when the channel closes
 	received   int
+	unsettled  atomic.Int64 // messages that Receive has returned and that are not acknowledged
+	// polling is a second channel for messages beyond the prefetch limit. It is nil until needed.
+	polling *amqp.Channel
 
 	mu         sync.Mutex  // guards publishing
 	publishing *connection // nil before the first dead letter
@@ -70,7 +82,7 @@ func (d *driver) open(ctx context.Context, c *config.Consumer, report func(error
 		return nil, err
 	}
 	closed := conn.NotifyClose(make(chan *amqp.Error, 1))
-	s := &source{RabbitMQ: c.RabbitMQ, driver: d, conn: conn, session: ctx, prefetch: 4 * c.Concurrency}
+	s := &source{RabbitMQ: c.RabbitMQ, driver: d, conn: conn, session: ctx, prefetch: max(4*c.Concurrency, minPrefetch)}
 	s.lost = sync.OnceValue(func() *amqp.Error { return <-closed })
 	s.report = func(err error) { report(s.explain(err)) }
 	if _, ok := d.suspect.Load(s.RabbitMQ); ok {
@@ -107,7 +119,7 @@ func (s *source) Limits() consume.Limits {
 	if s.singly > 0 { // no message may be in flight when Receive ends the session
 		return consume.Limits{Window: 1, Batch: 1, Receivers: 1}
 	}
-	return consume.Limits{Window: s.prefetch + 1, Batch: 1, Receivers: 1}
+	return consume.Limits{Window: s.prefetch, Batch: 1, Receivers: 1}
 }
 
 func (s *source) subscribe() (err error) {
@@ -144,9 +156,15 @@ func (s *source) Receive(ctx context.Context, _ int) ([]*consume.Message, error)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", consume.ErrSessionOver, s.explain(err))
 	}
+	if d == nil {
+		return nil, nil
+	}
+	s.received++
+	s.unsettled.Add(1)
 	return []*consume.Message{s.message(d)}, nil
 }
 
+// next waits for a delivery. It may return none.
 func (s *source) next(ctx context.Context) (*amqp.Delivery, error) {
 	if s.deliveries == nil {
 		if err := s.conn.bounded(ctx, s.subscribe); err != nil {
@@ -157,15 +175,54 @@ func (s *source) next(ctx context.Context) (*amqp.Delivery, error) {
 		s.driver.suspect.Delete(s.RabbitMQ)
 		return nil, errReadable
 	}
+	var again <-chan time.Time
+	if s.singly == 0 && s.unsettled.Load() >= int64(s.prefetch) {
+		select {
+		case d, ok := <-s.deliveries:
+			if ok {
+				return &d, nil
+			}
+		default:
+			if d := s.poll(ctx); d != nil {
+				return d, nil
+			}
+		}
+		again = time.After(pollEvery)
+	}
 	select {
 	case d, ok := <-s.deliveries:
 		if ok {
-			s.received++
 			return &d, nil
 		}
+	case <-again:
+		return nil, nil
 	case <-s.owned.Done():
 	}
 	return nil, cmp.Or(context.Cause(s.owned), errUnsubscribed)
+}
+
+// poll asks for one message, and returns nil if there is none. The consumer needs it when failed
+// messages have used up the prefetch limit, which cannot be raised during a subscription.
+//
+// Some queues answer basic.get by closing the channel. poll has its own channel, so that this does
+// not requeue the prefetched messages, and it then stops asking.
+func (s *source) poll(ctx context.Context) (d *amqp.Delivery) {
+	if s.polling != nil && s.polling.IsClosed() {
+		return nil
+	}
+	s.report(s.conn.bounded(ctx, func() (err error) {
+		if s.polling == nil {
+			if s.polling, err = s.conn.Channel(); err != nil {
+				return err
+			}
+		}
+		got, ok, err := s.polling.Get(s.Queue, false)
+		if ok {
+			d = &got
+		}
+		return err
+	}))
+	return d
 }
 
 var (
@@ -173,16 +230,18 @@ var (
 	errReadable     = errors.New("messages are readable again; reconnecting with normal prefetch")
 )
 
-func (s *source) Lag(ctx context.Context) (int64, error) {
+func (s *source) Backlog(ctx context.Context) (consume.Backlog, error) {
 	ready, err := s.conn.ready(ctx, s.Queue)
-	return ready, s.explain(err)
+	return consume.Backlog{Waiting: ready}, s.explain(err)
 }
 
 func (s *source) Close(ctx context.Context) (err error) {
 	defer context.AfterFunc(ctx, s.conn.hangUp)()
 	s.watching.Wait() // a channel does not support concurrent calls
-	if s.channel != nil {
-		err = unlessClosed(s.channel.Close()) // this also waits until the broker has received our acknowledgements
+	for _, channel := range []*amqp.Channel{s.channel, s.polling} {
+		if channel != nil {
+			err = cmp.Or(err, unlessClosed(channel.Close())) // this also waits until the broker has received our acknowledgements
+		}
 	}
 	err = cmp.Or(err, s.conn.end(ctx))
 	if s.publishing != nil {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -99,26 +98,4 @@ func effectiveRetention(settings map[string]string) (time.Duration, error) {
 		return -1, nil
 	}
 	return time.Duration(ms+segment) * time.Millisecond, nil
-}
-
-func (s *source) Lag(ctx context.Context) (lag int64, err error) {
-	if err := s.client.Ping(ctx); err != nil {
-		s.unreachable.Store(&err)
-		return 0, err
-	}
-	s.unreachable.Store(nil)
-	admin := kadm.NewClient(s.client)
-	commits, err := admin.FetchOffsets(ctx, s.Group)
-	if errors.Is(err, kerr.GroupIDNotFound) { // no member has joined the group yet
-		err = nil
-	}
-	starts, startsErr := admin.ListStartOffsets(ctx, s.Topic)
-	ends, endsErr := admin.ListCommittedOffsets(ctx, s.Topic)
-	if err = cmp.Or(err, startsErr, endsErr, starts.Error(), ends.Error()); err != nil {
-		return 0, fmt.Errorf("reading consumer lag: %w", err)
-	}
-	for id, end := range ends[s.Topic] {
-		lag += max(0, end.Offset-max(starts[s.Topic][id].Offset, commits[s.Topic][id].At))
-	}
-	return lag, nil
 }

@@ -23,7 +23,7 @@ import (
 )
 
 // Driver returns the Kafka driver.
-func Driver() consume.Driver { return consume.Driver{Check: check, Open: open} }
+func Driver() consume.Driver { return consume.Driver{Check: check, Open: open, IsNewGroup: isNewGroup} }
 
 const (
 	commitEvery = 500 * time.Millisecond
@@ -46,12 +46,18 @@ type source struct {
 	origin      origin
 	concurrency int
 	report      func(error)
-	// unreachable is the error from the last ping in Lag. Polls do not report unreachable
+	// unreachable is the error from the last ping in Backlog. Polls do not report unreachable
 	// brokers, because the client just waits for them.
 	unreachable atomic.Pointer[error]
 
-	mu         sync.Mutex // guards partitions and their fields
+	// waiting has an entry for each partition of the topic that has uncommitted records. Only
+	// Backlog uses it.
+	waiting map[int32]waitingSince
+
+	mu         sync.Mutex // guards the fields below, and those of the partitions
 	partitions map[int32]*partition
+	starts     map[int32]int64 // the oldest offset of each partition, as of the last call to Backlog
+	deleted    int64           // records that were deleted unread since that call
 }
 
 func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.Source, error) {
@@ -77,7 +83,7 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionBytes), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(commitEvery), kgo.AutoCommitCallback(s.committed),
 		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost),
-		kgo.OnOffsetsFetched(s.origin.findStale), kgo.AdjustFetchOffsetsFn(s.origin.rewindStale),
+		kgo.OnOffsetsFetched(s.origin.findStale), kgo.AdjustFetchOffsetsFn(s.startAt),
 		kgo.BlockRebalanceOnPoll(), kgo.WithLogger(stallLog{s}),
 	}
 	if s.InstanceID != "" {
@@ -91,8 +97,8 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 	return s, nil
 }
 
-// Limits allows many unfinished records at once, so that records queued behind one key do
-// not hold up other keys. Reading ahead uses up no retries, because Kafka does not count
+// Limits allows many unfinished records at once, so that those which wait for a retry do
+// not hold up the others. Reading ahead uses up no retries, because Kafka does not count
 // deliveries.
 func (s *source) Limits() consume.Limits {
 	return consume.Limits{Window: 256 + consume.Stages*s.concurrency, Batch: 64, Receivers: 1}
@@ -103,6 +109,7 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 	defer cancel()
 	fetches := s.client.PollRecords(ctx, n)
 	defer s.client.AllowRebalance()
+	s.noteDeleted(fetches)
 	fetches.EachTopic(func(topic kgo.FetchTopic) {
 		topic.EachRecord(func(record *kgo.Record) {
 			if r := s.track(record); record.Attrs.IsControl() {

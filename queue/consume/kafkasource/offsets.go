@@ -15,9 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxUncommitted is how many records may be read after an unfinished record before that
-// record is moved to the inbox. It limits how many records are reread after a crash.
-const maxUncommitted = 10_000
+// A partition is paused while this many of its records, or this many bytes, are queued behind other
+// records of their object. It resumes at half of that. One object's backlog therefore cannot take up
+// the memory that the other partitions need.
+const maxQueued, maxQueuedBytes = 256, 2 << 20
 
 // A partition tracks the progress in a partition while it is assigned to this consumer.
 type partition struct {
@@ -25,8 +26,13 @@ type partition struct {
 	disown     context.CancelFunc
 	unfinished list.List       // of *receipt, in offset order
 	next       kgo.EpochOffset // the offset after the last received record
-	received   int64
-	stalled    error // why fetching has stopped, or nil
+	stalled    error           // why fetching has stopped, or nil
+	// unread is the first offset that the group has neither read nor missed. It is negative until it is known.
+	unread int64
+
+	objects             map[string]int // the number of unfinished records of each object
+	queued, queuedBytes int
+	paused              bool
 }
 
 type receipt struct {
@@ -36,14 +42,15 @@ type receipt struct {
 	id        string
 	element   *list.Element
 	resume    kgo.EpochOffset // the offset to commit while this is the first unfinished record
-	number    int64           // position among the records received from the partition
+	object    string
+	queued    bool // an earlier record of the object was unfinished when this one arrived
 }
 
 // own returns a partition's state, creating it if necessary. s.mu must be held.
 func (s *source) own(id int32) *partition {
 	p := s.partitions[id]
 	if p == nil {
-		p = new(partition)
+		p = &partition{unread: -1, objects: map[string]int{}}
 		p.owned, p.disown = context.WithCancel(s.session)
 		s.partitions[id] = p
 	}
@@ -91,11 +98,46 @@ func (s *source) track(record *kgo.Record) *receipt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.own(record.Partition)
-	r := &receipt{source: s, partition: p, record: detach(record), resume: p.next, number: p.received}
+	r := &receipt{source: s, partition: p, record: detach(record), resume: p.next, object: s.objectOf(record)}
 	r.element = p.unfinished.PushBack(r)
 	p.next = kgo.EpochOffset{Epoch: record.LeaderEpoch, Offset: record.Offset + 1}
-	p.received++
+	p.unread = p.next.Offset
+	r.queued = p.objects[r.object] > 0
+	r.count(+1)
 	return r
+}
+
+// count adds the record to its partition's totals if n is 1, or removes it if n is -1. It then pauses
+// or resumes the partition. s.mu must be held.
+func (r *receipt) count(n int) {
+	s, p, id := r.source, r.partition, r.record.Partition
+	if r.object == "" || s.partitions[id] != p {
+		return
+	}
+	if p.objects[r.object] += n; p.objects[r.object] == 0 {
+		delete(p.objects, r.object)
+	}
+	if !r.queued {
+		return
+	}
+	p.queued += n
+	p.queuedBytes += n * sizeOf(r.record)
+	switch {
+	case !p.paused && (p.queued >= maxQueued || p.queuedBytes >= maxQueuedBytes):
+		p.paused = true
+		s.client.PauseFetchPartitions(map[string][]int32{s.Topic: {id}})
+	case p.paused && p.queued <= maxQueued/2 && p.queuedBytes <= maxQueuedBytes/2:
+		p.paused = false
+		s.client.ResumeFetchPartitions(map[string][]int32{s.Topic: {id}})
+	}
+}
+
+func sizeOf(record *kgo.Record) int {
+	size := len(record.Key) + len(record.Value)
+	for _, h := range record.Headers {
+		size += headerCopies + len(h.Key) + len(h.Value)
+	}
+	return size
 }
 
 func (r *receipt) Ack() {
@@ -104,6 +146,7 @@ func (r *receipt) Ack() {
 	defer s.mu.Unlock()
 	lowest := p.unfinished.Front() == r.element
 	p.unfinished.Remove(r.element)
+	r.count(-1)
 	if !lowest || s.partitions[r.record.Partition] != p {
 		return
 	}
@@ -114,12 +157,6 @@ func (r *receipt) Ack() {
 	s.client.MarkCommitOffsets(map[string]map[int32]kgo.EpochOffset{s.Topic: {r.record.Partition: commit}})
 }
 
-func (r *receipt) Overdue() bool {
-	r.source.mu.Lock()
-	defer r.source.mu.Unlock()
-	return r.partition.received-r.number > maxUncommitted
-}
-
 func (s *source) assigned(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,11 +165,14 @@ func (s *source) assigned(_ context.Context, _ *kgo.Client, partitions map[strin
 	}
 }
 
-func (s *source) lost(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+func (s *source) lost(_ context.Context, client *kgo.Client, partitions map[string][]int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range partitions[s.Topic] {
 		if p := s.partitions[id]; p != nil {
+			if p.paused { // the pause would outlast the assignment
+				client.ResumeFetchPartitions(map[string][]int32{s.Topic: {id}})
+			}
 			p.disown()
 			delete(s.partitions, id)
 		}

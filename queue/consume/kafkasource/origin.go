@@ -74,9 +74,8 @@ func (o *origin) findStale(ctx context.Context, client *kgo.Client, fetched *kms
 }
 
 // rewindStale restarts a partition at its oldest record if findStale found that its
-// committed offset belongs to a deleted topic. The Kafka client calls rewindStale right
-// after findStale.
-func (o *origin) rewindStale(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+// committed offset belongs to a deleted topic. It must be called right after findStale.
+func (o *origin) rewindStale(offsets map[string]map[int32]kgo.Offset) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, id := range o.stale {
@@ -84,7 +83,6 @@ func (o *origin) rewindStale(_ context.Context, offsets map[string]map[int32]kgo
 			offsets[o.topic][id] = kgo.NewOffset().AtStart()
 		}
 	}
-	return offsets, nil
 }
 
 // identify asks a broker for the IDs of its cluster and of a topic, bypassing the client's cache.

@@ -60,18 +60,24 @@ func partsOf(record *kgo.Record) []consume.Header {
 	return append([]consume.Header{{Name: ":key", Value: string(record.Key)}, {Name: ":value", Value: string(record.Value)}}, headersOf(record)...)
 }
 
+// objectOf returns the name of the records that must run in order with this one, or "".
+func (s *source) objectOf(record *kgo.Record) string {
+	switch {
+	case record.Attrs.IsControl():
+	case s.Order == config.KafkaOrderPartition:
+		return s.Topic + "/" + strconv.Itoa(int(record.Partition))
+	case s.Order == config.KafkaOrderKey:
+		return consume.ObjectName(record.Key)
+	}
+	return ""
+}
+
 func (s *source) message(topicID [16]byte, r *receipt) *consume.Message {
 	record := r.record
 	r.id = s.idOf(topicID, record)
 	m := &consume.Message{
-		Receipt: r, ID: r.id, Owned: r.partition.owned,
+		Receipt: r, ID: r.id, Owned: r.partition.owned, Object: r.object,
 		Key: record.Key, Headers: headersOf(record), Body: record.Value, Tombstone: record.Value == nil,
-	}
-	switch {
-	case s.Order == config.KafkaOrderPartition:
-		m.Object = s.Topic + "/" + strconv.Itoa(int(record.Partition))
-	case s.Order == config.KafkaOrderKey && len(record.Key) > 0:
-		m.Object = consume.ObjectName(record.Key)
 	}
 	// Confluent's wire format starts with a zero byte and a four-byte schema ID.
 	if len(record.Value) >= 5 && record.Value[0] == 0 {

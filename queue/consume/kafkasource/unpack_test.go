@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"oncegate/config"
 
 	"oncegate/internal/testenv"
 )
@@ -73,7 +75,7 @@ func TestUnpackerCountsRecordsAndHeaders(t *testing.T) {
 func TestWaitingRecordDoesNotRetainBatch(t *testing.T) {
 	batch := make([]byte, 1<<20)
 	held := weak.Make(&batch[0])
-	s := &source{session: t.Context(), partitions: map[int32]*partition{}}
+	s := &source{Kafka: new(config.Kafka), session: t.Context(), partitions: map[int32]*partition{}}
 	r := s.track(&kgo.Record{Key: batch[:1], Value: batch[1:2], Headers: []kgo.RecordHeader{{Key: "a", Value: batch[2:3]}},
 		Context: context.WithValue(t.Context(), s, batch)})
 	runtime.GC()

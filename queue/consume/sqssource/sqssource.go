@@ -1,11 +1,12 @@
 // Package sqssource consumes an Amazon SQS queue, using the AWS SDK's default credentials.
 //
 // SQS counts every receive as a try. A message that is only waiting therefore stays
-// invisible, and is returned to the queue only after a failed attempt. The queue's redrive
+// invisible, and is returned to the queue only after a failure that counts. The queue's redrive
 // policy creates the dead letters, so they can be requeued from the AWS console.
 package sqssource
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -31,6 +32,8 @@ func Driver() consume.Driver { return consume.Driver{Check: check, Open: open} }
 const (
 	maxBatch = 10
 	longPoll = 20 * time.Second
+	// maxHidden is how long after a receive its message can stay invisible.
+	maxHidden = 12 * time.Hour
 )
 
 type source struct {
@@ -39,8 +42,10 @@ type source struct {
 	retention time.Duration
 	// maxReceives is the last known maxReceiveCount, or 0 if there is no redrive policy.
 	maxReceives atomic.Int64
-	keeper      *consume.Keeper
-	report      func(error)
+	// retryDelay is the queue's last known visibility timeout, in seconds.
+	retryDelay atomic.Int64
+	keeper     *consume.Keeper
+	report     func(error)
 }
 
 func connect(ctx context.Context, c *config.Consumer) (*source, error) {
@@ -67,7 +72,7 @@ func connect(ctx context.Context, c *config.Consumer) (*source, error) {
 	return s, nil
 }
 
-// attributes reads the queue's attributes and refreshes maxReceives. If we missed the
+// attributes reads the queue's attributes and refreshes maxReceives and retryDelay. If we missed the
 // removal of the redrive policy, a failing message would be redelivered until it expired and
 // was lost.
 func (s *source) attributes(ctx context.Context) (map[string]string, error) {
@@ -87,7 +92,12 @@ func (s *source) attributes(ctx context.Context) (map[string]string, error) {
 			return nil, fmt.Errorf("parsing the queue's redrive policy: %w", err)
 		}
 	}
+	visibility, err := strconv.ParseInt(out.Attributes["VisibilityTimeout"], 10, 32)
+	if err != nil {
+		return nil, fmt.Errorf("parsing the queue's visibility timeout: %w", err)
+	}
 	s.maxReceives.Store(maxReceives)
+	s.retryDelay.Store(visibility)
 	return out.Attributes, nil
 }
 
@@ -144,18 +154,20 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 		return nil, err
 	}
 	for i := range out.Messages {
-		s.keeper.Hold(aws.ToString(out.Messages[i].ReceiptHandle))
-		messages = append(messages, s.message(&out.Messages[i]))
+		m := s.message(&out.Messages[i])
+		m.Owned = s.keeper.Hold(aws.ToString(out.Messages[i].ReceiptHandle))
+		messages = append(messages, m)
 	}
 	return messages, nil
 }
 
-func (s *source) Lag(ctx context.Context) (int64, error) {
+func (s *source) Backlog(ctx context.Context) (b consume.Backlog, err error) {
 	attributes, err := s.attributes(ctx)
 	if err != nil {
-		return 0, err
+		return b, err
 	}
-	return strconv.ParseInt(attributes["ApproximateNumberOfMessages"], 10, 64)
+	b.Waiting, err = strconv.ParseInt(attributes["ApproximateNumberOfMessages"], 10, 64)
+	return b, err
 }
 
 func (s *source) Close(ctx context.Context) error { return s.keeper.Close(ctx) }
@@ -185,11 +197,15 @@ func (s *source) hide(ctx context.Context, d time.Duration, handles ...string) e
 		return err
 	}
 	for _, failed := range out.Failed {
-		if !failed.SenderFault { // SenderFault means that the message was deleted or has another consumer
-			return fmt.Errorf("changing a message's visibility: %s", aws.ToString(failed.Code))
+		i, parseErr := strconv.ParseUint(aws.ToString(failed.Id), 10, 8)
+		switch code := aws.ToString(failed.Code); {
+		case !failed.SenderFault, parseErr != nil, i >= uint64(len(handles)):
+			err = cmp.Or(err, fmt.Errorf("changing a message's visibility: %s", code))
+		case s.keeper.Forget(handles[i]): // otherwise the message has finished in the meantime
+			err = fmt.Errorf("SQS no longer hides an unfinished message (%s), as happens after 12 hours, so its redelivery will use up a receive", code)
 		}
 	}
-	return nil
+	return err
 }
 
 func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }

@@ -96,7 +96,7 @@ func (a *appChecker) test(ctx context.Context, c *config.Config, u config.Upstre
 		return nil
 	}
 	began := time.Now()
-	if err := checkUpstream(ctx, c, u); err != nil {
+	if err := checkUpstream(ctx, u, publicHost(c)); err != nil {
 		return err
 	}
 	a.responded[u] = began

@@ -170,7 +170,7 @@ func (s *service) awaitApp(ctx context.Context, checked func(error)) {
 // receives webhooks in that state unless the app has a readiness probe. The web server's 502
 // would make their outcomes unknown, although they did not run.
 func (s *service) appStarting(ctx context.Context, u config.Upstream) bool {
-	return s.awaitingApp.Load() && errors.Is(checkUpstream(ctx, s.current.Load(), u), errBadGateway)
+	return s.awaitingApp.Load() && errors.Is(checkUpstream(ctx, u, publicHost(s.current.Load())), errBadGateway)
 }
 
 // reloadQueues starts, stops or updates the queue consumers to match the current
@@ -194,7 +194,7 @@ func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
 		if u.Address == "" {
 			continue
 		}
-		err := checkUpstream(ctx, c, u)
+		err := checkUpstream(ctx, u, publicHost(c))
 		if responded(err) && c.AgentKeyFile != "" {
 			if err := checkAgentLoads(ctx, c, u); err != nil {
 				return err
@@ -214,8 +214,8 @@ func checkApp(ctx context.Context, c *config.Config) (unavailable error) {
 // checkUpstream requests appCheckPath from u, and returns an error if the app is not serving
 // requests. Merely connecting would not show that: the port may use another protocol, and
 // nginx accepts connections before PHP-FPM has started.
-func checkUpstream(ctx context.Context, c *config.Config, u config.Upstream) error {
-	response, body, err := requestCheck(ctx, c, u, http.Header{})
+func checkUpstream(ctx context.Context, u config.Upstream, host string) error {
+	response, body, err := requestCheck(ctx, u, host, http.Header{})
 	switch {
 	case err != nil:
 		return err
@@ -233,7 +233,7 @@ func checkUpstream(ctx context.Context, c *config.Config, u config.Upstream) err
 // ticket, which the agent rejects before the app runs, so an app that is failing by itself passes.
 // So does a PHP that is not configured to load the agent.
 func checkAgentLoads(ctx context.Context, c *config.Config, u config.Upstream) error {
-	response, body, err := requestCheck(ctx, c, u, http.Header{agentproto.TicketHeader: {"none"}})
+	response, body, err := requestCheck(ctx, u, publicHost(c), http.Header{agentproto.TicketHeader: {"none"}})
 	if err != nil {
 		return fmt.Errorf("upstream %s: GET %s: %w", u.Address, appCheckPath, err)
 	}
@@ -244,9 +244,16 @@ func checkAgentLoads(ctx context.Context, c *config.Config, u config.Upstream) e
 	return nil
 }
 
+func publicHost(c *config.Config) string {
+	if c.PublicURL == nil {
+		return ""
+	}
+	return c.PublicURL.Host
+}
+
 // requestCheck requests appCheckPath from u. It returns the response, which is closed, and the
 // start of its body.
-func requestCheck(ctx context.Context, c *config.Config, u config.Upstream, header http.Header) (*forward.Response, string, error) {
+func requestCheck(ctx context.Context, u config.Upstream, host string, header http.Header) (*forward.Response, string, error) {
 	app, err := forward.New(forward.Upstream(u), forward.Options{})
 	if err != nil {
 		return nil, "", err
@@ -255,10 +262,7 @@ func requestCheck(ctx context.Context, c *config.Config, u config.Upstream, head
 	ctx, cancel := context.WithTimeout(ctx, appCheckTimeout)
 	defer cancel()
 	header.Set("User-Agent", "oncegate")
-	request := &forward.Request{Method: http.MethodGet, Target: appCheckPath, Remote: "127.0.0.1:0", Header: header}
-	if c.PublicURL != nil {
-		request.Host = c.PublicURL.Host
-	}
+	request := &forward.Request{Method: http.MethodGet, Target: appCheckPath, Host: host, Remote: "127.0.0.1:0", Header: header}
 	response, err := app.Forward(ctx, request)
 	if err != nil {
 		return nil, "", err

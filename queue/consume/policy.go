@@ -1,0 +1,185 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"oncegate/internal/sleep"
+)
+
+// finish acts on the result of a try. It acknowledges the message, moves it to the inbox,
+// returns it to the broker or dead-letters it. It returns false if none of these happened
+// and the task should try again.
+func (t *task) finish(ctx context.Context, r tryResult) bool {
+	switch {
+	case r.Verdict == Done:
+		t.deadInARow.Store(0)
+		return t.ack(&t.done)
+	case r.Verdict == Duplicate:
+		return t.ack(&t.duplicates)
+	case r.Verdict == Unsent, r.Verdict == Busy, ctx.Err() != nil:
+		return false
+	case r.Verdict == Held:
+		// Never use the broker's dead-letter queue. The message may have taken effect, and a
+		// requeued dead letter could get a new event key and run twice.
+		return t.park(ctx, r.Result)
+	case r.Verdict == Invalid:
+		return t.reject(ctx, r.Result)
+	}
+	return t.fail(ctx, r)
+}
+
+// fail applies the retry policy to a failed attempt. Like a plain consumer, it gives the message
+// the queue's tries and then makes it a dead letter. Unlike one, it does not count the failures
+// during an outage.
+func (t *task) fail(ctx context.Context, r tryResult) bool {
+	counts := !r.breakerOpen && !t.appIsDown(ctx, r.Result)
+	if counts {
+		t.counted++
+	}
+	redriver, redrives := t.message.Receipt.(Redriver)
+	last := counts && t.counted >= t.queue.Tries
+	if redrives {
+		last = counts && redriver.IsLast()
+	}
+	if r.Verdict == Unknown {
+		switch r.Verdict = t.resolve(ctx, last); r.Verdict {
+		case Duplicate, Held:
+			return t.finish(ctx, r)
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return false
+	case r.breakerOpen:
+		t.window.setAside(t.entry) // makes room for a new message, which is the better probe
+		return false
+	case redrives && counts:
+		return t.redrive(ctx, redriver, r.Result)
+	case last:
+		t.giveUp(ctx, r.Result)
+	}
+	return last
+}
+
+// An outage records that the app was down when a message failed.
+type outage struct {
+	ongoing bool  // the app has not been seen working since
+	ended   bool  // it has
+	done    int64 // the consumer's number of successes at the failure
+}
+
+// appIsDown reports whether an outage of the app explains a failure. It does not if the app had
+// recovered since the message's previous failure, because the message itself may be what takes
+// the app down.
+func (t *task) appIsDown(ctx context.Context, r Result) bool {
+	down := r.Unavailable && !t.outage.ended && t.checkApp(ctx, t.latest.Load()) != nil
+	t.outage = outage{ongoing: down, done: t.done.Load()}
+	return down
+}
+
+// noteRecovery finds out, before a retry, whether the outage at the last failure has ended.
+func (t *task) noteRecovery(ctx context.Context) {
+	if !t.outage.ongoing {
+		return
+	}
+	if t.done.Load() > t.outage.done || t.checkApp(ctx, t.latest.Load()) == nil {
+		t.outage = outage{ended: true}
+	}
+}
+
+// resolve returns what has become of an attempt whose verdict was Unknown. Before the last try is
+// given up, it waits for a conclusive answer, so that half-done work is held instead of becoming a
+// dead letter. After other tries, the next attempt finds out.
+func (t *task) resolve(ctx context.Context, last bool) Verdict {
+	for polls := 1; ; polls++ {
+		verdict := t.handler.Inspect(ctx, t.request)
+		if verdict != Unknown || !last || !sleep.For(ctx, backoff(firstPoll, lastPoll, polls)) {
+			return verdict
+		}
+	}
+}
+
+// giveUp makes a message that has no tries left a dead letter, at the broker or else in the
+// inbox. It keeps trying until one of them accepts the message or ctx ends.
+func (t *task) giveUp(ctx context.Context, r Result) {
+	r.Verdict = Failed
+	for polls := 1; t.deadLetter(ctx, r) != nil && !t.park(ctx, r); polls++ {
+		if !sleep.For(ctx, backoff(firstPoll, lastPoll, polls)) {
+			return
+		}
+	}
+}
+
+// reject disposes of a message that can never be delivered.
+func (t *task) reject(ctx context.Context, r Result) bool {
+	if t.message.SchemaID != "" {
+		// Key rules cannot read a body in a schema registry's binary format. The message
+		// itself may be fine, so keep it in the inbox instead of the broker's dead-letter
+		// queue.
+		return t.park(ctx, r)
+	}
+	if redriver, redrives := t.message.Receipt.(Redriver); redrives {
+		return t.redrive(ctx, redriver, r)
+	}
+	err := t.deadLetter(ctx, r)
+	if err == nil {
+		return true
+	}
+	// If the message could not be converted to a request, a copy in the inbox may be
+	// incomplete. Use the inbox for it only if the broker has no dead-letter queue at all.
+	mayPark := t.message.Err == nil || errors.Is(err, ErrNoDeadLetters)
+	return mayPark && t.park(ctx, r)
+}
+
+// ack acknowledges the message. If we crash before the broker receives this, the redelivery
+// is recognized as a duplicate.
+func (t *task) ack(count *atomic.Int64) bool {
+	t.message.Ack()
+	count.Add(1)
+	t.progressed.mark()
+	return true
+}
+
+func (t *task) park(ctx context.Context, r Result) bool {
+	switch stored, err := t.handler.Park(ctx, t.request, r.Verdict); {
+	case err != nil:
+		t.report(fmt.Errorf("could not park a message in the inbox, so it stays unacknowledged: %w", err))
+		return false
+	case !stored:
+		return t.ack(&t.duplicates)
+	}
+	t.log.Warn("message parked in the inbox", "message", t.message.ID, "reason", r.Reason)
+	return t.ack(&t.parked)
+}
+
+func (t *task) redrive(ctx context.Context, redriver Redriver, r Result) bool {
+	redriver.Redrive(ctx, min(r.RetryAfter, maxRetryAfter))
+	if redriver.IsLast() {
+		t.countDead(r)
+	}
+	return true
+}
+
+func (t *task) deadLetter(ctx context.Context, r Result) error {
+	ctx, cancel := context.WithTimeout(ctx, BrokerTimeout)
+	defer cancel()
+	err := t.message.DeadLetter(ctx, r.Reason)
+	switch {
+	case err == nil:
+		t.countDead(r)
+	case !errors.Is(err, ErrNoDeadLetters):
+		t.report(fmt.Errorf("could not send a dead letter to the broker: %w", err))
+	}
+	return err
+}
+
+func (t *task) countDead(r Result) {
+	t.dead.Add(1)
+	t.deadInARow.Add(1)
+	t.lastDead.mark()
+	t.progressed.mark()
+	t.log.Error("message moved to the dead-letter queue", "message", t.message.ID, "reason", r.Reason)
+}
