@@ -176,6 +176,14 @@ bad-days: test-servers ## Count lost, repeated and held events in ordinary failu
 	cd e2e && $(WITH_LARAVEL) current $(LONG_TEST) ./baddays -whole -report $(CURDIR)/bin/bad-days.md
 	@cat bin/bad-days.md
 
+bad-days-brokers: test-servers ## Compare "oncegate consume" with a plain consumer in ordinary failures (15 minutes)
+	@mkdir -p bin
+	cd e2e && $(LONG_TEST) -parallel 100 -run '^TestBadDays$$' ./queue -outage 10m -report $(CURDIR)/bin/bad-days-brokers.md
+	@cat bin/bad-days-brokers.md
+
+test-kafka: test-servers ## Run two consumers through restarts and failures of three Kafka brokers (10 minutes)
+	cd e2e && $(LONG_TEST) -run '^TestKafkaCluster$$' ./queue -cluster
+
 test-sdks: ## Compare every signature scheme with the providers' SDKs
 	cd e2e/oracle && $(LONG_TEST) -tags sdks .
 
@@ -205,7 +213,7 @@ faults: test-servers ## Run webhooks, the inbox, jobs and consumers under random
 		-scenarios 6 -first $(FAULTS_FIRST) -events 150 -report $(CURDIR)/bin/inbox-faults.md
 	@cat bin/inbox-faults.md
 	cd e2e && $(AWAKE) $(GO_TEST) -count=1 -timeout 0 -v -run '^TestInboxOutage$$' ./webhooks -outage.for=10m
-	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^Test(Pipeline|Consume)$$' -kills 400 -rounds 100
+	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^Test(Pipeline|PaymentThroughKafka|Consume)$$' -kills 400 -rounds 100
 	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^TestConsume$$/rabbitmq' -quorum
 
 FLOOD_FOR ?= 3m
@@ -253,8 +261,8 @@ bench: test-servers ## Compare oncegate with deduplication inside a Laravel app 
 	@cat bin/bench/report.md
 
 # SOURCES='kafka|sqs' selects brokers.
-bench-consume: ## Compare "oncegate consume" with a plain consumer loop
-	@cd e2e/queue && $(AWAKE) $(GO_TEST) -run '^TestThroughput$$/$(if $(SOURCES),($(SOURCES)),.)' -messages 3000 -repeats 3 | grep -Ev '^(PASS|ok)'
+bench-consume: test-servers ## Compare "oncegate consume" with a plain consumer loop
+	@cd e2e/queue && $(AWAKE) $(GO_TEST) -run '^Test(Laravel)?Throughput$$/$(if $(SOURCES),($(SOURCES)),.)' -messages 3000 -repeats 3 | grep -Ev '^(PASS|ok)'
 
 SCALE := 10000000
 STORE := postgres,mariadb,redis,sqlite

@@ -14,13 +14,13 @@ func (r *consumeFixture) killAtAck(q brokerQueue, m message, settings string) {
 		pid := int(victim.Swap(0))
 		return pid != 0 && syscall.Kill(pid, syscall.SIGKILL) == nil
 	})
+	r.store = "lease: 9s" // SQS redelivers the message after this time
 	g := r.add("enrol", describedQueue{q, source}, byID, settings).consume()
 	victim.Store(int64(g.Pid()))
 	q.publish(m)
 	eventually(r.t, "the consumer is killed", func() bool { return g.Pid() == 0 })
 	g.Kill(r.t)
 	eventually(r.t, "the broker still has the message", func() bool { return q.unfinished() == 1 })
-	q.expire()
 }
 
 // testKilledAfterParking kills the consumer after it has moved a held message to the inbox,

@@ -1,85 +1,50 @@
 package queue
 
 import (
-	"context"
+	"cmp"
+	"errors"
 	"fmt"
-	"net"
-	"os"
-	"path/filepath"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
 	"oncegate/internal/testenv"
 )
 
-// kafka wraps kfake, franz-go's in-process Kafka broker.
+// kafka is the test's own access to a cluster, which is either Apache Kafka or kfake.
 type kafka struct {
-	*kfake.Cluster
-	addr, dir string
-	options   []kfake.Opt
+	addr  string // the brokers, separated by commas
+	admin *kadm.Client
 }
 
-func newKafka(t *testing.T, options ...kfake.Opt) *kafka {
-	port := testenv.Port(t)
-	k := &kafka{addr: fmt.Sprint("127.0.0.1:", port), dir: t.TempDir()}
-	k.options = append(options, kfake.Ports(port), kfake.DataDir(k.dir), kfake.GroupMinSessionTimeout(time.Second))
-	k.start(t)
-	t.Cleanup(func() { k.Close() })
-	return k
-}
-
-func (k *kafka) start(t *testing.T) {
-	listen := kfake.ListenFn(func(_, address string) (net.Listener, error) {
-		return lingeringListener{testenv.Listen(t, address)}, nil
-	})
-	cluster, err := kfake.NewCluster(append(k.options, listen)...)
+func newKafkaClient(t *testing.T, addr string) *kafka {
+	client, err := kgo.NewClient(kafkaOptions(addr)...)
 	check(t, err)
-	k.Cluster = cluster
+	t.Cleanup(client.Close)
+	return &kafka{addr, kadm.NewClient(client)}
 }
 
-// restart keeps records and offsets but makes all group members rejoin. Otherwise kfake
-// would not reassign the partitions of a member whose session expired during the restart.
-func (k *kafka) restart(t *testing.T) {
-	k.Close()
-	check(t, os.RemoveAll(filepath.Join(k.dir, "session_state.json")))
-	k.start(t)
+func kafkaOptions(addr string, more ...kgo.Opt) []kgo.Opt {
+	return append(more, kgo.SeedBrokers(strings.Split(addr, ",")...), kgo.DisableClientMetrics(), kgo.MetadataMinAge(100*time.Millisecond))
 }
 
-// A lingeringListener hides a client's disconnection from kfake until kfake writes to it.
-// Unlike Kafka, kfake starts no session timer for a member that dies while joining, so that
-// member would keep its partitions forever.
-type lingeringListener struct{ net.Listener }
-
-func (l lingeringListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return &lingeringConn{Conn: conn, closed: make(chan struct{})}, nil
+// fakeKafka is kfake, franz-go's in-process broker. It starts at once, and can imitate older
+// versions and other logins.
+type fakeKafka struct {
+	*kafka
+	*kfake.Cluster
 }
 
-type lingeringConn struct {
-	net.Conn
-	once   sync.Once
-	closed chan struct{}
-}
-
-func (c *lingeringConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if err != nil {
-		<-c.closed
-	}
-	return n, err
-}
-
-func (c *lingeringConn) Close() error {
-	c.once.Do(func() { close(c.closed) })
-	return c.Conn.Close()
+func newFakeKafka(t *testing.T, options ...kfake.Opt) fakeKafka {
+	cluster, err := kfake.NewCluster(append(options, kfake.Ports(testenv.Port(t)), kfake.GroupMinSessionTimeout(time.Second))...)
+	check(t, err)
+	t.Cleanup(cluster.Close)
+	return fakeKafka{newKafkaClient(t, cluster.ListenAddrs()[0]), cluster}
 }
 
 // A topic is a Kafka topic with a consumer group of the same name.
@@ -90,12 +55,34 @@ type topic struct {
 	settings string // extra YAML settings, each preceded by a comma
 }
 
-func (k *kafka) newQueue(t *testing.T, _ int) brokerQueue { return k.newTopic(t, 6) }
-
-func (k *kafka) newTopic(t *testing.T, partitions int32) *topic {
+// newTopic creates a topic. Each config has the form name=value.
+func (k *kafka) newTopic(t *testing.T, partitions int32, configs ...string) *topic {
 	q := &topic{kafka: k, t: t, name: queueName()}
-	check(t, k.CreateTopic(q.name, partitions, nil))
+	q.create(partitions, configs...)
 	return q
+}
+
+func (q *topic) create(partitions int32, configs ...string) {
+	byName := map[string]*string{}
+	for _, config := range configs {
+		name, value, _ := strings.Cut(config, "=")
+		byName[name] = &value
+	}
+	_, err := q.admin.CreateTopic(q.t.Context(), partitions, -1, byName, q.name)
+	check(q.t, err)
+	eventually(q.t, "the topic has leaders", func() bool {
+		ends, err := q.admin.ListEndOffsets(q.t.Context(), q.name)
+		return cmp.Or(err, ends.Error()) == nil && len(ends[q.name]) == int(partitions)
+	})
+}
+
+func (q *topic) delete() {
+	_, err := q.admin.DeleteTopic(q.t.Context(), q.name)
+	check(q.t, err)
+}
+
+func (q *topic) deadLetterTopic() *topic {
+	return &topic{kafka: q.kafka, t: q.t, name: q.name + ".DLT"}
 }
 
 func (q *topic) source() string {
@@ -103,7 +90,7 @@ func (q *topic) source() string {
 }
 
 func (q *topic) client(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(q.addr), kgo.DefaultProduceTopic(q.name), kgo.DisableClientMetrics())...)
+	client, err := kgo.NewClient(kafkaOptions(q.addr, append(options, kgo.DefaultProduceTopic(q.name))...)...)
 	check(q.t, err)
 	return client
 }
@@ -122,42 +109,41 @@ func (q *topic) produce(records ...*kgo.Record) {
 	check(q.t, client.ProduceSync(q.t.Context(), records...).FirstErr())
 }
 
+// unfinished returns 0 if the topic does not exist. It waits while a broker is unavailable.
 func (q *topic) unfinished() (n int) {
-	group := q.GroupInfo(q.name)
-	for _, p := range q.PartitionInfos(q.name) {
-		n += int(p.HighWatermark)
-		if group != nil {
-			n -= int(group.Commits[q.name][p.Partition].Offset)
+	eventually(q.t, "the offsets can be read", func() bool {
+		n = 0
+		ends, err := q.admin.ListEndOffsets(q.t.Context(), q.name)
+		if err = cmp.Or(err, ends.Error()); err != nil {
+			return errors.Is(err, kerr.UnknownTopicOrPartition)
 		}
-	}
+		commits, err := q.admin.FetchOffsets(q.t.Context(), q.name)
+		for id, end := range ends[q.name] {
+			n += int(end.Offset - commits[q.name][id].At)
+		}
+		return err == nil || errors.Is(err, kerr.GroupIDNotFound)
+	})
 	return n
 }
 
 func (q *topic) deadLetters() (dead []message) {
-	letters := &topic{kafka: q.kafka, name: q.name + ".DLT"}
+	letters := q.deadLetterTopic()
 	n, client := letters.unfinished(), q.client(kgo.ConsumeTopics(letters.name))
 	defer client.Close()
 	for len(dead) < n {
 		for _, record := range client.PollFetches(q.t.Context()).Records() {
+			letter := message{body: string(record.Value)}
 			for _, h := range record.Headers {
 				if h.Key == "kafka_dlt-exception-message" {
-					dead = append(dead, message{string(h.Value), string(record.Value)})
+					letter.key = string(h.Value)
 				}
 			}
+			dead = append(dead, letter)
 		}
 	}
 	return dead
 }
 
-func (q *topic) consumePlainly(ctx context.Context, workers int, handle func([]byte)) {
-	client := q.client(kgo.ConsumerGroup(q.name), kgo.ConsumeTopics(q.name)) // autocommits each poll after the next one
-	defer client.Close()
-	for ctx.Err() == nil {
-		var handlers errgroup.Group
-		handlers.SetLimit(workers)
-		client.PollRecords(ctx, 1000).EachRecord(func(record *kgo.Record) {
-			handlers.Go(func() error { handle(record.Value); return nil })
-		})
-		handlers.Wait()
-	}
+func (q *topic) plainConsumer() plainConsumer {
+	return plainConsumer{Broker: "kafka", Address: q.addr, Queue: q.name}
 }

@@ -2,10 +2,8 @@ package queue
 
 import (
 	"cmp"
-	"context"
 	"flag"
 	"fmt"
-	"sync"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -102,20 +100,6 @@ func (q *amqpQueue) deadLetters() (dead []message) {
 	}
 }
 
-func (q *amqpQueue) consumePlainly(ctx context.Context, workers int, handle func([]byte)) {
-	channel, end := q.channel()
-	defer end()
-	check(q.t, channel.Qos(4*workers, 0, false))
-	deliveries, err := channel.ConsumeWithContext(ctx, q.name, "", false, false, false, false, nil)
-	check(q.t, err)
-	var handlers sync.WaitGroup
-	for range workers {
-		handlers.Go(func() {
-			for d := range deliveries {
-				handle(d.Body)
-				d.Ack(false)
-			}
-		})
-	}
-	handlers.Wait()
+func (q *amqpQueue) plainConsumer() plainConsumer {
+	return plainConsumer{Broker: "rabbitmq", Address: q.URL, Queue: q.name}
 }

@@ -1,230 +1,158 @@
 package queue
 
 import (
-	"cmp"
-	"container/list"
-	"context"
-	"crypto/md5"
-	"crypto/rand"
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"path"
+	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"oncegate/internal/testenv"
 )
 
-// fakeSQS implements SQS's JSON protocol with only the guarantees that SQS documents:
-//   - a message reappears after its visibility timeout;
-//   - each receive counts toward the redrive policy;
-//   - only the latest receipt handle deletes a message;
-//   - a FIFO group is blocked while one of its messages is in flight.
-type fakeSQS struct {
-	*httptest.Server
-	mu     sync.Mutex // guards queues and their contents
-	queues map[string]*sqsQueue
+// elasticMQ is a server with the API of SQS.
+type elasticMQ struct {
+	*testenv.Process
+	endpoint string
+	client   *sqs.Client
 }
 
 const accessKey = "AKIDEXAMPLE"
 
 var awsEnv = []string{"AWS_ACCESS_KEY_ID=" + accessKey, "AWS_SECRET_ACCESS_KEY=secret", "AWS_REGION=eu-west-1", "AWS_EC2_METADATA_DISABLED=true"}
 
-type sqsQueue struct {
-	*fakeSQS
-	name        string
-	settings    string    // extra YAML settings, each preceded by a comma
-	maxReceives int       // 0: no redrive policy
-	messages    list.List // of *sqsMessage
-	byHandle    map[string]*list.Element
-	dead        []message
-	renewals    int
+func newSQSClient(endpoint string) *sqs.Client {
+	return sqs.New(sqs.Options{Region: "eu-west-1", BaseEndpoint: &endpoint, Credentials: credentials.NewStaticCredentialsProvider(accessKey, "secret", "")})
 }
 
-type sqsMessage struct {
-	message
-	id, handle string
-	receives   int
-	visibleAt  time.Time
-}
+const elasticMQConfig = `include classpath("application.conf")
+node-address {host = "127.0.0.1", port = %d}
+rest-sqs {bind-hostname = "127.0.0.1", bind-port = %[1]d, sqs-limits = strict}
+rest-stats.enabled = false
+`
 
-type sqsCall struct {
-	QueueURL                                                string
-	MaxNumberOfMessages, WaitTimeSeconds, VisibilityTimeout int
-	Entries                                                 []struct {
-		ID, ReceiptHandle string
-		VisibilityTimeout int
+func newElasticMQ(t *testing.T) *elasticMQ {
+	h, port := newHost(t), testenv.Port(t)
+	s := &elasticMQ{endpoint: fmt.Sprint("http://127.0.0.1:", port)}
+	s.client = newSQSClient(s.endpoint)
+	h.write("elasticmq.conf", fmt.Sprintf(elasticMQConfig, port))
+	server := java(t, "elasticmq", "-Dconfig.file="+h.dir+"/elasticmq.conf", "org.elasticmq.server.Main")
+	server.Ready = func() error {
+		_, err := s.client.ListQueues(t.Context(), nil)
+		return err
 	}
-}
-
-type object = map[string]any
-
-func newSQS(t *testing.T) *fakeSQS {
-	s := &fakeSQS{queues: map[string]*sqsQueue{}}
-	s.Server = httptest.NewServer(s)
-	t.Cleanup(s.Close)
+	s.Process = testenv.Run(t, server)
 	return s
 }
 
-func (s *fakeSQS) restart(*testing.T) { s.CloseClientConnections() }
-
-func (s *fakeSQS) newQueue(_ *testing.T, tries int) brokerQueue {
-	return s.create(queueName(), tries)
+// restart only freezes the server for a while, because it keeps its messages in memory.
+func (s *elasticMQ) restart(t *testing.T) {
+	s.Pause(t)
+	time.Sleep(4 * time.Second)
+	s.Resume(t)
 }
 
-func (s *fakeSQS) create(name string, maxReceives int) *sqsQueue {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.queues[name] = &sqsQueue{fakeSQS: s, name: name, maxReceives: maxReceives, byHandle: map[string]*list.Element{}}
-	return s.queues[name]
+type sqsQueue struct {
+	*elasticMQ
+	t         *testing.T
+	name, url string
+	settings  string    // extra YAML settings, each preceded by a comma
+	dead      *sqsQueue // nil if there is no redrive policy
 }
 
-func (s *fakeSQS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var call sqsCall
-	err := json.NewDecoder(r.Body).Decode(&call)
-	w.Header().Set("Content-Type", "application/x-amz-json-1.0")
-	s.mu.Lock()
-	q, resp := s.queues[path.Base(call.QueueURL)], object{"__type": "InvalidParameterValue"}
-	switch action := strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS."); {
-	case err != nil, call.MaxNumberOfMessages > 10, call.WaitTimeSeconds > 20, len(call.Entries) > 10:
-	case !strings.Contains(r.Header.Get("Authorization"), "Credential="+accessKey):
-		resp["__type"] = "InvalidClientTokenId"
-	case q == nil:
-		resp["__type"] = "com.amazonaws.sqs#QueueDoesNotExist"
-	case action == "GetQueueAttributes":
-		resp = object{"Attributes": q.attributes()}
-	case action == "ReceiveMessage":
-		resp = object{"Messages": q.poll(r.Context(), &call)}
-	case len(call.Entries) > 0 && (action == "DeleteMessageBatch" || action == "ChangeMessageVisibilityBatch"):
-		resp = q.change(&call, action == "DeleteMessageBatch")
+func (s *elasticMQ) newQueue(t *testing.T, tries int) brokerQueue {
+	return s.create(t, queueName(), tries)
+}
+
+// create makes a queue with a visibility timeout of one second. If maxReceives is 0, it has no
+// redrive policy.
+func (s *elasticMQ) create(t *testing.T, name string, maxReceives int) *sqsQueue {
+	q := &sqsQueue{elasticMQ: s, t: t, name: name}
+	attributes := map[string]string{"VisibilityTimeout": "1"}
+	if q.fifo() {
+		attributes["FifoQueue"] = "true"
 	}
-	s.mu.Unlock()
-	if resp["__type"] != nil {
-		w.WriteHeader(http.StatusBadRequest)
+	if maxReceives > 0 {
+		q.dead = s.create(t, "dead-"+name, 0)
+		attributes["RedrivePolicy"] = q.redrivePolicy(maxReceives)
 	}
-	json.NewEncoder(w).Encode(resp)
+	out, err := s.client.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
+	check(t, err)
+	q.url = *out.QueueUrl
+	return q
 }
 
-func (q *sqsQueue) attributes() object {
-	attributes := object{"MessageRetentionPeriod": "345600", "ApproximateNumberOfMessages": strconv.Itoa(q.messages.Len() - len(q.byHandle))}
-	if q.maxReceives > 0 {
-		attributes["RedrivePolicy"] = fmt.Sprintf(`{"deadLetterTargetArn":"arn:aws:sqs:eu-west-1:123456789012:dead","maxReceiveCount":%d}`, q.maxReceives)
-	}
-	return attributes
+func (q *sqsQueue) fifo() bool { return strings.HasSuffix(q.name, ".fifo") }
+
+func (q *sqsQueue) redrivePolicy(maxReceives int) string {
+	return fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":"%d"}`, q.dead.attributes()["QueueArn"], maxReceives)
 }
 
-func (q *sqsQueue) poll(ctx context.Context, call *sqsCall) (received []object) {
-	for end := after(call.WaitTimeSeconds); ctx.Err() == nil; {
-		received = q.receive(call)
-		if len(received) > 0 || time.Now().After(end) {
-			break
-		}
-		q.mu.Unlock()
-		time.Sleep(20 * time.Millisecond)
-		q.mu.Lock()
-	}
-	return received
+func (q *sqsQueue) attributes() map[string]string {
+	out, err := q.client.GetQueueAttributes(q.t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: []types.QueueAttributeName{"All"}})
+	check(q.t, err)
+	return out.Attributes
 }
 
-func after(seconds int) time.Time { return time.Now().Add(time.Duration(seconds) * time.Second) }
-
-func (q *sqsQueue) receive(call *sqsCall) (received []object) {
-	locked, now := map[string]bool{}, time.Now()
-	for next := q.messages.Front(); next != nil && len(received) < max(1, call.MaxNumberOfMessages); {
-		e, m := next, next.Value.(*sqsMessage)
-		next = e.Next()
-		if locked[m.key] || m.visibleAt.After(now) {
-			locked[m.key] = strings.HasSuffix(q.name, ".fifo")
-			continue
-		}
-		delete(q.byHandle, m.handle)
-		m.receives++
-		if q.maxReceives > 0 && m.receives > q.maxReceives {
-			q.messages.Remove(e)
-			q.dead = append(q.dead, message{body: m.body})
-			continue
-		}
-		m.handle, m.visibleAt = rand.Text(), after(cmp.Or(call.VisibilityTimeout, 30))
-		q.byHandle[m.handle] = e
-		received = append(received, object{
-			"MessageId": m.id, "ReceiptHandle": m.handle, "Body": m.body, "MD5OfBody": fmt.Sprintf("%x", md5.Sum([]byte(m.body))),
-			"Attributes": object{"ApproximateReceiveCount": strconv.Itoa(m.receives), "MessageGroupId": m.key},
-		})
-	}
-	return received
+func (q *sqsQueue) set(attribute, value string) {
+	_, err := q.client.SetQueueAttributes(q.t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: &q.url, Attributes: map[string]string{attribute: value}})
+	check(q.t, err)
 }
-
-func (q *sqsQueue) change(call *sqsCall, deletes bool) object {
-	successful, failed := []object{}, []object{}
-	for _, entry := range call.Entries {
-		switch e := q.byHandle[entry.ReceiptHandle]; {
-		case deletes && e == nil: // succeeds, and deletes nothing
-		case deletes:
-			q.messages.Remove(e)
-			delete(q.byHandle, entry.ReceiptHandle)
-		case e == nil || time.Now().After(e.Value.(*sqsMessage).visibleAt):
-			failed = append(failed, object{"Id": entry.ID, "Code": "MessageNotInflight", "SenderFault": true})
-			continue
-		default:
-			e.Value.(*sqsMessage).visibleAt = after(entry.VisibilityTimeout)
-			q.renewals++
-		}
-		successful = append(successful, object{"Id": entry.ID})
-	}
-	return object{"Successful": successful, "Failed": failed}
-}
-
-func (q *sqsQueue) url() string { return q.URL + "/123456789012/" + q.name }
 
 func (q *sqsQueue) source() string {
-	return fmt.Sprintf("sqs: {url: %q, endpoint: %q%s}", q.url(), q.URL, q.settings)
+	return fmt.Sprintf("sqs: {url: %q, endpoint: %q%s}", q.url, q.endpoint, q.settings)
 }
 
 func (q *sqsQueue) publish(messages ...message) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, m := range messages {
-		q.messages.PushBack(&sqsMessage{message: m, id: rand.Text()})
-	}
-}
-
-func (q *sqsQueue) unfinished() int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.messages.Len()
-}
-
-func (q *sqsQueue) deadLetters() []message {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.dead
-}
-
-func (q *sqsQueue) consumePlainly(ctx context.Context, workers int, handle func([]byte)) {
-	client := sqs.New(sqs.Options{Region: "eu-west-1", BaseEndpoint: &q.URL, Credentials: credentials.NewStaticCredentialsProvider(accessKey, "secret", "")})
-	var handlers sync.WaitGroup
-	for range workers {
-		handlers.Go(func() {
-			for {
-				out, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: new(q.url()), MaxNumberOfMessages: 10, WaitTimeSeconds: 20})
-				if err != nil {
-					return
-				}
-				done := &sqs.DeleteMessageBatchInput{QueueUrl: new(q.url())}
-				for _, m := range out.Messages {
-					handle([]byte(*m.Body))
-					done.Entries = append(done.Entries, types.DeleteMessageBatchRequestEntry{Id: m.MessageId, ReceiptHandle: m.ReceiptHandle})
-				}
-				client.DeleteMessageBatch(ctx, done)
+	for batch := range slices.Chunk(messages, 10) {
+		in := &sqs.SendMessageBatchInput{QueueUrl: &q.url}
+		for i, m := range batch {
+			entry := types.SendMessageBatchRequestEntry{Id: new(strconv.Itoa(i)), MessageBody: &m.body}
+			if q.fifo() {
+				entry.MessageGroupId = &m.key
+				entry.MessageDeduplicationId = new(queueName())
 			}
-		})
+			in.Entries = append(in.Entries, entry)
+		}
+		out, err := q.client.SendMessageBatch(q.t.Context(), in)
+		check(q.t, err)
+		if len(out.Failed) > 0 {
+			q.t.Fatalf("could not send a message: %s", *out.Failed[0].Code)
+		}
 	}
-	handlers.Wait()
+}
+
+func (q *sqsQueue) unfinished() (n int) {
+	attributes := q.attributes()
+	for _, name := range []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"} {
+		count, err := strconv.Atoi(attributes[name])
+		check(q.t, err)
+		n += count
+	}
+	return n
+}
+
+func (q *sqsQueue) deadLetters() (dead []message) {
+	byID := map[string]string{}
+	eventually(q.t, "all dead letters are read", func() bool {
+		out, err := q.client.ReceiveMessage(q.t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &q.dead.url, MaxNumberOfMessages: 10, VisibilityTimeout: 5})
+		check(q.t, err)
+		for _, m := range out.Messages {
+			byID[*m.MessageId] = *m.Body
+		}
+		return len(byID) >= q.dead.unfinished()
+	})
+	for _, body := range byID {
+		dead = append(dead, message{body: body})
+	}
+	return dead
+}
+
+func (q *sqsQueue) plainConsumer() plainConsumer {
+	return plainConsumer{Broker: "sqs", Address: q.endpoint, Queue: q.url}
 }

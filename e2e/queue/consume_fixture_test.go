@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"oncegate/e2e/harness"
 )
@@ -24,6 +26,8 @@ type consumeFixture struct {
 	// around, if set, replaces the handler's behaviour. It calls effect if the event should
 	// take effect, and returns the HTTP status code.
 	around func(id string, effect func()) int
+	// maintenance makes the app respond to every request with its own 503.
+	maintenance atomic.Bool
 
 	mu       sync.Mutex // guards the fields below
 	ledger   []string
@@ -40,7 +44,14 @@ func newConsumeFixture(t *testing.T) *consumeFixture {
 	r.env = slices.Clone(awsEnv)
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /enrol", r.enrol)
-	r.app = httptest.NewServer(mux)
+	r.app = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if r.maintenance.Load() {
+			w.Header().Set("Retry-After", "0")
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		mux.ServeHTTP(w, req)
+	}))
 	t.Cleanup(r.app.Close)
 	return r
 }
@@ -90,9 +101,17 @@ func event(id string) message {
 	return message{key, fmt.Sprintf(`{"id":%q}`, id)}
 }
 
+// events returns n messages with different keys.
+func events(prefix string, n int) (messages []message) {
+	for i := range n {
+		messages = append(messages, event(fmt.Sprint(prefix, i)))
+	}
+	return messages
+}
+
 const byID = "key: {json: /id}"
 
-func (r *consumeFixture) add(name string, q brokerQueue, settings ...string) *consumeFixture {
+func (r *consumeFixture) add(name string, q queue, settings ...string) *consumeFixture {
 	r.queues += fmt.Sprintf("\n  %s: {%s}", name, strings.Join(append(settings, q.source(), "path: /enrol, backoff: 20ms"), ", "))
 	return r
 }
@@ -128,13 +147,31 @@ func (r *consumeFixture) wantEffects(want ...string) {
 	}
 }
 
+func (r *consumeFixture) wantDeadLetters(q queue, n int) {
+	r.t.Helper()
+	if dead := q.deadLetters(); len(dead) != n {
+		r.t.Errorf("got %d dead letters, want %d: %.1000q", len(dead), n, dead)
+	}
+}
+
+// awaitStatus waits until "oncegate status" prints a text.
+func (h *host) awaitStatus(text string) {
+	h.t.Helper()
+	eventually(h.t, "the status contains "+text, func() bool {
+		time.Sleep(time.Second)
+		status := h.operate("status")
+		status.Wait(h.t, limit)
+		return strings.Contains(strings.Join(strings.Fields(string(status.Output().Bytes())), " "), text)
+	})
+}
+
 func (r *consumeFixture) awaitOutcome(outcome string, n float64) {
 	r.t.Helper()
 	eventually(r.t, fmt.Sprint(n, " messages are ", outcome), func() bool { return r.gate.Metric(r.t, "oncegate_queue_messages_total", "outcome="+outcome) >= n })
 }
 
 // awaitEmpty waits until the broker and the latest replica have no unfinished messages.
-func (h *host) awaitEmpty(q brokerQueue) {
+func (h *host) awaitEmpty(q queue) {
 	h.t.Helper()
 	eventually(h.t, "all is acknowledged", func() bool { return q.unfinished() == 0 && h.gate.Metric(h.t, "oncegate_queue_in_flight") == 0 })
 }

@@ -1,12 +1,14 @@
 package queue
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // TestConsume runs the shared consumer tests on every broker, plus some that apply only to
@@ -20,6 +22,7 @@ func TestConsume(t *testing.T) {
 			t.Run("faults", func(t *testing.T) { testFaults(t, b) }) // not parallel, because it restarts the broker
 			tests := map[string]func(*consumeFixture, brokerQueue){
 				"dead letters": testDeadLetters, "drain": testDrain, "parking": testParking, "killed after parking": testKilledAfterParking,
+				"run of poison messages": testRunOfPoisonMessages,
 			}
 			if name != "sqs" { // SQS moves dead letters itself
 				tests["killed after a dead letter"] = testKilledAfterDeadLetter
@@ -30,13 +33,54 @@ func TestConsume(t *testing.T) {
 					test(newConsumeFixture(t), b.newQueue(t, 2))
 				})
 			}
-			if rabbit, ok := b.(rabbitMQ); ok {
-				t.Run("reject", func(t *testing.T) { testReject(t, rabbit) })
-				t.Run("login", func(t *testing.T) { testRabbitMQLogin(t, rabbit) })
-				t.Run("compressed", func(t *testing.T) { testCompressedMessage(t, rabbit) })
+			switch b := b.(type) {
+			case *apacheKafka:
+				runEach(t, kafkaTests, b)
+			case *elasticMQ:
+				runEach(t, sqsTests, b)
+			case rabbitMQ:
+				t.Run("reject", func(t *testing.T) { testReject(t, b) })
+				t.Run("login", func(t *testing.T) { testRabbitMQLogin(t, b) })
+				t.Run("compressed", func(t *testing.T) { testCompressedMessage(t, b) })
 			}
 		})
 	}
+}
+
+// runEach runs tests in parallel on one broker.
+func runEach[B broker](t *testing.T, tests map[string]func(*consumeFixture, B), b B) {
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newConsumeFixture(t), b)
+		})
+	}
+}
+
+// testRunOfPoisonMessages publishes more bad messages than the consumer normally takes from SQS or
+// RabbitMQ at a time. The good ones behind them must run, and the bad ones must become dead letters.
+func testRunOfPoisonMessages(r *consumeFixture, q brokerQueue) {
+	const bad = 16
+	r.around = func(id string, effect func()) int {
+		if strings.HasPrefix(id, "poison") {
+			return http.StatusInternalServerError
+		}
+		effect()
+		return http.StatusOK
+	}
+	q.publish(events("poison", bad)...)
+	r.add("enrol", q, byID, "tries: 2, concurrency: 1").consume()
+	good := 0
+	eventually(r.t, "the bad messages are dead letters", func() bool {
+		q.publish(event(fmt.Sprint("good", good))) // without one, they would look like an outage
+		good++
+		r.awaitEffects(good)
+		time.Sleep(time.Second)
+		return r.gate.Metric(r.t, "oncegate_queue_messages_total", "outcome=dead") == bad
+	})
+	r.awaitEmpty(q)
+	r.wantDeadLetters(q, bad)
+	r.awaitStatus("moved 16 messages to its dead-letter queue")
 }
 
 func testDeadLetters(r *consumeFixture, q brokerQueue) {
@@ -120,27 +164,17 @@ func (r *consumeFixture) crashOnceAt(event string) {
 	}
 }
 
-func TestHeldMessageKeepsOrderAcrossRestart(t *testing.T) {
-	t.Parallel()
-	for name, create := range map[string]func(*testing.T) brokerQueue{
-		"kafka":    func(t *testing.T) brokerQueue { return newKafka(t).newTopic(t, 1) },
-		"sqs fifo": func(t *testing.T) brokerQueue { return newSQS(t).create("enrol.fifo", 5) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r, q := newConsumeFixture(t), create(t)
-			r.crashOnceAt("a-1")
-			q.publish(event("a-1"), event("a-2"))
-			g := r.add("enrol", q, byID, "on_unknown: hold").consume()
-			r.awaitOutcome("parked", 2)
-			g.Stop(t)
-			g.Start(t)
-			q.publish(event("a-3"), event("b-1"))
-			r.awaitEmpty(q)
-			eventually(t, "all have run", func() bool { r.decideHeld(); return len(r.effects()) >= 4 })
-			if got := strings.Join(r.effects(), " "); got != "b-1 a-1 a-2 a-3" {
-				t.Error(got)
-			}
-		})
+func testHeldMessageKeepsOrderAcrossRestart(r *consumeFixture, q queue) {
+	r.crashOnceAt("a-1")
+	q.publish(event("a-1"), event("a-2"))
+	g := r.add("enrol", q, byID, "on_unknown: hold").consume()
+	r.awaitOutcome("parked", 2)
+	g.Stop(r.t)
+	g.Start(r.t)
+	q.publish(event("a-3"), event("b-1"))
+	r.awaitEmpty(q)
+	eventually(r.t, "all have run", func() bool { r.decideHeld(); return len(r.effects()) >= 4 })
+	if got := strings.Join(r.effects(), " "); got != "b-1 a-1 a-2 a-3" {
+		r.t.Error(got)
 	}
 }

@@ -47,8 +47,8 @@ func testFaults(t *testing.T, b broker) {
 	r.around = r.handle
 	for _, policy := range []string{"hold", "retry"} {
 		r.byPolicy[policy] = b.newQueue(t, 1000)
-		if topic, ok := r.byPolicy[policy].(*topic); ok {
-			topic.settings = ", session_timeout: 1s"
+		if topic, ok := r.byPolicy[policy].(apacheTopic); ok {
+			topic.settings = ", session_timeout: 2s"
 		}
 		r.add(policy, r.byPolicy[policy], byID, "on_unknown: "+policy, "tries: 1000")
 	}

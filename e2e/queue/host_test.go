@@ -17,7 +17,12 @@ var (
 	servers testenv.Set
 )
 
-func TestMain(m *testing.M) { os.Exit(binary.Run(m, servers.Run)) }
+func TestMain(m *testing.M) {
+	if settings := os.Getenv(plainConsumerVariable); settings != "" {
+		runPlainConsumer(settings)
+	}
+	os.Exit(binary.Run(m, servers.Run))
+}
 
 // limit is the longest time that a test waits for a condition or for a process to exit.
 const limit = 3 * time.Minute

@@ -3,22 +3,22 @@ package queue
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"oncegate/internal/testenv"
 )
 
 func kafkaFixture(t *testing.T) (*consumeFixture, *topic) {
 	t.Parallel()
-	return newConsumeFixture(t), newKafka(t).newTopic(t, 1)
+	return newConsumeFixture(t), newFakeKafka(t).newTopic(t, 1)
 }
 
 func TestKafkaCommitsUpToTheLowestUnfinished(t *testing.T) {
@@ -33,7 +33,9 @@ func TestKafkaCommitsUpToTheLowestUnfinished(t *testing.T) {
 	eventually(t, "the lag is reported", func() bool { return r.gate.Metric(t, "oncegate_queue_lag") >= 3 })
 	resume()
 	r.awaitEmpty(q)
-	if id := q.GroupInfo(q.name).Members[0].InstanceID; id == nil || *id != "pod-0" {
+	groups, err := q.admin.DescribeGroups(t.Context(), q.name)
+	check(t, err)
+	if id := groups[q.name].Members[0].InstanceID; id == nil || *id != "pod-0" {
 		t.Error("the consumer is not a static group member")
 	}
 }
@@ -118,8 +120,8 @@ func TestKafkaRewind(t *testing.T) {
 
 	// After the topic is recreated, an identical record at the same offset is a new event
 	// and must run.
-	check(t, q.DeleteTopic(q.name))
-	check(t, q.CreateTopic(q.name, 1, nil))
+	q.delete()
+	q.create(1)
 	q.produce(new(record))
 	readAll()
 	r.wantEffects("a", "a", "a")
@@ -130,7 +132,7 @@ func TestKafkaRewind(t *testing.T) {
 // topic. oncegate must not skip any new records as a result.
 func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
 	t.Parallel()
-	r, q := newConsumeFixture(t), newKafka(t, kfake.MaxVersions(kversion.V3_9_0())).newTopic(t, 1)
+	r, q := newConsumeFixture(t), newFakeKafka(t, kfake.MaxVersions(kversion.V3_9_0())).newTopic(t, 1)
 	publish := func(prefix string, n int) {
 		var messages []message
 		for i := range n {
@@ -142,8 +144,8 @@ func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
 	publish("old", 600)
 	r.add("enrol", q, "app_limit: 10m, concurrency: 1").consume()
 	awaitPause()
-	check(t, q.DeleteTopic(q.name))
-	check(t, q.CreateTopic(q.name, 1, nil))
+	q.delete()
+	q.create(1)
 	publish("new", 700)
 	resume()
 	eventually(t, "the last record has run", func() bool { return slices.Contains(r.effects(), "new699") })
@@ -164,7 +166,7 @@ func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
 }
 
 // checkBrokers runs check --brokers on one queue.
-func (r *consumeFixture) checkBrokers(q brokerQueue, status int, texts ...string) {
+func (r *consumeFixture) checkBrokers(q queue, status int, texts ...string) {
 	r.t.Helper()
 	r.write("oncegate.yaml", "upstream: http://app\nstate_dir: .\nqueues:\n  enrol: {path: /enrol, "+byID+", "+q.source()+"}")
 	r.wantExit(r.start(binary.Path(r.t), "check", "--brokers"), status, texts...)
@@ -173,9 +175,8 @@ func (r *consumeFixture) checkBrokers(q brokerQueue, status int, texts ...string
 func TestKafkaKeepsRecordsLongerThanClaims(t *testing.T) {
 	r, q := kafkaFixture(t)
 	r.checkBrokers(q, 0, q.name+".DLT was not found")
-	for _, settings := range []map[string]string{{"retention.ms": "-1"}, {"retention.ms": "4000000000"}, {"cleanup.policy": "compact"}, {"segment.ms": "2500000000"}} {
-		q.name = queueName()
-		check(t, q.CreateTopic(q.name, 1, settings))
+	for _, config := range []string{"retention.ms=-1", "retention.ms=4000000000", "cleanup.policy=compact", "segment.ms=2500000000"} {
+		q = q.newTopic(t, 1, config)
 		r.checkBrokers(q, 1, "raise retention")
 	}
 	q.publish(event("a"))
@@ -187,7 +188,7 @@ func TestKafkaWithoutTopicIDs(t *testing.T) {
 	t.Parallel()
 	const warning = "no topic ID"
 	for versions, warned := range map[*kversion.Versions]bool{kversion.V3_0_0(): true, kversion.V3_1_0(): false} {
-		r, q := newConsumeFixture(t), newKafka(t, kfake.MaxVersions(versions)).newTopic(t, 1)
+		r, q := newConsumeFixture(t), newFakeKafka(t, kfake.MaxVersions(versions)).newTopic(t, 1)
 		q.publish(event("a"))
 		r.add("enrol", q).consume()
 		r.awaitEffects(1)
@@ -202,14 +203,18 @@ func TestKafkaRedeliversDeadLetterBehindUnfinishedRecord(t *testing.T) {
 	r, q := kafkaFixture(t)
 	var fixed atomic.Bool
 	r.around = func(id string, effect func()) int {
-		if status := map[string]int{"waits": http.StatusTooManyRequests, "a-1": http.StatusUnprocessableEntity}[id]; status != 0 && !fixed.Load() {
-			return status
+		if id != "a-2" && !fixed.Load() {
+			if id == "waits" {
+				<-t.Context().Done()
+			}
+			return http.StatusUnprocessableEntity
 		}
 		effect()
 		return http.StatusOK
 	}
 	q.publish(event("waits"), event("a-1"), event("a-2"))
-	g := r.add("enrol", q, "tries: 1").consume()
+	r.store += "\ndrain_timeout: 1s"
+	g := r.add("enrol", q, "tries: 1, app_limit: 0s").consume()
 	r.awaitOutcome("done", 1)
 	g.Stop(t)
 	fixed.Store(true)
@@ -224,8 +229,8 @@ func TestKafkaDeadLetterTopicIsRecreated(t *testing.T) {
 	r.add("enrol", q, "tries: 1").consume()
 	for round, prepare := range []func(){
 		func() {},
-		func() { check(t, q.DeleteTopic(q.name+".DLT")); check(t, q.CreateTopic(q.name+".DLT", 1, nil)) },
-		func() { check(t, q.DeleteTopic(q.name+".DLT")) },
+		func() { q.deadLetterTopic().delete(); q.deadLetterTopic().create(1) },
+		func() { q.deadLetterTopic().delete() },
 	} {
 		prepare()
 		q.publish(event("a"), event("b"), event("c"))
@@ -249,7 +254,7 @@ func (q *topic) produceZeros(partition int32, batches, size int) {
 
 func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
 	t.Parallel()
-	r, q := newConsumeFixture(t), newKafka(t).newTopic(t, 2)
+	r, q := newConsumeFixture(t), newFakeKafka(t).newTopic(t, 2)
 	q.produceZeros(0, 75, 4<<20)
 	q.produceZeros(1, 75, 4<<20)
 	r.add("enrol", q).consume()
@@ -262,7 +267,7 @@ func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
 func TestKafkaFetchOfEmptyRecords(t *testing.T) {
 	t.Parallel()
 	const partitions = 60
-	r, q := newConsumeFixture(t), newKafka(t).newTopic(t, partitions)
+	r, q := newConsumeFixture(t), newFakeKafka(t).newTopic(t, partitions)
 	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
 	defer client.Close()
 	headers := make([]kgo.RecordHeader, 100_000)
@@ -278,19 +283,23 @@ func TestKafkaFetchOfEmptyRecords(t *testing.T) {
 }
 
 func (r *consumeFixture) wantLittleMemory() {
-	t := r.t
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.gate.Pid()))
-	check(t, err)
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
-	var kilobytes int
-	if _, err := fmt.Sscan(peak, &kilobytes); err != nil || kilobytes > 400<<10 {
-		t.Errorf("peak memory is %d MiB, want at most 400 (%v)", kilobytes>>10, err)
+	if peak := peakMemory(r.t, r.gate.Process); peak > 400<<20 {
+		r.t.Errorf("peak memory is %d MiB, want at most 400", peak>>20)
 	}
+}
+
+// peakMemory returns the most bytes that a process has had in memory.
+func peakMemory(t *testing.T, p *testenv.Process) int {
+	_, peak, _ := strings.Cut(readFile(t, fmt.Sprintf("/proc/%d/status", p.Pid())), "VmHWM:")
+	var kilobytes int
+	_, err := fmt.Sscan(peak, &kilobytes)
+	check(t, err)
+	return kilobytes << 10
 }
 
 func TestKafkaPartitionThatStopsIsReported(t *testing.T) {
 	t.Parallel()
-	r, q := newConsumeFixture(t), newKafka(t).newTopic(t, 2)
+	r, q := newConsumeFixture(t), newFakeKafka(t).newTopic(t, 2)
 	q.produceZeros(0, 1, 65<<20)
 	r.add("enrol", q).consume()
 	awaitOutput(t, r.gate.Process, "partition 0")
@@ -314,7 +323,5 @@ func TestKafkaReportsStuckPartitionWhilePaused(t *testing.T) {
 }
 
 func (q *topic) rewind() {
-	client := q.client()
-	defer client.Close()
-	eventually(q.t, "the group is gone", func() bool { _, err := kadm.NewClient(client).DeleteGroup(q.t.Context(), q.name); return err == nil })
+	eventually(q.t, "the group is gone", func() bool { _, err := q.admin.DeleteGroup(q.t.Context(), q.name); return err == nil })
 }

@@ -34,8 +34,9 @@ func TestKafkaLogins(t *testing.T) {
 	check(t, err)
 	roots.AddCert(pair.Leaf)
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {
-		q := newKafka(t, kfake.EnableSASL(), kfake.Superuser(mechanism, "shop", "right"),
-			kfake.TLS(&tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: roots, ClientAuth: tls.RequireAndVerifyClientCert})).newTopic(t, 1)
+		k := newFakeKafka(t, kfake.EnableSASL(), kfake.Superuser(mechanism, "shop", "right"), kfake.SeedTopics(1, "payments"),
+			kfake.TLS(&tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: roots, ClientAuth: tls.RequireAndVerifyClientCert}))
+		q := &topic{kafka: k.kafka, name: "payments"}
 		login := ", sasl: {mechanism: " + mechanism + ", user: shop, password: "
 		for settings, status := range map[string]int{login + "right}" + c.mutual(): 0, login + "wrong}" + c.mutual(): 1, login + "right}, tls: {}": 1} {
 			q.settings = settings
@@ -46,7 +47,7 @@ func TestKafkaLogins(t *testing.T) {
 
 // A describedQueue overrides a queue's YAML.
 type describedQueue struct {
-	brokerQueue
+	queue
 	line string
 }
 

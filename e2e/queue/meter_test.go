@@ -70,7 +70,10 @@ func (m measurement) String() string {
 
 func (m *meter) measure(t *testing.T) measurement {
 	eventually(t, "all are handled", func() bool { return m.from.Load() != nil && m.to.Load() != nil })
-	from, to := m.from.Load(), m.to.Load()
+	return between(m.from.Load(), m.to.Load(), m.total-m.total/4)
+}
+
+func between(from, to *reading, messages int64) measurement {
 	seconds := to.at.Sub(from.at).Seconds()
-	return measurement{float64(m.total-m.total/4) / seconds, float64(to.cores) - (to.idle-from.idle).Seconds()/seconds}
+	return measurement{float64(messages) / seconds, float64(to.cores) - (to.idle-from.idle).Seconds()/seconds}
 }

@@ -22,7 +22,7 @@ import (
 const loginRejected = "SASL_AUTHENTICATION_FAILED"
 
 // handleLogins adds a SASL mechanism that kfake lacks. It sends reply to a valid login.
-func (k *kafka) handleLogins(mechanism, reply string, valid func(sent []byte) bool) {
+func (k fakeKafka) handleLogins(mechanism, reply string, valid func(sent []byte) bool) {
 	k.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.KeepControl()
 		switch req := req.(type) {
@@ -45,7 +45,9 @@ func (k *kafka) handleLogins(mechanism, reply string, valid func(sent []byte) bo
 // The login follows RFC 7628, section 3.1, and the token request follows RFC 6749, section
 // 4.4.
 func TestKafkaOAuthBearer(t *testing.T) {
-	r, q := kafkaFixture(t)
+	t.Parallel()
+	k := newFakeKafka(t)
+	r, q := newConsumeFixture(t), k.newTopic(t, 1)
 	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		user, password, _ := req.BasicAuth()
 		if user != "shop" || password != "right" || req.PostFormValue("grant_type") != "client_credentials" || req.PostFormValue("scope") != "read write" {
@@ -56,7 +58,7 @@ func TestKafkaOAuthBearer(t *testing.T) {
 		io.WriteString(w, `{"access_token":"issued","token_type":"Bearer"}`)
 	}))
 	defer issuer.Close()
-	q.handleLogins("OAUTHBEARER", "", func(sent []byte) bool {
+	k.handleLogins("OAUTHBEARER", "", func(sent []byte) bool {
 		return string(sent) == "n,,\x01auth=Bearer issued\x01logicalCluster=one\x01\x01"
 	})
 	with := func(settings string) *topic {
@@ -71,16 +73,18 @@ func TestKafkaOAuthBearer(t *testing.T) {
 }
 
 func TestKafkaIAM(t *testing.T) {
-	r, q := kafkaFixture(t)
+	t.Parallel()
+	k := newFakeKafka(t)
+	r, q := newConsumeFixture(t), k.newTopic(t, 1)
 	user := aws.Credentials{AccessKeyID: accessKey, SecretAccessKey: "right"}
 	role := aws.Credentials{AccessKeyID: "ASIAEXAMPLE", SecretAccessKey: "lent", SessionToken: "a+b/c=="}
 	container := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		json.NewEncoder(w).Encode(object{"AccessKeyId": role.AccessKeyID, "SecretAccessKey": role.SecretAccessKey, "Token": role.SessionToken, "Expiration": after(3600)})
+		json.NewEncoder(w).Encode(map[string]any{"AccessKeyId": role.AccessKeyID, "SecretAccessKey": role.SecretAccessKey, "Token": role.SessionToken, "Expiration": time.Now().Add(time.Hour)})
 	}))
 	defer container.Close()
 	r.write("credentials", "[shop]\naws_access_key_id = "+accessKey+"\naws_secret_access_key = right\n")
 	q.settings = ", sasl: {mechanism: AWS_MSK_IAM}"
-	q.handleLogins("AWS_MSK_IAM", `{"version":"2020_10_22","request-id":"1"}`, func(sent []byte) bool {
+	k.handleLogins("AWS_MSK_IAM", `{"version":"2020_10_22","request-id":"1"}`, func(sent []byte) bool {
 		return isIAMLogin(t.Context(), sent, user) || isIAMLogin(t.Context(), sent, role)
 	})
 	with := func(env ...string) *consumeFixture {

@@ -7,9 +7,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"oncegate/internal/testenv"
 )
@@ -51,47 +48,11 @@ func tapSource(t *testing.T, source, brokerURL, ack string, drop func() bool) st
 }
 
 func (q *sqsQueue) tapAcks(t *testing.T, drop func() bool) string {
-	return tapSource(t, q.source(), q.URL, "AmazonSQS.DeleteMessage", drop)
-}
-
-// expire makes all received messages visible again. It also raises the receive limit by one,
-// because the killed consumer's last poll may still receive a message.
-func (q *sqsQueue) expire() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.maxReceives++
-	for _, e := range q.byHandle {
-		e.Value.(*sqsMessage).visibleAt = time.Now()
-	}
+	q.set("RedrivePolicy", q.redrivePolicy(5)) // the killed consumer's last poll may also receive the message
+	return tapSource(t, q.source(), q.endpoint, "AmazonSQS.DeleteMessage", drop)
 }
 
 func (q *amqpQueue) tapAcks(t *testing.T, drop func() bool) string {
 	const basicAck = "\x00\x00\x00\x0d\x00\x3c\x00\x50" // the frame's size, class and method
 	return tapSource(t, q.source(), q.URL, basicAck, drop)
 }
-
-// expire does nothing, because RabbitMQ requeues messages when their connection closes.
-func (*amqpQueue) expire() {}
-
-// tapAcks hooks into the broker, because a Kafka client would discover the broker's real
-// address and bypass a proxy.
-func (q *topic) tapAcks(_ *testing.T, drop func() bool) string {
-	q.ControlKey(kmsg.OffsetCommit.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		q.KeepControl()
-		commit := req.(*kmsg.OffsetCommitRequest)
-		for _, topic := range commit.Topics {
-			for _, p := range topic.Partitions {
-				if commit.Group == q.name && p.Offset > 0 && drop() {
-					return nil, io.EOF, true
-				}
-			}
-		}
-		return nil, nil, false
-	})
-	q.settings = ", instance_id: pod-0"
-	return q.source()
-}
-
-// expire does nothing. The consumer uses Kafka's static group membership, so it gets its
-// partitions back as soon as it restarts.
-func (*topic) expire() {}

@@ -19,6 +19,7 @@ use Illuminate\Queue\Middleware\ThrottlesExceptions;
 use Illuminate\Queue\SerializesModels;
 use Illuminate\Support\Facades\Context;
 use Illuminate\Support\Facades\DB;
+use Symfony\Component\Process\Process;
 
 class Job implements ShouldQueue
 {
@@ -74,6 +75,21 @@ class Recorded extends Job
     protected function write(string $name)
     {
         Ledger::once("job:$name", fn () => parent::write($name));
+    }
+}
+
+/** Publishes an event. It may do so twice, because Kafka is not part of any transaction. */
+class PublishToKafka implements ShouldQueue
+{
+    public function __construct(private string $id)
+    {
+    }
+
+    public function handle()
+    {
+        $kcat = ['kcat', '-P', '-b', env('KAFKA'), '-t', env('TOPIC'), '-k', $this->id];
+        (new Process($kcat, input: json_encode(['id' => $this->id]), timeout: 10))->mustRun();
+        Ledger::step("$this->id published");
     }
 }
 
