@@ -92,7 +92,7 @@ func (s *source) attributes(ctx context.Context) (map[string]string, error) {
 			return nil, fmt.Errorf("parsing the queue's redrive policy: %w", err)
 		}
 	}
-	visibility, err := strconv.ParseInt(out.Attributes["VisibilityTimeout"], 10, 32)
+	visibility, err := strconv.ParseInt(cmp.Or(out.Attributes["VisibilityTimeout"], "30"), 10, 32) // the default of SQS
 	if err != nil {
 		return nil, fmt.Errorf("parsing the queue's visibility timeout: %w", err)
 	}
