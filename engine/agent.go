@@ -57,6 +57,10 @@ func (status agentStatusError) Error() string {
 	return fmt.Sprintf("the app responded with status %d instead of the PHP agent's outcome; check PHP's error log", int(status))
 }
 
+// ErrAgentDenied means that the web server did not let a request reach the PHP agent.
+var ErrAgentDenied = errors.New("the web server denies oncegate's own requests to the PHP agent; " +
+	"add 127.0.0.1, or oncegate's address, to the site's allowed addresses")
+
 func newAgent(c *config.Config, r *config.Route, app forward.App) *agentClient {
 	a := &agentClient{
 		app: app, key: c.AgentKey, namespace: c.Namespace, scope: r.Scope, mode: r.Agent, path: r.AgentPath(), https: c.Proxies().HTTPS,
@@ -166,8 +170,12 @@ func (a *agentClient) exchange(ctx context.Context, t *agentproto.Ticket, d *del
 	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, maxAgentBody) // lets the connection be reused
 	o, err := a.key.ParseOutcome(response.Header, t)
-	if errors.Is(err, agentproto.ErrNoOutcome) && problem.MayBypassAgent(response.Status) {
+	switch {
+	case !errors.Is(err, agentproto.ErrNoOutcome):
+	case problem.MayBypassAgent(response.Status):
 		err = agentStatusError(response.Status)
+	case problem.FromAccessRule(response.Status):
+		err = ErrAgentDenied
 	}
 	return o, response.Status, err
 }

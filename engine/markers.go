@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/engine/problem"
 	"oncegate/internal/sleep"
 	"oncegate/lock"
 	"oncegate/transport/agentproto"
@@ -32,7 +33,7 @@ const (
 // It also checks each route's PHP agent regularly, and calls report with a description of the
 // problem, or with "" if the agent works. It does not call report if the app itself is down.
 // The calls may be concurrent.
-func (e *Engine) MaintainMarkers(ctx context.Context, catalog lock.Catalog, report func(route, problem string)) {
+func (e *Engine) MaintainMarkers(ctx context.Context, catalog lock.Catalog, report func(route, failure string)) {
 	e.forEachAgent(ctx, func(ctx context.Context, r *Route) {
 		var wg sync.WaitGroup
 		defer wg.Wait()
@@ -66,7 +67,7 @@ func (e *Engine) forEachAgent(ctx context.Context, work func(context.Context, *R
 	}
 }
 
-func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Catalog, report func(route, problem string)) {
+func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Catalog, report func(route, failure string)) {
 	var pruned, failingSince time.Time
 	retry := agentRetry
 	for {
@@ -86,7 +87,7 @@ func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Cat
 		} else {
 			if retry == agentRetry { // the first failure in a row
 				failingSince = time.Now()
-				e.log.Warn("cannot run events with the PHP agent; will try again", "route", r.Name, "error", err.Error())
+				e.log.Warn("cannot check the PHP agent; will try again", "route", r.Name, "error", err.Error())
 			}
 			if agentIsBroken(err, time.Since(failingSince)) {
 				report(r.Name, err.Error())
@@ -100,10 +101,15 @@ func (e *Engine) maintainMarkers(ctx context.Context, r *Route, catalog lock.Cat
 	}
 }
 
-// agentIsBroken reports whether a check's error shows that the PHP agent cannot work. A network
-// error does not, because the route's health reports an unreachable app separately.
+// agentIsBroken reports whether a check's error shows that the PHP agent cannot work. An app that is
+// unreachable or in maintenance mode does not, because the route's health reports that separately.
+// Neither does [ErrAgentDenied], because an allowlist may still admit the provider's deliveries.
 func agentIsBroken(err error, failingFor time.Duration) bool {
-	if _, ok := errors.AsType[agentStatusError](err); ok || errors.Is(err, agentproto.ErrDatabaseUnreachable) {
+	status, hasStatus := errors.AsType[agentStatusError](err)
+	switch {
+	case problem.FromGateway(int(status)), status == problem.StatusUnavailable:
+		return false
+	case hasStatus, errors.Is(err, agentproto.ErrDatabaseUnreachable):
 		return failingFor >= agentGrace
 	}
 	_, ok := errors.AsType[agentproto.Error](err)

@@ -35,7 +35,11 @@ func TestAgentCheckReportsLastingErrorStatus(t *testing.T) {
 		want   string
 	}{
 		{"lasting error", 500, 6 * time.Minute, "status 500"},
-		{"restart of PHP-FPM", 502, 50 * time.Second, ""},
+		{"brief error", 500, 50 * time.Second, ""},
+		{"missing agent", 404, time.Second, "did not respond"},
+		{"stopped PHP-FPM", 502, time.Hour, ""},
+		{"maintenance mode", 503, time.Hour, ""},
+		{"allowlist without oncegate's address", 403, time.Hour, ""},
 		{"unreachable app, which is reported separately", 0, time.Hour, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

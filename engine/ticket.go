@@ -242,7 +242,10 @@ func (j *job) withoutOutcome(ctx context.Context, rep *reply, byStatus lock.Outc
 	if silent && problem.MayHideGatewayError(rep.Status) && !j.agentIsMissing(ctx) {
 		return lock.Outcome{State: lock.StateUnknown, Cause: lock.CauseBroken}
 	}
-	if !errors.Is(err, agentproto.ErrDatabaseUnreachable) { // that is an outage of the app
+	switch {
+	case silent && problem.FromAccessRule(rep.Status):
+		err = fmt.Errorf("the web server denied the delivery with status %d; check the site's access rules", rep.Status)
+	case !errors.Is(err, agentproto.ErrDatabaseUnreachable): // that is an outage of the app
 		j.Report.AgentError = err.Error()
 	}
 	rep.err = fmt.Errorf("%w: %w", problem.ErrAgent, err)

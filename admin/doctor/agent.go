@@ -24,10 +24,14 @@ func (r *Report) agents(ctx context.Context, c *config.Config) {
 			continue
 		}
 		verdict := Error
+		found, advice, _ := strings.Cut(err.Error(), "; ")
 		if route.Mode != config.ModeEnforce {
 			verdict = Warning // the agent is not needed until the route is enforced
 		}
-		found, advice, _ := strings.Cut(err.Error(), "; ")
+		if errors.Is(err, engine.ErrAgentDenied) {
+			verdict = Warning
+			found += ", so it cannot create its table, delete old markers or check interrupted events"
+		}
 		if missing, ok := errors.AsType[*agentproto.MissingTableError](err); ok {
 			advice = "oncegate creates the table when it starts to enforce the route; " + missing.Advice()
 		}

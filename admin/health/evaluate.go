@@ -133,6 +133,11 @@ func (f *Facts) outage() []Problem {
 			Kind: KindStore, Reason: "oncegate does not use the store, because " + f.UnsafeStore.Error(),
 			NextStep: "Fix the database's settings, or accept the risk and restart oncegate.",
 		}}
+	case f.DiskFull && (f.StoreFailed || len(f.running()) == 0):
+		return []Problem{{
+			Kind: KindStore, Reason: "The store's disk is full, so new events are rejected or run without protection.",
+			NextStep: "Free some space on the disk that contains `state_dir`, but delete nothing in that folder.",
+		}}
 	case f.StoreFailed:
 		return []Problem{{
 			Kind: KindStore, Reason: "The store is unreachable or unusable, so new events are rejected or run without protection.",

@@ -2,11 +2,13 @@ package health
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"oncegate/admin"
 	"oncegate/config"
+	"oncegate/internal/disk"
 	"oncegate/lock"
 	"oncegate/lock/storecheck"
 	"oncegate/telemetry/fleet"
@@ -18,6 +20,8 @@ type Facts struct {
 	Config *config.Config
 	// StoreFailed is true if the store cannot be used. The fields below may then be empty.
 	StoreFailed bool
+	// DiskFull is true if the store is a file, and its disk has almost no space left.
+	DiskFull bool
 	// UnsafeStore lists the unsafe settings of a store in which no replica has published its status.
 	UnsafeStore storecheck.WeakError
 
@@ -35,6 +39,9 @@ type Facts struct {
 // many unfinished events. Detecting an unresponsive store does not take this long, because
 // [admin.Service.Status] has a shorter timeout of its own.
 const gatherTimeout = time.Minute
+
+// minFree is the number of bytes below which a disk counts as full.
+const minFree = 1 << 20
 
 // Check returns the current health of all routes, queues and job scopes. If the store is down,
 // the report lists the outage as a problem.
@@ -55,6 +62,15 @@ func Gather(ctx context.Context, svc *admin.Service) *Facts {
 		return counts && r.StoreUnusable
 	})
 	f.StoreFailed = status.StoreError != "" || unusable || f.read(ctx, svc) != nil
+	missing := slices.ContainsFunc(f.Replicas, func(r fleet.Replica) bool { return r.State == fleet.ReplicaMissing })
+	if missing && !f.StoreFailed && len(f.running()) == 0 {
+		// A replica that cannot save its heartbeat looks as if it had crashed.
+		f.StoreFailed = svc.Shared().TryWrite(ctx) != nil
+	}
+	if f.Config.Store.IsFile() {
+		free, known, _ := disk.Free(filepath.Dir(f.Config.Store.Path)) // known is false after an error
+		f.DiskFull = known && free < minFree
+	}
 	if checker, ok := svc.Store.(lock.Checker); ok && !f.StoreFailed && len(f.running()) == 0 {
 		// A replica writes nothing to a store that it finds unsafe, so it looks stopped.
 		found, _ := checker.Check(ctx) // after an error, the replica is reported as stopped

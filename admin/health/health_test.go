@@ -16,6 +16,7 @@ import (
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/lock/memlock"
+	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/agentproto"
@@ -29,6 +30,7 @@ type site struct {
 	*memlock.Store
 	t       *testing.T
 	down    bool
+	full    bool // the store rejects writes
 	route   *config.Route
 	config  *config.Config
 	service *admin.Service
@@ -39,6 +41,13 @@ func (s *site) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error)
 		return nil, lock.ErrUnavailable
 	}
 	return s.Store.Read(ctx, keys)
+}
+
+func (s *site) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	if s.full {
+		return nil, lock.ErrUnavailable
+	}
+	return s.Store.Apply(ctx, batch)
 }
 
 func withSite(t *testing.T, test func(*site)) {
@@ -335,6 +344,22 @@ func TestStoreOutageEndsWithoutTrafficAndListsItsRejections(t *testing.T) {
 		s.wantRejected(1)
 		time.Sleep(retryWindow - time.Hour)
 		s.want(health.Failing, health.KindLost)
+	})
+}
+
+func TestReplicaThatCannotWriteIsNotCalledStopped(t *testing.T) {
+	withSite(t, func(s *site) {
+		ctx, crash := context.WithTimeout(s.t.Context(), time.Second)
+		defer crash()
+		fleet.NewMember(s.service.Shared(), fleet.MemberOptions{
+			Counter: &fleet.Counter{}, Routes: s.service.RouteNames,
+			Load: func() fleet.Load { return fleet.Load{} }, Rejected: func() []deliverylog.RejectionSample { return nil },
+		}).Run(ctx)
+		s.service.Self = nil
+		time.Sleep(time.Minute)
+		s.want(health.Failing, health.KindStopped)
+		s.full = true
+		s.want(health.Failing, health.KindStore)
 	})
 }
 

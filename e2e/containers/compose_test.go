@@ -12,7 +12,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-const up = "docker compose up -d\n"
+const up = "docker compose up -d --build\n"
 
 // resolver lets one project run at a time. podman has one DNS server for all networks, and restarts
 // it whenever a service starts or stops.

@@ -56,9 +56,12 @@ func MayBypassAgent(status int) bool {
 // whose error page is missing.
 func MayHideGatewayError(status int) bool { return status == 404 || status == 405 }
 
+// FromAccessRule reports whether a status may come from a web server's allowlist or password.
+func FromAccessRule(status int) bool { return status == 401 || status == 403 }
+
 // DeniesAccess reports whether a status rejects the caller or redirects it to a login page.
 func DeniesAccess(status int) bool {
-	return status == 401 || status == 403 || status == 302 || status == 303
+	return FromAccessRule(status) || status == 302 || status == 303
 }
 
 // BlamesApp reports whether a status indicates a problem with the app rather than the event.

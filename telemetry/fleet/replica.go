@@ -117,6 +117,11 @@ func (r Registry) HasReplica(ctx context.Context, id string) (bool, error) {
 	return err == nil && documents[0].Exists(), err
 }
 
+// TryWrite returns an error if the store does not accept a small write, such as a heartbeat.
+func (r Registry) TryWrite(ctx context.Context) error {
+	return put(ctx, Registry{timedStore{r.Store}, r.Namespace}, "write-test", time.Second, true)
+}
+
 // enrol moves a replica to the front of the shared list of replicas, whose length is
 // limited. Live replicas do this regularly, so only stopped ones drop off the end.
 func (r Registry) enrol(ctx context.Context, id string) error {

@@ -138,7 +138,7 @@ func explainAgentFailure(err error) error {
 	}
 	code, answered := errors.AsType[agentproto.Error](err)
 	temporary := code == agentproto.ErrExpiredTicket || code == agentproto.ErrDatabaseUnreachable
-	if answered && !temporary {
+	if answered && !temporary || errors.Is(err, engine.ErrAgentDenied) {
 		return &agentError{err}
 	}
 	return fmt.Errorf("cannot check the agent: %w; run init again when the app is healthy, or pass --agent off", err)
