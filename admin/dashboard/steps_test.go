@@ -78,7 +78,7 @@ func TestAdviceFitsTheAttempt(t *testing.T) {
 func TestHeldProblemNamesTheFailureButNotItsMessage(t *testing.T) {
 	r := newFixture(t)
 	r.putPartial("evt_1", agentproto.EndThrew, paid, timedOut)
-	r.shows("/", "order.paid: POST api.test (uncertain: timed out), Oops. Took effect: update orders. Uncertain: POST api.test.")
+	r.shows("/", "POST api.test (uncertain: timed out), Oops.", "Took effect: update orders. Uncertain: POST api.test.")
 	for path, want := range map[string]bool{r.eventPath("evt_1"): true, "/": false, "/waiting": false, "/export": false} {
 		if got := strings.Contains(r.get(path), "card 4242"); got != want {
 			t.Errorf("%s shows the message: %t, want %t", path, got, want)

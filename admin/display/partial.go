@@ -1,7 +1,6 @@
 package display
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -155,38 +154,29 @@ func (l ActionLabel) ForPartial() ActionLabel {
 	return l
 }
 
-// GroupFlags returns the flags of `oncegate events` that select a group of partial events.
+// GroupFlags returns the flags of `oncegate events` that select a group.
 func GroupFlags(g *admin.Group) string {
-	return fmt.Sprintf("--scope=%s --status=%s --group=%s", quoted(g.Scope), g.Status, g.ID)
+	flags := fmt.Sprintf("--scope=%s --status=%s", quoted(g.Scope), g.Status)
+	if g.ID != "" {
+		return flags + " --group=" + g.ID
+	}
+	return fmt.Sprintf("%s --cause=%s --may-have-effect=%s", flags, g.Cause, g.MayHaveEffect)
 }
 
-// maxNoticeGroups is the number of groups that HeldNotice describes.
-const maxNoticeGroups = 3
-
-// HeldNotice returns the parts of a notification about the held events of one scope: sentences
-// about the largest groups that stopped halfway, advice, and a command that shows the events.
-func HeldNotice(groups []admin.Group) (details, advice, command string) {
+// HeldAdvice returns the next step for the held events of one scope, and a command that shows them.
+func HeldAdvice(groups []admin.Group) (advice, command string) {
 	command = "oncegate events list --needs-attention"
-	partial := slices.DeleteFunc(slices.Clone(groups), func(g admin.Group) bool { return g.ID == "" })
-	if len(partial) == 0 {
-		return "", "Check in the app which of the handler's steps took effect. Retry an event if none did, and mark it as done once all have.", command
-	}
-	slices.SortStableFunc(partial, func(a, b admin.Group) int { return b.Count - a.Count })
-	var sentences []string
-	for _, g := range partial[:min(len(partial), maxNoticeGroups)] {
-		events := cmp.Or(strings.Join(g.Types, " or "), g.Scope)
-		sentences = append(sentences, fmt.Sprintf("%d × %s: %s.", g.Count, events, Failure(g.Attempts.Last())))
+	switch g := &groups[0]; {
+	case !slices.ContainsFunc(groups, func(g admin.Group) bool { return g.ID != "" }):
+		return "Check in the app which of the handler's steps took effect. Retry an event if none did, and mark it as done once all have.", command
+	case len(groups) > 1:
+		return "For each event, check which of the handler's steps took effect. Then do the missing steps by hand, and mark it as done.", command
+	default:
+		var sentences []string
 		for _, fact := range Progress(g.Attempts) {
 			sentences = append(sentences, fact.String())
 		}
+		sentences = append(sentences, Repair(g.Attempts), Cure(g.Attempts))
+		return strings.TrimSpace(strings.Join(sentences, " ")), "oncegate events list " + GroupFlags(g)
 	}
-	if more := len(groups) - min(len(partial), maxNoticeGroups); more > 0 {
-		sentences = append(sentences, Count(more, "more group is", "more groups are")+" not described here.")
-	}
-	details = strings.Join(sentences, " ")
-	if len(groups) > 1 {
-		return details, "For each event, check which of the handler's steps took effect. Then do the missing steps by hand, and mark it as done.", command
-	}
-	g := &partial[0]
-	return details, strings.TrimSpace(Repair(g.Attempts) + " " + Cure(g.Attempts)), "oncegate events list " + GroupFlags(g)
 }

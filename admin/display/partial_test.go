@@ -30,7 +30,7 @@ func TestUncertainMailOutlivesTheNextRetry(t *testing.T) {
 
 func TestAdviceForSeveralGroupsCoversUnlistedSteps(t *testing.T) {
 	killed := agentproto.Attempts{{Partial: true, Ending: agentproto.EndInterrupted}}
-	_, got, _ := HeldNotice([]admin.Group{{ID: "a", Attempts: killed}, {}})
+	got, _ := HeldAdvice([]admin.Group{{ID: "a", Attempts: killed}, {}})
 	if want := "which of the handler's steps took effect"; !strings.Contains(got, want) {
 		t.Errorf("the advice is %q, want it to contain %q", got, want)
 	}

@@ -1,8 +1,9 @@
 package health
 
 import (
+	"fmt"
+	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"oncegate/admin"
@@ -18,9 +19,7 @@ func DeadlineNotice(window time.Duration) time.Duration { return min(window/4, 2
 func (f *Facts) scopeProblems(scope string, window time.Duration) (problems []Problem) {
 	if held := f.groups(scope, admin.StatusHeld); held != nil {
 		p := f.eventsProblem(KindHeld, held, "held", window)
-		var details string
-		details, p.NextStep, p.Command = display.HeldNotice(held)
-		p.Reason = strings.TrimSpace(p.Reason + " " + details)
+		p.NextStep, p.Command = display.HeldAdvice(held)
 		problems = append(problems, p)
 	}
 	if dead := f.groups(scope, admin.StatusDead); dead != nil {
@@ -43,13 +42,22 @@ func (f *Facts) scopeProblems(scope string, window time.Duration) (problems []Pr
 // the provider's deadline.
 func (f *Facts) eventsProblem(kind Kind, groups []admin.Group, status string, window time.Duration) Problem {
 	sum := total(groups)
-	var causes []string
-	for _, g := range groups {
-		causes = append(causes, display.Cause(g.Status, g.Cause))
-	}
-	slices.Sort(causes)
 	p := Problem{Kind: kind, Route: groups[0].Scope, Count: sum.Count, Since: sum.Since}
-	p.Reason = f.atLeast(groups) + display.Count(sum.Count, "event is ", "events are ") + status + ": " + strings.Join(slices.Compact(causes), "; ") + "."
+	p.Reason = f.atLeast(groups) + display.Count(sum.Count, "event is ", "events are ") + status
+	switch {
+	case len(groups) == 1:
+		p.Reason += ": " + failureOf(&groups[0]) + "."
+	case len(groups) > maxGroups:
+		p.Reason += fmt.Sprintf(", in %d groups. These are the largest.", len(groups))
+	default:
+		p.Reason += "."
+	}
+	if len(groups) > 1 {
+		slices.SortStableFunc(groups, func(a, b admin.Group) int { return b.Count - a.Count })
+		for _, g := range groups[:min(len(groups), maxGroups)] {
+			p.Groups = append(p.Groups, groupRow(&g))
+		}
+	}
 	if window > 0 {
 		p.Deadline = sum.NextDeadline
 		p.RetryWindow = window
@@ -58,6 +66,25 @@ func (f *Facts) eventsProblem(kind Kind, groups []admin.Group, status string, wi
 		}
 	}
 	return p
+}
+
+// maxGroups limits [Problem.Groups].
+const maxGroups = 8
+
+func failureOf(g *admin.Group) string {
+	if g.ID == "" {
+		return display.Cause(g.Status, g.Cause)
+	}
+	return display.Failure(g.Attempts.Last())
+}
+
+func groupRow(g *admin.Group) Group {
+	query := url.Values{"scope": {g.Scope}, "status": {string(g.Status)}, "cause": {string(g.Cause)}, "may_have_effect": {g.MayHaveEffect}, "group": {g.ID}}
+	return Group{
+		Summary: display.Count(g.Count, "event", "events") + ": " + display.Shortened(failureOf(g), 100),
+		Command: "oncegate events list " + display.GroupFlags(g),
+		Page:    "/waiting?" + query.Encode(),
+	}
 }
 
 // atLeast returns the words that precede a count of the events in groups if that count is too low.

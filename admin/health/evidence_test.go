@@ -3,6 +3,7 @@ package health_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"oncegate/lock/memlock"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
+	"oncegate/transport/agentproto"
 )
 
 // putClaims stores n events.
@@ -37,6 +39,31 @@ func TestRouteIsNotProtectedUntilEventSucceeds(t *testing.T) {
 		s.want(health.Protected)
 		time.Sleep(30 * 24 * time.Hour) // a quiet route
 		s.want(health.Protected)
+	})
+}
+
+func TestEachGroupOfHeldEventsHasAShortRow(t *testing.T) {
+	withSite(t, func(s *site) {
+		for i, host := range []string{"crm.example", "carrier.example", "carrier.example"} {
+			steps := agentproto.Steps{
+				{Kind: agentproto.StepWrite, Verb: "update", Name: "orders", Result: agentproto.StepSaved},
+				{Kind: agentproto.StepCall, Verb: "POST", Name: host, Result: agentproto.StepUncertain},
+			}
+			r := lock.Record{Key: lock.KeyOf("shop", "stripe", fmt.Sprint(i)), State: lock.StateUnknown, Attempt: 1, Version: lock.NewVersion()}
+			r.Cause = lock.CausePartial
+			r.Mark = lock.MarkPartial
+			r.Detail = agentproto.Attempts{{Partial: true, Ending: agentproto.EndInterrupted, Steps: steps}}.Detail()
+			if _, err := s.Apply(s.t.Context(), []lock.Change{{Next: r}}); err != nil {
+				s.t.Fatal(err)
+			}
+		}
+		p := s.want(health.Failing, health.KindHeld).Failures()[0]
+		for dashboard, link := range map[string]string{"": `oncegate events list .*--group=\w+`, "https://ops": `https://ops/waiting\?.*group=\w+.*`} {
+			want := `^stripe: 3 events are held\.\n2 events: POST carrier.example .{0,30}\n +` + link + `\n1 event: POST crm.example .{0,30}\n +` + link + `\n`
+			if got := strings.Join(p.Lines(dashboard), "\n"); !regexp.MustCompile(want).MatchString(got) {
+				s.t.Errorf("got\n%s\nwant a match for %s", got, want)
+			}
+		}
 	})
 }
 
@@ -95,7 +122,7 @@ func TestEventThatFailedWithoutClaimIsListedUntilResent(t *testing.T) {
 			s.deliver("evt_2", outcome.Fresh)
 			s.want(health.Protected) // the provider will retry
 			s.route.NeverRetries = true
-			if lines := s.want(health.Failing, health.KindLost).Failures()[0].Lines(); lines[1] != "Events: evt_lost" {
+			if lines := s.want(health.Failing, health.KindLost).Failures()[0].Lines(""); lines[1] != "Events: evt_lost" {
 				s.t.Errorf("the failure omits the event's key: %q", lines)
 			}
 			s.deliver("evt_lost", outcome.Fresh)

@@ -96,6 +96,7 @@ type Problem struct {
 	NextStep string     `json:"next_step"`          // what to do
 	Page     string     `json:"page,omitempty"`     // the path and query at which the dashboard lists the affected events
 	Command  string     `json:"command,omitempty"`  // the command to run first, for which the dashboard has a button
+	Groups   []Group    `json:"groups,omitempty"`   // the largest groups of held or dead events, if there are several
 	Events   []string   `json:"events,omitempty"`   // the keys of some affected events; omitted from notifications
 	Types    []string   `json:"types,omitempty"`    // the affected types of event; omitted from notifications
 	Examples []string   `json:"examples,omitempty"` // descriptions of a few affected deliveries; omitted from notifications
@@ -113,10 +114,25 @@ type Problem struct {
 	RetryWindow time.Duration `json:"-"`
 }
 
+// A Group is a row that describes similar events, which need the same repair.
+type Group struct {
+	Summary string `json:"summary"` // the number of events, and how they failed
+	Command string `json:"command"` // the command that lists the events
+	Page    string `json:"page"`    // the path and query at which the dashboard lists the events
+}
+
 // Lines describes the problem as plain text: the route and the reason, and then the next step. For
-// a failure, it also includes the provider's retry deadline, if there is one.
-func (p *Problem) Lines() []string {
+// a failure, it also includes the provider's retry deadline, if there is one. If dashboard, the
+// dashboard's URL, is not empty, each group has a link instead of a command.
+func (p *Problem) Lines(dashboard string) []string {
 	lines := []string{strings.TrimPrefix(p.Route+": "+p.Reason, ": ")}
+	for _, g := range p.Groups {
+		link := g.Command
+		if dashboard != "" {
+			link = dashboard + g.Page
+		}
+		lines = append(lines, g.Summary, "  "+link)
+	}
 	if p.Deadline != nil && !p.Warning {
 		lines = append(lines, "The provider's retry deadline is "+display.UTC(*p.Deadline)+".")
 	}

@@ -24,6 +24,9 @@ func (f *Facts) addSite(problems []Problem) {
 		p.NextStep = ForSite(f.Config, p.NextStep)
 		if p.Command != "" && f.Config.Site != "" {
 			p.Command += " --site " + f.Config.Site
+			for g := range p.Groups {
+				p.Groups[g].Command += " --site " + f.Config.Site
+			}
 		}
 	}
 }

@@ -55,16 +55,20 @@ func (m *message) render(c *config.Config) {
 	}
 	m.Subject = subjectPrefix(m.Site) + strings.Join(parts, "; ")
 
+	var dashboard string
+	if c.AdminURL != nil {
+		dashboard = strings.TrimSuffix(c.AdminURL.String(), "/")
+	}
 	var b strings.Builder
 	fmt.Fprintln(&b, m.Subject)
 	for _, p := range m.Problems[:min(len(m.Problems), maxListed)] {
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(p.Lines(), "\n  "))
-		if p.Page != "" && c.AdminURL != nil {
-			fmt.Fprintf(&b, "  %s%s\n", strings.TrimSuffix(c.AdminURL.String(), "/"), p.Page)
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(p.Lines(dashboard), "\n  "))
+		if p.Page != "" && dashboard != "" {
+			fmt.Fprintf(&b, "  %s%s\n", dashboard, p.Page)
 		}
 	}
 	for _, p := range m.Resolved[:min(len(m.Resolved), maxListed)] {
-		fmt.Fprintf(&b, "\nResolved: %s\n", p.Lines()[0])
+		fmt.Fprintf(&b, "\nResolved: %s\n", p.Lines("")[0])
 	}
 	fmt.Fprintln(&b, health.ForSite(c, "\nFor the full status, run `oncegate status`."))
 	if c.AdminURL != nil {

@@ -190,7 +190,7 @@ func (s *shop) want(want verdict, notifications int, texts ...string) {
 		got, shown := allWell, report.Headline
 		for _, p := range report.AllProblems() {
 			got = warning
-			shown += "\n" + strings.Join(p.Lines(), " ") + " " + p.Page
+			shown += "\n" + strings.Join(p.Lines(""), " ") + " " + p.Page
 		}
 		if report.Routes[0].State == health.Failing {
 			got = failing

@@ -85,7 +85,7 @@ func (r *inboxFixture) deadLetters() {
 	b.waitFor("Unfinished 6")
 	b.shows("Finished 0", "Stored in the inbox 6")
 	b.shows("Deliveries 6", "6 events are dead")
-	if text := r.cli("status", "--quiet"); !strings.Contains(text, "6 events are dead: the app responded with an error") {
+	if text := r.cli("status", "--quiet"); !strings.Contains(text, "6 events are dead") {
 		r.t.Error(text)
 	}
 	r.broken.Store(false)

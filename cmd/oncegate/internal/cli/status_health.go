@@ -46,7 +46,7 @@ func printProblems(w io.Writer, problems []health.Problem) {
 		if problem.Warning {
 			prefix = "\nwarning: "
 		}
-		for _, line := range problem.Lines() {
+		for _, line := range problem.Lines("") {
 			fmt.Fprintln(w, prefix+printable(line))
 			prefix = "  "
 		}
