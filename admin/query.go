@@ -42,6 +42,9 @@ type Query struct {
 	// With Result, SeenWithin applies to the matching delivery instead. ChangedWithin limits
 	// the age of the last change of any kind.
 	SeenWithin, NotSeenFor, ChangedWithin time.Duration
+	// UnchangedFor is the minimum time since any change to the claim. It does not apply to pending
+	// and running events, which change by themselves.
+	UnchangedFor time.Duration
 	// Quick avoids scanning the whole store, and so may miss older events. It finds running,
 	// failed, unknown, held and dead events, events with recent deliveries, and events whose
 	// whole key or tag value equals Text. If the query selects only unfinished events, it misses
@@ -107,7 +110,7 @@ func (q *Query) check() error {
 		return malformed("needs_attention", "it cannot be combined with unfinished, which it already includes")
 	case q.Unfinished && q.Status != "":
 		return malformed("status", "it cannot be combined with unfinished")
-	case q.SeenWithin < 0 || q.NotSeenFor < 0 || q.ChangedWithin < 0:
+	case q.SeenWithin < 0 || q.NotSeenFor < 0 || q.ChangedWithin < 0 || q.UnchangedFor < 0:
 		return malformed("an age", "it must not be negative")
 	case !plainText(strings.Join([]string{q.Scope, q.KeyContains, q.Tag, q.Text}, " ")):
 		return malformed("a filter", "it must be UTF-8 text without NUL bytes")
@@ -157,6 +160,7 @@ func (q *Query) matches(r *lock.Record, s *Scope) bool {
 		q.Tag != "" && !slices.Contains(r.Tags, q.Tag),
 		q.SeenWithin > 0 && q.Result == "" && r.LastSeen > q.SeenWithin,
 		q.NotSeenFor > 0 && r.LastSeen < q.NotSeenFor,
+		r.Written < q.UnchangedFor && r.State != lock.StateAccepted && r.State != lock.StateRunning,
 		q.ChangedWithin > 0 && r.Written > q.ChangedWithin,
 		q.NeedsAttention && s.waitingFor(r) != WaitsForOperator,
 		q.Unfinished && !s.retriesEnded(r):
@@ -169,7 +173,7 @@ func (q *Query) matches(r *lock.Record, s *Scope) bool {
 // by the fields of a [Group].
 func (q *Query) selectsWholeGroups() bool {
 	byText := q.KeyContains != "" || q.Tag != "" || q.Text != ""
-	byAge := q.SeenWithin != 0 || q.NotSeenFor != 0 || q.ChangedWithin != 0
+	byAge := q.SeenWithin != 0 || q.NotSeenFor != 0 || q.ChangedWithin != 0 || q.UnchangedFor != 0
 	return q.NeedsAttention && !byText && !byAge
 }
 

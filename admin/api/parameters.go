@@ -70,6 +70,7 @@ func (in *input) listParameters() []parameter {
 		{"text", &in.Text, "Only events whose key contains this text or that have a tag with this value."},
 		{"result", &in.Result, "Only events that have a delivery with this result in the delivery log."},
 		{"seen_within", &in.SeenWithin, "Only events that were modified by a delivery within this period, such as 2h."},
+		{"unchanged_for", &in.UnchangedFor, "Only events that nothing has changed within this period, or that are pending or running."},
 		{"not_seen_for", &in.NotSeenFor, "Only events that no delivery has changed within this period."},
 		{"changed_within", &in.ChangedWithin, "Only events that changed for any reason within this period."},
 		{"from", timestamp{&in.SeenWithin}, "Like seen_within, but as a timestamp."},

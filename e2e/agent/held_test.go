@@ -218,7 +218,7 @@ func TestOperatorSeesWhatHeldEventsDid(t *testing.T) {
 		t.Fatalf("the events are not grouped:\n%s", list)
 	}
 	markDone := func(flags string) string {
-		return g.operate(t, strings.Fields("events mark-done --yes --reason test "+flags)...)
+		return g.operate(t, strings.Fields("events mark-done --until 1ms --yes --reason test "+flags)...)
 	}
 	wantInOutput(t, markDone("--status held"), "may need different actions")
 	if out := markDone(group[1]); strings.Count(out, "now done") != 2 {

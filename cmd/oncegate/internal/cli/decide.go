@@ -54,7 +54,7 @@ func (f *decideFlags) request(action admin.Action) (admin.Decision, error) {
 const decideHelp = `
 
 To change many events, use filters instead of KEY. The command then only lists the
-matching events until you add --yes.`
+matching events, and prints the flags that apply the change to exactly those.`
 
 const mixedAdvice = "narrow the selection with --status, --cause, --group or --may-have-effect"
 
@@ -130,8 +130,28 @@ func (r *decisionRun) find(ctx context.Context, d adminAPI) (admin.Page, error) 
 			*age += time.Since(r.began)
 		}
 	}
+	if r.request.Action != admin.ActionErase {
+		// An event that was delivered before the time of --until may have failed only afterwards.
+		q.UnchangedFor = q.NotSeenFor
+	}
 	return d.Find(ctx, q)
 }
+
+// needsUntil reports whether the decision could lose or repeat the work of an event that has begun
+// to match the filters since the operator listed them.
+func (r *decisionRun) needsUntil(events []admin.Event) bool {
+	switch {
+	case r.query.NotSeenFor > 0, len(events) == 0:
+		return false
+	case r.request.Action == admin.ActionRetry:
+		// The inbox would send a pending event anyway.
+		return slices.ContainsFunc(events, func(e admin.Event) bool { return r.mayDuplicate(e) && e.Status != admin.StatusPending })
+	}
+	return r.request.Action != admin.ActionErase && r.request.Action != admin.ActionForget
+}
+
+var errNeedsUntil = errors.New("nothing was changed, because the filters could match events that you have not seen; " +
+	"add --until with the time at which you listed them, or omit --yes to list them now")
 
 // next fetches one page of matching events and applies the action to them. Without --yes, it
 // may instead preview them or set a retry aside for confirmation. It sets r.query.After if
@@ -159,6 +179,8 @@ func (r *decisionRun) next(ctx context.Context, d adminAPI) error {
 		return nil
 	case len(kinds) > 1:
 		return mixedError(kinds)
+	case !r.byKey && r.needsUntil(page.Events):
+		return &usageError{errNeedsUntil}
 	}
 	return r.applyPage(ctx, d, page)
 }
@@ -168,6 +190,7 @@ func (r *decisionRun) next(ctx context.Context, d adminAPI) error {
 func (r *decisionRun) checkSelection(ctx context.Context) error {
 	defer clear(r.kinds)
 	var kinds []string
+	var needsUntil bool
 	for more := true; more; more = r.query.After != "" {
 		err := r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, d adminAPI) error {
 			page, err := r.find(ctx, d)
@@ -176,14 +199,18 @@ func (r *decisionRun) checkSelection(ctx context.Context) error {
 			}
 			r.query.After = page.Next
 			kinds = r.countKinds(page.Events)
+			needsUntil = needsUntil || r.needsUntil(page.Events)
 			return nil
 		})
 		if err != nil {
 			return err
 		}
 	}
-	if len(kinds) > 1 {
+	switch {
+	case len(kinds) > 1:
 		return mixedError(kinds)
+	case needsUntil:
+		return &usageError{errNeedsUntil}
 	}
 	return nil
 }
@@ -256,7 +283,11 @@ func (r *decisionRun) preview(page admin.Page, kinds []string) error {
 	if page.More {
 		selected = "all matching events, of which only the first " + selected + " are shown"
 	}
-	notes = append(notes, fmt.Sprintf("nothing was changed; add --yes to apply %s to %s", r.request.Action, selected))
+	flags := "--yes"
+	if r.needsUntil(page.Events) {
+		flags = "--until " + r.began.UTC().Format("2006-01-02T15:04:05.000Z") + " --yes"
+	}
+	notes = append(notes, fmt.Sprintf("nothing was changed; add %s to apply %s to %s", flags, r.request.Action, selected))
 	_, err := fmt.Fprintln(r.stderr, strings.Join(notes, "\n"))
 	return err
 }

@@ -89,7 +89,8 @@ func TestBulkRetrySeparatesEventsWithEarlierTimeout(t *testing.T) {
 			var out strings.Builder
 			run := &decisionRun{
 				program: &program{stdout: &out, stderr: io.Discard}, flags: &decideFlags{yes: step.yes},
-				query:   admin.Query{Status: "unknown,failed,held", Cause: lock.CauseResponded, MayHaveEffect: step.effect, Limit: 9},
+				query:   admin.Query{Status: "unknown,failed,held", Cause: lock.CauseResponded, MayHaveEffect: step.effect, NotSeenFor: time.Nanosecond, Limit: 9},
+				began:   time.Now(),
 				request: admin.Decision{Action: admin.ActionRetry, Who: "alice", Reason: "r"}, kinds: map[string]int{},
 			}
 			fmt.Fprint(&out, run.next(t.Context(), localAdmin{d}))
@@ -97,6 +98,41 @@ func TestBulkRetrySeparatesEventsWithEarlierTimeout(t *testing.T) {
 				t.Errorf("%s: the output does not match step %+v:\n%s", c.harmless.State, step, &out)
 			}
 		}
+	}
+}
+
+func TestBulkDecisionAppliesOnlyToTheEventsThatWereListed(t *testing.T) {
+	store := memlock.New()
+	put := func(text string, state lock.State, delivered bool) {
+		r := lock.Record{Key: lock.KeyOf("shop", "stripe", text), Text: text, Version: lock.NewVersion(), State: state, Cause: lock.CauseResponded, Attempt: 1}
+		found, err := store.Read(t.Context(), []lock.Key{r.Key})
+		if err == nil {
+			_, err = store.Apply(t.Context(), []lock.Change{{Expect: found[0].Version, Next: r, Seen: delivered}})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
+	d := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+	markDone := func(flags string) (int, string) {
+		return runWithAPI(t.Context(), d, strings.Fields("events mark-done --status=unknown,held --reason=sent "+flags)...)
+	}
+	put("evt_listed", lock.StateUnknown, true)
+	put("evt_slow", lock.StateRunning, true)
+	time.Sleep(time.Millisecond) // the precision of the printed time
+
+	_, preview := markDone("")
+	flags := regexp.MustCompile(`--until \S+ --yes`).FindString(preview)
+	time.Sleep(time.Second) // a request's transit makes the limit that much later
+	put("evt_slow", lock.StateUnknown, false)
+	put("evt_new", lock.StateUnknown, true)
+
+	if code, out := markDone("--yes"); code != exitUsage || strings.Contains(out, "now done") {
+		t.Errorf("without --until, mark-done exited with %d:\n%s", code, out)
+	}
+	if _, out := markDone(flags); !regexp.MustCompile(`^evt_listed of stripe: now done.*\n$`).MatchString(out) {
+		t.Errorf("with %q, want only evt_listed to be done:\n%s", flags, out)
 	}
 }
 

@@ -70,7 +70,7 @@ func TestUndoWaitsForTheInbox(t *testing.T) {
 	r.do("events discard evt_1 --reason unwanted", exitOK, "")
 	r.putDead("removed") // a removed route cannot be drained
 	r.do("undo --force", exitFailed, "events discard --scope removed --reason")
-	r.do("events discard --scope removed --reason unwanted --yes", exitOK, "")
+	r.do("events discard --scope removed --reason unwanted --until 1ms --yes", exitOK, "")
 	r.do("undo --force", exitOK, "dpkg --purge")
 
 	r.init("")
