@@ -74,8 +74,8 @@ type Options struct {
 	Service *admin.Service
 	// FPM, Nginx and Apache are the configuration files to check. FPM lists pool files.
 	FPM, Nginx, Apache []string
-	// SiteCopy, if not nil, is a problem with init's copy of the nginx site.
-	SiteCopy *health.Problem
+	// Site lists the ways in which the site has changed since init set it up.
+	Site []health.Problem
 	// Public is the origin that senders use, such as https://shop.example. If it is empty,
 	// public_url is used, unless probes are disabled.
 	Public string

@@ -35,7 +35,7 @@ func (r *Report) health(ctx context.Context, o Options, probeFailed map[string]b
 		}
 	}
 	report := health.Evaluate(facts)
-	report.Add(o.SiteCopy)
+	report.Add(o.Site...)
 	for _, route := range report.Routes {
 		verdict := OK
 		switch {

@@ -77,23 +77,21 @@ func (f *Facts) addRefusals(report *Report) {
 	}
 }
 
-// Add adds a problem that affects all HTTP routes, and that only the caller could find. It does
-// nothing if p is nil.
-func (r *Report) Add(p *Problem) {
-	if p == nil {
-		return
-	}
-	r.Problems = failuresFirst(append(r.Problems, *p))
-	if p.Warning && r.NeedsAttention {
-		return // the headline counts only the failures
-	}
-	for i := range r.Routes {
-		if r.Routes[i].Type == TypeRoute {
-			r.Routes[i].applyProblems([]Problem{*p})
+// Add adds problems that affect all HTTP routes, and that only the caller could find.
+func (r *Report) Add(problems ...Problem) {
+	for _, p := range failuresFirst(problems) {
+		r.Problems = failuresFirst(append(r.Problems, p))
+		if p.Warning && r.NeedsAttention {
+			continue // the headline counts only the failures
 		}
+		for i := range r.Routes {
+			if r.Routes[i].Type == TypeRoute {
+				r.Routes[i].applyProblems([]Problem{p})
+			}
+		}
+		r.NeedsAttention = !p.Warning
+		r.Headline = new(Facts).headline(r)
 	}
-	r.NeedsAttention = !p.Warning
-	r.Headline = new(Facts).headline(r)
 }
 
 // applyProblems sorts r's problems so that warnings come last, and labels them with r's name. It

@@ -26,15 +26,16 @@ type message struct {
 	deadlineNear bool // a provider is about to stop retrying
 }
 
-// withoutTypes returns a copy of m that a channel may receive. Only the history needs the types,
-// which are values from events.
-func (m *message) withoutTypes() *message {
+// withoutValues returns a copy of m that a channel may receive. It lacks the values from events and
+// from the app, such as the types, which only the history needs.
+func (m *message) withoutValues() *message {
 	public := *m
 	public.Problems = slices.Clone(m.Problems)
 	public.Resolved = slices.Clone(m.Resolved)
 	for _, problems := range [][]health.Problem{public.Problems, public.Resolved} {
 		for i := range problems {
 			problems[i].Types = nil
+			problems[i].Examples = nil
 		}
 	}
 	return &public

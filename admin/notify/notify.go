@@ -165,11 +165,11 @@ func (n *Notifier) Release(ctx context.Context) {
 
 // External sends a notification if report shows that oncegate has stopped, or is running
 // again. A separate process must call it regularly, because a stopped oncegate cannot report
-// itself. It also reports an outdated copy of the nginx site, which the service cannot read.
+// itself. It also reports changes to the nginx site and the app, which the service cannot read.
 // External ignores all other failures, which a running oncegate reports.
 func External(ctx context.Context, c *config.Config, report *health.Report) error {
 	before := readState(c.StateDir, externalFile)
-	states, err := round{config: c, failures: failuresOf(report, health.KindStopped, health.KindSiteCopy), send: send}.run(ctx, decodeStates(before))
+	states, err := round{config: c, failures: failuresOf(report, health.KindStopped, health.KindSite), send: send}.run(ctx, decodeStates(before))
 	after := states.encode(before)
 	if after.Revision != before.Revision {
 		err = errors.Join(err, writeState(c.StateDir, externalFile, after))
@@ -181,5 +181,5 @@ func External(ctx context.Context, c *config.Config, report *health.Report) erro
 }
 
 func failuresOf(report *health.Report, kinds ...health.Kind) []health.Problem {
-	return slices.DeleteFunc(report.Failures(), func(p health.Problem) bool { return !slices.Contains(kinds, p.Kind) })
+	return slices.DeleteFunc(report.Notifiable(), func(p health.Problem) bool { return !slices.Contains(kinds, p.Kind) })
 }

@@ -168,7 +168,7 @@ func (r round) sendDue(ctx context.Context, channel config.Channel, s *channelSt
 	if m == nil {
 		return nil
 	}
-	public := m.withoutTypes()
+	public := m.withoutValues()
 	public.render(r.config)
 	switch err := r.send(ctx, channel, public); {
 	case err == nil:

@@ -113,7 +113,8 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 		return p.printReport(doctor.ExaminePublic(ctx, o), flags.asJSON)
 	}
 	o.SkipPublic = flags.skipPublic
-	o.SiteCopy = p.checkSiteCopy(&flags.configFlags)
+	p.inspectSite(ctx, &flags.configFlags, 0)
+	o.Site = p.checkSite(&flags.configFlags)
 	o.Laravel = flags.laravel
 	o.Artisan = flags.artisan
 	o.ClaimsToken = p.getenv("ONCEGATE_CLAIMS_TOKEN")

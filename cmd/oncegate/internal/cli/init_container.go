@@ -47,7 +47,7 @@ func (p *program) setUpContainer(cmd *cobra.Command) error {
 
 // checkContainer returns a problem if with-oncegate has run in this container, and nginx's files
 // are missing or out of date. Otherwise it returns nil.
-func (p *program) checkContainer(flags *configFlags) *health.Problem {
+func (p *program) checkContainer(flags *configFlags) []health.Problem {
 	if _, err := os.Stat(setup.ContainerDir); err != nil {
 		return nil
 	}
@@ -59,11 +59,11 @@ func (p *program) checkContainer(flags *configFlags) *health.Problem {
 		return nil // the caller reports an invalid configuration
 	}
 	if err := p.container().Check(c); err != nil {
-		return &health.Problem{
-			Kind:     health.KindSiteCopy,
+		return []health.Problem{{
+			Kind:     health.KindSite,
 			Reason:   "nginx does not handle webhooks as configured: " + err.Error() + ".",
 			NextStep: "Make any change that this asks for, and restart the container.",
-		}
+		}}
 	}
 	return nil
 }

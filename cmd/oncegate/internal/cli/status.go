@@ -150,7 +150,7 @@ func (p *program) readStatus(ctx context.Context, flags *adminFlags, period *tim
 			return err
 		}
 		if flags.admin == "" {
-			s.Add(p.checkSiteCopy(&flags.configFlags))
+			s.Add(p.checkSite(&flags.configFlags)...)
 		}
 		if period != nil && !s.storeFailed() {
 			s.Counts, err = d.Stats(ctx, *period)

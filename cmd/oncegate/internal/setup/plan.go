@@ -199,6 +199,7 @@ func (p *Plan) findServers() (err error) {
 	// it the webhooks of a block with different settings, they would skip that block's
 	// access rules and could run against the wrong database.
 	var alike directives
+	p.OtherServers = nil
 	for _, server := range p.site.servers {
 		differs := "also serves the app, but has different access or PHP settings from " + p.site.main.Where()
 		switch {
@@ -209,6 +210,7 @@ func (p *Plan) findServers() (err error) {
 			return fmt.Errorf("%s: this block %s, whose settings now apply to its webhooks; remove the include "+
 				"of oncegate's snippet, or make the settings the same", server.Where(), differs)
 		default:
+			p.OtherServers = append(p.OtherServers, describeServer(server))
 			p.note(doctor.Error, "nginx", server.Where(), differs+"; it is left unchanged, so its requests bypass oncegate",
 				"make this block redirect, give it the same rules (access, fastcgi_*, proxy_*, set), or "+
 					"deny the webhook paths in it; do not include oncegate's snippet")
@@ -227,6 +229,7 @@ func (p *Plan) findServers() (err error) {
 	}
 	p.pool, err = p.host.poolAt(p.site.fastCGI())
 	p.Pool = p.pool.Listen
+	p.PoolFile = p.pool.File
 	return err
 }
 

@@ -3,21 +3,21 @@ package setup
 import (
 	"cmp"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 
 	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/internal/nginxconf"
 )
 
-// CheckCopy compares the site's nginx server block with the copy that serves its webhooks. c is the
+// checkCopy compares the site's nginx server block with the copy that serves its webhooks. c is the
 // site's configuration. It returns nil if the copy is current, a failure if the copy may run other
 // code or apply other access rules, and otherwise a warning.
-//
-// Only a command that root runs can do this, because the service cannot read the copy.
-func (s Site) CheckCopy(c *config.Config) *health.Problem {
-	p := &Plan{Config: c, record: s.record, host: Host{ConfigDir: s.ConfigDir, Nginx: s.record.Nginx}}
-	problem := &health.Problem{Kind: health.KindSiteCopy, Warning: true}
+func (s Site) checkCopy(c *config.Config) *health.Problem {
+	p := s.plan(c)
+	problem := &health.Problem{Kind: health.KindSite, Warning: true}
 	conf, err := nginxconf.Load(p.Nginx)
 	if err != nil {
 		problem.Reason = "Could not check whether oncegate's copy of the nginx site is current (" + err.Error() + ")."
@@ -42,11 +42,15 @@ func (s Site) CheckCopy(c *config.Config) *health.Problem {
 		problem.Reason = "oncegate's copy of the nginx site is out of date, and cannot be updated (" + err.Error() + ")."
 	case current.Format("") == wanted.Format(""):
 		return nil
-	case essentials(current) == essentials(wanted):
-		problem.Reason = "Webhooks use a copy of the nginx site " + p.site.main.Where() + ", and some of its settings are out of date."
-	default:
+	case p.codeRules(current) != p.codeRules(wanted):
 		problem.Warning = false
-		problem.Reason = "Webhooks may run old code or use old access rules, because the nginx site " + p.site.main.Where() + " has changed since init copied it."
+		problem.Reason = "Webhooks may run old code, because the nginx site " + p.site.main.Where() + " has changed since init copied it."
+	case accessRules(current).Format("") != accessRules(wanted).Format(""):
+		// Any page can be requested through the copy, with a URL that could disguise a webhook.
+		problem.Warning = false
+		problem.Reason = "Requests that pass through oncegate use old access rules, because the nginx site " + p.site.main.Where() + " has changed since init copied it."
+	default:
+		problem.Reason = "Webhooks use a copy of the nginx site " + p.site.main.Where() + ", and some of its settings are out of date."
 	}
 	problem.NextStep = "Run `oncegate init " + p.siteFlag() + " --apply`."
 	return problem
@@ -61,12 +65,52 @@ func (p *Plan) copies() (current, wanted directives, err error) {
 	return current, wanted, cmp.Or(readErr, textErr, currentErr, wantedErr)
 }
 
-// essentials returns the directives that decide which code handles a request, and who may send it.
-func essentials(b directives) string {
-	choosesCode := func(d directive) bool {
-		return slices.Contains([]string{"root", "alias", "try_files", "include"}, d.Name)
+// codeRules returns the directives in b that decide which code handles a webhook.
+func (p *Plan) codeRules(b directives) string {
+	paths := []string{"/index.php"}
+	for _, route := range p.Config.Routes {
+		paths = append(paths, route.Path, route.AgentPath())
 	}
-	return slices.Concat(rules(b), filter(b.All(), choosesCode)).Format("")
+	// A webhook can also reach the locations that these directives name.
+	for _, d := range slices.Concat(b.All().Named("try_files"), b.All().Named("rewrite")) {
+		for i := range d.Args {
+			target, _, _ := strings.Cut(d.Arg(i), "?")
+			if strings.HasPrefix(target, "@") || strings.HasSuffix(target, ".php") {
+				paths = append(paths, target)
+			}
+		}
+	}
+	mayServeWebhook := func(location directive) bool {
+		expression := nginxPattern(location.Arg(0), location.Arg(1))
+		belowPrefix := func(r *config.Route) bool { return r.Pattern.Prefix && mentions(expression, r.Path) }
+		pattern, err := regexp.Compile(expression)
+		return err != nil || slices.ContainsFunc(paths, pattern.MatchString) || slices.ContainsFunc(p.Config.Routes, belowPrefix)
+	}
+	choosesCode := []string{"root", "alias", "try_files", "rewrite", "include", "return", "fastcgi_pass", "fastcgi_param", "proxy_pass", "proxy_set_header", "set"}
+	return within(b, func(d directive) bool { return d.Name != "location" || mayServeWebhook(d) }, func(d directive) bool {
+		return slices.Contains(choosesCode, d.Name)
+	}).Format("")
+}
+
+// accessRules returns the directives in b that decide who may send a request.
+func accessRules(b directives) directives {
+	return within(b, func(directive) bool { return true }, func(d directive) bool {
+		family, _, _ := strings.Cut(d.Name, "_")
+		denies := d.Name == "return" && strings.HasPrefix(d.Arg(0), "4")
+		return denies || slices.Contains([]string{"allow", "deny", "auth", "satisfy", "internal"}, family)
+	})
+}
+
+// within returns the directives that keep selects, with their enclosing blocks. It skips the blocks
+// for which enter returns false.
+func within(b directives, enter, keep func(directive) bool) (found directives) {
+	for _, d := range filter(b, enter) {
+		d.Block = within(d.Block, enter, keep)
+		if d.Block != nil || keep(d) {
+			found = append(found, d)
+		}
+	}
+	return found
 }
 
 // siteFlag returns the flag with which init selects the site. It names the app's folder if that has

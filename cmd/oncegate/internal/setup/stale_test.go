@@ -2,18 +2,29 @@ package setup
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"oncegate/admin/health"
 )
 
 func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
 	for name, c := range map[string]struct{ from, to, folder, want string }{
-		"a comment":     {toPHP, toPHP + "# a note\n", "current", "current"},
-		"a certificate": {toPHP, toPHP + "ssl_certificate new.pem;", "current", "current"},
-		"a header":      {toPHP, toPHP + "add_header X-Frame-Options DENY;", "current", "warning"},
-		"another pool":  {":9000", ":9001", "current", "failure"},
-		"a new rule":    {toPHP, toPHP + "deny 192.0.2.1;", "current", "failure"},
-		"another root":  {"current/public", "next/public", "next", "failure"},
+		"a comment":                             {toPHP, toPHP + "# a note\n", "current", "current"},
+		"a certificate":                         {toPHP, toPHP + "ssl_certificate new.pem;", "current", "current"},
+		"a header":                              {toPHP, toPHP + "add_header X-Frame-Options DENY;", "current", "warning"},
+		"another pool":                          {":9000", ":9001", "current", "failure"},
+		"a new rule":                            {toPHP, toPHP + "deny 192.0.2.1;", "current", "failure"},
+		"a location for files":                  {toPHP, toPHP + "location /media { root /srv; try_files $uri =404; }", "current", "warning"},
+		"a location for another app":            {toPHP, toPHP + "location /chat { proxy_pass http://127.0.0.1:1; }", "current", "warning"},
+		"a location for the webhook":            {toPHP, toPHP + `location ~ \.php$ { fastcgi_pass 127.0.0.1:9001; }`, "current", "failure"},
+		"a closed page":                         {toPHP, toPHP + "location /admin { deny all; }", "current", "failure"},
+		"a second server block":                 {toPHP + "}", toPHP + "} server { server_name www.shop.example; root DIR/current/public; " + toPHP + "}", "current", "failure"},
+		"a server block that init leaves alone": {toPHP + "}", toPHP + "} server { listen 81; root DIR/current/public; }", "current", "failure"},
+		"a server block for another app":        {toPHP + "}", toPHP + "} server { server_name blog.example; root DIR/next/public; }", "current", "current"},
+		"another root":                          {"current/public", "next/public", "next", "failure"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newFixture(t, mainSite+toPHP+"}")
@@ -24,13 +35,13 @@ func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
 				t.Helper()
 				sites, err := r.Sites()
 				must(t, err)
-				got, problem := "current", sites[0].CheckCopy(p.Config)
-				if problem != nil {
+				got, problems := "current", sites[0].Check(p.Config)
+				for _, problem := range problems {
 					got = map[bool]string{true: "warning", false: "failure"}[problem.Warning]
 					nextStep = problem.NextStep
 				}
 				if got != want {
-					t.Errorf("got %s (%+v), want %s", got, problem, want)
+					t.Errorf("got %s (%+v), want %s", got, problems, want)
 				}
 				return nextStep
 			}
@@ -45,5 +56,43 @@ func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
 			r.writeFiles(t, p)
 			check("current")
 		})
+	}
+}
+
+func TestNewWebhookIsReportedUntilInitHasSeenIt(t *testing.T) {
+	r := newFixture(t, mainSite+toPHP+"}")
+	r.write(t, "releases/1/public/old-callback.php", "php://input")
+	p, _ := r.plan(t, "current", Options{})
+	c := p.Config
+	c.StateDir = t.TempDir()
+	apply := func() {
+		p.recordWebhooks(t.Context())
+		r.writeFiles(t, p)
+	}
+	check := func(maxAge time.Duration) []health.Problem {
+		sites, err := r.Sites()
+		must(t, err)
+		must(t, sites[0].Inspect(t.Context(), c, maxAge))
+		return sites[0].Check(c)
+	}
+	apply()
+	if got := check(InspectionInterval); got != nil {
+		t.Errorf("without a change: got %+v", got)
+	}
+
+	r.write(t, "releases/1/public/github-webhook.php", "php://input")
+	if got := check(InspectionInterval); got != nil {
+		t.Errorf("the app was inspected twice within an hour: got %+v", got)
+	}
+	if got := check(0); len(got) != 1 || !got[0].Notify || !slices.Equal(got[0].Examples, []string{"/github-webhook.php"}) {
+		t.Errorf("with a new webhook: got %+v", got)
+	}
+
+	p, _ = r.plan(t, "current", Options{})
+	p.Config.StateDir = c.StateDir
+	c = p.Config
+	apply()
+	if got := check(0); got != nil {
+		t.Errorf("after init: got %+v", got)
 	}
 }

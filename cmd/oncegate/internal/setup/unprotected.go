@@ -8,7 +8,6 @@ import (
 
 	"oncegate/admin/doctor"
 	"oncegate/cmd/oncegate/internal/setup/phpapp"
-	"oncegate/config"
 	"oncegate/provider"
 )
 
@@ -64,10 +63,7 @@ func (p *Plan) noteMissingRoutes(ctx context.Context) error {
 		return err
 	}
 	for _, h := range p.detectWebhooks(ctx, presets) {
-		covers := func(r *config.Route) bool {
-			return r.Path == h.Path || r.Pattern.Prefix && strings.HasPrefix(h.Path, r.Path)
-		}
-		if !slices.ContainsFunc(p.Config.RoutesAndQueues(), covers) {
+		if !hasRoute(p.Config, h.Path) {
 			p.note(doctor.Warning, "webhook", h.Path, "may be a webhook, and has no route ("+h.Source+")",
 				"if a provider calls it and browsers do not, add a route to "+p.host.configFile()+" and run init again")
 		}
