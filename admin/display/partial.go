@@ -37,6 +37,7 @@ func Progress(all agentproto.Attempts) (facts []Fact) {
 	add("Took effect", agentproto.Step.TookEffect)
 	add("Uncertain", agentproto.Step.InDoubt)
 	add("Rejected", func(s agentproto.Step) bool { return s.Result == agentproto.StepRejected })
+	add("Not sent", func(s agentproto.Step) bool { return s.Result == agentproto.StepNotSent })
 
 	rest := "did not run, because of the exception"
 	switch {

@@ -169,6 +169,7 @@ func (o *Outcome) attempt() Attempt {
 		a.Ending = EndInterrupted
 	case o.Exception != nil:
 		a.Ending = EndThrew
+		a.Steps = o.Steps.doubtingLastCall()
 	default:
 		a.Ending = EndFailed
 	}

@@ -37,3 +37,23 @@ func TestDroppedStepsAreCountedOnAPartialAttempt(t *testing.T) {
 		t.Errorf("got %d listed or omitted steps, want 4", got)
 	}
 }
+
+func TestCallIsUncertainIfTheHandlerThrewRightAfterIt(t *testing.T) {
+	call := func(times int) Step { return Step{Kind: StepCall, Name: "carrier", Result: StepDone, Times: times} }
+	write := func(times int) Step { return Step{Kind: StepWrite, Name: "orders", Result: StepSaved, Times: times} }
+	for name, c := range map[string]struct {
+		steps   Steps
+		inDoubt string
+	}{
+		"the call was last":        {Steps{write(0), call(0)}, "carrier"},
+		"a write followed":         {Steps{call(0), write(0)}, ""},
+		"a mail failed afterwards": {Steps{call(2), {Kind: StepMail, Result: StepNotSent}}, ""},
+		"a loop ended at the call": {Steps{call(3), write(2)}, "carrier"},
+		"a loop finished":          {Steps{call(3), write(3)}, ""},
+	} {
+		o := Outcome{Result: Partial, Ended: true, Exception: &Exception{Class: "Oops"}, Steps: c.steps}
+		if got := o.attempt().Steps.Where(Step.InDoubt).Join(Step.Action); got != c.inDoubt {
+			t.Errorf("%s: the uncertain steps are %q, want %q", name, got, c.inDoubt)
+		}
+	}
+}

@@ -131,6 +131,21 @@ func (steps Steps) Join(describe func(Step) string) string {
 // String describes the steps in one line, or returns "" if there are none.
 func (steps Steps) String() string { return steps.Join(Step.String) }
 
+// doubtingLastCall returns the steps of an attempt that threw an exception. If the last thing that
+// it did was a call, that call becomes uncertain, because an API can report an error with a 2xx.
+func (steps Steps) doubtingLastCall() Steps {
+	steps = slices.Clone(steps)
+	for i, s := range steps {
+		// In a loop, a later step ran after the last call only if it ran as often.
+		cameAfter := func(later Step) bool { return later.Failed() || max(later.Times, 1) >= s.Times }
+		if s.Kind == StepCall && s.Result == StepDone && !slices.ContainsFunc(steps[i+1:], cameAfter) {
+			steps[i].Result = StepUncertain
+			steps[i].Reason = "the handler threw after a 2xx"
+		}
+	}
+	return steps
+}
+
 // Limits on the number of steps in an outcome, and on the bytes in each of their texts.
 const (
 	maxSteps    = 50
