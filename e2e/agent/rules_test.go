@@ -95,7 +95,7 @@ func (s *site) testOutcomesOfSteps(t *testing.T, db database) {
 		mailed     = "partial: mail message"
 		undone     = "partial: insert entries (rolled back), " + calledAPI
 		unanswered = called + " (uncertain)"
-		unsent     = "partial: mail message (uncertain), insert entries"
+		unsent     = "partial: mail message (not sent), insert entries"
 		unqueued   = wrote + ", " + pushedJob + " (uncertain)"
 	)
 	for _, c := range []struct{ steps, track, transaction string }{

@@ -8,6 +8,7 @@ use Oncegate\Agent\Protocol\Outcome;
 use Oncegate\Agent\Protocol\Report;
 use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Steps\Step;
+use Oncegate\Agent\Steps\Steps;
 use RuntimeException;
 
 final class StepsTest extends DatabaseTestCase
@@ -45,6 +46,20 @@ final class StepsTest extends DatabaseTestCase
 
         $lines = array_map(fn (array $step) => "$step[verb] $step[result]", $run->rollBack()->report->steps);
         $this->assertSame(['insert saved', 'insert rejected', 'delete rolled_back', 'update saved'], $lines);
+    }
+
+    /**
+     * @testWith [["uncertain", "done", "uncertain"], ["done", "uncertain"]]
+     *           [["done", "uncertain", "done"], ["uncertain", "done"]]
+     */
+    public function testLastCallToAHostIsListedLast(array $results, array $listed): void
+    {
+        $steps = new Steps();
+        foreach ($results as $result) {
+            $steps->end(new Step(Step::CALL, 'carrier.example', 'POST'), $result);
+        }
+
+        $this->assertSame($listed, array_column($steps->report()->steps, 'result'));
     }
 
     public function testMarkerHasTheExceptionButNoValues(): void

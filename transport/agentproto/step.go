@@ -28,7 +28,7 @@ const (
 	StepRolledBack StepResult = "rolled_back" // the step was undone
 	StepDone       StepResult = "done"        // the step took effect outside the database
 	StepRejected   StepResult = "rejected"    // the other side refused the step
-	StepNotSent    StepResult = "not_sent"    // a mail did not leave, because its server refused the connection
+	StepNotSent    StepResult = "not_sent"    // a mail did not leave, because the app could not connect or log in to the server
 	StepUncertain  StepResult = "uncertain"   // the step may or may not have taken effect
 	StepFailed     StepResult = "failed"      // a read did not succeed
 	StepStarted    StepResult = "started"     // the agent sees only the start of such a step

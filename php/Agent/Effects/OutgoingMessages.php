@@ -143,11 +143,16 @@ final class OutgoingMessages
         }
     }
 
-    /** Only an SMTP server's refusal proves that nothing was sent. Swift Mailer and Symfony word it alike. */
+    /** Only an SMTP server's refusal, or a failure to connect to it, proves that nothing was sent. */
     private function listFailure(Step $step, Throwable $error): void
     {
-        if (preg_match('/^Expected response code \S+ but got code "([45]\d\d)"/', $error->getMessage(), $match)) {
+        // Swift Mailer and Symfony word these alike. Both can also reconnect just after a mail has left.
+        $reconnects = preg_match('/checkRestartThreshold|sendPerformed/', $error->getTraceAsString()) === 1;
+        $message = $reconnects ? '' : $error->getMessage();
+        if (preg_match('/^Expected response code \S+ but got code "([45]\d\d)"/', $message, $match)) {
             $this->run->steps->end($step, Step::REJECTED, "SMTP $match[1]");
+        } elseif (preg_match('/^(Connection could not be established|Failed to authenticate on SMTP)/', $message)) {
+            $this->run->steps->end($step, Step::NOT_SENT, 'no SMTP session');
         } else {
             $this->run->steps->end($step, Step::UNCERTAIN, class_basename(get_debug_type($error)));
         }

@@ -19,6 +19,8 @@ final class Step
     public const ROLLED_BACK = 'rolled_back';
     public const DONE = 'done';
     public const REJECTED = 'rejected';
+    /** A mail did not reach its server. */
+    public const NOT_SENT = 'not_sent';
     public const UNCERTAIN = 'uncertain';
     /** A read did not succeed. */
     public const FAILED = 'failed';

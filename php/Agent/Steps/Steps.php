@@ -21,6 +21,8 @@ final class Steps
     private array $ended = [];
     /** @var array<string, true> */
     private array $names = [];
+    /** @var array<string, string> The key of the latest call to each host. */
+    private array $lastCalls = [];
     private int $omitted = 0;
     private bool $runHasFailed = false;
     private ?Throwable $cause = null;
@@ -53,6 +55,13 @@ final class Steps
             $this->ended[$key] = $step;
         } else {
             $this->omitted++;
+
+            return;
+        }
+        if ($step->kind === Step::CALL && ($this->lastCalls[$step->name] ?? null) !== $key) {
+            // A host's last call must be listed last, because it shows whether the app's own retries succeeded.
+            $this->lastCalls[$step->name] = $key;
+            $this->ended[$key]->order = $step->order;
         }
     }
 
@@ -67,7 +76,7 @@ final class Steps
     public function mayHaveEffect(): bool
     {
         $counts = fn (Step $step) => $step->kind !== Step::READ
-            && !in_array($step->result, [Step::REJECTED, Step::ROLLED_BACK], true);
+            && !in_array($step->result, [Step::REJECTED, Step::NOT_SENT, Step::ROLLED_BACK], true);
 
         return $this->omitted > 0 || array_filter($this->ended + $this->open, $counts) !== [];
     }
