@@ -182,7 +182,7 @@ var wantOutput = map[string]string{
 	"events list":      `(?m)^(stripe|orders) +evt_`,
 	"events show":      `event evt_\w+ of stripe: `,
 	"events mark-done": `: now done`,
-	"events retry":     `: now done: .* 200 \(attempt 2\)|: now due|add --yes to apply retry to \d+ event`,
+	"events retry":     `: now done: .* 200 \(attempt 2\)|: now due|--yes to apply retry to \d+ event`,
 	"status":           `(?m)^stripe +(failing|.* 409 )`,
 	"store":            `removed \d+ claims?`,
 	"doctor":           `(?m)^ok `,
@@ -244,14 +244,47 @@ func TestRunbookCommands(t *testing.T) {
 			if strings.Contains(c.text, "--yes") {
 				return
 			}
-			if strings.Contains(out, "nothing was changed; add --yes") { // apply previewed changes last
-				commands = append(commands, command{c.section, c.text + " --yes"})
+			if flags := regexp.MustCompile(`nothing was changed; add (.*--yes)`).FindStringSubmatch(out); flags != nil {
+				commands = append(commands, command{c.section, c.text + " " + flags[1]}) // apply previewed changes last
 			}
 		})
 	}
 	out, _ := n.sh(t, "oncegate events list --status unknown,held --may-have-effect yes")
 	if !strings.Contains(out, "no events") {
 		t.Errorf("events with an unknown outcome remain: %s", out)
+	}
+}
+
+// The worked example must mark an event as done only if it has sent the event's receipt.
+func TestRunbookSendsEachMissingReceiptOnce(t *testing.T) {
+	t.Parallel()
+	n := newRunbookFixture(t)
+	text, err := os.ReadFile(runbook)
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllStringSubmatch(string(text), -1)
+	// Without the agent, there are no groups.
+	export := strings.Replace(blocks[0][1], "--group=5f3a9c1e", "--may-have-effect=yes", 1)
+	loop := `php() { [ "$(wc -l < receipts)" != "$FAIL_AFTER" ] && echo "$key order $3" >> receipts; }; ` + blocks[1][1]
+	held := func() string {
+		out, _ := n.sh(t, "oncegate events list --status=held --may-have-effect=yes")
+		return out
+	}
+
+	n.sh(t, "touch receipts; "+export)
+	(&replica{fixture: fixture{url: n.url}}).send(t, signedEvent("evt_held_meanwhile", "8", "whsec_of_these_tests_only"), 500)
+	n.sh(t, "FAIL_AFTER=5; "+loop)
+	if got, want := strings.Count(held(), " evt_"), 12-5+1; got != want {
+		t.Errorf("after five receipts, %d events are held, want %d:\n%s", got, want, held())
+	}
+	n.sh(t, export+loop)
+	if !strings.Contains(held(), "no events") {
+		t.Errorf("events remain:\n%s", held())
+	}
+	receipts, _ := n.sh(t, "sort receipts | uniq -u")
+	if strings.Count(receipts, "\n") != 13 || !strings.Contains(receipts, "evt_held_meanwhile order 8\n") {
+		t.Errorf("want one receipt for each of 13 events, got:\n%s", receipts)
 	}
 }
 

@@ -27,7 +27,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Prometheus cannot scrape any oncegate replica{{ with $labels.job }} of {{ . }}{{ end }}."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatedown'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegate-is-not-running'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateStoreUnavailable
@@ -44,7 +44,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot use its store. Webhooks are being rejected or forwarded without a claim."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatestoreunavailable'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#the-store-is-unreachable-or-its-disk-is-full'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateBypassed
@@ -52,7 +52,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Requests for {{ $labels.route }} can bypass oncegate, so duplicates can reach the app."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatebypassed'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegate-is-bypassed'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateUnverified
@@ -61,7 +61,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Signatures on {{ $labels.route }} are failing, and none succeed. The secret may have changed."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunverified'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#signatures-are-failing'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateRejected
@@ -69,7 +69,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Deliveries on {{ $labels.route }} are rejected until you act. Run `oncegate status`."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegaterejected'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#verified-deliveries-were-rejected'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateAppFailing
@@ -78,7 +78,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The app is unreachable or keeps failing on {{ $labels.route }}."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateappfailing'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#events-keep-failing'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/events?status=unknown,held,failed&route={{ $labels.route | urlquery }}'
 
       - alert: OncegateEventsHeld
@@ -87,7 +87,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Events on {{ $labels.route }} are held or dead, and need a decision."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateeventsheld'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#events-are-held-or-dead'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/waiting'
 
       - alert: OncegateBacklog
@@ -96,7 +96,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The inbox or queue {{ $labels.route }} is behind, stopped or nearly full."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatebacklog'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#the-inbox-or-the-queue-is-behind'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/inbox'
 
       # This covers every failure in `oncegate status` that no alert above reports.
@@ -108,7 +108,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "oncegate reports the failure '{{ $labels.kind }}'{{ with $labels.route }} on {{ . }}{{ end }}. Run `oncegate status`."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateneedsattention'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#runbook'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/'
 
       # Anyone can forge a rejected delivery, so these warnings never page. Each lasts for a day.
@@ -117,7 +117,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "oncegate reports the warning '{{ $labels.kind }}' on {{ $labels.route }}. Run `oncegate status`."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatewarning'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#runbook'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/'
 
       - alert: OncegatePossibleDuplicate
@@ -131,7 +131,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "An event{{ with or $labels.scope $labels.route }} in {{ . }}{{ end }} may have taken effect twice."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatepossibleduplicate'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#events-ran-again-or-without-protection'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/events'
 
       - alert: OncegateMaintenanceFailing
@@ -142,5 +142,5 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} could not reload its configuration or clean up the store."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatemaintenancefailing'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#a-reload-or-a-cleanup-failed'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'

@@ -158,22 +158,21 @@ func resultWords(t *testing.T) string {
 	return string(text)
 }
 
-// Every alert has a runbook section, and every section has an alert.
+// Every alert links to a section of the runbook.
 func TestRunbook(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "docs/guides/runbook.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	sections := map[string]bool{}
-	for _, m := range regexp.MustCompile(`(?m)^## (Oncegate\w+)$`).FindAllStringSubmatch(string(text), -1) {
-		sections[m[1]] = true
+	for _, m := range regexp.MustCompile(`(?m)^##? (.+)$`).FindAllStringSubmatch(string(text), -1) {
+		sections[strings.ReplaceAll(strings.ToLower(m[1]), " ", "-")] = true
 	}
 	for _, g := range alertRules(t).Groups {
 		for _, r := range g.Rules {
-			if !sections[r.Alert] {
+			if _, anchor, _ := strings.Cut(r.Annotations["runbook_url"], "#"); !sections[anchor] {
 				t.Errorf("%s has no section in docs/guides/runbook.md", r.Alert)
 			}
-			delete(sections, r.Alert)
 			if s := r.Labels["severity"]; s != "page" && s != "ticket" {
 				t.Errorf("%s has the severity %q", r.Alert, s)
 			}
@@ -181,9 +180,6 @@ func TestRunbook(t *testing.T) {
 				t.Errorf("%s has no summary", r.Alert)
 			}
 		}
-	}
-	for left := range sections {
-		t.Errorf("docs/guides/runbook.md has a section %s, and there is no such alert", left)
 	}
 }
 
