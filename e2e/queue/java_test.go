@@ -20,7 +20,8 @@ func java(t *testing.T, server string, args ...string) testenv.Command {
 	classPath, err := download.Output()
 	check(t, err)
 	options := []string{
-		"-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-XX:-BytecodeVerificationRemote",
+		"-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", strings.TrimSpace(string(classPath)),
 	}
 	return testenv.Command{Name: server, Path: "java", Args: slices.Concat(options, args), StopSignal: syscall.SIGKILL, StartTimeout: 5 * time.Minute}
