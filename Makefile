@@ -212,6 +212,7 @@ faults: test-servers ## Run webhooks, the inbox, jobs and consumers under random
 	@cd e2e && $(GO_TEST) -count=1 -timeout 0 -parallel 4 ./faults -run '^TestInboxHistories$$' \
 		-scenarios 6 -first $(FAULTS_FIRST) -events 150 -report $(CURDIR)/bin/inbox-faults.md
 	@cat bin/inbox-faults.md
+	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./faults -run '^TestPowerFailure$$' -cuts 40
 	cd e2e && $(AWAKE) $(GO_TEST) -count=1 -timeout 0 -v -run '^TestInboxOutage$$' ./webhooks -outage.for=10m
 	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^Test(Pipeline|PaymentThroughKafka|Consume)$$' -kills 400 -rounds 100
 	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^TestConsume$$/rabbitmq' -quorum

@@ -41,6 +41,10 @@
 // these scenarios also make the clock leap past all limits. A running attempt may then be
 // taken over, but the repeat must be numbered and counted, and done events must stay done.
 //
+// # Power failures
+//
+// Scenarios do not include power failures. A separate test simulates them with a [PowerDisk].
+//
 // # The inbox
 //
 // In a scenario with an [Inbox], the sender stops at its first 2xx and the operator retries

@@ -64,14 +64,7 @@ func outage(t *testing.T, binary *harness.Binary, store *faults.Store, env []str
 		lease, limit, top = 3*time.Second, 5*time.Second, "lease: 3s\napp_limit: 5s\n"
 	}
 	r := newOutageFixture(t, binary, store, env, top)
-	reconnect, ok := r.begin(t)
-	// Retry the setup, because a busy machine may exceed the short timeouts.
-	for try := 1; !ok; try++ {
-		if try == 5 {
-			t.Fatal("setup failed: not all events reached the app and got a 2xx")
-		}
-		reconnect, ok = r.begin(t)
-	}
+	reconnect := r.beginOutage(t)
 	time.Sleep(lease + limit + time.Second)
 	others := make(chan []harness.Response)
 	go func() {
@@ -100,15 +93,22 @@ type outageFixture struct {
 	made       int // events so far
 }
 
-func newOutageFixture(t *testing.T, binary *harness.Binary, store *faults.Store, env []string, top string) *outageFixture {
-	urls, disconnect := store.Connect(t, filepath.Join(testenv.Dir(t), "claims.db"), 2)
-	r := &outageFixture{disconnect: disconnect, sender: harness.NewSender()}
+// newOutageApp returns a fixture that has no replicas and no store yet.
+func newOutageApp(t *testing.T) *outageFixture {
+	r := &outageFixture{sender: harness.NewSender()}
 	t.Cleanup(r.sender.Close)
 	r.app = harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply {
 		r.working.RLock()
 		defer r.working.RUnlock()
 		return harness.Reply{}
 	})
+	return r
+}
+
+func newOutageFixture(t *testing.T, binary *harness.Binary, store *faults.Store, env []string, top string) *outageFixture {
+	r := newOutageApp(t)
+	urls, disconnect := store.Connect(t, filepath.Join(testenv.Dir(t), "claims.db"), 2)
+	r.disconnect = disconnect
 	namespace := fmt.Sprint("o", time.Now().UnixNano())
 	for i := range r.gates {
 		r.gates[i] = binary.Serve(t, harness.Config{
@@ -118,6 +118,17 @@ func newOutageFixture(t *testing.T, binary *harness.Binary, store *faults.Store,
 		})
 	}
 	return r
+}
+
+// beginOutage calls begin until it succeeds, because a busy machine may exceed the short timeouts.
+func (r *outageFixture) beginOutage(t *testing.T) (reconnect func()) {
+	for range 5 {
+		if reconnect, ok := r.begin(t); ok {
+			return reconnect
+		}
+	}
+	t.Fatal("setup failed: not all events reached the app and got a 2xx")
+	return nil
 }
 
 // begin sends new events to the first replica and disconnects the store while the app

@@ -4,7 +4,7 @@ package mutation
 const Variable = "ONCEGATE_SABOTAGE"
 
 // switchPackages are the directories to which every overlay adds a file with switchText.
-var switchPackages = []string{"engine", "lock", "lock/inbox"}
+var switchPackages = []string{"engine", "lock", "lock/inbox", "lock/journal", "lock/sqlitelock"}
 
 // switchText lets an edit check whether it is active. The verb is the package's name.
 const switchText = `package %s
@@ -50,6 +50,8 @@ const (
 	AcceptUnstored = "accept-unstored"
 	// NoQueue runs an event before earlier events for the same object.
 	NoQueue = "no-queue"
+	// NoSync stops SQLite and the journal from syncing each write to the disk.
+	NoSync = "no-sync"
 )
 
 // Sabotages lists bugs that can all be built into one binary. [Variable] selects one at run
@@ -83,6 +85,9 @@ var Sabotages = []Mutation{
 	{NoQueue, []Edit{{"lock/inbox/queue.go",
 		`if applied && position > 0 {`, `if applied && position > 0 && !sabotaged("no-queue") {`}, {"lock/inbox/due.go",
 		`if position <= 0 {`, `if position <= 0 || sabotaged("no-queue") {`}}},
+	{NoSync, []Edit{{"lock/sqlitelock/connect.go",
+		`"synchronous(FULL)"`, `map[bool]string{false: "synchronous(FULL)", true: "synchronous(NORMAL)"}[sabotaged("no-sync")]`}, {"lock/journal/file.go",
+		"\terr := file.Sync()\n", "\tif sabotaged(\"no-sync\") {\n\t\treturn nil\n\t}\n\terr := file.Sync()\n"}}},
 	{EmptyReplay, []Edit{{"lock/response.go",
 		"Body: body}\n", "Body: body}\n\tif sabotaged(\"empty-replay\") {\n\t\tr.Body = nil\n\t}\n"}}},
 }
