@@ -240,15 +240,15 @@ func TestDifferentProvidersShareAURL(t *testing.T) {
 }
 
 func TestWooCommerceEndpointsShareAHandler(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), strings.ReplaceAll(twoEndpoints("?version=2", "", ""), "/stripe/webhook", "/wc-api/wc_stripe"))
+	r := newFixture(t, newApp(t), newMem(), strings.ReplaceAll(twoEndpoints("?version=2", "", ""), "/stripe/webhook", "/wc-api/wc_shop"))
 	deliver := func(key, target string) *http.Request {
 		return r.post(target, `{"id":"evt_1"}`, "Stripe-Signature", stripeSignature(key, `{"id":"evt_1"}`, now()))
 	}
-	r.expect(deliver(newSecret, "/?wc-api=wc_stripe"), 401, "unverified")
-	r.expect(deliver(secret, "/?wc-api=wc_stripe"), 200, "fresh")
-	r.expect(deliver(newSecret, "/?wc-api=wc_stripe&version=2"), 200, "fresh")
-	r.expect(deliver(newSecret, "/wc-api/wc_stripe?version=2"), 200, "replay")
-	r.expect(r.post("/page", "wc-api=wc_stripe", "Content-Type", "application/x-www-form-urlencoded"), 400, "malformed")
+	r.expect(deliver(newSecret, "/?wc-api=wc_shop"), 401, "unverified")
+	r.expect(deliver(secret, "/?wc-api=wc_shop"), 200, "fresh")
+	r.expect(deliver(newSecret, "/?wc-api=wc_shop&version=2"), 200, "fresh")
+	r.expect(deliver(newSecret, "/wc-api/wc_shop?version=2"), 200, "replay")
+	r.expect(r.post("/page", "wc-api=wc_shop", "Content-Type", "application/x-www-form-urlencoded"), 400, "malformed")
 }
 
 func TestShopifySubscriptions(t *testing.T) {

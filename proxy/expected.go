@@ -41,6 +41,9 @@ func checkExpected(r *config.Route, d *delivery.Delivery) error {
 // checkURL returns an error unless target is one of the route's URLs. fields names the
 // additional query fields that target may have.
 func checkURL(r *config.Route, target string, fields []string) error {
+	if routing.IgnoredByStripePlugin(target) {
+		return problem.ErrIgnoredURL
+	}
 	for i := range r.Expected.URLs {
 		if r.Expected.URLs[i].Accepts(target, fields) {
 			return nil

@@ -27,12 +27,14 @@ const jsonLine = "Content-Type: application/json"
 
 func TestOnlyExpectedURLsClaim(t *testing.T) {
 	const (
-		woo = `/?wc-api=wc_stripe /?wc-api=WC_Stripe /index.php?wc-api=wc_stripe /wc-api/wc_stripe /wc-api/WC_Stripe/
-			/index.php/wc-api/wc_stripe/ /de/?wc-api=wc_stripe /pt-br/wc-api/wc_stripe/ /?lang=de&wc-api=wc_stripe`
-		notWoo = `/?wc-api=wc_stripe&wc-api=x /?wc-api=wcstripe /?wc-api[]=wc_stripe /?wc-api=wc_stripe&rest_route=/
-			/wp-login.php?wc-api=wc_stripe /wc-api/wc_stripe?wc-api=x /wp-content/?wc-api=wc_stripe /?lang=#&wc-api=wc_stripe`
-		rest   = "/wp-json/a/v1/b /wp-json/a/v1/b/ /index.php/wp-json/a/v1/b /?rest_route=/a/v1/b /index.php?rest_route=%2Fa%2Fv1%2Fb%2F"
-		presta = "/module/m/c /fr/module/m/c /index.php?controller=c&fc=module&module=m&id_lang=1"
+		woo = `/?wc-api=wc_paypal /?wc-api=WC_Paypal /index.php?wc-api=wc_paypal /wc-api/wc_paypal /wc-api/WC_Paypal/
+			/index.php/wc-api/wc_paypal/ /de/?wc-api=wc_paypal /pt-br/wc-api/wc_paypal/ /?lang=de&wc-api=wc_paypal`
+		notWoo = `/?wc-api=wc_paypal&wc-api=x /?wc-api=wcpaypal /?wc-api[]=wc_paypal /?wc-api=wc_paypal&rest_route=/
+			/wp-login.php?wc-api=wc_paypal /wc-api/wc_paypal?wc-api=x /wp-content/?wc-api=wc_paypal /?lang=#&wc-api=wc_paypal`
+		stripe    = "/?wc-api=wc_stripe /index.php?wc-api=wc_stripe /de/?wc-api=wc_stripe&lang=de"
+		notStripe = "/wc-api/wc_stripe /wc-api/WC_Stripe/ /index.php/wc-api/wc_stripe /de/wc-api/wc_stripe/ /?wc-api=WC_Stripe /?wc-api=wc_stripe/"
+		rest      = "/wp-json/a/v1/b /wp-json/a/v1/b/ /index.php/wp-json/a/v1/b /?rest_route=/a/v1/b /index.php?rest_route=%2Fa%2Fv1%2Fb%2F"
+		presta    = "/module/m/c /fr/module/m/c /index.php?controller=c&fc=module&module=m&id_lang=1"
 	)
 	for settings, c := range map[string]struct{ accepted, rejected string }{
 		"path: /stripe/webhook": {"/stripe/webhook /stripe/webhook/ /stripe/webhook?", `/?x=/stripe/webhook /stripe/webhook?type=x
@@ -44,8 +46,11 @@ func TestOnlyExpectedURLsClaim(t *testing.T) {
 		"path_prefix: /hooks/":                                 {"/hooks /hooks/a/b/ /hooks/a%20b", "/hooks/.. /hooks/%2e%2e/x /hooks/a?b=c /hooks.php"},
 		"path: /a, tags: {shop: {query: shop}}":                {"/a /a?shop=1", "/a?other=1"},
 		"path: /a, match: {query: do, equals: pay}":            {"/a?do=pay", "/a?do=PAY /a?do=pay&do=x"},
-		"path: /wc-api/wc_stripe":                              {woo, notWoo},
-		"path: /, match: {query: wc-api, equals: wc_stripe}":   {woo, notWoo},
+		"path: /wc-api/wc_paypal":                              {woo, notWoo},
+		"path: /, match: {query: wc-api, equals: wc_paypal}":   {woo, notWoo},
+		"path: /wc-api/wc_stripe":                              {stripe, notStripe},
+		`path: "/?wc-api=wc_stripe"`:                           {stripe, notStripe},
+		"path_prefix: /wc-api/":                                {"/wc-api/other /wc-api/wc_stripe_other /?wc-api=wc_stripe", notStripe},
 		"path: /shop/wc-api/x":                                 {"/shop/?wc-api=x /shop/de/wc-api/x", "/?wc-api=x /other/wc-api/x"},
 		"path: /wp-json/a/v1/b":                                {rest, "/wp-json/a/v1/b?_envelope"},
 		"path_prefix: /wp-json/a/v1/":                          {rest, "/wp-json/a/v1/b?rest_route=/"},

@@ -3,7 +3,7 @@ package proxy_test
 import "testing"
 
 func shopRoute(name, more string) string {
-	return "  " + name + ": {path: /wc-api/wc_stripe, provider: stripe, secrets: " + secret + name + ", " + more + "}\n"
+	return "  " + name + ": {path: /wc-api/wc_shop, provider: stripe, secrets: " + secret + name + ", " + more + "}\n"
 }
 
 // sendToShop sends one event, signed with the secret of the given shopRoute.
@@ -16,7 +16,7 @@ func (r *fixture) sendToShop(name, host, target string, status int, result strin
 }
 
 func TestEachHostRunsAnEventOnce(t *testing.T) {
-	for _, target := range []string{"/?wc-api=wc_stripe", "/wc-api/wc_stripe/"} {
+	for _, target := range []string{"/?wc-api=wc_shop", "/wc-api/wc_shop/"} {
 		r := newFixture(t, newApp(t), newMem(), "routes:\n"+shopRoute("rest", "")+
 			shopRoute("a", "host: [a.example, www.a.example]")+shopRoute("b", "host: B.example"))
 		r.sendToShop("a", "b.example", target, 401, "unverified")
@@ -32,7 +32,7 @@ func TestEachHostRunsAnEventOnce(t *testing.T) {
 func TestOtherHostsCannotBypassARoute(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), "routes:\n"+
 		shopRoute("a", "host: a.example, mode: observe")+shopRoute("b", "host: b.example"))
-	for _, target := range []string{"/?wc-api=wc_stripe", "/wc-api/wc_stripe", "/index.php//wc-api/wc_stripe"} {
+	for _, target := range []string{"/?wc-api=wc_shop", "/wc-api/wc_shop", "/index.php//wc-api/wc_shop"} {
 		r.sendToShop("b", "www.b.example", target, 503, "malformed")
 		r.sendToShop("forger", "127.0.0.1", target, 503, "malformed")
 		r.sendToShop("forger", "a.example", target, 400, "malformed", "X-Forwarded-Host", "a.example, b.example")
@@ -40,7 +40,7 @@ func TestOtherHostsCannotBypassARoute(t *testing.T) {
 		r.sendToShop("b", "b.example", target, 503, "malformed", "X-Forwarded-Host", "c.example")
 	}
 	r.wantHits(0)
-	r.sendToShop("a", "a.example", "/?wc-api=wc_stripe", 200, "observed")
+	r.sendToShop("a", "a.example", "/?wc-api=wc_shop", 200, "observed")
 	r.sendToShop("a", "c.example", "/checkout", 200, "")
 }
 

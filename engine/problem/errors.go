@@ -27,6 +27,8 @@ var (
 	ErrHopNamed = errors.New("the Connection header would remove a header that the signature or event key needs")
 	// ErrTarget means that the request target is invalid or ambiguous.
 	ErrTarget = errors.New("the request URL is invalid or ambiguous")
+	// ErrIgnoredURL means that the app would respond with 200 without running the event.
+	ErrIgnoredURL = errors.New("WooCommerce's Stripe plugin ignores this URL; register /?wc-api=wc_stripe at Stripe")
 	// ErrHost means that the path belongs to a route for another host.
 	ErrHost = errors.New("no route serves this host on this path; if the provider uses the host, add it to a route's host setting")
 )

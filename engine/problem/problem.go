@@ -71,6 +71,8 @@ func Of(err error) Row {
 	case errors.Is(err, ErrHost):
 		// The provider must retry, because the operator can fix the configuration.
 		return Row{outcome.Malformed, 503, true, request, "No route's host setting lists this host for this path.", nil}
+	case errors.Is(err, ErrIgnoredURL):
+		return Row{outcome.Malformed, 503, true, request, "The app would ignore a delivery to this URL.", nil}
 	case errors.As(err, &unexpected):
 		return Row{outcome.Malformed, 503, true, request, "The delivery has an " + unexpected.Error(), nil}
 	case errors.Is(err, ErrContentType):

@@ -45,6 +45,7 @@ var responses = []struct {
 }{
 	{"problem.ErrMethod", ErrMethod, "malformed", 405, false, "request", ""},
 	{"problem.ErrPageView", ErrPageView, "malformed", 405, false, "request", ""},
+	{"problem.ErrIgnoredURL", ErrIgnoredURL, "malformed", 503, true, "request", ""},
 	{"problem.ErrHost", ErrHost, "malformed", 503, true, "request", ""},
 	{"problem.ErrContentType", ErrContentType, "malformed", 400, false, "request", ""},
 	{"problem.ErrQueueHandler", ErrQueueHandler, "unverified", 403, false, "request", ""},

@@ -193,8 +193,8 @@ func (p *Pattern) Header() map[string]string {
 	return h
 }
 
-// Target returns the simplest target that matches the pattern.
-func (p *Pattern) Target() string { return escaped(p.ownPath()) + p.query("") }
+// Target returns the simplest target that matches the pattern and runs its handler.
+func (p *Pattern) Target() string { return workingTarget(escaped(p.ownPath()) + p.query("")) }
 
 // String returns the pattern's path and the query fields that select its handler, for display. It
 // omits the other fields, which may be secret.
