@@ -44,7 +44,7 @@ func (w *statusWriter) WriteHeader(status int) {
 	if w.lock != nil && isEventStream(w.Header()) {
 		w.lock.end()
 	}
-	if w.result == outcome.Fresh && status >= http.StatusBadRequest {
+	if w.result == outcome.Fresh && problem.IsError(status) {
 		w.result = outcome.Failed
 	}
 	if w.result != "" {

@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"time"
 
 	"oncegate/config"
 	"oncegate/delivery"
+	"oncegate/engine/problem"
 	"oncegate/keyextract"
 	"oncegate/lock/object"
 	"oncegate/telemetry/outcome"
@@ -123,7 +123,7 @@ func (x *exchange) forwardInTurn(ctx context.Context, d *delivery.Delivery, obje
 	}
 	defer func() { // also runs if a broken response aborts the handler
 		x.report.Upstream = time.Since(began) - x.report.Waited
-		turn.End(x.report.Error == outcome.ErrorTimeout || x.report.Status == http.StatusGatewayTimeout)
+		turn.End(x.report.Error == outcome.ErrorTimeout || x.report.Status == problem.StatusGatewayTimeout)
 	}()
 	// The app alone would already have the request, so send it even if the sender has left.
 	x.forwardAsIs(r.Detach(ctx), io.NopCloser(bytes.NewReader(d.Body)), result)

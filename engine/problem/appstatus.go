@@ -12,9 +12,14 @@ import (
 const (
 	// StatusBadGateway means that a gateway lost its connection to the app.
 	StatusBadGateway = http.StatusBadGateway
+	// StatusGatewayTimeout means that a gateway stopped waiting for the app.
+	StatusGatewayTimeout = http.StatusGatewayTimeout
 	// StatusUnavailable asks for a retry. Both apps and gateways send it; see [AppsOwn503].
 	StatusUnavailable = http.StatusServiceUnavailable
 )
+
+// IsError reports whether a status is a client error or a server error.
+func IsError(status int) bool { return status >= http.StatusBadRequest }
 
 // FromGateway reports whether a status may come from a gateway in front of the app. In that
 // case the app may still be running.
