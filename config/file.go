@@ -348,8 +348,12 @@ type routeSpec struct {
 	// The 2xx statuses with which the app accepts an event. Any other 2xx then means that the
 	// app did nothing: the inbox retries the event, or the provider receives a 503.
 	//
+	// To count a redirect too, list its status and its target's path. The path may end in `*` or
+	// require a query. This cannot be used with `agent`. If the route verifies nothing and has
+	// no `caller`, duplicates receive `inbox_response` instead of the redirect.
+	//
 	// Default: `[2xx]`
-	// Example: [200]
+	// Example: [200, "302 /thanks"]
 	Success []string `yaml:"success"`
 	// Runs the events for one object, such as an order, one at a time. `auto` uses the preset's
 	// rules, with the provider's name as the kind of object. In a list of your own rules, the

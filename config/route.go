@@ -71,7 +71,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	rules := l.compileRules(field, spec, preset, r)
 	l.compileVerifier(c, field, spec, preset, rules, r)
 	r.completePolicy(spec, policy.Given)
-	r.Declined = l.declinedStatuses(field+".success", spec.Success)
+	l.compileSuccess(field+".success", spec.Success, r)
 	setPublic(spec, r)
 	l.completeDailyEvents(field, spec, r)
 	l.setUnknownRules(policy, r, r.Inbox.On)

@@ -85,33 +85,3 @@ func (l *loader) setUnknownRules(p policySpec, r *Route, retriesItself bool) {
 		r.MaxUnknownAttempts = defaultUnknownAttempts
 	}
 }
-
-// declinedStatuses returns the 2xx statuses that a webhook's success setting excludes.
-func (l *loader) declinedStatuses(field string, success []string) (declined StatusSet) {
-	if success == nil {
-		return declined
-	}
-	var accepted StatusSet
-	for i, text := range success {
-		low, high, add, _ := statusRange(text)
-		if len(strings.TrimPrefix(text, "-")) != 3 || low < 200 || high > 299 {
-			l.errorf(item(field, i), "must be 2xx or a status from 200 to 299, with a minus sign to exclude it, such as [2xx, -202]")
-			continue
-		}
-		for status := low; status <= high; status++ {
-			accepted[status] = add
-		}
-	}
-	if accepted == (StatusSet{}) && !l.hasError(field) {
-		l.errorf(field, "must include at least one status")
-	}
-	for status := 200; status < 300; status++ {
-		declined[status] = !accepted[status]
-	}
-	return declined
-}
-
-// Succeeds reports whether the app's response status means that the event took effect.
-func (r *Route) Succeeds(status int) bool {
-	return status >= 200 && status < 300 && !r.Declined.Has(status)
-}

@@ -7,7 +7,7 @@ import (
 
 func TestSuccessMustList2xxStatuses(t *testing.T) {
 	for success, want := range map[string]string{
-		"[3xx]":       "success[0]: must be 2xx",
+		"[3xx]":       "success[0]: must name a redirect",
 		"[200, 500]":  "success[1]: must be 2xx",
 		"[2xx, -2xx]": "success: must include at least one status",
 	} {

@@ -184,6 +184,8 @@ type Route struct {
 	// KeepDoneFor is how long the request stays in the store after its event is done. It is
 	// nonzero only for inbox routes that would otherwise delete the request immediately.
 	KeepDoneFor time.Duration
+	// SuccessRedirects are the redirects that count as success.
+	SuccessRedirects []Redirect
 	// Declined contains the 2xx statuses that do not count as success, because the route's
 	// success setting leaves them out.
 	Declined             StatusSet

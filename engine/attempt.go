@@ -114,6 +114,10 @@ func (r *Route) outcomeOf(rep *reply, shuttingDown bool) lock.Outcome {
 		return lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnsent}
 	case rep.err != nil:
 		return lock.Outcome{State: lock.StateUnknown, Cause: unknownCause(rep.err, shuttingDown)}
+	case rep.succeeded() && rep.redirected && r.Verifier == nil && !r.Public:
+		// Anyone who guesses the key gets the stored response, and the redirect may lead to a
+		// customer's order.
+		return lock.Outcome{State: lock.StateDone, Cause: lock.CauseResponded, Response: r.Inbox.Response}
 	case rep.succeeded() && rep.oversized():
 		return lock.Outcome{State: lock.StateDone, Cause: lock.CauseOversized, Response: rep.ForReplay(r.ReplayHeaders)}
 	case rep.succeeded():

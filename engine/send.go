@@ -25,6 +25,7 @@ type reply struct {
 	sent     bool  // false only if the app has certainly seen nothing
 
 	declined      bool // the status is a 2xx that does not complete the event
+	redirected    bool // the response is a redirect that the route counts as a success
 	successStatus bool // the route counts the status as a success
 	unknownStatus bool // the status is among the route's unknown_statuses
 }
@@ -112,8 +113,9 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 		rep.Status = response.Status
 		rep.Header = response.Header
 		rep.declined = r.Declined.Has(rep.Status)
-		rep.successStatus = r.Succeeds(rep.Status)
-		rep.unknownStatus = r.UnknownStatuses.Has(rep.Status)
+		rep.redirected = r.RedirectSucceeds(d.Target, rep.Status, rep.Header)
+		rep.successStatus = r.Succeeds(rep.Status) || rep.redirected
+		rep.unknownStatus = r.UnknownStatuses.Has(rep.Status) && !rep.redirected
 		rep.err = j.readBody(&rep.Response, response)
 		j.noteReply(&rep)
 	}

@@ -120,6 +120,7 @@ func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded b
 		return
 	}
 	out.Verified = in.auth == authSignature
+	out.SuccessRedirect = r.RedirectSucceeds(d.Target, out.Status, x.w.Header())
 	defer x.noteSignature(d, in.signed, in.err)
 	if in.err != nil {
 		noteRejection(out, r, in.err)
@@ -133,8 +134,8 @@ func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded b
 	out.Payload = r.PayloadDigest(d)
 	out.Tags = in.values.Tags
 	out.Unauthenticated = r.Verifier == nil
-	x.observed = observation{in.values, marksDone(r, out.Status)}
-	if responded && out.Verified && marksDone(r, out.Status) {
+	x.observed = observation{in.values, marksDone(r, out)}
+	if responded && out.Verified && marksDone(r, out) {
 		h.engine.RecordObserved(r, d, in.values)
 	}
 }
@@ -144,7 +145,7 @@ func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded b
 func (x *exchange) noteTrial(responded bool) {
 	r, out := x.route, &x.report
 	// Frameworks accept OPTIONS without running the handler.
-	if !responded || !marksDone(r, out.Status) || x.req.Method == http.MethodOptions {
+	if !responded || !marksDone(r, out) || x.req.Method == http.MethodOptions {
 		return
 	}
 	switch {
@@ -163,9 +164,9 @@ func (x *exchange) noteTrial(responded bool) {
 	}
 }
 
-// marksDone reports whether the app's status would mark an event done on an enforced route.
-func marksDone(r *engine.Route, status int) bool {
-	return r.Succeeds(status) && !r.UnknownStatuses.Has(status)
+// marksDone reports whether the app's response would mark an event done on an enforced route.
+func marksDone(r *engine.Route, out *outcome.Outcome) bool {
+	return out.SuccessRedirect || r.Succeeds(out.Status) && !r.UnknownStatuses.Has(out.Status)
 }
 
 // errNoSpare means that an observed delivery could not be inspected with the spare capacity.

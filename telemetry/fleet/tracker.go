@@ -140,7 +140,7 @@ func unsuccessful(o *outcome.Outcome) bool {
 	case outcome.Unclaimed:
 		return o.Lost
 	case outcome.Observed:
-		return appStatus(o) >= http.StatusMultipleChoices && !o.WouldReplay
+		return appStatus(o) >= http.StatusMultipleChoices && !o.WouldReplay && !o.SuccessRedirect
 	}
 	return true
 }
@@ -168,7 +168,7 @@ func (s *Signals) noteEvent(o *outcome.Outcome, now time.Time) {
 		} else if o.FailingFor+o.Upstream >= StuckAfter {
 			t.Stuck = now
 		}
-	case o.Result == outcome.Fresh, o.Result == outcome.Observed && o.Key != "" && appStatus(o)/100 == 2:
+	case o.Result == outcome.Fresh, o.Result == outcome.Observed && o.Key != "" && (appStatus(o)/100 == 2 || o.SuccessRedirect):
 		s.Succeeded = now
 		t.Succeeded = now
 	default:

@@ -91,6 +91,8 @@ type Outcome struct {
 	// Trial is set for an observed delivery that the app accepted, unless it is a handshake or
 	// could not be inspected.
 	Trial Trial
+	// SuccessRedirect is true if an observed delivery got a redirect that its route counts as a success.
+	SuccessRedirect bool
 	// WouldReplay is true if enforce mode would have stopped an observed delivery, because
 	// the app had already returned a 2xx for the event.
 	WouldReplay bool

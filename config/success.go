@@ -1,0 +1,101 @@
+package config
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"oncegate/transport/routing"
+)
+
+// A Redirect is a redirect with which the app reports a success.
+type Redirect struct {
+	Status int
+	Target routing.URLForm
+	// AnyQuery is true if the target may have further query fields.
+	AnyQuery bool
+}
+
+var redirectStatuses = []int{
+	http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect,
+}
+
+// compileSuccess compiles a route's success setting.
+func (l *loader) compileSuccess(field string, success []string, r *Route) {
+	if success == nil {
+		return
+	}
+	var accepted StatusSet
+	for i, text := range success {
+		low, high, add, _ := statusRange(text)
+		switch {
+		case strings.HasPrefix(text, "3"):
+			r.SuccessRedirects = append(r.SuccessRedirects, l.redirect(item(field, i), text))
+		case len(strings.TrimPrefix(text, "-")) != 3 || low < 200 || high > 299:
+			l.errorf(item(field, i), "must be 2xx or a status from 200 to 299, with a minus sign to exclude it, such as [2xx, -202]")
+		default:
+			for status := low; status <= high; status++ {
+				accepted[status] = add
+			}
+		}
+	}
+	switch redirects := len(r.SuccessRedirects); {
+	case redirects > 0 && r.Agent.On():
+		l.errorf(field, "cannot include a redirect if the route uses the agent, which treats a redirect as a failure; set agent: off on this route")
+	case redirects > 0 && redirects == len(success):
+		return // every 2xx remains a success
+	case redirects == 0 && accepted == (StatusSet{}) && !l.hasError(field):
+		l.errorf(field, "must include at least one status")
+	}
+	for status := 200; status < 300; status++ {
+		r.Declined[status] = !accepted[status]
+	}
+}
+
+// redirect compiles an entry of success such as "302 /thanks".
+func (l *loader) redirect(field, text string) Redirect {
+	code, target, _ := strings.Cut(text, " ")
+	status, _ := strconv.Atoi(code)
+	path, _, hasQuery := strings.Cut(target, "?")
+	everyPage := strings.HasSuffix(path, "*") && strings.Count(path, "/") < 2
+	switch {
+	case !slices.Contains(redirectStatuses, status), !strings.HasPrefix(path, "/"), strings.ContainsAny(target, " #"):
+		l.errorf(field, `must name a redirect's status and its target's path, such as "302 /thanks", so that a redirect to a login page never counts`)
+	case everyPage:
+		l.errorf(field, `could match a login page; name a folder before the *, as in "302 /thanks/*"`)
+	}
+	// On a script or the home page, any query may select another page, such as the login.
+	selectsByQuery := path == "/" || strings.HasSuffix(path, ".php")
+	return Redirect{Status: status, Target: routing.ParseURLForm(target), AnyQuery: hasQuery || !selectsByQuery}
+}
+
+// Succeeds reports whether the app's response status alone means that the event took effect.
+func (r *Route) Succeeds(status int) bool {
+	return status >= 200 && status < 300 && !r.Declined.Has(status)
+}
+
+// RedirectSucceeds reports whether the app's response is one of the route's SuccessRedirects.
+// target is the request's raw target, against which a relative Location is resolved. The host in
+// the Location is ignored.
+func (r *Route) RedirectSucceeds(target string, status int, header http.Header) bool {
+	if len(r.SuccessRedirects) == 0 || len(header["Location"]) != 1 {
+		return false
+	}
+	from, err := url.ParseRequestURI(target)
+	if err != nil {
+		return false
+	}
+	to, err := from.Parse(header.Get("Location"))
+	if err != nil {
+		return false
+	}
+	return slices.ContainsFunc(r.SuccessRedirects, func(redirect Redirect) bool {
+		var fields []string
+		if redirect.AnyQuery {
+			fields = []string{routing.AnyField}
+		}
+		return redirect.Status == status && redirect.Target.Accepts(to.RequestURI(), fields)
+	})
+}
