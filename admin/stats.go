@@ -14,6 +14,8 @@ type Stats struct {
 	Since  time.Time                      `json:"since"`  // the start of the period
 	Routes []RouteReport                  `json:"routes"` // deliveries by route, as in a report
 	Events map[string]map[EventStatus]int `json:"events"` // events by scope and status
+	// The latest events that may have been resent in vain. Empty if the delivery log cannot be read.
+	LateDuplicates []LateDuplicate `json:"late_duplicates,omitempty"`
 }
 
 // Stats counts all events in the store, and adds the deliveries of [Service.Report]. If within is
@@ -40,6 +42,7 @@ func (svc *Service) Stats(ctx context.Context, within time.Duration) (*Stats, er
 	if err := svc.countDerived(ctx, s); err != nil {
 		return nil, err
 	}
+	s.LateDuplicates, _ = svc.LateDuplicates(ctx, s.Since) // the counts do not depend on the delivery log
 	return s, nil
 }
 

@@ -22,6 +22,7 @@ type overview struct {
 	Tone    string // the headline's CSS class: good, bad or info
 	Traffic *traffic
 	Recent  eventTable
+	Late    []admin.LateDuplicate
 }
 
 func (h *handler) overview(ctx context.Context, _ *visit) (*view, error) {
@@ -34,12 +35,14 @@ func (h *handler) overview(ctx context.Context, _ *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
+	late, _ := h.Service.LateDuplicates(ctx, report.From) // the overview works without the delivery log
 	state := health.Evaluate(facts)
 	return &view{Template: "overview", Title: state.Headline, Live: true, Data: &overview{
 		Health:  healthTable{state, trafficByName(report, state)},
 		Tone:    toneOf(state),
 		Traffic: &traffic{&report.Total, newChart(report.Routes...), needsPerson(state, ""), state.Unfinished},
 		Recent:  eventTable{Events: recent.Events},
+		Late:    late,
 	}}, nil
 }
 

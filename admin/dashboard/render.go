@@ -58,6 +58,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"advice": display.Advice, "byDeadline": display.ByDeadline, "capital": display.Capital, "cause": display.Cause,
 		"highlights": display.Highlights, "count": display.Count, "deadline": display.Deadline, "givenUp": display.GivenUp,
 		"lines": display.Lines, "noDeliveryLog": display.NoDeliveryLog, "outcome": display.Outcome,
+		"lateAdvice": func() string { return display.LateAdvice }, "runAgain": display.RunAgain,
 		"outlook": display.Outlook, "relative": display.Relative, "remarks": display.Remarks,
 		"shortened": display.Shortened, "stakes": display.Stakes,
 		"effectNote": display.EffectNote, "kind": display.Kind, "verdict": display.Verdict,

@@ -196,6 +196,7 @@ type Query struct {
 	// preferred. Type, amount and currency tags are not searchable.
 	TagValue     string
 	Decisions    bool      // select only KindDecision
+	LateReplays  bool      // select only the late duplicates that got the stored response
 	Since, Until time.Time // inclusive bounds on Last
 	Limit        int       // required
 }

@@ -56,6 +56,9 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	if q.Decisions {
 		also("lookup = ?", decisionLookup)
 	}
+	if q.LateReplays {
+		also("lookup = ?", lateReplayLookup)
+	}
 	if !q.Since.IsZero() {
 		also("last_at >= ?", q.Since.UnixMicro())
 	}
@@ -64,7 +67,7 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	}
 	args = append(args, int64(q.Limit))
 	from, order := "@", "last_at DESC, first_at DESC, id"
-	if q.Digest == (lock.Digest{}) && len(q.Digests) == 0 && q.TagValue == "" && !q.Decisions {
+	if q.Digest == (lock.Digest{}) && len(q.Digests) == 0 && q.TagValue == "" && !q.Decisions && !q.LateReplays {
 		from, order = "@"+s.dialect.byTime, "last_at DESC" // in any other order MySQL sorts the table
 	}
 	rows, err := s.db.QueryContext(ctx, s.dialect.expand("SELECT "+columns+" FROM "+from+" WHERE "+strings.Join(where, " AND ")+" ORDER BY "+order+" LIMIT ?"), args...)

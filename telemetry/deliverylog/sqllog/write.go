@@ -9,11 +9,14 @@ import (
 
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/outcome"
 )
 
-// decisionLookup is the value of the lookup column for operators' decisions. Other entries
-// have NULL, which keeps them out of the partial index.
-const decisionLookup int64 = -1
+// Values of the lookup column. Other entries have NULL, which keeps them out of the partial index.
+const (
+	decisionLookup   int64 = -1
+	lateReplayLookup int64 = -2
+)
 
 // Limits for one INSERT. MySQL's max_allowed_packet may be as small as 1 MiB.
 const (
@@ -91,8 +94,11 @@ func (s *Store) insert(ctx context.Context, into string, rows [][]any, onConflic
 // MySQL. The namespace and scope always fit.
 func (r row) values() []any {
 	var lookup any
-	if r.Kind == deliverylog.KindDecision {
+	switch {
+	case r.Kind == deliverylog.KindDecision:
 		lookup = decisionLookup
+	case r.Late && r.Result == string(outcome.Replay):
+		lookup = lateReplayLookup
 	}
 	return []any{
 		r.ID[:], r.Key.Namespace, r.Key.Scope, r.Key.Digest[:], r.First.UnixMicro(), r.Last.UnixMicro(), r.Count, int(r.Kind),

@@ -38,6 +38,8 @@ func (p *program) statusCommand() *cobra.Command {
 		Long: `Show whether each route, queue and job scope is protected, observing, off, not yet
 confirmed or failing, with the reason and the next step. Counts of deliveries and events
 follow. A duplicate is "late" if it arrives more than five minutes after the first.
+Late duplicates that may come from the provider's Resend button are listed last, with the
+command that runs each event again.
 
 The exit status is 1 if you need to act, and 4 if the store or the admin API cannot
 be used. Warnings do not affect the exit status.
@@ -184,7 +186,24 @@ func (p *program) printStatus(s *statusResult, flags *statusFlags) error {
 		return err
 	}
 	fmt.Fprintln(p.stdout)
-	return printEventCounts(p.stdout, s.Counts)
+	err := printEventCounts(p.stdout, s.Counts)
+	printLateDuplicates(p.stdout, s.Counts.LateDuplicates)
+	return err
+}
+
+func printLateDuplicates(w io.Writer, all []admin.LateDuplicate) {
+	if len(all) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\nLate duplicates. %s\n", display.LateAdvice)
+	for _, d := range all {
+		event := strings.TrimSpace(d.Key + " " + d.Type)
+		if d.Order != "" {
+			event += ", order " + d.Order
+		}
+		fmt.Fprintf(w, "\n%s: %s, on %s. %s\n", printable(d.Scope), printable(event), display.UTC(d.At), display.RunAgain(d))
+		fmt.Fprintf(w, "  %s\n", printable(d.Command))
+	}
 }
 
 func printDeliveryCounts(w io.Writer, s *statusResult) error {
