@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // advise warns about the settings that would let events repeat, get lost or go unnoticed.
@@ -12,7 +14,9 @@ func (e *editor) advise() {
 		e.adviseOnRollouts(w)
 	}
 	c := e.config
-	if len(c.Notify) == 0 {
+	// c.Notify lacks the channels whose URL is in a file of the pod.
+	var written struct{ Notify any }
+	if err := yaml.Unmarshal([]byte(e.Config), &written); err == nil && written.Notify == nil {
 		e.warn("%s has no notify, so nobody is told about a held event or a failing route; set it before you enforce", e.File)
 	}
 	if c.PublicURL == nil && len(c.Routes) > 0 {
@@ -23,8 +27,8 @@ func (e *editor) advise() {
 			e.warn("%s lacks probe_exact_url: true, so doctor will fail on URL variants that bypass the sidecar; set it, or use --whole-site", e.File)
 		}
 		if r.Inbox.On && r.NeverRetries {
-			e.warn("route %s is an inbox whose provider never retries, and a sidecar receives nothing while its pod is not ready; "+
-				"events that arrive while the app is down are lost, unless oncegate runs in a Deployment of its own", r.Name)
+			e.warn("route %s is an inbox whose provider never retries, but a sidecar receives nothing while its pod is not ready; "+
+				"to keep the events that arrive while the app is down, run oncegate outside the app's pods", r.Name)
 		}
 	}
 }

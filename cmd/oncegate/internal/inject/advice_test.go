@@ -10,7 +10,7 @@ func TestWarnings(t *testing.T) {
 		"spec:\n  selector", "spec:\n  replicas: 2\n  selector",
 		"containers: [{name: web, ", "containers: [{name: exporter}, {name: web, lifecycle: {preStop: {sleep: {seconds: 15}}}, ",
 	).Replace(helmRelease) + ingresses
-	const settings = "notify: https://hooks.slack.com/services/T/B/x\npublic_url: https://a.example\nprobe_exact_url: true\n"
+	const settings = "notify: file:/run/secrets/oncegate/notify\npublic_url: https://a.example\nprobe_exact_url: true\n"
 	const inbox = "provider: github, mode: inbox"
 	for _, c := range []struct{ want, from, to string }{
 		{"", "", ""},

@@ -1,6 +1,7 @@
 package inject
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -98,7 +99,8 @@ func readStream(in io.Reader) (*stream, error) {
 		if err := s.add(n); err != nil {
 			return nil, err
 		}
-		s.documents = append(s.documents, n)
+		document.Content[0] = n
+		s.documents = append(s.documents, &document)
 	}
 }
 
@@ -123,7 +125,21 @@ func (s *stream) add(n *yaml.Node) error {
 	return nil
 }
 
+// write encodes the stream twice, because the encoder's spacing around a comment depends on how
+// the comment was indented. The second result is one that a later run reproduces exactly.
 func (s *stream) write(out io.Writer) error {
+	var text bytes.Buffer
+	if err := s.encode(&text); err != nil {
+		return err
+	}
+	again, err := readStream(&text)
+	if err != nil {
+		return err
+	}
+	return again.encode(out)
+}
+
+func (s *stream) encode(out io.Writer) error {
 	encoder := yaml.NewEncoder(out)
 	encoder.SetIndent(2)
 	for _, document := range s.documents {

@@ -65,3 +65,8 @@ func TestWebhookServiceKeepsControllersSettings(t *testing.T) {
 
 	wantRefusal(t, annotate(`cloud.google.com/backend-config: '{"ports": {"80": "firewall"}}'`), webhooks(""), "add this Service to the input")
 }
+
+func TestCommentsSurviveASecondRun(t *testing.T) {
+	out, _ := mustRun(t, helmRelease+ingressYAML("site", "", "a Prefix / web")+"#  tls:\n#  - hosts: [a]\n\n", webhooks(""))
+	wantTexts(t, out, "#  tls:")
+}
