@@ -119,7 +119,7 @@ func TestChartRoutesQueueHandlers(t *testing.T) {
 	s := newSite(t)
 	s.write("queues.yaml", "queues: {jobs: {path: /internal/jobs}, root: {path: /}, query: {path: '/?job'}, unset: {}}")
 	out := s.run("helm template shop " + s.exampleChart() + " --set-file oncegate.config=queues.yaml")
-	const want = `{"backend":{"service":{"name":"shop-webhooks","port":{"name":"http"}}},"path":"/internal/jobs","pathType":"Exact"}`
+	const want = `{"backend":{"service":{"name":"shop-webhooks","port":{"name":"http"}}},"path":"/internal/jobs","pathType":"Prefix"}`
 	if !strings.Contains(out, want) {
 		t.Errorf("want the Ingress path %s in:\n%s", want, out)
 	}

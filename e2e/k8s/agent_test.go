@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -170,28 +169,4 @@ spec:
 			}
 		}
 	}
-}
-
-func TestReadmeExampleIsComplete(t *testing.T) {
-	dir := guideDir(t)
-	for _, block := range codeBlocks(t, "README.md")["yaml"] {
-		if file, ok := strings.CutPrefix(block, "# "); ok {
-			name, text, _ := strings.Cut(file, "\n")
-			writeFiles(t, dir, map[string]string{name: text})
-		}
-	}
-	m := mustBuild(t, dir+"/production")
-	pods := m.Workloads[0].Template
-	before := mustBuild(t, dir+"/shop")
-	checkAppUnchanged(t, before.Workloads[0].Template, pods)
-	if err := checkTransition(before, m); err != nil {
-		t.Errorf("the example interrupts pages: %v", err)
-	}
-	if err := checkReachable(m.Services[1], m.Policies, pods); err != nil {
-		t.Error(err)
-	}
-	p := newPod(t)
-	sidecar := p.start(t, m, pods, map[string]string{"stripe": "whsec_of_the_reader_of_the_page", "store": localStore})
-	out, _ := sidecar.exec("check")
-	wantTexts(t, out, " 0 warnings")
 }

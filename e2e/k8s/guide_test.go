@@ -4,12 +4,17 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"oncegate/internal/testenv"
@@ -17,58 +22,132 @@ import (
 
 // TestGuide runs the commands in docs/guides/kubernetes.md against a fake cluster.
 func TestGuide(t *testing.T) {
-	c := cluster{t.TempDir()}
-	dir := guideDir(t)
-	// Start with the shop already deployed.
-	shell(t, c, dir, "kubectl apply -k shop")
-	store := postgres(t)
-	var forwarded func() int
-	for _, block := range blocks(t) {
-		if strings.Contains(block, "kubectl rollout status") {
-			forwarded = c.rollOut(t, store)
-		}
-		// Fill in the placeholder secret.
-		out := shell(t, c, dir, strings.ReplaceAll(block, "whsec_...", "whsec_of_the_reader_of_the_page"))
+	r := newReader(t)
+	sent := false
+	for _, block := range codeBlocks(t, "docs/guides/kubernetes.md")["sh"] {
+		out := r.run(block)
 		if strings.Contains(block, "--count 2") {
-			if !strings.Contains(out, "fresh") || !strings.Contains(out, "replay") {
-				t.Errorf("two deliveries of one event: %s", out)
-			}
-			if n := forwarded(); n != 1 {
+			sent = true
+			wantTexts(t, out, "fresh", "replay")
+			if n := r.forwarded(); n != 1 {
 				t.Errorf("the app ran %d times", n)
 			}
 		}
 	}
-	if forwarded == nil {
-		t.Fatal("nothing was applied")
+	if !sent {
+		t.Error("the guide sent no event")
 	}
-	c.checkNoDowntime(t)
+	steps := r.checkOnlyWebhooksWereRouted()
+	// The first step adds the sidecar and routes to it at once, which the provider's retries make up for.
+	checkNoDowntime(t, steps[1:])
 }
 
-// checkNoDowntime checks that the guide routed only webhooks through oncegate and then removed
-// it, and that the Services stayed reachable at every step.
-func (c cluster) checkNoDowntime(t *testing.T) {
-	t.Helper()
+func TestKustomizeGuide(t *testing.T) {
+	r := newReader(t)
+	secretAndConfig := codeBlocks(t, "docs/guides/kubernetes.md")["sh"][:2]
+	for _, block := range slices.Concat(secretAndConfig, codeBlocks(t, "docs/guides/kustomize.md")["sh"]) {
+		r.run(block)
+		if strings.Contains(block, "--skip-public") {
+			wantTexts(t, r.run("! oncegate doctor --config production/oncegate.yaml --only-public"), "not from oncegate")
+		}
+	}
+	checkNoDowntime(t, r.checkOnlyWebhooksWereRouted())
+}
+
+func TestReadmeExampleIsComplete(t *testing.T) {
+	r := newReader(t)
+	blocks := codeBlocks(t, "README.md")
+	find := func(language, text string) string {
+		i := slices.IndexFunc(blocks[language], func(block string) bool { return strings.Contains(block, text) })
+		if i < 0 {
+			t.Fatalf("the README has no %s block with %q", language, text)
+		}
+		return blocks[language][i]
+	}
+	r.run("cat > oncegate.yaml <<'END'\n" + find("yaml", "/run/secrets/oncegate") + "END")
+	wantTexts(t, r.run(find("sh", "oncegate inject")), "Ingress/shop: sends /stripe/webhook")
+	wantTexts(t, r.run("kubectl exec deployment/shop -c oncegate -- oncegate check"), " 0 warnings")
+}
+
+// A reader follows a guide, with the shop already deployed in a fake cluster.
+type reader struct {
+	cluster
+	t     *testing.T
+	home  string // the working directory
+	store string // the address of PostgreSQL
+	// public is the address of a stand-in for an ingress controller, which sends requests to pod.
+	public    string
+	pod       atomic.Pointer[pod]
+	forwarded func() int // counts the requests that reached the app in pod
+}
+
+func newReader(t *testing.T) *reader {
+	r := &reader{cluster: cluster{t.TempDir()}, t: t, home: guideDir(t), store: postgres(t)}
+	controller := httptest.NewServer(http.HandlerFunc(r.route))
+	t.Cleanup(controller.Close)
+	r.public = controller.Listener.Addr().String()
+	r.run("kubectl apply -k shop")
+	return r
+}
+
+// route sends a request to the port that the latest Ingress and Services choose.
+func (r *reader) route(w http.ResponseWriter, request *http.Request) {
+	steps, err := r.steps()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadGateway)
+		return
+	}
+	port := strings.Replace(steps[len(steps)-1].targetOf(request.URL.Path), "http", "8080", 1)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: "127.0.0.1:" + port})
+	proxy.Transport = r.pod.Load().client().Transport
+	proxy.ServeHTTP(w, request)
+}
+
+// run fills in the placeholders of a block of commands, runs it and returns its output. It starts a
+// new pod where the block waits for a rollout.
+func (r *reader) run(block string) string {
+	r.t.Helper()
+	block = strings.NewReplacer("whsec_...", "whsec_of_the_reader_of_the_page", "https://shop.example", "http://"+r.public).Replace(block)
+	before, after, waits := strings.Cut(block, "kubectl rollout status deployment/shop\n")
+	out := shell(r.t, r.cluster, r.home, before)
+	if waits {
+		r.rollOut()
+		out += shell(r.t, r.cluster, r.home, after)
+	}
+	return out
+}
+
+// steps returns the cluster's manifests after each change.
+func (c cluster) steps() (steps []*Manifests, _ error) {
 	states, err := c.states()
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	var steps []*Manifests
 	for _, s := range states {
 		m, err := s.manifests()
 		if err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
 		steps = append(steps, m)
 	}
+	return steps, nil
+}
+
+// checkOnlyWebhooksWereRouted checks that the guide routed only webhooks through oncegate and then
+// removed it. It returns the steps.
+func (r *reader) checkOnlyWebhooksWereRouted() []*Manifests {
+	t := r.t
+	t.Helper()
+	steps, err := r.steps()
+	if err != nil {
+		t.Fatal(err)
+	}
 	var webhooks []string
-	for i, next := range steps[1:] {
-		if err := checkTransition(steps[i], next); err != nil {
-			t.Errorf("step %d: %v", i+1, err)
+	for i, step := range steps {
+		if got := step.targetOf("/"); got != "http" {
+			t.Errorf("step %d: pages go to port %s, want http", i, got)
 		}
-		if got := next.targetOf("/"); got != "http" {
-			t.Errorf("step %d: pages go to port %s, want http", i+1, got)
-		}
-		webhooks = append(webhooks, next.targetOf("/stripe/webhook"))
+		webhooks = append(webhooks, step.targetOf("/stripe/webhook"))
 	}
 	if got, want := slices.Compact(webhooks), []string{"http", "9179", "http"}; !slices.Equal(got, want) {
 		t.Errorf("webhooks went to the ports %q, want %q", got, want)
@@ -76,44 +155,48 @@ func (c cluster) checkNoDowntime(t *testing.T) {
 	if _, there := Sidecar(&steps[len(steps)-1].Workloads[0].Template.Spec); there {
 		t.Error("the sidecar was not removed")
 	}
+	return steps
 }
 
-// rollOut starts a pod from the latest applied manifests, with an app and the PostgreSQL
-// server at the address store.
-func (c cluster) rollOut(t *testing.T, store string) (forwarded func() int) {
+// checkNoDowntime checks that the Services stayed reachable from each step to the next.
+func checkNoDowntime(t *testing.T, steps []*Manifests) {
 	t.Helper()
-	states, err := c.states()
+	for i, next := range steps[1:] {
+		if err := checkTransition(steps[i], next); err != nil {
+			t.Errorf("step %d: %v", i+1, err)
+		}
+	}
+}
+
+// rollOut starts a pod from the latest applied manifests, with an app.
+func (r *reader) rollOut() {
+	t := r.t
+	t.Helper()
+	steps, err := r.steps()
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := states[len(states)-1].manifests()
-	if err != nil {
-		t.Fatal(err)
-	}
+	m := steps[len(steps)-1]
 	var secrets map[string]map[string]string
-	if err := c.read(secretFile, &secrets); err != nil {
+	if err := r.read(secretFile, &secrets); err != nil {
 		t.Fatal(err)
 	}
 	p := newPod(t)
 	p.hosts = "127.0.0.1 postgres.example\n"
-	p.relay(t, "127.0.0.1:5432", store)
-	forwarded = p.app(t, "127.0.0.1:8080")
+	p.relay(t, "127.0.0.1:5432", r.store)
+	p.relay(t, r.public, r.public)
+	r.forwarded = p.app(t, "127.0.0.1:8080")
+	r.pod.Store(p)
 	run := p.start(t, m, m.Workloads[0].Template, secrets["oncegate"])
+	// The sidecar is ready before it has reached the store.
+	testenv.Eventually(t, "the sidecar has created its tables", func() bool {
+		_, err := run.exec("events", "list")
+		return err == nil
+	})
 	command := slices.Concat([]string{lookPath(t, "env"), "-i"}, run.env, []string{lookPath(t, "nsenter")}, run.args)
-	if err := c.write(execFile, command); err != nil {
+	if err := r.write(execFile, command); err != nil {
 		t.Fatal(err)
 	}
-	return forwarded
-}
-
-// blocks returns the shell code blocks that add, check and remove the sidecar.
-func blocks(t *testing.T) (blocks []string) {
-	t.Helper()
-	blocks = codeBlocks(t, "docs/guides/kubernetes.md")["sh"]
-	if len(blocks) != 10 {
-		t.Fatalf("%d blocks of commands", len(blocks))
-	}
-	return blocks
 }
 
 // guideDir creates the directory layout that the guide starts from.
@@ -135,8 +218,10 @@ func shell(t *testing.T, c cluster, dir, commands string) string {
 		t.Fatal(err)
 	}
 	programs := t.TempDir()
-	if err := os.Symlink(self, filepath.Join(programs, "kubectl")); err != nil {
-		t.Fatal(err)
+	for name, path := range map[string]string{"kubectl": self, "oncegate": static(t)} {
+		if err := os.Symlink(path, filepath.Join(programs, name)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	here, err := os.Getwd()
 	if err != nil {

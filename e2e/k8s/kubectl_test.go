@@ -3,8 +3,8 @@ package k8s
 import (
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/pod-security-admission/api"
 	"k8s.io/pod-security-admission/policy"
 )
@@ -57,13 +56,12 @@ func kubectl(args []string) int {
 		err = c.createSecret(args[3], args[4:])
 	case len(args) > 1 && args[0] == "apply":
 		err = c.apply(args[1:])
+	case len(args) == 2 && args[0] == "kustomize":
+		err = printManifests(args[1])
 	case len(args) == 5 && args[0] == "patch" && args[1] == "secret":
 		err = c.patchSecret(args[2], args[4])
 	case len(args) == 3 && args[0] == "delete":
 		err = c.remove(args[1], args[2])
-	case len(args) == 3 && args[0] == "rollout" && args[1] == "status":
-		var command []string
-		err = c.read(execFile, &command) // the file exists once the pod is ready
 	case len(args) > 1 && args[0] == "exec":
 		err = c.exec(args[1:])
 	default:
@@ -89,14 +87,38 @@ func (c cluster) createSecret(name string, literals []string) error {
 	return c.write(secretFile, map[string]map[string]string{name: data})
 }
 
-// apply builds and validates a kustomization, and adds its objects to the cluster state.
-func (c cluster) apply(args []string) error {
-	flags := flag.NewFlagSet("apply", flag.ContinueOnError)
-	folder, selector := flags.String("k", "", ""), flags.String("selector", "", "")
-	if err := flags.Parse(args); err != nil {
+func printManifests(folder string) error {
+	m, err := Build(folder)
+	if err != nil {
 		return err
 	}
-	m, err := Build(*folder)
+	for _, o := range m.Objects {
+		fmt.Printf("---\n%s", o.Text)
+	}
+	return nil
+}
+
+// load returns the manifests that the arguments of "kubectl apply" name.
+func load(args []string) (*Manifests, error) {
+	if len(args) == 2 && args[0] == "-k" {
+		return Build(args[1])
+	}
+	if !slices.Equal(args, []string{"-f", "-"}) {
+		return nil, fmt.Errorf("the fake kubectl cannot apply %q", args)
+	}
+	text, err := io.ReadAll(os.Stdin)
+	if err != nil {
+		return nil, err
+	}
+	if len(text) == 0 {
+		return nil, errors.New("no objects passed to apply")
+	}
+	return Read(text)
+}
+
+// apply validates manifests, and adds them to the cluster state.
+func (c cluster) apply(args []string) error {
+	m, err := load(args)
 	if err != nil {
 		return err
 	}
@@ -106,15 +128,9 @@ func (c cluster) apply(args []string) error {
 		}
 		fmt.Printf("%s/%s configured\n", strings.ToLower(w.Kind), w.Name)
 	}
-	selected, err := labels.Parse(*selector)
-	if err != nil {
-		return err
-	}
 	return c.change(func(s state) error {
 		for _, o := range m.Objects {
-			if selected.Matches(labels.Set(o.Labels)) {
-				s[objectKey(o.Kind, o.Name)] = o.Text
-			}
+			s[objectKey(o.Kind, o.Name)] = o.Text
 		}
 		return nil
 	})

@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/json"
 	"sigs.k8s.io/kustomize/api/krusty"
+	"sigs.k8s.io/kustomize/api/provider"
+	"sigs.k8s.io/kustomize/api/resmap"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
@@ -32,7 +34,6 @@ type Manifests struct {
 // An Object is one manifest.
 type Object struct {
 	Kind, Namespace, Name, Text string
-	Labels                      map[string]string
 }
 
 // A Workload is a Deployment, StatefulSet or Job.
@@ -49,13 +50,29 @@ func Build(folder string) (*Manifests, error) {
 	if err != nil {
 		return nil, err
 	}
+	return decode(made)
+}
+
+// Read validates a stream of manifests as [Build] does.
+func Read(text []byte) (*Manifests, error) {
+	resources, err := resmap.NewFactory(provider.NewDefaultDepProvider().GetResourceFactory()).NewResMapFromBytes(text)
+	if err != nil {
+		return nil, err
+	}
+	return decode(resources)
+}
+
+func decode(resources resmap.ResMap) (*Manifests, error) {
 	m := newManifests()
-	for _, resource := range made.Resources() {
+	for _, resource := range resources.Resources() {
 		text, err := resource.AsYAML()
 		if err != nil {
 			return nil, err
 		}
-		m.Objects = append(m.Objects, Object{resource.GetKind(), resource.GetNamespace(), resource.GetName(), string(text), resource.GetLabels()})
+		m.Objects = append(m.Objects, Object{resource.GetKind(), resource.GetNamespace(), resource.GetName(), string(text)})
+		if resource.GetKind() == "HTTPRoute" {
+			continue // its type is not a part of Kubernetes
+		}
 		if err := m.add(text); err != nil {
 			return nil, fmt.Errorf("%s: %w", resource.CurId(), err)
 		}

@@ -293,3 +293,63 @@ func TestWholeSiteDoesNotBuildIfItWouldBlockTheSite(t *testing.T) {
 		}
 	}
 }
+
+// routedShop returns a directory with an overlay that routes the shop's webhooks with the named
+// component of deploy/k8s/webhooks. The shop has both an Ingress and an HTTPRoute.
+func routedShop(t *testing.T, component string) string {
+	dir := guideDir(t)
+	writeFiles(t, dir, map[string]string{
+		"route.yaml": `apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata:
+  name: shop
+spec:
+  rules:
+  - matches: [{path: {type: PathPrefix, value: /}}]
+    filters: [{type: ExtensionRef, extensionRef: {name: allowlist}}]
+    backendRefs: [{name: shop, port: 80}]
+`,
+		"kustomization.yaml": `resources: [shop, route.yaml]
+components:
+- oncegate/deploy/k8s/sidecar
+- oncegate/deploy/k8s/webhooks/service
+- oncegate/deploy/k8s/webhooks/` + component,
+	})
+	return dir
+}
+
+func TestHTTPRouteComponentCopiesTheRule(t *testing.T) {
+	objects := mustBuild(t, routedShop(t, "httproute")).Objects
+	route := objects[slices.IndexFunc(objects, func(o Object) bool { return o.Kind == "HTTPRoute" })].Text
+	const want = "rules: - backendRefs: - name: shop-webhooks port: 80 filters: - extensionRef: name: allowlist type: ExtensionRef " +
+		"matches: - path: type: PathPrefix value: /stripe/webhook - backendRefs: - name: shop port: 80"
+	wantTexts(t, strings.Join(strings.Fields(route), " "), want)
+}
+
+// Traefik ranks a short Exact path below the app's own prefix.
+func TestIngressComponentAddsAPrefix(t *testing.T) {
+	path := mustBuild(t, routedShop(t, "ingress")).Ingresses[0].Spec.Rules[0].HTTP.Paths[0]
+	if path.Path != "/stripe/webhook" || *path.PathType != "Prefix" {
+		t.Errorf("the first path is %s %s, want Prefix /stripe/webhook", *path.PathType, path.Path)
+	}
+}
+
+func TestWebhookComponentsDoNotBuildIfTheyWouldRouteNothing(t *testing.T) {
+	for _, c := range []struct{ component, mistake, want string }{
+		{"ingress", "sed -i '/oncegate: sidecar/d' shop/deployment.yaml", "labels.oncegate"},
+		{"ingress", "sed -i 's/name: shop/name: web/' shop/service.yaml", "nothing selected by Service"},
+		{"ingress", "sed -i '/ingress.yaml/d' shop/kustomization.yaml", "nothing selected by Ingress"},
+		{"ingress", "sed -i '/webhooks.service/d' kustomization.yaml", "shop-webhooks"},
+		{"ingress", "sed -i 's|path: /,|path: /api,|' shop/ingress.yaml", "/paths/0/path"},
+		{"ingress", "sed -i 's/service: {name: shop/service: {name: cache/' shop/ingress.yaml", "/service/name"},
+		{"httproute", "sed -i 's/^  name: shop/  name: web/' route.yaml", "nothing selected by HTTPRoute"},
+		{"httproute", "sed -i '/webhooks.service/d' kustomization.yaml", "shop-webhooks"},
+		{"httproute", "sed -i 's/{path: /{method: GET, path: /' route.yaml", "/rules/0/matches"},
+	} {
+		dir := routedShop(t, c.component)
+		shell(t, cluster{}, dir, c.mistake)
+		if _, err := Build(dir); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("after %s: got error %v, want one about %s", c.mistake, err, c.want)
+		}
+	}
+}

@@ -185,7 +185,7 @@ func (p *pod) start(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec, se
 	run := &container{args: []string{"--net=" + p.network(), "unshare", "--mount", "./contain.sh", p.files, user, hosts + "=/etc/hosts=ro"}}
 	for _, mount := range c.VolumeMounts {
 		makeMountPoint(t, filepath.Join(p.files, mount.MountPath))
-		dir := p.volume(t, m, spec, mount.Name, secret, int(*c.SecurityContext.RunAsUser))
+		dir := p.volume(t, m, pods, mount.Name, secret, int(*c.SecurityContext.RunAsUser))
 		how := ""
 		if mount.ReadOnly {
 			how = "=ro"
@@ -244,8 +244,9 @@ func (c *container) exec(args ...string) (string, error) {
 }
 
 // volume creates the named volume and returns its directory.
-func (p *pod) volume(t *testing.T, m *Manifests, spec *corev1.PodSpec, name string, secret map[string]string, user int) string {
+func (p *pod) volume(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec, name string, secret map[string]string, user int) string {
 	t.Helper()
+	spec := &pods.Spec
 	i := slices.IndexFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })
 	if i < 0 {
 		t.Fatalf("no volume %s", name)
@@ -257,6 +258,14 @@ func (p *pod) volume(t *testing.T, m *Manifests, spec *corev1.PodSpec, name stri
 			t.Fatalf("no ConfigMap %s among %q", v.ConfigMap.Name, m.configMaps())
 		}
 		p.volumes[name] = newVolume(t, c.Data)
+		return p.volumes[name].dir
+	case v.DownwardAPI != nil:
+		files := map[string]string{}
+		for _, item := range v.DownwardAPI.Items {
+			annotation := strings.TrimSuffix(strings.TrimPrefix(item.FieldRef.FieldPath, "metadata.annotations['"), "']")
+			files[item.Path] = pods.Annotations[annotation]
+		}
+		p.volumes[name] = newVolume(t, files)
 		return p.volumes[name].dir
 	case v.Secret != nil && v.Secret.SecretName == "oncegate":
 		p.volumes[name] = newVolume(t, secret)

@@ -1,5 +1,6 @@
 # Replace registry.example with your own registry.
 image: registry.example/shop:42
+gateway: ""     # the name of a Gateway, to use an HTTPRoute instead of an Ingress
 oncegate:
   image: registry.example/oncegate:0.1.0
   traffic: webhooks     # or none, or all
@@ -10,6 +11,7 @@ oncegate:
     upstream: http://127.0.0.1:8080
     trusted_proxies: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]     # narrow this to your ingress
     namespace: shop
+    public_url: https://shop.example
     mode: observe
     probe_exact_url: true
     routes:

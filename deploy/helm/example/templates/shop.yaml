@@ -44,6 +44,18 @@ spec:
     port: 80
     targetPort: {{ include "oncegate.port" . | default "http" }}
 ---
+{{- if .Values.gateway }}
+{{- $rule := printf "{backendRefs: [{name: %s, port: 80}]}" .Release.Name }}
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata:
+  name: {{ .Release.Name }}
+spec:
+  parentRefs: [{name: {{ .Values.gateway }}}]
+  hostnames: [shop.example]
+  rules: {{- include "oncegate.rule" (list . $rule) | nindent 2 }}
+  - {{ $rule }}
+{{- else }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
@@ -54,6 +66,7 @@ spec:
     http:
       paths: {{- include "oncegate.paths" . | nindent 6 }}
       - {path: /, pathType: Prefix, backend: {service: {name: {{ .Release.Name }}, port: {name: http}}}}
+{{- end }}
 ---
 {{ include "oncegate.service" (list . (print "app: " .Release.Name)) }}
 ---

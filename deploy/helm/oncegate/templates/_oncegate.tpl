@@ -73,27 +73,78 @@ spec:
 
 {{- define "oncegate.serviceName" }}{{ trunc 54 .Release.Name }}-webhooks{{ end }}
 
-{{/* An Ingress path for each route, page and queue. Include them before the Ingress's other paths. */}}
-{{- define "oncegate.paths" -}}
-{{- if eq (include "oncegate.traffic" .) "webhooks" -}}
+{{/*
+The URLs of the routes, pages and queues, as a JSON list of HTTPRoute matches. A path is a prefix,
+which also catches a trailing slash. A handler that shares its path with pages needs its query.
+*/}}
+{{- define "oncegate.matches" -}}
 {{- $config := fromYaml .Values.oncegate.config -}}
 {{- with $config.Error }}{{ fail (print "oncegate.config: " .) }}{{ end -}}
+{{- $entries := list -}}
+{{- range $config.routes }}{{ $entries = append $entries . }}{{ end -}}
+{{- range $config.pages }}{{ $entries = append $entries . }}{{ end -}}
+{{- /* The sidecar rejects public requests for a queue's handler. The home page must not depend on it. */ -}}
+{{- range $config.queues }}{{ if not (regexMatch "^/?(index\\.php)?(\\?|$)" (.path | default "")) }}{{ $entries = append $entries . }}{{ end }}{{ end -}}
+{{- $matches := list -}}
+{{- range $entries -}}
+{{- $url := .path | default .path_prefix | required "each route and page in oncegate.config needs a path, unless oncegate.traffic is all or none" | urlParse -}}
+{{- if and .path_prefix (or (eq $url.path "/") (not (hasSuffix "/" $url.path))) -}}
+{{- fail "each path_prefix must be a folder that ends with a slash, such as /webhook/; change it, or set oncegate.traffic to all" -}}
+{{- end -}}
+{{- $match := dict "path" (dict "type" "PathPrefix" "value" $url.path) -}}
+{{- if or (eq $url.path "/") (and $url.query (regexMatch "/(index\\.php)?$" $url.path)) -}}
+{{- if .match }}{{ fail "write the query in the route's path, as in path: /?wc-api=NAME, or set oncegate.traffic to all" }}{{ end -}}
+{{- $params := list -}}
+{{- range compact (splitList "&" $url.query) -}}
+{{- $field := splitn "=" 2 . -}}
+{{- $params = append $params (dict "name" $field._0 "value" (urlParse (print "#" $field._1)).fragment) -}}
+{{- end -}}
+{{- $match = dict "path" (dict "type" "Exact" "value" $url.path) "queryParams" $params -}}
+{{- end -}}
+{{- $matches = append $matches $match -}}
+{{- end -}}
+{{- $matches | uniq | toJson -}}
+{{- end }}
+
+{{/*
+An Ingress path for each route, page and queue. Include them before the prefix that sends those
+paths to the app now. They are prefixes too, because Traefik ranks a short Exact path below the root.
+*/}}
+{{- define "oncegate.paths" -}}
+{{- if eq (include "oncegate.traffic" .) "webhooks" -}}
 {{- $backend := dict "service" (dict "name" (include "oncegate.serviceName" .) "port" (dict "name" "http")) -}}
 {{- $paths := list -}}
-{{- $entries := concat (values ($config.routes | default dict)) (values ($config.pages | default dict)) -}}
-{{- /* The sidecar rejects public requests for a queue's handler. The home page must not depend on it. */ -}}
-{{- range $config.queues }}{{ if regexMatch "^/[^?]" (.path | default "") }}{{ $entries = append $entries . }}{{ end }}{{ end -}}
-{{- range $entries -}}
-{{- $path := .path | default .path_prefix | required "each route and page in oncegate.config needs a path, unless oncegate.traffic is all or none" | splitList "?" | first -}}
-{{- if and .path_prefix (not (hasSuffix "/" $path)) -}}
-{{- fail "an Ingress matches only whole path segments; end each path_prefix with a slash, or set oncegate.traffic to all" -}}
+{{- range include "oncegate.matches" . | fromJsonArray -}}
+{{- if eq .path.type "Exact" -}}
+{{- fail (printf "an Ingress cannot tell a webhook at %s from the site's pages; give it its own path, use an HTTPRoute, or set oncegate.traffic to all" .path.value) -}}
 {{- end -}}
-{{- $type := ternary "Exact" "Prefix" (hasKey . "path") -}}
-{{- /* ingress-nginx rejects other characters, such as a dot, in Exact and Prefix paths. */ -}}
-{{- if regexMatch "[^\\w/-]" $path }}{{ $type = "ImplementationSpecific" }}{{ end -}}
-{{- $paths = append $paths (print "- " (toJson (dict "path" $path "pathType" $type "backend" $backend))) -}}
+{{- /* ingress-nginx rejects other characters, such as a dot, in a Prefix. */ -}}
+{{- $type := ternary "ImplementationSpecific" "Prefix" (regexMatch "[^\\w/-]" .path.value) -}}
+{{- $paths = append $paths (print "- " (toJson (dict "path" .path.value "pathType" $type "backend" $backend))) -}}
 {{- end -}}
-{{- $paths | uniq | sortAlpha | join "\n" -}}
+{{- join "\n" $paths -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+An HTTPRoute rule for the routes, pages and queues. Its argument is a list of the chart's context
+and the rule that sends those paths to the app now, whose filters and timeouts it copies.
+*/}}
+{{- define "oncegate.rule" -}}
+{{- $context := first . -}}
+{{- if eq (include "oncegate.traffic" $context) "webhooks" -}}
+{{- with include "oncegate.matches" $context | fromJsonArray -}}
+{{- $rule := omit (fromYaml (last $)) "name" -}}
+{{- with $rule.Error }}{{ fail (print "the rule given to oncegate.rule: " .) }}{{ end -}}
+{{- range $rule.matches -}}
+{{- if or (omit . "path") (ne (dig "path" "type" "PathPrefix" .) "PathPrefix") -}}
+{{- fail "oncegate.rule copies only a rule that matches path prefixes alone; use oncegate inject, which keeps other conditions" -}}
+{{- end -}}
+{{- end -}}
+{{- $_ := set $rule "matches" . -}}
+{{- $_ := set $rule "backendRefs" (list (dict "name" (include "oncegate.serviceName" $context) "port" 80)) -}}
+- {{ toJson $rule }}
+{{- end -}}
 {{- end -}}
 {{- end }}
 

@@ -8,3 +8,8 @@ patches:
     kind: Deployment
     metadata: {name: shop}
     spec: {template: {metadata: {annotations: {oncegate/pod: whole-site}}}}
+  target: {kind: Deployment, name: shop}
+# kustomize ignores a patch that has no target. This fails the build if the Deployment has no sidecar.
+replacements:
+- source: {kind: Deployment, name: shop, fieldPath: spec.template.metadata.labels.oncegate}
+  targets: [{select: {kind: Deployment, name: shop}, fieldPaths: [spec.template.metadata.labels.oncegate]}]

@@ -7,9 +7,12 @@ resources:
 
 components: [../../../sidecar]
 patches:
-- target: {kind: Service, name: api}
-  patch: |
-    - {op: add, path: /spec/ports/0/targetPort, value: 9179}
-    - {op: add, path: /spec/selector/oncegate, value: sidecar}
+- patch: |
+    apiVersion: v1
+    kind: Service
+    metadata: {name: api}
+    spec:
+      selector: {oncegate: sidecar}
+      ports: [{port: 9000, targetPort: 9179}]
 configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
 images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]

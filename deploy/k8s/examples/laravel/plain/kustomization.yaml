@@ -4,6 +4,6 @@ kind: Kustomization
 resources:
 - ../before
 
-components: [../../../plain, ../webhooks]
+components: [../../../plain, ../../../webhooks/service, ../../../webhooks/ingress]
 configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
 images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]

@@ -4,6 +4,6 @@ kind: Kustomization
 resources:
 - one-replica
 
-components: [../../../sidecar, ../webhooks, ../../../sqlite]
+components: [../../../sidecar, ../../../webhooks/service, ../../../webhooks/ingress, ../../../sqlite]
 configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
 images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]
