@@ -8,6 +8,11 @@ resources:
 components: [../../../sidecar]
 patches:
 - patch: |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: api}
+    spec: {template: {metadata: {annotations: {oncegate/pod: whole-site}}}}
+- patch: |
     apiVersion: v1
     kind: Service
     metadata: {name: api}
