@@ -104,3 +104,11 @@ func TestWholeSitePodsWaitForTheApp(t *testing.T) {
 		wantTexts(t, out, "oncegate/pod: whole-site")
 	}
 }
+
+func TestASidecarFromKustomizeIsNotAFirstPass(t *testing.T) {
+	in := strings.NewReplacer("      containers: [{name: web", "      initContainers: [{name: oncegate}]\n      containers: [{name: web",
+		"&labels {", "&labels {oncegate: sidecar, ").Replace(helmRelease)
+	o := injectWeb()
+	o.PodsReady = false
+	wantRefusal(t, in, o, "--pods-ready")
+}

@@ -57,7 +57,8 @@ const longestRollout = time.Hour
 // checkOnePass returns an error if adding the sidecar and routing to it at the same time could
 // lose requests. They get a 503 until the first new pod is ready.
 func (e *editor) checkOnePass() error {
-	const advice = "; first apply the manifests with --pods-only, wait for the rollout, and then apply them with --pods-ready"
+	const advice = "\n\nIf the running pods have no sidecar yet, first apply the manifests with --pods-only, and wait for the rollout.\n" +
+		"Once they have it, always run inject with --pods-ready."
 	if e.WholeSite || len(e.config.Pages) > 0 || slices.ContainsFunc(e.config.Routes, func(r *config.Route) bool { return r.AlsoPage }) {
 		return errors.New("pages that pass through the sidecar would fail until the pods have it" + advice)
 	}

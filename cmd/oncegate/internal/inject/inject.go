@@ -86,7 +86,9 @@ func (e *editor) edit() (err error) {
 	if err := e.checkSkipped(); err != nil {
 		return err
 	}
-	secondPass := e.PodsReady || !slices.ContainsFunc(e.chosen, func(m *manifest) bool { return !m.hasSidecar() })
+	// Only an earlier run leaves this annotation. A sidecar from kustomize may not be deployed yet.
+	isNew := func(m *manifest) bool { return m.Spec.Template.Metadata.Annotations[configAnnotation] == "" }
+	secondPass := e.PodsReady || !slices.ContainsFunc(e.chosen, isNew)
 	for _, m := range e.chosen {
 		if err := e.addSidecar(m); err != nil {
 			return fmt.Errorf("%s: %w", m, err)

@@ -19,8 +19,11 @@ const (
 	adminPort   = 9181
 )
 
-// podKind is the annotation that tells the sidecar what its pod does.
-const podKind = "oncegate/pod"
+// These annotations of a pod tell the sidecar what the pod does, and contain its configuration.
+const (
+	podKind          = "oncegate/pod"
+	configAnnotation = "oncegate/config"
+)
 
 // chooseWorkloads returns the workloads that get the sidecar.
 func (e *editor) chooseWorkloads() ([]*manifest, error) {
@@ -168,7 +171,7 @@ downwardAPI:
 // setConfig stores the configuration in an annotation of the pod template, and mounts it.
 // A ConfigMap would not be safe: Helm changes or deletes it while old pods still need it.
 func (m *manifest) setConfig(text string) error {
-	setText(field(m.node, "spec", "template", "metadata", "annotations", "oncegate/config"), text)
+	setText(field(m.node, "spec", "template", "metadata", "annotations", configAnnotation), text)
 	var source yaml.Node
 	if err := yaml.Unmarshal([]byte(configVolume), &source); err != nil {
 		return err
