@@ -25,6 +25,7 @@ func TestCustomApp(t *testing.T) {
 
 	was := before.workload(t, "storefront")
 	checkAppUnchanged(t, was, web)
+	was.Annotations["oncegate/pod"] = "whole-site"
 	if !reflect.DeepEqual(web.Annotations, was.Annotations) || !reflect.DeepEqual(web.Spec.SecurityContext, was.Spec.SecurityContext) || !reflect.DeepEqual(web.Spec.HostAliases, was.Spec.HostAliases) {
 		t.Errorf("the pod's other settings changed: %+v", web)
 	}

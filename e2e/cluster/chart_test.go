@@ -1,0 +1,22 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestChartRoutesByHTTPRoute(t *testing.T) {
+	s := newSite(t)
+	s.write("routes.yaml", "routes: {ipn: {path: /ipn}, shop: {path: '/?wc-api=pay'}}")
+	command := "helm template shop " + s.exampleChart() + " --set-file oncegate.config=routes.yaml"
+	out := s.run(command + " --set gateway=public")
+	const want = `{"backendRefs":[{"name":"shop-webhooks","port":80}],"matches":[{"path":{"type":"PathPrefix","value":"/ipn"}},` +
+		`{"path":{"type":"Exact","value":"/"},"queryParams":[{"name":"wc-api","value":"pay"}]}]}`
+	if !strings.Contains(out, want) {
+		t.Errorf("want the rule %s in:\n%s", want, out)
+	}
+	// An Ingress cannot match the query, and the prefix / would send every page to the sidecar.
+	if out := s.run("! " + command + " 2>&1"); !strings.Contains(out, "an Ingress cannot tell") {
+		t.Errorf("want an error about the Ingress, got:\n%s", out)
+	}
+}
