@@ -183,8 +183,9 @@ func secretAdvice(r *config.Route, s *fleet.Signals) string {
 	case r.Verifier != nil && r.SecretsID != s.SecretsID:
 		// Only a command can see this. The service has a copy of its variables from when it started.
 		return "The secret has changed since oncegate loaded it, so restart oncegate."
-	case strings.Contains(r.Pattern.Target(), "wc_stripe"):
-		return "An update of WooCommerce's Stripe plugin can replace the signing secret. " + compare
+	case strings.Contains(strings.ToLower(r.Pattern.Target()), "wc_stripe"):
+		return "WooCommerce's Stripe plugin can replace the signing secret. Run `oncegate init --apply` to read it again. " +
+			"If you did not use init, copy the secret from the plugin's settings, and restart oncegate."
 	}
 	return compare
 }

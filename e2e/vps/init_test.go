@@ -113,8 +113,11 @@ echo '<?php file_get_contents("php://input");' > stripe-webhook.php`)
 	s.refundTwice(t, 1) // without oncegate, the second refund is lost
 	wantFailure(t, s.Machine, "oncegate init --wordpress /srv/other", "STRIPE_WEBHOOK_SECRET is not set", "add the line STRIPE_WEBHOOK_SECRET=... to /etc/oncegate/env")
 	s.Run(t, "echo STRIPE_WEBHOOK_SECRET="+harness.Secret+" >> /etc/oncegate/env")
-	for _, app := range []struct{ kind, target string }{{"wordpress", "/?wc-api=wc_stripe"}, {"php", "/stripe-webhook.php"}} {
-		s.Run(t, "oncegate init --mode enforce --apply --"+app.kind+" /srv/other")
+	for _, app := range []struct{ kind, flags, target string }{
+		{"wordpress", "", "/?wc-api=wc_stripe"},
+		{"php", " --route stripe=/stripe-webhook.php", "/stripe-webhook.php"},
+	} {
+		s.Run(t, "oncegate init --mode enforce --apply --"+app.kind+" /srv/other"+app.flags)
 		s.waitReload(t)
 		wantTexts(t, s.Run(t, "oncegate send --count 2 --url 'http://other.example"+app.target+"'"), "fresh", "replay")
 		if app.kind == "wordpress" {

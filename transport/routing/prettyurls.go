@@ -1,6 +1,9 @@
 package routing
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // pathFields are the query fields that apps can also derive from the path. For example,
 // /wc-api/x implies wc-api=x.
@@ -73,6 +76,12 @@ func (q *lookup) addImplied(name, p string) {
 		}
 		at += 1 + next
 	}
+}
+
+// SelectsByQuery reports whether the app can select the pattern's handler by a query field. PHP
+// apps often accept the same field in a form.
+func (p *Pattern) SelectsByQuery() bool {
+	return slices.ContainsFunc(p.Match, isOnQuery) || queryEquivalents(*p) != nil
 }
 
 // queryEquivalents returns the query patterns that reach the same handler as a pretty URL,

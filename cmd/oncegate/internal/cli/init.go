@@ -57,6 +57,9 @@ choose a site with --site.`,
   # Apply them. At first, duplicates are only counted.
   oncegate init --laravel /home/forge/shop --apply
 
+  # For another PHP shop, paste the URL that you gave the provider.
+  oncegate init --php /var/www/shop --route 'mollie-classic=/index.php?route=payment/mollie/webhook'
+
   # Block duplicates, and report problems to Slack.
   oncegate init --mode enforce --notify "$SLACK_WEBHOOK_URL" --apply
 
@@ -80,10 +83,10 @@ choose a site with --site.`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.laravel, "laravel", "", "the `folder` of a Laravel app")
 	flags.StringVar(&f.wordpress, "wordpress", "", "the `folder` of a WordPress site")
-	flags.StringVar(&f.php, "php", "", "the `folder` of any other PHP app")
+	flags.StringVar(&f.php, "php", "", "the `folder` of any other PHP app; name its webhooks with --route")
 	flags.StringVar((*string)(&f.Mode), "mode", "", "the `mode` of the routes: observe (the default on the first run), enforce or off")
 	flags.StringVar(&f.Public, "public", "", "the site's public `URL`, without a path (default: from APP_URL and nginx)")
-	flags.StringArrayVar(&f.Routes, "route", nil, "add a webhook that init did not detect, as `PROVIDER=PATH`; PROVIDER may be a provider file (repeatable)")
+	flags.StringArrayVar(&f.Routes, "route", nil, "add a webhook, as `PROVIDER=URL`; PROVIDER may be a provider file, or NAME:turns to leave verification to the app (repeatable)")
 	flags.DurationVar(&f.AppLimit, "app-limit", 0, "make PHP-FPM terminate any request in the site's pool after this time")
 	flags.StringVar(&f.nginx, "nginx", "/etc/nginx/nginx.conf", "nginx's main configuration `file`")
 	flags.StringArrayVar(&f.fpm, "php-fpm", []string{fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
@@ -192,11 +195,18 @@ func (p *program) printPreview(plan *setup.Plan) error {
 	for _, route := range plan.Config.Routes {
 		fmt.Fprintf(p.stdout, "  %s (%s), mode: %s, agent: %s\n", route.Name, &route.Pattern, route.ModeName(), cmp.Or(route.Agent, agentproto.Off))
 	}
+	p.printLimits(plan)
 	if err := p.printFindings(plan.Report); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(p.stdout, "\n%s\n", cmp.Or(plan.Diff(), "All files are up to date.\n"))
 	return err
+}
+
+func (p *program) printLimits(plan *setup.Plan) {
+	for _, limit := range plan.Limits() {
+		fmt.Fprintf(p.stdout, "\n%s\n", limit)
+	}
 }
 
 func (p *program) printFindings(report doctor.Report) error {

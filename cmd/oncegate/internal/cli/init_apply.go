@@ -14,6 +14,7 @@ import (
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
 	"oncegate/cmd/oncegate/internal/setup"
+	"oncegate/config"
 )
 
 // applyPlan implements `oncegate init --apply`.
@@ -45,10 +46,11 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags)
 			report.Headline = "The changes were applied, but init found " + count(n, "error") + " that you need to fix. See the table of checks below."
 		}
 		result = printHealth(p.stdout, report)
-		if plan.Enforced == nil {
+		if plan.Enforced == nil && plan.Mode != config.ModeEnforce {
 			fmt.Fprintf(p.stdout, "\nTo stop duplicates, run: oncegate init --site %s --mode enforce --apply\n", plan.Name)
 		}
 	}
+	p.printLimits(plan)
 	p.printUnprotectedRoutes(ctx, plan.Config.Routes)
 	findings := slices.Concat(plan.Report, probes)
 	err := p.printFindings(findings)

@@ -37,6 +37,8 @@ func (p *Plan) setAgent(text string) (string, error) {
 			}
 		case p.agent == nil:
 		case !explicit && findSetting(root, "routes", route.Name, "agent") != nil:
+		case route.TakesTurns, route.MaxDailyEvents > 0:
+			p.note(doctor.Skipped, "agent", route.Name, "runs without the agent, because oncegate cannot tell its events from forgeries", "")
 		case route.Mode != config.ModeEnforce:
 			p.note(doctor.Skipped, "agent", route.Name, "the route is not enforced, so its agent setting is unchanged", "")
 		case !explicit && route.OnUnknown != config.UnknownRetry:

@@ -23,11 +23,7 @@ import (
 // file, planConfig keeps the edits instead.
 func (p *Plan) planConfig(ctx context.Context) error {
 	file := p.host.configFile()
-	now, err := read(file)
-	if err != nil {
-		return err
-	}
-	if now.exists() && !now.same(p.Files[file].Written) {
+	if p.configIsEdited() {
 		return p.keepConfig(ctx)
 	}
 	text, err := p.configText(ctx)
@@ -43,6 +39,12 @@ func (p *Plan) planConfig(ctx context.Context) error {
 		}
 	}
 	return p.write(file, text, 0o644)
+}
+
+// configIsEdited reports whether oncegate.yaml exists, and is not what init wrote.
+func (p *Plan) configIsEdited() bool {
+	now, _ := read(p.host.configFile()) // writing the file reports the error
+	return now.exists() && !now.same(p.Files[p.host.configFile()].Written)
 }
 
 // keepConfig plans to keep an oncegate.yaml that the user has edited, changing only what
@@ -102,22 +104,23 @@ func (p *Plan) editConfig() error {
 	return nil
 }
 
+var errNoWebhook = errors.New("found no webhook to protect; fix any problems above, or pass the URL that you gave the provider, " +
+	"such as --route stripe=/stripe/webhook")
+
 func (p *Plan) configText(ctx context.Context) (string, error) {
 	origins, err := p.origins()
 	if err != nil {
 		return "", err
 	}
-	hooks, err := p.webhooks(ctx)
+	hooks, err := p.webhooks(ctx, origins)
 	if err != nil {
 		return "", err
 	}
-	if p.Kind == WordPress && phpapp.IsMultisite(p.site.root) {
-		if hooks, err = p.perSite(ctx, hooks, origins[0]); err != nil {
-			return "", err
-		}
+	if p.isMultisite() {
+		hooks = p.perSite(hooks)
 		origins = origins[:1] // the other names belong to other sites, whose routes probe them
-	} else if p.Kind == WordPress {
-		hooks = p.withoutInactive(ctx, hooks, origins[0])
+	} else {
+		hooks = p.withoutInactive(hooks)
 	}
 	if err := p.chooseAddresses(); err != nil {
 		return "", err
@@ -136,7 +139,7 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 		p.checkLaravel(ctx, hooks, origins[0])
 	}
 	if routes == "" {
-		return "", errors.New("found no webhook to protect; fix any problems above, or specify one, such as --route stripe=/stripe/webhook")
+		return "", errNoWebhook
 	}
 	if err := p.checkEverySite(hooks); err != nil {
 		return "", err
@@ -212,19 +215,20 @@ func (p *Plan) topLevel(origins []*url.URL) string {
 }
 
 // route returns the YAML for a webhook's route. before is the configuration text generated
-// so far, which is needed to validate the route. If the route is not valid, route adds a
-// warning to the report and returns "".
+// so far, which is needed to validate the route. If the route is not valid, route returns ""
+// and the result of skip.
 func (p *Plan) route(h phpapp.Webhook, before string) (string, error) {
 	preset, sender, err := p.sender(h)
 	where := address(h.Hosts, h.Path)
-	if err != nil || strings.ContainsAny(where, `$"\`) || strings.ContainsFunc(where, unprintable) {
-		p.note(doctor.Warning, "webhook", where, "skipped: cannot determine the provider or the exact path ("+h.Source+")", routeAdvice(h))
-		return "", nil //nolint:nilerr // the report has a warning instead
+	if err != nil {
+		return "", p.skip(h, "cannot determine the provider ("+h.Source+")", routeAdvice(h))
+	}
+	if strings.ContainsAny(where, `$"\`) || strings.ContainsFunc(where, unprintable) {
+		return "", p.skip(h, "the URL has a quote, a backslash, a dollar sign or a control character", "pass the exact URL that the provider calls with --route")
 	}
 	path, obstacle := p.pathSettings(h, preset)
 	if obstacle != "" {
-		p.note(doctor.Warning, "webhook", where, "skipped: "+obstacle, "add each path that the provider calls, with --route "+h.Provider+"=PATH")
-		return "", nil
+		return "", p.skip(h, obstacle, "add each path that the provider calls, with --route "+h.Provider+"=PATH"+turnsAdvice(h))
 	}
 	settings, err := p.routeSettings(h, preset)
 	if err != nil {
@@ -234,28 +238,28 @@ func (p *Plan) route(h phpapp.Webhook, before string) (string, error) {
 	text := "  " + name + ":\n" + path + sender + settings
 	c, err := p.load(before + text)
 	if err != nil {
-		p.noteInvalidRoute(h, name, err)
-		return "", nil
+		return "", p.skipInvalid(h, name, err)
 	}
 	if h.SignatureHeader != "" {
 		p.note(doctor.Warning, "key", where, "the sender's event ID is not known, so requests with identical bodies count as one event",
 			"if two different events can have the same body, or a retry can have a different one, change the route's key before you enforce; see docs/guides/event-keys.md")
 	}
 	p.Names[where] = name
-	if preset.Mode == string(config.ModeObserve) {
-		p.note(doctor.Warning, "webhook", where, preset.Title+", found by "+h.Source+", can only be observed: "+preset.ModeReason, "")
-	} else {
-		p.note(doctor.OK, "webhook", where, preset.Title+", found by "+h.Source, "")
-	}
-	if isWooCommerceStripe(h) {
-		p.note(doctor.Warning, "secrets", where, "an update of the plugin can replace its signing secret, and oncegate then rejects every delivery",
-			"after an update, compare the secret with the one in Stripe's dashboard; --notify reports rejected deliveries")
-	}
 	route := c.Routes[len(c.Routes)-1]
+	found := preset.Title + ", found by " + h.Source
+	switch {
+	case h.TakesTurns:
+		p.note(doctor.OK, "webhook", address(h.Hosts, route.Pattern.String()), found+", only takes turns", "")
+	case preset.Mode == string(config.ModeObserve):
+		p.note(doctor.Warning, "webhook", where, found+", can only be observed: "+preset.ModeReason, "")
+	default:
+		p.note(doctor.OK, "webhook", address(h.Hosts, route.Pattern.String()), found, "")
+	}
+	p.noteFixedValues(h, route)
 	text += p.inboxSetting(where, route, before+text)
 	// Without a lock rule, transactions run one at a time, which is safer than any rule.
 	if !p.willUseTransactions(before+text, route) {
-		text += p.lockSetting(h, route.Preset)
+		text += p.lockSetting(h, route)
 	}
 	return text, nil
 }
@@ -271,6 +275,8 @@ func (p *Plan) pathSettings(h phpapp.Webhook, preset *provider.Preset) (text, ob
 		return "", "one route can cover only parameters that are whole segments after a fixed path"
 	case h.SharesPrefix:
 		return "", "a route for all of " + prefix + " would block the app's other routes there"
+	case h.TakesTurns:
+		return fmt.Sprintf("    path_prefix: %q\n", prefix), ""
 	case len(p.secretVariables(h)) > 1:
 		return "", "the app has several secrets for this provider, so the paths may be separate endpoints"
 	}
@@ -281,29 +287,47 @@ func (p *Plan) pathSettings(h phpapp.Webhook, preset *provider.Preset) (text, ob
 	return text, ""
 }
 
-// noteInvalidRoute adds a warning that webhook h was skipped. name is the route that init
+// turnsAdvice returns the end of a sentence that offers to let a webhook's requests take turns, or ""
+// if they already do.
+func turnsAdvice(h phpapp.Webhook) string {
+	if h.TakesTurns || h.SignatureHeader != "" {
+		return ""
+	}
+	return "; if each tenant has its own secret, leave verification to the app with --route " + h.Provider + ":turns=URL"
+}
+
+// skipInvalid calls skip for a webhook whose route is not valid. name is the route that init
 // generated for h, and err is the error from validating that route.
-func (p *Plan) noteInvalidRoute(h phpapp.Webhook, name string, err error) {
+func (p *Plan) skipInvalid(h phpapp.Webhook, name string, err error) error {
 	file := p.envFile
 	if file == "" {
 		file = p.host.envFile() + " (create the file with `install -D -m 600 /dev/null " + p.host.envFile() + "`)"
 	}
-	problem, advice := err.Error(), "set it in "+file
+	problem, setting := err.Error(), ""
 	if errs, ok := errors.AsType[strictyaml.Errors](err); ok {
-		problem = strings.TrimPrefix(errs[0].Field, "routes."+name+".") + " " + errs[0].Msg
-		switch variable := variableOf(h, "webhook_secret"); {
-		case p.secretVariables(h) != nil || !strings.HasSuffix(errs[0].Field, ".secrets"):
-		case h.SecretDigest != "":
-			problem = "no variable contains the signing_secret from config/webhook-client.php"
-		default:
-			problem, advice = variable+" is not set", "add the line "+variable+"=... to "+file
-		}
+		setting = strings.TrimPrefix(errs[0].Field, "routes."+name+".")
+		problem = setting + " " + errs[0].Msg
+	}
+	if strings.HasPrefix(setting, "path") || setting == "routes" {
+		return p.skip(h, problem, "pass a corrected --route")
+	}
+	advice := "set it in " + file
+	switch variable := variableOf(h, "webhook_secret"); {
+	case p.secretVariables(h) != nil || setting != "secrets":
+	case h.SecretDigest != "":
+		problem = "no variable contains the signing_secret from config/webhook-client.php"
+	case isWooCommerceStripe(h) && p.wordpress != nil:
+		problem = "the plugin's settings have no webhook secret, and " + variable + " is not set"
+		advice = "connect the plugin to Stripe, or add the line " + variable + "=... to " + file
+	default:
+		problem = variable + " is not set"
+		advice = "add the line " + variable + "=... to " + file
 	}
 	advice += ", and run init again"
 	if _, err := provider.Get(h.Provider); err == nil {
 		advice += "; `oncegate providers " + h.Provider + "` explains where to find the value"
 	}
-	p.note(doctor.Warning, "webhook", address(h.Hosts, h.Path), "skipped: "+problem, advice)
+	return p.skip(h, problem, advice+turnsAdvice(h))
 }
 
 // inboxSetting returns a "mode: inbox" line if the provider's retries make the route unsafe without
@@ -312,7 +336,7 @@ func (p *Plan) noteInvalidRoute(h phpapp.Webhook, name string, err error) {
 func (p *Plan) inboxSetting(where string, route *config.Route, text string) string {
 	var risk string
 	switch {
-	case route.Preset == nil || route.Mode != config.ModeEnforce:
+	case route.Preset == nil || route.Mode != config.ModeEnforce || route.TakesTurns:
 		return ""
 	case route.Preset.Retries.OneEventDisables:
 		risk = route.Preset.Title + " may disable the webhook if one event keeps failing"
@@ -329,20 +353,32 @@ func (p *Plan) inboxSetting(where string, route *config.Route, text string) stri
 	return line
 }
 
-func isWooCommerceStripe(h phpapp.Webhook) bool {
-	return strings.HasSuffix(h.Path, phpapp.WooCommerceStripe)
+// lockSetting returns the line that gives a webhook's route its object lock, or "".
+func (p *Plan) lockSetting(h phpapp.Webhook, route *config.Route) string {
+	line := p.usualLock(h, route)
+	switch {
+	case !h.Sleeps:
+	case route.Ordering != nil:
+		p.note(doctor.Warning, "lock", h.Path, "the handler sleeps, and while it does, the other requests about the same object must wait",
+			"if it sleeps to let another webhook go first, do not enforce this route")
+	case line != "":
+		p.note(doctor.Warning, "lock", h.Path, "gets no lock, because the handler sleeps; it may be waiting for another event, which a lock would hold back",
+			"if it sleeps for another reason, add this to the route: "+strings.TrimSpace(strings.Split(line, "#")[0]))
+		return ""
+	}
+	return line
 }
 
-// lockSetting returns the object lock that the package which handles a webhook needs. Failing
-// that, it returns the preset's lock, or "". preset may be nil.
-func (p *Plan) lockSetting(h phpapp.Webhook, preset *provider.Preset) string {
+// usualLock returns the object lock that the package which handles a webhook needs. Failing
+// that, it returns the preset's lock, or "".
+func (p *Plan) usualLock(h phpapp.Webhook, route *config.Route) string {
 	if pointer := phpapp.CashierCustomer(p.Dir, h.Provider); pointer != "" {
 		return setting("    lock: {object: customer, key: {json: "+pointer+"}}", "Cashier fails if a customer's events run at once")
 	}
 	if isWooCommerceStripe(h) {
 		return setting("    lock: {object: order, key: {json: /data/object/metadata/order_id}}", "the plugin drops an event while another one has locked the order")
 	}
-	if config.OffersAutoLock(preset) {
+	if config.OffersAutoLock(route.Preset) && !h.TakesTurns {
 		return setting("    lock: auto", "events about one payment or order run one at a time")
 	}
 	return ""
@@ -402,18 +438,34 @@ func (p *Plan) routeName(h phpapp.Webhook) string {
 	return cmp.Or(p.Names[address(h.Hosts, h.Path)], name)
 }
 
+// secretReferences returns the entries of the secrets setting of a webhook's route.
+func (p *Plan) secretReferences(h phpapp.Webhook) ([]string, error) {
+	references, err := p.pluginSecrets(h)
+	if references != nil || err != nil {
+		return references, err
+	}
+	for _, variable := range p.secretVariables(h) {
+		reference, err := p.reference(variable)
+		if err != nil {
+			return nil, err
+		}
+		references = append(references, reference)
+	}
+	return references, nil
+}
+
 func (p *Plan) routeSettings(h phpapp.Webhook, preset *provider.Preset) (text string, _ error) {
 	if h.Hosts != nil {
 		text += "    host: " + list(h.Hosts) + "\n"
 	}
-	var references, params []string
-	for _, variable := range p.secretVariables(h) {
-		reference, err := p.reference(variable)
-		if err != nil {
-			return "", err
-		}
-		references = append(references, reference)
+	if h.TakesTurns {
+		return text + setting("    run: turns", "the app verifies; requests only take turns, and duplicates reach the app"), nil
 	}
+	references, err := p.secretReferences(h)
+	if err != nil {
+		return "", err
+	}
+	var params []string
 	if references != nil {
 		text += "    secrets: " + list(references) + "\n"
 	}

@@ -62,11 +62,11 @@ func TestMultisiteIsNeverTreatedAsOneSite(t *testing.T) {
 	}
 }
 
-func TestWooCommerceStripeLocksTheOrderAndWarnsAboutItsSecret(t *testing.T) {
+func TestWooCommerceStripeLocksTheOrder(t *testing.T) {
 	r := newFixture(t, mainSite+"}")
 	r.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/index.php", "<?php")
 	_, output := r.plan(t, "current", Options{Kind: WordPress})
-	wantTexts(t, output, "+    lock: {object: order, key: {json: /data/object/metadata/order_id}}", "can replace its signing secret")
+	wantTexts(t, output, "+    lock: {object: order, key: {json: /data/object/metadata/order_id}}")
 }
 
 func TestInboxForProviderWhoseRetriesEndWithinAppLimit(t *testing.T) {
@@ -98,6 +98,9 @@ func TestPathWithParametersBecomesAPrefix(t *testing.T) {
 		r := newFixture(t, mainSite+"}")
 		p, output := r.plan(t, "current", Options{Routes: []string{"stripe=" + path}})
 		wantTexts(t, output, want)
+		if want == skipped {
+			continue
+		}
 		r.writeFiles(t, p)
 		if diff := r.apply(t, "current", Options{}).Diff(); diff != "" {
 			t.Errorf("%s: the second run changed:\n%s", path, diff)

@@ -3,17 +3,23 @@
 package setup
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"database/sql"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/engine"
 	"oncegate/internal/testenv"
 	"oncegate/proxy/probe"
@@ -33,17 +39,23 @@ CREATE TABLE wp_site AS SELECT 1 id, 'shop.example' domain, '/' path;
 CREATE TABLE wp_sitemeta (meta_id INT, site_id INT, meta_key TEXT, meta_value TEXT);
 CREATE TABLE wp_blogs (blog_id INT, site_id INT DEFAULT 1, domain TEXT, path TEXT, deleted INT DEFAULT 0);
 INSERT INTO wp_blogs (blog_id, domain, path) VALUES (1, 'shop.example', '/'), (2, 'b.example', '/'), (3, 'blog.example', '/'), (4, 'shop.example', '/c/');
-CREATE TABLE wp_options AS SELECT 'active_plugins' option_name, 'a:1:{i:0;s:32:"woocommerce-gateway-stripe/a.php";}' option_value, 'yes' autoload;
+CREATE TABLE wp_options (option_name TEXT, option_value TEXT, autoload TEXT);
+INSERT INTO wp_options VALUES ('active_plugins', 'a:1:{i:0;s:32:"woocommerce-gateway-stripe/a.php";}', 'yes');
 CREATE TABLE wp_2_options AS SELECT * FROM wp_options;
 CREATE TABLE wp_3_options LIKE wp_options;
 CREATE TABLE wp_4_options AS SELECT * FROM wp_options`
 
-// newWordPressFixture returns a host with WordPress and WooCommerce's Stripe plugin.
-func newWordPressFixture(t *testing.T, multisite bool) fixture {
+// A wordPressFixture is a host with WordPress and WooCommerce's Stripe plugin.
+type wordPressFixture struct {
+	fixture
+	db *sql.DB
+}
+
+func newWordPressFixture(t *testing.T, multisite bool) wordPressFixture {
 	server := testenv.MariaDB(t)
 	db, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/?multiStatements=true", server.User, server.Password, server.Addr))
 	must(t, err)
-	defer db.Close()
+	t.Cleanup(func() { db.Close() })
 	_, err = db.Exec(networkTables)
 	must(t, err)
 
@@ -56,7 +68,54 @@ const ABSPATH = '/usr/share/wordpress/', DB_NAME = 'network', DB_USER = '%s', DB
 $table_prefix = 'wp_';
 require ABSPATH . 'wp-settings.php';`, multisite, server.User, server.Password, server.Addr))
 	r.write(t, "current/public/wp-load.php", "<?php require 'DIR/current/public/wp-config.php';")
-	return r
+	return wordPressFixture{r, db}
+}
+
+// setStripeSecrets changes the Stripe plugin's settings in one of the options tables.
+func (r wordPressFixture) setStripeSecrets(t *testing.T, table, live, test string) {
+	settings := fmt.Sprintf(`a:2:{s:14:"webhook_secret";s:%d:"%s";s:19:"test_webhook_secret";s:%d:"%s";}`, len(live), live, len(test), test)
+	_, err := r.db.Exec(fmt.Sprintf(`DELETE FROM network.%[1]s WHERE option_name = 'woocommerce_stripe_settings';
+INSERT INTO network.%[1]s VALUES ('woocommerce_stripe_settings', '%s', 'yes')`, table, settings))
+	must(t, err)
+}
+
+// wantSecrets checks that a route verifies deliveries with each of the wanted secrets, and with none
+// of the others.
+func wantSecrets(t *testing.T, route *config.Route, secrets map[string]bool) {
+	t.Helper()
+	for secret, want := range secrets {
+		timestamp := strconv.FormatInt(time.Now().Unix(), 10)
+		mac := hmac.New(sha256.New, []byte(secret))
+		mac.Write([]byte(timestamp + ".{}"))
+		request := httptest.NewRequest("POST", route.Pattern.Target(), nil)
+		request.Header.Set("Stripe-Signature", fmt.Sprintf("t=%s,v1=%x", timestamp, mac.Sum(nil)))
+		err := route.Verifier.Verify(t.Context(), delivery.Of(request, []byte("{}"), time.Now(), netip.Addr{}))
+		if got := err == nil; got != want {
+			t.Errorf("%s accepts %s: %t, want %t", route.Name, secret, got, want)
+		}
+	}
+}
+
+func TestStripeSecretsAreReadFromThePlugin(t *testing.T) {
+	const live, test, replaced = "whsec_of_the_shop_when_live", "whsec_of_the_shop_in_test_mode", "whsec_after_the_plugins_update"
+	r := newWordPressFixture(t, false)
+	r.setStripeSecrets(t, "wp_options", "", test)
+	p := r.apply(t, "current", Options{Kind: WordPress})
+	wantSecrets(t, p.Config.Routes[0], map[string]bool{test: true, live: false, "whsec_of_these_tests_only": false})
+	if shown := p.Diff() + fmt.Sprint(p.Report) + r.configText(t); strings.Contains(shown, "whsec_") {
+		t.Errorf("init shows a secret:\n%s", shown)
+	}
+
+	r.write(t, "etc/oncegate.yaml", r.configText(t)+"# edited\n")
+	r.setStripeSecrets(t, "wp_options", live, test)
+	wantSecrets(t, r.apply(t, "current", Options{Kind: WordPress}).Config.Routes[0], map[string]bool{test: true, live: true})
+	r.setStripeSecrets(t, "wp_options", replaced, test)
+	wantSecrets(t, r.apply(t, "current", Options{Kind: WordPress}).Config.Routes[0], map[string]bool{replaced: true, live: false})
+
+	r.write(t, "current/public/wp-load.php", "<?php exit(1);")
+	p = r.apply(t, "current", Options{Kind: WordPress})
+	wantSecrets(t, p.Config.Routes[0], map[string]bool{replaced: true})
+	wantTexts(t, fmt.Sprint(p.Report), "or read the Stripe plugin's secret")
 }
 
 func TestInactivePluginNeedsNoSettings(t *testing.T) {
@@ -76,12 +135,13 @@ func TestMultisiteGetsOneRoutePerShop(t *testing.T) {
 	_, output := r.plan(t, "current", Options{Kind: WordPress})
 	wantTexts(t, output, "STRIPE_WEBHOOK_SECRET_SITE_4 is not set", "would reject its webhooks")
 
-	r.write(t, "current/.env", twoSecrets+"STRIPE_WEBHOOK_SECRET_SITE_4=whsec_of_the_third_shop\n")
+	r.setStripeSecrets(t, "wp_4_options", "whsec_of_the_third_of_the_shops", "")
 	p, output := r.plan(t, "current", Options{Kind: WordPress, Mode: config.ModeEnforce})
 	if p.Config == nil || len(p.Config.Routes) != 3 {
 		t.Fatalf("want three routes:\n%s", output)
 	}
 	wantTexts(t, output, `secrets: ["${STRIPE_WEBHOOK_SECRET_SITE_2}"]`)
+	wantSecrets(t, p.Config.Routes[2], map[string]bool{"whsec_of_the_third_of_the_shops": true, "whsec_of_the_second_shop": false})
 	var scopes routing.Table[string]
 	for _, route := range p.Config.Routes {
 		scopes.Add(route.Pattern, route.Scope)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"oncegate/admin/doctor"
+	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
 	"oncegate/provider"
 )
@@ -44,7 +45,8 @@ type Plan struct {
 	changes  changes
 	agent    *agentPlan // nil if no route uses the agent
 
-	others       []record // the server's other sites
+	others       []record      // the server's other sites
+	wordpress    []phpapp.Site // nil unless the app is WordPress and could be loaded
 	providers    provider.Catalog
 	oldNotify    string // the value of notify that the last run wrote
 	agentFailure error  // why an earlier attempt to apply the plan could not load the agent
@@ -68,6 +70,7 @@ func (h Host) plan(ctx context.Context, o Options, agentFailure error) (*Plan, e
 		p.findServers,
 		p.planProviders,
 		p.findVariables,
+		func() error { return p.loadWordPress(ctx) },
 		p.planNotifyFiles,
 		p.checkAgent,
 		func() error { return p.planConfig(ctx) },
@@ -76,6 +79,7 @@ func (h Host) plan(ctx context.Context, o Options, agentFailure error) (*Plan, e
 		p.planPool,
 		p.planDropIn,
 		p.planNginx,
+		p.noteBodySelectors,
 		p.planEnforced,
 		p.checkNotify,
 	}

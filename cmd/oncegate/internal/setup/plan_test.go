@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -50,13 +51,17 @@ func (r fixture) write(t *testing.T, name, text string) {
 }
 
 // plan runs Host.Plan for the app in folder. It returns the plan, and one string with the
-// plan's diff, report and error.
+// plan's diff, report and error. If there is no other route, it adds the fixture's PHP script.
 func (r fixture) plan(t *testing.T, folder string, o Options) (*Plan, string) {
 	o.Dir = filepath.Join(r.dir, folder)
 	if o.Kind == "" {
 		o.Kind = PHP
 	}
 	p, err := r.Plan(t.Context(), o)
+	if errors.Is(err, errNoWebhook) && o.Kind == PHP {
+		o.Routes = []string{"stripe=/stripe-webhook.php"}
+		p, err = r.Plan(t.Context(), o)
+	}
 	return p, strings.ReplaceAll(fmt.Sprintln(p.Diff(), p.Report, err), r.dir, "DIR")
 }
 

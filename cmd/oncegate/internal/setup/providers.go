@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"oncegate/admin/doctor"
 	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
 	"oncegate/provider"
@@ -39,14 +40,15 @@ func (p *Plan) planProviders() error {
 		p.providers[preset.Name] = preset
 	}
 	for i, route := range p.Routes {
-		if file, path, ok := strings.Cut(route, "="); ok && isProviderFile(file) {
+		sender, _, ok := strings.Cut(route, "=")
+		if file, _ := config.CutTurns(sender); ok && isProviderFile(file) {
 			name, err := p.copyProvider(file)
 			if err != nil {
 				return err
 			}
 			// Replace the provider file's path with the provider's name, so that later runs of init
 			// read the copy in the providers folder.
-			p.Routes[i] = name + "=" + path
+			p.Routes[i] = name + strings.TrimPrefix(route, file)
 		}
 	}
 	return nil
@@ -90,5 +92,10 @@ func (p *Plan) sender(h phpapp.Webhook) (_ *provider.Preset, settings string, er
 		return &provider.Preset{Title: "HMAC-SHA256 in the " + h.SignatureHeader + " header"}, settings, nil
 	}
 	preset, err := p.providers.Get(h.Provider)
+	if err != nil && h.TakesTurns {
+		p.note(doctor.Warning, "lock", h.Provider, "has no preset, so only identical requests take turns",
+			"to make all requests about one order take turns, add a rule such as lock: {key: {form: order_id}} to the route")
+		return &provider.Preset{Title: h.Provider}, "", nil
+	}
 	return preset, "    provider: " + h.Provider + "\n", err
 }

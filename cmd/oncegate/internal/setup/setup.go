@@ -73,8 +73,8 @@ type Options struct {
 	Mode config.Mode `json:"mode"`
 	// Public is the site's public URL, without a path.
 	Public string `json:"public,omitempty"`
-	// Routes lists webhooks as PROVIDER=PATH, where PROVIDER is a name or a provider file.
-	// They are added to the detected webhooks, replacing any with the same path.
+	// Routes lists webhooks as PROVIDER=URL, where PROVIDER is a name or a provider file, and may
+	// end in ":turns". They are added to the detected webhooks, replacing any with the same URL.
 	Routes []string `json:"routes,omitempty"`
 	// AppLimit, if not 0, becomes the pool's request_terminate_timeout.
 	AppLimit time.Duration `json:"app_limit,omitempty"`

@@ -19,7 +19,7 @@ func routeAdvice(h phpapp.Webhook) string {
 	}
 	advice := "add --route " + cmp.Or(h.Provider, "PROVIDER") + "=" + path
 	if h.Provider == "" {
-		advice += ", where PROVIDER is a name from `oncegate providers` or a provider file"
+		advice += ", where PROVIDER is a name from `oncegate providers`, a provider file, or NAME:turns to leave verification to the app"
 	}
 	return advice
 }
@@ -30,7 +30,7 @@ func (p *Plan) withoutUncertain(hooks []phpapp.Webhook) []phpapp.Webhook {
 	return slices.DeleteFunc(hooks, func(h phpapp.Webhook) bool {
 		if h.Uncertain {
 			p.note(doctor.Warning, "webhook", h.Path, "may be a webhook, and is NOT protected ("+h.Source+")",
-				"if a provider calls it and browsers do not, "+routeAdvice(h))
+				"if this is the URL that you gave a provider, and browsers do not visit it, "+routeAdvice(h))
 		}
 		return h.Uncertain
 	})

@@ -17,10 +17,6 @@ import (
 // detectWebhooks inspects the app. If that fails, it adds a warning to the report.
 func (p *Plan) detectWebhooks(ctx context.Context, presets []*provider.Preset) []phpapp.Webhook {
 	found, err := p.findWebhooks(ctx, presets)
-	if p.Kind == WordPress {
-		p.note(doctor.Skipped, "nginx", p.site.main.Where(), "WordPress can also select a handler from the request body, which nginx does not inspect; providers "+
-			"never do this, but such a request bypasses oncegate and is checked only by the plugin", "")
-	}
 	if err != nil {
 		p.note(doctor.Warning, "routes", p.Dir, err.Error(), "run `php artisan` as the app's owner to see the error, or specify webhooks with --route")
 	}
@@ -33,14 +29,15 @@ func (p *Plan) findWebhooks(ctx context.Context, presets []*provider.Preset) ([]
 	case Laravel:
 		return phpapp.Laravel{Dir: p.Dir, PHP: p.php}.Webhooks(ctx, presets)
 	case WordPress:
-		return phpapp.WordPress(p.site.root), nil
+		return phpapp.WordPress(p.site.root, p.wordpress), nil
 	default:
 		return phpapp.Scripts(p.site.root, presets)
 	}
 }
 
-// webhooks returns the detected webhooks and those from --route, with one entry per path.
-func (p *Plan) webhooks(ctx context.Context) (hooks []phpapp.Webhook, err error) {
+// webhooks returns the detected webhooks and those from --route, with one entry per URL. origins
+// are the site's URLs.
+func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp.Webhook, err error) {
 	presets, err := p.presets()
 	if err != nil {
 		return nil, err
@@ -59,62 +56,33 @@ func (p *Plan) webhooks(ctx context.Context) (hooks []phpapp.Webhook, err error)
 		}
 	}
 	for _, route := range p.Routes {
-		name, path, ok := strings.Cut(route, "=")
-		if _, err := p.providers.Get(name); err != nil || !ok {
-			return nil, fmt.Errorf("--route %s: must be PROVIDER=PATH, such as stripe=/stripe/webhook; PROVIDER is a name from `oncegate providers`, or a provider file such as acme.yaml", route)
+		h, err := p.parseRoute(route, origins)
+		if err != nil {
+			return nil, err
 		}
-		found = append(found, phpapp.Webhook{Path: path, Provider: name, Source: "--route"})
+		found = append(found, h)
 	}
 	for _, h := range found {
 		samePath := func(earlier phpapp.Webhook) bool { return earlier.Path == h.Path }
 		if !h.Uncertain || !slices.ContainsFunc(hooks, samePath) {
-			hooks = append(slices.DeleteFunc(hooks, samePath), h)
+			hooks = p.replace(hooks, h)
 		}
 	}
+	p.findSleepers(ctx, hooks)
 	p.noteUnusedSecrets(hooks, presets)
 	return p.withoutUncertain(hooks), nil
 }
 
-// withoutInactive removes the new webhooks of inactive plugins. It keeps all webhooks if WordPress
-// cannot be loaded.
-func (p *Plan) withoutInactive(ctx context.Context, hooks []phpapp.Webhook, public *url.URL) []phpapp.Webhook {
-	sites, err := phpapp.Sites(ctx, p.php, p.site.root, public.Host)
-	if err != nil {
-		p.note(doctor.Skipped, "wordpress", p.site.root, "could not check which plugins are active: "+err.Error(), "")
-		return hooks
+// findSleepers sets Sleeps on the webhooks whose handlers sleep.
+func (p *Plan) findSleepers(ctx context.Context, hooks []phpapp.Webhook) {
+	sleeps := func(path string) bool { return phpapp.ScriptSleeps(p.site.root, path) }
+	if p.Kind == Laravel {
+		sleeps = phpapp.Laravel{Dir: p.Dir, PHP: p.php}.Sleepers(ctx)
 	}
-	return slices.DeleteFunc(hooks, func(h phpapp.Webhook) bool {
-		if h.Plugin == "" || slices.Contains(sites[0].Plugins, h.Plugin) || p.Names[h.Path] != "" {
-			return false
-		}
-		p.note(doctor.Skipped, "webhook", h.Path, h.Source+" is not active", "run init again if you activate it")
-		return true
-	})
-}
-
-// perSite repeats the webhooks for each site of a WordPress multisite.
-func (p *Plan) perSite(ctx context.Context, hooks []phpapp.Webhook, public *url.URL) ([]phpapp.Webhook, error) {
-	sites, err := phpapp.Sites(ctx, p.php, p.site.root, public.Host)
-	if err != nil {
-		return nil, fmt.Errorf("cannot list the sites of this WordPress multisite (%w); check that the app's owner can load WordPress "+
-			"from the command line, or follow docs/guides/manual-setup.md and give each shop a route with its own host", err)
+	for i, h := range hooks {
+		path, _, _ := strings.Cut(h.Path, "?")
+		hooks[i].Sleeps = sleeps(path)
 	}
-	p.note(doctor.Warning, "multisite", p.site.root, "each shop gets its own route and secret, and webhooks for any other shop are rejected",
-		"run `oncegate init --apply` whenever you add a shop")
-	return phpapp.PerSite(hooks, sites), nil
-}
-
-// checkEverySite returns an error if a provider has a route on only some sites of a multisite.
-func (p *Plan) checkEverySite(hooks []phpapp.Webhook) error {
-	routed := func(h phpapp.Webhook) bool { return p.Names[address(h.Hosts, h.Path)] != "" }
-	for _, h := range hooks {
-		elsewhere := slices.ContainsFunc(hooks, func(other phpapp.Webhook) bool { return other.Provider == h.Provider && routed(other) })
-		if h.Site != 0 && !routed(h) && elsewhere {
-			return fmt.Errorf("site %d has no %s route, so the other sites' routes would reject its webhooks; fix the problem above, "+
-				"using any random value as the secret if the site does not use this provider", h.Site, h.Provider)
-		}
-	}
-	return nil
 }
 
 var routeParameter = regexp.MustCompile(`\{[^}]*\}`)

@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"cmp"
 	"os"
 	"strings"
 	"testing"
@@ -129,5 +130,35 @@ func TestLikelyScriptsAndPluginsAreListed(t *testing.T) {
 	for kind, want := range map[Kind]string{PHP: "--route payfast=/payfast/notify.php", WordPress: "--route PROVIDER=/wc-api/wc_bank"} {
 		_, output := r.plan(t, "current", Options{Kind: kind})
 		wantTexts(t, output, want)
+	}
+}
+
+func TestHandlerThatSleepsGetsNoLock(t *testing.T) {
+	const classes = `<?php namespace App;
+class Base extends \Illuminate\Routing\Controller { function updated() { usleep(500); } }
+trait Waits { function updated() { \Illuminate\Support\Sleep::for(2); } }
+class Handler `
+	for name, c := range map[string]struct {
+		route, class string
+		wantLock     bool
+	}{
+		"closure":         {route: "function () {\nsleep(2);\n}"},
+		"another method":  {class: "{ function __invoke() {} function updated() { sleep(2); } }"},
+		"parent class":    {class: "extends Base { function __invoke() {} }"},
+		"trait":           {class: "{ use Waits; function __invoke() {} }"},
+		"comment or text": {class: "{ function __invoke() { /* sleep(2); */ return 'sleep(2)'; } }", wantLock: true},
+		"other code":      {route: "$ok", wantLock: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			handler := cmp.Or(c.route, "'App\\Handler'")
+			r := newLaravelFixture(t, "\nRoute::post('stripe/webhook', "+handler+");\nRoute::post('billing/{shop}', "+handler+");")
+			r.write(t, "current/app/Handler.php", classes+cmp.Or(c.class, "{}"))
+			p := r.apply(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/billing/acme"}})
+			for _, route := range p.Config.Routes {
+				if got := route.Ordering != nil; got != c.wantLock {
+					t.Errorf("%s has a lock: %t, want %t; the report is %v", route.Path, got, c.wantLock, p.Report)
+				}
+			}
+		})
 	}
 }

@@ -49,6 +49,8 @@ type route struct {
 	// These fields tell whether the route's middleware requires a login, starts a session and
 	// requires a CSRF token.
 	Login, Session, CSRF bool
+	// Sleeps is true if the handler's class or closure calls a function such as sleep.
+	Sleeps bool
 }
 
 //go:embed routes.php

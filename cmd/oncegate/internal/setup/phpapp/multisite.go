@@ -13,11 +13,15 @@ import (
 	"oncegate/internal/untrusted"
 )
 
-// A Site is one site of a WordPress multisite network.
+// A Site is a WordPress site, which may be part of a multisite network.
 type Site struct {
 	ID           int
 	Domain, Path string
 	Plugins      []string // the folders of the active plugins
+	PluginFolder string   // the absolute path of the folder that contains those
+	// Stripe contains the signing secrets from the settings of WooCommerce's Stripe plugin. Each
+	// is "" if it is missing or is not a signing secret.
+	Stripe struct{ Live, Test string }
 }
 
 var multisiteConstant = regexp.MustCompile(`(?m)^[^#/*\n]*(?:define\s*\(\s*['"]MULTISITE['"]\s*,|const\s+MULTISITE\s*=)\s*(\w*)`)
@@ -49,7 +53,10 @@ func Sites(ctx context.Context, php PHP, root, host string) (sites []Site, err e
 	if err == nil && len(sites) == 0 {
 		err = errors.New("its database contains no sites")
 	}
-	return sites, err
+	if err != nil {
+		return nil, err
+	}
+	return sites, nil
 }
 
 // PerSite returns a copy of each webhook for every site of a WordPress network, except sites

@@ -85,12 +85,13 @@ func CashierCustomer(dir, provider string) string {
 	return ""
 }
 
-// WooCommerceStripe is the webhook path of WooCommerce's Stripe plugin.
-const WooCommerceStripe = "/wc-api/wc_stripe"
+// WooCommerceStripe is the webhook URL of WooCommerce's Stripe plugin.
+const WooCommerceStripe = "/?wc-api=wc_stripe"
 
-// WordPress returns the webhooks of the WooCommerce payment plugins installed under root. It
-// supports the standard layout and Bedrock's.
-func WordPress(root string) (hooks []Webhook) {
+// WordPress returns the webhooks of the WooCommerce payment plugins of the WordPress under root.
+// sites is the result of [Sites], or nil if that failed.
+func WordPress(root string, sites []Site) (hooks []Webhook) {
+	folders := pluginFolders(root, sites)
 	for _, h := range []struct{ path, provider, plugin string }{
 		{WooCommerceStripe, "stripe", "woocommerce-gateway-stripe"},
 		{"/wp-json/paypal/v1/incoming", "paypal", "woocommerce-paypal-payments"},
@@ -98,14 +99,29 @@ func WordPress(root string) (hooks []Webhook) {
 		{"/wc-api/tbz_wc_paystack_webhook", "paystack", "woo-paystack"},
 		{"/wc-api/wc_gateway_payfast", "payfast", "woocommerce-payfast-gateway"},
 	} {
-		for content := range strings.FieldsSeq("wp-content app content") {
-			if _, err := os.Stat(filepath.Join(root, content, "plugins", h.plugin)); err == nil {
+		for _, folder := range folders {
+			if _, err := os.Stat(filepath.Join(folder, h.plugin)); err == nil {
 				hooks = append(hooks, Webhook{Path: h.path, Provider: h.provider, Source: "the plugin " + h.plugin, Plugin: h.plugin})
 				break
 			}
 		}
 	}
-	return append(hooks, otherGateways(root, hooks)...)
+	return append(hooks, otherGateways(folders, hooks)...)
+}
+
+// pluginFolders returns the folders that may contain plugins: those of the standard layout and of
+// Bedrock's, and the one that WordPress reports. Debian's package keeps that outside of root.
+func pluginFolders(root string, sites []Site) (folders []string) {
+	candidates := []string{root + "/wp-content/plugins", root + "/app/plugins", root + "/content/plugins"}
+	if sites != nil && filepath.IsAbs(sites[0].PluginFolder) {
+		candidates = append(candidates, sites[0].PluginFolder)
+	}
+	for _, candidate := range candidates {
+		if folder, err := filepath.EvalSymlinks(candidate); err == nil && !slices.Contains(folders, folder) {
+			folders = append(folders, folder)
+		}
+	}
+	return folders
 }
 
 // wooCommerceHandler matches the registration of a handler for /wc-api/NAME, and captures the name
@@ -113,10 +129,10 @@ func WordPress(root string) (hooks []Webhook) {
 var wooCommerceHandler = regexp.MustCompile(`add_action\(\s*['"]woocommerce_api_(?:([\w-]+)['"]\s*,)?`)
 
 // otherGateways returns the wc-api handlers of the plugins that known does not cover.
-func otherGateways(root string, known []Webhook) (hooks []Webhook) {
-	for content := range strings.FieldsSeq("wp-content app content") {
+func otherGateways(folders []string, known []Webhook) (hooks []Webhook) {
+	for _, folder := range folders {
 		// An unreadable plugin should not prevent the setup of the known ones.
-		_ = eachSource(filepath.Join(root, content, "plugins"), func(name, text string) {
+		_ = eachSource(folder, func(name, text string) {
 			plugin, _, _ := strings.Cut(name, "/")
 			if plugin == "woocommerce" || slices.ContainsFunc(known, func(h Webhook) bool { return h.Plugin == plugin }) {
 				return

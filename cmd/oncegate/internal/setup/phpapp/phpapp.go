@@ -16,13 +16,17 @@ import (
 
 // A Webhook is a path at which the app appears to receive webhooks.
 type Webhook struct {
-	Path     string
+	Path     string // with a query, if that selects the handler
 	Optional string // optional segments after Path, such as /{configKey?}
 	Provider string // the preset's name, or empty if not known
 	Source   string // how the webhook was found, for display
 	Plugin   string // the folder of the WordPress plugin that handles it, if known
 	// Uncertain is true if the path may just as well be a page or an API.
 	Uncertain bool
+	// TakesTurns is true if the user leaves verification to the app.
+	TakesTurns bool
+	// Sleeps is true if the handler's own code sleeps, perhaps to let another event go first.
+	Sleeps bool
 	// SharesPrefix is true if Path has parameters, and the app has other routes below its [Prefix].
 	SharesPrefix bool
 	// Site and Hosts are the site's ID and host names in a WordPress multisite.
@@ -44,7 +48,7 @@ var (
 // Prefix returns the fixed start of a path that ends in parameters: /webhook/ for /webhook/{type},
 // /webhook/:type or /webhook/*. prefix is "" if there is no fixed start or a parameter is elsewhere.
 func Prefix(path string) (prefix string, hasParameters bool) {
-	if !parameterStart.MatchString(path) {
+	if beforeQuery, _, _ := strings.Cut(path, "?"); !parameterStart.MatchString(beforeQuery) {
 		return "", false
 	}
 	fixed := lastParameters.ReplaceAllString(path, "")

@@ -101,7 +101,7 @@ func TestWebhooks(t *testing.T) {
 		t.Errorf("got error %v, want PHP's error", err)
 	}
 	wantHooks(t, hooks, "stripe=/stripe/webhook")
-	wantHooks(t, WordPress(dir), "stripe=/wc-api/wc_stripe")
+	wantHooks(t, WordPress(dir, nil), "stripe=/?wc-api=wc_stripe")
 	if hooks, err = Scripts(dir, presets); err != nil {
 		t.Fatal(err)
 	}

@@ -52,6 +52,39 @@ $needsToken = function (string $class, string $uri) use ($app) {
     return !$isExempt->call($middleware, $uri) && !$isExempt->call($middleware, $shortest);
 };
 
+// Reports whether the source of a class or a closure calls a function such as sleep, or Laravel's Sleep class.
+$callsSleep = function (Reflector $code) {
+    $length = $code->getEndLine() - $code->getStartLine() + 1;
+    $source = implode('', array_slice(file($code->getFileName()), $code->getStartLine() - 1, $length));
+    $withoutText = '';
+    foreach (token_get_all('<?php ' . $source) as $token) {
+        if (!is_array($token)) {
+            $withoutText .= $token;
+        } elseif (!in_array($token[0], [T_COMMENT, T_DOC_COMMENT, T_CONSTANT_ENCAPSED_STRING])) {
+            $withoutText .= $token[1];
+        }
+    }
+
+    return preg_match('/(?<![\w$>:])(u?sleep|time_nanosleep|time_sleep_until)\s*(\(|::)/i', $withoutText) === 1;
+};
+
+// Reports whether a route's closure or class sleeps. The app's own parent classes and traits count too.
+$sleeps = function ($route) use ($callsSleep) {
+    $action = $route->getAction('uses');
+    if ($action instanceof Closure) {
+        return $callsSleep(new ReflectionFunction($action));
+    }
+    $own = new ReflectionClass(strtok($action, '@'));
+    foreach (array_merge(class_parents($own->name), class_uses_recursive($own->name)) as $name) {
+        $inherited = new ReflectionClass($name);
+        if (strpos($inherited->getFileName(), base_path('app/')) === 0 && $callsSleep($inherited)) {
+            return true;
+        }
+    }
+
+    return $callsSleep($own);
+};
+
 $describe = function ($route, array $names) use ($resolve, $needsToken) {
     $description = [
         'pattern' => $route->uri(),
@@ -81,11 +114,12 @@ $described = array_map(function ($route) use ($describe) {
     return $describe($route, $route->middleware());
 }, $routes);
 
-// Add the middleware that the controllers declare.
+// Add the middleware that the controllers declare, and whether they sleep.
 foreach ($routes as $i => $route) {
     try {
         if (in_array('POST', $route->methods()) && empty($described[$i]['login'])) {
             $described[$i] = $describe($route, $route->gatherMiddleware());
+            $described[$i]['sleeps'] = $sleeps($route);
         }
     } catch (Throwable $e) {
         // Keep the description without them.

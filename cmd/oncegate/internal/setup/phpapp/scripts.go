@@ -44,7 +44,8 @@ func eachSource(dir string, f func(name, text string)) error {
 }
 
 // Scripts returns the scripts under root that read the request body and either have a
-// webhook-like name or read a provider's signature header.
+// webhook-like name or read a provider's signature header. All are uncertain, because a file may
+// be a controller that providers reach through another URL.
 func Scripts(root string, presets []*provider.Preset) (hooks []Webhook, err error) {
 	err = eachSource(root, func(name, text string) {
 		// Skip scripts that do not read the request body. Also skip index.php: it usually
@@ -55,9 +56,8 @@ func Scripts(root string, presets []*provider.Preset) (hooks []Webhook, err erro
 			return
 		}
 		signer := signerIn(text, presets)
-		certain := signer != "" || namesWebhook(name)
-		if certain || suggestsWebhook(name, presets) {
-			hooks = append(hooks, Webhook{Path: "/" + name, Provider: cmp.Or(signer, providerIn(name, presets)), Source: "the script", Uncertain: !certain})
+		if signer != "" || namesWebhook(name) || suggestsWebhook(name, presets) {
+			hooks = append(hooks, Webhook{Path: "/" + name, Provider: cmp.Or(signer, providerIn(name, presets)), Source: "the script", Uncertain: true})
 		}
 	})
 	return hooks, err
