@@ -63,7 +63,7 @@ main() {
 		fetch_checked "oncegate_[^/ ]+_$arch.deb"
 		dpkg -i "$work/$file"
 		echo "Next, preview the setup with: oncegate init --laravel /path/to/your/app"
-		echo "Use --wordpress or --php for other PHP apps, or see /usr/share/doc/oncegate/docs/guides/other-apps.md"
+		echo "For other apps, see php-shops.md and other-apps.md in /usr/share/doc/oncegate/docs/guides"
 	else
 		fetch_checked "oncegate-$(uname -s | tr '[:upper:]' '[:lower:]')-$arch"
 		binary=$file

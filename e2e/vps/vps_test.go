@@ -32,6 +32,7 @@ func TestVPS(t *testing.T) {
 	t.Run("init", func(t *testing.T) { followInit(t, next) })
 	t.Run("hosts", func(t *testing.T) { tryHosts(t, next) })
 	t.Run("agent", func(t *testing.T) { tryAgent(t, next) })
+	t.Run("shops", func(t *testing.T) { followShopGuide(t, next) })
 	t.Run("other apps", func(t *testing.T) { followOtherApps(t, next) })
 }
 
