@@ -68,7 +68,7 @@ func describeServer(server directive) string {
 
 func hasRoute(c *config.Config, path string) bool {
 	return slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool {
-		return r.Path == path || r.Pattern.Prefix && strings.HasPrefix(path, r.Path)
+		return r.Path == path || r.Pattern.Matches([]string{"POST"}, path)
 	})
 }
 
@@ -142,16 +142,19 @@ func (p *Plan) webhookPaths(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.Kind == WordPress && p.wordpress == nil && p.Config.PublicURL != nil {
+		if p.wordpress, err = phpapp.Sites(ctx, p.php, p.site.root, p.Config.PublicURL.Host); err != nil {
+			return nil, err
+		}
+	}
 	hooks, err := p.findWebhooks(ctx, presets)
 	if err != nil {
 		return nil, err
 	}
-	if p.Kind == WordPress && p.Config.PublicURL != nil {
-		sites, err := phpapp.Sites(ctx, p.php, p.site.root, p.Config.PublicURL.Host)
-		if err != nil {
-			return nil, err
-		}
-		hooks = slices.DeleteFunc(hooks, func(h phpapp.Webhook) bool { return h.Plugin != "" && !slices.Contains(sites[0].Plugins, h.Plugin) })
+	if p.wordpress != nil {
+		hooks = slices.DeleteFunc(hooks, func(h phpapp.Webhook) bool {
+			return h.Plugin != "" && !slices.Contains(p.wordpress[0].Plugins, h.Plugin)
+		})
 	}
 	paths := []string{}
 	for _, h := range hooks {
