@@ -354,7 +354,7 @@ func (s *shopFixture) wantResend(t *testing.T, runs int) harness.Event {
 
 func (s *shopFixture) resendAndRetry(t *testing.T) {
 	e := s.wantResend(t, 0)
-	s.Run(t, "oncegate events retry --yes "+e.ID)
+	s.Run(t, "oncegate events retry "+e.ID+" --scope stripe --reason resend")
 	testenv.Eventually(t, "the event has run", func() bool { return s.recorded(t, e.ID) == 1 })
 }
 
