@@ -13,8 +13,9 @@ func TestAgent(t *testing.T) {
 			t.Parallel()
 			s := newSite(t)
 			s.startDatabases()
+			s.createSecrets()
 			s.migrate()
-			s.write("production/oncegate.yaml", `version: 1
+			s.write("oncegate.yaml", `version: 1
 upstream: `+upstream+`
 namespace: shop
 store: {migrate: never}
@@ -30,11 +31,11 @@ routes:
 		})
 	}
 	run("kustomize", overHTTP, func(s *site) {
-		s.writeOverlay("components: [../oncegate/deploy/k8s/sidecar, ../oncegate/deploy/k8s/agent]\npatches: [{path: mount.yaml}]\n")
+		s.writeOverlay([]string{"sidecar", "agent"}, "{path: mount.yaml}")
 		s.run("kubectl apply -k production")
 	})
 	run("chart", overFastCGI, func(s *site) {
-		s.run("helm install shop " + s.exampleChart() + " --set-file oncegate.config=production/oncegate.yaml --set oncegate.agent=true")
+		s.run("helm install shop " + s.exampleChart() + " --set-file oncegate.config=oncegate.yaml --set oncegate.agent=true")
 	})
 }
 
@@ -42,7 +43,7 @@ func (s *site) killHandlers() {
 	// Send every delivery to the same pod, because the handler crashes the first time that each pod
 	// sees an event.
 	oncegate := "kubectl exec " + s.pods()[0] + " -c oncegate -- oncegate "
-	s.await(oncegate+"doctor", "the agent is loaded and its table exists")
+	s.await(oncegate+"doctor --skip-public", "the agent is loaded and its table exists")
 	for route, want := range map[string]string{"atomic": "1", "control": "2"} {
 		send := oncegate + "send --route " + route + " --event evt_" + route
 		s.await(send, "replay")
@@ -52,7 +53,7 @@ func (s *site) killHandlers() {
 		}
 	}
 	s.await(oncegate+"events show evt_atomic", "attempt 2: done")
-	s.run(oncegate + "doctor")
+	s.run(oncegate + "doctor --skip-public")
 
 	s.await(oncegate+"send --route tracked --event evt_tracked || true", "held")
 	s.await(oncegate+"events show evt_tracked", "insert effects")

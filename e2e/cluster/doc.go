@@ -2,7 +2,7 @@
 //
 // Each test site is a Laravel app with two replicas and PostgreSQL, in its own namespace at
 // the "restricted" Pod Security level. The tests change the sites with kubectl and Helm while
-// they receive traffic, and compare the results with a site that has no sidecar.
+// they receive traffic through Traefik, and compare the results with a site that has no sidecar.
 //
 //	run         the entry point, which uses images.sh and node.sh
 //	node/       files for the node's root file system

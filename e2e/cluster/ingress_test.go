@@ -1,34 +1,30 @@
 package cluster
 
-import (
-	"fmt"
-	"strings"
-)
-
-// ingressURL is the address, in the pod "tools", of the nginx that replaces an ingress controller.
-const ingressURL = "http://127.0.0.1:8000"
+func (s *site) url() string { return "http://" + s.host }
 
 func (s *site) serviceAddress(name string) string {
 	return s.run("kubectl get service " + name + " -o jsonpath={.spec.clusterIP}")
 }
 
-// syncIngress configures nginx from the cluster's Ingress, as a controller that ends TLS would.
-func (s *site) syncIngress() {
+// checkPublic is the operator's check of the routing.
+const checkPublic = "outside oncegate doctor --only-public"
+
+// awaitRouting waits until Traefik sends the webhooks to the sidecar.
+func (s *site) awaitRouting() {
 	s.t.Helper()
-	conf := `listen 8000;
-		proxy_set_header Host shop.example;
-		proxy_set_header X-Forwarded-Proto https;
-		proxy_set_header X-Forwarded-For 203.0.113.7;
-		proxy_redirect off;
-	`
-	paths := s.run(`kubectl get ingress shop -o 'jsonpath={range .spec.rules[0].http.paths[*]}{.pathType} {.path} {.backend.service.name}{"\n"}{end}'`)
-	for line := range strings.Lines(paths) {
-		fields := strings.Fields(line)
-		modifier := map[string]string{"Exact": "="}[fields[0]]
-		conf += fmt.Sprintf("location %s %s { proxy_pass http://%s; }\n", modifier, fields[1], s.serviceAddress(fields[2]))
-	}
-	s.write("ingress.conf", "server {"+conf+"}")
-	s.run(`kubectl exec -i tools -- sh -ec 'busybox cat >/etc/nginx/conf.d/ingress.conf; nginx -e stderr -s reload' <ingress.conf`)
+	s.await(checkPublic, "\n0 errors")
+}
+
+// awaitNoRouting waits until Traefik sends the webhooks to the app.
+func (s *site) awaitNoRouting() {
+	s.t.Helper()
+	s.await(checkPublic, "not from oncegate")
+}
+
+// awaitSite waits until Traefik serves the app's pages.
+func (s *site) awaitSite() {
+	s.t.Helper()
+	s.await("kubectl exec tools -- load -url="+s.url()+" /visitor", "https://"+s.host+"/cart")
 }
 
 // pages describes what a visitor gets from a few pages: their statuses, redirects and links, and
@@ -42,7 +38,7 @@ func (s *site) pages() string {
 	if !s.wholeSite {
 		paths += " /peer"
 	}
-	return s.run("kubectl exec tools -- load -url=" + ingressURL + " " + paths)
+	return s.run("kubectl exec tools -- load -url=" + s.url() + " " + paths)
 }
 
 func (s *site) wantPages(when, want string) {

@@ -15,7 +15,7 @@ const (
 	routed
 )
 
-// An installer applies a site's manifests, with the configuration in production/oncegate.yaml.
+// An installer applies a site's manifests, with the configuration in oncegate.yaml.
 type installer func(*site, stage)
 
 func kustomize(component string) installer {
@@ -24,21 +24,29 @@ func kustomize(component string) installer {
 			s.run("kubectl apply -k shop")
 			return
 		}
-		overlay := "components: [../oncegate/deploy/k8s/" + component + "]\n"
+		components, patches := []string{component}, ""
 		switch {
-		case to == routed && s.wholeSite:
-			overlay = strings.Replace(overlay, "]", ", ../oncegate/deploy/k8s/whole-site]", 1)
+		case s.wholeSite && to == routed:
+			components = append(components, "whole-site")
+		case s.wholeSite:
+			components = append(components, "whole-site/pods")
 		case to == routed:
-			overlay += "patches: [{path: ingress.yaml, target: {kind: Ingress}}]\n"
+			components = append(components, "webhooks/service", "webhooks/ingress")
+			patches = "{path: ingress.yaml, target: {kind: Ingress}}"
+		default:
+			components = append(components, "webhooks/service")
 		}
-		s.writeOverlay(overlay)
+		s.writeOverlay(components, patches)
 		s.run("kubectl apply -k production")
 	}
 }
 
-func (s *site) writeOverlay(settings string) {
-	s.run("cp oncegate/deploy/k8s/examples/laravel/{webhooks/service,agent/mount}.yaml production")
-	s.write("production/kustomization.yaml", settings+`resources: [../shop, service.yaml]
+func (s *site) writeOverlay(components []string, patches string) {
+	const dir = "../oncegate/deploy/k8s/"
+	s.run("cp oncegate/deploy/k8s/examples/laravel/agent/mount.yaml oncegate.yaml production")
+	s.write("production/kustomization.yaml", `resources: [../shop]
+components: [`+dir+strings.Join(components, ", "+dir)+`]
+patches: [`+patches+`]
 configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
 images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]
 `)
@@ -52,8 +60,8 @@ func inject(s *site, to stage) {
 		s.write("chart/templates/shop.yaml", s.run("kubectl kustomize shop"))
 	} else {
 		s.run("[[ -e helm/plugins ]] || helm plugin install oncegate/deploy/helm/post-renderer")
-		command += fmt.Sprintf(" --post-renderer oncegate --post-renderer-args={inject,--config=$PWD/production/oncegate.yaml,"+
-			"--app-port=8080,--image=%s,--pods-only=%t,--whole-site=%t}", image, to == podsOnly, s.wholeSite)
+		command += fmt.Sprintf(" --post-renderer oncegate --post-renderer-args={inject,--config=$PWD/oncegate.yaml,"+
+			"--app-port=8080,--image=%s,--pods-only=%t,--pods-ready=%t,--whole-site=%t}", image, to == podsOnly, to == routed, s.wholeSite)
 	}
 	s.run(command)
 }
@@ -83,7 +91,7 @@ func libraryChart(s *site, to stage) {
 		inject(s, absent)
 		return
 	}
-	command := "helm upgrade shop " + s.exampleChart() + " --set-file oncegate.config=production/oncegate.yaml"
+	command := "helm upgrade shop " + s.exampleChart() + " --set-file oncegate.config=oncegate.yaml"
 	if to == podsOnly {
 		command += " --set oncegate.traffic=none,oncegate.migrationSecret=oncegate-migrate"
 	} else if s.wholeSite {

@@ -19,9 +19,9 @@ unpack_debian_packages() {
 }
 
 install_kubernetes() {
-	[[ -x $packages/conda/bin/kubelet ]] && return
+	[[ -x $packages/conda/bin/traefik ]] && return
 	micromamba create --quiet --yes --prefix "$packages/conda" --channel conda-forge \
-		kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd kubernetes-helm
+		kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd kubernetes-helm traefik=3.7.1
 }
 
 # host_state prints the settings that a privileged node would change.
@@ -48,7 +48,7 @@ create_node_files() {
 	local root=$work/node token
 	mkdir -p "$root"/{host,proc,sys,dev,run,tmp,var/{lib,log},images}
 	cp -R node/. "$packages"/debian/{bin,usr} "$root"
-	cp -L "$packages"/conda/bin/{etcd,kubelet,kube-{apiserver,controller-manager,scheduler,proxy}} \
+	cp -L "$packages"/conda/bin/{etcd,traefik,kubelet,kube-{apiserver,controller-manager,scheduler,proxy}} \
 		/bin/{mount,umount,socat} "$root/usr/bin"
 	cp "$work"/images/*.tar "$root/images"
 	copy_libraries "$root" "$root"/usr/bin/* "$root"/usr/sbin/{runc,xtables-legacy-multi} "$root/usr/lib/cni/bridge" /bin/awk
@@ -91,6 +91,20 @@ start_node() {
 	echo "starting the cluster; its log is $packages/node.log"
 	timeout 10m sh -c "until kubectl get node/localhost serviceaccount/default >/dev/null 2>&1; do kill -0 $node_pid || exit; sleep 3; done"
 	kubectl wait --for=condition=Ready --timeout=5m node/localhost
+	CLUSTER_NODE_PID=$(pgrep --parent "$node_pid")
+	export CLUSTER_NODE_PID
+}
+
+# start_traefik installs the Gateway API, and runs the ingress controller beside the kubelet.
+start_traefik() {
+	local module
+	module=$("${GO:-go}" mod download -json sigs.k8s.io/gateway-api@v1.5.1 | sed -nE 's/.*"Dir": "(.*)",/\1/p')
+	kubectl apply --server-side -f "$module/config/crd/standard" >/dev/null
+	kubectl wait --for=condition=Established --timeout=5m crd --all >/dev/null
+	kubectl apply -f gateway.yaml
+	env -i PATH=/usr/bin KUBECONFIG=/etc/kubeconfig nsenter --target "$CLUSTER_NODE_PID" --all \
+		traefik --configFile /etc/traefik.yaml >"$packages/traefik.log" 2>&1 &
+	kubectl wait --for=condition=Programmed --timeout=5m gateway/public
 }
 
 # stop_node fails if the cluster changed the host.

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"flag"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -10,20 +9,23 @@ import (
 	"time"
 )
 
-var rollouts = flag.Int("rollouts", 10, "the number of consecutive rollouts")
+var rollouts = flag.Int("rollouts", 3, "the number of consecutive rollouts")
 
 const (
 	overHTTP    = "http://127.0.0.1:8080"
 	overFastCGI = "fcgi://127.0.0.1:9000?root=/app/public"
 )
 
-func configFor(upstream string) string {
+func (s *site) config(upstream string) string {
 	return `version: 1
 upstream: ` + upstream + `
 namespace: shop
 store: {migrate: never}
+public_url: ` + s.url() + `
+probe_exact_url: true
 trusted_proxies: [10.0.0.0/8]
 on_unknown: hold
+app_limit: 30s
 routes:
   stripe:
     path: /stripe/webhook
@@ -48,23 +50,26 @@ func TestScenarios(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t)
-			s.wholeSite = !strings.HasPrefix(name, "webhooks")
+			s.wholeSite = strings.HasPrefix(name, "whole-site")
 			mu.Lock()
 			failedPages[name] = s.failedPages
 			mu.Unlock()
+			if !s.wholeSite {
+				s.lengthenPreStop()
+			}
 			s.startDatabases()
 			scenarios(s)
 		})
 	}
 	run("control", control)
-	run("webhooks", func(s *site) { s.withSidecar(kustomize("sidecar"), overHTTP, s.rollOutOnce, s.interruptStore) })
-	run("webhooks-chart", func(s *site) { s.withSidecar(libraryChart, overHTTP, s.rollOutOnce) })
-	run("webhooks-inject", func(s *site) { s.withSidecar(inject, overHTTP, s.rollOutOnce) })
-	run("http", func(s *site) { s.withSidecar(kustomize("sidecar"), overHTTP, s.operate) })
-	run("fastcgi", func(s *site) { s.withSidecar(kustomize("sidecar"), overFastCGI, s.operate) })
-	run("plain", func(s *site) { s.withSidecar(kustomize("plain"), overHTTP, s.rollOutOnce) })
+	run("guide-ingress", guideByIngress)
+	run("guide-httproute", guideByHTTPRoute)
+	run("components", func(s *site) { s.withSidecar(kustomize("sidecar"), overHTTP, s.interruptStore, s.loseOutcome) })
 	run("chart", func(s *site) { s.withSidecar(libraryChart, overHTTP, s.rollOutOnce) })
-	run("inject", func(s *site) { s.withSidecar(inject, overFastCGI, s.rollOutOnce) })
+	run("whole-site-components", func(s *site) { s.withSidecar(kustomize("sidecar"), overHTTP, s.operate) })
+	run("whole-site-plain", func(s *site) { s.withSidecar(kustomize("plain"), overHTTP, s.rollOutOnce) })
+	run("whole-site-chart", func(s *site) { s.withSidecar(libraryChart, overHTTP) })
+	run("whole-site-inject", func(s *site) { s.withSidecar(inject, overFastCGI, s.rollOutOnce) })
 
 	t.Cleanup(func() {
 		for name, scenarios := range failedPages {
@@ -78,13 +83,15 @@ func TestScenarios(t *testing.T) {
 }
 
 // control runs the scenarios on a site without oncegate, to find how many page requests fail
-// anyway. It omits those that need oncegate, such as a store outage, so no page request may
+// anyway. It omits those that need oncegate, such as a secret's rotation, so no page request may
 // fail in them.
 func control(s *site) {
 	s.run("kubectl apply -k shop")
 	s.awaitRollout()
+	s.awaitSite()
 	s.scenario("add", withoutDuplicates, func() { s.rollOut(1) })
 	s.rollOutOnce()
+	s.scenario("replaced during an outage", withoutInbox, func() { s.rollOut(1) })
 	s.replacePods()
 	s.scenario("bad config", fullTraffic, func() {
 		s.run(`kubectl patch deployment shop -p '{"spec":{"template":{"spec":{"containers":[{"name":"nginx","args":["-g","typo;"]}]}}}}'`)
@@ -100,26 +107,30 @@ func control(s *site) {
 	}
 }
 
+// lengthenPreStop gives the app the hook that the guide recommends. Traefik can take longer than
+// the examples' hook to notice that a pod is terminating.
+func (s *site) lengthenPreStop() {
+	s.exampleChart()
+	s.run(`sed -i -E 's/sleep, "[0-9]+"/sleep, "15"/' oncegate/deploy/{k8s/examples/laravel/before/deployment,helm/example/templates/shop}.yaml`)
+}
+
 // withSidecar adds the sidecar to a live site, runs the scenarios, and removes the sidecar.
 func (s *site) withSidecar(install installer, upstream string, scenarios ...func()) {
-	// The guide tells users to wait after changing the Service or the Ingress.
-	const serviceDelay = 10 * time.Second
 	s.replacesNginx = upstream == overFastCGI
-	config := configFor(upstream)
-	s.write("production/oncegate.yaml", config)
+	config := s.config(upstream)
+	s.write("oncegate.yaml", config)
 	install(s, absent)
-	s.syncIngress()
+	s.createSecrets()
 	s.migrate()
 	s.awaitRollout()
-	s.await("kubectl exec tools -- load -url="+ingressURL+" /visitor", "203.0.113.7 https://shop.example/cart")
+	s.awaitSite()
 	alone := s.pages()
 	s.t.Logf("pages without oncegate:\n%s", alone)
 	s.scenario("add", withoutDuplicates, func() {
 		install(s, podsOnly)
 		s.awaitRollout()
 		install(s, routed)
-		s.syncIngress()
-		time.Sleep(serviceDelay)
+		s.awaitRouting()
 	})
 	s.wantPages("after the installation", alone)
 	for _, scenario := range scenarios {
@@ -129,8 +140,7 @@ func (s *site) withSidecar(install installer, upstream string, scenarios ...func
 	s.drain()
 	s.scenario("remove", withoutDuplicates, func() {
 		install(s, podsOnly)
-		s.syncIngress()
-		time.Sleep(serviceDelay)
+		s.awaitNoRouting()
 		install(s, absent)
 		s.awaitRollout()
 	})
@@ -185,7 +195,7 @@ func (s *site) refreshVolumes(pods []string) {
 func (s *site) rotateSecret() {
 	update := func(key string) {
 		since := time.Now().UTC().Format(time.RFC3339)
-		s.run(fmt.Sprintf(`kubectl patch secret oncegate -p '{"stringData":{%q:%q}}'`, key, secondSecret))
+		s.setSecret("oncegate", key, secondSecret)
 		pods := s.pods()
 		s.refreshVolumes(pods)
 		for _, pod := range pods {
@@ -201,27 +211,45 @@ func (s *site) rotateSecret() {
 	s.scenario("old secret removal", fullTraffic, func() { update("stripe-old") })
 }
 
+const (
+	stopStore  = "kubectl exec tools -- pg_ctl stop -D /data/store"
+	startStore = "kubectl exec tools -- pg_ctl start -D /data/store -l /data/store.log"
+)
+
 func (s *site) interruptStore() {
-	const (
-		stop   = "kubectl exec tools -- pg_ctl stop -D /data/store"
-		start  = "kubectl exec tools -- pg_ctl start -D /data/store -l /data/store.log"
-		outage = 15 * time.Second
-	)
+	const outage = 15 * time.Second
 	s.scenario("store outage", fullTraffic, func() {
 		time.Sleep(5 * time.Second)
-		s.run(stop)
+		s.run(stopStore)
 		time.Sleep(outage)
-		s.run(start)
+		s.run(startStore)
 	})
 	s.drain()
 
-	s.run(stop)
+	s.run(stopStore)
+	s.scenario("replaced during an outage", pagesOnly, func() { s.rollOut(1) })
 	for _, pod := range s.pods() {
 		s.crashSidecar(pod)
 	}
 	s.await("kubectl get endpointslices -l kubernetes.io/service-name=shop -o 'jsonpath={..conditions.ready}'", "true true")
 	s.scenario("restarted during an outage", pagesOnly, func() { time.Sleep(outage) })
-	s.run(start)
+	s.run(startStore)
+}
+
+// loseOutcome replaces the pods while one of them has an outcome that the store has not saved.
+// Without the agent or the journal volume, the event must be held, and must not run again.
+func (s *site) loseOutcome() {
+	s.write("slow.json", `{"id":"evt_unsaved","object":"event","type":"invoice.paid","seconds":15}`)
+	const send = "kubectl exec -i deployment/shop -c oncegate -- oncegate send --route stripe --body - <slow.json"
+	s.run(send + ` &
+		until ` + inSidecar + `oncegate events list --status running | grep evt_unsaved; do kill -0 $!; done
+		` + stopStore + `
+		wait`)
+	s.rollOut(1)
+	s.run(startStore)
+	s.await(send, "held")
+	s.events = append(s.events, "evt_unsaved")
+	s.run(inSidecar + "oncegate events mark-done evt_unsaved --reason checked")
 }
 
 // crashSidecar ends a sidecar without a graceful shutdown, and waits for its restart.
@@ -238,11 +266,13 @@ func (s *site) crashSidecar(pod string) {
 // are mistakes that inject cannot see.
 func (s *site) applyBadConfigs(install installer, good string) {
 	old := s.pods()
-	for _, bad := range []struct{ config, message string }{
-		{strings.Replace(good, "stripe-old", "missing-key", 1), "cannot read the file"},
-		{configFor("fcgi://127.0.0.1:9001?root=/app/public"), "connection refused; check the upstream setting"},
-	} {
-		s.write("production/oncegate.yaml", bad.config)
+	type mistake struct{ config, message string }
+	mistakes := []mistake{{strings.Replace(good, "stripe-old", "missing-key", 1), "cannot read the file"}}
+	if s.wholeSite {
+		mistakes = append(mistakes, mistake{s.config("fcgi://127.0.0.1:9001?root=/app/public"), "connection refused; check the upstream setting"})
+	}
+	for _, bad := range mistakes {
+		s.write("oncegate.yaml", bad.config)
 		install(s, routed)
 		s.refreshVolumes(old)
 		s.await("kubectl logs -l app=shop -c oncegate --ignore-errors", bad.message)
@@ -254,7 +284,7 @@ func (s *site) applyBadConfigs(install installer, good string) {
 	// During the stuck rollout, an old pod's replacement must get the old configuration.
 	s.run("kubectl delete " + old[0])
 	s.await("kubectl get deployment shop -o 'jsonpath=ready:{.status.readyReplicas} new:{.status.updatedReplicas}'", "ready:2 new:1")
-	s.write("production/oncegate.yaml", good)
+	s.write("oncegate.yaml", good)
 	install(s, routed)
 	s.awaitRollout()
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"crypto/rand"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -14,7 +13,8 @@ import (
 	"time"
 )
 
-var kubeContext = flag.String("context", "", "the kubeconfig context of the cluster to use")
+// nodePID is the ID of the first process in the node's namespaces.
+var nodePID = os.Getenv("CLUSTER_NODE_PID")
 
 const (
 	firstSecret  = "whsec_first_of_the_cluster_tests"
@@ -29,6 +29,8 @@ const (
 type site struct {
 	t              *testing.T
 	dir, namespace string
+	host           string         // replaces shop.example in all files, because the sites share one Traefik
+	tools          string         // the IP address of the pod "tools"
 	wholeSite      bool           // pages pass through the sidecar too
 	replacesNginx  bool           // the sidecar connects to PHP-FPM, so nginx's own pages are not served
 	secret         string         // signs the webhooks
@@ -40,8 +42,8 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	if *kubeContext == "" {
-		t.Fatal(`no cluster was named; run "make test-cluster"`)
+	if nodePID == "" {
+		t.Fatal(`no cluster is running; run "make test-cluster"`)
 	}
 	s := &site{t: t, dir: t.TempDir(), secret: firstSecret, failedPages: map[string][]string{}}
 	s.namespace = strings.ToLower("oncegate-" + filepath.Base(t.Name()) + "-" + rand.Text()[:4])
@@ -50,7 +52,17 @@ func newSite(t *testing.T) *site {
 			t.Fatal(err)
 		}
 	}
-	s.run("kubectl create namespace $NAMESPACE")
+	kubeconfig, err := os.ReadFile(os.Getenv("KUBECONFIG"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(s.dir+"/kubeconfig", kubeconfig, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.host = s.namespace + ".example"
+	s.run(`grep -rlF shop.example . | xargs sed -i "s/shop\.example/$HOST/g"
+		kubectl config set-context oncegate-test --namespace $NAMESPACE
+		kubectl create namespace $NAMESPACE`)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(s.try(`kubectl get pods; kubectl events --types=Warning | tail; kubectl logs tools --tail=10
@@ -63,17 +75,24 @@ func newSite(t *testing.T) *site {
 	return s
 }
 
-// startDatabases starts PostgreSQL and creates the Secrets. The sidecar's database user has
-// only the privileges that the documentation grants, so a migration must create the tables.
+// startDatabases starts PostgreSQL, and creates the app's Secret.
 func (s *site) startDatabases() {
 	s.t.Helper()
-	s.run(`kubectl apply -f tools.yaml
-		kubectl wait --for=condition=Ready --timeout=5m pod/tools
-		host=$(kubectl get pod tools -o jsonpath={.status.podIP})
-		kubectl create secret generic shop --from-literal=DB_{CONNECTION=pgsql,HOST=$host,DATABASE=postgres,USERNAME=postgres}
-		kubectl create secret generic oncegate-migrate --from-literal=store=postgres://postgres@$host:5433/postgres
-		kubectl create secret generic oncegate --from-literal=store=postgres://oncegate@$host:5433/postgres \
-			--from-literal={stripe,stripe-old}=` + firstSecret)
+	s.run("kubectl apply -f tools.yaml; kubectl wait --for=condition=Ready --timeout=5m pod/tools")
+	s.tools = s.run("kubectl get pod tools -o jsonpath={.status.podIP}")
+	s.run("kubectl create secret generic shop --from-literal=DB_{CONNECTION=pgsql,HOST=" + s.tools + ",DATABASE=postgres,USERNAME=postgres}")
+}
+
+func (s *site) storeURL(user string) string {
+	return fmt.Sprintf("postgres://%s@%s:%d/postgres", user, s.tools, storePort)
+}
+
+// createSecrets creates oncegate's Secrets. The sidecar's database user has only the privileges
+// that the documentation grants, so a migration must create the tables.
+func (s *site) createSecrets() {
+	s.t.Helper()
+	s.run("kubectl create secret generic oncegate-migrate --from-literal=store=" + s.storeURL("postgres"))
+	s.run("kubectl create secret generic oncegate --from-literal=store=" + s.storeURL("oncegate") + " --from-literal={stripe,stripe-old}=" + firstSecret)
 	page, err := os.ReadFile("../../docs/reference/stores.md")
 	grants := regexp.MustCompile(`(?s)-- PostgreSQL.*?\n(.*?)-- MariaDB`).FindSubmatch(page)
 	if grants == nil {
@@ -82,15 +101,17 @@ func (s *site) startDatabases() {
 	s.sql(storePort, "CREATE ROLE oncegate LOGIN; "+string(grants[1]))
 }
 
-// command returns a bash command in which kubectl and helm use the site's namespace.
+// command returns a bash command in which kubectl and helm use the site's namespace. Its
+// function "node" runs a command on the node, and "outside" runs one as on an operator's machine.
+// That machine has no DNS, so it names Traefik as its proxy.
 func (s *site) command(script string) *exec.Cmd {
 	cmd := exec.Command("bash", "-euo", "pipefail", "-c", `
-		kubectl() { command kubectl --context "$CONTEXT" --namespace "$NAMESPACE" "$@"; }
-		helm() { command helm --kube-context "$CONTEXT" --namespace "$NAMESPACE" "$@"; }
+		node() { nsenter --target "$CLUSTER_NODE_PID" --all "$@"; }
+		outside() { HTTP_PROXY=http://10.0.2.15 NO_PROXY= nsenter --target "$CLUSTER_NODE_PID" --net "$@"; }
 		export HELM_{CACHE,CONFIG,DATA}_HOME="$PWD/helm"
 		`+script)
 	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), "CONTEXT="+*kubeContext, "NAMESPACE="+s.namespace)
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+s.dir+"/kubeconfig", "HOST="+s.host, "NAMESPACE="+s.namespace)
 	return cmd
 }
 
@@ -150,4 +171,28 @@ func (s *site) awaitRollout() {
 	s.t.Helper()
 	s.run(rolloutStatus)
 	s.await("kubectl get pods -l app=shop -o 'jsonpath=terminating:{.items[*].metadata.deletionTimestamp};'", "terminating:;")
+}
+
+func (s *site) setSecret(name, key, value string) {
+	s.t.Helper()
+	s.run(fmt.Sprintf(`kubectl patch secret %s -p '{"stringData":{%q:%q}}'`, name, key, value))
+}
+
+// wantOutput runs a script, which must succeed and print each of the texts.
+func (s *site) wantOutput(script string, texts ...string) {
+	s.t.Helper()
+	out := s.run(script)
+	for _, text := range texts {
+		if !strings.Contains(out, text) {
+			s.t.Errorf("%s\nprinted no %q:\n%s", script, text, out)
+		}
+	}
+}
+
+// wantFailure runs a script, which must fail and print text.
+func (s *site) wantFailure(script, text string) {
+	s.t.Helper()
+	if out, err := s.try(script); err == nil || !strings.Contains(out, text) {
+		s.t.Errorf("%s\nended with %v, want a failure with %q:\n%s", script, err, text, out)
+	}
 }

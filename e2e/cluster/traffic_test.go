@@ -15,8 +15,9 @@ import (
 type traffic string
 
 const (
-	fullTraffic traffic = ""
-	pagesOnly   traffic = "-copies=0"
+	fullTraffic  traffic = ""
+	withoutInbox traffic = "-inbox=false"
+	pagesOnly    traffic = "-copies=0"
 	// withoutDuplicates sends each event once and none to the inbox route. It is for
 	// scenarios in which the sidecar is absent for part of the time.
 	withoutDuplicates traffic = "-copies=1 -inbox=false"
@@ -26,7 +27,7 @@ const (
 func (s *site) scenario(name string, kind traffic, do func()) {
 	s.t.Helper()
 	began := time.Now()
-	url := ingressURL
+	url := s.url()
 	if s.wholeSite { // the generator's keep-alive connections must end at the sidecar
 		url = "http://" + s.serviceAddress("shop")
 	}

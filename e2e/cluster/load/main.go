@@ -1,9 +1,10 @@
-// Load sends webhooks and page requests to a Service from inside the cluster.
+// Load sends webhooks and page requests to a site from inside the cluster.
 //
 // It prints a line when the traffic has started. Each line on standard input replaces the
 // signing secret. At the end of the input, it waits for its requests and prints a JSON report.
 //
-// If paths are given as arguments, it only prints their responses.
+// If paths are given as arguments, it only prints their responses. It then sends the header of a
+// load balancer that ends TLS.
 package main
 
 import (
@@ -26,10 +27,11 @@ import (
 )
 
 var (
-	site     = flag.String("url", "", "the Service's URL")
+	site     = flag.String("url", "", "the site's URL")
 	prefix   = flag.String("prefix", "evt", "the prefix of event IDs")
 	secret   = flag.String("secret", "", "the initial signing secret")
 	copies   = flag.Int("copies", 2, "the number of deliveries of each event; 0 sends only page requests")
+	receive  = flag.String("receive", "", "only print the bodies of the requests to this address")
 	useInbox = flag.Bool("inbox", true, "also send events to the inbox route")
 )
 
@@ -46,6 +48,11 @@ type generator struct {
 
 func main() {
 	flag.Parse()
+	if *receive != "" {
+		show := func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(os.Stdout, r.Body) }
+		server := http.Server{Addr: *receive, Handler: http.HandlerFunc(show), ReadHeaderTimeout: time.Minute}
+		log.Fatal(server.ListenAndServe())
+	}
 	if flag.NArg() > 0 {
 		for _, path := range flag.Args() {
 			if err := printPage(path); err != nil {
@@ -71,7 +78,12 @@ func main() {
 
 func printPage(path string) error {
 	client := http.Client{Timeout: time.Minute, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	response, err := client.Get(*site + path)
+	request, err := http.NewRequest(http.MethodGet, *site+path, nil)
+	if err != nil {
+		return err
+	}
+	request.Header.Set("X-Forwarded-Proto", "https")
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}
@@ -149,7 +161,7 @@ func (g *generator) sendEvent(route string, seconds int) {
 }
 
 func (g *generator) deliverWithRetries(route, body string) error {
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(3 * time.Second) {
+	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(3 * time.Second) {
 		if err := g.deliver(route, body); err == nil || time.Now().After(deadline) {
 			return err
 		}

@@ -8,6 +8,7 @@ patches:
     spec:
       template:
         spec:
+          hostAliases: [{ip: 10.0.2.15, hostnames: [shop.example]}]
           containers:
           - name: nginx
             image: registry.example/shop:42
