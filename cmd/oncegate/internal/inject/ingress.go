@@ -240,11 +240,14 @@ func (e *editor) routeIngresses(t target, result *outcome) error {
 		}
 	}
 	// A prefix also catches a trailing slash, and only a prefix always wins in Traefik.
-	err = e.override(t, prefix, serving, paths, near)
-	if err != nil && !t.prefix && e.override(t, exact, serving, paths, near) == nil {
+	d := e.override(t, prefix, serving, paths, near)
+	if d == nil {
 		return nil
 	}
-	return err
+	if !t.prefix && e.override(t, exact, serving, paths, near) == nil {
+		return nil
+	}
+	return d
 }
 
 // unusualPath matches the paths that ingress-nginx rejects with the types Exact and Prefix.
@@ -253,7 +256,10 @@ var unusualPath = regexp.MustCompile(`[^\w/-]`)
 // override sends t to the sidecar instead of through the serving paths, with new paths of the given
 // type where they are needed. If that would affect one of the requests in another way, it changes
 // nothing and returns a doubt.
-func (e *editor) override(t target, kind pathType, serving, paths []*ingressPath, requests []request) error {
+func (e *editor) override(t target, kind pathType, serving, paths []*ingressPath, requests []request) *doubt {
+	if len(serving) == 0 {
+		return nil
+	}
 	after := slices.Clone(paths)
 	replacements := make([]*ingressPath, len(serving))
 	for i, old := range serving {
@@ -274,8 +280,8 @@ func (e *editor) override(t target, kind pathType, serving, paths []*ingressPath
 		replacements[i] = &p
 	}
 	for _, r := range requests {
-		if err := r.compare(paths, after, t, serving); err != nil {
-			return err
+		if d := r.compare(paths, after, t, serving); d != nil {
+			return d
 		}
 	}
 	for i, p := range replacements {
@@ -296,10 +302,7 @@ func (e *editor) override(t target, kind pathType, serving, paths []*ingressPath
 
 // compare returns a doubt unless the request has the same destination before and after a change,
 // and goes through the sidecar if it is for t.
-func (r request) compare(before, after []*ingressPath, t target, serving []*ingressPath) error {
-	if len(serving) == 0 {
-		return nil
-	}
+func (r request) compare(before, after []*ingressPath, t target, serving []*ingressPath) *doubt {
 	blamed := serving[0]
 	for _, p := range serving {
 		if p.matches(r) {
@@ -312,7 +315,8 @@ func (r request) compare(before, after []*ingressPath, t target, serving []*ingr
 			t, r.host, r.path, cmp.Or(strings.Join(was, " or "), "nowhere"))
 		return d
 	}
-	if r.path == t.sample() && slices.ContainsFunc(r.winners(after), func(p *ingressPath) bool { return slices.Contains(serving, p) && t.mayUse(r.host) }) {
+	isForTarget := r.path == t.sample() && t.mayUse(r.host)
+	if isForTarget && slices.ContainsFunc(r.winners(after), func(p *ingressPath) bool { return slices.Contains(serving, p) }) {
 		d.reason = fmt.Sprintf("has a path that some controllers would prefer to a new one for %s", t)
 		return d
 	}

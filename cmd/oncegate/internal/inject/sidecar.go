@@ -37,7 +37,7 @@ func (e *editor) chooseWorkloads() ([]*manifest, error) {
 	}
 	for _, name := range e.Workloads {
 		if !slices.Contains(names, name) {
-			return nil, fmt.Errorf("no workload is called %q; the input has %s", name, strings.Join(names, ", "))
+			return nil, fmt.Errorf("no workload is called %q; the input has %s, and inject cannot change one that an operator creates", name, strings.Join(names, ", "))
 		}
 	}
 	chosen := filter(all, func(m *manifest) bool { return m.isLabelled() || slices.Contains(e.Workloads, m.Metadata.Name) })
