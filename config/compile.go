@@ -161,7 +161,7 @@ func (l *loader) dirOrStateDir(field string, dir *string, stateDir string) strin
 func (l *loader) namespace(store Store) string {
 	switch {
 	case l.top.Namespace == nil && store.IsFile():
-		return "default"
+		return DefaultNamespace
 	case l.top.Namespace == nil && store.Kind != "":
 		l.errorf("namespace", "is required because other apps may share this store; set a name for this app, such as namespace: shop")
 	case l.top.Namespace != nil && !visible64.MatchString(*l.top.Namespace):

@@ -64,7 +64,7 @@ func (c *Config) disableStore(cause error) {
 	c.EncryptionKeys = nil
 	c.DeliveryLogRetention = 0
 	if !visible64.MatchString(c.Namespace) {
-		c.Namespace = "default"
+		c.Namespace = DefaultNamespace
 	}
 }
 

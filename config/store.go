@@ -60,6 +60,12 @@ func (l *loader) compileStore(stateDir string) Store {
 	return store
 }
 
+// DefaultNamespace is the namespace of a SQLite store if none is configured.
+const DefaultNamespace = "default"
+
+// DefaultStorePath returns the file that store: sqlite means.
+func DefaultStorePath(stateDir string) string { return filepath.Join(stateDir, "oncegate.db") }
+
 func (l *loader) sqliteStore(store *Store, text, stateDir string) {
 	store.Kind = "sqlite"
 	const none = "is not supported with SQLite; remove it"
@@ -70,7 +76,7 @@ func (l *loader) sqliteStore(store *Store, text, stateDir string) {
 		l.errorf("store.password", none)
 	}
 	if text == "sqlite" {
-		store.Path = filepath.Join(stateDir, "oncegate.db")
+		store.Path = DefaultStorePath(stateDir)
 		return
 	}
 	path, err := url.PathUnescape(strings.TrimPrefix(strings.TrimPrefix(text, "sqlite:"), "//"))

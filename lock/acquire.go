@@ -240,6 +240,9 @@ func (q *acquisition) write(ctx context.Context, req *Request, writes []claimWri
 	if errors.Is(err, ErrTooLarge) && q.dropRequests(req, writes) {
 		results, err = q.g.client.Apply(ctx, changesOf(writes))
 	}
+	if errors.Is(err, ErrWithheld) {
+		return err
+	}
 	if err != nil {
 		q.undo(req.Policy, writes)
 		return err

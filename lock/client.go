@@ -121,14 +121,14 @@ func (c *Client) limit(ctx context.Context) (context.Context, context.CancelFunc
 	return context.WithTimeout(ctx, c.timeout)
 }
 
-// Retry calls try with backoff until it succeeds, returns ErrTooLarge or ctx ends, and
-// returns the last error. It also retries ErrUnusable, because a store can be briefly
+// Retry calls try with backoff until it succeeds, returns ErrTooLarge or ErrWithheld, or ctx
+// ends, and returns the last error. It also retries ErrUnusable, because a store can be briefly
 // read-only after a failover or full before a purge.
 func Retry(ctx context.Context, try func() error) error {
 	const firstPause, maxPause = 10 * time.Millisecond, 200 * time.Millisecond
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		err := try()
-		if err == nil || errors.Is(err, ErrTooLarge) {
+		if err == nil || errors.Is(err, ErrTooLarge) || errors.Is(err, ErrWithheld) {
 			return err
 		}
 		if !sleep.For(ctx, Jitter(pause)) {

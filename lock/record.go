@@ -1,6 +1,9 @@
 package lock
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // A Record is the data stored under a Key. Most records are claims; see [Role].
 //
@@ -80,14 +83,15 @@ type Detail struct {
 	Private []byte
 }
 
-// Ages are the times that a store maintains for a record. It ignores them in a Change.
+// Ages are the times that a store maintains for a record. It ignores them in a Change,
+// unless Change.KeepAges is set.
 type Ages struct {
 	// FirstSeen and LastSeen are the times since the first and the last delivery that
 	// changed the record. Written is the time since the last write.
 	FirstSeen, LastSeen, Written time.Duration
 	// Clock is set in listings to the store's clock reading from which the ages were
 	// computed. Clock minus an age is the same in every listing, which allows stable
-	// pagination. It is never stored or compared with another clock.
+	// pagination. It is never stored with the record, or compared with another clock.
 	Clock time.Duration `json:"-"`
 }
 
@@ -129,4 +133,20 @@ func (r *Record) Expires() bool {
 		return false
 	}
 	return r.Retain > 0
+}
+
+// Elapse changes the record's durations to what they are after d, which may be negative. A
+// retention that would end becomes the shortest possible one, because zero means forever.
+func (r *Record) Elapse(d time.Duration) {
+	r.FirstSeen += d
+	r.LastSeen += d
+	r.Written += d
+	r.Lease -= d
+	r.RunsUntil -= d
+	if r.Retain != 0 {
+		r.Retain = max(r.Retain-d, time.Microsecond)
+	}
+	if r.Schedule.Due != 0 {
+		r.Schedule.Due = cmp.Or(r.Schedule.Due-d, DueNow)
+	}
 }

@@ -3,6 +3,7 @@ package lock
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -69,6 +70,7 @@ type Store interface {
 //   - FirstSeen is reset if Expect is None, and preserved otherwise.
 //   - LastSeen is reset if Seen is true or Expect is None, and preserved otherwise.
 //   - Written is always reset.
+//   - With KeepAges, all three ages are taken from Next instead.
 //   - Retain is saved as zero unless Next.Expires is true.
 //   - Schedule.Due has microsecond precision, but DueNow must stay distinct from zero.
 type Change struct {
@@ -82,6 +84,8 @@ type Change struct {
 	// space, so even a full store should try to apply it. Stores treat changes to the claims
 	// of those events in this way even if Drains is false.
 	Drains bool
+	// KeepAges is true if Next is copied from another store. Expect must then be None.
+	KeepAges bool
 }
 
 // Size estimates the size of the change on the wire, in bytes.
@@ -109,6 +113,9 @@ var (
 	// ErrUnusable means that the store responds but cannot keep claims safely. For example,
 	// it evicts keys, does not persist data, is read-only or lacks a table.
 	ErrUnusable = errors.New("store unusable")
+	// ErrWithheld is an ErrUnusable from a wrapper that passes no writes to the store until an
+	// operator acts. No change of the batch was applied, so there is nothing to retry or undo.
+	ErrWithheld = fmt.Errorf("%w: writes are withheld", ErrUnusable)
 	// ErrTooLarge means that a change exceeds the store's size limit. The change was not
 	// applied, and retrying will not help. It is never combined with the other two errors.
 	ErrTooLarge = errors.New("too large for the store")

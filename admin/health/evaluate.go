@@ -31,7 +31,7 @@ func Evaluate(f *Facts) *Report {
 		report.Routes = append(report.Routes, f.jobs(s.Name, s.Policy.Agent))
 	}
 	f.addRefusals(report)
-	shared := slices.Concat(f.outage(), f.ephemeral(), f.unshared())
+	shared := slices.Concat(f.outage(), f.ephemeral(), f.abandoned(), f.unshared())
 	report.Problems = failuresFirst(slices.Concat(shared, report.Problems, f.unconfiguredScopes(report.Routes), f.channels(), f.replicas()))
 	f.addSite(report.Problems)
 	f.addSite(shared)
@@ -160,6 +160,16 @@ func (f *Facts) ephemeral() []Problem {
 				NextStep: "Set `store` to the URL of your database, or put `state_dir` on a persistent volume. " +
 					"For a trial, add `ephemeral` to `store.accept_risks`.",
 			}}
+		}
+	}
+	return nil
+}
+
+// abandoned returns a failure if a running replica has found events that were left behind in SQLite.
+func (f *Facts) abandoned() []Problem {
+	for _, r := range f.running() {
+		if old := r.AbandonedStore; old != nil {
+			return []Problem{{Kind: KindAbandoned, Reason: old.Reason, NextStep: old.NextStep}}
 		}
 	}
 	return nil

@@ -55,6 +55,7 @@ const (
 	KindStopped     Kind = "stopped"      // oncegate is not running
 	KindStore       Kind = "store"        // the store is unreachable or unsafe
 	KindEphemeral   Kind = "ephemeral"    // a deploy erases the store
+	KindAbandoned   Kind = "abandoned"    // events were left behind in a SQLite store
 	KindUnshared    Kind = "unshared"     // the site's replicas use different stores
 	KindRefused     Kind = "refused"      // oncegate claims no events until a person acts
 	KindBypassed    Kind = "bypassed"     // requests reach the app without passing through oncegate

@@ -28,14 +28,23 @@ import (
 // root would create them again. SQLite corrects their owner a moment later, but a service that
 // opens them before that fails, or gets read-only access.
 func Open(path string, maxLog int64, pragmas ...string) (*sql.DB, error) {
+	// With a limit, the last connection also empties the log, which could otherwise be
+	// applied to a restored database.
+	limit := fmt.Sprintf("journal_size_limit(%d)", maxLog)
+	return open(path, url.Values{"_pragma": append([]string{limit}, pragmas...)})
+}
+
+// OpenReadOnly is like [Open], but never changes the database. It does not even move the
+// write-ahead log into the file.
+func OpenReadOnly(path string) (*sql.DB, error) {
+	return open(path, url.Values{"mode": {"ro"}, "_pragma": {"busy_timeout(60000)"}})
+}
+
+func open(path string, query url.Values) (*sql.DB, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
 		return nil, err
 	}
-	// With a limit, the last connection also empties the log, which could otherwise be
-	// applied to a restored database.
-	limit := fmt.Sprintf("journal_size_limit(%d)", maxLog)
-	query := url.Values{"_pragma": append([]string{limit}, pragmas...)}
 	at := url.URL{Scheme: "file", Path: filepath.ToSlash(abs), RawQuery: query.Encode()}
 	connector, err := sqlite.NewConnector(at.String())
 	if err != nil {

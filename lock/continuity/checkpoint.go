@@ -21,16 +21,20 @@ type checkpoint struct {
 	Counter  uint64     `json:"counter"`
 	// Restored is true while the inbox is being held after a restore.
 	Restored bool `json:"restored,omitempty"`
+	// Copying is the name of the record of an unfinished [Copy] into this store, or "".
+	Copying string `json:"copying,omitempty"`
 }
+
+const checkpointName = "checkpoint"
 
 // continues reports whether c shows that the store has not been restored or replaced since
 // the earlier checkpoint was read. It returns false if earlier is zero.
 func (c checkpoint) continues(earlier checkpoint) bool {
-	return earlier != checkpoint{} && !c.Restored && c.Timeline == earlier.Timeline && c.Counter >= earlier.Counter
+	return earlier != checkpoint{} && !c.Restored && c.Copying == "" && c.Timeline == earlier.Timeline && c.Counter >= earlier.Counter
 }
 
 func (r records) readCheckpoint(ctx context.Context) (*document.Document[checkpoint], error) {
-	found, err := read[checkpoint](ctx, r, "", "checkpoint")
+	found, err := read[checkpoint](ctx, r, "", checkpointName)
 	if err != nil {
 		return &document.Document[checkpoint]{}, err
 	}

@@ -16,6 +16,11 @@
 //
 // Each scope has a record with the fingerprint of its key rule. A replica with another rule
 // claims no new events in that scope until an operator calls [AcceptKeyRule].
+//
+// # Moving to another store
+//
+// [Copy] moves a namespace to another store. It flags the target's checkpoint while it works, and
+// no replica writes to a flagged store.
 package continuity
 
 import (
@@ -59,6 +64,7 @@ type Guard struct {
 	o       Options
 	records records
 	written atomic.Bool // an event was written since the checkpoint last advanced
+	copying atomic.Bool // the last sync found an unfinished Copy
 	wake    chan struct{}
 	stop    context.CancelFunc
 	wg      sync.WaitGroup
@@ -132,6 +138,10 @@ func (g *Guard) Refused() Scopes {
 	return refused
 }
 
+// Copying reports whether the Guard rejects all writes, because a [Copy] into the store has not
+// finished. It does not contact the store.
+func (g *Guard) Copying() bool { return g.copying.Load() }
+
 // CheckReload returns an error if the new configuration, next, would enforce a changed key
 // rule that no operator has confirmed with [AcceptKeyRule]. If the store is unreachable, it
 // returns an error only if a rule differs from this replica's current one.
@@ -162,6 +172,9 @@ func (g *Guard) CheckReload(ctx context.Context, next Scopes) error {
 // rejects the writes that claim or store a new delivery in that scope. Running attempts
 // still settle, and the inbox delivers its events under their old keys.
 func (g *Guard) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	if g.Copying() {
+		return nil, ErrCopying
+	}
 	rejected, checked := g.screen(batch)
 	for !checked {
 		if err := g.sync(ctx, false); err != nil {

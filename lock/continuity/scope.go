@@ -40,8 +40,10 @@ type scopeRecord struct {
 	Accepted string `json:"accepted,omitempty"` // a rule that may replace KeyRule
 }
 
+const scopePrefix = "scope/"
+
 func (r records) readScopes(ctx context.Context, names ...string) ([]*document.Document[scopeRecord], error) {
-	return read[scopeRecord](ctx, r, "scope/", names...)
+	return read[scopeRecord](ctx, r, scopePrefix, names...)
 }
 
 // check returns ErrKeyRuleChanged if s uses a key rule that is neither the recorded one nor

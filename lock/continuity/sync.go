@@ -27,10 +27,10 @@ func (g *Guard) run(ctx context.Context) {
 }
 
 // catchUp calls sync if events were written since the last call, or if a scope's key rule
-// has not passed its check. Otherwise it does not contact the store.
+// has not passed its check, or during a copy. Otherwise it does not contact the store.
 func (g *Guard) catchUp(ctx context.Context) {
 	written := g.written.Swap(false)
-	if !written && len(g.unconfirmed()) == 0 {
+	if !written && !g.Copying() && len(g.unconfirmed()) == 0 {
 		return
 	}
 	if err := g.sync(ctx, written); err != nil {
@@ -68,6 +68,7 @@ func (g *Guard) sync(ctx context.Context, advance bool) error {
 		if err != nil {
 			return err
 		}
+		g.copying.Store(false)
 		g.setLast(current)
 		return g.syncScopes(ctx)
 	})
@@ -81,6 +82,12 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 	switch c := &d.Value; {
 	case err != nil:
 		return checkpoint{}, err
+	case c.Copying != "":
+		g.setLast(checkpoint{})
+		if !g.copying.Swap(true) {
+			g.o.Log.Error("no events are claimed", "error", ErrCopying)
+		}
+		return checkpoint{}, ErrCopying
 	case d.Version == lock.None:
 		c.Timeline = lock.NewToken()
 	case c.Restored || c.Counter < g.local.load(c.Timeline):

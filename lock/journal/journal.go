@@ -91,7 +91,7 @@ func Open(dir string, maxSize int64) (*Journal, error) {
 	var j *Journal
 	var skipped error
 	for i := range maxJournals {
-		path := filepath.Join(dir, fmt.Sprintf("settles-%d.journal", i))
+		path := pathOf(dir, i)
 		_, missing := os.Stat(path)
 		if j != nil && errors.Is(missing, os.ErrNotExist) {
 			continue
@@ -116,6 +116,11 @@ func Open(dir string, maxSize int64) (*Journal, error) {
 	return j, nil
 }
 
+// pathOf returns the path of the ith journal in dir.
+func pathOf(dir string, i int) string {
+	return filepath.Join(dir, fmt.Sprintf("settles-%d.journal", i))
+}
+
 // Adopt implements lock.Journal.
 func (j *Journal) Adopt() ([]lock.SavedWrite, error) {
 	if !canLockFiles {
@@ -123,7 +128,7 @@ func (j *Journal) Adopt() ([]lock.SavedWrite, error) {
 	}
 	var errs []error
 	for i := range maxJournals {
-		path := filepath.Join(filepath.Dir(j.path), fmt.Sprintf("settles-%d.journal", i))
+		path := pathOf(filepath.Dir(j.path), i)
 		if _, err := os.Stat(path); path == j.path || errors.Is(err, os.ErrNotExist) {
 			continue
 		}

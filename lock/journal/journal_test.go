@@ -384,3 +384,23 @@ func FuzzJournal(f *testing.F) {
 		}
 	})
 }
+
+func TestUnsavedCountsWritesOnceTheJournalIsClosed(t *testing.T) {
+	dir := t.TempDir()
+	j, err := journal.Open(dir, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	numbers, err := write(j, 3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.Remove(numbers[:1])
+	if _, err := journal.Unsaved(dir); !errors.Is(err, journal.ErrBusy) {
+		t.Errorf("while the journal is open, got %v, want ErrBusy", err)
+	}
+	j.Close()
+	if n, err := journal.Unsaved(dir); n != 2 || err != nil {
+		t.Errorf("Unsaved = %d, %v; want 2", n, err)
+	}
+}

@@ -25,6 +25,21 @@ var timeCases = []testCase{
 			p.same(p.read(b.Next.Key), want)
 		}
 	}},
+	{"a copied record keeps its ages and remaining times", func(p *fixture) {
+		finished := done(begin("done").Next, "body").Next
+		due := begin("due").Next
+		due.State = lock.StateAccepted
+		due.Mark = lock.MarkAcknowledged
+		due.Schedule.Due = -time.Hour // since it was written
+		for _, r := range []lock.Record{begin("running").Next, finished, due} {
+			r.Ages = lock.Ages{FirstSeen: 72 * time.Hour, LastSeen: 48 * time.Hour, Written: time.Hour}
+			p.same(p.applied(lock.Change{Next: r, KeepAges: true}), r)
+			p.same(p.read(r.Key), r)
+		}
+		p.due(10, "due")
+		p.pass(retain + time.Minute)
+		p.same(p.read(finished.Key), lock.Record{})
+	}},
 	{"FirstSeen is preserved until the record is recreated", func(p *fixture) {
 		r := p.applied(begin("e"))
 		p.pass(time.Hour)

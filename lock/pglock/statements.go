@@ -15,9 +15,9 @@ type statements struct {
 	claims     string // quoted
 	migrations string // quoted
 
-	create, update string // see forChange for their parameters
-	read, confirm  string // the parameters are the key and, for confirm, the version
-	purge          string // the parameters are the namespace and the limit
+	create, copy, update string // see forChange for their parameters
+	read, confirm        string // the parameters are the key and, for confirm, the version
+	purge                string // the parameters are the namespace and the limit
 }
 
 var (
@@ -41,10 +41,14 @@ func statementsFor(schema string) statements {
 		deadlines = `now() + $14::interval, now() + $15::interval, now() + $16::interval, now() + $17::interval`
 		returning = ` RETURNING first_seen, last_seen, written_at`
 	)
-	s.create = `INSERT INTO ` + s.claims + ` AS c (` + sqlstore.KeyColumns + `, ` + replaced + `)
-		VALUES ($1, $2, $3, ` + content + `, ` + deadlines + `, now(), now(), now())
+	insert := func(ages string) string {
+		return `INSERT INTO ` + s.claims + ` AS c (` + sqlstore.KeyColumns + `, ` + replaced + `)
+		VALUES ($1, $2, $3, ` + content + `, ` + deadlines + `, ` + ages + `)
 		ON CONFLICT (` + sqlstore.KeyColumns + `) DO UPDATE SET ` + sqlstore.EachColumn(replaced, "%[1]s = excluded.%[1]s") + `
 		WHERE ` + pastRetention + ` AND c.version <> excluded.version` + returning
+	}
+	s.create = insert(`now(), now(), now()`)
+	s.copy = insert(`now() - $18::interval, now() - $19::interval, now() - $20::interval`)
 	s.update = `UPDATE ` + s.claims + ` c
 		SET (` + replaced + `) = (` + content + `, ` + deadlines + `, first_seen, CASE WHEN $19 THEN now() ELSE last_seen END, now())
 		WHERE ` + byKey + ` AND version = $18 AND ` + sqlstore.KnownFormat + ` AND ` + unexpired + returning
@@ -67,6 +71,9 @@ func (s *statements) forChange(c *lock.Change) (statement string, args []any) {
 		retain = &r.Retain
 	}
 	args = append(sqlstore.Values(r), r.Lease, r.RunsUntil, due, retain) // $1 to $17
+	if c.KeepAges {
+		return s.copy, append(args, r.FirstSeen, r.LastSeen, r.Written)
+	}
 	if c.Expect == lock.None {
 		return s.create, args
 	}

@@ -72,7 +72,7 @@ func (s *Store) applyCall(at shard, batch []lock.Change, indexes []int) (scriptC
 	}
 	for _, i := range indexes {
 		c := &batch[i]
-		value := appendValue(nil, &c.Next)
+		value, ages := encodeChange(c)
 		// Redis would close the connection on an oversized value, which looks like an
 		// outage.
 		if limit := s.bulk.Load(); limit > 0 && int64(stampSize+len(value)) > limit {
@@ -88,7 +88,7 @@ func (s *Store) applyCall(at shard, batch []lock.Change, indexes []int) (scriptC
 			lifetime = strconv.FormatInt(ttl(&c.Next), 10)
 		}
 		call.keys = append(call.keys, s.key(&c.Next.Key))
-		call.args = append(call.args, expect, value, c.Seen, c.Drains, lifetime, due)
+		call.args = append(call.args, expect, value, c.Seen, c.Drains, lifetime, due, ages)
 	}
 	if at.slot != anySlot {
 		call.keys = append(call.keys, s.absentKey(at))

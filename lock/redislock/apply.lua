@@ -3,13 +3,14 @@
 -- KEYS: the running set, the waiting sorted set, the record keys and, in a cluster, absentKey.
 -- ARGV[1]: '1' if the caller waits for replicas.
 -- ARGV[2]: lock.Format.
--- Then six arguments per change:
+-- Then seven arguments per change:
 --   expect  the expected version, or '' for no record
 --   value   the new value, without its stamp
 --   seen    '1' if a delivery caused the change
 --   drains  '1' if the change is needed to empty the inbox
 --   ttl     the TTL in milliseconds, or '' for none
 --   due     the microseconds until an inbox event is due, or '' for any other record
+--   ages    a copied record's three ages, packed like the stamp's times, or '' for any other
 --
 -- Returns the server's time, and then two strings for each change:
 --   'applied' and the new stamp
@@ -97,12 +98,15 @@ local function write(c, old)
 	elseif full and old.state ~= RUNNING and not c.drains then
 		return 'full', ''
 	end
-	local first, last = now, now
+	local first, last, written = now, now, now
 	if c.expect ~= '' then
 		first = old.first
 		last = c.seen and now or old.last
+	elseif c.ages ~= '' then
+		local firstAge, lastAge, writtenAge = struct.unpack('<ddd', c.ages)
+		first, last, written = now - firstAge, now - lastAge, now - writtenAge
 	end
-	local stamp = struct.pack('<Bddd', FORMAT, first, last, now)
+	local stamp = struct.pack('<Bddd', FORMAT, first, last, written)
 	local value = stamp .. c.value
 	if old.state ~= RUNNING then
 		put(redis.call, c.key, value, c.ttl)
@@ -152,7 +156,7 @@ local function apply(c)
 end
 
 local changes = {}
-for at = 3, #ARGV, 6 do
+for at = 3, #ARGV, 7 do
 	local c = {
 		key = KEYS[3 + #changes],
 		expect = ARGV[at],
@@ -161,6 +165,7 @@ for at = 3, #ARGV, 6 do
 		drains = ARGV[at + 3] == '1',
 		ttl = ARGV[at + 4],
 		due = ARGV[at + 5],
+		ages = ARGV[at + 6],
 	}
 	table.insert(changes, c)
 	if c.drains then

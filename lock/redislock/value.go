@@ -29,6 +29,19 @@ const (
 	atRest         = atRetain + timeSize
 )
 
+// encodeChange returns the value and the ages that apply.lua expects for c.
+func encodeChange(c *lock.Change) (value, ages []byte) {
+	if !c.KeepAges {
+		return appendValue(nil, &c.Next), nil
+	}
+	r := c.Next
+	for _, age := range []time.Duration{r.FirstSeen, r.LastSeen, r.Written} {
+		ages = binary.LittleEndian.AppendUint64(ages, math.Float64bits(float64(age.Microseconds())))
+	}
+	r.Elapse(-r.Written) // the stored durations start at the time of the original write
+	return appendValue(nil, &r), ages
+}
+
 // appendValue appends the Redis value for r to b. It omits the leading format byte and
 // timestamps, which apply.lua adds using the server's clock.
 func appendValue(b []byte, r *lock.Record) []byte {

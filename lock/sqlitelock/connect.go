@@ -37,6 +37,42 @@ func connect(path string, pragmas []string, limit int) (*sql.DB, error) {
 	return db, nil
 }
 
+// connectForReading returns a pool of read-only connections to a file with a supported schema.
+func (s *Store) connectForReading(ctx context.Context) (*sql.DB, error) {
+	if s.options.ReadOnly {
+		return connectReadOnly(ctx, s.path)
+	}
+	db, err := connect(s.path, writing, 1)
+	if err != nil {
+		return nil, wrapError("open", err)
+	}
+	err = prepare(ctx, s.path, db, !s.options.NoMigrate)
+	db.Close()
+	if err != nil {
+		return nil, err
+	}
+	if db, err = connect(s.path, reading, s.options.Readers); err != nil {
+		return nil, wrapError("open", err)
+	}
+	return db, nil
+}
+
+// connectReadOnly implements Options.ReadOnly.
+func connectReadOnly(ctx context.Context, path string) (*sql.DB, error) {
+	db, err := sqliteconn.OpenReadOnly(path)
+	if err != nil {
+		return nil, wrapError("open", err)
+	}
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return nil, errors.Join(wrapError("open", err), db.Close())
+	}
+	if err := errors.Join(migrateTo(ctx, conn, false), conn.Close()); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return db, nil
+}
+
 // prepare ensures that the file exists, uses a write-ahead log and has a supported schema.
 // It retries until ctx is done, because SQLite ignores busy_timeout while another process
 // opens the first connection or closes the last one.

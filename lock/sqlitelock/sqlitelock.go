@@ -39,6 +39,9 @@ type Options struct {
 	Readers int
 	// CreateFolder makes Check and Migrate create the file's folder if it is missing.
 	CreateFolder bool
+	// ReadOnly leaves an existing file exactly as it is. Only Read, List, Count, Due and Backlogs
+	// may be called.
+	ReadOnly bool
 }
 
 // A Store keeps records in one SQLite file. It is safe for concurrent use.
@@ -136,17 +139,9 @@ func (s *Store) reading(ctx context.Context) (*reader, error) {
 			return nil, err
 		}
 	}
-	db, err := connect(s.path, writing, 1)
-	if err != nil {
-		return nil, wrapError("open", err)
-	}
-	err = prepare(ctx, s.path, db, !s.options.NoMigrate)
-	db.Close()
+	db, err := s.connectForReading(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if db, err = connect(s.path, reading, s.options.Readers); err != nil {
-		return nil, wrapError("open", err)
 	}
 	stmt, err := db.PrepareContext(ctx, selectRecord)
 	if err != nil {

@@ -25,6 +25,11 @@ func MomentsOf(c *lock.Change, old Moments, now int64) Moments {
 	if n.Expires() {
 		m.Expires = now + n.Retain.Microseconds()
 	}
+	if c.KeepAges {
+		m.First -= n.FirstSeen.Microseconds()
+		m.Last -= n.LastSeen.Microseconds()
+		m.Written -= n.Written.Microseconds()
+	}
 	if c.Expect != lock.None {
 		m.First = old.First
 		if !c.Seen {
@@ -55,9 +60,11 @@ func (m Moments) Publish(r *lock.Record, now int64) {
 // Only m.First, m.Last and m.Written need to be set.
 func (m Moments) Applied(c *lock.Change) lock.Record {
 	r := c.Next
-	r.FirstSeen = micros(m.Written - m.First)
-	r.LastSeen = micros(m.Written - m.Last)
-	r.Written = 0
+	if !c.KeepAges {
+		r.FirstSeen = micros(m.Written - m.First)
+		r.LastSeen = micros(m.Written - m.Last)
+		r.Written = 0
+	}
 	if !r.Expires() {
 		r.Retain = 0
 	}

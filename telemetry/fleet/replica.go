@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"oncegate/telemetry/deliverylog"
@@ -41,6 +42,14 @@ type Load struct {
 	Notifies      bool             `json:"notifies,omitempty"`       // the replica has notification channels
 
 	EphemeralStore string `json:"ephemeral_store,omitempty"` // the storage that contains the SQLite file, if a deploy erases it and that risk is not accepted
+
+	AbandonedStore *AbandonedStore `json:"abandoned_store,omitempty"` // set if a SQLite store on the replica's host has events that were not copied to this store
+}
+
+// An AbandonedStore describes a SQLite store that was left behind when the store was changed.
+type AbandonedStore struct {
+	Reason   string `json:"reason"`    // what is wrong
+	NextStep string `json:"next_step"` // what to do, with the command in backticks
 }
 
 // A Refusal explains why a replica claims no events until a person acts. It contains no secrets.
@@ -83,6 +92,11 @@ const (
 	maxReloads       = 8
 	maxSamples       = 24
 )
+
+// IsAboutReplicas reports whether the named document describes the processes that use a store.
+func IsAboutReplicas(name string) bool {
+	return name == rosterName || name == notifierName || strings.HasPrefix(name, replicaKind)
+}
 
 // Replicas returns the replicas seen in the last three days, most recently started first.
 func (r Registry) Replicas(ctx context.Context) ([]Replica, error) {

@@ -190,7 +190,7 @@ func (p *program) inboxDrainCommand() *cobra.Command {
 		Use:   "drain NAME",
 		Short: "Stop storing new events in an inbox, and wait until it is empty",
 		Long: `Stop storing new events for the named route, and wait until its inbox is empty.
-Do this before you downgrade oncegate or change the store.
+Do this before you downgrade or remove oncegate.
 
 Until you run inbox resume, new events go straight to the app. With order: arrival
 they are rejected instead, so that the provider retries them. Draining ends a pause.

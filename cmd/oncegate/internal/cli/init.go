@@ -166,6 +166,9 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	}
 	p.systemDir = plan.ConfigDir()
 	if f.Mode != config.ModeOff { // switching off must not depend on the store
+		if err := p.checkAbandoned(ctx, plan.Config); err != nil {
+			return fmt.Errorf("nothing was changed. %w", err)
+		}
 		if err := p.checkKeyRules(ctx, plan.Config); err != nil {
 			return fmt.Errorf("nothing was changed: %w", err)
 		}

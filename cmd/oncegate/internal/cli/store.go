@@ -24,7 +24,7 @@ upgrades tables, deletes old records and releases object locks by itself.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(p.migrateCommand(), p.pruneCommand(), p.restoredCommand(), p.acceptKeyCommand(), p.locksCommand(), p.unlockCommand())
+	cmd.AddCommand(p.migrateCommand(), p.copyCommand(), p.pruneCommand(), p.restoredCommand(), p.acceptKeyCommand(), p.locksCommand(), p.unlockCommand())
 	return cmd
 }
 

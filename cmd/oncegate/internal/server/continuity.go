@@ -36,6 +36,12 @@ func (s *service) startGuard(ctx context.Context, c *config.Config) {
 func (s *service) refusals() map[string]fleet.Refusal {
 	c := s.current.Load()
 	refusals := health.InvalidSettings(c)
+	if s.guard.Copying() {
+		refusals[""] = fleet.Refusal{
+			Reason:   "A copy from another store has not finished, so oncegate claims no events.",
+			NextStep: "Stop oncegate, and run `oncegate store copy` again.",
+		}
+	}
 	for name, scope := range s.guard.Refused() {
 		refusal := fleet.Refusal{
 			Reason: "The key rule has changed, in the configuration or in the provider's preset, so oncegate claims no new events.",

@@ -72,7 +72,12 @@ func needsRestart(before, next *config.Config) error {
 	text := "changing " + strings.Join(fixed, ", ") + " requires a restart; nothing was changed"
 	if !before.SharesClaims(next) {
 		text += "\nunless you also move the data, events that are done or held will run again " +
-			"and the inbox will be left behind; drain it first"
+			"and the inbox will be left behind; "
+		if before.Store.IsFile() {
+			text += "stop oncegate, keep the namespace, and run: oncegate store copy --from " + before.Store.Path
+		} else {
+			text += "drain it first"
+		}
 	}
 	return errors.New(text)
 }

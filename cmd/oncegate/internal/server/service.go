@@ -66,6 +66,7 @@ type service struct {
 
 	// awaitingApp is true while a sidecar's inbox and consumers wait for the app to start.
 	awaitingApp     atomic.Bool
+	abandoned       atomic.Pointer[fleet.AbandonedStore]
 	draining        atomic.Bool
 	podReady        atomic.Bool
 	preStopListener net.Listener // nil outside a pod
@@ -173,6 +174,7 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	}
 	s.startProbes()
 	s.followModes()
+	s.work.Go(func() { s.watchAbandoned(s.shutdown, c) })
 	s.startBackground(c)
 	s.openAdmin(c)
 	s.reloadQueues()

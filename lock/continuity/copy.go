@@ -1,0 +1,318 @@
+package continuity
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/document"
+	"oncegate/lock/inbox"
+)
+
+var (
+	// ErrCopying means that a [Copy] into the store has begun and not finished, so the store does
+	// not know every event yet. It wraps lock.ErrWithheld.
+	ErrCopying = fmt.Errorf("%w until a copy from another store has finished; stop oncegate, and run `oncegate store copy` again", lock.ErrWithheld)
+	// ErrCopied means that the source was copied earlier, and has recorded no events since.
+	ErrCopied = errors.New("the store has already been copied")
+	// ErrConflicts means that the target has its own version of some of the source's records.
+	ErrConflicts = errors.New("the target already has other records under the same keys")
+)
+
+// CopyOptions configures [Copy]. The functions must not be nil.
+type CopyOptions struct {
+	Namespace string
+	// Dir is the source's Options.Dir.
+	Dir string
+	// Skip reports whether the named document of the scope document.Shared stays behind.
+	Skip func(name string) bool
+	// KeepExisting finishes the copy despite conflicts, or an unfinished copy from another source.
+	KeepExisting bool
+	// Conflict receives each record that could not be copied, and the one in its place.
+	Conflict func(source, target *lock.Record)
+	// Progress receives the number of the source's records that have been handled, and their total.
+	Progress func(done, total int)
+}
+
+// A copyRecord is the target's record of the copy from one source.
+type copyRecord struct {
+	// Source is the source's checkpoint when the copy began.
+	Source checkpoint `json:"source"`
+	// LastWrite is the time of the source's last write before the copy began, by its own clock.
+	LastWrite time.Duration `json:"last_write"`
+	// The Done records up to and including After are in the target.
+	After    lock.Cursor `json:"after"`
+	Done     int         `json:"done"`
+	Finished bool        `json:"finished"`
+}
+
+const copyPrefix = "copy/"
+
+// readCopy returns the record of the copy from the store with the given checkpoint.
+func (r records) readCopy(ctx context.Context, source checkpoint) (*document.Document[copyRecord], error) {
+	found, err := read[copyRecord](ctx, r, copyPrefix, fmt.Sprintf("%x", source.Timeline[:]))
+	return found[0], err
+}
+
+// Copy inserts the records of a namespace into another store, with their versions, ages and
+// remaining times. It never writes to the source, and never replaces a claim in the target. No
+// oncegate may be using either store.
+//
+// From the first write until Copy returns nil, a [Guard] of the target claims nothing. Another
+// call continues an interrupted copy. A finished copy is never repeated, because the target may
+// since have run and forgotten events that are still pending in the source.
+//
+// Errors include [ErrCopied] and [ErrConflicts].
+func Copy(ctx context.Context, from, to Store, o CopyOptions) error {
+	c := &copier{o: o, from: records{from, o.Namespace, slowCall}, to: records{to, o.Namespace, slowCall}}
+	if err := c.begin(ctx); err != nil {
+		return err
+	}
+	if err := c.copyAll(ctx); err != nil {
+		return err
+	}
+	return c.finish(ctx)
+}
+
+// A copier contains the state of one call to Copy.
+type copier struct {
+	o         CopyOptions
+	from, to  records
+	record    *document.Document[copyRecord]
+	conflicts int
+}
+
+// begin finds out where to start, and closes the target to new claims.
+func (c *copier) begin(ctx context.Context) error {
+	found, err := c.from.readCheckpoint(ctx)
+	if err != nil {
+		return err
+	}
+	source := found.Value
+	if c.record, err = c.to.readCopy(ctx, source); err != nil {
+		return err
+	}
+	progress := &c.record.Value
+	local := localCopy{dir: c.o.Dir}
+	switch {
+	case progress.Finished && progress.Source == source:
+		// The earlier call may have ended just before it opened the target.
+		if err := c.openTarget(ctx); err != nil {
+			return err
+		}
+		return ErrCopied
+	case progress.Finished:
+		return errors.New("the source has recorded more events since it was copied, and a second copy could run events again; " +
+			"copy it to an empty database, or move the source away if the target has the events that you need")
+	case source.Restored || source.Counter < local.load(source.Timeline):
+		return errors.New("the source was restored from a backup; first run `oncegate store restored` with the source as the store")
+	}
+	lastWrite, err := c.from.lastWrite(ctx)
+	if err != nil {
+		return err
+	}
+	if !c.record.Exists() || lastWrite > progress.LastWrite {
+		*progress = copyRecord{Source: source, LastWrite: lastWrite}
+	}
+	return c.closeTarget(ctx)
+}
+
+// lastWrite returns the time of the last write to the namespace, by the store's clock.
+func (r records) lastWrite(ctx context.Context) (time.Duration, error) {
+	newest, err := r.store.List(ctx, lock.Filter{Namespace: r.namespace, Newest: true}, lock.Cursor{}, 1)
+	if err != nil || len(newest) == 0 {
+		return 0, err
+	}
+	return newest[0].Clock - newest[0].Written, nil
+}
+
+func (c *copier) closeTarget(ctx context.Context) error {
+	d, err := c.to.readCheckpoint(ctx)
+	if err != nil {
+		return err
+	}
+	if other := d.Value.Copying; other != "" && other != c.record.Name && !c.o.KeepExisting {
+		return errors.New("a copy from another store has not finished; finish it first, or add --keep-existing to give it up")
+	}
+	if !d.Exists() {
+		d.Value.Timeline = lock.NewToken()
+	}
+	d.Value.Copying = c.record.Name
+	return write(ctx, c.to, d)
+}
+
+func (c *copier) openTarget(ctx context.Context) error {
+	d, err := c.to.readCheckpoint(ctx)
+	if err != nil || d.Value.Copying != c.record.Name {
+		return err
+	}
+	d.Value.Copying = ""
+	return write(ctx, c.to, d)
+}
+
+// Limits on the records that are copied at a time. A single record may exceed copyBytes.
+const (
+	copyPage  = 256
+	copyBytes = 4 << 20
+)
+
+func (c *copier) copyAll(ctx context.Context) error {
+	counts, err := c.from.store.Count(ctx, c.o.Namespace)
+	if err != nil {
+		return err
+	}
+	total := 0
+	for _, n := range counts.Claims {
+		total += n
+	}
+	progress := &c.record.Value
+	done := progress.Done
+	for page, err := range lock.Pages(ctx, c.from.store, lock.Filter{Namespace: c.o.Namespace}, progress.After, copyPage) {
+		if err != nil {
+			return err
+		}
+		if err := c.copyPage(ctx, page); err != nil {
+			return err
+		}
+		done += len(page)
+		c.o.Progress(done, max(done, total))
+		if c.conflicts > 0 {
+			continue // the next call must find the conflicts again
+		}
+		progress.After = page[len(page)-1].Cursor()
+		progress.Done = done
+		if err := write(ctx, c.to, c.record); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyPage copies the listed records. A listing omits their bodies and does not show their
+// sizes, so it reads them one at a time.
+func (c *copier) copyPage(ctx context.Context, page []lock.Record) error {
+	var batch []lock.Change
+	size := 0
+	for i := range page {
+		if c.staysBehind(&page[i]) {
+			continue
+		}
+		read, err := c.from.store.Read(ctx, []lock.Key{page[i].Key})
+		switch {
+		case err != nil:
+			return err
+		case read[0].Newer():
+			return lock.ErrNewer
+		case !read[0].Exists():
+			continue // it has just expired
+		}
+		change := lock.Change{Next: read[0], KeepAges: true}
+		batch = append(batch, change)
+		if size += change.Size(); size >= copyBytes {
+			if err := c.insert(ctx, batch); err != nil {
+				return err
+			}
+			batch, size = nil, 0
+		}
+	}
+	return c.insert(ctx, batch)
+}
+
+// staysBehind reports whether r describes the source itself, and not its events.
+func (c *copier) staysBehind(r *lock.Record) bool {
+	return r.Scope == document.Shared && (r.Text == checkpointName || strings.HasPrefix(r.Text, copyPrefix) || c.o.Skip(r.Text))
+}
+
+// insert writes a batch to the target. A record that an earlier call has copied counts as
+// applied, because it has kept its version.
+func (c *copier) insert(ctx context.Context, batch []lock.Change) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	// The records were read one after another. Without this, events that are due at nearly the
+	// same time could change places.
+	now := batch[len(batch)-1].Next.Clock
+	for i := range batch {
+		batch[i].Next.Elapse(now - batch[i].Next.Clock)
+	}
+	ctx, cancel := context.WithTimeout(ctx, slowCall)
+	defer cancel()
+	results, err := c.to.store.Apply(ctx, batch)
+	if err != nil {
+		return err
+	}
+	for i, result := range results {
+		if result.Err != nil {
+			return result.Err
+		}
+		if source := &batch[i].Next; !result.Applied(batch[i]) && conflict(source, &result.Current) {
+			c.conflicts++
+			c.o.Conflict(source, &result.Current)
+		}
+	}
+	return nil
+}
+
+// conflict reports whether something is lost if the target keeps its own record. An oncegate
+// that has already run on the target has written newer statistics, locks and switches there.
+func conflict(source, target *lock.Record) bool {
+	switch {
+	case source.Role == lock.RoleAlias:
+		return target.AliasOf != source.AliasOf
+	case source.Scope == document.Shared && strings.HasPrefix(source.Text, scopePrefix):
+		return !bytes.Equal(source.Value, target.Value)
+	}
+	return source.Role == lock.RoleEvent || source.Scope == inbox.QueueScope
+}
+
+func (c *copier) finish(ctx context.Context) error {
+	lastWrite, err := c.from.lastWrite(ctx)
+	switch {
+	case err != nil:
+		return err
+	case lastWrite > c.record.Value.LastWrite:
+		return errors.New("the source changed during the copy; stop whatever uses it")
+	case c.conflicts > 0 && !c.o.KeepExisting:
+		return ErrConflicts
+	}
+	c.record.Value.Finished = true
+	if err := write(ctx, c.to, c.record); err != nil {
+		return err
+	}
+	return c.openTarget(ctx)
+}
+
+// HasEvents reports whether a namespace contains any claim.
+func HasEvents(ctx context.Context, store Store, namespace string) (bool, error) {
+	for page, err := range lock.Pages(ctx, store, lock.Filter{Namespace: namespace}, lock.Cursor{}, copyPage) {
+		if err != nil {
+			return false, err
+		}
+		for i := range page {
+			if !document.IsScope(page[i].Scope) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+// Succeeds reports whether the store next knows the events that the store old has recorded in a
+// namespace. That is so after a finished [Copy], or if the whole database was duplicated.
+func Succeeds(ctx context.Context, next, old Store, namespace string) (bool, error) {
+	source, err := records{old, namespace, slowCall}.readCheckpoint(ctx)
+	if err != nil {
+		return false, err
+	}
+	target := records{next, namespace, slowCall}
+	current, err := target.readCheckpoint(ctx)
+	if err != nil || current.Value.continues(source.Value) {
+		return err == nil, err
+	}
+	copied, err := target.readCopy(ctx, source.Value)
+	return copied.Value.Finished && copied.Value.Source == source.Value, err
+}
