@@ -108,6 +108,15 @@ func (g *Group) addType(name string) {
 	}
 }
 
+// Total returns the sum of the groups.
+func Total(groups []Group) *Sum {
+	sum := &Sum{}
+	for i := range groups {
+		sum.merge(&groups[i].Sum)
+	}
+	return sum
+}
+
 func (sum *Sum) merge(other *Sum) {
 	sum.Count += other.Count
 	sum.GivenUp += other.GivenUp

@@ -122,7 +122,7 @@ func newGenerator(t *testing.T) *generator {
 	for _, f := range admin.Failures() {
 		g.enums["Problem.Code"] = append(g.enums["Problem.Code"], f.Code)
 	}
-	for _, dir := range []string{".", "..", "../health", "../../transport/agentproto", "../../telemetry/deliverylog", "../../telemetry/fleet"} {
+	for _, dir := range []string{".", "..", "../display", "../health", "../../transport/agentproto", "../../telemetry/deliverylog", "../../telemetry/fleet"} {
 		names, _ := filepath.Glob(dir + "/*.go")
 		for _, name := range names {
 			file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)

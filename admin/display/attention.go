@@ -3,6 +3,7 @@ package display
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"slices"
 
 	"oncegate/admin"
@@ -70,6 +71,44 @@ func Kind(g *admin.Group) string {
 		return Cause(g.Status, g.Cause) + ", and " + effectPhrase(false)
 	}
 	return Cause(g.Status, g.Cause)
+}
+
+// A GroupRow describes similar events, which need the same repair.
+type GroupRow struct {
+	Summary string `json:"summary"` // the number of events, and how they failed
+	Command string `json:"command"` // the command that lists the events
+	Page    string `json:"page"`    // the path and query at which the dashboard lists the events
+}
+
+// maxGroupRows limits the result of GroupRows.
+const maxGroupRows = 8
+
+// GroupRows returns the end of a sentence such as "3 events are held", and a row for each of the
+// largest groups. If there is only one group, the sentence describes it instead.
+func GroupRows(groups []admin.Group) (ending string, rows []GroupRow) {
+	if len(groups) == 1 {
+		return ": " + groupFailure(&groups[0]) + ".", nil
+	}
+	groups = slices.SortedStableFunc(slices.Values(groups), func(a, b admin.Group) int { return b.Count - a.Count })
+	for _, g := range groups[:min(len(groups), maxGroupRows)] {
+		query := url.Values{"scope": {g.Scope}, "status": {string(g.Status)}, "cause": {string(g.Cause)}, "may_have_effect": {g.MayHaveEffect}, "group": {g.ID}}
+		rows = append(rows, GroupRow{
+			Summary: Count(g.Count, "event", "events") + ": " + Shortened(groupFailure(&g), 100),
+			Command: "oncegate events list " + GroupFlags(&g),
+			Page:    "/waiting?" + query.Encode(),
+		})
+	}
+	if len(rows) < len(groups) {
+		return fmt.Sprintf(", in %d groups. These are the largest.", len(groups)), rows
+	}
+	return ".", rows
+}
+
+func groupFailure(g *admin.Group) string {
+	if g.ID == "" {
+		return Cause(g.Status, g.Cause)
+	}
+	return Failure(g.Attempts.Last())
 }
 
 // ByDeadline returns a copy of groups, sorted by when their senders stop retrying.

@@ -280,7 +280,7 @@ func (f *Facts) headline(report *Report) string {
 	}
 	if len(failures) > 0 {
 		groups := f.groups("", admin.StatusHeld, admin.StatusDead)
-		return f.atLeast(groups) + display.Headline(total(groups))
+		return f.atLeast(groups) + display.Headline(admin.Total(groups))
 	}
 	counts := map[State]int{}
 	var unreached []string

@@ -90,20 +90,20 @@ const (
 // A Problem is either a failure, which needs an operator's attention now, or a warning, which
 // does not. It contains no payloads or secrets, and only Events and Types contain values from events.
 type Problem struct {
-	Kind     Kind       `json:"kind"`               // the kind of problem, such as bypassed, signatures or held
-	Route    string     `json:"route,omitempty"`    // the affected route, queue or scope, if the problem is limited to one
-	Warning  bool       `json:"warning,omitempty"`  // the problem does not need a person now
-	Reason   string     `json:"reason"`             // what is wrong
-	NextStep string     `json:"next_step"`          // what to do
-	Page     string     `json:"page,omitempty"`     // the path and query at which the dashboard lists the affected events
-	Command  string     `json:"command,omitempty"`  // the command to run first, for which the dashboard has a button
-	Groups   []Group    `json:"groups,omitempty"`   // the largest groups of held or dead events, if there are several
-	Events   []string   `json:"events,omitempty"`   // the keys of some affected events; omitted from notifications
-	Types    []string   `json:"types,omitempty"`    // the affected types of event; omitted from notifications
-	Examples []string   `json:"examples,omitempty"` // descriptions of a few affected deliveries; omitted from notifications
-	Count    int        `json:"count,omitempty"`    // the number of affected events or deliveries, if known
-	Since    *time.Time `json:"since,omitempty"`    // when the problem started, if known
-	Deadline *time.Time `json:"deadline,omitempty"` // the next time at which the provider stops retrying one of the affected events
+	Kind     Kind               `json:"kind"`               // the kind of problem, such as bypassed, signatures or held
+	Route    string             `json:"route,omitempty"`    // the affected route, queue or scope, if the problem is limited to one
+	Warning  bool               `json:"warning,omitempty"`  // the problem does not need a person now
+	Reason   string             `json:"reason"`             // what is wrong
+	NextStep string             `json:"next_step"`          // what to do
+	Page     string             `json:"page,omitempty"`     // the path and query at which the dashboard lists the affected events
+	Command  string             `json:"command,omitempty"`  // the command to run first, for which the dashboard has a button
+	Groups   []display.GroupRow `json:"groups,omitempty"`   // the largest groups of held or dead events, if there are several
+	Events   []string           `json:"events,omitempty"`   // the keys of some affected events; omitted from notifications
+	Types    []string           `json:"types,omitempty"`    // the affected types of event; omitted from notifications
+	Examples []string           `json:"examples,omitempty"` // descriptions of a few affected deliveries; omitted from notifications
+	Count    int                `json:"count,omitempty"`    // the number of affected events or deliveries, if known
+	Since    *time.Time         `json:"since,omitempty"`    // when the problem started, if known
+	Deadline *time.Time         `json:"deadline,omitempty"` // the next time at which the provider stops retrying one of the affected events
 
 	// Notify is true for a warning that causes a notification, as every failure does.
 	Notify bool `json:"-"`
@@ -113,13 +113,6 @@ type Problem struct {
 	Until time.Time `json:"-"`
 	// RetryWindow is how long the provider retries an event. It is set if Deadline is.
 	RetryWindow time.Duration `json:"-"`
-}
-
-// A Group is a row that describes similar events, which need the same repair.
-type Group struct {
-	Summary string `json:"summary"` // the number of events, and how they failed
-	Command string `json:"command"` // the command that lists the events
-	Page    string `json:"page"`    // the path and query at which the dashboard lists the events
 }
 
 // Lines describes the problem as plain text: the route and the reason, and then the next step. For

@@ -24,6 +24,7 @@ func (f *Facts) unfinished(r *config.Route, s *fleet.Signals) []Problem {
 	var rejected, lost, waiting []fleet.RejectedDelivery
 	for _, d := range s.Rejected {
 		switch {
+		case d.Permanent() && d.Observed: // it reached the app; see addReadiness
 		case d.Permanent():
 			rejected = append(rejected, d)
 		case r.NeverRetries, f.runsShort(r, d.First.Add(r.RetryWindow())):
@@ -47,7 +48,7 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 	retries.Oldest = maps.Clone(retries.Oldest)
 	retries.Incomplete = retries.Incomplete || len(unclaimed) == fleet.MaxRejected
 	groups := f.groups(r.Scope, admin.StatusFailed, admin.StatusUnknown)
-	claims := total(groups)
+	claims := admin.Total(groups)
 	p := Problem{
 		Kind: KindRetries, Warning: true, Count: claims.Count + retries.Underway + len(unclaimed),
 		Command:  "oncegate events list --status pending,failed,unknown",
@@ -124,21 +125,19 @@ func (f *Facts) failingTypes(r *config.Route, s *fleet.Signals, retries admin.Re
 	return failing
 }
 
-// lost reports the events that have no claim, and that the provider will soon not retry. The
-// failure has to end by itself, because oncegate cannot see that an operator has entered an event
-// by hand.
+// lost reports the events that have no claim, and that the provider will soon not retry.
 func (f *Facts) lost(r *config.Route, s *fleet.Signals, all []fleet.RejectedDelivery) []Problem {
 	if all == nil {
 		return nil
 	}
-	p := unclaimedProblem(KindLost, s, all, "event failed without being stored", "events failed without being stored")
+	p := f.withoutClaim(KindLost, s, all, "event failed without being stored", "events failed without being stored")
 	p.NextStep = "oncegate cannot retry such events. Check in the app whether each took effect. If not, resend it from the provider."
 	for _, d := range slices.Backward(all) {
 		if len(p.Events) < fleet.MaxKeys {
 			p.Events = append(p.Events, cmp.Or(d.Key, "sha256:"+d.Payload))
 		}
-		if f.Now.Sub(d.First) < r.RetryWindow()+warningPeriod || f.Now.Sub(d.Last) < warningPeriod {
-			p.Warning = false
+		if f.Now.Sub(d.First) < r.RetryWindow()+warningPeriod {
+			p.Warning = false // the day starts when the provider stops retrying
 		}
 	}
 	return []Problem{p}
@@ -149,33 +148,28 @@ func (f *Facts) rejected(r *config.Route, s *fleet.Signals, all []fleet.Rejected
 	if all == nil {
 		return nil
 	}
-	p := unclaimedProblem(KindRejected, s, all, "verified delivery would be rejected in enforce mode", "verified deliveries would be rejected in enforce mode")
-	if slices.ContainsFunc(all, func(d fleet.RejectedDelivery) bool { return !d.Observed }) {
-		p = unclaimedProblem(KindRejected, s, all, "verified delivery was rejected", "verified deliveries were rejected")
-		p.setDeadline(r, *p.Since)
-	}
+	p := f.withoutClaim(KindRejected, s, all, "verified delivery was rejected", "verified deliveries were rejected")
+	p.setDeadline(r, *p.Since)
 	p.NextStep = "Fix the cause. If the provider does not retry a rejected event, resend it from the provider."
-	for _, d := range all {
-		harmless := d.Observed && s.Accepted.After(d.Last)
-		if !harmless && f.Now.Sub(d.Last) < warningPeriod {
-			p.Warning = false
-		}
-	}
 	return []Problem{p}
 }
 
-// unclaimedProblem returns a warning about some of the deliveries in s.Rejected. It names only
-// their results, because their error messages can quote part of a request.
-func unclaimedProblem(kind Kind, s *fleet.Signals, some []fleet.RejectedDelivery, singular, plural string) Problem {
-	p := Problem{Kind: kind, Warning: true, Count: len(some), Command: listRejected}
+// withoutClaim returns a failure about some of the deliveries in s.Rejected. It becomes a warning
+// after a day, because oncegate cannot see that an operator has entered an event by hand. It names
+// only the deliveries' results, because their error messages can quote part of a request.
+func (f *Facts) withoutClaim(kind Kind, s *fleet.Signals, some []fleet.RejectedDelivery, singular, plural string) Problem {
+	p := Problem{Kind: kind, Count: len(some), Since: &some[0].First, Command: listRejected}
 	var results []string
 	for _, d := range some {
 		results = append(results, d.Result)
-		p.Since = earlier(p.Since, &d.First)
+		if d.First.Before(*p.Since) {
+			p.Since = &d.First
+		}
 		if d.Last.After(p.Until) {
 			p.Until = d.Last
 		}
 	}
+	p.Warning = f.Now.Sub(p.Until) >= warningPeriod
 	p.Reason = counted(p.Count, len(s.Rejected) == fleet.MaxRejected, singular, plural) + inParentheses(results) + "."
 	return p
 }
@@ -200,7 +194,7 @@ func (f *Facts) countUnfinished(routes ...Route) (n int) {
 			}
 		}
 		n += underway
-		n += total(f.groups(scope, admin.StatusFailed, admin.StatusUnknown, admin.StatusHeld, admin.StatusDead)).Count
+		n += admin.Total(f.groups(scope, admin.StatusFailed, admin.StatusUnknown, admin.StatusHeld, admin.StatusDead)).Count
 	}
 	return n
 }
