@@ -92,12 +92,17 @@ which also catches a trailing slash. A handler that shares its path with pages n
 {{- fail "each path_prefix must be a folder that ends with a slash, such as /webhook/; change it, or set oncegate.traffic to all" -}}
 {{- end -}}
 {{- $match := dict "path" (dict "type" "PathPrefix" "value" $url.path) -}}
-{{- if or (eq $url.path "/") (and $url.query (regexMatch "/(index\\.php)?$" $url.path)) -}}
+{{- $isRoot := has $url.path (list "/" "/index.php") -}}
+{{- $isIndex := regexMatch "/(index\\.php)?$" $url.path -}}
+{{- $hasQuery := or $url.query (contains "\"query\":" (toJson .match)) -}}
+{{- if or $isRoot (and $isIndex $hasQuery) -}}
 {{- if .match }}{{ fail "write the query in the route's path, as in path: /?wc-api=NAME, or set oncegate.traffic to all" }}{{ end -}}
 {{- $params := list -}}
 {{- range compact (splitList "&" $url.query) -}}
 {{- $field := splitn "=" 2 . -}}
+{{- if ne $field._1 "*" -}}
 {{- $params = append $params (dict "name" $field._0 "value" (urlParse (print "#" $field._1)).fragment) -}}
+{{- end -}}
 {{- end -}}
 {{- $match = dict "path" (dict "type" "Exact" "value" $url.path) "queryParams" $params -}}
 {{- end -}}
@@ -140,6 +145,9 @@ and the rule that sends those paths to the app now, whose filters and timeouts i
 {{- if or (omit . "path") (ne (dig "path" "type" "PathPrefix" .) "PathPrefix") -}}
 {{- fail "oncegate.rule copies only a rule that matches path prefixes alone; use oncegate inject, which keeps other conditions" -}}
 {{- end -}}
+{{- end -}}
+{{- range $rule.filters -}}
+{{- if (.urlRewrite).path }}{{ fail "oncegate.rule cannot copy a rule that rewrites the path; write the rule for the webhooks yourself" }}{{ end -}}
 {{- end -}}
 {{- $_ := set $rule "matches" . -}}
 {{- $_ := set $rule "backendRefs" (list (dict "name" (include "oncegate.serviceName" $context) "port" 80)) -}}
