@@ -59,7 +59,8 @@ const longestRollout = time.Hour
 func (e *editor) checkOnePass() error {
 	const advice = "\n\nIf the running pods have no sidecar yet, first apply the manifests with --pods-only, and wait for the rollout.\n" +
 		"Once they have it, always run inject with --pods-ready"
-	if e.WholeSite || len(e.config.Pages) > 0 || slices.ContainsFunc(e.config.Routes, func(r *config.Route) bool { return r.AlsoPage }) {
+	servesPages := func(r *config.Route) bool { return r.AlsoPage || sharesScript(r.Pattern) }
+	if e.WholeSite || len(e.config.Pages) > 0 || slices.ContainsFunc(e.config.Routes, servesPages) {
 		return errors.New("pages that pass through the sidecar would fail until the pods have it" + advice)
 	}
 	for _, r := range e.config.Routes {

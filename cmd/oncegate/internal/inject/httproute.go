@@ -135,7 +135,10 @@ func (m *httpMatch) matches(t target, path string) bool {
 	case matchPrefix:
 		return isBelow(path, m.Path.Value)
 	}
-	return mayMatch(m.Path.Value, path)
+	if t.sharesPathWithPages() {
+		return mayMatch(m.Path.Value, path)
+	}
+	return mayMatchBelow(m.Path.Value, path) // the new rule is a prefix
 }
 
 // compare returns a positive number if m takes precedence over other, and 0 if they tie.

@@ -18,6 +18,7 @@ func TestHTTPRouteRules(t *testing.T) {
 		header  = "headers: [{name: X-Beta, value: 'on'}]"
 		exactly = "{path: {type: Exact, value: /stripe/webhook}}"
 		closed  = "{matches: [{path: {value: /stripe/webhook/log}}]}"
+		images  = "{matches: [{path: {type: RegularExpression, value: '/img/[0-9]+'}}]}"
 	)
 	for _, c := range []struct {
 		name, at    string
@@ -43,6 +44,10 @@ func TestHTTPRouteRules(t *testing.T) {
 			[]string{"{matches: [" + exactly + ", {path: {value: /api}}], " + toApp + "}"},
 			[]string{"{matches: [" + exactly + "], " + toSidecar + "}", "{matches: [{path: {value: /api}}], " + toApp + "}"}},
 		{"a closed path below the webhook", "", []string{root, closed}, []string{hook, root, closed}},
+		{"a regular expression for other paths", "", []string{root, images}, []string{hook, root, images}},
+		{"a query beside a regular expression", "path: '/?wc-api=pay'",
+			[]string{root, images},
+			[]string{"{matches: [{path: {type: Exact, value: /}, queryParams: [{name: wc-api, value: pay}]}], " + toSidecar + "}", root, images}},
 		{"a query selects the handler", "path: /, match: {query: wc-api, in: [pay, refund]}",
 			[]string{root},
 			[]string{
@@ -83,6 +88,7 @@ func TestHTTPRoutesThatNeedAPerson(t *testing.T) {
 	for want, manifests := range map[string]string{
 		"a filter that changes the path":        site("{filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplacePrefixMatch, replacePrefixMatch: /v2}}}], " + toApp + "}"),
 		"regular expression /.*":                site("{matches: [{path: {type: RegularExpression, value: /.*}}], " + toApp + "}"),
+		"from a rule for /.*[.]env":             site(root, "{matches: [{path: {type: RegularExpression, value: '/.*[.]env'}}]}"),
 		"Service/next, which has no sidecar":    site("{backendRefs: [{name: web, port: 80}, {name: next, port: 80}]}"),
 		"from a rule for / in HTTPRoute/site":   site(root, "{matches: [{headers: [{name: X-Beta, value: 'on'}]}], backendRefs: [{name: next, port: 80}]}"),
 		"from a rule for /stripe in HTTPRoute/": site(root) + httpRouteYAML("closed", "hostnames: [b]", "{matches: [{path: {value: /stripe}}]}"),

@@ -101,11 +101,15 @@ type request struct {
 	host, path string
 }
 
+// appliesTo reports whether the request is for the host and the controller of p.
+func (p *ingressPath) appliesTo(r request) bool {
+	return coversHost(p.host, r.host) && p.ingress.sharesController(r.via)
+}
+
 func (p *ingressPath) matches(r request) bool {
-	if !coversHost(p.host, r.host) || !p.ingress.sharesController(r.via) {
-		return false
-	}
 	switch {
+	case !p.appliesTo(r):
+		return false
 	case p.isRegexp():
 		return mayMatch(p.path, r.path)
 	case p.pathType == exact:
@@ -323,9 +327,13 @@ func (r request) compare(before, after []*ingressPath, t target, serving []*ingr
 	return nil
 }
 
-// checkRegexps returns a doubt if a regular expression competes for a request that may reach the app.
+// checkRegexps returns a doubt if a regular expression competes for a request that may reach the app,
+// or for a path below it. A new prefix could open such a path.
 func (e *editor) checkRegexps(r request, paths []*ingressPath) error {
-	matching := filter(paths, func(p *ingressPath) bool { return p.matches(r) && !e.skips(p.ingress) })
+	matching := filter(paths, func(p *ingressPath) bool {
+		matchesBelow := p.isRegexp() && p.appliesTo(r) && mayMatchBelow(p.path, r.path)
+		return (p.matches(r) || matchesBelow) && !e.skips(p.ingress)
+	})
 	app := slices.IndexFunc(matching, func(p *ingressPath) bool { return p.app != nil })
 	if i := slices.IndexFunc(matching, (*ingressPath).isRegexp); i >= 0 && app >= 0 {
 		return &doubt{resource: matching[i].ingress, app: matching[app].app,
@@ -364,6 +372,7 @@ func (e *editor) checkIngress(p *ingressPath, t target) error {
 	priority := p.ingress.annotation(rankingAnnotation)
 	protocol := p.ingress.annotation(protocolAnnotation)
 	location := p.ingress.snippetFor(t)
+	conditions := "alb.ingress.kubernetes.io/conditions." + p.app.Metadata.Name
 	switch {
 	case t.sharesPathWithPages():
 		d.reason = fmt.Sprintf("cannot tell %s from the site's pages, because an Ingress matches only paths", t)
@@ -383,6 +392,8 @@ func (e *editor) checkIngress(p *ingressPath, t target) error {
 	case protocol != "":
 		d.reason = fmt.Sprintf("has the annotation %s, but the sidecar accepts only HTTP/1 without TLS", protocol)
 		d.remedy = "Use a second Ingress without that annotation."
+	case p.ingress.Metadata.Annotations[conditions] != "":
+		d.reason = fmt.Sprintf("has the annotation %s, which would not apply to a path for another Service", conditions)
 	case location != "":
 		d.reason = fmt.Sprintf("has a snippet with the location %s, which competes with a new path for %s", location, t)
 	default:

@@ -76,7 +76,9 @@ func TestIngressPaths(t *testing.T) {
 			[]string{"site a Prefix /stripe/webhook"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			out, _ := mustRun(t, helmRelease+c.manifests, webhooks(c.at))
+			o := webhooks(c.at)
+			o.PodsReady = true
+			out, _ := mustRun(t, helmRelease+c.manifests, o)
 			if got := sidecarPaths(t, out); !slices.Equal(got, c.want) {
 				t.Errorf("paths to the sidecar = %q, want %q", got, c.want)
 			}
@@ -96,6 +98,8 @@ func TestIngressesThatNeedAPerson(t *testing.T) {
 		{"only HTTP/1", "", annotated("nginx.ingress.kubernetes.io/backend-protocol: HTTPS")},
 		{"location ^/stripe", "", annotated(`nginx.ingress.kubernetes.io/server-snippet: "location ~* ^/stripe { deny all; }"`)},
 		{"regular expression /(.*)", "", site("a ImplementationSpecific /(.*) web")},
+		{"regular expression /.*[.]env", "", site("a Prefix / web", "a ImplementationSpecific /.*[.]env deny")},
+		{"conditions.web", "", annotated(`alb.ingress.kubernetes.io/conditions.web: '[{"field": "source-ip"}]'`)},
 		{"defaultBackend", "", fallback},
 		{"cannot tell /?wc-api=pay from the site's pages", "path: /, match: {query: wc-api, equals: pay}", site("a Prefix / web")},
 		{"cannot tell /shop/index.php?route=pay from the site's pages", "path: '/shop/index.php?route=pay'", site("a Prefix / web")},
@@ -142,6 +146,12 @@ func TestNeverRoutesEveryPage(t *testing.T) {
 	for _, router := range []string{ingressYAML("site", "", "a Prefix / web"), httpRouteYAML("site", "", "{"+toApp+"}")} {
 		wantRefusal(t, helmRelease+router, webhooks("path_prefix: /"), "if you want that, use --whole-site")
 	}
+}
+
+func TestAScriptThatAlsoServesPagesNeedsTwoPasses(t *testing.T) {
+	in := helmRelease + ingressYAML("site", "", "a Prefix / web")
+	wantRefusal(t, in, webhooks("path: '/wp-admin/admin-ajax.php?action=ipn'"), "pages that pass through the sidecar would fail")
+	mustRun(t, in, webhooks("path: /ipn.php"))
 }
 
 func TestRoutesQueueHandlers(t *testing.T) {

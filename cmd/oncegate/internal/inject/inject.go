@@ -131,6 +131,11 @@ func (e *editor) skips(m *manifest) bool {
 	return slices.ContainsFunc(e.Skip, func(name string) bool { return strings.EqualFold(name, m.String()) })
 }
 
+// skipsRouting reports whether the user adapts a resource that may route webhooks.
+func (e *editor) skipsRouting() bool {
+	return slices.ContainsFunc(slices.Concat(e.manifests, e.others), func(m *manifest) bool { return e.skips(m) && !m.isPolicy() })
+}
+
 func (e *editor) checkSkipped() error {
 	all := slices.Concat(e.manifests, e.others)
 	for _, name := range e.Skip {

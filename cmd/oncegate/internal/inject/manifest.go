@@ -198,6 +198,11 @@ func (m *manifest) isWorkload() bool {
 	return m.Kind != "Service" && len(m.Spec.Template.Spec.Containers) > 0
 }
 
+// isPolicy reports whether m is a kind of resource that can block a pod's port.
+func (m *manifest) isPolicy() bool {
+	return strings.HasSuffix(m.Kind, "NetworkPolicy") || m.Kind == "AuthorizationPolicy"
+}
+
 func (m *manifest) isLabelled() bool { return m.Metadata.Labels["oncegate"] == "sidecar" }
 
 func (m *manifest) hasContainer() bool {

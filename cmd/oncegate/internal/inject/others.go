@@ -1,6 +1,7 @@
 package inject
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +19,17 @@ func (e *editor) checkOtherRouters() error {
 				return &doubt{resource: m, app: app, reason: "refers to " + app.String() + ", and inject cannot change that kind of resource",
 					remedy: "If no webhooks depend on it, add --skip " + m.String() + "."}
 			}
+		}
+	}
+	return nil
+}
+
+// checkRollouts returns an error if Argo Rollouts limits the app's Service to the pods of one
+// version. It would not limit the twin, so webhooks would reach a version that is only a preview.
+func (e *editor) checkRollouts(app *manifest) error {
+	for _, m := range e.ofKind("Rollout") {
+		if m.refersTo(app, find(m.node, "spec", "strategy"), false) {
+			return fmt.Errorf("%s chooses the pods of %s, but a Service for webhooks would reach the pods of every version; use --whole-site", m, app)
 		}
 	}
 	return nil

@@ -46,6 +46,18 @@ func TestResourcesThatOnlyShareTheServicesName(t *testing.T) {
 	}
 }
 
+// Argo Rollouts limits these Services to one version's pods. A twin would select every version.
+func TestServicesOfARolloutNeedTheWholeSite(t *testing.T) {
+	rollout := func(strategy string) string {
+		return strings.Replace(helmRelease, "spec:\n  selector:", "spec:\n  strategy: "+strategy+"\n  selector:", 1) + ingresses
+	}
+	for _, strategy := range []string{"{blueGreen: {activeService: web}}", "{canary: {stableService: web, canaryService: next}}"} {
+		wantRefusal(t, rollout(strategy), webhooks(""), "Rollout/web chooses the pods of Service/web", "--whole-site")
+		mustRun(t, rollout(strategy), injectWeb())
+	}
+	mustRun(t, rollout("{canary: {steps: [{setWeight: 20}, {analysis: {args: [{name: service-name, value: web}]}}]}}"), webhooks(""))
+}
+
 func TestSkipMustNameAResource(t *testing.T) {
 	o := webhooks("")
 	o.Skip = []string{"Ingress/typo"}

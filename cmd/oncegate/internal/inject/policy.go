@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -150,17 +149,36 @@ func (e *editor) checkEgress(w *manifest) error {
 }
 
 // checkOtherPolicies returns an error if a network plugin's or a mesh's own kind of policy mentions
-// the app's port, but not the sidecar's.
+// the app's port, by number or name, but not the sidecar's.
 func (e *editor) checkOtherPolicies(w *manifest) error {
 	for _, m := range e.others {
-		isPolicy := strings.HasSuffix(m.Kind, "NetworkPolicy") || m.Kind == "AuthorizationPolicy"
-		if !isPolicy || e.skips(m) || !m.sharesNamespace(w) {
+		if !m.isPolicy() || e.skips(m) || !m.sharesNamespace(w) {
 			continue
 		}
-		if contains(m.node, strconv.Itoa(e.AppPort)) && !contains(m.node, strconv.Itoa(sidecarPort)) {
+		ports := w.portsIn(m.node, false)
+		if slices.Contains(ports, e.AppPort) && !slices.Contains(ports, sidecarPort) {
 			return fmt.Errorf("%s mentions port %d and could block the sidecar, but inject cannot change that kind of policy; "+
 				"add port %d beside it, or add --skip %[1]s if it is not about requests to the app", m, e.AppPort, sidecarPort)
 		}
 	}
 	return nil
+}
+
+// portsIn returns the ports of the workload that the node n mentions. inPorts is true if n is the
+// value of a field such as port or toPorts, or a part of it.
+func (m *manifest) portsIn(n *yaml.Node, inPorts bool) (ports []int) {
+	if n.Kind == yaml.ScalarNode && inPorts && n.Value != "" {
+		return []int{m.port(n.Value)}
+	}
+	if n.Kind != yaml.MappingNode {
+		for _, item := range n.Content {
+			ports = append(ports, m.portsIn(item, inPorts)...)
+		}
+		return ports
+	}
+	for pair := range slices.Chunk(n.Content, 2) {
+		isPorts := strings.Contains(strings.ToLower(pair[0].Value), "port")
+		ports = append(ports, m.portsIn(pair[1], inPorts || isPorts)...)
+	}
+	return ports
 }

@@ -64,9 +64,21 @@ func TestOtherKindsOfPolicyNeedAPerson(t *testing.T) {
 	for _, policy := range []string{
 		`{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: web}, spec: {ingress: [{toPorts: [{ports: [{port: "8080"}]}]}]}}`,
 		`{apiVersion: projectcalico.org/v3, kind: NetworkPolicy, metadata: {name: web}, spec: {selector: all(), ingress: [{destination: {ports: [8080]}}]}}`,
+		`{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: web}, spec: {ingress: [{toPorts: [{ports: [{port: http}]}]}]}}`,
 	} {
 		in := helmRelease + ingresses + "---\n"
 		wantRefusal(t, in+policy, webhooks(""), "NetworkPolicy/web mentions port 8080", "add port 9179")
 		mustRun(t, in+strings.Replace(policy, "ingress: [", "ingress: [{port: 9179}, ", 1), webhooks(""))
 	}
+}
+
+func TestAPolicyWithoutPortsNeedsNoChange(t *testing.T) {
+	const policy = "---\n{kind: CiliumNetworkPolicy, metadata: {name: http}, spec: {ingress: [{fromEndpoints: [{matchLabels: {role: http}}]}]}}"
+	mustRun(t, helmRelease+ingresses+policy, webhooks(""))
+}
+
+func TestSkippingAPolicyStillRequiresRouting(t *testing.T) {
+	o := webhooks("")
+	o.Skip = []string{"NetworkPolicy/web"}
+	wantRefusal(t, helmRelease+policyYAML("{}", "ingress: [{}]"), o, "would not be protected")
 }

@@ -86,10 +86,8 @@ func (t target) at(p routing.Pattern) ([]target, error) {
 	t.path, _, _ = strings.Cut(p.Target(), "?")
 	t.prefix = p.Prefix
 	conditions := filter(p.Match, func(c routing.Condition) bool { return c.Query != "" })
-	// A script such as admin-ajax.php serves few pages, so all of its requests may pass through.
-	isScript := path.Ext(p.Path) != "" && path.Base(p.Path) != "index.php"
 	byQuery := slices.ContainsFunc(conditions, func(c routing.Condition) bool { return routing.MaySelectHandler(p.Path, c.Query) })
-	if isScript || !byQuery {
+	if sharesScript(p) || !byQuery {
 		if t.prefix && t.path == "/" {
 			return nil, fmt.Errorf("%s matches every path, so all pages would pass through the sidecar; if you want that, use --whole-site", t.owner)
 		}
@@ -114,6 +112,13 @@ func (t target) at(p routing.Pattern) ([]target, error) {
 		}
 	}
 	return all, nil
+}
+
+// sharesScript reports whether p selects only some requests of a script such as admin-ajax.php.
+// Such a script serves few pages, so all of its requests pass through the sidecar.
+func sharesScript(p routing.Pattern) bool {
+	isScript := path.Ext(p.Path) != "" && path.Base(p.Path) != "index.php"
+	return isScript && slices.ContainsFunc(p.Match, func(c routing.Condition) bool { return c.Query != "" })
 }
 
 // String returns the target's path and query.

@@ -28,6 +28,9 @@ func (e *editor) routeWebhooks() error {
 		if err := e.checkSelector(app); err != nil {
 			return err
 		}
+		if err := e.checkRollouts(app); err != nil {
+			return err
+		}
 	}
 	err = e.routeTargets(targets)
 	if d, ok := errors.AsType[*doubt](err); ok {
@@ -75,7 +78,7 @@ func (e *editor) checkOutcome(t target, result *outcome) error {
 	if len(result.routed) > 0 && len(missing) == 0 {
 		return nil
 	}
-	if len(e.Skip) > 0 {
+	if e.skipsRouting() {
 		e.warn("no rule that inject checked sends %s to the sidecar; route it yourself", t)
 		return nil
 	}
@@ -151,6 +154,18 @@ func (d *doubt) advice(targets []target) string {
 func mayMatch(expression, p string) bool {
 	re, err := regexp.Compile("(?i)^(?:" + expression + ")")
 	return err != nil || re.MatchString(p)
+}
+
+// mayMatchBelow is like mayMatch, but also considers every path below p.
+func mayMatchBelow(expression, p string) bool {
+	re, err := regexp.Compile(strings.TrimPrefix(expression, "^"))
+	if err != nil {
+		return true
+	}
+	start, _ := re.LiteralPrefix()
+	start = strings.ToLower(start)
+	folder := strings.ToLower(strings.TrimSuffix(p, "/") + "/")
+	return strings.HasPrefix(folder, start) || strings.HasPrefix(start, folder)
 }
 
 // describeRoute summarises a rule that now sends t to the sidecar.

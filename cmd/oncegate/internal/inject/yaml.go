@@ -143,11 +143,3 @@ func setItems(n *yaml.Node, items []*yaml.Node) {
 	}
 	n.Content = items
 }
-
-// contains reports whether n or a node below it is a scalar with the given value.
-func contains(n *yaml.Node, value string) bool {
-	if n.Kind == yaml.ScalarNode {
-		return n.Value == value
-	}
-	return slices.ContainsFunc(n.Content, func(child *yaml.Node) bool { return contains(child, value) })
-}

@@ -5,6 +5,7 @@ patches:
 - target: {kind: Ingress, name: shop}
   # rules/0 must be the provider's host, and paths/0 the prefix that serves the webhook now.
   # The new path is a Prefix, because Traefik ranks a short Exact path below the root.
+  # If it contains a dot, ingress-nginx requires the type ImplementationSpecific instead.
   patch: |
     - {op: test, path: /spec/rules/0/http/paths/0/path, value: /}
     - {op: test, path: /spec/rules/0/http/paths/0/backend/service/name, value: shop}
