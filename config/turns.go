@@ -20,12 +20,13 @@ func CutTurns(text string) (name string, turns bool) { return strings.CutSuffix(
 // Claims reports whether the route takes claims, so that requests must not bypass it.
 func (r *Route) Claims() bool { return r.Mode == ModeEnforce && !r.TakesTurns }
 
-// turnsPreset returns the parts of a preset that a route with run: turns uses. p may be nil.
+// turnsPreset returns the parts of a preset that a route with run: turns uses, and the samples
+// for `oncegate send`. p may be nil.
 func turnsPreset(p *provider.Preset) *provider.Preset {
 	if p == nil {
 		return nil
 	}
-	return &provider.Preset{Name: p.Name, Title: p.Title, File: p.File, Lock: p.Lock, SenderTimeout: p.SenderTimeout}
+	return &provider.Preset{Name: p.Name, Title: p.Title, File: p.File, Lock: p.Lock, SenderTimeout: p.SenderTimeout, Sample: p.Sample, Probe: p.Probe}
 }
 
 // turnsMethods are the default methods of a route with run: turns. Some senders call back by GET.

@@ -7,6 +7,8 @@
 // [Handler.ServeHTTP] finds the route. On an enforced route, exchange.enforce then runs
 // six steps: admit, read, verify, extract the key, deliver and respond.
 //
+// A route with "run: turns" skips these steps. It passes each request through once it has its turn.
+//
 // Two rules hold throughout. Nothing is claimed before it is verified. A sender gets a
 // 2xx only if the app has succeeded or the inbox has stored the event.
 //
@@ -33,6 +35,7 @@
 //	report.go        what is recorded about the exchange
 //	observe.go       routes that only report what enforcing would do
 //	duplicates.go    counts the duplicates on those routes
+//	turns.go         requests that only take turns
 //	reverseproxy.go  streams the traffic that is not claimed
 //	statuswriter.go  records the status of such a response
 //	pagelock.go      delays a page while a delivery works on its object

@@ -49,6 +49,9 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 	if run.Passes {
 		return run
 	}
+	if r.TakesTurns {
+		return run // nothing is checked, and the response depends on the app
+	}
 	in := inspect(ctx, r, d, tracer{r.Verifier, &run})
 	run.Handshake = in.handshake
 	run.Values = in.values
@@ -57,8 +60,6 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 	switch {
 	case r.Mode == config.ModeObserve:
 		run.Result = outcome.Observed
-	case r.TakesTurns:
-		run.Err = nil // the request is forwarded in any case
 	case run.Err != nil:
 		row := problem.Of(run.Err)
 		run.Result = row.Outcome

@@ -154,3 +154,16 @@ func TestFollowingTheAdviceForAStockPoolEndsTheWarning(t *testing.T) {
 		want(t, examine(setting(`app_limit: \w+`), setting(`request_terminate_timeout = \w+`)), "app_limit", OK, "")
 	}
 }
+
+func TestRouteThatTakesTurnsGetsNoAdviceAboutClaims(t *testing.T) {
+	c := load(t, "", "")
+	c.Routes[0].TakesTurns = true
+	c.Routes[0].Verifier = nil
+	report := Examine(t.Context(), Options{Config: c})
+	want(t, report, "secrets", Skipped, "the app must verify")
+	for _, f := range report {
+		if f.What == "retention" || f.What == "wait" {
+			t.Errorf("got the finding %+v, want none about claims", f)
+		}
+	}
+}

@@ -148,10 +148,13 @@ func (r *Report) configuration(c *config.Config) {
 		r.add("config", "-", OK, "the configuration is valid", "")
 	}
 	for _, route := range c.Routes {
-		if route.Verifier == nil {
+		switch {
+		case route.Verifier != nil:
+			r.add("secrets", route.Name, OK, "present and in the expected format", "")
+		case route.TakesTurns, route.MaxDailyEvents > 0:
+			r.add("secrets", route.Name, Skipped, "the app must verify the deliveries itself", "")
+		default:
 			r.add("secrets", route.Name, Warning, "deliveries are not verified, so anyone can block a real event by sending its ID first", "configure verification if the sender signs its requests")
-			continue
 		}
-		r.add("secrets", route.Name, OK, "present and in the expected format", "")
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// senders checks two settings of each route that is not off. Claims must be retained for
+// senders checks two settings of each route that can have claims. These must be retained for
 // longer than the sender retries, and a duplicate must not wait for a response for longer
 // than the sender's timeout.
 func (r *Report) senders(c *config.Config) {
 	for _, route := range c.Routes {
-		if route.Mode == config.ModeOff {
+		if route.Mode == config.ModeOff || route.TakesTurns {
 			continue
 		}
 		r.retention(c, route)

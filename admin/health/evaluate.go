@@ -243,7 +243,7 @@ func holdsEvents(c *config.Config) bool {
 		}
 	}
 	return slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool {
-		return r.Mode == config.ModeEnforce && r.OnUnknown == config.UnknownHold
+		return r.Claims() && r.OnUnknown == config.UnknownHold
 	})
 }
 

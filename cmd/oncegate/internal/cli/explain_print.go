@@ -46,6 +46,10 @@ func (e *explainer) print(ctx context.Context) {
 		return
 	}
 	e.printSignature(ctx)
+	if e.route.TakesTurns {
+		e.printf("response: from the app; this route forwards every request, and %s take turns once it is enforced", describeTurns(e.route))
+		return
+	}
 	e.printKey()
 	e.printResponse()
 }
