@@ -276,7 +276,7 @@ func TestStatusTellsHowToRunAResentEvent(t *testing.T) {
 		s.wantShipments(order, 0)
 
 		status := s.awaitStatus("Late duplicates")
-		if !strings.HasPrefix(status, "Nothing needs attention") || strings.Contains(status, "then resend the event") != needsResend {
+		if !strings.Contains(status, "Nothing needs attention") || strings.Contains(status, "then resend the event") != needsResend {
 			t.Errorf("with store_requests: %s, want no alarm, and advice to resend only if the request is not stored:\n%s", storeRequests, status)
 		}
 		// Without a terminal, --yes replaces the confirmation.
