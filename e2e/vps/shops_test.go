@@ -55,6 +55,8 @@ var (
 	}
 )
 
+func (s phpShop) isWordPress() bool { return slices.Contains(s.webhooks, wooCommerceURL) }
+
 // followShopGuide follows docs/guides/php-shops.md for each kind of shop and web server.
 func followShopGuide(t *testing.T, dist string) {
 	for _, shop := range []phpShop{wordPressShop, controllerShop} {
@@ -90,7 +92,7 @@ printf %s `+harness.Secret+` | tee /srv/shop/secret > /srv/shop/secret-first
 cat /etc/ssl/shop.pem >> /etc/ssl/certs/ca-certificates.crt
 echo '127.0.0.1 shop.example' >> /etc/hosts
 `+shop.install)
-	if slices.Contains(shop.webhooks, wooCommerceURL) {
+	if shop.isWordPress() {
 		s.setPluginSecret(t, "whsec_that_only_the_plugin_knows")
 	}
 	upload(t, m, dist, "*.deb")
@@ -115,8 +117,7 @@ func (s *shopFixture) followWithNginx(t *testing.T) {
 rm /etc/nginx/sites-enabled/*; ln -s `+shopSite+` /etc/nginx/sites-enabled
 systemctl start nginx "$(basename /lib/systemd/system/php*-fpm.service)"`)
 	s.wantUnprotected(t)
-	isWordPress := s.pluginSecret != ""
-	if !isWordPress {
+	if !s.isWordPress() {
 		s.wantOrders(t, 12)
 		s.wantResend(t, 1)
 	}
@@ -127,14 +128,14 @@ systemctl start nginx "$(basename /lib/systemd/system/php*-fpm.service)"`)
 	s.Run(t, guide["2. Observe"][0])
 	s.waitReload(t)
 	s.wantRuns(t, "observed", 2)
-	if !isWordPress {
+	if !s.isWordPress() {
 		s.correctPastedValue(t, guide["4. Enforce"][0])
 	}
 	s.waitStatus(t, "", "is ready to enforce")
 	s.Run(t, guide["2. Observe"][1]+guide["3. Set up notifications"][0]+guide["4. Enforce"][0])
 	s.waitReload(t)
 	s.wantProtected(t)
-	if isWordPress {
+	if s.isWordPress() {
 		s.replacePluginSecret(t)
 	} else {
 		s.addTenant(t)
@@ -169,10 +170,9 @@ a2enmod -q ssl mpm_prefork $(basename /etc/apache2/mods-available/php*.load .loa
 	s.waitMode(t, "enforce")
 	s.wantProtected(t)
 
-	// Anyone can make the web server send a page through oncegate.
-	disguised := visitPages(t, s.Machine, "/wp-admin?%41")
-	if strings.Contains(disguised, ":9178") || strings.Contains(disguised, "http://") {
-		t.Errorf("a redirect leads to the private copy of the site:\n%s", disguised)
+	if s.isWordPress() {
+		// An encoded letter sends this page through oncegate. Its redirect must not lead to the private copy.
+		wantTexts(t, visitPages(t, s.Machine, "/wp-admin?%41"), "301 https://shop.example/wp-admin/?%41")
 	}
 	s.Run(t, awaitOldApacheWorkers(guide["Remove oncegate from Apache"][0]))
 	s.wantUnprotected(t)
@@ -354,7 +354,7 @@ func (s *shopFixture) wantResend(t *testing.T, runs int) harness.Event {
 
 func (s *shopFixture) resendAndRetry(t *testing.T) {
 	e := s.wantResend(t, 0)
-	s.Run(t, "oncegate events retry "+e.ID+" --scope stripe --reason resend")
+	s.Run(t, "oncegate events retry "+e.ID+" --scope stripe --reason resend --yes")
 	testenv.Eventually(t, "the event has run", func() bool { return s.recorded(t, e.ID) == 1 })
 }
 

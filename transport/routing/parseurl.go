@@ -85,10 +85,13 @@ func selectors(p string, fields []Condition) (match []Condition) {
 	for _, field := range fields {
 		name, value := field.Query, field.In[0]
 		namesCode := value != "" && value != "*" && !LooksLikeID(value)
+		wellKnown := name == "route" || slices.Contains(pathFields, name)
 		switch {
-		case slices.Contains(divertingFields, name), readsSelectors(p) && name == "route":
+		case slices.Contains(divertingFields, name):
 			match = append(match, conditionOn(name, value))
 		case namesHandler(p):
+		case wellKnown && readsSelectors(p):
+			match = append(match, conditionOn(name, value))
 		case namesCode && selectsByValue(p, name, value):
 			match = append(match, field)
 		case webhookWord.MatchString(name):
@@ -99,8 +102,8 @@ func selectors(p string, fields []Condition) (match []Condition) {
 	if match != nil || fields == nil || !isHomePage {
 		return match
 	}
-	// Some field must distinguish the handler from the home page.
-	i := slices.IndexFunc(fields, func(c Condition) bool { return c.In[0] != "*" && !LooksLikeID(c.In[0]) })
+	// Some field must distinguish the handler from the home page. A value with a digit may be an order's.
+	i := slices.IndexFunc(fields, func(c Condition) bool { return !strings.ContainsAny(c.In[0], "*0123456789") })
 	field := fields[max(i, 0)]
 	return []Condition{conditionOn(field.Query, field.In[0])}
 }
@@ -123,7 +126,7 @@ func selectsByValue(p, name, value string) bool {
 		return true
 	}
 	isPath := slices.Contains(queryPaths, name) && strings.Contains(value, "/") && !strings.Contains(value, "://")
-	return readsSelectors(p) && (isPath || dispatchField.MatchString(name) || slices.Contains(pathFields, name))
+	return readsSelectors(p) && (isPath || dispatchField.MatchString(name))
 }
 
 // conditionOn returns the condition that a field has a value. "" and * allow any value.
