@@ -98,6 +98,7 @@ func (p *Part) readHeaders(headers []byte) error {
 		return fmt.Errorf("a part of the multipart body has more than %d bytes of headers", MaxPartHeaders)
 	}
 	var disposition []byte
+	found := false
 	for line := range bytes.SplitSeq(headers, []byte("\r\n")) {
 		key, value, ok := bytes.Cut(line, []byte(":"))
 		if !ok || bytes.ContainsAny(line, "\r\n\x00") || bytes.ContainsAny(key, " \t\v\f") {
@@ -106,10 +107,11 @@ func (p *Part) readHeaders(headers []byte) error {
 		if !bytes.EqualFold(key, []byte("Content-Disposition")) {
 			continue
 		}
-		if len(disposition) > 0 {
+		if found { // even if the first was empty, because PHP would then ignore the rest of the form
 			return errors.New("a part of the multipart body has two Content-Disposition headers")
 		}
 		disposition = value
+		found = true
 	}
 	match := formData.FindSubmatch(disposition)
 	if match == nil {

@@ -147,6 +147,10 @@ var formChanges = []struct {
 			"name=note\r\n ; name=status", "name=note\n;name=status", `name="sta\tus"`, `name= status`, `NAME=status`)
 		f.insert("Content-Disposition: form-data; " + rest + "\r\n\r\nsuccess")
 	}},
+	{"an empty header", true, func(f *generatedForm) {
+		// PHP ignores the rest of the form if a part's first Content-Disposition names no field.
+		f.insert("Content-Disposition:" + f.oneOf("", " ") + "\r\n" + f.field("note", ""))
+	}},
 	{"a boundary in a value", true, func(f *generatedForm) {
 		delimiter := f.oneOf("\n", "\r", "\r\n ") + "--" + f.boundary + f.oneOf("\n", "\r\n", "\x00\r\n", "--\r\n")
 		f.insert(f.field("note", "a"+delimiter+f.field("status", "success")))
