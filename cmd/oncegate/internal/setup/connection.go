@@ -19,9 +19,8 @@ func (s site) connectionRules(server directive) (found directives) {
 	connection := s.connectionVariables(server, conditions)
 	beyondTLS := s.connectionVariables(server, filter(conditions, func(d directive) bool { return !testsForPlainHTTP(d) }))
 	for _, d := range all {
-		decides := slices.Contains([]string{"if", "auth_basic", "root", "alias", "try_files", "fastcgi_pass"}, d.Name)
 		switch {
-		case !decides || !connection.usedBy(d):
+		case !connection.MatchString(decidingText(d)):
 		case testsListener(d) && onlyAnnotates(d.Block):
 		case redirectsToHTTPS(d.Block) && (testsForPlainHTTP(d) || !beyondTLS.usedBy(d)):
 		default:
@@ -29,6 +28,26 @@ func (s site) connectionRules(server directive) (found directives) {
 		}
 	}
 	return found
+}
+
+// decidingText returns the part of d's arguments that decides whether a request is served, and by
+// which file or program. It returns "" if d decides neither.
+func decidingText(d directive) string {
+	switch d.Name {
+	case "if", "auth_basic", "auth_basic_user_file", "root", "alias", "try_files", "fastcgi_pass":
+		return strings.Join(d.Args, " ")
+	case "proxy_pass":
+		return strings.TrimPrefix(d.Arg(0), "$scheme://")
+	case "rewrite":
+		if isRedirect := strings.Contains(d.Arg(1), "://"); !isRedirect {
+			return d.Arg(1)
+		}
+	case "fastcgi_param":
+		if d.Arg(0) == "SCRIPT_FILENAME" {
+			return d.Arg(1)
+		}
+	}
+	return ""
 }
 
 // variables matches references to some of nginx's variables.
