@@ -59,6 +59,10 @@ func TestWebContainerDoesNotStartUnprotected(t *testing.T) {
 		{"sh", "-c", "php artisan migrate && ./start"},
 		{"sh", "-c", "./start & php artisan queue:work"},
 		{"sh", "-c", "echo $(./start)"},
+		{"sh", "-c", "PHP=/usr/bin/php ./start"},
+		{"gosu", "www-data", "./start"},
+		{"npm", "start"},
+		{"composer", "run", "serve"},
 	} {
 		output, starts := source(t, command, "ONCEGATE_ROUTES=stripe=/hook")
 		if starts || !strings.Contains(output, refusal) {
@@ -76,6 +80,10 @@ func TestOtherContainersStartWithoutOncegate(t *testing.T) {
 		{"oncegate", "events", "list"},
 		{"bash"},
 		{"./worker"},
+		{"gosu", "www-data", "php", "artisan", "horizon"},
+		{"tini", "--", "php", "artisan", "horizon"},
+		{"env", "QUEUE=mail", "php", "artisan", "queue:work"},
+		{"sh", "-c", "TRIES=3; QUEUE=mail exec php artisan queue:work"},
 		{"sh", "./worker"},
 		{"/bin/sh", "-c", "while true; do php artisan schedule:run >>/dev/null 2>&1; sleep 60; done"},
 	} {
