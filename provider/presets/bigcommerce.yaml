@@ -46,7 +46,7 @@ changes_on_retry:
   - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored; no body and few headers are advised
 notes:
-  - 'Stores created before 2025 may sign nothing, so their deliveries are rejected. Keep "mode: observe" for such a store, or add a custom header to the hook and give the route a token scheme and a key.'
+  - 'Stores created before 2025 may sign nothing, so their deliveries are rejected. For such a store, set "mode: observe", use "run: turns" without a secret, or add a custom header to the hook and give the route a token scheme and a key.'
   - If fewer than 90% of deliveries succeed within two minutes, BigCommerce blocks the domain for three minutes. Let duplicates wait instead of rejecting them.
 
 sample:

@@ -43,7 +43,7 @@ content_types: [application/*+json]
 success: ["200"]
 response: ignored
 notes:
-  - 'Events are unsigned, and therefore rejected, until Worldpay enables signing. Set "mode: observe" on the route until then.'
+  - 'Events are unsigned, and therefore rejected, until Worldpay enables signing. Until then, set "mode: observe" on the route, or use "run: turns" without a secret.'
   - Only 200 counts as success, and a failing event delays later ones.
 
 sample:
