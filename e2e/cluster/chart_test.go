@@ -20,3 +20,12 @@ func TestChartRoutesByHTTPRoute(t *testing.T) {
 		t.Errorf("want an error about the Ingress, got:\n%s", out)
 	}
 }
+
+func TestChartMatchesOnlyFixedQueryFields(t *testing.T) {
+	s := newSite(t)
+	command := "helm template shop " + s.exampleChart() + " --set gateway=public --set-file oncegate.config=routes.yaml"
+	s.write("routes.yaml", "routes: {pay: {path: '/shop/index.php?route=pay/cb&order=*'}}")
+	s.wantOutput(command, `"queryParams":[{"name":"route","value":"pay/cb"}]`)
+	s.write("routes.yaml", "routes: {pay: {path: /index.php, match: {query: route, equals: pay}}}")
+	s.wantFailure(command, "write the query in the route")
+}
