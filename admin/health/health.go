@@ -92,6 +92,7 @@ const (
 type Problem struct {
 	Kind     Kind               `json:"kind"`               // the kind of problem, such as bypassed, signatures or held
 	Route    string             `json:"route,omitempty"`    // the affected route, queue or scope, if the problem is limited to one
+	Subject  string             `json:"subject,omitempty"`  // tells apart the problems of one kind on one route, such as by a host
 	Warning  bool               `json:"warning,omitempty"`  // the problem does not need a person now
 	Reason   string             `json:"reason"`             // what is wrong
 	NextStep string             `json:"next_step"`          // what to do
@@ -107,8 +108,6 @@ type Problem struct {
 
 	// Notify is true for a warning that causes a notification, as every failure does.
 	Notify bool `json:"-"`
-	// Subject tells apart the problems of one kind on one route that are notified separately.
-	Subject string `json:"-"`
 	// Until is the last time at which one of the affected events arrived, or zero if that is not known.
 	Until time.Time `json:"-"`
 	// RetryWindow is how long the provider retries an event. It is set if Deadline is.

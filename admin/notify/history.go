@@ -61,8 +61,11 @@ type history map[string]*incident
 
 func incidentKey(p *health.Problem) string {
 	key := p.Route + " " + string(p.Kind)
+	if p.Subject != "" {
+		key += " of " + p.Subject
+	}
 	if p.Warning { // its daily limit must not delay a failure
-		key += " warning " + p.Subject
+		key += " warning"
 	}
 	return key
 }

@@ -109,6 +109,17 @@ func TestOneReplicaSendsGroupedFailuresAndRecoveries(t *testing.T) {
 	})
 }
 
+func TestFailuresWithDifferentSubjectsAreReportedSeparately(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		block := health.Problem{Kind: health.KindSite, Subject: "listen 81;", Reason: "A new block."}
+		root := health.Problem{Kind: health.KindSite, Reason: "A new root."}
+		c.run(time.Hour, block)
+		c.run(time.Hour, block, root)
+		c.run(time.Hour, root)
+		c.want("A new block", "A new root (and 1 more)", "A new root; "+resolved+"A new block")
+	})
+}
+
 func TestWarningsAndBriefFailuresAreNotSent(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.run(5*time.Second, bypassed)

@@ -32,6 +32,7 @@ func (s Site) Check(c *config.Config) (problems []health.Problem) {
 		if !p.host.includes(server, p.host.snippet()) && !slices.Contains(p.OtherServers, describeServer(server)) {
 			problems = append(problems, health.Problem{
 				Kind:     health.KindSite,
+				Subject:  describeServer(server),
 				Reason:   "An nginx server block serves the app without oncegate, so duplicates that it receives reach the app (" + server.Where() + ").",
 				NextStep: "Run `oncegate init --site " + p.Name + " --apply`.",
 			})
