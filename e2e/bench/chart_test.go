@@ -27,7 +27,7 @@ func chart(setups []*setup, base *setup) string {
 		for row, s := range setups {
 			low, median, high := s.busy[i].rate().over(base.busy[i].rate()).quartiles()
 			y, color := top+row*rowHeight, "#b8bec6"
-			if s.gate != nil {
+			if s.proxy != nil {
 				color = "#5b9be0"
 			}
 			add(`<rect y="%d" width="%.0f" height="20" fill="%s"/>`, y, median*unit, color)

@@ -8,13 +8,14 @@ import (
 	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/hex"
+	_ "embed"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -44,24 +45,28 @@ const item = `{"object":"line_item","amount":1999,"currency":"eur","description"
 
 // signed appends a signed Stripe delivery with a body of about 1 KiB.
 func signed(b []byte, path, id string) []byte {
-	now := strconv.FormatInt(time.Now().Unix(), 10)
 	start := `{"id":"` + id + `","type":"invoice.paid","data":{"object":{"id":"in_` + id + `","customer":"cus_` + id + `","lines":[`
-	const end, items = "{}]}}}", kib / len(item)
-	b = fmt.Appendf(b, "POST %s HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: Stripe/1.0\r\nContent-Type: application/json\r\nContent-Length: %d\r\nStripe-Signature: t=%s,v1=",
-		path, len(start)+items*len(item)+len(end), now)
-	signature := len(b)
-	b = append(append(b, make([]byte, 2*sha256.Size)...), "\r\n\r\n"...)
-	body := len(b)
-	b = append(b, start...)
-	for range items {
-		b = append(b, item...)
-	}
-	b = append(b, end...)
+	return signedBody(b, path, start+padding+"{}]}}}")
+}
+
+var padding = strings.Repeat(item, kib/len(item))
+
+// invoice is a Stripe event about a subscription's invoice, with all the fields that Stripe sends.
+//
+//go:embed testdata/invoice.json
+var invoice string
+
+// signedInvoice is like signed, but its body is a full invoice of about 7 KiB.
+func signedInvoice(b []byte, path, id string) []byte {
+	return signedBody(b, path, strings.ReplaceAll(invoice, "@id@", id))
+}
+
+func signedBody(b []byte, path, body string) []byte {
+	now := strconv.FormatInt(time.Now().Unix(), 10)
 	mac := hmac.New(sha256.New, []byte(secret))
-	mac.Write([]byte(now + "."))
-	mac.Write(b[body:])
-	hex.Encode(b[signature:], mac.Sum(nil))
-	return b
+	mac.Write([]byte(now + "." + body))
+	b = fmt.Appendf(b, "POST %s HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: Stripe/1.0\r\nContent-Type: application/json\r\n", path)
+	return fmt.Appendf(b, "Content-Length: %d\r\nStripe-Signature: t=%s,v1=%x\r\n\r\n%s", len(body), now, mac.Sum(nil), body)
 }
 
 const kib = 1 << 10

@@ -16,12 +16,13 @@ import (
 const senders = 8
 
 // duplicateShares are the percentages of deliveries that repeat an earlier event.
-var duplicateShares = []int64{0, 10, 50}
+var duplicateShares = []int64{0, 50}
 
 // A setup is one of the deployments of the Laravel app that are compared, with or without oncegate.
 type setup struct {
 	name, addr, target string
-	gate               *testenv.Process // the proxy, or nil
+	proxy              *testenv.Process // nil if there is none
+	gate               *gate            // nil unless the proxy is oncegate
 
 	prefix             string // the prefix of the event IDs that are sent to this setup
 	events, deliveries atomic.Int64
@@ -41,7 +42,7 @@ func (s *setup) mix(percent int64) load {
 		} else {
 			event = s.events.Add(1)
 		}
-		return signed(b, s.target, fmt.Sprint(s.prefix, event))
+		return signedInvoice(b, s.target, fmt.Sprint(s.prefix, event))
 	}, anyResult}
 }
 
@@ -71,25 +72,30 @@ func (c *comparison) laravel() {
 	const path = "/stripe/webhook"
 	behindGate := func(name, upstream, store, settings string) *setup {
 		g := serveGate(t, c.binary, upstream, store, settings)
-		return &setup{name: name, addr: g.addr, target: path, gate: g.Process}
+		return &setup{name: name, addr: g.addr, target: path, proxy: g.Process, gate: g}
 	}
 	unprotected := &setup{name: "Unprotected", addr: site, target: path}
 	inApp := &setup{name: "In-app deduplication", addr: site, target: path + "?deduplicate"}
-	overHTTP := behindGate("oncegate, HTTP", "http://"+site, "sqlite", "")
-	onPostgres := behindGate("oncegate, HTTP, PostgreSQL store", "http://"+site, pg.URL(pg.Database(t)), "")
-	overFastCGI := behindGate("oncegate, FastCGI", fastCGI, "sqlite", "")
+	// init writes these settings for a Stripe route, and adds the agent when it enforces.
+	const lock = "    lock: auto\n"
+	const fromInit = lock + "    store_requests: full\n    tags: {order: {json: /data/object/metadata/order_id}}\n"
+	withAgent := func(mode string) string { return fromInit + "    agent: " + mode + "\nagent_key_file: " + keyFile }
+	recommended := behindGate("Recommended setup", "http://"+siteWithAgent, "sqlite", withAgent("track"))
+	withoutAgent := behindGate("The same, without the agent", "http://"+site, "sqlite", fromInit)
+	transaction := behindGate("The same, with agent: transaction", "http://"+siteWithAgent, "sqlite", withAgent("transaction"))
+	locked := behindGate("Claims and the lock", "http://"+site, "sqlite", lock)
+	overHTTP := behindGate("Only claims", "http://"+site, "sqlite", "")
+	onPostgres := behindGate("Only claims, PostgreSQL store", "http://"+site, pg.URL(pg.Database(t)), "")
+	overFastCGI := behindGate("Only claims, FastCGI", fastCGI, "sqlite", "")
 	overFastCGI.addr = nginx(t, overFastCGI.addr).Addr
-	transaction := behindGate("oncegate, HTTP, transaction", "http://"+siteWithAgent, "sqlite",
-		"    agent: transaction\n    lock: {key: {json: /data/object/id}}\nagent_key_file: "+keyFile)
-	track := behindGate("oncegate, HTTP, track", "http://"+siteWithAgent, "sqlite", "    agent: track\nagent_key_file: "+keyFile)
 	limit := bare(t, site, bareStore+"="+t.TempDir()+"/claims.db")
-	minimal := &setup{name: "Minimal proxy", addr: limit.addr, target: path, gate: limit.Process}
-	setups := []*setup{unprotected, inApp, minimal, overHTTP, track, transaction, onPostgres, overFastCGI}
+	minimal := &setup{name: "Minimal proxy", addr: limit.addr, target: path, proxy: limit.Process}
+	setups := []*setup{recommended, withoutAgent, transaction, locked, overHTTP, onPostgres, overFastCGI, minimal, inApp, unprotected}
 
 	c.addMixes(setups)
 	repeatsInApp := c.add("Only duplicates, in-app deduplication", inApp.mix(100).closed(senders), nil)
-	repeats := c.add("Only duplicates, oncegate", overHTTP.mix(100).closed(senders), overHTTP.gate)
-	repeatsMinimal := c.add("Only duplicates, minimal proxy", minimal.mix(100).closed(senders), minimal.gate)
+	repeats := c.add("Only duplicates, oncegate", overHTTP.mix(100).closed(senders), overHTTP.proxy)
+	repeatsMinimal := c.add("Only duplicates, minimal proxy", minimal.mix(100).closed(senders), minimal.proxy)
 	page := c.add("Page without the agent", pages(site).closed(senders), nil)
 	pageWithAgent := c.add("Page with the agent", pages(siteWithAgent).closed(senders), nil)
 	c.measure()
@@ -109,7 +115,10 @@ func (c *comparison) laravel() {
 	c.table("CPU, ms", "Minimal proxy", "oncegate", "Ratio")
 	c.compareCPU("New event", minimal.busy[0], overHTTP.busy[0])
 	c.compareCPU("Duplicate", repeatsMinimal, repeats)
-	c.reportThroughput(overHTTP.busy[0], track.busy[0], transaction.busy[0])
+	c.table("CPU, ms", "Only claims", "With the lock", "Ratio")
+	c.compareCPU("New event", overHTTP.busy[0], locked.busy[0])
+	c.reportThroughput(withoutAgent.busy[0], recommended.busy[0], transaction.busy[0])
+	c.reportCommits(shop, recommended, withoutAgent, overHTTP, inApp)
 	c.reportThroughput(page, pageWithAgent)
 	save(t, "performance.svg", chart(setups, inApp))
 }
@@ -122,10 +131,10 @@ func (c *comparison) addMixes(setups []*setup) {
 	}
 	for _, percent := range duplicateShares {
 		for _, s := range setups {
-			s.busy = append(s.busy, c.add(s.name, s.mix(percent).closed(senders), s.gate))
+			s.busy = append(s.busy, c.add(s.name, s.mix(percent).closed(senders), s.proxy))
 		}
 		for _, s := range setups {
-			s.quiet = append(s.quiet, c.add(s.name, s.mix(percent).closed(1), s.gate))
+			s.quiet = append(s.quiet, c.add(s.name, s.mix(percent).closed(1), s.proxy))
 		}
 	}
 }
@@ -145,4 +154,29 @@ func (c *comparison) reportMixes(setups []*setup, unprotected, inApp *setup) {
 
 func (c *comparison) compareCPU(name string, base, other *benchmark) {
 	c.row(name, base.proxyCPU().format(3), other.proxyCPU().format(3), other.proxyCPU().over(base.proxyCPU()).format(2))
+}
+
+// reportCommits counts the commits that write something, for one new event at a time. Those in the
+// app's database include the marker's.
+func (c *comparison) reportCommits(shop *shop, setups ...*setup) {
+	events := 200
+	if short() {
+		events = 2
+	}
+	c.table("Commits per event", "In the store", "In the app's database")
+	for _, s := range setups {
+		storeBefore, appBefore := s.storeCommits(c.t), shop.commits(c.t)
+		for range events {
+			s.mix(0).closed(1)(c.t, 0)
+		}
+		store, app := s.storeCommits(c.t)-storeBefore, shop.commits(c.t)-appBefore
+		c.row(s.name, fmt.Sprintf("%.1f", float64(store)/float64(events)), fmt.Sprintf("%.1f", float64(app)/float64(events)))
+	}
+}
+
+func (s *setup) storeCommits(t *testing.T) int {
+	if s.gate == nil {
+		return 0
+	}
+	return s.gate.metric(t, `oncegate_store_round_trip_duration_seconds_count{op="write"}`)
 }

@@ -82,6 +82,15 @@ func (s *shop) payments(t *testing.T, prefix string) (n int64) {
 	return n
 }
 
+// commits returns the number of transactions that have written to the database's server. PostgreSQL
+// gives an ID only to those.
+func (s *shop) commits(t *testing.T) (n int) {
+	if err := s.db.QueryRow(t.Context(), "SELECT txid_snapshot_xmax(txid_current_snapshot())").Scan(&n); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
 // installAgent copies the agent to a directory that PHP can read, and creates a
 // key. It returns the php.ini settings that load the agent, and the path of the key.
 func installAgent(t *testing.T) (ini []string, keyFile string) {
