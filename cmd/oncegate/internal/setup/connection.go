@@ -12,22 +12,45 @@ import (
 
 // connectionRules returns the directives in server that allow, reject or route a request by the
 // client's connection, directly or through map, geo or set. It omits redirects from HTTP to HTTPS,
-// because skipping those reveals only what HTTPS serves anyway.
+// and page caches with one file for each scheme. Those hide nothing that the site does not serve anyway.
 func (s site) connectionRules(server directive) (found directives) {
 	all := server.Block.All()
 	conditions := all.Named("if")
-	connection := s.connectionVariables(server, conditions)
-	beyondTLS := s.connectionVariables(server, filter(conditions, func(d directive) bool { return !testsForPlainHTTP(d) }))
+	otherConditions := filter(conditions, func(d directive) bool { return !testsForPlainHTTP(d) })
+	connection := s.derivedVariables(server, conditions, schemeVariables, socketVariables)
+	beyondPlainHTTP := s.derivedVariables(server, otherConditions, schemeVariables, socketVariables)
+	socket := s.derivedVariables(server, otherConditions, socketVariables)
 	for _, d := range all {
 		switch {
 		case !connection.MatchString(decidingText(d)):
 		case testsListener(d) && onlyAnnotates(d.Block):
-		case redirectsToHTTPS(d.Block) && (testsForPlainHTTP(d) || !beyondTLS.usedBy(d)):
+		case redirectsToHTTPS(d.Block) && (testsForPlainHTTP(d) || !beyondPlainHTTP.usedBy(d)):
+		case choosesFile(d) && !socket.usedBy(d):
 		default:
 			found = append(found, d)
 		}
 	}
 	return found
+}
+
+// These patterns match the names of nginx's variables that describe the connection.
+const (
+	schemeVariables = `scheme|https`
+	socketVariables = `server_(addr|port)|(ssl|realip|proxy_protocol)_\w+`
+)
+
+// choosesFile reports whether d can only choose which of the site's files serves a request.
+func choosesFile(d directive) bool {
+	switch d.Name {
+	case "try_files":
+		return true
+	case "rewrite":
+		return !strings.Contains(d.Arg(1), "://") && d.Arg(2) != "redirect" && d.Arg(2) != "permanent"
+	case "if":
+		doesMore := func(inner directive) bool { return inner.Name != "set" && !choosesFile(inner) }
+		return !testsListener(d) && !slices.ContainsFunc(d.Block, doesMore)
+	}
+	return false
 }
 
 // decidingText returns the part of d's arguments that decides whether a request is served, and by
@@ -59,10 +82,9 @@ func variablesNamed(patterns []string) variables {
 
 func (v variables) usedBy(d directive) bool { return v.MatchString(strings.Join(d.Args, " ")) }
 
-// connectionVariables returns nginx's variables that describe the connection, and those that the
-// site derives from them. That includes a variable that is set inside one of the conditions.
-func (s site) connectionVariables(server directive, conditions directives) variables {
-	names := []string{`scheme|https|server_(addr|port)|(ssl|realip|proxy_protocol)_\w+`}
+// derivedVariables returns the variables that match one of the names, and those that the site
+// derives from them. That includes a variable that is set inside one of the conditions.
+func (s site) derivedVariables(server directive, conditions directives, names ...string) variables {
 	add := func(variable string) {
 		name := regexp.QuoteMeta(strings.ToValidUTF8(strings.TrimPrefix(variable, "$"), ""))
 		if !slices.Contains(names, name) {

@@ -136,6 +136,9 @@ func TestRulesAboutTheConnection(t *testing.T) {
 		{"", "rewrite /wp-admin$ $scheme://$host$uri/ permanent;", accepted},
 		{"", "location /blog { proxy_pass $scheme://blog.example; }", accepted},
 		{"", "if ($scheme = http) { return 301 https://$host; }", accepted},
+		{"", "location /blog { try_files /cache/$uri/index-$scheme.html $uri /index.php; }", accepted},
+		{"", `set $cached 1; set $kind ""; if ($scheme = https) { set $kind _ssl; } if (!-f $document_root/cache$uri$kind) { set $cached 0; }
+			if ($cached = 1) { rewrite .* /cache$uri$kind last; }`, accepted},
 		{"", `if ( $scheme != "https" ) { return 308 "https://$host:8443$request_uri"; }`, accepted},
 		{"", "if ($server_port !~ 443){ rewrite ^(/.*)$ https://$host$1 permanent; }", accepted},
 		{"", "if ($https = '') { return https://$host$request_uri; }", accepted},
