@@ -64,7 +64,7 @@ var Sabotages = []Mutation{
 	{HoldRuns, []Edit{{"lock/decide.go",
 		"case StateUnknown:\n", "case StateUnknown:\n\t\tif p.OnUnknown == HoldUnknown && sabotaged(\"hold-runs\") {\n\t\t\treturn meansBegin, 0\n\t\t}\n"}}},
 	{ChangingName, []Edit{{"engine/batch.go",
-		`header.Set(eventHeader, listed)`, "if sabotaged(\"changing-name\") {\n\t\t\tlisted += numbered\n\t\t}\n\t\theader.Set(eventHeader, listed)"}}},
+		`eventName(scope, v.Keys[0])}`, `eventName(scope, v.Keys[0]) + map[bool]string{true: strconv.Itoa(a.Number())}[sabotaged("changing-name")]}`}}},
 	{LateRenewal, []Edit{{"lock/attempt.go",
 		"\ta.stopRenewing()\n", "\tif sabotaged(\"late-renewal\") {\n\t\ta.mu.lock()\n\t\treturn\n\t}\n\ta.stopRenewing()\n"}}},
 	{DoneAgain, []Edit{{"lock/decide.go",
