@@ -34,7 +34,8 @@ type kafkaNode struct {
 	tapped string // is a proxy that calls apacheKafka.taps
 }
 
-// The short delays let tests see a new group, a dead broker, retention and compaction within seconds.
+// The short delays let tests see a new group, retention and compaction within seconds. The long
+// ones let a cluster form on a busy machine.
 const kafkaProperties = `process.roles=broker,controller
 node.id=%[1]d
 log.dirs=%[2]s/data
@@ -58,6 +59,8 @@ min.insync.replicas=%[10]d
 transaction.state.log.min.isr=%[10]d
 offsets.topic.num.partitions=3
 transaction.state.log.num.partitions=1
+initial.broker.registration.timeout.ms=600000
+controller.quorum.fetch.timeout.ms=5000
 num.network.threads=1
 num.io.threads=2
 log.index.size.max.bytes=65536
@@ -73,6 +76,7 @@ func newApacheKafka(t *testing.T, size int) *apacheKafka {
 	newAddr := func() string { return fmt.Sprint("127.0.0.1:", testenv.Port(t)) }
 	k := &apacheKafka{certificate: newCertificate(t)}
 	var controllers, voters, seeds []string
+	var commands []testenv.Command
 	for id := range size {
 		controllers = append(controllers, newAddr())
 		voters = append(voters, fmt.Sprint(id, "@", controllers[id]))
@@ -85,9 +89,12 @@ func newApacheKafka(t *testing.T, size int) *apacheKafka {
 			controllers[id], node.plain, node.secure, behindTap, node.tapped, size, size/2+1))
 		properties := h.dir + "/server.properties"
 		runJava(t, "kafka.tools.StorageTool", "format", "--cluster-id", "b25jZWdhdGUtdGVzdGluZw", "--config", properties)
-		node.Process = testenv.Run(t, java(t, "kafka", "kafka.Kafka", properties))
+		commands = append(commands, java(t, "kafka", "kafka.Kafka", properties))
 		k.nodes = append(k.nodes, node)
 		seeds = append(seeds, node.plain)
+	}
+	for id, node := range k.nodes {
+		node.Process = testenv.Run(t, commands[id])
 	}
 	k.kafka = newKafkaClient(t, strings.Join(seeds, ","))
 	k.awaitInSync(t)

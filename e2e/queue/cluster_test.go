@@ -59,9 +59,13 @@ func TestKafkaCluster(t *testing.T) {
 		"unclean election": testUncleanElection,
 		"too few replicas": testTooFewInSyncReplicas,
 	} {
-		if !t.Run(name, func(t *testing.T) { run(t, test) }) {
-			return // a node may still be down
+		t.Run(name, func(t *testing.T) { run(t, test) })
+		for _, node := range k.nodes {
+			if node.Pid() == 0 { // the test has failed
+				killer(node.Process)(t)
+			}
 		}
+		k.awaitInSync(t)
 	}
 }
 
