@@ -187,16 +187,12 @@ func (r *dayRun) publish(trouble string, n int) {
 func (r *dayRun) failFor(d time.Duration, when string, batch int) {
 	file := r.app.dir + "/storage/fail " + r.name
 	check(r.t, os.WriteFile(file, []byte(when), 0o644))
-	repaired := time.After(d)
-	for tick := time.Tick(2 * time.Second); ; {
+	repaired := make(chan error, 1)
+	time.AfterFunc(d, func() { repaired <- os.Remove(file) })
+	for tick := time.Tick(2 * time.Second); len(repaired) == 0; <-tick {
 		r.publish("", batch)
-		select {
-		case <-tick:
-		case <-repaired:
-			check(r.t, os.Remove(file))
-			return
-		}
 	}
+	check(r.t, <-repaired)
 }
 
 func (r *dayRun) killConsumer() {
