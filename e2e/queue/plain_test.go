@@ -30,6 +30,9 @@ type plainConsumer struct {
 	URL                    string // of the app's handler
 	Workers, Tries         int
 	Backoff                time.Duration // doubles up to one minute
+	// Batch is the number of messages in one receive from SQS. With a slow handler, the last ones
+	// of a large batch would exceed their visibility timeout.
+	Batch int32
 
 	client *http.Client
 }
@@ -101,7 +104,7 @@ func (c *plainConsumer) sqs(ctx context.Context) error {
 	client := newSQSClient(c.Address)
 	return c.inEachWorker(func() error {
 		for {
-			out, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: &c.Queue, MaxNumberOfMessages: 10, WaitTimeSeconds: 20})
+			out, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: &c.Queue, MaxNumberOfMessages: max(1, c.Batch), WaitTimeSeconds: 20})
 			if err != nil {
 				return err
 			}

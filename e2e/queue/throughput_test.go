@@ -64,6 +64,7 @@ func (m *meter) plainRun(t *testing.T, q queue, concurrency int) measurement {
 	c := q.plainConsumer()
 	c.URL = m.URL
 	c.Workers = concurrency
+	c.Batch = 10
 	defer c.start(t).Kill(t)
 	return m.measure(t)
 }
