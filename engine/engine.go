@@ -24,6 +24,8 @@ type Options struct {
 	Gate      *lock.Gate
 	Telemetry *telemetry.Telemetry
 	Log       *slog.Logger
+	// Catalog lists the Gate's store. It may be nil if no route has max_daily_events.
+	Catalog lock.Catalog
 	// Inbox may be nil if this process runs no inbox workers.
 	Inbox Inbox
 }
@@ -83,7 +85,7 @@ func New(o Options) (*Engine, error) {
 		apps: make(map[config.Upstream]forward.App),
 	}
 	e.locker = object.NewLocker(o.Gate, o.Telemetry.ObjectLock)
-	e.quota = quota.New(o.Gate.Client())
+	e.quota = quota.New(o.Gate.Client(), o.Catalog)
 	if e.inbox == nil {
 		e.inbox = noWorkers{inbox.New(o.Gate)}
 	}

@@ -83,7 +83,7 @@ func startFixture(t testing.TB, url string, s store, yaml string) *fixture {
 	}
 	r.gate = lock.NewGate(batcher.New(s, c.StoreTimeout), lock.Options{StoreTimeout: c.StoreTimeout, Observe: r.observe})
 	r.inbox = dispatch.New(dispatch.Options{Gate: r.gate, Store: s, Namespace: c.Namespace, Log: logger})
-	r.engine, err = engine.New(engine.Options{Config: c, Gate: r.gate, Inbox: r.inbox, Telemetry: r.tel, Log: logger})
+	r.engine, err = engine.New(engine.Options{Config: c, Gate: r.gate, Catalog: s, Inbox: r.inbox, Telemetry: r.tel, Log: logger})
 	if err != nil {
 		t.Fatal(err)
 	}

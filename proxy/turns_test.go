@@ -215,6 +215,19 @@ func TestEventsBeyondTheDailyLimitOnlyTakeTurns(t *testing.T) {
 	})
 }
 
+func TestUnknownClaimsCannotPileUpFromDayToDay(t *testing.T) {
+	onStores(t, func(t *testing.T, open func(*testing.T) store) {
+		r := newFixture(t, newApp(t), open(t), ipnRoute)
+		for i := range 3 {
+			left := lock.Record{Key: lock.KeyOf("shop", "ipn", fmt.Sprint("yesterday", i)), State: lock.StateUnknown, Cause: lock.CauseTimeout}
+			if _, err := r.gate.Client().Replace(t.Context(), lock.None, left); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.expect(r.ipn("T1", "guess"), 200, "unclaimed")
+	})
+}
+
 func TestForgeryThatFailsLeavesNothingForever(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), ipnRoute)
 	r.app.reply(500, "PayPal IPN Request Failure")

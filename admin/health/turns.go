@@ -35,5 +35,6 @@ func (f *Facts) addTurns(h *Route, r *config.Route, s *fleet.Signals) {
 	warn(KindUnlocked, &s.MissedTurns, "ran without a turn ("+s.MissedTurns.Detail+")",
 		"Check the app for duplicate effects. Search oncegate's log for `missed_turn` to find each cause.")
 	warn(KindUnclaimed, &s.OverQuota, "exceeded `max_daily_events` and only took turns",
-		"Their duplicates reach the app. If the requests are genuine, raise `max_daily_events`. Otherwise limit the path's request rate in your web server.")
+		"Their duplicates reach the app. If the requests are genuine, raise `max_daily_events`. Otherwise limit the path's request rate in your web server. "+
+			"Also resolve any unknown events, because too many of them use up each day's limit.")
 }

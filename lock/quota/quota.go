@@ -2,10 +2,12 @@
 // bounds the storage of a route on which anyone can create claims.
 //
 // The count is a document that expires a day after its first event. A flood therefore uses up
-// the quota for at most a day, and not for as long as its claims are kept.
+// the quota for at most a day, and not for as long as its claims are kept. Unknown claims never
+// expire, so a scope that has too many of them gets no quota until an operator resolves them.
 package quota
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -22,6 +24,9 @@ const (
 	Unit = 4 << 10
 	// maxRecent is how many events a count remembers.
 	maxRecent = 32
+	// maxUnknown is the number of unknown claims at which a scope gets no quota, unless its
+	// limit is lower.
+	maxUnknown = 1000
 )
 
 // ErrUsedUp means that an event must not be claimed, because its scope has reached its limit.
@@ -37,12 +42,13 @@ type count struct {
 
 // A Counter counts new events. It is safe for concurrent use.
 type Counter struct {
-	client *lock.Client
-	counts document.Mutex
+	client  *lock.Client
+	catalog lock.Catalog
+	counts  document.Mutex
 }
 
-// New returns a Counter that keeps its counts in the client's store.
-func New(c *lock.Client) *Counter { return &Counter{client: c} }
+// New returns a Counter that keeps its counts in the client's store. catalog lists that store.
+func New(c *lock.Client, catalog lock.Catalog) *Counter { return &Counter{client: c, catalog: catalog} }
 
 // A Request describes an event that is about to be claimed.
 type Request struct {
@@ -87,17 +93,40 @@ func (c *Counter) Take(req Request) error {
 	defer unlock()
 	for {
 		if !doc.Exists() {
-			doc.Retain = Period
+			if err := c.startPeriod(ctx, doc, req); err != nil {
+				return err
+			}
+		}
+		if done, err := doc.Value.decides(req, cost); done {
+			return err
 		}
 		doc.Retain = max(doc.Retain, document.ExpireNow) // zero would keep the count forever
 		doc.Value.add(req.Key.Digest, cost)
 		if err := document.Write(ctx, c.client, doc); !errors.Is(err, document.ErrConflict) {
 			return err
 		}
-		if done, err := doc.Value.decides(req, cost); done {
-			return err
-		}
 	}
+}
+
+// startPeriod creates the count for a new period, or loads it if another request has done so.
+func (c *Counter) startPeriod(ctx context.Context, doc *document.Document[count], req Request) error {
+	if err := document.Read(ctx, c.client, doc); err != nil || doc.Exists() {
+		return err
+	}
+	tooMany := min(req.Limit, maxUnknown)
+	filter := lock.Filter{Namespace: req.Key.Namespace, Scope: req.Key.Scope, State: lock.StateUnknown}
+	unknown, err := c.catalog.List(ctx, filter, lock.Cursor{}, tooMany)
+	if err != nil {
+		return err
+	}
+	if len(unknown) == tooMany {
+		doc.Value.Used = req.Limit
+	}
+	doc.Retain = Period
+	if err := document.Write(ctx, c.client, doc); !errors.Is(err, document.ErrConflict) {
+		return err
+	}
+	return nil
 }
 
 // decides reports whether Take needs no write, and if so, its result.

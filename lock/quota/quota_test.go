@@ -20,7 +20,7 @@ func event(id any, size int) quota.Request {
 	return quota.Request{Key: lock.KeyOf("shop", "ipn", fmt.Sprint(id)), Size: size, Limit: 3, Retention: retention}
 }
 
-func newCounter(s lock.Store) *quota.Counter { return quota.New(lock.NewClient(s, time.Minute)) }
+func newCounter(s *memlock.Store) *quota.Counter { return quota.New(lock.NewClient(s, time.Minute), s) }
 
 func want(t *testing.T, c *quota.Counter, req quota.Request, want error) {
 	t.Helper()
@@ -72,6 +72,34 @@ func TestQuotaReturnsADayAfterItsFirstEvent(t *testing.T) {
 		want(t, c, event("late", 100), quota.ErrUsedUp)
 		time.Sleep(3*time.Hour + time.Second)
 		want(t, c, event("late", 100), nil)
+	})
+}
+
+func TestQuotaReturnsOnlyWhenUnknownClaimsAreResolved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := memlock.New()
+		client, c := lock.NewClient(s, time.Minute), newCounter(s)
+		setState := func(id int, state lock.State) {
+			key := event(id, 0).Key
+			old, err := client.Get(t.Context(), key)
+			if err == nil {
+				_, err = client.Replace(t.Context(), old.Version, lock.Record{Key: key, State: state})
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for id := range 3 {
+			want(t, c, event(id, 100), nil)
+			setState(id, lock.StateUnknown)
+			time.Sleep(quota.Period + time.Second)
+		}
+		want(t, c, event("new", 100), quota.ErrUsedUp)
+		want(t, c, event(0, 100), nil)
+
+		setState(0, lock.StateDone)
+		time.Sleep(quota.Period + time.Second)
+		want(t, c, event("new", 100), nil)
 	})
 }
 

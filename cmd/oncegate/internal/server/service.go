@@ -149,7 +149,7 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	undo = append(undo, func() error { s.inbox.Stop(); return nil })
 	s.awaitingApp.Store(s.Pod.servesPages())
 	s.inbox.SetSuspended(s.Pod.servesPages())
-	s.engine, err = engine.New(engine.Options{Config: c, Gate: s.gate, Inbox: s.inbox, Telemetry: s.tel, Log: s.log})
+	s.engine, err = engine.New(engine.Options{Config: c, Gate: s.gate, Catalog: s.store, Inbox: s.inbox, Telemetry: s.tel, Log: s.log})
 	if err != nil {
 		return err
 	}

@@ -228,7 +228,7 @@ func serveInMemory(t *testing.T, c *config.Config) *httptest.Server {
 	store := memlock.New()
 	gate := lock.NewGate(store, lock.Options{StoreTimeout: c.StoreTimeout})
 	inbox := dispatch.New(dispatch.Options{Gate: gate, Store: store, Namespace: c.Namespace, Log: log})
-	e, err := engine.New(engine.Options{Config: c, Gate: gate, Inbox: inbox, Telemetry: tel, Log: log})
+	e, err := engine.New(engine.Options{Config: c, Gate: gate, Catalog: store, Inbox: inbox, Telemetry: tel, Log: log})
 	must(t, err)
 	inbox.Attach(e)
 	inbox.Start()
