@@ -229,9 +229,7 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 	}
 	preset := value(r.Preset)
 	sender := cmp.Or(preset.Title, "the sender")
-	// If oncegate verifies nothing, it has no secret to sign with, but the app may still verify.
-	appVerifiesAlone := r.verifiesNothing && (r.Preset == nil || slices.ContainsFunc(preset.Verify, signsTime))
-	mayExpire := signing.MayExpire(r.Verifier) || preset.TimeInBody || appVerifiesAlone
+	mayExpire := signing.MayExpire(r.Verifier) || preset.TimeInBody || r.onlyAppChecksTime()
 	switch {
 	case preset.NeedsAppResponse && spec.Response == nil:
 		l.errorf(field+".mode", "inbox responds before the app runs, but %s uses the app's response (%s); use mode: "+
@@ -261,6 +259,17 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 		l.errorf(field+".order", "arrival is not supported on Redis Cluster, where an event and its object's queue can fail "+
 			"over separately; use a single Redis server or an SQL store")
 	}
+}
+
+// onlyAppChecksTime reports whether the app may check a signed timestamp that the route does not
+// verify. oncegate then has no secret with which to sign it again.
+func (r *Route) onlyAppChecksTime() bool {
+	providerSignsTime := slices.ContainsFunc(value(r.Preset).Verify, signsTime)
+	if r.Verifier == nil {
+		return r.verifiesNothing && (r.Preset == nil || providerSignsTime)
+	}
+	verifiesTime := slices.ContainsFunc(r.Verifier.Schemes(), func(s verify.Scheme) bool { return signsTime(*s.Spec) })
+	return providerSignsTime && !verifiesTime
 }
 
 // signsTime reports whether the app could find a signature of this scheme too old.

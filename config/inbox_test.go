@@ -95,10 +95,13 @@ func TestHoldWarnsIfProviderDisablesWebhook(t *testing.T) {
 
 func TestInboxNeedsASignatureThatStaysValid(t *testing.T) {
 	const inbox = "mode: inbox, delay: 2m, "
+	const token = ", secrets: a-long-enough-secret-token, verify: {token: true, query: t}"
 	for route, allowed := range map[string]bool{
 		orderStripe:                                              true,
 		"provider: paypal-ipn":                                   true,
 		"provider: github, verify: none":                         true,
+		"provider: github" + token:                               true,
+		"provider: stripe" + token:                               false,
 		"provider: stripe, verify: none":                         false,
 		"verify: none, key: {header: X-Id}":                      false,
 		"provider: stripe, verify: none, app_checks_time: false": true,
