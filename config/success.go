@@ -59,7 +59,7 @@ func (l *loader) redirect(field, text string) Redirect {
 	code, target, _ := strings.Cut(text, " ")
 	status, _ := strconv.Atoi(code)
 	path, _, hasQuery := strings.Cut(target, "?")
-	everyPage := strings.HasSuffix(path, "*") && strings.Count(path, "/") < 2
+	everyPage := strings.HasSuffix(path, "*") && strings.Count(strings.TrimPrefix(path, "/index.php"), "/") < 2
 	switch {
 	case !slices.Contains(redirectStatuses, status), !strings.HasPrefix(path, "/"), strings.ContainsAny(target, " #"):
 		l.errorf(field, `must name a redirect's status and its target's path, such as "302 /thanks", so that a redirect to a login page never counts`)

@@ -12,6 +12,7 @@ func TestRedirectMustBeNamedExactly(t *testing.T) {
 		`[3xx]`:                    "must name a redirect's status and its target's path",
 		`["304 /thanks"]`:          "must name a redirect's status and its target's path",
 		`["302 https://a/"]`:       "must name a redirect's status and its target's path",
+		`["302 /index.php/*"]`:     "could match a login page",
 		`["302 /*"]`:               "could match a login page",
 		`["302 /a"], agent: track`: "set agent: off",
 	} {
