@@ -10,6 +10,27 @@ import (
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
+func TestFindLateReplays(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		s, now := open(sqllog.Options{}), time.Now()
+		prompt := entry(1, "prompt", now)
+		late := entry(2, "late", now)
+		late.Late = true
+		old := entry(3, "old", now.Add(-48*time.Hour))
+		old.Late = true
+		observed := entry(4, "observed", now)
+		observed.Late = true
+		observed.Result = "observed"
+		if err := s.Write(t.Context(), []deliverylog.Entry{prompt, late, old, observed}); err != nil {
+			t.Fatal(err)
+		}
+		found, err := s.Find(t.Context(), deliverylog.Query{Namespace: "shop", LateReplays: true, Since: now.Add(-time.Hour), Limit: 10})
+		if err != nil || len(found) != 1 || found[0].Text != "late" {
+			t.Errorf("got %+v, %v; want only the recent late replay", found, err)
+		}
+	})
+}
+
 func TestLookup(t *testing.T) {
 	onStores(t, func(t *testing.T, open opener) {
 		s, now := open(sqllog.Options{}), time.Now()
