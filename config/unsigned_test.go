@@ -45,7 +45,8 @@ func TestUnsignedPayments(t *testing.T) {
 				t.Error("the preset sets key_signed, but a CRC-32 does not protect the key")
 			}
 			warns := strings.Contains(fmt.Sprint(c.Warnings), "does not sign the event ID")
-			if open := !p.KeySigned && len(p.SecondaryKey) == 0; warns != open {
+			appVerifies := verify.Unverified(p.Verify) // such as PayPal IPN, which the app sends back to PayPal
+			if open := !p.KeySigned && len(p.SecondaryKey) == 0 && !appVerifies; warns != open {
 				t.Errorf("warning = %t, but key_signed = %t (from the scheme: %t) and secondary_key has %d selectors", warns, p.KeySigned, signed, len(p.SecondaryKey))
 			}
 			if !p.KeySigned && len(p.SecondaryKey) == 0 && bodySigned(p.Verify) {
