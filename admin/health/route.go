@@ -134,10 +134,15 @@ func (f *Facts) probes(s *fleet.Signals) (problems []Problem) {
 		})
 	}
 	switch c := s.PublicURL; {
+	case c.Failed() && !s.Reached.Before(c.At):
+		add(c, false, "Probes reach oncegate, but it could not check another address for a bypass", "Allow this server's IP address there.")
 	case c.Failed() && s.Reached.IsZero() && s.SiteResponded.Before(c.Since):
 		add(c, false, "oncegate could not check for a bypass, because its probes have never arrived",
 			"Check that `public_url` is the address that providers use, and allow this server's IP address in any firewall.")
 	case c.Failed():
+		if s.Reached.After(c.Since) {
+			c.Since = s.Reached // only another address was blocked until then
+		}
 		add(c, lasting(c), "Probes do not reach oncegate, so webhooks may not either",
 			"Check the CDN, firewall or NetworkPolicy, web server, DNS and TLS certificate. Then send a test event from the provider.")
 	case s.Headers.Failed() && f.Config.PublicURL != nil:

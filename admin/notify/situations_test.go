@@ -526,6 +526,19 @@ func TestAllowlistThatWasAlwaysThereSendsNothing(t *testing.T) {
 	})
 }
 
+// The other address may be one of the probe_urls, or the public host with the other scheme.
+func TestAllowlistAtAnotherAddressSendsNothing(t *testing.T) {
+	inEachShop(t, func(s *shop) {
+		for range 10 {
+			s.wait(time.Minute)
+			s.replicas[0].Tracker.Add("stripe", &fleet.Signals{PublicURL: fleet.NewCheck("status 403"), Reached: time.Now()})
+		}
+		s.want(warning, 0, "could not check")
+		s.blockProbes(5)
+		s.want(failing, 1, "do not reach")
+	})
+}
+
 func TestSwallowedFailureIsNotifiedOnceForEachHost(t *testing.T) {
 	call := func(host string, result agentproto.StepResult) agentproto.Step {
 		return agentproto.Step{Kind: agentproto.StepCall, Verb: "POST", Name: host, Result: result}

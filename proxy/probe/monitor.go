@@ -37,7 +37,7 @@ type Monitor struct {
 type Findings struct {
 	Reached      bool   // the probe of the exact public URL reached oncegate
 	Unreachable  string // why that probe got no response, or only a redirect
-	SiteResponds bool   // that probe got no response, but another path of the site did
+	SiteResponds bool   // that probe timed out or got a gateway error, but another path of the site responded
 	Stripped     string // the signature headers which that probe lost on the way
 	Blocked      string // the first probe of the route's own path that a firewall rejected
 	Bypass       string // the first probe that bypassed oncegate

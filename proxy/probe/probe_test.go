@@ -228,11 +228,19 @@ func TestMonitor(t *testing.T) {
 func TestMonitorTellsABlockedPortFromAnUnreachableSite(t *testing.T) {
 	c := load(t, "")
 	silent := site(func(http.ResponseWriter, *http.Request) {})
-	for want, web := range map[bool]site{true: under("webhook", silent, app), false: silent} {
+	gatewayTimeout := site(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGatewayTimeout) })
+	for name, test := range map[string]struct {
+		site site
+		want bool
+	}{
+		"a blocked port":                          {under("webhook", gatewayTimeout, app), true},
+		"an unreachable site":                     {silent, false},
+		"an allowlist that closes the connection": {under("webhook", silent, app), false},
+	} {
 		m := &Monitor{Log: slog.New(slog.DiscardHandler)}
-		found := m.probeRoute(t.Context(), Prober{web.client(), c.Namespace, c.Routes[0]}, Origins(c.PublicURL, nil))
-		if found.Unreachable == "" || found.SiteResponds != want {
-			t.Errorf("got %+v, want an unreachable route with SiteResponds = %t", found, want)
+		found := m.probeRoute(t.Context(), Prober{test.site.client(), c.Namespace, c.Routes[0]}, Origins(c.PublicURL, nil))
+		if found.Unreachable == "" || found.SiteResponds != test.want {
+			t.Errorf("%s: got %+v, want an unreachable route with SiteResponds = %t", name, found, test.want)
 		}
 	}
 }

@@ -37,8 +37,8 @@ type Reply struct {
 	Mode   config.Mode // the route's mode, if an oncegate responded
 	Server string      // the Server header: untrusted text of at most 40 characters
 	Err    error       // why there was no response
-	// SiteResponds is true if By is None, but another path at the same origin got a response. The
-	// fault then lies between the site's web server or ingress and oncegate.
+	// SiteResponds is true after a timeout or a gateway error, if another path at the same origin got
+	// a response. The fault then lies between the site's web server or ingress and oncegate.
 	SiteResponds bool
 
 	// These fields are set only if By is Oncegate.

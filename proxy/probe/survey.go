@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -56,7 +57,9 @@ func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Varia
 	own := Result{Variant: routing.Variant{Target: p.Route.Pattern.Target(), Matched: true, Common: true}}
 	if at.Public {
 		own.Reply = p.Send(ctx, at.URL, own.Target)
-		own.SiteResponds = own.By == None && p.Send(ctx, at.URL, "/"+nobody).By != None
+		// An allowlist may close the connection, as nginx does for "return 444". A blocked port does not.
+		closed := own.Err != nil && !os.IsTimeout(own.Err)
+		own.SiteResponds = own.By == None && !closed && p.Send(ctx, at.URL, "/"+nobody).By != None
 		switch {
 		case own.Status/100 == 3:
 			own.By = None // providers do not follow redirects
