@@ -95,7 +95,8 @@ func (p *program) copyStore(ctx context.Context, flags *copyFlags) error {
 		_, err = fmt.Fprintf(p.stdout, "%s was already copied to %s; nothing was done\n", path, c.Store)
 	case errors.Is(err, continuity.ErrConflicts):
 		err = fmt.Errorf("the copy is not finished, because of %s; oncegate claims no events in the new store until it is\n"+
-			"Check those events in your app. To finish and keep the new store's version of them, add --keep-existing", count(conflicts, "conflict"))
+			"If oncegate has used SQLite since an earlier attempt, copy to an empty database, because outdated copies could run again.\n"+
+			"Otherwise check those events in your app. To finish and keep the new store's version of them, add --keep-existing", count(conflicts, "conflict"))
 	case err != nil:
 		err = fmt.Errorf("the copy did not finish: %w\nFix the cause, and run this command again", err)
 	default:
