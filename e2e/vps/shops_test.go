@@ -388,4 +388,5 @@ func (s *shopFixture) letTheBrowserGoFirst(t *testing.T) {
 	s.Run(t, `sed -i 's/^  stripe:$/&\n    mode: inbox\n    delay: 10s/' /etc/oncegate/oncegate.yaml; oncegate init --apply`)
 	s.waitReload(t)
 	s.wantOrders(t, 6)
+	s.Run(t, "oncegate inbox drain stripe --reason removal") // as the guide requires before its last step
 }
