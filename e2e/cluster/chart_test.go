@@ -29,3 +29,10 @@ func TestChartMatchesOnlyFixedQueryFields(t *testing.T) {
 	s.write("routes.yaml", "routes: {pay: {path: /index.php, match: {query: route, equals: pay}}}")
 	s.wantFailure(command, "write the query in the route")
 }
+
+func TestChartMarksThePodsOfAWholeSite(t *testing.T) {
+	s := newSite(t)
+	command := "helm template shop " + s.exampleChart()
+	s.wantOutput(command+" --set oncegate.traffic=all", "\n        oncegate/pod: whole-site\n")
+	s.run("! " + command + " | grep 'oncegate/pod: '")
+}

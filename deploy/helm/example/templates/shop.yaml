@@ -13,6 +13,7 @@ spec:
         {{ include "oncegate.labels" . }}
       annotations:
         {{ include "oncegate.annotations" . }}
+        {{ include "oncegate.wholeSite" . }}
     spec:
       terminationGracePeriodSeconds: 60
       securityContext: {runAsNonRoot: true, runAsUser: 33, seccompProfile: {type: RuntimeDefault}}

@@ -160,15 +160,15 @@ and the rule that sends those paths to the app now, whose filters and timeouts i
 {{- define "oncegate.selector" }}{{ if include "oncegate.port" . }}{{ include "oncegate.labels" . }}{{ end }}{{ end }}
 {{- define "oncegate.port" }}{{ if eq (include "oncegate.traffic" .) "all" }}9179{{ end }}{{ end }}
 
+{{/* With "traffic: all", the pod annotation that makes a wrong upstream stop the rollout. */}}
+{{- define "oncegate.wholeSite" }}{{ if include "oncegate.port" . }}oncegate/pod: whole-site{{ end }}{{ end }}
+
 {{/*
 The pod annotation that contains oncegate.yaml. A ConfigMap would not be safe: Helm changes or
 deletes it while old pods still need it.
 */}}
 {{- define "oncegate.annotations" -}}
 oncegate/config: {{ required "oncegate.config must contain the text of oncegate.yaml" .Values.oncegate.config | quote }}
-{{- if eq (include "oncegate.traffic" .) "all" }}
-oncegate/pod: whole-site
-{{- end }}
 {{- end }}
 
 {{/* A hook that migrates the store if oncegate.migrationSecret is set. Include it as a separate manifest. */}}
