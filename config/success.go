@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"oncegate/delivery"
 	"oncegate/transport/routing"
 )
 
@@ -77,18 +78,23 @@ func (r *Route) Succeeds(status int) bool {
 }
 
 // RedirectSucceeds reports whether the app's response is one of the route's SuccessRedirects.
-// target is the request's raw target, against which a relative Location is resolved. The host in
-// the Location is ignored.
-func (r *Route) RedirectSucceeds(target string, status int, header http.Header) bool {
+// A relative Location is resolved against d's target. The host in the Location matters only for a
+// home page, because that of another host may be a login page.
+func (r *Route) RedirectSucceeds(d *delivery.Delivery, status int, header http.Header) bool {
 	if len(r.SuccessRedirects) == 0 || len(header["Location"]) != 1 {
 		return false
 	}
-	from, err := url.ParseRequestURI(target)
+	from, err := url.ParseRequestURI(d.Target)
 	if err != nil {
 		return false
 	}
 	to, err := from.Parse(header.Get("Location"))
 	if err != nil {
+		return false
+	}
+	requested := url.URL{Host: d.Host}
+	otherHost := to.Host != "" && !strings.EqualFold(to.Hostname(), requested.Hostname())
+	if otherHost && to.RequestURI() == "/" {
 		return false
 	}
 	return slices.ContainsFunc(r.SuccessRedirects, func(redirect Redirect) bool {

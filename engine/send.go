@@ -113,7 +113,7 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 		rep.Status = response.Status
 		rep.Header = response.Header
 		rep.declined = r.Declined.Has(rep.Status)
-		rep.redirected = r.RedirectSucceeds(d.Target, rep.Status, rep.Header)
+		rep.redirected = r.RedirectSucceeds(d, rep.Status, rep.Header)
 		rep.successStatus = r.Succeeds(rep.Status) || rep.redirected
 		rep.unknownStatus = r.UnknownStatuses.Has(rep.Status) && !rep.redirected
 		rep.err = j.readBody(&rep.Response, response)

@@ -120,7 +120,7 @@ func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded b
 		return
 	}
 	out.Verified = in.auth == authSignature
-	out.SuccessRedirect = r.RedirectSucceeds(d.Target, out.Status, x.w.Header())
+	out.SuccessRedirect = r.RedirectSucceeds(d, out.Status, x.w.Header())
 	defer x.noteSignature(d, in.signed, in.err)
 	if in.err != nil {
 		noteRejection(out, r, in.err)

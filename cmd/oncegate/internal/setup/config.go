@@ -375,7 +375,8 @@ func (p *Plan) usualLock(h phpapp.Webhook, route *config.Route) string {
 	if pointer := phpapp.CashierCustomer(p.Dir, h.Provider); pointer != "" {
 		return setting("    lock: {object: customer, key: {json: "+pointer+"}}", "Cashier fails if a customer's events run at once")
 	}
-	if isWooCommerceStripe(h) {
+	// Many of Stripe's events name no order, and each of those would count as a missed turn.
+	if isWooCommerceStripe(h) && !h.TakesTurns {
 		return setting("    lock: {object: order, key: {json: /data/object/metadata/order_id}}", "the plugin drops an event while another one has locked the order")
 	}
 	if config.OffersAutoLock(route.Preset) && !h.TakesTurns {
