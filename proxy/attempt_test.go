@@ -66,10 +66,11 @@ func failures() []failure {
 // fixtures starts two replicas with the given app_limit. The first one encounters the
 // failure.
 func (f failure) fixtures(t *testing.T, s store, limit string) (one, other *fixture) {
-	const route = jsonID + "\nwait: 50ms\n"
+	route := jsonID + "\nwait: 50ms\n"
 	a := newApp(t)
 	if f.waits {
 		limit = "2s"
+		route = jsonID + "\nwait: 20s\n" // in the store, the limit ends a moment after the request's
 	}
 	yaml := "namespace: shop\n" + limitedRoute(route, limit)
 	url := a.URL

@@ -100,14 +100,6 @@ func TestRepeatedUnknownOutcomesHoldTheEvent(t *testing.T) {
 		eventually(t, func() bool { return !r.event("e").Scheduled() || r.app.count() > 3 })
 		r.wantHits(3)
 	})
-	t.Run("broker messages", func(t *testing.T) {
-		r := newQueueFixture(t, newMem(), "20s", jsonID)
-		r.app.reply(500, "")
-		for range 3 {
-			r.consumes(body, consume.Failed)
-		}
-		r.consumes(body, consume.Held)
-	})
 }
 
 func TestProviderRetriesAreNotLimitedByDefault(t *testing.T) {

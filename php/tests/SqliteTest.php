@@ -12,8 +12,9 @@ final class SqliteTest extends DatabaseTestCase
 {
     public function testTransactionIsRefused(): void
     {
-        $this->assertOutcome(Outcome::ERROR, $this->operate(Ticket::CHECK, ['mode' => Ticket::TRANSACTION]), error: 'single_writer');
-        $this->assertOutcome(Outcome::ERROR, $this->begin(['mode' => Ticket::TRANSACTION]), error: 'single_writer');
+        $transaction = ['mode' => Ticket::TRANSACTION];
+        $this->assertOutcome(Outcome::ERROR, $this->operate(Ticket::CHECK, $transaction), error: 'single_writer');
+        $this->assertOutcome(Outcome::ERROR, $this->begin($transaction), error: 'single_writer');
         $this->assertOutcome(Outcome::COMMITTED, $this->begin()->commit());
     }
 

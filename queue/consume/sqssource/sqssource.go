@@ -155,7 +155,7 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 	}
 	for i := range out.Messages {
 		m := s.message(&out.Messages[i])
-		m.Owned = s.keeper.Hold(aws.ToString(out.Messages[i].ReceiptHandle))
+		m.Owned = s.keeper.Hold(aws.ToString(out.Messages[i].ReceiptHandle)) //nolint:fatcontext // each message gets its own context
 		messages = append(messages, m)
 	}
 	return messages, nil

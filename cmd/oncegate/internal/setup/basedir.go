@@ -37,7 +37,7 @@ func CheckBasedir(dir string, patterns []string) error {
 				case strings.HasSuffix(file, "-available"): // only the links in "-enabled" apply
 					return fs.SkipDir
 				}
-				return nil
+				return nil //nolint:nilerr // a file that cannot be read is skipped
 			})
 		}
 	}
