@@ -69,6 +69,7 @@ var responses = []struct {
 	{"problem.ErrStore", ErrStore, "unavailable", 503, true, "store", "on_store_outage"},
 	{"lock.ErrUnavailable", lock.ErrUnavailable, "unavailable", 503, true, "store", "on_store_outage"},
 	{"lock.ErrUnusable", lock.ErrUnusable, "unavailable", 503, true, "store", "on_store_outage"},
+	{"lock.ErrWithheld", lock.ErrWithheld, "unavailable", 503, true, "store", "on_store_outage"},
 	{"lock.ErrAlreadyDone", lock.ErrAlreadyDone, "unavailable", 503, true, "store", ""},
 	{"inbox.ErrFull", inbox.ErrFull, "overload", 503, true, "", ""},
 	{"lock.ErrUnreadable", lock.ErrUnreadable, "unavailable", 503, true, "store", ""},
@@ -188,9 +189,10 @@ func TestVerdicts(t *testing.T) {
 
 // unrelatedErrors are exported errors that cannot occur during a delivery.
 var unrelatedErrors = []string{
-	"verify.ErrOffline", // only in dry runs
-	"lock.ErrEnded",     // only in the claims API
-	"lock.ErrNewer",     // becomes the verdict Held, or is wrapped in ErrStore
+	"verify.ErrOffline",     // only in dry runs
+	"engine.ErrAgentDenied", // only from a check, or is wrapped in ErrAgent
+	"lock.ErrEnded",         // only in the claims API
+	"lock.ErrNewer",         // becomes the verdict Held, or is wrapped in ErrStore
 }
 
 // Every error that these packages export has a row in the table.

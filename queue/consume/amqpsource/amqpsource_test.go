@@ -134,9 +134,10 @@ func testUnreadable(r *fixture, header amqp.Table) {
 
 	_, err := r.channel.QueuePurge(queue, false)
 	r.must(err)
-	r.publish(make([]amqp.Table, 10)...)
+	const prefetch = 8
+	r.publish(make([]amqp.Table, 2*prefetch+2)...)
 	r.consume(func(source consume.Source) {
-		for range 4 {
+		for range prefetch {
 			r.receive(source).Ack()
 		}
 		if _, err := source.Receive(r.t.Context(), 1); !errors.Is(err, consume.ErrSessionOver) {
