@@ -9,12 +9,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"oncegate/config"
+	"oncegate/internal/sleep"
 	"oncegate/queue/consume"
 )
 
@@ -92,7 +94,7 @@ func (r *receipt) DeadLetter(ctx context.Context, reason string) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		_, err = kadm.NewClient(s.client).CreateTopic(ctx, -1, -1, nil, s.DeadLetter)
 		if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
-			err = r.send(ctx, reason)
+			err = r.sendToNewTopic(ctx, reason)
 		}
 	}
 	if err != nil {
@@ -100,6 +102,18 @@ func (r *receipt) DeadLetter(ctx context.Context, reason string) error {
 	}
 	r.Ack()
 	return nil
+}
+
+// sendToNewTopic is like send, but waits until the brokers know the topic. They learn of it only
+// after its creation has been confirmed.
+func (r *receipt) sendToNewTopic(ctx context.Context, reason string) error {
+	const tries, pause = 10, 500 * time.Millisecond
+	for try := 1; ; try++ {
+		err := r.send(ctx, reason)
+		if !errors.Is(err, kerr.UnknownTopicOrPartition) || try == tries || !sleep.For(ctx, pause) {
+			return err
+		}
+	}
 }
 
 func (r *receipt) send(ctx context.Context, reason string) error {
