@@ -101,7 +101,7 @@ func followReadme(t *testing.T, m *vps.Machine) {
 	sent := false
 	for _, block := range regexp.MustCompile("(?ms)^```(sh|yaml)\n(.*?)^```").FindAllStringSubmatch(adapt.Replace(string(text)), -1) {
 		switch script := block[2]; {
-		case strings.HasPrefix(script, "# "): // a file of the Kubernetes example, which e2e/k8s tests
+		case strings.Contains(script, "/run/secrets/"), strings.Contains(script, "kubectl"): // e2e/k8s tests this example
 		case block[1] == "yaml":
 			m.Write(t, "/root/oncegate.yaml", script)
 			m.Run(t, "BILLING_SECRET="+harness.Secret+" oncegate check")
