@@ -78,11 +78,12 @@ func (c *comparison) laravel() {
 	inApp := &setup{name: "In-app deduplication", addr: site, target: path + "?deduplicate"}
 	// init writes these settings for a Stripe route, and adds the agent when it enforces.
 	const lock = "    lock: auto\n"
-	const fromInit = lock + "    store_requests: full\n    tags: {order: {json: /data/object/metadata/order_id}}\n"
-	withAgent := func(mode string) string { return fromInit + "    agent: " + mode + "\nagent_key_file: " + keyFile }
-	recommended := behindGate("Recommended setup", "http://"+siteWithAgent, "sqlite", withAgent("track"))
-	withoutAgent := behindGate("The same, without the agent", "http://"+site, "sqlite", fromInit)
-	transaction := behindGate("The same, with agent: transaction", "http://"+siteWithAgent, "sqlite", withAgent("transaction"))
+	const stored = "    store_requests: full\n    tags: {order: {json: /data/object/metadata/order_id}}\n"
+	agentKey := "agent_key_file: " + keyFile
+	recommended := behindGate("Recommended setup", "http://"+siteWithAgent, "sqlite", lock+stored+"    agent: track\n"+agentKey)
+	withoutAgent := behindGate("The same, without the agent", "http://"+site, "sqlite", lock+stored)
+	transaction := behindGate("With agent: transaction", "http://"+siteWithAgent, "sqlite",
+		"    lock: {key: {json: /data/object/id}}\n"+stored+"    agent: transaction\n"+agentKey)
 	locked := behindGate("Claims and the lock", "http://"+site, "sqlite", lock)
 	overHTTP := behindGate("Only claims", "http://"+site, "sqlite", "")
 	onPostgres := behindGate("Only claims, PostgreSQL store", "http://"+site, pg.URL(pg.Database(t)), "")
