@@ -58,9 +58,8 @@ func (s *service) stop() error {
 		s.log.Warn("drain timed out; closing remaining connections", "drain_timeout", c.DrainTimeout.String())
 		err = s.closePublic()
 	}
-	err = errors.Join(err, pending, s.closeAdmin())
-	s.handler.Close()
-	err = errors.Join(err, s.engine.Close())
+	s.handler.Close() // counts the last deliveries before closeAdmin saves the counters
+	err = errors.Join(err, pending, s.closeAdmin(), s.engine.Close())
 	s.stopGuard()
 	err = errors.Join(err, s.closeDeliveryLog(), s.closeJournal(), s.store.Close(), s.closeTelemetry())
 	drained() // wait for the final broker acknowledgements
