@@ -119,13 +119,30 @@ func TestRunOfPoisonMessagesEndsAsDeadLetters(t *testing.T) {
 func TestRedrivenPoisonMessagesDoNotReopenBreaker(t *testing.T) {
 	withFixture(t, func(r *fixture) {
 		r.failPoison()
-		for i := range 10 {
-			m := r.publish(fmt.Sprint("poison", i))
-			m.Receipt = redrivenReceipt{m.Receipt.(fixtureReceipt), true}
-			m.Deliveries = 2
-		}
+		r.publish("good")
+		r.runFor(time.Second)
+		r.redeliverForTheLastTime("poison", 10)
 		if s := r.runFor(time.Second); s.Dead != 10 {
 			t.Errorf("%d of 10 messages are dead letters", s.Dead)
+		}
+	})
+}
+
+// redeliverForTheLastTime publishes messages of a broker that counts tries itself.
+func (r *fixture) redeliverForTheLastTime(prefix string, n int) {
+	for i := range n {
+		name := fmt.Sprint(prefix, i)
+		r.backlog <- &Message{Receipt: redrivenReceipt{fixtureReceipt{r, name}, true}, ID: name, Body: []byte(name), Deliveries: 2}
+	}
+}
+
+func TestRestartDuringOutageDoesNotDrainRedrivenQueue(t *testing.T) {
+	const messages = 100
+	withFixture(t, func(r *fixture) {
+		r.failFor(10*time.Minute, Failed)
+		r.redeliverForTheLastTime("m", messages)
+		if s := r.runFor(time.Hour); s.Dead >= circuit.Threshold || s.Done+s.Dead != messages {
+			t.Errorf("%d messages are dead letters and %d are done, want fewer than %d and the rest", s.Dead, s.Done, circuit.Threshold)
 		}
 	})
 }

@@ -58,7 +58,10 @@ func (c *consumer) newTask(m *Message) *task {
 	t := &task{consumer: c, message: m, entry: c.window.enter(m)}
 	if m.Deliveries > 1 {
 		c.redeliveries.Add(1)
-		_, t.failedBefore = m.Receipt.(Redriver)
+		// Until a message succeeds, this may instead be a restart during an outage. Every message is
+		// then a redelivery, and must be able to open the breaker.
+		_, redrives := m.Receipt.(Redriver)
+		t.failedBefore = redrives && c.done.Load() > 0
 	}
 	t.setUntried(t.entry.ready == nil) // now, so that the next receive sees it
 	return t
