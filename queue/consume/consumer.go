@@ -52,6 +52,7 @@ func (cs *Consumers) newConsumer(q *config.Queue) *consumer {
 		queue: q, driver: cs.Drivers[q.Provider], checkApp: cs.CheckApp, shared: cs.Shared,
 		log: cs.Log.With("queue", q.Name), limiter: newLimiter(q.Concurrency, stagesOf(q)),
 	}
+	c.losses = new(losses)
 	c.latest.Store(q)
 	c.handler = safeHandler{cs.Handler, c.log}
 	c.breaker.log = c.log

@@ -57,7 +57,7 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 		if ok && e.queue.Scope == q.Scope && stagesOf(e.queue) == stagesOf(q) && reflect.DeepEqual(e.queue.Consumer, q.Consumer) {
 			delete(before, q.Name)
 		} else {
-			e = cs.start(q, e.ended)
+			e = cs.start(q, e)
 		}
 		e.latest.Store(q)
 		e.reachedApp.Store(false)
@@ -68,17 +68,21 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 	}
 }
 
-func (cs *Consumers) start(q *config.Queue, predecessor <-chan struct{}) entry {
+// start runs a consumer for q after its predecessor has ended. The predecessor may be the zero entry.
+func (cs *Consumers) start(q *config.Queue, predecessor entry) entry {
 	ctx, stop := context.WithCancel(context.Background())
 	e := entry{consumer: cs.newConsumer(q), stop: stop, ended: make(chan struct{})}
+	if predecessor.consumer != nil {
+		e.losses = predecessor.losses
+	}
 	if cs.Shared.Store != nil {
 		e.breaker.pause(true) // until the switches have been read
 		cs.running.Go(func() { cs.watchSwitches(ctx, e) })
 	}
 	cs.running.Go(func() {
 		defer close(e.ended)
-		if predecessor != nil {
-			<-predecessor
+		if predecessor.consumer != nil {
+			<-predecessor.ended
 		}
 		e.run(ctx)
 	})

@@ -245,6 +245,23 @@ func TestDeletedMessagesAddUpAcrossSessions(t *testing.T) {
 	})
 }
 
+func TestChangedSettingsKeepDeadLettersAndDeletedMessages(t *testing.T) {
+	withFixture(t, func(r *fixture) {
+		r.failPoison()
+		r.publish("poison")
+		r.deleted.Store(50)
+		r.runFor(time.Minute)
+		r.queue.Tries++
+		s := r.runFor(time.Minute)
+		if s.Dead != 1 || s.LastDead.IsZero() {
+			t.Errorf("got %d dead letters, the last at %v; want 1", s.Dead, s.LastDead)
+		}
+		if s.Deleted != 50 || s.LastDeleted.IsZero() {
+			t.Errorf("got %d deleted messages, the last at %v; want 50", s.Deleted, s.LastDeleted)
+		}
+	})
+}
+
 func TestChangedGroup(t *testing.T) {
 	for name, c := range map[string]struct {
 		topic, scope             string

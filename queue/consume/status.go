@@ -13,15 +13,21 @@ import (
 
 // stats contains a consumer's counters. See [fleet.Queue].
 type stats struct {
-	done, duplicates, parked, dead, skipped, redeliveries, lag atomic.Int64
+	done, duplicates, parked, skipped, redeliveries, lag, stuck atomic.Int64
 
-	deadInARow, deleted, stuck atomic.Int64
-	lastDead, lastDeleted      moment
+	*losses
 	// progressed is when a message last finished, or when none was waiting.
 	progressed moment
 
 	connected, stalled atomic.Bool
 	lastError          atomic.Pointer[loggedError]
+}
+
+// losses counts the messages that left a queue without being handled. Notifications depend on these
+// counters, so a consumer passes them on to the one that replaces it after a reload.
+type losses struct {
+	dead, deadInARow, deleted atomic.Int64
+	lastDead, lastDeleted     moment
 }
 
 // A moment is a time that goroutines may mark and read concurrently.

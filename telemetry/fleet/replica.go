@@ -161,7 +161,7 @@ func sample(newestFirst []deliverylog.RejectionSample) (kept []deliverylog.Rejec
 }
 
 // A Queue is the status of one queue's consumer on one replica. Counts are totals since the
-// consumer started.
+// consumer started, except that those of dead letters and deleted records outlast a reload.
 type Queue struct {
 	Name     string  `json:"name"`            // the queue's name, which reports list like a route
 	Source   string  `json:"source"`          // kafka, sqs or rabbitmq
