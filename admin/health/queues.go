@@ -35,6 +35,8 @@ func (f *Facts) queue(q *config.Queue) Route {
 			h.Problems = append(h.Problems, f.consumers(q, &f.Queues[i])...)
 		}
 	}
+	consumers := f.recentConsumers(name)
+	h.Problems = slices.Concat(h.Problems, f.deadLetters(consumers, s.Succeeded), f.deletedUnread(consumers))
 	return h
 }
 
@@ -46,9 +48,8 @@ func (f *Facts) consumers(q *config.Queue, status *admin.QueueStatus) []Problem 
 	if reason == "" {
 		return all
 	}
-	cause := slices.IndexFunc(all, func(p Problem) bool { return p.Kind == KindQueue })
-	if cause >= 0 {
-		all[cause].Warning = false
+	if len(all) > 0 { // the cause is known
+		all[0].Warning = false
 		return all
 	}
 	return append(all, Problem{
@@ -136,7 +137,7 @@ func InboxProblems(in *admin.Inbox) (all []Problem) {
 	return all
 }
 
-// QueueProblems returns the problems of one queue.
+// QueueProblems returns the problems that keep one queue from being consumed.
 func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 	add := func(urgent bool, text, advice string) {
 		all = append(all, Problem{Kind: KindQueue, Route: q.Name, Warning: !urgent, Reason: "The queue " + text + ".", NextStep: advice + "."})
@@ -164,7 +165,20 @@ func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 		add(openFor >= deployPeriod, "has an open circuit breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "),
 			"Messages stay at the broker because the app or the store keeps failing, because only bad messages remain, or because the queue's key rule matches no message. Find the cause in oncegate's log")
 	}
-	return slices.Concat(all, deadLetters(q, now), deletedUnread(q, now))
+	return all
+}
+
+// recentConsumers returns the last status of a queue's consumer on each replica. It includes the
+// replicas that have stopped, so that a restart does not hide what became of their messages.
+func (f *Facts) recentConsumers(name string) (consumers []fleet.Queue) {
+	for i := range f.Replicas {
+		for _, c := range f.Replicas[i].Queues {
+			if c.Name == name {
+				consumers = append(consumers, c)
+			}
+		}
+	}
+	return consumers
 }
 
 // manyDeadLetters is the number of dead letters in a row that suggests a fault in the app or the key
@@ -173,11 +187,14 @@ const manyDeadLetters = 5
 
 // deadLetters reports a queue's recent dead letters. oncegate cannot see what becomes of them at the
 // broker, so the problem ends by itself.
-func deadLetters(q *admin.QueueStatus, now time.Time) []Problem {
+func (f *Facts) deadLetters(consumers []fleet.Queue, lastSuccess time.Time) []Problem {
 	var dead, inARow int64
-	for _, c := range q.Consumers {
-		if now.Sub(c.LastDead) < warningPeriod {
-			dead += c.Dead
+	for _, c := range consumers {
+		if f.Now.Sub(c.LastDead) >= warningPeriod {
+			continue
+		}
+		dead += c.Dead
+		if c.LastDead.After(lastSuccess) {
 			inARow += c.DeadInARow
 		}
 	}
@@ -185,8 +202,8 @@ func deadLetters(q *admin.QueueStatus, now time.Time) []Problem {
 		return nil
 	}
 	p := Problem{
-		Kind: KindDeadLetters, Route: q.Name, Count: int(dead), Warning: true, Notify: true,
-		Reason:   "The queue has moved " + display.Count(int(dead), "message", "messages") + " to its dead-letter queue since oncegate started.",
+		Kind: KindDeadLetters, Count: int(dead), Warning: true, Notify: true,
+		Reason:   "The queue has moved " + display.Count(int(dead), "message", "messages") + " to its dead-letter queue.",
 		NextStep: "Find the cause in oncegate's log, and fix it. Then move the dead letters back to the queue.",
 	}
 	if inARow >= manyDeadLetters {
@@ -196,10 +213,10 @@ func deadLetters(q *admin.QueueStatus, now time.Time) []Problem {
 	return []Problem{p}
 }
 
-func deletedUnread(q *admin.QueueStatus, now time.Time) []Problem {
+func (f *Facts) deletedUnread(consumers []fleet.Queue) []Problem {
 	var deleted int64
-	for _, c := range q.Consumers {
-		if now.Sub(c.LastDeleted) < warningPeriod {
+	for _, c := range consumers {
+		if f.Now.Sub(c.LastDeleted) < warningPeriod {
 			deleted += c.Deleted
 		}
 	}
@@ -207,7 +224,7 @@ func deletedUnread(q *admin.QueueStatus, now time.Time) []Problem {
 		return nil
 	}
 	return []Problem{{
-		Kind: KindDeleted, Route: q.Name, Count: int(deleted),
+		Kind: KindDeleted, Count: int(deleted),
 		Reason:   "The broker deleted " + display.Count(int(deleted), "record", "records") + " that the queue had not read.",
 		NextStep: "Publish the missing events again, and check the topic's retention.",
 	}}

@@ -90,17 +90,25 @@ func TestQueuesAndJobScopesHaveStates(t *testing.T) {
 
 // queueReport evaluates a queue that has the given consumers.
 func queueReport(q config.Queue, consumers ...fleet.Queue) *health.Report {
+	return health.Evaluate(queueFacts(q, consumers...))
+}
+
+// queueFacts describes a queue whose last success was an hour ago. Each consumer has its own replica.
+func queueFacts(q config.Queue, consumers ...fleet.Queue) *health.Facts {
 	q.Route = cmp.Or(q.Route, new(config.Route))
 	q.Name = "orders"
 	status := admin.QueueStatus{Name: "orders"}
+	var replicas []fleet.Replica
 	for _, c := range consumers {
+		c.Name = "orders"
 		c.State = cmp.Or(c.State, fleet.QueueConsuming)
 		status.Consumers = append(status.Consumers, admin.Consumer{Queue: c})
+		replicas = append(replicas, fleet.Replica{State: fleet.ReplicaUp, Load: fleet.Load{Queues: []fleet.Queue{c}}})
 	}
-	return health.Evaluate(&health.Facts{
+	return &health.Facts{
 		Now: time.Now(), Config: &config.Config{Queues: []*config.Queue{&q}}, Queues: []admin.QueueStatus{status},
-		Replicas: []fleet.Replica{{State: fleet.ReplicaUp}}, Signals: map[string]fleet.Signals{"orders": {Succeeded: time.Now()}},
-	})
+		Replicas: replicas, Signals: map[string]fleet.Signals{"orders": {Succeeded: time.Now().Add(-time.Hour)}},
+	}
 }
 
 func TestQueueHealthFollowsItsMessages(t *testing.T) {
@@ -133,6 +141,29 @@ func TestQueueHealthFollowsItsMessages(t *testing.T) {
 		if fails := report.Route("orders").State == health.Failing; fails != c.fails {
 			t.Errorf("%s: failing = %t, want %t", name, fails, c.fails)
 		}
+	}
+}
+
+func TestRestartKeepsDeadLettersAndDeletedRecords(t *testing.T) {
+	for _, state := range []string{fleet.ReplicaStopped, fleet.ReplicaMissing} {
+		for kind, before := range map[health.Kind]fleet.Queue{
+			health.KindDeadLetters: {Name: "orders", Dead: 50, DeadInARow: 50, LastDead: time.Now()},
+			health.KindDeleted:     {Name: "orders", Deleted: 50, LastDeleted: time.Now()},
+		} {
+			f := queueFacts(config.Queue{}, fleet.Queue{})
+			f.Replicas = append(f.Replicas, fleet.Replica{State: state, Load: fleet.Load{Queues: []fleet.Queue{before}}})
+			if got := health.Evaluate(f).Failures(); len(got) != 1 || got[0].Kind != kind || got[0].Count != 50 {
+				t.Errorf("with a %s replica: failures = %+v, want %s with a count of 50", state, got, kind)
+			}
+		}
+	}
+}
+
+func TestSuccessOnAnotherReplicaEndsRunOfDeadLetters(t *testing.T) {
+	beforeSuccess := time.Now().Add(-2 * time.Hour)
+	report := queueReport(config.Queue{}, fleet.Queue{Dead: 50, DeadInARow: 50, LastDead: beforeSuccess}, fleet.Queue{Done: 1})
+	if got := report.Notifiable(); len(got) != 1 || !got[0].Warning {
+		t.Errorf("problems = %+v, want one warning", got)
 	}
 }
 
