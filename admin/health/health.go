@@ -147,6 +147,11 @@ func (p *Problem) CountsEvents() bool {
 	return slices.Contains([]Kind{KindHeld, KindDead, KindLost, KindReruns, KindDeadLetters, KindDeleted}, p.Kind)
 }
 
+// Expires reports whether p can end without having been put right. Its end is then no recovery.
+func (p *Problem) Expires() bool {
+	return p.Warning || p.Kind == KindDeadLetters || p.Kind == KindDeleted
+}
+
 // Unfinished reports whether p is about events that have not finished.
 func (p *Problem) Unfinished() bool {
 	return slices.Contains([]Kind{KindErrors, KindRetries, KindHeld, KindDead, KindLost, KindRejected}, p.Kind)

@@ -100,8 +100,8 @@ func (h history) observe(now time.Time, failures []health.Problem, outageOnly bo
 		switch {
 		case current[key]:
 		case outageOnly && key != outageKey:
-		case in.Problem.Warning:
-			// The warning has only expired, which is no recovery. Remember it until it may be sent again.
+		case in.Problem.Expires():
+			// The problem has only expired, which is no recovery. Remember it until it may be sent again.
 			in.Problem.Count = 0
 			if now.Sub(in.Reported) >= reminderInterval {
 				delete(h, key)

@@ -120,6 +120,19 @@ func TestFailuresWithDifferentSubjectsAreReportedSeparately(t *testing.T) {
 	})
 }
 
+func TestDeadLettersAndDeletedRecordsAreNeverCalledResolved(t *testing.T) {
+	for _, kind := range []health.Kind{health.KindDeadLetters, health.KindDeleted} {
+		withCluster(t, func(c *cluster) {
+			gone := health.Problem{Kind: kind, Route: "enrol", Count: 50, Reason: "Messages are gone."}
+			for _, pause := range []time.Duration{time.Hour, 48 * time.Hour, time.Hour} {
+				c.run(time.Hour, gone)
+				c.run(pause)
+				c.want("enrol: Messages are gone")
+			}
+		})
+	}
+}
+
 func TestWarningsAndBriefFailuresAreNotSent(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.run(5*time.Second, bypassed)
