@@ -40,7 +40,9 @@ const dayHandler = `app('router')->post('enrol', function () {
 	throw_if($trouble === 'poison' || $failure === 'before', 'RuntimeException', 'cannot enrol');
 	Ledger::write("$id effect");
 	throw_if($failure === 'after', 'RuntimeException', 'the API is down');
-	usleep($trouble === 'slow' ? 500_000 : 0);
+	while ($trouble === 'blocked' && file_exists(storage_path('block '.dirname($id)))) {
+		usleep(50_000);
+	}
 	Ledger::write("$id done ".(time() - request()->json('at')));
 });`
 
@@ -124,8 +126,6 @@ func reportDays(t *testing.T, results *sync.Map) {
 }
 
 func (r dayResult) brokenPromise(d day, consumer string, control dayResult) string {
-	// A kill repeats the messages that were at the app. With luck, the control has fewer there.
-	allowedRepeats := max(control.repeats, dayKills*dayConcurrency) + r.probes
 	switch {
 	case r.lost > 0:
 		return "messages were lost"
@@ -133,7 +133,7 @@ func (r dayResult) brokenPromise(d day, consumer string, control dayResult) stri
 		return "more dead letters than the control"
 	case r.dead != d.bad:
 		return "the dead letters are not the bad messages"
-	case r.repeats > allowedRepeats:
+	case r.repeats > control.repeats+r.probes:
 		return "more repeats than the control"
 	case consumer == withAgent && r.repeats > 0:
 		return "the agent allowed a repeat"
@@ -195,12 +195,23 @@ func (r *dayRun) failFor(d time.Duration, when string, batch int) {
 	check(r.t, <-repaired)
 }
 
+// killConsumer kills the consumer after some messages have finished, while each of its workers waits
+// for a handler that has had its effect. Otherwise the number of repeats would depend on chance.
 func (r *dayRun) killConsumer() {
+	file := r.app.dir + "/storage/block " + r.name
 	for range dayKills {
-		before := r.app.count(r.t, r.name+"/% effect")
-		r.publish("slow", 5*dayConcurrency)
-		eventually(r.t, "the consumer is busy", func() bool { return r.app.count(r.t, r.name+"/% effect") > before+2*dayConcurrency })
-		killer(r.consumer)(r.t)
+		r.publish("", 2*dayConcurrency)
+		eventually(r.t, "the first messages are done", func() bool { time.Sleep(time.Second); return r.count().lost == 0 })
+
+		effects := func() int { return r.app.count(r.t, r.name+"/% effect") }
+		before := effects()
+		check(r.t, os.WriteFile(file, nil, 0o644))
+		r.publish("blocked", 3*dayConcurrency)
+		eventually(r.t, "every worker is busy", func() bool { return effects() >= before+dayConcurrency })
+		time.Sleep(time.Second) // lets a consumer that exceeds its concurrency do so
+		r.consumer.Kill(r.t)
+		check(r.t, os.Remove(file))
+		r.consumer.Start(r.t)
 		r.settle()
 	}
 }
