@@ -32,7 +32,7 @@
 //
 // Servers listen on free loopback ports or on Unix sockets in a temporary directory. If the
 // tests run as root, servers run as an unprivileged user, because several of them do not
-// allow root. The kernel stops the servers if the test binary is killed.
+// allow root. On Linux, the kernel stops the servers if the test binary is killed.
 //
 // If a server is not installed, the test fails and names the Debian package. It is never
 // skipped.

@@ -40,7 +40,7 @@ type Command struct {
 	StartTimeout time.Duration
 	// StopSignal requests a graceful shutdown. Zero means SIGTERM.
 	StopSignal syscall.Signal
-	// DeathSignal is sent to the program if the test binary dies. Zero means SIGKILL. Choose
+	// DeathSignal is sent on Linux if the test binary dies. Zero means SIGKILL. Choose
 	// another signal if the program must stop its children.
 	DeathSignal syscall.Signal
 }

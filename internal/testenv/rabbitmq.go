@@ -34,15 +34,7 @@ func RabbitMQ(t testing.TB, settings string) *RabbitMQServer {
 		Ready: func() error { return pingWith("127.0.0.1:"+mapper, "\x00\x01n") },
 	})
 	addr := fmt.Sprint("127.0.0.1:", Port(t))
-	// RabbitMQ binds its clustering port on all addresses. A port from Port would not work,
-	// because Port keeps it bound on 127.0.0.2 as a reservation. So each port above Port's
-	// range is reserved through a port within it.
-	const sparePorts = 768
-	reserved, err := freePortBetween(highPort-sparePorts, highPort)
-	if err != nil {
-		t.Fatalf("testenv: %v", err)
-	}
-	distribution := reserved + sparePorts
+	distribution := Port(t)
 	return forTest(t, func(dir string) (*RabbitMQServer, error) {
 		env := []string{
 			"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "LANG=C.UTF-8", "ERL_EPMD_PORT=" + mapper, "ERL_EPMD_ADDRESS=127.0.0.1",

@@ -26,7 +26,8 @@ func unprivileged() *syscall.Credential {
 // processAttributes selects a program's user and the signal that it receives if the test
 // binary dies.
 func processAttributes(asNobody bool, onDeath syscall.Signal) *syscall.SysProcAttr {
-	a := &syscall.SysProcAttr{Pdeathsig: onDeath}
+	a := new(syscall.SysProcAttr)
+	setDeathSignal(a, onDeath)
 	if asNobody {
 		a.Credential = unprivileged()
 	}
@@ -43,7 +44,7 @@ func UnprivilegedCommand(dir, path string, args ...string) *exec.Cmd {
 
 // Dir creates a directory that an unprivileged server can write to, and removes it when the
 // test ends. Its path is shorter than t.TempDir's, because Unix socket paths are limited to
-// 107 bytes.
+// 107 bytes on Linux and 103 on macOS.
 func Dir(t testing.TB) string {
 	t.Helper()
 	return dirIn(t, "")
@@ -106,11 +107,9 @@ func Port(t testing.TB) int {
 // The ports that tests reserve. The kernel's ephemeral range starts at 32768.
 const lowPort, highPort = 12000, 32000
 
-func freePort() (int, error) { return freePortBetween(lowPort, highPort) }
-
-func freePortBetween(low, high int) (int, error) {
+func freePort() (int, error) {
 	for range 1000 {
-		port := low + rand.IntN(high-low)
+		port := lowPort + rand.IntN(highPort-lowPort)
 		err := reserve(port)
 		if errors.Is(err, syscall.EADDRINUSE) {
 			continue
@@ -127,36 +126,36 @@ func freePortBetween(low, high int) (int, error) {
 	return 0, errors.New("no free port on 127.0.0.1")
 }
 
-// reserve locks a port number by binding it on 127.0.0.2 until the process exits. It returns
+// reserve locks a port number by binding it for UDP until the process exits. It returns
 // EADDRINUSE if the port is already reserved.
 func reserve(port int) error {
-	_, err := bind(port, [4]byte{127, 0, 0, 2}, false)
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	_, err := bind(syscall.SOCK_DGRAM, port)
 	return err
 }
 
-// probe returns EADDRINUSE if the port is in use. It binds without listening, because a
-// forked child briefly inherits every socket and could keep a listener open after we close
-// it.
+// probe returns EADDRINUSE if the TCP port is in use. It prevents forks meanwhile, because a
+// forked child briefly inherits every socket and could keep the port bound after we close it.
 func probe(port int) error {
-	fd, err := bind(port, [4]byte{127, 0, 0, 1}, true)
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	fd, err := bind(syscall.SOCK_STREAM, port)
 	if err != nil {
 		return err
 	}
 	return syscall.Close(fd)
 }
 
-func bind(port int, address [4]byte, shared bool) (fd int, err error) {
-	fd, err = syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+// bind returns a socket that is bound to port on 127.0.0.1. The caller must hold
+// [syscall.ForkLock], because macOS cannot create a socket that is already closed on exec.
+func bind(socketType, port int) (fd int, err error) {
+	fd, err = syscall.Socket(syscall.AF_INET, socketType, 0)
 	if err != nil {
 		return 0, err
 	}
-	if shared {
-		err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
-	}
-	if err == nil {
-		err = syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: address})
-	}
-	if err != nil {
+	syscall.CloseOnExec(fd)
+	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}); err != nil {
 		return 0, errors.Join(err, syscall.Close(fd))
 	}
 	return fd, nil
