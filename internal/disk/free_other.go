@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !linux && !darwin
 
 // Package disk reports free disk space, and whether a disk outlives a deploy.
 package disk

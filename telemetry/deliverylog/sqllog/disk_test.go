@@ -2,7 +2,6 @@ package sqllog_test
 
 import (
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
@@ -12,9 +11,6 @@ import (
 
 // The delivery log must stop writing before it uses up the disk space that claims need.
 func TestMinFreeDisk(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("free disk space is checked only on Linux")
-	}
 	for _, c := range []struct {
 		name    string
 		reserve int64

@@ -1,10 +1,12 @@
+//go:build linux || darwin
+
 // Package disk reports free disk space, and whether a disk outlives a deploy.
 package disk
 
 import "golang.org/x/sys/unix"
 
 // Free returns the number of bytes available on the file system that contains dir. On
-// systems other than Linux, known is false.
+// systems other than Linux and macOS, known is false.
 func Free(dir string) (n uint64, known bool, err error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
