@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -40,7 +41,20 @@ func (s suite) Run() int {
 			return 1
 		}
 	}
+	if err := shortenWorkDirs(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	return servers.Run(s.m)
+}
+
+// shortenWorkDirs moves the tests' folders to /tmp if the temporary directory has a long path, as
+// on macOS. `serve` creates a Unix socket in them, whose path is limited to 103 bytes there.
+func shortenWorkDirs() error {
+	if len(cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir())) <= len("/private/tmp") {
+		return nil
+	}
+	return os.Setenv("GOTMPDIR", "/tmp")
 }
 
 // limitRaceDetectorToServe puts a wrapper on PATH that runs `serve` with the race detector

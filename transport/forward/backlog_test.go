@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/transport/forward"
 )
 
@@ -79,7 +80,7 @@ func processorTime(t *testing.T) time.Duration {
 // fullSocket returns a listener with a full backlog, and the queued connections.
 func fullSocket(t *testing.T) (net.Listener, []net.Conn) {
 	t.Helper()
-	name := filepath.Join(t.TempDir(), "app.sock")
+	name := filepath.Join(testenv.Dir(t), "app.sock")
 	l := listenShort(t, name)
 	t.Cleanup(func() { l.Close() })
 	var queued []net.Conn

@@ -7,13 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"oncegate/internal/testenv"
 	"oncegate/transport/forward"
 )
 
 // HTTP/1.0 health checks may have no Host header, but the HTTP/1.1 request to the app needs
 // one.
 func TestNoHost(t *testing.T) {
-	overUnix, err := net.Listen("unix", filepath.Join(t.TempDir(), "app.sock"))
+	overUnix, err := net.Listen("unix", filepath.Join(testenv.Dir(t), "app.sock"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -289,7 +289,7 @@ func php(t *testing.T, socket, root string, o forward.Options) forward.App {
 
 // The app reads the whole request and then disconnects.
 func TestFastCGISentOnce(t *testing.T) {
-	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	l, err := net.Listen("unix", filepath.Join(testenv.Dir(t), "s"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/transport/forward"
 )
 
@@ -263,7 +264,7 @@ func testSlowLines(t *testing.T) {
 }
 
 func TestUnixSocket(t *testing.T) {
-	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "app.sock"))
+	l, err := net.Listen("unix", filepath.Join(testenv.Dir(t), "app.sock"))
 	if err != nil {
 		t.Fatal(err)
 	}
