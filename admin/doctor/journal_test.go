@@ -67,7 +67,11 @@ func TestStateDirOfAPod(t *testing.T) {
 		"no pod":                   {"/", 0o775 | fs.ModeSetgid, false, Error},
 	} {
 		c := load(t, "", "")
-		c.StateDir = t.TempDir()
+		dir, err := filepath.EvalSymlinks(t.TempDir()) // mount points contain no links
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.StateDir = dir
 		if err := os.Chmod(c.StateDir, volume.mode); err != nil {
 			t.Fatal(err)
 		}

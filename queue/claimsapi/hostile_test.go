@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -46,6 +47,9 @@ func TestAccess(t *testing.T) {
 		{name: "oncegate's own scope", scope: "oncegate:leader"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.config == me && runtime.GOOS != "linux" {
+				t.Skip("claims_users recognizes users only on Linux")
+			}
 			address := "unix:" + testenv.Dir(t) + "/claims.sock"
 			if c.tcp {
 				address = "127.0.0.1:0"
