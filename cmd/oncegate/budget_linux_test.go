@@ -12,16 +12,12 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"oncegate/internal/testenv"
 )
 
 // budgetRoutes are routes that parse bodies from unauthenticated clients. They cover each
@@ -113,19 +109,14 @@ func TestHostileBodiesStayWithinMemoryBudget(t *testing.T) {
 	const limit = 256 << 20
 	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer app.Close()
-	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
+	s := newFixture(t)
 	s.env = slices.DeleteFunc(os.Environ(), func(line string) bool {
 		return strings.HasPrefix(line, "GOMEMLIMIT=") || strings.HasPrefix(line, "GOGC=")
 	})
-	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	text, _, _ := strings.Cut(s.configText(app.URL, ""), "\nroutes:")
 	writeFile(t, s.file, "log_level: error\n"+text+budgetRoutes)
 	// Build without the race detector, which multiplies memory use.
-	s.program = filepath.Join(t.TempDir(), "oncegate")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", s.program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
+	s.program = buildProgram(t)
 	s.start(t)
 
 	stop, finished := make(chan struct{}), make(chan struct{})

@@ -34,9 +34,7 @@ const (
 // collector.
 func serveCanaries(t *testing.T, app, collector, more string) *fixture {
 	t.Helper()
-	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
-	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	s := newFixture(t)
 	s.adminURL = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	s.env = append(os.Environ(), "WEBHOOK_SECRET="+canarySecret,
 		"OTEL_EXPORTER_OTLP_ENDPOINT="+collector, "OTEL_EXPORTER_OTLP_HEADERS=authorization="+canaryHeader,

@@ -60,13 +60,22 @@ type fixture struct {
 	ended        chan error
 }
 
+// newFixture returns a fixture with free addresses. It has no configuration and is not running yet.
+func newFixture(t *testing.T) *fixture {
+	t.Helper()
+	return &fixture{
+		file:   filepath.Join(t.TempDir(), "oncegate.yaml"),
+		url:    fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)),
+		health: fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)),
+		ended:  make(chan error, 1),
+	}
+}
+
 // serveProcess starts oncegate and waits until it is ready. more contains extra top-level
 // settings.
 func serveProcess(t *testing.T, app, more string) *fixture {
 	t.Helper()
-	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
-	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	s := newFixture(t)
 	writeFile(t, s.file, s.configText(app, more))
 	s.start(t)
 	return s
@@ -79,9 +88,8 @@ func serveIntoPipe(t *testing.T, app string) (*fixture, *os.File) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1), log: writer}
-	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	s := newFixture(t)
+	s.log = writer
 	writeFile(t, s.file, s.configText(app, ""))
 	s.start(t)
 	if err := writer.Close(); err != nil {
@@ -474,9 +482,7 @@ func TestSecretFileChangeTriggersReload(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
-	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	s := newFixture(t)
 	secret := filepath.Join(filepath.Dir(s.file), "secret")
 	writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
 	writeFile(t, s.file, strings.Replace(s.configText(app.URL, ""), "whsec_of_these_tests_only", "file:"+secret, 1))

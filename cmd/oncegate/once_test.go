@@ -1,0 +1,126 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"oncegate/cmd/oncegate/internal/sender"
+	"oncegate/internal/testenv"
+)
+
+// A chargingApp charges for every request. It never responds to the event evt_interrupted.
+type chargingApp struct {
+	mu      sync.Mutex
+	charges map[string]int // by event ID
+}
+
+func (a *chargingApp) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var event struct{ ID string }
+	body, _ := io.ReadAll(r.Body) // a partial body is not valid JSON
+	if err := json.Unmarshal(body, &event); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	a.mu.Lock()
+	a.charges[event.ID]++
+	receipt := fmt.Sprintf("charge %d for %s", a.charges[event.ID], event.ID)
+	a.mu.Unlock()
+	if event.ID == "evt_interrupted" {
+		<-r.Context().Done()
+		return
+	}
+	fmt.Fprint(w, receipt)
+}
+
+func (a *chargingApp) charged() map[string]int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return maps.Clone(a.charges)
+}
+
+// buildProgram builds oncegate as a user would, and returns its path.
+func buildProgram(t *testing.T) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "oncegate")
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, ".").CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v\n%s", err, out)
+	}
+	return program
+}
+
+// deliverAtOnce sends ten copies of an event at the same time. All must get the same 2xx
+// response, which it returns.
+func (s *fixture) deliverAtOnce(t *testing.T, event string) sender.Response {
+	t.Helper()
+	var copies []<-chan sender.Response
+	for range 10 {
+		copies = append(copies, s.deliverAsync(t, event))
+	}
+	first := <-copies[0]
+	if !first.OK() {
+		t.Errorf("%s: got %d %s, want a 2xx", event, first.Status, first.Result)
+	}
+	for _, c := range copies[1:] {
+		if got := <-c; got.Status != first.Status || got.Body != first.Body {
+			t.Errorf("%s: one copy got %d %s, which differs from another copy's response", event, got.Status, got.Result)
+		}
+	}
+	return first
+}
+
+// This is the main guarantee, without any server but oncegate. TestPromise in e2e/k8s checks it
+// with Laravel.
+func TestEventsTakeEffectOnceDespiteDuplicatesAndAKill(t *testing.T) {
+	t.Parallel()
+	app := &chargingApp{charges: map[string]int{}}
+	server := httptest.NewServer(app)
+	t.Cleanup(server.Close)
+	s := newFixture(t)
+	s.program = buildProgram(t)
+	writeFile(t, s.file, s.configText(server.URL, "on_unknown: hold\nwait: 30s\nlease: 15s\nstore_timeout: 10s"))
+	s.start(t)
+
+	want := map[string]int{"evt_interrupted": 1, "evt_later": 1}
+	responses := map[string]sender.Response{}
+	for i := range 20 {
+		event := fmt.Sprint("evt_", i)
+		responses[event] = s.deliverAtOnce(t, event)
+		want[event] = 1
+	}
+
+	interrupted := s.deliverAsync(t, "evt_interrupted")
+	testenv.Eventually(t, "the app has charged for the last event", func() bool { return app.charged()["evt_interrupted"] > 0 })
+	s.signal(t, syscall.SIGKILL)
+	<-s.ended
+	if got := <-interrupted; got.OK() {
+		t.Errorf("the interrupted delivery got %d, want no response", got.Status)
+	}
+	s.start(t)
+
+	for event, before := range responses {
+		if after := s.deliverAtOnce(t, event); after.Body != before.Body {
+			t.Errorf("%s: the response changed after the restart", event)
+		}
+	}
+	s.deliverAtOnce(t, "evt_later")
+	testenv.Eventually(t, "the interrupted event is held", func() bool {
+		if got := <-s.deliverAsync(t, "evt_interrupted"); got.OK() {
+			t.Fatalf("the interrupted event got %d, although its outcome is unknown", got.Status)
+		}
+		_, held, _ := runInProcess(t, nil, "events", "list", "--status", "held", "--config", s.file)
+		return strings.Contains(held, "evt_interrupted")
+	})
+	if got := app.charged(); !maps.Equal(got, want) {
+		t.Errorf("charges = %v, want one for each of %d events", got, len(want))
+	}
+}
