@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -31,7 +32,11 @@ func (p *program) checkAgent(cmd *cobra.Command, dir string) error {
 	if cmd.Flags().NFlag() > 1 || !filepath.IsAbs(dir) {
 		return &usageError{errors.New("--check-agent needs an absolute path and cannot be used with other flags")}
 	}
-	return setup.CheckBasedir(dir, p.container().PHPConfig)
+	if err := setup.CheckBasedir(dir, p.container().PHPConfig); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(p.stdout, "ok: no open_basedir setting hides the agent")
+	return err
 }
 
 func (p *program) setUpContainer(cmd *cobra.Command) error {
