@@ -178,7 +178,7 @@ func reference(t reflect.Type) object {
 		return reference(t.Elem())
 	case t.Kind() != reflect.Struct:
 		return object{}
-	case t.PkgPath() == "oncegate/admin/health":
+	case strings.HasSuffix(t.PkgPath(), "/admin/health"):
 		return object{"$ref": "#/components/schemas/Health" + t.Name()}
 	case t == reflect.TypeFor[deliverylog.Response]():
 		return object{"$ref": "#/components/schemas/AppResponse"}
