@@ -1,7 +1,5 @@
 # Run "make help" to list the targets. CONTRIBUTING.md explains when to use them.
 
-SHELL := /bin/bash
-.SHELLFLAGS := -euo pipefail -c
 .DELETE_ON_ERROR:
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' Makefile)
 
@@ -23,6 +21,15 @@ GO_TEST := $(GO) test -tags integration -vet=off
 # Most tests wait for timeouts, so run more of them at once than there are cores.
 TEST := $(GO_TEST) -parallel 8 -timeout 45m
 
+# The end-to-end packages.
+E2E := $(patsubst %/,%,$(sort $(dir $(shell find $(NESTED) -name '*_test.go' -not -path '*/node_modules/*' -not -path '*/testdata/*'))))
+
+# "make build" and "make test" also work on a system without bash.
+SHELL := bash
+.SHELLFLAGS := -euo pipefail -c
+build test: SHELL := /bin/sh
+build test: .SHELLFLAGS := -ec
+
 # Keep the test servers' data in memory if /dev/shm has 4 GB free.
 test-%: export TESTENV_DATA ?= $(shell df -k /dev/shm 2>/dev/null | awk 'NR == 2 && $$4 > 4e6 { print "/dev/shm" }')
 
@@ -34,18 +41,30 @@ build: ## Build bin/oncegate
 help: ## List the targets
 	@awk -F ':.*## ' '/^##@/ { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' Makefile
 
-# Every part runs even if an earlier one fails. WITHOUT names parts to leave out.
-test: test-servers ## Run the everyday tests, on real servers
+PACKAGES := ./...
+test: ## Run the tests that need only Go (PACKAGES=./lock/... selects packages)
+	$(GO) test -vet=off -parallel 8 -timeout 45m $(TEST_FLAGS) $(PACKAGES)
+	@echo
+	@echo 'Nothing failed. These tests need only Go, so they left the following to "make test-all":'
+	@echo '  PostgreSQL, MariaDB, Redis, Kafka, RabbitMQ and SQS; web servers, PHP, Laravel and its agent;'
+	@echo '  the dashboard in a browser; the packages and images; the protocol model; the race detector.'
+	@echo 'That target needs root on Debian 12, and lists what it will install first.'
+
+# Every part runs even if an earlier one fails. WITHOUT names parts and packages to leave out.
+test-all: test-servers ## Also run the tests that need real servers (as root on Debian 12; installs the servers)
 	@scripts/test-summary bin/test.log $(MAKE) --no-print-directory --keep-going \
 		$(filter-out $(WITHOUT),test-promise test-root test-bench test-model test-nested)
 
-lint: $(TOOLS)/.built ## Run gofmt, phpcs, golangci-lint and govulncheck
+lint: $(TOOLS)/.built ## Run gofmt, phpcs, go vet for macOS, golangci-lint and govulncheck
 	@failed=0; \
 	echo gofmt; \
 	unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not formatted by gofmt:"; echo "$$unformatted"; failed=1; fi; \
 	echo phpcs; \
+	command -v phpcs >/dev/null || echo "phpcs is not installed; install php-codesniffer, or squizlabs/php_codesniffer with Composer"; \
 	phpcs --standard=php/phpcs.xml || failed=1; \
+	echo "go vet for macOS"; \
+	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) vet ./... || failed=1; \
 	for dir in . $(NESTED); do \
 		echo "$$dir: golangci-lint"; \
 		cd $(CURDIR)/$$dir; \
@@ -70,10 +89,10 @@ cover: test-servers ## Write the tests' statement coverage to bin/cover.html (CO
 clean: ## Delete build output
 	rm -rf bin dist
 
-test-servers: ## Check for the test servers, and install them when run as root on Debian
+test-servers: ## Install the servers that are missing, without starting or enabling them (as root on Debian)
 	@scripts/test-servers
 
-# The parts of "make test" follow. The first checks that duplicates sent through the sidecar
+# The parts of "make test-all" follow. The first checks that duplicates sent through the sidecar
 # take effect once in Laravel.
 test-promise:
 	cd e2e/k8s && $(TEST) -count=1 -v -run '^TestPromise$$' .
@@ -82,12 +101,20 @@ test-promise:
 SEQUENTIAL := $(addprefix cmd/oncegate/internal/,sender setup setup/phpapp) admin/providercheck \
 	config delivery docs internal/mutation keyextract provider transport/routing
 
-# The slowest packages start first. GORACE removes the one-second sleep at each process exit.
+# The slowest packages come first.
+MODULE = $(shell $(GO) list -m)
+ROOT = $(shell $(GO) list -tags integration ./cmd/... ./proxy ./lock/... ./...)
+CONCURRENT = $(filter-out $(addprefix $(MODULE)/,lock/model $(SEQUENTIAL)),$(ROOT))
+
+# In these packages, "make test" with the race detector does everything that "make test-all" does.
+GO_ONLY = $(filter-out $(patsubst %/,$(MODULE)/%,$(dir $(shell git grep -l '^//go:build.*integration' -- '*.go'))),$(CONCURRENT))
+
+# Remove the race detector's one-second sleep at each process exit.
+test test-root: export GORACE := atexit_sleep_ms=0
+
 test-root:
 	@$(if $(RACE),true,echo "no C compiler: tests run without the race detector")
-	GORACE=atexit_sleep_ms=0 $(TEST) $(RACE) -p 4 \
-		$$($(GO) list -tags integration ./cmd/... ./proxy ./lock/... ./... | grep -vx $(addprefix -e oncegate/,lock/model $(SEQUENTIAL))) \
-		|| failed=1; \
+	$(TEST) $(RACE) -p 4 $(filter-out $(WITHOUT),$(CONCURRENT)) || failed=1; \
 	$(TEST) $(addprefix ./,$(SEQUENTIAL)); exit $${failed:-0}
 
 # The benchmark keeps its data on disk, because MariaDB does not sync a log on tmpfs.
@@ -98,7 +125,6 @@ test-bench:
 test-model:
 	$(GO_TEST) -timeout 2h ./lock/model
 
-E2E := $(patsubst %/,%,$(sort $(dir $(shell find $(NESTED) -name '*_test.go' -not -path '*/node_modules/*' -not -path '*/testdata/*'))))
 SLOWEST := $(addprefix e2e/,vps queue differential dashboard oracle faults agent k8s)
 # Run three packages at a time, starting with the slowest. WITH names other targets to run
 # among them.
@@ -119,7 +145,7 @@ WITH_LARAVEL := $(CURDIR)/scripts/with-laravel
 WITH_MYSQL := $(CURDIR)/scripts/with-mysql
 WEBHOOK_PACKAGES := ./webhooks ./recovery ./traffic
 
-# This is not part of "make test", because Debian's testing suite cannot be pinned to a version.
+# This is not part of "make test-all", because Debian's testing suite cannot be pinned to a version.
 LARAVEL_SAMPLE := Test(Laravel.*|Once|Agent|PHPUnit|EffectDetection|WhatCountsAsAChange|TrackedHandlerNeverRepeatsAChange|InterruptedWebhookTakesEffectOnce|Competing.*|Tra.*JobOutcomes)
 LARAVEL_SAMPLE_FILES := e2e/queue/{completion,differential,start}_test.go
 test-laravel: test-servers ## Run a sample of the Laravel tests on current PHP and Laravel (needs the network)
@@ -163,7 +189,7 @@ agent-jobs:
 
 LARAVEL_WEBHOOK_TESTS := Test(Laravel.*|Once|OnceUnderKill|ShopRepeatsEffectsWithoutOncegate|ChunkedToPHP|URLVariants.*|MethodOverrides|CrashWindow.*|Order)
 LARAVEL_WORKER_FILES := e2e/queue/{completion,crash,differential,middleware,start,unique,worker}_test.go
-test-whole: test-transactions ## Run every combination that "make test" and "make test-laravel" only sample
+test-whole: test-transactions ## Run every combination that "make test-all" and "make test-laravel" only sample
 	cd e2e && $(LONG_TEST) -p 1 -skip '$(AGENT_JOB_TESTS)' ./faults ./queue -whole
 	cd e2e && $(LONG_TEST) -run '^TestMutants$$' ./webhooks -mutants.every=1
 	cd e2e/k8s && $(LONG_TEST) -run '^TestImage$$' . -whole

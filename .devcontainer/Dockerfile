@@ -1,4 +1,4 @@
-# Debian 12 with Go, Node.js and the servers that "make test" needs.
+# Debian 12 with Go, Node.js and the servers that "make test-all" and "make lint" need.
 # The build context is the scripts directory.
 FROM node:20-bookworm
 
@@ -9,7 +9,7 @@ ENV PATH=/usr/local/go/bin:$PATH
 COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/micromamba
 
 COPY test-servers /usr/local/bin/test-servers
-RUN test-servers
+RUN test-servers php-codesniffer
 
 # The mounted repository belongs to the host's user, but the tests run as root.
 RUN git config --system --add safe.directory '*'

@@ -14,24 +14,37 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  check:
-    name: ${{ matrix.command }}
-    runs-on: ubuntu-latest
+  test:
+    name: make test on ${{ matrix.system }}
+    runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        command: [go test ./..., make lint]
+        system: [ubuntu-latest, macos-latest]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: ${{ matrix.command }}
+      - run: make test
 
-  test:
-    name: make test
+  lint:
+    name: make lint
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends php-codesniffer
+      - run: make lint
+
+  test-all:
+    name: make test-all
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
@@ -40,4 +53,4 @@ jobs:
       - run: docker build --tag oncegate-dev --file .devcontainer/Dockerfile scripts
       - run: >-
           docker run --rm --init --privileged --shm-size 6g --volume /tmp
-          --volume "$PWD:/src" --workdir /src oncegate-dev sh -c 'apt-get update && make test test-laravel'
+          --volume "$PWD:/src" --workdir /src oncegate-dev sh -c 'apt-get update && make test-all test-laravel'

@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [bad-days, bad-days-brokers, dist-check, faults, flood, fuzz, model, mutations, test-large, test-sdks, test-whole]
+        target: [bad-days, bad-days-brokers, dist-check, faults, flood, fuzz, model, mutations, test-kafka, test-large, test-sdks, test-whole]
     steps:
       - uses: actions/checkout@v5
       - run: docker build --tag oncegate-dev --file .devcontainer/Dockerfile scripts

@@ -40,7 +40,7 @@ func newBrowser(t *testing.T) *rod.Browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		t.Fatal("Chromium is not installed: apt-get install chromium (or make test as root, which does it)")
+		t.Fatal("Chromium is not installed: apt-get install chromium (or make test-servers as root, which does it)")
 	}
 	port, dir := fmt.Sprint(testenv.Port(t)), testenv.Dir(t)
 	args := []string{

@@ -196,7 +196,7 @@ func (s *Shop) Artisan(t testing.TB, args ...string) {
 	t.Helper()
 	php, err := exec.LookPath("php")
 	if err != nil {
-		t.Fatal("php is not installed; run apt-get install php-cli php-laravel-framework php-sqlite3, or run make test as root")
+		t.Fatal("php is not installed; run apt-get install php-cli php-laravel-framework php-sqlite3, or run make test-servers as root")
 	}
 	cmd := testenv.UnprivilegedCommand(s.Root, php, append([]string{"artisan"}, args...)...)
 	for name, value := range s.env {

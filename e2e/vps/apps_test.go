@@ -93,7 +93,7 @@ func followReadme(t *testing.T, m *vps.Machine) {
 		t.Fatal(err)
 	}
 	adapt := strings.NewReplacer(
-		"make test", "true", // this test is itself part of "make test"
+		"make test", "true", // the tests are already running
 		"go run ./cmd/", "",
 		"go build -o oncegate ./cmd/oncegate", "ln -s /usr/bin/oncegate",
 		"path: /webhook", "path: /stripe/webhook", // the test app's only route

@@ -57,7 +57,7 @@ func Boot(t testing.TB) *Machine {
 	}
 	for _, program := range []string{"unshare", "nsenter", "ip", "/lib/systemd/systemd"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("%v; run apt-get install systemd util-linux iproute2, or run make test as root", err)
+			t.Fatalf("%v; run apt-get install systemd util-linux iproute2, or run make test-servers as root", err)
 		}
 	}
 	dir := testenv.Dir(t)

@@ -34,7 +34,7 @@ func ApacheModPHP(t testing.TB, site func(listen, dir string) string) *ApacheSer
 	return forTest(t, func(dir string) (*ApacheServer, error) {
 		php, err := filepath.Glob(apacheModules + "/libphp*.so")
 		if err != nil || len(php) == 0 {
-			return nil, errors.New("mod_php is not installed; run apt-get install libapache2-mod-php, or run make test as root")
+			return nil, errors.New("mod_php is not installed; run apt-get install libapache2-mod-php, or run make test-servers as root")
 		}
 		return newApache(dir, "mpm_prefork", func(listen, dir string) string {
 			return "LoadModule php_module " + php[len(php)-1] + "\nAddHandler application/x-httpd-php .php\n" + site(listen, dir)

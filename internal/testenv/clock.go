@@ -25,7 +25,7 @@ func NewClock(t testing.TB) *Clock {
 	t.Helper()
 	found, err := filepath.Glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
 	if err != nil || len(found) == 0 {
-		t.Fatal("testenv: libfaketime is not installed; run apt-get install libfaketime, or run make test as root")
+		t.Fatal("testenv: libfaketime is not installed; run apt-get install libfaketime, or run make test-servers as root")
 	}
 	c := &Clock{file: filepath.Join(Dir(t), "clock"), library: found[0]}
 	if err := c.Set(0); err != nil {

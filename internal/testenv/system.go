@@ -199,7 +199,7 @@ func program(name, debianPackage string, more ...string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("%s is not installed; run apt-get install %s, or run make test as root", name, debianPackage)
+	return "", fmt.Errorf("%s is not installed; run apt-get install %s, or run make test-servers as root", name, debianPackage)
 }
 
 // AcceptEphemeral returns the environment variables that let oncegate keep its SQLite file in a
