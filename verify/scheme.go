@@ -43,6 +43,12 @@ func (s Scheme) Alternatives() []Scheme {
 // Precheck is like [Verifier.Precheck] for this scheme only.
 func (s Scheme) Precheck(h http.Header) error { return s.scheme.precheck(h) }
 
+// MatchesEquals reports whether d contains the values that the scheme's equals setting requires.
+func (s Scheme) MatchesEquals(d *delivery.Delivery) bool {
+	signed, ok := s.scheme.(*signedScheme)
+	return !ok || signed.pinned.check(signed.scope(&request{Delivery: d})) == nil
+}
+
 // ChecksTimestamp is like [Verifier.ChecksTimestamp] for this scheme only.
 func (s Scheme) ChecksTimestamp() bool { return s.scheme.checksTimestamp() }
 

@@ -123,16 +123,20 @@ func (s *signing) apply(scheme verify.Scheme) error {
 }
 
 // signAny signs with the first alternative that works. It starts with those that match the
-// delivery's existing headers.
+// delivery's values and existing headers, followed by those that match only its values.
 func (s *signing) signAny(all []verify.Scheme) error {
-	var order []verify.Scheme
+	var matchesBoth, matchesValues []verify.Scheme
 	for _, one := range all {
+		if !one.MatchesEquals(s.d) {
+			continue
+		}
+		matchesValues = append(matchesValues, one)
 		if one.Precheck(s.d.Header) == nil {
-			order = append(order, one)
+			matchesBoth = append(matchesBoth, one)
 		}
 	}
 	var best error
-	for _, one := range append(order, all...) {
+	for _, one := range slices.Concat(matchesBoth, matchesValues, all) {
 		try := &signing{d: clone(s.d), now: s.now, set: s.set.Clone(), isSample: s.isSample, setsFields: s.setsFields}
 		err := try.apply(one)
 		if err == nil {
