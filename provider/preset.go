@@ -40,7 +40,7 @@ type Preset struct {
 	// When the sources were last checked, and for which facts. Default: none. Example: `checked:
 	// {date: 2026-12-24, read: [signature]}`.
 	Checked Review `yaml:"checked"`
-	// The SDK or published signature that the signature scheme was tested against. Omit it
+	// The SDK, plugin or published signature that the signature scheme was tested against. Omit it
 	// if only oncegate's own signer was used. Example: `tested_against:
 	// github.com/stripe/stripe-go/v82`.
 	TestedAgainst string `yaml:"tested_against"`

@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"slices"
 	"time"
 
 	"oncegate/verify"
@@ -11,7 +12,7 @@ import (
 // messages m as the greatest common divisor of s^65537-m.
 const payPalKey = "yF4MCY9RPrzzizQO3t5xbEaUKuxtQhXKAjXkYBSBkX3eIrbdowUT3x139Xnlzg0OlcEzD+q1WKyNxwULuUmUWSjt4ACz4gVk3M+RYVaL2A8/3fw7WrAOS+5dcZkTPhhjxHvw9xEz3sspuhkwLiM0dY7tQbkkJVZyK3CCwx6xWaNEcqhR9XjS96GH4M/mQr/lh+ua4UutFaMIiwG9pbAEXJCdj/MCiKbN2FMQKlRuUifR+PbngQyNNcBMxP/ufSfLPRk4ZmzE6j+seDJ3gHBjdUz4phnfcGZW8MKwmA7QqKhQ3MTFYLw/N7j6yIpxcEyDl8Ot0Er/P/gDbmsAXDSQ6w=="
 
-// A vector is a published delivery that was signed by someone other than oncegate.
+// A vector is a delivery whose signature is known to be valid without relying on oncegate.
 type vector struct {
 	preset, from, secret string
 	header, params       map[string]string
@@ -19,9 +20,13 @@ type vector struct {
 	at                   time.Time
 	key                  string             // RSA modulus of the certificate to serve
 	change               func(*verify.Spec) // adapts the scheme if the vector differs from real deliveries
+	partlySigned         bool               // some changes to the body leave the signature valid
 }
 
-var vectors = []vector{
+var vectors = slices.Concat(publishedVectors, acceptedVectors)
+
+// publishedVectors were signed by someone other than oncegate.
+var publishedVectors = []vector{
 	{
 		preset: "revolut-business", from: "Revolut's page on verifying the payload signature", secret: "wsk_r59a4HfWVAKycbCaNO1RvgCJec02gRd8",
 		header: map[string]string{"Revolut-Signature": "v1=bca326fb378d0da7f7c490ad584a8106bab9723d8d9cdd0d50b4c5b3be3837c0", "Revolut-Request-Timestamp": "1683650202360"},
@@ -30,8 +35,9 @@ var vectors = []vector{
 	},
 	{
 		preset: "paymob", from: "the example of Paymob's page on HMAC calculation, as receivers quote it; the signed members alone", secret: "DF42E0CDDDEABBC182E7297FC4C0206B",
-		target: "/?hmac=6965eb228a2ee5003f9dc01528d68271fdbeae7af0e5bbb1d4915cecff675c2fcb3f08aec78e5859e198ca2b1e53c622a7b5ab7dcb9d15b6ab051a25d1ea1a74",
-		body:   `{"type":"TRANSACTION","obj":{"id":2556706,"pending":false,"amount_cents":100,"success":true,"is_auth":false,"is_capture":false,"is_standalone_payment":true,"is_voided":false,"is_refunded":false,"is_3d_secure":true,"integration_id":6741,"has_parent_transaction":false,"order":{"id":4778239},"created_at":"2020-03-25T18:39:44.719228","currency":"EGP","source_data":{"pan":"2346","type":"card","sub_type":"MasterCard"},"error_occured":false,"owner":4705}}`, //nolint:misspell // the provider's own field
+		target:       "/?hmac=6965eb228a2ee5003f9dc01528d68271fdbeae7af0e5bbb1d4915cecff675c2fcb3f08aec78e5859e198ca2b1e53c622a7b5ab7dcb9d15b6ab051a25d1ea1a74",
+		body:         `{"type":"TRANSACTION","obj":{"id":2556706,"pending":false,"amount_cents":100,"success":true,"is_auth":false,"is_capture":false,"is_standalone_payment":true,"is_voided":false,"is_refunded":false,"is_3d_secure":true,"integration_id":6741,"has_parent_transaction":false,"order":{"id":4778239},"created_at":"2020-03-25T18:39:44.719228","currency":"EGP","source_data":{"pan":"2346","type":"card","sub_type":"MasterCard"},"error_occured":false,"owner":4705}}`, //nolint:misspell // the provider's own field
+		partlySigned: true,
 	},
 	{
 		preset: "github", from: "GitHub's page on validating deliveries", secret: "It's a Secret to Everybody",
@@ -68,7 +74,8 @@ VwIDAQAB`,
 	},
 	{
 		preset: "midtrans", from: "the inputs of Midtrans' documentation, as Omnipay's and others' tests have them", secret: "askvnoibnosifnboseofinbofinfgbiufglnbfg",
-		body: `{"status_code":"200","transaction_id":"249fc620-6017-4540-af7c-5a1c25788f46","order_id":"1111","gross_amount":"100000.00","transaction_status":"capture","fraud_status":"accept","signature_key":"edc076b21793ebe3e17926350f5b8ae67d902fe657b3d0aa31b932d5c127e2375d308a2bc94f3265ac2d80a1f181a79b997ac178a236fcff35af263fc4d4c231"}`,
+		body:         `{"status_code":"200","transaction_id":"249fc620-6017-4540-af7c-5a1c25788f46","order_id":"1111","gross_amount":"100000.00","transaction_status":"capture","fraud_status":"accept","signature_key":"edc076b21793ebe3e17926350f5b8ae67d902fe657b3d0aa31b932d5c127e2375d308a2bc94f3265ac2d80a1f181a79b997ac178a236fcff35af263fc4d4c231"}`,
+		partlySigned: true,
 	},
 	{
 		preset: "paypal", from: "PayPal's own signature, in the tests of PayPal's SDK for Java", key: payPalKey,
@@ -161,5 +168,19 @@ VwIDAQAB`,
 		preset: "sentry", from: "tests/sentry.test.ts in github.com/creatorpiyush/verihook", secret: "sentry_secret",
 		header: map[string]string{"Sentry-Hook-Signature": "c331a1851ad9016b22f6a22ce39c90df652bbe21a36a7c46664b09a4b1cbdbe6", "Sentry-Hook-Resource": "issue"},
 		body:   `{"action":"created","installation":{"uuid":"inst-1"},"data":{"issue":{"id":"1"}},"actor":{"type":"application"}}`,
+	},
+	{
+		preset: "iyzico", from: "samples/webhook_Signature_Validation.php in github.com/iyzico/iyzipay-php", secret: "sandbox-UuLnD7wZa0a3DmytfIrwHQqAMfqCNJrs",
+		header:       map[string]string{"X-Iyz-Signature-V3": "4031c575763486a2d2bf3f7ace0baebfcd6bed65393ab4df3fe80c00d5fd6878"},
+		params:       map[string]string{"merchant_id": "3382172"},
+		body:         `{"paymentConversationId":"conversationId","merchantId":3382172,"token":"e828c62d-fd12-4b1a-ad5a-380f15fe6596","status":"SUCCESS","iyziReferenceCode":"77e1635c-6b39-475a-8b7b-ca15ad0cd4ac","iyziEventType":"CHECKOUT_FORM_AUTH","iyziEventTime":1721825036103,"iyziPaymentId":22483975}`,
+		partlySigned: true,
+	},
+	{
+		preset: "iyzico", from: "samples/webhook_Signature_Validation.php in github.com/iyzico/iyzipay-php", secret: "sandbox-UuLnD7wZa0a3DmytfIrwHQqAMfqCNJrs",
+		header:       map[string]string{"X-Iyz-Signature-V3": "92c7a72b7741bc83eb696066605c894778c87297b2c88d6037670666230e18ae"},
+		params:       map[string]string{"merchant_id": "3382172"},
+		body:         `{"paymentConversationId":"conversationId","merchantId":3382172,"paymentId":22484059,"status":"SUCCESS","iyziReferenceCode":"a9af8e6b-4401-4928-b6b8-40419aaa3d0f","iyziEventType":"API_AUTH","iyziEventTime":1721825828467,"iyziPaymentId":22484059}`,
+		partlySigned: true,
 	},
 }

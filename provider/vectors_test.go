@@ -17,10 +17,11 @@ import (
 
 	"oncegate/delivery"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // TestVectors checks that the presets accept signed example requests that providers and
-// others have published.
+// others have published, and requests that the providers' own code has accepted.
 func TestVectors(t *testing.T) {
 	for _, v := range vectors {
 		t.Run(v.preset, func(t *testing.T) {
@@ -39,14 +40,14 @@ func TestVectors(t *testing.T) {
 					rejected++
 				}
 			}
-			if p := v.preset; rejected < len(d.Body) && p != "midtrans" && p != "paymob" || rejected == 0 {
+			if rejected < len(d.Body) && !v.partlySigned || rejected == 0 {
 				t.Errorf("changed %d bodies, but only %d were rejected", len(d.Body), rejected)
 			}
 		})
 	}
 }
 
-// A preset's tested_against field must mention a test vector (a published, signed example
+// A preset's tested_against field must mention a test vector (a signed example
 // request) if and only if the tests contain one for that preset.
 func TestVectorsAreNamed(t *testing.T) {
 	for _, p := range all(t) {
@@ -112,4 +113,23 @@ func (v *vector) delivery() *delivery.Delivery {
 		d.Header.Set(name, value)
 	}
 	return d
+}
+
+// The signer must choose the alternative that applies to the type of event. Otherwise, send and
+// retry --re-sign would produce a signature that the app rejects.
+func TestSignerReproducesAcceptedVectors(t *testing.T) {
+	for _, v := range acceptedVectors {
+		t.Run(v.preset, func(t *testing.T) {
+			d := v.delivery()
+			header, err := signing.Sign(v.verifier(t), d, d.Arrived)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for name := range header {
+				if got, want := header.Get(name), d.Header.Get(name); got != want {
+					t.Errorf("%s = %s, want %s, for the body %s", name, got, want, v.body)
+				}
+			}
+		})
+	}
 }

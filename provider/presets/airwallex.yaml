@@ -3,6 +3,7 @@ title: Airwallex
 docs: https://www.airwallex.com/docs/developer-tools/webhooks/listen-for-webhook-events
 payments: true
 confidence: high
+tested_against: "vector accepted by airwallex/paymentacceptance-plugin-woocommerce 29407a4"
 sources:
   - https://www.airwallex.com/docs/developer-tools/webhooks/webhooks-overview
   - https://www.skills.sh/hookdeck/webhook-skills/airwallex-webhooks

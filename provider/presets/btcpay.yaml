@@ -3,6 +3,7 @@ title: BTCPay Server
 docs: https://docs.btcpayserver.org/API/Greenfield/v1/#tag/Webhooks
 payments: true
 confidence: high
+tested_against: "vector accepted by btcpayserver/btcpayserver-greenfield-php 60e6be5"
 sources:
   - github.com/btcpayserver/btcpayserver BTCPayServer/Plugins/Webhooks/WebhookSender.cs
 checked:

@@ -3,6 +3,7 @@ title: FastSpring
 docs: https://developer.fastspring.com/docs/webhooks-overview
 payments: true
 confidence: high
+tested_against: "vector accepted by FastSpring/fastspring-fsBuilds-examples c5f0ebb"
 sources:
   - https://developer.fastspring.com/docs/webhooks-overview
   - https://developer.fastspring.com/reference/processed-and-unprocessed-webhook-events

@@ -3,6 +3,7 @@ title: iyzico
 docs: https://docs.iyzico.com/en/advanced/webhook
 payments: true
 confidence: high
+tested_against: "published vectors in iyzico/iyzipay-php 168839f (payments)"
 sources:
   - github.com/iyzico/iyzipay-php samples/webhook_Signature_Validation.php
   - https://docs.iyzico.com/en/advanced/webhook
@@ -10,6 +11,8 @@ sources:
 checked:
   date: "2026-12-24"
   read: [signature, key, retries, statuses, secret]
+unconfirmed:
+  - the signature of subscription notifications, which was not tested against iyzico's code
 
 params:
   merchant_id:

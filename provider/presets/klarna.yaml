@@ -3,22 +3,20 @@ title: Klarna Network
 docs: https://docs.klarna.com/klarna-network-distribution/manage-partners/integration-setup-and-notifications/webhooks/
 payments: true
 confidence: medium
+tested_against: "vector accepted by klarna/sfcc-klarna-payments f617470"
 sources:
   - https://docs.klarna.com/api/kn/klarna-notifications-api/
   - https://docs.klarna.com/acquirer/worldpay-test/recommended-integration/webhooks-registration/
+  - github.com/klarna/sfcc-klarna-payments cartridges/int_klarna_payments/cartridge/scripts/webhook/webhookHelper.js
 checked:
   date: "2026-12-24"
-  read: [retries, statuses, secret, setup]
+  read: [signature, retries, statuses, secret, setup]
 unconfirmed:
-  - whether the signature is hex or base64 (both are accepted)
   - whether event_id stays the same
-mode: observe
-mode_reason: the signature's encoding is not documented, so real deliveries might be rejected
 
 verify:
-  any:
-    - {hmac: sha256, header: Klarna-Signature, format: "{hex}"}
-    - {hmac: sha256, header: Klarna-Signature, format: "{base64}"}
+  hmac: sha256
+  header: Klarna-Signature
 secret:
   what: a signing key; list several during rotation
   where: shown once, in the response to the API's createSigningKey
@@ -42,7 +40,6 @@ retries:
 success: ["200", "201", "202", "204"]
 response: ignored
 notes:
-  - 'The route only observes by default. If it reports no would-be rejections, set "mode: enforce".'
   - The push callbacks of Klarna Payments and Checkout are another product, and not signed.
   - Only 200, 201, 202 and 204 count as success.
 

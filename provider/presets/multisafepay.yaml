@@ -3,6 +3,7 @@ title: MultiSafepay
 docs: https://docs.multisafepay.com/docs/webhook
 payments: true
 confidence: high
+tested_against: "vector accepted by MultiSafepay/php-sdk c467313"
 sources:
   - github.com/MultiSafepay/php-sdk src/Util/Notification.php
   - https://docs.multisafepay.com/docs/handle-notifications

@@ -3,6 +3,7 @@ title: MyFatoorah
 docs: https://docs.myfatoorah.com/docs/webhook-v2
 payments: true
 confidence: medium
+tested_against: "vectors accepted by my-fatoorah/library 2.2 (except event codes 6 and 7)"
 sources:
   - https://docs.myfatoorah.com/docs/webhook-v2
   - https://docs.myfatoorah.com/docs/webhook-v1
@@ -12,6 +13,8 @@ sources:
 checked:
   date: "2026-12-24"
   read: [signature, key, retries, secret]
+unconfirmed:
+  - whether an amount is ever a JSON number with trailing zeros; this preset signs them, but the PHP library drops them
 
 verify:
   any:

@@ -3,16 +3,17 @@ title: NOWPayments
 docs: https://documenter.getpostman.com/view/7907941/2s93JusNJt
 payments: true
 confidence: medium
+tested_against: "vector accepted by NowPaymentsIO/nowpayments-sdk-nodejs f923043"
 sources:
   - https://nowpayments.io/help/what-is/what-is-ipn
   - https://vendure.io/plugins/nowpayments
-  - public implementations, which agree that nested objects are sorted too
+  - github.com/NowPaymentsIO/nowpayments-sdk-nodejs src/ipn.js
   - https://nowpayments.zendesk.com/hc/en-us/articles/21395546303389-IPN-and-how-to-setup
 checked:
   date: "2026-12-24"
   read: [signature, key, timeout]
 unconfirmed:
-  - how arrays are signed; this preset leaves them as arrays
+  - the order of members whose names are numbers; this preset sorts them as text, but the SDK sorts them by value
   - the fields of payouts and recurring payments
 
 verify:

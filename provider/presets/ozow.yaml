@@ -2,23 +2,34 @@ name: ozow
 title: Ozow
 docs: https://hub.ozow.com/docs/step-2-process-ozow-response
 payments: true
-confidence: low
-sources: [https://hub.ozow.com/docs/step-2-process-ozow-response]
+confidence: medium
+tested_against: "vectors accepted by Ozow's WooCommerce plugin 1.2.0"
+sources: [https://hub.ozow.com/docs/step-2-process-ozow-response, https://wordpress.org/plugins/wc-ozow-gateway]
 checked:
   date: "2026-12-24"
-  read: [key, setup]
+  read: [signature, key, setup]
 unconfirmed:
-  - the order of the fields
+  - whether capital letters outside ASCII are lowercased, as assumed here; Ozow's plugin leaves them unchanged on PHP 8
   - whether a hash may come without its leading zeros, as some receivers expect; it would be rejected
   - the retry schedule
 mode: observe
-mode_reason: the order of the signed fields is not confirmed, so a genuine delivery might be rejected
+mode_reason: refund notifications would be rejected, and so might payments with accented capital letters
 
 verify:
-  hash: sha512
-  form: Hash
-  signed: "{form:SiteCode}{form:TransactionId}{form:TransactionReference?}{form:Amount}{form:Status}{form:Optional1?}{form:Optional2?}{form:Optional3?}{form:Optional4?}{form:Optional5?}{form:CurrencyCode}{form:IsTest}{form:StatusMessage?}{secret}"
-  lowercase: true
+  any:
+    - hash: sha512
+      form: Hash
+      signed: "{form:SiteCode}{form:TransactionId}{form:TransactionReference?}{form:Amount}{form:Status}\
+        {form:Optional1?}{form:Optional2?}{form:Optional3?}{form:Optional4?}{form:Optional5?}\
+        {form:CurrencyCode}{form:IsTest}{form:StatusMessage?}{secret}"
+      lowercase: true
+    - hash: sha512                # an empty or absent IsTest is signed as "false"
+      form: Hash
+      signed: "{form:SiteCode}{form:TransactionId}{form:TransactionReference?}{form:Amount}{form:Status}\
+        {form:Optional1?}{form:Optional2?}{form:Optional3?}{form:Optional4?}{form:Optional5?}\
+        {form:CurrencyCode}false{form:StatusMessage?}{secret}"
+      lowercase: true
+      patterns: {"form:IsTest": ""}
 secret:
   what: the merchant's private key, not the API key
   where: Merchant admin > Merchant details

@@ -2,16 +2,19 @@ name: peach-checkout
 title: Peach Payments Checkout
 docs: https://developer.peachpayments.com/docs/checkout-webhooks
 payments: true
-confidence: low
-sources: [https://developer.peachpayments.com/docs/checkout-webhooks, https://developer.peachpayments.com/docs/checkout-authentication]
+confidence: medium
+tested_against: "vector accepted by Peach's WooCommerce plugin 4.0.7"
+sources:
+  - https://developer.peachpayments.com/docs/checkout-webhooks
+  - https://developer.peachpayments.com/docs/checkout-authentication
+  - https://wordpress.org/plugins/wc-peach-payments-gateway
 checked:
   date: "2026-12-24"
   read: [signature, key, statuses, setup]
 unconfirmed:
-  - whether the test request for a new URL is signed
   - the signature in a header, which can be switched on since 2026-07
 mode: observe
-mode_reason: the scheme has not been tested against a signed example, so real deliveries might be rejected
+mode_reason: the unsigned request that tests a new URL would be rejected, and so would JSON deliveries
 
 verify:
   hmac: sha256
