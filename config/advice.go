@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"oncegate/keyextract"
+	"oncegate/provider"
 	"oncegate/verify"
 )
 
@@ -31,6 +32,14 @@ func (l *loader) checkRetryWindow(field string, r *Route) {
 	}
 	l.warn(field+".provider", "stops retrying after %s, but an event that gets a gateway error or no response cannot run again for %s (app_limit); %s",
 		readable(r.RetriesFor), readable(r.AppLimit), r.inboxOr("retry such events yourself"))
+}
+
+// checkUntestedSignature warns if a route relies on a preset's untested signature scheme.
+func (l *loader) checkUntestedSignature(field string, spec routeSpec, r *Route) {
+	usesPresetScheme := r.Preset != nil && spec.Verify.Kind == 0
+	if usesPresetScheme && r.Mode != ModeOff && r.Preset.SignatureUntested() {
+		l.warn(field+".provider", "%s", provider.UntestedAdvice)
+	}
 }
 
 // checkNotificationKey rejects an event key on a preset with run: latest, if that key would be the

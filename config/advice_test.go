@@ -75,3 +75,22 @@ func TestInboxIsNotRecommendedIfTheProviderNeedsTheAppsResponse(t *testing.T) {
 		t.Errorf("want warnings that do not recommend the inbox, got %s", got)
 	}
 }
+
+func TestUntestedSignatureWarning(t *testing.T) {
+	const secret = ", secrets: 5d41402abc4b2a76b9719d911017c592"
+	for route, want := range map[string]bool{
+		"provider: tap" + secret:                                        true,
+		"provider: tap, mode: observe" + secret:                         true,
+		"provider: flutterwave" + secret:                                true, // one alternative is computed
+		"provider: tap, mode: off" + secret:                             false,
+		"provider: tap, run: turns":                                     false,
+		"provider: tap, verify: {hmac: sha256, header: X-Sig}" + secret: false,
+		"provider: btcpay" + secret:                                     false, // tested
+		"provider: moyasar" + secret:                                    false, // a shared token
+	} {
+		got := messagesFor(t, "", route)
+		if strings.HasPrefix(got, "error") || strings.Contains(got, "not tested against") != want {
+			t.Errorf("%s: got %s; want no error, and a warning: %v", route, got, want)
+		}
+	}
+}

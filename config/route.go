@@ -88,6 +88,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	l.checkRouteAgent(field, r)
 	l.checkRoute(c, field+".", r, policy.Given)
 	l.checkRetryWindow(field, r)
+	l.checkUntestedSignature(field, spec, r)
 	l.checkUnusedSettings(field, spec, r)
 	return r
 }

@@ -21,6 +21,23 @@ func (r Review) Assumed() []string {
 	return slices.DeleteFunc(Facts(), func(fact string) bool { return slices.Contains(r.Read, fact) })
 }
 
+// UntestedAdvice is what to tell the user of a preset for which [Preset.SignatureUntested] is true.
+const UntestedAdvice = "the signature scheme is based on documentation and was not tested against the provider's code, " +
+	"so observe a real delivery before you enforce"
+
+// SignatureUntested reports whether p is a built-in preset that computes a signature and has no
+// TestedAgainst. Such a preset might reject genuine deliveries. A shared token is not computed.
+func (p *Preset) SignatureUntested() bool {
+	return p.File == "" && p.TestedAgainst == "" && slices.ContainsFunc(p.Verify, computesSignature)
+}
+
+func computesSignature(s verify.Spec) bool {
+	if len(s.Any) > 0 {
+		return slices.ContainsFunc(s.Any, computesSignature)
+	}
+	return !s.None && !s.Token && !s.Basic && s.HTTP == ""
+}
+
 // A Line is one labelled line of a provider's description.
 type Line struct{ Label, Text string }
 
@@ -41,6 +58,9 @@ func (p *Preset) Describe() (lines []Line) {
 	add("handles payments", yesNo[p.Payments])
 	add("mode", p.Mode)
 	add("not enforced because", p.ModeReason)
+	if p.SignatureUntested() {
+		add("warning", UntestedAdvice)
+	}
 	add("secret", p.Secret.What)
 	add("secret location", p.Secret.Where)
 	for _, name := range slices.Sorted(maps.Keys(p.Params)) {

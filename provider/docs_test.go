@@ -70,7 +70,11 @@ func keyCells(p *Preset) []string {
 		title += " (" + p.Mode + ")"
 	}
 	payments := map[bool]string{true: "yes"}[p.Payments]
-	return []string{title, payments, key, marked(p, "key", p.StableRetries+", "+p.StableResend), p.TestedAgainst, p.Checked.Date}
+	tested := p.TestedAgainst
+	if p.SignatureUntested() {
+		tested = "**untested**"
+	}
+	return []string{title, payments, key, marked(p, "key", p.StableRetries+", "+p.StableResend), tested, p.Checked.Date}
 }
 
 func retryCells(p *Preset) []string {

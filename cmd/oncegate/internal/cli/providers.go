@@ -59,9 +59,18 @@ func (p *program) listProviders(catalog provider.Catalog) error {
 	rows := [][]string{{"NAME", "PROVIDER", "MODE", "RETRIES FOR", "EVENT KEY"}}
 	for _, preset := range presets {
 		key := strings.Join(preset.KeyLabels(), " + ")
-		rows = append(rows, []string{preset.Name, display.Shortened(preset.Title, 30), preset.Mode, orDash(preset.RetriesFor()), orDash(key)})
+		mode := preset.Mode
+		if preset.SignatureUntested() {
+			mode += "*"
+		}
+		rows = append(rows, []string{preset.Name, display.Shortened(preset.Title, 30), mode, orDash(preset.RetriesFor()), orDash(key)})
 	}
-	return writeTable(p.stdout, rows)
+	if err := writeTable(p.stdout, rows); err != nil {
+		return err
+	}
+	footnote := strings.Replace(provider.UntestedAdvice, ", ", ",\n  ", 1) // too wide for one line
+	_, err = fmt.Fprintf(p.stdout, "\n* %s\n", footnote)
+	return err
 }
 
 func (p *program) showProvider(catalog provider.Catalog, name string) error {

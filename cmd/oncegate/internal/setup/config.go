@@ -255,6 +255,9 @@ func (p *Plan) route(h phpapp.Webhook, before string) (string, error) {
 	default:
 		p.note(doctor.OK, "webhook", address(h.Hosts, route.Pattern.String()), found, "")
 	}
+	if route.Preset != nil && route.Preset.SignatureUntested() {
+		p.note(doctor.Warning, "signature", where, provider.UntestedAdvice, "")
+	}
 	p.noteFixedValues(h, route)
 	text += p.inboxSetting(where, route, before+text)
 	// Without a lock rule, transactions run one at a time, which is safer than any rule.

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"oncegate/admin/doctor"
 	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
 	"oncegate/provider"
@@ -193,5 +195,17 @@ func TestNoWarningIsAboutASettingThatInitChose(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestInitWarnsAboutUntestedSignature(t *testing.T) {
+	r := newFixture(t, mainSite+"}")
+	for name, want := range map[string]bool{"tap": true, "btcpay": false} {
+		r.Environ = []string{phpapp.Variable(name, "webhook_secret") + "=5d41402abc4b2a76b9719d911017c592"}
+		p, output := r.plan(t, "current", enforcing(name+"=/hook"))
+		got := slices.ContainsFunc(p.Report, func(f doctor.Finding) bool { return f.Found == provider.UntestedAdvice })
+		if p.Config == nil || got != want {
+			t.Errorf("%s: warned = %v, want %v:\n%s", name, got, want, output)
+		}
 	}
 }
