@@ -216,7 +216,7 @@ type topLevel struct {
 	Claims []string `yaml:"claims" section:"jobs"`
 	// The Unix users who may use the claims API's socket, by name or user ID, with the
 	// scopes that each may use. If neither this setting nor `claims_tokens` is set, anyone
-	// who can open the socket may use every scope.
+	// who can open the socket may use every scope. It works only on Linux; elsewhere, use `claims_tokens`.
 	//
 	// Example: {forge: [jobs/*]}
 	ClaimsUsers map[string][]string `yaml:"claims_users" section:"jobs"`
