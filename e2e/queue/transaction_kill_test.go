@@ -27,9 +27,9 @@ func (r *laravelFixture) killAtEveryPoint(kinds ...string) map[string]string {
 	r.onBoot(loadSteps + `require 'transaction/matrix.php';`)
 	r.env = append(r.env, "KINDS="+strings.Join(kinds, ","))
 	worker := r.worker(noTimeout, "--tries=1")
-	r.wantExit(worker, 0)
 	r.env = append(r.env, "KINDS=")
 
+	// Wait for one kill at a time, because all of them together can take longer than a wait's limit.
 	killed := map[string]string{}
 	for _, kind := range kinds {
 		awaitOutput(r.t, worker, kind+" has ")
@@ -40,6 +40,7 @@ func (r *laravelFixture) killAtEveryPoint(kinds ...string) map[string]string {
 			killed[fmt.Sprintf("%s %d/", kind, point)] = kind
 		}
 	}
+	r.wantExit(worker, 0)
 	r.t.Logf("killed %d jobs", len(killed))
 	return killed
 }
