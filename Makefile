@@ -58,7 +58,8 @@ test-all: test-servers ## Also run the tests that need real servers (as root on 
 lint: $(TOOLS)/.built ## Run gofmt, phpcs, go vet for macOS, golangci-lint and govulncheck
 	@failed=0; \
 	echo gofmt; \
-	unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
+	files=$$(git ls-files '*.go'); \
+	unformatted=$$(gofmt -l $$files); \
 	if [ -n "$$unformatted" ]; then echo "not formatted by gofmt:"; echo "$$unformatted"; failed=1; fi; \
 	echo phpcs; \
 	command -v phpcs >/dev/null || echo "phpcs is not installed; install php-codesniffer, or squizlabs/php_codesniffer with Composer"; \
@@ -107,7 +108,7 @@ ROOT = $(shell $(GO) list -tags integration ./cmd/... ./proxy ./lock/... ./...)
 CONCURRENT = $(filter-out $(addprefix $(MODULE)/,lock/model $(SEQUENTIAL)),$(ROOT))
 
 # In these packages, "make test" with the race detector does everything that "make test-all" does.
-GO_ONLY = $(filter-out $(patsubst %/,$(MODULE)/%,$(dir $(shell git grep -l '^//go:build.*integration' -- '*.go'))),$(CONCURRENT))
+GO_ONLY = $(filter-out $(patsubst %/,$(MODULE)/%,$(dir $(shell grep -rl --include='*.go' '^//go:build.*integration' *))),$(CONCURRENT))
 
 # Remove the race detector's one-second sleep at each process exit.
 test test-root: export GORACE := atexit_sleep_ms=0
