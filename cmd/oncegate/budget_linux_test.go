@@ -180,6 +180,9 @@ func (s *fixture) sendSigned(t *testing.T, i int) int {
 	}
 	defer response.Body.Close()
 	_, _ = io.Copy(io.Discard, response.Body)
+	if response.StatusCode != http.StatusOK {
+		t.Logf("signed delivery: result = %s", response.Header.Get("Oncegate-Result"))
+	}
 	return response.StatusCode
 }
 

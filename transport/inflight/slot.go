@@ -80,8 +80,9 @@ func (s *Slot) Move(to Share) bool {
 }
 
 // leavingTime limits the wait for dropped deliveries to release their memory. They normally
-// do so immediately.
-const leavingTime = time.Second
+// do so immediately, but need seconds if an attack also exhausts the CPU. Giving up sooner would
+// reject a genuine delivery whose sender is still waiting.
+const leavingTime = 5 * time.Second
 
 // Grow reserves n more bytes. To make space, it may abort other deliveries that are still
 // being read or verified, starting with the largest product of size and age. On failure it
