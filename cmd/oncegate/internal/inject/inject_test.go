@@ -267,7 +267,7 @@ func FuzzInject(f *testing.F) {
 
 // Run must not change the values in manifests that it does not edit.
 func FuzzOtherManifestsUnchanged(f *testing.F) {
-	for _, text := range []string{">\n  a\n    b\n  c\n", ">-\n  a\n\n  b\n   c\n", ">+\n  a\n\n", "|\n\n  a\n", ">\n\n  a\n", "\n- |2\n    a\n  b\n", "|2\n  \ta\n  b\n"} {
+	for _, text := range []string{">\n  a\n    b\n  c\n", ">-\n  a\n\n  b\n   c\n", ">+\n  a\n\n", "|\n\n  a\n", ">\n\n  a\n", "\n- |2\n    a\n  b\n", "|2\n  \ta\n  b\n", ">+\n  \n#0", "|+\n  a\n\n# b"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -9,12 +9,14 @@ import (
 )
 
 // unfold changes the style of strings that the YAML encoder would corrupt. The encoder adds
-// lines to folded strings, and writes invalid YAML for a block that starts with a tab.
+// lines to folded strings, and to a block that ends with an empty line before a comment. It writes
+// invalid YAML for a block that starts with a tab.
 func unfold(n *yaml.Node) {
 	if n.Style&yaml.FoldedStyle != 0 {
 		n.Style ^= yaml.FoldedStyle | yaml.LiteralStyle
 	}
-	if strings.HasPrefix(n.Value, "\t") {
+	endsWithEmptyLine := n.Value == "\n" || strings.HasSuffix(n.Value, "\n\n")
+	if endsWithEmptyLine || strings.HasPrefix(n.Value, "\t") {
 		n.Style |= yaml.DoubleQuotedStyle
 	}
 	for _, child := range n.Content {
