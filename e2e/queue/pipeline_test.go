@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -130,6 +131,9 @@ func killer(p *testenv.Process) func(*testing.T) {
 func killWhileSending(r *laravelFixture, victims []func(*testing.T)) (events int) {
 	sender := harness.NewSender()
 	defer sender.Close()
+	// The senders retry, as Stripe does, for as long as any of them makes progress.
+	var lastSuccess atomic.Pointer[time.Time]
+	lastSuccess.Store(new(time.Now()))
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	for range *kills {
@@ -138,13 +142,13 @@ func killWhileSending(r *laravelFixture, victims []func(*testing.T)) (events int
 			events++
 			for range 2 {
 				sending.Go(func() {
-					// Retry as Stripe does. If an event never succeeds, the test later
-					// reports its effects as missing.
-					for end := time.Now().Add(time.Duration(*kills)*time.Second + limit); time.Now().Before(end); time.Sleep(time.Second) {
+					for ; time.Since(*lastSuccess.Load()) < limit; time.Sleep(time.Second) {
 						if sender.Send(r.t.Context(), r.gate.URL+harness.WebhookPath, event.Delivery()).OK() {
+							lastSuccess.Store(new(time.Now()))
 							return
 						}
 					}
+					r.t.Errorf("%s was never acknowledged", event.ID)
 				})
 			}
 		}
