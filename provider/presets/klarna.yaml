@@ -12,11 +12,13 @@ checked:
   date: "2026-12-24"
   read: [signature, retries, statuses, secret, setup]
 unconfirmed:
+  - whether the signature is always hex, as Klarna's plugin expects (base64 is accepted too)
   - whether event_id stays the same
 
 verify:
-  hmac: sha256
-  header: Klarna-Signature
+  any:
+    - {hmac: sha256, header: Klarna-Signature, format: "{hex}"}
+    - {hmac: sha256, header: Klarna-Signature, format: "{base64}"}
 secret:
   what: a signing key; list several during rotation
   where: shown once, in the response to the API's createSigningKey
