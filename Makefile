@@ -102,8 +102,8 @@ test-promise:
 SEQUENTIAL := $(addprefix cmd/oncegate/internal/,sender setup setup/phpapp) admin/providercheck \
 	config delivery docs internal/mutation keyextract provider transport/routing
 
-# The slowest packages come first.
 MODULE = $(shell $(GO) list -m)
+# The slowest packages come first.
 ROOT = $(shell $(GO) list -tags integration ./cmd/... ./proxy ./lock/... ./...)
 CONCURRENT = $(filter-out $(addprefix $(MODULE)/,lock/model $(SEQUENTIAL)),$(ROOT))
 

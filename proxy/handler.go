@@ -26,7 +26,7 @@ import (
 
 // Options configure a Handler.
 type Options struct {
-	// Engine delivers events. The Handler follows its configuration through reloads.
+	// Engine delivers events. The Handler uses the Engine's current configuration.
 	Engine *engine.Engine
 	Log    *slog.Logger
 	// Replica, if set, returns the ID by which responses to probes identify this replica.

@@ -121,7 +121,7 @@ type serverInfo struct {
 
 // setup is run on each new connection. READ COMMITTED avoids the gap locks that the default
 // isolation level takes for missing rows. wsrep_sync_wait makes a Galera node catch up with
-// other nodes before a read. Without it, a settle might not find the claim.
+// other nodes before a read. Without it, an outcome might not find its claim.
 var setup = []string{"SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "SET SESSION wsrep_sync_wait = 1"}
 
 // If oncegate's host disappears during a transaction, its rows stay locked until TCP times
