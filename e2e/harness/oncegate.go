@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -71,9 +72,11 @@ func (b *Binary) build() (err error) {
 		return err
 	}
 	// Build in the root module, so that the test module's dependency versions do not apply.
-	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "oncegate").Output()
+	// Find it through one of its packages, because publishing changes the module path.
+	pkg := reflect.TypeFor[testenv.Process]().PkgPath()
+	root, err := exec.Command("go", "list", "-find", "-f", "{{.Module.Dir}}", pkg).Output()
 	if err != nil {
-		return fmt.Errorf("go list -m oncegate: %w", err)
+		return fmt.Errorf("go list %s: %w", pkg, err)
 	}
 	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", b.dir+"/oncegate", "./cmd/oncegate")
 	cmd.Dir = cmp.Or(b.Tree, strings.TrimSpace(string(root)))

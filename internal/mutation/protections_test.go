@@ -55,7 +55,7 @@ func wantDetected(t *testing.T, overlay, pkg string, args ...string) {
 
 func goTest(overlay, pkg string, args ...string) (string, error) {
 	// Compiling takes longer than most of the tests, so turn off optimization.
-	const compileFast = "-gcflags=oncegate/...=-N -l -dwarf=false"
+	const compileFast = "-gcflags=./...=-N -l -dwarf=false"
 	cmd := exec.Command("go", append([]string{"test", "-overlay", overlay, "-vet=off", "-failfast", compileFast, pkg}, args...)...)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
