@@ -65,9 +65,6 @@ type Service struct {
 	// Controlled, if set, is called after a Control is saved. auditErr is the error, if any,
 	// from writing the audit log.
 	Controlled func(scope string, c Control, auditErr error)
-	// Switched, if set, is called after a Switch is saved. auditErr is the error, if any,
-	// from writing the audit log.
-	Switched func(ctx context.Context, route, who string, s Switch, auditErr error)
 }
 
 // A Scope describes a group of events whose keys are unique among each other. By default,

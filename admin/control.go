@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"oncegate/config"
+	"oncegate/lock"
 	"oncegate/queue/dispatch"
+	"oncegate/telemetry/deliverylog"
 )
 
 // A Control changes how all replicas process an inbox or a queue.
@@ -27,6 +29,9 @@ const (
 	ControlDrain  = "drain"
 	ControlProbe  = "probe"
 )
+
+// maxReason limits the length of an operator's reason, in bytes.
+const maxReason = 1000
 
 type setting struct {
 	dispatch.Switch
@@ -65,10 +70,20 @@ func (svc *Service) Control(ctx context.Context, c Control) (scope string, err e
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
 	defer cancel()
-	if err := svc.logSwitch(ctx, scope, c.Name, c.Action, c.Who, c.Reason); svc.Controlled != nil {
+	if err := svc.logControl(ctx, scope, &c); svc.Controlled != nil {
 		svc.Controlled(scope, c, err)
 	}
 	return scope, nil
+}
+
+// logControl adds c to the audit log.
+func (svc *Service) logControl(ctx context.Context, scope string, c *Control) error {
+	if svc.DeliveryLog == nil {
+		return nil
+	}
+	return svc.DeliveryLog.Write(ctx, []deliverylog.Entry{deliverylog.NewDecision(deliverylog.Entry{
+		Key: lock.Key{Namespace: svc.Namespace, Scope: scope}, Route: c.Name, Result: c.Action, Details: deliverylog.Details{Who: c.Who, Why: c.Reason},
+	})})
 }
 
 // controlScope returns the scope that c.Name refers to, or an error if c.Action does not

@@ -6,11 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"oncegate/delivery"
-	"oncegate/proxy"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
-	"oncegate/verify/explain"
 )
 
 // A Rejection summarizes the deliveries that a route rejected with the same result in the
@@ -97,48 +94,4 @@ func (g *Rejection) pick(samples []deliverylog.RejectionSample) {
 			g.Samples = append(g.Samples, s)
 		}
 	}
-}
-
-// An Explanation describes how a route would handle a request. Unlike `oncegate explain`, it
-// reveals nothing about the correct signature, because the caller may not know the secret.
-type Explanation struct {
-	Verdict string   `json:"verdict"`         // a one-sentence summary
-	Keys    []string `json:"keys,omitempty"`  // the event keys found in the request
-	Hints   []string `json:"hints,omitempty"` // likely reasons why the signature did not match
-}
-
-// Explain checks a captured request against a route without using the store or the network.
-// It returns ErrQuery if captured is not a raw HTTP request.
-func (svc *Service) Explain(ctx context.Context, route string, captured []byte) (*Explanation, error) {
-	configured, err := svc.route(route)
-	if err != nil {
-		return nil, err
-	}
-	request, err := delivery.ParseDump(captured)
-	if err != nil {
-		return nil, malformed("the request", "%v", err)
-	}
-	r, d := *configured, request.Delivery
-	if r.Verifier, err = r.Verifier.Offline(); err != nil {
-		return nil, err
-	}
-	d.Arrived = time.Now()
-	run := proxy.Explain(ctx, &r, d)
-	e := &Explanation{Keys: run.Values.Keys[:min(len(run.Values.Keys), proxy.MaxExplained)]}
-	switch {
-	case run.Passes:
-		e.Verdict = "The request is not a webhook for this route and would be passed through."
-	case run.Err != nil:
-		e.Verdict = "The request would not be claimed: " + run.Err.Error()
-		if run.Trace != nil && run.Trace.Err != nil {
-			e.Hints = slices.Concat(explain.Hints(ctx, r.Verifier, d), request.Warnings)
-		}
-	case run.Handshake != "":
-		e.Verdict = "The request matches the handshake " + run.Handshake + " and would be forwarded without a claim."
-	case run.VerifySkipped:
-		e.Verdict = "The request would be claimed if the provider confirms it. The provider was not contacted."
-	default:
-		e.Verdict = "The request would be accepted and claimed."
-	}
-	return e, nil
 }

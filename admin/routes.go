@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"net"
 	"net/url"
 	"slices"
@@ -9,9 +8,6 @@ import (
 	"time"
 
 	"oncegate/config"
-	"oncegate/lock"
-	"oncegate/telemetry/deliverylog"
-	"oncegate/telemetry/fleet"
 	"oncegate/transport/agentproto"
 )
 
@@ -22,7 +18,6 @@ type Route struct {
 	Provider      string               `json:"provider,omitempty"` // the provider preset
 	Scope         string               `json:"scope"`              // the scope of the route's events
 	Mode          string               `json:"mode"`               // the configured mode
-	Off           *fleet.Note          `json:"off,omitempty"`      // set if an operator has switched the route off, which overrides the mode
 	Verified      bool                 `json:"verified"`           // whether the route verifies the sender
 	OnUnknown     config.UnknownPolicy `json:"on_unknown"`         // retry or hold
 	Agent         agentproto.Mode      `json:"agent,omitempty"`    // how the PHP agent runs events: off, track or transaction
@@ -87,22 +82,17 @@ func (svc *Service) routesOf(scope string) (routes []*config.Route) {
 	return routes
 }
 
-// Routes returns the configured routes, including whether an operator has switched each one
-// off. That information is in the store, so Routes fails if the store does.
-func (svc *Service) Routes(ctx context.Context) ([]Route, error) {
-	off, err := svc.Shared().Notes(ctx, fleet.Off, svc.RouteNames())
-	if err != nil {
-		return nil, err
-	}
+// Routes returns the configured routes.
+func (svc *Service) Routes() []Route {
 	routes := []Route{}
 	for _, r := range svc.Settings().Routes {
 		routes = append(routes, Route{
-			Name: r.Name, Path: r.Pattern.String(), Provider: r.Provider, Scope: r.Scope, Mode: r.ModeName(), Off: off[r.Name], Agent: r.Agent,
+			Name: r.Name, Path: r.Pattern.String(), Provider: r.Provider, Scope: r.Scope, Mode: r.ModeName(), Agent: r.Agent,
 			Verified: r.Verifier != nil, OnUnknown: r.OnUnknown, OnStoreOutage: r.OnStoreOutage, Record: r.StoreRequests,
 			AppLimit: r.AppLimit.Seconds(), RetryWindow: r.RetryWindow().Seconds(), Retention: r.Retention.Seconds(), Tags: svc.tagNames(r.Scope),
 		})
 	}
-	return routes, nil
+	return routes
 }
 
 // A JobScope is a scope of the claims API.
@@ -119,56 +109,6 @@ func (svc *Service) JobScopes() (scopes []JobScope) {
 		scopes = append(scopes, JobScope{s.Name, s.OnUnknown, s.Policy.AppLimit.Seconds(), s.Policy.Retention.Seconds()})
 	}
 	return scopes
-}
-
-// A Switch temporarily turns off oncegate's handling of a route, or turns it back on.
-type Switch struct {
-	OffFor float64 `json:"off_for"` // seconds to stay off, at most one day; 0 switches the route back on
-	Reason string  `json:"reason"`  // the operator's reason; required
-}
-
-const (
-	maxOff = 24 * time.Hour
-	// maxReason limits the length of an operator's reason, in bytes.
-	maxReason = 1000
-)
-
-// Switch switches a route off or back on. This replica applies the change immediately, and
-// the others within fleet.Interval. Switch returns ErrQuery or a store error.
-func (svc *Service) Switch(ctx context.Context, name, who string, s Switch) error {
-	route, err := svc.route(name)
-	switch {
-	case err != nil:
-		return err
-	case strings.TrimSpace(s.Reason) == "" || len(s.Reason) > maxReason:
-		return malformed("the switch", "give a reason of at most %d bytes", maxReason)
-	case s.OffFor != 0 && !(s.OffFor >= 1 && s.OffFor <= maxOff.Seconds()):
-		return malformed("the switch", "the duration must be between one second and one day; for longer, set mode: off in the configuration")
-	}
-	if err := svc.Shared().SetNote(ctx, fleet.Off, name, who, s.Reason, Seconds(s.OffFor)); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
-	defer cancel()
-	verb := "on"
-	if s.OffFor > 0 {
-		verb = "off"
-	}
-	err = svc.logSwitch(ctx, route.Scope, name, verb, who, s.Reason)
-	if svc.Switched != nil {
-		svc.Switched(ctx, name, who, s, err)
-	}
-	return nil
-}
-
-// logSwitch adds an action on a route, inbox or queue to the audit log.
-func (svc *Service) logSwitch(ctx context.Context, scope, name, verb, who, reason string) error {
-	if svc.DeliveryLog == nil {
-		return nil
-	}
-	return svc.DeliveryLog.Write(ctx, []deliverylog.Entry{deliverylog.NewDecision(deliverylog.Entry{
-		Key: lock.Key{Namespace: svc.Namespace, Scope: scope}, Route: name, Result: verb, Details: deliverylog.Details{Who: who, Why: reason},
-	})})
 }
 
 // Seconds converts a number of seconds, as used in the API, to a duration.

@@ -15,21 +15,6 @@ func (l *loader) compileDashboard(c *Config) {
 	}
 }
 
-// WithRoutesOff returns a copy of c in which the named routes have mode: off.
-func (c *Config) WithRoutesOff(names []string) *Config {
-	switched := *c
-	switched.Routes = slices.Clone(c.Routes)
-	for i, r := range c.Routes {
-		if slices.Contains(names, r.Name) {
-			off := *r
-			off.Mode = ModeOff
-			off.Inbox.On = false
-			switched.Routes[i] = &off
-		}
-	}
-	return &switched
-}
-
 const (
 	minTokenLength = 20
 	// OwnToken is the name of the admin token that oncegate generates in the state

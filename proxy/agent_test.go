@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"oncegate/admin"
+	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/transport/agentproto"
 )
@@ -185,27 +186,29 @@ func TestTransactionLocksEventsWithoutObject(t *testing.T) {
 	r.expect(r.post("/acme", `{"id":"c","order":1}`), 502, "failed")
 }
 
-func TestMarkerMaintenanceFollowsSwitchedRoutes(t *testing.T) {
+func TestMarkerMaintenanceFollowsReloadedModes(t *testing.T) {
 	var checks atomic.Int64
 	r := newTransactionFixture(t, func(*agentproto.Ticket) (int, agentproto.Outcome) {
 		return 200, agentproto.Outcome{Result: agentproto.OK}
 	})
-	c := r.engine.Table().Config
-	switchOff := func(routes ...string) {
-		if err := r.engine.Reload(c.WithRoutesOff(routes)); err != nil {
+	enforced := r.engine.Table().Config
+	off := *enforced.Routes[0]
+	off.Mode = config.ModeOff
+	r.reloadWith(func(c *config.Config) { c.Routes = []*config.Route{&off} })
+	enforce := func() {
+		if err := r.engine.Reload(enforced); err != nil {
 			t.Error(err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	switchOff("acme")
-	defer time.AfterFunc(50*time.Millisecond, func() { switchOff() }).Stop()
+	defer time.AfterFunc(50*time.Millisecond, enforce).Stop()
 	r.engine.MaintainMarkers(ctx, r.store, func(string, string) {
 		checks.Add(1)
 		cancel()
 	})
 	if checks.Load() == 0 {
-		t.Error("the agent was not checked after the route was switched on")
+		t.Error("the agent was not checked after the route was enforced again")
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/proxy/probe"
 )
@@ -129,9 +128,8 @@ func TestEndpointsKeepTheirOwnModes(t *testing.T) {
 	}
 }
 
-func TestSwitchingOneEndpointOffLeavesTheOtherProtected(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "", ""))
-	r.reloadWith(func(c *config.Config) { *c = *c.WithRoutesOff([]string{"old"}) })
+func TestTurningOneEndpointOffLeavesTheOtherProtected(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "mode: off", ""))
 	for _, result := range []string{"fresh", "replay"} {
 		r.expect(r.signedWith(secret, ""), 200, "observed")
 		r.expect(r.signedWith(newSecret, ""), 200, result)

@@ -171,7 +171,7 @@ func TestAuthorizationAndValidation(t *testing.T) {
 		{"the configured host", "GET", "/v1/events", "", 200, []string{"Authorization", good, "Host", "ops.example"}},
 		{"the host of admin_url", "GET", "/v1/events", "", 200, []string{"Authorization", good, "Host", "page.example"}},
 		{"DNS rebinding of the dashboard", "GET", "/login", "", 421, []string{"Host", "attacker.example"}},
-		{"a read-only token switches a route", "POST", "/v1/routes/stripe/switch", `{"off_for":60,"reason":"r"}`, 403, []string{"Authorization", readOnly}},
+		{"a read-only token drains an inbox", "POST", "/v1/inbox", `{"name":"stripe","action":"drain","reason":"r"}`, 403, []string{"Authorization", readOnly}},
 		{"DNS rebinding", "GET", "/v1/events", "", 421, []string{"Authorization", good, "Host", "attacker.example"}},
 		{"a cross-origin request", "GET", "/v1/events", "", 403, []string{"Authorization", good, "Sec-Fetch-Site", "cross-site"}},
 		{"a read-only token reads", "GET", "/v1/stats", "", 200, []string{"Authorization", readOnly}},

@@ -77,7 +77,9 @@ func (s *Server) eventEndpoints(in *input) []endpoint {
 func (s *Server) trafficEndpoints(in *input) []endpoint {
 	service := s.o.Service
 	return []endpoint{
-		get("/v1/routes", "List routes with their modes and policies.", s.routes),
+		get("/v1/routes", "List routes with their modes and policies.", func(context.Context) (Routes, error) {
+			return Routes{service.Routes(), service.JobScopes()}, nil
+		}),
 		get("/v1/report", "Count the deliveries of all replicas by route.", func(ctx context.Context) (*admin.Report, error) {
 			return service.Report(ctx, cmp.Or(in.within, 24*time.Hour), in.bucket)
 		}, in.withinParameter("24h"), parameter{"bucket", &in.bucket, "Also split the counts into periods of this length, such as 1h or 1d."}),
@@ -100,15 +102,7 @@ func (s *Server) trafficEndpoints(in *input) []endpoint {
 			all, err := service.RejectedDeliveries(ctx)
 			return RejectedDeliveries{all}, err
 		}),
-		post("/v1/routes/{route}/explain", "Explain how a route would handle a request, without forwarding it.", func(ctx context.Context, c Capture) (*admin.Explanation, error) {
-			return service.Explain(ctx, in.route, []byte(c.Request))
-		}),
 	}
-}
-
-func (s *Server) routes(ctx context.Context) (Routes, error) {
-	routes, err := s.o.Service.Routes(ctx)
-	return Routes{routes, s.o.Service.JobScopes()}, err
 }
 
 func (s *Server) serverEndpoints(in *input) []endpoint {
@@ -140,12 +134,6 @@ func (s *Server) writeEndpoints(in *input) []endpoint {
 			d.Who = in.token.Who(d.Who)
 			outcomes, err := service.Decide(ctx, d)
 			return Outcomes{outcomes}, err
-		}),
-		post("/v1/routes/{route}/switch", "Switch a route off temporarily on all replicas, or back on.", func(ctx context.Context, to admin.Switch) (Routes, error) {
-			if err := service.Switch(ctx, in.route, in.token.Name, to); err != nil {
-				return Routes{}, err
-			}
-			return s.routes(ctx)
 		}),
 	}
 }

@@ -49,11 +49,6 @@ type Identity struct {
 	DashboardURL string `json:"dashboard_url,omitempty"` // the value of admin_url, if it is set
 }
 
-// A Capture is a recorded request to explain.
-type Capture struct {
-	Request string `json:"request"` // as raw HTTP
-}
-
 // A LoginRequest asks for a dashboard login link.
 type LoginRequest struct {
 	Who string `json:"who,omitempty"` // the operator's name, shown after the token's name

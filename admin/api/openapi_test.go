@@ -71,13 +71,11 @@ func TestOpenAPI(t *testing.T) {
 		},
 		"GET /v1/history": {"?key=stripe:evt_unknown", "?key=evt_done&body=true", "?key=seen", "?key=evt_released"},
 		"GET /v1/report":  {"", "?within=7d&bucket=1d"}, "POST /v1/decisions": {decision, decision},
-		"POST /v1/inbox":                  {`{"name":"stripe","action":"drain","reason":"r"}`},
-		"POST /v1/locks/release":          {`{"kind":"order","key":"7","version":"00000000000000000000000000000001","reason":"r"}`},
-		"POST /v1/logins":                 {`{}`},
-		"POST /v1/routes/{route}/switch":  {`{"off_for":60,"reason":"r"}`},
-		"POST /v1/routes/{route}/explain": {`{"request":"GET / HTTP/1.1\nHost: a\n\n"}`},
+		"POST /v1/inbox":         {`{"name":"stripe","action":"drain","reason":"r"}`},
+		"POST /v1/locks/release": {`{"kind":"order","key":"7","version":"00000000000000000000000000000001","reason":"r"}`},
+		"POST /v1/logins":        {`{}`},
 	}
-	fill := strings.NewReplacer("{scope}", "stripe", "{route}", "stripe", "{digest}", r.keys["evt_unknown"].Digest.String())
+	fill := strings.NewReplacer("{scope}", "stripe", "{digest}", r.keys["evt_unknown"].Digest.String())
 	// Call the write endpoints first, so that the others have more data to return.
 	for _, e := range slices.Backward((&Server{}).endpoints(&input{})) {
 		given := inputs[e.method+" "+e.path]
@@ -154,7 +152,7 @@ func (g *generator) readComments(file *ast.File) {
 func (g *generator) operation(e *endpoint) object {
 	content := func(kind string, of any) object { return object{kind: object{"schema": g.schema(reflect.TypeOf(of))}} }
 	parameters := []object{}
-	for _, p := range [][2]string{{"scope", "The event's scope."}, {"digest", "The SHA-256 of the event key, in hex."}, {"route", "The route's name."}} {
+	for _, p := range [][2]string{{"scope", "The event's scope."}, {"digest", "The SHA-256 of the event key, in hex."}} {
 		if strings.Contains(e.path, "{"+p[0]+"}") {
 			parameters = append(parameters, object{"name": p[0], "in": "path", "required": true, "description": p[1], "schema": object{"type": "string"}})
 		}

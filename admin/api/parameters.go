@@ -32,7 +32,6 @@ type timestamp struct{ age *time.Duration }
 type input struct {
 	admin.Query
 	digest         lock.Digest
-	route          string
 	within, bucket time.Duration
 	token          admin.Token
 }
@@ -99,7 +98,6 @@ func invalid(what, must string) error {
 func (in *input) read(r *http.Request, parameters []parameter) error {
 	in.Limit = defaultLimit
 	in.Scope = r.PathValue("scope")
-	in.route = r.PathValue("route")
 	if text := r.PathValue("digest"); text != "" && in.digest.UnmarshalText([]byte(text)) != nil {
 		return invalid("the digest", "must be an event's digest, as 64 hexadecimal digits")
 	}

@@ -113,13 +113,11 @@ func New(o Options) http.Handler {
 	on("GET /objects", readAccess, h.objects)
 	on("GET /queues", readAccess, h.queues)
 	on("GET /rejected", readAccess, h.rejected)
-	on("POST /explain", readAccess, h.explain)
 	on("GET /audit", readAccess, h.audit)
 	on("POST /preview", writeAccess, h.preview)
 	on("POST /decide", writeAccess, h.decide)
 	on("POST /control", writeAccess, h.control)
 	on("POST /unlock", writeAccess, h.unlock)
-	on("POST /switch", writeAccess, h.switchRoute)
 	on("/", loggedIn, func(context.Context, *visit) (*view, error) {
 		return notice(http.StatusNotFound, "Page not found", "Use the tabs to open another screen."), nil
 	})

@@ -111,22 +111,12 @@ func TestChangesRequireAuthorization(t *testing.T) {
 		"another port of this host":    {own.Cookie(), own.CSRF(), "same-site", 403},
 		"read-only":                    {readOnly.Cookie(), readOnly.CSRF(), "", 403},
 	} {
-		for _, path := range []string{"/decide", "/preview", "/switch", "/control", "/unlock"} {
+		for _, path := range []string{"/decide", "/preview", "/control", "/unlock"} {
 			form := url.Values{"csrf": {c.csrf}, "event": {ref}, "action": {"mark-done"}, "reason": {"r"}}
 			if w := r.send(c.cookie, path, form, "Sec-Fetch-Site", c.site); w.Code != c.want || r.claim("evt_1").Status != "held" {
 				t.Errorf("%s, %s: got %d and a %s event, want %d and a held event", name, path, w.Code, r.claim("evt_1").Status, c.want)
 			}
 		}
-	}
-}
-
-func TestSwitchingOffListsHeldEvents(t *testing.T) {
-	r := newFixture(t)
-	r.put("evt_held", lock.Record{State: lock.StateUnknown})
-	own := admin.NewSession(operator, "", time.Hour)
-	w := r.send(own.Cookie(), "/switch", url.Values{"csrf": {own.CSRF()}, "route": {"stripe"}, "seconds": {"60"}, "reason": {"r"}})
-	if !strings.Contains(w.Body.String(), "evt_held") {
-		t.Errorf("the confirmation does not list the event: %d %s", w.Code, w.Body)
 	}
 }
 

@@ -27,8 +27,8 @@ func (h *handler) sections() []section {
 	eventScreens := []navLink{{Label: "All events", Path: "/events"}, {Label: "Needs attention", Path: "/waiting"}, {Label: "Rejected", Path: "/rejected"}}
 	return []section{
 		{"Overview", []navLink{{Path: "/"}}, []string{"/status"}},
-		{"Events", eventScreens, []string{"/event", "/preview", "/decide", "/explain"}},
-		{"Routes", h.routeScreens(), []string{"/switch", "/inbox", "/queues", "/objects"}},
+		{"Events", eventScreens, []string{"/event", "/preview", "/decide"}},
+		{"Routes", h.routeScreens(), []string{"/inbox", "/queues", "/objects"}},
 		{"Audit log", []navLink{{Path: "/audit"}}, nil},
 	}
 }

@@ -3,7 +3,6 @@ package dashboard
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"oncegate/admin"
 	"oncegate/telemetry/fleet"
@@ -27,14 +26,5 @@ func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
 		Verified []fleet.RejectedDelivery
 		Groups   []admin.Rejection
 		Route    string
-		Routes   []string
-	}{verified, groups, route, h.Service.RouteNames()}}, nil
-}
-
-func (h *handler) explain(ctx context.Context, v *visit) (*view, error) {
-	// Browsers submit a text area's line breaks as CRLF. Providers normally send LF in a body,
-	// so convert the line breaks back, or the pasted request's signature would not match.
-	pasted := strings.ReplaceAll(v.PostForm.Get("request"), "\r\n", "\n")
-	explanation, err := h.Service.Explain(ctx, v.PostForm.Get("route"), []byte(pasted))
-	return &view{Template: "explain", Title: "How the route would handle this request", Data: explanation}, err
+	}{verified, groups, route}}, nil
 }

@@ -2,8 +2,6 @@ package dashboard
 
 import (
 	"context"
-	"fmt"
-	"strconv"
 	"time"
 
 	"oncegate/admin"
@@ -49,10 +47,6 @@ func trafficByName(report *admin.Report, state *health.Report) map[string]*traff
 }
 
 func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
-	routes, err := h.Service.Routes(ctx)
-	if err != nil {
-		return nil, err
-	}
 	report, err := h.Service.Report(ctx, day, time.Hour)
 	if err != nil {
 		return nil, err
@@ -63,31 +57,5 @@ func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
 		Scopes  []admin.JobScope
 		Traffic map[string]*traffic
 		Health  *health.Report
-	}{routes, h.Service.JobScopes(), trafficByName(report, state), state}}, nil
-}
-
-// switchRoute switches a route off for the number of seconds in the form, or back on if that
-// number is 0. Before switching a route off, it asks the operator to confirm.
-func (h *handler) switchRoute(ctx context.Context, v *visit) (*view, error) {
-	route := v.PostForm.Get("route")
-	seconds, err := strconv.ParseFloat(v.PostForm.Get("seconds"), 64)
-	if err != nil {
-		return nil, fmt.Errorf("the time for which to switch the route off is %w: use a number of seconds", admin.ErrQuery)
-	}
-	to := admin.Switch{OffFor: seconds, Reason: v.PostForm.Get("reason")}
-	if seconds != 0 && v.PostForm.Get("confirm") != route {
-		unresolved, err := h.Service.Unresolved(ctx, route)
-		if err != nil {
-			return nil, err
-		}
-		return &view{Template: "switch", Title: "Switch " + route + " off?", Data: struct {
-			admin.Switch
-			Route      string
-			Unresolved admin.Page
-		}{to, route, unresolved}}, nil
-	}
-	if err := h.Service.Switch(ctx, route, v.who(), to); err != nil {
-		return nil, err
-	}
-	return v.redirect("/routes")
+	}{h.Service.Routes(), h.Service.JobScopes(), trafficByName(report, state), state}}, nil
 }

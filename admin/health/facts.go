@@ -27,7 +27,6 @@ type Facts struct {
 
 	Replicas []fleet.Replica
 	Signals  map[string]fleet.Signals // by the name of the route, queue or job scope
-	Off      map[string]*fleet.Note   // the routes that an operator has switched off
 	Events   admin.Census             // the failed, unknown, held and dead events
 	Inboxes  []admin.Inbox
 	Queues   []admin.QueueStatus
@@ -82,9 +81,6 @@ func Gather(ctx context.Context, svc *admin.Service) *Facts {
 
 func (f *Facts) read(ctx context.Context, svc *admin.Service) (err error) {
 	if f.Signals, err = svc.Signals(ctx); err != nil {
-		return err
-	}
-	if f.Off, err = svc.Shared().Notes(ctx, fleet.Off, svc.RouteNames()); err != nil {
 		return err
 	}
 	if f.Events, err = svc.Census(ctx); err != nil {

@@ -352,8 +352,8 @@ func TestReplicaThatCannotWriteIsNotCalledStopped(t *testing.T) {
 		ctx, crash := context.WithTimeout(s.t.Context(), time.Second)
 		defer crash()
 		fleet.NewMember(s.service.Shared(), fleet.MemberOptions{
-			Counter: &fleet.Counter{}, Routes: s.service.RouteNames,
-			Load: func() fleet.Load { return fleet.Load{} }, Rejected: func() []deliverylog.RejectionSample { return nil },
+			Counter: &fleet.Counter{},
+			Load:    func() fleet.Load { return fleet.Load{} }, Rejected: func() []deliverylog.RejectionSample { return nil },
 		}).Run(ctx)
 		s.service.Self = nil
 		time.Sleep(time.Minute)

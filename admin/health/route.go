@@ -79,9 +79,7 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 	// because sending a stored event from the inbox sets it too.
 	verified := r.Verifier == nil || !s.Verified.IsZero()
 	confirmed := s.Path == r.Pattern.String() && !s.Accepted.IsZero() && verified
-	switch off := f.Off[r.Name]; {
-	case off != nil:
-		return Off, fmt.Sprintf("The route was switched off by %s until %s.", off.Who, display.UTC(off.Until)), "To enforce sooner, switch the route on in the dashboard."
+	switch {
 	case r.Mode == config.ModeOff:
 		return Off, "The mode is off, so duplicates reach the app.", "Set `mode: enforce` when you are ready." + ownMode
 	case r.Mode == config.ModeObserve:

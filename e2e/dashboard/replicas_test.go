@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 )
 
@@ -32,8 +31,10 @@ func TestReplicasBehindOneAddress(t *testing.T) {
 	eventually(t, "the third replica to publish its counts", func() bool { return strings.Contains(string(one.report()), "would_reject") })
 	doomed.Kill(t)
 	b.shows("Last from 127.0.0.1, status 500") // only the killed replica saw this delivery
-	testExplain(b)
-	testSwitch(b, one, two)
+	b.check()
+	b.follow("Routes")
+	b.shows("Enforcing would have rejected 1")
+	b.check()
 
 	b.follow("Overview", "Store and replicas")
 	b.waitFor("This replica crashed")
@@ -53,35 +54,4 @@ func TestReplicasBehindOneAddress(t *testing.T) {
 
 	balancer.Kill(t)
 	b.waitFor("oncegate is not responding")
-}
-
-func testExplain(b *tab) {
-	b.tap("Explain a request")
-	b.check()
-	d := harness.NewEvent(7).Delivery() // of several lines
-	b.fill("Raw HTTP", fmt.Sprintf("POST /stripe/webhook HTTP/1.1\nHost: shop\nContent-Type: application/json\nStripe-Signature: %s\n\n%s", d.Header.Get("Stripe-Signature"), d.Body))
-	b.follow("Explain it")
-	b.shows("The request would be accepted and claimed", "evt_000007")
-}
-
-func testSwitch(b *tab, replicas ...*gate) {
-	waitForStatus := func(status int) {
-		for _, g := range replicas {
-			eventually(b.t, fmt.Sprint(status, " to a forgery"), func() bool { return g.send(harness.WebhookPath, forged()).Status == status })
-		}
-	}
-	b.follow("Routes")
-	b.shows("Enforcing would have rejected 1")
-	b.tap("Switch stripe off")
-	b.check()
-	b.fill("Reason", "the secret is lost")
-	b.follow("Switch off")
-	b.check()
-	waitForStatus(401)
-	b.fill("to confirm", "stripe")
-	b.follow("Switch it off")
-	b.shows("Switched off by ops for alice: the secret is lost")
-	waitForStatus(500) // the app's response
-	b.follow("Switch stripe on now")
-	waitForStatus(401)
 }

@@ -12,10 +12,10 @@
 // Documents are updated by compare-and-set, encrypted like stored responses, and expire
 // automatically. The claim protocol does not depend on them.
 //
-// A delivery only increments counters in memory. Every five seconds, each replica reads the
-// route switches and writes its heartbeat and any new counts. A crash loses the
-// counts since the last write. A route with traffic also has its signals written every five
-// seconds, or every second while its deliveries fail.
+// A delivery only increments counters in memory. Every five seconds, each replica writes its
+// heartbeat and any new counts. A crash loses the counts since the last write. A route with
+// traffic also has its signals written every five seconds, or every second while its
+// deliveries fail.
 package fleet
 
 import (
@@ -37,12 +37,6 @@ type Registry struct {
 	Namespace string
 }
 
-// A stored is a document together with whether this replica could decrypt it.
-type stored[T any] struct {
-	*document.Document[T]
-	sealed bool // the value is a flag that could not be decrypted
-}
-
 // A flag is a stored value, such as a revocation or an operator's note, that counts as set
 // even on a replica that cannot decrypt it.
 type flag interface {
@@ -50,31 +44,28 @@ type flag interface {
 	raise()
 }
 
-func newStored[T any](r Registry, name string) stored[T] {
+func newDocument[T any](r Registry, name string) *document.Document[T] {
 	d := document.New[T](r.Namespace, document.Shared, name)
 	d.Private = true
-	return stored[T]{Document: d}
+	return d
 }
 
-// tolerate returns err unless it only means that the document's value is unreadable. Such a
-// value is treated as zero, except that a flag that cannot be decrypted counts as set.
-func (s *stored[T]) tolerate(err error) error {
+// tolerate returns err unless it only means that d's value is unreadable. Such a value is
+// treated as zero, except that a flag that cannot be decrypted counts as set.
+func tolerate[T any](d *document.Document[T], err error) error {
 	if !errors.Is(err, document.ErrValue) {
-		s.sealed = false
 		return err
 	}
-	f, isFlag := any(&s.Value).(flag)
-	s.sealed = isFlag && errors.Is(err, lock.ErrUnreadable)
-	if s.sealed {
+	if f, isFlag := any(&d.Value).(flag); isFlag && errors.Is(err, lock.ErrUnreadable) {
 		f.raise()
 	}
 	return nil
 }
 
 // read returns one document for each name, in order.
-func read[T any](ctx context.Context, r Registry, kind string, names ...string) (documents []stored[T], err error) {
+func read[T any](ctx context.Context, r Registry, kind string, names ...string) (documents []*document.Document[T], err error) {
 	for _, name := range names {
-		documents = append(documents, newStored[T](r, kind+name))
+		documents = append(documents, newDocument[T](r, kind+name))
 	}
 	for some := range slices.Chunk(documents, 256) {
 		keys := make([]lock.Key, len(some))
@@ -87,7 +78,7 @@ func read[T any](ctx context.Context, r Registry, kind string, names ...string) 
 		}
 		for i := range some {
 			if err := some[i].Decode(&records[i]); err != nil {
-				_ = some[i].tolerate(err) // Decode fails only because of the value
+				_ = tolerate(some[i], err) // Decode fails only because of the value
 				some[i].Version = lock.None
 			}
 		}
@@ -98,8 +89,8 @@ func read[T any](ctx context.Context, r Registry, kind string, names ...string) 
 // update reads a document, calls change, and writes the result if change returns true. A
 // missing document starts as the zero value. After a conflict, change is called again.
 func update[T any](ctx context.Context, r Registry, name string, retain time.Duration, change func(*T) bool) error {
-	d := newStored[T](r, name)
-	if err := d.tolerate(document.Read(ctx, r.Store, d.Document)); err != nil {
+	d := newDocument[T](r, name)
+	if err := tolerate(d, document.Read(ctx, r.Store, d)); err != nil {
 		return err
 	}
 	for range lock.MaxRounds {
@@ -107,12 +98,12 @@ func update[T any](ctx context.Context, r Registry, name string, retain time.Dur
 			return nil
 		}
 		d.Retain = retain
-		err := document.Write(ctx, r.Store, d.Document)
+		err := document.Write(ctx, r.Store, d)
 		lost := errors.Is(err, document.ErrConflict) || errors.Is(err, document.ErrValue)
 		if !lost {
 			return err
 		}
-		_ = d.tolerate(err) // d now contains what the other replica wrote
+		_ = tolerate(d, err) // d now contains what the other replica wrote
 	}
 	return fmt.Errorf("%w: too many concurrent updates to %s", lock.ErrUnavailable, name)
 }

@@ -21,7 +21,6 @@ import (
 type replica struct {
 	*fleet.Member
 	counter fleet.Counter
-	off     atomic.Bool
 	kill    func()
 }
 
@@ -33,8 +32,6 @@ func start(t *testing.T, store lock.Store, host string) *replica {
 		Rejected: func() []deliverylog.RejectionSample {
 			return slices.Repeat([]deliverylog.RejectionSample{{At: time.Now(), Detail: host}}, 9)
 		},
-		Routes:   func() []string { return []string{"stripe"} },
-		Switched: func(off []string) { r.off.Store(len(off) > 0) },
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -121,28 +118,6 @@ func TestReplicas(t *testing.T) {
 			if len(r.Rejected) != 1 || r.Rejected[0].Detail != r.Host {
 				t.Errorf("rejections = %+v, want one with the detail %q", r.Rejected, r.Host)
 			}
-		}
-	})
-}
-
-func TestSwitch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := memlock.New()
-		var fault atomic.Int32
-		running := start(t, locktest.NewFlaky(store, func(locktest.Call) locktest.Fault { return locktest.Fault(fault.Load()) }), "a")
-		if err := (fleet.Registry{Store: store, Namespace: "shop"}).SetNote(t.Context(), fleet.Off, "stripe", "alice", "r", time.Minute); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(fleet.Interval + time.Second)
-		fault.Store(int32(locktest.Before))
-		time.Sleep(2 * fleet.Interval)
-		restarted := start(t, store, "b")
-		if !running.off.Load() || !restarted.off.Load() {
-			t.Errorf("route off during a store outage: %v, after a restart: %v; want both true", running.off.Load(), restarted.off.Load())
-		}
-		time.Sleep(time.Minute)
-		if running.off.Load() || restarted.off.Load() {
-			t.Errorf("route off after expiry without the store: %v, with the store: %v; want both false", running.off.Load(), restarted.off.Load())
 		}
 	})
 }

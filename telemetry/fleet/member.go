@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
-	"maps"
 	mathrand "math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,11 +21,6 @@ type MemberOptions struct {
 	Load          func() Load
 	// Rejected returns samples of rejected deliveries, newest first.
 	Rejected func() []deliverylog.RejectionSample
-	// Routes returns the names of the configured routes.
-	Routes func() []string
-	// Switched is called whenever the set of switched-off routes changes. Calls do not
-	// overlap.
-	Switched func(off []string)
 	Log      *slog.Logger
 	// EndsAbruptly is true if the process normally ends without calling Leave. It then counts as
 	// stopped, not as missing.
@@ -35,8 +28,7 @@ type MemberOptions struct {
 }
 
 const (
-	// Interval is how often a replica publishes its status and checks which routes operators
-	// have switched off.
+	// Interval is how often a replica publishes its status.
 	Interval   = 5 * time.Second
 	enrolEvery = time.Minute
 	// maxUnsent limits how many hours of counts are buffered during a store outage.
@@ -59,9 +51,6 @@ type Member struct {
 
 	mu   sync.Mutex // guards self.Reloads
 	self Replica
-
-	following sync.Mutex // guards off; held while switches are read and Switched runs
-	off       map[string]*Note
 }
 
 // NewMember returns a member that has written nothing yet.
@@ -93,15 +82,11 @@ func (m *Member) Reloaded() {
 	m.self.Reloads = append([]time.Time{time.Now().UTC()}, before[:min(len(before), maxReloads-1)]...)
 }
 
-// Run regularly publishes this replica's status and checks which routes operators have
-// switched off, until ctx is done.
+// Run regularly publishes this replica's status until ctx is done.
 func (m *Member) Run(ctx context.Context) {
 	for {
 		m.gather()
-		err := m.Follow(ctx)
-		if err == nil {
-			err = m.share(ctx, ReplicaUp)
-		}
+		err := m.share(ctx, ReplicaUp)
 		if err != nil && ctx.Err() == nil { // store outages are reported elsewhere
 			m.o.Log.Debug("cannot publish replica status; will retry", "error", err)
 		}
@@ -115,24 +100,6 @@ func (m *Member) Run(ctx context.Context) {
 func (m *Member) Leave(ctx context.Context) error {
 	m.gather()
 	return m.share(ctx, ReplicaStopped)
-}
-
-// Follow reads which routes operators have switched off, and calls MemberOptions.Switched if
-// that set has changed. A route is switched off for a limited time, and Follow switches it
-// back on afterwards even if the store is down.
-func (m *Member) Follow(ctx context.Context) error {
-	m.following.Lock()
-	defer m.following.Unlock()
-	before := slices.Sorted(maps.Keys(m.off))
-	off, err := m.timed.Notes(ctx, Off, m.o.Routes())
-	if err == nil {
-		m.off = off
-	}
-	maps.DeleteFunc(m.off, func(_ string, n *Note) bool { return time.Until(n.Until) <= 0 })
-	if now := slices.Sorted(maps.Keys(m.off)); !slices.Equal(now, before) {
-		m.o.Switched(now)
-	}
-	return err
 }
 
 // gather resets the delivery Counter and queues its counts in m.unsent, to be written to the

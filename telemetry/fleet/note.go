@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A Note is a temporary marker that an operator has set, for example to switch a route off.
+// A Note is a temporary marker that an operator has set, for example to pause an inbox.
 type Note struct {
 	Who    string    `json:"who"`              // the operator
 	Reason string    `json:"reason,omitempty"` // the operator's reason
@@ -21,11 +21,8 @@ func (n *Note) raise() {
 // A NoteKind identifies the meaning of a Note.
 type NoteKind string
 
-// Off is the kind of note that switches a route off.
-const Off NoteKind = "off/"
-
 // SetNote stores an operator's note that expires after ttl. subject identifies what the note
-// applies to, such as the route to switch off. A ttl of 0 clears the note.
+// applies to, such as the inbox to pause. A ttl of 0 clears the note.
 func (r Registry) SetNote(ctx context.Context, kind NoteKind, subject, who, reason string, ttl time.Duration) error {
 	if ttl <= 0 {
 		return put[*Note](ctx, r, string(kind)+subject, time.Second, nil)
@@ -39,9 +36,6 @@ func (r Registry) Notes(ctx context.Context, kind NoteKind, subjects []string) (
 	documents, err := read[Note](ctx, r, string(kind), subjects...)
 	notes, now := map[string]*Note{}, time.Now()
 	for i, d := range documents {
-		if d.sealed && kind == Off { // an unreadable note must not turn off verification
-			continue
-		}
 		if d.Value.Who != "" {
 			d.Value.Since = now.Add(-d.Age)
 			d.Value.Until = now.Add(d.Retain)

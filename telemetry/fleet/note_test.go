@@ -49,16 +49,6 @@ func TestUndecryptableNoteStaysActive(t *testing.T) {
 	}
 }
 
-func TestUndecryptableNoteKeepsRouteOn(t *testing.T) {
-	a, b := withDifferentKeys(t)
-	if err := a.SetNote(t.Context(), fleet.Off, "stripe", "alice", "r", time.Hour); err != nil {
-		t.Fatal(err)
-	}
-	if off, err := b.Notes(t.Context(), fleet.Off, []string{"stripe"}); len(off) > 0 || err != nil {
-		t.Errorf("Notes = %v, %v; want none", off, err)
-	}
-}
-
 func TestUndecryptableRevocationStaysActive(t *testing.T) {
 	a, b := withDifferentKeys(t)
 	if before, err := a.Revoke(t.Context(), "id", time.Hour); before || err != nil {

@@ -73,9 +73,8 @@ func (s *service) stopGuard() {
 	s.guard.Stop(ctx)
 }
 
-// followModes passes each scope's new mode to the continuity.Guard after a reload or after
-// an operator switches a route off or on. When a scope stops being enforced, it logs the
-// held and unknown events that a redelivery would now run again.
+// followModes passes each scope's new mode to the continuity.Guard after a reload. When a scope
+// stops being enforced, it logs the held and unknown events that a redelivery would now run again.
 func (s *service) followModes() {
 	changed := make(chan struct{}, 1)
 	s.engine.Subscribe(func(t *engine.Table) {

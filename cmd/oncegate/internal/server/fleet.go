@@ -15,17 +15,13 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A membership shares this replica's status with the other replicas, and tracks the routes
-// that operators have turned off.
+// A membership shares this replica's status with the other replicas.
 type membership struct {
 	*fleet.Member
 	counter fleet.Counter
 	signals *fleet.Tracker
 	stop    context.CancelFunc
 	running sync.WaitGroup
-
-	mu  sync.Mutex // guards off and serializes configuration updates
-	off []string   // the routes that an operator has switched off
 }
 
 // record adds a delivery's outcome to the delivery log, to the hourly counts, and to the data
@@ -44,7 +40,7 @@ func (s *service) joinFleet(adminService *admin.Service) {
 	}
 	s.fleet.Member = fleet.NewMember(adminService.Shared(), fleet.MemberOptions{
 		Host: cmp.Or(host, "unnamed"), Version: s.version, Counter: &s.fleet.counter, Log: s.log,
-		Routes: adminService.RouteNames, Switched: s.switchOff, Rejected: s.sharedSamples, EndsAbruptly: s.EndsWithContainer,
+		Rejected: s.sharedSamples, EndsAbruptly: s.EndsWithContainer,
 		Load: func() fleet.Load {
 			inFlight, _ := s.engine.InFlight()
 			return fleet.Load{
@@ -58,7 +54,6 @@ func (s *service) joinFleet(adminService *admin.Service) {
 	adminService.Self = s.fleet.Self
 	adminService.Hours = s.fleet.Hours
 	adminService.StoreSafe = s.store.Usable
-	adminService.Switched = s.switched
 	adminService.CachedBacklogs = s.inbox.Backlogs
 	adminService.Controlled = s.controlled
 	adminService.Tracker = s.fleet.signals
@@ -116,41 +111,6 @@ func (s *service) leaveFleet() (wait func()) {
 		s.monitor.notifier.Release(ctx)
 	})
 	return leaving.Wait
-}
-
-// setConfig makes c the current configuration. Routes that operators have turned off stay
-// off.
-func (s *service) setConfig(c *config.Config) error {
-	s.fleet.mu.Lock()
-	defer s.fleet.mu.Unlock()
-	if err := s.engine.Reload(c.WithRoutesOff(s.fleet.off)); err != nil {
-		return err
-	}
-	s.current.Store(c)
-	s.trackConfig(c)
-	s.fleet.Reloaded()
-	return nil
-}
-
-func (s *service) switchOff(routes []string) {
-	s.fleet.mu.Lock()
-	defer s.fleet.mu.Unlock()
-	s.fleet.off = routes
-	if err := s.engine.Reload(s.current.Load().WithRoutesOff(routes)); err != nil {
-		s.log.Error("could not turn routes on or off", "off", routes, "error", err)
-		return
-	}
-	s.log.Warn("set of disabled routes changed", "off", routes)
-}
-
-func (s *service) switched(ctx context.Context, route, who string, to admin.Switch, auditErr error) {
-	s.log.Warn("operator switched a route", "route", route, "off_for", admin.Seconds(to.OffFor).String(), "who", who, "reason", to.Reason)
-	if auditErr != nil {
-		s.log.Warn("could not write to the audit log", "error", auditErr)
-	}
-	if err := s.fleet.Follow(ctx); err != nil {
-		s.log.Warn("the route will be turned on or off when the store recovers", "error", err)
-	}
 }
 
 func (s *service) controlled(scope string, c admin.Control, auditErr error) {

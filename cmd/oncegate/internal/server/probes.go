@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	"oncegate/config"
 	"oncegate/proxy/probe"
 	"oncegate/telemetry/fleet"
 )
@@ -14,10 +13,7 @@ const probeTimeout = 10 * time.Second
 
 // startProbes periodically checks that each route's public URL reaches oncegate.
 func (s *service) startProbes() {
-	// Use the engine's configuration rather than s.current, because only the engine's shows
-	// which routes an operator has switched off.
-	current := func() *config.Config { return s.engine.Table().Config }
-	m := &probe.Monitor{Config: current, SharesStore: s.sharesStore, Probed: s.probed, Reached: s.reached, Client: probe.NewClient(probeTimeout), Log: s.log}
+	m := &probe.Monitor{Config: s.current.Load, SharesStore: s.sharesStore, Probed: s.probed, Reached: s.reached, Client: probe.NewClient(probeTimeout), Log: s.log}
 	s.work.Go(func() { m.Run(s.shutdown) })
 }
 

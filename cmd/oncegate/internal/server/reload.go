@@ -49,9 +49,12 @@ func (s *service) applyReload(c *config.Config) error {
 	if err := s.checkRole(c); err != nil {
 		return err
 	}
-	if err := s.setConfig(c); err != nil {
+	if err := s.engine.Reload(c); err != nil {
 		return err
 	}
+	s.current.Store(c)
+	s.trackConfig(c)
+	s.fleet.Reloaded()
 	s.claims.Reload(c)
 	s.reloadQueues()
 	s.level.Set(level)
