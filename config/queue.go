@@ -60,14 +60,15 @@ type queueSpec struct {
 	// Default: `1`
 	// Example: 2
 	Generation *int `yaml:"generation" range:"1 1000000"`
-	// The maximum number of messages that each replica delivers at the same time.
+	// The maximum number of messages that each replica delivers at the same time. A failed message
+	// also counts while it waits for its next try, so that a failing handler stalls the queue.
 	//
 	// Default: `8`
 	// Example: 32
 	Concurrency *int `yaml:"concurrency" range:"1 1024"`
 	// The number of failed attempts after which a message becomes a dead letter. Failures do
-	// not count while the circuit breaker is open or the app is down, so a message can have more
-	// attempts than this. An SQS redrive policy takes precedence.
+	// not count while the app is down, so a message can have more attempts than this.
+	// An SQS redrive policy takes precedence.
 	//
 	// Default: `10`
 	// Example: 5

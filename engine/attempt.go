@@ -11,21 +11,13 @@ import (
 	"oncegate/lock/object"
 	"oncegate/transport/agentproto"
 	"oncegate/transport/forward"
-	"oncegate/transport/inflight"
 )
 
-var errThrottled = fmt.Errorf("%w: waiting to send to the app", inflight.ErrOverload)
-
-// run forwards a claimed delivery to the app, once it has its object locks and the
-// [Throttle] allows it. The attempt is always settled when run returns, even if nothing
-// was sent.
+// run forwards a claimed delivery to the app, once it has its object locks. The attempt is
+// always settled when run returns, even if nothing was sent.
 func (j *job) run(ctx context.Context, a *object.Attempt) Result {
 	if result, ok := j.awaitLocks(ctx, a); !ok {
 		return result
-	}
-	if !j.Throttle.Acquire(ctx) {
-		a.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseWaiting})
-		return rejectFinal(errThrottled)
 	}
 
 	rep, settled := j.forwardAndSettle(ctx, a)
@@ -87,9 +79,6 @@ func (j *job) forwardAndSettle(ctx context.Context, a *object.Attempt) (rep repl
 		result.Detail = agentproto.DetailWithoutAgent(new(a.Record()))
 	}
 	settleAs = result
-	if rep.succeeded() {
-		j.Throttle.Release()
-	}
 	return rep, settled
 }
 

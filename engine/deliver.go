@@ -29,8 +29,6 @@ type Request struct {
 
 	// Claim determines how the claim is taken.
 	Claim Claimer
-	// Throttle, if not nil, limits how many requests the app gets at a time.
-	Throttle Throttle
 
 	// Slot is the memory reserved for this delivery. Deliver enlarges the reservation to fit
 	// the response. The caller releases it.
@@ -41,22 +39,6 @@ type Request struct {
 
 	byOperator bool // the request is an operator's retry
 }
-
-// A Throttle controls when a claimed delivery may be sent.
-type Throttle interface {
-	// Acquire waits for permission to send. If it returns false, nothing is sent, the
-	// claim is released, and [Result.Throttled] reports true.
-	Acquire(ctx context.Context) bool
-	// Release gives the permission back. Deliver calls it only if the app succeeded, just
-	// before settling the claim. After a failure, Deliver's caller must give the permission
-	// back, so it can update its circuit breaker before another delivery is sent.
-	Release()
-}
-
-type noThrottle struct{}
-
-func (noThrottle) Acquire(context.Context) bool { return true }
-func (noThrottle) Release()                     {}
 
 // A job is the state of one call to Deliver.
 type job struct {
@@ -76,9 +58,6 @@ type job struct {
 //
 // The caller must call [Result.Close] or [Request.Finish].
 func (e *Engine) Deliver(ctx context.Context, req *Request) Result {
-	if req.Throttle == nil {
-		req.Throttle = noThrottle{}
-	}
 	req.Report.Test = delivery.IsTest(req.Delivery.Header)
 	j := &job{Request: req, engine: e}
 	attempt, result := req.Claim.claim(ctx, j)

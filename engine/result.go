@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bufio"
-	"errors"
 	"io"
 	"net/http"
 	"slices"
@@ -82,9 +81,6 @@ func (r *Result) AppDown() bool {
 	}
 	return false
 }
-
-// Throttled reports whether the request's [Throttle] denied permission to send.
-func (r *Result) Throttled() bool { return errors.Is(r.Err, errThrottled) }
 
 // Close releases the buffer of a large response.
 func (r *Result) Close() {

@@ -121,38 +121,6 @@ func TestInspectFindsHeldMessage(t *testing.T) {
 	}
 }
 
-// A scriptedSlot is a Throttle with a fixed Acquire result and a hook for Release.
-type scriptedSlot struct {
-	free     bool
-	released func()
-}
-
-func (s scriptedSlot) Acquire(context.Context) bool { return s.free }
-func (s scriptedSlot) Release()                     { s.released() }
-
-func TestMessageIsSentInItsSlot(t *testing.T) {
-	r := newQueueFixture(t, newMem(), "20s", jsonID+", on_unknown: hold")
-	var releasedAs []lock.State
-	try := func(free bool, want consume.Verdict) {
-		t.Helper()
-		m := messageOf(`{"id":"a"}`)
-		m.Slot = scriptedSlot{free, func() { releasedAs = append(releasedAs, r.claim("enrol").State) }}
-		if got := r.messages.Consume(t.Context(), m); got.Verdict != want {
-			t.Fatalf("%+v, want verdict %d", got, want)
-		}
-	}
-	try(false, consume.Unsent)
-	r.wantHits(0)
-	r.app.reply(403, "")
-	try(true, consume.Failed)
-	r.app.reply(200, "")
-	try(true, consume.Done)
-	wantHeader(t, r.app.last(t).header, "Oncegate-Attempt", "2")
-	if len(releasedAs) != 1 || releasedAs[0] != lock.StateRunning {
-		t.Errorf("the slot was released in states %v, want once while running", releasedAs)
-	}
-}
-
 func TestMessageThatIsParkedIsFoundAmongMany(t *testing.T) {
 	r, m := newQueueFixture(t, newMem(), "20s", jsonID+", on_unknown: hold"), messageOf(`{"id":"a"}`)
 	r.app.reply(500, "")

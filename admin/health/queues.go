@@ -163,7 +163,7 @@ func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 			"Fix the cause. `oncegate check --brokers` tests the queue's address, credentials and settings")
 	case hosts[fleet.QueueBreakerOpen] != nil:
 		add(openFor >= deployPeriod, "has an open circuit breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "),
-			"Messages stay at the broker because the app or the store keeps failing, because only bad messages remain, or because the queue's key rule matches no message. Find the cause in oncegate's log")
+			"Messages stay at the broker because the app or the store is down, because attempts keep ending held, or because the queue's key rule matches no message. Find the cause in oncegate's log")
 	}
 	return all
 }

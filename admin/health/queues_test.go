@@ -47,7 +47,7 @@ func TestInboxProblems(t *testing.T) {
 func TestOpenQueueBreakerNamesEachCause(t *testing.T) {
 	q := &admin.QueueStatus{Consumers: []admin.Consumer{{Queue: fleet.Queue{State: fleet.QueueBreakerOpen}}}}
 	advice := health.QueueProblems(q, time.Now())[0].NextStep
-	for _, cause := range []string{"app", "store", "key rule"} {
+	for _, cause := range []string{"app", "store", "held", "key rule"} {
 		if !strings.Contains(advice, cause) {
 			t.Errorf("the advice omits the %s: %s", cause, advice)
 		}

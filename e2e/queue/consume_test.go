@@ -1,14 +1,12 @@
 package queue
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // TestConsume runs the shared consumer tests on every broker, plus some that apply only to
@@ -58,7 +56,7 @@ func runEach[B broker](t *testing.T, tests map[string]func(*consumeFixture, B), 
 }
 
 // testRunOfPoisonMessages publishes more bad messages than the consumer normally takes from SQS or
-// RabbitMQ at a time. The good ones behind them must run, and the bad ones must become dead letters.
+// RabbitMQ at a time. The good one behind them must run, and the bad ones must become dead letters.
 func testRunOfPoisonMessages(r *consumeFixture, q brokerQueue) {
 	const bad = 16
 	r.around = func(id string, effect func()) int {
@@ -68,16 +66,10 @@ func testRunOfPoisonMessages(r *consumeFixture, q brokerQueue) {
 		effect()
 		return http.StatusOK
 	}
-	q.publish(events("poison", bad)...)
+	q.publish(append(events("poison", bad), event("good"))...)
 	r.add("enrol", q, byID, "tries: 2, concurrency: 1").consume()
-	good := 0
-	eventually(r.t, "the bad messages are dead letters", func() bool {
-		q.publish(event(fmt.Sprint("good", good))) // without one, they would look like an outage
-		good++
-		r.awaitEffects(good)
-		time.Sleep(time.Second)
-		return r.gate.Metric(r.t, "oncegate_queue_messages_total", "outcome=dead") == bad
-	})
+	r.awaitEffects(1)
+	r.awaitOutcome("dead", bad)
 	r.awaitEmpty(q)
 	r.wantDeadLetters(q, bad)
 	r.awaitStatus("moved 16 messages to its dead-letter queue")

@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"container/list"
 	"context"
 	"log/slog"
 	"time"
@@ -12,63 +11,41 @@ import (
 // A probe is a single message that is sent while the circuit breaker is open, to test whether the
 // app has recovered. These are the longest delays between probes.
 const (
-	// quickProbe applies to a message that has not failed yet. A run of bad messages looks like an
-	// outage, and this is the pace at which the consumer gets past it.
 	quickProbe = 2 * time.Second
-	// slowProbe applies to a message that has failed before, because each attempt may repeat some
-	// of its work. It applies to all messages after an attempt that may need an operator.
+	// slowProbe applies if each failed probe may leave an event with an unknown outcome.
 	slowProbe = 30 * time.Second
 )
 
-// The delay between probes grows. A probe that never reached the app costs nothing.
 var (
-	sentBackoff   = circuit.Exponential(100*time.Millisecond, slowProbe)
-	unsentBackoff = circuit.Exponential(100*time.Millisecond, quickProbe)
+	quickBackoff = circuit.Exponential(100*time.Millisecond, quickProbe)
+	slowBackoff  = circuit.Exponential(time.Second, slowProbe)
 )
 
 // A breaker makes a consumer's goroutines wait while the queue is paused or its
-// [circuit.Breaker] is open, and chooses the probes. It prefers a message that has not failed
-// yet, even one that is still at the broker, so that poison messages cannot keep the circuit
-// open. If there is no such message, the failed ones take turns.
+// [circuit.Breaker] is open. [task.updateBreaker] decides what opens it.
 type breaker struct {
 	log *slog.Logger
 
-	monitor                         // guards the fields below
-	circuit circuit.Breaker[string] // identifies messages by their ID
-	opened  time.Time               // when the circuit last opened
-	probes  int                     // probes that have reached the app and failed since then
-	// untriedAt is when an untried message may be a probe, even if the circuit has none due.
-	untriedAt time.Time
-	paused    bool
-	untried   int       // messages that are ready and have not been tried yet
-	retries   list.List // messages waiting for a retry, longest waiting first
+	monitor // guards the fields below
+	circuit circuit.Breaker[*windowEntry]
+	opened  time.Time // when the circuit last opened
+	appDown time.Time // when the last failure happened, if the app was down; otherwise zero
+	paused  bool
 }
 
 // admit waits until a message may be tried, and reports whether that try is a probe. ok is false
 // if ctx ends first.
-func (b *breaker) admit(ctx context.Context, untried bool) (probe, ok bool) {
+func (b *breaker) admit(ctx context.Context) (probe, ok bool) {
 	b.Lock()
 	defer b.Unlock()
-	var element *list.Element
-	if !untried {
-		element = b.retries.PushBack(nil)
-		defer b.broadcast()
-		defer b.retries.Remove(element)
-	}
 	for ctx.Err() == nil {
-		left := b.circuit.UntilProbe()
-		if untried {
-			left = min(left, time.Until(b.untriedAt))
-		}
-		nextRetry := b.untried == 0 && b.retries.Front() == element
-		switch {
+		switch left := b.circuit.UntilProbe(); {
 		case b.paused:
 			b.wait(ctx, 0)
 		case !b.circuit.IsOpen():
 			return false, true
-		case left <= 0 && (untried || nextRetry):
+		case left <= 0:
 			b.circuit.ProbeAfter(slowProbe) // in case this probe hangs
-			b.untriedAt = time.Now().Add(slowProbe)
 			return true, true
 		default:
 			b.wait(ctx, left)
@@ -77,88 +54,66 @@ func (b *breaker) admit(ctx context.Context, untried bool) (probe, ok bool) {
 	return false, false
 }
 
-// stillAdmits reports whether the permission that admit gave still applies. While the message
-// waited for the concurrency limit, the queue may have been paused or the circuit breaker
-// may have opened.
-func (b *breaker) stillAdmits(probe bool) bool {
+// waitsForApp reports whether a probe should be sent only if the app passes its check. This lasts
+// for a limited time after each failure, because the check may be wrong.
+func (b *breaker) waitsForApp() bool {
 	b.Lock()
 	defer b.Unlock()
-	if b.paused {
-		return false
-	}
-	return probe || !b.circuit.IsOpen()
+	return time.Since(b.appDown) < slowProbe
 }
 
-// wanted waits until the consumer should receive messages, and returns how many, up to
-// batch.
-func (b *breaker) wanted(ctx context.Context, batch int) (int, error) {
+// awaitResume waits while the queue is paused, and returns an error if ctx has ended.
+func (b *breaker) awaitResume(ctx context.Context) error {
 	b.Lock()
 	defer b.Unlock()
-	for ctx.Err() == nil {
-		switch {
-		case !b.paused && !b.circuit.IsOpen():
-			return batch, nil
-		case b.paused, b.untried > 0:
-			b.wait(ctx, 0)
-		default:
-			return 1, nil
-		}
+	for b.paused && ctx.Err() == nil {
+		b.wait(ctx, 0)
 	}
-	return 0, ctx.Err()
+	return ctx.Err()
 }
 
-// countUntried adds n to the number of untried messages, which are preferred as probes.
-func (b *breaker) countUntried(n int) {
-	b.Lock()
-	defer b.Unlock()
-	b.untried += n
-	if b.untried == 0 {
-		b.broadcast()
-	}
-}
-
-func (b *breaker) succeeded() {
+func (b *breaker) close() {
 	b.Lock()
 	defer b.Unlock()
 	if b.circuit.IsOpen() {
-		b.log.Info("circuit breaker closed", "failed_probes", b.probes)
+		b.log.Info("circuit breaker closed")
 		b.broadcast()
 	}
 	b.circuit.Success()
 }
 
-// failed records a message's first failure or a failed probe.
-func (b *breaker) failed(probe bool, id string, r Result) {
+// failed records a try that counts towards opening the breaker, or keeps it open.
+func (b *breaker) failed(message *windowEntry, probe bool, r tryResult, backoff circuit.Backoff) {
 	b.Lock()
 	defer b.Unlock()
-	backoff := sentBackoff
-	if r.Verdict == Unsent || r.Verdict == Invalid {
-		backoff = unsentBackoff
-	}
 	wasOpen := b.circuit.IsOpen()
-	if !b.circuit.Failure(id, probe, backoff) {
+	if !b.circuit.Failure(message, probe, backoff) {
 		return
 	}
-	b.untriedAt = time.Now().Add(quickProbe)
-	if r.Verdict == Unknown {
-		b.untriedAt = time.Now().Add(slowProbe)
-	}
-	if probe && r.Verdict != Unsent && r.Verdict != Invalid {
-		b.probes++
+	b.appDown = time.Time{}
+	if r.appDown {
+		b.appDown = time.Now()
 	}
 	if !wasOpen {
 		b.opened = time.Now()
-		b.probes = 0
-		b.log.Warn("circuit breaker opened; trying one message at a time until one succeeds", "reason", r.Reason)
+		b.log.Warn("circuit breaker opened; trying one message at a time", "reason", r.Reason)
 	}
 	b.broadcast()
 }
 
-func (b *breaker) tryNow() {
+func (b *breaker) probeAfter(d time.Duration) {
 	b.Lock()
 	defer b.Unlock()
-	b.circuit.ProbeAfter(0)
+	b.circuit.ProbeAfter(d)
 	b.broadcast()
+}
+
+// tryNow allows a probe at once, whether or not the app passes its check.
+func (b *breaker) tryNow() {
+	b.Lock()
+	b.appDown = time.Time{}
+	b.Unlock()
+	b.probeAfter(0)
 }
 
 func (b *breaker) pause(paused bool) {

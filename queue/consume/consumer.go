@@ -39,18 +39,19 @@ type consumer struct {
 
 	window  window
 	breaker breaker
-	limiter *limiter
-	// reachedApp is true once a message has reached the app since the last reload. Until
-	// then, invalid messages count as breaker failures, because the key rule itself may be
-	// wrong.
-	reachedApp atomic.Bool
+	// places has one element for each message that is being tried, or that keeps its place between
+	// tries. Its capacity is the queue's concurrency.
+	places chan struct{}
+	// keyMatched is true once a message has matched the key rule since the last reload. Until
+	// then, invalid messages count as breaker failures, because the rule itself may be wrong.
+	keyMatched atomic.Bool
 	stats
 }
 
 func (cs *Consumers) newConsumer(q *config.Queue) *consumer {
 	c := &consumer{
 		queue: q, driver: cs.Drivers[q.Provider], checkApp: cs.CheckApp, shared: cs.Shared,
-		log: cs.Log.With("queue", q.Name), limiter: newLimiter(q.Concurrency, stagesOf(q)),
+		log: cs.Log.With("queue", q.Name), places: make(chan struct{}, q.Concurrency),
 	}
 	c.losses = new(losses)
 	c.latest.Store(q)
@@ -120,16 +121,16 @@ func (c *consumer) check(ctx context.Context) error {
 }
 
 // receive fetches messages from the broker and starts a task for each. It waits while too
-// many messages are unfinished or the circuit breaker wants no more, because the broker may
+// many messages are unfinished or the queue is paused, because the broker may
 // count every fetch towards a message's retry limit.
 func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitGroup, idle chan *task) error {
 	defer onPanic(c.log, c.endSession)
 	limits, failures := source.Limits(), 0
 	for c.window.reserve(ctx, limits.Batch, limits.Window) {
 		var messages []*Message
-		n, err := c.breaker.wanted(ctx, c.batchOf(limits))
+		err := c.breaker.awaitResume(ctx)
 		if err == nil {
-			messages, err = source.Receive(ctx, n)
+			messages, err = source.Receive(ctx, limits.Batch)
 		}
 		for _, t := range c.newTasks(messages) {
 			select {
@@ -153,13 +154,6 @@ func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitG
 		}
 	}
 	return nil
-}
-
-func (c *consumer) batchOf(limits Limits) int {
-	if limits.SlowBatch == 0 || c.limiter.appIsQuick() {
-		return limits.Batch
-	}
-	return limits.SlowBatch
 }
 
 // runTasks runs t and then further tasks until the session ends. Reusing the goroutine

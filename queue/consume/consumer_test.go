@@ -3,13 +3,11 @@ package consume
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"oncegate/lock/memlock"
 	"oncegate/queue/dispatch"
-	"oncegate/queue/internal/circuit"
 	"oncegate/telemetry/fleet"
 )
 
@@ -116,6 +114,22 @@ func TestDrainAcknowledgesRunningMessages(t *testing.T) {
 	})
 }
 
+func TestReceivedMessagesAreNotSentAfterDrainOrPause(t *testing.T) {
+	for name, stop := range map[string]func(*fixture){
+		"a drain": func(r *fixture) { r.Drain()() },
+		"a pause": func(r *fixture) { r.entries[0].breaker.pause(true); r.runFor(time.Minute) },
+	} {
+		withFixture(t, func(r *fixture) {
+			r.publishMany("m", 100)
+			r.runFor(tryTime / 2)
+			stop(r)
+			if sent, acked := len(r.with("try")), len(r.with("ack")); sent != r.queue.Concurrency || acked != sent {
+				t.Errorf("%s: %d messages were sent and %d acknowledged, want %d", name, sent, acked, r.queue.Concurrency)
+			}
+		})
+	}
+}
+
 func TestWindowAndConcurrency(t *testing.T) {
 	for size, want := range map[int]int64{0: fixtureWindow, windowBytes / 4: 4} {
 		withFixture(t, func(r *fixture) {
@@ -145,64 +159,6 @@ func TestEmptyHeadersFillTheWindow(t *testing.T) {
 			t.Errorf("unexpected status %+v", s)
 		}
 	})
-}
-
-func TestAnOpenBreakerReceivesNothing(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.response = sequence(Unsent)
-		for i := range 15 {
-			r.publish(fmt.Sprint(i))
-			r.runFor(time.Second)
-		}
-		// Expect one more message than it takes to open the circuit breaker, because one
-		// Receive call was already waiting when it opened.
-		if s := r.runFor(time.Minute); s.InFlight != circuit.Threshold+1 {
-			t.Errorf("unexpected status %+v", s)
-		}
-	})
-}
-
-func TestPoisonMessagesDoNotKeepBreakerOpen(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.queue.Tries = 1000
-		r.response = func(name string, _ int) Verdict {
-			if strings.HasPrefix(name, "poison") {
-				return Failed
-			}
-			return Done
-		}
-		for i := range 15 {
-			r.publish(fmt.Sprint("poison", i))
-		}
-		r.runFor(5 * time.Minute)
-		r.publish("good")
-		if s := r.runFor(quickProbe + time.Second); s.Done != 1 || s.State != fleet.QueueConsuming {
-			t.Errorf("unexpected status %+v", s)
-		}
-	})
-}
-
-func TestWhatOpensTheBreaker(t *testing.T) {
-	for name, c := range map[string]struct {
-		message  string // # is replaced by the message's number
-		response func(string, int) Verdict
-		opens    bool
-	}{
-		"different messages fail":         {"m#", sequence(Failed), true},
-		"one message fails repeatedly":    {"m", sequence(Failed), false},
-		"the app rejects every message":   {"invalid#", sequence(Failed), false},
-		"the key rule matches no message": {"m#", sequence(Invalid), true},
-	} {
-		withFixture(t, func(r *fixture) {
-			r.response, r.queue.Tries = c.response, 1
-			for i := range 100 {
-				r.publish(strings.Replace(c.message, "#", fmt.Sprint(i), 1))
-			}
-			if s := r.runFor(10 * time.Second); (s.Dead < 20) != c.opens {
-				t.Errorf("%s: got %d dead letters; want fewer than 20 = %t", name, s.Dead, c.opens)
-			}
-		})
-	}
 }
 
 func TestPause(t *testing.T) {

@@ -54,13 +54,13 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 	cs.entries = nil
 	for _, q := range queues {
 		e, ok := before[q.Name]
-		if ok && e.queue.Scope == q.Scope && stagesOf(e.queue) == stagesOf(q) && reflect.DeepEqual(e.queue.Consumer, q.Consumer) {
+		if ok && e.queue.Scope == q.Scope && reflect.DeepEqual(e.queue.Consumer, q.Consumer) {
 			delete(before, q.Name)
 		} else {
 			e = cs.start(q, e)
 		}
 		e.latest.Store(q)
-		e.reachedApp.Store(false)
+		e.keyMatched.Store(false)
 		cs.entries = append(cs.entries, e)
 	}
 	for _, e := range before {

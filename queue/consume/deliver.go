@@ -40,11 +40,7 @@ func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
 		result = engine.Reject(err)
 	default:
 		req.Claim = engine.Direct{}
-		req.Throttle = m.Slot
 		result = h.engine.Deliver(ctx, req)
-	}
-	if result.Throttled() {
-		return Result{Verdict: Unsent}
 	}
 	req.Finish(result)
 	m.EventKey = req.Report.Key

@@ -16,9 +16,8 @@
 //	consumer.go     one queue: connect, receive, drain
 //	rename.go       noticing a renamed Kafka group
 //	window.go       limits and ordering of received messages
-//	task.go         the tries of one message
+//	task.go         the tries of one message, and the limit on concurrency
 //	policy.go       what follows a try: a retry, a dead letter or parking
-//	limiter.go      concurrency limits
 //	breaker.go      pausing and the circuit breaker
 //	request.go      converting a message to an HTTP request
 //	fingerprint.go  recognizing requeued dead letters

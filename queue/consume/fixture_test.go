@@ -22,12 +22,11 @@ import (
 type fixture struct {
 	t *testing.T
 	Consumers
-	queue     config.Queue
-	limits    Limits
-	requested atomic.Int64 // the n of the last Receive call
-	backlog   chan *Message
-	breaks    chan error
-	stalls    atomic.Bool
+	queue   config.Queue
+	limits  Limits
+	backlog chan *Message
+	breaks  chan error
+	stalls  atomic.Bool
 	// response returns the verdict of a message's nth try, counting from 1.
 	response               func(name string, n int) Verdict
 	parkErr, deadLetterErr error
@@ -37,10 +36,6 @@ type fixture struct {
 	// "gateway" look like an outage, and so cause a check.
 	appIsDown func() bool
 	deleted   atomic.Int64
-
-	// writeTime is the simulated duration of each store write.
-	writeTime        time.Duration
-	claims, requests gauge
 
 	noted  sync.Mutex // guards events
 	events []string
@@ -136,8 +131,7 @@ func (r *fixture) Stalled() error {
 	return nil
 }
 
-func (r *fixture) Receive(ctx context.Context, n int) ([]*Message, error) {
-	r.requested.Store(int64(n))
+func (r *fixture) Receive(ctx context.Context, _ int) ([]*Message, error) {
 	select {
 	case m := <-r.backlog:
 		return []*Message{m}, nil
@@ -150,48 +144,17 @@ func (r *fixture) Receive(ctx context.Context, n int) ([]*Message, error) {
 
 const tryTime = 10 * time.Millisecond
 
-func (r *fixture) Consume(ctx context.Context, req *Request) Result {
+func (r *fixture) Consume(_ context.Context, req *Request) Result {
 	name := string(req.Delivery.Body)
-	r.claims.add(1)
-	defer r.claims.add(-1)
-	time.Sleep(r.writeTime)
-	defer time.Sleep(r.writeTime)
-	if !req.Slot.Acquire(ctx) {
-		return Result{Verdict: Unsent}
-	}
-	r.requests.add(1)
 	n := r.note("try " + name)
 	time.Sleep(tryTime)
 	verdict := r.response(name, n)
-	r.requests.add(-1)
-	if verdict == Done {
-		req.Slot.Release()
-	}
 	return Result{Verdict: verdict, Rejected: strings.HasPrefix(name, "invalid"), Unavailable: strings.HasPrefix(name, "gateway")}
 }
 
 func (r *fixture) Inspect(_ context.Context, req *Request) Verdict {
 	name := string(req.Delivery.Body)
 	return r.inspection(name, r.note("inspect "+name))
-}
-
-// A gauge tracks a current value and its peak.
-type gauge struct {
-	mu        sync.Mutex
-	now, peak int
-}
-
-func (g *gauge) add(n int) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.now += n
-	g.peak = max(g.peak, g.now)
-}
-
-func (g *gauge) read() (now, peak int) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.now, g.peak
 }
 
 func (r *fixture) NoneParked(_ string, objects []string) bool {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"oncegate/delivery"
-	"oncegate/engine"
 	"oncegate/telemetry/outcome"
 )
 
@@ -40,9 +39,6 @@ type Request struct {
 	// NoneParked is true if the object is known to have no messages in the inbox. The
 	// Handler then does not need to check the store for them.
 	NoneParked bool
-	// Slot limits how many messages the app gets at a time. It belongs to the current try,
-	// and may be nil.
-	Slot engine.Throttle
 	// Recorded is the last result that the Handler reported to telemetry for this message.
 	Recorded outcome.Result
 	// EventKey is the key under which the Handler last claimed this message.
@@ -54,8 +50,7 @@ type Result struct {
 	Verdict Verdict
 	// Reason is shown to operators. It never contains message data.
 	Reason string
-	// Rejected is true if the app rejected this message's content, which shows that the app
-	// is healthy.
+	// Rejected is true if the app rejected this message's content.
 	Rejected bool
 	// RetryAfter is the delay that the app requested, or 0.
 	RetryAfter time.Duration

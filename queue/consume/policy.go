@@ -32,31 +32,24 @@ func (t *task) finish(ctx context.Context, r tryResult) bool {
 }
 
 // fail applies the retry policy to a failed attempt. Like a plain consumer, it gives the message
-// the queue's tries and then makes it a dead letter. Unlike one, it does not count the failures
-// during an outage.
+// the queue's tries and then makes it a dead letter. Unlike one, it does not count a failure while
+// the app is down.
 func (t *task) fail(ctx context.Context, r tryResult) bool {
-	counts := !r.breakerOpen && !t.appIsDown(ctx, r.Result)
-	if counts {
-		t.counted++
+	if r.appDown {
+		return false
 	}
 	redriver, redrives := t.message.Receipt.(Redriver)
-	last := counts && t.counted >= t.queue.Tries
+	last := t.counted >= t.queue.Tries
 	if redrives {
-		last = counts && redriver.IsLast()
-	}
-	if r.Verdict == Unknown {
-		switch r.Verdict = t.resolve(ctx, last); r.Verdict {
-		case Duplicate, Held:
-			return t.finish(ctx, r)
-		}
+		last = redriver.IsLast()
 	}
 	switch {
-	case ctx.Err() != nil:
-		return false
-	case r.breakerOpen:
-		t.window.setAside(t.entry) // makes room for a new message, which is the better probe
-		return false
-	case redrives && counts:
+	case last && r.Verdict == Unknown:
+		// Half-done work must be held instead of becoming a dead letter. After earlier tries, the
+		// next attempt finds out.
+		r.Verdict = t.resolve(ctx)
+		return t.finish(ctx, r)
+	case redrives:
 		return t.redrive(ctx, redriver, r.Result)
 	case last:
 		t.giveUp(ctx, r.Result)
@@ -75,37 +68,35 @@ type outage struct {
 // recovered since the message's previous failure, because the message itself may be what takes
 // the app down.
 func (t *task) appIsDown(ctx context.Context, r Result) bool {
-	down := r.Unavailable && !t.outage.ended && t.checkApp(ctx, t.latest.Load()) != nil
+	down := r.Unavailable && !t.outage.ended && !t.appIsUp(ctx)
 	t.outage = outage{ongoing: down, done: t.done.Load()}
 	return down
 }
+
+func (t *task) appIsUp(ctx context.Context) bool { return t.checkApp(ctx, t.latest.Load()) == nil }
 
 // noteRecovery finds out, before a retry, whether the outage at the last failure has ended.
 func (t *task) noteRecovery(ctx context.Context) {
 	if !t.outage.ongoing {
 		return
 	}
-	if t.done.Load() > t.outage.done || t.checkApp(ctx, t.latest.Load()) == nil {
+	if t.done.Load() > t.outage.done || t.appIsUp(ctx) {
 		t.outage = outage{ended: true}
 	}
 }
 
-// resolve returns what has become of an attempt whose verdict was Unknown. Before the last try is
-// given up, it waits for a conclusive answer, so that half-done work is held instead of becoming a
-// dead letter. After other tries, the next attempt finds out.
-func (t *task) resolve(ctx context.Context, last bool) Verdict {
-	for polls := 1; ; polls++ {
-		verdict := t.handler.Inspect(ctx, t.request)
-		if verdict != Unknown || !last || !sleep.For(ctx, backoff(firstPoll, lastPoll, polls)) {
-			return verdict
-		}
+// resolve waits until it is known what has become of an attempt. It returns Unknown if ctx ends first.
+func (t *task) resolve(ctx context.Context) Verdict {
+	verdict := Unknown
+	for polls := 1; verdict == Unknown && sleep.For(ctx, backoff(firstPoll, lastPoll, polls)); polls++ {
+		verdict = t.handler.Inspect(ctx, t.request)
 	}
+	return verdict
 }
 
 // giveUp makes a message that has no tries left a dead letter, at the broker or else in the
 // inbox. It keeps trying until one of them accepts the message or ctx ends.
 func (t *task) giveUp(ctx context.Context, r Result) {
-	r.Verdict = Failed
 	for polls := 1; t.deadLetter(ctx, r) != nil && !t.park(ctx, r); polls++ {
 		if !sleep.For(ctx, backoff(firstPoll, lastPoll, polls)) {
 			return

@@ -9,7 +9,6 @@ import (
 
 	"oncegate/config"
 	"oncegate/lock/memlock"
-	"oncegate/queue/internal/circuit"
 	"oncegate/telemetry/fleet"
 )
 
@@ -54,97 +53,6 @@ func TestShortFailureCausesShortDelay(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestOutageCausesNoDeadLetters(t *testing.T) {
-	const messages, outage = 200, 15 * time.Minute
-	for _, verdict := range []Verdict{Unsent, Failed} {
-		withFixture(t, func(r *fixture) {
-			r.failFor(outage, verdict)
-			r.publishMany("m", messages)
-			during := r.runFor(outage - time.Second)
-			if during.State != fleet.QueueBreakerOpen {
-				t.Errorf("status during the outage: %+v", during)
-			}
-			if got, want := during.OpenFor, outage.Seconds(); got < want-10 || got > want {
-				t.Errorf("the breaker has been open for %v seconds, want nearly %v", got, want)
-			}
-			if s := r.runFor(2 * time.Minute); s.State != fleet.QueueConsuming || s.Done != messages {
-				t.Errorf("status after the outage: %+v", s)
-			}
-		})
-	}
-}
-
-func TestPaceOfProbes(t *testing.T) {
-	const outage = 10 * time.Minute
-	for name, c := range map[string]struct {
-		messages int
-		verdict  Verdict
-		every    time.Duration
-	}{
-		"new messages":   {400, Failed, quickProbe},
-		"repeats":        {circuit.Threshold, Failed, slowProbe},
-		"half-done work": {400, Unknown, slowProbe},
-	} {
-		withFixture(t, func(r *fixture) {
-			r.response = sequence(c.verdict)
-			r.publishMany("m", c.messages)
-			r.runFor(outage)
-			const atTheStart = 20 // until the breaker opens, and while the delay grows
-			if got, want := len(r.with("try")), int(outage/c.every); got < want || got > want+atTheStart {
-				t.Errorf("%s: got %d tries, want about %d", name, got, want)
-			}
-		})
-	}
-}
-
-func TestRunOfPoisonMessagesEndsAsDeadLetters(t *testing.T) {
-	const bad = 3 * fixtureWindow
-	withFixture(t, func(r *fixture) {
-		r.failPoison()
-		r.publishMany("poison", bad)
-		r.publishMany("good", 20)
-		if s := r.runFor(bad * quickProbe); s.Done != 20 {
-			t.Errorf("%d of 20 good messages are done", s.Done)
-		}
-		r.runFor(time.Minute)
-		r.publish("later") // in case the last bad messages have opened the breaker again
-		if s := r.runFor(5 * time.Minute); s.Dead != bad {
-			t.Errorf("%d of %d bad messages are dead letters", s.Dead, bad)
-		}
-	})
-}
-
-func TestRedrivenPoisonMessagesDoNotReopenBreaker(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.failPoison()
-		r.publish("good")
-		r.runFor(time.Second)
-		r.redeliverForTheLastTime("poison", 10)
-		if s := r.runFor(time.Second); s.Dead != 10 {
-			t.Errorf("%d of 10 messages are dead letters", s.Dead)
-		}
-	})
-}
-
-// redeliverForTheLastTime publishes messages of a broker that counts tries itself.
-func (r *fixture) redeliverForTheLastTime(prefix string, n int) {
-	for i := range n {
-		name := fmt.Sprint(prefix, i)
-		r.backlog <- &Message{Receipt: redrivenReceipt{fixtureReceipt{r, name}, true}, ID: name, Body: []byte(name), Deliveries: 2}
-	}
-}
-
-func TestRestartDuringOutageDoesNotDrainRedrivenQueue(t *testing.T) {
-	const messages = 100
-	withFixture(t, func(r *fixture) {
-		r.failFor(10*time.Minute, Failed)
-		r.redeliverForTheLastTime("m", messages)
-		if s := r.runFor(time.Hour); s.Dead >= circuit.Threshold || s.Done+s.Dead != messages {
-			t.Errorf("%d messages are dead letters and %d are done, want fewer than %d and the rest", s.Dead, s.Done, circuit.Threshold)
-		}
-	})
 }
 
 func TestMaintenanceUsesNoTriesOnAQuietQueue(t *testing.T) {
@@ -209,13 +117,13 @@ func TestBacklogOfOneObjectLeavesRoomForOthers(t *testing.T) {
 	})
 }
 
-func TestMessagesThatAreSetAsideAreLimited(t *testing.T) {
+func TestMessagesBehindOneObjectAreLimited(t *testing.T) {
 	withFixture(t, func(r *fixture) {
 		r.failPoison()
 		r.publish("a/poison")
-		r.publishMany("a/", 2*maxAside)
-		if s := r.runFor(time.Second); s.InFlight != 1+maxAside {
-			t.Errorf("%d messages are in flight, want %d", s.InFlight, 1+maxAside)
+		r.publishMany("a/", 2*maxQueued)
+		if s := r.runFor(time.Second); s.InFlight != 1+maxQueued {
+			t.Errorf("%d messages are in flight, want %d", s.InFlight, 1+maxQueued)
 		}
 	})
 }

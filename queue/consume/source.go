@@ -60,13 +60,10 @@ type Staller interface {
 // Limits describes how a source should be read.
 type Limits struct {
 	// Window is the number of messages in flight at which the consumer stops receiving. It does not
-	// include those that wait behind another message of their object, or for an outage to end.
+	// include those that wait behind another message of their object.
 	Window    int
 	Batch     int // maximum number of messages per Receive
 	Receivers int // number of concurrent Receive calls
-	// SlowBatch, if not 0, replaces Batch unless the app is known to be fast. This avoids
-	// prefetching messages that another replica could process sooner.
-	SlowBatch int
 }
 
 // BrokerTimeout is the timeout for broker calls that do not wait for messages.

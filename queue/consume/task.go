@@ -27,11 +27,11 @@ type task struct {
 	// each try does its own lookup.
 	noneParked func() bool
 
-	failures     int  // attempts that failed
-	counted      int  // failures that count towards the queue's tries
-	polls        int  // other tries since the last failure
-	failedBefore bool // only a message's first failure can open the breaker
-	untried      bool // counted in breaker.untried
+	hasPlace bool // the task has an element in consumer.places
+
+	failures int // attempts that failed
+	counted  int // failures that count towards the queue's tries
+	polls    int // other tries since the last failure
 
 	outage outage // of the app, at the last failure
 }
@@ -55,16 +55,10 @@ func (c *consumer) newTasks(messages []*Message) []*task {
 }
 
 func (c *consumer) newTask(m *Message) *task {
-	t := &task{consumer: c, message: m, entry: c.window.enter(m)}
 	if m.Deliveries > 1 {
 		c.redeliveries.Add(1)
-		// Until a message succeeds, this may instead be a restart during an outage. Every message is
-		// then a redelivery, and must be able to open the breaker.
-		_, redrives := m.Receipt.(Redriver)
-		t.failedBefore = redrives && c.done.Load() > 0
 	}
-	t.setUntried(t.entry.ready == nil) // now, so that the next receive sees it
-	return t
+	return &task{consumer: c, message: m, entry: c.window.enter(m)}
 }
 
 // run tries the message until it is finished, or until this consumer loses it through a
@@ -78,7 +72,7 @@ func (t *task) run(ctx context.Context) {
 		<-t.entry.ready
 	}
 	defer t.window.leave(t.entry)
-	defer t.setUntried(false)
+	defer t.leavePlace()
 	defer onPanic(t.log, t.endSession) // before leaving the window, so that no later message overtakes
 	if t.message.Tombstone && t.queue.Kafka.Tombstones == config.TombstonesSkip {
 		t.ack(&t.skipped)
@@ -86,91 +80,128 @@ func (t *task) run(ctx context.Context) {
 	}
 	t.request = requestOf(t.queue, t.message)
 	t.request.NoneParked = t.noneParked != nil && t.noneParked()
-	t.setUntried(true)
 	for {
 		result, ok := t.try(ctx)
 		if !ok || t.finish(ctx, result) || !sleep.For(ctx, t.delay(result)) {
 			return
 		}
 		t.request.NoneParked = false // a Park call that returned an error may still have succeeded
-		t.noteRecovery(ctx)
 	}
 }
 
-// A tryResult is the handler's result, and what the circuit breaker made of it.
+// A tryResult is the handler's result, and what the task found out after a failed attempt. Its
+// Verdict is Unknown only if [Handler.Inspect] cannot resolve the attempt yet.
 type tryResult struct {
 	Result
-	breakerOpen bool
+	failed  bool // an attempt was made and did not succeed
+	appDown bool // an outage of the app explains that failure, so it does not count
 }
 
-// try waits until the circuit breaker and the concurrency limit allow the message, then
-// passes it to the handler. ok is false if ctx ends first.
-func (t *task) try(ctx context.Context) (result tryResult, ok bool) {
+// try waits for a place and for the circuit breaker, then passes the message to the handler. ok is
+// false if ctx ends first.
+func (t *task) try(ctx context.Context) (r tryResult, ok bool) {
+	if !t.takePlace(ctx) {
+		return r, false
+	}
+	probe, ok := t.awaitBreaker(ctx)
+	if !ok {
+		return r, false
+	}
+	t.noteRecovery(ctx)
+	r.Result = t.handler.Consume(ctx, t.request)
+	r.failed = r.Verdict == Failed || r.Verdict == Unknown
+	if r.failed {
+		r.appDown = t.appIsDown(ctx, r.Result)
+	}
+	if r.Verdict == Unknown {
+		r.Verdict = t.handler.Inspect(ctx, t.request)
+	}
+	t.count(r)
+	t.updateBreaker(ctx, probe, r) // before the next message can take the place
+	if !t.keepsPlace(r) {
+		t.leavePlace()
+	}
+	return r, true
+}
+
+func (t *task) takePlace(ctx context.Context) bool {
+	if !t.hasPlace {
+		select {
+		case t.places <- struct{}{}:
+			t.hasPlace = true
+		case <-ctx.Done():
+		}
+	}
+	return t.hasPlace
+}
+
+func (t *task) leavePlace() {
+	if t.hasPlace {
+		t.hasPlace = false
+		<-t.places
+	}
+}
+
+// keepsPlace reports whether the message keeps its place until its next try, as it would keep a
+// plain consumer's worker. A failing handler then stalls the queue, instead of using up the tries
+// of every message. That is unnecessary if the app has rejected the message's content, and
+// impossible if the broker schedules the next try.
+func (t *task) keepsPlace(r tryResult) bool {
+	_, redrives := t.message.Receipt.(Redriver)
+	counts := r.Verdict == Failed && !r.appDown
+	return counts && !r.Rejected && !redrives
+}
+
+// awaitBreaker waits until the circuit breaker admits the message. While the app is down, its check
+// replaces most probes. A probe would get a gateway error, and would then have to wait for app_limit.
+func (t *task) awaitBreaker(ctx context.Context) (probe, ok bool) {
 	for {
-		probe, ok := t.breaker.admit(ctx, t.untried)
-		if !ok {
-			return result, false
+		probe, ok = t.breaker.admit(ctx)
+		if !probe || !t.breaker.waitsForApp() || t.appIsUp(ctx) {
+			return probe, ok
 		}
-		wanted := func() bool { return ctx.Err() == nil && t.breaker.stillAdmits(probe) }
-		permit := t.limiter.begin(ctx, wanted)
-		if permit == nil {
-			return result, false
-		}
-		if ok = wanted(); ok {
-			t.request.Slot = permit
-			result.Result = t.handler.Consume(ctx, t.request)
-			ok = !permit.denied
-		}
-		if ok {
-			t.account(ctx, probe, result.Result)
-			_, result.breakerOpen = t.breaker.state()
-		} else if probe {
-			t.breaker.tryNow()
-		}
-		permit.end(result.Result)
-		if ok {
-			return result, true
-		}
+		t.breaker.probeAfter(quickProbe)
 	}
 }
 
-// account updates the task's counters and the breaker after a try.
-func (t *task) account(ctx context.Context, probe bool, r Result) {
-	failed := r.Verdict == Failed || r.Verdict == Unknown
-	switch {
-	case r.Verdict == Done, r.Rejected:
-		t.reachedApp.Store(true)
-		t.breaker.succeeded()
-	case failed, r.Verdict == Unsent && ctx.Err() == nil, r.Verdict == Invalid && !t.reachedApp.Load():
-		if probe || !t.failedBefore {
-			t.breaker.failed(probe, t.message.ID, r)
-		}
-		t.failedBefore = true
-	case probe: // the probe was inconclusive, so allow another
-		t.breaker.tryNow()
+// updateBreaker tells the circuit breaker about a try. An ordinary failure closes it, because nothing
+// shows whether the app or the message is at fault.
+func (t *task) updateBreaker(ctx context.Context, probe bool, r tryResult) {
+	if r.Verdict != Unsent && r.Verdict != Invalid {
+		t.keyMatched.Store(true)
 	}
-	attempted := failed || r.Verdict == Done
+	unsent := r.Verdict == Unsent && ctx.Err() == nil
+	wrongKeyRule := r.Verdict == Invalid && !t.keyMatched.Load()
+	// After a crash, the marker may take until app_limit to show that the attempt is held. By then,
+	// every message in the window could be half done.
+	mayBeHeld := r.failed && (r.Verdict == Held || r.Verdict == Unknown)
+	switch {
+	case unsent, r.appDown, wrongKeyRule:
+		t.breaker.failed(t.entry, probe, r, quickBackoff)
+	case mayBeHeld:
+		t.breaker.failed(t.entry, probe, r, slowBackoff)
+	case r.Verdict == Done, r.failed:
+		t.breaker.close()
+	case probe: // it did not reach the app, so allow another
+		t.breaker.probeAfter(0)
+	}
+}
+
+// count updates the task's counters after a try.
+func (t *task) count(r tryResult) {
+	attempted := r.failed || r.Verdict == Done
 	if attempted && t.failures > 0 {
 		t.redeliveries.Add(1)
 	}
-	t.polls++
-	if failed {
-		t.failures++
-		t.polls = 0
+	if !r.failed {
+		t.polls++
+		return
 	}
-	if r.Verdict != Unsent {
-		t.setUntried(false)
+	t.polls = 0
+	t.failures++
+	if !r.appDown {
+		t.counted++
 	}
-}
-
-func (t *task) setUntried(untried bool) {
-	switch {
-	case untried && !t.untried:
-		t.breaker.countUntried(1)
-	case !untried && t.untried:
-		t.breaker.countUntried(-1)
-	}
-	t.untried = untried
 }
 
 func (t *task) delay(r tryResult) time.Duration {

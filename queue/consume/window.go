@@ -10,24 +10,24 @@ import (
 // windowBytes is the total size of in-flight messages at which a consumer stops receiving.
 const windowBytes = 16 << 20
 
-// maxAside is the number of messages that may be set aside before a consumer stops receiving.
-const maxAside = 2048
+// maxQueued is the number of queued messages at which a consumer stops receiving.
+const maxQueued = 2048
 
 // headerSize is the fixed memory cost of a header, including the client library's copy.
 const headerSize = 72
 
 // A window holds the messages that are in flight. Its zero value is empty.
 //
-// A message is set aside while it waits behind another message of its object, and after it has
-// failed with the circuit breaker open. It then leaves room for messages that may be able to run.
+// A message is queued while it waits behind another message of its object. It does not count towards
+// the window's size then, which leaves room for messages that can run.
 type window struct {
 	monitor            // guards the fields below
 	entries  list.List // of *windowEntry, oldest first
 	last     map[string]*windowEntry
 	reserved int
-	aside    int
+	queued   int
 	bytes    int
-	lowWater int // a receive may start if at most this many entries are reserved, or exist and are not set aside
+	lowWater int // a receive may start if at most this many entries are reserved, or exist and are not queued
 }
 
 // A windowEntry tracks one message in a window.
@@ -36,7 +36,6 @@ type windowEntry struct {
 	object   string
 	size     int
 	received time.Time
-	aside    bool
 	// ready is closed when the previous message for the same object leaves the window. It is
 	// nil if there was no such message.
 	ready chan struct{}
@@ -60,25 +59,8 @@ func (w *window) reserve(ctx context.Context, n, size int) bool {
 }
 
 func (w *window) hasCapacity() bool {
-	active := w.entries.Len() - w.aside + w.reserved
-	return active <= w.lowWater && w.aside < maxAside && w.bytes < windowBytes
-}
-
-func (w *window) setAside(s *windowEntry) {
-	w.Lock()
-	defer w.Unlock()
-	w.markAside(s, true)
-	w.broadcast()
-}
-
-func (w *window) markAside(s *windowEntry, aside bool) {
-	switch {
-	case aside && !s.aside:
-		w.aside++
-	case !aside && s.aside:
-		w.aside--
-	}
-	s.aside = aside
+	active := w.entries.Len() - w.queued + w.reserved
+	return active <= w.lowWater && w.queued < maxQueued && w.bytes < windowBytes
 }
 
 func (w *window) unreserve(n int) {
@@ -103,7 +85,7 @@ func (w *window) enter(m *Message) *windowEntry {
 	if before := w.last[s.object]; before != nil {
 		s.ready = make(chan struct{})
 		before.next = s
-		w.markAside(s, true)
+		w.queued++
 	}
 	if w.last == nil {
 		w.last = map[string]*windowEntry{}
@@ -119,9 +101,8 @@ func (w *window) leave(s *windowEntry) {
 	defer w.Unlock()
 	w.entries.Remove(s.element)
 	w.bytes -= s.size
-	w.markAside(s, false)
 	if s.next != nil {
-		w.markAside(s.next, false)
+		w.queued--
 		close(s.next.ready)
 	} else {
 		delete(w.last, s.object)

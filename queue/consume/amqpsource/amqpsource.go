@@ -11,8 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -23,12 +21,8 @@ import (
 // Driver returns the RabbitMQ driver.
 func Driver() consume.Driver { return consume.Driver{Check: check, Open: new(driver).open} }
 
-const (
-	// minPrefetch leaves room for enough failed messages to open the circuit breaker.
-	minPrefetch = 8
-	// pollEvery is the delay between requests for a message beyond the prefetch limit.
-	pollEvery = time.Second
-)
+// minPrefetch leaves room for enough failed messages to open the circuit breaker.
+const minPrefetch = 8
 
 type driver struct {
 	// suspect is the set of queues (*config.RabbitMQ) that may contain an unparsable
@@ -54,9 +48,6 @@ type source struct {
 	deliveries <-chan amqp.Delivery
 	owned      context.Context // canceled when the channel closes
 	received   int
-	unsettled  atomic.Int64 // messages that Receive has returned and that are not acknowledged
-	// polling is a second channel for messages beyond the prefetch limit. It is nil until needed.
-	polling *amqp.Channel
 
 	mu         sync.Mutex  // guards publishing
 	publishing *connection // nil before the first dead letter
@@ -156,15 +147,11 @@ func (s *source) Receive(ctx context.Context, _ int) ([]*consume.Message, error)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", consume.ErrSessionOver, s.explain(err))
 	}
-	if d == nil {
-		return nil, nil
-	}
 	s.received++
-	s.unsettled.Add(1)
 	return []*consume.Message{s.message(d)}, nil
 }
 
-// next waits for a delivery. It may return none.
+// next waits for a delivery.
 func (s *source) next(ctx context.Context) (*amqp.Delivery, error) {
 	if s.deliveries == nil {
 		if err := s.conn.bounded(ctx, s.subscribe); err != nil {
@@ -175,54 +162,14 @@ func (s *source) next(ctx context.Context) (*amqp.Delivery, error) {
 		s.driver.suspect.Delete(s.RabbitMQ)
 		return nil, errReadable
 	}
-	var again <-chan time.Time
-	if s.singly == 0 && s.unsettled.Load() >= int64(s.prefetch) {
-		select {
-		case d, ok := <-s.deliveries:
-			if ok {
-				return &d, nil
-			}
-		default:
-			if d := s.poll(ctx); d != nil {
-				return d, nil
-			}
-		}
-		again = time.After(pollEvery)
-	}
 	select {
 	case d, ok := <-s.deliveries:
 		if ok {
 			return &d, nil
 		}
-	case <-again:
-		return nil, nil
 	case <-s.owned.Done():
 	}
 	return nil, cmp.Or(context.Cause(s.owned), errUnsubscribed)
-}
-
-// poll asks for one message, and returns nil if there is none. The consumer needs it when failed
-// messages have used up the prefetch limit, which cannot be raised during a subscription.
-//
-// Some queues answer basic.get by closing the channel. poll has its own channel, so that this does
-// not requeue the prefetched messages, and it then stops asking.
-func (s *source) poll(ctx context.Context) (d *amqp.Delivery) {
-	if s.polling != nil && s.polling.IsClosed() {
-		return nil
-	}
-	s.report(s.conn.bounded(ctx, func() (err error) {
-		if s.polling == nil {
-			if s.polling, err = s.conn.Channel(); err != nil {
-				return err
-			}
-		}
-		got, ok, err := s.polling.Get(s.Queue, false)
-		if ok {
-			d = &got
-		}
-		return err
-	}))
-	return d
 }
 
 var (
@@ -238,10 +185,8 @@ func (s *source) Backlog(ctx context.Context) (consume.Backlog, error) {
 func (s *source) Close(ctx context.Context) (err error) {
 	defer context.AfterFunc(ctx, s.conn.hangUp)()
 	s.watching.Wait() // a channel does not support concurrent calls
-	for _, channel := range []*amqp.Channel{s.channel, s.polling} {
-		if channel != nil {
-			err = cmp.Or(err, unlessClosed(channel.Close())) // this also waits until the broker has received our acknowledgements
-		}
+	if s.channel != nil {
+		err = unlessClosed(s.channel.Close()) // this also waits until the broker has received our acknowledgements
 	}
 	err = cmp.Or(err, s.conn.end(ctx))
 	if s.publishing != nil {

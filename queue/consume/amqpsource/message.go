@@ -77,17 +77,13 @@ type receipt struct {
 	delivery *amqp.Delivery
 }
 
-func (r receipt) Ack() {
-	r.source.unsettled.Add(-1)
-	r.source.report(r.delivery.Ack(false))
-}
+func (r receipt) Ack() { r.source.report(r.delivery.Ack(false)) }
 
 var errUnroutable = errors.New("there is no such queue")
 
 func (r receipt) DeadLetter(ctx context.Context, reason string) error {
 	s := r.source
 	if s.Reject {
-		s.unsettled.Add(-1)
 		return r.delivery.Reject(false)
 	}
 	conn, err := s.publisher(ctx)

@@ -97,11 +97,11 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 	return s, nil
 }
 
-// Limits allows many unfinished records at once, so that those which wait for a retry do
-// not hold up the others. Reading ahead uses up no retries, because Kafka does not count
+// Limits allows many unfinished records at once, so that those which have given up their
+// place do not hold up the others. Reading ahead uses up no retries, because Kafka does not count
 // deliveries.
 func (s *source) Limits() consume.Limits {
-	return consume.Limits{Window: 256 + consume.Stages*s.concurrency, Batch: 64, Receivers: 1}
+	return consume.Limits{Window: 256 + s.concurrency, Batch: 64, Receivers: 1}
 }
 
 func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Message, err error) {

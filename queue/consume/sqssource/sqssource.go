@@ -132,14 +132,15 @@ func (s *source) fifo() bool { return strings.HasSuffix(s.SQS.URL, ".fifo") }
 
 // Limits sets the batch size to 1 for FIFO queues. SQS then withholds the rest of a message
 // group while one message runs. With larger batches, each failure would also raise the
-// receive count of the messages behind it.
+// receive count of the messages behind it. The window leaves room for messages that wait for
+// app_limit or for another replica.
 func (s *source) Limits() consume.Limits {
-	batch := maxBatch
+	batch := min(maxBatch, s.Concurrency)
 	if s.fifo() {
 		batch = 1
 	}
 	receivers := min(16, (s.Concurrency+batch-1)/batch)
-	return consume.Limits{Window: consume.Stages*s.Concurrency + receivers*batch, Batch: batch, SlowBatch: min(batch, s.Concurrency), Receivers: receivers}
+	return consume.Limits{Window: 3*s.Concurrency + receivers*batch, Batch: batch, Receivers: receivers}
 }
 
 func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Message, err error) {
