@@ -1,7 +1,6 @@
 package admin_test
 
 import (
-	"maps"
 	"testing"
 	"time"
 
@@ -34,9 +33,5 @@ func TestStatusFilterMatchesShownStatus(t *testing.T) {
 		if got := string(events[0].Status); got != status {
 			t.Errorf("status = %q, want %q", got, status)
 		}
-	}
-	want := map[admin.EventStatus]int{"pending": 1, "running": 1, "done": 1, "discarded": 1, "failed": 1, "unknown": 1, "held": 1, "dead": 1}
-	if stats, err := svc.Stats(t.Context(), 0); err != nil || !maps.Equal(stats.Events["stripe"], want) {
-		t.Errorf("Stats = %+v, %v; want events %v", stats, err, want)
 	}
 }

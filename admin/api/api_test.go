@@ -291,8 +291,8 @@ func TestClient(t *testing.T) {
 			t.Errorf("the forgotten event still contains %s: %s", gone, text)
 		}
 	}
-	if s, err := c.Stats(t.Context(), 0); err != nil || s.Events["stripe"]["forgotten"] != 1 {
-		t.Errorf("stats %+v, %v", s, err)
+	if page, err := c.Find(t.Context(), admin.Query{Status: "forgotten", Limit: 9}); err != nil || len(page.Events) != 1 {
+		t.Errorf("forgotten events = %+v, %v; want one", page.Events, err)
 	}
 }
 

@@ -83,7 +83,7 @@ func (s *Server) trafficEndpoints(in *input) []endpoint {
 		get("/v1/report", "Count the deliveries of all replicas by route.", func(ctx context.Context) (*admin.Report, error) {
 			return service.Report(ctx, cmp.Or(in.within, 24*time.Hour), in.bucket)
 		}, in.withinParameter("24h"), parameter{"bucket", &in.bucket, "Also split the counts into periods of this length, such as 1h or 1d."}),
-		get("/v1/stats", "Count deliveries and events. Unlike /v1/report, this reads the whole store.", func(ctx context.Context) (*admin.Stats, error) {
+		get("/v1/stats", "Count deliveries by route, and list the late duplicates.", func(ctx context.Context) (*admin.Stats, error) {
 			return service.Stats(ctx, in.within)
 		}, in.withinParameter("24h")),
 		get("/v1/rejections", "List rejected deliveries, including those that enforce mode would have rejected.", func(ctx context.Context) (r Rejections, _ error) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,7 +35,7 @@ func (p *program) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show whether each route is protected, and what needs attention",
 		Long: `Show whether each route, queue and job scope is protected, observing, off, not yet
-confirmed or failing, with the reason and the next step. Counts of deliveries and events
+confirmed or failing, with the reason and the next step. Counts of deliveries
 follow. A duplicate is "late" if it arrives more than five minutes after the first.
 Late duplicates that may come from the provider's Resend button are listed last, with the
 command that runs each event again.
@@ -108,7 +107,6 @@ func (p *program) status(ctx context.Context, flags *statusFlags) error {
 	case flags.notify:
 		s.Report, err = p.checkAndNotify(ctx, flags.adminFlags)
 	case flags.quiet:
-		// --quiet is meant for periodic checks, so skip the expensive count of all events.
 		s, err = p.readStatus(ctx, &flags.adminFlags, nil)
 	default:
 		s, err = p.readStatus(ctx, &flags.adminFlags, &period)
@@ -139,8 +137,8 @@ func (s *statusResult) storeFailed() bool {
 	return slices.ContainsFunc(s.Problems, func(p health.Problem) bool { return p.Kind == health.KindStore })
 }
 
-// readStatus returns the health report. Unless period is nil, it adds the counts of events and
-// of that period's deliveries. If counting fails, it returns the report along with the error.
+// readStatus returns the health report. Unless period is nil, it adds the counts of that
+// period's deliveries. If counting fails, it returns the report along with the error.
 func (p *program) readStatus(ctx context.Context, flags *adminFlags, period *time.Duration) (s statusResult, err error) {
 	flags.allowInvalid = true // the report lists the errors
 	err = p.withAdmin(ctx, flags, func(ctx context.Context, d adminAPI) (err error) {
@@ -185,10 +183,8 @@ func (p *program) printStatus(s *statusResult, flags *statusFlags) error {
 	if err := printDeliveryCounts(p.stdout, s); err != nil {
 		return err
 	}
-	fmt.Fprintln(p.stdout)
-	err := printEventCounts(p.stdout, s.Counts)
 	printLateDuplicates(p.stdout, s.Counts.LateDuplicates)
-	return err
+	return nil
 }
 
 func printLateDuplicates(w io.Writer, all []admin.LateDuplicate) {
@@ -213,33 +209,6 @@ func printDeliveryCounts(w io.Writer, s *statusResult) error {
 		row := []string{r.Route}
 		for _, n := range []int64{r.Deliveries, r.Finished, int64(s.UnfinishedOn(r.Route)), r.Rejected, r.Duplicates, r.Late} {
 			row = append(row, strconv.FormatInt(n, 10))
-		}
-		rows = append(rows, row)
-	}
-	return writeTable(w, rows)
-}
-
-// printEventCounts prints a table of event counts, with a row for each scope and a column
-// for each status. Less common statuses get a column only if some event has them.
-func printEventCounts(w io.Writer, s *admin.Stats) error {
-	statuses := []admin.EventStatus{admin.StatusDone, admin.StatusRunning, admin.StatusFailed, admin.StatusUnknown, admin.StatusHeld}
-	for _, name := range admin.Statuses() {
-		status := admin.EventStatus(name)
-		for _, counts := range s.Events {
-			if counts[status] > 0 && !slices.Contains(statuses, status) {
-				statuses = append(statuses, status)
-			}
-		}
-	}
-	header := []string{"SCOPE"}
-	for _, status := range statuses {
-		header = append(header, strings.ToUpper(string(status)))
-	}
-	rows := [][]string{header}
-	for _, scope := range slices.Sorted(maps.Keys(s.Events)) {
-		row := []string{scope}
-		for _, status := range statuses {
-			row = append(row, strconv.Itoa(s.Events[scope][status]))
 		}
 		rows = append(rows, row)
 	}

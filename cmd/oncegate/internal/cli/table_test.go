@@ -13,14 +13,7 @@ import (
 
 func TestTablesFit120Columns(t *testing.T) {
 	long := strings.Repeat("é", 200)
-	counts := map[admin.EventStatus]int{}
-	for _, status := range admin.Statuses() {
-		counts[admin.EventStatus(status)] = 1e8
-	}
-	stats := &admin.Stats{
-		Routes: []admin.RouteReport{{Route: long, Figures: admin.Figures{Deliveries: 1e9}}},
-		Events: map[string]map[admin.EventStatus]int{long: counts},
-	}
+	stats := &admin.Stats{Routes: []admin.RouteReport{{Route: long, Figures: admin.Figures{Deliveries: 1e9}}}}
 	for name, write := range map[string]func(*program) error{
 		"events": func(p *program) error {
 			return p.printEvents([]admin.Event{{Scope: long, Key: long, Status: admin.StatusDiscarded, Tags: []string{"order=" + long}}})
