@@ -121,6 +121,18 @@ func (svc *Service) scope(name string) Scope {
 	return Scope{Name: name, orphaned: true}
 }
 
+// scopeCache returns a function like [Service.scope] that looks each scope up only once. The function
+// is not safe for concurrent use.
+func (svc *Service) scopeCache() func(name string) *Scope {
+	scopes := map[string]*Scope{}
+	return func(name string) *Scope {
+		if scopes[name] == nil {
+			scopes[name] = new(svc.scope(name))
+		}
+		return scopes[name]
+	}
+}
+
 // read returns the store's records for keys that an operator supplied. It returns
 // ErrNotFound if a key's scope is not valid text or is reserved for oncegate's internal
 // records.

@@ -135,7 +135,7 @@ func (svc *Service) Recount(ctx context.Context) error {
 	}
 	saved.Value = nil
 	if sample.Large {
-		groups, err := svc.Groups(ctx, StatusFailed, StatusUnknown, StatusHeld, StatusDead)
+		groups, err := svc.countAll(ctx)
 		if err != nil {
 			return err
 		}
@@ -155,20 +155,44 @@ func (svc *Service) readFullCount(ctx context.Context) (*document.Document[*full
 	return saved, nil
 }
 
-func (svc *Service) sampleCensus(ctx context.Context) (census Census, _ error) {
-	s, err := svc.groupSelection(StatusFailed, StatusUnknown, StatusHeld, StatusDead)
-	if err != nil {
-		return Census{}, err
+// countedStates are the states of the failed, unknown, held and dead events.
+var countedStates = []lock.State{lock.StateReleased, lock.StateUnknown, lock.StateDead}
+
+// countAll reads every failed, unknown, held and dead event.
+func (svc *Service) countAll(ctx context.Context) ([]Group, error) {
+	var totals Totals
+	scope := svc.scopeCache()
+	for _, state := range countedStates {
+		for records, err := range lock.Pages(ctx, svc.Catalog, lock.Filter{Namespace: svc.Namespace, State: state}, lock.Cursor{}, listPage) {
+			if err != nil {
+				return nil, err
+			}
+			for i := range records {
+				totals.addIfCounted(&records[i], scope(records[i].Scope))
+			}
+		}
 	}
+	return totals.Groups, nil
+}
+
+// addIfCounted adds r if it is a failed, unknown, held or dead event.
+func (t *Totals) addIfCounted(r *lock.Record, s *Scope) {
+	counted := []EventStatus{StatusFailed, StatusUnknown, StatusHeld, StatusDead}
+	if slices.Contains(counted, s.status(r)) && !document.IsScope(r.Scope) {
+		t.add(r, s, time.Now())
+	}
+}
+
+func (svc *Service) sampleCensus(ctx context.Context) (census Census, _ error) {
+	var totals Totals
+	scope := svc.scopeCache()
 	census.Retries = map[string]Retries{}
 	visit := func(r *lock.Record) {
-		if s.selects(r) {
-			s.add(r)
-		}
-		census.addRetry(r, s.scope(r.Scope).status(r))
+		totals.addIfCounted(r, scope(r.Scope))
+		census.addRetry(r, scope(r.Scope).status(r))
 	}
-	for _, state := range []lock.State{lock.StateReleased, lock.StateUnknown, lock.StateDead, lock.StateRunning, lock.StateAccepted} {
-		grouped := slices.Contains(s.states, state)
+	for _, state := range slices.Concat(countedStates, []lock.State{lock.StateRunning, lock.StateAccepted}) {
+		grouped := slices.Contains(countedStates, state)
 		limit := underwaySample
 		if grouped {
 			limit = censusSample
@@ -186,7 +210,7 @@ func (svc *Service) sampleCensus(ctx context.Context) (census Census, _ error) {
 			census.Retries[scope] = retries
 		}
 	}
-	census.Groups = s.totals.Groups
+	census.Groups = totals.Groups
 	census.Large = len(census.Sampled) > 0
 	return census, nil
 }

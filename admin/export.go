@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"oncegate/lock"
 	"oncegate/telemetry/outcome"
 )
 
@@ -16,28 +17,30 @@ import (
 const exportPage = 1000
 
 // Export writes the scope, key and tags of every event that matches q as CSV (RFC 4180), with a
-// header and a column for each tag. It calls find for each page, and writes nothing if find fails
-// or q cannot be paged.
+// header and a column for each tag. It calls find for each page, and writes nothing if find fails.
 func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
 	type row struct {
 		scope, key string
 		tags       []string
 	}
 	var rows []row
+	seen := map[lock.Cursor]bool{} // a search of the delivery log can repeat events
 	tagNames := map[string]bool{}
 	q.Limit = exportPage
-	q.Sort = SortNone
+	q.Sorted = false
 	q.After = ""
 	for more := true; more; {
 		page, err := find(q)
 		if err != nil {
 			return err
 		}
-		if page.More && page.Next == "" {
-			return malformed("the export", "too many events match this search; filter by status or group instead")
-		}
 		for i := range page.Events {
 			e := &page.Events[i]
+			id := lock.Cursor{Scope: e.Scope, Digest: e.Digest}
+			if seen[id] {
+				continue
+			}
+			seen[id] = true
 			rows = append(rows, row{e.Scope, e.Key, e.Tags})
 			for _, tag := range e.Tags {
 				name, _, _ := strings.Cut(tag, "=")

@@ -35,7 +35,7 @@ type Inbox struct {
 	BreakerOpen []string    `json:"breaker_open,omitempty"` // the hosts whose circuit breaker is open
 }
 
-// longBacklog is the inbox size above which queries avoid reading every event.
+// longBacklog is the inbox size above which the events are not counted for each request.
 const longBacklog = 10_000
 
 // longBacklogs returns the cached inbox sizes if their sum exceeds longBacklog, or else nil.

@@ -40,17 +40,15 @@ func TestInboxEventsThatNeedAttention(t *testing.T) {
 	put("stripe", "dead", lock.StateDead, acknowledged)
 	put("stripe", "dead uncertain", lock.StateDead, uncertain, acknowledged)
 	store.Advance(100 * time.Hour) // the sender's retry window does not apply to the inbox
-	for _, q := range []admin.Query{{NeedsAttention: true, Limit: 9}, {Unfinished: true, Limit: 9}} {
-		page := find(t, d, q)
-		if got, want := keys(page), []string{"stripe:dead", "stripe:dead uncertain", "stripe:held"}; !slices.Equal(got, want) {
-			t.Errorf("%+v: found %q, want %q", q, got, want)
-		}
-		if got := len(page.Totals.Groups); got != 3 {
-			t.Errorf("number of groups = %v, want 3", got)
-		}
-		if page.Totals.GivenUp != 0 {
-			t.Errorf("GivenUp = %v, want 0", page.Totals.GivenUp)
-		}
+	page := find(t, d, admin.Query{NeedsAttention: true, Sorted: true, Limit: 9})
+	if got, want := keys(page), []string{"stripe:dead", "stripe:dead uncertain", "stripe:held"}; !slices.Equal(got, want) {
+		t.Errorf("found %q, want %q", got, want)
+	}
+	if got := len(page.Totals.Groups); got != 3 {
+		t.Errorf("number of groups = %v, want 3", got)
+	}
+	if page.Totals.GivenUp != 0 {
+		t.Errorf("GivenUp = %v, want 0", page.Totals.GivenUp)
 	}
 	if got := keys(find(t, d, admin.Query{Status: "dead", MayHaveEffect: "no", Limit: 9})); !slices.Equal(got, []string{"stripe:dead"}) {
 		t.Errorf("dead events without an effect = %q, want only stripe:dead", got)
@@ -165,8 +163,8 @@ func (endlessBacklog) List(_ context.Context, f lock.Filter, after lock.Cursor, 
 func TestLongBacklogIsNotRead(t *testing.T) {
 	d, _, _ := newService(t)
 	d.Catalog, d.CachedBacklogs = endlessBacklog{}, func() lock.Backlogs { return lock.Backlogs{"stripe": {Events: 1e6}} }
-	for _, q := range []admin.Query{{}, {NeedsAttention: true}, {Status: "pending", Sort: admin.SortOldest}, {Status: "dead,pending", Sort: admin.SortNewest}} {
-		q.Quick, q.Limit = true, 50
+	for _, q := range []admin.Query{{Recent: true}, {NeedsAttention: true}, {Status: "pending"}, {Status: "dead,pending"}} {
+		q.Sorted, q.Limit = true, 50
 		find(t, d, q)
 	}
 	if all, err := d.Inboxes(t.Context()); err != nil || all[0].Events != 1e6 {

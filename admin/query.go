@@ -7,24 +7,24 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/document"
 	"oncegate/telemetry/outcome"
 )
 
 // A Query selects events. A field with its zero value does not filter. Limit is required.
+// [Service.Find] describes how the fields decide the way of searching.
 type Query struct {
 	// Scope selects one scope. Route selects the scope of the named route.
 	Scope, Route string
 	// Status is a comma-separated list of values from Statuses.
 	Status string
-	// Key matches a whole event key, and KeyContains matches a substring.
-	Key, KeyContains string
+	// NeedsAttention selects held and dead events, which wait for an operator.
+	NeedsAttention bool
+	// Key matches a whole event key.
+	Key string
 	// Tag is name=value.
 	Tag string
 	// Text matches a substring of the key, a tag's whole value, or a tag as name=value.
 	Text string
-	// Result selects events that have a delivery with this result in the delivery log.
-	Result string
 	// Cause matches Event.Cause.
 	Cause lock.Cause
 	// Group matches Event.Group. It may be AnyGroup.
@@ -34,30 +34,22 @@ type Query struct {
 	// Any report from a job worker counts as a response, even that the job was killed.
 	// See also EffectTwice.
 	MayHaveEffect string
-	// Unfinished selects events that are not done and whose sender has stopped retrying.
-	Unfinished bool
-	// NeedsAttention selects held and dead events, which wait for an operator.
-	NeedsAttention bool
 	// SeenWithin and NotSeenFor limit the age of the last delivery that changed the claim.
-	// With Result, SeenWithin applies to the matching delivery instead. ChangedWithin limits
-	// the age of the last change of any kind.
-	SeenWithin, NotSeenFor, ChangedWithin time.Duration
+	// With Result, SeenWithin applies to the matching delivery instead.
+	SeenWithin, NotSeenFor time.Duration
 	// UnchangedFor is the minimum time since any change to the claim. It does not apply to pending
 	// and running events, which change by themselves.
 	UnchangedFor time.Duration
-	// Quick avoids scanning the whole store, and so may miss older events. It finds running,
-	// failed, unknown, held and dead events, events with recent deliveries, and events whose
-	// whole key or tag value equals Text. If the query selects only unfinished events, it misses
-	// none, but ignores Sort if there are too many; see Page.Unsorted.
-	Quick bool
-	// ByTime scans the delivery log backwards. Each page scans a limited number of entries,
-	// so an empty page may still have a next page.
-	ByTime bool
-	// Sort is one of Sorts. The default is by scope and digest, or SortDeadline with
-	// NeedsAttention.
-	Sort string
-	// Totals requests Page.Totals, even if that requires reading the whole store.
-	Totals bool
+	// Result selects events that have a delivery with this result in the delivery log.
+	Result string
+
+	// Recent searches the delivery log instead of the whole store. Each page covers a limited
+	// number of deliveries, so an empty page may still have a next page.
+	Recent bool
+	// Sorted makes a scan list the most recently changed events first or, with NeedsAttention,
+	// those whose sender stops retrying first. An event that changes between two pages may then be
+	// missed, so do not sort a list that must be complete.
+	Sorted bool
 	// Body allows Event.LastError to quote the error message from the body of the app's
 	// response, which may contain personal data. If Body is false, LastError uses the standard
 	// text of the HTTP status instead, such as "Internal Server Error".
@@ -94,25 +86,19 @@ func (q *Query) check() error {
 		return malformed("limit", "it must be between 1 and %d", MaxLimit)
 	case q.Tag != "" && !strings.Contains(q.Tag, "="):
 		return malformed("tag", "it must be name=value, as in order=4471")
-	case q.Key != "" && q.KeyContains != "":
-		return malformed("key_contains", "it cannot be combined with key")
 	case q.Route != "" && q.Scope != "":
 		return malformed("route", "it cannot be combined with scope")
+	case slices.ContainsFunc(q.statuses(), func(name string) bool { return !slices.Contains(Statuses(), name) }):
+		return malformed("status", "it must be one or several of %s", strings.Join(Statuses(), ", "))
 	case q.Result != "" && !slices.Contains(outcome.Results(), outcome.Result(q.Result)):
 		return malformed("result", "it must be an Oncegate-Result value, such as fresh")
 	case q.Cause != "" && !slices.Contains(lock.Causes(), q.Cause):
 		return malformed("cause", "it must be one of %s", strings.Join(Causes(), ", "))
-	case q.Sort != "" && !slices.Contains(Sorts(), q.Sort):
-		return malformed("sort", "it must be one of %s", strings.Join(Sorts(), ", "))
 	case q.MayHaveEffect != "" && !slices.Contains(EffectFilters(), q.MayHaveEffect):
 		return malformed("may_have_effect", "it must be one of %s", strings.Join(EffectFilters(), ", "))
-	case q.NeedsAttention && q.Unfinished:
-		return malformed("needs_attention", "it cannot be combined with unfinished, which it already includes")
-	case q.Unfinished && q.Status != "":
-		return malformed("status", "it cannot be combined with unfinished")
-	case q.SeenWithin < 0 || q.NotSeenFor < 0 || q.ChangedWithin < 0 || q.UnchangedFor < 0:
+	case q.SeenWithin < 0 || q.NotSeenFor < 0 || q.UnchangedFor < 0:
 		return malformed("an age", "it must not be negative")
-	case !plainText(strings.Join([]string{q.Scope, q.KeyContains, q.Tag, q.Text}, " ")):
+	case !plainText(strings.Join([]string{q.Scope, q.Tag, q.Text}, " ")):
 		return malformed("a filter", "it must be UTF-8 text without NUL bytes")
 	}
 	return nil
@@ -123,80 +109,42 @@ func plainText(s string) bool {
 	return !strings.ContainsAny(s, "\x00") && strings.ToValidUTF8(s, "") == s
 }
 
-// states returns the claim states that matching events can have, or nil for any state.
-func (q *Query) states() (states []lock.State, err error) {
+func (q *Query) statuses() []string {
 	if q.Status == "" {
-		switch {
-		case q.NeedsAttention:
-			return []lock.State{lock.StateUnknown, lock.StateReleased, lock.StateDead}, nil
-		case q.Unfinished, q.Group != "":
-			return openStates, nil
-		}
-		return nil, nil
+		return nil
 	}
-	for word := range strings.SplitSeq(q.Status, ",") {
-		i := slices.Index(Statuses(), word)
-		if i < 0 {
-			return nil, malformed("status", "it must be one or several of %s", strings.Join(Statuses(), ", "))
+	return strings.Split(q.Status, ",")
+}
+
+// states returns the claim states that matching events can have. As in a [lock.Filter], StateNone
+// stands for any state.
+func (q *Query) states() (states []lock.State) {
+	switch {
+	case q.NeedsAttention:
+		return countedStates
+	case q.Status == "" && q.Group != "":
+		return openStates
+	case q.Status == "":
+		return []lock.State{lock.StateNone}
+	}
+	for _, row := range statusStates {
+		if slices.Contains(q.statuses(), string(row.status)) {
+			states = append(states, row.states...)
 		}
-		states = append(states, statusStates[i].states...)
 	}
 	slices.Sort(states)
-	return slices.Compact(states), nil
+	return slices.Compact(states)
 }
 
-// matches reports whether the record r, from scope s, passes the query's filters. The caller
-// must apply the Text and Result filters separately.
-func (q *Query) matches(r *lock.Record, s *Scope) bool {
-	switch {
-	case document.IsScope(r.Scope),
-		q.Status != "" && !slices.Contains(strings.Split(q.Status, ","), string(s.status(r))),
-		q.Scope != "" && r.Scope != q.Scope,
-		q.Cause != "" && r.Cause != q.Cause,
-		q.Group != "" && !hasGroup(r, q.Group),
-		q.MayHaveEffect != "" && !matchesEffectFilter(r, q.MayHaveEffect),
-		q.Key != "" && !hasKey(r, q.Key),
-		!strings.Contains(r.Text, q.KeyContains),
-		q.Tag != "" && !slices.Contains(r.Tags, q.Tag),
-		q.SeenWithin > 0 && q.Result == "" && r.LastSeen > q.SeenWithin,
-		q.NotSeenFor > 0 && r.LastSeen < q.NotSeenFor,
-		r.Written < q.UnchangedFor && r.State != lock.StateAccepted && r.State != lock.StateRunning,
-		q.ChangedWithin > 0 && r.Written > q.ChangedWithin,
-		q.NeedsAttention && s.waitingFor(r) != WaitsForOperator,
-		q.Unfinished && !s.retriesEnded(r):
-		return false
-	}
-	return true
+// OnlyUnfinished reports whether q selects only unfinished events, which every store indexes.
+func (q *Query) OnlyUnfinished() bool {
+	return !slices.ContainsFunc(q.states(), func(state lock.State) bool {
+		return state != lock.StateAccepted && !slices.Contains(openStates, state)
+	})
 }
 
-// selectsWholeGroups reports whether q selects events that need attention, and filters them only
-// by the fields of a [Group].
-func (q *Query) selectsWholeGroups() bool {
-	byText := q.KeyContains != "" || q.Tag != "" || q.Text != ""
-	byAge := q.SeenWithin != 0 || q.NotSeenFor != 0 || q.ChangedWithin != 0 || q.UnchangedFor != 0
-	return q.NeedsAttention && !byText && !byAge
-}
-
-// matchesGroup reports whether a query that selects whole groups selects g.
-func (q *Query) matchesGroup(g *Group) bool {
-	switch {
-	case g.Status != StatusHeld && g.Status != StatusDead,
-		q.Status != "" && !slices.Contains(strings.Split(q.Status, ","), string(g.Status)),
-		q.Scope != "" && g.Scope != q.Scope,
-		q.Cause != "" && g.Cause != q.Cause,
-		q.Group != "" && g.ID != q.Group,
-		q.MayHaveEffect != "" && g.MayHaveEffect != q.MayHaveEffect:
-		return false
-	}
-	return true
-}
-
-// retriesEnded reports whether the inbox, or else the sender, has stopped retrying r.
-func (s *Scope) retriesEnded(r *lock.Record) bool {
-	if r.Acknowledged() {
-		return s.waitingFor(r) == WaitsForOperator
-	}
-	return s.RetryWindow != 0 && r.LastSeen >= s.RetryWindow
+func hasAnyTag(r *lock.Record, tags ...string) bool {
+	return slices.ContainsFunc(tags, func(tag string) bool { return slices.Contains(r.Tags, tag) })
 }
 
 func hasGroup(r *lock.Record, id string) bool {

@@ -2,9 +2,7 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"oncegate/lock"
@@ -16,7 +14,7 @@ import (
 type Totals struct {
 	Sum
 	Groups  []Group `json:"groups"`             // the same events grouped by scope, status, cause and ID
-	AtLeast bool    `json:"at_least,omitempty"` // a quick search stopped counting, so there are more events and may be more groups
+	AtLeast bool    `json:"at_least,omitempty"` // too many events match to count them all, so there may also be more groups
 }
 
 // A Group summarizes similar events, to which an operator is likely to apply the same
@@ -41,19 +39,6 @@ type Sum struct {
 	InInbox      int        `json:"in_inbox"`                // the number of events in the inbox, which have no deadline
 }
 
-// Groups counts the events that have one of the given statuses, grouped by scope, status and
-// cause. It returns an error if the store cannot be read.
-func (svc *Service) Groups(ctx context.Context, statuses ...EventStatus) ([]Group, error) {
-	s, err := svc.groupSelection(statuses...)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.byListing(ctx); err != nil {
-		return nil, err
-	}
-	return s.totals.Groups, nil
-}
-
 const (
 	// maxGroups is the number of groups from which a new ID no longer gets its own group. An app
 	// that calls a different host for each customer has that many IDs.
@@ -69,14 +54,6 @@ func compareGroups(a, b Group) int {
 		cmp.Compare(a.MayHaveEffect, b.MayHaveEffect),
 		cmp.Compare(a.ID, b.ID),
 	)
-}
-
-func (svc *Service) groupSelection(statuses ...EventStatus) (*selection, error) {
-	names := make([]string, len(statuses))
-	for i, status := range statuses {
-		names[i] = string(status)
-	}
-	return svc.newSelection(Query{Status: strings.Join(names, ","), Totals: true, Limit: 1})
 }
 
 func (t *Totals) add(r *lock.Record, s *Scope, now time.Time) {

@@ -77,22 +77,19 @@ func TestSortAndFilter(t *testing.T) {
 }
 
 func testNewestFirst(t *testing.T, find func(q admin.Query) admin.Page) {
-	page := find(admin.Query{Sort: admin.SortNewest, Limit: 2})
+	page := find(admin.Query{Sorted: true, Limit: 2})
 	if got := inOrder(page); !slices.Equal(got, []string{"evt_9", "#77"}) && !slices.Equal(got, []string{"evt_9", "evt_7"}) || !page.More {
 		t.Errorf("got %v, more: %v", got, page.More)
 	}
-	if page := find(admin.Query{Sort: admin.SortNewest}); page.More || len(page.Events) != 9 {
+	if page := find(admin.Query{Sorted: true}); page.More || len(page.Events) != 9 {
 		t.Errorf("got %v, more: %v", inOrder(page), page.More)
 	}
 }
 
 func testSortByDeadline(t *testing.T, find func(q admin.Query) admin.Page) {
-	page := find(admin.Query{Sort: admin.SortDeadline, Status: "unknown,held"})
-	if got := inOrder(page); len(got) != 6 || got[5] != "evt_1" {
-		t.Errorf("got %v, want evt_1 last because it has the longest retry window", got)
-	}
-	if page := find(admin.Query{Sort: admin.SortDeadline, Status: "unknown,held", Limit: 4}); !page.More || slices.Contains(inOrder(page), "evt_1") {
-		t.Errorf("got %v, more: %v", inOrder(page), page.More)
+	want := []string{"evt_6", "evt_4", "evt_1"} // by the length of the retry window
+	if got := inOrder(find(admin.Query{NeedsAttention: true, Sorted: true})); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
@@ -141,7 +138,7 @@ func testUnknownTagOrScope(t *testing.T, d *admin.Service, find func(q admin.Que
 		{admin.Query{Tag: "order=1", Scope: "github"}, "known tags: repo"},
 		{admin.Query{Scope: "strip"}, "github, stripe, paddle, asked"},
 		{admin.Query{Scope: "strip", NeedsAttention: true}, "github, stripe, paddle, asked"},
-		{admin.Query{Tag: "ordre=1", Sort: admin.SortNewest}, "customer, order, repo"},
+		{admin.Query{Tag: "ordre=1", Sorted: true}, "customer, order, repo"},
 	} {
 		c.q.Limit = 10
 		if _, err := d.Find(t.Context(), c.q); !errors.Is(err, admin.ErrQuery) || !strings.Contains(err.Error(), c.want) {

@@ -355,7 +355,7 @@ func TestErrorMessages(t *testing.T) {
 	r := newFixture(t)
 	for path, want := range map[string]string{
 		"/v1/events?limit=CANARY7":         "limit is invalid: it must be a whole number",
-		"/v1/events?unfinished=CANARY7":    "unfinished is invalid: it must be true or false",
+		"/v1/events?recent=CANARY7":        "recent is invalid: it must be true or false",
 		"/v1/events?scope=a&scope=CANARY7": "scope is invalid: it must be given once",
 		"/v1/events?CANARY7=1":             "contains an unknown parameter",
 		"/v1/events?a=%zz":                 "the query is invalid: it must be percent-encoded",

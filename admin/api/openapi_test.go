@@ -66,8 +66,8 @@ func TestOpenAPI(t *testing.T) {
 	decision := `{"action":"mark-done","reason":"seen in the books","events":[` + ref("evt_released") + `]}`
 	inputs := map[string][]string{ // queries, or bodies
 		"GET /v1/events": {
-			"", "?limit=1&sort=newest&totals=true", "?status=unknown,failed&route=stripe&body=true", "?result=observed", "?needs_attention=true",
-			"?text=evt&quick=true", "?from=2020-01-01T00:00:00Z&to=2200-01-01T00:00:00Z&changed_since=2020-01-01T00:00:00Z",
+			"", "?limit=1&sorted=true", "?status=unknown,failed&route=stripe&body=true", "?result=observed", "?needs_attention=true&sorted=true",
+			"?text=evt&recent=true", "?from=2020-01-01T00:00:00Z&to=2200-01-01T00:00:00Z",
 		},
 		"GET /v1/history": {"?key=stripe:evt_unknown", "?key=evt_done&body=true", "?key=seen", "?key=evt_released"},
 		"GET /v1/report":  {"", "?within=7d&bucket=1d"}, "POST /v1/decisions": {decision, decision},

@@ -58,30 +58,23 @@ func (in *input) listParameters() []parameter {
 		{"status", &in.Status, "Only these statuses, separated by commas: pending, running, done, failed, " +
 			"unknown, held, dead, discarded, forgotten or newer."},
 		{"needs_attention", &in.NeedsAttention, "Only held and dead events, which wait for an operator."},
-		{"unfinished", &in.Unfinished, "Only events that are not done and whose sender has stopped retrying."},
 		{"cause", (*string)(&in.Cause), "Only events with this cause. See Event.cause."},
 		{"group", &in.Group, "Only events with this Event.group. Use 'any' for all events that have one."},
 		{"may_have_effect", &in.MayHaveEffect, "Use 'yes' or 'no' to filter by whether an attempt may have taken effect. Use responded for unknown " +
 			"outcomes where the app responded to every attempt, and twice for events with an unknown outcome and another attempt."},
 		{"key", &in.Key, "Only this event key."},
-		{"key_contains", &in.KeyContains, "Only keys that contain this text."},
 		{"tag", &in.Tag, "Only events with this tag, given as name=value."},
 		{"text", &in.Text, "Only events whose key contains this text or that have a tag with this value."},
 		{"result", &in.Result, "Only events that have a delivery with this result in the delivery log."},
 		{"seen_within", &in.SeenWithin, "Only events that were modified by a delivery within this period, such as 2h."},
 		{"unchanged_for", &in.UnchangedFor, "Only events that nothing has changed within this period, or that are pending or running."},
 		{"not_seen_for", &in.NotSeenFor, "Only events that no delivery has changed within this period."},
-		{"changed_within", &in.ChangedWithin, "Only events that changed for any reason within this period."},
 		{"from", timestamp{&in.SeenWithin}, "Like seen_within, but as a timestamp."},
 		{"to", timestamp{&in.NotSeenFor}, "Like not_seen_for, but as a timestamp."},
-		{"changed_since", timestamp{&in.ChangedWithin}, "Like changed_within, but as a timestamp. When polling, overlap the periods by the " +
-			"duration of a request and remove duplicates by version."},
-		{"quick", &in.Quick, "Search faster by reading only indexed data. This covers running, failed, unknown, held and dead events, the " +
-			"last 300 log entries, and events whose key or tag equals text. More than 2,000 unfinished events are not sorted."},
-		{"by_time", &in.ByTime, "Scan the delivery log backwards, up to 20,000 entries per page. An empty page may still have a next page."},
-		{"sort", &in.Sort, "One of deadline (when the sender stops retrying), newest, oldest or none. " +
-			"If needs_attention is set, the default is deadline. Otherwise events are sorted by scope and key hash."},
-		{"totals", &in.Totals, "Include totals, even if that requires reading the whole store."},
+		{"recent", &in.Recent, "Search the delivery log, newest first, instead of the whole store. This is fast, but misses events that " +
+			"the log no longer contains. An empty page may still have a next page."},
+		{"sorted", &in.Sorted, "List the most recently changed events first or, with needs_attention, those whose sender stops retrying " +
+			"first. An event that changes between two pages may then be missed. The default order is by scope and key hash."},
 		{"after", &in.After, "The cursor that the previous page returned in its 'next' field."},
 		in.limitParameter(), in.bodyParameter(),
 	}

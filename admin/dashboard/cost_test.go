@@ -29,24 +29,19 @@ func (c *countingCatalog) List(ctx context.Context, f lock.Filter, after lock.Cu
 	return found, err
 }
 
-func TestRecentEventsDoNotFetchEveryHeldEvent(t *testing.T) {
+func TestEventsScreenWorksWithoutDeliveryLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const held = 1000
 		r := newFixture(t)
-		for i := range held {
+		r.put("evt_done", lock.Record{State: lock.StateDone, Retain: time.Hour})
+		for i := range 1000 {
 			r.put(fmt.Sprint("evt_", i), lock.Record{State: lock.StateUnknown})
 			time.Sleep(time.Millisecond)
 		}
-		catalog := &countingCatalog{Catalog: r.service.Catalog}
-		r.service.Catalog = catalog
-		// The overview needs one scan for its totals.
-		for path, scans := range map[string]int{"/": 1, "/events": 0} {
-			catalog.records = 0
-			r.shows(path, "evt_999")
-			if catalog.records/held != scans {
-				t.Errorf("%s fetched %d records, want %d full scans of %d", path, catalog.records, scans, held)
-			}
-		}
+		r.shows("/events", "evt_999", "More events match", "Search all stored events")
+		r.shows("/events?q=evt_done", `class="key">evt_done`)
+		r.shows("/events?q=t_don", "Nothing was found so far", "/events?q=t_don&amp;stored=1")
+		r.shows("/events?q=t_don&stored=1", `class="key">evt_done`)
+		r.shows("/events?stored=1", "evt_999", "Next page")
 	})
 }
 

@@ -224,7 +224,7 @@ func TestNoScreenReadsTheWholeStore(t *testing.T) {
 	r := newFixture(t)
 	r.put("evt_1", lock.Record{State: lock.StateUnknown})
 	r.service.Catalog = indexesOnly{r.service.Catalog, t}
-	for _, query := range []string{"all=1", "by_time=1", "status=done", "status=newer&sort=oldest", "result=fresh", "from=9d&cause=responded"} {
+	for _, query := range []string{"q=4471", "status=done", "status=newer", "result=fresh", "from=9d&cause=responded"} {
 		r.send(admin.NewSession(operator, "", time.Hour).Cookie(), "/events?"+query, nil)
 		r.send(admin.NewSession(operator, "", time.Hour).Cookie(), "/waiting?"+query, nil)
 	}

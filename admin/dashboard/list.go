@@ -21,10 +21,10 @@ const pageSize = 50
 // A list is a page of events with the filter form that selected them.
 type list struct {
 	admin.Page
-	Path                string
-	Form                url.Values
-	Menus               []menu
-	Held, Narrow, Quick bool
+	Path                 string
+	Form                 url.Values
+	Menus                []menu
+	Held, Narrow, Recent bool
 }
 
 // An eventTable is the template data for a table of events.
@@ -49,19 +49,18 @@ type menu struct {
 func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	q = admin.Query{
 		Text: strings.TrimSpace(form.Get("q")), Scope: form.Get("scope"), Route: form.Get("route"), Status: form.Get("status"),
-		Group: form.Get("group"),
-		Cause: lock.Cause(form.Get("cause")), MayHaveEffect: form.Get("may_have_effect"), Result: form.Get("result"), Sort: form.Get("sort"), After: form.Get("after"),
-		NeedsAttention: path == "/waiting", Quick: true, ByTime: form.Has("by_time") || form.Get("result") != "", Body: true, Limit: pageSize,
-	}
-	if q.MayHaveEffect == admin.EffectTwice {
-		q.Quick = false // most of these events are done, and none may be missed
-	}
-	q.Totals = q.NeedsAttention && q.Sort != "" // honor a chosen order, however long the list is
-	if q.Scope == "_OTHER" {                    // alerts use this label for all scopes that are not configured
-		q.Scope = ""
+		Group: form.Get("group"), Cause: lock.Cause(form.Get("cause")), MayHaveEffect: form.Get("may_have_effect"),
+		After: form.Get("after"), NeedsAttention: path == "/waiting", Sorted: true, Body: true, Limit: pageSize,
 	}
 	if !q.NeedsAttention {
-		q.Sort = cmp.Or(q.Sort, admin.SortNewest)
+		q.Result = form.Get("result")
+	}
+	// Scanning finished events is slow in a large store, so it happens only on request, or to find
+	// the events that may have run twice, of which none may be missed.
+	scan := q.OnlyUnfinished() || form.Has("stored") || q.MayHaveEffect == admin.EffectTwice
+	q.Recent = !scan
+	if q.Scope == "_OTHER" { // alerts use this label for all scopes that are not configured
+		q.Scope = ""
 	}
 	if q.SeenWithin, err = ageOf(form.Get("from")); err == nil {
 		q.NotSeenFor, err = ageOf(form.Get("to"))
@@ -93,9 +92,9 @@ func (h *handler) list(ctx context.Context, v *visit) (*list, error) {
 		scopes.Options = append(scopes.Options, s.Name)
 	}
 	l := &list{
-		Page: page, Path: v.URL.Path, Form: v.Form, Held: q.NeedsAttention, Quick: !q.ByTime && page.Totals == nil && page.Next == "",
-		Narrow: relink("", v.Form, "after", "", "sort", "", "by_time", "") != "",
-		Menus:  []menu{scopes, {"cause", "Cause", admin.Causes()}, {"may_have_effect", "May have taken effect", admin.EffectFilters()}, {"sort", "Sort by", admin.Sorts()}},
+		Page: page, Path: v.URL.Path, Form: v.Form, Held: q.NeedsAttention, Recent: q.Recent,
+		Narrow: relink("", v.Form, "after", "", "stored", "") != "",
+		Menus:  []menu{scopes, {"cause", "Cause", admin.Causes()}, {"may_have_effect", "May have taken effect", admin.EffectFilters()}},
 	}
 	if !q.NeedsAttention {
 		l.Menus = append(l.Menus, menu{"status", "Status", admin.Statuses()})
@@ -108,9 +107,6 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.Totals == nil {
-		return nil, fmt.Errorf("the filter is %w: this screen lists only events that need attention; use the All events tab to find finished events or to filter by result", admin.ErrQuery)
-	}
 	title := display.ListHeadline(l.Totals)
 	if l.Narrow && l.Totals.Count == 0 {
 		title = "No matching events need attention"
@@ -120,7 +116,6 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 
 // export downloads the keys and tags of the events that /waiting lists for the same filter.
 func (h *handler) export(ctx context.Context, v *visit) (*view, error) {
-	v.Form.Del("sort")
 	q, err := queryOf("/waiting", v.Form)
 	if err != nil {
 		return nil, err

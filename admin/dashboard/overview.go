@@ -21,7 +21,7 @@ type overview struct {
 	Health  healthTable
 	Tone    string // the headline's CSS class: good, bad or info
 	Traffic *traffic
-	Recent  eventTable
+	Recent  *eventTable
 	Late    []admin.LateDuplicate
 }
 
@@ -30,29 +30,28 @@ func (h *handler) overview(ctx context.Context, _ *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	facts := health.Gather(ctx, h.Service)
-	recent, err := h.recent(ctx, facts.Events.Large)
+	recent, err := h.recent(ctx)
 	if err != nil {
 		return nil, err
 	}
 	late, _ := h.Service.LateDuplicates(ctx, report.From) // the overview works without the delivery log
-	state := health.Evaluate(facts)
+	state := health.Evaluate(health.Gather(ctx, h.Service))
 	return &view{Template: "overview", Title: state.Headline, Live: true, Data: &overview{
 		Health:  healthTable{state, trafficByName(report, state)},
 		Tone:    toneOf(state),
 		Traffic: &traffic{&report.Total, newChart(report.Routes...), needsPerson(state, ""), state.Unfinished},
-		Recent:  eventTable{Events: recent.Events},
+		Recent:  recent,
 		Late:    late,
 	}}, nil
 }
 
-// recent returns the newest events. If many events are unfinished, it uses only the delivery log,
-// because the store would have to sort them all.
-func (h *handler) recent(ctx context.Context, manyUnfinished bool) (admin.Page, error) {
-	if manyUnfinished && h.Service.DeliveryLog == nil {
-		return admin.Page{}, nil
+// recent returns the latest events of the delivery log, or nil if the log is disabled.
+func (h *handler) recent(ctx context.Context) (*eventTable, error) {
+	if h.Service.DeliveryLog == nil {
+		return nil, nil
 	}
-	return h.Service.Find(ctx, admin.Query{Quick: true, ByTime: manyUnfinished, Sort: admin.SortNewest, Body: true, Limit: recentEvents})
+	page, err := h.Service.Find(ctx, admin.Query{Recent: true, Body: true, Limit: recentEvents})
+	return &eventTable{Events: page.Events}, err
 }
 
 func (h *handler) status(ctx context.Context, _ *visit) (*view, error) {

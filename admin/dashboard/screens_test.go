@@ -65,7 +65,7 @@ func TestListsShowEventTypes(t *testing.T) {
 	for _, tag := range []string{"type=invoice.paid", "event=pull_request", "topic=orders/create", `job=App\Enrol`} {
 		name, eventType, _ := strings.Cut(tag, "=")
 		r.put("evt_"+name, lock.Record{State: lock.StateUnknown, Tags: []string{"action=other", tag}})
-		for _, path := range []string{"/", "/events", "/waiting"} {
+		for _, path := range []string{"/events", "/waiting"} {
 			r.shows(path, "<bdi>"+eventType+"</bdi>")
 		}
 	}

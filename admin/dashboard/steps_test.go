@@ -103,19 +103,21 @@ func testLongList(t *testing.T) {
 	for i := range held {
 		r.put(fmt.Sprint("evt_", i), lock.Record{State: lock.StateUnknown})
 	}
-	r.shows("/waiting", "At least ")
-	if err := r.service.Recount(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	catalog := &countingCatalog{Catalog: r.service.Catalog}
 	r.service.Catalog = catalog
-	r.shows("/waiting", "<h1>9,000 events need attention", "too long to sort")
+	r.shows("/waiting", "<h1>At least 2,000 events need attention", "too long to sort")
 	if catalog.records >= held {
 		t.Errorf("the page read %d records, want fewer than %d", catalog.records, held)
 	}
 
+	s := admin.NewSession(operator, "", time.Hour)
+	preview := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "matching": {"/waiting"}}).Body.String()
+	if !strings.Contains(preview, "Resolve 1,000 events") || !strings.Contains(preview, "More events match") {
+		t.Errorf("the preview does not say that it has only the first 1,000 events:\n%.2000s", preview)
+	}
+
 	seen := map[string]bool{}
-	q := admin.Query{NeedsAttention: true, Quick: true, Limit: held / 3}
+	q := admin.Query{NeedsAttention: true, Sorted: true, Limit: held / 3}
 	for range 3 {
 		page, err := r.service.Find(t.Context(), q)
 		if err != nil {

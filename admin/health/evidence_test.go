@@ -112,6 +112,27 @@ func TestCostDoesNotDependOnNumberOfHeldEvents(t *testing.T) {
 	})
 }
 
+func TestHeldEventIsFoundAmongManyThatAreRetried(t *testing.T) {
+	withSite(t, func(s *site) {
+		// The store lists this event last. Its sender has stopped retrying, so it is held.
+		last := lock.Key{Namespace: "shop", Scope: "stripe", Digest: lock.Digest{0xff, 0xff, 0xff, 0xff}}
+		held := lock.Record{Key: last, State: lock.StateReleased, Attempt: 1, Version: lock.NewVersion(), Retain: retryWindow}
+		held.FirstSeen = 2 * retryWindow
+		if _, err := s.Apply(s.t.Context(), []lock.Change{{Next: held, KeepAges: true}}); err != nil {
+			s.t.Fatal(err)
+		}
+		s.putClaims("stripe", lock.StateReleased, 3000)
+		problems := health.Check(s.t.Context(), s.service).AllProblems()
+		if len(problems) != 1 || !strings.HasPrefix(problems[0].Reason, "At least 2,000 events are waiting") {
+			s.t.Errorf("before a full count, the problems are %+v, want one that says \"at least\"", problems)
+		}
+		if err := s.service.Recount(s.t.Context()); err != nil {
+			s.t.Fatal(err)
+		}
+		s.want(health.Failing, health.KindHeld)
+	})
+}
+
 func TestEventThatFailedWithoutClaimIsListedUntilResent(t *testing.T) {
 	for _, result := range []outcome.Result{outcome.Unclaimed, outcome.Unreached, outcome.Unknown} {
 		withSite(t, func(s *site) {

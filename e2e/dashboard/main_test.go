@@ -110,7 +110,7 @@ func (g *gate) waitForLog(want int) {
 	g.t.Helper()
 	eventually(g.t, "the delivery log", func() bool {
 		var page struct{ Events []struct{ Deliveries int } }
-		err, sum := json.Unmarshal(g.AdminGet(g.t, token, "/v1/events?by_time=true&limit=1000"), &page), 0
+		err, sum := json.Unmarshal(g.AdminGet(g.t, token, "/v1/events?recent=true&limit=1000"), &page), 0
 		for _, r := range page.Events {
 			sum += r.Deliveries
 		}

@@ -45,7 +45,7 @@ func TestEachScreenAtEachSize(t *testing.T) {
 		{0, "No events need attention", "No such event"},
 		{1, "1 event needs attention", "may have taken effect"},
 		{50, "50 events need attention", "may have taken effect"},
-		{*thousands * 1000, ",000 events need attention", "may have taken effect"},
+		{*thousands * 1000, "At least 2,000 events need attention", "may have taken effect"},
 	} {
 		g.hold(before, size.claims)
 		before = size.claims
@@ -57,7 +57,7 @@ func TestEachScreenAtEachSize(t *testing.T) {
 			overview = "events need attention" // the exact number is counted in the background
 		}
 		for _, screen := range [][2]string{
-			{"/", overview}, {"/waiting", size.headline}, {"/events", "Search back in time"},
+			{"/", overview}, {"/waiting", size.headline}, {"/events", "Search all stored events"}, {"/events?stored=1", "Filter"},
 			{"/event?scope=stripe&digest=" + lock.KeyOf("", "", "evt_0").Digest.String(), size.event},
 			{"/routes", "on_unknown: hold"}, {"/rejected", "No deliveries were rejected"}, {"/audit", "No decisions have been made"},
 			{"/status", "The store is healthy"},
@@ -69,7 +69,7 @@ func TestEachScreenAtEachSize(t *testing.T) {
 			}
 			b.shows(screen[1])
 			b.checkLayout()
-			if rows := b.count("[type=checkbox][name=event]"); (screen[0] == "/waiting" || screen[0] == "/events") && rows != min(size.claims, 50) {
+			if rows := b.count("[type=checkbox][name=event]"); (screen[0] == "/waiting" || screen[0] == "/events?stored=1") && rows != min(size.claims, 50) {
 				t.Errorf("%s has %d rows of %d claims", screen[0], rows, size.claims)
 			}
 		}

@@ -191,9 +191,9 @@ type Query struct {
 	// Digests selects the entries of several events, by the hashes of their keys. Only a
 	// prefix of each hash is compared, so the result may include entries of other events.
 	Digests []lock.Digest
-	// TagValue selects events that have a tag with this value, ignoring a leading "#". Hash
-	// collisions can cause false matches. If more than Limit events match, recent days are
-	// preferred. Type, amount and currency tags are not searchable.
+	// TagValue selects events that have a tag with this value, ignoring a leading "#". The
+	// result may include other events, because only hashes are compared, and because a very
+	// common value is ignored. Type, amount and currency tags are not searchable.
 	TagValue     string
 	Decisions    bool      // select only KindDecision
 	LateReplays  bool      // select only the late duplicates that got the stored response

@@ -2,6 +2,7 @@ package sqllog_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -92,6 +93,34 @@ func TestUntilQueryReadsFewRows(t *testing.T) {
 		}
 		if found[9].ID != entries[300].ID {
 			t.Errorf("the last entry's ID = %v, want %v", found[9].ID, entries[300].ID)
+		}
+	})
+}
+
+func TestCommonTagFindsTheNewestEntries(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		// The first size exceeds the query's limit, and the second what the tag table is used for.
+		s, now, written := open(sqllog.Options{}), time.Now().Truncate(time.Second), 0
+		for _, size := range []int{100, 12_000} {
+			var entries []deliverylog.Entry
+			for ; written < size; written++ {
+				e := entry(1, fmt.Sprint("evt_", written), now.Add(time.Duration(written)*time.Millisecond))
+				e.ID = deliverylog.ID{byte(written >> 8), byte(written)}
+				e.Tags = []string{"shop=main"}
+				entries = append(entries, e)
+			}
+			for batch := range slices.Chunk(entries, 500) {
+				if err := s.Write(t.Context(), batch); err != nil {
+					t.Fatal(err)
+				}
+			}
+			found, err := s.Find(t.Context(), deliverylog.Query{Namespace: "shop", TagValue: "main", Limit: 50})
+			if err != nil || len(found) != 50 {
+				t.Fatalf("Find returned %d entries, %v; want 50", len(found), err)
+			}
+			if got, want := found[0].Key, entries[len(entries)-50].Key; got != want {
+				t.Errorf("of %d events, the results start at %s, want the newest 50", size, found[0].Text)
+			}
 		}
 	})
 }

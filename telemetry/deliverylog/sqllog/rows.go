@@ -44,6 +44,10 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 		if len(prefixes) == 0 {
 			return nil, nil
 		}
+		if len(prefixes) == maxTagged { // the list may be incomplete
+			q.TagValue = ""
+			break
+		}
 		where[0] = ofNamespace + " AND digest_prefix IN " + list(prefixes)
 	}
 	also := func(condition string, arg any) { where, args = append(where, condition), append(args, arg) }

@@ -26,6 +26,8 @@ type tagRow struct {
 const (
 	// Limits for one statement.
 	hoursPerQuery, tagRowsPerQuery = 48, 2048
+	// maxTagged is the number of events from which a tag is too common to look up.
+	maxTagged = 10_000
 )
 
 func hourOf(t time.Time) int64 { return t.Unix() / 3600 }
@@ -52,14 +54,13 @@ func tagRowsOf(rows []row) []tagRow {
 	return all
 }
 
-// tagged returns the digest prefixes of events that match q.TagValue, searching recent hours
-// first.
+// tagged returns the digest prefixes of up to maxTagged events that match q.TagValue.
 func (s *Store) tagged(ctx context.Context, q *deliverylog.Query) (prefixes []int64, err error) {
 	until := int64(math.MaxInt32)
 	if !q.Until.IsZero() {
 		until = hourOf(q.Until)
 	}
-	for len(prefixes) < q.Limit {
+	for len(prefixes) < maxTagged {
 		hours, err := s.integers(ctx, "SELECT max(hour) FROM # WHERE namespace = ? AND hour <= ?", q.Namespace, until)
 		if err != nil || len(hours) == 0 {
 			return prefixes, err
@@ -68,7 +69,7 @@ func (s *Store) tagged(ctx context.Context, q *deliverylog.Query) (prefixes []in
 			hours = append(hours, until)
 		}
 		found, err := s.integers(ctx, "SELECT digest_prefix FROM # WHERE namespace = ? AND hour IN "+list(hours)+" AND hash = ? LIMIT ?",
-			q.Namespace, hashOf(q.TagValue), q.Limit-len(prefixes))
+			q.Namespace, hashOf(q.TagValue), maxTagged-len(prefixes))
 		if err != nil {
 			return nil, err
 		}

@@ -77,7 +77,7 @@ func (p *program) decide(ctx context.Context, action admin.Action, flags *decide
 	if flags.yes {
 		// Page by scope and key hash, the default order. Sorting by time could skip or
 		// repeat events, because applying the action changes their position.
-		q.Sort = ""
+		q.Sorted = false
 	}
 	run := &decisionRun{
 		program: p, flags: flags, request: request, query: q,

@@ -350,6 +350,37 @@ func TestBulkActionPagination(t *testing.T) {
 	}
 }
 
+func TestLongSelectionIsNeverSilentlyShortened(t *testing.T) {
+	const events = 2200 // more than a search fetches or sorts at a time
+	store := memlock.New()
+	var batch []lock.Change
+	for i := range events {
+		text := fmt.Sprint("evt_", i)
+		r := lock.Record{Key: lock.KeyOf("shop", "stripe", text), Text: text, Version: lock.NewVersion(), State: lock.StateUnknown}
+		batch = append(batch, lock.Change{Next: r, Seen: true})
+	}
+	if _, err := store.Apply(t.Context(), batch); err != nil {
+		t.Fatal(err)
+	}
+	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
+	d := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+	for _, step := range []struct {
+		command, want string
+		times         int
+	}{
+		{"list --status=unknown,held", "more events match", 1},
+		{"list --status=unknown,held --limit=10000", "evt_", events},
+		{"list --status=unknown,held --csv", "evt_", events},
+		{"mark-done --status=unknown,held --reason=checked", "of which only the first", 1},
+		{"mark-done --status=unknown,held --reason=checked --until=1ms --yes", "now done", events},
+	} {
+		_, out := runWithAPI(t.Context(), d, strings.Fields("events "+step.command)...)
+		if got := strings.Count(out, step.want); got != step.times {
+			t.Errorf("%s printed %q %d times, want %d:\n%.500s", step.command, step.want, got, step.times, out)
+		}
+	}
+}
+
 func TestMixedSelectionChangesNothingOnAnyPage(t *testing.T) {
 	store := memlock.New()
 	var batch []lock.Change

@@ -26,9 +26,8 @@ func (p *program) eventsListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List and search events",
-		Long: `List events, most recently changed first. Events that you select with
---needs-attention, --unfinished, --cause, or the status held or unknown are instead
-sorted by when their provider stops retrying. More than 2,000 held events are not sorted.
+		Long: `List events, most recently changed first. With --needs-attention, they are sorted by
+when their provider stops retrying. 2,000 or more unfinished events are not sorted.
 
 CAUSE is the reason for the event's status. EFFECT is "possible" if an unfinished
 event may already have taken effect, and "earlier" if an attempt before the last one
@@ -65,8 +64,6 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 	if flags.csv {
 		return admin.Export(p.stdout, q, find)
 	}
-	// For these queries, a quick search misses nothing.
-	q.Quick = q.NeedsAttention || q.Group != "" || admin.EventStatus(q.Status) == admin.StatusHeld
 	page, err := find(q)
 	if err != nil {
 		return err
@@ -86,10 +83,10 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 		p.printGroups(page.Totals.Groups)
 	}
 	if page.Unsorted {
-		fmt.Fprintln(p.stderr, "the list is too long to sort, and its counts are approximate")
+		fmt.Fprintln(p.stderr, "the list is too long to sort, and its counts may be too low")
 	}
 	if page.More {
-		fmt.Fprintln(p.stderr, "more events match; you can raise --limit to", admin.MaxLimit)
+		fmt.Fprintln(p.stderr, "more events match; you can raise --limit to", admin.MaxLimit, "or export all with --csv")
 	}
 	return nil
 }

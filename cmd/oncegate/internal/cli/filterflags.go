@@ -44,7 +44,6 @@ func (f *filterFlags) addSearches(cmd *cobra.Command) {
 	flags.Var((*filterText)(&f.query.Text), "search", "match events whose key contains `text`, or that have a tag with that value")
 	flags.Var((*filterText)(&f.query.Result), "result", "match events that have a logged delivery with this `result`, such as mismatch")
 	flags.BoolVar(&f.query.NeedsAttention, "needs-attention", false, "match held and dead events, which wait for a person")
-	flags.BoolVar(&f.query.Unfinished, "unfinished", false, "match events that are not done and that the provider no longer retries")
 
 	var results []string
 	for _, result := range outcome.Results() {
@@ -81,11 +80,7 @@ func complete(cmd *cobra.Command, flag string, values ...string) {
 func (f *filterFlags) toQuery(limit int) (q admin.Query, err error) {
 	q = f.query
 	q.Limit = limit
-	q.Sort = admin.SortNewest
-	status := admin.EventStatus(q.Status)
-	if q.NeedsAttention || q.Unfinished || q.Cause != "" || status == admin.StatusUnknown || status == admin.StatusHeld {
-		q.Sort = admin.SortDeadline
-	}
+	q.Sorted = true
 	now := time.Now()
 	if f.since != "" {
 		if q.SeenWithin, err = ageOf(f.since, now); err != nil {

@@ -25,9 +25,9 @@ func find(t *testing.T, d *admin.Service, q admin.Query) admin.Page {
 func tagged(tags ...string) func(*lock.Record) { return func(r *lock.Record) { r.Tags = tags } }
 
 func TestPagingIsStableWhileEventsArrive(t *testing.T) {
-	for _, sort := range append(admin.Sorts(), "") {
+	for _, sorted := range []bool{false, true} {
 		for _, state := range []string{"", "unknown,failed"} {
-			t.Run(sort+" "+state, func(t *testing.T) {
+			t.Run(fmt.Sprint("sorted=", sorted, " ", state), func(t *testing.T) {
 				d, store, put := newService(t)
 				d.DeliveryLog = nil
 				const n = 400
@@ -35,7 +35,7 @@ func TestPagingIsStableWhileEventsArrive(t *testing.T) {
 					put([]string{"stripe", "github"}[i%2], fmt.Sprint("evt_", i), []lock.State{lock.StateUnknown, lock.StateReleased}[i/2%2])
 				}
 				seen := map[string]int{}
-				for q := (admin.Query{Sort: sort, Status: state, Limit: 90}); len(seen) == 0 || q.After != ""; {
+				for q := (admin.Query{Sorted: sorted, Status: state, Limit: 90}); len(seen) == 0 || q.After != ""; {
 					page := find(t, d, q)
 					for _, c := range page.Events {
 						seen[c.Key]++
@@ -57,7 +57,7 @@ func TestPagingIsStableWhileEventsArrive(t *testing.T) {
 	}
 }
 
-func TestTextAndTotals(t *testing.T) {
+func TestTextMatchesKeysAndTags(t *testing.T) {
 	d, store, put := newService(t)
 	d.Scopes = func() []admin.Scope {
 		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, Tags: []string{"order", "customer"}}}
@@ -75,15 +75,14 @@ func TestTextAndTotals(t *testing.T) {
 	if err := d.DeliveryLog.Write(t.Context(), entries); err != nil {
 		t.Fatal(err)
 	}
-	if got := find(t, d, admin.Query{Text: "4471", Totals: true, Limit: 1}).Totals; got.Count != 3 || len(got.Groups) != 2 {
-		t.Errorf("totals = %+v, want 3 events in 2 groups", got)
+	want := []string{"stripe:evt_4471", "stripe:evt_open", "stripe:evt_order"}
+	if got := keys(find(t, d, admin.Query{Text: "4471", Limit: 9})); !slices.Equal(got, want) {
+		t.Errorf("the scan found %v, want %v", got, want)
 	}
-	quick := find(t, d, admin.Query{Text: "4471", Quick: true, Limit: 9})
-	if got := inOrder(quick); !slices.Equal(got, []string{"evt_open", "evt_order"}) || quick.Events[1].Deliveries != 7 {
-		t.Errorf("quick search returned %+v", quick.Events)
-	}
-	if got := inOrder(find(t, d, admin.Query{ChangedWithin: time.Minute, Sort: admin.SortNewest, Limit: 9})); !slices.Equal(got, []string{"evt_open"}) {
-		t.Errorf("changed: %v", got)
+	d.Catalog = indexesOnly{d.Catalog, t}
+	recent := find(t, d, admin.Query{Text: "4471", Recent: true, Limit: 9})
+	if got := inOrder(recent); !slices.Equal(got, []string{"evt_open", "evt_order"}) || recent.Events[1].Deliveries != 7 {
+		t.Errorf("the search of recent events found %+v", recent.Events)
 	}
 }
 
@@ -99,7 +98,7 @@ func TestStuckEventsAreHeld(t *testing.T) {
 	put("stripe", "the marker may still be read", lock.StateUnknown, inDoubt)
 	store.Advance(time.Minute)
 	put("renamed", "no route", lock.StateUnknown)
-	if got := inOrder(find(t, d, admin.Query{NeedsAttention: true, Limit: 9})); !slices.Equal(got, []string{"the marker was never read", "no route"}) {
+	if got := inOrder(find(t, d, admin.Query{NeedsAttention: true, Sorted: true, Limit: 9})); !slices.Equal(got, []string{"the marker was never read", "no route"}) {
 		t.Errorf("held: %v", got)
 	}
 }
@@ -116,7 +115,7 @@ func TestRetryRateAndFailureLimit(t *testing.T) {
 		for i := range 15 {
 			put("stripe", fmt.Sprint(i), lock.StateUnknown, func(r *lock.Record) { r.Request = lock.Seal([]byte("POST")) })
 		}
-		decision, unknown := admin.Decision{Action: "retry", Who: "alice", Reason: "db: back", Rate: 2}, admin.Query{Status: "unknown", Limit: 15}
+		decision, unknown := admin.Decision{Action: "retry", Who: "alice", Reason: "db: back", Rate: 2}, admin.Query{Status: "unknown", Sorted: true, Limit: 15}
 		for _, c := range find(t, d, unknown).Events {
 			decision.Events = append(decision.Events, c.Ref())
 		}

@@ -1,0 +1,184 @@
+package admin_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+// many is more events than a search fetches, sorts or counts at a time.
+const many = 2200
+
+// allPages follows a query's cursors, and returns how often each key was listed.
+func allPages(t *testing.T, d *admin.Service, q admin.Query) map[string]int {
+	t.Helper()
+	listed := map[string]int{}
+	for {
+		page := find(t, d, q)
+		for _, key := range inOrder(page) {
+			listed[key]++
+		}
+		if page.More != (page.Next != "") {
+			t.Fatalf("More = %v, but Next = %q", page.More, page.Next)
+		}
+		if !page.More {
+			return listed
+		}
+		q.After = page.Next
+	}
+}
+
+func wantEachOnce(t *testing.T, listed map[string]int, want int) {
+	t.Helper()
+	if len(listed) != want {
+		t.Errorf("the pages have %d events, want %d", len(listed), want)
+	}
+	for key, n := range listed {
+		if n != 1 {
+			t.Fatalf("%s was listed %d times, want once", key, n)
+		}
+	}
+}
+
+func TestScanListsEveryMatchOnce(t *testing.T) {
+	d, store, put := newService(t)
+	d.DeliveryLog = nil
+	d.Scopes = func() []admin.Scope {
+		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, Attempts: 2, Tags: []string{"shop"}}}
+	}
+	// The rare events are the oldest, and the store cannot tell them from the others.
+	put("stripe", "held", lock.StateUnknown, func(r *lock.Record) { r.NoResponses, r.Unknowns = 2, 2 })
+	put("stripe", "twice", lock.StateDone, func(r *lock.Record) { r.Attempt, r.Mark = 2, lock.MarkUncertain })
+	store.Advance(time.Minute)
+	for i := range many {
+		put("stripe", fmt.Sprint("unknown_", i), lock.StateUnknown)
+		put("stripe", fmt.Sprint("done_", i), lock.StateDone, tagged("shop=done"))
+	}
+	for _, c := range []struct {
+		name string
+		q    admin.Query
+		want int
+	}{
+		{"all", admin.Query{}, 2*many + 2},
+		{"unfinished", admin.Query{Status: "unknown,held"}, many + 1},
+		{"finished and unfinished", admin.Query{Status: "done,held"}, many + 2},
+		{"by tag", admin.Query{Tag: "shop=done"}, many},
+		{"by text in both key and tag", admin.Query{Text: "done"}, many},
+		{"by effect", admin.Query{MayHaveEffect: "yes"}, many + 1},
+		{"one that needs attention", admin.Query{NeedsAttention: true}, 1},
+		{"one that ran twice", admin.Query{MayHaveEffect: admin.EffectTwice}, 1},
+	} {
+		for _, sorted := range []bool{false, true} {
+			t.Run(fmt.Sprint(c.name, ", sorted=", sorted), func(t *testing.T) {
+				c.q.Sorted = sorted
+				c.q.Limit = 1500
+				wantEachOnce(t, allPages(t, d, c.q), c.want)
+			})
+		}
+	}
+	t.Run("a partial count says so", func(t *testing.T) {
+		page := find(t, d, admin.Query{Status: "unknown", Sorted: true, Limit: 1})
+		if !page.Totals.AtLeast || !page.Unsorted {
+			t.Errorf("AtLeast = %v and Unsorted = %v, want both", page.Totals.AtLeast, page.Unsorted)
+		}
+	})
+	t.Run("export", func(t *testing.T) { wantExport(t, d, admin.Query{Sorted: true}, 2*many+2) })
+}
+
+func wantExport(t *testing.T, d *admin.Service, q admin.Query, want int) {
+	t.Helper()
+	var file strings.Builder
+	if err := admin.Export(&file, q, func(q admin.Query) (admin.Page, error) { return d.Find(t.Context(), q) }); err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Count(file.String(), "\nstripe,"); got != want {
+		t.Errorf("the export has %d events, want %d", got, want)
+	}
+}
+
+func TestListThatOutgrowsSortingMissesNothing(t *testing.T) {
+	d, _, put := newService(t)
+	d.DeliveryLog = nil
+	q := admin.Query{Status: "failed", Sorted: true, Limit: 1000}
+	for i := range many {
+		put("stripe", fmt.Sprint("evt_", i), lock.StateReleased)
+		if i == 1500 {
+			q.After = find(t, d, q).Next
+		}
+	}
+	wantEachOnce(t, allPages(t, d, q), many)
+}
+
+// endlessStore has more done events than can be sorted, and none of them matches a search.
+type endlessStore struct{ lock.Catalog }
+
+func (endlessStore) List(_ context.Context, _ lock.Filter, _ lock.Cursor, limit int) ([]lock.Record, error) {
+	return make([]lock.Record, limit), nil
+}
+
+func TestSortedListFailsRatherThanEndEarly(t *testing.T) {
+	d, _, _ := newService(t)
+	d.Catalog = endlessStore{}
+	if _, err := d.Find(t.Context(), admin.Query{Status: "done", Sorted: true, Limit: 9}); !errors.Is(err, admin.ErrQuery) {
+		t.Errorf("err = %v, want ErrQuery", err)
+	}
+}
+
+func TestLogSearchListsEveryMatchOnce(t *testing.T) {
+	const logged = 2500
+	d, _, put := newService(t)
+	d.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"customer"}}} }
+	d.Catalog = indexesOnly{d.Catalog, t}
+	var entries []deliverylog.Entry
+	now := time.Now()
+	for i := range logged {
+		// Batches of 700 events share a time, which is more than one query returns.
+		key, at := fmt.Sprint("evt_", i), now.Add(-time.Duration(i/700)*30*time.Hour)
+		e := deliverylog.Entry{
+			ID: deliverylog.ID{byte(i >> 8), byte(i)}, Key: lock.KeyOf("shop", "stripe", key), First: at, Last: at,
+			Result: "observed", Details: deliverylog.Details{Text: key},
+		}
+		if i%5 == 0 {
+			e.Result = "fresh"
+			e.Tags = []string{"customer=cus_1"}
+			put("stripe", key, lock.StateDone, tagged(e.Tags...))
+		}
+		entries = append(entries, e)
+	}
+	// A duplicate of an observed event, on another page of the export.
+	repeat := entries[logged-1]
+	repeat.ID = deliverylog.ID{0xff}
+	repeat.Last = now
+	repeat.Duplicate = true
+	for batch := range slices.Chunk(append(entries, repeat), 500) {
+		if err := d.DeliveryLog.Write(t.Context(), batch); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		name string
+		q    admin.Query
+		want int
+	}{
+		{"recent", admin.Query{Recent: true, Limit: 450}, logged},
+		{"by result", admin.Query{Result: "fresh", Limit: 140}, logged / 5},
+		{"by tag", admin.Query{Recent: true, Text: "cus_1", Limit: 140}, logged / 5},
+		{"by part of an old key", admin.Query{Recent: true, Text: "_2499", Limit: 50}, 1},
+	} {
+		t.Run(c.name, func(t *testing.T) { wantEachOnce(t, allPages(t, d, c.q), c.want) })
+	}
+	t.Run("a search by result fills its page", func(t *testing.T) {
+		if got := inOrder(find(t, d, admin.Query{Result: "observed", Text: "_2498", Limit: 1})); len(got) != 1 {
+			t.Errorf("found %v, want the old event", got)
+		}
+	})
+	t.Run("export", func(t *testing.T) { wantExport(t, d, admin.Query{Result: "observed"}, logged/5*4) })
+}

@@ -1,0 +1,173 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/outcome"
+)
+
+const (
+	// logPage is the number of entries to fetch from the delivery log for a small page of events.
+	logPage = 300
+	// claimsPerRead is the number of the entries' claims to read at a time.
+	claimsPerRead = 64
+)
+
+// throughLog reads the delivery log backwards. A Recent search fetches entries only once for each
+// page, so that it is fast however few of them match.
+func (s *search) throughLog(ctx context.Context) (Page, error) {
+	if s.svc.DeliveryLog == nil && s.Result != "" {
+		return Page{}, malformed("result", "the delivery log is disabled")
+	}
+	matches, err := s.unlogged(ctx)
+	if err != nil {
+		return Page{}, err
+	}
+	if s.svc.DeliveryLog == nil {
+		return Page{Events: s.events(matches), More: len(matches) > s.Limit}, nil
+	}
+	at := s.after
+	if at.Order != byDelivery {
+		at = logStart
+	}
+	for len(matches) < s.Limit {
+		entries, older, err := s.entriesAfter(ctx, at)
+		if err != nil {
+			return Page{}, err
+		}
+		var used int
+		if matches, used, err = s.fill(ctx, matches, entries); err != nil {
+			return Page{}, err
+		}
+		if !older && used == len(entries) {
+			return Page{Events: s.events(matches)}, nil
+		}
+		at = entryPosition(&entries[used-1])
+		if s.Recent {
+			break
+		}
+	}
+	page := Page{Events: s.events(matches), More: true, Next: at.encode()}
+	if at != logStart {
+		page.Reached = new(at.time())
+	}
+	return page, nil
+}
+
+// unlogged returns the matches that start the first page of a Recent search: those with Text as
+// their key, and those in openStates. They can be older than the delivery log, or in the log of
+// another replica. A list of simply the latest events does not need them.
+func (s *search) unlogged(ctx context.Context) ([]*match, error) {
+	filtered := s.Text != "" || s.Status != "" || s.Cause != "" || s.MayHaveEffect != ""
+	wanted := filtered || s.svc.DeliveryLog == nil
+	if !wanted || s.After != "" || s.Result != "" {
+		return nil, nil
+	}
+	byKey, err := s.lookUp(ctx, s.Text)
+	if err != nil {
+		return nil, err
+	}
+	open, _, err := s.collect(ctx, s.filters(openStates), lock.Cursor{}, max(maxSorted, s.Limit+1))
+	slices.SortFunc(open, func(a, b *match) int { return cmp.Compare(a.Written, b.Written) })
+	return distinct(append(byKey, open...)), err
+}
+
+// logStart is the position before that of any entry.
+var logStart = position{Order: byDelivery, Rank: -math.MaxInt64}
+
+// time returns the time of the entry that has position p.
+func (p position) time() time.Time { return time.Unix(0, -int64(p.Rank)).UTC() }
+
+func entryPosition(e *deliverylog.Entry) position {
+	return position{byDelivery, -time.Duration(e.Last.UnixNano()), lock.Cursor{Scope: e.Key.Scope, Digest: e.Key.Digest}}
+}
+
+// entriesAfter returns some of the entries that follow the cursor, newest first. It looks for the
+// search text as a tag's value and then as a whole key, because the log has indexes for those. If
+// neither exists, it returns all entries, whose events may still contain the text.
+func (s *search) entriesAfter(ctx context.Context, cursor position) (entries []deliverylog.Entry, older bool, err error) {
+	all := deliverylog.Query{Namespace: s.svc.Namespace, Scope: s.Scope, Result: s.Result, Until: cursor.time()}
+	if s.SeenWithin > 0 {
+		all.Since = time.Now().Add(-s.SeenWithin)
+	}
+	if until := time.Now().Add(-s.NotSeenFor); s.NotSeenFor > 0 && until.Before(all.Until) {
+		all.Until = until
+	}
+	queries := []deliverylog.Query{all}
+	if text := cmp.Or(s.Key, s.Tag, s.Text); text != "" {
+		tagged, keyed := all, all
+		tagged.TagValue = text[strings.Index(text, "=")+1:]
+		for _, key := range s.svc.keys(s.Scope, text) {
+			keyed.Digests = append(keyed.Digests, key.Digest)
+		}
+		queries = []deliverylog.Query{tagged, keyed, all}
+	}
+	for _, q := range queries {
+		entries, older, err = s.readLog(ctx, q, cursor)
+		if err != nil || len(entries) > 0 {
+			break
+		}
+	}
+	return entries, older, err
+}
+
+// readLog returns the newest entries that match q and follow the cursor. If older is true, more
+// may remain, and there is at least one entry.
+func (s *search) readLog(ctx context.Context, q deliverylog.Query, cursor position) (_ []deliverylog.Entry, older bool, _ error) {
+	for q.Limit = max(logPage, 2*s.Limit); ; q.Limit *= 2 {
+		entries, err := s.svc.DeliveryLog.Find(ctx, q)
+		if err != nil {
+			return nil, false, err
+		}
+		slices.SortFunc(entries, func(a, b deliverylog.Entry) int { return entryPosition(&a).compare(entryPosition(&b)) })
+		older = len(entries) == q.Limit
+		if older {
+			// The events of a batch share a time, and the limit may have cut off any of them.
+			// Leave that time to the next query.
+			oldest := entries[len(entries)-1].Last
+			entries = slices.DeleteFunc(entries, func(e deliverylog.Entry) bool { return e.Last.Equal(oldest) })
+		}
+		entries = slices.DeleteFunc(entries, func(e deliverylog.Entry) bool { return !entryPosition(&e).follows(cursor) })
+		if len(entries) > 0 || !older {
+			return entries, older, nil
+		}
+	}
+}
+
+// fill appends the entries' events to matches until they fill a page, and reports how many entries
+// it has used. An event is listed at its first delivery, or at the delivery that has s.Result.
+func (s *search) fill(ctx context.Context, matches []*match, entries []deliverylog.Entry) (_ []*match, used int, _ error) {
+	for chunk := range slices.Chunk(entries, claimsPerRead) {
+		keys := make([]lock.Key, len(chunk))
+		for i := range chunk {
+			keys[i] = chunk[i].Key
+		}
+		claims, err := s.svc.Store.Read(ctx, keys)
+		if err != nil {
+			return nil, 0, err
+		}
+		for i, e := range chunk {
+			firstDelivery := e.Kind == deliverylog.KindDelivery && !e.Duplicate
+			switch {
+			case s.Result == "" && !firstDelivery:
+			case slices.ContainsFunc(matches, func(m *match) bool { return m.Key == e.Key }):
+			case claims[i].Exists():
+				matches = s.appendMatches(matches, claims[i])
+			case e.Result == string(outcome.Observed):
+				matches = s.appendMatches(matches, absent(e.Key, chunk[i:i+1]))
+			}
+			used++
+			if len(matches) == s.Limit {
+				return matches, used, nil
+			}
+		}
+	}
+	return matches, used, nil
+}
