@@ -63,18 +63,6 @@ oncegate init --laravel /home/forge/shop --apply --notify `+channelURL)
 	})
 	s.Run(t, enforce+" --force")
 
-	t.Run("a new webhook", func(t *testing.T) {
-		const routes, timer = "/home/forge/shop/routes/webhooks.php", "rm -f /var/lib/oncegate/inspection.json; systemctl start oncegate-attention; "
-		s.Run(t, "cp -p "+routes+" routes; echo 'exit(1);' >> "+routes+"; "+timer+"cp -p routes "+routes)
-		wantTexts(t, s.Run(t, "oncegate status"), "Could not start the app")
-		s.Run(t, `echo "Route::post('github/webhook', fn () => 'ok');" >> `+routes+"; "+timer+"cp -p routes "+routes)
-		wantTexts(t, s.Run(t, "oncegate status"), "new webhooks", "/github/webhook")
-		if sent := s.Run(t, "cat /srv/messages"); !strings.Contains(sent, "new webhooks") || strings.Contains(sent, "Could not start") {
-			t.Errorf("want a notification about the webhook, and none about the broken app:\n%s", sent)
-		}
-		s.Run(t, timer+"true")
-	})
-
 	t.Run("a second server block", func(t *testing.T) {
 		s.Run(t, "echo 'server { listen 81; root /home/forge/shop/public; }' > /etc/nginx/conf.d/second.conf")
 		wantFailure(t, s.Machine, "oncegate doctor", "without oncegate", "second.conf")

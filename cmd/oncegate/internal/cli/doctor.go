@@ -113,7 +113,6 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 		return p.printReport(doctor.ExaminePublic(ctx, o), flags.asJSON)
 	}
 	o.SkipPublic = flags.skipPublic
-	p.inspectSite(ctx, &flags.configFlags, 0)
 	o.Site = p.checkSite(&flags.configFlags)
 	o.Laravel = flags.laravel
 	o.Artisan = flags.artisan

@@ -16,7 +16,6 @@ import (
 	"oncegate/admin/display"
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
-	"oncegate/cmd/oncegate/internal/setup"
 	"oncegate/config"
 	"oncegate/internal/sleep"
 	"oncegate/internal/strictyaml"
@@ -132,7 +131,6 @@ func (p *program) checkAndNotify(ctx context.Context, flags adminFlags) (*health
 		report = health.Evaluate(&health.Facts{Now: time.Now(), Config: c})
 	}
 	if report != nil {
-		p.inspectSite(ctx, &flags.configFlags, setup.InspectionInterval)
 		report.Add(p.checkSite(&flags.configFlags)...)
 	}
 	return report, errors.Join(cmp.Or(tokenErr, err), notify.External(ctx, c, cmp.Or(report, &health.Report{})))

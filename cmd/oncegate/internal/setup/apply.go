@@ -38,7 +38,6 @@ func (p *Plan) apply(ctx context.Context) error {
 	if err := run(ctx, "systemctl", "list-unit-files", "--no-legend", "oncegate.service"); err != nil {
 		return fmt.Errorf("nothing was changed: --apply needs systemd and oncegate's Debian package (docs/guides/install.md): %w", err)
 	}
-	p.recordWebhooks(ctx)
 	all, err := p.withRecord()
 	if err != nil {
 		return err

@@ -233,7 +233,6 @@ func (p *Plan) findServers() (err error) {
 	}
 	p.pool, err = p.host.poolAt(p.site.fastCGI())
 	p.Pool = p.pool.Listen
-	p.PoolFile = p.pool.File
 	return err
 }
 

@@ -24,9 +24,8 @@ type record struct {
 	// the server's first site, which uses the default addresses.
 	Health string `json:"health,omitempty"`
 	Admin  string `json:"admin,omitempty"`
-	// Pool is the address of the site's PHP-FPM pool, if one was found, and PoolFile defines it.
-	Pool     string `json:"pool,omitempty"`
-	PoolFile string `json:"pool_file,omitempty"`
+	// Pool is the address of the site's PHP-FPM pool, if one was found.
+	Pool string `json:"pool,omitempty"`
 	// PoolTimeout is true if init added request_terminate_timeout to the pool for this site.
 	PoolTimeout bool `json:"pool_timeout,omitempty"`
 	// Lowered records the previous value of each mode setting that --mode observe or --mode off
@@ -42,11 +41,9 @@ type record struct {
 	// AgentUnits lists the systemd units (PHP-FPM or Apache) that init has configured to load
 	// the PHP agent.
 	AgentUnits []string `json:"agent_units,omitempty"`
-	// OtherServers and Webhooks are what init found, so that [Site.Check] can tell what is new: the
-	// server blocks for the app that it left unchanged, and the paths that looked like webhooks.
-	// Webhooks is nil if init could not inspect the app.
+	// OtherServers lists the app's server blocks that init left unchanged, so that [Site.Check] can
+	// tell which are new.
 	OtherServers []string `json:"other_servers,omitempty"`
-	Webhooks     []string `json:"webhooks"`
 	// Files contains the files that init wrote, and Lines the lines that it added to
 	// existing files. Both are keyed by path.
 	Files map[string]writtenFile `json:"files"`

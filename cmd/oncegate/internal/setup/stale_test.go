@@ -2,12 +2,8 @@ package setup
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"oncegate/admin/health"
 )
 
 func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
@@ -56,43 +52,5 @@ func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
 			r.writeFiles(t, p)
 			check("current")
 		})
-	}
-}
-
-func TestNewWebhookIsReportedUntilInitHasSeenIt(t *testing.T) {
-	r := newFixture(t, mainSite+toPHP+"}")
-	r.write(t, "releases/1/public/old-callback.php", "php://input")
-	p, _ := r.plan(t, "current", Options{})
-	c := p.Config
-	c.StateDir = t.TempDir()
-	apply := func() {
-		p.recordWebhooks(t.Context())
-		r.writeFiles(t, p)
-	}
-	check := func(maxAge time.Duration) []health.Problem {
-		sites, err := r.Sites()
-		must(t, err)
-		must(t, sites[0].Inspect(t.Context(), c, maxAge))
-		return sites[0].Check(c)
-	}
-	apply()
-	if got := check(InspectionInterval); got != nil {
-		t.Errorf("without a change: got %+v", got)
-	}
-
-	r.write(t, "releases/1/public/github-webhook.php", "php://input")
-	if got := check(InspectionInterval); got != nil {
-		t.Errorf("the app was inspected twice within an hour: got %+v", got)
-	}
-	if got := check(0); len(got) != 1 || !got[0].Notify || !slices.Equal(got[0].Examples, []string{"/github-webhook.php"}) {
-		t.Errorf("with a new webhook: got %+v", got)
-	}
-
-	p, _ = r.plan(t, "current", Options{})
-	p.Config.StateDir = c.StateDir
-	c = p.Config
-	apply()
-	if got := check(0); got != nil {
-		t.Errorf("after init: got %+v", got)
 	}
 }

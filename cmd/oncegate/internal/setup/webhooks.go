@@ -15,24 +15,20 @@ import (
 )
 
 // detectWebhooks inspects the app. If that fails, it adds a warning to the report.
-func (p *Plan) detectWebhooks(ctx context.Context, presets []*provider.Preset) []phpapp.Webhook {
-	found, err := p.findWebhooks(ctx, presets)
+func (p *Plan) detectWebhooks(ctx context.Context, presets []*provider.Preset) (found []phpapp.Webhook) {
+	var err error
+	switch p.Kind {
+	case Laravel:
+		found, err = phpapp.Laravel{Dir: p.Dir, PHP: p.php}.Webhooks(ctx, presets)
+	case WordPress:
+		found = phpapp.WordPress(p.site.root, p.wordpress)
+	default:
+		found, err = phpapp.Scripts(p.site.root, presets)
+	}
 	if err != nil {
 		p.note(doctor.Warning, "routes", p.Dir, err.Error(), "run `php artisan` as the app's owner to see the error, or specify webhooks with --route")
 	}
 	return found
-}
-
-// findWebhooks returns the app's webhooks. It may return some together with an error.
-func (p *Plan) findWebhooks(ctx context.Context, presets []*provider.Preset) ([]phpapp.Webhook, error) {
-	switch p.Kind {
-	case Laravel:
-		return phpapp.Laravel{Dir: p.Dir, PHP: p.php}.Webhooks(ctx, presets)
-	case WordPress:
-		return phpapp.WordPress(p.site.root, p.wordpress), nil
-	default:
-		return phpapp.Scripts(p.site.root, presets)
-	}
 }
 
 // webhooks returns the detected webhooks and those from --route, with one entry per URL. origins
