@@ -19,6 +19,7 @@ import (
 	"oncegate/admin"
 	"oncegate/admin/health"
 	"oncegate/config"
+	"oncegate/internal/untrusted"
 	"oncegate/lock/sqlitelock"
 	"oncegate/lock/storecheck"
 )
@@ -86,6 +87,8 @@ type Options struct {
 	// Laravel is the directory of an app whose queue settings to check, if any. Artisan is
 	// the path of oncegate's artisan wrapper, and ClaimsToken is the token that it uses.
 	Laravel, Artisan, ClaimsToken string
+	// RunAs is the user who starts that app if the caller is root. If it is nil, root skips the app.
+	RunAs *untrusted.User
 	// Timeout limits each request. The default is five seconds.
 	Timeout time.Duration
 

@@ -13,7 +13,7 @@ import (
 // A Pool describes one PHP-FPM worker pool. If the files of one directory have several
 // [name] sections for the pool, their settings are merged.
 type Pool struct {
-	Name, Listen, User, Chroot string
+	Name, Listen, User, Group, Chroot string
 	// PHPValues lists the pool's php_value and php_admin_value directives in order.
 	PHPValues []PHPValue
 	// Env contains the variables that the pool sets with env[NAME].
@@ -68,6 +68,8 @@ func AppendPools(pools []Pool, file string, data []byte) []Pool {
 			p.Listen = value
 		case "user":
 			p.User = value
+		case "group":
+			p.Group = value
 		case "request_terminate_timeout":
 			p.Limit = poolDuration(value)
 		case "php_admin_flag[display_errors]", "php_admin_value[display_errors]":

@@ -27,8 +27,8 @@ func (r *Report) laravel(ctx context.Context, o Options) {
 		return
 	}
 	findings, err := runArtisan(ctx, o)
-	if errors.Is(err, untrusted.ErrRoot) {
-		r.add("laravel", o.Laravel, Skipped, untrusted.ErrRoot.Error(), "run doctor as the worker's user")
+	if errors.Is(err, untrusted.ErrNoUser) {
+		r.add("laravel", o.Laravel, Skipped, "the app was not started, because "+err.Error(), "name the user of the queue workers with --run-as")
 	} else if err != nil {
 		r.add("laravel", o.Laravel, Error, err.Error(), "as the app's user, try: php "+o.Artisan+" --app "+o.Laravel)
 	}
@@ -47,7 +47,10 @@ func runArtisan(ctx context.Context, o Options) (findings Report, err error) {
 	cmd.Env = []string{"ONCEGATE_CLAIMS=" + o.Config.Claims.Addresses[0], "ONCEGATE_CLAIMS_TOKEN=" + o.ClaimsToken}
 	cmd.Dir = o.Laravel
 	cmd.WaitDelay = o.Timeout
-	out, stderr, err := untrusted.Output(cmd, "")
+	out, stderr, err := untrusted.Output(cmd, o.RunAs)
+	if errors.Is(err, untrusted.ErrNoUser) {
+		return nil, err
+	}
 	out = bytes.TrimSpace(out)
 	// Parse only the last line, because the app may print other output at startup.
 	if err := cmp.Or(err, json.Unmarshal(out[bytes.LastIndexByte(out, '\n')+1:], &findings)); err != nil {

@@ -75,7 +75,11 @@ func (r *laravelFixture) doctor() *testenv.Process {
 	check(r.t, os.CopyFS(r.dir+"/share", os.DirFS(phpFile(r.t, "")))) // where the app's user can read it
 	r.write(".env", strings.Join(r.env[1:], "\n"))                    // everything but PATH
 	r.write("oncegate.yaml", "version: 1\nstate_dir: "+r.gate.StateDir+"\n"+jobs)
-	return r.start(binary.Path(r.t), "doctor", "--laravel", r.dir, "--artisan", r.dir+"/share/artisan")
+	args := []string{"doctor", "--laravel", r.dir, "--artisan", r.dir + "/share/artisan"}
+	if os.Geteuid() == 0 {
+		args = append(args, "--run-as", "nobody")
+	}
+	return r.start(binary.Path(r.t), args...)
 }
 
 func TestDoctor(t *testing.T) {

@@ -90,6 +90,7 @@ func tryHosts(t *testing.T, dist string) {
 	add("wrong secret and mode changes", tryModeChanges)
 	add("unsafe changes", tryUnsafeChanges)
 	add("custom senders", tryCustomSenders)
+	add("hacked sites", tryHackedSites)
 }
 
 // try checks setup, a duplicate, bypass attempts, bypass detection and removal.

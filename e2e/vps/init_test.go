@@ -65,7 +65,7 @@ sed -i 's|error_page 404|error_page 502 =200 /index.php; &|; 1i server { listen 
 }
 
 // initFindsProblems adds common mistakes to the staging app and checks that init reports
-// them. It also checks that init does not run the app's code as root.
+// them. It also checks that init runs the app's code only as PHP's user.
 func (s *vpsFixture) initFindsProblems(t *testing.T) {
 	out := s.Run(t, `cd /home/forge/staging
 echo "Route::post('hooks/paddle', fn () => ''); Route::post('stripe/hook', fn () => ''); touch('/tmp/ran-'.getmypid());" >> routes/web.php
@@ -75,8 +75,8 @@ oncegate init --laravel . || echo "exit status $?"
 sed -i '$d' routes/web.php
 stat -c 'run by %U' /tmp/ran-*`)
 	wantTexts(t, out, "add 'hooks/paddle' to $except", "retry_after of database is 90s, but a job may take 300s (app/Enrol.php)",
-		"no request_terminate_timeout", "trusts all addresses", "run by forge", "stripe-2:", "no process_control_timeout", "exit status 1")
-	for _, wrong := range []string{"run by root", "add 'stripe/hook'", harness.Secret} {
+		"no request_terminate_timeout", "trusts all addresses", "run by www-data", "stripe-2:", "no process_control_timeout", "exit status 1")
+	for _, wrong := range []string{"run by root", "run by forge", "add 'stripe/hook'", harness.Secret} {
 		if strings.Contains(out, wrong) {
 			t.Errorf("unexpected %q in:\n%s", wrong, out)
 		}

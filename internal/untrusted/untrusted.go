@@ -1,6 +1,5 @@
 // Package untrusted lets root safely read the files and run the code of an app that may be
-// compromised. The app's code runs as its owner and without a terminal, and all reads have
-// size limits.
+// compromised. The app's code never runs as root, and all reads have size limits.
 package untrusted
 
 import (
@@ -15,7 +14,8 @@ import (
 
 // ReadFile reads a regular file of at most limit bytes. It follows links.
 func ReadFile(name string, limit int64) ([]byte, error) {
-	f, err := open(name)
+	// Do not block if the file is a named pipe.
+	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -32,27 +32,20 @@ func ReadFile(name string, limit int64) ([]byte, error) {
 	return data, err
 }
 
-// open opens a file for reading without blocking if it is a named pipe.
-func open(name string) (*os.File, error) {
-	return os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0)
-}
+// ErrNoUser is returned if root asks to run an app's code without naming a user.
+var ErrNoUser = errors.New("oncegate never runs an app's code as root")
 
-// ErrRoot is returned when the app's code would have to run as root.
-var ErrRoot = errors.New("the app's directory is owned by root, and oncegate never runs app code as root")
-
-// Output runs cmd in cmd.Dir and returns its output, even if the command fails.
+// Output runs cmd and returns its output, even if the command fails. The caller must set cmd.Env.
 //
-// If the caller is root, the command runs as the directory's owner. If root owns the
-// directory, it runs as the user named fallback. Output returns [ErrRoot] if that is empty
-// or also root.
-func Output(cmd *exec.Cmd, fallback string) (stdout, stderr []byte, err error) {
+// If the caller is root, the command runs as u, and Output returns [ErrNoUser] if u is nil. Whoever
+// can change the command's code gains u's rights, so the app's files must have no influence on u.
+// Any other caller runs the command itself, and u is ignored.
+func Output(cmd *exec.Cmd, u *User) (stdout, stderr []byte, err error) {
 	if os.Geteuid() == 0 {
-		dir, err := open(cmd.Dir)
-		if err != nil {
-			return nil, nil, err
+		if u == nil {
+			return nil, nil, ErrNoUser
 		}
-		defer dir.Close()
-		if err := asOwner(cmd, dir, fallback); err != nil {
+		if err := u.confine(cmd); err != nil {
 			return nil, nil, err
 		}
 	}

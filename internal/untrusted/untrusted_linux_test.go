@@ -32,50 +32,66 @@ func TestReadFile(t *testing.T) {
 	}
 }
 
-// shellIn returns a command that runs script in a new directory, which belongs to uid and to
-// the root group.
-func shellIn(t *testing.T, uid int, script string) *exec.Cmd {
+func TestCommandGetsOnlyTheRightsOfItsUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can become another user")
 	}
-	cmd := exec.Command("sh", "-c", script)
-	cmd.Dir = t.TempDir()
-	must(t, os.Chown(cmd.Dir, uid, 0), os.Chmod(cmd.Dir, 0o755))
-	return cmd
-}
+	inherited, err := syscall.Open("/etc/shadow", syscall.O_RDONLY, 0) // without O_CLOEXEC, as from a shell
+	must(t, err)
+	defer syscall.Close(inherited)
 
-func TestOutput(t *testing.T) {
-	const who = `echo $(id -u) $(id -G)`
-	for name, test := range map[string]struct {
-		owner                  int
-		fallback, script, want string
-		err                    error
-	}{
-		"as the owner, without the folder's group": {65534, "daemon", who, "65534 65534", nil},
-		"an owner without an account":              {54321, "", who, "54321 65534", nil},
-		"root's folder":                            {0, "nobody", who, "65534 65534", nil},
-		"root's folder, and no other user":         {0, "", who, "", ErrRoot},
-		"root's folder, and root's pool":           {0, "root", who, "", ErrRoot},
-		"in a session of its own":                  {65534, "", `echo $(($(cut -d' ' -f6 /proc/$$/stat) == $$))`, "1", nil},
+	const who = `echo $(id -un) $(id -Gn)`
+	for name, c := range map[string]struct{ user, group, script, want string }{
+		"the user's group":     {"daemon", "", who, "daemon daemon"},
+		"another group":        {"daemon", "bin", who, "daemon bin"},
+		"IDs":                  {"1", "2", who, "daemon bin"},
+		"a session of its own": {"daemon", "", `echo $(($(cut -d' ' -f6 /proc/$$/stat) == $$))`, "1"},
+		"no open files":        {"daemon", "", fmt.Sprintf("test -L /proc/$$/fd/%d || echo closed", inherited), "closed"},
 	} {
-		out, _, err := Output(shellIn(t, test.owner, test.script), test.fallback)
-		if strings.TrimSpace(string(out)) != test.want || !errors.Is(err, test.err) {
-			t.Errorf("%s: %q, %v; want %q, %v", name, out, err, test.want, test.err)
+		u, err := LookupUser(c.user, c.group)
+		must(t, err)
+		out, _, err := Output(exec.Command("sh", "-c", c.script), u)
+		if got := strings.TrimSpace(string(out)); got != c.want {
+			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
 		}
 	}
-	if out, _, err := Output(shellIn(t, 65534, fmt.Sprint("head /dev/zero -c ", maxOutput+1)), ""); err == nil || len(out) > maxOutput {
+	if _, _, err := Output(exec.Command("true"), nil); !errors.Is(err, ErrNoUser) {
+		t.Errorf("without a user: got %v, want ErrNoUser", err)
+	}
+}
+
+func TestRootAndStrangersAreNotUsers(t *testing.T) {
+	for _, name := range []string{"root", "0", "00", "", "no-such-user"} {
+		if u, err := LookupUser(name, ""); err == nil {
+			t.Errorf("LookupUser(%q) = %v, want an error", name, u)
+		}
+	}
+}
+
+func TestOutputIsBounded(t *testing.T) {
+	u, _ := LookupUser("nobody", "") // only root needs a user
+	out, _, err := Output(exec.Command("head", "/dev/zero", "-c", fmt.Sprint(maxOutput+1)), u)
+	if err == nil || len(out) == 0 || len(out) > maxOutput {
 		t.Errorf("%d bytes were kept: %v", len(out), err)
 	}
 }
 
-func TestFolderIsSwapped(t *testing.T) {
-	cmd := shellIn(t, 65534, "stat -c %u .")
-	name := cmd.Dir
-	dir, err := open(name)
-	must(t, err)
-	defer dir.Close()
-	must(t, asOwner(cmd, dir, ""), os.Rename(name, name+"-before"), os.Symlink("/", name))
-	if out, err := cmd.Output(); string(out) != "65534\n" {
-		t.Errorf("ran in a folder of user %q: %v", out, err)
+func TestResolveFollowsOnlyLinksThatStayInTheirFolder(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.Chmod(dir, 0o777), os.MkdirAll(dir+"/shop/releases/1", 0o755), os.Mkdir(dir+"/shop2", 0o755))
+	for link, c := range map[string]struct{ target, want string }{
+		"relative": {"releases/1", dir + "/shop/releases/1"},
+		"absolute": {dir + "/shop/releases/1", dir + "/shop/releases/1"},
+		"outside":  {"../shop2", ""},
+		"parent":   {"..", ""},
+		"loop":     {"loop", ""},
+	} {
+		must(t, os.Symlink(c.target, dir+"/shop/"+link))
+		if got, err := Resolve(dir + "/shop/" + link); got != c.want {
+			t.Errorf("%s: got %q, %v; want %q", link, got, err, c.want)
+		}
+	}
+	if got, err := Resolve("/var/run"); got != "/run" {
+		t.Errorf("a link that only root can change: got %q, %v; want /run", got, err)
 	}
 }

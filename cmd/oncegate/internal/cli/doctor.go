@@ -18,6 +18,7 @@ import (
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
 	"oncegate/internal/strictyaml"
+	"oncegate/internal/untrusted"
 )
 
 type doctorFlags struct {
@@ -27,6 +28,7 @@ type doctorFlags struct {
 	public     string
 	laravel    string
 	artisan    string
+	runAs      string
 	onlyPublic bool
 	skipPublic bool
 	asJSON     bool
@@ -65,7 +67,8 @@ Run it as root or as the user that runs oncegate.`,
 	cmd.Flags().StringArrayVar(&flags.fpm, "php-fpm", []string{fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
 	cmd.Flags().StringArrayVar(&flags.nginx, "nginx", nil, "a glob `pattern` for nginx configuration files (repeatable)")
 	cmd.Flags().StringArrayVar(&flags.apache, "apache", []string{"/etc/apache2/*-enabled/*.conf"}, "a glob `pattern` for Apache configuration files (repeatable)")
-	cmd.Flags().StringVar(&flags.laravel, "laravel", "", "check the queue settings of the Laravel app in this `folder`; boots the app as its owner")
+	cmd.Flags().StringVar(&flags.laravel, "laravel", "", "check the queue settings of the Laravel app in this `folder`; boots the app, for which root needs --run-as")
+	cmd.Flags().StringVar(&flags.runAs, "run-as", "", "with --laravel: boot the app as this `user`, who must be the one that runs its queue workers")
 	cmd.Flags().StringVar(&flags.artisan, "artisan", "/usr/share/oncegate/artisan", "with --laravel: the `path` of oncegate's artisan wrapper")
 	cmd.Flags().StringVar(&flags.public, "public", "", "the site's public `URL`, without a path (default: public_url)")
 	cmd.Flags().BoolVar(&flags.onlyPublic, "only-public", false, "check only that the public URL reaches oncegate")
@@ -116,6 +119,11 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 	o.Site = p.checkSite(&flags.configFlags)
 	o.Laravel = flags.laravel
 	o.Artisan = flags.artisan
+	if flags.runAs != "" {
+		if o.RunAs, err = untrusted.LookupUser(flags.runAs, ""); err != nil {
+			return &usageError{fmt.Errorf("--run-as: %w", err)}
+		}
+	}
 	o.ClaimsToken = p.getenv("ONCEGATE_CLAIMS_TOKEN")
 	if c.Store.IsFile() {
 		if _, err := os.Stat(c.Store.Path); errors.Is(err, os.ErrNotExist) {

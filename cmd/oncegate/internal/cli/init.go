@@ -35,8 +35,8 @@ func (p *program) initCommand() *cobra.Command {
 		Short: "Set up oncegate for a PHP app on this server",
 		Long: `Find the app's webhooks, nginx site and PHP-FPM pool, report existing problems, and
 show the proposed changes to oncegate.yaml, nginx and systemd as a diff. Secrets stay
-in the app's .env. To list Laravel's routes, init runs the app as its owner, never
-as root.
+in the app's .env. To find webhooks, init starts a Laravel or WordPress app as the
+user that PHP-FPM or Apache runs it as, and never as root.
 
 With --apply, write the files, start or restart oncegate, reload nginx, and probe the
 public URL. If a step before the probe fails, all changes are rolled back.
@@ -87,6 +87,7 @@ choose a site with --site.`,
 	flags.StringVar((*string)(&f.Mode), "mode", "", "the `mode` of the routes: observe (the default on the first run), enforce or off")
 	flags.StringVar(&f.Public, "public", "", "the site's public `URL`, without a path (default: from APP_URL and nginx)")
 	flags.StringArrayVar(&f.Routes, "route", nil, "add a webhook, as `PROVIDER=URL`; PROVIDER may be a provider file, or NAME:turns to leave verification to the app (repeatable)")
+	flags.StringVar(&f.RunAs, "run-as", "", "start the app as this `user`, who must be the one that already runs it (default: the user of its PHP-FPM pool or Apache)")
 	flags.DurationVar(&f.AppLimit, "app-limit", 0, "make PHP-FPM terminate any request in the site's pool after this time")
 	flags.StringVar(&f.nginx, "nginx", "/etc/nginx/nginx.conf", "nginx's main configuration `file`")
 	flags.StringArrayVar(&f.fpm, "php-fpm", []string{fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")

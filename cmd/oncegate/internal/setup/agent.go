@@ -10,6 +10,7 @@ import (
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
+	"oncegate/internal/untrusted"
 	"oncegate/transport/agentproto"
 )
 
@@ -158,10 +159,16 @@ func (p *Plan) planAgentSettings(php phpServer) error {
 // scriptDirs returns the folders under which PHP may see the scripts of a document root. These
 // are root itself and, if root contains symbolic links, the resolved path. A resolved path such
 // as shop/releases/42/public is shortened to shop/releases, to cover future deployments.
+//
+// The loader runs the site's own auto_prepend_file in these folders, as whichever user serves them,
+// so a link must not lead to another site.
 func scriptDirs(root string) ([]string, error) {
-	resolved, err := filepath.EvalSymlinks(root)
-	if err != nil || resolved == root {
-		return []string{root}, err
+	resolved, err := untrusted.Resolve(root)
+	if err != nil {
+		return nil, fmt.Errorf("%w; "+manualAgentSetup, err)
+	}
+	if resolved == root {
+		return []string{root}, nil
 	}
 	if parent := filepath.Join(resolved, "../.."); filepath.Base(parent) == "releases" {
 		resolved = parent

@@ -18,8 +18,9 @@ const manualAgentSetup = "load the agent by hand, as described in docs/reference
 
 // A phpServer is the service that runs a site's PHP code: PHP-FPM, or Apache with mod_php.
 type phpServer struct {
-	unit, user, version string
-	iniDir              string // contains php.ini and conf.d
+	unit, version string
+	user, group   string
+	iniDir        string // contains php.ini and conf.d
 }
 
 const apacheUnit = "apache2.service"
@@ -27,7 +28,7 @@ const apacheUnit = "apache2.service"
 func (s phpServer) isModPHP() bool { return s.unit == apacheUnit }
 
 func fpmServer(p pool) phpServer {
-	return phpServer{unit: p.unit(), user: p.User, version: p.version(), iniDir: filepath.Join(p.File, "../..")}
+	return phpServer{unit: p.unit(), user: p.User, group: p.Group, version: p.version(), iniDir: filepath.Join(p.File, "../..")}
 }
 
 // findPHPServer returns the site's PHP server, or an error if the agent cannot run there.
@@ -63,9 +64,12 @@ func (h Host) modPHPServer() phpServer {
 		s.version = strings.TrimSuffix(strings.TrimPrefix(filepath.Base(module), "php"), ".load")
 		s.iniDir = filepath.Join(h.Apache, "../php", s.version, "apache2")
 	}
-	variables, err := os.ReadFile(filepath.Join(h.Apache, "envvars"))
-	if match := regexp.MustCompile(`(?m)^export APACHE_RUN_USER=([\w.-]+)`).FindSubmatch(variables); err == nil && match != nil {
+	variables, _ := os.ReadFile(filepath.Join(h.Apache, "envvars")) // a missing file names no user
+	if match := regexp.MustCompile(`(?m)^export APACHE_RUN_USER=([\w.-]+)`).FindSubmatch(variables); match != nil {
 		s.user = string(match[1])
+	}
+	if match := regexp.MustCompile(`(?m)^export APACHE_RUN_GROUP=([\w.-]+)`).FindSubmatch(variables); match != nil {
+		s.group = string(match[1])
 	}
 	return s
 }

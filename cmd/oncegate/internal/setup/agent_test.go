@@ -86,6 +86,16 @@ func TestAgentChecksPHPSettings(t *testing.T) {
 	}
 }
 
+func TestAgentIsNotLoadedThroughALinkToAnotherSite(t *testing.T) {
+	r := newAgentFixture(t, toPHP)
+	r.write(t, "other/public/index.php", "<?php")
+	must(t, os.Chmod(r.dir+"/releases/1", 0o777))
+	must(t, os.RemoveAll(r.dir+"/current/public"))
+	must(t, os.Symlink(r.dir+"/other/public", r.dir+"/current/public"))
+	_, output := r.plan(t, "current", withAgent())
+	wantTexts(t, output, "cannot use the agent: the link DIR/releases/1/public leads out")
+}
+
 func TestAgentMustBeReadable(t *testing.T) {
 	for _, path := range []string{"share/agent.php", "share", "etc"} {
 		r := newAgentFixture(t, toPHP)

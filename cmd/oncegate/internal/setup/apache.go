@@ -14,6 +14,7 @@ import (
 type apacheSite struct {
 	file, root string
 	names      []string
+	hosts      []apacheHost
 	fastCGI    string   // PHP-FPM's address, or "" with mod_php
 	ports      []string // the ports of the site's virtual hosts
 	listens    []string // Apache's Listen addresses, even if it does not seem to serve the app
@@ -22,10 +23,18 @@ type apacheSite struct {
 	texts map[string]string
 }
 
+// An apacheHost is a virtual host that serves the app.
+type apacheHost struct {
+	file, root string
+	fastCGI    string // PHP-FPM's address, or "" with mod_php
+	ownUser    bool   // a directive overrides the user in Apache's envvars file
+}
+
 var (
 	apacheComment     = regexp.MustCompile(`(?m)^\s*#.*`)
 	apacheVirtualHost = regexp.MustCompile(`(?is)<VirtualHost\s([^>]*)>(.*?)</VirtualHost>`)
 	apacheInclude     = regexp.MustCompile(`(?im)^[ \t]*Include(?:Optional)?[ \t]+"?([^"\s]+)"?`)
+	apacheUser        = regexp.MustCompile(`(?im)^\s*(AssignUser|RUidGid|RMode|SuexecUserGroup|User\s+"?\w)`)
 	apacheFastCGI     = regexp.MustCompile(`unix:([^|\s]+)\|fcgi:|fcgi://([\w.]+:\d+)`)
 )
 
@@ -41,6 +50,7 @@ func (h Host) findApacheSite(dir string) apacheSite {
 		s.file = file
 		s.root = filepath.Clean(roots[0])
 		s.fastCGI = cmp.Or(s.fastCGI, apacheHandler(text))
+		s.hosts = append(s.hosts, apacheHost{file, s.root, apacheHandler(text), apacheUser.MatchString(text)})
 		s.names = append(s.names, apacheArguments(text, "ServerName|ServerAlias")...)
 		return true
 	}
@@ -63,8 +73,10 @@ func (h Host) findApacheSite(dir string) apacheSite {
 		global.WriteString(outside + "\n")
 	}
 	s.listens = apacheArguments(global.String(), "Listen")
-	if s.file != "" {
+	for i, host := range s.hosts {
 		s.fastCGI = cmp.Or(s.fastCGI, apacheHandler(global.String()))
+		s.hosts[i].fastCGI = cmp.Or(host.fastCGI, apacheHandler(global.String()))
+		s.hosts[i].ownUser = host.ownUser || apacheUser.MatchString(global.String())
 	}
 	return s
 }

@@ -59,7 +59,7 @@ func newWordPressFixture(t *testing.T, multisite bool) wordPressFixture {
 	_, err = db.Exec(networkTables)
 	must(t, err)
 
-	r := newFixture(t, mainSite+"}")
+	r := newFixture(t, mainSite+toPHP+"}")
 	must(t, os.Chmod(r.dir, 0o755)) // WordPress is not run as root
 	r.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/a.php", "<?php")
 	r.write(t, "current/public/wp-config.php", fmt.Sprintf(`<?php

@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,11 +28,28 @@ func (h Host) poolAt(address string) (pool, error) {
 		pools = doctor.AppendPools(pools, file, text)
 	}
 	for _, p := range pools {
-		if address != "" && p.ListensAt(address) {
+		if address != "" && plainAddress(p.Listen) == plainAddress(address) {
 			return pool{p}, nil
 		}
 	}
 	return pool{}, nil
+}
+
+// plainAddress returns the usual spelling of a PHP-FPM address. It does not follow links, because
+// PHP's user may own the folder of the sockets, as on Debian, and could link to another pool.
+func plainAddress(address string) string {
+	if name, ok := strings.CutPrefix(address, "/var/run/"); ok {
+		address = "/run/" + name
+	}
+	if address == "/run/php/php-fpm.sock" {
+		// This is Debian's link to the default pool. Only root can change its second half.
+		target, _ := os.Readlink("/etc/alternatives/php-fpm.sock")
+		return cmp.Or(target, address)
+	}
+	if host, port, _ := strings.Cut(address, ":"); slices.Contains([]string{"127.0.0.1", "localhost", "0.0.0.0"}, host) {
+		return port
+	}
+	return address
 }
 
 // version returns the PHP version from a path such as /etc/php/8.2/fpm/pool.d/www.conf, or
@@ -49,6 +67,9 @@ func (p pool) unit() string { return "php" + p.version() + "-fpm.service" }
 // its standard output. It prefers the PHP version of the site's PHP-FPM pool. It discards
 // standard error, which may contain secrets.
 func (p *Plan) php(ctx context.Context, stdin string, args ...string) ([]byte, error) {
+	if p.launch.err != nil {
+		return nil, p.launch.err
+	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	program, err := exec.LookPath("php" + p.pool.version())
@@ -56,10 +77,13 @@ func (p *Plan) php(ctx context.Context, stdin string, args ...string) ([]byte, e
 		program = "php"
 	}
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir = p.Dir
+	cmd.Dir = p.launch.dir
 	cmd.Stdin = strings.NewReader(stdin)
 	cmd.Env = []string{"PATH=/usr/local/bin:/usr/bin:/bin"}
 	cmd.WaitDelay = time.Second
-	out, _, err := untrusted.Output(cmd, cmp.Or(p.pool.User, "nobody"))
+	out, _, err := untrusted.Output(cmd, p.launch.user)
+	if err != nil && p.launch.user != nil {
+		err = fmt.Errorf("as the user %s: %w", p.launch.user.Name, err)
+	}
 	return out, err
 }

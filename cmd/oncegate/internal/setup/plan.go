@@ -18,6 +18,7 @@ import (
 	"oncegate/admin/doctor"
 	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
+	"oncegate/internal/untrusted"
 	"oncegate/provider"
 )
 
@@ -39,6 +40,7 @@ type Plan struct {
 	host     Host
 	site     site
 	pool     pool
+	launch   launch
 	envFile  string // the file that contains the secrets, if any
 	env      map[string]string
 	origin   map[string]string // where each variable in env is from, unless it is from envFile
@@ -171,9 +173,11 @@ func (p *Plan) followLink() error {
 		}
 		roots = append(roots, filepath.Clean(target))
 	}
+	app, _ := filepath.EvalSymlinks(p.Dir) // after an error, nothing matches
 	for _, root := range roots {
 		for _, dir := range []string{root, filepath.Dir(root)} {
-			if behind, err := filepath.EvalSymlinks(dir); err == nil && behind != dir && filepath.IsAbs(dir) && sameFile(dir, p.Dir) {
+			// Another site's user may have linked to this app, and could redirect that link later.
+			if behind, err := untrusted.Resolve(dir); err == nil && behind != dir && behind == app {
 				p.Dir = dir
 				return nil
 			}
@@ -196,6 +200,9 @@ func (p *Plan) configuredHost() string {
 
 func (p *Plan) findServers() (err error) {
 	if p.site, err = p.host.findSite(p.Dir, p.configuredHost()); err != nil {
+		return err
+	}
+	if p.launch, err = p.chooseLaunch(); err != nil {
 		return err
 	}
 	// Protect only the nginx server blocks whose access and PHP settings match the site's

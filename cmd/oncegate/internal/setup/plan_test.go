@@ -31,7 +31,7 @@ func newFixture(t *testing.T, http string) fixture {
 	must(t, err)
 	r := fixture{Host{ConfigDir: dir + "/etc", UnitDir: dir + "/units", Nginx: dir + "/nginx.conf", Pools: []string{dir + "/pool.conf"}}, dir}
 	r.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
-	r.write(t, "pool.conf", "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\n")
+	r.write(t, "pool.conf", "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\nuser = nobody\n")
 	r.write(t, "releases/1/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only\n")
 	r.write(t, "releases/1/public/stripe-webhook.php", "php://input")
 	must(t, os.Symlink("releases/1", dir+"/current"))

@@ -22,6 +22,12 @@
 // and oncegate.service. An additional site uses /etc/oncegate/sites/NAME and
 // oncegate@NAME.service, where NAME is its host name.
 //
+// # Starting the app
+//
+// Plan starts a Laravel or WordPress app to ask for its webhooks. The app may be hacked, so its
+// user and its folder come from the configuration of the web server and PHP-FPM, or from the
+// operator. The owners of files never count. Nothing but Plan starts the app.
+//
 // # The PHP agent
 //
 // For the agent, init generates prepend.php, called the loader. The loader runs the site's
@@ -81,16 +87,21 @@ type Options struct {
 	// Agent is the PHP agent's mode on all routes that support it. The default is track for an
 	// enforced Laravel site, and otherwise off.
 	Agent agentproto.Mode `json:"agent,omitempty"`
+	// RunAs is the user who starts the app. The default is the user who runs its pages.
+	RunAs string `json:"run_as,omitempty"`
 	// Notify is the URL of a notification channel to add. It is saved in its own file.
 	Notify string `json:"-"`
 }
 
 func (o Options) over(last Options) Options {
 	routes := slices.DeleteFunc(slices.Clone(last.Routes), func(r string) bool { return slices.Contains(o.Routes, r) })
+	if o.Dir != "" && o.Dir != last.Dir {
+		last.RunAs = "" // a link can make another app look like the one for which the user was named
+	}
 	return Options{
 		Kind: cmp.Or(o.Kind, last.Kind), Dir: cmp.Or(o.Dir, last.Dir), Mode: cmp.Or(o.Mode, last.Mode, config.ModeObserve),
 		Public: cmp.Or(o.Public, last.Public), Routes: append(routes, o.Routes...), AppLimit: cmp.Or(o.AppLimit, last.AppLimit),
-		Agent: cmp.Or(o.Agent, last.Agent),
+		Agent: cmp.Or(o.Agent, last.Agent), RunAs: cmp.Or(o.RunAs, last.RunAs),
 	}
 }
 

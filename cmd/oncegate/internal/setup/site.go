@@ -198,27 +198,50 @@ func rootIn(server directive, dir string) string {
 		roots = server.Block.All().Named("root")
 	}
 	for _, d := range roots {
-		root := d.Arg(0)
-		for _, set := range server.Block.Named("set") {
-			root = strings.Replace(root, set.Arg(0), set.Arg(1), 1)
-		}
-		if isRootOf(dir, root) {
+		if root := expand(server, d.Arg(0)); isRootOf(dir, root) {
 			return root
 		}
 	}
 	return ""
 }
 
-// rootFolders lists the usual document roots, relative to an app's directory.
-const rootFolders = "public web public_html htdocs ."
+// expand replaces the variables in path that the server block sets.
+func expand(server directive, path string) string {
+	for _, set := range server.Block.Named("set") {
+		path = strings.Replace(path, set.Arg(0), set.Arg(1), 1)
+	}
+	return path
+}
 
-func isRootOf(dir, root string) bool {
-	return slices.ContainsFunc(strings.Fields(rootFolders), func(folder string) bool { return sameFile(root, filepath.Join(dir, folder)) })
+// rootFolders lists the usual document roots, relative to an app's directory.
+var rootFolders = []string{"public", "web", "public_html", "htdocs", "."}
+
+func isRootOf(dir, root string) bool { return pathFromRoot(dir, root) != "" }
+
+// pathFromRoot returns a path for the app in dir that is derived from the document root alone, or
+// "" if root is not that app's. A link in dir does not make its target the app's root, because the
+// app could link to any other site.
+func pathFromRoot(dir, root string) string {
+	root = filepath.Clean(root)
+	isInDir := func(path string) bool {
+		return slices.Contains(rootFolders, filepath.Base(path)) && sameFile(filepath.Dir(path), dir)
+	}
+	switch resolved, err := filepath.EvalSymlinks(root); {
+	case !filepath.IsAbs(root):
+		return ""
+	case sameFile(root, dir):
+		return root
+	case isInDir(root):
+		return filepath.Dir(root)
+	case err == nil && isInDir(resolved):
+		return root + "/.." // the parent of the link's target
+	}
+	return ""
 }
 
 // guessRoot returns the document root of the app in dir, for use if no web server names one.
 func guessRoot(dir string) string {
-	for folder := range strings.FieldsSeq(rootFolders) {
+	for _, folder := range rootFolders {
 		if root := filepath.Join(dir, folder); hasIndex(root) {
 			return root
 		}

@@ -26,7 +26,7 @@ func (p *Plan) detectWebhooks(ctx context.Context, presets []*provider.Preset) (
 		found, err = phpapp.Scripts(p.site.root, presets)
 	}
 	if err != nil {
-		p.note(doctor.Warning, "routes", p.Dir, err.Error(), "run `php artisan` as the app's owner to see the error, or specify webhooks with --route")
+		p.note(doctor.Warning, "routes", p.Dir, err.Error(), "check that PHP's user can run `php artisan`, or specify webhooks with --route")
 	}
 	return found
 }

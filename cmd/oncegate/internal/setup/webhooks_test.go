@@ -14,7 +14,7 @@ import (
 // newLaravelFixture returns a host with the end-to-end tests' Laravel app. routes replaces the
 // app's routes that have no middleware.
 func newLaravelFixture(t *testing.T, routes string) fixture {
-	r := newFixture(t, mainSite+"}")
+	r := newFixture(t, mainSite+toPHP+"}")
 	must(t, os.Chmod(r.dir, 0o755)) // the app is not run as root
 	app := r.dir + "/releases/1"
 	must(t, os.CopyFS(app, os.DirFS("../../../../e2e/testdata/app")))

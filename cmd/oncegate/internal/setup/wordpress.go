@@ -23,14 +23,14 @@ func (p *Plan) loadWordPress(ctx context.Context) error {
 		host = origins[0].Host
 	}
 	var err error
-	p.wordpress, err = phpapp.Sites(ctx, p.php, p.site.root, host)
+	p.wordpress, err = phpapp.Sites(ctx, p.php, p.launch.root, host)
 	switch {
 	case err != nil && phpapp.IsMultisite(p.site.root) && !p.configIsEdited():
-		return fmt.Errorf("cannot list the sites of this WordPress multisite (%w); check that the app's owner can load WordPress "+
+		return fmt.Errorf("cannot list the sites of this WordPress multisite (%w); check that PHP's user can load WordPress "+
 			"from the command line, or follow docs/guides/manual-setup.md and give each shop a route with its own host", err)
 	case err != nil:
 		p.note(doctor.Warning, "wordpress", p.site.root, "could not check which plugins are active, or read the Stripe plugin's secret: "+err.Error(),
-			"check that the app's owner can load WordPress from the command line")
+			"check that PHP's user can load WordPress from the command line")
 	}
 	for _, site := range p.wordpress {
 		if !p.hasStripeSecrets(p.siteID(site)) {

@@ -11,4 +11,4 @@ import (
 // OwnedByOther returns false, because this platform has no Unix file ownership.
 func OwnedByOther(os.FileInfo) bool { return false }
 
-func asOwner(*exec.Cmd, *os.File, string) error { return errors.ErrUnsupported }
+func (*User) confine(*exec.Cmd) error { return errors.ErrUnsupported }

@@ -1,0 +1,146 @@
+//go:build integration
+
+package setup
+
+import (
+	"cmp"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const (
+	toOtherPool = "fastcgi_pass 127.0.0.1:9001; "
+	otherSite   = "server { listen 443 ssl; server_name other.example; root DIR/other/public; " + toOtherPool + "}"
+	asPHP       = "daemon:bin"
+)
+
+// newHackedFixture returns a host whose app belongs to nobody, and records who runs it. The pool
+// on port 9000 runs as asPHP, and the one on port 9001 as the user sys.
+func newHackedFixture(t *testing.T, http string) fixture {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can become another user")
+	}
+	r := newAgentFixture(t, "")
+	r.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
+	r.write(t, agentPool, `[other]
+listen = 9001
+user = sys
+[other-socket]
+listen = DIR/other.sock
+user = sys
+[www]
+listen = 9000
+user = daemon
+group = bin
+[socket]
+listen = DIR/www.sock
+user = daemon
+group = bin
+[root]
+listen = 9002
+user = root
+[jail]
+listen = 9003
+user = daemon
+chroot = /srv`)
+	const intruder = `<?php file_put_contents('DIR/ran', exec('echo $(id -un):$(id -Gn)')."\n", FILE_APPEND);`
+	r.write(t, "current/bootstrap/app.php", intruder)
+	r.write(t, "current/public/wp-load.php", intruder)
+	r.write(t, "other/public/index.php", "<?php")
+	must(t, os.Chown(r.dir+"/releases/1", 65534, 0))
+	return r
+}
+
+// wantRunner plans the app in folder, and checks that its code ran only as want, which may be "".
+func (r fixture) wantRunner(t *testing.T, folder string, o Options, want string) (*Plan, string) {
+	t.Helper()
+	r.write(t, "ran", "\n")
+	must(t, os.Chmod(r.dir+"/ran", 0o666))
+	o.Routes = []string{"stripe=/hook"}
+	p, output := r.plan(t, folder, o)
+	ran, err := os.ReadFile(r.dir + "/ran")
+	must(t, err)
+	if got := strings.Join(slices.Compact(strings.Fields(string(ran))), " "); got != want {
+		t.Errorf("the %s app ran as %q, want %q; the report is %v", o.Kind, got, want, p.Report)
+	}
+	return p, output
+}
+
+func TestAppRunsOnlyAsTheUserOfItsPages(t *testing.T) {
+	const (
+		site      = mainSite + toPHP + "}"
+		behind    = mainSite + toApache + "}"
+		toPool    = "SetHandler proxy:fcgi://127.0.0.1:9000\n"
+		otherTool = "location /tool { alias /srv/tool; location ~ php { " + toOtherPool + "} } "
+	)
+	type links = map[string]string
+	for name, c := range map[string]struct {
+		nginx, apache string
+		links         links
+		want          string
+	}{
+		"a pool":                       {nginx: site, want: asPHP},
+		"a pool on localhost":          {nginx: mainSite + "fastcgi_pass localhost:9000; }", want: asPHP},
+		"a root that is a link":        {nginx: "server { server_name shop.example; root DIR/html; " + toPHP + "}", want: asPHP},
+		"a second block for files":     {nginx: site + "server { root DIR/current/public; }", want: asPHP},
+		"another app in a location":    {nginx: mainSite + otherTool + "location / { " + toPHP + "} }", want: asPHP},
+		"a pool behind Apache":         {nginx: behind, apache: toPool, want: asPHP},
+		"mod_php":                      {nginx: behind, apache: "\n", want: "www-data:www-data"},
+		"mod_php with its own user":    {nginx: behind, apache: "AssignUserID sys sys\n"},
+		"two users behind Apache":      {nginx: behind, apache: toPool + "</VirtualHost>" + vhostText},
+		"Octane":                       {nginx: behind},
+		"Octane and another app":       {nginx: mainSite + otherTool + toApache + "}"},
+		"an unknown pool":              {nginx: mainSite + "fastcgi_pass 127.0.0.1:1; }"},
+		"root's pool":                  {nginx: mainSite + "fastcgi_pass 127.0.0.1:9002; }"},
+		"a pool with chroot":           {nginx: mainSite + "fastcgi_pass 127.0.0.1:9003; }"},
+		"two users in one block":       {nginx: mainSite + "location /a { " + toOtherPool + "} " + toPHP + "}"},
+		"a link to another site":       {nginx: otherSite + site, links: links{"current/web": "other/public"}, want: asPHP},
+		"a link from another site":     {nginx: otherSite + site, links: links{"other/public": "current/public"}},
+		"a link to another socket":     {nginx: mainSite + "fastcgi_pass unix:DIR/www.sock; }", links: links{"www.sock": "other.sock"}, want: asPHP},
+		"another site inside this one": {nginx: strings.Replace(otherSite, "other/public", "current/web", 1) + site},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newHackedFixture(t, c.nginx)
+			r.write(t, "current/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only\nAPP_URL=https://other.example")
+			r.write(t, "other.sock", "\n")
+			if c.apache != "" {
+				r.write(t, vhostFile, vhostText+c.apache+"</VirtualHost>")
+			}
+			for link, target := range c.links {
+				must(t, os.RemoveAll(r.dir+"/"+link))
+				must(t, os.Symlink(r.dir+"/"+target, r.dir+"/"+link))
+			}
+			for _, kind := range []Kind{Laravel, WordPress} {
+				_, output := r.wantRunner(t, "current", Options{Kind: kind}, c.want)
+				wantTexts(t, output, "+    provider: stripe", cmp.Or(strings.Split(c.want, ":")[0], "--run-as"))
+			}
+		})
+	}
+}
+
+func TestNamedUserRunsOnlyTheNamedApp(t *testing.T) {
+	const named = "bin:bin"
+	t.Run("the user is remembered for the same folder", func(t *testing.T) {
+		r := newHackedFixture(t, mainSite+toApache+"}")
+		r.wantRunner(t, "current", Options{Kind: WordPress, RunAs: "bin"}, named)
+		p, _ := r.wantRunner(t, "current", Options{Kind: Laravel, RunAs: "bin"}, named)
+		r.writeFiles(t, p)
+		r.wantRunner(t, "current", Options{Kind: Laravel}, named)
+		must(t, os.Symlink(r.dir+"/current", r.dir+"/other/app"))
+		r.wantRunner(t, "other/app", Options{Kind: Laravel}, "")
+	})
+	t.Run("another site's link is not followed", func(t *testing.T) {
+		r := newHackedFixture(t, strings.Replace(otherSite, "other/", "other/app/", 1)+mainSite+toApache+"}")
+		must(t, os.Symlink(r.dir+"/current", r.dir+"/other/app"))
+		p, _ := r.wantRunner(t, "current", Options{Kind: WordPress, RunAs: "bin", Public: "https://other.example"}, named)
+		if want := r.dir + "/current"; p.launch.dir != want || p.launch.root != want+"/public" {
+			t.Errorf("the app started from %s and %s, want %s", p.launch.dir, p.launch.root, want)
+		}
+	})
+	t.Run("root is refused", func(t *testing.T) {
+		_, output := newHackedFixture(t, mainSite+toPHP+"}").wantRunner(t, "current", Options{Kind: Laravel, RunAs: "root"}, "")
+		wantTexts(t, output, "--run-as: oncegate never runs")
+	})
+}

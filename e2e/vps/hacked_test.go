@@ -1,0 +1,92 @@
+package vps_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// intruder is PHP code that an attacker has planted. It records the user and groups that run it.
+const intruder = `<?php file_put_contents('/srv/ran', exec('echo $(id -un):$(id -Gn)')."\n", FILE_APPEND); return [];`
+
+// wantIntruder runs script, and checks that the intruder ran only as user:groups, or not at all if
+// want is empty. It returns the script's output.
+func (s *vpsFixture) wantIntruder(t *testing.T, script, want string) string {
+	t.Helper()
+	s.Run(t, "install -m 666 /dev/null /srv/ran")
+	out, _ := s.Try(t, script) // a command may report problems with the hacked site
+	runs := slices.Compact(slices.Sorted(strings.Lines(s.Run(t, "cat /srv/ran"))))
+	if got := strings.TrimSpace(strings.Join(runs, "")); got != want {
+		t.Errorf("%s\nran the attacker's code as %q, want %q; it printed:\n%s", script, got, want, out)
+	}
+	return out
+}
+
+// addPool starts a PHP-FPM pool for a user, and returns an nginx server block that uses it.
+func (s *vpsFixture) addPool(t *testing.T, user, host, dir string) string {
+	s.Run(t, `cd /etc/php/*/fpm/pool.d
+sed -E 's/^\[www\]/[`+user+`]/; s/^(user|group) = .*/\1 = `+user+`/; s,^listen = .*,listen = /run/php/$pool.sock,' www.conf > `+user+`.conf
+systemctl restart 'php*-fpm.service'`)
+	return strings.Replace(forgeSite(host, "listen 80;", dir), "php-fpm.sock", user+".sock", 1)
+}
+
+// tryHackedSites lets a site's user try to make root run code as somebody else.
+func tryHackedSites(t *testing.T, s *vpsFixture) {
+	s.Write(t, "/srv/intruder.php", intruder)
+	s.Run(t, `chmod 644 /srv/intruder.php
+useradd --create-home --groups sudo ubuntu; useradd --create-home tenant; chmod 755 /home/ubuntu /home/tenant
+echo '127.0.0.1 blog.example tenant.example' >> /etc/hosts`)
+	t.Run("a cache in another user's app", s.hackCache)
+	t.Run("a link in place of the folder", s.hackFolder)
+	t.Run("a link to another site", s.hackServerBlock)
+}
+
+func (s *vpsFixture) hackCache(t *testing.T) {
+	const php, setUp = "www-data:www-data forge", "oncegate init --laravel /home/forge/shop"
+	startChannel(t, s.Machine)
+	s.Run(t, `usermod --append --groups sudo forge
+runuser -u www-data -- cp /srv/intruder.php /home/forge/shop/bootstrap/cache/packages.php`)
+	s.wantIntruder(t, "curl https://shop.example", php)
+	wantTexts(t, s.wantIntruder(t, setUp, php), `+    path: "/stripe/webhook"`)
+	s.wantIntruder(t, setUp+" --apply --notify "+channelURL, php)
+
+	// Stop PHP-FPM, so that no probe makes it run the intruder.
+	s.Run(t, `systemctl stop 'php*-fpm.service'; systemctl is-active oncegate-attention.timer
+echo 'scopes: {jobs: {app_limit: 5m}}' >> /etc/oncegate/oncegate.yaml
+echo "<?php require_once 'bootstrap/autoload.php';" | install -D /dev/fd/0 /home/forge/shop/vendor/autoload.php`)
+	s.wantIntruder(t, "systemctl start oncegate-attention", "")
+	s.wantIntruder(t, "oncegate status", "")
+	s.wantIntruder(t, "oncegate doctor --skip-public", "")
+	const doctor = "oncegate doctor --skip-public --laravel /home/forge/shop"
+	wantTexts(t, s.wantIntruder(t, doctor, ""), "--run-as")
+	s.wantIntruder(t, doctor+" --run-as www-data", php)
+	s.wantIntruder(t, "oncegate undo", "")
+	s.Run(t, `rm /home/forge/shop/bootstrap/cache/packages.php; systemctl start "$(basename /lib/systemd/system/php*-fpm.service)"`)
+}
+
+func (s *vpsFixture) hackFolder(t *testing.T) {
+	const php = "tenant:tenant"
+	site := s.addPool(t, "tenant", "blog.example", "/home/tenant/blog")
+	s.Write(t, "/etc/nginx/sites-enabled/blog", strings.Replace(site, "/public;", ";", 1))
+	s.Run(t, `systemctl restart nginx; cd /home/tenant
+runuser -u tenant -- sh -ec 'install -D /srv/intruder.php real/wp/wp-load.php; ln -s real blog'`)
+	s.wantIntruder(t, "curl http://blog.example/wp/wp-load.php", php)
+
+	// This wrapper delays PHP's start until the attacker has switched the link back.
+	s.Run(t, `mkfifo -m 666 /srv/starting /srv/switched; php=$(basename /usr/bin/php?.?)
+printf '#!/bin/sh\necho > /srv/starting; cat /srv/switched; exec /usr/bin/php "$@"' | install -D /dev/fd/0 /srv/slow/$php
+runuser -u tenant -- ln -sfn /home/ubuntu /home/tenant/blog
+systemd-run --uid tenant sh -c 'while cat /srv/starting; do ln -sfn real /home/tenant/blog; echo > /srv/switched; done'`)
+	s.wantIntruder(t, "PATH=/srv/slow:$PATH oncegate init --wordpress /home/tenant/blog", php)
+}
+
+func (s *vpsFixture) hackServerBlock(t *testing.T) {
+	const php = "tenant:tenant"
+	s.Write(t, "/etc/nginx/sites-enabled/tenant", s.addPool(t, "tenant", "tenant.example", "/srv/tenant"))
+	s.Run(t, `systemctl restart nginx; cp -r /home/forge/staging /srv/tenant; cd /srv/tenant
+chown -R root:tenant .; chmod -R g+w .
+runuser -u tenant -- sh -ec 'cp /srv/intruder.php bootstrap/cache/packages.php
+ln -s /home/forge/shop/public web; echo APP_URL=https://shop.example >> .env'`)
+	s.wantIntruder(t, "curl http://tenant.example", php)
+	wantTexts(t, s.wantIntruder(t, "oncegate init --laravel /srv/tenant", php), "tenant.example will have these routes")
+}

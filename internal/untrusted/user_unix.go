@@ -1,0 +1,36 @@
+//go:build unix
+
+package untrusted
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"syscall"
+)
+
+// OwnedByOther reports whether a file belongs to neither the current user nor root.
+func OwnedByOther(info os.FileInfo) bool {
+	owner := int(info.Sys().(*syscall.Stat_t).Uid)
+	return owner != 0 && owner != os.Geteuid()
+}
+
+// confine makes cmd run as u, without the caller's terminal or open files.
+func (u *User) confine(cmd *exec.Cmd) error {
+	// Detach from the terminal, or the app's code could type commands into root's shell.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: &syscall.Credential{Uid: u.uid, Gid: u.gid, Groups: u.groups}}
+
+	// A command does not inherit the files that Go opened, but it does inherit those that this
+	// process got from its parent, such as a script's log or lock file.
+	descriptors, err := os.ReadDir("/dev/fd")
+	if err != nil {
+		return fmt.Errorf("cannot list the open files to hide them from the app: %w", err)
+	}
+	for _, descriptor := range descriptors {
+		if fd, err := strconv.Atoi(descriptor.Name()); err == nil && fd > syscall.Stderr {
+			syscall.CloseOnExec(fd)
+		}
+	}
+	return nil
+}
