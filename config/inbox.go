@@ -82,7 +82,7 @@ type inboxSpec struct {
 	// The maximum number (`count`) and total size (`bytes`) of the events in the inbox,
 	// including dead letters. When the inbox is full, providers receive status 503.
 	//
-	// Default: `{count: 1000000, bytes: 4GiB}`
+	// Default: `{count: 1000000, bytes: 4GiB}`, or `{count: 100000, bytes: 128MiB}` if the route verifies nothing
 	// Example: {count: 50000, bytes: 1GiB}
 	Backlog backlogSpec `yaml:"backlog"`
 	// Whether the app rejects signatures that are too old. If oncegate cannot re-sign the
@@ -128,6 +128,8 @@ type Inbox struct {
 	GiveUpOn StatusSet
 	// MaxEvents and MaxBytes limit the backlog.
 	MaxEvents, MaxBytes int64
+	// Unverified is true if the route verifies nothing, so that anyone can store events.
+	Unverified bool
 }
 
 const maxDelays = 64
@@ -148,8 +150,13 @@ func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	in.Arrival = spec.Order != nil || ordersNotifications
 	in.Concurrency = or(spec.Concurrency, 4)
 	in.Interval = l.interval(field+".rate", spec.Rate)
-	in.MaxEvents = int64(or(spec.Backlog.Count, 1_000_000))
-	in.MaxBytes = or(spec.Backlog.Bytes, 4<<30)
+	in.Unverified = r.verifiesNothing
+	maxEvents, maxBytes := 1_000_000, strictyaml.Size(4<<30)
+	if in.Unverified { // strangers must not fill the disk that verified routes use
+		maxEvents, maxBytes = 100_000, 128<<20
+	}
+	in.MaxEvents = int64(or(spec.Backlog.Count, maxEvents))
+	in.MaxBytes = or(spec.Backlog.Bytes, maxBytes)
 	in.Schedule = inbox.Retries{Backoff: l.backoff(field+".schedule", spec.Schedule), StuckFor: or(spec.UnblockAfter, time.Hour)}
 	if in.On {
 		in.Delay = value(spec.Delay)

@@ -79,6 +79,22 @@ func TestInboxSettings(t *testing.T) {
 	}
 }
 
+func TestUnverifiedInboxHasASmallBacklog(t *testing.T) {
+	for route, want := range map[string]int64{
+		"provider: mollie-classic":                         128 << 20,
+		"provider: mollie-classic, backlog: {bytes: 1GiB}": 1 << 30,
+		orderSecret + "provider: stripe":                   4 << 30,
+	} {
+		c, err := loadOrder(t, "", "mode: inbox, "+route)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Routes[0].Inbox.MaxBytes; got != want {
+			t.Errorf("%s: the backlog is limited to %d bytes, want %d", route, got, want)
+		}
+	}
+}
+
 func TestHoldWarnsIfProviderDisablesWebhook(t *testing.T) {
 	for route, warned := range map[string]bool{
 		"provider: shopify, mode: enforce, on_unknown: hold": true,

@@ -44,10 +44,13 @@ func (b *breaker) choose() (k lock.Key, ok bool) {
 }
 
 // note records the result of an attempt. r is the event's record from before the attempt.
-func (b *breaker) note(r *lock.Record, result *engine.Result, probe bool) {
+func (b *breaker) note(s *Scope, r *lock.Record, result *engine.Result, probe bool) {
+	// Anyone can make the handler of an unverified route fail. There, its failure shows only
+	// that the app is up.
+	mayBeForged := s.Unverified && !result.AppDown()
 	backoff := rejectionBackoff
 	switch {
-	case result.Outcome == outcome.Fresh:
+	case result.Outcome == outcome.Fresh, mayBeForged:
 		b.Success()
 		b.probing = false
 		b.probes = 0

@@ -33,6 +33,7 @@ func scopesOf(e *engine.Engine, t *engine.Table) map[string]*Scope {
 			scopes[r.Scope] = s
 		}
 		s.On = s.On || r.Inbox.On
+		s.Unverified = s.Unverified || r.Inbox.Unverified
 	}
 	return scopes
 }

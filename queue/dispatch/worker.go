@@ -53,7 +53,7 @@ func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
 	delete(d.working, candidate.Key)
 	d.breaker.probing = d.breaker.probing && !probe
 	if result.Attempted() {
-		d.noteAttempt(e, &result, probe)
+		d.noteAttempt(s, e, &result, probe)
 	} else {
 		d.notBefore = d.notBefore.Add(-s.Interval) // nothing was sent, so refund the rate limit
 	}
@@ -111,12 +111,12 @@ func (d *dispatcher) follow(s *Scope, e *inbox.DueEvent, result *engine.Result) 
 }
 
 // noteAttempt updates the breaker and logs state changes. d.mu must be held.
-func (d *dispatcher) noteAttempt(e *inbox.DueEvent, result *engine.Result, probe bool) {
+func (d *dispatcher) noteAttempt(s *Scope, e *inbox.DueEvent, result *engine.Result, probe bool) {
 	log, was := d.in.o.Log, d.breaker.IsOpen()
 	if result.State == lock.StateDead {
 		log.Error("inbox event became a dead letter; see `oncegate events list --status dead`", "scope", d.name, "digest", e.Record.Digest.String())
 	}
-	d.breaker.note(&e.Record, result, probe)
+	d.breaker.note(s, &e.Record, result, probe)
 	switch {
 	case d.breaker.IsOpen() && !was:
 		log.Warn("inbox circuit breaker opened; trying one event at a time until one succeeds", "scope", d.name)
