@@ -20,15 +20,34 @@ type Disabled struct {
 	// Errors has the first error of each disabled route or queue, by name. The key "" has the
 	// first error in any other setting. The messages contain no secrets.
 	Errors map[string]string
+
+	causes Errors // all errors of the configuration
 }
 
 // disable turns off whatever depends on the settings in errs.
 func (c *Config) disable(errs Errors) {
 	c.Disabled.Errors = map[string]string{}
+	c.Disabled.causes = errs
 	for _, e := range errs {
 		c.disableSection(e)
 	}
 	c.disableRoutes(errs)
+}
+
+// worsenedBy reports whether next has an error in a setting that is valid in c, or disables a
+// route or queue that works in c.
+func (c *Config) worsenedBy(next *Config) bool {
+	isNew := func(e Error) bool { return !slices.ContainsFunc(c.Disabled.causes, e.sameSetting) }
+	return slices.ContainsFunc(next.Disabled.causes, isNew) || slices.ContainsFunc(c.RoutesAndQueues(), next.Disabled.has)
+}
+
+// sameSetting reports whether two errors are about the same setting.
+func (e Error) sameSetting(other Error) bool {
+	if e.Route == "" {
+		return e.File == other.File && e.setting == other.setting
+	}
+	// The route is disabled as a whole, so it does not matter which entry of a list is invalid.
+	return listIndex.ReplaceAllString(e.setting, "") == listIndex.ReplaceAllString(other.setting, "")
 }
 
 // sectionsOfRoutes are the sections that affect one route or queue, or all of them if an error

@@ -19,11 +19,14 @@ const pollInterval = 500 * time.Millisecond
 // It reads the files by name and compares their content. It therefore detects an edit that
 // keeps a file's size and time, and a change to a symbolic link in a file's path, such as a
 // ConfigMap's ..data link.
+//
+// If the current configuration was loaded with [ForPages], a reload may keep its invalid settings.
+// Otherwise one broken route would block the rotation of another route's secret.
 type Watcher struct {
 	// Options are the options that were passed to Load.
 	Options Options
-	// Current is the configuration that Load returned.
-	Current *Config
+	// Current returns the configuration that is in use.
+	Current func() *Config
 	// Changed receives the result of each reload. After an error, the caller should keep the
 	// previous configuration. Calls are never concurrent.
 	Changed func(*Config, error)
@@ -34,7 +37,7 @@ type Watcher struct {
 
 // Run watches the files until ctx is done.
 func (w *Watcher) Run(ctx context.Context) {
-	loaded := w.Current.sources // from the last load, even if it failed
+	loaded := w.Current().sources // from the last load, even if it failed
 	polled := loaded
 	for {
 		select {
@@ -58,8 +61,13 @@ func (w *Watcher) Run(ctx context.Context) {
 
 // reload passes a new configuration to w.Changed, and returns the files that it read.
 func (w *Watcher) reload() []source {
-	l := newLoader(w.Options)
-	w.Changed(l.load())
+	l := newLoader(w.Options, ForPages)
+	next, err := l.load()
+	if err != nil || w.Current().worsenedBy(next) {
+		w.Changed(nil, l.errs)
+	} else {
+		w.Changed(next, nil)
+	}
 	return l.sources
 }
 

@@ -86,18 +86,18 @@ func watchedFile(n int, secret string) string {
 }
 
 // startWatch watches the configuration at file until the test ends.
-func startWatch(t *testing.T, dir, file string) *watchFixture {
+func startWatch(t *testing.T, dir, file string, need ...Section) *watchFixture {
 	t.Helper()
 	w := &watchFixture{t: t, dir: dir, results: make(chan string, 100), force: make(chan os.Signal)}
 	o := Options{Path: file}
-	current, err := Load(o)
+	current, err := Load(o, need...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	watcher := &Watcher{
-		Options: o, Current: current, Force: w.force,
+		Options: o, Current: func() *Config { return current }, Force: w.force,
 		Changed: func(c *Config, err error) {
 			if (c == nil) == (err == nil) {
 				t.Error("Changed must receive either a configuration or an error")
@@ -105,6 +105,7 @@ func startWatch(t *testing.T, dir, file string) *watchFixture {
 			if err != nil {
 				w.results <- "errors"
 			} else {
+				current = c
 				w.results <- c.Routes[0].Lease.String()
 			}
 		},
@@ -163,6 +164,33 @@ func TestWatchSecretFile(t *testing.T) {
 		w.want("11s")
 		w.replace("others/stripe", "fourth-one\n")
 		w.want("11s")
+	})
+}
+
+func TestReloadMayKeepOnlyTheErrorsThatItHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &watchFixture{t: t, dir: t.TempDir()}
+		write := func(lease int, a, b string) {
+			w.write("oncegate.yaml", fmt.Sprintf(`{state_dir: /srv, lease: %ds, upstream: "http://app", routes: {
+				a: {path: /a, provider: stripe, %s}, b: {path: /b, provider: stripe, %s}}}`, lease, a, b))
+		}
+		const valid, missing = "secrets: s3cret-of-tests", "secrets: 'file:/missing'"
+		write(10, valid, missing)
+		w = startWatch(t, w.dir, w.path("oncegate.yaml"), ForPages)
+		write(11, valid, missing)
+		w.want("11s")
+		write(12, valid, "secrets: [s3cret-of-tests, 'file:/missing']")
+		w.want("12s")
+		write(13, missing, missing)
+		w.want("errors")
+		write(14, valid, missing+", wait: soon")
+		w.want("errors")
+		write(15, valid+", scope: b, scope_shared: true", missing+", scope_shared: true") // would disable route a
+		w.want("errors")
+		write(16, valid, valid)
+		w.want("16s")
+		write(17, valid, missing)
+		w.want("errors")
 	})
 }
 

@@ -110,3 +110,21 @@ func TestInboxOfDisabledRouteWaitsForTheFix(t *testing.T) {
 	writeFile(t, s.file, s.configText(app.URL, "")+"  "+fmt.Sprintf(route, secret))
 	testenv.Eventually(t, "the stored event is delivered", func() bool { return app.events.Load() == 1 })
 }
+
+func TestSecretIsRotatedBesideAnInvalidSetting(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct{ top, routes string }{
+		"route":   {routes: "b: {path: /hook, provider: github, secrets: 'file:/missing'}"},
+		"channel": {top: "notify: ${UNSET}"},
+		"store":   {top: "store: nonsense"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			app := newPodApp(t, http.StatusOK).URL
+			s := keepServing(t, app, test.top, test.routes)
+			rotated := strings.ReplaceAll(s.configText(app, test.top), "whsec_of_these_tests_only", "whsec_after_the_rotation")
+			writeFile(t, s.file, rotated+"  "+test.routes)
+			testenv.Eventually(t, "the reload has been tried", func() bool { return strings.Contains(s.stdout.String(), "configuration reload") })
+			s.wantStatuses(t, map[string]int{"POST /stripe/webhook": http.StatusUnauthorized})
+		})
+	}
+}

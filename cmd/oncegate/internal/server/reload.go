@@ -16,7 +16,7 @@ import (
 // receives a signal.
 func (s *service) watch(o config.Options, force <-chan os.Signal) {
 	o.NoFileHint = "" // a running server cannot switch to flags, so omit that hint
-	w := &config.Watcher{Options: o, Current: s.current.Load(), Force: force, Changed: s.reload}
+	w := &config.Watcher{Options: o, Current: s.current.Load, Force: force, Changed: s.reload}
 	s.work.Go(func() { w.Run(s.shutdown) })
 }
 
