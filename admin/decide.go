@@ -69,9 +69,9 @@ func (svc *Service) Decide(ctx context.Context, req Decision) ([]Outcome, error)
 		decisions[i] = decision.Decision{
 			Verb: actionRules[req.Action].verb, Key: lock.Key{Namespace: svc.Namespace, Scope: ref.Scope, Digest: ref.Digest}, Version: ref.Version,
 			Who: req.Who, Why: req.Reason, Force: req.Force, NoAgent: req.NoAgent, Retention: svc.retention(ref.Scope),
+			Response: svc.acknowledgement(ref.Scope, req.ResponseBody),
 		}
 		if req.Action == ActionMarkDone {
-			decisions[i].Response = &lock.Response{Status: http.StatusOK, Body: req.ResponseBody}
 			decisions[i].EditRequest = storedrequest.KeepDone(svc.routesOf(ref.Scope)...)
 		}
 		if req.Resign {
@@ -82,6 +82,16 @@ func (svc *Service) Decide(ctx context.Context, req Decision) ([]Outcome, error)
 		return svc.retry(ctx, &req, decisions)
 	}
 	return svc.apply(ctx, &req, decisions)
+}
+
+// acknowledgement returns the response for later deliveries of an event that an operator marks as
+// done or discards. Unless the operator supplies a body, it is the route's inbox_response, because
+// some providers count any other response as a failure.
+func (svc *Service) acknowledgement(scope string, body []byte) *lock.Response {
+	if routes := svc.routesOf(scope); body == nil && len(routes) > 0 {
+		return routes[0].Inbox.Response
+	}
+	return &lock.Response{Status: http.StatusOK, Body: body}
 }
 
 // apply writes the decisions to the store, logs those that succeed, and returns one outcome

@@ -23,8 +23,8 @@ import (
 // inboxSpec contains the route settings that apply to mode: inbox.
 type inboxSpec struct {
 	// The response that the provider receives once its event is stored. Duplicates receive
-	// it too. In any mode, it is also the response for an event that the agent's marker has
-	// confirmed. It has the fields `status`, `header` and `body`.
+	// it too. In any mode, it is also the response for an event that the agent's marker or an
+	// operator has confirmed. It has the fields `status`, `header` and `body`.
 	//
 	// Default: from the preset, or status 200 with an empty body
 	// Example: {status: 202, body: OK}

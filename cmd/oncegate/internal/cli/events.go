@@ -32,7 +32,8 @@ func (p *program) eventsMarkDoneCommand() *cobra.Command {
 		Use:   "mark-done [KEY]",
 		Short: "Record that an event has taken effect",
 		Long: `Mark an event as done without sending it to the app. Use this after you have found
-its effect in the app. Later deliveries receive an empty 200 response.` + decideHelp,
+its effect in the app. Later deliveries receive the route's inbox_response, which is
+an empty 200 unless the provider needs another response.` + decideHelp,
 		Example: `  oncegate events mark-done evt_1NxV --reason "charge ch_123 exists"`,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
