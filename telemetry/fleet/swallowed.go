@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"oncegate/transport/agentproto"
@@ -14,13 +15,19 @@ const (
 	otherTargets = "*"
 )
 
+// refusals are the reasons with which the agent reports that a host turned the app away. Other 4xx
+// statuses are about one request, and handlers often expect them.
+var refusals = []string{"status 401", "status 403", "status 429"}
+
 // swallowed returns the steps of a successful attempt that may have left work undone: the last call
-// to a host, or the last mail of a class, if it was uncertain or not sent. They are keyed by
+// to a host, or the last mail of a class, if it was uncertain, not sent or refused. They are keyed by
 // the host, or by "mail".
 func swallowed(steps agentproto.Steps) map[string]agentproto.Step {
 	last := map[string]agentproto.Step{}
 	for _, s := range steps {
-		if s.Kind == agentproto.StepCall || s.Kind == agentproto.StepMail {
+		// A POST counts as a read if it only fetches an OAuth token or verifies the webhook.
+		refusedLogin := s.Kind == agentproto.StepRead && s.Verb == "POST" && slices.Contains(refusals, s.Reason)
+		if s.Kind == agentproto.StepCall || s.Kind == agentproto.StepMail || refusedLogin {
 			last[s.Name] = s
 		}
 	}
@@ -29,7 +36,8 @@ func swallowed(steps agentproto.Steps) map[string]agentproto.Step {
 		if s.Kind == agentproto.StepMail {
 			name = string(s.Kind)
 		}
-		if s.Result == agentproto.StepUncertain || s.Result == agentproto.StepNotSent {
+		oftenExpected := s.Kind == agentproto.StepCall && s.Result == agentproto.StepRejected && !slices.Contains(refusals, s.Reason)
+		if s.Failed() && !oftenExpected {
 			failed[name] = s
 		}
 	}
