@@ -39,9 +39,7 @@ func takesTurn(r *config.Route, h requestMeta) bool {
 	if !isPageView(h) {
 		return true
 	}
-	own := r.Pattern.URLForm()
-	bare := !r.Pattern.Prefix && own.Accepts(h.target, nil)
-	return !bare && !r.AlsoPage
+	return !r.Pattern.IsBare(h.target) && !r.AlsoPage
 }
 
 // takeTurn handles a delivery on an enforced route with run: turns.

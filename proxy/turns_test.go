@@ -62,6 +62,25 @@ func TestRequestsTakeTurnsAcrossReplicas(t *testing.T) {
 	})
 }
 
+func TestCallbackWithAWildcardFieldTakesTurns(t *testing.T) {
+	for path, callback := range map[string]string{
+		"/index.php?route=payment/acme/callback&order=*": "/index.php?route=payment/acme/callback&order=7",
+		"/callback?order=*": "/callback?order=7",
+		"/?acme_callback=*": "/?acme_callback=7",
+	} {
+		t.Run(path, func(t *testing.T) {
+			a, s := newApp(t), newMem()
+			route := longTimeouts + "objects: {acme: {wait: 1m}}\nroutes: {acme: {run: turns, path: '" + path + "'}}"
+			one, other := newFixture(t, a, s, route), newFixture(t, a, s, route)
+			one.expect(one.visit(callback), 200, "fresh")
+			if !t.Failed() {
+				wantSerialized(t, one, one.visit(callback), other, other.visit(callback))
+			}
+			one.expect(one.visit(strings.TrimSuffix(strings.TrimSuffix(callback, "order=7"), "=7")), 200, "")
+		})
+	}
+}
+
 func TestUnrelatedRequestsDoNotTakeTurns(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
 	r.wantConcurrent(t, r.post("/callback", "id=1"), r.post("/callback", "id=2"), r.post("/callback?shop=2", "id=1"),

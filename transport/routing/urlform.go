@@ -58,6 +58,20 @@ func (p *Pattern) URLForm() URLForm {
 	return f
 }
 
+// IsBare reports whether a raw target is the pattern's own URL and carries no data. Whatever a
+// wildcard or a prefix matches counts as data.
+func (p *Pattern) IsBare(target string) bool {
+	bare := p.URLForm()
+	bare.optional = nil
+	for i, c := range bare.required {
+		bare.required[i].prefix = false
+		if len(c.In) == 0 {
+			bare.required[i].In = []string{""}
+		}
+	}
+	return !p.Prefix && bare.Accepts(target, nil)
+}
+
 // ownPath returns the path of the pattern's own URL.
 func (p *Pattern) ownPath() string { return cmp.Or(p.Entry, p.Path) }
 
