@@ -13,7 +13,6 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/api"
-	"oncegate/admin/display"
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
 	"oncegate/config"
@@ -77,7 +76,7 @@ func (p *program) statusRejected(ctx context.Context, flags *statusFlags) error 
 				status = "observed"
 			}
 			fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\n", printable(r.Route), r.First.UTC().Format(time.RFC3339),
-				printable(display.Shortened(event, 60)), r.Count, status, printable(r.Detail))
+				printable(event), r.Count, status, printable(r.Detail))
 		}
 		return table.Flush()
 	})

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"unicode/utf8"
+
+	"oncegate/admin/display"
 )
 
 // Table dimensions, in characters.
@@ -18,21 +20,30 @@ const (
 )
 
 // writeTable writes rows of equal length as aligned columns. Cells may contain untrusted
-// text. They are truncated if the table would be wider than maxTableWidth.
+// text. They are truncated only on a terminal, because a script needs whole keys.
 func writeTable(w io.Writer, rows [][]string) error {
-	widths := columnWidths(rows)
+	if isTerminal(w) {
+		truncateCells(rows)
+	}
 	table := tabwriter.NewWriter(w, 0, 0, columnGap, ' ', 0)
 	for _, row := range rows {
 		cells := make([]string, len(row))
 		for i, cell := range row {
 			cells[i] = printable(cell)
-			if runes := []rune(cells[i]); len(runes) > widths[i] {
-				cells[i] = string(runes[:widths[i]-1]) + "…"
-			}
 		}
 		fmt.Fprintln(table, strings.Join(cells, "\t"))
 	}
 	return table.Flush()
+}
+
+// truncateCells shortens the cells of a table that would be wider than maxTableWidth.
+func truncateCells(rows [][]string) {
+	widths := columnWidths(rows)
+	for _, row := range rows {
+		for i, cell := range row {
+			row[i] = display.Shortened(cell, widths[i])
+		}
+	}
 }
 
 // columnWidths fits the columns into maxTableWidth. It narrows the last column first,

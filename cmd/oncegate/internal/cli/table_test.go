@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,33 @@ import (
 	"oncegate/admin/health"
 	"oncegate/lock"
 )
+
+var cellGap = regexp.MustCompile(`  +`)
+
+// onTerminal returns the tables in the output of a command as a terminal would show them.
+func onTerminal(t *testing.T, output string) string {
+	t.Helper()
+	var rows [][]string
+	var out strings.Builder
+	flush := func() {
+		if rows != nil {
+			truncateCells(rows)
+		}
+		if err := writeTable(&out, rows); err != nil {
+			t.Fatal(err)
+		}
+		rows = nil
+	}
+	for line := range strings.Lines(output) {
+		cells := cellGap.Split(strings.TrimSpace(line), -1)
+		if rows != nil && len(cells) != len(rows[0]) {
+			flush()
+		}
+		rows = append(rows, cells)
+	}
+	flush()
+	return out.String()
+}
 
 func TestTablesFit120Columns(t *testing.T) {
 	long := strings.Repeat("é", 200)
@@ -31,7 +59,7 @@ func TestTablesFit120Columns(t *testing.T) {
 		if err := write(&program{stdout: &out}); err != nil || out.Len() == 0 {
 			t.Fatalf("%s: wrote %d bytes, error %v", name, out.Len(), err)
 		}
-		for line := range strings.SplitSeq(out.String(), "\n") {
+		for line := range strings.SplitSeq(onTerminal(t, out.String()), "\n") {
 			if width := utf8.RuneCountInString(line); width > 120 {
 				t.Errorf("%s: line is %d columns wide: %s", name, width, line)
 			}
@@ -52,8 +80,19 @@ func TestEventTableKeepsKeysWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{key, "held", "possible", "order=4471"} {
-		if !strings.Contains(out.String(), want) {
+		if !strings.Contains(onTerminal(t, out.String()), want) {
 			t.Errorf("table lacks %q:\n%s", want, &out)
 		}
+	}
+}
+
+func TestPipeReceivesWholeKeys(t *testing.T) {
+	key := strings.Repeat("k", 200)
+	var out strings.Builder
+	if err := (&program{stdout: &out}).printEvents([]admin.Event{{Scope: "ipn", Key: key}}); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(out.String(), key) {
+		t.Errorf("the key is shortened:\n%s", &out)
 	}
 }
