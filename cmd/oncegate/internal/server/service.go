@@ -205,7 +205,7 @@ func listen(field, address string) (net.Listener, error) {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		flag := ""
-		if field != "admin" {
+		if field == "listen" { // the other addresses have no flag
 			flag = "--" + field + ", "
 		}
 		return nil, fmt.Errorf("%s: %w; choose another address with %sthe %s setting or ONCEGATE_%s", field, err, flag, field, strings.ToUpper(field))
