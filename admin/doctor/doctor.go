@@ -126,7 +126,6 @@ func Examine(ctx context.Context, o Options) Report {
 	var r Report
 	r.configuration(o.Config)
 	r.files(o)
-	r.journal(o)
 	r.store(ctx, o)
 	r.upstreams(ctx, o)
 	r.agents(ctx, o.Config)

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -18,37 +19,16 @@ const podMounts = `1022 877 0:98 / / rw,relatime master:323 - overlay overlay rw
 1039 1022 8:16 / /claims rw,relatime - ext4 /dev/sdb rw
 `
 
-func TestJournal(t *testing.T) {
-	for dir, want := range map[string]string{
-		"/var/lib/oncegate":         "an emptyDir",
-		"/var/lib/oncegate/deeper":  "an emptyDir",
-		"/var/lib/oncegate-journal": "",
-		"/claims/oncegate":          "",
-		"/memory":                   "tmpfs",
-		"/srv/oncegate":             "the container's own file system",
-	} {
-		t.Run(dir, func(t *testing.T) {
-			c := load(t, "", "")
-			c.JournalDir = dir
-			var r Report
-			o := Options{Config: c, inPod: func() bool { return true }, mounts: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(podMounts)), nil }}
-			r.journal(o)
-			if len(r) != 1 {
-				t.Fatalf("report = %+v, want one finding", r)
-			}
-			f := r[0]
-			if warned := f.Verdict == Warning; warned != (want != "") || !strings.Contains(f.Found, want) {
-				t.Errorf("finding = %+v, want text %q and a warning: %v", f, want, want != "")
-			}
-		})
-	}
-	t.Run("no finding outside Kubernetes", func(t *testing.T) {
-		var r Report
-		r.journal(Options{Config: load(t, "", ""), inPod: func() bool { return false }})
-		if len(r) != 0 {
-			t.Errorf("report = %+v, want no findings", r)
-		}
+func TestJournalOnAnEmptyDirIsNoWarning(t *testing.T) {
+	c := load(t, "", "")
+	c.JournalDir = "/var/lib/oncegate"
+	report := Examine(t.Context(), Options{
+		Config: c, inPod: func() bool { return true },
+		mounts: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(podMounts)), nil },
 	})
+	if text := fmt.Sprint(report); strings.Contains(text, "journal") {
+		t.Errorf("the report mentions the journal: %s", text)
+	}
 }
 
 // doctor must accept loose permissions on a state directory that is the pod's own volume,
