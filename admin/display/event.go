@@ -174,7 +174,7 @@ func next(c *admin.Event) string {
 	case !c.OutcomeUnknown && held:
 		return "Nothing happens until you act."
 	case !c.OutcomeUnknown:
-		return "The event will run when the sender retries."
+		return "The event will run if the sender delivers it again."
 	case c.OnUnknown == config.UnknownHold:
 		return policy + "all deliveries are rejected until you retry the event or mark it as done."
 	case held && GivenUp(c):

@@ -250,17 +250,23 @@ func holdsEvents(c *config.Config) bool {
 // replicas warns about recent crashes, and about results that are not yet in the store.
 func (f *Facts) replicas() (problems []Problem) {
 	missing, pending := 0, 0
+	hosts := map[string]bool{} // each restart has a new replica ID
 	for i := range f.Replicas {
 		switch r := &f.Replicas[i]; {
 		case r.State == fleet.ReplicaMissing && f.Now.Sub(r.LastSeen) < time.Hour:
 			missing++
+			hosts[r.Host] = true
 		case r.State == fleet.ReplicaUp:
 			pending += int(r.PendingWrites)
 		}
 	}
 	if missing > 0 {
+		reason := display.Count(len(hosts), "replica", "replicas") + " went missing in the last hour"
+		if missing > len(hosts) {
+			reason += " (" + display.Count(missing, "time", "times") + ")"
+		}
 		problems = append(problems, Problem{
-			Kind: KindReplicas, Warning: true, Reason: display.Count(missing, "replica", "replicas") + " went missing in the last hour.",
+			Kind: KindReplicas, Warning: true, Reason: reason + ".",
 			NextStep: "Check the logs for a crash or a lost connection to the store.",
 		})
 	}

@@ -152,6 +152,39 @@ func TestEventThatFailedWithoutClaimIsListedUntilResent(t *testing.T) {
 	}
 }
 
+func TestFailedEventAwaitsARetryOnlyIfOneWillCome(t *testing.T) {
+	for route, want := range map[string]string{
+		"provider: stripe":              "1 event is waiting for a retry",
+		"provider: github, mode: inbox": "1 event is waiting for a retry",
+		"provider: github":              "1 event has failed, and the provider does not retry",
+	} {
+		c, err := config.Load(config.Options{Path: "f", Overlay: map[string]string{
+			"f": "state_dir: /srv\nupstream: http://app\nroutes: {stripe: {path: /hook, secrets: whsec_of_these_tests_only, " + route + "}}",
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		withSite(t, func(s *site) {
+			*s.route = *c.Routes[0]
+			s.putClaim("stripe", lock.StateReleased)
+			problems := health.Check(s.t.Context(), s.service).Routes[0].Problems
+			if len(problems) != 1 || !strings.Contains(problems[0].Reason, want) {
+				t.Errorf("%s: got the problems %+v, want one with %q", route, problems, want)
+			}
+		})
+	}
+}
+
+func TestRepeatedCrashesOfOneServerCountAsOneReplica(t *testing.T) {
+	withSite(t, func(s *site) {
+		facts := health.Gather(s.t.Context(), s.service)
+		for i := range 30 {
+			facts.Replicas = append(facts.Replicas, fleet.Replica{ID: fmt.Sprint(i), Host: "web-1", State: fleet.ReplicaMissing, LastSeen: time.Now()})
+		}
+		s.wantWarnings(health.Evaluate(facts), "1 replica went missing in the last hour (30 times).", 1)
+	})
+}
+
 func TestStrangerFailsUntilItJoinsOrLeaves(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.service.Tracker.Add("stripe", &fleet.Signals{Stranger: fleet.Sighting{Replica: "a", At: time.Now()}})

@@ -74,6 +74,10 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 		p.Warning = !f.runsShort(r, *p.Deadline)
 	}
 	p.Reason = counted(max(1, p.Count), retries.Incomplete, "event is", "events are") + " waiting for a retry" + inParentheses(causes) + "."
+	if hasProvider && nobodyRetries(r) {
+		p.Reason = counted(max(1, p.Count), retries.Incomplete, "event has", "events have") + " failed, and the provider does not retry" + inParentheses(causes) + "."
+		p.NextStep += " Then run each event with `oncegate events retry KEY`, or resend it from the provider."
+	}
 	if oldest, ok := retries.Oldest[fleet.AllTypes]; ok {
 		p.Since = &oldest
 	}
@@ -92,6 +96,12 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 		return nil
 	}
 	return []Problem{p}
+}
+
+// nobodyRetries reports whether neither the provider nor the inbox retries a route's failed events.
+func nobodyRetries(r *config.Route) bool {
+	anyResponseIsFinal := r.Preset != nil && slices.Contains(r.Preset.Retries.Final, "any response")
+	return (r.NeverRetries || anyResponseIsFinal) && !r.Inbox.On
 }
 
 // failingTypes returns the set of types that keep failing. Either none of the type's events has
