@@ -116,6 +116,10 @@ func (l *loader) checkAlwaysClaimed(field string, r *Route) {
 	check("on_missing_key", r.OnMissingKey)
 	check("on_store_outage", r.OnStoreOutage)
 	check("on_overload", r.OnOverload)
+	if r.MaxDailyEvents > 0 {
+		l.errorf(field+".max_daily_events", "cannot be used with agent: transaction, because an event beyond the limit would run without a transaction; "+
+			"set agent: track or agent: off on the route")
+	}
 	for _, kind := range value(r.Ordering).Kinds {
 		if !kind.Reject && !r.Inbox.On {
 			l.errorf(field+".agent", "requires that events for one object never run at the same time; set objects: {%s: {on_timeout: reject}}", kind.Name)

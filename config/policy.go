@@ -111,12 +111,14 @@ type Policy struct {
 	//
 	// Example: 25MiB
 	MaxBody strictyaml.Size `yaml:"max_body" default:"5MiB" range:"1 1GiB" in:"top route queue"`
-	// For a route that verifies nothing: how many new events it claims in a day. This limits
-	// what strangers can store. Further events only take turns, as with `run: turns`, and
-	// duplicates of the stored events are still stopped. The value 0 means no limit.
+	// For a route that verifies nothing: how many new events each replica claims in a day. This
+	// limits what strangers can store. The allowance can be used at once, and refills evenly.
+	// Further events only take turns, as with `run: turns`, and duplicates of the stored events
+	// are still stopped. The value 0 means no limit.
 	//
-	// A request counts once for each started 4 KiB. Only response bodies of up to 8 KiB are
-	// stored, and the default of `unknown_statuses` is `[502, 504]`.
+	// A request above 32 KiB, including its headers, only takes turns and does not count. Only
+	// response bodies of up to 8 KiB are stored, and the default of `unknown_statuses` is
+	// `[502, 504]`. It cannot be combined with `agent: transaction`.
 	//
 	// Default: from the preset, otherwise no limit
 	// Example: 10000

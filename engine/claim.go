@@ -44,7 +44,7 @@ func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Resu
 }
 
 // TakeQuota counts a new event against its route's max_daily_events, if that is set. It returns
-// [quota.ErrUsedUp] if the event must not be claimed, or an error from the store.
+// the errors of [quota.Counter.Take].
 func (e *Engine) TakeQuota(req *Request) error {
 	r, d := req.Route, req.Delivery
 	if r.MaxDailyEvents == 0 {

@@ -11,7 +11,6 @@ import (
 	"oncegate/config"
 	"oncegate/engine"
 	"oncegate/engine/problem"
-	"oncegate/lock/quota"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/forward"
 	"oncegate/transport/httpserver"
@@ -111,7 +110,7 @@ func (x *exchange) enforce(ctx context.Context) {
 		return
 	}
 	result := x.deliver(ctx)
-	if errors.Is(result.Err, quota.ErrUsedUp) {
+	if deniedQuota(result.Err) {
 		x.forwardOverQuota(ctx, result.Err)
 		return
 	}
@@ -178,7 +177,7 @@ func (x *exchange) screenUnsigned() error {
 var errAppStarting = &forward.Error{Kind: forward.Unreached, Err: errors.New("the app is still starting")}
 
 func (x *exchange) deliverEvents(ctx context.Context) engine.Result {
-	if err := x.h.engine.TakeQuota(&x.request); errors.Is(err, quota.ErrUsedUp) {
+	if err := x.h.engine.TakeQuota(&x.request); deniedQuota(err) {
 		return engine.Result{Err: err}
 	} else if err != nil {
 		return x.fallBack(ctx, engine.Reject(problem.GateError(err)))

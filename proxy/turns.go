@@ -16,6 +16,7 @@ import (
 	"oncegate/engine/problem"
 	"oncegate/keyextract"
 	"oncegate/lock/object"
+	"oncegate/lock/quota"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/httpserver"
 	"oncegate/transport/inflight"
@@ -99,9 +100,15 @@ func (x *exchange) objectsOf(d *delivery.Delivery) *config.ObjectSet {
 	return objects
 }
 
-// forwardOverQuota handles a new event on a route that has reached max_daily_events.
+// deniedQuota reports whether err means that max_daily_events allows no claim for an event.
+func deniedQuota(err error) bool {
+	return errors.Is(err, quota.ErrUsedUp) || errors.Is(err, quota.ErrTooLarge)
+}
+
+// forwardOverQuota handles a new event for which max_daily_events allows no claim.
 func (x *exchange) forwardOverQuota(ctx context.Context, reason error) {
-	x.report.OverQuota = true
+	x.report.OverQuota = errors.Is(reason, quota.ErrUsedUp)
+	x.report.TooLargeToClaim = errors.Is(reason, quota.ErrTooLarge)
 	x.report.Detail = reason.Error()
 	x.forwardInTurn(ctx, x.request.Delivery, x.inspection.order, outcome.Unclaimed)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"oncegate/config"
 	"oncegate/lock"
 )
 
@@ -222,16 +223,38 @@ func TestEventsBeyondTheDailyLimitOnlyTakeTurns(t *testing.T) {
 		one, other := newFixture(t, a, s, ipnRoute), newFixture(t, a, s, ipnRoute)
 		one.expect(one.ipn("T1", "real"), 200, "fresh")
 		for i := range 20 {
-			other.send(other.ipn("T1", fmt.Sprint("guess", i)))
+			replica := []*fixture{one, other}[i%2]
+			replica.send(replica.ipn("T1", fmt.Sprint("guess", i)))
 		}
-		if n := len(one.claims("ipn")); n != 3 {
-			t.Errorf("the store has %d claims, want 3", n)
+		if n := len(one.claims("ipn")); n != 6 {
+			t.Errorf("the store has %d claims, want 3 for each of the two replicas", n)
 		}
+		one.reloadWith(func(*config.Config) {})
 		one.expect(one.ipn("T1", "real"), 200, "replay")
 		one.expect(one.ipn("T2", "real"), 200, "unclaimed")
 		a.last(t).wantBody(t, "txn_id=T2&verify_sign=real")
 		wantSerialized(t, one, one.ipn("T3", "pending"), other, other.ipn("T3", "completed"))
 	})
+}
+
+func TestLargeRequestsDoNotUseUpTheDailyLimit(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "routes: {ipn: {path: /ipn, provider: paypal-ipn}}")
+	for _, size := range []int{4_094_000, 4_094_001, 33 << 10} {
+		r.expect(r.ipn("T1", strings.Repeat("x", size)), 200, "unclaimed")
+	}
+	r.expect(r.ipn("T1", "real"), 200, "fresh")
+	r.expect(r.ipn("T1", "real"), 200, "replay")
+	if n := len(r.claims("ipn")); n != 1 {
+		t.Errorf("the store has %d claims, want only that of the small request", n)
+	}
+}
+
+func TestLargeHeaderDoesNotLetADuplicateThrough(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), ipnRoute)
+	r.expect(r.ipn("T1", "real"), 200, "fresh")
+	padded := r.ipn("T1", "real")
+	padded.Header.Set("X-Padding", strings.Repeat("x", 33<<10))
+	r.expect(padded, 200, "replay")
 }
 
 func TestUnknownClaimsCannotPileUpFromDayToDay(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"oncegate/admin/health"
+	"oncegate/config"
 	"oncegate/telemetry/outcome"
 )
 
@@ -32,6 +33,25 @@ func TestRouteThatTakesTurnsIsNotCalledProtected(t *testing.T) {
 	})
 }
 
+func TestRouteWithoutEventKeysIsNotCalledProtected(t *testing.T) {
+	for _, mode := range []string{"enforce", "inbox"} {
+		c, err := config.Load(config.Options{Path: "f", Overlay: map[string]string{
+			"f": "state_dir: /srv\nupstream: http://app\nroutes: {stripe: {path: /hook, provider: mollie-classic, mode: " + mode + "}}",
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		withSite(t, func(s *site) {
+			*s.route = *c.Routes[0]
+			s.restart("first")
+			s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Status: 200})
+			if reason := s.want(health.TakingTurns).Routes[0].Reason; !strings.Contains(reason, "Duplicates still reach the app") {
+				t.Errorf("%s: reason = %q, want it to say that duplicates reach the app", mode, reason)
+			}
+		})
+	}
+}
+
 func TestMissedTurnWarnsUnlessTheAppRejectsTheRequest(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.route.TakesTurns = true
@@ -46,10 +66,26 @@ func TestMissedTurnWarnsUnlessTheAppRejectsTheRequest(t *testing.T) {
 	})
 }
 
-func TestDailyLimitWarns(t *testing.T) {
+func TestReachingTheDailyLimitIsNotified(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.deliver("evt_1", outcome.Fresh)
 		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Unclaimed, Status: 200, OverQuota: true})
+		if n := len(s.want(health.TakingTurns).Notifiable()); n != 1 {
+			t.Errorf("got %d problems that cause a notification, want 1", n)
+		}
+		time.Sleep(time.Hour)
 		s.wantWarnings(s.want(health.Protected), "exceeded `max_daily_events`", 1)
+	})
+}
+
+func TestRequestThatIsTooLargeToClaimOnlyWarns(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Fresh)
+		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Unclaimed, Status: 200, TooLargeToClaim: true})
+		report := s.want(health.Protected)
+		s.wantWarnings(report, "exceeded 32 KiB", 1)
+		if got := report.Notifiable(); len(got) > 0 {
+			t.Errorf("got notifications about %+v, want none", got)
+		}
 	})
 }

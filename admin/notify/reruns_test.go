@@ -10,6 +10,17 @@ import (
 	"oncegate/config"
 )
 
+func TestRepeatedFloodsAreReportedOnceADay(t *testing.T) {
+	flood := health.Problem{Kind: health.KindUnclaimed, Route: "ipn", Warning: true, Notify: true, Reason: "A flood."}
+	withCluster(t, func(c *cluster) {
+		for range 23 {
+			flood.Count += 1000
+			c.run(time.Hour, flood)
+		}
+		c.want("ipn: A flood")
+	})
+}
+
 func TestRerunsAreReportedOnceWithALink(t *testing.T) {
 	reruns := health.Problem{Kind: health.KindReruns, Route: "stripe", Warning: true, Notify: true, Count: 40, Page: "/events?scope=stripe"}
 	withCluster(t, func(c *cluster) {

@@ -29,14 +29,13 @@ func want(t *testing.T, c *quota.Counter, req quota.Request, want error) {
 	}
 }
 
-func TestReplicasShareOneQuota(t *testing.T) {
-	s := memlock.New()
-	replicas := []*quota.Counter{newCounter(s), newCounter(s)}
+func TestConcurrentEventsKeepToTheLimit(t *testing.T) {
+	c := newCounter(memlock.New())
 	var admitted atomic.Int64
 	var wg sync.WaitGroup
 	for i := range 50 {
 		wg.Go(func() {
-			if replicas[i%2].Take(event(i, 100)) == nil {
+			if c.Take(event(i, 100)) == nil {
 				admitted.Add(1)
 			}
 		})
@@ -54,24 +53,31 @@ func TestCopiesCountOnce(t *testing.T) {
 	}
 }
 
-func TestLargeRequestCountsAsSeveral(t *testing.T) {
-	c := newCounter(memlock.New())
-	want(t, c, event("huge", 1<<20), quota.ErrUsedUp)
-	want(t, c, event("large", quota.Unit+1), nil)
-	want(t, c, event("small", 100), nil)
-	want(t, c, event("another", 100), quota.ErrUsedUp)
-}
-
-func TestQuotaReturnsADayAfterItsFirstEvent(t *testing.T) {
+func TestQuotaReturnsEvenly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCounter(memlock.New())
 		for i := range 3 {
 			want(t, c, event(i, 100), nil)
-			time.Sleep(7 * time.Hour)
 		}
+		time.Sleep(7 * time.Hour)
 		want(t, c, event("late", 100), quota.ErrUsedUp)
-		time.Sleep(3*time.Hour + time.Second)
+		time.Sleep(time.Hour + time.Second)
 		want(t, c, event("late", 100), nil)
+		want(t, c, event("later", 100), quota.ErrUsedUp)
+	})
+}
+
+func TestChangedLimitAppliesToTheSameBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCounter(memlock.New())
+		for i := range 3 {
+			want(t, c, event(i, 100), nil)
+		}
+		raised := event("new", 100)
+		raised.Limit = 24
+		want(t, c, raised, quota.ErrUsedUp)
+		time.Sleep(time.Hour + time.Second)
+		want(t, c, raised, nil)
 	})
 }
 
@@ -92,13 +98,13 @@ func TestQuotaReturnsOnlyWhenUnknownClaimsAreResolved(t *testing.T) {
 		for id := range 3 {
 			want(t, c, event(id, 100), nil)
 			setState(id, lock.StateUnknown)
-			time.Sleep(quota.Period + time.Second)
+			time.Sleep(24 * time.Hour)
 		}
 		want(t, c, event("new", 100), quota.ErrUsedUp)
 		want(t, c, event(0, 100), nil)
 
 		setState(0, lock.StateDone)
-		time.Sleep(quota.Period + time.Second)
+		time.Sleep(2 * time.Minute)
 		want(t, c, event("new", 100), nil)
 	})
 }

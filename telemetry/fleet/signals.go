@@ -53,6 +53,7 @@ type Signals struct {
 
 	MissedTurns Tally `json:"missed_turns,omitzero"` // requests that only take turns, and ran without one
 	OverQuota   Tally `json:"over_quota,omitzero"`   // events that only took turns because of max_daily_events
+	TooLarge    Tally `json:"too_large,omitzero"`    // events that only took turns because of their size
 
 	Gateway   Check `json:"gateway,omitzero"`    // fails if the upstream returned 502, 503 or 504
 	Agent     Check `json:"agent,omitzero"`      // fails if the PHP agent did not work
@@ -242,6 +243,7 @@ func (s *Signals) merge(newer *Signals) {
 	s.addSwallowed(newer.Swallowed)
 	s.MissedTurns.merge(&newer.MissedTurns)
 	s.OverQuota.merge(&newer.OverQuota)
+	s.TooLarge.merge(&newer.TooLarge)
 	s.Trials.merge(newer.Trials)
 	s.Gateway = s.Gateway.Merge(newer.Gateway)
 	s.Agent = s.Agent.Merge(newer.Agent)

@@ -198,6 +198,9 @@ func (s *Signals) noteDoubts(o *outcome.Outcome, now time.Time) {
 	if o.OverQuota {
 		s.OverQuota = Tally{Streak: once}
 	}
+	if o.TooLargeToClaim {
+		s.TooLarge = Tally{Streak: once}
+	}
 	if o.Mismatch && !o.Result.Rejected() {
 		s.Mismatches = Tally{once, []string{outcome.Cut(o.Key)}}
 	}

@@ -60,8 +60,9 @@ type Outcome struct {
 	Unlocked bool
 	// MissedTurn is true if a request that only takes turns ran without one. Detail is the reason.
 	MissedTurn bool
-	// OverQuota is true if the event only took turns because of max_daily_events.
-	OverQuota bool
+	// OverQuota is true if the event only took turns because its route had reached
+	// max_daily_events. TooLargeToClaim is true if it did so because of its size.
+	OverQuota, TooLargeToClaim bool
 	// Duplicate is true if the event was seen before. Age is the time since its first
 	// delivery, or zero if that is unknown.
 	Duplicate bool
