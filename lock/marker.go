@@ -72,23 +72,11 @@ func (p *Policy) holdMark() Mark {
 	return 0
 }
 
-// settleMarker updates whether the claim r is in doubt after an attempt that ended with o.
-// The caller must already have copied o's state and cause to r. It does nothing if the attempt
-// did not use the agent.
-func (r *Record) settleMarker(o *Outcome) {
-	if !r.Mark.Has(MarkAgent) {
-		return
-	}
-	markerChecked := r.Cause == CauseRolledBack || o.MarkerAbsent
-	switch {
-	case r.State == StateReleased && !markerChecked && r.Mark.Has(MarkEarlierInDoubt):
-		// An earlier attempt may still have committed, so keep the claim in doubt.
-		r.State = StateUnknown
-		r.Retain = 0
-	case r.State != StateUnknown:
+// endDoubt records that the marker has nothing more to tell about the claim's attempts. It does
+// nothing if the latest attempt did not use the agent.
+func (r *Record) endDoubt() {
+	if r.Mark.Has(MarkAgent) {
 		r.Mark &^= doubtMarks | MarkHold
-	case r.Cause == CausePartial && o.Responded, o.Hold && o.Responded:
-		r.endPartial()
 	}
 }
 
@@ -107,14 +95,10 @@ func (r *Record) endPartial() {
 // been done since.
 func (r *Record) Partial() bool { return r.Cause == CausePartial || r.Mark.Has(MarkPartial) }
 
-// holdIdleRetry holds a partial event again if an operator's retry has released its claim. The
-// earlier work is still unfinished, and a released claim would run unattended or expire.
-func (r *Record) holdIdleRetry() {
-	if r.State != StateReleased || !r.Mark.Has(MarkMustWork) {
-		return
-	}
-	r.State = StateUnknown
-	r.Cause = CausePartial
+// holdPartialAgain holds a partial event whose retry by an operator did no work. The earlier work
+// is still unfinished, and a released claim would run unattended or expire.
+func (r *Record) holdPartialAgain() {
+	r.Transition(StateUnknown, CausePartial)
 	r.Mark |= MarkHold
 	r.Mark &^= MarkMustWork
 	r.Retain = 0

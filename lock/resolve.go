@@ -105,6 +105,8 @@ func (p *Policy) resolvedRecord(r *Record, request []byte, a Answer) (next Recor
 	}
 	next.Mark &^= doubtMarks
 	next.endAttempt(p.Retention)
-	next.holdIdleRetry()
+	if a.Finding == NoEffect && next.Mark.Has(MarkMustWork) {
+		next.holdPartialAgain()
+	}
 	return next, true
 }

@@ -199,16 +199,96 @@ func (a *Attempt) settleWrite(c *heldClaim, o *Outcome) *pendingWrite {
 // have come from an unauthenticated client. See Outcome.Unauthenticated.
 const unauthenticatedRetention = time.Hour
 
+// An effect is what all of an event's attempts together are known to have done.
+type effect uint8
+
+const (
+	effectComplete     effect = iota // the latest attempt did the event's work
+	effectNone                       // nothing stands in the way of another attempt
+	effectPossible                   // the latest attempt may have done the work, and nothing can tell
+	effectInDoubt                    // an attempt may have done the work, and the marker will tell
+	effectPartial                    // the latest attempt did part of the work, and has ended
+	effectStillPartial               // an earlier attempt did part of the work, and its retry did none
+)
+
+// knownEffect returns what is known about the running claim r once its attempt has ended with o.
+func knownEffect(r *Record, o *Outcome) effect {
+	usedAgent := r.Mark.Has(MarkAgent)
+	switch o.State {
+	case StateDone:
+		return effectComplete
+	case StateUnknown:
+		if !usedAgent {
+			return effectPossible
+		}
+		if o.Responded && (o.Cause == CausePartial || o.Hold) {
+			return effectPartial
+		}
+		return effectInDoubt
+	}
+
+	// This attempt did nothing, so the earlier ones decide.
+	markerChecked := o.Cause == CauseRolledBack || o.MarkerAbsent
+	if usedAgent && r.Mark.Has(MarkEarlierInDoubt) && !markerChecked {
+		return effectInDoubt
+	}
+	// An attempt that only waited, or a job that returned itself to its queue, has not failed.
+	failed := o.Cause != CauseWaiting && !o.MarkerAbsent
+	if failed && r.Mark.Has(MarkMustWork) {
+		return effectStillPartial
+	}
+	return effectNone
+}
+
 // settledRecord returns the record of c, updated with the outcome o. The caller must hold
 // a.mu.
 func (a *Attempt) settledRecord(c *heldClaim, o *Outcome) Record {
-	req, p := a.req, a.req.Policy
 	next := c.record
-	next.Transition(o.State, o.Cause)
+	a.noteAttempt(&next, o)
+
+	switch knownEffect(&c.record, o) {
+	case effectComplete:
+		next.Transition(StateDone, o.Cause)
+		next.endDoubt()
+	case effectNone:
+		next.Transition(StateReleased, o.Cause)
+		next.endDoubt()
+	case effectPossible:
+		next.Transition(StateUnknown, o.Cause)
+		next.Mark |= MarkUncertain
+		a.countUnknown(&next, c, o)
+	case effectInDoubt:
+		next.Transition(StateUnknown, o.Cause)
+	case effectPartial:
+		next.Transition(StateUnknown, o.Cause)
+		next.endPartial()
+	case effectStillPartial:
+		next.endDoubt()
+		next.holdPartialAgain()
+	}
+	if next.State == StateUnknown {
+		next.Retain = 0
+	}
+
+	if next.Acknowledged() && next.State != StateDone {
+		next.FirstSeen += time.Since(a.leaseFrom)
+		a.req.Policy.Reschedule(&next, o)
+	}
+	next.Normalize()
+	return next
+}
+
+// noteAttempt adds what the attempt itself reported to next. It does not change next.State. The
+// caller must hold a.mu.
+func (a *Attempt) noteAttempt(next *Record, o *Outcome) {
+	req, p := a.req, a.req.Policy
+	next.endAttempt(p.Retention)
 	if o.Detail != nil {
 		next.Detail = *o.Detail
 	}
-	next.endAttempt(p.Retention)
+	if o.Cause == CauseWaiting {
+		next.Attempt-- // an attempt that only waited is not counted
+	}
 
 	switch o.State {
 	case StateDone:
@@ -224,7 +304,6 @@ func (a *Attempt) settledRecord(c *heldClaim, o *Outcome) Record {
 			next.Retain = min(next.Retain, unauthenticatedRetention)
 		}
 	case StateUnknown:
-		next.Retain = 0
 		if o.Hold {
 			next.Mark |= MarkHold
 		}
@@ -232,29 +311,10 @@ func (a *Attempt) settledRecord(c *heldClaim, o *Outcome) Record {
 			next.RunsUntil = a.appLeft()
 			next.NoResponses++
 		}
-		if !next.InDoubt() {
-			next.Mark |= MarkUncertain
-			a.countUnknown(&next, c, o)
-		}
 		if next.Request == nil && req.Storable() {
 			next.Request = Seal(req.Request())
 		}
 	}
-
-	next.settleMarker(o)
-	// An attempt that only waited, or a job that returned itself to its queue, has not failed.
-	if o.Cause != CauseWaiting && !o.MarkerAbsent {
-		next.holdIdleRetry()
-	}
-	if o.Cause == CauseWaiting {
-		next.Attempt-- // an attempt that only waited is not counted
-	}
-	if next.Acknowledged() && o.State != StateDone {
-		next.FirstSeen += time.Since(a.leaseFrom)
-		p.Reschedule(&next, o)
-	}
-	next.Normalize()
-	return next
 }
 
 // countUnknown decides whether the unknown outcome o counts towards the limit at which the
