@@ -32,27 +32,104 @@ const (
 	reminderInterval = 24 * time.Hour
 )
 
-// An incident records when one kind of failure started and ended on one route, and when one
-// channel was notified about it.
+// An incidentState tells whether a failure continues, and what one channel knows about it.
+//
+//	pending ──▶ unsent ──▶ reported ◀──▶ recovering ──▶ resolved
+//	              ▲                                        ▲
+//	              └────────────────────▶ missed ───────────┘
+//
+// A pending incident that ends is deleted, or becomes resolved if it is flapping. If a failure
+// returns after it was resolved, it starts again as pending.
+type incidentState string
+
+const (
+	// The failure continues.
+	statePending  incidentState = "pending"  // it has not been added to a message yet
+	stateUnsent   incidentState = "unsent"   // it is in a message that has not been delivered
+	stateReported incidentState = "reported" // the channel has heard of it
+
+	// The failure has ended.
+	stateRecovering incidentState = "recovering" // the channel has heard of it, but not of its end
+	stateMissed     incidentState = "missed"     // the channel was down throughout, and will hear only of its end
+	stateResolved   incidentState = "resolved"   // the channel is owed no further message
+)
+
+// An incident follows one kind of failure on one route, for one channel.
 type incident struct {
+	State    incidentState  `json:"state"`
 	Problem  health.Problem `json:"problem"`            // as last reported
-	Started  time.Time      `json:"started"`            // when the failure was first seen
-	Ended    time.Time      `json:"ended,omitzero"`     // zero while the failure continues
-	Reported time.Time      `json:"reported,omitzero"`  // when the failure was last reported
-	Resolved time.Time      `json:"resolved,omitzero"`  // when the recovery was reported
 	Flapping bool           `json:"flapping,omitempty"` // the failure returned soon after a recovery
+
+	// These times only measure the delays between the states.
+	Started  time.Time `json:"started"`           // when the failure was first seen
+	Reported time.Time `json:"reported,omitzero"` // when the failure was last reported
+	Ended    time.Time `json:"ended,omitzero"`    // when the failure last ended
+	Resolved time.Time `json:"resolved,omitzero"` // when the incident became resolved
 	// Unfinished is when some of the failure's events were last seen unfinished after it had ended.
 	Unfinished time.Time `json:"unfinished,omitzero"`
 	// QuietUntil is the end of the quiet period (see [delays]) that the failure's first report
 	// started. If the failure returns after a recovery, it is not reported before this time.
 	QuietUntil time.Time `json:"quiet_until,omitzero"`
-	// Due is true once the failure has been added to a message, even if the message was never
-	// delivered. It keeps the incident in the history, so that a channel that was down for the
-	// whole failure still receives the recovery message.
-	Due bool `json:"due,omitempty"`
 	// WarnedUntil prevents repeated warnings that a provider will soon stop retrying. Only a
 	// retry deadline after this time causes another warning.
 	WarnedUntil time.Time `json:"warned_until,omitzero"`
+}
+
+// open reports whether the channel has heard of the failure, but not of its end.
+func (in *incident) open() bool { return in.State == stateReported || in.State == stateRecovering }
+
+// owesRecovery reports whether the failure has ended, and the channel has yet to hear of that.
+func (in *incident) owesRecovery() bool {
+	return in.State == stateRecovering || in.State == stateMissed
+}
+
+// present updates the incident, given that its failure is now seen as p.
+func (in *incident) present(now time.Time, p health.Problem) {
+	switch {
+	case in.State == stateResolved:
+		*in = incident{State: statePending, Problem: p, Started: now, Flapping: true, QuietUntil: in.QuietUntil}
+	case in.owesRecovery() && now.Sub(in.Ended) > flapRecovery:
+		// The recovery was never reported, but the failure's return is news.
+		*in = incident{State: stateUnsent, Problem: in.Problem, Started: now}
+	case in.State == stateRecovering:
+		in.State = stateReported
+	case in.State == stateMissed:
+		in.State = stateUnsent
+	}
+	// Problem.Count is the number of held or dead events that the channel knows about, and a
+	// higher number causes another notification. Lower it when operators resolve events, so
+	// that the next held or dead event is reported.
+	in.Problem.Count = min(in.Problem.Count, p.Count)
+}
+
+// absent updates the incident, given that its failure is not seen now. It reports whether the
+// incident is still needed.
+func (in *incident) absent(now time.Time) (keep bool) {
+	if in.Problem.Expires() {
+		// The problem has only expired, which is no recovery. Remember it until it may be sent again.
+		in.Problem.Count = 0
+		return now.Sub(in.Reported) < reminderInterval
+	}
+	switch in.State {
+	case statePending:
+		// The channel never heard of the failure. Remember only one that may keep returning.
+		in.end(now, stateResolved)
+		in.Resolved = now
+		return in.Flapping
+	case stateUnsent:
+		in.end(now, stateMissed)
+	case stateReported:
+		in.end(now, stateRecovering)
+	case stateResolved:
+		return now.Sub(in.Resolved) <= flapWindow
+	}
+	return true
+}
+
+func (in *incident) end(now time.Time, next incidentState) {
+	in.State = next
+	in.Ended = now
+	in.Problem.Count = 0
 }
 
 // A history records the failures that one channel has been or will be notified about. Its keys
@@ -81,40 +158,18 @@ func (h history) observe(now time.Time, failures []health.Problem, outageOnly bo
 	for _, p := range failures {
 		key := incidentKey(&p)
 		current[key] = true
-		switch before := h[key]; {
-		case before == nil:
-			h[key] = &incident{Problem: p, Started: now}
-		case !before.Resolved.IsZero():
-			h[key] = &incident{Problem: p, Started: now, Flapping: true, QuietUntil: before.QuietUntil}
-		case !before.Ended.IsZero() && now.Sub(before.Ended) > flapRecovery:
-			// The recovery was never reported, but the failure's return is news.
-			h[key] = &incident{Problem: before.Problem, Started: now, Due: true}
+		if h[key] == nil {
+			h[key] = &incident{State: statePending, Problem: p, Started: now}
 		}
-		h[key].Ended = time.Time{}
-		// Problem.Count is the number of held or dead events that the channel knows about, and a
-		// higher number causes another notification. Lower it when operators resolve events, so
-		// that the next held or dead event is reported.
-		h[key].Problem.Count = min(h[key].Problem.Count, p.Count)
+		h[key].present(now, p)
 	}
 	for key, in := range h {
-		switch {
-		case current[key]:
-		case outageOnly && key != outageKey:
-		case in.Problem.Expires():
-			// The problem has only expired, which is no recovery. Remember it until it may be sent again.
-			in.Problem.Count = 0
-			if now.Sub(in.Reported) >= reminderInterval {
-				delete(h, key)
-			}
-		case in.Flapping && in.Reported.IsZero() && !in.Due && in.Resolved.IsZero():
-			// The channel never heard that the failure returned. Keep the entry in case it does so again.
-			in.Ended = now
-			in.Resolved = now
-		case in.Reported.IsZero() && !in.Due && !in.Flapping, !in.Resolved.IsZero() && now.Sub(in.Resolved) > flapWindow:
+		unknown := outageOnly && key != outageKey
+		if current[key] || unknown {
+			continue
+		}
+		if keep := in.absent(now); !keep {
 			delete(h, key)
-		case in.Ended.IsZero():
-			in.Ended = now
-			in.Problem.Count = 0
 		}
 	}
 }
@@ -124,7 +179,7 @@ func (h history) observe(now time.Time, failures []health.Problem, outageOnly bo
 func (h history) noteUnfinished(now time.Time, all []health.Problem) {
 	for key, in := range h {
 		p := &in.Problem
-		if in.Ended.IsZero() || !in.Resolved.IsZero() || !p.Unfinished() || p.Since == nil {
+		if !in.owesRecovery() || !p.Unfinished() || p.Since == nil {
 			continue
 		}
 		mayShareEvents := func(q health.Problem) bool {
@@ -181,14 +236,14 @@ func (h history) explains(now time.Time, p *health.Problem) bool {
 	}
 	return slices.ContainsFunc([]health.Kind{health.KindApp, health.KindAgent, health.KindRefused, health.KindQueue}, func(kind health.Kind) bool {
 		cause := h[incidentKey(&health.Problem{Route: p.Route, Kind: kind})]
-		return cause != nil && !cause.Reported.IsZero() && cause.Resolved.IsZero()
+		return cause != nil && cause.open()
 	})
 }
 
 // quiet reports whether the channel has recently heard of a new failure, but not yet of its end.
 func (h history) quiet(now time.Time) bool {
 	for _, in := range h {
-		if !in.Reported.IsZero() && in.Resolved.IsZero() && now.Before(in.QuietUntil) {
+		if in.open() && now.Before(in.QuietUntil) {
 			return true
 		}
 	}
@@ -198,8 +253,9 @@ func (h history) quiet(now time.Time) bool {
 // unsettled reports whether a recent failure that may end by itself has yet to do so.
 func (h history) unsettled(now time.Time, wait delays) bool {
 	for _, in := range h {
-		recent := in.Reported.IsZero() || now.Before(in.QuietUntil)
-		over := !in.Ended.IsZero() && now.Sub(in.Ended) >= wait.recovery
+		recent := !in.open() || now.Before(in.QuietUntil)
+		ended := in.owesRecovery() || in.State == stateResolved
+		over := ended && now.Sub(in.Ended) >= wait.recovery
 		if recent && !over && !in.Problem.CountsEvents() && !in.Problem.Warning {
 			return true
 		}
@@ -210,9 +266,9 @@ func (h history) unsettled(now time.Time, wait delays) bool {
 func (in *incident) failureDue(now time.Time, p *health.Problem, wait delays) bool {
 	unreported := func(eventType string) bool { return !slices.Contains(in.Problem.Types, eventType) }
 	switch {
-	case in.Reported.IsZero() && p.Warning:
+	case in.State != stateReported && p.Warning:
 		return now.Sub(in.Started) >= wait.recovery // it may share a message with the end of a failure
-	case in.Reported.IsZero():
+	case in.State != stateReported:
 		return now.Sub(in.Started) >= wait.failure && !now.Before(in.QuietUntil)
 	case p.Kind == health.KindSwallowed:
 		return p.Since.After(in.Reported) // the count has started again, after a day without a failure
@@ -226,7 +282,7 @@ func (in *incident) failureDue(now time.Time, p *health.Problem, wait delays) bo
 
 func (in *incident) recoveryDue(now time.Time, wait delays) bool {
 	switch {
-	case in.Ended.IsZero(), !in.Resolved.IsZero(), now.Sub(in.Unfinished) < wait.recovery:
+	case !in.owesRecovery(), now.Sub(in.Unfinished) < wait.recovery:
 		return false
 	case in.Flapping:
 		return now.Sub(in.Ended) >= flapRecovery
@@ -238,13 +294,13 @@ func deadlineNear(now time.Time, p *health.Problem) bool {
 	return p.Deadline != nil && p.Deadline.After(now) && p.Deadline.Sub(now) <= health.DeadlineNotice(p.RetryWindow)
 }
 
-// markDue sets Due on the incidents in m that have not been reported yet. If one of those failures
-// ends before m can be sent, the channel still receives a recovery message.
-func (h history) markDue(m *message) {
+// sending records that m is about to be sent. If one of its failures ends before m is delivered,
+// the channel still receives a recovery message.
+func (h history) sending(m *message) {
 	for _, p := range m.Problems {
-		if in := h[incidentKey(&p)]; in.Reported.IsZero() && !in.Due {
+		if in := h[incidentKey(&p)]; in.State == statePending {
+			in.State = stateUnsent
 			in.Problem = p
-			in.Due = true
 		}
 	}
 }
@@ -254,9 +310,10 @@ func (h history) sent(now time.Time, m *message, wait delays) {
 	for _, p := range m.Problems {
 		in := h[incidentKey(&p)]
 		in.Problem = p
-		if !p.Warning && in.Reported.IsZero() {
+		if !p.Warning && in.State != stateReported {
 			in.QuietUntil = now.Add(wait.quiet)
 		}
+		in.State = stateReported
 		in.Reported = now
 		if deadlineNear(now, &p) {
 			// m warned that the provider will soon stop retrying an event. Do not warn again
@@ -265,6 +322,8 @@ func (h history) sent(now time.Time, m *message, wait delays) {
 		}
 	}
 	for _, p := range m.Resolved {
-		h[incidentKey(&p)].Resolved = now
+		in := h[incidentKey(&p)]
+		in.State = stateResolved
+		in.Resolved = now
 	}
 }

@@ -155,7 +155,7 @@ func (r round) sendDue(ctx context.Context, channel config.Channel, s *channelSt
 	now, last := time.Now().UTC(), s.LastSend
 	m := h.due(now, failures, r.wait)
 	if m != nil {
-		h.markDue(m)
+		h.sending(m)
 	}
 	if last.Failed() && now.Sub(last.At) < min(max(last.At.Sub(last.Since), minRetry), maxRetry) {
 		return nil
