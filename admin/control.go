@@ -100,7 +100,7 @@ func (svc *Service) controlScope(ctx context.Context, c *Control) (string, error
 		return "", malformed("the action", "a queue cannot be drained because the broker stores its messages; pause it instead")
 	case c.Action == ControlDrain && svc.drainLoses(scope):
 		return "", malformed("the drain", "draining may reject events, and this sender never retries; wait until the inbox is empty, then set mode: enforce")
-	case queue, c.Action != ControlPause, slices.ContainsFunc(routes, func(r *config.Route) bool { return r.Inbox.On }):
+	case queue, c.Action != ControlPause, slices.ContainsFunc(routes, func(r *config.Route) bool { return r.Handling == config.HandleInbox }):
 		return scope, nil
 	}
 	inboxes, err := svc.Inboxes(ctx)

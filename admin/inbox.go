@@ -64,7 +64,7 @@ func (svc *Service) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 	}
 	scopes, all := slices.Collect(maps.Keys(backlogs)), []Inbox{}
 	for _, r := range svc.Settings().Routes {
-		if r.Inbox.On {
+		if r.Handling == config.HandleInbox {
 			scopes = append(scopes, r.Scope)
 		}
 	}

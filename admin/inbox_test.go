@@ -121,7 +121,7 @@ func TestEraseRemovesOnlyBodies(t *testing.T) {
 
 func TestControl(t *testing.T) {
 	d, _, _ := newService(t)
-	settings := &config.Config{Routes: []*config.Route{{Name: "pay", Scope: "stripe", Inbox: config.Inbox{On: true}}, {Name: "github", Scope: "github"}}}
+	settings := &config.Config{Routes: []*config.Route{{Name: "pay", Scope: "stripe", Handling: config.HandleInbox}, {Name: "github", Scope: "github"}}}
 	d.Config = func() *config.Config { return settings }
 	for _, verb := range []string{"pause", "drain", "pause", "resume", "drain", "resume"} {
 		_, err := d.Control(t.Context(), admin.Control{Name: "pay", Action: verb, Who: "alice", Reason: "r"})

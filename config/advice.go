@@ -27,7 +27,7 @@ func (r *Route) inboxOr(alternative string) string {
 
 // checkRetryWindow warns if one attempt without a response can use up the provider's retries.
 func (l *loader) checkRetryWindow(field string, r *Route) {
-	if r.Mode != ModeEnforce || r.Inbox.On || !r.RetriesEndEarly() {
+	if r.Handling != HandleDirect || !r.RetriesEndEarly() {
 		return
 	}
 	l.warn(field+".provider", "stops retrying after %s, but an event that gets a gateway error or no response cannot run again for %s (app_limit); %s",
@@ -37,16 +37,15 @@ func (l *loader) checkRetryWindow(field string, r *Route) {
 // checkUntestedSignature warns if a route relies on a preset's untested signature scheme.
 func (l *loader) checkUntestedSignature(field string, spec routeSpec, r *Route) {
 	usesPresetScheme := r.Preset != nil && spec.Verify.Kind == 0
-	if usesPresetScheme && r.Mode != ModeOff && r.Preset.SignatureUntested() {
+	if usesPresetScheme && r.Handling != HandleOff && r.Preset.SignatureUntested() {
 		l.warn(field+".provider", "%s", provider.UntestedAdvice)
 	}
 }
 
 // checkNotificationKey rejects an event key on a preset with run: latest, if that key would be the
 // same for every change to an object.
-func (l *loader) checkNotificationKey(field string, spec routeSpec, r *Route) {
-	preset := value(r.Preset)
-	if preset.Run != "latest" || runsLatest(spec, r.Preset) {
+func (l *loader) checkNotificationKey(field string, spec routeSpec, preset provider.Preset) {
+	if preset.Run != "latest" || runOf(spec, &preset) != RunEach {
 		return
 	}
 	// An unsigned notification can only name its object, and so can one whose whole body is
@@ -63,7 +62,7 @@ func (l *loader) checkNotificationKey(field string, spec routeSpec, r *Route) {
 // checkUnusedSettings warns about an enforced route's own settings that its other settings make
 // ineffective. Inherited settings are not reported, because they may be meant for other routes.
 func (l *loader) checkUnusedSettings(field string, spec routeSpec, r *Route) {
-	if r.Mode != ModeEnforce {
+	if !r.Enforced() {
 		return
 	}
 	unused := func(reason string, names ...string) {
@@ -73,20 +72,20 @@ func (l *loader) checkUnusedSettings(field string, spec routeSpec, r *Route) {
 			}
 		}
 	}
-	if r.RunsLatest() && !r.TakesTurns {
+	if r.Run == RunLatest {
 		unused("with run: latest, which uses no event keys", "on_mismatch", "on_missing_key")
 	}
 	switch {
-	case r.TakesTurns:
+	case r.Run == RunTurns:
 		unused("with run: turns, which forwards every request and stores none", "on_mismatch", "on_missing_key", "on_store_outage", "on_overload",
 			"on_unknown", "max_unknown_attempts", "store_requests", "replay_headers", "wait", "success", "tags", "accept_urls", "content_types")
-	case r.RunsLatest() && !r.Inbox.On:
+	case r.Run == RunLatest && r.Handling == HandleDirect:
 		unused("with run: latest, which runs every notification and stores none",
 			"on_unknown", "max_unknown_attempts", "store_requests", "replay_headers")
 	case r.OnUnknown == UnknownHold:
 		unused("with on_unknown: hold", "max_unknown_attempts")
 	}
-	if !r.Inbox.On {
+	if r.Handling != HandleInbox {
 		unused("on new events without mode: inbox", "delay", "concurrency", "rate", "schedule", "give_up_after", "give_up_on", "backlog", "app_checks_time")
 	}
 	if !r.Inbox.Arrival {

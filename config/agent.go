@@ -58,12 +58,11 @@ func (l *loader) agentPolicy() policySpec {
 	return givenPolicy(Policy{OnUnknown: UnknownHold})
 }
 
-// completeOneAtATime adapts the inbox of a route whose events share one lock.
-func (l *loader) completeOneAtATime(field string, spec *inboxSpec, r *Route) {
+// checkOneAtATime checks the inbox settings of a route whose events share one lock.
+func (l *loader) checkOneAtATime(field string, spec *inboxSpec, r *Route) {
 	if !r.OneAtATime {
 		return
 	}
-	r.Inbox.Concurrency = 1 // further workers would only wait for the lock
 	if value(spec.Concurrency) > 1 {
 		l.warn(field+".concurrency", "has no effect, because agent: transaction runs events one at a time; "+
 			"to run unrelated events together, add a rule such as lock: {key: {json: /customer}}")
@@ -76,16 +75,19 @@ func (l *loader) completeOneAtATime(field string, spec *inboxSpec, r *Route) {
 // checkRouteAgent rejects the settings of a webhook route that the agent cannot
 // support.
 func (l *loader) checkRouteAgent(field string, r *Route) {
-	if !r.Agent.On() || r.TakesTurns { // checkTurns rejects the agent
+	if !r.Agent.On() || r.Run == RunTurns { // checkTurns rejects the agent
 		return
 	}
 	l.checkAgentSettings(field, r)
+	if len(r.SuccessRedirects) > 0 {
+		l.errorf(field+".success", "cannot include a redirect if the route uses the agent, which treats a redirect as a failure; set agent: off on this route")
+	}
 	retries := value(r.Preset).Retries
-	synchronous := r.Mode == ModeEnforce && !r.Inbox.On
+	synchronous := r.Handling == HandleDirect
 	switch at := field + ".agent"; {
 	case r.Batches:
 		l.errorf(at, "cannot be used with batches (each), because a marker records only one event; set agent: off on this route")
-	case r.RunsLatest():
+	case r.Run == RunLatest:
 		l.errorf(at, "cannot be used with run: latest, which has no event keys to record; set agent: off on this route")
 	case r.Public:
 		l.errorf(at, "cannot be used on a route that has the caller setting and verifies no signature; "+
@@ -100,7 +102,7 @@ func (l *loader) checkRouteAgent(field string, r *Route) {
 	case synchronous && r.OneAtATime:
 		l.errorf(at, "transaction runs events one at a time, so most of a burst would be rejected; "+
 			"set mode: inbox, or add a lock rule under which events that use the same rows share a key")
-	case r.Mode == ModeEnforce:
+	case r.Enforced():
 		l.checkAlwaysClaimed(field, r)
 	}
 }
@@ -121,7 +123,7 @@ func (l *loader) checkAlwaysClaimed(field string, r *Route) {
 			"set agent: track or agent: off on the route")
 	}
 	for _, kind := range value(r.Ordering).Kinds {
-		if !kind.Reject && !r.Inbox.On {
+		if !kind.Reject && r.Handling != HandleInbox {
 			l.errorf(field+".agent", "requires that events for one object never run at the same time; set objects: {%s: {on_timeout: reject}}", kind.Name)
 			return
 		}

@@ -100,7 +100,9 @@ func TestWarnsAboutCustomKeyWithoutEach(t *testing.T) {
 	t.Run("repeating the preset's each keeps allow_single_event", func(t *testing.T) {
 		preset := &provider.Preset{Each: "#", Single: true}
 		spec := routeSpec{handlerSpec: handlerSpec{Key: []keyextract.Selector{{JSON: "/id"}}}, Each: new("#")}
-		if rules := new(loader).compileRules("routes.shop", spec, preset, &Route{}); !rules.Single {
+		var r Route
+		new(loader).compileRules("routes.shop", spec, preset, &r)
+		if !r.writtenRules.Single {
 			t.Error("allow_single_event was not inherited")
 		}
 	})

@@ -41,9 +41,9 @@ func between[T int | time.Duration | strictyaml.Size](l *loader, field string, p
 	}
 }
 
-// checkRoute checks that a compiled route's settings are consistent with each other. It
-// skips settings that already have an error.
-func (l *loader) checkRoute(c *Config, field string, r *Route, given strictyaml.Given) {
+// checkPolicy checks that the policy settings of a route or queue are consistent with each other.
+// It skips settings that already have an error.
+func (l *loader) checkPolicy(c *Config, field string, r *Route) {
 	valid := func(names ...string) bool {
 		return !slices.ContainsFunc(names, func(name string) bool { return l.hasError(field+name) || l.hasError(name) })
 	}
@@ -64,23 +64,23 @@ func (l *loader) checkRoute(c *Config, field string, r *Route, given strictyaml.
 		l.errorf(field+"store_requests", "headers cannot be used with on_unknown: hold, which needs the whole request; use until-done or full")
 	}
 	gatewayErrorsUnknown := r.UnknownStatuses.Has(502) && r.UnknownStatuses.Has(504)
-	if r.Mode == ModeEnforce && !gatewayErrorsUnknown && valid("unknown_statuses") {
+	if r.Enforced() && !gatewayErrorsUnknown && valid("unknown_statuses") {
 		l.warn(field+"unknown_statuses", "should include 502 and 504: the app may still be running after these statuses, so a retry could run at the same time")
 	}
-	if p := value(r.Preset); p.Retries.OneEventDisables && r.Mode == ModeEnforce && !r.Inbox.On && r.OnUnknown == UnknownHold {
+	if p := value(r.Preset); p.Retries.OneEventDisables && r.Handling == HandleDirect && r.OnUnknown == UnknownHold {
 		l.warn(field+"on_unknown", "hold rejects every retry of a held event, which can make %s disable the webhook (%s); "+
 			"%s", p.Title, p.Retries.Disables, r.inboxOr("set on_unknown: retry"))
 	}
-	if r.Batches && !r.SplitBatches && r.Mode == ModeEnforce && r.OnUnknown != UnknownRetry && valid("on_unknown", "mode", "each", "batch", "key") {
+	if r.Batches && !r.SplitBatches && r.Enforced() && r.OnUnknown != UnknownRetry && valid("on_unknown", "mode", "each", "batch", "key") {
 		l.warn(field+"on_unknown", "%s does not stop events that are done from reaching the app again in a batch with new events; make "+
 			"the app skip events whose Oncegate-Attempt is 0, or record each event in the app's transaction "+
 			"(docs/reference/recorded-events.md), or set batch: split if the app does not verify the signature", r.OnUnknown)
 	}
-	if r.Mode == ModeEnforce && !r.RunsLatest() && valid("provider", "mode", "key", "secondary_key", "verify") {
+	if r.Claims() && r.UsesKeys() && valid("provider", "mode", "key", "secondary_key", "verify") {
 		l.checkWeakSignature(field+"provider", r)
 	}
-	choseFallback := given["on_store_outage"] || r.Inbox.On
-	if r.NeverRetries && r.Mode == ModeEnforce && choseFallback && r.OnStoreOutage == FallbackReject {
+	choseFallback := r.policyGiven["on_store_outage"] || r.Handling == HandleInbox
+	if r.NeverRetries && r.Enforced() && choseFallback && r.OnStoreOutage == FallbackReject {
 		l.warn(field+"on_store_outage", "reject loses events during a store outage, because this provider never retries")
 	}
 }

@@ -7,9 +7,9 @@ func (c *Config) GuardedScopes() continuity.Scopes {
 	modes := map[string]continuity.Mode{}
 	for _, r := range c.RoutesAndQueues() {
 		switch {
-		case r.Mode == ModeEnforce:
+		case r.Enforced():
 			modes[r.Scope] = continuity.Enforced
-		case r.Mode == ModeObserve && r.Verifier != nil && r.Rules != nil && len(r.Rules.KeyNames()) > 0:
+		case r.Handling == HandleObserve && r.Verifier != nil && r.Rules != nil && len(r.Rules.KeyNames()) > 0:
 			modes[r.Scope] = max(modes[r.Scope], continuity.Observed)
 		}
 	}

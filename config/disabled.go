@@ -111,7 +111,7 @@ func (c *Config) disableRoutes(errs Errors) {
 	}
 	for _, r := range c.Routes {
 		if invalid[r.Name].Has(SectionMode | SectionUpstream) {
-			r.Mode = ModeEnforce // its deliveries must not, or cannot, be forwarded
+			r.Handling = HandleDirect // its deliveries must not, or cannot, be forwarded
 		}
 		if invalid[r.Name].Has(SectionUpstream) {
 			r.Upstream = Upstream{}
@@ -158,7 +158,7 @@ func (c *Config) removeDisabled() {
 	}
 	for _, q := range c.Queues {
 		if d.has(q.Route) {
-			route := &Route{Name: q.Name, Path: q.Path, AlsoPage: q.AlsoPage, Mode: ModeEnforce, Upstream: c.Upstream, Disabled: true}
+			route := &Route{Name: q.Name, Path: q.Path, AlsoPage: q.AlsoPage, Handling: HandleDirect, Upstream: c.Upstream, Disabled: true}
 			d.Queues = append(d.Queues, &Queue{Route: route, Host: q.Host})
 		}
 	}
@@ -172,15 +172,15 @@ func (c *Config) standIn(r *Route) *Route {
 	s := &Route{
 		Name: r.Name, Scope: r.Scope, Path: r.Path, Pattern: r.Pattern, Methods: r.Methods, AlsoPage: r.AlsoPage,
 		Statuses: r.Statuses, EmptyErrorBody: r.EmptyErrorBody,
-		Upstream: r.Upstream, Mode: ModeOff, Disabled: true,
+		Upstream: r.Upstream, Handling: HandleOff, Disabled: true,
 	}
 	s.verifiesNothing = r.verifiesNothing // such a route lets page views through
 	enforces := func(other *Route) bool {
-		forwardsAll := other.Mode == ModeObserve || other.Mode == ModeOff || other.TakesTurns
+		forwardsAll := other.Handling == HandleObserve || other.Handling == HandleOff || other.Run == RunTurns
 		return !forwardsAll && overlap(r.Pattern, other.Pattern)
 	}
 	if slices.ContainsFunc(c.Routes, enforces) {
-		s.Mode = ModeEnforce
+		s.Handling = HandleDirect
 	}
 	return s
 }

@@ -38,7 +38,7 @@ func (l *loader) endpointConflict(a, b *Route) string {
 		return "" // a verifier may be missing only because of that error
 	case a.Upstream != b.Upstream, a.AlsoPage != b.AlsoPage:
 		return "routes on one URL must have the same upstream and also_page"
-	case a.TakesTurns != b.TakesTurns:
+	case (a.Run == RunTurns) != (b.Run == RunTurns):
 		return "either both or neither must have run: turns"
 	case a.Verifier == nil && b.Verifier == nil:
 		if !queriesDiffer {

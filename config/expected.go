@@ -37,14 +37,14 @@ const NoContentType = "none"
 var mediaTypePattern = regexp.MustCompile(`^[\w.+*-]+/[\w.+*-]+$`)
 
 // compileExpected sets r.Expected. r.PayloadSigned must have been computed before the call.
-func (l *loader) compileExpected(field string, spec routeSpec, schemes []verify.Spec, rules keyextract.Spec, r *Route) {
+func (l *loader) compileExpected(field string, spec routeSpec, schemes []verify.Spec, r *Route) {
 	preset, e := value(r.Preset), &r.Expected
 	e.URLs = l.urlForms(field+".accept_urls", spec.AcceptURLs, r)
 	e.AcceptURLs = spec.AcceptURLs
 	e.URLSigned = keySigned(schemes, keyextract.Spec{Key: []keyextract.Selector{{Query: routing.AnyField}}})
 	e.AuthFields = queryFieldsIn(schemes)
 	e.QueryFields = slices.Concat(e.AuthFields, preset.QueryFields,
-		queryFieldsIn([]any{rules, preset.Lock, spec.Caller, spec.lock.rules}))
+		queryFieldsIn([]any{r.writtenRules, preset.Lock, spec.Caller, spec.lock.rules}))
 	if preset.Retries.Never && spec.AcceptURLs == nil {
 		// Rejecting a URL such as /hook?shop=1 would lose the event.
 		e.QueryFields = append(e.QueryFields, routing.AnyField)

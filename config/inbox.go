@@ -104,14 +104,9 @@ type giveUpSpec struct {
 	Tries *int           `yaml:"tries"`
 }
 
-// inboxMode is the value of mode that compiles to ModeEnforce with Inbox.On set.
-const inboxMode = "inbox"
-
 // An Inbox configures how a route's stored events are delivered. Every route has one,
 // because events may remain from a time when the route was in inbox mode.
 type Inbox struct {
-	// On is true for mode: inbox. Route.Mode is then ModeEnforce.
-	On bool
 	// Response is sent to the provider once its event is stored.
 	Response *lock.Response
 	// Delay is the time from the arrival of an event to its first attempt.
@@ -146,9 +141,12 @@ func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	// A signed notification may contain the object's state, so the last one must run last. An
 	// unsigned one can only prompt the app to fetch that state. It needs no order, and a forged
 	// one that keeps failing must not block the real ones.
-	ordersNotifications := in.On && r.RunsLatest() && r.Verifier != nil
+	ordersNotifications := r.Handling == HandleInbox && r.Run == RunLatest && r.Verifier != nil
 	in.Arrival = spec.Order != nil || ordersNotifications
 	in.Concurrency = or(spec.Concurrency, 4)
+	if r.OneAtATime {
+		in.Concurrency = 1 // further workers would only wait for the lock
+	}
 	in.Interval = l.interval(field+".rate", spec.Rate)
 	in.Unverified = r.verifiesNothing
 	maxEvents, maxBytes := 1_000_000, strictyaml.Size(4<<30)
@@ -158,7 +156,7 @@ func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	in.MaxEvents = int64(or(spec.Backlog.Count, maxEvents))
 	in.MaxBytes = or(spec.Backlog.Bytes, maxBytes)
 	in.Schedule = inbox.Retries{Backoff: l.backoff(field+".schedule", spec.Schedule), StuckFor: or(spec.UnblockAfter, time.Hour)}
-	if in.On {
+	if r.Handling == HandleInbox {
 		in.Delay = value(spec.Delay)
 	}
 	if spec.Schedule == nil {
@@ -192,7 +190,9 @@ func (l *loader) backoff(field string, delays []time.Duration) []time.Duration {
 // DrainLoses reports whether new events could be lost while an operator drains (empties) the
 // route's inbox. During a drain, oncegate may reject deliveries that need an object lock,
 // and a provider that never retries does not send them again.
-func (r *Route) DrainLoses() bool { return r.Inbox.On && r.NeverRetries && r.Ordering != nil }
+func (r *Route) DrainLoses() bool {
+	return r.Handling == HandleInbox && r.NeverRetries && r.Ordering != nil
+}
 
 // interval converts a rate such as 10/s to the time between attempts. It returns 0 for no
 // limit.
@@ -228,8 +228,8 @@ func (l *loader) inboxResponse(field string, explicit *provider.InboxResponse) *
 
 // checkInbox rejects inbox settings that could lose events or make them undeliverable.
 func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) {
-	if !r.Inbox.On {
-		if r.Inbox.Arrival && r.Mode == ModeEnforce {
+	if r.Handling != HandleInbox {
+		if r.Inbox.Arrival && r.Enforced() {
 			l.errorf(field+".order", "requires mode: inbox")
 		}
 		return
@@ -302,11 +302,10 @@ func (l *loader) checkDurable(c *Config, field string) {
 // checkSharedInbox warns if two routes share an inbox but configure it differently.
 func (l *loader) checkSharedInbox(r, first *Route) {
 	own := r.Inbox
-	own.On = first.Inbox.On
 	own.Response = first.Inbox.Response
 	own.Delay = first.Inbox.Delay
 	own.Arrival = first.Inbox.Arrival
-	if r.Inbox.On && !reflect.DeepEqual(own, first.Inbox) {
+	if r.Handling == HandleInbox && !reflect.DeepEqual(own, first.Inbox) {
 		l.warn("routes."+r.Name+".mode", "shares an inbox with route %s, whose rate, schedule and backlog settings apply "+
 			"to both; use the same inbox settings on both routes", first.Name)
 	}

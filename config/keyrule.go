@@ -18,8 +18,8 @@ import (
 
 // compileRules compiles the route's key, tags and handshakes into r. The compiled key can
 // have extra selectors: the caller setting or the path below a prefix, and a hash of the body
-// for on_mismatch: run. The returned Spec has none of them.
-func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Preset, r *Route) keyextract.Spec {
+// for on_mismatch: run.
+func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Preset, r *Route) {
 	rules := keyextract.Spec{Key: spec.Key, Each: value(spec.Each), SecondaryKey: spec.SecondaryKey, Tags: map[string]keyextract.Selector{}}
 	if preset != nil {
 		if spec.Key == nil {
@@ -35,7 +35,7 @@ func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Pre
 		maps.Copy(rules.Tags, preset.Tags)
 	}
 	maps.Copy(rules.Tags, spec.Tags)
-	explicit := rules
+	r.writtenRules = rules
 	shift := 0
 	switch {
 	case spec.Caller != nil:
@@ -51,16 +51,15 @@ func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Pre
 	if r.OnMismatch == MismatchRun {
 		rules.Key = append(rules.Key[:len(rules.Key):len(rules.Key)], keyextract.Selector{Digest: "body"})
 	}
-	latest := runsLatest(spec, preset)
-	if latest {
+	if !r.UsesKeys() {
 		rules = keyextract.Spec{Tags: rules.Tags}
 	}
 	r.keyedBy = keyextract.Spec{Key: rules.Key, Each: rules.Each}
 	switch {
 	case l.hasError(field + ".provider"):
-	case len(explicit.Key) == 0 && !latest && r.Mode == ModeEnforce:
+	case len(r.writtenRules.Key) == 0 && r.UsesKeys() && r.Claims():
 		l.errorf(field+".key", "is missing; select the event's ID, such as key: {json: /id}, or use mode: observe")
-	case len(rules.Key) > 0 || len(rules.Tags) > 0 || latest:
+	case len(rules.Key) > 0 || len(rules.Tags) > 0 || !r.UsesKeys():
 		var err error
 		r.Rules, err = keyextract.Compile(rules)
 		l.ruleErrors(field, err, shift)
@@ -68,7 +67,6 @@ func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Pre
 	}
 	r.HasSecondaryKey = len(rules.SecondaryKey) > 0
 	l.compileHandshakes(field, r)
-	return explicit
 }
 
 // keyedBySubpath reports whether each path below a route's prefix gets its own claims. An
@@ -153,18 +151,9 @@ func (l *loader) compileHandshakes(field string, r *Route) {
 	}
 }
 
-// compileBatch sets the route's batch handling and rejects settings that do not work with
-// batches.
+// compileBatch sets the route's batch handling.
 func (l *loader) compileBatch(field string, spec routeSpec, rules keyextract.Spec, r *Route) {
 	r.Batches = rules.Each != ""
-	if r.Batches && len(rules.SecondaryKey) > 0 {
-		l.errorf(field+".secondary_key", "cannot be combined with each, because a batch contains several events")
-	}
-	comparesPayloads := r.OnMismatch == MismatchReject || r.OnMismatch == MismatchRun
-	if r.Batches && comparesPayloads {
-		l.errorf(field+".on_mismatch", "%s cannot be combined with each, because a provider may resend the same event in "+
-			"a different batch; set on_mismatch: replay on this route", r.OnMismatch)
-	}
 	if value(spec.Batch) != "split" || r.Rules == nil {
 		return
 	}
@@ -173,6 +162,20 @@ func (l *loader) compileBatch(field string, spec routeSpec, rules keyextract.Spe
 		return
 	}
 	r.SplitBatches = true
+}
+
+// checkBatch rejects the settings that do not work with batches.
+func (l *loader) checkBatch(field string, r *Route) {
+	if !r.Batches {
+		return
+	}
+	if r.HasSecondaryKey {
+		l.errorf(field+".secondary_key", "cannot be combined with each, because a batch contains several events")
+	}
+	if r.OnMismatch == MismatchReject || r.OnMismatch == MismatchRun {
+		l.errorf(field+".on_mismatch", "%s cannot be combined with each, because a provider may resend the same event in "+
+			"a different batch; set on_mismatch: replay on this route", r.OnMismatch)
+	}
 }
 
 // objectIDName matches field names that usually identify an object, such as an order, rather
@@ -186,11 +189,11 @@ var objectIDName = sync.OnceValue(func() *regexp.Regexp {
 func (r *Route) hasUserKey() bool { return r.CustomKey || r.Preset.File != "" }
 
 // checkCustomKey warns if a user's key appears to identify an object instead of an event.
-func (l *loader) checkCustomKey(field string, rules keyextract.Spec, r *Route) {
-	if !r.hasUserKey() || r.OnMismatch == MismatchRun || len(rules.Key) != 1 {
+func (l *loader) checkCustomKey(field string, r *Route) {
+	if !r.hasUserKey() || r.OnMismatch == MismatchRun || len(r.writtenRules.Key) != 1 {
 		return
 	}
-	p := rules.Key[0]
+	p := r.writtenRules.Key[0]
 	name := p.Header + p.Query + p.Form + p.XML + p.JSON
 	name = strings.TrimSuffix(strings.TrimSuffix(name, "/id"), "/ID")
 	if objectIDName().MatchString(name[strings.LastIndexByte(name, '/')+1:]) {
@@ -204,11 +207,11 @@ var arrayIndex = regexp.MustCompile(`/[0-9]+(?:/|$)`)
 
 // checkOneItem warns if the key reads a single array item, because the other items may also
 // be events.
-func (l *loader) checkOneItem(field string, rules keyextract.Spec, r *Route) {
+func (l *loader) checkOneItem(field string, r *Route) {
 	if !r.hasUserKey() || r.Batches {
 		return
 	}
-	for i, p := range rules.Key {
+	for i, p := range r.writtenRules.Key {
 		for _, one := range append([]keyextract.Selector{p}, p.First...) {
 			if at := arrayIndex.FindStringIndex(one.JSON); at != nil {
 				each := one.JSON[:at[0]]
@@ -234,7 +237,8 @@ func (l *loader) checkOneItem(field string, rules keyextract.Spec, r *Route) {
 //     an order ID by mistake, and replaying would silently drop the order's later events.
 //   - The payload is signed but the key is not: reject, because the key may be forged.
 //   - Otherwise: replay.
-func (r *Route) setMismatch(spec routeSpec, given bool) {
+func (r *Route) setMismatch(spec routeSpec) {
+	given := r.policyGiven["on_mismatch"]
 	r.CustomKey = r.Preset == nil || spec.Key != nil || spec.Each != nil
 	trustedKey := r.KeySigned && !r.CustomKey
 	switch {
@@ -262,7 +266,7 @@ func (r *Route) setMismatch(spec routeSpec, given bool) {
 func (c *Config) KeyRules() map[string]string {
 	rules := map[string][]string{}
 	for _, r := range c.RoutesAndQueues() {
-		if !r.TakesTurns {
+		if r.Run != RunTurns {
 			rules[r.Scope] = append(rules[r.Scope], r.keyRule())
 		}
 	}

@@ -40,8 +40,6 @@ type Ordering struct {
 	// run: turns, both may be nil.
 	Lock  *keyextract.ObjectRules
 	Kinds []*ObjectKind
-	// Latest is true for run: latest and run: turns.
-	Latest bool
 	// FromPreset is true if a route with run: turns has no rules of its own, but has a preset.
 	FromPreset bool
 }

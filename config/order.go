@@ -135,26 +135,25 @@ func (l *loader) decodeLock(field string, n *yaml.Node) (lock routeLock) {
 // OffersAutoLock reports whether lock: auto adds an object lock to a route for this provider.
 func OffersAutoLock(p *provider.Preset) bool { return p != nil && len(p.Lock) > 0 && p.Run != "latest" }
 
-// compileOrder compiles a route's lock and run settings.
+// compileOrder compiles a route's lock rules.
 func (l *loader) compileOrder(c *Config, field string, spec routeSpec, r *Route) {
-	l.oneOf(field+".run", spec.Run, "each", "latest", runTurns)
-	if r.TakesTurns {
+	if r.Run == RunTurns {
 		l.compileTurns(c, field, spec, r)
 		return
 	}
-	ordering := &Ordering{Latest: runsLatest(spec, r.Preset)}
+	ordering := &Ordering{}
 	preset := value(r.Preset)
 	rules := spec.lock.rules
 	kind := r.defaultKind()
 	providerRetries := !r.NeverRetries && !slices.Contains(preset.Retries.Final, "any response")
-	mayReject := providerRetries || r.Inbox.On
+	mayReject := providerRetries || r.Handling == HandleInbox
 	switch {
 	case len(rules) > 0:
 	case r.Agent == agentproto.Transaction:
 		// A preset cannot know which events use the same rows.
 		r.OneAtATime = true
 		rules = []lockSpec{{Key: []keyextract.Selector{{Const: "all"}}}}
-	case ordering.Latest:
+	case r.Run == RunLatest:
 		rules = lockRulesOf(&preset)
 	case spec.lock.auto && len(preset.Lock) == 0:
 		l.warn(field+".lock", "auto has no effect, because this route's provider has no lock rules; "+
@@ -168,10 +167,7 @@ func (l *loader) compileOrder(c *Config, field string, spec routeSpec, r *Route)
 	}
 	ordering.Lock, ordering.Kinds = l.compileLock(c, field+".lock", rules, kind, r.Rules)
 	l.setLockDefaults(r, ordering.Kinds, mayReject)
-	if ordering.Latest {
-		l.checkLatest(field, spec, r, ordering)
-	}
-	if ordering.Lock != nil || ordering.Latest {
+	if ordering.Lock != nil || r.Run == RunLatest {
 		r.Ordering = ordering
 	}
 }
@@ -197,7 +193,7 @@ func (l *loader) setLockDefaults(r *Route, kinds []*ObjectKind, mayReject bool) 
 		if !kind.Explicit {
 			kind.Reject = mayReject
 		}
-		if l.top.Objects[kind.Name].Wait == nil && !r.Inbox.On {
+		if l.top.Objects[kind.Name].Wait == nil && r.Handling != HandleInbox {
 			kind.Wait = cmp.Or(r.longestWait(), kind.Wait)
 		}
 		kinds[i] = kind
@@ -251,26 +247,17 @@ func (l *loader) objectRules(field string, cases []keyextract.Case, events *keye
 	return s
 }
 
-// RunsLatest reports whether the route uses run: latest or run: turns. Its deliveries then have
-// no event key, and all of them run.
-func (r *Route) RunsLatest() bool { return r.Ordering != nil && r.Ordering.Latest }
-
-// runsLatest reports whether a route uses run: latest or run: turns. The preset's value applies
-// only if the route sets neither run nor key.
-func runsLatest(spec routeSpec, preset *provider.Preset) bool {
-	if spec.Run != nil {
-		return *spec.Run == "latest" || spec.takesTurns()
+// checkLatest rejects the settings that contradict run: latest.
+func (l *loader) checkLatest(field string, spec routeSpec, r *Route) {
+	if r.Run != RunLatest {
+		return
 	}
-	return preset != nil && preset.Run == "latest" && spec.Key == nil
-}
-
-func (l *loader) checkLatest(field string, spec routeSpec, r *Route, rules *Ordering) {
 	preset := value(r.Preset)
 	switch {
 	case spec.Key != nil || spec.Each != nil || spec.SecondaryKey != nil || spec.Caller != nil || preset.Each != "":
 		l.errorf(field+".run", "latest is for notifications without an event key, and cannot be combined with "+
 			"key, each, secondary_key or caller")
-	case rules.Lock == nil:
+	case r.Ordering.Lock == nil:
 		l.errorf(field+".lock", "is missing; run: latest needs a rule that identifies the object, such as lock: {key: {form: id}}")
 	case len(preset.Key) > 0:
 		l.errorf(field+".run", "latest ignores the event IDs of %s, so duplicates would run again; remove it, or use run: turns if oncegate cannot verify them", r.Provider)
@@ -285,7 +272,8 @@ func (l *loader) checkOrder(c *Config) {
 		for _, kind := range r.kinds() {
 			named[kind.Name] = true
 		}
-		if r.Ordering != nil && r.Mode == ModeEnforce && !r.Inbox.On {
+		senderWaits := r.Handling == HandleDirect || r.Handling == HandleTurns
+		if r.Ordering != nil && senderWaits {
 			l.checkWaits(r)
 		}
 	}
@@ -321,7 +309,7 @@ func (l *loader) checkWaits(r *Route) {
 				kind.Name, readable(kind.Wait), r.Provider, readable(first), r.inboxOr("remove on_timeout to accept the delay"))
 		}
 	}
-	if rules.Latest && r.NeverRetries {
+	if r.Run == RunLatest && r.NeverRetries {
 		l.warn(field+".mode", "failed runs are not repeated, because this provider never retries; use mode: inbox to retry them")
 	}
 }

@@ -281,18 +281,17 @@ func (p *Policy) UpstreamTimeout() time.Duration {
 }
 
 // completePolicy sets the policies whose defaults depend on the route's other settings.
-// given names the settings that were chosen on the route, in its preset or at the top level.
-func (r *Route) completePolicy(spec routeSpec, given strictyaml.Given) {
-	r.setMismatch(spec, given["on_mismatch"])
+func (r *Route) completePolicy(spec routeSpec) {
+	r.setMismatch(spec)
 
 	fallback := FallbackReject
-	if r.NeverRetries && !r.Inbox.On {
+	if r.NeverRetries && r.Handling != HandleInbox {
 		fallback = FallbackForward
 	}
 	r.OnStoreOutage = cmp.Or(r.OnStoreOutage, fallback)
 	r.OnOverload = cmp.Or(r.OnOverload, fallback)
 
-	if !given["wait"] {
+	if !r.policyGiven["wait"] {
 		r.Wait = cmp.Or(r.longestWait(), defaultWait)
 	}
 
@@ -305,7 +304,7 @@ func (r *Route) completePolicy(spec routeSpec, given strictyaml.Given) {
 	if r.StoreRequests != RecordNone {
 		return
 	}
-	if r.Inbox.On && !spec.Given["store_requests"] {
+	if r.Handling == HandleInbox && !spec.Given["store_requests"] {
 		r.KeepDoneFor = inboxKeepsDone
 	}
 	if r.OnUnknown == UnknownHold {

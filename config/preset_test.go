@@ -80,7 +80,7 @@ func TestObservedPreset(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := c.Routes[0].Mode; got != want {
+		if got := c.Routes[0].Mode(); got != want {
 			t.Errorf("%q: %s, want %s", more, got, want)
 		}
 	}

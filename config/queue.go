@@ -144,7 +144,7 @@ func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 		if l.isUndecodable(field) {
 			continue
 		}
-		q := &Queue{Route: &Route{Name: name, Mode: ModeEnforce, Methods: []string{"POST"}}}
+		q := &Queue{Route: &Route{Name: name, Handling: HandleDirect, Methods: []string{"POST"}}}
 		l.checkSettings(field+".", onQueue, &spec)
 		l.queuePolicies(c, field, spec, q)
 		l.queueConsumer(c, field, spec, q)
@@ -182,6 +182,7 @@ func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue
 	route := routeSpec{handlerSpec: spec.handlerSpec, policySpec: spec.policySpec}
 	policy := l.mergePolicy(spec.policySpec, givenPolicy(queueDefaults))
 	q.Policy = policy.Policy
+	q.policyGiven = policy.Given
 	q.KeyedByMessageID = len(spec.Key) == 0
 	if q.KeyedByMessageID {
 		route.Key = []keyextract.Selector{{Header: delivery.MessageHeader}}
@@ -190,12 +191,13 @@ func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue
 	if generation := value(spec.Generation); generation > 1 {
 		route.Key = append(slices.Clip(route.Key), keyextract.Selector{Const: generationPrefix + strconv.Itoa(generation)})
 	}
-	rules := l.compileRules(field, route, nil, q.Route)
-	q.completePolicy(route, policy.Given)
-	l.setUnknownRules(policy, q.Route, false)
+	l.compileRules(field, route, nil, q.Route)
+	q.completePolicy(route)
+	l.setUnknownRules(policy, q.Route)
 	q.MaxUnknownAttempts = 0 // tries is the only limit, even if the top level has another
-	l.checkCustomKey(field, rules, q.Route)
-	l.checkRoute(c, field+".", q.Route, policy.Given)
+	l.checkBatch(field, q.Route)
+	l.checkCustomKey(field, q.Route)
+	l.checkPolicy(c, field+".", q.Route)
 }
 
 func (l *loader) queueConsumer(c *Config, field string, spec queueSpec, q *Queue) {
@@ -248,7 +250,7 @@ func (l *loader) queueRequest(c *Config, field string, spec queueSpec, q *Queue)
 		return
 	}
 	signed, route := routeSpec{Provider: new("standard-webhooks"), Secrets: spec.Secrets}, Route{Name: q.Name}
-	l.compileVerifier(c, field, signed, l.preset(field, signed), keyextract.Spec{}, &route)
+	l.compileVerifier(c, field, signed, l.preset(field, signed), &route)
 	q.Signer = route.Verifier
 }
 

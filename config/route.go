@@ -40,57 +40,105 @@ func (l *loader) compileRoutes(c *Config) []*Route {
 func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	field := "routes." + name
 	l.checkSettings(field+".", onRoute, &spec)
+	l.oneOf(field+".run", spec.Run, "each", "latest", runTurns)
 	spec.lock = l.decodeLock(field+".lock", &spec.Lock)
 	preset := l.preset(field, spec)
-	if spec.takesTurns() {
-		l.checkTurns(field, spec)
-		preset = turnsPreset(preset)
+
+	// These conflicts come first, because they would otherwise be reported as other errors.
+	l.checkTurns(field, spec)
+	l.checkNotificationKey(field, spec, value(preset))
+
+	r := &Route{Name: name, Provider: value(spec.Provider), Preset: preset}
+	l.resolveRoute(c, field, spec, r)
+	l.checkRoute(c, field, spec, r)
+	return r
+}
+
+// resolveRoute gives the other fields of r their final values. It reports the settings that it
+// cannot compile, and leaves conflicts between settings to checkRoute. Each paragraph uses only
+// the fields that the paragraphs before it have set.
+func (l *loader) resolveRoute(c *Config, field string, spec routeSpec, r *Route) {
+	// What happens to the requests.
+	r.Run = runOf(spec, r.Preset)
+	if r.Run == RunTurns {
+		r.Preset = turnsPreset(r.Preset)
 	}
-	r := &Route{Name: name, Scope: name, Preset: preset, Pattern: l.pattern(field, spec), TakesTurns: spec.takesTurns()}
-	l.recognized[name] = true // any error in the pattern has been recorded by now
+	preset := value(r.Preset)
+	r.Handling = handlingOf(l.mode(field, spec, preset), r.Run)
+
+	// Which requests belong to the route, and where they go.
+	r.Pattern = l.pattern(field, spec)
+	l.recognized[r.Name] = true // any error in the pattern has been recorded by now
 	r.Path = r.Pattern.Path
 	r.AlsoPage = l.alsoPage(spec)
-	if spec.Provider != nil {
-		r.Provider = *spec.Provider
-	}
-	if spec.Scope != nil {
-		r.Scope = *spec.Scope
-		if !visible128.MatchString(r.Scope) || strings.Contains(r.Scope, ":") {
-			// The app receives "scope:key", which a colon in the scope would make ambiguous.
-			l.errorf(field+".scope", "must be 1 to 128 visible ASCII characters without a colon")
-		}
-	}
+	r.Methods = l.methods(field, spec, r.Preset)
+	r.Scope = l.scope(field, r.Name, spec)
 	r.Upstream = l.upstreamFor(c, field, spec.Upstream)
-	l.checkScript(field+".path", r)
-	r.Methods = l.methods(field, spec, preset)
-	r.describeSender(value(preset))
-	l.setMode(field, spec, preset, r)
-	policy := l.mergePolicy(spec.policySpec, presetPolicy(value(preset)))
+
+	// What the route inherits.
+	r.describeSender(preset)
+	policy := l.mergePolicy(spec.policySpec, presetPolicy(preset))
 	r.Policy = policy.Policy
-	l.checkNotificationKey(field, spec, r)
-	rules := l.compileRules(field, spec, preset, r)
-	l.compileVerifier(c, field, spec, preset, rules, r)
-	r.completePolicy(spec, policy.Given)
+	r.policyGiven = policy.Given
+
+	// The event key, and the signature, which may cover it.
+	l.compileRules(field, spec, r.Preset, r)
+	l.compileVerifier(c, field, spec, r.Preset, r)
+
+	// The policies whose defaults depend on the key and the signature.
+	r.completePolicy(spec)
+	r.setPublic(spec)
+	if r.dailyEventsConflict() != "" {
+		r.MaxDailyEvents = 0 // it may come from the preset
+	}
+
+	// What the app's responses mean.
 	l.compileSuccess(field+".success", spec.Success, r)
-	setPublic(spec, r)
-	l.completeDailyEvents(field, spec, r)
-	l.setUnknownRules(policy, r, r.Inbox.On)
-	l.checkCustomKey(field, rules, r)
-	l.checkOneItem(field, rules, r)
-	l.checkPrefix(field, spec, r)
-	l.checkOneEndpoint(field, spec)
-	l.checkOwnQuery(field, r)
+	l.setUnknownRules(policy, r)
+
+	// The object locks.
 	l.compileOrder(c, field, spec, r)
 	l.setIdentical(c, r)
+
+	// The inbox, whose workers take those locks.
 	l.compileInbox(field, &spec.inboxSpec, r)
-	l.completeOneAtATime(field, &spec.inboxSpec, r)
+}
+
+// checkRoute reports the settings of a resolved route that conflict or are risky. It does not
+// change r. A setting keeps only its first error, so the order decides nothing else.
+func (l *loader) checkRoute(c *Config, field string, spec routeSpec, r *Route) {
+	l.checkScript(field+".path", r)
+	l.checkPrefix(field, spec, r)
+	l.checkOwnQuery(field, r)
+	l.checkOneEndpoint(field, spec)
+
+	l.checkLatest(field, spec, r)
+	l.checkCustomKey(field, r)
+	l.checkOneItem(field, r)
+	l.checkBatch(field, r)
+	l.checkUnverified(field, spec, r)
+	l.checkDailyEvents(field, spec, r)
+
+	l.checkOneAtATime(field, &spec.inboxSpec, r)
 	l.checkInbox(c, field, &spec.inboxSpec, r)
 	l.checkRouteAgent(field, r)
-	l.checkRoute(c, field+".", r, policy.Given)
+
+	l.checkPolicy(c, field+".", r)
 	l.checkRetryWindow(field, r)
 	l.checkUntestedSignature(field, spec, r)
 	l.checkUnusedSettings(field, spec, r)
-	return r
+}
+
+// scope returns a route's scope, which defaults to its name.
+func (l *loader) scope(field, name string, spec routeSpec) string {
+	if spec.Scope == nil {
+		return name
+	}
+	// The app receives "scope:key", which a colon in the scope would make ambiguous.
+	if !visible128.MatchString(*spec.Scope) || strings.Contains(*spec.Scope, ":") {
+		l.errorf(field+".scope", "must be 1 to 128 visible ASCII characters without a colon")
+	}
+	return *spec.Scope
 }
 
 // upstreamFor returns the upstream of a route or queue: its own if it has one, and otherwise
@@ -127,8 +175,8 @@ func (l *loader) methods(field string, spec routeSpec, preset *provider.Preset) 
 // setPublic sets r.Public, which is true if the route serves the app's own users and
 // oncegate does not authenticate them. Anyone could fill the store through such a route, so
 // it stores requests only if its own settings require that.
-func setPublic(spec routeSpec, r *Route) {
-	r.Public = spec.Caller != nil && r.Verifier == nil && !r.Inbox.On
+func (r *Route) setPublic(spec routeSpec) {
+	r.Public = spec.Caller != nil && r.Verifier == nil && r.Handling != HandleInbox
 	if r.Public && spec.OnUnknown != UnknownHold && !spec.Given["store_requests"] {
 		r.StoreRequests = RecordNone
 	}
@@ -142,38 +190,6 @@ func or[T any](p *T, otherwise T) T {
 	return otherwise
 }
 
-// ModeName returns the route's mode as it is written in the configuration.
-func (r *Route) ModeName() string {
-	if r.Inbox.On {
-		return inboxMode
-	}
-	return string(r.Mode)
-}
-
-func (l *loader) setMode(field string, spec routeSpec, preset *provider.Preset, r *Route) {
-	r.Mode = l.mode(field, spec, value(preset))
-	if r.Mode == inboxMode {
-		r.Mode = ModeEnforce
-		r.Inbox.On = !r.TakesTurns
-	}
-}
-
-// mode returns the route's own mode if it is set, and otherwise the less strict of the
-// preset's mode and the top-level mode.
-func (l *loader) mode(field string, spec routeSpec, preset provider.Preset) Mode {
-	top := Mode(value(l.top.Mode))
-	switch {
-	case spec.Mode != nil:
-		return Mode(*spec.Mode)
-	case top != ModeEnforce && top != inboxMode:
-		return top
-	case preset.Mode == string(ModeObserve):
-		l.warn(field+".provider", "defaults to mode: observe (%s); to enforce it anyway, set mode: enforce on the route", preset.ModeReason)
-		return ModeObserve
-	}
-	return top
-}
-
 // checkScopes rejects routes that share a scope without scope_shared, because each event
 // would reach only one of their handlers. It warns if routes with a shared scope have
 // different settings.
@@ -181,7 +197,7 @@ func (l *loader) checkScopes(routes []*Route) {
 	// The first route of each scope, preferring enforced routes.
 	first := map[string]*Route{}
 	for _, r := range routes {
-		if r.Mode == ModeOff {
+		if r.Handling == HandleOff {
 			continue
 		}
 		other, shared := first[r.Scope]
@@ -190,16 +206,16 @@ func (l *loader) checkScopes(routes []*Route) {
 			continue
 		}
 		field := "routes." + r.Name + "."
-		if r.Mode == ModeEnforce && other.Mode == ModeEnforce {
+		if r.Enforced() && other.Enforced() {
 			for _, one := range []*Route{other, r} {
 				if !l.top.Routes[one.Name].ScopeShared {
 					l.errorf("routes."+one.Name+".scope", "is shared by routes %s and %s, so an event that ran on one would be skipped on the other; use "+
 						"separate scopes, or set scope_shared: true on both if they have the same handler", other.Name, r.Name)
 				}
 			}
-		} else if r.Mode != other.Mode {
+		} else if r.Mode() != other.Mode() {
 			l.warn(field+"scope", "is shared with route %s; once both are enforced, an event that ran on one will be skipped on the other", other.Name)
-			if r.Mode == ModeEnforce {
+			if r.Enforced() {
 				first[r.Scope] = r
 			}
 			continue
@@ -212,7 +228,8 @@ func (l *loader) checkScopes(routes []*Route) {
 		if r.Upstream != other.Upstream {
 			l.warn(field+"scope", "is shared with route %s, which has another upstream; each event will reach only one of the two apps", other.Name)
 		}
-		limitsDiffer := r.Inbox.On == other.Inbox.On && r.MaxUnknownAttempts != other.MaxUnknownAttempts
+		sameDefault := (r.Handling == HandleInbox) == (other.Handling == HandleInbox)
+		limitsDiffer := sameDefault && r.MaxUnknownAttempts != other.MaxUnknownAttempts
 		if r.OnUnknown != other.OnUnknown || limitsDiffer {
 			l.warn(field+"on_unknown", "route %s has the same scope but a different on_unknown or max_unknown_attempts, so the "+
 				"result depends on which route receives the retry; use the same settings on both", other.Name)
@@ -223,7 +240,7 @@ func (l *loader) checkScopes(routes []*Route) {
 // checkPrefix warns that all paths under a path_prefix share claims, although they may have
 // different handlers.
 func (l *loader) checkPrefix(field string, spec routeSpec, r *Route) {
-	if !r.Pattern.Prefix || spec.ScopeShared || runsLatest(spec, r.Preset) || r.Mode != ModeEnforce || slices.ContainsFunc(r.keyedBy.Key, readsPath) {
+	if !r.Pattern.Prefix || spec.ScopeShared || !r.UsesKeys() || !r.Claims() || slices.ContainsFunc(r.keyedBy.Key, readsPath) {
 		return
 	}
 	l.warn(field+".path_prefix", "treats all paths below it as one handler, so an event sent to two of them runs only once; if they "+

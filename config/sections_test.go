@@ -75,7 +75,7 @@ func TestNoInvalidSettingOpensARoute(t *testing.T) {
 			texts = append(texts, fmt.Sprintf(route, ", "+s.name+": "+value))
 		}
 	}
-	protects := func(r *Route) bool { return r.Path == "/a" && r.Mode == ModeEnforce && r.RequiresSignature() }
+	protects := func(r *Route) bool { return r.Path == "/a" && r.Enforced() && r.RequiresSignature() }
 	for _, text := range texts {
 		c, err := Load(optionsFor(text), ForPages)
 		if err == nil && !slices.ContainsFunc(c.PublicRoutes(), protects) {

@@ -38,8 +38,8 @@ func TestShopExample(t *testing.T) {
 		t.Fatalf("got %d routes, want 7", len(c.Routes))
 	}
 	for _, r := range c.Routes {
-		if r.Mode != ModeEnforce {
-			t.Errorf("%s: mode = %s, want enforce", r.Name, r.Mode)
+		if !r.Enforced() {
+			t.Errorf("%s: mode = %s, want enforce", r.Name, r.Mode())
 		}
 		if r.Verifier == nil {
 			t.Errorf("%s verifies no signature", r.Name)

@@ -123,28 +123,25 @@ func (s schemeSpec) verifySpec() verify.Spec {
 }
 
 // compileVerifier sets r.Verifier and the fields that describe what the signature covers.
-func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset *provider.Preset, rules keyextract.Spec, r *Route) {
+func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset *provider.Preset, r *Route) {
 	if l.hasError(field + ".provider") {
 		return // avoid follow-up errors about settings that the preset would supply
 	}
-	specs := l.schemes(field, spec, preset, r.Mode)
+	specs := l.schemes(field, spec, preset, r.Mode())
 	r.verifiesNothing = len(specs) > 0 && verify.Unverified(specs)
-	r.KeySigned = keySigned(specs, rules)
+	r.KeySigned = keySigned(specs, r.writtenRules)
 	r.PayloadSigned = payloadSigned(specs)
 	if preset != nil && spec.Verify.Kind == 0 && spec.Key == nil {
 		r.KeySigned = preset.KeySigned
 	}
 	r.signsChecksum = slices.ContainsFunc(specs, func(s verify.Spec) bool { return strings.Contains(s.Signed, "{crc32}") })
-	l.compileExpected(field, spec, specs, rules, r)
+	l.compileExpected(field, spec, specs, r)
 	secrets := l.secrets(field, spec.Secrets, preset)
 	params := l.params(field, spec, preset)
 	if len(specs) == 0 || verify.Unverified(specs) {
 		r.SecretsID = secretsID(r.Provider, spec, nil, nil)
-		if len(secrets) > 0 && !l.hasError(field+".verify") && !r.TakesTurns {
+		if len(secrets) > 0 && !l.hasError(field+".verify") && r.Run != RunTurns {
 			l.errorf(field+".secrets", "is set, but this route verifies nothing; set verify or remove secrets")
-		}
-		if len(specs) > 0 && r.Mode == ModeEnforce && spec.Caller == nil && !runsLatest(spec, preset) {
-			l.warnUnverified(field, rules, r)
 		}
 		return
 	}
@@ -174,11 +171,14 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	r.Verifier = verifier
 }
 
-// warnUnverified warns about what a stranger can do on a route that claims unverified events.
-func (l *loader) warnUnverified(field string, rules keyextract.Spec, r *Route) {
+// checkUnverified warns about what a stranger can do on a route that claims unverified events.
+func (l *loader) checkUnverified(field string, spec routeSpec, r *Route) {
+	if !r.verifiesNothing || !r.Claims() || !r.UsesKeys() || spec.Caller != nil {
+		return
+	}
 	const anyone = "deliveries are not verified, so anyone who knows the path can "
 	switch {
-	case !slices.ContainsFunc(rules.Key, func(p keyextract.Selector) bool { return p.Digest == "body" }):
+	case !slices.ContainsFunc(r.writtenRules.Key, func(p keyextract.Selector) bool { return p.Digest == "body" }):
 		l.warn(field+".verify", anyone+"send events, or block real ones by using their IDs first")
 	case r.MaxDailyEvents == 0:
 		l.warn(field+".verify", anyone+"send events and fill the store; set max_daily_events")

@@ -43,7 +43,7 @@ func (l *loader) unknownStatuses(field string, texts []string) {
 	}
 }
 
-// defaultUnknownAttempts is the default max_unknown_attempts for the inbox and queues, where
+// defaultUnknownAttempts is the default max_unknown_attempts for the inbox, where
 // oncegate itself retries. On other routes, the provider's retries are the limit.
 const defaultUnknownAttempts = 3
 
@@ -62,7 +62,7 @@ var (
 // unknown outcomes an event is held. If anyone can send requests to the route (r.Public),
 // the defaults have fewer such statuses and no limit on attempts. Otherwise anyone could
 // fill the store with unknown or held claims, which never expire.
-func (l *loader) setUnknownRules(p policySpec, r *Route, retriesItself bool) {
+func (l *loader) setUnknownRules(p policySpec, r *Route) {
 	defaults := serverErrors
 	if r.MaxDailyEvents > 0 && r.OnUnknown == UnknownRetry {
 		defaults = gatewayErrors // many apps respond to a forgery with 500
@@ -81,7 +81,7 @@ func (l *loader) setUnknownRules(p policySpec, r *Route, retriesItself bool) {
 	}
 	r.UnknownStatuses, _ = parseStatuses(statuses) // checkLists reports errors
 
-	if retriesItself && !p.Given["max_unknown_attempts"] && !r.Public {
+	if r.Handling == HandleInbox && !p.Given["max_unknown_attempts"] && !r.Public {
 		r.MaxUnknownAttempts = defaultUnknownAttempts
 	}
 }

@@ -213,7 +213,7 @@ func (s Store) accepts(risk string) bool { return slices.Contains(s.AcceptRisks,
 // stored if its outcome becomes unknown.
 func (c *Config) MaxStoredBytes() (largest int64) {
 	for _, r := range c.RoutesAndQueues() {
-		if r.Mode != ModeEnforce {
+		if !r.Enforced() {
 			continue
 		}
 		stored := max(r.MaxBody, r.MaxStoredResponse)

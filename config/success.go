@@ -43,8 +43,6 @@ func (l *loader) compileSuccess(field string, success []string, r *Route) {
 		}
 	}
 	switch redirects := len(r.SuccessRedirects); {
-	case redirects > 0 && r.Agent.On():
-		l.errorf(field, "cannot include a redirect if the route uses the agent, which treats a redirect as a failure; set agent: off on this route")
 	case redirects > 0 && redirects == len(success):
 		return // every 2xx remains a success
 	case redirects == 0 && accepted == (StatusSet{}) && !l.hasError(field):

@@ -17,9 +17,6 @@ func (s *routeSpec) takesTurns() bool { return value(s.Run) == runTurns }
 // which stands for run: turns, and reports whether the suffix was present.
 func CutTurns(text string) (name string, turns bool) { return strings.CutSuffix(text, ":"+runTurns) }
 
-// Claims reports whether the route takes claims, so that requests must not bypass it.
-func (r *Route) Claims() bool { return r.Mode == ModeEnforce && !r.TakesTurns }
-
 // turnsPreset returns the parts of a preset that a route with run: turns uses, and the samples
 // for `oncegate send`. p may be nil.
 func turnsPreset(p *provider.Preset) *provider.Preset {
@@ -34,6 +31,9 @@ var turnsMethods = []string{"POST", "GET", "PUT", "PATCH", "DELETE"}
 
 // checkTurns rejects the settings that contradict run: turns.
 func (l *loader) checkTurns(field string, spec routeSpec) {
+	if !spec.takesTurns() {
+		return
+	}
 	reject := func(reason string, names ...string) {
 		for _, name := range names {
 			if s, _ := findSetting(&spec, name); spec.has(s) {
@@ -47,7 +47,7 @@ func (l *loader) checkTurns(field string, spec routeSpec) {
 		reject(noVerifying, "verify")
 	}
 	reject("uses no event keys", "key", "each", "secondary_key", "caller")
-	if value(spec.Mode) == inboxMode {
+	if Mode(value(spec.Mode)) == modeInbox {
 		reject("stores nothing", "mode")
 	}
 	if spec.Agent.On() {
@@ -58,7 +58,7 @@ func (l *loader) checkTurns(field string, spec routeSpec) {
 // compileTurns compiles the lock rules of a route with run: turns. They are the route's own, or
 // else the preset's. There may be none.
 func (l *loader) compileTurns(c *Config, field string, spec routeSpec, r *Route) {
-	ordering := &Ordering{Latest: true}
+	ordering := &Ordering{}
 	rules := spec.lock.rules
 	var events *keyextract.Rules
 	if len(rules) == 0 && r.Preset != nil {
@@ -77,7 +77,7 @@ func (l *loader) compileTurns(c *Config, field string, spec routeSpec, r *Route)
 
 // setIdentical sets r.Identical if the route's requests may have to take turns without a claim.
 func (l *loader) setIdentical(c *Config, r *Route) {
-	if !r.TakesTurns && r.MaxDailyEvents == 0 {
+	if r.Run != RunTurns && r.MaxDailyEvents == 0 {
 		return
 	}
 	kinds := []*ObjectKind{c.kind(ObjectKind{Name: r.defaultKind(), Wait: defaultLockWait})}
@@ -111,7 +111,7 @@ func (l *loader) separateTurns(c *Config) {
 		}
 	}
 	for _, r := range c.Routes {
-		if !r.TakesTurns {
+		if r.Run != RunTurns {
 			continue
 		}
 		for _, kind := range r.kinds() {
@@ -128,23 +128,23 @@ func (l *loader) separateTurns(c *Config) {
 	}
 }
 
-// completeDailyEvents applies max_daily_events, which only a route without verification needs.
-func (l *loader) completeDailyEvents(field string, spec routeSpec, r *Route) {
-	var conflict string
+// dailyEventsConflict explains why the route cannot have max_daily_events. It returns "" if the
+// route can.
+func (r *Route) dailyEventsConflict() string {
 	switch {
-	case r.MaxDailyEvents == 0:
-		return
 	case r.Verifier != nil:
-		conflict = "is only for routes that verify nothing"
-	case runsLatest(spec, r.Preset):
-		conflict = "is only for routes with an event key"
+		return "is only for routes that verify nothing"
+	case !r.UsesKeys():
+		return "is only for routes with an event key"
 	case r.Batches, r.HasSecondaryKey:
-		conflict = "cannot be combined with each or secondary_key"
-	default:
-		return
+		return "cannot be combined with each or secondary_key"
 	}
-	r.MaxDailyEvents = 0
-	if spec.Given["max_daily_events"] {
+	return ""
+}
+
+// checkDailyEvents rejects a route's own max_daily_events if it cannot apply.
+func (l *loader) checkDailyEvents(field string, spec routeSpec, r *Route) {
+	if conflict := r.dailyEventsConflict(); conflict != "" && spec.MaxDailyEvents != 0 {
 		l.errorf(field+".max_daily_events", "%s; remove it", conflict)
 	}
 }

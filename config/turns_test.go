@@ -53,11 +53,11 @@ func TestTurnsFromAFlag(t *testing.T) {
 		t.Fatal(err)
 	}
 	stripe, bank := c.Routes[0], c.Routes[1]
-	if !stripe.TakesTurns || stripe.Ordering.Kinds[0].Wait != 8*time.Second {
-		t.Errorf("stripe: TakesTurns = %t and the wait is %s, want true and 8s", stripe.TakesTurns, stripe.Ordering.Kinds[0].Wait)
+	if stripe.Run != RunTurns || stripe.Ordering.Kinds[0].Wait != 8*time.Second {
+		t.Errorf("stripe: run is turns = %t, and the wait is %s, want true and 8s", stripe.Run == RunTurns, stripe.Ordering.Kinds[0].Wait)
 	}
-	if !bank.TakesTurns || bank.Provider != "" {
-		t.Errorf("bank: TakesTurns = %t and the provider is %q, want true and none", bank.TakesTurns, bank.Provider)
+	if bank.Run != RunTurns || bank.Provider != "" {
+		t.Errorf("bank: run is turns = %t, and the provider is %q, want true and none", bank.Run == RunTurns, bank.Provider)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestIPNIsEnforcedWithALimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := c.Routes[0]; r.Mode != ModeEnforce || r.MaxDailyEvents == 0 || len(c.Warnings) > 0 {
-		t.Errorf("got mode %s, max_daily_events %d and warnings %q; want enforce, a limit and no warnings", r.Mode, r.MaxDailyEvents, c.Warnings)
+	if r := c.Routes[0]; !r.Enforced() || r.MaxDailyEvents == 0 || len(c.Warnings) > 0 {
+		t.Errorf("got mode %s, max_daily_events %d and warnings %q; want enforce, a limit and no warnings", r.Mode(), r.MaxDailyEvents, c.Warnings)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"time"
 
+	"oncegate/internal/strictyaml"
 	"oncegate/keyextract"
 	"oncegate/provider"
 	"oncegate/transport/agentproto"
@@ -113,15 +114,6 @@ type Store struct {
 	AcceptRisks []string
 }
 
-// A Mode determines how a route handles deliveries.
-type Mode string
-
-const (
-	ModeEnforce Mode = "enforce"
-	ModeObserve Mode = "observe"
-	ModeOff     Mode = "off"
-)
-
 // A Route is a webhook endpoint, with the settings from its preset, the top level and the
 // defaults already merged.
 type Route struct {
@@ -137,16 +129,14 @@ type Route struct {
 	Provider string   // the preset's name, or empty
 	Scope    string   // defaults to Name
 	Methods  []string
-	Mode     Mode
+	Handling Handling
+	Run      Run
 	Upstream Upstream
 	Inbox    Inbox
-	// Ordering contains the lock and run settings. It is nil if neither is
-	// set.
+	// Ordering contains the lock rules. It is nil if the route has none and uses event keys.
 	Ordering *Ordering
-	// TakesTurns is true for run: turns. The route then verifies, stores and rejects nothing.
-	TakesTurns bool
 	// Identical is the kind of lock that identical requests share if they take turns and name no
-	// object. It is nil unless TakesTurns or MaxDailyEvents is set.
+	// object. It is nil unless the route has run: turns or max_daily_events.
 	Identical *ObjectKind
 	// OneAtATime is true for agent: transaction without a lock setting. All of the route's events
 	// then share one lock. A transaction hides its writes until it commits, so two concurrent
@@ -209,6 +199,12 @@ type Route struct {
 	verifiesNothing bool            // the route or its preset has verify: none
 	signsChecksum   bool            // the signature covers only a CRC of the body
 	keyedBy         keyextract.Spec // the key rule, for Config.KeyRules
+	// writtenRules are the key and tag rules as the route or its preset has them. keyedBy may
+	// have further selectors.
+	writtenRules keyextract.Spec
+	// policyGiven names the Policy settings that were chosen on the route, in its preset or at
+	// the top level.
+	policyGiven strictyaml.Given
 }
 
 // RequiresSignature reports whether the route's events must be signed when it is enforced.

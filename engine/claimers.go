@@ -22,7 +22,7 @@ type Claimer interface {
 type Direct struct{}
 
 func (Direct) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
-	if j.Route.RunsLatest() {
+	if !j.Route.UsesKeys() {
 		return nil, j.runNotification(ctx)
 	}
 	return j.decide(func(req *lock.Request) lock.Decision {
@@ -42,7 +42,7 @@ func (ViaInbox) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	draining := !j.Route.DrainLoses() && j.engine.inbox.Draining(scope)
 	bypass := draining && !j.Route.Inbox.Arrival
 
-	if j.Route.RunsLatest() {
+	if !j.Route.UsesKeys() {
 		if bypass {
 			return nil, j.runNotification(ctx)
 		}

@@ -13,7 +13,7 @@ import (
 // addURLs fills in t.Routes and each route's Endpoints. t.All must not contain queues yet.
 func (t *Table) addURLs() {
 	modes := []config.Mode{config.ModeOff, config.ModeObserve, config.ModeEnforce}
-	byStrictness := func(a, b *Route) int { return slices.Index(modes, a.Mode) - slices.Index(modes, b.Mode) }
+	byStrictness := func(a, b *Route) int { return slices.Index(modes, a.Mode()) - slices.Index(modes, b.Mode()) }
 	for _, r := range t.All {
 		for _, other := range t.All {
 			if r.Pattern.SameURL(&other.Pattern) {

@@ -37,10 +37,10 @@ func (e *Engine) MaintainMarkers(ctx context.Context, catalog lock.Catalog, repo
 	e.forEachAgent(ctx, func(ctx context.Context, r *Route) {
 		var wg sync.WaitGroup
 		defer wg.Wait()
-		if r.OneAtATime && r.Inbox.On {
+		if r.OneAtATime && r.Handling == config.HandleInbox {
 			wg.Go(func() { e.unblock(ctx, r) })
 		}
-		if r.Agent.On() && r.Mode == config.ModeEnforce {
+		if r.Agent.On() && r.Enforced() {
 			e.maintainMarkers(ctx, r, catalog, report)
 		}
 	})

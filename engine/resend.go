@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"oncegate/config"
 	"oncegate/delivery"
 	"oncegate/engine/storedrequest"
 	"oncegate/keyextract"
@@ -88,7 +87,7 @@ func (t *Table) parseForResend(scope string, stored []byte) (*delivery.Delivery,
 	r := t.AddressMessage(scope, d)
 	if r == nil {
 		r = t.StoredRoute(scope, d, d.Target)
-		if r == nil || r.Mode != config.ModeEnforce {
+		if r == nil || !r.Enforced() {
 			return nil, nil, fmt.Errorf("%w: its path no longer matches an enforced route in scope %s", storedrequest.ErrUnsendable, scope)
 		}
 	}

@@ -167,10 +167,10 @@ func PatternOf(c *config.Config, r *config.Route) routing.Pattern {
 	mayStrip := overHTTP(c.Upstream) || slices.ContainsFunc(c.PublicRoutes(), func(r *config.Route) bool { return overHTTP(r.Upstream) })
 	p := r.Pattern
 	p.EventsByGET = slices.ContainsFunc(c.Endpoints(r), func(r *config.Route) bool {
-		return slices.Contains(r.Methods, http.MethodGet) && !r.TakesTurns
+		return slices.Contains(r.Methods, http.MethodGet) && r.Run != config.RunTurns
 	})
 	p.Enforced = r.Claims()
-	p.NoBaseStripping = !mayStrip || r.Mode != config.ModeEnforce || !r.RequiresSignature()
+	p.NoBaseStripping = !mayStrip || !r.Enforced() || !r.RequiresSignature()
 	return p
 }
 

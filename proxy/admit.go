@@ -31,7 +31,7 @@ func checkMeta(r *config.Route, h requestMeta) error {
 	switch {
 	case !routing.ValidTarget(h.method, h.target):
 		return problem.ErrTarget
-	case r.TakesTurns:
+	case r.Run == config.RunTurns:
 		return nil
 	case !slices.Contains(r.Methods, h.method) && !(isPageView(h) && r.RequiresSignature()):
 		return problem.ErrMethod

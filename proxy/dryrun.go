@@ -45,11 +45,11 @@ const MaxExplained = 20
 
 // Explain inspects a delivery and describes each step. The route's Verifier may fetch keys.
 func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run DryRun) {
-	run.Passes = r.Mode == config.ModeOff || !isDelivery(r, metaOfDelivery(d))
+	run.Passes = r.Handling == config.HandleOff || !isDelivery(r, metaOfDelivery(d))
 	if run.Passes {
 		return run
 	}
-	if r.TakesTurns {
+	if r.Run == config.RunTurns {
 		return run // nothing is checked, and the response depends on the app
 	}
 	in := inspect(ctx, r, d, tracer{r.Verifier, &run})
@@ -58,7 +58,7 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 	run.Err = in.err
 	run.complete(ctx, r, d, &in)
 	switch {
-	case r.Mode == config.ModeObserve:
+	case r.Handling == config.HandleObserve:
 		run.Result = outcome.Observed
 	case run.Err != nil:
 		row := problem.Of(run.Err)
@@ -70,7 +70,7 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 		}
 	case run.Handshake != "":
 		run.Result = outcome.Handshake
-	case r.Inbox.On:
+	case r.Handling == config.HandleInbox:
 		run.Result = outcome.Accepted
 		run.Status = r.Inbox.Response.Status
 	}

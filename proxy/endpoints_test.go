@@ -183,7 +183,7 @@ func TestEveryEndpointRespondsToProbes(t *testing.T) {
 	origin, _ := url.Parse(r.front.URL)
 	for _, route := range r.engine.Table().Config.Routes {
 		prober := probe.Prober{Client: http.DefaultClient, Namespace: "shop", Route: route}
-		if got := prober.Send(t.Context(), origin, route.Pattern.Target()); got.By != probe.Oncegate || got.Mode != route.Mode {
+		if got := prober.Send(t.Context(), origin, route.Pattern.Target()); got.By != probe.Oncegate || got.Mode != route.Mode() {
 			t.Errorf("route %s: got %+v", route.Name, got)
 		}
 	}

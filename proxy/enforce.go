@@ -75,7 +75,7 @@ func (x *exchange) serve() {
 		})
 	}()
 
-	if x.route.TakesTurns && x.route.Mode == config.ModeEnforce {
+	if x.route.Handling == config.HandleTurns {
 		x.takeTurn(ctx)
 		return
 	}
@@ -184,7 +184,7 @@ func (x *exchange) deliverEvents(ctx context.Context) engine.Result {
 	}
 	var claim engine.Claimer = engine.Direct{}
 	switch {
-	case x.route.Inbox.On:
+	case x.route.Handling == config.HandleInbox:
 		claim = engine.ViaInbox{}
 	case x.h.appStarting(ctx, x.route.Upstream):
 		return engine.Reject(errAppStarting)

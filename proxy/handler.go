@@ -109,7 +109,7 @@ func (h *Handler) setTable(routes *engine.Table) {
 	defer h.mu.Unlock()
 	t := &table{Table: routes, public: publicRoutes(routes), proxies: map[config.Upstream]*reverseProxy{}}
 	t.verifies = slices.ContainsFunc(routes.Config.Routes, func(r *config.Route) bool {
-		return r.Mode == config.ModeEnforce && r.Verifier != nil
+		return r.Enforced() && r.Verifier != nil
 	})
 	for u, app := range routes.Apps {
 		if h.proxies[u] == nil {
@@ -143,7 +143,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case r.Queue != nil:
 		req.Header.Del("Upgrade") // an upgraded connection could carry messages
 		h.passThrough(w, req, t, t.Config.Upstream)
-	case r.Mode == config.ModeOff:
+	case r.Handling == config.HandleOff:
 		h.passThrough(w, req, t, r.Upstream)
 	case probe.Is(req):
 		probe.Respond(w, req, r.Namespace, h.replica(), t.Config.Endpoints(r.Route)...)

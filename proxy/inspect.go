@@ -115,7 +115,7 @@ func identify(ctx context.Context, r *config.Route, d *delivery.Delivery, v veri
 	if in.err != nil {
 		return in
 	}
-	if len(in.values.Keys) == 0 && !r.RunsLatest() {
+	if len(in.values.Keys) == 0 && r.UsesKeys() {
 		return in // an observed route may have tags but no key
 	}
 	in.err = checkHopHeaders(ctx, r, d, v, in.values)

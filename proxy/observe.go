@@ -37,7 +37,7 @@ func (x *exchange) observe(ctx context.Context) {
 	defer func() { // also runs if a broken response aborts the handler
 		whole, ok := seen.end()
 		err := checkMeta(x.route.Route, metaOf(x.req))
-		if err == nil && seen.tooLarge() && !x.route.TakesTurns {
+		if err == nil && seen.tooLarge() && x.route.Run != config.RunTurns {
 			err = problem.ErrTooLarge
 		}
 		switch {
@@ -116,7 +116,7 @@ func (x *exchange) observeVerified(ctx context.Context) {
 // a verified success.
 func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded bool) {
 	h, r, out := x.h, x.route, &x.report
-	if r.Mode == config.ModeOff {
+	if r.Handling == config.HandleOff {
 		return
 	}
 	out.Verified = in.auth == authSignature
@@ -159,7 +159,7 @@ func (x *exchange) noteTrial(responded bool) {
 		out.Trial = outcome.TrialMalformed
 	case out.Rejection == outcome.Unkeyed:
 		out.Trial = outcome.TrialBadKey
-	case out.Key != "", r.RunsLatest() && out.Detail == "": // a notification has no key
+	case out.Key != "", !r.UsesKeys() && out.Detail == "": // a notification has no key
 		out.Trial = outcome.TrialPassed
 	}
 }

@@ -18,7 +18,7 @@ import (
 // the GET handler for it.
 func isDelivery(r *config.Route, h requestMeta) bool {
 	switch {
-	case r.TakesTurns:
+	case r.Run == config.RunTurns:
 		return takesTurn(r, h)
 	case !isPageView(h), slices.Contains(r.Methods, h.method):
 		return true

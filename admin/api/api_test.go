@@ -52,7 +52,7 @@ func newFixture(t *testing.T) *fixture {
 	t.Cleanup(func() { _ = ev.Close() })
 	r := &fixture{log: &bytes.Buffer{}, keys: map[string]lock.Key{}}
 	settings := &config.Config{
-		Routes:   []*config.Route{{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce}},
+		Routes:   []*config.Route{{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect}},
 		AdminURL: &url.URL{Scheme: "https", Host: "page.example"},
 	}
 	r.service = &admin.Service{

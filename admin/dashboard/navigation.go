@@ -38,7 +38,7 @@ func (h *handler) sections() []section {
 func (h *handler) routeScreens() []navLink {
 	c, screens := h.Service.Settings(), []navLink{{Label: "All routes", Path: "/routes"}}
 	hasBacklog := h.Service.CachedBacklogs != nil && len(h.Service.CachedBacklogs()) > 0
-	if hasBacklog || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Inbox.On }) {
+	if hasBacklog || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Handling == config.HandleInbox }) {
 		screens = append(screens, navLink{Label: "Inbox", Path: "/inbox"})
 	}
 	if len(c.Queues) > 0 {

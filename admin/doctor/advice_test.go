@@ -157,7 +157,8 @@ func TestFollowingTheAdviceForAStockPoolEndsTheWarning(t *testing.T) {
 
 func TestRouteThatTakesTurnsGetsNoAdviceAboutClaims(t *testing.T) {
 	c := load(t, "", "")
-	c.Routes[0].TakesTurns = true
+	c.Routes[0].Run = config.RunTurns
+	c.Routes[0].Handling = config.HandleTurns
 	c.Routes[0].Verifier = nil
 	report := Examine(t.Context(), Options{Config: c})
 	want(t, report, "secrets", Skipped, "the app must verify")

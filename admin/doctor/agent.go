@@ -25,7 +25,7 @@ func (r *Report) agents(ctx context.Context, c *config.Config) {
 		}
 		verdict := Error
 		found, advice, _ := strings.Cut(err.Error(), "; ")
-		if route.Mode != config.ModeEnforce {
+		if !route.Enforced() {
 			verdict = Warning // the agent is not needed until the route is enforced
 		}
 		if errors.Is(err, engine.ErrAgentDenied) {

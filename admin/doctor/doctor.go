@@ -153,7 +153,7 @@ func (r *Report) configuration(c *config.Config) {
 		switch {
 		case route.Verifier != nil:
 			r.add("secrets", route.Name, OK, "present and in the expected format", "")
-		case route.TakesTurns, route.MaxDailyEvents > 0:
+		case route.Run == config.RunTurns, route.MaxDailyEvents > 0:
 			r.add("secrets", route.Name, Skipped, "the app must verify the deliveries itself", "")
 		default:
 			r.add("secrets", route.Name, Warning, "deliveries are not verified, so anyone can block a real event by sending its ID first", "configure verification if the sender signs its requests")

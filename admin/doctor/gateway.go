@@ -92,6 +92,6 @@ func (r *Report) apache(names []string) {
 // RetriesAfter429 reports whether status 429 ends the retries of none of the routes' providers.
 func RetriesAfter429(c *config.Config) bool {
 	return !slices.ContainsFunc(c.Routes, func(r *config.Route) bool {
-		return r.Preset != nil && !r.Inbox.On && r.Preset.Retries.EndAfter(http.StatusTooManyRequests)
+		return r.Preset != nil && r.Handling != config.HandleInbox && r.Preset.Retries.EndAfter(http.StatusTooManyRequests)
 	})
 }

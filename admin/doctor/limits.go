@@ -48,7 +48,7 @@ type app struct {
 func activeApps(c *config.Config) (apps []app) {
 next:
 	for _, route := range c.RoutesAndQueues() {
-		if route.Mode == config.ModeOff {
+		if route.Handling == config.HandleOff {
 			continue
 		}
 		for i := range apps {

@@ -78,7 +78,7 @@ func (r *Report) probeRoutes(ctx context.Context, o Options, public *url.URL, mu
 	}
 	probeFailed := map[string]bool{}
 	for _, route := range o.Config.Routes {
-		if route.Mode == config.ModeOff {
+		if route.Handling == config.HandleOff {
 			r.add("public", route.Name, Skipped, "not probed: the route is off", "")
 			continue
 		}
@@ -128,8 +128,8 @@ func Probed(route *config.Route, at probe.Origin, results []probe.Result, each b
 		r.add("public", route.Name, Error, "a proxy removes headers that the signature check needs: "+strings.Join(stripped, ", "),
 			"make the CDN, load balancer or web server in front of oncegate pass them on")
 	}
-	if own := results[0]; own.By == probe.Oncegate && own.Mode != route.Mode {
-		r.add("public", route.Name, Error, fmt.Sprintf("the oncegate at %s runs with mode %s, but this configuration sets %s", at, own.Mode, route.Mode), "reload it, and check its log if the reload fails")
+	if own := results[0]; own.By == probe.Oncegate && own.Mode != route.Mode() {
+		r.add("public", route.Name, Error, fmt.Sprintf("the oncegate at %s runs with mode %s, but this configuration sets %s", at, own.Mode, route.Mode()), "reload it, and check its log if the reload fails")
 	}
 	return r
 }

@@ -13,7 +13,7 @@ import (
 // than the sender's timeout.
 func (r *Report) senders(c *config.Config) {
 	for _, route := range c.Routes {
-		if route.Mode == config.ModeOff || route.TakesTurns {
+		if route.Handling == config.HandleOff || route.Run == config.RunTurns {
 			continue
 		}
 		r.retention(c, route)

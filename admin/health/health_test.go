@@ -52,7 +52,7 @@ func (s *site) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, e
 
 func withSite(t *testing.T, test func(*site)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{Store: memlock.New(), t: t, route: &config.Route{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce, RetriesFor: retryWindow}}
+		s := &site{Store: memlock.New(), t: t, route: &config.Route{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect, RetriesFor: retryWindow}}
 		s.config = &config.Config{Routes: []*config.Route{s.route}, PublicURL: &url.URL{Host: "shop.example"}, ProbeInterval: time.Hour}
 		s.service = &admin.Service{
 			Store: s, Catalog: s, Namespace: "shop", Config: func() *config.Config { return s.config },
@@ -143,9 +143,9 @@ func TestStateFollowsModeAndFirstDelivery(t *testing.T) {
 		s.want(health.Protected)
 		s.restart("first")
 		s.want(health.Protected)
-		s.route.Mode = config.ModeObserve
+		s.route.Handling = config.HandleObserve
 		s.want(health.Observing)
-		s.route.Mode = config.ModeOff
+		s.route.Handling = config.HandleOff
 		s.want(health.Off)
 		s.service.Self = nil
 		s.want(health.Failing, health.KindStopped)

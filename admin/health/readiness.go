@@ -63,7 +63,7 @@ func dependsOn(settings ...any) fleet.TrialCount {
 
 // addReadiness reports whether a route that is not enforced can safely be enforced.
 func (f *Facts) addReadiness(h *Route, r *config.Route) {
-	if r.Mode == config.ModeEnforce {
+	if r.Enforced() {
 		return
 	}
 	trials := f.Signals[r.Name].Trials

@@ -12,7 +12,7 @@ import (
 
 func (s *site) observeTrial(trial outcome.Trial, wantReady bool) {
 	s.t.Helper()
-	s.route.Mode = config.ModeObserve
+	s.route.Handling = config.HandleObserve
 	time.Sleep(time.Second)
 	s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Observed, Status: 200, Trial: trial})
 	if got := s.want(health.Observing).Routes[0].ReadyToEnforce; got != wantReady {

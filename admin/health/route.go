@@ -80,9 +80,9 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 	verified := r.Verifier == nil || !s.Verified.IsZero()
 	confirmed := s.Path == r.Pattern.String() && !s.Accepted.IsZero() && verified
 	switch {
-	case r.Mode == config.ModeOff:
+	case r.Handling == config.HandleOff:
 		return Off, "The mode is off, so duplicates reach the app.", "Set `mode: enforce` when you are ready." + ownMode
-	case r.Mode == config.ModeObserve:
+	case r.Handling == config.HandleObserve:
 		return Observing, "The mode is observe, so duplicates are counted but still reach the app.", "" // see addReadiness
 	case s.Unclaimed.After(s.Accepted):
 		return Unconfirmed, "The latest delivery was forwarded without a claim, so its duplicates can reach the app.", findUnclaimed
@@ -153,13 +153,13 @@ func (f *Facts) probes(s *fleet.Signals) (problems []Problem) {
 // unverified reports the rejected deliveries that could have come from anyone.
 func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 	rejected := "rejected"
-	if r.Mode == config.ModeObserve {
+	if r.Handling == config.HandleObserve {
 		rejected = "forwarded, although enforce mode would reject them"
 	}
 	if wrong := s.WrongSignatures; wrong.Count >= persistentCount && wrong.Last.Sub(wrong.First) >= persistentPeriod {
 		p := Problem{Kind: KindSignatures, Count: wrong.Count, Since: &wrong.First, NextStep: secretAdvice(r, s)}
 		p.Reason = fmt.Sprintf("Signatures are failing, and none has passed since %s (%s). Deliveries are %s.", display.UTC(wrong.First), wrong.Detail, rejected)
-		if r.Mode != config.ModeObserve {
+		if r.Handling != config.HandleObserve {
 			p.setDeadline(r, wrong.First)
 		}
 		return []Problem{p}

@@ -16,7 +16,7 @@ const floodPeriod = 5 * time.Minute
 // addTurns describes a route whose requests only take turns, either always or because it has
 // reached max_daily_events. Anyone can cause its warnings, so only reaching the limit is notified.
 func (f *Facts) addTurns(h *Route, r *config.Route, s *fleet.Signals) {
-	runsEveryRequest := r.TakesTurns || r.RunsLatest()
+	runsEveryRequest := !r.UsesKeys()
 	switch {
 	case runsEveryRequest && h.State == Protected:
 		h.State = TakingTurns
@@ -24,9 +24,9 @@ func (f *Facts) addTurns(h *Route, r *config.Route, s *fleet.Signals) {
 		if r.Verifier != nil {
 			h.Reason = "Verified requests take turns. Duplicates still reach the app, which must skip work that is done."
 		}
-	case r.TakesTurns && h.State == Unconfirmed:
+	case r.Run == config.RunTurns && h.State == Unconfirmed:
 		h.Reason = "Requests are set to take turns, but the app has not accepted one from the provider yet."
-	case runsEveryRequest && h.State == Observing && r.Mode == config.ModeObserve:
+	case runsEveryRequest && h.State == Observing && r.Handling == config.HandleObserve:
 		h.Reason = "The mode is observe, so requests do not take turns yet."
 		if h.ReadyToEnforce {
 			h.Reason += " The route is ready to enforce."

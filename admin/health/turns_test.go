@@ -20,7 +20,8 @@ func (s *site) wantWarnings(report *health.Report, text string, n int) {
 
 func TestRouteThatTakesTurnsIsNotCalledProtected(t *testing.T) {
 	withSite(t, func(s *site) {
-		s.route.TakesTurns = true
+		s.route.Run = config.RunTurns
+		s.route.Handling = config.HandleTurns
 		s.want(health.Unconfirmed)
 		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Status: 200})
 		report := s.want(health.TakingTurns)
@@ -54,7 +55,8 @@ func TestRouteWithoutEventKeysIsNotCalledProtected(t *testing.T) {
 
 func TestMissedTurnWarnsUnlessTheAppRejectsTheRequest(t *testing.T) {
 	withSite(t, func(s *site) {
-		s.route.TakesTurns = true
+		s.route.Run = config.RunTurns
+		s.route.Handling = config.HandleTurns
 		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Status: 200})
 		for range 100 {
 			time.Sleep(time.Minute)

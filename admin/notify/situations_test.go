@@ -66,7 +66,7 @@ func newShop(t *testing.T, replicas int, restarts bool) *shop {
 	s.config = &config.Config{
 		Namespace: "shop", StateDir: t.TempDir(), Notify: []config.Channel{channel(t, "https://ops.example")},
 		PublicURL: &url.URL{Host: "shop.example"}, ProbeInterval: time.Hour,
-		Routes: []*config.Route{{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce, RetriesFor: retryWindow, Verifier: &verify.Verifier{}}},
+		Routes: []*config.Route{{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect, RetriesFor: retryWindow, Verifier: &verify.Verifier{}}},
 	}
 	for range replicas {
 		s.replicas = append(s.replicas, s.start())

@@ -75,7 +75,7 @@ func (m *Monitor) Run(ctx context.Context) {
 
 // probedRoutes returns the routes to probe. A route that is off does not respond to probes.
 func probedRoutes(c *config.Config) []*config.Route {
-	return slices.DeleteFunc(slices.Clone(c.Routes), func(r *config.Route) bool { return r.Mode == config.ModeOff || c.ProbeInterval == 0 })
+	return slices.DeleteFunc(slices.Clone(c.Routes), func(r *config.Route) bool { return r.Handling == config.HandleOff || c.ProbeInterval == 0 })
 }
 
 // ownURLsWork sends one probe to each route's public URL, and reports whether all of them

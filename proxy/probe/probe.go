@@ -58,7 +58,7 @@ func Respond(w http.ResponseWriter, req *http.Request, namespace, replica string
 	}
 	w.Header().Set(seenHeader, strings.Join(seen, " "))
 	for _, route := range routes {
-		w.Header().Add(header, proof(req.Header.Get(header), namespace, route.Name)+" "+string(route.Mode))
+		w.Header().Add(header, proof(req.Header.Get(header), namespace, route.Name)+" "+string(route.Mode()))
 	}
 	Pong(w)
 }

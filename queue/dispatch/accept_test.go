@@ -79,7 +79,7 @@ func TestSwitchToInbox(t *testing.T) {
 func TestSwitchFromInbox(t *testing.T) {
 	bubble(t, func(r *fixture) {
 		r.idle().accept("e")
-		r.settings.On = false
+		r.direct = true
 		p := r.idle()
 		if d := p.gate.Begin(r.Context(), r.request("new+e")); d.Verdict != lock.Accepted {
 			r.Errorf("verdict = %d for a batch with a stored event, want Accepted", d.Verdict)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"oncegate/delivery"
+	"oncegate/config"
 	"oncegate/engine"
 	"oncegate/engine/storedrequest"
 	"oncegate/keyextract"
@@ -32,7 +33,7 @@ func scopesOf(e *engine.Engine, t *engine.Table) map[string]*Scope {
 			s = &Scope{Inbox: r.Inbox, Policy: r.WorkerPolicy, Deliver: (&deliverer{e, t, r}).deliver}
 			scopes[r.Scope] = s
 		}
-		s.On = s.On || r.Inbox.On
+		s.On = s.On || r.Handling == config.HandleInbox
 		s.Unverified = s.Unverified || r.Inbox.Unverified
 	}
 	return scopes

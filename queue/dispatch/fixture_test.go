@@ -28,6 +28,7 @@ type fixture struct {
 	*testing.T
 	store    *memlock.Store
 	settings config.Inbox
+	direct   bool // the route no longer has mode: inbox
 	policy   lock.Policy
 	latency  time.Duration // store latency for replicas created afterwards
 	start    time.Time
@@ -56,7 +57,7 @@ func bubble(t *testing.T, f func(r *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &fixture{T: t, store: memlock.New(), start: time.Now(), policy: lock.Policy{Lease: 3 * time.Second, AppLimit: 20 * time.Second, Retention: time.Hour}}
 		r.settings = config.Inbox{
-			On: true, Concurrency: 4, MaxEvents: 1 << 20, MaxBytes: 1 << 30,
+			Concurrency: 4, MaxEvents: 1 << 20, MaxBytes: 1 << 30,
 			Schedule: inbox.Retries{Backoff: []time.Duration{10 * time.Second}, StuckFor: time.Hour},
 		}
 		r.respondWith(done)
@@ -126,7 +127,7 @@ func (r *fixture) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
 	}
 	p := &replica{fixture: r, gate: lock.NewGate(store, lock.Options{})}
 	p.Inbox = dispatch.New(dispatch.Options{Gate: p.gate, Store: slow, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
-	s := &dispatch.Scope{Inbox: r.settings, Policy: inbox.NewPolicy(&r.policy, r.settings.Schedule)}
+	s := &dispatch.Scope{Inbox: r.settings, On: !r.direct, Policy: inbox.NewPolicy(&r.policy, r.settings.Schedule)}
 	s.Deliver = func(ctx context.Context, e *inbox.DueEvent) (engine.Result, error) {
 		return p.deliver(ctx, e, &s.Policy.Claims), nil
 	}

@@ -45,6 +45,8 @@ type Options struct {
 // A Scope configures the delivery of one scope's events.
 type Scope struct {
 	config.Inbox
+	// On is true if one of the scope's routes has mode: inbox.
+	On bool
 	// Policy applies to the workers' attempts.
 	Policy *inbox.Policy
 	// Deliver makes at most one attempt, and returns when it is settled. Cancelling ctx ends

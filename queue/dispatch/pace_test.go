@@ -201,7 +201,7 @@ func TestPanicInDeliveryIsRecovered(t *testing.T) {
 		p := r.idle()
 		r.settings.Schedule.MaxTries = 2
 		p.SetScopes(map[string]*dispatch.Scope{"stripe": {
-			Inbox: r.settings, Policy: inbox.NewPolicy(&lock.Policy{}, r.settings.Schedule),
+			Inbox: r.settings, On: true, Policy: inbox.NewPolicy(&lock.Policy{}, r.settings.Schedule),
 			Deliver: func(context.Context, *inbox.DueEvent) (engine.Result, error) { panic("a bug") },
 		}})
 		p.Start()

@@ -40,12 +40,12 @@ func describe(w io.Writer, c *config.Config, listen, health, adminAddr string) e
 	}
 	for _, r := range c.Routes {
 		switch {
-		case r.TakesTurns:
+		case r.Run == config.RunTurns:
 			fmt.Fprintf(w, "route %s: %s take turns; duplicates still reach the app\n", r.Name, describeTurns(r))
-		case r.RunsLatest():
+		case r.Run == config.RunLatest:
 			fmt.Fprintf(w, "route %s: notifications have no event key; each object's notifications run one "+
 				"at a time\n", r.Name)
-		case r.CustomKey && r.Mode != config.ModeOff && r.Rules != nil:
+		case r.CustomKey && r.Handling != config.HandleOff && r.Rules != nil:
 			fmt.Fprintf(w, "route %s: %s\n", r.Name, describeKeyRule(r))
 		}
 		for _, passes := range unverified(r) {
@@ -98,7 +98,7 @@ func describeKeyRule(r *config.Route) string {
 // unverified describes the requests that reach the app on an enforced route without
 // verification.
 func unverified(r *config.Route) (notes []string) {
-	if r.Mode != config.ModeEnforce {
+	if !r.Enforced() {
 		return nil // the other modes forward every request
 	}
 	if r.Verifier == nil {
@@ -116,15 +116,15 @@ func unverified(r *config.Route) (notes []string) {
 // retry`.
 func describeStoredRequests(r *config.Route) string {
 	switch {
-	case r.Mode != config.ModeEnforce:
+	case !r.Enforced():
 		return "stores requests: never (not enforced)"
-	case r.NeverStoresRequests(), r.TakesTurns:
+	case r.NeverStoresRequests(), r.Run == config.RunTurns:
 		return "stores requests: never"
 	case r.StoreRequests == config.RecordFull:
 		return "stores requests: always"
 	case r.KeepDoneFor > 0:
 		return fmt.Sprintf("stores requests: until %.0f days after done", r.KeepDoneFor.Hours()/24)
-	case !r.Inbox.On && r.StoreRequests != config.RecordUntilDone:
+	case r.Handling != config.HandleInbox && r.StoreRequests != config.RecordUntilDone:
 		return "stores requests: if the outcome is unknown"
 	}
 	return "stores requests: until done"

@@ -32,16 +32,16 @@ func TestRequestStorageIsExplained(t *testing.T) {
 		})
 	}
 	for _, c := range []struct {
-		mode         config.Mode
+		handling     config.Handling
 		record, want string
 	}{
-		{config.ModeEnforce, "none", "stores requests: if the outcome is unknown"},
-		{config.ModeEnforce, "until-done", "stores requests: until done"},
-		{config.ModeEnforce, "full", "stores requests: always"},
-		{config.ModeObserve, "full", "stores requests: never (not enforced)"},
+		{config.HandleDirect, "none", "stores requests: if the outcome is unknown"},
+		{config.HandleDirect, "until-done", "stores requests: until done"},
+		{config.HandleDirect, "full", "stores requests: always"},
+		{config.HandleObserve, "full", "stores requests: never (not enforced)"},
 	} {
-		t.Run(string(c.mode)+" "+c.record, func(t *testing.T) {
-			if got := describeStoredRequests(&config.Route{Mode: c.mode, Policy: config.Policy{StoreRequests: config.RecordPolicy(c.record)}}); got != c.want {
+		t.Run(string(c.handling)+" "+c.record, func(t *testing.T) {
+			if got := describeStoredRequests(&config.Route{Handling: c.handling, Policy: config.Policy{StoreRequests: config.RecordPolicy(c.record)}}); got != c.want {
 				t.Errorf("summary = %q, want %q", got, c.want)
 			}
 		})
@@ -49,7 +49,7 @@ func TestRequestStorageIsExplained(t *testing.T) {
 }
 
 func TestSummaryOfInboxRoute(t *testing.T) {
-	r := &config.Route{Mode: config.ModeEnforce, Policy: config.Policy{StoreRequests: config.RecordNone}, Inbox: config.Inbox{On: true}}
+	r := &config.Route{Handling: config.HandleInbox, Policy: config.Policy{StoreRequests: config.RecordNone}}
 	if got, want := describeStoredRequests(r), "stores requests: until done"; got != want {
 		t.Errorf("summary = %q, want %q", got, want)
 	}

@@ -46,7 +46,7 @@ func (e *explainer) print(ctx context.Context) {
 		return
 	}
 	e.printSignature(ctx)
-	if e.route.TakesTurns {
+	if e.route.Run == config.RunTurns {
 		e.printf("response: from the app; this route forwards every request, and %s take turns once it is enforced", describeTurns(e.route))
 		return
 	}

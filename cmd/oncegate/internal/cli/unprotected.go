@@ -34,7 +34,7 @@ func (p *program) printUnprotectedRoutes(ctx context.Context, routes []*config.R
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	for _, r := range routes {
-		if r.Mode == config.ModeEnforce {
+		if r.Enforced() {
 			continue
 		}
 		err := p.withLocalAdmin(ctx, p.siteConfig(), func(ctx context.Context, d *admin.Service) error {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"oncegate/config"
 )
 
 // advise warns about the settings that would let events repeat, get lost or go unnoticed.
@@ -26,7 +28,7 @@ func (e *editor) advise() {
 		if !r.ProbeExactURL && !e.WholeSite {
 			e.warn("%s lacks probe_exact_url: true, so doctor will fail on URL variants that bypass the sidecar; set it, or use --whole-site", e.File)
 		}
-		if r.Inbox.On && r.NeverRetries {
+		if r.Handling == config.HandleInbox && r.NeverRetries {
 			e.warn("route %s is an inbox whose provider never retries, but a sidecar receives nothing while its pod is not ready; "+
 				"to keep the events that arrive while the app is down, run oncegate outside the app's pods", r.Name)
 		}

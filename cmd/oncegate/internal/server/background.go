@@ -17,7 +17,7 @@ func (s *service) startBackground(c *config.Config) {
 	o.Failed = s.tel.MaintenanceFailed
 	o.StoreLost = func() { s.claimEvent(lock.Event{Kind: lock.EventRecordLost}) }
 	for _, r := range c.RoutesAndQueues() {
-		if r.Mode != config.ModeEnforce {
+		if !r.Enforced() {
 			continue
 		}
 		if o.Lease == 0 || r.Lease < o.Lease {

@@ -75,7 +75,7 @@ func ephemeralStorage(store config.Store) disk.Storage {
 func routeModes(c *config.Config) map[string]string {
 	modes := make(map[string]string, len(c.Routes))
 	for _, r := range c.Routes {
-		modes[r.Name] = string(r.Mode)
+		modes[r.Name] = string(r.Mode())
 	}
 	return modes
 }

@@ -94,7 +94,7 @@ func checkClaimsKept(before, next *config.Config, inbox map[string]telemetry.Inb
 		status := inbox[r.Scope]
 		rescues := !status.Routed && status.Events > status.Dead
 		for _, old := range before.Routes {
-			enforced := r.Mode == config.ModeEnforce && old.Mode == config.ModeEnforce
+			enforced := r.Enforced() && old.Enforced()
 			renamed := reflect.DeepEqual(r.Pattern, old.Pattern) && !hasEndpoint(before, r) && !hasEndpoint(next, old)
 			replaces := r.Name == old.Name || renamed
 			if enforced && replaces && r.Scope != old.Scope && !rescues {

@@ -30,21 +30,21 @@ func TestReloadReportsEveryChangedRoute(t *testing.T) {
 }
 
 func TestScopesThatMayChange(t *testing.T) {
-	with := func(scope string, mode config.Mode) *config.Config {
-		return &config.Config{Routes: []*config.Route{{Name: "shop", Scope: scope, Mode: mode}}}
+	with := func(scope string, handling config.Handling) *config.Config {
+		return &config.Config{Routes: []*config.Route{{Name: "shop", Scope: scope, Handling: handling}}}
 	}
 	waiting := lock.Backlog{Events: 1}
 	for _, c := range []struct {
 		name     string
-		was      config.Mode
+		was      config.Handling
 		inbox    telemetry.Inbox // of the new scope
 		rejected bool
 	}{
-		{"route was not enforced", config.ModeObserve, telemetry.Inbox{}, false},
-		{"new scope has inbox events without a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting}, false},
-		{"new scope already has a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting, Routed: true}, true},
+		{"route was not enforced", config.HandleObserve, telemetry.Inbox{}, false},
+		{"new scope has inbox events without a route", config.HandleDirect, telemetry.Inbox{Backlog: waiting}, false},
+		{"new scope already has a route", config.HandleDirect, telemetry.Inbox{Backlog: waiting, Routed: true}, true},
 	} {
-		if err := checkClaimsKept(with("a", c.was), with("b", config.ModeEnforce), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.rejected {
+		if err := checkClaimsKept(with("a", c.was), with("b", config.HandleDirect), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.rejected {
 			t.Errorf("%s: error = %v, want an error: %v", c.name, err, c.rejected)
 		}
 	}
@@ -54,7 +54,7 @@ func TestReloadMayAddAndRemoveEndpoints(t *testing.T) {
 	with := func(names ...string) *config.Config {
 		c := &config.Config{}
 		for _, name := range names {
-			c.Routes = append(c.Routes, &config.Route{Name: name, Scope: name, Mode: config.ModeEnforce})
+			c.Routes = append(c.Routes, &config.Route{Name: name, Scope: name, Handling: config.HandleDirect})
 		}
 		return c
 	}

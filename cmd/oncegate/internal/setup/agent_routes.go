@@ -37,9 +37,9 @@ func (p *Plan) setAgent(text string) (string, error) {
 			}
 		case p.agent == nil:
 		case !explicit && findSetting(root, "routes", route.Name, "agent") != nil:
-		case route.TakesTurns, route.MaxDailyEvents > 0:
+		case route.Run == config.RunTurns, route.MaxDailyEvents > 0:
 			p.note(doctor.Skipped, "agent", route.Name, "runs without the agent, because oncegate cannot tell its events from forgeries", "")
-		case route.Mode != config.ModeEnforce:
+		case !route.Enforced():
 			p.note(doctor.Skipped, "agent", route.Name, "the route is not enforced, so its agent setting is unchanged", "")
 		case !explicit && route.OnUnknown != config.UnknownRetry:
 			// The agent would run failed events again that the user has chosen to stop.
@@ -74,7 +74,7 @@ func (p *Plan) withAgent(text string, route *config.Route, mode agentproto.Mode)
 	if err := p.checkPathRules(route); err != nil {
 		return "", err
 	}
-	if mode == agentproto.Track && route.Preset != nil && route.Preset.Retries.OneEventDisables && !route.Inbox.On {
+	if mode == agentproto.Track && route.Preset != nil && route.Preset.Retries.OneEventDisables && route.Handling != config.HandleInbox {
 		return "", errors.New("a held event could make " + route.Preset.Title + " disable the webhook")
 	}
 	text, err := setSetting(text, p.host.keyFile(), "agent_key_file")

@@ -184,7 +184,7 @@ func (p *Plan) Probe(ctx context.Context) (report doctor.Report, bypasses map[st
 	waitFor(ctx, 15*time.Second, func() bool {
 		report, bypasses = nil, map[string]string{}
 		for _, route := range c.Routes {
-			if route.Mode == config.ModeOff {
+			if route.Handling == config.HandleOff {
 				continue
 			}
 			prober := probe.Prober{Client: probe.NewClient(10 * time.Second), Namespace: c.Namespace, Route: route}

@@ -339,7 +339,7 @@ func (p *Plan) skipInvalid(h phpapp.Webhook, name string, err error) error {
 func (p *Plan) inboxSetting(where string, route *config.Route, text string) string {
 	var risk string
 	switch {
-	case route.Preset == nil || route.Mode != config.ModeEnforce || route.TakesTurns:
+	case route.Preset == nil || !route.Claims():
 		return ""
 	case route.Preset.Retries.OneEventDisables:
 		risk = route.Preset.Title + " may disable the webhook if one event keeps failing"

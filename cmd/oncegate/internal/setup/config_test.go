@@ -42,10 +42,10 @@ func TestInboxForProviderThatDisablesWebhooks(t *testing.T) {
 		if p.Config == nil {
 			t.Fatalf("--mode %s gave no configuration:\n%s", mode, output)
 		}
-		if got := p.Config.Routes[0].Mode; got != mode {
+		if got := p.Config.Routes[0].Mode(); got != mode {
 			t.Errorf("mode = %v, want %v", got, mode)
 		}
-		if got, want := p.Config.Routes[0].Inbox.On, mode == config.ModeEnforce; got != want {
+		if got, want := p.Config.Routes[0].Handling == config.HandleInbox, mode == config.ModeEnforce; got != want {
 			t.Errorf("--mode %s: inbox = %v, want %v", mode, got, want)
 		}
 	}
@@ -79,10 +79,10 @@ func TestInboxForProviderWhoseRetriesEndWithinAppLimit(t *testing.T) {
 		if p.Config == nil {
 			t.Fatalf("--app-limit %s gave no configuration:\n%s", limit, output)
 		}
-		if got := p.Config.Routes[0].Inbox.On; got != want {
+		if got := p.Config.Routes[0].Handling == config.HandleInbox; got != want {
 			t.Errorf("--app-limit %s: inbox for Lemon Squeezy = %v, want %v", limit, got, want)
 		}
-		if p.Config.Routes[1].Inbox.On {
+		if p.Config.Routes[1].Handling == config.HandleInbox {
 			t.Errorf("--app-limit %s: Slack got an inbox, want none", limit)
 		}
 		if want {

@@ -63,7 +63,7 @@ func (k Container) Apply(ctx context.Context, c *config.Config) error {
 	if err == nil {
 		err = k.add(ctx, k.innerFile(), inner)
 	}
-	enforced := slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool { return r.Mode == config.ModeEnforce })
+	enforced := slices.ContainsFunc(c.RoutesAndQueues(), (*config.Route).Enforced)
 	if err != nil && !enforced {
 		return err
 	}

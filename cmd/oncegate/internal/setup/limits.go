@@ -23,9 +23,9 @@ func (p *Plan) noteBodySelectors() error {
 // app's owner.
 func (p *Plan) Limits() (limits []string) {
 	some := func(f func(*config.Route) bool) bool {
-		return slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool { return r.Mode != config.ModeOff && f(r) })
+		return slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool { return r.Handling != config.HandleOff && f(r) })
 	}
-	if some(func(r *config.Route) bool { return !r.TakesTurns && !r.RunsLatest() }) {
+	if some(func(r *config.Route) bool { return r.UsesKeys() }) {
 		limits = append(limits, "Once a route is enforced, the provider's Resend button no longer runs a finished event again. "+
 			"`oncegate status` lists such late duplicates, and how to run one again. That repeats all of its work, so check the order first.")
 	}
@@ -33,7 +33,7 @@ func (p *Plan) Limits() (limits []string) {
 		limits = append(limits, "A lock makes the events about one order run one at a time. If a handler sleeps or waits for another "+
 			"webhook, that webhook can no longer overtake it, and work can be lost. Remove the lock from such a route.")
 	}
-	if some(func(r *config.Route) bool { return r.TakesTurns }) {
+	if some(func(r *config.Route) bool { return r.Run == config.RunTurns }) {
 		limits = append(limits, "On a route that only takes turns, the app must keep verifying, and every duplicate reaches it. "+
 			"That helps an app that ignores a later copy of a payment, but a refund or a mail can still repeat.")
 	}

@@ -78,9 +78,9 @@ func (p *Plan) checkLoweredRoutes(text string) {
 		top = config.Mode(node.Value)
 	}
 	for _, route := range p.Config.Routes {
-		if p.Lowered["routes."+route.Name+".mode"].To == route.Mode && strictness(route.Mode) < strictness(top) {
+		if p.Lowered["routes."+route.Name+".mode"].To == route.Mode() && strictness(route.Mode()) < strictness(top) {
 			p.note(doctor.Warning, "mode", route.Name,
-				"the top-level mode does not apply, because this route has its own `mode: "+string(route.Mode)+"`; duplicates still reach the app",
+				"the top-level mode does not apply, because this route has its own `mode: "+string(route.Mode())+"`; duplicates still reach the app",
 				"to enforce this route, run `oncegate init --mode enforce --apply`")
 		}
 	}
@@ -92,7 +92,7 @@ func (p *Plan) planEnforced() error {
 	before := p.Enforced
 	p.Enforced = nil
 	for _, route := range p.Config.Routes {
-		if route.Mode != config.ModeEnforce {
+		if !route.Enforced() {
 			continue
 		}
 		p.Enforced = append(p.Enforced, route.Name)

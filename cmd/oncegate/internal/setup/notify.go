@@ -77,7 +77,7 @@ func (p *Plan) setNotify(text string) (string, error) {
 // checkNotify warns if a route can hold events and no notification channel is configured.
 func (p *Plan) checkNotify() error {
 	holds := slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool {
-		return r.Mode != config.ModeOff && r.OnUnknown == config.UnknownHold
+		return r.Handling != config.HandleOff && r.OnUnknown == config.UnknownHold
 	})
 	if holds && len(p.Config.Notify) == 0 {
 		p.note(doctor.Warning, "notify", p.host.configFile(), "a held event waits for your decision, but no notification channel is set",

@@ -105,7 +105,7 @@ func TestTurnsNeedNoSecretOrPreset(t *testing.T) {
 	p := r.apply(t, "current", enforcing("stripe:turns=/tenants/*", "acme:turns=/index.php?route=payment/acme/callback", "shopify:turns=/shopify"))
 	wantRoutes(t, p, "enforce off retry, enforce off retry, enforce off retry")
 	for _, route := range p.Config.Routes {
-		if !route.TakesTurns {
+		if route.Run != config.RunTurns {
 			t.Errorf("%s does not take turns", route.Name)
 		}
 	}
