@@ -20,14 +20,13 @@ const (
 	ActionRetry    Action = "retry"     // run the event again; see RetryMethod
 	ActionMarkDone Action = "mark-done" // record that the event took effect
 	ActionDiscard  Action = "discard"   // remove the event from the inbox without delivering it
-	ActionAbandon  Action = "abandon"   // stop waiting for a running attempt, whose outcome becomes unknown
 	ActionErase    Action = "erase"     // delete the stored request and response bodies
 	ActionForget   Action = "forget"    // delete all of the event's data, so that it can run as a new event
 )
 
 // Actions returns all actions.
 func Actions() []Action {
-	return []Action{ActionRetry, ActionMarkDone, ActionDiscard, ActionAbandon, ActionErase, ActionForget}
+	return []Action{ActionRetry, ActionMarkDone, ActionDiscard, ActionErase, ActionForget}
 }
 
 // actionRules maps each action to the operation (verb) that package decision performs on the
@@ -40,7 +39,6 @@ var actionRules = map[Action]struct {
 	ActionRetry:    {decision.Reopen, "events that are not running or forgotten"},
 	ActionMarkDone: {decision.Done, "pending, failed, unknown, held and dead events"},
 	ActionDiscard:  {decision.Discard, "events that are waiting in the inbox"},
-	ActionAbandon:  {decision.Release, "running events"},
 	ActionErase:    {decision.Erase, "events that are not running, forgotten or in the inbox"},
 	ActionForget:   {decision.Forget, "events that are done, discarded or known to have failed"},
 }

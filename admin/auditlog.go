@@ -12,7 +12,7 @@ import (
 // A LogEntry is one entry in the audit log.
 type LogEntry struct {
 	At     time.Time   `json:"at"`              // the time of the action
-	Action string      `json:"action"`          // an event action; pause, resume, drain or probe for an inbox or queue; unlock for an object lock
+	Action string      `json:"action"`          // an event action, or pause, resume or drain for an inbox or queue
 	Who    string      `json:"who"`             // the operator
 	Reason string      `json:"reason"`          // the operator's reason
 	Route  string      `json:"route"`           // the affected route, or the event's scope

@@ -16,7 +16,7 @@ type Control struct {
 	Name string `json:"name"` // the name of a route, queue or scope
 	// With pause, nothing is delivered, but an inbox still stores events. With drain, an
 	// inbox delivers its events and stores no new ones. Each cancels the other, and resume
-	// cancels both. With probe, an open circuit breaker sends one event now to test the app.
+	// cancels both.
 	Action string `json:"action"`
 	Who    string `json:"who,omitempty"`    // the operator; the API prefixes the token's name
 	Reason string `json:"reason,omitempty"` // required for pause and drain
@@ -27,7 +27,6 @@ const (
 	ControlPause  = "pause"
 	ControlResume = "resume"
 	ControlDrain  = "drain"
-	ControlProbe  = "probe"
 )
 
 // maxReason limits the length of an operator's reason, in bytes.
@@ -46,18 +45,17 @@ func (c *Control) switches() []setting {
 		ControlPause:  {{dispatch.Drain, false}, {dispatch.Pause, true}},
 		ControlDrain:  {{dispatch.Pause, false}, {dispatch.Drain, true}},
 		ControlResume: {{dispatch.Drain, false}, {dispatch.Pause, false}},
-		ControlProbe:  {{dispatch.TryNow, true}},
 	}[c.Action]
 }
 
-// Control pauses, resumes, drains or probes an inbox or queue, and returns the affected
-// scope. The change is saved in the store, so it survives restarts, and replicas apply it
-// within dispatch.SwitchDelay. The error is ErrQuery or a store error.
+// Control pauses, resumes or drains an inbox or queue, and returns the affected scope. The
+// change is saved in the store, so it survives restarts, and replicas apply it within
+// dispatch.SwitchDelay. The error is ErrQuery or a store error.
 func (svc *Service) Control(ctx context.Context, c Control) (scope string, err error) {
-	switch lasts := c.Action == ControlPause || c.Action == ControlDrain; {
+	switch {
 	case c.switches() == nil:
-		return "", malformed("the action", "it must be pause, resume, drain or probe")
-	case c.Who == "", lasts && strings.TrimSpace(c.Reason) == "", len(c.Who)+len(c.Reason) > maxReason:
+		return "", malformed("the action", "it must be pause, resume or drain")
+	case c.Who == "", c.Action != ControlResume && strings.TrimSpace(c.Reason) == "", len(c.Who)+len(c.Reason) > maxReason:
 		return "", malformed("the reason", "give a name and a reason of at most %d bytes together", maxReason)
 	}
 	if scope, err = svc.controlScope(ctx, &c); err != nil {

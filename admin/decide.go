@@ -19,16 +19,15 @@ import (
 
 // A Decision applies an operator's action to a list of events.
 type Decision struct {
-	Action       Action  `json:"action"`                  // the action to apply
-	Who          string  `json:"who,omitempty"`           // the operator; the API prefixes the token's name
-	Reason       string  `json:"reason"`                  // the operator's reason, which is saved with each event
-	Force        bool    `json:"force,omitempty"`         // retry even if the app may still be running the last attempt
-	NextDelivery bool    `json:"next_delivery,omitempty"` // for retry, allow the next delivery instead of sending the stored request; ignored in the inbox
-	Resign       bool    `json:"re_sign,omitempty"`       // for retry, confirm that the stored request is genuine and sign it with the route's first secret
-	NoAgent      bool    `json:"without_agent,omitempty"` // for retry, run the event without the agent, and ignore its marker
-	Rate         float64 `json:"rate,omitempty"`          // for retry, the maximum number of stored requests to send per second
-	ResponseBody []byte  `json:"response_body,omitempty"` // for mark-done, the body that later deliveries receive
-	Events       []Ref   `json:"events"`                  // 1 to 1,000 events
+	Action       Action `json:"action"`                  // the action to apply
+	Who          string `json:"who,omitempty"`           // the operator; the API prefixes the token's name
+	Reason       string `json:"reason"`                  // the operator's reason, which is saved with each event
+	Force        bool   `json:"force,omitempty"`         // retry even if the app may still be running the last attempt
+	NextDelivery bool   `json:"next_delivery,omitempty"` // for retry, allow the next delivery instead of sending the stored request; ignored in the inbox
+	Resign       bool   `json:"re_sign,omitempty"`       // for retry, confirm that the stored request is genuine and sign it with the route's first secret
+	NoAgent      bool   `json:"without_agent,omitempty"` // for retry, run the event without the agent, and ignore its marker
+	ResponseBody []byte `json:"response_body,omitempty"` // for mark-done, the body that later deliveries receive
+	Events       []Ref  `json:"events"`                  // 1 to 1,000 events
 }
 
 // An Outcome is the result of a decision for one event.
@@ -121,7 +120,7 @@ func (svc *Service) apply(ctx context.Context, req *Decision, decisions []decisi
 func (svc *Service) check(req *Decision) error {
 	wrong := func(what string) error { return fmt.Errorf("the decision is %w: %s", ErrQuery, what) }
 	if !slices.Contains(Actions(), req.Action) {
-		return wrong("the action must be retry, mark-done, discard, abandon, erase or forget")
+		return wrong("the action must be retry, mark-done, discard, erase or forget")
 	}
 	seen := map[Ref]bool{}
 	for _, ref := range req.Events {
@@ -134,7 +133,6 @@ func (svc *Service) check(req *Decision) error {
 		}
 		seen[ref] = true
 	}
-	rateAllowed := req.Action == ActionRetry && req.Rate >= 0.01 // false for NaN
 	hasRetryOption := req.Force || req.NextDelivery || req.Resign || req.NoAgent
 	switch {
 	case strings.TrimSpace(req.Who) == "" || strings.TrimSpace(req.Reason) == "":
@@ -145,8 +143,6 @@ func (svc *Service) check(req *Decision) error {
 		return wrong("only mark-done accepts a response")
 	case len(req.Who)+len(req.Reason) > maxReason:
 		return wrong(fmt.Sprintf("the name and reason must not exceed %d bytes together", maxReason))
-	case req.Rate != 0 && !rateAllowed:
-		return wrong("only retry accepts a rate, and it must be at least 0.01")
 	case hasRetryOption && req.Action != ActionRetry:
 		return wrong("only retry accepts force, next_delivery, re_sign and without_agent")
 	}

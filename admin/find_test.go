@@ -103,7 +103,7 @@ func TestStuckEventsAreHeld(t *testing.T) {
 	}
 }
 
-func TestRetryRateAndFailureLimit(t *testing.T) {
+func TestRetryStopsAtTheFailureLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, _, put := newService(t)
 		d.DeliveryLog, d.Forwardable = nil, func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
@@ -115,20 +115,16 @@ func TestRetryRateAndFailureLimit(t *testing.T) {
 		for i := range 15 {
 			put("stripe", fmt.Sprint(i), lock.StateUnknown, func(r *lock.Record) { r.Request = lock.Seal([]byte("POST")) })
 		}
-		decision, unknown := admin.Decision{Action: "retry", Who: "alice", Reason: "db: back", Rate: 2}, admin.Query{Status: "unknown", Sorted: true, Limit: 15}
+		decision, unknown := admin.Decision{Action: "retry", Who: "alice", Reason: "db: back"}, admin.Query{Status: "unknown", Sorted: true, Limit: 15}
 		for _, c := range find(t, d, unknown).Events {
 			decision.Events = append(decision.Events, c.Ref())
 		}
-		began := time.Now()
 		outcomes, err := d.Decide(t.Context(), decision)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if runs != 11 {
 			t.Errorf("runs = %v, want 11", runs)
-		}
-		if took := time.Since(began); took != 5*time.Second {
-			t.Errorf("the retries took %v, want 5s", took)
 		}
 		if got := outcomes[11].Code; got != "skipped" {
 			t.Errorf(`the twelfth outcome = %q, want "skipped"`, got)

@@ -65,8 +65,8 @@ func TestInboxActions(t *testing.T) {
 	}
 	// An empty status means that the action must be rejected.
 	for state, becomes := range map[lock.State]map[admin.Action]admin.EventStatus{
-		lock.StateAccepted: {"mark-done": "done", "discard": "discarded", "retry": "pending", "abandon": "", "forget": "", "erase": ""},
-		lock.StateDead:     {"mark-done": "done", "discard": "discarded", "retry": "pending", "abandon": "", "forget": "", "erase": ""},
+		lock.StateAccepted: {"mark-done": "done", "discard": "discarded", "retry": "pending", "forget": "", "erase": ""},
+		lock.StateDead:     {"mark-done": "done", "discard": "discarded", "retry": "pending", "forget": "", "erase": ""},
 	} {
 		for verb, want := range becomes {
 			key := string(verb) + " " + state.String()

@@ -2,12 +2,12 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
-	"oncegate/internal/sleep"
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/telemetry/outcome"
@@ -91,15 +91,16 @@ func (svc *Service) resendEach(ctx context.Context, req *Decision, decisions []d
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return earlier[decisions[a].Key] - earlier[decisions[b].Key] })
 	var failures FailureStreak
-	next := time.Now()
 	for _, i := range order {
 		one, o := &decisions[i], &outcomes[i]
 		if _, ok := left[one.Key]; !ok {
 			continue
 		}
 		delete(left, one.Key)
-		*o = awaitResend(ctx, one, failures, next)
-		if o.Code != "" {
+		*o = Outcome{Scope: one.Key.Scope, Digest: one.Key.Digest}
+		if err := stopReason(ctx, failures); err != nil {
+			o.Code = "skipped"
+			o.Error = "skipped because " + err.Error()
 			continue
 		}
 		request, events, err := svc.storedRequest(ctx, one)
@@ -116,9 +117,6 @@ func (svc *Service) resendEach(ctx context.Context, req *Decision, decisions []d
 				delete(left, key)
 			}
 		}
-		if req.Rate > 0 {
-			next = time.Now().Add(Seconds(1 / req.Rate))
-		}
 		sent := svc.resend(ctx, req, request, batch)
 		failures.Add(sent)
 		for j, at := range indexes {
@@ -128,21 +126,12 @@ func (svc *Service) resendEach(ctx context.Context, req *Decision, decisions []d
 	return outcomes
 }
 
-// awaitResend waits until next, the earliest time at which the rate limit allows another
-// stored request to be sent. The returned Outcome has the Code "skipped" if ctx is done or
-// if too many requests have failed.
-func awaitResend(ctx context.Context, w *decision.Decision, failures FailureStreak, next time.Time) Outcome {
-	o := Outcome{Scope: w.Key.Scope, Digest: w.Key.Digest}
-	if err := failures.Err(); err != nil {
-		o.Code = "skipped"
-		o.Error = "skipped because " + err.Error()
-		return o
+// stopReason returns why a bulk retry must send no more requests, or nil if it may continue.
+func stopReason(ctx context.Context, failures FailureStreak) error {
+	if ctx.Err() != nil {
+		return errors.New("the request timed out or was canceled")
 	}
-	if !sleep.For(ctx, time.Until(next)) {
-		o.Code = "skipped"
-		o.Error = "skipped because the request timed out or was canceled"
-	}
-	return o
+	return failures.Err()
 }
 
 // storedRequest returns an event's stored request and the keys of all events in that

@@ -12,9 +12,6 @@ type StoreDriver struct {
 
 	// LogPerReplica is true if each replica has a delivery log of its own.
 	LogPerReplica bool
-	// ListsByScanning is true if listing one scope scans the whole store, which is too slow for
-	// a page that refreshes itself.
-	ListsByScanning bool
 
 	// schemes are the URL schemes that select the driver. aliases maps other spellings to them.
 	schemes []string
@@ -68,15 +65,14 @@ var StoreDrivers = []StoreDriver{
 		},
 	},
 	{
-		Kind:            "redis",
-		Title:           "Redis",
-		LogPerReplica:   true,
-		ListsByScanning: true,
-		schemes:         []string{"redis", "rediss", "redis+cluster", "rediss+cluster", "redis+sentinel", "rediss+sentinel"},
-		settings:        []string{"replicas"},
-		passwordAlone:   true,
-		risks:           []string{"eviction", "fsync", "packet", "persistence", "read_only"},
-		sizeWarning:     warnAbove(512<<20, "Redis's limit is 512 MiB unless you raise proto-max-bulk-len"),
+		Kind:          "redis",
+		Title:         "Redis",
+		LogPerReplica: true,
+		schemes:       []string{"redis", "rediss", "redis+cluster", "rediss+cluster", "redis+sentinel", "rediss+sentinel"},
+		settings:      []string{"replicas"},
+		passwordAlone: true,
+		risks:         []string{"eviction", "fsync", "packet", "persistence", "read_only"},
+		sizeWarning:   warnAbove(512<<20, "Redis's limit is 512 MiB unless you raise proto-max-bulk-len"),
 	},
 }
 

@@ -96,7 +96,7 @@ const (
 // Causes from outside any attempt.
 const (
 	CauseOperator  Cause = "operator"  // an operator decided
-	CauseAborted   Cause = "aborted"   // an operator aborted a hung attempt
+	CauseAborted   Cause = "aborted"   // an operator dropped the route during the attempt
 	CauseDiscarded Cause = "discarded" // an operator finished the event without running it
 	CauseObserved  Cause = "observed"  // the app processed the event without a claim
 	CauseRestored  Cause = "restored"  // the event may have run after the backup from which the store was restored

@@ -43,7 +43,7 @@ func (s *Server) endpoints(in *input) []endpoint {
 	for i := range deciding {
 		deciding[i].writes = true
 	}
-	return slices.Concat(s.eventEndpoints(in), s.objectLockEndpoints(in), s.trafficEndpoints(in), s.inboxEndpoints(in), s.serverEndpoints(in), deciding)
+	return slices.Concat(s.eventEndpoints(in), s.trafficEndpoints(in), s.inboxEndpoints(in), s.serverEndpoints(in), deciding)
 }
 
 const eventPath = "/v1/events/{scope}/{digest}"

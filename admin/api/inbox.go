@@ -12,11 +12,6 @@ type Inboxes struct {
 	Inboxes []admin.Inbox `json:"inboxes"` // the inboxes, sorted by scope
 }
 
-// Objects is the response to GET /v1/inbox/objects.
-type Objects struct {
-	Objects []admin.Object `json:"objects"` // the objects, longest queue first
-}
-
 // Queues is the response to GET /v1/queues.
 type Queues struct {
 	Queues []admin.QueueStatus `json:"queues"` // the queues, in configuration order
@@ -29,7 +24,7 @@ type ControlResult struct {
 
 func (s *Server) inboxEndpoints(in *input) []endpoint {
 	service := s.o.Service
-	control := post("/v1/inbox", "Pause, resume, drain or probe an inbox or a queue.", func(ctx context.Context, c admin.Control) (ControlResult, error) {
+	control := post("/v1/inbox", "Pause, resume or drain an inbox or a queue.", func(ctx context.Context, c admin.Control) (ControlResult, error) {
 		c.Who = in.token.Who(c.Who)
 		scope, err := service.Control(ctx, c)
 		return ControlResult{scope}, err
@@ -40,10 +35,9 @@ func (s *Server) inboxEndpoints(in *input) []endpoint {
 			all, err := service.Inboxes(ctx)
 			return Inboxes{all}, err
 		}),
-		get("/v1/inbox/objects", "List the 20 objects that have the most events waiting in order.", func(ctx context.Context) (Objects, error) {
-			all, err := service.Objects(ctx, in.Key)
-			return Objects{all}, err
-		}, parameter{"name", &in.Key, "Return only this object, given as kind:key, with more of its events."}),
+		get("/v1/locks", "List the object locks that are held.", func(ctx context.Context) (admin.ObjectLocks, error) {
+			return service.ObjectLocks(ctx)
+		}),
 		get("/v1/queues", "List queues with their consumers on all replicas.", func(ctx context.Context) (Queues, error) {
 			all, err := service.Queues(ctx)
 			return Queues{all}, err
@@ -56,6 +50,11 @@ func (s *Server) inboxEndpoints(in *input) []endpoint {
 func (c *Client) Inboxes(ctx context.Context) ([]admin.Inbox, error) {
 	all, err := getJSON[Inboxes](ctx, c, "/v1/inbox")
 	return all.Inboxes, err
+}
+
+// ObjectLocks calls [admin.Service.ObjectLocks] on the server.
+func (c *Client) ObjectLocks(ctx context.Context) (admin.ObjectLocks, error) {
+	return getJSON[admin.ObjectLocks](ctx, c, "/v1/locks")
 }
 
 // Queues calls [admin.Service.Queues] on the server.

@@ -71,9 +71,8 @@ func TestOpenAPI(t *testing.T) {
 		},
 		"GET /v1/history": {"?key=stripe:evt_unknown", "?key=evt_done&body=true", "?key=seen", "?key=evt_released"},
 		"GET /v1/report":  {"", "?within=7d&bucket=1d"}, "POST /v1/decisions": {decision, decision},
-		"POST /v1/inbox":         {`{"name":"stripe","action":"drain","reason":"r"}`},
-		"POST /v1/locks/release": {`{"kind":"order","key":"7","version":"00000000000000000000000000000001","reason":"r"}`},
-		"POST /v1/logins":        {`{}`},
+		"POST /v1/inbox":  {`{"name":"stripe","action":"drain","reason":"r"}`},
+		"POST /v1/logins": {`{}`},
 	}
 	fill := strings.NewReplacer("{scope}", "stripe", "{digest}", r.keys["evt_unknown"].Digest.String())
 	// Call the write endpoints first, so that the others have more data to return.
@@ -110,10 +109,10 @@ func newGenerator(t *testing.T) *generator {
 	g := &generator{t: t, comments: map[string]string{}, schemas: object{}, enums: map[string][]string{
 		"Event.Status": append(admin.Statuses(), string(admin.StatusAlias), string(admin.StatusAbsent)), "Event.Cause": admin.Causes(),
 		"Event.WaitingFor":    {admin.WaitsForApp, admin.WaitsForExpiry, admin.WaitsForDelivery, admin.WaitsForWorker, admin.WaitsForObject, admin.WaitsForOperator},
-		"Decision.Action":     {"retry", "mark-done", "discard", "abandon", "erase", "forget"},
+		"Decision.Action":     {"retry", "mark-done", "discard", "erase", "forget"},
 		"Event.RetryMethod":   {"send", "schedule", "next-delivery"},
 		"Outcome.RetryMethod": {"send", "schedule", "next-delivery"},
-		"Control.Action":      {admin.ControlPause, admin.ControlResume, admin.ControlDrain, admin.ControlProbe},
+		"Control.Action":      {admin.ControlPause, admin.ControlResume, admin.ControlDrain},
 		"Outcome.Code":        {"stale", "rejected", "not_found", "not_yet", "unavailable", "failed", "skipped"},
 		"Problem.Code":        {"failed", "read_only", "overload", "host", "origin", "token"},
 	}}

@@ -111,7 +111,7 @@ func TestChangesRequireAuthorization(t *testing.T) {
 		"another port of this host":    {own.Cookie(), own.CSRF(), "same-site", 403},
 		"read-only":                    {readOnly.Cookie(), readOnly.CSRF(), "", 403},
 	} {
-		for _, path := range []string{"/decide", "/preview", "/control", "/unlock"} {
+		for _, path := range []string{"/decide", "/preview", "/control"} {
 			form := url.Values{"csrf": {c.csrf}, "event": {ref}, "action": {"mark-done"}, "reason": {"r"}}
 			if w := r.send(c.cookie, path, form, "Sec-Fetch-Site", c.site); w.Code != c.want || r.claim("evt_1").Status != "held" {
 				t.Errorf("%s, %s: got %d and a %s event, want %d and a held event", name, path, w.Code, r.claim("evt_1").Status, c.want)
@@ -184,12 +184,6 @@ func TestRiskyDecisionsNeedConfirmation(t *testing.T) {
 		decide(422, "retry", "", early)
 		decide(200, "retry", "force", early)
 
-		first := r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 1})
-		second := r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 2})
-		r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 2}) // a renewal
-		decide(409, "abandon", "", first)
-		decide(200, "abandon", "", second)
-
 		stored := lock.Record{State: lock.StateAccepted, Mark: lock.MarkAcknowledged, Schedule: lock.Schedule{Due: time.Second}, Request: []byte{1}}
 		untried := r.put("stored", stored)
 		stored.Schedule.Tries++
@@ -218,7 +212,7 @@ func (c indexesOnly) Count(context.Context, string) (lock.Counts, error) {
 	return lock.Counts{}, nil
 }
 
-var screens = []string{"/", "/waiting", "/events", "/event", "/routes", "/inbox", "/objects", "/queues", "/rejected", "/audit", "/status"}
+var screens = []string{"/", "/waiting", "/events", "/event", "/routes", "/inbox", "/queues", "/rejected", "/audit", "/status"}
 
 func TestNoScreenReadsTheWholeStore(t *testing.T) {
 	r := newFixture(t)

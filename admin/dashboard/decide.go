@@ -1,13 +1,11 @@
 package dashboard
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -81,13 +79,9 @@ func newChoice(label display.ActionLabel, events []admin.Event) choice {
 
 // refOf returns the form value that identifies an event and its current state. When the form
 // is submitted, the value is computed again to detect whether the event has changed. The
-// state is normally the claim's version. Running and pending events can get a new version
-// while the operator is still typing, so their attempt number or failure count is used
-// instead.
+// state is normally the claim's version. A pending event can get a new version while the
+// operator is still typing, so its failure count is used instead.
 func refOf(c *admin.Event) string {
-	if c.Status == admin.StatusRunning {
-		return fmt.Sprintf("%s running-%d %s", c.Digest, c.Attempt, c.Scope)
-	}
 	if c.Status == admin.StatusPending {
 		return fmt.Sprintf("%s accepted-%d-%t %s", c.Digest, c.Failures, c.MayHaveEffect, c.Scope)
 	}
@@ -106,7 +100,6 @@ type proposal struct {
 	Kinds, Responses       map[string]int
 	Early, Done, GivenUp   int
 	MayDuplicate, Sendable int
-	InInbox                bool
 	Agent                  bool // at least one of the events runs with the PHP agent
 }
 
@@ -134,7 +127,6 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 		err = p.read(ctx, h.Service, form["event"])
 	}
 	p.Choices = choicesFor(p.Events...)
-	p.InInbox = allInInbox(p.Events)
 	p.Agent = slices.ContainsFunc(h.Service.Scopes(), func(s admin.Scope) bool {
 		return s.Agent && slices.ContainsFunc(p.Events, func(e admin.Event) bool { return e.Scope == s.Name })
 	})
@@ -196,7 +188,7 @@ func (p *proposal) find(ctx context.Context, service *admin.Service, listURL str
 func (p *proposal) leaveOutSince(shown time.Time) {
 	p.Events = slices.DeleteFunc(p.Events, func(c admin.Event) bool {
 		since := c.Changed
-		if c.Status == admin.StatusRunning || c.Status == admin.StatusPending { // see refOf
+		if c.Status == admin.StatusPending { // see refOf
 			since = c.FirstSeen
 		}
 		if since.Sub(shown) <= time.Second {
@@ -253,17 +245,14 @@ func (p *proposal) decision(who string) (d admin.Decision, problem string) {
 	d.Force = retry && p.Form.Has("force")
 	d.NextDelivery = retry && p.Form.Has("next_delivery")
 	d.NoAgent = retry && p.Form.Has("without_agent")
-	rate, err := strconv.ParseFloat(cmp.Or(p.Form.Get("rate"), "1"), 64)
 	switch {
-	case d.Action == "" || d.Reason == "" || err != nil:
+	case d.Action == "" || d.Reason == "":
 		return d, "Choose an action and give a reason."
 	case len(p.Kinds) > 1 && !p.Form.Has("mixed"):
 		return d, "These events ended in different ways. Resolve one group at a time, or " +
 			"confirm that the same action is right for all of them."
 	case retry && p.Early > 0 && !d.Force:
 		return d, "The app may still be running the last attempt. Wait, or confirm that it has stopped."
-	case retry:
-		d.Rate = rate
 	}
 	for i := range p.Events {
 		d.Events = append(d.Events, p.Events[i].Ref())

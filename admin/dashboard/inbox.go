@@ -2,29 +2,25 @@ package dashboard
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"oncegate/admin"
 	"oncegate/admin/health"
-	"oncegate/telemetry/fleet"
 )
 
-// controls is the template data for the pause, resume, drain and probe buttons of an inbox
-// or queue.
+// controls is the template data for the pause, resume and drain buttons of an inbox or queue.
 type controls struct {
-	Name, Back                     string
-	Paused, Draining, Open, Drains bool
-	Of                             *view
+	Name, Back               string
+	Paused, Draining, Drains bool
+	Of                       *view
 }
 
 func inboxControls(of *view, in *admin.Inbox) controls {
-	return controls{in.Routes[0], "/inbox", in.Paused != nil, in.Draining != nil, in.BreakerOpen != nil, true, of}
+	return controls{in.Routes[0], "/inbox", in.Paused != nil, in.Draining != nil, true, of}
 }
 
 func queueControls(of *view, q *admin.QueueStatus) controls {
-	open := slices.ContainsFunc(q.Consumers, func(c admin.Consumer) bool { return c.State == fleet.QueueBreakerOpen })
-	return controls{Name: q.Name, Back: "/queues", Paused: q.Paused != nil, Open: open, Of: of}
+	return controls{Name: q.Name, Back: "/queues", Paused: q.Paused != nil, Of: of}
 }
 
 func (h *handler) inbox(ctx context.Context, _ *visit) (*view, error) {

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -112,23 +111,6 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 		title = "No matching events need attention"
 	}
 	return &view{Template: "waiting", Title: title, Live: true, Revision: revision(l.Events...), Data: l}, nil
-}
-
-// export downloads the keys and tags of the events that /waiting lists for the same filter.
-func (h *handler) export(ctx context.Context, v *visit) (*view, error) {
-	q, err := queryOf("/waiting", v.Form)
-	if err != nil {
-		return nil, err
-	}
-	var file bytes.Buffer
-	find := func(q admin.Query) (admin.Page, error) { return h.Service.Find(ctx, q) }
-	if err := admin.Export(&file, q, find); err != nil {
-		return nil, err
-	}
-	v.w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-	v.w.Header().Set("Content-Disposition", `attachment; filename="events.csv"`)
-	_, _ = file.WriteTo(v.w) // the client may have disconnected
-	return nil, nil
 }
 
 func (h *handler) events(ctx context.Context, v *visit) (*view, error) {

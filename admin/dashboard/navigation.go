@@ -28,7 +28,7 @@ func (h *handler) sections() []section {
 	return []section{
 		{"Overview", []navLink{{Path: "/"}}, []string{"/status"}},
 		{"Events", eventScreens, []string{"/event", "/preview", "/decide"}},
-		{"Routes", h.routeScreens(), []string{"/inbox", "/queues", "/objects"}},
+		{"Routes", h.routeScreens(), []string{"/inbox", "/queues"}},
 		{"Audit log", []navLink{{Path: "/audit"}}, nil},
 	}
 }
@@ -43,9 +43,6 @@ func (h *handler) routeScreens() []navLink {
 	}
 	if len(c.Queues) > 0 {
 		screens = append(screens, navLink{Label: "Queues", Path: "/queues"})
-	}
-	if len(c.Objects) > 0 {
-		screens = append(screens, navLink{Label: "Objects", Path: "/objects"})
 	}
 	return screens
 }

@@ -53,9 +53,6 @@ func TestDangerousActionsAreSeparate(t *testing.T) {
 			if actionButtons(above) != c.ordinary || actionButtons(below) != c.dangerous {
 				t.Errorf("%s: offered %q, and %q as dangerous; want %q and %q", key, actionButtons(above), actionButtons(below), c.ordinary, c.dangerous)
 			}
-			if strings.Contains(page, "abandon") {
-				t.Errorf("%s: the page mentions an action that is not available", key)
-			}
 		}
 	}
 }

@@ -44,9 +44,6 @@ func TestPartialEventsAreGroupedByTheirSteps(t *testing.T) {
 	filter := "group=" + r.claim("evt_1").Group
 	r.shows("/waiting", "2 events:</b> POST api.test (uncertain: timed out), Oops; also ran: update orders", filter)
 	r.shows("/waiting?"+filter, "2 events need attention", "Resolve all 2")
-	if got, want := r.get("/export?group="+r.claim("evt_3").Group), "scope,key,note,type\nstripe,evt_3,'=1+1,order.paid\n"; got != want {
-		t.Errorf("the export is %q, want %q", got, want)
-	}
 
 	preview := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "event": {first, other}}).Body.String()
 	for _, want := range []string{`name="mixed"`, "may repeat: update orders, POST api.test (uncertain: timed out), insert logs"} {
@@ -79,7 +76,7 @@ func TestHeldProblemNamesTheFailureButNotItsMessage(t *testing.T) {
 	r := newFixture(t)
 	r.putPartial("evt_1", agentproto.EndThrew, paid, timedOut)
 	r.shows("/", "POST api.test (uncertain: timed out), Oops.", "Took effect: update orders. Uncertain: POST api.test.")
-	for path, want := range map[string]bool{r.eventPath("evt_1"): true, "/": false, "/waiting": false, "/export": false} {
+	for path, want := range map[string]bool{r.eventPath("evt_1"): true, "/": false, "/waiting": false} {
 		if got := strings.Contains(r.get(path), "card 4242"); got != want {
 			t.Errorf("%s shows the message: %t, want %t", path, got, want)
 		}
@@ -131,7 +128,12 @@ func testLongList(t *testing.T) {
 	if len(seen) != held {
 		t.Errorf("the pages have %d events, want %d", len(seen), held)
 	}
-	if got := strings.Count(r.get("/export"), "evt_"); got != held {
+	var file strings.Builder
+	find := func(q admin.Query) (admin.Page, error) { return r.service.Find(t.Context(), q) }
+	if err := admin.Export(&file, admin.Query{NeedsAttention: true}, find); err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Count(file.String(), "evt_"); got != held {
 		t.Errorf("the export has %d events, want %d", got, held)
 	}
 }

@@ -16,19 +16,16 @@ type ActionLabel struct {
 
 // ActionLabels returns the actions to offer for events inside or outside the inbox.
 func ActionLabels(inInbox bool) []ActionLabel {
-	abandon := ActionLabel{admin.ActionAbandon, "Abandon the attempt", "The outcome becomes unknown. This does not stop the app."}
 	if inInbox {
 		return []ActionLabel{
 			{admin.ActionMarkDone, "It took effect: mark as done", "The event leaves the inbox and is not sent to the app again."},
 			{admin.ActionRetry, "It did not: retry", "The inbox sends the event as soon as possible. A pause or an earlier event for the same object still delays it."},
 			{admin.ActionDiscard, "It is not needed: discard", "The only copy of the event is deleted and is not sent to the app."},
-			abandon,
 		}
 	}
 	return []ActionLabel{
 		{admin.ActionMarkDone, "It took effect: mark as done", "Later deliveries receive a 200 and do not reach the app."},
 		{admin.ActionRetry, "It did not: retry", "Sends the stored request to the app. If there is none, allows the next delivery."},
-		abandon,
 		{admin.ActionErase, "Erase stored bodies", "Permanently deletes the request and responses. Duplicates are still recognized."},
 		{admin.ActionForget, "Forget the event", "Permanently deletes the key, tags, response and log entries. A later delivery runs as a new event."},
 	}

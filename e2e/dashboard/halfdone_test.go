@@ -65,13 +65,10 @@ func (s *parcelShop) checkGroups(b *tab) {
 	b.lacks("Lovelace")
 
 	b.follow("status 401")
-	file := b.eval(`async () => (await fetch(document.querySelector("a[href^='/export']").href)).text()`)
+	group := b.eval(`() => new URLSearchParams(location.search).get("group")`)
+	file := s.cli("events", "list", "--group", group, "--csv")
 	if got := strings.Count(file, "\nstripe,evt_"); got != 2 {
 		s.t.Errorf("the export has %d events, want 2:\n%s", got, file)
-	}
-	group := b.eval(`() => new URLSearchParams(location.search).get("group")`)
-	if got := s.cli("events", "list", "--group", group, "--csv"); got != file {
-		s.t.Errorf("the command exports %q, want %q", got, file)
 	}
 }
 

@@ -7,17 +7,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
-	"oncegate/lock"
-	"oncegate/lock/document"
-	"oncegate/lock/object"
-	"oncegate/lock/sqlitelock"
 )
 
 // An inboxFixture has an ordered inbox and a queue. While broken is set, its app returns 500
@@ -64,15 +59,14 @@ func (r *inboxFixture) effects(text string) int {
 	return bytes.Count(r.processed, []byte(text))
 }
 
-func TestInboxObjectsAndQueues(t *testing.T) {
+func TestInboxAndQueues(t *testing.T) {
 	t.Parallel()
 	r := newInboxFixture(t)
 	r.deadLetters()
 	r.pauseAndDrain()
 	r.queue()
-	r.unlock()
 	r.b.follow("Audit log")
-	r.b.shows("pause enrol ops for alice: deploy", "drain stripe", "probe stripe", "unlock order:4500", "discard evt_second")
+	r.b.shows("pause enrol ops for alice: deploy", "drain stripe", "discard evt_second")
 }
 
 func (r *inboxFixture) deadLetters() {
@@ -102,7 +96,6 @@ func (r *inboxFixture) deadLetters() {
 	b.waitFor("stripe failing")
 	b.check()
 	b.picture("inbox")
-	b.follow("Probe stripe now")
 	b.follow("Dead events")
 	b.waitFor("500 Mailer is down")
 	b.waitFor("422 No such price")
@@ -138,12 +131,10 @@ func (r *inboxFixture) pauseAndDrain() {
 	for _, id := range []string{"evt_first", "evt_second", "evt_third", "evt_third"} {
 		r.deliver(payment(id, hostileOrder), "accepted")
 	}
-	b.follow("Routes", "Objects")
-	b.shows("order:"+hostileOrder+": 3 events in order evt_first pending", "evt_second pending evt_third pending")
-	b.check()
-	b.picture("objects")
+	b.open("/events?status=pending")
 	b.follow("evt_second")
 	b.shows("Pending; stored in the inbox", "An earlier event for order:"+hostileOrder+" must finish first")
+	b.check()
 	b.picture("event-inbox")
 	b.follow("not needed: discard")
 	b.confirm("cancelled")
@@ -184,28 +175,4 @@ func (r *inboxFixture) queue() {
 		r.t.Fatal(err)
 	}
 	b.waitFor("1 done")
-}
-
-// unlock checks that an operator can release an object lock, unless its holder has changed.
-func (r *inboxFixture) unlock() {
-	store := sqlitelock.Open(r.StateDir+"/oncegate.db", sqlitelock.Options{})
-	defer store.Close()
-	held := document.New[map[string]any]("shop", object.ScopePrefix+"order", "4500")
-	held.Retain = time.Hour
-	take := func(holder lock.Token) {
-		held.Value = map[string]any{"token": holder, "type": object.Delivery, "name": "evt_one"}
-		if err := document.Write(r.t.Context(), store, held); err != nil {
-			r.t.Fatal(err)
-		}
-	}
-	take(lock.NewToken())
-	retry := lock.NewToken()
-	for _, want := range []string{"Nothing was changed", "0 objects are locked"} {
-		r.b.follow("Routes", "Objects")
-		r.b.tap("Unlock 4500")
-		r.b.fill("Reason", "php-fpm was restarted")
-		take(retry)
-		r.b.follow("Release the lock")
-		r.b.shows(want)
-	}
 }

@@ -61,7 +61,7 @@ func TestEachScreenAtEachSize(t *testing.T) {
 			{"/event?scope=stripe&digest=" + lock.KeyOf("", "", "evt_0").Digest.String(), size.event},
 			{"/routes", "on_unknown: hold"}, {"/rejected", "No deliveries were rejected"}, {"/audit", "No decisions have been made"},
 			{"/status", "The store is healthy"},
-			{"/inbox", "no events are stored"}, {"/objects", "No inbox events are queued"}, {"/queues", "No queue"},
+			{"/inbox", "no events are stored"}, {"/queues", "No queue"},
 		} {
 			b.open(screen[0])
 			if size.claims > 50 {

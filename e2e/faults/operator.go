@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -45,9 +44,6 @@ func (o Options) operatorStatuses() (statuses []string) {
 // work resolves events once per second until ctx is done.
 func (d *operator) work(ctx context.Context) error {
 	for round := 0; sleep.For(ctx, time.Second); round++ {
-		if slices.Contains(d.statuses, "dead") {
-			d.gates[round%len(d.gates)].tryNow(ctx)
-		}
 		for _, status := range d.statuses {
 			if err := d.round(ctx, d.gates[round%len(d.gates)], status); err != nil {
 				return err
@@ -55,15 +51,6 @@ func (d *operator) work(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// tryNow makes open circuit breakers probe the app immediately. The test app fails so often
-// that they would otherwise pause delivery for up to 30 s.
-func (g *gate) tryNow(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	// An error here only makes the scenario slower.
-	_ = g.operate(ctx, http.MethodPost, "/v1/inbox", map[string]string{"name": "stripe", "action": "probe"}, new(any))
 }
 
 // A claim contains the fields that the operator needs from an event in the admin API.

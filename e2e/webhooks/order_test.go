@@ -88,7 +88,7 @@ func TestOrder(t *testing.T) {
 			t.Errorf("with oncegate: got %d orders, want %d", got, buyers)
 		}
 	})
-	t.Run("an operator releases a killed replica's object lock", func(t *testing.T) {
+	t.Run("store locks lists a killed replica's object lock", func(t *testing.T) {
 		(&orderFixture{t, shop, gates, sender, rand.Text()}).killedHolder()
 	})
 }
@@ -162,7 +162,7 @@ func (r *orderFixture) killedHolder() {
 	testenv.Eventually(r.T, "the handler has started", func() bool { return r.readCount() == 1 })
 	r.gates[0].Kill(r.T)
 	os.Remove(r.file("slow"))
-	next := r.start(r.event(1, "customer.subscription.updated", "active"))
+	r.start(r.event(1, "customer.subscription.updated", "active"))
 	testenv.Eventually(r.T, "the next event waits", func() bool { return strings.Contains(r.command("events", "list", "--cause", "waiting"), "evt_") })
 	if out := r.command("store", "locks"); !strings.Contains(out, r.id+"  delivery: stripe:evt_") {
 		r.Errorf("store locks does not list the lock:\n%s", out)
@@ -170,8 +170,6 @@ func (r *orderFixture) killedHolder() {
 	if out := r.command("events", "list", "--json") + r.command("status"); strings.Contains(out, "oncegate:") {
 		r.Errorf("internal records are shown as events:\n%s", out)
 	}
-	r.command("store", "unlock", "subscription", r.id, "--reason", "its replica is gone", "--admin", r.gates[1].Admin)
-	r.ok(next)
 }
 
 // race pauses the first request between its database read and write, and sends the second.

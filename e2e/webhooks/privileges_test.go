@@ -89,8 +89,8 @@ func TestRestrictedDatabaseUser(t *testing.T) {
 			if shown := command(restricted, "events show", work[0].ID); !strings.Contains(shown, "fresh") {
 				t.Errorf("events show does not include the delivery log:\n%s", shown)
 			}
-			if stated := command(restricted, "store prune"); !strings.Contains(stated, "removed 0 claims") {
-				t.Errorf("unexpected output from store prune: %q", stated)
+			if out := command(restricted, "events erase", work[0].ID, "--forget", "--reason", "asked to"); !strings.Contains(out, "now forgotten") {
+				t.Errorf("unexpected output from events erase: %q", out)
 			}
 		})
 	}

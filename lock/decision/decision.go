@@ -26,8 +26,8 @@ const (
 	// Rerun is like Reopen, but requires a stored request. The caller then forwards that
 	// request, unless the event is in the inbox.
 	Rerun
-	// Release takes the claim away from a hung attempt: running → unknown. The next attempt
-	// still waits until app_limit has passed. If the hung attempt later receives a 2xx, the
+	// Release aborts an attempt by taking its claim away: running → unknown. The next attempt
+	// still waits until app_limit has passed. If the aborted attempt later receives a 2xx, the
 	// event is marked done unless an operator has decided otherwise by then.
 	Release
 	// Forget deletes the event's data except for its digest and counters: released, done →

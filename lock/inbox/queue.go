@@ -62,13 +62,6 @@ func newQueue(c *lock.Client, namespace, object string) *queue {
 	return &queue{Document: d, client: c}
 }
 
-// Queued returns the events in an object's queue, oldest first. Some may already be done.
-func Queued(ctx context.Context, s lock.Store, namespace, object string) ([]lock.Key, error) {
-	q := newQueue(nil, namespace, object)
-	err := document.Read(ctx, s, q.Document)
-	return q.keys(q.Value.Waiting), err
-}
-
 // AdvanceQueue removes finished events from the front of an object's queue and makes the
 // first remaining event due. Code other than a worker, such as an operator's command, should
 // call it after finishing queued events. Otherwise the remaining events wait until their next

@@ -17,7 +17,6 @@
 package object
 
 import (
-	"context"
 	"errors"
 	"sync/atomic"
 	"time"
@@ -176,25 +175,15 @@ const maxHolderName = 200
 var unknownHolder = holder{Type: "unknown"}
 
 // Holder describes the holder of a lock's record for display, or returns "" if the lock is
-// free. token identifies the holder, and does not change when the lock is renewed.
-func Holder(r *lock.Record) (description string, token lock.Token) {
+// free.
+func Holder(r *lock.Record) string {
 	var t state
 	t.decode(r)
 	h := t.doc.Value
 	if h.Name == "" {
-		return string(h.Type), h.Token
+		return string(h.Type)
 	}
-	return string(h.Type) + ": " + h.Name, h.Token
-}
-
-// ForceUnlock releases a lock if it still has the given version, and reports whether it did.
-// It does not stop the holder.
-func ForceUnlock(ctx context.Context, s lock.Store, k lock.Key, at lock.Version) (bool, error) {
-	err := document.Write(ctx, s, &document.Document[holder]{Key: k, Version: at, Retain: document.ExpireNow})
-	if errors.Is(err, document.ErrConflict) {
-		return false, nil
-	}
-	return err == nil, err
+	return string(h.Type) + ": " + h.Name
 }
 
 // A state is one requester's view of a lock.

@@ -89,9 +89,9 @@ func (cs *Consumers) start(q *config.Queue, predecessor entry) entry {
 	return e
 }
 
-// watchSwitches checks the store once a second for an operator's request to pause the queue
-// or to try a message now, and applies it to the consumer. While the store is down, the
-// consumer stays paused or running as it was.
+// watchSwitches checks the store once a second for an operator's request to pause the queue,
+// and applies it to the consumer. While the store is down, the consumer stays paused or running
+// as it was.
 func (cs *Consumers) watchSwitches(ctx context.Context, e entry) {
 	for tick := time.Tick(time.Second); ctx.Err() == nil; {
 		reading, cancel := context.WithTimeout(ctx, fleet.Interval)
@@ -99,9 +99,6 @@ func (cs *Consumers) watchSwitches(ctx context.Context, e entry) {
 		cancel()
 		if err == nil {
 			e.breaker.pause(on[dispatch.Pause] != nil)
-		}
-		if on[dispatch.TryNow] != nil {
-			e.breaker.tryNow()
 		}
 		select {
 		case <-tick:

@@ -10,7 +10,7 @@
 //	worker.go       running one attempt
 //	deliver.go      passing a stored request to the engine
 //	breaker.go      the circuit breaker
-//	switch.go       operators' controls: pause, drain and probe
+//	switch.go       operators' controls: pause and drain
 //	backlog.go      counting events, and handling scopes without a route
 package dispatch
 

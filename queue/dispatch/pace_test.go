@@ -188,9 +188,7 @@ func TestSwitches(t *testing.T) {
 		r.set(dispatch.Pause, false)
 		held := len(r.after(40 * time.Second))
 		r.respondWith(done)
-		r.expectRuns(5 * time.Second)
-		r.set(dispatch.TryNow, true)
-		if runs := r.after(dispatch.SwitchDelay + time.Second); held == 0 || held+len(runs) != 20 {
+		if runs := r.after(time.Minute); held == 0 || held+len(runs) != 20 {
 			r.Errorf("%d are held, and %d have run", held, len(runs))
 		}
 	})

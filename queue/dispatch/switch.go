@@ -17,9 +17,6 @@ const (
 	// Drain stops storing new events, while stored ones are still delivered. New events are
 	// forwarded synchronously, or rejected if the route has "order: arrival".
 	Drain Switch = "drain"
-	// TryNow makes an open circuit breaker send one event immediately, to test whether the
-	// app has recovered. The switch turns itself off.
-	TryNow Switch = "try"
 )
 
 const (
@@ -28,28 +25,23 @@ const (
 
 	switchesEvery   = time.Second
 	switchesTimeout = 5 * time.Second
-	switchKind      = fleet.NoteKind("inbox/")
 )
 
 func (s Switch) of(scope string) string { return string(s) + "/" + scope }
 
 // Set turns the switch on or off. who identifies the operator and is required.
 func (s Switch) Set(ctx context.Context, r fleet.Registry, scope string, on bool, who, reason string) error {
-	lasts := 10 * 365 * 24 * time.Hour
-	switch {
-	case !on:
-		lasts = 0
-	case s == TryNow:
-		lasts = 2 * SwitchDelay
+	if !on {
+		return r.ClearNote(ctx, s.of(scope))
 	}
-	return r.SetNote(ctx, switchKind, s.of(scope), who, reason, lasts)
+	return r.SetNote(ctx, s.of(scope), who, reason)
 }
 
 // Switches returns the operator's note for each of a scope's switches. A nil note means that
 // the switch is off.
 func Switches(ctx context.Context, r fleet.Registry, scope string) (map[Switch]*fleet.Note, error) {
-	notes, err := r.Notes(ctx, switchKind, []string{Pause.of(scope), Drain.of(scope), TryNow.of(scope)})
-	return map[Switch]*fleet.Note{Pause: notes[Pause.of(scope)], Drain: notes[Drain.of(scope)], TryNow: notes[TryNow.of(scope)]}, err
+	notes, err := r.Notes(ctx, Pause.of(scope), Drain.of(scope))
+	return map[Switch]*fleet.Note{Pause: notes[Pause.of(scope)], Drain: notes[Drain.of(scope)]}, err
 }
 
 // readSwitches refreshes the switches if they are stale. After an error, the caller must not
@@ -74,8 +66,5 @@ func (d *dispatcher) readSwitches() error {
 	// count the time spent reading the switches, or on a slow store those events would
 	// always expire before a worker could take them.
 	d.polled = d.polled.Add(time.Since(start))
-	if on[TryNow] != nil {
-		d.breaker.ProbeAfter(0)
-	}
 	return nil
 }

@@ -5,12 +5,11 @@ import (
 	"time"
 )
 
-// A Note is a temporary marker that an operator has set, for example to pause an inbox.
+// A Note records that an operator has paused or drained an inbox or queue.
 type Note struct {
 	Who    string    `json:"who"`              // the operator
 	Reason string    `json:"reason,omitempty"` // the operator's reason
 	Since  time.Time `json:"since"`            // when the note was set
-	Until  time.Time `json:"until"`            // when the note expires
 }
 
 func (n *Note) raise() {
@@ -18,28 +17,31 @@ func (n *Note) raise() {
 	n.Reason = "cannot be decrypted: this replica lacks the encryption key"
 }
 
-// A NoteKind identifies the meaning of a Note.
-type NoteKind string
+const (
+	noteKind = "note/"
+	// noteRetention is long enough that a note lasts until it is cleared.
+	noteRetention = 10 * 365 * 24 * time.Hour
+)
 
-// SetNote stores an operator's note that expires after ttl. subject identifies what the note
-// applies to, such as the inbox to pause. A ttl of 0 clears the note.
-func (r Registry) SetNote(ctx context.Context, kind NoteKind, subject, who, reason string, ttl time.Duration) error {
-	if ttl <= 0 {
-		return put[*Note](ctx, r, string(kind)+subject, time.Second, nil)
-	}
-	return put(ctx, r, string(kind)+subject, ttl, Note{Who: who, Reason: reason})
+// SetNote stores an operator's note under a name, until ClearNote is called.
+func (r Registry) SetNote(ctx context.Context, name, who, reason string) error {
+	return put(ctx, r, noteKind+name, noteRetention, Note{Who: who, Reason: reason})
 }
 
-// Notes returns the unexpired notes of one kind for the given subjects, such as route names.
-// Notes expire by the store's clock, and their times are converted to this host's clock.
-func (r Registry) Notes(ctx context.Context, kind NoteKind, subjects []string) (map[string]*Note, error) {
-	documents, err := read[Note](ctx, r, string(kind), subjects...)
+// ClearNote removes the named note, if there is one.
+func (r Registry) ClearNote(ctx context.Context, name string) error {
+	return put[*Note](ctx, r, noteKind+name, time.Second, nil)
+}
+
+// Notes returns those of the named notes that are set. Their times are converted from the
+// store's clock to this host's.
+func (r Registry) Notes(ctx context.Context, names ...string) (map[string]*Note, error) {
+	documents, err := read[Note](ctx, r, noteKind, names...)
 	notes, now := map[string]*Note{}, time.Now()
 	for i, d := range documents {
 		if d.Value.Who != "" {
 			d.Value.Since = now.Add(-d.Age)
-			d.Value.Until = now.Add(d.Retain)
-			notes[subjects[i]] = &d.Value
+			notes[names[i]] = &d.Value
 		}
 	}
 	return notes, err

@@ -28,22 +28,24 @@ func TestUndecryptableNoteStaysActive(t *testing.T) {
 	a, b := withDifferentKeys(t)
 	for i, step := range []struct {
 		by  fleet.Registry
-		ttl time.Duration
-	}{{a, time.Hour}, {a, 0}, {a, time.Hour}, {b, 0}} {
-		if err := step.by.SetNote(t.Context(), "inbox/", "pause", "alice", "r", step.ttl); err != nil {
+		set bool
+	}{{a, true}, {a, false}, {a, true}, {b, false}} {
+		var err error
+		if step.set {
+			err = step.by.SetNote(t.Context(), "pause", "alice", "r")
+		} else {
+			err = step.by.ClearNote(t.Context(), "pause")
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
 		for name, r := range map[string]fleet.Registry{"a": a, "b": b} {
-			notes, err := r.Notes(t.Context(), "inbox/", []string{"pause"})
+			notes, err := r.Notes(t.Context(), "pause")
 			if err != nil {
 				t.Fatalf("replica %s after step %d: %v", name, i, err)
 			}
-			n := notes["pause"]
-			if got, want := n != nil, step.ttl > 0; got != want {
-				t.Errorf("replica %s after step %d: note exists = %t, want %t", name, i, got, want)
-			}
-			if n != nil && time.Until(n.Until) < step.ttl/2 {
-				t.Errorf("replica %s after step %d: the note expires in %v, want about %v", name, i, time.Until(n.Until), step.ttl)
+			if got := notes["pause"] != nil; got != step.set {
+				t.Errorf("replica %s after step %d: note exists = %t, want %t", name, i, got, step.set)
 			}
 		}
 	}

@@ -136,12 +136,12 @@ func TestBulkDecisionAppliesOnlyToTheEventsThatWereListed(t *testing.T) {
 	}
 }
 
-func TestListFindsAbandonedEventByCause(t *testing.T) {
+func TestListFindsEventByCause(t *testing.T) {
 	store := memlock.New()
-	for _, text := range []string{"evt_hung", "evt_running"} {
+	for text, cause := range map[string]lock.Cause{"evt_hung": lock.CauseAborted, "evt_slow": lock.CauseTimeout} {
 		r := lock.Record{
 			Key: lock.KeyOf("shop", "stripe", text), Text: text, Version: lock.NewVersion(),
-			State: lock.StateRunning, Token: lock.NewToken(), Attempt: 1, Lease: time.Hour,
+			State: lock.StateUnknown, Cause: cause, Token: lock.NewToken(), Attempt: 1,
 		}
 		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
 			t.Fatal(err)
@@ -149,9 +149,6 @@ func TestListFindsAbandonedEventByCause(t *testing.T) {
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
 	d := server.NewAdmin(store, store, nil, func() *config.Config { return c })
-	if code, out := runWithAPI(t.Context(), d, "events", "abandon", "evt_hung", "--reason=stuck", "--yes"); code != exitOK {
-		t.Fatalf("abandon exited with %d:\n%s", code, out)
-	}
 	code, out := runWithAPI(t.Context(), d, "events", "list", "--cause=aborted")
 	listed := regexp.MustCompile(`(?m)^stripe +evt_hung +\w+ +aborted `).MatchString(out)
 	if code != exitOK {
@@ -160,8 +157,8 @@ func TestListFindsAbandonedEventByCause(t *testing.T) {
 	if !listed {
 		t.Errorf("evt_hung is not listed as aborted:\n%s", out)
 	}
-	if strings.Contains(out, "evt_running") {
-		t.Errorf("the list must not contain evt_running:\n%s", out)
+	if strings.Contains(out, "evt_slow") {
+		t.Errorf("the list must not contain evt_slow:\n%s", out)
 	}
 }
 

@@ -22,7 +22,7 @@ stopped. With --admin they use the API of a running oncegate instead.`,
 	addGroup(cmd, "Common commands:",
 		p.eventsListCommand(), p.eventsShowCommand(), p.eventsRetryCommand(), p.eventsMarkDoneCommand())
 	addGroup(cmd, "Other commands:",
-		p.eventsDiscardCommand(), p.eventsAbandonCommand(), p.eventsEraseCommand())
+		p.eventsDiscardCommand(), p.eventsEraseCommand())
 	return cmd
 }
 
@@ -55,26 +55,6 @@ deliveries of the event do not reach the app. A running event cannot be discarde
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.decide(cmd.Context(), admin.ActionDiscard, &flags, args)
-		},
-	}
-	flags.add(cmd)
-	return cmd
-}
-
-func (p *program) eventsAbandonCommand() *cobra.Command {
-	var flags decideFlags
-	cmd := &cobra.Command{
-		Use:   "abandon [KEY]",
-		Short: "Stop waiting for an attempt that hangs",
-		Long: `Give up on a running attempt, and treat its outcome as unknown. After app_limit has
-passed, the route's on_unknown policy applies. If you know the outcome, follow this
-command with mark-done or retry.
-
-This does not stop the app. If a 2xx response still arrives, the event becomes done.` + decideHelp,
-		Example: `  oncegate events abandon evt_1NxV --reason "worker is stuck"`,
-		Args:    cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.decide(cmd.Context(), admin.ActionAbandon, &flags, args)
 		},
 	}
 	flags.add(cmd)

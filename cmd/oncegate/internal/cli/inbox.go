@@ -31,7 +31,7 @@ oncegate events.`,
 		RunE: status.RunE,
 	}
 	cmd.Flags().AddFlagSet(status.Flags())
-	cmd.AddCommand(status, p.inboxPauseCommand(), p.inboxResumeCommand(), p.inboxDrainCommand(), p.inboxProbeCommand())
+	cmd.AddCommand(status, p.inboxPauseCommand(), p.inboxResumeCommand(), p.inboxDrainCommand())
 	return cmd
 }
 
@@ -164,25 +164,6 @@ func (p *program) inboxResumeCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) inboxProbeCommand() *cobra.Command {
-	var flags controlFlags
-	cmd := &cobra.Command{
-		Use:   "probe NAME",
-		Short: "Send one pending event now to test whether the app has recovered",
-		Long: `When the app keeps failing, a circuit breaker stops deliveries and occasionally sends
-one event as a test. This command makes each replica with an open circuit breaker
-send that test now. If it succeeds, deliveries resume.`,
-		Example: `  oncegate inbox probe stripe`,
-		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := p.control(cmd.Context(), &flags, admin.ControlProbe, args[0], "each replica with an open circuit breaker will now send one event")
-			return err
-		},
-	}
-	flags.add(cmd)
-	return cmd
-}
-
 func (p *program) inboxDrainCommand() *cobra.Command {
 	var flags controlFlags
 	var wait time.Duration
@@ -243,8 +224,7 @@ func (p *program) awaitEmpty(ctx context.Context, flags *adminFlags, scope strin
 	}
 }
 
-// controlFlags are shared by the commands that pause, resume, drain or probe an inbox or
-// queue.
+// controlFlags are shared by the commands that pause, resume or drain an inbox or queue.
 type controlFlags struct {
 	adminFlags
 	reason string
@@ -255,7 +235,7 @@ func (f *controlFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.reason, "reason", "", "the reason to record in the audit log (required for pause and drain)")
 }
 
-// control pauses, resumes, drains or probes the named inbox or queue, according to verb.
+// control pauses, resumes or drains the named inbox or queue, according to verb.
 // effect is the message to print on success. After a pause or drain, control waits until all
 // replicas have had time to apply it, so that a script's next command can rely on it.
 func (p *program) control(ctx context.Context, f *controlFlags, verb, name, effect string) (scope string, err error) {
