@@ -8,7 +8,7 @@ import (
 // TestAgent kills a handler after it has written to the database. The event must take
 // effect once on a route with the agent, and twice on a control route without it.
 func TestAgent(t *testing.T) {
-	run := func(name, upstream string, install func(*site)) {
+	run := func(name, upstream string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t)
@@ -25,18 +25,14 @@ routes:
   tracked: {path: /tracked/crash, provider: stripe, secrets: "file:/run/secrets/oncegate/stripe", agent: track}
   control: {path: /control/crash, provider: stripe, secrets: "file:/run/secrets/oncegate/stripe", on_unknown: retry}
 `)
-			install(s)
+			s.writeOverlay([]string{"sidecar", "agent"}, "{path: mount.yaml}")
+			s.run("kubectl apply -k production")
 			s.awaitRollout()
 			s.killHandlers()
 		})
 	}
-	run("kustomize", overHTTP, func(s *site) {
-		s.writeOverlay([]string{"sidecar", "agent"}, "{path: mount.yaml}")
-		s.run("kubectl apply -k production")
-	})
-	run("chart", overFastCGI, func(s *site) {
-		s.run("helm install shop " + s.exampleChart() + " --set-file oncegate.config=oncegate.yaml --set oncegate.agent=true")
-	})
+	run("http", overHTTP)
+	run("fastcgi", overFastCGI)
 }
 
 func (s *site) killHandlers() {

@@ -64,11 +64,8 @@ func TestScenarios(t *testing.T) {
 	run("control", control)
 	run("guide-ingress", guideByIngress)
 	run("guide-httproute", guideByHTTPRoute)
-	run("components", func(s *site) { s.withSidecar(kustomize("sidecar"), overHTTP, s.interruptStore, s.loseOutcome) })
-	run("chart", func(s *site) { s.withSidecar(libraryChart, overHTTP, s.rollOutOnce) })
-	run("whole-site-components", func(s *site) { s.withSidecar(kustomize("sidecar"), overHTTP, s.operate) })
-	run("whole-site-plain", func(s *site) { s.withSidecar(kustomize("plain"), overHTTP, s.rollOutOnce) })
-	run("whole-site-chart", func(s *site) { s.withSidecar(libraryChart, overHTTP) })
+	run("components", func(s *site) { s.withSidecar(kustomize, overHTTP, s.interruptStore, s.loseOutcome) })
+	run("whole-site-components", func(s *site) { s.withSidecar(kustomize, overHTTP, s.operate) })
 	run("whole-site-inject", func(s *site) { s.withSidecar(inject, overFastCGI, s.rollOutOnce) })
 
 	t.Cleanup(func() {
@@ -110,8 +107,7 @@ func control(s *site) {
 // lengthenPreStop gives the app the hook that the guide recommends. Traefik can take longer than
 // the examples' hook to notice that a pod is terminating.
 func (s *site) lengthenPreStop() {
-	s.exampleChart()
-	s.run(`sed -i -E 's/sleep, "[0-9]+"/sleep, "15"/' oncegate/deploy/{k8s/examples/laravel/before/deployment,helm/example/templates/shop}.yaml`)
+	s.run(`sed -i -E 's/sleep, "[0-9]+"/sleep, "15"/' oncegate/deploy/k8s/examples/laravel/before/deployment.yaml`)
 }
 
 // withSidecar adds the sidecar to a live site, runs the scenarios, and removes the sidecar.

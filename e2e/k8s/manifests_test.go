@@ -37,7 +37,6 @@ func TestExamples(t *testing.T) {
 		{"laravel/postgres", "laravel/before", onPostgres, "127.0.0.1:8080", []string{"unavailable"}},
 		{"laravel/redis", "laravel/before", onRedis, "127.0.0.1:8080", []string{"unavailable"}},
 		{"laravel/sqlite", "laravel/before", onSQLite, "127.0.0.1:8080", []string{"fresh", "replay"}},
-		{"laravel/plain", "laravel/before", onPostgres, "127.0.0.1:8080", []string{"unavailable"}},
 		{"fastcgi/after", "fastcgi/before", onPostgres, "127.0.0.1:9000", nil},
 		{"job", "", onPostgres, "127.0.0.1:8080", []string{"unavailable"}},
 	} {
@@ -172,10 +171,8 @@ func checkRunningSidecar(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpe
 	if out, err := run.exec("check", "--config", "/etc/oncegate/oncegate.yaml"); err != nil || !strings.Contains(out, ", 0 warnings") {
 		t.Errorf("oncegate check failed or warned: %s (%v)", out, err)
 	}
-	if c.Lifecycle != nil {
-		if out, err := run.exec(c.Lifecycle.PreStop.Exec.Command[1:]...); err != nil {
-			t.Errorf("the preStop hook failed: %s (%v)", out, err)
-		}
+	if out, err := run.exec(c.Lifecycle.PreStop.Exec.Command[1:]...); err != nil {
+		t.Errorf("the preStop hook failed: %s (%v)", out, err)
 	}
 	run.Stop(t)
 	if err := p.probe(c.LivenessProbe); err == nil {
@@ -224,24 +221,15 @@ func (p *pod) get(t *testing.T, url string) string {
 	return string(body)
 }
 
-// TestKindsOfSidecar checks which examples run oncegate as a native sidecar: an init
-// container that Kubernetes starts before the app and stops after it.
-func TestKindsOfSidecar(t *testing.T) {
-	for example, native := range map[string]bool{"laravel/postgres": true, "job": true, "laravel/plain": false} {
-		m, err := Build(examples + example)
-		if err != nil {
-			t.Fatal(err)
+// A native sidecar is an init container that Kubernetes starts before the app and stops after it.
+func TestSidecarIsNative(t *testing.T) {
+	for _, example := range []string{"laravel/postgres", "job"} {
+		spec := mustBuild(t, examples+example).Workloads[0].Template.Spec
+		if len(spec.InitContainers) == 0 || spec.InitContainers[0].Name != "oncegate" {
+			t.Fatalf("%s: the first init container is not oncegate", example)
 		}
-		spec := m.Workloads[0].Template.Spec
-		if got := len(spec.InitContainers) > 0 && spec.InitContainers[0].Name == "oncegate"; got != native {
-			t.Errorf("%s: native %v", example, got)
-		}
-		c, _ := Sidecar(&spec)
-		if always := c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways; always != native {
-			t.Errorf("%s: restartPolicy %v", example, c.RestartPolicy)
-		}
-		if hooked := c.Lifecycle != nil; hooked != native {
-			t.Errorf("%s: preStop hook = %v, want %v", example, hooked, native)
+		if policy := spec.InitContainers[0].RestartPolicy; policy == nil || *policy != corev1.ContainerRestartPolicyAlways {
+			t.Errorf("%s: restartPolicy = %v, want Always", example, policy)
 		}
 	}
 }

@@ -1,16 +1,12 @@
 package inject
 
 import (
-	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
-
-	"oncegate/deploy/k8s"
 )
 
 const helmRelease = `# nothing
@@ -197,26 +193,6 @@ func TestRejectsUnsafeManifests(t *testing.T) {
 		if out.Len() > 0 {
 			t.Errorf("%s: got %d bytes of output, want none", want, out.Len())
 		}
-	}
-}
-
-func TestSidecarCopiesMatch(t *testing.T) {
-	for file, patch := range map[string]string{"_sidecar.tpl": k8s.SidecarPatch, "_agent.tpl": k8s.AgentPatch} {
-		text, err := os.ReadFile("../../../../deploy/helm/oncegate/templates/" + file)
-		if err != nil || !strings.HasSuffix(string(text), patch+"{{- end }}\n") {
-			t.Errorf("the chart's %s differs from its original in deploy/k8s (read error: %v)", file, err)
-		}
-	}
-}
-
-func TestMigrationJobCopiesMatch(t *testing.T) {
-	job, err := os.ReadFile("../../../../deploy/k8s/migrate/job.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	template, err := os.ReadFile("../../../../deploy/helm/oncegate/templates/_migrate.tpl")
-	if err != nil || !bytes.Contains(template, job) {
-		t.Errorf("the chart's _migrate.tpl differs from deploy/k8s/migrate/job.yaml (read error: %v)", err)
 	}
 }
 
