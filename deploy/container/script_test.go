@@ -29,6 +29,7 @@ func source(t *testing.T, command []string, env ...string) (output string, start
 		"start":         "#!/bin/sh\nphp artisan migrate --force\nexec ./serve\n",
 		"worker":        "#!/bin/sh\nset -e\n# Unlike nginx, this runs jobs; see the guide.\ncd /app\nexec php artisan horizon 2>&1\n",
 		"observe.yaml":  "mode: observe\n",
+		"off.yaml":      "mode: off\n",
 		"default.yaml":  "# mode: observe\nroutes: {}\n",
 		"one-route.yml": "mode: observe\nroutes: {stripe: {mode: enforce}}\n",
 	} {
@@ -93,10 +94,13 @@ func TestOtherContainersStartWithoutOncegate(t *testing.T) {
 	}
 }
 
-func TestContainerThatOnlyObservesAlwaysStarts(t *testing.T) {
+func TestContainerThatEnforcesNothingAlwaysStarts(t *testing.T) {
 	for env, want := range map[string]bool{
 		"ONCEGATE_ROUTES=stripe=/hook ONCEGATE_MODE=observe":  true,
 		"ONCEGATE_ROUTES=stripe=/hook ONCEGATE_MODE=inbox":    false,
+		"ONCEGATE_ROUTES=stripe=/hook ONCEGATE_MODE=off":      true,
+		"ONCEGATE_CONFIG=off.yaml":                            true,
+		"ONCEGATE_CONFIG=one-route.yml ONCEGATE_MODE=off":     false,
 		"ONCEGATE_CONFIG=observe.yaml":                        true,
 		"ONCEGATE_CONFIG=default.yaml":                        false,
 		"ONCEGATE_CONFIG=default.yaml ONCEGATE_MODE=observe":  true,
