@@ -42,8 +42,8 @@ func (p *Plan) chooseLaunch() (l launch, err error) {
 // launchLikePages takes the user and the folder from one server block, so that the user runs only
 // code that a request could make it run too.
 //
-// The app's links and APP_URL have a say in which blocks belong to the site, and in which is the
-// main one. All of the blocks must therefore have the same user.
+// Another site can add its block by linking to the app, and APP_URL chooses the main block. All of
+// the blocks must therefore have the same user.
 func (p *Plan) launchLikePages() (l launch, err error) {
 	var runners []runner
 	for _, server := range append(directives{p.site.main}, p.site.servers...) {

@@ -120,6 +120,14 @@ func TestAppRunsOnlyAsTheUserOfItsPages(t *testing.T) {
 	}
 }
 
+func TestLinkDoesNotPassOffAnotherSiteAsTheApp(t *testing.T) {
+	r := newHackedFixture(t, otherSite+mainSite+toPHP+"}")
+	r.apply(t, "current", Options{})
+	must(t, os.Symlink(r.dir+"/current", r.dir+"/other/current"))
+	_, output := r.wantRunner(t, "other", Options{Kind: Laravel}, "")
+	wantTexts(t, output, "no server block")
+}
+
 func TestNamedUserRunsOnlyTheNamedApp(t *testing.T) {
 	const named = "bin:bin"
 	t.Run("the user is remembered for the same folder", func(t *testing.T) {
@@ -128,8 +136,7 @@ func TestNamedUserRunsOnlyTheNamedApp(t *testing.T) {
 		p, _ := r.wantRunner(t, "current", Options{Kind: Laravel, RunAs: "bin"}, named)
 		r.writeFiles(t, p)
 		r.wantRunner(t, "current", Options{Kind: Laravel}, named)
-		must(t, os.Symlink(r.dir+"/current", r.dir+"/other/app"))
-		r.wantRunner(t, "other/app", Options{Kind: Laravel}, "")
+		r.wantRunner(t, "releases/1", Options{Kind: Laravel}, "")
 	})
 	t.Run("another site's link is not followed", func(t *testing.T) {
 		r := newHackedFixture(t, strings.Replace(otherSite, "other/", "other/app/", 1)+mainSite+toApache+"}")

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"oncegate/internal/nginxconf"
+	"oncegate/internal/untrusted"
 )
 
 type (
@@ -59,7 +60,7 @@ func (h Host) findSite(dir, host string) (s site, err error) {
 		s.servers = filter(all, func(d directive) bool { return onlyProxies(d) && hasName(d, host) && !hasPHPRoot(d) })
 	}
 	if s.servers == nil {
-		return s, fmt.Errorf("no server block in %s has %s or its public directory as its root; check the directory\n"+
+		return s, fmt.Errorf("no server block in %s has %s or its public directory as its root; check the directory, and pass its target if it is a link\n"+
 			"if nginx proxies to the app, specify the site's URL with --public\n"+otherWebServers, h.Nginx, dir)
 	}
 	s.fronts = filter(all, s.isFront)
@@ -224,12 +225,12 @@ func isRootOf(dir, root string) bool { return pathFromRoot(dir, root) != "" }
 func pathFromRoot(dir, root string) string {
 	root = filepath.Clean(root)
 	isInDir := func(path string) bool {
-		return slices.Contains(rootFolders, filepath.Base(path)) && sameFile(filepath.Dir(path), dir)
+		return slices.Contains(rootFolders, filepath.Base(path)) && leadsTo(filepath.Dir(path), dir)
 	}
 	switch resolved, err := filepath.EvalSymlinks(root); {
 	case !filepath.IsAbs(root):
 		return ""
-	case sameFile(root, dir):
+	case leadsTo(root, dir):
 		return root
 	case isInDir(root):
 		return filepath.Dir(root)
@@ -237,6 +238,17 @@ func pathFromRoot(dir, root string) string {
 		return root + "/.." // the parent of the link's target
 	}
 	return ""
+}
+
+// leadsTo reports whether path names the app's directory. If dir is a link that the app's user could
+// have pointed at another site, only the same spelling counts.
+func leadsTo(path, dir string) bool {
+	if path == dir {
+		return true
+	}
+	app, appErr := untrusted.Resolve(dir)
+	resolved, err := filepath.EvalSymlinks(path)
+	return appErr == nil && err == nil && resolved == app
 }
 
 // guessRoot returns the document root of the app in dir, for use if no web server names one.

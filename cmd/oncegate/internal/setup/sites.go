@@ -82,7 +82,7 @@ func (p *Plan) chooseSite(o Options) error {
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(sites, func(s Site) bool { return sameFile(s.record.Dir, o.Dir) || s.movedTo(p.host, o.Dir) }); i >= 0 {
+	if i := slices.IndexFunc(sites, func(s Site) bool { return leadsTo(s.record.Dir, o.Dir) || s.movedTo(p.host, o.Dir) }); i >= 0 {
 		p.host.ConfigDir = sites[i].ConfigDir
 		return nil
 	}
