@@ -34,8 +34,8 @@ func (p *program) statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show whether each route is protected, and what needs attention",
-		Long: `Show whether each route, queue and job scope is protected, observing, off, not yet
-confirmed or failing, with the reason and the next step. Counts of deliveries
+		Long: `Show whether each route, queue and job scope is protected, taking turns, observing, off,
+not yet confirmed or failing, with the reason and the next step. Counts of deliveries
 follow. A duplicate is "late" if it arrives more than five minutes after the first.
 Late duplicates that may come from the provider's Resend button are listed last, with the
 command that runs each event again.
