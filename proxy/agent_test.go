@@ -193,7 +193,7 @@ func TestMarkerMaintenanceFollowsReloadedModes(t *testing.T) {
 	})
 	enforced := r.engine.Table().Config
 	off := *enforced.Routes[0]
-	off.Mode = config.ModeOff
+	off.Handling = config.HandleOff
 	r.reloadWith(func(c *config.Config) { c.Routes = []*config.Route{&off} })
 	enforce := func() {
 		if err := r.engine.Reload(enforced); err != nil {

@@ -66,7 +66,7 @@ func tryRoute(t *testing.T, rnd *rand.Rand) (verified int) {
 	s := &faultyStore{store: newMem()}
 	r := newFixture(t, newApp(t), s, yaml)
 	r.setMaxInFlight(1 + rnd.IntN(4))
-	if got := r.load("namespace: shop\n" + yaml).Routes[0].Mode; got != config.ModeEnforce {
+	if got := r.load("namespace: shop\n" + yaml).Routes[0].Mode(); got != config.ModeEnforce {
 		t.Fatalf("the route is in mode %s", got)
 	}
 	var held []*rawConn

@@ -11,6 +11,7 @@ import (
 
 	_ "modernc.org/sqlite"
 
+	"oncegate/config"
 	"oncegate/lock/sqlitelock"
 )
 
