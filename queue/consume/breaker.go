@@ -108,14 +108,6 @@ func (b *breaker) probeAfter(d time.Duration) {
 	b.broadcast()
 }
 
-// tryNow allows a probe at once, whether or not the app passes its check.
-func (b *breaker) tryNow() {
-	b.Lock()
-	b.appDown = time.Time{}
-	b.Unlock()
-	b.probeAfter(0)
-}
-
 func (b *breaker) pause(paused bool) {
 	b.Lock()
 	defer b.Unlock()
