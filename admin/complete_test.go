@@ -182,3 +182,49 @@ func TestLogSearchListsEveryMatchOnce(t *testing.T) {
 	})
 	t.Run("export", func(t *testing.T) { wantExport(t, d, admin.Query{Result: "observed"}, logged/5*4) })
 }
+
+// logDelivery adds a delivery to the log. If it has tags, it is the event's first.
+func logDelivery(t *testing.T, d *admin.Service, key, result string, tags ...string) {
+	t.Helper()
+	e := deliverylog.Entry{Key: lock.KeyOf("shop", "stripe", key), First: time.Now(), Result: result, Tags: tags}
+	e.Last = e.First
+	copy(e.ID[:], e.Key.Digest[:])
+	if err := d.DeliveryLog.Write(t.Context(), []deliverylog.Entry{e}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestSearchByResultFindsEventsThatTheTagIndexLacks(t *testing.T) {
+	d, _, put := newService(t)
+	d.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"order"}}} }
+	put("stripe", "indexed", lock.StateDone, tagged("order=4471"))
+	logDelivery(t, d, "indexed", "mismatch", "order=4471")
+	put("stripe", "first_delivery_expired", lock.StateDone, tagged("order=4471"))
+	logDelivery(t, d, "first_delivery_expired", "mismatch")
+	put("stripe", "evt_4471", lock.StateDone)
+	logDelivery(t, d, "evt_4471", "mismatch")
+
+	wantExport(t, d, admin.Query{Result: "mismatch", Tag: "order=4471"}, 2)
+	wantExport(t, d, admin.Query{Result: "mismatch", Text: "4471"}, 3)
+}
+
+func TestRecentSearchListsUnfinishedEventsOnce(t *testing.T) {
+	d, _, put := newService(t)
+	for i := range 3 {
+		failed, done := fmt.Sprint("evt_failed_", i), fmt.Sprint("evt_done_", i)
+		put("stripe", failed, lock.StateReleased)
+		logDelivery(t, d, failed, "fresh")
+		put("stripe", done, lock.StateDone)
+		logDelivery(t, d, done, "fresh")
+	}
+	put("stripe", "evt_not_logged", lock.StateReleased)
+
+	q := admin.Query{Recent: true, Text: "evt", Limit: 4}
+	wantEachOnce(t, allPages(t, d, q), 7)
+
+	// The log cannot continue this list, because it may lack the unfinished events that did not fit.
+	q.Limit = 3
+	if page := find(t, d, q); !page.More || page.Next != "" {
+		t.Errorf("More = %v and Next = %q, want more events, but no next page", page.More, page.Next)
+	}
+}

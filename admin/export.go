@@ -27,6 +27,7 @@ func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
 	seen := map[lock.Cursor]bool{} // a search of the delivery log can repeat events
 	tagNames := map[string]bool{}
 	q.Limit = exportPage
+	q.Recent = false
 	q.Sorted = false
 	q.After = ""
 	for more := true; more; {

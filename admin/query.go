@@ -44,7 +44,8 @@ type Query struct {
 	Result string
 
 	// Recent searches the delivery log instead of the whole store. Each page covers a limited
-	// number of deliveries, so an empty page may still have a next page.
+	// number of deliveries, so an empty page may still have a next page. If more unfinished events
+	// match than fit on the first page, Page.More is true, but there is no next page.
 	Recent bool
 	// Sorted makes a scan list the most recently changed events first or, with NeedsAttention,
 	// those whose sender stops retrying first. An event that changes between two pages may then be

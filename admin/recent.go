@@ -26,11 +26,16 @@ func (s *search) throughLog(ctx context.Context) (Page, error) {
 	if s.svc.DeliveryLog == nil && s.Result != "" {
 		return Page{}, malformed("result", "the delivery log is disabled")
 	}
-	matches, err := s.unlogged(ctx)
+	unlogged, err := s.unlogged(ctx)
 	if err != nil {
 		return Page{}, err
 	}
-	if s.svc.DeliveryLog == nil {
+	var matches []*match
+	if s.After == "" {
+		matches = unlogged
+	}
+	// The log may lack the matches that do not fit, so it cannot supply a next page for them.
+	if s.svc.DeliveryLog == nil || len(matches) > s.Limit {
 		return Page{Events: s.events(matches), More: len(matches) > s.Limit}, nil
 	}
 	at := s.after
@@ -43,7 +48,7 @@ func (s *search) throughLog(ctx context.Context) (Page, error) {
 			return Page{}, err
 		}
 		var used int
-		if matches, used, err = s.fill(ctx, matches, entries); err != nil {
+		if matches, used, err = s.fill(ctx, matches, unlogged, entries); err != nil {
 			return Page{}, err
 		}
 		if !older && used == len(entries) {
@@ -67,7 +72,7 @@ func (s *search) throughLog(ctx context.Context) (Page, error) {
 func (s *search) unlogged(ctx context.Context) ([]*match, error) {
 	filtered := s.Text != "" || s.Status != "" || s.Cause != "" || s.MayHaveEffect != ""
 	wanted := filtered || s.svc.DeliveryLog == nil
-	if !wanted || s.After != "" || s.Result != "" {
+	if !wanted || s.Result != "" {
 		return nil, nil
 	}
 	byKey, err := s.lookUp(ctx, s.Text)
@@ -89,9 +94,11 @@ func entryPosition(e *deliverylog.Entry) position {
 	return position{byDelivery, -time.Duration(e.Last.UnixNano()), lock.Cursor{Scope: e.Key.Scope, Digest: e.Key.Digest}}
 }
 
-// entriesAfter returns some of the entries that follow the cursor, newest first. It looks for the
-// search text as a tag's value and then as a whole key, because the log has indexes for those. If
-// neither exists, it returns all entries, whose events may still contain the text.
+// entriesAfter returns some of the entries that follow the cursor, newest first.
+//
+// A Recent search looks for its text as a tag's value and then as a whole key, because the log has
+// indexes for those. If neither exists, it gets all entries, whose events may still contain the
+// text. Any other search must be complete, and the indexes lack some tags and all parts of keys.
 func (s *search) entriesAfter(ctx context.Context, cursor position) (entries []deliverylog.Entry, older bool, err error) {
 	all := deliverylog.Query{Namespace: s.svc.Namespace, Scope: s.Scope, Result: s.Result, Until: cursor.time()}
 	if s.SeenWithin > 0 {
@@ -101,7 +108,7 @@ func (s *search) entriesAfter(ctx context.Context, cursor position) (entries []d
 		all.Until = until
 	}
 	queries := []deliverylog.Query{all}
-	if text := cmp.Or(s.Key, s.Tag, s.Text); text != "" {
+	if text := cmp.Or(s.Key, s.Tag, s.Text); text != "" && s.Recent {
 		tagged, keyed := all, all
 		tagged.TagValue = text[strings.Index(text, "=")+1:]
 		for _, key := range s.svc.keys(s.Scope, text) {
@@ -143,7 +150,8 @@ func (s *search) readLog(ctx context.Context, q deliverylog.Query, cursor positi
 
 // fill appends the entries' events to matches until they fill a page, and reports how many entries
 // it has used. An event is listed at its first delivery, or at the delivery that has s.Result.
-func (s *search) fill(ctx context.Context, matches []*match, entries []deliverylog.Entry) (_ []*match, used int, _ error) {
+// The unlogged events are skipped, because the first page starts with them.
+func (s *search) fill(ctx context.Context, matches, unlogged []*match, entries []deliverylog.Entry) (_ []*match, used int, _ error) {
 	for chunk := range slices.Chunk(entries, claimsPerRead) {
 		keys := make([]lock.Key, len(chunk))
 		for i := range chunk {
@@ -155,9 +163,10 @@ func (s *search) fill(ctx context.Context, matches []*match, entries []deliveryl
 		}
 		for i, e := range chunk {
 			firstDelivery := e.Kind == deliverylog.KindDelivery && !e.Duplicate
+			sameEvent := func(m *match) bool { return m.Key == e.Key }
 			switch {
 			case s.Result == "" && !firstDelivery:
-			case slices.ContainsFunc(matches, func(m *match) bool { return m.Key == e.Key }):
+			case slices.ContainsFunc(matches, sameEvent), slices.ContainsFunc(unlogged, sameEvent):
 			case claims[i].Exists():
 				matches = s.appendMatches(matches, claims[i])
 			case e.Result == string(outcome.Observed):
