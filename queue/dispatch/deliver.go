@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/delivery"
 	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/engine"
 	"oncegate/engine/storedrequest"
 	"oncegate/keyextract"
