@@ -139,7 +139,7 @@ func TestControl(t *testing.T) {
 			t.Fatalf("after %s: draining = %v, want %v", verb, got, want)
 		}
 	}
-	for _, c := range []admin.Control{{Name: "github", Action: "pause", Reason: "r"}, {Name: "none", Action: "probe"}, {Name: "pay", Action: "pause"}, {Name: "pay", Action: "stop"}} {
+	for _, c := range []admin.Control{{Name: "github", Action: "pause", Reason: "r"}, {Name: "none", Action: "resume"}, {Name: "pay", Action: "pause"}, {Name: "pay", Action: "stop"}} {
 		c.Who = "alice"
 		if _, err := d.Control(t.Context(), c); !errors.Is(err, admin.ErrQuery) {
 			t.Errorf("Control(%+v) = %v, want ErrQuery", c, err)
