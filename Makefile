@@ -205,7 +205,7 @@ bad-days: test-servers ## Count lost, repeated and held events in ordinary failu
 
 bad-days-brokers: test-servers ## Compare "oncegate consume" with a plain consumer in ordinary failures (15 minutes)
 	@mkdir -p bin
-	cd e2e && $(LONG_TEST) -parallel 100 -run '^TestBadDays$$' ./queue -outage 10m -report $(CURDIR)/bin/bad-days-brokers.md
+	cd e2e && $(LONG_TEST) -parallel 200 -run '^TestBadDays$$' ./queue -outage 10m -report $(CURDIR)/bin/bad-days-brokers.md
 	@cat bin/bad-days-brokers.md
 
 test-kafka: test-servers ## Run two consumers through restarts and failures of three Kafka brokers (10 minutes)

@@ -80,23 +80,55 @@ func (c *plainConsumer) postWithRetries(body []byte) (ok bool) {
 	return true
 }
 
+// kafka runs the records of one key in order, and others as soon as a worker is free.
 func (c *plainConsumer) kafka(ctx context.Context) error {
-	// The client commits each poll after the next one.
-	client, err := kgo.NewClient(kafkaOptions(c.Address, kgo.ConsumerGroup(c.Queue), kgo.ConsumeTopics(c.Queue), kgo.InstanceID("plain"))...)
-	for err == nil {
-		var handlers errgroup.Group
-		handlers.SetLimit(c.Workers)
+	client, err := kgo.NewClient(kafkaOptions(c.Address,
+		kgo.ConsumerGroup(c.Queue), kgo.ConsumeTopics(c.Queue), kgo.InstanceID("plain"), kgo.AutoCommitMarks())...)
+	if err != nil {
+		return err
+	}
+	workers := make(chan struct{}, c.Workers)
+	byKey, byPartition := lines[string]{}, lines[int32]{}
+	uncommitted, ctx := errgroup.WithContext(ctx)
+	uncommitted.SetLimit(1000)
+	for ctx.Err() == nil {
 		client.PollRecords(ctx, 500).EachRecord(func(record *kgo.Record) {
-			handlers.Go(func() error {
-				if c.postWithRetries(record.Value) {
-					return nil
+			mayRun, ran := byKey.join(string(record.Key))
+			mayCommit, committed := byPartition.join(record.Partition)
+			uncommitted.Go(func() error {
+				<-mayRun
+				workers <- struct{}{}
+				if !c.postWithRetries(record.Value) {
+					letter := &kgo.Record{Topic: c.Queue + ".DLT", Key: record.Key, Value: record.Value}
+					if err := client.ProduceSync(ctx, letter).FirstErr(); err != nil {
+						return err
+					}
 				}
-				return client.ProduceSync(ctx, &kgo.Record{Topic: c.Queue + ".DLT", Key: record.Key, Value: record.Value}).FirstErr()
+				<-workers
+				close(ran)
+				<-mayCommit
+				client.MarkCommitRecords(record)
+				close(committed)
+				return nil
 			})
 		})
-		err = handlers.Wait()
 	}
-	return err
+	return context.Cause(ctx)
+}
+
+// lines orders the work for each key.
+type lines[K comparable] map[K]chan struct{}
+
+// join returns a channel that is closed when the key's earlier work has ended, and one that the caller
+// must close when its own work has ended.
+func (l lines[K]) join(key K) (turn, ended chan struct{}) {
+	turn = l[key]
+	if turn == nil {
+		turn = make(chan struct{})
+		close(turn)
+	}
+	l[key] = make(chan struct{})
+	return turn, l[key]
 }
 
 // sqs leaves retries and dead letters to the queue.

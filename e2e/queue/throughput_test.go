@@ -77,7 +77,7 @@ func TestThroughput(t *testing.T) {
 	fmt.Print("\n| source | concurrency | app workers | plain loop, messages/s | µs of CPU each (busy cores) | consume, messages/s |",
 		" µs of CPU each (busy cores) | ratio |\n|", strings.Repeat("---|", 8), "\n")
 	onSources(t, *measured, func(t *testing.T, name string, newQueue func() queue) {
-		for _, row := range []struct{ concurrency, workers, messages int }{{1, 1, n / 5}, {32, 4, n / 2}, {8, 8, n}, {32, 32, 2 * n}} {
+		for _, row := range []struct{ concurrency, workers, messages int }{{1, 1, n / 5}, {32, 4, n / 2}, {8, 8, n}, {32, 8, n}, {32, 32, 2 * n}} {
 			var plain, own []measurement
 			for range *repeats {
 				plain = append(plain, newMeter(t, row.workers, row.messages).plainRun(t, filled(newQueue(), row.messages), row.concurrency))
