@@ -129,8 +129,8 @@ func TestBadDays(t *testing.T) {
 	t.Cleanup(func() { reportDays(t, &results) })
 	for name, start := range brokers {
 		t.Run(name, func(t *testing.T) {
+			b := start(t) // before the first day loads the machine
 			t.Parallel()
-			b := start(t)
 			for _, d := range days {
 				for _, consumer := range consumers {
 					t.Run(d.name+"/"+consumer, func(t *testing.T) {
@@ -169,6 +169,9 @@ func reportDays(t *testing.T, results *sync.Map) {
 				row := fmt.Sprintf("| %s | %s | %s | %d | %d | %d | %d | %d | %d | %s |",
 					name, d.name, consumer, r.messages, r.lost, r.dead, r.repeats, r.held, r.slowest, resumed)
 				table.WriteString(row + "\n")
+				if r.lost > 0 {
+					t.Errorf("messages were lost: %s", row)
+				}
 				if control, ok := control.(dayResult); ok && consumer != plain {
 					if broken := r.brokenPromise(d, consumer, control); broken != "" {
 						t.Errorf("%s: %s", broken, row)
@@ -194,8 +197,6 @@ func (r dayResult) brokenPromise(d day, consumer string, control dayResult) stri
 		maxHeld += int(*outage / (30 * time.Second))
 	}
 	switch {
-	case r.lost > 0:
-		return "messages were lost"
 	case exceeds(r.dead, control.dead, dayConcurrency):
 		return "more dead letters than the control"
 	case r.dead != d.bad && !d.outage:
@@ -245,11 +246,22 @@ func live(t *testing.T, app *laravelSite, b broker, d day, consumer string) dayR
 	case *amqpQueue:
 		q.declare(q.name+".dlq", nil)
 	}
-	r.consumer, r.gate = app.startConsumer(t, consumer, r.queue, settings)
-	r.publish("", 1)
-	r.awaitDone(r.published)
+	r.start(consumer, settings)
 	d.play(r)
 	return r.settle()
+}
+
+// starting limits how many consumers start at once. A hundred would overload a small machine, and
+// cause failures that belong to no day.
+var starting = make(chan struct{}, 3)
+
+// start starts the consumer and waits until it works.
+func (r *dayRun) start(consumer string, settings plainConsumer) {
+	starting <- struct{}{}
+	defer func() { <-starting }()
+	r.consumer, r.gate = r.app.startConsumer(r.t, consumer, r.queue, settings)
+	r.publish("", 1)
+	r.awaitDone(r.published)
 }
 
 // newMessage returns a message with its own key.
@@ -285,7 +297,7 @@ func (r *dayRun) failFor(d time.Duration, when string, batch int) {
 	check(r.t, os.WriteFile(file, []byte(when), 0o644))
 	repaired := make(chan error, 1)
 	time.AfterFunc(d, func() { repaired <- os.Remove(file) })
-	for tick := time.Tick(4 * time.Second); len(repaired) == 0; <-tick {
+	for tick := time.Tick(6 * time.Second); len(repaired) == 0; <-tick {
 		trouble := ""
 		if r.day.ignores && r.published%2 == 0 {
 			trouble = "ignored"
