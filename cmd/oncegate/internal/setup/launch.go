@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"oncegate/internal/untrusted"
 )
@@ -99,10 +100,20 @@ func (p *Plan) runnersOf(server directive) (runners []runner, err error) {
 	switch {
 	case runners != nil, own.Named("proxy_pass") == nil:
 		return runners, nil
-	case p.site.apache.hosts == nil:
+	case p.site.apache.hosts == nil, !p.site.mayReachApache():
 		return []runner{{where: server.Where()}}, nil // Octane or another app server
 	}
 	return p.apacheRunners()
+}
+
+// mayReachApache reports whether nginx passes the site's requests to Apache, directly or through
+// Varnish. Installing PHP can leave an unused Apache whose default site has the app's folder.
+func (s site) mayReachApache() bool {
+	ports := append([]string{varnishPort}, s.apache.ports...)
+	for _, address := range s.apache.listens {
+		ports = append(ports, portIn(address))
+	}
+	return slices.ContainsFunc(s.proxiedPorts(), func(port string) bool { return slices.Contains(ports, port) })
 }
 
 func (p *Plan) apacheRunners() (runners []runner, err error) {

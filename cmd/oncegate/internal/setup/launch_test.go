@@ -91,6 +91,8 @@ func TestAppRunsOnlyAsTheUserOfItsPages(t *testing.T) {
 		"mod_php with its own user":    {nginx: behind, apache: "AssignUserID sys sys\n"},
 		"two users behind Apache":      {nginx: behind, apache: toPool + "</VirtualHost>" + vhostText},
 		"Octane":                       {nginx: behind},
+		"Octane and an unused Apache":  {nginx: strings.Replace(behind, "8080", "8000", 1), apache: "\n"},
+		"Varnish before Apache":        {nginx: strings.Replace(behind, "8080", "6081", 1), apache: toPool, want: asPHP},
 		"Octane and another app":       {nginx: mainSite + otherTool + toApache + "}"},
 		"an unknown pool":              {nginx: mainSite + "fastcgi_pass 127.0.0.1:1; }"},
 		"root's pool":                  {nginx: mainSite + "fastcgi_pass 127.0.0.1:9002; }"},
@@ -126,6 +128,27 @@ func TestLinkDoesNotPassOffAnotherSiteAsTheApp(t *testing.T) {
 	must(t, os.Symlink(r.dir+"/current", r.dir+"/other/current"))
 	_, output := r.wantRunner(t, "other", Options{Kind: Laravel}, "")
 	wantTexts(t, output, "no server block")
+}
+
+func TestLinkFromAnotherSiteDoesNotSelectThatSite(t *testing.T) {
+	for link, target := range map[string]string{"other/current": "current", "other/html": "current/public"} {
+		t.Run(link, func(t *testing.T) {
+			r := newFixture(t, strings.Replace(otherSite, "other/public", "other/html", 1)+mainSite+toPHP+"}")
+			r.write(t, "other/1/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_the_other_site_only\n")
+			r.write(t, "other/1/public/index.php", "<?php")
+			must(t, os.Chmod(r.dir+"/other", 0o777))
+			must(t, os.Symlink("1", r.dir+"/other/current"))
+			must(t, os.Symlink("current/public", r.dir+"/other/html"))
+			r.apply(t, "other", Options{})
+			r.apply(t, "current", Options{})
+
+			must(t, os.Remove(r.dir+"/"+link))
+			must(t, os.Symlink(r.dir+"/"+target, r.dir+"/"+link))
+			if p, output := r.plan(t, "current", Options{Mode: "off"}); p.Name != "shop.example" {
+				t.Errorf("init switches off %q, want shop.example:\n%s", p.Name, output)
+			}
+		})
+	}
 }
 
 func TestNamedUserRunsOnlyTheNamedApp(t *testing.T) {

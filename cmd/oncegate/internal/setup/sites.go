@@ -82,7 +82,13 @@ func (p *Plan) chooseSite(o Options) error {
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(sites, func(s Site) bool { return leadsTo(s.record.Dir, o.Dir) || s.movedTo(p.host, o.Dir) }); i >= 0 {
+	// Another site's user can link to this app. Check the links in both paths, and prefer the
+	// site that has the app's directory to one whose root now leads there.
+	i := slices.IndexFunc(sites, func(s Site) bool { return leadsTo(s.record.Dir, o.Dir) && leadsTo(o.Dir, s.record.Dir) })
+	if i < 0 {
+		i = slices.IndexFunc(sites, func(s Site) bool { return s.movedTo(p.host, o.Dir) })
+	}
+	if i >= 0 {
 		p.host.ConfigDir = sites[i].ConfigDir
 		return nil
 	}
