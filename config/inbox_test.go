@@ -133,3 +133,14 @@ func TestInboxNeedsASignatureThatStaysValid(t *testing.T) {
 		}
 	}
 }
+
+func TestFewLargeRequestsCannotFillMolliesInbox(t *testing.T) {
+	c, err := loadOrder(t, "", "mode: inbox, provider: mollie-classic")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := c.Routes[0]
+	if requests := r.Inbox.MaxBytes / r.MaxBody; requests < 1000 {
+		t.Errorf("%d requests of max_body fill the inbox, want at least 1000", requests)
+	}
+}

@@ -32,6 +32,7 @@ retries:
   disables: unknown
 success: ["200"]
 response: ignored
+max_body: 16KiB                   # anyone can send a request, and an inbox stores it
 notes:
   - Using the payment ID as a key would lose refunds and chargebacks. The handler must fetch the payment from Mollie and compare it with its own records.
 
