@@ -137,8 +137,10 @@ func (c *plainConsumer) sqs(ctx context.Context) error {
 	return c.inEachWorker(func() error {
 		for {
 			out, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: &c.Queue, MaxNumberOfMessages: max(1, c.Batch), WaitTimeSeconds: 20})
-			if err != nil {
-				return err
+			if err != nil { // on a busy machine, ElasticMQ can time out
+				log.Print(err)
+				time.Sleep(time.Second)
+				continue
 			}
 			done := &sqs.DeleteMessageBatchInput{QueueUrl: &c.Queue}
 			for _, m := range out.Messages {
