@@ -290,7 +290,7 @@ bench: test-servers ## Compare oncegate with deduplication inside a Laravel app 
 
 # SOURCES='kafka|sqs' selects brokers.
 bench-consume: test-servers ## Compare "oncegate consume" with a plain consumer loop
-	@cd e2e/queue && $(AWAKE) $(GO_TEST) -run '^Test(Laravel)?Throughput$$/$(if $(SOURCES),($(SOURCES)),.)' -messages 3000 -repeats 3 | grep -Ev '^(PASS|ok)'
+	@cd e2e/queue && $(AWAKE) $(GO_TEST) -timeout 1h -run '^Test(Laravel)?Throughput$$/$(if $(SOURCES),($(SOURCES)),.)' -messages 3000 -repeats 3 | grep -Ev '^(PASS|ok)'
 
 SCALE := 10000000
 STORE := postgres,mariadb,redis,sqlite
