@@ -99,7 +99,7 @@ test-promise:
 	cd e2e/k8s && $(TEST) -count=1 -v -run '^TestPromise$$' .
 
 # These packages start no goroutines, so they run without the race detector.
-SEQUENTIAL := $(addprefix cmd/oncegate/internal/,sender setup setup/phpapp) admin/providercheck \
+SEQUENTIAL := cmd/oncegate/internal/sender install/setup install/setup/phpapp admin/providercheck \
 	config delivery docs internal/mutation keyextract provider transport/routing
 
 MODULE = $(shell $(GO) list -m)

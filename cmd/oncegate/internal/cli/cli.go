@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/cmd/oncegate/internal/server"
-	"oncegate/cmd/oncegate/internal/setup"
 	"oncegate/config"
+	"oncegate/install/setup"
 	"oncegate/internal/strictyaml"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin/doctor"
-	"oncegate/cmd/oncegate/internal/setup"
 	"oncegate/config"
+	"oncegate/install/setup"
 	"oncegate/transport/agentproto"
 )
 

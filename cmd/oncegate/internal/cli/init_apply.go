@@ -13,8 +13,8 @@ import (
 	"oncegate/admin"
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
-	"oncegate/cmd/oncegate/internal/setup"
 	"oncegate/config"
+	"oncegate/install/setup"
 )
 
 // applyPlan implements `oncegate init --apply`.

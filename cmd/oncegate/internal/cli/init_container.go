@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin/health"
-	"oncegate/cmd/oncegate/internal/setup"
 	"oncegate/config"
+	"oncegate/install/setup"
 )
 
 func copyAll(cmd *cobra.Command, dir string) error {

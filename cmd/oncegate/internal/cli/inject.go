@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/cmd/oncegate/internal/inject"
 	"oncegate/config"
+	"oncegate/install/inject"
 )
 
 func (p *program) injectCommand() *cobra.Command {

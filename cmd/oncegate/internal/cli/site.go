@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/cmd/oncegate/internal/setup"
 	"oncegate/config"
+	"oncegate/install/setup"
 )
 
 // selectSite sets p.systemDir to the configuration folder of one of the sites that init has set

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"oncegate/admin/health"
-	"oncegate/cmd/oncegate/internal/setup"
 	"oncegate/config"
+	"oncegate/install/setup"
 )
 
 // checkSite returns the ways in which the selected site or container has changed since init set

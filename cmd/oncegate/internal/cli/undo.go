@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/cmd/oncegate/internal/setup"
+	"oncegate/install/setup"
 	"oncegate/queue/dispatch"
 )
 

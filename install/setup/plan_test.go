@@ -215,12 +215,12 @@ func TestUnitWithoutDropInCoversDrain(t *testing.T) {
 		must(t, err)
 		return string(regexp.MustCompile(pattern).Find(text))
 	}
-	gracePeriod := find("../../../../deploy/linux/oncegate.service", `ONCEGATE_TERMINATION_GRACE_PERIOD=\w+`)
-	wantTexts(t, find("../../../../deploy/linux/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(gracePeriod, "ONCEGATE_TERMINATION_GRACE_PERIOD"))
+	gracePeriod := find("../../deploy/linux/oncegate.service", `ONCEGATE_TERMINATION_GRACE_PERIOD=\w+`)
+	wantTexts(t, find("../../deploy/linux/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(gracePeriod, "ONCEGATE_TERMINATION_GRACE_PERIOD"))
 	r := newFixture(t, mainSite+toPHP+"}")
 	p, _ := r.plan(t, "current", Options{AppLimit: time.Hour}) // gives the longest drain_timeout that init writes
 	r.writeFiles(t, p)
-	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../../../docs/guides/manual-setup.md", `(?s)version: 1\n.*?routes:\n`) +
+	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../docs/guides/manual-setup.md", `(?s)version: 1\n.*?routes:\n`) +
 		"  stripe: {path: /hook, provider: stripe, secrets: whsec_of_these_tests_only}\n"} {
 		r.write(t, "etc/oncegate.yaml", text)
 		_, err := config.Load(config.Options{Path: r.configFile(), EnvFile: r.envFile(), Env: []string{gracePeriod}})

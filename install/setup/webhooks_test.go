@@ -17,7 +17,7 @@ func newLaravelFixture(t *testing.T, routes string) fixture {
 	r := newFixture(t, mainSite+toPHP+"}")
 	must(t, os.Chmod(r.dir, 0o755)) // the app is not run as root
 	app := r.dir + "/releases/1"
-	must(t, os.CopyFS(app, os.DirFS("../../../../e2e/testdata/app")))
+	must(t, os.CopyFS(app, os.DirFS("../../e2e/testdata/app")))
 	must(t, os.MkdirAll(app+"/bootstrap/cache", 0o777))
 	must(t, os.Chmod(app+"/bootstrap/cache", 0o777))
 	r.write(t, "current/routes/webhooks.php", `<?php use Illuminate\Support\Facades\Route; $ok = fn () => 'ok'; `+routes)

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"oncegate/admin/doctor"
-	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
+	"oncegate/install/setup/phpapp"
 	"oncegate/internal/untrusted"
 	"oncegate/provider"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"oncegate/admin/doctor"
-	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
+	"oncegate/install/setup/phpapp"
 	"oncegate/provider"
 	"oncegate/transport/agentproto"
 	"oncegate/verify/signing"

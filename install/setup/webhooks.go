@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"oncegate/admin/doctor"
-	"oncegate/cmd/oncegate/internal/setup/phpapp"
+	"oncegate/install/setup/phpapp"
 	"oncegate/provider"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"oncegate/admin/doctor"
-	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
+	"oncegate/install/setup/phpapp"
 	"oncegate/internal/strictyaml"
 	"oncegate/provider"
 )

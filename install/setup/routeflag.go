@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"oncegate/admin/doctor"
-	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
+	"oncegate/install/setup/phpapp"
 	"oncegate/transport/routing"
 )
 

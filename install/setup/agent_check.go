@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/cmd/oncegate/internal/setup/phpapp"
+	"oncegate/install/setup/phpapp"
 )
 
 const manualAgentSetup = "load the agent by hand, as described in docs/reference/agent.md"

@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"oncegate/admin/doctor"
-	"oncegate/cmd/oncegate/internal/setup/phpapp"
 	"oncegate/config"
+	"oncegate/install/setup/phpapp"
 	"oncegate/provider"
 )
 

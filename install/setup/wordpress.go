@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"oncegate/admin/doctor"
-	"oncegate/cmd/oncegate/internal/setup/phpapp"
+	"oncegate/install/setup/phpapp"
 	"oncegate/transport/routing"
 )
 
