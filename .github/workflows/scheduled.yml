@@ -10,16 +10,16 @@ permissions:
 
 jobs:
   test:
-    name: make ${{ matrix.target }}
+    name: ${{ matrix.suite }}
     runs-on: ubuntu-latest
     timeout-minutes: 240
     strategy:
       fail-fast: false
       matrix:
-        target: [bad-days, bad-days-brokers, dist-check, faults, flood, fuzz, model, mutations, test-kafka, test-large, test-sdks, test-whole]
+        suite: [bad-days, bad-days-brokers, bench-check, cluster, containers, dist-check, faults, flood, fuzz, kafka, large, model, mutations, sdks, whole]
     steps:
       - uses: actions/checkout@v5
       - run: docker build --tag oncegate-dev --file .devcontainer/Dockerfile scripts
       - run: >-
           docker run --rm --init --privileged --shm-size 6g --volume /tmp
-          --volume "$PWD:/src" --workdir /src oncegate-dev sh -c 'apt-get update && make ${{ matrix.target }}'
+          --volume "$PWD:/src" --workdir /src oncegate-dev sh -c 'apt-get update && make long SUITE=${{ matrix.suite }}'

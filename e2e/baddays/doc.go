@@ -6,7 +6,7 @@
 // job. The tests count those effects where they arrive. An event is repeated if it had an
 // effect twice, and lost if an effect is missing although the event is not held.
 //
-// "make bad-days" runs every day on current Laravel and prints the results. To run one:
+// "make long SUITE=bad-days" runs every day on current Laravel and prints the results. To run one:
 //
 //	go test -C e2e ./baddays -whole -run 'TestBadDays/(alone|track)/Redis'
 package baddays

@@ -9,7 +9,7 @@
 // Their ratios are therefore more reliable than the absolute numbers. The report and a chart
 // are written to bin/bench, and results.md is a copy of one report.
 //
-//	make bench-scale
+//	make long SUITE=bench-scale
 //
 // fills each store with ten million done claims. It reports their size, the latency compared
 // with an empty store, the cost of purging, and the growth after a simulated day. Set SCALE

@@ -1,4 +1,4 @@
-// Package cluster tests the sidecar on a real Kubernetes node. Run it with "make test-cluster".
+// Package cluster tests the sidecar on a real Kubernetes node. Run it with "make long SUITE=cluster".
 //
 // Each test site is a Laravel app with two replicas and PostgreSQL, in its own namespace at
 // the "restricted" Pod Security level. The tests change the sites with kubectl and Helm while

@@ -43,7 +43,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	t.Helper()
 	if nodePID == "" {
-		t.Fatal(`no cluster is running; run "make test-cluster"`)
+		t.Fatal(`no cluster is running; run "make long SUITE=cluster"`)
 	}
 	s := &site{t: t, dir: t.TempDir(), secret: firstSecret, failedPages: map[string][]string{}}
 	s.namespace = strings.ToLower("oncegate-" + filepath.Base(t.Name()) + "-" + rand.Text()[:4])

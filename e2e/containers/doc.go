@@ -2,5 +2,5 @@
 // and docker-compose. Each test compares a site's pages before the installation, after it and
 // after the removal.
 //
-// Run the tests with "make test-containers", which starts the engine in private namespaces.
+// Run the tests with "make long SUITE=containers", which starts the engine in private namespaces.
 package containers

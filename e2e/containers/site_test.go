@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	engine := flag.Bool("engine", false, "the script named run has started podman")
 	flag.Parse()
 	if !*engine {
-		log.Fatal(`run these tests with "make test-containers"`)
+		log.Fatal(`run these tests with "make long SUITE=containers"`)
 	}
 	for _, ip := range []string{hostIP, visitorIP, providerIP, balancerIP} {
 		if out, err := exec.Command("ip", "address", "replace", ip, "dev", "lo").CombinedOutput(); err != nil {

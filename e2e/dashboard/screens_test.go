@@ -30,7 +30,7 @@ func (g *gate) hold(from, to int) {
 	}
 }
 
-// "make test-large" sets this flag to 100. The default is smaller, because the dashboard stops a
+// "make long SUITE=large" sets this flag to 100. The default is smaller, because the dashboard stops a
 // query after a minute, and listing 100,000 events can take that long while other tests run.
 var thousands = flag.Int("thousands", 12, "the largest number of held events to show, in thousands (below 1000)")
 

@@ -1,3 +1,3 @@
 // Package laravel6 tests oncegate with a Laravel version that is too old for the agent. Run it with
-// "make agent-laravel-6".
+// "make long SUITE=agent".
 package laravel6

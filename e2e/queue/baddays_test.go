@@ -121,7 +121,7 @@ type dayResult struct {
 // needs -parallel=200, because most of its time goes on waiting.
 func TestBadDays(t *testing.T) {
 	if *outage == 0 {
-		t.Skip(`"make bad-days-brokers" runs this test`)
+		t.Skip(`"make long SUITE=bad-days-brokers" runs this test`)
 	}
 	app := newLaravelSite(t, dayHandler, 30)
 	ownApps := make(chan struct{}, 6) // all apps share the connections of one database

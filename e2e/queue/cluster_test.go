@@ -29,7 +29,7 @@ type clusterFixture struct {
 // TestKafkaCluster runs two replicas of oncegate on three nodes of Apache Kafka.
 func TestKafkaCluster(t *testing.T) {
 	if !*cluster {
-		t.Skip(`"make test-kafka" runs this test`)
+		t.Skip(`"make long SUITE=kafka" runs this test`)
 	}
 	k := newApacheKafka(t, 3)
 	run := func(t *testing.T, test func(*clusterFixture)) {

@@ -93,7 +93,7 @@ func TestThroughput(t *testing.T) {
 // that inserts one row.
 func TestLaravelThroughput(t *testing.T) {
 	if *measured == 0 {
-		t.Skip(`"make bench-consume" runs this test`)
+		t.Skip(`"make long SUITE=bench-consume" runs this test`)
 	}
 	const concurrency = 8
 	n, k := *measured/2, newApacheKafka(t, 1)

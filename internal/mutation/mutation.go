@@ -2,7 +2,7 @@
 // source edit that is applied with the go command's -overlay flag, so the product's files
 // contain no test hooks.
 //
-// "make mutations" applies [Protections] one at a time. The fault tests in e2e/faults use
+// "make long SUITE=mutations" applies [Protections] one at a time. The fault tests in e2e/faults use
 // [Sabotages] to test their checker.
 package mutation
 
