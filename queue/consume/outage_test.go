@@ -170,11 +170,15 @@ func TestWhatOpensTheBreaker(t *testing.T) {
 
 func TestFailureOfTheHandlerClosesTheBreaker(t *testing.T) {
 	withFixture(t, func(r *fixture) {
-		r.response = sequence(Unsent)
+		reachable := time.Now().Add(time.Minute)
+		r.response = func(string, int) Verdict {
+			if time.Now().Before(reachable) {
+				return Unsent
+			}
+			return Failed
+		}
 		r.publishMany("m", 10)
-		r.runFor(time.Minute)
-		r.response = sequence(Failed)
-		if s := r.runFor(time.Minute); s.Dead != 10 {
+		if s := r.runFor(2 * time.Minute); s.Dead != 10 {
 			t.Errorf("%d of 10 messages are dead letters", s.Dead)
 		}
 	})
