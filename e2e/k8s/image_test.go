@@ -233,14 +233,14 @@ func imageVolumes(t *testing.T, app *harness.App) (config, state string) {
 	return config, state
 }
 
+// A copy begins by counting the claims. SQLite then needs a temporary file, and the image has no /tmp.
 func testCountsMoreClaimsThanSQLiteSortsInMemory(t *testing.T, state string, inside func(command ...string) (string, []string), env []string) {
 	multiply(t, filepath.Join(state, "oncegate.db"), 150_000)
-	path, args := inside("status", "--config", "/etc/oncegate/oncegate.yaml")
+	path, args := inside("store", "copy", "--config", "/etc/oncegate/oncegate.yaml")
 	cmd := exec.Command(path, args...)
-	cmd.Env = env
-	// The exit status is 1 because oncegate has been stopped.
-	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), "150001") {
-		t.Errorf("got %v, want exit status 1 and 150001 in:\n%s", err, out)
+	cmd.Env = append(slices.Clip(env), "ONCEGATE_STORE=sqlite:/var/lib/oncegate/copy.db")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("store copy: %v\n%s", err, out)
 	}
 }
 
