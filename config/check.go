@@ -74,7 +74,7 @@ func (l *loader) checkPolicy(c *Config, field string, r *Route) {
 	if r.Batches && !r.SplitBatches && r.Enforced() && r.OnUnknown != UnknownRetry && valid("on_unknown", "mode", "each", "batch", "key") {
 		l.warn(field+"on_unknown", "%s does not stop events that are done from reaching the app again in a batch with new events; make "+
 			"the app skip events whose Oncegate-Attempt is 0, or record each event in the app's transaction "+
-			"(docs/reference/recorded-events.md), or set batch: split if the app does not verify the signature", r.OnUnknown)
+			"(docs/guides/failures.md), or set batch: split if the app does not verify the signature", r.OnUnknown)
 	}
 	if r.Claims() && r.UsesKeys() && valid("provider", "mode", "key", "secondary_key", "verify") {
 		l.checkWeakSignature(field+"provider", r)

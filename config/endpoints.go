@@ -58,7 +58,7 @@ func (l *loader) checkOneEndpoint(field string, spec routeSpec) {
 	hasQuery := func(url string) bool { return strings.Contains(url, "?") }
 	if len(spec.Secrets) > 1 && slices.ContainsFunc(spec.AcceptURLs, hasQuery) {
 		l.warn(field+".accept_urls", "allows a query, and the route has several secrets; if they belong to different endpoints, "+
-			"only the first copy of each event reaches the app; give each endpoint its own route (docs/guides/endpoints.md)")
+			"only the first copy of each event reaches the app; give each endpoint its own route (docs/guides/keys-and-secrets.md)")
 	}
 }
 

@@ -133,7 +133,7 @@ const maxDelays = 64
 func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	in := &r.Inbox
 	if spec.Order != nil && *spec.Order != "arrival" {
-		l.errorf(field+".order", "must be arrival; see docs/guides/ordering.md for other ways to order events")
+		l.errorf(field+".order", "must be arrival; see docs/guides/locks.md for other ways to order events")
 	}
 	between(l, field+".backlog.count", spec.Backlog.Count, 1, 1_000_000_000)
 	between(l, field+".backlog.bytes", spec.Backlog.Bytes, 1, 1<<50)

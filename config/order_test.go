@@ -98,7 +98,7 @@ func TestObjectsOfADelivery(t *testing.T) {
 }
 
 func TestOrderingGuideExamplesLoad(t *testing.T) {
-	for _, name := range []string{"guides/ordering.md", "guides/duplicates.md"} {
+	for _, name := range []string{"guides/locks.md", "guides/duplicates.md"} {
 		t.Run(name, func(t *testing.T) { loadGuideExamples(t, name) })
 	}
 }

@@ -13,7 +13,7 @@ import (
 // store.accept_risks allows for each kind of store.
 func TestStoreRisksAreListed(t *testing.T) {
 	row := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| ([A-Za-z, ]+) \\|")
-	rows := row.FindAllStringSubmatch(readProse(t, "reference/stores.md"), -1)
+	rows := row.FindAllStringSubmatch(readProse(t, "guides/stores.md"), -1)
 	for _, driver := range config.StoreDrivers {
 		var listed []string
 		for _, cells := range rows {

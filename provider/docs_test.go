@@ -63,7 +63,7 @@ func keyCells(p *Preset) []string {
 		key += " (unsigned)"
 	}
 	if p.Run == "latest" {
-		key = "none: [`run: latest`](../guides/ordering.md)"
+		key = "none: [`run: latest`](../guides/locks.md)"
 	}
 	title := fmt.Sprintf("[%s](%s)", p.Title, p.Docs)
 	if p.Mode != "enforce" {

@@ -72,7 +72,7 @@ func (r *rotation) wantEffects(n int64) {
 
 var retryResigned = admin.Decision{Action: admin.ActionRetry, Resign: true}
 
-// This test follows docs/guides/secret-rotation.md while events keep arriving.
+// This test follows docs/guides/keys-and-secrets.md while events keep arriving.
 func TestRotationProcedureLosesNothing(t *testing.T) {
 	r := newRotation(t, "mode: inbox")
 	sent := 0

@@ -8,7 +8,7 @@
 //	}
 //
 // [Gather] reads the [Facts], and [Evaluate] is a pure function that applies the rules to
-// them. docs/reference/health.md lists when each problem starts and ends.
+// them. docs/guides/runbook.md lists when each problem starts and ends.
 package health
 
 import (

@@ -33,7 +33,7 @@ func (s *fixture) shell(t *testing.T, script string) string {
 // backupGuideBlock returns the shell block of the backup guide that contains text.
 func backupGuideBlock(t *testing.T, text string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/guides/backup.md")
+	page, err := os.ReadFile("../../docs/guides/stores.md")
 	block := regexp.MustCompile("```sh\n([^`]*" + text + "[^`]*)```").FindSubmatch(page)
 	if block == nil {
 		t.Fatalf("the guide has no block with %q: %v", text, err)
@@ -41,7 +41,7 @@ func backupGuideBlock(t *testing.T, text string) string {
 	return string(block[1])
 }
 
-// TestBackupGuide runs the commands in docs/guides/backup.md. An inbox event that was
+// TestBackupGuide runs the commands in docs/guides/stores.md. An inbox event that was
 // pending in the backup must be held after the restore, and not run again. For stores
 // without backup commands in the guide, the test leaves the event pending and starts at
 // `oncegate store restored`.

@@ -1,5 +1,5 @@
 # Loads oncegate's PHP agent. Copy this file into your project as compose.oncegate-agent.yaml, and
-# list it after compose.oncegate.yaml. See docs/guides/compose.md.
+# list it after compose.oncegate.yaml. See docs/guides/containers.md.
 services:
   nginx:
     environment:

@@ -1,5 +1,5 @@
 # Sends webhooks through oncegate, which runs in nginx's container. No port or network changes.
-# Copy this file into your project as compose.oncegate.yaml. See docs/guides/compose.md.
+# Copy this file into your project as compose.oncegate.yaml. See docs/guides/containers.md.
 services:
   # Copies oncegate and its PHP agent to a volume, and exits.
   oncegate-files:

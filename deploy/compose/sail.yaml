@@ -1,5 +1,5 @@
 # Puts oncegate in front of Laravel Sail. Copy this file into your project as
-# compose.oncegate.yaml. See docs/guides/sail.md.
+# compose.oncegate.yaml. See docs/guides/containers.md.
 services:
   oncegate:
     image: oncegate:0.1.0

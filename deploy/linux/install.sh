@@ -63,7 +63,7 @@ main() {
 		fetch_checked "oncegate_[^/ ]+_$arch.deb"
 		dpkg -i "$work/$file"
 		echo "Next, preview the setup with: oncegate init --laravel /path/to/your/app"
-		echo "For other apps, see guides/php-shops.md and guides/other-apps.md in /usr/share/doc/oncegate/docs"
+		echo "For PHP shops, see guides/one-server.md, and for other apps guides/manual-setup.md, in /usr/share/doc/oncegate/docs"
 	else
 		fetch_checked "oncegate-$(uname -s | tr '[:upper:]' '[:lower:]')-$arch"
 		binary=$file

@@ -93,7 +93,7 @@ func (s *site) createSecrets() {
 	s.t.Helper()
 	s.run("kubectl create secret generic oncegate-migrate --from-literal=store=" + s.storeURL("postgres"))
 	s.run("kubectl create secret generic oncegate --from-literal=store=" + s.storeURL("oncegate") + " --from-literal={stripe,stripe-old}=" + firstSecret)
-	page, err := os.ReadFile("../../docs/reference/stores.md")
+	page, err := os.ReadFile("../../docs/guides/stores.md")
 	grants := regexp.MustCompile(`(?s)-- PostgreSQL.*?\n(.*?)-- MariaDB`).FindSubmatch(page)
 	if grants == nil {
 		s.t.Fatalf("the documentation has no GRANT statements (read error: %v)", err)

@@ -119,7 +119,7 @@ const poolBasedir = "php_admin_value[open_basedir] = /app:/usr/share/php:/tmp"
 
 func TestComposeKeepsPagesWithOpenBasedir(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "compose.md")
+	guide := readGuide(t, "containers.md")
 	s := newComposeSite(t, "override", "nginx")
 	pool, err := os.ReadFile("testdata/base/etc/php-fpm.conf")
 	must(t, err)
@@ -152,7 +152,7 @@ func TestComposeKeepsPagesWithOpenBasedir(t *testing.T) {
 // followComposeGuide takes a project with the named services through the guide. It calls
 // whileEnforced with the start of a command that runs oncegate.
 func followComposeGuide(t *testing.T, s *site, nginx, app string, whileEnforced func(oncegate string)) {
-	guide := readGuide(t, "compose.md")
+	guide := readGuide(t, "containers.md")
 	// step runs a block until it has started the project, and returns the other commands.
 	step := func(block string) string {
 		block = strings.NewReplacer("exec nginx", "exec "+nginx, "--rm app", "--rm "+app).Replace(block)
@@ -198,7 +198,7 @@ func followComposeGuide(t *testing.T, s *site, nginx, app string, whileEnforced 
 func TestSail(t *testing.T) {
 	t.Parallel()
 	const sail = `sail() { docker compose "$@"; }; `
-	guide := readGuide(t, "sail.md")
+	guide := readGuide(t, "containers.md")
 	s := newComposeSite(t, "sail", "oncegate")
 	s.run(t, up)
 	s.recordAlone(t)

@@ -57,7 +57,7 @@ func (s *site) deploy(t *testing.T, command string, variables ...string) {
 
 func TestContainer(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "container.md")
+	guide := readGuide(t, "containers.md")
 	lines := guide["dockerfile"][0]
 	withoutCommand, _, _ := strings.Cut(lines, "CMD")
 	for image, install := range map[string]string{
@@ -126,7 +126,7 @@ func TestContainer(t *testing.T) {
 
 func TestContainerKeepsPagesWithOpenBasedir(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "container.md")
+	guide := readGuide(t, "containers.md")
 	for name, test := range map[string]struct{ setting, command, want string }{
 		"ini":  {"echo open_basedir=/app:/usr/share/php:/tmp | tee -a /etc/php/*/fpm/php.ini", "oncegate doctor", agentWorks},
 		"pool": {"echo '" + poolBasedir + "' >>/etc/php-fpm.conf", "oncegate status", "open_basedir in /etc/php-fpm.conf"},
@@ -155,7 +155,7 @@ func TestContainerKeepsPagesWithOpenBasedir(t *testing.T) {
 
 func TestPaaS(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "paas.md")
+	guide := readGuide(t, "containers.md")
 	web := strings.TrimPrefix(guide["text"][0], "web: ")
 	webAlone := strings.TrimPrefix(web, "bin/behind-oncegate ")
 	s := newContainerSite(t, "paas", "*")

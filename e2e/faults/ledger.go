@@ -39,7 +39,7 @@ func (l *ledger) recordEffect(r *Run) error {
 	return err
 }
 
-// recordEffectOnce is like recordEffect, but follows docs/reference/recorded-events.md. It
+// recordEffectOnce is like recordEffect, but follows docs/guides/failures.md. It
 // inserts the event's name in the same transaction, and skips the effect if that row exists.
 func (l *ledger) recordEffectOnce(r *Run) error {
 	tx, err := l.db.Begin()

@@ -45,7 +45,7 @@ func TestGuide(t *testing.T) {
 func TestKustomizeGuide(t *testing.T) {
 	r := newReader(t)
 	secretAndConfig := codeBlocks(t, "docs/guides/kubernetes.md")["sh"][:2]
-	for _, block := range slices.Concat(secretAndConfig, codeBlocks(t, "docs/guides/kustomize.md")["sh"]) {
+	for _, block := range slices.Concat(secretAndConfig, codeBlocks(t, "docs/guides/kubernetes.md")["sh"]) {
 		r.run(block)
 		if strings.Contains(block, "--skip-public") {
 			wantTexts(t, r.run("! oncegate doctor --config production/oncegate.yaml --only-public"), "not from oncegate")

@@ -11,7 +11,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A crashFixture is a shop that follows docs/reference/recorded-events.md, oncegate in
+// A crashFixture is a shop that follows docs/guides/failures.md, oncegate in
 // front of it, and a connection between them that can lose requests or responses.
 type crashFixture struct {
 	shop *harness.Shop

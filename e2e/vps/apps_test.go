@@ -27,7 +27,7 @@ func retryUntilSuccess(t *testing.T, m *vps.Machine, script string) (output stri
 	return output
 }
 
-// followOtherApps runs the commands in docs/guides/other-apps.md for each kind of app, and
+// followOtherApps runs the commands in docs/guides/manual-setup.md for each kind of app, and
 // then the README's commands for the last one.
 func followOtherApps(t *testing.T, dist string) {
 	m := vps.Boot(t)
@@ -43,7 +43,7 @@ location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 	m.Run(t, "echo 127.0.0.1 shop.example >> /etc/hosts; cd /etc/nginx/sites-enabled; rm *; ln -s "+shopSite+"; systemctl start nginx")
 	m.Run(t, "systemctl set-environment ONCEGATE_PROBE_INTERVAL=3s")
 	steps := map[string][]string{}
-	for _, block := range readGuide(t, "../../docs/guides/other-apps.md") {
+	for _, block := range readGuide(t, "../../docs/guides/manual-setup.md") {
 		steps[block.section] = append(steps[block.section], strings.ReplaceAll(block.script, "whsec_...", harness.Secret))
 	}
 	startChannel(t, m)

@@ -15,7 +15,7 @@ type hostLayout struct {
 	prepare string // a script that builds the layout from the files in testdata/hosts
 	plain   string // an address at which the shop accepts plain HTTP
 	// guide names the web server whose setup steps the test takes from
-	// docs/guides/apache-and-caddy.md. If guide is empty, the test runs init instead, and expects
+	// docs/guides/manual-setup.md. If guide is empty, the test runs init instead, and expects
 	// each string in findings in the output.
 	guide    string
 	findings []string
@@ -112,9 +112,9 @@ func (l hostLayout) try(t *testing.T, s *vpsFixture) {
 
 	setup, repair, undo := "oncegate init --laravel /home/forge/shop --mode enforce --apply", "oncegate init --apply", "oncegate undo"
 	if l.guide != "" {
-		wantFailure(t, s.Machine, setup, "/usr/share/doc/oncegate/docs/guides/apache-and-caddy.md")
+		wantFailure(t, s.Machine, setup, "/usr/share/doc/oncegate/docs/guides/manual-setup.md")
 		guide := map[string]string{}
-		for _, block := range readGuide(t, s.Path("/usr/share/doc/oncegate/docs/guides/apache-and-caddy.md")) {
+		for _, block := range readGuide(t, s.Path("/usr/share/doc/oncegate/docs/guides/manual-setup.md")) {
 			guide[block.section] += block.script
 		}
 		repair, undo = awaitOldApacheWorkers(guide[l.guide]), awaitOldApacheWorkers(guide["Remove oncegate from "+l.guide])

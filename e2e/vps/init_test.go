@@ -12,7 +12,7 @@ import (
 // snapshot is a command that prints the state of the system files that init may change.
 const snapshot = `find /etc/nginx /etc/php/*/fpm/pool.d /etc/systemd/system ! -name '*.wants' -printf '%p %m %u %l\n' -type f -exec md5sum {} + | sort`
 
-// followInit runs the commands in docs/guides/laravel.md. To make it harder, the site starts
+// followInit runs the commands in docs/guides/one-server.md. To make it harder, the site starts
 // with a redirect-only server block and sends 502 errors to the app.
 func followInit(t *testing.T, dist string) {
 	s := newVPSShop(t)
@@ -33,7 +33,7 @@ sed -i 's|error_page 404|error_page 502 =200 /index.php; &|; 1i server { listen 
 	t.Run("existing problems are reported", s.initFindsProblems)
 	t.Run("a failed step rolls back all changes", func(t *testing.T) { s.initFails(t, untouched) })
 	t.Run("WordPress and plain PHP", func(t *testing.T) { s.initOthers(t); untouched(t, 0) })
-	follow(t, s.Machine, "../../docs/guides/laravel.md", map[string]func(*testing.T, int){
+	follow(t, s.Machine, "../../docs/guides/one-server.md", map[string]func(*testing.T, int){
 		"1. Install": untouched,
 		"2. Observe": func(t *testing.T, _ int) {
 			s.waitNginx(t, true)

@@ -123,7 +123,7 @@ func wantFailure(t *testing.T, m *vps.Machine, script string, texts ...string) {
 }
 
 // followInstall checks that install.sh rejects tampered releases, and then runs the commands
-// in docs/guides/releases.md.
+// in docs/guides/install.md.
 func followInstall(t *testing.T, unsigned, signed string) {
 	m := vps.Boot(t)
 	certificate, key := selfSigned(t, "releases.example")
@@ -149,7 +149,7 @@ cp -r /srv/release forged`)
 	installed := func(t *testing.T, _ int) {
 		wantTexts(t, m.Run(t, "oncegate --version"), "oncegate 1.1.0")
 	}
-	follow(t, m, "../../docs/guides/releases.md", map[string]func(*testing.T, int){
+	follow(t, m, "../../docs/guides/install.md", map[string]func(*testing.T, int){
 		"Install with the script": func(t *testing.T, n int) { installed(t, n); m.Run(t, "dpkg --purge oncegate") },
 		"Install with apt":        installed,
 		"Uninstall":               func(t *testing.T, _ int) { wantFailure(t, m, "find /etc /usr/bin /usr/share/keyrings | grep oncegate") },

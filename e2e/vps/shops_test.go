@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	shopGuide   = "../../docs/guides/php-shops.md"
-	apacheGuide = "../../docs/guides/apache-and-caddy.md"
+	shopGuide   = "../../docs/guides/one-server.md"
+	apacheGuide = "../../docs/guides/manual-setup.md"
 
 	wooCommerceURL = "/?wc-api=wc_stripe"
 	controllerURL  = "/index.php?route=payment/stripe/webhook"
@@ -57,7 +57,7 @@ var (
 
 func (s phpShop) isWordPress() bool { return slices.Contains(s.webhooks, wooCommerceURL) }
 
-// followShopGuide follows docs/guides/php-shops.md for each kind of shop and web server.
+// followShopGuide follows docs/guides/one-server.md for each kind of shop and web server.
 func followShopGuide(t *testing.T, dist string) {
 	for _, shop := range []phpShop{wordPressShop, controllerShop} {
 		t.Run(shop.name+" behind nginx", func(t *testing.T) {

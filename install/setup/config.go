@@ -242,7 +242,7 @@ func (p *Plan) route(h phpapp.Webhook, before string) (string, error) {
 	}
 	if h.SignatureHeader != "" {
 		p.note(doctor.Warning, "key", where, "the sender's event ID is not known, so requests with identical bodies count as one event",
-			"if two different events can have the same body, or a retry can have a different one, change the route's key before you enforce; see docs/guides/event-keys.md")
+			"if two different events can have the same body, or a retry can have a different one, change the route's key before you enforce; see docs/guides/keys-and-secrets.md")
 	}
 	p.Names[where] = name
 	route := c.Routes[len(c.Routes)-1]

@@ -32,7 +32,7 @@ type site struct {
 	apache apacheSite // set if the main server block proxies to Apache
 }
 
-const otherWebServers = "if Apache or Caddy serves the app without nginx, follow /usr/share/doc/oncegate/docs/guides/apache-and-caddy.md"
+const otherWebServers = "if Apache or Caddy serves the app without nginx, follow /usr/share/doc/oncegate/docs/guides/manual-setup.md"
 
 // findSite finds the server blocks that serve the app in dir, either from their own root or by
 // proxying. host is the app's public host name, if known. Blocks that only redirect are skipped.

@@ -18,7 +18,7 @@ func TestBlockThatProxiesToThePHPBlockIsLeftAlone(t *testing.T) {
 }
 
 func TestProxyingBlockWithoutRoot(t *testing.T) {
-	const found, missing = "+upstream oncegate", "apache-and-caddy.md"
+	const found, missing = "+upstream oncegate", "manual-setup.md"
 	for name, c := range map[string]struct{ more, public, apache, want string }{
 		"root for static files": {more: "location /css { root DIR/current/public; }", want: found},
 		"public URL":            {public: "https://shop.example", want: found},

@@ -94,7 +94,7 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 		g.setLast(checkpoint{}) // new events must wait, or they would be held too
 		held, err := g.records.holdRestored(ctx, d)
 		if err == nil {
-			g.o.Log.Error("store went back in time, as after a restore; inbox events are held and recent events are forgotten; see docs/guides/backup.md", "held", held)
+			g.o.Log.Error("store went back in time, as after a restore; inbox events are held and recent events are forgotten; see docs/guides/stores.md", "held", held)
 			g.o.Restored()
 		}
 		return d.Value, err

@@ -112,7 +112,7 @@ func TestInboxDrainsAtMaxmemory(t *testing.T) {
 }
 
 // Without Options.Replicas, a failover can lose a claim, so a second attempt can begin (see
-// docs/reference/stores.md). The first holder's settle must then be rejected.
+// docs/guides/stores.md). The first holder's settle must then be rejected.
 func TestFailoverLosesUnreplicatedClaim(t *testing.T) {
 	primary := testenv.Redis(t, "repl-diskless-sync-delay 0")
 	link := locktest.NewProxy(t, primary.Addr)

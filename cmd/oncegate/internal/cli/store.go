@@ -33,7 +33,7 @@ func (p *program) locksCommand() *cobra.Command {
 		Short: "List object locks",
 		Long: `List the current object locks, oldest first. An object lock makes the events for one
 object, such as an order, run one at a time. If its holder crashes, the lock expires by
-itself. See docs/guides/ordering.md.
+itself. See docs/guides/locks.md.
 
 To list the events that wait for a lock, run oncegate events list --cause waiting.`,
 		Example: `  oncegate store locks`,

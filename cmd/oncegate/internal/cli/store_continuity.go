@@ -23,7 +23,7 @@ func (p *program) restoredCommand() *cobra.Command {
 		Short: "Hold the inbox after restoring the store from a backup",
 		Long: `Run this after you restore the store and before you start oncegate. Events that are
 pending in the backup may have been delivered since. They are held until you
-decide, even with on_unknown: retry. See docs/guides/backup.md.`,
+decide, even with on_unknown: retry. See docs/guides/stores.md.`,
 		Example: `  oncegate store restored`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -34,7 +34,7 @@ func (p *program) copyCommand() *cobra.Command {
 		Short: "Copy the events from SQLite to the configured store",
 		Long: `Copy everything that oncegate knows about events from a SQLite store to the store in
 the configuration. Stop oncegate, change the store setting, run this command, and
-start oncegate again. See docs/guides/backup.md.
+start oncegate again. See docs/guides/stores.md.
 
 The SQLite file is not changed, and nothing in the new store is replaced. If the copy
 is interrupted, run the command again. oncegate claims no events in the new store
