@@ -3,6 +3,7 @@ package vps_test
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,15 +20,24 @@ type guideBlock struct {
 	script  string
 }
 
-// readGuide returns a guide's shell code blocks in order.
-func readGuide(t *testing.T, file string) (blocks []guideBlock) {
+// readGuide returns a guide's shell code blocks in order. If path ends in an anchor, as in
+// "manual-setup.md#caddy", it reads only that section and its subsections.
+func readGuide(t *testing.T, path string) (blocks []guideBlock) {
 	t.Helper()
-	text, err := os.ReadFile(file)
+	file, anchor, _ := strings.Cut(path, "#")
+	content, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+	text := string(content)
+	if anchor != "" {
+		text = guideSection(text, anchor)
+	}
+	if text == "" {
+		t.Fatalf("%s is empty or does not exist", path)
+	}
 	section, within := "", false
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(text) {
 		switch {
 		case within && line == "```\n":
 			within = false
@@ -45,6 +55,40 @@ func readGuide(t *testing.T, file string) (blocks []guideBlock) {
 	return blocks
 }
 
+// guideSection returns the first heading that has the given anchor, and the text up to the
+// next heading of the same or a higher level. It returns "" if there is no such heading.
+func guideSection(text, anchor string) string {
+	var section strings.Builder
+	selected := 0 // the level of the heading, once it is found
+	inCode := false
+	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, "```") {
+			inCode = !inCode
+		}
+		if !inCode && strings.HasPrefix(line, "#") {
+			marks, title, _ := strings.Cut(line, " ")
+			if len(marks) <= selected {
+				break
+			}
+			if selected == 0 && headingAnchor(title) == anchor {
+				selected = len(marks)
+			}
+		}
+		if selected > 0 {
+			section.WriteString(line)
+		}
+	}
+	return section.String()
+}
+
+var notInAnchor = regexp.MustCompile(`[^a-z0-9 _-]`)
+
+// headingAnchor returns the anchor that GitHub gives to a heading.
+func headingAnchor(title string) string {
+	title = notInAnchor.ReplaceAllString(strings.ToLower(title), "")
+	return strings.ReplaceAll(title, " ", "-")
+}
+
 // followGuide runs the commands in docs/guides/manual-setup.md and checks the shop's
 // behaviour after each block.
 func followGuide(t *testing.T, dist string) {
@@ -56,12 +100,12 @@ func followGuide(t *testing.T, dist string) {
 	follow(t, s.Machine, guideFile, s.guideChecks(t))
 }
 
-// follow runs the shell code blocks of the guide in file. After each block, it calls the
-// function that seen has for the block's section heading, and passes the block's index in
+// follow runs the shell code blocks that readGuide finds at path. After each block, it calls
+// the function that seen has for the block's section heading, and passes the block's index in
 // that section.
-func follow(t *testing.T, m *vps.Machine, file string, seen map[string]func(t *testing.T, n int)) {
+func follow(t *testing.T, m *vps.Machine, path string, seen map[string]func(t *testing.T, n int)) {
 	counts := map[string]int{}
-	for _, b := range readGuide(t, file) {
+	for _, b := range readGuide(t, path) {
 		n := counts[b.section]
 		counts[b.section]++
 		// The subtest's name identifies the block. Stop at the first failure, because later
