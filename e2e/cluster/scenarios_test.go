@@ -54,9 +54,6 @@ func TestScenarios(t *testing.T) {
 			mu.Lock()
 			failedPages[name] = s.failedPages
 			mu.Unlock()
-			if !s.wholeSite {
-				s.lengthenPreStop()
-			}
 			s.startDatabases()
 			scenarios(s)
 		})
@@ -102,12 +99,6 @@ func control(s *site) {
 	if len(lost) > 0 || len(repeated) == 0 {
 		s.t.Errorf("%d events were lost and %d repeated; the app alone should repeat some and lose none", len(lost), len(repeated))
 	}
-}
-
-// lengthenPreStop gives the app the hook that the guide recommends. Traefik can take longer than
-// the examples' hook to notice that a pod is terminating.
-func (s *site) lengthenPreStop() {
-	s.run(`sed -i -E 's/sleep, "[0-9]+"/sleep, "15"/' oncegate/deploy/k8s/examples/laravel/before/deployment.yaml`)
 }
 
 // withSidecar adds the sidecar to a live site, runs the scenarios, and removes the sidecar.

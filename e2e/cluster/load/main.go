@@ -94,15 +94,16 @@ func printPage(path string) error {
 }
 
 func (g *generator) start(ctx context.Context) {
-	// The longer pauses leave a connection idle for the whole of the app's preStop hook.
-	for _, pause := range []time.Duration{time.Second, time.Second, time.Second, 7 * time.Second, 11 * time.Second} {
+	// The longer pauses leave a connection idle for the whole of the app's preStop hooks, which
+	// take 15 and 18 seconds.
+	for _, pause := range []time.Duration{time.Second, time.Second, time.Second, 17 * time.Second, 21 * time.Second} {
 		client := &http.Client{Timeout: time.Minute, Transport: &http.Transport{}}
 		g.repeat(ctx, pause, func() { g.getPage(client, "/up") })
 	}
 	// Send slow requests too. During a rollout, they keep a terminating pod alive after its
 	// app has stopped accepting new requests.
 	g.repeat(ctx, 5*time.Second, func() {
-		g.running.Go(func() { g.getPage(withoutKeepAlive, "/up?seconds=14") })
+		g.running.Go(func() { g.getPage(withoutKeepAlive, "/up?seconds=24") })
 	})
 	if *copies == 0 {
 		return

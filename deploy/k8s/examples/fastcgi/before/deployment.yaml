@@ -11,7 +11,8 @@ spec:
     metadata:
       labels: {app: api}
     spec:
-      terminationGracePeriodSeconds: 60
+      # This covers the preStop hook, a request of 30 seconds, and 30 seconds for the sidecar.
+      terminationGracePeriodSeconds: 80
       securityContext:
         runAsNonRoot: true
         runAsUser: 33
@@ -24,7 +25,7 @@ spec:
         readinessProbe:
           tcpSocket: {port: fastcgi}
         lifecycle:
-          preStop: {exec: {command: [sleep, "5"]}}
+          preStop: {exec: {command: [sleep, "18"]}}
         securityContext:
           allowPrivilegeEscalation: false
           capabilities: {drop: [ALL]}

@@ -11,7 +11,8 @@ spec:
     metadata:
       labels: {app: shop}
     spec:
-      terminationGracePeriodSeconds: 60
+      # This covers the preStop hook, a request of 30 seconds, and 30 seconds for the sidecar.
+      terminationGracePeriodSeconds: 80
       securityContext:
         runAsNonRoot: true
         runAsUser: 33
@@ -25,7 +26,7 @@ spec:
           httpGet: {path: /up, port: http}
         # Requests keep arriving for a few seconds after the pod starts terminating.
         lifecycle:
-          preStop: {exec: {command: [sleep, "5"]}}
+          preStop: {exec: {command: [sleep, "15"]}}
         securityContext: &restricted
           allowPrivilegeEscalation: false
           capabilities: {drop: [ALL]}
@@ -38,7 +39,7 @@ spec:
         - secretRef: {name: shop}
         # PHP-FPM must stop after nginx, which would otherwise return 502.
         lifecycle:
-          preStop: {exec: {command: [sleep, "8"]}}
+          preStop: {exec: {command: [sleep, "18"]}}
         securityContext: *restricted
         volumeMounts:
         - {name: public, mountPath: /shared}
