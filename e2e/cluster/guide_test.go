@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A guide contains the commands of docs/guides/kubernetes.md, in their order.
+// A guide contains the commands of the main setup in docs/guides/kubernetes.md, in their order.
 type guide struct {
 	createSecret, writeConfig, writeScript string
 	deploy, check, status                  string
@@ -16,32 +16,36 @@ type guide struct {
 	undoRouting, remove                    string
 }
 
-// readGuide returns the guide's commands, with the site's addresses and secrets.
-func (s *site) readGuide() guide {
+func (s *site) readGuide() (g guide) {
+	s.readSection("Before you start", &g.createSecret, &g.writeConfig)
+	s.readSection("Deploy with inject", &g.writeScript, &g.deploy, &g.check, &g.status,
+		&g.addChannel, &g.enforce, &g.confirm, &g.undoRouting, &g.remove)
+	return g
+}
+
+// readSection sets steps to the blocks of commands in a section of the guide, with the site's
+// addresses and secrets.
+func (s *site) readSection(heading string, steps ...*string) {
 	page, err := os.ReadFile("../../docs/guides/kubernetes.md")
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	text := strings.NewReplacer(
+	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	section = strings.NewReplacer(
 		"whsec_...", firstSecret,
 		"postgres://oncegate:PASSWORD@postgres.example/oncegate", s.storeURL("postgres"),
 		"https://shop.example", s.url(),
 		"https://hooks.slack.com/services/...", "http://"+s.tools+":8000",
 		"\noncegate doctor", "\noutside oncegate doctor",
-	).Replace(string(page))
-	var g guide
-	steps := []*string{
-		&g.createSecret, &g.writeConfig, &g.writeScript, &g.deploy, &g.check, &g.status,
-		&g.addChannel, &g.enforce, &g.confirm, &g.undoRouting, &g.remove,
-	}
-	blocks := regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(text, -1)
+	).Replace(section)
+	blocks := regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(section, -1)
 	if len(blocks) != len(steps) {
-		s.t.Fatalf("the guide has %d blocks of commands, want %d", len(blocks), len(steps))
+		s.t.Fatalf("the guide's section %q has %d blocks of commands, want %d", heading, len(blocks), len(steps))
 	}
 	for i, step := range steps {
 		*step = blocks[i][1]
 	}
-	return g
 }
 
 // guideByIngress follows the guide on a site whose PHP-FPM pool has an open_basedir.

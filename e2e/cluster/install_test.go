@@ -51,18 +51,18 @@ images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]
 `)
 }
 
-// inject installs the shop as a third-party chart, with oncegate as the post-renderer.
+// inject installs the shop as a third-party chart, with the script from the guide's section on Helm.
 func inject(s *site, to stage) {
-	command := "helm upgrade --install shop ./chart"
 	if to == absent {
 		s.write("chart/Chart.yaml", "{apiVersion: v2, name: shop, version: 1.0.0}")
 		s.write("chart/templates/shop.yaml", s.run("kubectl kustomize shop"))
-	} else {
-		s.run("[[ -e helm/plugins ]] || helm plugin install oncegate/deploy/helm/post-renderer")
-		command += fmt.Sprintf(" --post-renderer oncegate --post-renderer-args={inject,--config=$PWD/oncegate.yaml,"+
-			"--app-port=8080,--image=%s,--pods-only=%t,--pods-ready=%t,--whole-site=%t}", image, to == podsOnly, to == routed, s.wholeSite)
+		s.run("helm upgrade --install shop ./chart")
+		return
 	}
-	s.run(command)
+	var installPlugin, writeScript, firstDeploy string
+	s.readSection("Helm", &installPlugin, &writeScript, &firstDeploy)
+	s.run("[[ -e helm/plugins ]] || " + installPlugin + writeScript)
+	s.run(fmt.Sprintf("sh deploy.sh --app-port=8080 --pods-only=%t --whole-site=%t", to == podsOnly, s.wholeSite))
 }
 
 // The API server must accept the examples without a Pod Security warning. The Redis example

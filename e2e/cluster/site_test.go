@@ -19,7 +19,6 @@ var nodePID = os.Getenv("CLUSTER_NODE_PID")
 const (
 	firstSecret  = "whsec_first_of_the_cluster_tests"
 	secondSecret = "whsec_second_of_the_cluster_tests"
-	image        = "registry.example/oncegate:0.1.0"
 
 	appPort, storePort = 5432, 5433
 	waitLimit          = 5 * time.Minute

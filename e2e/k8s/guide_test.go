@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,11 +21,32 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestGuide runs the commands in docs/guides/kubernetes.md against a fake cluster.
+// guideCommands returns the blocks of commands that a reader of docs/guides/kubernetes.md runs to
+// follow the section with this heading.
+func guideCommands(t *testing.T, heading string) (blocks []string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(root, "docs/guides/kubernetes.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"Before you start", heading} {
+		_, rest, found := strings.Cut(string(page), "\n## "+name+"\n")
+		if !found {
+			t.Fatalf("the guide has no section %q", name)
+		}
+		section, _, _ := strings.Cut(rest, "\n## ")
+		for _, match := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(section, -1) {
+			blocks = append(blocks, match[1])
+		}
+	}
+	return blocks
+}
+
+// TestGuide runs the commands of the guide's main setup against a fake cluster.
 func TestGuide(t *testing.T) {
 	r := newReader(t)
 	sent := false
-	for _, block := range codeBlocks(t, "docs/guides/kubernetes.md")["sh"] {
+	for _, block := range guideCommands(t, "Deploy with inject") {
 		out := r.run(block)
 		if strings.Contains(block, "--count 2") {
 			sent = true
@@ -44,8 +66,7 @@ func TestGuide(t *testing.T) {
 
 func TestKustomizeGuide(t *testing.T) {
 	r := newReader(t)
-	secretAndConfig := codeBlocks(t, "docs/guides/kubernetes.md")["sh"][:2]
-	for _, block := range slices.Concat(secretAndConfig, codeBlocks(t, "docs/guides/kubernetes.md")["sh"]) {
+	for _, block := range guideCommands(t, "Kustomize") {
 		r.run(block)
 		if strings.Contains(block, "--skip-public") {
 			wantTexts(t, r.run("! oncegate doctor --config production/oncegate.yaml --only-public"), "not from oncegate")
