@@ -20,8 +20,7 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// bouncerPool is the PgBouncer pool size from docs/reference/kubernetes.md, and podPool is the
-// smallest pool for a pod.
+// bouncerPool is PgBouncer's default pool size, and podPool is the smallest pool for a pod.
 const bouncerPool, podPool = 20, 2
 
 // startConcurrency limits how many pods start at once, because they all share this machine's
