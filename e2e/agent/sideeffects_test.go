@@ -12,7 +12,7 @@ import (
 	"oncegate/transport/agentproto"
 )
 
-// These tests cover the differences that are listed in docs/guides/failures.md.
+// These tests cover the differences that are listed in docs/reference/agent.md.
 
 // whileFrozen delivers the event to p, pauses PHP at the named [point], and calls during. It then
 // resumes PHP and checks that the delivery succeeds.
