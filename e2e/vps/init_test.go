@@ -6,14 +6,15 @@ import (
 	"testing"
 
 	"oncegate/e2e/harness"
+	"oncegate/e2e/vps"
 	"oncegate/internal/testenv"
 )
 
 // snapshot is a command that prints the state of the system files that init may change.
 const snapshot = `find /etc/nginx /etc/php/*/fpm/pool.d /etc/systemd/system ! -name '*.wants' -printf '%p %m %u %l\n' -type f -exec md5sum {} + | sort`
 
-// followInit runs the commands in docs/guides/one-server.md. To make it harder, the site starts
-// with a redirect-only server block and sends 502 errors to the app.
+// followInit runs the commands for Laravel in docs/guides/one-server.md. To make it harder, the site
+// starts with a redirect-only server block and sends 502 errors to the app.
 func followInit(t *testing.T, dist string) {
 	s := newVPSShop(t)
 	upload(t, s.Machine, dist, "*.deb")
@@ -33,15 +34,18 @@ sed -i 's|error_page 404|error_page 502 =200 /index.php; &|; 1i server { listen 
 	t.Run("existing problems are reported", s.initFindsProblems)
 	t.Run("a failed step rolls back all changes", func(t *testing.T) { s.initFails(t, untouched) })
 	t.Run("WordPress and plain PHP", func(t *testing.T) { s.initOthers(t); untouched(t, 0) })
-	follow(t, s.Machine, "../../docs/guides/one-server.md", map[string]func(*testing.T, int){
-		"1. Install": untouched,
+	follow(t, s.Machine, shopGuide+"#laravel", map[string]func(*testing.T, int){
+		"1. Preview the changes": untouched,
 		"2. Observe": func(t *testing.T, _ int) {
 			s.waitNginx(t, true)
 			s.deliverTwice(t, "observed", "observed", 2)
 			s.waitStatus(t, "", "is ready to enforce")
 		},
 		"3. Set up notifications": func(t *testing.T, _ int) { s.Run(t, "grep shop.example /srv/messages") },
-		"4. Enforce": func(t *testing.T, _ int) {
+		"4. Enforce": func(t *testing.T, n int) {
+			if n == 0 {
+				return // the checks below cause alarms, so they follow the last block
+			}
 			s.wantPagesIndependent(t)
 			s.deliverTwice(t, "fresh", "replay", 1)
 			s.tryURLVariants(t)
@@ -49,19 +53,33 @@ sed -i 's|error_page 404|error_page 502 =200 /index.php; &|; 1i server { listen 
 			s.checkWhileStopped(t)
 			s.panelDropsLine(t)
 		},
-		"Update the setup": func(t *testing.T, _ int) {
-			s.waitNginx(t, true)
-			wantTexts(t, s.Run(t, "oncegate init"), "All files are up to date")
-			s.checkUndoFailures(t)
-			s.deliverTwice(t, "fresh", "replay", 1)
-			s.Run(t, "echo '# a later edit' >> "+shopSite)
-		},
-		"5. Remove": func(t *testing.T, _ int) {
-			s.Run(t, "grep 'a later edit' "+shopSite+"; sed -i '$d' "+shopSite+"; test ! -e /etc/oncegate; test ! -e /var/lib/private/oncegate")
-			untouched(t, 0)
-			s.wantSamePages(t, "after the removal")
-		},
 	})
+	followSection(t, s.Machine, shopGuide, "Update the setup", func(t *testing.T, _ int) {
+		s.waitNginx(t, true)
+		wantTexts(t, s.Run(t, "oncegate init"), "All files are up to date")
+		s.checkUndoFailures(t)
+		s.deliverTwice(t, "fresh", "replay", 1)
+	})
+	followSection(t, s.Machine, shopGuide, "Stop in an emergency", func(t *testing.T, _ int) {
+		s.deliverTwice(t, "", "", 2)
+		s.Run(t, "oncegate init --mode enforce --apply")
+		s.waitNginx(t, true)
+		s.deliverTwice(t, "fresh", "replay", 1)
+	})
+	s.Run(t, "echo '# a later edit' >> "+shopSite)
+	followSection(t, s.Machine, shopGuide, "Remove", func(t *testing.T, _ int) {
+		s.Run(t, "grep 'a later edit' "+shopSite+"; sed -i '$d' "+shopSite+"; test ! -e /etc/oncegate; test ! -e /var/lib/private/oncegate")
+		untouched(t, 0)
+		s.wantSamePages(t, "after the removal")
+	})
+}
+
+// followSection is like follow, for one section of a page. It does nothing if the test has
+// already failed, because a section depends on the earlier ones.
+func followSection(t *testing.T, m *vps.Machine, page, heading string, check func(*testing.T, int)) {
+	if !t.Failed() {
+		follow(t, m, page+"#"+headingAnchor(heading), map[string]func(*testing.T, int){heading: check})
+	}
 }
 
 // initFindsProblems adds common mistakes to the staging app and checks that init reports

@@ -149,9 +149,16 @@ cp -r /srv/release forged`)
 	installed := func(t *testing.T, _ int) {
 		wantTexts(t, m.Run(t, "oncegate --version"), "oncegate 1.1.0")
 	}
-	follow(t, m, "../../docs/guides/install.md", map[string]func(*testing.T, int){
-		"Install with the script": func(t *testing.T, n int) { installed(t, n); m.Run(t, "dpkg --purge oncegate") },
-		"Install with apt":        installed,
-		"Uninstall":               func(t *testing.T, _ int) { wantFailure(t, m, "find /etc /usr/bin /usr/share/keyrings | grep oncegate") },
+	checkAndPurge := func(t *testing.T, n int) {
+		installed(t, n)
+		m.Run(t, "dpkg --purge oncegate")
+	}
+	const guide = "../../docs/guides/install.md"
+	m.Run(t, "cp -r /srv/release dist; cp /srv/unsigned.sh dist/install.sh")
+	followSection(t, m, guide, "Install the package", checkAndPurge)
+	followSection(t, m, guide, "Install with the script", checkAndPurge)
+	followSection(t, m, guide, "Install with apt", installed)
+	followSection(t, m, guide, "Uninstall", func(t *testing.T, _ int) {
+		wantFailure(t, m, "find /etc /usr/bin /usr/share/keyrings | grep oncegate")
 	})
 }

@@ -124,15 +124,20 @@ systemctl start nginx "$(basename /lib/systemd/system/php*-fpm.service)"`)
 
 	guide := steps(t, shopGuide, strings.NewReplacer("whsec_...", harness.Secret,
 		"--php /var/www/shop --route 'stripe=https://shop.example"+controllerURL+"'", s.flags))
-	wantTexts(t, s.Run(t, guide["1. Install"][0]), "the app must keep verifying", "Resend button", "If a handler sleeps")
-	s.Run(t, guide["2. Observe"][0])
+	blocks := guide["WooCommerce and other PHP shops"]
+	if len(blocks) != 5 {
+		t.Fatalf("the guide has %d code blocks for shops, want 5", len(blocks))
+	}
+	preview, observe, status, notify, enforce := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	wantTexts(t, s.Run(t, preview), "the app must keep verifying", "Resend button", "If a handler sleeps")
+	s.Run(t, observe)
 	s.waitReload(t)
 	s.wantRuns(t, "observed", 2)
 	if !s.isWordPress() {
-		s.correctPastedValue(t, guide["4. Enforce"][0])
+		s.correctPastedValue(t, enforce)
 	}
 	s.waitStatus(t, "", "is ready to enforce")
-	s.Run(t, guide["2. Observe"][1]+guide["3. Set up notifications"][0]+guide["4. Enforce"][0])
+	s.Run(t, status+notify+enforce)
 	s.waitReload(t)
 	s.wantProtected(t)
 	if s.isWordPress() {
@@ -143,7 +148,7 @@ systemctl start nginx "$(basename /lib/systemd/system/php*-fpm.service)"`)
 		s.letTheBrowserGoFirst(t)
 	}
 
-	s.Run(t, guide["5. Remove"][0])
+	s.Run(t, guide["Remove"][0])
 	s.waitReload(t)
 	s.wantUnprotected(t)
 }
