@@ -28,7 +28,7 @@ func newComposeSite(t *testing.T, project, service string) *site {
 	return s
 }
 
-// listComposeFiles adds a guide's COMPOSE_FILE, without any file that the project lacks.
+// listComposeFiles adds the guide's COMPOSE_FILE, without any file that the project lacks.
 func (s *site) listComposeFiles(t *testing.T, variable string) {
 	s.add(t, ".env", variable)
 	if _, err := os.Stat(s.dir + "/compose.override.yaml"); err != nil {
@@ -119,7 +119,7 @@ const poolBasedir = "php_admin_value[open_basedir] = /app:/usr/share/php:/tmp"
 
 func TestComposeKeepsPagesWithOpenBasedir(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "containers.md")
+	guide := readGuide(t, "Docker Compose")
 	s := newComposeSite(t, "override", "nginx")
 	pool, err := os.ReadFile("testdata/base/etc/php-fpm.conf")
 	must(t, err)
@@ -152,7 +152,7 @@ func TestComposeKeepsPagesWithOpenBasedir(t *testing.T) {
 // followComposeGuide takes a project with the named services through the guide. It calls
 // whileEnforced with the start of a command that runs oncegate.
 func followComposeGuide(t *testing.T, s *site, nginx, app string, whileEnforced func(oncegate string)) {
-	guide := readGuide(t, "containers.md")
+	guide := readGuide(t, "Docker Compose")
 	// step runs a block until it has started the project, and returns the other commands.
 	step := func(block string) string {
 		block = strings.NewReplacer("exec nginx", "exec "+nginx, "--rm app", "--rm "+app).Replace(block)
@@ -189,6 +189,10 @@ func followComposeGuide(t *testing.T, s *site, nginx, app string, whileEnforced 
 	whileEnforced(s.exec + " /oncegate/bin/oncegate ")
 	s.testBesideNginx(t)
 
+	s.replace(t, ".env", guide["ini"][2], emergencyStop(t))
+	s.run(t, "docker compose up -d")
+	s.wantTurnedOff(t)
+
 	s.replace(t, ".env", bothFiles, "")
 	s.run(t, guide["sh"][4])
 	s.wantSamePages(t, allPages)
@@ -198,7 +202,7 @@ func followComposeGuide(t *testing.T, s *site, nginx, app string, whileEnforced 
 func TestSail(t *testing.T) {
 	t.Parallel()
 	const sail = `sail() { docker compose "$@"; }; `
-	guide := readGuide(t, "containers.md")
+	guide := readGuide(t, "Sail")
 	s := newComposeSite(t, "sail", "oncegate")
 	s.run(t, up)
 	s.recordAlone(t)
@@ -217,6 +221,11 @@ func TestSail(t *testing.T) {
 
 	s.run(t, "STRIPE_WEBHOOK_SECRET= "+up)
 	s.wantOnlyWebhooksToFail(t)
+
+	// The emergency stop works even though the secret is still missing.
+	s.replace(t, "compose.oncegate.yaml", "    environment:\n", "    environment:\n      ONCEGATE_MODE: \"off\"\n")
+	s.run(t, sail+"STRIPE_WEBHOOK_SECRET= sail up -d")
+	s.wantTurnedOff(t)
 
 	s.replace(t, ".env", ":compose.oncegate.yaml", "")
 	s.run(t, sail+guide["sh"][2])

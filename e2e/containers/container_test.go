@@ -57,7 +57,7 @@ func (s *site) deploy(t *testing.T, command string, variables ...string) {
 
 func TestContainer(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "containers.md")
+	guide := readGuide(t, "One container")
 	lines := guide["dockerfile"][0]
 	withoutCommand, _, _ := strings.Cut(lines, "CMD")
 	for image, install := range map[string]string{
@@ -100,6 +100,9 @@ func TestContainer(t *testing.T) {
 			s.wantReplay(t, done)
 			s.testBesideNginx(t)
 
+			s.deploy(t, "", emergencyStop(t))
+			s.wantTurnedOff(t)
+
 			s.deploy(t, "", "ONCEGATE_ROUTES=unreadable", "ONCEGATE_MODE=observe")
 			s.wantSamePages(t, ordinaryPages)
 			for _, mode := range []string{"enforce", "inbox", ""} {
@@ -126,7 +129,7 @@ func TestContainer(t *testing.T) {
 
 func TestContainerKeepsPagesWithOpenBasedir(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "containers.md")
+	guide := readGuide(t, "One container")
 	for name, test := range map[string]struct{ setting, command, want string }{
 		"ini":  {"echo open_basedir=/app:/usr/share/php:/tmp | tee -a /etc/php/*/fpm/php.ini", "oncegate doctor", agentWorks},
 		"pool": {"echo '" + poolBasedir + "' >>/etc/php-fpm.conf", "oncegate status", "open_basedir in /etc/php-fpm.conf"},
@@ -155,7 +158,7 @@ func TestContainerKeepsPagesWithOpenBasedir(t *testing.T) {
 
 func TestPaaS(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "containers.md")
+	guide := readGuide(t, "PaaS")
 	web := strings.TrimPrefix(guide["text"][0], "web: ")
 	webAlone := strings.TrimPrefix(web, "bin/behind-oncegate ")
 	s := newContainerSite(t, "paas", "*")
@@ -208,6 +211,9 @@ func TestPaaS(t *testing.T) {
 	s.deploy(t, web, withoutFsync)
 	s.wantOnlyWebhooksToFail(t)
 	wantTexts(t, s.run(t, s.logs), acceptFsync)
+	// The emergency stop does not need a usable store.
+	s.deploy(t, web, withoutFsync, emergencyStop(t))
+	s.wantTurnedOff(t)
 	s.deploy(t, web, withoutFsync, acceptFsync)
 	s.waitForPages(t)
 	s.wantDuplicatesStopped(t)

@@ -101,15 +101,27 @@ func wantTexts(t *testing.T, got string, texts ...string) {
 	}
 }
 
-// readGuide returns a guide's code blocks by language.
-func readGuide(t *testing.T, name string) map[string][]string {
-	text, err := os.ReadFile("../../docs/guides/" + name)
+// readGuide returns the code blocks in one section of the guide, by language.
+func readGuide(t *testing.T, heading string) map[string][]string {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/guides/containers.md")
 	must(t, err)
+	_, section, found := strings.Cut(string(text), "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("the guide has no section %q", heading)
+	}
+	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := map[string][]string{}
-	for _, m := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(section, -1) {
 		blocks[m[1]] = append(blocks[m[1]], m[2])
 	}
 	return blocks
+}
+
+// emergencyStop returns the guide's variable that turns oncegate off, as NAME=VALUE.
+func emergencyStop(t *testing.T) string {
+	t.Helper()
+	return strings.TrimSpace(readGuide(t, "Stop in an emergency")["ini"][0])
 }
 
 // try runs a script in the project's folder.
@@ -179,7 +191,7 @@ func relay(t *testing.T, server string) string {
 	return address
 }
 
-// notifications adapts a guide's variables for notifications and the public URL to the site.
+// notifications adapts the guide's variables for notifications and the public URL to the site.
 func (s *site) notifications(t *testing.T, variables string) string {
 	listener, err := net.Listen("tcp", hostIP+":0")
 	must(t, err)
@@ -336,6 +348,14 @@ func (s *site) wantOnlyWebhooksToFail(t *testing.T) {
 	s.waitForGate(t)
 	s.wantSamePages(t, allPages)
 	s.wantRejected(t, providerIP, http.StatusServiceUnavailable)
+}
+
+// wantTurnedOff checks that oncegate runs, but lets duplicates reach the app.
+func (s *site) wantTurnedOff(t *testing.T) {
+	t.Helper()
+	s.waitForGate(t)
+	s.wantSamePages(t, allPages)
+	s.wantRuns(t, 2)
 }
 
 func (s *site) wantNoNotification(t *testing.T) {
