@@ -110,7 +110,9 @@ func loadGuideExamples(t *testing.T, name string) {
 		t.Fatal("no examples", err)
 	}
 	for _, block := range blocks {
-		const top = "upstream: http://127.0.0.1:1\nstate_dir: /tmp\non_unknown: hold\n" // payment routes warn about retry
+		const top = "upstream: http://127.0.0.1:1\nstate_dir: /tmp\n" +
+			"on_unknown: hold\n" + // payment routes warn about retry
+			"encryption_keys: {id: k1, key: q1mYk3Jx0b7Zr5TnVw8LsA2dFg6HcE9uPo4iRt1yXeM=}\n" // an inbox warns without them
 		o := writeConfig(t, top+string(block[1]))
 		o.Env = []string{"STRIPE_WEBHOOK_SECRET=whsec_5d41402abc4b2a76b9719d911017c592"}
 		if c, err := Load(o); err != nil || len(c.Warnings) > 0 {
