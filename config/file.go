@@ -370,8 +370,8 @@ type routeSpec struct {
 	//   - latest: Deliveries have no event key. All of them run, one at a time for each
 	//     object and in the order of their arrival.
 	//   - turns: For senders that only the app can verify. Requests for one object, or else
-	//     identical requests, run one at a time. None is verified, replayed or rejected. The
-	//     preset supplies only its lock rules and its timeout.
+	//     identical requests, run one at a time. None is verified or replayed, and none is
+	//     rejected except under overload. The preset supplies only its lock rules and its timeout.
 	//
 	// Default: from the preset if the route has no `key`, otherwise `each`
 	Run *string `yaml:"run"`

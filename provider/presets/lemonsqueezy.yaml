@@ -54,7 +54,7 @@ notes:
   - Only 200 counts as success. A 201 or 204 causes a retry.
   - All retries are over after three minutes.
   - data.id identifies the order or subscription and is shared by several events, so it is not a safe key.
-  - "subscription_payment_success does not name the order, so lock: auto does not make it take turns with order_created. If they race, lock /data/attributes/customer_id instead."
+  - "subscription_payment_success does not name the order, so lock: auto does not make it wait for order_created. If they race, lock /data/attributes/customer_id instead."
 
 sample:
   method: POST

@@ -81,7 +81,7 @@ notes:
   - data.id identifies the payment and is shared by several events, so it is not a safe key.
   - The signature covers data.id, x-request-id and a time; the body is not signed. Notifications of QR codes have no signature.
   - An attacker can resend a captured request with a body that has no ID or, if it had no x-request-id, with any body. The app should fetch data.id from the API and act on the result.
-  - "A payment and its merchant order share no ID, so lock: auto does not make them take turns. Subscribe to only one of these topics."
+  - "A payment and its merchant order share no ID, so lock: auto does not make them wait for each other. Subscribe to only one of these topics."
 
 sample:
   method: POST

@@ -54,7 +54,7 @@ response: ignored
 notes:
   - A manual replay keeps event_id and receives the stored response. To run it again, first use `oncegate events erase --forget`.
   - Two destinations receive the same event_id with different secrets. Delete one, or give their routes one scope; only the first copy then reaches the app.
-  - "transaction.paid has no subscription_id for a new subscription, so lock: auto does not make it take turns with subscription.activated."
+  - "transaction.paid has no subscription_id for a new subscription, so lock: auto does not make it wait for subscription.activated."
 
 sample:
   method: POST

@@ -74,7 +74,7 @@ notes:
   - PayPal signs only a CRC-32 of the body, so anyone who captures a delivery can forge another body. oncegate stops the forgery only if the genuine delivery arrived first. An app that moves money should fetch the event from PayPal by its ID.
   - To use PayPal's simulator, set webhook_id to WEBHOOK_ID on a test route. The simulator repeats its events' IDs, so run `oncegate events erase --forget` before sending the same event again.
   - A copy of an event with a different body gets the stored response. oncegate warns about it, because either body could be forged.
-  - "A refund, or a capture without supplementary_data, does not name its order, so lock: auto does not make them take turns."
+  - "A refund, or a capture without supplementary_data, does not name its order, so lock: auto does not make them wait for each other."
   - IPN is a different protocol; see paypal-ipn. If both report a payment, both run.
 
 sample:

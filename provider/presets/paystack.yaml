@@ -59,7 +59,7 @@ notes:
   - Refunds have no data.id, and pending refunds may have no reference either. Two pending refunds of the same amount and payment then count as one event.
   - subscription.not_renew, customeridentification.failed and dedicatedaccount.assign.failed can legitimately repeat with identical bodies. They are verified but not deduplicated.
   - Changing the API key changes this secret immediately. Configure both during the rotation.
-  - "A charge.success does not name its subscription, so lock: auto does not make it take turns with subscription.create. If they race, lock /data/customer/customer_code instead."
+  - "A charge.success does not name its subscription, so lock: auto does not make it wait for subscription.create. If they race, lock /data/customer/customer_code instead."
 
 sample:
   method: POST

@@ -69,7 +69,7 @@ notes:
   - Each endpoint, such as one for Connect or a new API version, has its own secret. Give each a route, even if they share a URL.
   - If two endpoints send the same events to one handler, delete one or give their routes one scope. A copy that the app ignores then marks the event as done.
   - The thin and snapshot copies of an event have different IDs, and only the API links them, so both run.
-  - "Since API version 2025-03-31, an invoice and its payment intent share no ID, so lock: auto does not make them take turns. A thin event locks only the object that it names."
+  - "Since API version 2025-03-31, an invoice and its payment intent share no ID, so lock: auto does not make them wait for each other. A thin event locks only the object that it names."
 
 sample:
   method: POST
