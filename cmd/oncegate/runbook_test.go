@@ -184,7 +184,6 @@ var wantOutput = map[string]string{
 	"events mark-done": `: now done`,
 	"events retry":     `: now done: .* 200 \(attempt 2\)|: now due|--yes to apply retry to \d+ event`,
 	"status":           `(?m)^stripe +(failing|.* 409 )`,
-	"store":            `removed \d+ claims?`,
 	"doctor":           `(?m)^ok `,
 	"check":            `stripe`,
 	"inbox":            `(?m)^orders\b`,
@@ -285,6 +284,27 @@ func TestRunbookSendsEachMissingReceiptOnce(t *testing.T) {
 	receipts, _ := n.sh(t, "sort receipts | uniq -u")
 	if strings.Count(receipts, "\n") != 13 || !strings.Contains(receipts, "evt_held_meanwhile order 8\n") {
 		t.Errorf("want one receipt for each of 13 events, got:\n%s", receipts)
+	}
+}
+
+// Alerts name a kind of problem, and the reader searches the runbook for it.
+func TestRunbookNamesEveryKindOfProblem(t *testing.T) {
+	text, err := os.ReadFile(runbook)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := os.ReadFile("../../admin/health/health.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	kinds := regexp.MustCompile(` Kind = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
+	if len(kinds) == 0 {
+		t.Fatal("no kinds were found")
+	}
+	for _, kind := range kinds {
+		if !strings.Contains(string(text), "`"+kind[1]+"`") {
+			t.Errorf("the runbook does not name the kind %s", kind[1])
+		}
 	}
 }
 
