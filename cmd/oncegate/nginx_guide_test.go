@@ -47,7 +47,7 @@ func (g *guideFixture) heredoc(t *testing.T, file string) string {
 // localize replaces the guide's addresses and paths with those of this test.
 func (g *guideFixture) localize(root, socket string) *strings.Replacer {
 	return strings.NewReplacer(
-		"127.0.0.1:8080", g.gate.url, "127.0.0.1:8081", g.backend, "/etc/nginx/conf.d/oncegate.conf", g.conf,
+		"127.0.0.1:9179", g.gate.url, "127.0.0.1:9178", g.backend, "/etc/nginx/conf.d/oncegate.conf", g.conf,
 		"/home/forge/shop/public", root, "/run/php/php-fpm.sock", socket, "include fastcgi_params", "include /etc/nginx/fastcgi_params",
 	)
 }
@@ -197,7 +197,7 @@ func TestGuideNginxConfigHasNoBypass(t *testing.T) {
 			t.Fatalf("want a bypass and a restore command in the guide, found %q", commands)
 		}
 		for i, want := range []int{200, 502} {
-			command := strings.NewReplacer("127.0.0.1:8080", g.gate.url, "127.0.0.1:8081", g.backend, "/etc/nginx/conf.d/oncegate.conf", g.conf).Replace(commands[i])
+			command := strings.NewReplacer("127.0.0.1:9179", g.gate.url, "127.0.0.1:9178", g.backend, "/etc/nginx/conf.d/oncegate.conf", g.conf).Replace(commands[i])
 			if out, err := exec.Command("sh", "-c", command).CombinedOutput(); err != nil {
 				t.Fatalf("running %s: %v\n%s", command, err, out)
 			}

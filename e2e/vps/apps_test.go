@@ -42,10 +42,7 @@ command -v node > node-path; cp -r "$1"/* "$2"`, apps, m.Path("/srv"))
 location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 	m.Run(t, "echo 127.0.0.1 shop.example >> /etc/hosts; cd /etc/nginx/sites-enabled; rm *; ln -s "+shopSite+"; systemctl start nginx")
 	m.Run(t, "systemctl set-environment ONCEGATE_PROBE_INTERVAL=3s")
-	steps := map[string][]string{}
-	for _, block := range readGuide(t, "../../docs/guides/manual-setup.md") {
-		steps[block.section] = append(steps[block.section], strings.ReplaceAll(block.script, "whsec_...", harness.Secret))
-	}
+	guide := steps(t, guideFile, strings.NewReplacer(linkDotenv, "echo STRIPE_WEBHOOK_SECRET="+harness.Secret+" >> /etc/oncegate/env"))
 	startChannel(t, m)
 	const awaitNginx = "systemctl restart nginx" // unlike reload, restart is synchronous
 	for _, app := range []struct{ name, command string }{
@@ -64,19 +61,19 @@ location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 					t.Errorf("%s, visitors get\n%s\nwant\n%s", when, got, before)
 				}
 			}
-			m.Run(t, "systemctl reset-failed; dpkg -i oncegate_*.deb\n"+strings.Join(steps["1. Install"], "")+awaitNginx)
-			wantTexts(t, retryUntilSuccess(t, m, strings.Join(steps["2. Observe"], "")), "reached oncegate", "observing")
-			m.Run(t, steps["3. Set up notifications"][0]+steps["4. Enforce"][0])
+			m.Run(t, "systemctl reset-failed; dpkg -i oncegate_*.deb\n"+strings.Join(guide["Configure"], "")+guide["Other frameworks"][0]+awaitNginx)
+			wantTexts(t, retryUntilSuccess(t, m, strings.Join(guide["3. Observe"], "")), "reached oncegate", "observing")
+			m.Run(t, guide["4. Set up notifications"][0]+guide["5. Enforce"][0])
 			retryUntilSuccess(t, m, "oncegate status | grep 'not yet confirmed'")
 			m.Run(t, ": > /srv/ledger")
-			wantTexts(t, m.Run(t, steps["4. Enforce"][1]), "fresh", "replay")
+			wantTexts(t, m.Run(t, guide["5. Enforce"][1]), "fresh", "replay")
 			if ledger := m.Run(t, "cat /srv/ledger"); !regexp.MustCompile(`^evt_\w+\n$`).MatchString(ledger) {
 				t.Errorf("the handler ran for %q", ledger)
 			}
 			wantSamePage("after the installation")
 			m.Run(t, "systemctl stop oncegate")
 			wantSamePage("with oncegate stopped")
-			m.Run(t, steps["5. Remove"][0]+awaitNginx)
+			m.Run(t, guide["Remove the rule from nginx"][0]+guide["Remove the package"][0]+awaitNginx)
 			wantSamePage("after the removal")
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,7 +13,11 @@ import (
 	"oncegate/internal/testenv"
 )
 
-const guideFile = "../../docs/guides/manual-setup.md"
+const (
+	guideFile = "../../docs/guides/manual-setup.md"
+	// linkDotenv is the guide's command that an app without a .env file must skip.
+	linkDotenv = "ln -sf /home/forge/shop/.env /etc/oncegate/env"
+)
 
 // A guideBlock is a shell code block from a guide, with its section heading.
 type guideBlock struct {
@@ -89,23 +94,50 @@ func headingAnchor(title string) string {
 	return strings.ReplaceAll(title, " ", "-")
 }
 
-// followGuide runs the commands in docs/guides/manual-setup.md and checks the shop's
-// behaviour after each block.
+// followGuide runs the commands for nginx and PHP-FPM in docs/guides/manual-setup.md, and
+// checks the shop's behaviour after each block.
 func followGuide(t *testing.T, dist string) {
 	s := newVPSShop(t)
 	upload(t, s.Machine, dist, "*.deb")
-	upload(t, s.Machine, dist, "SHA256SUMS")
 	s.recordPages(t)
 	startChannel(t, s.Machine)
-	follow(t, s.Machine, guideFile, s.guideChecks(t))
+	s.Run(t, "dpkg -i oncegate_*.deb")
+	s.deliverTwice(t, "", "", 2)
+	s.wantDuplicateOnStaging(t)
+
+	const direct = "Connect directly to PHP-FPM"
+	blocks := slices.DeleteFunc(readGuide(t, guideFile), func(b guideBlock) bool {
+		return b.section == direct || sectionsOfOtherSetups.MatchString(b.section)
+	})
+	// The guide ends with the direct connection, which must be tried before the removal.
+	removal := slices.IndexFunc(blocks, func(b guideBlock) bool { return b.section == "Remove the rule from nginx" })
+	blocks = slices.Insert(blocks, removal, readGuide(t, guideFile+"#"+headingAnchor(direct))...)
+	followBlocks(t, s.Machine, blocks, s.guideChecks(t))
+}
+
+// sectionsOfOtherSetups matches the headings that tryHosts and followOtherApps cover.
+var sectionsOfOtherSetups = regexp.MustCompile(`Apache|Caddy|Other frameworks`)
+
+// wantDuplicateOnStaging checks that oncegate send, without a configuration, makes an
+// unprotected shop pay twice.
+func (s *vpsFixture) wantDuplicateOnStaging(t *testing.T) {
+	t.Helper()
+	s.Run(t, "oncegate send --env-file /home/forge/staging/.env --provider stripe --count 2 --url http://staging.shop.example/stripe/webhook")
+	if got := s.payments(t, "staging", ""); got != 2 {
+		t.Errorf("staging has made %d payments, want 2", got)
+	}
 }
 
 // follow runs the shell code blocks that readGuide finds at path. After each block, it calls
 // the function that seen has for the block's section heading, and passes the block's index in
 // that section.
 func follow(t *testing.T, m *vps.Machine, path string, seen map[string]func(t *testing.T, n int)) {
+	followBlocks(t, m, readGuide(t, path), seen)
+}
+
+func followBlocks(t *testing.T, m *vps.Machine, blocks []guideBlock, seen map[string]func(t *testing.T, n int)) {
 	counts := map[string]int{}
-	for _, b := range readGuide(t, path) {
+	for _, b := range blocks {
 		n := counts[b.section]
 		counts[b.section]++
 		// The subtest's name identifies the block. Stop at the first failure, because later
@@ -128,85 +160,85 @@ func follow(t *testing.T, m *vps.Machine, path string, seen map[string]func(t *t
 	}
 }
 
-// checkBypassAndRestore returns the check for the guide's troubleshooting section.
-func (s *vpsFixture) checkBypassAndRestore() func(t *testing.T, n int) {
-	var old string // process IDs of nginx's workers
-	return func(t *testing.T, n int) {
-		switch n {
-		case 0:
-			s.waitMode(t, "off")
-			s.deliverTwice(t, "", "", 2)
-			old = s.workers(t)
-		case 1:
-			s.waitWorkers(t, old)
-			s.Run(t, "systemctl stop oncegate")
-			s.deliverTwice(t, "", "", 2)
-		case 2:
-			s.waitNginx(t, true)
-			s.deliverTwice(t, "fresh", "replay", 1)
-			s.checkWhileStopped(t)
-		}
-	}
-}
-
 // guideChecks returns the check for each section of the guide.
 func (s *vpsFixture) guideChecks(t *testing.T) map[string]func(t *testing.T, n int) {
 	original := s.Run(t, "cat "+shopSite)
+	var oldWorkers string
 	return map[string]func(t *testing.T, n int){
-		"1. Install": func(t *testing.T, _ int) { s.deliverTwice(t, "", "", 2) },
-		"Reproduce a duplicate on staging": func(t *testing.T, _ int) {
-			if got := s.payments(t, "staging", ""); got != 2 {
-				t.Errorf("staging has made %d payments, want 2", got)
-			}
-		},
 		"Configure": func(t *testing.T, n int) {
-			if n == 2 {
+			if n == 1 {
 				s.checkSecrets(t)
-				wantTexts(t, s.Run(t, "systemctl show -p After -p TimeoutStopUSec oncegate"), "nginx.service", "-fpm.service", "=1min 50s")
+				wantTexts(t, s.Run(t, "systemctl show -p After -p TimeoutStopUSec oncegate"), "nginx.service", "-fpm.service", "=2min 30s")
 				s.deliverTwice(t, "", "", 2)
 			}
 		},
-		"Route webhooks through oncegate": func(t *testing.T, n int) {
-			if n == 1 {
+		"Limit the time of a request": func(t *testing.T, _ int) {
+			wantTexts(t, s.Run(t, "/usr/sbin/php-fpm[0-9]* -tt 2>&1"), "request_terminate_timeout = 60s")
+			// systemctl succeeds even if its pattern matches no unit.
+			retryUntilSuccess(t, s.Machine, "journalctl -u 'php*-fpm.service' | grep Reloaded")
+		},
+		"nginx and PHP-FPM": func(t *testing.T, n int) {
+			if n == 0 {
 				s.waitNginx(t, true)
 				s.deliverTwice(t, "observed", "observed", 2)
 			}
 		},
-		"2. Observe": func(t *testing.T, n int) {
+		"3. Observe": func(t *testing.T, n int) {
 			if n == 1 {
 				s.waitStatus(t, "", "is ready to enforce")
 			}
 		},
-		"3. Set up notifications": func(t *testing.T, _ int) {
+		"4. Set up notifications": func(t *testing.T, _ int) {
 			s.Run(t, "systemctl stop oncegate; systemctl start oncegate-attention || true; grep stopped /srv/messages; systemctl start oncegate")
 			retryUntilSuccess(t, s.Machine, "oncegate healthcheck")
 		},
-		"4. Enforce": func(t *testing.T, n int) {
+		"5. Enforce": func(t *testing.T, n int) {
 			switch n {
 			case 0:
 				s.waitMode(t, "enforce")
 				s.deliverTwice(t, "fresh", "replay", 1)
 			case 1:
+				s.Run(t, "oncegate doctor")
 				s.tryURLVariants(t)
 				s.wantPagesIndependent(t)
 				s.killDuringAttempt(t)
 				s.badReload(t)
+				s.Run(t, "oncegate events list")
 			}
 		},
-		"Turn oncegate off in an emergency": s.checkBypassAndRestore(),
+		"Stop in an emergency": func(t *testing.T, _ int) {
+			s.waitMode(t, "off")
+			s.deliverTwice(t, "", "", 2)
+			oldWorkers = s.workers(t)
+		},
+		"Bypass oncegate in nginx": func(t *testing.T, n int) {
+			switch n {
+			case 0:
+				s.waitWorkers(t, oldWorkers)
+				s.Run(t, "systemctl stop oncegate")
+				s.deliverTwice(t, "", "", 2)
+			case 1:
+				s.waitNginx(t, true)
+				s.deliverTwice(t, "fresh", "replay", 1)
+				s.checkWhileStopped(t)
+			}
+		},
 		"Connect directly to PHP-FPM": func(t *testing.T, _ int) {
 			s.waitNginx(t, true)
 			s.deliverTwice(t, "fresh", "replay", 1)
 			s.tryURLVariants(t)
 			s.overTCP(t)
 		},
-		"5. Remove": func(t *testing.T, _ int) {
+		"Remove the rule from nginx": func(t *testing.T, _ int) {
 			s.waitNginx(t, false)
-			s.wantSamePages(t, "after the removal")
-			s.deliverTwice(t, "", "", 2)
 			if now := s.Run(t, "cat "+shopSite); now != original {
 				t.Errorf("the nginx site file was not restored:\n%s", now)
 			}
+		},
+		"Remove the package": func(t *testing.T, _ int) {
+			s.waitNginx(t, false)
+			s.wantSamePages(t, "after the removal")
+			s.deliverTwice(t, "", "", 2)
 			s.Run(t, "! test -e /etc/oncegate && ! test -e /var/lib/oncegate && ! test -e /usr/bin/oncegate && ! systemctl cat oncegate")
 		},
 	}
@@ -216,7 +248,7 @@ func (s *vpsFixture) guideChecks(t *testing.T) map[string]func(t *testing.T, n i
 // read them.
 func (s *vpsFixture) checkSecrets(t *testing.T) {
 	t.Helper()
-	retryUntilSuccess(t, s.Machine, "journalctl -u oncegate | grep 'listening on 127.0.0.1:8080'")
+	retryUntilSuccess(t, s.Machine, "journalctl -u oncegate | grep 'listening on 127.0.0.1:9179'")
 	log := s.Run(t, "journalctl -u oncegate --no-pager -o cat")
 	for _, secret := range []string{harness.Secret, "p@ss/w#rd"} {
 		if strings.Contains(log, secret) {

@@ -117,12 +117,13 @@ func (l hostLayout) try(t *testing.T, s *vpsFixture) {
 		for _, block := range readGuide(t, s.Path("/usr/share/doc/oncegate/docs/guides/manual-setup.md")) {
 			guide[block.section] += block.script
 		}
-		repair, undo = awaitOldApacheWorkers(guide[l.guide]), awaitOldApacheWorkers(guide["Remove oncegate from "+l.guide])
+		repair = awaitOldApacheWorkers(guide[l.guide])
+		undo = awaitOldApacheWorkers(guide["Remove the rule from "+l.guide]) + guide["Remove the package"]
 		startChannel(t, s.Machine)
-		s.Run(t, guide["1. Install"]+repair)
+		s.Run(t, guide["Configure"]+guide["Limit the time of a request"]+repair)
 		s.deliverTwice(t, "observed", "observed", 2)
 		s.waitStatus(t, "", "is ready to enforce")
-		setup = guide["2. Observe"] + guide["3. Set up notifications"] + guide["4. Enforce"]
+		setup = guide["3. Observe"] + guide["4. Set up notifications"] + guide["5. Enforce"]
 	}
 	wantTexts(t, s.Run(t, setup), l.findings...)
 	if l.guide != "" {

@@ -18,8 +18,7 @@ import (
 )
 
 const (
-	shopGuide   = "../../docs/guides/one-server.md"
-	apacheGuide = "../../docs/guides/manual-setup.md"
+	shopGuide = "../../docs/guides/one-server.md"
 
 	wooCommerceURL = "/?wc-api=wc_stripe"
 	controllerURL  = "/index.php?route=payment/stripe/webhook"
@@ -164,14 +163,14 @@ a2enmod -q ssl mpm_prefork $(basename /etc/apache2/mods-available/php*.load .loa
 	s.wantUnprotected(t)
 
 	routes, expression := s.apacheRoutes(t)
-	guide := steps(t, apacheGuide, strings.NewReplacer(
-		"ln -sf /home/forge/shop/.env /etc/oncegate/env", "",
+	guide := steps(t, guideFile, strings.NewReplacer(
+		linkDotenv, "",
 		"/home/forge/shop/public", s.root, "stripe/+webhook", expression))
-	install := regexp.MustCompile(`(?s)\n  stripe:\n.*\nEOF`).ReplaceAllLiteralString(guide["1. Install"][0], "\n"+routes+"EOF")
-	s.Run(t, install+awaitOldApacheWorkers(guide["Apache"][0]))
+	install := regexp.MustCompile(`(?s)\n  stripe:\n.*\nEOF`).ReplaceAllLiteralString(guide["Configure"][0], "\n"+routes+"EOF")
+	s.Run(t, install+guide["Configure"][1]+awaitOldApacheWorkers(guide["Apache"][0]))
 	s.wantRuns(t, "observed", 2)
 	s.waitStatus(t, "", "is ready to enforce")
-	s.Run(t, strings.Join(slices.Concat(guide["2. Observe"], guide["3. Set up notifications"], guide["4. Enforce"]), ""))
+	s.Run(t, strings.Join(slices.Concat(guide["3. Observe"], guide["4. Set up notifications"], guide["5. Enforce"]), ""))
 	s.waitMode(t, "enforce")
 	s.wantProtected(t)
 
@@ -179,14 +178,14 @@ a2enmod -q ssl mpm_prefork $(basename /etc/apache2/mods-available/php*.load .loa
 		// An encoded letter sends this page through oncegate. Its redirect must not lead to the private copy.
 		wantTexts(t, visitPages(t, s.Machine, "/wp-admin?%41"), "301 https://shop.example/wp-admin/?%41")
 	}
-	s.Run(t, awaitOldApacheWorkers(guide["Remove oncegate from Apache"][0]))
+	s.Run(t, awaitOldApacheWorkers(guide["Remove the rule from Apache"][0])+guide["Remove the package"][0])
 	s.wantUnprotected(t)
 }
 
 // apacheRoutes saves the shop's secrets. It returns the shop's routes as YAML, and the expression
 // that the guide gives for them.
 func (s *shopFixture) apacheRoutes(t *testing.T) (routes, expression string) {
-	guide, err := os.ReadFile(shopGuide)
+	guide, err := os.ReadFile(guideFile)
 	if err != nil {
 		t.Fatal(err)
 	}
