@@ -99,6 +99,8 @@ func followReadme(t *testing.T, m *vps.Machine) {
 	for _, block := range regexp.MustCompile("(?ms)^```(sh|yaml)\n(.*?)^```").FindAllStringSubmatch(adapt.Replace(string(text)), -1) {
 		switch script := block[2]; {
 		case strings.Contains(script, "/run/secrets/"), strings.Contains(script, "kubectl"): // e2e/k8s tests this example
+		case strings.Contains(script, "oncegate init"):
+			wantCommandsInGuide(t, script, shopGuide+"#laravel") // followInit runs them
 		case block[1] == "yaml":
 			m.Write(t, "/root/oncegate.yaml", script)
 			m.Run(t, "BILLING_SECRET="+harness.Secret+" oncegate check")
@@ -115,5 +117,23 @@ func followReadme(t *testing.T, m *vps.Machine) {
 	}
 	if !sent {
 		t.Error("the README has no example that sends an event")
+	}
+}
+
+// wantCommandsInGuide checks that a guide has each line of script, apart from its comment,
+// and in the same order.
+func wantCommandsInGuide(t *testing.T, script, guide string) {
+	t.Helper()
+	rest := ""
+	for _, block := range readGuide(t, guide) {
+		rest += block.script
+	}
+	for line := range strings.Lines(script) {
+		command, _, _ := strings.Cut(line, "#")
+		command = strings.TrimSpace(command)
+		var found bool
+		if _, rest, found = strings.Cut(rest, command+"\n"); !found {
+			t.Fatalf("%s does not continue with the command %q", guide, command)
+		}
 	}
 }
