@@ -3,5 +3,5 @@
 //
 // To take new screenshots for docs/images, run:
 //
-//	go test . -run 'TestOrdinaryDay|TestIncident' -screenshots DIR
+//	go test -tags integration -run 'TestOrdinaryDay|TestIncident|TestOperatorFinishes' . -screenshots DIR
 package dashboard

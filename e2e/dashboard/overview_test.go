@@ -15,7 +15,7 @@ import (
 )
 
 // TestOrdinaryDay visits the main screens of a shop that has a day of traffic and one held
-// event. With -screenshots, it produces the picture in the README.
+// event. With -screenshots, it produces pictures for the monitoring guide.
 func TestOrdinaryDay(t *testing.T) {
 	t.Parallel()
 	g := serve(t, newPHPShop(t, 1).URL, fmt.Sprintf("notify: [%q]", newChannel(t).url))
