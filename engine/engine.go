@@ -167,12 +167,6 @@ func (e *Engine) InFlight() (deliveries, bytes int64) {
 	return all.Deliveries, all.Bytes
 }
 
-// Unread is like InFlight, but counts only deliveries that are still being read or verified.
-func (e *Engine) Unread() (deliveries, bytes int64) {
-	_, unread := e.limiter.InFlight()
-	return unread.Deliveries, unread.Bytes
-}
-
 // OnDisk returns the number of bytes of request bodies that are spooled to disk.
 func (e *Engine) OnDisk() int64 { return e.disk.Reserved() }
 

@@ -168,7 +168,7 @@ func (b *fixture) testRotation(t *testing.T) {
 }
 
 func (b *fixture) testTime(t *testing.T) {
-	if !b.verifier.ChecksTimestamp() || b.scheme().Token {
+	if !slices.ContainsFunc(b.verifier.Schemes(), verify.Scheme.ChecksTimestamp) || b.scheme().Token {
 		return
 	}
 	d := b.sign(t, b.sample(""), now)

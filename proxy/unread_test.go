@@ -32,7 +32,7 @@ func (r *fixture) stall(n, announced int, sent string) (all []*rawConn) {
 
 func (r *fixture) unread(n int64) {
 	r.t.Helper()
-	eventually(r.t, func() bool { got, _ := r.engine.Unread(); return got == n })
+	eventually(r.t, func() bool { _, unread := r.engine.Limiter().InFlight(); return unread.Deliveries == n })
 }
 
 func (r *fixture) dropped(n int) {
@@ -89,15 +89,15 @@ func testUnreadMemoryIsFull(t *testing.T) {
 		if i > 0 {
 			r.dropped(i)
 		}
-		eventually(t, func() bool { _, bytes := r.engine.Unread(); return bytes > 16<<10 })
+		eventually(t, func() bool { _, unread := r.engine.Limiter().InFlight(); return unread.Bytes > 16<<10 })
 	}
 	for i := range 3 {
 		r.forged()
 		body := fmt.Sprintf(`{"id":"evt_%d","x":"%s"}`, i, strings.Repeat("x", 20<<10))
 		r.expect(r.acme(body), 200, "fresh")
 	}
-	if _, bytes := r.engine.Unread(); bytes > 32<<10 {
-		t.Errorf("unread deliveries use %d bytes, want at most 32 KiB", bytes)
+	if _, unread := r.engine.Limiter().InFlight(); unread.Bytes > 32<<10 {
+		t.Errorf("unread deliveries use %d bytes, want at most 32 KiB", unread.Bytes)
 	}
 }
 

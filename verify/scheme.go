@@ -49,7 +49,7 @@ func (s Scheme) MatchesEquals(d *delivery.Delivery) bool {
 	return !ok || signed.pinned.check(signed.scope(&request{Delivery: d})) == nil
 }
 
-// ChecksTimestamp is like [Verifier.ChecksTimestamp] for this scheme only.
+// ChecksTimestamp reports whether the scheme rejects old signatures.
 func (s Scheme) ChecksTimestamp() bool { return s.scheme.checksTimestamp() }
 
 // Watch is like [Verifier.Watch] for this scheme only.

@@ -101,20 +101,6 @@ func (v *Verifier) verify(ctx context.Context, r *request) error {
 	return nil
 }
 
-// ChecksTimestamp reports whether any scheme rejects old signatures. If so, a stored request
-// must be re-signed, because the app probably checks the timestamp too.
-func (v *Verifier) ChecksTimestamp() bool {
-	if v == nil {
-		return false
-	}
-	for _, s := range v.schemes {
-		if s.checksTimestamp() {
-			return true
-		}
-	}
-	return false
-}
-
 // asError converts err to an *Error.
 func asError(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -349,7 +350,7 @@ func TestSignThenVerify(t *testing.T) {
 			if err := v.Verify(context.Background(), d); err != nil {
 				t.Error(err)
 			}
-			if name != "hub" && !v.ChecksTimestamp() {
+			if name != "hub" && !slices.ContainsFunc(v.Schemes(), verify.Scheme.ChecksTimestamp) {
 				t.Error("ChecksTimestamp = false, want true")
 			}
 		})
