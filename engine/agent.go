@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"oncegate/config"
-	"oncegate/delivery"
 	"oncegate/engine/problem"
 	"oncegate/engine/storedrequest"
 	"oncegate/lock"
@@ -149,23 +148,16 @@ func (a *agentClient) send(ctx context.Context, t *agentproto.Ticket, host strin
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
 	t.SetRequest(http.MethodPost, a.path, nil)
-	o, _, err := a.exchange(ctx, t, &delivery.Delivery{Host: host, Header: http.Header{}})
-	return o, err
-}
-
-// exchange sends the ticket t with the host, headers and body of d. It returns the PHP agent's
-// outcome and the HTTP status of the response.
-func (a *agentClient) exchange(ctx context.Context, t *agentproto.Ticket, d *delivery.Delivery) (*agentproto.Outcome, int, error) {
-	header := d.Header.Clone()
+	header := http.Header{}
 	header.Set(agentproto.TicketHeader, a.key.SignTicket(t))
 	if a.https {
 		header.Set("X-Forwarded-Proto", "https")
 	}
 	response, err := a.app.Forward(ctx, &forward.Request{
-		Method: t.Method, Target: a.target(t), Host: d.Host, Remote: "127.0.0.1:0", HTTPS: a.https, Header: header, Body: d.Body,
+		Method: t.Method, Target: a.target(t), Host: host, Remote: "127.0.0.1:0", HTTPS: a.https, Header: header,
 	})
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, maxAgentBody) // lets the connection be reused
@@ -177,7 +169,7 @@ func (a *agentClient) exchange(ctx context.Context, t *agentproto.Ticket, d *del
 	case problem.FromAccessRule(response.Status):
 		err = ErrAgentDenied
 	}
-	return o, response.Status, err
+	return o, err
 }
 
 // A markerReader is the [lock.Resolver] that asks a route's PHP agent about markers.
