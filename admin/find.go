@@ -91,8 +91,8 @@ func (svc *Service) newSearch(q Query) (*search, error) {
 		// Accept the name of a queue or a claims API scope as q.Route too. Metrics put those
 		// names in the route label, so links from alerts pass them as routes.
 		q.Scope = svc.scopeOf(q.Route)
-		if _, err := svc.route(q.Route); err != nil && svc.scope(q.Scope).orphaned {
-			return nil, err
+		if routes := svc.RouteNames(); !slices.Contains(routes, q.Route) && svc.scope(q.Scope).orphaned {
+			return nil, malformed("route", "no route has this name (known routes: %s)", listNames(routes))
 		}
 	}
 	after, err := parsePosition(q.After)

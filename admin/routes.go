@@ -3,7 +3,6 @@ package admin
 import (
 	"net"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -53,14 +52,6 @@ func (svc *Service) RouteNames() (names []string) {
 		names = append(names, r.Name)
 	}
 	return names
-}
-
-func (svc *Service) route(name string) (*config.Route, error) {
-	routes := svc.Settings().Routes
-	if i := slices.IndexFunc(routes, func(r *config.Route) bool { return r.Name == name }); i >= 0 {
-		return routes[i], nil
-	}
-	return nil, malformed("route", "no route has this name (known routes: %s)", listNames(svc.RouteNames()))
 }
 
 // scopeOf returns the scope of the named route or queue. If there is none, it returns name.

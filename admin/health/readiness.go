@@ -67,7 +67,7 @@ func (f *Facts) addReadiness(h *Route, r *config.Route) {
 		return
 	}
 	trials := f.Signals[r.Name].Trials
-	problems := f.notReady(r, trials)
+	problems := f.notReady(trials)
 	h.Problems = append(h.Problems, problems...)
 
 	switch passed := trials[outcome.TrialPassed].Count; {
@@ -87,7 +87,7 @@ func (f *Facts) addReadiness(h *Route, r *config.Route) {
 }
 
 // notReady warns about the recent deliveries that the app accepted and enforce mode would reject.
-func (f *Facts) notReady(r *config.Route, trials fleet.Trials) (problems []Problem) {
+func (f *Facts) notReady(trials fleet.Trials) (problems []Problem) {
 	for _, obstacle := range obstacles {
 		found := trials[obstacle.trial]
 		switch {

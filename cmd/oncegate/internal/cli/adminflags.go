@@ -102,7 +102,7 @@ func (p *program) withLocalAdmin(ctx context.Context, f *configFlags, do func(co
 		if err != nil {
 			return err
 		}
-		direct := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+		direct := server.NewAdmin(store, store, func() *config.Config { return c })
 		if deliveryLog == nil {
 			return do(ctx, direct)
 		}

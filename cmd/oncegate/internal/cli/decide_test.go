@@ -36,7 +36,7 @@ func TestBulkRetrySeparatesDeadEventsThatMayHaveRun(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d := server.NewAdmin(store, store, nil, func() *config.Config { return &config.Config{Namespace: "shop"} })
+	d := server.NewAdmin(store, store, func() *config.Config { return &config.Config{Namespace: "shop"} })
 	for _, c := range []struct {
 		q     admin.Query
 		flags decideFlags
@@ -77,7 +77,7 @@ func TestBulkRetrySeparatesEventsWithEarlierTimeout(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		d := server.NewAdmin(store, store, nil, func() *config.Config { return &config.Config{Namespace: "shop"} })
+		d := server.NewAdmin(store, store, func() *config.Config { return &config.Config{Namespace: "shop"} })
 		for _, step := range []struct {
 			yes          bool
 			effect, want string
@@ -114,7 +114,7 @@ func TestBulkDecisionAppliesOnlyToTheEventsThatWereListed(t *testing.T) {
 		}
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+	d := server.NewAdmin(store, store, func() *config.Config { return c })
 	markDone := func(flags string) (int, string) {
 		return runWithAPI(t.Context(), d, strings.Fields("events mark-done --status=unknown,held --reason=sent "+flags)...)
 	}
@@ -148,7 +148,7 @@ func TestListFindsEventByCause(t *testing.T) {
 		}
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+	d := server.NewAdmin(store, store, func() *config.Config { return c })
 	code, out := runWithAPI(t.Context(), d, "events", "list", "--cause=aborted")
 	listed := regexp.MustCompile(`(?m)^stripe +evt_hung +\w+ +aborted `).MatchString(out)
 	if code != exitOK {
@@ -176,7 +176,7 @@ func failedEvents(t *testing.T, n int, body func(i int) string) *admin.Service {
 		}
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+	d := server.NewAdmin(store, store, func() *config.Config { return c })
 	d.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
 	return d
 }
@@ -360,7 +360,7 @@ func TestLongSelectionIsNeverSilentlyShortened(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+	d := server.NewAdmin(store, store, func() *config.Config { return c })
 	for _, step := range []struct {
 		command, want string
 		times         int
@@ -394,7 +394,7 @@ func TestMixedSelectionChangesNothingOnAnyPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+	d := server.NewAdmin(store, store, func() *config.Config { return c })
 	code, out := runWithAPI(t.Context(), d, "events", "mark-done", "--status=unknown,held", "--reason=checked", "--yes")
 	if code == exitOK || !strings.Contains(out, "the matching events differ") {
 		t.Errorf("mark-done exited with %d:\n%.500s", code, out)

@@ -137,7 +137,7 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 		return err
 	}
 	o.Store = store
-	o.Service = server.NewAdmin(store, store, nil, func() *config.Config { return c })
+	o.Service = server.NewAdmin(store, store, func() *config.Config { return c })
 	report := doctor.Examine(ctx, o)
 	if err := store.Close(); err != nil {
 		return err

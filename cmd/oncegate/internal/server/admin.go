@@ -12,14 +12,13 @@ import (
 	"oncegate/admin/api"
 	"oncegate/config"
 	"oncegate/lock"
-	"oncegate/telemetry/deliverylog"
 )
 
-// NewAdmin returns an admin.Service that uses store directly. deliveryLog may be nil.
-// current returns the configuration in effect.
-func NewAdmin(store lock.Store, catalog lock.Catalog, deliveryLog deliverylog.Store, current func() *config.Config) *admin.Service {
+// NewAdmin returns an admin.Service that uses store directly. current returns the
+// configuration in effect.
+func NewAdmin(store lock.Store, catalog lock.Catalog, current func() *config.Config) *admin.Service {
 	return &admin.Service{
-		Store: store, Catalog: catalog, DeliveryLog: deliveryLog, Namespace: current().Namespace, Config: current,
+		Store: store, Catalog: catalog, Namespace: current().Namespace, Config: current,
 		Scopes: func() []admin.Scope { return scopesOf(current()) },
 	}
 }
@@ -67,7 +66,7 @@ func scopesOf(c *config.Config) (scopes []admin.Scope) {
 
 // openAdmin creates the admin API server and starts sharing this replica's status.
 func (s *service) openAdmin(c *config.Config) {
-	adminService := NewAdmin(s.store, s.store, nil, s.current.Load)
+	adminService := NewAdmin(s.store, s.store, s.current.Load)
 	if s.deliveryLog != nil {
 		adminService.DeliveryLog = s.deliveryLog
 	}

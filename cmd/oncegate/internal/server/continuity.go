@@ -107,7 +107,7 @@ func (s *service) followModes() {
 func (s *service) logUnprotected(scope string) {
 	ctx, cancel := context.WithTimeout(s.shutdown, s.current.Load().StoreTimeout)
 	defer cancel()
-	page, err := NewAdmin(s.store, s.store, nil, s.current.Load).Unresolved(ctx, scope)
+	page, err := NewAdmin(s.store, s.store, s.current.Load).Unresolved(ctx, scope)
 	if err != nil && s.shutdown.Err() == nil {
 		s.log.Warn("could not list the held events of a scope that is not enforced", "scope", scope, "error", err)
 	}
