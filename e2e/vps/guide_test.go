@@ -175,7 +175,7 @@ func (s *vpsFixture) guideChecks(t *testing.T) map[string]func(t *testing.T, n i
 		"Limit the time of a request": func(t *testing.T, _ int) {
 			wantTexts(t, s.Run(t, "/usr/sbin/php-fpm[0-9]* -tt 2>&1"), "request_terminate_timeout = 60s")
 			// systemctl succeeds even if its pattern matches no unit.
-			retryUntilSuccess(t, s.Machine, "journalctl -u 'php*-fpm.service' | grep Reloaded")
+			retryUntilSuccess(t, s.Machine, "grep Reloading /var/log/php*-fpm.log")
 		},
 		"nginx and PHP-FPM": func(t *testing.T, n int) {
 			if n == 0 {
