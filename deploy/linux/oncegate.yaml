@@ -1,5 +1,5 @@
 # An example of /etc/oncegate/oncegate.yaml. Validate it with `oncegate check`. The settings
-# are explained in /usr/share/doc/oncegate/docs/guides/manual-setup.md.
+# are explained in /usr/share/doc/oncegate/docs/reference/configuration.md.
 version: 1
 state_dir: /var/lib/oncegate
 upstream: http://127.0.0.1:8081     # the app's internal address, not its public one

@@ -27,7 +27,7 @@ func (p *Plan) loadWordPress(ctx context.Context) error {
 	switch {
 	case err != nil && phpapp.IsMultisite(p.site.root) && !p.configIsEdited():
 		return fmt.Errorf("cannot list the sites of this WordPress multisite (%w); check that PHP's user can load WordPress "+
-			"from the command line, or follow docs/guides/manual-setup.md and give each shop a route with its own host", err)
+			"from the command line", err)
 	case err != nil:
 		p.note(doctor.Warning, "wordpress", p.site.root, "could not check which plugins are active, or read the Stripe plugin's secret: "+err.Error(),
 			"check that PHP's user can load WordPress from the command line")
