@@ -221,6 +221,10 @@ func (s *site) interruptStore() {
 	s.await("kubectl get endpointslices -l kubernetes.io/service-name=shop -o 'jsonpath={..conditions.ready}'", "true true")
 	s.scenario("restarted during an outage", pagesOnly, func() { time.Sleep(outage) })
 	s.run(startStore)
+	// A sidecar that started during the outage tries the store only every few seconds.
+	for _, pod := range s.pods() {
+		s.await("kubectl logs -c oncegate "+pod, "store is available and passed its checks")
+	}
 }
 
 // loseOutcome replaces the pods while one of them has an outcome that the store has not saved.
