@@ -33,6 +33,9 @@ type Error struct {
 	sent bool
 }
 
+// SentError returns an Error for a request that may have reached the app.
+func SentError(kind Kind, err error) *Error { return &Error{Kind: kind, Err: err, sent: true} }
+
 func (e *Error) Error() string { return fmt.Sprintf("app %s: %v", e.Kind, e.Err) }
 
 // Unwrap returns the cause.
@@ -72,14 +75,14 @@ func failure(ctx context.Context, sent bool, err error) *Error {
 	if ended := ctx.Err(); ended != nil {
 		err = context.Cause(ctx)
 		if sent && errors.Is(ended, context.DeadlineExceeded) {
-			return &Error{Kind: Timeout, Err: err, sent: true}
+			return SentError(Timeout, err)
 		}
 	}
 	if !sent {
 		return unreached(err)
 	}
 	if errors.Is(err, errSwitched) {
-		return &Error{Kind: Upgraded, Err: err, sent: true}
+		return SentError(Upgraded, err)
 	}
-	return &Error{Kind: Broken, Err: err, sent: true}
+	return SentError(Broken, err)
 }
