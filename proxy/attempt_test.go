@@ -33,10 +33,6 @@ func failures() []failure {
 	abort := func(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) }
 	return []failure{
 		{name: "500", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) }, status: 500, result: "failed", state: lock.StateUnknown, cause: lock.CauseResponded},
-		{name: "501", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(501) }, status: 501, result: "failed", state: lock.StateUnknown, cause: lock.CauseResponded},
-		{name: "502", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(502) }, status: 502, result: "failed", state: lock.StateUnknown, cause: lock.CauseBroken, mayStillRun: true},
-		{name: "503", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, status: 503, result: "failed", state: lock.StateUnknown, cause: lock.CauseBroken, mayStillRun: true},
-		{name: "504", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(504) }, status: 504, result: "failed", state: lock.StateUnknown, cause: lock.CauseTimeout, mayStillRun: true},
 		{name: "404", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) }, status: 404, result: "failed", state: lock.StateReleased, cause: lock.CauseResponded},
 		{name: "connection refused", url: gone, status: 502, result: "unreached", state: lock.StateReleased, cause: lock.CauseUnsent},
 		{name: "unknown host", url: func(*testing.T) string { return "http://nowhere.invalid:80" }, status: 502, result: "unreached", state: lock.StateReleased, cause: lock.CauseUnsent},
@@ -86,7 +82,8 @@ func (f failure) fixtures(t *testing.T, s store, limit string) (one, other *fixt
 	return one, other
 }
 
-// TestFailures checks the sender's response and the claim's state for each kind of failure.
+// TestFailures checks the sender's response and the claim's state for each kind of failure,
+// with real connections and on every store. Package engine tests the other statuses.
 func TestFailures(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
@@ -199,7 +196,6 @@ func TestAppResponses(t *testing.T) {
 	t.Run("a connection that the app closed is noticed before anything is sent", testClosedConnectionIsDetected)
 	t.Run("1xx responses and trailers are dropped", test1xxAndTrailersAreDropped)
 	t.Run("connection errors are classified in the log", testConnectionErrorClasses)
-	t.Run("app_limit ends the attempt", testUpstreamTimeout)
 	t.Run("the route overrides statuses", testStatusOverrides)
 }
 
@@ -275,21 +271,6 @@ func testConnectionErrorClasses(t *testing.T) {
 		r.expect(r.acme(`{"id":"evt_1"}`), 502, "unreached")
 		eventually(t, func() bool { return strings.Contains(r.log.String(), `"error":"`+class+`"`) })
 	}
-}
-
-func testUpstreamTimeout(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), limitedRoute(jsonID, "2s"))
-	_, release := r.app.hold(t)
-	s := r.sendAsync(r.acme(`{"id":"evt_1"}`))
-	select {
-	case got := <-s:
-		if got.status != 504 || got.result != "unknown" {
-			t.Errorf("got %d %q", got.status, got.result)
-		}
-	case <-time.After(30 * time.Second):
-		t.Error("app_limit does not end the attempt")
-	}
-	release()
 }
 
 func testStatusOverrides(t *testing.T) {

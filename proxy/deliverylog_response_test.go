@@ -5,14 +5,12 @@ import (
 	"compress/gzip"
 	"io"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
-	"oncegate/transport/agentproto"
 )
 
 // leakyApp responds with headers that must not be stored.
@@ -129,29 +127,6 @@ func testSigningSecretsAreRedacted(t *testing.T) {
 		if string(e.Response.Body) != want || e.Response.Summary != want {
 			t.Errorf("stored the body %q and the summary %q, want %q", e.Response.Body, e.Response.Summary, want)
 		}
-	}
-}
-
-func TestSigningSecretInAnExceptionIsNotStored(t *testing.T) {
-	t.Parallel()
-	keyFile := t.TempDir() + "/key"
-	if err := os.WriteFile(keyFile, agentKey, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	r := newFixture(t, newApp(t), newMem(), "agent_key_file: "+keyFile+`
-routes:
-  acme: {path: /hooks/acme, provider: github, secrets: `+secret+`, success: [200, 201, 204], agent: track, store_requests: full}`)
-	r.app.handle(agentHandler(t, func(ticket *agentproto.Ticket) (int, agentproto.Outcome) {
-		if precedesRun(ticket) {
-			return 200, agentproto.Outcome{Result: agentproto.Absent}
-		}
-		thrown := &agentproto.Exception{Class: "RuntimeException"}
-		return 500, agentproto.Outcome{Result: agentproto.Partial, Exception: thrown, Message: "no match for " + secret}
-	}))
-	r.send(r.post("/hooks/acme", "{}", "X-GitHub-Delivery", "1", "X-Hub-Signature-256", "sha256="+mac(secret, "{}")))
-	const want = "no match for [redacted]"
-	if got := agentproto.AttemptsWithMessages(r.claim("acme").Detail).Last().Message; got != want {
-		t.Errorf("stored the message %q, want %q", got, want)
 	}
 }
 

@@ -1,9 +1,6 @@
 package proxy_test
 
 import (
-	"fmt"
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -63,103 +60,6 @@ func TestEventHeaders(t *testing.T) {
 			}
 		})
 	})
-	t.Run("forged headers and long keys", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute("key: [{json: /id}]"))
-		r.expect(r.acme(`{"id":"a b,c"}`, "Oncegate-Events", "7", "Oncegate-Event", "x", "Oncegate-Attempt", "0"), 200, "fresh")
-		expect(t, r, "acme:a%20b,c", "1", "")
-		long := strings.Repeat("x", 300)
-		r.expect(r.acme(`{"id":"`+long+`"}`), 200, "fresh")
-		of := r.app.last(t).header.Get("Oncegate-Event")
-		b := newFixture(t, newApp(t), newMem(), acmeRoute(whole))
-		b.expect(b.acme(eventsOf("e1", long)), 200, "fresh")
-		expect(t, b, "acme:e1 "+of, "1 1", "2")
-	})
-	t.Run("large batches", func(t *testing.T) { testLargeBatches(t, whole) })
-	t.Run("an app that deduplicates by name runs each event once", func(t *testing.T) { testDeduplicationByName(t, whole) })
-}
-
-func testLargeBatches(t *testing.T, whole string) {
-	for _, c := range []struct {
-		n, id  int
-		listed bool
-		number bool // every event has its own attempt number
-	}{
-		{120, 24, true, true}, {500, 3, false, true}, {500, 24, false, true}, {2500, 24, false, false},
-	} {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute(whole))
-		ids := make([]string, c.n)
-		for i := range ids {
-			ids[i] = fmt.Sprintf("%0*d", c.id, i)
-		}
-		r.app.reply(500, "")
-		r.expect(r.acme(eventsOf(ids[0])), 500, "failed")
-		r.app.reply(200, "")
-		r.expect(r.acme(eventsOf(ids...)), 200, "fresh")
-		got := r.app.last(t)
-		size := 0
-		for name, lines := range got.header {
-			for _, line := range lines {
-				size += len(name) + len(": \r\n") + len(line)
-			}
-		}
-		names, numbers, count := eventHeaders(t, r)
-		if size > 8000 || count != fmt.Sprint(c.n) {
-			t.Errorf("%d events: got count %s and %d bytes of headers", c.n, count, size)
-		}
-		if got := strings.Fields(names); c.listed != (len(got) == c.n) || !c.listed && len(got) > 0 {
-			t.Errorf("%d events: %d are named", c.n, len(got))
-		}
-		each := strings.Fields(numbers)
-		if c.number != (len(each) == c.n) || each[0] != "2" {
-			t.Errorf("%d events: attempts %.20s", c.n, numbers)
-		}
-	}
-}
-
-func testDeduplicationByName(t *testing.T, whole string) {
-	random := rand.New(rand.NewPCG(1, 1))
-	for _, route := range []string{whole, splitRoute} {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute(route))
-		noted, ran := map[string]bool{}, map[string]int{}
-		for range 60 {
-			ids := make([]string, 1+random.IntN(5))
-			for i := range ids {
-				ids[i] = fmt.Sprint("e", random.IntN(12))
-			}
-			status := []int{200, 500, 503}[random.IntN(3)]
-			r.app.reply(status, "")
-			before := r.app.count()
-			r.send(r.acme(eventsOf(ids...)))
-			if r.app.count() == before {
-				continue
-			}
-			got := r.app.last(t)
-			names, sent := strings.Fields(got.header.Get("Oncegate-Event")), idsIn(t, got.body)
-			if len(names) != len(sent) {
-				t.Fatalf("got %d names for %d items", len(names), len(sent))
-			}
-			for i, name := range names {
-				if !noted[name] && status != 503 { // 503 means that nothing took effect
-					noted[name] = true
-					ran[sent[i]]++
-				}
-			}
-		}
-		for id, n := range ran {
-			if n != 1 {
-				t.Errorf("%s ran %d times", id, n)
-			}
-		}
-		if len(noted) != len(ran) {
-			t.Errorf("got %d names for %d events, want one each", len(noted), len(ran))
-		}
-		if len(ran) < 6 {
-			t.Errorf("%d events ran, want at least 6", len(ran))
-		}
-		if !slices.Contains([]bool{noted["acme:e1"], noted["acme:e2"], noted["acme:e3"]}, true) {
-			t.Errorf("names = %v, want acme:e1, acme:e2 or acme:e3 among them", noted)
-		}
-	}
 }
 
 // TestMixedBatches sends new events together with done, running and held ones.

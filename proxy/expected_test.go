@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
 	"oncegate/delivery"
+	"oncegate/transport/agentproto"
 )
 
 const urlEncodedForm = "application/x-www-form-urlencoded"
@@ -274,4 +276,18 @@ queues:
 		{"another path passes", "POST /internal/other", "", 200},
 		{"the path of another service passes", "POST /orders", "", 200},
 	})
+}
+
+func TestTransactionPathIsNotPublic(t *testing.T) {
+	file := t.TempDir() + "/key"
+	if err := os.WriteFile(file, []byte(strings.Repeat("k", 32)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r := newFixture(t, newApp(t), newMem(), "agent_key_file: "+file+`
+routes:
+  acme: {path: /acme, verify: none, key: {json: /id}, lock: {key: {json: /order}}, agent: transaction}
+`)
+	r.expect(r.post(agentproto.Path, "{}"), 404, "")
+	r.expect(r.post("/api"+agentproto.Path, "{}"), 404, "")
+	r.wantHits(0)
 }

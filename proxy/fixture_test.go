@@ -28,7 +28,6 @@ import (
 	"oncegate/lock/memlock"
 	"oncegate/lock/sighting"
 	"oncegate/proxy"
-	"oncegate/queue/consume"
 	"oncegate/queue/dispatch"
 	"oncegate/telemetry"
 	"oncegate/telemetry/deliverylog"
@@ -43,7 +42,6 @@ type fixture struct {
 	gate        *lock.Gate
 	inbox       *dispatch.Inbox // not started until the test calls Start
 	engine      *engine.Engine
-	messages    consume.Handler
 	handler     *proxy.Handler
 	tel         *telemetry.Telemetry
 	unlocked    atomic.Int64 // counts the outcomes with Unlocked set
@@ -88,7 +86,6 @@ func startFixture(t testing.TB, url string, s store, yaml string) *fixture {
 		t.Fatal(err)
 	}
 	r.inbox.Attach(r.engine)
-	r.messages = consume.NewHandler(r.engine)
 	r.handler = proxy.New(proxy.Options{Engine: r.engine, Log: logger})
 	r.front = proxy.StartServer(t, r.handler, r.log)
 	t.Cleanup(func() {

@@ -3,7 +3,6 @@ package proxy_test
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -198,22 +197,6 @@ func TestStoredEventOfARouteThatKeepsNoRequestNow(t *testing.T) {
 	before.wantHits(0)
 }
 
-func TestInboxReadsTheAppsResponse(t *testing.T) {
-	r := newInboxFixture(t, "give_up_on: 410\nschedule: 1s")
-	r.app.handle(func(w http.ResponseWriter, req *http.Request) {
-		w.Header().Set("Retry-After", "86400")
-		w.WriteHeader(map[string]int{"acme:gone": 410, "acme:later": 429}[req.Header.Get("Oncegate-Event")])
-	})
-	r.inbox.Start()
-	r.expect(r.acme(`{"id":"gone"}`), 200, "accepted")
-	r.expect(r.acme(`{"id":"later"}`), 200, "accepted")
-	r.becomes("acme", "gone", lock.StateDead)
-	if got := r.becomes("acme", "later", lock.StateAccepted); got.Schedule.Due.Round(10*time.Minute) != time.Hour {
-		t.Errorf("due in %s", got.Schedule.Due)
-	}
-	testenv.Eventually(t, "the dead letter is logged", func() bool { return strings.Contains(r.log.String(), "became a dead letter") })
-}
-
 func TestInboxSetsOutOfOrderHeader(t *testing.T) {
 	r := newInboxFixture(t, "order: arrival\nlock: {key: {json: /order}}\nunblock_after: 1ms\ngive_up_on: 410")
 	r.app.reply(410, "")
@@ -224,19 +207,6 @@ func TestInboxSetsOutOfOrderHeader(t *testing.T) {
 	r.wantHits(2)
 	if first, second := r.app.hits[0].header, r.app.last(t).header; first["Oncegate-Out-Of-Order"] != nil || second.Get("Oncegate-Out-Of-Order") != "true" {
 		t.Errorf("the app got %v, then %v", first, second)
-	}
-}
-
-func TestInboxDeliversABatchOnce(t *testing.T) {
-	r := newInboxFixture(t, "each: '#'\nbatch: split")
-	r.expect(r.acme(`[{"id":"a"},{"id":"b"}]`), 200, "accepted")
-	r.inbox.Start()
-	r.becomes("acme", "b", lock.StateDone)
-	r.expect(r.acme(`[{"id":"b"},{"id":"c"}]`), 200, "accepted")
-	r.becomes("acme", "c", lock.StateDone)
-	r.wantHits(2)
-	if r.app.last(t).body != `[{"id":"c"}]` {
-		t.Errorf("the app got %s", r.app.last(t).body)
 	}
 }
 
@@ -253,25 +223,6 @@ func TestFullInboxDoesNotAffectOtherRoutes(t *testing.T) {
 	r.wantHits(1)
 }
 
-func TestDrainingInboxStoresOnlyWhatWouldBeLost(t *testing.T) {
-	const ordered = "order: arrival\nlock: {key: {const: all}}\n"
-	for result, c := range map[string]struct {
-		more   string
-		status int
-	}{"fresh": {"", 200}, "overload": {ordered, 503}, "accepted": {ordered + "provider: once", 200}} {
-		t.Run(result, func(t *testing.T) {
-			t.Parallel()
-			route := acmeRoute("mode: inbox\nkey: {json: /id}\n" + c.more)
-			r := newFixture(t, newApp(t), newMem(), "store_timeout: 20s"+presetYAML("once", neverRetries)+route)
-			r.expect(r.acme(`{"id":"before"}`), 200, "accepted")
-			r.lockOn(dispatch.Drain)
-			r.inbox.Start()
-			r.becomes("acme", "before", lock.StateDone)
-			r.expect(r.acme(`{"id":"after"}`), c.status, result)
-		})
-	}
-}
-
 func TestInboxSignsNothingThatWasNeverVerified(t *testing.T) {
 	t.Parallel()
 	const route = "store_timeout: 20s\nroutes:\n  stripe: {path: /stripe/webhook, mode: inbox, give_up_after: {tries: 1}, %s}\n"
@@ -284,25 +235,5 @@ func TestInboxSignsNothingThatWasNeverVerified(t *testing.T) {
 	r.inbox.Start()
 	r.becomes("stripe", "evt_1", lock.StateDone)
 	r.ended("stripe", "evt_forged")
-	r.wantHits(1)
-}
-
-func TestBatchTooLargeForTheInboxIsDelivered(t *testing.T) {
-	r := newInboxFixture(t, "each: '#'")
-	batch := func(prefix string) string {
-		var events []string
-		for i := range 300 {
-			events = append(events, fmt.Sprintf(`{"id":"%s%d","text":"%0800d"}`, prefix, i, 0))
-		}
-		return "[" + strings.Join(events, ",") + "]"
-	}
-	r.expect(r.acme(batch("a")), 200, "fresh")
-	r.expect(r.acme(`[{"id":"b0"}]`), 200, "accepted")
-	r.expect(r.acme(batch("b")), 503, "busy")
-	r.lockOn(dispatch.Pause)
-	r.inbox.Start()
-	testenv.Eventually(t, "the inbox is paused", func() bool { return r.inbox.Paused("acme") })
-	r.expect(r.acme(batch("c")), 503, "busy")
-	r.expect(r.acme(batch("a")), 200, "replay")
 	r.wantHits(1)
 }

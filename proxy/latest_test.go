@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 
 	"oncegate/lock"
@@ -74,35 +73,6 @@ func TestMollieLosesNoNotification(t *testing.T) {
 		}
 		one.expect(one.mollie(7, "tr_1"), 200, "fresh") // a later refund has an identical notification
 		wantSerialized(t, one, one.mollie(8, "tr_2"), other, other.visit("/checkout/order-received/8/?key=wc_order_1"))
-	})
-}
-
-func TestNotificationThatWaitsTooLong(t *testing.T) {
-	impatient := func(settings string) *fixture {
-		return newFixture(t, newApp(t), newMem(), strings.Replace(settings, "wait: 1m", "wait: 1ms", 1))
-	}
-	t.Run("is rejected if the provider retries", func(t *testing.T) {
-		r := impatient(wooCommerceWithMollie)
-		arrived, release := r.app.hold(t)
-		first := r.sendAsync(r.mollie(7, "tr_1"))
-		<-arrived
-		if got := r.expect(r.mollie(7, "tr_1"), 503, "busy"); got.header.Get("Retry-After") == "" {
-			t.Error("no Retry-After")
-		}
-		release()
-		allOK(t, first)
-		r.wantHits(1)
-	})
-	t.Run("runs without the lock if the provider never retries", func(t *testing.T) {
-		r := impatient(presetRoute("woocommerce", ""))
-		arrived, release := r.app.hold(t)
-		first := r.sendAsync(r.wooOrder("pending"))
-		<-arrived
-		second := r.sendAsync(r.wooOrder("completed"))
-		<-arrived
-		release()
-		allOK(t, first, second)
-		r.wantHits(2)
 	})
 }
 

@@ -3,6 +3,7 @@ package proxy_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"testing"
 
 	"oncegate/lock"
@@ -129,4 +130,15 @@ func TestUnsignedEventsCannotFillTheStore(t *testing.T) {
 	if stored != proxy.MaxUnsignedPerHour {
 		t.Errorf("%d events were remembered, want %d", stored, proxy.MaxUnsignedPerHour)
 	}
+}
+
+func TestObservedRedirectIsRecorded(t *testing.T) {
+	const redirectsSucceed = jsonID + "\nsuccess: [302 /thanks]"
+	a, s := newApp(t), newMem()
+	a.handle(http.RedirectHandler("/thanks", http.StatusFound).ServeHTTP)
+	observing := newFixture(t, a, s, acmeRoute(redirectsSucceed+"\nmode: observe"))
+	observing.expect(observing.acme(`{"id":1}`), 302, "observed")
+	eventually(t, func() bool { return len(observing.claims("acme")) == 1 })
+	enforcing := newFixture(t, a, s, acmeRoute(redirectsSucceed))
+	enforcing.expect(enforcing.acme(`{"id":1}`), 200, "replay")
 }

@@ -128,22 +128,6 @@ func TestLockCostsOneRoundTrip(t *testing.T) {
 	})
 }
 
-func TestLockTimeoutRejectsByDefault(t *testing.T) {
-	const objects = longTimeouts + "objects: {acme: {wait: 1ms}}"
-	r := newFixture(t, newApp(t), newMem(), objects+acmeRoute("each: /events\nkey: {json: /id}\nlock: {key: {json: /order}}"))
-	arrived, release := r.app.hold(t)
-	first := r.sendAsync(r.acme(`{"events":[{"id":1,"order":7},{"id":2,"order":8}]}`))
-	<-arrived
-	const second = `{"events":[{"id":3,"order":9},{"id":4,"order":"8"}]}`
-	if got := r.expect(r.acme(second), 503, "busy"); got.header.Get("Retry-After") == "" {
-		t.Error("no Retry-After")
-	}
-	release()
-	allOK(t, first)
-	r.expect(r.acme(second), 200, "fresh")
-	r.wantHits(2)
-}
-
 // claimsWithCause returns the claims that have the given cause.
 func (r *fixture) claimsWithCause(why lock.Cause) []lock.Record {
 	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Cause: why}, lock.Cursor{}, 1000)

@@ -2,7 +2,6 @@ package proxy_test
 
 import (
 	"context"
-	"strings"
 	"testing"
 
 	"oncegate/admin"
@@ -31,22 +30,6 @@ func TestResendOfABatch(t *testing.T) {
 			})
 		}
 	})
-}
-
-func TestMarkDoneFollowsStoreRequests(t *testing.T) {
-	for policy, kept := range map[string]bool{"full": true, "until-done": false} {
-		t.Run(policy, func(t *testing.T) {
-			t.Parallel()
-			r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {json: /id}\non_unknown: hold\nstore_requests: "+policy))
-			r.app.reply(500, "")
-			r.expect(r.acme(`{"id":"evt_1"}`, "Cookie", "CANARY"), 500, "failed")
-			r.decideAll(1, admin.Decision{Action: admin.ActionMarkDone})
-			stored := string(r.becomes("acme", "evt_1", lock.StateDone).Request)
-			if strings.Contains(stored, "evt_1") != kept || strings.Contains(stored, "CANARY") {
-				t.Errorf("the stored request is %q", stored)
-			}
-		})
-	}
 }
 
 // retryAll retries all n events as an operator.

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"oncegate/lock"
+	"oncegate/lock/memlock"
 )
 
 func TestReplayedHeaders(t *testing.T) {
@@ -285,3 +286,27 @@ func testLargeFailureStreamsToo(t *testing.T, open func(*testing.T) store, route
 type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
+
+// Headers listed in replay_headers are replayed, but cookies are not.
+func TestReplayHeaders(t *testing.T) {
+	t.Run("headers that an API's client needs", func(t *testing.T) {
+		a := newApp(t)
+		a.handle(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Order-Id", "4471")
+			w.Header().Add("X-Warning", "one")
+			w.Header().Add("X-Warning", "two")
+			w.Header().Set("X-Other", "no")
+			w.Header().Set("Set-Cookie", "session=secret")
+		})
+		r := newFixture(t, a, memlock.New(), acmeRoute(jsonID+"\nreplay_headers: [x-order-id, X-Warning]"))
+		for _, result := range []string{"fresh", "replay"} {
+			got := r.expect(r.acme(`{"id":"e1"}`), 200, result)
+			if got.header.Get("X-Order-Id") != "4471" || !slices.Equal(got.header["X-Warning"], []string{"one", "two"}) {
+				t.Errorf("%s: headers = %v, want the app's X-Order-Id and both X-Warning lines", result, got.header)
+			}
+			if replayed := result == "replay"; replayed && (got.header.Get("X-Other") != "" || got.header.Get("Set-Cookie") != "") {
+				t.Errorf("%s: headers = %v, want neither X-Other nor Set-Cookie", result, got.header)
+			}
+		}
+	})
+}

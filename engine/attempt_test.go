@@ -1,0 +1,128 @@
+package engine_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/engine/enginetest"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
+)
+
+func replies(status int) func(*enginetest.App) {
+	return func(a *enginetest.App) { a.Reply(status, "") }
+}
+
+func truncates(status int) func(*enginetest.App) {
+	return func(a *enginetest.App) { a.Truncate(status, "part") }
+}
+
+func fails(kind forward.Kind) func(*enginetest.App) {
+	return func(a *enginetest.App) { a.Fail(kind) }
+}
+
+// failures lists the ways in which an attempt can fail before app_limit.
+var failures = []struct {
+	name        string
+	inject      func(*enginetest.App)
+	status      int
+	outcome     outcome.Result
+	state       lock.State
+	cause       lock.Cause
+	mayStillRun bool
+}{
+	{"302", replies(302), 302, outcome.Failed, lock.StateReleased, lock.CauseResponded, false},
+	{"404", replies(404), 404, outcome.Failed, lock.StateReleased, lock.CauseResponded, false},
+	{"429", replies(429), 429, outcome.Failed, lock.StateReleased, lock.CauseResponded, false},
+	{"500", replies(500), 500, outcome.Failed, lock.StateUnknown, lock.CauseResponded, false},
+	{"501", replies(501), 501, outcome.Failed, lock.StateUnknown, lock.CauseResponded, false},
+	{"502", replies(502), 502, outcome.Failed, lock.StateUnknown, lock.CauseBroken, true},
+	{"503", replies(503), 503, outcome.Failed, lock.StateUnknown, lock.CauseBroken, true},
+	{"504", replies(504), 504, outcome.Failed, lock.StateUnknown, lock.CauseTimeout, true},
+	{"invalid request", fails(forward.Invalid), 400, outcome.Malformed, lock.StateReleased, lock.CauseUnsent, false},
+	{"no connection", fails(forward.Unreached), 502, outcome.Unreached, lock.StateReleased, lock.CauseUnsent, false},
+	{"broken connection", fails(forward.Broken), 502, outcome.Unknown, lock.StateUnknown, lock.CauseBroken, true},
+	{"unexpected upgrade", fails(forward.Upgraded), 502, outcome.Unknown, lock.StateUnknown, lock.CauseUpgraded, true},
+	{"truncated 200", truncates(200), 502, outcome.Unknown, lock.StateUnknown, lock.CauseBroken, true},
+	{"truncated 400", truncates(400), 502, outcome.Unknown, lock.StateUnknown, lock.CauseBroken, true},
+}
+
+func TestFailureSettlesTheClaim(t *testing.T) {
+	for _, c := range failures {
+		enginetest.Run(t, c.name, func(t *testing.T) {
+			f := newFixture(t, acmeRoute(jsonID))
+			c.inject(f.App)
+			if got := f.expect(event, c.status, c.outcome).State; got != c.state {
+				t.Errorf("Result.State = %s, want %s", got, c.state)
+			}
+			f.wantClaim(c.state, c.cause)
+		})
+	}
+}
+
+func TestRetryAfterAFailureIsTheNextAttempt(t *testing.T) {
+	for _, c := range failures {
+		enginetest.Run(t, c.name, func(t *testing.T) {
+			f := newFixture(t, acmeRoute(jsonID))
+			c.inject(f.App)
+			f.expect(event, c.status, c.outcome)
+
+			other := newReplica(t, f.Store, acmeRoute(jsonID+"\nwait: 50ms"))
+			other.expect(event, 200, outcome.Fresh)
+			other.expect(event, 200, outcome.Replay)
+			other.App.WantCount(1)
+			wantHeader(t, other.App.Last().Header, "Oncegate-Attempt", "2")
+			want := 0
+			if c.state == lock.StateUnknown {
+				want = 1
+			}
+			if got := other.sum(`oncegate_possible_second_runs_total{scope="acme"}`); got != want {
+				t.Errorf("%d second runs were counted, want %d", got, want)
+			}
+		})
+	}
+}
+
+func TestNoRetryWhileTheAppMayStillBeRunning(t *testing.T) {
+	route := acmeRoute(jsonID + "\nwait: 50ms\napp_limit: 60s")
+	for _, c := range failures {
+		enginetest.Run(t, c.name, func(t *testing.T) {
+			f := newFixture(t, route)
+			c.inject(f.App)
+			f.expect(event, c.status, c.outcome)
+
+			other := newReplica(t, f.Store, route)
+			if c.mayStillRun {
+				time.Sleep(20 * time.Second)
+				wantHeader(t, other.expect(event, 503, outcome.Settling).header(), "Retry-After", "40")
+				other.App.WantCount(0)
+				time.Sleep(40 * time.Second)
+			}
+			other.expect(event, 200, outcome.Fresh)
+		})
+	}
+}
+
+func TestAppLimitEndsTheAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID+"\napp_limit: 2s"))
+		f.App.Block()
+		if got := f.expect(event, 504, outcome.Unknown).report.Upstream; got != 2*time.Second {
+			t.Errorf("the attempt ended after %v, want 2s", got)
+		}
+		f.wantClaim(lock.StateUnknown, lock.CauseTimeout)
+	})
+}
+
+func TestOversizedResponseCompletesTheEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID+"\nmax_stored_response: 1KiB"))
+		f.App.Reply(200, strings.Repeat("x", 1025))
+		f.expect(event, 200, outcome.Fresh)
+		f.wantClaim(lock.StateDone, lock.CauseOversized)
+		f.expect(event, 200, outcome.Replay).wantStored(t, "")
+	})
+}
