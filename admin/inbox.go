@@ -55,7 +55,12 @@ func (svc *Service) longBacklogs() lock.Backlogs {
 
 // Inboxes returns each scope that uses inbox mode or still has stored events, sorted by
 // name. Errors come from the store.
-func (svc *Service) Inboxes(ctx context.Context) (_ []Inbox, err error) {
+func (svc *Service) Inboxes(ctx context.Context) ([]Inbox, error) {
+	return svc.InboxesOn(ctx, svc.Status(ctx).Up())
+}
+
+// InboxesOn is like [Service.Inboxes], for a caller that has already listed the running replicas.
+func (svc *Service) InboxesOn(ctx context.Context, replicas []fleet.Replica) (_ []Inbox, err error) {
 	backlogs := svc.longBacklogs()
 	if backlogs == nil {
 		if backlogs, err = svc.Catalog.Backlogs(ctx, svc.Namespace); err != nil {
@@ -68,11 +73,7 @@ func (svc *Service) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 			scopes = append(scopes, r.Scope)
 		}
 	}
-	if len(scopes) == 0 {
-		return all, nil
-	}
 	slices.Sort(scopes)
-	replicas := svc.Status(ctx).Up()
 	for _, scope := range slices.Compact(scopes) {
 		on, err := dispatch.Switches(ctx, svc.Shared(), scope)
 		if err != nil {

@@ -25,12 +25,16 @@ type Consumer struct {
 // Queues returns the status of each queue, in configuration order. Errors come from the
 // store.
 func (svc *Service) Queues(ctx context.Context) ([]QueueStatus, error) {
-	all, configured := []QueueStatus{}, svc.Settings().Queues
-	if len(configured) == 0 {
-		return all, nil
+	if len(svc.Settings().Queues) == 0 {
+		return []QueueStatus{}, nil
 	}
-	replicas := svc.Status(ctx).Up()
-	for _, c := range configured {
+	return svc.QueuesOn(ctx, svc.Status(ctx).Up())
+}
+
+// QueuesOn is like [Service.Queues], for a caller that has already listed the running replicas.
+func (svc *Service) QueuesOn(ctx context.Context, replicas []fleet.Replica) ([]QueueStatus, error) {
+	all := []QueueStatus{}
+	for _, c := range svc.Settings().Queues {
 		on, err := dispatch.Switches(ctx, svc.Shared(), c.Scope)
 		if err != nil {
 			return nil, err

@@ -18,7 +18,7 @@ type Status struct {
 	AcceptedRisks []string        `json:"accepted_risks,omitempty"` // unsafe store settings that the configuration allows
 	DeliveryLog   string          `json:"delivery_log"`             // where the delivery log is kept: shared, local (per replica) or none
 	Replica       string          `json:"replica,omitempty"`        // the ID of the responding replica
-	Replicas      []fleet.Replica `json:"replicas"`                 // replicas seen in the last three days, newest first; only this one if the store is down
+	Replicas      []fleet.Replica `json:"replicas"`                 // replicas that are running, went missing in the last hour or have failures from the last day, newest first; only this one if the store is down
 }
 
 // Locations of the delivery log.

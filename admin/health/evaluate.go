@@ -253,7 +253,7 @@ func (f *Facts) replicas() (problems []Problem) {
 	hosts := map[string]bool{} // each restart has a new replica ID
 	for i := range f.Replicas {
 		switch r := &f.Replicas[i]; {
-		case r.State == fleet.ReplicaMissing && f.Now.Sub(r.LastSeen) < time.Hour:
+		case r.State == fleet.ReplicaMissing && f.Now.Sub(r.LastSeen) < fleet.MissingPeriod:
 			missing++
 			hosts[r.Host] = true
 		case r.State == fleet.ReplicaUp:

@@ -83,18 +83,40 @@ func (f *Facts) read(ctx context.Context, svc *admin.Service) (err error) {
 	if f.Signals, err = svc.Signals(ctx); err != nil {
 		return err
 	}
+	if err := f.dropJoinedStrangers(ctx, svc.Shared()); err != nil {
+		return err
+	}
 	if f.Events, err = svc.Census(ctx); err != nil {
 		return err
 	}
-	if f.Inboxes, err = svc.Inboxes(ctx); err != nil {
+	if f.Inboxes, err = svc.InboxesOn(ctx, f.running()); err != nil {
 		return err
 	}
-	if f.Queues, err = svc.Queues(ctx); err != nil {
+	if f.Queues, err = svc.QueuesOn(ctx, f.running()); err != nil {
 		return err
 	}
 	notifications, err := svc.Shared().Notifications(ctx)
 	f.ChannelErrors = notifications.Errors
 	return err
+}
+
+// dropJoinedStrangers removes the sightings of replicas that turned out to use this store.
+// f.Replicas lacks those that have stopped since.
+func (f *Facts) dropJoinedStrangers(ctx context.Context, shared fleet.Registry) error {
+	for name, s := range f.Signals {
+		if time.Since(s.Stranger.At) >= strangerPeriod {
+			continue
+		}
+		joined, err := shared.HasReplica(ctx, s.Stranger.Replica)
+		if err != nil {
+			return err
+		}
+		if joined {
+			s.Stranger = fleet.Sighting{}
+			f.Signals[name] = s
+		}
+	}
+	return nil
 }
 
 // running returns the replicas that are up.

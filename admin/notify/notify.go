@@ -155,6 +155,10 @@ func (n *Notifier) acquire(ctx context.Context) (fleet.Notifications, error) {
 	return n.registry.Notifications(ctx)
 }
 
+// Standby reports whether another replica was sending the notifications when the store last
+// responded. Update can then be called less often.
+func (n *Notifier) Standby() bool { return n.standby }
+
 // Release shortens this replica's lease for sending notifications to one second, so that
 // another replica can take over promptly.
 func (n *Notifier) Release(ctx context.Context) {

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	mathrand "math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -100,6 +101,19 @@ func (m *Member) Run(ctx context.Context) {
 func (m *Member) Leave(ctx context.Context) error {
 	m.gather()
 	return m.share(ctx, ReplicaStopped)
+}
+
+// Unlist removes this replica from the list of replicas, unless it has failures that are still
+// reported. Call it after Leave has succeeded. After an error, a running replica does it later.
+func (m *Member) Unlist(ctx context.Context) error {
+	self := m.Self()
+	if self.hasRecentFailures() {
+		return nil
+	}
+	return update(ctx, m.timed, rosterName, replicaRetention, func(ids *[]string) bool {
+		*ids = slices.DeleteFunc(*ids, func(id string) bool { return id == self.ID })
+		return true
+	})
 }
 
 // gather resets the delivery Counter and queues its counts in m.unsent, to be written to the

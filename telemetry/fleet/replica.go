@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/lock/document"
 	"oncegate/telemetry/deliverylog"
 )
 
@@ -84,10 +85,12 @@ const (
 	replicaKind = "replica/"
 
 	missingAfter = 30 * time.Second
-	// replicaRetention is how long a replica's status is kept after its last heartbeat.
-	// Providers typically retry for this long, so an event's history can still show the
-	// restart that interrupted one of its attempts.
-	replicaRetention = 3 * 24 * time.Hour
+	// MissingPeriod is how long after its last heartbeat a missing replica is sure to be listed.
+	MissingPeriod = time.Hour
+	// reportPeriod is how long rejection samples, dead letters and deleted records are reported.
+	reportPeriod = 24 * time.Hour
+	// replicaRetention is how long a heartbeat and the list of replicas outlast their last write.
+	replicaRetention = reportPeriod + time.Hour
 	maxReplicas      = 512
 	maxReloads       = 8
 	maxSamples       = 24
@@ -98,34 +101,42 @@ func IsAboutReplicas(name string) bool {
 	return name == rosterName || name == notifierName || strings.HasPrefix(name, replicaKind)
 }
 
-// Replicas returns the replicas seen in the last three days, most recently started first.
+// Replicas returns the listed replicas, most recently started first. A replica is listed while it
+// runs, for [MissingPeriod] if it goes missing, and while it has a rejection sample, a dead letter
+// or a deleted record from the last day. A running replica then removes it within a few minutes.
+//
+// Replicas reads one record for each replica.
 func (r Registry) Replicas(ctx context.Context) ([]Replica, error) {
 	roster, err := read[[]string](ctx, r, "", rosterName)
 	if err != nil {
 		return nil, err
 	}
 	documents, err := read[heartbeat](ctx, r, replicaKind, roster[0].Value...)
-	replicas, now := []Replica{}, time.Now().UTC()
+	replicas := []Replica{}
 	for _, d := range documents {
-		if !d.Exists() {
-			continue
+		if d.Exists() {
+			replicas = append(replicas, replicaOf(d))
 		}
-		replica := d.Value.Replica
-		replica.LastSeen = now.Add(-d.Age)
-		replica.Rejected = d.Value.Rejected
-		if replica.State == ReplicaUp && d.Age > missingAfter {
-			replica.State = ReplicaMissing
-			if d.Value.EndsAbruptly {
-				replica.State = ReplicaStopped
-			}
-		}
-		replicas = append(replicas, replica)
 	}
 	slices.SortStableFunc(replicas, func(a, b Replica) int { return b.Started.Compare(a.Started) })
 	return replicas, err
 }
 
+func replicaOf(d *document.Document[heartbeat]) Replica {
+	replica := d.Value.Replica
+	replica.LastSeen = time.Now().UTC().Add(-d.Age)
+	replica.Rejected = d.Value.Rejected
+	if replica.State == ReplicaUp && d.Age > missingAfter {
+		replica.State = ReplicaMissing
+		if d.Value.EndsAbruptly {
+			replica.State = ReplicaStopped
+		}
+	}
+	return replica
+}
+
 // HasReplica reports whether the replica with the given ID has published its status in this store.
+// It also finds a replica that stopped in the last day and is no longer listed.
 func (r Registry) HasReplica(ctx context.Context, id string) (bool, error) {
 	documents, err := read[heartbeat](ctx, r, replicaKind, id)
 	return err == nil && documents[0].Exists(), err
@@ -136,14 +147,57 @@ func (r Registry) TryWrite(ctx context.Context) error {
 	return put(ctx, Registry{timedStore{r.Store}, r.Namespace}, "write-test", time.Second, true)
 }
 
-// enrol moves a replica to the front of the shared list of replicas, whose length is
-// limited. Live replicas do this regularly, so only stopped ones drop off the end.
+// enrol moves a replica to the front of the shared list of replicas, whose length is limited. It
+// also prunes the list, because a replica that is killed cannot remove itself.
+//
+// Running replicas enrol regularly, so the others sink to the end. enrol therefore needs to check
+// only those behind this replica, and its cost does not grow with the number that are running.
 func (r Registry) enrol(ctx context.Context, id string) error {
+	roster, err := read[[]string](ctx, r, "", rosterName)
+	if err != nil {
+		return err
+	}
+	listed := roster[0].Value
+	behind := listed[slices.Index(listed, id)+1:] // all, for a new replica
+	heartbeats, err := read[heartbeat](ctx, r, replicaKind, behind...)
+	if err != nil {
+		return err
+	}
+	gone := map[string]bool{}
+	for i, d := range heartbeats {
+		gone[behind[i]] = !staysListed(d)
+	}
 	return update(ctx, r, rosterName, replicaRetention, func(ids *[]string) bool {
-		others := slices.DeleteFunc(*ids, func(other string) bool { return other == id })
+		others := slices.DeleteFunc(*ids, func(other string) bool { return other == id || gone[other] })
 		*ids = append([]string{id}, others[:min(len(others), maxReplicas-1)]...)
 		return true
 	})
+}
+
+// staysListed reports whether the replica with the heartbeat d belongs in the list of replicas.
+func staysListed(d *document.Document[heartbeat]) bool {
+	if !d.Exists() {
+		// The heartbeat has expired, or it needs an encryption key that only other replicas have.
+		unreadable := d.Retain > 0
+		return unreadable
+	}
+	replica := replicaOf(d)
+	if replica.State != ReplicaStopped && d.Age < MissingPeriod {
+		return true
+	}
+	return replica.hasRecentFailures()
+}
+
+// hasRecentFailures reports whether r has a rejection sample, a dead letter or a deleted record that
+// is still reported. Only its heartbeat records them.
+func (r *Replica) hasRecentFailures() bool {
+	for i := range r.Queues {
+		q := &r.Queues[i]
+		if time.Since(later(q.LastDead, q.LastDeleted)) < reportPeriod {
+			return true
+		}
+	}
+	return len(sample(r.Rejected)) > 0
 }
 
 // sample selects up to maxSamples rejected deliveries from the last 24 hours. Of those with
@@ -153,7 +207,7 @@ func sample(newestFirst []deliverylog.RejectionSample) (kept []deliverylog.Rejec
 		same := func(k deliverylog.RejectionSample) bool {
 			return k.Route == s.Route && k.Result == s.Result && k.Rejection == s.Rejection && k.Detail == s.Detail
 		}
-		if len(kept) < maxSamples && time.Since(s.At) < 24*time.Hour && !slices.ContainsFunc(kept, same) {
+		if len(kept) < maxSamples && time.Since(s.At) < reportPeriod && !slices.ContainsFunc(kept, same) {
 			kept = append(kept, s)
 		}
 	}

@@ -109,6 +109,7 @@ func (s *service) leaveFleet() (wait func()) {
 			s.log.Warn("could not save the routes' latest health", "error", err)
 		}
 		s.monitor.notifier.Release(ctx)
+		_ = s.fleet.Unlist(ctx) // after an error, another replica prunes the list
 	})
 	return leaving.Wait
 }

@@ -15,10 +15,13 @@ import (
 )
 
 const (
-	// The routes' health is evaluated every notifyInterval if a notification channel is
-	// configured, and every metricsInterval otherwise.
-	notifyInterval  = 5 * time.Second
-	metricsInterval = 15 * time.Second
+	// The replica that sends notifications evaluates the routes' health every notifyInterval.
+	notifyInterval = 5 * time.Second
+	// The others need it only for their metrics. An evaluation reads every heartbeat, so they wait
+	// a second for each running replica, within these limits. The upper one is below the shortest
+	// "for" of the alert rules, so that those alerts do not fire on a single evaluation.
+	minMetricsInterval = 15 * time.Second
+	maxMetricsInterval = 45 * time.Second
 	// Evaluating the routes' health can read thousands of events. To limit the load on the
 	// store, the pause after an evaluation is at least restFactor times that evaluation's
 	// duration, but at most maxRest.
@@ -70,18 +73,29 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 	if ctx.Err() != nil {
 		return 0 // discard the facts, because cancelled queries would be reported as a store outage
 	}
-	wait := metricsInterval
-	if len(facts.Config.Notify) > 0 {
-		wait = notifyInterval
-	}
+	var rest time.Duration
 	if !facts.StoreFailed {
-		wait = max(wait, min(restFactor*time.Since(began), maxRest))
+		rest = min(restFactor*time.Since(began), maxRest)
 	}
 	report := health.Evaluate(facts)
 	s.monitor.report.Store(report)
 	s.monitor.events.Store(&facts.Events)
 	s.monitor.notifier.Update(ctx, facts.Config, report)
-	return wait
+	return max(s.monitor.interval(facts), rest)
+}
+
+// interval returns the usual time between two evaluations of the routes' health.
+func (m *monitor) interval(facts *health.Facts) time.Duration {
+	if len(facts.Config.Notify) > 0 && !m.notifier.Standby() {
+		return notifyInterval
+	}
+	var interval time.Duration
+	for i := range facts.Replicas {
+		if facts.Replicas[i].State == fleet.ReplicaUp {
+			interval += time.Second
+		}
+	}
+	return min(max(interval, minMetricsInterval), maxMetricsInterval)
 }
 
 // trackConfig adds each route's path and a fingerprint of its signature settings to the health
