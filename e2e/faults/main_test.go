@@ -25,5 +25,6 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "app:", err)
 		os.Exit(1)
 	}
+	flag.BoolVar(&binary.Race, "oncegate.race", false, "build oncegate with the race detector")
 	os.Exit(binary.Run(m, func(m *testing.M) int { return wrong.Run(m, servers.Run) }))
 }

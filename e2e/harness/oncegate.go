@@ -29,6 +29,8 @@ type Binary struct {
 	Mutations []mutation.Mutation
 	// Tree is the source directory. Empty means this repository.
 	Tree string
+	// Race builds the program with the race detector, which needs a C compiler.
+	Race bool
 
 	once sync.Once
 	dir  string
@@ -67,6 +69,12 @@ func (b *Binary) Path(t testing.TB) string {
 	return filepath.Join(b.dir, "oncegate")
 }
 
+// raceFlags are the same as RACE in scripts/parts.mk, which explains them.
+var raceFlags = []string{
+	"-race", "-gcflags=modernc.org/...=-d=checkptr=0",
+	"-gcflags=modernc.org/libc=-race=false", "-gcflags=modernc.org/sqlite/lib=-race=false",
+}
+
 func (b *Binary) build() (err error) {
 	if b.dir, err = os.MkdirTemp("", "once-bin-"); err != nil {
 		return err
@@ -80,6 +88,9 @@ func (b *Binary) build() (err error) {
 	}
 	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", b.dir+"/oncegate", "./cmd/oncegate")
 	cmd.Dir = cmp.Or(b.Tree, strings.TrimSpace(string(root)))
+	if b.Race {
+		cmd.Args = slices.Insert(cmd.Args, 2, raceFlags...)
+	}
 	if b.Mutations != nil {
 		overlay, err := mutation.Overlay(cmd.Dir, b.dir, b.Mutations...)
 		if err != nil {
@@ -136,7 +147,8 @@ type Gate struct {
 	probe string // path to poll during startup
 }
 
-// Serve starts oncegate, waits until it is ready, and stops it when the test ends.
+// Serve starts oncegate, waits until it is ready, and stops it when the test ends. The test
+// fails if oncegate reports a data race or a panic.
 func (b *Binary) Serve(t testing.TB, c Config) *Gate {
 	t.Helper()
 	if c.StateDir == "" {
@@ -170,25 +182,11 @@ routes:%s`, listen, health, admin, c.StateDir, c.Upstream, testenv.LongStoreTime
 		g.probe = "/livez"
 	}
 	command := append(slices.Clone(c.Wrapper), b.Path(t), cmp.Or(c.Command, "serve"), "--config", file)
-	t.Cleanup(func() { g.checkNoCrash(t) })
 	g.Process = testenv.Run(t, testenv.Command{
-		Name: "oncegate", Path: command[0], Args: command[1:],
+		Name: "oncegate", Path: command[0], Args: command[1:], FailOnCrash: true,
 		Dir: c.StateDir, Env: slices.Concat(os.Environ(), testenv.AcceptEphemeral(text), c.Env), Ready: g.ready,
 	})
 	return g
-}
-
-// checkNoCrash fails the test if the process logged a panic or a data race. It runs after
-// the process has exited.
-func (g *Gate) checkNoCrash(t testing.TB) {
-	if g.Process == nil {
-		return // it never started
-	}
-	for _, bad := range []string{"panic: ", "fatal error: ", "WARNING: DATA RACE"} {
-		if lines := g.Log(bad); len(lines) > 0 {
-			t.Errorf("oncegate wrote %q", lines)
-		}
-	}
 }
 
 // Addr returns the host:port of URL.

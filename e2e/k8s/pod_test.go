@@ -214,7 +214,7 @@ func (p *pod) start(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec, se
 		}
 	}
 	run.Process = testenv.Run(t, testenv.Command{
-		Name: "oncegate", Path: lookPath(t, "nsenter"), Args: slices.Concat(run.args, args), Env: run.env,
+		Name: "oncegate", Path: lookPath(t, "nsenter"), Args: slices.Concat(run.args, args), Env: run.env, FailOnCrash: true,
 		Ready: func() error { return p.probe(c.LivenessProbe) },
 	})
 	return run

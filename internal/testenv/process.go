@@ -43,6 +43,9 @@ type Command struct {
 	// DeathSignal is sent on Linux if the test binary dies. Zero means SIGKILL. Choose
 	// another signal if the program must stop its children.
 	DeathSignal syscall.Signal
+	// FailOnCrash makes [Run] fail the test if the program, which is written in Go, reports a
+	// data race or a panic. Set it for oncegate.
+	FailOnCrash bool
 }
 
 // A Process is a program under a test's control. Its methods may be called
@@ -64,6 +67,9 @@ func Run(t testing.TB, c Command) *Process {
 	t.Cleanup(func() {
 		if err := p.stop(); err != nil {
 			t.Errorf("testenv: %v", err)
+		}
+		if c.FailOnCrash {
+			p.output.wantNoCrash(t)
 		}
 		p.report(t)
 	})
@@ -319,8 +325,9 @@ func (p *Process) forget(cmd *exec.Cmd) {
 
 // Output keeps the last 4 MiB of a program's output. It is safe for concurrent use.
 type Output struct {
-	mu  sync.Mutex // guards buf
-	buf []byte
+	mu    sync.Mutex // guards the fields below
+	buf   []byte
+	crash []byte // a crash report that buf no longer has room for
 }
 
 const outputLimit = 4 << 20
@@ -331,9 +338,18 @@ func (o *Output) Write(b []byte) (int, error) {
 	defer o.mu.Unlock()
 	o.buf = append(o.buf, b...)
 	if over := len(o.buf) - outputLimit; over > 0 {
+		if o.crash == nil && findCrash(o.buf[:over+markerLimit]) != nil {
+			o.crash = bytes.Clone(findCrash(o.buf))
+		}
 		o.buf = append(o.buf[:0], o.buf[over:]...)
 	}
 	return len(b), nil
+}
+
+func (o *Output) wantNoCrash(t testing.TB) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	WantNoCrash(t, slices.Concat(o.crash, o.buf))
 }
 
 // Bytes returns a copy of the output.
