@@ -4,19 +4,12 @@ package proxy_test
 
 import (
 	"crypto/rand"
-	"os"
 	"testing"
 
-	"oncegate/internal/testenv"
 	"oncegate/lock/mysqllock"
 	"oncegate/lock/pglock"
 	"oncegate/lock/redislock"
 )
-
-// servers are shared by all tests and started on first use.
-var servers testenv.Set
-
-func TestMain(m *testing.M) { os.Exit(servers.Run(m)) }
 
 func init() {
 	storeKinds = append(storeKinds, []storeKind{

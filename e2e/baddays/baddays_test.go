@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 var (
@@ -16,7 +17,7 @@ var (
 	binary harness.Binary
 )
 
-func TestMain(m *testing.M) { os.Exit(binary.Run(m, (*testing.M).Run)) }
+func TestMain(m *testing.M) { os.Exit(binary.Run(m, testenv.Main)) }
 
 // A configuration is one way to run the app, and what it promises.
 type configuration struct {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
 // root is the relative path of the repository root.
@@ -29,7 +31,7 @@ func TestMain(m *testing.M) {
 			return 1
 		}
 		defer os.RemoveAll(scratch)
-		return m.Run()
+		return testenv.Main(m)
 	}())
 }
 

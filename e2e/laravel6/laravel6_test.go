@@ -14,7 +14,7 @@ import (
 
 var binary harness.Binary
 
-func TestMain(m *testing.M) { os.Exit(binary.Run(m, (*testing.M).Run)) }
+func TestMain(m *testing.M) { os.Exit(binary.Run(m, testenv.Main)) }
 
 func TestOnPHP7(t *testing.T) { testWithoutAgent(t) }
 

@@ -5,8 +5,9 @@ import (
 	"testing"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 var binary harness.Binary
 
-func TestMain(m *testing.M) { os.Exit(binary.Run(m, (*testing.M).Run)) }
+func TestMain(m *testing.M) { os.Exit(binary.Run(m, testenv.Main)) }

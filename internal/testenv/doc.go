@@ -30,6 +30,8 @@
 //
 // # Isolation
 //
+// [Main] hides the host's variables, umask and time zone from a package's tests.
+//
 // Servers listen on free loopback ports or on Unix sockets in a temporary directory. If the
 // tests run as root, servers run as an unprivileged user, because several of them do not
 // allow root. On Linux, the kernel stops the servers if the test binary is killed.

@@ -51,12 +51,12 @@ type Set struct {
 	redis    sharedServer[*RedisServer]
 }
 
-// Run runs the package's tests, stops the servers that they started, and
+// Run runs the package's tests with [Main], stops the servers that they started, and
 // returns the exit code for TestMain.
 func (s *Set) Run(m *testing.M) int { return s.run(m, os.Stderr) }
 
 func (s *Set) run(m *testing.M, stderr io.Writer) int {
-	code := m.Run()
+	code := Main(m)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var failed error

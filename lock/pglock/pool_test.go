@@ -3,7 +3,6 @@
 package pglock
 
 import (
-	"os"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -11,11 +10,6 @@ import (
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
-
-// Servers contains the database servers that this package's tests share.
-var Servers testenv.Set
-
-func TestMain(m *testing.M) { os.Exit(Servers.Run(m)) }
 
 // However many reads hang, a connection must remain available for writes.
 func TestReadsDoNotStarveWrites(t *testing.T) {
