@@ -19,6 +19,8 @@ build: ## Build bin/oncegate
 	$(GO) build -trimpath -o bin/oncegate ./cmd/oncegate
 
 PACKAGES := ./...
+# With -short, a few tests try only a sample of the presets or seeds. "make test-all" tries them all.
+TEST_FLAGS := -short
 test: ## Run the tests that need only Go (PACKAGES=./lock/... selects packages)
 	$(GO) test -vet=off -parallel 8 -timeout 45m $(TEST_FLAGS) $(PACKAGES)
 	@echo

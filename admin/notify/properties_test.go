@@ -112,7 +112,11 @@ type trial struct {
 
 func inEachTrial(t *testing.T, test func(*trial)) {
 	t.Parallel()
-	for seed := range *histories {
+	seeds := *histories
+	if testing.Short() {
+		seeds = min(seeds, 2)
+	}
+	for seed := range seeds {
 		for _, replicas := range []int{1, 2} {
 			t.Run(fmt.Sprintf("seed=%d,replicas=%d", seed, replicas), func(t *testing.T) {
 				test(&trial{t: t, random: rand.New(rand.NewPCG(seed, 0)), replicas: replicas, restarts: seed%2 == 1, signed: seed%3 > 0})

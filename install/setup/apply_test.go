@@ -20,7 +20,7 @@ func (r fixture) fakeCommands(t *testing.T, systemctl string) {
 		r.write(t, "bin/"+name, "#!/bin/sh\n"+script+"\n")
 		must(t, os.Chmod(r.dir+"/bin/"+name, 0o755))
 	}
-	t.Setenv("PATH", r.dir+"/bin:"+os.Getenv("PATH"))
+	t.Setenv("PATH", r.dir+"/bin:"+hostPath)
 }
 
 // init must not send webhooks through oncegate until the agent works. Otherwise the inbox could

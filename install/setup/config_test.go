@@ -168,7 +168,10 @@ func TestNoWarningIsAboutASettingThatInitChose(t *testing.T) {
 	r := newAgentFixture(t, toPHP)
 	r.write(t, "current/.env", "")
 	t.Setenv("PATH", "") // starting PHP for each plan would only slow the test down
-	for _, preset := range presets {
+	for i, preset := range presets {
+		if testing.Short() && i%10 != 0 {
+			continue
+		}
 		t.Run(preset.Name, func(t *testing.T) {
 			secret, _ := signing.NewSecret(preset.Verify) // empty if the provider signs with no shared secret
 			if preset.Params["client_id"].Required {

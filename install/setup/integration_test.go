@@ -26,6 +26,8 @@ import (
 	"oncegate/transport/routing"
 )
 
+func init() { integration = true }
+
 func TestOptionalSegments(t *testing.T) {
 	r := newLaravelFixture(t, `Route::post('stripe/webhook/{configKey?}', $ok);`)
 	_, output := r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/connect"}})

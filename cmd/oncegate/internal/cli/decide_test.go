@@ -25,6 +25,7 @@ import (
 )
 
 func TestBulkRetrySeparatesDeadEventsThatMayHaveRun(t *testing.T) {
+	t.Parallel()
 	store := memlock.New()
 	for i := range 26 {
 		r := lock.Record{Text: fmt.Sprint("evt_", i), State: lock.StateDead, Mark: lock.MarkAcknowledged, Version: lock.NewVersion(), Schedule: lock.Schedule{Due: lock.Never}, Request: lock.Seal([]byte("r"))}
@@ -193,11 +194,13 @@ func runWithAPI(ctx context.Context, d *admin.Service, args ...string) (code int
 	defer api.Close()
 	var out strings.Builder
 	args = append(args, "--admin", api.URL)
-	code = Run(ctx, args, []string{"ONCEGATE_ADMIN_TOKEN=" + tokens[0].Secret}, nil, &out, &out)
+	p := &program{env: []string{"ONCEGATE_ADMIN_TOKEN=" + tokens[0].Secret}, stdout: &out, stderr: &out}
+	code = p.run(ctx, args)
 	return code, out.String()
 }
 
 func TestRetryReportsEachOutcome(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		app        string // one letter per retry: f succeeds, u is unknown, - times out
 		code, runs int
@@ -209,33 +212,37 @@ func TestRetryReportsEachOutcome(t *testing.T) {
 		{"fuuuuuuuuuuf", exitFailed, 11, `10 retries in a row failed.*\n.*11 of 12`},
 		{"ff-ff", exitUnavailable, 3, `^(.*now done.*\n){2}evt_. of stripe: the retry may have run.*\n(.*skipped.*\n){2}oncegate: `},
 	} {
-		ctx, cancel := context.WithCancel(t.Context())
-		d := failedEvents(t, len(c.app), func(i int) string { return fmt.Sprint(i) })
-		var runs atomic.Int64
-		d.Resend = func(context.Context, string, []byte) (admin.Run, error) {
-			switch c.app[runs.Add(1)-1] {
-			case 'u':
-				return admin.Run{Result: "unknown", Status: 500}, nil
-			case '-':
-				cancel()
+		t.Run(c.app, func(t *testing.T) {
+			t.Parallel()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			d := failedEvents(t, len(c.app), func(i int) string { return fmt.Sprint(i) })
+			var runs atomic.Int64
+			d.Resend = func(context.Context, string, []byte) (admin.Run, error) {
+				switch c.app[runs.Add(1)-1] {
+				case 'u':
+					return admin.Run{Result: "unknown", Status: 500}, nil
+				case '-':
+					cancel()
+				}
+				return admin.Run{Result: "fresh", Status: 200}, nil
 			}
-			return admin.Run{Result: "fresh", Status: 200}, nil
-		}
-		code, output := retryAll(ctx, d)
-		if code != c.code {
-			t.Errorf("%s: exit code = %d, want %d", c.app, code, c.code)
-		}
-		if got := int(runs.Load()); got != c.runs {
-			t.Errorf("%s: got %d runs, want %d", c.app, got, c.runs)
-		}
-		if !regexp.MustCompile(c.want).MatchString(output) {
-			t.Errorf("%s: the output does not match %q:\n%s", c.app, c.want, output)
-		}
-		cancel()
+			code, output := retryAll(ctx, d)
+			if code != c.code {
+				t.Errorf("exit code = %d, want %d", code, c.code)
+			}
+			if got := int(runs.Load()); got != c.runs {
+				t.Errorf("got %d runs, want %d", got, c.runs)
+			}
+			if !regexp.MustCompile(c.want).MatchString(output) {
+				t.Errorf("the output does not match %q:\n%s", c.want, output)
+			}
+		})
 	}
 }
 
 func TestBulkRetryGetsPastEventsThatAlwaysFail(t *testing.T) {
+	t.Parallel()
 	const events = 500
 	for name, retry := range map[string]func(*admin.Service){
 		"command": func(d *admin.Service) { retryAll(t.Context(), d) },
@@ -253,24 +260,27 @@ func TestBulkRetryGetsPastEventsThatAlwaysFail(t *testing.T) {
 			{bad: 15, runs: 2, wantTried: events},
 			{bad: events, runs: 1, wantTried: admin.MaxFailures},
 		} {
-			d := failedEvents(t, events, func(i int) string { return fmt.Sprint(i) })
-			// The worst case is that the bad events come first.
-			isBad := map[string]bool{}
-			d.Resend = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
-				if _, tried := isBad[string(request)]; !tried {
-					isBad[string(request)] = len(isBad) < c.bad
+			t.Run(fmt.Sprintf("%s, %d bad events", name, c.bad), func(t *testing.T) {
+				t.Parallel()
+				d := failedEvents(t, events, func(i int) string { return fmt.Sprint(i) })
+				// The worst case is that the bad events come first.
+				isBad := map[string]bool{}
+				d.Resend = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
+					if _, tried := isBad[string(request)]; !tried {
+						isBad[string(request)] = len(isBad) < c.bad
+					}
+					if isBad[string(request)] {
+						return admin.Run{Result: "failed", Status: 500}, nil
+					}
+					return admin.Run{Result: "fresh", Status: 200}, nil
 				}
-				if isBad[string(request)] {
-					return admin.Run{Result: "failed", Status: 500}, nil
+				for range c.runs {
+					retry(d)
 				}
-				return admin.Run{Result: "fresh", Status: 200}, nil
-			}
-			for range c.runs {
-				retry(d)
-			}
-			if len(isBad) != c.wantTried {
-				t.Errorf("%s, %+v: tried %d events", name, c, len(isBad))
-			}
+				if len(isBad) != c.wantTried {
+					t.Errorf("tried %d events, want %d", len(isBad), c.wantTried)
+				}
+			})
 		}
 	}
 }
@@ -279,6 +289,7 @@ func TestBulkRetryGetsPastEventsThatAlwaysFail(t *testing.T) {
 // to the app once. `events retry` must therefore put them all in one call, even if the
 // search returns them on different pages.
 func TestRetryKeepsABatchTogether(t *testing.T) {
+	t.Parallel()
 	const batches, events = 11, 100
 	d := failedEvents(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
 	d.Resend = func(context.Context, string, []byte) (admin.Run, error) { return admin.Run{Result: "fresh"}, nil }
@@ -294,6 +305,7 @@ func TestRetryKeepsABatchTogether(t *testing.T) {
 }
 
 func TestFailedBatchIsOneFailure(t *testing.T) {
+	t.Parallel()
 	const batches, events = admin.MaxFailures + 2, 4
 	d := failedEvents(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
 	tried := map[string]bool{}
@@ -348,6 +360,7 @@ func TestBulkActionPagination(t *testing.T) {
 }
 
 func TestLongSelectionIsNeverSilentlyShortened(t *testing.T) {
+	t.Parallel()
 	const events = 2200 // more than a search fetches or sorts at a time
 	store := memlock.New()
 	var batch []lock.Change
@@ -379,6 +392,7 @@ func TestLongSelectionIsNeverSilentlyShortened(t *testing.T) {
 }
 
 func TestMixedSelectionChangesNothingOnAnyPage(t *testing.T) {
+	t.Parallel()
 	store := memlock.New()
 	var batch []lock.Change
 	for i := range admin.MaxDecisionEvents + 1 {

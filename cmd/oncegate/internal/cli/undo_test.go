@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
@@ -62,63 +64,72 @@ func (r undoFixture) putDead(scope string) {
 }
 
 func TestUndoWaitsForTheInbox(t *testing.T) {
-	r := newUndoFixture(t)
-	r.do("undo --force", exitFailed, "inbox drain stripe") // empty, but the next event would be stored
-	r.do("inbox drain stripe --reason leaving", exitOK, "")
-	r.putDead("stripe")
-	r.do("undo --force", exitFailed, "events: 1")
-	r.do("events discard evt_1 --reason unwanted", exitOK, "")
-	r.putDead("removed") // a removed route cannot be drained
-	r.do("undo --force", exitFailed, "events discard --scope removed --reason")
-	r.do("events discard --scope removed --reason unwanted --until 1ms --yes", exitOK, "")
-	r.do("undo --force", exitOK, "dpkg --purge")
+	synctest.Test(t, func(t *testing.T) {
+		r := newUndoFixture(t)
+		r.do("undo --force", exitFailed, "inbox drain stripe") // empty, but the next event would be stored
+		r.do("inbox drain stripe --reason leaving", exitOK, "")
+		r.putDead("stripe")
+		r.do("undo --force", exitFailed, "events: 1")
+		r.do("events discard evt_1 --reason unwanted", exitOK, "")
+		r.putDead("removed") // a removed route cannot be drained
+		r.do("undo --force", exitFailed, "events discard --scope removed --reason")
+		time.Sleep(time.Second)
+		r.do("events discard --scope removed --reason unwanted --until 1ms --yes", exitOK, "")
+		r.do("undo --force", exitOK, "dpkg --purge")
 
-	r.init("")
-	r.do("undo --force", exitFailed, "inbox drain stripe") // undo ended the earlier drain
-	if err := os.Remove(filepath.Join(r.system, "init.json")); err != nil {
-		t.Fatal(err)
-	}
-	r.do("undo", exitOK, "Nothing to undo")
+		r.init("")
+		r.do("undo --force", exitFailed, "inbox drain stripe") // undo ended the earlier drain
+		if err := os.Remove(filepath.Join(r.system, "init.json")); err != nil {
+			t.Fatal(err)
+		}
+		r.do("undo", exitOK, "Nothing to undo")
+	})
 }
 
 func TestDrainIsRejectedIfProviderNeverRetries(t *testing.T) {
-	r := newUndoFixture(t)
-	const woo = "  woo: {path: /woo, provider: woocommerce, secrets: whsec_of_these_tests_only, mode: "
-	r.init(woo + "inbox}\n")
-	r.do("inbox drain stripe --reason leaving", exitOK, "")
-	r.do("inbox drain woo --reason leaving", exitUsage, "never retries")
-	r.do("undo --force", exitFailed, "inbox drain woo")
-	r.init(woo + "enforce}\n")
-	r.do("inbox drain woo --reason leaving", exitOK, "")
-	r.init(woo + "inbox}\n")
-	r.do("undo --force", exitFailed, "inbox drain woo") // this provider's inbox ignores drains
-	r.init(woo + "enforce}\n")
-	r.do("undo --force", exitOK, "dpkg --purge")
+	synctest.Test(t, func(t *testing.T) {
+		r := newUndoFixture(t)
+		const woo = "  woo: {path: /woo, provider: woocommerce, secrets: whsec_of_these_tests_only, mode: "
+		r.init(woo + "inbox}\n")
+		r.do("inbox drain stripe --reason leaving", exitOK, "")
+		r.do("inbox drain woo --reason leaving", exitUsage, "never retries")
+		r.do("undo --force", exitFailed, "inbox drain woo")
+		r.init(woo + "enforce}\n")
+		r.do("inbox drain woo --reason leaving", exitOK, "")
+		r.init(woo + "inbox}\n")
+		r.do("undo --force", exitFailed, "inbox drain woo") // this provider's inbox ignores drains
+		r.init(woo + "enforce}\n")
+		r.do("undo --force", exitOK, "dpkg --purge")
+	})
 }
 
 func TestUndoEndsTheDrainOfAFormerInbox(t *testing.T) {
-	r := newUndoFixture(t)
-	const other = "  other: {path: /other, provider: stripe, secrets: whsec_of_these_tests_only, mode: "
-	r.init(other + "enforce}\n")
-	r.do("inbox drain stripe --reason leaving", exitOK, "")
-	r.do("inbox drain other --reason leaving", exitOK, "")
-	r.do("undo --force", exitOK, "dpkg --purge")
-	r.init(other + "inbox}\n")
-	r.do("inbox drain stripe --reason leaving", exitOK, "")
-	r.do("undo --force", exitFailed, "inbox drain other")
+	synctest.Test(t, func(t *testing.T) {
+		r := newUndoFixture(t)
+		const other = "  other: {path: /other, provider: stripe, secrets: whsec_of_these_tests_only, mode: "
+		r.init(other + "enforce}\n")
+		r.do("inbox drain stripe --reason leaving", exitOK, "")
+		r.do("inbox drain other --reason leaving", exitOK, "")
+		r.do("undo --force", exitOK, "dpkg --purge")
+		r.init(other + "inbox}\n")
+		r.do("inbox drain stripe --reason leaving", exitOK, "")
+		r.do("undo --force", exitFailed, "inbox drain other")
+	})
 }
 
 func TestUndoKeepsUnreadableStore(t *testing.T) {
-	r := newUndoFixture(t)
-	markerExists := func() bool { _, err := os.Stat(filepath.Join(r.system, "inbox-left")); return err == nil }
-	r.do("inbox drain stripe --reason leaving", exitOK, "")
-	r.init("nonsense: on\n")
-	if out := r.do("undo --force", exitOK, "could not check the store"); strings.Contains(out, "dpkg --purge") || !markerExists() {
-		t.Errorf("want a marker file and no purge advice; marker exists: %v\n%s", markerExists(), out)
-	}
-	r.init("")
-	r.do("undo --force", exitOK, "dpkg --purge")
-	if markerExists() {
-		t.Error("the marker file remains although the inbox is empty")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newUndoFixture(t)
+		markerExists := func() bool { _, err := os.Stat(filepath.Join(r.system, "inbox-left")); return err == nil }
+		r.do("inbox drain stripe --reason leaving", exitOK, "")
+		r.init("nonsense: on\n")
+		if out := r.do("undo --force", exitOK, "could not check the store"); strings.Contains(out, "dpkg --purge") || !markerExists() {
+			t.Errorf("want a marker file and no purge advice; marker exists: %v\n%s", markerExists(), out)
+		}
+		r.init("")
+		r.do("undo --force", exitOK, "dpkg --purge")
+		if markerExists() {
+			t.Error("the marker file remains although the inbox is empty")
+		}
+	})
 }
