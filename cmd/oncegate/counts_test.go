@@ -36,7 +36,7 @@ func replicas(t *testing.T, store string) []*replica {
 	t.Cleanup(app.Close)
 	shared, both := testenv.Dir(t), make([]*replica, 2)
 	for i := range both {
-		r := &replica{fixture: fixture{ended: make(chan error, 1)}, dir: testenv.Dir(t)}
+		r := &replica{dir: testenv.Dir(t)}
 		if store == "sqlite" {
 			r.dir = shared
 		}

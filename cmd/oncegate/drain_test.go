@@ -12,6 +12,7 @@ import (
 // During shutdown, keep-alive connections must end with a "Connection: close" response.
 // Closing them while idle could race with a new request.
 func TestShutdownClosesKeepAliveConnections(t *testing.T) {
+	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
 	s := serveProcess(t, app.URL, "drain_delay: 10m") // longer than the test

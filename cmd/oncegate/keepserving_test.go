@@ -15,7 +15,7 @@ import (
 // beside a valid one for Stripe.
 func keepServing(t *testing.T, app, top, routes string) *fixture {
 	t.Helper()
-	s := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml"), ended: make(chan error, 1)}
+	s := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml")}
 	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	writeFile(t, s.file, s.configText(app, top)+"  "+routes)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -41,20 +40,7 @@ func (s suite) Run() int {
 			return 1
 		}
 	}
-	if err := shortenWorkDirs(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
 	return servers.Run(s.m)
-}
-
-// shortenWorkDirs moves the tests' folders to /tmp if the temporary directory has a long path, as
-// on macOS. `serve` creates a Unix socket in them, whose path is limited to 103 bytes there.
-func shortenWorkDirs() error {
-	if len(cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir())) <= len("/private/tmp") {
-		return nil
-	}
-	return os.Setenv("GOTMPDIR", "/tmp")
 }
 
 // limitRaceDetectorToServe puts a wrapper on PATH that runs `serve` with the race detector
@@ -68,8 +54,8 @@ func limitRaceDetectorToServe() error {
 	}
 	dir := filepath.Join(filepath.Dir(self), "first")
 	plain := filepath.Join(dir, "plain", "oncegate")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", plain, ".").CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
+	if err := build(plain); err != nil {
+		return err
 	}
 	script := fmt.Sprintf("#!/bin/sh\n[ \"$1\" != serve ] || exec %q \"$@\"\nexec %q \"$@\"\n", self, plain)
 	return errors.Join(
@@ -78,7 +64,18 @@ func limitRaceDetectorToServe() error {
 	)
 }
 
+// build builds oncegate without the race detector, and writes it to the path program.
+func build(program string) error {
+	info, _ := debug.ReadBuildInfo()
+	flags := fmt.Sprintf("-ldflags=-s -w -X %s/cmd/oncegate/internal/cli.SystemRoot=%s", info.Main.Path, cli.SystemRoot)
+	if out, err := exec.Command("go", "build", "-buildvcs=false", flags, "-o", program, ".").CombinedOutput(); err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	return nil
+}
+
 func TestMain(m *testing.M) {
+	cli.SystemRoot = "/no-root" // hide an installed oncegate
 	testscript.Main(suite{m}, map[string]func(){"oncegate": main})
 }
 
@@ -104,8 +101,11 @@ func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
 //	get STATUS URL [TOKEN_FILE]  check a URL's status, and print its headers and body
 //	metric PATTERN               wait for a line of /metrics to match
 func runScripts(t *testing.T, dir string) {
-	testscript.Run(t, testscript.Params{
-		Dir: dir,
+	t.Parallel()
+	deadline, _ := t.Deadline()
+	testscript.RunT(scriptTest{t}, testscript.Params{
+		Dir:      dir,
+		Deadline: deadline,
 		Setup: func(env *testscript.Env) error {
 			app := httptest.NewServer(demo.NewShop("whsec_of_these_tests_only", 0))
 			env.Defer(app.Close)
@@ -119,7 +119,7 @@ func runScripts(t *testing.T, dir string) {
 			env.Setenv("STORE", strconv.Itoa(testenv.Port(t)))
 			env.Setenv("XDG_STATE_HOME", env.WorkDir+"/state")
 			env.Vars = append(env.Vars, testenv.AcceptEphemeral("")...)
-			env.Setenv("GORACE", os.Getenv("GORACE"))
+			env.Setenv("TZ", "UTC")
 			docs, err := filepath.Abs("../../docs")
 			env.Setenv("DOCS", docs)
 			return err
@@ -131,6 +131,21 @@ func runScripts(t *testing.T, dir string) {
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 	})
+}
+
+// A scriptTest fails if any program in its script reports a data race or a panic.
+type scriptTest struct{ *testing.T }
+
+func (t scriptTest) Run(name string, script func(testscript.T)) {
+	t.T.Run(name, func(t *testing.T) { script(scriptTest{t}) })
+}
+
+// Verbose makes testscript pass the output of every program to Log.
+func (scriptTest) Verbose() bool { return true }
+
+func (t scriptTest) Log(args ...any) {
+	t.T.Log(args...)
+	testenv.WantNoCrash(t.T, fmt.Append(nil, args...))
 }
 
 // deliverAsProvider sends the request that `oncegate send --dry-run` prints, which is not marked

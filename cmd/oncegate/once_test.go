@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -48,16 +47,6 @@ func (a *chargingApp) charged() map[string]int {
 	return maps.Clone(a.charges)
 }
 
-// buildProgram builds oncegate as a user would, and returns its path.
-func buildProgram(t *testing.T) string {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "oncegate")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
-	return program
-}
-
 // deliverAtOnce sends ten copies of an event at the same time. All must get the same 2xx
 // response, which it returns.
 func (s *fixture) deliverAtOnce(t *testing.T, event string) sender.Response {
@@ -86,7 +75,10 @@ func TestEventsTakeEffectOnceDespiteDuplicatesAndAKill(t *testing.T) {
 	server := httptest.NewServer(app)
 	t.Cleanup(server.Close)
 	s := newFixture(t)
-	s.program = buildProgram(t)
+	s.program = filepath.Join(t.TempDir(), "oncegate")
+	if err := build(s.program); err != nil {
+		t.Fatal(err)
+	}
 	writeFile(t, s.file, s.configText(server.URL, "on_unknown: hold\nwait: 30s\nlease: 15s\nstore_timeout: 10s"))
 	s.start(t)
 

@@ -62,7 +62,7 @@ type runbookFixture struct {
 }
 
 func newRunbookFixture(t *testing.T) *runbookFixture {
-	n := &runbookFixture{fixture: fixture{ended: make(chan error, 1)}, dir: testenv.Dir(t), next: map[string][]string{}}
+	n := &runbookFixture{dir: testenv.Dir(t), next: map[string][]string{}}
 	app := httptest.NewServer(http.HandlerFunc(n.app))
 	t.Cleanup(app.Close)
 	n.url, n.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)), fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))

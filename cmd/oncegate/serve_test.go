@@ -67,7 +67,6 @@ func newFixture(t *testing.T) *fixture {
 		file:   filepath.Join(t.TempDir(), "oncegate.yaml"),
 		url:    fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)),
 		health: fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)),
-		ended:  make(chan error, 1),
 	}
 }
 
@@ -105,7 +104,7 @@ func (s *fixture) start(t *testing.T) {
 }
 
 // startUntil runs oncegate with extra flags and waits until the health endpoint at the path
-// probe, such as "/livez", returns 200.
+// probe, such as "/livez", returns 200. The test fails if oncegate reports a data race or a panic.
 func (s *fixture) startUntil(t *testing.T, probe string, flags ...string) {
 	t.Helper()
 	s.cmd = exec.Command(cmp.Or(s.program, binary(t)), append([]string{"serve", "--config", s.file}, flags...)...)
@@ -119,9 +118,16 @@ func (s *fixture) startUntil(t *testing.T, probe string, flags ...string) {
 	if err := s.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	go func() { s.ended <- s.cmd.Wait() }()
+	cmd, ended, exited := s.cmd, make(chan error, 1), make(chan struct{})
+	s.ended = ended
+	go func() {
+		ended <- cmd.Wait()
+		close(exited)
+	}()
 	t.Cleanup(func() {
-		_ = s.cmd.Process.Kill() // it may have exited already
+		_ = cmd.Process.Kill() // it may have exited already
+		<-exited
+		testenv.WantNoCrash(t, []byte(s.errs.String()+s.stdout.String()))
 		if t.Failed() {
 			t.Logf("stderr:\n%s\nlog:\n%s", s.errs.String(), s.stdout.String())
 		}

@@ -41,7 +41,7 @@ func newPodApp(t *testing.T, status int32) *podApp {
 // serveSidecar starts a sidecar and waits only until it is live, as the kubelet does.
 func serveSidecar(t *testing.T, kind, app, more string) *fixture {
 	t.Helper()
-	s := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml"), ended: make(chan error, 1)}
+	s := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml")}
 	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	writeFile(t, s.file, s.configText(app, more))
@@ -265,6 +265,7 @@ func TestInvalidConfigurationStopsOnlyANewPod(t *testing.T) {
 	// A new pod that inherits the volume must ignore the previous pod's file.
 	writeFile(t, filepath.Join(filepath.Dir(s.file), "pod-ready"), "another-pod")
 	out, err := exec.Command(binary(t), "serve", "--config", s.file, "--sidecar=web").CombinedOutput()
+	testenv.WantNoCrash(t, out)
 	if err == nil || !strings.Contains(string(out), "DELETED") {
 		t.Errorf("a new pod's sidecar ended with %v, want an error about the variable:\n%s", err, out)
 	}

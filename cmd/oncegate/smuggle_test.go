@@ -11,6 +11,7 @@ import (
 // If a proxy in front could disagree about where a request ends, oncegate must close the
 // connection after it. This prevents request smuggling.
 func TestAmbiguousFramingClosesConnection(t *testing.T) {
+	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
 	s := serveProcess(t, app.URL, "")

@@ -27,6 +27,7 @@ func TestInboxWithoutItsRoute(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, binary(t), "serve", "--config", s.file).CombinedOutput()
+	testenv.WantNoCrash(t, out)
 	if err == nil {
 		t.Fatalf("serve succeeded although an event has no route: %s", out)
 	}
@@ -37,10 +38,6 @@ func TestInboxWithoutItsRoute(t *testing.T) {
 		t.Errorf("the event's state = %v, want %v", got, lock.StateAccepted)
 	}
 
-	dropping := exec.CommandContext(ctx, binary(t), "serve", "--drop-routes", "--config", s.file)
-	if err := dropping.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { cancel(); _ = dropping.Wait() }() // cancel kills the process
+	s.startUntil(t, "/livez", "--drop-routes")
 	testenv.Eventually(t, "the event is dead", func() bool { return s.readClaim(t, "evt_1").State == lock.StateDead })
 }

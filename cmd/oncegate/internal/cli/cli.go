@@ -20,11 +20,16 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
+// SystemRoot is the prefix of the paths at which commands look for an installed oncegate, PHP-FPM
+// and Apache. It is empty, except in tests that must not see the machine's installation. Set it
+// before the first call to [Run].
+var SystemRoot string
+
 // Run executes the command that args name and returns its exit code. args does not
 // include the program name. The exit codes are listed in exit.go.
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	server.SilenceRedis()
-	p := &program{env: env, stdin: stdin, stdout: &plainWriter{w: stdout}, stderr: &plainWriter{w: stderr}, systemDir: config.SystemDir}
+	p := &program{env: env, stdin: stdin, stdout: &plainWriter{w: stdout}, stderr: &plainWriter{w: stderr}, systemDir: SystemRoot + config.SystemDir}
 	if file, ok := stdin.(*os.File); ok {
 		p.interactive = isTerminal(file)
 	}

@@ -10,7 +10,8 @@ import (
 func runInProcess(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errOut strings.Builder
-	code = Run(t.Context(), args, env, strings.NewReader(""), &out, &errOut)
+	p := &program{env: env, stdin: strings.NewReader(""), stdout: &plainWriter{w: &out}, stderr: &plainWriter{w: &errOut}, systemDir: t.TempDir()}
+	code = p.run(t.Context(), args)
 	return code, out.String(), errOut.String()
 }
 

@@ -64,9 +64,9 @@ Run it as root or as the user that runs oncegate.`,
 		},
 	}
 	flags.add(cmd)
-	cmd.Flags().StringArrayVar(&flags.fpm, "php-fpm", []string{fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
+	cmd.Flags().StringArrayVar(&flags.fpm, "php-fpm", []string{SystemRoot + fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
 	cmd.Flags().StringArrayVar(&flags.nginx, "nginx", nil, "a glob `pattern` for nginx configuration files (repeatable)")
-	cmd.Flags().StringArrayVar(&flags.apache, "apache", []string{"/etc/apache2/*-enabled/*.conf"}, "a glob `pattern` for Apache configuration files (repeatable)")
+	cmd.Flags().StringArrayVar(&flags.apache, "apache", []string{SystemRoot + "/etc/apache2/*-enabled/*.conf"}, "a glob `pattern` for Apache configuration files (repeatable)")
 	cmd.Flags().StringVar(&flags.laravel, "laravel", "", "check the queue settings of the Laravel app in this `folder`; boots the app, for which root needs --run-as")
 	cmd.Flags().StringVar(&flags.runAs, "run-as", "", "with --laravel: boot the app as this `user`, who must be the one that runs its queue workers")
 	cmd.Flags().StringVar(&flags.artisan, "artisan", "/usr/share/oncegate/artisan", "with --laravel: the `path` of oncegate's artisan wrapper")

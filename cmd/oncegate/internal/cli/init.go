@@ -90,7 +90,7 @@ choose a site with --site.`,
 	flags.StringVar(&f.RunAs, "run-as", "", "start the app as this `user`, who must be the one that already runs it (default: the user of its PHP-FPM pool or Apache)")
 	flags.DurationVar(&f.AppLimit, "app-limit", 0, "make PHP-FPM terminate any request in the site's pool after this time")
 	flags.StringVar(&f.nginx, "nginx", "/etc/nginx/nginx.conf", "nginx's main configuration `file`")
-	flags.StringArrayVar(&f.fpm, "php-fpm", []string{fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
+	flags.StringArrayVar(&f.fpm, "php-fpm", []string{SystemRoot + fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
 	flags.StringVar(&f.out, "out", "", "write the files to this `folder` so that you can install them yourself")
 	flags.StringVar(&f.Notify, "notify", "", "also report problems to this email (smtp://), Slack or webhook `URL`; --apply sends a test message")
 	flags.BoolVar(&f.force, "force", false, "enforce a route even if that would reject observed deliveries that the app accepted")
@@ -157,7 +157,10 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	if err != nil {
 		return err
 	}
-	host := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir, Nginx: f.nginx, Apache: "/etc/apache2", PHPDir: setup.PHPDir, Pools: pools, Environ: p.env}
+	host := setup.Host{
+		ConfigDir: p.systemDir, UnitDir: SystemRoot + setup.SystemUnitDir, PHPDir: SystemRoot + setup.PHPDir,
+		Nginx: f.nginx, Apache: SystemRoot + "/etc/apache2", Pools: pools, Environ: p.env,
+	}
 	plan, err := host.Plan(ctx, f.Options)
 	if errors.Is(err, setup.ErrNoApp) {
 		return &usageError{err}

@@ -97,7 +97,7 @@ func endDrains(ctx context.Context, d *admin.Service) error {
 }
 
 func (p *program) revert(ctx context.Context, force bool, advice string) error {
-	host := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir}
+	host := setup.Host{ConfigDir: p.systemDir, UnitDir: SystemRoot + setup.SystemUnitDir}
 	diff, err := host.Undo(ctx, force)
 	if left, _ := host.Sites(); left != nil { // the list only affects the advice, so ignore an error
 		advice = " These sites still use oncegate: " + siteNames(left)
