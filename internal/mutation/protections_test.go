@@ -4,8 +4,11 @@ package mutation_test
 
 import (
 	"os/exec"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/internal/mutation"
 )
@@ -46,10 +49,34 @@ func wantDetected(t *testing.T, overlay, pkg string, args ...string) {
 	if strings.Contains(out, "[build failed]") {
 		t.Fatalf("the mutation does not compile: %s", out)
 	}
-	if failed := failures(out); err == nil || failed == "" {
-		t.Errorf("no test detects the mutation: %s", out)
-	} else {
-		t.Log(failed)
+	failed := failures(out)
+	if err == nil || failed == "" {
+		t.Fatalf("no test detects the mutation: %s", out)
+	}
+	t.Log(failed)
+	if timeoutMessage.MatchString(out) {
+		confirmTimeout(t, overlay, pkg, testName.FindAllString(failed, -1), args)
+	}
+}
+
+var (
+	timeoutMessage = regexp.MustCompile(`(?i)timed out|timeout|deadline exceeded`)
+	testName       = regexp.MustCompile(`\b(Test|Fuzz|Example)\w+`)
+)
+
+// confirmTimeout checks that the mutation, and not a busy machine, made the given tests time out.
+// On their own, they must pass without the mutation. With it, they must fail again, although
+// they get ten times as long.
+func confirmTimeout(t *testing.T, overlay, pkg string, tests, args []string) {
+	t.Helper()
+	args = slices.Concat(args, []string{"-count=1", "-run", "^(" + strings.Join(tests, "|") + ")$"})
+	began := time.Now()
+	if out, err := goTest("", pkg, args...); err != nil {
+		t.Fatalf("the tests also fail without the mutation; try again on a quieter machine: %s", out)
+	}
+	limit := max(time.Minute, 10*time.Since(began))
+	if _, err := goTest(overlay, pkg, append(args, "-timeout", limit.String())...); err == nil {
+		t.Error("the timeout did not recur, so it does not count as a detection; try again on a quieter machine")
 	}
 }
 
