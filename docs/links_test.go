@@ -92,9 +92,5 @@ func hasAnchor(text, anchor string) bool {
 // readProse returns a Markdown file without its code blocks.
 func readProse(t *testing.T, path string) string {
 	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return code.ReplaceAllString(string(text), "")
+	return code.ReplaceAllString(readFile(t, path), "")
 }
