@@ -68,6 +68,7 @@ func TestInvalidSettingsDoNotStopPages(t *testing.T) {
 		"outage policy":     {"store: nonsense\non_store_outage: forward", "", map[string]int{stripe: 200, "GET /stripe/webhook": 405}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			s := keepServing(t, newPodApp(t, http.StatusOK).URL, test.top, test.routes)
 			s.wantStatuses(t, map[string]int{"GET /": 200, "POST /login": 200})
 			s.wantStatuses(t, test.want)
