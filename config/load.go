@@ -142,10 +142,14 @@ func (l *loader) readAndCompile() *Config {
 	l.applyDefaults()
 	c := l.compile()
 	c.Site = siteOf(l.file)
+	c.FromInit = filepath.Base(l.file) == DefaultPath && exists(filepath.Join(filepath.Dir(l.file), InitRecord))
 	c.providers = l.providers
 	l.checkEnvFile()
 	return c
 }
+
+// InitRecord is the file, beside the configuration, in which `oncegate init` records its changes.
+const InitRecord = "init.json"
 
 // siteOf returns NAME if file is in the folder sites/NAME of [SystemDir], and otherwise "".
 func siteOf(file string) string {

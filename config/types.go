@@ -64,6 +64,8 @@ type Config struct {
 	// Site is the value of --site that selects this configuration. It is empty unless init has set
 	// up the configuration for an additional site on the server.
 	Site string `json:"-"`
+	// FromInit is true if `oncegate init` has set up the site, and so should be used to change it.
+	FromInit bool `json:"-"`
 
 	// inlineSecrets is true if the configuration file itself contains secrets.
 	inlineSecrets bool

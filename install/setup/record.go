@@ -10,8 +10,6 @@ import (
 	"strings"
 )
 
-const recordName = "init.json"
-
 // A record describes the changes that init has applied. It is saved as init.json.
 type record struct {
 	Options

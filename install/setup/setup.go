@@ -123,7 +123,7 @@ type Host struct {
 
 func (h Host) configFile() string { return filepath.Join(h.ConfigDir, config.DefaultPath) }
 func (h Host) envFile() string    { return filepath.Join(h.ConfigDir, "env") }
-func (h Host) recordFile() string { return filepath.Join(h.ConfigDir, recordName) }
+func (h Host) recordFile() string { return filepath.Join(h.ConfigDir, config.InitRecord) }
 func (h Host) unit() string       { return "oncegate" + h.suffix("@") + ".service" }
 func (h Host) timer() string      { return "oncegate-attention" + h.suffix("@") + ".timer" }
 func (h Host) dropIn() string     { return filepath.Join(h.UnitDir, h.unit()+".d", "init.conf") }

@@ -26,11 +26,11 @@ type Site struct {
 
 // Sites returns the sites that init has set up on this server.
 func (h Host) Sites() (sites []Site, err error) {
-	additional, err := filepath.Glob(filepath.Join(h.base(), sitesFolder, "*", recordName))
+	additional, err := filepath.Glob(filepath.Join(h.base(), sitesFolder, "*", config.InitRecord))
 	if err != nil {
 		return nil, err
 	}
-	for _, file := range append([]string{filepath.Join(h.base(), recordName)}, additional...) {
+	for _, file := range append([]string{filepath.Join(h.base(), config.InitRecord)}, additional...) {
 		dir := filepath.Dir(file)
 		r, saved, err := Host{ConfigDir: dir}.readRecord()
 		if err != nil {
