@@ -118,8 +118,8 @@ func withDisabled(c *config.Config) *config.Config {
 	return &all
 }
 
-// snippetText passes on the request's own port and X-Forwarded-Proto, because a container is often
-// reached through a published port or a load balancer.
+// snippetText passes on the request's own port, because a container is often reached through a
+// published port.
 func (Container) snippetText(c *config.Config) string {
 	return routeWebhooks(c, fmt.Sprintf(`set $oncegate_port "";
     if ($http_host ~ "(:[0-9]+)$") { set $oncegate_port $1; }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -68,8 +69,7 @@ func (h Host) includes(block directive, file string) bool {
 // snippetText returns the file that the site's server blocks include.
 func (h Host) snippetText(c *config.Config) string {
 	return routeWebhooks(c, fmt.Sprintf(`proxy_pass http://%s$request_uri;
-    proxy_set_header Host $host;
-    proxy_set_header X-Forwarded-Proto %s;`, h.upstream(), c.PublicURL.Scheme))
+    proxy_set_header Host $host;`, h.upstream()))
 }
 
 // routeWebhooks returns the nginx directives that send webhooks to oncegate. They run before nginx
@@ -116,8 +116,10 @@ if ($oncegate_request ~* "^(?!GET |HEAD )\S+ /+(index\.php/*)?$") { rewrite ^ /.
     internal;
     %s
     proxy_http_version 1.1;
-    proxy_set_header X-Real-IP $remote_addr;
+    # The first header is for oncegate. With the others, the copy of the site restores what the app sees.
     proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+    proxy_set_header X-Forwarded-Original-For $http_x_forwarded_for;
+    proxy_set_header X-Forwarded-Peer $remote_addr;
     proxy_connect_timeout 2s;
     proxy_read_timeout %s;
     proxy_cache off;
@@ -199,7 +201,7 @@ func (p *Plan) copyServerBlock() (string, error) {
 	return fmt.Sprintf(`server {
     listen %s;
     set_real_ip_from 127.0.0.1;
-    real_ip_header X-Real-IP;
+    real_ip_header X-Forwarded-Peer;
     absolute_redirect off;
     access_log off;
     fastcgi_read_timeout %[2]s;
@@ -237,24 +239,63 @@ func withoutServerErrors(args []string) []string {
 	return kept
 }
 
+// originalFor is the variable with the X-Forwarded-For header as the site received it. In the copy,
+// the header itself already ends with the peer's address.
+const originalFor = "$http_x_forwarded_original_for"
+
+var (
+	receivedFor = regexp.MustCompile(`(\$\{?)http_x_forwarded_for\b`)
+	extendedFor = regexp.MustCompile(`(\$\{?)proxy_add_x_forwarded_for\b`)
+)
+
+// innerArguments replaces the variables for X-Forwarded-For with those that have their values in the copy.
+func innerArguments(args []string) (replaced []string) {
+	for _, arg := range args {
+		arg = receivedFor.ReplaceAllString(arg, "${1}http_x_forwarded_original_for")
+		replaced = append(replaced, extendedFor.ReplaceAllString(arg, "${1}http_x_forwarded_for"))
+	}
+	return replaced
+}
+
 // innerBlock adapts an nginx block for the loopback copy of the site that oncegate forwards
-// to. It adds fastcgi_param directives so that PHP sees the public scheme and port. It does
-// so only if the block already has a fastcgi_param, because in nginx a block that has any
-// stops inheriting its parent's.
+// to. It adds directives so that the app sees the original X-Forwarded-For, and PHP sees the
+// public scheme and port. It adds only a kind of directive that the block already has, because
+// in nginx a block that has any stops inheriting its parent's.
 func (p *Plan) innerBlock(b directives) directives {
 	b = p.innerDirectives(b)
-	if b.Named("fastcgi_param") == nil {
+	headers, params := b.Named("proxy_set_header"), b.Named("fastcgi_param")
+	if _, set := lastValue(headers, "X-Forwarded-For"); headers != nil && !set {
+		b = append(b, directive{Name: "proxy_set_header", Args: []string{"X-Forwarded-For", originalFor}})
+	}
+	if params == nil {
 		return b
 	}
-	public := p.Config.PublicURL
-	params := [][]string{{"SERVER_PORT", portOf(public)}, {"REQUEST_SCHEME", public.Scheme}}
-	if public.Scheme == "https" {
-		params = append(params, []string{"HTTPS", "on"})
+	if _, set := lastValue(params, "HTTP_X_FORWARDED_FOR"); !set {
+		b = append(b, directive{Name: "fastcgi_param", Args: []string{"HTTP_X_FORWARDED_FOR", originalFor, "if_not_empty"}})
 	}
-	for _, args := range params {
-		b = append(b, directive{Name: "fastcgi_param", Args: args})
+	public := p.Config.PublicURL
+	added := [][]string{{"SERVER_PORT", portOf(public)}, {"REQUEST_SCHEME", public.Scheme}}
+	if public.Scheme == "https" {
+		added = append(added, []string{"HTTPS", "on"})
+	}
+	for _, args := range added {
+		value, set := lastValue(params, args[0])
+		sameInCopy := !strings.Contains(value, "$") || strings.HasPrefix(value, "$http_")
+		if !set || !sameInCopy {
+			b = append(b, directive{Name: "fastcgi_param", Args: args})
+		}
 	}
 	return b
+}
+
+// lastValue returns the value that a list of directives gives to a header or a FastCGI parameter.
+func lastValue(list directives, name string) (value string, set bool) {
+	for _, d := range slices.Backward(list) {
+		if strings.EqualFold(d.Arg(0), name) {
+			return d.Arg(1), true
+		}
+	}
+	return "", false
 }
 
 func (p *Plan) innerDirectives(b directives) (kept directives) {
@@ -274,6 +315,7 @@ func (p *Plan) innerDirectives(b directives) (kept directives) {
 		case d.Name == "proxy_set_header" && d.Arg(1) == "$server_port":
 			d.Args = []string{d.Args[0], portOf(p.Config.PublicURL)}
 		default:
+			d.Args = innerArguments(d.Args)
 			d.Block = p.innerBlock(d.Block)
 		}
 		kept = append(kept, d)

@@ -256,3 +256,12 @@ func TestAdviceForAStockPoolWorksWithAnEditedConfiguration(t *testing.T) {
 	_, output = r.plan(t, "current", Options{AppLimit: 90 * time.Second})
 	wantTexts(t, output, "+request_terminate_timeout = 90s", "+app_limit: 600s", "www.conf ok")
 }
+
+func TestCopyKeepsTheSchemeAndPortThatTheSiteGivesPHP(t *testing.T) {
+	r := newFixture(t, "server { listen 8080; server_name shop.example; root DIR/current/public; "+toPHP+
+		"fastcgi_param SERVER_PORT $server_port; fastcgi_param SERVER_PORT 443; fastcgi_param REQUEST_SCHEME $http_x_forwarded_proto; }")
+	p := r.apply(t, "current", Options{})
+	if text := p.Files[p.innerFile()].Written.Text; strings.Contains(text, "SERVER_PORT 80") || strings.Contains(text, "REQUEST_SCHEME http") {
+		t.Errorf("the copy overrides the site's values:\n%s", text)
+	}
+}

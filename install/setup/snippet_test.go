@@ -5,7 +5,6 @@ package setup
 import (
 	"fmt"
 	"math/rand/v2"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,7 +18,6 @@ import (
 // startSnippet starts nginx with the snippet for c. It returns a function that requests a raw
 // target, and returns who received it: "oncegate", "app", or "" if nginx rejected it.
 func startSnippet(t *testing.T, c *config.Config) (receiver func(target string) string) {
-	c.PublicURL = &url.URL{Scheme: "https"}
 	nginx := testenv.Nginx(t, func(listen, dir string) string {
 		return fmt.Sprintf(`upstream oncegate { server unix:%[1]s/s; } server { listen unix:%[1]s/s; return 200 oncegate; }
 server { listen %s; %s location / { return 200 app; } }`, dir, listen, Host{}.snippetText(c))
