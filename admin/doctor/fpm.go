@@ -107,17 +107,38 @@ func iniSetting(raw string) (line, name, value string) {
 	return line, strings.TrimSpace(name), strings.Trim(strings.TrimSpace(value), `"'`)
 }
 
-// DisplaysErrors reports whether display_errors is on. If the pool does not set it,
-// DisplaysErrors uses read to consult php.ini and conf.d next to the pool's directory.
-func (p Pool) DisplaysErrors(read func(name string) ([]byte, error)) (on bool) {
+const errorsAreDisplayed = "display_errors is on, so PHP responds to a fatal error with 200 and the event counts as done"
+
+// CheckDisplayErrors returns a warning if display_errors is on, and otherwise nil. where names the
+// pool. If the pool does not set it, php.ini and conf.d next to the pool's directory decide.
+func (p Pool) CheckDisplayErrors(where string) (r Report) {
+	if p.displaysErrors() {
+		r.add("php", where, Warning, errorsAreDisplayed, "set php_admin_flag[display_errors] = off in the pool, above any other display_errors line")
+	}
+	return r
+}
+
+// CheckDisplayErrors returns a warning if the php.ini and conf.d in dir leave display_errors on, and
+// otherwise nil.
+func CheckDisplayErrors(dir string) (r Report) {
+	if iniDisplaysErrors(dir) {
+		r.add("php", dir, Warning, errorsAreDisplayed, "set display_errors = Off in php.ini, and remove it from conf.d")
+	}
+	return r
+}
+
+func (p Pool) displaysErrors() bool {
 	// In a pool file the first value wins, whereas in php.ini the last one does.
 	if stated := append(p.adminDisplay, p.display...); stated != nil {
 		return displays(stated[0])
 	}
-	dir := filepath.Join(p.File, "../..")
+	return iniDisplaysErrors(filepath.Join(p.File, "../.."))
+}
+
+func iniDisplaysErrors(dir string) (on bool) {
 	more, _ := filepath.Glob(filepath.Join(dir, "conf.d/*.ini")) // an invalid pattern matches no files
 	for i, file := range append([]string{filepath.Join(dir, "php.ini")}, more...) {
-		data, err := read(file)
+		data, err := readSettings(file)
 		if i == 0 && err == nil {
 			on = true // PHP's built-in default
 		}

@@ -83,10 +83,7 @@ func (r *Report) poolLimits(a app, pools []Pool) {
 		if len(serving) > 1 {
 			where += " in " + filepath.Dir(p.File) // each PHP version has a pool named www
 		}
-		if p.DisplaysErrors(readSettings) {
-			r.add("php", where, Warning, "display_errors is on, so PHP responds to a fatal error with 200 and the event counts as done",
-				"set php_admin_flag[display_errors] = off in the pool, above any other display_errors line")
-		}
+		*r = append(*r, p.CheckDisplayErrors(where)...)
 		if reload := p.CheckReload(); !slices.Contains(*r, reload) {
 			*r = append(*r, reload)
 		}

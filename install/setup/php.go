@@ -63,6 +63,17 @@ func (p pool) version() string {
 
 func (p pool) unit() string { return "php" + p.version() + "-fpm.service" }
 
+// checkDisplayErrors warns if PHP would respond to a fatal error with 200.
+func (p *Plan) checkDisplayErrors() error {
+	usesModPHP := p.site.apache.file != "" && p.site.apache.fastCGI == ""
+	if p.pool.File != "" {
+		p.Report = append(p.Report, p.pool.CheckDisplayErrors(p.pool.File)...)
+	} else if dir := p.host.modPHPServer().iniDir; usesModPHP && dir != "" {
+		p.Report = append(p.Report, doctor.CheckDisplayErrors(dir)...)
+	}
+	return nil
+}
+
 // php runs the PHP command line in the app's directory with a clean environment, and returns
 // its standard output. It prefers the PHP version of the site's PHP-FPM pool. It discards
 // standard error, which may contain secrets.

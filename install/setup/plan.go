@@ -79,6 +79,7 @@ func (h Host) plan(ctx context.Context, o Options, agentFailure error) (*Plan, e
 		p.checkAgentRoutes,
 		p.planAgent,
 		p.planPool,
+		p.checkDisplayErrors,
 		p.planDropIn,
 		p.planNginx,
 		p.noteBodySelectors,
