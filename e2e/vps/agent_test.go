@@ -55,6 +55,7 @@ func tryAgent(t *testing.T, dist string) {
 	}
 	add("second site with releases", "", (*vpsFixture).agentOnSecondSite)
 	add("transactions", "", (*vpsFixture).agentWithTransactions)
+	add("enforced by hand", "", (*vpsFixture).agentAfterEnforcingByHand)
 	add("mod_php", prepareModPHP, (*vpsFixture).agentWithInit)
 	add("mod_php by hand", prepareModPHP, (*vpsFixture).agentByHand)
 	for _, layout := range hostLayouts {
@@ -154,6 +155,18 @@ func (s *vpsFixture) agentWithInit(t *testing.T) {
 	s.waitNginx(t, true)
 	s.checkTracking(t)
 	wantFailure(t, s.Machine, "dpkg --remove oncegate", "oncegate undo")
+}
+
+// agentAfterEnforcingByHand edits the mode in the file, and follows the advice of status.
+func (s *vpsFixture) agentAfterEnforcingByHand(t *testing.T) {
+	const advice = "oncegate init --site shop.example --apply"
+	wantTexts(t, s.Run(t, `oncegate init --laravel /home/forge/shop --apply >/dev/null
+sed -i 's/^mode: observe/mode: enforce/' /etc/oncegate/oncegate.yaml
+systemctl reload oncegate
+oncegate status`), "enforced without the PHP agent", advice)
+	s.Run(t, advice)
+	s.waitNginx(t, true)
+	s.checkTracking(t)
 }
 
 func (s *vpsFixture) agentByHand(t *testing.T) {

@@ -38,7 +38,7 @@ type agentPlan struct {
 // agentMode returns the mode that the user chose, or else the default. A site keeps the agent while
 // it is observed or off.
 func (p *Plan) agentMode() agentproto.Mode {
-	enforcesLaravel := p.Kind == Laravel && p.Mode == config.ModeEnforce
+	enforcesLaravel := p.Kind == Laravel && p.willEnforce()
 	if enforcesLaravel || p.hasAgent() {
 		return cmp.Or(p.Agent, agentproto.Track)
 	}

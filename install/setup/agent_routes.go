@@ -27,7 +27,6 @@ func (p *Plan) setAgent(text string) (string, error) {
 			return "", err
 		}
 	}
-	root, _ := strictyaml.Parse([]byte(text)) // cannot fail, because the text has been loaded
 	explicit := p.given.Agent != ""
 	for _, route := range c.Routes {
 		switch {
@@ -36,8 +35,8 @@ func (p *Plan) setAgent(text string) (string, error) {
 				return "", err
 			}
 		case p.agent == nil:
-		case !explicit && findSetting(root, "routes", route.Name, "agent") != nil:
-		case route.Run == config.RunTurns, route.MaxDailyEvents > 0:
+		case !explicit && route.Agent != "":
+		case acceptsForgeries(route):
 			p.note(doctor.Skipped, "agent", route.Name, "runs without the agent, because oncegate cannot tell its events from forgeries", "")
 		case !route.Enforced():
 			p.note(doctor.Skipped, "agent", route.Name, "the route is not enforced, so its agent setting is unchanged", "")
@@ -49,6 +48,11 @@ func (p *Plan) setAgent(text string) (string, error) {
 		}
 	}
 	return text, nil
+}
+
+// acceptsForgeries reports whether anyone can send the route an event.
+func acceptsForgeries(route *config.Route) bool {
+	return route.Run == config.RunTurns || route.MaxDailyEvents > 0
 }
 
 // setRouteAgent turns the agent on for one route. A route that cannot use transactions is tracked,
@@ -76,6 +80,10 @@ func (p *Plan) withAgent(text string, route *config.Route, mode agentproto.Mode)
 	}
 	if mode == agentproto.Track && route.Preset != nil && route.Preset.Retries.OneEventDisables && route.Handling != config.HandleInbox {
 		return "", errors.New("a held event could make " + route.Preset.Title + " disable the webhook")
+	}
+	needsInbox := mode == agentproto.Transaction && route.Handling != config.HandleInbox
+	if needsInbox && p.given.Mode == "" && p.given.Agent == "" && p.configIsEdited() {
+		return "", errors.New("that would change its mode to inbox; to allow that, add --agent transaction")
 	}
 	text, err := setSetting(text, p.host.keyFile(), "agent_key_file")
 	if err == nil {

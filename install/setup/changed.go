@@ -6,10 +6,11 @@ import (
 
 	"oncegate/admin/health"
 	"oncegate/config"
+	"oncegate/transport/agentproto"
 )
 
-// Check compares nginx's files with what init found when it last applied its changes. c is the site's
-// configuration. A timer calls Check, so it must never start the app.
+// Check compares nginx's files and the site's configuration, c, with what init found when it last
+// applied its changes. A timer calls Check, so it must never start the app.
 //
 // Only a command that root runs can do this, because the service cannot read init's files.
 func (s Site) Check(c *config.Config) (problems []health.Problem) {
@@ -27,6 +28,29 @@ func (s Site) Check(c *config.Config) (problems []health.Problem) {
 				NextStep: "Run `oncegate init --site " + p.Name + " --apply`.",
 			})
 		}
+	}
+	return append(problems, s.checkAgentTried(c)...)
+}
+
+// checkAgentTried warns about the routes that were enforced by hand, and for which init would try
+// to load the PHP agent.
+func (s Site) checkAgentTried(c *config.Config) (problems []health.Problem) {
+	if s.record.Kind != Laravel || s.record.Agent == agentproto.Off {
+		return nil
+	}
+	for _, route := range c.Routes {
+		enforcedByHand := route.Enforced() && !slices.Contains(s.record.Enforced, route.Name)
+		userHasChosen := route.Agent != "" || route.OnUnknown != config.UnknownRetry
+		if !enforcedByHand || userHasChosen || acceptsForgeries(route) {
+			continue
+		}
+		problems = append(problems, health.Problem{
+			Kind:     health.KindAgent,
+			Route:    route.Name,
+			Warning:  true,
+			Reason:   "The route is enforced without the PHP agent, so an event that fails halfway runs again and repeats its work.",
+			NextStep: "Run `oncegate init --site " + s.Name + " --apply` to load the agent, or set `agent: off` on the route.",
+		})
 	}
 	return problems
 }

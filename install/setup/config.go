@@ -44,12 +44,19 @@ func (p *Plan) planConfig(ctx context.Context) error {
 // configIsEdited reports whether oncegate.yaml exists, and is not what init wrote.
 func (p *Plan) configIsEdited() bool {
 	now, _ := read(p.host.configFile()) // writing the file reports the error
-	return now.exists() && !now.same(p.Files[p.host.configFile()].Written)
+	if !now.exists() {
+		return false
+	}
+	if !now.same(p.Files[p.host.configFile()].Written) {
+		return true
+	}
+	// Changing the mode back by hand can restore the text that init once generated.
+	return p.given.Mode == "" && topLevelMode(now.Text) != p.Mode
 }
 
-// keepConfig plans to keep an oncegate.yaml that the user has edited, changing only what
-// --mode, --notify, --agent and --app-limit ask for. It rejects options that would
-// regenerate the file.
+// keepConfig plans to keep an oncegate.yaml that the user has edited, changing only the
+// agent's settings and what --mode, --notify and --app-limit ask for. It rejects options that
+// would regenerate the file.
 func (p *Plan) keepConfig(ctx context.Context) error {
 	file := p.host.configFile()
 	if p.given.Public != "" || p.given.Routes != nil {
@@ -85,8 +92,7 @@ func (p *Plan) editConfig() error {
 	if err == nil && p.given.AppLimit != 0 {
 		next.Text, err = setSetting(next.Text, seconds(p.appLimit()), "app_limit")
 	}
-	agentIsNew := p.agent != nil && !p.hasAgent()
-	choosesAgent := agentIsNew || p.given.Agent != "" || p.given.Mode == config.ModeEnforce
+	choosesAgent := p.agent != nil || p.given.Agent != ""
 	if err == nil && choosesAgent {
 		next.Text, err = p.setAgent(next.Text)
 	}

@@ -69,14 +69,29 @@ func (p *Plan) setMode(text string) (_ string, err error) {
 	return text, nil
 }
 
+// willEnforce reports whether the plan will enforce a route. Without --mode, an edited
+// configuration decides that.
+func (p *Plan) willEnforce() bool {
+	if p.given.Mode != "" || !p.configIsEdited() {
+		return p.Mode == config.ModeEnforce
+	}
+	c, err := config.Load(config.Options{Path: p.host.configFile(), EnvFile: p.host.envFile()}, config.SectionFile)
+	return err == nil && slices.ContainsFunc(c.Routes, (*config.Route).Enforced) // planConfig reports the error
+}
+
+// topLevelMode returns the top-level mode of a configuration text that is known to be valid YAML.
+func topLevelMode(text string) config.Mode {
+	root, _ := strictyaml.Parse([]byte(text))
+	if node := findSetting(root, "mode"); node != nil {
+		return config.Mode(node.Value)
+	}
+	return config.ModeEnforce
+}
+
 // checkLoweredRoutes warns about routes that init set to observe or off, if the user has since
 // changed the top-level mode in the configuration text to a stricter one.
 func (p *Plan) checkLoweredRoutes(text string) {
-	root, _ := strictyaml.Parse([]byte(text)) // cannot fail, because the same text has already been parsed
-	top := config.ModeEnforce
-	if node := findSetting(root, "mode"); node != nil {
-		top = config.Mode(node.Value)
-	}
+	top := topLevelMode(text)
 	for _, route := range p.Config.Routes {
 		if p.Lowered["routes."+route.Name+".mode"].To == route.Mode() && strictness(route.Mode()) < strictness(top) {
 			p.note(doctor.Warning, "mode", route.Name,
