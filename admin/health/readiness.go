@@ -82,8 +82,18 @@ func (f *Facts) addReadiness(h *Route, r *config.Route) {
 	default:
 		h.ReadyToEnforce = true
 		h.Reason += " The route is ready to enforce, judging by " + display.Count(passed, "delivery", "deliveries") + "."
-		h.NextStep = "Set the mode to enforce. A route's own `mode` overrides the top-level one."
+		h.NextStep = enforceAdvice(f.Config)
 	}
+}
+
+// enforceAdvice returns the next step for a route that is observed or off. It prefers init, because
+// editing the file does not load the PHP agent.
+func enforceAdvice(c *config.Config) string {
+	step := "Set `mode: enforce`"
+	if c.FromInit {
+		step = ForSite(c, "Run `oncegate init --mode enforce --apply`")
+	}
+	return step + " when you are ready. A route's own `mode` overrides the top-level one."
 }
 
 // notReady warns about the recent deliveries that the app accepted and enforce mode would reject.

@@ -28,6 +28,8 @@ const (
 const (
 	findUnclaimed = "Search oncegate's log for the result `unclaimed` to find the cause."
 	listRejected  = "oncegate status --rejected"
+	// findUnchecked is the next step for a signature that was never checked, and so may be valid.
+	findUnchecked = "If the body was too large, raise the route's `max_body`. If not, oncegate's log shows why it could not check the signature."
 )
 
 // route returns a route's state and problems. It never sets the state Failing, which
@@ -73,7 +75,6 @@ func (f *Facts) applyRunningMode(h *Route) {
 
 func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reason, nextStep string) {
 	const sendTest = "Send a test event from the provider."
-	const ownMode = " A route's own `mode` overrides the top-level one."
 	// A route is confirmed once it has accepted a delivery at its current path. If the route checks
 	// signatures, it must also have seen a valid signature. s.Accepted alone does not prove that,
 	// because sending a stored event from the inbox sets it too.
@@ -81,7 +82,7 @@ func (f *Facts) modeState(r *config.Route, s *fleet.Signals) (state State, reaso
 	confirmed := s.Path == r.Pattern.String() && !s.Accepted.IsZero() && verified
 	switch {
 	case r.Handling == config.HandleOff:
-		return Off, "The mode is off, so duplicates reach the app.", "Set `mode: enforce` when you are ready." + ownMode
+		return Off, "The mode is off, so duplicates reach the app.", enforceAdvice(f.Config)
 	case r.Handling == config.HandleObserve:
 		return Observing, "The mode is observe, so duplicates are counted but still reach the app.", "" // see addReadiness
 	case s.Unclaimed.After(s.Accepted):
@@ -159,6 +160,9 @@ func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 	if wrong := s.WrongSignatures; wrong.Count >= persistentCount && wrong.Last.Sub(wrong.First) >= persistentPeriod {
 		p := Problem{Kind: KindSignatures, Count: wrong.Count, Since: &wrong.First, NextStep: secretAdvice(r, s)}
 		p.Reason = fmt.Sprintf("Signatures are failing, and none has passed since %s (%s). Deliveries are %s.", display.UTC(wrong.First), wrong.Detail, rejected)
+		if wrong.Last.Equal(s.Unchecked) {
+			p.NextStep = findUnchecked
+		}
 		if r.Handling != config.HandleObserve {
 			p.setDeadline(r, wrong.First)
 		}
@@ -169,7 +173,10 @@ func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 		return nil
 	}
 	advice := "Change the route's `key`, and resend the events."
-	if r.Verifier != nil {
+	switch {
+	case s.Unverified.Last.Equal(s.Unchecked):
+		advice = findUnchecked
+	case r.Verifier != nil:
 		advice = "Add the secret of each endpoint to `secrets`, and check that the provider signs every kind of webhook. " + secretAdvice(r, s)
 	}
 	return []Problem{{

@@ -38,6 +38,9 @@ type Signals struct {
 	// WrongSignatures counts the signatures in the provider's format that have not passed since the
 	// last valid one.
 	WrongSignatures Streak `json:"wrong_signatures,omitzero"`
+	// Unchecked is the time of the last of those that was rejected before it could be checked, for
+	// example because the body was too large.
+	Unchecked time.Time `json:"unchecked,omitzero"`
 
 	Reruns     Tally `json:"reruns,omitzero"`     // attempts that followed an unknown outcome without anyone's approval
 	Exceptions Tally `json:"exceptions,omitzero"` // successful responses from a handler that threw an exception
@@ -235,6 +238,7 @@ func (s *Signals) merge(newer *Signals) {
 		s.addType(t)
 	}
 	s.WrongSignatures.merge(newer.WrongSignatures, s.Verified)
+	s.Unchecked = later(s.Unchecked, newer.Unchecked)
 	s.Unverified.merge(&newer.Unverified)
 	s.Reruns.merge(&newer.Reruns)
 	s.Exceptions.merge(&newer.Exceptions)

@@ -105,6 +105,9 @@ func (s *Signals) noteDelivery(o *outcome.Outcome, now time.Time) {
 	case o.Signature != 0:
 		rejected(outcome.Cut(o.Detail))
 		s.WrongSignatures = Streak{Count: 1, First: now, Last: now, Detail: outcome.Cut(o.Detail)}
+		if o.Signature == outcome.SignatureUnverifiable {
+			s.Unchecked = now
+		}
 	case result == outcome.Unkeyed:
 		rejected("no event key")
 	case result == outcome.Mismatch:

@@ -1,0 +1,55 @@
+package health_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/admin/health"
+	"oncegate/config"
+	"oncegate/telemetry/outcome"
+)
+
+func TestAdviceToEnforceNamesInitIfItSetUpTheSite(t *testing.T) {
+	for _, c := range []struct {
+		fromInit   bool
+		site, want string
+	}{
+		{true, "", "Run `oncegate init --mode enforce --apply`"},
+		{true, "blog.example", "Run `oncegate init --mode enforce --apply --site blog.example`"},
+		{false, "", "Set `mode: enforce`"},
+	} {
+		withSite(t, func(s *site) {
+			s.config.FromInit = c.fromInit
+			s.config.Site = c.site
+			s.observeTrial(outcome.TrialPassed, true)
+			for handling, state := range map[config.Handling]health.State{config.HandleObserve: health.Observing, config.HandleOff: health.Off} {
+				s.route.Handling = handling
+				if got := s.want(state).Routes[0].NextStep; !strings.HasPrefix(got, c.want) {
+					s.t.Errorf("%s: the next step is %q, want %q", state, got, c.want)
+				}
+			}
+		})
+	}
+}
+
+func TestAdviceForUncheckedSignaturesNamesTheSizeLimit(t *testing.T) {
+	withSite(t, func(s *site) {
+		check := func(want, unwanted string) {
+			s.t.Helper()
+			got := health.Check(s.t.Context(), s.service).Routes[0].Problems[0].NextStep
+			if !strings.Contains(got, want) || strings.Contains(got, unwanted) {
+				s.t.Errorf("the next step is %q, want %q and not %q", got, want, unwanted)
+			}
+		}
+		s.unverified(outcome.SignatureUnverifiable, 1, time.Minute)
+		check("`max_body`", "secret")
+		s.unverified(outcome.SignatureUnverifiable, 2, time.Minute)
+		s.want(health.Failing, health.KindSignatures)
+		check("`max_body`", "secret")
+		s.unverified(outcome.SignatureMissing, 1, time.Minute) // a scanner
+		check("`max_body`", "secret")
+		s.unverified(outcome.SignatureWrong, 1, time.Minute)
+		check("secret", "`max_body`")
+	})
+}
