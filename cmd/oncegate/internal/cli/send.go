@@ -361,7 +361,7 @@ func (p *program) printResponses(key string, target *url.URL, responses []sender
 		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", g.count, g.status, g.result, g.slowest.Round(time.Millisecond))
 		if !g.good {
 			failed += g.count
-			advice = cmp.Or(advice, sendAdvice[g.result])
+			advice = cmp.Or(advice, g.advice())
 		}
 	}
 	if err := table.Flush(); err != nil {
@@ -403,6 +403,15 @@ type responseGroup struct {
 	status, result string
 	good           bool
 	slowest        time.Duration
+}
+
+// advice returns the user's next step after failed deliveries, or "".
+func (g responseGroup) advice() string {
+	// A failed connection has status 502, unless the provider's preset changes that.
+	if g.result == string(outcome.Unreached) && g.status != strconv.Itoa(http.StatusBadGateway) {
+		return "the app's PHP agent is not working, or the app is down; run `oncegate doctor` to find the cause"
+	}
+	return sendAdvice[g.result]
 }
 
 // grouped groups responses by status and result, largest group first.
