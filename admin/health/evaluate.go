@@ -103,6 +103,9 @@ func (r *Route) applyProblems(shared []Problem) {
 		r.Problems[i].Route = r.Name
 	}
 	if all := slices.Concat(shared, r.Problems); len(all) > 0 && !all[0].Warning {
+		if r.State == Off || r.State == Observing {
+			r.NotEnforced = r.State
+		}
 		r.State = Failing
 		r.ReadyToEnforce = false
 		r.Reason = all[0].Reason

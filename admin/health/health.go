@@ -186,6 +186,8 @@ type Route struct {
 	Problems []Problem `json:"problems,omitempty"`  // the route's own problems, failures first
 	// The verified events that have failed, were rejected or wait in the inbox, and have not finished since.
 	Unfinished int `json:"unfinished"`
+	// Off or observing, if the route is failing and would otherwise be in that state.
+	NotEnforced State `json:"not_enforced,omitempty"`
 	// The route is observed, and enforce mode would have passed every recent delivery that the app accepted.
 	ReadyToEnforce bool `json:"ready_to_enforce,omitempty"`
 	// Neither a delivery nor a probe has ever reached the route.

@@ -166,7 +166,7 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 		return &usageError{err}
 	}
 	if err != nil {
-		return errors.Join(err, p.printFindings(plan.Report))
+		return p.initFailed(plan, f, err)
 	}
 	p.systemDir = plan.ConfigDir()
 	if f.Mode != config.ModeOff { // switching off must not depend on the store
@@ -194,6 +194,24 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	}
 	_, err = fmt.Fprintln(p.stdout, "Nothing was changed. Add --apply to make these changes. To remove the whole setup later, run oncegate undo.")
 	return cmp.Or(err, errorsIn(plan.Report))
+}
+
+// initFailed reports that the plan could not be made or applied. If it was an emergency stop,
+// initFailed names undo, which needs neither a valid configuration nor a running oncegate.
+func (p *program) initFailed(plan *setup.Plan, f *initFlags, err error) error {
+	err = errors.Join(err, p.printFindings(plan.Report))
+	sites, _ := setup.Host{ConfigDir: p.systemDir}.Sites() // undo would fail with the same error
+	i := slices.IndexFunc(sites, func(s setup.Site) bool { return s.ConfigDir == p.systemDir })
+	if f.Mode != config.ModeOff || i < 0 {
+		return err
+	}
+	command := "oncegate undo"
+	if len(sites) > 1 && f.Dir == "" { // a folder may belong to another site, so let undo ask
+		command += " --site " + sites[i].Name
+	}
+	p.printError(err)
+	fmt.Fprintln(p.stderr, "The routes were not switched off. To send webhooks straight to the app, run: "+command)
+	return errors.Join(err, errReported)
 }
 
 // printPreview prints the routes that the plan would set up, then its findings, and then its diff.

@@ -30,7 +30,7 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags)
 	}
 	fmt.Fprintf(p.stdout, "Applying the changes for %s...\n\n", plan.Name)
 	if err := plan.Apply(ctx); err != nil {
-		return errors.Join(err, p.printFindings(plan.Report))
+		return p.initFailed(plan, f, err)
 	}
 	probes, bypasses := plan.Probe(ctx)
 	report, result := p.healthAfterRestart(ctx, bypasses)

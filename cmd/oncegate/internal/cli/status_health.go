@@ -28,15 +28,23 @@ func printHealth(w io.Writer, report *health.Report) error {
 		fmt.Fprintln(table, "\nNAME\tSTATE\tDETAILS")
 	}
 	for _, r := range report.Routes {
-		details := strings.TrimSpace(r.Reason + " " + r.NextStep)
-		if r.State == health.Failing {
-			details = "See below."
-		}
-		fmt.Fprintf(table, "%s\t%s\t%s\n", printable(r.Name), r.State.Label(), printable(details))
+		fmt.Fprintf(table, "%s\t%s\t%s\n", printable(r.Name), r.State.Label(), printable(routeDetails(&r)))
 	}
 	err := table.Flush()
 	printProblems(w, report.AllProblems())
 	return err
+}
+
+func routeDetails(r *health.Route) string {
+	switch {
+	case r.NotEnforced == health.Off:
+		return "The mode is off, so duplicates reach the app. Also see below."
+	case r.NotEnforced == health.Observing:
+		return "The mode is observe, so duplicates reach the app. Also see below."
+	case r.State == health.Failing:
+		return "See below."
+	}
+	return strings.TrimSpace(r.Reason + " " + r.NextStep)
 }
 
 func printProblems(w io.Writer, problems []health.Problem) {
