@@ -54,8 +54,8 @@ func (r *Report) store(ctx context.Context, o Options) {
 func (r *Report) storeFailed(where, doing string, err error) {
 	advice := "start the store, or fix its address, user and password; until then, deliveries are rejected as unavailable"
 	if errors.Is(err, lock.ErrUnusable) {
-		advice = "for a new store, run `oncegate store migrate`; if a newer release created the tables, " +
-			"install that release"
+		advice = "for a new store, run `oncegate store migrate`; if the user lacks a privilege, grant it as in docs/guides/stores.md; " +
+			"if a newer release created the tables, install that release"
 	}
 	r.add("store", where, Error, "cannot be "+doing+": "+err.Error(), advice)
 }

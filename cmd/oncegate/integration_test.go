@@ -4,6 +4,7 @@ package main
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"oncegate/internal/testenv"
@@ -39,3 +40,30 @@ func TestUnsafeStoreDoesNotStopPages(t *testing.T) {
 
 // These scripts need Redis, curl, bash or GNU sed.
 func TestIntegrationScripts(t *testing.T) { runScripts(t, "testdata/integration") }
+
+func TestDoctorReportsMissingPostgresPrivileges(t *testing.T) {
+	t.Parallel()
+	server := servers.Postgres(t)
+	for name, c := range map[string]struct {
+		grant, schema string
+		denied        bool
+	}{
+		"may not create tables":     {"REVOKE CREATE ON SCHEMA public FROM PUBLIC", "", true},
+		"may not use the schema":    {"REVOKE ALL ON SCHEMA public FROM PUBLIC", "", true},
+		"may not create the schema": {"", ", schema: once", true},
+		"may not read the tables":   {"CREATE TABLE oncegate_migrations (version integer)", "", true},
+		"may create tables":         {"GRANT CREATE ON SCHEMA public TO PUBLIC", "", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			database := server.Database(t)
+			server.Exec(t, database, "CREATE ROLE "+database+" LOGIN PASSWORD 'limited'; "+c.grant)
+			store := strings.Replace(server.URL(database), server.User+":"+server.Password, database+":limited", 1)
+			s := newFixture(t)
+			writeFile(t, s.file, s.configText("http://127.0.0.1:1", "namespace: shop\nstore: {url: '"+store+"'"+c.schema+"}"))
+			_, out, errs := runInProcess(t, nil, "doctor", "--config", s.file, "--json")
+			if !strings.Contains(out, "cannot be queried") || strings.Contains(out, "permission denied") != c.denied {
+				t.Errorf("want a store error that names a denied permission: %t; got:\n%s%s", c.denied, out, errs)
+			}
+		})
+	}
+}

@@ -3,6 +3,7 @@ package pglock
 import (
 	"context"
 	"embed"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"oncegate/internal/sleep"
+	"oncegate/lock"
 	"oncegate/lock/internal/sqlstore"
 )
 
@@ -37,7 +39,11 @@ func (s *Store) Migrate(ctx context.Context) error {
 func (s *Store) migrate(ctx context.Context, allowed bool) error {
 	for try := 0; ; try++ {
 		err := s.calls.Twice(ctx, "migrate", s.once(ctx, func(c *pgx.Conn) error {
-			return sqlstore.Migrate(ctx, &tables{s, c}, migrations, schemaVersion, allowed)
+			err := sqlstore.Migrate(ctx, &tables{s, c}, migrations, schemaVersion, allowed)
+			if !allowed && errors.Is(err, lock.ErrUnusable) && s.lacksCreate(ctx, c) {
+				return fmt.Errorf("permission denied to create tables as this user, and %w", err)
+			}
+			return err
 		}))
 		if err == nil || !isConflict(err) || try == 100 {
 			return err
@@ -46,6 +52,16 @@ func (s *Store) migrate(ctx context.Context, allowed bool) error {
 			return wrapError("migrate", ctx.Err())
 		}
 	}
+}
+
+// lacksCreate reports whether the user is known to lack the privilege to create the tables or their
+// schema. Since PostgreSQL 15, a new user has no such privilege in the schema public.
+func (s *Store) lacksCreate(ctx context.Context, c *pgx.Conn) bool {
+	var granted bool
+	err := c.QueryRow(ctx, `SELECT coalesce(
+		(SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = coalesce(nullif($1::text, ''), current_schema())),
+		$1::text <> '' AND has_database_privilege(current_database(), 'CREATE'))`, s.options.Schema).Scan(&granted)
+	return err == nil && !granted
 }
 
 // tables implements sqlstore.Database.
