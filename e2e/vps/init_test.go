@@ -34,12 +34,18 @@ sed -i 's|error_page 404|error_page 502 =200 /index.php; &|; 1i server { listen 
 	t.Run("existing problems are reported", s.initFindsProblems)
 	t.Run("a failed step rolls back all changes", func(t *testing.T) { s.initFails(t, untouched) })
 	t.Run("WordPress and plain PHP", func(t *testing.T) { s.initOthers(t); untouched(t, 0) })
+	const countReloads = "cat /var/log/php*-fpm.log | grep -c Reloading || true"
+	reloads := s.Run(t, countReloads)
 	follow(t, s.Machine, shopGuide+"#laravel", map[string]func(*testing.T, int){
 		"1. Preview the changes": untouched,
 		"2. Observe": func(t *testing.T, _ int) {
 			s.waitNginx(t, true)
 			s.deliverTwice(t, "observed", "observed", 2)
 			s.waitStatus(t, "", "is ready to enforce")
+			s.waitStatus(t, "", "oncegate init --mode enforce --apply")
+			if now := s.Run(t, countReloads); now != reloads {
+				t.Error("observing reloaded PHP-FPM")
+			}
 		},
 		"3. Set up notifications": func(t *testing.T, _ int) { s.Run(t, "grep shop.example /srv/messages") },
 		"4. Enforce": func(t *testing.T, n int) {
