@@ -16,6 +16,7 @@ type loadedClass struct {
 	File            string
 	Line            int  // where the class begins
 	Hits            int  // how often OPcache has served it
+	WatchesCurl     bool // whether the agent has declared curl_exec in the app's namespace
 	SettingsChanged bool // whether loading it left PHP's settings changed
 }
 
@@ -28,6 +29,9 @@ func decodeClass(t *testing.T, response harness.Response) (c loadedClass) {
 	}
 	if c.SettingsChanged {
 		t.Errorf("loading %s changed the app's settings", c.File)
+	}
+	if c.WatchesCurl != c.hooked() {
+		t.Errorf("got %+v, want the agent to watch curl in webhooks and not in pages", c)
 	}
 	return c
 }

@@ -121,6 +121,12 @@ func (s *site) testOutcomesOfSteps(t *testing.T, db database) {
 		{"refused POST", unanswered, unanswered},
 		{"write:a, after response:read, throw", wrote + ", left work to run after the response (uncertain)", nothing},
 
+		{"curl GET, Twilio GET, throw", nothing, nothing},
+		{"write:a, curl GET, throw", wrote, wrote + ", GET 127.0.0.1"},
+		{"begin, write:a, curl, throw", undone, undone},
+		{"Twilio, throw", called, called},
+		{"Twilio with a wrong password, throw", called + " (rejected)", called + " (rejected)"},
+
 		{"save session, throttle:database, throttle:database, throw", nothing, nothing},
 		{"inline view, throw", nothing, nothing},
 		{"add:database, throw", "partial: insert cache", nothing},

@@ -40,6 +40,10 @@ class Actions
             'HTTP pool' => Http::pool(fn ($pool) => [$pool->post($url)]),
             'Guzzle' => (new \GuzzleHttp\Client())->get($url),
             'Stripe' => (new \Stripe\ApiRequestor())->request('post', $url),
+            'curl' => $this->curl($url, [CURLOPT_POSTFIELDS => '']),
+            'Symfony' => $this->symfony()->request('POST', strstr($url, '/?'))->getContent(),
+            'Twilio' => (new \Twilio\Http\CurlClient())->request('POST', $url),
+            'Twilio with a wrong password' => (new \Twilio\Http\CurlClient())->request('POST', $url, password: 'wrong'),
             'Storage' => Storage::append($id, 'x', ''),
             'File' => File::append($file, 'x'),
             'process' => class_exists(Process::class)
@@ -75,6 +79,8 @@ class Actions
                 DB::connection('second')->table('accounts')->count(),
             ],
             'Stripe GET' => (new \Stripe\ApiRequestor())->request('get', $url),
+            'curl GET' => $this->curl($url, []),
+            'Twilio GET' => (new \Twilio\Http\CurlClient())->request('GET', $url),
             'unused Guzzle client' => new \GuzzleHttp\Client(),
             // Check that the agent can insert its monitoring code into these classes. If it
             // cannot, loading them counts as an external effect.
@@ -111,6 +117,20 @@ class Actions
         }
 
         return $count + count(DB::select("show tables like '$id%'")) + DB::table('myisam')->where('event', $id)->count();
+    }
+
+    private function curl(string $url, array $options): void
+    {
+        $handle = curl_init($url);
+        curl_setopt_array($handle, $options);
+        curl_exec($handle);
+    }
+
+    private function symfony(): object
+    {
+        require_once 'Symfony/Component/HttpClient/autoload.php';
+
+        return \Symfony\Component\HttpClient\HttpClient::create(['base_uri' => env('API_URL')]);
     }
 
     private function createTable(): void

@@ -37,6 +37,7 @@ return [
             'file' => $class->getFileName(),
             'line' => $class->getStartLine(),
             'hits' => opcache_get_status()['scripts'][$class->getFileName()]['hits'] ?? 0,
+            'watchesCurl' => function_exists('App\curl_exec'),
             'settingsChanged' => $settings() !== $before,
         ]);
     },

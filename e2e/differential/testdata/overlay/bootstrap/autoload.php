@@ -2,6 +2,7 @@
 
 require_once 'Illuminate/autoload.php';
 require_once 'GuzzleHttp/autoload.php';
+require_once 'Symfony/Component/HttpClient/autoload.php';
 
 // The small classes of a namespace share one file: App\Jobs\Refund is in app/Jobs.php.
 spl_autoload_register(function (string $class): void {

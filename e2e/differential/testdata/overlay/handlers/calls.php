@@ -1,8 +1,10 @@
 <?php
 
+use App\Sdk\Carrier;
 use GuzzleHttp\Client;
 use Illuminate\Http\Client\ConnectionException;
 use Illuminate\Support\Facades\{DB, Http};
+use Symfony\Component\HttpClient\{CurlHttpClient, NativeHttpClient};
 use Symfony\Component\Process\Process;
 
 handler('fetches the payment first', function () {
@@ -89,6 +91,27 @@ handler('calls a service that reads its rows, inside a transaction', function ()
     savePayment();
     DB::transaction(fn () => see(Http::post(api('/count-payments'))->body()));
 });
+
+handler('books a shipment with curl', function () {
+    $carrier = new Carrier();
+    see($carrier->post('/v1/oauth2/token', []), $carrier->get('/prices'));
+    see($carrier->post('/shipments', ['order' => order()->id]));
+    riskyStep();
+    savePayment();
+})->when(API_DOWN, HEALS)->when(ORDER_MISSING, HEALS)->when(API_CRASHES, HELD)->when(STEP_THROWS, HELD);
+
+handler('refunds with curl inside its transaction', function () {
+    DB::transaction(fn () => [savePayment(-100), (new Carrier())->post('/refunds', []), riskyStep()]);
+})->when(STEP_THROWS, HELD)->when(API_DOWN, HELD);
+
+foreach ([CurlHttpClient::class, NativeHttpClient::class] as $class) {
+    handler('books a shipment with '.class_basename($class), function () use ($class) {
+        $client = new $class(['base_uri' => api('/v1/oauth2/')]);
+        see($client->request('POST', 'token')->toArray(), $client->request('GET', api('/prices'))->toArray());
+        see($client->request('POST', '/shipments', ['json' => ['order' => order()->id]])->toArray());
+        riskyStep();
+    })->when(ORDER_MISSING, HEALS)->when(STEP_THROWS, HELD);
+}
 
 handler('starts a process', function () {
     Process::fromShellCommandline('echo label >> labels.txt', storage_path('app'))->mustRun();
