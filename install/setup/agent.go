@@ -111,7 +111,7 @@ func (p *Plan) planAgent() error {
 		p.AgentUnits = append(p.AgentUnits, a.php.unit)
 	}
 	p.note(doctor.OK, "agent", a.php.unit, "loads the PHP agent for this site; the user "+a.php.user+" owns "+p.host.keyFile(), "")
-	p.note(doctor.Skipped, "agent", p.Dir, "init cannot check for calls that the agent does not detect: raw curl, SOAP and GET requests before a handler's first committed write can repeat",
+	p.note(doctor.Skipped, "agent", p.Dir, "init cannot check for calls that the agent does not detect: SOAP, GET requests and some curl calls before a handler's first committed write can repeat",
 		"if such a call must not repeat, set agent: off and on_unknown: hold on its route")
 	return nil
 }

@@ -162,7 +162,7 @@ func TestEnforcingLaravelLoadsTheAgentUnlessToldNotTo(t *testing.T) {
 		r.write(t, "etc/oncegate.yaml", r.configText(t)+edit)
 		p := r.apply(t, "current", enforcing())
 		wantRoutes(t, p, tracked)
-		wantTexts(t, fmt.Sprint(p.Report, p.Diff(), r.configText(t)), "raw curl", "+auto_prepend_file", `namespace: "shop.example"`)
+		wantTexts(t, fmt.Sprint(p.Report, p.Diff(), r.configText(t)), "some curl calls", "+auto_prepend_file", `namespace: "shop.example"`)
 		wantRoutes(t, r.apply(t, "current", Options{Kind: Laravel, Agent: agentproto.Transaction}), "inbox transaction hold")
 		wantRoutes(t, r.apply(t, "current", Options{Kind: Laravel, Mode: config.ModeObserve}), "observe transaction hold")
 		r.apply(t, "current", Options{Kind: Laravel, Agent: agentproto.Off})
