@@ -190,7 +190,7 @@ func testImageRuns(t *testing.T, files string, i image) {
 	}
 	path, args := inside(i.Config.Cmd...)
 	served := testenv.Run(t, testenv.Command{
-		Name: "the image", Path: lookPath(t, path), Args: args, Env: env,
+		Name: "the image", Path: lookPath(t, path), Args: args, Env: env, FailOnCrash: true,
 		Ready: check,
 	})
 	url := fmt.Sprintf("http://127.0.0.1:%d%s", listen, harness.WebhookPath)

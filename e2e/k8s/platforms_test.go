@@ -76,7 +76,7 @@ func (h *host) try(script string) (string, error) {
 func (h *host) serve(t *testing.T, command, address string) *testenv.Process {
 	t.Helper()
 	return testenv.Run(t, testenv.Command{
-		Name: command, Path: lookPath(t, "nsenter"), Args: h.bash("exec " + command), Dir: h.shop.Root, Env: h.env,
+		Name: command, Path: lookPath(t, "nsenter"), Args: h.bash("exec " + command), Dir: h.shop.Root, Env: h.env, FailOnCrash: true,
 		DeathSignal: syscall.SIGTERM,
 		Ready: func() error {
 			_, err := h.try("curl --fail http://" + address)

@@ -75,7 +75,20 @@ func Boot(t testing.TB) *Machine {
 		// As PID 1, systemd re-executes itself on SIGTERM instead of exiting.
 		StopSignal: syscall.SIGKILL,
 	})
+	t.Cleanup(func() { m.wantNoCrash(t) })
 	return m
+}
+
+// wantNoCrash fails the test if oncegate has reported a panic in the machine's journal. systemd
+// restarts the service, so the test may not notice otherwise.
+func (m *Machine) wantNoCrash(t testing.TB) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), runTime)
+	defer cancel()
+	log, err := m.command(ctx, "journalctl --no-pager --output cat --identifier oncegate").CombinedOutput()
+	if err != nil {
+		t.Errorf("journalctl: %v\n%s", err, log)
+	}
+	testenv.WantNoCrash(t, log)
 }
 
 // removeControlGroup removes the control group that boot.sh created, once the machine's
