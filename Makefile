@@ -20,7 +20,8 @@ build: ## Build bin/oncegate
 
 PACKAGES := ./...
 # With -short, a few tests try only a sample of the presets or seeds. "make test-all" tries them all.
-TEST_FLAGS := -short
+# Many tests wait for timers, so test four packages at once even if there are fewer cores.
+TEST_FLAGS = -short $(if $(filter 1 2 3,$(shell getconf _NPROCESSORS_ONLN 2>/dev/null)),-p 4)
 test: ## Run the tests that need only Go (PACKAGES=./lock/... selects packages)
 	$(GO) test -vet=off -parallel 8 -timeout 45m $(TEST_FLAGS) $(PACKAGES)
 	@echo

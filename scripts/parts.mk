@@ -5,8 +5,8 @@
 # The race detector needs a C compiler. Its checks make SQLite's translated C code several
 # times slower, and that code keeps its data outside the Go heap, where the detector cannot
 # see races. The checks are therefore off for that code.
-CC_FOUND := $(shell command -v $$($(GO) env CC) 2>/dev/null)
-RACE := $(if $(CC_FOUND),-race -gcflags='modernc.org/...=-d=checkptr=0' \
+CC_FOUND = $(shell command -v $$($(GO) env CC) 2>/dev/null)
+RACE = $(if $(CC_FOUND),-race -gcflags='modernc.org/...=-d=checkptr=0' \
 	-gcflags=modernc.org/libc=-race=false -gcflags=modernc.org/sqlite/lib=-race=false)
 
 # The integration tag enables the tests that need servers. "make lint" runs vet.
@@ -15,7 +15,7 @@ GO_TEST := $(GO) test -tags integration -vet=off
 TEST := $(GO_TEST) -parallel 8 -timeout 45m
 
 # The end-to-end packages.
-E2E := $(patsubst %/,%,$(sort $(dir $(shell find $(NESTED) -name '*_test.go' -not -path '*/node_modules/*' -not -path '*/testdata/*'))))
+E2E = $(patsubst %/,%,$(sort $(dir $(shell find $(NESTED) -name '*_test.go' -not -path '*/node_modules/*' -not -path '*/testdata/*'))))
 
 # Keep the test servers' data in memory if /dev/shm has 4 GB free.
 test-%: export TESTENV_DATA ?= $(shell df -k /dev/shm 2>/dev/null | awk 'NR == 2 && $$4 > 4e6 { print "/dev/shm" }')
