@@ -37,12 +37,44 @@ func (s *Set) Postgres(t testing.TB) *PostgresServer {
 	return get(t, s, &s.postgres, func(dir string) (*PostgresServer, error) { return newPostgres(dir, nil) })
 }
 
+// Standby starts a copy of p for one test, which follows p by streaming replication.
+func (p *PostgresServer) Standby(t testing.TB) *PostgresServer {
+	t.Helper()
+	return forTest(t, func(dir string) (*PostgresServer, error) {
+		backup, err := postgresProgram("pg_basebackup")
+		if err != nil {
+			return nil, err
+		}
+		cmd := UnprivilegedCommand(dir, backup, "--dbname="+p.URL("postgres"), "--pgdata=data", "--write-recovery-conf", "--checkpoint=fast", "--no-sync")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return nil, fmt.Errorf("pg_basebackup: %w\n%s", err, out)
+		}
+		return postgresIn(dir, nil)
+	})
+}
+
+const postgresUser, postgresPassword = "once", "once"
+
 func newPostgres(dir string, settings []string) (*PostgresServer, error) {
-	path, err := postgresProgram("postgres")
+	initdb, err := postgresProgram("initdb")
 	if err != nil {
 		return nil, err
 	}
-	initdb, err := postgresProgram("initdb")
+	if err := os.WriteFile(dir+"/password", []byte(postgresPassword), 0o644); err != nil {
+		return nil, err
+	}
+	// The default user authenticates with MD5, because tests connect thousands of times and
+	// SCRAM is slow. Roles that tests create use SCRAM.
+	err = initData(dir, initdb, "--pgdata=data", "--username="+postgresUser, "--pwfile=password", "--auth=md5", "--encoding=UTF8", "--no-locale", "--no-sync")
+	if err != nil {
+		return nil, err
+	}
+	return postgresIn(dir, settings)
+}
+
+// postgresIn configures a server for the existing data in dir.
+func postgresIn(dir string, settings []string) (*PostgresServer, error) {
+	path, err := postgresProgram("postgres")
 	if err != nil {
 		return nil, err
 	}
@@ -50,17 +82,7 @@ func newPostgres(dir string, settings []string) (*PostgresServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &PostgresServer{Port: port, User: "once", Password: "once", Dir: dir}
-	secret := dir + "/password"
-	if err := os.WriteFile(secret, []byte(p.Password), 0o644); err != nil {
-		return nil, err
-	}
-	// The default user authenticates with MD5, because tests connect thousands of times and
-	// SCRAM is slow. Roles that tests create use SCRAM.
-	err = initData(dir, initdb, "--pgdata=data", "--username="+p.User, "--pwfile=password", "--auth=md5", "--encoding=UTF8", "--no-locale", "--no-sync")
-	if err != nil {
-		return nil, err
-	}
+	p := &PostgresServer{Port: port, User: postgresUser, Password: postgresPassword, Dir: dir}
 	args := []string{"-D", dir + "/data", "-p", strconv.Itoa(port), "-k", dir, "-h", "127.0.0.1", "-c", "password_encryption=scram-sha-256"}
 	for _, s := range settings {
 		args = append(args, "-c", s)
@@ -101,6 +123,11 @@ func (p *PostgresServer) Database(t testing.TB) string {
 
 // URL returns the postgres:// URL of a database.
 func (p *PostgresServer) URL(database string) string { return p.urlAt(p.Port, database) }
+
+// FailoverURL is like URL, but lists next as a second host.
+func (p *PostgresServer) FailoverURL(next *PostgresServer, database string) string {
+	return fmt.Sprintf("postgres://%s:%s@127.0.0.1:%d,127.0.0.1:%d/%s?sslmode=disable", p.User, p.Password, p.Port, next.Port, database)
+}
 
 func (p *PostgresServer) urlAt(port int, database string) string {
 	u := url.URL{

@@ -3,7 +3,9 @@ package locktest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -109,6 +111,30 @@ func Outage(t *testing.T, s lock.Store, server Server) {
 	out()
 	server.Resume(t)
 	MustApply(t, s, Begin("after"))
+}
+
+// FullServer checks that concurrent calls of s share its connection, and that late fails because it
+// has none. Their server must allow one connection in total.
+func FullServer(t *testing.T, s, late lock.Store) {
+	MustApply(t, s, Begin("first"))
+	var callers sync.WaitGroup
+	for caller := range 8 {
+		callers.Go(func() {
+			for i := range 10 {
+				c := Begin(fmt.Sprint(caller, "-", i))
+				_, writeErr := s.Apply(t.Context(), []lock.Change{c})
+				_, readErr := s.Read(t.Context(), []lock.Key{c.Next.Key})
+				if err := errors.Join(writeErr, readErr); err != nil {
+					t.Errorf("with a connection: %v", err)
+					return
+				}
+			}
+		})
+	}
+	callers.Wait()
+	if _, err := late.Apply(t.Context(), []lock.Change{Begin("late")}); !errors.Is(err, lock.ErrUnavailable) {
+		t.Errorf("without a connection: got %v, want ErrUnavailable", err)
+	}
 }
 
 // Gate returns a Gate for s that is closed when the test ends.

@@ -107,16 +107,14 @@ type connector struct {
 	limit  int64 // the largest packet that the driver sends
 }
 
-// A serverInfo contains the server properties that were read on connecting, and callbacks
+// A serverInfo contains the server properties that were read on connecting, and settings
 // for new connections.
 type serverInfo struct {
 	packet    atomic.Int64 // maximum statement size in bytes; 0 until known
 	connected func()       // called for each new connection; may be nil
-	// onIdleTimeout is called after wait_timeout has been set on a new connection, so that
-	// the pool can close idle connections before the server does. If it is nil, no timeout
-	// is set. [Connector] leaves it nil, because the timeout exists to end abandoned
-	// transactions and its callers run none.
-	onIdleTimeout func()
+	// transactions is true if the connections run transactions, and so need a timeout that ends
+	// abandoned ones. The callers of [Connector] run none.
+	transactions bool
 }
 
 // setup is run on each new connection. READ COMMITTED avoids the gap locks that the default
@@ -126,22 +124,18 @@ var setup = []string{"SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "
 
 // If oncegate's host disappears during a transaction, its rows stay locked until TCP times
 // out, which can take hours. MariaDB can time out idle transactions. MySQL can only time out
-// idle connections, so there the pool closes them first, after maxIdle.
+// idle connections, which the pool closes first, after storekit.MaxIdleTime.
 const (
 	limitTransaction = "SET SESSION idle_transaction_timeout = 5"
 	limitConnection  = "SET SESSION wait_timeout = 30"
-	maxIdle          = 25 * time.Second
 )
 
 // setIdleTimeout asks the server to close the connection if it is idle in a transaction
 // (MariaDB) or, failing that, if it is idle at all (MySQL). Errors are ignored: a pooler may
 // reject both settings, and a broken connection also fails its next statement.
-func (c connector) setIdleTimeout(ctx context.Context, e driver.ExecerContext) {
-	if _, err := e.ExecContext(ctx, limitTransaction, nil); err == nil {
-		return
-	}
-	if _, err := e.ExecContext(ctx, limitConnection, nil); err == nil {
-		c.server.onIdleTimeout()
+func setIdleTimeout(ctx context.Context, e driver.ExecerContext) {
+	if _, err := e.ExecContext(ctx, limitTransaction, nil); err != nil {
+		_, _ = e.ExecContext(ctx, limitConnection, nil)
 	}
 }
 
@@ -161,8 +155,8 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 			return nil, errors.Join(err, conn.Close())
 		}
 	}
-	if c.server.onIdleTimeout != nil {
-		c.setIdleTimeout(ctx, e)
+	if c.server.transactions {
+		setIdleTimeout(ctx, e)
 	}
 	packet, err := queryInt(ctx, conn, "SELECT @@max_allowed_packet")
 	if err != nil {

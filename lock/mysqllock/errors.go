@@ -83,6 +83,16 @@ func isConnectionLost(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
+// isServerFull reports whether a connection was refused because of a limit on their number.
+func isServerFull(err error) bool {
+	switch errorNumber(err) {
+	case 1040, // max_connections
+		1203, 1226: // max_user_connections, of the server or of the account
+		return true
+	}
+	return false
+}
+
 // isConflict reports whether a transaction failed because of a concurrent writer and can be
 // retried.
 func isConflict(err error) bool {

@@ -25,7 +25,8 @@
 //
 // The store connects and creates missing tables on first use. Part of the pool is reserved
 // for writes, so that polling reads cannot delay renewals and settles. If a connection is
-// lost, the operation is retried once on a new one.
+// lost, the operation is retried once on a new one. Unused connections are closed within
+// seconds. If the server is full, calls share the connections that are open.
 package mysqllock
 
 import (
@@ -70,7 +71,7 @@ func Open(o Options) (*Store, error) {
 	if o.Pool < 2 {
 		return nil, fmt.Errorf("mysql: pool size %d is too small: use at least 2, because one connection is reserved for writes", o.Pool)
 	}
-	server := new(serverInfo)
+	server := &serverInfo{transactions: true}
 	connector, err := newConnector(&o, server)
 	if err != nil {
 		return nil, err
@@ -82,11 +83,11 @@ func Open(o Options) (*Store, error) {
 		calls:   storekit.Wrapper{Failed: wrapError, Gone: isMissingTable},
 	}
 	s.calls.Pool(o.Pool)
+	s.calls.Full = func(err error) bool { return isServerFull(err) && s.db.Stats().OpenConnections > 0 }
 	s.calls.Prepare = func(ctx context.Context) error { return s.migrate(ctx, !o.NoMigrate) }
 	s.db.SetMaxOpenConns(o.Pool)
 	s.db.SetMaxIdleConns(o.Pool)
-	s.db.SetConnMaxIdleTime(5 * time.Minute)
-	server.onIdleTimeout = func() { s.db.SetConnMaxIdleTime(maxIdle) }
+	s.db.SetConnMaxIdleTime(storekit.MaxIdleTime)
 	s.db.SetConnMaxLifetime(time.Hour)
 	return s, nil
 }

@@ -262,3 +262,12 @@ func applyAsync(t *testing.T, s lock.Store, batch []lock.Change) <-chan error {
 	}()
 	return reported
 }
+
+func TestCallsShareAConnectionIfTheServerIsFull(t *testing.T) {
+	server := servers.MariaDB(t)
+	database := server.Database(t)
+	user := database
+	exec(t, raw(t, server.DSN(database)), "CREATE USER "+user+" IDENTIFIED BY 'one' WITH MAX_USER_CONNECTIONS 1", "GRANT ALL ON "+database+".* TO "+user)
+	o := mysqllock.Options{URL: strings.Replace(server.URL(database), "once:once@", user+":one@", 1)}
+	locktest.FullServer(t, openWithCleanup(t, o), openWithCleanup(t, o))
+}

@@ -22,7 +22,7 @@ var requiredSettings = []struct {
 	{"full_page_writes", "full_page_writes", []string{"off"}, "a crash can corrupt a partly written page; set full_page_writes = on"},
 	{"synchronous_commit", "synchronous_commit", []string{"off"}, "a crash can lose recent commits; set synchronous_commit = on, at least for oncegate's user"},
 	{"default_transaction_isolation", "isolation", []string{"repeatable read", "serializable"}, "concurrent writes will fail; set default_transaction_isolation = 'read committed' for oncegate's user"},
-	{"transaction_read_only", "read_only", []string{"on"}, "the server is a standby or is read-only; connect to the primary (target_session_attrs=read-write)"},
+	{"transaction_read_only", "read_only", []string{"on"}, "the server is read-only; connect to the primary (target_session_attrs=read-write)"},
 }
 
 // tableChecks lists queries that return true if the claims table is unsafe.

@@ -67,6 +67,36 @@ func needsReconnect(err error) bool {
 	}
 }
 
+// isServerFull reports whether a connection was refused because of a limit on their number.
+func isServerFull(err error) bool {
+	if _, connecting := errors.AsType[*pgconn.ConnectError](err); !connecting {
+		return false
+	}
+	state := sqlState(err)
+	return state == "53300" || state == "08P01" // too_many_connections; PgBouncer has one code for all errors
+}
+
+var errUnreplicated = errors.New("the synchronous standby did not confirm the commit")
+
+// unreplicatedKey marks a connection in its CustomData.
+const unreplicatedKey = "unreplicated"
+
+// noteUnreplicated marks c if n says that a commit has stopped waiting for the synchronous standby.
+// The server reports such a commit as a success, although a failover could lose it. The warning has
+// no code of its own, so it is recognized by the function that sends it.
+func noteUnreplicated(c *pgconn.PgConn, n *pgconn.Notice) {
+	if n.Routine == "SyncRepWaitForLSN" {
+		c.CustomData()[unreplicatedKey] = true
+	}
+}
+
+// takeUnreplicated reports whether noteUnreplicated has marked c, and removes the mark.
+func takeUnreplicated(c *pgconn.PgConn) bool {
+	_, marked := c.CustomData()[unreplicatedKey]
+	delete(c.CustomData(), unreplicatedKey)
+	return marked
+}
+
 // isUnsupported reports whether the server does not support or does not permit a catalog
 // query.
 func isUnsupported(err error) bool {

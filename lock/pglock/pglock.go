@@ -19,7 +19,8 @@
 // transaction mode and behind RDS Proxy.
 //
 // Part of the pool is reserved for writes, so that polling reads cannot delay renewals and
-// settles.
+// settles. Unused connections are closed within seconds. If the server is full, calls share the
+// connections that are open.
 //
 // If a connection is lost or its server becomes read-only, the store resets the pool and
 // retries the operation once. This is safe because changes are idempotent.
@@ -32,6 +33,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"oncegate/lock"
@@ -40,7 +42,8 @@ import (
 
 // Options configures a Store.
 type Options struct {
-	// URL is a PostgreSQL connection string. It may list several hosts.
+	// URL is a PostgreSQL connection string. It may list several hosts, and standbys among
+	// them are skipped.
 	URL string
 	// Schema is the schema that contains the tables. If it is empty, the search path is
 	// used.
@@ -81,6 +84,7 @@ func Open(o Options) (*Store, error) {
 		calls:   storekit.Wrapper{Failed: wrapError, Gone: isMissingTable},
 	}
 	s.calls.Pool(o.Pool)
+	s.calls.Full = func(err error) bool { return isServerFull(err) && s.pool.Stat().TotalConns() > 0 }
 	s.calls.Prepare = func(ctx context.Context) error { return s.migrate(ctx, !o.NoMigrate) }
 	if s.pool, err = s.newPool(config); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
@@ -92,7 +96,10 @@ func (s *Store) newPool(config *pgxpool.Config) (*pgxpool.Pool, error) {
 	config.MaxConns = int32(s.options.Pool)
 	config.MinConns = 0
 	config.MinIdleConns = 0
-	config.MaxConnIdleTime = 5 * time.Minute
+	config.MaxConnIdleTime = storekit.MaxIdleTime
+	// Each check reverses the order in which idle connections are used. If the checks were more
+	// frequent, two connections would take turns, and neither would expire.
+	config.HealthCheckPeriod = storekit.MaxIdleTime + time.Second
 	cc := config.ConnConfig
 	if cc.ConnectTimeout == 0 {
 		cc.ConnectTimeout = 5 * time.Second
@@ -100,6 +107,10 @@ func (s *Store) newPool(config *pgxpool.Config) (*pgxpool.Pool, error) {
 	if _, set := cc.RuntimeParams["application_name"]; !set {
 		cc.RuntimeParams["application_name"] = "oncegate"
 	}
+	if cc.ValidateConnect == nil { // after a failover, the first host may return as a standby
+		cc.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
+	}
+	cc.OnNotice = noteUnreplicated
 	// Unnamed statements work behind every pooler. The server also plans them each time, so
 	// it cannot keep a plan that it chose while the table was small.
 	cc.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
@@ -150,7 +161,11 @@ func (s *Store) once(ctx context.Context, f func(*pgx.Conn) error) func() (lost 
 			return false, err
 		}
 		defer c.Release()
-		if err = f(c.Conn()); err == nil {
+		err = f(c.Conn())
+		if takeUnreplicated(c.Conn().PgConn()) {
+			return false, errUnreplicated // f took the commit for a success, so a retry would skip it
+		}
+		if err == nil {
 			return false, nil
 		}
 		switch {

@@ -24,6 +24,15 @@ func TestStoreBehindPgBouncer(t *testing.T) {
 	suite(t, pglock.Options{URL: b.URL(database), Schema: "once"}, p, database)
 }
 
+func TestCallsShareAConnectionIfPgBouncerIsFull(t *testing.T) {
+	p := servers.Postgres(t)
+	database := p.Database(t)
+	o := pglock.Options{URL: testenv.PgBouncer(t, p, "max_client_conn = 1").URL(database)}
+	s := openWithCleanup(t, o)
+	testenv.Eventually(t, "PgBouncer has closed the connection of its readiness check", func() bool { return s.Migrate(t.Context()) == nil })
+	locktest.FullServer(t, s, openWithCleanup(t, o))
+}
+
 // Two stores keep working while PgBouncer restarts. Each call succeeds or returns
 // ErrUnavailable, and every event ends up done.
 func TestPgBouncerRestart(t *testing.T) {

@@ -201,3 +201,12 @@ func TestLostReplies(t *testing.T) {
 	proxy := locktest.NewProxy(t, server)
 	locktest.LostReplies(t, openWithCleanup(t, pglock.Options{URL: strings.Replace(url, server, proxy.Addr, 1)}), proxy)
 }
+
+func TestCallsShareAConnectionIfTheServerIsFull(t *testing.T) {
+	p := servers.Postgres(t)
+	database := p.Database(t)
+	p.Exec(t, database, "CREATE ROLE "+database+" LOGIN PASSWORD 'one' CONNECTION LIMIT 1; GRANT CREATE ON DATABASE "+database+" TO "+database)
+	t.Cleanup(func() { p.Exec(t, database, "DROP OWNED BY "+database+"; DROP ROLE "+database) })
+	o := pglock.Options{URL: strings.Replace(p.URL(database), "once:once@", database+":one@", 1), Schema: "own"}
+	locktest.FullServer(t, openWithCleanup(t, o), openWithCleanup(t, o))
+}

@@ -60,3 +60,38 @@ func TestSynchronousStandby(t *testing.T) {
 	standby("")
 	locktest.MustApply(t, s, locktest.Begin("another"))
 }
+
+// PostgreSQL reports success for such a commit, although a failover would lose it.
+func TestCommitFailsIfItsWaitForTheStandbyIsCanceled(t *testing.T) {
+	url := testenv.Postgres(t, "synchronous_standby_names=away").URL("postgres")
+	if err := openWithCleanup(t, pglock.Options{URL: url + "&synchronous_commit=local"}).Migrate(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	admin := session(t, url)
+	exec(t, admin, "CHECKPOINT") // ensures that the checkpointer has read the setting
+	s := openWithCleanup(t, pglock.Options{URL: url})
+	c := locktest.Begin("new")
+	for _, call := range []string{"first", "repeated"} {
+		result := make(chan error, 1)
+		go func() {
+			_, err := s.Apply(t.Context(), []lock.Change{c})
+			result <- err
+		}()
+		testenv.Eventually(t, "Apply returns", func() bool {
+			exec(t, admin, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+			return len(result) > 0
+		})
+		if err := <-result; !errors.Is(err, lock.ErrUnavailable) {
+			t.Errorf("%s Apply = %v, want ErrUnavailable", call, err)
+		}
+	}
+	if _, err := s.Read(t.Context(), []lock.Key{c.Next.Key}); err != nil {
+		t.Errorf("the next call failed too: %v", err)
+	}
+}
+
+func TestStoreSkipsAStandbyInItsURL(t *testing.T) {
+	primary := testenv.Postgres(t)
+	url := primary.Standby(t).FailoverURL(primary, "postgres")
+	locktest.MustApply(t, openWithCleanup(t, pglock.Options{URL: url}), locktest.Begin("new"))
+}

@@ -1,22 +1,33 @@
 // Package storekit contains the logic that store drivers share.
 //
 //   - [Calls] makes Close wait for running calls. [Wrapper] also reserves connections for reads
-//     and for writes, and retries once after a lost connection.
+//     and for writes, retries once after a lost connection, and shares the open connections while
+//     the server is full.
 //   - [Setup] creates tables on first use.
 //   - [Moments] converts between a record's durations and times on the store's clock.
 //   - [SortedIndexes] and [CompareKeys] define the order of keys.
 package storekit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"oncegate/lock"
 )
 
 // ErrClosed is returned by calls after Close. It wraps lock.ErrUnavailable.
 var ErrClosed = fmt.Errorf("the store was closed: %w", lock.ErrUnavailable)
+
+// MaxIdleTime is how long a SQL store keeps an unused connection. It is short, because many replicas
+// may share a server with the app. It exceeds the five seconds between a replica's heartbeats, so
+// that an idle replica keeps one connection.
+const MaxIdleTime = 6 * time.Second
+
+// fullPause is how long a pool stays smaller after a full server has refused a connection.
+const fullPause = time.Second
 
 // Calls tracks the calls in progress. The zero value is ready to use. It is safe for
 // concurrent use.
@@ -59,9 +70,13 @@ type Wrapper struct {
 	// after an error for which Gone reports that the tables are missing.
 	Prepare func(ctx context.Context) error
 	Gone    func(error) bool
+	// Full, if not nil, reports whether an error means that the server allows no more connections,
+	// although the pool has some. The call then waits for one of those.
+	Full func(error) bool
 
 	ready         *Setup
 	reads, writes chan struct{} // semaphores that limit concurrent calls
+	connections   chan struct{} // a semaphore for the whole pool; used only with Full
 }
 
 // Pool sets the size of the connection pool, and must be called before the other methods. A
@@ -70,6 +85,7 @@ type Wrapper struct {
 func (w *Wrapper) Pool(connections int) {
 	w.reads = make(chan struct{}, connections-max(1, connections/4))
 	w.writes = make(chan struct{}, connections-1)
+	w.connections = make(chan struct{}, connections)
 	w.ready = NewSetup()
 }
 
@@ -109,19 +125,48 @@ func (w *Wrapper) call(ctx context.Context, slots chan struct{}, op string, f fu
 }
 
 // Twice calls f, and calls it once more if f reports a lost connection. Unlike Write, it
-// does not wait for a free connection, register the call with Begin, or run Prepare.
+// does not respect reserved connections, register the call with Begin, or run Prepare.
 func (w *Wrapper) Twice(ctx context.Context, op string, f func() (lost bool, err error)) error {
 	if err := ctx.Err(); err != nil {
 		return w.Failed(op, err)
 	}
-	lost, err := f()
+	lost, err := w.share(ctx, f)
 	if err != nil && lost && ctx.Err() == nil {
-		_, err = f()
+		_, err = w.share(ctx, f)
 	}
 	if err != nil {
 		return w.Failed(op, err)
 	}
 	return nil
+}
+
+// share calls f until it gets a connection. Each refusal by a full server takes a place in the pool
+// away for a while, so that calls queue for the open connections instead of asking for more.
+func (w *Wrapper) share(ctx context.Context, f func() (lost bool, err error)) (lost bool, err error) {
+	if w.Full == nil {
+		return f()
+	}
+	release := func() { <-w.connections }
+	try := func() (refused bool) {
+		defer func() { // also if f panics
+			if !refused {
+				release()
+			}
+		}()
+		lost, err = f()
+		return err != nil && w.Full(err)
+	}
+	for {
+		select {
+		case w.connections <- struct{}{}:
+		case <-ctx.Done():
+			return false, cmp.Or(err, ctx.Err())
+		}
+		if refused := try(); !refused {
+			return lost, err
+		}
+		time.AfterFunc(fullPause, release)
+	}
 }
 
 // Forget makes the next call run Prepare again.

@@ -148,3 +148,11 @@ func TestSchemaAndRights(t *testing.T) {
 		t.Errorf("found %+v, %v", found, err)
 	}
 }
+
+func TestLogSkipsAStandbyInItsURL(t *testing.T) {
+	primary := testenv.Postgres(t)
+	s := must(t)(sqllog.Postgres(primary.Standby(t).FailoverURL(primary, "postgres"), "", sqllog.Options{}))
+	if err := s.Migrate(t.Context()); err != nil {
+		t.Error(err)
+	}
+}

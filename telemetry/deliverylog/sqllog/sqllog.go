@@ -62,10 +62,17 @@ type Store struct {
 	tables  *storekit.Setup
 }
 
+// How long an unused connection stays open. A server's connections are scarce, because all replicas
+// and often the app share them.
+const (
+	serverIdleTime = 3 * time.Second
+	fileIdleTime   = 5 * time.Minute
+)
+
 func newStore(db *sql.DB, d dialect, o Options) *Store {
 	db.SetMaxOpenConns(2)
 	db.SetMaxIdleConns(1)
-	db.SetConnMaxIdleTime(5 * time.Minute)
+	db.SetConnMaxIdleTime(serverIdleTime)
 	return &Store{options: o, db: db, dialect: d, tables: storekit.NewSetup()}
 }
 
@@ -89,6 +96,7 @@ func SQLite(path string, o Options) (*Store, error) {
 	}
 	s := newStore(db, sqliteDialect, o)
 	s.file = abs
+	db.SetConnMaxIdleTime(fileIdleTime)
 	return s, nil
 }
 
@@ -106,6 +114,9 @@ func Postgres(text, schema string, o Options) (*Store, error) {
 	}
 	if _, set := config.RuntimeParams["application_name"]; !set {
 		config.RuntimeParams["application_name"] = "oncegate delivery log"
+	}
+	if config.ValidateConnect == nil { // after a failover, the first host may return as a standby
+		config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
 	}
 	d := postgresDialect
 	if schema != "" {
