@@ -65,7 +65,7 @@ func problemSubject(p health.Problem) string {
 	switch p.Kind {
 	case health.KindNotify:
 		return "Notifications"
-	case health.KindEphemeral, health.KindAbandoned, health.KindUnshared:
+	case health.KindDataLoss, health.KindEphemeral, health.KindAbandoned, health.KindUnshared:
 		return "Store"
 	}
 	return cmp.Or(p.Route, display.Capital(string(p.Kind)))

@@ -32,7 +32,7 @@ func Evaluate(f *Facts) *Report {
 	}
 	f.addRefusals(report)
 	shared := slices.Concat(f.outage(), f.ephemeral(), f.abandoned(), f.unshared())
-	report.Problems = failuresFirst(slices.Concat(shared, report.Problems, f.unconfiguredScopes(report.Routes), f.channels(), f.replicas()))
+	report.Problems = failuresFirst(slices.Concat(shared, report.Problems, f.unconfiguredScopes(report.Routes), f.dataLoss(), f.channels(), f.replicas()))
 	f.addSite(report.Problems)
 	f.addSite(shared)
 	for i := range report.Routes {
@@ -176,6 +176,27 @@ func (f *Facts) abandoned() []Problem {
 		}
 	}
 	return nil
+}
+
+// dataLoss warns that the store has lost committed writes. It is no failure, because the store works
+// again, and oncegate cannot see an operator's repair.
+func (f *Facts) dataLoss() []Problem {
+	loss := f.Loss
+	if loss.Detected.IsZero() {
+		return nil
+	}
+	end := display.UTC(loss.Detected.Add(time.Minute)) // rounded up
+	period := "before " + end
+	if !loss.From.IsZero() {
+		period = "between " + display.UTC(loss.From) + " and " + end
+	}
+	return []Problem{{
+		Kind: KindDataLoss, Warning: true, Notify: true, Since: &loss.Detected,
+		Subject: loss.Detected.Format(time.RFC3339), // so that a further loss causes another notification
+		Reason:  "The store has lost data, as after a failover or a restore. Events that it recorded " + period + " may run again, or be missing from the inbox.",
+		NextStep: "Compare the provider's events from that period with your app, and resend only those that had no effect. " +
+			"To lose nothing in a failover, use a synchronous standby.",
+	}}
 }
 
 // strangerPeriod is how long a replica with another store is reported after it last responded to a

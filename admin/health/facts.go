@@ -10,6 +10,7 @@ import (
 	"oncegate/config"
 	"oncegate/internal/disk"
 	"oncegate/lock"
+	"oncegate/lock/continuity"
 	"oncegate/lock/storecheck"
 	"oncegate/telemetry/fleet"
 )
@@ -30,6 +31,7 @@ type Facts struct {
 	Events   admin.Census             // the failed, unknown, held and dead events
 	Inboxes  []admin.Inbox
 	Queues   []admin.QueueStatus
+	Loss     continuity.Loss // zero unless the store has recently lost data
 	// ChannelErrors has one message for each failing notification channel.
 	ChannelErrors []string
 }
@@ -93,6 +95,9 @@ func (f *Facts) read(ctx context.Context, svc *admin.Service) (err error) {
 		return err
 	}
 	if f.Queues, err = svc.QueuesOn(ctx, f.running()); err != nil {
+		return err
+	}
+	if f.Loss, err = continuity.RecentLoss(ctx, svc.Store, svc.Namespace); err != nil {
 		return err
 	}
 	notifications, err := svc.Shared().Notifications(ctx)

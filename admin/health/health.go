@@ -54,6 +54,7 @@ type Kind string
 const (
 	KindStopped     Kind = "stopped"      // oncegate is not running
 	KindStore       Kind = "store"        // the store is unreachable or unsafe
+	KindDataLoss    Kind = "data_loss"    // the store has lost committed writes, as in a failover
 	KindEphemeral   Kind = "ephemeral"    // a deploy erases the store
 	KindAbandoned   Kind = "abandoned"    // events were left behind in a SQLite store
 	KindUnshared    Kind = "unshared"     // the site's replicas use different stores

@@ -266,6 +266,8 @@ func (h history) unsettled(now time.Time, wait delays) bool {
 func (in *incident) failureDue(now time.Time, p *health.Problem, wait delays) bool {
 	unreported := func(eventType string) bool { return !slices.Contains(in.Problem.Types, eventType) }
 	switch {
+	case in.State != stateReported && p.Kind == health.KindDataLoss:
+		return now.Sub(in.Started) >= wait.failure // it shares a message with the events that it holds
 	case in.State != stateReported && p.Warning:
 		return now.Sub(in.Started) >= wait.recovery // it may share a message with the end of a failure
 	case in.State != stateReported:

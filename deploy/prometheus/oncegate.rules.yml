@@ -116,7 +116,7 @@ groups:
         expr: max by (job, namespace, route, kind) (oncegate_warning{kind!="reruns"}) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "oncegate reports the warning '{{ $labels.kind }}' on {{ $labels.route }}. Run `oncegate status`."
+          summary: "oncegate reports the warning '{{ $labels.kind }}'{{ with $labels.route }} on {{ . }}{{ end }}. Run `oncegate status`."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#runbook'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/'
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"oncegate/lock"
 	"oncegate/lock/document"
@@ -23,6 +24,8 @@ type checkpoint struct {
 	Restored bool `json:"restored,omitempty"`
 	// Copying is the name of the record of an unfinished [Copy] into this store, or "".
 	Copying string `json:"copying,omitempty"`
+	// Loss is the last loss that a replica has detected. It is kept when the timeline changes.
+	Loss Loss `json:"loss,omitzero"`
 }
 
 const checkpointName = "checkpoint"
@@ -48,6 +51,7 @@ type localCopy struct {
 	dir    string
 	log    *slog.Logger
 	last   checkpoint // in case the file cannot be written
+	saved  time.Time  // when last was set
 	warned bool
 }
 
@@ -69,11 +73,24 @@ func (l *localCopy) load(timeline lock.Token) uint64 {
 	return counter
 }
 
+// savedAt returns when this host wrote the counter that load returns, or zero if that is not known.
+func (l *localCopy) savedAt(timeline lock.Token) time.Time {
+	if l.last.Timeline == timeline && l.last.Counter == l.load(timeline) {
+		return l.saved
+	}
+	info, err := os.Stat(l.path(timeline))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
 // save writes c's counter to the local file. It overwrites the file in place with a fixed
 // width, so a crash cannot erase the previous value. It does not call fsync: an outdated
 // value is lower than the store's, so it cannot be mistaken for a restore.
 func (l *localCopy) save(c checkpoint) {
 	l.last = c
+	l.saved = time.Now()
 	_ = os.MkdirAll(l.dir, 0o700) // OpenFile reports the consequence
 	f, err := os.OpenFile(l.path(c.Timeline), os.O_WRONLY|os.O_CREATE, 0o600)
 	if err == nil {

@@ -8,6 +8,7 @@
 // Replicas increase the counter while they work, and keep a copy in a local file. A lower
 // counter on the same timeline proves that the store has lost a committed write. The inbox
 // is then held, and a new timeline begins, so that other replicas do not hold it again.
+// The checkpoint also keeps the period of the loss, which [RecentLoss] returns.
 //
 // A different timeline proves nothing. Neither do clocks, idle periods or a missing file,
 // so none of these ever holds an event.
@@ -65,6 +66,7 @@ type Guard struct {
 	records records
 	written atomic.Bool // an event was written since the checkpoint last advanced
 	copying atomic.Bool // the last sync found an unfinished Copy
+	missing atomic.Bool // RecordMissing was called, and the checkpoint does not show it yet
 	wake    chan struct{}
 	stop    context.CancelFunc
 	wg      sync.WaitGroup

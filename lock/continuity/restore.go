@@ -74,7 +74,7 @@ func (r records) holdRestored(ctx context.Context, d *document.Document[checkpoi
 			after = lock.Cursor{Scope: last.Scope, Digest: last.Digest}
 		}
 	}
-	d.Value = checkpoint{Timeline: lock.NewToken(), Copying: d.Value.Copying}
+	d.Value = checkpoint{Timeline: lock.NewToken(), Copying: d.Value.Copying, Loss: d.Value.Loss}
 	return held, write(ctx, r, d)
 }
 

@@ -78,6 +78,7 @@ func (g *Guard) sync(ctx context.Context, advance bool) error {
 // checkpoint shows that the store was restored, syncCheckpoint first holds the inbox events.
 // Otherwise it increases the counter if advance is true.
 func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, error) {
+	asked := time.Now()
 	d, err := g.records.readCheckpoint(ctx)
 	switch c := &d.Value; {
 	case err != nil:
@@ -92,9 +93,13 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 		c.Timeline = lock.NewToken()
 	case c.Restored || c.Counter < g.local.load(c.Timeline):
 		g.setLast(checkpoint{}) // new events must wait, or they would be held too
+		if !c.Restored {
+			c.Loss = c.Loss.followedBy(g.lossStart(c.Timeline, asked.Add(-d.Age)))
+		}
 		held, err := g.records.holdRestored(ctx, d)
 		if err == nil {
 			g.o.Log.Error("store went back in time, as after a restore; inbox events are held and recent events are forgotten; see docs/guides/stores.md", "held", held)
+			g.missing.Store(false)
 			g.o.Restored()
 		}
 		return d.Value, err
@@ -103,6 +108,10 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 	default:
 		return d.Value, nil
 	}
+	missing := g.missing.Load()
+	if missing && !d.Value.Loss.within(aftermath) {
+		d.Value.Loss = d.Value.Loss.followedBy(time.Time{})
+	}
 	// Save the counter locally only after the store has confirmed our write. A value that we
 	// merely read may not be replicated yet, and losing it in a failover would look like a
 	// restore.
@@ -110,7 +119,19 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 		return checkpoint{}, err
 	}
 	g.local.save(d.Value)
+	if missing {
+		g.missing.Store(false)
+	}
 	return d.Value, nil
+}
+
+// lossStart returns Loss.From, given when the store's checkpoint was written. If that was after this
+// host's lost write, another replica has overwritten the surviving checkpoint.
+func (g *Guard) lossStart(timeline lock.Token, written time.Time) time.Time {
+	if written.After(g.local.savedAt(timeline)) {
+		return time.Time{}
+	}
+	return written
 }
 
 // setLast sets g.last. A different Timeline means that the store was restored or replaced,

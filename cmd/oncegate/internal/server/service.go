@@ -248,6 +248,7 @@ func (s *service) claimEvent(e lock.Event) {
 	case lock.EventSecondRun:
 		s.log.Warn("starting a possible second run", "scope", e.Key.Scope, "key", outcome.Cut(e.Text), "attempt", e.Attempt, "cause", e.Cause)
 	case lock.EventRecordLost:
+		s.guard.RecordMissing()
 		s.log.Error("store lost a claim, so duplicates may run again; check whether it was emptied or replaced",
 			"scope", e.Key.Scope, "digest", e.Key.Digest.String())
 	case lock.EventBodyDropped:
