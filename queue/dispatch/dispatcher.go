@@ -31,6 +31,7 @@ type dispatcher struct {
 	wake  chan struct{}
 
 	paused, draining atomic.Bool
+	foundDue         bool      // the last poll returned events; used only by run
 	switchesRead     time.Time // used only by run
 
 	mu         sync.Mutex     // guards the fields below
@@ -130,6 +131,15 @@ func (d *dispatcher) take() (*job, time.Duration) {
 }
 
 func (d *dispatcher) poll(s *Scope) error {
+	// Idle scopes take turns, or each would keep a connection to the store open.
+	if !d.foundDue {
+		select {
+		case d.in.polling <- struct{}{}:
+			defer func() { <-d.in.polling }()
+		case <-d.in.ctx.Done():
+			return nil
+		}
+	}
 	d.mu.Lock()
 	limit := min(max(2*d.taken, 4*s.Concurrency), pollSize) // read fewer if the app is slow
 	d.candidates = nil                                      // the poll returns them again, in order
@@ -138,6 +148,7 @@ func (d *dispatcher) poll(s *Scope) error {
 	working := maps.Clone(d.working)
 	d.mu.Unlock()
 	due, err := d.in.o.Gate.FindDue(d.in.o.Store, d.in.o.Namespace, d.name, limit)
+	d.foundDue = len(due) > 0
 	if err != nil {
 		return err
 	}

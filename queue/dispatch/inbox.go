@@ -73,6 +73,7 @@ type Inbox struct {
 	stop    context.CancelFunc
 	started chan struct{}
 	recount chan struct{} // requests a new count; capacity 1
+	polling chan struct{} // a lock that idle dispatchers hold while they poll
 	wg      sync.WaitGroup
 
 	suspended atomic.Bool
@@ -91,7 +92,7 @@ type Inbox struct {
 // shut down.
 func New(o Options) *Inbox {
 	in := &Inbox{
-		o: o, events: inbox.New(o.Gate), started: make(chan struct{}), recount: make(chan struct{}, 1),
+		o: o, events: inbox.New(o.Gate), started: make(chan struct{}), recount: make(chan struct{}, 1), polling: make(chan struct{}, 1),
 		dispatchers: map[string]*dispatcher{}, backlogs: lock.Backlogs{}, stored: lock.Backlogs{},
 	}
 	in.ctx, in.stop = context.WithCancel(context.Background())

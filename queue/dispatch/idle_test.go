@@ -1,0 +1,46 @@
+package dispatch_test
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/locktest"
+	"oncegate/lock/memlock"
+	"oncegate/queue/dispatch"
+)
+
+// A pollCounter counts the calls of Due, and those that overlap another.
+type pollCounter struct {
+	*memlock.Store
+	running, polls, overlaps atomic.Int64
+}
+
+func (c *pollCounter) Due(context.Context, string, string, int) ([]lock.Record, error) {
+	c.polls.Add(1)
+	if c.running.Add(1) > 1 {
+		c.overlaps.Add(1)
+	}
+	time.Sleep(time.Millisecond)
+	c.running.Add(-1)
+	return nil, nil
+}
+
+func TestIdleInboxesPollOneAtATime(t *testing.T) {
+	bubble(t, func(r *fixture) {
+		store := &pollCounter{Store: r.store}
+		in := dispatch.New(dispatch.Options{Gate: locktest.Gate(r.T, store, time.Second), Store: store, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
+		scope := &dispatch.Scope{Inbox: r.settings, On: true}
+		in.SetScopes(map[string]*dispatch.Scope{"a": scope, "b": scope, "c": scope})
+		in.Start()
+		time.Sleep(10 * time.Second)
+		in.Stop()
+		in.Wait()
+		if polls, overlaps := store.polls.Load(), store.overlaps.Load(); polls != 60 || overlaps != 0 {
+			r.Errorf("%d of %d polls overlapped, want 0 of 60", overlaps, polls)
+		}
+	})
+}
