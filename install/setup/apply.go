@@ -125,7 +125,8 @@ func (p *Plan) activate(ctx context.Context) error {
 			return err
 		}
 	}
-	if p.changes.touch(p.pool.File) {
+	reloadedForAgent := p.reloadsAgent() && p.agent.php.unit == p.FPM
+	if p.changes.touch(p.pool.File) && !reloadedForAgent {
 		if err := run(ctx, "systemctl", "reload", p.FPM); err != nil {
 			return err
 		}

@@ -2,8 +2,12 @@ package setup
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/config"
 	"oncegate/transport/agentproto"
@@ -107,6 +111,32 @@ func TestInitWithoutAModeChangesNoMode(t *testing.T) {
 		r.write(t, "etc/oncegate.yaml", r.configText(t)+"  new: {path: /new, provider: stripe, secrets: whsec_of_these_tests_only}\n")
 		wantRoutes(t, r.apply(t, "current", Options{Kind: Laravel}), "inbox transaction hold, "+tracked)
 	})
+}
+
+// Each reload can kill the running requests.
+func TestEnforcingWithALimitReloadsPHPOnce(t *testing.T) {
+	ready := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer ready.Close()
+	for _, agent := range []agentproto.Mode{agentproto.Track, agentproto.Off} {
+		r := newAgentFixture(t, toPHP)
+		r.write(t, "systemctl", "#!/bin/sh\necho $* >> DIR/calls")
+		must(t, os.Chmod(r.dir+"/systemctl", 0o755))
+		t.Setenv("PATH", r.dir)
+		o := enforcing("stripe=/hook")
+		o.Agent = agent
+		o.AppLimit = time.Minute
+		p := r.apply(t, "current", o)
+		p.Config.Health = ready.Listener.Addr().String()
+		p.Config.Routes = nil // there is no agent to ask
+
+		must(t, p.loadAgent(t.Context()))
+		must(t, p.activate(t.Context()))
+		calls, err := read(r.dir + "/calls")
+		must(t, err)
+		if n := strings.Count(calls.Text, "reload php8.2-fpm"); n != 1 {
+			t.Errorf("with --agent %s, PHP-FPM was reloaded %d times, want once", agent, n)
+		}
+	}
 }
 
 func TestInitWarnsIfPHPDisplaysErrors(t *testing.T) {
