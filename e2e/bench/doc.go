@@ -13,5 +13,6 @@
 //
 // fills each store with ten million done claims. It reports their size, the latency compared
 // with an empty store, the cost of purging, and the growth after a simulated day. Set SCALE
-// to change the number of claims, or STORE to select a store.
+// to change the number of claims, or STORE to select a store. With a million claims, it also checks
+// how many bytes an idle replica and the everyday commands read from SQLite and PostgreSQL.
 package bench

@@ -75,8 +75,8 @@ func run(t *testing.T, db *sql.DB, statements ...string) {
 // fillPostgres inserts n claims in chronological order and then builds the indexes. A fill
 // factor of 70 leaves the index pages about as full as random inserts would. Truncating the
 // table in the same transaction lets PostgreSQL skip the write-ahead log.
-func fillPostgres(t *testing.T, db *sql.DB, n int) {
-	at := fmt.Sprintf("now() - interval '%d s' * (1 - i / %d::float8)", int(2*retention.Seconds()), n)
+func fillPostgres(t *testing.T, db *sql.DB, n int, oldest time.Duration) {
+	at := fmt.Sprintf("now() - interval '%d s' * (1 - i / %d::float8)", int(oldest.Seconds()), n)
 	columns, values := columnOverrides{
 		"digest": "sha256(convert_to(k, 'UTF8'))", "key_text": "k",
 		"first_seen": "t", "last_seen": "t", "written_at": "t",
@@ -116,7 +116,7 @@ func fillMariaDB(t *testing.T, db *sql.DB, n int) {
 
 // fillSQLite bulk-loads a database that must not be open elsewhere. For speed, it uses one
 // transaction, no journal and a large cache.
-func fillSQLite(t *testing.T, path string, n int) {
+func fillSQLite(t *testing.T, path string, n int, oldest time.Duration) {
 	check := func(err error) {
 		if err != nil {
 			t.Helper()
@@ -137,15 +137,15 @@ func fillSQLite(t *testing.T, path string, n int) {
 	for i := 1; i <= n; i++ {
 		text := eventText("fill", i)
 		digest := sha256.Sum256([]byte(text))
-		_, err := insert.Exec(digest[:], text, arrivalTime(i, n).UnixMicro())
+		_, err := insert.Exec(digest[:], text, arrivalTime(i, n, oldest).UnixMicro())
 		check(err)
 	}
 	run(t, db, "COMMIT")
 }
 
-// arrivalTime returns the time of the i-th of n claims, spread over twice the retention.
-func arrivalTime(i, n int) time.Time {
-	return time.Now().Add(-2*retention + time.Duration(float64(2*retention)*float64(i)/float64(n)))
+// arrivalTime returns the time of the i-th of n claims, whose ages range from oldest to zero.
+func arrivalTime(i, n int, oldest time.Duration) time.Time {
+	return time.Now().Add(-oldest + time.Duration(float64(oldest)*float64(i)/float64(n)))
 }
 
 // fillRedis copies a template claim with fsync disabled. The copies do not expire until the
@@ -167,7 +167,7 @@ func fillRedis(t *testing.T, c *redis.Client, n int) {
 		p := c.Pipeline()
 		for _, i := range chunk {
 			text := eventText("fill", i)
-			at := arrivalTime(i, n)
+			at := arrivalTime(i, n, 2*retention)
 			value := []byte(strings.Replace(model, first, text, 1))
 			// Overwrite the first-seen, last-seen and written times that follow the format byte.
 			for place := range 3 {

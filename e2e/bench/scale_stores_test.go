@@ -124,7 +124,7 @@ func openPostgres(t *testing.T, p *testenv.PostgresServer) *openedStore {
 	s, err := pglock.Open(pglock.Options{URL: url})
 	o := keep(t, s, err)
 	db := database(t, "pgx", url)
-	o.fill = func(t *testing.T, n int) { fillPostgres(t, db, n) }
+	o.fill = func(t *testing.T, n int) { fillPostgres(t, db, n, 2*retention) }
 	o.size = func(t *testing.T) (n int64) {
 		queryValue(t, db, &n, "SELECT pg_total_relation_size('oncegate_claims')")
 		return n
@@ -151,7 +151,7 @@ func openSQLite(t *testing.T) *openedStore {
 		if err := o.store.Close(); err != nil {
 			t.Fatal(err)
 		}
-		fillSQLite(t, path, n)
+		fillSQLite(t, path, n, 2*retention)
 		again := keep(t, sqlitelock.Open(path, sqlitelock.Options{}), nil)
 		o.store, o.gate, o.catalog = again.store, again.gate, again.catalog
 		timed(t, o, "again", 1)

@@ -16,7 +16,7 @@ import (
 var (
 	scale       = flag.Int("bench.scale", 500, "number of done claims to put in each store")
 	scaleSample = flag.Int("bench.scale.sample", 20, "number of claims to time on an idle store")
-	scaleLimit  = flag.Duration("bench.scale.limit", 400*time.Millisecond, "maximum time to measure with purging, and again without")
+	scaleLimit  = flag.Duration("bench.scale.limit", 400*time.Millisecond, "maximum time to measure with purging, and again without; also the time to watch an idle replica")
 	scaleStores = flag.String("bench.scale.stores", "PostgreSQL,MariaDB,Redis,SQLite", "comma-separated list of stores")
 	scaleOut    = flag.String("bench.scale.out", "", "output file for the tables (default: the test log)")
 )

@@ -129,6 +129,7 @@ type gate struct {
 	*testenv.Process
 	addr, health string
 	dir          string // the state directory
+	config       string // the configuration file
 }
 
 // serveGate starts oncegate in front of the upstream URL. more is YAML to append after the
@@ -173,7 +174,7 @@ routes:
 			return nil
 		},
 	})
-	return &gate{Process: process, addr: at, health: health, dir: dir}
+	return &gate{Process: process, addr: at, health: health, dir: dir, config: config}
 }
 
 var prebuilt = flag.String("bench.binary", "", "oncegate binary to measure (default: build one)")
