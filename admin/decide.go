@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/config"
 	"oncegate/engine/storedrequest"
 	"oncegate/lock"
 	"oncegate/lock/decision"
@@ -38,6 +39,7 @@ type Outcome struct {
 	Action      Action              `json:"action,omitempty"`       // the requested action
 	Status      EventStatus         `json:"status,omitempty"`       // the event's status afterwards
 	RetryMethod RetryMethod         `json:"retry_method,omitempty"` // how the event was retried
+	NeedsResend bool                `json:"needs_resend,omitempty"` // the retry waits for a delivery, but the provider has had a 2xx from the inbox and must be asked to resend
 	Run         *Run                `json:"run,omitempty"`          // the result of sending the stored request
 	Attempts    agentproto.Attempts `json:"attempts,omitempty"`     // after the stored request of a partial event was sent, the steps of its attempts
 	// The error code, omitted on success. With not_yet, the decision was applied, but
@@ -185,6 +187,9 @@ func (svc *Service) outcomeOf(req *Decision, d *decision.Decision, result *decis
 		o.RetryMethod = RetrySend
 	default:
 		o.RetryMethod = RetryNextDelivery
+		o.NeedsResend = slices.ContainsFunc(svc.Settings().Routes, func(route *config.Route) bool {
+			return route.Scope == r.Scope && route.Handling == config.HandleInbox
+		})
 	}
 	return o
 }

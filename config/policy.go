@@ -100,8 +100,8 @@ type Policy struct {
 	//
 	// `on_unknown: hold` changes `none` to `until-done`.
 	//
-	// An inbox always stores a request until its event is done. With the default value, it
-	// keeps the request for three more days. Set `until-done` to delete it immediately.
+	// An inbox always stores a request until its event is done. To retry a done event
+	// without resending it from the provider, set `full`.
 	//
 	// A route that has a `caller`, verifies no signature and is not an inbox stores requests
 	// only if its own settings ask for it. In a batch, each event stores a copy of the
@@ -265,15 +265,9 @@ func (l *loader) mergePolicy(p, defaults policySpec) policySpec {
 	return p
 }
 
-const (
-	// defaultWait is how long a duplicate waits for the running attempt if the provider's
-	// timeout is not known. It is 80% of 5s, a typical short timeout.
-	defaultWait = 4 * time.Second
-	// inboxKeepsDone is how long an inbox event keeps its request by default after it is
-	// done. If the app returned a 2xx without handling the event, an operator has this long
-	// to notice and retry it.
-	inboxKeepsDone = 3 * day
-)
+// defaultWait is how long a duplicate waits for the running attempt if the provider's
+// timeout is not known. It is 80% of 5s, a typical short timeout.
+const defaultWait = 4 * time.Second
 
 // UpstreamTimeout returns how long oncegate waits for the app's response to a delivery.
 func (p *Policy) UpstreamTimeout() time.Duration {
@@ -301,13 +295,7 @@ func (r *Route) completePolicy(spec routeSpec) {
 		r.ReplayHeaders[i] = textproto.CanonicalMIMEHeaderKey(name)
 	}
 
-	if r.StoreRequests != RecordNone {
-		return
-	}
-	if r.Handling == HandleInbox && !spec.Given["store_requests"] {
-		r.KeepDoneFor = inboxKeepsDone
-	}
-	if r.OnUnknown == UnknownHold {
+	if r.StoreRequests == RecordNone && r.OnUnknown == UnknownHold {
 		r.StoreRequests = RecordUntilDone
 	}
 }

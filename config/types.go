@@ -173,9 +173,6 @@ type Route struct {
 	Handshakes               []Handshake
 	UnknownStatuses          StatusSet      // contains no 2xx status except possibly 202
 	Statuses                 map[string]int // overrides the HTTP status of an Oncegate-Result value
-	// KeepDoneFor is how long the request stays in the store after its event is done. It is
-	// nonzero only for inbox routes that would otherwise delete the request immediately.
-	KeepDoneFor time.Duration
 	// SuccessRedirects are the redirects that count as success.
 	SuccessRedirects []Redirect
 	// Declined contains the 2xx statuses that do not count as success, because the route's
@@ -219,7 +216,7 @@ func (r *Route) RequiresSignature() bool {
 func (r *Route) NeverStoresRequests() bool { return r.Public && r.StoreRequests == RecordNone }
 
 // KeepsDoneRequests reports whether an event still has its whole request when it is done.
-func (r *Route) KeepsDoneRequests() bool { return r.StoreRequests == RecordFull || r.KeepDoneFor > 0 }
+func (r *Route) KeepsDoneRequests() bool { return r.StoreRequests == RecordFull }
 
 // RetryWindow returns how long after the first delivery the provider may still retry. An
 // event that is not done by then needs an operator.

@@ -130,7 +130,7 @@ func TestInboxKeepsEventThatAppRejectsWith2xx(t *testing.T) {
 }
 
 func TestWronglyDoneInboxEventCanBeRecovered(t *testing.T) {
-	r := newRotation(t, "mode: inbox")
+	r := newRotation(t, "mode: inbox, store_requests: full")
 	r.expect(r.event(1, secret), 200, "accepted")
 	r.setSecrets(newSecret, secret)
 	r.appSecret.Store(newSecret)

@@ -257,6 +257,8 @@ func Outcome(o *admin.Outcome) string {
 		text = "stored bodies erased; the event is still " + string(o.Status)
 	case o.RetryMethod == admin.RetrySchedule:
 		text = "now due in the inbox, waiting for a worker"
+	case o.NeedsResend:
+		text = "nothing was sent; resend the event from the provider, and that delivery will reach the app"
 	case o.RetryMethod == admin.RetryNextDelivery:
 		text = "nothing was sent; the next delivery will reach the app"
 	}

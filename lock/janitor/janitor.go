@@ -1,5 +1,5 @@
 // Package janitor does the periodic work that no delivery triggers. It records expired
-// leases, resolves unknown outcomes, and deletes records and requests that are past their
+// leases, resolves unknown outcomes, and deletes records that are past their
 // retention. Every replica starts a [Janitor], but only the elected leader does this work.
 package janitor
 
@@ -26,9 +26,6 @@ type Options struct {
 	PurgeBatch int
 	// Policies maps scopes to their policies. Only those with a Marker are needed.
 	Policies map[string]*lock.Policy
-	// KeepDoneFor maps scopes to how long their done events keep a stored request. In other
-	// scopes, a request lasts as long as its claim.
-	KeepDoneFor map[string]time.Duration
 
 	// Purged is called with the number of expired records that a step has deleted.
 	Purged func(n int)
@@ -49,7 +46,6 @@ type Janitor struct {
 	// The fields below are used only by the Janitor's goroutine.
 
 	leader *document.Leader
-	trims  map[string]trimPass // by scope
 	// resumeAfter contains, by scope, the last claim whose marker was read in a pass that
 	// stopped early.
 	resumeAfter map[string]lock.Cursor
@@ -68,7 +64,6 @@ func Start(g *lock.Gate, c lock.Catalog, o Options) *Janitor {
 		o:           o,
 		stop:        stop,
 		leader:      document.NewLeader(g.Store(), o.Namespace, "janitor", o.Lease),
-		trims:       make(map[string]trimPass),
 		resumeAfter: make(map[string]lock.Cursor),
 		nextRead:    make(map[lock.Key]time.Time),
 	}
@@ -127,8 +122,7 @@ func (j *Janitor) round(ctx context.Context) (more bool) {
 	more, err = j.purge(purging)
 	j.report(ctx, err)
 
-	// These stages continue in the next round, so running out of time is not a failure.
-	j.report(rest, j.trim(rest))
+	// This stage continues in the next round, so running out of time is not a failure.
 	j.report(rest, j.resolve(rest))
 	return more
 }

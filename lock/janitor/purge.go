@@ -15,9 +15,9 @@ const (
 	// maxHalvings limits how far the step size shrinks. If the commit alone takes longer
 	// than stepTime, smaller steps do not help.
 	maxHalvings = 2
-	// maxPurgeRate is the maximum number of records deleted per second, about three times
-	// the peak rate of a busy shop. The disk writes of a faster purge would slow down other
-	// commits, however short the steps.
+	// maxPurgeRate is the maximum number of records deleted per second. Released object locks
+	// count too, so it keeps up with about 250 events a second. The disk writes of a faster
+	// purge would slow down other commits, however short the steps.
 	maxPurgeRate = 1000
 )
 
@@ -62,59 +62,4 @@ func (j *Janitor) purge(ctx context.Context) (more bool, err error) {
 		return true, ctx.Err()
 	}
 	return false, err
-}
-
-const (
-	// trimEvery is the pause between two passes over a scope's done events.
-	trimEvery = 12 * time.Hour
-	// trimPage is the number of records per scope that one round checks for old requests.
-	trimPage = 1000
-)
-
-// A trimPass is the progress of deleting old requests in one scope.
-type trimPass struct {
-	after lock.Cursor
-	ended time.Time // when the previous pass ended
-}
-
-// trim deletes the stored requests of events that have been done for longer than KeepDoneFor.
-// It works for at most an eighth of the lease, and the next round continues where it stopped.
-func (j *Janitor) trim(ctx context.Context) error {
-	until := time.Now().Add(j.o.Lease / 8)
-	for scope, age := range j.o.KeepDoneFor {
-		pass := j.trims[scope]
-		if time.Since(pass.ended) < trimEvery {
-			continue
-		}
-		f := lock.Filter{Namespace: j.o.Namespace, Scope: scope, State: lock.StateDone, NotSeenFor: age}
-		page, err := j.catalog.List(ctx, f, pass.after, trimPage)
-		if err != nil {
-			return err
-		}
-		for i := range page {
-			r := &page[i]
-			j.trims[scope] = trimPass{after: r.Cursor()}
-			if r.Request == nil || r.Written < age {
-				continue
-			}
-			if err := j.deleteRequest(ctx, r); err != nil || time.Now().After(until) {
-				return err
-			}
-		}
-		if len(page) < trimPage {
-			j.trims[scope] = trimPass{ended: time.Now()}
-		}
-	}
-	return nil
-}
-
-// deleteRequest deletes a claim's request, unless the claim has changed since it was listed.
-func (j *Janitor) deleteRequest(ctx context.Context, listed *lock.Record) error {
-	r, err := j.gate.Client().Get(ctx, listed.Key) // a listing may omit the response
-	if err != nil || r.Version != listed.Version {
-		return err
-	}
-	r.Request = nil
-	_, err = j.gate.Client().Replace(ctx, r.Version, r)
-	return err
 }

@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/batcher"
 	"oncegate/lock/janitor"
-	"oncegate/lock/locktest"
 	"oncegate/lock/memlock"
 )
 
@@ -142,45 +140,4 @@ func testExpiredRecordsAreCounted(t *testing.T, r *fixture) {
 	if len(counts.Claims) != 0 {
 		t.Errorf("counted the claims %v, want none", counts.Claims)
 	}
-}
-
-func TestDoneRequestsExpireBeforeTheirClaims(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const day = 24 * time.Hour
-		store := memlock.New()
-		put := func(scope string, state lock.State) lock.Key {
-			key := lock.KeyOf("shop", scope, state.String())
-			locktest.MustApply(t, store, lock.Change{Next: lock.Record{
-				Key: key, Version: lock.NewVersion(), State: state, Retain: 35 * day,
-				Request: lock.Seal([]byte("request")), Response: lock.StoredResponse{Body: lock.Seal([]byte("response"))},
-			}})
-			return key
-		}
-		keys := []lock.Key{put("inbox", lock.StateDone), put("inbox", lock.StateReleased), put("full", lock.StateDone)}
-		g := lock.NewGate(batcher.New(store, time.Second), lock.Options{})
-		defer g.Close(t.Context())
-		defer janitor.Start(g, store, janitor.Options{
-			Namespace: "shop", Lease: time.Hour, KeepDoneFor: map[string]time.Duration{"inbox": 3 * day},
-		}).Close()
-
-		for _, age := range []time.Duration{2 * day, 4 * day} {
-			time.Sleep(2 * day)
-			records, err := store.Read(t.Context(), keys)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for i, r := range records {
-				expired := i == 0 && age > 3*day
-				if dropped := r.Request == nil; dropped != expired {
-					t.Errorf("record %d after %v: request dropped = %t, want %t", i, age, dropped, expired)
-				}
-				if r.Response.Body == nil {
-					t.Errorf("record %d after %v: the response was dropped", i, age)
-				}
-				if got := r.Retain.Round(day); got != 35*day-age {
-					t.Errorf("record %d after %v: retention = %v, want %v", i, age, got, 35*day-age)
-				}
-			}
-		}
-	})
 }

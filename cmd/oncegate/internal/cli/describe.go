@@ -122,8 +122,6 @@ func describeStoredRequests(r *config.Route) string {
 		return "stores requests: never"
 	case r.StoreRequests == config.RecordFull:
 		return "stores requests: always"
-	case r.KeepDoneFor > 0:
-		return fmt.Sprintf("stores requests: until %.0f days after done", r.KeepDoneFor.Hours()/24)
 	case r.Handling != config.HandleInbox && r.StoreRequests != config.RecordUntilDone:
 		return "stores requests: if the outcome is unknown"
 	}

@@ -24,7 +24,8 @@ func (p *program) eventsRetryCommand() *cobra.Command {
 
   - If the event is in the inbox, schedule it for delivery now.
   - If its request is stored, send it. oncegate must be running.
-  - Otherwise, let the provider's next delivery reach the app.
+  - Otherwise, let the provider's next delivery reach the app. If the event was
+    done, resend it from the provider afterwards.
 
 If the event may already have taken effect, you are asked to confirm. Without a
 terminal, pass --yes. Check the app first, because a retry could repeat the effect.

@@ -12,7 +12,7 @@ import (
 
 // startBackground starts expiring leases, purging old records and maintaining the agent's tables.
 func (s *service) startBackground(c *config.Config) {
-	o := janitor.Options{Namespace: c.Namespace, Policies: s.engine.MarkerPolicies(), KeepDoneFor: keepDoneFor(c)}
+	o := janitor.Options{Namespace: c.Namespace, Policies: s.engine.MarkerPolicies()}
 	o.Purged = s.tel.Purged
 	o.Failed = s.tel.MaintenanceFailed
 	o.StoreLost = func() { s.claimEvent(lock.Event{Kind: lock.EventRecordLost}) }
@@ -38,24 +38,6 @@ func (s *service) startBackground(c *config.Config) {
 		markers.Wait()
 		background.Close()
 	}
-}
-
-// keepDoneFor returns, by scope, how long a stored request is kept after its event is done.
-// It omits scopes that set no such period, and scopes in which any route keeps requests for
-// as long as the claim.
-func keepDoneFor(c *config.Config) map[string]time.Duration {
-	all := map[string]time.Duration{}
-	for _, r := range c.Routes {
-		if r.KeepDoneFor > 0 {
-			all[r.Scope] = r.KeepDoneFor
-		}
-	}
-	for _, r := range c.RoutesAndQueues() {
-		if r.StoreRequests == config.RecordFull || r.StoreRequests == config.RecordHeaders {
-			delete(all, r.Scope)
-		}
-	}
-	return all
 }
 
 const minLease = 10 * time.Second
