@@ -28,6 +28,7 @@ func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
 	tagNames := map[string]bool{}
 	q.Limit = exportPage
 	q.Recent = false
+	q.PreferLog = false
 	q.Sorted = false
 	q.After = ""
 	for more := true; more; {

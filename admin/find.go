@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,7 @@ type Page struct {
 	// is filtered by may_have_effect.
 	Totals           *Totals `json:"totals,omitempty"`
 	Unsorted         bool    `json:"unsorted,omitempty"`           // too many events match to sort them
+	FromLog          bool    `json:"from_log,omitempty"`           // prefer_log took effect, so events that the delivery log lacks are missing
 	DeliveryLogError string  `json:"delivery_log_error,omitempty"` // why details from the delivery log are missing
 }
 
@@ -29,12 +31,14 @@ type Page struct {
 //
 //   - With Recent or Result, it reads the delivery log backwards. This also finds events that were
 //     only observed. It misses those that the log has lost, and can list an event on two pages.
+//     [Query.PreferLog] may read the log too.
 //   - With Key, it reads that key's claims.
 //   - Otherwise it scans the store, which finds every claim. The scan uses an index if
 //     [Query.OnlyUnfinished] is true.
 //
 // Find returns ErrQuery if q is invalid, or if nothing matches and q names an unknown scope or
-// tag. Other errors come from the store or the delivery log.
+// tag. If ctx expires, the error wraps context.DeadlineExceeded, and not lock.ErrUnavailable.
+// Other errors come from the store or the delivery log.
 func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
 	s, err := svc.newSearch(q)
 	if err != nil {
@@ -46,11 +50,16 @@ func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
 		page, err = s.throughLog(ctx)
 	case q.Key != "":
 		page, err = s.byKey(ctx)
+	case q.PreferLog && q.selectsAll() && svc.DeliveryLogLocation() == DeliveryLogShared:
+		page, err = s.latest(ctx)
+		if len(page.Events) == 0 { // the log is empty or unreadable
+			page, err = s.scan(ctx)
+		}
 	default:
 		page, err = s.scan(ctx)
 	}
 	if err != nil {
-		return Page{}, err
+		return Page{}, s.explainTimeout(ctx, err)
 	}
 	if len(page.Events) == 0 && q.After == "" {
 		return page, svc.checkFilterNames(&s.Query)
@@ -60,6 +69,20 @@ func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
 		page.DeliveryLogError = err.Error()
 	}
 	return page, nil
+}
+
+// explainTimeout returns err unless the search has run out of time, which a store reports as an
+// outage.
+func (s *search) explainTimeout(ctx context.Context, err error) error {
+	// A driver can notice the deadline just before ctx does.
+	if deadline, ok := ctx.Deadline(); !ok || time.Now().Before(deadline) {
+		return err
+	}
+	advice := "check the store with `oncegate doctor`"
+	if s.Key == "" && !s.OnlyUnfinished() {
+		advice = "in a large store, use `oncegate events show KEY`, the dashboard's search, or a status such as held; otherwise " + advice
+	}
+	return fmt.Errorf("the search timed out (%w); %s", context.DeadlineExceeded, advice)
 }
 
 // maxUnresolved is the maximum number of events that Unresolved returns.

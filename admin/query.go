@@ -21,7 +21,7 @@ type Query struct {
 	NeedsAttention bool
 	// Key matches a whole event key.
 	Key string
-	// Tag is name=value.
+	// Tag is name=value. It matches the value both with and without a leading "#".
 	Tag string
 	// Text matches a substring of the key, a tag's whole value, or a tag as name=value.
 	Text string
@@ -47,6 +47,9 @@ type Query struct {
 	// number of deliveries, so an empty page may still have a next page. If more unfinished events
 	// match than fit on the first page, Page.More is true, but there is no next page.
 	Recent bool
+	// PreferLog lists the latest events in the delivery log, as a single page, to avoid a scan. It
+	// is ignored if there is a filter or a cursor, or if the log is not shared, empty or unreadable.
+	PreferLog bool
 	// Sorted makes a scan list the most recently changed events first or, with NeedsAttention,
 	// those whose sender stops retrying first. An event that changes between two pages may then be
 	// missed, so do not sort a list that must be complete.
@@ -108,6 +111,11 @@ func (q *Query) check() error {
 // plainText reports whether s is valid UTF-8 without NUL bytes, which all databases accept.
 func plainText(s string) bool {
 	return !strings.ContainsAny(s, "\x00") && strings.ToValidUTF8(s, "") == s
+}
+
+// selectsAll reports whether q has neither a filter nor a cursor.
+func (q *Query) selectsAll() bool {
+	return *q == Query{Recent: q.Recent, PreferLog: q.PreferLog, Sorted: q.Sorted, Body: q.Body, Limit: q.Limit}
 }
 
 func (q *Query) statuses() []string {

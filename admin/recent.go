@@ -18,6 +18,8 @@ const (
 	logPage = 300
 	// claimsPerRead is the number of the entries' claims to read at a time.
 	claimsPerRead = 64
+	// maxLatestReads limits how often a list of the latest events fetches entries.
+	maxLatestReads = 10
 )
 
 // throughLog reads the delivery log backwards. A Recent search fetches entries only once for each
@@ -64,6 +66,31 @@ func (s *search) throughLog(ctx context.Context) (Page, error) {
 		page.Reached = new(at.time())
 	}
 	return page, nil
+}
+
+// latest returns the events of the delivery log's newest entries, most recently changed first. The
+// page is short if a few events account for thousands of those entries.
+func (s *search) latest(ctx context.Context) (Page, error) {
+	var matches []*match
+	at := logStart
+	more := true
+	for reads := 0; more && len(matches) < s.Limit && reads < maxLatestReads; reads++ {
+		entries, older, err := s.entriesAfter(ctx, at)
+		if err != nil {
+			return Page{}, err
+		}
+		var used int
+		if matches, used, err = s.fill(ctx, matches, nil, entries); err != nil {
+			return Page{}, err
+		}
+		more = older || used < len(entries)
+		if more {
+			at = entryPosition(&entries[used-1])
+		}
+	}
+	events := s.events(matches)
+	slices.SortStableFunc(events, func(a, b Event) int { return b.Changed.Compare(a.Changed) })
+	return Page{Events: events, More: more, FromLog: true}, nil
 }
 
 // unlogged returns the matches that start the first page of a Recent search: those with Text as
@@ -149,7 +176,7 @@ func (s *search) readLog(ctx context.Context, q deliverylog.Query, cursor positi
 }
 
 // fill appends the entries' events to matches until they fill a page, and reports how many entries
-// it has used. An event is listed at its first delivery, or at the delivery that has s.Result.
+// it has used. A Recent search without s.Result lists an event only at its first delivery.
 // The unlogged events are skipped, because the first page starts with them.
 func (s *search) fill(ctx context.Context, matches, unlogged []*match, entries []deliverylog.Entry) (_ []*match, used int, _ error) {
 	for chunk := range slices.Chunk(entries, claimsPerRead) {
@@ -165,7 +192,7 @@ func (s *search) fill(ctx context.Context, matches, unlogged []*match, entries [
 			firstDelivery := e.Kind == deliverylog.KindDelivery && !e.Duplicate
 			sameEvent := func(m *match) bool { return m.Key == e.Key }
 			switch {
-			case s.Result == "" && !firstDelivery:
+			case s.Recent && s.Result == "" && !firstDelivery:
 			case slices.ContainsFunc(matches, sameEvent), slices.ContainsFunc(unlogged, sameEvent):
 			case claims[i].Exists():
 				matches = s.appendMatches(matches, claims[i])

@@ -26,38 +26,28 @@ func (s *search) scan(ctx context.Context) (Page, error) {
 	case s.OnlyUnfinished(), s.MayHaveEffect != "": // the store cannot filter by effect
 		list = s.sortedInMemory
 	}
-	page, err := list(ctx, s.filters(s.states()))
-	if err == nil && len(page.Events) == 0 && s.Tag != "" {
-		// The store looks for one spelling of the tag at a time.
-		s.Tag = toggleHash(s.Tag)
-		return list(ctx, s.filters(s.states()))
-	}
-	return page, err
+	return list(ctx, s.filters(s.states()))
 }
 
 // filters returns the store queries that together return every match in the given states.
 func (s *search) filters(states []lock.State) (filters []lock.Filter) {
 	for _, state := range states {
 		f := lock.Filter{
-			Namespace: s.svc.Namespace, Scope: s.Scope, State: state, Tag: s.Tag, Cause: s.Cause,
+			Namespace: s.svc.Namespace, Scope: s.Scope, State: state, Cause: s.Cause,
 			SeenWithin: s.SeenWithin, NotSeenFor: s.NotSeenFor,
 		}
 		if state == lock.StateDone && !slices.Contains(s.statuses(), string(StatusDone)) {
 			f.Cause = lock.CauseDiscarded // skip the many ordinary done events
 		}
-		if s.Text == "" || slices.Contains(openStates, state) {
-			filters = append(filters, f)
-			continue
+		if s.Tag != "" {
+			f.AnyTag = []string{s.Tag, toggleHash(s.Tag)}
 		}
-		// There are too many records to fetch them all, so the store looks for the text: once
-		// in the keys, and once as each tag.
-		inKey := f
-		inKey.TextContains = s.Text
-		filters = append(filters, inKey)
-		for _, tag := range s.textTags {
-			f.Tag = tag
-			filters = append(filters, f)
+		if s.Text != "" && !slices.Contains(openStates, state) {
+			// There are too many records to fetch them all, so the store looks for the text.
+			f.TextContains = s.Text
+			f.TextTags = s.textTags
 		}
+		filters = append(filters, f)
 	}
 	return filters
 }

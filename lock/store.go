@@ -250,8 +250,10 @@ type Filter struct {
 	Cause     Cause
 	// TextContains selects records whose event key contains this exact substring.
 	TextContains string
-	// Tag selects records that carry this "name=value".
-	Tag string
+	// TextTags makes TextContains also select records that carry any of these "name=value" tags.
+	TextTags []string
+	// AnyTag selects records that carry any of these "name=value" tags.
+	AnyTag []string
 	// LeaseExpired selects running records whose lease has expired.
 	LeaseExpired bool
 	// SeenWithin is the maximum, and NotSeenFor the minimum, time since a delivery last
@@ -265,11 +267,12 @@ type Filter struct {
 // Matches reports whether f selects r, which must be a record in f.Namespace. Stores that
 // cannot filter in a query call Matches on each record that they read.
 func (f *Filter) Matches(r *Record) bool {
+	carried := func(tag string) bool { return slices.Contains(r.Tags, tag) }
 	switch {
 	case f.Scope != "" && f.Scope != r.Scope,
 		f.State != StateNone && f.State != r.State,
-		!strings.Contains(r.Text, f.TextContains),
-		f.Tag != "" && !slices.Contains(r.Tags, f.Tag),
+		!strings.Contains(r.Text, f.TextContains) && !slices.ContainsFunc(f.TextTags, carried),
+		len(f.AnyTag) > 0 && !slices.ContainsFunc(f.AnyTag, carried),
 		f.LeaseExpired && !r.LeaseExpired(),
 		f.SeenWithin > 0 && r.LastSeen > f.SeenWithin,
 		f.NotSeenFor > 0 && r.LastSeen < f.NotSeenFor,

@@ -67,6 +67,8 @@ const (
 	maxConcurrent  = 16
 	maxBody        = 1 << 20
 	queryTimeout   = time.Minute
+	// responseTimeout is the time for writing a response after the work has timed out.
+	responseTimeout = 10 * time.Second
 	// decisionTimeout limits requests that make changes. It is long because an operator's
 	// retry sends stored requests to the app and waits for each response.
 	decisionTimeout = 30 * time.Minute
@@ -156,8 +158,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, i int) {
 		limit = decisionTimeout
 	}
 	// Ignore the error: if the connection does not support deadlines, the context below
-	// still limits the work.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit))
+	// still limits the work. The deadline is later, to leave time to report a timeout.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit + responseTimeout))
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
 	err := in.read(r, e.parameters)

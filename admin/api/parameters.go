@@ -73,6 +73,8 @@ func (in *input) listParameters() []parameter {
 		{"to", timestamp{&in.NotSeenFor}, "Like not_seen_for, but as a timestamp."},
 		{"recent", &in.Recent, "Search the delivery log, newest first, instead of the whole store. This is fast, but misses events that " +
 			"the log no longer contains. An empty page may still have a next page."},
+		{"prefer_log", &in.PreferLog, "Without filters, list the latest events in the delivery log, as a single page. This is fast, but " +
+			"can miss events. It is ignored if the log is not shared, empty or unreadable."},
 		{"sorted", &in.Sorted, "List the most recently changed events first or, with needs_attention, those whose sender stops retrying " +
 			"first. An event that changes between two pages may then be missed. The default order is by scope and key hash."},
 		{"after", &in.After, "The cursor that the previous page returned in its 'next' field."},

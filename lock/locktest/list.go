@@ -71,10 +71,14 @@ var listCases = []testCase{
 			{"part of the text", lock.Filter{TextContains: "un"}, "running unknown"},
 			{"text search has no wildcards", lock.Filter{TextContains: `d_100%\'t`}, `odd_100%\'text`},
 			{"no text matches", lock.Filter{TextContains: "RUN"}, ""},
-			{"tag", lock.Filter{Tag: "order=done"}, "done"},
-			{"tag with odd bytes", lock.Filter{Tag: `note=50%_'\ "x"`}, `odd_100%\'text`},
-			{"not part of a tag", lock.Filter{Tag: "order=don"}, ""},
-			{"not the end of a tag", lock.Filter{Tag: "rder=done"}, ""},
+			{"tag", lock.Filter{AnyTag: []string{"order=done"}}, "done"},
+			{"tag with odd bytes", lock.Filter{AnyTag: []string{`note=50%_'\ "x"`}}, `odd_100%\'text`},
+			{"not part of a tag", lock.Filter{AnyTag: []string{"order=don"}}, ""},
+			{"not the end of a tag", lock.Filter{AnyTag: []string{"rder=done"}}, ""},
+			{"any of several tags", lock.Filter{AnyTag: []string{"order=done", "a=2", "a=1"}}, `done odd_100%\'text`},
+			{"several tags and a state", lock.Filter{State: lock.StateDone, AnyTag: []string{"order=done", "a=1"}}, "done"},
+			{"text or tags", lock.Filter{TextContains: "lias", TextTags: []string{"a=2", "order=done"}}, "alias done"},
+			{"text or tags, and a state", lock.Filter{State: lock.StateDone, TextContains: "one", TextTags: []string{"a=1"}}, "done"},
 			{"lease expired", lock.Filter{LeaseExpired: true}, "running the_lock"},
 			{"seen within", lock.Filter{SeenWithin: time.Hour}, `odd_100%\'text scope unknown`},
 			{"not seen for", lock.Filter{NotSeenFor: time.Hour}, "alias done released running the_lock"},
@@ -132,11 +136,11 @@ var listCases = []testCase{
 				p.applied(done(r, "x"))
 			}
 		}
-		f := lock.Filter{Namespace: "suite", State: lock.StateDone, Tag: "order=e27"}
+		f := lock.Filter{Namespace: "suite", State: lock.StateDone, AnyTag: []string{"order=e27"}}
 		if got := p.list(f, lock.Cursor{}, 1); len(got) != 1 || got[0].Text != "e27" {
 			p.Errorf("got %d records", len(got))
 		}
-		f.Tag = ""
+		f.AnyTag = nil
 		if got := p.list(f, lock.Cursor{}, 10); len(got) != 10 {
 			p.Errorf("got %d records", len(got))
 		}

@@ -41,8 +41,12 @@ func dialectAt(now int64) sqlstore.Dialect {
 func listQuery(f *lock.Filter, after lock.Cursor, limit int, now int64) *sqlstore.Query {
 	q, dialect := &sqlstore.Query{}, dialectAt(now)
 	from := `claims WHERE`
-	if sqlstore.SelectsOpen(f) {
+	switch {
+	case sqlstore.SelectsOpen(f):
 		from = `claims INDEXED BY claims_open WHERE state <> 2 AND state <> 0 AND`
+	case f.Newest:
+		// Sorting visits every row. In the order of claims_key, it would read a page for each.
+		from = `claims NOT INDEXED WHERE`
 	}
 	q.Add(`SELECT `+sqlstore.ListedColumns+`, `+sqlstore.MomentColumns+`, ? FROM `+from+` namespace = ? AND `+unexpired, now, f.Namespace, now)
 	dialect.Select(q, f, after)

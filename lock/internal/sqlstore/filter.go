@@ -76,10 +76,14 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 		and(`state = ? AND `+KnownFormat, int64(f.State))
 	}
 	if f.TextContains != "" {
-		and(d.Contains("key_text"), d.text(f.TextContains))
+		and(`(`+d.Contains("key_text"), d.text(f.TextContains))
+		d.orTags(q, f.TextTags)
+		q.Add(`)`)
 	}
-	if f.Tag != "" {
-		and(d.Contains("tags"), Tag(f.Tag))
+	if len(f.AnyTag) > 0 {
+		and(`(`+d.Contains("tags"), Tag(f.AnyTag[0]))
+		d.orTags(q, f.AnyTag[1:])
+		q.Add(`)`)
 	}
 	if f.SeenWithin > 0 {
 		since(`last_seen >= `, f.SeenWithin)
@@ -89,6 +93,13 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 	}
 	if f.Cause != "" {
 		and(`cause = ?`, d.text(string(f.Cause)))
+	}
+}
+
+// orTags appends an OR condition to q for each tag.
+func (d *Dialect) orTags(q *Query, tags []string) {
+	for _, tag := range tags {
+		q.Add(` OR `+d.Contains("tags"), Tag(tag))
 	}
 }
 

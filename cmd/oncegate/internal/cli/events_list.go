@@ -29,6 +29,10 @@ func (p *program) eventsListCommand() *cobra.Command {
 		Long: `List events, most recently changed first. With --needs-attention, they are sorted by
 when their provider stops retrying. 2,000 or more unfinished events are not sorted.
 
+Without filters, the list comes from the delivery log, which is fast but can miss
+events. With Redis or an empty log, it comes from the store. Filters other than
+--result search the whole store, which is slow if it has millions of done events.
+
 CAUSE is the reason for the event's status. EFFECT is "possible" if an unfinished
 event may already have taken effect, and "earlier" if an attempt before the last one
 may have. Long values are truncated. --json prints all fields in full.`,
@@ -64,6 +68,7 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 	if flags.csv {
 		return admin.Export(p.stdout, q, find)
 	}
+	q.PreferLog = !flags.filter.any()
 	page, err := find(q)
 	if err != nil {
 		return err
@@ -81,6 +86,9 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 	}
 	if !flags.asJSON && page.Totals != nil {
 		p.printGroups(page.Totals.Groups)
+	}
+	if page.FromLog {
+		fmt.Fprintln(p.stderr, "this list comes from the delivery log, which can miss events; to search the whole store, add a filter such as --since 1h")
 	}
 	if page.Unsorted {
 		fmt.Fprintln(p.stderr, "the list is too long to sort, and its counts may be too low")

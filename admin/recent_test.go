@@ -1,0 +1,87 @@
+package admin_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+// newPartlyLoggedService returns a service with three done events. The delivery log lacks the
+// newest, and has only attempts for the one before.
+func newPartlyLoggedService(t *testing.T, attempts int) *admin.Service {
+	d, store, put := newService(t)
+	for _, key := range []string{"delivered", "retried", "unlogged"} {
+		put("stripe", key, lock.StateDone, tagged("order=88"))
+		store.Advance(time.Minute)
+	}
+	at := time.Now().Add(-time.Hour)
+	entries := []deliverylog.Entry{{Key: lock.KeyOf("shop", "stripe", "delivered"), First: at, Last: at}}
+	for i := range attempts {
+		at = at.Add(time.Second)
+		entries = append(entries, deliverylog.Entry{
+			ID: deliverylog.ID{1, byte(i), byte(i >> 8)}, Key: lock.KeyOf("shop", "stripe", "retried"), Kind: deliverylog.KindAttempt, First: at, Last: at,
+		})
+	}
+	if err := d.DeliveryLog.Write(t.Context(), entries); err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func TestPreferLogAvoidsAScan(t *testing.T) {
+	d := newPartlyLoggedService(t, 400) // more than one read returns
+	d.Catalog = indexesOnly{d.Catalog, t}
+	page := find(t, d, admin.Query{PreferLog: true, Sorted: true, Limit: 9})
+	if got, want := inOrder(page), []string{"retried", "delivered"}; !slices.Equal(got, want) {
+		t.Errorf("events = %v, want %v", got, want)
+	}
+	if !page.FromLog {
+		t.Error("the page does not report that it comes from the delivery log")
+	}
+	if page.More {
+		t.Error("the page reports more events, want none")
+	}
+}
+
+// A blankLog finds no entries, and returns err.
+type blankLog struct {
+	deliverylog.Store
+	err error
+}
+
+func (l blankLog) Find(context.Context, deliverylog.Query) ([]deliverylog.Entry, error) {
+	return nil, l.err
+}
+
+func TestPreferLogScansIfTheLogIsNotEnough(t *testing.T) {
+	onRedis := func() *config.Config { return &config.Config{Store: config.Store{Kind: "redis"}} }
+	original := newPartlyLoggedService(t, 1)
+	for name, change := range map[string]func(*admin.Service, *admin.Query){
+		"a tag":                  func(_ *admin.Service, q *admin.Query) { q.Tag = "order=88" },
+		"a scope":                func(_ *admin.Service, q *admin.Query) { q.Scope = "stripe" },
+		"a time":                 func(_ *admin.Service, q *admin.Query) { q.SeenWithin = time.Hour },
+		"no log":                 func(d *admin.Service, _ *admin.Query) { d.DeliveryLog = nil },
+		"an empty log":           func(d *admin.Service, _ *admin.Query) { d.DeliveryLog = blankLog{} },
+		"an unreadable log":      func(d *admin.Service, _ *admin.Query) { d.DeliveryLog = blankLog{err: lock.ErrUnavailable} },
+		"a log for each replica": func(d *admin.Service, _ *admin.Query) { d.Config = onRedis },
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := *original
+			q := admin.Query{PreferLog: true, Sorted: true, Limit: 9}
+			change(&d, &q)
+			page := find(t, &d, q)
+			if got, want := inOrder(page), []string{"unlogged", "retried", "delivered"}; !slices.Equal(got, want) {
+				t.Errorf("events = %v, want %v", got, want)
+			}
+			if page.FromLog {
+				t.Error("the page claims to come from the delivery log")
+			}
+		})
+	}
+}

@@ -1,0 +1,85 @@
+package admin_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/lock"
+)
+
+func TestTagMatchesWithAndWithoutAHash(t *testing.T) {
+	for status, state := range map[string]lock.State{"done": lock.StateDone, "failed": lock.StateReleased} {
+		d, _, put := newService(t)
+		d.DeliveryLog = nil
+		put("stripe", "bare", state, tagged("order=88"))
+		put("stripe", "marked", state, tagged("order=#88"))
+		put("stripe", "other", state, tagged("order=880"))
+		for _, q := range []admin.Query{
+			{Tag: "order=88"}, {Tag: "order=#88"}, {Tag: "order=88", Sorted: true},
+			{Tag: "order=88", Sorted: true, Status: status}, {Tag: "order=88", Text: "r"},
+		} {
+			q.Limit = 1
+			first := find(t, d, q)
+			q.After = first.Next
+			got := slices.Concat(keys(first), keys(find(t, d, q)))
+			slices.Sort(got)
+			if want := []string{"stripe:bare", "stripe:marked"}; !slices.Equal(got, want) {
+				t.Errorf("two pages of %+v have %v, want %v", q, got, want)
+			}
+		}
+	}
+}
+
+// A slowCatalog counts its listings, each of which takes a minute.
+type slowCatalog struct {
+	lock.Catalog
+	listings int
+}
+
+func (c *slowCatalog) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
+	c.listings++
+	select {
+	case <-time.After(time.Minute):
+		return c.Catalog.List(ctx, f, after, limit)
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%w: interrupted", lock.ErrUnavailable)
+	}
+}
+
+func TestSearchScansTheStoreOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, store, _ := newService(t)
+		d.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"order", "customer"}}} }
+		for _, q := range []admin.Query{{Text: "88", Sorted: true, Limit: 9}, {Tag: "order=88", Sorted: true, Limit: 9}} {
+			catalog := &slowCatalog{Catalog: store}
+			d.Catalog = catalog
+			find(t, d, q)
+			if catalog.listings != 1 {
+				t.Errorf("%+v scanned the store %d times, want once", q, catalog.listings)
+			}
+		}
+	})
+}
+
+func TestSearchThatTimesOutDoesNotReportAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, store, _ := newService(t)
+		d.Catalog = &slowCatalog{Catalog: store}
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		_, err := d.Find(ctx, admin.Query{Text: "88", Limit: 9})
+		if errors.Is(err, lock.ErrUnavailable) || !strings.Contains(fmt.Sprint(err), "the search timed out") {
+			t.Errorf("error = %v, want one that reports only a timeout", err)
+		}
+		if got := admin.FailureOf(err).Code; got != "timeout" {
+			t.Errorf(`error code = %q, want "timeout"`, got)
+		}
+	})
+}
