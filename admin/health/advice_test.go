@@ -53,3 +53,15 @@ func TestAdviceForUncheckedSignaturesNamesTheSizeLimit(t *testing.T) {
 		check("secret", "`max_body`")
 	})
 }
+
+func TestAdviceAfterARotationNamesInitIfItSetUpTheSite(t *testing.T) {
+	for fromInit, want := range map[bool]string{true: "run `oncegate init --apply` on each server", false: "restart it"} {
+		withSite(t, func(s *site) {
+			s.config.FromInit = fromInit
+			s.unverified(outcome.SignatureWrong, 3, time.Minute)
+			if got := s.want(health.Failing, health.KindSignatures).Routes[0].Problems[0].NextStep; !strings.Contains(got, want) {
+				s.t.Errorf("the next step is %q, want %q", got, want)
+			}
+		})
+	}
+}

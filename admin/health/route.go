@@ -158,7 +158,7 @@ func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 		rejected = "forwarded, although enforce mode would reject them"
 	}
 	if wrong := s.WrongSignatures; wrong.Count >= persistentCount && wrong.Last.Sub(wrong.First) >= persistentPeriod {
-		p := Problem{Kind: KindSignatures, Count: wrong.Count, Since: &wrong.First, NextStep: secretAdvice(r, s)}
+		p := Problem{Kind: KindSignatures, Count: wrong.Count, Since: &wrong.First, NextStep: f.secretAdvice(r, s)}
 		p.Reason = fmt.Sprintf("Signatures are failing, and none has passed since %s (%s). Deliveries are %s.", display.UTC(wrong.First), wrong.Detail, rejected)
 		if wrong.Last.Equal(s.Unchecked) {
 			p.NextStep = findUnchecked
@@ -177,7 +177,7 @@ func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 	case s.Unverified.Last.Equal(s.Unchecked):
 		advice = findUnchecked
 	case r.Verifier != nil:
-		advice = "Add the secret of each endpoint to `secrets`, and check that the provider signs every kind of webhook. " + secretAdvice(r, s)
+		advice = "Add the secret of each endpoint to `secrets`, and check that the provider signs every kind of webhook. " + f.secretAdvice(r, s)
 	}
 	return []Problem{{
 		Kind: KindUnverified, Warning: true, Notify: n >= persistentCount, Count: n,
@@ -187,8 +187,7 @@ func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 }
 
 // secretAdvice returns the next step for wrong signatures.
-func secretAdvice(r *config.Route, s *fleet.Signals) string {
-	const compare = "If you have changed the secret, restart oncegate. Otherwise compare it with the one at the provider, and check this server's clock."
+func (f *Facts) secretAdvice(r *config.Route, s *fleet.Signals) string {
 	switch {
 	case r.Verifier != nil && r.SecretsID != s.SecretsID:
 		// Only a command can see this. The service has a copy of its variables from when it started.
@@ -197,7 +196,11 @@ func secretAdvice(r *config.Route, s *fleet.Signals) string {
 		return "WooCommerce's Stripe plugin can replace the signing secret. Run `oncegate init --apply` to read it again. " +
 			"If you did not use init, copy the secret from the plugin's settings, and restart oncegate."
 	}
-	return compare
+	update := "give oncegate the new one, and restart it"
+	if f.Config.FromInit {
+		update = "run `oncegate init --apply` on each server"
+	}
+	return "If you have changed the secret, " + update + ". Otherwise compare it with the one at the provider, and check this server's clock."
 }
 
 // setDeadline records when the provider stops retrying an event that first arrived at the
