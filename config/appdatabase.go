@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"slices"
@@ -50,6 +51,10 @@ func (l *loader) laravelStore() (string, error) {
 	connection := l.appVariable("DB_CONNECTION")
 	if connection == "" && cmp.Or(l.appVariable("DB_HOST"), l.appVariable("DB_SOCKET")) != "" {
 		connection = "mysql" // the default before Laravel 11
+	}
+	// The installed file is not the app's, so a lack of variables says nothing about the app.
+	if text == "" && connection == "" && l.vars.installedDir != "" {
+		return "", fmt.Errorf("is laravel, but %s sets no database; copy the app's DB_* variables to that file", l.vars.installedFile())
 	}
 	if strings.HasPrefix(cmp.Or(text, connection, "sqlite"), "sqlite") {
 		return "sqlite", nil

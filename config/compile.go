@@ -127,15 +127,19 @@ func (l *loader) stateDir() string {
 // APP_ENV=local, so that projects on one laptop do not share claims. Otherwise it returns "",
 // because a server must keep its claims when the app is deployed into another folder.
 func (l *loader) localProject() string {
-	file, err := filepath.Abs(cmp.Or(l.options.EnvFile, filepath.Join(filepath.Dir(l.file), appEnvFile)))
+	name := cmp.Or(l.options.EnvFile, filepath.Join(filepath.Dir(l.file), appEnvFile))
+	file, err := filepath.Abs(name)
 	if err == nil {
 		file, err = filepath.EvalSymlinks(file) // releases on a server link to one file
 	}
 	if err != nil {
 		return ""
 	}
-	data, _ := untrusted.ReadFile(file, maxDotenv) // an unusable file sets nothing
-	dotenv, _ := parseDotenv(data, l.vars.env)
+	dotenv := l.vars.file
+	if l.options.EnvFile == "" {
+		data, _ := untrusted.ReadOwnFile(name, maxDotenv) // an unusable file sets nothing
+		dotenv, _ = parseDotenv(data, l.vars.env)
+	}
 	if cmp.Or(l.vars.env["APP_ENV"], dotenv.values["APP_ENV"].text) != "local" {
 		return ""
 	}

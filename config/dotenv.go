@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
-
-	"oncegate/internal/untrusted"
 )
 
 // maxDotenv limits the bytes in a .env file, and the bytes that all its references insert.
@@ -40,18 +38,14 @@ type dotenvError struct {
 
 func (e dotenvError) Error() string { return fmt.Sprintf("line %d: %s", e.line, e.msg) }
 
-// ReadDotenv returns the variables in a Laravel .env file, except those that are null or
-// refer to a variable that the file does not set. After an error, the map is empty but not nil.
-func ReadDotenv(path string) (map[string]string, error) {
-	texts := map[string]string{}
-	data, err := untrusted.ReadFile(path, maxDotenv)
-	if err != nil {
-		return texts, err
-	}
+// DotenvValues returns the variables in the content of a Laravel .env file, except those that are
+// null or refer to a variable that the file does not set. An error never contains text from the file.
+func DotenvValues(data []byte) (map[string]string, error) {
 	file, err := parseDotenv(data, nil)
 	if err != nil {
-		return texts, fmt.Errorf("%s: %w", path, err)
+		return nil, err
 	}
+	texts := map[string]string{}
 	for name, value := range file.values {
 		if !value.null && value.missing == "" {
 			texts[name] = value.text

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -133,12 +131,8 @@ func TestDotenvNamesMissingVariablesWithoutValues(t *testing.T) {
 	}
 }
 
-func TestReadDotenvOmitsUnusableValues(t *testing.T) {
-	path := filepath.Join(t.TempDir(), ".env")
-	if err := os.WriteFile(path, []byte("A=1\nB=null\nC=${UNSET}"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	got, err := ReadDotenv(path)
+func TestDotenvValuesOmitsUnusableOnes(t *testing.T) {
+	got, err := DotenvValues([]byte("A=1\nB=null\nC=${UNSET}"))
 	if err != nil {
 		t.Fatal(err)
 	}

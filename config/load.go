@@ -29,6 +29,9 @@ type Options struct {
 	Path string
 	// EnvFile is an optional .env file that supplies values for ${NAME}.
 	EnvFile string
+	// PathFound and EnvFileFound are true if the user did not name the file. Load then refuses it
+	// if another user controls it; see [untrusted.ReadOwnFile]. An empty Path implies PathFound.
+	PathFound, EnvFileFound bool
 	// Env is the process's environment, as os.Environ returns it.
 	Env   []string
 	Flags Flags
@@ -166,7 +169,8 @@ func (l *loader) readVariables() {
 	if l.options.EnvFile == "" {
 		return
 	}
-	data, err := l.read(l.options.EnvFile, maxDotenv)
+	l.vars.installedDir = l.installedDir()
+	data, err := l.readSource(source{name: l.options.EnvFile, limit: maxDotenv, found: l.options.EnvFileFound})
 	if err == nil {
 		l.vars.file, err = parseDotenv(data, l.vars.env)
 	}
@@ -178,18 +182,44 @@ func (l *loader) readVariables() {
 			problem.Line = at.line
 			problem.Msg = at.msg
 		}
+		if errors.Is(err, untrusted.ErrOtherUser) {
+			problem.Msg = refusal(err, "--env-file, or set its variables in the environment")
+		}
 		l.recordIn(SectionStore, problem)
 	}
+}
+
+// refusal returns the message for a file that another user controls.
+func refusal(cause error, howToName string) string {
+	return fmt.Sprintf("is refused, because %s; if you trust the file, name it with %s", cause, howToName)
+}
+
+// installedDir returns the configuration's folder if the variables come from the file "env" in it,
+// or from systemd's copy of that file. Otherwise it returns "".
+func (l *loader) installedDir() string {
+	dir, dirErr := filepath.Abs(filepath.Dir(l.options.Path))
+	file, fileErr := filepath.Abs(l.options.EnvFile)
+	if dirErr != nil || fileErr != nil || filepath.Base(file) != installedEnv {
+		return ""
+	}
+	if from := filepath.Dir(file); from != dir && from != l.vars.env["CREDENTIALS_DIRECTORY"] {
+		return ""
+	}
+	return dir
 }
 
 // read reads a file of at most limit bytes. It adds the file to l.sources, even on failure,
 // so that a later change to the file triggers a reload.
 func (l *loader) read(name string, limit int64) ([]byte, error) {
-	if text, ok := l.options.Overlay[name]; ok {
+	return l.readSource(source{name: name, limit: limit})
+}
+
+func (l *loader) readSource(s source) ([]byte, error) {
+	if text, ok := l.options.Overlay[s.name]; ok {
 		return []byte(text), nil
 	}
-	data, err := untrusted.ReadFile(name, limit)
-	l.sources = append(l.sources, sourceOf(name, limit, data, err))
+	data, err := s.read()
+	l.sources = append(l.sources, s)
 	return data, err
 }
 
@@ -203,8 +233,14 @@ func (l *loader) readFile() bool {
 	if l.file == "" {
 		l.file = DefaultPath
 	}
-	data, err := l.read(l.file, strictyaml.MaxBytes)
+	found := l.options.Path == "" || l.options.PathFound
+	data, err := l.readSource(source{name: l.file, limit: strictyaml.MaxBytes, found: found})
 	l.text = string(data)
+	if errors.Is(err, untrusted.ErrOtherUser) {
+		msg := refusal(err, "--config or "+configVariable+", and otherwise run the command in another folder")
+		l.recordIn(AllSections, strictyaml.FieldError{File: l.file, Msg: msg})
+		return false
+	}
 	if err != nil {
 		msg := fmt.Sprintf("cannot be read (%s); specify another file with --config", err)
 		if l.options.Path == "" {
@@ -265,6 +301,9 @@ func (l *loader) decodeEither(field string, n *yaml.Node, mapping, short any) {
 // SystemDir is the configuration directory of a system-wide installation.
 const SystemDir = "/etc/oncegate"
 
+// SecretExt ends the names of the files in which init saves secrets, beside the configuration.
+const SecretExt = ".secret"
+
 // Find sets o.Path and o.EnvFile if they are empty. For o.Path, it tries $ONCEGATE_CONFIG,
 // DefaultPath in the working directory, and DefaultPath in the system directory. If the
 // configuration is installed in or below the system directory, o.EnvFile becomes the file
@@ -272,6 +311,9 @@ const SystemDir = "/etc/oncegate"
 //
 // If flags or $ONCEGATE_ROUTES define the routes, there is no file. Secrets that the environment
 // lacks then come from .env in the working directory.
+//
+// Find does not skip a file that another user controls, because the next one may configure a
+// different app. Load refuses that file.
 //
 // Find returns true if it chose the file from $ONCEGATE_CONFIG or the system directory. The
 // caller should then tell the user which file is in use.
@@ -283,10 +325,11 @@ func Find(o *Options, system string) (reported bool) {
 	if o.Path == "" && len(o.Flags.Routes) > 0 {
 		lacksSecret := func(route string) bool {
 			name, _, _ := strings.Cut(route, "=")
-			return env[variableOf(name, "webhook_secret")] == ""
+			return env[variableOf(name, "webhook_secret")] == "" && mayNeedSecret(name)
 		}
 		if o.EnvFile == "" && slices.ContainsFunc(o.Flags.Routes, lacksSecret) && exists(appEnvFile) {
 			o.EnvFile = appEnvFile
+			o.EnvFileFound = true
 		}
 		return false
 	}
@@ -301,8 +344,18 @@ func Find(o *Options, system string) (reported bool) {
 	}
 	if o.EnvFile == "" {
 		o.EnvFile = installedEnvFile(cmp.Or(o.Path, DefaultPath), system)
+		o.EnvFileFound = o.EnvFile != ""
 	}
 	return reported
+}
+
+// mayNeedSecret reports whether the route that --route defines for name may have a signing secret.
+func mayNeedSecret(name string) bool {
+	if _, turns := CutTurns(name); turns {
+		return false
+	}
+	preset, err := provider.Get(name)
+	return err != nil || needsSecret(preset.Verify)
 }
 
 // installedEnvFile returns the path of the file "env" in the same directory as the
@@ -314,7 +367,7 @@ func installedEnvFile(path, system string) string {
 		return ""
 	}
 	relative, err := filepath.Rel(system, path)
-	if file := filepath.Join(filepath.Dir(path), "env"); err == nil && filepath.IsLocal(relative) && exists(file) {
+	if file := filepath.Join(filepath.Dir(path), installedEnv); err == nil && filepath.IsLocal(relative) && exists(file) {
 		return file
 	}
 	return ""
@@ -324,12 +377,13 @@ const (
 	configVariable = envPrefix + "CONFIG"
 	routesVariable = envPrefix + "ROUTES" // like Flags.Routes, separated by commas
 	appEnvFile     = ".env"
+	installedEnv   = "env"
 )
 
 // exists reports whether a file may exist. An unreadable file counts, so that it causes an
 // error instead of a silent fallback to another file.
 func exists(name string) bool {
-	_, err := os.Stat(name)
+	_, err := os.Lstat(name)
 	if err == nil {
 		return true
 	}

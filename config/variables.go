@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -16,6 +17,9 @@ type variables struct {
 	unread    bool     // the file could not be read, which is reported separately
 	used      []string // the values that get has returned
 	requested []string // the names passed to get
+
+	// installedDir is the folder of the installed file "env", or empty if that file is not in use.
+	installedDir string
 }
 
 // environment converts "NAME=value" strings to a map. If a name repeats, the last value
@@ -52,6 +56,8 @@ func (v *variables) get(name string) (string, error) {
 		return "", fmt.Errorf("variable %s is not set in the environment or in %s; the end of that file is "+
 			"ignored because the quote on line %d is never closed",
 			name, v.fileName, v.file.unclosed)
+	case !ok && v.installedDir != "":
+		return "", v.notInstalled(name)
 	case !ok:
 		return "", fmt.Errorf("variable %s is not set in the environment or in %s", name, v.fileName)
 	case value.missing != "":
@@ -63,6 +69,17 @@ func (v *variables) get(name string) (string, error) {
 	}
 	v.used = append(v.used, value.text)
 	return value.text, nil
+}
+
+func (v *variables) installedFile() string { return filepath.Join(v.installedDir, installedEnv) }
+
+// notInstalled returns the error for a variable that the installed file lacks.
+func (v *variables) notInstalled(name string) error {
+	advice := "add it to " + v.installedFile()
+	if copied := filepath.Join(v.installedDir, name+SecretExt); exists(copied) {
+		advice = "write file:" + copied + " to use init's copy, or " + advice
+	}
+	return fmt.Errorf("variable %s is not set; %s", name, advice)
 }
 
 var (

@@ -75,23 +75,28 @@ func (w *Watcher) reload() []source {
 type source struct {
 	name  string
 	limit int64
+	found bool              // the user did not name the file
 	sum   [sha256.Size]byte // of its content
 	ok    bool              // false if the file could not be read
 }
 
-func sourceOf(name string, limit int64, data []byte, err error) source {
-	if err != nil {
-		return source{name: name, limit: limit}
+// read returns the file's content, and records its state in s.
+func (s *source) read() ([]byte, error) {
+	read := untrusted.ReadFile
+	if s.found {
+		read = untrusted.ReadOwnFile
 	}
-	return source{name: name, limit: limit, sum: sha256.Sum256(data), ok: true}
+	data, err := read(s.name, s.limit)
+	s.sum = sha256.Sum256(data)
+	s.ok = err == nil
+	return data, err
 }
 
 // reread returns the current state of the given files.
 func reread(sources []source) []source {
-	current := make([]source, len(sources))
-	for i, s := range sources {
-		data, err := untrusted.ReadFile(s.name, s.limit)
-		current[i] = sourceOf(s.name, s.limit, data, err)
+	current := slices.Clone(sources)
+	for i := range current {
+		_, _ = current[i].read() // a reload reports the error
 	}
 	return current
 }

@@ -62,7 +62,7 @@ type runbookFixture struct {
 }
 
 func newRunbookFixture(t *testing.T) *runbookFixture {
-	n := &runbookFixture{dir: testenv.Dir(t), next: map[string][]string{}}
+	n := &runbookFixture{dir: testenv.CallersDir(t), next: map[string][]string{}}
 	app := httptest.NewServer(http.HandlerFunc(n.app))
 	t.Cleanup(app.Close)
 	n.url, n.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)), fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
@@ -265,7 +265,7 @@ func TestRunbookSendsEachMissingReceiptOnce(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllStringSubmatch(string(text), -1)
 	// Without the agent, there are no groups.
 	export := strings.Replace(blocks[0][1], "--group=5f3a9c1e", "--may-have-effect=yes", 1)
-	loop := `php() { [ "$(wc -l < receipts)" != "$FAIL_AFTER" ] && echo "$key order $3" >> receipts; }; ` + blocks[1][1]
+	loop := `sudo() { [ "$(wc -l < receipts)" != "$FAIL_AFTER" ] && echo "$key order $6" >> receipts; }; ` + blocks[1][1]
 	held := func() string {
 		out, _ := n.sh(t, "oncegate events list --status=held --may-have-effect=yes")
 		return out

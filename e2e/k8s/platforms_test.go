@@ -168,6 +168,7 @@ func TestLaptopGuide(t *testing.T) {
 	home := testenv.Dir(t)
 	for range 2 {
 		h := newHost(t, newProject(t, "local"), append(testenv.AcceptEphemeral(""), "HOME="+home)...)
+		h.run(t, "chown $(id -u) .")                         // a developer owns the project's folder
 		h.serve(t, "timeout 1h "+steps[0], "127.0.0.1:8000") // timeout passes signals to the child processes
 		h.serve(t, steps[1], address)
 		h.finishGuide(t, steps[2], address)

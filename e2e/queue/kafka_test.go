@@ -169,7 +169,7 @@ func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
 func (r *consumeFixture) checkBrokers(q queue, status int, texts ...string) {
 	r.t.Helper()
 	r.write("oncegate.yaml", "upstream: http://app\nstate_dir: .\nqueues:\n  enrol: {path: /enrol, "+byID+", "+q.source()+"}")
-	r.wantExit(r.start(binary.Path(r.t), "check", "--brokers"), status, texts...)
+	r.wantExit(r.start(binary.Path(r.t), "check", "--brokers", "--config", "oncegate.yaml"), status, texts...)
 }
 
 func TestKafkaKeepsRecordsLongerThanClaims(t *testing.T) {

@@ -75,7 +75,7 @@ func (r *laravelFixture) doctor() *testenv.Process {
 	check(r.t, os.CopyFS(r.dir+"/share", os.DirFS(phpFile(r.t, "")))) // where the app's user can read it
 	r.write(".env", strings.Join(r.env[1:], "\n"))                    // everything but PATH
 	r.write("oncegate.yaml", "version: 1\nstate_dir: "+r.gate.StateDir+"\n"+jobs)
-	args := []string{"doctor", "--laravel", r.dir, "--artisan", r.dir + "/share/artisan"}
+	args := []string{"doctor", "--config", "oncegate.yaml", "--laravel", r.dir, "--artisan", r.dir + "/share/artisan"}
 	if os.Geteuid() == 0 {
 		args = append(args, "--run-as", "nobody")
 	}

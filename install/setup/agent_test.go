@@ -28,7 +28,6 @@ const (
 func newAgentFixture(t *testing.T, server string) fixture {
 	r := newFixture(t, mainSite+server+"}")
 	r.PHPDir, r.Apache, r.Pools = r.dir+"/share", r.dir+"/apache2", []string{r.dir + "/" + agentPool}
-	must(t, os.Chmod(r.dir, 0o755))
 	r.write(t, "share/agent.php", "<?php")
 	r.write(t, agentPool, poolText)
 	r.write(t, "apache2/envvars", "export APACHE_RUN_USER=www-data\n")

@@ -69,8 +69,9 @@ func TestNewSiteDoesNotInheritTheFilesOfAnUndoneOne(t *testing.T) {
 	store := r.apply(t, "current", Options{}).Config.Store.Path
 	_, err := r.Undo(t.Context(), false)
 	must(t, err)
-	if blog := r.apply(t, "blog", Options{Routes: []string{"stripe=/hook"}}); blog.envFile != r.dir+"/blog/.env" || blog.Config.Store.Path == store {
-		t.Errorf("the new site uses %s and %s", blog.envFile, blog.Config.Store.Path)
+	blog := r.apply(t, "blog", Options{Routes: []string{"stripe=/hook"}})
+	if secret := blog.env[stripeVariable]; secret != "whsec_of_the_site_that_is_new" || blog.Config.Store.Path == store {
+		t.Errorf("the new site uses %s and %s", secret, blog.Config.Store.Path)
 	}
 	if again := r.apply(t, "current", Options{}).Config.Store.Path; again != store {
 		t.Errorf("the undone site returned with the store %s, want %s", again, store)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -308,9 +309,12 @@ func turnsAdvice(h phpapp.Webhook) string {
 // skipInvalid calls skip for a webhook whose route is not valid. name is the route that init
 // generated for h, and err is the error from validating that route.
 func (p *Plan) skipInvalid(h phpapp.Webhook, name string, err error) error {
-	file := p.envFile
-	if file == "" {
-		file = p.host.envFile() + " (create the file with `install -D -m 600 /dev/null " + p.host.envFile() + "`)"
+	file := p.host.envFile()
+	if _, err := os.Stat(file); err != nil {
+		file += " (create the file with `install -D -m 600 /dev/null " + file + "`)"
+	}
+	if p.appEnv != nil {
+		file = p.appEnvFile()
 	}
 	problem, setting := err.Error(), ""
 	if errs, ok := errors.AsType[strictyaml.Errors](err); ok {
@@ -517,7 +521,7 @@ func (p *Plan) load(text string) (*config.Config, error) {
 	overlay[p.host.configFile()] = text
 	return config.Load(config.Options{
 		Path:    p.host.configFile(),
-		EnvFile: p.envFile,
+		EnvFile: p.host.envFile(),
 		Env:     []string{"STATE_DIRECTORY=" + p.host.stateDir()},
 		Overlay: overlay,
 	})

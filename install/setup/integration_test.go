@@ -11,7 +11,6 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -62,7 +61,6 @@ func newWordPressFixture(t *testing.T, multisite bool) wordPressFixture {
 	must(t, err)
 
 	r := newFixture(t, mainSite+toPHP+"}")
-	must(t, os.Chmod(r.dir, 0o755)) // WordPress is not run as root
 	r.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/a.php", "<?php")
 	r.write(t, "current/public/wp-config.php", fmt.Sprintf(`<?php
 define('MULTISITE', %t);
@@ -142,7 +140,7 @@ func TestMultisiteGetsOneRoutePerShop(t *testing.T) {
 	if p.Config == nil || len(p.Config.Routes) != 3 {
 		t.Fatalf("want three routes:\n%s", output)
 	}
-	wantTexts(t, output, `secrets: ["${STRIPE_WEBHOOK_SECRET_SITE_2}"]`)
+	wantTexts(t, output, `secrets: ["file:DIR/etc/STRIPE_WEBHOOK_SECRET_SITE_2.secret"]`)
 	wantSecrets(t, p.Config.Routes[2], map[string]bool{"whsec_of_the_third_of_the_shops": true, "whsec_of_the_second_shop": false})
 	var scopes routing.Table[string]
 	for _, route := range p.Config.Routes {
@@ -212,7 +210,6 @@ func TestCopyOfTheSiteReportsGatewayErrors(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			rules := c.server + "location = /hook { " + c.location + " fastcgi_pass 127.0.0.1:1; } }"
 			r := newFixture(t, c.http+mainSite+rules)
-			must(t, os.Chmod(r.dir, 0o755))
 			p := r.apply(t, "current", Options{})
 			for _, server := range []struct {
 				name, text string

@@ -5,6 +5,7 @@ package setup
 import (
 	"cmp"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -173,4 +174,33 @@ func TestNamedUserRunsOnlyTheNamedApp(t *testing.T) {
 		_, output := newHackedFixture(t, mainSite+toPHP+"}").wantRunner(t, "current", Options{Kind: Laravel, RunAs: "root"}, "")
 		wantTexts(t, output, "--run-as: oncegate never runs")
 	})
+}
+
+func TestDotenvIsReadWithTheSitesRights(t *testing.T) {
+	const copied, skipped = "STRIPE_WEBHOOK_SECRET is copied", "STRIPE_WEBHOOK_SECRET is not set"
+	// The scripts start with the secret in $theirs, which only the other site's user can read.
+	for name, c := range map[string]struct{ server, runAs, script, want string }{
+		"the site's file":           {toPHP, "", "install -o daemon -m 600 $theirs .env", copied},
+		"the pool's group":          {toPHP, "", "install -g bin -m 640 $theirs .env", copied},
+		"a file for all releases":   {toPHP, "", "install -o daemon -m 600 $theirs ../../shared; ln -s ../../shared .env", copied},
+		"Octane with --run-as":      {toApache, "daemon", "install -o daemon -m 600 $theirs .env", copied},
+		"Octane and a public file":  {toApache, "", "install -m 644 $theirs .env", copied},
+		"Octane and a link":         {toApache, "", "ln -s $theirs .env", skipped},
+		"a link":                    {toPHP, "", "ln -s $theirs .env", skipped},
+		"a hard link":               {toPHP, "", "ln $theirs .env", skipped},
+		"a link to a closed folder": {toPHP, "", "chmod 644 $theirs; chmod 700 ../../other; ln -s $theirs .env", skipped},
+		"a pipe":                    {toPHP, "", "mkfifo -m 666 .env", skipped},
+		"a link in oncegate's folder": {
+			toPHP, "", "install -o daemon $theirs .env; mkdir -p ../../etc; ln -s $PWD/.env ../../etc/env", "another user",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newHackedFixture(t, mainSite+c.server+"}")
+			cmd := exec.Command("sh", "-ec", "theirs=../../other/.env; install -o sys -m 600 .env $theirs; rm .env; "+c.script)
+			cmd.Dir = r.dir + "/releases/1"
+			must(t, cmd.Run())
+			_, output := r.plan(t, "current", Options{RunAs: c.runAs})
+			wantTexts(t, output, c.want)
+		})
+	}
 }

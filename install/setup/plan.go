@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -41,9 +40,9 @@ type Plan struct {
 	site     site
 	pool     pool
 	launch   launch
-	envFile  string // the file that contains the secrets, if any
-	env      map[string]string
-	origin   map[string]string // where each variable in env is from, unless it is from envFile
+	env      map[string]string // the variables from all sources
+	origin   map[string]string // where each variable in env is from, unless it is from oncegate's env file
+	appEnv   map[string]string // the app's .env, or nil if it could not be read
 	changes  changes
 	agent    *agentPlan // nil if no route uses the agent
 
@@ -63,12 +62,13 @@ func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 
 func (h Host) plan(ctx context.Context, o Options, agentFailure error) (*Plan, error) {
 	p := &Plan{host: h, given: o, env: map[string]string{}, agentFailure: agentFailure}
-	if err := p.loadRecord(o); err != nil {
+	if err := p.loadRecord(ctx, o); err != nil {
 		return &Plan{}, err
 	}
 	steps := []func() error{
 		p.followLink,
 		p.planEnv,
+		func() error { return p.readAppEnv(ctx) },
 		p.findServers,
 		p.planProviders,
 		p.findVariables,
@@ -76,6 +76,8 @@ func (h Host) plan(ctx context.Context, o Options, agentFailure error) (*Plan, e
 		p.planNotifyFiles,
 		p.checkAgent,
 		func() error { return p.planConfig(ctx) },
+		p.planRemovedSecrets,
+		p.noteOverriddenSecrets,
 		p.checkAgentRoutes,
 		p.planAgent,
 		p.planPool,
@@ -121,7 +123,7 @@ func (p *Plan) note(v doctor.Verdict, what, where, found, advice string) {
 }
 
 // loadRecord selects the site that o refers to, and loads what earlier runs of init did for it.
-func (p *Plan) loadRecord(o Options) (err error) {
+func (p *Plan) loadRecord(ctx context.Context, o Options) (err error) {
 	if o.Dir != "" {
 		// If the directory contains a link named "current", use that as the app's directory.
 		// Zero-downtime deployment tools point it at the active release.
@@ -134,7 +136,7 @@ func (p *Plan) loadRecord(o Options) (err error) {
 		if parent := filepath.Dir(o.Dir); o.Kind == Laravel && !hasArtisan(o.Dir) && hasArtisan(parent) {
 			return fmt.Errorf("%s is a folder inside the app; pass the folder that contains artisan: --laravel %s", o.Dir, parent)
 		}
-		if err := p.chooseSite(o); err != nil {
+		if err := p.chooseSite(ctx, o); err != nil {
 			return err
 		}
 	}
@@ -189,8 +191,15 @@ func (p *Plan) followLink() error {
 
 // configuredURL returns the public URL from --public or the app's .env file.
 func (p *Plan) configuredURL() (*url.URL, bool) {
-	return config.ParseOrigin(cmp.Or(p.Public, p.env["APP_URL"], p.env["WP_HOME"]))
+	if text := cmp.Or(p.Public, p.env["APP_URL"], p.env["WP_HOME"]); text != "" {
+		return config.ParseOrigin(text)
+	}
+	u, ok := config.ParseOrigin(cmp.Or(p.appEnv["APP_URL"], p.appEnv["WP_HOME"]))
+	return u, ok && plainHost.MatchString(u.Host)
 }
+
+// plainHost matches a host and port that have no special meaning in YAML or to nginx.
+var plainHost = regexp.MustCompile(`^[\pL\pN_.:\[\]-]+$`)
 
 func (p *Plan) configuredHost() string {
 	if u, ok := p.configuredURL(); ok {
@@ -241,41 +250,6 @@ func (p *Plan) findServers() (err error) {
 	}
 	p.pool, err = p.host.poolAt(p.site.fastCGI())
 	p.Pool = p.pool.Listen
-	return err
-}
-
-// planEnv chooses and reads the file that provides oncegate's secrets. It plans to make
-// oncegate's own env file a link to the app's .env, unless the user has already put
-// variables in oncegate's file.
-func (p *Plan) planEnv() error {
-	ours, apps := p.host.envFile(), filepath.Join(p.Dir, ".env")
-	now, err := read(ours)
-	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w; run this as root", err)
-	} else if err != nil {
-		return err
-	}
-	unused := now.Link == "" && !regexp.MustCompile(`(?m)^\s*[^#\s]`).MatchString(now.Text)
-	switch _, err := os.Stat(apps); {
-	case err == nil && unused:
-		p.envFile = apps
-		p.Files[ours] = writtenFile{Before: now, Written: content{Link: apps}}
-		p.changes = append(p.changes, change{ours, now, content{Link: apps}})
-	case now.Link == apps:
-		p.envFile = apps
-	case err == nil && now.Link != "" && now.same(p.Files[ours].Written):
-		p.envFile = apps
-		p.Files[ours] = writtenFile{Before: p.Files[ours].Before, Written: content{Link: apps}}
-		p.changes = append(p.changes, change{ours, now, content{Link: apps}})
-	case now.exists():
-		p.envFile = ours
-	default:
-		// The systemd service needs an env file to start, so create one without variables. Undo
-		// keeps the file, because the user may add secrets to it.
-		p.changes = append(p.changes, change{ours, now, content{Text: "# Variables for oncegate.yaml\n", Mode: 0o600}})
-		return nil
-	}
-	p.env, err = config.ReadDotenv(p.envFile)
 	return err
 }
 

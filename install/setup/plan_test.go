@@ -29,6 +29,7 @@ const (
 func newFixture(t *testing.T, http string) fixture {
 	dir, err := filepath.EvalSymlinks(testenv.Dir(t))
 	must(t, err)
+	must(t, os.Chmod(dir, 0o755)) // root reads the app's .env as another user
 	r := fixture{Host{ConfigDir: dir + "/etc", UnitDir: dir + "/units", Nginx: dir + "/nginx.conf", Pools: []string{dir + "/pool.conf"}}, dir}
 	r.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
 	r.write(t, "pool.conf", "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\nuser = nobody\n")
@@ -162,20 +163,9 @@ func TestSecretsOutliveTheRelease(t *testing.T) {
 	} {
 		t.Run(c.root, func(t *testing.T) {
 			_, output := newFixture(t, "server { server_name shop.example; root DIR/"+c.root+"; }").plan(t, c.given, Options{})
-			wantTexts(t, output, "+(a link to DIR/current/.env)")
+			wantTexts(t, output, "{secrets DIR/current/.env ok")
 		})
 	}
-	t.Run("existing link to a release is updated", func(t *testing.T) {
-		r := newFixture(t, "server { server_name shop.example; root DIR/releases/1/public; }")
-		p, _ := r.plan(t, "releases/1", Options{})
-		r.writeFiles(t, p)
-		r.write(t, "nginx.conf", "http { include conf.d/*.conf; "+mainSite+"} }")
-		p, output := r.plan(t, "releases/1", Options{})
-		wantTexts(t, output, "+(a link to DIR/current/.env)")
-		if before := p.Files[r.envFile()].Before; before.exists() {
-			t.Errorf("undo would leave %v", before)
-		}
-	})
 }
 
 func TestAppLimit(t *testing.T) {

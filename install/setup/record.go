@@ -49,8 +49,9 @@ type record struct {
 }
 
 type writtenFile struct {
-	Before  content `json:"before"`
 	Written content `json:"written"`
+	// FromApp is true for a secret that was copied from the app's .env.
+	FromApp bool `json:"from_app,omitempty"`
 }
 
 type addedLine struct {

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"os"
 	"strings"
 	"testing"
 )
@@ -55,10 +54,9 @@ func TestSitesShareNoPortsSecretsOrClaims(t *testing.T) {
 	used := map[string]bool{}
 	for _, name := range names[:3] {
 		p := r.apply(t, name, Options{})
-		env, err := os.Readlink(p.host.envFile())
-		must(t, err)
+		secret := readSecret(p.host.secretFile(stripeVariable))
 		c := p.Config
-		for _, value := range []string{c.Listen, c.Upstream.Address, c.Health, c.Admin, c.Store.Path, c.Namespace, env} {
+		for _, value := range []string{c.Listen, c.Upstream.Address, c.Health, c.Admin, c.Store.Path, c.Namespace, secret} {
 			if used[value] {
 				t.Errorf("site %s also uses %s", name, value)
 			}

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -77,7 +78,7 @@ func (h Host) suffix(separator string) string {
 
 // chooseSite sets p.host.ConfigDir to the configuration folder for the app in o.Dir. If init
 // has not set up that app yet, chooseSite also sets p.Name to the new site's name.
-func (p *Plan) chooseSite(o Options) error {
+func (p *Plan) chooseSite(ctx context.Context, o Options) error {
 	sites, err := p.host.Sites()
 	if err != nil {
 		return err
@@ -92,7 +93,7 @@ func (p *Plan) chooseSite(o Options) error {
 		p.host.ConfigDir = sites[i].ConfigDir
 		return nil
 	}
-	if p.Name, err = p.host.siteName(o); err != nil {
+	if p.Name, err = p.host.siteName(ctx, o); err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(sites, func(s Site) bool { return s.Name == p.Name }); i >= 0 {
@@ -126,9 +127,11 @@ func leftByAnotherSite(configDir, name, dir string) bool {
 
 // siteName returns the public host name of the app in o.Dir, in a form that is valid in a
 // namespace, a file name and a systemd unit's name.
-func (h Host) siteName(o Options) (name string, err error) {
+func (h Host) siteName(ctx context.Context, o Options) (name string, err error) {
 	p := &Plan{host: h, record: record{Options: o}}
-	p.env, _ = config.ReadDotenv(filepath.Join(o.Dir, ".env")) // the file is optional, and planEnv reports errors
+	if err := p.readAppEnv(ctx); err != nil {
+		return "", err
+	}
 	if p.site, err = h.findSite(o.Dir, p.configuredHost()); err != nil {
 		return "", err
 	}

@@ -100,16 +100,10 @@ func (r record) planUndo() (undo, edits changes, err error) {
 			return nil, nil, err
 		}
 		file := r.Files[path]
-		if file.Written.Link != "" && now.Link == "" {
-			// init made this path a link to the app's .env, but it is no longer a link. It
-			// may now contain the user's own secrets, so neither remove it nor show it in
-			// the diff.
-			continue
-		}
 		if now.exists() && !now.same(file.Written) {
 			edits = append(edits, change{path, file.Written, now})
 		}
-		undo = append(undo, change{path, now, file.Before})
+		undo = append(undo, change{path, now, content{}})
 	}
 	return undo, edits, nil
 }

@@ -15,7 +15,6 @@ import (
 // app's routes that have no middleware.
 func newLaravelFixture(t *testing.T, routes string) fixture {
 	r := newFixture(t, mainSite+toPHP+"}")
-	must(t, os.Chmod(r.dir, 0o755)) // the app is not run as root
 	app := r.dir + "/releases/1"
 	must(t, os.CopyFS(app, os.DirFS("../../e2e/testdata/app")))
 	must(t, os.MkdirAll(app+"/bootstrap/cache", 0o777))
@@ -113,11 +112,11 @@ XENDIT_CALLBACK_TOKEN=5d41402abc4b2a76b9719d911017c592
 MERCADOPAGO_WEBHOOK_SECRET=7d793037a0760186574b0282f2f435e7
 `)
 	p, output := r.plan(t, "current", Options{Kind: Laravel})
-	wantTexts(t, output, `["${STRIPE_WEBHOOK_SECRET}", "${STRIPE_CONNECT_SECRET}"]`, "${MERCADOPAGO_WEBHOOK_SECRET}")
+	wantTexts(t, output, `["file:DIR/etc/STRIPE_WEBHOOK_SECRET.secret", "file:DIR/etc/STRIPE_CONNECT_SECRET.secret"]`, "file:DIR/etc/MERCADOPAGO_WEBHOOK_SECRET.secret")
 	wantTexts(t, webhookAdvice(p, "XENDIT_CALLBACK_TOKEN"), "--route xendit=PATH")
 
 	p, output = r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"xendit=/api/payment-callback"}})
-	wantTexts(t, output, "${XENDIT_CALLBACK_TOKEN}")
+	wantTexts(t, output, "file:DIR/etc/XENDIT_CALLBACK_TOKEN.secret")
 	if got := webhookAdvice(p, "XENDIT_CALLBACK_TOKEN") + webhookAdvice(p, "/api/payment-callback"); got != "" {
 		t.Errorf("with --route, got the advice %q, want none", got)
 	}

@@ -50,6 +50,17 @@ func Dir(t testing.TB) string {
 	return dirIn(t, "")
 }
 
+// CallersDir is like [Dir], but the directory belongs to the user who runs the test. oncegate
+// refuses a configuration that it finds in another user's directory.
+func CallersDir(t testing.TB) string {
+	t.Helper()
+	dir := Dir(t)
+	if err := os.Chown(dir, os.Geteuid(), -1); err != nil {
+		t.Fatalf("testenv: %v", err)
+	}
+	return dir
+}
+
 // DataDir is like [Dir], but creates the directory beside the servers' data, which may be in
 // memory. Use it for SQLite files, whose commits take seconds on a busy disk. The file system
 // may forbid running programs.

@@ -4,32 +4,78 @@ package untrusted
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"syscall"
+	"time"
 )
 
 // ReadFile reads a regular file of at most limit bytes. It follows links.
 func ReadFile(name string, limit int64) ([]byte, error) {
-	// Do not block if the file is a named pipe.
-	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0)
+	f, _, err := openRegular(name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	if info, err := f.Stat(); err != nil {
+	return readAll(f, limit)
+}
+
+func openRegular(name string) (*os.File, os.FileInfo, error) {
+	// Do not block if the file is a named pipe.
+	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	info, err := f.Stat()
+	if err == nil && !info.Mode().IsRegular() {
+		err = fmt.Errorf("%s is not a regular file", name)
+	}
+	if err != nil {
+		f.Close()
+		return nil, nil, err
+	}
+	return f, info, nil
+}
+
+func readAll(f *os.File, limit int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(f, limit+1))
+	if int64(len(data)) > limit {
+		return nil, fmt.Errorf("%s is larger than %d bytes", f.Name(), limit)
+	}
+	return data, err
+}
+
+// ReadFileAs reads a regular file of at most 16 MiB with the rights of u, so that no link can lead
+// to a file that u may not read. If u is nil, every user must be able to read the file. As with
+// [Output], u is ignored unless the caller is root.
+func ReadFileAs(ctx context.Context, name string, u *User) ([]byte, error) {
+	if os.Geteuid() != 0 {
+		return ReadFile(name, maxOutput)
+	}
+	if info, err := os.Stat(name); err != nil {
 		return nil, err
 	} else if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", name)
 	}
-	data, err := io.ReadAll(io.LimitReader(f, limit+1))
-	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("%s is larger than %d bytes", name, limit)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // the file may be a named pipe by now
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "/bin/cat", "--", name)
+	cmd.Env = []string{}
+	cmd.WaitDelay = 10 * time.Second // u's other processes can keep the output open
+	u = cmp.Or(u, stranger)
+	data, _, err := Output(cmd, u)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
+		err = os.ErrPermission
 	}
-	return data, err
+	if err != nil {
+		return nil, fmt.Errorf("reading %s as %s: %w", name, u.Name, err)
+	}
+	return data, nil
 }
 
 // ErrNoUser is returned if root asks to run an app's code without naming a user.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -93,5 +94,28 @@ func TestResolveFollowsOnlyLinksThatStayInTheirFolder(t *testing.T) {
 	}
 	if got, err := Resolve("/var/run"); got != "/run" {
 		t.Errorf("a link that only root can change: got %q, %v; want /run", got, err)
+	}
+}
+
+func TestOwnFileCannotBeSwappedAfterItsCheck(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file to another user")
+	}
+	t.Chdir(t.TempDir())
+	must(t, os.WriteFile("a", []byte("ours"), 0o600), os.WriteFile("b", []byte("theirs"), 0o600), os.Chown("b", 65534, 65534))
+	var swapper sync.WaitGroup
+	t.Cleanup(swapper.Wait)
+	swapper.Go(func() {
+		for t.Context().Err() == nil {
+			if err := errors.Join(os.Rename("a", "c"), os.Rename("b", "a"), os.Rename("c", "b")); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	for range 20_000 {
+		if text, _ := ReadOwnFile("a", 10); string(text) == "theirs" {
+			t.Fatal("read another user's file")
+		}
 	}
 }

@@ -15,6 +15,9 @@ type User struct {
 	groups   []uint32
 }
 
+// stranger owns no files. Debian reserves its ID, whereas a site may run as nobody.
+var stranger = &User{Name: "an unprivileged user", uid: 65533, gid: 65533}
+
 // LookupUser returns the user with the given name or ID. Unless group is empty, that group replaces
 // the user's primary group, as it does in PHP-FPM and Apache.
 //

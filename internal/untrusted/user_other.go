@@ -11,4 +11,6 @@ import (
 // OwnedByOther returns false, because this platform has no Unix file ownership.
 func OwnedByOther(os.FileInfo) bool { return false }
 
+func writableWithoutRoot(os.FileInfo) bool { return false }
+
 func (*User) confine(*exec.Cmd) error { return errors.ErrUnsupported }

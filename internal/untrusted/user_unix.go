@@ -16,6 +16,12 @@ func OwnedByOther(info os.FileInfo) bool {
 	return owner != 0 && owner != os.Geteuid()
 }
 
+// writableWithoutRoot reports whether everyone, or a group other than root's, can write to a file.
+func writableWithoutRoot(info os.FileInfo) bool {
+	byGroup := info.Mode()&0o020 != 0 && info.Sys().(*syscall.Stat_t).Gid != 0
+	return byGroup || info.Mode()&0o002 != 0
+}
+
 // confine makes cmd run as u, without the caller's terminal or open files.
 func (u *User) confine(cmd *exec.Cmd) error {
 	// Detach from the terminal, or the app's code could type commands into root's shell.

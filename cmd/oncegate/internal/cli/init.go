@@ -34,9 +34,9 @@ func (p *program) initCommand() *cobra.Command {
 		Use:   "init",
 		Short: "Set up oncegate for a PHP app on this server",
 		Long: `Find the app's webhooks, nginx site and PHP-FPM pool, report existing problems, and
-show the proposed changes to oncegate.yaml, nginx and systemd as a diff. Secrets stay
-in the app's .env. To find webhooks, init starts a Laravel or WordPress app as the
-user that PHP-FPM or Apache runs it as, and never as root.
+show the proposed changes to oncegate.yaml, nginx and systemd as a diff. Signing secrets
+are copied from the app's .env. To find webhooks, init starts a Laravel or WordPress
+app as the user that PHP-FPM or Apache runs it as, and never as root.
 
 With --apply, write the files, start or restart oncegate, reload nginx, and probe the
 public URL. If a step before the probe fails, all changes are rolled back.

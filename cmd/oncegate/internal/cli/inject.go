@@ -9,6 +9,8 @@ import (
 
 	"oncegate/config"
 	"oncegate/install/inject"
+	"oncegate/internal/strictyaml"
+	"oncegate/internal/untrusted"
 )
 
 func (p *program) injectCommand() *cobra.Command {
@@ -40,11 +42,11 @@ no longer apply. If the app's image sets PHP_INI_SCAN_DIR, repeat its value in t
 container's env.`,
 		Example: `  kubectl kustomize shop | oncegate inject --image registry.example/oncegate --workload shop | kubectl apply -f -`,
 		Args:    cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Image == "" {
 				return &usageError{errors.New("--image is required")}
 			}
-			text, err := os.ReadFile(o.File)
+			text, err := readSidecarConfig(o.File, cmd.Flags().Changed("config"))
 			if err != nil {
 				return fmt.Errorf("%w; name the sidecar's configuration with --config", err)
 			}
@@ -72,6 +74,14 @@ container's env.`,
 	flags.StringArrayVar(&o.PHPContainers, "php-container", nil, "the `name` of the container that gets the agent, if a pod has several (repeatable)")
 	flags.StringArrayVar(&o.Skip, "skip", nil, "a routing resource or policy that you adapt by hand, as `KIND/NAME` (repeatable)")
 	return cmd
+}
+
+// readSidecarConfig reads the file, which must be the caller's or root's unless the user has named it.
+func readSidecarConfig(file string, named bool) ([]byte, error) {
+	if named {
+		return os.ReadFile(file)
+	}
+	return untrusted.ReadOwnFile(file, strictyaml.MaxBytes)
 }
 
 func (p *program) printInjectReport(r inject.Report) {

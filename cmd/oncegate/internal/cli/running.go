@@ -27,16 +27,18 @@ const (
 
 // sources are the inputs of a running server's configuration. The paths are absolute or empty.
 type sources struct {
-	Path, EnvFile string
-	Env           []string
-	Flags         config.Flags
+	Path, EnvFile           string
+	PathFound, EnvFileFound bool
+	Env                     []string
+	Flags                   config.Flags
 }
 
 // sourcesOf returns the sources that o uses after config.Find.
 func sourcesOf(o config.Options) sources {
-	s := sources{EnvFile: existingPath(o.EnvFile), Env: o.Env, Flags: o.Flags}
+	s := sources{EnvFile: existingPath(o.EnvFile), EnvFileFound: o.EnvFileFound, Env: o.Env, Flags: o.Flags}
 	if len(o.Flags.Routes) == 0 {
 		s.Path = existingPath(cmp.Or(o.Path, config.DefaultPath))
+		s.PathFound = o.Path == ""
 	}
 	return s
 }
@@ -111,7 +113,11 @@ func withRunning(o config.Options) config.Options {
 		return o
 	}
 	o.Path = running.Path
-	o.EnvFile = cmp.Or(o.EnvFile, running.EnvFile)
+	o.PathFound = running.PathFound
+	if o.EnvFile == "" {
+		o.EnvFile = running.EnvFile
+		o.EnvFileFound = running.EnvFileFound
+	}
 	o.Env = slices.Concat(running.Env, o.Env)
 	o.Flags.Routes = running.Flags.Routes
 	o.Flags.Listen = cmp.Or(o.Flags.Listen, running.Flags.Listen)

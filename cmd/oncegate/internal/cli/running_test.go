@@ -31,3 +31,19 @@ func TestCommandsIgnoreServerOfAnotherUser(t *testing.T) {
 		t.Error("another user chose the settings of root's command")
 	}
 }
+
+func TestServerDoesNotVouchForFilesThatItFound(t *testing.T) {
+	dir := testenv.CallersDir(t)
+	t.Chdir(dir)
+	writeFile(t, config.DefaultPath, "version: 1")
+	writeFile(t, ".env", "A=1")
+	stop, err := sourcesOf(config.Options{EnvFile: ".env", EnvFileFound: true}).offer(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop()
+	o := withRunning(config.Options{Env: []string{"ONCEGATE_STATE_DIR=" + dir}})
+	if !o.PathFound || !o.EnvFileFound {
+		t.Errorf("PathFound = %v and EnvFileFound = %v, want both to be true", o.PathFound, o.EnvFileFound)
+	}
+}

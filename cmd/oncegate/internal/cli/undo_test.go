@@ -21,7 +21,7 @@ type undoFixture struct {
 }
 
 func newUndoFixture(t *testing.T) undoFixture {
-	r := undoFixture{t, testenv.Dir(t)}
+	r := undoFixture{t, testenv.CallersDir(t)}
 	for _, name := range []string{"nginx", "systemctl"} {
 		if err := os.WriteFile(filepath.Join(r.system, name), []byte("#!/bin/sh\n"), 0o700); err != nil {
 			t.Fatal(err)
