@@ -22,6 +22,8 @@ func newComposeSite(t *testing.T, project, service string) *site {
 	resolver.Lock()
 	t.Cleanup(resolver.Unlock)
 	s := newSite(t, project)
+	// A mounted folder belongs to the host's user. One project makes it nginx's working directory.
+	s.run(t, "mkdir mounted && cp .env mounted && chown -R 1000:1000 mounted")
 	s.exec = "docker compose exec " + service
 	s.logs = "docker compose logs --tail 40"
 	s.cleanUp(t, "docker compose down --remove-orphans --timeout 0")

@@ -42,7 +42,7 @@ command -v node > node-path; cp -r "$1"/* "$2"`, apps, m.Path("/srv"))
 location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 	m.Run(t, "echo 127.0.0.1 shop.example >> /etc/hosts; cd /etc/nginx/sites-enabled; rm *; ln -s "+shopSite+"; systemctl start nginx")
 	m.Run(t, "systemctl set-environment ONCEGATE_PROBE_INTERVAL=3s")
-	guide := steps(t, guideFile, strings.NewReplacer(linkDotenv, "echo STRIPE_WEBHOOK_SECRET="+harness.Secret+" >> /etc/oncegate/env"))
+	guide := steps(t, guideFile, strings.NewReplacer())
 	startChannel(t, m)
 	const awaitNginx = "systemctl restart nginx" // unlike reload, restart is synchronous
 	for _, app := range []struct{ name, command string }{

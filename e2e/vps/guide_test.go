@@ -13,11 +13,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-const (
-	guideFile = "../../docs/guides/manual-setup.md"
-	// linkDotenv is the guide's command that an app without a .env file must skip.
-	linkDotenv = "ln -sf /home/forge/shop/.env /etc/oncegate/env"
-)
+const guideFile = "../../docs/guides/manual-setup.md"
 
 // A guideBlock is a shell code block from a guide, with its section heading.
 type guideBlock struct {
@@ -47,7 +43,7 @@ func readGuide(t *testing.T, path string) (blocks []guideBlock) {
 		case within && line == "```\n":
 			within = false
 		case within:
-			blocks[len(blocks)-1].script += answerPrompt(line)
+			blocks[len(blocks)-1].script += strings.ReplaceAll(answerPrompt(line), "whsec_...", harness.Secret)
 		case line == "```sh\n":
 			within = true
 			blocks = append(blocks, guideBlock{section: section})
@@ -244,7 +240,7 @@ func (s *vpsFixture) guideChecks(t *testing.T) map[string]func(t *testing.T, n i
 	}
 }
 
-// checkSecrets checks that the secrets in .env are not logged and that other users cannot
+// checkSecrets checks that the secrets are not logged and that other users cannot
 // read them.
 func (s *vpsFixture) checkSecrets(t *testing.T) {
 	t.Helper()
@@ -256,7 +252,7 @@ func (s *vpsFixture) checkSecrets(t *testing.T) {
 		}
 	}
 	if out, err := s.Try(t, "runuser -u nobody -- cat /etc/oncegate/env /run/credentials/oncegate.service/env"); err == nil {
-		t.Errorf("anybody can read the .env: %s", out)
+		t.Errorf("anybody can read the variables: %s", out)
 	}
 }
 

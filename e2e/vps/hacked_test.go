@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"oncegate/e2e/harness"
 )
 
 // intruder is PHP code that an attacker has planted. It records the user and groups that run it.
@@ -39,6 +41,13 @@ echo '127.0.0.1 blog.example tenant.example' >> /etc/hosts`)
 	t.Run("a cache in another user's app", s.hackCache)
 	t.Run("a link in place of the folder", s.hackFolder)
 	t.Run("a link to another site", s.hackServerBlock)
+	t.Run("a link to another site's secrets", s.hackSecrets)
+	s.Run(t, "oncegate init --laravel /home/forge/shop --mode enforce --agent off --apply")
+	s.waitNginx(t, true)
+	t.Run("a planted configuration", s.hackConfig)
+	t.Run("a store in the app's variables", s.hackStore)
+	t.Run("replacing the admin token", s.replaceToken)
+	t.Run("rotating the signing secret", s.rotateSecret)
 }
 
 func (s *vpsFixture) hackCache(t *testing.T) {
@@ -89,4 +98,66 @@ runuser -u tenant -- sh -ec 'cp /srv/intruder.php bootstrap/cache/packages.php
 ln -s /home/forge/shop/public web; echo APP_URL=https://shop.example >> .env'`)
 	s.wantIntruder(t, "curl http://tenant.example", php)
 	wantTexts(t, s.wantIntruder(t, "oncegate init --laravel /srv/tenant", php), "tenant.example will have these routes")
+}
+
+func (s *vpsFixture) hackSecrets(t *testing.T) {
+	s.Run(t, "runuser -u tenant -- ln -sf /home/forge/shop/.env /srv/tenant/.env")
+	wantFailure(t, s.Machine, "oncegate init --laravel /srv/tenant --route stripe=/stripe/webhook",
+		"as tenant: permission denied", "STRIPE_WEBHOOK_SECRET is not set")
+}
+
+func (s *vpsFixture) hackConfig(t *testing.T) {
+	const inApp = "cd /home/tenant; "
+	s.Run(t, inApp+`runuser -u tenant -- tee oncegate.yaml <<< '{upstream: "http://127.0.0.1:1", routes: {a: {path: /a, run: turns}}}'`)
+	for _, command := range []string{"status", "status --notify", "doctor", "events list", "dashboard", "send", "check", "inject --image a </dev/null"} {
+		wantFailure(t, s.Machine, inApp+"oncegate "+command, "belongs to another user", "--config")
+	}
+	wantFailure(t, s.Machine, inApp+"runuser -u forge -- oncegate check", "belongs to another user")
+	s.Run(t, inApp+`runuser -u tenant -- oncegate check
+oncegate check --config oncegate.yaml
+oncegate events list --site shop.example
+oncegate init --apply
+cd /home/forge/shop; oncegate events list`)
+}
+
+func (s *vpsFixture) hackStore(t *testing.T) {
+	s.Run(t, `cp -a /etc/oncegate/{env,oncegate.yaml} /home/forge/shop/.env /srv
+runuser -u forge -- tee -a /home/forge/shop/.env <<< DB_URL=mysql://root@127.0.0.1:1/a
+echo 'store: laravel' >> /etc/oncegate/oncegate.yaml`)
+	defer s.Run(t, "mv /srv/{env,oncegate.yaml} /etc/oncegate; mv /srv/.env /home/forge/shop; oncegate init --apply")
+	wantFailure(t, s.Machine, "oncegate events list", "/etc/oncegate/env sets no database")
+
+	s.Run(t, "ln -sf /home/forge/shop/.env /etc/oncegate/env")
+	wantFailure(t, s.Machine, "oncegate events list", "belongs to another user")
+	wantFailure(t, s.Machine, "systemctl reload oncegate")
+
+	s.Run(t, "cp -a --remove-destination /srv/env /etc/oncegate")
+	wantFailure(t, s.Machine, "systemctl restart oncegate")
+}
+
+func (s *vpsFixture) replaceToken(t *testing.T) {
+	const query = "oncegate events list --admin http://127.0.0.1:9181"
+	s.Run(t, "cp /var/lib/oncegate/admin.token stolen; "+query+" --token-file stolen")
+	s.Run(t, readGuide(t, "../../SECURITY.md#local-users")[0].script)
+	retryUntilSuccess(t, s.Machine, query)
+	wantFailure(t, s.Machine, query+" --token-file stolen", "token")
+}
+
+// rotateSecret follows the steps for init in docs/guides/keys-and-secrets.md.
+func (s *vpsFixture) rotateSecret(t *testing.T) {
+	const next = "whsec_after_the_first_rotation"
+	wantAccepted := func(secret string, want bool) {
+		t.Helper()
+		out, _ := s.Try(t, "STRIPE_WEBHOOK_SECRET="+secret+" oncegate send --provider stripe --url https://shop.example/stripe/webhook")
+		if rejected := strings.Contains(out, "unverified"); rejected == want {
+			t.Errorf("%s: accepted = %v, want %v:\n%s", secret, !rejected, want, out)
+		}
+	}
+	wantAccepted(next, false)
+	s.Run(t, "echo STRIPE_WEBHOOK_SECRET_NEW="+next+" >> /home/forge/shop/.env; oncegate init --apply")
+	wantAccepted(harness.Secret, true)
+	wantAccepted(next, true)
+	s.Run(t, "sed -i '/^STRIPE_WEBHOOK_SECRET=/d; s/_NEW=/=/' /home/forge/shop/.env; oncegate init --apply")
+	wantAccepted(harness.Secret, false)
+	wantTexts(t, s.Run(t, "oncegate send --count 2"), "fresh", "replay")
 }

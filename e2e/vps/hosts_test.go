@@ -205,6 +205,7 @@ oncegate init --laravel /home/forge/staging --mode enforce --apply --notify `+ch
 	}
 	wantTexts(t, s.Run(t, "curl -si --json {} http://staging.shop.example/index.php/stripe/webhook"), "401", "unverified")
 	s.Run(t, "test $(ps -o uid= -p $(pgrep -d , -f '^/usr/bin/oncegate serve') | sort -u | wc -l) = 2")
+	s.Run(t, "systemctl reload oncegate oncegate@staging.shop.example")
 	s.Run(t, "systemctl is-active oncegate-attention@staging.shop.example.timer; systemctl start oncegate-attention@staging.shop.example")
 	for _, command := range []string{"undo", "init --mode off --apply"} {
 		wantFailure(t, s.Machine, "oncegate "+command, "--site: shop.example, staging.shop.example")

@@ -119,7 +119,7 @@ func (s *vpsFixture) initFails(t *testing.T, untouched func(*testing.T, int)) {
 	} {
 		s.Run(t, "printf '"+wrong.text+"' | install -D /dev/fd/0 "+wrong.file)
 		wantFailure(t, s.Machine, "oncegate init --laravel /home/forge/shop --app-limit 60s --apply", "all changes were rolled back")
-		s.Run(t, "rm "+wrong.file+"; test ! -e /etc/oncegate/init.json; test ! -L /etc/oncegate/env")
+		s.Run(t, "rm "+wrong.file+"; test ! -e /etc/oncegate/init.json; test ! -e /etc/oncegate/STRIPE_WEBHOOK_SECRET.secret")
 		untouched(t, 0)
 	}
 }

@@ -121,7 +121,7 @@ systemctl start nginx "$(basename /lib/systemd/system/php*-fpm.service)"`)
 		s.wantResend(t, 1)
 	}
 
-	guide := steps(t, shopGuide, strings.NewReplacer("whsec_...", harness.Secret,
+	guide := steps(t, shopGuide, strings.NewReplacer(
 		"--php /var/www/shop --route 'stripe=https://shop.example"+controllerURL+"'", s.flags))
 	blocks := guide["WooCommerce and other PHP shops"]
 	if len(blocks) != 5 {
@@ -163,9 +163,7 @@ a2enmod -q ssl mpm_prefork $(basename /etc/apache2/mods-available/php*.load .loa
 	s.wantUnprotected(t)
 
 	routes, expression := s.apacheRoutes(t)
-	guide := steps(t, guideFile, strings.NewReplacer(
-		linkDotenv, "",
-		"/home/forge/shop/public", s.root, "stripe/+webhook", expression))
+	guide := steps(t, guideFile, strings.NewReplacer("/home/forge/shop/public", s.root, "stripe/+webhook", expression))
 	install := regexp.MustCompile(`(?s)\n  stripe:\n.*\nEOF`).ReplaceAllLiteralString(guide["Configure"][0], "\n"+routes+"EOF")
 	s.Run(t, install+guide["Configure"][1]+awaitOldApacheWorkers(guide["Apache"][0]))
 	s.wantRuns(t, "observed", 2)

@@ -7,5 +7,6 @@ services:
     env_file: app.env
   nginx:
     image: localhost/nginx
-    volumes: ["./conf/site.conf:/etc/nginx/conf.d/default.conf"]
+    volumes: ["./conf/site.conf:/etc/nginx/conf.d/default.conf", "./mounted:/srv/mounted"]
+    working_dir: /srv/mounted
     depends_on: [app]
