@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,7 +117,10 @@ func TestHostileBodiesStayWithinMemoryBudget(t *testing.T) {
 	text, _, _ := strings.Cut(s.configText(app.URL, ""), "\nroutes:")
 	writeFile(t, s.file, "log_level: error\n"+text+budgetRoutes)
 	// Build without the race detector, which multiplies memory use.
-	s.program = buildProgram(t)
+	s.program = filepath.Join(t.TempDir(), "oncegate")
+	if err := build(s.program); err != nil {
+		t.Fatal(err)
+	}
 	s.start(t)
 
 	stop, finished := make(chan struct{}), make(chan struct{})
