@@ -123,7 +123,7 @@ func eventOf(r *lock.Record, now time.Time) Event {
 	c.InInbox = r.Acknowledged()
 	if c.InInbox {
 		c.Failures = r.Schedule.Tries
-		c.Object = r.Schedule.Queue
+		c.Object = r.Schedule.Queue.Object
 	}
 	if r.Cause.ByOperator() {
 		c.Operator = r.Operator.Who

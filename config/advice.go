@@ -88,7 +88,7 @@ func (l *loader) checkUnusedSettings(field string, spec routeSpec, r *Route) {
 	if r.Handling != HandleInbox {
 		unused("on new events without mode: inbox", "delay", "concurrency", "rate", "schedule", "give_up_after", "give_up_on", "backlog", "app_checks_time")
 	}
-	if !r.Inbox.Arrival {
+	if r.Inbox.Order != OrderArrival {
 		unused("without order: arrival", "unblock_after")
 	}
 	if !r.Agent.On() {

@@ -36,11 +36,13 @@ type inboxSpec struct {
 	// Example: 2m
 	Delay *time.Duration `yaml:"delay" range:"0s 1d"`
 	// The order in which events for the same object are delivered. The object is the first
-	// one that `lock` yields.
+	// one that `lock` yields. Without this setting, first attempts run in order of arrival, and
+	// a failed event blocks no others. They run in any order with batches, on Redis Cluster, for
+	// unsigned notifications, and with `agent: transaction` unless you write a lock rule.
 	//   - arrival: If an event was acknowledged before another one arrived, it must be done
 	//     before the other one starts.
 	//
-	// Default: `arrival` for signed notifications (`run: latest`), otherwise no particular order
+	// Default: `arrival` for signed notifications (`run: latest`), otherwise not set
 	Order *string `yaml:"order"`
 	// With `order: arrival`, how long a failing event blocks later events for the same
 	// object. The time starts at its first failure.
@@ -111,9 +113,8 @@ type Inbox struct {
 	Response *lock.Response
 	// Delay is the time from the arrival of an event to its first attempt.
 	Delay time.Duration
-	// Arrival is true if events for the same object are delivered in the order of their
-	// arrival (order: arrival).
-	Arrival bool
+	// Order applies to new events. A stored event keeps the order with which it arrived.
+	Order InboxOrder
 	// Concurrency limits the attempts that one process runs at a time. Interval is the
 	// minimum time between the starts of two attempts.
 	Concurrency int
@@ -127,10 +128,23 @@ type Inbox struct {
 	Unverified bool
 }
 
+// An InboxOrder is the order in which the inbox delivers the events of one object.
+type InboxOrder uint8
+
+const (
+	// OrderNone delivers events in any order.
+	OrderNone InboxOrder = iota
+	// OrderFirstAttempts makes first attempts in order of arrival. A failed event blocks no
+	// others, and no delivery is rejected to keep the order.
+	OrderFirstAttempts
+	// OrderArrival starts an event only when the earlier ones are done (order: arrival).
+	OrderArrival
+)
+
 const maxDelays = 64
 
 // compileInbox compiles each inbox setting on its own. checkInbox checks them together.
-func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
+func (l *loader) compileInbox(c *Config, field string, spec *inboxSpec, r *Route) {
 	in := &r.Inbox
 	if spec.Order != nil && *spec.Order != "arrival" {
 		l.errorf(field+".order", "must be arrival; see docs/guides/locks.md for other ways to order events")
@@ -138,11 +152,7 @@ func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	between(l, field+".backlog.count", spec.Backlog.Count, 1, 1_000_000_000)
 	between(l, field+".backlog.bytes", spec.Backlog.Bytes, 1, 1<<50)
 	in.Response = l.inboxResponse(field+".inbox_response", cmp.Or(spec.Response, value(r.Preset).InboxResponse))
-	// A signed notification may contain the object's state, so the last one must run last. An
-	// unsigned one can only prompt the app to fetch that state. It needs no order, and a forged
-	// one that keeps failing must not block the real ones.
-	ordersNotifications := r.Handling == HandleInbox && r.Run == RunLatest && r.Verifier != nil
-	in.Arrival = spec.Order != nil || ordersNotifications
+	in.Order = inboxOrder(c, spec, r)
 	in.Concurrency = or(spec.Concurrency, 4)
 	if r.OneAtATime {
 		in.Concurrency = 1 // further workers would only wait for the lock
@@ -173,6 +183,30 @@ func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	l.unknownStatuses(field+".give_up_on", spec.GiveUpOn)
 	in.GiveUpOn, _ = parseStatuses(spec.GiveUpOn)
 }
+
+func inboxOrder(c *Config, spec *inboxSpec, r *Route) InboxOrder {
+	switch {
+	case spec.Order != nil:
+		return OrderArrival
+	case r.Handling != HandleInbox, r.Ordering == nil:
+		return OrderNone
+	case r.Run == RunLatest && r.Verifier != nil:
+		// A signed notification may contain the object's state, so the last one must run last.
+		return OrderArrival
+	case r.Run == RunLatest:
+		// An unsigned one can only prompt the app to fetch that state. It needs no order, and a
+		// forged one that keeps failing must not block the real ones.
+		return OrderNone
+	case r.OneAtATime:
+		return OrderNone // its lock names no object, so the whole route would share one queue
+	case r.Batches, c.Store.isCluster():
+		return OrderNone // checkInbox gives the reasons
+	}
+	return OrderFirstAttempts
+}
+
+// isCluster reports whether the store is a Redis Cluster.
+func (s Store) isCluster() bool { return strings.Contains(s.URL, "+cluster://") }
 
 func (l *loader) backoff(field string, delays []time.Duration) []time.Duration {
 	if delays == nil {
@@ -229,7 +263,7 @@ func (l *loader) inboxResponse(field string, explicit *provider.InboxResponse) *
 // checkInbox rejects inbox settings that could lose events or make them undeliverable.
 func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) {
 	if r.Handling != HandleInbox {
-		if r.Inbox.Arrival && r.Enforced() {
+		if r.Inbox.Order == OrderArrival && r.Enforced() {
 			l.errorf(field+".order", "requires mode: inbox")
 		}
 		return
@@ -257,12 +291,12 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 			"pause; use reject if that is worse than losing the event")
 	}
 	switch {
-	case !r.Inbox.Arrival:
+	case r.Inbox.Order != OrderArrival:
 	case value(r.Ordering).Lock == nil && !l.hasError(field+".lock"):
 		l.errorf(field+".order", "requires a lock rule that identifies each event's object, such as lock: {key: {json: /data/object/id}}")
 	case r.Batches:
 		l.errorf(field+".order", "cannot be combined with each, because a batch is delivered as one request and may concern several objects")
-	case strings.Contains(c.Store.URL, "+cluster://"):
+	case c.Store.isCluster():
 		l.errorf(field+".order", "arrival is not supported on Redis Cluster, where an event and its object's queue can fail "+
 			"over separately; use a single Redis server or an SQL store")
 	}
@@ -304,7 +338,7 @@ func (l *loader) checkSharedInbox(r, first *Route) {
 	own := r.Inbox
 	own.Response = first.Inbox.Response
 	own.Delay = first.Inbox.Delay
-	own.Arrival = first.Inbox.Arrival
+	own.Order = first.Inbox.Order
 	if r.Handling == HandleInbox && !reflect.DeepEqual(own, first.Inbox) {
 		l.warn("routes."+r.Name+".mode", "shares an inbox with route %s, whose rate, schedule and backlog settings apply "+
 			"to both; use the same inbox settings on both routes", first.Name)

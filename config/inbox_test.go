@@ -144,3 +144,42 @@ func TestFewLargeRequestsCannotFillMolliesInbox(t *testing.T) {
 		t.Errorf("%d requests of max_body fill the inbox, want at least 1000", requests)
 	}
 }
+
+func TestInboxOrder(t *testing.T) {
+	const rule = "lock: {key: {json: /id}}"
+	for _, c := range []struct {
+		top, route string
+		want       InboxOrder
+	}{
+		{"", "delay: 2m", OrderNone},
+		{"", "lock: auto", OrderFirstAttempts},
+		{"", rule, OrderFirstAttempts},
+		{"", rule + ", order: arrival", OrderArrival},
+		{"", rule + ", mode: enforce", OrderNone},
+		{"", rule + ", provider: gocardless", OrderNone},
+		{"", "provider: woocommerce", OrderArrival},
+		{"store: redis://cache", rule, OrderFirstAttempts},
+		{"store: redis+cluster://cache", rule, OrderNone},
+	} {
+		loaded, err := loadInbox(t, c.top, c.route)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := loaded.Routes[0].Inbox.Order; got != c.want {
+			t.Errorf("%s %s: order = %d, want %d", c.top, c.route, got, c.want)
+		}
+	}
+}
+
+func TestTransactionsAreOrderedOnlyByALockRule(t *testing.T) {
+	const route = "provider: stripe, secrets: whsec_5d41402abc4b2a76b9719d911017c592, mode: inbox"
+	for rule, want := range map[string]InboxOrder{"": OrderNone, ", lock: {key: {json: /id}}": OrderFirstAttempts} {
+		loaded, err := loadWithAgentKey(t, strings.Repeat("k", 32), transactionRoute(route+rule))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := loaded.Routes[0].Inbox.Order; got != want {
+			t.Errorf("%q: order = %d, want %d", rule, got, want)
+		}
+	}
+}

@@ -206,7 +206,7 @@ func (l *loader) queueConsumer(c *Config, field string, spec queueSpec, q *Queue
 		Concurrency: or(spec.Concurrency, 8), Tries: or(spec.Tries, 10),
 		Backoff: or(spec.Backoff, time.Second), Visibility: q.Lease,
 	}
-	l.compileInbox(field, &inboxSpec{UnblockAfter: spec.UnblockAfter}, q.Route)
+	l.compileInbox(c, field, &inboxSpec{UnblockAfter: spec.UnblockAfter}, q.Route)
 	q.Inbox.Schedule.MaxTries = q.Tries
 	q.Inbox.Schedule.MaxAge = 0
 	q.Inbox.Concurrency = min(q.Inbox.Concurrency, q.Concurrency)

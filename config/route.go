@@ -101,7 +101,7 @@ func (l *loader) resolveRoute(c *Config, field string, spec routeSpec, r *Route)
 	l.setIdentical(c, r)
 
 	// The inbox, whose workers take those locks.
-	l.compileInbox(field, &spec.inboxSpec, r)
+	l.compileInbox(c, field, &spec.inboxSpec, r)
 }
 
 // checkRoute reports the settings of a resolved route that conflict or are risky. It does not

@@ -83,6 +83,9 @@ func (j *job) forwardAndSettle(ctx context.Context, a *object.Attempt) (rep repl
 }
 
 func (j *job) settle(a *object.Attempt, settleAs lock.Outcome) lock.SettleResult {
+	if settleAs.Cause == lock.CauseUnsent {
+		settleAs.Responded = j.Report.AppStatus != 0
+	}
 	start := time.Now()
 	settled := a.Settle(settleAs)
 	j.Report.Settle = time.Since(start)

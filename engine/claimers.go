@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"time"
 
+	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/lock/inbox"
 	"oncegate/telemetry/outcome"
@@ -32,7 +33,7 @@ func (Direct) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 
 // ViaInbox stores the delivery in the inbox, and does not wait for the app. It sends the
 // delivery directly instead if a batch is too large to store, or if an operator is emptying
-// the inbox and the route does not keep events in order.
+// the inbox and the route does not have "order: arrival".
 type ViaInbox struct{}
 
 func (ViaInbox) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
@@ -40,7 +41,7 @@ func (ViaInbox) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	// An operator can drain the inbox, which stops it from storing new events. Ignore the
 	// drain if the route's settings have since changed so that it could lose events.
 	draining := !j.Route.DrainLoses() && j.engine.inbox.Draining(scope)
-	bypass := draining && !j.Route.Inbox.Arrival
+	bypass := draining && j.Route.Inbox.Order != config.OrderArrival
 
 	if !j.Route.UsesKeys() {
 		if bypass {
@@ -135,16 +136,30 @@ func (j *job) store(ctx context.Context, req *lock.Request, draining bool) lock.
 		req = new(*req)
 		req.NoStore = false
 	}
-	o := inbox.AcceptOptions{Full: draining || j.engine.inbox.Full(j.Route.Scope), Delay: j.Route.Inbox.Delay}
+	o := inbox.AcceptOptions{Queue: j.queue(), Full: draining || j.engine.inbox.Full(j.Route.Scope), Delay: j.Route.Inbox.Delay}
 	o.Unverified = func(stored []byte) bool { return j.engine.Table().secretRemoved(j.Route.Scope, stored) }
-	if j.Route.Inbox.Arrival && j.Order != nil && len(j.Order.Objects) > 0 {
-		first := j.Order.Objects[0]
-		o.Object = first.Kind.Name + ":" + first.Key
-	}
 	d := j.engine.inbox.Accept(ctx, req, o)
+	if d.Stored > 0 && d.Record.Schedule.Queue != o.Queue {
+		j.engine.log.Warn("inbox event may run out of order, because its object's queue is full or slow",
+			"route", j.Route.Name, "digest", d.Record.Digest.String())
+	}
 	d.Response = j.Route.Inbox.Response
 	if o.Full && d.Verdict == lock.Unavailable {
 		d.RetryAfter = retryWhenFull
 	}
 	return d
+}
+
+// queue returns the queue of the delivery's first object, or zero if the delivery needs no order.
+func (j *job) queue() lock.Queue {
+	order := j.Route.Inbox.Order
+	if order == config.OrderNone || j.Order == nil || len(j.Order.Objects) == 0 {
+		return lock.Queue{}
+	}
+	first := j.Order.Objects[0]
+	q := lock.Queue{Object: first.Kind.Name + ":" + first.Key}
+	if order == config.OrderFirstAttempts {
+		q.Route = j.Route.Name
+	}
+	return q
 }

@@ -30,14 +30,14 @@ type Park struct {
 }
 
 func (p Park) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
-	o := inbox.AcceptOptions{Object: p.Object, Full: j.engine.inbox.Full(j.Route.Scope)}
+	o := inbox.AcceptOptions{Queue: lock.Queue{Object: p.Object}, Full: j.engine.inbox.Full(j.Route.Scope)}
 	if p.Exhausted {
-		o.Object = ""
+		o.Queue = lock.Queue{}
 		o.Exhausted = true
 	}
 	if p.Rejected {
 		j.Values.Keys = []string{placeholderKey(j.Delivery)}
-		o.Object = ""
+		o.Queue = lock.Queue{}
 		o.Dead = lock.CauseUnreadable
 	}
 	req := j.Route.claimRequest(j.Delivery, j.Values)

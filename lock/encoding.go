@@ -67,7 +67,7 @@ func (c *codec) record(r *Record) {
 	integer(c, 29, &r.Schedule.Tries)
 	integer(c, 30, &r.Schedule.FailedAt)
 	c.flag(31, &r.Schedule.Exhausted)
-	text(c, 32, &r.Schedule.Queue)
+	text(c, 32, &r.Schedule.Queue.Object)
 	c.flag(33, &r.Schedule.Blocked)
 
 	integer(c, 34, &r.Operator.Count)
@@ -77,6 +77,7 @@ func (c *codec) record(r *Record) {
 	integer(c, 37, &r.DoubtSince)
 	text(c, 38, &r.Detail.Group)
 	text(c, 39, &r.Detail.Private)
+	text(c, 40, &r.Schedule.Queue.Route)
 }
 
 // A codec appends fields to b or, when decoding, consumes them from b.

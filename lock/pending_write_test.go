@@ -20,7 +20,7 @@ func replaceableRecords() map[string]lock.Record {
 		Token: lock.NewToken(), Version: lock.NewVersion(), Retain: time.Hour,
 		Request: lock.Seal([]byte("the one copy")), Payload: lock.KeyOf("", "", "X").Digest, Tags: []string{"order=1", "shop=2"},
 		Response: (&lock.Response{Status: 202, Body: []byte("response")}).Encode(),
-		Schedule: lock.Schedule{Queue: "orders"},
+		Schedule: lock.Schedule{Queue: lock.Queue{Object: "orders"}},
 		Operator: lock.OperatorDecision{Count: 5, Who: "alice", Why: "looked"},
 	}
 	unknown, forgotten, forever := whole, whole, whole

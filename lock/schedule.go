@@ -12,12 +12,27 @@ type Schedule struct {
 	FailedAt time.Duration
 	// Exhausted is true if the event has no retries left.
 	Exhausted bool
-	// Queue, if not empty, names a list of events that must run in order. Blocked is true if
-	// the event was waiting behind others there when it was last checked. Its due time then
-	// only schedules the next check.
-	Queue   string
+	// Queue, if not zero, is the queue that the event joined. Blocked is true if the event was
+	// waiting behind others there when it was last checked. Its due time then only schedules
+	// the next check.
+	Queue   Queue
 	Blocked bool
 }
+
+// A Queue names a list of events that run in order of arrival. Its fields are visible ASCII.
+type Queue struct {
+	// Object is the object that the events concern, such as "order:7".
+	Object string
+	// Route is the route that owns a lenient queue. It is empty for the object's strict queue,
+	// which all routes share. Package inbox describes both kinds.
+	Route string
+}
+
+// IsZero reports whether q names no queue.
+func (q Queue) IsZero() bool { return q.Object == "" }
+
+// Lenient reports whether the queue orders only first attempts.
+func (q Queue) Lenient() bool { return q.Route != "" }
 
 // Special values of Schedule.Due.
 const (

@@ -13,7 +13,8 @@ type Outcome struct {
 	Cause  Cause
 	Detail *Detail // if not nil, replaces Record.Detail
 	// Responded is true if the app itself responded, which proves that it has stopped
-	// working on the request. It only matters for StateUnknown.
+	// working on the request. That only matters for StateUnknown. With CauseUnsent, it means
+	// that the web server or the agent responded without running the handler.
 	Responded bool
 	// Hold leaves an unknown outcome to an operator under every policy. See [MarkHold].
 	Hold bool

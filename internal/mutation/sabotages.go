@@ -83,7 +83,7 @@ var Sabotages = []Mutation{
 	{AcceptUnstored, []Edit{{"lock/inbox/accept.go",
 		"\t\t\td = lock.UnavailableDecision(err)\n", "\t\t\tif d = lock.UnavailableDecision(err); sabotaged(\"accept-unstored\") {\n\t\t\t\td = lock.Decision{Verdict: lock.Accepted}\n\t\t\t}\n"}}},
 	{NoQueue, []Edit{{"lock/inbox/queue.go",
-		`if applied && position > 0 && !delayed {`, `if applied && position > 0 && !delayed && !sabotaged("no-queue") {`}, {"lock/inbox/due.go",
+		`if applied && position > 0 && !delayed && !q.id.Lenient() {`, `if applied && position > 0 && !delayed && !q.id.Lenient() && !sabotaged("no-queue") {`}, {"lock/inbox/due.go",
 		`if position <= 0 {`, `if position <= 0 || sabotaged("no-queue") {`}}},
 	{NoSync, []Edit{{"lock/sqlitelock/connect.go",
 		`"synchronous(FULL)"`, `map[bool]string{false: "synchronous(FULL)", true: "synchronous(NORMAL)"}[sabotaged("no-sync")]`}, {"lock/journal/file.go",

@@ -201,12 +201,12 @@ const advanceTimeout = 30 * time.Second
 // has just marked done. previous contains the records before the decisions.
 func advanceQueues(ctx context.Context, store lock.Store, previous []lock.Record, results []Result) {
 	client := lock.NewClient(store, advanceTimeout)
-	advanced := map[string]bool{}
+	advanced := map[lock.Queue]bool{}
 	for i := range previous {
 		if r := &previous[i]; r.Schedule.Blocked && results[i].Record.State == lock.StateDone && !advanced[r.Schedule.Queue] {
 			// An error is not fatal, because waiting events eventually recheck the queue
 			// themselves.
-			advanced[r.Schedule.Queue] = inbox.AdvanceQueue(ctx, client, r.Namespace, r.Schedule.Queue) == nil
+			advanced[r.Schedule.Queue] = inbox.AdvanceQueue(ctx, client, r) == nil
 		}
 	}
 }

@@ -4,7 +4,15 @@
 // [Inbox.Accept] stores an event with its request. A worker finds due events with
 // [lock.Gate.FindDue], calls [Inbox.Prepare], makes an ordinary attempt and then calls
 // [Inbox.Advance]. A failed event is retried as its [Retries] describe, and becomes dead when
-// they run out. The events of one object can be kept in order of arrival by a queue.
+// they run out.
+//
+// A [lock.Queue] keeps the events of one object in order of arrival. There are two kinds:
+//
+//   - In a strict queue, a failed event blocks later ones for Retries.StuckFor. An event that
+//     cannot join the queue is rejected.
+//   - In a lenient queue, an event loses its place when it fails. An event that cannot join the
+//     queue is stored without it. Each route has its own lenient queues, so that its delay or
+//     pause does not block another route.
 package inbox
 
 import (
@@ -32,9 +40,9 @@ func New(g *lock.Gate) *Inbox { return &Inbox{gate: g, client: g.Client()} }
 
 // AcceptOptions controls how a delivery is stored.
 type AcceptOptions struct {
-	// Object, if not empty, queues a single event behind earlier events for the same object,
-	// in any scope. It must be visible ASCII.
-	Object string
+	// Queue, if not zero, queues a single event behind earlier events for the same object. If
+	// the event cannot join a lenient queue, its record has no Schedule.Queue.
+	Queue lock.Queue
 	// Full means that the inbox is at capacity, so only events that are already stored are
 	// accepted.
 	Full bool
@@ -50,7 +58,7 @@ type AcceptOptions struct {
 	Unverified func(request []byte) bool
 }
 
-// ErrFull means that the inbox or an object's queue is at capacity.
+// ErrFull means that the inbox or a strict queue is at capacity.
 var ErrFull = errors.New("the inbox is full")
 
 // acceptPoll is how often Accept checks a running attempt.
@@ -100,7 +108,7 @@ func (in *Inbox) acceptOnce(req *lock.Request, o AcceptOptions) lock.Decision {
 		for i := range req.Items {
 			a.events = append(a.events, &event{item: &req.Items[i]})
 		}
-		d, err := a.store(in.client.Deadline())
+		d, err := a.store()
 		if err != nil {
 			d = lock.UnavailableDecision(err)
 			if a.nothingNew() {
@@ -123,7 +131,7 @@ type acceptance struct {
 	options AcceptOptions
 	request []byte // sealed
 	events  []*event
-	queue   *queue // nil unless options.Object is set
+	queue   *queue // nil if the event joins no queue
 	stored  int
 }
 
@@ -139,18 +147,48 @@ type write struct {
 	change lock.Change
 }
 
-func (a *acceptance) store(ctx context.Context) (lock.Decision, error) {
-	if object := a.options.Object; object != "" {
-		a.queue = newQueue(a.in.client, a.req.Items[0].Key.Namespace, object)
-		unlock, err := a.in.queues.Lock(ctx, a.queue.Key)
-		if err != nil {
+// deadlines limit the steps of an acceptance.
+type deadlines struct {
+	turn  context.Context // waiting for this process's other users of the queue
+	queue context.Context // reading and writing the queue
+	all   context.Context
+}
+
+// newDeadlines allows one store timeout for all steps. A lenient queue gets half a timeout of
+// its own, so that a busy object or a slow store leaves the usual time to store the event.
+func newDeadlines(c *lock.Client, q lock.Queue) (_ deadlines, cancel func()) {
+	if !q.Lenient() {
+		ctx := c.Deadline()
+		return deadlines{turn: ctx, queue: ctx, all: ctx}, func() {}
+	}
+	extra := c.Timeout() / 2
+	all, cancelAll := context.WithTimeout(context.Background(), c.Timeout()+extra)
+	queue, cancelQueue := context.WithTimeout(all, extra)
+	turn, cancelTurn := context.WithTimeout(all, extra/2)
+	return deadlines{turn: turn, queue: queue, all: all}, func() {
+		cancelTurn()
+		cancelQueue()
+		cancelAll()
+	}
+}
+
+func (a *acceptance) store() (lock.Decision, error) {
+	limit, cancel := newDeadlines(a.in.client, a.options.Queue)
+	defer cancel()
+	if !a.options.Queue.IsZero() {
+		a.queue = newQueue(a.in.client, a.req.Items[0].Key, a.options.Queue)
+		unlock, err := a.in.queues.Lock(limit.turn, a.queue.Key)
+		if err == nil {
+			defer unlock()
+			err = a.read(limit.queue)
+		}
+		if err != nil && !a.skipQueue() {
 			return lock.Decision{}, err
 		}
-		defer unlock()
 	}
 	// Usually we assume that the events are new, and write without reading first.
-	if a.queue != nil || a.options.Full {
-		if err := a.read(ctx); err != nil {
+	if a.queue == nil && a.options.Full {
+		if err := a.read(limit.all); err != nil {
 			return lock.Decision{}, err
 		}
 	}
@@ -167,11 +205,40 @@ func (a *acceptance) store(ctx context.Context) (lock.Decision, error) {
 				return d, nil
 			}
 		}
-		if err := a.apply(ctx, writes); err != nil {
+		// Add the event to its object's queue before storing the event itself. A crash between
+		// the two writes only leaves an extra queue entry, which is removed later.
+		if err := a.enqueue(limit.queue, &writes[0].change.Next); err != nil {
+			return lock.Decision{}, err
+		}
+		if err := a.apply(limit.all, writes); err != nil {
 			return lock.Decision{}, err
 		}
 	}
 	return lock.Decision{Verdict: lock.Busy, RetryAfter: time.Second}, nil
+}
+
+// enqueue adds an event to the queue if next, the record that is about to be written, names it.
+func (a *acceptance) enqueue(ctx context.Context, next *lock.Record) error {
+	if a.queue == nil || next.Schedule.Queue != a.options.Queue {
+		return nil
+	}
+	err := a.queue.add(ctx, next)
+	if err == nil || !a.skipQueue() {
+		return err
+	}
+	next.Schedule.Queue = lock.Queue{}
+	return nil
+}
+
+// skipQueue continues without the queue if it is lenient, and reports whether it is. Losing the
+// order is better than rejecting a delivery that may be the sender's last.
+func (a *acceptance) skipQueue() bool {
+	if !a.queue.id.Lenient() {
+		return false
+	}
+	a.queue = nil
+	a.options.Queue = lock.Queue{}
+	return true
 }
 
 // read loads the events' records and the queue, if there is one.
@@ -200,13 +267,6 @@ func (a *acceptance) apply(ctx context.Context, writes []write) error {
 	batch := make([]lock.Change, len(writes))
 	for i := range writes {
 		batch[i] = writes[i].change
-	}
-	// Add the event to its object's queue before storing the event itself. A crash between
-	// the two writes only leaves an extra queue entry, which is removed later.
-	if next := &batch[0].Next; a.queue != nil && next.Schedule.Queue == a.options.Object {
-		if err := a.queue.add(ctx, next); err != nil {
-			return err
-		}
 	}
 	// If we crash after this write, a worker still delivers the event. The sender gets no
 	// response, retries and finds the event stored.
@@ -305,7 +365,7 @@ func (a *acceptance) accepted(e *event) lock.Record {
 	next.Deliveries++
 	next.Mark |= lock.MarkDeferred
 	next.Reschedule()
-	next.Schedule.Queue = a.options.Object
+	next.Schedule.Queue = a.options.Queue
 	next.Schedule.Exhausted = a.options.Exhausted
 
 	switch {

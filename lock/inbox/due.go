@@ -17,7 +17,7 @@ type DueEvent struct {
 	// Request is the encoded delivery that was passed to Accept.
 	Request []byte
 	// OutOfOrder is true if this event was overtaken, or overtakes an unfinished event of
-	// the same object.
+	// the same object. It is always false in a lenient queue.
 	OutOfOrder bool
 }
 
@@ -32,7 +32,7 @@ func (in *Inbox) Prepare(ctx context.Context, candidate *lock.Record, p *Policy)
 	// Skip the read if the caller passed the full record of a pending event that is in no
 	// object's queue. If that record is out of date, Begin notices when it compares
 	// versions.
-	if r.Request == nil || r.State != lock.StateAccepted || r.Schedule.Queue != "" {
+	if r.Request == nil || r.State != lock.StateAccepted || !r.Schedule.Queue.IsZero() {
 		if *r, err = in.client.Get(in.client.Deadline(), r.Key); err != nil {
 			return nil, err
 		}
@@ -40,7 +40,7 @@ func (in *Inbox) Prepare(ctx context.Context, candidate *lock.Record, p *Policy)
 	if !r.IsDue() {
 		return nil, nil
 	}
-	if r.Schedule.Queue != "" && r.State != lock.StateRunning {
+	if !r.Schedule.Queue.IsZero() && r.State != lock.StateRunning {
 		if next, err := in.isNext(e, p.Retries.StuckFor); err != nil || !next {
 			return nil, err
 		}
@@ -96,6 +96,9 @@ func (in *Inbox) Undeliverable(e *DueEvent, p *Policy, cause lock.Cause) error {
 		next.Transition(lock.StateDead, cause)
 	}
 	_, err := in.client.Replace(in.client.Deadline(), e.Record.Version, next)
+	if err == nil && next.Schedule.Queue.Lenient() {
+		_, _, err = in.Advance(e, p)
+	}
 	return err
 }
 
@@ -117,7 +120,7 @@ func (in *Inbox) Postpone(k lock.Key, by time.Duration) error {
 // it has one, isNext reschedules e.
 func (in *Inbox) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 	r := &e.Record
-	q := newQueue(in.client, r.Namespace, r.Schedule.Queue)
+	q := newQueue(in.client, r.Key, r.Schedule.Queue)
 	unlock, err := in.queues.Lock(in.client.Deadline(), q.Key)
 	if err != nil {
 		return false, err
@@ -129,9 +132,12 @@ func (in *Inbox) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	if q.lostPlace(r) {
+		return true, nil
+	}
 	position := q.position(r.Key)
 	if position <= 0 {
-		e.OutOfOrder = position < 0 || len(q.Value.Overtaken) > 0
+		e.OutOfOrder = !q.id.Lenient() && (position < 0 || len(q.Value.Overtaken) > 0)
 		return true, nil
 	}
 	block(r, time.Duration(position)*recheck(head, stuckFor))
@@ -145,13 +151,13 @@ func (in *Inbox) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 }
 
 // Advance updates the object's queue after an attempt on e. It returns the object's next
-// event, and ok is true if that event is due now.
+// event, and ok is true if a worker should try that event without waiting for a poll.
 func (in *Inbox) Advance(e *DueEvent, p *Policy) (next lock.Key, ok bool, err error) {
 	r := &e.Record
-	if r.Schedule.Queue == "" {
+	if r.Schedule.Queue.IsZero() {
 		return lock.Key{}, false, nil
 	}
-	q := newQueue(in.client, r.Namespace, r.Schedule.Queue)
+	q := newQueue(in.client, r.Key, r.Schedule.Queue)
 	unlock, err := in.queues.Lock(in.client.Deadline(), q.Key)
 	if err != nil {
 		return lock.Key{}, false, err
@@ -166,15 +172,20 @@ func (in *Inbox) Advance(e *DueEvent, p *Policy) (next lock.Key, ok bool, err er
 	if head == nil || head.Key == r.Key {
 		return lock.Key{}, false, err
 	}
-	return head.Key, head.IsDue(), nil
+	if head.Schedule.Blocked {
+		return head.Key, true, nil
+	}
+	// An event that never had to wait keeps its place among the due events, so that a single
+	// worker also keeps the order between objects.
+	return head.Key, head.IsDue() && !q.id.Lenient(), nil
 }
 
-// HasQueued reports whether any of the objects has queued events. It takes at most the store
-// timeout.
+// HasQueued reports whether any of the objects has events in its strict queue. It takes at most
+// the store timeout.
 func (in *Inbox) HasQueued(namespace string, objects ...string) (bool, error) {
 	queues := make([]*document.Document[entries], len(objects))
 	for i, object := range objects {
-		queues[i] = newQueue(in.client, namespace, object).Document
+		queues[i] = newQueue(in.client, lock.Key{Namespace: namespace}, lock.Queue{Object: object}).Document
 	}
 	if err := document.Read(in.client.Deadline(), in.client, queues...); err != nil {
 		return false, err

@@ -43,6 +43,7 @@ const (
 type queue struct {
 	*document.Document[entries]
 	client *lock.Client
+	id     lock.Queue
 }
 
 type entries struct {
@@ -56,18 +57,24 @@ type entry struct {
 	Digest lock.Digest `json:"digest"`
 }
 
-func newQueue(c *lock.Client, namespace, object string) *queue {
-	d := document.New[entries](namespace, QueueScope, object)
+// newQueue returns an event's queue. A strict queue depends only on the event's namespace, and a
+// lenient one also on its scope.
+func newQueue(c *lock.Client, event lock.Key, id lock.Queue) *queue {
+	name := id.Object
+	if id.Lenient() {
+		name = event.Scope + " " + id.Route + " " + id.Object
+	}
+	d := document.New[entries](event.Namespace, QueueScope, name)
 	d.Name = "" // the object's name may be personal data, and nothing lists queues
-	return &queue{Document: d, client: c}
+	return &queue{Document: d, client: c, id: id}
 }
 
-// AdvanceQueue removes finished events from the front of an object's queue and makes the
+// AdvanceQueue removes finished events from the front of r's queue and makes the
 // first remaining event due. Code other than a worker, such as an operator's command, should
 // call it after finishing queued events. Otherwise the remaining events wait until their next
 // scheduled check, which can take a long time.
-func AdvanceQueue(ctx context.Context, c *lock.Client, namespace, object string) error {
-	_, err := newQueue(c, namespace, object).advance(ctx, lock.Never)
+func AdvanceQueue(ctx context.Context, c *lock.Client, r *lock.Record) error {
+	_, err := newQueue(c, r.Key, r.Schedule.Queue).advance(ctx, lock.Never)
 	return err
 }
 
@@ -100,8 +107,9 @@ func (q *queue) save(ctx context.Context, shrinks bool) (applied bool, err error
 	return err == nil, err
 }
 
-// add appends an event, and sets the due time in its record r from its position. Call it
-// before writing r.
+// add appends an event. Call it before writing the event's record r. A strict queue sets r's due
+// time from its position. A lenient one leaves that to a worker, because the events ahead may all
+// have failed.
 //
 // It writes the queue even if the event is already listed. Another process may be about to
 // remove the entry because r does not exist yet, and changing the queue's version makes that
@@ -127,7 +135,7 @@ func (q *queue) add(ctx context.Context, r *lock.Record) error {
 		// A blocked event becomes due as soon as it is first, so a delayed one is blocked only
 		// when its delay has ended.
 		delayed := r.State == lock.StateAccepted && !r.IsDue()
-		if applied && position > 0 && !delayed {
+		if applied && position > 0 && !delayed && !q.id.Lenient() {
 			block(r, time.Duration(position)*minRecheck)
 		}
 		if applied || err != nil {
@@ -143,9 +151,12 @@ func block(r *lock.Record, checkAfter time.Duration) {
 }
 
 // advance reads the queue, removes the entries at its front that no longer block others, and
-// returns the first event. It returns nil if no event is waiting.
+// wakes the first event. It returns that event as it was before, or nil if no event is waiting.
 func (q *queue) advance(ctx context.Context, stuckFor time.Duration) (*lock.Record, error) {
-	if err := document.Read(ctx, q.client, q.Document); err != nil {
+	switch err := document.Read(ctx, q.client, q.Document); {
+	case q.id.Lenient() && errors.Is(err, document.ErrValue):
+		return nil, nil // the order is lost, but the events can still run
+	case err != nil:
 		return nil, err
 	}
 	for {
@@ -192,7 +203,10 @@ func (q *queue) trim(ctx context.Context, stuckFor time.Duration) (front []lock.
 			return nil, 0, err
 		}
 		gone := slices.IndexFunc(records, func(r lock.Record) bool { return !r.Acknowledged() && !r.Newer() })
+		lost := slices.IndexFunc(records, func(r lock.Record) bool { return q.lostPlace(&r) })
 		switch {
+		case lost >= 0:
+			list.Waiting = slices.Delete(list.Waiting, lost, lost+1)
 		case gone == n:
 			list.Overtaken = list.Overtaken[:last]
 		case gone >= 0:
@@ -212,6 +226,16 @@ func (q *queue) trim(ctx context.Context, stuckFor time.Duration) (front []lock.
 		}
 	}
 	return nil, trimmed, nil
+}
+
+// lostPlace reports whether a lenient queue no longer orders a stored event, because the event has
+// failed or does not name the queue. Held and dead events have failed. An event has not failed if
+// the app was unreachable or its object was locked.
+func (q *queue) lostPlace(r *lock.Record) bool {
+	if !q.id.Lenient() || !r.Acknowledged() {
+		return false
+	}
+	return failingFor(r) > 0 || r.Schedule.Queue != q.id
 }
 
 // isStuck reports whether head, the first event in a queue, has been failing for so long that
@@ -255,8 +279,7 @@ func (q *queue) fenceAccept(ctx context.Context, k lock.Key, r *lock.Record) (bo
 func (q *queue) wake(ctx context.Context, front []lock.Record, stuckFor time.Duration) error {
 	const slack = 100 * time.Millisecond // a smaller gain is not worth a write
 	var batch []lock.Change
-	for i := range front {
-		r := &front[i]
+	for i, r := range front {
 		due := lock.DueNow
 		if i > 0 {
 			due = recheck(&front[0], stuckFor)
@@ -268,7 +291,7 @@ func (q *queue) wake(ctx context.Context, front []lock.Record, stuckFor time.Dur
 		r.Version = lock.NewVersion()
 		r.Schedule.Due = due
 		r.Schedule.Blocked = i > 0
-		batch = append(batch, lock.Change{Expect: was, Next: *r})
+		batch = append(batch, lock.Change{Expect: was, Next: r})
 	}
 	if len(batch) == 0 {
 		return nil

@@ -52,6 +52,13 @@ func (p *Policy) reschedule(r *lock.Record, o *lock.Outcome) {
 		return
 	}
 
+	// A firewall may refuse this one event forever. That does not count as a failure, so the event
+	// would block its object forever too.
+	refused := o.Cause == lock.CauseUnsent && o.Responded
+	if refused && r.Schedule.Queue.Lenient() {
+		r.Schedule.Queue = lock.Queue{}
+	}
+
 	// A request that never reached the app does not count as a try, unless the caller is
 	// giving up on the event.
 	pause := p.Retries.Backoff[0]

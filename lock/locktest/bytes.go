@@ -142,7 +142,7 @@ func anyRecord(r *rand.Rand, i int) lock.Record {
 			Tries:     r.IntN(1 << 30),
 			FailedAt:  span(),
 			Exhausted: r.IntN(2) == 0,
-			Queue:     visible(r, length(300)),
+			Queue:     lock.Queue{Object: visible(r, length(300)), Route: visible(r, length(64))},
 			Blocked:   r.IntN(2) == 0,
 		},
 		Operator: lock.OperatorDecision{Count: r.IntN(1 << 30), Who: visible(r, length(64)), Why: visible(r, length(200))},

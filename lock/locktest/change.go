@@ -147,14 +147,14 @@ var changeCases = []testCase{
 		r := p.applied(begin("e"))
 		r = p.applied(next(r, func(n *lock.Record) {
 			n.Request = []byte("request")
-			n.Schedule.Queue = "object-1"
+			n.Schedule.Queue = lock.Queue{Object: "object-1", Route: "route-1"}
 			n.Schedule.Due = time.Hour
 			n.Response.Header = []byte("h")
 			n.Response.Body = []byte("b")
 		}))
 		c := next(r, func(n *lock.Record) {
 			n.Request = nil
-			n.Schedule.Queue = ""
+			n.Schedule.Queue = lock.Queue{}
 			n.Schedule.Due = 0
 			n.Tags = nil
 			n.Response.Header = nil

@@ -176,7 +176,7 @@ func Unreplicated(t *testing.T, s lock.Store) {
 	// Without options, Accept writes without reading first, so it may time out before it
 	// sees the existing record. Check only that it rejects the delivery.
 	rejected(inbox.AcceptOptions{})
-	for _, o := range []inbox.AcceptOptions{{Object: "order:7"}, {Full: true}} {
+	for _, o := range []inbox.AcceptOptions{{Queue: lock.Queue{Object: "order:7"}}, {Full: true}} {
 		for try := 1; !rejected(o); try++ { // on a busy machine even the read may take too long
 			if try == 10 {
 				t.Errorf("%+v: the Unavailable decision does not include the stored record", o)

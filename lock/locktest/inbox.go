@@ -126,7 +126,7 @@ var inboxCases = []testCase{
 	{"accepted and dead records never expire", func(p *fixture) {
 		c := accept("accepted", time.Hour)
 		c.Next.Retain = retain
-		c.Next.Schedule.Queue = "order:\x00\xff"
+		c.Next.Schedule.Queue.Object = "order:\x00\xff"
 		c.Next.Schedule.Tries = 3
 		c.Next.Schedule.FailedAt = 5
 		c.Expect = p.applied(released(p.applied(begin("accepted")))).Version

@@ -10,7 +10,7 @@ var timeCases = []testCase{
 	{"remaining durations decrease and become negative", func(p *fixture) {
 		b := begin("e")
 		b.Next.Schedule.Due = 15 * time.Minute
-		b.Next.Schedule.Queue = "object-1"
+		b.Next.Schedule.Queue.Object = "object-1"
 		p.applied(b)
 		for _, passed := range []time.Duration{3 * time.Minute, 30 * time.Minute, 48 * time.Hour} {
 			before := p.read(b.Next.Key)

@@ -35,7 +35,7 @@ func TestFullServerDrains(t *testing.T) {
 			g, admin := locktest.Gate(t, s, 5*time.Second), raw(t, server.Addr)
 			events := []string{"first", "second", "third"}
 			for _, id := range events {
-				if d := inbox.New(g).Accept(t.Context(), locktest.Delivery(id), inbox.AcceptOptions{Object: c.object}); d.Verdict != lock.Accepted {
+				if d := inbox.New(g).Accept(t.Context(), locktest.Delivery(id), inbox.AcceptOptions{Queue: lock.Queue{Object: c.object}}); d.Verdict != lock.Accepted {
 					t.Fatalf("verdict = %d, want Accepted (error: %v)", d.Verdict, d.Err)
 				}
 			}

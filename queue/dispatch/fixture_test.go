@@ -28,7 +28,8 @@ type fixture struct {
 	*testing.T
 	store    *memlock.Store
 	settings config.Inbox
-	direct   bool // the route no longer has mode: inbox
+	direct   bool   // the route no longer has mode: inbox
+	route    string // if set, new events join this route's lenient queues
 	policy   lock.Policy
 	latency  time.Duration // store latency for replicas created afterwards
 	start    time.Time
@@ -193,7 +194,7 @@ func (r *fixture) request(ids string) *lock.Request {
 func (p *replica) offer(id string) lock.Decision {
 	o := inbox.AcceptOptions{Full: p.Full("stripe"), Delay: p.fixture.settings.Delay}
 	if object, _, ordered := strings.Cut(id, "/"); ordered {
-		o.Object = object
+		o.Queue = lock.Queue{Object: object, Route: p.fixture.route}
 	}
 	return p.Accept(p.fixture.Context(), p.fixture.request(id), o)
 }
