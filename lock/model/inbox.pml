@@ -3,7 +3,7 @@
  *
  * With ORDER there are two events in one object's queue. Without it there is one event,
  * and a replica that has no inbox and forwards the event directly. HOLD selects the hold
- * policy instead of retry. ALONE runs only one worker.
+ * policy instead of retry. ALONE runs only one worker. LENIENT makes the queue lenient.
  *
  * Up to FAULTS of these faults can occur:
  *
@@ -11,6 +11,7 @@
  *   a duplicate arrives while the first accept is still in progress
  *   the app fails, with or without an effect, possibly on the last try
  *   a lease expires although its holder is alive
+ *   an event is stored without its lenient queue, which may or may not list it
  *
  * There is no clock. The model assumes that no attempt starts while the app may still be
  * working, which claim.pml verifies. A failed head may be considered stuck at any time.
@@ -23,7 +24,8 @@
  *             second run (under HOLD, it never happens)
  *   proven    a 2xx from the app is saved, however late it arrives
  *   ordered   an event that arrived after another was acknowledged starts only when
- *             that one is done, or is marked as out of order
+ *             that one is done, or is marked as out of order (under LENIENT: is done or
+ *             has failed, unless either event skipped the queue)
  *   caused    no event is marked as out of order unless a head was stuck
  *   finished  in every final state, each acknowledged event is done, dead or held
  *
@@ -48,6 +50,10 @@ byte head = NOBODY, next = NOBODY, overtaken = NOBODY, queueReaders;
 bit responded[2], busy[2], effect[2];
 bit follows; /* event 1 arrived after event 0 was acknowledged */
 bit stuck, progress;
+#ifdef LENIENT
+bit hasFailed;  /* event 0 has failed at some time */
+bit skipped[2]; /* the event was stored without its queue */
+#endif
 byte faults = FAULTS;
 
 /* These variables give the assertions readable names in Spin's output. */
@@ -75,6 +81,9 @@ inline write(e, state) {
 	:: st[e] == unknown -> uncertain[e] = 1; failed[e] = ack[e]
 	:: else
 	fi;
+#ifdef LENIENT
+	hasFailed = hasFailed || failed[0];
+#endif
 	check(e)
 }
 
@@ -97,6 +106,9 @@ inline enqueue(e) {
 /* Gate.Accept, until the sender has its 2xx. */
 proctype Sender(byte e; bit twin) {
 	bit first = 1;
+#ifdef LENIENT
+	bit skips;
+#endif
 end:	atomic {
 		if
 		:: twin && !responded[e] && fault
@@ -112,7 +124,15 @@ again:	atomic {
 		:: st[e] != done && !ack[e] && st[e] != running -> read(e)
 		fi
 	}
-#if defined(ORDER) && !defined(BUG_UNLISTED)
+#ifdef LENIENT
+	atomic {
+		if
+		:: !skips -> enqueue(e); first = 1; if :: fault; skips = 1 :: skip fi
+		:: !skips && fault; skips = 1
+		:: skips
+		fi
+	}
+#elif defined(ORDER) && !defined(BUG_UNLISTED)
 	atomic { enqueue(e) }
 #endif
 	atomic {
@@ -122,6 +142,9 @@ again:	atomic {
 		:: current(e) ->
 #ifndef BUG_TOKEN
 			holder[e] = NOBODY;
+#endif
+#ifdef LENIENT
+			skipped[e] = skips;
 #endif
 			ack[e] = 1;
 			if :: due[e] = 1 :: !first -> due[e] = 0 fi;
@@ -200,7 +223,11 @@ inline advance() {
 		:: h != NOBODY && !ack[h] -> x = h; read(x)
 #endif
 		:: n != NOBODY && ack[h] && !ack[n] -> x = n; read(x)
-#ifndef BUG_STUCK
+#if defined(BUG_STUCK)
+#elif defined(LENIENT)
+		:: h != NOBODY && (failed[h] || skipped[h]) -> x = h; lost = 1
+		:: n != NOBODY && (failed[n] || skipped[n]) -> x = n; lost = 1
+#else
 		:: n != NOBODY && ack[h] && ack[n] && failed[h] && st[h] != running -> x = NOBODY; stuck = 1
 #endif
 		:: else -> x = 0; queueReaders = queueReaders & ~me; break
@@ -209,8 +236,8 @@ inline advance() {
 	   atomic { /* Gate.fenceAccept */
 		if
 #ifndef BUG_BAR
-		:: x != NOBODY && st[x] != done && current(x) -> write(x, tombstone)
-		:: x != NOBODY && st[x] != done && !current(x) -> queueReaders = queueReaders & ~me
+		:: x != NOBODY && !lost && st[x] != done && current(x) -> write(x, tombstone)
+		:: x != NOBODY && !lost && st[x] != done && !current(x) -> queueReaders = queueReaders & ~me
 #endif
 		:: else
 		fi
@@ -225,7 +252,7 @@ inline advance() {
 		:: else
 		fi;
 		if :: x != NOBODY && st[x] == done -> forget(x) :: else fi;
-		h = 0; n = 0; x = 0; marked = 0
+		h = 0; n = 0; x = 0; marked = 0; lost = 0
 	   }
 	od
 }
@@ -241,12 +268,15 @@ inline advance() {
 proctype Worker() {
 	byte e, h, n, x;
 	bit marked;
+	bit lost; /* x has lost its place in a lenient queue */
 	mtype outcome;
 end:	atomic {
 		if :: candidate(0) -> e = 0 :: candidate(1) -> e = 1 fi;
 		read(e)
 	}
-#ifdef ORDER
+#ifdef LENIENT
+	if :: skipped[e] -> n = NOBODY :: else -> advance() fi;
+#elif defined(ORDER)
 	advance();
 #endif
 	atomic {
@@ -266,8 +296,12 @@ end:	atomic {
 #endif
 		:: else -> goto idle
 		fi;
+#ifdef LENIENT
+		ordered = e == 0 || !follows || st[0] == done || hasFailed || skipped[0] || skipped[1];
+#else
 		marked = marked || h != e;
 		ordered = e == 0 || !follows || st[0] == done || marked;
+#endif
 		caused = !marked || stuck;
 		assert(ordered);
 		assert(caused);
@@ -275,6 +309,9 @@ end:	atomic {
 		begin(e)
 	}
 	attempt(e, 1);
+#ifdef LENIENT
+	if :: skipped[e] -> goto idle :: else fi;
+#endif
 #ifdef ORDER
 wakeFront:	atomic { forget(e); e = 0; h = 0; n = 0; marked = 0; if :: fault; goto end :: skip fi }
 	advance();

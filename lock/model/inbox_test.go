@@ -8,9 +8,10 @@ import (
 )
 
 func TestInbox(t *testing.T) {
-	scenarios := []string{"FAULTS=3", "FAULTS=3 HOLD", "ORDER FAULTS=0", "ORDER ALONE FAULTS=1"}
+	scenarios := []string{"FAULTS=3", "FAULTS=3 HOLD", "ORDER FAULTS=0", "ORDER ALONE FAULTS=1", "ORDER LENIENT ALONE FAULTS=1"}
 	if *whole {
 		scenarios = append(scenarios, "ORDER ALONE FAULTS=1 HOLD", "ORDER ALONE FAULTS=2", "ORDER FAULTS=1")
+		scenarios = append(scenarios, "ORDER LENIENT FAULTS=0", "ORDER LENIENT ALONE FAULTS=1 HOLD")
 	}
 	for _, scenario := range scenarios {
 		t.Run(scenario, func(t *testing.T) {
@@ -36,6 +37,8 @@ func TestInboxSeededBugs(t *testing.T) {
 		{"an overtaking event is not marked as out of order", "BUG_MARK" + two, "ordered"},
 		{"an event that was never stored stays at the head", "BUG_GAP" + two, "finished"},
 		{"a dead head blocks its object forever", "BUG_STUCK" + two, "finished"},
+		{"a dead event keeps its place in a lenient queue", "BUG_STUCK LENIENT" + two, "finished"},
+		{"a missing event is removed from a lenient queue without fencing", "BUG_BAR LENIENT ORDER FAULTS=0", "ordered"},
 		{"only the head's worker makes the next one due", "BUG_RECHECK" + two, "finished"},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
