@@ -14,7 +14,7 @@ import (
 // inbox.
 func TestBugsAreFound(t *testing.T) {
 	sample := []string{mutation.UnknownIsDone, mutation.HoldRuns, mutation.ChangingName, mutation.NoQueue}
-	inboxes := map[string]faults.Inbox{mutation.AcceptUnstored: faults.Ordered, mutation.NoQueue: faults.Ordered}
+	inboxes := map[faults.Invariant]faults.Inbox{faults.Kept: faults.Ordered, faults.InOrder: faults.Ordered, faults.FirstInOrder: faults.Lenient}
 	for _, c := range []struct {
 		bug    string
 		policy faults.Policy
@@ -34,8 +34,10 @@ func TestBugsAreFound(t *testing.T) {
 		{mutation.NoGrace, faults.Retry, faults.Justified, faults.LockStore},
 		{mutation.AcceptUnstored, faults.Retry, faults.Kept, faults.LockStore},
 		{mutation.NoQueue, faults.Retry, faults.InOrder, ""},
+		{mutation.NoQueue, faults.Retry, faults.FirstInOrder, ""},
 	} {
-		if !*whole && !slices.Contains(sample, c.bug) {
+		sampled := slices.Contains(sample, c.bug) && c.breaks != faults.FirstInOrder
+		if !*whole && !sampled {
 			continue
 		}
 		t.Run(c.bug, func(t *testing.T) {
@@ -49,7 +51,7 @@ func TestBugsAreFound(t *testing.T) {
 			}
 			for _, seed := range seeds {
 				record, _ := faults.RunScenario(t, faults.Options{
-					Binary: &wrong, Store: store, Policy: c.policy, Inbox: inboxes[c.bug], Seed: seed, Events: events, Only: c.only,
+					Binary: &wrong, Store: store, Policy: c.policy, Inbox: inboxes[c.breaks], Seed: seed, Events: events, Only: c.only,
 					Env: []string{mutation.Variable + "=" + c.bug}, Retries: 15 * time.Second,
 				})
 				found = faults.Check(record)

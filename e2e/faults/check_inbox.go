@@ -7,11 +7,12 @@ import (
 
 // Additional invariants for inbox scenarios.
 const (
-	Kept       Invariant = "an acknowledged event is never forgotten"
-	Delivered  Invariant = "an acknowledged event takes effect and becomes done without redelivery"
-	InOrder    Invariant = "an object's events run in arrival order unless marked out of order"
-	NoOvertake Invariant = "nothing is out of order unless an event was stuck"
-	Exclusive  Invariant = "an object's events never run concurrently"
+	Kept         Invariant = "an acknowledged event is never forgotten"
+	Delivered    Invariant = "an acknowledged event takes effect and becomes done without redelivery"
+	InOrder      Invariant = "an object's events run in arrival order unless marked out of order"
+	FirstInOrder Invariant = "an object's first attempts run in arrival order"
+	NoOvertake   Invariant = "nothing is out of order unless an event was stuck"
+	Exclusive    Invariant = "an object's events never run concurrently"
 )
 
 // inbox checks the inbox invariants.
@@ -32,7 +33,11 @@ func (c *checker) inbox() {
 				continue
 			}
 			c.exclusive(other, event)
-			if c.Inbox != Switching && c.precedes(other, event) {
+			switch {
+			case c.Inbox == Switching, !c.precedes(other, event):
+			case c.Inbox == Lenient:
+				c.firstInOrder(other, event)
+			default:
 				c.inOrder(other, event)
 			}
 		}
@@ -79,6 +84,38 @@ func (c *checker) inOrder(earlier, later string) {
 			c.violated(InOrder, later, "%s runs again after attempt %d", earlier, r.Attempt)
 		}
 	}
+}
+
+// firstInOrder checks that the later event does not run before the earlier one's first attempt.
+// If that attempt never reached the app, it may have failed at any time.
+func (c *checker) firstInOrder(earlier, later string) {
+	first := slices.IndexFunc(c.runs[earlier], func(r *Run) bool { return r.Attempt == 1 })
+	if first < 0 || c.mayHaveSkippedQueue(earlier) || c.mayHaveSkippedQueue(later) {
+		return
+	}
+	for _, r := range c.runs[later] {
+		if r.Began.Before(c.runs[earlier][first].Began) && !c.mayHaveExpired(earlier, r.Began) {
+			c.violated(FirstInOrder, later, "attempt %d begins before the first attempt of %s", r.Attempt, earlier)
+		}
+	}
+}
+
+// mayHaveSkippedQueue reports whether storing the event may have taken so long that the inbox gave
+// up on its order.
+func (c *checker) mayHaveSkippedQueue(event string) bool {
+	return slices.ContainsFunc(c.deliveries[event], func(d *Delivery) bool {
+		slow := d.Status == 0 || d.Finished.Sub(d.Sent) >= storeTimeout/4
+		return slow && d.Sent.Before(c.Drained)
+	})
+}
+
+// mayHaveExpired reports whether a fault may have ended the event's lease before a moment. The event
+// then loses its place, although the lease's holder may still make the first attempt.
+func (c *checker) mayHaveExpired(event string, before time.Time) bool {
+	sent := slices.MinFunc(c.deliveries[event], func(a, b *Delivery) int { return a.Sent.Compare(b.Sent) }).Sent
+	moved := slices.ContainsFunc(c.Moves, func(m Move) bool { return m.From.Before(before) && m.To.After(sent) })
+	disturbed := slices.ContainsFunc(c.Faults, func(f Fault) bool { return f.From.Before(before) && f.To.After(sent) })
+	return moved || disturbed && before.Sub(sent) >= lease
 }
 
 // exclusive checks that no run of event starts during a run of other.

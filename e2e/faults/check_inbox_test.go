@@ -21,6 +21,8 @@ func TestCheckInbox(t *testing.T) {
 		"concurrent arrival":                {Ordered, 5, run("a", 1, 200), run("b", 1, 100), "replay", nil},
 		"overtaken, and marked":             {Overtaking, 20, run("a", 1, 200), marked, "replay", nil},
 		"marked although overtaking is off": {Ordered, 20, run("a", 1, 200), marked, "replay", []Invariant{NoOvertake}},
+		"first attempts are swapped":        {Lenient, 20, run("a", 1, 200), run("b", 1, 100), "replay", []Invariant{FirstInOrder}},
+		"a retry is overtaken":              {Lenient, 20, run("a", 2, 200), run("b", 1, 100), "replay", nil},
 		"concurrent runs":                   {Switching, 20, run("a", 1, 100), run("b", 1, 120), "replay", []Invariant{Exclusive}},
 		"runs only after a redelivery":      {Ordered, 20, run("a", 1, 100), run("b", 1, 1500), "replay", []Invariant{Delivered}},
 		"forgotten":                         {Switching, 20, run("a", 1, 100), run("b", 1, 200), "fresh", []Invariant{Kept, Kept}},

@@ -49,5 +49,5 @@
 //
 // In a scenario with an [Inbox], the sender stops at its first 2xx and the operator retries
 // dead letters. Every event must still take effect and become done, and the events of one
-// object must run in order.
+// object must run in order. With [Lenient], that applies only to their first attempts.
 package faults

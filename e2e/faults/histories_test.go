@@ -22,7 +22,7 @@ var (
 	events    = flag.Int("events", 40, "number of events in each scenario")
 	scenarios = flag.Int("scenarios", 1, "minimum number of seeds; if more than one, each runs with every policy")
 	flood     = flag.Bool("flood", false, "add unauthenticated traffic to every scenario instead of every fourth one")
-	inbox     = flag.String("inbox", "", "inbox kind for TestInboxHistories: ordered, overtaking or switching (default: rotate)")
+	inbox     = flag.String("inbox", "", "inbox kind for TestInboxHistories: ordered, overtaking, lenient or switching (default: rotate)")
 	report    = flag.String("report", "", "write the statistics to this Markdown file")
 )
 

@@ -22,13 +22,17 @@ const (
 	// Overtaking is like Ordered, but with such a short unblock_after that later events
 	// overtake most failed ones.
 	Overtaking Inbox = "overtaking"
+	// Lenient has only a lock rule, so first attempts run in order of arrival. One replica has a
+	// delay, so that later events often become due first.
+	Lenient Inbox = "lenient"
 	// Switching simulates a partial rollout in which only one oncegate replica is in inbox
-	// mode. Events use object locks but are not ordered.
+	// mode. Events use object locks but those that skip the inbox are not ordered.
 	Switching Inbox = "switching"
 )
 
-// InboxOf returns Ordered, Overtaking or Switching, in rotation as n increases.
-func InboxOf(n int64) Inbox { return []Inbox{Ordered, Overtaking, Switching}[n%3] }
+// InboxOf returns each kind of inbox in rotation as n increases. The rotation has five steps, so
+// that it does not coincide with that of the faults, which has four.
+func InboxOf(n int64) Inbox { return []Inbox{Lenient, Overtaking, Switching, Ordered, Lenient}[n%5] }
 
 // settings returns the top-level and route YAML that configure the inbox of one oncegate
 // replica. Events become dead letters after only two failures, so that the simulated
@@ -47,7 +51,9 @@ func (in Inbox) settings(gate int) (top, route string) {
 		route += "    mode: inbox\n    order: arrival\n"
 	case in == Overtaking:
 		route += "    mode: inbox\n    order: arrival\n    unblock_after: 300ms\n"
-	case gate == 0:
+	case in == Lenient && gate == 0:
+		route += "    mode: inbox\n    delay: 2s\n"
+	case in == Lenient, gate == 0:
 		route += "    mode: inbox\n"
 	}
 	return "objects: {customer: {wait: 200ms, on_timeout: reject}}\n", route
