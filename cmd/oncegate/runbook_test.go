@@ -197,7 +197,8 @@ func TestRunbookCommands(t *testing.T) {
 	if out, code := n.sh(t, "oncegate send --route stripe --dry-run > request.http"); code != 0 {
 		t.Fatalf("send --dry-run exited with %d, want 0: %s", code, out)
 	}
-	notRun := []string{"systemctl", "timedatectl", "kubectl"}
+	// These commands need a server of their own. e2e/vps runs init and undo.
+	notRun := regexp.MustCompile(`^(systemctl|timedatectl|kubectl|oncegate (init|undo))\b`)
 	commands := commandsOf(t, runbook)
 	if len(commands) < 20 {
 		t.Fatalf("only %d commands were found", len(commands))
@@ -206,7 +207,7 @@ func TestRunbookCommands(t *testing.T) {
 	for i := 0; i < len(commands); i++ {
 		c := commands[i]
 		words := strings.Fields(c.text)
-		if slices.Contains(notRun, words[0]) || done[c.text] && !strings.Contains(c.text, " KEY") {
+		if notRun.MatchString(c.text) || done[c.text] && !strings.Contains(c.text, " KEY") {
 			continue
 		}
 		done[c.text] = true
@@ -227,6 +228,9 @@ func TestRunbookCommands(t *testing.T) {
 		t.Run(c.section+": "+c.text, func(t *testing.T) {
 			out, code := n.sh(t, c.text)
 			want, known := wantOutput[name]
+			if strings.HasSuffix(c.text, "--cause restored") {
+				want = "^no events" // this store has lost nothing; the backup guide's test restores one
+			}
 			wantCode := exitOK
 			if name == "doctor" || name == "status" && !slices.Contains(words, "--rejected") {
 				wantCode = exitFailed // some events are held
