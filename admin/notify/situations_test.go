@@ -53,6 +53,9 @@ type shopReplica struct {
 func inEachShop(t *testing.T, test func(*shop)) {
 	for _, replicas := range []int{1, 2} {
 		for _, restarts := range []bool{false, true} {
+			if testing.Short() && restarts != (replicas == 1) {
+				continue // try one replica that restarts, and two that do not
+			}
 			t.Run(fmt.Sprintf("replicas=%d,restarts=%v", replicas, restarts), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { test(newShop(t, replicas, restarts)) })
 			})

@@ -67,7 +67,10 @@ func TestPresetsAcceptSecretsOfTheirDocumentedForm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range presets {
+	for i, p := range presets {
+		if testing.Short() && i%10 != 0 {
+			continue
+		}
 		for form, secret := range documentedSecrets(p) {
 			t.Run(p.Name+" "+form, func(t *testing.T) {
 				route, _, err := config.TrialRoute(p, secret, "")
