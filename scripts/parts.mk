@@ -56,7 +56,7 @@ SLOWEST := $(addprefix e2e/,vps queue differential dashboard oracle faults agent
 # among them.
 test-nested:
 	@$(MAKE) --no-print-directory --keep-going --jobs=3 --output-sync $(WITH) \
-		$(addprefix test/,$(SLOWEST) $(filter-out $(SLOWEST) e2e/bench e2e/flood e2e/laravel6 e2e/cluster e2e/containers,$(E2E)))
+		$(addprefix test/,$(SLOWEST) $(filter-out $(SLOWEST) e2e/bench e2e/fleet e2e/flood e2e/laravel6 e2e/cluster e2e/containers,$(E2E)))
 
 # These tests build and run the binary, so Go's test cache cannot tell when they are stale.
 test/%:
