@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -92,7 +93,7 @@ func TestFailures(t *testing.T) {
 				one, other := f.fixtures(t, open(t), "0s")
 				s := one.expect(one.acme(`{"id":"evt_1"}`), f.status, f.result)
 				if f.waits {
-					eventually(t, func() bool { return one.app.count() == 1 })
+					testenv.Eventually(t, "the app has the request", func() bool { return one.app.count() == 1 })
 				}
 				if f.result != "failed" && s.header.Get("Retry-After") == "" {
 					t.Error("no Retry-After")
@@ -269,7 +270,7 @@ func testConnectionErrorClasses(t *testing.T) {
 	for url, class := range map[string]string{newTLS(t): "tls", "http://nowhere.invalid:80": "dns", "http://127.0.0.1:1": "refused", "http+unix:/nowhere.sock": "refused"} {
 		r := startFixture(t, url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
 		r.expect(r.acme(`{"id":"evt_1"}`), 502, "unreached")
-		eventually(t, func() bool { return strings.Contains(r.log.String(), `"error":"`+class+`"`) })
+		testenv.Eventually(t, "the log has the class "+class, func() bool { return strings.Contains(r.log.String(), `"error":"`+class+`"`) })
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
 // lemonRoute returns a route for Lemon Squeezy, which retries only three times.
@@ -30,7 +32,7 @@ func TestAutoLockLosesNothingBehindASlowHandler(t *testing.T) {
 			for n := range burst {
 				responses = append(responses, r.sendAsync(r.lemonEvent(1, n)))
 			}
-			eventually(t, func() bool { return r.app.count() == burst })
+			testenv.Eventually(t, "the app has every event", func() bool { return r.app.count() == burst })
 			release()
 			allOK(t, responses...)
 		})

@@ -18,6 +18,7 @@ import (
 
 	"oncegate/config"
 	"oncegate/engine"
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/batcher"
 	"oncegate/lock/decision"
@@ -60,7 +61,7 @@ func (k *logStore) Purge(context.Context, string, time.Time, int) (int, error) {
 func (k *logStore) find(t testing.TB, deliveries int) map[string]deliverylog.Entry {
 	t.Helper()
 	found := map[string]deliverylog.Entry{}
-	eventually(t, func() bool {
+	testenv.Eventually(t, "the delivery log has the entries", func() bool {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		n := 0

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/proxy/probe"
 )
@@ -123,7 +124,7 @@ func TestEndpointsKeepTheirOwnModes(t *testing.T) {
 		r.expect(r.signedWith(newSecret, ""), 200, "observed")
 		r.expect(r.signedWith(newSecret, ""), 200, "observed")
 		r.wantHits(2)
-		eventually(t, func() bool { return r.records() == 1 })
+		testenv.Eventually(t, "the event is recorded", func() bool { return r.records() == 1 })
 		r.claim("new")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"oncegate/delivery"
+	"oncegate/internal/testenv"
 	"oncegate/transport/agentproto"
 )
 
@@ -137,7 +138,7 @@ func TestRejectionNamesTheLineThatAcceptsTheDelivery(t *testing.T) {
 		observed := oneRoute(t, c.settings+", mode: observe")
 		send(observed)
 		observed.wantHits(1)
-		eventually(t, func() bool { return strings.Contains(observed.log.String(), strings.ReplaceAll(line, `"`, `\"`)) })
+		testenv.Eventually(t, "the log suggests "+line, func() bool { return strings.Contains(observed.log.String(), strings.ReplaceAll(line, `"`, `\"`)) })
 	}
 }
 

@@ -189,7 +189,7 @@ func (r *fixture) metric(series string) string {
 // delivery may be logged after its response is sent.
 func (r *fixture) wantLogged(text string, n int) {
 	r.t.Helper()
-	eventually(r.t, func() bool { return strings.Count(r.log.String(), text) >= n })
+	testenv.Eventually(r.t, "the log contains "+text, func() bool { return strings.Count(r.log.String(), text) >= n })
 	if got := strings.Count(r.log.String(), text); got != n {
 		r.t.Errorf("the log contains %s %d times, want %d", text, got, n)
 	}
@@ -206,17 +206,7 @@ func (r *fixture) observe(e lock.Event) {
 // inFlight waits until n deliveries are in flight.
 func (r *fixture) inFlight(n int64) {
 	r.t.Helper()
-	eventually(r.t, func() bool { got, _ := r.engine.InFlight(); return got == n })
-}
-
-// eventually waits up to 20 seconds for a condition.
-func eventually(t testing.TB, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !holds(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("timed out waiting for a condition")
-		}
-	}
+	testenv.Eventually(r.t, fmt.Sprint(n, " deliveries are in flight"), func() bool { got, _ := r.engine.InFlight(); return got == n })
 }
 
 const secret = "whsec_test_of_the_proxy"

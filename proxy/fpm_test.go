@@ -84,7 +84,7 @@ func testWorkers(t *testing.T, directives []string, root string, name string, ra
 
 func testReloadsBetweenDeliveries(t *testing.T, r *fixture, fpm *testenv.PHPFPMServer, ran func(t *testing.T, id string) int) {
 	logs := func(text string, n int) {
-		eventually(t, func() bool { return strings.Count(string(fpm.Output().Bytes()), text) == n })
+		testenv.Eventually(t, "PHP-FPM has logged "+text, func() bool { return strings.Count(string(fpm.Output().Bytes()), text) == n })
 	}
 	const ready = "ready to handle connections" // a signal before this message would kill PHP-FPM
 	logs(ready, 1)
@@ -95,7 +95,7 @@ func testReloadsBetweenDeliveries(t *testing.T, r *fixture, fpm *testenv.PHPFPMS
 		logs("reloading: execvp", i+1) // before this, the delivery could reach a worker that is about to be killed
 		// Connecting may fail during the reload. Nothing is sent then, so retry as a sender
 		// would.
-		eventually(t, func() bool { a := send(); return a.status == 200 && a.result == "fresh" })
+		testenv.Eventually(t, "the event runs", func() bool { a := send(); return a.status == 200 && a.result == "fresh" })
 		logs(ready, i+2)
 		if n := ran(t, id); n != 1 {
 			t.Errorf("%s ran %d times", id, n)
@@ -118,7 +118,7 @@ func testMaintenancePageCountsAsSuccess(t *testing.T, root string, r *fixture) {
 	if err := os.WriteFile(root+"/index.php", []byte("<?php echo 'Be right back.';"), 0o666); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return r.send(r.post("/", "{}")).body == "Be right back." }) // wait for OPcache to expire
+	testenv.Eventually(t, "OPcache has expired", func() bool { return r.send(r.post("/", "{}")).body == "Be right back." })
 	r.expect(r.acme(`{"id":"maintained"}`), 200, "fresh")
 	if s := r.expect(r.acme(`{"id":"maintained"}`), 200, "replay"); s.body != "Be right back." {
 		t.Errorf("got %q", s.body)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 // FuzzHandler sends arbitrary requests. The handler must not panic, and the app's webhook
@@ -35,7 +37,7 @@ func FuzzHandler(f *testing.F) {
 		for range 2 {
 			r.sendFuzzed(t, target, header, body)
 		}
-		eventually(t, func() bool { n, _ := r.engine.InFlight(); return n == 0 })
+		testenv.Eventually(t, "no delivery is in flight", func() bool { n, _ := r.engine.InFlight(); return n == 0 })
 		if strings.Contains(r.log.Take(), "panic") {
 			t.Error("the handler panicked")
 		}

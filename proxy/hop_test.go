@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
 func TestHopByHop(t *testing.T) {
@@ -182,7 +184,7 @@ func testAppsFailureAtHandshakeIsReported(t *testing.T) {
 		t.Errorf("got %q", s.body)
 	}
 	r.app.Close()
-	eventually(t, func() bool { // the first tries may use a pooled connection that has just closed
+	testenv.Eventually(t, "the app is reported as unreached", func() bool { // the first tries may use a pooled connection that has just closed
 		s := r.send(r.acme(`{"hello":1}`))
 		return s.status == 502 && s.result == "unreached"
 	})

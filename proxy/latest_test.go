@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -26,7 +27,7 @@ func (r *fixture) mollie(order int, payment string) *http.Request {
 // awaitLine waits until the store lists n waiting notifications.
 func (r *fixture) awaitLine(n int) {
 	r.t.Helper()
-	eventually(r.t, func() bool {
+	testenv.Eventually(r.t, fmt.Sprint(n, " notifications are waiting"), func() bool {
 		records, _ := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 100)
 		sum := 0
 		for _, record := range records {

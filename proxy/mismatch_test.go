@@ -5,12 +5,14 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
 // counted waits until a counter equals want.
 func counted(t *testing.T, r *fixture, series, want string) {
 	t.Helper()
-	eventually(t, func() bool { return r.metric(series) == want })
+	testenv.Eventually(t, series+" is "+want, func() bool { return r.metric(series) == want })
 }
 
 // These tests use a mistaken key rule that identifies the order instead of the event.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/proxy"
 )
@@ -39,7 +40,7 @@ func TestObserveRecordsOnlyVerifiedSuccesses(t *testing.T) {
 	r.expect(r.post("/open", `{"id":"unsigned"}`), 200, "observed")
 	r.app.reply(500, "")
 	r.expect(r.acme(`{"id":"failed"}`), 500, "observed")
-	eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "3" })
+	testenv.Eventually(t, "the deliveries are counted", func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "3" })
 	if err := r.gate.Close(t.Context()); err != nil { // waits for the writes
 		t.Fatal(err)
 	}
@@ -62,7 +63,7 @@ func TestObserveDoesNotRecordAnUnknownStatus(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe\nunknown_statuses: [5xx, 202]"))
 	r.app.reply(202, "")
 	r.expect(r.acme(`{"id":"evt_1"}`), 202, "observed")
-	eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "1" })
+	testenv.Eventually(t, "the delivery is counted", func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "1" })
 	if err := r.gate.Close(t.Context()); err != nil { // waits for the writes
 		t.Fatal(err)
 	}
@@ -97,10 +98,10 @@ func TestReplicasCountEachOthersDuplicates(t *testing.T) {
 					r.expect(req, test.statuses[i], "observed")
 				}
 				deliveries := fmt.Sprintf(`oncegate_deliveries_total{result="observed",route=%q}`, test.route)
-				eventually(t, func() bool { return r.metric(deliveries) == fmt.Sprint(events) })
+				testenv.Eventually(t, "the deliveries are counted", func() bool { return r.metric(deliveries) == fmt.Sprint(events) })
 			}
 			duplicates := fmt.Sprintf(`oncegate_duplicates_total{route=%q}`, test.route)
-			eventually(t, func() bool { return replicas[1].metric(duplicates) == fmt.Sprint(events) })
+			testenv.Eventually(t, "the duplicates are counted", func() bool { return replicas[1].metric(duplicates) == fmt.Sprint(events) })
 			if got := replicas[0].metric(duplicates); got != "" && got != "0" {
 				t.Errorf("the first replica counted %s duplicates, want none", got)
 			}
@@ -138,7 +139,7 @@ func TestObservedRedirectIsRecorded(t *testing.T) {
 	a.handle(http.RedirectHandler("/thanks", http.StatusFound).ServeHTTP)
 	observing := newFixture(t, a, s, acmeRoute(redirectsSucceed+"\nmode: observe"))
 	observing.expect(observing.acme(`{"id":1}`), 302, "observed")
-	eventually(t, func() bool { return len(observing.claims("acme")) == 1 })
+	testenv.Eventually(t, "the event is recorded", func() bool { return len(observing.claims("acme")) == 1 })
 	enforcing := newFixture(t, a, s, acmeRoute(redirectsSucceed))
 	enforcing.expect(enforcing.acme(`{"id":1}`), 200, "replay")
 }

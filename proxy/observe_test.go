@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -22,7 +23,7 @@ func TestObserve(t *testing.T) {
 		for _, ids := range [][]string{{"e1", "e2"}, {"e1", "e3"}, {"e3", "e2"}} {
 			r.expect(r.acme(eventsOf(ids...)), 200, "observed")
 		}
-		eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "3" })
+		testenv.Eventually(t, "the deliveries are counted", func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "3" })
 		if n := r.metric(`oncegate_duplicates_total{route="acme"}`); n != "1" {
 			t.Errorf("%s duplicates, want 1", n)
 		}
@@ -59,7 +60,7 @@ func TestObserve(t *testing.T) {
 		if got := len(r.deliveryLog.r.Rejections()); got != 2 {
 			t.Errorf("logged rejections = %v, want 2", got)
 		}
-		eventually(t, func() bool { return r.records() == 2 }) // evt_1 and evt_2
+		testenv.Eventually(t, "evt_1 and evt_2 are recorded", func() bool { return r.records() == 2 })
 	})
 	t.Run("streaming and failures behave like pass-through traffic", func(t *testing.T) { testAsIfThereWereNoRoute(t, observed) })
 	t.Run("a large body is not buffered", func(t *testing.T) { testLargeBodyLeavesMemoryFlat(t, observed) })
@@ -71,7 +72,7 @@ func TestObserve(t *testing.T) {
 			c := r.dial()
 			c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nContent-Length: 900000\r\n\r\n" + strings.Repeat("x", 100<<10))
 		}
-		eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes > 64<<10 })
+		testenv.Eventually(t, "the body is in memory", func() bool { _, bytes := r.engine.InFlight(); return bytes > 64<<10 })
 		if _, bytes := r.engine.InFlight(); bytes > 256<<10 {
 			t.Errorf("observed bodies use %d bytes, want at most a quarter of 1 MiB", bytes)
 		}
@@ -95,11 +96,11 @@ func testEverythingIsForwarded(t *testing.T, observed func(more string) string) 
 	put := r.acme("{}")
 	put.Method = "PUT"
 	r.expect(put, 200, "observed")
-	eventually(t, func() bool { return r.records() == 2 }) // evt_1 and evt_2
+	testenv.Eventually(t, "evt_1 and evt_2 are recorded", func() bool { return r.records() == 2 })
 	if got := r.app.last(t).header; got["Oncegate-Event"] != nil || got["Oncegate-Attempt"] != nil {
 		t.Errorf("the app got %v", got)
 	}
-	eventually(t, func() bool {
+	testenv.Eventually(t, "the deliveries are reported", func() bool {
 		return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "9" && r.metric(`oncegate_duplicates_total{route="acme"}`) == "1"
 	})
 	for _, result := range []string{"unverified", "unkeyed", "malformed"} {
@@ -121,7 +122,7 @@ func testAsIfThereWereNoRoute(t *testing.T, observed func(more string) string) {
 		t.Errorf("the app got %v", got)
 	}
 	r.expect(r.acme(`{"id":"evt_1"}`), 200, "observed")
-	eventually(t, func() bool { return r.metric(`oncegate_duplicates_total{route="acme"}`) == "1" })
+	testenv.Eventually(t, "the duplicate is counted", func() bool { return r.metric(`oncegate_duplicates_total{route="acme"}`) == "1" })
 
 	result := make(chan bool)
 	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
@@ -155,7 +156,7 @@ func testAsIfThereWereNoRoute(t *testing.T, observed func(more string) string) {
 	if a := r.send(r.acme(`{"id":"evt_4"}`)); a.err == nil {
 		t.Errorf("a truncated response looked complete: %d %q", a.status, a.body)
 	}
-	eventually(t, func() bool { return strings.Contains(r.log.String(), `"error":"broken"`) })
+	testenv.Eventually(t, "the broken response is logged", func() bool { return strings.Contains(r.log.String(), `"error":"broken"`) })
 	r.app.Close()
 	r.expect(r.acme(`{"id":"evt_5"}`), 502, "unreached")
 }
@@ -213,7 +214,7 @@ func testObserveMatchesEnforce(t *testing.T) {
 		watches.log.Take()
 		watches.expect(make(watches), 200, "observed")
 		line := ""
-		eventually(t, func() bool { line += watches.log.Take(); return strings.Contains(line, `"result":"observed"`) })
+		testenv.Eventually(t, "the delivery is logged", func() bool { line += watches.log.Take(); return strings.Contains(line, `"result":"observed"`) })
 		want := ""
 		if enforced.status != 200 {
 			want = fmt.Sprintf(`"would_reject":%q`, enforced.result)
@@ -314,7 +315,7 @@ func testStoppingLetsAttemptsFinish(t *testing.T, open func(*testing.T) store) {
 		Items:  []lock.Item{{Key: lock.KeyOf("shop", "acme", "probe"), Text: "probe"}},
 		Policy: &lock.Policy{Lease: time.Minute, Retention: time.Hour}, Follow: true,
 	}
-	eventually(t, func() bool { return r.gate.Begin(t.Context(), probe).Verdict == lock.Closing })
+	testenv.Eventually(t, "the Gate is closing", func() bool { return r.gate.Begin(t.Context(), probe).Verdict == lock.Closing })
 	r.expect(r.acme(`{"id":"evt_2"}`), 503, "overload")
 	if a := r.send(r.acme(`{"id":"evt_2"}`)); a.header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/queue/dispatch"
 	"oncegate/telemetry/fleet"
@@ -13,7 +14,7 @@ import (
 
 func (r *fixture) awaitCause(why lock.Cause, n int) []lock.Record {
 	r.t.Helper()
-	eventually(r.t, func() bool { return len(r.claimsWithCause(why)) == n })
+	testenv.Eventually(r.t, fmt.Sprint(n, " claims have the cause ", why), func() bool { return len(r.claimsWithCause(why)) == n })
 	return r.claimsWithCause(why)
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/object"
 )
@@ -56,7 +57,7 @@ func (r *fixture) awaitPolling() {
 	r.t.Helper()
 	const reads = `oncegate_store_round_trip_duration_seconds_count{op="read"`
 	before := r.sum(reads)
-	eventually(r.t, func() bool { return r.sum(reads) >= before+2 })
+	testenv.Eventually(r.t, "the store is polled", func() bool { return r.sum(reads) >= before+2 })
 }
 
 func allOK(t *testing.T, responses ...<-chan clientResponse) {
@@ -95,7 +96,7 @@ func TestStripeCheckout(t *testing.T) {
 			t.Errorf("%d deliveries are counted to have waited, want 2", n)
 		}
 		one.expect(one.checkout("evt_5", "of_no_rule", "cs_1"), 200, "fresh")
-		eventually(t, func() bool { return one.locks("checkout") == 0 })
+		testenv.Eventually(t, "the locks are released", func() bool { return one.locks("checkout") == 0 })
 	})
 }
 
@@ -116,7 +117,7 @@ func TestLockCostsOneRoundTrip(t *testing.T) {
 		for i := range 6 {
 			r := replicas[i%2]
 			r.expect(r.checkout(fmt.Sprint("evt_", i), "expired", "cs_1"), 200, "fresh")
-			eventually(t, func() bool { return r.locks("checkout") == 0 })
+			testenv.Eventually(t, "the lock is released", func() bool { return r.locks("checkout") == 0 })
 		}
 		for _, r := range replicas {
 			const count = "oncegate_store_round_trip_duration_seconds_count"

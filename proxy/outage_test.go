@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/transport/forward"
 )
@@ -127,7 +128,7 @@ func testNothingRunsWhileStoreIsDown(t *testing.T, open func(*testing.T) store, 
 	}
 	r.wantHits(20)
 	s.fail(nil)
-	eventually(t, func() bool { return r.gate.Pending() == 0 })
+	testenv.Eventually(t, "no write is pending", func() bool { return r.gate.Pending() == 0 })
 	r.expectAfterRetries(`{"id":"evt_1"}`, "fresh")
 	r.expectAfterRetries(`{"id":"evt_1"}`, "replay")
 	r.wantHits(21)
@@ -150,7 +151,7 @@ func testResponseCantBeStoredInTime(t *testing.T, open func(*testing.T) store) {
 		t.Errorf("%d writes are pending, want 1", r.gate.Pending())
 	}
 	s.fail(nil)
-	eventually(t, func() bool { return r.gate.Pending() == 0 })
+	testenv.Eventually(t, "no write is pending", func() bool { return r.gate.Pending() == 0 })
 	if a := r.expectAfterRetries(`{"id":"evt_1"}`, "replay"); a.body != first.body {
 		t.Errorf("replayed %q, want %q", a.body, first.body)
 	}
@@ -183,7 +184,7 @@ func testDoneEventIsNotForwarded(t *testing.T) {
 			r.inFlight(2)
 			s.fail(connRefused)
 			third := r.sendAsync(r.acme(body))
-			eventually(t, func() bool { n, _ := r.engine.InFlight(); return n == 3 || len(third) > 0 })
+			testenv.Eventually(t, "the third delivery has arrived", func() bool { n, _ := r.engine.InFlight(); return n == 3 || len(third) > 0 })
 			release()
 			if a := <-first; a.status != 200 || a.result != "fresh" {
 				t.Errorf("the first: %d %q", a.status, a.result)

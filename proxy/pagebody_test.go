@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 const postedCheckout = longTimeouts + `
@@ -123,7 +125,7 @@ func TestOnlySoManyPageBodiesAreKeptInMemory(t *testing.T) {
 	for _, c := range stalled {
 		c.Close()
 	}
-	eventually(t, func() bool {
+	testenv.Eventually(t, "a page takes a lock again", func() bool {
 		r.send(r.post("/paid", `{"id":"cs_1"}`))
 		return r.sum(pageLocksTaken) > 0
 	})
@@ -144,5 +146,5 @@ func TestFormReachesTheAppIfTheBuyerLeavesWhileItWaits(t *testing.T) {
 	one.wantHits(1)
 	release()
 	allOK(t, webhook)
-	eventually(t, func() bool { return a.count() == 2 })
+	testenv.Eventually(t, "the app has the form", func() bool { return a.count() == 2 })
 }

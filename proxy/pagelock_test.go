@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 func TestPagesThatTakeNoLock(t *testing.T) {
@@ -82,7 +84,7 @@ func TestOpenPagesDoNotBlockDeliveries(t *testing.T) {
 	r.expect(r.checkout("evt_1", "expired", "cs_0"), 200, "fresh")
 	release()
 	allOK(t, pages...)
-	eventually(t, func() bool { return r.locks("checkout") == 0 })
+	testenv.Eventually(t, "the locks are released", func() bool { return r.locks("checkout") == 0 })
 }
 
 var manyPages = flag.Int("pages", 300, "how many pages TestManyPages loads")
@@ -99,5 +101,5 @@ func TestManyPages(t *testing.T) {
 		allOK(t, page)
 	}
 	limit := 100 * (1 + int(time.Since(began).Seconds()))
-	eventually(t, func() bool { return *manyPages-r.sum(skippedPages) <= limit && r.locks("checkout") == 0 })
+	testenv.Eventually(t, "the skipped pages are counted and the locks are released", func() bool { return *manyPages-r.sum(skippedPages) <= limit && r.locks("checkout") == 0 })
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 var updateRecorded = flag.Bool("update", false, "regenerate testdata/recorded.txt")
@@ -184,7 +186,7 @@ func recordOne(to *strings.Builder, r *fixture, req *http.Request) {
 	fmt.Fprintf(to, "< %s\n", shortBody(a.body))
 	r.inFlight(0)
 	if a.result != "" {
-		eventually(r.t, func() bool { return strings.Contains(r.log.String(), `"result"`) })
+		testenv.Eventually(r.t, "the delivery is logged", func() bool { return strings.Contains(r.log.String(), `"result"`) })
 	}
 	for _, hit := range r.app.take() {
 		fmt.Fprintf(to, "app %s %s %s, length %d, %v\n", hit.method, hit.target, hit.host, hit.length, hit.chunked)

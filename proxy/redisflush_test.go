@@ -4,7 +4,6 @@ package proxy_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -31,11 +30,7 @@ func TestRedisFlushDuringAttempt(t *testing.T) {
 		if err := c.FlushDB(t.Context()).Err(); err != nil {
 			t.Fatal(err)
 		}
-		for end := time.Now().Add(30 * time.Second); r.metric("oncegate_lost_records_total") != "1"; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatal("the lost record was not counted")
-			}
-		}
+		testenv.Eventually(t, "the lost record is counted", func() bool { return r.metric("oncegate_lost_records_total") == "1" })
 		release()
 		if a := <-first; a.status != 200 || a.result != "fresh" {
 			t.Errorf("got %d %q, want 200 fresh", a.status, a.result)

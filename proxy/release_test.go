@@ -32,8 +32,8 @@ func TestReleaseCancelsHungAttempt(t *testing.T) {
 			}
 		})
 		first := r.retrying(`{"id":"evt_1"}`)
-		eventually(t, func() bool { return running.Load() == 1 })
-		eventually(t, func() bool { return r.claim("acme").RunsUntil <= 0 }) // wait for a lease renewal
+		testenv.Eventually(t, "the attempt is running", func() bool { return running.Load() == 1 })
+		testenv.Eventually(t, "the lease is renewed", func() bool { return r.claim("acme").RunsUntil <= 0 })
 		second := r.retrying(`{"id":"evt_1"}`)
 		action := decision.Decision{Verb: decision.Release, Key: r.claim("acme").Key, Who: "alice", Why: "hangs", Retention: time.Hour}
 		reported := []decision.Result{{Err: decision.ErrStale}}

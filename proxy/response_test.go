@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/memlock"
 )
@@ -266,7 +267,7 @@ func testLargeTruncatedResponse(t *testing.T, open func(*testing.T) store, route
 		t.Errorf("the claim is %s, want unknown", c.State)
 	}
 	r.wantHits(1)
-	eventually(t, func() bool { return strings.Contains(r.log.String(), `"error":"broken"`) })
+	testenv.Eventually(t, "the broken response is logged", func() bool { return strings.Contains(r.log.String(), `"error":"broken"`) })
 }
 
 func testLargeFailureStreamsToo(t *testing.T, open func(*testing.T) store, route string) {

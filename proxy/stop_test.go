@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -17,7 +18,7 @@ func (r *fixture) closeGate(ctx context.Context) {
 		_ = r.gate.Close(ctx) // the fixture's cleanup also closes it
 	}()
 	r.t.Cleanup(func() { <-closed })
-	eventually(r.t, func() bool {
+	testenv.Eventually(r.t, "the Gate is closing", func() bool {
 		probe := &lock.Request{Policy: &lock.Policy{}, Follow: true, Items: []lock.Item{{Key: lock.KeyOf("shop", "none", "none")}}}
 		return r.gate.Begin(ctx, probe).Verdict == lock.Closing
 	})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"oncegate/config"
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -42,7 +43,7 @@ func (r *fixture) wantConcurrent(t *testing.T, requests ...*http.Request) {
 	for _, req := range requests {
 		responses = append(responses, r.sendAsync(req))
 	}
-	eventually(t, func() bool { return r.app.count() == len(requests) })
+	testenv.Eventually(t, "the app has every request", func() bool { return r.app.count() == len(requests) })
 	release()
 	allOK(t, responses...)
 }
@@ -167,7 +168,7 @@ func TestTurnOutlastsItsSender(t *testing.T) {
 	other.awaitPolling()
 	r.wantHits(1)
 	release()
-	eventually(t, func() bool { return r.app.count() == 2 })
+	testenv.Eventually(t, "the app has both requests", func() bool { return r.app.count() == 2 })
 }
 
 func TestStrangerFloodsOneObject(t *testing.T) {
@@ -184,7 +185,7 @@ func TestStrangerFloodsOneObject(t *testing.T) {
 	for range flood {
 		forgeries = append(forgeries, r.sendAsync(r.post("/tenants", paymentEvent("evt_x", "pi_1"), "X-Stranger", "1")))
 	}
-	eventually(t, func() bool { return r.app.count() == flood-inLine })
+	testenv.Eventually(t, "the app has the requests that are not in line", func() bool { return r.app.count() == flood-inLine })
 
 	// The flood still holds the lock on pi_1, for which a request could wait a minute.
 	r.expect(r.stripe(paymentEvent("evt_1", "pi_1")), 200, "fresh")

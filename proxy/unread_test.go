@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -32,12 +33,12 @@ func (r *fixture) stall(n, announced int, sent string) (all []*rawConn) {
 
 func (r *fixture) unread(n int64) {
 	r.t.Helper()
-	eventually(r.t, func() bool { _, unread := r.engine.Limiter().InFlight(); return unread.Deliveries == n })
+	testenv.Eventually(r.t, fmt.Sprint(n, " deliveries are unread"), func() bool { _, unread := r.engine.Limiter().InFlight(); return unread.Deliveries == n })
 }
 
 func (r *fixture) dropped(n int) {
 	r.t.Helper()
-	eventually(r.t, func() bool {
+	testenv.Eventually(r.t, fmt.Sprint(n, " deliveries are dropped"), func() bool {
 		return r.metric(`oncegate_deliveries_total{result="unread",route="acme"}`) == fmt.Sprint(n)
 	})
 }
@@ -89,7 +90,7 @@ func testUnreadMemoryIsFull(t *testing.T) {
 		if i > 0 {
 			r.dropped(i)
 		}
-		eventually(t, func() bool { _, unread := r.engine.Limiter().InFlight(); return unread.Bytes > 16<<10 })
+		testenv.Eventually(t, "the body is in memory", func() bool { _, unread := r.engine.Limiter().InFlight(); return unread.Bytes > 16<<10 })
 	}
 	for i := range 3 {
 		r.forged()

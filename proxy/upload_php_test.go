@@ -114,7 +114,7 @@ func testThreeUploads(t *testing.T, start func(t *testing.T) *fixture, runs func
 		c.write(uploadHead + framed[:100<<10])
 		stalled = append(stalled, c)
 	}
-	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() >= 300<<10 })
+	testenv.Eventually(t, "the upload is buffered", func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() >= 300<<10 })
 	for i := range 3 {
 		r.expect(r.post("/page", "abc"), 200, "")
 		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
@@ -129,7 +129,7 @@ func testThreeUploads(t *testing.T, start func(t *testing.T) *fixture, runs func
 	}
 	stalled[1].Close()
 	stalled[2].Close()
-	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() == 0 })
+	testenv.Eventually(t, "the buffer is released", func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() == 0 })
 	if n := runs() - before; n != 7 {
 		t.Errorf("the app ran %d times, want 7; aborted uploads must not reach it", n)
 	}
@@ -140,7 +140,7 @@ func testDiskLimit(t *testing.T, start func(t *testing.T) *fixture, body string,
 	r.setMaxSpooled(4 << 20)
 	first := r.dial()
 	first.write(uploadHead + withLength(body)[:5<<19])
-	eventually(t, func() bool { return r.engine.OnDisk() >= 2<<20 })
+	testenv.Eventually(t, "the upload is on disk", func() bool { return r.engine.OnDisk() >= 2<<20 })
 	second := r.dial()
 	second.write(uploadHead + withLength(body))
 	rejected := second.readResponse(t)

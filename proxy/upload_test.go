@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 // chunked returns a Transfer-Encoding header followed by body as one chunk.
@@ -95,14 +97,14 @@ func TestFastCGISpool(t *testing.T) {
 		c.write(head + piece + strings.Repeat("x", 32<<10) + "\r\n1\r\nx\r\n")
 		slow = append(slow, c)
 		if len(slow) < 3 {
-			eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes == int64(len(slow))*64<<10 })
+			testenv.Eventually(t, "the uploads are in memory", func() bool { _, bytes := r.engine.InFlight(); return bytes == int64(len(slow))*64<<10 })
 		}
 	}
 	third := slow[2].readResponse(t)
 	third.want(t, 503, "overload")
 	wantHeaderSet(t, third.header, "Retry-After")
 	slow[0].Close()
-	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes == 64<<10 })
+	testenv.Eventually(t, "only one upload is in memory", func() bool { _, bytes := r.engine.InFlight(); return bytes == 64<<10 })
 	slow[1].write("0\r\n\r\n")
 	if s := slow[1].readResponse(t); s.status != 502 || s.result != "unreached" {
 		t.Errorf("complete upload with the app down: got %d %q %v", s.status, s.result, s.err)

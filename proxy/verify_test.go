@@ -127,7 +127,7 @@ func testVerifiedAtArrivalTime(t *testing.T) {
 		return r.sendAsync(r.post("/hooks/acme", body, "X-Time", at, "X-Sig", mac(secret, at+"."+body)))
 	}
 	first := send()
-	eventually(t, func() bool { return len(arrived) == 1 })
+	testenv.Eventually(t, "the app has the request", func() bool { return len(arrived) == 1 })
 	second := send()
 	r.inFlight(2)
 	testenv.Eventually(t, "the timestamp has expired", func() bool {
@@ -263,7 +263,7 @@ func TestMismatch(t *testing.T) {
 				end := stage.reach(t, r, x)
 				hits := r.app.count()
 				second := r.sendAsync(r.acme(y))
-				eventually(t, func() bool { return r.app.count() == hits+1 })
+				testenv.Eventually(t, "the app has the request", func() bool { return r.app.count() == hits+1 })
 				end()
 				if s := <-second; s.status != 200 || s.result != "fresh" {
 					t.Errorf("got %d %q", s.status, s.result)

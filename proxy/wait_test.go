@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -233,7 +234,7 @@ func testAttemptContinues(t *testing.T, open func(*testing.T) store, body string
 	if s := <-first; s.err == nil {
 		t.Fatalf("the sender did not leave: %v", s)
 	}
-	eventually(t, r.front.Left)
+	testenv.Eventually(t, "the sender has left", r.front.Left)
 	second := r.sendAsync(r.acme(body))
 	r.inFlight(2)
 	select {
@@ -248,7 +249,7 @@ func testAttemptContinues(t *testing.T, open func(*testing.T) store, body string
 	r.expect(r.acme(body), 200, "replay")
 	r.wantHits(1)
 	// The first delivery is logged as fresh and canceled, without a response status.
-	eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="fresh",route="acme"}`) == "1" })
+	testenv.Eventually(t, "the delivery is counted", func() bool { return r.metric(`oncegate_deliveries_total{result="fresh",route="acme"}`) == "1" })
 	for line := range strings.Lines(r.log.String()) {
 		if strings.Contains(line, `"result":"fresh"`) && (strings.Contains(line, `"status"`) || !strings.Contains(line, `"error":"canceled"`)) {
 			t.Errorf("unexpected log line: %s", line)
@@ -304,7 +305,7 @@ func testUnclaimedDeliveryContinues(t *testing.T) {
 	inApp := <-arrived
 	leave()
 	<-first
-	eventually(t, r.front.Left)
+	testenv.Eventually(t, "the sender has left", r.front.Left)
 	select {
 	case <-inApp.Context().Done():
 		t.Fatal("the app's request was canceled")
@@ -312,7 +313,7 @@ func testUnclaimedDeliveryContinues(t *testing.T) {
 	}
 	release()
 	r.inFlight(0)
-	eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="unclaimed",route="acme"}`) == "1" })
+	testenv.Eventually(t, "the delivery is counted", func() bool { return r.metric(`oncegate_deliveries_total{result="unclaimed",route="acme"}`) == "1" })
 }
 
 func testPassThroughIsCanceled(t *testing.T) {
@@ -376,7 +377,7 @@ func TestBodies(t *testing.T) {
 		body := `{"id":"evt_1"}`
 		c := r.dial()
 		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 14\r\n\r\n" + body)
-		eventually(t, func() bool { return r.app.count() == 1 })
+		testenv.Eventually(t, "the app has the request", func() bool { return r.app.count() == 1 })
 		r.inFlight(0) // while it is still connected
 		c.Close()
 		r.expect(r.acme(body), 200, "replay")

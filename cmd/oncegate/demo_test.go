@@ -29,11 +29,7 @@ func TestDemoHints(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	for end := time.Now().Add(60 * time.Second); !strings.Contains(out.String(), "Press Ctrl-C to stop"); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("the demo hangs: %s", out.String())
-		}
-	}
+	testenv.Eventually(t, "the demo has started", func() bool { return strings.Contains(out.String(), "Press Ctrl-C to stop") })
 	_, hints, _ := strings.Cut(out.String(), "Try these in another terminal:")
 	hints, manual, _ := strings.Cut(hints, "Or send one by hand")
 	var results []string

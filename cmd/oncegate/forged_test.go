@@ -33,7 +33,7 @@ func TestNothingUnverifiedPasses(t *testing.T) {
 // deliverSigned repeats a signed delivery until it receives a 200.
 func deliverSigned(t *testing.T, addr, body string) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	testenv.Eventually(t, "a signed delivery gets 200", func() bool {
 		req, err := http.NewRequest(http.MethodPost, "http://"+addr+"/stripe/webhook", strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
@@ -49,13 +49,8 @@ func deliverSigned(t *testing.T, addr, body string) {
 			t.Fatal(err)
 		}
 		response.Body.Close()
-		if response.StatusCode == http.StatusOK {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatalf("signed delivery: status = %s, want 200", response.Status)
-		}
-	}
+		return response.StatusCode == http.StatusOK
+	})
 }
 
 // forgedHeaders returns a random request line and some headers, without a valid signature.

@@ -54,21 +54,15 @@ func newBrowser(t *testing.T) *rod.Browser {
 	}
 	testenv.Run(t, testenv.Command{Name: "chromium", Path: path, Args: args, Dir: dir})
 	var control string
-	eventually(t, "Chromium to start", func() bool {
+	testenv.EventuallyWithin(t, waitLimit, "Chromium to start", func() bool {
 		control, err = launcher.ResolveURL(port)
 		return err == nil
 	})
 	return rod.New().ControlURL(control).NoDefaultDevice().MustConnect()
 }
 
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+// waitLimit is the longest time that a test waits for a condition.
+const waitLimit = 2 * time.Minute
 
 // A tab is a browser tab with its own cookies. It starts with a phone's screen size, dark
 // mode and Tokyo's time zone.
@@ -203,7 +197,7 @@ func (b *tab) waitFor(phrase string) {
 // itself rarely on a busy machine, so waitUntil forces updates with visibilitychange events.
 func (b *tab) waitUntil(what string, condition func() bool) {
 	b.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(time.Second) {
+	for deadline := time.Now().Add(waitLimit); !condition(); time.Sleep(time.Second) {
 		if time.Now().After(deadline) {
 			b.t.Fatalf("timed out waiting for %q:\n%.2000s", what, b.text())
 		}

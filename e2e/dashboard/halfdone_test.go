@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 // TestOperatorFinishesHalfDoneOrders follows docs/guides/runbook.md without reading the app's log.
@@ -16,7 +17,7 @@ func TestOperatorFinishesHalfDoneOrders(t *testing.T) {
 		s.deliver(order(number), "failed")
 	}
 	b := s.tab(newBrowser(t), "alice", "/")
-	eventually(t, "the killed attempt to be held", func() bool {
+	testenv.EventuallyWithin(t, waitLimit, "the killed attempt to be held", func() bool {
 		return s.send(harness.WebhookPath, order(bookedThenKilled)).Result() == "held"
 	})
 

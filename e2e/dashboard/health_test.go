@@ -314,7 +314,7 @@ func (s *site) reconfigure(old, replacement string) {
 
 func (s *site) deliverUntilAccepted(d harness.Delivery) {
 	s.t.Helper()
-	eventually(s.t, "a delivery to be accepted", func() bool { return s.gate.send(harness.WebhookPath, d).OK() })
+	testenv.EventuallyWithin(s.t, waitLimit, "a delivery to be accepted", func() bool { return s.gate.send(harness.WebhookPath, d).OK() })
 }
 
 func (s *site) confirmProtected() {
@@ -403,7 +403,7 @@ func (s *site) wantFailure(kind string) {
 		s.t.Errorf("the headline does not report a failure: %s", s.tab.text())
 	}
 	s.tab.picture("failing-" + kind)
-	eventually(s.t, "a notification about "+kind, func() bool {
+	testenv.EventuallyWithin(s.t, waitLimit, "a notification about "+kind, func() bool {
 		return slices.ContainsFunc(s.channel.received(), func(n notification) bool { return failureOf(n.Problems, kind).NextStep == advice })
 	})
 }
@@ -418,7 +418,7 @@ func (s *site) wantWarning(warning string) {
 func (s *site) wantRecovery(kind string) {
 	s.t.Helper()
 	s.waitForState("protected")
-	eventually(s.t, "a notification of recovery from "+kind, func() bool {
+	testenv.EventuallyWithin(s.t, waitLimit, "a notification of recovery from "+kind, func() bool {
 		return slices.ContainsFunc(s.channel.received(), func(n notification) bool { return failureOf(n.Resolved, kind) != problem{} })
 	})
 }

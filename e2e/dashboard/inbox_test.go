@@ -127,7 +127,7 @@ func (r *inboxFixture) pause(screen, name string) {
 func (r *inboxFixture) pauseAndDrain() {
 	b := r.b
 	r.pause("Inbox", "stripe")
-	eventually(r.t, "the pause", func() bool { return r.Metric(r.t, "oncegate_inbox_paused") == 1 })
+	testenv.EventuallyWithin(r.t, waitLimit, "the pause", func() bool { return r.Metric(r.t, "oncegate_inbox_paused") == 1 })
 	for _, id := range []string{"evt_first", "evt_second", "evt_third", "evt_third"} {
 		r.deliver(payment(id, hostileOrder), "accepted")
 	}

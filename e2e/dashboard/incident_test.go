@@ -141,7 +141,7 @@ func (n *incident) retryServerErrors(b *tab) {
 
 func (n *incident) lookUpAndDecide(b *tab, cause string, number int) {
 	key := fmt.Sprint("evt_3Q8xLk", number)
-	eventually(n.t, "app_limit to pass", func() bool { return !strings.Contains(n.cli("events", "show", key), "--force") })
+	testenv.EventuallyWithin(n.t, waitLimit, "app_limit to pass", func() bool { return !strings.Contains(n.cli("events", "show", key), "--force") })
 	b.follow("Review events")
 	b.shows(cause)
 	b.follow(key)

@@ -108,7 +108,7 @@ func (g *gate) cli(args ...string) string {
 // waitForLog waits until the delivery log contains the given number of deliveries.
 func (g *gate) waitForLog(want int) {
 	g.t.Helper()
-	eventually(g.t, "the delivery log", func() bool {
+	testenv.EventuallyWithin(g.t, waitLimit, "the delivery log", func() bool {
 		var page struct{ Events []struct{ Deliveries int } }
 		err, sum := json.Unmarshal(g.AdminGet(g.t, token, "/v1/events?recent=true&limit=1000"), &page), 0
 		for _, r := range page.Events {

@@ -28,7 +28,7 @@ func TestReplicasBehindOneAddress(t *testing.T) {
 	b.login("alice", token)
 	b.waitFor("3 unverified on stripe")
 	b.waitFor("1 unverified on connect in the last 24 hours These deliveries reached the app, but enforce mode would have rejected them.")
-	eventually(t, "the third replica to publish its counts", func() bool { return strings.Contains(string(one.report()), "would_reject") })
+	testenv.EventuallyWithin(t, waitLimit, "the third replica to publish its counts", func() bool { return strings.Contains(string(one.report()), "would_reject") })
 	doomed.Kill(t)
 	b.shows("Last from 127.0.0.1, status 500") // only the killed replica saw this delivery
 	b.check()

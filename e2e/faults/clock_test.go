@@ -122,11 +122,7 @@ func (r *clockFixture) startAttempt(gate int, e harness.Event, runs int) <-chan 
 	r.t.Helper()
 	resp := make(chan harness.Response, 1)
 	go func() { resp <- r.sendUntilSettled(gate, e) }()
-	for deadline := time.Now().Add(time.Minute); r.app.Hits(e.ID) < runs; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("the app never got attempt %d of %s", runs, e.ID)
-		}
-	}
+	testenv.Eventually(r.t, fmt.Sprintf("the app has attempt %d of %s", runs, e.ID), func() bool { return r.app.Hits(e.ID) >= runs })
 	return resp
 }
 

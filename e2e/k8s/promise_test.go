@@ -12,9 +12,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -107,11 +107,7 @@ func newPromiseFixture(t *testing.T) *promiseFixture {
 	r.sidecar = p.start(t, m, m.Workloads[0].Template, secret)
 	r.awaitReady = func() {
 		c, _ := Sidecar(&m.Workloads[0].Template.Spec)
-		for end := time.Now().Add(time.Minute); p.probe(c.ReadinessProbe) != nil; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatal("the pod does not become ready")
-			}
-		}
+		testenv.Eventually(t, "the pod is ready", func() bool { return p.probe(c.ReadinessProbe) == nil })
 	}
 	r.awaitReady()
 	return r

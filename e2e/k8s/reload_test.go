@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 // startPod starts the SQLite example with the given configuration and an app.
@@ -109,14 +110,10 @@ func TestSecretRotation(t *testing.T) {
 func (p *pod) await(t *testing.T, secret string, status int) {
 	t.Helper()
 	event := harness.NewEvent(900000 + int(time.Now().UnixNano()%99999))
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if got, _ := p.deliver(t, event, secret); got == status {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("did not get status %d within 20 s", status)
-		}
-	}
+	testenv.Eventually(t, fmt.Sprint("a delivery gets status ", status), func() bool {
+		got, _ := p.deliver(t, event, secret)
+		return got == status
+	})
 }
 
 // An updated ConfigMap is applied completely or not at all.
@@ -138,27 +135,21 @@ func TestConfigMapSwap(t *testing.T) {
 		t.Errorf("after an invalid configuration: got %s, want fresh", got)
 	}
 	config.swap(t, map[string]string{"oncegate.yaml": rotating + "    mode: observe\n"})
-	for deadline := time.Now().Add(20 * time.Second); result(3) != "observed"; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the valid configuration was not applied")
-		}
-	}
+	testenv.Eventually(t, "the valid configuration is applied", func() bool { return result(3) == "observed" })
 }
 
 // reloads waits until the metrics count a reload with the given label.
 func (p *pod) reloads(t *testing.T, label string) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	testenv.Eventually(t, "a reload with "+label+" is counted", func() bool {
 		metrics := p.get(t, "http://127.0.0.1:9180/metrics")
 		for line := range strings.Lines(metrics) {
 			if strings.HasPrefix(line, "oncegate_config_reloads_total{") && strings.Contains(line, label) && !strings.HasSuffix(line, " 0\n") {
-				return
+				return true
 			}
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no reload with %s is counted", label)
-		}
-	}
+		return false
+	})
 }
 
 // An upstream of "localhost" must work whether the app listens on IPv4 or IPv6.

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"syscall"
+
+	"oncegate/internal/testenv"
 )
 
 // killAtAck publishes a message and kills the consumer just before its acknowledgement
@@ -18,9 +20,9 @@ func (r *consumeFixture) killAtAck(q brokerQueue, m message, settings string) {
 	g := r.add("enrol", describedQueue{q, source}, byID, settings).consume()
 	victim.Store(int64(g.Pid()))
 	q.publish(m)
-	eventually(r.t, "the consumer is killed", func() bool { return g.Pid() == 0 })
+	testenv.EventuallyWithin(r.t, limit, "the consumer is killed", func() bool { return g.Pid() == 0 })
 	g.Kill(r.t)
-	eventually(r.t, "the broker still has the message", func() bool { return q.unfinished() == 1 })
+	testenv.EventuallyWithin(r.t, limit, "the broker still has the message", func() bool { return q.unfinished() == 1 })
 }
 
 // testKilledAfterParking kills the consumer after it has moved a held message to the inbox,
@@ -33,7 +35,7 @@ func testKilledAfterParking(r *consumeFixture, q brokerQueue) {
 	r.awaitOutcome("duplicate", 1)
 	r.awaitEmpty(q)
 	r.wantEffects()
-	eventually(r.t, "the held event has run", func() bool { r.decideHeld(); return len(r.effects()) > 0 })
+	testenv.EventuallyWithin(r.t, limit, "the held event has run", func() bool { r.decideHeld(); return len(r.effects()) > 0 })
 	r.gate.Stop(r.t)
 	r.wantEffects("held")
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"oncegate/internal/testenv"
 )
 
 // kafkaTests need Apache Kafka, but do not disrupt it.
@@ -65,7 +67,7 @@ func testRecordsDeletedUnread(r *consumeFixture, k *apacheKafka) {
 	q.produceTo(0, events("lost", 30)...)
 	q.produceTo(1, events("lost", 20)...)
 	q.setConfig("retention.ms", "1")
-	eventually(r.t, "the records are deleted", func() bool {
+	testenv.EventuallyWithin(r.t, limit, "the records are deleted", func() bool {
 		starts, err := q.admin.ListStartOffsets(r.t.Context(), q.name)
 		return err == nil && starts[q.name][0].Offset+starts[q.name][1].Offset == 52
 	})

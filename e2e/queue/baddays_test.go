@@ -282,7 +282,7 @@ func (r *dayRun) publish(trouble string, n int) {
 // awaitDone waits until the handler has finished n different messages.
 func (r *dayRun) awaitDone(n int) {
 	const query = "SELECT count(DISTINCT split_part(line, ' ', 1)) FROM ledger WHERE line LIKE $1"
-	eventually(r.t, fmt.Sprint(n, " messages are done"), func() bool {
+	testenv.EventuallyWithin(r.t, limit, fmt.Sprint(n, " messages are done"), func() bool {
 		time.Sleep(250 * time.Millisecond)
 		var done int
 		check(r.t, r.app.db.QueryRow(query, r.name+"/% done %").Scan(&done))
@@ -340,7 +340,7 @@ func (r *dayRun) interrupt(stop, start func()) {
 	effectsBefore, doneBefore := effects(), r.published
 	check(r.t, os.WriteFile(file, nil, 0o644))
 	r.publish("blocked", 8*dayConcurrency)
-	eventually(r.t, "every worker is busy", func() bool { return effects() >= effectsBefore+dayConcurrency })
+	testenv.EventuallyWithin(r.t, limit, "every worker is busy", func() bool { return effects() >= effectsBefore+dayConcurrency })
 	time.Sleep(time.Second) // lets a consumer that exceeds its concurrency do so
 	stop()
 	check(r.t, os.Remove(file))

@@ -112,7 +112,7 @@ func (k *apacheKafka) awaitInSync(t *testing.T) {
 	t.Helper()
 	for id, node := range k.nodes {
 		client := newKafkaClient(t, node.plain).admin
-		eventually(t, fmt.Sprint("node ", id, " is in sync"), func() bool {
+		testenv.EventuallyWithin(t, limit, fmt.Sprint("node ", id, " is in sync"), func() bool {
 			time.Sleep(200 * time.Millisecond)
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()

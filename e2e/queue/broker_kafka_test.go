@@ -70,7 +70,7 @@ func (q *topic) create(partitions int32, configs ...string) {
 	}
 	_, err := q.admin.CreateTopic(q.t.Context(), partitions, -1, byName, q.name)
 	check(q.t, err)
-	eventually(q.t, "the topic has leaders", func() bool {
+	testenv.EventuallyWithin(q.t, limit, "the topic has leaders", func() bool {
 		ends, err := q.admin.ListEndOffsets(q.t.Context(), q.name)
 		return cmp.Or(err, ends.Error()) == nil && len(ends[q.name]) == int(partitions)
 	})
@@ -111,7 +111,7 @@ func (q *topic) produce(records ...*kgo.Record) {
 
 // unfinished returns 0 if the topic does not exist. It waits while a broker is unavailable.
 func (q *topic) unfinished() (n int) {
-	eventually(q.t, "the offsets can be read", func() bool {
+	testenv.EventuallyWithin(q.t, limit, "the offsets can be read", func() bool {
 		n = 0
 		ends, err := q.admin.ListEndOffsets(q.t.Context(), q.name)
 		if err = cmp.Or(err, ends.Error()); err != nil {

@@ -139,7 +139,7 @@ func (q *sqsQueue) unfinished() (n int) {
 
 func (q *sqsQueue) deadLetters() (dead []message) {
 	byID := map[string]string{}
-	eventually(q.t, "all dead letters are read", func() bool {
+	testenv.EventuallyWithin(q.t, limit, "all dead letters are read", func() bool {
 		out, err := q.client.ReceiveMessage(q.t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &q.dead.url, MaxNumberOfMessages: 10, VisibilityTimeout: 5})
 		check(q.t, err)
 		for _, m := range out.Messages {

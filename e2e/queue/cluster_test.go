@@ -76,7 +76,7 @@ func (r *clusterFixture) start(q queue, settings ...string) {
 
 func (r *clusterFixture) awaitTotal(outcome string, want float64) {
 	r.t.Helper()
-	eventually(r.t, fmt.Sprint(want, " messages are ", outcome), func() bool {
+	testenv.EventuallyWithin(r.t, limit, fmt.Sprint(want, " messages are ", outcome), func() bool {
 		var total float64
 		for _, g := range r.replicas {
 			total += g.Metric(r.t, "oncegate_queue_messages_total", "outcome="+outcome)
@@ -188,7 +188,7 @@ func testTakeoverFromNewProtocol(r *clusterFixture) {
 	q.publish(events("old", 30)...)
 	old := testenv.Run(r.t, java(r.t, "kafka", "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", q.addr,
 		"--topic", q.name, "--group", q.name, "--from-beginning", "--command-property", "group.protocol=consumer"))
-	eventually(r.t, "the Java consumer has committed", func() bool { return q.unfinished() == 0 })
+	testenv.EventuallyWithin(r.t, limit, "the Java consumer has committed", func() bool { return q.unfinished() == 0 })
 	old.Kill(r.t)
 	later := events("new", 30)
 	q.publish(later...)
@@ -224,7 +224,7 @@ func testCompaction(r *clusterFixture) {
 		time.Sleep(time.Second) // starts a new segment
 		q.publish(event(id))
 	}
-	eventually(r.t, "the topic is compacted", func() bool {
+	testenv.EventuallyWithin(r.t, limit, "the topic is compacted", func() bool {
 		client := q.client(kgo.ConsumeTopics(q.name))
 		defer client.Close()
 		records := client.PollFetches(r.t.Context()).Records()
@@ -249,7 +249,7 @@ func testRecreatedTopic(r *clusterFixture) {
 	later := events("new", 700)
 	q.publish(later...)
 	resume()
-	eventually(r.t, "the new records have run", func() bool { return strings.Count(strings.Join(r.effects(), ""), "new") >= len(later) })
+	testenv.EventuallyWithin(r.t, limit, "the new records have run", func() bool { return strings.Count(strings.Join(r.effects(), ""), "new") >= len(later) })
 	r.awaitEmpty(q)
 	if effects := slices.Sorted(slices.Values(r.effects())); len(slices.Compact(effects)) != len(effects) {
 		r.t.Error("a record ran twice")

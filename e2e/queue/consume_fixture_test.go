@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 // A consumeFixture is an app behind `oncegate consume`. The handler records every effect in
@@ -92,7 +93,9 @@ func (r *consumeFixture) pauseAt(event string) (awaitPause, resume func()) {
 		effect()
 		return http.StatusOK
 	}
-	return func() { eventually(r.t, event+" is being handled", func() bool { return len(paused) > 0 }) }, func() { close(resumed) }
+	return func() {
+		testenv.EventuallyWithin(r.t, limit, event+" is being handled", func() bool { return len(paused) > 0 })
+	}, func() { close(resumed) }
 }
 
 // event returns a message whose ordering key is the part of id before the first hyphen.
@@ -136,7 +139,7 @@ func (r *consumeFixture) request(id string) request {
 
 func (r *consumeFixture) awaitEffects(n int) {
 	r.t.Helper()
-	eventually(r.t, fmt.Sprint("there are ", n, " effects"), func() bool { return len(r.effects()) >= n })
+	testenv.EventuallyWithin(r.t, limit, fmt.Sprint("there are ", n, " effects"), func() bool { return len(r.effects()) >= n })
 }
 
 // wantEffects checks that the app has recorded exactly these effects, in any order.
@@ -157,7 +160,7 @@ func (r *consumeFixture) wantDeadLetters(q queue, n int) {
 // awaitStatus waits until "oncegate status" prints a text.
 func (h *host) awaitStatus(text string) {
 	h.t.Helper()
-	eventually(h.t, "the status contains "+text, func() bool {
+	testenv.EventuallyWithin(h.t, limit, "the status contains "+text, func() bool {
 		time.Sleep(time.Second)
 		status := h.operate("status")
 		status.Wait(h.t, limit)
@@ -167,13 +170,13 @@ func (h *host) awaitStatus(text string) {
 
 func (r *consumeFixture) awaitOutcome(outcome string, n float64) {
 	r.t.Helper()
-	eventually(r.t, fmt.Sprint(n, " messages are ", outcome), func() bool { return r.gate.Metric(r.t, "oncegate_queue_messages_total", "outcome="+outcome) >= n })
+	testenv.EventuallyWithin(r.t, limit, fmt.Sprint(n, " messages are ", outcome), func() bool { return r.gate.Metric(r.t, "oncegate_queue_messages_total", "outcome="+outcome) >= n })
 }
 
 // awaitEmpty waits until the broker and the latest replica have no unfinished messages.
 func (h *host) awaitEmpty(q queue) {
 	h.t.Helper()
-	eventually(h.t, "all is acknowledged", func() bool { return q.unfinished() == 0 && h.gate.Metric(h.t, "oncegate_queue_in_flight") == 0 })
+	testenv.EventuallyWithin(h.t, limit, "all is acknowledged", func() bool { return q.unfinished() == 0 && h.gate.Metric(h.t, "oncegate_queue_in_flight") == 0 })
 }
 
 // decideHeld acts as an operator: it marks each held event done if the app has recorded its

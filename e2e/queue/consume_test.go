@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
 // TestConsume runs the shared consumer tests on every broker, plus some that apply only to
@@ -109,7 +111,7 @@ func testReject(t *testing.T, b rabbitMQ) {
 	q.declare(q.name+".dlq", nil)
 	q.publish(message{body: "{}"})
 	newConsumeFixture(t).add("enrol", q, byID).consume()
-	eventually(t, "the message is in the dead-letter queue", func() bool { return slices.Equal(q.deadLetters(), []message{{"rejected", "{}"}}) })
+	testenv.EventuallyWithin(t, limit, "the message is in the dead-letter queue", func() bool { return slices.Equal(q.deadLetters(), []message{{"rejected", "{}"}}) })
 }
 
 func testDrain(r *consumeFixture, q brokerQueue) {
@@ -122,7 +124,7 @@ func testDrain(r *consumeFixture, q brokerQueue) {
 	awaitOutput(r.t, g.Process, "stopping")
 	resume()
 	r.wantExit(g.Process, 0)
-	eventually(r.t, "the message is acknowledged", func() bool { return q.unfinished() == 0 })
+	testenv.EventuallyWithin(r.t, limit, "the message is acknowledged", func() bool { return q.unfinished() == 0 })
 	r.wantEffects("slow")
 }
 
@@ -138,7 +140,7 @@ func testParking(r *consumeFixture, q brokerQueue) {
 	r.awaitOutcome("duplicate", 1)
 	r.awaitEmpty(q)
 	r.wantEffects("other")
-	eventually(r.t, "the held event has run", func() bool { r.decideHeld(); return len(r.effects()) > 1 })
+	testenv.EventuallyWithin(r.t, limit, "the held event has run", func() bool { r.decideHeld(); return len(r.effects()) > 1 })
 	r.wantEffects("other", "held")
 	if got := r.request("held"); got.Get("Oncegate-Attempt") != "2" || got.Get("Oncegate-Queue") != "enrol" || got.body != event("held").body {
 		r.t.Errorf("unexpected request from the inbox: %v", got)
@@ -165,7 +167,7 @@ func testHeldMessageKeepsOrderAcrossRestart(r *consumeFixture, q queue) {
 	g.Start(r.t)
 	q.publish(event("a-3"), event("b-1"))
 	r.awaitEmpty(q)
-	eventually(r.t, "all have run", func() bool { r.decideHeld(); return len(r.effects()) >= 4 })
+	testenv.EventuallyWithin(r.t, limit, "all have run", func() bool { r.decideHeld(); return len(r.effects()) >= 4 })
 	if got := strings.Join(r.effects(), " "); got != "b-1 a-1 a-2 a-3" {
 		r.t.Error(got)
 	}

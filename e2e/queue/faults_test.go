@@ -59,7 +59,7 @@ func testFaults(t *testing.T, b broker) {
 		}
 	}
 	r.storm(b, first, r.consume(), r.consume())
-	eventually(t, "every event is done", func() bool {
+	testenv.EventuallyWithin(t, limit, "every event is done", func() bool {
 		r.decideHeld()
 		time.Sleep(time.Second)
 		done := r.operate("events", "list", "--json", "--status", "done", "--limit", "10000")
@@ -86,7 +86,7 @@ func (r *faultFixture) killAt(policy, step string) {
 		// On a busy machine the lease may expire before the step is reached, so try another
 		// event.
 		began := time.Now()
-		eventually(r.t, "the consumer is killed "+step, func() bool { return r.gate.Pid() == 0 || time.Since(began) > 20*time.Second && try < 5 })
+		testenv.EventuallyWithin(r.t, limit, "the consumer is killed "+step, func() bool { return r.gate.Pid() == 0 || time.Since(began) > 20*time.Second && try < 5 })
 	}
 	r.trap.Store(nil)
 	r.gate.Kill(r.t)

@@ -27,18 +27,9 @@ func TestMain(m *testing.M) {
 // limit is the longest time that a test waits for a condition or for a process to exit.
 const limit = 3 * time.Minute
 
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(limit); !cond(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 func awaitOutput(t *testing.T, p *testenv.Process, text string) {
 	t.Helper()
-	eventually(t, "the output contains "+text, func() bool { return strings.Contains(string(p.Output().Bytes()), text) })
+	testenv.EventuallyWithin(t, limit, "the output contains "+text, func() bool { return strings.Contains(string(p.Output().Bytes()), text) })
 }
 
 func check(t *testing.T, err error) {
@@ -103,7 +94,7 @@ func (h *host) write(name, text string) {
 func (h *host) wantCount(scope, result string, want float64) {
 	h.t.Helper()
 	var got float64
-	eventually(h.t, "all are counted as "+result, func() bool {
+	testenv.EventuallyWithin(h.t, limit, "all are counted as "+result, func() bool {
 		got = h.gate.Metric(h.t, "oncegate_deliveries_total", "route="+scope, "result="+result)
 		return got >= want
 	})

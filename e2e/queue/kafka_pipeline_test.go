@@ -54,7 +54,7 @@ func TestPaymentThroughKafka(t *testing.T) {
 		Top:    "lease: 3s\napp_limit: 10s\nstore: " + store.URL + "\nagent_key_file: " + r.dir + "/key" + fmt.Sprintf(paymentQueue, payments.source()),
 	})
 	// If oncegate is killed just after its first claim and no table exists yet, that event is held.
-	eventually(t, "the marker table exists", func() bool {
+	testenv.EventuallyWithin(t, limit, "the marker table exists", func() bool {
 		var id string
 		return r.db.QueryRow("SELECT id FROM oncegate_markers").Scan(&id) == nil
 	})
@@ -72,7 +72,7 @@ func TestPaymentThroughKafka(t *testing.T) {
 		}
 		killer(victim)(t)
 	}})
-	eventually(t, "all are published", func() bool { return r.query("SELECT count(*) FROM jobs") == "0" })
+	testenv.EventuallyWithin(t, limit, "all are published", func() bool { return r.query("SELECT count(*) FROM jobs") == "0" })
 	r.awaitEmpty(payments)
 	for i := range events {
 		if got := r.effectsOf(harness.NewEvent(i).ID + "-"); got != "enrolment payment" {

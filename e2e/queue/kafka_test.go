@@ -29,8 +29,8 @@ func TestKafkaCommitsUpToTheLowestUnfinished(t *testing.T) {
 	r.add("enrol", q, "app_limit: 10m").consume()
 	awaitPause()
 	r.awaitOutcome("done", 3)
-	eventually(t, "only the first record is committed", func() bool { return q.unfinished() == 3 })
-	eventually(t, "the lag is reported", func() bool { return r.gate.Metric(t, "oncegate_queue_lag") >= 3 })
+	testenv.EventuallyWithin(t, limit, "only the first record is committed", func() bool { return q.unfinished() == 3 })
+	testenv.EventuallyWithin(t, limit, "the lag is reported", func() bool { return r.gate.Metric(t, "oncegate_queue_lag") >= 3 })
 	resume()
 	r.awaitEmpty(q)
 	groups, err := q.admin.DescribeGroups(t.Context(), q.name)
@@ -51,7 +51,7 @@ func TestKafkaRebalanceDoesNotWaitForHandlers(t *testing.T) {
 	r.awaitOutcome("done", 1)
 	old.Pause(t)
 	r.consume()
-	eventually(t, "the partition's new owner finds the claim busy", func() bool { return r.gate.Metric(t, "oncegate_deliveries_total", "result=busy") > 0 })
+	testenv.EventuallyWithin(t, limit, "the partition's new owner finds the claim busy", func() bool { return r.gate.Metric(t, "oncegate_deliveries_total", "result=busy") > 0 })
 	old.Resume(t)
 	resume()
 	r.awaitEmpty(q)
@@ -148,7 +148,7 @@ func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
 	q.create(1)
 	publish("new", 700)
 	resume()
-	eventually(t, "the last record has run", func() bool { return slices.Contains(r.effects(), "new699") })
+	testenv.EventuallyWithin(t, limit, "the last record has run", func() bool { return slices.Contains(r.effects(), "new699") })
 	r.awaitEmpty(q)
 	if n := strings.Count(strings.Join(r.effects(), " "), "new"); n != 700 {
 		t.Errorf("%d of the new topic's 700 records ran", n)
@@ -305,7 +305,7 @@ func TestKafkaPartitionThatStopsIsReported(t *testing.T) {
 	awaitOutput(t, r.gate.Process, "partition 0")
 	q.produceZeros(1, 1, 1)
 	r.awaitEffects(1)
-	eventually(t, "the queue is reported as disconnected", func() bool { return r.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
+	testenv.EventuallyWithin(t, limit, "the queue is reported as disconnected", func() bool { return r.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
 }
 
 // An oversized batch stalls a partition. oncegate must report that even while the queue is
@@ -323,5 +323,5 @@ func TestKafkaReportsStuckPartitionWhilePaused(t *testing.T) {
 }
 
 func (q *topic) rewind() {
-	eventually(q.t, "the group is gone", func() bool { _, err := q.admin.DeleteGroup(q.t.Context(), q.name); return err == nil })
+	testenv.EventuallyWithin(q.t, limit, "the group is gone", func() bool { _, err := q.admin.DeleteGroup(q.t.Context(), q.name); return err == nil })
 }

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 // A meter is an app that spends 1 ms on each message and measures throughput. The first
@@ -69,7 +71,7 @@ func (m measurement) String() string {
 }
 
 func (m *meter) measure(t *testing.T) measurement {
-	eventually(t, "all are handled", func() bool { return m.from.Load() != nil && m.to.Load() != nil })
+	testenv.EventuallyWithin(t, limit, "all are handled", func() bool { return m.from.Load() != nil && m.to.Load() != nil })
 	return between(m.from.Load(), m.to.Load(), m.total-m.total/4)
 }
 

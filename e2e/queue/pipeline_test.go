@@ -65,9 +65,9 @@ func TestPipeline(t *testing.T) {
 	}
 	for _, queue := range []string{"database", "redis"} {
 		r.env = append(r.env, "QUEUE_CONNECTION="+queue)
-		eventually(t, "the queue is empty", func() bool { return r.worker(flags...).Wait(t, limit) == 0 })
+		testenv.EventuallyWithin(t, limit, "the queue is empty", func() bool { return r.worker(flags...).Wait(t, limit) == 0 })
 	}
-	eventually(t, "all are enrolled", func() bool {
+	testenv.EventuallyWithin(t, limit, "all are enrolled", func() bool {
 		return r.query(fmt.Sprintf("SELECT count(*) >= %d FROM ledger", len(pipelineEffects)*events)) == "true"
 	})
 	r.awaitEmpty(payments)

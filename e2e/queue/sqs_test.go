@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 var sqsTests = map[string]func(*consumeFixture, *elasticMQ){
@@ -57,7 +59,7 @@ func testOutageUsesNoReceive(r *consumeFixture, s *elasticMQ) {
 	r.maintenance.Store(true)
 	q.publish(event("a"))
 	r.add("enrol", q, "tries: 1").consume()
-	eventually(r.t, "several attempts have failed", func() bool { return r.gate.Metric(r.t, "oncegate_deliveries_total", "result=failed") > 3 })
+	testenv.EventuallyWithin(r.t, limit, "several attempts have failed", func() bool { return r.gate.Metric(r.t, "oncegate_deliveries_total", "result=failed") > 3 })
 	r.maintenance.Store(false)
 	r.awaitEmpty(q)
 	r.wantEffects("a")

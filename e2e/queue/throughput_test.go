@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 var (
@@ -120,9 +121,9 @@ func TestLaravelThroughput(t *testing.T) {
 // measure waits until the ledger has n lines. The first quarter is a warm-up.
 func (s *laravelSite) measure(t *testing.T, n int) measurement {
 	var warm int
-	eventually(t, "the app is warm", func() bool { warm = s.count(t, "%"); return warm >= n/4 })
+	testenv.EventuallyWithin(t, limit, "the app is warm", func() bool { warm = s.count(t, "%"); return warm >= n/4 })
 	from := readClocks(t)
-	eventually(t, "all are handled", func() bool { return s.count(t, "%") >= n })
+	testenv.EventuallyWithin(t, limit, "all are handled", func() bool { return s.count(t, "%") >= n })
 	return between(from, readClocks(t), int64(n-warm))
 }
 
@@ -140,7 +141,7 @@ func TestBacklog(t *testing.T) {
 		g := m.consume(t, filled(newQueue(), n), 32)
 		var resident []int
 		for tenth := range int64(10) {
-			eventually(t, "a further tenth is handled", func() bool { return m.handled.Load() > tenth*m.total/10 })
+			testenv.EventuallyWithin(t, limit, "a further tenth is handled", func() bool { return m.handled.Load() > tenth*m.total/10 })
 			resident = append(resident, int(g.Metric(t, "process_resident_memory_bytes"))>>20)
 			if inFlight := g.Metric(t, "oncegate_queue_in_flight"); inFlight > 500 {
 				t.Errorf("%v messages are in flight", inFlight)

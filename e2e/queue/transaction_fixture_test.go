@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 var whole = flag.Bool("whole", false, "run every combination of queue driver, database and kill point")
@@ -99,5 +100,5 @@ func (r *laravelFixture) wantNoManualWork() {
 // supervise runs workers, one at a time, until one of them finds the queue empty.
 func (r *laravelFixture) supervise(flags ...string) {
 	r.t.Helper()
-	eventually(r.t, "the queue is empty", func() bool { return r.worker(flags...).Wait(r.t, limit) == 0 })
+	testenv.EventuallyWithin(r.t, limit, "the queue is empty", func() bool { return r.worker(flags...).Wait(r.t, limit) == 0 })
 }

@@ -243,7 +243,7 @@ func (r *laravelFixture) serveWebhookInTransaction() *testenv.Process {
 		Top:    "lease: 3s\nagent_key_file: " + r.dir + "/key\n" + transactionalShort,
 	})
 	// If oncegate is killed just after its first claim and no table exists yet, that event is held.
-	eventually(r.t, "the marker table exists", func() bool {
+	testenv.EventuallyWithin(r.t, limit, "the marker table exists", func() bool {
 		var id string
 		return r.db.QueryRow("SELECT id FROM oncegate_markers").Scan(&id) == nil
 	})

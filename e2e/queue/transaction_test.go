@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 // Jobs that use Laravel's queue features must have the same effects in a transaction as without
@@ -78,7 +80,7 @@ func TestTransactionJobOutcomes(t *testing.T) {
 	}
 
 	key := "jobs:" + r.query(`SELECT uuid FROM failed_jobs WHERE payload LIKE '%"feature":"exception"%'`)
-	eventually(t, "the event shows its exception", func() bool {
+	testenv.EventuallyWithin(t, limit, "the event shows its exception", func() bool {
 		show := r.operate("events", "show", key)
 		r.wantExit(show, 0)
 		return strings.Contains(string(show.Output().Bytes()), "DomainException at ")
@@ -220,7 +222,7 @@ func TestTransactionJobGivesWayAndRunsLater(t *testing.T) {
 			_, err = page.Exec("UPDATE ledger SET line = 'page'")
 			check(t, err)
 			worker := r.worker("--tries=1")
-			eventually(t, "each job has given way", func() bool { return r.query("SELECT count(*) FROM jobs WHERE attempts < 2") == "0" })
+			testenv.EventuallyWithin(t, limit, "each job has given way", func() bool { return r.query("SELECT count(*) FROM jobs WHERE attempts < 2") == "0" })
 			check(t, page.Commit())
 			r.wantExit(worker, 0, "waiting for a lock")
 			if got, want := r.effectsOf(""), "a b c d e f page"; got != want {

@@ -3,6 +3,8 @@ package queue
 import (
 	"strings"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
 const (
@@ -73,7 +75,7 @@ func TestRetryAfterShorterThanTheJob(t *testing.T) {
 		r.run(batchedChain)
 		first, resume := r.pauseAt("a written", "--tries=2")
 		second := r.worker("--tries=2")
-		eventually(r.t, "the job has been delivered more often than --tries allows", func() bool { return len(r.gate.Log(`"result":"busy"`)) >= 2 })
+		testenv.EventuallyWithin(r.t, limit, "the job has been delivered more often than --tries allows", func() bool { return len(r.gate.Log(`"result":"busy"`)) >= 2 })
 		resume()
 		r.wantExit(first, 0)
 		r.wantExit(second, 0)

@@ -13,7 +13,13 @@ const WaitLimit = time.Minute
 // argument named what describes the condition in the failure message.
 func Eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()
-	end := time.Now().Add(WaitLimit)
+	EventuallyWithin(t, WaitLimit, what, cond)
+}
+
+// EventuallyWithin is like [Eventually], for a condition that may take longer than [WaitLimit].
+func EventuallyWithin(t testing.TB, limit time.Duration, what string, cond func() bool) {
+	t.Helper()
+	end := time.Now().Add(limit)
 	for pause := time.Millisecond; !cond(); pause = min(pause*3/2, 100*time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("timed out waiting for condition: %s", what)

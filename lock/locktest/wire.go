@@ -1,9 +1,10 @@
 package locktest
 
 import (
+	"fmt"
 	"testing"
-	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
 
@@ -47,11 +48,7 @@ func ReadsDoNotStarveWrites(t *testing.T, s Store, p *Proxy, reads int) {
 				ended <- err
 			}()
 		}
-		for start := time.Now(); p.Held() < reads; time.Sleep(time.Millisecond) {
-			if time.Since(start) > time.Minute {
-				t.Fatalf("%d reads are in progress, want %d", p.Held(), reads)
-			}
-		}
+		testenv.Eventually(t, fmt.Sprint(reads, " reads are in progress"), func() bool { return p.Held() >= reads })
 		p.Pass()
 		at.applied(done(at.applied(renewed(running)), "response"))
 		p.Release()

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -51,18 +50,15 @@ func openWithCleanup(t *testing.T, o pglock.Options) *pglock.Store {
 // blocked waits until a statement of the store waits for a lock.
 func blocked(t *testing.T, c *pgx.Conn) {
 	t.Helper()
-	for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(5 * time.Millisecond) {
+	testenv.Eventually(t, "a statement is blocked", func() bool {
 		var n int
 		err := c.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity
 			WHERE datname = current_database() AND wait_event_type = 'Lock'`).Scan(&n)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n > 0 {
-			return
-		}
-	}
-	t.Fatal("timed out waiting for a blocked statement")
+		return n > 0
+	})
 }
 
 // Creating a claim blocks while another transaction has inserted the same key but not

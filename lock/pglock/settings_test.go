@@ -153,12 +153,14 @@ func TestTimeouts(t *testing.T) {
 		c := session(t, p.URL(database))
 		for i := range 2 {
 			locktest.MustApply(t, s, locktest.Begin(fmt.Sprint(i)))
-			for n := 1; n > 0; time.Sleep(10 * time.Millisecond) {
+			testenv.Eventually(t, "the store's sessions have ended", func() bool {
+				var n int
 				err := c.QueryRow(t.Context(), "SELECT count(*) FROM pg_stat_activity WHERE usename = $1", database).Scan(&n)
 				if err != nil {
 					t.Fatal(err)
 				}
-			}
+				return n == 0
+			})
 		}
 	})
 }

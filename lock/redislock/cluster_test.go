@@ -42,7 +42,7 @@ func cluster(t *testing.T) (primaries, replicas []*testenv.RedisServer) {
 		host, port, _ := strings.Cut(c.Options().Addr, ":")
 		do(t, clients[0], "CLUSTER", "MEET", host, port, bus[c])
 	}
-	await(t, func() bool {
+	testenv.Eventually(t, "each replica follows its primary", func() bool {
 		for i := range n {
 			id, err := clients[i].ClusterMyID(t.Context()).Result()
 			if err != nil {
@@ -55,7 +55,7 @@ func cluster(t *testing.T) (primaries, replicas []*testenv.RedisServer) {
 		}
 		return true
 	})
-	await(t, func() bool {
+	testenv.Eventually(t, "the cluster is up", func() bool {
 		for _, c := range append(clients, followers...) {
 			info, err := c.ClusterInfo(t.Context()).Result()
 			if err != nil || !strings.Contains(info, "cluster_state:ok") || !strings.Contains(info, "cluster_known_nodes:6") {
@@ -70,15 +70,6 @@ func cluster(t *testing.T) (primaries, replicas []*testenv.RedisServer) {
 		return true
 	})
 	return primaries, replicas
-}
-
-func await(t *testing.T, matches func() bool) {
-	t.Helper()
-	for start := time.Now(); !matches(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(start) > 60*time.Second {
-			t.Fatal("timed out waiting for the condition")
-		}
-	}
 }
 
 func TestCluster(t *testing.T) {

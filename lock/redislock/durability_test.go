@@ -122,7 +122,7 @@ func TestFailoverLosesUnreplicatedClaim(t *testing.T) {
 	}
 	replica := testenv.Redis(t, "replicaof "+host+" "+port, "appendonly no")
 	promoted := raw(t, replica.Addr)
-	await(t, func() bool {
+	testenv.Eventually(t, "the replica is connected", func() bool {
 		info, err := promoted.Info(t.Context(), "replication").Result()
 		return err == nil && strings.Contains(info, "master_link_status:up")
 	})
@@ -133,7 +133,7 @@ func TestFailoverLosesUnreplicatedClaim(t *testing.T) {
 	do(t, promoted, "REPLICAOF", "NO", "ONE")
 	s := openWithCleanup(t, redislock.Options{URL: replica.URL})
 	second := locktest.Begin("e")
-	await(t, func() bool {
+	testenv.Eventually(t, "the second write is applied", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		results, err := s.Apply(ctx, []lock.Change{second})

@@ -22,7 +22,7 @@ import (
 // applied, and the only allowed errors are ErrUnavailable and, from a replica, ErrUnusable.
 func applyWithRetry(t *testing.T, s *redislock.Store, c lock.Change) {
 	t.Helper()
-	await(t, func() bool {
+	testenv.Eventually(t, "the write is applied", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		results, err := s.Apply(ctx, []lock.Change{c})
@@ -66,10 +66,10 @@ func underLoad(t *testing.T, s *redislock.Store, name string, disrupt func()) {
 		defer mu.Unlock()
 		return len(keys)
 	}
-	await(t, func() bool { return count() > 100 })
+	testenv.Eventually(t, "the load has started", func() bool { return count() > 100 })
 	disrupt()
 	n := count()
-	await(t, func() bool { return count() > n+100 })
+	testenv.Eventually(t, "the load has resumed", func() bool { return count() > n+100 })
 	close(stop)
 	wg.Wait()
 	got, err := s.Read(t.Context(), keys)
@@ -102,7 +102,7 @@ func TestClusterFailover(t *testing.T) {
 		var since time.Time
 		underLoad(t, s, "moved", func() {
 			do(t, raw(t, replicas[0].Addr), "CLUSTER", "FAILOVER")
-			await(t, func() bool { return primary(t, replicas[0]) })
+			testenv.Eventually(t, "the replica is promoted", func() bool { return primary(t, replicas[0]) })
 			since = time.Now()
 		})
 		// The store must make go-redis look up the new primary promptly. By itself, go-redis
@@ -113,13 +113,13 @@ func TestClusterFailover(t *testing.T) {
 	})
 	t.Run("primary crashes", func(t *testing.T) {
 		replicaOfReplica := raw(t, replicas[0].Addr)
-		await(t, func() bool { // until the old primary has become a replica
+		testenv.Eventually(t, "the old primary is a replica", func() bool {
 			info, err := replicaOfReplica.Info(t.Context(), "replication").Result()
 			return err == nil && strings.Contains(info, "connected_slaves:1")
 		})
 		underLoad(t, s, "down", func() {
 			replicas[0].Kill(t)
-			await(t, func() bool { return primary(t, primaries[0]) })
+			testenv.Eventually(t, "the old primary is promoted", func() bool { return primary(t, primaries[0]) })
 			// Writes to the new primary cannot succeed until it has a replica again.
 			replicas[0].Start(t)
 		})
@@ -139,7 +139,7 @@ func TestMisconf(t *testing.T) {
 		if err := admin.Do(t.Context(), "BGSAVE").Err(); err != nil {
 			t.Fatal(err)
 		}
-		await(t, func() bool {
+		testenv.Eventually(t, "the snapshot has ended", func() bool {
 			info, err := admin.Info(t.Context(), "persistence").Result()
 			return err == nil && strings.Contains(info, "rdb_bgsave_in_progress:0") &&
 				strings.Contains(info, "rdb_last_bgsave_status:ok") == works
@@ -172,7 +172,7 @@ func TestLoading(t *testing.T) {
 	locktest.MustApply(t, s, events...)
 	admin := raw(t, server.Addr)
 	do(t, admin, "BGREWRITEAOF") // key-load-delay slows down the loading of the rewritten file
-	await(t, func() bool {
+	testenv.Eventually(t, "the rewrite has ended", func() bool {
 		info, err := admin.Info(t.Context(), "persistence").Result()
 		return err == nil && strings.Contains(info, "aof_rewrite_in_progress:0")
 	})
@@ -183,7 +183,7 @@ func TestLoading(t *testing.T) {
 		server.Start(t)
 	}()
 	loading := 0
-	await(t, func() bool {
+	testenv.Eventually(t, "the last event can be read", func() bool {
 		got, err := s.Read(t.Context(), []lock.Key{events[len(events)-1].Next.Key})
 		switch {
 		case err == nil && got[0].State != lock.StateDone:

@@ -39,7 +39,7 @@ func TestIndexesEmpty(t *testing.T) {
 			locktest.MustApply(t, s, c)
 		}
 	}
-	await(t, func() bool {
+	testenv.Eventually(t, "the database is empty", func() bool {
 		if _, err := s.Purge(t.Context(), "shop", 10); err != nil {
 			t.Fatal(err)
 		}
@@ -52,7 +52,7 @@ func TestClusterBehindOneAddress(t *testing.T) {
 	node := testenv.Redis(t, "cluster-enabled yes", fmt.Sprint("cluster-port ", testenv.Port(t)))
 	admin := raw(t, node.Addr)
 	do(t, admin, "CLUSTER", "ADDSLOTSRANGE", 0, 16383)
-	await(t, func() bool { return strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
+	testenv.Eventually(t, "the cluster is up", func() bool { return strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
 	s := openWithCleanup(t, redislock.Options{URL: node.URL})
 	locktest.FillRoutine(t, s)
 	locktest.Routine(t, s)

@@ -30,11 +30,11 @@ func TestLoadingServerIsUnavailable(t *testing.T) {
 		return stop
 	}
 	stop, client := start(), raw(t, "127.0.0.1:"+port)
-	await(t, func() bool { return client.Ping(t.Context()).Err() == nil })
+	testenv.Eventually(t, "Redis responds", func() bool { return client.Ping(t.Context()).Err() == nil })
 	do(t, client, "EVAL", "for i = 1, 120000 do redis.call('INCR', 'n') end return 1", 0)
 	stop()
 	start()
-	await(t, func() bool { return strings.Contains(client.Info(t.Context()).Val(), "\nloading:1") })
+	testenv.Eventually(t, "Redis is loading", func() bool { return strings.Contains(client.Info(t.Context()).Val(), "\nloading:1") })
 
 	found, err := openWithCleanup(t, redislock.Options{URL: "redis://127.0.0.1:" + port}).Check(t.Context())
 	if !errors.Is(err, lock.ErrUnavailable) {

@@ -36,7 +36,7 @@ func TestResendWaitsForReplicas(t *testing.T) {
 				_, err := s.Apply(ctx, []lock.Change{c})
 				return err
 			}
-			await(t, func() bool { return apply(s, locktest.Begin("first")) == nil })
+			testenv.Eventually(t, "the first write is applied", func() bool { return apply(s, locktest.Begin("first")) == nil })
 			replica.Pause(t)
 			e := locktest.Begin("e")
 			for _, where := range []string{"", ", again", ", on another connection"} {
@@ -50,7 +50,7 @@ func TestResendWaitsForReplicas(t *testing.T) {
 			}
 			locktest.Unreplicated(t, s)
 			replica.Resume(t)
-			await(t, func() bool { return apply(s, e) == nil })
+			testenv.Eventually(t, "the write is applied", func() bool { return apply(s, e) == nil })
 			replica.Kill(t)
 		})
 	}

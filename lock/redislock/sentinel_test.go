@@ -28,13 +28,13 @@ func TestSentinel(t *testing.T) {
 	url := "redis+sentinel://" + at + "/0?master_name=main"
 	s := openWithCleanup(t, redislock.Options{URL: url, Replicas: 1})
 	// The sentinel must know the replica that it is to promote.
-	await(t, func() bool {
+	testenv.Eventually(t, "Sentinel knows the replica", func() bool {
 		n, err := raw(t, at).Do(t.Context(), "SENTINEL", "REPLICAS", "main").Slice()
 		return err == nil && len(n) == 1
 	})
 	underLoad(t, s, "failover", func() {
 		first.Kill(t)
-		await(t, func() bool { return primary(t, second) })
+		testenv.Eventually(t, "the replica is promoted", func() bool { return primary(t, second) })
 		first.Start(t) // writes cannot succeed until the new primary has a replica
 	})
 }

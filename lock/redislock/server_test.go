@@ -39,7 +39,7 @@ func TestLostReplies(t *testing.T) {
 		admin := raw(t, node.Addr)
 		do(t, admin, "CONFIG", "SET", "cluster-announce-ip", "127.0.0.1", "cluster-announce-port", port)
 		do(t, admin, "CLUSTER", "ADDSLOTSRANGE", 0, 16383)
-		await(t, func() bool { return strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
+		testenv.Eventually(t, "the cluster is up", func() bool { return strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
 		locktest.LostReplies(t, openWithCleanup(t, redislock.Options{URL: "redis+cluster://" + p.Addr}), p)
 	})
 	t.Run("a Sentinel set", func(t *testing.T) {
@@ -110,17 +110,15 @@ func TestReplicas(t *testing.T) {
 	}
 	replica := testenv.Redis(t, "replicaof "+host+" "+port, "appendonly no")
 	enough := openWithCleanup(t, redislock.Options{URL: primary.URL, Replicas: 1})
-	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+	testenv.Eventually(t, "the replica confirms a write", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
 		_, err := enough.Apply(ctx, []lock.Change{locktest.Begin("first")})
-		cancel()
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, lock.ErrUnavailable) || time.Since(start) > 30*time.Second {
+		if err != nil && !errors.Is(err, lock.ErrUnavailable) {
 			t.Fatal(err)
 		}
-	}
+		return err == nil
+	})
 	e := locktest.Begin("e")
 	locktest.MustApply(t, enough, e)
 	if n, err := raw(t, replica.Addr).DBSize(t.Context()).Result(); err != nil || n < 2 {

@@ -37,7 +37,7 @@ func TestReplicasOnDisk(t *testing.T) {
 		_, err := s.Apply(ctx, []lock.Change{c})
 		return err
 	}
-	await(t, func() bool { return apply(locktest.Begin("first")) == nil })
+	testenv.Eventually(t, "a write is applied", func() bool { return apply(locktest.Begin("first")) == nil })
 
 	t.Run("replica without appendonly", func(t *testing.T) {
 		do(t, raw(t, replica.Addr), "CONFIG", "SET", "appendonly", "no")
@@ -45,7 +45,7 @@ func TestReplicasOnDisk(t *testing.T) {
 			t.Errorf("with a replica that keeps nothing on disk: %v", err)
 		}
 		do(t, raw(t, replica.Addr), "CONFIG", "SET", "appendonly", "yes")
-		await(t, func() bool { return apply(locktest.Begin("on disk")) == nil })
+		testenv.Eventually(t, "a write is applied", func() bool { return apply(locktest.Begin("on disk")) == nil })
 	})
 	t.Run("paused replica", func(t *testing.T) {
 		replica.Pause(t)
@@ -53,7 +53,7 @@ func TestReplicasOnDisk(t *testing.T) {
 			t.Errorf("Apply with a paused replica = %v, want ErrUnavailable", err)
 		}
 		replica.Resume(t)
-		await(t, func() bool { return apply(locktest.Begin("followed")) == nil })
+		testenv.Eventually(t, "a write is applied", func() bool { return apply(locktest.Begin("followed")) == nil })
 	})
 	t.Run("failover to a server without WAITAOF", func(t *testing.T) {
 		primary.Stop(t)
@@ -66,7 +66,7 @@ func TestReplicasOnDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		primary.Start(t)
-		await(t, func() bool { return apply(locktest.Begin("taken over")) == nil })
+		testenv.Eventually(t, "a write is applied", func() bool { return apply(locktest.Begin("taken over")) == nil })
 	})
 	replica.Kill(t) // it would not shut down during the AOF rewrite that follows a sync
 }

@@ -357,15 +357,6 @@ func containsCanary(t *testing.T, path string) bool {
 	return bytes.Contains(file, []byte("CANARY"))
 }
 
-func until(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for start := time.Now(); !is(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(start) > time.Minute {
-			t.Fatal("timed out waiting until " + what)
-		}
-	}
-}
-
 func erasedFromLog(t *testing.T, path string) {
 	s := open(t, path, sqlitelock.Options{})
 	done := withBody("evt_1")
@@ -373,7 +364,7 @@ func erasedFromLog(t *testing.T, path string) {
 	forget := locktest.Begin("evt_1")
 	forget.Expect, forget.Next.State, forget.Scrub = done.Next.Version, lock.StateTombstone, true
 	locktest.MustApply(t, s, forget)
-	until(t, "neither file holds the body", func() bool { return !containsCanary(t, path) && !containsCanary(t, path+"-wal") })
+	testenv.Eventually(t, "neither file holds the body", func() bool { return !containsCanary(t, path) && !containsCanary(t, path+"-wal") })
 }
 
 // erasedDuringWrites checks that an erased response disappears from disk while other writes
@@ -384,7 +375,7 @@ func erasedDuringWrites(t *testing.T, path string) {
 	locktest.MustApply(t, s, done)
 	erase.Expect, erase.Next.State, erase.Scrub = done.Next.Version, lock.StateDone, true
 	locktest.MustApply(t, s, erase)
-	until(t, "neither file holds the body", func() bool {
+	testenv.Eventually(t, "neither file holds the body", func() bool {
 		locktest.MustApply(t, s, locktest.Begin(time.Now().String()))
 		time.Sleep(50 * time.Millisecond)
 		return !containsCanary(t, path) && !containsCanary(t, path+"-wal")

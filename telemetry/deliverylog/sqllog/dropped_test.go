@@ -107,28 +107,20 @@ func testTableIsRecreated(t *testing.T, of func(*testing.T) sharedDatabase) {
 	}
 	arrives := func(key string) {
 		t.Helper()
-		for end := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+		testenv.Eventually(t, key+" is written", func() bool {
 			found, err := look.Find(t.Context(), deliverylog.Query{Namespace: "shop", Digest: lock.KeyOf("shop", "acme", key).Digest, Limit: 10})
-			if err == nil && len(found) == 1 {
-				return
-			}
-			if time.Now().After(end) {
-				t.Fatalf("%s was not written: %v; log: %q", key, err, log)
-			}
-		}
+			return err == nil && len(found) == 1
+		})
 	}
 	comes("evt_1")
 	arrives("evt_1")
 	testenv.Eventually(t, "the first purge has run, so that a write notices the dropped table first", store.purged.Load)
 	in.drop()
 	comes("evt_2")
-	for end := time.Now().Add(30 * time.Second); !strings.Contains(log.String(), "delivery log writes have recovered"); time.Sleep(20 * time.Millisecond) {
-		// This loop waits for a log message. It must not poll with Find, because Find would
-		// recreate the table itself.
-		if time.Now().After(end) {
-			t.Fatalf("the table was not recreated; log: %q", log)
-		}
-	}
+	testenv.Eventually(t, "the table is recreated", func() bool {
+		// Do not poll with Find, because Find would recreate the table itself.
+		return strings.Contains(log.String(), "delivery log writes have recovered")
+	})
 	arrives("evt_2")
 	if _, err := countDeliveries(t, look); err != nil {
 		t.Error(err)

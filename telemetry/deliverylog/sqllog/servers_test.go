@@ -74,11 +74,7 @@ func TestServerRestarts(t *testing.T) {
 			}
 			await := func(n int) {
 				t.Helper()
-				for end := time.Now().Add(60 * time.Second); written() != n; time.Sleep(100 * time.Millisecond) {
-					if time.Now().After(end) {
-						t.Fatalf("the log has %d deliveries, want %d", written(), n)
-					}
-				}
+				testenv.Eventually(t, fmt.Sprintf("the log has %d deliveries", n), func() bool { return written() == n })
 			}
 			record(100)
 			await(100)
