@@ -15,13 +15,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 const root = "../.."
@@ -186,13 +188,9 @@ func TestRunbook(t *testing.T) {
 // allSeries builds and runs oncegate, and returns the label names of each metric.
 func allSeries(t *testing.T) map[string][]string {
 	t.Helper()
-	binary := filepath.Join(t.TempDir(), "oncegate")
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/oncegate")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building oncegate: %v\n%s", err, out)
-	}
-	shown := scrapeDemo(t, binary)
+	binary := new(harness.Binary)
+	t.Cleanup(func() { binary.Remove(t) })
+	shown := scrapeDemo(t, binary.Path(t))
 	for name, has := range scrapeServe(t, binary) {
 		shown[name] = append(shown[name], has...)
 	}
@@ -228,18 +226,14 @@ func scrapeDemo(t *testing.T, binary string) map[string][]string {
 	return nil
 }
 
-func series(t *testing.T, url string) map[string][]string {
+func series(t *testing.T, url string) (shown map[string][]string) {
 	t.Helper()
-	var last error
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		shown, err := scrape(url)
-		if _, checked := shown["oncegate_events"]; checked {
-			return shown
-		}
-		last = err
-	}
-	t.Fatalf("timed out waiting for the health metrics: %v", last)
-	return nil
+	testenv.Eventually(t, "the health metrics are exposed", func() bool {
+		shown, _ = scrape(url) // an error is retried
+		_, checked := shown["oncegate_events"]
+		return checked
+	})
+	return shown
 }
 
 func scrape(url string) (map[string][]string, error) {

@@ -17,7 +17,7 @@ import (
 // name.
 func (g *gate) metric(t *testing.T, series string) int {
 	t.Helper()
-	resp, err := http.Get("http://" + g.health + "/metrics")
+	resp, err := http.Get(g.Health + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ func testReads(t *testing.T, binary string, store meteredStore) {
 	g := serveGate(t, binary, "http://"+app(t).addr, store.url, "    mode: inbox\n    tags: {order: {json: /id}}")
 	command := func(line, want string) {
 		t.Helper()
-		out, err := exec.Command(binary, append(strings.Fields(line), "--config", g.config)...).CombinedOutput()
+		out, err := exec.Command(binary, append(strings.Fields(line), "--config", g.File)...).CombinedOutput()
 		switch {
 		case strings.Contains(string(out), "the search timed out"):
 			t.Logf("oncegate %s timed out, so its figure is too low", line)

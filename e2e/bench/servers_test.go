@@ -12,13 +12,12 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
 	"time"
 
+	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 )
 
@@ -126,70 +125,30 @@ func respondAll(conn net.Conn) {
 
 // A gate is a running oncegate.
 type gate struct {
-	*testenv.Process
-	addr, health string
-	dir          string // the state directory
-	config       string // the configuration file
+	*harness.Gate
+	addr string
 }
 
 // serveGate starts oncegate in front of the upstream URL. more is YAML to append after the
 // settings of the Stripe route.
 func serveGate(t *testing.T, binary, upstream, store, more string) *gate {
-	dir := t.TempDir()
-	at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	health := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	admin := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	config := filepath.Join(t.TempDir(), "oncegate.yaml")
-	text := fmt.Sprintf(`version: 1
-listen: %s
-health: %s
-admin: %s
-state_dir: %s
-upstream: %q
-namespace: bench
-log_level: warn
-store_timeout: 9s
-store: %s
-routes:
-  stripe:
-    path: /stripe/webhook
-    provider: stripe
-    secrets: %s
-%s
-`, at, health, admin, dir, upstream, store, secret, more)
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	process := testenv.Run(t, testenv.Command{
-		Name: "oncegate", Path: binary, Args: []string{"serve", "--config", config}, Env: os.Environ(),
-		Ready: func() error {
-			resp, err := http.Get("http://" + health + "/readyz")
-			if err != nil {
-				return err
-			}
-			defer resp.Body.Close()
-			if resp.StatusCode != 200 {
-				return fmt.Errorf("readyz: %s", resp.Status)
-			}
-			return nil
-		},
+	program := &harness.Binary{Prebuilt: binary}
+	g := program.Serve(t, harness.Config{
+		Upstream: strconv.Quote(upstream),
+		StateDir: t.TempDir(), // on a real disk, even if TESTENV_DATA is set
+		Top:      "namespace: bench\nlog_level: warn\nstore_timeout: 9s\nstore: " + store,
+		Routes:   "\n  stripe:\n    path: /stripe/webhook\n    provider: stripe\n    secrets: " + secret + "\n" + more + "\n",
 	})
-	return &gate{Process: process, addr: at, health: health, dir: dir, config: config}
+	return &gate{g, g.Addr()}
 }
 
 var prebuilt = flag.String("bench.binary", "", "oncegate binary to measure (default: build one)")
 
 // build returns the path of the oncegate binary, building it if necessary.
 func build(t *testing.T) string {
-	if *prebuilt != "" {
-		return *prebuilt
-	}
-	path := filepath.Join(t.TempDir(), "oncegate")
-	out, err := exec.Command("go", "build", "-C", "../..", "-ldflags=-s -w", "-o", path, "./cmd/oncegate").CombinedOutput()
-	if err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
-	return path
+	b := &harness.Binary{Prebuilt: *prebuilt}
+	t.Cleanup(func() { b.Remove(t) })
+	return b.Path(t)
 }
 
 // nginx starts nginx in front of the app.

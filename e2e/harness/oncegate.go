@@ -25,6 +25,8 @@ import (
 
 // A Binary is the oncegate program, built on first use. The zero Binary is ready for use.
 type Binary struct {
+	// Prebuilt, if not empty, is the path of a program to use instead of building one.
+	Prebuilt string
 	// Mutations are deliberate bugs to compile in.
 	Mutations []mutation.Mutation
 	// Tree is the source directory. Empty means this repository.
@@ -62,6 +64,9 @@ func (b *Binary) Remove(t testing.TB) {
 // Path builds the binary if necessary and returns its path.
 func (b *Binary) Path(t testing.TB) string {
 	t.Helper()
+	if b.Prebuilt != "" {
+		return b.Prebuilt
+	}
 	b.once.Do(func() { b.err = b.build() })
 	if b.err != nil {
 		t.Fatal(b.err)
@@ -132,6 +137,10 @@ type Config struct {
 	Wrapper []string
 	// Command is the subcommand to run. Empty means "serve".
 	Command string
+	// EnvFile is the optional value of --env-file.
+	EnvFile string
+	// Install, if not nil, writes the YAML where the test needs it, and returns the file's path.
+	Install func(yaml string) string
 }
 
 // A Gate is a running oncegate.
@@ -171,7 +180,9 @@ state_dir: %s
 upstream: %s
 %s
 routes:%s`, listen, health, admin, c.StateDir, c.Upstream, testenv.LongStoreTimeout(c.Top+c.Routes)+c.Top, c.Routes)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+	if c.Install != nil {
+		file = c.Install(text)
+	} else if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	g := &Gate{
@@ -182,6 +193,9 @@ routes:%s`, listen, health, admin, c.StateDir, c.Upstream, testenv.LongStoreTime
 		g.probe = "/livez"
 	}
 	command := append(slices.Clone(c.Wrapper), b.Path(t), cmp.Or(c.Command, "serve"), "--config", file)
+	if c.EnvFile != "" {
+		command = append(command, "--env-file", c.EnvFile)
+	}
 	g.Process = testenv.Run(t, testenv.Command{
 		Name: "oncegate", Path: command[0], Args: command[1:], FailOnCrash: true,
 		Dir: c.StateDir, Env: slices.Concat(os.Environ(), testenv.AcceptEphemeral(text), c.Env), Ready: g.ready,

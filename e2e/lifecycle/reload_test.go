@@ -1,9 +1,7 @@
 package lifecycle
 
 import (
-	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,38 +27,24 @@ type deployment struct {
 
 const upstreamMark = "http://upstream"
 
-// deploy starts oncegate with release 1.
-func deploy(t *testing.T, upstream, more string) *deployment {
-	t.Helper()
-	listen, health, admin := testenv.Port(t), testenv.Port(t), testenv.Port(t)
-	d := &deployment{dir: testenv.Dir(t), conf: fmt.Sprintf(`version: 1
-listen: 127.0.0.1:%d
-health: 127.0.0.1:%d
-admin: 127.0.0.1:%d
-state_dir: %s
-upstream: %s
-routes:
+// dotenvRoute is the shop's route, with its secret from the .env file.
+const dotenvRoute = `
   stripe:
-    path: %s
+    path: ` + harness.WebhookPath + `
     provider: stripe
     secrets: ${STRIPE_WEBHOOK_SECRET}
-%s`, listen, health, admin, testenv.Dir(t), upstreamMark, harness.WebhookPath, more)}
-	d.release(t, 1, strings.Replace(d.conf, upstreamMark, upstream, 1), harness.Secret)
-	d.Gate = &harness.Gate{
-		URL: fmt.Sprintf("http://127.0.0.1:%d", listen), Health: fmt.Sprintf("http://127.0.0.1:%d", health),
-	}
-	d.Process = testenv.Run(t, testenv.Command{
-		Name: "oncegate", Path: binary.Path(t), Args: append([]string{"serve"}, d.args()...), Dir: d.dir,
-		Ready: func() error {
-			response, err := http.Get(d.Health + "/readyz")
-			if err != nil {
-				return err
-			}
-			defer response.Body.Close()
-			if response.StatusCode != http.StatusOK {
-				return fmt.Errorf("/readyz returned %s", response.Status)
-			}
-			return nil
+`
+
+// deploy starts oncegate with release 1.
+func deploy(t *testing.T, upstream string) *deployment {
+	t.Helper()
+	d := &deployment{dir: testenv.Dir(t)}
+	d.Gate = binary.Serve(t, harness.Config{
+		Upstream: upstreamMark, Routes: dotenvRoute, EnvFile: d.dir + "/current/.env",
+		Install: func(yaml string) string {
+			d.conf = yaml
+			d.release(t, 1, strings.Replace(yaml, upstreamMark, upstream, 1), harness.Secret)
+			return d.dir + "/current/oncegate.yaml"
 		},
 	})
 	return d
@@ -117,7 +101,7 @@ func TestReload(t *testing.T) {
 
 	t.Run("a deploy swaps a link", func(t *testing.T) {
 		app := harness.NewApp(t, testenv.Port(t), respondWith("ok"))
-		d := deploy(t, app.URL, "")
+		d := deploy(t, app.URL)
 		url := d.URL + harness.WebhookPath
 		const rotated = "whsec_of_the_second_release"
 		d.release(t, 2, strings.Replace(d.conf, upstreamMark, app.URL, 1), rotated)
@@ -136,7 +120,7 @@ func TestReload(t *testing.T) {
 
 	t.Run("a change that needs a restart is rejected", func(t *testing.T) {
 		app := harness.NewApp(t, testenv.Port(t), respondWith("ok"))
-		d := deploy(t, app.URL, "")
+		d := deploy(t, app.URL)
 		moved := strings.Replace(strings.Replace(d.conf, upstreamMark, app.URL, 1), "state_dir: ", "state_dir: /nowhere", 1)
 		d.release(t, 2, moved, harness.Secret)
 		d.reloads(t, "failed", 1)
@@ -145,7 +129,7 @@ func TestReload(t *testing.T) {
 
 	t.Run("SIGHUP", func(t *testing.T) {
 		app := harness.NewApp(t, testenv.Port(t), respondWith("ok"))
-		d := deploy(t, app.URL, "")
+		d := deploy(t, app.URL)
 		d.Signal(t, syscall.SIGHUP)
 		d.reloads(t, "done", 1)
 	})
@@ -161,7 +145,7 @@ func testReloadDuringAttempt(t *testing.T, respondWith func(text string) func(*h
 	})
 	t.Cleanup(letGo) // must run before the app's cleanup, which waits for the handler
 	newer := harness.NewApp(t, testenv.Port(t), respondWith("new"))
-	d := deploy(t, old.URL, "")
+	d := deploy(t, old.URL)
 	url := d.URL + harness.WebhookPath
 	responses := make(chan harness.Response, 1)
 	go func() { responses <- sender.Send(t.Context(), url, harness.NewEvent(1).Delivery()) }()
@@ -184,7 +168,7 @@ func testReloadDuringAttempt(t *testing.T, respondWith func(text string) func(*h
 
 func testReloadInvalidFile(t *testing.T, respondWith func(text string) func(*harness.Request) harness.Reply, sender *harness.Sender) {
 	app := harness.NewApp(t, testenv.Port(t), respondWith("ok"))
-	d := deploy(t, app.URL, "")
+	d := deploy(t, app.URL)
 	// Combine a valid change with an invalid route. Neither may be applied.
 	wrong := strings.Replace(d.conf, upstreamMark, app.URL, 1) + "    mode: observe\n  second: {path: /second, provider: strype}\n"
 	d.release(t, 2, wrong, harness.Secret)
@@ -219,33 +203,11 @@ func TestPasswordInAnEnvFile(t *testing.T) {
 	if err := os.WriteFile(home+"/.env", []byte(dotenv), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	listen, health, admin := testenv.Port(t), testenv.Port(t), testenv.Port(t)
-	conf := fmt.Sprintf(`version: 1
-listen: 127.0.0.1:%d
-health: 127.0.0.1:%d
-admin: 127.0.0.1:%d
-state_dir: %s
-namespace: shop
-store_timeout: 20s
-upstream: %s
-store: postgres://${DB_USERNAME}:${DB_PASSWORD}@${DB_HOST}:${DB_PORT}/${DB_DATABASE}?sslmode=disable
-routes:
-  stripe: {path: %s, provider: stripe, secrets: "${STRIPE_WEBHOOK_SECRET}"}
-`, listen, health, admin, testenv.Dir(t), shop.URL, harness.WebhookPath)
-	if err := os.WriteFile(home+"/oncegate.yaml", []byte(conf), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	args := []string{"--config", home + "/oncegate.yaml", "--env-file", home + "/.env"}
-	gate := &harness.Gate{URL: fmt.Sprintf("http://127.0.0.1:%d", listen), Health: fmt.Sprintf("http://127.0.0.1:%d", health)}
-	gate.Process = testenv.Run(t, testenv.Command{
-		Name: "oncegate", Path: binary.Path(t), Args: append([]string{"serve"}, args...), Dir: home,
-		Ready: func() error {
-			if status, err := harness.HealthStatus(gate, "/readyz"); status != http.StatusOK {
-				return errors.Join(fmt.Errorf("/readyz returned %d", status), err)
-			}
-			return nil
-		},
+	gate := binary.Serve(t, harness.Config{
+		Upstream: shop.URL, Routes: dotenvRoute, EnvFile: home + "/.env",
+		Top: "namespace: shop\nstore: postgres://${DB_USERNAME}:${DB_PASSWORD}@${DB_HOST}:${DB_PORT}/${DB_DATABASE}?sslmode=disable",
 	})
+	args := []string{"--config", gate.File, "--env-file", home + "/.env"}
 
 	printed := ""
 	for _, command := range []string{"check", "doctor", "send"} {
