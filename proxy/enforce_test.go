@@ -282,7 +282,7 @@ func testDeadlinesDoNotCarryOver(t *testing.T) {
 	if s := <-first; s.result != "fresh" {
 		t.Errorf("the first got %d %q %v", s.status, s.result, s.err)
 	}
-	if s := <-second; !sameResult(s.result, "waited") {
+	if s := <-second; !sameResult(s.result, "replay") {
 		t.Errorf("the second got %d %q %v", s.status, s.result, s.err)
 	}
 }

@@ -397,10 +397,10 @@ func (r *fixture) expectAfterRetries(body, result string) clientResponse {
 	return s
 }
 
-// sameResult compares results. It treats "waited" and "replay" as equal, because they depend
-// on timing.
+// sameResult compares results. It accepts "waited" for "replay", because in real time a test
+// rarely knows whether a duplicate has reached the Gate. Package engine tests the difference.
 func sameResult(result, want string) bool {
-	return result == want || result == "waited" && want == "replay" || result == "replay" && want == "waited"
+	return result == want || result == "waited" && want == "replay"
 }
 
 // sendAsync sends a request in the background.

@@ -76,7 +76,7 @@ func TestProviderResponsesAreReplayedExactly(t *testing.T) {
 				}
 			}
 			check(<-first, "fresh")
-			check(<-second, "waited")
+			check(<-second, "replay")
 			for range 2 {
 				check(r.send(sample()), "replay")
 			}

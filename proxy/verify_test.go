@@ -139,7 +139,7 @@ func testVerifiedAtArrivalTime(t *testing.T) {
 		t.Errorf("first: %d %q", s.status, s.result)
 	}
 	duplicate := <-second
-	duplicate.want(t, 200, "waited")
+	duplicate.want(t, 200, "replay")
 	duplicate.wantBody(t, "held")
 	if s := <-send(); s.status != 401 {
 		t.Errorf("late delivery: got %d, want 401", s.status)

@@ -80,16 +80,22 @@ func testDuplicatesWaitAndGetOneResponse(t *testing.T, open func(*testing.T) sto
 	}
 	one.inFlight(11)
 	other.inFlight(10)
+	other.awaitPolling() // at least one duplicate is now waiting
 	release()
 	ended := time.Now()
 	original := <-first
 	original.want(t, 200, "fresh")
 	original.wantBody(t, "held")
+	waited := false
 	for _, c := range waiting {
 		s := <-c
-		s.want(t, 200, "waited")
+		waited = waited || s.result == "waited"
+		s.want(t, 200, "replay")
 		s.wantBody(t, "held")
 		wantHeader(t, s.header, "Idempotent-Replayed", "true")
+	}
+	if !waited {
+		t.Error(`no duplicate got the result "waited"`)
 	}
 	if took := time.Since(ended); took > 25*time.Second { // well below the 50 s wait
 		t.Errorf("the duplicates got their responses after %v", took)
@@ -244,7 +250,7 @@ func testAttemptContinues(t *testing.T, open func(*testing.T) store, body string
 	}
 	release()
 	retry := <-second
-	retry.want(t, 200, "waited")
+	retry.want(t, 200, "replay")
 	retry.wantBody(t, "held")
 	r.expect(r.acme(body), 200, "replay")
 	r.wantHits(1)
@@ -291,7 +297,7 @@ func testDuplicateDisconnects(t *testing.T, open func(*testing.T) store, body st
 	if s := <-first; s.result != "fresh" {
 		t.Errorf("the first got %q", s.result)
 	}
-	if s := <-third; !sameResult(s.result, "waited") {
+	if s := <-third; !sameResult(s.result, "replay") {
 		t.Errorf("the third got %q", s.result)
 	}
 	r.wantHits(1)

@@ -116,6 +116,16 @@ var Protections = map[string][]Mutation{
 		{"the journal is not written", []Edit{{"lock/pending.go",
 			`append(errs, p.journal.Write(saved))...`, `errs...`}}},
 	},
+	"./engine": {
+		{"a duplicate that waited is reported as a replay", []Edit{{"engine/claim.go",
+			`if d.Waited {`, `if false {`}}},
+		{"every replay is reported to have waited", []Edit{{"engine/claim.go",
+			`if d.Waited {`, `if true {`}}},
+		{"an unauthorized delivery is sent", []Edit{{"engine/send.go",
+			`if !j.Authorized {`, `if false {`}}},
+		{"a request without a response counts as unsent", []Edit{{"engine/send.go",
+			`failed && !app.Sent()`, `failed && app != nil`}}},
+	},
 	"./lock/decision": {
 		{"decisions return before caches have expired", []Edit{{"lock/decision/decision.go",
 			`timer := time.NewTimer(lock.CacheTTL)`, `timer := time.NewTimer(0)`}}},
