@@ -23,6 +23,7 @@ func (r *fixture) lemonEvent(order, n int) *http.Request {
 
 // Each event is sent only once, and the burst is longer than the queue for one lock.
 func TestAutoLockLosesNothingBehindASlowHandler(t *testing.T) {
+	t.Parallel()
 	const burst = 80
 	for name, settings := range map[string]string{"control": "mode: off", "locked": "lock: auto"} {
 		t.Run(name, func(t *testing.T) {
@@ -40,6 +41,7 @@ func TestAutoLockLosesNothingBehindASlowHandler(t *testing.T) {
 }
 
 func TestAutoLockCoversEachPaymentOfABatch(t *testing.T) {
+	t.Parallel()
 	r := newPresetFixture(t, newMem(), "adyen", "lock: auto")
 	other := newFixture(t, r.app, r.store, r.yaml)
 	batch := func(code string, first, last int) string {
@@ -54,6 +56,7 @@ func TestAutoLockCoversEachPaymentOfABatch(t *testing.T) {
 }
 
 func TestThinAndSnapshotCopiesTakeTurnsAcrossRoutes(t *testing.T) {
+	t.Parallel()
 	a, s := newApp(t), newMem()
 	settings := longTimeouts + "objects: {stripe: {wait: 1m}}\n" + twoEndpoints("", "lock: auto", "lock: auto")
 	one, other := newFixture(t, a, s, settings), newFixture(t, a, s, settings)

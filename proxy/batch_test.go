@@ -118,6 +118,7 @@ func bodyOf(t *testing.T, req *http.Request) string {
 }
 
 func TestBatchesOfProviders(t *testing.T) {
+	t.Parallel()
 	for name, s := range batchSenders {
 		t.Run(name+", whole", func(t *testing.T) { testWholeBatch(t, name, s) })
 		t.Run(name+", split", func(t *testing.T) { testSplitBatch(t, name, s) })
@@ -189,6 +190,7 @@ func testSplitBatch(t *testing.T, name string, s batchSender) {
 
 // Each notification in a Salesforce message is claimed separately.
 func TestXMLBatches(t *testing.T) {
+	t.Parallel()
 	s := batchSender{
 		item:   `<Notification><Id>%s</Id><sObject><Id>r</Id></sObject></Notification>`,
 		around: `<soapenv:Envelope xmlns:soapenv="x"><soapenv:Body><notifications><OrganizationId>o</OrganizationId>%s</notifications></soapenv:Body></soapenv:Envelope>`,

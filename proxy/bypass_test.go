@@ -10,6 +10,7 @@ import (
 
 // TestBypasses sends unsigned requests that some app would route to a protected handler.
 func TestBypasses(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), `
 routes:
   tenants: {path_prefix: /hooks/, `+signedRoute+`}
@@ -66,6 +67,7 @@ routes:
 // WordPress routes by the raw path, may be installed in a subdirectory, and has many
 // handlers at one path.
 func TestBypassesOfWordPress(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), `
 routes:
   watched: {path: /other/watched, mode: observe, `+signedRoute+`}
@@ -104,6 +106,7 @@ routes:
 // Even a signed route accepts some unsigned requests, such as handshakes. They must not
 // reach another route's handler.
 func TestBypassesThroughOtherRoutes(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), `
 routes:
   mollie: {path: /wp-json/mollie/v1/webhook, mode: observe, `+signedRoute+`}
@@ -133,6 +136,7 @@ routes:
 // A route with the prefix "/" matches the whole site. No bypass may be possible, whether
 // that route is the one that requires signatures or the unprotected one.
 func TestBypassesOfAWholeSite(t *testing.T) {
+	t.Parallel()
 	newFixture(t, newApp(t), newMem(), `
 routes:
   all: {path_prefix: /, `+signedRoute+`}
@@ -155,6 +159,7 @@ routes:
 // The prefix /index.php/admin/ has that length, so an admin page can resemble a webhook's
 // path.
 func TestPagesAffectedByBaseStripping(t *testing.T) {
+	t.Parallel()
 	const routes = `
 routes:
   stripe: {path_prefix: /stripe/, ` + signedRoute + `}
@@ -184,6 +189,7 @@ routes:
 // Laravel responds to OPTIONS with 200, which would mark the event done without running its
 // handler.
 func TestSignedDeliveryPosesAsAnotherMethod(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), "routes:\n  hook: {path: /hook, methods: [POST, PUT], accept_urls: '/hook?_method=*', "+signedRoute+"}")
 	send := func(target string, header ...string) *http.Request {
 		return r.post(target, "{}", append(header, "X-Id", "1", "X-Sig", mac(secret, "{}"))...)

@@ -14,7 +14,7 @@ import (
 )
 
 // catalogueRoutes returns a configuration with two routes for each enforced preset, and the
-// names of those presets.
+// names of those presets. With -short, it uses every fifth preset.
 func catalogueRoutes(t *testing.T) (text string, names []string) {
 	t.Helper()
 	presets, err := provider.All()
@@ -22,8 +22,13 @@ func catalogueRoutes(t *testing.T) (text string, names []string) {
 		t.Fatal(err)
 	}
 	text = "public_url: https://shop.example\nroutes:\n"
+	enforced := 0
 	for _, p := range presets {
 		if p.Mode != "enforce" || p.Run == "latest" {
+			continue
+		}
+		enforced++
+		if testing.Short() && enforced%5 != 0 {
 			continue
 		}
 		names = append(names, p.Name)
@@ -45,6 +50,9 @@ func catalogueRoutes(t *testing.T) (text string, names []string) {
 		for _, route := range []string{p.Name, p.Name + "-failing"} {
 			text += fmt.Sprintf("  %s:\n    path: /%s\n%s", route, route, rest)
 		}
+	}
+	if enforced < 60 {
+		t.Errorf("got %d enforced presets, want at least 60", enforced)
 	}
 	return text, names
 }
@@ -94,9 +102,6 @@ func TestCatalogue(t *testing.T) {
 	routes := map[string]*config.Route{}
 	for _, route := range r.load("namespace: shop\n" + text).Routes {
 		routes[route.Name] = route
-	}
-	if len(names) < 60 {
-		t.Errorf("%d presets", len(names))
 	}
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {

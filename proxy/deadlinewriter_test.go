@@ -9,6 +9,7 @@ import (
 )
 
 func TestWriteTimeout(t *testing.T) {
+	t.Parallel()
 	t.Run("a pause by the app does not truncate the response", func(t *testing.T) {
 		const soon = 2 * time.Second
 		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_stored_response: 1KiB"))

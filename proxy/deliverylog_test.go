@@ -197,6 +197,7 @@ func TestDeliveryLog(t *testing.T) {
 
 // Values that a sender controls must not become metric labels.
 func TestCardinality(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRoute(jsonID))
 	series := func() int { return strings.Count(r.scrape(), "\noncegate_") }
 	deliver := func(i int) {

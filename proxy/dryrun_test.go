@@ -24,6 +24,7 @@ routes:
 
 // A dry run must predict the handler's response.
 func TestDryRun(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), dryRunRoutes)
 	c := r.load("namespace: shop\n" + dryRunRoutes)
 	long := `{"x":"` + strings.Repeat("x", 64) + `"}`

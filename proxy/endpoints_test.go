@@ -42,6 +42,7 @@ func (r *fixture) signedWith(key, query string, header ...string) *http.Request 
 }
 
 func TestIgnoredCopyDoesNotBlockTheOtherEndpoint(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", "", ""))
 	var effects atomic.Int64
 	r.app.handle(func(_ http.ResponseWriter, req *http.Request) {
@@ -61,6 +62,7 @@ func TestIgnoredCopyDoesNotBlockTheOtherEndpoint(t *testing.T) {
 }
 
 func TestEndpointAcceptsOnlyItsOwnQuery(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", `accept_urls: "/stripe/webhook?*"`, ""))
 	for _, query := range []string{"?version=2", "?%76ersion=%32", "?+version=2", "?version=1&version=2", "?version=2&version=1", "?a=1;version=2", "?version[]=2"} {
 		r.expect(r.signedWith(secret, query), 401, "unverified")
@@ -75,6 +77,7 @@ func TestEndpointAcceptsOnlyItsOwnQuery(t *testing.T) {
 }
 
 func TestSignedURLChoosesBetweenEndpointsWithOneSecret(t *testing.T) {
+	t.Parallel()
 	const settings = `verify: {hmac: sha256, header: X-Sig, signed: "{target}{body}"}, key: {json: /id}, secrets: ` + secret
 	r := newFixture(t, newApp(t), newMem(), `routes: {a: {path: /hook, `+settings+`}, b: {path: "/hook?v=2", `+settings+`}}`)
 	const body = `{"id":1}`
@@ -87,6 +90,7 @@ func TestSignedURLChoosesBetweenEndpointsWithOneSecret(t *testing.T) {
 }
 
 func TestEndpointWithQueryProtectsTheWholePath(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), `routes: {new: {path: "/stripe/webhook?version=2", provider: stripe, secrets: `+secret+`}}`)
 	r.expect(r.post("/stripe/webhook", "{}"), 401, "unverified")
 	r.expect(r.signedWith(secret, ""), 503, "malformed")
@@ -94,6 +98,7 @@ func TestEndpointWithQueryProtectsTheWholePath(t *testing.T) {
 }
 
 func TestUnexpectedQueryRecommendsASecondRoute(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), stripeRoute)
 	if got := r.expect(r.signedWith(secret, "?version=2"), 503, "malformed"); !strings.Contains(got.body, "its own route") {
 		t.Errorf("got %s, want advice to add a route", got.body)
@@ -101,6 +106,7 @@ func TestUnexpectedQueryRecommendsASecondRoute(t *testing.T) {
 }
 
 func TestEndpointsRejectWhatNoneOfThemVerifies(t *testing.T) {
+	t.Parallel()
 	for _, query := range []string{"", "?version=2"} {
 		for _, modes := range [][2]string{{"enforce", "inbox"}, {"observe", "enforce"}, {"enforce", "observe"}, {"off", "enforce"}, {"enforce", "off"}} {
 			r := newFixture(t, newApp(t), newMem(), twoEndpoints(query, "mode: "+modes[0], "mode: "+modes[1]))
@@ -119,6 +125,7 @@ func TestEndpointsRejectWhatNoneOfThemVerifies(t *testing.T) {
 }
 
 func TestEndpointsKeepTheirOwnModes(t *testing.T) {
+	t.Parallel()
 	for _, other := range []string{"enforce", "observe", "off"} {
 		r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "mode: "+other, "mode: observe"))
 		r.expect(r.signedWith(newSecret, ""), 200, "observed")
@@ -130,6 +137,7 @@ func TestEndpointsKeepTheirOwnModes(t *testing.T) {
 }
 
 func TestTurningOneEndpointOffLeavesTheOtherProtected(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "mode: off", ""))
 	for _, result := range []string{"fresh", "replay"} {
 		r.expect(r.signedWith(secret, ""), 200, "observed")
@@ -140,6 +148,7 @@ func TestTurningOneEndpointOffLeavesTheOtherProtected(t *testing.T) {
 }
 
 func TestEndpointsKeepTheirOwnBodyLimits(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "max_body: 1KiB", ""))
 	body := `{"id":"evt_1"}` + strings.Repeat(" ", 2<<10)
 	for key, status := range map[string]int{secret: 413, newSecret: 200} {
@@ -154,6 +163,7 @@ func TestEndpointsKeepTheirOwnBodyLimits(t *testing.T) {
 }
 
 func TestStoredRequestReturnsToItsEndpoint(t *testing.T) {
+	t.Parallel()
 	for scope, settings := range map[string]string{"new": "mode: inbox", "both": "mode: inbox, scope: both, scope_shared: true"} {
 		r := newFixture(t, newApp(t), newMem(), twoEndpoints("", settings, settings))
 		r.expect(r.signedWith(newSecret, ""), 200, "accepted")
@@ -171,6 +181,7 @@ func TestStoredRequestReturnsToItsEndpoint(t *testing.T) {
 }
 
 func TestEndpointsWithOneScopeRunAnEventOnce(t *testing.T) {
+	t.Parallel()
 	const shared = "scope: both, scope_shared: true"
 	r := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", shared, shared))
 	r.alone(r.signedWith(secret, ""), r.signedWith(newSecret, "?version=2"))
@@ -180,6 +191,7 @@ func TestEndpointsWithOneScopeRunAnEventOnce(t *testing.T) {
 }
 
 func TestEveryEndpointRespondsToProbes(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "", "mode: observe"))
 	origin, _ := url.Parse(r.front.URL)
 	for _, route := range r.engine.Table().Config.Routes {
@@ -191,6 +203,7 @@ func TestEveryEndpointRespondsToProbes(t *testing.T) {
 }
 
 func TestBothKindsOfAdyenWebhookShareAURL(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(`routes:
   tokens: {path: /adyen, provider: adyen-platform, secrets: %s}
   payments: {path: /adyen, provider: adyen, secrets: %[1]s}
@@ -217,6 +230,7 @@ func TestBothKindsOfAdyenWebhookShareAURL(t *testing.T) {
 }
 
 func TestDifferentProvidersShareAURL(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), stripeRoute+`
   meta: {path: /stripe/webhook, provider: meta, secrets: `+newSecret+`}
   acme: {path: /stripe/webhook, methods: [PUT], verify: {hmac: sha256, header: X-Sig}, key: {json: /id}, secrets: third-`+secret+`}
@@ -239,6 +253,7 @@ func TestDifferentProvidersShareAURL(t *testing.T) {
 }
 
 func TestWooCommerceEndpointsShareAHandler(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), strings.ReplaceAll(twoEndpoints("?version=2", "", ""), "/stripe/webhook", "/wc-api/wc_shop"))
 	deliver := func(key, target string) *http.Request {
 		return r.post(target, `{"id":"evt_1"}`, "Stripe-Signature", stripeSignature(key, `{"id":"evt_1"}`, now()))
@@ -251,6 +266,7 @@ func TestWooCommerceEndpointsShareAHandler(t *testing.T) {
 }
 
 func TestShopifySubscriptions(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), "routes: {shopify: {path_prefix: /webhook/, provider: shopify, secrets: "+secret+"}}")
 	cases := []struct{ path, topic, event, webhook, name, body, want string }{
 		{"orders", "orders/create", "e1", "w1", "", `{"id":1}`, "fresh"},

@@ -62,6 +62,7 @@ type oneByte struct{ io.Reader }
 func (o oneByte) Read(p []byte) (int, error) { return o.Reader.Read(p[:min(1, len(p))]) }
 
 func TestEventAndAttemptHeaders(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: [{json: /id}]\nscope: s"))
 	random := make([]byte, 2000)
 	rand.Read(random)
@@ -121,6 +122,7 @@ func TestEventAndAttemptHeaders(t *testing.T) {
 }
 
 func TestRequestUntouched(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: [{header: X-Id}]\nalso_page: true"))
 	ask := func(id, first string, more ...string) clientResponse {
 		return r.raw("{}", append([]string{first, "X-Id: " + id, "X-Sig: " + mac(secret, "{}")}, more...)...)

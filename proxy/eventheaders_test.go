@@ -64,6 +64,7 @@ func TestEventHeaders(t *testing.T) {
 
 // TestMixedBatches sends new events together with done, running and held ones.
 func TestMixedBatches(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for _, batch := range []string{"whole", "split"} {
 			t.Run("done, running, held and new, "+batch, func(t *testing.T) {

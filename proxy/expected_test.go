@@ -29,6 +29,7 @@ func oneRoute(t *testing.T, settings string) *fixture {
 const jsonLine = "Content-Type: application/json"
 
 func TestOnlyExpectedURLsClaim(t *testing.T) {
+	t.Parallel()
 	const (
 		woo = `/?wc-api=wc_paypal /?wc-api=WC_Paypal /index.php?wc-api=wc_paypal /wc-api/wc_paypal /wc-api/WC_Paypal/
 			/index.php/wc-api/wc_paypal/ /de/?wc-api=wc_paypal /pt-br/wc-api/wc_paypal/ /?lang=de&wc-api=wc_paypal`
@@ -91,6 +92,7 @@ func gzipOf(text string) string {
 }
 
 func TestOnlyExpectedHeadersClaim(t *testing.T) {
+	t.Parallel()
 	const form, parts = "Content-Type: " + urlEncodedForm, "--b\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n1\r\n--b--\r\n"
 	r := oneRoute(t, "path: /hook")
 	for i, c := range []struct{ body, altered, genuine string }{
@@ -117,6 +119,7 @@ func TestOnlyExpectedHeadersClaim(t *testing.T) {
 }
 
 func TestRejectionNamesTheLineThatAcceptsTheDelivery(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ settings, target, header string }{
 		{"path: /hook", "/index.php/hook?token=private", jsonLine},
 		{"path: /hook", "/hook?private", jsonLine},
@@ -145,6 +148,7 @@ func TestRejectionNamesTheLineThatAcceptsTheDelivery(t *testing.T) {
 // Some providers also send queries and content types that differ from their preset's sample
 // request. These must be accepted too. TestCatalogue covers the samples themselves.
 func TestProvidersOtherFormsAreAccepted(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ preset, query, contentType, body string }{
 		{"github", "", urlEncodedForm, "payload=%7B%7D"},
 		{"github", "?project=1", "", ""},
@@ -187,6 +191,7 @@ func (r *fixture) wantPages(t *testing.T, passed, rejected string) {
 }
 
 func TestUnsignedGETReachesOnlyPages(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), `
 routes:
   stripe: {path: /stripe/webhook, `+signedRoute+`}
@@ -214,6 +219,7 @@ routes:
 }
 
 func TestDeclaredPageSharesAWebhookPath(t *testing.T) {
+	t.Parallel()
 	for _, settings := range []string{"also_page: true", "match: {method: POST}"} {
 		r := oneRoute(t, "path: /pay, "+settings)
 		r.wantPages(t, "/pay /pay?payment_method=card", "/pay?_method=POST")
@@ -222,6 +228,7 @@ func TestDeclaredPageSharesAWebhookPath(t *testing.T) {
 }
 
 func TestEndpointChecksOfProvidersAreForwarded(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		preset, method, query, header string
 	}{
@@ -256,6 +263,7 @@ func TestEndpointChecksOfProvidersAreForwarded(t *testing.T) {
 }
 
 func TestQueueHandlersAreNotPublic(t *testing.T) {
+	t.Parallel()
 	queue := func(name, settings string) string {
 		return "  " + name + ": {sqs: {url: 'http://sqs/1/" + name + "'}, " + settings + "}\n"
 	}
@@ -280,6 +288,7 @@ queues:
 }
 
 func TestTransactionPathIsNotPublic(t *testing.T) {
+	t.Parallel()
 	file := t.TempDir() + "/key"
 	if err := os.WriteFile(file, []byte(strings.Repeat("k", 32)), 0o600); err != nil {
 		t.Fatal(err)

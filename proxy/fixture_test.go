@@ -35,6 +35,9 @@ import (
 )
 
 // A fixture is an in-process oncegate in front of a test app.
+//
+// Tests run in parallel, unless they measure allocations, need a port to stay closed, or must beat
+// a short timeout, such as the store's or a remote verifier's.
 type fixture struct {
 	t           testing.TB
 	app         *app

@@ -42,6 +42,7 @@ func opened(id string) string {
 
 // Each item of a batch inside a form field is claimed separately.
 func TestFormBatches(t *testing.T) {
+	t.Parallel()
 	text := func(ids ...string) string {
 		items := make([]string, len(ids))
 		for i, id := range ids {

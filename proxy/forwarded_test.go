@@ -7,6 +7,7 @@ import (
 
 // X-Forwarded-For is handled the same way for pages, observed routes and enforced routes.
 func TestForwardedFor(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ name, top, sent, want string }{
 		{"no trusted proxies", "", "1.2.3.4", "1.2.3.4, 127.0.0.1"},
 		{"the peer is trusted", "trusted_proxies: 127.0.0.1\n", "1.2.3.4", "1.2.3.4"},

@@ -123,6 +123,7 @@ func unsignedCases() map[string]handshakeCase {
 }
 
 func TestHandshakesOfProviders(t *testing.T) {
+	t.Parallel()
 	cases := handshakeCases()
 	maps.Copy(cases, unsignedCases())
 	for name, c := range cases {
@@ -178,6 +179,7 @@ func TestHandshakesOfProviders(t *testing.T) {
 // Before it enables a webhook, Xero sends an invalid signature and expects a 401 with an
 // empty body.
 func TestBareRejections(t *testing.T) {
+	t.Parallel()
 	for provider, bare := range map[string]bool{"xero": true, "linear": false} {
 		t.Run(provider, func(t *testing.T) {
 			r := newPresetFixture(t, newMem(), provider, "wait: 1s")

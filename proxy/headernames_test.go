@@ -8,6 +8,7 @@ import (
 // PHP can read a header such as Content_Type as Content-Type. If a request has both with
 // different values, oncegate cannot know how the app will parse the form.
 func TestContentTypeVariants(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {form: id}"))
 	for _, line := range []string{"Content_Type: application/json", "content.type: text/plain", "Content_Type: multipart/form-data; boundary=x"} {
 		t.Run(line, func(t *testing.T) {
@@ -22,6 +23,7 @@ func TestContentTypeVariants(t *testing.T) {
 
 // Redaction covers all variants of a header's name.
 func TestHeaderVariantsAreRedacted(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: full\nredact: [X-Api-Key]"))
 	lines := map[string]string{"X_Api_Key": "canary-1", "x.api.key": "canary-2", "X-Api.Key": "canary-3", "Proxy_Authorization": "canary-4", "X-Other": "left-alone"}
 	req := r.acme(`{"id":"evt_1"}`)

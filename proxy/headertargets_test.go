@@ -3,6 +3,7 @@ package proxy_test
 import "testing"
 
 func TestNoBypassByHEADOrHeader(t *testing.T) {
+	t.Parallel()
 	t.Run("HEAD on a route that accepts GET events", func(t *testing.T) {
 		r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {query: id}\nmethods: [GET]"))
 		req := r.post("/hooks/acme?id=1", "")
@@ -40,6 +41,7 @@ func TestNoBypassByHEADOrHeader(t *testing.T) {
 
 // Gunicorn removes the value of the client's SCRIPT_NAME header from the path.
 func TestNoBypassByScriptName(t *testing.T) {
+	t.Parallel()
 	shop := newApp(t)
 	r := newFixture(t, newApp(t), newMem(), `
 routes:

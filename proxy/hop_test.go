@@ -10,6 +10,7 @@ import (
 )
 
 func TestHopByHop(t *testing.T) {
+	t.Parallel()
 	const body = `{"id":"evt_1"}`
 	route := "\nroutes:\n  github: {path: /github, provider: github, secrets: " + secret + "}\n"
 	ask := func(r *fixture, id string, lines ...string) clientResponse {

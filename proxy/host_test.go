@@ -16,6 +16,7 @@ func (r *fixture) sendToShop(name, host, target string, status int, result strin
 }
 
 func TestEachHostRunsAnEventOnce(t *testing.T) {
+	t.Parallel()
 	for _, target := range []string{"/?wc-api=wc_shop", "/wc-api/wc_shop/"} {
 		r := newFixture(t, newApp(t), newMem(), "routes:\n"+shopRoute("rest", "")+
 			shopRoute("a", "host: [a.example, www.a.example]")+shopRoute("b", "host: B.example"))
@@ -30,6 +31,7 @@ func TestEachHostRunsAnEventOnce(t *testing.T) {
 }
 
 func TestOtherHostsCannotBypassARoute(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), "routes:\n"+
 		shopRoute("a", "host: a.example, mode: observe")+shopRoute("b", "host: b.example"))
 	for _, target := range []string{"/?wc-api=wc_shop", "/wc-api/wc_shop", "/index.php//wc-api/wc_shop"} {
@@ -45,6 +47,7 @@ func TestOtherHostsCannotBypassARoute(t *testing.T) {
 }
 
 func TestOpenRouteIsNoBypassForAnUnknownHost(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), `
 routes:
   shop: {host: shop.example, path: /stripe/webhook, `+signedRoute+`}

@@ -10,6 +10,7 @@ import (
 
 // nginx uses HTTP/1.0 for upstreams by default.
 func TestHTTP10(t *testing.T) {
+	t.Parallel()
 	t.Run("a truncated response ends with a reset", func(t *testing.T) {
 		a := newRawApp(t, func(c *rawConn) {
 			if _, ok := c.request(); ok {

@@ -17,7 +17,6 @@ import (
 // newInboxFixture starts a fixture with acmeRoute in inbox mode. It does not start the
 // workers.
 func newInboxFixture(t *testing.T, more string) *fixture {
-	t.Parallel()
 	return newFixture(t, newApp(t), newMem(), "store_timeout: 20s"+acmeRoute("mode: inbox\nkey: {json: /id}\n"+more))
 }
 
@@ -51,6 +50,7 @@ func (r *fixture) lockOn(s dispatch.Switch) {
 }
 
 func TestInboxResponseIsSameBeforeAndAfterDelivery(t *testing.T) {
+	t.Parallel()
 	r := newInboxFixture(t, "inbox_response: {status: 202, header: {content-type: text/plain}, body: stored}")
 	expect := func(result string) {
 		if a := r.expect(r.acme(`{"id":"e"}`), 202, result); a.body != "stored" || a.header.Get("Content-Type") != "text/plain" {
@@ -73,6 +73,7 @@ func TestInboxResponseIsSameBeforeAndAfterDelivery(t *testing.T) {
 }
 
 func TestInboxWithStandbyDown(t *testing.T) {
+	t.Parallel()
 	const one, batch = "key: {json: /id}", "key: {json: /id}\neach: /events"
 	for name, c := range map[string]struct{ key, stored, next, want string }{
 		"a stored event is not forwarded":       {one, `{"id":"e"}`, `{"id":"e"}`, "503 unavailable 0"},
@@ -124,6 +125,7 @@ func TestInboxRenewsSignatureAndFindsRenamedRoute(t *testing.T) {
 }
 
 func TestStoredEventNoLongerMatchesRoute(t *testing.T) {
+	t.Parallel()
 	const route = "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, verify: none, app_checks_time: false, give_up_after: {tries: 1}, %s}\n"
 	const byID, byQuery = "key: {json: /0/id}, ", "path: /, match: {query: wc-api, equals: ipn}"
 	for name, c := range map[string]struct{ before, after string }{
@@ -176,6 +178,7 @@ func TestRenamedRouteKeepsTheOrder(t *testing.T) {
 }
 
 func TestInboxRecognizesEarlierDirectDelivery(t *testing.T) {
+	t.Parallel()
 	r := newInboxFixture(t, "")
 	before := newFixture(t, r.app, r.store, "store_timeout: 20s"+acmeRoute("key: {json: /id}"))
 	r.app.reply(500, "")
@@ -198,6 +201,7 @@ func TestStoredEventOfARouteThatKeepsNoRequestNow(t *testing.T) {
 }
 
 func TestInboxSetsOutOfOrderHeader(t *testing.T) {
+	t.Parallel()
 	r := newInboxFixture(t, "order: arrival\nlock: {key: {json: /order}}\nunblock_after: 1ms\ngive_up_on: 410")
 	r.app.reply(410, "")
 	r.expect(r.acme(`{"id":"first","order":7}`, "Oncegate-Out-Of-Order", "forged"), 200, "accepted")

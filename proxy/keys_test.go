@@ -237,6 +237,7 @@ func TestBatches(t *testing.T) {
 }
 
 func TestForms(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		t.Run("a form that holds JSON", func(t *testing.T) {
 			r := newFixture(t, newApp(t), open(t), acmeRoute("key: [{first: [{form: payload, json: /id}, {json: /id}]}]"))
@@ -264,6 +265,7 @@ func TestForms(t *testing.T) {
 }
 
 func TestDecompressionBombIsTooLarge(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 32MiB"+acmeRoute(jsonID))
 	bomb := strings.Repeat(gzipOf(strings.Repeat(" ", 1<<20)), 400)
 	r.expect(r.acme(bomb, "Content-Encoding", "gzip"), 413, "malformed")

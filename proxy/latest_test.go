@@ -65,6 +65,7 @@ func (r *fixture) burst(t *testing.T, notifications ...*http.Request) []string {
 }
 
 func TestMollieLosesNoNotification(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
 		one, other := newFixture(t, a, s, wooCommerceWithMollie), newFixture(t, a, s, wooCommerceWithMollie)
@@ -99,6 +100,7 @@ func (r *fixture) wooOrder(status string) *http.Request {
 }
 
 func TestWooCommerceEndsWithTheLastState(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
 		settings := presetRoute("woocommerce", "")
@@ -114,6 +116,7 @@ func TestWooCommerceEndsWithTheLastState(t *testing.T) {
 }
 
 func TestDropboxIsEnforced(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), presetRoute("dropbox", ""))
 	const body = `{"list_folder":{"accounts":["dbid:1"]}}`
 	ping := func(key string) *http.Request { return r.post("/hook", body, "X-Dropbox-Signature", mac(key, body)) }

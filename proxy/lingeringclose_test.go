@@ -11,6 +11,7 @@ import (
 // A sender that writes its whole request before reading must receive the response. nginx
 // would turn a reset into a 502.
 func TestEarlyResponses(t *testing.T) {
+	t.Parallel()
 	body := strings.Repeat(" ", 16<<20) // larger than the socket buffers
 	signed := "X-Sig: " + mac(secret, body)
 	length := fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body)) + body

@@ -7,6 +7,7 @@ import (
 
 // TestMatch checks routes that are selected by a query field.
 func TestMatch(t *testing.T) {
+	t.Parallel()
 	const routes = `
 routes:
   paypal: {path: /, match: {query: wc-api, equals: WC_Gateway_Paypal}, verify: {hmac: sha256, header: X-Sig}, secrets: ` + secret + `, key: {header: X-Id}}

@@ -17,6 +17,7 @@ func counted(t *testing.T, r *fixture, series, want string) {
 
 // These tests use a mistaken key rule that identifies the order instead of the event.
 func TestSameKeyDifferentPayload(t *testing.T) {
+	t.Parallel()
 	const paid, shipped = `{"order_id":7,"type":"order.paid"}`, `{"order_id":7,"type":"order.shipped"}`
 	const mismatches = `oncegate_payload_mismatches_total{route="acme"}`
 	schemes := unsignedRoutes()
@@ -209,6 +210,7 @@ func testSplitBatchLosesNoItem(t *testing.T) {
 
 // Some providers use the same ID for all test events. These must not count as duplicates.
 func TestKnownTestIDs(t *testing.T) {
+	t.Parallel()
 	t.Run("stripe", func(t *testing.T) {
 		r := newFixture(t, newApp(t), newMem(), stripeRoute)
 		for _, kind := range []string{"invoice.paid", "charge.succeeded", "invoice.paid"} {

@@ -23,6 +23,7 @@ func (s stalledStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Re
 }
 
 func TestObserveDoesNotWaitForTheStore(t *testing.T) {
+	t.Parallel()
 	s := stalledStore{newMem(), make(chan struct{})}
 	defer close(s.resume)
 	r := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\nmode: observe"))
@@ -33,6 +34,7 @@ func TestObserveDoesNotWaitForTheStore(t *testing.T) {
 }
 
 func TestObserveRecordsOnlyVerifiedSuccesses(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe")+
 		"  open: {path: /open, verify: none, key: {json: /id}, mode: observe}\n")
 	r.expect(r.acme(`{"id":"good"}`), 200, "observed")
@@ -60,6 +62,7 @@ func TestObserveRecordsOnlyVerifiedSuccesses(t *testing.T) {
 }
 
 func TestObserveDoesNotRecordAnUnknownStatus(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe\nunknown_statuses: [5xx, 202]"))
 	r.app.reply(202, "")
 	r.expect(r.acme(`{"id":"evt_1"}`), 202, "observed")
@@ -73,6 +76,7 @@ func TestObserveDoesNotRecordAnUnknownStatus(t *testing.T) {
 }
 
 func TestReplicasCountEachOthersDuplicates(t *testing.T) {
+	t.Parallel()
 	routes := acmeRoute(jsonID+"\nmode: observe") + "  open: {path: /open, verify: none, key: {json: /id}, mode: observe}\n"
 	for name, test := range map[string]struct {
 		route    string
@@ -110,6 +114,7 @@ func TestReplicasCountEachOthersDuplicates(t *testing.T) {
 }
 
 func TestUnsignedEventsCannotFillTheStore(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID)+"  open: {path: /open, verify: none, each: /events, key: {json: /id}, mode: observe}\n")
 	const batch = 500
 	for first := 0; first < proxy.MaxUnsignedPerHour+batch; first += batch {
@@ -134,6 +139,7 @@ func TestUnsignedEventsCannotFillTheStore(t *testing.T) {
 }
 
 func TestObservedRedirectIsRecorded(t *testing.T) {
+	t.Parallel()
 	const redirectsSucceed = jsonID + "\nsuccess: [302 /thanks]"
 	a, s := newApp(t), newMem()
 	a.handle(http.RedirectHandler("/thanks", http.StatusFound).ServeHTTP)

@@ -39,6 +39,7 @@ func TestInboxTakesObjectLocks(t *testing.T) {
 }
 
 func TestInboxRunsSignedNotificationsInOrder(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
 		settings := presetRoute("woocommerce", ", mode: inbox")

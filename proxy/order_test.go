@@ -86,6 +86,7 @@ func wantSerialized(t *testing.T, one *fixture, first *http.Request, other *fixt
 }
 
 func TestStripeCheckout(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
 		one, other := newFixture(t, a, s, stripeCheckout), newFixture(t, a, s, stripeCheckout)
@@ -111,6 +112,7 @@ func (r *fixture) locks(kind string) int {
 // An object lock adds one round trip to take it, even if another replica locked the object before.
 // Its release shares a round trip with the outcome.
 func TestLockCostsOneRoundTrip(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
 		replicas := []*fixture{newFixture(t, a, s, stripeCheckout), newFixture(t, a, s, stripeCheckout)}

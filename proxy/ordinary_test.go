@@ -24,6 +24,7 @@ func (r *fixture) requestFor(line string) *http.Request {
 }
 
 func TestOrdinaryRequestsPassThrough(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), siteWithPages)
 	for _, line := range []string{
 		"POST /login?next=/stripe/webhook", "POST /wp-login.php?redirect_to=%2Fstripe%2Fwebhook", "POST /?returnUrl=/webhook/a",
@@ -39,6 +40,7 @@ func TestOrdinaryRequestsPassThrough(t *testing.T) {
 }
 
 func TestRequestsThatResembleOrdinaryOnesAreRejected(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), siteWithPages)
 	for _, line := range []string{
 		"POST /login?url=/stripe/webhook", "POST /login?anything=/stripe/webhook", "POST /login?next=/a&r=stripe/webhook",
@@ -67,6 +69,7 @@ func TestRequestsThatResembleOrdinaryOnesAreRejected(t *testing.T) {
 }
 
 func TestBrokenRouteDoesNotAffectOthers(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), `routes:
   down: {path: /down, upstream: "http://127.0.0.1:1", provider: stripe, secrets: `+secret+`}
   remote: {path: /stripe/webhook, verify: {http: "http://127.0.0.1:1/verify"}, key: {json: /id}}

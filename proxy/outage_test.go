@@ -59,6 +59,7 @@ func TestStoreOutage(t *testing.T) {
 	outages := map[string]func(context.Context, []lock.Change) error{"refused": connRefused, "dropped": dropped}
 	const short = "store_timeout: 200ms\n"
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
+		t.Parallel()
 		for name, outage := range outages {
 			t.Run("nothing runs while the store is down, "+name, func(t *testing.T) { testNothingRunsWhileStoreIsDown(t, open, outage, short) })
 			t.Run("a sender that never retries is forwarded, "+name, func(t *testing.T) {
@@ -104,6 +105,7 @@ func TestStoreOutage(t *testing.T) {
 }
 
 func testNothingRunsWhileStoreIsDown(t *testing.T, open func(*testing.T) store, outage func(context.Context, []lock.Change) error, short string) {
+	t.Parallel()
 	s := &faultyStore{store: open(t)}
 	r := newFixture(t, newApp(t), s, short+acmeRoute(jsonID+"\nwait: 300ms"))
 	s.fail(outage)
@@ -135,6 +137,7 @@ func testNothingRunsWhileStoreIsDown(t *testing.T, open func(*testing.T) store, 
 }
 
 func testResponseCantBeStoredInTime(t *testing.T, open func(*testing.T) store) {
+	t.Parallel()
 	s := &faultyStore{store: open(t)}
 	r := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nwait: 100ms"))
 	s.fail(func(_ context.Context, batch []lock.Change) error {
@@ -251,6 +254,7 @@ func (s *unreadableStore) Apply(ctx context.Context, batch []lock.Change) ([]loc
 }
 
 func TestOverload(t *testing.T) {
+	t.Parallel()
 	t.Run("deliveries count as in flight after their senders disconnect", testDeliveriesInFlightAreCountedUntilTheirAttemptsEnd)
 	t.Run("memory is reserved for received bytes, not for Content-Length", testBytesInFlightAreCountedAsTheyCome)
 	t.Run("pass-through traffic is not limited by deliveries in flight", testPassThroughIgnoresInFlightLimit)

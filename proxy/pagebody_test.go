@@ -54,6 +54,7 @@ func TestPageLockReadsTheBody(t *testing.T) {
 }
 
 func TestUnsuitablePageBodyPassesWithoutALock(t *testing.T) {
+	t.Parallel()
 	large := `{"id":"cs_1"}` + strings.Repeat(" ", 1<<20)
 	var compressed bytes.Buffer
 	w := gzip.NewWriter(&compressed)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestPagesThatTakeNoLock(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
 	const target = "/checkout/success?session_id=cs_1"
 	head := r.visit(target)
@@ -28,6 +29,7 @@ func TestPagesThatTakeNoLock(t *testing.T) {
 }
 
 func TestReloadedPageWaitsForTheLock(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
 	const target = "/checkout/success?session_id=cs_1"
 	arrived, release := r.app.hold(t)
@@ -46,6 +48,7 @@ func TestReloadedPageWaitsForTheLock(t *testing.T) {
 }
 
 func TestStreamReleasesLockAfterHeaders(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
 	r.app.handle(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Content-Type", "text/event-stream")
@@ -70,6 +73,7 @@ const skippedPages = `oncegate_object_locks_total{holder="page",object="checkout
 
 // An attacker keeps pages open for the delivery's object and for many others.
 func TestOpenPagesDoNotBlockDeliveries(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), strings.Replace(stripeCheckout, "wait: 1m, on_timeout: forward", "wait: 20ms, on_timeout: reject", 1))
 	arrived, release := r.app.hold(t)
 	var pages []<-chan clientResponse

@@ -19,6 +19,7 @@ func (*panickingWriter) Header() http.Header { panic("whsec_in_a_message") }
 
 // A panic is logged with its stack but without its value, and aborts the response.
 func TestPanicIsLoggedWithoutItsValue(t *testing.T) {
+	t.Parallel()
 	logged := new(testenv.Buffer)
 	c := (&fixture{t: t, url: newApp(t).URL}).load("namespace: shop\n" + stripeRoute)
 	handler, stop := handlerOf(t, c, telemetry.Options{Log: slog.New(slog.NewJSONHandler(logged, nil))})

@@ -11,6 +11,7 @@ func (r *fixture) deliverTo(target string) clientResponse {
 }
 
 func TestRouteIsTheURLThatTheProviderCalls(t *testing.T) {
+	t.Parallel()
 	for webhook, page := range map[string]string{
 		"/?give-listener=stripe":                         "/?give-listener=IPN",
 		"/wp-admin/admin-ajax.php?action=stripe_webhook": "/wp-admin/admin-ajax.php?action=heartbeat",
@@ -30,6 +31,7 @@ func TestRouteIsTheURLThatTheProviderCalls(t *testing.T) {
 }
 
 func TestPastedValueThatChangesIsReported(t *testing.T) {
+	t.Parallel()
 	const route = "routes:\n  shop: {path: '/?tenant=acme&pay-listener=stripe&order=1001', " + signedRoute + "}\n"
 	const other = "/?tenant=globex&pay-listener=stripe&order=1002"
 	r := newFixture(t, newApp(t), newMem(), route)
@@ -45,6 +47,7 @@ func TestPastedValueThatChangesIsReported(t *testing.T) {
 }
 
 func TestOneDeliveryCannotSelectTwoPlugins(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), `routes:
   give: {path: "/?give-listener=stripe", accept_urls: "/?give-listener=stripe&*", `+signedRoute+`}
   edd: {path: "/?edd-listener=stripe", `+strings.Replace(signedRoute, secret, "other-"+secret, 1)+`}
@@ -55,6 +58,7 @@ func TestOneDeliveryCannotSelectTwoPlugins(t *testing.T) {
 }
 
 func TestPageWithAQueryLocksOnlyThatPage(t *testing.T) {
+	t.Parallel()
 	const roundTrips = "oncegate_store_round_trip_duration_seconds_count"
 	r := newFixture(t, newApp(t), newMem(), strings.Replace(stripeCheckout, "/checkout/success", `"/index.php?route=checkout/success"`, 1))
 	r.expect(r.visit("/index.php?route=checkout/cart&session_id=cs_1"), 200, "")

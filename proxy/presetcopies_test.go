@@ -14,6 +14,7 @@ import (
 // Some copies of an event run again, because a key that stops them could also lose events. The
 // preset's notes then offer that key.
 func TestKeysInPresetNotesStopTheirCopies(t *testing.T) {
+	t.Parallel()
 	setHeader := func(name string) func(*delivery.Delivery) {
 		return func(d *delivery.Delivery) { d.Header.Set(name, "2") }
 	}
@@ -46,6 +47,7 @@ func TestKeysInPresetNotesStopTheirCopies(t *testing.T) {
 
 // An app that chooses its handler by an unsigned header ignores a copy with another type.
 func TestCopyWithAnotherTypeDoesNotUseUpTheEvent(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ name, header string }{
 		{"bitbucket", "X-Event-Key"},
 		{"contentful", "X-Contentful-Topic"},
@@ -72,6 +74,7 @@ func TestCopyWithAnotherTypeDoesNotUseUpTheEvent(t *testing.T) {
 }
 
 func TestChangedPayPalCopyIsReplayedAndReported(t *testing.T) {
+	t.Parallel()
 	preset, err := provider.Get("paypal")
 	if err != nil {
 		t.Fatal(err)
@@ -99,6 +102,7 @@ func TestChangedPayPalCopyIsReplayedAndReported(t *testing.T) {
 
 // The app responds with 200 to a forgery too.
 func TestForgedIPNDoesNotBlockTheRealOne(t *testing.T) {
+	t.Parallel()
 	r := newPresetFixture(t, newMem(), "paypal-ipn", "mode: enforce\n    lock: auto")
 	const genuine = "txn_id=T1&payment_status=Completed&ipn_track_id=a1&first_name=Ren%E9&verify_sign=A7x"
 	r.expect(r.post("/hook", strings.Replace(genuine, "A7x", "guess", 1), "Content-Type", pageForm), 200, "fresh")

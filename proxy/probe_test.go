@@ -3,6 +3,7 @@ package proxy_test
 import "testing"
 
 func TestProbe(t *testing.T) {
+	t.Parallel()
 	for mode, result := range map[string]string{"enforce": "fresh", "observe": "observed"} {
 		t.Run("oncegate responds itself in mode "+mode, func(t *testing.T) {
 			r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: "+mode))

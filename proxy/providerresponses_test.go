@@ -31,6 +31,7 @@ var providerResponses = []struct {
 // Some providers interpret the response body, so duplicates must receive exactly the app's
 // bytes.
 func TestProviderResponsesAreReplayedExactly(t *testing.T) {
+	t.Parallel()
 	for _, c := range providerResponses {
 		t.Run(c.preset, func(t *testing.T) {
 			r := newPresetFixture(t, newMem(), c.preset, "wait: 20s\n    "+c.more)

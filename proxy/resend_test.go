@@ -10,6 +10,7 @@ import (
 )
 
 func TestResendOfABatch(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for name, c := range map[string]struct {
 			status int

@@ -290,6 +290,7 @@ func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
 
 // Headers listed in replay_headers are replayed, but cookies are not.
 func TestReplayHeaders(t *testing.T) {
+	t.Parallel()
 	t.Run("headers that an API's client needs", func(t *testing.T) {
 		a := newApp(t)
 		a.handle(func(w http.ResponseWriter, _ *http.Request) {

@@ -27,6 +27,7 @@ func sortedLines(request string) (first string, header []string, body string) {
 }
 
 func TestPassUntouched(t *testing.T) {
+	t.Parallel()
 	fixture := startPass(t, respondAlways(okResponse))
 	same := []string{ // "category: request"
 		"target: GET /a%2Fb/%2e%2e/c HTTP/1.1\nHost: h",
@@ -77,6 +78,7 @@ func TestPassUntouched(t *testing.T) {
 }
 
 func TestPassRemovesUnsafeHeaders(t *testing.T) {
+	t.Parallel()
 	fixture := startPass(t, respondAlways(okResponse))
 	tests := []struct{ name, send, want string }{
 		{"h2c", "GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
@@ -123,6 +125,7 @@ func TestPassRemovesUnsafeHeaders(t *testing.T) {
 }
 
 func TestPassResponses(t *testing.T) {
+	t.Parallel()
 	t.Run("the response is unchanged", func(t *testing.T) {
 		const response = "HTTP/1.1 203 Non-Authoritative Information\r\nContent-Length: 5\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\n\r\n<htm>"
 		c := startPass(t, respondAlways(response)).dial(t)
@@ -202,6 +205,7 @@ func testExpectIsPassedToApp(t *testing.T) {
 }
 
 func TestPassIsSentOnce(t *testing.T) {
+	t.Parallel()
 	for name, request := range map[string]string{
 		"a keyed POST":                    "POST / HTTP/1.1\r\nHost: h\r\nIdempotency-Key: k\r\nContent-Length: 2\r\n\r\n{}",
 		"a keyed POST without a body":     "POST / HTTP/1.1\r\nHost: h\r\nIdempotency-Key: k\r\nContent-Length: 0\r\n\r\n",
@@ -236,6 +240,7 @@ func TestPassIsSentOnce(t *testing.T) {
 }
 
 func TestPassPartialResponse(t *testing.T) {
+	t.Parallel()
 	for name, response := range map[string]string{
 		"a length": "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n" + strings.Repeat("x", 40),
 		"chunks":   "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n",
@@ -310,6 +315,7 @@ func TestPassUnreachable(t *testing.T) {
 }
 
 func TestPassClientLeaves(t *testing.T) {
+	t.Parallel()
 	tests := []struct{ name, send string }{
 		{"while the app works", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
 		{"after a body", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}"},
@@ -344,6 +350,7 @@ func TestPassClientLeaves(t *testing.T) {
 }
 
 func TestPassWebSocket(t *testing.T) {
+	t.Parallel()
 	const ask = "GET /socket HTTP/1.1\r\nHost: h\r\nConnection: keep-alive, Upgrade\r\nUpgrade: WebSocket\r\nSec-WebSocket-Key: a\r\n\r\n"
 	echo := func(c *appConn) {
 		c.request()

@@ -27,7 +27,6 @@ type rotation struct {
 }
 
 func newRotation(t *testing.T, settings string) *rotation {
-	t.Parallel()
 	r := &rotation{settings: settings}
 	r.fixture = newFixture(t, newApp(t), newMem(), r.yaml(secret))
 	r.appSecret.Store(secret)
@@ -74,6 +73,7 @@ var retryResigned = admin.Decision{Action: admin.ActionRetry, Resign: true}
 
 // This test follows docs/guides/keys-and-secrets.md while events keep arriving.
 func TestRotationProcedureLosesNothing(t *testing.T) {
+	t.Parallel()
 	r := newRotation(t, "mode: inbox")
 	sent := 0
 	send := func(key string) {
@@ -106,6 +106,7 @@ func TestRotationProcedureLosesNothing(t *testing.T) {
 }
 
 func TestRotationWithoutInboxLosesNothing(t *testing.T) {
+	t.Parallel()
 	r := newRotation(t, "success: [200]")
 	r.setSecrets(newSecret, secret)
 	r.expect(r.event(1, secret), 200, "fresh")
@@ -118,6 +119,7 @@ func TestRotationWithoutInboxLosesNothing(t *testing.T) {
 }
 
 func TestInboxKeepsEventThatAppRejectsWith2xx(t *testing.T) {
+	t.Parallel()
 	r := newRotation(t, "mode: inbox, success: [200], schedule: [1h]")
 	r.expect(r.event(1, secret), 200, "accepted")
 	r.setSecrets(newSecret, secret)
@@ -130,6 +132,7 @@ func TestInboxKeepsEventThatAppRejectsWith2xx(t *testing.T) {
 }
 
 func TestWronglyDoneInboxEventCanBeRecovered(t *testing.T) {
+	t.Parallel()
 	r := newRotation(t, "mode: inbox, store_requests: full")
 	r.expect(r.event(1, secret), 200, "accepted")
 	r.setSecrets(newSecret, secret)
@@ -142,7 +145,9 @@ func TestWronglyDoneInboxEventCanBeRecovered(t *testing.T) {
 }
 
 func TestRemovedSecretNeedsConfirmation(t *testing.T) {
+	t.Parallel()
 	t.Run("in the inbox", func(t *testing.T) {
+		t.Parallel()
 		r := newRotation(t, "mode: inbox")
 		r.expect(r.event(1, secret), 200, "accepted")
 		r.setSecrets(newSecret)
@@ -159,6 +164,7 @@ func TestRemovedSecretNeedsConfirmation(t *testing.T) {
 		r.wantEffects(1)
 	})
 	t.Run("in a manual retry", func(t *testing.T) {
+		t.Parallel()
 		r := newRotation(t, "store_requests: full")
 		r.appSecret.Store(newSecret)
 		r.expect(r.event(1, secret), 204, "fresh")
@@ -193,8 +199,10 @@ func TestStoredRequestIsSignedAfterWaitingForLock(t *testing.T) {
 }
 
 func TestResendReplacesRequestWhoseSecretWasRemoved(t *testing.T) {
+	t.Parallel()
 	for _, settings := range []string{"mode: inbox", "mode: inbox, order: arrival, lock: {key: {const: all}}"} {
 		t.Run(settings, func(t *testing.T) {
+			t.Parallel()
 			r := newRotation(t, settings)
 			r.appSecret.Store(newSecret)
 			r.alone(r.event(1, newSecret))
@@ -216,8 +224,10 @@ func TestResendReplacesRequestWhoseSecretWasRemoved(t *testing.T) {
 }
 
 func TestResendReplacesWaitingRequestWhoseSecretWasRemoved(t *testing.T) {
+	t.Parallel()
 	for _, settings := range []string{"mode: inbox", "mode: inbox, order: arrival, lock: {key: {const: all}}"} {
 		t.Run(settings, func(t *testing.T) {
+			t.Parallel()
 			r := newRotation(t, settings)
 			r.expect(r.event(1, secret), 200, "accepted")
 			r.appSecret.Store(newSecret)
@@ -236,6 +246,7 @@ func TestResendReplacesWaitingRequestWhoseSecretWasRemoved(t *testing.T) {
 }
 
 func TestResendDoesNotReviveEventThatMayHaveRun(t *testing.T) {
+	t.Parallel()
 	r := newRotation(t, "mode: inbox, app_limit: 0s")
 	r.app.reply(500, "")
 	r.expect(r.event(1, secret), 200, "accepted")

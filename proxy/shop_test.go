@@ -16,6 +16,7 @@ import (
 // TestShopExample runs the shop configuration from the documentation. Each provider sends an
 // event three times, and the app must receive it once.
 func TestShopExample(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../docs/reference/providers.md")
 	if err != nil {
 		t.Fatal(err)

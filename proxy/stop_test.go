@@ -26,6 +26,7 @@ func (r *fixture) closeGate(ctx context.Context) {
 
 // During shutdown, a route with on_overload: forward forwards only new events.
 func TestForwardingDuringShutdown(t *testing.T) {
+	t.Parallel()
 	const event = `{"id":"evt_1"}`
 	t.Run("done and unknown events are not forwarded", func(t *testing.T) {
 		s, a := newMem(), newApp(t)

@@ -51,6 +51,7 @@ func (r *fixture) wantConcurrent(t *testing.T, requests ...*http.Request) {
 const missedTurn = `"missed_turn":true`
 
 func TestRequestsTakeTurnsAcrossReplicas(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
 		one, other := newFixture(t, a, s, turnsRoutes), newFixture(t, a, s, turnsRoutes)
@@ -65,6 +66,7 @@ func TestRequestsTakeTurnsAcrossReplicas(t *testing.T) {
 }
 
 func TestCallbackWithAWildcardFieldTakesTurns(t *testing.T) {
+	t.Parallel()
 	for path, callback := range map[string]string{
 		"/index.php?route=payment/acme/callback&order=*": "/index.php?route=payment/acme/callback&order=7",
 		"/callback?order=*": "/callback?order=7",
@@ -84,6 +86,7 @@ func TestCallbackWithAWildcardFieldTakesTurns(t *testing.T) {
 }
 
 func TestUnrelatedRequestsDoNotTakeTurns(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
 	r.wantConcurrent(t, r.post("/callback", "id=1"), r.post("/callback", "id=2"), r.post("/callback?shop=2", "id=1"),
 		r.post("/tenants", paymentEvent("evt_1", "pi_1")), r.post("/tenants", paymentEvent("evt_2", "pi_2")))
@@ -91,6 +94,7 @@ func TestUnrelatedRequestsDoNotTakeTurns(t *testing.T) {
 }
 
 func TestTakingTurnsNeverReplaysOrRejects(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
 	large := strings.Repeat("x", 100<<10)
 	chunked := r.post("/callback", large)
@@ -120,6 +124,7 @@ func TestTakingTurnsNeverReplaysOrRejects(t *testing.T) {
 }
 
 func TestFormMaySelectAHandlerThatTakesTurns(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), "routes: {a: {path: /, match: {query: wc-api, equals: gateway}, run: turns}}")
 	r.expect(r.post("/page", "wc-api=gateway", "Content-Type", pageForm), 200, "")
 }
@@ -154,6 +159,7 @@ func TestMissedTurnForwardsAndWarns(t *testing.T) {
 }
 
 func TestTurnOutlastsItsSender(t *testing.T) {
+	t.Parallel()
 	a, s := newApp(t), newMem()
 	r, other := newFixture(t, a, s, turnsRoutes), newFixture(t, a, s, turnsRoutes)
 	arrived, release := r.app.hold(t)
@@ -172,6 +178,7 @@ func TestTurnOutlastsItsSender(t *testing.T) {
 }
 
 func TestStrangerFloodsOneObject(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
 	stall, endFlood := context.WithCancel(t.Context())
 	defer endFlood()
@@ -219,6 +226,7 @@ func (r *fixture) claims(scope string) []lock.Record {
 }
 
 func TestEventsBeyondTheDailyLimitOnlyTakeTurns(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
 		one, other := newFixture(t, a, s, ipnRoute), newFixture(t, a, s, ipnRoute)
@@ -239,6 +247,7 @@ func TestEventsBeyondTheDailyLimitOnlyTakeTurns(t *testing.T) {
 }
 
 func TestLargeRequestsDoNotUseUpTheDailyLimit(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), "routes: {ipn: {path: /ipn, provider: paypal-ipn}}")
 	for _, size := range []int{4_094_000, 4_094_001, 33 << 10} {
 		r.expect(r.ipn("T1", strings.Repeat("x", size)), 200, "unclaimed")
@@ -251,6 +260,7 @@ func TestLargeRequestsDoNotUseUpTheDailyLimit(t *testing.T) {
 }
 
 func TestLargeHeaderDoesNotLetADuplicateThrough(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), ipnRoute)
 	r.expect(r.ipn("T1", "real"), 200, "fresh")
 	padded := r.ipn("T1", "real")
@@ -259,6 +269,7 @@ func TestLargeHeaderDoesNotLetADuplicateThrough(t *testing.T) {
 }
 
 func TestUnknownClaimsCannotPileUpFromDayToDay(t *testing.T) {
+	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		r := newFixture(t, newApp(t), open(t), ipnRoute)
 		for i := range 3 {
@@ -272,6 +283,7 @@ func TestUnknownClaimsCannotPileUpFromDayToDay(t *testing.T) {
 }
 
 func TestForgeryThatFailsLeavesNothingForever(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), ipnRoute)
 	r.app.reply(500, "PayPal IPN Request Failure")
 	r.expect(r.ipn("T1", "guess"), 500, "failed")
@@ -281,6 +293,7 @@ func TestForgeryThatFailsLeavesNothingForever(t *testing.T) {
 }
 
 func TestPageInResponseToAForgeryIsNotStored(t *testing.T) {
+	t.Parallel()
 	r := newFixture(t, newApp(t), newMem(), ipnRoute)
 	page := strings.Repeat("x", 100<<10)
 	r.app.reply(200, page)

@@ -8,6 +8,7 @@ import (
 
 // Unauthenticated requests must leave connections free for signed deliveries.
 func TestUnauthenticatedRequestsAreLimited(t *testing.T) {
+	t.Parallel()
 	const others = `
   seen: {path: /hooks/seen, verify: none, key: {json: /id}, mode: observe}
   open: {path: /hooks/open, verify: none, key: {json: /id}, app_limit: 0s}

@@ -88,6 +88,7 @@ func testTricklingBody(t *testing.T, app *rawApp, ended chan error) {
 // Buffered FastCGI bodies may use a quarter of max_in_flight_bytes. Disk buffering is
 // disabled here, so further uploads are rejected.
 func TestFastCGISpool(t *testing.T) {
+	t.Parallel()
 	r := startFixture(t, "fcgi://127.0.0.1:9?root=/app", newMem(), "namespace: shop\nmax_in_flight_bytes: 512KiB\n"+acmeRoute(jsonID+"\nmax_body: 64KiB\nmax_stored_response: 16KiB"))
 	r.setMaxSpooled(0)
 	const head, piece = "POST /upload HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n", "8000\r\n"

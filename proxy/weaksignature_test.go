@@ -26,6 +26,7 @@ func sameCRC() (a, b string) {
 }
 
 func TestPayPalSignatureRunsOnlyOneBody(t *testing.T) {
+	t.Parallel()
 	preset, err := provider.Get("paypal")
 	if err != nil {
 		t.Fatal(err)
@@ -50,6 +51,7 @@ func TestPayPalSignatureRunsOnlyOneBody(t *testing.T) {
 }
 
 func TestTwilioTextMayResembleAnErrorCode(t *testing.T) {
+	t.Parallel()
 	r := newPresetFixture(t, newMem(), "twilio", "")
 	sms := func(fields string) *http.Request {
 		d := r.route.Preset.Delivery("/hook")
