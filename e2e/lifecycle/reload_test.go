@@ -184,7 +184,7 @@ func testReloadInvalidFile(t *testing.T, respondWith func(text string) func(*har
 	})
 	check := exec.Command(binary.Path(t), append([]string{"check"}, d.args()...)...)
 	out, err := check.CombinedOutput()
-	if check.ProcessState.ExitCode() != 3 || !strings.Contains(string(out), "oncegate.yaml:13: routes.second.provider") {
+	if check.ProcessState.ExitCode() != 3 || !strings.Contains(string(out), "oncegate.yaml:15: routes.second.provider") {
 		t.Errorf("check: %v\n%s", err, out)
 	}
 	// SIGHUP rereads the file and fails again.
