@@ -310,7 +310,7 @@ func (p *Plan) innerDirectives(b directives) (kept directives) {
 			}
 		case d.Name == "error_page":
 			d.Args = withoutServerErrors(d.Args)
-		case d.Name == "proxy_set_header" && d.Arg(1) == "$scheme":
+		case d.Name == "proxy_set_header" && d.Arg(1) == "$scheme", p.wouldHideHTTPS(d):
 			d.Args = []string{d.Args[0], p.Config.PublicURL.Scheme}
 		case d.Name == "proxy_set_header" && d.Arg(1) == "$server_port":
 			d.Args = []string{d.Args[0], portOf(p.Config.PublicURL)}
@@ -321,6 +321,17 @@ func (p *Plan) innerDirectives(b directives) (kept directives) {
 		kept = append(kept, d)
 	}
 	return kept
+}
+
+// wouldHideHTTPS reports whether the site uses HTTPS, and d derives X-Forwarded-Proto from the
+// connection's scheme, for example through a map. In the copy, that scheme is always http.
+func (p *Plan) wouldHideHTTPS(d directive) bool {
+	forProxy := d.Name == "proxy_set_header" && strings.EqualFold(d.Arg(0), "X-Forwarded-Proto")
+	forPHP := d.Name == "fastcgi_param" && d.Arg(0) == "HTTP_X_FORWARDED_PROTO"
+	if !forProxy && !forPHP {
+		return false
+	}
+	return p.Config.PublicURL.Scheme == "https" && p.site.derivedVariables(p.site.main, nil, schemeVariables).usedBy(d)
 }
 
 // aboutConnection reports whether the nginx directive d must be left out of the loopback

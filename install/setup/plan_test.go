@@ -255,3 +255,17 @@ func TestCopyKeepsTheSchemeAndPortThatTheSiteGivesPHP(t *testing.T) {
 		t.Errorf("the copy overrides the site's values:\n%s", text)
 	}
 }
+
+func TestCopyDoesNotReportItsOwnSchemeToTheApp(t *testing.T) {
+	const fallback = `map $http_x_forwarded_proto $proto { default $http_x_forwarded_proto; "" $scheme; } `
+	for _, tt := range []struct{ listen, setting, value, want string }{
+		{"443 ssl", "proxy_set_header X-Forwarded-Proto", "$proto", "https"},
+		{"443 ssl", "fastcgi_param HTTP_X_FORWARDED_PROTO", "$scheme", "https"},
+		{"443 ssl", "proxy_set_header X-Forwarded-Proto", "$http_x_forwarded_proto", "$http_x_forwarded_proto"},
+		{"80", "proxy_set_header X-Forwarded-Proto", "$proto", "$proto"},
+	} {
+		r := newFixture(t, fallback+"server { listen "+tt.listen+"; server_name shop.example; root DIR/current/public; "+tt.setting+" "+tt.value+"; }")
+		p := r.apply(t, "current", Options{})
+		wantTexts(t, p.Files[p.innerFile()].Written.Text, tt.setting+" "+tt.want+";")
+	}
+}
