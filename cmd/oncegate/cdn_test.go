@@ -61,6 +61,10 @@ var (
 		{"forger_of_the_recipes_headers", strangerAddress, map[string]string{
 			"X-Forwarded-Peer": providerAddress, "X-Forwarded-Original-For": providerAddress, "X-Forwarded-Proto": "https",
 		}},
+		// A proxy removes the headers that Connection names.
+		{"remover_of_the_recipes_headers", strangerAddress, map[string]string{
+			"Connection": "close, x-forwarded-original-for, X-Forwarded-Peer", "X-Forwarded-For": providerAddress, "X-Forwarded-Proto": "https",
+		}},
 	}
 )
 
@@ -106,6 +110,23 @@ func TestRecipesShowTheAppTheSameClient(t *testing.T) {
 					}
 				}
 			})
+		})
+	}
+}
+
+// The guide's site uses HTTPS, but its private copy does not.
+func TestManualRecipesTellPHPThatTheSiteUsesHTTPS(t *testing.T) {
+	t.Parallel()
+	app := newViewApp(t)
+	for name, start := range map[string]recipe{"nginx": nginxByHand(nginxToPHP("")), "Apache": apacheByHand(""), "Caddy": caddyByHand("", "")} {
+		t.Run(name, func(t *testing.T) {
+			s := app.newSite(t)
+			s.write(s.root+"/index.php", `<?php echo json_encode(['Scheme' => "$_SERVER[HTTPS] $_SERVER[REQUEST_SCHEME]"]);`)
+			start(s)
+			writeFile(t, s.gate.file, s.gate.configText(s.upstream, ""))
+			if got, want := s.view(s.private, "off", cdn).Scheme, "on https"; got != want {
+				t.Errorf("HTTPS and REQUEST_SCHEME are %q, want %q", got, want)
+			}
 		})
 	}
 }
