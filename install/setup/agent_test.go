@@ -75,6 +75,7 @@ func TestAgentChecksPHPSettings(t *testing.T) {
 		"unknown pool":                   {"fastcgi_pass 127.0.0.1:1;", nil, "cannot find the site's PHP version"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			r := newAgentFixture(t, c.server)
 			for file, text := range c.files {
 				r.write(t, file, text)
@@ -230,6 +231,7 @@ func TestRouteWithItsOwnNginxRulesRunsWithoutTheAgent(t *testing.T) {
 		`location ~ /\.(?!well-known).* { deny all; }`:                                     tracked,
 	} {
 		t.Run(rules, func(t *testing.T) {
+			t.Parallel()
 			wantRoutes(t, newAgentFixture(t, toPHP+rules).apply(t, "current", enforcing("stripe=/pay/hook", "stripe=/other")), want+", "+tracked)
 		})
 	}
@@ -252,6 +254,7 @@ func TestRouteWithItsOwnApacheRulesRunsWithoutTheAgent(t *testing.T) {
 		{"apache2/sites-enabled/blog.conf", "<VirtualHost *>\n<Location /pay>" + only + "</Location>\n</VirtualHost>", tracked},
 	} {
 		t.Run(c.rules, func(t *testing.T) {
+			t.Parallel()
 			r := newAgentFixture(t, toApache)
 			r.write(t, vhostFile, vhostText+"IncludeOptional shop.rules\n</VirtualHost>")
 			r.write(t, c.file, c.rules)

@@ -97,6 +97,7 @@ func TestOtherBlocksOfTheSite(t *testing.T) {
 		"fastcgi_pass 127.0.0.1:9001;":           other,
 	} {
 		t.Run(rules, func(t *testing.T) {
+			t.Parallel()
 			r := newFixture(t, mainSite+"location / { "+toPHP+"} }\nserver { root DIR/current/public; location / { "+rules+" } }")
 			p, output := r.plan(t, "current", Options{})
 			wantTexts(t, output, want)
@@ -151,6 +152,7 @@ func TestRulesAboutTheConnection(t *testing.T) {
 		{"geo $banned { 10.0.0.0/8 1; }", "if ($banned) { return 403; }", accepted},
 	} {
 		t.Run(c.server, func(t *testing.T) {
+			t.Parallel()
 			_, output := newFixture(t, c.http+mainSite+c.server+"}").plan(t, "current", Options{})
 			wantTexts(t, output, c.want)
 		})
