@@ -279,7 +279,6 @@ func TestSplitBatches(t *testing.T) {
 		})
 	})
 	t.Run("overlapping batches in two processes: each event runs once", testOverlappingBatchesInTwoProcesses)
-	t.Run("ten thousand events, some of them done", testTenThousandEvents)
 }
 
 func testOverlappingBatchesInTwoProcesses(t *testing.T) {
@@ -327,7 +326,8 @@ func testOverlappingBatchesInTwoProcesses(t *testing.T) {
 // slowMachine allows enough time for 10,000 claims under the race detector.
 const slowMachine = "store_timeout: 30s\nlease: 2m\n"
 
-func testTenThousandEvents(t *testing.T) {
+// Like TestBatchOfTenThousandEvents, this test is not parallel.
+func TestPartlyDoneBatchOfTenThousandEvents(t *testing.T) {
 	r := newFixture(t, newApp(t), newMem(), slowMachine+acmeRoute(splitRoute))
 	ids := make([]string, 10_000)
 	for i := range ids {

@@ -223,17 +223,19 @@ func TestBatches(t *testing.T) {
 			r.expect(r.acme(batch("e2")), 200, "fresh")
 		})
 	})
-	t.Run("ten thousand events", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), slowMachine+acmeRoute("key: [{json: /id}]\neach: \"#\""))
-		ids := make([]string, 10_000)
-		for i := range ids {
-			ids[i] = fmt.Sprint("e", i)
-		}
-		r.expect(r.acme(batch(ids...)), 200, "fresh")
-		r.expect(r.acme(batch(ids...)), 200, "replay")
-		r.expect(r.acme(batch(append(ids, "e")...)), 400, "malformed")
-		r.wantHits(1)
-	})
+}
+
+// This test is not parallel, because its store calls need the processor to finish in time.
+func TestBatchOfTenThousandEvents(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), slowMachine+acmeRoute("key: [{json: /id}]\neach: \"#\""))
+	ids := make([]string, 10_000)
+	for i := range ids {
+		ids[i] = fmt.Sprint("e", i)
+	}
+	r.expect(r.acme(batch(ids...)), 200, "fresh")
+	r.expect(r.acme(batch(ids...)), 200, "replay")
+	r.expect(r.acme(batch(append(ids, "e")...)), 400, "malformed")
+	r.wantHits(1)
 }
 
 func TestForms(t *testing.T) {
