@@ -92,8 +92,8 @@ func (a *batchWrite) readConflicts(ctx context.Context, c *pgx.Conn) error {
 		if r.Version == a.batch[i].Next.Version {
 			// An earlier call applied this change, but may have timed out while waiting for
 			// a synchronous standby. Rewrite the row, because only a write waits for the
-			// standby.
-			confirmations.Queue(a.s.sql.confirm, r.Namespace, r.Scope, r.Digest[:], r.Version[:])
+			// standby. Do so even if another writer has changed the row since it was read.
+			confirmations.Queue(a.s.sql.confirm, r.Namespace, r.Scope, r.Digest[:])
 		}
 	}
 	if confirmations.Len() > 0 {

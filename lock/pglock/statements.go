@@ -16,7 +16,7 @@ type statements struct {
 	migrations string // quoted
 
 	create, copy, update string // see forChange for their parameters
-	read, confirm        string // the parameters are the key and, for confirm, the version
+	read, confirm        string // the parameters are the key
 	purge                string // the parameters are the namespace and the limit
 }
 
@@ -53,7 +53,7 @@ func statementsFor(schema string) statements {
 		SET (` + replaced + `) = (` + content + `, ` + deadlines + `, first_seen, CASE WHEN $19 THEN now() ELSE last_seen END, now())
 		WHERE ` + byKey + ` AND version = $18 AND ` + sqlstore.KnownFormat + ` AND ` + unexpired + returning
 	s.read = `SELECT ` + sqlstore.PlainColumns + `, ` + moments + ` FROM ` + s.claims + ` WHERE ` + byKey
-	s.confirm = `UPDATE ` + s.claims + ` SET written_at = written_at WHERE ` + byKey + ` AND version = $4`
+	s.confirm = `UPDATE ` + s.claims + ` SET written_at = written_at WHERE ` + byKey
 	s.purge = `DELETE FROM ` + s.claims + ` WHERE ctid = ANY (ARRAY(
 		SELECT ctid FROM ` + s.claims + ` c WHERE namespace = $1 AND ` + pastRetention + `
 		ORDER BY expires_at LIMIT $2 FOR UPDATE SKIP LOCKED))`
