@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -80,6 +82,49 @@ func TestSearchThatTimesOutDoesNotReportAnOutage(t *testing.T) {
 		}
 		if got := admin.FailureOf(err).Code; got != "timeout" {
 			t.Errorf(`error code = %q, want "timeout"`, got)
+		}
+	})
+}
+
+// A hugeCatalog counts its listings of every state, and never finishes one.
+type hugeCatalog struct {
+	lock.Catalog
+	scans atomic.Int32
+}
+
+func (c *hugeCatalog) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
+	if f.State != lock.StateNone {
+		return c.Catalog.List(ctx, f, after, limit)
+	}
+	c.scans.Add(1)
+	<-ctx.Done()
+	return nil, lock.ErrUnavailable
+}
+
+func TestSlowSearchesLeaveConnectionsForOtherWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, store, _ := newService(t)
+		catalog := &hugeCatalog{Catalog: store}
+		d.Catalog = catalog
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var searches sync.WaitGroup
+		defer searches.Wait()
+		for range 4 {
+			searches.Go(func() {
+				if _, err := d.Find(ctx, admin.Query{Text: "88", Limit: 9}); !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("error = %v, want a timeout", err)
+				}
+			})
+		}
+		synctest.Wait()
+		if n := catalog.scans.Load(); n != 1 {
+			t.Errorf("%d scans run at once, want 1", n)
+		}
+		start := time.Now()
+		find(t, d, admin.Query{NeedsAttention: true, Limit: 9})
+		if waited := time.Since(start); waited > 0 {
+			t.Errorf("a list of unfinished events waited %v for the scans, want no wait", waited)
 		}
 	})
 }
