@@ -21,6 +21,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync"
 	"time"
 
 	"oncegate/config"
@@ -65,6 +66,9 @@ type Service struct {
 	// Controlled, if set, is called after a Control is saved. auditErr is the error, if any,
 	// from writing the audit log.
 	Controlled func(scope string, c Control, auditErr error)
+
+	initScanning sync.Once
+	scanning     chan struct{} // a lock that is held during a scan of done events
 }
 
 // A Scope describes a group of events whose keys are unique among each other. By default,

@@ -61,7 +61,6 @@ func (l blankLog) Find(context.Context, deliverylog.Query) ([]deliverylog.Entry,
 
 func TestPreferLogScansIfTheLogIsNotEnough(t *testing.T) {
 	onRedis := func() *config.Config { return &config.Config{Store: config.Store{Kind: "redis"}} }
-	original := newPartlyLoggedService(t, 1)
 	for name, change := range map[string]func(*admin.Service, *admin.Query){
 		"a tag":                  func(_ *admin.Service, q *admin.Query) { q.Tag = "order=88" },
 		"a scope":                func(_ *admin.Service, q *admin.Query) { q.Scope = "stripe" },
@@ -72,10 +71,10 @@ func TestPreferLogScansIfTheLogIsNotEnough(t *testing.T) {
 		"a log for each replica": func(d *admin.Service, _ *admin.Query) { d.Config = onRedis },
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := *original
+			d := newPartlyLoggedService(t, 1)
 			q := admin.Query{PreferLog: true, Sorted: true, Limit: 9}
-			change(&d, &q)
-			page := find(t, &d, q)
+			change(d, &q)
+			page := find(t, d, q)
 			if got, want := inOrder(page), []string{"unlogged", "retried", "delivered"}; !slices.Equal(got, want) {
 				t.Errorf("events = %v, want %v", got, want)
 			}

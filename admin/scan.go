@@ -19,6 +19,16 @@ const (
 
 // scan searches the store.
 func (s *search) scan(ctx context.Context) (Page, error) {
+	if !s.OnlyUnfinished() {
+		// Such scans take turns, or they could occupy every connection that deliveries read with.
+		s.svc.initScanning.Do(func() { s.svc.scanning = make(chan struct{}, 1) })
+		select {
+		case s.svc.scanning <- struct{}{}:
+			defer func() { <-s.svc.scanning }()
+		case <-ctx.Done():
+			return Page{}, ctx.Err()
+		}
+	}
 	list := s.sortedByStore
 	switch {
 	case !s.Sorted:
