@@ -227,14 +227,14 @@ func TestBatches(t *testing.T) {
 
 // This test is not parallel, because its store calls need the processor to finish in time.
 func TestBatchOfTenThousandEvents(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), slowMachine+acmeRoute("key: [{json: /id}]\neach: \"#\""))
+	r := newFixture(t, newApp(t), newMem(), slowMachine+acmeRoute("key: [{json: /id}]\neach: /events"))
 	ids := make([]string, 10_000)
 	for i := range ids {
 		ids[i] = fmt.Sprint("e", i)
 	}
-	r.expect(r.acme(batch(ids...)), 200, "fresh")
-	r.expect(r.acme(batch(ids...)), 200, "replay")
-	r.expect(r.acme(batch(append(ids, "e")...)), 400, "malformed")
+	r.expect(r.acme(eventsOf(ids...)), 200, "fresh")
+	r.expect(r.acme(eventsOf(ids...)), 200, "replay")
+	r.expect(r.acme(eventsOf(append(ids, "e")...)), 400, "malformed")
 	r.wantHits(1)
 }
 
