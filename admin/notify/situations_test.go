@@ -460,7 +460,7 @@ func TestForgeriesDoNotHideOrDelayChangeOfSecret(t *testing.T) {
 			s.wait(30 * time.Second)
 			s.unverified(outcome.SignatureWrong)
 		}
-		s.want(failing, 2, "none has passed", "restart oncegate")
+		s.want(failing, 2, "none has passed", "give oncegate the new one, and restart it")
 	})
 }
 
