@@ -83,8 +83,8 @@ func measureIdle(t *testing.T, servers ...server) []cost {
 	return costs
 }
 
+// This test and the next run alone, because their many processes would starve the failovers.
 func TestIdleCostDoesNotGrowWithOtherReplicas(t *testing.T) {
-	t.Parallel()
 	for name, newServer := range servers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -121,7 +121,6 @@ func TestIdleCostDoesNotGrowWithOtherReplicas(t *testing.T) {
 }
 
 func TestFiftyReplicasBehindPgBouncerRunEachEventOnce(t *testing.T) {
-	t.Parallel()
 	p, server := postgres(t)
 	bouncer := testenv.PgBouncer(t, p, "max_client_conn = 400", "default_pool_size = 20")
 	s := newSite(t, 50, "store: "+bouncer.URL("shop"))
