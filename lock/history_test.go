@@ -343,6 +343,8 @@ func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
 	kind := w.pick(10)
 	effect := kind < 4 || w.chance(50)
 	breaks := w.injectFault(30)
+	// Do not call the attempt with w.mu held. It waits for a renewal, whose store call needs w.mu.
+	secondRun := a.SecondRun()
 
 	w.mu.Lock()
 	l := w.events[id]
@@ -353,14 +355,14 @@ func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
 	l.held = now.Add(-w.policy.Lease)
 	hasMarker := w.policy.Agent && l.effects > 0
 	if l.effects > l.reviewed && !hasMarker {
-		if !a.SecondRun() {
+		if !secondRun {
 			w.t.Errorf("%s follows an effect but is not reported as a second run", body)
 		}
 		if w.policy.OnUnknown != lock.RetryUnknown && effect {
 			w.t.Errorf("%s: second effect under hold", body)
 		}
 	}
-	if a.SecondRun() {
+	if secondRun {
 		w.counts.SecondRuns++
 	}
 	l.until = now.Add(latency)
