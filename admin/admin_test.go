@@ -26,13 +26,13 @@ func newService(t *testing.T) (*admin.Service, *memlock.Store, func(scope, text 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ev.Close() })
-	d := &admin.Service{
+	svc := &admin.Service{
 		Store: store, Catalog: store, DeliveryLog: ev, Namespace: "shop",
 		Scopes: func() []admin.Scope {
 			return []admin.Scope{{Name: "github", Retention: time.Hour, RetryWindow: time.Minute}, {Name: "stripe", Retention: time.Hour, RetryWindow: time.Hour}}
 		},
 	}
-	return d, store, func(scope, text string, s lock.State, more ...func(*lock.Record)) {
+	return svc, store, func(scope, text string, s lock.State, more ...func(*lock.Record)) {
 		t.Helper()
 		r := lock.Record{
 			Key: lock.KeyOf("shop", scope, text), Text: text, State: s, Attempt: 1, Version: lock.NewVersion(), Token: lock.NewToken(),
@@ -48,15 +48,15 @@ func newService(t *testing.T) (*admin.Service, *memlock.Store, func(scope, text 
 }
 
 func keys(page admin.Page) (keys []string) {
-	for _, c := range page.Events {
-		keys = append(keys, c.Scope+":"+c.Key)
+	for _, e := range page.Events {
+		keys = append(keys, e.Scope+":"+e.Key)
 	}
 	slices.Sort(keys)
 	return keys
 }
 
 func TestFind(t *testing.T) {
-	d, store, put := newService(t)
+	svc, store, put := newService(t)
 	put("stripe", "evt_old", lock.StateReleased)
 	put("github", "old", lock.StateUnknown, func(r *lock.Record) { r.Retain = 0 })
 	put("github", "old-done", lock.StateDone)
@@ -64,7 +64,7 @@ func TestFind(t *testing.T) {
 	put("stripe", "evt_new", lock.StateRunning, func(r *lock.Record) { r.Retain = 0; r.Tags = []string{"order=4471"} })
 	put("stripe", "evt_new2", lock.StateDone)
 	put(document.Shared, "background", lock.StateRunning, func(r *lock.Record) { r.Role, r.Retain = lock.RoleDocument, 0 })
-	err := d.DeliveryLog.Write(t.Context(), []deliverylog.Entry{
+	err := svc.DeliveryLog.Write(t.Context(), []deliverylog.Entry{
 		{ID: deliverylog.ID{1}, Key: lock.KeyOf("shop", "stripe", "evt_old"), First: time.Now(), Last: time.Now(), Count: 3, Result: "failed"},
 		{ID: deliverylog.ID{2}, Key: lock.KeyOf("shop", "stripe", "evt_gone"), First: time.Now(), Last: time.Now(), Count: 1, Result: "failed"},
 		{ID: deliverylog.ID{3}, Key: lock.KeyOf("shop", "github", "seen"), First: time.Now(), Last: time.Now(), Count: 1, Result: "observed", Details: deliverylog.Details{Text: "seen"}},
@@ -102,7 +102,7 @@ func TestFind(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.q.Limit = 100
-			page, err := d.Find(t.Context(), c.q)
+			page, err := svc.Find(t.Context(), c.q)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -117,21 +117,21 @@ func TestFind(t *testing.T) {
 }
 
 func TestFindRejectsBadQueries(t *testing.T) {
-	d, _, _ := newService(t)
+	svc, _, _ := newService(t)
 	for name, q := range map[string]admin.Query{
 		"no limit": {}, "a limit too high": {Limit: admin.MaxLimit + 1}, "a tag without a value": {Tag: "order", Limit: 1},
 		"unknown status": {Status: "finished", Limit: 1},
 		"unknown result": {Result: "finished", Limit: 1}, "a negative age": {SeenWithin: -1, Limit: 1},
 		"forged cursor": {After: "AAAA", Limit: 1}, "cursor from another query": {After: "eyJGaWx0ZXIiOjl9", Limit: 1},
 	} {
-		if _, err := d.Find(t.Context(), q); !errors.Is(err, admin.ErrQuery) {
+		if _, err := svc.Find(t.Context(), q); !errors.Is(err, admin.ErrQuery) {
 			t.Errorf("%s: err = %v, want ErrQuery", name, err)
 		}
 	}
 }
 
 func TestShow(t *testing.T) {
-	d, _, put := newService(t)
+	svc, _, put := newService(t)
 	put("stripe", "evt_1", lock.StateUnknown, func(r *lock.Record) { r.Retain = 0 })
 	failed := deliverylog.Entry{
 		ID: deliverylog.ID{1}, Key: lock.KeyOf("shop", "stripe", "evt_1"), First: time.Now().Add(-time.Hour), Last: time.Now(), Count: 1, Result: "failed", Status: 500,
@@ -139,102 +139,102 @@ func TestShow(t *testing.T) {
 	}
 	seen := failed
 	seen.ID, seen.Key, seen.Result, seen.Details = deliverylog.ID{2}, lock.KeyOf("shop", "stripe", "seen"), "observed", deliverylog.Details{Text: "seen", Remote: "192.0.2.9"}
-	if err := d.DeliveryLog.Write(t.Context(), []deliverylog.Entry{failed, seen}); err != nil {
+	if err := svc.DeliveryLog.Write(t.Context(), []deliverylog.Entry{failed, seen}); err != nil {
 		t.Fatal(err)
 	}
 	t.Run("failed response includes its body only on request", func(t *testing.T) {
 		for _, body := range []bool{false, true} {
-			histories, err := d.ShowKey(t.Context(), "", "evt_1", body)
+			histories, err := svc.ShowKey(t.Context(), "", "evt_1", body)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if len(histories) != 1 || len(histories[0].Timeline) != 1 {
 				t.Fatalf("ShowKey = %+v, want one history with one entry", histories)
 			}
-			a := histories[0].Timeline[0].Response
-			if a == nil {
+			resp := histories[0].Timeline[0].Response
+			if resp == nil {
 				t.Fatalf("with body %v: the entry has no response", body)
 			}
-			if a.Size != 9000 {
-				t.Errorf("Size = %v, want 9000", a.Size)
+			if resp.Size != 9000 {
+				t.Errorf("Size = %v, want 9000", resp.Size)
 			}
-			if a.Stored != 4 {
-				t.Errorf("Stored = %v, want 4", a.Stored)
+			if resp.Stored != 4 {
+				t.Errorf("Stored = %v, want 4", resp.Stored)
 			}
-			if (string(a.Body) == "oops") != body {
-				t.Errorf("Body = %q, want the stored body: %v", a.Body, body)
+			if (string(resp.Body) == "oops") != body {
+				t.Errorf("Body = %q, want the stored body: %v", resp.Body, body)
 			}
 		}
 	})
 	t.Run("an event without a claim", func(t *testing.T) {
-		histories, err := d.ShowKey(t.Context(), "", "seen", false)
+		histories, err := svc.ShowKey(t.Context(), "", "seen", false)
 		if err != nil || len(histories) != 1 {
 			t.Fatalf("ShowKey = %+v, %v; want one history", histories, err)
 		}
-		c := histories[0].Event
-		if c.Status != admin.StatusAbsent {
-			t.Errorf("status = %v, want %v", c.Status, admin.StatusAbsent)
+		e := histories[0].Event
+		if e.Status != admin.StatusAbsent {
+			t.Errorf("status = %v, want %v", e.Status, admin.StatusAbsent)
 		}
-		if c.Key != "seen" {
-			t.Errorf(`key = %q, want "seen"`, c.Key)
+		if e.Key != "seen" {
+			t.Errorf(`key = %q, want "seen"`, e.Key)
 		}
-		if age := time.Since(c.FirstSeen); age < time.Hour {
+		if age := time.Since(e.FirstSeen); age < time.Hour {
 			t.Errorf("first seen %v ago, want at least an hour", age)
 		}
-		if age := time.Since(c.LastSeen); age > time.Minute {
+		if age := time.Since(e.LastSeen); age > time.Minute {
 			t.Errorf("last seen %v ago, want at most a minute", age)
 		}
 		if got := histories[0].Timeline[0].Remote; got != "192.0.2.9" {
 			t.Errorf(`sender = %q, want "192.0.2.9"`, got)
 		}
-		if history, err := d.Show(t.Context(), "stripe", c.Digest, false); err != nil || history.Event.Key != "seen" {
+		if history, err := svc.Show(t.Context(), "stripe", e.Digest, false); err != nil || history.Event.Key != "seen" {
 			t.Errorf("Show = %+v, %v; want the same event by its digest", history, err)
 		}
-		outcomes, err := d.Decide(t.Context(), admin.Decision{Action: "mark-done", Who: "alice", Reason: "r", Events: []admin.Ref{c.Ref()}})
+		outcomes, err := svc.Decide(t.Context(), admin.Decision{Action: "mark-done", Who: "alice", Reason: "r", Events: []admin.Ref{e.Ref()}})
 		if err != nil || outcomes[0].Code != "not_found" {
 			t.Errorf("Decide = %+v, %v; want not_found", outcomes, err)
 		}
 	})
 	t.Run("missing event", func(t *testing.T) {
-		if histories, err := d.ShowKey(t.Context(), "", "nobody", false); !errors.Is(err, admin.ErrNotFound) {
+		if histories, err := svc.ShowKey(t.Context(), "", "nobody", false); !errors.Is(err, admin.ErrNotFound) {
 			t.Errorf("ShowKey = %+v, %v; want ErrNotFound", histories, err)
 		}
 	})
 }
 
 func TestDecide(t *testing.T) {
-	d, _, put := newService(t)
+	svc, _, put := newService(t)
 	put("stripe", "evt_1", lock.StateUnknown, func(r *lock.Record) { r.Retain, r.Request = 0, lock.Seal([]byte("whole")) })
 	put("stripe", "evt_2", lock.StateUnknown, func(r *lock.Record) { r.Retain, r.Request = 0, lock.Seal([]byte("partial")) })
 	put("stripe", "evt_3", lock.StateUnknown, func(r *lock.Record) { r.Retain = 0 })
 	var refs []admin.Ref
 	for _, key := range []string{"evt_1", "evt_2", "evt_3"} {
-		histories, err := d.ShowKey(t.Context(), "", "stripe:"+key, false)
+		histories, err := svc.ShowKey(t.Context(), "", "stripe:"+key, false)
 		if err != nil {
 			t.Fatal(err)
 		}
 		refs = append(refs, histories[0].Event.Ref())
 	}
 	resend := admin.Decision{Action: "retry", Who: "alice", Reason: "r", Events: refs}
-	if _, err := d.Decide(t.Context(), resend); !errors.Is(err, admin.ErrNoForwarding) {
+	if _, err := svc.Decide(t.Context(), resend); !errors.Is(err, admin.ErrNoForwarding) {
 		t.Errorf("without Resend: err = %v, want ErrNoForwarding", err)
 	}
 	var forwarded []string
-	d.Forwardable = func(_ lock.Key, request []byte) ([]lock.Key, error) {
+	svc.Forwardable = func(_ lock.Key, request []byte) ([]lock.Key, error) {
 		if string(request) == "partial" {
 			return nil, errors.New("its body was not kept")
 		}
 		return nil, nil
 	}
-	d.Resend = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
+	svc.Resend = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
 		forwarded = append(forwarded, string(request))
 		return admin.Run{Result: "fresh", Attempt: 2, Status: 200}, nil
 	}
 	var results []string
-	d.Decided = func(req admin.Decision, o admin.Outcome) {
+	svc.Decided = func(req admin.Decision, o admin.Outcome) {
 		results = append(results, string(req.Action)+" "+o.Key)
 	}
-	outcomes, err := d.Decide(t.Context(), resend)
+	outcomes, err := svc.Decide(t.Context(), resend)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -259,16 +259,16 @@ func TestDecide(t *testing.T) {
 	if got := outcomes[2].RetryMethod; got != admin.RetryNextDelivery {
 		t.Errorf("no stored request: retry method = %v, want %v", got, admin.RetryNextDelivery)
 	}
-	if histories, err := d.ShowKey(t.Context(), "stripe", "evt_2", false); err != nil || histories[0].Event.Status != "unknown" {
+	if histories, err := svc.ShowKey(t.Context(), "stripe", "evt_2", false); err != nil || histories[0].Event.Status != "unknown" {
 		t.Errorf("a rejected retry changed the event: %+v, %v", histories, err)
 	}
 	if !slices.Equal(results, []string{"retry evt_3", "retry evt_1"}) {
 		t.Errorf("Decided was called for %v", results)
 	}
-	wantBadDecisionsRejected(t, d, refs)
+	wantBadDecisionsRejected(t, svc, refs)
 }
 
-func wantBadDecisionsRejected(t *testing.T, d *admin.Service, refs []admin.Ref) {
+func wantBadDecisionsRejected(t *testing.T, svc *admin.Service, refs []admin.Ref) {
 	t.Helper()
 	for name, change := range map[string]func(*admin.Decision){
 		"no operator":           func(d *admin.Decision) { d.Who = " " },
@@ -281,7 +281,7 @@ func wantBadDecisionsRejected(t *testing.T, d *admin.Service, refs []admin.Ref) 
 	} {
 		decision := admin.Decision{Action: "retry", Who: "alice", Reason: "r", Events: slices.Clone(refs)}
 		change(&decision)
-		if _, err := d.Decide(t.Context(), decision); !errors.Is(err, admin.ErrQuery) {
+		if _, err := svc.Decide(t.Context(), decision); !errors.Is(err, admin.ErrQuery) {
 			t.Errorf("%s: err = %v, want ErrQuery", name, err)
 		}
 	}
@@ -291,20 +291,20 @@ func wantBadDecisionsRejected(t *testing.T, d *admin.Service, refs []admin.Ref) 
 // Redis each replica has its own delivery log, so the operator repeats the action on every
 // replica.
 func TestForgetAgain(t *testing.T) {
-	d, _, put := newService(t)
+	svc, _, put := newService(t)
 	put("stripe", "evt_1", lock.StateDone)
 	for range 2 {
-		err := d.DeliveryLog.Write(t.Context(), []deliverylog.Entry{{
+		err := svc.DeliveryLog.Write(t.Context(), []deliverylog.Entry{{
 			ID: deliverylog.ID{1}, Key: lock.KeyOf("shop", "stripe", "evt_1"), First: time.Now(), Last: time.Now(), Count: 1, Result: "fresh", Details: deliverylog.Details{Remote: "192.0.2.1"},
 		}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		histories, err := d.ShowKey(t.Context(), "stripe", "evt_1", false)
+		histories, err := svc.ShowKey(t.Context(), "stripe", "evt_1", false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		outcomes, err := d.Decide(t.Context(), admin.Decision{Action: "forget", Who: "alice", Reason: "asked to", Events: []admin.Ref{histories[0].Event.Ref()}})
+		outcomes, err := svc.Decide(t.Context(), admin.Decision{Action: "forget", Who: "alice", Reason: "asked to", Events: []admin.Ref{histories[0].Event.Ref()}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -314,16 +314,16 @@ func TestForgetAgain(t *testing.T) {
 		if got := outcomes[0].Status; got != "forgotten" {
 			t.Errorf(`status = %q, want "forgotten"`, got)
 		}
-		if events := find(t, d, admin.Query{Key: "evt_1", Limit: 9}).Events; len(events) != 1 || events[0].Status != "forgotten" {
+		if events := find(t, svc, admin.Query{Key: "evt_1", Limit: 9}).Events; len(events) != 1 || events[0].Status != "forgotten" {
 			t.Errorf("found %+v by its key, want one forgotten event", events)
 		}
-		histories, err = d.ShowKey(t.Context(), "stripe", "evt_1", false)
+		histories, err = svc.ShowKey(t.Context(), "stripe", "evt_1", false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range histories[0].Timeline {
-			if m.Kind != "decision" || m.Remote != "" {
-				t.Errorf("a log entry survived forget: %+v", m)
+		for _, e := range histories[0].Timeline {
+			if e.Kind != "decision" || e.Remote != "" {
+				t.Errorf("a log entry survived forget: %+v", e)
 			}
 		}
 	}
@@ -332,8 +332,8 @@ func TestForgetAgain(t *testing.T) {
 // With the secondary_key setting, the store has alias records that contain the event's key.
 // Forgetting the event must remove those records too.
 func TestForgetGuards(t *testing.T) {
-	d, store, put := newService(t)
-	d.Scopes = func() []admin.Scope {
+	svc, store, put := newService(t)
+	svc.Scopes = func() []admin.Scope {
 		return []admin.Scope{{Name: "stripe", Retention: time.Hour, Guarded: true}}
 	}
 	put("stripe", "erika", lock.StateDone)
@@ -349,11 +349,11 @@ func TestForgetGuards(t *testing.T) {
 			}
 		}
 	}
-	histories, err := d.ShowKey(t.Context(), "stripe", "erika", false)
+	histories, err := svc.ShowKey(t.Context(), "stripe", "erika", false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	outcomes, err := d.Decide(t.Context(), admin.Decision{Action: "forget", Who: "alice", Reason: "asked to", Events: []admin.Ref{histories[0].Event.Ref()}})
+	outcomes, err := svc.Decide(t.Context(), admin.Decision{Action: "forget", Who: "alice", Reason: "asked to", Events: []admin.Ref{histories[0].Event.Ref()}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -361,7 +361,7 @@ func TestForgetGuards(t *testing.T) {
 		t.Fatalf("outcome = %+v, want no error", o)
 	}
 	store.Advance(time.Second)
-	page, err := d.Find(t.Context(), admin.Query{Text: "erika", Limit: 9})
+	page, err := svc.Find(t.Context(), admin.Query{Text: "erika", Limit: 9})
 	if got := keys(page); err != nil || !slices.Equal(got, []string{"stripe:erika-2", "stripe:erika-2", "stripe:erika-2"}) {
 		t.Errorf("remaining records = %v, %v; want only those of erika-2", got, err)
 	}
@@ -376,14 +376,14 @@ func (unreadableLog) Find(context.Context, deliverylog.Query) ([]deliverylog.Ent
 	return nil, errUnreadable
 }
 func TestWithoutDeliveryLog(t *testing.T) {
-	d, _, put := newService(t)
+	svc, _, put := newService(t)
 	put("stripe", "evt_1", lock.StateDone)
 	for why, kept := range map[string]deliverylog.Store{"": nil, errUnreadable.Error(): unreadableLog{}} {
-		d.DeliveryLog = kept
-		if _, err := d.Stats(t.Context(), 0); err != nil {
+		svc.DeliveryLog = kept
+		if _, err := svc.Stats(t.Context(), 0); err != nil {
 			t.Errorf("Stats failed: %v", err)
 		}
-		histories, err := d.ShowKey(t.Context(), "", "evt_1", false)
+		histories, err := svc.ShowKey(t.Context(), "", "evt_1", false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -396,7 +396,7 @@ func TestWithoutDeliveryLog(t *testing.T) {
 		if got := histories[0].Event.Status; got != "done" {
 			t.Errorf(`status = %q, want "done"`, got)
 		}
-		if _, err := d.ShowKey(t.Context(), "", "evt_2", false); !errors.Is(err, admin.ErrNotFound) {
+		if _, err := svc.ShowKey(t.Context(), "", "evt_2", false); !errors.Is(err, admin.ErrNotFound) {
 			t.Errorf("missing event: err = %v, want ErrNotFound", err)
 		}
 	}

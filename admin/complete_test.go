@@ -18,11 +18,11 @@ import (
 const many = 2200
 
 // allPages follows a query's cursors, and returns how often each key was listed.
-func allPages(t *testing.T, d *admin.Service, q admin.Query) map[string]int {
+func allPages(t *testing.T, svc *admin.Service, q admin.Query) map[string]int {
 	t.Helper()
 	listed := map[string]int{}
 	for {
-		page := find(t, d, q)
+		page := find(t, svc, q)
 		for _, key := range inOrder(page) {
 			listed[key]++
 		}
@@ -49,9 +49,9 @@ func wantEachOnce(t *testing.T, listed map[string]int, want int) {
 }
 
 func TestScanListsEveryMatchOnce(t *testing.T) {
-	d, store, put := newService(t)
-	d.DeliveryLog = nil
-	d.Scopes = func() []admin.Scope {
+	svc, store, put := newService(t)
+	svc.DeliveryLog = nil
+	svc.Scopes = func() []admin.Scope {
 		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, Attempts: 2, Tags: []string{"shop"}}}
 	}
 	// The rare events are the oldest, and the store cannot tell them from the others.
@@ -80,23 +80,23 @@ func TestScanListsEveryMatchOnce(t *testing.T) {
 			t.Run(fmt.Sprint(c.name, ", sorted=", sorted), func(t *testing.T) {
 				c.q.Sorted = sorted
 				c.q.Limit = 1500
-				wantEachOnce(t, allPages(t, d, c.q), c.want)
+				wantEachOnce(t, allPages(t, svc, c.q), c.want)
 			})
 		}
 	}
 	t.Run("a partial count says so", func(t *testing.T) {
-		page := find(t, d, admin.Query{Status: "unknown", Sorted: true, Limit: 1})
+		page := find(t, svc, admin.Query{Status: "unknown", Sorted: true, Limit: 1})
 		if !page.Totals.AtLeast || !page.Unsorted {
 			t.Errorf("AtLeast = %v and Unsorted = %v, want both", page.Totals.AtLeast, page.Unsorted)
 		}
 	})
-	t.Run("export", func(t *testing.T) { wantExport(t, d, admin.Query{Sorted: true}, 2*many+2) })
+	t.Run("export", func(t *testing.T) { wantExport(t, svc, admin.Query{Sorted: true}, 2*many+2) })
 }
 
-func wantExport(t *testing.T, d *admin.Service, q admin.Query, want int) {
+func wantExport(t *testing.T, svc *admin.Service, q admin.Query, want int) {
 	t.Helper()
 	var file strings.Builder
-	if err := admin.Export(&file, q, func(q admin.Query) (admin.Page, error) { return d.Find(t.Context(), q) }); err != nil {
+	if err := admin.Export(&file, q, func(q admin.Query) (admin.Page, error) { return svc.Find(t.Context(), q) }); err != nil {
 		t.Fatal(err)
 	}
 	if got := strings.Count(file.String(), "\nstripe,"); got != want {
@@ -105,16 +105,16 @@ func wantExport(t *testing.T, d *admin.Service, q admin.Query, want int) {
 }
 
 func TestListThatOutgrowsSortingMissesNothing(t *testing.T) {
-	d, _, put := newService(t)
-	d.DeliveryLog = nil
+	svc, _, put := newService(t)
+	svc.DeliveryLog = nil
 	q := admin.Query{Status: "failed", Sorted: true, Limit: 1000}
 	for i := range many {
 		put("stripe", fmt.Sprint("evt_", i), lock.StateReleased)
 		if i == 1500 {
-			q.After = find(t, d, q).Next
+			q.After = find(t, svc, q).Next
 		}
 	}
-	wantEachOnce(t, allPages(t, d, q), many)
+	wantEachOnce(t, allPages(t, svc, q), many)
 }
 
 // endlessStore has more done events than can be sorted, and none of them matches a search.
@@ -125,18 +125,18 @@ func (endlessStore) List(_ context.Context, _ lock.Filter, _ lock.Cursor, limit 
 }
 
 func TestSortedListFailsRatherThanEndEarly(t *testing.T) {
-	d, _, _ := newService(t)
-	d.Catalog = endlessStore{}
-	if _, err := d.Find(t.Context(), admin.Query{Status: "done", Sorted: true, Limit: 9}); !errors.Is(err, admin.ErrQuery) {
+	svc, _, _ := newService(t)
+	svc.Catalog = endlessStore{}
+	if _, err := svc.Find(t.Context(), admin.Query{Status: "done", Sorted: true, Limit: 9}); !errors.Is(err, admin.ErrQuery) {
 		t.Errorf("err = %v, want ErrQuery", err)
 	}
 }
 
 func TestLogSearchListsEveryMatchOnce(t *testing.T) {
 	const logged = 2500
-	d, _, put := newService(t)
-	d.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"customer"}}} }
-	d.Catalog = indexesOnly{d.Catalog, t}
+	svc, _, put := newService(t)
+	svc.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"customer"}}} }
+	svc.Catalog = indexesOnly{svc.Catalog, t}
 	var entries []deliverylog.Entry
 	now := time.Now()
 	for i := range logged {
@@ -159,7 +159,7 @@ func TestLogSearchListsEveryMatchOnce(t *testing.T) {
 	repeat.Last = now
 	repeat.Duplicate = true
 	for batch := range slices.Chunk(append(entries, repeat), 500) {
-		if err := d.DeliveryLog.Write(t.Context(), batch); err != nil {
+		if err := svc.DeliveryLog.Write(t.Context(), batch); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -173,58 +173,58 @@ func TestLogSearchListsEveryMatchOnce(t *testing.T) {
 		{"by tag", admin.Query{Recent: true, Text: "cus_1", Limit: 140}, logged / 5},
 		{"by part of an old key", admin.Query{Recent: true, Text: "_2499", Limit: 50}, 1},
 	} {
-		t.Run(c.name, func(t *testing.T) { wantEachOnce(t, allPages(t, d, c.q), c.want) })
+		t.Run(c.name, func(t *testing.T) { wantEachOnce(t, allPages(t, svc, c.q), c.want) })
 	}
 	t.Run("a search by result fills its page", func(t *testing.T) {
-		if got := inOrder(find(t, d, admin.Query{Result: "observed", Text: "_2498", Limit: 1})); len(got) != 1 {
+		if got := inOrder(find(t, svc, admin.Query{Result: "observed", Text: "_2498", Limit: 1})); len(got) != 1 {
 			t.Errorf("found %v, want the old event", got)
 		}
 	})
-	t.Run("export", func(t *testing.T) { wantExport(t, d, admin.Query{Result: "observed"}, logged/5*4) })
+	t.Run("export", func(t *testing.T) { wantExport(t, svc, admin.Query{Result: "observed"}, logged/5*4) })
 }
 
 // logDelivery adds a delivery to the log. If it has tags, it is the event's first.
-func logDelivery(t *testing.T, d *admin.Service, key, result string, tags ...string) {
+func logDelivery(t *testing.T, svc *admin.Service, key, result string, tags ...string) {
 	t.Helper()
 	e := deliverylog.Entry{Key: lock.KeyOf("shop", "stripe", key), First: time.Now(), Result: result, Tags: tags}
 	e.Last = e.First
 	copy(e.ID[:], e.Key.Digest[:])
-	if err := d.DeliveryLog.Write(t.Context(), []deliverylog.Entry{e}); err != nil {
+	if err := svc.DeliveryLog.Write(t.Context(), []deliverylog.Entry{e}); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestSearchByResultFindsEventsThatTheTagIndexLacks(t *testing.T) {
-	d, _, put := newService(t)
-	d.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"order"}}} }
+	svc, _, put := newService(t)
+	svc.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"order"}}} }
 	put("stripe", "indexed", lock.StateDone, tagged("order=4471"))
-	logDelivery(t, d, "indexed", "mismatch", "order=4471")
+	logDelivery(t, svc, "indexed", "mismatch", "order=4471")
 	put("stripe", "first_delivery_expired", lock.StateDone, tagged("order=4471"))
-	logDelivery(t, d, "first_delivery_expired", "mismatch")
+	logDelivery(t, svc, "first_delivery_expired", "mismatch")
 	put("stripe", "evt_4471", lock.StateDone)
-	logDelivery(t, d, "evt_4471", "mismatch")
+	logDelivery(t, svc, "evt_4471", "mismatch")
 
-	wantExport(t, d, admin.Query{Result: "mismatch", Tag: "order=4471"}, 2)
-	wantExport(t, d, admin.Query{Result: "mismatch", Text: "4471"}, 3)
+	wantExport(t, svc, admin.Query{Result: "mismatch", Tag: "order=4471"}, 2)
+	wantExport(t, svc, admin.Query{Result: "mismatch", Text: "4471"}, 3)
 }
 
 func TestRecentSearchListsUnfinishedEventsOnce(t *testing.T) {
-	d, _, put := newService(t)
+	svc, _, put := newService(t)
 	for i := range 3 {
 		failed, done := fmt.Sprint("evt_failed_", i), fmt.Sprint("evt_done_", i)
 		put("stripe", failed, lock.StateReleased)
-		logDelivery(t, d, failed, "fresh")
+		logDelivery(t, svc, failed, "fresh")
 		put("stripe", done, lock.StateDone)
-		logDelivery(t, d, done, "fresh")
+		logDelivery(t, svc, done, "fresh")
 	}
 	put("stripe", "evt_not_logged", lock.StateReleased)
 
 	q := admin.Query{Recent: true, Text: "evt", Limit: 4}
-	wantEachOnce(t, allPages(t, d, q), 7)
+	wantEachOnce(t, allPages(t, svc, q), 7)
 
 	// The log cannot continue this list, because it may lack the unfinished events that did not fit.
 	q.Limit = 3
-	if page := find(t, d, q); !page.More || page.Next != "" {
+	if page := find(t, svc, q); !page.More || page.Next != "" {
 		t.Errorf("More = %v and Next = %q, want more events, but no next page", page.More, page.Next)
 	}
 }

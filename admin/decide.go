@@ -196,16 +196,16 @@ func (svc *Service) outcomeOf(req *Decision, d *decision.Decision, result *decis
 
 // followUp updates the delivery log and the audit log after a decision was applied. It
 // continues if the operator disconnects.
-func (svc *Service) followUp(ctx context.Context, req *Decision, w *decision.Decision, o *Outcome) {
+func (svc *Service) followUp(ctx context.Context, req *Decision, d *decision.Decision, o *Outcome) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
 	defer cancel()
-	if w.Verb == decision.Erase {
-		if err := svc.eraseDeliveryLog(ctx, w.Key); err != nil {
+	if d.Verb == decision.Erase {
+		if err := svc.eraseDeliveryLog(ctx, d.Key); err != nil {
 			o.Code = codeOf(err)
 			o.Error = "the stored bodies were erased, but the responses in the delivery log were not; run erase again: " + err.Error()
 		}
 	}
-	if err := svc.writeAuditLog(ctx, req, w.Key, o); err != nil {
+	if err := svc.writeAuditLog(ctx, req, d.Key, o); err != nil {
 		o.Error = strings.TrimPrefix(o.Error+"; the action succeeded, but the audit log could not be written: "+err.Error(), "; ")
 	}
 	if svc.Decided != nil {

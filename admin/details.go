@@ -72,21 +72,21 @@ func (svc *Service) addBatchLog(ctx context.Context, events []Event, body bool) 
 	return nil
 }
 
-func (c *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
+func (e *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 	deliveries := 0
 	for i := range entries {
-		e := &entries[i]
-		if e.Kind == deliverylog.KindDelivery {
-			deliveries += e.Count
+		entry := &entries[i]
+		if entry.Kind == deliverylog.KindDelivery {
+			deliveries += entry.Count
 		}
-		if e.AppStatus != 0 && e.Attempt == c.Attempt {
-			c.AppStatus = e.AppStatus
+		if entry.AppStatus != 0 && entry.Attempt == e.Attempt {
+			e.AppStatus = entry.AppStatus
 		}
-		if c.WaitingFor != "" && e.Attempt >= c.Attempt {
-			c.LastError = cmp.Or(attemptError(e, body), c.LastError)
+		if e.WaitingFor != "" && entry.Attempt >= e.Attempt {
+			e.LastError = cmp.Or(attemptError(entry, body), e.LastError)
 		}
 	}
-	c.Deliveries = max(c.Deliveries, deliveries)
+	e.Deliveries = max(e.Deliveries, deliveries)
 }
 
 // attemptError returns a one-line description of the failed attempt in e, such as "500 Server

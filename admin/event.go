@@ -79,77 +79,77 @@ type Event struct {
 }
 
 // Ref returns a reference to this version of the event.
-func (c *Event) Ref() Ref { return Ref{c.Scope, c.Digest, c.Version} }
+func (e *Event) Ref() Ref { return Ref{e.Scope, e.Digest, e.Version} }
 
 // event converts a record to an Event, including the fields that depend on the
 // configuration.
 func (svc *Service) event(r *lock.Record, now time.Time) Event {
-	c, s := eventOf(r, now), svc.scope(r.Scope)
-	c.Status = s.status(r)
-	c.OnUnknown = s.policy()
-	if c.OutcomeUnknown && r.Mark.Has(lock.MarkHold) && !s.orphaned {
-		c.OnUnknown = config.UnknownHold
+	e, s := eventOf(r, now), svc.scope(r.Scope)
+	e.Status = s.status(r)
+	e.OnUnknown = s.policy()
+	if e.OutcomeUnknown && r.Mark.Has(lock.MarkHold) && !s.orphaned {
+		e.OnUnknown = config.UnknownHold
 	}
-	c.WaitingFor = s.waitingFor(r)
-	c.InDoubt = c.OutcomeUnknown && s.claimPolicy().MarkerDecides(r)
-	c.NoAgent = r.Mark&lock.MarkNoAgent != 0
+	e.WaitingFor = s.waitingFor(r)
+	e.InDoubt = e.OutcomeUnknown && s.claimPolicy().MarkerDecides(r)
+	e.NoAgent = r.Mark&lock.MarkNoAgent != 0
 	if s.hasDeadline(r) {
-		c.GivesUpAt = new(c.FirstSeen.Add(s.RetryWindow))
+		e.GivesUpAt = new(e.FirstSeen.Add(s.RetryWindow))
 	}
-	if c.WaitingFor == WaitsForWorker {
-		c.DueAt = new(timeAgo(now, -r.Schedule.Due))
+	if e.WaitingFor == WaitsForWorker {
+		e.DueAt = new(timeAgo(now, -r.Schedule.Due))
 	}
 	if routes := svc.routesOf(r.Scope); len(routes) > 0 {
-		c.Provider = routes[0].Provider
-		c.ProviderURL = providerURL(routes[0].DashboardURL, &c)
+		e.Provider = routes[0].Provider
+		e.ProviderURL = providerURL(routes[0].DashboardURL, &e)
 	}
-	svc.addActions(&c, r)
-	return c
+	svc.addActions(&e, r)
+	return e
 }
 
 func eventOf(r *lock.Record, now time.Time) Event {
-	c := Event{
+	e := Event{
 		Namespace: r.Namespace, Scope: r.Scope, Key: r.Text, Digest: r.Digest, Version: r.Version,
 		Cause: r.Cause, Marks: marks(r.Mark),
 		Attempt: r.Attempt, Unanswered: r.NoResponses, Deliveries: r.Deliveries, Decisions: r.Operator.Count,
 		FirstSeen: timeAgo(now, r.FirstSeen), LastSeen: timeAgo(now, r.LastSeen), Changed: timeAgo(now, r.Written),
 		ResponseStatus: r.Response.Status, RequestStored: r.Request != nil, Tags: r.Tags, Order: outcome.Tag(r.Tags, outcome.TagOrder),
 	}
-	c.Attempts = agentproto.AttemptsOf(r.Detail)
-	c.Group = groupID(r)
-	c.MayHaveEffect = mayHaveEffect(r)
-	c.OutcomeUnknown = r.State == lock.StateUnknown
-	c.Type = outcome.EventType(r.Tags)
-	c.InInbox = r.Acknowledged()
-	if c.InInbox {
-		c.Failures = r.Schedule.Tries
-		c.Object = r.Schedule.Queue.Object
+	e.Attempts = agentproto.AttemptsOf(r.Detail)
+	e.Group = groupID(r)
+	e.MayHaveEffect = mayHaveEffect(r)
+	e.OutcomeUnknown = r.State == lock.StateUnknown
+	e.Type = outcome.EventType(r.Tags)
+	e.InInbox = r.Acknowledged()
+	if e.InInbox {
+		e.Failures = r.Schedule.Tries
+		e.Object = r.Schedule.Queue.Object
 	}
 	if r.Cause.ByOperator() {
-		c.Operator = r.Operator.Who
-		c.OperatorReason = r.Operator.Why
+		e.Operator = r.Operator.Who
+		e.OperatorReason = r.Operator.Why
 	}
 	if r.Role == lock.RoleAlias {
-		c.AliasOf = r.AliasOf.String()
+		e.AliasOf = r.AliasOf.String()
 	}
 	if r.Payload != (lock.Digest{}) {
-		c.Payload = r.Payload.String()
+		e.Payload = r.Payload.String()
 	}
 	switch r.State {
 	case lock.StateRunning:
-		c.LeaseLeft = seconds(r.Lease)
-		c.MayRunFor = seconds(r.RunsUntil)
+		e.LeaseLeft = seconds(r.Lease)
+		e.MayRunFor = seconds(r.RunsUntil)
 	case lock.StateUnknown, lock.StateDead:
-		c.MayRunFor = seconds(r.RunsUntil)
+		e.MayRunFor = seconds(r.RunsUntil)
 	}
 	if r.Expires() {
-		c.ExpiresIn = seconds(r.Retain)
+		e.ExpiresIn = seconds(r.Retain)
 	}
-	return c
+	return e
 }
 
 // Partial reports whether the event stopped halfway, and has not been done since.
-func (c Event) Partial() bool { return c.Cause == lock.CausePartial || c.Group != "" }
+func (e Event) Partial() bool { return e.Cause == lock.CausePartial || e.Group != "" }
 
 // groupID returns a short name for the way in which a partial event failed. It returns "" for
 // other events, and if a later attempt may have done work that the agent has not reported.
@@ -242,12 +242,12 @@ func responseOf(r *lock.Record, body bool) (*Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; check that encryption_keys still contains the key that encrypted it", err)
 	}
-	a := &Response{Status: stored.Status, Header: []HeaderRow{}, Size: len(stored.Body), Stub: stored.Stub}
+	resp := &Response{Status: stored.Status, Header: []HeaderRow{}, Size: len(stored.Body), Stub: stored.Stub}
 	for _, l := range stored.Header {
-		a.Header = append(a.Header, HeaderRow(l))
+		resp.Header = append(resp.Header, HeaderRow(l))
 	}
 	if body {
-		a.Body = stored.Body
+		resp.Body = stored.Body
 	}
-	return a, nil
+	return resp, nil
 }

@@ -13,9 +13,9 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-func find(t *testing.T, d *admin.Service, q admin.Query) admin.Page {
+func find(t *testing.T, svc *admin.Service, q admin.Query) admin.Page {
 	t.Helper()
-	page, err := d.Find(t.Context(), q)
+	page, err := svc.Find(t.Context(), q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,19 +28,19 @@ func TestPagingIsStableWhileEventsArrive(t *testing.T) {
 	for _, sorted := range []bool{false, true} {
 		for _, state := range []string{"", "unknown,failed"} {
 			t.Run(fmt.Sprint("sorted=", sorted, " ", state), func(t *testing.T) {
-				d, store, put := newService(t)
-				d.DeliveryLog = nil
+				svc, store, put := newService(t)
+				svc.DeliveryLog = nil
 				const n = 400
 				for i := range n {
 					put([]string{"stripe", "github"}[i%2], fmt.Sprint("evt_", i), []lock.State{lock.StateUnknown, lock.StateReleased}[i/2%2])
 				}
 				seen := map[string]int{}
 				for q := (admin.Query{Sorted: sorted, Status: state, Limit: 90}); len(seen) == 0 || q.After != ""; {
-					page := find(t, d, q)
-					for _, c := range page.Events {
-						seen[c.Key]++
-						if seen[c.Key] > 1 {
-							t.Fatalf("%s was returned twice", c.Key)
+					page := find(t, svc, q)
+					for _, e := range page.Events {
+						seen[e.Key]++
+						if seen[e.Key] > 1 {
+							t.Fatalf("%s was returned twice", e.Key)
 						}
 					}
 					q.After = page.Next
@@ -58,8 +58,8 @@ func TestPagingIsStableWhileEventsArrive(t *testing.T) {
 }
 
 func TestTextMatchesKeysAndTags(t *testing.T) {
-	d, store, put := newService(t)
-	d.Scopes = func() []admin.Scope {
+	svc, store, put := newService(t)
+	svc.Scopes = func() []admin.Scope {
 		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, Tags: []string{"order", "customer"}}}
 	}
 	put("stripe", "evt_4471", lock.StateDone, tagged("order=4471"))
@@ -72,15 +72,15 @@ func TestTextMatchesKeysAndTags(t *testing.T) {
 	for i := range 300 { // push the first entry out of the recent entries
 		entries = append(entries, deliverylog.Entry{ID: deliverylog.ID{1, byte(i), byte(i >> 8)}, Key: lock.KeyOf("shop", "stripe", "x"), First: time.Now(), Last: time.Now()})
 	}
-	if err := d.DeliveryLog.Write(t.Context(), entries); err != nil {
+	if err := svc.DeliveryLog.Write(t.Context(), entries); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"stripe:evt_4471", "stripe:evt_open", "stripe:evt_order"}
-	if got := keys(find(t, d, admin.Query{Text: "4471", Limit: 9})); !slices.Equal(got, want) {
+	if got := keys(find(t, svc, admin.Query{Text: "4471", Limit: 9})); !slices.Equal(got, want) {
 		t.Errorf("the scan found %v, want %v", got, want)
 	}
-	d.Catalog = indexesOnly{d.Catalog, t}
-	recent := find(t, d, admin.Query{Text: "4471", Recent: true, Limit: 9})
+	svc.Catalog = indexesOnly{svc.Catalog, t}
+	recent := find(t, svc, admin.Query{Text: "4471", Recent: true, Limit: 9})
 	if got := inOrder(recent); !slices.Equal(got, []string{"evt_open", "evt_order"}) || recent.Events[1].Deliveries != 7 {
 		t.Errorf("the search of recent events found %+v", recent.Events)
 	}
@@ -88,8 +88,8 @@ func TestTextMatchesKeysAndTags(t *testing.T) {
 
 // An event is held if its marker cannot be read or its route was removed.
 func TestStuckEventsAreHeld(t *testing.T) {
-	d, store, put := newService(t)
-	d.Scopes = func() []admin.Scope {
+	svc, store, put := newService(t)
+	svc.Scopes = func() []admin.Scope {
 		return []admin.Scope{{Name: "stripe", RetryWindow: time.Second, Agent: true}}
 	}
 	inDoubt := func(r *lock.Record) { r.Mark = lock.MarkAgent }
@@ -98,17 +98,17 @@ func TestStuckEventsAreHeld(t *testing.T) {
 	put("stripe", "the marker may still be read", lock.StateUnknown, inDoubt)
 	store.Advance(time.Minute)
 	put("renamed", "no route", lock.StateUnknown)
-	if got := inOrder(find(t, d, admin.Query{NeedsAttention: true, Sorted: true, Limit: 9})); !slices.Equal(got, []string{"the marker was never read", "no route"}) {
+	if got := inOrder(find(t, svc, admin.Query{NeedsAttention: true, Sorted: true, Limit: 9})); !slices.Equal(got, []string{"the marker was never read", "no route"}) {
 		t.Errorf("held: %v", got)
 	}
 }
 
 func TestRetryStopsAtTheFailureLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, _, put := newService(t)
-		d.DeliveryLog, d.Forwardable = nil, func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
+		svc, _, put := newService(t)
+		svc.DeliveryLog, svc.Forwardable = nil, func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
 		runs := 0
-		d.Resend = func(context.Context, string, []byte) (admin.Run, error) {
+		svc.Resend = func(context.Context, string, []byte) (admin.Run, error) {
 			runs++
 			return admin.Run{Result: []string{"fresh", "failed"}[min(runs-1, 1)]}, nil
 		}
@@ -116,10 +116,10 @@ func TestRetryStopsAtTheFailureLimit(t *testing.T) {
 			put("stripe", fmt.Sprint(i), lock.StateUnknown, func(r *lock.Record) { r.Request = lock.Seal([]byte("POST")) })
 		}
 		decision, unknown := admin.Decision{Action: "retry", Who: "alice", Reason: "db: back"}, admin.Query{Status: "unknown", Sorted: true, Limit: 15}
-		for _, c := range find(t, d, unknown).Events {
-			decision.Events = append(decision.Events, c.Ref())
+		for _, e := range find(t, svc, unknown).Events {
+			decision.Events = append(decision.Events, e.Ref())
 		}
-		outcomes, err := d.Decide(t.Context(), decision)
+		outcomes, err := svc.Decide(t.Context(), decision)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,18 +129,18 @@ func TestRetryStopsAtTheFailureLimit(t *testing.T) {
 		if got := outcomes[11].Code; got != "skipped" {
 			t.Errorf(`the twelfth outcome = %q, want "skipped"`, got)
 		}
-		if got := find(t, d, unknown).Totals.Count; got != 4 {
+		if got := find(t, svc, unknown).Totals.Count; got != 4 {
 			t.Errorf("remaining unknown events = %v, want 4", got)
 		}
-		c := find(t, d, admin.Query{Status: "failed", Limit: 1}).Events[0]
-		if c.Cause != "operator" {
-			t.Errorf(`cause = %q, want "operator"`, c.Cause)
+		e := find(t, svc, admin.Query{Status: "failed", Limit: 1}).Events[0]
+		if e.Cause != "operator" {
+			t.Errorf(`cause = %q, want "operator"`, e.Cause)
 		}
-		if c.Operator != "alice" {
-			t.Errorf(`operator = %q, want "alice"`, c.Operator)
+		if e.Operator != "alice" {
+			t.Errorf(`operator = %q, want "alice"`, e.Operator)
 		}
-		if c.OperatorReason != "db: back" {
-			t.Errorf(`reason = %q, want "db: back"`, c.OperatorReason)
+		if e.OperatorReason != "db: back" {
+			t.Errorf(`reason = %q, want "db: back"`, e.OperatorReason)
 		}
 	})
 }

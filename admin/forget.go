@@ -17,8 +17,8 @@ import (
 func (svc *Service) guardedKeys(ctx context.Context, decisions []decision.Decision) (map[lock.Key]string, error) {
 	var keys []lock.Key
 	for i := range decisions {
-		if w := &decisions[i]; w.Verb == decision.Forget && svc.scope(w.Key.Scope).Guarded {
-			keys = append(keys, w.Key)
+		if d := &decisions[i]; d.Verb == decision.Forget && svc.scope(d.Key.Scope).Guarded {
+			keys = append(keys, d.Key)
 		}
 	}
 	if len(keys) == 0 {
@@ -49,8 +49,8 @@ func (svc *Service) eraseDeliveryLog(ctx context.Context, key lock.Key) error {
 	}
 	entries = slices.DeleteFunc(entries, func(e deliverylog.Entry) bool { return e.Response == nil && !e.Unreadable })
 	for i := range entries {
-		if a := entries[i].Response; a != nil {
-			*a = deliverylog.Response{Size: a.Size}
+		if resp := entries[i].Response; resp != nil {
+			*resp = deliverylog.Response{Size: resp.Size}
 		}
 	}
 	if err := svc.DeliveryLog.Write(ctx, entries); err != nil {

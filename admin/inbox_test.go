@@ -22,25 +22,25 @@ func acknowledged(r *lock.Record) {
 func uncertain(r *lock.Record) { r.Mark |= lock.MarkUncertain }
 
 // act applies an action to an event, and returns the outcome and the updated event.
-func act(t *testing.T, d *admin.Service, verb admin.Action, key string) (admin.Outcome, admin.Event) {
+func act(t *testing.T, svc *admin.Service, verb admin.Action, key string) (admin.Outcome, admin.Event) {
 	t.Helper()
 	q := admin.Query{Key: key, Limit: 1, Body: true}
-	outcomes, err := d.Decide(t.Context(), admin.Decision{Action: verb, Who: "alice", Reason: "r", Events: []admin.Ref{find(t, d, q).Events[0].Ref()}})
+	outcomes, err := svc.Decide(t.Context(), admin.Decision{Action: verb, Who: "alice", Reason: "r", Events: []admin.Ref{find(t, svc, q).Events[0].Ref()}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return outcomes[0], find(t, d, q).Events[0]
+	return outcomes[0], find(t, svc, q).Events[0]
 }
 
 func TestInboxEventsThatNeedAttention(t *testing.T) {
-	d, store, put := newService(t)
+	svc, store, put := newService(t)
 	put("stripe", "stored", lock.StateAccepted, acknowledged)
 	put("stripe", "retried", lock.StateUnknown, acknowledged)
 	put("stripe", "held", lock.StateUnknown, func(r *lock.Record) { r.Schedule.Due = lock.Never }, acknowledged)
 	put("stripe", "dead", lock.StateDead, acknowledged)
 	put("stripe", "dead uncertain", lock.StateDead, uncertain, acknowledged)
 	store.Advance(100 * time.Hour) // the sender's retry window does not apply to the inbox
-	page := find(t, d, admin.Query{NeedsAttention: true, Sorted: true, Limit: 9})
+	page := find(t, svc, admin.Query{NeedsAttention: true, Sorted: true, Limit: 9})
 	if got, want := keys(page), []string{"stripe:dead", "stripe:dead uncertain", "stripe:held"}; !slices.Equal(got, want) {
 		t.Errorf("found %q, want %q", got, want)
 	}
@@ -50,17 +50,17 @@ func TestInboxEventsThatNeedAttention(t *testing.T) {
 	if page.Totals.GivenUp != 0 {
 		t.Errorf("GivenUp = %v, want 0", page.Totals.GivenUp)
 	}
-	if got := keys(find(t, d, admin.Query{Status: "dead", MayHaveEffect: "no", Limit: 9})); !slices.Equal(got, []string{"stripe:dead"}) {
+	if got := keys(find(t, svc, admin.Query{Status: "dead", MayHaveEffect: "no", Limit: 9})); !slices.Equal(got, []string{"stripe:dead"}) {
 		t.Errorf("dead events without an effect = %q, want only stripe:dead", got)
 	}
 }
 
 func TestInboxActions(t *testing.T) {
-	d, _, put := newService(t)
-	d.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) {
+	svc, _, put := newService(t)
+	svc.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) {
 		return nil, errors.New("Forwardable was called for an inbox event")
 	}
-	d.Resend = func(context.Context, string, []byte) (admin.Run, error) {
+	svc.Resend = func(context.Context, string, []byte) (admin.Run, error) {
 		return admin.Run{}, errors.New("Resend was called for an inbox event")
 	}
 	// An empty status means that the action must be rejected.
@@ -71,11 +71,11 @@ func TestInboxActions(t *testing.T) {
 		for verb, want := range becomes {
 			key := string(verb) + " " + state.String()
 			put("stripe", key, state, func(r *lock.Record) { r.Schedule.Due = time.Hour }, acknowledged)
-			switch o, c := act(t, d, verb, key); {
-			case want == "" && (o.Code != "rejected" || !c.RequestStored),
-				want != "" && (o.Code != "" || c.Status != want),
-				want == "pending" && time.Until(*c.DueAt) > time.Minute:
-				t.Errorf("%s: outcome %+v, event %+v; want status %q", key, o, c, want)
+			switch o, e := act(t, svc, verb, key); {
+			case want == "" && (o.Code != "rejected" || !e.RequestStored),
+				want != "" && (o.Code != "" || e.Status != want),
+				want == "pending" && time.Until(*e.DueAt) > time.Minute:
+				t.Errorf("%s: outcome %+v, event %+v; want status %q", key, o, e, want)
 			}
 		}
 	}
@@ -83,31 +83,31 @@ func TestInboxActions(t *testing.T) {
 
 func TestEraseRemovesOnlyBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, _, put := newService(t)
+		svc, _, put := newService(t)
 		personal, key := []byte("alice@example.org"), lock.KeyOf("shop", "stripe", "evt_1")
 		put("stripe", "evt_1", lock.StateDone, func(r *lock.Record) {
 			r.Request = lock.Seal(personal)
 			r.Response = (&lock.Response{Status: 200, Body: personal}).Encode()
 		})
 		facts := deliverylog.Details{Attempt: 1, AppStatus: 200, Response: &deliverylog.Response{Body: personal, Summary: string(personal)}}
-		if err := d.DeliveryLog.Write(t.Context(), []deliverylog.Entry{{Key: key, Count: 3, Details: facts}}); err != nil {
+		if err := svc.DeliveryLog.Write(t.Context(), []deliverylog.Entry{{Key: key, Count: 3, Details: facts}}); err != nil {
 			t.Fatal(err)
 		}
-		o, c := act(t, d, "erase", "evt_1")
-		h, err := d.Show(t.Context(), "stripe", key.Digest, true)
+		o, e := act(t, svc, "erase", "evt_1")
+		h, err := svc.Show(t.Context(), "stripe", key.Digest, true)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if o.Code != "" {
 			t.Errorf("error code = %q, want none", o.Code)
 		}
-		if c.Status != "done" {
-			t.Errorf(`status = %q, want "done"`, c.Status)
+		if e.Status != "done" {
+			t.Errorf(`status = %q, want "done"`, e.Status)
 		}
-		if c.Deliveries != 3 {
-			t.Errorf("deliveries = %v, want 3", c.Deliveries)
+		if e.Deliveries != 3 {
+			t.Errorf("deliveries = %v, want 3", e.Deliveries)
 		}
-		if c.RequestStored {
+		if e.RequestStored {
 			t.Error("the request is still stored")
 		}
 		if got := h.Timeline[0].Response.Summary; got != "" {
@@ -120,12 +120,12 @@ func TestEraseRemovesOnlyBodies(t *testing.T) {
 }
 
 func TestControl(t *testing.T) {
-	d, _, _ := newService(t)
+	svc, _, _ := newService(t)
 	settings := &config.Config{Routes: []*config.Route{{Name: "pay", Scope: "stripe", Handling: config.HandleInbox}, {Name: "github", Scope: "github"}}}
-	d.Config = func() *config.Config { return settings }
+	svc.Config = func() *config.Config { return settings }
 	for _, verb := range []string{"pause", "drain", "pause", "resume", "drain", "resume"} {
-		_, err := d.Control(t.Context(), admin.Control{Name: "pay", Action: verb, Who: "alice", Reason: "r"})
-		all, _ := d.Inboxes(t.Context())
+		_, err := svc.Control(t.Context(), admin.Control{Name: "pay", Action: verb, Who: "alice", Reason: "r"})
+		all, _ := svc.Inboxes(t.Context())
 		if err != nil {
 			t.Fatalf("%s failed: %v", verb, err)
 		}
@@ -141,7 +141,7 @@ func TestControl(t *testing.T) {
 	}
 	for _, c := range []admin.Control{{Name: "github", Action: "pause", Reason: "r"}, {Name: "none", Action: "resume"}, {Name: "pay", Action: "pause"}, {Name: "pay", Action: "stop"}} {
 		c.Who = "alice"
-		if _, err := d.Control(t.Context(), c); !errors.Is(err, admin.ErrQuery) {
+		if _, err := svc.Control(t.Context(), c); !errors.Is(err, admin.ErrQuery) {
 			t.Errorf("Control(%+v) = %v, want ErrQuery", c, err)
 		}
 	}
@@ -161,13 +161,13 @@ func (endlessBacklog) List(_ context.Context, f lock.Filter, after lock.Cursor, 
 }
 
 func TestLongBacklogIsNotRead(t *testing.T) {
-	d, _, _ := newService(t)
-	d.Catalog, d.CachedBacklogs = endlessBacklog{}, func() lock.Backlogs { return lock.Backlogs{"stripe": {Events: 1e6}} }
+	svc, _, _ := newService(t)
+	svc.Catalog, svc.CachedBacklogs = endlessBacklog{}, func() lock.Backlogs { return lock.Backlogs{"stripe": {Events: 1e6}} }
 	for _, q := range []admin.Query{{Recent: true}, {NeedsAttention: true}, {Status: "pending"}, {Status: "dead,pending"}} {
 		q.Sorted, q.Limit = true, 50
-		find(t, d, q)
+		find(t, svc, q)
 	}
-	if all, err := d.Inboxes(t.Context()); err != nil || all[0].Events != 1e6 {
+	if all, err := svc.Inboxes(t.Context()); err != nil || all[0].Events != 1e6 {
 		t.Errorf("Inboxes = %+v, %v; want the cached count of a million events", all, err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // newPartlyLoggedService returns a service with three done events. The delivery log lacks the
 // newest, and has only attempts for the one before.
 func newPartlyLoggedService(t *testing.T, attempts int) *admin.Service {
-	d, store, put := newService(t)
+	svc, store, put := newService(t)
 	for _, key := range []string{"delivered", "retried", "unlogged"} {
 		put("stripe", key, lock.StateDone, tagged("order=88"))
 		store.Advance(time.Minute)
@@ -28,16 +28,16 @@ func newPartlyLoggedService(t *testing.T, attempts int) *admin.Service {
 			ID: deliverylog.ID{1, byte(i), byte(i >> 8)}, Key: lock.KeyOf("shop", "stripe", "retried"), Kind: deliverylog.KindAttempt, First: at, Last: at,
 		})
 	}
-	if err := d.DeliveryLog.Write(t.Context(), entries); err != nil {
+	if err := svc.DeliveryLog.Write(t.Context(), entries); err != nil {
 		t.Fatal(err)
 	}
-	return d
+	return svc
 }
 
 func TestPreferLogAvoidsAScan(t *testing.T) {
-	d := newPartlyLoggedService(t, 400) // more than one read returns
-	d.Catalog = indexesOnly{d.Catalog, t}
-	page := find(t, d, admin.Query{PreferLog: true, Sorted: true, Limit: 9})
+	svc := newPartlyLoggedService(t, 400) // more than one read returns
+	svc.Catalog = indexesOnly{svc.Catalog, t}
+	page := find(t, svc, admin.Query{PreferLog: true, Sorted: true, Limit: 9})
 	if got, want := inOrder(page), []string{"retried", "delivered"}; !slices.Equal(got, want) {
 		t.Errorf("events = %v, want %v", got, want)
 	}
@@ -65,16 +65,16 @@ func TestPreferLogScansIfTheLogIsNotEnough(t *testing.T) {
 		"a tag":                  func(_ *admin.Service, q *admin.Query) { q.Tag = "order=88" },
 		"a scope":                func(_ *admin.Service, q *admin.Query) { q.Scope = "stripe" },
 		"a time":                 func(_ *admin.Service, q *admin.Query) { q.SeenWithin = time.Hour },
-		"no log":                 func(d *admin.Service, _ *admin.Query) { d.DeliveryLog = nil },
-		"an empty log":           func(d *admin.Service, _ *admin.Query) { d.DeliveryLog = blankLog{} },
-		"an unreadable log":      func(d *admin.Service, _ *admin.Query) { d.DeliveryLog = blankLog{err: lock.ErrUnavailable} },
-		"a log for each replica": func(d *admin.Service, _ *admin.Query) { d.Config = onRedis },
+		"no log":                 func(svc *admin.Service, _ *admin.Query) { svc.DeliveryLog = nil },
+		"an empty log":           func(svc *admin.Service, _ *admin.Query) { svc.DeliveryLog = blankLog{} },
+		"an unreadable log":      func(svc *admin.Service, _ *admin.Query) { svc.DeliveryLog = blankLog{err: lock.ErrUnavailable} },
+		"a log for each replica": func(svc *admin.Service, _ *admin.Query) { svc.Config = onRedis },
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := newPartlyLoggedService(t, 1)
+			svc := newPartlyLoggedService(t, 1)
 			q := admin.Query{PreferLog: true, Sorted: true, Limit: 9}
-			change(d, &q)
-			page := find(t, d, q)
+			change(svc, &q)
+			page := find(t, svc, q)
 			if got, want := inOrder(page), []string{"unlogged", "retried", "delivered"}; !slices.Equal(got, want) {
 				t.Errorf("events = %v, want %v", got, want)
 			}

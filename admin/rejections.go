@@ -71,13 +71,13 @@ func (svc *Service) Rejections(ctx context.Context) ([]Rejection, error) {
 	for _, r := range report.Routes {
 		for _, result := range outcome.Results() {
 			word := string(result)
-			for _, g := range []Rejection{{Count: r.Results[word]}, {Count: r.WouldReject[word], Observed: true}} {
-				g.Route = r.Route
-				g.Result = word
-				g.Advice = advice(word)
-				if g.Count > 0 && g.Advice != "" {
-					g.pick(samples)
-					groups = append(groups, g)
+			for _, rejection := range []Rejection{{Count: r.Results[word]}, {Count: r.WouldReject[word], Observed: true}} {
+				rejection.Route = r.Route
+				rejection.Result = word
+				rejection.Advice = advice(word)
+				if rejection.Count > 0 && rejection.Advice != "" {
+					rejection.pick(samples)
+					groups = append(groups, rejection)
 				}
 			}
 		}
@@ -86,12 +86,12 @@ func (svc *Service) Rejections(ctx context.Context) ([]Rejection, error) {
 	return groups, nil
 }
 
-func (g *Rejection) pick(samples []deliverylog.RejectionSample) {
+func (r *Rejection) pick(samples []deliverylog.RejectionSample) {
 	for _, s := range samples {
-		ours := s.Route == g.Route && cmp.Or(s.Rejection, s.Result) == g.Result && (s.Rejection != "") == g.Observed
-		known := slices.ContainsFunc(g.Samples, func(k deliverylog.RejectionSample) bool { return k.Detail == s.Detail })
-		if ours && !known && len(g.Samples) < maxSamples {
-			g.Samples = append(g.Samples, s)
+		ours := s.Route == r.Route && cmp.Or(s.Rejection, s.Result) == r.Result && (s.Rejection != "") == r.Observed
+		known := slices.ContainsFunc(r.Samples, func(k deliverylog.RejectionSample) bool { return k.Detail == s.Detail })
+		if ours && !known && len(r.Samples) < maxSamples {
+			r.Samples = append(r.Samples, s)
 		}
 	}
 }

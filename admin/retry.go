@@ -138,16 +138,16 @@ func stopReason(ctx context.Context, failures FailureStreak) error {
 // request, or an error if the request cannot be sent. If no request is stored or the event
 // has changed since the operator saw it, all results are nil, because decision.Decide
 // reports those problems later.
-func (svc *Service) storedRequest(ctx context.Context, w *decision.Decision) (request []byte, events []lock.Key, _ error) {
-	records, err := svc.Store.Read(ctx, []lock.Key{w.Key})
-	if err != nil || records[0].Request == nil || records[0].Version != w.Version {
+func (svc *Service) storedRequest(ctx context.Context, d *decision.Decision) (request []byte, events []lock.Key, _ error) {
+	records, err := svc.Store.Read(ctx, []lock.Key{d.Key})
+	if err != nil || records[0].Request == nil || records[0].Version != d.Version {
 		return nil, nil, err
 	}
 	if request, err = lock.Unseal(records[0].Request); err == nil {
-		if w.EditRequest != nil {
-			request = w.EditRequest(request)
+		if d.EditRequest != nil {
+			request = d.EditRequest(request)
 		}
-		if events, err = svc.Forwardable(w.Key, request); err != nil {
+		if events, err = svc.Forwardable(d.Key, request); err != nil {
 			err = fmt.Errorf("%w: %w; use --next-delivery (next_delivery in the API) to wait for the sender instead", decision.ErrRejected, err)
 		}
 	}

@@ -21,8 +21,8 @@ type recordingLog struct {
 	entries []deliverylog.Entry
 }
 
-func (f *recordingLog) Write(ctx context.Context, entries []deliverylog.Entry) error {
-	f.entries = append(f.entries, entries...)
+func (l *recordingLog) Write(ctx context.Context, entries []deliverylog.Entry) error {
+	l.entries = append(l.entries, entries...)
 	return ctx.Err()
 }
 
@@ -38,7 +38,7 @@ func TestSlowRetry(t *testing.T) {
 		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
 			t.Fatal(err)
 		}
-		d := &admin.Service{
+		svc := &admin.Service{
 			Store: store, Catalog: store, DeliveryLog: kept, Namespace: "shop", Scopes: func() []admin.Scope { return nil },
 			Forwardable: func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil },
 			Resend: func(ctx context.Context, _ string, _ []byte) (admin.Run, error) {
@@ -47,7 +47,7 @@ func TestSlowRetry(t *testing.T) {
 			},
 		}
 		ref := admin.Ref{Scope: "stripe", Digest: r.Digest, Version: r.Version}
-		outcomes, err := d.Decide(t.Context(), admin.Decision{Action: "retry", Who: "alice", Reason: "looked", Events: []admin.Ref{ref}})
+		outcomes, err := svc.Decide(t.Context(), admin.Decision{Action: "retry", Who: "alice", Reason: "looked", Events: []admin.Ref{ref}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -84,11 +84,11 @@ func TestForgetWhileStalled(t *testing.T) {
 		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
 			t.Fatal(err)
 		}
-		d := &admin.Service{Store: store, Catalog: stalledCatalog{store}, Namespace: "shop", Scopes: func() []admin.Scope {
+		svc := &admin.Service{Store: store, Catalog: stalledCatalog{store}, Namespace: "shop", Scopes: func() []admin.Scope {
 			return []admin.Scope{{Name: "stripe", Retention: time.Hour, Guarded: true}}
 		}}
 		ref := admin.Ref{Scope: "stripe", Digest: r.Digest, Version: r.Version}
-		outcomes, err := d.Decide(t.Context(), admin.Decision{Action: "forget", Who: "alice", Reason: "asked to", Events: []admin.Ref{ref}})
+		outcomes, err := svc.Decide(t.Context(), admin.Decision{Action: "forget", Who: "alice", Reason: "asked to", Events: []admin.Ref{ref}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -107,9 +107,9 @@ func Seconds(s float64) time.Duration { return time.Duration(s * float64(time.Se
 
 // providerURL fills the event's key and tags into a link template. It returns "" if a
 // placeholder has no value.
-func providerURL(pattern string, c *Event) string {
+func providerURL(pattern string, e *Event) string {
 	var pairs []string
-	for _, tag := range append([]string{"key=" + c.Key}, c.Tags...) {
+	for _, tag := range append([]string{"key=" + e.Key}, e.Tags...) {
 		if name, value, _ := strings.Cut(tag, "="); strings.Trim(value, ".") != "" {
 			pairs = append(pairs, "{"+name+"}", strings.ReplaceAll(url.QueryEscape(strings.TrimPrefix(value, "#")), "+", "%20"))
 		}

@@ -18,8 +18,8 @@ import (
 
 func TestTagMatchesWithAndWithoutAHash(t *testing.T) {
 	for status, state := range map[string]lock.State{"done": lock.StateDone, "failed": lock.StateReleased} {
-		d, _, put := newService(t)
-		d.DeliveryLog = nil
+		svc, _, put := newService(t)
+		svc.DeliveryLog = nil
 		put("stripe", "bare", state, tagged("order=88"))
 		put("stripe", "marked", state, tagged("order=#88"))
 		put("stripe", "other", state, tagged("order=880"))
@@ -28,9 +28,9 @@ func TestTagMatchesWithAndWithoutAHash(t *testing.T) {
 			{Tag: "order=88", Sorted: true, Status: status}, {Tag: "order=88", Text: "r"},
 		} {
 			q.Limit = 1
-			first := find(t, d, q)
+			first := find(t, svc, q)
 			q.After = first.Next
-			got := slices.Concat(keys(first), keys(find(t, d, q)))
+			got := slices.Concat(keys(first), keys(find(t, svc, q)))
 			slices.Sort(got)
 			if want := []string{"stripe:bare", "stripe:marked"}; !slices.Equal(got, want) {
 				t.Errorf("two pages of %+v have %v, want %v", q, got, want)
@@ -57,12 +57,12 @@ func (c *slowCatalog) List(ctx context.Context, f lock.Filter, after lock.Cursor
 
 func TestSearchScansTheStoreOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, store, _ := newService(t)
-		d.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"order", "customer"}}} }
+		svc, store, _ := newService(t)
+		svc.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Tags: []string{"order", "customer"}}} }
 		for _, q := range []admin.Query{{Text: "88", Sorted: true, Limit: 9}, {Tag: "order=88", Sorted: true, Limit: 9}} {
 			catalog := &slowCatalog{Catalog: store}
-			d.Catalog = catalog
-			find(t, d, q)
+			svc.Catalog = catalog
+			find(t, svc, q)
 			if catalog.listings != 1 {
 				t.Errorf("%+v scanned the store %d times, want once", q, catalog.listings)
 			}
@@ -72,11 +72,11 @@ func TestSearchScansTheStoreOnce(t *testing.T) {
 
 func TestSearchThatTimesOutDoesNotReportAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, store, _ := newService(t)
-		d.Catalog = &slowCatalog{Catalog: store}
+		svc, store, _ := newService(t)
+		svc.Catalog = &slowCatalog{Catalog: store}
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		_, err := d.Find(ctx, admin.Query{Text: "88", Limit: 9})
+		_, err := svc.Find(ctx, admin.Query{Text: "88", Limit: 9})
 		if errors.Is(err, lock.ErrUnavailable) || !strings.Contains(fmt.Sprint(err), "the search timed out") {
 			t.Errorf("error = %v, want one that reports only a timeout", err)
 		}
@@ -103,16 +103,16 @@ func (c *hugeCatalog) List(ctx context.Context, f lock.Filter, after lock.Cursor
 
 func TestSlowSearchesLeaveConnectionsForOtherWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, store, _ := newService(t)
+		svc, store, _ := newService(t)
 		catalog := &hugeCatalog{Catalog: store}
-		d.Catalog = catalog
+		svc.Catalog = catalog
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var searches sync.WaitGroup
 		defer searches.Wait()
 		for range 4 {
 			searches.Go(func() {
-				if _, err := d.Find(ctx, admin.Query{Text: "88", Limit: 9}); !errors.Is(err, context.DeadlineExceeded) {
+				if _, err := svc.Find(ctx, admin.Query{Text: "88", Limit: 9}); !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("error = %v, want a timeout", err)
 				}
 			})
@@ -122,7 +122,7 @@ func TestSlowSearchesLeaveConnectionsForOtherWork(t *testing.T) {
 			t.Errorf("%d scans run at once, want 1", n)
 		}
 		start := time.Now()
-		find(t, d, admin.Query{NeedsAttention: true, Limit: 9})
+		find(t, svc, admin.Query{NeedsAttention: true, Limit: 9})
 		if waited := time.Since(start); waited > 0 {
 			t.Errorf("a list of unfinished events waited %v for the scans, want no wait", waited)
 		}

@@ -35,8 +35,8 @@ func testScrub(t *testing.T, verb string) {
 	}
 	defer ev.Close()
 	defer server.Close()
-	d, _, _ := newService(t)
-	d.Store, d.Catalog, d.DeliveryLog = store, store, ev
+	svc, _, _ := newService(t)
+	svc.Store, svc.Catalog, svc.DeliveryLog = store, store, ev
 
 	done := locktest.Begin("evt_1")
 	done.Next.Key, done.Next.State, done.Next.Request = lock.KeyOf("shop", "stripe", "evt_1"), lock.StateDone, lock.Seal(personal)
@@ -51,8 +51,8 @@ func testScrub(t *testing.T, verb string) {
 		t.Fatal("setup failed: the body was never written to a file")
 	}
 
-	claim := find(t, d, admin.Query{Key: "evt_1", Limit: 1}).Events[0]
-	outcomes, err := d.Decide(t.Context(), admin.Decision{Action: admin.Action(verb), Who: "bob", Reason: "asked", Events: []admin.Ref{claim.Ref()}})
+	claim := find(t, svc, admin.Query{Key: "evt_1", Limit: 1}).Events[0]
+	outcomes, err := svc.Decide(t.Context(), admin.Decision{Action: admin.Action(verb), Who: "bob", Reason: "asked", Events: []admin.Ref{claim.Ref()}})
 	if err := errors.Join(err, store.Close()); err != nil {
 		t.Fatal(err)
 	}

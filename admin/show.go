@@ -139,25 +139,25 @@ func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, b
 	return history, nil
 }
 
-func timelineEntry(e *deliverylog.Entry, body bool) TimelineEntry {
-	m := TimelineEntry{
-		At: e.First, Last: e.Last, Count: e.Count, Kind: "delivery", Route: e.Route, Result: e.Result, Status: e.Status,
-		Duplicate: e.Duplicate, Late: e.Late, Details: e.Details,
+func timelineEntry(entry *deliverylog.Entry, body bool) TimelineEntry {
+	e := TimelineEntry{
+		At: entry.First, Last: entry.Last, Count: entry.Count, Kind: "delivery", Route: entry.Route, Result: entry.Result, Status: entry.Status,
+		Duplicate: entry.Duplicate, Late: entry.Late, Details: entry.Details,
 	}
-	switch e.Kind {
+	switch entry.Kind {
 	case deliverylog.KindDecision:
-		m.Kind = "decision"
+		e.Kind = "decision"
 	case deliverylog.KindAttempt:
-		m.Kind = "attempt"
+		e.Kind = "attempt"
 	case deliverylog.KindMarker:
-		m.Kind = "marker"
+		e.Kind = "marker"
 	}
-	m.Text = "" // already in Event.Key
-	if m.Response != nil && !body {
-		bare := *m.Response
+	e.Text = "" // already in Event.Key
+	if e.Response != nil && !body {
+		bare := *e.Response
 		bare.Body = nil
 		bare.Summary = ""
-		m.Response = &bare
+		e.Response = &bare
 	}
-	return m
+	return e
 }

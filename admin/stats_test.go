@@ -16,24 +16,24 @@ type indexesOnly struct {
 	t *testing.T
 }
 
-func (c indexesOnly) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
+func (i indexesOnly) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	if f.State == lock.StateNone || f.State == lock.StateDone {
-		c.t.Errorf("List(%+v) reads the whole store", f)
+		i.t.Errorf("List(%+v) reads the whole store", f)
 	}
-	return c.Catalog.List(ctx, f, after, limit)
+	return i.Catalog.List(ctx, f, after, limit)
 }
 
-func (c indexesOnly) Count(context.Context, string) (lock.Counts, error) {
-	c.t.Error("Count reads the whole store")
+func (i indexesOnly) Count(context.Context, string) (lock.Counts, error) {
+	i.t.Error("Count reads the whole store")
 	return lock.Counts{}, nil
 }
 
 // The status command shows the stats, and must stay fast however many events are done.
 func TestStatsDoNotReadTheWholeStore(t *testing.T) {
-	d, _, put := newService(t)
+	svc, _, put := newService(t)
 	put("stripe", "evt_1", lock.StateDone)
-	d.Catalog = indexesOnly{d.Catalog, t}
-	if _, err := d.Stats(t.Context(), 0); err != nil {
+	svc.Catalog = indexesOnly{svc.Catalog, t}
+	if _, err := svc.Stats(t.Context(), 0); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -49,9 +49,9 @@ func (l *countingLog) Find(ctx context.Context, q deliverylog.Query) ([]delivery
 }
 
 func TestListingQueriesDeliveryLogOnce(t *testing.T) {
-	d, _, put := newService(t)
-	log := &countingLog{Store: d.DeliveryLog}
-	d.DeliveryLog = log
+	svc, _, put := newService(t)
+	log := &countingLog{Store: svc.DeliveryLog}
+	svc.DeliveryLog = log
 	deliveries := map[string]int{"stripe": 2, "github": 3}
 	var entries []deliverylog.Entry
 	for scope, n := range deliveries {
@@ -65,7 +65,7 @@ func TestListingQueriesDeliveryLogOnce(t *testing.T) {
 	if err := log.Write(t.Context(), entries); err != nil {
 		t.Fatal(err)
 	}
-	page, err := d.Find(t.Context(), admin.Query{Limit: 50})
+	page, err := svc.Find(t.Context(), admin.Query{Limit: 50})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,15 +12,15 @@ import (
 )
 
 func inOrder(page admin.Page) (keys []string) {
-	for _, c := range page.Events {
-		keys = append(keys, c.Key)
+	for _, e := range page.Events {
+		keys = append(keys, e.Key)
 	}
 	return keys
 }
 
 func TestSortAndFilter(t *testing.T) {
-	d, store, put := newService(t)
-	d.Scopes = func() []admin.Scope {
+	svc, store, put := newService(t)
+	svc.Scopes = func() []admin.Scope {
 		return []admin.Scope{
 			{Name: "github", Retention: time.Hour, RetryWindow: time.Minute, Tags: []string{"repo"}},
 			{Name: "stripe", Retention: time.Hour, RetryWindow: 72 * time.Hour, Tags: []string{"order"}, OnUnknown: lock.HoldUnknown},
@@ -49,7 +49,7 @@ func TestSortAndFilter(t *testing.T) {
 		if q.Limit == 0 {
 			q.Limit = 100
 		}
-		page, err := d.Find(t.Context(), q)
+		page, err := svc.Find(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,13 +61,13 @@ func TestSortAndFilter(t *testing.T) {
 		if got := keys(find(admin.Query{Status: "unknown,held", Cause: lock.CauseTimeout})); !slices.Equal(got, []string{"paddle:evt_2", "paddle:evt_3", "paddle:evt_4"}) {
 			t.Errorf("got %v", got)
 		}
-		if _, err := d.Find(t.Context(), admin.Query{Cause: "bored", Limit: 1}); !errors.Is(err, admin.ErrQuery) || !strings.Contains(err.Error(), "timeout") {
+		if _, err := svc.Find(t.Context(), admin.Query{Cause: "bored", Limit: 1}); !errors.Is(err, admin.ErrQuery) || !strings.Contains(err.Error(), "timeout") {
 			t.Errorf("err = %v, want ErrQuery that lists the valid causes", err)
 		}
 	})
 	t.Run("waiting for", func(t *testing.T) { testWaitingFor(t, find) })
 	t.Run("numbers match with and without #", func(t *testing.T) { testHashPrefixIsOptional(t, find, put) })
-	t.Run("unknown tag or scope is reported", func(t *testing.T) { testUnknownTagOrScope(t, d, find) })
+	t.Run("unknown tag or scope is reported", func(t *testing.T) { testUnknownTagOrScope(t, svc, find) })
 	t.Run("removed scope is still searchable", func(t *testing.T) {
 		put("gone", "evt_10", lock.StateDone, why(lock.CauseResponded, "colour=red"))
 		if got := keys(find(admin.Query{Scope: "gone", Tag: "colour=red"})); !slices.Equal(got, []string{"gone:evt_10"}) {
@@ -104,9 +104,9 @@ func testWaitingFor(t *testing.T, find func(q admin.Query) admin.Page) {
 		"evt_1": admin.WaitsForOperator, "evt_2": admin.WaitsForDelivery, "evt_3": admin.WaitsForApp, "evt_4": admin.WaitsForOperator,
 		"evt_5": admin.WaitsForDelivery, "evt_6": admin.WaitsForOperator, "evt_7": admin.WaitsForDelivery, "#77": admin.WaitsForApp, "evt_9": "",
 	}
-	for _, c := range find(admin.Query{}).Events {
-		if c.WaitingFor != want[c.Key] || (c.GivesUpAt == nil) != (c.WaitingFor == "") {
-			t.Errorf("%s: WaitingFor = %q, want %q; GivesUpAt = %v", c.Key, c.WaitingFor, want[c.Key], c.GivesUpAt)
+	for _, e := range find(admin.Query{}).Events {
+		if e.WaitingFor != want[e.Key] || (e.GivesUpAt == nil) != (e.WaitingFor == "") {
+			t.Errorf("%s: WaitingFor = %q, want %q; GivesUpAt = %v", e.Key, e.WaitingFor, want[e.Key], e.GivesUpAt)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func testHashPrefixIsOptional(t *testing.T, find func(q admin.Query) admin.Page,
 	}
 }
 
-func testUnknownTagOrScope(t *testing.T, d *admin.Service, find func(q admin.Query) admin.Page) {
+func testUnknownTagOrScope(t *testing.T, svc *admin.Service, find func(q admin.Query) admin.Page) {
 	for _, c := range []struct {
 		q    admin.Query
 		want string
@@ -141,7 +141,7 @@ func testUnknownTagOrScope(t *testing.T, d *admin.Service, find func(q admin.Que
 		{admin.Query{Tag: "ordre=1", Sorted: true}, "customer, order, repo"},
 	} {
 		c.q.Limit = 10
-		if _, err := d.Find(t.Context(), c.q); !errors.Is(err, admin.ErrQuery) || !strings.Contains(err.Error(), c.want) {
+		if _, err := svc.Find(t.Context(), c.q); !errors.Is(err, admin.ErrQuery) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("Find(%+v) = %v, want an ErrQuery that contains %q", c.q, err, c.want)
 		}
 	}

@@ -246,18 +246,18 @@ func (l *loader) interval(field string, rate *string) time.Duration {
 
 func (l *loader) inboxResponse(field string, explicit *provider.InboxResponse) *lock.Response {
 	spec := value(explicit)
-	a := &lock.Response{Status: cmp.Or(spec.Status, http.StatusOK), Body: []byte(spec.Body)}
-	between(l, field+".status", &a.Status, 200, 299)
-	if a.Status == http.StatusNoContent && spec.Body != "" {
+	resp := &lock.Response{Status: cmp.Or(spec.Status, http.StatusOK), Body: []byte(spec.Body)}
+	between(l, field+".status", &resp.Status, 200, 299)
+	if resp.Status == http.StatusNoContent && spec.Body != "" {
 		l.errorf(field+".body", "must be empty with status 204")
 	}
 	for _, name := range slices.Sorted(maps.Keys(spec.Header)) {
 		if !headerName.MatchString(name) || neverReplayed(name) || strings.ContainsFunc(spec.Header[name], func(r rune) bool { return r < ' ' }) {
 			l.errorf(field+".header", "must map valid header names to single-line values; cookies and connection headers are not allowed")
 		}
-		a.Header = append(a.Header, lock.HeaderField{Name: http.CanonicalHeaderKey(name), Value: spec.Header[name]})
+		resp.Header = append(resp.Header, lock.HeaderField{Name: http.CanonicalHeaderKey(name), Value: spec.Header[name]})
 	}
-	return a
+	return resp
 }
 
 // checkInbox rejects inbox settings that could lose events or make them undeliverable.

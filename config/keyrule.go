@@ -77,37 +77,37 @@ func keyedBySubpath(spec routeSpec, preset *provider.Preset) bool {
 		return false
 	}
 	// Without a required value, the path alone could become an event's key.
-	required := slices.ContainsFunc(preset.Key, func(p keyextract.Selector) bool { return !p.Optional && p.Const == "" })
+	required := slices.ContainsFunc(preset.Key, func(s keyextract.Selector) bool { return !s.Optional && s.Const == "" })
 	return required && !preset.KeySigned && preset.SecondaryKey == nil
 }
 
-func pointsIntoBody(p keyextract.Selector) bool {
-	return p.JSON != "" || p.XML != "" || slices.ContainsFunc(p.First, pointsIntoBody)
+func pointsIntoBody(s keyextract.Selector) bool {
+	return s.JSON != "" || s.XML != "" || slices.ContainsFunc(s.First, pointsIntoBody)
 }
 
-// digested returns a copy of p that hashes its value, which may be a credential that must
+// digested returns a copy of s that hashes its value, which may be a credential that must
 // not be stored.
-func digested(p keyextract.Selector) keyextract.Selector {
-	first := make([]keyextract.Selector, len(p.First))
-	for i := range p.First {
-		first[i] = digested(p.First[i])
+func digested(s keyextract.Selector) keyextract.Selector {
+	first := make([]keyextract.Selector, len(s.First))
+	for i := range s.First {
+		first[i] = digested(s.First[i])
 	}
 	if len(first) > 0 {
-		p.First = first
-	} else if p.As == "" {
-		p.As = "sha256"
+		s.First = first
+	} else if s.As == "" {
+		s.As = "sha256"
 	}
-	return p
+	return s
 }
 
 // digestedHeaders returns the names of the headers that selectors read with "as: sha256".
 // Such headers are assumed to contain credentials, and are redacted from stored requests.
 func digestedHeaders(selectors []keyextract.Selector) (names []string) {
 	for i := range selectors {
-		p := &selectors[i]
-		names = append(names, digestedHeaders(p.First)...)
-		if p.Header != "" && p.As == "sha256" {
-			names = append(names, p.Header)
+		s := &selectors[i]
+		names = append(names, digestedHeaders(s.First)...)
+		if s.Header != "" && s.As == "sha256" {
+			names = append(names, s.Header)
 		}
 	}
 	return names
@@ -121,8 +121,8 @@ func (l *loader) ruleErrors(field string, err error, shift int) {
 	if err != nil && !errors.As(err, &errs) {
 		l.errorf(field+".key", "%s", err)
 	}
-	for _, f := range errs {
-		at := f.Field
+	for _, e := range errs {
+		at := e.Field
 		if rest, ok := strings.CutPrefix(at, "key["); ok && shift > 0 {
 			index, after, _ := strings.Cut(rest, "]")
 			if n, err := strconv.Atoi(index); err == nil && n > 0 {
@@ -131,7 +131,7 @@ func (l *loader) ruleErrors(field string, err error, shift int) {
 				at = "caller" + after
 			}
 		}
-		l.errorf(field+"."+at, "%s", f.Msg)
+		l.errorf(field+"."+at, "%s", e.Msg)
 	}
 }
 
@@ -193,8 +193,8 @@ func (l *loader) checkCustomKey(field string, r *Route) {
 	if !r.hasUserKey() || r.OnMismatch == MismatchRun || len(r.writtenRules.Key) != 1 {
 		return
 	}
-	p := r.writtenRules.Key[0]
-	name := p.Header + p.Query + p.Form + p.XML + p.JSON
+	s := r.writtenRules.Key[0]
+	name := s.Header + s.Query + s.Form + s.XML + s.JSON
 	name = strings.TrimSuffix(strings.TrimSuffix(name, "/id"), "/ID")
 	if objectIDName().MatchString(name[strings.LastIndexByte(name, '/')+1:]) {
 		l.warn(field+".key", "looks like the ID of an object, not of an event, so only the first event for each object would reach "+
@@ -211,8 +211,8 @@ func (l *loader) checkOneItem(field string, r *Route) {
 	if !r.hasUserKey() || r.Batches {
 		return
 	}
-	for i, p := range r.writtenRules.Key {
-		for _, one := range append([]keyextract.Selector{p}, p.First...) {
+	for i, s := range r.writtenRules.Key {
+		for _, one := range append([]keyextract.Selector{s}, s.First...) {
 			if at := arrayIndex.FindStringIndex(one.JSON); at != nil {
 				each := one.JSON[:at[0]]
 				if one.Form != "" {

@@ -53,36 +53,36 @@ type ObjectSet struct {
 	TooMany bool
 }
 
-// Read extracts the objects from doc. It returns nil if r is nil. Missing and
+// Read extracts the objects from doc. It returns nil if ord is nil. Missing and
 // malformed values are skipped, so the only possible error is [keyextract.ErrNoCapacity].
-func (r *Ordering) Read(doc *keyextract.Document) (*ObjectSet, error) {
-	if r == nil {
+func (ord *Ordering) Read(doc *keyextract.Document) (*ObjectSet, error) {
+	if ord == nil {
 		return nil, nil
 	}
-	v := &ObjectSet{}
-	if r.Lock == nil {
-		return v, nil
+	set := &ObjectSet{}
+	if ord.Lock == nil {
+		return set, nil
 	}
-	found, err := r.Lock.Select(doc, MaxObjects*len(r.Kinds)+1) // several rules may select the same object
+	found, err := ord.Lock.Select(doc, MaxObjects*len(ord.Kinds)+1) // several rules may select the same object
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range found {
-		switch o := (Object{r.Kinds[s.Case], s.Key}); {
-		case slices.Contains(v.Objects, o):
-		case len(v.Objects) == MaxObjects:
-			v.TooMany = true
+		switch o := (Object{ord.Kinds[s.Case], s.Key}); {
+		case slices.Contains(set.Objects, o):
+		case len(set.Objects) == MaxObjects:
+			set.TooMany = true
 		default:
-			v.Objects = append(v.Objects, o)
+			set.Objects = append(set.Objects, o)
 		}
 	}
-	return v, nil
+	return set, nil
 }
 
 // Locks returns an object lock for each of the objects.
-func (v *ObjectSet) Locks() []object.Lock {
-	locks := make([]object.Lock, len(v.Objects))
-	for i, o := range v.Objects {
+func (s *ObjectSet) Locks() []object.Lock {
+	locks := make([]object.Lock, len(s.Objects))
+	for i, o := range s.Objects {
 		locks[i] = object.Lock{Kind: o.Kind.Name, Object: o.Key, Wait: o.Kind.Wait, Required: o.Kind.Reject}
 	}
 	return locks
@@ -160,8 +160,8 @@ func lockReadsBody(spec lockSpec) bool {
 	return slices.ContainsFunc(spec.Key, selectorReadsBody) || conditionReadsBody(value(spec.When))
 }
 
-func selectorReadsBody(p keyextract.Selector) bool {
-	return p.JSON+p.Form+p.XML+p.Digest != "" || conditionReadsBody(value(p.When)) || slices.ContainsFunc(p.First, selectorReadsBody)
+func selectorReadsBody(s keyextract.Selector) bool {
+	return s.JSON+s.Form+s.XML+s.Digest != "" || conditionReadsBody(value(s.When)) || slices.ContainsFunc(s.First, selectorReadsBody)
 }
 
 func conditionReadsBody(c keyextract.Condition) bool {

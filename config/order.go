@@ -239,12 +239,12 @@ func (l *loader) objectRules(field string, cases []keyextract.Case, events *keye
 	if len(cases) > maxOrderRules {
 		l.errorf(field, "has more than %d rules", maxOrderRules)
 	}
-	s, err := keyextract.CompileObjectRules(cases, events)
+	r, err := keyextract.CompileObjectRules(cases, events)
 	errs, _ := errors.AsType[keyextract.SpecErrors](err) // the only error type that it returns
-	for _, f := range errs {
-		l.errorf(field+f.Field, "%s", f.Msg)
+	for _, e := range errs {
+		l.errorf(field+e.Field, "%s", e.Msg)
 	}
-	return s
+	return r
 }
 
 // checkLatest rejects the settings that contradict run: latest.

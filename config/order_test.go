@@ -85,13 +85,13 @@ func TestObjectsOfADelivery(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		v, err := loaded.Routes[0].Ordering.Read(keyextract.Parse(&delivery.Delivery{Header: http.Header{"Cookie": {"session=s"}}, Body: []byte(c.body)}))
+		s, err := loaded.Routes[0].Ordering.Read(keyextract.Parse(&delivery.Delivery{Header: http.Header{"Cookie": {"session=s"}}, Body: []byte(c.body)}))
 		got := ""
-		for _, o := range v.Objects {
+		for _, o := range s.Objects {
 			got += o.Kind.Name + ":" + o.Key + " "
 		}
-		got += fmt.Sprint(v.TooMany)
-		if err != nil || !strings.HasPrefix(got, c.want) && !(v.TooMany && strings.HasSuffix(got, c.want)) {
+		got += fmt.Sprint(s.TooMany)
+		if err != nil || !strings.HasPrefix(got, c.want) && !(s.TooMany && strings.HasSuffix(got, c.want)) {
 			t.Errorf("%.60s: %s (%v), want %s", c.body, got, err, c.want)
 		}
 	}

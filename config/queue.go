@@ -262,15 +262,15 @@ func (l *loader) checkTombstoneKey(field string, key []keyextract.Selector, q *Q
 	}
 }
 
-// needsBody reports whether p reads the body of every message.
-func needsBody(p keyextract.Selector) bool {
+// needsBody reports whether s reads the body of every message.
+func needsBody(s keyextract.Selector) bool {
 	switch {
-	case p.Optional && value(p.When).Header != "":
+	case s.Optional && value(s.When).Header != "":
 		return false
-	case len(p.First) > 0:
-		return needsBody(p.First[0])
+	case len(s.First) > 0:
+		return needsBody(s.First[0])
 	}
-	return inBody(p)
+	return inBody(s)
 }
 
 // checkQueueScope prevents a queue from sharing claims by accident. If two different

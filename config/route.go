@@ -248,4 +248,4 @@ func (l *loader) checkPrefix(field string, spec routeSpec, r *Route) {
 		"set scope_shared: true", r.Path)
 }
 
-func readsPath(p keyextract.Selector) bool { return p.Path != "" }
+func readsPath(s keyextract.Selector) bool { return s.Path != "" }

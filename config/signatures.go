@@ -178,7 +178,7 @@ func (l *loader) checkUnverified(field string, spec routeSpec, r *Route) {
 	}
 	const anyone = "deliveries are not verified, so anyone who knows the path can "
 	switch {
-	case !slices.ContainsFunc(r.writtenRules.Key, func(p keyextract.Selector) bool { return p.Digest == "body" }):
+	case !slices.ContainsFunc(r.writtenRules.Key, func(s keyextract.Selector) bool { return s.Digest == "body" }):
 		l.warn(field+".verify", anyone+"send events, or block real ones by using their IDs first")
 	case r.MaxDailyEvents == 0:
 		l.warn(field+".verify", anyone+"send events and fill the store; set max_daily_events")
@@ -341,30 +341,30 @@ func keySigned(specs []verify.Spec, rules keyextract.Spec) bool {
 	if len(rules.Key) == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(rules.Key, func(p keyextract.Selector) bool {
-		return !slices.ContainsFunc(specs, func(s verify.Spec) bool { return signs(s, p) })
+	return !slices.ContainsFunc(rules.Key, func(selector keyextract.Selector) bool {
+		return !slices.ContainsFunc(specs, func(s verify.Spec) bool { return signs(s, selector) })
 	})
 }
 
-// signs reports whether scheme s signs the value that selector p reads.
-func signs(s verify.Spec, p keyextract.Selector) bool {
+// signs reports whether scheme s signs the value that selector reads.
+func signs(s verify.Spec, selector keyextract.Selector) bool {
 	switch {
-	case p.When != nil && !signsCondition(s, *p.When):
+	case selector.When != nil && !signsCondition(s, *selector.When):
 		return false
-	case len(p.First) > 0:
-		return !slices.ContainsFunc(p.First, func(one keyextract.Selector) bool { return !signs(s, one) })
-	case p.Const != "":
+	case len(selector.First) > 0:
+		return !slices.ContainsFunc(selector.First, func(one keyextract.Selector) bool { return !signs(s, one) })
+	case selector.Const != "":
 		return true
 	case len(s.Any) > 0:
 		// A delivery needs to pass only one of the schemes in s.Any, so the value counts as
 		// signed only if all of them sign it.
-		return !slices.ContainsFunc(s.Any, func(one verify.Spec) bool { return !signs(one, p) })
+		return !slices.ContainsFunc(s.Any, func(one verify.Spec) bool { return !signs(one, selector) })
 	case s.HTTP != "": // we cannot know what an external verifier checks
 		return false
 	case s.JWT != "" && s.JSON != "":
-		return p.JWS == s.JSON
+		return selector.JWS == s.JSON
 	case s.JWT != "":
-		return s.Claims != nil && s.Claims.BodySHA256 != "" && inBody(p)
+		return s.Claims != nil && s.Claims.BodySHA256 != "" && inBody(selector)
 	case s.HMAC == "" && s.Hash == "" && !s.Ed25519 && s.ECDSA == "" && s.RSA == "":
 		return false
 	}
@@ -377,19 +377,19 @@ func signs(s verify.Spec, p keyextract.Selector) bool {
 	}
 	signsBody := has("{body}") || has("{sha256}") || s.BodyHash != nil
 	switch {
-	case inBody(p) && signsBody:
+	case inBody(selector) && signsBody:
 		return true
-	case p.JSON != "" && p.Form == "":
-		return strings.Contains(text, "{json:"+p.JSON+"}")
-	case p.Form != "" && p.JSON == "":
-		return strings.Contains(text, "{form:"+p.Form+"}")
-	case p.Header != "":
-		return has("{header:" + p.Header + "}")
-	case p.Query != "":
-		return has("{target}") || has("{url}") || strings.Contains(text, "{query:"+p.Query+"}")
-	case p.Path != "":
+	case selector.JSON != "" && selector.Form == "":
+		return strings.Contains(text, "{json:"+selector.JSON+"}")
+	case selector.Form != "" && selector.JSON == "":
+		return strings.Contains(text, "{form:"+selector.Form+"}")
+	case selector.Header != "":
+		return has("{header:" + selector.Header + "}")
+	case selector.Query != "":
+		return has("{target}") || has("{url}") || strings.Contains(text, "{query:"+selector.Query+"}")
+	case selector.Path != "":
 		return has("{path}") || has("{target}") || has("{url}")
-	case p.Method:
+	case selector.Method:
 		return has("{method}")
 	}
 	return false
@@ -403,9 +403,9 @@ func signsCondition(s verify.Spec, c keyextract.Condition) bool {
 	return signs(s, keyextract.Selector{JSON: c.JSON, Header: c.Header, Query: c.Query, Form: c.Form, XML: c.XML, Path: c.Path, Method: c.Method})
 }
 
-// inBody reports whether p reads the request body.
-func inBody(p keyextract.Selector) bool {
-	return p.JSON != "" || p.Form != "" || p.XML != "" || p.Digest != ""
+// inBody reports whether s reads the request body.
+func inBody(s keyextract.Selector) bool {
+	return s.JSON != "" || s.Form != "" || s.XML != "" || s.Digest != ""
 }
 
 // payloadSigned reports whether any scheme signs all or part of the body. Tokens, passwords

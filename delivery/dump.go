@@ -40,14 +40,14 @@ func ParseDump(text []byte) (Dump, error) {
 	if err != nil {
 		return Dump{}, dumpError("the input is not a raw HTTP request: %v", err)
 	}
-	r := Dump{Delivery: &Delivery{
+	d := Dump{Delivery: &Delivery{
 		Method: request.Method, Target: request.RequestURI, Host: request.Host,
 		Header: request.Header, Body: body,
 	}}
 	if slices.Contains(request.TransferEncoding, "chunked") {
-		return unchunk(r), nil
+		return unchunk(d), nil
 	}
-	return checkLength(r, request.ContentLength, request.Header.Get("Content-Length") != "")
+	return checkLength(d, request.ContentLength, request.Header.Get("Content-Length") != "")
 }
 
 // splitHeaders splits a request at its first empty line.
@@ -62,29 +62,29 @@ func splitHeaders(text []byte) (headers, body []byte) {
 }
 
 // unchunk decodes a chunked body. If the body was already decoded, it is left unchanged.
-func unchunk(r Dump) Dump {
-	plain, err := io.ReadAll(httputil.NewChunkedReader(bytes.NewReader(r.Delivery.Body)))
+func unchunk(d Dump) Dump {
+	plain, err := io.ReadAll(httputil.NewChunkedReader(bytes.NewReader(d.Delivery.Body)))
 	if err == nil {
-		r.Delivery.Body = plain
+		d.Delivery.Body = plain
 	}
-	return r
+	return d
 }
 
 // checkLength compares the body with its Content-Length. It removes one extra trailing
 // newline, which an editor probably added.
-func checkLength(r Dump, length int64, announced bool) (Dump, error) {
-	body := r.Delivery.Body
+func checkLength(d Dump, length int64, announced bool) (Dump, error) {
+	body := d.Delivery.Body
 	switch {
 	case !announced:
 		if bytes.HasSuffix(body, []byte("\n")) {
-			r.Warnings = append(r.Warnings, "the body ends with a newline that an editor may have added, and there is no Content-Length to check it against")
+			d.Warnings = append(d.Warnings, "the body ends with a newline that an editor may have added, and there is no Content-Length to check it against")
 		}
 	case int64(len(body)) == length+1 && body[length] == '\n':
-		r.Delivery.Body = body[:length]
+		d.Delivery.Body = body[:length]
 	case int64(len(body)) != length:
 		return Dump{}, dumpError("Content-Length is %s but the body has %d; save the request again without changing it", formatBytes(length), len(body))
 	}
-	return r, nil
+	return d, nil
 }
 
 func formatBytes(n int64) string {

@@ -12,13 +12,13 @@ import (
 )
 
 // show formats a request on one line.
-func show(r delivery.Dump) string {
-	d := r.Delivery
+func show(dump delivery.Dump) string {
+	d := dump.Delivery
 	text := fmt.Sprintf("%s %s @%s %q", d.Method, d.Target, d.Host, d.Body)
 	for _, name := range slices.Sorted(maps.Keys(d.Header)) {
 		text += fmt.Sprintf(" %s=%s", name, strings.Join(d.Header[name], "|"))
 	}
-	if len(r.Warnings) > 0 {
+	if len(dump.Warnings) > 0 {
 		text += " (with warnings)"
 	}
 	return text
@@ -34,11 +34,11 @@ func TestRead(t *testing.T) {
 		{"chunks already decoded", "POST /hook HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\n\n{}", `POST /hook @h "{}"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r, err := delivery.ParseDump([]byte(c.text))
+			d, err := delivery.ParseDump([]byte(c.text))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if text := show(r); text != c.want {
+			if text := show(d); text != c.want {
 				t.Errorf("got  %s\nwant %s", text, c.want)
 			}
 		})
@@ -52,8 +52,8 @@ func TestReadFindsNoRequest(t *testing.T) {
 		"short":       "POST / HTTP/1.1\nHost: h\nContent-Length: 99\n\n{}",
 		"only a body": `{"a":1}`,
 	} {
-		if r, err := delivery.ParseDump([]byte(text)); !errors.Is(err, delivery.ErrDumpFormat) {
-			t.Errorf("%s: got %v and %v, want ErrFormat", name, r, err)
+		if d, err := delivery.ParseDump([]byte(text)); !errors.Is(err, delivery.ErrDumpFormat) {
+			t.Errorf("%s: got %v and %v, want ErrFormat", name, d, err)
 		}
 	}
 }
@@ -63,15 +63,15 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte("POST / HTTP/1.1\nHost: h\nContent-Length: 2\n\n{}"))
 	f.Add([]byte("POST / HTTP/1.1\nTransfer-Encoding: chunked\n\n1\r\na\r\n0\r\n\r\n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		r, err := delivery.ParseDump(text)
+		d, err := delivery.ParseDump(text)
 		if errors.Is(err, delivery.ErrDumpFormat) {
 			return
 		}
 		if err != nil {
 			t.Fatalf("ParseDump: %v, want success or ErrDumpFormat", err)
 		}
-		if r.Delivery.Method == "" || r.Delivery.Target == "" {
-			t.Fatalf("got %+v, want a request with a method and a target", r.Delivery)
+		if d.Delivery.Method == "" || d.Delivery.Target == "" {
+			t.Fatalf("got %+v, want a request with a method and a target", d.Delivery)
 		}
 	})
 }

@@ -72,35 +72,35 @@ func ParseJSON(src []byte, limits JSONLimits, reserve func(int) error) (Node, er
 	return Node{doc: doc}, nil
 }
 
-func (doc *jsonIndex) scan(maxDepth int) error {
-	dec := newDecoder(doc.src)
+func (index *jsonIndex) scan(maxDepth int) error {
+	dec := newDecoder(index.src)
 	open := make([]int, 0, 16) // the tokens of the objects and arrays that have not ended
 	end := 0
-	for len(doc.tokens) == 0 || len(open) > 0 {
+	for len(index.tokens) == 0 || len(open) > 0 {
 		if _, err := dec.ReadToken(); err != nil {
 			return fmt.Errorf("invalid or truncated JSON after byte %d", end)
 		}
 		start := end
-		for isSeparator(doc.src[start]) {
+		for isSeparator(index.src[start]) {
 			start++
 		}
 		end = int(dec.InputOffset())
 
-		switch doc.src[start] {
+		switch index.src[start] {
 		case '}', ']':
 			ended := open[len(open)-1]
 			open = open[:len(open)-1]
-			doc.tokens[ended].span = uint32(len(doc.tokens) - ended)
+			index.tokens[ended].span = uint32(len(index.tokens) - ended)
 			continue
 		case '{', '[':
 			if len(open) == maxDepth {
 				return fmt.Errorf("JSON nested deeper than %d", maxDepth)
 			}
-			open = append(open, len(doc.tokens))
+			open = append(open, len(index.tokens))
 		}
-		doc.tokens = append(doc.tokens, token{uint32(start), uint32(end - start)})
+		index.tokens = append(index.tokens, token{uint32(start), uint32(end - start)})
 	}
-	if len(bytes.TrimLeft(doc.src[end:], " \t\r\n")) > 0 {
+	if len(bytes.TrimLeft(index.src[end:], " \t\r\n")) > 0 {
 		return fmt.Errorf("unexpected data after the JSON value at byte %d", end)
 	}
 	return nil

@@ -153,10 +153,10 @@ func unknownCause(err error, shuttingDown bool) lock.Cause {
 const maxRetryAfter = time.Hour
 
 // scheduleRetry sets whether and when the inbox tries the event again.
-func (r *Route) scheduleRetry(e *lock.Outcome, rep *reply) {
+func (r *Route) scheduleRetry(o *lock.Outcome, rep *reply) {
 	app, failed := errors.AsType[*forward.Error](rep.err)
 	unsendable := failed && app.Kind == forward.Invalid
 	refused := rep.err == nil && r.Inbox.GiveUpOn.Has(rep.Status)
-	e.GiveUp = unsendable || refused
-	e.RetryAfter = min(rep.RetryAfter(), maxRetryAfter)
+	o.GiveUp = unsendable || refused
+	o.RetryAfter = min(rep.RetryAfter(), maxRetryAfter)
 }

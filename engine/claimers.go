@@ -100,16 +100,16 @@ func (u Unclaimed) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	return nil, j.sendUnclaimed(ctx, u.Outcome)
 }
 
-func (j *job) sendUnclaimed(ctx context.Context, o outcome.Result) Result {
+func (j *job) sendUnclaimed(ctx context.Context, r outcome.Result) Result {
 	rep := j.send(j.Route.Detach(ctx), j.Delivery, forward.EndToEnd(j.Delivery.Header), 0, nil)
-	j.Report.Lost = o == outcome.Unclaimed && !rep.succeeded()
+	j.Report.Lost = r == outcome.Unclaimed && !rep.succeeded()
 	if j.Report.Lost && len(j.Values.Keys) > 0 {
 		j.Report.Key = j.Values.Keys[0]
 	}
 	if rep.err != nil {
 		return rejectFinal(rep.err)
 	}
-	return Result{Outcome: o, Response: new(rep.Response)}
+	return Result{Outcome: r, Response: new(rep.Response)}
 }
 
 // retryWhenFull is the Retry-After for a sender that finds the inbox full.

@@ -114,9 +114,9 @@ func (f *fixture) send(body string, header ...string) result {
 }
 
 // expect delivers body, and checks the sender's status and the outcome.
-func (f *fixture) expect(body string, status int, o outcome.Result) result {
+func (f *fixture) expect(body string, status int, r outcome.Result) result {
 	f.T.Helper()
-	return f.send(body).want(f.T, status, o)
+	return f.send(body).want(f.T, status, r)
 }
 
 // start delivers body in the background, and returns once the delivery is blocked or has ended.

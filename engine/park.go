@@ -74,13 +74,13 @@ func (r *Route) IsPlaceholder(key string) bool {
 // outcome.Held.
 type Rekey struct{ Event *inbox.DueEvent }
 
-func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
-	r, due := j.Route, Due(k)
+func (rk Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
+	r, due := j.Route, Due(rk)
 	values, err := r.Rules.Extract(j.Document)
 	switch {
 	case FitsLater(err):
 		return nil, Result{Outcome: outcome.Overload, Err: err}
-	case err == nil && values.Keys[0] == k.Event.Record.Text:
+	case err == nil && values.Keys[0] == rk.Event.Record.Text:
 		return due.claim(ctx, j) // the publisher's own key only looks like a placeholder
 	}
 	placeholder := due.begin(ctx, j, r.claimRequest(j.Delivery, j.Values))
@@ -96,7 +96,7 @@ func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 		settleAs, err = j.storeRekeyed(ctx, r.claimRequest(j.Delivery, values))
 	}
 	if err != nil {
-		j.engine.log.Error("retried message still has no usable key; fix the queue's key rule or discard the dead letter", "queue", r.Name, "digest", k.Event.Record.Digest.String(), "error", err.Error())
+		j.engine.log.Error("retried message still has no usable key; fix the queue's key rule or discard the dead letter", "queue", r.Name, "digest", rk.Event.Record.Digest.String(), "error", err.Error())
 		placeholder.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnreadable, GiveUp: true})
 		j.Report.State = lock.StateDead
 		return nil, Result{Outcome: outcome.Held, Err: err}

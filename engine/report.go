@@ -105,10 +105,10 @@ func (j *job) noteReply(rep *reply) {
 	j.Report.AppStatus = rep.Status
 	j.Report.AppSize = len(rep.Body)
 	stored := rep.succeeded() && !rep.oversized()
-	a := rep.withoutBody(rep.succeeded() && !stored, nil)
-	slices.SortStableFunc(a.Header, func(x, y lock.HeaderField) int { return strings.Compare(x.Name, y.Name) })
+	resp := rep.withoutBody(rep.succeeded() && !stored, nil)
+	slices.SortStableFunc(resp.Header, func(x, y lock.HeaderField) int { return strings.Compare(x.Name, y.Name) })
 	remaining := maxLoggedBytes
-	a.Header = slices.DeleteFunc(a.Header, func(l lock.HeaderField) bool {
+	resp.Header = slices.DeleteFunc(resp.Header, func(l lock.HeaderField) bool {
 		remaining -= len(l.Name) + len(l.Value)
 		return remaining < 0
 	})
@@ -116,8 +116,8 @@ func (j *job) noteReply(rep *reply) {
 	if !rep.succeeded() {
 		secrets = j.secretsInErrors()
 	}
-	for i := 0; i < len(a.Header) && len(secrets) > 0; i++ {
-		a.Header[i].Value = string(storedrequest.Conceal([]byte(a.Header[i].Value), secrets))
+	for i := 0; i < len(resp.Header) && len(secrets) > 0; i++ {
+		resp.Header[i].Value = string(storedrequest.Conceal([]byte(resp.Header[i].Value), secrets))
 	}
 	requestIsStored := r.Policy.KeepRequest || j.Report.FromInbox
 	logsErrors := rep.err == nil && requestIsStored
@@ -126,10 +126,10 @@ func (j *job) noteReply(rep *reply) {
 	}
 	logsErrorPage := logsErrors && !rep.oversized()
 	if stored || logsErrorPage {
-		a.Body = storedrequest.Conceal(rep.Body[:min(len(rep.Body), maxLoggedBytes+storedrequest.MaxSecret)], secrets)
-		a.Body = bytes.Clone(a.Body[:min(len(a.Body), maxLoggedBytes)])
+		resp.Body = storedrequest.Conceal(rep.Body[:min(len(rep.Body), maxLoggedBytes+storedrequest.MaxSecret)], secrets)
+		resp.Body = bytes.Clone(resp.Body[:min(len(resp.Body), maxLoggedBytes)])
 	}
-	j.Report.AppResponse = a
+	j.Report.AppResponse = resp
 }
 
 // secretsInErrors returns the secrets that the app could put into an error. An app that receives

@@ -56,8 +56,8 @@ func rejectFinal(err error) Result {
 }
 
 // Replay returns the Result for a delivery that gets a stored response.
-func Replay(o outcome.Result, stored *lock.Response) Result {
-	return Result{Outcome: o, Stored: stored, Replayed: true}
+func Replay(r outcome.Result, stored *lock.Response) Result {
+	return Result{Outcome: r, Stored: stored, Replayed: true}
 }
 
 // Attempted reports whether oncegate tried to send the delivery to the app. Only such
@@ -150,9 +150,9 @@ func (r *Response) ForReplay(extraHeaders []string) *lock.Response {
 	if r.oversized() {
 		return r.withoutBody(true, extraHeaders)
 	}
-	a := r.withoutBody(false, extraHeaders)
-	a.Body = r.Body
-	return a
+	resp := r.withoutBody(false, extraHeaders)
+	resp.Body = r.Body
+	return resp
 }
 
 // replayHeaders are stored for replay, along with the Content-* headers. They describe
@@ -179,7 +179,7 @@ func alwaysReplayed(name string) bool {
 
 // withoutBody returns the status and the headers that are stored for replay.
 func (r *Response) withoutBody(stub bool, extraHeaders []string) *lock.Response {
-	a := &lock.Response{Status: r.Status, Stub: stub}
+	resp := &lock.Response{Status: r.Status, Stub: stub}
 	for name, values := range r.Header {
 		if !alwaysReplayed(name) && !slices.Contains(extraHeaders, name) {
 			continue
@@ -187,14 +187,14 @@ func (r *Response) withoutBody(stub bool, extraHeaders []string) *lock.Response 
 		if stub && DescribesBody(name) {
 			continue
 		}
-		if a.Header == nil {
-			a.Header = make([]lock.HeaderField, 0, 4)
+		if resp.Header == nil {
+			resp.Header = make([]lock.HeaderField, 0, 4)
 		}
 		for _, v := range values {
-			a.Header = append(a.Header, lock.HeaderField{Name: name, Value: v})
+			resp.Header = append(resp.Header, lock.HeaderField{Name: name, Value: v})
 		}
 	}
-	return a
+	return resp
 }
 
 // DescribesBody reports whether a header must be removed from a response whose body is

@@ -142,11 +142,11 @@ func (r *Rules) batch(doc *Document) (*batch, *Error) {
 		return nil, err
 	}
 	b := &batch{rules: r, doc: doc, items: items, shared: make([]Value, len(r.key))}
-	for i, p := range r.key {
-		if p.readsItem() {
+	for i, sel := range r.key {
+		if sel.readsItem() {
 			continue
 		}
-		if b.shared[i], err = p.readForKey(doc, item{}); err != nil {
+		if b.shared[i], err = sel.readForKey(doc, item{}); err != nil {
 			return nil, err
 		}
 	}

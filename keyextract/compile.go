@@ -85,11 +85,11 @@ func Compile(s Spec) (*Rules, error) {
 }
 
 // readsItem reports whether the selector's value can differ between a batch's items.
-func (p *selector) readsItem() bool {
-	if p.inItem || slices.ContainsFunc(p.first, (*selector).readsItem) {
+func (sel *selector) readsItem() bool {
+	if sel.inItem || slices.ContainsFunc(sel.first, (*selector).readsItem) {
 		return true
 	}
-	return p.when != nil && p.when.readsItem()
+	return sel.when != nil && sel.when.readsItem()
 }
 
 type compiler struct {
@@ -135,21 +135,21 @@ var validName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,64}$`)
 
 func (c *compiler) selectors(field string, parts []Selector, mayBeOptional bool) []*selector {
 	var out []*selector
-	for i, p := range parts {
-		out = append(out, c.selector(fmt.Sprintf("%s[%d]", field, i), p, mayBeOptional))
+	for i, s := range parts {
+		out = append(out, c.selector(fmt.Sprintf("%s[%d]", field, i), s, mayBeOptional))
 	}
 	return out
 }
 
 // requireVarying records an error if the selectors could yield the same key for every event.
 func (c *compiler) requireVarying(field string, parts []*selector) {
-	if len(parts) > 0 && !slices.ContainsFunc(parts, func(p *selector) bool { return !p.isFixed() }) {
+	if len(parts) > 0 && !slices.ContainsFunc(parts, func(sel *selector) bool { return !sel.isFixed() }) {
 		c.errorf(field, "all events could get the same key; add a selector that does not use const, method or path")
 	}
 }
 
 func (c *compiler) selector(field string, s Selector, mayBeOptional bool) *selector {
-	p := &selector{optional: s.Optional, as: s.As}
+	sel := &selector{optional: s.Optional, as: s.As}
 	if s.Optional && !mayBeOptional {
 		c.errorf(dotted(field, "optional"), "is allowed only on the top-level selectors of a key")
 	}
@@ -174,20 +174,20 @@ func (c *compiler) selector(field string, s Selector, mayBeOptional bool) *selec
 	switch {
 	case len(sources) == 0:
 		c.errorf(field, "the selector has no source; set one of %s", allSources)
-		return p
+		return sel
 	case len(sources) == 2 && s.JSON != "" && s.Form != "":
 	case len(sources) > 1:
 		c.errorf(field, "set only one source (or form with json); found: %s", strings.Join(sources, ", "))
-		return p
+		return sel
 	}
-	c.source(field, s, p)
+	c.source(field, s, sel)
 	if s.JWS != "" {
-		c.jws(dotted(field, "jws"), s.JWS, p)
+		c.jws(dotted(field, "jws"), s.JWS, sel)
 	}
 	if s.When != nil {
-		p.when = c.condition(dotted(field, "when"), *s.When, 0)
+		sel.when = c.condition(dotted(field, "when"), *s.When, 0)
 	}
-	return p
+	return sel
 }
 
 const allSources = "json, header, cookie, query, form, xml, path, method, const, digest, first"
@@ -212,23 +212,23 @@ func (s *Selector) sources() []string {
 }
 
 // source compiles the source field that is set in s.
-func (c *compiler) source(field string, s Selector, p *selector) {
+func (c *compiler) source(field string, s Selector, sel *selector) {
 	switch {
 	case s.Form != "":
-		p.in = inForm
-		p.name = s.Form
-		p.label = "form " + s.Form
-		p.field = c.fieldName(dotted(field, "form"), s.Form)
+		sel.in = inForm
+		sel.name = s.Form
+		sel.label = "form " + s.Form
+		sel.field = c.fieldName(dotted(field, "form"), s.Form)
 		if s.JSON != "" {
-			p.in = inFormJSON
-			p.label += " json " + s.JSON
-			p.path = c.pointer(dotted(field, "json"), s.JSON)
+			sel.in = inFormJSON
+			sel.label += " json " + s.JSON
+			sel.path = c.pointer(dotted(field, "json"), s.JSON)
 		}
 	case s.JSON != "":
-		p.in = inJSON
-		p.label = "json " + s.JSON
-		p.path = c.pointer(dotted(field, "json"), s.JSON)
-		p.inItem = c.batch && !s.Root
+		sel.in = inJSON
+		sel.label = "json " + s.JSON
+		sel.path = c.pointer(dotted(field, "json"), s.JSON)
+		sel.inItem = c.batch && !s.Root
 		switch {
 		case c.batch && c.batchXML:
 			c.errorf(dotted(field, "json"), "cannot be used in an XML batch; use xml")
@@ -236,53 +236,53 @@ func (c *compiler) source(field string, s Selector, p *selector) {
 			c.errorf(dotted(field, "root"), "cannot be used when the batch is in a form; use {form: %s, json: %s}", c.batchForm, s.JSON)
 		}
 	case s.Header != "":
-		p.in = inHeader
-		p.name = textproto.CanonicalMIMEHeaderKey(s.Header)
-		p.label = "header " + s.Header
+		sel.in = inHeader
+		sel.name = textproto.CanonicalMIMEHeaderKey(s.Header)
+		sel.label = "header " + s.Header
 		if !headerName.MatchString(s.Header) {
 			c.errorf(dotted(field, "header"), "is not a valid header name")
 		}
 	case s.Cookie != "":
-		p.in = inCookie
-		p.name = s.Cookie
-		p.label = "cookie " + s.Cookie
+		sel.in = inCookie
+		sel.name = s.Cookie
+		sel.label = "cookie " + s.Cookie
 		if !headerName.MatchString(s.Cookie) {
 			c.errorf(dotted(field, "cookie"), "is not a valid cookie name")
 		}
 	case s.Query != "":
-		p.in = inQuery
-		p.label = "query " + s.Query
-		p.field = c.fieldName(dotted(field, "query"), s.Query)
+		sel.in = inQuery
+		sel.label = "query " + s.Query
+		sel.field = c.fieldName(dotted(field, "query"), s.Query)
 	case s.XML != "":
-		p.in = inXML
-		p.label = "xml " + s.XML
-		p.path = c.elements(dotted(field, "xml"), s.XML)
-		p.inItem = c.batch && c.batchXML && !s.Root
+		sel.in = inXML
+		sel.label = "xml " + s.XML
+		sel.path = c.elements(dotted(field, "xml"), s.XML)
+		sel.inItem = c.batch && c.batchXML && !s.Root
 	case s.Path != "":
-		p.in = inPath
-		p.label = "path " + s.Path
-		p.pattern = c.pattern(dotted(field, "path"), s.Path)
+		sel.in = inPath
+		sel.label = "path " + s.Path
+		sel.pattern = c.pattern(dotted(field, "path"), s.Path)
 	case s.Method:
-		p.in = isMethod
-		p.label = "method"
+		sel.in = isMethod
+		sel.label = "method"
 	case s.Const != "":
-		p.in = isConst
-		p.name = s.Const
-		p.label = "const"
+		sel.in = isConst
+		sel.name = s.Const
+		sel.label = "const"
 		if textValue(s.Const).Kind == 0 {
 			c.errorf(dotted(field, "const"), "must not be blank")
 		}
 	case s.Digest != "":
-		p.in = isDigest
-		p.label = "digest " + s.Digest
-		p.inItem = c.batch && s.Digest == "item"
-		if s.Digest != "body" && !p.inItem {
+		sel.in = isDigest
+		sel.label = "digest " + s.Digest
+		sel.inItem = c.batch && s.Digest == "item"
+		if s.Digest != "body" && !sel.inItem {
 			c.errorf(dotted(field, "digest"), "must be body or, in the key of a batch, item")
 		}
 	default:
-		p.in = isFirst
-		p.label = "first"
-		p.first = c.selectors(dotted(field, "first"), s.First, false)
+		sel.in = isFirst
+		sel.label = "first"
+		sel.first = c.selectors(dotted(field, "first"), s.First, false)
 	}
 }
 

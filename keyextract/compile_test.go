@@ -54,8 +54,8 @@ func TestCompileReportsAllErrors(t *testing.T) {
 				t.Fatalf("got %v, %v", rules, err)
 			}
 			var got []string
-			for _, f := range errs {
-				got = append(got, f.Field)
+			for _, e := range errs {
+				got = append(got, e.Field)
 			}
 			if fmt.Sprint(got) != fmt.Sprint(c.want) {
 				t.Errorf("errors at %q, want %q\n%v", got, c.want, err)

@@ -17,10 +17,10 @@ type Match struct {
 	onlyField bool
 }
 
-// CompileCondition validates and compiles s. Any error is of type SpecErrors.
-func CompileCondition(s Condition) (*Match, error) {
+// CompileCondition validates and compiles condition. Any error is of type SpecErrors.
+func CompileCondition(condition Condition) (*Match, error) {
 	c := &compiler{}
-	m := c.condition("", s, 0)
+	m := c.condition("", condition, 0)
 	if len(c.errs) > 0 {
 		return nil, c.errs
 	}
@@ -30,10 +30,10 @@ func CompileCondition(s Condition) (*Match, error) {
 // maxConditionDepth bounds the nesting of All.
 const maxConditionDepth = 8
 
-func (c *compiler) condition(field string, s Condition, depth int) *Match {
-	p := s.selector()
-	if len(s.All) > 0 {
-		if len(p.sources()) > 0 || s.In != nil || s.Equals != nil || s.Present != nil || s.Matches != "" || s.OnlyField {
+func (c *compiler) condition(field string, condition Condition, depth int) *Match {
+	s := condition.selector()
+	if len(condition.All) > 0 {
+		if len(s.sources()) > 0 || condition.In != nil || condition.Equals != nil || condition.Present != nil || condition.Matches != "" || condition.OnlyField {
 			c.errorf(dotted(field, "all"), "cannot be combined with other settings; move them into the list")
 		}
 		if depth == maxConditionDepth {
@@ -41,34 +41,34 @@ func (c *compiler) condition(field string, s Condition, depth int) *Match {
 			return nil
 		}
 		m := &Match{}
-		for i, each := range s.All {
+		for i, each := range condition.All {
 			m.all = append(m.all, c.condition(dotted(field, fmt.Sprintf("all[%d]", i)), each, depth+1))
 		}
 		return m
 	}
-	if len(s.In) == 0 && s.Equals == nil && s.Present == nil && s.Matches == "" {
+	if len(condition.In) == 0 && condition.Equals == nil && condition.Present == nil && condition.Matches == "" {
 		c.errorf(dotted(field, "in"), "the condition has no test; set in, equals, matches or present")
 	}
-	comparesValue := len(s.In) > 0 || s.Equals != nil
-	if s.Present != nil && !*s.Present && comparesValue {
+	comparesValue := len(condition.In) > 0 || condition.Equals != nil
+	if condition.Present != nil && !*condition.Present && comparesValue {
 		c.errorf(dotted(field, "present"), "cannot be false when in or equals is set")
 	}
-	if s.OnlyField && s.Form == "" {
+	if condition.OnlyField && condition.Form == "" {
 		c.errorf(dotted(field, "only_field"), "can only be used with form")
 	}
-	m := &Match{selector: c.selector(field, p, false), in: s.In, equals: s.Equals, present: s.Present, onlyField: s.OnlyField}
-	if s.Matches != "" {
+	m := &Match{selector: c.selector(field, s, false), in: condition.In, equals: condition.Equals, present: condition.Present, onlyField: condition.OnlyField}
+	if condition.Matches != "" {
 		var err error
-		if m.matches, err = regexp.Compile(`^(?:` + s.Matches + `)$`); err != nil {
+		if m.matches, err = regexp.Compile(`^(?:` + condition.Matches + `)$`); err != nil {
 			c.errorf(dotted(field, "matches"), "%v", err)
 		}
 	}
 	return m
 }
 
-func (s *Condition) selector() Selector {
-	return Selector{JSON: s.JSON, Header: s.Header, Query: s.Query, Form: s.Form,
-		XML: s.XML, Path: s.Path, Method: s.Method, As: s.As}
+func (c *Condition) selector() Selector {
+	return Selector{JSON: c.JSON, Header: c.Header, Query: c.Query, Form: c.Form,
+		XML: c.XML, Path: c.Path, Method: c.Method, As: c.As}
 }
 
 func dotted(field, name string) string {

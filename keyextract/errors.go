@@ -84,9 +84,9 @@ type SpecError struct {
 // SpecErrors lists all errors in a Spec or Condition, in field order.
 type SpecErrors []SpecError
 
-func (f SpecErrors) Error() string {
-	lines := make([]string, len(f))
-	for i, specErr := range f {
+func (errs SpecErrors) Error() string {
+	lines := make([]string, len(errs))
+	for i, specErr := range errs {
 		lines[i] = specErr.Msg
 		if specErr.Field != "" {
 			lines[i] = specErr.Field + ": " + specErr.Msg

@@ -45,14 +45,14 @@ func (f *Finding) Describe() string {
 func (r *Rules) Explain(doc *Document, limit int) Explanation {
 	var e Explanation
 	if r.label == "" {
-		for _, p := range r.key {
-			e.Found = append(e.Found, p.explain("key", doc, item{}))
+		for _, sel := range r.key {
+			e.Found = append(e.Found, sel.explain("key", doc, item{}))
 		}
 	} else {
 		r.explainItems(&e, doc, limit)
 	}
-	for _, p := range r.secondaryKey {
-		e.Found = append(e.Found, p.explain("secondary_key", doc, item{}))
+	for _, sel := range r.secondaryKey {
+		e.Found = append(e.Found, sel.explain("secondary_key", doc, item{}))
 	}
 	for _, tag := range r.tags {
 		e.Found = append(e.Found, tag.selector.explain("tag "+tag.name, doc, item{}))
@@ -68,8 +68,8 @@ func (r *Rules) explainItems(e *Explanation, doc *Document, limit int) {
 	}
 	e.Items = len(items)
 	for i, from := range items[:min(limit, len(items))] {
-		for _, p := range r.key {
-			f := p.explain("key", doc, from)
+		for _, sel := range r.key {
+			f := sel.explain("key", doc, from)
 			f.Item = i + 1
 			e.Found = append(e.Found, f)
 		}
@@ -81,12 +81,12 @@ func (r *Rules) explainItems(e *Explanation, doc *Document, limit int) {
 	}
 }
 
-func (p *selector) explain(of string, doc *Document, from item) Finding {
-	v, err := p.read(doc, from)
-	f := Finding{Of: of, Location: p.label, Value: v, Err: err}
-	if p.in == isFirst {
+func (sel *selector) explain(of string, doc *Document, from item) Finding {
+	v, err := sel.read(doc, from)
+	f := Finding{Of: of, Location: sel.label, Value: v, Err: err}
+	if sel.in == isFirst {
 		f.Location = ""
-		for _, one := range p.first {
+		for _, one := range sel.first {
 			tried := one.explain(of, doc, from)
 			if tried.Err != nil || tried.Value.usable() {
 				f.Location = tried.Location

@@ -102,18 +102,18 @@ func keyText(doc *Document, from item, parts []*selector, shared []Value) (strin
 	var few [4]Value
 	values := few[:0]
 	identifies := false // whether any value can differ between events
-	for i, p := range parts {
+	for i, sel := range parts {
 		var v Value
-		if shared != nil && !p.readsItem() {
+		if shared != nil && !sel.readsItem() {
 			v = shared[i]
 		} else {
 			var err *Error
-			if v, err = p.readForKey(doc, from); err != nil {
+			if v, err = sel.readForKey(doc, from); err != nil {
 				return "", err
 			}
 		}
 		if !identifies {
-			identifies = v.usable() && !p.isFixed()
+			identifies = v.usable() && !sel.isFixed()
 		}
 		values = append(values, v)
 	}
@@ -128,13 +128,13 @@ func keyText(doc *Document, from item, parts []*selector, shared []Value) (strin
 }
 
 // readForKey returns a string or number, or the zero Value if an optional value is absent.
-func (p *selector) readForKey(doc *Document, from item) (Value, *Error) {
-	v, err := p.read(doc, from)
+func (sel *selector) readForKey(doc *Document, from item) (Value, *Error) {
+	v, err := sel.read(doc, from)
 	if err != nil {
 		return Value{}, err
 	}
-	if !v.usable() && !(p.optional && v.Kind == 0) {
-		return Value{}, &Error{Kind: Missing, Location: p.label, Detail: v.describe()}
+	if !v.usable() && !(sel.optional && v.Kind == 0) {
+		return Value{}, &Error{Kind: Missing, Location: sel.label, Detail: v.describe()}
 	}
 	return v, nil
 }

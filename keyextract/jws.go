@@ -10,21 +10,21 @@ import (
 
 // jws compiles a selector's jws setting, which is the JSON pointer to a signed token (JWS)
 // in the body. The selector then reads its value from that token's payload.
-func (c *compiler) jws(field, pointer string, p *selector) {
+func (c *compiler) jws(field, pointer string, sel *selector) {
 	token := c.pointer(field, pointer)
-	if p.in != inJSON || p.inItem || len(token) >= len(p.path) || !slices.Equal(token, p.path[:len(token)]) {
+	if sel.in != inJSON || sel.inItem || len(token) >= len(sel.path) || !slices.Equal(token, sel.path[:len(token)]) {
 		c.errorf(field, "must be a prefix of the json pointer, as in {jws: /token, json: /token/id}, and cannot be used in a form or batch item")
 		return
 	}
-	p.in = inJWS
-	p.name = pointer
-	p.tokenDepth = len(token)
+	sel.in = inJWS
+	sel.name = pointer
+	sel.tokenDepth = len(token)
 }
 
 // findInJWS reads the selector's value from the payload of a signed token (JWS) in the body.
 // If the body has a plain JSON object in place of the token, as a preset's unsigned sample
 // does, the value is read from that object.
-func (p *selector) findInJWS(doc *Document) (Value, *Error) {
+func (sel *selector) findInJWS(doc *Document) (Value, *Error) {
 	body, err := doc.jsonBody()
 	if err != nil {
 		return Value{}, absentIfEmpty(err)
@@ -32,11 +32,11 @@ func (p *selector) findInJWS(doc *Document) (Value, *Error) {
 	if doc.payloads == nil {
 		doc.payloads = map[string]*once[delivery.Node]{}
 	}
-	if doc.payloads[p.name] == nil {
-		doc.payloads[p.name] = new(once[delivery.Node])
+	if doc.payloads[sel.name] == nil {
+		doc.payloads[sel.name] = new(once[delivery.Node])
 	}
-	payload, err := doc.payloads[p.name].get(func() (delivery.Node, *Error) {
-		token, err := lookUp(body, p.path[:p.tokenDepth])
+	payload, err := doc.payloads[sel.name].get(func() (delivery.Node, *Error) {
+		token, err := lookUp(body, sel.path[:sel.tokenDepth])
 		if err != nil || token.Kind != Text {
 			return delivery.Node{}, err
 		}
@@ -46,9 +46,9 @@ func (p *selector) findInJWS(doc *Document) (Value, *Error) {
 	case err != nil:
 		return Value{}, absentIfEmpty(err)
 	case payload.Kind() == 0:
-		return lookUp(body, p.path)
+		return lookUp(body, sel.path)
 	}
-	return lookUp(payload, p.path[p.tokenDepth:])
+	return lookUp(payload, sel.path[sel.tokenDepth:])
 }
 
 // parsePayload parses the JSON payload of a compact JWS without verifying its signature.

@@ -47,9 +47,9 @@ const maxSelectedKey = 256
 // batch, conditions and keys are relative to each item. Any error is of type SpecErrors,
 // with fields such as "[0].key[1]".
 func CompileObjectRules(cases []Case, events *Rules) (*ObjectRules, error) {
-	c, s := &compiler{}, &ObjectRules{}
+	c, r := &compiler{}, &ObjectRules{}
 	if events != nil && events.label != "" {
-		s.batch = events
+		r.batch = events
 		c.batch = true
 		c.batchXML = events.eachXML != nil
 		if events.inForm != nil {
@@ -65,27 +65,27 @@ func CompileObjectRules(cases []Case, events *Rules) (*ObjectRules, error) {
 		if spec.When != nil {
 			compiled.when = c.condition(field+".when", *spec.When, 0)
 		}
-		s.cases = append(s.cases, compiled)
+		r.cases = append(r.cases, compiled)
 	}
 	if len(c.errs) > 0 {
 		return nil, c.errs
 	}
-	return s, nil
+	return r, nil
 }
 
 // Select returns up to limit distinct object keys, ordered by item and then by case. It
 // skips missing and malformed values, so the only possible error is ErrNoCapacity.
-func (s *ObjectRules) Select(doc *Document, limit int) ([]Selection, error) {
+func (r *ObjectRules) Select(doc *Document, limit int) ([]Selection, error) {
 	items := []item{{}}
-	if s.batch != nil {
+	if r.batch != nil {
 		var err *Error
-		if items, err = s.batch.items(doc); err != nil && err.Kind == NoCapacity {
+		if items, err = r.batch.items(doc); err != nil && err.Kind == NoCapacity {
 			return nil, err
 		}
 	}
 	var found []Selection
 	for _, from := range items {
-		for i, c := range s.cases {
+		for i, c := range r.cases {
 			key, err := c.read(doc, from)
 			if err != nil && err.Kind == NoCapacity {
 				return nil, err
@@ -106,12 +106,12 @@ func (s *ObjectRules) Select(doc *Document, limit int) ([]Selection, error) {
 
 // Malformed reports whether Select skips a value because doc is invalid or ambiguous. It does not
 // look inside the items of a batch.
-func (s *ObjectRules) Malformed(doc *Document) bool {
-	if s.batch != nil {
-		_, err := s.batch.items(doc)
+func (r *ObjectRules) Malformed(doc *Document) bool {
+	if r.batch != nil {
+		_, err := r.batch.items(doc)
 		return err != nil && err.Kind == Malformed
 	}
-	return slices.ContainsFunc(s.cases, func(c objectCase) bool {
+	return slices.ContainsFunc(r.cases, func(c objectCase) bool {
 		_, err := c.read(doc, item{})
 		return err != nil && err.Kind == Malformed
 	})
@@ -125,15 +125,15 @@ func (c *objectCase) read(doc *Document, from item) (string, *Error) {
 		}
 	}
 	values := make([]Value, len(c.key))
-	for i, p := range c.key {
-		v, err := p.readForKey(doc, from)
+	for i, sel := range c.key {
+		v, err := sel.readForKey(doc, from)
 		if err != nil {
 			return "", err
 		}
 		if v.Kind == Number {
 			v.Kind = Text
 		}
-		if p.readsCookie() && v.usable() {
+		if sel.readsCookie() && v.usable() {
 			v.Text = digestText([]byte(v.Text))
 		}
 		values[i] = v
@@ -145,8 +145,8 @@ func (c *objectCase) read(doc *Document, from item) (string, *Error) {
 	return key, nil
 }
 
-// readsCookie reports whether p or one of its alternatives reads a cookie. Cookies may be
+// readsCookie reports whether sel or one of its alternatives reads a cookie. Cookies may be
 // credentials, so an object key contains only a hash of such a value.
-func (p *selector) readsCookie() bool {
-	return p.in == inCookie || slices.ContainsFunc(p.first, (*selector).readsCookie)
+func (sel *selector) readsCookie() bool {
+	return sel.in == inCookie || slices.ContainsFunc(sel.first, (*selector).readsCookie)
 }

@@ -57,110 +57,110 @@ type item struct {
 }
 
 // read returns the selected value, or the zero Value if it is absent, null or blank.
-func (p *selector) read(doc *Document, from item) (Value, *Error) {
-	if p.when != nil {
-		if ok, err := p.when.matchesItem(doc, from); !ok {
+func (sel *selector) read(doc *Document, from item) (Value, *Error) {
+	if sel.when != nil {
+		if ok, err := sel.when.matchesItem(doc, from); !ok {
 			return Value{}, err
 		}
 	}
-	v, err := p.find(doc, from)
-	if err == nil && p.as == asSFString && v.Kind == Text {
+	v, err := sel.find(doc, from)
+	if err == nil && sel.as == asSFString && v.Kind == Text {
 		var s string
 		if s, err = sfString(v.Text); err == nil {
 			v = textValue(s)
 		}
 	}
 	if err != nil {
-		return Value{}, err.at(p.label)
+		return Value{}, err.at(sel.label)
 	}
 	switch {
-	case p.as == asText && v.Kind == Number:
+	case sel.as == asText && v.Kind == Number:
 		v.Kind = Text
-	case p.as == asFloat && v.Kind == Number:
+	case sel.as == asFloat && v.Kind == Number:
 		n, err := strconv.ParseFloat(v.Text, 64)
 		if err != nil {
-			return Value{}, malformed("the number is out of range for a 64-bit float").at(p.label)
+			return Value{}, malformed("the number is out of range for a 64-bit float").at(sel.label)
 		}
 		v.Text = "0"
 		if n != 0 { // -0 is also written as "0"
 			v.Text = strconv.FormatFloat(n, 'f', -1, 64)
 		}
-	case p.as == asLower && v.Kind == Text:
+	case sel.as == asLower && v.Kind == Text:
 		v.Text = strings.ToLower(v.Text)
-	case p.as == asSHA256 && v.usable():
+	case sel.as == asSHA256 && v.usable():
 		v = Value{Kind: Text, Text: digestText(appendKeyText(nil, v))}
 	}
 	return v, nil
 }
 
-func (p *selector) find(doc *Document, from item) (Value, *Error) {
+func (sel *selector) find(doc *Document, from item) (Value, *Error) {
 	d := doc.delivery
-	switch p.in {
+	switch sel.in {
 	case inJSON:
-		return p.findJSON(doc, from)
+		return sel.findJSON(doc, from)
 	case inFormJSON:
-		tree, err := doc.formJSON(p.name, p.field)
+		tree, err := doc.formJSON(sel.name, sel.field)
 		if err != nil {
 			return Value{}, absentIfEmpty(err)
 		}
-		return lookUp(tree, p.path)
+		return lookUp(tree, sel.path)
 	case inJWS:
-		return p.findInJWS(doc)
+		return sel.findInJWS(doc)
 	case inHeader:
-		s, err := readHeader(d.Header, p.name)
+		s, err := readHeader(d.Header, sel.name)
 		return textValue(s), err
 	case inCookie:
-		return textValue(readCookie(d.Header, p.name)), nil
+		return textValue(readCookie(d.Header, sel.name)), nil
 	case inQuery:
 		fields, err := doc.queryFields()
 		if err != nil {
 			return Value{}, err
 		}
-		return readField(fields, p.field, false)
+		return readField(fields, sel.field, false)
 	case inForm:
-		return doc.formField(p.field)
+		return doc.formField(sel.field)
 	case inXML:
-		if p.inItem {
-			return readXML(from.elements, from.at, p.path)
+		if sel.inItem {
+			return readXML(from.elements, from.at, sel.path)
 		}
 		elements, err := doc.xmlBody()
 		if err != nil {
 			return Value{}, absentIfEmpty(err)
 		}
-		return readXML(elements, -1, p.path)
+		return readXML(elements, -1, sel.path)
 	case inPath:
 		if err := doc.checkTarget(); err != nil {
 			return Value{}, err
 		}
-		return p.findPath(d.RawPath())
+		return sel.findPath(d.RawPath())
 	case isMethod:
 		return textValue(d.Method), nil
 	case isDigest:
-		if p.inItem {
+		if sel.inItem {
 			sum := from.sum()
 			return Value{Kind: Text, Text: "item-" + hex.EncodeToString(sum[:])}, nil
 		}
 		return Value{Kind: Text, Text: digestText(d.Body)}, nil
 	case isFirst:
-		return p.findFirst(doc, from)
+		return sel.findFirst(doc, from)
 	default: // isConst
-		return Value{Kind: Text, Text: p.name}, nil
+		return Value{Kind: Text, Text: sel.name}, nil
 	}
 }
 
-func (p *selector) findJSON(doc *Document, from item) (Value, *Error) {
-	if p.inItem {
-		return lookUp(from.node, p.path)
+func (sel *selector) findJSON(doc *Document, from item) (Value, *Error) {
+	if sel.inItem {
+		return lookUp(from.node, sel.path)
 	}
 	tree, err := doc.jsonBody()
 	if err != nil {
 		return Value{}, absentIfEmpty(err)
 	}
-	return lookUp(tree, p.path)
+	return lookUp(tree, sel.path)
 }
 
-func (p *selector) findPath(raw string) (Value, *Error) {
-	groups := p.pattern.FindStringSubmatch(raw)
+func (sel *selector) findPath(raw string) (Value, *Error) {
+	groups := sel.pattern.FindStringSubmatch(raw)
 	if groups == nil {
 		return Value{}, nil
 	}
@@ -171,12 +171,12 @@ func (p *selector) findPath(raw string) (Value, *Error) {
 	return textValue(plain), nil
 }
 
-// findFirst returns the first string or number that the selectors in p.first find. Failing
+// findFirst returns the first string or number that the selectors in sel.first find. Failing
 // that, it returns the first boolean, object or array, so that callers can distinguish an
 // unusable value from an absent one.
-func (p *selector) findFirst(doc *Document, from item) (Value, *Error) {
+func (sel *selector) findFirst(doc *Document, from item) (Value, *Error) {
 	var other Value
-	for _, alternative := range p.first {
+	for _, alternative := range sel.first {
 		v, err := alternative.read(doc, from)
 		if err != nil || v.usable() {
 			return v, err
@@ -190,8 +190,8 @@ func (p *selector) findFirst(doc *Document, from item) (Value, *Error) {
 
 // isFixed reports whether the selector could yield the same value for every event of a
 // route.
-func (p *selector) isFixed() bool {
-	return p.in == isConst || p.in == isMethod || p.in == inPath || slices.ContainsFunc(p.first, (*selector).isFixed)
+func (sel *selector) isFixed() bool {
+	return sel.in == isConst || sel.in == isMethod || sel.in == inPath || slices.ContainsFunc(sel.first, (*selector).isFixed)
 }
 
 // usable reports whether the value can be part of a key.

@@ -128,11 +128,11 @@ type Spec struct {
 // KeyNames returns a label such as "json /id" for each selector of the key, in order.
 func (r *Rules) KeyNames() []string {
 	names := make([]string, len(r.key))
-	for i, p := range r.key {
-		names[i] = p.label
-		if p.in == isFirst {
-			first := make([]string, len(p.first))
-			for j, one := range p.first {
+	for i, sel := range r.key {
+		names[i] = sel.label
+		if sel.in == isFirst {
+			first := make([]string, len(sel.first))
+			for j, one := range sel.first {
 				first[j] = one.label
 			}
 			names[i] = strings.Join(first, " or ")

@@ -24,11 +24,11 @@ func (r *Rules) CanSplit() error {
 	return nil
 }
 
-func (p *selector) digestsBody() bool {
-	if p.in == isDigest && !p.inItem {
+func (sel *selector) digestsBody() bool {
+	if sel.in == isDigest && !sel.inItem {
 		return true
 	}
-	return slices.ContainsFunc(p.first, (*selector).digestsBody)
+	return slices.ContainsFunc(sel.first, (*selector).digestsBody)
 }
 
 // A Portion is the result of filtering a batch.

@@ -60,11 +60,11 @@ func (c *claim) invalidate() {
 func (c *claim) isDone() bool { return c.status == claimCurrent && c.record.State == StateDone }
 
 func newAcquisition(g *Gate, items []Item) *acquisition {
-	q := &acquisition{g: g, claims: make([]*claim, len(items))}
+	acq := &acquisition{g: g, claims: make([]*claim, len(items))}
 	for i, item := range items {
-		q.claims[i] = &claim{item: item}
+		acq.claims[i] = &claim{item: item}
 	}
-	return q
+	return acq
 }
 
 // acquire tries to claim all of the request's events that are not done. It returns Run with
@@ -73,74 +73,74 @@ func newAcquisition(g *Gate, items []Item) *acquisition {
 // Events are claimed in a fixed order. If the request must wait for one event, acquire keeps
 // the claims before that event and gives back those after it. Two overlapping batches could
 // deadlock if they kept all claims, and livelock if they kept none.
-func (q *acquisition) acquire(req *Request) Decision {
-	ctx := q.g.client.Deadline()
-	closing := q.g.isClosing()
-	lost := q.attempt != nil && q.attempt.Fenced()
+func (acq *acquisition) acquire(req *Request) Decision {
+	ctx := acq.g.client.Deadline()
+	closing := acq.g.isClosing()
+	lost := acq.attempt != nil && acq.attempt.Fenced()
 	if closing || lost {
-		q.giveBackAll(ctx)
+		acq.giveBackAll(ctx)
 	}
-	d, keep := q.try(ctx, req, closing)
-	q.giveBack(ctx, q.claims[keep:])
+	d, keep := acq.try(ctx, req, closing)
+	acq.giveBack(ctx, acq.claims[keep:])
 	return d
 }
 
 // try does the work of acquire. The caller must give back the claims from index keep on.
-func (q *acquisition) try(ctx context.Context, req *Request, closing bool) (d Decision, keep int) {
+func (acq *acquisition) try(ctx context.Context, req *Request, closing bool) (d Decision, keep int) {
 	// No attempt may start while an earlier write to one of the claims is being retried. Let
 	// the sender wait for that write only if the store is reachable.
-	if slices.ContainsFunc(q.claims, func(c *claim) bool { return q.g.pending.holds(c.item.Key) }) {
-		if _, err := q.g.client.Read(ctx, q.keys()); err != nil {
-			return q.readFailed(err), 0
+	if slices.ContainsFunc(acq.claims, func(c *claim) bool { return acq.g.pending.holds(c.item.Key) }) {
+		if _, err := acq.g.client.Read(ctx, acq.keys()); err != nil {
+			return acq.readFailed(err), 0
 		}
-		return Decision{Verdict: Settling, RetryAfter: pendingRetry}, len(q.claims)
+		return Decision{Verdict: Settling, RetryAfter: pendingRetry}, len(acq.claims)
 	}
-	if q.g.pending.rejects(req) {
+	if acq.g.pending.rejects(req) {
 		return UnavailableDecision(errTooManyPending), 0
 	}
 
 	mayBegin := !req.Follow && !closing
-	if err := q.refresh(ctx, req.Policy, mayBegin); err != nil {
-		d := q.readFailed(err)
-		if len(q.claims) == 1 && q.awaited != nil {
-			d.Record = q.awaited.record
+	if err := acq.refresh(ctx, req.Policy, mayBegin); err != nil {
+		d := acq.readFailed(err)
+		if len(acq.claims) == 1 && acq.awaited != nil {
+			d.Record = acq.awaited.record
 		}
 		return d, 0
 	}
-	q.awaited = nil
+	acq.awaited = nil
 
 	// Each write returns the current records, so after losing a race we can decide again
 	// without reading.
 	for range MaxRounds {
-		if !q.stillDue(req.Due) {
+		if !acq.stillDue(req.Due) {
 			return Decision{Verdict: Accepted}, 0
 		}
-		if first := q.claims[0]; first.status != claimAcquired && req.Mismatches(&first.record) {
+		if first := acq.claims[0]; first.status != claimAcquired && req.Mismatches(&first.record) {
 			return mismatchDecision(&first.record), 0
 		}
-		writes := q.plan(req, mayBegin)
+		writes := acq.plan(req, mayBegin)
 		if len(writes) == 0 {
-			return q.conclude(req, closing)
+			return acq.conclude(req, closing)
 		}
-		if err := q.write(ctx, req, writes); err != nil {
+		if err := acq.write(ctx, req, writes); err != nil {
 			return UnavailableDecision(err), 0
 		}
 	}
 	return Decision{Verdict: Busy, RetryAfter: busyRetry}, 0
 }
 
-func (q *acquisition) keys() []Key {
-	keys := make([]Key, len(q.claims))
-	for i, c := range q.claims {
+func (acq *acquisition) keys() []Key {
+	keys := make([]Key, len(acq.claims))
+	for i, c := range acq.claims {
 		keys[i] = c.item.Key
 	}
 	return keys
 }
 
 // readFailed returns the decision for a delivery whose claims could not be read.
-func (q *acquisition) readFailed(err error) Decision {
-	for _, c := range q.claims {
-		if !c.isDone() && !q.g.pending.marksDone(c.item.Key) {
+func (acq *acquisition) readFailed(err error) Decision {
+	for _, c := range acq.claims {
+		if !c.isDone() && !acq.g.pending.marksDone(c.item.Key) {
 			return UnavailableDecision(err)
 		}
 	}
@@ -150,15 +150,15 @@ func (q *acquisition) readFailed(err error) Decision {
 // refresh rereads the claims that may have changed. If mayBegin is true, it skips events
 // that were never looked up. Their claims are inserted without reading first, so that
 // claiming a new event takes one round trip.
-func (q *acquisition) refresh(ctx context.Context, p *Policy, mayBegin bool) error {
+func (acq *acquisition) refresh(ctx context.Context, p *Policy, mayBegin bool) error {
 	// Read the awaited claim first. A batch's other claims may be many and large, and do not
 	// matter until that one changes.
-	if c := q.awaited; c != nil {
+	if c := acq.awaited; c != nil {
 		before := c.record.Version
-		if err := q.read(ctx, []*claim{c}); err != nil {
+		if err := acq.read(ctx, []*claim{c}); err != nil {
 			return err
 		}
-		m, _ := q.g.decide(&c.record, p)
+		m, _ := acq.g.decide(&c.record, p)
 		waits := m == meansWait || m == meansSettling
 		if waits && c.record.Version == before {
 			return nil
@@ -166,7 +166,7 @@ func (q *acquisition) refresh(ctx context.Context, p *Policy, mayBegin bool) err
 	}
 
 	var needed []*claim
-	for _, c := range q.claims {
+	for _, c := range acq.claims {
 		switch {
 		case c.status == claimOutdated,
 			c.status == claimUnread && !mayBegin,
@@ -174,10 +174,10 @@ func (q *acquisition) refresh(ctx context.Context, p *Policy, mayBegin bool) err
 			needed = append(needed, c)
 		}
 	}
-	return q.read(ctx, needed)
+	return acq.read(ctx, needed)
 }
 
-func (q *acquisition) read(ctx context.Context, claims []*claim) error {
+func (acq *acquisition) read(ctx context.Context, claims []*claim) error {
 	if len(claims) == 0 {
 		return nil
 	}
@@ -186,7 +186,7 @@ func (q *acquisition) read(ctx context.Context, claims []*claim) error {
 		keys[i] = c.item.Key
 	}
 	sent := time.Now()
-	records, err := q.g.client.Read(ctx, keys)
+	records, err := acq.g.client.Read(ctx, keys)
 	if err != nil {
 		return err
 	}
@@ -205,22 +205,22 @@ type claimWrite struct {
 func (w *claimWrite) begins() bool { return w.change.Next.State == StateRunning }
 
 // plan returns the next writes. If one event is blocked, the events after it are not claimed.
-func (q *acquisition) plan(req *Request, mayBegin bool) (writes []claimWrite) {
-	for _, c := range q.claims {
+func (acq *acquisition) plan(req *Request, mayBegin bool) (writes []claimWrite) {
+	for _, c := range acq.claims {
 		if c.status == claimAcquired {
 			continue
 		}
 		change := Change{Expect: c.record.Version, Drains: req.Policy.Origin == OriginInbox}
-		switch m, _ := q.g.decide(&c.record, req.Policy); {
+		switch m, _ := acq.g.decide(&c.record, req.Policy); {
 		case m == meansReplay:
 			continue
 		case m == meansExpired:
-			change.Next = q.g.Expired(&c.record)
+			change.Next = acq.g.Expired(&c.record)
 		case m == meansBegin && mayBegin:
-			if q.attempt == nil {
-				q.attempt = newAttempt(q.g, req, req.Owner.newToken())
+			if acq.attempt == nil {
+				acq.attempt = newAttempt(acq.g, req, req.Owner.newToken())
 			}
-			change.Next = runningRecord(&c.record, c.item, req, q.attempt.token)
+			change.Next = runningRecord(&c.record, c.item, req, acq.attempt.token)
 			change.Seen = true
 		default:
 			mayBegin = false
@@ -232,19 +232,19 @@ func (q *acquisition) plan(req *Request, mayBegin bool) (writes []claimWrite) {
 }
 
 // write applies the writes and updates the claims from the results.
-func (q *acquisition) write(ctx context.Context, req *Request, writes []claimWrite) error {
+func (acq *acquisition) write(ctx context.Context, req *Request, writes []claimWrite) error {
 	// If we crash after this write, the claim becomes unknown when its lease expires.
 	// Nothing was sent to the app, but other processes cannot tell that from the record.
 	sent := time.Now()
-	results, err := q.g.client.Apply(ctx, changesOf(writes))
-	if errors.Is(err, ErrTooLarge) && q.dropRequests(req, writes) {
-		results, err = q.g.client.Apply(ctx, changesOf(writes))
+	results, err := acq.g.client.Apply(ctx, changesOf(writes))
+	if errors.Is(err, ErrTooLarge) && acq.dropRequests(req, writes) {
+		results, err = acq.g.client.Apply(ctx, changesOf(writes))
 	}
 	if errors.Is(err, ErrWithheld) {
 		return err
 	}
 	if err != nil {
-		q.undo(req.Policy, writes)
+		acq.undo(req.Policy, writes)
 		return err
 	}
 	for i, w := range writes {
@@ -256,9 +256,9 @@ func (q *acquisition) write(ctx context.Context, req *Request, writes []claimWri
 		}
 		if w.begins() {
 			c.status = claimAcquired
-			q.attempt.add(newHeldClaim(c, &before, sent), sent)
+			acq.attempt.add(newHeldClaim(c, &before, sent), sent)
 		} else {
-			q.g.observe(Event{Kind: EventLeaseExpired, Key: c.item.Key})
+			acq.g.observe(Event{Kind: EventLeaseExpired, Key: c.item.Key})
 		}
 	}
 	return nil
@@ -287,7 +287,7 @@ func newHeldClaim(c, before *claim, sent time.Time) *heldClaim {
 
 // undo handles writes that got no reply, which the store may still apply. It queues a
 // pending write to revert each begin.
-func (q *acquisition) undo(p *Policy, writes []claimWrite) {
+func (acq *acquisition) undo(p *Policy, writes []claimWrite) {
 	var undos []*pendingWrite
 	for _, w := range writes {
 		w.claim.invalidate()
@@ -297,14 +297,14 @@ func (q *acquisition) undo(p *Policy, writes []claimWrite) {
 	}
 	// If we crash before these writes reach the journal, any claim that we did take becomes
 	// unknown when its lease expires. If we crash afterwards, the next process undoes it.
-	q.g.pending.add(undos...)
+	acq.g.pending.add(undos...)
 }
 
 // dropRequests shrinks writes that are too large for the store by removing the current
 // delivery's request from each begin. It reports whether it changed any. If an earlier
 // delivery's request is already stored, the claim keeps that one, unless its payload differs
 // and Policy.RejectMismatch is set.
-func (q *acquisition) dropRequests(req *Request, writes []claimWrite) (changed bool) {
+func (acq *acquisition) dropRequests(req *Request, writes []claimWrite) (changed bool) {
 	for i := range writes {
 		w := &writes[i]
 		next := &w.change.Next
@@ -317,22 +317,22 @@ func (q *acquisition) dropRequests(req *Request, writes []claimWrite) (changed b
 			next.Request = nil
 		}
 		changed = true
-		q.g.observe(Event{Kind: EventBodyDropped, Key: next.Key})
+		acq.g.observe(Event{Kind: EventBodyDropped, Key: next.Key})
 	}
 	return changed
 }
 
 // conclude combines the claims into one decision once no more writes are needed. The caller
 // must give back the claims from index keep on.
-func (q *acquisition) conclude(req *Request, closing bool) (d Decision, keep int) {
+func (acq *acquisition) conclude(req *Request, closing bool) (d Decision, keep int) {
 	var held *claim
 	var free []*claim // events that could run if the Gate were not closing
 	blocked := -1     // the first event to wait for
-	for i, c := range q.claims {
+	for i, c := range acq.claims {
 		if c.status == claimAcquired {
 			continue
 		}
-		switch m, until := q.g.decide(&c.record, req.Policy); {
+		switch m, until := acq.g.decide(&c.record, req.Policy); {
 		case m == meansReplay:
 		case m == meansAccepted:
 			return Decision{Verdict: Accepted, Record: c.record}, 0
@@ -349,29 +349,29 @@ func (q *acquisition) conclude(req *Request, closing bool) (d Decision, keep int
 	case held != nil:
 		return HeldDecision(&held.record), 0
 	case blocked >= 0:
-		q.awaited = q.claims[blocked]
-		for _, c := range q.claims {
+		acq.awaited = acq.claims[blocked]
+		for _, c := range acq.claims {
 			c.invalidate()
 		}
 		return d, blocked
 	case len(free) > 0:
 		return closingDecision(free), 0
-	case slices.ContainsFunc(q.claims, func(c *claim) bool { return c.status == claimAcquired }):
-		a := q.attempt
-		q.attempt = nil
+	case slices.ContainsFunc(acq.claims, func(c *claim) bool { return c.status == claimAcquired }):
+		a := acq.attempt
+		acq.attempt = nil
 		a.begin()
-		return Decision{Verdict: Run, Attempt: a, Record: a.Record()}, len(q.claims)
+		return Decision{Verdict: Run, Attempt: a, Record: a.Record()}, len(acq.claims)
 	}
 
 	// Every event is done. Replay the response of the delivery's first one.
-	first := q.find(req.Items[0].Key)
-	q.g.cache.put(&first.record, first.readAt)
+	first := acq.find(req.Items[0].Key)
+	acq.g.cache.put(&first.record, first.readAt)
 	return replayDecision(&first.record), 0
 }
 
 // find returns the claim with the key k, or nil.
-func (q *acquisition) find(k Key) *claim {
-	for _, c := range q.claims {
+func (acq *acquisition) find(k Key) *claim {
+	for _, c := range acq.claims {
 		if c.item.Key == k {
 			return c
 		}
@@ -401,13 +401,13 @@ func closingDecision(free []*claim) Decision {
 }
 
 // answer returns d in the form that duplicates can share.
-func (q *acquisition) answer(d Decision) *answer {
+func (acq *acquisition) answer(d Decision) *answer {
 	a := &answer{Decision: d}
-	if len(q.claims) == 1 {
+	if len(acq.claims) == 1 {
 		return a
 	}
 	a.done = make(map[Key]*Record)
-	for _, c := range q.claims {
+	for _, c := range acq.claims {
 		if c.record.State == StateDone {
 			a.done[c.item.Key] = new(c.record)
 		}
@@ -417,8 +417,8 @@ func (q *acquisition) answer(d Decision) *answer {
 
 // giveBack restores those of the given claims that the acquisition has acquired. It abandons
 // the attempt if no claim remains.
-func (q *acquisition) giveBack(ctx context.Context, claims []*claim) {
-	if q.attempt == nil {
+func (acq *acquisition) giveBack(ctx context.Context, claims []*claim) {
+	if acq.attempt == nil {
 		return
 	}
 	given := make(map[Key]bool)
@@ -428,42 +428,42 @@ func (q *acquisition) giveBack(ctx context.Context, claims []*claim) {
 			given[c.item.Key] = true
 		}
 	}
-	if remaining := q.attempt.yield(ctx, given); remaining == 0 {
-		q.attempt = nil
+	if remaining := acq.attempt.yield(ctx, given); remaining == 0 {
+		acq.attempt = nil
 	}
 }
 
 // giveBackAll restores all acquired claims, and makes the next lookup start from the first.
-func (q *acquisition) giveBackAll(ctx context.Context) {
-	if q.attempt != nil {
-		q.giveBack(ctx, q.claims)
-		q.awaited = nil
+func (acq *acquisition) giveBackAll(ctx context.Context) {
+	if acq.attempt != nil {
+		acq.giveBack(ctx, acq.claims)
+		acq.awaited = nil
 	}
 }
 
 // awaitChange waits until another lookup is worthwhile: until this process has changed a
 // claim, or the poll interval or the duration until has passed. It returns false if ctx ends
 // or the Gate shuts down first.
-func (q *acquisition) awaitChange(ctx context.Context, until time.Duration) bool {
+func (acq *acquisition) awaitChange(ctx context.Context, until time.Duration) bool {
 	if ctx.Err() != nil {
 		return false
 	}
 
 	const firstPoll, maxPoll = 25 * time.Millisecond, 200 * time.Millisecond
-	q.poll = min(max(q.poll*3/2, firstPoll), maxPoll)
-	pause := q.poll
+	acq.poll = min(max(acq.poll*3/2, firstPoll), maxPoll)
+	pause := acq.poll
 	if until > 0 {
 		pause = min(pause, until+time.Millisecond)
 	}
-	changed, stop := q.g.watchers.watch(q.keys())
+	changed, stop := acq.g.watchers.watch(acq.keys())
 	defer stop()
 	select {
 	case <-time.After(pause):
 	case <-changed:
-		q.poll = 0
+		acq.poll = 0
 	case <-ctx.Done():
 		return false
-	case <-q.g.shutdown.Done():
+	case <-acq.g.shutdown.Done():
 		return false
 	}
 	return true
@@ -471,13 +471,13 @@ func (q *acquisition) awaitChange(ctx context.Context, until time.Duration) bool
 
 // learn updates the claims after the acquisition's attempt has ended with the given records.
 // If saved is true, the store returned them from a call that was sent at the given time.
-func (q *acquisition) learn(records []Record, saved bool, sent time.Time) {
-	q.poll = 0
+func (acq *acquisition) learn(records []Record, saved bool, sent time.Time) {
+	acq.poll = 0
 	settled := make(map[Key]*Record, len(records))
 	for i := range records {
 		settled[records[i].Key] = &records[i]
 	}
-	for _, c := range q.claims {
+	for _, c := range acq.claims {
 		switch r := settled[c.item.Key]; {
 		case c.status == claimAcquired && saved && r != nil:
 			c.update(*r, sent)

@@ -21,31 +21,31 @@ func TestBatches(t *testing.T) {
 	runInFakeTime(t, "two IDs with the same alias are one event", testAliasMergesEvents)
 }
 
-func testAnyUnseenItemRuns(t *testing.T, r *fixture) {
-	g := r.Gate()
-	r.Run(g, request("e1", "e2")).Settle(done("12"))
-	r.Begin(g, request("e1", "e2"), lock.Replay)
-	r.Begin(g, request("e2", "e1"), lock.Replay)
-	r.Run(g, request("e1", "e3")).Settle(done("13"))
-	if d := r.Begin(g, request("e3", "e1"), lock.Replay); string(d.Response.Body) != "13" {
+func testAnyUnseenItemRuns(t *testing.T, f *fixture) {
+	g := f.Gate()
+	f.Run(g, request("e1", "e2")).Settle(done("12"))
+	f.Begin(g, request("e1", "e2"), lock.Replay)
+	f.Begin(g, request("e2", "e1"), lock.Replay)
+	f.Run(g, request("e1", "e3")).Settle(done("13"))
+	if d := f.Begin(g, request("e3", "e1"), lock.Replay); string(d.Response.Body) != "13" {
 		t.Error("the replay is not the first event's response")
 	}
 }
 
-func testBlockedBatchPollsOneEvent(t *testing.T, r *fixture) {
+func testBlockedBatchPollsOneEvent(t *testing.T, f *fixture) {
 	ids := make([]string, 40)
 	for i := range ids {
 		ids[i] = fmt.Sprint("evt_", i)
 	}
 	ids = inClaimOrder(ids...)
-	elsewhere := r.Run(r.Gate(), request(ids[0]))
-	store := &countingStore{Store: r.Store.Sibling()}
-	here := r.Gate(store)
+	elsewhere := f.Run(f.Gate(), request(ids[0]))
+	store := &countingStore{Store: f.Store.Sibling()}
+	here := f.Gate(store)
 	batch := make(chan lock.Decision)
 	go func() { batch <- here.Begin(context.Background(), request(ids...)) }()
 	time.Sleep(4 * time.Second)
 	for _, id := range ids[1:] {
-		if rec := r.Record(id); rec.Attempt > 1 {
+		if rec := f.Record(id); rec.Attempt > 1 {
 			t.Errorf("%s is at attempt %d", id, rec.Attempt)
 		}
 	}
@@ -66,11 +66,11 @@ func testBlockedBatchPollsOneEvent(t *testing.T, r *fixture) {
 	d.Attempt.Settle(done("Y"))
 }
 
-func testOverlappingBatchesAtOnceNeverDeadlock(t *testing.T, r *fixture) {
+func testOverlappingBatchesAtOnceNeverDeadlock(t *testing.T, f *fixture) {
 	var runs [8]atomic.Int64
 	var all sync.WaitGroup
 	for i := range 24 {
-		g := r.Gate()
+		g := f.Gate()
 		all.Go(func() {
 			var ids []string
 			for k := range 3 {
@@ -78,7 +78,7 @@ func testOverlappingBatchesAtOnceNeverDeadlock(t *testing.T, r *fixture) {
 			}
 			slices.Sort(ids)
 			ids = slices.Compact(ids)
-			d := g.Begin(context.Background(), with(request(ids...), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Minute }))
+			d := g.Begin(context.Background(), with(request(ids...), func(req *lock.Request, _ *lock.Policy) { req.Wait = time.Minute }))
 			if d.Verdict == lock.Replay {
 				return
 			}
@@ -100,36 +100,36 @@ func testOverlappingBatchesAtOnceNeverDeadlock(t *testing.T, r *fixture) {
 	}
 	all.Wait()
 	for i := range runs {
-		if rec := r.Record(fmt.Sprint("e", i)); rec.State != lock.StateDone {
+		if rec := f.Record(fmt.Sprint("e", i)); rec.State != lock.StateDone {
 			t.Errorf("e%d is left %s", i, rec.State)
 		}
 	}
 }
 
-func testRejectedSetReleases(t *testing.T, r *fixture) {
-	a, b := r.Gate(), r.Gate()
-	other := r.Run(a, request("e2"))
-	r.Begin(b, request("e1", "e2", "e3"), lock.Busy)
+func testRejectedSetReleases(t *testing.T, f *fixture) {
+	a, b := f.Gate(), f.Gate()
+	other := f.Run(a, request("e2"))
+	f.Begin(b, request("e1", "e2", "e3"), lock.Busy)
 	for _, id := range []string{"e1", "e3"} {
-		if rec := r.Record(id); rec.Exists() && rec.State != lock.StateReleased {
+		if rec := f.Record(id); rec.Exists() && rec.State != lock.StateReleased {
 			t.Errorf("%s is left %s", id, rec.State)
 		}
 	}
 	other.Settle(done(""))
-	r.Run(b, request("e1", "e2", "e3")).Settle(done(""))
+	f.Run(b, request("e1", "e2", "e3")).Settle(done(""))
 }
 
-func testWaitingSetKeepsPrefix(t *testing.T, r *fixture) {
+func testWaitingSetKeepsPrefix(t *testing.T, f *fixture) {
 	ids := inClaimOrder("e1", "e2", "e3")
-	a, b := r.Gate(), r.Gate()
-	other := r.Run(a, request(ids[1]))
+	a, b := f.Gate(), f.Gate()
+	other := f.Run(a, request(ids[1]))
 	waits := make(chan lock.Decision)
 	go func() { waits <- b.Begin(context.Background(), request(ids...)) }()
 	time.Sleep(time.Second)
-	if rec := r.Record(ids[0]); rec.State != lock.StateRunning {
+	if rec := f.Record(ids[0]); rec.State != lock.StateRunning {
 		t.Errorf("the claim before the blocked one is %s, want running", rec.State)
 	}
-	if rec := r.Record(ids[2]); rec.State == lock.StateRunning {
+	if rec := f.Record(ids[2]); rec.State == lock.StateRunning {
 		t.Error("the claim after the blocked one is still running")
 	}
 	other.Settle(done(""))
@@ -140,18 +140,18 @@ func testWaitingSetKeepsPrefix(t *testing.T, r *fixture) {
 	d.Attempt.Settle(done(""))
 }
 
-func testAliasMergesEvents(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testAliasMergesEvents(t *testing.T, f *fixture) {
+	g := f.Gate()
 	guarded := func(id string) *lock.Request {
-		return with(request(id), func(a *lock.Request, _ *lock.Policy) {
-			a.Alias = lock.Item{Key: lock.KeyOf("shop", "stripe", " guard body"), Text: "body"}
+		return with(request(id), func(req *lock.Request, _ *lock.Policy) {
+			req.Alias = lock.Item{Key: lock.KeyOf("shop", "stripe", " guard body"), Text: "body"}
 		})
 	}
-	r.Run(g, guarded("D1")).Settle(done("one"))
-	if d := r.Begin(g, guarded("D2"), lock.Replay); string(d.Response.Body) != "one" {
+	f.Run(g, guarded("D1")).Settle(done("one"))
+	if d := f.Begin(g, guarded("D2"), lock.Replay); string(d.Response.Body) != "one" {
 		t.Error("the replay has the wrong response")
 	}
-	if rec := r.Record("D2"); rec.Exists() {
+	if rec := f.Record("D2"); rec.Exists() {
 		t.Error("the second ID has a claim of its own")
 	}
 }

@@ -24,23 +24,23 @@ func TestTakeover(t *testing.T) {
 		{"a failure", released, "B"},
 		{"an unknown outcome", broken, "B"},
 	} {
-		runInFakeTime(t, "a paused holder comes back with "+outcome.name+" after its successor is done", func(t *testing.T, r *fixture) {
-			a, b := r.Freezable(), r.Gate()
-			first := r.Run(a.Gate, request("evt_1"))
+		runInFakeTime(t, "a paused holder comes back with "+outcome.name+" after its successor is done", func(t *testing.T, f *fixture) {
+			a, b := f.Freezable(), f.Gate()
+			first := f.Run(a.Gate, request("evt_1"))
 			a.Freeze()
 			time.Sleep(3 * time.Second)
-			r.Run(b, request("evt_1")).Settle(done("B"))
-			before := r.Record("evt_1")
+			f.Run(b, request("evt_1")).Settle(done("B"))
+			before := f.Record("evt_1")
 			a.Thaw()
 			if got := first.Settle(outcome.end); got != lock.SettleFenced {
 				t.Errorf("Settle = %d, want SettleFenced", got)
 			}
-			if after := r.Record("evt_1"); after.Version != before.Version {
+			if after := f.Record("evt_1"); after.Version != before.Version {
 				t.Error("the fenced holder changed the record")
 			}
-			r.Replays(b, "evt_1", outcome.body)
-			if r.Count(lock.EventFenced) != 1 {
-				t.Errorf("%d fenced writes", r.Count(lock.EventFenced))
+			f.Replays(b, "evt_1", outcome.body)
+			if f.Count(lock.EventFenced) != 1 {
+				t.Errorf("%d fenced writes", f.Count(lock.EventFenced))
 			}
 		})
 	}
@@ -50,44 +50,44 @@ func TestTakeover(t *testing.T) {
 	runInFakeTime(t, "a holder with an expired lease can settle before a takeover", testHolderComesBackBeforeAnybodyTookOver)
 
 	for _, state := range []lock.State{lock.StateReleased, lock.StateDone} {
-		runInFakeTime(t, "a resolution as "+state.String()+" fences the holder although the token is unchanged", func(t *testing.T, r *fixture) { testResolutionEndsHoldersClaim(t, r, state) })
+		runInFakeTime(t, "a resolution as "+state.String()+" fences the holder although the token is unchanged", func(t *testing.T, f *fixture) { testResolutionEndsHoldersClaim(t, f, state) })
 	}
 
 	runInFakeTime(t, "Start fails after a takeover", testStartFailsAfterTakeover)
 	runInFakeTime(t, "Start renews an expired lease that was not taken over", testRenewalBeforeSend)
 }
 
-func testResolutionEndsHoldersClaim(t *testing.T, r *fixture, state lock.State) {
-	a, b := r.Freezable(), r.Gate()
+func testResolutionEndsHoldersClaim(t *testing.T, f *fixture, state lock.State) {
+	a, b := f.Freezable(), f.Gate()
 	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
-	first := r.Run(a.Gate, hold)
+	first := f.Run(a.Gate, hold)
 	a.Freeze()
 	time.Sleep(3 * time.Second)
-	r.Begin(b, hold, lock.Held)
-	rec := r.Record("evt_1")
+	f.Begin(b, hold, lock.Held)
+	rec := f.Record("evt_1")
 	next := rec
 	next.Transition(state, lock.CauseCommitted)
 	next.Retain = time.Hour
-	if _, err := r.Store.Apply(context.Background(), []lock.Change{{Expect: rec.Version, Next: next}}); err != nil {
+	if _, err := f.Store.Apply(context.Background(), []lock.Change{{Expect: rec.Version, Next: next}}); err != nil {
 		t.Fatal(err)
 	}
 	a.Thaw()
 	time.Sleep(3 * time.Second) // long enough for a renewal
 	first.Settle(broken)
-	if now := r.Record("evt_1"); now.Version != next.Version {
+	if now := f.Record("evt_1"); now.Version != next.Version {
 		t.Errorf("the fenced holder changed the record to %s", now.State)
 	}
 }
 
-func testExpiredLeaseIsTakenOver(t *testing.T, r *fixture) {
-	dead, b := r.Freezable(), r.Gate()
-	first := r.Run(dead.Gate, request("evt_1"))
+func testExpiredLeaseIsTakenOver(t *testing.T, f *fixture) {
+	dead, b := f.Freezable(), f.Gate()
+	first := f.Run(dead.Gate, request("evt_1"))
 	dead.Freeze()
 	var hits atomic.Int64
 	var both sync.WaitGroup
 	for range 2 {
 		both.Go(func() {
-			d := b.Begin(context.Background(), with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait += grace }))
+			d := b.Begin(context.Background(), with(request("evt_1"), func(req *lock.Request, _ *lock.Policy) { req.Wait += grace }))
 			if d.Verdict == lock.Run {
 				hits.Add(1)
 				if d.Attempt.Number() != 2 || !d.Attempt.SecondRun() {
@@ -100,56 +100,56 @@ func testExpiredLeaseIsTakenOver(t *testing.T, r *fixture) {
 		})
 	}
 	both.Wait()
-	if hits.Load() != 1 || r.Count(lock.EventLeaseExpired) != 1 {
-		t.Errorf("got %d runs and %d expired leases, want 1 of each", hits.Load(), r.Count(lock.EventLeaseExpired))
+	if hits.Load() != 1 || f.Count(lock.EventLeaseExpired) != 1 {
+		t.Errorf("got %d runs and %d expired leases, want 1 of each", hits.Load(), f.Count(lock.EventLeaseExpired))
 	}
 	dead.Thaw()
 	first.Settle(broken)
 }
 
-func testLate2xxWaitsForItsSuccessor(t *testing.T, r *fixture) {
-	a, b := r.Freezable(), r.Gate()
-	first := r.Run(a.Gate, request("evt_1"))
+func testLate2xxWaitsForItsSuccessor(t *testing.T, f *fixture) {
+	a, b := f.Freezable(), f.Gate()
+	first := f.Run(a.Gate, request("evt_1"))
 	a.Freeze()
 	time.Sleep(3 * time.Second)
-	second := r.Run(b, request("evt_1"))
+	second := f.Run(b, request("evt_1"))
 	a.Thaw()
 	if got := first.Settle(done("A")); got != lock.SettleFenced {
 		t.Errorf("Settle = %d, want SettleFenced", got)
 	}
-	if rec := r.Record("evt_1"); rec.State != lock.StateRunning || rec.Attempt != 2 {
+	if rec := f.Record("evt_1"); rec.State != lock.StateRunning || rec.Attempt != 2 {
 		t.Fatal("the successor's claim was touched")
 	}
 	second.Settle(broken)
 	time.Sleep(5 * time.Second)
-	r.Replays(b, "evt_1", "A")
-	if rec := r.Record("evt_1"); rec.Mark&lock.MarkLate == 0 || a.Gate.Pending() != 0 {
+	f.Replays(b, "evt_1", "A")
+	if rec := f.Record("evt_1"); rec.Mark&lock.MarkLate == 0 || a.Gate.Pending() != 0 {
 		t.Error("not marked late")
 	}
 }
 
-func testDeliveryBeforeLate2xx(t *testing.T, r *fixture) {
-	a, b := r.Freezable(), r.Gate()
-	first := r.Run(a.Gate, request("evt_1"))
+func testDeliveryBeforeLate2xx(t *testing.T, f *fixture) {
+	a, b := f.Freezable(), f.Gate()
+	first := f.Run(a.Gate, request("evt_1"))
 	a.Freeze()
 	time.Sleep(3 * time.Second)
-	second := r.Run(b, request("evt_1"))
+	second := f.Run(b, request("evt_1"))
 	a.Thaw()
 	first.Settle(done("A"))
 	time.AfterFunc(time.Second, func() { second.Settle(serverError) }) // between two flushes by a
-	third := r.Run(b, request("evt_1"))
+	third := f.Run(b, request("evt_1"))
 	if third.Number() != 3 || !third.SecondRun() {
 		t.Errorf("attempt %d, second run %v; want 3, true", third.Number(), third.SecondRun())
 	}
 	third.Settle(serverError)
 	time.Sleep(time.Second)
-	r.Replays(b, "evt_1", "A")
+	f.Replays(b, "evt_1", "A")
 }
 
-func testEarlyRenewalKeepsAppLimit(t *testing.T, r *fixture) {
-	a, b := r.Freezable(), r.Gate()
-	limited := with(request("evt_1"), func(a *lock.Request, p *lock.Policy) { a.Wait, p.AppLimit = time.Second, time.Minute })
-	attempt := r.Begin(a.Gate, limited, lock.Run).Attempt
+func testEarlyRenewalKeepsAppLimit(t *testing.T, f *fixture) {
+	a, b := f.Freezable(), f.Gate()
+	limited := with(request("evt_1"), func(req *lock.Request, p *lock.Policy) { req.Wait, p.AppLimit = time.Second, time.Minute })
+	attempt := f.Begin(a.Gate, limited, lock.Run).Attempt
 	time.Sleep(time.Second)
 	if writes, _ := a.Store.Calls(); writes != 2 {
 		t.Fatalf("%d writes, want a begin and one renewal", writes)
@@ -159,51 +159,51 @@ func testEarlyRenewalKeepsAppLimit(t *testing.T, r *fixture) {
 	}
 	a.Freeze() // before the next renewal
 	time.Sleep(3 * time.Second)
-	r.Begin(b, limited, lock.Settling) // records the expired lease
+	f.Begin(b, limited, lock.Settling) // records the expired lease
 	time.Sleep(2 * grace)
-	r.Begin(b, limited, lock.Settling)
+	f.Begin(b, limited, lock.Settling)
 	a.Thaw()
 }
 
-func testHolderComesBackBeforeAnybodyTookOver(t *testing.T, r *fixture) {
-	a, b := r.Freezable(), r.Gate()
+func testHolderComesBackBeforeAnybodyTookOver(t *testing.T, f *fixture) {
+	a, b := f.Freezable(), f.Gate()
 	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
-	first := r.Run(a.Gate, hold)
+	first := f.Run(a.Gate, hold)
 	a.Freeze()
 	time.Sleep(3 * time.Second)
-	r.Begin(b, hold, lock.Held)
+	f.Begin(b, hold, lock.Held)
 	a.Thaw()
 	if got := first.Settle(done("A")); got != lock.SettleSaved {
 		t.Errorf("Settle = %d, want SettleSaved", got)
 	}
-	r.Replays(b, "evt_1", "A")
+	f.Replays(b, "evt_1", "A")
 }
 
-func testStartFailsAfterTakeover(t *testing.T, r *fixture) {
-	a, b := r.Freezable(), r.Gate()
-	d := r.Begin(a.Gate, request("evt_1"), lock.Run)
+func testStartFailsAfterTakeover(t *testing.T, f *fixture) {
+	a, b := f.Freezable(), f.Gate()
+	d := f.Begin(a.Gate, request("evt_1"), lock.Run)
 	a.Freeze()
 	time.Sleep(3 * time.Second)
-	second := r.Run(b, request("evt_1"))
+	second := f.Run(b, request("evt_1"))
 	a.Thaw()
 	if err := d.Attempt.Start(); err != lock.ErrFenced {
 		t.Fatalf("start: %v", err)
 	}
 	d.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnsent})
 	second.Settle(done("B"))
-	r.Replays(a.Gate, "evt_1", "B")
+	f.Replays(a.Gate, "evt_1", "B")
 }
 
-func testRenewalBeforeSend(t *testing.T, r *fixture) {
-	a := r.Freezable()
-	d := r.Begin(a.Gate, request("evt_1"), lock.Run)
+func testRenewalBeforeSend(t *testing.T, f *fixture) {
+	a := f.Freezable()
+	d := f.Begin(a.Gate, request("evt_1"), lock.Run)
 	a.Freeze()
 	time.Sleep(3 * time.Second)
 	a.Thaw()
 	if err := d.Attempt.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if rec := r.Record("evt_1"); rec.Lease <= time.Second {
+	if rec := f.Record("evt_1"); rec.Lease <= time.Second {
 		t.Errorf("lease %v", rec.Lease)
 	}
 	d.Attempt.Settle(done(""))
@@ -214,9 +214,9 @@ func TestLostContext(t *testing.T) {
 		"fails": func(p *gatetest.Process) { p.Store.GoDown() },
 		"hangs": func(p *gatetest.Process) { p.Freeze() },
 	} {
-		runInFakeTime(t, "without an app limit, the request is canceled with the lease if the store "+name, func(t *testing.T, r *fixture) {
-			a, b := r.Freezable(), r.Gate()
-			first := r.Run(a.Gate, request("evt_1"))
+		runInFakeTime(t, "without an app limit, the request is canceled with the lease if the store "+name, func(t *testing.T, f *fixture) {
+			a, b := f.Freezable(), f.Gate()
+			first := f.Run(a.Gate, request("evt_1"))
 			time.Sleep(5 * time.Second)
 			if first.Lost().Err() != nil {
 				t.Fatal("Lost was canceled although the lease was renewed")
@@ -225,7 +225,7 @@ func TestLostContext(t *testing.T) {
 			cut := time.Now()
 			next := make(chan time.Time, 1)
 			go func() {
-				d := b.Begin(context.Background(), with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Minute }))
+				d := b.Begin(context.Background(), with(request("evt_1"), func(req *lock.Request, _ *lock.Policy) { req.Wait = time.Minute }))
 				next <- time.Now()
 				d.Attempt.Settle(done("B"))
 			}()
@@ -243,9 +243,9 @@ func TestLostContext(t *testing.T) {
 		})
 	}
 
-	runInFakeTime(t, "with an app limit, the request continues after the lease expires", func(t *testing.T, r *fixture) {
-		a := r.Freezable()
-		first := r.Run(a.Gate, limited("evt_1", lock.RetryUnknown))
+	runInFakeTime(t, "with an app limit, the request continues after the lease expires", func(t *testing.T, f *fixture) {
+		a := f.Freezable()
+		first := f.Run(a.Gate, limited("evt_1", lock.RetryUnknown))
 		a.Store.GoDown()
 		time.Sleep(time.Minute)
 		if first.Lost().Err() != nil {

@@ -33,24 +33,24 @@ func TestGate(t *testing.T) {
 	runInFakeTime(t, "Close cancels attempts and releases waiters at its deadline", testCloseDeadline)
 }
 
-func testFreshThenReplayInEveryProcess(t *testing.T, r *fixture) {
-	a, b := r.Gate(), r.Gate()
-	if got := r.Run(a, request("evt_1")).Settle(done("hello")); got != lock.SettleSaved {
+func testFreshThenReplayInEveryProcess(t *testing.T, f *fixture) {
+	a, b := f.Gate(), f.Gate()
+	if got := f.Run(a, request("evt_1")).Settle(done("hello")); got != lock.SettleSaved {
 		t.Fatalf("Settle = %d, want SettleSaved", got)
 	}
-	r.Replays(a, "evt_1", "hello")
-	r.Replays(b, "evt_1", "hello")
+	f.Replays(a, "evt_1", "hello")
+	f.Replays(b, "evt_1", "hello")
 	time.Sleep(time.Hour)
-	if d := r.Begin(b, request("evt_1"), lock.Run); d.Attempt.Number() != 1 {
+	if d := f.Begin(b, request("evt_1"), lock.Run); d.Attempt.Number() != 1 {
 		t.Fatal("the event was not treated as new after its retention")
 	} else {
 		d.Attempt.Settle(released)
 	}
 }
 
-func testDuplicatesOfTwoProcessesWaitForOneAttempt(t *testing.T, r *fixture) {
-	a, b := r.Gate(), r.Gate()
-	attempt := r.Run(a, request("evt_1"))
+func testDuplicatesOfTwoProcessesWaitForOneAttempt(t *testing.T, f *fixture) {
+	a, b := f.Gate(), f.Gate()
+	attempt := f.Run(a, request("evt_1"))
 	start := time.Now()
 	var waiters sync.WaitGroup
 	for i := range 20 {
@@ -77,12 +77,12 @@ func testDuplicatesOfTwoProcessesWaitForOneAttempt(t *testing.T, r *fixture) {
 	waiters.Wait()
 }
 
-func testBusyAfterWait(t *testing.T, r *fixture) {
-	a, b := r.Gate(), r.Gate()
-	attempt := r.Run(a, request("evt_1"))
+func testBusyAfterWait(t *testing.T, f *fixture) {
+	a, b := f.Gate(), f.Gate()
+	attempt := f.Run(a, request("evt_1"))
 	for _, g := range []*lock.Gate{a, b} {
 		start := time.Now()
-		d := r.Begin(g, request("evt_1"), lock.Busy)
+		d := f.Begin(g, request("evt_1"), lock.Busy)
 		if took := time.Since(start); took < 4500*time.Millisecond || took > 5500*time.Millisecond {
 			t.Errorf("busy after %v", took)
 		}
@@ -91,100 +91,100 @@ func testBusyAfterWait(t *testing.T, r *fixture) {
 		}
 	}
 	attempt.Settle(done("late"))
-	r.Replays(b, "evt_1", "late")
+	f.Replays(b, "evt_1", "late")
 }
 
-func testLeaseIsRenewedWhileAppWorks(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	a, b := r.Gate(f), r.Gate()
-	attempt := r.Run(a, request("evt_1"))
+func testLeaseIsRenewedWhileAppWorks(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	a, b := f.Gate(faulty), f.Gate()
+	attempt := f.Run(a, request("evt_1"))
 	for range 3 {
 		time.Sleep(3 * time.Second)
-		short := with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Second })
-		r.Begin(b, short, lock.Busy)
+		short := with(request("evt_1"), func(req *lock.Request, _ *lock.Policy) { req.Wait = time.Second })
+		f.Begin(b, short, lock.Busy)
 	}
-	if writes, _ := f.Calls(); writes < 1+9 {
+	if writes, _ := faulty.Calls(); writes < 1+9 {
 		t.Errorf("%d renewals", writes-1)
 	}
 	attempt.Settle(done("long"))
-	r.Replays(b, "evt_1", "long")
+	f.Replays(b, "evt_1", "long")
 }
 
-func testReleasedEventRunsAgain(t *testing.T, r *fixture) {
-	a, b := r.Gate(), r.Gate()
-	r.Run(a, request("evt_1")).Settle(released)
-	second := r.Run(b, request("evt_1"))
+func testReleasedEventRunsAgain(t *testing.T, f *fixture) {
+	a, b := f.Gate(), f.Gate()
+	f.Run(a, request("evt_1")).Settle(released)
+	second := f.Run(b, request("evt_1"))
 	if second.Number() != 2 || second.SecondRun() {
 		t.Errorf("attempt %d, second run %v", second.Number(), second.SecondRun())
 	}
 	second.Settle(done("ok"))
 }
 
-func testRetryAfter500(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testRetryAfter500(t *testing.T, f *fixture) {
+	g := f.Gate()
 	limited := func() *lock.Request {
 		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
 	}
-	r.Run(g, limited()).Settle(serverError)
-	third := r.Run(g, limited())
-	if !third.SecondRun() || r.Count(lock.EventSecondRun) != 1 {
+	f.Run(g, limited()).Settle(serverError)
+	third := f.Run(g, limited())
+	if !third.SecondRun() || f.Count(lock.EventSecondRun) != 1 {
 		t.Error("not reported as a possible second run")
 	}
 	third.Settle(released)
-	fourth := r.Run(g, limited())
+	fourth := f.Run(g, limited())
 	if !fourth.SecondRun() {
 		t.Error("a released attempt cleared MarkUncertain")
 	}
 	fourth.Settle(done(""))
 }
 
-func testRetryWaitsForAppLimit(t *testing.T, r *fixture) {
-	a, b := r.Gate(), r.Gate()
+func testRetryWaitsForAppLimit(t *testing.T, f *fixture) {
+	a, b := f.Gate(), f.Gate()
 	limited := func() *lock.Request {
 		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = 10 * time.Second })
 	}
-	attempt := r.Run(a, limited())
+	attempt := f.Run(a, limited())
 	time.Sleep(3 * time.Second)
 	attempt.Settle(broken)
-	d := r.Begin(b, limited(), lock.Settling)
+	d := f.Begin(b, limited(), lock.Settling)
 	if d.RetryAfter < 6*time.Second || d.RetryAfter > 7*time.Second {
 		t.Errorf("retry after %v", d.RetryAfter)
 	}
 	time.Sleep(2500 * time.Millisecond)
 	start := time.Now()
-	second := r.Run(b, limited())
+	second := f.Run(b, limited())
 	if took := time.Since(start); took < 4*time.Second {
 		t.Errorf("ran again %v early", 4500*time.Millisecond-took)
 	}
 	second.Settle(done(""))
 }
 
-func testHoldWaitsForOperator(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testHoldWaitsForOperator(t *testing.T, f *fixture) {
+	g := f.Gate()
 	hold := func() *lock.Request {
 		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	}
-	r.Run(g, hold()).Settle(broken)
+	f.Run(g, hold()).Settle(broken)
 	for range 3 {
-		r.Begin(g, hold(), lock.Held)
+		f.Begin(g, hold(), lock.Held)
 		time.Sleep(time.Hour)
 	}
 }
 
-func testHeldAfterTooManyAttempts(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testHeldAfterTooManyAttempts(t *testing.T, f *fixture) {
+	g := f.Gate()
 	two := func() *lock.Request {
 		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Attempts = 2 })
 	}
-	r.Run(g, two()).Settle(broken)
-	r.Run(g, two()).Settle(serverError)
-	r.Run(g, two()).Settle(broken) // not counted, because no other event succeeds
-	r.Run(g, two()).Settle(serverError)
-	r.Begin(g, two(), lock.Held)
+	f.Run(g, two()).Settle(broken)
+	f.Run(g, two()).Settle(serverError)
+	f.Run(g, two()).Settle(broken) // not counted, because no other event succeeds
+	f.Run(g, two()).Settle(serverError)
+	f.Begin(g, two(), lock.Held)
 }
 
-func testSenderDisconnect(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testSenderDisconnect(t *testing.T, f *fixture) {
+	g := f.Gate()
 	ctx, hangUp := context.WithCancel(context.Background())
 	d := g.Begin(ctx, request("evt_1"))
 	hangUp()
@@ -199,61 +199,61 @@ func testSenderDisconnect(t *testing.T, r *fixture) {
 		t.Fatal(err)
 	}
 	d.Attempt.Settle(done("kept"))
-	r.Replays(g, "evt_1", "kept")
+	f.Replays(g, "evt_1", "kept")
 }
 
-func testAnotherPayloadUnderSameKey(t *testing.T, r *fixture) {
+func testAnotherPayloadUnderSameKey(t *testing.T, f *fixture) {
 	other := func(reject bool) *lock.Request {
-		return with(request("evt_1"), func(a *lock.Request, p *lock.Policy) {
-			a.Payload = lock.KeyOf("", "", "Y").Digest
+		return with(request("evt_1"), func(req *lock.Request, p *lock.Policy) {
+			req.Payload = lock.KeyOf("", "", "Y").Digest
 			p.RejectMismatch, p.RejectUnfinishedMismatch = reject, reject
 		})
 	}
-	a, b := r.Gate(), r.Gate()
-	attempt := r.Run(a, request("evt_1"))
-	r.Begin(a, other(true), lock.Mismatch)
-	r.Begin(b, other(true), lock.Mismatch)
+	a, b := f.Gate(), f.Gate()
+	attempt := f.Run(a, request("evt_1"))
+	f.Begin(a, other(true), lock.Mismatch)
+	f.Begin(b, other(true), lock.Mismatch)
 	attempt.Settle(serverError)
-	r.Begin(b, other(true), lock.Mismatch)
-	r.Run(b, request("evt_1")).Settle(done("X"))
-	r.Begin(a, other(true), lock.Mismatch)
-	r.Begin(b, other(true), lock.Mismatch)
-	if d := r.Begin(b, other(false), lock.Replay); !d.Differs || string(d.Response.Body) != "X" {
+	f.Begin(b, other(true), lock.Mismatch)
+	f.Run(b, request("evt_1")).Settle(done("X"))
+	f.Begin(a, other(true), lock.Mismatch)
+	f.Begin(b, other(true), lock.Mismatch)
+	if d := f.Begin(b, other(false), lock.Replay); !d.Differs || string(d.Response.Body) != "X" {
 		t.Error("want the original response with Differs set")
 	}
 }
 
-func testAnotherPayloadOfEventThatIsNotDone(t *testing.T, r *fixture) {
+func testAnotherPayloadOfEventThatIsNotDone(t *testing.T, f *fixture) {
 	other := func() *lock.Request {
-		return with(request("evt_1"), func(a *lock.Request, p *lock.Policy) {
-			a.Payload = lock.KeyOf("", "", "Y").Digest
+		return with(request("evt_1"), func(req *lock.Request, p *lock.Policy) {
+			req.Payload = lock.KeyOf("", "", "Y").Digest
 			p.RejectMismatch = true
 		})
 	}
-	a, b := r.Gate(), r.Gate()
-	attempt := r.Run(a, request("evt_1"))
-	r.Begin(a, other(), lock.Busy)
-	r.Begin(b, other(), lock.Busy)
+	a, b := f.Gate(), f.Gate()
+	attempt := f.Run(a, request("evt_1"))
+	f.Begin(a, other(), lock.Busy)
+	f.Begin(b, other(), lock.Busy)
 	attempt.Settle(serverError)
-	r.Run(b, other()).Settle(done("Y"))
-	r.Begin(a, request("evt_1"), lock.Replay)
-	r.Begin(a, other(), lock.Replay)
+	f.Run(b, other()).Settle(done("Y"))
+	f.Begin(a, request("evt_1"), lock.Replay)
+	f.Begin(a, other(), lock.Replay)
 	rejected := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.RejectMismatch = true })
-	r.Begin(a, rejected, lock.Mismatch)
-	r.Begin(b, rejected, lock.Mismatch)
+	f.Begin(a, rejected, lock.Mismatch)
+	f.Begin(b, rejected, lock.Mismatch)
 }
 
-func testBatchMismatch(t *testing.T, r *fixture) {
+func testBatchMismatch(t *testing.T, f *fixture) {
 	batch := func(payload byte, ids ...string) *lock.Request {
-		return with(request(ids...), func(a *lock.Request, _ *lock.Policy) {
-			a.Payload = lock.Digest{byte(len(ids)), payload}
-			for i := range a.Items {
-				a.Items[i].Payload = lock.Digest{payload}
+		return with(request(ids...), func(req *lock.Request, _ *lock.Policy) {
+			req.Payload = lock.Digest{byte(len(ids)), payload}
+			for i := range req.Items {
+				req.Items[i].Payload = lock.Digest{payload}
 			}
 		})
 	}
-	a, b := r.Gate(), r.Gate()
-	r.Run(a, batch(1, "evt_1", "evt_2")).Settle(done("X"))
+	a, b := f.Gate(), f.Gate()
+	f.Run(a, batch(1, "evt_1", "evt_2")).Settle(done("X"))
 	for _, g := range []*lock.Gate{a, b} {
 		for _, c := range []struct {
 			req     *lock.Request
@@ -262,22 +262,22 @@ func testBatchMismatch(t *testing.T, r *fixture) {
 			{batch(1, "evt_2", "evt_1"), false}, {batch(1, "evt_2"), false}, {batch(2, "evt_2"), true}, {batch(2, "evt_1", "evt_2"), true},
 			{request("evt_1", "evt_2"), false},
 		} {
-			if d := r.Begin(g, c.req, lock.Replay); d.Differs != c.differs {
+			if d := f.Begin(g, c.req, lock.Replay); d.Differs != c.differs {
 				t.Errorf("differs: %t, want %t", d.Differs, c.differs)
 			}
 		}
 	}
-	d := r.Begin(a, batch(2, "evt_2", "evt_3"), lock.Run)
+	d := f.Begin(a, batch(2, "evt_2", "evt_3"), lock.Run)
 	if !d.Differs {
 		t.Error("Differs is false although the batch's done event has a different payload")
 	}
 	d.Attempt.Settle(done("Z"))
 }
 
-func testWaitersGetResponseDuringClose(t *testing.T, r *fixture) {
-	here, there := r.Gate(), r.Gate()
-	r.Run(there, request("evt_0")).Settle(done("W"))
-	attempts := []*lock.Attempt{r.Run(here, request("evt_1")), r.Run(there, request("evt_2"))}
+func testWaitersGetResponseDuringClose(t *testing.T, f *fixture) {
+	here, there := f.Gate(), f.Gate()
+	f.Run(there, request("evt_0")).Settle(done("W"))
+	attempts := []*lock.Attempt{f.Run(here, request("evt_1")), f.Run(there, request("evt_2"))}
 	verdicts := make(chan lock.Decision)
 	for i := range attempts {
 		go func() { verdicts <- here.Begin(context.Background(), request(fmt.Sprintf("evt_%d", i+1))) }()
@@ -308,9 +308,9 @@ func testWaitersGetResponseDuringClose(t *testing.T, r *fixture) {
 	}
 }
 
-func testClosingGateStartsNoAttempt(t *testing.T, r *fixture) {
-	here, there := r.Gate(), r.Gate()
-	attempt := r.Run(there, request("evt_1"))
+func testClosingGateStartsNoAttempt(t *testing.T, f *fixture) {
+	here, there := f.Gate(), f.Gate()
+	attempt := f.Run(there, request("evt_1"))
 	verdict := make(chan lock.Decision)
 	for range 3 {
 		go func() { verdict <- here.Begin(context.Background(), request("evt_1")) }()
@@ -336,26 +336,26 @@ func testClosingGateStartsNoAttempt(t *testing.T, r *fixture) {
 
 // A route may forward a delivery without a claim if it gets Closing with no Record, so only
 // events that are safe to run may get that.
-func testClosedGateKnowsWhatHasRun(t *testing.T, r *fixture) {
-	here, there := r.Gate(), r.Gate()
-	r.Run(there, request("done")).Settle(done("X"))
-	r.Run(there, request("runs"))
-	r.Run(there, limited("held", lock.HoldUnknown)).Settle(serverError)
-	r.Run(there, limited("may run", lock.RetryUnknown)).Settle(broken)
-	r.Run(there, request("declined")).Settle(released)
-	r.Run(there, request("failed, then declined")).Settle(serverError)
-	r.Run(there, request("failed, then declined")).Settle(released)
-	last := r.Run(here, request("last"))
+func testClosedGateKnowsWhatHasRun(t *testing.T, f *fixture) {
+	here, there := f.Gate(), f.Gate()
+	f.Run(there, request("done")).Settle(done("X"))
+	f.Run(there, request("runs"))
+	f.Run(there, limited("held", lock.HoldUnknown)).Settle(serverError)
+	f.Run(there, limited("may run", lock.RetryUnknown)).Settle(broken)
+	f.Run(there, request("declined")).Settle(released)
+	f.Run(there, request("failed, then declined")).Settle(serverError)
+	f.Run(there, request("failed, then declined")).Settle(released)
+	last := f.Run(here, request("last"))
 	knows := func() {
 		for id, heldBack := range map[string]bool{"new": false, "declined": false, "failed, then declined": true} {
-			if d := r.Begin(here, request(id), lock.Closing); d.Record.Exists() != heldBack {
+			if d := f.Begin(here, request(id), lock.Closing); d.Record.Exists() != heldBack {
 				t.Errorf("%s: held back: %t", id, !heldBack)
 			}
 		}
-		r.Begin(here, request("runs"), lock.Busy)
-		r.Begin(here, request("new", "runs", "newer"), lock.Busy)
-		r.Begin(here, limited("held", lock.HoldUnknown), lock.Held)
-		r.Begin(here, limited("may run", lock.RetryUnknown), lock.Settling)
+		f.Begin(here, request("runs"), lock.Busy)
+		f.Begin(here, request("new", "runs", "newer"), lock.Busy)
+		f.Begin(here, limited("held", lock.HoldUnknown), lock.Held)
+		f.Begin(here, limited("may run", lock.RetryUnknown), lock.Settling)
 	}
 	closed := make(chan error, 1)
 	go func() { closed <- here.Close(t.Context()) }()
@@ -366,14 +366,14 @@ func testClosedGateKnowsWhatHasRun(t *testing.T, r *fixture) {
 		t.Error(err)
 	}
 	knows()
-	r.Replays(here, "done", "X")
+	f.Replays(here, "done", "X")
 }
 
-func testRunningIsKnownWithoutTheStore(t *testing.T, r *fixture) {
-	here, down := r.switched(locktest.Before)
+func testRunningIsKnownWithoutTheStore(t *testing.T, f *fixture) {
+	here, down := f.switched(locktest.Before)
 	down.Store(false)
-	r.Run(r.Gate(), request("there"))
-	own := r.Run(here, request("here"))
+	f.Run(f.Gate(), request("there"))
+	own := f.Run(here, request("here"))
 	waiter := make(chan lock.Decision)
 	go func() { waiter <- here.Begin(context.Background(), request("there")) }()
 	synctest.Wait()
@@ -384,7 +384,7 @@ func testRunningIsKnownWithoutTheStore(t *testing.T, r *fixture) {
 	closed := make(chan error)
 	go func() { closed <- here.Close(t.Context()) }()
 	synctest.Wait()
-	r.Begin(here, request("here"), lock.Busy)
+	f.Begin(here, request("here"), lock.Busy)
 	down.Store(false)
 	own.Settle(done(""))
 	if err := <-closed; err != nil {
@@ -392,9 +392,9 @@ func testRunningIsKnownWithoutTheStore(t *testing.T, r *fixture) {
 	}
 }
 
-func testCloseDeadline(t *testing.T, r *fixture) {
-	g := r.Gate()
-	attempt := r.Run(g, request("evt_1"))
+func testCloseDeadline(t *testing.T, f *fixture) {
+	g := f.Gate()
+	attempt := f.Run(g, request("evt_1"))
 	waiter := make(chan lock.Decision)
 	go func() { waiter <- g.Begin(context.Background(), request("evt_1")) }()
 	synctest.Wait()
@@ -410,7 +410,7 @@ func testCloseDeadline(t *testing.T, r *fixture) {
 	if d := <-waiter; d.Verdict != lock.Busy {
 		t.Errorf("the waiter got %d", d.Verdict)
 	}
-	if rec := r.Record("evt_1"); rec.State != lock.StateUnknown || rec.Cause != lock.CauseShutdown {
+	if rec := f.Record("evt_1"); rec.State != lock.StateUnknown || rec.Cause != lock.CauseShutdown {
 		t.Errorf("left as %s, %s", rec.State, rec.Cause)
 	}
 }

@@ -13,13 +13,13 @@ import (
 )
 
 // decide applies an operator's decision to the event's current version.
-func (r *fixture) decide(id string, verb decision.Verb, changes ...func(*decision.Decision)) decision.Result {
-	r.T.Helper()
-	w := decision.Decision{Verb: verb, Key: item(id).Key, Version: r.Record(id).Version, Who: "alice", Why: "looked into the books", Retention: time.Hour}
+func (f *fixture) decide(id string, verb decision.Verb, changes ...func(*decision.Decision)) decision.Result {
+	f.T.Helper()
+	d := decision.Decision{Verb: verb, Key: item(id).Key, Version: f.Record(id).Version, Who: "alice", Why: "looked into the books", Retention: time.Hour}
 	for _, change := range changes {
-		change(&w)
+		change(&d)
 	}
-	return decision.Decide(context.Background(), r.Store.Sibling(), []decision.Decision{w})[0]
+	return decision.Decide(context.Background(), f.Store.Sibling(), []decision.Decision{d})[0]
 }
 
 // TestOperatorDecisions checks how decisions interact with running Gates.
@@ -34,31 +34,31 @@ func TestOperatorDecisions(t *testing.T) {
 
 	for _, c := range []struct {
 		name  string
-		since func(r *fixture, b *lock.Gate) // runs between the abort and the 2xx
+		since func(f *fixture, b *lock.Gate) // runs between the abort and the 2xx
 		want  lock.State
 		body  string
 	}{
 		{"marks the event done", nil, lock.StateDone, "late"},
-		{"is ignored if an operator has reopened the event", func(r *fixture, _ *lock.Gate) {
-			r.decide("evt_1", decision.Reopen, func(w *decision.Decision) { w.Force = true })
+		{"is ignored if an operator has reopened the event", func(f *fixture, _ *lock.Gate) {
+			f.decide("evt_1", decision.Reopen, func(d *decision.Decision) { d.Force = true })
 		}, lock.StateReleased, ""},
-		{"does not replace the operator's response", func(r *fixture, _ *lock.Gate) {
-			r.decide("evt_1", decision.Done, func(w *decision.Decision) { w.Response = &lock.Response{Status: 200, Body: []byte("operator")} })
+		{"does not replace the operator's response", func(f *fixture, _ *lock.Gate) {
+			f.decide("evt_1", decision.Done, func(d *decision.Decision) { d.Response = &lock.Response{Status: 200, Body: []byte("operator")} })
 		}, lock.StateDone, "operator"},
 	} {
-		runInFakeTime(t, "the 2xx of an aborted attempt "+c.name, func(t *testing.T, r *fixture) {
-			a, b := r.Gate(), r.Gate()
+		runInFakeTime(t, "the 2xx of an aborted attempt "+c.name, func(t *testing.T, f *fixture) {
+			a, b := f.Gate(), f.Gate()
 			limited := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
-			hung := r.Run(a, limited)
-			r.decide("evt_1", decision.Release)
+			hung := f.Run(a, limited)
+			f.decide("evt_1", decision.Release)
 			if c.since != nil {
-				c.since(r, b)
+				c.since(f, b)
 			}
 			if got := hung.Settle(done("late")); got != lock.SettleFenced {
 				t.Errorf("Settle = %d, want SettleFenced", got)
 			}
 			time.Sleep(2 * time.Minute)
-			rec := r.Record("evt_1")
+			rec := f.Record("evt_1")
 			if rec.State != c.want || a.Pending() != 0 {
 				t.Fatalf("unexpected final state %s, %d pending", rec.State, a.Pending())
 			}
@@ -66,7 +66,7 @@ func TestOperatorDecisions(t *testing.T) {
 				if late := rec.Mark&lock.MarkLate != 0; late != (c.body == "late") {
 					t.Errorf("marked late: %v", late)
 				}
-				r.Replays(b, "evt_1", c.body)
+				f.Replays(b, "evt_1", c.body)
 			}
 		})
 	}
@@ -80,40 +80,40 @@ func TestDecisionsAndLate2xx(t *testing.T) {
 		name string
 		// between is what happens between the first attempt's loss of its claim
 		// and its late 2xx.
-		between func(r *fixture, b *lock.Gate)
+		between func(f *fixture, b *lock.Gate)
 		want    lock.State
 	}{
-		{"reopened", func(r *fixture, _ *lock.Gate) { r.decide("evt_1", decision.Reopen) }, lock.StateReleased},
-		{"reopened, run again and released", func(r *fixture, b *lock.Gate) {
-			r.decide("evt_1", decision.Reopen)
-			r.Run(b, request("evt_1")).Settle(released)
+		{"reopened", func(f *fixture, _ *lock.Gate) { f.decide("evt_1", decision.Reopen) }, lock.StateReleased},
+		{"reopened, run again and released", func(f *fixture, b *lock.Gate) {
+			f.decide("evt_1", decision.Reopen)
+			f.Run(b, request("evt_1")).Settle(released)
 		}, lock.StateReleased},
-		{"reopened, run again and unknown", func(r *fixture, b *lock.Gate) {
-			r.decide("evt_1", decision.Reopen)
-			r.Run(b, request("evt_1")).Settle(broken)
+		{"reopened, run again and unknown", func(f *fixture, b *lock.Gate) {
+			f.decide("evt_1", decision.Reopen)
+			f.Run(b, request("evt_1")).Settle(broken)
 		}, lock.StateUnknown},
-		{"forgotten, run again and released", func(r *fixture, b *lock.Gate) {
-			r.decide("evt_1", decision.Reopen)
-			r.decide("evt_1", decision.Forget)
-			r.Run(b, request("evt_1")).Settle(released)
+		{"forgotten, run again and released", func(f *fixture, b *lock.Gate) {
+			f.decide("evt_1", decision.Reopen)
+			f.decide("evt_1", decision.Forget)
+			f.Run(b, request("evt_1")).Settle(released)
 		}, lock.StateReleased},
-		{"run again and released without an operator's decision", func(r *fixture, b *lock.Gate) {
-			r.Run(b, request("evt_1")).Settle(released)
+		{"run again and released without an operator's decision", func(f *fixture, b *lock.Gate) {
+			f.Run(b, request("evt_1")).Settle(released)
 		}, lock.StateDone},
 	} {
-		runInFakeTime(t, "late 2xx after the event was "+c.name, func(t *testing.T, r *fixture) {
-			a, b := r.Freezable(), r.Gate()
-			first := r.Run(a.Gate, request("evt_1"))
+		runInFakeTime(t, "late 2xx after the event was "+c.name, func(t *testing.T, f *fixture) {
+			a, b := f.Freezable(), f.Gate()
+			first := f.Run(a.Gate, request("evt_1"))
 			a.Freeze()
 			time.Sleep(3 * time.Second)
 			hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
-			r.Begin(b, hold, lock.Held) // records the expired lease
+			f.Begin(b, hold, lock.Held) // records the expired lease
 			time.Sleep(grace)
-			c.between(r, b)
+			c.between(f, b)
 			a.Thaw()
 			first.Settle(done("late"))
 			time.Sleep(10 * time.Second)
-			if rec := r.Record("evt_1"); rec.State != c.want {
+			if rec := f.Record("evt_1"); rec.State != c.want {
 				t.Errorf("unexpected final state %s", rec.State)
 			}
 			if a.Gate.Pending() != 0 {
@@ -125,87 +125,87 @@ func TestDecisionsAndLate2xx(t *testing.T) {
 	runInFakeTime(t, "a late 2xx counts if its attempt began after the decision", testAttemptAfterDecision)
 }
 
-func testForgottenEventRunsAgain(t *testing.T, r *fixture) {
-	a, b := r.Gate(), r.Gate()
-	r.Run(a, request("evt_1")).Settle(done("bug"))
-	r.Replays(b, "evt_1", "bug")
-	r.decide("evt_1", decision.Forget)
-	next := r.Run(b, request("evt_1"))
+func testForgottenEventRunsAgain(t *testing.T, f *fixture) {
+	a, b := f.Gate(), f.Gate()
+	f.Run(a, request("evt_1")).Settle(done("bug"))
+	f.Replays(b, "evt_1", "bug")
+	f.decide("evt_1", decision.Forget)
+	next := f.Run(b, request("evt_1"))
 	if next.Number() != 2 || next.SecondRun() {
 		t.Errorf("attempt %d, second run %v", next.Number(), next.SecondRun())
 	}
 	next.Settle(done("fixed"))
 	time.Sleep(time.Second)
-	r.Replays(a, "evt_1", "fixed")
+	f.Replays(a, "evt_1", "fixed")
 }
 
-func testRunningBatchNoticesReopen(t *testing.T, r *fixture) {
-	g := r.Gate()
-	r.Run(g, request("a")).Settle(done("bug"))
-	first := r.Run(g, request("a", "b"))
-	r.decide("a", decision.Reopen)
+func testRunningBatchNoticesReopen(t *testing.T, f *fixture) {
+	g := f.Gate()
+	f.Run(g, request("a")).Settle(done("bug"))
+	first := f.Run(g, request("a", "b"))
+	f.decide("a", decision.Reopen)
 	time.AfterFunc(time.Second, func() { first.Settle(done("b")) })
-	r.Run(g, request("a", "b")).Settle(done("fixed"))
-	r.Replays(g, "a", "fixed")
-	r.Replays(g, "b", "b")
+	f.Run(g, request("a", "b")).Settle(done("fixed"))
+	f.Replays(g, "a", "fixed")
+	f.Replays(g, "b", "b")
 }
 
-func testDoneBatchDuringOutage(t *testing.T, r *fixture) {
+func testDoneBatchDuringOutage(t *testing.T, f *fixture) {
 	var down atomic.Bool
-	g := r.Gate(locktest.NewFlaky(r.Store, func(c locktest.Call) locktest.Fault {
+	g := f.Gate(locktest.NewFlaky(f.Store, func(c locktest.Call) locktest.Fault {
 		if down.Load() && c.Batch == nil {
 			return locktest.Before
 		}
 		return locktest.NoFault
 	}))
-	r.Run(g, request("a")).Settle(done("a"))
-	first := r.Run(g, request("a", "b"))
+	f.Run(g, request("a")).Settle(done("a"))
+	first := f.Run(g, request("a", "b"))
 	time.AfterFunc(2*lock.CacheTTL, func() { down.Store(true); first.Settle(done("b")) })
-	if d := r.Begin(g, request("a", "b"), lock.Unavailable); !errors.Is(d.Err, lock.ErrAlreadyDone) {
+	if d := f.Begin(g, request("a", "b"), lock.Unavailable); !errors.Is(d.Err, lock.ErrAlreadyDone) {
 		t.Errorf("error = %v, want ErrAlreadyDone to prevent forwarding without a claim", d.Err)
 	}
 }
 
-func testSlowReadDoesNotExtendCache(t *testing.T, r *fixture) {
-	r.Run(r.Gate(), request("evt_1")).Settle(done("bug"))
-	slow := r.Freezable()
+func testSlowReadDoesNotExtendCache(t *testing.T, f *fixture) {
+	f.Run(f.Gate(), request("evt_1")).Settle(done("bug"))
+	slow := f.Freezable()
 	slow.SlowReply = 1900 * time.Millisecond
-	go r.decide("evt_1", decision.Forget, func(*decision.Decision) { time.Sleep(time.Millisecond) })
-	r.Replays(slow.Gate, "evt_1", "bug")
+	go f.decide("evt_1", decision.Forget, func(*decision.Decision) { time.Sleep(time.Millisecond) })
+	f.Replays(slow.Gate, "evt_1", "bug")
 	time.Sleep(200 * time.Millisecond) // Decide has returned by now
 	slow.SlowReply = 0
-	r.Run(slow.Gate, request("evt_1")).Settle(done("fixed"))
+	f.Run(slow.Gate, request("evt_1")).Settle(done("fixed"))
 }
 
-func testReopenAnnouncesSecondRun(t *testing.T, r *fixture) {
-	g := r.Gate()
-	r.Run(g, request("evt_1")).Settle(done("first"))
-	r.decide("evt_1", decision.Reopen)
-	next := r.Run(g, request("evt_1"))
+func testReopenAnnouncesSecondRun(t *testing.T, f *fixture) {
+	g := f.Gate()
+	f.Run(g, request("evt_1")).Settle(done("first"))
+	f.decide("evt_1", decision.Reopen)
+	next := f.Run(g, request("evt_1"))
 	if !next.SecondRun() || next.Number() != 2 {
 		t.Errorf("attempt %d, second run %v", next.Number(), next.SecondRun())
 	}
 	next.Settle(done("second"))
 }
 
-func testOperatorResponseIsReplayed(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testOperatorResponseIsReplayed(t *testing.T, f *fixture) {
+	g := f.Gate()
 	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
-	r.Run(g, hold).Settle(broken)
-	r.decide("evt_1", decision.Done, func(w *decision.Decision) { w.Response = &lock.Response{Status: 204} })
-	if d := r.Begin(g, hold, lock.Replay); d.Response.Status != 204 || len(d.Response.Body) != 0 {
+	f.Run(g, hold).Settle(broken)
+	f.decide("evt_1", decision.Done, func(d *decision.Decision) { d.Response = &lock.Response{Status: 204} })
+	if d := f.Begin(g, hold, lock.Replay); d.Response.Status != 204 || len(d.Response.Body) != 0 {
 		t.Errorf("replay of %d %q", d.Response.Status, d.Response.Body)
 	}
 }
 
-func testAbortFencesHolder(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testAbortFencesHolder(t *testing.T, f *fixture) {
+	g := f.Gate()
 	limited := func() *lock.Request {
 		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
 	}
-	hung := r.Run(g, limited())
-	r.decide("evt_1", decision.Release)
-	rec := r.WantState("evt_1", lock.StateUnknown)
+	hung := f.Run(g, limited())
+	f.decide("evt_1", decision.Release)
+	rec := f.WantState("evt_1", lock.StateUnknown)
 	if rec.RunsUntil < 50*time.Second {
 		t.Errorf("RunsUntil = %v, want at least 50s", rec.RunsUntil)
 	}
@@ -216,10 +216,10 @@ func testAbortFencesHolder(t *testing.T, r *fixture) {
 	if got := hung.Settle(released); got != lock.SettleFenced {
 		t.Errorf("Settle = %d, want SettleFenced", got)
 	}
-	r.Begin(r.Gate(), limited(), lock.Settling)
+	f.Begin(f.Gate(), limited(), lock.Settling)
 }
 
-func testAborted2xxWaitsForNextAttempt(t *testing.T, r *fixture) {
+func testAborted2xxWaitsForNextAttempt(t *testing.T, f *fixture) {
 	for id, ends := range map[string]struct {
 		second lock.Outcome
 		replay string
@@ -228,33 +228,33 @@ func testAborted2xxWaitsForNextAttempt(t *testing.T, r *fixture) {
 		"evt_2": {released, "late"},
 		"evt_3": {broken, "late"},
 	} {
-		a, b := r.Gate(), r.Gate()
-		hung := r.Run(a, request(id))
-		r.decide(id, decision.Release)
-		second := r.Run(b, request(id))
+		a, b := f.Gate(), f.Gate()
+		hung := f.Run(a, request(id))
+		f.decide(id, decision.Release)
+		second := f.Run(b, request(id))
 		if !second.SecondRun() {
 			t.Errorf("%s: not reported as a second run", id)
 		}
 		hung.Settle(done("late"))
-		if rec := r.Record(id); rec.State != lock.StateRunning || rec.Attempt != 2 {
+		if rec := f.Record(id); rec.State != lock.StateRunning || rec.Attempt != 2 {
 			t.Errorf("%s: state = %s, want attempt 2 to be running", id, rec.State)
 		}
 		second.Settle(ends.second)
 		time.Sleep(10 * time.Second)
-		r.Replays(r.Gate(), id, ends.replay)
+		f.Replays(f.Gate(), id, ends.replay)
 	}
 }
 
-func testAttemptAfterDecision(t *testing.T, r *fixture) {
-	a, b := r.Freezable(), r.Gate()
-	r.Run(b, request("evt_1")).Settle(broken)
-	r.decide("evt_1", decision.Reopen)
-	second := r.Run(a.Gate, request("evt_1"))
+func testAttemptAfterDecision(t *testing.T, f *fixture) {
+	a, b := f.Freezable(), f.Gate()
+	f.Run(b, request("evt_1")).Settle(broken)
+	f.decide("evt_1", decision.Reopen)
+	second := f.Run(a.Gate, request("evt_1"))
 	a.Freeze()
 	time.Sleep(3 * time.Second)
-	r.Run(b, request("evt_1")).Settle(broken)
+	f.Run(b, request("evt_1")).Settle(broken)
 	a.Thaw()
 	second.Settle(done("late"))
 	time.Sleep(5 * time.Second)
-	r.Replays(b, "evt_1", "late")
+	f.Replays(b, "evt_1", "late")
 }

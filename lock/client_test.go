@@ -21,59 +21,59 @@ func TestLostReplies(t *testing.T) {
 	runInFakeTime(t, "a settle with a lost reply is reported as saved", testSettleWithLostReply)
 }
 
-func testBeginWithLostReply(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	f.Set(func(n int, _ []lock.Change) (bool, bool) { return true, n > 1 })
-	g := r.Gate(f)
+func testBeginWithLostReply(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	faulty.Set(func(n int, _ []lock.Change) (bool, bool) { return true, n > 1 })
+	g := f.Gate(faulty)
 	start := time.Now()
-	a := r.Run(g, request("evt_1"))
+	a := f.Run(g, request("evt_1"))
 	if a.Number() != 1 || time.Since(start) > time.Second {
 		t.Errorf("got attempt %d after %v, want attempt 1 without waiting", a.Number(), time.Since(start))
 	}
 	a.Settle(done("once"))
-	r.Replays(g, "evt_1", "once")
+	f.Replays(g, "evt_1", "once")
 }
 
-func testOutageRejectsWithinTimeout(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	f.GoDown()
-	g := r.Gate(f)
+func testOutageRejectsWithinTimeout(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	faulty.GoDown()
+	g := f.Gate(faulty)
 	start := time.Now()
-	r.Begin(g, request("evt_1"), lock.Unavailable)
+	f.Begin(g, request("evt_1"), lock.Unavailable)
 	if took := time.Since(start); took > 2100*time.Millisecond {
 		t.Errorf("Begin returned after %v, want about 2s", took)
 	}
 	start = time.Now()
-	r.Begin(g, request("evt_1"), lock.Unavailable)
+	f.Begin(g, request("evt_1"), lock.Unavailable)
 	if took := time.Since(start); took > 2100*time.Millisecond {
 		t.Errorf("Begin with a pending undo returned after %v, want about 2s", took)
 	}
-	f.ComeUp()
+	faulty.ComeUp()
 	time.Sleep(5 * time.Second)
 	if g.Pending() != 0 {
 		t.Error("the undo is still pending")
 	}
-	a := r.Run(g, request("evt_1"))
+	a := f.Run(g, request("evt_1"))
 	a.Settle(done("fresh"))
 }
 
-func testLateInsertIsNotApplied(t *testing.T, r *fixture) {
+func testLateInsertIsNotApplied(t *testing.T, f *fixture) {
 	var late []lock.Change
-	f := &faultyStore{Store: r.Store.Sibling()}
-	f.Set(func(_ int, batch []lock.Change) (bool, bool) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	faulty.Set(func(_ int, batch []lock.Change) (bool, bool) {
 		if late == nil && batch[0].Next.State == lock.StateRunning {
 			late = batch
 		}
 		return batch[0].Next.State != lock.StateRunning, true
 	})
-	g := r.Gate(f)
-	r.Begin(g, request("evt_1"), lock.Unavailable)
-	f.Set(nil)
+	g := f.Gate(faulty)
+	f.Begin(g, request("evt_1"), lock.Unavailable)
+	faulty.Set(nil)
 	time.Sleep(5 * time.Second)
-	if _, err := r.Store.Apply(context.Background(), late); err != nil {
+	if _, err := f.Store.Apply(context.Background(), late); err != nil {
 		t.Fatal(err)
 	}
-	rec := r.Record("evt_1")
+	rec := f.Record("evt_1")
 	if rec.State != lock.StateReleased {
 		t.Errorf("state = %v, want released", rec.State)
 	}
@@ -83,42 +83,42 @@ func testLateInsertIsNotApplied(t *testing.T, r *fixture) {
 	if rec.Cause != lock.CauseUndone {
 		t.Errorf("cause = %q, want %q", rec.Cause, lock.CauseUndone)
 	}
-	if a := r.Run(g, request("evt_1")); a.Number() != 2 {
+	if a := f.Run(g, request("evt_1")); a.Number() != 2 {
 		t.Errorf("attempt %d", a.Number())
 	} else {
 		a.Settle(done(""))
 	}
 }
 
-func testLateTakeoverIsNotApplied(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	g := r.Gate(f)
-	r.Run(g, request("evt_1")).Settle(broken)
+func testLateTakeoverIsNotApplied(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	g := f.Gate(faulty)
+	f.Run(g, request("evt_1")).Settle(broken)
 	var late []lock.Change
-	f.Set(func(_ int, batch []lock.Change) (bool, bool) {
+	faulty.Set(func(_ int, batch []lock.Change) (bool, bool) {
 		if batch[0].Next.State != lock.StateRunning || batch[0].Expect == lock.None {
 			return true, true
 		}
 		late = batch
 		return false, false
 	})
-	r.Begin(g, request("evt_1"), lock.Unavailable)
-	f.Set(nil)
+	f.Begin(g, request("evt_1"), lock.Unavailable)
+	faulty.Set(nil)
 	time.Sleep(5 * time.Second)
-	if _, err := r.Store.Apply(context.Background(), late); err != nil {
+	if _, err := f.Store.Apply(context.Background(), late); err != nil {
 		t.Fatal(err)
 	}
-	if rec := r.Record("evt_1"); rec.State != lock.StateUnknown || rec.Attempt != 1 {
+	if rec := f.Record("evt_1"); rec.State != lock.StateUnknown || rec.Attempt != 1 {
 		t.Errorf("unexpected state %s, attempt %d", rec.State, rec.Attempt)
 	}
 }
 
-func testFailedSettleIsSavedLater(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	a, b := r.Gate(f), r.Gate()
+func testFailedSettleIsSavedLater(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	a, b := f.Gate(faulty), f.Gate()
 	long := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Lease = 30 * time.Second })
-	attempt := r.Run(a, long)
-	f.Set(failWrites)
+	attempt := f.Run(a, long)
+	faulty.Set(failWrites)
 	start := time.Now()
 	if got := attempt.Settle(done("pending")); got != lock.SettlePending {
 		t.Fatalf("Settle = %d, want SettlePending", got)
@@ -127,22 +127,22 @@ func testFailedSettleIsSavedLater(t *testing.T, r *fixture) {
 		t.Errorf("Settle returned after %v, want about 2s", took)
 	}
 	// The event is neither run nor replayed until its outcome is saved in the store.
-	short := with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = 100 * time.Millisecond })
-	r.Begin(a, short, lock.Settling)
-	f.Set(nil)
-	r.Replays(b, "evt_1", "pending")
-	r.Replays(a, "evt_1", "pending")
+	short := with(request("evt_1"), func(req *lock.Request, _ *lock.Policy) { req.Wait = 100 * time.Millisecond })
+	f.Begin(a, short, lock.Settling)
+	faulty.Set(nil)
+	f.Replays(b, "evt_1", "pending")
+	f.Replays(a, "evt_1", "pending")
 }
 
-func testSettleWithLostReply(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	g := r.Gate(f)
-	attempt := r.Run(g, request("evt_1"))
-	f.Set(func(n int, _ []lock.Change) (bool, bool) { return true, n > 2 })
+func testSettleWithLostReply(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	g := f.Gate(faulty)
+	attempt := f.Run(g, request("evt_1"))
+	faulty.Set(func(n int, _ []lock.Change) (bool, bool) { return true, n > 2 })
 	if got := attempt.Settle(done("saved")); got != lock.SettleSaved {
 		t.Fatalf("Settle = %d, want SettleSaved", got)
 	}
-	r.Replays(g, "evt_1", "saved")
+	f.Replays(g, "evt_1", "saved")
 }
 
 // A slowStore delays each call. A call that is canceled during the delay has no effect.
@@ -151,10 +151,10 @@ type slowStore struct {
 	latency atomic.Int64
 }
 
-func (r *fixture) slow(latency time.Duration) (*lock.Gate, *slowStore) {
-	s := &slowStore{FaultyStore: faultyStore{Store: r.Store.Sibling()}}
+func (f *fixture) slow(latency time.Duration) (*lock.Gate, *slowStore) {
+	s := &slowStore{FaultyStore: faultyStore{Store: f.Store.Sibling()}}
 	s.latency.Store(int64(latency))
-	return r.Gate(s), s
+	return f.Gate(s), s
 }
 
 func (s *slowStore) wait(ctx context.Context) error {
@@ -191,10 +191,10 @@ func TestSlowStore(t *testing.T) {
 	runInFakeTime(t, "renewal recovers from a lost reply", testSlowRenewalAfterLostReply)
 }
 
-func testSlowUndo(t *testing.T, r *fixture) {
-	g, s := r.slow(overHalf)
+func testSlowUndo(t *testing.T, f *fixture) {
+	g, s := f.slow(overHalf)
 	s.GoDown()
-	r.Begin(g, request("e"), lock.Unavailable)
+	f.Begin(g, request("e"), lock.Unavailable)
 	s.ComeUp()
 	time.Sleep(time.Minute)
 	if g.Pending() != 0 {
@@ -202,27 +202,27 @@ func testSlowUndo(t *testing.T, r *fixture) {
 	}
 }
 
-func testSlowShortLease(t *testing.T, r *fixture) {
-	g, _ := r.slow(overHalf)
-	a := r.Run(g, with(request("e"), func(_ *lock.Request, p *lock.Policy) { p.Lease = 3 * time.Second }))
+func testSlowShortLease(t *testing.T, f *fixture) {
+	g, _ := f.slow(overHalf)
+	a := f.Run(g, with(request("e"), func(_ *lock.Request, p *lock.Policy) { p.Lease = 3 * time.Second }))
 	time.Sleep(time.Minute)
 	if a.Lost().Err() != nil {
 		t.Error("Lost was canceled")
 	}
 }
 
-func testSlowRenewalAfterLostReply(t *testing.T, r *fixture) {
-	g, _ := r.slow(overHalf)
-	a := r.Run(g, with(request("e"), func(_ *lock.Request, p *lock.Policy) { p.Lease = 30 * time.Second }))
+func testSlowRenewalAfterLostReply(t *testing.T, f *fixture) {
+	g, _ := f.slow(overHalf)
+	a := f.Run(g, with(request("e"), func(_ *lock.Request, p *lock.Policy) { p.Lease = 30 * time.Second }))
 	for range 4 {
-		unheard := r.Record("e")
+		unheard := f.Record("e")
 		change := lock.Change{Expect: unheard.Version, Next: unheard}
 		change.Next.Version = lock.NewVersion()
-		if _, err := r.Store.Apply(t.Context(), []lock.Change{change}); err != nil {
+		if _, err := f.Store.Apply(t.Context(), []lock.Change{change}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(13 * time.Second)
-		if r.Record("e").Version == change.Next.Version || a.Lost().Err() != nil {
+		if f.Record("e").Version == change.Next.Version || a.Lost().Err() != nil {
 			t.Fatal("the lease was not renewed in time")
 		}
 	}
@@ -230,50 +230,50 @@ func testSlowRenewalAfterLostReply(t *testing.T, r *fixture) {
 func TestUnusableStore(t *testing.T) {
 	unusable := func([]lock.Change) error { return fmt.Errorf("read-only: %w", lock.ErrUnusable) }
 
-	runInFakeTime(t, "a briefly unusable store rejects no delivery", func(t *testing.T, r *fixture) {
-		f := &faultyStore{Store: r.Store.Sibling()}
-		g := r.Gate(f)
-		f.Reject(unusable)
-		time.AfterFunc(300*time.Millisecond, func() { f.Reject(nil) })
-		first := r.Run(g, request("evt_1"))
-		f.Reject(unusable)
-		time.AfterFunc(300*time.Millisecond, func() { f.Reject(nil) })
+	runInFakeTime(t, "a briefly unusable store rejects no delivery", func(t *testing.T, f *fixture) {
+		faulty := &faultyStore{Store: f.Store.Sibling()}
+		g := f.Gate(faulty)
+		faulty.Reject(unusable)
+		time.AfterFunc(300*time.Millisecond, func() { faulty.Reject(nil) })
+		first := f.Run(g, request("evt_1"))
+		faulty.Reject(unusable)
+		time.AfterFunc(300*time.Millisecond, func() { faulty.Reject(nil) })
 		if got := first.Settle(done("A")); got != lock.SettleSaved {
 			t.Errorf("Settle = %d, want SettleSaved", got)
 		}
 	})
 
-	runInFakeTime(t, "pending writes keep their bodies while the store is unusable", func(t *testing.T, r *fixture) {
-		f := &faultyStore{Store: r.Store.Sibling()}
-		a, b := r.Gate(f), r.Gate()
-		first := r.Run(a, request("evt_1"))
-		second := r.Run(a, with(request("evt_2"), func(a *lock.Request, _ *lock.Policy) { a.Request = func() []byte { return []byte("request") } }))
-		f.Reject(unusable)
+	runInFakeTime(t, "pending writes keep their bodies while the store is unusable", func(t *testing.T, f *fixture) {
+		faulty := &faultyStore{Store: f.Store.Sibling()}
+		a, b := f.Gate(faulty), f.Gate()
+		first := f.Run(a, request("evt_1"))
+		second := f.Run(a, with(request("evt_2"), func(req *lock.Request, _ *lock.Policy) { req.Request = func() []byte { return []byte("request") } }))
+		faulty.Reject(unusable)
 		go second.Settle(serverError)
 		if got := first.Settle(done("A")); got != lock.SettlePending {
 			t.Errorf("Settle = %d, want SettlePending", got)
 		}
 		time.Sleep(5 * time.Minute)
-		f.Reject(nil)
+		faulty.Reject(nil)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if d := r.Begin(b, request("evt_1"), lock.Replay); d.Response.Stub || string(d.Response.Body) != "A" {
+		if d := f.Begin(b, request("evt_1"), lock.Replay); d.Response.Stub || string(d.Response.Body) != "A" {
 			t.Errorf("replayed %+v, want the full response with body A", d.Response)
 		}
-		if rec := r.Record("evt_2"); string(rec.Request) != string(lock.Seal([]byte("request"))) {
+		if rec := f.Record("evt_2"); string(rec.Request) != string(lock.Seal([]byte("request"))) {
 			t.Errorf("%s, with the request %q", rec.State, rec.Request)
 		}
 	})
 
-	runInFakeTime(t, "a delivery is rejected after the store timeout", func(t *testing.T, r *fixture) {
-		f := &faultyStore{Store: r.Store.Sibling()}
-		g := r.Gate(f)
-		f.Reject(unusable)
+	runInFakeTime(t, "a delivery is rejected after the store timeout", func(t *testing.T, f *fixture) {
+		faulty := &faultyStore{Store: f.Store.Sibling()}
+		g := f.Gate(faulty)
+		faulty.Reject(unusable)
 		start := time.Now()
-		r.Begin(g, request("evt_1"), lock.Unavailable)
+		f.Begin(g, request("evt_1"), lock.Unavailable)
 		if took := time.Since(start); took > 2100*time.Millisecond {
 			t.Errorf("Begin returned after %v, want about 2s", took)
 		}
-		f.Reject(nil)
+		faulty.Reject(nil)
 	})
 }

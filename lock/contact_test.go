@@ -15,8 +15,8 @@ import (
 
 // limited returns a request with an app limit of two seconds.
 func limited(id string, p lock.UnknownPolicy) *lock.Request {
-	return with(request(id), func(a *lock.Request, policy *lock.Policy) {
-		policy.AppLimit, policy.OnUnknown, a.Wait = 2*time.Second, p, time.Second
+	return with(request(id), func(req *lock.Request, policy *lock.Policy) {
+		policy.AppLimit, policy.OnUnknown, req.Wait = 2*time.Second, p, time.Second
 	})
 }
 
@@ -55,7 +55,7 @@ func TestGrace(t *testing.T) {
 		{"an outage that leaves the store slow", nil, slow},
 		{"an outage after which renewals fail", nil, noRenewals},
 	} {
-		runInFakeTime(t, "the holder saves its 2xx before a takeover after "+c.name, func(t *testing.T, r *fixture) { testHolderComesFirst(t, r, c.moments, c.rejects) })
+		runInFakeTime(t, "the holder saves its 2xx before a takeover after "+c.name, func(t *testing.T, f *fixture) { testHolderComesFirst(t, f, c.moments, c.rejects) })
 	}
 
 	runInFakeTime(t, "a holder that stays disconnected is taken over", testCutOffPastGrace)
@@ -70,13 +70,13 @@ func TestGrace(t *testing.T) {
 // saves its outcomes before another replica takes them over. moments lists the durations of
 // brief recoveries during the outage. rejects, if not nil, can fail the first replica's
 // writes once the outage is over.
-func testHolderComesFirst(t *testing.T, r *fixture, moments []time.Duration, rejects func([]lock.Change) error) {
-	fa, fb := &faultyStore{Store: r.Store.Sibling()}, &faultyStore{Store: r.Store.Sibling()}
-	a, b := r.Gate(fa), r.Gate(fb)
+func testHolderComesFirst(t *testing.T, f *fixture, moments []time.Duration, rejects func([]lock.Change) error) {
+	fa, fb := &faultyStore{Store: f.Store.Sibling()}, &faultyStore{Store: f.Store.Sibling()}
+	a, b := f.Gate(fa), f.Gate(fb)
 	const events = 300 // more than fit in one round trip
 	var attempts []*lock.Attempt
 	for i := range events {
-		attempts = append(attempts, r.Run(a, limited(fmt.Sprint("evt_", i), lock.RetryUnknown)))
+		attempts = append(attempts, f.Run(a, limited(fmt.Sprint("evt_", i), lock.RetryUnknown)))
 	}
 	fa.GoDown()
 	fb.GoDown()
@@ -104,14 +104,14 @@ func testHolderComesFirst(t *testing.T, r *fixture, moments []time.Duration, rej
 	}
 	time.Sleep(time.Minute + 5*time.Second)
 	for i := range events {
-		r.Replays(b, fmt.Sprint("evt_", i), "A")
+		f.Replays(b, fmt.Sprint("evt_", i), "A")
 	}
 }
 
-func testCutOffPastGrace(t *testing.T, r *fixture) {
-	fa := &faultyStore{Store: r.Store.Sibling()}
-	a, b := r.Gate(fa), r.Gate()
-	first := r.Run(a, limited("evt_1", lock.RetryUnknown))
+func testCutOffPastGrace(t *testing.T, f *fixture) {
+	fa := &faultyStore{Store: f.Store.Sibling()}
+	a, b := f.Gate(fa), f.Gate()
+	first := f.Run(a, limited("evt_1", lock.RetryUnknown))
 	fa.GoDown()
 	go first.Settle(done("A"))
 	start := time.Now()
@@ -126,93 +126,93 @@ func testCutOffPastGrace(t *testing.T, r *fixture) {
 	fa.ComeUp()
 }
 
-func testExpiryWithinAppLimit(t *testing.T, r *fixture) {
-	dead, b := r.Freezable(), r.Gate()
+func testExpiryWithinAppLimit(t *testing.T, f *fixture) {
+	dead, b := f.Freezable(), f.Gate()
 	long := func() *lock.Request {
-		return with(request("evt_1"), func(a *lock.Request, p *lock.Policy) { p.AppLimit, a.Wait = 30*time.Second, time.Minute })
+		return with(request("evt_1"), func(req *lock.Request, p *lock.Policy) { p.AppLimit, req.Wait = 30*time.Second, time.Minute })
 	}
-	r.Run(dead.Gate, long())
+	f.Run(dead.Gate, long())
 	dead.Freeze()
 	defer dead.Thaw()
 	start := time.Now()
-	d := r.Begin(b, long(), lock.Run)
+	d := f.Begin(b, long(), lock.Run)
 	if took := time.Since(start); took > 33*time.Second {
 		t.Errorf("taken over after %v", took)
 	}
 	d.Attempt.Settle(done(""))
 }
 
-func testSweep(t *testing.T, r *fixture) {
-	fa := &faultyStore{Store: r.Store.Sibling()}
-	a := r.Gate(fa)
-	first := r.Run(a, limited("evt_1", lock.RetryUnknown))
+func testSweep(t *testing.T, f *fixture) {
+	fa := &faultyStore{Store: f.Store.Sibling()}
+	a := f.Gate(fa)
+	first := f.Run(a, limited("evt_1", lock.RetryUnknown))
 	fa.GoDown()
 	go first.Settle(done("A"))
 	time.Sleep(time.Minute)
-	b := r.Gate() // a process that starts when the store is back
-	sweeper := janitor.Start(b, r.Store, janitor.Options{Namespace: "shop"})
+	b := f.Gate() // a process that starts when the store is back
+	sweeper := janitor.Start(b, f.Store, janitor.Options{Namespace: "shop"})
 	synctest.Wait()
 	sweeper.Close()
-	if rec := r.Record("evt_1"); rec.State != lock.StateUnknown || rec.RunsUntil <= grace-time.Second {
+	if rec := f.Record("evt_1"); rec.State != lock.StateUnknown || rec.RunsUntil <= grace-time.Second {
 		t.Fatalf("%s, for another %v", rec.State, rec.RunsUntil)
 	}
 	time.AfterFunc(4*time.Second, fa.ComeUp)
 	if n := hammer(b, "evt_1", 20*time.Second); n > 0 {
 		t.Error("the event ran again")
 	}
-	r.Replays(b, "evt_1", "A")
+	f.Replays(b, "evt_1", "A")
 }
 
-func testAbortGivesGracePeriod(t *testing.T, r *fixture) {
-	fa := &faultyStore{Store: r.Store.Sibling()}
-	a, b := r.Gate(fa), r.Gate()
-	r.Run(b, request("evt_2")).Settle(done("")) // so that b has had contact for a full grace period
-	first := r.Run(a, limited("evt_1", lock.RetryUnknown))
+func testAbortGivesGracePeriod(t *testing.T, f *fixture) {
+	fa := &faultyStore{Store: f.Store.Sibling()}
+	a, b := f.Gate(fa), f.Gate()
+	f.Run(b, request("evt_2")).Settle(done("")) // so that b has had contact for a full grace period
+	first := f.Run(a, limited("evt_1", lock.RetryUnknown))
 	fa.GoDown()
 	go first.Settle(done("A"))
 	time.Sleep(time.Minute)
-	r.decide("evt_1", decision.Release)
+	f.decide("evt_1", decision.Release)
 	time.AfterFunc(4*time.Second, fa.ComeUp)
 	if n := hammer(b, "evt_1", 20*time.Second); n > 0 {
 		t.Error("the event ran again")
 	}
-	r.Replays(b, "evt_1", "A")
+	f.Replays(b, "evt_1", "A")
 }
 
-func testRecoveryTriggersFlush(t *testing.T, r *fixture) {
+func testRecoveryTriggersFlush(t *testing.T, f *fixture) {
 	for i := range 25 { // vary the timing relative to the flush loop
-		f := &faultyStore{Store: r.Store.Sibling()}
-		a, id := r.Gate(f), fmt.Sprint("evt_", i)
-		first := r.Run(a, limited(id, lock.RetryUnknown))
-		f.GoDown()
+		faulty := &faultyStore{Store: f.Store.Sibling()}
+		a, id := f.Gate(faulty), fmt.Sprint("evt_", i)
+		first := f.Run(a, limited(id, lock.RetryUnknown))
+		faulty.GoDown()
 		go first.Settle(done("A"))
 		time.Sleep(time.Minute + time.Duration(i)*100*time.Millisecond)
-		f.ComeUp()
-		r.Run(a, request("other_"+id)).Settle(done(""))
+		faulty.ComeUp()
+		f.Run(a, request("other_"+id)).Settle(done(""))
 		time.Sleep(210 * time.Millisecond)
-		if rec := r.Record(id); rec.State != lock.StateDone {
+		if rec := f.Record(id); rec.State != lock.StateDone {
 			t.Errorf("state = %s, want done", rec.State)
 		}
 	}
 }
 
-func testDoneIsFlushedBeforeUndos(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	a := r.Gate(f)
-	first := r.Run(a, limited("evt_1", lock.RetryUnknown))
-	f.GoDown()
+func testDoneIsFlushedBeforeUndos(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	a := f.Gate(faulty)
+	first := f.Run(a, limited("evt_1", lock.RetryUnknown))
+	faulty.GoDown()
 	for i := range 4000 {
 		go a.Begin(context.Background(), request(fmt.Sprint("abandoned_", i)))
 	}
 	time.Sleep(5 * time.Second)
 	go first.Settle(done("A"))
 	time.Sleep(time.Minute)
-	f.Reject(func([]lock.Change) error {
+	faulty.Reject(func([]lock.Change) error {
 		time.Sleep(50 * time.Millisecond)
 		return nil
 	})
-	f.FailReads(false)
-	for r.Record("evt_1").State != lock.StateDone {
+	faulty.FailReads(false)
+	for f.Record("evt_1").State != lock.StateDone {
 		time.Sleep(10 * time.Millisecond)
 	}
 	if n := a.Pending(); n < 3900 {

@@ -19,31 +19,31 @@ func owned(owner byte) *lock.Request {
 
 // ticket claims an event as an external queue worker would, and returns the [lock.Ticket]
 // with which any replica can renew or settle the attempt.
-func (r *fixture) ticket(g *lock.Gate, req *lock.Request, wantRepeated bool) *lock.Ticket {
-	r.T.Helper()
-	d, repeated := g.BeginOwned(r.T.Context(), req)
+func (f *fixture) ticket(g *lock.Gate, req *lock.Request, wantRepeated bool) *lock.Ticket {
+	f.T.Helper()
+	d, repeated := g.BeginOwned(f.T.Context(), req)
 	if d.Verdict != lock.Run {
-		r.T.Fatalf("verdict %d, want Run (error %v)", d.Verdict, d.Err)
+		f.T.Fatalf("verdict %d, want Run (error %v)", d.Verdict, d.Err)
 	}
 	defer d.Attempt.Suspend()
 	if repeated != wantRepeated {
-		r.T.Fatalf("repeated: %v", repeated)
+		f.T.Fatalf("repeated: %v", repeated)
 	}
 	return new(d.Attempt.Ticket())
 }
 
-func (r *fixture) settleTicket(g *lock.Gate, ticket *lock.Ticket, e lock.Outcome, want lock.Settlement) {
-	r.T.Helper()
-	if got, err := g.SettleTicket(ticket, ownedPolicy, e); got != want || err != nil {
-		r.T.Fatalf("settled as %s: %+v, %v; want %+v", e.State, got, err, want)
+func (f *fixture) settleTicket(g *lock.Gate, ticket *lock.Ticket, o lock.Outcome, want lock.Settlement) {
+	f.T.Helper()
+	if got, err := g.SettleTicket(ticket, ownedPolicy, o); got != want || err != nil {
+		f.T.Fatalf("settled as %s: %+v, %v; want %+v", o.State, got, err, want)
 	}
 }
 
 // switched returns a Gate whose store calls fail with fault while the returned flag is true.
-func (r *fixture) switched(fault locktest.Fault) (*lock.Gate, *atomic.Bool) {
+func (f *fixture) switched(fault locktest.Fault) (*lock.Gate, *atomic.Bool) {
 	on := new(atomic.Bool)
 	on.Store(true)
-	return r.Gate(locktest.NewFlaky(r.Store, func(locktest.Call) locktest.Fault {
+	return f.Gate(locktest.NewFlaky(f.Store, func(locktest.Call) locktest.Fault {
 		if on.Load() {
 			return fault
 		}
@@ -53,15 +53,15 @@ func (r *fixture) switched(fault locktest.Fault) (*lock.Gate, *atomic.Bool) {
 
 func TestRepeatedBeginIsNotUndoneByTheFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		first, repliesLost := r.switched(locktest.After)
+		f := newFixture(t)
+		first, repliesLost := f.switched(locktest.After)
 		if d, _ := first.BeginOwned(t.Context(), owned(1)); d.Verdict != lock.Unavailable {
 			t.Fatalf("verdict = %d, want Unavailable", d.Verdict)
 		}
-		ticket := r.ticket(r.Gate(), owned(1), true)
+		ticket := f.ticket(f.Gate(), owned(1), true)
 		repliesLost.Store(false)
 		time.Sleep(1500 * time.Millisecond)
-		r.WantState("job", lock.StateRunning)
+		f.WantState("job", lock.StateRunning)
 		if got := first.Pending(); got != 0 {
 			t.Fatalf("%d writes are pending, want 0", got)
 		}
@@ -76,24 +76,24 @@ func TestRepeatedBeginIsNotUndoneByTheFirst(t *testing.T) {
 
 func TestTicketWorksOnAnyProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		ticket := r.ticket(r.Gate(), owned(1), false)
-		r.ticket(r.Gate(), owned(1), true)
-		if d, _ := r.Gate().BeginOwned(t.Context(), owned(2)); d.Verdict != lock.Busy {
+		f := newFixture(t)
+		ticket := f.ticket(f.Gate(), owned(1), false)
+		f.ticket(f.Gate(), owned(1), true)
+		if d, _ := f.Gate().BeginOwned(t.Context(), owned(2)); d.Verdict != lock.Busy {
 			t.Fatalf("another owner: verdict %d", d.Verdict)
 		}
-		r.settleTicket(r.Gate(), ticket, done("a"), lock.Settlement{})
-		r.settleTicket(r.Gate(), ticket, done("a"), lock.Settlement{Repeated: true})
-		r.settleTicket(r.Gate(), ticket, released, lock.Settlement{Result: lock.SettleFenced})
-		r.Begin(r.Gate(), owned(1), lock.Replay)
+		f.settleTicket(f.Gate(), ticket, done("a"), lock.Settlement{})
+		f.settleTicket(f.Gate(), ticket, done("a"), lock.Settlement{Repeated: true})
+		f.settleTicket(f.Gate(), ticket, released, lock.Settlement{Result: lock.SettleFenced})
+		f.Begin(f.Gate(), owned(1), lock.Replay)
 	})
 }
 
 func TestResumeEndsAtTheAppLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		g := r.Gate()
-		ticket := r.ticket(g, owned(1), false)
+		f := newFixture(t)
+		g := f.Gate()
+		ticket := f.ticket(g, owned(1), false)
 		for range 6 {
 			time.Sleep(10 * time.Second)
 			a, err := g.Resume(ticket, ownedPolicy)
@@ -101,7 +101,7 @@ func TestResumeEndsAtTheAppLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 			a.Suspend()
-			r.Begin(r.Gate(), owned(2), lock.Busy)
+			f.Begin(f.Gate(), owned(2), lock.Busy)
 		}
 		time.Sleep(10 * time.Second)
 		if _, err := g.Resume(ticket, ownedPolicy); !errors.Is(err, lock.ErrEnded) {
@@ -113,12 +113,12 @@ func TestResumeEndsAtTheAppLimit(t *testing.T) {
 func TestExpiredLeaseResumesWithinGracePeriod(t *testing.T) {
 	for after, want := range map[time.Duration]error{time.Second: nil, time.Minute: lock.ErrEnded} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newFixture(t)
-			ticket := r.ticket(r.Gate(), owned(1), false)
+			f := newFixture(t)
+			ticket := f.ticket(f.Gate(), owned(1), false)
 			time.Sleep(2 * ownedPolicy.AppLimit)
-			r.Begin(r.Gate(), owned(2), lock.Settling)
+			f.Begin(f.Gate(), owned(2), lock.Settling)
 			time.Sleep(after)
-			a, err := r.Gate().Resume(ticket, ownedPolicy)
+			a, err := f.Gate().Resume(ticket, ownedPolicy)
 			if err == nil {
 				a.Suspend()
 			}
@@ -131,31 +131,31 @@ func TestExpiredLeaseResumesWithinGracePeriod(t *testing.T) {
 
 func TestLateTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		g := r.Gate()
-		ticket := r.ticket(g, owned(1), false)
+		f := newFixture(t)
+		g := f.Gate()
+		ticket := f.ticket(g, owned(1), false)
 		time.Sleep(2 * time.Minute)
-		next := r.Run(r.Gate(), with(owned(2), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Minute }))
-		r.settleTicket(g, ticket, released, lock.Settlement{Result: lock.SettleFenced})
-		r.settleTicket(g, ticket, done("a"), lock.Settlement{Result: lock.SettlePending})
-		r.settleTicket(g, ticket, done("a"), lock.Settlement{Result: lock.SettlePending, Repeated: true})
+		next := f.Run(f.Gate(), with(owned(2), func(req *lock.Request, _ *lock.Policy) { req.Wait = time.Minute }))
+		f.settleTicket(g, ticket, released, lock.Settlement{Result: lock.SettleFenced})
+		f.settleTicket(g, ticket, done("a"), lock.Settlement{Result: lock.SettlePending})
+		f.settleTicket(g, ticket, done("a"), lock.Settlement{Result: lock.SettlePending, Repeated: true})
 		next.Settle(released)
 		time.Sleep(time.Second)
-		r.settleTicket(g, ticket, done("a"), lock.Settlement{Late: true, Repeated: true})
+		f.settleTicket(g, ticket, done("a"), lock.Settlement{Late: true, Repeated: true})
 	})
 }
 
 func TestPendingSuccessDoesNotSettleAnotherAttempt(t *testing.T) {
 	for _, second := range []byte{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newFixture(t)
-			g := r.Gate()
-			late := r.ticket(g, owned(1), false)
-			r.settleTicket(g, late, released, lock.Settlement{})
-			next := r.ticket(g, owned(second), false)
-			r.settleTicket(g, late, done("a"), lock.Settlement{Result: lock.SettlePending})
-			r.settleTicket(g, next, done("b"), lock.Settlement{})
-			if d := r.Begin(r.Gate(), owned(3), lock.Replay); string(d.Response.Body) != "b" {
+			f := newFixture(t)
+			g := f.Gate()
+			late := f.ticket(g, owned(1), false)
+			f.settleTicket(g, late, released, lock.Settlement{})
+			next := f.ticket(g, owned(second), false)
+			f.settleTicket(g, late, done("a"), lock.Settlement{Result: lock.SettlePending})
+			f.settleTicket(g, next, done("b"), lock.Settlement{})
+			if d := f.Begin(f.Gate(), owned(3), lock.Replay); string(d.Response.Body) != "b" {
 				t.Errorf("replayed %q, want b", d.Response.Body)
 			}
 		})
@@ -164,32 +164,32 @@ func TestPendingSuccessDoesNotSettleAnotherAttempt(t *testing.T) {
 
 func TestTicketSuccessSurvivesOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		ticket := r.ticket(r.Gate(), owned(1), false)
-		g, down := r.switched(locktest.Before)
-		r.settleTicket(g, ticket, done("a"), lock.Settlement{Result: lock.SettlePending})
+		f := newFixture(t)
+		ticket := f.ticket(f.Gate(), owned(1), false)
+		g, down := f.switched(locktest.Before)
+		f.settleTicket(g, ticket, done("a"), lock.Settlement{Result: lock.SettlePending})
 		time.Sleep(5 * time.Minute)
 		down.Store(false)
-		r.Begin(r.Gate(), with(owned(2), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Minute }), lock.Replay)
+		f.Begin(f.Gate(), with(owned(2), func(req *lock.Request, _ *lock.Policy) { req.Wait = time.Minute }), lock.Replay)
 	})
 }
 
 func TestOwnerGracePeriodSurvivesRestart(t *testing.T) {
 	for down, appLeft := range map[time.Duration]time.Duration{2 * time.Minute: 0, 10 * time.Second: 50 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			r, dir := newFixture(t), t.TempDir()
-			g, f, j := r.journaled(dir)
-			a := r.Run(g, with(owned(1), func(_ *lock.Request, p *lock.Policy) { p.Origin = lock.OriginJob }))
-			f.Set(failWrites)
+			f, dir := newFixture(t), t.TempDir()
+			g, faulty, j := f.journaled(dir)
+			a := f.Run(g, with(owned(1), func(_ *lock.Request, p *lock.Policy) { p.Origin = lock.OriginJob }))
+			faulty.Set(failWrites)
 			a.Settle(broken)
-			kill(g, f, j)
-			g, f, j = r.journaled(dir)
-			defer kill(g, f, j)
-			f.Set(failWrites)
+			kill(g, faulty, j)
+			g, faulty, j = f.journaled(dir)
+			defer kill(g, faulty, j)
+			faulty.Set(failWrites)
 			time.Sleep(down)
-			f.Set(nil)
+			faulty.Set(nil)
 			time.Sleep(3 * time.Second)
-			rec := r.Record("job")
+			rec := f.Record("job")
 			if rec.State != lock.StateUnknown {
 				t.Errorf("after an outage of %s: state = %v, want unknown", down, rec.State)
 			}
@@ -202,13 +202,13 @@ func TestOwnerGracePeriodSurvivesRestart(t *testing.T) {
 
 func TestHandOverLastsAsLongAsTheApp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
-		if err := r.Run(r.Gate(), owned(1)).HandOver(); err != nil {
+		f := newFixture(t)
+		if err := f.Run(f.Gate(), owned(1)).HandOver(); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(59 * time.Second)
-		r.Begin(r.Gate(), owned(2), lock.Busy)
+		f.Begin(f.Gate(), owned(2), lock.Busy)
 		time.Sleep(2 * time.Second)
-		r.Begin(r.Gate(), owned(2), lock.Settling)
+		f.Begin(f.Gate(), owned(2), lock.Settling)
 	})
 }

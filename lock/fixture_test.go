@@ -28,8 +28,8 @@ type fixture struct{ *gatetest.Fixture }
 
 // newFixture returns a fixture that settles the attempts that a test leaves running.
 func newFixture(t *testing.T) *fixture {
-	r := gatetest.New(t)
-	r.Began = func(a *lock.Attempt) {
+	f := gatetest.New(t)
+	f.Began = func(a *lock.Attempt) {
 		t.Cleanup(func() {
 			synctest.Wait() // a concurrent Settle may not have returned yet
 			if !a.IsSettled() {
@@ -37,11 +37,11 @@ func newFixture(t *testing.T) *fixture {
 			}
 		})
 	}
-	return &fixture{r}
+	return &fixture{f}
 }
 
-func runInFakeTime(t *testing.T, name string, f func(t *testing.T, r *fixture)) {
+func runInFakeTime(t *testing.T, name string, test func(t *testing.T, f *fixture)) {
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { f(t, newFixture(t)) })
+		synctest.Test(t, func(t *testing.T) { test(t, newFixture(t)) })
 	})
 }

@@ -36,9 +36,9 @@ func TestHistories(t *testing.T) {
 		seed := *firstSeed + uint64(i)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newScenario(t, seed)
-				w.simulate()
-				total.add(&w.counts)
+				s := newScenario(t, seed)
+				s.simulate()
+				total.add(&s.counts)
 			})
 		})
 	}
@@ -125,266 +125,266 @@ type ledger struct {
 }
 
 func newScenario(t *testing.T, seed uint64) *scenario {
-	w := &scenario{t: t, store: memlock.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
-	w.random = rand.New(rand.NewPCG(seed, 1))
-	w.policy = &lock.Policy{
-		Lease:            w.upTo(3*time.Second) + time.Second,
-		AppLimit:         w.upTo(5*time.Second) + 500*time.Millisecond,
+	s := &scenario{t: t, store: memlock.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
+	s.random = rand.New(rand.NewPCG(seed, 1))
+	s.policy = &lock.Policy{
+		Lease:            s.upTo(3*time.Second) + time.Second,
+		AppLimit:         s.upTo(5*time.Second) + 500*time.Millisecond,
 		Retention:        time.Hour,
-		OnUnknown:        lock.UnknownPolicy(w.pick(2)),
-		Agent:            w.chance(33),
-		Marker:           w,
+		OnUnknown:        lock.UnknownPolicy(s.pick(2)),
+		Agent:            s.chance(33),
+		Marker:           s,
 		ResolvedResponse: &lock.Response{Status: 200, Body: []byte("marker")},
-		KeepRequest:      w.chance(50),
+		KeepRequest:      s.chance(50),
 	}
-	w.wait = w.upTo(8 * time.Second)
-	w.journals = w.chance(30)
-	if w.chance(40) {
-		w.off = w.upTo(5 * time.Second)
-		w.policy.AppLimit += w.off
+	s.wait = s.upTo(8 * time.Second)
+	s.journals = s.chance(30)
+	if s.chance(40) {
+		s.off = s.upTo(5 * time.Second)
+		s.policy.AppLimit += s.off
 	}
-	return w
+	return s
 }
 
-func (w *scenario) pick(n int) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.random.IntN(n)
+func (s *scenario) pick(n int) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.random.IntN(n)
 }
 
-func (w *scenario) upTo(d time.Duration) time.Duration {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return time.Duration(w.random.Int64N(int64(d)))
+func (s *scenario) upTo(d time.Duration) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Duration(s.random.Int64N(int64(d)))
 }
 
-func (w *scenario) chance(percent int) bool { return w.pick(100) < percent }
+func (s *scenario) chance(percent int) bool { return s.pick(100) < percent }
 
 // injectFault reports, with the given probability, that a fault should happen now.
-func (w *scenario) injectFault(percent int) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.faulty && w.random.IntN(100) < percent
+func (s *scenario) injectFault(percent int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.faulty && s.random.IntN(100) < percent
 }
 
-func (w *scenario) note(format string, args ...any) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.log = append(w.log, fmt.Sprintf("%8.3f ", time.Since(w.start).Seconds())+fmt.Sprintf(format, args...))
+func (s *scenario) note(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.log = append(s.log, fmt.Sprintf("%8.3f ", time.Since(s.start).Seconds())+fmt.Sprintf(format, args...))
 }
 
-func (w *scenario) count(n *int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (s *scenario) count(n *int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	*n++
 }
 
 // simulate runs senders while injecting faults. It then stops the faults, waits for all work
 // to finish and checks the result.
-func (w *scenario) simulate() {
+func (s *scenario) simulate() {
 	for range 3 {
-		w.procs = append(w.procs, w.newProc(w.t.TempDir()))
+		s.procs = append(s.procs, s.newProc(s.t.TempDir()))
 	}
-	ids := 1 + w.pick(3)
+	ids := 1 + s.pick(3)
 	var senders, disruptors sync.WaitGroup
 	for i := range ids {
 		id := fmt.Sprint("evt_", i)
-		w.events[id] = &ledger{responses: map[string]bool{}}
-		for range 1 + w.pick(3) {
-			senders.Go(func() { w.sender(id) })
+		s.events[id] = &ledger{responses: map[string]bool{}}
+		for range 1 + s.pick(3) {
+			senders.Go(func() { s.sender(id) })
 		}
 	}
-	for i := range w.procs {
-		disruptors.Go(func() { w.disrupt(i) })
+	for i := range s.procs {
+		disruptors.Go(func() { s.disrupt(i) })
 	}
-	if w.off > 0 {
-		disruptors.Go(w.clock)
+	if s.off > 0 {
+		disruptors.Go(s.clock)
 	}
 	disruptors.Wait()
-	w.mu.Lock()
-	w.faulty = false
-	w.mu.Unlock()
-	w.note("no more faults")
+	s.mu.Lock()
+	s.faulty = false
+	s.mu.Unlock()
+	s.note("no more faults")
 	senders.Wait()
 	time.Sleep(30 * time.Second) // let pending writes finish
-	w.all.Wait()
-	w.check(ids)
-	for _, p := range w.procs {
+	s.all.Wait()
+	s.check(ids)
+	for _, p := range s.procs {
 		p.end()
 	}
-	if w.t.Failed() {
-		for _, l := range w.log {
-			w.t.Log(l)
+	if s.t.Failed() {
+		for _, l := range s.log {
+			s.t.Log(l)
 		}
 	}
 }
 
-func (w *scenario) check(ids int) {
+func (s *scenario) check(ids int) {
 	for i := range ids {
 		id := fmt.Sprint("evt_", i)
-		l := w.events[id]
-		records, err := w.store.Read(context.Background(), []lock.Key{item(id).Key})
+		l := s.events[id]
+		records, err := s.store.Read(context.Background(), []lock.Key{item(id).Key})
 		if err != nil {
-			w.t.Fatal(err)
+			s.t.Fatal(err)
 		}
 		if r := records[0]; r.State != lock.StateDone && !l.lost {
-			w.t.Errorf("%s has unexpected final state %s (%s)", id, r.State, r.Cause)
+			s.t.Errorf("%s has unexpected final state %s (%s)", id, r.State, r.Cause)
 		}
 		if l.effects == 0 {
-			w.t.Errorf("%s was acknowledged and had no effect", id)
+			s.t.Errorf("%s was acknowledged and had no effect", id)
 		}
 	}
-	for i, p := range w.procs {
+	for i, p := range s.procs {
 		if n := p.gate.Pending(); n != 0 {
-			w.t.Errorf("process %d still has %d pending writes", i, n)
+			s.t.Errorf("process %d still has %d pending writes", i, n)
 		}
 		if n := p.gate.InFlight(); n != 0 {
-			w.t.Errorf("process %d has %d attempts in flight", i, n)
+			s.t.Errorf("process %d has %d attempts in flight", i, n)
 		}
 	}
 }
 
 // sender delivers an event until it is acknowledged.
-func (w *scenario) sender(id string) {
-	time.Sleep(w.upTo(10 * time.Second))
+func (s *scenario) sender(id string) {
+	time.Sleep(s.upTo(10 * time.Second))
 	for range 2000 {
-		if w.deliver(id) {
+		if s.deliver(id) {
 			return
 		}
-		time.Sleep(100*time.Millisecond + w.upTo(3*time.Second))
+		time.Sleep(100*time.Millisecond + s.upTo(3*time.Second))
 	}
-	w.t.Errorf("%s is never acknowledged", id)
+	s.t.Errorf("%s is never acknowledged", id)
 }
 
 // deliver makes one delivery to some process, and reports whether it was
 // acknowledged.
-func (w *scenario) deliver(id string) bool {
-	w.mu.Lock()
-	p := w.procs[w.random.IntN(len(w.procs))]
-	w.mu.Unlock()
+func (s *scenario) deliver(id string) bool {
+	s.mu.Lock()
+	p := s.procs[s.random.IntN(len(s.procs))]
+	s.mu.Unlock()
 	ctx := context.Background()
-	if w.injectFault(10) {
-		hurry, cancel := context.WithTimeout(ctx, w.upTo(2*time.Second))
+	if s.injectFault(10) {
+		hurry, cancel := context.WithTimeout(ctx, s.upTo(2*time.Second))
 		defer cancel()
 		ctx = hurry
 	}
-	a := &lock.Request{Items: []lock.Item{item(id)}, Policy: w.policy, Wait: w.wait, Request: func() []byte { return []byte(id) }}
-	d := p.gate.Begin(ctx, a)
+	req := &lock.Request{Items: []lock.Item{item(id)}, Policy: s.policy, Wait: s.wait, Request: func() []byte { return []byte(id) }}
+	d := p.gate.Begin(ctx, req)
 	switch d.Verdict {
 	case lock.Run:
-		return w.run(p, id, d.Attempt)
+		return s.run(p, id, d.Attempt)
 	case lock.Replay:
 		if p.isDead() {
 			return false
 		}
-		w.replayed(id, string(d.Response.Body))
+		s.replayed(id, string(d.Response.Body))
 		return true
 	case lock.Held:
-		w.count(&w.counts.Held)
-		if w.chance(30) {
-			w.operator(id)
+		s.count(&s.counts.Held)
+		if s.chance(30) {
+			s.operator(id)
 		}
 	}
 	return false
 }
 
 // replayed checks the response that a duplicate received.
-func (w *scenario) replayed(id, body string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.counts.Replays++
-	l := w.events[id]
+func (s *scenario) replayed(id, body string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.counts.Replays++
+	l := s.events[id]
 	if !l.responses[body] {
-		w.t.Errorf("%s: replayed %q, which the app never returned", id, body)
+		s.t.Errorf("%s: replayed %q, which the app never returned", id, body)
 	}
 	if l.replay != "" && l.replay != body {
-		w.t.Errorf("%s: the stored response changed from %q to %q", id, l.replay, body)
+		s.t.Errorf("%s: the stored response changed from %q to %q", id, l.replay, body)
 	}
 	l.replay = body
 }
 
 // run forwards and settles an attempt as the proxy would. It reports whether the sender
 // received a 2xx.
-func (w *scenario) run(p *proc, id string, a *lock.Attempt) bool {
-	if w.injectFault(15) {
-		time.Sleep(w.upTo(4 * time.Second)) // paused before the first byte
+func (s *scenario) run(p *proc, id string, a *lock.Attempt) bool {
+	if s.injectFault(15) {
+		time.Sleep(s.upTo(4 * time.Second)) // paused before the first byte
 	}
 	if p.isDead() {
 		a.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnsent})
 		return false
 	}
 	if err := a.Start(); err != nil || p.isDead() {
-		w.note("%s start: %v", id, err)
+		s.note("%s start: %v", id, err)
 		a.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnsent})
 		return false
 	}
 	body := fmt.Sprint(id, " attempt ", a.Number(), " of ", p.name)
-	outcome, ok := w.app(id, body, a)
-	if w.injectFault(20) {
-		time.Sleep(w.upTo(6 * time.Second)) // paused before the settle
+	outcome, ok := s.app(id, body, a)
+	if s.injectFault(20) {
+		time.Sleep(s.upTo(6 * time.Second)) // paused before the settle
 	}
 	got := a.Settle(outcome)
 	if got == lock.SettlePending {
-		w.count(&w.counts.Pending)
+		s.count(&s.counts.Pending)
 	}
-	w.note("%s settled %s: %d (dead %v)", body, outcome.State, got, p.isDead())
-	if ok && got != lock.SettleSaved && !w.journals {
-		w.mu.Lock()
-		w.events[id].lost = true // if the process dies too early
-		w.mu.Unlock()
+	s.note("%s settled %s: %d (dead %v)", body, outcome.State, got, p.isDead())
+	if ok && got != lock.SettleSaved && !s.journals {
+		s.mu.Lock()
+		s.events[id].lost = true // if the process dies too early
+		s.mu.Unlock()
 	}
 	return ok && !p.isDead()
 }
 
 // app simulates the app and returns the outcome that the proxy sees, and whether it is a
 // 2xx. The app keeps working if the connection breaks.
-func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
-	latency := w.upTo(w.policy.AppLimit - w.off)
-	kind := w.pick(10)
-	effect := kind < 4 || w.chance(50)
-	breaks := w.injectFault(30)
-	// Do not call the attempt with w.mu held. It waits for a renewal, whose store call needs w.mu.
+func (s *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
+	latency := s.upTo(s.policy.AppLimit - s.off)
+	kind := s.pick(10)
+	effect := kind < 4 || s.chance(50)
+	breaks := s.injectFault(30)
+	// Do not call the attempt with s.mu held. It waits for a renewal, whose store call needs s.mu.
 	secondRun := a.SecondRun()
 
-	w.mu.Lock()
-	l := w.events[id]
+	s.mu.Lock()
+	l := s.events[id]
 	now := time.Now()
-	if l.until.After(now) && !w.jumped.After(l.held) {
-		w.t.Errorf("%s overlaps the previous run by %v", body, l.until.Sub(now))
+	if l.until.After(now) && !s.jumped.After(l.held) {
+		s.t.Errorf("%s overlaps the previous run by %v", body, l.until.Sub(now))
 	}
-	l.held = now.Add(-w.policy.Lease)
-	hasMarker := w.policy.Agent && l.effects > 0
+	l.held = now.Add(-s.policy.Lease)
+	hasMarker := s.policy.Agent && l.effects > 0
 	if l.effects > l.reviewed && !hasMarker {
 		if !secondRun {
-			w.t.Errorf("%s follows an effect but is not reported as a second run", body)
+			s.t.Errorf("%s follows an effect but is not reported as a second run", body)
 		}
-		if w.policy.OnUnknown != lock.RetryUnknown && effect {
-			w.t.Errorf("%s: second effect under hold", body)
+		if s.policy.OnUnknown != lock.RetryUnknown && effect {
+			s.t.Errorf("%s: second effect under hold", body)
 		}
 	}
 	if secondRun {
-		w.counts.SecondRuns++
+		s.counts.SecondRuns++
 	}
 	l.until = now.Add(latency)
-	w.counts.Runs++
+	s.counts.Runs++
 	if breaks {
-		w.counts.Broken++
+		s.counts.Broken++
 	}
 	happens := effect && kind != 4 && kind != 5 && !hasMarker
 	if happens {
 		// Count the effect immediately, so that an overlapping run detects it.
 		l.effects++
-		w.counts.Effects++
-		l.commits = append(l.commits, now.Add(time.Duration(w.random.Int64N(int64(latency)+1))))
+		s.counts.Effects++
+		l.commits = append(l.commits, now.Add(time.Duration(s.random.Int64N(int64(latency)+1))))
 	}
 	if kind < 4 {
 		l.responses[body] = true
 	}
-	w.mu.Unlock()
-	w.note("%s runs for %v: kind %d, effect %v, breaks %v", body, latency, kind, happens, breaks)
+	s.mu.Unlock()
+	s.note("%s runs for %v: kind %d, effect %v, breaks %v", body, latency, kind, happens, breaks)
 
 	if breaks {
-		time.Sleep(w.upTo(latency + 1))
+		time.Sleep(s.upTo(latency + 1))
 		return broken, false
 	}
 	time.Sleep(latency)
@@ -399,15 +399,15 @@ func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
 }
 
 // Ask implements lock.Resolver as if each effect were committed with a marker.
-func (w *scenario) Ask(_ context.Context, q lock.Question) (lock.Answer, error) {
-	time.Sleep(w.upTo(50 * time.Millisecond))
-	if w.injectFault(20) {
+func (s *scenario) Ask(_ context.Context, q lock.Question) (lock.Answer, error) {
+	time.Sleep(s.upTo(50 * time.Millisecond))
+	if s.injectFault(20) {
 		return lock.Answer{Finding: lock.TookEffect}, gatetest.ErrConnLost
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.counts.Consulted++
-	l := w.events[q.Claim.Text]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.counts.Consulted++
+	l := s.events[q.Claim.Text]
 	for _, at := range l.commits {
 		if !at.After(time.Now()) {
 			l.responses["marker"] = true
@@ -420,8 +420,8 @@ func (w *scenario) Ask(_ context.Context, q lock.Question) (lock.Answer, error) 
 // operator simulates a person who resolves an unknown event. If the event took effect in the
 // simulated app, it marks the event done 80% of the time. In all other cases it allows a
 // retry.
-func (w *scenario) operator(id string) {
-	records, err := w.store.Read(context.Background(), []lock.Key{item(id).Key})
+func (s *scenario) operator(id string) {
+	records, err := s.store.Read(context.Background(), []lock.Key{item(id).Key})
 	if err != nil || records[0].State != lock.StateUnknown || records[0].RunsUntil > 0 {
 		return
 	}
@@ -429,66 +429,66 @@ func (w *scenario) operator(id string) {
 		Verb: decision.Reopen, Key: item(id).Key, Version: records[0].Version,
 		Who: "op", Why: "checked the ledger", Retention: time.Hour,
 	}
-	w.mu.Lock()
-	l := w.events[id]
+	s.mu.Lock()
+	l := s.events[id]
 	l.reviewed = l.effects
 	had := l.effects > 0
-	w.mu.Unlock()
-	if had && w.chance(80) {
+	s.mu.Unlock()
+	if had && s.chance(80) {
 		choice.Verb, choice.Response = decision.Done, &lock.Response{Status: 200, Body: []byte("operator")}
-		w.mu.Lock()
+		s.mu.Lock()
 		l.responses["operator"] = true
-		w.mu.Unlock()
+		s.mu.Unlock()
 	}
-	reported := decision.Decide(context.Background(), w.store.Sibling(), []decision.Decision{choice})[0]
-	w.note("operator applied %s to %s: %v", choice.Verb, id, reported.Err)
+	reported := decision.Decide(context.Background(), s.store.Sibling(), []decision.Decision{choice})[0]
+	s.note("operator applied %s to %s: %v", choice.Verb, id, reported.Err)
 }
 
 // disrupt randomly freezes, kills or disconnects process i.
-func (w *scenario) disrupt(i int) {
+func (s *scenario) disrupt(i int) {
 	for range 4 {
-		time.Sleep(w.upTo(12 * time.Second))
-		w.mu.Lock()
-		p := w.procs[i]
-		w.mu.Unlock()
-		switch w.pick(3) {
+		time.Sleep(s.upTo(12 * time.Second))
+		s.mu.Lock()
+		p := s.procs[i]
+		s.mu.Unlock()
+		switch s.pick(3) {
 		case 0:
-			w.count(&w.counts.Freezes)
-			p.freeze(w.upTo(8 * time.Second))
+			s.count(&s.counts.Freezes)
+			p.freeze(s.upTo(8 * time.Second))
 		case 1:
-			w.count(&w.counts.Kills)
-			w.note("%s is killed", p.name)
+			s.count(&s.counts.Kills)
+			s.note("%s is killed", p.name)
 			p.kill()
-			w.all.Go(p.end)
-			next := w.newProc(p.dir)
-			w.mu.Lock()
-			w.procs[i] = next
-			w.mu.Unlock()
+			s.all.Go(p.end)
+			next := s.newProc(p.dir)
+			s.mu.Lock()
+			s.procs[i] = next
+			s.mu.Unlock()
 		default:
-			p.outage(w.upTo(8 * time.Second))
+			p.outage(s.upTo(8 * time.Second))
 		}
 	}
 }
 
-// clock simulates drift by moving the store's clock back and forth by up to w.off. Under
+// clock simulates drift by moving the store's clock back and forth by up to s.off. Under
 // RetryUnknown it may also make one forward jump that is longer than the lease and the app
 // limit.
-func (w *scenario) clock() {
+func (s *scenario) clock() {
 	ahead := time.Duration(0)
 	for range 6 {
-		time.Sleep(w.upTo(6 * time.Second))
-		next := w.upTo(w.off)
-		w.store.Advance(next - ahead)
+		time.Sleep(s.upTo(6 * time.Second))
+		next := s.upTo(s.off)
+		s.store.Advance(next - ahead)
 		ahead = next
-		w.count(&w.counts.Moved)
-		w.note("the store's clock is %v ahead", ahead)
-		if w.policy.OnUnknown == lock.RetryUnknown && w.chance(8) {
-			w.mu.Lock()
-			w.jumped = time.Now()
-			w.counts.Jumped++
-			w.mu.Unlock()
-			w.store.Advance(w.policy.Lease + w.policy.AppLimit + w.upTo(time.Minute))
-			w.note("the store's clock jumps")
+		s.count(&s.counts.Moved)
+		s.note("the store's clock is %v ahead", ahead)
+		if s.policy.OnUnknown == lock.RetryUnknown && s.chance(8) {
+			s.mu.Lock()
+			s.jumped = time.Now()
+			s.counts.Jumped++
+			s.mu.Unlock()
+			s.store.Advance(s.policy.Lease + s.policy.AppLimit + s.upTo(time.Minute))
+			s.note("the store's clock jumps")
 			return
 		}
 	}
@@ -512,17 +512,17 @@ type proc struct {
 	thawed chan struct{} // closed when the freeze ends
 }
 
-func (w *scenario) newProc(dir string) *proc {
-	p := &proc{w: w, dir: dir, store: w.store.Sibling()}
-	w.mu.Lock()
-	p.name = fmt.Sprint("p", w.named)
-	w.named++
-	w.mu.Unlock()
+func (s *scenario) newProc(dir string) *proc {
+	p := &proc{w: s, dir: dir, store: s.store.Sibling()}
+	s.mu.Lock()
+	p.name = fmt.Sprint("p", s.named)
+	s.named++
+	s.mu.Unlock()
 	var kept lock.Journal
-	if w.journals {
+	if s.journals {
 		opened, err := journal.Open(dir, 0)
 		if err != nil {
-			w.t.Error(err)
+			s.t.Error(err)
 		}
 		p.journal, kept = opened, opened
 	}
@@ -531,14 +531,14 @@ func (w *scenario) newProc(dir string) *proc {
 		Observe: func(e lock.Event) {
 			switch e.Kind {
 			case lock.EventFenced:
-				w.count(&w.counts.Fenced)
+				s.count(&s.counts.Fenced)
 			case lock.EventLeaseExpired:
-				w.count(&w.counts.Expired)
+				s.count(&s.counts.Expired)
 			}
 		},
 	})
-	p.janitor = janitor.Start(p.gate, sweptCatalog{p.store, w}, janitor.Options{
-		Namespace: "shop", Lease: 4 * time.Second, Policies: map[string]*lock.Policy{"stripe": w.policy},
+	p.janitor = janitor.Start(p.gate, sweptCatalog{p.store, s}, janitor.Options{
+		Namespace: "shop", Lease: 4 * time.Second, Policies: map[string]*lock.Policy{"stripe": s.policy},
 	})
 	return p
 }

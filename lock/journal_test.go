@@ -14,15 +14,15 @@ import (
 )
 
 // journaled returns a Gate with a faulty store and a journal in dir.
-func (r *fixture) journaled(dir string) (*lock.Gate, *faultyStore, *journal.Journal) {
-	r.T.Helper()
+func (f *fixture) journaled(dir string) (*lock.Gate, *faultyStore, *journal.Journal) {
+	f.T.Helper()
 	j, err := journal.Open(dir, 0)
 	if err != nil {
-		r.T.Fatal(err)
+		f.T.Fatal(err)
 	}
-	f := &faultyStore{Store: r.Store.Sibling()}
-	g := lock.NewGate(batcher.New(f, 2*time.Second), lock.Options{Journal: j, Observe: r.Observe})
-	return g, f, j
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	g := lock.NewGate(batcher.New(faulty, 2*time.Second), lock.Options{Journal: j, Observe: f.Observe})
+	return g, faulty, j
 }
 
 // kill simulates SIGKILL: the Gate can no longer write to its store or journal.
@@ -43,59 +43,59 @@ func TestJournal(t *testing.T) {
 	runInFakeTime(t, "a full journal is reported and the write stays in memory", testFullJournalIsReported)
 }
 
-func testNextProcessSavesSettle(t *testing.T, r *fixture) {
+func testNextProcessSavesSettle(t *testing.T, f *fixture) {
 	dir := t.TempDir()
-	g, f, j := r.journaled(dir)
+	g, faulty, j := f.journaled(dir)
 	long := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Lease = time.Second })
-	attempt := r.Run(g, long)
-	f.Set(failWrites)
+	attempt := f.Run(g, long)
+	faulty.Set(failWrites)
 	if got := attempt.Settle(done("paid")); got != lock.SettlePending {
 		t.Fatalf("Settle = %d, want SettlePending", got)
 	}
-	kill(g, f, j)
+	kill(g, faulty, j)
 
 	// Another process finds the expired lease and holds the event.
-	b := r.Gate()
+	b := f.Gate()
 	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
-	r.Begin(b, hold, lock.Held)
+	f.Begin(b, hold, lock.Held)
 
-	g, f, j = r.journaled(dir)
+	g, faulty, j = f.journaled(dir)
 	if j.Found.Pending != 1 || g.Pending() != 1 {
 		t.Errorf("found %+v, pending %d", j.Found, g.Pending())
 	}
-	if d := r.Begin(g, request("evt_1"), lock.Replay); !d.Waited || string(d.Response.Body) != "paid" {
+	if d := f.Begin(g, request("evt_1"), lock.Replay); !d.Waited || string(d.Response.Body) != "paid" {
 		t.Error("the delivery did not wait for the pending write")
 	}
-	r.Replays(b, "evt_1", "paid")
-	kill(g, f, j)
-	g, f, j = r.journaled(dir)
+	f.Replays(b, "evt_1", "paid")
+	kill(g, faulty, j)
+	g, faulty, j = f.journaled(dir)
 	if j.Found.Pending != 0 {
 		t.Errorf("the flushed write is still in the journal: %+v", j.Found)
 	}
-	kill(g, f, j)
+	kill(g, faulty, j)
 }
 
-func testNextProcessRenewsClaim(t *testing.T, r *fixture) {
+func testNextProcessRenewsClaim(t *testing.T, f *fixture) {
 	dir := t.TempDir()
-	g, f, j := r.journaled(dir)
+	g, faulty, j := f.journaled(dir)
 	long := func(id string) *lock.Request {
-		return with(request(id), func(a *lock.Request, p *lock.Policy) {
-			p.Lease, p.KeepRequest, a.Wait = 10*time.Second, true, time.Second
-			a.Request = func() []byte { return []byte("request of " + id) }
+		return with(request(id), func(req *lock.Request, p *lock.Policy) {
+			p.Lease, p.KeepRequest, req.Wait = 10*time.Second, true, time.Second
+			req.Request = func() []byte { return []byte("request of " + id) }
 		})
 	}
-	big, small := r.Run(g, long("evt_1")), rejectLarge(lock.ErrUnavailable)
-	hung := r.Run(g, long("evt_2"))
-	f.Set(failWrites)
+	big, small := f.Run(g, long("evt_1")), rejectLarge(lock.ErrUnavailable)
+	hung := f.Run(g, long("evt_2"))
+	faulty.Set(failWrites)
 	go hung.Settle(broken)
 	if got := big.Settle(done(string(make([]byte, 2000)))); got != lock.SettlePending {
 		t.Fatalf("Settle = %d, want SettlePending", got)
 	}
 	time.Sleep(time.Second)
-	kill(g, f, j)
+	kill(g, faulty, j)
 
-	g, f, j = r.journaled(dir)
-	f.Reject(func(batch []lock.Change) error {
+	g, faulty, j = f.journaled(dir)
+	faulty.Reject(func(batch []lock.Change) error {
 		for i := range batch {
 			if batch[i].Next.State == lock.StateUnknown {
 				return lock.ErrUnavailable
@@ -104,11 +104,11 @@ func testNextProcessRenewsClaim(t *testing.T, r *fixture) {
 		return small(batch)
 	})
 	time.Sleep(5 * time.Second)
-	b := r.Gate()
+	b := f.Gate()
 	for range 10 {
 		time.Sleep(10 * time.Second)
-		r.Begin(b, long("evt_1"), lock.Busy)
-		rec := r.WantState("evt_2", lock.StateRunning)
+		f.Begin(b, long("evt_1"), lock.Busy)
+		rec := f.WantState("evt_2", lock.StateRunning)
 		if rec.Lease <= 0 {
 			t.Errorf("lease = %v, want it renewed", rec.Lease)
 		}
@@ -116,43 +116,43 @@ func testNextProcessRenewsClaim(t *testing.T, r *fixture) {
 			t.Errorf("stored request = %q, want %q", got, "request of evt_2")
 		}
 	}
-	f.Reject(nil)
+	faulty.Reject(nil)
 	time.Sleep(5 * time.Second)
-	if d := r.Begin(b, long("evt_1"), lock.Replay); len(d.Response.Body) != 2000 {
+	if d := f.Begin(b, long("evt_1"), lock.Replay); len(d.Response.Body) != 2000 {
 		t.Error("the replay has the wrong response")
 	}
-	rec := r.WantState("evt_2", lock.StateUnknown)
+	rec := f.WantState("evt_2", lock.StateUnknown)
 	if rec.Cause != lock.CauseBroken {
 		t.Errorf("cause = %q, want %q", rec.Cause, lock.CauseBroken)
 	}
 	if rec.NoResponses != 1 {
 		t.Errorf("NoResponses = %v, want 1", rec.NoResponses)
 	}
-	kill(g, f, j)
+	kill(g, faulty, j)
 }
 
-func testNextProcessUndoesBegin(t *testing.T, r *fixture) {
+func testNextProcessUndoesBegin(t *testing.T, f *fixture) {
 	dir := t.TempDir()
-	g, f, j := r.journaled(dir)
+	g, faulty, j := f.journaled(dir)
 	var late []lock.Change
-	f.Set(func(_ int, batch []lock.Change) (bool, bool) { late = batch; return false, false })
-	r.Begin(g, request("evt_1"), lock.Unavailable)
-	kill(g, f, j)
-	g, f, j = r.journaled(dir)
+	faulty.Set(func(_ int, batch []lock.Change) (bool, bool) { late = batch; return false, false })
+	f.Begin(g, request("evt_1"), lock.Unavailable)
+	kill(g, faulty, j)
+	g, faulty, j = f.journaled(dir)
 	time.Sleep(time.Second)
-	if _, err := r.Store.Apply(context.Background(), late); err != nil {
+	if _, err := f.Store.Apply(context.Background(), late); err != nil {
 		t.Fatal(err)
 	}
-	if rec := r.Record("evt_1"); rec.State != lock.StateReleased || rec.Cause != lock.CauseUndone {
+	if rec := f.Record("evt_1"); rec.State != lock.StateReleased || rec.Cause != lock.CauseUndone {
 		t.Errorf("unexpected state %s (%s)", rec.State, rec.Cause)
 	}
-	kill(g, f, j)
+	kill(g, faulty, j)
 }
 
-func testCloseReportsLostWrites(t *testing.T, r *fixture) {
-	g, f, j := r.journaled(t.TempDir())
-	attempt := r.Run(g, request("evt_1"))
-	f.Set(failWrites)
+func testCloseReportsLostWrites(t *testing.T, f *fixture) {
+	g, faulty, j := f.journaled(t.TempDir())
+	attempt := f.Run(g, request("evt_1"))
+	faulty.Set(failWrites)
 	attempt.Settle(done("kept"))
 	if err := g.Close(context.Background()); err != nil {
 		t.Error(err)
@@ -161,57 +161,57 @@ func testCloseReportsLostWrites(t *testing.T, r *fixture) {
 		t.Error(err)
 	}
 
-	bare := r.Gate(f)
-	f.Set(nil)
-	attempt = r.Run(bare, request("evt_2"))
-	f.Set(failWrites)
+	bare := f.Gate(faulty)
+	faulty.Set(nil)
+	attempt = f.Run(bare, request("evt_2"))
+	faulty.Set(failWrites)
 	attempt.Settle(done("lost"))
 	if err := bare.Close(context.Background()); err == nil {
 		t.Error("Close returned no error although a write was lost")
 	}
 }
 
-func testRecoveredUnknownKeepsAppLimit(t *testing.T, r *fixture) {
+func testRecoveredUnknownKeepsAppLimit(t *testing.T, f *fixture) {
 	dir := t.TempDir()
-	g, f, j := r.journaled(dir)
+	g, faulty, j := f.journaled(dir)
 	limited := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
-	attempt := r.Run(g, limited)
-	f.Set(failWrites)
+	attempt := f.Run(g, limited)
+	faulty.Set(failWrites)
 	attempt.Settle(broken)
-	kill(g, f, j)
+	kill(g, faulty, j)
 	time.Sleep(10 * time.Second)
-	g, f, j = r.journaled(dir)
+	g, faulty, j = f.journaled(dir)
 	time.Sleep(time.Second)
-	rec := r.WantState("evt_1", lock.StateUnknown)
+	rec := f.WantState("evt_1", lock.StateUnknown)
 	if rec.Cause != lock.CauseBroken {
 		t.Errorf("cause = %q, want %q", rec.Cause, lock.CauseBroken)
 	}
 	if rec.RunsUntil < 48*time.Second {
 		t.Errorf("RunsUntil = %v, want at least 48s", rec.RunsUntil)
 	}
-	kill(g, f, j)
+	kill(g, faulty, j)
 }
 
-func testFullJournalIsReported(t *testing.T, r *fixture) {
+func testFullJournalIsReported(t *testing.T, f *fixture) {
 	j, err := journal.Open(t.TempDir(), 100)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &faultyStore{Store: r.Store.Sibling()}
+	faulty := &faultyStore{Store: f.Store.Sibling()}
 	var reported error
-	g := lock.NewGate(batcher.New(f, 2*time.Second), lock.Options{Journal: j, Observe: func(e lock.Event) {
+	g := lock.NewGate(batcher.New(faulty, 2*time.Second), lock.Options{Journal: j, Observe: func(e lock.Event) {
 		if e.Kind == lock.EventJournalError {
 			reported = e.Err
 		}
 	}})
-	attempt := r.Run(g, request("evt_1"))
-	f.Set(failWrites)
+	attempt := f.Run(g, request("evt_1"))
+	faulty.Set(failWrites)
 	if got := attempt.Settle(done("kept")); got != lock.SettlePending || !errors.Is(reported, journal.ErrFull) {
 		t.Errorf("Settle = %d and reported %v, want SettlePending and ErrFull", got, reported)
 	}
-	f.Set(nil)
+	faulty.Set(nil)
 	time.Sleep(5 * time.Second)
-	r.Replays(g, "evt_1", "kept")
+	f.Replays(g, "evt_1", "kept")
 	if err := errors.Join(g.Close(context.Background()), j.Close()); err != nil {
 		t.Error(err)
 	}
@@ -244,18 +244,18 @@ func FuzzPendingWrite(f *testing.F) {
 	})
 }
 func TestAdoptJournal(t *testing.T) {
-	runInFakeTime(t, "a running process flushes the journal of a crashed one", func(t *testing.T, r *fixture) {
+	runInFakeTime(t, "a running process flushes the journal of a crashed one", func(t *testing.T, f *fixture) {
 		dir := t.TempDir()
-		a, fa, ja := r.journaled(dir)
-		b, fb, jb := r.journaled(dir) // starts before the other process crashes
+		a, fa, ja := f.journaled(dir)
+		b, fb, jb := f.journaled(dir) // starts before the other process crashes
 		defer kill(b, fb, jb)
-		maintenance := janitor.Start(b, r.Store.Sibling(), janitor.Options{Namespace: "shop", Lease: 6 * time.Second})
+		maintenance := janitor.Start(b, f.Store.Sibling(), janitor.Options{Namespace: "shop", Lease: 6 * time.Second})
 		defer maintenance.Close()
-		first := r.Run(a, limited("evt_1", lock.RetryUnknown))
+		first := f.Run(a, limited("evt_1", lock.RetryUnknown))
 		fa.GoDown()
 		first.Settle(done("A"))
 		kill(a, fa, ja)
 		time.Sleep(4 * time.Second)
-		r.Replays(b, "evt_1", "A")
+		f.Replays(b, "evt_1", "A")
 	})
 }

@@ -31,16 +31,16 @@ type lines struct {
 	open map[Digest]*line // by SetID
 }
 
-func (all *lines) has(id Digest) bool {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return all.open[id] != nil
+func (ls *lines) has(id Digest) bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.open[id] != nil
 }
 
-func (all *lines) empty() bool {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return len(all.open) == 0
+func (ls *lines) empty() bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return len(ls.open) == 0
 }
 
 // A place is one delivery's position in a line.

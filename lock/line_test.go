@@ -19,22 +19,22 @@ import (
 func TestCoalescing(t *testing.T) {
 	runInFakeTime(t, "a thousand concurrent duplicates share one begin", testDuplicatesShareOneBegin)
 
-	runInFakeTime(t, "a thousand replays need one store call", func(t *testing.T, r *fixture) {
-		r.Run(r.Gate(), request("evt_1")).Settle(done("old"))
-		f := &faultyStore{Store: r.Store.Sibling()}
-		g := r.Gate(f)
+	runInFakeTime(t, "a thousand replays need one store call", func(t *testing.T, f *fixture) {
+		f.Run(f.Gate(), request("evt_1")).Settle(done("old"))
+		faulty := &faultyStore{Store: f.Store.Sibling()}
+		g := f.Gate(faulty)
 		for range 1000 {
-			r.Replays(g, "evt_1", "old")
+			f.Replays(g, "evt_1", "old")
 		}
-		if writes, reads := f.Calls(); writes+reads != 1 {
+		if writes, reads := faulty.Calls(); writes+reads != 1 {
 			t.Errorf("got %d store calls, want 1", writes+reads)
 		}
 	})
 
-	runInFakeTime(t, "each delivery of a batch gets the response of its own first event", func(t *testing.T, r *fixture) {
-		a, b := r.Gate(), r.Gate()
-		r.Run(a, request("e1")).Settle(done("1"))
-		second := r.Run(a, request("e2"))
+	runInFakeTime(t, "each delivery of a batch gets the response of its own first event", func(t *testing.T, f *fixture) {
+		a, b := f.Gate(), f.Gate()
+		f.Run(a, request("e1")).Settle(done("1"))
+		second := f.Run(a, request("e2"))
 		responses := make(chan string, 2)
 		for _, ids := range [][]string{{"e1", "e2"}, {"e2", "e1"}} {
 			go func() {
@@ -52,9 +52,9 @@ func TestCoalescing(t *testing.T) {
 	})
 }
 
-func testDuplicatesShareOneBegin(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	g := r.Gate(f)
+func testDuplicatesShareOneBegin(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	g := f.Gate(faulty)
 	decisions := make(chan lock.Decision, 1000)
 	for range 1000 {
 		go func() {
@@ -82,7 +82,7 @@ func testDuplicatesShareOneBegin(t *testing.T, r *fixture) {
 	if runs != 1 {
 		t.Errorf("got %d runs, want 1", runs)
 	}
-	writes, reads := f.Calls()
+	writes, reads := faulty.Calls()
 	if writes != 2 {
 		t.Errorf("got %d writes, want 2", writes)
 	}
@@ -119,11 +119,11 @@ func deliver(g *lock.Gate, req *lock.Request) <-chan lock.Decision {
 }
 
 // receive returns the result of deliver, and checks its verdict. It settles an attempt as done.
-func (r *fixture) receive(decision <-chan lock.Decision, want lock.Verdict) lock.Decision {
-	r.T.Helper()
+func (f *fixture) receive(decision <-chan lock.Decision, want lock.Verdict) lock.Decision {
+	f.T.Helper()
 	d := <-decision
 	if d.Verdict != want {
-		r.T.Errorf("verdict %d, want %d (error %v)", d.Verdict, want, d.Err)
+		f.T.Errorf("verdict %d, want %d (error %v)", d.Verdict, want, d.Err)
 	}
 	if d.Attempt != nil {
 		d.Attempt.Settle(done("ok"))
@@ -157,21 +157,21 @@ func TestLine(t *testing.T) {
 	runInFakeTime(t, "a closing Gate lets nobody forward an event that it is claiming", testClosingDuringClaim)
 }
 
-func testFollowerGivesWay(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testFollowerGivesWay(t *testing.T, f *fixture) {
+	g := f.Gate()
 	follower := deliver(g, following(request("e")))
-	if rec := r.Record("e"); rec.Exists() {
+	if rec := f.Record("e"); rec.Exists() {
 		t.Error("the follower claimed the event")
 	}
-	r.receive(deliver(g, waiting(time.Second, request("e"))), lock.Run)
-	if d := r.receive(follower, lock.Replay); !d.Waited {
+	f.receive(deliver(g, waiting(time.Second, request("e"))), lock.Run)
+	if d := f.receive(follower, lock.Replay); !d.Waited {
 		t.Error("Waited is false")
 	}
 }
 
-func testTurnAfterFailure(t *testing.T, r *fixture) {
-	g := r.Gate()
-	first := r.Run(g, request("e"))
+func testTurnAfterFailure(t *testing.T, f *fixture) {
+	g := f.Gate()
+	first := f.Run(g, request("e"))
 	follower := deliver(g, following(request("e")))
 	second := deliver(g, request("e"))
 	third := deliver(g, waiting(time.Minute, request("e")))
@@ -181,25 +181,25 @@ func testTurnAfterFailure(t *testing.T, r *fixture) {
 		second, third = third, second
 		t.Error("a later delivery got the turn")
 	}
-	r.receive(second, lock.Run)
-	r.receive(third, lock.Replay)
-	r.receive(follower, lock.Replay)
+	f.receive(second, lock.Run)
+	f.receive(third, lock.Replay)
+	f.receive(follower, lock.Replay)
 }
 
-func testOwnerLeavesWithClaims(t *testing.T, r *fixture) {
-	g, ids := r.Gate(), inClaimOrder("e1", "e2")
-	blocker := r.Run(r.Gate(), request(ids[1]))
+func testOwnerLeavesWithClaims(t *testing.T, f *fixture) {
+	g, ids := f.Gate(), inClaimOrder("e1", "e2")
+	blocker := f.Run(f.Gate(), request(ids[1]))
 	owner := deliver(g, waiting(time.Second, request(ids...)))
 	req := request(ids...)
 	req.Tags = []string{"from=next"}
 	next := deliver(g, req)
-	r.receive(owner, lock.Busy)
+	f.receive(owner, lock.Busy)
 	blocker.Settle(released)
-	if d := r.receive(next, lock.Run); d.Attempt != nil && d.Attempt.Request() != req {
+	if d := f.receive(next, lock.Run); d.Attempt != nil && d.Attempt.Request() != req {
 		t.Error("the attempt belongs to the delivery that left")
 	}
 	for _, id := range ids {
-		rec := r.WantState(id, lock.StateDone)
+		rec := f.WantState(id, lock.StateDone)
 		if !slices.Equal(rec.Tags, req.Tags) {
 			t.Errorf("%s: tags = %q, want %q", id, rec.Tags, req.Tags)
 		}
@@ -209,52 +209,52 @@ func testOwnerLeavesWithClaims(t *testing.T, r *fixture) {
 	}
 }
 
-func testMismatchInLine(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testMismatchInLine(t *testing.T, f *fixture) {
+	g := f.Gate()
 	strict := func(payload byte) *lock.Request {
 		return with(request("e"), func(req *lock.Request, p *lock.Policy) {
 			req.Payload = lock.Digest{payload}
 			p.RejectMismatch = true
 		})
 	}
-	first := r.Run(g, strict(1))
+	first := f.Run(g, strict(1))
 	owner, same, other := deliver(g, strict(2)), deliver(g, strict(1)), deliver(g, strict(3))
 	first.Settle(done("ok"))
-	r.receive(owner, lock.Mismatch)
-	r.receive(same, lock.Replay)
-	r.receive(other, lock.Mismatch)
+	f.receive(owner, lock.Mismatch)
+	f.receive(same, lock.Replay)
+	f.receive(other, lock.Mismatch)
 }
 
-func testStreamOfDuplicates(t *testing.T, r *fixture) {
-	r.Run(r.Gate(), request("e"))
-	f := &faultyStore{Store: r.Store.Sibling()}
-	g := r.Gate(f)
+func testStreamOfDuplicates(t *testing.T, f *fixture) {
+	f.Run(f.Gate(), request("e"))
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	g := f.Gate(faulty)
 	var decisions []<-chan lock.Decision
 	for range 500 {
 		decisions = append(decisions, deliver(g, waiting(time.Second, request("e"))))
 		time.Sleep(10 * time.Millisecond)
 	}
 	for _, d := range decisions {
-		r.receive(d, lock.Busy)
+		f.receive(d, lock.Busy)
 	}
-	if writes, reads := f.Calls(); writes+reads > 50 {
+	if writes, reads := faulty.Calls(); writes+reads > 50 {
 		t.Errorf("%d writes and %d reads in 6 seconds, want about 5 calls per second", writes, reads)
 	}
 }
 
-func testClosingDuringClaim(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	f.Reject(func([]lock.Change) error {
+func testClosingDuringClaim(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	faulty.Reject(func([]lock.Change) error {
 		time.Sleep(time.Second)
 		return nil
 	})
-	g := lock.NewGate(f, lock.Options{}) // without a batcher, so that reads overtake the write
+	g := lock.NewGate(faulty, lock.Options{}) // without a batcher, so that reads overtake the write
 	first := deliver(g, request("e"))
 	closed := make(chan error)
 	go func() { closed <- g.Close(t.Context()) }()
 	synctest.Wait()
-	r.receive(deliver(g, request("e")), lock.Busy)
-	r.receive(first, lock.Run)
+	f.receive(deliver(g, request("e")), lock.Busy)
+	f.receive(first, lock.Run)
 	if err := <-closed; err != nil {
 		t.Error(err)
 	}
@@ -264,14 +264,14 @@ func testClosingDuringClaim(t *testing.T, r *fixture) {
 // Each must return in time, attempts must not overlap, and no line may remain.
 func TestCrowdedLines(t *testing.T) {
 	for seed := range uint64(40) {
-		runInFakeTime(t, fmt.Sprint("seed ", seed), func(t *testing.T, r *fixture) {
+		runInFakeTime(t, fmt.Sprint("seed ", seed), func(t *testing.T, f *fixture) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			upTo := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d))) + 1 }
 			var gates [2]*lock.Gate
 			for i := range gates {
-				s := &slowStore{FaultyStore: faultyStore{Store: locktest.NewFlaky(r.Store, locktest.Seeded(seed, 0.1))}}
+				s := &slowStore{FaultyStore: faultyStore{Store: locktest.NewFlaky(f.Store, locktest.Seeded(seed, 0.1))}}
 				s.latency.Store(int64(upTo(20 * time.Millisecond)))
-				gates[i] = r.Gate(s)
+				gates[i] = f.Gate(s)
 			}
 			sets := [][]string{{"a"}, {"b"}, {"a", "b"}, {"b", "a"}, {"a", "c"}}
 			outcomes := []lock.Outcome{released, released, released, broken, broken, serverError, serverError, done("ok")}

@@ -22,20 +22,20 @@ func markerRequest(usesAgent bool) *lock.Request {
 }
 
 // runGeneration starts an attempt, which must have a ticket for the given generation.
-func (r *fixture) runGeneration(g *lock.Gate, req *lock.Request, generation int) *lock.Attempt {
-	r.T.Helper()
-	a := r.Run(g, req)
+func (f *fixture) runGeneration(g *lock.Gate, req *lock.Request, generation int) *lock.Attempt {
+	f.T.Helper()
+	a := f.Run(g, req)
 	if ticket := agentproto.TicketFor(a); ticket == nil || ticket.Generation != generation {
-		r.T.Fatalf("got ticket %+v, want generation %d", ticket, generation)
+		f.T.Fatalf("got ticket %+v, want generation %d", ticket, generation)
 	}
 	return a
 }
 
-func (r *fixture) operatorDecides(d decision.Decision) {
-	r.T.Helper()
-	d.Key, d.Version, d.Who, d.Why, d.Force = item("e").Key, r.Record("e").Version, "operator", "test", true
-	if err := decision.Decide(r.T.Context(), r.Store, []decision.Decision{d})[0].Err; err != nil {
-		r.T.Fatal(err)
+func (f *fixture) operatorDecides(d decision.Decision) {
+	f.T.Helper()
+	d.Key, d.Version, d.Who, d.Why, d.Force = item("e").Key, f.Record("e").Version, "operator", "test", true
+	if err := decision.Decide(f.T.Context(), f.Store, []decision.Decision{d})[0].Err; err != nil {
+		f.T.Fatal(err)
 	}
 }
 
@@ -47,10 +47,10 @@ func (m fixedMarker) Ask(_ context.Context, q lock.Question) (lock.Answer, error
 }
 
 // readMarkersAs starts a janitor that finds result in every marker.
-func (r *fixture) readMarkersAs(g *lock.Gate, result agentproto.Result) {
+func (f *fixture) readMarkersAs(g *lock.Gate, result agentproto.Result) {
 	p := markerRequest(true).Policy
 	p.Marker = fixedMarker(result)
-	r.T.Cleanup(janitor.Start(g, r.Store, janitor.Options{Namespace: "shop", Policies: map[string]*lock.Policy{"stripe": p}}).Close)
+	f.T.Cleanup(janitor.Start(g, f.Store, janitor.Options{Namespace: "shop", Policies: map[string]*lock.Policy{"stripe": p}}).Close)
 }
 
 func settleWithReport(a *lock.Attempt, o agentproto.Outcome) {
@@ -65,16 +65,16 @@ func settleWithReport(a *lock.Attempt, o agentproto.Outcome) {
 
 func TestMarkersAllowRetries(t *testing.T) {
 	for name, onUnknown := range map[string]lock.UnknownPolicy{"retry": lock.RetryUnknown, "hold": lock.HoldUnknown} {
-		runInFakeTime(t, "interrupted and rolled-back attempts never count under "+name, func(t *testing.T, r *fixture) {
-			g, req := r.Gate(), markerRequest(true)
+		runInFakeTime(t, "interrupted and rolled-back attempts never count under "+name, func(t *testing.T, f *fixture) {
+			g, req := f.Gate(), markerRequest(true)
 			req.Policy.OnUnknown = onUnknown
 			for range 3 {
-				r.runGeneration(g, req, 0).Settle(broken)
-				r.runGeneration(g, req, 0).Settle(serverError)
-				r.runGeneration(g, req, 0).Suspend() // the lease expires
-				settleWithReport(r.runGeneration(g, req, 0), agentproto.Outcome{Result: agentproto.RolledBack})
+				f.runGeneration(g, req, 0).Settle(broken)
+				f.runGeneration(g, req, 0).Settle(serverError)
+				f.runGeneration(g, req, 0).Suspend() // the lease expires
+				settleWithReport(f.runGeneration(g, req, 0), agentproto.Outcome{Result: agentproto.RolledBack})
 			}
-			rec := r.WantState("e", lock.StateReleased)
+			rec := f.WantState("e", lock.StateReleased)
 			if rec.Unknowns != 0 {
 				t.Errorf("counted %d unknown outcomes, want 0", rec.Unknowns)
 			}
@@ -83,20 +83,20 @@ func TestMarkersAllowRetries(t *testing.T) {
 			}
 		})
 	}
-	runInFakeTime(t, "a partial run is retried in a new generation until the limit", func(_ *testing.T, r *fixture) {
-		g, req := r.Gate(), markerRequest(true)
+	runInFakeTime(t, "a partial run is retried in a new generation until the limit", func(_ *testing.T, f *fixture) {
+		g, req := f.Gate(), markerRequest(true)
 		req.Policy.OnUnknown = lock.RetryUnknown
 		for generation := range 2 {
-			settleWithReport(r.runGeneration(g, req, generation), agentproto.Outcome{Result: agentproto.Partial})
+			settleWithReport(f.runGeneration(g, req, generation), agentproto.Outcome{Result: agentproto.Partial})
 		}
-		r.Begin(g, req, lock.Held)
+		f.Begin(g, req, lock.Held)
 	})
-	runInFakeTime(t, "an unexpected partial marker is checked again after the app limit", func(t *testing.T, r *fixture) {
-		g, req, start := r.Gate(), markerRequest(true), time.Now()
+	runInFakeTime(t, "an unexpected partial marker is checked again after the app limit", func(t *testing.T, f *fixture) {
+		g, req, start := f.Gate(), markerRequest(true), time.Now()
 		for range 2 {
-			settleWithReport(r.runGeneration(g, req, 0), agentproto.Outcome{Result: agentproto.Partial, Earlier: true})
+			settleWithReport(f.runGeneration(g, req, 0), agentproto.Outcome{Result: agentproto.Partial, Earlier: true})
 		}
-		r.Begin(g, req, lock.Held)
+		f.Begin(g, req, lock.Held)
 		if waited := time.Since(start); waited < req.Policy.AppLimit {
 			t.Errorf("the event was held after %v", waited)
 		}
@@ -104,23 +104,23 @@ func TestMarkersAllowRetries(t *testing.T) {
 }
 
 func TestMarkersWhenSettingChanges(t *testing.T) {
-	runInFakeTime(t, "a missing marker does not clear an attempt without a ticket", func(_ *testing.T, r *fixture) {
-		g := r.Gate()
-		r.readMarkersAs(g, agentproto.Absent)
-		r.Run(g, markerRequest(false)).Settle(broken)
+	runInFakeTime(t, "a missing marker does not clear an attempt without a ticket", func(_ *testing.T, f *fixture) {
+		g := f.Gate()
+		f.readMarkersAs(g, agentproto.Absent)
+		f.Run(g, markerRequest(false)).Settle(broken)
 		time.Sleep(3 * time.Minute)
-		r.Begin(g, markerRequest(true), lock.Held)
+		f.Begin(g, markerRequest(true), lock.Held)
 	})
 	for _, cause := range []lock.Cause{lock.CauseUnsent, lock.CauseWaiting, lock.CauseResponded} {
-		runInFakeTime(t, "a claim stays in doubt after an attempt is released as "+string(cause), func(t *testing.T, r *fixture) {
-			g, on, off := r.Gate(), markerRequest(true), markerRequest(false)
+		runInFakeTime(t, "a claim stays in doubt after an attempt is released as "+string(cause), func(t *testing.T, f *fixture) {
+			g, on, off := f.Gate(), markerRequest(true), markerRequest(false)
 			on.Policy.OnUnknown = lock.RetryUnknown
-			r.Run(g, on).Settle(broken)
-			r.Run(g, on).Settle(lock.Outcome{State: lock.StateReleased, Cause: cause})
-			r.Begin(g, off, lock.Held)
+			f.Run(g, on).Settle(broken)
+			f.Run(g, on).Settle(lock.Outcome{State: lock.StateReleased, Cause: cause})
+			f.Begin(g, off, lock.Held)
 			off = markerRequest(false)
 			off.Policy.OnUnknown = lock.RetryUnknown
-			if !r.Run(g, off).SecondRun() {
+			if !f.Run(g, off).SecondRun() {
 				t.Error("the attempt without a ticket is not reported as a possible second run")
 			}
 		})
@@ -133,16 +133,16 @@ func TestHeldEventStaysHeldWithoutTheAgent(t *testing.T) {
 		"in doubt":      func(a *lock.Attempt) { a.Settle(broken) },
 		"lease expired": (*lock.Attempt).Suspend,
 	} {
-		runInFakeTime(t, name, func(_ *testing.T, r *fixture) {
-			g, off := r.Gate(), markerRequest(false)
+		runInFakeTime(t, name, func(_ *testing.T, f *fixture) {
+			g, off := f.Gate(), markerRequest(false)
 			off.Policy.OnUnknown = lock.RetryUnknown
-			end(r.Run(g, markerRequest(true)))
-			r.Begin(g, off, lock.Held)
+			end(f.Run(g, markerRequest(true)))
+			f.Begin(g, off, lock.Held)
 
-			r.operatorDecides(decision.Decision{Verb: decision.Reopen})
+			f.operatorDecides(decision.Decision{Verb: decision.Reopen})
 			off.Policy.Attempts = 0
-			r.Run(g, off).Settle(broken)
-			r.Run(g, off) // the new policy applies to new attempts
+			f.Run(g, off).Settle(broken)
+			f.Run(g, off) // the new policy applies to new attempts
 		})
 	}
 }
@@ -159,38 +159,38 @@ func TestMarkersAfterDecisions(t *testing.T) {
 		{"a partial event runs again", (&agentproto.Outcome{Result: agentproto.Partial}).Settlement(0), decision.Reopen, 1},
 		{"an event that is in doubt keeps its marker", broken, decision.Reopen, 0},
 	} {
-		runInFakeTime(t, c.name, func(_ *testing.T, r *fixture) {
-			g := r.Gate()
-			r.Run(g, markerRequest(true)).Settle(c.outcome)
-			r.operatorDecides(decision.Decision{Verb: c.verb})
-			r.runGeneration(g, markerRequest(true), c.generation)
+		runInFakeTime(t, c.name, func(_ *testing.T, f *fixture) {
+			g := f.Gate()
+			f.Run(g, markerRequest(true)).Settle(c.outcome)
+			f.operatorDecides(decision.Decision{Verb: c.verb})
+			f.runGeneration(g, markerRequest(true), c.generation)
 		})
 	}
-	runInFakeTime(t, "an observed delivery does not bring back an earlier generation", func(_ *testing.T, r *fixture) {
-		g, req := r.Gate(), markerRequest(true)
+	runInFakeTime(t, "an observed delivery does not bring back an earlier generation", func(_ *testing.T, f *fixture) {
+		g, req := f.Gate(), markerRequest(true)
 		for generation := range 2 {
-			settleWithReport(r.runGeneration(g, req, generation), agentproto.Outcome{Result: agentproto.Partial})
-			r.operatorDecides(decision.Decision{Verb: decision.Reopen})
+			settleWithReport(f.runGeneration(g, req, generation), agentproto.Outcome{Result: agentproto.Partial})
+			f.operatorDecides(decision.Decision{Verb: decision.Reopen})
 		}
 		g.RecordObserved(req, &lock.Response{Status: 200})
 		time.Sleep(time.Second)
-		r.operatorDecides(decision.Decision{Verb: decision.Reopen})
-		r.runGeneration(g, req, 3)
+		f.operatorDecides(decision.Decision{Verb: decision.Reopen})
+		f.runGeneration(g, req, 3)
 	})
-	runInFakeTime(t, "an event runs without the agent until the next retry", func(t *testing.T, r *fixture) {
-		g, req := r.Gate(), markerRequest(true)
-		r.Run(g, req).Settle(broken)
-		r.operatorDecides(decision.Decision{Verb: decision.Reopen, NoAgent: true})
+	runInFakeTime(t, "an event runs without the agent until the next retry", func(t *testing.T, f *fixture) {
+		g, req := f.Gate(), markerRequest(true)
+		f.Run(g, req).Settle(broken)
+		f.operatorDecides(decision.Decision{Verb: decision.Reopen, NoAgent: true})
 		for _, outcome := range []lock.Outcome{released, broken} {
-			a := r.Run(g, req)
+			a := f.Run(g, req)
 			if agentproto.TicketFor(a) != nil {
 				t.Error("the attempt has a ticket")
 			}
 			a.Settle(outcome)
 		}
-		r.Begin(g, req, lock.Held)
-		r.operatorDecides(decision.Decision{Verb: decision.Reopen})
-		r.runGeneration(g, req, 0)
+		f.Begin(g, req, lock.Held)
+		f.operatorDecides(decision.Decision{Verb: decision.Reopen})
+		f.runGeneration(g, req, 0)
 	})
 }
 
@@ -201,33 +201,33 @@ func TestMarkersInBackground(t *testing.T) {
 		agentproto.Partial:   {"unknown broken", "unknown partial"},
 		agentproto.Busy:      {"unknown broken", "unknown broken"},
 	} {
-		runInFakeTime(t, string(result), func(t *testing.T, r *fixture) {
-			g := r.Gate()
-			r.Run(g, markerRequest(true)).Settle(broken)
-			r.readMarkersAs(g, result)
+		runInFakeTime(t, string(result), func(t *testing.T, f *fixture) {
+			g := f.Gate()
+			f.Run(g, markerRequest(true)).Settle(broken)
+			f.readMarkersAs(g, result)
 			for _, want := range []string{want.early, want.late} { // before and after the app limit
 				time.Sleep(50 * time.Second)
-				if got := r.Record("e"); got.State.String()+" "+string(got.Cause) != want || got.InDoubt() != (want == "unknown broken") {
+				if got := f.Record("e"); got.State.String()+" "+string(got.Cause) != want || got.InDoubt() != (want == "unknown broken") {
 					t.Errorf("got %+v, want %s", got, want)
 				}
 			}
 		})
 	}
 	for result, want := range map[agentproto.Result]lock.State{agentproto.Committed: lock.StateDone, agentproto.Absent: lock.StateDead} {
-		runInFakeTime(t, "the last try of an inbox event is "+string(result), func(t *testing.T, r *fixture) {
-			g, req := r.Gate(), markerRequest(true)
+		runInFakeTime(t, "the last try of an inbox event is "+string(result), func(t *testing.T, f *fixture) {
+			g, req := f.Gate(), markerRequest(true)
 			workers := inbox.NewPolicy(req.Policy, inbox.Retries{Backoff: []time.Duration{time.Second}, MaxTries: 1})
 			req.Policy = &workers.Claims
 			in := inbox.New(g)
 			in.Accept(t.Context(), req, inbox.AcceptOptions{})
-			r.Run(g, req).Settle(broken)
+			f.Run(g, req).Settle(broken)
 			time.Sleep(2 * time.Minute)
-			if due, err := in.Prepare(t.Context(), new(r.Record("e")), workers); due != nil || err != nil {
+			if due, err := in.Prepare(t.Context(), new(f.Record("e")), workers); due != nil || err != nil {
 				t.Fatalf("Prepare = %v, %v; want no further try", due, err)
 			}
-			r.readMarkersAs(g, result)
+			f.readMarkersAs(g, result)
 			time.Sleep(time.Minute)
-			if got := r.Record("e"); got.State != want || got.Mark&lock.MarkUncertain != 0 {
+			if got := f.Record("e"); got.State != want || got.Mark&lock.MarkUncertain != 0 {
 				t.Errorf("got %+v, want %s", got, want)
 			}
 		})
@@ -254,16 +254,16 @@ func (m *changingMarker) Ask(ctx context.Context, q lock.Question) (lock.Answer,
 
 func TestMarkerIsReadAfterTheAppLimit(t *testing.T) {
 	for result, want := range map[agentproto.Result]lock.Verdict{agentproto.Committed: lock.Replay, agentproto.Partial: lock.Held, agentproto.Absent: lock.Held} {
-		runInFakeTime(t, string(result), func(t *testing.T, r *fixture) {
-			g, req := r.Gate(), markerRequest(true)
+		runInFakeTime(t, string(result), func(t *testing.T, f *fixture) {
+			g, req := f.Gate(), markerRequest(true)
 			marker := &changingMarker{at: time.Now().Add(10 * time.Minute), to: result}
 			req.Policy.Marker = marker
-			t.Cleanup(janitor.Start(g, r.Store, janitor.Options{Namespace: "shop", Policies: map[string]*lock.Policy{"stripe": req.Policy}}).Close)
-			r.Run(g, req).Settle(broken)
+			t.Cleanup(janitor.Start(g, f.Store, janitor.Options{Namespace: "shop", Policies: map[string]*lock.Policy{"stripe": req.Policy}}).Close)
+			f.Run(g, req).Settle(broken)
 			time.Sleep(5 * time.Minute)
-			r.Begin(g, req, lock.Held)
+			f.Begin(g, req, lock.Held)
 			time.Sleep(time.Hour)
-			r.Begin(g, req, want)
+			f.Begin(g, req, want)
 			if reads := marker.reads.Load(); reads > 40 {
 				t.Errorf("the marker was read %d times", reads)
 			}
@@ -272,10 +272,10 @@ func TestMarkerIsReadAfterTheAppLimit(t *testing.T) {
 }
 
 func TestMarkersExpire(t *testing.T) {
-	runInFakeTime(t, "retention is measured from the claim's creation", func(t *testing.T, r *fixture) {
-		g, req, start := r.Gate(), markerRequest(true), time.Now()
+	runInFakeTime(t, "retention is measured from the claim's creation", func(t *testing.T, f *fixture) {
+		g, req, start := f.Gate(), markerRequest(true), time.Now()
 		for range 2 {
-			a := r.Run(g, req)
+			a := f.Run(g, req)
 			got, want := time.Duration(agentproto.TicketFor(a).Retention)*time.Second, req.Policy.Retention+time.Since(start)
 			if (got - want).Abs() > 3*time.Second {
 				t.Errorf("got retention %v, want about %v", got, want)

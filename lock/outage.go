@@ -23,32 +23,32 @@ type recentAttempts struct {
 }
 
 // note records the outcome of an attempt that was sent at the given time.
-func (s *outages) note(event Key, sent time.Time, o *Outcome) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	recent := s.scopes[event.Scope]
+func (o *outages) note(event Key, sent time.Time, outcome *Outcome) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	recent := o.scopes[event.Scope]
 	switch {
-	case o.State == StateDone:
+	case outcome.State == StateDone:
 		recent.failed = nil
 		if sent.After(recent.succeeded) {
 			recent.succeeded = sent
 		}
-	case o.State == StateUnknown, o.Cause == CauseRolledBack:
+	case outcome.State == StateUnknown, outcome.Cause == CauseRolledBack:
 		if len(recent.failed) < outageEvents && !slices.Contains(recent.failed, event.Digest) {
 			recent.failed = append(recent.failed, event.Digest)
 		}
 	}
-	if s.scopes == nil {
-		s.scopes = map[string]recentAttempts{}
+	if o.scopes == nil {
+		o.scopes = map[string]recentAttempts{}
 	}
-	s.scopes[event.Scope] = recent
+	o.scopes[event.Scope] = recent
 }
 
 // succeededSince reports whether an attempt that was sent after t has succeeded.
-func (s *outages) succeededSince(scope string, t time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.scopes[scope].succeeded.After(t)
+func (o *outages) succeededSince(scope string, t time.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.scopes[scope].succeeded.After(t)
 }
 
 // EveryEventFails reports whether several different events of a scope have failed since one

@@ -22,9 +22,9 @@ func finds(f lock.Finding) markerFunc {
 }
 
 // resolve reads the marker of the event "e".
-func (r *fixture) resolve(g *lock.Gate, p *lock.Policy, marker markerFunc) error {
+func (f *fixture) resolve(g *lock.Gate, p *lock.Policy, marker markerFunc) error {
 	p.Marker = marker
-	return g.Resolve(r.T.Context(), new(r.Record("e")), p)
+	return g.Resolve(f.T.Context(), new(f.Record("e")), p)
 }
 
 func TestResolve(t *testing.T) {
@@ -36,41 +36,41 @@ func TestResolve(t *testing.T) {
 	runInFakeTime(t, "a late 2xx overrules a missing marker", testLate2xxOverrulesMarker)
 }
 
-func testEffectIsDone(t *testing.T, r *fixture) {
-	g, req := r.Gate(), markerRequest(true)
+func testEffectIsDone(t *testing.T, f *fixture) {
+	g, req := f.Gate(), markerRequest(true)
 	req.Policy.ResolvedResponse = &lock.Response{Status: 202}
-	r.Run(g, req).Settle(broken)
-	if err := r.resolve(g, req.Policy, finds(lock.TookEffect)); err != nil {
+	f.Run(g, req).Settle(broken)
+	if err := f.resolve(g, req.Policy, finds(lock.TookEffect)); err != nil {
 		t.Fatal(err)
 	}
-	if d := r.Begin(g, req, lock.Replay); d.Response.Status != 202 {
+	if d := f.Begin(g, req, lock.Replay); d.Response.Status != 202 {
 		t.Errorf("replayed status %d, want 202", d.Response.Status)
 	}
-	if got := r.Record("e").Request; got != nil {
+	if got := f.Record("e").Request; got != nil {
 		t.Errorf("the done event kept the request %q", got)
 	}
-	if n := r.Count(lock.EventResolved); n != 1 {
+	if n := f.Count(lock.EventResolved); n != 1 {
 		t.Errorf("%d resolutions were reported, want 1", n)
 	}
 }
 
-func testResolvedEventKeepsRequest(t *testing.T, r *fixture) {
-	g, req := r.Gate(), markerRequest(true)
+func testResolvedEventKeepsRequest(t *testing.T, f *fixture) {
+	g, req := f.Gate(), markerRequest(true)
 	req.Policy.KeepDone = func(b []byte) []byte { return b[:3] }
-	r.Run(g, req).Settle(broken)
-	if err := r.resolve(g, req.Policy, finds(lock.TookEffect)); err != nil {
+	f.Run(g, req).Settle(broken)
+	if err := f.resolve(g, req.Policy, finds(lock.TookEffect)); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := lock.Unseal(r.Record("e").Request); string(got) != "req" {
+	if got, err := lock.Unseal(f.Record("e").Request); string(got) != "req" {
 		t.Errorf("the stored request is %q (%v), want %q", got, err, "req")
 	}
 }
 
-func testResolverGetsRequest(t *testing.T, r *fixture) {
-	g, req := r.Gate(), markerRequest(true)
-	r.Run(g, req).Settle(broken)
+func testResolverGetsRequest(t *testing.T, f *fixture) {
+	g, req := f.Gate(), markerRequest(true)
+	f.Run(g, req).Settle(broken)
 	var got string
-	err := r.resolve(g, req.Policy, func(q lock.Question) (lock.Finding, error) {
+	err := f.resolve(g, req.Policy, func(q lock.Question) (lock.Finding, error) {
 		got = string(q.Request)
 		return lock.Inconclusive, nil
 	})
@@ -79,49 +79,49 @@ func testResolverGetsRequest(t *testing.T, r *fixture) {
 	}
 }
 
-func testFailedReadIsIgnored(t *testing.T, r *fixture) {
-	g, req := r.Gate(), markerRequest(true)
-	r.Run(g, req).Settle(broken)
+func testFailedReadIsIgnored(t *testing.T, f *fixture) {
+	g, req := f.Gate(), markerRequest(true)
+	f.Run(g, req).Settle(broken)
 	down := errors.New("the app is down")
-	err := r.resolve(g, req.Policy, func(lock.Question) (lock.Finding, error) { return lock.TookEffect, down })
+	err := f.resolve(g, req.Policy, func(lock.Question) (lock.Finding, error) { return lock.TookEffect, down })
 	if !errors.Is(err, down) {
 		t.Errorf("Resolve = %v, want %v", err, down)
 	}
-	r.WantState("e", lock.StateUnknown)
+	f.WantState("e", lock.StateUnknown)
 }
 
-func testAnswerIsForOneVersion(t *testing.T, r *fixture) {
-	g, req := r.Gate(), markerRequest(true)
-	r.Run(g, req).Settle(broken)
+func testAnswerIsForOneVersion(t *testing.T, f *fixture) {
+	g, req := f.Gate(), markerRequest(true)
+	f.Run(g, req).Settle(broken)
 	time.Sleep(2 * req.Policy.AppLimit)
-	err := r.resolve(g, req.Policy, func(lock.Question) (lock.Finding, error) {
-		r.Run(g, req).Settle(broken) // the app may still be working on this attempt
+	err := f.resolve(g, req.Policy, func(lock.Question) (lock.Finding, error) {
+		f.Run(g, req).Settle(broken) // the app may still be working on this attempt
 		return lock.NoEffect, nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.WantState("e", lock.StateUnknown)
-	if n := r.Count(lock.EventResolved); n != 0 {
+	f.WantState("e", lock.StateUnknown)
+	if n := f.Count(lock.EventResolved); n != 0 {
 		t.Errorf("%d resolutions were reported, want 0", n)
 	}
 }
 
-func testLate2xxOverrulesMarker(t *testing.T, r *fixture) {
-	a, b, req := r.Freezable(), r.Gate(), markerRequest(true)
-	first := r.Run(a.Gate, req)
+func testLate2xxOverrulesMarker(t *testing.T, f *fixture) {
+	a, b, req := f.Freezable(), f.Gate(), markerRequest(true)
+	first := f.Run(a.Gate, req)
 	a.Freeze()
 	time.Sleep(2 * req.Policy.AppLimit)
-	if _, err := b.Expire(t.Context(), []lock.Record{r.Record("e")}); err != nil {
+	if _, err := b.Expire(t.Context(), []lock.Record{f.Record("e")}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(req.Policy.AppLimit)
-	if err := r.resolve(b, req.Policy, finds(lock.NoEffect)); err != nil {
+	if err := f.resolve(b, req.Policy, finds(lock.NoEffect)); err != nil {
 		t.Fatal(err)
 	}
-	r.WantState("e", lock.StateReleased)
+	f.WantState("e", lock.StateReleased)
 	a.Thaw()
 	first.Settle(done("late"))
 	time.Sleep(time.Second)
-	r.Replays(b, "e", "late")
+	f.Replays(b, "e", "late")
 }

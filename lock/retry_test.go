@@ -26,19 +26,19 @@ func TestIdleRetryOfPartialEventIsHeld(t *testing.T) {
 		"response lost": func(a *lock.Attempt) { a.Settle(broken) },
 		"lease expired": (*lock.Attempt).Suspend,
 	} {
-		runInFakeTime(t, name, func(t *testing.T, r *fixture) {
-			g, req := r.Gate(), markerRequest(true)
+		runInFakeTime(t, name, func(t *testing.T, f *fixture) {
+			g, req := f.Gate(), markerRequest(true)
 			req.Policy.OnUnknown = lock.RetryUnknown
-			r.readMarkersAs(g, agentproto.Absent)
-			settleWithReport(r.Run(g, req), partialReport)
-			group := r.Record("e").Detail.Group
+			f.readMarkersAs(g, agentproto.Absent)
+			settleWithReport(f.Run(g, req), partialReport)
+			group := f.Record("e").Detail.Group
 			for range 2 {
-				r.operatorDecides(decision.Decision{Verb: decision.Reopen})
-				end(r.runGeneration(g, req, 1))
+				f.operatorDecides(decision.Decision{Verb: decision.Reopen})
+				end(f.runGeneration(g, req, 1))
 				time.Sleep(10 * time.Minute)
-				r.Begin(g, req, lock.Held)
+				f.Begin(g, req, lock.Held)
 			}
-			if got := r.Record("e").Detail.Group; got != group {
+			if got := f.Record("e").Detail.Group; got != group {
 				t.Errorf("the group is %q, want %q as before", got, group)
 			}
 		})
@@ -47,16 +47,16 @@ func TestIdleRetryOfPartialEventIsHeld(t *testing.T) {
 
 func TestIdleRetryOfPartialInboxEventIsHeld(t *testing.T) {
 	for name, outcome := range map[string]lock.Outcome{"unsent": unsentOutcome, "response lost": broken} {
-		runInFakeTime(t, name, func(t *testing.T, r *fixture) {
-			g, req := r.Gate(), markerRequest(true)
-			r.readMarkersAs(g, agentproto.Absent)
+		runInFakeTime(t, name, func(t *testing.T, f *fixture) {
+			g, req := f.Gate(), markerRequest(true)
+			f.readMarkersAs(g, agentproto.Absent)
 			inbox.New(g).Accept(t.Context(), req, inbox.AcceptOptions{})
 			req.Policy = &inbox.NewPolicy(req.Policy, inbox.Retries{Backoff: []time.Duration{time.Second}}).Claims
-			settleWithReport(r.Run(g, req), partialReport)
-			r.operatorDecides(decision.Decision{Verb: decision.Reopen})
-			r.Run(g, req).Settle(outcome)
+			settleWithReport(f.Run(g, req), partialReport)
+			f.operatorDecides(decision.Decision{Verb: decision.Reopen})
+			f.Run(g, req).Settle(outcome)
 			time.Sleep(10 * time.Minute)
-			if got := r.Record("e"); got.Scheduled() {
+			if got := f.Record("e"); got.Scheduled() {
 				t.Errorf("the event is %s and due in %v, want it to be held", got.State, got.Schedule.Due)
 			}
 		})
@@ -78,14 +78,14 @@ func TestOnlyOperatorsRetriesOfPartialEventsMustWork(t *testing.T) {
 		{"done", agentproto.Committed, []decision.Verb{decision.Reopen}, false},
 		{"failed without work", agentproto.RolledBack, []decision.Verb{decision.Reopen}, false},
 	} {
-		runInFakeTime(t, c.name, func(t *testing.T, r *fixture) {
-			g, req := r.Gate(), markerRequest(true)
+		runInFakeTime(t, c.name, func(t *testing.T, f *fixture) {
+			g, req := f.Gate(), markerRequest(true)
 			req.Policy.OnUnknown = lock.RetryUnknown
-			settleWithReport(r.Run(g, req), agentproto.Outcome{Result: c.first})
+			settleWithReport(f.Run(g, req), agentproto.Outcome{Result: c.first})
 			for _, verb := range c.verbs {
-				r.operatorDecides(decision.Decision{Verb: verb})
+				f.operatorDecides(decision.Decision{Verb: verb})
 			}
-			if got := agentproto.TicketFor(r.Run(g, req)).MustWork; got != c.want {
+			if got := agentproto.TicketFor(f.Run(g, req)).MustWork; got != c.want {
 				t.Errorf("MustWork = %t, want %t", got, c.want)
 			}
 		})
@@ -94,10 +94,10 @@ func TestOnlyOperatorsRetriesOfPartialEventsMustWork(t *testing.T) {
 
 func TestMessageIsDeletedWithTheRequest(t *testing.T) {
 	for verb, want := range map[decision.Verb]string{decision.Reopen: partialReport.Message, decision.Erase: "", decision.Done: ""} {
-		runInFakeTime(t, fmt.Sprint(verb), func(t *testing.T, r *fixture) {
-			settleWithReport(r.Run(r.Gate(), markerRequest(true)), partialReport)
-			r.operatorDecides(decision.Decision{Verb: verb})
-			if got := agentproto.AttemptsWithMessages(r.Record("e").Detail)[0].Message; got != want {
+		runInFakeTime(t, fmt.Sprint(verb), func(t *testing.T, f *fixture) {
+			settleWithReport(f.Run(f.Gate(), markerRequest(true)), partialReport)
+			f.operatorDecides(decision.Decision{Verb: verb})
+			if got := agentproto.AttemptsWithMessages(f.Record("e").Detail)[0].Message; got != want {
 				t.Errorf("the message is %q, want %q", got, want)
 			}
 		})

@@ -121,11 +121,11 @@ func (r *Record) Normalize() {
 
 // stillDue reports whether a worker's event still has the claim that it found due, or we have
 // already acquired that claim. It is true if due is nil.
-func (q *acquisition) stillDue(due *Record) bool {
+func (acq *acquisition) stillDue(due *Record) bool {
 	if due == nil {
 		return true
 	}
-	c := q.find(due.Key)
+	c := acq.find(due.Key)
 	if c == nil {
 		return false
 	}

@@ -18,30 +18,30 @@ func TestBatchResponse(t *testing.T) {
 		return ids
 	}
 	response := func(body string) lock.Outcome {
-		e := done(body)
-		e.Response.Header = []lock.HeaderField{{Name: "Content-Type", Value: "text/html"}}
-		return e
+		o := done(body)
+		o.Response.Header = []lock.HeaderField{{Name: "Content-Type", Value: "text/html"}}
+		return o
 	}
-	kept := func(r *fixture, ids []string) (whole int) {
+	kept := func(f *fixture, ids []string) (whole int) {
 		for _, id := range ids {
-			rec := r.Record(id)
-			a, err := rec.Response.Decode()
+			rec := f.Record(id)
+			resp, err := rec.Response.Decode()
 			if err != nil {
 				t.Fatalf("%s: Decode: %v", id, err)
 			}
 			if rec.State != lock.StateDone {
 				t.Fatalf("%s: state = %v, want done", id, rec.State)
 			}
-			if a.Status != 200 {
-				t.Fatalf("%s: status = %v, want 200", id, a.Status)
+			if resp.Status != 200 {
+				t.Fatalf("%s: status = %v, want 200", id, resp.Status)
 			}
-			if len(a.Header) != 1 {
-				t.Fatalf("%s: got %d header fields, want 1", id, len(a.Header))
+			if len(resp.Header) != 1 {
+				t.Fatalf("%s: got %d header fields, want 1", id, len(resp.Header))
 			}
-			if want := len(a.Body) == 0; a.Stub != want {
-				t.Fatalf("%s: Stub = %t with a body of %d bytes, want %t", id, a.Stub, len(a.Body), want)
+			if want := len(resp.Body) == 0; resp.Stub != want {
+				t.Fatalf("%s: Stub = %t with a body of %d bytes, want %t", id, resp.Stub, len(resp.Body), want)
 			}
-			if !a.Stub {
+			if !resp.Stub {
 				whole++
 			}
 		}
@@ -56,15 +56,15 @@ func TestBatchResponse(t *testing.T) {
 		{"every event of a small batch stores a large response", large, 64, 64},
 		{"only the first event of a large batch stores a large response", large, 65, 1},
 	} {
-		runInFakeTime(t, c.name, func(t *testing.T, r *fixture) {
-			g, all := r.Gate(), ids(c.items)
-			if got := r.Run(g, request(all...)).Settle(response(c.body)); got != lock.SettleSaved {
+		runInFakeTime(t, c.name, func(t *testing.T, f *fixture) {
+			g, all := f.Gate(), ids(c.items)
+			if got := f.Run(g, request(all...)).Settle(response(c.body)); got != lock.SettleSaved {
 				t.Fatalf("Settle = %d, want SettleSaved", got)
 			}
-			if n := kept(r, all); n != c.whole {
+			if n := kept(f, all); n != c.whole {
 				t.Errorf("unexpected number of full responses: %d", n)
 			}
-			if d := r.Begin(g, request(all...), lock.Replay); string(d.Response.Body) != c.body {
+			if d := f.Begin(g, request(all...), lock.Replay); string(d.Response.Body) != c.body {
 				t.Errorf("replayed %d bytes", len(d.Response.Body))
 			}
 		})
@@ -73,9 +73,9 @@ func TestBatchResponse(t *testing.T) {
 
 // keeping returns an option that stores a request of n bytes.
 func keeping(n int) func(*lock.Request, *lock.Policy) {
-	return func(a *lock.Request, p *lock.Policy) {
+	return func(req *lock.Request, p *lock.Policy) {
 		p.KeepRequest, p.KeepDone = true, func(b []byte) []byte { return b }
-		a.Request = func() []byte { return make([]byte, n) }
+		req.Request = func() []byte { return make([]byte, n) }
 	}
 }
 
@@ -92,19 +92,19 @@ func TestTooLarge(t *testing.T) {
 		"request of an unknown outcome": {request: 2000, end: serverError},
 		"neither":                       {request: 10, body: 10, end: done("0123456789"), storable: true},
 	} {
-		runInFakeTime(t, "oversized bodies are dropped immediately: "+name, func(t *testing.T, r *fixture) {
-			f := &faultyStore{Store: r.Store.Sibling()}
-			g := r.Gate(f)
-			f.Reject(tooLarge)
+		runInFakeTime(t, "oversized bodies are dropped immediately: "+name, func(t *testing.T, f *fixture) {
+			faulty := &faultyStore{Store: f.Store.Sibling()}
+			g := f.Gate(faulty)
+			faulty.Reject(tooLarge)
 			start := time.Now()
-			a := r.Run(g, with(request("evt_1"), keeping(c.request)))
+			a := f.Run(g, with(request("evt_1"), keeping(c.request)))
 			if got := a.Settle(c.end); got != lock.SettleSaved {
 				t.Errorf("Settle = %d, want SettleSaved", got)
 			}
 			if took := time.Since(start); took > 100*time.Millisecond {
 				t.Errorf("after %v", took)
 			}
-			rec := r.Record("evt_1")
+			rec := f.Record("evt_1")
 			response, err := rec.Response.Decode()
 			if err != nil {
 				t.Fatal(err)
@@ -121,19 +121,19 @@ func TestTooLarge(t *testing.T) {
 			if !c.stub && len(response.Body) != c.body {
 				t.Errorf("the response has %d bytes, want %d", len(response.Body), c.body)
 			}
-			if reported := r.Count(lock.EventBodyDropped); reported > 0 == c.storable {
+			if reported := f.Count(lock.EventBodyDropped); reported > 0 == c.storable {
 				t.Errorf("unexpected number of reports: %d", reported)
 			}
 		})
 	}
 	runInFakeTime(t, "a batch drops only as many bodies as necessary", testBatchDropsFewestBodies)
-	runInFakeTime(t, "an oversized begin keeps the previous request", func(t *testing.T, r *fixture) {
-		f := &faultyStore{Store: r.Store.Sibling()}
-		g := r.Gate(f)
-		r.Run(g, with(request("evt_1"), keeping(10))).Settle(serverError)
-		f.Reject(tooLarge)
-		a := r.Run(g, with(request("evt_1"), keeping(2000)))
-		if rec := r.Record("evt_1"); len(unsealed(t, rec.Request)) != 10 || rec.Attempt != 2 {
+	runInFakeTime(t, "an oversized begin keeps the previous request", func(t *testing.T, f *fixture) {
+		faulty := &faultyStore{Store: f.Store.Sibling()}
+		g := f.Gate(faulty)
+		f.Run(g, with(request("evt_1"), keeping(10))).Settle(serverError)
+		faulty.Reject(tooLarge)
+		a := f.Run(g, with(request("evt_1"), keeping(2000)))
+		if rec := f.Record("evt_1"); len(unsealed(t, rec.Request)) != 10 || rec.Attempt != 2 {
 			t.Errorf("request of %d bytes, attempt %d", len(rec.Request), rec.Attempt)
 		}
 		a.Settle(done(""))
@@ -141,23 +141,23 @@ func TestTooLarge(t *testing.T) {
 	runInFakeTime(t, "the previous request is dropped if its payload mismatches", testReplacedPayload)
 }
 
-func testReplacedPayload(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	g := r.Gate(f)
-	r.Run(g, with(request("evt_1"), keeping(10))).Settle(serverError)
-	f.Reject(rejectLarge(lock.ErrTooLarge))
+func testReplacedPayload(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	g := f.Gate(faulty)
+	f.Run(g, with(request("evt_1"), keeping(10))).Settle(serverError)
+	faulty.Reject(rejectLarge(lock.ErrTooLarge))
 	corrected := with(request("evt_1"), keeping(2000))
 	corrected.Payload, corrected.Policy.RejectMismatch = lock.Digest{9}, true
-	r.Run(g, corrected).Settle(serverError)
-	if rec := r.Record("evt_1"); rec.Request != nil || rec.Attempt != 2 {
+	f.Run(g, corrected).Settle(serverError)
+	if rec := f.Record("evt_1"); rec.Request != nil || rec.Attempt != 2 {
 		t.Errorf("request of %d bytes, attempt %d", len(rec.Request), rec.Attempt)
 	}
 }
 
-func testBatchDropsFewestBodies(t *testing.T, r *fixture) {
-	f := &faultyStore{Store: r.Store.Sibling()}
-	g := r.Gate(f)
-	f.Reject(func(batch []lock.Change) error {
+func testBatchDropsFewestBodies(t *testing.T, f *fixture) {
+	faulty := &faultyStore{Store: f.Store.Sibling()}
+	g := f.Gate(faulty)
+	faulty.Reject(func(batch []lock.Change) error {
 		sum := 0
 		for i := range batch {
 			sum += len(batch[i].Next.Request) + len(batch[i].Next.Response.Body)
@@ -167,11 +167,11 @@ func testBatchDropsFewestBodies(t *testing.T, r *fixture) {
 		}
 		return nil
 	})
-	a := r.Run(g, with(request("evt_1", "evt_2", "evt_3"), func(a *lock.Request, _ *lock.Policy) { a.Request = func() []byte { return make([]byte, 400) } }))
+	a := f.Run(g, with(request("evt_1", "evt_2", "evt_3"), func(req *lock.Request, _ *lock.Policy) { req.Request = func() []byte { return make([]byte, 400) } }))
 	a.Settle(serverError)
 	with := 0
 	for _, id := range []string{"evt_1", "evt_2", "evt_3"} {
-		rec := r.Record(id)
+		rec := f.Record(id)
 		if rec.State != lock.StateUnknown {
 			t.Errorf("%s is %s", id, rec.State)
 		}

@@ -173,8 +173,8 @@ type Backlog struct {
 type Backlogs map[string]Backlog
 
 // Add adds events of one state.
-func (all Backlogs) Add(scope string, s State, events, bytes int64, overdue time.Duration) {
-	b := all[scope]
+func (bs Backlogs) Add(scope string, s State, events, bytes int64, overdue time.Duration) {
+	b := bs[scope]
 	b.Events += events
 	b.Bytes += bytes
 	b.Overdue = max(b.Overdue, overdue)
@@ -186,7 +186,7 @@ func (all Backlogs) Add(scope string, s State, events, bytes int64, overdue time
 	case StateDead:
 		b.Dead += events
 	}
-	all[scope] = b
+	bs[scope] = b
 }
 
 // A Cursor is a place in a listing.
@@ -235,9 +235,9 @@ type Counts struct {
 }
 
 // Add adds the numbers of unexpired and expired records for one scope and state.
-func (c *Counts) Add(k ScopeState, within, over int) {
+func (c *Counts) Add(group ScopeState, within, over int) {
 	if within > 0 {
-		c.Claims[k] += within
+		c.Claims[group] += within
 	}
 	c.Expired += over
 }

@@ -23,23 +23,23 @@ type leaf struct {
 // leaves returns the selectors of the event key that find a value in the preset's sample
 // request. There is one list per part of the key, because a "first" selector can have
 // several such alternatives.
-func (b *fixture) leaves(t *testing.T) (all [][]leaf) {
+func (f *fixture) leaves(t *testing.T) (all [][]leaf) {
 	t.Helper()
-	if strings.HasPrefix(b.Each, "form:") {
+	if strings.HasPrefix(f.Each, "form:") {
 		return nil // alter cannot edit a batch inside a form
 	}
-	for _, p := range b.Key {
-		options := p.First
+	for _, s := range f.Key {
+		options := s.First
 		if len(options) == 0 {
-			options = []keyextract.Selector{p}
+			options = []keyextract.Selector{s}
 		}
 		var found []leaf
 		for _, one := range options {
 			if one.Method || one.Path != "" || one.Const != "" { // always present, and not a valid key alone
-				found = append(found, leaf{one, p.Optional})
+				found = append(found, leaf{one, s.Optional})
 				continue
 			}
-			spec := keyextract.Spec{Key: []keyextract.Selector{one}, Each: b.Each}
+			spec := keyextract.Spec{Key: []keyextract.Selector{one}, Each: f.Each}
 			if one.Root { // not a valid batch key alone, so compile it without Each
 				alone := one
 				alone.Root = false
@@ -49,8 +49,8 @@ func (b *fixture) leaves(t *testing.T) (all [][]leaf) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if v, err := rules.Extract(keyextract.Parse(b.sample(""))); err == nil && len(v.Keys) > 0 && v.Keys[0] != "" {
-				found = append(found, leaf{one, p.Optional || one.Optional})
+			if v, err := rules.Extract(keyextract.Parse(f.sample(""))); err == nil && len(v.Keys) > 0 && v.Keys[0] != "" {
+				found = append(found, leaf{one, s.Optional || one.Optional})
 			}
 		}
 		all = append(all, found)
@@ -68,7 +68,7 @@ var absent = json.RawMessage("absent")
 // alter returns a copy of d in which the field that l selects is set to value. In a batch,
 // it changes the first item. value is JSON, and is unquoted if the field is a header or form
 // field.
-func (b *fixture) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.RawMessage) *delivery.Delivery {
+func (f *fixture) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.RawMessage) *delivery.Delivery {
 	t.Helper()
 	c := *d
 	c.Header = d.Header.Clone()
@@ -90,21 +90,21 @@ func (b *fixture) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.R
 		}
 		c.Body = []byte(fields.Encode())
 	default:
-		c.Body = setJSON(t, d.Body, b.pointer(l), value)
+		c.Body = setJSON(t, d.Body, f.pointer(l), value)
 	}
 	return &c
 }
 
 // pointer returns the JSON pointer, from the root of the body, of the value that l selects.
 // In a batch, it points into the first item.
-func (b *fixture) pointer(l leaf) string {
+func (f *fixture) pointer(l leaf) string {
 	switch {
-	case b.Each == "" || l.Root:
+	case f.Each == "" || l.Root:
 		return l.JSON
-	case b.Each == "#":
+	case f.Each == "#":
 		return "/0" + l.JSON
 	}
-	return b.Each + "/0" + l.JSON
+	return f.Each + "/0" + l.JSON
 }
 
 // text returns a JSON value as plain text, without quotes.
@@ -227,7 +227,7 @@ func asMultipart(t *testing.T, d *delivery.Delivery) *delivery.Delivery {
 
 // twice returns a copy of d in which the field that l selects appears twice, with different
 // values.
-func (b *fixture) twice(t *testing.T, d *delivery.Delivery, l leaf) *delivery.Delivery {
+func (f *fixture) twice(t *testing.T, d *delivery.Delivery, l leaf) *delivery.Delivery {
 	t.Helper()
 	c := *d
 	c.Header = d.Header.Clone()
@@ -241,7 +241,7 @@ func (b *fixture) twice(t *testing.T, d *delivery.Delivery, l leaf) *delivery.De
 	case l.Form != "":
 		c.Body = append(slices.Clone(d.Body), "&"+url.QueryEscape(l.Form)+"=other"...)
 	default:
-		c.Body = doubled(t, d.Body, b.pointer(l))
+		c.Body = doubled(t, d.Body, f.pointer(l))
 	}
 	return &c
 }

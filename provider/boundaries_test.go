@@ -22,12 +22,12 @@ func TestShiftedFormBoundaries(t *testing.T) {
 			continue
 		}
 		t.Run(p.Name, func(t *testing.T) {
-			b := newFixture(t, p)
-			sample := b.sample("")
+			f := newFixture(t, p)
+			sample := f.sample("")
 			sample.Body = append(sample.Body, more[p.Name]...)
 			now := time.Now()
-			d := b.sign(t, sample, now)
-			want, err := b.rules.Extract(keyextract.Parse(d))
+			d := f.sign(t, sample, now)
+			want, err := f.rules.Extract(keyextract.Parse(d))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -35,11 +35,11 @@ func TestShiftedFormBoundaries(t *testing.T) {
 			for _, other := range shiftedForms(t, d) {
 				tried++
 				other.Arrived = now
-				if b.verifier.Verify(t.Context(), other) != nil {
+				if f.verifier.Verify(t.Context(), other) != nil {
 					continue
 				}
 				verified++
-				got, err := b.rules.Extract(keyextract.Parse(other))
+				got, err := f.rules.Extract(keyextract.Parse(other))
 				if err == nil && !slices.Equal(got.Keys, want.Keys) && (want.SecondaryKey == "" || got.SecondaryKey != want.SecondaryKey) {
 					t.Errorf("modified form would run again with keys %v, secondary key %q:\n%s", got.Keys, got.SecondaryKey, other.Body)
 				}
@@ -141,49 +141,49 @@ func formFields(t *testing.T, d *delivery.Delivery) []pair {
 // TestShiftedValueBoundaries moves characters between signed JSON, query and header values.
 func TestShiftedValueBoundaries(t *testing.T) {
 	t.Run("amazon-sns", func(t *testing.T) {
-		b := newFixture(t, mustPreset(t, "amazon-sns"))
-		d := b.sample("")
+		f := newFixture(t, mustPreset(t, "amazon-sns"))
+		d := f.sample("")
 		d.Body = setJSON(t, d.Body, "/Subject", []byte(`"S"`))
-		d = b.sign(t, d, time.Now())
+		d = f.sign(t, d, time.Now())
 		id := text(getJSON(t, d.Body, "/MessageId"))
 		c := *d
 		c.Body = setJSON(t, setJSON(t, d.Body, "/Subject", absent), "/MessageId", []byte(fmt.Sprintf("%q", id+"\nSubject\nS")))
-		if b.verifier.Verify(t.Context(), d) != nil || b.verifier.Verify(t.Context(), &c) == nil {
+		if f.verifier.Verify(t.Context(), d) != nil || f.verifier.Verify(t.Context(), &c) == nil {
 			t.Error("want the original accepted, and rejected once Subject is moved into MessageId")
 		}
 	})
 	t.Run("adyen", func(t *testing.T) {
 		const item = "/notificationItems/0/NotificationRequestItem/"
-		b := newFixture(t, mustPreset(t, "adyen"))
-		d := b.sample("")
+		f := newFixture(t, mustPreset(t, "adyen"))
+		d := f.sample("")
 		d.Body = setJSON(t, d.Body, item+"merchantReference", []byte(`"a:b"`))
-		d = b.sign(t, d, time.Now())
+		d = f.sign(t, d, time.Now())
 		account := text(getJSON(t, d.Body, item+"merchantAccountCode"))
 		c := *d
 		c.Body = setJSON(t, setJSON(t, d.Body, item+"merchantReference", []byte(`"b"`)), item+"merchantAccountCode", []byte(fmt.Sprintf("%q", account+":a")))
-		if b.verifier.Verify(t.Context(), d) != nil || b.verifier.Verify(t.Context(), &c) == nil {
+		if f.verifier.Verify(t.Context(), d) != nil || f.verifier.Verify(t.Context(), &c) == nil {
 			t.Error("want the original accepted, and rejected once part of the reference is moved into the account")
 		}
 	})
 	t.Run("midtrans", func(t *testing.T) {
-		b := get(t, "midtrans")
+		f := get(t, "midtrans")
 		for _, change := range []*strings.Replacer{
 			strings.NewReplacer(`8851"`, `885"`, `"200"`, `"1200"`),
 			strings.NewReplacer(`8851"`, `885"`, `"200"`, `"120"`, `"10000.00"`, `"010000.00"`),
 		} {
-			d := b.sign(t, b.sample(""), now)
+			d := f.sign(t, f.sample(""), now)
 			d.Body = []byte(change.Replace(string(d.Body)))
-			if b.verifies(d) {
+			if f.verifies(d) {
 				t.Errorf("accepted a body with a shifted order ID: %s", d.Body)
 			}
 		}
 	})
 	t.Run("mercado-pago", func(t *testing.T) {
-		b := get(t, "mercado-pago")
-		d := b.sign(t, b.sample(""), now)
+		f := get(t, "mercado-pago")
+		d := f.sign(t, f.sample(""), now)
 		d.Target = "/mercado-pago?data.id=20359978%3Brequest-id:" + d.Header.Get("X-Request-Id")
 		d.Header.Del("X-Request-Id")
-		if b.verifies(d) {
+		if f.verifies(d) {
 			t.Error("accepted a request whose request ID was moved into data.id")
 		}
 	})

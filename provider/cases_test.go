@@ -140,7 +140,7 @@ func TestHandshakes(t *testing.T) {
 				if ok, err := match.Matches(keyextract.Parse(p.Delivery("/x"))); ok || err != nil {
 					t.Errorf("the sample event matches the handshake (error: %v)", err)
 				}
-				if b := newFixture(t, p); b.verifier != nil && !h.Unsigned && b.verifier.Verify(context.Background(), example) == nil {
+				if f := newFixture(t, p); f.verifier != nil && !h.Unsigned && f.verifier.Verify(context.Background(), example) == nil {
 					t.Error("passes without a signature")
 				}
 			})
@@ -157,37 +157,37 @@ func TestTypeIsInTheKeyOnlyIfTheIDIsUnsigned(t *testing.T) {
 		{"gitlab", "X-Gitlab-Event", "Webhook-Signature", "v1,c2lnbmVk"},
 		{"contentful", "X-Contentful-Topic", "X-Contentful-Signed-Headers", "x-contentful-timestamp,X-Contentful-Idempotency-Key"},
 	} {
-		b := get(t, c.name)
-		genuine, altered := b.sample(""), b.sample("")
+		f := get(t, c.name)
+		genuine, altered := f.sample(""), f.sample("")
 		genuine.Header.Set("X-Gitlab-Token", "a-secret-token")
 		altered.Header.Set("X-Gitlab-Token", "a-secret-token")
 		altered.Header.Set(c.typeHeader, "ping")
-		if b.key(altered) == b.key(genuine) {
-			t.Errorf("%s, unsigned ID: another type has the same key, %s", c.name, b.key(genuine))
+		if f.key(altered) == f.key(genuine) {
+			t.Errorf("%s, unsigned ID: another type has the same key, %s", c.name, f.key(genuine))
 		}
 		genuine.Header.Set(c.signsID, c.value)
 		altered.Header.Set(c.signsID, c.value)
-		if b.key(altered) != b.key(genuine) {
-			t.Errorf("%s, signed ID: another type has the key %s, want %s", c.name, b.key(altered), b.key(genuine))
+		if f.key(altered) != f.key(genuine) {
+			t.Errorf("%s, signed ID: another type has the key %s, want %s", c.name, f.key(altered), f.key(genuine))
 		}
 	}
 }
 
 func TestGitHub(t *testing.T) {
-	b := get(t, "github")
-	d1 := b.sign(t, b.sample(""), now)
+	f := get(t, "github")
+	d1 := f.sign(t, f.sample(""), now)
 	t.Run("new ID, same body", func(t *testing.T) {
 		d2 := *d1
 		d2.Header = d1.Header.Clone()
 		d2.Header.Set("X-GitHub-Delivery", "D2")
-		if err := b.verifier.Verify(context.Background(), &d2); err != nil || b.key(&d2) == b.key(d1) {
+		if err := f.verifier.Verify(context.Background(), &d2); err != nil || f.key(&d2) == f.key(d1) {
 			t.Errorf("changing the ID should change the key and keep the signature valid (error: %v)", err)
 		}
-		if b.KeySigned || b.OnMismatch != "reject" {
+		if f.KeySigned || f.OnMismatch != "reject" {
 			t.Error("want key_signed: false and on_mismatch: reject")
 		}
 		d2.Header.Del("X-GitHub-Delivery")
-		if b.key(&d2) != "" {
+		if f.key(&d2) != "" {
 			t.Error("there is a key without an ID")
 		}
 	})
@@ -195,30 +195,30 @@ func TestGitHub(t *testing.T) {
 		other := *d1
 		other.Header = d1.Header.Clone()
 		other.Header.Set("X-GitHub-Hook-ID", "2")
-		if b.key(&other) == b.key(d1) {
+		if f.key(&other) == f.key(d1) {
 			t.Error("two hooks have the same key")
 		}
 	})
 	t.Run("form", func(t *testing.T) {
 		for _, body := range []string{form("payload", `{"id":"a b"}`), "payload=%7B%22id%22%3A%22a%20b%22%7D"} {
-			d := b.sample(body)
+			d := f.sample(body)
 			d.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-			d = b.sign(t, d, now)
-			if err := b.verifier.Verify(context.Background(), d); err != nil || b.key(d) != b.key(d1) {
-				t.Errorf("%q: %v, key %q", body, err, b.key(d))
+			d = f.sign(t, d, now)
+			if err := f.verifier.Verify(context.Background(), d); err != nil || f.key(d) != f.key(d1) {
+				t.Errorf("%q: %v, key %q", body, err, f.key(d))
 			}
 		}
 	})
 }
 
 func TestStripeKey(t *testing.T) {
-	b := get(t, "stripe")
+	f := get(t, "stripe")
 	event := func(account, id string) string {
 		body := `{"id":"` + id + `","created":1700000000,"request":{"id":"req_1","idempotency_key":"ik_1"},"data":{"object":{"id":"sub_1"}}}`
 		if account != "" {
 			body = `{"account":"` + account + `",` + body[1:]
 		}
-		return b.key(b.sample(body))
+		return f.key(f.sample(body))
 	}
 	t.Run("two events of one request", func(t *testing.T) {
 		if event("", "evt_1") != "evt_1" || event("", "evt_2") != "evt_2" {
@@ -250,8 +250,8 @@ func TestEventsForOneObjectHaveDistinctKeys(t *testing.T) {
 		"calendly":     {`{"event":"invitee.created","created_at":"a","payload":{"uri":"u"}}`, `{"event":"invitee.canceled","created_at":"a","payload":{"uri":"u"}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := get(t, name)
-			first, second := b.key(b.sample(bodies[0])), b.key(b.sample(bodies[1]))
+			f := get(t, name)
+			first, second := f.key(f.sample(bodies[0])), f.key(f.sample(bodies[1]))
 			if first == "" || second == "" {
 				t.Fatalf("keys = %q and %q, want neither to be empty", first, second)
 			}
@@ -284,14 +284,14 @@ func TestBatches(t *testing.T) {
 		"quickbooks": {`[{"source":"s","id":"a"},{"source":"s","id":"b"}]`, `[{"source":"s","id":"b"},{"source":"s","id":"a"}]`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := get(t, name)
-			one, two := strings.Fields(b.key(b.sample(c.one))), strings.Fields(b.key(b.sample(c.two)))
+			f := get(t, name)
+			one, two := strings.Fields(f.key(f.sample(c.one))), strings.Fields(f.key(f.sample(c.two)))
 			slices.Sort(one)
 			slices.Sort(two)
 			if len(one) != 2 || !slices.Equal(one, two) {
 				t.Errorf("%v and %v", one, two)
 			}
-			if key := b.key(b.sample(`[]`)); key != "" {
+			if key := f.key(f.sample(`[]`)); key != "" {
 				t.Errorf("an empty batch has the key %q", key)
 			}
 		})
@@ -302,16 +302,16 @@ func TestBatches(t *testing.T) {
 // set, an attacker must not be able to change its event key by adding an unsigned svix-id
 // header.
 func TestSvixID(t *testing.T) {
-	b := get(t, "svix")
-	d := b.sample("")
+	f := get(t, "svix")
+	d := f.sample("")
 	d.Header.Set("webhook-id", "msg_2")
 	d.Header.Del("svix-id")
-	d = b.sign(t, d, now)
-	if err := b.verifier.Verify(context.Background(), d); err != nil || b.key(d) != "msg_2" {
-		t.Fatalf("%v, key %q", err, b.key(d))
+	d = f.sign(t, d, now)
+	if err := f.verifier.Verify(context.Background(), d); err != nil || f.key(d) != "msg_2" {
+		t.Fatalf("%v, key %q", err, f.key(d))
 	}
 	d.Header.Set("svix-id", "msg_3")
-	if b.verifier.Verify(context.Background(), d) == nil {
+	if f.verifier.Verify(context.Background(), d) == nil {
 		t.Error("accepted with an unsigned svix-id")
 	}
 }
@@ -325,10 +325,10 @@ func TestForms(t *testing.T) {
 		"a multipart event": {"dropbox-sign", "multipart/form-data; boundary=b", "--b\r\nContent-Disposition: form-data; name=\"json\"\r\n\r\n" + `{"event":{"event_type":"t","event_time":"1"},"template":{"template_id":"a"}}` + "\r\n--b--\r\n", "t/1/%-/a"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := get(t, c.preset)
-			d := b.sample(c.body)
+			f := get(t, c.preset)
+			d := f.sample(c.body)
 			d.Header.Set("Content-Type", c.kind)
-			if key := b.key(d); key != c.want {
+			if key := f.key(d); key != c.want {
 				t.Errorf("key %q, want %q", key, c.want)
 			}
 		})
@@ -336,16 +336,16 @@ func TestForms(t *testing.T) {
 }
 
 func TestTwilioJSON(t *testing.T) {
-	b := get(t, "twilio")
-	d := b.sample(`{"a":1}`)
+	f := get(t, "twilio")
+	d := f.sample(`{"a":1}`)
 	d.Header.Set("Content-Type", "application/json")
 	d.Target = "/twilio?bodySHA256=@bodyhash@"
-	done := b.sign(t, d, now)
-	if err := b.verifier.Verify(context.Background(), done); err != nil {
+	done := f.sign(t, d, now)
+	if err := f.verifier.Verify(context.Background(), done); err != nil {
 		t.Fatal(err)
 	}
 	done.Body = []byte(`{"a":2}`)
-	if b.verifier.Verify(context.Background(), done) == nil {
+	if f.verifier.Verify(context.Background(), done) == nil {
 		t.Error("another body is accepted")
 	}
 }

@@ -52,112 +52,112 @@ func TestCatalogue(t *testing.T) {
 	for _, p := range presets {
 		t.Run(p.Name, func(t *testing.T) {
 			t.Parallel()
-			b := newFixture(t, p)
-			t.Run("key", b.testKey)
-			if b.verifier == nil {
+			f := newFixture(t, p)
+			t.Run("key", f.testKey)
+			if f.verifier == nil {
 				return
 			}
-			t.Run("signs and verifies", b.testSigns)
-			t.Run("fails closed", b.testFailsClosed)
-			t.Run("secret rotation", b.testRotation)
-			t.Run("stale timestamp", b.testTime)
-			t.Run("mutated body", b.testMutatedBody)
-			t.Run("mutated headers", b.testMutatedHeaders)
+			t.Run("signs and verifies", f.testSigns)
+			t.Run("fails closed", f.testFailsClosed)
+			t.Run("secret rotation", f.testRotation)
+			t.Run("stale timestamp", f.testTime)
+			t.Run("mutated body", f.testMutatedBody)
+			t.Run("mutated headers", f.testMutatedHeaders)
 		})
 	}
 }
 
-func (b *fixture) testKey(t *testing.T) {
-	d := b.sample("")
-	key := b.key(d)
-	if b.Sample.Key != "" && key != b.Sample.Key {
-		t.Errorf("key %q, want %q", key, b.Sample.Key)
+func (f *fixture) testKey(t *testing.T) {
+	d := f.sample("")
+	key := f.key(d)
+	if f.Sample.Key != "" && key != f.Sample.Key {
+		t.Errorf("key %q, want %q", key, f.Sample.Key)
 	}
-	if b.Mode == "enforce" && b.Run != "latest" && key == "" {
-		_, err := b.rules.Extract(keyextract.Parse(d))
+	if f.Mode == "enforce" && f.Run != "latest" && key == "" {
+		_, err := f.rules.Extract(keyextract.Parse(d))
 		t.Errorf("enforced, and the sample has no key: %v", err)
 	}
-	if b.Sample.Retry != "" && b.key(b.sample(b.Sample.Retry)) != key {
+	if f.Sample.Retry != "" && f.key(f.sample(f.Sample.Retry)) != key {
 		t.Error("the retry has another key")
 	}
 	t.Run("empty requests have no key", func(t *testing.T) {
 		for _, body := range []string{"{}", "[]", "", `[{}]`, `{"id":null}`} {
-			empty := b.sample("")
+			empty := f.sample("")
 			empty.Target, empty.Body = "/", []byte(body)
 			empty.Header = http.Header{"Content-Type": {"application/json"}}
-			if key := b.key(empty); key != "" && !slices.ContainsFunc(b.Key, func(p keyextract.Selector) bool { return p.Digest != "" }) {
+			if key := f.key(empty); key != "" && !slices.ContainsFunc(f.Key, func(s keyextract.Selector) bool { return s.Digest != "" }) {
 				t.Errorf("body %q has the key %q", body, key)
 			}
 		}
 	})
 }
 
-func (b *fixture) testSigns(t *testing.T) {
-	first := b.sign(t, b.sample(""), now)
-	if err := b.verifier.Verify(context.Background(), first); err != nil {
+func (f *fixture) testSigns(t *testing.T) {
+	first := f.sign(t, f.sample(""), now)
+	if err := f.verifier.Verify(context.Background(), first); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.verifier.Precheck(first.Header); err != nil {
+	if err := f.verifier.Precheck(first.Header); err != nil {
 		t.Errorf("Precheck: %v", err)
 	}
 	// A retry that is re-signed an hour later must have the same key.
-	again := b.sign(t, b.sample(b.Sample.Retry), now.Add(time.Hour))
-	if err := b.verifier.Verify(context.Background(), again); err != nil {
+	again := f.sign(t, f.sample(f.Sample.Retry), now.Add(time.Hour))
+	if err := f.verifier.Verify(context.Background(), again); err != nil {
 		t.Errorf("an hour later: %v", err)
 	}
-	if b.StableRetries == "yes" && b.key(again) != b.key(first) && !slices.ContainsFunc(b.Key, func(p keyextract.Selector) bool { return p.Digest != "" }) {
-		t.Errorf("an hour later the key is %q, before %q", b.key(again), b.key(first))
+	if f.StableRetries == "yes" && f.key(again) != f.key(first) && !slices.ContainsFunc(f.Key, func(s keyextract.Selector) bool { return s.Digest != "" }) {
+		t.Errorf("an hour later the key is %q, before %q", f.key(again), f.key(first))
 	}
 	t.Run("redirected", func(t *testing.T) {
-		if spec := b.Verify[0]; strings.Contains(spec.Signed, "{url}") {
+		if spec := f.Verify[0]; strings.Contains(spec.Signed, "{url}") {
 			elsewhere := *first
 			elsewhere.Target = "/elsewhere"
-			if b.verifier.Verify(context.Background(), &elsewhere) == nil {
+			if f.verifier.Verify(context.Background(), &elsewhere) == nil {
 				t.Error("the URL is signed, and another one is accepted")
 			}
 		}
 	})
 }
 
-func (b *fixture) testFailsClosed(t *testing.T) {
-	unsigned := b.sample("")
+func (f *fixture) testFailsClosed(t *testing.T) {
+	unsigned := f.sample("")
 	unsigned.Arrived = now
-	if err := b.verifier.Verify(context.Background(), unsigned); err == nil {
+	if err := f.verifier.Verify(context.Background(), unsigned); err == nil {
 		t.Error("an unsigned delivery is accepted")
 	}
 	for _, s := range []string{"", "  "} {
 		o := verify.Options{PublicURL: "https://shop.example", Secrets: secrets(s), Params: map[string]string{}}
-		for name, param := range b.Params {
+		for name, param := range f.Params {
 			o.Params[name] = param.Example
 		}
-		if b.secret == "api-secret" {
+		if f.secret == "api-secret" {
 			continue // keys are fetched
 		}
-		if _, err := verify.Compile(b.Verify, o); err == nil {
+		if _, err := verify.Compile(f.Verify, o); err == nil {
 			t.Errorf("the secret %q compiles", s)
 		}
 	}
-	if len(b.Params) > 0 {
-		if _, err := verify.Compile(b.Verify, verify.Options{Secrets: secrets(b.secret)}); err == nil && b.Name != "plaid" {
+	if len(f.Params) > 0 {
+		if _, err := verify.Compile(f.Verify, verify.Options{Secrets: secrets(f.secret)}); err == nil && f.Name != "plaid" {
 			t.Error("compiles without its parameters")
 		}
 	}
 }
 
-func (b *fixture) testRotation(t *testing.T) {
-	if b.secret == "api-secret" {
+func (f *fixture) testRotation(t *testing.T) {
+	if f.secret == "api-secret" {
 		return
 	}
-	other, err := signing.NewSecret(b.Verify)
+	other, err := signing.NewSecret(f.Verify)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := b.sign(t, b.sample(""), now)
+	d := f.sign(t, f.sample(""), now)
 	for name, c := range map[string]struct {
 		texts []string
 		want  bool
-	}{"new and old": {[]string{other, b.secret}, true}, "new alone": {[]string{other}, false}} {
-		v, err := verify.Compile(b.Verify, verify.Options{PublicURL: "https://shop.example", Params: b.ExampleParams(), Secrets: secrets(c.texts...)})
+	}{"new and old": {[]string{other, f.secret}, true}, "new alone": {[]string{other}, false}} {
+		v, err := verify.Compile(f.Verify, verify.Options{PublicURL: "https://shop.example", Params: f.ExampleParams(), Secrets: secrets(c.texts...)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -167,16 +167,16 @@ func (b *fixture) testRotation(t *testing.T) {
 	}
 }
 
-func (b *fixture) testTime(t *testing.T) {
-	if !slices.ContainsFunc(b.verifier.Schemes(), verify.Scheme.ChecksTimestamp) || b.scheme().Token {
+func (f *fixture) testTime(t *testing.T) {
+	if !slices.ContainsFunc(f.verifier.Schemes(), verify.Scheme.ChecksTimestamp) || f.scheme().Token {
 		return
 	}
-	d := b.sign(t, b.sample(""), now)
+	d := f.sign(t, f.sample(""), now)
 	for _, late := range []time.Duration{97 * time.Hour, -97 * time.Hour} {
 		c := *d
 		c.Arrived = now.Add(late)
-		err := b.verifier.Verify(context.Background(), &c)
-		if e, ok := errors.AsType[*verify.Error](err); b.Verify[0].JWT != "" && late < 0 && b.Verify[0].Claims.MaxAge == 0 {
+		err := f.verifier.Verify(context.Background(), &c)
+		if e, ok := errors.AsType[*verify.Error](err); f.Verify[0].JWT != "" && late < 0 && f.Verify[0].Claims.MaxAge == 0 {
 			continue // without max_age, only the token's expiry is checked
 		} else if !ok || e.Kind != verify.Stale {
 			t.Errorf("%s off: %v", late, err)
@@ -186,21 +186,21 @@ func (b *fixture) testTime(t *testing.T) {
 
 // testMutatedBody flips one bit in each byte of the body. Verification may succeed only for
 // unsigned bytes, and a signed key must then stay the same.
-func (b *fixture) testMutatedBody(t *testing.T) {
-	d := b.sign(t, b.sample(""), now)
-	key := b.key(d)
-	for n := 0; n < len(d.Body); n += b.stride() {
+func (f *fixture) testMutatedBody(t *testing.T) {
+	d := f.sign(t, f.sample(""), now)
+	key := f.key(d)
+	for n := 0; n < len(d.Body); n += f.stride() {
 		i := n*8 + n%8
 		c := *d
 		c.Body = slices.Clone(d.Body)
 		c.Body[i/8] ^= 1 << (i % 8)
-		if b.verifier.Verify(context.Background(), &c) != nil {
+		if f.verifier.Verify(context.Background(), &c) != nil {
 			continue
 		}
-		if signsWholeBody(b.Verify) {
+		if signsWholeBody(f.Verify) {
 			t.Fatalf("bit %d of byte %d (%q): accepted", i%8, i/8, d.Body[i/8])
 		}
-		if got := b.key(&c); b.KeySigned && got != key && got != "" {
+		if got := f.key(&c); f.KeySigned && got != key && got != "" {
 			t.Fatalf("bit %d of byte %d: accepted under the key %q", i%8, i/8, got)
 		}
 	}
@@ -208,8 +208,8 @@ func (b *fixture) testMutatedBody(t *testing.T) {
 
 // stride returns the step with which tests go through a request to corrupt its bytes. It is
 // 1, except for ECDSA with SHA-512 (P-521), which is too slow to verify once for every byte.
-func (b *fixture) stride() int {
-	if b.scheme().ECDSA == "sha512" {
+func (f *fixture) stride() int {
+	if f.scheme().ECDSA == "sha512" {
 		return 17
 	}
 	return 1
@@ -217,31 +217,31 @@ func (b *fixture) stride() int {
 
 // testMutatedHeaders flips one bit at a time in the header values of a signed request. If
 // the request still passes verification, a signed event key must not have changed.
-func (b *fixture) testMutatedHeaders(t *testing.T) {
-	d := b.sign(t, b.sample(""), now)
-	key := b.key(d)
+func (f *fixture) testMutatedHeaders(t *testing.T) {
+	d := f.sign(t, f.sample(""), now)
+	key := f.key(d)
 	for name, values := range d.Header {
-		for n := 0; n < len(values[0]); n += b.stride() {
+		for n := 0; n < len(values[0]); n += f.stride() {
 			i := n*8 + n%8
 			c := *d
 			c.Header = d.Header.Clone()
 			text := []byte(values[0])
 			text[i/8] ^= 1 << (i % 8)
 			c.Header.Set(name, string(text))
-			if b.verifier.Verify(context.Background(), &c) != nil {
+			if f.verifier.Verify(context.Background(), &c) != nil {
 				continue
 			}
 			// If the signature's format starts with {any}, verification ignores that part of
 			// the header, so it may change. Package signing fills it with "oncegate".
-			free := strings.HasPrefix(b.scheme().Format, "{any}") && i/8 < len("oncegate")
+			free := strings.HasPrefix(f.scheme().Format, "{any}") && i/8 < len("oncegate")
 			// A signature that is wrapped in base64 or JSON may survive a flipped bit too.
 			// After decoding, the flip may only change the case of a hex digit, or the key
 			// ID, which a test key ignores.
-			free = free || b.scheme().Envelope != nil && b.scheme().Envelope.Kind != verify.EnvelopeJWS
-			if !free && signature(b.Verify, name) && !strings.EqualFold(string(text), values[0]) {
+			free = free || f.scheme().Envelope != nil && f.scheme().Envelope.Kind != verify.EnvelopeJWS
+			if !free && signature(f.Verify, name) && !strings.EqualFold(string(text), values[0]) {
 				t.Fatalf("%s with %q: accepted", name, text)
 			}
-			if got := b.key(&c); b.KeySigned && got != key && got != "" {
+			if got := f.key(&c); f.KeySigned && got != key && got != "" {
 				t.Fatalf("%s with %q: accepted under the key %q", name, text, got)
 			}
 		}

@@ -17,22 +17,22 @@ import (
 func TestCompressedPrefixIsRejected(t *testing.T) {
 	for _, coding := range []string{"deflate", "Deflate", "br, deflate", "identity, deflate"} {
 		t.Run(coding, func(t *testing.T) {
-			b := get(t, "braintree")
-			d := b.sign(t, b.sample(""), now)
-			if err := b.verifier.Verify(context.Background(), d); err != nil {
+			f := get(t, "braintree")
+			d := f.sign(t, f.sample(""), now)
+			if err := f.verifier.Verify(context.Background(), d); err != nil {
 				t.Fatal(err)
 			}
 			genuine := d.Body
 			d.Body = append(append(deflated(t), '&'), genuine...)
-			if err := b.verifier.Verify(context.Background(), d); err != nil {
+			if err := f.verifier.Verify(context.Background(), d); err != nil {
 				t.Fatalf("Verify without Content-Encoding: %v", err)
 			}
 			d.Header.Set("Content-Encoding", coding)
-			if err := b.verifier.Verify(context.Background(), d); err == nil {
-				t.Errorf("verified, with the key %q", b.key(d))
+			if err := f.verifier.Verify(context.Background(), d); err == nil {
+				t.Errorf("verified, with the key %q", f.key(d))
 			}
 			d.Header.Set("Content-Encoding", "UTF-8") // not a compression format
-			if err := b.verifier.Verify(context.Background(), d); err != nil {
+			if err := f.verifier.Verify(context.Background(), d); err != nil {
 				t.Error(err)
 			}
 		})
@@ -51,15 +51,15 @@ func TestUnsignedAdditionsAreRejected(t *testing.T) {
 		"space after the signature":       {"ozow", "application/x-www-form-urlencoded", "+"},
 		"tab after the signature":         {"peach-checkout", "application/x-www-form-urlencoded", "%09"},
 	} {
-		b := get(t, c.preset)
-		d := b.sign(t, b.sample(""), now)
+		f := get(t, c.preset)
+		d := f.sign(t, f.sample(""), now)
 		if rest, isJSON := bytes.CutPrefix(bytes.TrimSpace(d.Body), []byte("{")); isJSON {
 			d.Body = append([]byte("{"+c.added), rest...)
 		} else {
 			d.Body = append(d.Body, c.added...)
 		}
 		d.Header.Set("Content-Type", c.contentType)
-		if b.verifier.Verify(t.Context(), d) == nil {
+		if f.verifier.Verify(t.Context(), d) == nil {
 			t.Errorf("%s: Verify succeeded, want an error", name)
 		}
 	}
@@ -90,10 +90,10 @@ func TestFormInDisguise(t *testing.T) {
 		"a file for a signed field":    {"payu-india", withFile("udf2"), false},
 		"an attachment":                {"payu-india", withFile("receipt"), true},
 	} {
-		b := get(t, c.preset)
-		d := b.sign(t, b.sample(""), now)
+		f := get(t, c.preset)
+		d := f.sign(t, f.sample(""), now)
 		c.change(t, d)
-		if b.verifies(d) != c.genuine {
+		if f.verifies(d) != c.genuine {
 			t.Errorf("%s: verified = %t", name, !c.genuine)
 		}
 	}
@@ -122,19 +122,19 @@ func deflated(t *testing.T) []byte {
 // Slack does not sign Content-Type, and any workspace member can put text in the body. An
 // event that is resent as a form must not become a different event or a handshake.
 func TestSlackAsForm(t *testing.T) {
-	b := get(t, "slack")
+	f := get(t, "slack")
 	for _, text := range []string{"&trigger_id=2&", "&ssl_check=1&", "&payload=%7B%7D&", `&payload=%7B%22trigger_id%22:%222%22%7D&`, "plain"} {
 		t.Run(text, func(t *testing.T) {
-			d := b.sample(`{"type":"event_callback","event_id":"Ev1","event":{"type":"message","text":"` + text + `"}}`)
-			d = b.sign(t, d, now)
+			d := f.sample(`{"type":"event_callback","event_id":"Ev1","event":{"type":"message","text":"` + text + `"}}`)
+			d = f.sign(t, d, now)
 			d.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-			if err := b.verifier.Verify(context.Background(), d); err != nil {
+			if err := f.verifier.Verify(context.Background(), d); err != nil {
 				t.Fatal(err)
 			}
-			if key := b.key(d); key != "" && key != "Ev1" {
+			if key := f.key(d); key != "" && key != "Ev1" {
 				t.Errorf("got key %q, want Ev1 or none", key)
 			}
-			for _, h := range b.Handshakes {
+			for _, h := range f.Handshakes {
 				match, err := keyextract.CompileCondition(h.When)
 				if err != nil {
 					t.Fatal(err)

@@ -16,22 +16,22 @@ import (
 
 // testMissingValues replaces each value of the key with unusable values. The result must be
 // no key or, for an optional selector, a different key.
-func (b *fixture) testMissingValues(t *testing.T) {
-	key := b.key(b.sample(""))
-	for _, part := range b.leaves(t) {
+func (f *fixture) testMissingValues(t *testing.T) {
+	key := f.key(f.sample(""))
+	for _, part := range f.leaves(t) {
 		for _, value := range []json.RawMessage{absent, json.RawMessage("null"), json.RawMessage(`""`), json.RawMessage(`" \t"`), json.RawMessage("true"), json.RawMessage("{}"), json.RawMessage("[1]")} {
-			d, inJSON := b.sample(""), true
+			d, inJSON := f.sample(""), true
 			for _, l := range part {
 				if !l.settable() {
 					return
 				}
 				inJSON = inJSON && l.JSON != ""
-				d = b.alter(t, d, l, value)
+				d = f.alter(t, d, l, value)
 			}
 			if !inJSON && strings.Trim(text(value), " \t") != "" && string(value) != string(absent) {
 				continue // outside JSON, "true" is an ordinary string
 			}
-			got := b.key(d)
+			got := f.key(d)
 			if len(part) > 0 && (got == key || got != "" && !part[0].optional) {
 				t.Errorf("%+v with %s: the key is %q", part, value, got)
 			}
@@ -41,14 +41,14 @@ func (b *fixture) testMissingValues(t *testing.T) {
 
 // testNumbers checks that different JSON numbers yield different event keys, even if they
 // would be equal after conversion to float64.
-func (b *fixture) testNumbers(t *testing.T) {
-	for _, part := range b.leaves(t) {
-		if len(part) == 0 || part[0].JSON == "" || selects(b.Key, part[0]) || part[0].As == "float" { // "as: float" merges them on purpose
+func (f *fixture) testNumbers(t *testing.T) {
+	for _, part := range f.leaves(t) {
+		if len(part) == 0 || part[0].JSON == "" || selects(f.Key, part[0]) || part[0].As == "float" { // "as: float" merges them on purpose
 			continue
 		}
 		seen := map[string]string{}
 		for _, number := range []string{"9007199254740992", "9007199254740993", "9007199254740993.0", `"9007199254740993"`, "1e21"} {
-			key := b.key(b.alter(t, b.sample(""), part[0], json.RawMessage(number)))
+			key := f.key(f.alter(t, f.sample(""), part[0], json.RawMessage(number)))
 			if before, is := seen[key]; is && !(part[0].As == "text" && strings.Trim(number, `"`) == strings.Trim(before, `"`)) || key == "" {
 				t.Errorf("%s: %s and %s have the key %q", part[0].JSON, before, number, key)
 			}
@@ -58,13 +58,13 @@ func (b *fixture) testNumbers(t *testing.T) {
 }
 
 // testTwice checks that a repeated, and therefore ambiguous, field yields no key.
-func (b *fixture) testTwice(t *testing.T) {
-	for _, part := range b.leaves(t) {
+func (f *fixture) testTwice(t *testing.T) {
+	for _, part := range f.leaves(t) {
 		for _, l := range part {
 			if !l.settable() {
 				continue
 			}
-			if key := b.key(b.twice(t, b.sample(""), l)); key != "" && !(len(part) > 1) {
+			if key := f.key(f.twice(t, f.sample(""), l)); key != "" && !(len(part) > 1) {
 				t.Errorf("%+v is repeated: got key %q, want none", l, key)
 			}
 		}
@@ -74,44 +74,44 @@ func (b *fixture) testTwice(t *testing.T) {
 // testOtherID checks that changing a signed key invalidates the signature. If the key is
 // unsigned, the preset must set an on_mismatch policy that accepts the provider's own
 // retries.
-func (b *fixture) testOtherID(t *testing.T) {
-	if b.KeySigned {
-		d := b.sign(t, b.sample(""), now)
-		for _, part := range b.leaves(t) {
+func (f *fixture) testOtherID(t *testing.T) {
+	if f.KeySigned {
+		d := f.sign(t, f.sample(""), now)
+		for _, part := range f.leaves(t) {
 			for _, l := range part {
 				if !l.settable() || l.JWS != "" { // values inside a JWS are covered by testMutatedBody
 					continue
 				}
-				c := b.alter(t, d, l, json.RawMessage(`"other"`))
-				if b.key(c) != b.key(d) && b.verifier.Verify(context.Background(), c) == nil {
-					t.Errorf("%+v: accepted under the key %q", l, b.key(c))
+				c := f.alter(t, d, l, json.RawMessage(`"other"`))
+				if f.key(c) != f.key(d) && f.verifier.Verify(context.Background(), c) == nil {
+					t.Errorf("%+v: accepted under the key %q", l, f.key(c))
 				}
 			}
 		}
 		return
 	}
-	if b.Mode == "observe" || b.Run == "latest" || b.Each != "" {
+	if f.Mode == "observe" || f.Run == "latest" || f.Each != "" {
 		return // on_mismatch does not apply
 	}
-	changes := b.Sample.Retry != "" || slices.ContainsFunc(b.ChangesOnRetry, func(s string) bool { return strings.Contains(s, "body") })
+	changes := f.Sample.Retry != "" || slices.ContainsFunc(f.ChangesOnRetry, func(s string) bool { return strings.Contains(s, "body") })
 	switch {
-	case b.OnMismatch == "":
+	case f.OnMismatch == "":
 		t.Error("the key is unsigned, but on_mismatch is not set")
-	case b.OnMismatch == "reject" && changes:
+	case f.OnMismatch == "reject" && changes:
 		t.Error("on_mismatch is reject, but the provider changes the body on retries")
-	case b.OnMismatch == "reject" && !signsWholeBody(b.Verify) && !b.CallerRequired:
+	case f.OnMismatch == "reject" && !signsWholeBody(f.Verify) && !f.CallerRequired:
 		t.Error("on_mismatch is reject, which adds no security because the body is unsigned")
 	}
 }
 
 // testEachSelector checks that changing any selected value changes the key.
-func (b *fixture) testEachSelector(t *testing.T) {
-	key := b.key(b.sample(""))
-	for _, part := range b.leaves(t) {
+func (f *fixture) testEachSelector(t *testing.T) {
+	key := f.key(f.sample(""))
+	for _, part := range f.leaves(t) {
 		if len(part) == 0 || !part[0].settable() {
 			continue
 		}
-		if got := b.key(b.alter(t, b.sample(""), part[0], json.RawMessage(`"another-1"`))); got == key || got == "" && !selects(b.Key, part[0]) {
+		if got := f.key(f.alter(t, f.sample(""), part[0], json.RawMessage(`"another-1"`))); got == key || got == "" && !selects(f.Key, part[0]) {
 			t.Errorf("%+v: got key %q after changing the value, want a key other than %q", part[0], got, key)
 		}
 	}
@@ -120,27 +120,27 @@ func (b *fixture) testEachSelector(t *testing.T) {
 // selects reports whether a selector in key has a "when" condition that tests the same JSON
 // field as l.
 func selects(key []keyextract.Selector, l leaf) bool {
-	return slices.ContainsFunc(key, func(p keyextract.Selector) bool {
-		return p.When != nil && p.When.JSON == l.JSON || selects(p.First, l)
+	return slices.ContainsFunc(key, func(s keyextract.Selector) bool {
+		return s.When != nil && s.When.JSON == l.JSON || selects(s.First, l)
 	})
 }
 
 // testBatch checks that each item yields one key, regardless of order and duplicates.
-func (b *fixture) testBatch(t *testing.T) {
-	d := b.sample("")
-	pointer := strings.TrimPrefix(b.Each, "#")
+func (f *fixture) testBatch(t *testing.T) {
+	d := f.sample("")
+	pointer := strings.TrimPrefix(f.Each, "#")
 	items := func(all ...json.RawMessage) string {
 		c := *d
 		c.Body = joined('[', all, ']')
 		if pointer != "" {
 			c.Body = setJSON(t, d.Body, pointer, c.Body)
 		}
-		keys := strings.Fields(b.key(&c))
+		keys := strings.Fields(f.key(&c))
 		slices.Sort(keys)
 		return strings.Join(keys, " ")
 	}
 	one := getJSON(t, d.Body, pointer+"/0")
-	last := b.leaves(t)[len(b.Key)-1][0]
+	last := f.leaves(t)[len(f.Key)-1][0]
 	two := setJSON(t, one, last.JSON, json.RawMessage(`"another-1"`))
 	both := items(one, two)
 	if len(strings.Fields(both)) != 2 || items(one) == items(two) {
@@ -160,54 +160,54 @@ func (b *fixture) testBatch(t *testing.T) {
 
 // testForm checks that the sample form keeps its event key when it is sent as
 // multipart/form-data, and has no key when it is sent as text/plain.
-func (b *fixture) testForm(t *testing.T) {
-	d := b.sample("")
-	if got := b.key(asMultipart(t, d)); got != b.key(d) {
-		t.Errorf("multipart: key %q, urlencoded %q", got, b.key(d))
+func (f *fixture) testForm(t *testing.T) {
+	d := f.sample("")
+	if got := f.key(asMultipart(t, d)); got != f.key(d) {
+		t.Errorf("multipart: key %q, urlencoded %q", got, f.key(d))
 	}
 	c := *d
 	c.Header = d.Header.Clone()
 	c.Header.Set("Content-Type", "text/plain")
-	if onlyForm := !slices.ContainsFunc(b.Key, func(p keyextract.Selector) bool { return p.Header != "" }); onlyForm && b.key(&c) != "" {
-		t.Errorf("as plain text it has the key %q", b.key(&c))
+	if onlyForm := !slices.ContainsFunc(f.Key, func(s keyextract.Selector) bool { return s.Header != "" }); onlyForm && f.key(&c) != "" {
+		t.Errorf("as plain text it has the key %q", f.key(&c))
 	}
 }
 
 // testBytes checks that changing the body invalidates the signature, even if a parser would
 // ignore the change, as with a trailing newline.
-func (b *fixture) testBytes(t *testing.T) {
-	d := b.sign(t, b.sample(""), now)
+func (f *fixture) testBytes(t *testing.T) {
+	d := f.sign(t, f.sample(""), now)
 	for what, body := range map[string]string{
 		"trailing newline": string(d.Body) + "\n", "leading space": " " + string(d.Body), "a byte order mark": "\xef\xbb\xbf" + string(d.Body),
 		"one byte less": string(d.Body[:len(d.Body)-1]), "nothing": "", "the body twice": string(d.Body) + string(d.Body),
 	} {
 		c := *d
 		c.Body = []byte(body)
-		if b.verifier.Verify(context.Background(), &c) == nil {
+		if f.verifier.Verify(context.Background(), &c) == nil {
 			t.Errorf("%s: accepted", what)
 		}
 	}
 }
 
 // testMultipleSignatures checks that one valid signature among several is enough.
-func (b *fixture) testMultipleSignatures(t *testing.T) {
-	other, err := signing.NewSecret(b.Verify)
+func (f *fixture) testMultipleSignatures(t *testing.T) {
+	other, err := signing.NewSecret(f.Verify)
 	if err != nil {
 		t.Fatal(err)
 	}
-	otherSigner, err := verify.Compile(b.Verify, verify.Options{PublicURL: "https://shop.example", Params: b.ExampleParams(), Secrets: secrets(other)})
+	otherSigner, err := verify.Compile(f.Verify, verify.Options{PublicURL: "https://shop.example", Params: f.ExampleParams(), Secrets: secrets(other)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	right := b.sign(t, b.sample(""), now)
-	wrong, err := signing.Complete(otherSigner, b.sample(""), now)
+	right := f.sign(t, f.sample(""), now)
+	wrong, err := signing.Complete(otherSigner, f.sample(""), now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b.verifier.Verify(context.Background(), wrong) == nil {
+	if f.verifier.Verify(context.Background(), wrong) == nil {
 		t.Fatal("a signature made with another secret was accepted")
 	}
-	s, name := b.scheme(), ""
+	s, name := f.scheme(), ""
 	for have := range right.Header {
 		if signature([]verify.Spec{{Header: s.Header}}, have) && right.Header.Get(have) != wrong.Header.Get(have) {
 			name = have
@@ -223,16 +223,16 @@ func (b *fixture) testMultipleSignatures(t *testing.T) {
 		c := *right
 		c.Header = right.Header.Clone()
 		c.Header[name] = l
-		if err := b.verifier.Verify(context.Background(), &c); err != nil {
+		if err := f.verifier.Verify(context.Background(), &c); err != nil {
 			t.Errorf("the header lines %q were rejected: %v", l, err)
 		}
 	}
 }
 
 // testInvalidTimestamp checks that Precheck and Verify reject malformed timestamps.
-func (b *fixture) testInvalidTimestamp(t *testing.T) {
-	s := b.scheme()
-	d := b.sign(t, b.sample(""), now)
+func (f *fixture) testInvalidTimestamp(t *testing.T) {
+	s := f.scheme()
+	d := f.sign(t, f.sample(""), now)
 	if s.Time.Header == "" {
 		return // covered by the body and header mutation tests
 	}
@@ -240,10 +240,10 @@ func (b *fixture) testInvalidTimestamp(t *testing.T) {
 		c := *d
 		c.Header = d.Header.Clone()
 		c.Header.Set(s.Time.Header, text)
-		if err := b.verifier.Precheck(c.Header); err == nil && len(b.Verify) == 1 && len(b.Verify[0].Any) == 0 {
+		if err := f.verifier.Precheck(c.Header); err == nil && len(f.Verify) == 1 && len(f.Verify[0].Any) == 0 {
 			t.Errorf("Precheck accepted timestamp %q", text)
 		}
-		if b.verifier.Verify(context.Background(), &c) == nil {
+		if f.verifier.Verify(context.Background(), &c) == nil {
 			t.Errorf("%q is accepted", text)
 		}
 	}
@@ -251,12 +251,12 @@ func (b *fixture) testInvalidTimestamp(t *testing.T) {
 
 // testRedelivery checks that a duplicate, a retry and a manual resend all have the original
 // key.
-func (b *fixture) testRedelivery(t *testing.T) {
+func (f *fixture) testRedelivery(t *testing.T) {
 	send := func(body string, at time.Time) *delivery.Delivery {
-		d := b.sample(body)
-		if b.sign != nil {
-			d = b.sign(t, d, at)
-			if err := b.verifier.Verify(context.Background(), d); err != nil {
+		d := f.sample(body)
+		if f.sign != nil {
+			d = f.sign(t, d, at)
+			if err := f.verifier.Verify(context.Background(), d); err != nil {
 				t.Errorf("at %s: %v", at, err)
 			}
 		}
@@ -264,10 +264,10 @@ func (b *fixture) testRedelivery(t *testing.T) {
 	}
 	first := send("", now)
 	for what, again := range map[string]*delivery.Delivery{
-		"a duplicate": send("", now), "a retry": send(b.Sample.Retry, now.Add(time.Hour)), "a resend": send("", now.Add(24*time.Hour)),
+		"a duplicate": send("", now), "a retry": send(f.Sample.Retry, now.Add(time.Hour)), "a resend": send("", now.Add(24*time.Hour)),
 	} {
-		if b.key(again) != b.key(first) || b.key(first) == "" {
-			t.Errorf("%s: key %q, before %q", what, b.key(again), b.key(first))
+		if f.key(again) != f.key(first) || f.key(first) == "" {
+			t.Errorf("%s: key %q, before %q", what, f.key(again), f.key(first))
 		}
 	}
 	extra := *first
@@ -275,7 +275,7 @@ func (b *fixture) testRedelivery(t *testing.T) {
 	for name, value := range map[string]string{"X-Retry-Num": "2", "User-Agent": "other", "Date": "Wed, 04 Mar 2026 05:06:07 GMT"} {
 		extra.Header.Set(name, value)
 	}
-	if b.key(&extra) != b.key(first) {
-		t.Errorf("retry headers changed the key to %q", b.key(&extra))
+	if f.key(&extra) != f.key(first) {
+		t.Errorf("retry headers changed the key to %q", f.key(&extra))
 	}
 }

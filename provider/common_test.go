@@ -40,12 +40,12 @@ func TestCommonChecks(t *testing.T) {
 	for _, c := range commonChecks {
 		t.Run(c.id, func(t *testing.T) {
 			tried := 0
-			for _, b := range fixtures {
-				if c.skip(b) != "" {
+			for _, f := range fixtures {
+				if c.skip(f) != "" {
 					continue
 				}
 				tried++
-				t.Run(b.Name, func(t *testing.T) { c.test(b, t) })
+				t.Run(f.Name, func(t *testing.T) { c.test(f, t) })
 			}
 			if tried < c.minPresets {
 				t.Errorf("tested %d presets, want at least %d", tried, c.minPresets)
@@ -54,71 +54,71 @@ func TestCommonChecks(t *testing.T) {
 	}
 }
 
-func withoutKey(b *fixture) string {
+func withoutKey(f *fixture) string {
 	switch {
-	case len(b.Key) == 0:
+	case len(f.Key) == 0:
 		return "reads no key"
-	case strings.HasPrefix(b.Each, "form:"):
+	case strings.HasPrefix(f.Each, "form:"):
 		return "batches in forms are tested in package keyextract"
-	case slices.ContainsFunc(b.Key, func(p keyextract.Selector) bool { return p.Digest != "" && !p.Optional }):
+	case slices.ContainsFunc(f.Key, func(s keyextract.Selector) bool { return s.Digest != "" && !s.Optional }):
 		return "the key is a digest, which is always present"
 	}
 	return ""
 }
 
-func withoutJSON(b *fixture) string {
-	if why := withoutKey(b); why != "" {
+func withoutJSON(f *fixture) string {
+	if why := withoutKey(f); why != "" {
 		return why
 	}
-	for _, p := range b.Key {
-		if p.JSON != "" || slices.ContainsFunc(p.First, func(one keyextract.Selector) bool { return one.JSON != "" }) {
+	for _, s := range f.Key {
+		if s.JSON != "" || slices.ContainsFunc(s.First, func(one keyextract.Selector) bool { return one.JSON != "" }) {
 			return ""
 		}
 	}
 	return "the key has no JSON values"
 }
 
-func unsigned(b *fixture) string {
+func unsigned(f *fixture) string {
 	switch {
-	case withoutKey(b) != "":
-		return withoutKey(b)
-	case b.verifier == nil:
+	case withoutKey(f) != "":
+		return withoutKey(f)
+	case f.verifier == nil:
 		return "deliveries are not signed"
 	}
 	return ""
 }
 
-func noBatch(b *fixture) string {
+func noBatch(f *fixture) string {
 	switch {
-	case b.Each == "":
+	case f.Each == "":
 		return "deliveries are not batches"
-	case strings.HasPrefix(b.Each, "xml:"), strings.HasPrefix(b.Each, "form:"):
+	case strings.HasPrefix(f.Each, "xml:"), strings.HasPrefix(f.Each, "form:"):
 		return "XML and form batches are tested in package keyextract"
 	}
 	return ""
 }
 
-func noForm(b *fixture) string {
-	if why := withoutKey(b); why != "" {
+func noForm(f *fixture) string {
+	if why := withoutKey(f); why != "" {
 		return why
 	}
-	if !strings.Contains(b.Sample.Header["Content-Type"], "urlencoded") {
+	if !strings.Contains(f.Sample.Header["Content-Type"], "urlencoded") {
 		return "the sample is not a form"
 	}
 	return ""
 }
 
-func notWhole(b *fixture) string {
-	if b.verifier == nil || !signsWholeBody(b.Verify) {
+func notWhole(f *fixture) string {
+	if f.verifier == nil || !signsWholeBody(f.Verify) {
 		return "the body isn't signed as a whole"
 	}
 	return ""
 }
 
-func noSignatureHeader(b *fixture) string {
-	s := b.scheme()
+func noSignatureHeader(f *fixture) string {
+	s := f.scheme()
 	switch {
-	case b.verifier == nil || b.secret == "" || b.secret == "api-secret":
+	case f.verifier == nil || f.secret == "" || f.secret == "api-secret":
 		return "the route's secret is not used for signing"
 	case len(s.Header) == 0 || s.JWT != "" || s.Token || s.Basic:
 		return "the scheme uses a token or a signature in the body"
@@ -128,8 +128,8 @@ func noSignatureHeader(b *fixture) string {
 	return ""
 }
 
-func noTime(b *fixture) string {
-	if b.verifier == nil || b.scheme().Time == nil {
+func noTime(f *fixture) string {
+	if f.verifier == nil || f.scheme().Time == nil {
 		return "no time is signed"
 	}
 	return ""
@@ -137,9 +137,9 @@ func noTime(b *fixture) string {
 
 // scheme returns the provider's first signature scheme. If that is a list of alternatives,
 // it returns the first of them.
-func (b *fixture) scheme() verify.Spec {
-	if s := b.Verify[0]; len(s.Any) == 0 {
+func (f *fixture) scheme() verify.Spec {
+	if s := f.Verify[0]; len(s.Any) == 0 {
 		return s
 	}
-	return b.Verify[0].Any[0]
+	return f.Verify[0].Any[0]
 }

@@ -159,7 +159,7 @@ func (c *checker) rules(p *Preset) {
 
 func (c *checker) addRuleErrors(prefix string, err error) {
 	errs, _ := errors.AsType[keyextract.SpecErrors](err)
-	for _, f := range errs {
-		c.require(false, strings.TrimSuffix(prefix+f.Field, "."), f.Msg)
+	for _, e := range errs {
+		c.require(false, strings.TrimSuffix(prefix+e.Field, "."), e.Msg)
 	}
 }

@@ -116,15 +116,15 @@ func TestNoWrongKey(t *testing.T) {
 			continue
 		}
 		t.Run(p.Name, func(t *testing.T) {
-			b := get(t, p.Name)
+			f := get(t, p.Name)
 			for _, body := range []string{p.Sample.Body, p.Sample.Retry, p.Probe.Body} {
 				if body == "" {
 					continue
 				}
-				d := b.sample(body)
-				key := b.key(d)
+				d := f.sample(body)
+				key := f.key(d)
 				for place, other := range altered(t, d) {
-					if b.key(other) != key {
+					if f.key(other) != key {
 						continue
 					}
 					excused := func(s string) bool { return strings.Contains(place, s) }

@@ -13,11 +13,11 @@ import (
 )
 
 // withBody returns a delivery with the given JSON or form body.
-func (b *fixture) withBody(body string) *delivery.Delivery {
+func (f *fixture) withBody(body string) *delivery.Delivery {
 	if strings.ContainsAny(body[:1], "{[") {
-		return b.request(body, nil)
+		return f.request(body, nil)
 	}
-	return b.request(body, map[string]string{"Content-Type": "application/x-www-form-urlencoded"})
+	return f.request(body, map[string]string{"Content-Type": "application/x-www-form-urlencoded"})
 }
 
 // siblings lists pairs of similar events that must have different keys. Each pair is made by
@@ -62,9 +62,9 @@ var siblings = [][3]string{
 func TestSimilarEventsHaveDistinctKeys(t *testing.T) {
 	for _, c := range siblings {
 		t.Run(c[0]+" "+c[1], func(t *testing.T) {
-			b := get(t, c[0])
-			one, err := b.rules.Extract(keyextract.Parse(b.withBody(strings.ReplaceAll(c[2], "$", "1"))))
-			other, otherErr := b.rules.Extract(keyextract.Parse(b.withBody(strings.ReplaceAll(c[2], "$", "2"))))
+			f := get(t, c[0])
+			one, err := f.rules.Extract(keyextract.Parse(f.withBody(strings.ReplaceAll(c[2], "$", "1"))))
+			other, otherErr := f.rules.Extract(keyextract.Parse(f.withBody(strings.ReplaceAll(c[2], "$", "2"))))
 			if err != nil || otherErr != nil {
 				t.Fatalf("extracting the two keys: %v and %v", err, otherErr)
 			}
@@ -90,8 +90,8 @@ func TestKeysAreStableAcrossVersions(t *testing.T) {
 		{"mercado-pago", "create/7/7", `{"type":"topic_merchant_order_wh","action":"create","id":"7","version":0}`},
 		{"mercado-pago", "card.updated/N/N", `{"type":"automatic-payments","action":"card.updated","id":"N","version":1}`},
 	} {
-		if b := get(t, c[0]); b.key(b.withBody(c[2])) != c[1] {
-			t.Errorf("%s: the key is %q, want %q", c[0], b.key(b.withBody(c[2])), c[1])
+		if f := get(t, c[0]); f.key(f.withBody(c[2])) != c[1] {
+			t.Errorf("%s: the key is %q, want %q", c[0], f.key(f.withBody(c[2])), c[1])
 		}
 	}
 }
@@ -110,8 +110,8 @@ func TestRepeatableEventsAreForwarded(t *testing.T) {
 		"webflow":          `{"triggerType":"ecomm_inventory_changed","payload":{"id":"I","quantity":3}}`,
 		"vonage":           `{"uuid":"C","dtmf":{"digits":"1"}}`,
 	} {
-		if b := get(t, name); b.key(b.withBody(body)) != "" || b.OnMissingKey != "forward" {
-			t.Errorf("%s: the key %q, on_missing_key %q", name, b.key(b.withBody(body)), b.OnMissingKey)
+		if f := get(t, name); f.key(f.withBody(body)) != "" || f.OnMissingKey != "forward" {
+			t.Errorf("%s: the key %q, on_missing_key %q", name, f.key(f.withBody(body)), f.OnMissingKey)
 		}
 	}
 }
@@ -129,14 +129,14 @@ func TestSignedTexts(t *testing.T) {
 		{"myfatoorah-v2", `{"EventType":2,"Data":{"RefundId":1,"GatewayReference":{"Id":7},"Comments":null}}`, "Comments=,RefundId=1"},
 		{"gitea-forgejo", `payload=%7B%7D`, "{}"},
 	} {
-		b := get(t, c.preset)
-		d, sig := b.withBody(c.body), hmacHex(b.secret, strings.Replace(c.text, "$", b.secret, 1))
-		if raw, err := hex.DecodeString(sig); err == nil && b.scheme().Format == "{base64}" {
+		f := get(t, c.preset)
+		d, sig := f.withBody(c.body), hmacHex(f.secret, strings.Replace(c.text, "$", f.secret, 1))
+		if raw, err := hex.DecodeString(sig); err == nil && f.scheme().Format == "{base64}" {
 			sig = base64.StdEncoding.EncodeToString(raw)
 		}
-		d.Header.Set(b.scheme().Header[0], sig)
-		if !b.verifies(d) {
-			t.Errorf("%s rejected the body %s: %v", c.preset, c.body, b.verifier.Verify(t.Context(), d))
+		d.Header.Set(f.scheme().Header[0], sig)
+		if !f.verifies(d) {
+			t.Errorf("%s rejected the body %s: %v", c.preset, c.body, f.verifier.Verify(t.Context(), d))
 		}
 	}
 }
@@ -149,19 +149,19 @@ func TestEquivalentBodiesAreDuplicates(t *testing.T) {
 		"iyzico":      strings.NewReplacer("28157797", "281577975", `"5d1c0b7e`, `"d1c0b7e`),
 		"payu-india":  strings.NewReplacer("mihpayid=", "mihpayid=9"),
 	} {
-		b := get(t, name)
-		d := b.sign(t, b.sample(""), now)
+		f := get(t, name)
+		d := f.sign(t, f.sample(""), now)
 		other := *d
 		other.Body = []byte(change.Replace(string(d.Body)))
-		want, _ := b.rules.Extract(keyextract.Parse(d))
-		got, err := b.rules.Extract(keyextract.Parse(&other))
+		want, _ := f.rules.Extract(keyextract.Parse(d))
+		got, err := f.rules.Extract(keyextract.Parse(&other))
 		if err != nil {
 			t.Fatalf("%s: extracting the changed body's key: %v", name, err)
 		}
 		if slices.Equal(d.Body, other.Body) {
 			t.Fatalf("%s: the replacement did not change the body", name)
 		}
-		if !b.verifies(&other) {
+		if !f.verifies(&other) {
 			t.Fatalf("%s: the test needs a changed body that still verifies", name)
 		}
 		if !slices.Equal(got.Keys, want.Keys) && (got.SecondaryKey == "" || got.SecondaryKey != want.SecondaryKey) {
@@ -171,9 +171,9 @@ func TestEquivalentBodiesAreDuplicates(t *testing.T) {
 }
 
 func TestSecondaryKeyTellsMerchantsApart(t *testing.T) {
-	b := get(t, "payu-india")
+	f := get(t, "payu-india")
 	secondaryKey := func(merchant string) string {
-		values, err := b.rules.Extract(keyextract.Parse(b.withBody("status=success&txnid=1001&mihpayid=1&key=" + merchant)))
+		values, err := f.rules.Extract(keyextract.Parse(f.withBody("status=success&txnid=1001&mihpayid=1&key=" + merchant)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -197,15 +197,15 @@ func TestSignatureIsBoundToEventType(t *testing.T) {
 		"myfatoorah-v2": func(body, _ string) string { return `{"EventType":1,` + body[1:] },
 		"gitea-forgejo": func(body, _ string) string { return form("payload", body, "ref", "mine") },
 	} {
-		b := get(t, name)
-		d := b.sign(t, b.sample(""), now)
+		f := get(t, name)
+		d := f.sign(t, f.sample(""), now)
 		var signed strings.Builder
-		if err := b.verifier.Watch(t.Context(), d, func(c verify.Comparison) { c.Message.Write(&signed, nil) }); err != nil {
+		if err := f.verifier.Watch(t.Context(), d, func(c verify.Comparison) { c.Message.Write(&signed, nil) }); err != nil {
 			t.Fatal(err)
 		}
-		forged := b.withBody(disguise(string(d.Body), signed.String()))
+		forged := f.withBody(disguise(string(d.Body), signed.String()))
 		d.Body, d.Header["Content-Type"] = forged.Body, forged.Header["Content-Type"]
-		if b.verifies(d) {
+		if f.verifies(d) {
 			t.Errorf("%s: %s is accepted", name, d.Body)
 		}
 	}

@@ -48,15 +48,15 @@ type fixture struct {
 // newFixture compiles a preset as a route would.
 func newFixture(t *testing.T, p *Preset) *fixture {
 	t.Helper()
-	b := &fixture{Preset: p}
+	f := &fixture{Preset: p}
 	var err error
 	if len(p.Key)+len(p.Tags) > 0 {
-		if b.rules, err = keyextract.Compile(p.KeySpec()); err != nil {
+		if f.rules, err = keyextract.Compile(p.KeySpec()); err != nil {
 			t.Fatalf("key: %v", err)
 		}
 	}
 	if verify.Unverified(p.Verify) {
-		return b
+		return f
 	}
 	o := verify.Options{PublicURL: "https://shop.example", Params: map[string]string{}}
 	for name, param := range p.Params {
@@ -65,39 +65,39 @@ func newFixture(t *testing.T, p *Preset) *fixture {
 	keys := &keyServer{}
 	o.Transport = keys
 	specs := p.Verify
-	b.secret, err = signing.NewSecret(specs)
+	f.secret, err = signing.NewSecret(specs)
 	if s := specs[0]; s.Keys != nil && (s.Envelope != nil || s.Keys.Roots != nil) { // fetching these keys is tested in package verify
 		var key string
 		key, err = signing.NewTestKey(specs)
 		specs, _ = verify.WithTestKey(specs, key)
-		b.secret = "api-secret"
+		f.secret = "api-secret"
 	}
 	if err == nil {
-		b.sign = func(t *testing.T, d *delivery.Delivery, at time.Time) *delivery.Delivery {
+		f.sign = func(t *testing.T, d *delivery.Delivery, at time.Time) *delivery.Delivery {
 			t.Helper()
-			done, err := signing.Complete(b.verifier, d, at)
+			done, err := signing.Complete(f.verifier, d, at)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return done
 		}
 	} else {
-		b.secret = "api-secret"
-		b.sign = keys.signer(t, p, o)
+		f.secret = "api-secret"
+		f.sign = keys.signer(t, p, o)
 	}
 	if p.Name != "amazon-sns" { // its keys are fetched without credentials
-		o.Secrets = secrets(b.secret)
+		o.Secrets = secrets(f.secret)
 	}
-	if b.verifier, err = verify.Compile(specs, o); err != nil {
+	if f.verifier, err = verify.Compile(specs, o); err != nil {
 		t.Fatalf("verify: %v", err)
 	}
-	return b
+	return f
 }
 
 func secrets(texts ...string) verify.Secrets { return func() ([]string, error) { return texts, nil } }
 
-func (b *fixture) sample(body string) *delivery.Delivery {
-	d := b.Delivery("/" + b.Name)
+func (f *fixture) sample(body string) *delivery.Delivery {
+	d := f.Delivery("/" + f.Name)
 	if body != "" {
 		d.Body = []byte(body)
 	}
@@ -105,11 +105,11 @@ func (b *fixture) sample(body string) *delivery.Delivery {
 }
 
 // key returns d's event keys separated by spaces, or "" if it has none.
-func (b *fixture) key(d *delivery.Delivery) string {
-	if len(b.Key) == 0 {
+func (f *fixture) key(d *delivery.Delivery) string {
+	if len(f.Key) == 0 {
 		return ""
 	}
-	values, err := b.rules.Extract(keyextract.Parse(d))
+	values, err := f.rules.Extract(keyextract.Parse(d))
 	if err != nil {
 		return ""
 	}

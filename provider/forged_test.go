@@ -20,26 +20,26 @@ func TestForgedKey(t *testing.T) {
 			continue
 		}
 		t.Run(p.Name, func(t *testing.T) {
-			b := newFixture(t, p)
-			if b.verifier == nil || b.sign == nil {
+			f := newFixture(t, p)
+			if f.verifier == nil || f.sign == nil {
 				return
 			}
-			d := b.sign(t, b.sample(""), time.Now())
-			want, err := b.rules.Extract(keyextract.Parse(d))
+			d := f.sign(t, f.sample(""), time.Now())
+			want, err := f.rules.Extract(keyextract.Parse(d))
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, part := range b.leaves(t) {
+			for _, part := range f.leaves(t) {
 				for _, l := range part {
 					if !l.settable() || l.JWS != "" { // values inside a JWS are covered by testMutatedBody
 						continue
 					}
-					other := b.alter(t, d, l, json.RawMessage(`"90000001"`))
+					other := f.alter(t, d, l, json.RawMessage(`"90000001"`))
 					other.Arrived = d.Arrived
-					if b.verifier.Verify(t.Context(), other) != nil {
+					if f.verifier.Verify(t.Context(), other) != nil {
 						continue
 					}
-					got, err := b.rules.Extract(keyextract.Parse(other))
+					got, err := f.rules.Extract(keyextract.Parse(other))
 					if err != nil || got.Keys[0] == want.Keys[0] {
 						continue
 					}
@@ -62,21 +62,21 @@ func TestRetypedKey(t *testing.T) {
 		if len(p.Key) == 0 || p.Verify == nil || p.Name == "paymob" { // Paymob's key already includes numbers and an unsigned field
 			continue
 		}
-		b := newFixture(t, p)
-		if b.verifier == nil || !signsMembers(p.Verify) {
+		f := newFixture(t, p)
+		if f.verifier == nil || !signsMembers(p.Verify) {
 			continue
 		}
-		for _, l := range slices.Concat(b.leaves(t)...) {
+		for _, l := range slices.Concat(f.leaves(t)...) {
 			if l.JSON == "" {
 				continue
 			}
-			d, err := signing.Complete(b.verifier, b.alter(t, b.sample(""), l, json.RawMessage(`"200"`)), now)
-			if err != nil || !b.verifies(d) || b.verifies(b.alter(t, d, l, json.RawMessage(`"201"`))) {
+			d, err := signing.Complete(f.verifier, f.alter(t, f.sample(""), l, json.RawMessage(`"200"`)), now)
+			if err != nil || !f.verifies(d) || f.verifies(f.alter(t, d, l, json.RawMessage(`"201"`))) {
 				continue // the value cannot be a number, or is not signed
 			}
-			other := b.alter(t, d, l, json.RawMessage(`200`))
-			if b.verifies(other) && b.key(other) != b.key(d) && len(p.SecondaryKey) == 0 {
-				t.Errorf("%s: %s runs again as %s", p.Name, b.key(d), b.key(other))
+			other := f.alter(t, d, l, json.RawMessage(`200`))
+			if f.verifies(other) && f.key(other) != f.key(d) && len(p.SecondaryKey) == 0 {
+				t.Errorf("%s: %s runs again as %s", p.Name, f.key(d), f.key(other))
 			}
 		}
 	}

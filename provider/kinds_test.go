@@ -15,8 +15,8 @@ import (
 )
 
 // request returns a delivery with the given body and headers instead of the sample's.
-func (b *fixture) request(body string, header map[string]string) *delivery.Delivery {
-	d := b.sample(body)
+func (f *fixture) request(body string, header map[string]string) *delivery.Delivery {
+	d := f.sample(body)
 	d.Header = http.Header{"Content-Type": {"application/json"}}
 	for name, value := range header {
 		d.Header.Set(name, value)
@@ -24,9 +24,9 @@ func (b *fixture) request(body string, header map[string]string) *delivery.Deliv
 	return d
 }
 
-func (b *fixture) verifies(d *delivery.Delivery) bool {
+func (f *fixture) verifies(d *delivery.Delivery) bool {
 	d.Arrived = now
-	return b.verifier.Verify(context.Background(), d) == nil
+	return f.verifier.Verify(context.Background(), d) == nil
 }
 
 func hmacHex(secret, text string) string {
@@ -83,24 +83,24 @@ var kinds = []struct {
 func TestKinds(t *testing.T) {
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
-			b := get(t, k.preset)
-			key := b.key(b.request(k.one, k.header))
+			f := get(t, k.preset)
+			key := f.key(f.request(k.one, k.header))
 			if key != k.want && !(k.want != "" && strings.Contains(k.want, "sha256-") && strings.HasPrefix(key, strings.Split(k.want, "sha256-")[0]+"sha256-")) {
 				t.Errorf("key %q, want %q", key, k.want)
 			}
-			if other := b.key(b.request(k.other, k.header)); k.other != "" && (other == key || other == "") {
+			if other := f.key(f.request(k.other, k.header)); k.other != "" && (other == key || other == "") {
 				t.Errorf("the second event has key %q, want a distinct non-empty key", other)
 			}
-			if again := b.key(b.request(k.one, k.header)); again != key {
+			if again := f.key(f.request(k.one, k.header)); again != key {
 				t.Errorf("a duplicate has the different key %q", again)
 			}
 		})
 	}
 	t.Run("two equal pending refunds of one payment can't be told apart", func(t *testing.T) {
-		b := get(t, "paystack")
+		f := get(t, "paystack")
 		body := `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"10000"}}`
-		first, second := b.key(b.request(body, nil)), b.key(b.request(body, nil)) // the two refunds have identical bodies
-		if first != second || !strings.Contains(strings.Join(b.Notes, " "), "Two pending refunds of the same amount and payment then count as one event") {
+		first, second := f.key(f.request(body, nil)), f.key(f.request(body, nil)) // the two refunds have identical bodies
+		if first != second || !strings.Contains(strings.Join(f.Notes, " "), "Two pending refunds of the same amount and payment then count as one event") {
 			t.Error("want equal keys, and a note in the preset about this limit")
 		}
 	})
@@ -113,11 +113,11 @@ func testWithoutIDIsForwarded(t *testing.T) {
 			t.Errorf("%s: on_missing_key = %q, want forward", name, got)
 		}
 	}
-	b := get(t, "gitlab")
-	if !b.verifies(b.request(`{"object_kind":"push"}`, map[string]string{"X-Gitlab-Token": b.secret})) || b.verifies(b.request(`{}`, map[string]string{"X-Gitlab-Token": "other"})) {
+	f := get(t, "gitlab")
+	if !f.verifies(f.request(`{"object_kind":"push"}`, map[string]string{"X-Gitlab-Token": f.secret})) || f.verifies(f.request(`{}`, map[string]string{"X-Gitlab-Token": "other"})) {
 		t.Error("want the correct GitLab token accepted and a wrong one rejected")
 	}
-	if !b.verifies(b.request(`{}`, map[string]string{"X-Gitlab-Token": b.secret, "webhook-id": "u", "webhook-timestamp": "1"})) {
+	if !f.verifies(f.request(`{}`, map[string]string{"X-Gitlab-Token": f.secret, "webhook-id": "u", "webhook-timestamp": "1"})) {
 		t.Error("a secret token was rejected when sent with GitLab 19's webhook-id header")
 	}
 }
@@ -125,21 +125,21 @@ func testWithoutIDIsForwarded(t *testing.T) {
 // Sentry sends identical bodies when an issue is resolved twice, so the key must use
 // headers.
 func TestSentryRepeats(t *testing.T) {
-	b := get(t, "sentry")
+	f := get(t, "sentry")
 	body := `{"action":"resolved","data":{"issue":{"id":"1"}}}`
 	head := func(id, at string) map[string]string {
 		return map[string]string{"Sentry-Hook-Resource": "issue", "Request-ID": id, "Sentry-Hook-Timestamp": at}
 	}
-	first := b.key(b.request(body, head("a", "1")))
+	first := f.key(f.request(body, head("a", "1")))
 	for name, c := range map[string]struct {
 		key  string
 		same bool
 	}{
-		"the same delivery":   {b.key(b.request(body, head("a", "1"))), true},
-		"resolved once more":  {b.key(b.request(body, head("b", "2"))), false},
-		"in the same second":  {b.key(b.request(body, head("b", "1"))), false},
-		"of another resource": {b.key(b.request(body, map[string]string{"Sentry-Hook-Resource": "error", "Request-ID": "a"})), false},
-		"without its ID":      {b.key(b.request(body, head("", "2"))), false},
+		"the same delivery":   {f.key(f.request(body, head("a", "1"))), true},
+		"resolved once more":  {f.key(f.request(body, head("b", "2"))), false},
+		"in the same second":  {f.key(f.request(body, head("b", "1"))), false},
+		"of another resource": {f.key(f.request(body, map[string]string{"Sentry-Hook-Resource": "error", "Request-ID": "a"})), false},
+		"without its ID":      {f.key(f.request(body, head("", "2"))), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.key == "" || (c.key == first) != c.same {
@@ -147,17 +147,17 @@ func TestSentryRepeats(t *testing.T) {
 			}
 		})
 	}
-	if key := b.key(b.request(body, nil)); key != "" {
+	if key := f.key(f.request(body, nil)); key != "" {
 		t.Errorf("without ID and time: %q", key)
 	}
 }
 
 // Mercado Pago signs data.id either as sent or in lowercase.
 func TestMercadoPagoSigns(t *testing.T) {
-	b := get(t, "mercado-pago")
+	f := get(t, "mercado-pago")
 	send := func(id, signedAs, request string) *delivery.Delivery {
-		d := b.request(`{"action":"order.processed","data":{"id":"ORD1","version":1}}`, map[string]string{
-			"x-request-id": request, "x-signature": "ts=1767225600000,v1=" + hmacHex(b.secret, "id:"+signedAs+";request-id:r-1;ts:1767225600000;"),
+		d := f.request(`{"action":"order.processed","data":{"id":"ORD1","version":1}}`, map[string]string{
+			"x-request-id": request, "x-signature": "ts=1767225600000,v1=" + hmacHex(f.secret, "id:"+signedAs+";request-id:r-1;ts:1767225600000;"),
 		})
 		d.Target = "/mercado-pago?data.id=" + id + "&type=order"
 		return d
@@ -174,14 +174,14 @@ func TestMercadoPagoSigns(t *testing.T) {
 		"signed ID removed":          {send("", "ORD1", "r-1"), false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if b.verifies(c.d) != c.want {
+			if f.verifies(c.d) != c.want {
 				t.Errorf("verified = %t", !c.want)
 			}
 		})
 	}
 	t.Run("unsigned changes keep the secondary key", func(t *testing.T) {
 		secondaryKey := func(d *delivery.Delivery) string {
-			v, err := b.rules.Extract(keyextract.Parse(d))
+			v, err := f.rules.Extract(keyextract.Parse(d))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -190,7 +190,7 @@ func TestMercadoPagoSigns(t *testing.T) {
 		one := send("ORD1", "ord1", "r-1")
 		forged := send("OrD1", "ord1", "r-1")
 		forged.Body = []byte(`{"id":77,"action":"payment.updated","data":{"id":"ORD1"}}`)
-		if !b.verifies(forged) || b.key(forged) == b.key(one) {
+		if !f.verifies(forged) || f.key(forged) == f.key(one) {
 			t.Fatal("the test needs a forgery that verifies and has a different key")
 		}
 		if secondaryKey(one) == "" || secondaryKey(one) != secondaryKey(forged) {
@@ -204,11 +204,11 @@ func TestMercadoPagoSigns(t *testing.T) {
 
 // TestHubSpotSigns checks HubSpot's signature versions 1 and 2.
 func TestHubSpotSigns(t *testing.T) {
-	b := get(t, "hubspot")
+	f := get(t, "hubspot")
 	hash := func(text string) string { sum := sha256.Sum256([]byte(text)); return hex.EncodeToString(sum[:]) }
 	body := `{"callbackId":"ap-1","object":{"objectId":4}}`
 	send := func(signature string) *delivery.Delivery {
-		d := b.request(body, map[string]string{"X-HubSpot-Signature": signature, "X-HubSpot-Signature-Version": "v2"})
+		d := f.request(body, map[string]string{"X-HubSpot-Signature": signature, "X-HubSpot-Signature-Version": "v2"})
 		d.Target = "/hubspot?a=b"
 		return d
 	}
@@ -216,13 +216,13 @@ func TestHubSpotSigns(t *testing.T) {
 		d    *delivery.Delivery
 		want bool
 	}{
-		"version 2":               {send(hash(b.secret + "POST" + "https://shop.example/hubspot?a=b" + body)), true},
-		"version 2, wrong URL":    {send(hash(b.secret + "POST" + "https://shop.example/other" + body)), false},
+		"version 2":               {send(hash(f.secret + "POST" + "https://shop.example/hubspot?a=b" + body)), true},
+		"version 2, wrong URL":    {send(hash(f.secret + "POST" + "https://shop.example/other" + body)), false},
 		"version 2, wrong secret": {send(hash("other" + "POST" + "https://shop.example/hubspot?a=b" + body)), false},
-		"version 1":               {send(hash(b.secret + body)), true},
+		"version 1":               {send(hash(f.secret + body)), true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if b.verifies(c.d) != c.want {
+			if f.verifies(c.d) != c.want {
 				t.Errorf("verified = %t", !c.want)
 			}
 		})
@@ -231,9 +231,9 @@ func TestHubSpotSigns(t *testing.T) {
 
 // Mailgun sends forwarded messages and older webhooks as forms.
 func TestMailgunForms(t *testing.T) {
-	b := get(t, "mailgun")
+	f := get(t, "mailgun")
 	signed := func(token string) (string, string) {
-		return "1767225600", hmacHex(b.secret, "1767225600"+token)
+		return "1767225600", hmacHex(f.secret, "1767225600"+token)
 	}
 	at, signature := signed("t-1")
 	fields := "recipient=a%40example.com&Message-Id=%3Cm%40x%3E&timestamp=" + at + "&token=t-1&signature=" + signature
@@ -255,12 +255,12 @@ func TestMailgunForms(t *testing.T) {
 		"labelled as JSON": {fields, "application/json", false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := b.request(c.body, map[string]string{"Content-Type": c.kind})
-			if err := b.verifier.Precheck(d.Header); err != nil {
+			d := f.request(c.body, map[string]string{"Content-Type": c.kind})
+			if err := f.verifier.Precheck(d.Header); err != nil {
 				t.Errorf("Precheck: %v", err)
 			}
-			if b.verifies(d) != c.genuine || b.key(d) != c.key {
-				t.Errorf("genuine %t, key %q; %v", b.verifies(d), b.key(d), b.verifier.Verify(context.Background(), d))
+			if f.verifies(d) != c.genuine || f.key(d) != c.key {
+				t.Errorf("genuine %t, key %q; %v", f.verifies(d), f.key(d), f.verifier.Verify(context.Background(), d))
 			}
 		})
 	}
@@ -269,10 +269,10 @@ func TestMailgunForms(t *testing.T) {
 // Wise signs with one key for all customers, so the subscription ID must be checked.
 func TestWiseSubscription(t *testing.T) {
 	const own, other = "01234567-89ab-cdef-0123-456789abcdef", "90aa8e14-4ef1-4a56-861c-f3c9cde097ea"
-	b := get(t, "wise")
-	d := b.sign(t, b.sample(""), now)
-	for ids, want := range map[string]bool{b.Params["subscription_id"].Default: true, other + " " + own: true, other: false} {
-		v, err := verify.Compile(b.Verify, verify.Options{Secrets: secrets(b.secret), Params: map[string]string{"subscription_id": ids}})
+	f := get(t, "wise")
+	d := f.sign(t, f.sample(""), now)
+	for ids, want := range map[string]bool{f.Params["subscription_id"].Default: true, other + " " + own: true, other: false} {
+		v, err := verify.Compile(f.Verify, verify.Options{Secrets: secrets(f.secret), Params: map[string]string{"subscription_id": ids}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -287,10 +287,10 @@ func TestWiseSubscription(t *testing.T) {
 // would be unsafe too: an attacker could put such an ID into the text of an SMS, and then
 // disguise that signed delivery as a Conversations event.
 func TestTwilioConversation(t *testing.T) {
-	b := get(t, "twilio")
+	f := get(t, "twilio")
 	for sid, want := range map[string]bool{"SM": true, "MM": true, "IM": false} {
-		d := b.sign(t, b.sample("EventType=onDeliveryUpdated&MessageSid="+sid+strings.Repeat("b", 32)), now)
-		if b.verifies(d) != want {
+		d := f.sign(t, f.sample("EventType=onDeliveryUpdated&MessageSid="+sid+strings.Repeat("b", 32)), now)
+		if f.verifies(d) != want {
 			t.Errorf("%s: verified = %t", sid, !want)
 		}
 	}

@@ -20,11 +20,11 @@ func TestSNSHosts(t *testing.T) {
 		"sns.s3.amazonaws.com.cn": false, "sns.us-east-1.amazonaws.com.evil.example": false, "sns.us-east-1.evil.amazonaws.com": false,
 	} {
 		t.Run(host, func(t *testing.T) {
-			b := get(t, "amazon-sns")
-			d := b.sample(strings.Replace(b.Sample.Body, "sns.us-west-2.amazonaws.com", host, 1))
+			f := get(t, "amazon-sns")
+			d := f.sample(strings.Replace(f.Sample.Body, "sns.us-west-2.amazonaws.com", host, 1))
 			// The fake key server serves a valid certificate for every host, so only the
 			// allowlist can reject it.
-			if got := b.verifier.Verify(context.Background(), b.sign(t, d, now)) == nil; got != want {
+			if got := f.verifier.Verify(context.Background(), f.sign(t, d, now)) == nil; got != want {
 				t.Errorf("verified: %t", got)
 			}
 		})

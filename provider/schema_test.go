@@ -28,20 +28,20 @@ func TestSchema(t *testing.T) {
 	}
 	t.Run("rejects invalid presets", func(t *testing.T) {
 		for name, change := range map[string]func(schema){
-			"unknown setting":                func(p schema) { p["patiense"] = "5s" },
-			"no docs":                        func(p schema) { delete(p, "docs") },
-			"no payments setting":            func(p schema) { delete(p, "payments") },
-			"invalid mode":                   func(p schema) { p["mode"] = "strict" },
-			"success status for a rejection": func(p schema) { p["statuses"] = schema{"busy": 200} },
-			"an unknown result":              func(p schema) { p["statuses"] = schema{"fresh": 503} },
-			"a duration without a unit":      func(p schema) { p["sender_timeout"] = "5" },
+			"unknown setting":                func(s schema) { s["patiense"] = "5s" },
+			"no docs":                        func(s schema) { delete(s, "docs") },
+			"no payments setting":            func(s schema) { delete(s, "payments") },
+			"invalid mode":                   func(s schema) { s["mode"] = "strict" },
+			"success status for a rejection": func(s schema) { s["statuses"] = schema{"busy": 200} },
+			"an unknown result":              func(s schema) { s["statuses"] = schema{"fresh": 503} },
+			"a duration without a unit":      func(s schema) { s["sender_timeout"] = "5" },
 		} {
-			p, ok := presetJSON(t, "stripe").(schema)
+			s, ok := presetJSON(t, "stripe").(schema)
 			if !ok {
 				t.Fatal("the stripe preset is not a mapping")
 			}
-			change(p)
-			if compiled.Validate(p) == nil {
+			change(s)
+			if compiled.Validate(s) == nil {
 				t.Errorf("%s: the schema accepted the preset", name)
 			}
 		}

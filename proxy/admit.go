@@ -27,39 +27,39 @@ func metaOfDelivery(d *delivery.Delivery) requestMeta {
 }
 
 // checkMeta rejects a request that cannot be a valid delivery, so that its body need not be read.
-func checkMeta(r *config.Route, h requestMeta) error {
+func checkMeta(r *config.Route, meta requestMeta) error {
 	switch {
-	case !routing.ValidTarget(h.method, h.target):
+	case !routing.ValidTarget(meta.method, meta.target):
 		return problem.ErrTarget
 	case r.Run == config.RunTurns:
 		return nil
-	case !slices.Contains(r.Methods, h.method) && !(isPageView(h) && r.RequiresSignature()):
+	case !slices.Contains(r.Methods, meta.method) && !(isPageView(meta) && r.RequiresSignature()):
 		return problem.ErrMethod
-	case !slices.Contains(r.Methods, h.method) && !allowsHandshake(r, h.method):
+	case !slices.Contains(r.Methods, meta.method) && !allowsHandshake(r, meta.method):
 		return problem.ErrPageView
-	case !servesHost(r, h):
+	case !servesHost(r, meta):
 		return problem.ErrHost
-	case h.length > r.MaxBody:
+	case meta.length > r.MaxBody:
 		return problem.ErrTooLarge
 	case r.Verifier == nil:
 		return nil
-	case anyDisallowed(r, methodOverrides(h)):
+	case anyDisallowed(r, methodOverrides(meta)):
 		return problem.ErrMethod
 	}
-	err := r.Verifier.Precheck(h.header)
-	if err != nil && allowsUnsignedHandshake(r, h.method) && h.length <= maxUnsignedHandshake {
+	err := r.Verifier.Precheck(meta.header)
+	if err != nil && allowsUnsignedHandshake(r, meta.method) && meta.length <= maxUnsignedHandshake {
 		return nil
 	}
 	return err
 }
 
 // servesHost reports whether the route serves every host that the request names.
-func servesHost(r *config.Route, h requestMeta) bool {
+func servesHost(r *config.Route, meta requestMeta) bool {
 	if len(r.Pattern.Hosts) == 0 {
 		return true
 	}
 	foreign := func(host string) bool { return !r.Pattern.ServesHost(host) }
-	return !foreign(h.host) && !slices.ContainsFunc(routing.ForwardedHosts(h.header), foreign)
+	return !foreign(meta.host) && !slices.ContainsFunc(routing.ForwardedHosts(meta.header), foreign)
 }
 
 // anyDisallowed reports whether a method override names a method that the route does not
@@ -76,11 +76,11 @@ const maxUnsignedHandshake = 64 << 10
 // one. If a route requires signatures except on handshakes (a provider's test of the
 // endpoint), an unsigned request gets the much smaller limit for handshakes. Above that
 // limit, the request is rejected for its missing signature.
-func bodyLimit(r *config.Route, h requestMeta) (int64, error) {
-	if r.Verifier == nil || !allowsUnsignedHandshake(r, h.method) {
+func bodyLimit(r *config.Route, meta requestMeta) (int64, error) {
+	if r.Verifier == nil || !allowsUnsignedHandshake(r, meta.method) {
 		return r.MaxBody, problem.ErrTooLarge
 	}
-	if err := r.Verifier.Precheck(h.header); err != nil {
+	if err := r.Verifier.Precheck(meta.header); err != nil {
 		return min(r.MaxBody, maxUnsignedHandshake), err
 	}
 	return r.MaxBody, problem.ErrTooLarge

@@ -197,13 +197,13 @@ func (a *rawApp) count() int {
 }
 
 // dial opens a raw connection to oncegate.
-func (r *fixture) dial() *rawConn {
-	r.t.Helper()
-	c, err := net.Dial("tcp", r.front.Listener.Addr().String())
+func (f *fixture) dial() *rawConn {
+	f.t.Helper()
+	c, err := net.Dial("tcp", f.front.Listener.Addr().String())
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
-	r.t.Cleanup(func() { c.Close() })
+	f.t.Cleanup(func() { c.Close() })
 	c.SetDeadline(time.Now().Add(30 * time.Second))
 	return &rawConn{Conn: c, in: bufio.NewReader(c)}
 }
@@ -234,10 +234,10 @@ func (c *rawConn) readResponse(t testing.TB) clientResponse {
 }
 
 // raw sends a request given as lines and a body. A Content-Length is added.
-func (r *fixture) raw(body string, lines ...string) clientResponse {
-	r.t.Helper()
-	c := r.dial()
+func (f *fixture) raw(body string, lines ...string) clientResponse {
+	f.t.Helper()
+	c := f.dial()
 	defer c.Close()
 	c.write(strings.Join(lines, "\r\n") + fmt.Sprintf("\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
-	return c.readResponse(r.t)
+	return c.readResponse(f.t)
 }

@@ -91,11 +91,11 @@ func TestFailures(t *testing.T) {
 		for _, f := range failures() {
 			t.Run(f.name+": the sender's next try is the next attempt", func(t *testing.T) {
 				one, other := f.fixtures(t, open(t), "0s")
-				s := one.expect(one.acme(`{"id":"evt_1"}`), f.status, f.result)
+				resp := one.expect(one.acme(`{"id":"evt_1"}`), f.status, f.result)
 				if f.waits {
 					testenv.Eventually(t, "the app has the request", func() bool { return one.app.count() == 1 })
 				}
-				if f.result != "failed" && s.header.Get("Retry-After") == "" {
+				if f.result != "failed" && resp.header.Get("Retry-After") == "" {
 					t.Error("no Retry-After")
 				}
 				if c := one.claim("acme"); c.State != f.state || c.Cause != f.cause {
@@ -127,8 +127,8 @@ func TestFailures(t *testing.T) {
 					other.expect(other.acme(`{"id":"evt_1"}`), 200, "fresh")
 					return
 				}
-				s := other.expect(other.acme(`{"id":"evt_1"}`), 503, "settling")
-				if after, _ := strconv.Atoi(s.header.Get("Retry-After")); after > 60 || after < 59-int(time.Since(began).Seconds()) {
+				resp := other.expect(other.acme(`{"id":"evt_1"}`), 503, "settling")
+				if after, _ := strconv.Atoi(resp.header.Get("Retry-After")); after > 60 || after < 59-int(time.Since(began).Seconds()) {
 					t.Errorf("Retry-After = %d, want the remainder of the 60 s app_limit", after)
 				}
 				other.wantHits(hits)
@@ -141,30 +141,30 @@ func TestAppResponses(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		t.Run("non-2xx responses are relayed but not stored", func(t *testing.T) {
-			r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID))
+			f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID))
 			for _, status := range []int{300, 301, 302, 303, 304, 307, 308, 400, 401, 404, 409, 410, 419, 422, 425, 429, 499, 500, 502, 503, 504, 599} {
-				send := func() *http.Request { return r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, status)) }
-				r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
-					w.Header().Set("Location", r.url+"/elsewhere")
+				send := func() *http.Request { return f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, status)) }
+				f.app.handle(func(w http.ResponseWriter, _ *http.Request) {
+					w.Header().Set("Location", f.url+"/elsewhere")
 					w.Header().Set("Retry-After", "7")
 					w.WriteHeader(status)
 					if status != 304 {
 						fmt.Fprint(w, "no: ", status)
 					}
 				})
-				hits := r.app.count()
-				s := r.expect(send(), status, "failed")
-				wantHeader(t, s.header, "Location", r.url+"/elsewhere")
-				wantHeader(t, s.header, "Retry-After", "7")
+				hits := f.app.count()
+				resp := f.expect(send(), status, "failed")
+				wantHeader(t, resp.header, "Location", f.url+"/elsewhere")
+				wantHeader(t, resp.header, "Retry-After", "7")
 				if status != 304 {
-					s.wantBody(t, fmt.Sprint("no: ", status))
+					resp.wantBody(t, fmt.Sprint("no: ", status))
 				}
-				r.app.handle(nil)
-				second := r.expect(send(), 200, "fresh")
-				if third := r.expect(send(), 200, "replay"); third.body != second.body {
+				f.app.handle(nil)
+				second := f.expect(send(), 200, "fresh")
+				if third := f.expect(send(), 200, "replay"); third.body != second.body {
 					t.Errorf("%d: %q, then %q", status, second.body, third.body)
 				}
-				r.wantHits(hits + 2)
+				f.wantHits(hits + 2)
 			}
 		})
 		t.Run("a POST is sent once, whatever its headers", func(t *testing.T) { testPOSTIsSentOnce(t, open) })
@@ -176,17 +176,17 @@ func TestAppResponses(t *testing.T) {
 				"HTTP/1.1 200 OK\r\nContent-Le", "HTTP/1.1 2", "HTTP/1.1 100 Continue\r\n\r\n", "nonsense\r\n\r\n",
 			} {
 				raw := newRawApp(t, func(c *rawConn) { c.request(); c.write(response) })
-				r := startFixture(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
-				r.expect(r.acme(`{"id":"evt_1"}`), 502, "unknown")
-				c := r.claim("acme")
+				f := startFixture(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
+				f.expect(f.acme(`{"id":"evt_1"}`), 502, "unknown")
+				c := f.claim("acme")
 				if c.State != lock.StateUnknown || c.Cause != lock.CauseBroken {
 					t.Errorf("%.40q: the claim is %s (%s), want unknown (broken)", response, c.State, c.Cause)
 				}
 				if c.Response.Status != 0 {
 					t.Errorf("%.40q: stored status = %d, want none", response, c.Response.Status)
 				}
-				if s := r.send(r.post("/pass", "{}")); s.err == nil && s.status != 502 {
-					t.Errorf("%.40q: truncated pass-through response looked complete: %d %q", response, s.status, s.body)
+				if resp := f.send(f.post("/pass", "{}")); resp.err == nil && resp.status != 502 {
+					t.Errorf("%.40q: truncated pass-through response looked complete: %d %q", response, resp.status, resp.body)
 				}
 				if n := raw.count(); n != 2 {
 					t.Errorf("%d requests reached the app, want 2", n)
@@ -211,19 +211,19 @@ func testPOSTIsSentOnce(t *testing.T, open func(*testing.T) store) {
 						c.request()
 					}
 				})
-				r := startFixture(t, raw.url, open(t), "namespace: shop\n"+presetYAML("shaker", "handshakes: [{name: h, when: {header: X-Id, present: true}}]")+acmeRoute("key: [{header: X-Id}]")+`
+				f := startFixture(t, raw.url, open(t), "namespace: shop\n"+presetYAML("shaker", "handshakes: [{name: h, when: {header: X-Id, present: true}}]")+acmeRoute("key: [{header: X-Id}]")+`
   handshake: {path: /handshake, provider: shaker, verify: none, key: [{header: X-Id}]}
   observed: {path: /observed, verify: none, key: [{header: X-Id}], mode: observe}
 `)
-				if s := r.send(r.getPage()); s.status != 200 {
-					t.Fatalf("page response = %+v, want 200", s)
+				if resp := f.send(f.getPage()); resp.status != 200 {
+					t.Fatalf("page response = %+v, want 200", resp)
 				}
-				s := r.send(r.post(path, body, "X-Id", "1", name, "k", "X-Sig", mac(secret, body)))
-				if s.status != 502 || raw.count() != 2 {
-					t.Errorf("%s, %s, body %q: %d %q; the app read %d requests, want the first and one more", path, name, body, s.status, s.result, raw.count())
+				resp := f.send(f.post(path, body, "X-Id", "1", name, "k", "X-Sig", mac(secret, body)))
+				if resp.status != 502 || raw.count() != 2 {
+					t.Errorf("%s, %s, body %q: %d %q; the app read %d requests, want the first and one more", path, name, body, resp.status, resp.result, raw.count())
 				}
 				if path == "/hooks/acme" {
-					if c := r.claim("acme"); c.State != lock.StateUnknown {
+					if c := f.claim("acme"); c.State != lock.StateUnknown {
 						t.Errorf("the claim is %s", c.State)
 					}
 				}
@@ -241,17 +241,17 @@ func testClosedConnectionIsDetected(t *testing.T) {
 			closed <- true
 		}
 	})
-	r := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	f := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
 	for i := range 50 {
-		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
+		f.expect(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
 		<-closed
 	}
 }
 
 func test1xxAndTrailersAreDropped(t *testing.T) {
 	raw := newRawApp(t, always("HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n2\r\nok\r\n0\r\nX-Sum: 1\r\n\r\n"))
-	r := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
-	c := r.dial()
+	f := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	c := f.dial()
 	body := `{"id":"evt_1"}`
 	c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 14\r\n\r\n" + body)
 	head := c.until(t, "\r\n\r\nok")
@@ -268,26 +268,26 @@ func test1xxAndTrailersAreDropped(t *testing.T) {
 
 func testConnectionErrorClasses(t *testing.T) {
 	for url, class := range map[string]string{newTLS(t): "tls", "http://nowhere.invalid:80": "dns", "http://127.0.0.1:1": "refused", "http+unix:/nowhere.sock": "refused"} {
-		r := startFixture(t, url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
-		r.expect(r.acme(`{"id":"evt_1"}`), 502, "unreached")
-		testenv.Eventually(t, "the log has the class "+class, func() bool { return strings.Contains(r.log.String(), `"error":"`+class+`"`) })
+		f := startFixture(t, url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+		f.expect(f.acme(`{"id":"evt_1"}`), 502, "unreached")
+		testenv.Eventually(t, "the log has the class "+class, func() bool { return strings.Contains(f.log.String(), `"error":"`+class+`"`) })
 	}
 }
 
 func testStatusOverrides(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRouteFrom("statuses: {unverified: 500, unkeyed: 410, malformed: 444, mismatch: 423, unknown: 503}", jsonID+"\non_mismatch: reject\nmax_body: 100B"))
-	r.expect(r.post("/hooks/acme", "{}"), 500, "unverified")
-	r.expect(r.acme("{}"), 410, "unkeyed")
-	r.expect(r.acme("{"), 444, "malformed")
-	r.expect(r.acme(strings.Repeat("x", 101)), 413, "malformed")
-	put := r.acme("{}")
+	f := newFixture(t, newApp(t), newMem(), acmeRouteFrom("statuses: {unverified: 500, unkeyed: 410, malformed: 444, mismatch: 423, unknown: 503}", jsonID+"\non_mismatch: reject\nmax_body: 100B"))
+	f.expect(f.post("/hooks/acme", "{}"), 500, "unverified")
+	f.expect(f.acme("{}"), 410, "unkeyed")
+	f.expect(f.acme("{"), 444, "malformed")
+	f.expect(f.acme(strings.Repeat("x", 101)), 413, "malformed")
+	put := f.acme("{}")
 	put.Method = "PUT"
-	r.expect(put, 405, "malformed")
-	r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")
-	r.expect(r.acme(`{"id":"evt_1","x":1}`), 423, "mismatch")
-	r.app.handle(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	if s := r.expect(r.acme(`{"id":"evt_2"}`), 503, "unknown"); !slices.Equal(s.header["Retry-After"], []string{"5"}) {
-		t.Errorf("Retry-After is %q", s.header["Retry-After"])
+	f.expect(put, 405, "malformed")
+	f.expect(f.acme(`{"id":"evt_1"}`), 200, "fresh")
+	f.expect(f.acme(`{"id":"evt_1","x":1}`), 423, "mismatch")
+	f.app.handle(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	if resp := f.expect(f.acme(`{"id":"evt_2"}`), 503, "unknown"); !slices.Equal(resp.header["Retry-After"], []string{"5"}) {
+		t.Errorf("Retry-After is %q", resp.header["Retry-After"])
 	}
 }
 

@@ -16,9 +16,9 @@ func lemonRoute(wait, settings string) string {
 }
 
 // lemonEvent returns the nth event about an order.
-func (r *fixture) lemonEvent(order, n int) *http.Request {
+func (f *fixture) lemonEvent(order, n int) *http.Request {
 	body := fmt.Sprintf(`{"meta":{"event_name":"order_refunded"},"data":{"type":"orders","id":"%d","attributes":{"updated_at":"%d"}}}`, order, n)
-	return r.post("/hook", body, "X-Signature", mac(secret, body))
+	return f.post("/hook", body, "X-Signature", mac(secret, body))
 }
 
 // Each event is sent only once, and the burst is longer than the queue for one lock.
@@ -27,13 +27,13 @@ func TestAutoLockLosesNothingBehindASlowHandler(t *testing.T) {
 	const burst = 80
 	for name, settings := range map[string]string{"control": "mode: off", "locked": "lock: auto"} {
 		t.Run(name, func(t *testing.T) {
-			r := newFixture(t, newApp(t), newMem(), lemonRoute("100ms", settings))
-			_, release := r.app.hold(t)
+			f := newFixture(t, newApp(t), newMem(), lemonRoute("100ms", settings))
+			_, release := f.app.hold(t)
 			var responses []<-chan clientResponse
 			for n := range burst {
-				responses = append(responses, r.sendAsync(r.lemonEvent(1, n)))
+				responses = append(responses, f.sendAsync(f.lemonEvent(1, n)))
 			}
-			testenv.Eventually(t, "the app has every event", func() bool { return r.app.count() == burst })
+			testenv.Eventually(t, "the app has every event", func() bool { return f.app.count() == burst })
 			release()
 			allOK(t, responses...)
 		})
@@ -42,17 +42,17 @@ func TestAutoLockLosesNothingBehindASlowHandler(t *testing.T) {
 
 func TestAutoLockCoversEachPaymentOfABatch(t *testing.T) {
 	t.Parallel()
-	r := newPresetFixture(t, newMem(), "adyen", "lock: auto")
-	other := newFixture(t, r.app, r.store, r.yaml)
+	f := newPresetFixture(t, newMem(), "adyen", "lock: auto")
+	other := newFixture(t, f.app, f.store, f.yaml)
 	batch := func(code string, first, last int) string {
 		var items []string
 		for n := first; n <= last; n++ {
 			items = append(items, fmt.Sprintf(`{"NotificationRequestItem":{"eventCode":%q,"pspReference":"P%d","merchantAccountCode":"Shop","success":"true"}}`, code, n))
 		}
-		return bodyOf(t, r.signed(`{"notificationItems":[`+strings.Join(items, ",")+`]}`))
+		return bodyOf(t, f.signed(`{"notificationItems":[`+strings.Join(items, ",")+`]}`))
 	}
 	// The second batch has more payments than one delivery can lock.
-	wantSerialized(t, r.fixture, r.post("/hook", batch("PENDING", 1, 3)), other, other.post("/hook", batch("AUTHORISATION", 3, 30)))
+	wantSerialized(t, f.fixture, f.post("/hook", batch("PENDING", 1, 3)), other, other.post("/hook", batch("AUTHORISATION", 3, 30)))
 }
 
 func TestThinAndSnapshotCopiesTakeTurnsAcrossRoutes(t *testing.T) {

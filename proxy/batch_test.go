@@ -78,28 +78,28 @@ func newPresetFixture(t *testing.T, s store, name, more string) *presetFixture {
 	for name, param := range p.Params {
 		yaml += fmt.Sprintf("    params: {%s: %q}\n", name, param.Example)
 	}
-	r := newFixture(t, newApp(t), s, yaml)
-	return &presetFixture{r, yaml, r.load("namespace: shop\n" + yaml).Routes[0]}
+	f := newFixture(t, newApp(t), s, yaml)
+	return &presetFixture{f, yaml, f.load("namespace: shop\n" + yaml).Routes[0]}
 }
 
 // signed returns a request that is signed as the provider would sign it.
-func (r *presetFixture) signed(body string) *http.Request {
-	r.t.Helper()
-	return r.complete(&delivery.Delivery{Method: "POST", Target: "/hook", Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte(body)})
+func (f *presetFixture) signed(body string) *http.Request {
+	f.t.Helper()
+	return f.complete(&delivery.Delivery{Method: "POST", Target: "/hook", Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte(body)})
 }
 
-func (r *presetFixture) complete(d *delivery.Delivery) *http.Request {
-	r.t.Helper()
-	return r.completeWith(r.route.Verifier, d)
+func (f *presetFixture) complete(d *delivery.Delivery) *http.Request {
+	f.t.Helper()
+	return f.completeWith(f.route.Verifier, d)
 }
 
-func (r *presetFixture) completeWith(signer *verify.Verifier, d *delivery.Delivery) *http.Request {
-	r.t.Helper()
+func (f *presetFixture) completeWith(signer *verify.Verifier, d *delivery.Delivery) *http.Request {
+	f.t.Helper()
 	d, err := signing.Complete(signer, d, time.Now())
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
-	req := r.post(d.Target, string(d.Body))
+	req := f.post(d.Target, string(d.Body))
 	req.Method, req.Header = d.Method, d.Header
 	return req
 }
@@ -126,43 +126,43 @@ func TestBatchesOfProviders(t *testing.T) {
 }
 
 func testWholeBatch(t *testing.T, name string, s batchSender) {
-	r := newPresetFixture(t, newMem(), name, "wait: 2s")
-	r.expect(r.signed(s.body("e1", "e2")), 200, "fresh")
+	f := newPresetFixture(t, newMem(), name, "wait: 2s")
+	f.expect(f.signed(s.body("e1", "e2")), 200, "fresh")
 	for _, ids := range [][]string{{"e1", "e2"}, {"e2", "e1"}, {"e1"}, {"e2", "e2"}} {
-		if got := r.expect(r.signed(s.body(ids...)), 200, "replay"); got.body != "response 1" {
+		if got := f.expect(f.signed(s.body(ids...)), 200, "replay"); got.body != "response 1" {
 			t.Errorf("%v: got body %q", ids, got.body)
 		}
 	}
-	req := r.signed(s.body("e2", "e3", "e3"))
+	req := f.signed(s.body("e2", "e3", "e3"))
 	sent := bodyOf(t, req)
-	r.expect(req, 200, "fresh")
-	got := r.app.last(t)
+	f.expect(req, 200, "fresh")
+	got := f.app.last(t)
 	if got.body != sent {
 		t.Errorf("the app got %q, want what was sent: %q", got.body, sent)
 	}
 	d := &delivery.Delivery{Method: got.method, Target: got.target, Header: got.header, Body: []byte(got.body), Arrived: time.Now()}
-	if err := r.route.Verifier.Verify(t.Context(), d); err != nil {
+	if err := f.route.Verifier.Verify(t.Context(), d); err != nil {
 		t.Errorf("the forwarded request fails verification: %v", err)
 	}
-	r.expect(r.signed(s.body("e3", "e2", "e1")), 200, "replay")
-	r.wantHits(2)
-	if n := r.records(); n != 3 {
+	f.expect(f.signed(s.body("e3", "e2", "e1")), 200, "replay")
+	f.wantHits(2)
+	if n := f.records(); n != 3 {
 		t.Errorf("%d claims, want 3", n)
 	}
-	r.wantLogged(`"repeats":1`, 1)
+	f.wantLogged(`"repeats":1`, 1)
 }
 
 func testSplitBatch(t *testing.T, name string, s batchSender) {
-	r := newPresetFixture(t, newMem(), name, "batch: split\n    wait: 2s")
-	first := r.signed(s.body("e1", "e2"))
+	f := newPresetFixture(t, newMem(), name, "batch: split\n    wait: 2s")
+	first := f.signed(s.body("e1", "e2"))
 	sent := bodyOf(t, first)
-	r.expect(first, 200, "fresh")
-	if got := r.app.last(t); got.body != sent || got.header.Get("Oncegate-Event") != fmt.Sprintf("shop:"+s.key+" shop:"+s.key, "e1", "e2") {
+	f.expect(first, 200, "fresh")
+	if got := f.app.last(t); got.body != sent || got.header.Get("Oncegate-Event") != fmt.Sprintf("shop:"+s.key+" shop:"+s.key, "e1", "e2") {
 		t.Errorf("the app got %q as %q, want all that was sent", got.body, got.header.Get("Oncegate-Event"))
 	}
-	r.expect(r.signed(s.body("e1", "e3", "e2")), 200, "fresh")
-	got := r.app.last(t)
-	want := bodyOf(t, r.signed(s.body("e3")))
+	f.expect(f.signed(s.body("e1", "e3", "e2")), 200, "fresh")
+	got := f.app.last(t)
+	want := bodyOf(t, f.signed(s.body("e3")))
 	if strings.ReplaceAll(got.body, " ", "") != strings.ReplaceAll(want, " ", "") {
 		t.Errorf("the app got %q, want %q", got.body, want)
 	}
@@ -173,17 +173,17 @@ func testSplitBatch(t *testing.T, name string, s batchSender) {
 		t.Errorf("Content-Length %d for %d bytes", got.length, len(got.body))
 	}
 	if name == "adyen" {
-		if err := r.route.Verifier.Verify(t.Context(), &delivery.Delivery{Method: "POST", Target: "/hook", Header: got.header, Body: []byte(got.body), Arrived: time.Now()}); err != nil {
+		if err := f.route.Verifier.Verify(t.Context(), &delivery.Delivery{Method: "POST", Target: "/hook", Header: got.header, Body: []byte(got.body), Arrived: time.Now()}); err != nil {
 			t.Errorf("the remaining item fails verification: %v", err)
 		}
 	}
-	r.expect(r.signed(s.body("e4", "e4")), 200, "fresh")
-	if got := r.app.last(t); strings.Count(got.body, `"e4"`) != 1 {
+	f.expect(f.signed(s.body("e4", "e4")), 200, "fresh")
+	if got := f.app.last(t); strings.Count(got.body, `"e4"`) != 1 {
 		t.Errorf("the app got %q, want the event once", got.body)
 	}
-	r.expect(r.signed(s.body("e4", "e3", "e2", "e1")), 200, "replay")
-	r.wantHits(3)
-	if !strings.Contains(r.log.String(), `"left_out":2`) {
+	f.expect(f.signed(s.body("e4", "e3", "e2", "e1")), 200, "replay")
+	f.wantHits(3)
+	if !strings.Contains(f.log.String(), `"left_out":2`) {
 		t.Error("the log does not say how many events were left out")
 	}
 }
@@ -195,15 +195,15 @@ func TestXMLBatches(t *testing.T) {
 		item:   `<Notification><Id>%s</Id><sObject><Id>r</Id></sObject></Notification>`,
 		around: `<soapenv:Envelope xmlns:soapenv="x"><soapenv:Body><notifications><OrganizationId>o</OrganizationId>%s</notifications></soapenv:Body></soapenv:Envelope>`,
 	}
-	r := newPresetFixture(t, newMem(), "salesforce", "mode: enforce\n    verify: none")
-	send := func(ids ...string) *http.Request { return r.post("/hook", s.body(ids...), "Content-Type", "text/xml") }
-	r.expect(send("n1", "n2"), 200, "fresh")
-	r.expect(send("n2", "n1"), 200, "replay")
-	r.expect(send("n2"), 200, "replay")
-	r.expect(send("n2", "n3"), 200, "fresh")
-	r.expect(send(), 422, "unkeyed")
-	r.wantHits(2)
-	if n := r.records(); n != 3 {
+	f := newPresetFixture(t, newMem(), "salesforce", "mode: enforce\n    verify: none")
+	send := func(ids ...string) *http.Request { return f.post("/hook", s.body(ids...), "Content-Type", "text/xml") }
+	f.expect(send("n1", "n2"), 200, "fresh")
+	f.expect(send("n2", "n1"), 200, "replay")
+	f.expect(send("n2"), 200, "replay")
+	f.expect(send("n2", "n3"), 200, "fresh")
+	f.expect(send(), 422, "unkeyed")
+	f.wantHits(2)
+	if n := f.records(); n != 3 {
 		t.Errorf("%d claims, want 3", n)
 	}
 }
@@ -231,36 +231,36 @@ func TestSplitBatches(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		t.Run("only the failed event is resent", func(t *testing.T) {
-			r := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
-			r.expect(r.acme(eventsOf("e1")), 200, "fresh")
-			r.app.reply(500, "")
-			r.expect(r.acme(eventsOf("e1", "e2")), 500, "failed")
-			r.app.reply(200, "")
-			r.expect(r.acme(eventsOf("e2", "e1")), 200, "fresh")
-			if got := r.app.last(t); got.body != eventsOf("e2") || got.header.Get("Oncegate-Attempt") != "2" {
+			f := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
+			f.expect(f.acme(eventsOf("e1")), 200, "fresh")
+			f.app.reply(500, "")
+			f.expect(f.acme(eventsOf("e1", "e2")), 500, "failed")
+			f.app.reply(200, "")
+			f.expect(f.acme(eventsOf("e2", "e1")), 200, "fresh")
+			if got := f.app.last(t); got.body != eventsOf("e2") || got.header.Get("Oncegate-Attempt") != "2" {
 				t.Errorf("the app got %q as attempt %q", got.body, got.header.Get("Oncegate-Attempt"))
 			}
 		})
 		t.Run("concurrent overlapping batches", func(t *testing.T) {
-			r := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
-			arrived, release := r.app.hold(t)
-			first := r.sendAsync(r.acme(eventsOf("e1", "e2")))
+			f := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
+			arrived, release := f.app.hold(t)
+			first := f.sendAsync(f.acme(eventsOf("e1", "e2")))
 			<-arrived
-			second := r.sendAsync(r.acme(eventsOf("e2", "e3")))
-			r.inFlight(2)
+			second := f.sendAsync(f.acme(eventsOf("e2", "e3")))
+			f.inFlight(2)
 			release()
-			if s := <-first; s.status != 200 || s.result != "fresh" {
-				t.Errorf("the first: %d %q", s.status, s.result)
+			if resp := <-first; resp.status != 200 || resp.result != "fresh" {
+				t.Errorf("the first: %d %q", resp.status, resp.result)
 			}
-			if s := <-second; s.status != 200 || s.result != "fresh" {
-				t.Errorf("the second: %d %q", s.status, s.result)
+			if resp := <-second; resp.status != 200 || resp.result != "fresh" {
+				t.Errorf("the second: %d %q", resp.status, resp.result)
 			}
-			if got := r.app.last(t); got.body != eventsOf("e3") {
+			if got := f.app.last(t); got.body != eventsOf("e3") {
 				t.Errorf("the app got %q for the second batch, want only the new event", got.body)
 			}
 		})
 		t.Run("a compressed body is decompressed only if it is split", func(t *testing.T) {
-			r := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
+			f := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
 			coded := func(ids ...string) string {
 				var b bytes.Buffer
 				w := gzip.NewWriter(&b)
@@ -268,12 +268,12 @@ func TestSplitBatches(t *testing.T) {
 				w.Close()
 				return b.String()
 			}
-			r.expect(r.acme(coded("e1"), "Content-Encoding", "gzip"), 200, "fresh")
-			if got := r.app.last(t); got.body != coded("e1") || got.header.Get("Content-Encoding") != "gzip" {
+			f.expect(f.acme(coded("e1"), "Content-Encoding", "gzip"), 200, "fresh")
+			if got := f.app.last(t); got.body != coded("e1") || got.header.Get("Content-Encoding") != "gzip" {
 				t.Error("a batch of only new events was modified")
 			}
-			r.expect(r.acme(coded("e1", "e2"), "Content-Encoding", "gzip", "Content-Digest", "sha-256=:x:"), 200, "fresh")
-			if got := r.app.last(t); got.body != eventsOf("e2") || len(got.header["Content-Encoding"])+len(got.header["Content-Digest"]) > 0 {
+			f.expect(f.acme(coded("e1", "e2"), "Content-Encoding", "gzip", "Content-Digest", "sha-256=:x:"), 200, "fresh")
+			if got := f.app.last(t); got.body != eventsOf("e2") || len(got.header["Content-Encoding"])+len(got.header["Content-Digest"]) > 0 {
 				t.Errorf("the app got %q with %v", got.body, got.header)
 			}
 		})
@@ -305,9 +305,9 @@ func testOverlappingBatchesInTwoProcesses(t *testing.T) {
 		for k := range ids {
 			ids[k] = fmt.Sprint("e", rand.IntN(20))
 		}
-		r := fixtures[i%2]
+		f := fixtures[i%2]
 		all.Go(func() {
-			if got := r.send(r.acme(eventsOf(ids...))); got.status != 200 {
+			if got := f.send(f.acme(eventsOf(ids...))); got.status != 200 {
 				t.Errorf("batch %v: got %d %q (%v), want 200", ids, got.status, got.result, got.err)
 			}
 		})
@@ -328,17 +328,17 @@ const slowMachine = "store_timeout: 30s\nlease: 2m\n"
 
 // Like TestBatchOfTenThousandEvents, this test is not parallel.
 func TestPartlyDoneBatchOfTenThousandEvents(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), slowMachine+acmeRoute(splitRoute))
+	f := newFixture(t, newApp(t), newMem(), slowMachine+acmeRoute(splitRoute))
 	ids := make([]string, 10_000)
 	for i := range ids {
 		ids[i] = fmt.Sprint("e", i)
 	}
-	r.expect(r.acme(eventsOf(ids[:5000]...)), 200, "fresh")
+	f.expect(f.acme(eventsOf(ids[:5000]...)), 200, "fresh")
 	slices.Reverse(ids[2000:8000])
-	r.expect(r.acme(eventsOf(ids...)), 200, "fresh")
-	if got := idsIn(t, r.app.last(t).body); len(got) != 5000 || slices.ContainsFunc(got, func(id string) bool { return len(id) < 5 || id < "e5" }) {
+	f.expect(f.acme(eventsOf(ids...)), 200, "fresh")
+	if got := idsIn(t, f.app.last(t).body); len(got) != 5000 || slices.ContainsFunc(got, func(id string) bool { return len(id) < 5 || id < "e5" }) {
 		t.Errorf("the app got %d events", len(got))
 	}
-	r.expect(r.acme(eventsOf(ids...)), 200, "replay")
-	r.expect(r.acme(eventsOf(append(ids, "e")...)), 400, "malformed")
+	f.expect(f.acme(eventsOf(ids...)), 200, "replay")
+	f.expect(f.acme(eventsOf(append(ids, "e")...)), 400, "malformed")
 }

@@ -11,7 +11,7 @@ import (
 // TestBypasses sends unsigned requests that some app would route to a protected handler.
 func TestBypasses(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), `
+	f := newFixture(t, newApp(t), newMem(), `
 routes:
   tenants: {path_prefix: /hooks/, `+signedRoute+`}
   script: {path_prefix: /notify, `+signedRoute+`}
@@ -23,7 +23,7 @@ routes:
   open: {path: /open, verify: none, key: {header: X-Id}}
   watched: {path: /watched, mode: observe, `+signedRoute+`}
 `)
-	r.bypasses(t, []bypass{
+	f.bypasses(t, []bypass{
 		{"dot segment as a route parameter", "POST /hooks/..", "", 401},
 		{"encoded dots", "POST /hooks/%2e%2e%2f%2e%2e/x", "", 401},
 		{"dots behind a front controller", "POST /index.php/hooks/../../x", "", 401},
@@ -68,7 +68,7 @@ routes:
 // handlers at one path.
 func TestBypassesOfWordPress(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), `
+	f := newFixture(t, newApp(t), newMem(), `
 routes:
   watched: {path: /other/watched, mode: observe, `+signedRoute+`}
   stripe: {path: /, match: {query: wc-api, equals: wc_stripe}, mode: observe, `+signedRoute+`}
@@ -80,7 +80,7 @@ routes:
   folder: {path: /shop/wp-json/shop/v1/hook, `+signedRoute+`}
   meta: {path: /meta, provider: meta, methods: [GET, POST], secrets: `+secret+`}
 `)
-	r.bypasses(t, []bypass{
+	f.bypasses(t, []bypass{
 		{"behind a fragment", "POST /index#php/wp-json/acme/v1/hook", "", 400},
 		{"a newline before dots", "POST /%77p-json/acme/v1/hook%0a/../x", "", 400},
 		{"unprotected route in the query", "POST /hooks/a?x=/other/watched", "", 400},
@@ -107,7 +107,7 @@ routes:
 // reach another route's handler.
 func TestBypassesThroughOtherRoutes(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), `
+	f := newFixture(t, newApp(t), newMem(), `
 routes:
   mollie: {path: /wp-json/mollie/v1/webhook, mode: observe, `+signedRoute+`}
   rest: {path: /wp-json/acme/v1/hook, `+signedRoute+`}
@@ -120,7 +120,7 @@ routes:
   main: {path: /wc-api/wc_stripe, `+signedRoute+`}
   fr: {path: /fr/wc-api/wc_stripe, mode: observe, `+signedRoute+`}
 `)
-	r.bypasses(t, []bypass{
+	f.bypasses(t, []bypass{
 		{"another route's handshake", "POST /wc-api/wc_gateway_paypal?x=/woo/hook", "webhook_id=1&txn_id=1", 400},
 		{"GET that another route would pass through", "GET /called/a?x=/woo/hook", "", 401},
 		{"value that may match either route at one path", "POST /pay?gateway=b%0a", "", 400},
@@ -166,14 +166,14 @@ routes:
   page: {path: /admin/stripe/save, verify: none, mode: off}
   orders: {path_prefix: /orders/, verify: none, key: {header: X-Id}}
 `
-	r := newFixture(t, newApp(t), newMem(), routes)
-	r.bypasses(t, []bypass{
+	f := newFixture(t, newApp(t), newMem(), routes)
+	f.bypasses(t, []bypass{
 		{"a signed route captures the page", "POST /index.php/admin/stripe/delete", "", 401},
 		{"a page with its own route is not captured", "POST /index.php/admin/stripe/save", "", 200},
 		{"an unsigned route does not capture the page", "POST /index.php/admin/orders/5", "", 200},
 		{"the page is not replayed", "POST /index.php/admin/orders/5", "", 200},
 	})
-	c, page := r.load("namespace: shop"+routes), &delivery.Delivery{Method: "POST", Target: "/index.php/admin/stripe/delete"}
+	c, page := f.load("namespace: shop"+routes), &delivery.Delivery{Method: "POST", Target: "/index.php/admin/stripe/delete"}
 	for _, route := range c.Routes {
 		route.Upstream.Scheme = "fcgi"
 	}
@@ -190,15 +190,15 @@ routes:
 // handler.
 func TestSignedDeliveryPosesAsAnotherMethod(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "routes:\n  hook: {path: /hook, methods: [POST, PUT], accept_urls: '/hook?_method=*', "+signedRoute+"}")
+	f := newFixture(t, newApp(t), newMem(), "routes:\n  hook: {path: /hook, methods: [POST, PUT], accept_urls: '/hook?_method=*', "+signedRoute+"}")
 	send := func(target string, header ...string) *http.Request {
-		return r.post(target, "{}", append(header, "X-Id", "1", "X-Sig", mac(secret, "{}"))...)
+		return f.post(target, "{}", append(header, "X-Id", "1", "X-Sig", mac(secret, "{}"))...)
 	}
-	r.expect(send("/hook?_method=options"), 405, "malformed")
-	r.expect(send("/hook", "X_HTTP_Method_Override", "OPTIONS"), 405, "malformed")
+	f.expect(send("/hook?_method=options"), 405, "malformed")
+	f.expect(send("/hook", "X_HTTP_Method_Override", "OPTIONS"), 405, "malformed")
 	const chosen = `{"name":"&_method=OPTIONS&"}` // text that a customer controls
-	r.expect(r.post("/hook", chosen, "X-Id", "1", "X-Sig", mac(secret, chosen), "Content-Type", urlEncodedForm), 405, "malformed")
-	r.expect(send("/hook?_method=put"), 200, "fresh")
+	f.expect(f.post("/hook", chosen, "X-Id", "1", "X-Sig", mac(secret, chosen), "Content-Type", urlEncodedForm), 405, "malformed")
+	f.expect(send("/hook?_method=put"), 200, "fresh")
 }
 
 const signedRoute = `verify: {hmac: sha256, header: X-Sig}, secrets: ` + secret + `, key: {header: X-Id}`
@@ -210,13 +210,13 @@ type bypass struct {
 	status              int
 }
 
-func (r *fixture) bypasses(t *testing.T, all []bypass) {
+func (f *fixture) bypasses(t *testing.T, all []bypass) {
 	for _, c := range all {
 		t.Run(c.name, func(t *testing.T) {
-			before := r.app.count()
-			s := r.raw(c.form, c.request+" HTTP/1.1", "Host: h", "X-Id: 1", "Content-Type: application/x-www-form-urlencoded")
-			if reached := r.app.count() > before; s.status != c.status || reached != (c.status == 200) {
-				t.Errorf("got %d %q, want %d; it reached the app: %t", s.status, s.result, c.status, reached)
+			before := f.app.count()
+			resp := f.raw(c.form, c.request+" HTTP/1.1", "Host: h", "X-Id: 1", "Content-Type: application/x-www-form-urlencoded")
+			if reached := f.app.count() > before; resp.status != c.status || reached != (c.status == 200) {
+				t.Errorf("got %d %q, want %d; it reached the app: %t", resp.status, resp.result, c.status, reached)
 			}
 		})
 	}

@@ -59,7 +59,7 @@ func catalogueRoutes(t *testing.T) (text string, names []string) {
 
 // catalogueDelivery returns the preset's signed sample request. A non-empty body replaces
 // the sample's.
-func catalogueDelivery(t *testing.T, r *fixture, route *config.Route, body string) *http.Request {
+func catalogueDelivery(t *testing.T, f *fixture, route *config.Route, body string) *http.Request {
 	t.Helper()
 	d := route.Preset.Delivery(route.Path)
 	d.Target = route.Path
@@ -79,12 +79,12 @@ func catalogueDelivery(t *testing.T, r *fixture, route *config.Route, body strin
 			t.Fatal(err)
 		}
 	}
-	return requestOf(t, r, d)
+	return requestOf(t, f, d)
 }
 
-func requestOf(t *testing.T, r *fixture, d *delivery.Delivery) *http.Request {
+func requestOf(t *testing.T, f *fixture, d *delivery.Delivery) *http.Request {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), d.Method, r.front.URL+d.Target, strings.NewReader(string(d.Body)))
+	req, err := http.NewRequestWithContext(t.Context(), d.Method, f.front.URL+d.Target, strings.NewReader(string(d.Body)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,30 +98,30 @@ func TestCatalogue(t *testing.T) {
 	t.Parallel()
 	text, names := catalogueRoutes(t)
 	a := newApp(t)
-	r := newFixture(t, a, newMem(), text)
+	f := newFixture(t, a, newMem(), text)
 	routes := map[string]*config.Route{}
-	for _, route := range r.load("namespace: shop\n" + text).Routes {
+	for _, route := range f.load("namespace: shop\n" + text).Routes {
 		routes[route.Name] = route
 	}
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
-			r.t = t
+			f.t = t
 			a.take()
 			a.reply(200, "ok")
 			route := routes[name]
 			retry := route.Preset.Sample.Retry
-			r.expect(catalogueDelivery(t, r, route, ""), 200, "fresh")
-			r.expect(catalogueDelivery(t, r, route, ""), 200, "replay")
-			r.expect(catalogueDelivery(t, r, route, retry), 200, "replay")
-			r.wantHits(1)
+			f.expect(catalogueDelivery(t, f, route, ""), 200, "fresh")
+			f.expect(catalogueDelivery(t, f, route, ""), 200, "replay")
+			f.expect(catalogueDelivery(t, f, route, retry), 200, "replay")
+			f.wantHits(1)
 
 			route = routes[name+"-failing"]
 			a.reply(500, "no")
-			r.expect(catalogueDelivery(t, r, route, ""), 500, "failed")
+			f.expect(catalogueDelivery(t, f, route, ""), 500, "failed")
 			a.reply(200, "ok")
-			r.expect(catalogueDelivery(t, r, route, retry), 200, "fresh")
-			r.expect(catalogueDelivery(t, r, route, ""), 200, "replay")
-			r.wantHits(3)
+			f.expect(catalogueDelivery(t, f, route, retry), 200, "fresh")
+			f.expect(catalogueDelivery(t, f, route, ""), 200, "replay")
+			f.wantHits(3)
 		})
 	}
 }

@@ -39,33 +39,33 @@ type logStore struct {
 	rows map[deliverylog.ID]deliverylog.Entry
 }
 
-func (k *logStore) recorder(t testing.TB, log *slog.Logger) *deliverylog.Recorder {
-	k.r = deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: k, Retention: time.Hour, Log: log})
-	t.Cleanup(func() { k.r.Close(context.Background()) })
-	return k.r
+func (s *logStore) recorder(t testing.TB, log *slog.Logger) *deliverylog.Recorder {
+	s.r = deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: s, Retention: time.Hour, Log: log})
+	t.Cleanup(func() { s.r.Close(context.Background()) })
+	return s.r
 }
 
-func (k *logStore) Write(_ context.Context, entries []deliverylog.Entry) error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (s *logStore) Write(_ context.Context, entries []deliverylog.Entry) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, e := range entries {
-		k.rows[e.ID] = e
+		s.rows[e.ID] = e
 	}
 	return nil
 }
 
-func (k *logStore) Purge(context.Context, string, time.Time, int) (int, error) { return 0, nil }
+func (s *logStore) Purge(context.Context, string, time.Time, int) (int, error) { return 0, nil }
 
 // find waits until the given number of deliveries has been logged, and returns the entries
 // by result.
-func (k *logStore) find(t testing.TB, deliveries int) map[string]deliverylog.Entry {
+func (s *logStore) find(t testing.TB, deliveries int) map[string]deliverylog.Entry {
 	t.Helper()
 	found := map[string]deliverylog.Entry{}
 	testenv.Eventually(t, "the delivery log has the entries", func() bool {
-		k.mu.Lock()
-		defer k.mu.Unlock()
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		n := 0
-		for _, e := range k.rows {
+		for _, e := range s.rows {
 			n += e.Count
 			found[e.Result] = e
 		}
@@ -74,21 +74,21 @@ func (k *logStore) find(t testing.TB, deliveries int) map[string]deliverylog.Ent
 	return found
 }
 
-func (k *logStore) len() int {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return len(k.rows)
+func (s *logStore) len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.rows)
 }
 
 // text closes the recorder and returns the whole delivery log, including samples of
 // rejections.
-func (k *logStore) text(t testing.TB) string {
+func (s *logStore) text(t testing.TB) string {
 	t.Helper()
-	k.r.Close(t.Context()) // flushes pending entries
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	text := fmt.Sprintf("%+v", k.r.Rejections())
-	for _, e := range k.rows {
+	s.r.Close(t.Context()) // flushes pending entries
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	text := fmt.Sprintf("%+v", s.r.Rejections())
+	for _, e := range s.rows {
 		row, err := json.Marshal(e)
 		if err != nil {
 			t.Fatal(err)
@@ -104,15 +104,15 @@ func (k *logStore) text(t testing.TB) string {
 func TestDeliveryLog(t *testing.T) {
 	t.Parallel()
 	t.Run("every delivery is logged with its details", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRouteFrom("sender_timeout: 1ns", jsonID))
+		f := newFixture(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRouteFrom("sender_timeout: 1ns", jsonID))
 		body := `{"id":"evt_1"}`
 		from := func(more ...string) *http.Request {
-			return r.acme(body, append(more, "X-Forwarded-For", "203.0.113.9, 192.0.2.7")...)
+			return f.acme(body, append(more, "X-Forwarded-For", "203.0.113.9, 192.0.2.7")...)
 		}
-		r.expect(from(), 200, "fresh")
-		r.expect(from("X-Slack-Retry-Num", "2", "X-Slack-Retry-Reason", "http_timeout"), 200, "replay")
-		r.expect(r.post("/hooks/acme", body, "X-Sig", "forged"), 401, "unverified")
-		found := r.deliveryLog.find(t, 2)
+		f.expect(from(), 200, "fresh")
+		f.expect(from("X-Slack-Retry-Num", "2", "X-Slack-Retry-Reason", "http_timeout"), 200, "replay")
+		f.expect(f.post("/hooks/acme", body, "X-Sig", "forged"), 401, "unverified")
+		found := f.deliveryLog.find(t, 2)
 		sum := sha256.Sum256([]byte(body))
 		fresh, replay := found["fresh"], found["replay"]
 		if want := lock.KeyOf("shop", "acme", "evt_1"); fresh.Key != want {
@@ -157,10 +157,10 @@ func TestDeliveryLog(t *testing.T) {
 		if want := "x-slack-retry-num: 2, x-slack-retry-reason: http_timeout"; replay.Retry != want {
 			t.Errorf("replay.Retry = %q, want %q", replay.Retry, want)
 		}
-		if n := r.deliveryLog.len(); n != 2 {
+		if n := f.deliveryLog.len(); n != 2 {
 			t.Errorf("got %d rows, want none for the forged delivery", n)
 		}
-		rejected := r.deliveryLog.r.Rejections()
+		rejected := f.deliveryLog.r.Rejections()
 		if len(rejected) != 1 {
 			t.Fatalf("rejections = %+v, want one", rejected)
 		}
@@ -170,18 +170,18 @@ func TestDeliveryLog(t *testing.T) {
 		if got := rejected[0].Remote; got != "127.0.0.1" {
 			t.Errorf(`the rejection's sender = %q, want "127.0.0.1"`, got)
 		}
-		if n := r.metric(`oncegate_slow_responses_total{route="acme"}`); n != "1" {
+		if n := f.metric(`oncegate_slow_responses_total{route="acme"}`); n != "1" {
 			t.Errorf("counted %s slow responses, want 1", n)
 		}
 	})
 	t.Run("failed attempts are logged", func(t *testing.T) {
 		a := newApp(t)
-		r := newFixture(t, a, newMem(), acmeRoute(jsonID))
+		f := newFixture(t, a, newMem(), acmeRoute(jsonID))
 		a.reply(500, "no")
-		r.expect(r.acme(`{"id":"evt_1"}`), 500, "failed")
+		f.expect(f.acme(`{"id":"evt_1"}`), 500, "failed")
 		a.reply(200, "yes")
-		r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")
-		found := r.deliveryLog.find(t, 2)
+		f.expect(f.acme(`{"id":"evt_1"}`), 200, "fresh")
+		found := f.deliveryLog.find(t, 2)
 		failed, fresh := found["failed"], found["fresh"]
 		if failed.AppStatus != 500 {
 			t.Errorf("failed.AppStatus = %v, want 500", failed.AppStatus)
@@ -198,28 +198,28 @@ func TestDeliveryLog(t *testing.T) {
 // Values that a sender controls must not become metric labels.
 func TestCardinality(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRoute(jsonID))
-	series := func() int { return strings.Count(r.scrape(), "\noncegate_") }
+	f := newFixture(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRoute(jsonID))
+	series := func() int { return strings.Count(f.scrape(), "\noncegate_") }
 	deliver := func(i int) {
 		name := fmt.Sprintf("evil-%d", i)
-		r.send(r.acme(`{"id":"`+name+`"}`, "X-Forwarded-For", fmt.Sprintf("10.0.%d.%d", i/250, i%250), "X-Slack-Retry-Num", name))
-		r.send(r.post("/hooks/acme", name, "X-Sig", name))
-		r.send(r.post("/"+name, name))
-		odd := r.post("/hooks/acme", name)
+		f.send(f.acme(`{"id":"`+name+`"}`, "X-Forwarded-For", fmt.Sprintf("10.0.%d.%d", i/250, i%250), "X-Slack-Retry-Num", name))
+		f.send(f.post("/hooks/acme", name, "X-Sig", name))
+		f.send(f.post("/"+name, name))
+		odd := f.post("/hooks/acme", name)
 		odd.Method = "M" + fmt.Sprint(i)
-		r.send(odd)
+		f.send(odd)
 	}
 	deliver(0)
-	r.inFlight(0)
+	f.inFlight(0)
 	before := series()
 	for i := 1; i < 100; i++ {
 		deliver(i)
 	}
-	r.inFlight(0)
+	f.inFlight(0)
 	if after := series(); after > before {
 		t.Errorf("%d series, and then %d", before, after)
 	}
-	if strings.Contains(r.scrape(), "evil") {
+	if strings.Contains(f.scrape(), "evil") {
 		t.Error("a metric label contains the sender's input")
 	}
 }
@@ -227,14 +227,14 @@ func TestCardinality(t *testing.T) {
 func TestResend(t *testing.T) {
 	t.Parallel()
 	keep := func(record string) (*fixture, []byte) {
-		r := newFixture(t, newApp(t), newMem(), strings.Replace(stripeRoute, "app_limit", "store_requests: "+record+", redact: [X-Secret], app_limit", 1))
-		req := r.stripe(`{"id":"evt_1","card":"4242"}`)
+		f := newFixture(t, newApp(t), newMem(), strings.Replace(stripeRoute, "app_limit", "store_requests: "+record+", redact: [X-Secret], app_limit", 1))
+		req := f.stripe(`{"id":"evt_1","card":"4242"}`)
 		req.Header.Set("X-Secret", "CANARY")
 		req.Header.Set("Cookie", "CANARY")
 		req.Header.Set("X-Other", "seen")
 		req.Header.Set("X-Bytes", "caf\xe9 \u00fc")
-		r.expect(req, 200, "fresh")
-		records, err := r.store.Read(t.Context(), []lock.Key{lock.KeyOf("shop", "stripe", "evt_1")})
+		f.expect(req, 200, "fresh")
+		records, err := f.store.Read(t.Context(), []lock.Key{lock.KeyOf("shop", "stripe", "evt_1")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -242,12 +242,12 @@ func TestResend(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return r, request
+		return f, request
 	}
 	t.Run("a stored request is re-signed and delivered", func(t *testing.T) { testResendRenewsSignature(t, keep) })
 	t.Run("is never forwarded without a claim", testIsNeverForwardedWithoutClaim)
 	t.Run("a request stored without its body cannot be resent", func(t *testing.T) {
-		r, request := keep("headers")
+		f, request := keep("headers")
 		text := string(request)
 		if strings.Contains(text, `"4242"`) {
 			t.Errorf("the stored request must not contain 4242:\n%s", text)
@@ -258,10 +258,10 @@ func TestResend(t *testing.T) {
 		if want := "seen"; !strings.Contains(text, want) {
 			t.Errorf("the stored request lacks %q:\n%s", want, text)
 		}
-		if _, err := r.engine.Resend(t.Context(), "stripe", request); err == nil {
+		if _, err := f.engine.Resend(t.Context(), "stripe", request); err == nil {
 			t.Error("Resend succeeded, want an error")
 		}
-		r.wantHits(1)
+		f.wantHits(1)
 	})
 	t.Run("until-done is dropped when done", func(t *testing.T) {
 		if _, request := keep("until-done"); request != nil {
@@ -269,13 +269,13 @@ func TestResend(t *testing.T) {
 		}
 	})
 	t.Run("invalid and unroutable requests are rejected", func(t *testing.T) {
-		r, request := keep("full")
+		f, request := keep("full")
 		for _, bad := range [][]byte{nil, []byte("{}\n"), []byte(`{"method":"POST","target":"/elsewhere"}` + "\n"), request[:20]} {
-			if _, err := r.engine.Resend(t.Context(), "stripe", bad); err == nil {
+			if _, err := f.engine.Resend(t.Context(), "stripe", bad); err == nil {
 				t.Errorf("%q was sent", bad)
 			}
 		}
-		if _, err := r.engine.CanResend(lock.KeyOf("shop", "other", "evt_1"), request); err == nil {
+		if _, err := f.engine.CanResend(lock.KeyOf("shop", "other", "evt_1"), request); err == nil {
 			t.Error("CanResend accepted the wrong scope")
 		}
 	})
@@ -283,7 +283,7 @@ func TestResend(t *testing.T) {
 }
 
 func testResendRenewsSignature(t *testing.T, keep func(record string) (*fixture, []byte)) {
-	r, request := keep("full")
+	f, request := keep("full")
 	text := string(request)
 	if strings.Contains(text, "CANARY") {
 		t.Errorf("the stored request must not contain CANARY:\n%s", text)
@@ -294,24 +294,24 @@ func testResendRenewsSignature(t *testing.T, keep func(record string) (*fixture,
 	if want := "seen"; !strings.Contains(text, want) {
 		t.Errorf("the stored request lacks %q:\n%s", want, text)
 	}
-	if _, err := r.engine.CanResend(lock.KeyOf("shop", "stripe", "evt_1"), request); err != nil {
+	if _, err := f.engine.CanResend(lock.KeyOf("shop", "stripe", "evt_1"), request); err != nil {
 		t.Error(err)
 	}
-	out, err := r.engine.Resend(t.Context(), "stripe", request)
+	out, err := f.engine.Resend(t.Context(), "stripe", request)
 	if err != nil || out.Result != outcome.Replay {
 		t.Errorf("resending a done event: %+v, %v", out, err)
 	}
 	action := decision.Decision{Verb: decision.Rerun, Key: lock.KeyOf("shop", "stripe", "evt_1"), Who: "alice", Why: "lost", Retention: time.Hour}
-	records, err := r.store.Read(t.Context(), []lock.Key{action.Key})
+	records, err := f.store.Read(t.Context(), []lock.Key{action.Key})
 	if err != nil {
 		t.Fatal(err)
 	}
 	action.Version = records[0].Version
-	reported := decision.Decide(t.Context(), r.store, []decision.Decision{action})
+	reported := decision.Decide(t.Context(), f.store, []decision.Decision{action})
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	out, err = r.engine.Resend(t.Context(), "stripe", unsealed(t, reported[0].Record.Request))
+	out, err = f.engine.Resend(t.Context(), "stripe", unsealed(t, reported[0].Record.Request))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -324,11 +324,11 @@ func testResendRenewsSignature(t *testing.T, keep func(record string) (*fixture,
 	if !out.SecondRun {
 		t.Error("the resent request is not reported as a second run")
 	}
-	r.wantHits(2)
-	if got := r.app.last(t).header.Get("X-Bytes"); got != "caf\xe9 \u00fc" {
+	f.wantHits(2)
+	if got := f.app.last(t).header.Get("X-Bytes"); got != "caf\xe9 \u00fc" {
 		t.Errorf("non-UTF-8 header arrived as %q", got)
 	}
-	r.expect(r.stripe(`{"id":"evt_1","card":"4242"}`), 200, "replay")
+	f.expect(f.stripe(`{"id":"evt_1","card":"4242"}`), 200, "replay")
 }
 
 // retryFixture returns a fixture whose route forwards deliveries that it cannot claim, as in
@@ -339,14 +339,14 @@ func retryFixture(t *testing.T, settings string) (*fixture, *faultyStore, []byte
 	s := &faultyStore{store: newMem()}
 	calm := newFixture(t, newApp(t), s, route)
 	calm.expect(calm.acme(`{"id":"evt_1"}`), 200, "fresh")
-	r := newFixture(t, calm.app, s, settings+route)
-	action := decision.Decision{Verb: decision.Rerun, Key: r.claim("acme").Key, Who: "alice", Why: "lost", Retention: time.Hour}
-	action.Version = r.claim("acme").Version
+	f := newFixture(t, calm.app, s, settings+route)
+	action := decision.Decision{Verb: decision.Rerun, Key: f.claim("acme").Key, Who: "alice", Why: "lost", Retention: time.Hour}
+	action.Version = f.claim("acme").Version
 	reported := decision.Decide(t.Context(), s, []decision.Decision{action})
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	return r, s, unsealed(t, reported[0].Record.Request)
+	return f, s, unsealed(t, reported[0].Record.Request)
 }
 
 func testIsNeverForwardedWithoutClaim(t *testing.T) {
@@ -355,77 +355,77 @@ func testIsNeverForwardedWithoutClaim(t *testing.T) {
 		"the store is unusable": func(_ *testing.T, _ *fixture, s *faultyStore) {
 			s.fail(func(context.Context, []lock.Change) error { return lock.ErrUnusable })
 		},
-		"the store fails before the first byte": func(_ *testing.T, r *fixture, s *faultyStore) {
-			r.handler.WrapApps(func(a forward.App) forward.App { return slowApp{a} })
+		"the store fails before the first byte": func(_ *testing.T, f *fixture, s *faultyStore) {
+			f.handler.WrapApps(func(a forward.App) forward.App { return slowApp{a} })
 			s.fail(func(_ context.Context, batch []lock.Change) error {
-				if len(batch) > 0 && batch[0].Next.State == lock.StateRunning && batch[0].Next.Token == r.claim("acme").Token {
+				if len(batch) > 0 && batch[0].Next.State == lock.StateRunning && batch[0].Next.Token == f.claim("acme").Token {
 					return lock.ErrUnavailable // fail renewals, but allow the begin
 				}
 				return nil
 			})
 		},
-		"oncegate is stopping": func(t *testing.T, r *fixture, _ *faultyStore) {
+		"oncegate is stopping": func(t *testing.T, f *fixture, _ *faultyStore) {
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
-			if err := r.gate.Close(ctx); err != nil {
+			if err := f.gate.Close(ctx); err != nil {
 				t.Error(err)
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, s, request := retryFixture(t, "store_timeout: 1s\nlease: 1500ms\n")
-			trouble(t, r, s)
-			out, err := r.engine.Resend(t.Context(), "acme", request)
+			f, s, request := retryFixture(t, "store_timeout: 1s\nlease: 1500ms\n")
+			trouble(t, f, s)
+			out, err := f.engine.Resend(t.Context(), "acme", request)
 			s.fail(nil)
 			if err != nil || out.Status != 503 {
 				t.Errorf("Resend = %+v, %v; want status 503", out, err)
 			}
-			r.wantHits(1)
+			f.wantHits(1)
 		})
 	}
 	t.Run("oncegate is overloaded", func(t *testing.T) {
 		t.Parallel()
-		r, _, request := retryFixture(t, "")
-		r.setMaxInFlight(1)
-		arrived, release := r.app.hold(t)
-		other := r.sendAsync(r.acme(`{"id":"evt_2"}`))
+		f, _, request := retryFixture(t, "")
+		f.setMaxInFlight(1)
+		arrived, release := f.app.hold(t)
+		other := f.sendAsync(f.acme(`{"id":"evt_2"}`))
 		<-arrived
-		if out, err := r.engine.Resend(t.Context(), "acme", request); !errors.Is(err, inflight.ErrOverload) {
+		if out, err := f.engine.Resend(t.Context(), "acme", request); !errors.Is(err, inflight.ErrOverload) {
 			t.Errorf("Resend = %+v, %v; want ErrOverload", out, err)
 		}
 		release()
 		<-other
-		r.wantHits(2)
+		f.wantHits(2)
 	})
 }
 
 func testChangedKeyIsRejected(t *testing.T) {
 	const orders = "routes:\n  orders: {path: /orders, provider: idempotency-key, caller: {header: Authorization}, store_requests: full}\n"
-	r := newFixture(t, newApp(t), newMem(), orders)
-	r.expect(r.post("/orders", "{}", "Authorization", "Bearer client-1", "Idempotency-Key", "k"), 200, "fresh")
+	f := newFixture(t, newApp(t), newMem(), orders)
+	f.expect(f.post("/orders", "{}", "Authorization", "Bearer client-1", "Idempotency-Key", "k"), 200, "fresh")
 	of := func(scope string) (lock.Key, []byte) {
-		done := r.claim(scope)
+		done := f.claim(scope)
 		request, err := lock.Unseal(done.Request)
 		if err != nil || request == nil {
 			t.Fatalf("no request was kept: %v", err)
 		}
 		return done.Key, request
 	}
-	if _, err := r.engine.CanResend(of("orders")); err == nil {
+	if _, err := f.engine.CanResend(of("orders")); err == nil {
 		t.Error("CanResend succeeded although the caller's credential, part of the key, was redacted")
 	}
 	const hooks = "\nstore_requests: full"
-	r = newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+hooks))
-	r.expect(r.acme(`{"id":"evt_1","number":1}`), 200, "fresh")
+	f = newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+hooks))
+	f.expect(f.acme(`{"id":"evt_1","number":1}`), 200, "fresh")
 	key, request := of("acme")
-	if _, err := r.engine.CanResend(key, request); err != nil {
+	if _, err := f.engine.CanResend(key, request); err != nil {
 		t.Error(err)
 	}
-	if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute("key: [{json: /id}, {json: /number}]"+hooks))); err != nil {
+	if err := f.engine.Reload(f.load("namespace: shop\n" + acmeRoute("key: [{json: /id}, {json: /number}]"+hooks))); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.engine.CanResend(key, request); err == nil {
+	if _, err := f.engine.CanResend(key, request); err == nil {
 		t.Error("CanResend succeeded although the key rule has changed")
 	}
 }
@@ -439,8 +439,8 @@ func BenchmarkReplay(b *testing.B) {
 			log := slog.New(slog.DiscardHandler)
 			o := telemetry.Options{Log: log}
 			if with {
-				k := &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}
-				o.OnOutcome = k.recorder(b, log).Record
+				s := &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}
+				o.OnOutcome = s.recorder(b, log).Record
 			}
 			c := (&fixture{t: b, url: app.URL}).load("namespace: shop\n" + stripeRoute)
 			h, stop := handlerOf(b, c, o)

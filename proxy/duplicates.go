@@ -53,14 +53,14 @@ type observation struct {
 // afterComparison finds out whether an observed delivery is a duplicate, and calls record with the
 // completed report. It asks the store in the background, so that no sender waits. If the store
 // fails or falls behind, the delivery is reported as new.
-func (x *exchange) afterComparison(record func(*outcome.Outcome)) {
-	events := len(x.observed.Keys)
-	if events == 0 || !x.report.Verified && x.h.unsignedEvents.add(events) > maxUnsignedPerHour {
-		record(&x.report)
+func (ex *exchange) afterComparison(record func(*outcome.Outcome)) {
+	events := len(ex.observed.Keys)
+	if events == 0 || !ex.report.Verified && ex.h.unsignedEvents.add(events) > maxUnsignedPerHour {
+		record(&ex.report)
 		return
 	}
 	// The goroutine must not keep the exchange, whose memory is no longer accounted for.
-	h, r, observed, report := x.h, x.route, x.observed, x.report
+	h, r, observed, report := ex.h, ex.route, ex.observed, ex.report
 	select {
 	case h.comparisons <- struct{}{}:
 		h.deliveries.Go(func() {

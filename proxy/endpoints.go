@@ -17,13 +17,13 @@ import (
 
 // candidatesFor returns the endpoints whose own query fits a request best. There is always at
 // least one. Those that may use the network come last, so that they cannot delay the others.
-func candidatesFor(endpoints []*engine.Route, h requestMeta) (best []*engine.Route) {
+func candidatesFor(endpoints []*engine.Route, meta requestMeta) (best []*engine.Route) {
 	if len(endpoints) == 1 {
 		return endpoints
 	}
 	bestRank := 0
 	for _, r := range endpoints {
-		req := routing.Request{Target: h.target, Header: h.header}
+		req := routing.Request{Target: meta.target, Header: meta.header}
 		if r.Expected.URLSigned {
 			req.Header = nil // such routes may share a secret, so only the signed URL may choose
 		}
@@ -48,14 +48,14 @@ func mayUseNetwork(r *engine.Route) bool { return r.Verifier != nil && !r.Verifi
 // mostLenient returns the candidate whose limits apply until the body has been read: of those
 // that admit the request, the one that allows the largest body. If none admits the request, it
 // returns the first.
-func mostLenient(candidates []*engine.Route, h requestMeta) *engine.Route {
+func mostLenient(candidates []*engine.Route, meta requestMeta) *engine.Route {
 	best := candidates[0]
 	if len(candidates) == 1 {
 		return best
 	}
 	var largest int64
 	for _, r := range candidates {
-		if limit, _ := bodyLimit(r.Route, h); limit > largest && checkMeta(r.Route, h) == nil {
+		if limit, _ := bodyLimit(r.Route, meta); limit > largest && checkMeta(r.Route, meta) == nil {
 			best = r
 			largest = limit
 		}
@@ -103,15 +103,15 @@ func failureKind(err error) verify.Kind {
 }
 
 // setRoute assigns the delivery to one of its candidates.
-func (x *exchange) setRoute(r *engine.Route) {
-	x.route = r
-	x.request.Route = r
-	x.report.Route = r.Name
-	x.report.Provider = r.Provider
-	x.report.Scope = r.Scope
+func (ex *exchange) setRoute(r *engine.Route) {
+	ex.route = r
+	ex.request.Route = r
+	ex.report.Route = r.Name
+	ex.report.Provider = r.Provider
+	ex.report.Scope = r.Scope
 }
 
 // isDeliveryOnURL reports whether a request is a delivery for any route on r's URL.
-func isDeliveryOnURL(r *engine.Route, h requestMeta) bool {
-	return slices.ContainsFunc(r.Endpoints, func(r *engine.Route) bool { return isDelivery(r.Route, h) })
+func isDeliveryOnURL(r *engine.Route, meta requestMeta) bool {
+	return slices.ContainsFunc(r.Endpoints, func(r *engine.Route) bool { return isDelivery(r.Route, meta) })
 }

@@ -16,14 +16,14 @@ import (
 
 // alone is the control: it sends requests straight to the app, which must accept all of them.
 // It then clears the app's recorded requests.
-func (r *fixture) alone(requests ...*http.Request) {
-	r.t.Helper()
+func (f *fixture) alone(requests ...*http.Request) {
+	f.t.Helper()
 	for _, req := range requests {
-		req.URL.Host = r.app.Listener.Addr().String()
-		r.expect(req, 200, "")
+		req.URL.Host = f.app.Listener.Addr().String()
+		f.expect(req, 200, "")
 	}
-	if got := len(r.app.take()); got != len(requests) {
-		r.t.Fatalf("without oncegate, the app got %d of %d requests", got, len(requests))
+	if got := len(f.app.take()); got != len(requests) {
+		f.t.Fatalf("without oncegate, the app got %d of %d requests", got, len(requests))
 	}
 }
 
@@ -36,25 +36,25 @@ func twoEndpoints(query, oldSettings, newSettings string) string {
 }
 
 // signedWith returns a Stripe delivery of evt_1.
-func (r *fixture) signedWith(key, query string, header ...string) *http.Request {
+func (f *fixture) signedWith(key, query string, header ...string) *http.Request {
 	const body = `{"id":"evt_1"}`
-	return r.post("/stripe/webhook"+query, body, append(header, "Stripe-Signature", stripeSignature(key, body, now()))...)
+	return f.post("/stripe/webhook"+query, body, append(header, "Stripe-Signature", stripeSignature(key, body, now()))...)
 }
 
 func TestIgnoredCopyDoesNotBlockTheOtherEndpoint(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", "", ""))
+	f := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", "", ""))
 	var effects atomic.Int64
-	r.app.handle(func(_ http.ResponseWriter, req *http.Request) {
+	f.app.handle(func(_ http.ResponseWriter, req *http.Request) {
 		if req.URL.Query().Get("version") == "2" {
 			effects.Add(1)
 		}
 	})
-	r.alone(r.signedWith(secret, ""), r.signedWith(newSecret, "?version=2"))
+	f.alone(f.signedWith(secret, ""), f.signedWith(newSecret, "?version=2"))
 	want := effects.Swap(0)
 	for _, result := range []string{"fresh", "replay"} {
-		r.expect(r.signedWith(secret, ""), 200, result)
-		r.expect(r.signedWith(newSecret, "?version=2"), 200, result)
+		f.expect(f.signedWith(secret, ""), 200, result)
+		f.expect(f.signedWith(newSecret, "?version=2"), 200, result)
 	}
 	if got := effects.Load(); got != 1 || want != 1 {
 		t.Errorf("got %d effects, and %d without oncegate; want 1", got, want)
@@ -63,44 +63,44 @@ func TestIgnoredCopyDoesNotBlockTheOtherEndpoint(t *testing.T) {
 
 func TestEndpointAcceptsOnlyItsOwnQuery(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", `accept_urls: "/stripe/webhook?*"`, ""))
+	f := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", `accept_urls: "/stripe/webhook?*"`, ""))
 	for _, query := range []string{"?version=2", "?%76ersion=%32", "?+version=2", "?version=1&version=2", "?version=2&version=1", "?a=1;version=2", "?version[]=2"} {
-		r.expect(r.signedWith(secret, query), 401, "unverified")
+		f.expect(f.signedWith(secret, query), 401, "unverified")
 	}
-	r.expect(r.signedWith(secret, "", "X-Original-Url", "/stripe/webhook?version=2"), 401, "unverified")
-	r.expect(r.signedWith(newSecret, ""), 401, "unverified")
-	r.expect(r.signedWith(newSecret, "?version=1"), 401, "unverified")
-	r.expect(r.signedWith(newSecret, "?version=2&version=1"), 503, "malformed")
-	r.expect(r.signedWith(newSecret, "", "X-Original-Url", "/stripe/webhook?version=2"), 503, "malformed")
-	r.expect(r.signedWith(newSecret, "?version=2", "X-Original-Url", "/stripe/webhook?version=1"), 503, "malformed")
-	r.wantHits(0)
+	f.expect(f.signedWith(secret, "", "X-Original-Url", "/stripe/webhook?version=2"), 401, "unverified")
+	f.expect(f.signedWith(newSecret, ""), 401, "unverified")
+	f.expect(f.signedWith(newSecret, "?version=1"), 401, "unverified")
+	f.expect(f.signedWith(newSecret, "?version=2&version=1"), 503, "malformed")
+	f.expect(f.signedWith(newSecret, "", "X-Original-Url", "/stripe/webhook?version=2"), 503, "malformed")
+	f.expect(f.signedWith(newSecret, "?version=2", "X-Original-Url", "/stripe/webhook?version=1"), 503, "malformed")
+	f.wantHits(0)
 }
 
 func TestSignedURLChoosesBetweenEndpointsWithOneSecret(t *testing.T) {
 	t.Parallel()
 	const settings = `verify: {hmac: sha256, header: X-Sig, signed: "{target}{body}"}, key: {json: /id}, secrets: ` + secret
-	r := newFixture(t, newApp(t), newMem(), `routes: {a: {path: /hook, `+settings+`}, b: {path: "/hook?v=2", `+settings+`}}`)
+	f := newFixture(t, newApp(t), newMem(), `routes: {a: {path: /hook, `+settings+`}, b: {path: "/hook?v=2", `+settings+`}}`)
 	const body = `{"id":1}`
 	captured := mac(secret, "/hook"+body)
-	r.expect(r.post("/hook", body, "X-Sig", captured), 200, "fresh")
-	r.send(r.post("/hook?v=2", body, "X-Sig", captured))
-	r.send(r.post("/hook", body, "X-Sig", captured, "X-Original-Url", "/hook?v=2"))
-	r.wantHits(1)
-	r.expect(r.post("/hook?v=2", body, "X-Sig", mac(secret, "/hook?v=2"+body)), 200, "fresh")
+	f.expect(f.post("/hook", body, "X-Sig", captured), 200, "fresh")
+	f.send(f.post("/hook?v=2", body, "X-Sig", captured))
+	f.send(f.post("/hook", body, "X-Sig", captured, "X-Original-Url", "/hook?v=2"))
+	f.wantHits(1)
+	f.expect(f.post("/hook?v=2", body, "X-Sig", mac(secret, "/hook?v=2"+body)), 200, "fresh")
 }
 
 func TestEndpointWithQueryProtectsTheWholePath(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), `routes: {new: {path: "/stripe/webhook?version=2", provider: stripe, secrets: `+secret+`}}`)
-	r.expect(r.post("/stripe/webhook", "{}"), 401, "unverified")
-	r.expect(r.signedWith(secret, ""), 503, "malformed")
-	r.expect(r.signedWith(secret, "?version=2"), 200, "fresh")
+	f := newFixture(t, newApp(t), newMem(), `routes: {new: {path: "/stripe/webhook?version=2", provider: stripe, secrets: `+secret+`}}`)
+	f.expect(f.post("/stripe/webhook", "{}"), 401, "unverified")
+	f.expect(f.signedWith(secret, ""), 503, "malformed")
+	f.expect(f.signedWith(secret, "?version=2"), 200, "fresh")
 }
 
 func TestUnexpectedQueryRecommendsASecondRoute(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), stripeRoute)
-	if got := r.expect(r.signedWith(secret, "?version=2"), 503, "malformed"); !strings.Contains(got.body, "its own route") {
+	f := newFixture(t, newApp(t), newMem(), stripeRoute)
+	if got := f.expect(f.signedWith(secret, "?version=2"), 503, "malformed"); !strings.Contains(got.body, "its own route") {
 		t.Errorf("got %s, want advice to add a route", got.body)
 	}
 }
@@ -109,17 +109,17 @@ func TestEndpointsRejectWhatNoneOfThemVerifies(t *testing.T) {
 	t.Parallel()
 	for _, query := range []string{"", "?version=2"} {
 		for _, modes := range [][2]string{{"enforce", "inbox"}, {"observe", "enforce"}, {"enforce", "observe"}, {"off", "enforce"}, {"enforce", "off"}} {
-			r := newFixture(t, newApp(t), newMem(), twoEndpoints(query, "mode: "+modes[0], "mode: "+modes[1]))
-			r.expect(r.signedWith("forged", query), 401, "unverified")
-			r.expect(r.visit("/stripe/webhook"+query), 405, "malformed")
+			f := newFixture(t, newApp(t), newMem(), twoEndpoints(query, "mode: "+modes[0], "mode: "+modes[1]))
+			f.expect(f.signedWith("forged", query), 401, "unverified")
+			f.expect(f.visit("/stripe/webhook"+query), 405, "malformed")
 			forged := "Stripe-Signature: " + stripeSignature("forged", "{}", now())
-			for _, variant := range r.engine.Table().All[1].Pattern.Variants([]string{"POST"}) {
+			for _, variant := range f.engine.Table().All[1].Pattern.Variants([]string{"POST"}) {
 				if variant.Matched {
-					r.raw("{}", "POST "+variant.Target+" HTTP/1.1", "Host: h", jsonLine, forged)
-					r.raw("{}", "POST /page HTTP/1.1", "Host: h", jsonLine, "X-Original-URL: "+variant.Target)
+					f.raw("{}", "POST "+variant.Target+" HTTP/1.1", "Host: h", jsonLine, forged)
+					f.raw("{}", "POST /page HTTP/1.1", "Host: h", jsonLine, "X-Original-URL: "+variant.Target)
 				}
 			}
-			r.wantHits(0)
+			f.wantHits(0)
 		}
 	}
 }
@@ -127,35 +127,35 @@ func TestEndpointsRejectWhatNoneOfThemVerifies(t *testing.T) {
 func TestEndpointsKeepTheirOwnModes(t *testing.T) {
 	t.Parallel()
 	for _, other := range []string{"enforce", "observe", "off"} {
-		r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "mode: "+other, "mode: observe"))
-		r.expect(r.signedWith(newSecret, ""), 200, "observed")
-		r.expect(r.signedWith(newSecret, ""), 200, "observed")
-		r.wantHits(2)
-		testenv.Eventually(t, "the event is recorded", func() bool { return r.records() == 1 })
-		r.claim("new")
+		f := newFixture(t, newApp(t), newMem(), twoEndpoints("", "mode: "+other, "mode: observe"))
+		f.expect(f.signedWith(newSecret, ""), 200, "observed")
+		f.expect(f.signedWith(newSecret, ""), 200, "observed")
+		f.wantHits(2)
+		testenv.Eventually(t, "the event is recorded", func() bool { return f.records() == 1 })
+		f.claim("new")
 	}
 }
 
 func TestTurningOneEndpointOffLeavesTheOtherProtected(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "mode: off", ""))
+	f := newFixture(t, newApp(t), newMem(), twoEndpoints("", "mode: off", ""))
 	for _, result := range []string{"fresh", "replay"} {
-		r.expect(r.signedWith(secret, ""), 200, "observed")
-		r.expect(r.signedWith(newSecret, ""), 200, result)
-		r.expect(r.signedWith("forged", ""), 401, "unverified")
+		f.expect(f.signedWith(secret, ""), 200, "observed")
+		f.expect(f.signedWith(newSecret, ""), 200, result)
+		f.expect(f.signedWith("forged", ""), 401, "unverified")
 	}
-	r.wantHits(3)
+	f.wantHits(3)
 }
 
 func TestEndpointsKeepTheirOwnBodyLimits(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "max_body: 1KiB", ""))
+	f := newFixture(t, newApp(t), newMem(), twoEndpoints("", "max_body: 1KiB", ""))
 	body := `{"id":"evt_1"}` + strings.Repeat(" ", 2<<10)
 	for key, status := range map[string]int{secret: 413, newSecret: 200} {
 		for _, length := range []int{len(body), -1} {
-			req := r.post("/stripe/webhook", body, "Stripe-Signature", stripeSignature(key, body, now()))
+			req := f.post("/stripe/webhook", body, "Stripe-Signature", stripeSignature(key, body, now()))
 			req.ContentLength = int64(length)
-			if got := r.send(req); got.status != status {
+			if got := f.send(req); got.status != status {
 				t.Errorf("length %d: got %d, want %d", length, got.status, status)
 			}
 		}
@@ -165,15 +165,15 @@ func TestEndpointsKeepTheirOwnBodyLimits(t *testing.T) {
 func TestStoredRequestReturnsToItsEndpoint(t *testing.T) {
 	t.Parallel()
 	for scope, settings := range map[string]string{"new": "mode: inbox", "both": "mode: inbox, scope: both, scope_shared: true"} {
-		r := newFixture(t, newApp(t), newMem(), twoEndpoints("", settings, settings))
-		r.expect(r.signedWith(newSecret, ""), 200, "accepted")
-		claim := r.claim(scope)
-		if _, err := r.engine.CanResend(claim.Key, unsealed(t, claim.Request)); err != nil {
+		f := newFixture(t, newApp(t), newMem(), twoEndpoints("", settings, settings))
+		f.expect(f.signedWith(newSecret, ""), 200, "accepted")
+		claim := f.claim(scope)
+		if _, err := f.engine.CanResend(claim.Key, unsealed(t, claim.Request)); err != nil {
 			t.Error(err)
 		}
-		r.inbox.Start()
-		r.becomes(scope, "evt_1", lock.StateDone)
-		got := r.app.last(t)
+		f.inbox.Start()
+		f.becomes(scope, "evt_1", lock.StateDone)
+		got := f.app.last(t)
 		if got.header.Get("Stripe-Signature") != stripeSignature(newSecret, got.body, signedAt(got.header)) {
 			t.Errorf("scope %s: the request is not signed with its endpoint's secret", scope)
 		}
@@ -183,18 +183,18 @@ func TestStoredRequestReturnsToItsEndpoint(t *testing.T) {
 func TestEndpointsWithOneScopeRunAnEventOnce(t *testing.T) {
 	t.Parallel()
 	const shared = "scope: both, scope_shared: true"
-	r := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", shared, shared))
-	r.alone(r.signedWith(secret, ""), r.signedWith(newSecret, "?version=2"))
-	r.expect(r.signedWith(secret, ""), 200, "fresh")
-	r.expect(r.signedWith(newSecret, "?version=2"), 200, "replay")
-	r.wantHits(1)
+	f := newFixture(t, newApp(t), newMem(), twoEndpoints("?version=2", shared, shared))
+	f.alone(f.signedWith(secret, ""), f.signedWith(newSecret, "?version=2"))
+	f.expect(f.signedWith(secret, ""), 200, "fresh")
+	f.expect(f.signedWith(newSecret, "?version=2"), 200, "replay")
+	f.wantHits(1)
 }
 
 func TestEveryEndpointRespondsToProbes(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), twoEndpoints("", "", "mode: observe"))
-	origin, _ := url.Parse(r.front.URL)
-	for _, route := range r.engine.Table().Config.Routes {
+	f := newFixture(t, newApp(t), newMem(), twoEndpoints("", "", "mode: observe"))
+	origin, _ := url.Parse(f.front.URL)
+	for _, route := range f.engine.Table().Config.Routes {
 		prober := probe.Prober{Client: http.DefaultClient, Namespace: "shop", Route: route}
 		if got := prober.Send(t.Context(), origin, route.Pattern.Target()); got.By != probe.Oncegate || got.Mode != route.Mode() {
 			t.Errorf("route %s: got %+v", route.Name, got)
@@ -204,70 +204,70 @@ func TestEveryEndpointRespondsToProbes(t *testing.T) {
 
 func TestBothKindsOfAdyenWebhookShareAURL(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(`routes:
+	f := newFixture(t, newApp(t), newMem(), fmt.Sprintf(`routes:
   tokens: {path: /adyen, provider: adyen-platform, secrets: %s}
   payments: {path: /adyen, provider: adyen, secrets: %[1]s}
 `, hex.EncodeToString([]byte(secret))))
 	deliveries := func(key string) []*http.Request {
-		all := []*http.Request{r.post("/adyen", `{"notificationItems":[{"NotificationRequestItem":{"pspReference":"P","merchantAccountCode":"M",`+
+		all := []*http.Request{f.post("/adyen", `{"notificationItems":[{"NotificationRequestItem":{"pspReference":"P","merchantAccountCode":"M",`+
 			`"eventCode":"CAPTURE","success":"true","additionalData":{"hmacSignature":"`+mac64(key, "P::M::::CAPTURE:true")+`"}}}]}`)}
 		for _, ids := range [][2]string{{"E1", "T1"}, {"E2", "T1"}, {"E2", "T2"}} {
 			body := fmt.Sprintf(`{"type":"recurring.token.updated","eventId":%q,"data":{"storedPaymentMethodId":%q}}`, ids[0], ids[1])
-			all = append(all, r.post("/adyen", body, "Hmacsignature", mac64(key, body)))
+			all = append(all, f.post("/adyen", body, "Hmacsignature", mac64(key, body)))
 		}
 		return all
 	}
-	r.alone(deliveries(secret)...)
+	f.alone(deliveries(secret)...)
 	for _, result := range []string{"fresh", "replay"} {
 		for _, req := range deliveries(secret) {
-			r.expect(req, 200, result)
+			f.expect(req, 200, result)
 		}
 	}
 	for _, req := range deliveries("forged") {
-		r.expect(req, 401, "unverified")
+		f.expect(req, 401, "unverified")
 	}
-	r.wantHits(4)
+	f.wantHits(4)
 }
 
 func TestDifferentProvidersShareAURL(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), stripeRoute+`
+	f := newFixture(t, newApp(t), newMem(), stripeRoute+`
   meta: {path: /stripe/webhook, provider: meta, secrets: `+newSecret+`}
   acme: {path: /stripe/webhook, methods: [PUT], verify: {hmac: sha256, header: X-Sig}, key: {json: /id}, secrets: third-`+secret+`}
 `)
 	const challenge = "/stripe/webhook?hub.mode=subscribe&hub.challenge=1&hub.verify_token=a"
-	r.alone(r.visit(challenge), r.signedWith(secret, ""))
-	r.expect(r.visit(challenge), 200, "handshake")
-	r.expect(r.signedWith(secret, ""), 200, "fresh")
-	put := r.post("/stripe/webhook", `{"id":1}`, "X-Sig", mac("third-"+secret, `{"id":1}`))
+	f.alone(f.visit(challenge), f.signedWith(secret, ""))
+	f.expect(f.visit(challenge), 200, "handshake")
+	f.expect(f.signedWith(secret, ""), 200, "fresh")
+	put := f.post("/stripe/webhook", `{"id":1}`, "X-Sig", mac("third-"+secret, `{"id":1}`))
 	put.Method = http.MethodPut
-	r.expect(put, 200, "fresh")
+	f.expect(put, 200, "fresh")
 
 	// One route's handshake or method must not admit another route's events.
-	r.send(r.post(challenge, `{"id":"evt_2"}`))
-	r.send(r.visit(challenge + "&id=evt_2"))
-	put = r.stripe(`{"id":"evt_2"}`)
+	f.send(f.post(challenge, `{"id":"evt_2"}`))
+	f.send(f.visit(challenge + "&id=evt_2"))
+	put = f.stripe(`{"id":"evt_2"}`)
 	put.Method = http.MethodPut
-	r.send(put)
-	r.wantHits(3)
+	f.send(put)
+	f.wantHits(3)
 }
 
 func TestWooCommerceEndpointsShareAHandler(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), strings.ReplaceAll(twoEndpoints("?version=2", "", ""), "/stripe/webhook", "/wc-api/wc_shop"))
+	f := newFixture(t, newApp(t), newMem(), strings.ReplaceAll(twoEndpoints("?version=2", "", ""), "/stripe/webhook", "/wc-api/wc_shop"))
 	deliver := func(key, target string) *http.Request {
-		return r.post(target, `{"id":"evt_1"}`, "Stripe-Signature", stripeSignature(key, `{"id":"evt_1"}`, now()))
+		return f.post(target, `{"id":"evt_1"}`, "Stripe-Signature", stripeSignature(key, `{"id":"evt_1"}`, now()))
 	}
-	r.expect(deliver(newSecret, "/?wc-api=wc_shop"), 401, "unverified")
-	r.expect(deliver(secret, "/?wc-api=wc_shop"), 200, "fresh")
-	r.expect(deliver(newSecret, "/?wc-api=wc_shop&version=2"), 200, "fresh")
-	r.expect(deliver(newSecret, "/wc-api/wc_shop?version=2"), 200, "replay")
-	r.expect(r.post("/page", "wc-api=wc_shop", "Content-Type", "application/x-www-form-urlencoded"), 400, "malformed")
+	f.expect(deliver(newSecret, "/?wc-api=wc_shop"), 401, "unverified")
+	f.expect(deliver(secret, "/?wc-api=wc_shop"), 200, "fresh")
+	f.expect(deliver(newSecret, "/?wc-api=wc_shop&version=2"), 200, "fresh")
+	f.expect(deliver(newSecret, "/wc-api/wc_shop?version=2"), 200, "replay")
+	f.expect(f.post("/page", "wc-api=wc_shop", "Content-Type", "application/x-www-form-urlencoded"), 400, "malformed")
 }
 
 func TestShopifySubscriptions(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "routes: {shopify: {path_prefix: /webhook/, provider: shopify, secrets: "+secret+"}}")
+	f := newFixture(t, newApp(t), newMem(), "routes: {shopify: {path_prefix: /webhook/, provider: shopify, secrets: "+secret+"}}")
 	cases := []struct{ path, topic, event, webhook, name, body, want string }{
 		{"orders", "orders/create", "e1", "w1", "", `{"id":1}`, "fresh"},
 		{"orders", "orders/create", "e1", "w2", "", `{"id":1}`, "replay"},
@@ -285,14 +285,14 @@ func TestShopifySubscriptions(t *testing.T) {
 	}
 	for _, c := range cases {
 		delivery := func() *http.Request {
-			return r.post("/webhook/"+c.path, c.body, "X-Shopify-Hmac-Sha256", mac64(secret, c.body), "X-Shopify-Shop-Domain", "a.myshopify.com",
+			return f.post("/webhook/"+c.path, c.body, "X-Shopify-Hmac-Sha256", mac64(secret, c.body), "X-Shopify-Shop-Domain", "a.myshopify.com",
 				"X-Shopify-Topic", c.topic, "X-Shopify-Event-Id", c.event, "X-Shopify-Webhook-Id", c.webhook, "X-Shopify-Name", c.name)
 		}
-		r.alone(delivery())
-		if got := r.send(delivery()); got.result != c.want {
+		f.alone(delivery())
+		if got := f.send(delivery()); got.result != c.want {
 			t.Errorf("%+v: got %d %s", c, got.status, got.result)
 		}
-		r.app.take()
+		f.app.take()
 	}
-	r.expect(r.post("/index.php/webhook/any", "{}"), 401, "unverified")
+	f.expect(f.post("/index.php/webhook/any", "{}"), 401, "unverified")
 }

@@ -46,129 +46,129 @@ type exchange struct {
 
 // serveDelivery returns when the delivery is finished, even if the sender left earlier.
 func (h *Handler) serveDelivery(w http.ResponseWriter, req *http.Request, t *table, r *engine.Route) {
-	x := &exchange{h: h, w: httpserver.NewDeadlineWriter(w, h.responseTimeout), req: req, table: t, arrived: time.Now()}
-	x.remote = httpserver.ClientAddr(t.Config.TrustedProxies, req.RemoteAddr, req.Header)
-	x.request = engine.Request{Slot: &x.slot, Report: &x.report}
-	x.candidates = candidatesFor(r.Endpoints, metaOf(req))
-	x.setRoute(mostLenient(x.candidates, metaOf(req)))
-	x.serve()
-	if x.linger {
+	ex := &exchange{h: h, w: httpserver.NewDeadlineWriter(w, h.responseTimeout), req: req, table: t, arrived: time.Now()}
+	ex.remote = httpserver.ClientAddr(t.Config.TrustedProxies, req.RemoteAddr, req.Header)
+	ex.request = engine.Request{Slot: &ex.slot, Report: &ex.report}
+	ex.candidates = candidatesFor(r.Endpoints, metaOf(req))
+	ex.setRoute(mostLenient(ex.candidates, metaOf(req)))
+	ex.serve()
+	if ex.linger {
 		httpserver.Linger(w, req.Body)
 	}
-	if x.truncated {
+	if ex.truncated {
 		panic(http.ErrAbortHandler) // tells the server to abort the response
 	}
 }
 
 // serve handles the delivery according to the route's mode, and records the outcome.
-func (x *exchange) serve() {
-	x.h.deliveries.Add(1)
-	defer x.h.deliveries.Done()
-	ctx, span := x.h.tel.StartServer(x.req.Context(), x.req, x.route.Name)
-	x.startReport()
+func (ex *exchange) serve() {
+	ex.h.deliveries.Add(1)
+	defer ex.h.deliveries.Done()
+	ctx, span := ex.h.tel.StartServer(ex.req.Context(), ex.req, ex.route.Name)
+	ex.startReport()
 	defer func() {
-		x.endReport(ctx)
-		tel := x.h.tel
-		x.afterComparison(func(report *outcome.Outcome) {
+		ex.endReport(ctx)
+		tel := ex.h.tel
+		ex.afterComparison(func(report *outcome.Outcome) {
 			tel.Record(ctx, report)
 			span.End(report.Status, report.Error)
 		})
 	}()
 
-	if x.route.Handling == config.HandleTurns {
-		x.takeTurn(ctx)
+	if ex.route.Handling == config.HandleTurns {
+		ex.takeTurn(ctx)
 		return
 	}
-	if !slices.ContainsFunc(x.route.Endpoints, enforced) {
-		x.observe(ctx)
+	if !slices.ContainsFunc(ex.route.Endpoints, enforced) {
+		ex.observe(ctx)
 		return
 	}
-	evictable, release := x.trackCapacity(ctx)
+	evictable, release := ex.trackCapacity(ctx)
 	defer release()
-	defer x.releaseCapacity()
-	x.enforce(evictable)
+	defer ex.releaseCapacity()
+	ex.enforce(evictable)
 }
 
 // enforce handles a delivery on a route in enforce mode, from the first checks to the
 // response.
-func (x *exchange) enforce(ctx context.Context) {
-	if err := x.admit(); err != nil {
-		x.reject(err)
+func (ex *exchange) enforce(ctx context.Context) {
+	if err := ex.admit(); err != nil {
+		ex.reject(err)
 		return
 	}
-	if err := x.read(); err != nil {
-		x.reject(err)
+	if err := ex.read(); err != nil {
+		ex.reject(err)
 		return
 	}
-	if err := x.verify(ctx); err != nil {
-		x.reject(err)
+	if err := ex.verify(ctx); err != nil {
+		ex.reject(err)
 		return
 	}
-	x.extractKey(ctx)
-	if !enforced(x.route) {
-		x.observeVerified(ctx)
+	ex.extractKey(ctx)
+	if !enforced(ex.route) {
+		ex.observeVerified(ctx)
 		return
 	}
-	result := x.deliver(ctx)
+	result := ex.deliver(ctx)
 	if deniedQuota(result.Err) {
-		x.forwardOverQuota(ctx, result.Err)
+		ex.forwardOverQuota(ctx, result.Err)
 		return
 	}
-	x.respond(result)
+	ex.respond(result)
 }
 
 // admit runs the checks that do not need the body, and returns an error if the request must
 // be rejected.
-func (x *exchange) admit() error {
-	if x.route.Verifier == nil && !x.countUnauthenticated() {
+func (ex *exchange) admit() error {
+	if ex.route.Verifier == nil && !ex.countUnauthenticated() {
 		return inflight.ErrOverload
 	}
-	return checkMeta(x.route.Route, metaOf(x.req))
+	return checkMeta(ex.route.Route, metaOf(ex.req))
 }
 
 // verify returns an error unless the delivery may reach the app.
-func (x *exchange) verify(ctx context.Context) error {
-	route, in := chooseEndpoint(ctx, x.candidates, x.request.Delivery)
-	x.setRoute(route)
-	x.inspection = in
-	if x.inspection.auth == authNone {
-		return x.unlessEvicted(x.inspection.err)
+func (ex *exchange) verify(ctx context.Context) error {
+	route, in := chooseEndpoint(ctx, ex.candidates, ex.request.Delivery)
+	ex.setRoute(route)
+	ex.inspection = in
+	if ex.inspection.auth == authNone {
+		return ex.unlessEvicted(ex.inspection.err)
 	}
-	x.request.Authorized = true
-	x.report.Verified = x.inspection.auth == authSignature
-	x.forgetParsed()
+	ex.request.Authorized = true
+	ex.report.Verified = ex.inspection.auth == authSignature
+	ex.forgetParsed()
 	return nil
 }
 
 // extractKey finds out which events the delivery carries. It leaves any error in the
 // inspection, because the route may still forward the delivery without a claim.
-func (x *exchange) extractKey(ctx context.Context) {
-	x.inspection.err = x.reserve()
-	x.inspection = identify(ctx, x.route.Route, x.request.Delivery, x.route.Verifier, x.inspection)
-	x.releaseDocument()
-	x.request.Values = x.inspection.values
-	x.request.Order = x.inspection.order
-	x.request.Document = x.inspection.doc
+func (ex *exchange) extractKey(ctx context.Context) {
+	ex.inspection.err = ex.reserve()
+	ex.inspection = identify(ctx, ex.route.Route, ex.request.Delivery, ex.route.Verifier, ex.inspection)
+	ex.releaseDocument()
+	ex.request.Values = ex.inspection.values
+	ex.request.Order = ex.inspection.order
+	ex.request.Document = ex.inspection.doc
 }
 
 // deliver hands the delivery to the engine.
-func (x *exchange) deliver(ctx context.Context) engine.Result {
-	if err := x.screenUnsigned(); err != nil {
+func (ex *exchange) deliver(ctx context.Context) engine.Result {
+	if err := ex.screenUnsigned(); err != nil {
 		return engine.Reject(err)
 	}
 	switch {
-	case x.inspection.err != nil:
-		return x.fallBack(ctx, engine.Reject(x.inspection.err))
-	case x.inspection.handshake != "":
-		return x.deliverHandshake(ctx)
+	case ex.inspection.err != nil:
+		return ex.fallBack(ctx, engine.Reject(ex.inspection.err))
+	case ex.inspection.handshake != "":
+		return ex.deliverHandshake(ctx)
 	}
-	return x.deliverEvents(ctx)
+	return ex.deliverEvents(ctx)
 }
 
 // screenUnsigned rejects a delivery without a valid signature if the app might pass it to
 // another route's handler.
-func (x *exchange) screenUnsigned() error {
-	if x.inspection.auth != authSignature && x.table.selectsOtherRoute(x.route, x.req, x.request.Delivery.Body) {
+func (ex *exchange) screenUnsigned() error {
+	if ex.inspection.auth != authSignature && ex.table.selectsOtherRoute(ex.route, ex.req, ex.request.Delivery.Body) {
 		return problem.ErrTarget
 	}
 	return nil
@@ -176,43 +176,43 @@ func (x *exchange) screenUnsigned() error {
 
 var errAppStarting = &forward.Error{Kind: forward.Unreached, Err: errors.New("the app is still starting")}
 
-func (x *exchange) deliverEvents(ctx context.Context) engine.Result {
-	if err := x.h.engine.TakeQuota(&x.request); deniedQuota(err) {
+func (ex *exchange) deliverEvents(ctx context.Context) engine.Result {
+	if err := ex.h.engine.TakeQuota(&ex.request); deniedQuota(err) {
 		return engine.Result{Err: err}
 	} else if err != nil {
-		return x.fallBack(ctx, engine.Reject(problem.GateError(err)))
+		return ex.fallBack(ctx, engine.Reject(problem.GateError(err)))
 	}
 	var claim engine.Claimer = engine.Direct{}
 	switch {
-	case x.route.Handling == config.HandleInbox:
+	case ex.route.Handling == config.HandleInbox:
 		claim = engine.ViaInbox{}
-	case x.h.appStarting(ctx, x.route.Upstream):
+	case ex.h.appStarting(ctx, ex.route.Upstream):
 		return engine.Reject(errAppStarting)
 	}
-	return x.fallBack(ctx, x.callEngine(ctx, claim))
+	return ex.fallBack(ctx, ex.callEngine(ctx, claim))
 }
 
-func (x *exchange) deliverHandshake(ctx context.Context) engine.Result {
-	if x.inspection.auth == authHandshake && !x.countUnauthenticated() {
+func (ex *exchange) deliverHandshake(ctx context.Context) engine.Result {
+	if ex.inspection.auth == authHandshake && !ex.countUnauthenticated() {
 		return engine.Reject(inflight.ErrOverload)
 	}
-	return x.callEngine(ctx, engine.Unclaimed{Outcome: outcome.Handshake})
+	return ex.callEngine(ctx, engine.Unclaimed{Outcome: outcome.Handshake})
 }
 
 // fallBack forwards a rejected delivery without a claim, if the route's policy asks for
 // that and the delivery has capacity. Otherwise it returns result unchanged.
-func (x *exchange) fallBack(ctx context.Context, result engine.Result) engine.Result {
-	if result.Err == nil || result.Final || !x.slot.Admitted() {
+func (ex *exchange) fallBack(ctx context.Context, result engine.Result) engine.Result {
+	if result.Err == nil || result.Final || !ex.slot.Admitted() {
 		return result
 	}
-	if row := problem.Of(result.Err); !row.ForwardsOn(x.route.Route) {
+	if row := problem.Of(result.Err); !row.ForwardsOn(ex.route.Route) {
 		return result
 	}
-	x.report.Detail = result.Err.Error()
-	return x.callEngine(ctx, engine.Unclaimed{Outcome: outcome.Unclaimed})
+	ex.report.Detail = result.Err.Error()
+	return ex.callEngine(ctx, engine.Unclaimed{Outcome: outcome.Unclaimed})
 }
 
-func (x *exchange) callEngine(ctx context.Context, claim engine.Claimer) engine.Result {
-	x.request.Claim = claim
-	return x.h.engine.Deliver(ctx, &x.request)
+func (ex *exchange) callEngine(ctx context.Context, claim engine.Claimer) engine.Result {
+	ex.request.Claim = claim
+	return ex.h.engine.Deliver(ctx, &ex.request)
 }

@@ -18,8 +18,8 @@ import (
 const urlEncodedForm = "application/x-www-form-urlencoded"
 
 // signedAs sends a delivery for signedRoute with a raw target and header lines.
-func (r *fixture) signedAs(id, target, body string, lines ...string) clientResponse {
-	return r.raw(body, append([]string{"POST " + target + " HTTP/1.1", "Host: h", "X-Id: " + id, "X-Sig: " + mac(secret, body)}, lines...)...)
+func (f *fixture) signedAs(id, target, body string, lines ...string) clientResponse {
+	return f.raw(body, append([]string{"POST " + target + " HTTP/1.1", "Host: h", "X-Id: " + id, "X-Sig: " + mac(secret, body)}, lines...)...)
 }
 
 func oneRoute(t *testing.T, settings string) *fixture {
@@ -67,16 +67,16 @@ func TestOnlyExpectedURLsClaim(t *testing.T) {
 		`path: /wc-api/x, accept_urls: "/?wc-api=x&*"`:          {"/?wc-api=x&a=1&b", "/de/wc-api/x /?wc-api=x&+wc-api=y /?wc-api=x&rest.route=/"},
 	} {
 		t.Run(settings, func(t *testing.T) {
-			r := oneRoute(t, settings)
+			f := oneRoute(t, settings)
 			for target := range strings.FieldsSeq(c.rejected) {
-				if s := r.signedAs("0", target, "{}", jsonLine); s.status != 503 || s.result != "malformed" {
-					t.Errorf("%s: got %d %q, want a rejection", target, s.status, s.result)
+				if resp := f.signedAs("0", target, "{}", jsonLine); resp.status != 503 || resp.result != "malformed" {
+					t.Errorf("%s: got %d %q, want a rejection", target, resp.status, resp.result)
 				}
 			}
-			r.wantHits(0)
+			f.wantHits(0)
 			for i, target := range strings.Fields(c.accepted) {
-				if s := r.signedAs(fmt.Sprint(i), target, "{}", jsonLine); s.result != "fresh" {
-					t.Errorf("%s: got %d %q, want it to run: %s", target, s.status, s.result, s.body)
+				if resp := f.signedAs(fmt.Sprint(i), target, "{}", jsonLine); resp.result != "fresh" {
+					t.Errorf("%s: got %d %q, want it to run: %s", target, resp.status, resp.result, resp.body)
 				}
 			}
 		})
@@ -94,7 +94,7 @@ func gzipOf(text string) string {
 func TestOnlyExpectedHeadersClaim(t *testing.T) {
 	t.Parallel()
 	const form, parts = "Content-Type: " + urlEncodedForm, "--b\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n1\r\n--b--\r\n"
-	r := oneRoute(t, "path: /hook")
+	f := oneRoute(t, "path: /hook")
 	for i, c := range []struct{ body, altered, genuine string }{
 		{"{}", "Content-Type: text/plain", jsonLine},
 		{"{}", "X-No-Type: 1", jsonLine + ";charset=ISO-8859-1"},
@@ -109,11 +109,11 @@ func TestOnlyExpectedHeadersClaim(t *testing.T) {
 		{"<a/>", jsonLine, "Content-Type: text/xml"},
 		{parts, "Content-Type: multipart/form-data; boundary=c", "Content-Type: multipart/form-data; boundary=b"},
 	} {
-		if s := r.signedAs(fmt.Sprint(i), "/hook", c.body, c.altered); s.status/100 == 2 {
-			t.Errorf("%q with %q: got %d %q, want a rejection", c.body, c.altered, s.status, s.result)
+		if resp := f.signedAs(fmt.Sprint(i), "/hook", c.body, c.altered); resp.status/100 == 2 {
+			t.Errorf("%q with %q: got %d %q, want a rejection", c.body, c.altered, resp.status, resp.result)
 		}
-		if s := r.signedAs(fmt.Sprint(i), "/hook", c.body, c.genuine); s.result != "fresh" {
-			t.Errorf("%q with %q: got %d %q, want it to run", c.body, c.genuine, s.status, s.result)
+		if resp := f.signedAs(fmt.Sprint(i), "/hook", c.body, c.genuine); resp.result != "fresh" {
+			t.Errorf("%q with %q: got %d %q, want it to run", c.body, c.genuine, resp.status, resp.result)
 		}
 	}
 }
@@ -128,15 +128,15 @@ func TestRejectionNamesTheLineThatAcceptsTheDelivery(t *testing.T) {
 		{"path: /hook", "/hook", "Content-Type: text/plain; charset=utf-8"},
 		{"path: /hook", "/hook", "X-No-Type: 1"},
 	} {
-		send := func(r *fixture) clientResponse { return r.signedAs("1", c.target, "{}", c.header) }
+		send := func(f *fixture) clientResponse { return f.signedAs("1", c.target, "{}", c.header) }
 		var rejection struct{ Detail string }
 		json.Unmarshal([]byte(send(oneRoute(t, c.settings)).body), &rejection)
 		_, line, ok := strings.Cut(rejection.Detail, "add to the route: ")
 		if !ok || strings.Contains(rejection.Detail, "private") {
 			t.Fatalf("%v: the rejection says %q", c, rejection.Detail)
 		}
-		if s := send(oneRoute(t, c.settings+", "+line)); s.result != "fresh" {
-			t.Errorf("%v with %s: got %d %q", c, line, s.status, s.result)
+		if resp := send(oneRoute(t, c.settings+", "+line)); resp.result != "fresh" {
+			t.Errorf("%v with %s: got %d %q", c, line, resp.status, resp.result)
 		}
 		observed := oneRoute(t, c.settings+", mode: observe")
 		send(observed)
@@ -161,8 +161,8 @@ func TestProvidersOtherFormsAreAccepted(t *testing.T) {
 		{"mercado-pago", "?data.id=1&type=payment&source_news=webhooks", "", ""},
 		{"twilio", "?tenant=1", "", ""},
 	} {
-		r := newPresetFixture(t, newMem(), c.preset, "")
-		d := r.route.Preset.Delivery("")
+		f := newPresetFixture(t, newMem(), c.preset, "")
+		d := f.route.Preset.Delivery("")
 		d.Target = "/hook" + c.query
 		if c.contentType != "" {
 			d.Header.Set("Content-Type", c.contentType)
@@ -170,21 +170,21 @@ func TestProvidersOtherFormsAreAccepted(t *testing.T) {
 		if c.body != "" {
 			d.Body = []byte(c.body)
 		}
-		if s := r.send(r.complete(d)); s.status != 200 {
-			t.Errorf("%s: got %d %s", c.preset, s.status, s.body)
+		if resp := f.send(f.complete(d)); resp.status != 200 {
+			t.Errorf("%s: got %d %s", c.preset, resp.status, resp.body)
 		}
 	}
 }
 
 // wantPages checks that an unsigned GET reaches the app for each target in passed, and for
 // no target in rejected. Both lists are separated by whitespace.
-func (r *fixture) wantPages(t *testing.T, passed, rejected string) {
+func (f *fixture) wantPages(t *testing.T, passed, rejected string) {
 	t.Helper()
 	for i, targets := range []string{passed, rejected} {
 		for target := range strings.FieldsSeq(targets) {
-			s := r.raw("", "GET "+target+" HTTP/1.1", "Host: h")
-			if reached := len(r.app.take()) > 0; reached != (i == 0) || s.err != nil {
-				t.Errorf("GET %s: got %d %q (%v); it reached the app: %t", target, s.status, s.result, s.err, reached)
+			resp := f.raw("", "GET "+target+" HTTP/1.1", "Host: h")
+			if reached := len(f.app.take()) > 0; reached != (i == 0) || resp.err != nil {
+				t.Errorf("GET %s: got %d %q (%v); it reached the app: %t", target, resp.status, resp.result, resp.err, reached)
 			}
 		}
 	}
@@ -192,7 +192,7 @@ func (r *fixture) wantPages(t *testing.T, passed, rejected string) {
 
 func TestUnsignedGETReachesOnlyPages(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), `
+	f := newFixture(t, newApp(t), newMem(), `
 routes:
   stripe: {path: /stripe/webhook, `+signedRoute+`}
   short: {path: /webhook, `+signedRoute+`}
@@ -202,7 +202,7 @@ routes:
   called: {path: /sms/status, methods: GET, `+signedRoute+`}
   meta: {path: /meta, provider: meta, secrets: `+secret+`}
 `)
-	r.wantPages(t, `/ /login?next=/stripe/webhook&a=b /?s=stripe/webhook /?s=webhook&post_type=product
+	f.wantPages(t, `/ /login?next=/stripe/webhook&a=b /?s=stripe/webhook /?s=webhook&post_type=product
 		/search?q=stripe%2Fwebhook&page=2 /docs?path=/hooks/a /webhook.html?utm_source=x /webhook.png /stripe/webhook.js?ver=1
 		/index.php/admin/hooks/5 /index.php/docs/webhook /wp-json/wc/store/v1/products/caf%C3%A9?a=b
 		/meta?hub.mode=subscribe&hub.challenge=1&hub.verify_token=v&hub_mode=subscribe`,
@@ -211,19 +211,19 @@ routes:
 		/index.php/AAAAAA/hooks/a?id=1 /x/?wc-api=wc_stripe /?wc-api=wc_str%C3%A9ipe /?rest_route=/acme/v1/hook
 		/sms/status.html /x?handler=/sms/status /meta?id=1 /meta?hub.mode=subscribe&hub.challenge=1&entry[0][id]=1`)
 	for _, method := range []string{"HEAD", "OPTIONS"} {
-		req := r.post("/stripe/webhook?id=evt_x", "")
+		req := f.post("/stripe/webhook?id=evt_x", "")
 		req.Method = method
-		r.expect(req, 405, "malformed")
+		f.expect(req, 405, "malformed")
 	}
-	r.wantHits(0)
+	f.wantHits(0)
 }
 
 func TestDeclaredPageSharesAWebhookPath(t *testing.T) {
 	t.Parallel()
 	for _, settings := range []string{"also_page: true", "match: {method: POST}"} {
-		r := oneRoute(t, "path: /pay, "+settings)
-		r.wantPages(t, "/pay /pay?payment_method=card", "/pay?_method=POST")
-		r.expect(r.post("/pay", "{}"), 401, "unverified")
+		f := oneRoute(t, "path: /pay, "+settings)
+		f.wantPages(t, "/pay /pay?payment_method=card", "/pay?_method=POST")
+		f.expect(f.post("/pay", "{}"), 401, "unverified")
 	}
 }
 
@@ -245,19 +245,19 @@ func TestEndpointChecksOfProvidersAreForwarded(t *testing.T) {
 		{"trello", "HEAD", "", ""},
 	} {
 		t.Run(c.preset, func(t *testing.T) {
-			r := newPresetFixture(t, newMem(), c.preset, "")
+			f := newPresetFixture(t, newMem(), c.preset, "")
 			d := &delivery.Delivery{Method: c.method, Target: "/hook" + c.query, Header: http.Header{}}
 			if c.header != "" {
 				d.Header.Set(c.header, "1")
 			}
-			req := requestOf(t, r.fixture, d)
+			req := requestOf(t, f.fixture, d)
 			if strings.Contains(c.query, "@") {
-				req = r.complete(d)
+				req = f.complete(d)
 			}
-			r.expect(req, 200, "handshake")
+			f.expect(req, 200, "handshake")
 			d.Target = "/hook?id=evt_x"
-			r.send(requestOf(t, r.fixture, d))
-			r.wantHits(1)
+			f.send(requestOf(t, f.fixture, d))
+			f.wantHits(1)
 		})
 	}
 }
@@ -267,14 +267,14 @@ func TestQueueHandlersAreNotPublic(t *testing.T) {
 	queue := func(name, settings string) string {
 		return "  " + name + ": {sqs: {url: 'http://sqs/1/" + name + "'}, " + settings + "}\n"
 	}
-	r := newFixture(t, newApp(t), newMem(), `
+	f := newFixture(t, newApp(t), newMem(), `
 routes:
   open: {path_prefix: /internal/, verify: none, mode: off}
   hook: {path: /hook, `+signedRoute+`}
 queues:
 `+queue("a", "path: '/internal/enrol?from=sqs'")+queue("b", "path: '/ajax.php?action=enrol'")+
 		queue("c", "path: /hook")+queue("d", "path: /orders, upstream: 'http://worker.invalid'"))
-	r.bypasses(t, []bypass{
+	f.bypasses(t, []bypass{
 		{"the handler", "POST /internal/enrol", "", 403},
 		{"a URL variant", "POST /index.php/internal//enrol/", "", 403},
 		{"a GET", "GET /internal/enrol?id=1", "", 403},
@@ -293,11 +293,11 @@ func TestTransactionPathIsNotPublic(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.Repeat("k", 32)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := newFixture(t, newApp(t), newMem(), "agent_key_file: "+file+`
+	f := newFixture(t, newApp(t), newMem(), "agent_key_file: "+file+`
 routes:
   acme: {path: /acme, verify: none, key: {json: /id}, lock: {key: {json: /order}}, agent: transaction}
 `)
-	r.expect(r.post(agentproto.Path, "{}"), 404, "")
-	r.expect(r.post("/api"+agentproto.Path, "{}"), 404, "")
-	r.wantHits(0)
+	f.expect(f.post(agentproto.Path, "{}"), 404, "")
+	f.expect(f.post("/api"+agentproto.Path, "{}"), 404, "")
+	f.wantHits(0)
 }

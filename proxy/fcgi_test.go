@@ -26,7 +26,7 @@ func TestFastCGI(t *testing.T) {
 		t.Fatal(err)
 	}
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 2})
-	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
+	f := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
 
 	// Use a second loopback address, to distinguish the client from the default.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
@@ -39,9 +39,9 @@ func TestFastCGI(t *testing.T) {
 		req  *http.Request
 		want string
 	}{
-		{"a delivery", r.acme(`{"id":"evt_1"}`), "127.0.0.2 /hooks/acme 14 1"},
-		{"its duplicate", r.acme(`{"id":"evt_1"}`), "127.0.0.2 /hooks/acme 14 1"},
-		{"a page", r.post("/a%2Fb?x=1", "abc"), "127.0.0.2 /a%2Fb?x=1 3 -"},
+		{"a delivery", f.acme(`{"id":"evt_1"}`), "127.0.0.2 /hooks/acme 14 1"},
+		{"its duplicate", f.acme(`{"id":"evt_1"}`), "127.0.0.2 /hooks/acme 14 1"},
+		{"a page", f.post("/a%2Fb?x=1", "abc"), "127.0.0.2 /a%2Fb?x=1 3 -"},
 	} {
 		resp, err := transport.RoundTrip(c.req)
 		if err != nil {
@@ -62,7 +62,7 @@ func TestFastCGIWorkers(t *testing.T) {
 		t.Fatal(err)
 	}
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 1})
-	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
+	f := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
 	other, err := forward.New(forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root}, forward.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -71,15 +71,15 @@ func TestFastCGIWorkers(t *testing.T) {
 	t.Run("another client can use the only worker immediately", func(t *testing.T) {
 		best := time.Hour
 		for i := range 5 {
-			if s := r.send(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))); s.status != 200 {
-				t.Fatalf("got %d", s.status)
+			if resp := f.send(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))); resp.status != 200 {
+				t.Fatalf("got %d", resp.status)
 			}
 			start := time.Now()
-			a, err := other.Forward(t.Context(), &forward.Request{Method: "GET", Target: "/", Host: "h"})
+			resp, err := other.Forward(t.Context(), &forward.Request{Method: "GET", Target: "/", Host: "h"})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := io.Copy(io.Discard, a.Body); err != nil {
+			if _, err := io.Copy(io.Discard, resp.Body); err != nil {
 				t.Fatal(err)
 			}
 			best = min(best, time.Since(start))
@@ -123,16 +123,16 @@ func TestMalformedHeadersFromPHP(t *testing.T) {
 			if err := os.Truncate(root+"/runs", 0); err != nil {
 				t.Fatal(err)
 			}
-			r := startFixture(t, upstream, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
+			f := startFixture(t, upstream, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
 			for i, want := range []string{"fresh", "replay", "replay"} {
-				s := r.send(r.acme(`{"id":"evt_1"}`))
-				if s.status != 200 || s.result != want {
-					t.Errorf("delivery %d: got %d %q, want 200 %q", i+1, s.status, s.result, want)
+				resp := f.send(f.acme(`{"id":"evt_1"}`))
+				if resp.status != 200 || resp.result != want {
+					t.Errorf("delivery %d: got %d %q, want 200 %q", i+1, resp.status, resp.result, want)
 				}
-				s.wantBody(t, "ok")
+				resp.wantBody(t, "ok")
 			}
-			if s := r.send(r.post("/page", "")); s.status != 200 || s.body != "ok" {
-				t.Errorf("a page: got %d %q", s.status, s.body)
+			if resp := f.send(f.post("/page", "")); resp.status != 200 || resp.body != "ok" {
+				t.Errorf("a page: got %d %q", resp.status, resp.body)
 			}
 			if runs, err := os.ReadFile(root + "/runs"); err != nil || string(runs) != "xx" {
 				t.Errorf("PHP ran %d times (%v), want once for the event and once for the page", len(runs), err)
@@ -169,16 +169,16 @@ func TestFastCGISender(t *testing.T) {
 		{"the peer is not trusted", "trusted_proxies: 10.0.0.0/8\npublic_url: https://shop.example\n", forwarded, "- http 80 127.0.0.1 PORT"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+c.yaml+acmeRoute(jsonID))
-			for name, req := range map[string]*http.Request{"a delivery": r.acme(`{"id":"evt_1"}`, c.header...), "a page": r.post("/page", "", c.header...)} {
+			f := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+c.yaml+acmeRoute(jsonID))
+			for name, req := range map[string]*http.Request{"a delivery": f.acme(`{"id":"evt_1"}`, c.header...), "a page": f.post("/page", "", c.header...)} {
 				req.Host = "shop.example"
-				s := r.send(req)
-				got := strings.Fields(s.body)
+				resp := f.send(req)
+				got := strings.Fields(resp.body)
 				if len(got) == 5 && strings.HasSuffix(c.want, "PORT") && got[4] != "0" {
 					got[4] = "PORT"
 				}
 				if strings.Join(got, " ") != c.want {
-					t.Errorf("%s: PHP saw %q, want %q", name, s.body, c.want)
+					t.Errorf("%s: PHP saw %q, want %q", name, resp.body, c.want)
 				}
 			}
 		})

@@ -60,97 +60,97 @@ type fixture struct {
 // configuration.
 func newFixture(t testing.TB, a *app, s store, yaml string) *fixture {
 	t.Helper()
-	r := startFixture(t, a.URL, s, "namespace: shop\n"+yaml)
-	r.app = a
-	return r
+	f := startFixture(t, a.URL, s, "namespace: shop\n"+yaml)
+	f.app = a
+	return f
 }
 
 // startFixture starts a fixture with the given upstream URL.
 func startFixture(t testing.TB, url string, s store, yaml string) *fixture {
 	t.Helper()
-	r := &fixture{t: t, store: s, url: url, log: new(testenv.Buffer), deliveryLog: &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}}
-	c := r.load(yaml)
-	logger := slog.New(slog.NewJSONHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	recorder := r.deliveryLog.recorder(t, logger)
+	f := &fixture{t: t, store: s, url: url, log: new(testenv.Buffer), deliveryLog: &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}}
+	c := f.load(yaml)
+	logger := slog.New(slog.NewJSONHandler(f.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	recorder := f.deliveryLog.recorder(t, logger)
 	record := func(o *outcome.Outcome) {
 		if o.Unlocked {
-			r.unlocked.Add(1)
+			f.unlocked.Add(1)
 		}
 		recorder.Record(o)
 	}
 	var err error
-	if r.tel, err = telemetry.New(t.Context(), telemetry.Options{Log: logger, OnOutcome: record}); err != nil {
+	if f.tel, err = telemetry.New(t.Context(), telemetry.Options{Log: logger, OnOutcome: record}); err != nil {
 		t.Fatal(err)
 	}
-	r.gate = lock.NewGate(batcher.New(s, c.StoreTimeout), lock.Options{StoreTimeout: c.StoreTimeout, Observe: r.observe})
-	r.inbox = dispatch.New(dispatch.Options{Gate: r.gate, Store: s, Namespace: c.Namespace, Log: logger})
-	r.engine, err = engine.New(engine.Options{Config: c, Gate: r.gate, Catalog: s, Inbox: r.inbox, Telemetry: r.tel, Log: logger})
+	f.gate = lock.NewGate(batcher.New(s, c.StoreTimeout), lock.Options{StoreTimeout: c.StoreTimeout, Observe: f.observe})
+	f.inbox = dispatch.New(dispatch.Options{Gate: f.gate, Store: s, Namespace: c.Namespace, Log: logger})
+	f.engine, err = engine.New(engine.Options{Config: c, Gate: f.gate, Catalog: s, Inbox: f.inbox, Telemetry: f.tel, Log: logger})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.inbox.Attach(r.engine)
-	r.handler = proxy.New(proxy.Options{Engine: r.engine, Log: logger})
-	r.front = proxy.StartServer(t, r.handler, r.log)
+	f.inbox.Attach(f.engine)
+	f.handler = proxy.New(proxy.Options{Engine: f.engine, Log: logger})
+	f.front = proxy.StartServer(t, f.handler, f.log)
 	t.Cleanup(func() {
-		r.inbox.Stop()
-		r.handler.Abort()
-		r.front.Close()
-		_ = r.gate.Close(context.Background()) // fails if the test has left the store unavailable
-		r.inbox.Wait()
-		r.handler.Close()
-		if err := r.engine.Close(); err != nil {
+		f.inbox.Stop()
+		f.handler.Abort()
+		f.front.Close()
+		_ = f.gate.Close(context.Background()) // fails if the test has left the store unavailable
+		f.inbox.Wait()
+		f.handler.Close()
+		if err := f.engine.Close(); err != nil {
 			t.Error(err)
 		}
-		if n, bytes := r.engine.InFlight(); n != 0 || bytes != 0 {
+		if n, bytes := f.engine.InFlight(); n != 0 || bytes != 0 {
 			t.Errorf("%d deliveries and %d bytes are left in flight", n, bytes)
 		}
-		if strings.Contains(r.log.String(), "panic") {
-			t.Errorf("the server logged a panic:\n%s", r.log)
+		if strings.Contains(f.log.String(), "panic") {
+			t.Errorf("the server logged a panic:\n%s", f.log)
 		}
 	})
-	return r
+	return f
 }
 
-func (r *fixture) load(yaml string) *config.Config {
-	r.t.Helper()
-	dir := r.t.TempDir()
+func (f *fixture) load(yaml string) *config.Config {
+	f.t.Helper()
+	dir := f.t.TempDir()
 	path := filepath.Join(dir, "oncegate.yaml")
-	text := "version: 1\nupstream: " + r.url + "\nstate_dir: " + dir + "\n" + testenv.LongStoreTimeout(yaml) + yaml
+	text := "version: 1\nupstream: " + f.url + "\nstate_dir: " + dir + "\n" + testenv.LongStoreTimeout(yaml) + yaml
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	c, err := config.Load(config.Options{Path: path})
 	if err != nil {
-		r.t.Fatalf("config:\n%v", err)
+		f.t.Fatalf("config:\n%v", err)
 	}
 	return c
 }
 
 // setMaxInFlight lowers the limit on verified deliveries in flight.
-func (r *fixture) setMaxInFlight(n int) {
-	r.reloadWith(func(c *config.Config) { c.MaxInFlight = n })
+func (f *fixture) setMaxInFlight(n int) {
+	f.reloadWith(func(c *config.Config) { c.MaxInFlight = n })
 }
 
 // setMaxSpooled lowers the limit on the bytes in temporary files.
-func (r *fixture) setMaxSpooled(n int64) {
-	r.reloadWith(func(c *config.Config) { c.MaxSpooledBytes = n })
+func (f *fixture) setMaxSpooled(n int64) {
+	f.reloadWith(func(c *config.Config) { c.MaxSpooledBytes = n })
 }
 
-func (r *fixture) reloadWith(change func(*config.Config)) {
-	r.t.Helper()
-	c := *r.engine.Table().Config
+func (f *fixture) reloadWith(change func(*config.Config)) {
+	f.t.Helper()
+	c := *f.engine.Table().Config
 	change(&c)
-	if err := r.engine.Reload(&c); err != nil {
-		r.t.Fatal(err)
+	if err := f.engine.Reload(&c); err != nil {
+		f.t.Fatal(err)
 	}
 }
 
 // records returns how many records the store holds in namespace shop.
-func (r *fixture) records() (n int) {
-	r.t.Helper()
-	counts, err := r.store.Count(context.Background(), "shop")
+func (f *fixture) records() (n int) {
+	f.t.Helper()
+	counts, err := f.store.Count(context.Background(), "shop")
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	for key, count := range counts.Claims {
 		if key.Scope != sighting.Scope {
@@ -161,55 +161,55 @@ func (r *fixture) records() (n int) {
 }
 
 // claim returns the one record of the route's scope.
-func (r *fixture) claim(scope string) lock.Record {
-	r.t.Helper()
-	list, err := r.store.List(context.Background(), lock.Filter{Namespace: "shop", Scope: scope}, lock.Cursor{}, 2)
+func (f *fixture) claim(scope string) lock.Record {
+	f.t.Helper()
+	list, err := f.store.List(context.Background(), lock.Filter{Namespace: "shop", Scope: scope}, lock.Cursor{}, 2)
 	if err != nil || len(list) != 1 {
-		r.t.Fatalf("records of %s: %d, %v", scope, len(list), err)
+		f.t.Fatalf("records of %s: %d, %v", scope, len(list), err)
 	}
 	return list[0]
 }
 
 // scrape returns the metrics.
-func (r *fixture) scrape() string {
+func (f *fixture) scrape() string {
 	w := httptest.NewRecorder()
-	r.tel.Metrics().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+	f.tel.Metrics().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	return w.Body.String()
 }
 
 // metric returns the current value of a metric series.
-func (r *fixture) metric(series string) string {
-	for line := range strings.Lines(r.scrape()) {
+func (f *fixture) metric(series string) string {
+	for line := range strings.Lines(f.scrape()) {
 		if rest, ok := strings.CutPrefix(line, series+" "); ok {
 			return strings.TrimSpace(rest)
 		}
 	}
-	r.t.Errorf("there is no counter %s", series)
+	f.t.Errorf("there is no counter %s", series)
 	return ""
 }
 
 // wantLogged checks that text appears n times in the log. It waits for the text, because a
 // delivery may be logged after its response is sent.
-func (r *fixture) wantLogged(text string, n int) {
-	r.t.Helper()
-	testenv.Eventually(r.t, "the log contains "+text, func() bool { return strings.Count(r.log.String(), text) >= n })
-	if got := strings.Count(r.log.String(), text); got != n {
-		r.t.Errorf("the log contains %s %d times, want %d", text, got, n)
+func (f *fixture) wantLogged(text string, n int) {
+	f.t.Helper()
+	testenv.Eventually(f.t, "the log contains "+text, func() bool { return strings.Count(f.log.String(), text) >= n })
+	if got := strings.Count(f.log.String(), text); got != n {
+		f.t.Errorf("the log contains %s %d times, want %d", text, got, n)
 	}
 }
 
 // observe passes the Gate's activity to the metrics, and counts the records in its round trips.
-func (r *fixture) observe(e lock.Event) {
-	r.tel.Claim(e)
+func (f *fixture) observe(e lock.Event) {
+	f.tel.Claim(e)
 	if e.Kind == lock.EventReadRoundTrip || e.Kind == lock.EventWriteRoundTrip {
-		r.roundTripRecords.Add(int64(e.N))
+		f.roundTripRecords.Add(int64(e.N))
 	}
 }
 
 // inFlight waits until n deliveries are in flight.
-func (r *fixture) inFlight(n int64) {
-	r.t.Helper()
-	testenv.Eventually(r.t, fmt.Sprint(n, " deliveries are in flight"), func() bool { got, _ := r.engine.InFlight(); return got == n })
+func (f *fixture) inFlight(n int64) {
+	f.t.Helper()
+	testenv.Eventually(f.t, fmt.Sprint(n, " deliveries are in flight"), func() bool { got, _ := f.engine.InFlight(); return got == n })
 }
 
 const secret = "whsec_test_of_the_proxy"
@@ -268,21 +268,21 @@ func stripeSignature(key, body string, at time.Time) string {
 }
 
 // stripe returns a delivery as Stripe would send it.
-func (r *fixture) stripe(body string) *http.Request {
-	return r.post("/stripe/webhook", body, "Stripe-Signature", stripeSignature(secret, body, time.Now()))
+func (f *fixture) stripe(body string) *http.Request {
+	return f.post("/stripe/webhook", body, "Stripe-Signature", stripeSignature(secret, body, time.Now()))
 }
 
 // acme returns a delivery for acmeRoute.
-func (r *fixture) acme(body string, header ...string) *http.Request {
-	return r.post("/hooks/acme", body, append(header, "X-Sig", mac(secret, body))...)
+func (f *fixture) acme(body string, header ...string) *http.Request {
+	return f.post("/hooks/acme", body, append(header, "X-Sig", mac(secret, body))...)
 }
 
 // post returns a POST request. header contains name-value pairs, and names may repeat.
-func (r *fixture) post(path, body string, header ...string) *http.Request {
-	r.t.Helper()
-	req, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, r.front.URL+path, strings.NewReader(body))
+func (f *fixture) post(path, body string, header ...string) *http.Request {
+	f.t.Helper()
+	req, err := http.NewRequestWithContext(f.t.Context(), http.MethodPost, f.front.URL+path, strings.NewReader(body))
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	for i := 0; i < len(header); i += 2 {
@@ -304,17 +304,17 @@ type clientResponse struct {
 }
 
 // want checks the status and Oncegate-Result. It compares results with sameResult.
-func (s clientResponse) want(t testing.TB, status int, result string) {
+func (resp clientResponse) want(t testing.TB, status int, result string) {
 	t.Helper()
-	if s.status != status || !sameResult(s.result, result) {
-		t.Errorf("got %d %q (%v), want %d %q", s.status, s.result, s.err, status, result)
+	if resp.status != status || !sameResult(resp.result, result) {
+		t.Errorf("got %d %q (%v), want %d %q", resp.status, resp.result, resp.err, status, result)
 	}
 }
 
-func (s clientResponse) wantBody(t testing.TB, want string) {
+func (resp clientResponse) wantBody(t testing.TB, want string) {
 	t.Helper()
-	if s.body != want {
-		t.Errorf("response body = %.300q, want %.300q", s.body, want)
+	if resp.body != want {
+		t.Errorf("response body = %.300q, want %.300q", resp.body, want)
 	}
 }
 
@@ -338,12 +338,12 @@ var sender = &http.Transport{DisableCompression: true}
 
 // send sends req and reads the response. It waits for the handler to return, so that logs
 // and metrics are up to date.
-func (r *fixture) send(req *http.Request) clientResponse {
+func (f *fixture) send(req *http.Request) clientResponse {
 	var from, handler atomic.Value
 	resp, err := sender.RoundTrip(req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{
 		GotConn: func(c httptrace.GotConnInfo) { from.Store(c.Conn.LocalAddr().String()) },
 		GotFirstResponseByte: func() {
-			if returned, ok := r.front.Handling.Load(from.Load()); ok {
+			if returned, ok := f.front.Handling.Load(from.Load()); ok {
 				handler.Store(returned)
 			}
 		},
@@ -364,25 +364,25 @@ func (r *fixture) send(req *http.Request) clientResponse {
 }
 
 // expect sends a request and checks its status and Oncegate-Result.
-func (r *fixture) expect(req *http.Request, status int, result string) clientResponse {
-	r.t.Helper()
-	s := r.send(req)
-	if s.err != nil {
-		r.t.Errorf("%s: got error %v, want %d %q", req.URL.Path, s.err, status, result)
-	} else if s.status != status || !sameResult(s.result, result) {
-		r.t.Errorf("%s: got %d %q, want %d %q: %.300s", req.URL.Path, s.status, s.result, status, result, s.body)
+func (f *fixture) expect(req *http.Request, status int, result string) clientResponse {
+	f.t.Helper()
+	resp := f.send(req)
+	if resp.err != nil {
+		f.t.Errorf("%s: got error %v, want %d %q", req.URL.Path, resp.err, status, result)
+	} else if resp.status != status || !sameResult(resp.result, result) {
+		f.t.Errorf("%s: got %d %q, want %d %q: %.300s", req.URL.Path, resp.status, resp.result, status, result, resp.body)
 	}
-	return s
+	return resp
 }
 
 // retrying sends an acmeRoute delivery in the background and retries on 503. Use it when
 // store_timeout is so short that a healthy store may miss it.
-func (r *fixture) retrying(body string) <-chan clientResponse {
+func (f *fixture) retrying(body string) <-chan clientResponse {
 	c := make(chan clientResponse, 1)
 	go func() {
 		for end := time.Now().Add(testenv.WaitLimit); ; time.Sleep(50 * time.Millisecond) {
-			if s := r.send(r.acme(body)); s.status != 503 || time.Now().After(end) {
-				c <- s
+			if resp := f.send(f.acme(body)); resp.status != 503 || time.Now().After(end) {
+				c <- resp
 				return
 			}
 		}
@@ -391,13 +391,13 @@ func (r *fixture) retrying(body string) <-chan clientResponse {
 }
 
 // expectAfterRetries retries a delivery on 503, and then expects 200 and the given result.
-func (r *fixture) expectAfterRetries(body, result string) clientResponse {
-	r.t.Helper()
-	s := <-r.retrying(body)
-	if s.status != 200 || !sameResult(s.result, result) {
-		r.t.Errorf("got %d %q (%v), want 200 %q", s.status, s.result, s.err, result)
+func (f *fixture) expectAfterRetries(body, result string) clientResponse {
+	f.t.Helper()
+	resp := <-f.retrying(body)
+	if resp.status != 200 || !sameResult(resp.result, result) {
+		f.t.Errorf("got %d %q (%v), want 200 %q", resp.status, resp.result, resp.err, result)
 	}
-	return s
+	return resp
 }
 
 // sameResult compares results. It accepts "waited" for "replay", because in real time a test
@@ -407,17 +407,17 @@ func sameResult(result, want string) bool {
 }
 
 // sendAsync sends a request in the background.
-func (r *fixture) sendAsync(req *http.Request) <-chan clientResponse {
+func (f *fixture) sendAsync(req *http.Request) <-chan clientResponse {
 	c := make(chan clientResponse, 1)
-	go func() { c <- r.send(req) }()
+	go func() { c <- f.send(req) }()
 	return c
 }
 
 // wantHits checks that the app has received n requests.
-func (r *fixture) wantHits(n int) {
-	r.t.Helper()
-	if got := r.app.count(); got != n {
-		r.t.Errorf("the app was reached %d times, want %d", got, n)
+func (f *fixture) wantHits(n int) {
+	f.t.Helper()
+	if got := f.app.count(); got != n {
+		f.t.Errorf("the app was reached %d times, want %d", got, n)
 	}
 }
 

@@ -28,10 +28,10 @@ routes:
 }
 
 // mandrill returns a signed Mandrill request with the given JSON events.
-func (r *fixture) mandrill(text string) *http.Request {
+func (f *fixture) mandrill(text string) *http.Request {
 	mac := hmac.New(sha1.New, []byte("mandrill-key-0123456789"))
 	mac.Write([]byte("https://shop.example/mandrill" + "mandrill_events" + text))
-	return r.post("/mandrill", url.Values{"mandrill_events": {text}}.Encode(),
+	return f.post("/mandrill", url.Values{"mandrill_events": {text}}.Encode(),
 		"Content-Type", "application/x-www-form-urlencoded", "X-Mandrill-Signature", base64.StdEncoding.EncodeToString(mac.Sum(nil)))
 }
 
@@ -53,15 +53,15 @@ func TestFormBatches(t *testing.T) {
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for _, batch := range []string{"whole", "split"} {
 			t.Run(batch, func(t *testing.T) {
-				r := newFixture(t, newApp(t), open(t), mandrillRoute(batch))
-				r.expect(r.mandrill("[]"), 200, "handshake")
-				r.expect(r.mandrill(text("a", "b")), 200, "fresh")
-				r.expect(r.mandrill(text("b", "a")), 200, "replay")
-				r.expect(r.mandrill(text("b")), 200, "replay")
-				req := r.mandrill(text("b", "c"))
+				f := newFixture(t, newApp(t), open(t), mandrillRoute(batch))
+				f.expect(f.mandrill("[]"), 200, "handshake")
+				f.expect(f.mandrill(text("a", "b")), 200, "fresh")
+				f.expect(f.mandrill(text("b", "a")), 200, "replay")
+				f.expect(f.mandrill(text("b")), 200, "replay")
+				req := f.mandrill(text("b", "c"))
 				sent := bodyOf(t, req)
-				r.expect(req, 200, "fresh")
-				got := r.app.last(t)
+				f.expect(req, 200, "fresh")
+				got := f.app.last(t)
 				want, names, numbers := sent, "mandrill:open/b/#1384954004 mandrill:open/c/#1384954004", "0 1"
 				if batch == "split" {
 					want, names, numbers = url.Values{"mandrill_events": {text("c")}}.Encode(), "mandrill:open/c/#1384954004", "1"
@@ -70,17 +70,17 @@ func TestFormBatches(t *testing.T) {
 				if want := int64(len(want)); got.length != want {
 					t.Errorf("Content-Length = %v, want %v", got.length, want)
 				}
-				n, a, _ := eventHeaders(t, r)
+				n, a, _ := eventHeaders(t, f)
 				if n != names {
 					t.Errorf("events = %q, want %q", n, names)
 				}
 				if a != numbers {
 					t.Errorf("attempts = %q, want %q", a, numbers)
 				}
-				forged := r.mandrill(text("d"))
+				forged := f.mandrill(text("d"))
 				forged.Header.Set("X-Mandrill-Signature", "AAAA")
-				r.expect(forged, 401, "unverified")
-				r.wantHits(3)
+				f.expect(forged, 401, "unverified")
+				f.wantHits(3)
 			})
 		}
 	})

@@ -14,10 +14,10 @@ func TestForwardedFor(t *testing.T) {
 		{"the peer is not trusted", "trusted_proxies: 10.0.0.0/8\n", "1.2.3.4", "127.0.0.1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, newApp(t), newMem(), c.top+acmeRoute("key: {header: X-Id}")+"  seen: {path: /seen, verify: none, key: {header: X-Id}, mode: observe}\n")
+			f := newFixture(t, newApp(t), newMem(), c.top+acmeRoute("key: {header: X-Id}")+"  seen: {path: /seen, verify: none, key: {header: X-Id}, mode: observe}\n")
 			for _, path := range []string{"/page", "/seen", "/hooks/acme"} {
-				r.raw("{}", "POST "+path+" HTTP/1.1", "Host: h", "X-Id: 1", "X-Sig: "+mac(secret, "{}"), "X-Forwarded-For: "+c.sent)
-				got := r.app.last(t)
+				f.raw("{}", "POST "+path+" HTTP/1.1", "Host: h", "X-Id: 1", "X-Sig: "+mac(secret, "{}"), "X-Forwarded-For: "+c.sent)
+				got := f.app.last(t)
 				got.wantTarget(t, path)
 				if lines := got.header["X-Forwarded-For"]; !slices.Equal(lines, []string{c.want}) {
 					t.Errorf("%s: X-Forwarded-For = %q, want only %q", path, lines, c.want)

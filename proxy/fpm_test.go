@@ -51,38 +51,38 @@ echo $id;`,
 		t.Run("workers "+name, func(t *testing.T) { testWorkers(t, directives, root, name, ran) })
 	}
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 2})
-	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
-	t.Run("reloads between deliveries", func(t *testing.T) { testReloadsBetweenDeliveries(t, r, fpm, ran) })
+	f := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	t.Run("reloads between deliveries", func(t *testing.T) { testReloadsBetweenDeliveries(t, f, fpm, ran) })
 	t.Run("340 kB on the error stream", func(t *testing.T) {
-		if s := r.expect(r.acme(`{"id":"loud"}`), 200, "fresh"); s.body != "loud" {
-			t.Errorf("got %q", s.body)
+		if resp := f.expect(f.acme(`{"id":"loud"}`), 200, "fresh"); resp.body != "loud" {
+			t.Errorf("got %q", resp.body)
 		}
 	})
 	t.Run("60 kB of headers", func(t *testing.T) {
 		for _, result := range []string{"fresh", "replay"} {
-			if s := r.expect(r.acme(`{"id":"head"}`), 200, result); s.body != "head" || result == "fresh" && len(s.header.Get("X-Large-59")) != 1000 {
-				t.Errorf("%s: got %q, %d", result, s.body, len(s.header.Get("X-Large-59")))
+			if resp := f.expect(f.acme(`{"id":"head"}`), 200, result); resp.body != "head" || result == "fresh" && len(resp.header.Get("X-Large-59")) != 1000 {
+				t.Errorf("%s: got %q, %d", result, resp.body, len(resp.header.Get("X-Large-59")))
 			}
 		}
 	})
-	t.Run("425 and 503 are retried", func(t *testing.T) { testTooEarly(t, r, ran) })
-	t.Run("a maintenance page with status 200 counts as a success", func(t *testing.T) { testMaintenancePageCountsAsSuccess(t, root, r) })
+	t.Run("425 and 503 are retried", func(t *testing.T) { testTooEarly(t, f, ran) })
+	t.Run("a maintenance page with status 200 counts as a success", func(t *testing.T) { testMaintenancePageCountsAsSuccess(t, root, f) })
 }
 
 func testWorkers(t *testing.T, directives []string, root string, name string, ran func(t *testing.T, id string) int) {
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 2, Directives: directives})
-	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	f := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
 	for i := range 20 {
 		id := fmt.Sprintf("%s_%d", strings.ReplaceAll(name, " ", "_"), i)
-		r.expect(r.acme(fmt.Sprintf(`{"id":"%s"}`, id)), 200, "fresh")
-		r.expect(r.acme(fmt.Sprintf(`{"id":"%s"}`, id)), 200, "replay")
+		f.expect(f.acme(fmt.Sprintf(`{"id":"%s"}`, id)), 200, "fresh")
+		f.expect(f.acme(fmt.Sprintf(`{"id":"%s"}`, id)), 200, "replay")
 		if n := ran(t, id); n != 1 {
 			t.Fatalf("%s ran %d times", id, n)
 		}
 	}
 }
 
-func testReloadsBetweenDeliveries(t *testing.T, r *fixture, fpm *testenv.PHPFPMServer, ran func(t *testing.T, id string) int) {
+func testReloadsBetweenDeliveries(t *testing.T, f *fixture, fpm *testenv.PHPFPMServer, ran func(t *testing.T, id string) int) {
 	logs := func(text string, n int) {
 		testenv.Eventually(t, "PHP-FPM has logged "+text, func() bool { return strings.Count(string(fpm.Output().Bytes()), text) == n })
 	}
@@ -90,12 +90,12 @@ func testReloadsBetweenDeliveries(t *testing.T, r *fixture, fpm *testenv.PHPFPMS
 	logs(ready, 1)
 	for i := range 5 {
 		id := fmt.Sprint("reload_", i)
-		send := func() clientResponse { return r.send(r.acme(fmt.Sprintf(`{"id":"%s"}`, id))) }
+		send := func() clientResponse { return f.send(f.acme(fmt.Sprintf(`{"id":"%s"}`, id))) }
 		fpm.Signal(t, syscall.SIGUSR2)
 		logs("reloading: execvp", i+1) // before this, the delivery could reach a worker that is about to be killed
 		// Connecting may fail during the reload. Nothing is sent then, so retry as a sender
 		// would.
-		testenv.Eventually(t, "the event runs", func() bool { a := send(); return a.status == 200 && a.result == "fresh" })
+		testenv.Eventually(t, "the event runs", func() bool { resp := send(); return resp.status == 200 && resp.result == "fresh" })
 		logs(ready, i+2)
 		if n := ran(t, id); n != 1 {
 			t.Errorf("%s ran %d times", id, n)
@@ -103,25 +103,25 @@ func testReloadsBetweenDeliveries(t *testing.T, r *fixture, fpm *testenv.PHPFPMS
 	}
 }
 
-func testTooEarly(t *testing.T, r *fixture, ran func(t *testing.T, id string) int) {
+func testTooEarly(t *testing.T, f *fixture, ran func(t *testing.T, id string) int) {
 	for id, status := range map[string]int{"early": 425, "busy": 503} {
 		for attempt := range 2 {
-			s := r.expect(r.acme(fmt.Sprintf(`{"id":"%s"}`, id)), status, "failed")
-			if n := ran(t, id); n != attempt+1 || status == 503 && s.header.Get("Retry-After") != "7" {
-				t.Errorf("%s: ran %d times, Retry-After %q", id, n, s.header.Get("Retry-After"))
+			resp := f.expect(f.acme(fmt.Sprintf(`{"id":"%s"}`, id)), status, "failed")
+			if n := ran(t, id); n != attempt+1 || status == 503 && resp.header.Get("Retry-After") != "7" {
+				t.Errorf("%s: ran %d times, Retry-After %q", id, n, resp.header.Get("Retry-After"))
 			}
 		}
 	}
 }
 
-func testMaintenancePageCountsAsSuccess(t *testing.T, root string, r *fixture) {
+func testMaintenancePageCountsAsSuccess(t *testing.T, root string, f *fixture) {
 	if err := os.WriteFile(root+"/index.php", []byte("<?php echo 'Be right back.';"), 0o666); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, "OPcache has expired", func() bool { return r.send(r.post("/", "{}")).body == "Be right back." })
-	r.expect(r.acme(`{"id":"maintained"}`), 200, "fresh")
-	if s := r.expect(r.acme(`{"id":"maintained"}`), 200, "replay"); s.body != "Be right back." {
-		t.Errorf("got %q", s.body)
+	testenv.Eventually(t, "OPcache has expired", func() bool { return f.send(f.post("/", "{}")).body == "Be right back." })
+	f.expect(f.acme(`{"id":"maintained"}`), 200, "fresh")
+	if resp := f.expect(f.acme(`{"id":"maintained"}`), 200, "replay"); resp.body != "Be right back." {
+		t.Errorf("got %q", resp.body)
 	}
 	runbook, err := os.ReadFile("../docs/guides/runbook.md")
 	if err != nil || !strings.Contains(string(runbook), "artisan down --status=200") {

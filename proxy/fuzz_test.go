@@ -17,7 +17,7 @@ import (
 
 // FuzzHandler sends arbitrary requests. The handler must not panic, and the app's webhook
 // must receive only signed and claimed events, each at most once.
-func FuzzHandler(f *testing.F) {
+func FuzzHandler(fuzz *testing.F) {
 	const body = `{"id":"evt_1"}`
 	for _, seed := range []struct{ target, header, body string }{
 		{"/hooks/acme", "X-A: b", body}, {"//hooks/./acme/?a", "X-A: b", "{}"}, {"/hooks%2Facme%00", "Connection: X-Sig", body},
@@ -25,23 +25,23 @@ func FuzzHandler(f *testing.F) {
 		{"/other", "Upgrade: h2c\r\nConnection: Upgrade", ""}, {"/hooks/acme", "Expect: 100-continue\r\nContent-Type: application/x-www-form-urlencoded", "id=1"},
 		{"x:hooks/acme", "X-Sig: zz\r\nX-Sig: 00", "\x00"}, {"*", "X-A: b", ""}, {"/hooks/acme#", "Content-Encoding: gzip", "\x1f\x8b"},
 	} {
-		f.Add(seed.target, seed.header, seed.body, false)
-		f.Add(seed.target, seed.header, seed.body, true)
+		fuzz.Add(seed.target, seed.header, seed.body, false)
+		fuzz.Add(seed.target, seed.header, seed.body, true)
 	}
-	r := newFixture(f, newApp(f), newMem(), acmeRoute(jsonID+"\nmax_body: 4KiB"))
+	f := newFixture(fuzz, newApp(fuzz), newMem(), acmeRoute(jsonID+"\nmax_body: 4KiB"))
 	events := map[string]bool{} // events that have reached the app
-	f.Fuzz(func(t *testing.T, target, header, body string, sign bool) {
+	fuzz.Fuzz(func(t *testing.T, target, header, body string, sign bool) {
 		if sign {
 			header += "\r\nX-Sig: " + mac(secret, body)
 		}
 		for range 2 {
-			r.sendFuzzed(t, target, header, body)
+			f.sendFuzzed(t, target, header, body)
 		}
-		testenv.Eventually(t, "no delivery is in flight", func() bool { n, _ := r.engine.InFlight(); return n == 0 })
-		if strings.Contains(r.log.Take(), "panic") {
+		testenv.Eventually(t, "no delivery is in flight", func() bool { n, _ := f.engine.InFlight(); return n == 0 })
+		if strings.Contains(f.log.Take(), "panic") {
 			t.Error("the handler panicked")
 		}
-		for _, hit := range r.app.take() {
+		for _, hit := range f.app.take() {
 			event := hit.header.Get("Oncegate-Event")
 			if event == "" {
 				if hit.method == http.MethodPost && routed(hit.target) {
@@ -67,8 +67,8 @@ func FuzzHandler(f *testing.F) {
 }
 
 // sendFuzzed sends a possibly malformed request and discards the response.
-func (r *fixture) sendFuzzed(t *testing.T, target, header, body string) {
-	c, err := net.Dial("tcp", r.front.Listener.Addr().String())
+func (f *fixture) sendFuzzed(t *testing.T, target, header, body string) {
+	c, err := net.Dial("tcp", f.front.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -128,9 +128,9 @@ func TestHandshakesOfProviders(t *testing.T) {
 	maps.Copy(cases, unsignedCases())
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			r := newPresetFixture(t, newMem(), name, "wait: 1s")
-			sign := r.signer(name)
-			r.app.handle(func(w http.ResponseWriter, req *http.Request) {
+			f := newPresetFixture(t, newMem(), name, "wait: 1s")
+			sign := f.signer(name)
+			f.app.handle(func(w http.ResponseWriter, req *http.Request) {
 				io.WriteString(w, "challenge "+req.URL.Query().Get("hub.challenge"))
 			})
 			send := func(c *handshakeCase) (clientResponse, *http.Request) {
@@ -138,12 +138,12 @@ func TestHandshakesOfProviders(t *testing.T) {
 				for name, value := range c.header {
 					d.Header.Set(name, value)
 				}
-				req := r.post(d.Target, c.body)
+				req := f.post(d.Target, c.body)
 				req.Method, req.Header = c.method, d.Header
 				if c.signed {
-					req = r.completeWith(sign, d)
+					req = f.completeWith(sign, d)
 				}
-				return r.send(req), req
+				return f.send(req), req
 			}
 			for range 3 {
 				got, req := send(&c)
@@ -153,15 +153,15 @@ func TestHandshakesOfProviders(t *testing.T) {
 				if !strings.HasPrefix(got.body, "challenge ") {
 					t.Fatalf("body = %q, want the app's challenge", got.body)
 				}
-				app := r.app.last(t)
+				app := f.app.last(t)
 				if app.method != c.method {
 					t.Errorf("forwarded method = %v, want %v", app.method, c.method)
 				}
 				app.wantTarget(t, c.target)
 				app.wantBody(t, bodyOf(t, req))
 			}
-			r.wantHits(3)
-			if n := r.records(); n != 0 {
+			f.wantHits(3)
+			if n := f.records(); n != 0 {
 				t.Errorf("%d claims were made", n)
 			}
 			for _, n := range c.near {
@@ -182,8 +182,8 @@ func TestBareRejections(t *testing.T) {
 	t.Parallel()
 	for provider, bare := range map[string]bool{"xero": true, "linear": false} {
 		t.Run(provider, func(t *testing.T) {
-			r := newPresetFixture(t, newMem(), provider, "wait: 1s")
-			got := r.send(r.post("/hook", `{"events":[]}`, "Content-Type", "application/json", "X-Xero-Signature", strings.Repeat("A", 43)+"="))
+			f := newPresetFixture(t, newMem(), provider, "wait: 1s")
+			got := f.send(f.post("/hook", `{"events":[]}`, "Content-Type", "application/json", "X-Xero-Signature", strings.Repeat("A", 43)+"="))
 			got.want(t, 401, "unverified")
 			if (got.body == "") != bare {
 				t.Errorf("body = %q, want empty: %v", got.body, bare)
@@ -194,16 +194,16 @@ func TestBareRejections(t *testing.T) {
 
 // signer returns a Verifier that can sign as the provider. For SNS, it first installs fake
 // keys on the route.
-func (r *presetFixture) signer(name string) *verify.Verifier {
-	r.t.Helper()
+func (f *presetFixture) signer(name string) *verify.Verifier {
+	f.t.Helper()
 	if name != "amazon-sns" {
-		return r.route.Verifier
+		return f.route.Verifier
 	}
-	c := r.load("namespace: shop\n" + r.yaml)
+	c := f.load("namespace: shop\n" + f.yaml)
 	var signs *verify.Verifier
-	c.Routes[0].Verifier, signs = fakeProviderKeys(r.t, r.route.Preset.Verify, map[string]string{"topic_arn": r.route.Preset.Params["topic_arn"].Example})
-	if err := r.engine.Reload(c); err != nil {
-		r.t.Fatal(err)
+	c.Routes[0].Verifier, signs = fakeProviderKeys(f.t, f.route.Preset.Verify, map[string]string{"topic_arn": f.route.Preset.Params["topic_arn"].Example})
+	if err := f.engine.Reload(c); err != nil {
+		f.t.Fatal(err)
 	}
 	return signs
 }

@@ -38,7 +38,7 @@ func TestNoBypassByHeaderVariant(t *testing.T) {
 			return conn.Close()
 		},
 	})
-	r := startFixture(t, "http://"+addr, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmethods: [POST]"))
+	f := startFixture(t, "http://"+addr, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmethods: [POST]"))
 	folded := map[string]int{}
 	for _, c := range []struct{ name, value, target, method string }{
 		{"X-Original-URL", "/hooks/acme", "/other", "POST"},
@@ -51,9 +51,9 @@ func TestNoBypassByHeaderVariant(t *testing.T) {
 			variable := "HTTP_" + strings.ToUpper(strings.ReplaceAll(c.name, "-", "_"))
 			for _, variant := range headerVariants(c.name) {
 				ask := func(target string) clientResponse {
-					return r.raw("", c.method+" "+target+" HTTP/1.1", "Host: h", variant+": "+c.value)
+					return f.raw("", c.method+" "+target+" HTTP/1.1", "Host: h", variant+": "+c.value)
 				}
-				seen := r.raw("", c.method+" /elsewhere HTTP/1.1", "Host: h", variant+": seen")
+				seen := f.raw("", c.method+" /elsewhere HTTP/1.1", "Host: h", variant+": seen")
 				if seen.err != nil || seen.status != 200 {
 					t.Fatalf("header %s: got %+v, want 200", variant, seen)
 				}
@@ -61,12 +61,12 @@ func TestNoBypassByHeaderVariant(t *testing.T) {
 					continue
 				}
 				folded[c.name]++
-				s := ask(c.target)
-				if s.status == 200 || s.result == "" {
-					t.Errorf("header %s: got %d %q, want a rejection by oncegate", variant, s.status, s.result)
+				resp := ask(c.target)
+				if resp.status == 200 || resp.result == "" {
+					t.Errorf("header %s: got %d %q, want a rejection by oncegate", variant, resp.status, resp.result)
 				}
-				if strings.Contains(s.body, variable) {
-					t.Errorf("PHP reads %s as %s, which bypasses the route: %q", variant, variable, s.body)
+				if strings.Contains(resp.body, variable) {
+					t.Errorf("PHP reads %s as %s, which bypasses the route: %q", variant, variable, resp.body)
 				}
 			}
 			if folded[c.name] < 4 {

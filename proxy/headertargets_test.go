@@ -5,37 +5,37 @@ import "testing"
 func TestNoBypassByHEADOrHeader(t *testing.T) {
 	t.Parallel()
 	t.Run("HEAD on a route that accepts GET events", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {query: id}\nmethods: [GET]"))
-		req := r.post("/hooks/acme?id=1", "")
+		f := newFixture(t, newApp(t), newMem(), acmeRoute("key: {query: id}\nmethods: [GET]"))
+		req := f.post("/hooks/acme?id=1", "")
 		req.Method = "HEAD"
-		if s := r.expect(req, 405, "malformed"); s.header.Get("Allow") != "GET" {
-			t.Errorf("Allow = %q", s.header["Allow"])
+		if resp := f.expect(req, 405, "malformed"); resp.header.Get("Allow") != "GET" {
+			t.Errorf("Allow = %q", resp.header["Allow"])
 		}
-		r.wantHits(0)
+		f.wantHits(0)
 	})
 	t.Run("a header overrides the target", func(t *testing.T) {
 		const off = "  off: {path: /hooks/off, verify: none, mode: off}\n"
-		r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {header: X-Id}")+off)
+		f := newFixture(t, newApp(t), newMem(), acmeRoute("key: {header: X-Id}")+off)
 		for _, line := range []string{
 			"X-Original-URL: /hooks/acme", "X-Rewrite-URL: /index.php//hooks/acme/?x=y", "x_original_url: http://h/hooks/acme",
 			"X-Original-URL: /\r\nX-Original-URL: /hooks/acme",
 		} {
-			if s := r.raw("{}", "POST /other HTTP/1.1", "Host: h", "X-Id: 1", line); s.status != 401 || s.result != "unverified" {
-				t.Errorf("%s: got %d %q %v", line, s.status, s.result, s.err)
+			if resp := f.raw("{}", "POST /other HTTP/1.1", "Host: h", "X-Id: 1", line); resp.status != 401 || resp.result != "unverified" {
+				t.Errorf("%s: got %d %q %v", line, resp.status, resp.result, resp.err)
 			}
 		}
 		for target, elsewhere := range map[string]string{"/hooks/off": "/hooks/acme", "/hooks/acme": "/hooks/off"} {
-			if s := r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", "X-Original-URL: "+elsewhere); s.status != 400 {
-				t.Errorf("%s, and %s in a header: got %d %q %v", target, elsewhere, s.status, s.result, s.err)
+			if resp := f.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", "X-Original-URL: "+elsewhere); resp.status != 400 {
+				t.Errorf("%s, and %s in a header: got %d %q %v", target, elsewhere, resp.status, resp.result, resp.err)
 			}
 		}
-		r.wantHits(0)
+		f.wantHits(0)
 		for _, line := range []string{"X-Original-URL: /hooks/other", "X-Original-URL: /other", "X-Original-URI: /hooks/acme"} {
-			if s := r.raw("{}", "POST /other HTTP/1.1", "Host: h", line); s.status != 200 || s.result != "" {
-				t.Errorf("%s: got %d %q %v", line, s.status, s.result, s.err)
+			if resp := f.raw("{}", "POST /other HTTP/1.1", "Host: h", line); resp.status != 200 || resp.result != "" {
+				t.Errorf("%s: got %d %q %v", line, resp.status, resp.result, resp.err)
 			}
 		}
-		r.wantHits(3)
+		f.wantHits(3)
 	})
 }
 
@@ -43,7 +43,7 @@ func TestNoBypassByHEADOrHeader(t *testing.T) {
 func TestNoBypassByScriptName(t *testing.T) {
 	t.Parallel()
 	shop := newApp(t)
-	r := newFixture(t, newApp(t), newMem(), `
+	f := newFixture(t, newApp(t), newMem(), `
 routes:
   hook: {path: /stripe/webhook, `+signedRoute+`}
   tenants: {path_prefix: /hooks/, `+signedRoute+`}
@@ -70,9 +70,9 @@ routes:
 		{"/x/cart", "SCRIPT_NAME: /x", 200},
 		{"/x/stripe/webhook", "X-Script-Name: /x", 200},
 	} {
-		if s := r.raw("{}", "POST "+c.target+" HTTP/1.1", "Host: h", "X-Id: 1", c.lines); s.status != c.status {
-			t.Errorf("%s, %q: got %d %q, want %d", c.target, c.lines, s.status, s.result, c.status)
+		if resp := f.raw("{}", "POST "+c.target+" HTTP/1.1", "Host: h", "X-Id: 1", c.lines); resp.status != c.status {
+			t.Errorf("%s, %q: got %d %q, want %d", c.target, c.lines, resp.status, resp.result, c.status)
 		}
 	}
-	r.wantHits(2)
+	f.wantHits(2)
 }

@@ -7,55 +7,55 @@ func shopRoute(name, more string) string {
 }
 
 // sendToShop sends one event, signed with the secret of the given shopRoute.
-func (r *fixture) sendToShop(name, host, target string, status int, result string, header ...string) {
-	r.t.Helper()
+func (f *fixture) sendToShop(name, host, target string, status int, result string, header ...string) {
+	f.t.Helper()
 	const body = `{"id":"evt_1"}`
-	req := r.post(target, body, append(header, "Stripe-Signature", stripeSignature(secret+name, body, now()))...)
+	req := f.post(target, body, append(header, "Stripe-Signature", stripeSignature(secret+name, body, now()))...)
 	req.Host = host
-	r.expect(req, status, result)
+	f.expect(req, status, result)
 }
 
 func TestEachHostRunsAnEventOnce(t *testing.T) {
 	t.Parallel()
 	for _, target := range []string{"/?wc-api=wc_shop", "/wc-api/wc_shop/"} {
-		r := newFixture(t, newApp(t), newMem(), "routes:\n"+shopRoute("rest", "")+
+		f := newFixture(t, newApp(t), newMem(), "routes:\n"+shopRoute("rest", "")+
 			shopRoute("a", "host: [a.example, www.a.example]")+shopRoute("b", "host: B.example"))
-		r.sendToShop("a", "b.example", target, 401, "unverified")
-		r.sendToShop("rest", "b.example", target, 401, "unverified")
-		r.sendToShop("a", "a.example", target, 200, "fresh")
-		r.sendToShop("b", "b.example", target, 200, "fresh", "X-Forwarded-Host", "b.example:443")
-		r.sendToShop("rest", "c.example", target, 200, "fresh")
-		r.sendToShop("a", "WWW.A.example.:443", target, 200, "replay")
-		r.wantHits(3)
+		f.sendToShop("a", "b.example", target, 401, "unverified")
+		f.sendToShop("rest", "b.example", target, 401, "unverified")
+		f.sendToShop("a", "a.example", target, 200, "fresh")
+		f.sendToShop("b", "b.example", target, 200, "fresh", "X-Forwarded-Host", "b.example:443")
+		f.sendToShop("rest", "c.example", target, 200, "fresh")
+		f.sendToShop("a", "WWW.A.example.:443", target, 200, "replay")
+		f.wantHits(3)
 	}
 }
 
 func TestOtherHostsCannotBypassARoute(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "routes:\n"+
+	f := newFixture(t, newApp(t), newMem(), "routes:\n"+
 		shopRoute("a", "host: a.example, mode: observe")+shopRoute("b", "host: b.example"))
 	for _, target := range []string{"/?wc-api=wc_shop", "/wc-api/wc_shop", "/index.php//wc-api/wc_shop"} {
-		r.sendToShop("b", "www.b.example", target, 503, "malformed")
-		r.sendToShop("forger", "127.0.0.1", target, 503, "malformed")
-		r.sendToShop("forger", "a.example", target, 400, "malformed", "X-Forwarded-Host", "a.example, b.example")
-		r.sendToShop("forger", "a.example", target, 400, "malformed", "Forwarded", `for=x;Host="b.example"`)
-		r.sendToShop("b", "b.example", target, 503, "malformed", "X-Forwarded-Host", "c.example")
+		f.sendToShop("b", "www.b.example", target, 503, "malformed")
+		f.sendToShop("forger", "127.0.0.1", target, 503, "malformed")
+		f.sendToShop("forger", "a.example", target, 400, "malformed", "X-Forwarded-Host", "a.example, b.example")
+		f.sendToShop("forger", "a.example", target, 400, "malformed", "Forwarded", `for=x;Host="b.example"`)
+		f.sendToShop("b", "b.example", target, 503, "malformed", "X-Forwarded-Host", "c.example")
 	}
-	r.wantHits(0)
-	r.sendToShop("a", "a.example", "/?wc-api=wc_shop", 200, "observed")
-	r.sendToShop("a", "c.example", "/checkout", 200, "")
+	f.wantHits(0)
+	f.sendToShop("a", "a.example", "/?wc-api=wc_shop", 200, "observed")
+	f.sendToShop("a", "c.example", "/checkout", 200, "")
 }
 
 func TestOpenRouteIsNoBypassForAnUnknownHost(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), `
+	f := newFixture(t, newApp(t), newMem(), `
 routes:
   shop: {host: shop.example, path: /stripe/webhook, `+signedRoute+`}
   nested: {host: shop.example, path: /hooks/stripe, `+signedRoute+`}
   page: {path: /open/page, verify: none, mode: off}
   rest: {path_prefix: /hooks/, verify: none, mode: off}
 `)
-	r.bypasses(t, []bypass{
+	f.bypasses(t, []bypass{
 		{"an open route in the query", "POST /stripe/webhook?x=/open/page", "", 400},
 		{"an open prefix", "POST /hooks/stripe", "", 400},
 		{"the open route passes", "POST /open/page?a=1", "", 200},

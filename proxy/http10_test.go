@@ -25,16 +25,16 @@ func TestHTTP10(t *testing.T) {
 	})
 	t.Run("1xx responses are left out for HTTP/1.0", func(t *testing.T) {
 		a := newRawApp(t, always("HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"))
-		r := startFixture(t, a.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmode: observe"))
+		f := startFixture(t, a.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmode: observe"))
 		for _, path := range []string{"/x", "/hooks/acme"} {
-			c := r.dial()
+			c := f.dial()
 			c.write("POST " + path + " HTTP/1.0\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}")
-			s := c.readResponse(t)
-			if s.status != 200 {
-				t.Errorf("%s: status = %d (%v), want 200", path, s.status, s.err)
+			resp := c.readResponse(t)
+			if resp.status != 200 {
+				t.Errorf("%s: status = %d (%v), want 200", path, resp.status, resp.err)
 			}
-			s.wantBody(t, "ok")
-			wantHeader(t, s.header, "Link", "")
+			resp.wantBody(t, "ok")
+			wantHeader(t, resp.header, "Link", "")
 		}
 	})
 }

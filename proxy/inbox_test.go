@@ -21,10 +21,10 @@ func newInboxFixture(t *testing.T, more string) *fixture {
 }
 
 // becomes waits until an event is in a state after an attempt, and returns its record.
-func (r *fixture) becomes(scope, id string, state lock.State) (record lock.Record) {
-	r.t.Helper()
-	testenv.Eventually(r.t, id+" is "+state.String(), func() bool {
-		records, err := r.store.Read(r.t.Context(), []lock.Key{lock.KeyOf("shop", scope, id)})
+func (f *fixture) becomes(scope, id string, state lock.State) (record lock.Record) {
+	f.t.Helper()
+	testenv.Eventually(f.t, id+" is "+state.String(), func() bool {
+		records, err := f.store.Read(f.t.Context(), []lock.Key{lock.KeyOf("shop", scope, id)})
 		record = records[0]
 		return err == nil && record.State == state && record.Attempt > 0
 	})
@@ -32,41 +32,41 @@ func (r *fixture) becomes(scope, id string, state lock.State) (record lock.Recor
 }
 
 // ended waits until an event is no longer scheduled, and returns its record.
-func (r *fixture) ended(scope, id string) (record lock.Record) {
-	r.t.Helper()
-	testenv.Eventually(r.t, id+" has ended", func() bool {
-		records, err := r.store.Read(r.t.Context(), []lock.Key{lock.KeyOf("shop", scope, id)})
+func (f *fixture) ended(scope, id string) (record lock.Record) {
+	f.t.Helper()
+	testenv.Eventually(f.t, id+" has ended", func() bool {
+		records, err := f.store.Read(f.t.Context(), []lock.Key{lock.KeyOf("shop", scope, id)})
 		record = records[0]
 		return err == nil && !record.Scheduled()
 	})
 	return record
 }
 
-func (r *fixture) lockOn(s dispatch.Switch) {
-	r.t.Helper()
-	if err := s.Set(r.t.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, "acme", true, "operator", ""); err != nil {
-		r.t.Fatal(err)
+func (f *fixture) lockOn(s dispatch.Switch) {
+	f.t.Helper()
+	if err := s.Set(f.t.Context(), fleet.Registry{Store: f.store, Namespace: "shop"}, "acme", true, "operator", ""); err != nil {
+		f.t.Fatal(err)
 	}
 }
 
 func TestInboxResponseIsSameBeforeAndAfterDelivery(t *testing.T) {
 	t.Parallel()
-	r := newInboxFixture(t, "inbox_response: {status: 202, header: {content-type: text/plain}, body: stored}")
+	f := newInboxFixture(t, "inbox_response: {status: 202, header: {content-type: text/plain}, body: stored}")
 	expect := func(result string) {
-		if a := r.expect(r.acme(`{"id":"e"}`), 202, result); a.body != "stored" || a.header.Get("Content-Type") != "text/plain" {
-			t.Errorf("response = %+v, want the configured inbox_response", a)
+		if resp := f.expect(f.acme(`{"id":"e"}`), 202, result); resp.body != "stored" || resp.header.Get("Content-Type") != "text/plain" {
+			t.Errorf("response = %+v, want the configured inbox_response", resp)
 		}
 	}
-	r.expect(r.post("/hooks/acme", `{"id":"e"}`, "X-Sig", mac("another", "")), 401, "unverified")
+	f.expect(f.post("/hooks/acme", `{"id":"e"}`, "X-Sig", mac("another", "")), 401, "unverified")
 	expect("accepted")
 	expect("accepted")
-	r.expect(r.acme(`{"id":"e","other":1}`), 409, "mismatch")
-	r.wantHits(0)
-	r.inbox.Start()
-	r.becomes("acme", "e", lock.StateDone)
+	f.expect(f.acme(`{"id":"e","other":1}`), 409, "mismatch")
+	f.wantHits(0)
+	f.inbox.Start()
+	f.becomes("acme", "e", lock.StateDone)
 	expect("replay")
-	r.wantHits(1)
-	got := r.app.last(t)
+	f.wantHits(1)
+	got := f.app.last(t)
 	got.wantBody(t, `{"id":"e"}`)
 	wantHeader(t, got.header, "Oncegate-Event", "acme:e")
 	wantHeader(t, got.header, "X-Forwarded-For", "127.0.0.1")
@@ -84,18 +84,18 @@ func TestInboxWithStandbyDown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := &faultyStore{store: newMem()}
-			r := newFixture(t, newApp(t), s, "store_timeout: 2s"+acmeRoute("mode: inbox\non_store_outage: forward\n"+c.key))
+			f := newFixture(t, newApp(t), s, "store_timeout: 2s"+acmeRoute("mode: inbox\non_store_outage: forward\n"+c.key))
 			released := lock.Record{Key: lock.KeyOf("shop", "acme", "released"), Version: lock.NewVersion(), State: lock.StateReleased, Retain: time.Hour}
 			locktest.MustApply(t, s, lock.Change{Next: released})
-			r.expect(r.acme(c.stored), 200, "accepted")
+			f.expect(f.acme(c.stored), 200, "accepted")
 			s.fail(func(_ context.Context, batch []lock.Change) error {
 				if len(batch) > 0 && batch[0].Expect != lock.None {
 					return lock.ErrUnavailable // allow only the initial insert, which conflicts
 				}
 				return nil
 			})
-			a := r.send(r.acme(c.next))
-			if got := fmt.Sprint(a.status, " ", a.result, " ", r.app.count()); got != c.want {
+			resp := f.send(f.acme(c.next))
+			if got := fmt.Sprint(resp.status, " ", resp.result, " ", f.app.count()); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
@@ -105,23 +105,23 @@ func TestInboxWithStandbyDown(t *testing.T) {
 func TestInboxRenewsSignatureAndFindsRenamedRoute(t *testing.T) {
 	t.Parallel()
 	const body, route = `{"id":"evt_1"}`, "store_timeout: 20s\nroutes:\n  %s: {path: %s, scope: stripe, provider: stripe, mode: %s, secrets: %s}\n"
-	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", "/old, accept_urls: '/old?a=*'", "inbox", secret))
+	f := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", "/old, accept_urls: '/old?a=*'", "inbox", secret))
 	began := time.Now()
-	r.expect(r.post("/old?a=b", body, "Stripe-Signature", stripeSignature(secret, body, began.Add(-2*time.Minute))), 200, "accepted")
-	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", "/stripe/webhook", "enforce", secret))); err != nil {
+	f.expect(f.post("/old?a=b", body, "Stripe-Signature", stripeSignature(secret, body, began.Add(-2*time.Minute))), 200, "accepted")
+	if err := f.engine.Reload(f.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", "/stripe/webhook", "enforce", secret))); err != nil {
 		t.Fatal(err)
 	}
-	r.expect(r.stripe(body), 200, "accepted")
-	r.inbox.Start()
-	r.becomes("stripe", "evt_1", lock.StateDone)
-	got, at := r.app.last(t), int64(0)
+	f.expect(f.stripe(body), 200, "accepted")
+	f.inbox.Start()
+	f.becomes("stripe", "evt_1", lock.StateDone)
+	got, at := f.app.last(t), int64(0)
 	fmt.Sscanf(got.header.Get("Stripe-Signature"), "t=%d,", &at)
 	got.wantTarget(t, "/stripe/webhook?a=b")
 	if at < began.Unix() {
 		t.Errorf("the signature's timestamp = %d, want at least %d", at, began.Unix())
 	}
 	wantHeader(t, got.header, "Stripe-Signature", stripeSignature(secret, body, time.Unix(at, 0)))
-	r.wantHits(1)
+	f.wantHits(1)
 }
 
 func TestStoredEventNoLongerMatchesRoute(t *testing.T) {
@@ -135,43 +135,43 @@ func TestStoredEventNoLongerMatchesRoute(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, c.before))
-			r.expect(r.post("/hooks/a", `[{"id":"e"},{"id":"f"}]`), 200, "accepted")
-			if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, c.after))); err != nil {
+			f := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, c.before))
+			f.expect(f.post("/hooks/a", `[{"id":"e"},{"id":"f"}]`), 200, "accepted")
+			if err := f.engine.Reload(f.load("namespace: shop\n" + fmt.Sprintf(route, c.after))); err != nil {
 				t.Fatal(err)
 			}
-			r.inbox.Start()
-			if got := r.ended("shop", "e"); got.State != lock.StateDead || got.Request == nil {
+			f.inbox.Start()
+			if got := f.ended("shop", "e"); got.State != lock.StateDead || got.Request == nil {
 				t.Errorf("state = %s, want a dead letter with its request", got.State)
 			}
-			r.wantHits(0)
+			f.wantHits(0)
 		})
 	}
 }
 
 func TestStoredEventWhoseTargetIsInAHeader(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, path_prefix: /hooks/, provider: stripe, secrets: "+secret+
+	f := newFixture(t, newApp(t), newMem(), "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, path_prefix: /hooks/, provider: stripe, secrets: "+secret+
 		", accept_urls: [/index.php, /x/hooks/*]}\n")
 	const body = `{"id":"evt_1"}`
-	r.expect(r.post("/index.php", body, "X-Original-Url", "/hooks/a", "Stripe-Signature", stripeSignature(secret, body, time.Now())), 200, "accepted")
+	f.expect(f.post("/index.php", body, "X-Original-Url", "/hooks/a", "Stripe-Signature", stripeSignature(secret, body, time.Now())), 200, "accepted")
 	const next = `{"id":"evt_2"}`
-	r.expect(r.post("/x/hooks/a", next, "SCRIPT_NAME", "/x", "Stripe-Signature", stripeSignature(secret, next, time.Now())), 200, "accepted")
-	r.inbox.Start()
-	r.becomes("shop", "evt_1", lock.StateDone)
-	r.becomes("shop", "evt_2", lock.StateDone)
+	f.expect(f.post("/x/hooks/a", next, "SCRIPT_NAME", "/x", "Stripe-Signature", stripeSignature(secret, next, time.Now())), 200, "accepted")
+	f.inbox.Start()
+	f.becomes("shop", "evt_1", lock.StateDone)
+	f.becomes("shop", "evt_2", lock.StateDone)
 }
 
 func TestRenamedRouteKeepsTheOrder(t *testing.T) {
 	t.Parallel()
 	const route = "store_timeout: 20s\nroutes:\n  %s: {path: /stripe/webhook, provider: stripe, mode: inbox, order: arrival, lock: {key: {json: /of}}, secrets: %s}\n"
-	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", secret))
-	r.expect(r.stripe(`{"id":"evt_1","of":"x"}`), 200, "accepted")
-	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", secret+", scope: stripe"))); err != nil {
+	f := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", secret))
+	f.expect(f.stripe(`{"id":"evt_1","of":"x"}`), 200, "accepted")
+	if err := f.engine.Reload(f.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", secret+", scope: stripe"))); err != nil {
 		t.Fatal(err)
 	}
-	r.expect(r.stripe(`{"id":"evt_2","of":"x"}`), 200, "accepted")
-	records, err := r.store.Read(t.Context(), []lock.Key{lock.KeyOf("shop", "stripe", "evt_2")})
+	f.expect(f.stripe(`{"id":"evt_2","of":"x"}`), 200, "accepted")
+	records, err := f.store.Read(t.Context(), []lock.Key{lock.KeyOf("shop", "stripe", "evt_2")})
 	if err != nil || !records[0].Schedule.Blocked {
 		t.Errorf("the event is not queued behind the earlier one (%v)", err)
 	}
@@ -179,13 +179,13 @@ func TestRenamedRouteKeepsTheOrder(t *testing.T) {
 
 func TestInboxRecognizesEarlierDirectDelivery(t *testing.T) {
 	t.Parallel()
-	r := newInboxFixture(t, "")
-	before := newFixture(t, r.app, r.store, "store_timeout: 20s"+acmeRoute("key: {json: /id}"))
-	r.app.reply(500, "")
+	f := newInboxFixture(t, "")
+	before := newFixture(t, f.app, f.store, "store_timeout: 20s"+acmeRoute("key: {json: /id}"))
+	f.app.reply(500, "")
 	before.expect(before.acme(`{"id":"known"}`), 500, "failed")
 	for id, want := range map[string]string{"known": "true", "new": ""} {
-		if a := r.expect(r.acme(`{"id":"`+id+`"}`), 200, "accepted"); a.header.Get("Idempotent-Replayed") != want {
-			t.Errorf("%s: Idempotent-Replayed = %q, want %q", id, a.header.Get("Idempotent-Replayed"), want)
+		if resp := f.expect(f.acme(`{"id":"`+id+`"}`), 200, "accepted"); resp.header.Get("Idempotent-Replayed") != want {
+			t.Errorf("%s: Idempotent-Replayed = %q, want %q", id, resp.header.Get("Idempotent-Replayed"), want)
 		}
 	}
 }
@@ -194,50 +194,50 @@ func TestStoredEventOfARouteThatKeepsNoRequestNow(t *testing.T) {
 	t.Parallel()
 	const route = "routes: {api: {path: /api, verify: none, key: {json: /id}, caller: {header: Authorization}, app_checks_time: false, mode: %s}}"
 	before := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "inbox"))
-	for _, r := range []*fixture{before, newFixture(t, before.app, before.store, fmt.Sprintf(route, "enforce"))} {
-		r.expect(r.post("/api", `{"id":"e"}`, "Authorization", "Bearer x"), 200, "accepted")
+	for _, f := range []*fixture{before, newFixture(t, before.app, before.store, fmt.Sprintf(route, "enforce"))} {
+		f.expect(f.post("/api", `{"id":"e"}`, "Authorization", "Bearer x"), 200, "accepted")
 	}
 	before.wantHits(0)
 }
 
 func TestInboxSetsOutOfOrderHeader(t *testing.T) {
 	t.Parallel()
-	r := newInboxFixture(t, "order: arrival\nlock: {key: {json: /order}}\nunblock_after: 1ms\ngive_up_on: 410")
-	r.app.reply(410, "")
-	r.expect(r.acme(`{"id":"first","order":7}`, "Oncegate-Out-Of-Order", "forged"), 200, "accepted")
-	r.expect(r.acme(`{"id":"second","order":7}`), 200, "accepted")
-	r.inbox.Start()
-	r.becomes("acme", "second", lock.StateDead)
-	r.wantHits(2)
-	if first, second := r.app.hits[0].header, r.app.last(t).header; first["Oncegate-Out-Of-Order"] != nil || second.Get("Oncegate-Out-Of-Order") != "true" {
+	f := newInboxFixture(t, "order: arrival\nlock: {key: {json: /order}}\nunblock_after: 1ms\ngive_up_on: 410")
+	f.app.reply(410, "")
+	f.expect(f.acme(`{"id":"first","order":7}`, "Oncegate-Out-Of-Order", "forged"), 200, "accepted")
+	f.expect(f.acme(`{"id":"second","order":7}`), 200, "accepted")
+	f.inbox.Start()
+	f.becomes("acme", "second", lock.StateDead)
+	f.wantHits(2)
+	if first, second := f.app.hits[0].header, f.app.last(t).header; first["Oncegate-Out-Of-Order"] != nil || second.Get("Oncegate-Out-Of-Order") != "true" {
 		t.Errorf("the app got %v, then %v", first, second)
 	}
 }
 
 func TestFullInboxDoesNotAffectOtherRoutes(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "store_timeout: 20s"+
+	f := newFixture(t, newApp(t), newMem(), "store_timeout: 20s"+
 		acmeRoute("mode: inbox\nkey: {json: /id}\nbacklog: {count: 1}\non_overload: forward\non_store_outage: forward")+strings.TrimPrefix(stripeRoute, "\nroutes:\n"))
-	r.expect(r.acme(`{"id":"a"}`), 200, "accepted")
-	if a := r.expect(r.acme(`{"id":"b"}`), 503, "overload"); a.header.Get("Retry-After") != "60" {
-		t.Errorf("Retry-After = %q, want 60", a.header.Get("Retry-After"))
+	f.expect(f.acme(`{"id":"a"}`), 200, "accepted")
+	if resp := f.expect(f.acme(`{"id":"b"}`), 503, "overload"); resp.header.Get("Retry-After") != "60" {
+		t.Errorf("Retry-After = %q, want 60", resp.header.Get("Retry-After"))
 	}
-	r.expect(r.acme(`{"id":"a"}`), 200, "accepted")
-	r.expect(r.stripe(`{"id":"evt_1"}`), 200, "fresh")
-	r.wantHits(1)
+	f.expect(f.acme(`{"id":"a"}`), 200, "accepted")
+	f.expect(f.stripe(`{"id":"evt_1"}`), 200, "fresh")
+	f.wantHits(1)
 }
 
 func TestInboxSignsNothingThatWasNeverVerified(t *testing.T) {
 	t.Parallel()
 	const route = "store_timeout: 20s\nroutes:\n  stripe: {path: /stripe/webhook, mode: inbox, give_up_after: {tries: 1}, %s}\n"
-	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "verify: none, app_checks_time: false, key: {json: /id}"))
-	r.expect(r.post("/stripe/webhook", `{"id":"evt_forged"}`), 200, "accepted")
-	r.expect(r.stripe(`{"id":"evt_1"}`), 200, "accepted")
-	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "provider: stripe, secrets: "+secret))); err != nil {
+	f := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "verify: none, app_checks_time: false, key: {json: /id}"))
+	f.expect(f.post("/stripe/webhook", `{"id":"evt_forged"}`), 200, "accepted")
+	f.expect(f.stripe(`{"id":"evt_1"}`), 200, "accepted")
+	if err := f.engine.Reload(f.load("namespace: shop\n" + fmt.Sprintf(route, "provider: stripe, secrets: "+secret))); err != nil {
 		t.Fatal(err)
 	}
-	r.inbox.Start()
-	r.becomes("stripe", "evt_1", lock.StateDone)
-	r.ended("stripe", "evt_forged")
-	r.wantHits(1)
+	f.inbox.Start()
+	f.becomes("stripe", "evt_1", lock.StateDone)
+	f.ended("stripe", "evt_forged")
+	f.wantHits(1)
 }

@@ -20,15 +20,15 @@ routes:
   mollie: {path_prefix: /wc-api/mollie_wc_gateway_, provider: mollie-classic, lock: {object: order, key: {query: order_id}}, run: latest}
 `
 
-func (r *fixture) mollie(order int, payment string) *http.Request {
-	return r.post(fmt.Sprint("/wc-api/mollie_wc_gateway_ideal?order_id=", order), "id="+payment, "Content-Type", "application/x-www-form-urlencoded")
+func (f *fixture) mollie(order int, payment string) *http.Request {
+	return f.post(fmt.Sprint("/wc-api/mollie_wc_gateway_ideal?order_id=", order), "id="+payment, "Content-Type", "application/x-www-form-urlencoded")
 }
 
 // awaitLine waits until the store lists n waiting notifications.
-func (r *fixture) awaitLine(n int) {
-	r.t.Helper()
-	testenv.Eventually(r.t, fmt.Sprint(n, " notifications are waiting"), func() bool {
-		records, _ := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 100)
+func (f *fixture) awaitLine(n int) {
+	f.t.Helper()
+	testenv.Eventually(f.t, fmt.Sprint(n, " notifications are waiting"), func() bool {
+		records, _ := f.store.List(f.t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 100)
 		sum := 0
 		for _, record := range records {
 			var entries []any
@@ -48,20 +48,20 @@ func (a *app) takeBodies() (bodies []string) {
 
 // burst sends the notifications in order while the app blocks on the first. It checks that
 // all get 200, and returns the bodies that reach the app.
-func (r *fixture) burst(t *testing.T, notifications ...*http.Request) []string {
-	arrived, release := r.app.hold(t)
+func (f *fixture) burst(t *testing.T, notifications ...*http.Request) []string {
+	arrived, release := f.app.hold(t)
 	var responses []<-chan clientResponse
 	for i, req := range notifications {
-		responses = append(responses, r.sendAsync(req))
+		responses = append(responses, f.sendAsync(req))
 		if i == 0 {
 			<-arrived
 		}
-		r.awaitLine(i)
+		f.awaitLine(i)
 	}
-	r.wantHits(1)
+	f.wantHits(1)
 	release()
 	allOK(t, responses...)
-	return r.app.takeBodies()
+	return f.app.takeBodies()
 }
 
 func TestMollieLosesNoNotification(t *testing.T) {
@@ -94,9 +94,9 @@ func wooBodies() (bodies []string) {
 	return bodies
 }
 
-func (r *fixture) wooOrder(status string) *http.Request {
+func (f *fixture) wooOrder(status string) *http.Request {
 	body := wooBody(status)
-	return r.post("/hook", body, "X-WC-Webhook-Signature", mac64(secret, body), "X-WC-Webhook-Topic", "order.updated")
+	return f.post("/hook", body, "X-WC-Webhook-Signature", mac64(secret, body), "X-WC-Webhook-Topic", "order.updated")
 }
 
 func TestWooCommerceEndsWithTheLastState(t *testing.T) {
@@ -117,13 +117,13 @@ func TestWooCommerceEndsWithTheLastState(t *testing.T) {
 
 func TestDropboxIsEnforced(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), presetRoute("dropbox", ""))
+	f := newFixture(t, newApp(t), newMem(), presetRoute("dropbox", ""))
 	const body = `{"list_folder":{"accounts":["dbid:1"]}}`
-	ping := func(key string) *http.Request { return r.post("/hook", body, "X-Dropbox-Signature", mac(key, body)) }
-	r.expect(ping("wrong secret"), 401, "unverified")
-	if got := r.burst(t, ping(secret), ping(secret), ping(secret)); len(got) != 3 {
+	ping := func(key string) *http.Request { return f.post("/hook", body, "X-Dropbox-Signature", mac(key, body)) }
+	f.expect(ping("wrong secret"), 401, "unverified")
+	if got := f.burst(t, ping(secret), ping(secret), ping(secret)); len(got) != 3 {
 		t.Errorf("%d runs, want 3", len(got))
 	}
-	r.app.reply(500, "no")
-	r.expect(ping(secret), 500, "failed")
+	f.app.reply(500, "no")
+	f.expect(ping(secret), 500, "failed")
 }

@@ -39,16 +39,16 @@ func TestEarlyResponses(t *testing.T) {
 	for _, tt := range tests {
 		for _, connection := range []string{"keep-alive", "close"} {
 			t.Run(tt.name+", "+connection, func(t *testing.T) {
-				r := startFixture(t, early.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmax_body: "+tt.cap))
-				r.setMaxInFlight(1)
-				c := r.dial()
+				f := startFixture(t, early.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmax_body: "+tt.cap))
+				f.setMaxInFlight(1)
+				c := f.dial()
 				head := "POST " + tt.path + " HTTP/1.1\r\nHost: h\r\nConnection: " + connection + "\r\n" + tt.line + "\r\n"
 				if _, err := io.WriteString(c, head+tt.rest); err != nil {
 					t.Errorf("could not send the request: %v", err)
 				}
-				s := c.readResponse(t)
-				if s.status != tt.status || s.result != tt.result {
-					t.Errorf("got %d %q %v", s.status, s.result, s.err)
+				resp := c.readResponse(t)
+				if resp.status != tt.status || resp.result != tt.result {
+					t.Errorf("got %d %q %v", resp.status, resp.result, resp.err)
 				}
 			})
 		}

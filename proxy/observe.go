@@ -18,110 +18,110 @@ import (
 
 // observe passes a delivery through as if there were no route, and reports what enforcing
 // would have done. It records verified successes in the background.
-func (x *exchange) observe(ctx context.Context) {
-	h, out := x.h, &x.report
+func (ex *exchange) observe(ctx context.Context) {
+	h, out := ex.h, &ex.report
 	if !h.unauthenticated.Enter() {
 		result := engine.Reject(inflight.ErrOverload)
-		x.request.Note(result)
-		x.writeRejection(result)
+		ex.request.Note(result)
+		ex.writeRejection(result)
 		return
 	}
 	defer h.unauthenticated.Leave()
-	x.w.Timeout = h.pageTimeout // as if there were no route
-	seen := &observedBody{ReadCloser: x.req.Body, limiter: h.limiter, length: x.req.ContentLength, limit: x.route.MaxBody}
+	ex.w.Timeout = h.pageTimeout // as if there were no route
+	seen := &observedBody{ReadCloser: ex.req.Body, limiter: h.limiter, length: ex.req.ContentLength, limit: ex.route.MaxBody}
 	var body io.ReadCloser = seen
-	if x.req.ContentLength == 0 {
+	if ex.req.ContentLength == 0 {
 		body = http.NoBody
 	}
 	responded := false
 	defer func() { // also runs if a broken response aborts the handler
 		whole, ok := seen.end()
-		err := checkMeta(x.route.Route, metaOf(x.req))
-		if err == nil && seen.tooLarge() && x.route.Run != config.RunTurns {
+		err := checkMeta(ex.route.Route, metaOf(ex.req))
+		if err == nil && seen.tooLarge() && ex.route.Run != config.RunTurns {
 			err = problem.ErrTooLarge
 		}
 		switch {
 		case err != nil:
-			noteRejection(out, x.route, err)
-			x.noteSignature(nil, false, err)
+			noteRejection(out, ex.route, err)
+			ex.noteSignature(nil, false, err)
 		case ok:
-			x.inspectObserved(ctx, whole, responded)
+			ex.inspectObserved(ctx, whole, responded)
 		default:
 			out.Detail = "not inspected: the body was incomplete or could not be buffered"
 		}
-		x.noteTrial(responded)
+		ex.noteTrial(responded)
 		seen.release()
 	}()
-	x.forwardAsIs(ctx, body, outcome.Observed)
+	ex.forwardAsIs(ctx, body, outcome.Observed)
 	responded = out.Result == outcome.Observed && out.Error == outcome.ErrorNone
 }
 
 // forwardAsIs streams the delivery to the app like any pass-through request. result applies if
 // the app responds.
-func (x *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser, result outcome.Result) {
-	req := x.req.WithContext(ctx)
+func (ex *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser, result outcome.Result) {
+	req := ex.req.WithContext(ctx)
 	req.Body = body
-	to := x.table.proxies[x.route.Upstream]
-	paced := httpserver.NewPacedBody(x.w, req, x.h.uploadTimeout)
-	req.Header = x.req.Header.Clone()
+	to := ex.table.proxies[ex.route.Upstream]
+	paced := httpserver.NewPacedBody(ex.w, req, ex.h.uploadTimeout)
+	req.Header = ex.req.Header.Clone()
 	req.Header.Del("Upgrade") // an upgraded connection could bypass the route
-	w := &statusWriter{ResponseWriter: x.w, result: result, final: !req.ProtoAtLeast(1, 1)}
+	w := &statusWriter{ResponseWriter: ex.w, result: result, final: !req.ProtoAtLeast(1, 1)}
 	defer func() {
-		x.report.Result = w.result
-		x.report.Status = w.status
-		x.report.Error = w.class
+		ex.report.Result = w.result
+		ex.report.Status = w.status
+		ex.report.Error = w.class
 	}()
-	guarded, err := x.table.public.Guard(routingRequest(req, req.RequestURI), req.Body, enforced)
+	guarded, err := ex.table.public.Guard(routingRequest(req, req.RequestURI), req.Body, enforced)
 	if err != nil { // an observed route must not be a bypass for an enforced one
 		paced.End()
 		rejectPassThrough(w, errors.Join(problem.ErrTarget, err))
 		return
 	}
 	req.Body = guarded
-	to.serve(w, req, x.table.Config, paced)
+	to.serve(w, req, ex.table.Config, paced)
 }
 
 // inspectObserved inspects a delivery after it has been forwarded. responded is true if the
 // app's response was received completely.
-func (x *exchange) inspectObserved(ctx context.Context, body []byte, responded bool) {
-	d := delivery.Of(x.req, body, x.arrived, x.remote)
-	memory := spareMemory{limiter: x.h.limiter}
+func (ex *exchange) inspectObserved(ctx context.Context, body []byte, responded bool) {
+	d := delivery.Of(ex.req, body, ex.arrived, ex.remote)
+	memory := spareMemory{limiter: ex.h.limiter}
 	defer memory.release()
 	d.Grow = memory.grow
 	ctx = context.WithoutCancel(ctx)
-	r, in := chooseEndpoint(ctx, x.candidates, d)
-	x.setRoute(r)
-	x.noteObserved(d, identify(ctx, r.Route, d, r.Verifier, in), responded)
+	r, in := chooseEndpoint(ctx, ex.candidates, d)
+	ex.setRoute(r)
+	ex.noteObserved(d, identify(ctx, r.Route, d, r.Verifier, in), responded)
 }
 
 // observeVerified forwards a delivery without a claim. Its route is not enforced, but shares
 // its URL with one that is, so the delivery had to be verified first.
-func (x *exchange) observeVerified(ctx context.Context) {
-	if err := x.screenUnsigned(); err != nil {
-		x.reject(err)
+func (ex *exchange) observeVerified(ctx context.Context) {
+	if err := ex.screenUnsigned(); err != nil {
+		ex.reject(err)
 		return
 	}
-	if !x.slot.Admitted() {
-		x.reject(inflight.ErrOverload)
+	if !ex.slot.Admitted() {
+		ex.reject(inflight.ErrOverload)
 		return
 	}
-	result := x.callEngine(ctx, engine.Unclaimed{Outcome: outcome.Observed})
-	x.respond(result)
-	responded := result.Err == nil && !x.truncated
-	x.noteObserved(x.request.Delivery, x.inspection, responded)
-	x.noteTrial(responded)
+	result := ex.callEngine(ctx, engine.Unclaimed{Outcome: outcome.Observed})
+	ex.respond(result)
+	responded := result.Err == nil && !ex.truncated
+	ex.noteObserved(ex.request.Delivery, ex.inspection, responded)
+	ex.noteTrial(responded)
 }
 
 // noteObserved reports what enforcing would have done with a forwarded delivery, and records
 // a verified success.
-func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded bool) {
-	h, r, out := x.h, x.route, &x.report
+func (ex *exchange) noteObserved(d *delivery.Delivery, in inspection, responded bool) {
+	h, r, out := ex.h, ex.route, &ex.report
 	if r.Handling == config.HandleOff {
 		return
 	}
 	out.Verified = in.auth == authSignature
-	out.SuccessRedirect = r.RedirectSucceeds(d, out.Status, x.w.Header())
-	defer x.noteSignature(d, in.signed, in.err)
+	out.SuccessRedirect = r.RedirectSucceeds(d, out.Status, ex.w.Header())
+	defer ex.noteSignature(d, in.signed, in.err)
 	if in.err != nil {
 		noteRejection(out, r, in.err)
 		return
@@ -134,7 +134,7 @@ func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded b
 	out.Payload = r.PayloadDigest(d)
 	out.Tags = in.values.Tags
 	out.Unauthenticated = r.Verifier == nil
-	x.observed = observation{in.values, marksDone(r, out)}
+	ex.observed = observation{in.values, marksDone(r, out)}
 	if responded && out.Verified && marksDone(r, out) {
 		h.engine.RecordObserved(r, d, in.values)
 	}
@@ -142,10 +142,10 @@ func (x *exchange) noteObserved(d *delivery.Delivery, in inspection, responded b
 
 // noteTrial records whether the app would have missed a delivery that it accepted, had the route
 // been enforced. Call it when the rest of the report is complete.
-func (x *exchange) noteTrial(responded bool) {
-	r, out := x.route, &x.report
+func (ex *exchange) noteTrial(responded bool) {
+	r, out := ex.route, &ex.report
 	// Frameworks accept OPTIONS without running the handler.
-	if !responded || !marksDone(r, out) || x.req.Method == http.MethodOptions {
+	if !responded || !marksDone(r, out) || ex.req.Method == http.MethodOptions {
 		return
 	}
 	switch {
@@ -204,63 +204,63 @@ type observedBody struct {
 	eof      bool
 }
 
-func (w *observedBody) Read(b []byte) (int, error) {
-	n, err := w.ReadCloser.Read(b)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.eof = w.eof || err == io.EOF
-	w.read += int64(n)
+func (o *observedBody) Read(b []byte) (int, error) {
+	n, err := o.ReadCloser.Read(b)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.eof = o.eof || err == io.EOF
+	o.read += int64(n)
 	switch {
-	case w.stopped:
-	case int64(len(w.body)+n) > w.limit, !w.grow(len(w.body) + n):
-		w.discard()
+	case o.stopped:
+	case int64(len(o.body)+n) > o.limit, !o.grow(len(o.body) + n):
+		o.discard()
 	default:
-		w.body = append(w.body, b[:n]...)
+		o.body = append(o.body, b[:n]...)
 	}
 	return n, err
 }
 
 // grow makes sure that the copy can hold size bytes. It returns false if there is no capacity.
-func (w *observedBody) grow(size int) bool {
-	if size <= cap(w.body) {
+func (o *observedBody) grow(size int) bool {
+	if size <= cap(o.body) {
 		return true
 	}
-	size = max(size, 2*cap(w.body), initialBuffer)
-	if !w.limiter.Reserve(int64(size - cap(w.body))) {
+	size = max(size, 2*cap(o.body), initialBuffer)
+	if !o.limiter.Reserve(int64(size - cap(o.body))) {
 		return false
 	}
-	w.reserved += int64(size - cap(w.body))
-	w.body = append(make([]byte, 0, size), w.body...)
+	o.reserved += int64(size - cap(o.body))
+	o.body = append(make([]byte, 0, size), o.body...)
 	return true
 }
 
-func (w *observedBody) discard() {
-	w.limiter.Release(w.reserved)
-	w.stopped = true
-	w.body = nil
-	w.reserved = 0
+func (o *observedBody) discard() {
+	o.limiter.Release(o.reserved)
+	o.stopped = true
+	o.body = nil
+	o.reserved = 0
 }
 
 // end stops copying. It returns the copy, and whether that is the whole body.
-func (w *observedBody) end() (body []byte, whole bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	reachedEnd := w.eof || int64(len(w.body)) == w.length
-	whole = reachedEnd && !w.stopped
-	w.stopped = true
-	return w.body, whole
+func (o *observedBody) end() (body []byte, whole bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	reachedEnd := o.eof || int64(len(o.body)) == o.length
+	whole = reachedEnd && !o.stopped
+	o.stopped = true
+	return o.body, whole
 }
 
 // tooLarge reports whether the body exceeded the route's limit.
-func (w *observedBody) tooLarge() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.read > w.limit
+func (o *observedBody) tooLarge() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.read > o.limit
 }
 
 // release discards the copy and releases its capacity.
-func (w *observedBody) release() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.discard()
+func (o *observedBody) release() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.discard()
 }

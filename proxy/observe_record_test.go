@@ -26,30 +26,30 @@ func TestObserveDoesNotWaitForTheStore(t *testing.T) {
 	t.Parallel()
 	s := stalledStore{newMem(), make(chan struct{})}
 	defer close(s.resume)
-	r := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\nmode: observe"))
+	f := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\nmode: observe"))
 	for range 3 {
-		r.expect(r.acme(`{"id":"evt_1"}`), 200, "observed")
+		f.expect(f.acme(`{"id":"evt_1"}`), 200, "observed")
 	}
-	r.inFlight(0)
+	f.inFlight(0)
 }
 
 func TestObserveRecordsOnlyVerifiedSuccesses(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe")+
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe")+
 		"  open: {path: /open, verify: none, key: {json: /id}, mode: observe}\n")
-	r.expect(r.acme(`{"id":"good"}`), 200, "observed")
-	r.expect(r.post("/hooks/acme", `{"id":"forged"}`, "X-Sig", "forged"), 200, "observed")
-	r.expect(r.post("/open", `{"id":"unsigned"}`), 200, "observed")
-	r.app.reply(500, "")
-	r.expect(r.acme(`{"id":"failed"}`), 500, "observed")
-	testenv.Eventually(t, "the deliveries are counted", func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "3" })
-	if err := r.gate.Close(t.Context()); err != nil { // waits for the writes
+	f.expect(f.acme(`{"id":"good"}`), 200, "observed")
+	f.expect(f.post("/hooks/acme", `{"id":"forged"}`, "X-Sig", "forged"), 200, "observed")
+	f.expect(f.post("/open", `{"id":"unsigned"}`), 200, "observed")
+	f.app.reply(500, "")
+	f.expect(f.acme(`{"id":"failed"}`), 500, "observed")
+	testenv.Eventually(t, "the deliveries are counted", func() bool { return f.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "3" })
+	if err := f.gate.Close(t.Context()); err != nil { // waits for the writes
 		t.Fatal(err)
 	}
-	if got := r.records(); got != 1 {
+	if got := f.records(); got != 1 {
 		t.Errorf("number of records = %v, want 1", got)
 	}
-	c := r.claim("acme")
+	c := f.claim("acme")
 	if c.Text != "good" {
 		t.Errorf(`recorded event = %q, want "good"`, c.Text)
 	}
@@ -63,14 +63,14 @@ func TestObserveRecordsOnlyVerifiedSuccesses(t *testing.T) {
 
 func TestObserveDoesNotRecordAnUnknownStatus(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe\nunknown_statuses: [5xx, 202]"))
-	r.app.reply(202, "")
-	r.expect(r.acme(`{"id":"evt_1"}`), 202, "observed")
-	testenv.Eventually(t, "the delivery is counted", func() bool { return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "1" })
-	if err := r.gate.Close(t.Context()); err != nil { // waits for the writes
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe\nunknown_statuses: [5xx, 202]"))
+	f.app.reply(202, "")
+	f.expect(f.acme(`{"id":"evt_1"}`), 202, "observed")
+	testenv.Eventually(t, "the delivery is counted", func() bool { return f.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "1" })
+	if err := f.gate.Close(t.Context()); err != nil { // waits for the writes
 		t.Fatal(err)
 	}
-	if n := r.records(); n != 0 {
+	if n := f.records(); n != 0 {
 		t.Errorf("%d records, want none", n)
 	}
 }
@@ -91,18 +91,18 @@ func TestReplicasCountEachOthersDuplicates(t *testing.T) {
 			shared := newMem()
 			replicas := []*fixture{newFixture(t, newApp(t), shared, routes), newFixture(t, newApp(t), shared, routes)}
 			const events = 8
-			for i, r := range replicas {
-				r.app.reply(test.statuses[i], "")
+			for i, f := range replicas {
+				f.app.reply(test.statuses[i], "")
 				for event := range events {
 					body := fmt.Sprintf(`{"id":"evt_%d"}`, event)
-					req := r.acme(body)
+					req := f.acme(body)
 					if test.route == "open" {
-						req = r.post("/open", body)
+						req = f.post("/open", body)
 					}
-					r.expect(req, test.statuses[i], "observed")
+					f.expect(req, test.statuses[i], "observed")
 				}
 				deliveries := fmt.Sprintf(`oncegate_deliveries_total{result="observed",route=%q}`, test.route)
-				testenv.Eventually(t, "the deliveries are counted", func() bool { return r.metric(deliveries) == fmt.Sprint(events) })
+				testenv.Eventually(t, "the deliveries are counted", func() bool { return f.metric(deliveries) == fmt.Sprint(events) })
 			}
 			duplicates := fmt.Sprintf(`oncegate_duplicates_total{route=%q}`, test.route)
 			testenv.Eventually(t, "the duplicates are counted", func() bool { return replicas[1].metric(duplicates) == fmt.Sprint(events) })
@@ -115,17 +115,17 @@ func TestReplicasCountEachOthersDuplicates(t *testing.T) {
 
 func TestUnsignedEventsCannotFillTheStore(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID)+"  open: {path: /open, verify: none, each: /events, key: {json: /id}, mode: observe}\n")
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID)+"  open: {path: /open, verify: none, each: /events, key: {json: /id}, mode: observe}\n")
 	const batch = 500
 	for first := 0; first < proxy.MaxUnsignedPerHour+batch; first += batch {
 		var ids []string
 		for i := range batch {
 			ids = append(ids, fmt.Sprint("e", first+i))
 		}
-		r.expect(r.post("/open", eventsOf(ids...)), 200, "observed")
+		f.expect(f.post("/open", eventsOf(ids...)), 200, "observed")
 	}
-	r.handler.AwaitReports()
-	counts, err := r.store.Count(t.Context(), "shop")
+	f.handler.AwaitReports()
+	counts, err := f.store.Count(t.Context(), "shop")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,10 +12,10 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-func (r *fixture) awaitCause(why lock.Cause, n int) []lock.Record {
-	r.t.Helper()
-	testenv.Eventually(r.t, fmt.Sprint(n, " claims have the cause ", why), func() bool { return len(r.claimsWithCause(why)) == n })
-	return r.claimsWithCause(why)
+func (f *fixture) awaitCause(why lock.Cause, n int) []lock.Record {
+	f.t.Helper()
+	testenv.Eventually(f.t, fmt.Sprint(n, " claims have the cause ", why), func() bool { return len(f.claimsWithCause(why)) == n })
+	return f.claimsWithCause(why)
 }
 
 func TestInboxTakesObjectLocks(t *testing.T) {
@@ -45,11 +45,11 @@ func TestInboxRunsSignedNotificationsInOrder(t *testing.T) {
 		settings := presetRoute("woocommerce", ", mode: inbox")
 		replicas := []*fixture{newFixture(t, a, s, settings), newFixture(t, a, s, settings)}
 		for i, status := range wooStatuses {
-			r := replicas[i%2]
-			r.expect(r.wooOrder(status), 200, "accepted")
+			f := replicas[i%2]
+			f.expect(f.wooOrder(status), 200, "accepted")
 		}
-		for _, r := range replicas {
-			r.inbox.Start()
+		for _, f := range replicas {
+			f.inbox.Start()
 		}
 		replicas[0].awaitCause(lock.CauseResponded, len(wooStatuses))
 		if got := a.takeBodies(); !slices.Equal(got, wooBodies()) {
@@ -60,24 +60,24 @@ func TestInboxRunsSignedNotificationsInOrder(t *testing.T) {
 
 func TestForgedNotificationDoesNotBlockTheInbox(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "mode: inbox\n"+wooCommerceWithMollie)
-	r.inbox.Start()
-	r.app.reply(http.StatusNotFound, "")
-	r.expect(r.mollie(7, "tr_forged"), 200, "accepted")
-	r.awaitCause(lock.CauseResponded, 1)
-	r.app.reply(http.StatusOK, "")
+	f := newFixture(t, newApp(t), newMem(), "mode: inbox\n"+wooCommerceWithMollie)
+	f.inbox.Start()
+	f.app.reply(http.StatusNotFound, "")
+	f.expect(f.mollie(7, "tr_forged"), 200, "accepted")
+	f.awaitCause(lock.CauseResponded, 1)
+	f.app.reply(http.StatusOK, "")
 	for range 3 {
-		r.expect(r.mollie(7, "tr_1"), 200, "accepted")
+		f.expect(f.mollie(7, "tr_1"), 200, "accepted")
 	}
-	r.awaitCause(lock.CauseResponded, 4)
+	f.awaitCause(lock.CauseResponded, 4)
 }
 
 func TestDrainingInboxRunsUnorderedNotificationsDirectly(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "mode: inbox\n"+wooCommerceWithMollie)
-	r.expect(r.mollie(7, "tr_1"), 200, "accepted")
-	r.drainInbox("mollie")
-	r.expect(r.mollie(7, "tr_1"), 200, "fresh")
+	f := newFixture(t, newApp(t), newMem(), "mode: inbox\n"+wooCommerceWithMollie)
+	f.expect(f.mollie(7, "tr_1"), 200, "accepted")
+	f.drainInbox("mollie")
+	f.expect(f.mollie(7, "tr_1"), 200, "fresh")
 }
 
 func TestDrainingInboxRejectsOrderedNotifications(t *testing.T) {
@@ -89,18 +89,18 @@ func TestDrainingInboxRejectsOrderedNotifications(t *testing.T) {
     lock: {key: {json: /id}}
     retries: {for: 1h}
 `
-	r := newFixture(t, newApp(t), newMem(), retrying+presetRoute("retrying", ", mode: inbox"))
-	r.expect(r.wooOrder("pending"), 200, "accepted")
-	r.drainInbox("hook")
-	r.expect(r.wooOrder("completed"), 503, "overload")
+	f := newFixture(t, newApp(t), newMem(), retrying+presetRoute("retrying", ", mode: inbox"))
+	f.expect(f.wooOrder("pending"), 200, "accepted")
+	f.drainInbox("hook")
+	f.expect(f.wooOrder("completed"), 503, "overload")
 }
 
 // drainInbox switches the drain on and waits until the one stored event has run.
-func (r *fixture) drainInbox(scope string) {
-	r.t.Helper()
-	if err := dispatch.Drain.Set(r.t.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, scope, true, "operator", ""); err != nil {
-		r.t.Fatal(err)
+func (f *fixture) drainInbox(scope string) {
+	f.t.Helper()
+	if err := dispatch.Drain.Set(f.t.Context(), fleet.Registry{Store: f.store, Namespace: "shop"}, scope, true, "operator", ""); err != nil {
+		f.t.Fatal(err)
 	}
-	r.inbox.Start()
-	r.awaitCause(lock.CauseResponded, 1)
+	f.inbox.Start()
+	f.awaitCause(lock.CauseResponded, 1)
 }

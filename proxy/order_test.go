@@ -30,19 +30,19 @@ routes:
       - {when: {json: /type, in: [checkout.session.completed, checkout.session.expired]}, object: checkout, key: {json: /data/object/id}}
 `
 
-func (r *fixture) checkout(id, what, session string) *http.Request {
-	return r.stripe(fmt.Sprintf(`{"id":%q,"type":"checkout.session.%s","data":{"object":{"id":%q}}}`, id, what, session))
+func (f *fixture) checkout(id, what, session string) *http.Request {
+	return f.stripe(fmt.Sprintf(`{"id":%q,"type":"checkout.session.%s","data":{"object":{"id":%q}}}`, id, what, session))
 }
 
-func (r *fixture) visit(target string, header ...string) *http.Request {
-	req := r.post(target, "", header...)
+func (f *fixture) visit(target string, header ...string) *http.Request {
+	req := f.post(target, "", header...)
 	req.Method = http.MethodGet
 	return req
 }
 
 // sum adds up the metric series that start with prefix.
-func (r *fixture) sum(prefix string) (sum int) {
-	for line := range strings.Lines(r.scrape()) {
+func (f *fixture) sum(prefix string) (sum int) {
+	for line := range strings.Lines(f.scrape()) {
 		if fields := strings.Fields(line); strings.HasPrefix(line, prefix) {
 			n, _ := strconv.Atoi(fields[len(fields)-1])
 			sum += n
@@ -53,18 +53,18 @@ func (r *fixture) sum(prefix string) (sum int) {
 
 // awaitPolling waits for two more store reads, which show that a request is waiting for a
 // lock.
-func (r *fixture) awaitPolling() {
-	r.t.Helper()
+func (f *fixture) awaitPolling() {
+	f.t.Helper()
 	const reads = `oncegate_store_round_trip_duration_seconds_count{op="read"`
-	before := r.sum(reads)
-	testenv.Eventually(r.t, "the store is polled", func() bool { return r.sum(reads) >= before+2 })
+	before := f.sum(reads)
+	testenv.Eventually(f.t, "the store is polled", func() bool { return f.sum(reads) >= before+2 })
 }
 
 func allOK(t *testing.T, responses ...<-chan clientResponse) {
 	t.Helper()
 	for i, c := range responses {
-		if a := <-c; a.status != 200 {
-			t.Errorf("response %d: %d %s (%v)", i, a.status, a.result, a.err)
+		if resp := <-c; resp.status != 200 {
+			t.Errorf("response %d: %d %s (%v)", i, resp.status, resp.result, resp.err)
 		}
 	}
 }
@@ -101,10 +101,10 @@ func TestStripeCheckout(t *testing.T) {
 	})
 }
 
-func (r *fixture) locks(kind string) int {
-	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Scope: object.ScopePrefix + kind}, lock.Cursor{}, 1000)
+func (f *fixture) locks(kind string) int {
+	list, err := f.store.List(f.t.Context(), lock.Filter{Namespace: "shop", Scope: object.ScopePrefix + kind}, lock.Cursor{}, 1000)
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return len(list)
 }
@@ -117,13 +117,13 @@ func TestLockCostsOneRoundTrip(t *testing.T) {
 		a, s := newApp(t), open(t)
 		replicas := []*fixture{newFixture(t, a, s, stripeCheckout), newFixture(t, a, s, stripeCheckout)}
 		for i := range 6 {
-			r := replicas[i%2]
-			r.expect(r.checkout(fmt.Sprint("evt_", i), "expired", "cs_1"), 200, "fresh")
-			testenv.Eventually(t, "the lock is released", func() bool { return r.locks("checkout") == 0 })
+			f := replicas[i%2]
+			f.expect(f.checkout(fmt.Sprint("evt_", i), "expired", "cs_1"), 200, "fresh")
+			testenv.Eventually(t, "the lock is released", func() bool { return f.locks("checkout") == 0 })
 		}
-		for _, r := range replicas {
+		for _, f := range replicas {
 			const count = "oncegate_store_round_trip_duration_seconds_count"
-			roundTrips, records := r.sum(count), r.roundTripRecords.Load()
+			roundTrips, records := f.sum(count), f.roundTripRecords.Load()
 			if roundTrips != 3*3 || records != 3*4 {
 				t.Errorf("three events took %d round trips with %d records, want 9 and 12", roundTrips, records)
 			}
@@ -132,25 +132,25 @@ func TestLockCostsOneRoundTrip(t *testing.T) {
 }
 
 // claimsWithCause returns the claims that have the given cause.
-func (r *fixture) claimsWithCause(why lock.Cause) []lock.Record {
-	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Cause: why}, lock.Cursor{}, 1000)
+func (f *fixture) claimsWithCause(why lock.Cause) []lock.Record {
+	list, err := f.store.List(f.t.Context(), lock.Filter{Namespace: "shop", Cause: why}, lock.Cursor{}, 1000)
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return list
 }
 
 func TestEventsWaitForLockAsLongAsTheirSenderAllows(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), longTimeouts+acmeRouteFrom("sender_timeout: 1m", "lock: {key: {json: /customer}}"))
-	event := func(id int) *http.Request { return r.acme(fmt.Sprintf(`{"id":%d,"customer":"c"}`, id)) }
-	r.alone(event(1), event(2), event(3), event(4))
+	f := newFixture(t, newApp(t), newMem(), longTimeouts+acmeRouteFrom("sender_timeout: 1m", "lock: {key: {json: /customer}}"))
+	event := func(id int) *http.Request { return f.acme(fmt.Sprintf(`{"id":%d,"customer":"c"}`, id)) }
+	f.alone(event(1), event(2), event(3), event(4))
 
-	arrived, release := r.app.hold(t)
-	first := r.sendAsync(event(1))
+	arrived, release := f.app.hold(t)
+	first := f.sendAsync(event(1))
 	<-arrived
 	time.AfterFunc(5*time.Second, release)
-	for _, response := range []<-chan clientResponse{first, r.sendAsync(event(2)), r.sendAsync(event(3)), r.sendAsync(event(4))} {
+	for _, response := range []<-chan clientResponse{first, f.sendAsync(event(2)), f.sendAsync(event(3)), f.sendAsync(event(4))} {
 		if got := <-response; got.status != 200 {
 			t.Errorf("got %d %s, want 200", got.status, got.result)
 		}

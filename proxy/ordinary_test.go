@@ -16,16 +16,16 @@ queues:
 `
 
 // requestFor returns a request without a body for a line such as "GET /orders".
-func (r *fixture) requestFor(line string) *http.Request {
+func (f *fixture) requestFor(line string) *http.Request {
 	method, target, _ := strings.Cut(line, " ")
-	req := r.post(target, "")
+	req := f.post(target, "")
 	req.Method = method
 	return req
 }
 
 func TestOrdinaryRequestsPassThrough(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), siteWithPages)
+	f := newFixture(t, newApp(t), newMem(), siteWithPages)
 	for _, line := range []string{
 		"POST /login?next=/stripe/webhook", "POST /wp-login.php?redirect_to=%2Fstripe%2Fwebhook", "POST /?returnUrl=/webhook/a",
 		"DELETE /session?_target_path=/stripe/webhook", "POST /logs?filter[path]=/stripe/webhook",
@@ -33,15 +33,15 @@ func TestOrdinaryRequestsPassThrough(t *testing.T) {
 		"GET /stock", "HEAD /stock/", "GET /index.php/stock?item=5",
 		"GET /webhooks-explained", "GET /webhooks/settings",
 	} {
-		r.alone(r.requestFor(line))
-		r.expect(r.requestFor(line), 200, "")
-		r.app.take()
+		f.alone(f.requestFor(line))
+		f.expect(f.requestFor(line), 200, "")
+		f.app.take()
 	}
 }
 
 func TestRequestsThatResembleOrdinaryOnesAreRejected(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), siteWithPages)
+	f := newFixture(t, newApp(t), newMem(), siteWithPages)
 	for _, line := range []string{
 		"POST /login?url=/stripe/webhook", "POST /login?anything=/stripe/webhook", "POST /login?next=/a&r=stripe/webhook",
 		"POST /login?url[next]=/stripe/webhook", "POST /login?url%00next=/stripe/webhook", "POST /login?next=a;q=/stripe/webhook",
@@ -53,45 +53,45 @@ func TestRequestsThatResembleOrdinaryOnesAreRejected(t *testing.T) {
 		"GET /stock?r=stripe/webhook&id=1",
 		"GET /webhook/a", "GET /webhook.php", "GET /webhooks?id=1", "POST /webhooks",
 	} {
-		if got := r.send(r.requestFor(line)); len(r.app.take()) > 0 {
+		if got := f.send(f.requestFor(line)); len(f.app.take()) > 0 {
 			t.Errorf("%s reached the app (status %d)", line, got.status)
 		}
 	}
-	withBody := r.post("/stock", `{"id":5}`)
+	withBody := f.post("/stock", `{"id":5}`)
 	withBody.Method = http.MethodGet
-	r.expect(withBody, 403, "unverified")
-	r.expect(r.visit("/stock", "X-Http-Method-Override", "POST"), 403, "unverified")
-	r.expect(r.visit("/stock", "X-Original-Url", "/orders?id=5"), 400, "malformed")
-	r.expect(r.visit("/stock", "Upgrade", "websocket", "Connection", "Upgrade"), 200, "")
-	if r.app.last(t).header.Get("Upgrade") != "" {
+	f.expect(withBody, 403, "unverified")
+	f.expect(f.visit("/stock", "X-Http-Method-Override", "POST"), 403, "unverified")
+	f.expect(f.visit("/stock", "X-Original-Url", "/orders?id=5"), 400, "malformed")
+	f.expect(f.visit("/stock", "Upgrade", "websocket", "Connection", "Upgrade"), 200, "")
+	if f.app.last(t).header.Get("Upgrade") != "" {
 		t.Error("the app was asked to upgrade the connection")
 	}
 }
 
 func TestBrokenRouteDoesNotAffectOthers(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), `routes:
+	f := newFixture(t, newApp(t), newMem(), `routes:
   down: {path: /down, upstream: "http://127.0.0.1:1", provider: stripe, secrets: `+secret+`}
   remote: {path: /stripe/webhook, verify: {http: "http://127.0.0.1:1/verify"}, key: {json: /id}}
   stripe: {path: /stripe/webhook, provider: stripe, secrets: `+secret+`}
 `)
-	r.alone(r.signedWith(secret, ""), r.visit("/page"))
-	down := r.signedWith(secret, "")
+	f.alone(f.signedWith(secret, ""), f.visit("/page"))
+	down := f.signedWith(secret, "")
 	down.URL.Path = "/down"
-	r.expect(down, 502, "unreached")
-	r.expect(r.signedWith("unknown", ""), 503, "unavailable")
-	r.expect(r.signedWith(secret, ""), 200, "fresh")
-	r.expect(r.visit("/page"), 200, "")
+	f.expect(down, 502, "unreached")
+	f.expect(f.signedWith("unknown", ""), 503, "unavailable")
+	f.expect(f.signedWith(secret, ""), 200, "fresh")
+	f.expect(f.visit("/page"), 200, "")
 }
 
 func TestRemoteVerifierDoesNotDelayOtherEndpoints(t *testing.T) {
 	service := newApp(t)
 	service.reply(401, "")
-	r := newFixture(t, newApp(t), newMem(), `routes:
+	f := newFixture(t, newApp(t), newMem(), `routes:
   remote: {path: /stripe/webhook, verify: {http: "`+service.URL+`"}, key: {json: /id}}
   stripe: {path: /stripe/webhook, provider: stripe, secrets: `+secret+`}
 `)
-	r.expect(r.signedWith(secret, ""), 200, "fresh")
+	f.expect(f.signedWith(secret, ""), 200, "fresh")
 	if service.count() > 0 {
 		t.Error("the delivery waited for another endpoint's verification service")
 	}

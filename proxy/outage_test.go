@@ -64,20 +64,20 @@ func TestStoreOutage(t *testing.T) {
 			t.Run("nothing runs while the store is down, "+name, func(t *testing.T) { testNothingRunsWhileStoreIsDown(t, open, outage, short) })
 			t.Run("a sender that never retries is forwarded, "+name, func(t *testing.T) {
 				s := &faultyStore{store: open(t)}
-				r := newFixture(t, newApp(t), s, short+acmeRouteFrom(neverRetries, jsonID))
+				f := newFixture(t, newApp(t), s, short+acmeRouteFrom(neverRetries, jsonID))
 				s.fail(outage)
-				r.expect(r.acme(`{"id":"evt_1"}`), 200, "unclaimed")
-				r.expect(r.post("/hooks/acme", `{"id":"evt_1"}`), 401, "unverified")
-				r.expect(r.post("/hooks/acme", `{"id":"evt_1"}`, "X-Sig", mac("wrong", "x")), 401, "unverified")
-				r.wantHits(1)
-				if got := r.app.last(t); got.body != `{"id":"evt_1"}` || got.header["Oncegate-Attempt"] != nil {
+				f.expect(f.acme(`{"id":"evt_1"}`), 200, "unclaimed")
+				f.expect(f.post("/hooks/acme", `{"id":"evt_1"}`), 401, "unverified")
+				f.expect(f.post("/hooks/acme", `{"id":"evt_1"}`, "X-Sig", mac("wrong", "x")), 401, "unverified")
+				f.wantHits(1)
+				if got := f.app.last(t); got.body != `{"id":"evt_1"}` || got.header["Oncegate-Attempt"] != nil {
 					t.Errorf("the app got %v", got)
 				}
 			})
 		}
 		t.Run("a failed write of the outcome is retried", func(t *testing.T) {
 			s := &faultyStore{store: open(t)}
-			r := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\nwait: 10s"))
+			f := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\nwait: 10s"))
 			var failed atomic.Int64
 			s.fail(func(_ context.Context, batch []lock.Change) error {
 				if len(batch) > 0 && batch[0].Next.State == lock.StateDone && failed.Add(1) <= 3 {
@@ -85,17 +85,17 @@ func TestStoreOutage(t *testing.T) {
 				}
 				return nil
 			})
-			first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
-			second := r.sendAsync(r.acme(`{"id":"evt_1"}`))
+			first := f.sendAsync(f.acme(`{"id":"evt_1"}`))
+			second := f.sendAsync(f.acme(`{"id":"evt_1"}`))
 			results := map[string]int{}
 			for _, c := range []<-chan clientResponse{first, second} {
-				a := <-c
-				results[fmt.Sprint(a.status, a.result)]++
+				resp := <-c
+				results[fmt.Sprint(resp.status, resp.result)]++
 			}
 			if results["200fresh"] != 1 || results["200waited"]+results["200replay"] != 1 {
 				t.Errorf("results = %v", results)
 			}
-			r.wantHits(1)
+			f.wantHits(1)
 		})
 		t.Run("the response is sent even if saving it is delayed", func(t *testing.T) { testResponseCantBeStoredInTime(t, open) })
 	})
@@ -107,66 +107,66 @@ func TestStoreOutage(t *testing.T) {
 func testNothingRunsWhileStoreIsDown(t *testing.T, open func(*testing.T) store, outage func(context.Context, []lock.Change) error, short string) {
 	t.Parallel()
 	s := &faultyStore{store: open(t)}
-	r := newFixture(t, newApp(t), s, short+acmeRoute(jsonID+"\nwait: 300ms"))
+	f := newFixture(t, newApp(t), s, short+acmeRoute(jsonID+"\nwait: 300ms"))
 	s.fail(outage)
 	for i := range 3 {
 		start := time.Now()
-		a := r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 503, "unavailable")
+		resp := f.expect(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 503, "unavailable")
 		if took := time.Since(start); took > 10*time.Second {
 			t.Errorf("rejected after %v, with a store_timeout of 200ms", took)
 		}
-		if a.header.Get("Retry-After") == "" {
+		if resp.header.Get("Retry-After") == "" {
 			t.Error("no Retry-After")
 		}
 	}
 	// The earlier write that claimed the event may have been applied and must be undone
 	// first, so the result varies.
-	if a := r.send(r.acme(`{"id":"evt_1"}`)); a.status != 503 {
-		t.Errorf("got %d %q", a.status, a.result)
+	if resp := f.send(f.acme(`{"id":"evt_1"}`)); resp.status != 503 {
+		t.Errorf("got %d %q", resp.status, resp.result)
 	}
-	r.wantHits(0)
+	f.wantHits(0)
 	for range 20 {
-		r.expect(r.post("/pass", "{}"), 200, "")
+		f.expect(f.post("/pass", "{}"), 200, "")
 	}
-	r.wantHits(20)
+	f.wantHits(20)
 	s.fail(nil)
-	testenv.Eventually(t, "no write is pending", func() bool { return r.gate.Pending() == 0 })
-	r.expectAfterRetries(`{"id":"evt_1"}`, "fresh")
-	r.expectAfterRetries(`{"id":"evt_1"}`, "replay")
-	r.wantHits(21)
+	testenv.Eventually(t, "no write is pending", func() bool { return f.gate.Pending() == 0 })
+	f.expectAfterRetries(`{"id":"evt_1"}`, "fresh")
+	f.expectAfterRetries(`{"id":"evt_1"}`, "replay")
+	f.wantHits(21)
 }
 
 func testResponseCantBeStoredInTime(t *testing.T, open func(*testing.T) store) {
 	t.Parallel()
 	s := &faultyStore{store: open(t)}
-	r := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nwait: 100ms"))
+	f := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nwait: 100ms"))
 	s.fail(func(_ context.Context, batch []lock.Change) error {
 		if len(batch) > 0 && batch[0].Next.State == lock.StateDone {
 			return lock.ErrUnavailable
 		}
 		return nil
 	})
-	first := r.expectAfterRetries(`{"id":"evt_1"}`, "fresh")
+	first := f.expectAfterRetries(`{"id":"evt_1"}`, "fresh")
 	for range 2 {
-		r.expect(r.acme(`{"id":"evt_1"}`), 503, "settling")
+		f.expect(f.acme(`{"id":"evt_1"}`), 503, "settling")
 	}
-	if r.gate.Pending() != 1 {
-		t.Errorf("%d writes are pending, want 1", r.gate.Pending())
+	if f.gate.Pending() != 1 {
+		t.Errorf("%d writes are pending, want 1", f.gate.Pending())
 	}
 	s.fail(nil)
-	testenv.Eventually(t, "no write is pending", func() bool { return r.gate.Pending() == 0 })
-	if a := r.expectAfterRetries(`{"id":"evt_1"}`, "replay"); a.body != first.body {
-		t.Errorf("replayed %q, want %q", a.body, first.body)
+	testenv.Eventually(t, "no write is pending", func() bool { return f.gate.Pending() == 0 })
+	if resp := f.expectAfterRetries(`{"id":"evt_1"}`, "replay"); resp.body != first.body {
+		t.Errorf("replayed %q, want %q", resp.body, first.body)
 	}
-	r.wantHits(1)
+	f.wantHits(1)
 }
 
 func testStoredResponseThatCantBeReadIsRefused(t *testing.T) {
 	s := &unreadableStore{store: newMem()}
-	r := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\non_store_outage: forward"))
-	r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")
-	r.expect(r.acme(`{"id":"evt_1"}`), 503, "unavailable")
-	r.wantHits(1)
+	f := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\non_store_outage: forward"))
+	f.expect(f.acme(`{"id":"evt_1"}`), 200, "fresh")
+	f.expect(f.acme(`{"id":"evt_1"}`), 503, "unavailable")
+	f.wantHits(1)
 }
 
 func testDoneEventIsNotForwarded(t *testing.T) {
@@ -179,33 +179,33 @@ func testDoneEventIsNotForwarded(t *testing.T) {
 			if name == "batch" {
 				body = eventsOf("e1", "e2")
 			}
-			r := newFixture(t, newApp(t), s, "store_timeout: 2s\n"+acmeRoute(key+"\non_store_outage: forward\nwait: 20s"+more))
-			arrived, release := r.app.hold(t)
-			first := r.sendAsync(r.acme(body))
+			f := newFixture(t, newApp(t), s, "store_timeout: 2s\n"+acmeRoute(key+"\non_store_outage: forward\nwait: 20s"+more))
+			arrived, release := f.app.hold(t)
+			first := f.sendAsync(f.acme(body))
 			<-arrived
-			second := r.sendAsync(r.acme(body)) // waits for the attempt
-			r.inFlight(2)
+			second := f.sendAsync(f.acme(body)) // waits for the attempt
+			f.inFlight(2)
 			s.fail(connRefused)
-			third := r.sendAsync(r.acme(body))
-			testenv.Eventually(t, "the third delivery has arrived", func() bool { n, _ := r.engine.InFlight(); return n == 3 || len(third) > 0 })
+			third := f.sendAsync(f.acme(body))
+			testenv.Eventually(t, "the third delivery has arrived", func() bool { n, _ := f.engine.InFlight(); return n == 3 || len(third) > 0 })
 			release()
-			if a := <-first; a.status != 200 || a.result != "fresh" {
-				t.Errorf("the first: %d %q", a.status, a.result)
+			if resp := <-first; resp.status != 200 || resp.result != "fresh" {
+				t.Errorf("the first: %d %q", resp.status, resp.result)
 			}
 			for _, c := range []<-chan clientResponse{second, third} {
-				if a := <-c; a.status != 503 {
-					t.Errorf("a duplicate: %d %q", a.status, a.result)
+				if resp := <-c; resp.status != 503 {
+					t.Errorf("a duplicate: %d %q", resp.status, resp.result)
 				}
 			}
-			r.expect(r.acme(body), 503, "unavailable")
+			f.expect(f.acme(body), 503, "unavailable")
 			if name == "batch" { // a batch with a new event must still be forwarded
-				r.expect(r.acme(eventsOf("e1", "e3")), 200, "unclaimed")
-				r.wantHits(2)
+				f.expect(f.acme(eventsOf("e1", "e3")), 200, "unclaimed")
+				f.wantHits(2)
 				return
 			}
-			r.wantHits(1)
+			f.wantHits(1)
 			s.fail(nil)
-			r.expectAfterRetries(body, "replay")
+			f.expectAfterRetries(body, "replay")
 		})
 	}
 }
@@ -214,16 +214,16 @@ func testStoreFailsBeforeFirstByte(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[string]string{"reject": "503 unavailable 0", "forward": "200 unclaimed 1"} {
 		s := &faultyStore{store: newMem()}
-		r := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nlease: 1500ms\non_store_outage: "+policy))
-		r.handler.WrapApps(func(a forward.App) forward.App { return slowApp{a} })
+		f := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nlease: 1500ms\non_store_outage: "+policy))
+		f.handler.WrapApps(func(a forward.App) forward.App { return slowApp{a} })
 		s.fail(func(_ context.Context, batch []lock.Change) error {
 			if len(batch) > 0 && batch[0].Expect != lock.None {
 				return lock.ErrUnavailable // fail every write except the begin
 			}
 			return nil
 		})
-		a := r.send(r.acme(`{"id":"evt_1"}`))
-		if got := fmt.Sprint(a.status, " ", a.result, " ", r.app.count()); got != want {
+		resp := f.send(f.acme(`{"id":"evt_1"}`))
+		if got := fmt.Sprint(resp.status, " ", resp.result, " ", f.app.count()); got != want {
 			t.Errorf("%s: got %s, want %s", policy, got, want)
 		}
 		s.fail(nil)
@@ -261,87 +261,87 @@ func TestOverload(t *testing.T) {
 }
 
 func testDeliveriesInFlightAreCountedUntilTheirAttemptsEnd(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 10s"))
-	r.setMaxInFlight(3)
-	arrived, release := r.app.hold(t)
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 10s"))
+	f.setMaxInFlight(3)
+	arrived, release := f.app.hold(t)
 	ctx, leave := context.WithCancel(t.Context())
 	var all []<-chan clientResponse
 	for i := range 3 {
-		all = append(all, r.sendAsync(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)).WithContext(ctx)))
+		all = append(all, f.sendAsync(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)).WithContext(ctx)))
 		<-arrived
 	}
-	a := r.expect(r.acme(`{"id":"evt_9"}`), 503, "overload")
-	if a.header.Get("Retry-After") == "" {
+	resp := f.expect(f.acme(`{"id":"evt_9"}`), 503, "overload")
+	if resp.header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")
 	}
 	leave()
 	for _, c := range all {
 		<-c
 	}
-	r.expect(r.acme(`{"id":"evt_9"}`), 503, "overload")
-	r.expect(r.post("/hooks/acme", "{}"), 401, "unverified") // rejected before it needs capacity
-	r.wantHits(3)
-	if n, bytes := r.engine.InFlight(); n != 3 || bytes < 3*14 {
+	f.expect(f.acme(`{"id":"evt_9"}`), 503, "overload")
+	f.expect(f.post("/hooks/acme", "{}"), 401, "unverified") // rejected before it needs capacity
+	f.wantHits(3)
+	if n, bytes := f.engine.InFlight(); n != 3 || bytes < 3*14 {
 		t.Errorf("in flight: %d deliveries, %d bytes", n, bytes)
 	}
 	release()
-	r.inFlight(0)
-	r.expect(r.acme(`{"id":"evt_9"}`), 200, "fresh")
+	f.inFlight(0)
+	f.expect(f.acme(`{"id":"evt_9"}`), 200, "fresh")
 }
 
 func testBytesInFlightAreCountedAsTheyCome(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 1MiB\nmax_stored_response: 1KiB\n"+acmeRoute(jsonID+"\nmax_body: 1000KiB"))
+	f := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 1MiB\nmax_stored_response: 1KiB\n"+acmeRoute(jsonID+"\nmax_body: 1000KiB"))
 	var stalled []*rawConn
 	for range 20 {
-		c := r.dial()
+		c := f.dial()
 		stalled = append(stalled, c)
 		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, "x") + "\r\nContent-Length: 1000000\r\n\r\n")
 	}
-	r.inFlight(20)
-	if _, bytes := r.engine.InFlight(); bytes > 20*8<<10 {
+	f.inFlight(20)
+	if _, bytes := f.engine.InFlight(); bytes > 20*8<<10 {
 		t.Errorf("%d bytes are reserved for bodies that have not arrived", bytes)
 	}
-	r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")
+	f.expect(f.acme(`{"id":"evt_1"}`), 200, "fresh")
 
 	// End the stalled uploads. Otherwise timing would decide whether they or the large delivery
 	// below are evicted.
 	for _, c := range stalled {
 		c.Close()
 	}
-	r.inFlight(0)
-	arrived, release := r.app.hold(t)
+	f.inFlight(0)
+	arrived, release := f.app.hold(t)
 	big := fmt.Sprintf(`{"id":"evt_2","x":"%s"}`, strings.Repeat("x", 500<<10))
-	first := r.sendAsync(r.acme(big))
+	first := f.sendAsync(f.acme(big))
 	<-arrived
 	// Depending on timing, the delivery is rejected before or after verification.
-	a := r.send(r.acme(strings.Replace(big, "evt_2", "evt_3", 1)))
-	if a.status != 503 || a.result != "unread" && a.result != "overload" {
-		t.Errorf("got %d %q", a.status, a.result)
+	resp := f.send(f.acme(strings.Replace(big, "evt_2", "evt_3", 1)))
+	if resp.status != 503 || resp.result != "unread" && resp.result != "overload" {
+		t.Errorf("got %d %q", resp.status, resp.result)
 	}
 	release()
-	if a := <-first; a.result != "fresh" {
-		t.Errorf("got %d %q", a.status, a.result)
+	if resp := <-first; resp.result != "fresh" {
+		t.Errorf("got %d %q", resp.status, resp.result)
 	}
 }
 
 func testPassThroughIgnoresInFlightLimit(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 10s"))
-	r.setMaxInFlight(50)
-	arrived, release := r.app.hold(t)
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 10s"))
+	f.setMaxInFlight(50)
+	arrived, release := f.app.hold(t)
 	var all []<-chan clientResponse
 	for i := range 50 {
-		all = append(all, r.sendAsync(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))))
+		all = append(all, f.sendAsync(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))))
 		<-arrived
 	}
-	r.expect(r.acme(`{"id":"evt_x"}`), 503, "overload")
+	f.expect(f.acme(`{"id":"evt_x"}`), 503, "overload")
 	release()
-	r.expect(r.post("/pass", "{}"), 200, "")
+	f.expect(f.post("/pass", "{}"), 200, "")
 	for _, c := range all {
-		if a := <-c; a.result != "fresh" {
-			t.Errorf("got %d %q", a.status, a.result)
+		if resp := <-c; resp.result != "fresh" {
+			t.Errorf("got %d %q", resp.status, resp.result)
 		}
 	}
-	if n := r.metric(`oncegate_deliveries_total{result="overload",route="acme"}`); n != "1" {
+	if n := f.metric(`oncegate_deliveries_total{result="overload",route="acme"}`); n != "1" {
 		t.Errorf("%s were counted", n)
 	}
 }

@@ -72,16 +72,16 @@ func TestUnsuitablePageBodyPassesWithoutALock(t *testing.T) {
 		{name: "empty"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, newApp(t), newMem(), postedCheckout)
-			page := r.post("/paid", c.body, c.header...)
+			f := newFixture(t, newApp(t), newMem(), postedCheckout)
+			page := f.post("/paid", c.body, c.header...)
 			if c.chunked {
 				page.ContentLength = -1
 			}
-			r.expect(page, 200, "")
-			if got := r.app.last(t).body; got != c.body {
+			f.expect(page, 200, "")
+			if got := f.app.last(t).body; got != c.body {
 				t.Errorf("the app got %d other bytes, want the %d that were sent", len(got), len(c.body))
 			}
-			if got := r.sum(pageLocksTaken); got != 0 {
+			if got := f.sum(pageLocksTaken); got != 0 {
 				t.Errorf("got %d locks, want 0", got)
 			}
 		})
@@ -89,8 +89,8 @@ func TestUnsuitablePageBodyPassesWithoutALock(t *testing.T) {
 }
 
 // startPage sends the headers of a form for /paid, and waits until oncegate asks for the body.
-func (r *fixture) startPage(t *testing.T, length int) *rawConn {
-	c := r.dial()
+func (f *fixture) startPage(t *testing.T, length int) *rawConn {
+	c := f.dial()
 	c.write(fmt.Sprintf("POST /paid HTTP/1.1\r\nHost: shop\r\nExpect: 100-continue\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n", pageForm, length))
 	c.until(t, "\r\n\r\n")
 	return c
@@ -98,37 +98,37 @@ func (r *fixture) startPage(t *testing.T, length int) *rawConn {
 
 func TestSlowPageBodyPassesWithoutALock(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), postedCheckout)
+	f := newFixture(t, newApp(t), newMem(), postedCheckout)
 	const body = "id=cs_1&a=b"
-	c := r.startPage(t, len(body))
+	c := f.startPage(t, len(body))
 	c.write(body[:8])
 	time.Sleep(2100 * time.Millisecond) // past maxPageBodyTime
 	c.write(body[8:])
 	c.until(t, "response 1")
-	if got := r.app.last(t).body; got != body {
+	if got := f.app.last(t).body; got != body {
 		t.Errorf("the app got %q, want %q", got, body)
 	}
-	if got := r.sum(pageLocksTaken); got != 0 {
+	if got := f.sum(pageLocksTaken); got != 0 {
 		t.Errorf("got %d locks, want 0", got)
 	}
 }
 
 func TestOnlySoManyPageBodiesAreKeptInMemory(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), postedCheckout)
+	f := newFixture(t, newApp(t), newMem(), postedCheckout)
 	var stalled []*rawConn
 	for range 128 {
-		stalled = append(stalled, r.startPage(t, 100))
+		stalled = append(stalled, f.startPage(t, 100))
 	}
-	r.expect(r.post("/paid", `{"id":"cs_1"}`), 200, "")
-	if got := r.sum(pageLocksTaken); got != 0 {
+	f.expect(f.post("/paid", `{"id":"cs_1"}`), 200, "")
+	if got := f.sum(pageLocksTaken); got != 0 {
 		t.Errorf("got %d locks, want 0", got)
 	}
 	for _, c := range stalled {
 		c.Close()
 	}
 	testenv.Eventually(t, "a page takes a lock again", func() bool {
-		r.send(r.post("/paid", `{"id":"cs_1"}`))
-		return r.sum(pageLocksTaken) > 0
+		f.send(f.post("/paid", `{"id":"cs_1"}`))
+		return f.sum(pageLocksTaken) > 0
 	})
 }
 

@@ -70,22 +70,22 @@ func (p *pageLocks) around(w *statusWriter, req *http.Request, c *config.Config,
 // locks. body is nil unless the whole body has been read.
 func (p *pageLocks) await(ctx context.Context, req *http.Request, body []byte, page *config.Page, c *config.Config) *pageLock {
 	d := delivery.Of(req, body, time.Now(), httpserver.ClientAddr(c.TrustedProxies, req.RemoteAddr, req.Header))
-	v, err := page.Ordering.Read(keyextract.Parse(d))
-	if err != nil || len(v.Objects) == 0 {
+	s, err := page.Ordering.Read(keyextract.Parse(d))
+	if err != nil || len(s.Objects) == 0 {
 		if page.ReadsBody && req.ContentLength != 0 {
 			p.tel.ObjectLock(object.Event{Kind: page.Ordering.Kinds[0].Name, Holder: object.Page, Result: object.Skipped})
 		}
 		return nil
 	}
-	locks := v.Locks()
+	locks := s.Locks()
 	visit := visit{locks[0].Kind, locks[0].Object, d.Remote}
 	if !p.visits.enter(visit) {
 		p.tel.ObjectLock(object.Event{Kind: visit.kind, Holder: object.Page, Result: object.Skipped})
 		return nil
 	}
-	t := &pageLock{release: p.locker.AwaitPage(ctx, c.Namespace, page.Name, locks), leave: sync.OnceFunc(func() { p.visits.leave(visit) })}
-	t.limit = time.AfterFunc(object.MaxPageLock, t.leave)
-	return t
+	l := &pageLock{release: p.locker.AwaitPage(ctx, c.Namespace, page.Name, locks), leave: sync.OnceFunc(func() { p.visits.leave(visit) })}
+	l.limit = time.AfterFunc(object.MaxPageLock, l.leave)
+	return l
 }
 
 // A pageLock is a request's object lock. It lasts at most object.MaxPageLock, and is not safe
@@ -98,17 +98,17 @@ type pageLock struct {
 }
 
 // end stops counting the request against the limits on page locks. It also releases the
-// object lock, unless the app may still be working on the request. It does nothing if t is
+// object lock, unless the app may still be working on the request. It does nothing if l is
 // nil.
-func (t *pageLock) end() {
-	if t == nil {
+func (l *pageLock) end() {
+	if l == nil {
 		return
 	}
-	t.limit.Stop()
-	if !t.outlasts {
-		t.release()
+	l.limit.Stop()
+	if !l.outlasts {
+		l.release()
 	}
-	t.leave()
+	l.leave()
 }
 
 func pageOf(c *config.Config, req *http.Request) *config.Page {

@@ -6,8 +6,8 @@ import (
 )
 
 // deliverTo sends a signed event to a raw target, which is also its ID.
-func (r *fixture) deliverTo(target string) clientResponse {
-	return r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", jsonLine, "X-Id: "+target, "X-Sig: "+mac(secret, "{}"))
+func (f *fixture) deliverTo(target string) clientResponse {
+	return f.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", jsonLine, "X-Id: "+target, "X-Sig: "+mac(secret, "{}"))
 }
 
 func TestRouteIsTheURLThatTheProviderCalls(t *testing.T) {
@@ -20,12 +20,12 @@ func TestRouteIsTheURLThatTheProviderCalls(t *testing.T) {
 		"/index.php/paypal/ipn/":                         "/index.php/paypal/express/",
 	} {
 		t.Run(webhook, func(t *testing.T) {
-			r := newFixture(t, newApp(t), newMem(), "routes:\n  shop: {path: '"+webhook+"', "+signedRoute+"}\n")
-			r.deliverTo(webhook).want(t, 200, "fresh")
-			r.app.last(t).wantTarget(t, webhook)
-			r.deliverTo(webhook).want(t, 200, "replay")
-			r.expect(r.post(webhook, "{}"), 401, "unverified")
-			r.expect(r.post(page, "{}"), 200, "")
+			f := newFixture(t, newApp(t), newMem(), "routes:\n  shop: {path: '"+webhook+"', "+signedRoute+"}\n")
+			f.deliverTo(webhook).want(t, 200, "fresh")
+			f.app.last(t).wantTarget(t, webhook)
+			f.deliverTo(webhook).want(t, 200, "replay")
+			f.expect(f.post(webhook, "{}"), 401, "unverified")
+			f.expect(f.post(page, "{}"), 200, "")
 		})
 	}
 }
@@ -34,39 +34,39 @@ func TestPastedValueThatChangesIsReported(t *testing.T) {
 	t.Parallel()
 	const route = "routes:\n  shop: {path: '/?tenant=acme&pay-listener=stripe&order=1001', " + signedRoute + "}\n"
 	const other = "/?tenant=globex&pay-listener=stripe&order=1002"
-	r := newFixture(t, newApp(t), newMem(), route)
-	r.expect(r.post("/?pay-listener=stripe", "{}"), 401, "unverified")
-	got := r.deliverTo(other)
+	f := newFixture(t, newApp(t), newMem(), route)
+	f.expect(f.post("/?pay-listener=stripe", "{}"), 401, "unverified")
+	got := f.deliverTo(other)
 	got.want(t, 503, "malformed")
 	if want := "write tenant=* and order=*"; !strings.Contains(got.body, want) {
 		t.Errorf("the response is %q, want %q in it", got.body, want)
 	}
 
-	r = newFixture(t, newApp(t), newMem(), strings.NewReplacer("=acme", "=*", "=1001", "=*").Replace(route))
-	r.deliverTo(other).want(t, 200, "fresh")
+	f = newFixture(t, newApp(t), newMem(), strings.NewReplacer("=acme", "=*", "=1001", "=*").Replace(route))
+	f.deliverTo(other).want(t, 200, "fresh")
 }
 
 func TestOneDeliveryCannotSelectTwoPlugins(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), `routes:
+	f := newFixture(t, newApp(t), newMem(), `routes:
   give: {path: "/?give-listener=stripe", accept_urls: "/?give-listener=stripe&*", `+signedRoute+`}
   edd: {path: "/?edd-listener=stripe", `+strings.Replace(signedRoute, secret, "other-"+secret, 1)+`}
 `)
-	r.deliverTo("/?give-listener=stripe&a=b").want(t, 200, "fresh")
-	r.deliverTo("/?edd-listener=stripe").want(t, 401, "unverified")
-	r.deliverTo("/?give-listener=stripe&edd-listener=stripe").want(t, 400, "malformed")
+	f.deliverTo("/?give-listener=stripe&a=b").want(t, 200, "fresh")
+	f.deliverTo("/?edd-listener=stripe").want(t, 401, "unverified")
+	f.deliverTo("/?give-listener=stripe&edd-listener=stripe").want(t, 400, "malformed")
 }
 
 func TestPageWithAQueryLocksOnlyThatPage(t *testing.T) {
 	t.Parallel()
 	const roundTrips = "oncegate_store_round_trip_duration_seconds_count"
-	r := newFixture(t, newApp(t), newMem(), strings.Replace(stripeCheckout, "/checkout/success", `"/index.php?route=checkout/success"`, 1))
-	r.expect(r.visit("/index.php?route=checkout/cart&session_id=cs_1"), 200, "")
-	if n := r.sum(roundTrips); n != 0 {
+	f := newFixture(t, newApp(t), newMem(), strings.Replace(stripeCheckout, "/checkout/success", `"/index.php?route=checkout/success"`, 1))
+	f.expect(f.visit("/index.php?route=checkout/cart&session_id=cs_1"), 200, "")
+	if n := f.sum(roundTrips); n != 0 {
 		t.Errorf("another page asked the store %d times", n)
 	}
-	r.expect(r.visit("/index.php?route=checkout/success&session_id=cs_1"), 200, "")
-	if r.sum(roundTrips) == 0 {
+	f.expect(f.visit("/index.php?route=checkout/success&session_id=cs_1"), 200, "")
+	if f.sum(roundTrips) == 0 {
 		t.Error("the page took no lock")
 	}
 }

@@ -35,11 +35,11 @@ func TestKeysInPresetNotesStopTheirCopies(t *testing.T) {
 				offered += match[1] + "\n    "
 			}
 			for _, c := range []struct{ settings, want string }{{"", "fresh"}, {offered, "replay"}} {
-				r := newPresetFixture(t, newMem(), name, c.settings)
+				f := newPresetFixture(t, newMem(), name, c.settings)
 				d := preset.Delivery("/hook")
-				r.expect(r.complete(d), 200, "fresh")
+				f.expect(f.complete(d), 200, "fresh")
 				toCopy(d)
-				r.expect(r.complete(d), 200, c.want)
+				f.expect(f.complete(d), 200, c.want)
 			}
 		})
 	}
@@ -63,12 +63,12 @@ func TestCopyWithAnotherTypeDoesNotUseUpTheEvent(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := newPresetFixture(t, newMem(), c.name, "")
+			f := newPresetFixture(t, newMem(), c.name, "")
 			altered := preset.Delivery("/hook")
 			altered.Header.Set(c.header, "ping")
-			r.expect(r.complete(altered), 200, "fresh")
-			r.expect(r.complete(preset.Delivery("/hook")), 200, "fresh")
-			r.expect(r.complete(preset.Delivery("/hook")), 200, "replay")
+			f.expect(f.complete(altered), 200, "fresh")
+			f.expect(f.complete(preset.Delivery("/hook")), 200, "fresh")
+			f.expect(f.complete(preset.Delivery("/hook")), 200, "replay")
 		})
 	}
 }
@@ -86,14 +86,14 @@ func TestChangedPayPalCopyIsReplayedAndReported(t *testing.T) {
 	for mode, results := range map[string][]string{"enforce": {"fresh", "replay"}, "inbox": {"accepted", "accepted"}} {
 		t.Run(mode, func(t *testing.T) {
 			settings := fmt.Sprintf("test_key: %q\n    app_checks_time: false\n    mode: %s", key, mode)
-			r := newPresetFixture(t, newMem(), "paypal", settings)
+			f := newPresetFixture(t, newMem(), "paypal", settings)
 			for i, result := range results {
 				d := preset.Delivery("/hook")
 				d.Body = fmt.Appendf(nil, `{"id":"WH-1","summary":"copy %d"}`, i)
 				d.Header.Set("Paypal-Transmission-Id", fmt.Sprint(i))
-				r.expect(r.complete(d), 200, result)
+				f.expect(f.complete(d), 200, result)
 			}
-			if got := r.sum("oncegate_payload_mismatches_total"); got != 1 {
+			if got := f.sum("oncegate_payload_mismatches_total"); got != 1 {
 				t.Errorf("got %d mismatches, want 1", got)
 			}
 		})
@@ -103,11 +103,11 @@ func TestChangedPayPalCopyIsReplayedAndReported(t *testing.T) {
 // The app responds with 200 to a forgery too.
 func TestForgedIPNDoesNotBlockTheRealOne(t *testing.T) {
 	t.Parallel()
-	r := newPresetFixture(t, newMem(), "paypal-ipn", "mode: enforce\n    lock: auto")
+	f := newPresetFixture(t, newMem(), "paypal-ipn", "mode: enforce\n    lock: auto")
 	const genuine = "txn_id=T1&payment_status=Completed&ipn_track_id=a1&first_name=Ren%E9&verify_sign=A7x"
-	r.expect(r.post("/hook", strings.Replace(genuine, "A7x", "guess", 1), "Content-Type", pageForm), 200, "fresh")
-	r.expect(r.post("/hook", genuine+"&mc_gross=1", "Content-Type", pageForm), 200, "fresh")
-	r.expect(r.post("/hook", genuine, "Content-Type", "text/plain"), 200, "fresh")
-	r.expect(r.post("/hook", genuine, "Content-Type", pageForm), 200, "fresh")
-	r.expect(r.post("/hook", genuine, "Content-Type", pageForm), 200, "replay")
+	f.expect(f.post("/hook", strings.Replace(genuine, "A7x", "guess", 1), "Content-Type", pageForm), 200, "fresh")
+	f.expect(f.post("/hook", genuine+"&mc_gross=1", "Content-Type", pageForm), 200, "fresh")
+	f.expect(f.post("/hook", genuine, "Content-Type", "text/plain"), 200, "fresh")
+	f.expect(f.post("/hook", genuine, "Content-Type", pageForm), 200, "fresh")
+	f.expect(f.post("/hook", genuine, "Content-Type", pageForm), 200, "replay")
 }

@@ -64,14 +64,14 @@ func tryRoute(t *testing.T, rnd *rand.Rand) (verified int) {
 	yaml := eitherPreset + fmt.Sprintf("max_in_flight_bytes: %dKiB\nmax_stored_response: 1KiB\nstore_timeout: 100ms\nroutes:\n  acme:\n    path: /hooks/acme\n    secrets: %s\n    %s%s\n    app_limit: 0s\n    mode: enforce\n    on_overload: %s\n    on_store_outage: %s\n    on_missing_key: %s\n    on_unknown: %s\n    max_body: %dKiB\n    wait: 20ms\n",
 		16<<rnd.IntN(3), secret, g.yaml, key, pick(overloads...), pick("reject", "forward"), pick("reject", "forward"), pick("retry", "hold"), 1<<rnd.IntN(4))
 	s := &faultyStore{store: newMem()}
-	r := newFixture(t, newApp(t), s, yaml)
-	r.setMaxInFlight(1 + rnd.IntN(4))
-	if got := r.load("namespace: shop\n" + yaml).Routes[0].Mode(); got != config.ModeEnforce {
+	f := newFixture(t, newApp(t), s, yaml)
+	f.setMaxInFlight(1 + rnd.IntN(4))
+	if got := f.load("namespace: shop\n" + yaml).Routes[0].Mode(); got != config.ModeEnforce {
 		t.Fatalf("the route is in mode %s", got)
 	}
 	var held []*rawConn
 	for range rnd.IntN(5) { // stalled uploads occupy capacity
-		c := r.dial()
+		c := f.dial()
 		c.write(fmt.Sprintf("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Probe: bad\r\nX-Sig: %064d\r\nX-Token: %s\r\nStripe-Signature: %s\r\nX-Hub-Signature-256: sha256=%064d\r\nContent-Length: 900\r\n\r\n{",
 			1, secret+"x", stripeSignature("another", "{", now()), 1))
 		held = append(held, c)
@@ -83,8 +83,8 @@ func tryRoute(t *testing.T, rnd *rand.Rand) (verified int) {
 		} else if rnd.IntN(4) == 0 {
 			s.fail(nil)
 		}
-		req := randomRequest(r, rnd, g.sign)
-		wg.Go(func() { _ = r.send(req) })
+		req := randomRequest(f, rnd, g.sign)
+		wg.Go(func() { _ = f.send(req) })
 		if i%6 == 5 {
 			wg.Wait()
 		}
@@ -97,8 +97,8 @@ func tryRoute(t *testing.T, rnd *rand.Rand) (verified int) {
 		c.Close()
 	}
 	s.fail(nil)
-	r.inFlight(0)
-	for _, h := range r.app.take() {
+	f.inFlight(0)
+	for _, h := range f.app.take() {
 		switch h.header.Get("X-Probe") {
 		case "good":
 			verified++
@@ -110,7 +110,7 @@ func tryRoute(t *testing.T, rnd *rand.Rand) (verified int) {
 }
 
 // randomRequest returns a request whose X-Probe header is "good" if its signature is valid.
-func randomRequest(r *fixture, rnd *rand.Rand, sign func(*http.Request, string)) *http.Request {
+func randomRequest(f *fixture, rnd *rand.Rand, sign func(*http.Request, string)) *http.Request {
 	pick := func(of ...string) string { return of[rnd.IntN(len(of))] }
 	body := fmt.Sprintf(`{"id":%q,"type":"x"}`, fmt.Sprintf("evt_%d", rnd.IntN(12)))
 	switch rnd.IntN(5) {
@@ -120,7 +120,7 @@ func randomRequest(r *fixture, rnd *rand.Rand, sign func(*http.Request, string))
 		body += strings.Repeat(" ", 1<<(8+rnd.IntN(6)))
 	}
 	good := rnd.IntN(3) == 0
-	req := r.post("/hooks/acme", body, "X-Probe", map[bool]string{true: "good", false: "bad"}[good])
+	req := f.post("/hooks/acme", body, "X-Probe", map[bool]string{true: "good", false: "bad"}[good])
 	req.URL.Path = pick("/hooks/acme", "/hooks/acme", "//hooks/acme/", "/index.php/hooks/acme", "/hooks/%61cme")
 	if good {
 		req.URL.Path = "/hooks/acme"

@@ -34,9 +34,9 @@ func TestProviderResponsesAreReplayedExactly(t *testing.T) {
 	t.Parallel()
 	for _, c := range providerResponses {
 		t.Run(c.preset, func(t *testing.T) {
-			r := newPresetFixture(t, newMem(), c.preset, "wait: 20s\n    "+c.more)
+			f := newPresetFixture(t, newMem(), c.preset, "wait: 20s\n    "+c.more)
 			arrived, open := make(chan bool, 1), make(chan bool)
-			r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
+			f.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 				arrived <- true
 				<-open
 				w.Header()["Content-Type"] = nil // disable content sniffing
@@ -48,16 +48,16 @@ func TestProviderResponsesAreReplayedExactly(t *testing.T) {
 				io.WriteString(w, c.body)
 			})
 			sample := func() *http.Request {
-				d := r.route.Preset.Delivery("/hook")
-				if r.route.Verifier != nil {
-					return r.complete(d)
+				d := f.route.Preset.Delivery("/hook")
+				if f.route.Verifier != nil {
+					return f.complete(d)
 				}
-				return r.unsignedOf(d)
+				return f.unsignedOf(d)
 			}
-			first := r.sendAsync(sample())
+			first := f.sendAsync(sample())
 			<-arrived
-			second := r.sendAsync(sample())
-			r.inFlight(2)
+			second := f.sendAsync(sample())
+			f.inFlight(2)
 			close(open)
 			check := func(got clientResponse, result string) {
 				t.Helper()
@@ -79,17 +79,17 @@ func TestProviderResponsesAreReplayedExactly(t *testing.T) {
 			check(<-first, "fresh")
 			check(<-second, "replay")
 			for range 2 {
-				check(r.send(sample()), "replay")
+				check(f.send(sample()), "replay")
 			}
-			r.wantHits(1)
+			f.wantHits(1)
 		})
 	}
 }
 
 // unsignedOf converts a delivery to a request without signing it.
-func (r *presetFixture) unsignedOf(d *delivery.Delivery) *http.Request {
-	r.t.Helper()
-	req := r.post(d.Target, string(d.Body))
+func (f *presetFixture) unsignedOf(d *delivery.Delivery) *http.Request {
+	f.t.Helper()
+	req := f.post(d.Target, string(d.Body))
 	req.Method, req.Header = d.Method, d.Header
 	return req
 }

@@ -21,15 +21,15 @@ func publicRoutes(t *engine.Table) (routes routing.Table[*engine.Route]) {
 	for _, q := range t.Config.Disabled.Queues {
 		queues = append(queues, &engine.Route{Route: q.Route, Queue: q})
 	}
-	queues = slices.DeleteFunc(queues, func(q *engine.Route) bool { return sharesHandler(&routes, q) })
-	for _, q := range queues {
-		p := routing.PatternFor(q.Path)
+	queues = slices.DeleteFunc(queues, func(r *engine.Route) bool { return sharesHandler(&routes, r) })
+	for _, r := range queues {
+		p := routing.PatternFor(r.Path)
 		p.Enforced = true
 		if p.Path == "/" && p.Match == nil { // keep the home page
 			p.Match = []routing.Condition{{Methods: []string{"POST", "PUT", "PATCH", "DELETE"}}}
 		}
-		if mayBePublic(t.Config, q.Upstream) {
-			routes.Add(p, q)
+		if mayBePublic(t.Config, r.Upstream) {
+			routes.Add(p, r)
 		}
 	}
 	return routes
@@ -54,8 +54,8 @@ func addDisabledRoutes(routes *routing.Table[*engine.Route], c *config.Config) {
 // isQueuePage reports whether a request on the path of a queue's handler is a visit to a page.
 // That needs also_page, because a handler may accept any method, and even a GET without a query
 // can carry a message's headers.
-func isQueuePage(q *engine.Route, req *http.Request) bool {
-	return q.AlsoPage && routingRequest(req, req.RequestURI).PageView
+func isQueuePage(r *engine.Route, req *http.Request) bool {
+	return r.AlsoPage && routingRequest(req, req.RequestURI).PageView
 }
 
 // mayBePublic reports whether public requests may reach the app at an upstream. Another
@@ -64,11 +64,11 @@ func mayBePublic(c *config.Config, u config.Upstream) bool {
 	return u.Scheme == "fcgi" || u == c.Upstream || slices.ContainsFunc(c.PublicRoutes(), func(r *config.Route) bool { return r.Upstream == u })
 }
 
-// sharesHandler reports whether the app path that receives q's messages also belongs to an
+// sharesHandler reports whether the app path that receives the route's messages also belongs to an
 // HTTP route. If so, that route decides who may call the path. A route that matches by path
 // prefix counts only if it is enforced and requires a signature.
-func sharesHandler(routes *routing.Table[*engine.Route], q *engine.Route) bool {
-	r, ok := routes.Find(routing.Request{Method: "POST", Host: q.Queue.Host, Target: q.Path})
+func sharesHandler(routes *routing.Table[*engine.Route], route *engine.Route) bool {
+	r, ok := routes.Find(routing.Request{Method: "POST", Host: route.Queue.Host, Target: route.Path})
 	if ok && r.Pattern.Prefix {
 		return enforced(r) && r.RequiresSignature()
 	}

@@ -12,29 +12,29 @@ import (
 // so a client cannot reserve memory just by announcing a large body.
 const initialBuffer = 8 << 10
 
-// read reads the whole body and sets x.request.Delivery.
-func (x *exchange) read() error {
-	x.setBodyDeadline()
-	x.h.limiter.Enter(&x.slot)
-	limit, tooLarge := bodyLimit(x.route.Route, metaOf(x.req))
-	body, err := readBody(x.req.Body, x.req.ContentLength, limit, tooLarge, &x.slot)
-	x.slot.FinishRead()
+// read reads the whole body and sets ex.request.Delivery.
+func (ex *exchange) read() error {
+	ex.setBodyDeadline()
+	ex.h.limiter.Enter(&ex.slot)
+	limit, tooLarge := bodyLimit(ex.route.Route, metaOf(ex.req))
+	body, err := readBody(ex.req.Body, ex.req.ContentLength, limit, tooLarge, &ex.slot)
+	ex.slot.FinishRead()
 	if err != nil {
-		return x.unlessEvicted(err)
+		return ex.unlessEvicted(err)
 	}
-	d := delivery.Of(x.req, body, x.arrived, x.remote)
-	d.Grow = x.slot.Grow
-	if x.route.Verifier == nil {
+	d := delivery.Of(ex.req, body, ex.arrived, ex.remote)
+	d.Grow = ex.slot.Grow
+	if ex.route.Verifier == nil {
 		d.Unverified = d.Arrived
 	}
-	x.request.Delivery = d
-	x.bodyBytes = x.slot.Reserved()
+	ex.request.Delivery = d
+	ex.bodyBytes = ex.slot.Reserved()
 	return nil
 }
 
-func (x *exchange) setBodyDeadline() {
+func (ex *exchange) setBodyDeadline() {
 	// If the connection does not support deadlines, the server's own timeouts apply.
-	_ = x.w.Control.SetReadDeadline(x.arrived.Add(x.h.bodyTimeout))
+	_ = ex.w.Control.SetReadDeadline(ex.arrived.Add(ex.h.bodyTimeout))
 }
 
 // readBody reads a body of the given length, which is negative if it is unknown. It

@@ -28,15 +28,15 @@ func TestRecorded(t *testing.T) {
 		a := newApp(t)
 		a.handle(recordedApp)
 		s := &faultyStore{store: newMem()}
-		r := newFixture(t, a, s, c.yaml)
+		f := newFixture(t, a, s, c.yaml)
 		fmt.Fprintf(&got, "# %s\n", c.name)
-		for _, req := range c.send(r) {
+		for _, req := range c.send(f) {
 			if req == nil { // nil starts a store outage
 				s.fail(connRefused)
-				r = newFixture(t, a, s, "store_timeout: 100ms"+c.yaml)
+				f = newFixture(t, a, s, "store_timeout: 100ms"+c.yaml)
 				continue
 			}
-			recordOne(&got, r, req)
+			recordOne(&got, f, req)
 		}
 	}
 	if *updateRecorded {
@@ -63,27 +63,27 @@ func TestRecorded(t *testing.T) {
 // A recordedCase is a configuration and a sequence of requests.
 type recordedCase struct {
 	name, yaml string
-	send       func(r *fixture) []*http.Request
+	send       func(f *fixture) []*http.Request
 }
 
 // requests combines request builders. A nil builder produces a nil request.
 func requests(make ...func(*fixture) *http.Request) func(*fixture) []*http.Request {
-	return func(r *fixture) (all []*http.Request) {
-		for _, f := range make {
-			if f == nil {
+	return func(f *fixture) (all []*http.Request) {
+		for _, build := range make {
+			if build == nil {
 				all = append(all, nil)
 				continue
 			}
-			all = append(all, f(r))
+			all = append(all, build(f))
 		}
 		return all
 	}
 }
 
 // inChunks makes a request use chunked encoding.
-func inChunks(f func(*fixture) *http.Request) func(*fixture) *http.Request {
-	return func(r *fixture) *http.Request {
-		req := f(r)
+func inChunks(build func(*fixture) *http.Request) func(*fixture) *http.Request {
+	return func(f *fixture) *http.Request {
+		req := build(f)
 		req.ContentLength = -1
 		return req
 	}
@@ -91,14 +91,14 @@ func inChunks(f func(*fixture) *http.Request) func(*fixture) *http.Request {
 
 func recordedCases() []recordedCase {
 	acme := func(path, body string, header ...string) func(*fixture) *http.Request {
-		return func(r *fixture) *http.Request {
-			return r.post(path, body, append(header, "X-Sig", mac(secret, body))...)
+		return func(f *fixture) *http.Request {
+			return f.post(path, body, append(header, "X-Sig", mac(secret, body))...)
 		}
 	}
 	event := func(id string) string { return fmt.Sprintf(`{"id":%q}`, id) }
 	plain := func(method, path, body string, header ...string) func(*fixture) *http.Request {
-		return func(r *fixture) *http.Request {
-			req := r.post(path, body, header...)
+		return func(f *fixture) *http.Request {
+			req := f.post(path, body, header...)
 			req.Method = method
 			return req
 		}
@@ -108,7 +108,7 @@ func recordedCases() []recordedCase {
 	}
 	large := `{"id":"evt_large","x":"` + strings.Repeat("x", 2<<10) + `"}`
 	stripe := func(body string) func(*fixture) *http.Request {
-		return func(r *fixture) *http.Request { return r.stripe(body) }
+		return func(f *fixture) *http.Request { return f.stripe(body) }
 	}
 	const handshake = "handshakes: [{name: ping, unsigned: true, when: {json: /type, in: [ping]}}]"
 	return []recordedCase{
@@ -176,24 +176,24 @@ func recordedApp(w http.ResponseWriter, r *http.Request) {
 }
 
 // recordOne sends a request and writes its effects in the golden file's format.
-func recordOne(to *strings.Builder, r *fixture, req *http.Request) {
-	req.URL.Host, req.Host = r.front.Listener.Addr().String(), "shop.example"
+func recordOne(to *strings.Builder, f *fixture, req *http.Request) {
+	req.URL.Host, req.Host = f.front.Listener.Addr().String(), "shop.example"
 	fmt.Fprintf(to, "\n> %s %s\n", req.Method, req.URL.RequestURI())
-	r.log.Take()
-	a := r.send(req)
-	fmt.Fprintf(to, "< %d %s\n", a.status, wholeness(a.err))
-	writeHeader(to, "< ", a.header)
-	fmt.Fprintf(to, "< %s\n", shortBody(a.body))
-	r.inFlight(0)
-	if a.result != "" {
-		testenv.Eventually(r.t, "the delivery is logged", func() bool { return strings.Contains(r.log.String(), `"result"`) })
+	f.log.Take()
+	resp := f.send(req)
+	fmt.Fprintf(to, "< %d %s\n", resp.status, wholeness(resp.err))
+	writeHeader(to, "< ", resp.header)
+	fmt.Fprintf(to, "< %s\n", shortBody(resp.body))
+	f.inFlight(0)
+	if resp.result != "" {
+		testenv.Eventually(f.t, "the delivery is logged", func() bool { return strings.Contains(f.log.String(), `"result"`) })
 	}
-	for _, hit := range r.app.take() {
+	for _, hit := range f.app.take() {
 		fmt.Fprintf(to, "app %s %s %s, length %d, %v\n", hit.method, hit.target, hit.host, hit.length, hit.chunked)
 		writeHeader(to, "app ", hit.header)
 		fmt.Fprintf(to, "app %s\n", shortBody(hit.body))
 	}
-	for line := range strings.Lines(r.log.Take()) {
+	for line := range strings.Lines(f.log.Take()) {
 		writeLogged(to, line)
 	}
 }

@@ -21,21 +21,21 @@ func TestRedisFlushDuringAttempt(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { s.Close() })
-		r := newFixture(t, newApp(t), s, "store_timeout: 4s"+acmeRoute("key: {json: /id}\nwait: 20s\nlease: 6s"))
-		arrived, release := r.app.hold(t)
-		first := r.sendAsync(r.acme(`{"id":"e1"}`))
+		f := newFixture(t, newApp(t), s, "store_timeout: 4s"+acmeRoute("key: {json: /id}\nwait: 20s\nlease: 6s"))
+		arrived, release := f.app.hold(t)
+		first := f.sendAsync(f.acme(`{"id":"e1"}`))
 		<-arrived
 		c := redis.NewClient(&redis.Options{Addr: server.Addr})
 		defer c.Close()
 		if err := c.FlushDB(t.Context()).Err(); err != nil {
 			t.Fatal(err)
 		}
-		testenv.Eventually(t, "the lost record is counted", func() bool { return r.metric("oncegate_lost_records_total") == "1" })
+		testenv.Eventually(t, "the lost record is counted", func() bool { return f.metric("oncegate_lost_records_total") == "1" })
 		release()
-		if a := <-first; a.status != 200 || a.result != "fresh" {
-			t.Errorf("got %d %q, want 200 fresh", a.status, a.result)
+		if resp := <-first; resp.status != 200 || resp.result != "fresh" {
+			t.Errorf("got %d %q, want 200 fresh", resp.status, resp.result)
 		}
-		r.expect(r.acme(`{"id":"e1"}`), 200, "replay")
-		r.wantHits(1)
+		f.expect(f.acme(`{"id":"e1"}`), 200, "replay")
+		f.wantHits(1)
 	})
 }

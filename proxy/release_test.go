@@ -16,10 +16,10 @@ func TestReleaseCancelsHungAttempt(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		t.Parallel()
-		r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nlease: 3s\nwait: 30s"))
+		f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nlease: 3s\nwait: 30s"))
 		var running, peak atomic.Int64
 		var hung atomic.Bool
-		r.app.handle(func(w http.ResponseWriter, req *http.Request) {
+		f.app.handle(func(w http.ResponseWriter, req *http.Request) {
 			if n := running.Add(1); n > peak.Load() {
 				peak.Store(n)
 			}
@@ -31,15 +31,15 @@ func TestReleaseCancelsHungAttempt(t *testing.T) {
 				}
 			}
 		})
-		first := r.retrying(`{"id":"evt_1"}`)
+		first := f.retrying(`{"id":"evt_1"}`)
 		testenv.Eventually(t, "the attempt is running", func() bool { return running.Load() == 1 })
-		testenv.Eventually(t, "the lease is renewed", func() bool { return r.claim("acme").RunsUntil <= 0 })
-		second := r.retrying(`{"id":"evt_1"}`)
-		action := decision.Decision{Verb: decision.Release, Key: r.claim("acme").Key, Who: "alice", Why: "hangs", Retention: time.Hour}
+		testenv.Eventually(t, "the lease is renewed", func() bool { return f.claim("acme").RunsUntil <= 0 })
+		second := f.retrying(`{"id":"evt_1"}`)
+		action := decision.Decision{Verb: decision.Release, Key: f.claim("acme").Key, Who: "alice", Why: "hangs", Retention: time.Hour}
 		reported := []decision.Result{{Err: decision.ErrStale}}
 		for reported[0].Err != nil { // a renewal may change the version
-			action.Version = r.claim("acme").Version
-			reported = decision.Decide(t.Context(), r.store, []decision.Decision{action})
+			action.Version = f.claim("acme").Version
+			reported = decision.Decide(t.Context(), f.store, []decision.Decision{action})
 		}
 		a, b := <-first, <-second
 		if a.status != 200 {
@@ -51,10 +51,10 @@ func TestReleaseCancelsHungAttempt(t *testing.T) {
 		if (a.result == "fresh") == (b.result == "fresh") {
 			t.Errorf("results = %q and %q, want exactly one to be fresh", a.result, b.result)
 		}
-		if got := r.app.last(t).header.Get("Oncegate-Attempt"); got == "1" {
+		if got := f.app.last(t).header.Get("Oncegate-Attempt"); got == "1" {
 			t.Errorf("attempt %s", got)
 		}
-		r.wantHits(2)
+		f.wantHits(2)
 		if n := peak.Load(); n != 1 {
 			t.Errorf("%d ran at once", n)
 		}

@@ -17,16 +17,16 @@ import (
 )
 
 // startReport fills in what is known when the delivery arrives.
-func (x *exchange) startReport() {
-	x.report = x.route.NewReport(x.arrived)
-	x.report.Remote = x.remote
-	x.report.Test = delivery.IsTest(x.req.Header)
-	x.report.Retry = retryInfo(x.req.Header)
+func (ex *exchange) startReport() {
+	ex.report = ex.route.NewReport(ex.arrived)
+	ex.report.Remote = ex.remote
+	ex.report.Test = delivery.IsTest(ex.req.Header)
+	ex.report.Retry = retryInfo(ex.req.Header)
 }
 
 // endReport fills in what is known when the response has been sent. ctx is the request's.
-func (x *exchange) endReport(ctx context.Context) {
-	report, timeout := &x.report, x.route.SenderTimeout
+func (ex *exchange) endReport(ctx context.Context) {
+	report, timeout := &ex.report, ex.route.SenderTimeout
 	report.Total = time.Since(report.At)
 	attempted := report.Result == outcome.Fresh || report.Result == outcome.Failed
 	report.Slow = attempted && timeout > 0 && report.Total > timeout
@@ -38,23 +38,23 @@ func (x *exchange) endReport(ctx context.Context) {
 
 // noteSignature adds the result of the signature check to the report. err is the reason for
 // rejecting the delivery, if any. d may be nil unless valid is true.
-func (x *exchange) noteSignature(d *delivery.Delivery, valid bool, err error) {
+func (ex *exchange) noteSignature(d *delivery.Delivery, valid bool, err error) {
 	if !valid {
-		x.report.Signature = x.signatureFailure(err)
+		ex.report.Signature = ex.signatureFailure(err)
 		return
 	}
-	x.report.Signature = outcome.SignatureValid
-	if x.report.Payload == (lock.Digest{}) {
+	ex.report.Signature = outcome.SignatureValid
+	if ex.report.Payload == (lock.Digest{}) {
 		// Record the payload's digest. A rejected delivery may have no event key, and the
 		// digest is then the only way to recognize that a later retry was accepted.
-		x.report.Payload = x.route.PayloadDigest(d)
+		ex.report.Payload = ex.route.PayloadDigest(d)
 	}
 }
 
 // signatureFailure returns whether err means that a delivery's signature was wrong, missing or
 // impossible to check. It returns 0 if err is unrelated to the signature.
-func (x *exchange) signatureFailure(err error) outcome.Signature {
-	if err == nil || x.route.Verifier == nil || !slices.Contains(x.route.Methods, x.req.Method) {
+func (ex *exchange) signatureFailure(err error) outcome.Signature {
+	if err == nil || ex.route.Verifier == nil || !slices.Contains(ex.route.Methods, ex.req.Method) {
 		return 0
 	}
 	if failure, ok := errors.AsType[*verify.Error](err); ok {
@@ -64,19 +64,19 @@ func (x *exchange) signatureFailure(err error) outcome.Signature {
 		case verify.Unavailable:
 			return outcome.SignatureUnverifiable
 		}
-		if x.req.ContentLength == 0 && x.req.URL.RawQuery == "" {
+		if ex.req.ContentLength == 0 && ex.req.URL.RawQuery == "" {
 			return 0 // an empty request is not a delivery
 		}
 		return outcome.SignatureMissing
 	}
-	if x.request.Authorized || errors.Is(err, errNoSpare) {
+	if ex.request.Authorized || errors.Is(err, errNoSpare) {
 		return 0
 	}
 	// If the signature is in the body, a scanner's malformed request also passes Precheck.
 	row := problem.Of(err)
 	malformed := row.BlamesSender() && !errors.Is(err, problem.ErrTooLarge)
-	mayBeGenuine := len(x.route.Verifier.Headers()) > 0 || !malformed
-	if mayBeGenuine && x.route.Verifier.Precheck(x.req.Header) == nil {
+	mayBeGenuine := len(ex.route.Verifier.Headers()) > 0 || !malformed
+	if mayBeGenuine && ex.route.Verifier.Precheck(ex.req.Header) == nil {
 		return outcome.SignatureUnverifiable
 	}
 	return 0

@@ -13,75 +13,75 @@ import (
 )
 
 // respond writes the result to the sender and adds it to the report.
-func (x *exchange) respond(result engine.Result) {
+func (ex *exchange) respond(result engine.Result) {
 	defer result.Close()
-	x.request.Note(result)
-	x.noteSignature(x.request.Delivery, x.inspection.signed, result.Err)
-	clear(x.w.Header())
+	ex.request.Note(result)
+	ex.noteSignature(ex.request.Delivery, ex.inspection.signed, result.Err)
+	clear(ex.w.Header())
 	switch {
 	case result.Err != nil:
 		// Release capacity first, so that a slow client cannot tie it up.
-		x.slot.Leave()
-		x.closeIfUnread(result.Err)
-		x.writeRejection(result)
+		ex.slot.Leave()
+		ex.closeIfUnread(result.Err)
+		ex.writeRejection(result)
 	case result.Response != nil:
-		x.truncated = x.writeAppResponse(result) != nil
+		ex.truncated = ex.writeAppResponse(result) != nil
 	default:
-		x.writeStored(result)
+		ex.writeStored(result)
 	}
 }
 
-func (x *exchange) reject(err error) { x.respond(engine.Reject(err)) }
+func (ex *exchange) reject(err error) { ex.respond(engine.Reject(err)) }
 
 // closeIfUnread closes the connection after the response if the body was not read.
 // Otherwise the server would wait for the rest of the body before it sends the response.
 // The rest is read afterwards instead, with a deadline.
-func (x *exchange) closeIfUnread(cause error) {
-	if x.request.Delivery != nil || x.req.ContentLength == 0 {
+func (ex *exchange) closeIfUnread(cause error) {
+	if ex.request.Delivery != nil || ex.req.ContentLength == 0 {
 		return
 	}
-	x.w.Header().Set("Connection", "close")
-	if !x.slot.Dropped() {
-		x.setBodyDeadline()
-		x.linger = !errors.Is(cause, problem.ErrIncomplete)
+	ex.w.Header().Set("Connection", "close")
+	if !ex.slot.Dropped() {
+		ex.setBodyDeadline()
+		ex.linger = !errors.Is(cause, problem.ErrIncomplete)
 	}
 }
 
-func (x *exchange) writeRejection(result engine.Result) {
-	r, row := x.route, problem.Of(result.Err)
+func (ex *exchange) writeRejection(result engine.Result) {
+	r, row := ex.route, problem.Of(result.Err)
 	if errors.Is(result.Err, problem.ErrMethod) {
-		x.w.Header().Set("Allow", strings.Join(r.Methods, ", "))
+		ex.w.Header().Set("Allow", strings.Join(r.Methods, ", "))
 	}
-	row.Write(x.w, row.StatusOn(r.Route), result.RetryAfter, r.EmptyErrorBody)
+	row.Write(ex.w, row.StatusOn(r.Route), result.RetryAfter, r.EmptyErrorBody)
 }
 
 // writeAppResponse relays the app's response. It returns an error if a large body was
 // only partly written.
-func (x *exchange) writeAppResponse(result engine.Result) error {
-	response, header := result.Response, x.w.Header()
+func (ex *exchange) writeAppResponse(result engine.Result) error {
+	response, header := result.Response, ex.w.Header()
 	addNoHeaders(header)
 	for name, values := range response.Header {
 		header[name] = values
 	}
 	header.Set(problem.ResultHeader, string(result.Outcome))
-	if response.Rest == nil && bodyAllowed(response.Status) && x.req.Method != http.MethodHead {
+	if response.Rest == nil && bodyAllowed(response.Status) && ex.req.Method != http.MethodHead {
 		header.Set("Content-Length", strconv.Itoa(len(response.Body)))
 	}
 	if response.Stub {
 		header.Set("Oncegate-Answer", "stub")
 	}
-	x.w.WriteHeader(response.Status)
-	_, _ = x.w.Write(response.Body) // an error only means that the sender has left
+	ex.w.WriteHeader(response.Status)
+	_, _ = ex.w.Write(response.Body) // an error only means that the sender has left
 	if response.Rest == nil {
 		return nil
 	}
-	_, err := io.Copy(x.w, response.Rest)
+	_, err := io.Copy(ex.w, response.Rest)
 	return err
 }
 
 // writeStored writes a replayed response or an acknowledgement.
-func (x *exchange) writeStored(result engine.Result) {
-	stored, header := result.Stored, x.w.Header()
+func (ex *exchange) writeStored(result engine.Result) {
+	stored, header := result.Stored, ex.w.Header()
 	header["Content-Type"] = nil                      // stops the server from guessing one
 	values := make([]string, 0, len(stored.Header)+4) // one allocation for all headers
 	set := func(name, value string) {
@@ -107,8 +107,8 @@ func (x *exchange) writeStored(result engine.Result) {
 	if bodyAllowed(stored.Status) {
 		set("Content-Length", strconv.Itoa(len(stored.Body)))
 	}
-	x.w.WriteHeader(stored.Status)
-	_, _ = x.w.Write(stored.Body) // if the sender has left, its retry gets the same response
+	ex.w.WriteHeader(stored.Status)
+	_, _ = ex.w.Write(stored.Body) // if the sender has left, its retry gets the same response
 }
 
 // bodyAllowed reports whether a response with this status may have a body.

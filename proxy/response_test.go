@@ -33,9 +33,9 @@ func TestReplayedHeaders(t *testing.T) {
 			response := "HTTP/1.1 201 Created\r\n" + strings.Join(append(slices.Clone(once), stored...), "\r\n") +
 				"\r\nConnection: X-A\r\nX-A: " + canary + "\r\nContent-Length: 2\r\n\r\nok"
 			raw := newRawApp(t, always(response))
-			r := startFixture(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
-			first := r.expect(r.acme(`{"id":"evt_1"}`), 201, "fresh")
-			second := r.expect(r.acme(`{"id":"evt_1"}`), 201, "replay")
+			f := startFixture(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
+			first := f.expect(f.acme(`{"id":"evt_1"}`), 201, "fresh")
+			second := f.expect(f.acme(`{"id":"evt_1"}`), 201, "replay")
 			for _, line := range append(slices.Clone(once), stored...) {
 				name, value, _ := strings.Cut(line, ": ")
 				name = http.CanonicalHeaderKey(name)
@@ -52,8 +52,8 @@ func TestReplayedHeaders(t *testing.T) {
 			if d := second.header["Date"]; len(d) != 1 || strings.Contains(d[0], "1970") {
 				t.Errorf("the replay's Date is %q", d)
 			}
-			claim := r.claim("acme")
-			whole, err := r.store.Read(context.Background(), []lock.Key{claim.Key})
+			claim := f.claim("acme")
+			whole, err := f.store.Read(context.Background(), []lock.Key{claim.Key})
 			if err != nil || bytes.Contains(slices.Concat(whole[0].Response.Header, whole[0].Response.Body, whole[0].Request), []byte(canary)) {
 				t.Errorf("the store contains a private header (%v)", err)
 			}
@@ -103,22 +103,22 @@ func TestReplayedBodies(t *testing.T) {
 		{"299", 299, nil, "odd"},
 	}
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		for _, a := range responses {
+		for _, response := range responses {
 			for _, chunked := range []bool{false, true} {
-				t.Run(fmt.Sprintf("%s, chunked %v", a.name, chunked), func(t *testing.T) {
-					app := newRawApp(t, always(a.text(chunked)))
-					r := startFixture(t, app.url, open(t), "namespace: shop\n"+acmeRoute(jsonID+"\nmax_stored_response: 2MiB"))
+				t.Run(fmt.Sprintf("%s, chunked %v", response.name, chunked), func(t *testing.T) {
+					app := newRawApp(t, always(response.text(chunked)))
+					f := startFixture(t, app.url, open(t), "namespace: shop\n"+acmeRoute(jsonID+"\nmax_stored_response: 2MiB"))
 					for _, result := range []string{"fresh", "replay", "replay"} {
-						s := r.expect(r.acme(`{"id":"evt_1"}`), a.status, result)
-						if s.body != a.body {
-							t.Errorf("%s: %d bytes, want %d", result, len(s.body), len(a.body))
+						resp := f.expect(f.acme(`{"id":"evt_1"}`), response.status, result)
+						if resp.body != response.body {
+							t.Errorf("%s: %d bytes, want %d", result, len(resp.body), len(response.body))
 						}
-						if ct := s.header["Content-Type"]; a.header == nil && ct != nil {
+						if ct := resp.header["Content-Type"]; response.header == nil && ct != nil {
 							t.Errorf("%s: a Content-Type was invented: %q", result, ct)
 						}
-						for i := 0; i < len(a.header); i += 2 {
-							if got := s.header[a.header[i]]; len(got) != 1 || got[0] != a.header[i+1] {
-								t.Errorf("%s: %s is %q", result, a.header[i], got)
+						for i := 0; i < len(response.header); i += 2 {
+							if got := resp.header[response.header[i]]; len(got) != 1 || got[0] != response.header[i+1] {
+								t.Errorf("%s: %s is %q", result, response.header[i], got)
 							}
 						}
 					}
@@ -132,23 +132,23 @@ func TestReplayedBodies(t *testing.T) {
 }
 
 // text returns the response in wire format.
-func (a rawResponse) text(chunked bool) string {
+func (resp rawResponse) text(chunked bool) string {
 	var raw strings.Builder
-	fmt.Fprintf(&raw, "HTTP/1.1 %d Custom Reason\r\n", a.status)
-	for i := 0; i < len(a.header); i += 2 {
-		fmt.Fprintf(&raw, "%s: %s\r\n", a.header[i], a.header[i+1])
+	fmt.Fprintf(&raw, "HTTP/1.1 %d Custom Reason\r\n", resp.status)
+	for i := 0; i < len(resp.header); i += 2 {
+		fmt.Fprintf(&raw, "%s: %s\r\n", resp.header[i], resp.header[i+1])
 	}
 	switch {
-	case a.status == 204:
+	case resp.status == 204:
 		raw.WriteString("\r\n")
 	case chunked:
 		raw.WriteString("Transfer-Encoding: chunked\r\n\r\n")
-		for part := range slices.Chunk([]byte(a.body), 1000) {
+		for part := range slices.Chunk([]byte(resp.body), 1000) {
 			fmt.Fprintf(&raw, "%x\r\n%s\r\n", len(part), part)
 		}
 		raw.WriteString("0\r\n\r\n")
 	default:
-		fmt.Fprintf(&raw, "Content-Length: %d\r\n\r\n%s", len(a.body), a.body)
+		fmt.Fprintf(&raw, "Content-Length: %d\r\n\r\n%s", len(resp.body), resp.body)
 	}
 	return raw.String()
 }
@@ -173,11 +173,11 @@ func TestLargeResponses(t *testing.T) {
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for _, size := range []int64{limit, limit + 1, 16 << 20} {
 			t.Run(fmt.Sprintf("%d bytes", size), func(t *testing.T) {
-				r := newFixture(t, newApp(t), open(t), route)
-				r.app.handle(serve(size, false))
+				f := newFixture(t, newApp(t), open(t), route)
+				f.app.handle(serve(size, false))
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				resp, err := sender.RoundTrip(r.acme(`{"id":"evt_1"}`))
+				resp, err := sender.RoundTrip(f.acme(`{"id":"evt_1"}`))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -193,20 +193,20 @@ func TestLargeResponses(t *testing.T) {
 				if grown := int64(after.TotalAlloc) - int64(before.TotalAlloc); grown > 8<<20 {
 					t.Errorf("%d MiB were allocated", grown>>20)
 				}
-				s := r.expect(r.acme(`{"id":"evt_1"}`), 201, "replay")
+				response := f.expect(f.acme(`{"id":"evt_1"}`), 201, "replay")
 				stub := size > limit
-				if got := s.header.Get("Oncegate-Answer"); (got == "stub") != stub {
+				if got := response.header.Get("Oncegate-Answer"); (got == "stub") != stub {
 					t.Errorf("Oncegate-Answer is %q", got)
 				}
-				if want := map[bool]int{false: int(size), true: 0}[stub]; len(s.body) != want {
-					t.Errorf("replayed %d bytes, want %d", len(s.body), want)
+				if want := map[bool]int{false: int(size), true: 0}[stub]; len(response.body) != want {
+					t.Errorf("replayed %d bytes, want %d", len(response.body), want)
 				}
 				for _, name := range []string{"Content-Encoding", "Content-Digest", "Content-Md5"} {
-					if s.header.Get("Content-Type") != "text/x" || stub == (s.header.Get(name) != "") {
-						t.Errorf("replayed %v", s.header)
+					if response.header.Get("Content-Type") != "text/x" || stub == (response.header.Get(name) != "") {
+						t.Errorf("replayed %v", response.header)
 					}
 				}
-				r.wantHits(1)
+				f.wantHits(1)
 			})
 		}
 		t.Run("only the first event of a batch stores a large response", func(t *testing.T) { testOnlyFirstEventStoresLargeResponse(t, open, serve, limit) })
@@ -221,28 +221,28 @@ func testOnlyFirstEventStoresLargeResponse(t *testing.T, open func(*testing.T) s
 	for i := range ids {
 		ids[i] = fmt.Sprintf(`{"id":"evt_%d"}`, i)
 	}
-	r := newFixture(t, newApp(t), open(t), acmeRoute("each: /items\nkey: {json: /id}\nmax_stored_response: 64KiB"))
-	r.app.handle(serve(int64(limit), false))
-	batch := func(ids ...string) *http.Request { return r.acme(`{"items":[` + strings.Join(ids, ",") + `]}`) }
-	r.expect(batch(ids...), 201, "fresh")
-	if s := r.expect(batch(ids...), 201, "replay"); len(s.body) != limit || s.header.Get("Content-Encoding") != "x-odd" {
-		t.Errorf("replayed %d bytes, %v", len(s.body), s.header)
+	f := newFixture(t, newApp(t), open(t), acmeRoute("each: /items\nkey: {json: /id}\nmax_stored_response: 64KiB"))
+	f.app.handle(serve(int64(limit), false))
+	batch := func(ids ...string) *http.Request { return f.acme(`{"items":[` + strings.Join(ids, ",") + `]}`) }
+	f.expect(batch(ids...), 201, "fresh")
+	if resp := f.expect(batch(ids...), 201, "replay"); len(resp.body) != limit || resp.header.Get("Content-Encoding") != "x-odd" {
+		t.Errorf("replayed %d bytes, %v", len(resp.body), resp.header)
 	}
-	s := r.expect(batch(ids[1:]...), 201, "replay")
-	s.wantBody(t, "")
-	wantHeader(t, s.header, "Oncegate-Answer", "stub")
-	wantHeader(t, s.header, "Content-Encoding", "")
-	r.wantHits(1)
+	resp := f.expect(batch(ids[1:]...), 201, "replay")
+	resp.wantBody(t, "")
+	wantHeader(t, resp.header, "Oncegate-Answer", "stub")
+	wantHeader(t, resp.header, "Content-Encoding", "")
+	f.wantHits(1)
 }
 
 func testSenderLeavesInMiddle(t *testing.T, open func(*testing.T) store, route string, limit int) {
-	r := newFixture(t, newApp(t), open(t), route)
+	f := newFixture(t, newApp(t), open(t), route)
 	ended := make(chan error, 1)
-	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
+	f.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 		_, err := io.CopyN(w, zeros{}, 50<<20)
 		ended <- err
 	})
-	req := r.acme(`{"id":"evt_1"}`)
+	req := f.acme(`{"id":"evt_1"}`)
 	ctx, cancel := context.WithCancel(req.Context())
 	resp, err := sender.RoundTrip(req.WithContext(ctx))
 	if err != nil {
@@ -254,32 +254,32 @@ func testSenderLeavesInMiddle(t *testing.T, open func(*testing.T) store, route s
 	if err := <-ended; err != nil {
 		t.Errorf("the app: %v", err)
 	}
-	r.inFlight(0)
-	r.expect(r.acme(`{"id":"evt_1"}`), 200, "replay")
-	r.wantHits(1)
+	f.inFlight(0)
+	f.expect(f.acme(`{"id":"evt_1"}`), 200, "replay")
+	f.wantHits(1)
 }
 
 func testLargeTruncatedResponse(t *testing.T, open func(*testing.T) store, route string, serve func(size int64, broken bool) http.HandlerFunc) {
-	r := newFixture(t, newApp(t), open(t), route)
-	r.app.handle(serve(10<<20, true))
-	r.expect(r.acme(`{"id":"evt_1"}`), 502, "unknown")
-	if c := r.claim("acme"); c.State != lock.StateUnknown {
+	f := newFixture(t, newApp(t), open(t), route)
+	f.app.handle(serve(10<<20, true))
+	f.expect(f.acme(`{"id":"evt_1"}`), 502, "unknown")
+	if c := f.claim("acme"); c.State != lock.StateUnknown {
 		t.Errorf("the claim is %s, want unknown", c.State)
 	}
-	r.wantHits(1)
-	testenv.Eventually(t, "the broken response is logged", func() bool { return strings.Contains(r.log.String(), `"error":"broken"`) })
+	f.wantHits(1)
+	testenv.Eventually(t, "the broken response is logged", func() bool { return strings.Contains(f.log.String(), `"error":"broken"`) })
 }
 
 func testLargeFailureStreamsToo(t *testing.T, open func(*testing.T) store, route string) {
-	r := newFixture(t, newApp(t), open(t), route)
-	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
+	f := newFixture(t, newApp(t), open(t), route)
+	f.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(429)
 		io.CopyN(w, zeros{}, 1<<20)
 	})
-	if s := r.expect(r.acme(`{"id":"evt_1"}`), 429, "failed"); len(s.body) != 1<<20 {
-		t.Errorf("got %d bytes", len(s.body))
+	if resp := f.expect(f.acme(`{"id":"evt_1"}`), 429, "failed"); len(resp.body) != 1<<20 {
+		t.Errorf("got %d bytes", len(resp.body))
 	}
-	if c := r.claim("acme"); c.State != lock.StateReleased {
+	if c := f.claim("acme"); c.State != lock.StateReleased {
 		t.Errorf("the claim is %s", c.State)
 	}
 }
@@ -300,9 +300,9 @@ func TestReplayHeaders(t *testing.T) {
 			w.Header().Set("X-Other", "no")
 			w.Header().Set("Set-Cookie", "session=secret")
 		})
-		r := newFixture(t, a, memlock.New(), acmeRoute(jsonID+"\nreplay_headers: [x-order-id, X-Warning]"))
+		f := newFixture(t, a, memlock.New(), acmeRoute(jsonID+"\nreplay_headers: [x-order-id, X-Warning]"))
 		for _, result := range []string{"fresh", "replay"} {
-			got := r.expect(r.acme(`{"id":"e1"}`), 200, result)
+			got := f.expect(f.acme(`{"id":"e1"}`), 200, result)
 			if got.header.Get("X-Order-Id") != "4471" || !slices.Equal(got.header["X-Warning"], []string{"one", "two"}) {
 				t.Errorf("%s: headers = %v, want the app's X-Order-Id and both X-Warning lines", result, got.header)
 			}

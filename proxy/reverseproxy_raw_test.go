@@ -73,17 +73,17 @@ func startPass(t *testing.T, serve func(*appConn)) *passFixture {
 	return fixture
 }
 
-func (r *passFixture) passTo(app forward.Streamer) {
-	r.pass = newReverseProxy(app, false, func(_ *http.Request, err error) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.reported = append(r.reported, err)
+func (f *passFixture) passTo(app forward.Streamer) {
+	f.pass = newReverseProxy(app, false, func(_ *http.Request, err error) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.reported = append(f.reported, err)
 	})
 }
 
-func (r *passFixture) ServeHTTP(to http.ResponseWriter, req *http.Request) {
+func (f *passFixture) ServeHTTP(to http.ResponseWriter, req *http.Request) {
 	c := new(config.Config)
-	r.pass.serve(to, req, c, httpserver.NewPacedBody(to, req, time.Minute))
+	f.pass.serve(to, req, c, httpserver.NewPacedBody(to, req, time.Minute))
 }
 
 // request reads, records and returns one raw request.
@@ -109,22 +109,22 @@ type oneByte struct{ io.Reader }
 
 func (o oneByte) Read(p []byte) (int, error) { return o.Reader.Read(p[:1]) }
 
-func (r *passFixture) seen() []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.requests)
+func (f *passFixture) seen() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.requests)
 }
 
-func (r *passFixture) reports() []error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.reported)
+func (f *passFixture) reports() []error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.reported)
 }
 
 // dial opens a raw connection to the proxy.
-func (r *passFixture) dial(t *testing.T) *rawClient {
+func (f *passFixture) dial(t *testing.T) *rawClient {
 	t.Helper()
-	c, err := net.Dial("tcp", r.front.Listener.Addr().String())
+	c, err := net.Dial("tcp", f.front.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -179,21 +179,21 @@ func TestRemovedSecretNeedsConfirmation(t *testing.T) {
 
 func TestStoredRequestIsSignedAfterWaitingForLock(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "objects: {all: {wait: 1m}}\nroutes:\n"+
+	f := newFixture(t, newApp(t), newMem(), "objects: {all: {wait: 1m}}\nroutes:\n"+
 		"  acme: {path: /stripe/webhook, provider: stripe, on_unknown: hold, lock: {object: all, key: {const: all}}, secrets: "+secret+"}\n")
-	r.app.reply(429, "")
-	r.expect(r.stripe(`{"id":"evt_1"}`), 429, "failed")
-	stored := unsealed(t, r.becomes("acme", "evt_1", lock.StateReleased).Request)
-	arrived, release := r.app.hold(t)
-	other := r.sendAsync(r.stripe(`{"id":"evt_2"}`))
+	f.app.reply(429, "")
+	f.expect(f.stripe(`{"id":"evt_1"}`), 429, "failed")
+	stored := unsealed(t, f.becomes("acme", "evt_1", lock.StateReleased).Request)
+	arrived, release := f.app.hold(t)
+	other := f.sendAsync(f.stripe(`{"id":"evt_2"}`))
 	<-arrived
 	earliest := time.Now().Add(2 * time.Second).Truncate(time.Second)
 	time.AfterFunc(2*time.Second, release)
-	if _, err := r.engine.Resend(t.Context(), "acme", stored); err != nil {
+	if _, err := f.engine.Resend(t.Context(), "acme", stored); err != nil {
 		t.Fatal(err)
 	}
 	<-other
-	if at := signedAt(r.app.last(t).header); at.Before(earliest) {
+	if at := signedAt(f.app.last(t).header); at.Before(earliest) {
 		t.Errorf("the request was signed at %v, before the lock was released at %v", at, earliest)
 	}
 }

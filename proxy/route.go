@@ -16,13 +16,13 @@ import (
 //
 // If the route accepts GET deliveries, HEAD is also a delivery, because PHP frameworks run
 // the GET handler for it.
-func isDelivery(r *config.Route, h requestMeta) bool {
+func isDelivery(r *config.Route, meta requestMeta) bool {
 	switch {
 	case r.Run == config.RunTurns:
-		return takesTurn(r, h)
-	case !isPageView(h), slices.Contains(r.Methods, h.method):
+		return takesTurn(r, meta)
+	case !isPageView(meta), slices.Contains(r.Methods, meta.method):
 		return true
-	case h.method == http.MethodHead && slices.Contains(r.Methods, http.MethodGet):
+	case meta.method == http.MethodHead && slices.Contains(r.Methods, http.MethodGet):
 		return true
 	}
 	return r.RequiresSignature() && !r.AlsoPage
@@ -30,15 +30,15 @@ func isDelivery(r *config.Route, h requestMeta) bool {
 
 // isPageView reports whether a request could be a visit to a page, a health check or a CORS
 // preflight.
-func isPageView(h requestMeta) bool {
-	safe := h.method == http.MethodGet || h.method == http.MethodHead || h.method == http.MethodOptions
-	return safe && h.length == 0 && len(methodOverrides(h)) == 0
+func isPageView(meta requestMeta) bool {
+	safe := meta.method == http.MethodGet || meta.method == http.MethodHead || meta.method == http.MethodOptions
+	return safe && meta.length == 0 && len(methodOverrides(meta)) == 0
 }
 
 // methodOverrides returns the methods that the headers or the query ask the app to use
 // instead of the request's own.
-func methodOverrides(h requestMeta) []string {
-	return append(delivery.MethodsInHeader(h.header), routing.MethodsInQuery(h.target)...)
+func methodOverrides(meta requestMeta) []string {
+	return append(delivery.MethodsInHeader(meta.header), routing.MethodsInQuery(meta.target)...)
 }
 
 // enforced reports whether requests must be prevented from bypassing the route.

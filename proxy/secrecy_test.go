@@ -17,11 +17,11 @@ func TestNothingLeaks(t *testing.T) {
 		return append(more, "Cookie", "s="+canary, "Authorization", "Bearer "+canary, "X-Api-Key", canary, "User-Agent", canary,
 			"Traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "Tracestate", "x="+canary, "Oncegate-Event", canary)
 	}
-	leak := func(t *testing.T, r *fixture) {
+	leak := func(t *testing.T, f *fixture) {
 		t.Helper()
-		r.inFlight(0)
+		f.inFlight(0)
 		for _, secret := range []string{canary, secret} {
-			for name, text := range map[string]string{"log": r.log.String(), "scrape": r.scrape(), "delivery log": r.deliveryLog.text(t)} {
+			for name, text := range map[string]string{"log": f.log.String(), "scrape": f.scrape(), "delivery log": f.deliveryLog.text(t)} {
 				if i := strings.Index(text, secret); i >= 0 {
 					t.Errorf("in the %s: %s", name, text[max(0, i-200):min(len(text), i+100)])
 				}
@@ -37,38 +37,38 @@ func TestNothingLeaks(t *testing.T) {
 	} {
 		t.Run("app response "+strings.ReplaceAll(response, "\r\n", " "), func(t *testing.T) {
 			raw := newRawApp(t, func(c *rawConn) { c.request(); c.write(response) })
-			r := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
-			if a := r.send(r.acme(body(`"evt_1"`), header()...)); a.status != 502 && a.status != 200 {
-				t.Errorf("got %d %q", a.status, a.result)
+			f := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+			if resp := f.send(f.acme(body(`"evt_1"`), header()...)); resp.status != 502 && resp.status != 200 {
+				t.Errorf("got %d %q", resp.status, resp.result)
 			}
-			r.send(r.post("/pass/"+canary, body(`"evt_1"`), header()...))
-			leak(t, r)
+			f.send(f.post("/pass/"+canary, body(`"evt_1"`), header()...))
+			leak(t, f)
 		})
 	}
 	t.Run("passing through", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
-		r.send(r.post("/reset/"+canary+"?token="+canary, body(`"evt_1"`), header()...))
-		r.app.Close()
-		r.send(r.post("/reset/"+canary+"?token="+canary, body(`"evt_1"`), header()...))
-		leak(t, r)
+		f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+		f.send(f.post("/reset/"+canary+"?token="+canary, body(`"evt_1"`), header()...))
+		f.app.Close()
+		f.send(f.post("/reset/"+canary+"?token="+canary, body(`"evt_1"`), header()...))
+		leak(t, f)
 	})
 	t.Run("on an observed route", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe"))
+		f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe"))
 		for _, b := range []string{body(`"evt_1"`), body(`{}`), "{" + canary} {
-			r.send(r.post("/hooks/acme", b, header("X-Sig", mac(secret, b))...))
-			r.send(r.post("/hooks/acme", b, header("X-Sig", canary)...))
+			f.send(f.post("/hooks/acme", b, header("X-Sig", mac(secret, b))...))
+			f.send(f.post("/hooks/acme", b, header("X-Sig", canary)...))
 		}
-		leak(t, r)
+		leak(t, f)
 	})
 }
 
-func testOnRoute(t *testing.T, header func(more ...string) []string, body func(id string) string, leak func(t *testing.T, r *fixture), canary string) {
+func testOnRoute(t *testing.T, header func(more ...string) []string, body func(id string) string, leak func(t *testing.T, f *fixture), canary string) {
 	s := &faultyStore{store: newMem()}
-	r := newFixture(t, newApp(t), s, "max_body: 4KiB\nmax_stored_response: 1KiB\n"+acmeRouteFrom("handshakes: [{name: h, when: {json: /hello, present: true}}]", jsonID+"\non_mismatch: reject\nwait: 50ms"))
+	f := newFixture(t, newApp(t), s, "max_body: 4KiB\nmax_stored_response: 1KiB\n"+acmeRouteFrom("handshakes: [{name: h, when: {json: /hello, present: true}}]", jsonID+"\non_mismatch: reject\nwait: 50ms"))
 	send := func(status int, b string, more ...string) {
 		t.Helper()
-		if a := r.send(r.post("/hooks/acme?token="+canary, b, header(more...)...)); a.status != status {
-			t.Errorf("got %d %q, want %d", a.status, a.result, status)
+		if resp := f.send(f.post("/hooks/acme?token="+canary, b, header(more...)...)); resp.status != status {
+			t.Errorf("got %d %q, want %d", resp.status, resp.result, status)
 		}
 	}
 	sig := func(b string) []string { return []string{"X-Sig", mac(secret, b)} }
@@ -92,29 +92,29 @@ func testOnRoute(t *testing.T, header func(more ...string) []string, body func(i
 			io.WriteString(w, canary)
 		},
 	} {
-		r.app.handle(response)
-		r.send(r.post("/hooks/acme", body(`"evt_4"`), header(sig(body(`"evt_4"`))...)...))
+		f.app.handle(response)
+		f.send(f.post("/hooks/acme", body(`"evt_4"`), header(sig(body(`"evt_4"`))...)...))
 	}
 	ctx, leave := context.WithCancel(t.Context())
-	arrived, release := r.app.hold(t)
-	c := r.sendAsync(r.post("/hooks/acme", body(`"evt_7"`), header(sig(body(`"evt_7"`))...)...).WithContext(ctx))
+	arrived, release := f.app.hold(t)
+	c := f.sendAsync(f.post("/hooks/acme", body(`"evt_7"`), header(sig(body(`"evt_7"`))...)...).WithContext(ctx))
 	<-arrived
 	leave()
 	<-c
 	release()
-	put := r.post("/hooks/acme", "x", header()...)
+	put := f.post("/hooks/acme", "x", header()...)
 	put.Method = canary
-	r.send(put)
-	leak(t, r)
+	f.send(put)
+	leak(t, f)
 
-	r = newFixture(t, r.app, s, limitedRoute(jsonID, "2s"))
-	r.app.handle(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	f = newFixture(t, f.app, s, limitedRoute(jsonID, "2s"))
+	f.app.handle(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	good(504, body(`"evt_5"`))
-	leak(t, r)
+	leak(t, f)
 
-	r = newFixture(t, r.app, s, "store_timeout: 200ms"+acmeRoute(jsonID))
+	f = newFixture(t, f.app, s, "store_timeout: 200ms"+acmeRoute(jsonID))
 	s.fail(connRefused)
 	good(503, body(`"evt_6"`))
 	s.fail(nil)
-	leak(t, r)
+	leak(t, f)
 }

@@ -23,30 +23,30 @@ func TestSenderQuirks(t *testing.T) {
 }
 
 func testOneGUID(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), "\nroutes:\n  one: {path: /one, provider: github, secrets: "+secret+"}\n  two: {path: /two, provider: github, secrets: another-long-secret}\n")
+	f := newFixture(t, newApp(t), newMem(), "\nroutes:\n  one: {path: /one, provider: github, secrets: "+secret+"}\n  two: {path: /two, provider: github, secrets: another-long-secret}\n")
 	const body = `{"action":"opened","number":1}`
 	event := func(path, key string) *http.Request {
-		return r.post(path, body, "X-GitHub-Delivery", "72d3162e-cc78-11e3-81ab-4c9367dc0958", "X-GitHub-Event", "pull_request", "X-Hub-Signature-256", "sha256="+mac(key, body))
+		return f.post(path, body, "X-GitHub-Delivery", "72d3162e-cc78-11e3-81ab-4c9367dc0958", "X-GitHub-Event", "pull_request", "X-Hub-Signature-256", "sha256="+mac(key, body))
 	}
-	r.expect(event("/one", secret), 200, "fresh")
-	r.expect(event("/two", "another-long-secret"), 200, "fresh")
-	r.expect(event("/one", secret), 200, "replay")
-	r.expect(event("/two", secret), 401, "unverified")
-	r.wantHits(2)
+	f.expect(event("/one", secret), 200, "fresh")
+	f.expect(event("/two", "another-long-secret"), 200, "fresh")
+	f.expect(event("/one", secret), 200, "replay")
+	f.expect(event("/two", secret), 401, "unverified")
+	f.wantHits(2)
 }
 
 func testRepeatedManualRetries(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: full"))
-	r.expect(r.acme(`{"id":"e1"}`), 200, "fresh")
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: full"))
+	f.expect(f.acme(`{"id":"e1"}`), 200, "fresh")
 	for attempt := 2; attempt <= 4; attempt++ {
-		record := r.claim("acme")
-		reported := decision.Decide(t.Context(), r.store, []decision.Decision{{
+		record := f.claim("acme")
+		reported := decision.Decide(t.Context(), f.store, []decision.Decision{{
 			Verb: decision.Rerun, Key: record.Key, Version: record.Version, Who: "alice", Why: "again", Retention: time.Hour,
 		}})
 		if reported[0].Err != nil {
 			t.Fatal(reported[0].Err)
 		}
-		out, err := r.engine.Resend(t.Context(), "acme", unsealed(t, reported[0].Record.Request))
+		out, err := f.engine.Resend(t.Context(), "acme", unsealed(t, reported[0].Record.Request))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,36 +56,36 @@ func testRepeatedManualRetries(t *testing.T) {
 		if out.Attempt != attempt {
 			t.Errorf("attempt = %v, want %v", out.Attempt, attempt)
 		}
-		r.expect(r.acme(`{"id":"e1"}`), 200, "replay")
+		f.expect(f.acme(`{"id":"e1"}`), 200, "replay")
 	}
-	r.wantHits(4)
+	f.wantHits(4)
 }
 
 func testSlackRetriesDuringAttempt(t *testing.T) {
 	a := newApp(t)
-	r := newFixture(t, a, newMem(), "\nroutes:\n  slack: {path: /slack, provider: slack, secrets: "+secret+"}\n")
+	f := newFixture(t, a, newMem(), "\nroutes:\n  slack: {path: /slack, provider: slack, secrets: "+secret+"}\n")
 	arrived, release := a.hold(t)
 	const body = `{"type":"event_callback","event_id":"Ev1","team_id":"T1","event":{"type":"message"}}`
 	event := func(header ...string) *http.Request {
 		at := fmt.Sprint(time.Now().Unix())
-		return r.post("/slack", body, append(header, "X-Slack-Request-Timestamp", at, "X-Slack-Signature", "v0="+mac(secret, "v0:"+at+":"+body))...)
+		return f.post("/slack", body, append(header, "X-Slack-Request-Timestamp", at, "X-Slack-Signature", "v0="+mac(secret, "v0:"+at+":"+body))...)
 	}
-	first := r.sendAsync(event())
+	first := f.sendAsync(event())
 	<-arrived
-	again := r.sendAsync(event("X-Slack-Retry-Num", "1", "X-Slack-Retry-Reason", "http_timeout"))
-	third := r.sendAsync(event("X-Slack-Retry-Num", "2", "X-Slack-Retry-Reason", "http_timeout"))
+	again := f.sendAsync(event("X-Slack-Retry-Num", "1", "X-Slack-Retry-Reason", "http_timeout"))
+	third := f.sendAsync(event("X-Slack-Retry-Num", "2", "X-Slack-Retry-Reason", "http_timeout"))
 	release()
 	for _, got := range []clientResponse{<-first, <-again, <-third} {
 		if got.status != 200 || got.body != "held" {
 			t.Errorf("response = %+v, want 200 with the first attempt's body", got)
 		}
 	}
-	r.wantHits(1)
+	f.wantHits(1)
 }
 
 func testRawUTF8Target(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
-	conn, err := net.Dial("tcp", strings.TrimPrefix(r.front.URL, "http://"))
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+	conn, err := net.Dial("tcp", strings.TrimPrefix(f.front.URL, "http://"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func testRawUTF8Target(t *testing.T) {
 		t.Fatal(err)
 	}
 	response.Body.Close()
-	if got := r.app.last(t).target; response.StatusCode != 200 || got != target {
+	if got := f.app.last(t).target; response.StatusCode != 200 || got != target {
 		t.Errorf("status %d, target %q", response.StatusCode, got)
 	}
 }

@@ -26,9 +26,9 @@ func TestShopExample(t *testing.T) {
 	if !found {
 		t.Fatal("docs/reference/providers.md has no example")
 	}
-	r := newFixture(t, newApp(t), newMem(), stripeRoute)
+	f := newFixture(t, newApp(t), newMem(), stripeRoute)
 	file := filepath.Join(t.TempDir(), "oncegate.yaml")
-	if err := os.WriteFile(file, []byte(strings.Replace(text, "http://127.0.0.1:8000", r.url, 1)), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(strings.Replace(text, "http://127.0.0.1:8000", f.url, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c, err := config.Load(config.Options{Path: file, Env: []string{
@@ -43,7 +43,7 @@ func TestShopExample(t *testing.T) {
 		if route.Name == "paypal" {
 			route.Verifier, sign = fakeProviderKeys(t, route.Preset.Verify, map[string]string{"webhook_id": "9XL90610J3647323C"})
 		}
-		if err := r.engine.Reload(c); err != nil {
+		if err := f.engine.Reload(c); err != nil {
 			t.Fatal(err)
 		}
 		d := &delivery.Delivery{Method: "POST", Target: route.Path, Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte(`{"account":{"id":"a"},"event":{"id":"e"}}`)}
@@ -56,12 +56,12 @@ func TestShopExample(t *testing.T) {
 			if err != nil {
 				t.Fatalf("signing a delivery for %s: %v", route.Name, err)
 			}
-			req := r.post(signed.Target, string(signed.Body))
+			req := f.post(signed.Target, string(signed.Body))
 			req.Header = signed.Header
-			r.expect(req, 200, result)
+			f.expect(req, 200, result)
 		}
-		r.wantHits(i + 1)
-		if event := r.app.last(t).header.Get("Oncegate-Event"); !strings.HasPrefix(event, route.Name+":") {
+		f.wantHits(i + 1)
+		if event := f.app.last(t).header.Get("Oncegate-Event"); !strings.HasPrefix(event, route.Name+":") {
 			t.Errorf("%s: the app got event %q", route.Name, event)
 		}
 	}

@@ -16,23 +16,23 @@ import (
 // PHP keeps running after its client disconnects, so a disconnect must not release the
 // page's object lock.
 func TestPageKeepsItsLockWhenItsVisitorLeaves(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
-	arrived, release := r.app.hold(t)
+	f := newFixture(t, newApp(t), newMem(), stripeCheckout)
+	arrived, release := f.app.hold(t)
 	defer release()
 	ctx, leave := context.WithCancel(t.Context())
 	var handler sync.WaitGroup
 	handler.Go(func() {
-		r.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/checkout/success?session_id=cs_1", nil))
+		f.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/checkout/success?session_id=cs_1", nil))
 	})
 	<-arrived
 	leave()
 	handler.Wait()
-	r.sendAsync(r.checkout("evt_1", "expired", "cs_1"))
-	r.awaitPolling()
-	r.sendAsync(r.visit("/checkout/success?session_id=cs_1"))
-	r.awaitPolling()
-	r.wantHits(1)
-	if r.sum(skippedPages) != 0 {
+	f.sendAsync(f.checkout("evt_1", "expired", "cs_1"))
+	f.awaitPolling()
+	f.sendAsync(f.visit("/checkout/success?session_id=cs_1"))
+	f.awaitPolling()
+	f.wantHits(1)
+	if f.sum(skippedPages) != 0 {
 		t.Error("the visitor's next request skipped the lock")
 	}
 }
@@ -42,8 +42,8 @@ func TestStalledUploadsLeaveNoDeadline(t *testing.T) {
 	t.Parallel()
 	const limit = 2 * time.Second
 	a := newApp(t)
-	r := newFixture(t, a, newMem(), acmeRoute(jsonID))
-	r.handler.SetUploadTime(limit)
+	f := newFixture(t, a, newMem(), acmeRoute(jsonID))
+	f.handler.SetUploadTime(limit)
 	a.handle(func(w http.ResponseWriter, req *http.Request) {
 		for range 3 {
 			time.Sleep(limit * 2 / 5)
@@ -51,11 +51,11 @@ func TestStalledUploadsLeaveNoDeadline(t *testing.T) {
 			http.NewResponseController(w).Flush()
 		}
 	})
-	c := r.dial()
+	c := f.dial()
 	for _, framed := range []string{withLength(strings.Repeat("a", 20<<10)), withLength("abc"), chunked("abc")} {
 		c.write(uploadHead + framed)
-		if s := c.readResponse(t); s.status != 200 || s.body != "data\ndata\ndata\n" {
-			t.Errorf("%.20q: got %d %q %v", framed, s.status, s.body, s.err)
+		if resp := c.readResponse(t); resp.status != 200 || resp.body != "data\ndata\ndata\n" {
+			t.Errorf("%.20q: got %d %q %v", framed, resp.status, resp.body, resp.err)
 		}
 		time.Sleep(limit) // past the previous request's deadline
 	}

@@ -11,16 +11,16 @@ import (
 const forwardOnFailure = jsonID + "\non_overload: forward\non_store_outage: forward\nwait: 20s"
 
 // closeGate starts closing the Gate, and returns once it rejects new attempts.
-func (r *fixture) closeGate(ctx context.Context) {
+func (f *fixture) closeGate(ctx context.Context) {
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
-		_ = r.gate.Close(ctx) // the fixture's cleanup also closes it
+		_ = f.gate.Close(ctx) // the fixture's cleanup also closes it
 	}()
-	r.t.Cleanup(func() { <-closed })
-	testenv.Eventually(r.t, "the Gate is closing", func() bool {
+	f.t.Cleanup(func() { <-closed })
+	testenv.Eventually(f.t, "the Gate is closing", func() bool {
 		probe := &lock.Request{Policy: &lock.Policy{}, Follow: true, Items: []lock.Item{{Key: lock.KeyOf("shop", "none", "none")}}}
-		return r.gate.Begin(ctx, probe).Verdict == lock.Closing
+		return f.gate.Begin(ctx, probe).Verdict == lock.Closing
 	})
 }
 
@@ -30,34 +30,34 @@ func TestForwardingDuringShutdown(t *testing.T) {
 	const event = `{"id":"evt_1"}`
 	t.Run("done and unknown events are not forwarded", func(t *testing.T) {
 		s, a := newMem(), newApp(t)
-		other, r := newFixture(t, a, s, acmeRoute(forwardOnFailure)), newFixture(t, a, s, acmeRoute(forwardOnFailure))
+		other, f := newFixture(t, a, s, acmeRoute(forwardOnFailure)), newFixture(t, a, s, acmeRoute(forwardOnFailure))
 		other.expect(other.acme(`{"id":"done"}`), 200, "fresh")
 		a.reply(500, "")
 		other.expect(other.acme(event), 500, "failed")
 		a.reply(200, "")
-		r.closeGate(t.Context())
-		r.expect(r.acme(`{"id":"done"}`), 200, "replay")
-		r.expect(r.acme(event), 503, "overload")
-		r.expect(r.acme(`{"id":"new"}`), 200, "unclaimed")
-		r.wantHits(3)
+		f.closeGate(t.Context())
+		f.expect(f.acme(`{"id":"done"}`), 200, "replay")
+		f.expect(f.acme(event), 503, "overload")
+		f.expect(f.acme(`{"id":"new"}`), 200, "unclaimed")
+		f.wantHits(3)
 	})
 	t.Run("a delivery that is canceled while waiting is not forwarded", func(t *testing.T) {
 		s, a := newMem(), newApp(t)
 		settings := longTimeouts + "objects: {acme: {wait: 1m}}" + acmeRoute(forwardOnFailure+"\nlock: {key: {const: all}}")
-		other, r := newFixture(t, a, s, settings), newFixture(t, a, s, settings)
+		other, f := newFixture(t, a, s, settings), newFixture(t, a, s, settings)
 		arrived, release := a.hold(t)
 		first := other.sendAsync(other.acme(`{"id":"first"}`))
 		<-arrived
-		response := r.sendAsync(r.acme(event))
-		r.awaitPolling()
+		response := f.sendAsync(f.acme(event))
+		f.awaitPolling()
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
-		r.closeGate(over)
-		if a := <-response; a.status != 503 {
-			t.Errorf("got %d %q, want 503", a.status, a.result)
+		f.closeGate(over)
+		if resp := <-response; resp.status != 503 {
+			t.Errorf("got %d %q, want 503", resp.status, resp.result)
 		}
 		release()
 		allOK(t, first)
-		r.wantHits(1)
+		f.wantHits(1)
 	})
 }

@@ -42,7 +42,7 @@ func TestTokensAreNotStored(t *testing.T) {
 			if c.verify == "any" {
 				scheme = "\n      any:\n        - {token: true, header: X-Token}\n        - {token: true, query: token}"
 			}
-			r := newFixture(t, newApp(t), newMem(), "presets:\n  acme:\n    verify: "+scheme+"\n    key: {"+c.key+"}\nroutes:\n  acme:\n    path: /hooks/acme\n    provider: acme\n    secrets: \""+token+"\"\n    store_requests: full\n    app_limit: 0s\n")
+			f := newFixture(t, newApp(t), newMem(), "presets:\n  acme:\n    verify: "+scheme+"\n    key: {"+c.key+"}\nroutes:\n  acme:\n    path: /hooks/acme\n    provider: acme\n    secrets: \""+token+"\"\n    store_requests: full\n    app_limit: 0s\n")
 			header := []string{"X-Original-Url-Of-Nginx", "/hooks/acme?token=" + escaped, "X-Other", "seen"}
 			if c.kind != "" {
 				header = append(header, "Content-Type", c.kind)
@@ -50,8 +50,8 @@ func TestTokensAreNotStored(t *testing.T) {
 			if c.verify == "header: X-Token" {
 				header = append(header, "X-Token", token)
 			}
-			r.expect(r.post("/hooks/acme"+c.target, c.body, header...), 200, "fresh")
-			request, err := lock.Unseal(r.claim("acme").Request)
+			f.expect(f.post("/hooks/acme"+c.target, c.body, header...), 200, "fresh")
+			request, err := lock.Unseal(f.claim("acme").Request)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -62,11 +62,11 @@ func TestTokensAreNotStored(t *testing.T) {
 			if !strings.Contains(text, "seen") || !strings.Contains(text, "evt_1") && c.kind == "" {
 				t.Errorf("too much was redacted: %s", text)
 			}
-			if _, err := r.engine.CanResend(r.claim("acme").Key, request); (err == nil) != c.resend {
+			if _, err := f.engine.CanResend(f.claim("acme").Key, request); (err == nil) != c.resend {
 				t.Errorf("CanResend = %v", err)
 			}
 			if c.resend {
-				r.wantResend(t, r.claim("acme").Key)
+				f.wantResend(t, f.claim("acme").Key)
 			}
 		})
 	}
@@ -74,24 +74,24 @@ func TestTokensAreNotStored(t *testing.T) {
 }
 
 // wantResend retries a done event as an operator and checks that it reaches the app.
-func (r *fixture) wantResend(t *testing.T, key lock.Key) {
+func (f *fixture) wantResend(t *testing.T, key lock.Key) {
 	t.Helper()
-	action := decision.Decision{Verb: decision.Rerun, Key: key, Who: "alice", Why: "lost", Retention: time.Hour, Version: r.claim("acme").Version}
-	reported := decision.Decide(t.Context(), r.store, []decision.Decision{action})
+	action := decision.Decision{Verb: decision.Rerun, Key: key, Who: "alice", Why: "lost", Retention: time.Hour, Version: f.claim("acme").Version}
+	reported := decision.Decide(t.Context(), f.store, []decision.Decision{action})
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	if out, err := r.engine.Resend(t.Context(), "acme", unsealed(t, reported[0].Record.Request)); err != nil || out.Status != 200 {
+	if out, err := f.engine.Resend(t.Context(), "acme", unsealed(t, reported[0].Record.Request)); err != nil || out.Status != 200 {
 		t.Errorf("Resend = %+v, %v; want status 200", out, err)
 	}
-	r.wantHits(2)
+	f.wantHits(2)
 }
 
 func testTokenInResponse(t *testing.T, json string) {
-	r := newFixture(t, newApp(t), newMem(), "routes:\n  acme:\n    path: /hooks/acme\n    secrets: canary-of-the-route\n    verify: {token: true, query: token}\n    key: {json: /id}\n    store_requests: full\n    app_limit: 0s\n")
-	r.app.reply(500, "no: token=canary-of-the-route")
-	r.send(r.post("/hooks/acme?token=canary-of-the-route", json))
-	for _, e := range r.deliveryLog.find(t, 1) {
+	f := newFixture(t, newApp(t), newMem(), "routes:\n  acme:\n    path: /hooks/acme\n    secrets: canary-of-the-route\n    verify: {token: true, query: token}\n    key: {json: /id}\n    store_requests: full\n    app_limit: 0s\n")
+	f.app.reply(500, "no: token=canary-of-the-route")
+	f.send(f.post("/hooks/acme?token=canary-of-the-route", json))
+	for _, e := range f.deliveryLog.find(t, 1) {
 		if e.Response == nil || string(e.Response.Body) != "no: token=[redacted]" {
 			t.Errorf("the delivery log contains %+v", e.Response)
 		}

@@ -33,57 +33,57 @@ var (
 
 // takesTurn reports whether a request on a route with run: turns waits for its turn. A visit to
 // the route's bare URL does not, because it carries no data and may be an ordinary page.
-func takesTurn(r *config.Route, h requestMeta) bool {
-	if !slices.Contains(r.Methods, h.method) {
+func takesTurn(r *config.Route, meta requestMeta) bool {
+	if !slices.Contains(r.Methods, meta.method) {
 		return false
 	}
-	if !isPageView(h) {
+	if !isPageView(meta) {
 		return true
 	}
-	return !r.Pattern.IsBare(h.target) && !r.AlsoPage
+	return !r.Pattern.IsBare(meta.target) && !r.AlsoPage
 }
 
 // takeTurn handles a delivery on an enforced route with run: turns.
-func (x *exchange) takeTurn(ctx context.Context) {
-	if !x.countUnauthenticated() {
-		x.reject(inflight.ErrOverload) // as any page would be
+func (ex *exchange) takeTurn(ctx context.Context) {
+	if !ex.countUnauthenticated() {
+		ex.reject(inflight.ErrOverload) // as any page would be
 		return
 	}
-	defer x.releaseCapacity()
-	x.w.Timeout = x.h.pageTimeout
+	defer ex.releaseCapacity()
+	ex.w.Timeout = ex.h.pageTimeout
 
-	memory := spareMemory{limiter: x.h.limiter}
+	memory := spareMemory{limiter: ex.h.limiter}
 	defer memory.release()
-	body, whole := x.peek(&memory)
+	body, whole := ex.peek(&memory)
 	if !whole {
-		x.missTurn(errBodyUnread)
-		x.forwardAsIs(ctx, x.req.Body, outcome.Fresh)
+		ex.missTurn(errBodyUnread)
+		ex.forwardAsIs(ctx, ex.req.Body, outcome.Fresh)
 		return
 	}
-	d := delivery.Of(x.req, body, x.arrived, x.remote)
+	d := delivery.Of(ex.req, body, ex.arrived, ex.remote)
 	d.Grow = memory.grow
-	x.forwardInTurn(ctx, d, x.objectsOf(d), outcome.Fresh)
+	ex.forwardInTurn(ctx, d, ex.objectsOf(d), outcome.Fresh)
 }
 
 // peek reads the body if it is small enough, and leaves it readable. It keeps the connection's
 // own error for the reverse proxy to report.
-func (x *exchange) peek(memory *spareMemory) (body []byte, whole bool) {
+func (ex *exchange) peek(memory *spareMemory) (body []byte, whole bool) {
 	switch {
-	case x.req.ContentLength == 0:
+	case ex.req.ContentLength == 0:
 		return nil, true
-	case x.req.ContentLength > x.route.MaxBody:
+	case ex.req.ContentLength > ex.route.MaxBody:
 		return nil, false
 	}
-	defer httpserver.NewPacedBody(x.w, x.req, x.h.uploadTimeout).End()
-	body = peekBody(x.req, func(read []byte) bool {
-		return int64(len(read)) <= x.route.MaxBody && memory.grow(int64(cap(read))-memory.reserved) == nil
+	defer httpserver.NewPacedBody(ex.w, ex.req, ex.h.uploadTimeout).End()
+	body = peekBody(ex.req, func(read []byte) bool {
+		return int64(len(read)) <= ex.route.MaxBody && memory.grow(int64(cap(read))-memory.reserved) == nil
 	})
 	return body, body != nil
 }
 
 // objectsOf returns the objects that the route's lock rules find in d, or nil.
-func (x *exchange) objectsOf(d *delivery.Delivery) *config.ObjectSet {
-	rules := x.route.Ordering
+func (ex *exchange) objectsOf(d *delivery.Delivery) *config.ObjectSet {
+	rules := ex.route.Ordering
 	if rules.Lock == nil {
 		return nil
 	}
@@ -91,11 +91,11 @@ func (x *exchange) objectsOf(d *delivery.Delivery) *config.ObjectSet {
 	objects, err := rules.Read(doc)
 	switch {
 	case err != nil:
-		x.missTurn(err)
+		ex.missTurn(err)
 	case len(objects.Objects) > 0:
 	case !rules.FromPreset || rules.Lock.Malformed(doc):
 		// A preset's rules leave out the types of event that need no lock.
-		x.missTurn(errNoObject)
+		ex.missTurn(errNoObject)
 	}
 	return objects
 }
@@ -106,38 +106,38 @@ func deniedQuota(err error) bool {
 }
 
 // forwardOverQuota handles a new event for which max_daily_events allows no claim.
-func (x *exchange) forwardOverQuota(ctx context.Context, reason error) {
-	x.report.OverQuota = errors.Is(reason, quota.ErrUsedUp)
-	x.report.TooLargeToClaim = errors.Is(reason, quota.ErrTooLarge)
-	x.report.Detail = reason.Error()
-	x.forwardInTurn(ctx, x.request.Delivery, x.inspection.order, outcome.Unclaimed)
+func (ex *exchange) forwardOverQuota(ctx context.Context, reason error) {
+	ex.report.OverQuota = errors.Is(reason, quota.ErrUsedUp)
+	ex.report.TooLargeToClaim = errors.Is(reason, quota.ErrTooLarge)
+	ex.report.Detail = reason.Error()
+	ex.forwardInTurn(ctx, ex.request.Delivery, ex.inspection.order, outcome.Unclaimed)
 }
 
 // forwardInTurn passes d to the app once it has the locks on its objects, or has waited long
 // enough. If it has no objects, it takes turns with identical requests.
-func (x *exchange) forwardInTurn(ctx context.Context, d *delivery.Delivery, objects *config.ObjectSet, result outcome.Result) {
-	r := x.route
+func (ex *exchange) forwardInTurn(ctx context.Context, d *delivery.Delivery, objects *config.ObjectSet, result outcome.Result) {
+	r := ex.route
 	if objects == nil || len(objects.Objects) == 0 {
 		objects = &config.ObjectSet{Objects: []config.Object{{Kind: r.Identical, Key: digestOf(d)}}}
 	}
 	began := time.Now()
-	turn := x.h.engine.Locker().AwaitTurn(&object.Notification{Namespace: r.Namespace, Scope: r.Scope, Locks: objects.Locks(), Policy: r.Policy})
-	x.report.Waited = time.Since(began)
+	turn := ex.h.engine.Locker().AwaitTurn(&object.Notification{Namespace: r.Namespace, Scope: r.Scope, Locks: objects.Locks(), Policy: r.Policy})
+	ex.report.Waited = time.Since(began)
 	if turn.Missed != nil {
-		x.missTurn(turn.Missed)
+		ex.missTurn(turn.Missed)
 	}
 	defer func() { // also runs if a broken response aborts the handler
-		x.report.Upstream = time.Since(began) - x.report.Waited
-		turn.End(x.report.Error == outcome.ErrorTimeout || x.report.Status == problem.StatusGatewayTimeout)
+		ex.report.Upstream = time.Since(began) - ex.report.Waited
+		turn.End(ex.report.Error == outcome.ErrorTimeout || ex.report.Status == problem.StatusGatewayTimeout)
 	}()
 	// The app alone would already have the request, so send it even if the sender has left.
-	x.forwardAsIs(r.Detach(ctx), io.NopCloser(bytes.NewReader(d.Body)), result)
+	ex.forwardAsIs(r.Detach(ctx), io.NopCloser(bytes.NewReader(d.Body)), result)
 }
 
 // missTurn reports that the request may run at the same time as another one for its object.
-func (x *exchange) missTurn(reason error) {
-	x.report.MissedTurn = true
-	x.report.Detail = cmp.Or(x.report.Detail, reason.Error())
+func (ex *exchange) missTurn(reason error) {
+	ex.report.MissedTurn = true
+	ex.report.Detail = cmp.Or(ex.report.Detail, reason.Error())
 }
 
 // digestOf returns a key that identical requests share. It ignores the headers, because senders

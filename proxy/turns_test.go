@@ -28,22 +28,22 @@ func paymentEvent(id, payment string) string {
 	return fmt.Sprintf(`{"id":%q,"data":{"object":{"id":%q}}}`, id, payment)
 }
 
-func (r *fixture) request(method, target, body string) *http.Request {
-	req := r.post(target, body)
+func (f *fixture) request(method, target, body string) *http.Request {
+	req := f.post(target, body)
 	req.Method = method
 	return req
 }
 
 // wantConcurrent checks that the requests are all in the app at the same time.
-func (r *fixture) wantConcurrent(t *testing.T, requests ...*http.Request) {
+func (f *fixture) wantConcurrent(t *testing.T, requests ...*http.Request) {
 	t.Helper()
-	r.app.take()
-	_, release := r.app.hold(t)
+	f.app.take()
+	_, release := f.app.hold(t)
 	var responses []<-chan clientResponse
 	for _, req := range requests {
-		responses = append(responses, r.sendAsync(req))
+		responses = append(responses, f.sendAsync(req))
 	}
-	testenv.Eventually(t, "the app has every request", func() bool { return r.app.count() == len(requests) })
+	testenv.Eventually(t, "the app has every request", func() bool { return f.app.count() == len(requests) })
 	release()
 	allOK(t, responses...)
 }
@@ -87,62 +87,62 @@ func TestCallbackWithAWildcardFieldTakesTurns(t *testing.T) {
 
 func TestUnrelatedRequestsDoNotTakeTurns(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
-	r.wantConcurrent(t, r.post("/callback", "id=1"), r.post("/callback", "id=2"), r.post("/callback?shop=2", "id=1"),
-		r.post("/tenants", paymentEvent("evt_1", "pi_1")), r.post("/tenants", paymentEvent("evt_2", "pi_2")))
-	r.wantConcurrent(t, r.visit("/callback"), r.visit("/callback"), r.visit("/callback/"), r.visit("/callback/"))
+	f := newFixture(t, newApp(t), newMem(), turnsRoutes)
+	f.wantConcurrent(t, f.post("/callback", "id=1"), f.post("/callback", "id=2"), f.post("/callback?shop=2", "id=1"),
+		f.post("/tenants", paymentEvent("evt_1", "pi_1")), f.post("/tenants", paymentEvent("evt_2", "pi_2")))
+	f.wantConcurrent(t, f.visit("/callback"), f.visit("/callback"), f.visit("/callback/"), f.visit("/callback/"))
 }
 
 func TestTakingTurnsNeverReplaysOrRejects(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
+	f := newFixture(t, newApp(t), newMem(), turnsRoutes)
 	large := strings.Repeat("x", 100<<10)
-	chunked := r.post("/callback", large)
+	chunked := f.post("/callback", large)
 	chunked.ContentLength = -1
 	for i, c := range []struct {
 		req  *http.Request
 		body string
 	}{
-		{r.post("/callback", "id=42"), "id=42"},
-		{r.post("/callback", "id=42"), "id=42"},
-		{r.post("/callback", ""), ""},
-		{r.post("/callback", large), large},
+		{f.post("/callback", "id=42"), "id=42"},
+		{f.post("/callback", "id=42"), "id=42"},
+		{f.post("/callback", ""), ""},
+		{f.post("/callback", large), large},
 		{chunked, large},
-		{r.request("PROPFIND", "/callback", "x"), "x"},
-		{r.request("PUT", "/index.php/callback/?_method=GET", "x"), "x"},
-		{r.post("/tenants", "{", "Content-Encoding", "gzip"), "{"},
-		{r.post("/tenants", `{"id":1,"id":2}`, "Connection", "Content-Type"), `{"id":1,"id":2}`},
+		{f.request("PROPFIND", "/callback", "x"), "x"},
+		{f.request("PUT", "/index.php/callback/?_method=GET", "x"), "x"},
+		{f.post("/tenants", "{", "Content-Encoding", "gzip"), "{"},
+		{f.post("/tenants", `{"id":1,"id":2}`, "Connection", "Content-Type"), `{"id":1,"id":2}`},
 	} {
-		got := r.send(c.req)
+		got := f.send(c.req)
 		if want := fmt.Sprint("response ", i+1); got.status != 200 || got.body != want {
 			t.Errorf("request %d: got %d %.80q (%v), want 200 %q", i, got.status, got.body, got.err, want)
 		}
-		r.app.last(t).wantBody(t, c.body)
+		f.app.last(t).wantBody(t, c.body)
 	}
-	r.app.reply(400, "bad signature")
-	r.expect(r.post("/callback", "id=42"), 400, "failed").wantBody(t, "bad signature")
+	f.app.reply(400, "bad signature")
+	f.expect(f.post("/callback", "id=42"), 400, "failed").wantBody(t, "bad signature")
 }
 
 func TestFormMaySelectAHandlerThatTakesTurns(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "routes: {a: {path: /, match: {query: wc-api, equals: gateway}, run: turns}}")
-	r.expect(r.post("/page", "wc-api=gateway", "Content-Type", pageForm), 200, "")
+	f := newFixture(t, newApp(t), newMem(), "routes: {a: {path: /, match: {query: wc-api, equals: gateway}, run: turns}}")
+	f.expect(f.post("/page", "wc-api=gateway", "Content-Type", pageForm), 200, "")
 }
 
 func TestMissedTurnForwardsAndWarns(t *testing.T) {
 	t.Run("the wait ends", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), strings.ReplaceAll(turnsRoutes, "wait: 1m", "wait: 1ms, on_timeout: reject"))
-		r.wantConcurrent(t, r.post("/tenants", paymentEvent("evt_1", "pi_1")), r.post("/tenants", paymentEvent("evt_2", "pi_1")))
-		r.wantLogged(missedTurn, 1)
+		f := newFixture(t, newApp(t), newMem(), strings.ReplaceAll(turnsRoutes, "wait: 1m", "wait: 1ms, on_timeout: reject"))
+		f.wantConcurrent(t, f.post("/tenants", paymentEvent("evt_1", "pi_1")), f.post("/tenants", paymentEvent("evt_2", "pi_1")))
+		f.wantLogged(missedTurn, 1)
 	})
 	for name, outage := range map[string]func(context.Context, []lock.Change) error{"the store is down": connRefused, "the store hangs": dropped} {
 		t.Run(name, func(t *testing.T) {
 			s := &faultyStore{store: newMem()}
-			r := newFixture(t, newApp(t), s, "store_timeout: 50ms\nroutes: {a: {path: /callback, run: turns}}")
+			f := newFixture(t, newApp(t), s, "store_timeout: 50ms\nroutes: {a: {path: /callback, run: turns}}")
 			s.fail(outage)
 			defer s.fail(nil)
-			r.expect(r.post("/callback", "id=42"), 200, "fresh")
-			r.wantLogged(missedTurn, 1)
+			f.expect(f.post("/callback", "id=42"), 200, "fresh")
+			f.wantLogged(missedTurn, 1)
 		})
 	}
 	for _, c := range []struct{ name, route, body string }{
@@ -151,9 +151,9 @@ func TestMissedTurnForwardsAndWarns(t *testing.T) {
 		{"the route's own rule finds nothing", "lock: {key: {json: /order}}", `{}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, newApp(t), newMem(), "routes: {a: {path: /callback, run: turns, "+c.route+"}}")
-			r.expect(r.post("/callback", c.body), 200, "fresh")
-			r.wantLogged(missedTurn, 1)
+			f := newFixture(t, newApp(t), newMem(), "routes: {a: {path: /callback, run: turns, "+c.route+"}}")
+			f.expect(f.post("/callback", c.body), 200, "fresh")
+			f.wantLogged(missedTurn, 1)
 		})
 	}
 }
@@ -161,10 +161,10 @@ func TestMissedTurnForwardsAndWarns(t *testing.T) {
 func TestTurnOutlastsItsSender(t *testing.T) {
 	t.Parallel()
 	a, s := newApp(t), newMem()
-	r, other := newFixture(t, a, s, turnsRoutes), newFixture(t, a, s, turnsRoutes)
-	arrived, release := r.app.hold(t)
+	f, other := newFixture(t, a, s, turnsRoutes), newFixture(t, a, s, turnsRoutes)
+	arrived, release := f.app.hold(t)
 	ctx, hangUp := context.WithCancel(t.Context())
-	running := r.sendAsync(r.post("/callback", "id=42").WithContext(ctx))
+	running := f.sendAsync(f.post("/callback", "id=42").WithContext(ctx))
 	<-arrived
 	waiting := other.sendAsync(other.post("/callback", "id=42").WithContext(ctx))
 	other.awaitPolling()
@@ -172,17 +172,17 @@ func TestTurnOutlastsItsSender(t *testing.T) {
 	<-running
 	<-waiting
 	other.awaitPolling()
-	r.wantHits(1)
+	f.wantHits(1)
 	release()
-	testenv.Eventually(t, "the app has both requests", func() bool { return r.app.count() == 2 })
+	testenv.Eventually(t, "the app has both requests", func() bool { return f.app.count() == 2 })
 }
 
 func TestStrangerFloodsOneObject(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), turnsRoutes)
+	f := newFixture(t, newApp(t), newMem(), turnsRoutes)
 	stall, endFlood := context.WithCancel(t.Context())
 	defer endFlood()
-	r.app.handle(func(_ http.ResponseWriter, req *http.Request) {
+	f.app.handle(func(_ http.ResponseWriter, req *http.Request) {
 		if req.Header.Get("X-Stranger") != "" {
 			<-stall.Done()
 		}
@@ -190,20 +190,20 @@ func TestStrangerFloodsOneObject(t *testing.T) {
 	const flood, inLine = 200, 64
 	var forgeries []<-chan clientResponse
 	for range flood {
-		forgeries = append(forgeries, r.sendAsync(r.post("/tenants", paymentEvent("evt_x", "pi_1"), "X-Stranger", "1")))
+		forgeries = append(forgeries, f.sendAsync(f.post("/tenants", paymentEvent("evt_x", "pi_1"), "X-Stranger", "1")))
 	}
-	testenv.Eventually(t, "the app has the requests that are not in line", func() bool { return r.app.count() == flood-inLine })
+	testenv.Eventually(t, "the app has the requests that are not in line", func() bool { return f.app.count() == flood-inLine })
 
 	// The flood still holds the lock on pi_1, for which a request could wait a minute.
-	r.expect(r.stripe(paymentEvent("evt_1", "pi_1")), 200, "fresh")
-	if n := r.unlocked.Load(); n != 0 {
+	f.expect(f.stripe(paymentEvent("evt_1", "pi_1")), 200, "fresh")
+	if n := f.unlocked.Load(); n != 0 {
 		t.Errorf("%d verified events ran without their lock", n)
 	}
-	r.expect(r.post("/tenants", paymentEvent("evt_2", "pi_1")), 200, "fresh")
-	r.expect(r.visit("/"), 200, "")
-	other := newFixture(t, r.app, r.store, turnsRoutes)
-	wantSerialized(t, r, r.post("/tenants", paymentEvent("evt_3", "pi_2")), other, other.post("/tenants", paymentEvent("evt_4", "pi_2")))
-	if n := r.records(); n > 5 {
+	f.expect(f.post("/tenants", paymentEvent("evt_2", "pi_1")), 200, "fresh")
+	f.expect(f.visit("/"), 200, "")
+	other := newFixture(t, f.app, f.store, turnsRoutes)
+	wantSerialized(t, f, f.post("/tenants", paymentEvent("evt_3", "pi_2")), other, other.post("/tenants", paymentEvent("evt_4", "pi_2")))
+	if n := f.records(); n > 5 {
 		t.Errorf("the store has %d records, want only the verified event and a few locks", n)
 	}
 	endFlood()
@@ -212,15 +212,15 @@ func TestStrangerFloodsOneObject(t *testing.T) {
 
 const ipnRoute = longTimeouts + "objects: {paypal-ipn: {wait: 1m}}\nroutes: {ipn: {path: /ipn, provider: paypal-ipn, lock: auto, max_daily_events: 3}}"
 
-func (r *fixture) ipn(payment, signature string) *http.Request {
-	return r.post("/ipn", "txn_id="+payment+"&verify_sign="+signature, "Content-Type", pageForm)
+func (f *fixture) ipn(payment, signature string) *http.Request {
+	return f.post("/ipn", "txn_id="+payment+"&verify_sign="+signature, "Content-Type", pageForm)
 }
 
-func (r *fixture) claims(scope string) []lock.Record {
-	r.t.Helper()
-	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Scope: scope}, lock.Cursor{}, 1000)
+func (f *fixture) claims(scope string) []lock.Record {
+	f.t.Helper()
+	list, err := f.store.List(f.t.Context(), lock.Filter{Namespace: "shop", Scope: scope}, lock.Cursor{}, 1000)
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return list
 }
@@ -248,55 +248,55 @@ func TestEventsBeyondTheDailyLimitOnlyTakeTurns(t *testing.T) {
 
 func TestLargeRequestsDoNotUseUpTheDailyLimit(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), "routes: {ipn: {path: /ipn, provider: paypal-ipn}}")
+	f := newFixture(t, newApp(t), newMem(), "routes: {ipn: {path: /ipn, provider: paypal-ipn}}")
 	for _, size := range []int{4_094_000, 4_094_001, 33 << 10} {
-		r.expect(r.ipn("T1", strings.Repeat("x", size)), 200, "unclaimed")
+		f.expect(f.ipn("T1", strings.Repeat("x", size)), 200, "unclaimed")
 	}
-	r.expect(r.ipn("T1", "real"), 200, "fresh")
-	r.expect(r.ipn("T1", "real"), 200, "replay")
-	if n := len(r.claims("ipn")); n != 1 {
+	f.expect(f.ipn("T1", "real"), 200, "fresh")
+	f.expect(f.ipn("T1", "real"), 200, "replay")
+	if n := len(f.claims("ipn")); n != 1 {
 		t.Errorf("the store has %d claims, want only that of the small request", n)
 	}
 }
 
 func TestLargeHeaderDoesNotLetADuplicateThrough(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), ipnRoute)
-	r.expect(r.ipn("T1", "real"), 200, "fresh")
-	padded := r.ipn("T1", "real")
+	f := newFixture(t, newApp(t), newMem(), ipnRoute)
+	f.expect(f.ipn("T1", "real"), 200, "fresh")
+	padded := f.ipn("T1", "real")
 	padded.Header.Set("X-Padding", strings.Repeat("x", 33<<10))
-	r.expect(padded, 200, "replay")
+	f.expect(padded, 200, "replay")
 }
 
 func TestUnknownClaimsCannotPileUpFromDayToDay(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		r := newFixture(t, newApp(t), open(t), ipnRoute)
+		f := newFixture(t, newApp(t), open(t), ipnRoute)
 		for i := range 3 {
 			left := lock.Record{Key: lock.KeyOf("shop", "ipn", fmt.Sprint("yesterday", i)), State: lock.StateUnknown, Cause: lock.CauseTimeout}
-			if _, err := r.gate.Client().Replace(t.Context(), lock.None, left); err != nil {
+			if _, err := f.gate.Client().Replace(t.Context(), lock.None, left); err != nil {
 				t.Fatal(err)
 			}
 		}
-		r.expect(r.ipn("T1", "guess"), 200, "unclaimed")
+		f.expect(f.ipn("T1", "guess"), 200, "unclaimed")
 	})
 }
 
 func TestForgeryThatFailsLeavesNothingForever(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), ipnRoute)
-	r.app.reply(500, "PayPal IPN Request Failure")
-	r.expect(r.ipn("T1", "guess"), 500, "failed")
-	if claim := r.claim("ipn"); !claim.Expires() || claim.Request != nil {
+	f := newFixture(t, newApp(t), newMem(), ipnRoute)
+	f.app.reply(500, "PayPal IPN Request Failure")
+	f.expect(f.ipn("T1", "guess"), 500, "failed")
+	if claim := f.claim("ipn"); !claim.Expires() || claim.Request != nil {
 		t.Errorf("the claim is %s with a request of %d bytes, want one that expires and has none", claim.State, len(claim.Request))
 	}
 }
 
 func TestPageInResponseToAForgeryIsNotStored(t *testing.T) {
 	t.Parallel()
-	r := newFixture(t, newApp(t), newMem(), ipnRoute)
+	f := newFixture(t, newApp(t), newMem(), ipnRoute)
 	page := strings.Repeat("x", 100<<10)
-	r.app.reply(200, page)
-	r.expect(r.ipn("T1", "guess"), 200, "fresh").wantBody(t, page)
-	r.expect(r.ipn("T1", "guess"), 200, "replay").wantBody(t, "")
+	f.app.reply(200, page)
+	f.expect(f.ipn("T1", "guess"), 200, "fresh").wantBody(t, page)
+	f.expect(f.ipn("T1", "guess"), 200, "replay").wantBody(t, "")
 }

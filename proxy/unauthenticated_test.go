@@ -25,27 +25,27 @@ func TestUnauthenticatedRequestsAreLimited(t *testing.T) {
 		{"handshakes that come unsigned", "/hooks/shake", []string{"X-Id", "1"}, "overload"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newFixture(t, newApp(t), newMem(), presetYAML("acme", "handshakes: [{name: h, when: {header: X-Id, present: true}, unsigned: true}]")+acmeRoute(jsonID)+others)
-			r.handler.SetMaxUnauthenticated(7)
-			arrived, release := r.app.hold(t)
+			f := newFixture(t, newApp(t), newMem(), presetYAML("acme", "handshakes: [{name: h, when: {header: X-Id, present: true}, unsigned: true}]")+acmeRoute(jsonID)+others)
+			f.handler.SetMaxUnauthenticated(7)
+			arrived, release := f.app.hold(t)
 			var pending []<-chan clientResponse
 			ask := func(n int) *http.Request {
-				return r.post(c.path, `{"id":"evt_`+string(rune('a'+n))+`"}`, c.header...)
+				return f.post(c.path, `{"id":"evt_`+string(rune('a'+n))+`"}`, c.header...)
 			}
 			for n := range 7 {
-				pending = append(pending, r.sendAsync(ask(n)))
+				pending = append(pending, f.sendAsync(ask(n)))
 				<-arrived
 			}
-			r.expect(ask(7), 503, c.result)
-			verified := r.sendAsync(r.acme(`{"id":"evt_1"}`))
+			f.expect(ask(7), 503, c.result)
+			verified := f.sendAsync(f.acme(`{"id":"evt_1"}`))
 			<-arrived
 			release()
 			for _, a := range append(pending, verified) {
-				if a := <-a; a.status != 200 {
-					t.Errorf("got %d %q (%v), want 200", a.status, a.result, a.err)
+				if resp := <-a; resp.status != 200 {
+					t.Errorf("got %d %q (%v), want 200", resp.status, resp.result, resp.err)
 				}
 			}
-			r.expect(ask(8), 200, map[string]string{"/page": "", "/hooks/open": "fresh", "/hooks/seen": "observed", "/hooks/shake": "handshake"}[c.path])
+			f.expect(ask(8), 200, map[string]string{"/page": "", "/hooks/open": "fresh", "/hooks/seen": "observed", "/hooks/shake": "handshake"}[c.path])
 		})
 	}
 }
@@ -75,13 +75,13 @@ func TestUnauthenticatedClaimRetention(t *testing.T) {
 		"the route can store headers":                         {"", ", store_requests: headers", []int{200}, true, long},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newFixture(t, newApp(t), newMem(), c.top+"retention: 100h\nroutes: {api: {path: /api, provider: idempotency-key, caller: {header: Authorization}"+c.route+"}}")
+			f := newFixture(t, newApp(t), newMem(), c.top+"retention: 100h\nroutes: {api: {path: /api, provider: idempotency-key, caller: {header: Authorization}"+c.route+"}}")
 			for _, status := range c.statuses {
-				r.app.reply(status, "")
-				r.send(r.post("/api", "{}", "Authorization", "Bearer x", "Idempotency-Key", "k"))
+				f.app.reply(status, "")
+				f.send(f.post("/api", "{}", "Authorization", "Bearer x", "Idempotency-Key", "k"))
 			}
-			r.wantHits(len(c.statuses))
-			if got := r.claim("api"); (got.Request != nil) != c.request || got.Retain.Round(time.Hour) != c.retain {
+			f.wantHits(len(c.statuses))
+			if got := f.claim("api"); (got.Request != nil) != c.request || got.Retain.Round(time.Hour) != c.retain {
 				t.Errorf("%s, with %d bytes of the request, for %s", got.State, len(got.Request), got.Retain)
 			}
 		})

@@ -21,34 +21,34 @@ func noRetryRoute(more string) string { return acmeRouteFrom(neverRetries, jsonI
 
 // stall starts n deliveries with invalid signatures, and stops each after sending part of
 // its body.
-func (r *fixture) stall(n, announced int, sent string) (all []*rawConn) {
-	r.t.Helper()
+func (f *fixture) stall(n, announced int, sent string) (all []*rawConn) {
+	f.t.Helper()
 	for range n {
-		c := r.dial()
+		c := f.dial()
 		c.write(fmt.Sprintf("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: %s\r\nContent-Length: %d\r\n\r\n%s", mac("other", "x"), announced, sent))
 		all = append(all, c)
 	}
 	return all
 }
 
-func (r *fixture) unread(n int64) {
-	r.t.Helper()
-	testenv.Eventually(r.t, fmt.Sprint(n, " deliveries are unread"), func() bool { _, unread := r.engine.Limiter().InFlight(); return unread.Deliveries == n })
+func (f *fixture) unread(n int64) {
+	f.t.Helper()
+	testenv.Eventually(f.t, fmt.Sprint(n, " deliveries are unread"), func() bool { _, unread := f.engine.Limiter().InFlight(); return unread.Deliveries == n })
 }
 
-func (r *fixture) dropped(n int) {
-	r.t.Helper()
-	testenv.Eventually(r.t, fmt.Sprint(n, " deliveries are dropped"), func() bool {
-		return r.metric(`oncegate_deliveries_total{result="unread",route="acme"}`) == fmt.Sprint(n)
+func (f *fixture) dropped(n int) {
+	f.t.Helper()
+	testenv.Eventually(f.t, fmt.Sprint(n, " deliveries are dropped"), func() bool {
+		return f.metric(`oncegate_deliveries_total{result="unread",route="acme"}`) == fmt.Sprint(n)
 	})
 }
 
 // forged checks that a delivery with an invalid signature is rejected.
-func (r *fixture) forged() {
-	r.t.Helper()
-	before := r.app.count()
-	r.expect(r.post("/hooks/acme", `{"id":"evt_x"}`, "X-Sig", mac("other", `{"id":"evt_x"}`)), 401, "unverified")
-	r.wantHits(before)
+func (f *fixture) forged() {
+	f.t.Helper()
+	before := f.app.count()
+	f.expect(f.post("/hooks/acme", `{"id":"evt_x"}`, "X-Sig", mac("other", `{"id":"evt_x"}`)), 401, "unverified")
+	f.wantHits(before)
 }
 
 // Unverified deliveries must neither reach the app nor starve verified ones.
@@ -65,98 +65,98 @@ func TestUnverified(t *testing.T) {
 }
 
 func testUnreadSlotsAreFull(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
-	r.setMaxInFlight(1)
-	first := r.stall(1, 100, "x")[0]
-	r.unread(1)
-	r.stall(69, 100, "x")
-	r.dropped(6) // all 70 have arrived
-	r.unread(64)
+	f := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
+	f.setMaxInFlight(1)
+	first := f.stall(1, 100, "x")[0]
+	f.unread(1)
+	f.stall(69, 100, "x")
+	f.dropped(6) // all 70 have arrived
+	f.unread(64)
 	for i := range 3 {
-		r.forged()
-		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
+		f.forged()
+		f.expect(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
 	}
-	r.wantHits(3)
+	f.wantHits(3)
 	oldest := first.readResponse(t)
 	oldest.want(t, 503, "unread")
 	wantHeaderSet(t, oldest.header, "Retry-After")
-	r.dropped(7)
+	f.dropped(7)
 }
 
 func testUnreadMemoryIsFull(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 120KiB\nmax_stored_response: 1KiB\n"+noRetryRoute("max_body: 60KiB"))
+	f := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 120KiB\nmax_stored_response: 1KiB\n"+noRetryRoute("max_body: 60KiB"))
 	for i := range 8 { // each evicts the previous one
-		r.stall(1, 60<<10, strings.Repeat("x", 20<<10))
+		f.stall(1, 60<<10, strings.Repeat("x", 20<<10))
 		if i > 0 {
-			r.dropped(i)
+			f.dropped(i)
 		}
-		testenv.Eventually(t, "the body is in memory", func() bool { _, unread := r.engine.Limiter().InFlight(); return unread.Bytes > 16<<10 })
+		testenv.Eventually(t, "the body is in memory", func() bool { _, unread := f.engine.Limiter().InFlight(); return unread.Bytes > 16<<10 })
 	}
 	for i := range 3 {
-		r.forged()
+		f.forged()
 		body := fmt.Sprintf(`{"id":"evt_%d","x":"%s"}`, i, strings.Repeat("x", 20<<10))
-		r.expect(r.acme(body), 200, "fresh")
+		f.expect(f.acme(body), 200, "fresh")
 	}
-	if _, unread := r.engine.Limiter().InFlight(); unread.Bytes > 32<<10 {
+	if _, unread := f.engine.Limiter().InFlight(); unread.Bytes > 32<<10 {
 		t.Errorf("unread deliveries use %d bytes, want at most 32 KiB", unread.Bytes)
 	}
 }
 
 func testOverloadForwards(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
-	r.setMaxInFlight(1)
-	arrived, release := r.app.hold(t)
-	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
+	f := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
+	f.setMaxInFlight(1)
+	arrived, release := f.app.hold(t)
+	first := f.sendAsync(f.acme(`{"id":"evt_1"}`))
 	<-arrived
-	second := r.sendAsync(r.acme(`{"id":"evt_2"}`))
+	second := f.sendAsync(f.acme(`{"id":"evt_2"}`))
 	<-arrived
-	r.forged()
-	r.expect(r.acme(`{"id":"evt_3"}`), 503, "overload")
-	r.wantHits(2)
+	f.forged()
+	f.expect(f.acme(`{"id":"evt_3"}`), 503, "overload")
+	f.wantHits(2)
 	release()
-	if a := <-first; a.result != "fresh" {
-		t.Errorf("the first: %d %q", a.status, a.result)
+	if resp := <-first; resp.result != "fresh" {
+		t.Errorf("the first: %d %q", resp.status, resp.result)
 	}
-	if a := <-second; a.status != 200 || a.result != "unclaimed" {
-		t.Errorf("the second: %d %q", a.status, a.result)
+	if resp := <-second; resp.status != 200 || resp.result != "unclaimed" {
+		t.Errorf("the second: %d %q", resp.status, resp.result)
 	}
-	r.wantLogged(`"result":"unclaimed"`, 1)
-	if log := r.log.String(); !strings.Contains(log, `"verified":true`) || strings.Contains(log, `"verified":false`) {
+	f.wantLogged(`"result":"unclaimed"`, 1)
+	if log := f.log.String(); !strings.Contains(log, `"verified":true`) || strings.Contains(log, `"verified":false`) {
 		t.Errorf("the log:\n%s", log)
 	}
 }
 
 func testOverloadRejects(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), noRetryRoute("on_overload: reject"))
-	r.setMaxInFlight(1)
-	arrived, release := r.app.hold(t)
-	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
+	f := newFixture(t, newApp(t), newMem(), noRetryRoute("on_overload: reject"))
+	f.setMaxInFlight(1)
+	arrived, release := f.app.hold(t)
+	first := f.sendAsync(f.acme(`{"id":"evt_1"}`))
 	<-arrived
-	r.expect(r.acme(`{"id":"evt_2"}`), 503, "overload")
+	f.expect(f.acme(`{"id":"evt_2"}`), 503, "overload")
 	release()
 	<-first
-	r.wantHits(1)
+	f.wantHits(1)
 }
 
 func testForgeriesAreRejectedDuringFailures(t *testing.T) {
 	s := &faultyStore{store: newMem()}
-	r := newFixture(t, newApp(t), s, noRetryRoute("max_body: 1KiB"))
+	f := newFixture(t, newApp(t), s, noRetryRoute("max_body: 1KiB"))
 	s.fail(func(context.Context, []lock.Change) error { return lock.ErrUnavailable })
-	r.forged()
+	f.forged()
 	s.fail(nil)
-	large := r.post("/hooks/acme", "", "X-Sig", mac("other", "x"))
+	large := f.post("/hooks/acme", "", "X-Sig", mac("other", "x"))
 	large.Body, large.ContentLength = io.NopCloser(io.LimitReader(zeros{}, 2<<10)), -1
-	r.expect(large, 413, "malformed")
-	if err := r.gate.Close(t.Context()); err != nil {
+	f.expect(large, 413, "malformed")
+	if err := f.gate.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	r.forged()
-	r.wantHits(0)
-	r.expect(r.acme(`{"id":"evt_1"}`), 200, "unclaimed") // verified
+	f.forged()
+	f.wantHits(0)
+	f.expect(f.acme(`{"id":"evt_1"}`), 200, "unclaimed") // verified
 }
 
 func testPanicReleasesCapacity(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
+	f := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
 	req := httptest.NewRequest(http.MethodPost, "/hooks/acme", crashingBody{})
 	req.Header.Set("X-Sig", mac("other", "x"))
 	func() {
@@ -165,31 +165,31 @@ func testPanicReleasesCapacity(t *testing.T) {
 				t.Error("ServeHTTP did not panic")
 			}
 		}()
-		r.handler.ServeHTTP(httptest.NewRecorder(), req)
+		f.handler.ServeHTTP(httptest.NewRecorder(), req)
 	}()
-	r.wantHits(0)
-	r.inFlight(0)
-	r.log.Take()
+	f.wantHits(0)
+	f.inFlight(0)
+	f.log.Take()
 }
 
 func testUnsignedRoutesLeaveCapacity(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), presetYAML("once", neverRetries)+acmeRoute(jsonID)+"  bare: {path: /bare, provider: once, verify: none, key: [{json: /id}], app_limit: 0s}\n")
-	r.setMaxInFlight(4)
-	arrived, release := r.app.hold(t)
+	f := newFixture(t, newApp(t), newMem(), presetYAML("once", neverRetries)+acmeRoute(jsonID)+"  bare: {path: /bare, provider: once, verify: none, key: [{json: /id}], app_limit: 0s}\n")
+	f.setMaxInFlight(4)
+	arrived, release := f.app.hold(t)
 	var all []<-chan clientResponse
 	for i := range 2 {
-		all = append(all, r.sendAsync(r.post("/bare", fmt.Sprintf(`{"id":"evt_%d"}`, i))))
+		all = append(all, f.sendAsync(f.post("/bare", fmt.Sprintf(`{"id":"evt_%d"}`, i))))
 		<-arrived
 	}
-	r.expect(r.post("/bare", `{"id":"evt_9"}`), 503, "overload")
+	f.expect(f.post("/bare", `{"id":"evt_9"}`), 503, "overload")
 	for i := range 4 {
-		all = append(all, r.sendAsync(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))))
+		all = append(all, f.sendAsync(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))))
 		<-arrived
 	}
 	release()
 	for _, c := range all {
-		if a := <-c; a.result != "fresh" {
-			t.Errorf("got %d %q", a.status, a.result)
+		if resp := <-c; resp.result != "fresh" {
+			t.Errorf("got %d %q", resp.status, resp.result)
 		}
 	}
 }
@@ -208,28 +208,28 @@ func testSlowVerificationIsEvicted(t *testing.T) {
 	}))
 	defer slow.Close()
 	defer close(never)
-	r := newFixture(t, newApp(t), newMem(), "routes:\n  acme: {path: /hooks/acme, verify: {http: "+slow.URL+"}, key: [{json: /id}], app_limit: 0s}\n")
-	r.setMaxInFlight(1)
+	f := newFixture(t, newApp(t), newMem(), "routes:\n  acme: {path: /hooks/acme, verify: {http: "+slow.URL+"}, key: [{json: /id}], app_limit: 0s}\n")
+	f.setMaxInFlight(1)
 	var all []<-chan clientResponse
 	for range 64 {
-		all = append(all, r.sendAsync(r.post("/hooks/acme", "{}", "X-Slow", "1")))
+		all = append(all, f.sendAsync(f.post("/hooks/acme", "{}", "X-Slow", "1")))
 		<-requested // keep the arrival order
 	}
-	r.unread(64)
-	r.expect(r.post("/hooks/acme", `{"id":"evt_1"}`), 200, "fresh")
-	if a := <-all[0]; a.status != 503 || a.result != "unread" {
-		t.Errorf("oldest delivery: %d %q %v", a.status, a.result, a.err)
+	f.unread(64)
+	f.expect(f.post("/hooks/acme", `{"id":"evt_1"}`), 200, "fresh")
+	if resp := <-all[0]; resp.status != 503 || resp.result != "unread" {
+		t.Errorf("oldest delivery: %d %q %v", resp.status, resp.result, resp.err)
 	}
-	r.wantHits(1)
+	f.wantHits(1)
 }
 
 func testRejectionReleasesCapacity(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
-	c := r.stall(1, 5, "12345")[0]
-	if a := c.readResponse(t); a.status != 401 {
-		t.Errorf("got %d", a.status)
+	f := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
+	c := f.stall(1, 5, "12345")[0]
+	if resp := c.readResponse(t); resp.status != 401 {
+		t.Errorf("got %d", resp.status)
 	}
-	r.inFlight(0)
+	f.inFlight(0)
 }
 
 // A crashingBody panics when it is read.
@@ -239,8 +239,8 @@ func (crashingBody) Read([]byte) (int, error) { panic("a fault") }
 
 // A legitimate sender's deliveries succeed promptly during a flood of stalled uploads.
 func TestSteadySender(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 2MiB\nmax_stored_response: 1KiB\n"+noRetryRoute("max_body: 1MiB"))
-	r.setMaxInFlight(8)
+	f := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 2MiB\nmax_stored_response: 1KiB\n"+noRetryRoute("max_body: 1MiB"))
+	f.setMaxInFlight(8)
 	stop, over := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(over)
@@ -250,7 +250,7 @@ func TestSteadySender(t *testing.T) {
 			if *at != nil {
 				(*at).Close()
 			}
-			conn, err := net.Dial("tcp", r.front.Listener.Addr().String())
+			conn, err := net.Dial("tcp", f.front.Listener.Addr().String())
 			if err != nil {
 				t.Error(err)
 				return
@@ -269,12 +269,12 @@ func TestSteadySender(t *testing.T) {
 	}()
 	for i := range 100 {
 		began := time.Now()
-		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
+		f.expect(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
 		if took := time.Since(began); took > 10*time.Second {
 			t.Errorf("delivery %d took %v", i, took)
 		}
 	}
 	close(stop)
 	<-over
-	r.wantHits(100)
+	f.wantHits(100)
 }

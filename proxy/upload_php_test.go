@@ -59,14 +59,14 @@ func TestUploads(t *testing.T) {
 			c.write(uploadHead + "Expect: 100-continue\r\n" + head + "\r\n\r\n")
 			c.until(t, "HTTP/1.1 100 Continue\r\n\r\n")
 			c.write(rest)
-			if s := c.readResponse(t); s.status != 200 || s.body != want {
-				t.Errorf("got %d %q %v, want %q", s.status, s.body, s.err, want)
+			if resp := c.readResponse(t); resp.status != 200 || resp.body != want {
+				t.Errorf("got %d %q %v, want %q", resp.status, resp.body, resp.err, want)
 			}
 		})
 		t.Run("too large, "+name, func(t *testing.T) {
-			r := start(t)
-			r.setMaxSpooled(2 << 20)
-			c := r.dial()
+			f := start(t)
+			f.setMaxSpooled(2 << 20)
+			c := f.dial()
 			before := runs()
 			c.write(uploadHead + framed)
 			c.readResponse(t).want(t, 413, "malformed")
@@ -76,27 +76,27 @@ func TestUploads(t *testing.T) {
 		})
 	}
 	t.Run("an oversized body gets no 100 Continue", func(t *testing.T) {
-		r := start(t)
-		r.setMaxSpooled(2 << 20)
-		c := r.dial()
+		f := start(t)
+		f.setMaxSpooled(2 << 20)
+		c := f.dial()
 		c.write(uploadHead + "Expect: 100-continue\r\nContent-Length: 3000000\r\n\r\n")
-		if s := c.readResponse(t); s.status != 413 {
-			t.Errorf("got %d %v", s.status, s.err)
+		if resp := c.readResponse(t); resp.status != 413 {
+			t.Errorf("got %d %v", resp.status, resp.err)
 		}
 	})
 	t.Run("disk usage is limited", func(t *testing.T) { testDiskLimit(t, start, body, want) })
 	t.Run("a stalled upload gets 408 and never reaches the app", func(t *testing.T) {
-		r := start(t)
-		r.handler.SetUploadTime(300 * time.Millisecond)
+		f := start(t)
+		f.handler.SetUploadTime(300 * time.Millisecond)
 		before := runs()
 		for _, sent := range []string{withLength(body)[:100<<10], chunked(body)[:100<<10], "Expect: 100-continue\r\nContent-Length: 3\r\n\r\n"} {
-			c := r.dial()
+			c := f.dial()
 			c.write(uploadHead + sent)
 			if strings.HasPrefix(sent, "Expect") {
 				c.until(t, "HTTP/1.1 100 Continue\r\n\r\n")
 			}
-			if s := c.readResponse(t); s.status != 408 || s.result != "malformed" {
-				t.Errorf("%.20q: got %d %q %v", sent, s.status, s.result, s.err)
+			if resp := c.readResponse(t); resp.status != 408 || resp.result != "malformed" {
+				t.Errorf("%.20q: got %d %q %v", sent, resp.status, resp.result, resp.err)
 			}
 		}
 		if n := runs() - before; n != 0 {
@@ -106,54 +106,54 @@ func TestUploads(t *testing.T) {
 }
 
 func testThreeUploads(t *testing.T, start func(t *testing.T) *fixture, runs func() int, framed string, want string) {
-	r := start(t)
+	f := start(t)
 	before := runs()
 	var stalled []*rawConn
 	for range 3 {
-		c := r.dial()
+		c := f.dial()
 		c.write(uploadHead + framed[:100<<10])
 		stalled = append(stalled, c)
 	}
-	testenv.Eventually(t, "the upload is buffered", func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() >= 300<<10 })
+	testenv.Eventually(t, "the upload is buffered", func() bool { _, bytes := f.engine.InFlight(); return bytes+f.engine.OnDisk() >= 300<<10 })
 	for i := range 3 {
-		r.expect(r.post("/page", "abc"), 200, "")
-		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
+		f.expect(f.post("/page", "abc"), 200, "")
+		f.expect(f.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
 	}
 	if n := runs() - before; n != 6 {
 		t.Errorf("the app ran %d times, want 6", n)
 	}
 	// One client finishes its upload and the others disconnect.
 	stalled[0].write(framed[100<<10:])
-	if s := stalled[0].readResponse(t); s.status != 200 || s.body != want {
-		t.Errorf("got %d %q %v, want %q", s.status, s.body, s.err, want)
+	if resp := stalled[0].readResponse(t); resp.status != 200 || resp.body != want {
+		t.Errorf("got %d %q %v, want %q", resp.status, resp.body, resp.err, want)
 	}
 	stalled[1].Close()
 	stalled[2].Close()
-	testenv.Eventually(t, "the buffer is released", func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() == 0 })
+	testenv.Eventually(t, "the buffer is released", func() bool { _, bytes := f.engine.InFlight(); return bytes+f.engine.OnDisk() == 0 })
 	if n := runs() - before; n != 7 {
 		t.Errorf("the app ran %d times, want 7; aborted uploads must not reach it", n)
 	}
 }
 
 func testDiskLimit(t *testing.T, start func(t *testing.T) *fixture, body string, want string) {
-	r := start(t)
-	r.setMaxSpooled(4 << 20)
-	first := r.dial()
+	f := start(t)
+	f.setMaxSpooled(4 << 20)
+	first := f.dial()
 	first.write(uploadHead + withLength(body)[:5<<19])
-	testenv.Eventually(t, "the upload is on disk", func() bool { return r.engine.OnDisk() >= 2<<20 })
-	second := r.dial()
+	testenv.Eventually(t, "the upload is on disk", func() bool { return f.engine.OnDisk() >= 2<<20 })
+	second := f.dial()
 	second.write(uploadHead + withLength(body))
 	rejected := second.readResponse(t)
 	rejected.want(t, 503, "overload")
 	wantHeaderSet(t, rejected.header, "Retry-After")
-	if s := r.send(r.post("/upload", "small")); s.status != 200 || s.body != "5 "+sha("small") {
-		t.Errorf("a small one: got %d %q %v", s.status, s.body, s.err)
+	if resp := f.send(f.post("/upload", "small")); resp.status != 200 || resp.body != "5 "+sha("small") {
+		t.Errorf("a small one: got %d %q %v", resp.status, resp.body, resp.err)
 	}
 	first.write(withLength(body)[5<<19:])
-	if s := first.readResponse(t); s.status != 200 || s.body != want {
-		t.Errorf("the first: got %d %q %v", s.status, s.body, s.err)
+	if resp := first.readResponse(t); resp.status != 200 || resp.body != want {
+		t.Errorf("the first: got %d %q %v", resp.status, resp.body, resp.err)
 	}
-	if s := r.send(r.post("/upload", body)); s.status != 200 || s.body != want {
-		t.Errorf("upload after the disk was freed: got %d %q %v", s.status, s.body, s.err)
+	if resp := f.send(f.post("/upload", body)); resp.status != 200 || resp.body != want {
+		t.Errorf("upload after the disk was freed: got %d %q %v", resp.status, resp.body, resp.err)
 	}
 }

@@ -43,16 +43,16 @@ func TestStalledUploads(t *testing.T) {
 	for name, framed := range map[string]string{"with its length": "Content-Length: 300000\r\n\r\n", "in chunks": "Transfer-Encoding: chunked\r\n\r\n493e0\r\n"} {
 		for what, mode := range map[string]string{"a page": "enforce", "an observed delivery": "observe"} {
 			t.Run(what+" "+name+" that stalls", func(t *testing.T) {
-				r := startFixture(t, app.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmode: "+mode))
-				r.handler.SetUploadTime(300 * time.Millisecond)
+				f := startFixture(t, app.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmode: "+mode))
+				f.handler.SetUploadTime(300 * time.Millisecond)
 				path := map[string]string{"enforce": "/upload", "observe": "/hooks/acme"}[mode]
-				c := r.dial()
+				c := f.dial()
 				c.write("POST " + path + " HTTP/1.1\r\nHost: h\r\n" + framed + strings.Repeat("x", 100_000))
 				if err := <-ended; err == nil {
 					t.Error("the app got a whole body")
 				}
-				if s := c.readResponse(t); s.status != 408 || s.result != "malformed" {
-					t.Errorf("got %d %q %v", s.status, s.result, s.err)
+				if resp := c.readResponse(t); resp.status != 408 || resp.result != "malformed" {
+					t.Errorf("got %d %q %v", resp.status, resp.result, resp.err)
 				}
 			})
 		}
@@ -61,9 +61,9 @@ func TestStalledUploads(t *testing.T) {
 }
 
 func testTricklingBody(t *testing.T, app *rawApp, ended chan error) {
-	r := startFixture(t, app.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
-	r.handler.SetUploadTime(300 * time.Millisecond)
-	c := r.dial()
+	f := startFixture(t, app.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	f.handler.SetUploadTime(300 * time.Millisecond)
+	c := f.dial()
 	c.write(uploadHead + "Content-Length: 300000\r\n\r\n")
 	stop := make(chan struct{})
 	defer close(stop)
@@ -80,8 +80,8 @@ func testTricklingBody(t *testing.T, app *rawApp, ended chan error) {
 	if err := <-ended; err == nil {
 		t.Error("the app got a whole body")
 	}
-	if s := c.readResponse(t); s.status != 408 {
-		t.Errorf("got %d %v", s.status, s.err)
+	if resp := c.readResponse(t); resp.status != 408 {
+		t.Errorf("got %d %v", resp.status, resp.err)
 	}
 }
 
@@ -89,25 +89,25 @@ func testTricklingBody(t *testing.T, app *rawApp, ended chan error) {
 // disabled here, so further uploads are rejected.
 func TestFastCGISpool(t *testing.T) {
 	t.Parallel()
-	r := startFixture(t, "fcgi://127.0.0.1:9?root=/app", newMem(), "namespace: shop\nmax_in_flight_bytes: 512KiB\n"+acmeRoute(jsonID+"\nmax_body: 64KiB\nmax_stored_response: 16KiB"))
-	r.setMaxSpooled(0)
+	f := startFixture(t, "fcgi://127.0.0.1:9?root=/app", newMem(), "namespace: shop\nmax_in_flight_bytes: 512KiB\n"+acmeRoute(jsonID+"\nmax_body: 64KiB\nmax_stored_response: 16KiB"))
+	f.setMaxSpooled(0)
 	const head, piece = "POST /upload HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n", "8000\r\n"
 	var slow []*rawConn
 	for range 3 { // each buffer grows to 64 KiB
-		c := r.dial()
+		c := f.dial()
 		c.write(head + piece + strings.Repeat("x", 32<<10) + "\r\n1\r\nx\r\n")
 		slow = append(slow, c)
 		if len(slow) < 3 {
-			testenv.Eventually(t, "the uploads are in memory", func() bool { _, bytes := r.engine.InFlight(); return bytes == int64(len(slow))*64<<10 })
+			testenv.Eventually(t, "the uploads are in memory", func() bool { _, bytes := f.engine.InFlight(); return bytes == int64(len(slow))*64<<10 })
 		}
 	}
 	third := slow[2].readResponse(t)
 	third.want(t, 503, "overload")
 	wantHeaderSet(t, third.header, "Retry-After")
 	slow[0].Close()
-	testenv.Eventually(t, "only one upload is in memory", func() bool { _, bytes := r.engine.InFlight(); return bytes == 64<<10 })
+	testenv.Eventually(t, "only one upload is in memory", func() bool { _, bytes := f.engine.InFlight(); return bytes == 64<<10 })
 	slow[1].write("0\r\n\r\n")
-	if s := slow[1].readResponse(t); s.status != 502 || s.result != "unreached" {
-		t.Errorf("complete upload with the app down: got %d %q %v", s.status, s.result, s.err)
+	if resp := slow[1].readResponse(t); resp.status != 502 || resp.result != "unreached" {
+		t.Errorf("complete upload with the app down: got %d %q %v", resp.status, resp.result, resp.err)
 	}
 }

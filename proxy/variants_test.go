@@ -43,18 +43,18 @@ func TestSignatureVariants(t *testing.T) {
 		{"JSON", "twilio-voice", secret, query, []string{"I-Twilio-Idempotency-Token", "t1", "X-Twilio-Signature", b64(twilio.Sum(nil))}},
 	} {
 		t.Run(c.name+" "+c.preset, func(t *testing.T) {
-			r := hookFixture(t, c.preset, "secrets: "+c.secret)
-			r.expect(r.post("/hook"+c.query, body), 401, "unverified")
-			r.expect(r.post("/hook"+c.query, body+" ", c.header...), 401, "unverified")
-			r.expect(r.post("/hook"+c.query, body, c.header...), 200, "fresh")
-			r.expect(r.post("/hook"+c.query, body, c.header...), 200, "replay")
-			r.wantHits(1)
+			f := hookFixture(t, c.preset, "secrets: "+c.secret)
+			f.expect(f.post("/hook"+c.query, body), 401, "unverified")
+			f.expect(f.post("/hook"+c.query, body+" ", c.header...), 401, "unverified")
+			f.expect(f.post("/hook"+c.query, body, c.header...), 200, "fresh")
+			f.expect(f.post("/hook"+c.query, body, c.header...), 200, "replay")
+			f.wantHits(1)
 		})
 	}
 	t.Run("a public key is not accepted as an HMAC secret", func(t *testing.T) {
-		r := hookFixture(t, "svix", "secrets: "+whpk)
+		f := hookFixture(t, "svix", "secrets: "+whpk)
 		for _, known := range []string{whpk, string(key[32:])} {
-			r.expect(r.post("/hook", body, "Svix-Id", "m1", "Svix-Timestamp", at, "Svix-Signature", "v1,"+mac64(known, "m1."+at+"."+body)), 401, "unverified")
+			f.expect(f.post("/hook", body, "Svix-Id", "m1", "Svix-Timestamp", at, "Svix-Signature", "v1,"+mac64(known, "m1."+at+"."+body)), 401, "unverified")
 		}
 	})
 }
@@ -63,13 +63,13 @@ func TestOptionalTokensAreRequired(t *testing.T) {
 	t.Parallel()
 	for preset, keyless := range map[string]string{"netlify": `{"id":"1","form_name":"contact"}`, "auth0-logs": `[{"data":{}}]`} {
 		t.Run(preset, func(t *testing.T) {
-			r := hookFixture(t, preset, "secrets: "+secret)
-			route := r.load(hookRoute(preset, "secrets: "+secret)).Routes[0]
-			r.expect(r.post("/hook", keyless), 401, "unverified")
-			r.expect(catalogueDelivery(t, r, route, ""), 200, "fresh")
-			r.expect(catalogueDelivery(t, r, route, ""), 200, "replay")
-			r.expect(catalogueDelivery(t, r, route, keyless), 200, "unclaimed")
-			r.wantHits(2)
+			f := hookFixture(t, preset, "secrets: "+secret)
+			route := f.load(hookRoute(preset, "secrets: "+secret)).Routes[0]
+			f.expect(f.post("/hook", keyless), 401, "unverified")
+			f.expect(catalogueDelivery(t, f, route, ""), 200, "fresh")
+			f.expect(catalogueDelivery(t, f, route, ""), 200, "replay")
+			f.expect(catalogueDelivery(t, f, route, keyless), 200, "unclaimed")
+			f.wantHits(2)
 		})
 	}
 }
@@ -83,9 +83,9 @@ func TestPresetOptions(t *testing.T) {
 		}
 	})
 	t.Run("an Idempotency-Key that is required and missing", func(t *testing.T) {
-		r := hookFixture(t, "idempotency-key", "caller: {header: Authorization}, on_missing_key: reject")
-		r.expect(r.post("/hook", "{}", "Authorization", "Bearer a"), 400, "unkeyed")
-		r.wantHits(0)
+		f := hookFixture(t, "idempotency-key", "caller: {header: Authorization}, on_missing_key: reject")
+		f.expect(f.post("/hook", "{}", "Authorization", "Bearer a"), 400, "unkeyed")
+		f.wantHits(0)
 	})
 }
 
@@ -93,21 +93,21 @@ func TestPresetOptions(t *testing.T) {
 // recognized as the same request.
 func TestUploadThatIsRetried(t *testing.T) {
 	t.Parallel()
-	r := hookFixture(t, "idempotency-key", "caller: {header: Authorization}")
+	f := hookFixture(t, "idempotency-key", "caller: {header: Authorization}")
 	upload := func(boundary, content string) *http.Request {
 		body := fmt.Sprintf("--%s\r\nContent-Disposition: form-data; name=\"cv\"; filename=\"a\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, content)
-		return r.post("/hook", body, "Content-Type", "multipart/form-data; boundary="+boundary, "Authorization", "Bearer a", "Idempotency-Key", "k")
+		return f.post("/hook", body, "Content-Type", "multipart/form-data; boundary="+boundary, "Authorization", "Bearer a", "Idempotency-Key", "k")
 	}
-	r.expect(upload("AA", "x"), 200, "fresh")
-	r.expect(upload("BB", "x"), 200, "replay")
-	r.expect(upload("BB", "y"), 422, "mismatch")
+	f.expect(upload("AA", "x"), 200, "fresh")
+	f.expect(upload("BB", "x"), 200, "replay")
+	f.expect(upload("BB", "y"), 422, "mismatch")
 }
 
 func TestTwilioKeypad(t *testing.T) {
 	t.Parallel()
-	r, account := hookFixture(t, "twilio", "secrets: "+secret), "AC"+strings.Repeat("0", 32)
+	f, account := hookFixture(t, "twilio", "secrets: "+secret), "AC"+strings.Repeat("0", 32)
 	signed := hmac.New(sha1.New, []byte(secret))
 	fmt.Fprint(signed, "https://shop.example/hookAccountSid", account, "Digits1msgGather End")
-	r.expect(r.post("/hook", "AccountSid="+account+"&Digits=1&msg=Gather+End", "Content-Type", urlEncodedForm,
+	f.expect(f.post("/hook", "AccountSid="+account+"&Digits=1&msg=Gather+End", "Content-Type", urlEncodedForm,
 		"X-Twilio-Signature", base64.StdEncoding.EncodeToString(signed.Sum(nil))), 200, "unclaimed")
 }

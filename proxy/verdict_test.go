@@ -103,11 +103,11 @@ func validLine(name, value string) bool {
 
 // served serves a request and returns the fields of its log line, or nil if it was not a
 // delivery.
-func served(r *fixture, req *http.Request) map[string]any {
-	r.log.Take()
-	r.handler.ServeHTTP(httptest.NewRecorder(), req)
-	r.handler.AwaitReports()
-	for line := range strings.Lines(r.log.Take()) {
+func served(f *fixture, req *http.Request) map[string]any {
+	f.log.Take()
+	f.handler.ServeHTTP(httptest.NewRecorder(), req)
+	f.handler.AwaitReports()
+	for line := range strings.Lines(f.log.Take()) {
 		var fields map[string]any
 		if json.Unmarshal([]byte(line), &fields) == nil && fields["result"] != nil {
 			return fields

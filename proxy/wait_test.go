@@ -20,45 +20,45 @@ func TestWaiting(t *testing.T) {
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		t.Run("duplicates wait and share the response", func(t *testing.T) { testDuplicatesWaitAndGetOneResponse(t, open) })
 		t.Run("a concurrent Idempotency-Key gets 409, and the key is optional", func(t *testing.T) {
-			r := newFixture(t, newApp(t), open(t), "\nroutes:\n  orders: {path: /api/orders, provider: idempotency-key, caller: {header: Authorization}, wait: 100ms}\n")
-			arrived, release := r.app.hold(t)
+			f := newFixture(t, newApp(t), open(t), "\nroutes:\n  orders: {path: /api/orders, provider: idempotency-key, caller: {header: Authorization}, wait: 100ms}\n")
+			arrived, release := f.app.hold(t)
 			order := func() *http.Request {
-				return r.post("/api/orders", "{}", "Idempotency-Key", `"k"`, "Authorization", "Bearer a")
+				return f.post("/api/orders", "{}", "Idempotency-Key", `"k"`, "Authorization", "Bearer a")
 			}
-			first := r.sendAsync(order())
+			first := f.sendAsync(order())
 			<-arrived
-			r.expect(order(), 409, "busy")
+			f.expect(order(), 409, "busy")
 			release()
-			if s := <-first; s.result != "fresh" {
-				t.Errorf("the first got %d %q", s.status, s.result)
+			if resp := <-first; resp.result != "fresh" {
+				t.Errorf("the first got %d %q", resp.status, resp.result)
 			}
-			r.expect(order(), 200, "replay")
-			r.expect(r.post("/api/orders", "{}", "Authorization", "Bearer a"), 200, "unclaimed")
+			f.expect(order(), 200, "replay")
+			f.expect(f.post("/api/orders", "{}", "Authorization", "Bearer a"), 200, "unclaimed")
 		})
 		t.Run("a duplicate gets Retry-After when its wait ends", func(t *testing.T) { testBusyHasRetryAfter(t, open) })
 		t.Run("one waiting duplicate retries after a failure", func(t *testing.T) { testOneDuplicateRetriesAfterFailure(t, open) })
 		t.Run("held until an operator decides", func(t *testing.T) {
-			r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\non_unknown: hold"))
-			r.app.reply(500, "")
-			r.expect(r.acme(`{"id":"evt_1"}`), 500, "failed")
-			if s := r.expect(r.acme(`{"id":"evt_1"}`), 503, "held"); s.header.Get("Retry-After") != "300" {
-				t.Errorf("Retry-After is %q", s.header["Retry-After"])
+			f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\non_unknown: hold"))
+			f.app.reply(500, "")
+			f.expect(f.acme(`{"id":"evt_1"}`), 500, "failed")
+			if resp := f.expect(f.acme(`{"id":"evt_1"}`), 503, "held"); resp.header.Get("Retry-After") != "300" {
+				t.Errorf("Retry-After is %q", resp.header["Retry-After"])
 			}
-			r.wantHits(1)
-			whole, err := r.store.Read(context.Background(), []lock.Key{r.claim("acme").Key})
+			f.wantHits(1)
+			whole, err := f.store.Read(context.Background(), []lock.Key{f.claim("acme").Key})
 			if err != nil || len(whole[0].Request) == 0 {
 				t.Errorf("the request was not kept: %v", err)
 			}
 		})
 		t.Run("the request is kept while the outcome is unknown, and only then", func(t *testing.T) {
-			r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID))
+			f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID))
 			for _, step := range []struct {
 				status int
 				stored bool
 			}{{422, false}, {500, true}, {200, false}} {
-				r.app.reply(step.status, "")
-				r.send(r.acme(`{"id":"evt_1"}`))
-				records, err := r.store.Read(context.Background(), []lock.Key{r.claim("acme").Key})
+				f.app.reply(step.status, "")
+				f.send(f.acme(`{"id":"evt_1"}`))
+				records, err := f.store.Read(context.Background(), []lock.Key{f.claim("acme").Key})
 				if err != nil || (records[0].Request != nil) != step.stored {
 					t.Errorf("after %d, %d bytes are kept (%v)", step.status, len(records[0].Request), err)
 				}
@@ -75,8 +75,8 @@ func testDuplicatesWaitAndGetOneResponse(t *testing.T, open func(*testing.T) sto
 	<-arrived
 	var waiting []<-chan clientResponse
 	for i := range 20 {
-		r := []*fixture{one, other}[i%2]
-		waiting = append(waiting, r.sendAsync(r.acme(`{"id":"evt_1"}`)))
+		f := []*fixture{one, other}[i%2]
+		waiting = append(waiting, f.sendAsync(f.acme(`{"id":"evt_1"}`)))
 	}
 	one.inFlight(11)
 	other.inFlight(10)
@@ -88,11 +88,11 @@ func testDuplicatesWaitAndGetOneResponse(t *testing.T, open func(*testing.T) sto
 	original.wantBody(t, "held")
 	waited := false
 	for _, c := range waiting {
-		s := <-c
-		waited = waited || s.result == "waited"
-		s.want(t, 200, "replay")
-		s.wantBody(t, "held")
-		wantHeader(t, s.header, "Idempotent-Replayed", "true")
+		resp := <-c
+		waited = waited || resp.result == "waited"
+		resp.want(t, 200, "replay")
+		resp.wantBody(t, "held")
+		wantHeader(t, resp.header, "Idempotent-Replayed", "true")
 	}
 	if !waited {
 		t.Error(`no duplicate got the result "waited"`)
@@ -104,16 +104,16 @@ func testDuplicatesWaitAndGetOneResponse(t *testing.T, open func(*testing.T) sto
 }
 
 func testBusyHasRetryAfter(t *testing.T, open func(*testing.T) store) {
-	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 200ms\nlease: 30s"))
-	arrived, release := r.app.hold(t)
-	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
+	f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 200ms\nlease: 30s"))
+	arrived, release := f.app.hold(t)
+	first := f.sendAsync(f.acme(`{"id":"evt_1"}`))
 	<-arrived
 	start := time.Now()
-	s := r.expect(r.acme(`{"id":"evt_1"}`), 503, "busy")
+	resp := f.expect(f.acme(`{"id":"evt_1"}`), 503, "busy")
 	if took := time.Since(start); took < 200*time.Millisecond || took > 20*time.Second {
 		t.Errorf("it waited %v, want 200ms", took)
 	}
-	after, err := strconv.Atoi(s.header.Get("Retry-After"))
+	after, err := strconv.Atoi(resp.header.Get("Retry-After"))
 	if err != nil {
 		t.Fatalf("parsing Retry-After: %v", err)
 	}
@@ -121,44 +121,44 @@ func testBusyHasRetryAfter(t *testing.T, open func(*testing.T) store) {
 		t.Errorf("Retry-After = %d, want 1 to 30", after)
 	}
 	release()
-	if s := <-first; s.result != "fresh" {
-		t.Errorf("the first got %d %q", s.status, s.result)
+	if resp := <-first; resp.result != "fresh" {
+		t.Errorf("the first got %d %q", resp.status, resp.result)
 	}
-	r.expect(r.acme(`{"id":"evt_1"}`), 200, "replay")
-	r.wantHits(1)
+	f.expect(f.acme(`{"id":"evt_1"}`), 200, "replay")
+	f.wantHits(1)
 }
 
 func testOneDuplicateRetriesAfterFailure(t *testing.T, open func(*testing.T) store) {
-	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
-	arrived, fail := r.app.hold(t)
-	r.app.handle(func(h http.HandlerFunc) http.HandlerFunc {
+	f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+	arrived, fail := f.app.hold(t)
+	f.app.handle(func(h http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, req *http.Request) {
 			if req.Header.Get("Oncegate-Attempt") == "1" {
 				w = failingWriter{w}
 			}
 			h(w, req)
 		}
-	}(r.app.handler))
-	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
+	}(f.app.handler))
+	first := f.sendAsync(f.acme(`{"id":"evt_1"}`))
 	<-arrived
 	var waiting []<-chan clientResponse
 	for range 5 {
-		waiting = append(waiting, r.sendAsync(r.acme(`{"id":"evt_1"}`)))
+		waiting = append(waiting, f.sendAsync(f.acme(`{"id":"evt_1"}`)))
 	}
-	r.inFlight(6)
+	f.inFlight(6)
 	fail()
-	if s := <-first; s.status != 503 || s.result != "failed" {
-		t.Errorf("the first got %d %q", s.status, s.result)
+	if resp := <-first; resp.status != 503 || resp.result != "failed" {
+		t.Errorf("the first got %d %q", resp.status, resp.result)
 	}
 	results := map[string]int{}
 	for _, c := range waiting {
-		s := <-c
-		results[fmt.Sprint(s.status, s.result)]++
+		resp := <-c
+		results[fmt.Sprint(resp.status, resp.result)]++
 	}
 	if results["200fresh"] != 1 || results["200waited"]+results["200replay"] != 4 {
 		t.Errorf("results = %v", results)
 	}
-	r.wantHits(2)
+	f.wantHits(2)
 }
 
 // A failingWriter changes the response's status to 503.
@@ -178,28 +178,28 @@ func TestSenderLeaves(t *testing.T) {
 		t.Run("one duplicate disconnects and the others keep waiting", func(t *testing.T) { testDuplicateDisconnects(t, open, body) })
 	})
 	t.Run("a sender that half-closes gets its response", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
-		arrived, release := r.app.hold(t)
-		c := r.dial()
+		f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+		arrived, release := f.app.hold(t)
+		c := f.dial()
 		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: " + strconv.Itoa(len(body)) + "\r\n\r\n" + body)
 		<-arrived
 		c.Conn.(*net.TCPConn).CloseWrite()
 		release()
-		s := c.readResponse(t)
-		s.want(t, 200, "fresh")
-		s.wantBody(t, "held")
+		resp := c.readResponse(t)
+		resp.want(t, 200, "fresh")
+		resp.wantBody(t, "held")
 	})
 	t.Run("a duplicate that half-closes does not get a 2xx", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 50s"))
-		arrived, release := r.app.hold(t)
-		first := r.sendAsync(r.acme(body))
+		f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 50s"))
+		arrived, release := f.app.hold(t)
+		first := f.sendAsync(f.acme(body))
 		<-arrived
-		c := r.dial()
+		c := f.dial()
 		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: " + strconv.Itoa(len(body)) + "\r\n\r\n" + body)
-		r.inFlight(2)
+		f.inFlight(2)
 		c.Conn.(*net.TCPConn).CloseWrite()
-		if s := c.readResponse(t); s.err == nil && s.status != 503 {
-			t.Errorf("got %d %q", s.status, s.result)
+		if resp := c.readResponse(t); resp.err == nil && resp.status != 503 {
+			t.Errorf("got %d %q", resp.status, resp.result)
 		}
 		release()
 		<-first
@@ -215,15 +215,15 @@ func TestSenderLeaves(t *testing.T) {
 		"with an invalid chunk": "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nTransfer-Encoding: chunked\r\n\r\ne\r\n" + body + "\r\nzz\r\n",
 	} {
 		t.Run("a delivery that ends "+name, func(t *testing.T) {
-			r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
-			c := r.dial()
+			f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+			c := f.dial()
 			c.write(partial)
 			c.Conn.(*net.TCPConn).CloseWrite()
-			if s := c.readResponse(t); s.err == nil && s.status != 400 {
-				t.Errorf("got %d %q", s.status, s.result)
+			if resp := c.readResponse(t); resp.err == nil && resp.status != 400 {
+				t.Errorf("got %d %q", resp.status, resp.result)
 			}
-			r.wantHits(0)
-			if r.records() != 0 {
+			f.wantHits(0)
+			if f.records() != 0 {
 				t.Error("something was stored")
 			}
 		})
@@ -231,18 +231,18 @@ func TestSenderLeaves(t *testing.T) {
 }
 
 func testAttemptContinues(t *testing.T, open func(*testing.T) store, body string) {
-	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
-	arrived, release := r.app.hold(t)
+	f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+	arrived, release := f.app.hold(t)
 	ctx, leave := context.WithCancel(t.Context())
-	first := r.sendAsync(r.acme(body).WithContext(ctx))
+	first := f.sendAsync(f.acme(body).WithContext(ctx))
 	inApp := <-arrived
 	leave()
-	if s := <-first; s.err == nil {
-		t.Fatalf("the sender did not leave: %v", s)
+	if resp := <-first; resp.err == nil {
+		t.Fatalf("the sender did not leave: %v", resp)
 	}
-	testenv.Eventually(t, "the sender has left", r.front.Left)
-	second := r.sendAsync(r.acme(body))
-	r.inFlight(2)
+	testenv.Eventually(t, "the sender has left", f.front.Left)
+	second := f.sendAsync(f.acme(body))
+	f.inFlight(2)
 	select {
 	case <-inApp.Context().Done():
 		t.Error("the app's request was canceled")
@@ -252,11 +252,11 @@ func testAttemptContinues(t *testing.T, open func(*testing.T) store, body string
 	retry := <-second
 	retry.want(t, 200, "replay")
 	retry.wantBody(t, "held")
-	r.expect(r.acme(body), 200, "replay")
-	r.wantHits(1)
+	f.expect(f.acme(body), 200, "replay")
+	f.wantHits(1)
 	// The first delivery is logged as fresh and canceled, without a response status.
-	testenv.Eventually(t, "the delivery is counted", func() bool { return r.metric(`oncegate_deliveries_total{result="fresh",route="acme"}`) == "1" })
-	for line := range strings.Lines(r.log.String()) {
+	testenv.Eventually(t, "the delivery is counted", func() bool { return f.metric(`oncegate_deliveries_total{result="fresh",route="acme"}`) == "1" })
+	for line := range strings.Lines(f.log.String()) {
 		if strings.Contains(line, `"result":"fresh"`) && (strings.Contains(line, `"status"`) || !strings.Contains(line, `"error":"canceled"`)) {
 			t.Errorf("unexpected log line: %s", line)
 		}
@@ -264,69 +264,69 @@ func testAttemptContinues(t *testing.T, open func(*testing.T) store, body string
 }
 
 func testRepeatedDisconnects(t *testing.T, open func(*testing.T) store) {
-	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+	f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
 	for i := range 50 {
 		id := fmt.Sprintf(`{"id":"evt_%d"}`, i)
-		arrived, release := r.app.hold(t)
+		arrived, release := f.app.hold(t)
 		ctx, leave := context.WithCancel(t.Context())
-		first := r.sendAsync(r.acme(id).WithContext(ctx))
+		first := f.sendAsync(f.acme(id).WithContext(ctx))
 		<-arrived
 		leave()
 		<-first
 		release()
-		if s := r.send(r.acme(id)); s.status != 200 || s.body != "held" {
-			t.Fatalf("event %d: %d %q %v", i, s.status, s.body, s.err)
+		if resp := f.send(f.acme(id)); resp.status != 200 || resp.body != "held" {
+			t.Fatalf("event %d: %d %q %v", i, resp.status, resp.body, resp.err)
 		}
 	}
-	r.wantHits(50)
-	r.inFlight(0)
+	f.wantHits(50)
+	f.inFlight(0)
 }
 
 func testDuplicateDisconnects(t *testing.T, open func(*testing.T) store, body string) {
-	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
-	arrived, release := r.app.hold(t)
-	first := r.sendAsync(r.acme(body))
+	f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+	arrived, release := f.app.hold(t)
+	first := f.sendAsync(f.acme(body))
 	<-arrived
 	ctx, leave := context.WithCancel(t.Context())
-	second, third := r.sendAsync(r.acme(body).WithContext(ctx)), r.sendAsync(r.acme(body))
-	r.inFlight(3)
+	second, third := f.sendAsync(f.acme(body).WithContext(ctx)), f.sendAsync(f.acme(body))
+	f.inFlight(3)
 	leave()
 	<-second
-	r.inFlight(2)
+	f.inFlight(2)
 	release()
-	if s := <-first; s.result != "fresh" {
-		t.Errorf("the first got %q", s.result)
+	if resp := <-first; resp.result != "fresh" {
+		t.Errorf("the first got %q", resp.result)
 	}
-	if s := <-third; !sameResult(s.result, "replay") {
-		t.Errorf("the third got %q", s.result)
+	if resp := <-third; !sameResult(resp.result, "replay") {
+		t.Errorf("the third got %q", resp.result)
 	}
-	r.wantHits(1)
+	f.wantHits(1)
 }
 
 func testUnclaimedDeliveryContinues(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\non_missing_key: forward"))
-	arrived, release := r.app.hold(t)
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\non_missing_key: forward"))
+	arrived, release := f.app.hold(t)
 	ctx, leave := context.WithCancel(t.Context())
-	first := r.sendAsync(r.acme("{}").WithContext(ctx))
+	first := f.sendAsync(f.acme("{}").WithContext(ctx))
 	inApp := <-arrived
 	leave()
 	<-first
-	testenv.Eventually(t, "the sender has left", r.front.Left)
+	testenv.Eventually(t, "the sender has left", f.front.Left)
 	select {
 	case <-inApp.Context().Done():
 		t.Fatal("the app's request was canceled")
 	case <-time.After(time.Second): // time for a wrong cancellation to reach the app
 	}
 	release()
-	r.inFlight(0)
-	testenv.Eventually(t, "the delivery is counted", func() bool { return r.metric(`oncegate_deliveries_total{result="unclaimed",route="acme"}`) == "1" })
+	f.inFlight(0)
+	testenv.Eventually(t, "the delivery is counted", func() bool { return f.metric(`oncegate_deliveries_total{result="unclaimed",route="acme"}`) == "1" })
 }
 
 func testPassThroughIsCanceled(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
-	arrived, _ := r.app.hold(t)
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+	arrived, _ := f.app.hold(t)
 	ctx, leave := context.WithCancel(t.Context())
-	first := r.sendAsync(r.post("/pass", "{}").WithContext(ctx))
+	first := f.sendAsync(f.post("/pass", "{}").WithContext(ctx))
 	inApp := <-arrived
 	leave()
 	<-first
@@ -334,7 +334,7 @@ func testPassThroughIsCanceled(t *testing.T) {
 }
 
 func TestBodies(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_body: 1000B"))
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_body: 1000B"))
 	fill := func(id string, n int) string {
 		start := `{"id":"` + id + `","x":"`
 		return start + fmt.Sprintf("%0*d", n-len(start)-2, 0) + `"}`
@@ -344,48 +344,48 @@ func TestBodies(t *testing.T) {
 		return req
 	}
 	t.Run("the size limit is exact", func(t *testing.T) {
-		r.expect(r.acme(fill("1", 1000)), 200, "fresh")
-		r.expect(chunked(r.acme(fill("2", 1000))), 200, "fresh")
-		r.expect(r.acme(fill("3", 1001)), 413, "malformed")
-		r.expect(chunked(r.acme(fill("4", 1001))), 413, "malformed")
-		r.expect(chunked(r.acme(`{"id":"5"}`+strings.Repeat(" ", 2<<20))), 413, "malformed")
-		r.wantHits(2)
+		f.expect(f.acme(fill("1", 1000)), 200, "fresh")
+		f.expect(chunked(f.acme(fill("2", 1000))), 200, "fresh")
+		f.expect(f.acme(fill("3", 1001)), 413, "malformed")
+		f.expect(chunked(f.acme(fill("4", 1001))), 413, "malformed")
+		f.expect(chunked(f.acme(`{"id":"5"}`+strings.Repeat(" ", 2<<20))), 413, "malformed")
+		f.wantHits(2)
 	})
 	t.Run("data after the JSON value", func(t *testing.T) {
-		r.expect(r.acme(`{"id":"6"}   `), 200, "fresh")
-		r.expect(r.acme(`{"id":"7"}{}`), 400, "malformed")
-		r.wantHits(3)
+		f.expect(f.acme(`{"id":"6"}   `), 200, "fresh")
+		f.expect(f.acme(`{"id":"7"}{}`), 400, "malformed")
+		f.wantHits(3)
 	})
 	t.Run("a slow body is rejected", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
-		r.handler.SetTimes(100*time.Millisecond, time.Minute)
-		c := r.dial()
+		f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+		f.handler.SetTimes(100*time.Millisecond, time.Minute)
+		c := f.dial()
 		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, "x") + "\r\nContent-Length: 1000\r\n\r\n{")
-		if s := c.readResponse(t); s.status != 400 || s.result != "malformed" {
-			t.Errorf("got %d %q %v", s.status, s.result, s.err)
+		if resp := c.readResponse(t); resp.status != 400 || resp.result != "malformed" {
+			t.Errorf("got %d %q %v", resp.status, resp.result, resp.err)
 		}
-		r.wantHits(0)
+		f.wantHits(0)
 	})
 	t.Run("a stalled unsigned request is rejected without using capacity", func(t *testing.T) {
 		for _, head := range []string{"X-None: 1", "X-Sig: zz"} {
-			c := r.dial()
+			c := f.dial()
 			c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\n" + head + "\r\nContent-Length: 100\r\n\r\n")
-			if s := c.readResponse(t); s.status != 401 || s.result != "unverified" {
-				t.Errorf("got %d %q %v", s.status, s.result, s.err)
+			if resp := c.readResponse(t); resp.status != 401 || resp.result != "unverified" {
+				t.Errorf("got %d %q %v", resp.status, resp.result, resp.err)
 			}
 		}
-		r.inFlight(0)
+		f.inFlight(0)
 	})
 	t.Run("a sender that does not read the response times out", func(t *testing.T) {
-		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
-		r.handler.SetTimes(time.Minute, 100*time.Millisecond)
-		r.app.handle(func(w http.ResponseWriter, _ *http.Request) { io.CopyN(w, zeros{}, 64<<20) })
+		f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+		f.handler.SetTimes(time.Minute, 100*time.Millisecond)
+		f.app.handle(func(w http.ResponseWriter, _ *http.Request) { io.CopyN(w, zeros{}, 64<<20) })
 		body := `{"id":"evt_1"}`
-		c := r.dial()
+		c := f.dial()
 		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 14\r\n\r\n" + body)
-		testenv.Eventually(t, "the app has the request", func() bool { return r.app.count() == 1 })
-		r.inFlight(0) // while it is still connected
+		testenv.Eventually(t, "the app has the request", func() bool { return f.app.count() == 1 })
+		f.inFlight(0) // while it is still connected
 		c.Close()
-		r.expect(r.acme(body), 200, "replay")
+		f.expect(f.acme(body), 200, "replay")
 	})
 }

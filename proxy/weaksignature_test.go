@@ -35,30 +35,30 @@ func TestPayPalSignatureRunsOnlyOneBody(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newPresetFixture(t, newMem(), "paypal", fmt.Sprintf("test_key: %q", key))
+	f := newPresetFixture(t, newMem(), "paypal", fmt.Sprintf("test_key: %q", key))
 	body, forgedBody := sameCRC()
 	for i, result := range []string{"fresh", "replay"} { // a retry has a new transmission ID
 		d := preset.Delivery("/hook")
 		d.Body = []byte(body)
 		d.Header.Set("Paypal-Transmission-Id", fmt.Sprint(i))
-		genuine, forged := r.complete(d), r.post("/hook", forgedBody)
+		genuine, forged := f.complete(d), f.post("/hook", forgedBody)
 		forged.Header = genuine.Header
-		r.expect(genuine, 200, result)
-		r.expect(forged, 200, "replay")
+		f.expect(genuine, 200, result)
+		f.expect(forged, 200, "replay")
 	}
-	r.wantLogged(`"mismatch":true`, 2)
-	r.wantHits(1)
+	f.wantLogged(`"mismatch":true`, 2)
+	f.wantHits(1)
 }
 
 func TestTwilioTextMayResembleAnErrorCode(t *testing.T) {
 	t.Parallel()
-	r := newPresetFixture(t, newMem(), "twilio", "")
+	f := newPresetFixture(t, newMem(), "twilio", "")
 	sms := func(fields string) *http.Request {
-		d := r.route.Preset.Delivery("/hook")
+		d := f.route.Preset.Delivery("/hook")
 		d.Body = fmt.Appendf(nil, "AccountSid=AC%s&%s&From=1&MessageSid=SM%[1]s", strings.Repeat("0", 32), fields)
-		return r.complete(d)
+		return f.complete(d)
 	}
-	r.expect(sms("Body=ErrorCode17"), 200, "fresh")
-	r.expect(sms("Body=&ErrorCode=17"), 200, "replay")                                                 // an attacker's copy, with the same signature
-	r.expect(sms("Body=ErrorCode17&ErrorCode=11200&ErrorUrl=https://shop.example/hook"), 200, "fresh") // for the fallback URL
+	f.expect(sms("Body=ErrorCode17"), 200, "fresh")
+	f.expect(sms("Body=&ErrorCode=17"), 200, "replay")                                                 // an attacker's copy, with the same signature
+	f.expect(sms("Body=ErrorCode17&ErrorCode=11200&ErrorUrl=https://shop.example/hook"), 200, "fresh") // for the fallback URL
 }

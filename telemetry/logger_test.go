@@ -18,11 +18,11 @@ type blockedWriter struct {
 	b    bytes.Buffer
 }
 
-func (h *blockedWriter) Write(p []byte) (int, error) {
-	<-h.held
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.b.Write(p)
+func (w *blockedWriter) Write(p []byte) (int, error) {
+	<-w.held
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.b.Write(p)
 }
 
 // Logging does not block when the output does. Dropped lines are counted and reported, and

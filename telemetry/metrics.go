@@ -39,16 +39,16 @@ type instrumentBuilder struct {
 	errs  []error
 }
 
-func (m *instrumentBuilder) counter(name, unit, description string) metric.Int64Counter {
-	c, err := m.meter.Int64Counter(name, metric.WithUnit(unit), metric.WithDescription(description))
-	m.errs = append(m.errs, err)
+func (b *instrumentBuilder) counter(name, unit, description string) metric.Int64Counter {
+	c, err := b.meter.Int64Counter(name, metric.WithUnit(unit), metric.WithDescription(description))
+	b.errs = append(b.errs, err)
 	return c
 }
 
-func (m *instrumentBuilder) seconds(name string, bounds []float64, description string) metric.Float64Histogram {
-	h, err := m.meter.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(description),
+func (b *instrumentBuilder) seconds(name string, bounds []float64, description string) metric.Float64Histogram {
+	h, err := b.meter.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(description),
 		metric.WithExplicitBucketBoundaries(bounds...))
-	m.errs = append(m.errs, err)
+	b.errs = append(b.errs, err)
 	return h
 }
 
@@ -58,28 +58,28 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 		store = []float64{0.0002, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5}
 		app   = []float64{0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120}
 	)
-	m := &instrumentBuilder{meter: meter}
+	b := &instrumentBuilder{meter: meter}
 	i := instruments{
-		deliveries: m.counter("oncegate.deliveries", "{delivery}", "Deliveries by route and result. Series with by=inbox count the inbox's own attempts."),
-		duplicates: m.counter("oncegate.duplicates", "{delivery}", "Deliveries of an event that had been seen before."),
-		mismatches: m.counter("oncegate.payload_mismatches", "{delivery}", "Duplicates with a different payload, on routes that do not expect payloads to change."),
-		slow:       m.counter("oncegate.slow_responses", "{response}", "App responses that arrived after the sender's timeout, which usually causes a duplicate."),
-		upstream:   m.seconds("oncegate.upstream.duration", app, "Time from sending an attempt to the end of the app's response."),
+		deliveries: b.counter("oncegate.deliveries", "{delivery}", "Deliveries by route and result. Series with by=inbox count the inbox's own attempts."),
+		duplicates: b.counter("oncegate.duplicates", "{delivery}", "Deliveries of an event that had been seen before."),
+		mismatches: b.counter("oncegate.payload_mismatches", "{delivery}", "Duplicates with a different payload, on routes that do not expect payloads to change."),
+		slow:       b.counter("oncegate.slow_responses", "{response}", "App responses that arrived after the sender's timeout, which usually causes a duplicate."),
+		upstream:   b.seconds("oncegate.upstream.duration", app, "Time from sending an attempt to the end of the app's response."),
 
-		fenced:           m.counter("oncegate.fenced_writes", "{write}", "Writes rejected because the attempt no longer held its claim."),
-		expiredLeases:    m.counter("oncegate.expired_leases", "{claim}", "Running claims whose lease expired."),
-		secondRuns:       m.counter("oncegate.possible_second_runs", "{attempt}", "Attempts started after an earlier attempt had an unknown outcome."),
-		purged:           m.counter("oncegate.purged", "{record}", "Records removed at the end of their retention."),
-		backgroundErrors: m.counter("oncegate.background_errors", "{error}", "Sweeps and purges that failed."),
-		storeErrors:      m.counter("oncegate.store.errors", "{error}", "Round trips to the store that failed."),
-		lostRecords:      m.counter("oncegate.lost_records", "{record}", "Records that disappeared unexpectedly, which means that the store was emptied or replaced."),
-		journalErrors:    m.counter("oncegate.journal.errors", "{write}", "Queued writes that could not be saved to disk and exist only in memory."),
-		reloads:          m.counter("oncegate.config.reloads", "{reload}", "Configuration reloads, by result."),
-		roundTrips:       m.seconds("oncegate.store.round_trip.duration", store, "Time of one round trip to the store."),
+		fenced:           b.counter("oncegate.fenced_writes", "{write}", "Writes rejected because the attempt no longer held its claim."),
+		expiredLeases:    b.counter("oncegate.expired_leases", "{claim}", "Running claims whose lease expired."),
+		secondRuns:       b.counter("oncegate.possible_second_runs", "{attempt}", "Attempts started after an earlier attempt had an unknown outcome."),
+		purged:           b.counter("oncegate.purged", "{record}", "Records removed at the end of their retention."),
+		backgroundErrors: b.counter("oncegate.background_errors", "{error}", "Sweeps and purges that failed."),
+		storeErrors:      b.counter("oncegate.store.errors", "{error}", "Round trips to the store that failed."),
+		lostRecords:      b.counter("oncegate.lost_records", "{record}", "Records that disappeared unexpectedly, which means that the store was emptied or replaced."),
+		journalErrors:    b.counter("oncegate.journal.errors", "{write}", "Queued writes that could not be saved to disk and exist only in memory."),
+		reloads:          b.counter("oncegate.config.reloads", "{reload}", "Configuration reloads, by result."),
+		roundTrips:       b.seconds("oncegate.store.round_trip.duration", store, "Time of one round trip to the store."),
 
-		objectLocks: m.counter("oncegate.object_locks", "{lock}", "Object lock requests, by kind of object, holder and result."),
+		objectLocks: b.counter("oncegate.object_locks", "{lock}", "Object lock requests, by kind of object, holder and result."),
 	}
-	return i, errors.Join(m.errs...)
+	return i, errors.Join(b.errs...)
 }
 
 // SetRoutes sets the configured routes and the upstream for pass-through requests. Unknown

@@ -78,35 +78,35 @@ func (t *Telemetry) StartClient(ctx context.Context, route, method string, attem
 	return ctx, Request{span: span, failure: 400}
 }
 
-// Inject sets the traceparent header to q's span and removes the sender's tracestate. It
+// Inject sets the traceparent header to req's span and removes the sender's tracestate. It
 // does nothing if tracing is off.
-func (q Request) Inject(h http.Header) {
-	if q.span == nil {
+func (req Request) Inject(h http.Header) {
+	if req.span == nil {
 		return
 	}
 	h.Del("Tracestate")
-	ctx := trace.ContextWithSpan(context.Background(), q.span)
+	ctx := trace.ContextWithSpan(context.Background(), req.span)
 	propagation.TraceContext{}.Inject(ctx, propagation.HeaderCarrier(h))
 }
 
 // End ends the request's span. status is 0 if there was no response.
-func (q Request) End(status int, class outcome.ErrorClass) {
-	if q.span == nil {
+func (req Request) End(status int, class outcome.ErrorClass) {
+	if req.span == nil {
 		return
 	}
 	if status != 0 {
-		q.span.SetAttributes(semconv.HTTPResponseStatusCode(status))
+		req.span.SetAttributes(semconv.HTTPResponseStatusCode(status))
 	}
 	switch {
 	case class != outcome.ErrorNone:
 		class = bounded(class)
-		q.span.SetAttributes(semconv.ErrorTypeKey.String(string(class)))
-		q.span.SetStatus(codes.Error, string(class))
-	case status >= q.failure:
-		q.span.SetAttributes(semconv.ErrorTypeKey.String(strconv.Itoa(status)))
-		q.span.SetStatus(codes.Error, "")
+		req.span.SetAttributes(semconv.ErrorTypeKey.String(string(class)))
+		req.span.SetStatus(codes.Error, string(class))
+	case status >= req.failure:
+		req.span.SetAttributes(semconv.ErrorTypeKey.String(strconv.Itoa(status)))
+		req.span.SetStatus(codes.Error, "")
 	}
-	q.span.End()
+	req.span.End()
 }
 
 // boundMethod returns m if RFC 9110 or RFC 5789 defines it, or else _OTHER, as the semantic

@@ -61,14 +61,14 @@ func network(a netip.Addr) netip.Prefix {
 // A rateLimiter is a token bucket, represented by the time at which it will be full again.
 type rateLimiter time.Time
 
-func (a *rateLimiter) spend(now time.Time) bool {
-	spent := time.Time(*a)
+func (l *rateLimiter) spend(now time.Time) bool {
+	spent := time.Time(*l)
 	if spent.Before(now) {
 		spent = now
 	}
 	if spent.Sub(now) >= fetchBurst*fetchEvery {
 		return false
 	}
-	*a = rateLimiter(spent.Add(fetchEvery))
+	*l = rateLimiter(spent.Add(fetchEvery))
 	return true
 }

@@ -34,28 +34,28 @@ type identity struct {
 	key  *ecdsa.PrivateKey
 }
 
-// issue creates a certificate with the extension 1.2.3.purpose. If h is nil, the certificate
+// issue creates a certificate with the extension 1.2.3.purpose. If i is nil, the certificate
 // is self-signed.
-func (h *identity) issue(name string, authority bool, purpose int) *identity {
+func (i *identity) issue(name string, authority bool, purpose int) *identity {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, NotBefore: arrived.Add(-time.Hour), NotAfter: arrived.Add(time.Hour),
 		IsCA: authority, BasicConstraintsValid: true,
 		ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{1, 2, 3, purpose}, Value: asn1.NullBytes}},
 	}
-	if h == nil {
-		h = &identity{template, key}
+	if i == nil {
+		i = &identity{template, key}
 	}
-	return &identity{must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, h.cert, key.Public(), h.key)))), key}
+	return &identity{must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, i.cert, key.Public(), i.key)))), key}
 }
 
 // body returns a JSON body with a token that signs payload and includes chain.
-func (h *identity) body(payload string, chain ...*identity) string {
+func (i *identity) body(payload string, chain ...*identity) string {
 	x5c := [][]byte{}
 	for _, link := range chain {
 		x5c = append(x5c, link.cert.Raw)
 	}
-	signer := must(jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: h.key}, (&jose.SignerOptions{}).WithHeader("x5c", x5c)))
+	signer := must(jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: i.key}, (&jose.SignerOptions{}).WithHeader("x5c", x5c)))
 	return `{"token":"` + must(must(signer.Sign([]byte(payload))).CompactSerialize()) + `"}`
 }
 

@@ -18,9 +18,9 @@ type SpecError struct {
 	Msg   string // never contains a secret
 }
 
-func (fs SpecErrors) Error() string {
-	lines := make([]string, len(fs))
-	for i, f := range fs {
+func (errs SpecErrors) Error() string {
+	lines := make([]string, len(errs))
+	for i, f := range errs {
 		lines[i] = f.Field + ": " + f.Msg
 	}
 	return strings.Join(lines, "\n")
@@ -180,33 +180,33 @@ func (c *compiler) signed(field string, s *Spec, schemeName string, alternative 
 }
 
 // validate checks that the scheme's settings are consistent with each other.
-func (c *signedScheme) validate(plain bool, s *Spec) error {
-	inFormat, inText := c.format.carriesTime(), c.text.uses["time"]
+func (ss *signedScheme) validate(plain bool, s *Spec) error {
+	inFormat, inText := ss.format.carriesTime(), ss.text.uses["time"]
 	signsTime := inFormat || inText
 	adjustsURL := s.Port != "" || s.Decode != ""
 	switch {
-	case signsTime && c.time == nil:
+	case signsTime && ss.time == nil:
 		return errNoTime
-	case c.time != nil && c.time.location.kind == "" && !inFormat:
+	case ss.time != nil && ss.time.location.kind == "" && !inFormat:
 		return errors.New("time: set header, json, form or query, or add {time} to format")
-	case c.time != nil && c.time.location.kind != "" && inFormat:
+	case ss.time != nil && ss.time.location.kind != "" && inFormat:
 		return errors.New("time: cannot have its own location when format contains {time}")
-	case c.text.uses["fields"] && c.fields == nil:
+	case ss.text.uses["fields"] && ss.fields == nil:
 		return errors.New("signed contains {fields}, but fields is not set")
-	case c.text.uses["secret"] && !plain && s.HMAC == "":
+	case ss.text.uses["secret"] && !plain && s.HMAC == "":
 		return errors.New("{secret} can only be used with hash or hmac")
-	case plain && !c.text.uses["secret"]:
+	case plain && !ss.text.uses["secret"]:
 		return errors.New("hash: signed must contain {secret}; otherwise anyone could compute the signature")
-	case c.fields != nil && !c.text.uses["fields"]:
+	case ss.fields != nil && !ss.text.uses["fields"]:
 		return errors.New("fields: requires {fields} in signed")
-	case adjustsURL && c.url == nil:
+	case adjustsURL && ss.url == nil:
 		return errors.New("port and decode require {url} in signed, because they apply to the signed URL")
-	case c.each != "" && c.location.kind != "json":
+	case ss.each != "" && ss.location.kind != "json":
 		return errors.New("each: requires json to locate each item's signature")
 	}
-	for _, seg := range c.text.segments {
+	for _, seg := range ss.text.segments {
 		for _, p := range append(seg.group, seg) {
-			if p.kind == "param" && c.params[p.arg] == "" {
+			if p.kind == "param" && ss.params[p.arg] == "" {
 				return fmt.Errorf("params.%s: is required by the signature scheme", p.arg)
 			}
 		}

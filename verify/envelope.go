@@ -81,12 +81,12 @@ func (e *envelope) open(lines []string, f *format) (signatureSet, error) {
 	if err != nil {
 		return signatureSet{}, err
 	}
-	g, err := f.read([]string{members[e.Signature]})
-	g.kid = members["kid"]
+	set, err := f.read([]string{members[e.Signature]})
+	set.kid = members["kid"]
 	if e.Names != "" {
-		g.names = members[e.Names]
+		set.names = members[e.Names]
 	}
-	return g, err
+	return set, err
 }
 
 // openJWS reads a JWS whose payload is detached (RFC 7515, appendix F).

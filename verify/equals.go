@@ -70,8 +70,8 @@ func compilePatterns(patterns map[string]string, f *Fields) (patternRules, error
 }
 
 // check returns an error if a value does not match its pattern.
-func (all patternRules) check(s *scope) error {
-	for _, one := range all {
+func (rules patternRules) check(s *scope) error {
+	for _, one := range rules {
 		text, err := s.value(segment{kind: one.location.kind, arg: one.location.arg})
 		switch {
 		case errors.Is(err, errAbsent):
@@ -91,8 +91,8 @@ func (all patternRules) check(s *scope) error {
 // name and value nevertheless appear in the signed text. If fields are joined without
 // separators, an attacker can hide one by changing a=1&b=2 to a=1b2, which has the same
 // signature.
-func (one *patternRule) checkAbsent(s *scope) error {
-	if one.joined == nil {
+func (r *patternRule) checkAbsent(s *scope) error {
+	if r.joined == nil {
 		return nil
 	}
 	var text bytes.Buffer
@@ -100,15 +100,15 @@ func (one *patternRule) checkAbsent(s *scope) error {
 		return err
 	}
 	err := s.fields.write(&text, s.r)
-	if err == nil && one.joined.Match(text.Bytes()) {
-		err = &Error{Kind: Malformed, Location: one.location.String(), Detail: "is missing from the form but appears in the signed text"}
+	if err == nil && r.joined.Match(text.Bytes()) {
+		err = &Error{Kind: Malformed, Location: r.location.String(), Detail: "is missing from the form but appears in the signed text"}
 	}
 	return err
 }
 
 // check returns an error if a value is not one of the allowed values.
-func (all equalsRules) check(s *scope) error {
-	for _, p := range all {
+func (rules equalsRules) check(s *scope) error {
+	for _, p := range rules {
 		text, err := p.location.one(s)
 		if err != nil {
 			return err

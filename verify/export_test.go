@@ -47,7 +47,7 @@ func (w *FakeWeb) RoundTrip(r *http.Request) (*http.Response, error) {
 // RoundTrip adapts a function to http.RoundTripper.
 type RoundTrip func(*http.Request) (*http.Response, error)
 
-func (f RoundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+func (rt RoundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return rt(r) }
 
 // SignedText returns the text of the {fields} placeholder for d.
 func SignedText(f *Fields, d *delivery.Delivery) (string, error) {

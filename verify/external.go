@@ -45,10 +45,10 @@ func noRedirects(t http.RoundTripper) *http.Client {
 	}
 }
 
-func (f *externalScheme) verify(ctx context.Context, r *request) error {
+func (e *externalScheme) verify(ctx context.Context, r *request) error {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, f.url, io.NopCloser(bytes.NewReader(r.Body)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, io.NopCloser(bytes.NewReader(r.Body)))
 	if err != nil {
 		return &Error{Kind: Unavailable, Location: "http", Detail: "could not create the request"}
 	}
@@ -69,7 +69,7 @@ func (f *externalScheme) verify(ctx context.Context, r *request) error {
 	req.Header.Set("Oncegate-Method", r.Method)
 	req.Header.Set("Oncegate-Target", r.Target)
 	req.Header.Set("Oncegate-Host", r.Host)
-	resp, err := f.client.Do(req)
+	resp, err := e.client.Do(req)
 	if err != nil {
 		return &Error{Kind: Unavailable, Location: "http", Detail: "could not connect to the verifier", Err: withoutURL(err)}
 	}
@@ -86,9 +86,9 @@ func (f *externalScheme) verify(ctx context.Context, r *request) error {
 	return &Error{Kind: Unavailable, Location: "http", Detail: fmt.Sprintf("the verifier responded with status %d", resp.StatusCode)}
 }
 
-func (f *externalScheme) precheck(http.Header) error { return nil }
-func (f *externalScheme) checksTimestamp() bool      { return false }
-func (f *externalScheme) checkSecret(string) error   { return nil }
+func (e *externalScheme) precheck(http.Header) error { return nil }
+func (e *externalScheme) checksTimestamp() bool      { return false }
+func (e *externalScheme) checkSecret(string) error   { return nil }
 
 // withoutURL removes the URL, which may contain credentials, from an HTTP client error.
 func withoutURL(err error) safeError {

@@ -116,7 +116,7 @@ type allowlist struct {
 }
 
 func compileAllowlist(k *Keys) (*allowlist, error) {
-	p := &allowlist{prefix: k.Prefix, suffix: k.Suffix}
+	a := &allowlist{prefix: k.Prefix, suffix: k.Suffix}
 	if len(k.Hosts) == 0 {
 		return nil, errors.New("keys.hosts: list the hosts from which keys may be fetched")
 	}
@@ -125,13 +125,13 @@ func compileAllowlist(k *Keys) (*allowlist, error) {
 			return nil, fmt.Errorf("keys.hosts: %q must be a full host name that does not start with *", host)
 		}
 		expr := strings.ReplaceAll(regexp.QuoteMeta(strings.ToLower(host)), `\*`, `[a-z0-9-]+`)
-		p.hosts = append(p.hosts, regexp.MustCompile("^"+expr+"$"))
+		a.hosts = append(a.hosts, regexp.MustCompile("^"+expr+"$"))
 	}
-	return p, nil
+	return a, nil
 }
 
 // allow returns the normalized URL, or an error if it may not be fetched.
-func (p *allowlist) allow(text string) (string, error) {
+func (a *allowlist) allow(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || len(text) > 2048 {
 		return "", safeError("is not a valid URL")
@@ -141,10 +141,10 @@ func (p *allowlist) allow(text string) (string, error) {
 		return "", safeError("must be an https URL without credentials, query, fragment or custom port")
 	case strings.Contains(u.Path, "..") || strings.Contains(u.Path, "\\"):
 		return "", safeError("has a path that is not in canonical form")
-	case !strings.HasPrefix(u.Path, p.prefix) || !strings.HasSuffix(u.Path, p.suffix):
+	case !strings.HasPrefix(u.Path, a.prefix) || !strings.HasSuffix(u.Path, a.suffix):
 		return "", safeError("has a path that keys.prefix or keys.suffix does not allow")
 	}
-	for _, host := range p.hosts {
+	for _, host := range a.hosts {
 		if host.MatchString(strings.ToLower(u.Hostname())) {
 			return "https://" + strings.ToLower(u.Hostname()) + u.EscapedPath(), nil
 		}
@@ -155,8 +155,8 @@ func (p *allowlist) allow(text string) (string, error) {
 // allowUntrusted is like allow, for a URL taken from a delivery. It also requires a
 // canonical path. Otherwise an attacker could fill the cache with variants of one URL and
 // evict valid keys.
-func (p *allowlist) allowUntrusted(text string) (string, error) {
-	allowed, err := p.allow(text)
+func (a *allowlist) allowUntrusted(text string) (string, error) {
+	allowed, err := a.allow(text)
 	if err != nil {
 		return "", err
 	}
@@ -175,27 +175,27 @@ type fetchRequest struct {
 	grant     grant // how to get the access token, if one is needed
 }
 
-// get returns the response body for the public key request q, from the cache if possible.
+// get returns the response body for the public key request req, from the cache if possible.
 // The parameter from is the address of the delivery's sender, for rate limiting. If refresh
 // is true, get bypasses the cache, but at most once a minute.
 //
 // Cancelling ctx stops the wait but not the download, which other deliveries may share. A
 // download times out after fetchTimeout.
-func (f *fetcher) get(ctx context.Context, q fetchRequest, refresh bool, from netip.Addr) ([]byte, error) {
-	if got, ok := f.cached(q, refresh); ok {
+func (f *fetcher) get(ctx context.Context, req fetchRequest, refresh bool, from netip.Addr) ([]byte, error) {
+	if got, ok := f.cached(req, refresh); ok {
 		return got.body, got.err
 	}
-	fetching := f.flight.DoChan(q.url+" "+q.post, func() (any, error) {
-		if got, ok := f.cached(q, refresh); ok {
+	fetching := f.flight.DoChan(req.url+" "+req.post, func() (any, error) {
+		if got, ok := f.cached(req, refresh); ok {
 			return got.body, got.err
 		}
-		if !f.mayFetch(q, from) {
+		if !f.mayFetch(req, from) {
 			return nil, errTooOften
 		}
 		own, cancel := context.WithTimeout(context.WithoutCancel(ctx), fetchTimeout)
 		defer cancel()
-		body, err := f.fetch(own, q)
-		return f.store(q, body, err, from)
+		body, err := f.fetch(own, req)
+		return f.store(req, body, err, from)
 	})
 	select {
 	case got := <-fetching:
@@ -211,12 +211,12 @@ func (f *fetcher) get(ctx context.Context, q fetchRequest, refresh bool, from ne
 // errTooOften means that the rate limit for fetching unknown keys was exceeded.
 var errTooOften error = safeError("too many requests for unknown keys; not fetching more public keys for now")
 
-// cached returns the cache entry for q and reports whether it can be used without fetching
+// cached returns the cache entry for req and reports whether it can be used without fetching
 // again.
-func (f *fetcher) cached(q fetchRequest, refresh bool) (cacheEntry, bool) {
+func (f *fetcher) cached(req fetchRequest, refresh bool) (cacheEntry, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	got, ok := f.cache[q]
+	got, ok := f.cache[req]
 	now := f.now()
 	tried, age := now.Sub(got.tried), now.Sub(got.at)
 	if got.worked() && age < staleFor {
@@ -233,22 +233,22 @@ func (f *fetcher) cached(q fetchRequest, refresh bool) (cacheEntry, bool) {
 	return got, tried < failedFor
 }
 
-// mayFetch reports whether the rate limit allows q. Requests that have succeeded before are
+// mayFetch reports whether the rate limit allows req. Requests that have succeeded before are
 // exempt, because they are few and the cache already limits their frequency.
-func (f *fetcher) mayFetch(q fetchRequest, from netip.Addr) bool {
+func (f *fetcher) mayFetch(req fetchRequest, from netip.Addr) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.cache[q].worked() || f.budget.spend(f.now(), from)
+	return f.cache[req].worked() || f.budget.spend(f.now(), from)
 }
 
 // store caches and returns the result of downloading a public key. If the download failed
 // but the cache has a copy that is younger than staleFor, store returns that copy instead of
 // the error.
-func (f *fetcher) store(q fetchRequest, body []byte, err error, from netip.Addr) ([]byte, error) {
+func (f *fetcher) store(req fetchRequest, body []byte, err error, from netip.Addr) ([]byte, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := f.now()
-	got, ok := f.cache[q]
+	got, ok := f.cache[req]
 	if !ok && len(f.cache) >= maxCached {
 		f.evictOne()
 	}
@@ -258,7 +258,7 @@ func (f *fetcher) store(q fetchRequest, body []byte, err error, from netip.Addr)
 		got.body = body
 		got.at = now
 	}
-	f.cache[q] = got
+	f.cache[req] = got
 	switch {
 	case err == nil:
 		return body, nil
@@ -270,14 +270,14 @@ func (f *fetcher) store(q fetchRequest, body []byte, err error, from netip.Addr)
 	return nil, err
 }
 
-// markVerified records that the public key fetched by q has verified a signature. Such keys
+// markVerified records that the public key fetched by req has verified a signature. Such keys
 // are the last to be evicted from the cache.
-func (f *fetcher) markVerified(q fetchRequest) {
+func (f *fetcher) markVerified(req fetchRequest) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if got, ok := f.cache[q]; ok {
+	if got, ok := f.cache[req]; ok {
 		got.verified = f.now()
-		f.cache[q] = got
+		f.cache[req] = got
 	}
 }
 
@@ -287,39 +287,39 @@ func (f *fetcher) evictOne() {
 	var worst fetchRequest
 	var rank cacheEntry
 	first := true
-	for q, got := range f.cache {
+	for req, got := range f.cache {
 		if first || got.worse(rank) {
-			worst, rank, first = q, got, false
+			worst, rank, first = req, got, false
 		}
 	}
 	delete(f.cache, worst)
 }
 
 // worked reports whether the key was ever fetched successfully.
-func (a cacheEntry) worked() bool { return !a.at.IsZero() }
+func (e cacheEntry) worked() bool { return !e.at.IsZero() }
 
 // worse reports whether a should be evicted before b.
-func (a cacheEntry) worse(b cacheEntry) bool {
-	if a.worked() != b.worked() {
+func (e cacheEntry) worse(b cacheEntry) bool {
+	if e.worked() != b.worked() {
 		return b.worked()
 	}
-	return cmp.Or(a.verified.Compare(b.verified), a.tried.Compare(b.tried)) < 0
+	return cmp.Or(e.verified.Compare(b.verified), e.tried.Compare(b.tried)) < 0
 }
 
-func (f *fetcher) fetch(ctx context.Context, q fetchRequest) ([]byte, error) {
+func (f *fetcher) fetch(ctx context.Context, request fetchRequest) ([]byte, error) {
 	method := http.MethodGet
-	if q.post != "" {
+	if request.post != "" {
 		method = http.MethodPost
 	}
-	req, err := http.NewRequestWithContext(ctx, method, q.url, strings.NewReader(q.post))
+	req, err := http.NewRequestWithContext(ctx, method, request.url, strings.NewReader(request.post))
 	if err != nil {
 		return nil, err
 	}
-	if q.post != "" {
+	if request.post != "" {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	if q.grant.url != "" {
-		token, err := f.bearer(ctx, q.grant)
+	if request.grant.url != "" {
+		token, err := f.bearer(ctx, request.grant)
 		if err != nil {
 			return nil, err
 		}

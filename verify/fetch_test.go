@@ -35,12 +35,12 @@ func TestPrivateAddresses(t *testing.T) {
 
 func TestFetcherCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := fetchRequest{url: "https://keys.example/set"}
-		w := &FakeWeb{Pages: map[string]string{q.url: "one"}}
+		req := fetchRequest{url: "https://keys.example/set"}
+		w := &FakeWeb{Pages: map[string]string{req.url: "one"}}
 		f := newFetcher(w)
 		get := func(refresh bool, want string, requested int) {
 			t.Helper()
-			body, err := f.get(context.Background(), q, refresh, netip.Addr{})
+			body, err := f.get(context.Background(), req, refresh, netip.Addr{})
 			if string(body) != want {
 				t.Errorf("body = %q, want %q", body, want)
 			}
@@ -54,7 +54,7 @@ func TestFetcherCache(t *testing.T) {
 		get(false, "one", 1)
 		get(true, "one", 1) // at most one refresh per minute
 		time.Sleep(refreshAtLeast)
-		w.Pages[q.url] = "two"
+		w.Pages[req.url] = "two"
 		get(false, "one", 1)
 		get(true, "two", 2)
 		w.Err = errors.New("down")
@@ -112,18 +112,18 @@ func (w *slowWeb) RoundTrip(req *http.Request) (*http.Response, error) {
 
 func TestFetcherWaitsNoLongerThanItsDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := fetchRequest{url: "https://keys.example/set"}
-		f := newFetcher(&slowWeb{FakeWeb{Pages: map[string]string{q.url: "one"}}})
+		req := fetchRequest{url: "https://keys.example/set"}
+		f := newFetcher(&slowWeb{FakeWeb{Pages: map[string]string{req.url: "one"}}})
 		other := make(chan error, 1)
 		dropped, drop := context.WithCancel(t.Context())
 		go func() {
-			_, err := f.get(dropped, q, false, netip.Addr{})
+			_, err := f.get(dropped, req, false, netip.Addr{})
 			other <- err
 		}()
 		synctest.Wait()
 		time.AfterFunc(time.Second, drop)
 		start := time.Now()
-		body, err := f.get(t.Context(), q, false, netip.Addr{})
+		body, err := f.get(t.Context(), req, false, netip.Addr{})
 		if string(body) != "one" || err != nil {
 			t.Errorf("the remaining caller got %q, %v; want the key", body, err)
 		}
@@ -219,9 +219,9 @@ func TestKeyFloodDoesNotBlockProvider(t *testing.T) {
 			wantKey(t, f, providerAddr)
 			f.markVerified(goodKey)
 			for i := range 3 * maxCached {
-				q := fetchRequest{url: fmt.Sprintf("%sanother-region-%d", keyHost, i)}
-				w.Pages[q.url] = "another"
-				_, _ = f.get(context.Background(), q, false, attackerAddr)
+				req := fetchRequest{url: fmt.Sprintf("%sanother-region-%d", keyHost, i)}
+				w.Pages[req.url] = "another"
+				_, _ = f.get(context.Background(), req, false, attackerAddr)
 				flood(f, 1, time.Second)
 			}
 			requested := len(w.Requested)
@@ -266,17 +266,17 @@ func testOverReload(t *testing.T) {
 
 // Variants of a key URL must be normalized or rejected, so that they cannot fill the cache.
 func TestKeyHasOneURL(t *testing.T) {
-	p, err := compileAllowlist(&Keys{Hosts: []string{"api.example.com"}, Prefix: "/certs/"})
+	a, err := compileAllowlist(&Keys{Hosts: []string{"api.example.com"}, Prefix: "/certs/"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	const want = "https://api.example.com/certs/CERT-1"
 	for _, path := range []string{"%43ERT-1", "CERT%2d1", "/CERT-1", "./CERT-1", "CERT-1;a", "CERT-1/"} {
-		if got, err := p.allowUntrusted("https://api.example.com/certs/" + path); err == nil && got != want {
+		if got, err := a.allowUntrusted("https://api.example.com/certs/" + path); err == nil && got != want {
 			t.Errorf("%s is fetched as %s", path, got)
 		}
 	}
-	if got, err := p.allow(want + "/"); got != want+"/" {
+	if got, err := a.allow(want + "/"); got != want+"/" {
 		t.Errorf("a configured URL is fetched as %q (%v)", got, err)
 	}
 }

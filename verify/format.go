@@ -105,7 +105,7 @@ var (
 // read parses the signatures in lines. It ignores items that match no pattern, such as
 // unknown signature versions.
 func (f *format) read(lines []string) (signatureSet, error) {
-	var g signatureSet
+	var set signatureSet
 	seen := 0
 	for _, line := range lines {
 		seen++
@@ -130,38 +130,38 @@ func (f *format) read(lines []string) (signatureSet, error) {
 			if f.list == " " {
 				item = strings.TrimSuffix(item, ",")
 			}
-			if err := f.item(item, &g); err != nil {
+			if err := f.item(item, &set); err != nil {
 				return signatureSet{}, err
 			}
 		}
 	}
-	return g, nil
+	return set, nil
 }
 
-func (f *format) item(item string, g *signatureSet) error {
+func (f *format) item(item string, set *signatureSet) error {
 	for _, p := range f.items {
 		m, ok := p.match(item, f.size)
 		if !ok {
 			continue
 		}
 		if m.names != "" {
-			if g.names != "" {
+			if set.names != "" {
 				return errTwoLists
 			}
-			g.names = m.names
+			set.names = m.names
 		}
 		if m.hasTime {
 			// Each signature may include the timestamp, but the timestamps must be equal.
-			repeatsTime := m.signature != nil && m.time == g.time
-			if g.hasTime && !repeatsTime {
+			repeatsTime := m.signature != nil && m.time == set.time
+			if set.hasTime && !repeatsTime {
 				return errTwoTimes
 			}
-			g.time = m.time
-			g.hasTime = true
+			set.time = m.time
+			set.hasTime = true
 		}
 		if m.signature != nil {
-			g.signatures = append(g.signatures, m.signature)
-			g.texts = append(g.texts, m.text)
+			set.signatures = append(set.signatures, m.signature)
+			set.texts = append(set.texts, m.text)
 		}
 		return nil
 	}

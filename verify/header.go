@@ -95,8 +95,8 @@ func listedHeaders(r *request, list string) (string, error) {
 // forbiddenHeaders is a compiled Spec.ForbiddenHeaders.
 type forbiddenHeaders []string
 
-func (a forbiddenHeaders) check(h http.Header) error {
-	for _, name := range a {
+func (f forbiddenHeaders) check(h http.Header) error {
+	for _, name := range f {
 		if len(delivery.HeaderLines(h, http.CanonicalHeaderKey(name))) > 0 {
 			return &Error{Kind: Malformed, Location: "header " + name, Detail: "is not allowed with this signature scheme"}
 		}

@@ -36,47 +36,47 @@ type jwtScheme struct {
 const clockSkew = time.Minute
 
 func (c *compiler) jwt(field string, s *Spec, lenient bool) scheme {
-	t := &jwtScheme{alg: jose.SignatureAlgorithm(s.JWT)}
+	j := &jwtScheme{alg: jose.SignatureAlgorithm(s.JWT)}
 	var err error
-	if t.location, err = oneLocation(s.Header, "", s.JSON, "", ""); c.check(field, err) && t.location.kind == "" {
+	if j.location, err = oneLocation(s.Header, "", s.JSON, "", ""); c.check(field, err) && j.location.kind == "" {
 		c.errorf(field, "set header or json to locate the token")
 	}
 	if s.Format != "" {
 		var ok bool
-		if t.before, ok = strings.CutSuffix(s.Format, "{jwt}"); !ok {
+		if j.before, ok = strings.CutSuffix(s.Format, "{jwt}"); !ok {
 			c.errorf(field+".format", "must end in {jwt}")
 		}
 	}
 	switch public := s.JWT == "RS256" || s.JWT == "ES256"; {
 	case public && s.Keys != nil && len(s.Keys.Roots) > 0:
-		t.trust, err = compileTrust(s.Keys)
+		j.trust, err = compileTrust(s.Keys)
 	case s.Keys != nil && !strings.HasPrefix(s.JWT, "HS"):
-		t.keys, err = c.keySource(s)
-		if err == nil && t.keys.url == "" {
+		j.keys, err = c.keySource(s)
+		if err == nil && j.keys.url == "" {
 			err = errors.New("keys.url: is required with jwt")
 		}
 	case s.JWT == "HS256" || s.JWT == "HS384" || s.JWT == "HS512":
 		decode, decodeErr := hmacKey(s.Encoding)
-		t.shared = &keyring[[]byte]{source: c.secrets(s), decode: padded(decode), lenient: lenient}
+		j.shared = &keyring[[]byte]{source: c.secrets(s), decode: padded(decode), lenient: lenient}
 		err = decodeErr
 	case public:
 		schemeName := map[string]string{"RS256": "rsa", "ES256": "ecdsa"}[s.JWT]
 		decode, decodeErr := publicKeyDecoder(s.Encoding, schemeName)
-		t.public = &keyring[crypto.PublicKey]{source: c.secrets(s), decode: decode, lenient: lenient}
+		j.public = &keyring[crypto.PublicKey]{source: c.secrets(s), decode: decode, lenient: lenient}
 		err = decodeErr
 	default:
 		err = fmt.Errorf("%q is not one of HS256, HS384, HS512, RS256, ES256", s.JWT)
 	}
 	if !c.check(field+".jwt", err) {
-		return t
+		return j
 	}
-	c.check(field+".secrets", t.ready())
-	c.check(field+".claims", t.setClaims(s.Claims, c.o.Params))
-	if t.claims.URL+t.claims.URLSHA256 != "" {
-		t.url, err = compileURL(c.o.PublicURL, "", "")
+	c.check(field+".secrets", j.ready())
+	c.check(field+".claims", j.setClaims(s.Claims, c.o.Params))
+	if j.claims.URL+j.claims.URLSHA256 != "" {
+		j.url, err = compileURL(c.o.PublicURL, "", "")
 		c.check(field, err)
 	}
-	return t
+	return j
 }
 
 // padded wraps decode to pad short keys with zeros, because the JOSE library rejects them.
@@ -91,41 +91,41 @@ func padded(decode func(string) ([]byte, error)) func(string) ([]byte, error) {
 	}
 }
 
-func (t *jwtScheme) precheck(h http.Header) error {
-	if t.location.kind != "header" {
+func (j *jwtScheme) precheck(h http.Header) error {
+	if j.location.kind != "header" {
 		return nil
 	}
-	_, _, err := t.parse(&request{Delivery: headerOnly(h)})
+	_, _, err := j.parse(&request{Delivery: headerOnly(h)})
 	return err
 }
 
-func (t *jwtScheme) parse(r *request) (token *jwt.JSONWebToken, compact string, err error) {
-	text, err := t.text(r)
+func (j *jwtScheme) parse(r *request) (token *jwt.JSONWebToken, compact string, err error) {
+	text, err := j.text(r)
 	if err != nil {
 		return nil, "", err
 	}
-	compact, ok := strings.CutPrefix(text, t.before)
+	compact, ok := strings.CutPrefix(text, j.before)
 	if !ok || strings.Count(compact, ".") != 2 || strings.ContainsAny(compact, "\r\n") {
-		return nil, "", &Error{Kind: Malformed, Location: t.location.String(), Detail: "does not have the expected format"}
+		return nil, "", &Error{Kind: Malformed, Location: j.location.String(), Detail: "does not have the expected format"}
 	}
-	token, err = jwt.ParseSigned(compact, []jose.SignatureAlgorithm{t.alg})
+	token, err = jwt.ParseSigned(compact, []jose.SignatureAlgorithm{j.alg})
 	for part := range strings.SplitSeq(compact, ".") {
 		// Require canonical base64, so that a token has only one encoding.
 		_, strict := base64.RawURLEncoding.Strict().DecodeString(part)
 		err = errors.Join(err, strict)
 	}
 	if err != nil {
-		return nil, "", &Error{Kind: Malformed, Location: t.location.String(), Detail: "not a valid JWT with algorithm " + string(t.alg)}
+		return nil, "", &Error{Kind: Malformed, Location: j.location.String(), Detail: "not a valid JWT with algorithm " + string(j.alg)}
 	}
 	return token, compact, nil
 }
 
-func (t *jwtScheme) verify(ctx context.Context, r *request) error {
-	token, compact, err := t.parse(r)
+func (j *jwtScheme) verify(ctx context.Context, r *request) error {
+	token, compact, err := j.parse(r)
 	if err != nil {
 		return err
 	}
-	keys, markVerified, err := t.candidates(ctx, r, token.Headers[0].KeyID, compact)
+	keys, markVerified, err := j.candidates(ctx, r, token.Headers[0].KeyID, compact)
 	if err != nil {
 		return err
 	}
@@ -134,36 +134,36 @@ func (t *jwtScheme) verify(ctx context.Context, r *request) error {
 		var all map[string]any
 		if token.Claims(key, &std, &all) == nil {
 			markVerified()
-			return t.check(r, std, all)
+			return j.check(r, std, all)
 		}
 	}
-	return &Error{Kind: Mismatch, Location: t.location.String(), Detail: "no key verifies the token"}
+	return &Error{Kind: Mismatch, Location: j.location.String(), Detail: "no key verifies the token"}
 }
 
 // candidates returns the keys to try for a token, and a function to call if one of them
 // verifies it.
-func (t *jwtScheme) candidates(ctx context.Context, r *request, kid, compact string) (keys []any, markVerified func(), err error) {
+func (j *jwtScheme) candidates(ctx context.Context, r *request, kid, compact string) (keys []any, markVerified func(), err error) {
 	var public []crypto.PublicKey
 	markVerified = func() {}
 	switch {
-	case t.trust != nil:
-		key, err := t.trust.key(compact, r.Arrived)
+	case j.trust != nil:
+		key, err := j.trust.key(compact, r.Arrived)
 		return []any{key}, markVerified, err
-	case t.keys != nil:
-		public, markVerified, err = t.keys.byID(ctx, kid, r.Remote)
+	case j.keys != nil:
+		public, markVerified, err = j.keys.byID(ctx, kid, r.Remote)
 		for _, key := range public {
 			keys = append(keys, key)
 		}
 		return keys, markVerified, err
-	case t.shared != nil:
+	case j.shared != nil:
 		var secrets [][]byte
-		secrets, err = t.shared.get()
+		secrets, err = j.shared.get()
 		for _, key := range secrets {
 			keys = append(keys, key)
 		}
 	default:
 		var configured []crypto.PublicKey
-		configured, err = t.public.get()
+		configured, err = j.public.get()
 		for _, key := range configured {
 			keys = append(keys, key)
 		}
@@ -174,28 +174,28 @@ func (t *jwtScheme) candidates(ctx context.Context, r *request, kid, compact str
 	return keys, markVerified, err
 }
 
-func (t *jwtScheme) ready() error {
+func (j *jwtScheme) ready() error {
 	switch {
-	case t.keys != nil, t.trust != nil:
+	case j.keys != nil, j.trust != nil:
 		return nil
-	case t.shared != nil:
-		_, err := t.shared.get()
+	case j.shared != nil:
+		_, err := j.shared.get()
 		return err
 	}
-	_, err := t.public.get()
+	_, err := j.public.get()
 	return err
 }
 
-func (t *jwtScheme) checksTimestamp() bool { return !t.claims.NoExpiry }
+func (j *jwtScheme) checksTimestamp() bool { return !j.claims.NoExpiry }
 
-func (t *jwtScheme) checkSecret(secret string) error {
+func (j *jwtScheme) checkSecret(secret string) error {
 	switch {
-	case t.keys != nil, t.trust != nil:
+	case j.keys != nil, j.trust != nil:
 		return nil
-	case t.shared != nil:
-		_, err := t.shared.decode(secret)
+	case j.shared != nil:
+		_, err := j.shared.decode(secret)
 		return err
 	}
-	_, err := t.public.decode(secret)
+	_, err := j.public.decode(secret)
 	return err
 }

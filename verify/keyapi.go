@@ -17,11 +17,11 @@ const kidInURL = "%7Bkid%7D"
 
 // fromAPI fetches the public key with the ID kid from the provider's API.
 func (k *keySource) fromAPI(ctx context.Context, kid string, from netip.Addr) (keys []crypto.PublicKey, markVerified func(), err error) {
-	q, err := k.apiRequest(kid)
+	req, err := k.apiRequest(kid)
 	if err != nil {
 		return nil, nil, err
 	}
-	body, err := k.fetch.get(ctx, q, false, from)
+	body, err := k.fetch.get(ctx, req, false, from)
 	if err != nil {
 		return nil, nil, unavailable(err)
 	}
@@ -29,7 +29,7 @@ func (k *keySource) fromAPI(ctx context.Context, kid string, from netip.Addr) (k
 	if err != nil {
 		return nil, nil, unavailable(safeError("the response contains no key"))
 	}
-	return usable([]jose.JSONWebKey{key}), func() { k.fetch.markVerified(q) }, nil
+	return usable([]jose.JSONWebKey{key}), func() { k.fetch.markVerified(req) }, nil
 }
 
 func (k *keySource) apiRequest(kid string) (fetchRequest, error) {
@@ -40,19 +40,19 @@ func (k *keySource) apiRequest(kid string) (fetchRequest, error) {
 	if strings.Contains(k.url, kidInURL) && strings.Trim(kid, plain) != "" {
 		return fetchRequest{}, &Error{Kind: Malformed, Location: "key", Detail: "the key ID may contain only letters, digits, - and _"}
 	}
-	q := fetchRequest{url: strings.ReplaceAll(k.url, kidInURL, kid), grant: k.grant}
+	req := fetchRequest{url: strings.ReplaceAll(k.url, kidInURL, kid), grant: k.grant}
 	if k.post == nil && k.grant.url == "" {
-		return q, nil
+		return req, nil
 	}
 	secrets, err := k.secrets()
 	if err != nil || len(secrets) == 0 {
-		return q, &Error{Kind: Unavailable, Location: locationSecrets, Err: errors.Join(errNoSecret, err)}
+		return req, &Error{Kind: Unavailable, Location: locationSecrets, Err: errors.Join(errNoSecret, err)}
 	}
 	if k.grant.url != "" {
-		q.grant.secret = secrets[0]
+		req.grant.secret = secrets[0]
 	}
 	if k.post == nil {
-		return q, nil
+		return req, nil
 	}
 	members, fill := map[string]string{}, strings.NewReplacer("{kid}", kid, "{secret}", secrets[0])
 	for name, text := range k.post {
@@ -60,10 +60,10 @@ func (k *keySource) apiRequest(kid string) (fetchRequest, error) {
 	}
 	post, err := json.Marshal(members)
 	if err != nil {
-		return q, unavailable(err)
+		return req, unavailable(err)
 	}
-	q.post = string(post)
-	return q, nil
+	req.post = string(post)
+	return req, nil
 }
 
 // parseKeyResponse parses the "key" member of body. It may be a JWK, or PEM with or without

@@ -33,11 +33,11 @@ func (c *compiler) keySource(spec *Spec) (*keySource, error) {
 	case k.OAuth != nil && k.Post == nil && !strings.Contains(k.URL, "{kid}"):
 		return nil, errors.New("keys.oauth: requires post, or {kid} in url")
 	}
-	p, err := compileAllowlist(k)
+	a, err := compileAllowlist(k)
 	if err != nil {
 		return nil, err
 	}
-	s := &keySource{fetch: c.fetch, allowlist: p, post: k.Post, params: c.o.Params, secrets: c.secrets(spec)}
+	s := &keySource{fetch: c.fetch, allowlist: a, post: k.Post, params: c.o.Params, secrets: c.secrets(spec)}
 	switch {
 	case (k.Certificate != "") == (k.URL != ""):
 		return nil, errors.New("keys: set exactly one of certificate and url")
@@ -45,10 +45,10 @@ func (c *compiler) keySource(spec *Spec) (*keySource, error) {
 		s.cert, err = parseLocation(k.Certificate)
 		return s, err
 	}
-	if s.url, err = p.allow(expandParams(k.URL, c.o.Params)); err != nil {
+	if s.url, err = a.allow(expandParams(k.URL, c.o.Params)); err != nil {
 		return nil, errors.New("keys.url: " + err.Error())
 	}
-	s.grant, err = compileGrant(k.OAuth, p, c.o.Params)
+	s.grant, err = compileGrant(k.OAuth, a, c.o.Params)
 	return s, err
 }
 
@@ -66,8 +66,8 @@ func (k *keySource) lookup(ctx context.Context, s *scope) (keys []crypto.PublicK
 	if err != nil {
 		return nil, nil, &Error{Kind: Malformed, Location: k.cert.String(), Err: err}
 	}
-	q := fetchRequest{url: url}
-	body, err := k.fetch.get(ctx, q, false, s.r.Remote)
+	req := fetchRequest{url: url}
+	body, err := k.fetch.get(ctx, req, false, s.r.Remote)
 	if err != nil {
 		return nil, nil, unavailable(err)
 	}
@@ -82,7 +82,7 @@ func (k *keySource) lookup(ctx context.Context, s *scope) (keys []crypto.PublicK
 	if at := s.r.Arrived; at.Before(cert.NotBefore) || at.After(cert.NotAfter) {
 		return nil, nil, &Error{Kind: Mismatch, Location: k.cert.String(), Detail: "the certificate is not valid at this time"}
 	}
-	return []crypto.PublicKey{cert.PublicKey}, func() { k.fetch.markVerified(q) }, nil
+	return []crypto.PublicKey{cert.PublicKey}, func() { k.fetch.markVerified(req) }, nil
 }
 
 // unavailable wraps an error from fetching a key.
@@ -99,9 +99,9 @@ func (k *keySource) byID(ctx context.Context, kid string, from netip.Addr) (keys
 	if k.post != nil || strings.Contains(k.url, kidInURL) {
 		return k.fromAPI(ctx, kid, from)
 	}
-	q := fetchRequest{url: k.url}
+	req := fetchRequest{url: k.url}
 	for _, refresh := range []bool{false, true} {
-		body, err := k.fetch.get(ctx, q, refresh, from)
+		body, err := k.fetch.get(ctx, req, refresh, from)
 		if err != nil {
 			return nil, nil, unavailable(err)
 		}
@@ -110,7 +110,7 @@ func (k *keySource) byID(ctx context.Context, kid string, from netip.Addr) (keys
 			return nil, nil, unavailable(err)
 		}
 		if len(keys) > 0 {
-			return keys, func() { k.fetch.markVerified(q) }, nil
+			return keys, func() { k.fetch.markVerified(req) }, nil
 		}
 	}
 	return nil, nil, &Error{Kind: Mismatch, Location: "token", Detail: "the key ID is not in the provider's key set"}

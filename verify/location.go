@@ -14,7 +14,7 @@ type location struct {
 	all  []string
 }
 
-func (p location) String() string { return strings.TrimSpace(p.kind + " " + p.arg) }
+func (l location) String() string { return strings.TrimSpace(l.kind + " " + l.arg) }
 
 // oneLocation returns the location for the single non-empty argument, or the zero location
 // if all are empty.
@@ -75,36 +75,36 @@ func parseValueLocation(text string) (location, error) {
 	return at, nil
 }
 
-// lines returns the values at p. Only headers can have more than one.
-func (p location) lines(s *scope) ([]string, error) {
-	if p.kind == "header" {
-		lines, err := headerLines(s.r.Header, p.all)
+// lines returns the values at l. Only headers can have more than one.
+func (l location) lines(s *scope) ([]string, error) {
+	if l.kind == "header" {
+		lines, err := headerLines(s.r.Header, l.all)
 		if err == nil && len(lines) == 0 {
-			err = &Error{Kind: Missing, Location: p.String()}
+			err = &Error{Kind: Missing, Location: l.String()}
 		}
 		return lines, err
 	}
-	text, err := s.value(segment{kind: p.kind, arg: p.arg})
+	text, err := s.value(segment{kind: l.kind, arg: l.arg})
 	empty := err == nil && text == ""
 	if errors.Is(err, errAbsent) || empty {
-		return nil, &Error{Kind: Missing, Location: p.String()}
+		return nil, &Error{Kind: Missing, Location: l.String()}
 	}
 	if err == nil && len(text) > maxHeaderBytes {
-		err = &Error{Kind: Malformed, Location: p.String(), Detail: "longer than 8 KiB"}
+		err = &Error{Kind: Malformed, Location: l.String(), Detail: "longer than 8 KiB"}
 	}
 	return []string{text}, err
 }
 
-// one returns the value at p, which must not be repeated.
-func (p location) one(s *scope) (string, error) {
-	if p.kind == "header" {
-		text, err := oneHeader(s.r.Header, p.arg)
+// one returns the value at l, which must not be repeated.
+func (l location) one(s *scope) (string, error) {
+	if l.kind == "header" {
+		text, err := oneHeader(s.r.Header, l.arg)
 		if errors.Is(err, errAbsent) {
-			err = &Error{Kind: Missing, Location: p.String()}
+			err = &Error{Kind: Missing, Location: l.String()}
 		}
 		return text, err
 	}
-	lines, err := p.lines(s)
+	lines, err := l.lines(s)
 	if err != nil {
 		return "", err
 	}

@@ -17,7 +17,7 @@ import (
 // means that no token is needed.
 type grant struct{ url, clientID, secret, scope string }
 
-func compileGrant(o *OAuth, p *allowlist, params map[string]string) (g grant, err error) {
+func compileGrant(o *OAuth, a *allowlist, params map[string]string) (g grant, err error) {
 	if o == nil {
 		return g, nil
 	}
@@ -26,7 +26,7 @@ func compileGrant(o *OAuth, p *allowlist, params map[string]string) (g grant, er
 	if g.clientID == "" || strings.Contains(g.clientID, "{param:") {
 		return g, errors.New("keys.oauth.client_id: is not set")
 	}
-	if g.url, err = p.allow(expandParams(o.URL, params)); err != nil {
+	if g.url, err = a.allow(expandParams(o.URL, params)); err != nil {
 		return g, fmt.Errorf("keys.oauth.url: %w", err)
 	}
 	return g, nil

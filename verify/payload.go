@@ -16,21 +16,21 @@ const (
 )
 
 // text returns the raw token from the request.
-func (t *jwtScheme) text(r *request) (string, error) {
+func (j *jwtScheme) text(r *request) (string, error) {
 	s := &scope{r: r}
-	if t.location.kind == "header" {
-		return t.location.one(s)
+	if j.location.kind == "header" {
+		return j.location.one(s)
 	}
-	text, err := nonEmpty(s.json(t.location.arg))
+	text, err := nonEmpty(s.json(j.location.arg))
 	switch {
 	case errors.Is(err, errAbsent):
-		return "", &Error{Kind: Missing, Location: t.location.String()}
+		return "", &Error{Kind: Missing, Location: j.location.String()}
 	case err != nil:
 		return "", err
 	case len(text) > maxTokenBytes || strings.IndexByte(text, '.') > maxTokenHeader:
-		return "", &Error{Kind: Malformed, Location: t.location.String(), Detail: "the token exceeds 256 KiB, or its header exceeds 16 KiB"}
+		return "", &Error{Kind: Malformed, Location: j.location.String(), Detail: "the token exceeds 256 KiB, or its header exceeds 16 KiB"}
 	}
-	return text, r.reserve(t.location.String(), tokenCopies*len(text))
+	return text, r.reserve(j.location.String(), tokenCopies*len(text))
 }
 
 // A payloadRule is one entry of Claims.Payload.

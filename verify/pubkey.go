@@ -26,47 +26,47 @@ type publicKeyScheme struct {
 }
 
 func (c *compiler) publicKey(s *Spec, schemeName string, lenient bool) (engine, int, error) {
-	a := &publicKeyScheme{schemeName: schemeName}
+	p := &publicKeyScheme{schemeName: schemeName}
 	size := 0
 	switch name := s.ECDSA + s.RSA; {
 	case schemeName == "ed25519":
 		size = ed25519.SignatureSize
 	case name == "sha256":
-		a.hash = crypto.SHA256
+		p.hash = crypto.SHA256
 	case name == "sha512":
-		a.hash = crypto.SHA512
+		p.hash = crypto.SHA512
 	case name == "sha1":
-		a.hash = crypto.SHA1
+		p.hash = crypto.SHA1
 	default:
 		return nil, 0, fmt.Errorf("%q is not one of sha1, sha256, sha512", name)
 	}
 	if s.Keys != nil {
 		var err error
-		a.keys, err = c.keySource(s)
+		p.keys, err = c.keySource(s)
 		hasKeyID := s.Envelope != nil && s.Envelope.Kind != EnvelopeBase64
-		if err == nil && a.keys.url != "" && !hasKeyID {
+		if err == nil && p.keys.url != "" && !hasKeyID {
 			err = errors.New("keys.url: requires a json or jws envelope with the key ID; otherwise use keys.certificate")
 		}
-		return a, size, err
+		return p, size, err
 	}
 	decode, err := publicKeyDecoder(s.Encoding, schemeName)
-	a.secrets = &keyring[crypto.PublicKey]{source: c.secrets(s), decode: decode, lenient: lenient}
-	return a, size, err
+	p.secrets = &keyring[crypto.PublicKey]{source: c.secrets(s), decode: decode, lenient: lenient}
+	return p, size, err
 }
 
-func (a *publicKeyScheme) check(ctx context.Context, s *scope, render func(io.Writer, []byte) error, signatures [][]byte) (bool, error) {
+func (p *publicKeyScheme) check(ctx context.Context, s *scope, render func(io.Writer, []byte) error, signatures [][]byte) (bool, error) {
 	var keys []crypto.PublicKey
 	var err error
 	markVerified := func() {}
-	if a.keys != nil {
-		keys, markVerified, err = a.keys.lookup(ctx, s)
-	} else if keys, err = a.secrets.get(); err != nil {
+	if p.keys != nil {
+		keys, markVerified, err = p.keys.lookup(ctx, s)
+	} else if keys, err = p.secrets.get(); err != nil {
 		err = &Error{Kind: Unavailable, Location: locationSecrets, Err: err}
 	}
 	if err != nil {
 		return false, err
 	}
-	if a.hash == 0 {
+	if p.hash == 0 {
 		if err := s.r.reserve("body", len(s.r.Body)); err != nil {
 			return false, err
 		}
@@ -74,13 +74,13 @@ func (a *publicKeyScheme) check(ctx context.Context, s *scope, render func(io.Wr
 	if s.protected != "" {
 		render = signingInput(s.protected, render)
 	}
-	digest, err := a.digest(render)
+	digest, err := p.digest(render)
 	if err != nil {
 		return false, err
 	}
 	for _, key := range keys {
 		for _, sig := range signatures {
-			if a.matches(key, digest, sig) {
+			if p.matches(key, digest, sig) {
 				markVerified()
 				return true, nil
 			}
@@ -90,44 +90,44 @@ func (a *publicKeyScheme) check(ctx context.Context, s *scope, render func(io.Wr
 }
 
 // digest returns the hash of the signed text or, for Ed25519, the text itself.
-func (a *publicKeyScheme) digest(render func(io.Writer, []byte) error) ([]byte, error) {
-	if a.hash == 0 {
+func (p *publicKeyScheme) digest(render func(io.Writer, []byte) error) ([]byte, error) {
+	if p.hash == 0 {
 		var b bytes.Buffer
 		err := render(&b, nil)
 		return b.Bytes(), err
 	}
-	h := a.hash.New()
+	h := p.hash.New()
 	if err := render(h, nil); err != nil {
 		return nil, err
 	}
 	return h.Sum(nil), nil
 }
 
-func (a *publicKeyScheme) matches(key crypto.PublicKey, digest, sig []byte) bool {
+func (p *publicKeyScheme) matches(key crypto.PublicKey, digest, sig []byte) bool {
 	switch k := key.(type) {
 	case ed25519.PublicKey:
-		return a.schemeName == "ed25519" && ed25519.Verify(k, digest, sig)
+		return p.schemeName == "ed25519" && ed25519.Verify(k, digest, sig)
 	case *ecdsa.PublicKey:
-		return a.schemeName == "ecdsa" && ecdsa.VerifyASN1(k, digest, sig)
+		return p.schemeName == "ecdsa" && ecdsa.VerifyASN1(k, digest, sig)
 	case *rsa.PublicKey:
-		return a.schemeName == "rsa" && rsa.VerifyPKCS1v15(k, a.hash, digest, sig) == nil
+		return p.schemeName == "rsa" && rsa.VerifyPKCS1v15(k, p.hash, digest, sig) == nil
 	}
 	return false
 }
 
-func (a *publicKeyScheme) checkSecret(secret string) error {
-	if a.secrets == nil {
+func (p *publicKeyScheme) checkSecret(secret string) error {
+	if p.secrets == nil {
 		return errors.New("public keys are fetched from the provider, and no secret is needed")
 	}
-	_, err := a.secrets.decode(secret)
+	_, err := p.secrets.decode(secret)
 	return err
 }
 
-func (a *publicKeyScheme) ready() error {
-	if a.secrets == nil {
+func (p *publicKeyScheme) ready() error {
+	if p.secrets == nil {
 		return nil
 	}
-	_, err := a.secrets.get()
+	_, err := p.secrets.get()
 	return err
 }
 

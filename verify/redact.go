@@ -133,8 +133,8 @@ func tokens(schemes []scheme) (all []*sharedSecret) {
 }
 
 // put replaces the token in d's query or body with text, if the field exists.
-func (t *sharedSecret) put(d *delivery.Delivery, text string) {
-	switch at := t.location; at.kind {
+func (s *sharedSecret) put(d *delivery.Delivery, text string) {
+	switch at := s.location; at.kind {
 	case "query":
 		if path, query, ok := strings.Cut(d.Target, "?"); ok {
 			d.Target = path + "?" + putField(query, at.arg, text)
@@ -142,8 +142,8 @@ func (t *sharedSecret) put(d *delivery.Delivery, text string) {
 	case "form":
 		d.Body = putForm(d, at.arg, text)
 	case "json":
-		if t.jsonInForm != "" {
-			d.Body = putForm(d, t.jsonInForm, "") // clear the whole field that contains the JSON
+		if s.jsonInForm != "" {
+			d.Body = putForm(d, s.jsonInForm, "") // clear the whole field that contains the JSON
 			return
 		}
 		d.Body = putJSON(d.Body, at.arg, text)

@@ -82,8 +82,8 @@ func (s Scheme) Param(text string) string { return expandParams(text, s.options.
 // Bindings returns the JWT claims that a token needs in order to be valid for d, such as the
 // hash of d's body. It returns nil if s is not a JWT scheme.
 func (s Scheme) Bindings(d *delivery.Delivery) (map[string]string, error) {
-	if t, ok := s.scheme.(*jwtScheme); ok {
-		return t.bindings(d)
+	if j, ok := s.scheme.(*jwtScheme); ok {
+		return j.bindings(d)
 	}
 	return nil, nil
 }
@@ -163,13 +163,13 @@ func (v *Verifier) Watch(ctx context.Context, d *delivery.Delivery, watch func(C
 }
 
 // report passes the result of a comparison to the request's watch callback.
-func (c *signedScheme) report(s *scope, g signatureSet, matches bool, err error) {
+func (ss *signedScheme) report(s *scope, set signatureSet, matches bool, err error) {
 	comparison := Comparison{
-		Scheme: c.self, Message: Message{c, s}, Item: s.item, Location: c.location.String(), Given: g.texts,
+		Scheme: ss.self, Message: Message{ss, s}, Item: s.item, Location: ss.location.String(), Given: set.texts,
 		URL: s.url, Time: s.time, Matches: matches, Err: err,
 	}
-	if c.time != nil {
-		comparison.At, _ = c.time.parse(s.time) // already validated
+	if ss.time != nil {
+		comparison.At, _ = ss.time.parse(s.time) // already validated
 	}
 	s.r.watch(comparison)
 }

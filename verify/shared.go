@@ -53,26 +53,26 @@ func (c *compiler) shared(field string, s *Spec, lenient bool) scheme {
 	return out
 }
 
-func (t *sharedSecret) precheck(h http.Header) error {
-	if t.location.kind != "header" {
+func (s *sharedSecret) precheck(h http.Header) error {
+	if s.location.kind != "header" {
 		return nil
 	}
-	return t.verify(context.Background(), &request{Delivery: headerOnly(h)})
+	return s.verify(context.Background(), &request{Delivery: headerOnly(h)})
 }
 
-func (t *sharedSecret) verify(_ context.Context, r *request) error {
-	if err := t.absent.check(r.Header); err != nil {
+func (s *sharedSecret) verify(_ context.Context, r *request) error {
+	if err := s.absent.check(r.Header); err != nil {
 		return err
 	}
-	text, err := t.location.one(&scope{r: r, jsonInForm: t.jsonInForm})
+	text, err := s.location.one(&scope{r: r, jsonInForm: s.jsonInForm})
 	if err != nil {
 		return err
 	}
-	given, err := t.unwrap(text)
+	given, err := s.unwrap(text)
 	if err != nil {
 		return err
 	}
-	keys, err := t.secrets.get()
+	keys, err := s.secrets.get()
 	if err != nil {
 		return &Error{Kind: Unavailable, Location: locationSecrets, Err: err}
 	}
@@ -83,15 +83,15 @@ func (t *sharedSecret) verify(_ context.Context, r *request) error {
 		matches |= subtle.ConstantTimeCompare(sum[:], key[:])
 	}
 	if matches != 1 {
-		return &Error{Kind: Mismatch, Location: t.location.String(), Detail: "does not match the shared secret"}
+		return &Error{Kind: Mismatch, Location: s.location.String(), Detail: "does not match the shared secret"}
 	}
 	return nil
 }
 
 // unwrap extracts the secret from Basic credentials or from the configured format.
-func (t *sharedSecret) unwrap(text string) (string, error) {
-	malformed := &Error{Kind: Malformed, Location: t.location.String(), Detail: "does not have the expected format"}
-	if t.basic {
+func (s *sharedSecret) unwrap(text string) (string, error) {
+	malformed := &Error{Kind: Malformed, Location: s.location.String(), Detail: "does not have the expected format"}
+	if s.basic {
 		scheme, rest, _ := strings.Cut(text, " ")
 		if !strings.EqualFold(scheme, "Basic") {
 			return "", malformed
@@ -102,14 +102,14 @@ func (t *sharedSecret) unwrap(text string) (string, error) {
 		}
 		return string(pair), nil
 	}
-	if len(text) < len(t.before)+len(t.after) || !strings.HasPrefix(text, t.before) || !strings.HasSuffix(text, t.after) {
+	if len(text) < len(s.before)+len(s.after) || !strings.HasPrefix(text, s.before) || !strings.HasSuffix(text, s.after) {
 		return "", malformed
 	}
-	return text[len(t.before) : len(text)-len(t.after)], nil
+	return text[len(s.before) : len(text)-len(s.after)], nil
 }
 
-func (t *sharedSecret) checksTimestamp() bool { return false }
-func (t *sharedSecret) checkSecret(secret string) error {
-	_, err := t.secrets.decode(secret)
+func (s *sharedSecret) checksTimestamp() bool { return false }
+func (s *sharedSecret) checkSecret(secret string) error {
+	_, err := s.secrets.decode(secret)
 	return err
 }

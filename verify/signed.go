@@ -45,76 +45,76 @@ type signedScheme struct {
 	params     map[string]string
 }
 
-func (c *signedScheme) precheck(h http.Header) error {
-	if err := c.absent.check(h); err != nil {
+func (ss *signedScheme) precheck(h http.Header) error {
+	if err := ss.absent.check(h); err != nil {
 		return err
 	}
-	s := c.scope(&request{Delivery: headerOnly(h)})
-	if c.location.kind == "header" {
-		if _, err := c.read(s); err != nil {
+	s := ss.scope(&request{Delivery: headerOnly(h)})
+	if ss.location.kind == "header" {
+		if _, err := ss.read(s); err != nil {
 			return err
 		}
 	}
-	if c.time != nil && c.time.location.kind == "header" {
-		text, err := c.time.location.one(s)
+	if ss.time != nil && ss.time.location.kind == "header" {
+		text, err := ss.time.location.one(s)
 		if err != nil {
 			return err
 		}
-		if _, err := c.time.parse(text); err != nil {
+		if _, err := ss.time.parse(text); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *signedScheme) scope(r *request) *scope {
-	return &scope{r: r, jsonInForm: c.jsonInForm, params: c.params, fields: c.fields, headers: c.headers}
+func (ss *signedScheme) scope(r *request) *scope {
+	return &scope{r: r, jsonInForm: ss.jsonInForm, params: ss.params, fields: ss.fields, headers: ss.headers}
 }
 
 // read parses the delivery's signatures. It returns an error if there are none.
-func (c *signedScheme) read(s *scope) (signatureSet, error) {
-	lines, err := c.location.lines(s)
+func (ss *signedScheme) read(s *scope) (signatureSet, error) {
+	lines, err := ss.location.lines(s)
 	if err != nil {
 		return signatureSet{}, err
 	}
-	g, err := c.envelope.open(lines, c.format)
+	set, err := ss.envelope.open(lines, ss.format)
 	if err != nil {
-		return signatureSet{}, &Error{Kind: Malformed, Location: c.location.String(), Err: err}
+		return signatureSet{}, &Error{Kind: Malformed, Location: ss.location.String(), Err: err}
 	}
-	if len(g.signatures) == 0 {
-		return signatureSet{}, &Error{Kind: Malformed, Location: c.location.String(), Detail: "no signature has the expected format"}
+	if len(set.signatures) == 0 {
+		return signatureSet{}, &Error{Kind: Malformed, Location: ss.location.String(), Detail: "no signature has the expected format"}
 	}
-	if c.format.carriesTime() {
-		if !g.hasTime {
-			return signatureSet{}, &Error{Kind: Malformed, Location: c.location.String(), Detail: "the timestamp is missing"}
+	if ss.format.carriesTime() {
+		if !set.hasTime {
+			return signatureSet{}, &Error{Kind: Malformed, Location: ss.location.String(), Detail: "the timestamp is missing"}
 		}
-		if _, err := c.time.parse(g.time); err != nil {
+		if _, err := ss.time.parse(set.time); err != nil {
 			return signatureSet{}, err
 		}
 	}
-	return g, nil
+	return set, nil
 }
 
-func (c *signedScheme) verify(ctx context.Context, r *request) error {
-	timeApart := c.time != nil && c.time.location.kind != ""
-	if !timeApart && c.bodyHash == nil && len(c.pinned) == 0 && len(c.absent) == 0 && c.each == "" {
-		return c.verifyOne(ctx, c.scope(r)) // verifyOne covers the precheck in this case
+func (ss *signedScheme) verify(ctx context.Context, r *request) error {
+	timeApart := ss.time != nil && ss.time.location.kind != ""
+	if !timeApart && ss.bodyHash == nil && len(ss.pinned) == 0 && len(ss.absent) == 0 && ss.each == "" {
+		return ss.verifyOne(ctx, ss.scope(r)) // verifyOne covers the precheck in this case
 	}
-	if err := c.precheck(r.Header); err != nil {
+	if err := ss.precheck(r.Header); err != nil {
 		return err
 	}
-	if err := c.bodyHash.check(r); err != nil {
+	if err := ss.bodyHash.check(r); err != nil {
 		return err
 	}
-	if err := c.pinned.check(c.scope(r)); err != nil {
+	if err := ss.pinned.check(ss.scope(r)); err != nil {
 		return err
 	}
-	scopes, err := c.scopes(r)
+	scopes, err := ss.scopes(r)
 	if err != nil {
 		return err
 	}
 	for _, s := range scopes {
-		if err := c.verifyOne(ctx, s); err != nil {
+		if err := ss.verifyOne(ctx, s); err != nil {
 			return s.itemError(err)
 		}
 	}
@@ -135,55 +135,55 @@ func (s *scope) itemError(err error) error {
 
 // scopes returns the inputs for building each text that the provider signed. There is one
 // entry for the whole delivery, or one per batch item if items are signed separately.
-func (c *signedScheme) scopes(r *request) ([]*scope, error) {
-	if c.each == "" {
-		return []*scope{c.scope(r)}, nil
+func (ss *signedScheme) scopes(r *request) ([]*scope, error) {
+	if ss.each == "" {
+		return []*scope{ss.scope(r)}, nil
 	}
-	doc, err := r.json(c.jsonInForm)
+	doc, err := r.json(ss.jsonInForm)
 	if err != nil {
 		return nil, err
 	}
-	items, err := doc.items(c.each)
+	items, err := doc.items(ss.each)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.reserve("json "+c.each, len(items)*itemCost); err != nil {
+	if err := r.reserve("json "+ss.each, len(items)*itemCost); err != nil {
 		return nil, err
 	}
 	scopes := make([]*scope, len(items))
 	for i := range items {
-		scopes[i] = c.scope(r)
+		scopes[i] = ss.scope(r)
 		scopes[i].doc = &items[i]
 		scopes[i].item = i + 1
 	}
 	return scopes, nil
 }
 
-func (c *signedScheme) verifyOne(ctx context.Context, s *scope) error {
-	g, err := c.read(s)
+func (ss *signedScheme) verifyOne(ctx context.Context, s *scope) error {
+	set, err := ss.read(s)
 	if err != nil {
 		return err
 	}
-	s.kid = g.kid
-	s.names = g.names
-	s.protected = g.protected
-	if err := c.patterns.check(s); err != nil {
+	s.kid = set.kid
+	s.names = set.names
+	s.protected = set.protected
+	if err := ss.patterns.check(s); err != nil {
 		return err
 	}
-	if s.time, err = c.timeText(s, g); err != nil {
+	if s.time, err = ss.timeText(s, set); err != nil {
 		return err
 	}
 	urls := []string{""}
-	if c.url != nil {
-		if urls, err = c.url.candidates(s.r.Target); err != nil {
+	if ss.url != nil {
+		if urls, err = ss.url.candidates(s.r.Target); err != nil {
 			return err
 		}
 	}
 	matches := false
 	for _, s.url = range urls {
-		ok, err := c.check(ctx, s, c.render(s), g.signatures)
+		ok, err := ss.check(ctx, s, ss.render(s), set.signatures)
 		if s.r.watch != nil {
-			c.report(s, g, ok, err)
+			ss.report(s, set, ok, err)
 		}
 		if err != nil {
 			return err
@@ -194,45 +194,45 @@ func (c *signedScheme) verifyOne(ctx context.Context, s *scope) error {
 		}
 	}
 	if !matches {
-		return &Error{Kind: Mismatch, Location: c.location.String(), Detail: "no signature matches"}
+		return &Error{Kind: Mismatch, Location: ss.location.String(), Detail: "no signature matches"}
 	}
-	if c.time != nil {
+	if ss.time != nil {
 		// Check the timestamp last, so that a delivery is reported as Stale only if its
 		// signature is valid.
-		return c.time.check(s.time, s.r.Arrived)
+		return ss.time.check(s.time, s.r.Arrived)
 	}
 	return nil
 }
 
 // timeText returns the timestamp as it was sent.
-func (c *signedScheme) timeText(s *scope, g signatureSet) (string, error) {
+func (ss *signedScheme) timeText(s *scope, set signatureSet) (string, error) {
 	switch {
-	case c.time == nil:
+	case ss.time == nil:
 		return "", nil
-	case c.time.location.kind == "":
-		return g.time, nil
+	case ss.time.location.kind == "":
+		return set.time, nil
 	}
-	text, err := c.time.location.one(s)
+	text, err := ss.time.location.one(s)
 	if err != nil {
 		return "", err
 	}
-	_, err = c.time.parse(text)
+	_, err = ss.time.parse(text)
 	return text, err
 }
 
 // render returns a function that writes the signed text.
-func (c *signedScheme) render(s *scope) func(io.Writer, []byte) error {
+func (ss *signedScheme) render(s *scope) func(io.Writer, []byte) error {
 	return func(w io.Writer, secret []byte) error {
 		s.secret = secret
 		defer func() { s.secret = nil }()
-		if !c.lower {
-			return c.text.render(w, s)
+		if !ss.lower {
+			return ss.text.render(w, s)
 		}
 		if err := s.r.reserve("body", signedCost*len(s.r.Body)); err != nil {
 			return err
 		}
 		var b bytes.Buffer
-		if err := c.text.render(&b, s); err != nil {
+		if err := ss.text.render(&b, s); err != nil {
 			return err
 		}
 		_, err := w.Write(bytes.ToLower(b.Bytes()))
@@ -240,6 +240,6 @@ func (c *signedScheme) render(s *scope) func(io.Writer, []byte) error {
 	}
 }
 
-func (c *signedScheme) checksTimestamp() bool { return c.time != nil && c.time.tolerance > 0 }
+func (ss *signedScheme) checksTimestamp() bool { return ss.time != nil && ss.time.tolerance > 0 }
 
 var errNoTime error = safeError("{time} is used, but time is not set; add a setting such as time: {unit: s}")

@@ -50,26 +50,26 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ev.Close() })
-	r := &fixture{log: &bytes.Buffer{}, keys: map[string]lock.Key{}}
+	f := &fixture{log: &bytes.Buffer{}, keys: map[string]lock.Key{}}
 	settings := &config.Config{
 		Routes:   []*config.Route{{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect}},
 		AdminURL: &url.URL{Scheme: "https", Host: "page.example"},
 	}
-	r.service = &admin.Service{
+	f.service = &admin.Service{
 		Store: store, Catalog: store, DeliveryLog: ev, Namespace: "shop",
 		Config: func() *config.Config { return settings },
 		Scopes: func() []admin.Scope {
 			return []admin.Scope{{Name: "stripe", Retention: time.Hour, RetryWindow: time.Minute}}
 		},
 		Decided: func(d admin.Decision, _ admin.Outcome) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.applied = append(r.applied, string(d.Action))
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.applied = append(f.applied, string(d.Action))
 		},
 	}
-	r.fill(t, store, ev)
+	f.fill(t, store, ev)
 	s := New(Options{
-		Service: r.service, Hosts: []string{"ops.example"}, Log: slog.New(slog.NewTextHandler(r.log, nil)),
+		Service: f.service, Hosts: []string{"ops.example"}, Log: slog.New(slog.NewTextHandler(f.log, nil)),
 		Tokens: func() []admin.Token {
 			return []admin.Token{{Name: "admin", Secret: adminToken}, {Name: "eye", Secret: readOnlyToken, ReadOnly: true}}
 		},
@@ -77,13 +77,13 @@ func newFixture(t *testing.T) *fixture {
 			return []deliverylog.RejectionSample{{At: time.Now().UTC(), Route: "stripe", Result: "unverified", Status: 401}}
 		},
 	})
-	r.Server = httptest.NewServer(s.http.Handler)
-	t.Cleanup(r.Close)
-	return r
+	f.Server = httptest.NewServer(s.http.Handler)
+	t.Cleanup(f.Close)
+	return f
 }
 
 // fill writes one done, one unknown and one failed event to the store and the delivery log.
-func (r *fixture) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
+func (f *fixture) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
 	for text, state := range map[string]lock.State{"evt_done": lock.StateDone, "evt_unknown": lock.StateUnknown, "evt_released": lock.StateReleased} {
 		rec := lock.Record{
 			Key: lock.KeyOf("shop", "stripe", text), Text: text, State: state, Attempt: 1, Version: lock.NewVersion(), Token: lock.NewToken(),
@@ -98,7 +98,7 @@ func (r *fixture) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
 		if _, err := store.Apply(t.Context(), []lock.Change{{Next: rec, Seen: true}}); err != nil {
 			t.Fatal(err)
 		}
-		r.keys[text] = rec.Key
+		f.keys[text] = rec.Key
 		err := ev.Write(t.Context(), []deliverylog.Entry{{
 			ID: deliverylog.ID([]byte(fmt.Sprintf("%-16.16s", text))), Key: rec.Key, First: time.Now(), Last: time.Now(), Count: 1, Route: "stripe", Provider: "stripe",
 			Result: "fresh", Status: 200, Details: deliverylog.Details{
@@ -115,19 +115,19 @@ func (r *fixture) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
 	}
 }
 
-func (r *fixture) client(t *testing.T) *Client {
+func (f *fixture) client(t *testing.T) *Client {
 	t.Helper()
-	u, err := url.Parse(r.URL)
+	u, err := url.Parse(f.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Client{URL: u, Token: adminToken, HTTP: r.Client()}
+	return &Client{URL: u, Token: adminToken, HTTP: f.Client()}
 }
 
 // request sends a request. header contains alternating names and values.
-func (r *fixture) request(t *testing.T, method, path, body string, header ...string) (int, string) {
+func (f *fixture) request(t *testing.T, method, path, body string, header ...string) (int, string) {
 	t.Helper()
-	req, err := http.NewRequest(method, r.URL+path, strings.NewReader(body))
+	req, err := http.NewRequest(method, f.URL+path, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func (r *fixture) request(t *testing.T, method, path, body string, header ...str
 		}
 		req.Header.Set(header[i], header[i+1])
 	}
-	resp, err := r.Client().Do(req)
+	resp, err := f.Client().Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,9 +151,9 @@ func (r *fixture) request(t *testing.T, method, path, body string, header ...str
 }
 
 func TestAuthorizationAndValidation(t *testing.T) {
-	r := newFixture(t)
+	f := newFixture(t)
 	good, readOnly := "Bearer "+adminToken, "Bearer "+readOnlyToken
-	decision := fmt.Sprintf(`{"action":"mark-done","reason":"r","events":[{"scope":"stripe","digest":"%s","version":"%032d"}]}`, r.keys["evt_unknown"].Digest, 1)
+	decision := fmt.Sprintf(`{"action":"mark-done","reason":"r","events":[{"scope":"stripe","digest":"%s","version":"%032d"}]}`, f.keys["evt_unknown"].Digest, 1)
 	for _, c := range []struct {
 		name, method, path, body string
 		want                     int
@@ -187,17 +187,17 @@ func TestAuthorizationAndValidation(t *testing.T) {
 		{"an event that is not known", "GET", "/v1/history?key=evt_none", "", 404, []string{"Authorization", good}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			status, body := r.request(t, c.method, c.path, c.body, c.header...)
+			status, body := f.request(t, c.method, c.path, c.body, c.header...)
 			if status != c.want {
 				t.Errorf("got %d %s, want %d", status, body, c.want)
 			}
 		})
 	}
-	if strings.Contains(r.log.String(), adminToken[:31]) {
+	if strings.Contains(f.log.String(), adminToken[:31]) {
 		t.Error("a token is in the log")
 	}
-	if len(r.applied) != 0 {
-		t.Errorf("rejected requests applied these actions: %v", r.applied)
+	if len(f.applied) != 0 {
+		t.Errorf("rejected requests applied these actions: %v", f.applied)
 	}
 }
 
@@ -236,8 +236,8 @@ func conforms(t *testing.T, what string, schema json.RawMessage, text string) {
 
 // A Client must return the same values and errors as the admin.Service behind the API.
 func TestClient(t *testing.T) {
-	r := newFixture(t)
-	c := r.client(t)
+	f := newFixture(t)
+	c := f.client(t)
 	page, err := c.Find(t.Context(), admin.Query{Tag: "order=evt_unknown", Limit: 10})
 	if err != nil {
 		t.Fatal(err)
@@ -352,7 +352,7 @@ func TestClientDetectsOtherServer(t *testing.T) {
 
 // Errors explain the problem without repeating the invalid value.
 func TestErrorMessages(t *testing.T) {
-	r := newFixture(t)
+	f := newFixture(t)
 	for path, want := range map[string]string{
 		"/v1/events?limit=CANARY7":         "limit is invalid: it must be a whole number",
 		"/v1/events?recent=CANARY7":        "recent is invalid: it must be true or false",
@@ -368,7 +368,7 @@ func TestErrorMessages(t *testing.T) {
 		"/v1/history":                      "key is invalid: it is required",
 		"/v1/stats?within=CANARY7":         "within is invalid: it must be a duration such as",
 	} {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, r.URL+path, nil)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, f.URL+path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -54,9 +54,9 @@ func TestOpenAPIIsUpToDate(t *testing.T) {
 
 // Successful responses and errors must match the schemas in openapi.json.
 func TestOpenAPI(t *testing.T) {
-	r := newFixture(t)
+	f := newFixture(t)
 	ref := func(key string) string {
-		h, err := r.service.ShowKey(t.Context(), "stripe", key, false)
+		h, err := f.service.ShowKey(t.Context(), "stripe", key, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +74,7 @@ func TestOpenAPI(t *testing.T) {
 		"POST /v1/inbox":  {`{"name":"stripe","action":"drain","reason":"r"}`},
 		"POST /v1/logins": {`{}`},
 	}
-	fill := strings.NewReplacer("{scope}", "stripe", "{digest}", r.keys["evt_unknown"].Digest.String())
+	fill := strings.NewReplacer("{scope}", "stripe", "{digest}", f.keys["evt_unknown"].Digest.String())
 	// Call the write endpoints first, so that the others have more data to return.
 	for _, e := range slices.Backward((&Server{}).endpoints(&input{})) {
 		given := inputs[e.method+" "+e.path]
@@ -87,14 +87,14 @@ func TestOpenAPI(t *testing.T) {
 			if e.body != nil {
 				path, body = fill.Replace(e.path), text
 			}
-			status, response := r.request(t, e.method, path, body, "Authorization", "Bearer "+adminToken)
+			status, response := f.request(t, e.method, path, body, "Authorization", "Bearer "+adminToken)
 			if status != 200 {
 				t.Fatalf("%s: got %d %s, want 200", path, status, response)
 			}
 			conforms(t, path, schema, response)
 		}
 	}
-	_, response := r.request(t, "GET", "/v1/events?status=no", "", "Authorization", "Bearer "+adminToken)
+	_, response := f.request(t, "GET", "/v1/events?status=no", "", "Authorization", "Bearer "+adminToken)
 	conforms(t, "error response", []byte(`{"$ref":"#/components/schemas/Problem"}`), response)
 }
 

@@ -29,16 +29,16 @@ type deadlineRecorder struct {
 	deadline time.Time
 }
 
-func (w *deadlineRecorder) SetWriteDeadline(deadline time.Time) error {
-	w.deadline = deadline
+func (r *deadlineRecorder) SetWriteDeadline(deadline time.Time) error {
+	r.deadline = deadline
 	return nil
 }
 
-func (w *deadlineRecorder) Write(b []byte) (int, error) {
-	if !time.Now().Before(w.deadline) {
+func (r *deadlineRecorder) Write(b []byte) (int, error) {
+	if !time.Now().Before(r.deadline) {
 		return 0, os.ErrDeadlineExceeded
 	}
-	return w.ResponseRecorder.Write(b)
+	return r.ResponseRecorder.Write(b)
 }
 
 func TestClientLearnsThatItsSearchTimedOut(t *testing.T) {
@@ -48,12 +48,12 @@ func TestClientLearnsThatItsSearchTimedOut(t *testing.T) {
 			Tokens:  func() []admin.Token { return []admin.Token{{Name: "admin", Secret: adminToken}} },
 			Log:     slog.New(slog.DiscardHandler),
 		})
-		r := httptest.NewRequest(http.MethodGet, "http://127.0.0.1/v1/events?text=88", nil)
-		r.Header.Set("Authorization", "Bearer "+adminToken)
-		w := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}
-		s.http.Handler.ServeHTTP(w, r)
-		if got := w.Body.String(); !strings.Contains(got, "the search timed out") {
-			t.Errorf("response = %d %q, want one that reports the timeout", w.Code, got)
+		req := httptest.NewRequest(http.MethodGet, "http://127.0.0.1/v1/events?text=88", nil)
+		req.Header.Set("Authorization", "Bearer "+adminToken)
+		r := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}
+		s.http.Handler.ServeHTTP(r, req)
+		if got := r.Body.String(); !strings.Contains(got, "the search timed out") {
+			t.Errorf("response = %d %q, want one that reports the timeout", r.Code, got)
 		}
 	})
 }

@@ -48,24 +48,24 @@ func newFixture(t testing.TB) *fixture {
 
 // put creates or overwrites a claim, and returns the value that selects its event in a
 // dashboard form (see refOf).
-func (r *fixture) put(key string, record lock.Record) string {
+func (f *fixture) put(key string, record lock.Record) string {
 	record.Key, record.Text, record.Version = lock.KeyOf("shop", "stripe", key), key, lock.NewVersion()
-	if _, err := r.service.Store.Apply(r.Context(), []lock.Change{{Expect: r.claim(key).Version, Next: record}}); err != nil {
-		r.Fatal(err)
+	if _, err := f.service.Store.Apply(f.Context(), []lock.Change{{Expect: f.claim(key).Version, Next: record}}); err != nil {
+		f.Fatal(err)
 	}
-	return refOf(r.claim(key))
+	return refOf(f.claim(key))
 }
 
-func (r *fixture) claim(key string) *admin.Event {
-	events, err := r.service.Events(r.Context(), []admin.Ref{{Scope: "stripe", Digest: lock.KeyOf("", "", key).Digest}})
+func (f *fixture) claim(key string) *admin.Event {
+	events, err := f.service.Events(f.Context(), []admin.Ref{{Scope: "stripe", Digest: lock.KeyOf("", "", key).Digest}})
 	if err != nil {
-		r.Fatal(err)
+		f.Fatal(err)
 	}
 	return &events[0]
 }
 
 // send sends a GET request, or a POST if form is not nil.
-func (r *fixture) send(cookie, target string, form url.Values, header ...string) *httptest.ResponseRecorder {
+func (f *fixture) send(cookie, target string, form url.Values, header ...string) *httptest.ResponseRecorder {
 	req := httptest.NewRequest(http.MethodGet, target, strings.NewReader(form.Encode()))
 	if form != nil {
 		req.Method = http.MethodPost
@@ -74,26 +74,26 @@ func (r *fixture) send(cookie, target string, form url.Values, header ...string)
 		req.Header.Set(pair[0], pair[1])
 	}
 	w := httptest.NewRecorder()
-	replica := r.replica
+	replica := f.replica
 	if replica == nil {
-		replica = r.start()
+		replica = f.start()
 	}
 	replica.ServeHTTP(w, req)
 	return w
 }
 
-func (r *fixture) start() http.Handler {
+func (f *fixture) start() http.Handler {
 	return New(Options{
-		Service: r.service, WrongToken: func(string) {}, Log: slog.New(slog.DiscardHandler),
+		Service: f.service, WrongToken: func(string) {}, Log: slog.New(slog.DiscardHandler),
 		Tokens: func() []admin.Token { return []admin.Token{{Name: "admin"}, operator, viewer} },
 	})
 }
 
 func TestChangesRequireAuthorization(t *testing.T) {
-	r := newFixture(t)
-	ref := r.put("evt_1", lock.Record{State: lock.StateUnknown})
+	f := newFixture(t)
+	ref := f.put("evt_1", lock.Record{State: lock.StateUnknown})
 	own, readOnly, left := admin.NewSession(operator, "", time.Hour), admin.NewSession(viewer, "", time.Hour), admin.NewSession(operator, "", time.Hour)
-	r.send(left.Cookie(), "/logout", url.Values{"csrf": {left.CSRF()}})
+	f.send(left.Cookie(), "/logout", url.Values{"csrf": {left.CSRF()}})
 	for name, c := range map[string]struct {
 		cookie, csrf, site string
 		want               int
@@ -113,17 +113,17 @@ func TestChangesRequireAuthorization(t *testing.T) {
 	} {
 		for _, path := range []string{"/decide", "/preview", "/control"} {
 			form := url.Values{"csrf": {c.csrf}, "event": {ref}, "action": {"mark-done"}, "reason": {"r"}}
-			if w := r.send(c.cookie, path, form, "Sec-Fetch-Site", c.site); w.Code != c.want || r.claim("evt_1").Status != "held" {
-				t.Errorf("%s, %s: got %d and a %s event, want %d and a held event", name, path, w.Code, r.claim("evt_1").Status, c.want)
+			if w := f.send(c.cookie, path, form, "Sec-Fetch-Site", c.site); w.Code != c.want || f.claim("evt_1").Status != "held" {
+				t.Errorf("%s, %s: got %d and a %s event, want %d and a held event", name, path, w.Code, f.claim("evt_1").Status, c.want)
 			}
 		}
 	}
 }
 
 func TestLogin(t *testing.T) {
-	r := newFixture(t)
+	f := newFixture(t)
 	for next, want := range map[string]string{"/waiting?cause=timeout": "/waiting?cause=timeout", "//evil": "/", `/\evil`: "/", "/\t/evil": "/", "https://evil": "/"} {
-		w := r.send("", "/login", url.Values{"token": {operator.Secret}, "next": {next}}, "X-Forwarded-Proto", "https")
+		w := f.send("", "/login", url.Values{"token": {operator.Secret}, "next": {next}}, "X-Forwarded-Proto", "https")
 		cookie := w.Header().Get("Set-Cookie")
 		if got := w.Header().Get("Location"); got != want {
 			t.Errorf("next=%q redirects to %q, want %q", next, got, want)
@@ -135,27 +135,27 @@ func TestLogin(t *testing.T) {
 			t.Errorf("the cookie contains the token: %q", cookie)
 		}
 	}
-	if w := r.send("", "/login", url.Values{"token": {""}}); w.Code != 401 {
+	if w := f.send("", "/login", url.Values{"token": {""}}); w.Code != 401 {
 		t.Errorf("no token: %d", w.Code)
 	}
 	ticket := "/login?ticket=" + admin.NewTicket(viewer, "")
-	if first, second := r.send("", ticket, nil), r.send("", ticket, nil); first.Code != 303 || second.Code != 401 {
+	if first, second := f.send("", ticket, nil), f.send("", ticket, nil); first.Code != 303 || second.Code != 401 {
 		t.Errorf("ticket login = %d, then %d on another replica; want 303, then 401", first.Code, second.Code)
 	}
 }
 
 func TestPreviewOmitsLaterEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
-		r.put("already listed", lock.Record{State: lock.StateUnknown})
-		list := r.send(s.Cookie(), "/waiting", nil).Body.String()
+		f, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
+		f.put("already listed", lock.Record{State: lock.StateUnknown})
+		list := f.send(s.Cookie(), "/waiting", nil).Body.String()
 		shown := regexp.MustCompile(`name="shown" value="(.*?)"`).FindStringSubmatch(list)
 		if shown == nil {
 			t.Fatalf("the list has no field named shown:\n%s", list)
 		}
 		time.Sleep(time.Minute)
-		r.put("arrived later", lock.Record{State: lock.StateUnknown})
-		w := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "matching": {"/waiting"}, "shown": shown[1:]})
+		f.put("arrived later", lock.Record{State: lock.StateUnknown})
+		w := f.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "matching": {"/waiting"}, "shown": shown[1:]})
 		if !strings.Contains(w.Body.String(), "Resolve 1 event") {
 			t.Errorf("want a preview of 1 event, got %d %s", w.Code, w.Body)
 		}
@@ -164,31 +164,31 @@ func TestPreviewOmitsLaterEvents(t *testing.T) {
 
 func TestRiskyDecisionsNeedConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
+		f, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
 		decide := func(want int, verb, also string, refs ...string) {
 			t.Helper()
-			w := r.send(s.Cookie(), "/decide", url.Values{"csrf": {s.CSRF()}, "event": refs, "action": {verb}, "reason": {"r"}, also: {"/waiting"}})
+			w := f.send(s.Cookie(), "/decide", url.Values{"csrf": {s.CSRF()}, "event": refs, "action": {verb}, "reason": {"r"}, also: {"/waiting"}})
 			if w.Code != want || want == 200 && !strings.Contains(w.Body.String(), "card good") {
 				t.Errorf("%s with %q: %d %s", verb, also, w.Code, w.Body)
 			}
 		}
-		failed := r.put("500", lock.Record{State: lock.StateUnknown, Cause: lock.CauseResponded})
-		killed := r.put("502", lock.Record{State: lock.StateUnknown, Cause: lock.CauseBroken})
+		failed := f.put("500", lock.Record{State: lock.StateUnknown, Cause: lock.CauseResponded})
+		killed := f.put("502", lock.Record{State: lock.StateUnknown, Cause: lock.CauseBroken})
 		decide(400, "mark-done", "matching")
 		decide(422, "mark-done", "", failed, killed)
-		decide(422, "mark-done", "", failed, r.put("504, then 500", lock.Record{State: lock.StateUnknown, Cause: lock.CauseResponded, NoResponses: 1}))
+		decide(422, "mark-done", "", failed, f.put("504, then 500", lock.Record{State: lock.StateUnknown, Cause: lock.CauseResponded, NoResponses: 1}))
 		decide(200, "mark-done", "mixed", failed, killed)
 		decide(409, "retry", "", failed)
 
-		early := r.put("504", lock.Record{State: lock.StateUnknown, RunsUntil: time.Hour})
+		early := f.put("504", lock.Record{State: lock.StateUnknown, RunsUntil: time.Hour})
 		decide(422, "retry", "", early)
 		decide(200, "retry", "force", early)
 
 		stored := lock.Record{State: lock.StateAccepted, Mark: lock.MarkAcknowledged, Schedule: lock.Schedule{Due: time.Second}, Request: []byte{1}}
-		untried := r.put("stored", stored)
+		untried := f.put("stored", stored)
 		stored.Schedule.Tries++
-		tried := r.put("stored", stored)
-		r.put("stored", stored) // a worker postpones the event
+		tried := f.put("stored", stored)
+		f.put("stored", stored) // a worker postpones the event
 		decide(409, "discard", "", untried)
 		decide(200, "discard", "", tried)
 	})
@@ -200,30 +200,30 @@ type indexesOnly struct {
 	t *testing.T
 }
 
-func (c indexesOnly) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
+func (i indexesOnly) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	if !slices.Contains([]lock.State{lock.StateUnknown, lock.StateReleased, lock.StateRunning, lock.StateAccepted, lock.StateDead}, f.State) {
-		c.t.Errorf("unindexed query: %+v", f)
+		i.t.Errorf("unindexed query: %+v", f)
 	}
-	return c.Catalog.List(ctx, f, after, limit)
+	return i.Catalog.List(ctx, f, after, limit)
 }
 
-func (c indexesOnly) Count(context.Context, string) (lock.Counts, error) {
-	c.t.Error("Count scans the whole store")
+func (i indexesOnly) Count(context.Context, string) (lock.Counts, error) {
+	i.t.Error("Count scans the whole store")
 	return lock.Counts{}, nil
 }
 
 var screens = []string{"/", "/waiting", "/events", "/event", "/routes", "/inbox", "/queues", "/rejected", "/audit", "/status"}
 
 func TestNoScreenReadsTheWholeStore(t *testing.T) {
-	r := newFixture(t)
-	r.put("evt_1", lock.Record{State: lock.StateUnknown})
-	r.service.Catalog = indexesOnly{r.service.Catalog, t}
+	f := newFixture(t)
+	f.put("evt_1", lock.Record{State: lock.StateUnknown})
+	f.service.Catalog = indexesOnly{f.service.Catalog, t}
 	for _, query := range []string{"q=4471", "status=done", "status=newer", "result=fresh", "from=9d&cause=responded"} {
-		r.send(admin.NewSession(operator, "", time.Hour).Cookie(), "/events?"+query, nil)
-		r.send(admin.NewSession(operator, "", time.Hour).Cookie(), "/waiting?"+query, nil)
+		f.send(admin.NewSession(operator, "", time.Hour).Cookie(), "/events?"+query, nil)
+		f.send(admin.NewSession(operator, "", time.Hour).Cookie(), "/waiting?"+query, nil)
 	}
 	for _, path := range screens {
-		w := r.send(admin.NewSession(operator, "", time.Hour).Cookie(), eventURL(path, "stripe", r.claim("evt_1").Digest)+"&q=evt", nil)
+		w := f.send(admin.NewSession(operator, "", time.Hour).Cookie(), eventURL(path, "stripe", f.claim("evt_1").Digest)+"&q=evt", nil)
 		if w.Code != 200 || w.Header().Get("Content-Security-Policy") != securityPolicy {
 			t.Errorf("%s: want 200 with the security policy, got %d %s", path, w.Code, w.Body)
 		}
@@ -231,23 +231,23 @@ func TestNoScreenReadsTheWholeStore(t *testing.T) {
 }
 
 func TestRoutesScreenListsJobScopes(t *testing.T) {
-	r := newFixture(t)
-	r.service.Settings().Claims.Scopes = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "hold"}}
-	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>hold", "/events?scope=jobs%2FApp%5CEnrol")
+	f := newFixture(t)
+	f.service.Settings().Claims.Scopes = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "hold"}}
+	f.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>hold", "/events?scope=jobs%2FApp%5CEnrol")
 }
 
-func (r *fixture) shows(target string, phrases ...string) {
-	r.Helper()
-	body := r.get(target)
+func (f *fixture) shows(target string, phrases ...string) {
+	f.Helper()
+	body := f.get(target)
 	for _, phrase := range phrases {
 		if !strings.Contains(body, phrase) {
-			r.Errorf("%s lacks %q: %s", target, phrase, body)
+			f.Errorf("%s lacks %q: %s", target, phrase, body)
 		}
 	}
 }
 
 func TestFilterByPossibleEffect(t *testing.T) {
-	r := newFixture(t)
+	f := newFixture(t)
 	events := map[string]lock.Record{
 		"evt_rejected":  {State: lock.StateReleased, Retain: time.Hour},
 		"evt_failed":    {State: lock.StateUnknown, Mark: lock.MarkUncertain},
@@ -255,10 +255,10 @@ func TestFilterByPossibleEffect(t *testing.T) {
 	}
 	for key, record := range events {
 		record.Cause = lock.CauseResponded
-		r.put(key, record)
+		f.put(key, record)
 	}
 	for note, want := range map[string]string{"no": "evt_rejected", "responded": "evt_failed", "yes": "evt_failed evt_timed_out"} {
-		body := r.send(admin.NewSession(viewer, "", time.Hour).Cookie(), link("/events", "scope", "stripe", "may_have_effect", note), nil).Body.String()
+		body := f.send(admin.NewSession(viewer, "", time.Hour).Cookie(), link("/events", "scope", "stripe", "may_have_effect", note), nil).Body.String()
 		for key := range events {
 			if listed := strings.Contains(body, key); listed != strings.Contains(want, key) {
 				t.Errorf("may_have_effect=%s lists %s: %v", note, key, listed)
@@ -268,16 +268,16 @@ func TestFilterByPossibleEffect(t *testing.T) {
 }
 
 // No query parameter may cause a server error or inject markup.
-func FuzzScreens(f *testing.F) {
-	r := newFixture(f)
-	r.put("<xss>", lock.Record{State: lock.StateUnknown, Tags: []string{"order=<xss>"}})
+func FuzzScreens(fuzz *testing.F) {
+	f := newFixture(fuzz)
+	f.put("<xss>", lock.Record{State: lock.StateUnknown, Tags: []string{"order=<xss>"}})
 	for _, name := range strings.Fields("q scope route status cause sort after from within digest name may_have_effect") {
-		f.Add(name, `"><xss>`)
+		fuzz.Add(name, `"><xss>`)
 	}
-	f.Add("status", "done")
-	f.Fuzz(func(t *testing.T, name, value string) {
+	fuzz.Add("status", "done")
+	fuzz.Fuzz(func(t *testing.T, name, value string) {
 		for _, path := range screens {
-			w := r.send(admin.NewSession(operator, value, time.Hour).Cookie(), link(path, name, value), nil)
+			w := f.send(admin.NewSession(operator, value, time.Hour).Cookie(), link(path, name, value), nil)
 			if w.Code >= 500 || strings.Contains(w.Body.String(), "<xss") {
 				t.Errorf("%s: want no server error and no unescaped input, got %d %s", path, w.Code, w.Body)
 			}
@@ -291,10 +291,10 @@ func TestAlertsLeadToScreens(t *testing.T) {
 	if len(links) == 0 {
 		t.Fatal("no links: ", err)
 	}
-	r := newFixture(t)
+	f := newFixture(t)
 	for _, found := range links {
 		target := regexp.MustCompile(`{{.*?}}`).ReplaceAllString(string(found[1]), "stripe")
-		if w := r.send(admin.NewSession(viewer, "", time.Hour).Cookie(), target, nil); w.Code != 200 {
+		if w := f.send(admin.NewSession(viewer, "", time.Hour).Cookie(), target, nil); w.Code != 200 {
 			t.Errorf("%s: status = %d, want 200", target, w.Code)
 		}
 	}

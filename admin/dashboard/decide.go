@@ -21,7 +21,7 @@ type choice struct {
 }
 
 func allInInbox(events []admin.Event) bool {
-	return !slices.ContainsFunc(events, func(c admin.Event) bool { return !c.InInbox })
+	return !slices.ContainsFunc(events, func(e admin.Event) bool { return !e.InInbox })
 }
 
 // choices lists the actions that at least one of the selected events allows. An action is
@@ -64,14 +64,14 @@ func deletesData(action admin.Action) bool {
 func newChoice(label display.ActionLabel, events []admin.Event) choice {
 	ch := choice{ActionLabel: label}
 	for i := range events {
-		switch c := &events[i]; {
-		case slices.Contains(c.Allowed, label.Name):
+		switch e := &events[i]; {
+		case slices.Contains(e.Allowed, label.Name):
 			ch.Fits++
-		case slices.Contains(c.AllowedWithForce, label.Name):
+		case slices.Contains(e.AllowedWithForce, label.Name):
 			ch.Early++
-			ch.WhyNot = "the app may still be running the attempt for another " + display.Span(display.MayRunFor(c))
+			ch.WhyNot = "the app may still be running the attempt for another " + display.Span(display.MayRunFor(e))
 		default:
-			ch.WhyNot = c.NotAllowed[label.Name]
+			ch.WhyNot = e.NotAllowed[label.Name]
 		}
 	}
 	return ch
@@ -81,11 +81,11 @@ func newChoice(label display.ActionLabel, events []admin.Event) choice {
 // is submitted, the value is computed again to detect whether the event has changed. The
 // state is normally the claim's version. A pending event can get a new version while the
 // operator is still typing, so its failure count is used instead.
-func refOf(c *admin.Event) string {
-	if c.Status == admin.StatusPending {
-		return fmt.Sprintf("%s accepted-%d-%t %s", c.Digest, c.Failures, c.MayHaveEffect, c.Scope)
+func refOf(e *admin.Event) string {
+	if e.Status == admin.StatusPending {
+		return fmt.Sprintf("%s accepted-%d-%t %s", e.Digest, e.Failures, e.MayHaveEffect, e.Scope)
 	}
-	return fmt.Sprintf("%s %x %s", c.Digest, c.Version[:], c.Scope)
+	return fmt.Sprintf("%s %x %s", e.Digest, e.Version[:], e.Scope)
 }
 
 // A proposal describes the events that an operator is about to act on.
@@ -131,34 +131,34 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 		return s.Agent && slices.ContainsFunc(p.Events, func(e admin.Event) bool { return e.Scope == s.Name })
 	})
 	for i := range p.Events {
-		c := &p.Events[i]
-		kind := strings.TrimSuffix(string(c.Status)+": "+display.Cause(c.Status, c.Cause), ": ")
-		if note := display.EffectNote(c); note != "" {
+		e := &p.Events[i]
+		kind := strings.TrimSuffix(string(e.Status)+": "+display.Cause(e.Status, e.Cause), ": ")
+		if note := display.EffectNote(e); note != "" {
 			kind += ", and " + note
 		}
-		if c.Group != "" {
-			kind = fmt.Sprintf("%s in group %s: %s", c.Status, c.Group, display.GroupName(c.Attempts))
+		if e.Group != "" {
+			kind = fmt.Sprintf("%s in group %s: %s", e.Status, e.Group, display.GroupName(e.Attempts))
 		}
-		if c.InInbox {
+		if e.InInbox {
 			kind += " (in the inbox)"
 		}
 		p.Kinds[kind]++
-		if c.LastError != "" && !c.Partial() {
-			p.Responses[c.LastError]++
+		if e.LastError != "" && !e.Partial() {
+			p.Responses[e.LastError]++
 		}
-		if len(c.AllowedWithForce) > 0 {
+		if len(e.AllowedWithForce) > 0 {
 			p.Early++
 		}
-		if c.Status == admin.StatusDone {
+		if e.Status == admin.StatusDone {
 			p.Done++
 		}
-		if c.RetryMayDuplicate {
+		if e.RetryMayDuplicate {
 			p.MayDuplicate++
 		}
-		if c.RetryMethod == admin.RetrySend {
+		if e.RetryMethod == admin.RetrySend {
 			p.Sendable++
 		}
-		if display.GivenUp(c) {
+		if display.GivenUp(e) {
 			p.GivenUp++
 		}
 	}
@@ -186,15 +186,15 @@ func (p *proposal) find(ctx context.Context, service *admin.Service, listURL str
 // time at which the operator's list was loaded. It tolerates one second, because an event's
 // times are computed from ages that the store reports, and so can be late by one round trip.
 func (p *proposal) leaveOutSince(shown time.Time) {
-	p.Events = slices.DeleteFunc(p.Events, func(c admin.Event) bool {
-		since := c.Changed
-		if c.Status == admin.StatusPending { // see refOf
-			since = c.FirstSeen
+	p.Events = slices.DeleteFunc(p.Events, func(e admin.Event) bool {
+		since := e.Changed
+		if e.Status == admin.StatusPending { // see refOf
+			since = e.FirstSeen
 		}
 		if since.Sub(shown) <= time.Second {
 			return false
 		}
-		p.Changed = append(p.Changed, c)
+		p.Changed = append(p.Changed, e)
 		return true
 	})
 }

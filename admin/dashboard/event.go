@@ -48,8 +48,8 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 		return nil, err
 	}
 	for i := range history.Timeline {
-		if m := &history.Timeline[i]; m.Response != nil {
-			e.LastResponse = m
+		if entry := &history.Timeline[i]; entry.Response != nil {
+			e.LastResponse = entry
 		}
 	}
 	return &view{Template: "event", Title: "Event " + display.Shortened(history.Event.Key, 60), Live: true, Revision: revision(history.Event), Data: e}, nil

@@ -11,14 +11,14 @@ import (
 )
 
 func TestOverviewListsLateDuplicates(t *testing.T) {
-	r := newFixture(t)
+	f := newFixture(t)
 	log, err := sqllog.SQLite(filepath.Join(t.TempDir(), "deliveries.db"), sqllog.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	r.service.DeliveryLog = log
-	r.put("evt_1", lock.Record{State: lock.StateDone})
+	f.service.DeliveryLog = log
+	f.put("evt_1", lock.Record{State: lock.StateDone})
 	key, now := lock.KeyOf("shop", "stripe", "evt_1"), time.Now()
 	err = log.Write(t.Context(), []deliverylog.Entry{
 		{ID: deliverylog.ID{1}, Key: key, First: now.Add(-time.Hour), Last: now.Add(-time.Hour), Count: 1, Result: "fresh", Status: 200},
@@ -28,6 +28,6 @@ func TestOverviewListsLateDuplicates(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, text := range []string{"Late duplicates", "check the order first", "oncegate events retry evt_1 --scope stripe", "then resend the event"} {
-		r.shows("/", text)
+		f.shows("/", text)
 	}
 }

@@ -122,8 +122,8 @@ func (h *handler) events(ctx context.Context, v *visit) (*view, error) {
 func revision(events ...admin.Event) string {
 	sum := sha256.New()
 	for i := range events {
-		c := &events[i]
-		fmt.Fprintln(sum, c.Digest, c.Status, c.Attempt, c.Cause, c.Allowed)
+		e := &events[i]
+		fmt.Fprintln(sum, e.Digest, e.Status, e.Attempt, e.Cause, e.Allowed)
 	}
 	return fmt.Sprintf("%.8x", sum.Sum(nil))
 }

@@ -19,7 +19,7 @@ func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
 	}
 	route := v.Form.Get("route")
 	if route != "" {
-		groups = slices.DeleteFunc(groups, func(g admin.Rejection) bool { return g.Route != route })
+		groups = slices.DeleteFunc(groups, func(r admin.Rejection) bool { return r.Route != route })
 		verified = slices.DeleteFunc(verified, func(d fleet.RejectedDelivery) bool { return d.Route != route })
 	}
 	return &view{Template: "rejected", Title: "Rejected deliveries", Live: true, Data: struct {

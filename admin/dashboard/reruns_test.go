@@ -13,18 +13,18 @@ import (
 )
 
 func TestRerunWarningLinksToItsEvents(t *testing.T) {
-	r := newFixture(t)
-	r.put("evt_rerun", lock.Record{State: lock.StateDone, Attempt: 2, Mark: lock.MarkUncertain, Retain: time.Hour})
-	r.put("evt_declined_once", lock.Record{State: lock.StateDone, Attempt: 2, Retain: time.Hour})
-	r.service.Tracker = fleet.NewTracker()
-	r.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Rerun: true})
+	f := newFixture(t)
+	f.put("evt_rerun", lock.Record{State: lock.StateDone, Attempt: 2, Mark: lock.MarkUncertain, Retain: time.Hour})
+	f.put("evt_declined_once", lock.Record{State: lock.StateDone, Attempt: 2, Retain: time.Hour})
+	f.service.Tracker = fleet.NewTracker()
+	f.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Rerun: true})
 
-	problems := health.Check(t.Context(), r.service).Notifiable()
+	problems := health.Check(t.Context(), f.service).Notifiable()
 	if len(problems) != 1 {
 		t.Fatalf("problems = %+v, want one", problems)
 	}
 	session := admin.NewSession(viewer, "", time.Hour)
-	page := r.send(session.Cookie(), problemLink(problems[0]).Path, nil).Body.String()
+	page := f.send(session.Cookie(), problemLink(problems[0]).Path, nil).Body.String()
 	if !strings.Contains(page, "evt_rerun") || strings.Contains(page, "evt_declined_once") {
 		t.Errorf("want only evt_rerun in:\n%s", page)
 	}

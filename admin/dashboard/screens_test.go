@@ -18,12 +18,12 @@ import (
 	"oncegate/transport/agentproto"
 )
 
-func (r *fixture) get(target string) string {
-	return r.send(admin.NewSession(operator, "", time.Hour).Cookie(), target, nil).Body.String()
+func (f *fixture) get(target string) string {
+	return f.send(admin.NewSession(operator, "", time.Hour).Cookie(), target, nil).Body.String()
 }
 
-func (r *fixture) eventPath(key string) string {
-	return eventURL("/event", "stripe", r.claim(key).Digest)
+func (f *fixture) eventPath(key string) string {
+	return eventURL("/event", "stripe", f.claim(key).Digest)
 }
 
 // actionButtons returns the values of the buttons named "action" in html, separated by spaces.
@@ -36,7 +36,7 @@ func actionButtons(html string) string {
 }
 
 func TestDangerousActionsAreSeparate(t *testing.T) {
-	r, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
+	f, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
 	for key, c := range map[string]struct {
 		record              lock.Record
 		ordinary, dangerous string
@@ -46,9 +46,9 @@ func TestDangerousActionsAreSeparate(t *testing.T) {
 		"dead":          {lock.Record{State: lock.StateDead, Mark: lock.MarkAcknowledged, Request: []byte{1}}, "mark-done retry", "discard"},
 		"done":          {lock.Record{State: lock.StateDone, Retain: time.Hour}, "", "retry erase forget"},
 	} {
-		ref := r.put(key, c.record)
-		preview := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "event": {ref}}).Body.String()
-		for _, page := range []string{r.get(r.eventPath(key)), preview} {
+		ref := f.put(key, c.record)
+		preview := f.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "event": {ref}}).Body.String()
+		for _, page := range []string{f.get(f.eventPath(key)), preview} {
 			above, below, _ := strings.Cut(page, "Danger zone")
 			if actionButtons(above) != c.ordinary || actionButtons(below) != c.dangerous {
 				t.Errorf("%s: offered %q, and %q as dangerous; want %q and %q", key, actionButtons(above), actionButtons(below), c.ordinary, c.dangerous)
@@ -58,12 +58,12 @@ func TestDangerousActionsAreSeparate(t *testing.T) {
 }
 
 func TestListsShowEventTypes(t *testing.T) {
-	r := newFixture(t)
+	f := newFixture(t)
 	for _, tag := range []string{"type=invoice.paid", "event=pull_request", "topic=orders/create", `job=App\Enrol`} {
 		name, eventType, _ := strings.Cut(tag, "=")
-		r.put("evt_"+name, lock.Record{State: lock.StateUnknown, Tags: []string{"action=other", tag}})
+		f.put("evt_"+name, lock.Record{State: lock.StateUnknown, Tags: []string{"action=other", tag}})
 		for _, path := range []string{"/events", "/waiting"} {
-			r.shows(path, "<bdi>"+eventType+"</bdi>")
+			f.shows(path, "<bdi>"+eventType+"</bdi>")
 		}
 	}
 }
@@ -89,54 +89,54 @@ func TestEveryScreenBelongsToOneTab(t *testing.T) {
 
 // log gives the service a delivery log that contains one entry for the event with the given
 // key.
-func (r *fixture) log(key string, e deliverylog.Entry) {
-	store, err := sqllog.SQLite(r.TempDir()+"/deliveries.db", sqllog.Options{})
+func (f *fixture) log(key string, e deliverylog.Entry) {
+	store, err := sqllog.SQLite(f.TempDir()+"/deliveries.db", sqllog.Options{})
 	if err != nil {
-		r.Fatal(err)
+		f.Fatal(err)
 	}
-	r.Cleanup(func() { store.Close() })
-	r.service.DeliveryLog = store
+	f.Cleanup(func() { store.Close() })
+	f.service.DeliveryLog = store
 	e.Key, e.Count, e.First, e.Last = lock.KeyOf("shop", "stripe", key), 1, time.Now(), time.Now()
-	if err := store.Write(r.Context(), []deliverylog.Entry{e}); err != nil {
-		r.Fatal(err)
+	if err := store.Write(f.Context(), []deliverylog.Entry{e}); err != nil {
+		f.Fatal(err)
 	}
 }
 
 func TestDeadEventWithoutResponseShowsItsError(t *testing.T) {
-	r := newFixture(t)
-	r.put("evt_1", lock.Record{State: lock.StateDead, Mark: lock.MarkAcknowledged, Request: []byte{1}, Attempt: 1, Cause: lock.CauseUnsent})
-	r.shows("/waiting", "<samp>Nothing reached the app</samp>")
-	r.log("evt_1", deliverylog.Entry{Kind: deliverylog.KindAttempt, Result: "unreached", Details: deliverylog.Details{Attempt: 1, Detail: "connection refused"}})
-	r.shows("/waiting", "<samp>connection refused</samp>")
+	f := newFixture(t)
+	f.put("evt_1", lock.Record{State: lock.StateDead, Mark: lock.MarkAcknowledged, Request: []byte{1}, Attempt: 1, Cause: lock.CauseUnsent})
+	f.shows("/waiting", "<samp>Nothing reached the app</samp>")
+	f.log("evt_1", deliverylog.Entry{Kind: deliverylog.KindAttempt, Result: "unreached", Details: deliverylog.Details{Attempt: 1, Detail: "connection refused"}})
+	f.shows("/waiting", "<samp>connection refused</samp>")
 }
 
 func TestTransactionsAreShown(t *testing.T) {
-	r := newFixture(t)
-	r.service.Hours = func(context.Context, time.Time, time.Time) ([]fleet.Hour, error) {
+	f := newFixture(t)
+	f.service.Hours = func(context.Context, time.Time, time.Time) ([]fleet.Hour, error) {
 		counts := fleet.Counts{Results: map[string]int64{"fresh": 3}, Transactions: map[string]int64{"atomic": 3, "partial": 1}}
 		return []fleet.Hour{{Routes: map[string]fleet.Counts{"stripe": counts}}}, nil
 	}
-	r.put("evt_1", lock.Record{State: lock.StateUnknown, Attempt: 1})
-	r.log("evt_1", deliverylog.Entry{Result: "failed", Details: deliverylog.Details{
+	f.put("evt_1", lock.Record{State: lock.StateUnknown, Attempt: 1})
+	f.log("evt_1", deliverylog.Entry{Result: "failed", Details: deliverylog.Details{
 		Attempt: 1, AppStatus: 500,
 		Agent: &deliverylog.AgentReport{Result: agentproto.Partial, Steps: "sent mail", Exception: "TypeError at app/Pay.php:8"},
 	}})
-	r.shows("/", "75% fully atomic", "sent mail; threw TypeError at app/Pay.php:8")
-	r.shows("/routes", "75% fully atomic")
-	r.shows(r.eventPath("evt_1"), `is-partial">partial`, "sent mail; threw TypeError at app/Pay.php:8")
+	f.shows("/", "75% fully atomic", "sent mail; threw TypeError at app/Pay.php:8")
+	f.shows("/routes", "75% fully atomic")
+	f.shows(f.eventPath("evt_1"), `is-partial">partial`, "sent mail; threw TypeError at app/Pay.php:8")
 }
 
 func TestRetryWithoutAgent(t *testing.T) {
-	r, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
-	form := url.Values{"csrf": {s.CSRF()}, "event": {r.put("evt_1", lock.Record{State: lock.StateUnknown})}, "action": {"retry"}, "reason": {"r"}}
+	f, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
+	form := url.Values{"csrf": {s.CSRF()}, "event": {f.put("evt_1", lock.Record{State: lock.StateUnknown})}, "action": {"retry"}, "reason": {"r"}}
 	for _, on := range []bool{false, true} {
-		r.scopes[0].Agent = on
-		if offered := strings.Contains(r.send(s.Cookie(), "/preview", form).Body.String(), "without_agent"); offered != on {
+		f.scopes[0].Agent = on
+		if offered := strings.Contains(f.send(s.Cookie(), "/preview", form).Body.String(), "without_agent"); offered != on {
 			t.Errorf("with the agent: %t, the checkbox is offered: %t", on, offered)
 		}
 	}
 	form.Set("without_agent", "on")
-	if w := r.send(s.Cookie(), "/decide", form); !r.claim("evt_1").NoAgent {
+	if w := f.send(s.Cookie(), "/decide", form); !f.claim("evt_1").NoAgent {
 		t.Errorf("the event will still run with the agent: %s", w.Body)
 	}
 }
@@ -148,12 +148,12 @@ func (unreachableStore) Read(context.Context, []lock.Key) ([]lock.Record, error)
 }
 
 func TestStoreOutageShowsHealthButNoEvents(t *testing.T) {
-	r := newFixture(t)
-	r.put("evt_1", lock.Record{State: lock.StateUnknown})
-	r.service.Store = unreachableStore{r.service.Store}
+	f := newFixture(t)
+	f.put("evt_1", lock.Record{State: lock.StateUnknown})
+	f.service.Store = unreachableStore{f.service.Store}
 	for _, path := range []string{"/", "/waiting", "/routes"} {
-		r.shows(path, "The store is unavailable", ">stripe</a>", "is-failing", "oncegate doctor")
-		if strings.Contains(r.get(path), "evt_1") {
+		f.shows(path, "The store is unavailable", ">stripe</a>", "is-failing", "oncegate doctor")
+		if strings.Contains(f.get(path), "evt_1") {
 			t.Errorf("%s shows an event to a session that could not be checked", path)
 		}
 	}

@@ -21,31 +21,31 @@ var (
 )
 
 // putPartial stores a held event whose attempt took the given steps.
-func (r *fixture) putPartial(key string, ending agentproto.Ending, steps ...agentproto.Step) string {
+func (f *fixture) putPartial(key string, ending agentproto.Ending, steps ...agentproto.Step) string {
 	a := agentproto.Attempt{Number: 1, Partial: true, Ending: ending, Steps: steps}
 	if ending == agentproto.EndThrew {
 		a.Exception = &agentproto.Exception{Class: `App\Oops`, File: "Pay.php", Line: 8}
 		a.Message = "card 4242 of " + key
 	}
-	return r.put(key, lock.Record{
+	return f.put(key, lock.Record{
 		State: lock.StateUnknown, Cause: lock.CausePartial, Mark: lock.MarkHold, Attempt: 1,
 		Detail: agentproto.Attempts{a}.Detail(), Tags: []string{"note==1+1", "type=order.paid"},
 	})
 }
 
 func TestPartialEventsAreGroupedByTheirSteps(t *testing.T) {
-	r, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
+	f, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
 	inLoop := paid
 	inLoop.Times = 3
-	first := r.putPartial("evt_1", agentproto.EndThrew, paid, timedOut)
-	r.putPartial("evt_2", agentproto.EndThrew, inLoop, timedOut)
-	other := r.putPartial("evt_3", agentproto.EndThrew, logged, timedOut)
+	first := f.putPartial("evt_1", agentproto.EndThrew, paid, timedOut)
+	f.putPartial("evt_2", agentproto.EndThrew, inLoop, timedOut)
+	other := f.putPartial("evt_3", agentproto.EndThrew, logged, timedOut)
 
-	filter := "group=" + r.claim("evt_1").Group
-	r.shows("/waiting", "2 events:</b> POST api.test (uncertain: timed out), Oops; also ran: update orders", filter)
-	r.shows("/waiting?"+filter, "2 events need attention", "Resolve all 2")
+	filter := "group=" + f.claim("evt_1").Group
+	f.shows("/waiting", "2 events:</b> POST api.test (uncertain: timed out), Oops; also ran: update orders", filter)
+	f.shows("/waiting?"+filter, "2 events need attention", "Resolve all 2")
 
-	preview := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "event": {first, other}}).Body.String()
+	preview := f.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "event": {first, other}}).Body.String()
 	for _, want := range []string{`name="mixed"`, "may repeat: update orders, POST api.test (uncertain: timed out), insert logs"} {
 		if !strings.Contains(preview, want) {
 			t.Errorf("the confirmation lacks %q:\n%s", want, preview)
@@ -65,28 +65,28 @@ func TestAdviceFitsTheAttempt(t *testing.T) {
 		{agentproto.EndThrew, logged, "ignore_tables: [logs]"},
 		{agentproto.EndThrew, paid, "on_unknown: retry"},
 	} {
-		r := newFixture(t)
-		r.putPartial("evt_1", c.ending, c.step)
-		r.shows(r.eventPath("evt_1"), c.want)
-		r.shows("/", c.want) // the text of the notification
+		f := newFixture(t)
+		f.putPartial("evt_1", c.ending, c.step)
+		f.shows(f.eventPath("evt_1"), c.want)
+		f.shows("/", c.want) // the text of the notification
 	}
 }
 
 func TestHeldProblemNamesTheFailureButNotItsMessage(t *testing.T) {
-	r := newFixture(t)
-	r.putPartial("evt_1", agentproto.EndThrew, paid, timedOut)
-	r.shows("/", "POST api.test (uncertain: timed out), Oops.", "Took effect: update orders. Uncertain: POST api.test.")
-	for path, want := range map[string]bool{r.eventPath("evt_1"): true, "/": false, "/waiting": false} {
-		if got := strings.Contains(r.get(path), "card 4242"); got != want {
+	f := newFixture(t)
+	f.putPartial("evt_1", agentproto.EndThrew, paid, timedOut)
+	f.shows("/", "POST api.test (uncertain: timed out), Oops.", "Took effect: update orders. Uncertain: POST api.test.")
+	for path, want := range map[string]bool{f.eventPath("evt_1"): true, "/": false, "/waiting": false} {
+		if got := strings.Contains(f.get(path), "card 4242"); got != want {
 			t.Errorf("%s shows the message: %t, want %t", path, got, want)
 		}
 	}
 }
 
 func TestCatchBlockFollowsTheException(t *testing.T) {
-	r := newFixture(t)
-	r.putPartial("evt_1", agentproto.EndThrew, timedOut, logged)
-	if got := display.StepLines(r.claim("evt_1").Attempts[0])[1].Text; got != `App\Oops` {
+	f := newFixture(t)
+	f.putPartial("evt_1", agentproto.EndThrew, timedOut, logged)
+	if got := display.StepLines(f.claim("evt_1").Attempts[0])[1].Text; got != `App\Oops` {
 		t.Errorf("the second line is %q, want the exception", got)
 	}
 }
@@ -96,19 +96,19 @@ func TestLongListIsPagedWithoutReadingEveryEvent(t *testing.T) { synctest.Test(t
 
 func testLongList(t *testing.T) {
 	const held = 9000
-	r := newFixture(t)
+	f := newFixture(t)
 	for i := range held {
-		r.put(fmt.Sprint("evt_", i), lock.Record{State: lock.StateUnknown})
+		f.put(fmt.Sprint("evt_", i), lock.Record{State: lock.StateUnknown})
 	}
-	catalog := &countingCatalog{Catalog: r.service.Catalog}
-	r.service.Catalog = catalog
-	r.shows("/waiting", "<h1>At least 2,000 events need attention", "too long to sort")
+	catalog := &countingCatalog{Catalog: f.service.Catalog}
+	f.service.Catalog = catalog
+	f.shows("/waiting", "<h1>At least 2,000 events need attention", "too long to sort")
 	if catalog.records >= held {
 		t.Errorf("the page read %d records, want fewer than %d", catalog.records, held)
 	}
 
 	s := admin.NewSession(operator, "", time.Hour)
-	preview := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "matching": {"/waiting"}}).Body.String()
+	preview := f.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "matching": {"/waiting"}}).Body.String()
 	if !strings.Contains(preview, "Resolve 1,000 events") || !strings.Contains(preview, "More events match") {
 		t.Errorf("the preview does not say that it has only the first 1,000 events:\n%.2000s", preview)
 	}
@@ -116,7 +116,7 @@ func testLongList(t *testing.T) {
 	seen := map[string]bool{}
 	q := admin.Query{NeedsAttention: true, Sorted: true, Limit: held / 3}
 	for range 3 {
-		page, err := r.service.Find(t.Context(), q)
+		page, err := f.service.Find(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,7 +129,7 @@ func testLongList(t *testing.T) {
 		t.Errorf("the pages have %d events, want %d", len(seen), held)
 	}
 	var file strings.Builder
-	find := func(q admin.Query) (admin.Page, error) { return r.service.Find(t.Context(), q) }
+	find := func(q admin.Query) (admin.Page, error) { return f.service.Find(t.Context(), q) }
 	if err := admin.Export(&file, admin.Query{NeedsAttention: true}, find); err != nil {
 		t.Fatal(err)
 	}

@@ -40,12 +40,12 @@ func subcommand(action admin.Action) string {
 }
 
 // AvailableActions returns a sentence that lists the commands available for an event.
-func AvailableActions(c *admin.Event) string {
+func AvailableActions(e *admin.Event) string {
 	var commands []string
-	for _, action := range c.Allowed {
+	for _, action := range e.Allowed {
 		commands = append(commands, subcommand(action))
 	}
-	for _, action := range c.AllowedWithForce {
+	for _, action := range e.AllowedWithForce {
 		commands = append(commands, subcommand(action)+" --force")
 	}
 	return "Available actions: " + cmp.Or(strings.Join(commands, ", "), "none") + "."

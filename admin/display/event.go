@@ -13,14 +13,14 @@ import (
 )
 
 // Verdict returns an event's status with a short explanation.
-func Verdict(c *admin.Event) string {
-	switch c.Status {
+func Verdict(e *admin.Event) string {
+	switch e.Status {
 	case admin.StatusAbsent:
 		return "no claim: the event was only observed, or its claim has expired"
 	case admin.StatusAlias:
-		return "a secondary key that refers to the event whose key hash is " + c.AliasOf
+		return "a secondary key that refers to the event whose key hash is " + e.AliasOf
 	case admin.StatusRunning:
-		return fmt.Sprintf("attempt %d is running", c.Attempt)
+		return fmt.Sprintf("attempt %d is running", e.Attempt)
 	case admin.StatusDiscarded:
 		return "discarded; later deliveries will not reach the app"
 	case admin.StatusDone:
@@ -32,13 +32,13 @@ func Verdict(c *admin.Event) string {
 	case admin.StatusFailed:
 		return "failed; the next delivery will be forwarded"
 	case admin.StatusUnknown, admin.StatusHeld:
-		if c.Partial() {
-			return string(c.Status) + "; the event is half done"
+		if e.Partial() {
+			return string(e.Status) + "; the event is half done"
 		}
-		if !c.OutcomeUnknown {
+		if !e.OutcomeUnknown {
 			return "held; the event will not run without your help"
 		}
-		return fmt.Sprintf("%s; attempt %d may have taken effect", c.Status, c.Attempt)
+		return fmt.Sprintf("%s; attempt %d may have taken effect", e.Status, e.Attempt)
 	case admin.StatusForgotten:
 		return "forgotten; the next delivery will be treated as a new event"
 	}
@@ -120,64 +120,64 @@ func Advice(status admin.EventStatus, why lock.Cause, mayHaveEffect bool) string
 
 // Outlook returns sentences that explain how an event reached its status, what will happen
 // next, and how long the sender will keep retrying.
-func Outlook(c *admin.Event) (sentences []string) {
+func Outlook(e *admin.Event) (sentences []string) {
 	switch {
-	case c.Operator != "":
-		sentences = append(sentences, fmt.Sprintf("Changed by %s: %s.", c.Operator, strings.TrimSuffix(c.OperatorReason, ".")))
-	case c.Cause != "" && c.AppStatus != 0:
-		sentences = append(sentences, fmt.Sprintf("%s (status %d).", Capital(Cause(c.Status, c.Cause)), c.AppStatus))
-	case c.Cause != "":
-		sentences = append(sentences, Capital(Cause(c.Status, c.Cause))+".")
+	case e.Operator != "":
+		sentences = append(sentences, fmt.Sprintf("Changed by %s: %s.", e.Operator, strings.TrimSuffix(e.OperatorReason, ".")))
+	case e.Cause != "" && e.AppStatus != 0:
+		sentences = append(sentences, fmt.Sprintf("%s (status %d).", Capital(Cause(e.Status, e.Cause)), e.AppStatus))
+	case e.Cause != "":
+		sentences = append(sentences, Capital(Cause(e.Status, e.Cause))+".")
 	}
-	if c.NoAgent {
+	if e.NoAgent {
 		sentences = append(sentences, "An operator turned the agent off for this event.")
 	}
-	if note := EffectNote(c); note != "" {
+	if note := EffectNote(e); note != "" {
 		sentences = append(sentences, Capital(note)+".")
 	}
-	if next := next(c); next != "" {
+	if next := next(e); next != "" {
 		sentences = append(sentences, next)
 	}
-	if c.OutcomeUnknown && !c.InDoubt && c.Cause == lock.CauseResponded {
-		sentences = append(sentences, releaseHint(c.AppStatus)...)
+	if e.OutcomeUnknown && !e.InDoubt && e.Cause == lock.CauseResponded {
+		sentences = append(sentences, releaseHint(e.AppStatus)...)
 	}
-	if left := MayRunFor(c); left > 0 {
+	if left := MayRunFor(e); left > 0 {
 		sentences = append(sentences, "The app may still be running the attempt for another "+Span(left)+".")
 	}
 	switch {
-	case GivenUp(c):
-		sentences = append(sentences, "The sender stopped retrying "+relativeAndUTC(*c.GivesUpAt)+".")
-	case c.GivesUpAt != nil:
-		sentences = append(sentences, "The sender stops retrying "+relativeAndUTC(*c.GivesUpAt)+".")
+	case GivenUp(e):
+		sentences = append(sentences, "The sender stopped retrying "+relativeAndUTC(*e.GivesUpAt)+".")
+	case e.GivesUpAt != nil:
+		sentences = append(sentences, "The sender stops retrying "+relativeAndUTC(*e.GivesUpAt)+".")
 	}
 	return sentences
 }
 
-func next(c *admin.Event) string {
-	policy := "The policy is " + string(c.OnUnknown) + ": "
-	held := c.WaitingFor == admin.WaitsForOperator
+func next(e *admin.Event) string {
+	policy := "The policy is " + string(e.OnUnknown) + ": "
+	held := e.WaitingFor == admin.WaitsForOperator
 	switch {
-	case c.WaitingFor == "":
+	case e.WaitingFor == "":
 		return ""
-	case c.WaitingFor == admin.WaitsForExpiry:
+	case e.WaitingFor == admin.WaitsForExpiry:
 		return "The lease has expired, so the outcome is about to become unknown."
-	case c.InDoubt && held:
+	case e.InDoubt && held:
 		return "oncegate has not been able to check what the attempt did. A retry checks again, and runs the event only if nothing was changed."
-	case c.InDoubt:
+	case e.InDoubt:
 		return "oncegate will check what the attempt did, and allow another one if nothing was changed."
-	case c.InInbox && c.OnUnknown != "":
-		return nextInInbox(c)
-	case c.Status == admin.StatusRunning:
+	case e.InInbox && e.OnUnknown != "":
+		return nextInInbox(e)
+	case e.Status == admin.StatusRunning:
 		return "Duplicates wait for the app's response."
-	case c.OnUnknown == "":
+	case e.OnUnknown == "":
 		return "No route uses this scope any more, so nothing happens until you act."
-	case !c.OutcomeUnknown && held:
+	case !e.OutcomeUnknown && held:
 		return "Nothing happens until you act."
-	case !c.OutcomeUnknown:
+	case !e.OutcomeUnknown:
 		return "The event will run if the sender delivers it again."
-	case c.OnUnknown == config.UnknownHold:
+	case e.OnUnknown == config.UnknownHold:
 		return policy + "all deliveries are rejected until you retry the event or mark it as done."
-	case held && GivenUp(c):
+	case held && GivenUp(e):
 		return policy + "another delivery would run the event again, but none is expected, so you need to act."
 	case held:
 		return policy + "max_unknown_attempts is reached, so all deliveries are rejected until you act."
@@ -201,39 +201,39 @@ func releaseHint(status int) []string {
 // EarlierEffectPossible reports whether an event looks safer to retry than it is, because an
 // attempt before the last one may have taken effect. For example, the first attempt timed
 // out, and the second could not connect to the app.
-func EarlierEffectPossible(c *admin.Event) bool {
+func EarlierEffectPossible(e *admin.Event) bool {
 	switch {
-	case c.OutcomeUnknown:
-		return c.Cause == lock.CauseResponded && c.Unanswered > 0
-	case c.Status == admin.StatusPending, c.Status == admin.StatusDead:
-		return c.MayHaveEffect
-	case c.Status == admin.StatusFailed, c.Status == admin.StatusHeld:
-		return c.MayHaveEffect && !c.Cause.ByOperator()
+	case e.OutcomeUnknown:
+		return e.Cause == lock.CauseResponded && e.Unanswered > 0
+	case e.Status == admin.StatusPending, e.Status == admin.StatusDead:
+		return e.MayHaveEffect
+	case e.Status == admin.StatusFailed, e.Status == admin.StatusHeld:
+		return e.MayHaveEffect && !e.Cause.ByOperator()
 	}
 	return false
 }
 
 // EffectNote describes whether an attempt may have taken effect. It returns "" if there is
 // nothing to add to the event's status.
-func EffectNote(c *admin.Event) string {
+func EffectNote(e *admin.Event) string {
 	switch {
-	case c.Status == admin.StatusDead, c.Status == admin.StatusHeld && !c.MayHaveEffect:
-		return effectPhrase(c.MayHaveEffect)
-	case EarlierEffectPossible(c):
+	case e.Status == admin.StatusDead, e.Status == admin.StatusHeld && !e.MayHaveEffect:
+		return effectPhrase(e.MayHaveEffect)
+	case EarlierEffectPossible(e):
 		return "an earlier attempt may have taken effect"
 	}
 	return ""
 }
 
 // GivenUp reports whether the sender of an unfinished event has stopped retrying.
-func GivenUp(c *admin.Event) bool { return c.GivesUpAt != nil && time.Until(*c.GivesUpAt) <= 0 }
+func GivenUp(e *admin.Event) bool { return e.GivesUpAt != nil && time.Until(*e.GivesUpAt) <= 0 }
 
 // MayRunFor returns how much longer the app may be running the last attempt, or 0.
-func MayRunFor(c *admin.Event) time.Duration {
-	if c.MayRunFor == nil {
+func MayRunFor(e *admin.Event) time.Duration {
+	if e.MayRunFor == nil {
 		return 0
 	}
-	return max(0, admin.Seconds(*c.MayRunFor))
+	return max(0, admin.Seconds(*e.MayRunFor))
 }
 
 // Outcome describes the result of a decision for one event.

@@ -7,20 +7,20 @@ import (
 	"oncegate/admin"
 )
 
-func nextInInbox(c *admin.Event) string {
+func nextInInbox(e *admin.Event) string {
 	switch {
-	case c.Status == admin.StatusRunning:
+	case e.Status == admin.StatusRunning:
 		return "The event stays in the inbox until the app responds with a 2xx."
-	case c.WaitingFor == admin.WaitsForObject:
-		return "An earlier event for " + Shortened(c.Object, 60) + " must finish first."
-	case c.WaitingFor == admin.WaitsForApp:
+	case e.WaitingFor == admin.WaitsForObject:
+		return "An earlier event for " + Shortened(e.Object, 60) + " must finish first."
+	case e.WaitingFor == admin.WaitsForApp:
 		return "The policy is retry: once the app has finished, the inbox runs the event again, which may repeat its effect."
-	case c.DueAt != nil && time.Until(*c.DueAt) > 0:
-		return "The next attempt is due " + relativeAndUTC(*c.DueAt) + "."
-	case c.DueAt != nil:
-		return "The event became due " + relativeAndUTC(*c.DueAt) + ". The next free worker delivers it, unless the inbox is paused or its circuit breaker is open."
-	case c.OutcomeUnknown:
-		return "The policy is " + string(c.OnUnknown) + ", and the event stays in the inbox until you act."
+	case e.DueAt != nil && time.Until(*e.DueAt) > 0:
+		return "The next attempt is due " + relativeAndUTC(*e.DueAt) + "."
+	case e.DueAt != nil:
+		return "The event became due " + relativeAndUTC(*e.DueAt) + ". The next free worker delivers it, unless the inbox is paused or its circuit breaker is open."
+	case e.OutcomeUnknown:
+		return "The policy is " + string(e.OnUnknown) + ", and the event stays in the inbox until you act."
 	}
 	return "The event stays in the inbox until you act."
 }

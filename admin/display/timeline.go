@@ -9,15 +9,15 @@ import (
 )
 
 // EntryTitle describes a timeline entry in a few words, such as "Attempt 2 succeeded".
-func EntryTitle(m *admin.TimelineEntry) string {
-	switch m.Kind {
+func EntryTitle(e *admin.TimelineEntry) string {
+	switch e.Kind {
 	case "decision":
-		return "Operator's decision: " + m.Result
+		return "Operator's decision: " + e.Result
 	case "marker":
-		return fmt.Sprint("Checked the result of attempt ", m.Attempt)
+		return fmt.Sprint("Checked the result of attempt ", e.Attempt)
 	}
-	attempt := fmt.Sprint("Attempt ", m.Attempt)
-	switch outcome.Result(m.Result) {
+	attempt := fmt.Sprint("Attempt ", e.Attempt)
+	switch outcome.Result(e.Result) {
 	case outcome.Fresh:
 		return attempt + " succeeded"
 	case outcome.Failed:
@@ -27,7 +27,7 @@ func EntryTitle(m *admin.TimelineEntry) string {
 	case outcome.Unreached:
 		return "The app could not be reached"
 	case outcome.Accepted:
-		if m.Duplicate {
+		if e.Duplicate {
 			return "Duplicate acknowledged"
 		}
 		return "Delivery acknowledged"
@@ -42,30 +42,30 @@ func EntryTitle(m *admin.TimelineEntry) string {
 	case outcome.Unclaimed:
 		return "Forwarded without a claim"
 	}
-	if admin.IsRejection(m.Result) {
-		return "Delivery rejected: " + m.Result
+	if admin.IsRejection(e.Result) {
+		return "Delivery rejected: " + e.Result
 	}
-	return Capital(m.Result)
+	return Capital(e.Result)
 }
 
 // Remarks returns notes about a timeline entry, or "" if there are none.
-func Remarks(m *admin.TimelineEntry) string {
+func Remarks(e *admin.TimelineEntry) string {
 	switch {
-	case m.Unreadable:
+	case e.Unreadable:
 		return "cannot be decrypted: the key is missing from encryption_keys"
-	case m.Kind == "decision":
-		return fmt.Sprintf("by %s: %s", m.Who, m.Why)
+	case e.Kind == "decision":
+		return fmt.Sprintf("by %s: %s", e.Who, e.Why)
 	}
 	var words []string
 	for _, w := range []struct {
 		applies bool
 		word    string
 	}{
-		{m.Result == string(outcome.Accepted), "stored in the inbox"}, {m.Kind == "attempt", "by the inbox"},
-		{m.Agent != nil, m.Agent.String()}, {m.Kind == "marker", "found in the app's database"},
-		{m.SecondRun, "possible second run"}, {m.Late, "late duplicate"}, {m.Differs, "different payload"}, {m.Stub, "response body not stored"},
-		{m.AppStatus != 0 && m.AppStatus != m.Status, fmt.Sprintf("the app responded with %d", m.AppStatus)},
-		{m.Retry != "", m.Retry}, {m.Error != "", m.Error}, {m.Detail != "", m.Detail},
+		{e.Result == string(outcome.Accepted), "stored in the inbox"}, {e.Kind == "attempt", "by the inbox"},
+		{e.Agent != nil, e.Agent.String()}, {e.Kind == "marker", "found in the app's database"},
+		{e.SecondRun, "possible second run"}, {e.Late, "late duplicate"}, {e.Differs, "different payload"}, {e.Stub, "response body not stored"},
+		{e.AppStatus != 0 && e.AppStatus != e.Status, fmt.Sprintf("the app responded with %d", e.AppStatus)},
+		{e.Retry != "", e.Retry}, {e.Error != "", e.Error}, {e.Detail != "", e.Detail},
 	} {
 		if w.applies {
 			words = append(words, w.word)

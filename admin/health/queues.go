@@ -18,26 +18,26 @@ import (
 func (f *Facts) queue(q *config.Queue) Route {
 	name, scope := q.Name, q.Scope
 	s := f.Signals[name]
-	h := Route{Name: name, Type: TypeQueue, Scope: scope, State: Protected, Reason: "Duplicate messages are stopped."}
+	r := Route{Name: name, Type: TypeQueue, Scope: scope, State: Protected, Reason: "Duplicate messages are stopped."}
 	if s.Succeeded.IsZero() {
-		h.State = Unconfirmed
-		h.Reason = "No message has succeeded yet."
-		h.NextStep = "Publish a test message."
+		r.State = Unconfirmed
+		r.Reason = "No message has succeeded yet."
+		r.NextStep = "Publish a test message."
 	}
-	h.Problems = slices.Concat(f.app(name), f.waiting(q.Route, &s, s.Rejected), f.scopeProblems(scope, 0))
+	r.Problems = slices.Concat(f.app(name), f.waiting(q.Route, &s, s.Rejected), f.scopeProblems(scope, 0))
 	if q.Agent.On() {
-		h.Problems = append(h.Problems, agent(&s)...)
+		r.Problems = append(r.Problems, agent(&s)...)
 	}
 	for i := range f.Queues {
 		// If no replica is running, the report already says that oncegate is stopped. Do not
 		// also report that the queue has no consumer.
 		if f.Queues[i].Name == name && len(f.running()) > 0 {
-			h.Problems = append(h.Problems, f.consumers(q, &f.Queues[i])...)
+			r.Problems = append(r.Problems, f.consumers(q, &f.Queues[i])...)
 		}
 	}
 	consumers := f.recentConsumers(name)
-	h.Problems = slices.Concat(h.Problems, f.deadLetters(consumers, s.Succeeded), f.deletedUnread(consumers))
-	return h
+	r.Problems = slices.Concat(r.Problems, f.deadLetters(consumers, s.Succeeded), f.deletedUnread(consumers))
+	return r
 }
 
 // consumers returns the problems of a queue's consumers. If waiting messages make no progress, there
@@ -83,17 +83,17 @@ func noProgress(q *config.Queue, status *admin.QueueStatus) string {
 // [Route.applyProblems] later derives from the problems.
 func (f *Facts) jobs(scope string, usesAgent bool) Route {
 	s := f.Signals[scope]
-	h := Route{Name: scope, Type: TypeJobs, Scope: scope, State: Protected, Reason: "Duplicate jobs are skipped."}
+	r := Route{Name: scope, Type: TypeJobs, Scope: scope, State: Protected, Reason: "Duplicate jobs are skipped."}
 	if s.Succeeded.IsZero() {
-		h.State = Unconfirmed
-		h.Reason = "No job has succeeded through oncegate yet."
-		h.NextStep = "Run a test job."
+		r.State = Unconfirmed
+		r.Reason = "No job has succeeded through oncegate yet."
+		r.NextStep = "Run a test job."
 	}
-	h.Problems = slices.Concat(f.scopeProblems(scope, 0), f.unclaimed(&s))
+	r.Problems = slices.Concat(f.scopeProblems(scope, 0), f.unclaimed(&s))
 	if usesAgent {
-		h.Problems = append(h.Problems, agent(&s)...)
+		r.Problems = append(r.Problems, agent(&s)...)
 	}
-	return h
+	return r
 }
 
 const (

@@ -62,27 +62,27 @@ func dependsOn(settings ...any) fleet.TrialCount {
 }
 
 // addReadiness reports whether a route that is not enforced can safely be enforced.
-func (f *Facts) addReadiness(h *Route, r *config.Route) {
+func (f *Facts) addReadiness(route *Route, r *config.Route) {
 	if r.Enforced() {
 		return
 	}
 	trials := f.Signals[r.Name].Trials
 	problems := f.notReady(trials)
-	h.Problems = append(h.Problems, problems...)
+	route.Problems = append(route.Problems, problems...)
 
 	switch passed := trials[outcome.TrialPassed].Count; {
-	case h.State != Observing:
+	case route.State != Observing:
 	case r.Preset != nil && r.Preset.Mode == string(config.ModeObserve):
-		h.NextStep = "Keep observing this provider: " + r.Preset.ModeReason + "."
+		route.NextStep = "Keep observing this provider: " + r.Preset.ModeReason + "."
 	case problems != nil:
-		h.NextStep = "Do not enforce yet, because the app would miss some deliveries."
+		route.NextStep = "Do not enforce yet, because the app would miss some deliveries."
 	case passed == 0:
-		h.NextStep = "The app has not accepted a valid delivery with the current settings yet. Send a test event from the provider. " +
+		route.NextStep = "The app has not accepted a valid delivery with the current settings yet. Send a test event from the provider. " +
 			"If it does not arrive, check that no part of " + r.Pattern.String() + " changes with each order."
 	default:
-		h.ReadyToEnforce = true
-		h.Reason += " The route is ready to enforce, judging by " + display.Count(passed, "delivery", "deliveries") + "."
-		h.NextStep = enforceAdvice(f.Config)
+		route.ReadyToEnforce = true
+		route.Reason += " The route is ready to enforce, judging by " + display.Count(passed, "delivery", "deliveries") + "."
+		route.NextStep = enforceAdvice(f.Config)
 	}
 }
 

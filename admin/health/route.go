@@ -36,38 +36,38 @@ const (
 // [Route.applyProblems] later derives from the problems.
 func (f *Facts) route(r *config.Route) Route {
 	s := f.Signals[r.Name]
-	h := Route{Name: r.Name, Type: TypeRoute, Scope: r.Scope}
-	h.State, h.Reason, h.NextStep = f.modeState(r, &s)
-	if h.State != Off {
-		h.Problems = slices.Concat(f.probes(&s), f.unverified(r, &s), f.unfinished(r, &s), f.unclaimed(&s))
-		h.Unreached = s.Arrived.IsZero() && s.Reached.IsZero() && s.Unverified.Last.IsZero()
+	route := Route{Name: r.Name, Type: TypeRoute, Scope: r.Scope}
+	route.State, route.Reason, route.NextStep = f.modeState(r, &s)
+	if route.State != Off {
+		route.Problems = slices.Concat(f.probes(&s), f.unverified(r, &s), f.unfinished(r, &s), f.unclaimed(&s))
+		route.Unreached = s.Arrived.IsZero() && s.Reached.IsZero() && s.Unverified.Last.IsZero()
 	}
-	if r.Agent.On() && h.State != Off && h.State != Observing {
-		h.Problems = append(h.Problems, agent(&s)...)
+	if r.Agent.On() && route.State != Off && route.State != Observing {
+		route.Problems = append(route.Problems, agent(&s)...)
 	}
-	h.Problems = slices.Concat(f.app(r.Name), h.Problems, f.scopeProblems(r.Scope, r.RetryWindow()))
-	f.addReadiness(&h, r)
-	if h.State == Protected || h.State == Unconfirmed {
-		f.applyRunningMode(&h)
+	route.Problems = slices.Concat(f.app(r.Name), route.Problems, f.scopeProblems(r.Scope, r.RetryWindow()))
+	f.addReadiness(&route, r)
+	if route.State == Protected || route.State == Unconfirmed {
+		f.applyRunningMode(&route)
 	}
-	f.addTurns(&h, r, &s)
-	return h
+	f.addTurns(&route, r, &s)
+	return route
 }
 
 // applyRunningMode changes the state of an enforced route to Observing or Off if a running
 // replica has the route in that mode. The modes can differ if the configuration file was
 // edited and the replica has not reloaded it.
-func (f *Facts) applyRunningMode(h *Route) {
+func (f *Facts) applyRunningMode(route *Route) {
 	states := map[config.Mode]State{config.ModeObserve: Observing, config.ModeOff: Off}
 	running := f.running()
 	for _, replica := range running {
 		// A container that has just been replaced still counts as running for a while.
 		replaced := slices.ContainsFunc(running, func(r fleet.Replica) bool { return r.Started.After(replica.LastSeen) })
-		mode := config.Mode(replica.Modes[h.Name])
+		mode := config.Mode(replica.Modes[route.Name])
 		if state, ok := states[mode]; ok && !replaced {
-			h.State = state
-			h.Reason = fmt.Sprintf("The configuration enforces the route, but the mode on %s is %s, so duplicates reach the app.", replica.Host, mode)
-			h.NextStep = "Check that replica's log for a failed reload, then reload or restart oncegate."
+			route.State = state
+			route.Reason = fmt.Sprintf("The configuration enforces the route, but the mode on %s is %s, so duplicates reach the app.", replica.Host, mode)
+			route.NextStep = "Check that replica's log for a failed reload, then reload or restart oncegate."
 			return
 		}
 	}

@@ -15,27 +15,27 @@ const floodPeriod = 5 * time.Minute
 
 // addTurns describes a route whose requests only take turns, either always or because it has
 // reached max_daily_events. Anyone can cause its warnings, so only reaching the limit is notified.
-func (f *Facts) addTurns(h *Route, r *config.Route, s *fleet.Signals) {
+func (f *Facts) addTurns(route *Route, r *config.Route, s *fleet.Signals) {
 	runsEveryRequest := !r.UsesKeys()
 	switch {
-	case runsEveryRequest && h.State == Protected:
-		h.State = TakingTurns
-		h.Reason = "Requests take turns. Duplicates still reach the app, which must verify each request and skip work that is done."
+	case runsEveryRequest && route.State == Protected:
+		route.State = TakingTurns
+		route.Reason = "Requests take turns. Duplicates still reach the app, which must verify each request and skip work that is done."
 		if r.Verifier != nil {
-			h.Reason = "Verified requests take turns. Duplicates still reach the app, which must skip work that is done."
+			route.Reason = "Verified requests take turns. Duplicates still reach the app, which must skip work that is done."
 		}
-	case r.Run == config.RunTurns && h.State == Unconfirmed:
-		h.Reason = "Requests are set to take turns, but the app has not accepted one from the provider yet."
-	case runsEveryRequest && h.State == Observing && r.Handling == config.HandleObserve:
-		h.Reason = "The mode is observe, so requests do not take turns yet."
-		if h.ReadyToEnforce {
-			h.Reason += " The route is ready to enforce."
+	case r.Run == config.RunTurns && route.State == Unconfirmed:
+		route.Reason = "Requests are set to take turns, but the app has not accepted one from the provider yet."
+	case runsEveryRequest && route.State == Observing && r.Handling == config.HandleObserve:
+		route.Reason = "The mode is observe, so requests do not take turns yet."
+		if route.ReadyToEnforce {
+			route.Reason += " The route is ready to enforce."
 		}
-	case h.State == Protected && f.Now.Sub(s.OverQuota.Last) < floodPeriod:
-		h.State = TakingTurns
-		h.Reason = "The route has reached `max_daily_events`, so the duplicates of most new events reach the app."
-	case h.State == Protected && s.OverQuota.Active(f.Now):
-		h.Reason = "Duplicates are stopped, except for the events beyond `max_daily_events`."
+	case route.State == Protected && f.Now.Sub(s.OverQuota.Last) < floodPeriod:
+		route.State = TakingTurns
+		route.Reason = "The route has reached `max_daily_events`, so the duplicates of most new events reach the app."
+	case route.State == Protected && s.OverQuota.Active(f.Now):
+		route.Reason = "Duplicates are stopped, except for the events beyond `max_daily_events`."
 	}
 
 	warn := func(t *fleet.Tally, what string, p Problem) {
@@ -46,7 +46,7 @@ func (f *Facts) addTurns(h *Route, r *config.Route, s *fleet.Signals) {
 		p.Count = t.Count
 		p.Since = &t.First
 		p.Reason = fmt.Sprintf("%s %s since %s.", display.Count(t.Count, "request", "requests"), what, display.UTC(t.First))
-		h.Problems = append(h.Problems, p)
+		route.Problems = append(route.Problems, p)
 	}
 	warn(&s.MissedTurns, "ran without a turn ("+s.MissedTurns.Detail+")", Problem{
 		Kind:     KindUnlocked,

@@ -37,10 +37,10 @@ type deliveryField struct {
 	Edited func(fieldEdit) *delivery.Delivery
 }
 
-// fieldName returns a label for p, such as "header X-Id" or "form payload json /id".
-func fieldName(p keyextract.Selector) string {
+// fieldName returns a label for s, such as "header X-Id" or "form payload json /id".
+func fieldName(s keyextract.Selector) string {
 	var words []string
-	places := [][2]string{{"header", p.Header}, {"query", p.Query}, {"form", p.Form}, {"json", p.JSON}, {"xml", p.XML}, {"digest", p.Digest}}
+	places := [][2]string{{"header", s.Header}, {"query", s.Query}, {"form", s.Form}, {"json", s.JSON}, {"xml", s.XML}, {"digest", s.Digest}}
 	for _, place := range places {
 		if place[1] != "" {
 			words = append(words, place[:]...)

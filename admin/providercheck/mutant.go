@@ -84,20 +84,20 @@ func (t *Trial) rekeys(at keyextract.Selector) bool {
 // at. JSON and XML paths are compared by suffix, because in a batch the key's /id refers to
 // a field such as /items/0/id.
 func reads(key []keyextract.Selector, at keyextract.Selector) bool {
-	return slices.ContainsFunc(key, func(p keyextract.Selector) bool {
+	return slices.ContainsFunc(key, func(s keyextract.Selector) bool {
 		switch {
-		case p.When != nil && reads(selectorsOf(*p.When), at):
+		case s.When != nil && reads(selectorsOf(*s.When), at):
 			return true
-		case len(p.First) > 0:
-			return reads(p.First, at)
-		case p.Digest != "":
+		case len(s.First) > 0:
+			return reads(s.First, at)
+		case s.Digest != "":
 			return at.Header+at.Query == ""
-		case p.Form != "":
-			return p.Form == at.Form || at.Header == "Content-Type" || at.Digest != ""
-		case p.JSON+p.XML != "":
-			return strings.HasSuffix(at.JSON+at.XML, p.JSON+p.XML) || at.Digest != ""
+		case s.Form != "":
+			return s.Form == at.Form || at.Header == "Content-Type" || at.Digest != ""
+		case s.JSON+s.XML != "":
+			return strings.HasSuffix(at.JSON+at.XML, s.JSON+s.XML) || at.Digest != ""
 		}
-		return p.Header+p.Query != "" && http.CanonicalHeaderKey(p.Header) == at.Header && p.Query == at.Query
+		return s.Header+s.Query != "" && http.CanonicalHeaderKey(s.Header) == at.Header && s.Query == at.Query
 	})
 }
 

@@ -18,11 +18,11 @@ import (
 )
 
 // shell runs a script in the server's folder.
-func (s *fixture) shell(t *testing.T, script string) string {
+func (f *fixture) shell(t *testing.T, script string) string {
 	t.Helper()
 	cmd := exec.Command("bash", "-euc", script)
-	cmd.Dir = filepath.Dir(s.file)
-	cmd.Env = append(os.Environ(), "STATE_DIR="+cmd.Dir, "STORE_URL="+s.config(t).Store.URL)
+	cmd.Dir = filepath.Dir(f.file)
+	cmd.Env = append(os.Environ(), "STATE_DIR="+cmd.Dir, "STORE_URL="+f.config(t).Store.URL)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("running %s: %v\n%s", script, err, out)
@@ -54,34 +54,34 @@ func TestBackupGuide(t *testing.T) {
 			var effects atomic.Int64
 			app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { effects.Add(1) }))
 			defer app.Close()
-			s := serveProcess(t, app.URL, "mode: inbox\nnamespace: shop\nstore: {accept_risks: [acknowledged], url: '"+store(t)+"'}")
+			f := serveProcess(t, app.URL, "mode: inbox\nnamespace: shop\nstore: {accept_risks: [acknowledged], url: '"+store(t)+"'}")
 			awaitDone := func(event string) {
-				testenv.Eventually(t, event+" is done", func() bool { return s.readClaim(t, event).State == lock.StateDone })
+				testenv.Eventually(t, event+" is done", func() bool { return f.readClaim(t, event).State == lock.StateDone })
 			}
-			s.shell(t, "oncegate inbox pause stripe --reason test")
-			s.stop(t)
-			s.start(t) // with the pause in effect
-			<-s.deliverAsync(t, "evt_old")
-			if blocks := commands[s.config(t).Store.Kind]; blocks != nil {
-				s.shell(t, backupGuideBlock(t, blocks[0])+"oncegate inbox resume stripe")
+			f.shell(t, "oncegate inbox pause stripe --reason test")
+			f.stop(t)
+			f.start(t) // with the pause in effect
+			<-f.deliverAsync(t, "evt_old")
+			if blocks := commands[f.config(t).Store.Kind]; blocks != nil {
+				f.shell(t, backupGuideBlock(t, blocks[0])+"oncegate inbox resume stripe")
 				awaitDone("evt_old")
-				s.stop(t)
-				s.shell(t, backupGuideBlock(t, blocks[1]))
+				f.stop(t)
+				f.shell(t, backupGuideBlock(t, blocks[1]))
 			} else {
-				s.stop(t)
+				f.stop(t)
 			}
 
 			// Also delete the checkpoint file, with which oncegate could detect the restore
 			// by itself. This simulates restoring onto a new host.
-			s.shell(t, backupGuideBlock(t, "store restored")+"rm checkpoint-*; oncegate inbox resume stripe")
+			f.shell(t, backupGuideBlock(t, "store restored")+"rm checkpoint-*; oncegate inbox resume stripe")
 			effects.Store(0)
-			s.start(t)
-			<-s.deliverAsync(t, "evt_new")
+			f.start(t)
+			<-f.deliverAsync(t, "evt_new")
 			awaitDone("evt_new")
-			if out := s.shell(t, backupGuideBlock(t, "--cause restored")); !strings.Contains(out, "held") || effects.Load() != 1 {
+			if out := f.shell(t, backupGuideBlock(t, "--cause restored")); !strings.Contains(out, "held") || effects.Load() != 1 {
 				t.Fatalf("%d effects after the restore, want 1 and a held event:\n%s", effects.Load(), out)
 			}
-			s.shell(t, "oncegate events retry evt_old --reason checked --yes")
+			f.shell(t, "oncegate events retry evt_old --reason checked --yes")
 			awaitDone("evt_old")
 		})
 	}

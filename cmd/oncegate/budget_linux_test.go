@@ -110,18 +110,18 @@ func TestHostileBodiesStayWithinMemoryBudget(t *testing.T) {
 	const limit = 256 << 20
 	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer app.Close()
-	s := newFixture(t)
-	s.env = slices.DeleteFunc(os.Environ(), func(line string) bool {
+	f := newFixture(t)
+	f.env = slices.DeleteFunc(os.Environ(), func(line string) bool {
 		return strings.HasPrefix(line, "GOMEMLIMIT=") || strings.HasPrefix(line, "GOGC=")
 	})
-	text, _, _ := strings.Cut(s.configText(app.URL, ""), "\nroutes:")
-	writeFile(t, s.file, "log_level: error\n"+text+budgetRoutes)
+	text, _, _ := strings.Cut(f.configText(app.URL, ""), "\nroutes:")
+	writeFile(t, f.file, "log_level: error\n"+text+budgetRoutes)
 	// Build without the race detector, which multiplies memory use.
-	s.program = filepath.Join(t.TempDir(), "oncegate")
-	if err := build(s.program); err != nil {
+	f.program = filepath.Join(t.TempDir(), "oncegate")
+	if err := build(f.program); err != nil {
 		t.Fatal(err)
 	}
-	s.start(t)
+	f.start(t)
 
 	stop, finished := make(chan struct{}), make(chan struct{})
 	signed := 0
@@ -133,17 +133,17 @@ func TestHostileBodiesStayWithinMemoryBudget(t *testing.T) {
 				return
 			case <-time.After(20 * time.Millisecond):
 			}
-			if status := s.sendSigned(t, signed); status != http.StatusOK {
+			if status := f.sendSigned(t, signed); status != http.StatusOK {
 				t.Errorf("signed delivery: status = %d, want 200", status)
 			}
 		}
 	}()
-	for _, a := range hostileRequests() {
-		before := s.peakMemory(t)
+	for _, req := range hostileRequests() {
+		before := f.peakMemory(t)
 		var all sync.WaitGroup
 		responses := make(chan string, 8)
 		for range cap(responses) {
-			all.Go(func() { responses <- s.sendHostile(t, a) })
+			all.Go(func() { responses <- f.sendHostile(t, req) })
 		}
 		all.Wait()
 		close(responses)
@@ -151,10 +151,10 @@ func TestHostileBodiesStayWithinMemoryBudget(t *testing.T) {
 		for response := range responses {
 			counts[response]++
 		}
-		after := s.peakMemory(t)
-		t.Logf("%s %s: %v, %d MiB", a.route, a.kind, counts, after>>20)
+		after := f.peakMemory(t)
+		t.Logf("%s %s: %v, %d MiB", req.route, req.kind, counts, after>>20)
 		if after > limit && after > before {
-			t.Errorf("%s, %s: peak memory of %d MiB exceeds the budget", a.route, a.kind, after>>20)
+			t.Errorf("%s, %s: peak memory of %d MiB exceeds the budget", req.route, req.kind, after>>20)
 		}
 	}
 	close(stop)
@@ -165,12 +165,12 @@ func TestHostileBodiesStayWithinMemoryBudget(t *testing.T) {
 }
 
 // sendSigned sends a signed delivery and returns the response status.
-func (s *fixture) sendSigned(t *testing.T, i int) int {
+func (f *fixture) sendSigned(t *testing.T, i int) int {
 	body := fmt.Sprintf(`{"id":"evt_%d","type":"x"}`, i)
 	now := time.Now().Unix()
 	m := hmac.New(sha256.New, []byte("whsec_of_these_tests_only"))
 	fmt.Fprintf(m, "%d.%s", now, body)
-	req, err := http.NewRequest(http.MethodPost, "http://"+s.url+"/stripe", strings.NewReader(body))
+	req, err := http.NewRequest(http.MethodPost, "http://"+f.url+"/stripe", strings.NewReader(body))
 	if err != nil {
 		t.Error(err)
 		return 0
@@ -190,17 +190,17 @@ func (s *fixture) sendSigned(t *testing.T, i int) int {
 	return response.StatusCode
 }
 
-// sendHostile sends the forged request a, and returns the response's status and
+// sendHostile sends a forged request, and returns the response's status and
 // Oncegate-Result. The test does not fail if oncegate closes the connection instead of
 // responding.
-func (s *fixture) sendHostile(t *testing.T, a hostileRequest) string {
-	req, err := http.NewRequest(http.MethodPost, (&url.URL{Scheme: "http", Host: s.url, Path: "/" + a.route}).String(), bytes.NewReader(a.body))
+func (f *fixture) sendHostile(t *testing.T, request hostileRequest) string {
+	req, err := http.NewRequest(http.MethodPost, (&url.URL{Scheme: "http", Host: f.url, Path: "/" + request.route}).String(), bytes.NewReader(request.body))
 	if err != nil {
 		t.Error(err)
 		return ""
 	}
-	for i := 0; i < len(a.header); i += 2 {
-		req.Header.Set(a.header[i], a.header[i+1])
+	for i := 0; i < len(request.header); i += 2 {
+		req.Header.Set(request.header[i], request.header[i+1])
 	}
 	response, err := http.DefaultTransport.RoundTrip(req)
 	if err != nil {
@@ -212,9 +212,9 @@ func (s *fixture) sendHostile(t *testing.T, a hostileRequest) string {
 }
 
 // peakMemory returns the process's peak resident memory, in bytes.
-func (s *fixture) peakMemory(t *testing.T) int64 {
+func (f *fixture) peakMemory(t *testing.T) int64 {
 	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", f.cmd.Process.Pid))
 	if err != nil {
 		t.Fatal(err)
 	}

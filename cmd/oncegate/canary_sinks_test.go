@@ -34,12 +34,12 @@ const (
 // collector.
 func serveCanaries(t *testing.T, app, collector, more string) *fixture {
 	t.Helper()
-	s := newFixture(t)
-	s.adminURL = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	s.env = append(os.Environ(), "WEBHOOK_SECRET="+canarySecret,
+	f := newFixture(t)
+	f.adminURL = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	f.env = append(os.Environ(), "WEBHOOK_SECRET="+canarySecret,
 		"OTEL_EXPORTER_OTLP_ENDPOINT="+collector, "OTEL_EXPORTER_OTLP_HEADERS=authorization="+canaryHeader,
 		"OTEL_BSP_SCHEDULE_DELAY=100", "OTEL_METRIC_EXPORT_INTERVAL=300")
-	writeFile(t, s.file, fmt.Sprintf(`version: 1
+	writeFile(t, f.file, fmt.Sprintf(`version: 1
 listen: %s
 health: %s
 admin: %s
@@ -57,58 +57,58 @@ routes:
     secrets: "${WEBHOOK_SECRET}"
     verify: {hmac: sha256, header: Stripe-Signature, format: "t={time},v1={hex}", signed: "{time}.{body}", time: {tolerance: 5m, unit: s}}
     key: [{form: id}]
-`, s.url, s.health, s.adminURL, filepath.Dir(s.file), app, canaryToken, testenv.LongStoreTimeout(more)+more))
-	s.start(t)
-	return s
+`, f.url, f.health, f.adminURL, filepath.Dir(f.file), app, canaryToken, testenv.LongStoreTimeout(more)+more))
+	f.start(t)
+	return f
 }
 
 // sinks returns the content of each place where the running oncegate could leak data, such
 // as its log, metrics and database, keyed by a description. Stored data and API responses
 // include their decoded base64, because JSON encodes bodies that way.
-func (s *fixture) sinks(t *testing.T) map[string]string {
+func (f *fixture) sinks(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	_, out["the metrics"] = s.probe(t, "/metrics")
-	_, ready := s.probe(t, "/readyz")
+	_, out["the metrics"] = f.probe(t, "/metrics")
+	_, ready := f.probe(t, "/readyz")
 	out["/readyz"] = ready
 	for where, args := range map[string][]string{
 		"events list": {"events", "list"}, "status": {"status"},
 		"oncegate doctor": {"doctor"}, "oncegate check": {"check"},
 	} {
-		_, text, errs := runInProcess(t, s.env, append(args, "--config", s.file)...)
+		_, text, errs := runInProcess(t, f.env, append(args, "--config", f.file)...)
 		out[where] = text + errs
 	}
 	for _, key := range []string{"evt_kept", "evt_failed", "evt_form"} {
 		for where, args := range map[string][]string{"events show": nil, "events show --body": {"--body"}} {
 			for _, form := range [][]string{nil, {"--json"}} {
-				_, text, errs := runInProcess(t, s.env, append(append(append([]string{"events", "show", key}, args...), form...), "--config", s.file)...)
+				_, text, errs := runInProcess(t, f.env, append(append(append([]string{"events", "show", key}, args...), form...), "--config", f.file)...)
 				out[where] += withDecodedBase64(text) + errs
 			}
 		}
-		out["GET /v1/history"] += s.adminGet(t, "/v1/history?key="+key)
-		out["GET /v1/history?body=true"] += s.adminGet(t, "/v1/history?body=true&key="+key)
+		out["GET /v1/history"] += f.adminGet(t, "/v1/history?key="+key)
+		out["GET /v1/history?body=true"] += f.adminGet(t, "/v1/history?body=true&key="+key)
 	}
 	for where, path := range map[string]string{
 		"GET /v1/events": "/v1/events", "GET /v1/stats": "/v1/stats", "GET /v1/rejections": "/v1/rejections", "GET /v1/openapi.json": "/v1/openapi.json",
 		"an API error": "/v1/events?" + canary("QUERY") + "=1",
 	} {
-		out[where] = s.adminGet(t, path)
+		out[where] = f.adminGet(t, path)
 	}
-	for file, text := range s.files(t) {
+	for file, text := range f.files(t) {
 		if strings.Contains(file, "deliveries") {
 			out["the delivery log files"] += withDecodedBase64(text)
 		}
 	}
 	// Read the table and not the file, whose free pages may still contain old rows.
-	out["the claims table"] = withDecodedBase64(dump(t, filepath.Join(filepath.Dir(s.file), "oncegate.db"), "claims"))
-	out["the log"] = s.stdout.String()
+	out["the claims table"] = withDecodedBase64(dump(t, filepath.Join(filepath.Dir(f.file), "oncegate.db"), "claims"))
+	out["the log"] = f.stdout.String()
 	return out
 }
 
 // adminGet requests path from the admin API with a read-only token.
-func (s *fixture) adminGet(t *testing.T, path string) string {
+func (f *fixture) adminGet(t *testing.T, path string) string {
 	t.Helper()
-	req, err := http.NewRequest(http.MethodGet, "http://"+s.adminURL+path, nil)
+	req, err := http.NewRequest(http.MethodGet, "http://"+f.adminURL+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,15 +136,15 @@ func withDecodedBase64(text string) string {
 }
 
 // files returns the contents of each file in the state folder, except the configuration.
-func (s *fixture) files(t *testing.T) map[string]string {
+func (f *fixture) files(t *testing.T) map[string]string {
 	t.Helper()
-	names, err := filepath.Glob(filepath.Join(filepath.Dir(s.file), "*"))
+	names, err := filepath.Glob(filepath.Join(filepath.Dir(f.file), "*"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	out := map[string]string{}
 	for _, name := range names {
-		if name == s.file {
+		if name == f.file {
 			continue
 		}
 		text, err := os.ReadFile(name)
@@ -189,23 +189,23 @@ func (c *collector) exported() (spans, metrics string) {
 func TestCrashDumpDoesNotLeak(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	s := serveCanaries(t, app.URL, newCollector(t).URL, "store_requests: full")
+	f := serveCanaries(t, app.URL, newCollector(t).URL, "store_requests: full")
 	go func() { // this request never completes
-		resp, err := http.DefaultClient.Do(canaryRequest(s.url, fmt.Sprintf(`{"id":"evt_1","card":%q}`, canary("BODY")), canary, canarySecret))
+		resp, err := http.DefaultClient.Do(canaryRequest(f.url, fmt.Sprintf(`{"id":"evt_1","card":%q}`, canary("BODY")), canary, canarySecret))
 		if err == nil {
 			resp.Body.Close()
 		}
 	}()
 	<-app.arrived
-	s.signal(t, syscall.SIGQUIT)
-	if s.waitExit(t) == exitOK {
+	f.signal(t, syscall.SIGQUIT)
+	if f.waitExit(t) == exitOK {
 		t.Error("SIGQUIT did not crash the process")
 	}
-	if !strings.Contains(s.errs.String(), "goroutine ") {
-		t.Fatalf("no dump: %s", s.errs.String())
+	if !strings.Contains(f.errs.String(), "goroutine ") {
+		t.Fatalf("no dump: %s", f.errs.String())
 	}
-	wantNoCanaries(t, "the dump", s.errs.String())
-	wantNoCanaries(t, "the log", s.stdout.String())
+	wantNoCanaries(t, "the dump", f.errs.String())
+	wantNoCanaries(t, "the log", f.stdout.String())
 }
 
 // While the store is unavailable, results wait in the journal file. That file must contain
@@ -239,16 +239,16 @@ func testCanariesInJournal(t *testing.T, more string, allowed []string) {
 		}
 	}))
 	t.Cleanup(app.Close)
-	s := serveCanaries(t, app.URL, newCollector(t).URL, more+"\nstore_timeout: 2s")
+	f := serveCanaries(t, app.URL, newCollector(t).URL, more+"\nstore_timeout: 2s")
 	body := fmt.Sprintf(`{"id":"evt_1","order":%q,"card":%q}`, canary("TAG"), canary("BODY"))
-	status := sendUntilArrived(t, arrived, func() *http.Request { return canaryRequest(s.url, body, canary, canarySecret) })
-	unlock := s.lockStore(t)
+	status := sendUntilArrived(t, arrived, func() *http.Request { return canaryRequest(f.url, body, canary, canarySecret) })
+	unlock := f.lockStore(t)
 	close(locked)
 	if got := <-status; got != http.StatusOK {
 		t.Fatalf("status %d", got)
 	}
 	journal := func() string {
-		text, err := os.ReadFile(filepath.Join(filepath.Dir(s.file), "settles-0.journal"))
+		text, err := os.ReadFile(filepath.Join(filepath.Dir(f.file), "settles-0.journal"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -263,7 +263,7 @@ func testCanariesInJournal(t *testing.T, more string, allowed []string) {
 	}
 	unlock()
 	testenv.Eventually(t, "the saved entry to leave the journal", func() bool { return !strings.Contains(journal(), "evt_1") })
-	if r := s.readClaim(t, "evt_1"); r.State != lock.StateDone {
+	if r := f.readClaim(t, "evt_1"); r.State != lock.StateDone {
 		t.Errorf("the claim is %s", r.State)
 	}
 }

@@ -45,19 +45,19 @@ func TestSensitiveDataDoesNotLeak(t *testing.T) {
 			app := httptest.NewServer(http.HandlerFunc(canaryApp))
 			defer app.Close()
 			collector := newCollector(t)
-			s := serveCanaries(t, app.URL, collector.URL, "store_requests: "+record)
-			s.sendCanaries(t, app.URL)
-			s.waitForDeliveryLog(t, 4)
+			f := serveCanaries(t, app.URL, collector.URL, "store_requests: "+record)
+			f.sendCanaries(t, app.URL)
+			f.waitForDeliveryLog(t, 4)
 
-			out := s.sinks(t)
-			s.forgetAll(t)
-			s.signal(t, syscall.SIGTERM)
-			s.waitExit(t)
-			out["the log"], out["stderr"] = s.stdout.String(), s.errs.String()
+			out := f.sinks(t)
+			f.forgetAll(t)
+			f.signal(t, syscall.SIGTERM)
+			f.waitExit(t)
+			out["the log"], out["stderr"] = f.stdout.String(), f.errs.String()
 			out["the spans"], out["the exported metrics"] = collector.exported()
 
 			checkCanaries(t, record, out)
-			for file, text := range s.files(t) {
+			for file, text := range f.files(t) {
 				wantNoCanaries(t, file+", after forgetting all events", text)
 				for _, key := range []string{"evt_kept", "evt_failed", "evt_form"} {
 					if strings.Contains(text, key) {
@@ -149,7 +149,7 @@ func canaryApp(w http.ResponseWriter, r *http.Request) {
 
 // sendCanaries sends successful, failing, rejected and pass-through requests that contain
 // marker strings. Four of the requests end up in the delivery log.
-func (s *fixture) sendCanaries(t *testing.T, app string) {
+func (f *fixture) sendCanaries(t *testing.T, app string) {
 	t.Helper()
 	send := func(want int, req *http.Request) {
 		t.Helper()
@@ -163,20 +163,20 @@ func (s *fixture) sendCanaries(t *testing.T, app string) {
 		}
 	}
 	event := func(key string, as func(string) string, secret string) *http.Request {
-		return canaryRequest(s.url, fmt.Sprintf(`{"id":%q,"type":"invoice.paid","order":%q,%q:1,"card":%q}`, key, as("TAG"), as("JSONKEY"), as("BODY")), as, secret)
+		return canaryRequest(f.url, fmt.Sprintf(`{"id":%q,"type":"invoice.paid","order":%q,%q:1,"card":%q}`, key, as("TAG"), as("JSONKEY"), as("BODY")), as, secret)
 	}
 	send(200, event("evt_kept", canary, canarySecret))
 	send(200, event("evt_kept", canary, canarySecret))
 	send(500, event("evt_failed", failing, canarySecret))
 	send(401, event("evt_forged", canary, "another"))
-	send(401, canaryRequest(s.url, `{"id":`, canary, canary("SIGNATURE")))
-	send(400, canaryRequest(s.url, `{"id":"evt_1","`+canary("JSONKEY"), canary, canarySecret)) // malformed
-	send(422, canaryRequest(s.url, `{"`+canary("JSONKEY")+`":1}`, canary, canarySecret))       // no key
-	form := canaryRequest(s.url, "id=evt_form&note="+canary("FORM"), canary, canarySecret)
+	send(401, canaryRequest(f.url, `{"id":`, canary, canary("SIGNATURE")))
+	send(400, canaryRequest(f.url, `{"id":"evt_1","`+canary("JSONKEY"), canary, canarySecret)) // malformed
+	send(422, canaryRequest(f.url, `{"`+canary("JSONKEY")+`":1}`, canary, canarySecret))       // no key
+	form := canaryRequest(f.url, "id=evt_form&note="+canary("FORM"), canary, canarySecret)
 	form.URL.Path = "/form"
 	form.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	send(200, form)
-	page := canaryRequest(s.url, canary("BODY"), canary, "")
+	page := canaryRequest(f.url, canary("BODY"), canary, "")
 	page.URL.Path = "/reset/" + canary("PATH")
 	send(200, page)
 }
@@ -209,22 +209,22 @@ func stripeRequest(host, body, secret string) *http.Request {
 }
 
 // forgetAll resolves the failed event and then forgets every event.
-func (s *fixture) forgetAll(t *testing.T) {
+func (f *fixture) forgetAll(t *testing.T) {
 	t.Helper()
 	for _, args := range [][]string{
 		{"mark-done", "evt_failed"}, {"erase", "--forget", "evt_failed"},
 		{"erase", "--forget", "evt_kept"}, {"erase", "--forget", "evt_form"},
 	} {
-		if code, out, errs := runInProcess(t, s.env, append(append([]string{"events"}, args...), "--reason", "test", "--config", s.file)...); code != 0 {
+		if code, out, errs := runInProcess(t, f.env, append(append([]string{"events"}, args...), "--reason", "test", "--config", f.file)...); code != 0 {
 			t.Fatalf("events %v exited with %d, want 0: %s %s", args, code, out, errs)
 		}
 	}
 }
 
 // waitForDeliveryLog waits until the delivery log contains the given number of deliveries.
-func (s *fixture) waitForDeliveryLog(t *testing.T, deliveries int) {
+func (f *fixture) waitForDeliveryLog(t *testing.T, deliveries int) {
 	t.Helper()
-	c, err := config.Load(config.Options{Path: s.file, Env: s.env}, config.WithoutSecrets)
+	c, err := config.Load(config.Options{Path: f.file, Env: f.env}, config.WithoutSecrets)
 	if err != nil {
 		t.Fatal(err)
 	}

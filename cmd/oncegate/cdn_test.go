@@ -346,11 +346,11 @@ func withInit(site string) recipe {
 
 func inContainer(site string) recipe {
 	return func(s *cdnSite) (alone, protected string) {
-		k := setup.Container{Nginx: s.dir + "/nginx.conf", Dir: s.dir + "/generated"}
-		s.write(k.Nginx, "http { include "+k.Dir+"/http*.conf; "+serverBlock("80", "include "+k.Dir+"/server*.conf; "+site)+" }")
+		c := setup.Container{Nginx: s.dir + "/nginx.conf", Dir: s.dir + "/generated"}
+		s.write(c.Nginx, "http { include "+c.Dir+"/http*.conf; "+serverBlock("80", "include "+c.Dir+"/server*.conf; "+site)+" }")
 		writeFile(s.t, s.gate.file, s.gate.configText(s.upstream, ""))
-		s.must(k.Apply(s.t.Context(), s.gate.config(s.t)))
-		return s.nginx("", site), s.nginx(s.read(k.Dir+"/http.conf"), s.read(k.Dir+"/server.conf")+site)
+		s.must(c.Apply(s.t.Context(), s.gate.config(s.t)))
+		return s.nginx("", site), s.nginx(s.read(c.Dir+"/http.conf"), s.read(c.Dir+"/server.conf")+site)
 	}
 }
 

@@ -14,21 +14,21 @@ import (
 )
 
 // stop shuts the server down so that it can be started again.
-func (s *fixture) stop(t *testing.T) {
+func (f *fixture) stop(t *testing.T) {
 	t.Helper()
-	s.signal(t, syscall.SIGTERM)
-	s.waitExit(t)
-	<-s.ended
+	f.signal(t, syscall.SIGTERM)
+	f.waitExit(t)
+	<-f.ended
 }
 
 // acceptKey runs the command that an error about a changed key rule suggests.
-func (s *fixture) acceptKey(t *testing.T, message string) {
+func (f *fixture) acceptKey(t *testing.T, message string) {
 	t.Helper()
 	command := regexp.MustCompile(`store accept-key \w+ \w+`).FindString(strings.ReplaceAll(message, "'", ""))
 	if command == "" {
 		t.Fatalf("the changed key rule was not reported: %s", message)
 	}
-	if code, _, stderr := runInProcess(t, nil, append(strings.Fields(command), "--config", s.file)...); code != exitOK {
+	if code, _, stderr := runInProcess(t, nil, append(strings.Fields(command), "--config", f.file)...); code != exitOK {
 		t.Fatal(stderr)
 	}
 }
@@ -39,41 +39,41 @@ func TestRestartWithChangedKeyRuleStopsOnlyItsRoute(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 			defer app.Close()
-			s := serveProcess(t, app.URL, "mode: observe")
-			<-s.deliverAsync(t, "evt_1")
-			s.stop(t)
+			f := serveProcess(t, app.URL, "mode: observe")
+			<-f.deliverAsync(t, "evt_1")
+			f.stop(t)
 
-			edited := strings.Replace(s.configText(app.URL, "store_timeout: 2s"), "{path:", "{mode: "+mode+", key: [{json: /type}, {json: /id}], path:", 1)
-			writeFile(t, s.file, edited+"  other: {path: /other, methods: GET, verify: none, key: {query: id}}\n")
-			_, report, _ := runInProcess(t, nil, "doctor", "--json", "--config", s.file)
+			edited := strings.Replace(f.configText(app.URL, "store_timeout: 2s"), "{path:", "{mode: "+mode+", key: [{json: /type}, {json: /id}], path:", 1)
+			writeFile(t, f.file, edited+"  other: {path: /other, methods: GET, verify: none, key: {query: id}}\n")
+			_, report, _ := runInProcess(t, nil, "doctor", "--json", "--config", f.file)
 			if !strings.Contains(report, "key rule has changed") {
 				t.Error("doctor did not report the changed key rule")
 			}
-			if code, _, stderr := runInProcess(t, nil, "check", "--keys", "--config", s.file); (code == exitOK) != (mode == "observe") {
+			if code, _, stderr := runInProcess(t, nil, "check", "--keys", "--config", f.file); (code == exitOK) != (mode == "observe") {
 				t.Errorf("check --keys exited with %d, want a failure only in enforce mode: %s", code, stderr)
 			}
-			s.start(t)
-			if got := <-s.deliverAsync(t, "evt_2"); got.Result != want {
+			f.start(t)
+			if got := <-f.deliverAsync(t, "evt_2"); got.Result != want {
 				t.Errorf("delivery before the confirmation = %+v, want %s", got, want)
 			}
 			alone := &fixture{url: app.Listener.Addr().String()}
 			for _, path := range []string{"/page", "/other?id=1"} {
-				testenv.Eventually(t, path+" works as without oncegate", func() bool { return <-s.getAsync(t, path) == <-alone.getAsync(t, path) })
+				testenv.Eventually(t, path+" works as without oncegate", func() bool { return <-f.getAsync(t, path) == <-alone.getAsync(t, path) })
 			}
 			var code int
 			testenv.Eventually(t, "status has the command that confirms the key", func() bool {
-				code, report, _ = runInProcess(t, nil, "status", "--config", s.file)
+				code, report, _ = runInProcess(t, nil, "status", "--config", f.file)
 				return strings.Contains(report, "store accept-key")
 			})
 			if got, want := code == exitFailed, mode == "enforce"; got != want {
 				t.Errorf("status fails = %v, want %v:\n%s", got, want, report)
 			}
-			s.acceptKey(t, report)
+			f.acceptKey(t, report)
 			testenv.Eventually(t, "the route works without another restart", func() bool {
-				return (<-s.deliverAsync(t, "evt_2")).Status == http.StatusOK
+				return (<-f.deliverAsync(t, "evt_2")).Status == http.StatusOK
 			})
 			testenv.Eventually(t, "status passes", func() bool {
-				code, _, _ = runInProcess(t, nil, "status", "--config", s.file)
+				code, _, _ = runInProcess(t, nil, "status", "--config", f.file)
 				return code == exitOK
 			})
 		})
@@ -84,21 +84,21 @@ func TestReloadWithChangedKeyRuleNeedsConfirmation(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s := serveProcess(t, app.URL, "")
+	f := serveProcess(t, app.URL, "")
 	// deliverAsync builds its request from the fixture's configuration file. Give it a copy
 	// of the original file, so that it sends the same event after the server's key rule
 	// changes.
-	sender := &fixture{file: s.file + ".original", url: s.url}
-	writeFile(t, sender.file, s.configText(app.URL, ""))
+	sender := &fixture{file: f.file + ".original", url: f.url}
+	writeFile(t, sender.file, f.configText(app.URL, ""))
 	<-sender.deliverAsync(t, "evt_1")
-	writeFile(t, s.file, s.configText(app.URL, "on_mismatch: run"))
-	s.waitForLog(t, "key rule has changed")
+	writeFile(t, f.file, f.configText(app.URL, "on_mismatch: run"))
+	f.waitForLog(t, "key rule has changed")
 	if got := <-sender.deliverAsync(t, "evt_1"); got.Result != "replay" {
 		t.Errorf("duplicate before the confirmation = %+v, want replay", got)
 	}
-	s.acceptKey(t, s.stdout.String())
-	s.signal(t, syscall.SIGHUP)
-	s.waitForLog(t, "configuration reloaded")
+	f.acceptKey(t, f.stdout.String())
+	f.signal(t, syscall.SIGHUP)
+	f.waitForLog(t, "configuration reloaded")
 	if got := <-sender.deliverAsync(t, "evt_1"); got.Result != "fresh" {
 		t.Errorf("duplicate under the new rule = %+v, want fresh", got)
 	}
@@ -113,11 +113,11 @@ func TestHeldEventIsListedAndResolvedInObserveMode(t *testing.T) {
 		}
 	}))
 	defer app.Close()
-	s := serveProcess(t, app.URL, "on_unknown: hold")
-	<-s.deliverAsync(t, "evt_1")
-	writeFile(t, s.file, s.configText(app.URL, "on_unknown: hold\nmode: observe"))
-	s.waitForLog(t, "configuration reloaded")
-	s.waitForLog(t, `will run again if it is redelivered","scope":"stripe","key":"evt_1"`)
-	<-s.deliverAsync(t, "evt_1")
-	testenv.Eventually(t, "the event is done", func() bool { return s.readClaim(t, "evt_1").State == lock.StateDone })
+	f := serveProcess(t, app.URL, "on_unknown: hold")
+	<-f.deliverAsync(t, "evt_1")
+	writeFile(t, f.file, f.configText(app.URL, "on_unknown: hold\nmode: observe"))
+	f.waitForLog(t, "configuration reloaded")
+	f.waitForLog(t, `will run again if it is redelivered","scope":"stripe","key":"evt_1"`)
+	<-f.deliverAsync(t, "evt_1")
+	testenv.Eventually(t, "the event is done", func() bool { return f.readClaim(t, "evt_1").State == lock.StateDone })
 }

@@ -165,19 +165,19 @@ type tally struct {
 	duplicates int
 }
 
-func (c *tally) add(o tally) {
+func (tl *tally) add(o tally) {
 	for result, n := range o.results {
-		c.results[result] += n
+		tl.results[result] += n
 	}
-	c.duplicates += o.duplicates
+	tl.duplicates += o.duplicates
 }
 
-func (c *tally) equal(o tally) bool {
-	return maps.Equal(c.results, o.results) && c.duplicates == o.duplicates
+func (tl *tally) equal(o tally) bool {
+	return maps.Equal(tl.results, o.results) && tl.duplicates == o.duplicates
 }
 
-func (c *tally) sum() (sum int) {
-	for _, n := range c.results {
+func (tl *tally) sum() (sum int) {
+	for _, n := range tl.results {
 		sum += n
 	}
 	return sum
@@ -185,7 +185,7 @@ func (c *tally) sum() (sum int) {
 
 // statusCounts waits until `oncegate status` counts the given number of deliveries, and returns
 // its counts.
-func (r *replica) statusCounts(t *testing.T, deliveries int, flags ...string) (c tally) {
+func (r *replica) statusCounts(t *testing.T, deliveries int, flags ...string) (tl tally) {
 	t.Helper()
 	testenv.Eventually(t, "all deliveries to be counted", func() bool {
 		var s struct {
@@ -199,17 +199,17 @@ func (r *replica) statusCounts(t *testing.T, deliveries int, flags ...string) (c
 		if err := json.Unmarshal([]byte(r.mustRun(t, append([]string{"status", "--json"}, flags...)...)), &s); err != nil {
 			t.Fatal(err)
 		}
-		c = tally{results: map[string]int{}}
+		tl = tally{results: map[string]int{}}
 		for _, route := range s.Counts.Routes {
-			c.add(tally{results: route.Results, duplicates: route.Duplicates})
+			tl.add(tally{results: route.Results, duplicates: route.Duplicates})
 		}
-		return c.sum() >= deliveries
+		return tl.sum() >= deliveries
 	})
-	return c
+	return tl
 }
 
 // metricCounts returns the metrics' counts of deliveries.
-func (r *replica) metricCounts(t *testing.T) (c tally) {
+func (r *replica) metricCounts(t *testing.T) (tl tally) {
 	t.Helper()
 	_, text := r.probe(t, "/metrics")
 	number := func(pattern string) map[string]int {
@@ -225,9 +225,9 @@ func (r *replica) metricCounts(t *testing.T) (c tally) {
 		}
 		return found
 	}
-	c.results = number(`oncegate_deliveries_total\{.*result="(\w+)"`)
-	c.duplicates = number(`oncegate_(duplicates_total)`)["duplicates_total"]
-	return c
+	tl.results = number(`oncegate_deliveries_total\{.*result="(\w+)"`)
+	tl.duplicates = number(`oncegate_(duplicates_total)`)["duplicates_total"]
+	return tl
 }
 
 // mustRun runs a command that must succeed, and returns its output.
@@ -301,22 +301,22 @@ func (r *replica) orderByHTTP(t *testing.T) map[string]int {
 func countResults(t *testing.T, history *admin.History) map[string]int {
 	t.Helper()
 	results := map[string]int{}
-	for _, m := range history.Timeline {
-		results[m.Result] += m.Count
-		if m.Remote != "127.0.0.1" {
-			t.Errorf(`the entry's sender = %q, want "127.0.0.1"`, m.Remote)
+	for _, e := range history.Timeline {
+		results[e.Result] += e.Count
+		if e.Remote != "127.0.0.1" {
+			t.Errorf(`the entry's sender = %q, want "127.0.0.1"`, e.Remote)
 		}
-		if m.Payload == "" {
-			t.Errorf("the entry lacks the payload's hash: %+v", m)
+		if e.Payload == "" {
+			t.Errorf("the entry lacks the payload's hash: %+v", e)
 		}
-		if m.Status != http.StatusOK {
-			t.Errorf("the entry's status = %v, want %v", m.Status, http.StatusOK)
+		if e.Status != http.StatusOK {
+			t.Errorf("the entry's status = %v, want %v", e.Status, http.StatusOK)
 		}
-		if want := m.Result != "fresh"; m.Duplicate != want {
-			t.Errorf("%s entry: Duplicate = %v, want %v", m.Result, m.Duplicate, want)
+		if want := e.Result != "fresh"; e.Duplicate != want {
+			t.Errorf("%s entry: Duplicate = %v, want %v", e.Result, e.Duplicate, want)
 		}
-		if m.Result == "fresh" && (m.AppStatus != 200 || m.Response == nil || m.Response.Stored == 0 || m.Response.Stored != m.Response.Size) {
-			t.Errorf("the attempt's entry lacks the app's full response: %+v", m)
+		if e.Result == "fresh" && (e.AppStatus != 200 || e.Response == nil || e.Response.Stored == 0 || e.Response.Stored != e.Response.Size) {
+			t.Errorf("the attempt's entry lacks the app's full response: %+v", e)
 		}
 	}
 	if !slices.IsSortedFunc(history.Timeline, func(a, b admin.TimelineEntry) int { return cmp.Compare(a.At.UnixNano(), b.At.UnixNano()) }) {

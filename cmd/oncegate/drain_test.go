@@ -15,7 +15,7 @@ func TestShutdownClosesKeepAliveConnections(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s := serveProcess(t, app.URL, "drain_delay: 10m") // longer than the test
+	f := serveProcess(t, app.URL, "drain_delay: 10m") // longer than the test
 	requests := map[string]string{
 		"pass-through": "GET /page HTTP/1.1\r\nHost: h\r\n\r\n",
 		"rejection":    "POST /stripe/webhook HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n",
@@ -35,14 +35,14 @@ func TestShutdownClosesKeepAliveConnections(t *testing.T) {
 		return response.Close
 	}
 	for name := range requests {
-		conns[name] = testenv.Dial(t, s.url)
+		conns[name] = testenv.Dial(t, f.url)
 		if closesAfterResponse(name) {
 			t.Fatalf("%s: the connection was closed before shutdown", name)
 		}
 	}
-	s.signal(t, syscall.SIGTERM)
+	f.signal(t, syscall.SIGTERM)
 	for status := 0; status != http.StatusServiceUnavailable; {
-		status, _ = s.probe(t, "/readyz")
+		status, _ = f.probe(t, "/readyz")
 	}
 	for name := range requests {
 		if !closesAfterResponse(name) {

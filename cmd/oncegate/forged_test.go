@@ -75,11 +75,11 @@ func testOnOverload(t *testing.T, overload string) {
 		w.WriteHeader(http.StatusOK)
 	}))
 	defer app.Close()
-	s := serveProcess(t, app.URL, "max_in_flight_bytes: 512KiB\nmax_body: 256KiB\nmax_stored_response: 1KiB\non_store_outage: forward\non_missing_key: forward\non_overload: "+overload)
+	f := serveProcess(t, app.URL, "max_in_flight_bytes: 512KiB\nmax_body: 256KiB\nmax_stored_response: 1KiB\non_store_outage: forward\non_missing_key: forward\non_overload: "+overload)
 	rnd := rand.New(rand.NewPCG(7, 7))
 	var held []net.Conn
 	for range 12 {
-		conn, err := net.Dial("tcp", s.url)
+		conn, err := net.Dial("tcp", f.url)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,13 +87,13 @@ func testOnOverload(t *testing.T, overload string) {
 		fmt.Fprintf(conn, "POST /stripe/webhook HTTP/1.1\r\nHost: h\r\nX-Probe: bad\r\nStripe-Signature: t=%d,v1=%064d\r\nContent-Length: 900\r\n\r\n{", time.Now().Unix(), 1)
 		held = append(held, conn)
 	}
-	sendForged(t, s, rnd)
+	sendForged(t, f, rnd)
 	for _, conn := range held {
 		fmt.Fprint(conn, strings.Repeat("x", 899))
 		conn.Close()
 	}
 	for i := range 20 {
-		deliverSigned(t, s.url, fmt.Sprintf(`{"id":"evt_%d","type":"x"}`, i))
+		deliverSigned(t, f.url, fmt.Sprintf(`{"id":"evt_%d","type":"x"}`, i))
 	}
 	if n := bad.Load(); n > 0 {
 		t.Errorf("%d unverified requests reached the app", n)
@@ -104,13 +104,13 @@ func testOnOverload(t *testing.T, overload string) {
 }
 
 // sendForged sends forged requests, twelve at a time. Some of them are truncated.
-func sendForged(t *testing.T, s *fixture, rnd *rand.Rand) {
+func sendForged(t *testing.T, f *fixture, rnd *rand.Rand) {
 	var wg sync.WaitGroup
 	for i := range 300 {
 		head, body := forgedHeaders(rnd), strings.Repeat("x", rnd.IntN(1<<rnd.IntN(18)))
 		disconnects, chunked := rnd.IntN(5) == 0, rnd.IntN(4) == 0
 		wg.Go(func() {
-			conn, err := net.Dial("tcp", s.url)
+			conn, err := net.Dial("tcp", f.url)
 			if err != nil {
 				t.Error(err)
 				return

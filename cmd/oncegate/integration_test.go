@@ -26,16 +26,16 @@ func TestUnsafeStoreDoesNotStopPages(t *testing.T) {
 	t.Parallel()
 	server := testenv.Postgres(t, "fsync=off")
 	app := newPodApp(t, http.StatusOK)
-	s := keepServing(t, app.URL, "namespace: shop\nstore: "+server.URL(server.Database(t)), "")
-	s.wantStatuses(t, map[string]int{"GET /page": 200, "POST /stripe/webhook": 503})
+	f := keepServing(t, app.URL, "namespace: shop\nstore: "+server.URL(server.Database(t)), "")
+	f.wantStatuses(t, map[string]int{"GET /page": 200, "POST /stripe/webhook": 503})
 	const advice = "ONCEGATE_STORE_ACCEPT_RISKS=fsync"
-	s.waitForLog(t, advice)
-	s.awaitStatus(t, "(?s)stripe +failing.*"+advice)
+	f.waitForLog(t, advice)
+	f.awaitStatus(t, "(?s)stripe +failing.*"+advice)
 
-	s.stop(t)
-	s.env = []string{advice}
-	s.start(t)
-	s.wantStatuses(t, map[string]int{"POST /stripe/webhook": 200})
+	f.stop(t)
+	f.env = []string{advice}
+	f.start(t)
+	f.wantStatuses(t, map[string]int{"POST /stripe/webhook": 200})
 }
 
 // These scripts need Redis, curl, bash or GNU sed.
@@ -58,9 +58,9 @@ func TestDoctorReportsMissingPostgresPrivileges(t *testing.T) {
 			database := server.Database(t)
 			server.Exec(t, database, "CREATE ROLE "+database+" LOGIN PASSWORD 'limited'; "+c.grant)
 			store := strings.Replace(server.URL(database), server.User+":"+server.Password, database+":limited", 1)
-			s := newFixture(t)
-			writeFile(t, s.file, s.configText("http://127.0.0.1:1", "namespace: shop\nstore: {url: '"+store+"'"+c.schema+"}"))
-			_, out, errs := runInProcess(t, nil, "doctor", "--config", s.file, "--json")
+			f := newFixture(t)
+			writeFile(t, f.file, f.configText("http://127.0.0.1:1", "namespace: shop\nstore: {url: '"+store+"'"+c.schema+"}"))
+			_, out, errs := runInProcess(t, nil, "doctor", "--config", f.file, "--json")
 			if !strings.Contains(out, "cannot be queried") || strings.Contains(out, "permission denied") != c.denied {
 				t.Errorf("want a store error that names a denied permission: %t; got:\n%s%s", c.denied, out, errs)
 			}

@@ -15,22 +15,22 @@ import (
 // beside a valid one for Stripe.
 func keepServing(t *testing.T, app, top, routes string) *fixture {
 	t.Helper()
-	s := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml")}
-	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	writeFile(t, s.file, s.configText(app, top)+"  "+routes)
-	s.startUntil(t, "/readyz", "--keep-serving")
-	return s
+	f := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml")}
+	f.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	f.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	writeFile(t, f.file, f.configText(app, top)+"  "+routes)
+	f.startUntil(t, "/readyz", "--keep-serving")
+	return f
 }
 
 // wantStatuses sends each "METHOD /path". A POST has a valid signature for the Stripe route.
-func (s *fixture) wantStatuses(t *testing.T, statuses map[string]int) {
+func (f *fixture) wantStatuses(t *testing.T, statuses map[string]int) {
 	t.Helper()
 	for line, want := range statuses {
 		method, path, _ := strings.Cut(line, " ")
-		request, _ := http.NewRequest(method, "http://"+s.url, nil)
+		request, _ := http.NewRequest(method, "http://"+f.url, nil)
 		if method == http.MethodPost {
-			request = stripeRequest(s.url, `{"id":"evt_1"}`, "whsec_of_these_tests_only")
+			request = stripeRequest(f.url, `{"id":"evt_1"}`, "whsec_of_these_tests_only")
 		}
 		request.URL.Path = path
 		response, err := http.DefaultClient.Do(request)
@@ -69,20 +69,20 @@ func TestInvalidSettingsDoNotStopPages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := keepServing(t, newPodApp(t, http.StatusOK).URL, test.top, test.routes)
-			s.wantStatuses(t, map[string]int{"GET /": 200, "POST /login": 200})
-			s.wantStatuses(t, test.want)
+			f := keepServing(t, newPodApp(t, http.StatusOK).URL, test.top, test.routes)
+			f.wantStatuses(t, map[string]int{"GET /": 200, "POST /login": 200})
+			f.wantStatuses(t, test.want)
 		})
 	}
 }
 
 // awaitStatus waits until the output of "oncegate status" matches pattern.
-func (s *fixture) awaitStatus(t *testing.T, pattern string) {
+func (f *fixture) awaitStatus(t *testing.T, pattern string) {
 	t.Helper()
 	var out, errs string
 	defer func() { t.Log(out, errs) }()
 	testenv.Eventually(t, "status prints "+pattern, func() bool {
-		_, out, errs = runInProcess(t, s.cmd.Env, "status", "--config", s.file)
+		_, out, errs = runInProcess(t, f.cmd.Env, "status", "--config", f.file)
 		return regexp.MustCompile(pattern).MatchString(out)
 	})
 }
@@ -90,8 +90,8 @@ func (s *fixture) awaitStatus(t *testing.T, pattern string) {
 func TestDisabledRouteIsReportedAsFailing(t *testing.T) {
 	t.Parallel()
 	for provider, reason := range map[string]string{"github": "secrets: is missing", "strpe": "unknown provider"} {
-		s := keepServing(t, newPodApp(t, http.StatusOK).URL, "", "b: {path: /hook, provider: "+provider+"}")
-		s.awaitStatus(t, `(?s)stripe +not yet confirmed.*\nb +failing.*`+reason)
+		f := keepServing(t, newPodApp(t, http.StatusOK).URL, "", "b: {path: /hook, provider: "+provider+"}")
+		f.awaitStatus(t, `(?s)stripe +not yet confirmed.*\nb +failing.*`+reason)
 	}
 }
 
@@ -100,15 +100,15 @@ func TestInboxOfDisabledRouteWaitsForTheFix(t *testing.T) {
 	app := newPodApp(t, http.StatusOK)
 	const route = "b: {path: /hook, provider: stripe, mode: inbox, %s}"
 	const secret = "secrets: whsec_of_these_tests_only"
-	s := keepServing(t, fmt.Sprintf("http://127.0.0.1:%d", testenv.Port(t)), "", fmt.Sprintf(route, secret))
-	s.wantStatuses(t, map[string]int{"POST /hook": 200})
-	s.stop(t)
+	f := keepServing(t, fmt.Sprintf("http://127.0.0.1:%d", testenv.Port(t)), "", fmt.Sprintf(route, secret))
+	f.wantStatuses(t, map[string]int{"POST /hook": 200})
+	f.stop(t)
 
-	writeFile(t, s.file, s.configText(app.URL, "")+"  "+fmt.Sprintf(route, ""))
-	s.startUntil(t, "/readyz", "--keep-serving", "--drop-routes")
-	s.wantStatuses(t, map[string]int{"POST /hook": 503})
+	writeFile(t, f.file, f.configText(app.URL, "")+"  "+fmt.Sprintf(route, ""))
+	f.startUntil(t, "/readyz", "--keep-serving", "--drop-routes")
+	f.wantStatuses(t, map[string]int{"POST /hook": 503})
 
-	writeFile(t, s.file, s.configText(app.URL, "")+"  "+fmt.Sprintf(route, secret))
+	writeFile(t, f.file, f.configText(app.URL, "")+"  "+fmt.Sprintf(route, secret))
 	testenv.Eventually(t, "the stored event is delivered", func() bool { return app.events.Load() == 1 })
 }
 
@@ -121,11 +121,11 @@ func TestSecretIsRotatedBesideAnInvalidSetting(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			app := newPodApp(t, http.StatusOK).URL
-			s := keepServing(t, app, test.top, test.routes)
-			rotated := strings.ReplaceAll(s.configText(app, test.top), "whsec_of_these_tests_only", "whsec_after_the_rotation")
-			writeFile(t, s.file, rotated+"  "+test.routes)
-			testenv.Eventually(t, "the reload has been tried", func() bool { return strings.Contains(s.stdout.String(), "configuration reload") })
-			s.wantStatuses(t, map[string]int{"POST /stripe/webhook": http.StatusUnauthorized})
+			f := keepServing(t, app, test.top, test.routes)
+			rotated := strings.ReplaceAll(f.configText(app, test.top), "whsec_of_these_tests_only", "whsec_after_the_rotation")
+			writeFile(t, f.file, rotated+"  "+test.routes)
+			testenv.Eventually(t, "the reload has been tried", func() bool { return strings.Contains(f.stdout.String(), "configuration reload") })
+			f.wantStatuses(t, map[string]int{"POST /stripe/webhook": http.StatusUnauthorized})
 		})
 	}
 }

@@ -49,11 +49,11 @@ func (a *chargingApp) charged() map[string]int {
 
 // deliverAtOnce sends ten copies of an event at the same time. All must get the same 2xx
 // response, which it returns.
-func (s *fixture) deliverAtOnce(t *testing.T, event string) sender.Response {
+func (f *fixture) deliverAtOnce(t *testing.T, event string) sender.Response {
 	t.Helper()
 	var copies []<-chan sender.Response
 	for range 10 {
-		copies = append(copies, s.deliverAsync(t, event))
+		copies = append(copies, f.deliverAsync(t, event))
 	}
 	first := <-copies[0]
 	if !first.OK() {
@@ -74,42 +74,42 @@ func TestEventsTakeEffectOnceDespiteDuplicatesAndAKill(t *testing.T) {
 	app := &chargingApp{charges: map[string]int{}}
 	server := httptest.NewServer(app)
 	t.Cleanup(server.Close)
-	s := newFixture(t)
-	s.program = filepath.Join(t.TempDir(), "oncegate")
-	if err := build(s.program); err != nil {
+	f := newFixture(t)
+	f.program = filepath.Join(t.TempDir(), "oncegate")
+	if err := build(f.program); err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, s.file, s.configText(server.URL, "on_unknown: hold\nwait: 30s\nlease: 15s\nstore_timeout: 10s"))
-	s.start(t)
+	writeFile(t, f.file, f.configText(server.URL, "on_unknown: hold\nwait: 30s\nlease: 15s\nstore_timeout: 10s"))
+	f.start(t)
 
 	want := map[string]int{"evt_interrupted": 1, "evt_later": 1}
 	responses := map[string]sender.Response{}
 	for i := range 20 {
 		event := fmt.Sprint("evt_", i)
-		responses[event] = s.deliverAtOnce(t, event)
+		responses[event] = f.deliverAtOnce(t, event)
 		want[event] = 1
 	}
 
-	interrupted := s.deliverAsync(t, "evt_interrupted")
+	interrupted := f.deliverAsync(t, "evt_interrupted")
 	testenv.Eventually(t, "the app has charged for the last event", func() bool { return app.charged()["evt_interrupted"] > 0 })
-	s.signal(t, syscall.SIGKILL)
-	<-s.ended
+	f.signal(t, syscall.SIGKILL)
+	<-f.ended
 	if got := <-interrupted; got.OK() {
 		t.Errorf("the interrupted delivery got %d, want no response", got.Status)
 	}
-	s.start(t)
+	f.start(t)
 
 	for event, before := range responses {
-		if after := s.deliverAtOnce(t, event); after.Body != before.Body {
+		if after := f.deliverAtOnce(t, event); after.Body != before.Body {
 			t.Errorf("%s: the response changed after the restart", event)
 		}
 	}
-	s.deliverAtOnce(t, "evt_later")
+	f.deliverAtOnce(t, "evt_later")
 	testenv.Eventually(t, "the interrupted event is held", func() bool {
-		if got := <-s.deliverAsync(t, "evt_interrupted"); got.OK() {
+		if got := <-f.deliverAsync(t, "evt_interrupted"); got.OK() {
 			t.Fatalf("the interrupted event got %d, although its outcome is unknown", got.Status)
 		}
-		_, held, _ := runInProcess(t, nil, "events", "list", "--status", "held", "--config", s.file)
+		_, held, _ := runInProcess(t, nil, "events", "list", "--status", "held", "--config", f.file)
 		return strings.Contains(held, "evt_interrupted")
 	})
 	if got := app.charged(); !maps.Equal(got, want) {

@@ -23,9 +23,9 @@ func TestProxyProtocol(t *testing.T) {
 	const request = "GET / HTTP/1.1\r\nHost: h\r\nX-Forwarded-For: 9.9.9.9\r\nConnection: close\r\n\r\n"
 	v2 := "\r\n\r\n\x00\r\nQUIT\n\x21\x11\x00\x0c\xcb\x00\x71\x09\x7f\x00\x00\x01\x12\x67\x1f\x90"
 	local := "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"
-	roundTrip := func(t *testing.T, s *fixture, head string) string {
+	roundTrip := func(t *testing.T, f *fixture, head string) string {
 		t.Helper()
-		c, err := net.Dial("tcp", strings.TrimPrefix(s.url, "http://"))
+		c, err := net.Dial("tcp", strings.TrimPrefix(f.url, "http://"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func TestProxyProtocol(t *testing.T) {
 		return string(body)
 	}
 	t.Run("from a trusted proxy", func(t *testing.T) {
-		s := serveProcess(t, app.URL, "proxy_protocol: true\ntrusted_proxies: 127.0.0.1\n")
+		f := serveProcess(t, app.URL, "proxy_protocol: true\ntrusted_proxies: 127.0.0.1\n")
 		for name, c := range map[string]struct{ head, want string }{
 			"version 1":       {"PROXY TCP4 203.0.113.9 127.0.0.1 4711 8080\r\n", "203.0.113.9"},
 			"version 1, IPv6": {"PROXY TCP6 2001:db8::9 ::1 4711 8080\r\n", "2001:db8::9"},
@@ -59,17 +59,17 @@ func TestProxyProtocol(t *testing.T) {
 			"malformed":       {"PROXY TCP4 nobody\r\n", "closed"},
 			"unterminated":    {"PROXY " + strings.Repeat("x", 500), "closed"},
 		} {
-			if got := roundTrip(t, s, c.head); got != c.want {
+			if got := roundTrip(t, f, c.head); got != c.want {
 				t.Errorf("%s: got %q, want %q", name, got, c.want)
 			}
 		}
 	})
 	t.Run("from an untrusted client", func(t *testing.T) {
-		s := serveProcess(t, app.URL, "proxy_protocol: true\ntrusted_proxies: 10.0.0.0/8\n")
-		if got := roundTrip(t, s, ""); got != "127.0.0.1" {
+		f := serveProcess(t, app.URL, "proxy_protocol: true\ntrusted_proxies: 10.0.0.0/8\n")
+		if got := roundTrip(t, f, ""); got != "127.0.0.1" {
 			t.Errorf("without a PROXY header: got %q, want 127.0.0.1", got)
 		}
-		if got := roundTrip(t, s, "PROXY TCP4 203.0.113.9 127.0.0.1 4711 8080\r\n"); !strings.HasPrefix(got, "400") {
+		if got := roundTrip(t, f, "PROXY TCP4 203.0.113.9 127.0.0.1 4711 8080\r\n"); !strings.HasPrefix(got, "400") {
 			t.Errorf("with a PROXY header: got %q, want 400", got)
 		}
 	})

@@ -59,24 +59,24 @@ func TestStatusReportsWhetherAnObservedRouteIsReady(t *testing.T) {
 		"unkeyed":  {signedRequest{"POST", "", platformSecret, `{}`}, "`key`"},
 		"reused":   {signedRequest{"POST", "", platformSecret, `{"id":"evt_1","type":"other"}`}, "`key`"},
 	}
-	s := serveProcess(t, app.URL, "mode: observe")
+	f := serveProcess(t, app.URL, "mode: observe")
 	restart := func(top, secrets string) {
-		s.stop(t)
-		text := s.configText(app.URL, "mode: observe\n"+top)
+		f.stop(t)
+		text := f.configText(app.URL, "mode: observe\n"+top)
 		for name := range routes {
 			text += fmt.Sprintf("  %s: {path: /%[1]s, provider: stripe, secrets: [%s], on_mismatch: reject, on_missing_key: reject}\n", name, secrets)
 		}
-		writeFile(t, s.file, text)
-		s.start(t)
+		writeFile(t, f.file, text)
+		f.start(t)
 	}
 	deliver := func(name string) {
-		url := "http://" + s.url + "/" + name
+		url := "http://" + f.url + "/" + name
 		signedRequest{"POST", "", platformSecret, `{"id":"evt_1"}`}.send(t, url)
 		routes[name].request.send(t, url)
 		signedRequest{"POST", "", platformSecret, `{"id":"evt_3"}`}.send(t, url)
 	}
 	status := func(name string) string {
-		_, report, _ := runInProcess(t, nil, "status", "--json", "--config", s.file)
+		_, report, _ := runInProcess(t, nil, "status", "--json", "--config", f.file)
 		_, route, _ := strings.Cut(report, `{"name":"`+name+`"`)
 		route, _, _ = strings.Cut(route, `{"name":`)
 		return route

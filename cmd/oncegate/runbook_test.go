@@ -62,22 +62,22 @@ type runbookFixture struct {
 }
 
 func newRunbookFixture(t *testing.T) *runbookFixture {
-	n := &runbookFixture{dir: testenv.CallersDir(t), next: map[string][]string{}}
-	app := httptest.NewServer(http.HandlerFunc(n.app))
+	f := &runbookFixture{dir: testenv.CallersDir(t), next: map[string][]string{}}
+	app := httptest.NewServer(http.HandlerFunc(f.app))
 	t.Cleanup(app.Close)
-	n.url, n.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)), fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	n.adminURL = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	n.file = filepath.Join(n.dir, "oncegate.yaml")
+	f.url, f.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)), fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	f.adminURL = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	f.file = filepath.Join(f.dir, "oncegate.yaml")
 	stripe, err := provider.Source("stripe")
 	if err != nil {
 		t.Fatal(err)
 	}
 	impatient := strings.NewReplacer("name: stripe", "name: impatient", "for: 72h", "for: 1s", "sender_timeout: 10s", "sender_timeout: 1s")
-	if err := os.Mkdir(filepath.Join(n.dir, "providers"), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Join(f.dir, "providers"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, filepath.Join(n.dir, "providers/impatient.yaml"), impatient.Replace(string(stripe)))
-	writeFile(t, n.file, fmt.Sprintf(`version: 1
+	writeFile(t, filepath.Join(f.dir, "providers/impatient.yaml"), impatient.Replace(string(stripe)))
+	writeFile(t, f.file, fmt.Sprintf(`version: 1
 listen: %s
 health: %s
 admin: %s
@@ -96,19 +96,19 @@ routes:
     on_mismatch: reject
     tags: {order: {json: /data/object/metadata/order_id}}
   orders: {path: /orders, provider: stripe, secrets: whsec_of_these_tests_only, mode: inbox, give_up_on: [404]}
-`, n.url, n.health, n.adminURL, n.dir, app.URL))
-	n.start(t)
-	n.path = filepath.Dir(binary(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
+`, f.url, f.health, f.adminURL, f.dir, app.URL))
+	f.start(t)
+	f.path = filepath.Dir(binary(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
 
-	n.sendEvents(t)
-	return n
+	f.sendEvents(t)
+	return f
 }
 
 // sendEvents creates the events that the runbook's commands act on.
-func (n *runbookFixture) sendEvents(t *testing.T) {
+func (f *runbookFixture) sendEvents(t *testing.T) {
 	send := func(event, order string, want int) {
 		t.Helper()
-		(&replica{fixture: fixture{url: n.url}}).send(t, signedEvent(event, order, "whsec_of_these_tests_only"), want)
+		(&replica{fixture: fixture{url: f.url}}).send(t, signedEvent(event, order, "whsec_of_these_tests_only"), want)
 	}
 	send("evt_1NxV", "4471", 200)
 	send("evt_1NxV", "4471", 200)
@@ -117,25 +117,25 @@ func (n *runbookFixture) sendEvents(t *testing.T) {
 	for i := range 6 {
 		send(fmt.Sprint("evt_unknown", i), "5", 500)
 		send(fmt.Sprint("evt_released", i), "6", 404)
-		n.next["mark-done"] = append(n.next["mark-done"], fmt.Sprint("evt_unknown", i))
+		f.next["mark-done"] = append(f.next["mark-done"], fmt.Sprint("evt_unknown", i))
 	}
 	for i := range 6 {
 		send(fmt.Sprint("evt_held", i), "7", 500)
-		n.next["retry --yes"] = append(n.next["retry --yes"], fmt.Sprint("evt_held", i))
+		f.next["retry --yes"] = append(f.next["retry --yes"], fmt.Sprint("evt_held", i))
 	}
-	(&replica{fixture: fixture{url: n.url}}).send(t, signedEvent("evt_forged", "9", "another"), http.StatusUnauthorized)
-	n.waitForDeliveryLog(t, 3+1+18)
-	if out, code := n.sh(t, "oncegate send --route orders --event evt_released_for_good"); code != 0 {
+	(&replica{fixture: fixture{url: f.url}}).send(t, signedEvent("evt_forged", "9", "another"), http.StatusUnauthorized)
+	f.waitForDeliveryLog(t, 3+1+18)
+	if out, code := f.sh(t, "oncegate send --route orders --event evt_released_for_good"); code != 0 {
 		t.Fatalf("send exited with %d, want 0: %s", code, out)
 	}
 	testenv.Eventually(t, "the inbox event to become dead", func() bool {
-		out, _ := n.sh(t, "oncegate events list --status dead")
+		out, _ := f.sh(t, "oncegate events list --status dead")
 		return strings.Contains(out, "for_good")
 	})
 }
 
 // app fails on the first attempt, depending on the event's ID.
-func (n *runbookFixture) app(w http.ResponseWriter, r *http.Request) {
+func (f *runbookFixture) app(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	var event struct{ ID string }
 	_ = json.Unmarshal(body, &event)
@@ -150,11 +150,11 @@ func (n *runbookFixture) app(w http.ResponseWriter, r *http.Request) {
 }
 
 // sh runs a runbook command after substituting a period that contains the test's events.
-func (n *runbookFixture) sh(t *testing.T, text string) (out string, code int) {
+func (f *runbookFixture) sh(t *testing.T, text string) (out string, code int) {
 	t.Helper()
 	text = strings.ReplaceAll(text, "--since 14:00 --until 14:20", "--since 1h --until 1ms")
 	cmd := exec.Command("sh", "-c", text)
-	cmd.Dir, cmd.Env = n.dir, append(os.Environ(), "PATH="+n.path)
+	cmd.Dir, cmd.Env = f.dir, append(os.Environ(), "PATH="+f.path)
 	both, err := cmd.CombinedOutput()
 	if err != nil && cmd.ProcessState == nil {
 		t.Fatalf("starting %s: %v", text, err)
@@ -164,16 +164,16 @@ func (n *runbookFixture) sh(t *testing.T, text string) (out string, code int) {
 
 // key returns the key of an event whose status allows `oncegate events VERB`. Except for
 // "show", each call returns a different event.
-func (n *runbookFixture) key(t *testing.T, verb string) string {
+func (f *runbookFixture) key(t *testing.T, verb string) string {
 	t.Helper()
 	if verb == "show" {
 		return "evt_unknown0"
 	}
-	if len(n.next[verb]) == 0 {
+	if len(f.next[verb]) == 0 {
 		t.Fatalf("there is no event left for %s", verb)
 	}
-	key := n.next[verb][0]
-	n.next[verb] = n.next[verb][1:]
+	key := f.next[verb][0]
+	f.next[verb] = f.next[verb][1:]
 	return key
 }
 
@@ -193,8 +193,8 @@ var wantOutput = map[string]string{
 // Every command in the runbook must work as written, in order.
 func TestRunbookCommands(t *testing.T) {
 	t.Parallel()
-	n := newRunbookFixture(t)
-	if out, code := n.sh(t, "oncegate send --route stripe --dry-run > request.http"); code != 0 {
+	f := newRunbookFixture(t)
+	if out, code := f.sh(t, "oncegate send --route stripe --dry-run > request.http"); code != 0 {
 		t.Fatalf("send --dry-run exited with %d, want 0: %s", code, out)
 	}
 	// These commands need a server of their own. e2e/vps runs init and undo.
@@ -223,10 +223,10 @@ func TestRunbookCommands(t *testing.T) {
 			if slices.Contains(words, "--yes") {
 				verb += " --yes"
 			}
-			c.text = strings.Replace(c.text, "KEY", n.key(t, verb), 1)
+			c.text = strings.Replace(c.text, "KEY", f.key(t, verb), 1)
 		}
 		t.Run(c.section+": "+c.text, func(t *testing.T) {
-			out, code := n.sh(t, c.text)
+			out, code := f.sh(t, c.text)
 			want, known := wantOutput[name]
 			if strings.HasSuffix(c.text, "--cause restored") {
 				want = "^no events" // this store has lost nothing; the backup guide's test restores one
@@ -252,7 +252,7 @@ func TestRunbookCommands(t *testing.T) {
 			}
 		})
 	}
-	out, _ := n.sh(t, "oncegate events list --status unknown,held --may-have-effect yes")
+	out, _ := f.sh(t, "oncegate events list --status unknown,held --may-have-effect yes")
 	if !strings.Contains(out, "no events") {
 		t.Errorf("events with an unknown outcome remain: %s", out)
 	}
@@ -261,7 +261,7 @@ func TestRunbookCommands(t *testing.T) {
 // The worked example must mark an event as done only if it has sent the event's receipt.
 func TestRunbookSendsEachMissingReceiptOnce(t *testing.T) {
 	t.Parallel()
-	n := newRunbookFixture(t)
+	f := newRunbookFixture(t)
 	text, err := os.ReadFile(runbook)
 	if err != nil {
 		t.Fatal(err)
@@ -271,21 +271,21 @@ func TestRunbookSendsEachMissingReceiptOnce(t *testing.T) {
 	export := strings.Replace(blocks[0][1], "--group=5f3a9c1e", "--may-have-effect=yes", 1)
 	loop := `sudo() { [ "$(wc -l < receipts)" != "$FAIL_AFTER" ] && echo "$key order $6" >> receipts; }; ` + blocks[1][1]
 	held := func() string {
-		out, _ := n.sh(t, "oncegate events list --status=held --may-have-effect=yes")
+		out, _ := f.sh(t, "oncegate events list --status=held --may-have-effect=yes")
 		return out
 	}
 
-	n.sh(t, "touch receipts; "+export)
-	(&replica{fixture: fixture{url: n.url}}).send(t, signedEvent("evt_held_meanwhile", "8", "whsec_of_these_tests_only"), 500)
-	n.sh(t, "FAIL_AFTER=5; "+loop)
+	f.sh(t, "touch receipts; "+export)
+	(&replica{fixture: fixture{url: f.url}}).send(t, signedEvent("evt_held_meanwhile", "8", "whsec_of_these_tests_only"), 500)
+	f.sh(t, "FAIL_AFTER=5; "+loop)
 	if got, want := strings.Count(held(), " evt_"), 12-5+1; got != want {
 		t.Errorf("after five receipts, %d events are held, want %d:\n%s", got, want, held())
 	}
-	n.sh(t, export+loop)
+	f.sh(t, export+loop)
 	if !strings.Contains(held(), "no events") {
 		t.Errorf("events remain:\n%s", held())
 	}
-	receipts, _ := n.sh(t, "sort receipts | uniq -u")
+	receipts, _ := f.sh(t, "sort receipts | uniq -u")
 	if strings.Count(receipts, "\n") != 13 || !strings.Contains(receipts, "evt_held_meanwhile order 8\n") {
 		t.Errorf("want one receipt for each of 13 events, got:\n%s", receipts)
 	}

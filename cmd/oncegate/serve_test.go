@@ -74,10 +74,10 @@ func newFixture(t *testing.T) *fixture {
 // settings.
 func serveProcess(t *testing.T, app, more string) *fixture {
 	t.Helper()
-	s := newFixture(t)
-	writeFile(t, s.file, s.configText(app, more))
-	s.start(t)
-	return s
+	f := newFixture(t)
+	writeFile(t, f.file, f.configText(app, more))
+	f.start(t)
+	return f
 }
 
 // serveIntoPipe starts oncegate with its log connected to a pipe, and returns the read end.
@@ -87,39 +87,39 @@ func serveIntoPipe(t *testing.T, app string) (*fixture, *os.File) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newFixture(t)
-	s.log = writer
-	writeFile(t, s.file, s.configText(app, ""))
-	s.start(t)
+	f := newFixture(t)
+	f.log = writer
+	writeFile(t, f.file, f.configText(app, ""))
+	f.start(t)
 	if err := writer.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return s, reader
+	return f, reader
 }
 
-// start runs oncegate with s.file and waits until it is ready.
-func (s *fixture) start(t *testing.T) {
+// start runs oncegate with f.file and waits until it is ready.
+func (f *fixture) start(t *testing.T) {
 	t.Helper()
-	s.startUntil(t, "/readyz")
+	f.startUntil(t, "/readyz")
 }
 
 // startUntil runs oncegate with extra flags and waits until the health endpoint at the path
 // probe, such as "/livez", returns 200. The test fails if oncegate reports a data race or a panic.
-func (s *fixture) startUntil(t *testing.T, probe string, flags ...string) {
+func (f *fixture) startUntil(t *testing.T, probe string, flags ...string) {
 	t.Helper()
-	s.cmd = exec.Command(cmp.Or(s.program, binary(t)), append([]string{"serve", "--config", s.file}, flags...)...)
-	s.cmd.Env = s.env
-	text, _ := os.ReadFile(s.file) // serve reports an unreadable file
-	s.cmd.Env = append(testenv.AcceptEphemeral(string(text)), s.cmd.Environ()...)
-	s.cmd.Stdout, s.cmd.Stderr = &s.stdout, &s.errs
-	if s.log != nil {
-		s.cmd.Stdout = s.log
+	f.cmd = exec.Command(cmp.Or(f.program, binary(t)), append([]string{"serve", "--config", f.file}, flags...)...)
+	f.cmd.Env = f.env
+	text, _ := os.ReadFile(f.file) // serve reports an unreadable file
+	f.cmd.Env = append(testenv.AcceptEphemeral(string(text)), f.cmd.Environ()...)
+	f.cmd.Stdout, f.cmd.Stderr = &f.stdout, &f.errs
+	if f.log != nil {
+		f.cmd.Stdout = f.log
 	}
-	if err := s.cmd.Start(); err != nil {
+	if err := f.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	cmd, ended, exited := s.cmd, make(chan error, 1), make(chan struct{})
-	s.ended = ended
+	cmd, ended, exited := f.cmd, make(chan error, 1), make(chan struct{})
+	f.ended = ended
 	go func() {
 		ended <- cmd.Wait()
 		close(exited)
@@ -127,17 +127,17 @@ func (s *fixture) startUntil(t *testing.T, probe string, flags ...string) {
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have exited already
 		<-exited
-		testenv.WantNoCrash(t, []byte(s.errs.String()+s.stdout.String()))
+		testenv.WantNoCrash(t, []byte(f.errs.String()+f.stdout.String()))
 		if t.Failed() {
-			t.Logf("stderr:\n%s\nlog:\n%s", s.errs.String(), s.stdout.String())
+			t.Logf("stderr:\n%s\nlog:\n%s", f.errs.String(), f.stdout.String())
 		}
 	})
-	if err := awaitProbe(s.health, probe); err != nil {
+	if err := awaitProbe(f.health, probe); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (s *fixture) configText(app, more string) string {
+func (f *fixture) configText(app, more string) string {
 	return fmt.Sprintf(`version: 1
 listen: %s
 health: %s
@@ -147,36 +147,36 @@ upstream: %s
 %s
 routes:
   stripe: {path: /stripe/webhook, provider: stripe, secrets: whsec_of_these_tests_only}
-`, s.url, s.health, filepath.Dir(s.file), app, testenv.LongStoreTimeout(more)+more)
+`, f.url, f.health, filepath.Dir(f.file), app, testenv.LongStoreTimeout(more)+more)
 }
 
-func (s *fixture) signal(t *testing.T, sig os.Signal) {
+func (f *fixture) signal(t *testing.T, sig os.Signal) {
 	t.Helper()
-	if err := s.cmd.Process.Signal(sig); err != nil {
+	if err := f.cmd.Process.Signal(sig); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // waitExit waits for the process to exit and returns its exit code.
-func (s *fixture) waitExit(t *testing.T) int {
+func (f *fixture) waitExit(t *testing.T) int {
 	t.Helper()
 	select {
-	case err := <-s.ended:
-		s.ended <- err
+	case err := <-f.ended:
+		f.ended <- err
 		var exit *exec.ExitError
 		if err != nil && !errors.As(err, &exit) {
 			t.Fatal(err)
 		}
-		return s.cmd.ProcessState.ExitCode()
+		return f.cmd.ProcessState.ExitCode()
 	case <-time.After(testenv.WaitLimit):
 		t.Fatal("oncegate did not exit")
 		return 0
 	}
 }
 
-func (s *fixture) config(t *testing.T) *config.Config {
+func (f *fixture) config(t *testing.T) *config.Config {
 	t.Helper()
-	c, err := config.Load(config.Options{Path: s.file, Env: s.env})
+	c, err := config.Load(config.Options{Path: f.file, Env: f.env})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,10 +184,10 @@ func (s *fixture) config(t *testing.T) *config.Config {
 }
 
 // deliverAsync sends a signed delivery in the background. The channel receives the response.
-func (s *fixture) deliverAsync(t *testing.T, event string) <-chan sender.Response {
+func (f *fixture) deliverAsync(t *testing.T, event string) <-chan sender.Response {
 	t.Helper()
-	target := &url.URL{Scheme: "http", Host: s.url, Path: "/stripe/webhook"}
-	route := s.config(t).Routes[0]
+	target := &url.URL{Scheme: "http", Host: f.url, Path: "/stripe/webhook"}
+	route := f.config(t).Routes[0]
 	samples, err := sender.NewSampler(route, route.Preset.Sample, target, event)
 	if err != nil {
 		t.Fatal(err)
@@ -201,11 +201,11 @@ func (s *fixture) deliverAsync(t *testing.T, event string) <-chan sender.Respons
 	return got
 }
 
-func (s *fixture) getAsync(t *testing.T, path string) <-chan int {
+func (f *fixture) getAsync(t *testing.T, path string) <-chan int {
 	t.Helper()
 	got := make(chan int, 1)
 	go func() {
-		response, err := sender.NewClient(testenv.WaitLimit).Get("http://" + s.url + path)
+		response, err := sender.NewClient(testenv.WaitLimit).Get("http://" + f.url + path)
 		if err != nil {
 			got <- 0
 			return
@@ -222,19 +222,19 @@ func (s *fixture) getAsync(t *testing.T, path string) <-chan int {
 }
 
 // waitForLog waits until the log contains text.
-func (s *fixture) waitForLog(t *testing.T, text string) {
+func (f *fixture) waitForLog(t *testing.T, text string) {
 	t.Helper()
-	s.waitForLogCount(t, text, 1)
+	f.waitForLogCount(t, text, 1)
 }
 
-func (s *fixture) waitForLogCount(t *testing.T, text string, times int) {
+func (f *fixture) waitForLogCount(t *testing.T, text string, times int) {
 	t.Helper()
-	testenv.Eventually(t, "logged: "+text, func() bool { return strings.Count(s.stdout.String(), text) >= times })
+	testenv.Eventually(t, "logged: "+text, func() bool { return strings.Count(f.stdout.String(), text) >= times })
 }
 
-func (s *fixture) probe(t *testing.T, path string) (int, string) {
+func (f *fixture) probe(t *testing.T, path string) (int, string) {
 	t.Helper()
-	response, err := sender.NewClient(testenv.WaitLimit).Get("http://" + s.health + path)
+	response, err := sender.NewClient(testenv.WaitLimit).Get("http://" + f.health + path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -247,9 +247,9 @@ func (s *fixture) probe(t *testing.T, path string) (int, string) {
 }
 
 // readClaim reads an event's claim from the store.
-func (s *fixture) readClaim(t *testing.T, event string) (r lock.Record) {
+func (f *fixture) readClaim(t *testing.T, event string) (r lock.Record) {
 	t.Helper()
-	c := s.config(t)
+	c := f.config(t)
 	err := stores.WithExisting(t.Context(), c, func(ctx context.Context, store stores.Backend) error {
 		records, err := store.Read(ctx, []lock.Key{lock.KeyOf(c.Namespace, "stripe", event)})
 		if err == nil {
@@ -268,25 +268,25 @@ func (s *fixture) readClaim(t *testing.T, event string) (r lock.Record) {
 func TestGracefulShutdown(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	s := serveProcess(t, app.URL, "drain_delay: 10s\ndrain_timeout: 1m")
-	delivery, page := s.deliverAsync(t, "evt_1"), s.getAsync(t, "/page")
+	f := serveProcess(t, app.URL, "drain_delay: 10s\ndrain_timeout: 1m")
+	delivery, page := f.deliverAsync(t, "evt_1"), f.getAsync(t, "/page")
 	<-app.arrived
 	<-app.arrived
 
-	s.signal(t, syscall.SIGTERM)
-	s.waitForLog(t, "stopping")
+	f.signal(t, syscall.SIGTERM)
+	f.waitForLog(t, "stopping")
 	testenv.Eventually(t, "/readyz to report draining", func() bool {
-		status, body := s.probe(t, "/readyz")
+		status, body := f.probe(t, "/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(body, "draining")
 	})
-	if status, _ := s.probe(t, "/livez"); status != http.StatusOK {
+	if status, _ := f.probe(t, "/livez"); status != http.StatusOK {
 		t.Errorf("livez %d while draining", status)
 	}
-	late := s.getAsync(t, "/late") // a new connection
+	late := f.getAsync(t, "/late") // a new connection
 	testenv.Eventually(t, "the late request to reach the app", func() bool { return len(app.arrived) > 0 })
 	close(app.release)
-	if a := <-delivery; a.Status != 200 || a.Result != "fresh" {
-		t.Errorf("delivery in flight: %+v", a)
+	if resp := <-delivery; resp.Status != 200 || resp.Result != "fresh" {
+		t.Errorf("delivery in flight: %+v", resp)
 	}
 	if got := <-page; got != 200 {
 		t.Errorf("request in flight: %d", got)
@@ -294,10 +294,10 @@ func TestGracefulShutdown(t *testing.T) {
 	if got := <-late; got != 200 {
 		t.Errorf("new request: %d", got)
 	}
-	if code := s.waitExit(t); code != exitOK {
+	if code := f.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
-	if r := s.readClaim(t, "evt_1"); r.State != lock.StateDone {
+	if r := f.readClaim(t, "evt_1"); r.State != lock.StateDone {
 		t.Errorf("the claim is %s", r.State)
 	}
 }
@@ -307,18 +307,18 @@ func TestGracefulShutdown(t *testing.T) {
 func TestDrainDeadline(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	s := serveProcess(t, app.URL, "drain_timeout: 300ms")
-	delivery, page := s.deliverAsync(t, "evt_1"), s.getAsync(t, "/page")
+	f := serveProcess(t, app.URL, "drain_timeout: 300ms")
+	delivery, page := f.deliverAsync(t, "evt_1"), f.getAsync(t, "/page")
 	<-app.arrived
 	<-app.arrived
-	s.signal(t, syscall.SIGTERM)
-	if a := <-delivery; a.Status < 500 || a.Result != "unknown" {
-		t.Errorf("cancelled delivery = %+v, want a 5xx with result unknown", a)
+	f.signal(t, syscall.SIGTERM)
+	if resp := <-delivery; resp.Status < 500 || resp.Result != "unknown" {
+		t.Errorf("cancelled delivery = %+v, want a 5xx with result unknown", resp)
 	}
-	if code := s.waitExit(t); code != exitOK {
+	if code := f.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
-	if r := s.readClaim(t, "evt_1"); r.State != lock.StateUnknown || r.Cause != lock.CauseShutdown {
+	if r := f.readClaim(t, "evt_1"); r.State != lock.StateUnknown || r.Cause != lock.CauseShutdown {
 		t.Errorf("the claim is %s (%s)", r.State, r.Cause)
 	}
 	if got := <-page; got == 200 {
@@ -329,15 +329,15 @@ func TestDrainDeadline(t *testing.T) {
 func TestSecondSignalStopsAtOnce(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	s := serveProcess(t, app.URL, "drain_timeout: 1h")
-	_ = s.deliverAsync(t, "evt_1")
+	f := serveProcess(t, app.URL, "drain_timeout: 1h")
+	_ = f.deliverAsync(t, "evt_1")
 	<-app.arrived
-	s.signal(t, syscall.SIGTERM)
-	s.waitForLog(t, "stopping")
+	f.signal(t, syscall.SIGTERM)
+	f.waitForLog(t, "stopping")
 	stop := make(chan struct{})
 	defer close(stop)
 	go func() { // repeat, because signals in the first second are ignored
-		for s.cmd.Process.Signal(syscall.SIGINT) == nil {
+		for f.cmd.Process.Signal(syscall.SIGINT) == nil {
 			select {
 			case <-stop:
 				return
@@ -345,13 +345,13 @@ func TestSecondSignalStopsAtOnce(t *testing.T) {
 			}
 		}
 	}()
-	if code := s.waitExit(t); code != exitFailed {
+	if code := f.waitExit(t); code != exitFailed {
 		t.Errorf("exit code %d", code)
 	}
-	if !strings.Contains(s.errs.String(), "stopped immediately by a second signal") {
-		t.Errorf("stderr: %s", s.errs.String())
+	if !strings.Contains(f.errs.String(), "stopped immediately by a second signal") {
+		t.Errorf("stderr: %s", f.errs.String())
 	}
-	if r := s.readClaim(t, "evt_1"); r.State != lock.StateRunning {
+	if r := f.readClaim(t, "evt_1"); r.State != lock.StateRunning {
 		t.Errorf("the claim is %s", r.State)
 	}
 }
@@ -362,12 +362,12 @@ func TestLogReaderStalls(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s, reader := serveIntoPipe(t, app.URL)
+	f, reader := serveIntoPipe(t, app.URL)
 	for i := range 400 {
-		deliverSigned(t, s.url, fmt.Sprintf(`{"id":"evt_%d","type":"x"}`, i%4))
+		deliverSigned(t, f.url, fmt.Sprintf(`{"id":"evt_%d","type":"x"}`, i%4))
 	}
-	s.signal(t, syscall.SIGTERM)
-	if code := s.waitExit(t); code != exitOK {
+	f.signal(t, syscall.SIGTERM)
+	if code := f.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 	if err := reader.Close(); err != nil {
@@ -380,17 +380,17 @@ func TestLogReaderGone(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s, reader := serveIntoPipe(t, app.URL)
+	f, reader := serveIntoPipe(t, app.URL)
 	if err := reader.Close(); err != nil {
 		t.Fatal(err)
 	}
 	for _, event := range []string{"evt_1", "evt_2", "evt_3"} {
-		if a := <-s.deliverAsync(t, event); a.Status != 200 || a.Result != "fresh" {
-			t.Errorf("%s: got %+v, want 200 fresh", event, a)
+		if resp := <-f.deliverAsync(t, event); resp.Status != 200 || resp.Result != "fresh" {
+			t.Errorf("%s: got %+v, want 200 fresh", event, resp)
 		}
 	}
-	s.signal(t, syscall.SIGTERM)
-	if code := s.waitExit(t); code != exitOK {
+	f.signal(t, syscall.SIGTERM)
+	if code := f.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -399,17 +399,17 @@ func TestLogReaderGone(t *testing.T) {
 // signal, so that shutdown stays graceful.
 func TestTwoSignalsAtOnce(t *testing.T) {
 	app := newSlowApp(t)
-	s := serveProcess(t, app.URL, "drain_timeout: 1h")
-	delivery := s.deliverAsync(t, "evt_1")
+	f := serveProcess(t, app.URL, "drain_timeout: 1h")
+	delivery := f.deliverAsync(t, "evt_1")
 	<-app.arrived
-	s.signal(t, syscall.SIGINT)
-	s.signal(t, syscall.SIGTERM)
-	s.waitForLog(t, "stopping")
+	f.signal(t, syscall.SIGINT)
+	f.signal(t, syscall.SIGTERM)
+	f.waitForLog(t, "stopping")
 	close(app.release)
-	if a := <-delivery; a.Status != 200 || a.Result != "fresh" {
-		t.Errorf("delivery in flight: %+v", a)
+	if resp := <-delivery; resp.Status != 200 || resp.Result != "fresh" {
+		t.Errorf("delivery in flight: %+v", resp)
 	}
-	if code := s.waitExit(t); code != exitOK {
+	if code := f.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -419,30 +419,30 @@ func TestReload(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s := serveProcess(t, app.URL, "")
-	if a := <-s.deliverAsync(t, "evt_1"); a.Result != "fresh" {
-		t.Fatalf("first delivery = %+v, want fresh", a)
+	f := serveProcess(t, app.URL, "")
+	if resp := <-f.deliverAsync(t, "evt_1"); resp.Result != "fresh" {
+		t.Fatalf("first delivery = %+v, want fresh", resp)
 	}
 
-	writeFile(t, s.file, s.configText(app.URL, "mode: observe"))
-	s.signal(t, syscall.SIGHUP)
-	s.waitForLog(t, "configuration reloaded")
-	if a := <-s.deliverAsync(t, "evt_1"); a.Result != "observed" {
-		t.Errorf("after a reload: %+v", a)
+	writeFile(t, f.file, f.configText(app.URL, "mode: observe"))
+	f.signal(t, syscall.SIGHUP)
+	f.waitForLog(t, "configuration reloaded")
+	if resp := <-f.deliverAsync(t, "evt_1"); resp.Result != "observed" {
+		t.Errorf("after a reload: %+v", resp)
 	}
 
 	const reloadFailed = "configuration reload failed"
-	writeFile(t, s.file, s.configText(app.URL, "mode: enforce\nlease: soon"))
-	s.waitForLog(t, reloadFailed) // without a signal: the file is watched
-	broken := s.configText(app.URL, "mode: enforce\nnamespace: other")
-	writeFile(t, s.file, broken)
-	s.waitForLog(t, "changing namespace requires a restart")
-	writeFile(t, s.file, s.configText(app.URL, "mode: observe"))
-	if a := <-s.deliverAsync(t, "evt_1"); a.Result != "observed" {
-		t.Errorf("a rejected configuration changed the mode: %+v", a)
+	writeFile(t, f.file, f.configText(app.URL, "mode: enforce\nlease: soon"))
+	f.waitForLog(t, reloadFailed) // without a signal: the file is watched
+	broken := f.configText(app.URL, "mode: enforce\nnamespace: other")
+	writeFile(t, f.file, broken)
+	f.waitForLog(t, "changing namespace requires a restart")
+	writeFile(t, f.file, f.configText(app.URL, "mode: observe"))
+	if resp := <-f.deliverAsync(t, "evt_1"); resp.Result != "observed" {
+		t.Errorf("a rejected configuration changed the mode: %+v", resp)
 	}
-	s.signal(t, syscall.SIGTERM)
-	if code := s.waitExit(t); code != exitOK {
+	f.signal(t, syscall.SIGTERM)
+	if code := f.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -451,7 +451,7 @@ func TestReloadKeepsClaims(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s := serveProcess(t, app.URL, "")
+	f := serveProcess(t, app.URL, "")
 	for _, step := range []struct{ route, logged, result string }{
 		{"stripe: {path: /stripe/webhook", "", "fresh"},
 		{"stripe-eu: {path: /stripe/webhook", "set scope: stripe on route stripe-eu", "replay"},
@@ -459,11 +459,11 @@ func TestReloadKeepsClaims(t *testing.T) {
 		{"stripe-eu: {scope: stripe, path: /stripe/webhook", "configuration reloaded", "replay"},
 	} {
 		if step.logged != "" {
-			writeFile(t, s.file, strings.Replace(s.configText(app.URL, ""), "stripe: {path: /stripe/webhook", step.route, 1))
-			s.waitForLog(t, step.logged)
+			writeFile(t, f.file, strings.Replace(f.configText(app.URL, ""), "stripe: {path: /stripe/webhook", step.route, 1))
+			f.waitForLog(t, step.logged)
 		}
-		if a := <-s.deliverAsync(t, "evt_1"); a.Result != step.result {
-			t.Fatalf("%s: got %+v, want result %s", step.route, a, step.result)
+		if resp := <-f.deliverAsync(t, "evt_1"); resp.Result != step.result {
+			t.Fatalf("%s: got %+v, want result %s", step.route, resp, step.result)
 		}
 	}
 }
@@ -473,14 +473,14 @@ func TestReloadKeepsClaims(t *testing.T) {
 // and the new process does not know the old configuration.
 func TestRejectedReloadWarnsAboutRestart(t *testing.T) {
 	t.Parallel()
-	s := serveProcess(t, "http://127.0.0.1:1", "")
+	f := serveProcess(t, "http://127.0.0.1:1", "")
 	for _, c := range []struct{ setting, route, logged string }{
 		{"delivery_log_retention: 3d", "stripe-eu: {", "would run again under scope stripe-eu"},
 		{"delivery_log_retention: 3d", "stripe: {on_mismatch: run, ", "scope stripe: key rule has changed"},
 		{"namespace: other", "stripe: {", "the inbox will be left behind"},
 	} {
-		writeFile(t, s.file, strings.Replace(s.configText("http://127.0.0.1:1", c.setting), "stripe: {", c.route, 1))
-		s.waitForLog(t, c.logged)
+		writeFile(t, f.file, strings.Replace(f.configText("http://127.0.0.1:1", c.setting), "stripe: {", c.route, 1))
+		f.waitForLog(t, c.logged)
 	}
 }
 
@@ -488,21 +488,21 @@ func TestSecretFileChangeTriggersReload(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s := newFixture(t)
-	secret := filepath.Join(filepath.Dir(s.file), "secret")
+	f := newFixture(t)
+	secret := filepath.Join(filepath.Dir(f.file), "secret")
 	writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
-	writeFile(t, s.file, strings.Replace(s.configText(app.URL, ""), "whsec_of_these_tests_only", "file:"+secret, 1))
-	s.start(t)
-	if a := <-s.deliverAsync(t, "evt_1"); a.Result != "fresh" {
-		t.Fatalf("delivery with the old secret = %+v, want fresh", a)
+	writeFile(t, f.file, strings.Replace(f.configText(app.URL, ""), "whsec_of_these_tests_only", "file:"+secret, 1))
+	f.start(t)
+	if resp := <-f.deliverAsync(t, "evt_1"); resp.Result != "fresh" {
+		t.Fatalf("delivery with the old secret = %+v, want fresh", resp)
 	}
 	writeFile(t, secret, "whsec_bGFrZSBhbm90aGVyIHNlY3JldCBvZiBuaW5l\n")
-	s.waitForLog(t, "configuration reloaded")
-	if a := <-s.deliverAsync(t, "evt_2"); a.Result != "fresh" { // signed with the new secret
-		t.Errorf("delivery with the new secret = %+v, want fresh", a)
+	f.waitForLog(t, "configuration reloaded")
+	if resp := <-f.deliverAsync(t, "evt_2"); resp.Result != "fresh" { // signed with the new secret
+		t.Errorf("delivery with the new secret = %+v, want fresh", resp)
 	}
 	writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
-	if a := <-s.deliverAsync(t, "evt_1"); a.Status != 401 && a.Result != "replay" { // before or after the next reload
-		t.Errorf("duplicate = %+v, want a 401 or a replay", a)
+	if resp := <-f.deliverAsync(t, "evt_1"); resp.Status != 401 && resp.Result != "replay" { // before or after the next reload
+		t.Errorf("duplicate = %+v, want a 401 or a replay", resp)
 	}
 }

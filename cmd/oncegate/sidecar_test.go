@@ -41,37 +41,37 @@ func newPodApp(t *testing.T, status int32) *podApp {
 // serveSidecar starts a sidecar and waits only until it is live, as the kubelet does.
 func serveSidecar(t *testing.T, kind, app, more string) *fixture {
 	t.Helper()
-	s := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml")}
-	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	writeFile(t, s.file, s.configText(app, more))
-	s.startUntil(t, "/livez", "--sidecar="+kind)
-	return s
+	f := &fixture{file: filepath.Join(testenv.Dir(t), "oncegate.yaml")}
+	f.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	f.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	writeFile(t, f.file, f.configText(app, more))
+	f.startUntil(t, "/livez", "--sidecar="+kind)
+	return f
 }
 
-func (s *fixture) wantReady(t *testing.T) {
+func (f *fixture) wantReady(t *testing.T) {
 	t.Helper()
-	if err := awaitReady(s.health); err != nil {
+	if err := awaitReady(f.health); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (s *fixture) wantNotReady(t *testing.T) {
+func (f *fixture) wantNotReady(t *testing.T) {
 	t.Helper()
-	if status, body := s.probe(t, "/readyz"); status != http.StatusServiceUnavailable {
+	if status, body := f.probe(t, "/readyz"); status != http.StatusServiceUnavailable {
 		t.Errorf("/readyz returned %d %s, want 503", status, body)
 	}
 }
 
 // command runs an oncegate command with the sidecar's configuration, and returns its output.
-func (s *fixture) command(t *testing.T, name string) (string, error) {
-	out, err := exec.Command(binary(t), name, "--config", s.file).CombinedOutput()
+func (f *fixture) command(t *testing.T, name string) (string, error) {
+	out, err := exec.Command(binary(t), name, "--config", f.file).CombinedOutput()
 	return string(out), err
 }
 
-func (s *fixture) preStop(t *testing.T) {
+func (f *fixture) preStop(t *testing.T) {
 	t.Helper()
-	if out, err := s.command(t, "prestop"); err != nil {
+	if out, err := f.command(t, "prestop"); err != nil {
 		t.Fatalf("prestop: %v: %s", err, out)
 	}
 }
@@ -80,9 +80,9 @@ func TestWrongUpstreamStopsOnlyTheRolloutOfAWholeSite(t *testing.T) {
 	t.Parallel()
 	closed := fmt.Sprintf("http://127.0.0.1:%d", testenv.Port(t))
 	otherProtocol := "fcgi://" + newPodApp(t, http.StatusOK).Listener.Addr().String() + "?root=/app"
-	for _, s := range []*fixture{serveSidecar(t, "whole-site", closed, ""), serveSidecar(t, "whole-site", otherProtocol, "")} {
-		s.waitForLog(t, "waiting for the app")
-		s.wantNotReady(t)
+	for _, f := range []*fixture{serveSidecar(t, "whole-site", closed, ""), serveSidecar(t, "whole-site", otherProtocol, "")} {
+		f.waitForLog(t, "waiting for the app")
+		f.wantNotReady(t)
 	}
 	serveSidecar(t, "web", closed, "").wantReady(t)
 	serveSidecar(t, "worker", closed, "").wantReady(t)
@@ -91,10 +91,10 @@ func TestWrongUpstreamStopsOnlyTheRolloutOfAWholeSite(t *testing.T) {
 // A ready pod whose inbox waits for the app must not look healthy.
 func TestStatusReportsAnAppThatNeverRespondedToItsSidecar(t *testing.T) {
 	t.Parallel()
-	s := serveSidecar(t, "web", newPodApp(t, http.StatusBadGateway).URL, "mode: inbox")
-	s.wantReady(t)
+	f := serveSidecar(t, "web", newPodApp(t, http.StatusBadGateway).URL, "mode: inbox")
+	f.wantReady(t)
 	testenv.Eventually(t, "status reports the app", func() bool {
-		out, _ := s.command(t, "status") // the exit status depends on how long the app has been down
+		out, _ := f.command(t, "status") // the exit status depends on how long the app has been down
 		return strings.Contains(out, "The app is unreachable")
 	})
 }
@@ -105,9 +105,9 @@ func TestOnlyWorkerPodsWaitForTheStore(t *testing.T) {
 	down := fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/down", testenv.Port(t))
 	worker := serveSidecar(t, "worker", app.URL, down)
 	for _, kind := range []string{"web", "whole-site"} {
-		s := serveSidecar(t, kind, app.URL, down)
-		s.wantReady(t)
-		if status := <-s.getAsync(t, "/page"); status != http.StatusOK {
+		f := serveSidecar(t, kind, app.URL, down)
+		f.wantReady(t)
+		if status := <-f.getAsync(t, "/page"); status != http.StatusOK {
 			t.Errorf("in a %s pod, a page returned %d", kind, status)
 		}
 	}
@@ -127,13 +127,13 @@ func TestSidecarReportsAWrongStoreURL(t *testing.T) {
 	channel := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&messages, r.Body) }))
 	defer channel.Close()
 	app := newPodApp(t, http.StatusOK)
-	s := serveSidecar(t, "web", app.URL, fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/typo\nnotify: %s", testenv.Port(t), channel.URL))
-	s.wantReady(t)
+	f := serveSidecar(t, "web", app.URL, fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/typo\nnotify: %s", testenv.Port(t), channel.URL))
+	f.wantReady(t)
 
-	if got := <-s.deliverAsync(t, "evt_1"); got.Status != http.StatusServiceUnavailable || app.events.Load() > 0 {
+	if got := <-f.deliverAsync(t, "evt_1"); got.Status != http.StatusServiceUnavailable || app.events.Load() > 0 {
 		t.Errorf("a delivery got %+v and ran %d times, want a 503 and no run", got, app.events.Load())
 	}
-	if out, err := s.command(t, "doctor"); err == nil || !regexp.MustCompile(`(?m)^error +store `).MatchString(out) {
+	if out, err := f.command(t, "doctor"); err == nil || !regexp.MustCompile(`(?m)^error +store `).MatchString(out) {
 		t.Errorf("doctor ended with %v, want an error about the store:\n%s", err, out)
 	}
 	testenv.Eventually(t, "a notification is sent", func() bool { return strings.Contains(messages.String(), "store is unreachable") })
@@ -143,13 +143,13 @@ func TestSidecarReportsAWrongStoreURL(t *testing.T) {
 func TestSidecarHoldsNoEventWhileTheAppStarts(t *testing.T) {
 	t.Parallel()
 	app := newPodApp(t, http.StatusBadGateway)
-	s := serveSidecar(t, "web", app.URL, "on_unknown: hold")
-	s.wantReady(t)
-	if got := <-s.deliverAsync(t, "evt_1"); got.Result != "unreached" {
+	f := serveSidecar(t, "web", app.URL, "on_unknown: hold")
+	f.wantReady(t)
+	if got := <-f.deliverAsync(t, "evt_1"); got.Result != "unreached" {
 		t.Errorf("while the app starts, got %+v, want unreached", got)
 	}
 	app.status.Store(http.StatusOK)
-	if got := <-s.deliverAsync(t, "evt_1"); got.Result != "fresh" {
+	if got := <-f.deliverAsync(t, "evt_1"); got.Result != "fresh" {
 		t.Errorf("as soon as the app has started, got %+v, want fresh", got)
 	}
 }
@@ -179,10 +179,10 @@ func TestAgentThatBreaksPagesStopsTheRollout(t *testing.T) {
 func TestSidecarSendsInboxEventsOnlyWhileTheAppRuns(t *testing.T) {
 	t.Parallel()
 	app := newPodApp(t, http.StatusBadGateway) // nginx has started, but PHP-FPM has not
-	s := serveSidecar(t, "whole-site", app.URL, "mode: inbox")
+	f := serveSidecar(t, "whole-site", app.URL, "mode: inbox")
 	storeEvent := func(id string, wantSent int32) {
 		t.Helper()
-		if got := <-s.deliverAsync(t, id); got.Status/100 != 2 {
+		if got := <-f.deliverAsync(t, id); got.Status/100 != 2 {
 			t.Fatalf("%s was not stored: %+v", id, got)
 		}
 		time.Sleep(time.Second) // a wrong delivery needs time to appear
@@ -194,16 +194,16 @@ func TestSidecarSendsInboxEventsOnlyWhileTheAppRuns(t *testing.T) {
 	// The second check from now shows that the sidecar has acted on the first.
 	checks := app.checks.Load()
 	testenv.Eventually(t, "the app is checked twice more", func() bool { return app.checks.Load() >= checks+2 })
-	s.wantNotReady(t)
+	f.wantNotReady(t)
 
 	app.status.Store(http.StatusServiceUnavailable) // Apache's response in the same situation
-	s.wantReady(t)
+	f.wantReady(t)
 	storeEvent("evt_unavailable", 0)
 
 	app.status.Store(http.StatusOK)
 	testenv.Eventually(t, "the backlog is delivered", func() bool { return app.events.Load() == 2 })
 
-	s.preStop(t)
+	f.preStop(t)
 	storeEvent("evt_terminating", 2)
 }
 
@@ -218,18 +218,18 @@ func TestSidecarDeliversToWebhookThatIsExemptFromMaintenance(t *testing.T) {
 		events.Add(1)
 	}))
 	defer app.Close()
-	s := serveSidecar(t, "web", app.URL, "mode: inbox")
-	s.wantReady(t)
-	<-s.deliverAsync(t, "evt_1")
+	f := serveSidecar(t, "web", app.URL, "mode: inbox")
+	f.wantReady(t)
+	<-f.deliverAsync(t, "evt_1")
 	testenv.Eventually(t, "the event is delivered", func() bool { return events.Load() == 1 })
 }
 
 func TestSidecarEndsKeepAliveConnectionsAfterPreStop(t *testing.T) {
 	t.Parallel()
-	s := serveSidecar(t, "web", newPodApp(t, http.StatusOK).URL, "")
+	f := serveSidecar(t, "web", newPodApp(t, http.StatusOK).URL, "")
 	getPage := func(wantClose bool) *testenv.Client {
 		t.Helper()
-		conn := testenv.Dial(t, s.url)
+		conn := testenv.Dial(t, f.url)
 		if _, err := io.WriteString(conn, "GET /page HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
 			t.Fatal(err)
 		}
@@ -244,7 +244,7 @@ func TestSidecarEndsKeepAliveConnectionsAfterPreStop(t *testing.T) {
 		return conn
 	}
 	idle := getPage(false)
-	s.preStop(t)
+	f.preStop(t)
 	getPage(true)
 	idle.WantClosed(t)
 	getPage(true)
@@ -253,18 +253,18 @@ func TestSidecarEndsKeepAliveConnectionsAfterPreStop(t *testing.T) {
 func TestInvalidConfigurationStopsOnlyANewPod(t *testing.T) {
 	t.Parallel()
 	app := newPodApp(t, http.StatusOK)
-	s := serveSidecar(t, "web", app.URL, "")
-	s.wantReady(t)
-	if err := s.cmd.Process.Kill(); err != nil {
+	f := serveSidecar(t, "web", app.URL, "")
+	f.wantReady(t)
+	if err := f.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	<-s.ended
-	writeFile(t, s.file, s.configText(app.URL, "store: ${DELETED}"))
-	s.startUntil(t, "/readyz", "--sidecar=web")
+	<-f.ended
+	writeFile(t, f.file, f.configText(app.URL, "store: ${DELETED}"))
+	f.startUntil(t, "/readyz", "--sidecar=web")
 
 	// A new pod that inherits the volume must ignore the previous pod's file.
-	writeFile(t, filepath.Join(filepath.Dir(s.file), "pod-ready"), "another-pod")
-	out, err := exec.Command(binary(t), "serve", "--config", s.file, "--sidecar=web").CombinedOutput()
+	writeFile(t, filepath.Join(filepath.Dir(f.file), "pod-ready"), "another-pod")
+	out, err := exec.Command(binary(t), "serve", "--config", f.file, "--sidecar=web").CombinedOutput()
 	testenv.WantNoCrash(t, out)
 	if err == nil || !strings.Contains(string(out), "DELETED") {
 		t.Errorf("a new pod's sidecar ended with %v, want an error about the variable:\n%s", err, out)

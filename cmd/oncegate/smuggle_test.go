@@ -14,7 +14,7 @@ func TestAmbiguousFramingClosesConnection(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	close(app.release)
-	s := serveProcess(t, app.URL, "")
+	f := serveProcess(t, app.URL, "")
 	const smuggled = "POST /smuggled HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n"
 	for name, head := range map[string]string{
 		"length then chunked":         "HTTP/1.1\r\nContent-Length: 200\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
@@ -26,7 +26,7 @@ func TestAmbiguousFramingClosesConnection(t *testing.T) {
 	} {
 		for what, path := range map[string]string{"passed through": "/page", "rejected": "/stripe/webhook"} {
 			t.Run(name+", "+what, func(t *testing.T) {
-				v := testenv.Dial(t, s.url)
+				v := testenv.Dial(t, f.url)
 				if _, err := io.WriteString(v, "POST "+path+" "+head[:10]+"Host: h\r\n"+head[10:]+smuggled); err != nil {
 					t.Fatal(err)
 				}
@@ -50,7 +50,7 @@ func TestAmbiguousFramingClosesConnection(t *testing.T) {
 		}
 	}
 	t.Run("normal requests keep the connection open", func(t *testing.T) {
-		v := testenv.Dial(t, s.url)
+		v := testenv.Dial(t, f.url)
 		for range 2 {
 			if _, err := io.WriteString(v, "POST /page HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\n0"); err != nil {
 				t.Fatal(err)

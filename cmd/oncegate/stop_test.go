@@ -21,9 +21,9 @@ import (
 // lockStore locks the SQLite database until unlock is called. In between, the test must not
 // read the database or its -shm file, because closing a file releases the process's POSIX
 // locks on it.
-func (s *fixture) lockStore(t *testing.T) (unlock func()) {
+func (f *fixture) lockStore(t *testing.T) (unlock func()) {
 	t.Helper()
-	db, err := sql.Open("sqlite", filepath.Join(filepath.Dir(s.file), "oncegate.db"))
+	db, err := sql.Open("sqlite", filepath.Join(filepath.Dir(f.file), "oncegate.db"))
 	if err == nil {
 		db.SetMaxOpenConns(1)
 		_, err = db.Exec("PRAGMA busy_timeout = 20000; BEGIN EXCLUSIVE")
@@ -72,59 +72,59 @@ func sendUntilArrived[T any](t *testing.T, arrived <-chan T, delivery func() *ht
 // In each subtest, the store is unavailable when the app responds and when shutdown begins.
 func TestShutdownDuringStoreOutage(t *testing.T) {
 	t.Parallel()
-	pending := func(t *testing.T, more string) (s *fixture, unlock func()) {
+	pending := func(t *testing.T, more string) (f *fixture, unlock func()) {
 		app := newSlowApp(t)
-		s = serveProcess(t, app.URL, "store_timeout: 1s\n"+more)
-		status := sendUntilArrived(t, app.arrived, func() *http.Request { return signedEvent("evt_1", "1", "whsec_of_these_tests_only")(s.url) })
-		unlock = s.lockStore(t)
+		f = serveProcess(t, app.URL, "store_timeout: 1s\n"+more)
+		status := sendUntilArrived(t, app.arrived, func() *http.Request { return signedEvent("evt_1", "1", "whsec_of_these_tests_only")(f.url) })
+		unlock = f.lockStore(t)
 		close(app.release)
 		if got := <-status; got != 200 {
 			t.Fatalf("status = %d, want 200", got)
 		}
-		return s, unlock
+		return f, unlock
 	}
 	t.Run("retries the write until drain_timeout", func(t *testing.T) {
 		t.Parallel()
-		s, unlock := pending(t, "drain_timeout: 1m")
-		s.signal(t, syscall.SIGTERM)
-		s.waitForLog(t, "write is pending at start of shutdown")
+		f, unlock := pending(t, "drain_timeout: 1m")
+		f.signal(t, syscall.SIGTERM)
+		f.waitForLog(t, "write is pending at start of shutdown")
 		time.Sleep(3 * time.Second) // three times store_timeout
 		unlock()
-		if code := s.waitExit(t); code != 0 {
+		if code := f.waitExit(t); code != 0 {
 			t.Errorf("exit code %d", code)
 		}
-		if r := s.readClaim(t, "evt_1"); r.State != lock.StateDone {
+		if r := f.readClaim(t, "evt_1"); r.State != lock.StateDone {
 			t.Errorf("the claim is %s", r.State)
 		}
-		if strings.Contains(s.stdout.String(), "was not saved") {
+		if strings.Contains(f.stdout.String(), "was not saved") {
 			t.Error("the log reports an unsaved write")
 		}
 	})
 	t.Run("logs pending writes immediately", func(t *testing.T) {
 		t.Parallel()
-		s, unlock := pending(t, "drain_timeout: 10m")
-		s.signal(t, syscall.SIGTERM)
+		f, unlock := pending(t, "drain_timeout: 10m")
+		f.signal(t, syscall.SIGTERM)
 		named := regexp.MustCompile(`"write is pending at start of shutdown","scope":"stripe","key":"evt_1",.*"would_be":"done"`)
-		testenv.Eventually(t, "the pending write to be logged", func() bool { return named.MatchString(s.stdout.String()) })
+		testenv.Eventually(t, "the pending write to be logged", func() bool { return named.MatchString(f.stdout.String()) })
 		unlock()
-		s.waitExit(t)
+		f.waitExit(t)
 	})
 	t.Run("logs unsaved writes and recovers them after a restart", func(t *testing.T) {
 		t.Parallel()
-		s, unlock := pending(t, "drain_timeout: 1s")
-		s.signal(t, syscall.SIGTERM)
-		s.waitExit(t)
+		f, unlock := pending(t, "drain_timeout: 1s")
+		f.signal(t, syscall.SIGTERM)
+		f.waitExit(t)
 		unlock()
-		r := s.readClaim(t, "evt_1")
+		r := f.readClaim(t, "evt_1")
 		for _, want := range []string{
 			fmt.Sprintf(`"msg":"write was not saved before shutdown","scope":"stripe","key":"evt_1","digest":"%s","would_be":"done","in_journal":true`, r.Digest),
 			`"unsaved":1,"would_be_done":1,"in_journal":1,"not_listed":0`,
 		} {
-			if !strings.Contains(s.stdout.String(), want) {
+			if !strings.Contains(f.stdout.String(), want) {
 				t.Errorf("not logged: %s", want)
 			}
 		}
-		s.start(t)
-		testenv.Eventually(t, "the recovered write to reach the store", func() bool { return s.readClaim(t, "evt_1").State == lock.StateDone })
+		f.start(t)
+		testenv.Eventually(t, "the recovered write to reach the store", func() bool { return f.readClaim(t, "evt_1").State == lock.StateDone })
 	})
 }

@@ -51,9 +51,9 @@ func (s *site) testInvalidTickets(t *testing.T) {
 		change func(*agentproto.Ticket)
 		want   agentproto.Error
 	}{
-		"expired":        {func(k *agentproto.Ticket) { k.Deadline = time.Now().Unix() - 1 }, agentproto.ErrExpiredTicket},
-		"another body":   {func(k *agentproto.Ticket) { k.SetRequest(k.Method, k.URL, nil) }, agentproto.ErrWrongBody},
-		"another method": {func(k *agentproto.Ticket) { k.Method = http.MethodPut }, agentproto.ErrWrongBody},
+		"expired":        {func(ticket *agentproto.Ticket) { ticket.Deadline = time.Now().Unix() - 1 }, agentproto.ErrExpiredTicket},
+		"another body":   {func(ticket *agentproto.Ticket) { ticket.SetRequest(ticket.Method, ticket.URL, nil) }, agentproto.ErrWrongBody},
+		"another method": {func(ticket *agentproto.Ticket) { ticket.Method = http.MethodPut }, agentproto.ErrWrongBody},
 	} {
 		ticket := runTicket(e)
 		c.change(ticket)

@@ -179,11 +179,11 @@ func (c contest) testThrottle(t *testing.T) {
 	}
 }
 
-// startUntil delivers the event to p, and returns when PHP has paused at the named [point].
-func (s *site) startUntil(t *testing.T, p endpoint, e harness.Event, name string) (response <-chan harness.Response, resume func()) {
+// startUntil delivers the event to ep, and returns when PHP has paused at the named [point].
+func (s *site) startUntil(t *testing.T, ep endpoint, e harness.Event, name string) (response <-chan harness.Response, resume func()) {
 	t.Helper()
 	reached, resume := s.freezeAt(t, e, named(name))
-	response = p.deliverInBackground(t, e)
+	response = ep.deliverInBackground(t, e)
 	await(t, reached)
 	return response, resume
 }

@@ -76,27 +76,27 @@ func newEndpoint(t *testing.T, url string) endpoint {
 }
 
 // deliver sends the event once.
-func (p endpoint) deliver(t *testing.T, e harness.Event) harness.Response {
-	return p.sender.Send(t.Context(), p.url+harness.WebhookPath, e.Delivery())
+func (ep endpoint) deliver(t *testing.T, e harness.Event) harness.Response {
+	return ep.sender.Send(t.Context(), ep.url+harness.WebhookPath, e.Delivery())
 }
 
 // deliverInBackground sends the event once, without waiting for the response.
-func (p endpoint) deliverInBackground(t *testing.T, e harness.Event) <-chan harness.Response {
+func (ep endpoint) deliverInBackground(t *testing.T, e harness.Event) <-chan harness.Response {
 	response := make(chan harness.Response, 1)
 	go func() {
 		defer close(response)
-		response <- p.deliver(t, e)
+		response <- ep.deliver(t, e)
 	}()
 	t.Cleanup(func() { <-response })
 	return response
 }
 
 // deliverUntilSettled sends the event until it succeeds or is held.
-func (p endpoint) deliverUntilSettled(t *testing.T, e harness.Event) harness.Response {
+func (ep endpoint) deliverUntilSettled(t *testing.T, e harness.Event) harness.Response {
 	t.Helper()
 	deadline := time.Now().Add(2 * testenv.WaitLimit)
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		response := p.deliver(t, e)
+		response := ep.deliver(t, e)
 		if response.OK() || response.Result() == "held" {
 			return response
 		}

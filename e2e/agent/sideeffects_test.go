@@ -14,12 +14,12 @@ import (
 
 // These tests cover the differences that are listed in docs/reference/agent.md.
 
-// whileFrozen delivers the event to p, pauses PHP at the named [point], and calls during. It then
+// whileFrozen delivers the event to ep, pauses PHP at the named [point], and calls during. It then
 // resumes PHP and checks that the delivery succeeds.
-func (s *site) whileFrozen(t *testing.T, p endpoint, e harness.Event, name string, during func()) {
+func (s *site) whileFrozen(t *testing.T, ep endpoint, e harness.Event, name string, during func()) {
 	t.Helper()
 	reached, resume := s.freezeAt(t, e, named(name))
-	response := p.deliverInBackground(t, e)
+	response := ep.deliverInBackground(t, e)
 	await(t, reached)
 	during()
 	resume()

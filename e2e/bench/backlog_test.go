@@ -44,14 +44,14 @@ func TestBacklog(t *testing.T) {
 
 			delivered := *scale / 50
 			fixtures[0].fill(t, delivered, time.Now())
-			for _, r := range fixtures {
-				r.Start(t)
+			for _, f := range fixtures {
+				f.Start(t)
 				testenv.Eventually(t, "the events are delivered", func() bool {
 					time.Sleep(100 * time.Millisecond) // frequent scrapes would add to the memory use
-					return r.metric(t, "oncegate_deliveries_total") >= delivered
+					return f.metric(t, "oncegate_deliveries_total") >= delivered
 				})
-				t.Logf("after %d deliveries: at most %d MiB", delivered, r.memory(t)>>20)
-				r.Stop(t)
+				t.Logf("after %d deliveries: at most %d MiB", delivered, f.memory(t)>>20)
+				f.Stop(t)
 			}
 		})
 	}

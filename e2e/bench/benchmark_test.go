@@ -156,11 +156,11 @@ func cpuTime(pid int) time.Duration {
 }
 
 // family returns the CPU time of a process and its descendants.
-func (all processTable) family(pid int) time.Duration {
-	sum := all[pid].cpu
-	for child, p := range all {
+func (table processTable) family(pid int) time.Duration {
+	sum := table[pid].cpu
+	for child, p := range table {
 		if p.parent == pid {
-			sum += all.family(child)
+			sum += table.family(child)
 		}
 	}
 	return sum

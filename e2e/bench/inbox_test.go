@@ -32,41 +32,41 @@ func inboxRoute(name, more string) string {
 }
 
 func newInboxFixture(t *testing.T, binary, app, kind string) *inboxFixture {
-	r := &inboxFixture{}
+	f := &inboxFixture{}
 	var url string
 	var err error
 	switch kind {
 	case "SQLite":
 		path := filepath.Join(t.TempDir(), "claims.db")
-		url, r.store = "sqlite:"+path, sqlitelock.Open(path, sqlitelock.Options{})
+		url, f.store = "sqlite:"+path, sqlitelock.Open(path, sqlitelock.Options{})
 	case "PostgreSQL":
 		pg := postgres(t)
 		url = pg.URL(pg.Database(t))
-		r.store, err = pglock.Open(pglock.Options{URL: url})
+		f.store, err = pglock.Open(pglock.Options{URL: url})
 	case "MariaDB":
 		maria := mariaDB(t)
 		url = maria.URL(maria.Database(t))
-		r.store, err = mysqllock.Open(mysqllock.Options{URL: url})
+		f.store, err = mysqllock.Open(mysqllock.Options{URL: url})
 	case "Redis":
 		redis := testenv.Redis(t)
 		url = redis.URL
-		r.store, err = redislock.Open(redislock.Options{URL: url})
+		f.store, err = redislock.Open(redislock.Options{URL: url})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { r.store.Close() })
-	r.gate = serveGate(t, binary, "http://"+app, url, inboxRoute("now", "concurrency: 32")+inboxRoute("later", `upstream: "http://127.0.0.1:1"`))
-	load{r.addr, func(b []byte, _ int64) []byte { return signed(b, "/later", "evt_first") }, "accepted"}.closed(1)(t, 0)
+	t.Cleanup(func() { f.store.Close() })
+	f.gate = serveGate(t, binary, "http://"+app, url, inboxRoute("now", "concurrency: 32")+inboxRoute("later", `upstream: "http://127.0.0.1:1"`))
+	load{f.addr, func(b []byte, _ int64) []byte { return signed(b, "/later", "evt_first") }, "accepted"}.closed(1)(t, 0)
 	testenv.Eventually(t, "the event is pending", func() bool {
-		r.row = r.read(t, lock.KeyOf("bench", "later", "evt_first"))
-		return r.row.State == lock.StateAccepted
+		f.row = f.read(t, lock.KeyOf("bench", "later", "evt_first"))
+		return f.row.State == lock.StateAccepted
 	})
-	return r
+	return f
 }
 
-func (r *inboxFixture) read(t *testing.T, k lock.Key) lock.Record {
-	records, err := r.store.Read(t.Context(), []lock.Key{k})
+func (f *inboxFixture) read(t *testing.T, k lock.Key) lock.Record {
+	records, err := f.store.Read(t.Context(), []lock.Key{k})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,16 +74,16 @@ func (r *inboxFixture) read(t *testing.T, k lock.Key) lock.Record {
 }
 
 // fill adds n events to the route "now" that are due at the given time.
-func (r *inboxFixture) fill(t *testing.T, n int, at time.Time) {
+func (f *inboxFixture) fill(t *testing.T, n int, at time.Time) {
 	for ; n > 0; n -= 256 {
 		batch := make([]lock.Change, min(n, 256))
 		for i := range batch {
-			row := r.row
+			row := f.row
 			row.Text = fmt.Sprint("evt_", requests.Add(1))
 			row.Key, row.Version, row.Schedule.Due = lock.KeyOf("bench", "now", row.Text), lock.NewVersion(), time.Until(at)
 			batch[i] = lock.Change{Next: row, Seen: true}
 		}
-		if _, err := r.store.Apply(t.Context(), batch); err != nil {
+		if _, err := f.store.Apply(t.Context(), batch); err != nil {
 			t.Fatal(err)
 		}
 	}

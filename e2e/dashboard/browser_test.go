@@ -73,44 +73,44 @@ type tab struct {
 }
 
 func newTab(t *testing.T, browser *rod.Browser, base string) *tab {
-	b := &tab{t, browser.MustIncognito().MustPage().Timeout(15 * time.Minute).WithPanic(func(err any) { t.Fatal(err) }), base}
-	b.call(proto.EmulationSetFocusEmulationEnabled{Enabled: true})
-	b.call(proto.EmulationSetTimezoneOverride{TimezoneID: "Asia/Tokyo"})
-	b.phone()
-	return b
+	tb := &tab{t, browser.MustIncognito().MustPage().Timeout(15 * time.Minute).WithPanic(func(err any) { t.Fatal(err) }), base}
+	tb.call(proto.EmulationSetFocusEmulationEnabled{Enabled: true})
+	tb.call(proto.EmulationSetTimezoneOverride{TimezoneID: "Asia/Tokyo"})
+	tb.phone()
+	return tb
 }
 
-func (b *tab) call(request interface{ Call(proto.Client) error }) {
-	b.t.Helper()
-	if err := request.Call(b.page); err != nil {
-		b.t.Fatal(err)
+func (tb *tab) call(request interface{ Call(proto.Client) error }) {
+	tb.t.Helper()
+	if err := request.Call(tb.page); err != nil {
+		tb.t.Fatal(err)
 	}
 }
 
-func (b *tab) phone()   { b.window(375, 812, "dark") }
-func (b *tab) desktop() { b.window(1280, 800, "light") }
+func (tb *tab) phone()   { tb.window(375, 812, "dark") }
+func (tb *tab) desktop() { tb.window(1280, 800, "light") }
 
-func (b *tab) window(width, height int, scheme string) {
-	b.call(proto.EmulationSetDeviceMetricsOverride{Width: width, Height: height, DeviceScaleFactor: 1})
-	b.call(proto.EmulationSetEmulatedMedia{Features: []*proto.EmulationMediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+func (tb *tab) window(width, height int, scheme string) {
+	tb.call(proto.EmulationSetDeviceMetricsOverride{Width: width, Height: height, DeviceScaleFactor: 1})
+	tb.call(proto.EmulationSetEmulatedMedia{Features: []*proto.EmulationMediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 }
 
 // navigate calls do and waits for the next page to load.
-func (b *tab) navigate(do func()) {
-	loaded := b.page.WaitEvent(&proto.PageLoadEventFired{})
+func (tb *tab) navigate(do func()) {
+	loaded := tb.page.WaitEvent(&proto.PageLoadEventFired{})
 	do()
 	loaded()
 }
 
-func (b *tab) open(path string) { b.navigate(func() { b.page.MustNavigate(b.base + path) }) }
+func (tb *tab) open(path string) { tb.navigate(func() { tb.page.MustNavigate(tb.base + path) }) }
 
-func (b *tab) eval(js string, args ...any) string { return b.page.MustEval(js, args...).String() }
+func (tb *tab) eval(js string, args ...any) string { return tb.page.MustEval(js, args...).String() }
 
 // tap clicks the first control that contains the given text. It fails if the control is
 // covered.
-func (b *tab) tap(words string) {
-	b.t.Helper()
-	at := b.page.MustEval(`(words) => {
+func (tb *tab) tap(words string) {
+	tb.t.Helper()
+	at := tb.page.MustEval(`(words) => {
 		const control = [...document.querySelectorAll("a, button, label, summary"), ...document.querySelectorAll("input")]
 			.find((e) => e.checkVisibility() && (e.ariaLabel ?? e.innerText).includes(words));
 		if (!control) return null;
@@ -120,113 +120,113 @@ func (b *tab) tap(words string) {
 		return control.contains(document.elementFromPoint(x, y)) ? {x, y} : null;
 	}`, words)
 	if at.Nil() {
-		b.t.Fatalf("no clickable control contains %q:\n%.2000s", words, b.text())
+		tb.t.Fatalf("no clickable control contains %q:\n%.2000s", words, tb.text())
 	}
-	b.page.Mouse.MustMoveTo(at.Get("x").Num(), at.Get("y").Num()).MustClick(proto.InputMouseButtonLeft)
+	tb.page.Mouse.MustMoveTo(at.Get("x").Num(), at.Get("y").Num()).MustClick(proto.InputMouseButtonLeft)
 }
 
 // follow clicks the given controls in turn, and waits for a page to load after each.
-func (b *tab) follow(controls ...string) {
-	b.t.Helper()
+func (tb *tab) follow(controls ...string) {
+	tb.t.Helper()
 	for _, words := range controls {
-		b.navigate(func() { b.tap(words) })
+		tb.navigate(func() { tb.tap(words) })
 	}
 }
 
-func (b *tab) fill(label, text string) {
-	b.t.Helper()
-	b.tap(label)
-	b.page.MustInsertText(text)
+func (tb *tab) fill(label, text string) {
+	tb.t.Helper()
+	tb.tap(label)
+	tb.page.MustInsertText(text)
 }
 
-func (b *tab) enter() { b.navigate(func() { b.page.Keyboard.MustType(input.Enter) }) }
+func (tb *tab) enter() { tb.navigate(func() { tb.page.Keyboard.MustType(input.Enter) }) }
 
 // tabTo presses Tab until a control with the given text has a visible focus outline.
-func (b *tab) tabTo(words string) {
-	b.t.Helper()
+func (tb *tab) tabTo(words string) {
+	tb.t.Helper()
 	for range 60 {
-		b.page.Keyboard.MustType(input.Tab)
-		if strings.Contains(b.eval(`() => {
+		tb.page.Keyboard.MustType(input.Tab)
+		if strings.Contains(tb.eval(`() => {
 			const e = document.activeElement;
 			return getComputedStyle(e).outlineStyle === "none" ? "" : e.ariaLabel ?? (e.labels?.[0] ?? e).innerText;
 		}`), words) {
 			return
 		}
 	}
-	b.t.Fatalf("cannot reach %q with the Tab key", words)
+	tb.t.Fatalf("cannot reach %q with the Tab key", words)
 }
 
-func (b *tab) login(name, token string) {
-	b.t.Helper()
-	b.fill("Your name", name)
-	b.fill("Token", token)
-	b.enter()
+func (tb *tab) login(name, token string) {
+	tb.t.Helper()
+	tb.fill("Your name", name)
+	tb.fill("Token", token)
+	tb.enter()
 }
 
-func (b *tab) confirm(reason string) {
-	b.t.Helper()
-	b.fill("Reason", reason)
-	b.follow("Confirm for")
+func (tb *tab) confirm(reason string) {
+	tb.t.Helper()
+	tb.fill("Reason", reason)
+	tb.follow("Confirm for")
 }
 
-func (b *tab) text() string {
-	return strings.Join(strings.Fields(b.eval(`() => document.body.innerText`)), " ")
+func (tb *tab) text() string {
+	return strings.Join(strings.Fields(tb.eval(`() => document.body.innerText`)), " ")
 }
 
-func (b *tab) count(selector string) int {
-	return b.page.MustEval(`(s) => document.querySelectorAll(s).length`, selector).Int()
+func (tb *tab) count(selector string) int {
+	return tb.page.MustEval(`(s) => document.querySelectorAll(s).length`, selector).Int()
 }
 
-func (b *tab) shows(phrases ...string) {
-	b.t.Helper()
-	text := b.text()
+func (tb *tab) shows(phrases ...string) {
+	tb.t.Helper()
+	text := tb.text()
 	for _, phrase := range phrases {
 		if !strings.Contains(text, phrase) {
-			b.t.Errorf("the screen lacks %q:\n%.2000s", phrase, text)
+			tb.t.Errorf("the screen lacks %q:\n%.2000s", phrase, text)
 		}
 	}
 }
 
 // waitFor waits until a live update shows the phrase.
-func (b *tab) waitFor(phrase string) {
-	b.t.Helper()
-	b.waitUntil(phrase, func() bool { return strings.Contains(b.text(), phrase) })
+func (tb *tab) waitFor(phrase string) {
+	tb.t.Helper()
+	tb.waitUntil(phrase, func() bool { return strings.Contains(tb.text(), phrase) })
 }
 
 // waitUntil waits until a live update of the page makes the condition true. The page updates
 // itself rarely on a busy machine, so waitUntil forces updates with visibilitychange events.
-func (b *tab) waitUntil(what string, condition func() bool) {
-	b.t.Helper()
+func (tb *tab) waitUntil(what string, condition func() bool) {
+	tb.t.Helper()
 	for deadline := time.Now().Add(waitLimit); !condition(); time.Sleep(time.Second) {
 		if time.Now().After(deadline) {
-			b.t.Fatalf("timed out waiting for %q:\n%.2000s", what, b.text())
+			tb.t.Fatalf("timed out waiting for %q:\n%.2000s", what, tb.text())
 		}
-		b.eval(`() => document.dispatchEvent(new Event("visibilitychange"))`)
+		tb.eval(`() => document.dispatchEvent(new Event("visibilitychange"))`)
 	}
 }
 
-func (b *tab) checkLayout() {
-	b.t.Helper()
-	if problems := b.eval(audit[strings.Index(audit, "async"):]); problems != "" {
-		b.t.Errorf("%s: %s", b.eval(`() => location.href`), problems)
+func (tb *tab) checkLayout() {
+	tb.t.Helper()
+	if problems := tb.eval(audit[strings.Index(audit, "async"):]); problems != "" {
+		tb.t.Errorf("%s: %s", tb.eval(`() => location.href`), problems)
 	}
 }
 
 // check tests the screen against WCAG 2.2 AA and axe's best practices, in dark mode on a
 // phone and in light mode on a desktop.
-func (b *tab) check() {
-	b.t.Helper()
-	b.checkLayout()
+func (tb *tab) check() {
+	tb.t.Helper()
+	tb.checkLayout()
 	source, err := axeSource()
 	if err == nil {
-		_, err = proto.RuntimeEvaluate{Expression: string(source)}.Call(b.page)
+		_, err = proto.RuntimeEvaluate{Expression: string(source)}.Call(tb.page)
 	}
 	if err != nil {
-		b.t.Fatal(err)
+		tb.t.Fatal(err)
 	}
-	for _, window := range []func(){b.desktop, b.phone} {
+	for _, window := range []func(){tb.desktop, tb.phone} {
 		window()
-		if problems := b.eval(`async () => {
+		if problems := tb.eval(`async () => {
 			getSelection().selectAllChildren(document.querySelector(".brand")); // a selection pauses live updates
 			const alike = "tbody tr:nth-child(n+4), .rows > :nth-child(n+7)";
 			const {violations, passes} = await axe.run({exclude: alike}, {preload: false, resultTypes: ["violations"], rules: {"target-size": {enabled: true}}});
@@ -234,19 +234,19 @@ func (b *tab) check() {
 			if (!passes.some((rule) => rule.id === "color-contrast")) return "no contrast was measured";
 			return violations.map((v) => v.id + ": " + v.nodes[0].html + " " + v.nodes[0].failureSummary).join("\n");
 		}`); problems != "" {
-			b.t.Errorf("%s: %s", b.eval(`() => location.href + " at " + innerWidth`), problems)
+			tb.t.Errorf("%s: %s", tb.eval(`() => location.href + " at " + innerWidth`), problems)
 		}
 	}
 }
 
 // picture saves NAME.png and NAME-phone.png, if the -screenshots flag is set.
-func (b *tab) picture(name string) {
+func (tb *tab) picture(name string) {
 	if *screenshots == "" {
 		return
 	}
-	b.eval(`() => scrollTo(0, 0)`)
-	b.window(1280, 1000, "light")
-	b.page.MustScreenshot(filepath.Join(*screenshots, name+".png"))
-	b.phone()
-	b.page.MustScreenshot(filepath.Join(*screenshots, name+"-phone.png"))
+	tb.eval(`() => scrollTo(0, 0)`)
+	tb.window(1280, 1000, "light")
+	tb.page.MustScreenshot(filepath.Join(*screenshots, name+".png"))
+	tb.phone()
+	tb.page.MustScreenshot(filepath.Join(*screenshots, name+"-phone.png"))
 }

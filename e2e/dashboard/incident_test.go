@@ -54,11 +54,11 @@ func faultyOrder(number int, fault string) harness.Delivery {
 
 func newIncident(t *testing.T) *incident {
 	shop := newPHPShop(t, 5)
-	n := &incident{serve(t, shop.URL, "app_limit: 10s\nwait: 1s"), shop.dir}
+	in := &incident{serve(t, shop.URL, "app_limit: 10s\nwait: 1s"), shop.dir}
 	faulty := func(number int, fault, want string) {
 		d := faultyOrder(number, fault)
-		n.deliver(d, want)
-		n.deliver(d, "held")
+		in.deliver(d, want)
+		in.deliver(d, "held")
 	}
 	for number := firstOrder; number < hangsBefore; number++ {
 		faulty(number, "database down", "failed")
@@ -68,19 +68,19 @@ func newIncident(t *testing.T) *incident {
 	hanging.Go(func() { faulty(hangsBefore, "hangs before", "unknown") })
 	hanging.Go(func() { faulty(hangsAfter, "hangs after", "unknown") })
 	for number := killed + 1; number <= lastOrder; number++ {
-		n.deliver(order(number), "fresh")
+		in.deliver(order(number), "fresh")
 	}
-	n.deliver(forged(), "unverified")
+	in.deliver(forged(), "unverified")
 	hanging.Wait()
-	n.waitForLog(2*33 + 47)
-	return n
+	in.waitForLog(2*33 + 47)
+	return in
 }
 
 // charges returns how often the app charged an order.
-func (n *incident) charges(number int) int {
-	text, err := os.ReadFile(n.dir + "/charges")
+func (in *incident) charges(number int) int {
+	text, err := os.ReadFile(in.dir + "/charges")
 	if err != nil {
-		n.t.Fatal(err)
+		in.t.Fatal(err)
 	}
 	return strings.Count(string(text), fmt.Sprintln(number))
 }
@@ -90,82 +90,82 @@ func (n *incident) charges(number int) int {
 // the dashboard.
 func TestIncident(t *testing.T) {
 	t.Parallel()
-	n := newIncident(t)
-	b := n.tab(newBrowser(t), "alice", "/")
-	b.waitFor("Deliveries 114")
-	headline, _, _ := strings.Cut(n.cli("status", "--quiet"), "\n")
-	b.shows(headline, "33 events need attention")
-	b.check()
-	b.follow("Review events")
-	b.shows("30 events: the app responded with an error",
+	in := newIncident(t)
+	tb := in.tab(newBrowser(t), "alice", "/")
+	tb.waitFor("Deliveries 114")
+	headline, _, _ := strings.Cut(in.cli("status", "--quiet"), "\n")
+	tb.shows(headline, "33 events need attention")
+	tb.check()
+	tb.follow("Review events")
+	tb.shows("30 events: the app responded with an error",
 		"2 events: the app did not respond in time", "1 event: the connection to the app broke")
-	b.check()
-	b.picture("groups")
+	tb.check()
+	tb.picture("groups")
 
-	n.retryServerErrors(b)
-	n.lookUpAndDecide(b, "app broke", killed)
-	n.lookUpAndDecide(b, "in time", hangsAfter)
-	n.lookUpAndDecide(b, "in time", hangsBefore)
-	b.waitFor("stripe protected")
+	in.retryServerErrors(tb)
+	in.lookUpAndDecide(tb, "app broke", killed)
+	in.lookUpAndDecide(tb, "in time", hangsAfter)
+	in.lookUpAndDecide(tb, "in time", hangsBefore)
+	tb.waitFor("stripe protected")
 	for number := firstOrder; number <= lastOrder; number++ {
-		n.deliver(order(number), "replay")
-		if n.charges(number) != 1 {
-			t.Errorf("order %d was charged %d times", number, n.charges(number))
+		in.deliver(order(number), "replay")
+		if in.charges(number) != 1 {
+			t.Errorf("order %d was charged %d times", number, in.charges(number))
 		}
 	}
-	n.compareCounts(b)
-	b.follow("Audit log")
-	b.shows("ops for alice: database was down")
-	if b.count("main li") != 33 {
-		t.Errorf("the audit log shows %d decisions, want 33", b.count("main li"))
+	in.compareCounts(tb)
+	tb.follow("Audit log")
+	tb.shows("ops for alice: database was down")
+	if tb.count("main li") != 33 {
+		t.Errorf("the audit log shows %d decisions, want 33", tb.count("main li"))
 	}
-	b.picture("audit")
-	b.check()
+	tb.picture("audit")
+	tb.check()
 }
 
-func (n *incident) retryServerErrors(b *tab) {
-	b.follow("30 events")
-	b.shows("payment_intent.succeeded", "500 SQLSTATE[HY000] [2002] Connection refused")
-	b.check()
-	b.picture("waiting")
-	b.follow("Resolve all 30")
-	b.shows("Resolve 30 events", "30 × 500 SQLSTATE")
-	b.tap("It did not: retry")
-	b.check()
-	b.picture("preview")
-	b.confirm("database was down")
-	b.shows("Retry: 30 of 30 succeeded")
-	b.check()
-	b.follow("Back to the overview")
+func (in *incident) retryServerErrors(tb *tab) {
+	tb.follow("30 events")
+	tb.shows("payment_intent.succeeded", "500 SQLSTATE[HY000] [2002] Connection refused")
+	tb.check()
+	tb.picture("waiting")
+	tb.follow("Resolve all 30")
+	tb.shows("Resolve 30 events", "30 × 500 SQLSTATE")
+	tb.tap("It did not: retry")
+	tb.check()
+	tb.picture("preview")
+	tb.confirm("database was down")
+	tb.shows("Retry: 30 of 30 succeeded")
+	tb.check()
+	tb.follow("Back to the overview")
 }
 
-func (n *incident) lookUpAndDecide(b *tab, cause string, number int) {
+func (in *incident) lookUpAndDecide(tb *tab, cause string, number int) {
 	key := fmt.Sprint("evt_3Q8xLk", number)
-	testenv.EventuallyWithin(n.t, waitLimit, "app_limit to pass", func() bool { return !strings.Contains(n.cli("events", "show", key), "--force") })
-	b.follow("Review events")
-	b.shows(cause)
-	b.follow(key)
-	b.shows(slices.Concat(strings.Split(n.cli("events", "show", key), "\n")[1:3],
+	testenv.EventuallyWithin(in.t, waitLimit, "app_limit to pass", func() bool { return !strings.Contains(in.cli("events", "show", key), "--force") })
+	tb.follow("Review events")
+	tb.shows(cause)
+	tb.follow(key)
+	tb.shows(slices.Concat(strings.Split(in.cli("events", "show", key), "\n")[1:3],
 		[]string{fmt.Sprint("order ", number), "Asia/Tokyo", "Stripe-Signature: [redacted]"})...)
 	if number == killed {
-		b.shows("502 Bad Gateway nginx")
-		b.check()
+		tb.shows("502 Bad Gateway nginx")
+		tb.check()
 	}
-	if n.charges(number) > 0 {
-		b.follow("It took effect")
+	if in.charges(number) > 0 {
+		tb.follow("It took effect")
 	} else {
-		b.follow("It did not: retry")
+		tb.follow("It did not: retry")
 	}
-	b.confirm("looked the order up")
-	b.shows("1 of 1 succeeded")
-	b.follow("Back to the overview")
+	tb.confirm("looked the order up")
+	tb.shows("1 of 1 succeeded")
+	tb.follow("Back to the overview")
 }
 
 // compareCounts checks that the dashboard, the admin API and the metrics match the deliveries
 // sent.
-func (n *incident) compareCounts(b *tab) {
-	b.waitFor("Deliveries 225")
-	b.shows("Duplicates stopped 113", "Possible second runs 31", "Rejected 1")
+func (in *incident) compareCounts(tb *tab) {
+	tb.waitFor("Deliveries 225")
+	tb.shows("Duplicates stopped 113", "Possible second runs 31", "Rejected 1")
 	var report struct {
 		Total struct {
 			Deliveries, Duplicates float64
@@ -173,12 +173,12 @@ func (n *incident) compareCounts(b *tab) {
 			Possible               float64 `json:"possible_second_runs"`
 		}
 	}
-	if err := json.Unmarshal(n.report(), &report); err != nil || report.Total.Deliveries != 225 {
-		n.t.Fatal(report, err)
+	if err := json.Unmarshal(in.report(), &report); err != nil || report.Total.Deliveries != 225 {
+		in.t.Fatal(report, err)
 	}
 	agree := func(reported float64, metric string, labels ...string) {
-		if counted := n.Metric(n.t, metric, labels...); counted != reported {
-			n.t.Errorf("%s%v = %v, but the report has %v", metric, labels, counted, reported)
+		if counted := in.Metric(in.t, metric, labels...); counted != reported {
+			in.t.Errorf("%s%v = %v, but the report has %v", metric, labels, counted, reported)
 		}
 	}
 	agree(report.Total.Deliveries, "oncegate_deliveries_total")

@@ -34,66 +34,66 @@ func testHostile(g *gate, browser *rod.Browser) {
 	d.Header.Set("Authorization", "Bearer HIDDEN-CREDENTIAL")
 	g.deliver(d, "failed")
 	g.waitForLog(2)
-	b := g.tab(browser, "<img src=x>", "/waiting")
+	tb := g.tab(browser, "<img src=x>", "/waiting")
 	harmless := func() {
 		g.t.Helper()
-		b.checkLayout()
-		if text := b.text(); b.count("img, body script") > 0 || strings.ContainsRune(text, '\u202e') || strings.Contains(text, "HIDDEN") {
+		tb.checkLayout()
+		if text := tb.text(); tb.count("img, body script") > 0 || strings.ContainsRune(text, '\u202e') || strings.Contains(text, "HIDDEN") {
 			g.t.Errorf("the screen contains injected markup or a secret: %s", text)
 		}
 	}
 	harmless()
-	b.follow("false")
-	b.shows("X-Note: " + markup)
+	tb.follow("false")
+	tb.shows("X-Note: " + markup)
 	harmless()
-	b.follow("It took effect")
+	tb.follow("It took effect")
 	harmless()
-	b.confirm(markup)
+	tb.confirm(markup)
 	harmless()
-	b.follow("Audit log")
-	b.shows(markup)
+	tb.follow("Audit log")
+	tb.shows(markup)
 	harmless()
 }
 
 func testWithoutScript(g *gate, browser *rod.Browser) {
-	b := newTab(g.t, browser, g.Admin)
-	b.call(proto.EmulationSetScriptExecutionDisabled{Value: true})
-	b.open("/waiting")
-	b.login("alice", token)
-	b.tap("Select evt_")
-	b.follow("Resolve selected") // the script would have added a count to this label
-	b.tap("It did not: retry")
-	b.tap("wait for the next delivery")
-	b.confirm("no charge")
-	b.shows("the next delivery will reach the app")
-	b.follow("Events")
-	b.fill("Order, event key", "4471")
-	b.enter()
-	b.follow(eventLink)
-	b.follow("Forget the event")
-	b.confirm("the customer wants it")
-	b.shows("now forgotten")
+	tb := newTab(g.t, browser, g.Admin)
+	tb.call(proto.EmulationSetScriptExecutionDisabled{Value: true})
+	tb.open("/waiting")
+	tb.login("alice", token)
+	tb.tap("Select evt_")
+	tb.follow("Resolve selected") // the script would have added a count to this label
+	tb.tap("It did not: retry")
+	tb.tap("wait for the next delivery")
+	tb.confirm("no charge")
+	tb.shows("the next delivery will reach the app")
+	tb.follow("Events")
+	tb.fill("Order, event key", "4471")
+	tb.enter()
+	tb.follow(eventLink)
+	tb.follow("Forget the event")
+	tb.confirm("the customer wants it")
+	tb.shows("now forgotten")
 }
 
 func testKeyboard(g *gate, browser *rod.Browser) {
-	b := newTab(g.t, browser, g.Admin)
-	b.open("/")
-	b.check()
-	b.tabTo("Token")
-	b.page.MustInsertText(token)
-	b.enter()
-	b.tabTo("Review events")
-	b.enter()
-	b.tabTo("Select all")
-	b.page.Keyboard.MustType(input.Space)
-	b.tabTo("Resolve 1 selected")
-	b.enter()
-	b.tabTo("It took effect")
-	b.page.Keyboard.MustType(input.Space)
-	b.tabTo("Reason")
-	b.page.MustInsertText("paid")
-	b.enter()
-	b.shows("now done")
+	tb := newTab(g.t, browser, g.Admin)
+	tb.open("/")
+	tb.check()
+	tb.tabTo("Token")
+	tb.page.MustInsertText(token)
+	tb.enter()
+	tb.tabTo("Review events")
+	tb.enter()
+	tb.tabTo("Select all")
+	tb.page.Keyboard.MustType(input.Space)
+	tb.tabTo("Resolve 1 selected")
+	tb.enter()
+	tb.tabTo("It took effect")
+	tb.page.Keyboard.MustType(input.Space)
+	tb.tabTo("Reason")
+	tb.page.MustInsertText("paid")
+	tb.enter()
+	tb.shows("now done")
 }
 
 func testTwoAtOnce(g *gate, browser *rod.Browser) {
@@ -110,44 +110,44 @@ func testTwoAtOnce(g *gate, browser *rod.Browser) {
 }
 
 func testLiveUpdate(g *gate, browser *rod.Browser) {
-	b := g.tab(browser, "alice", "/waiting")
-	b.tap("Select evt_")
+	tb := g.tab(browser, "alice", "/waiting")
+	tb.tap("Select evt_")
 	g.deliver(order(4472), "failed")
-	b.waitFor("This has changed")
-	b.follow("Resolve 1 selected") // the live update kept the selection
-	b.shows(eventLink)
+	tb.waitFor("This has changed")
+	tb.follow("Resolve 1 selected") // the live update kept the selection
+	tb.shows(eventLink)
 }
 
 func testReadOnly(g *gate, browser *rod.Browser) {
-	b := newTab(g.t, browser, g.Admin)
-	b.open("/")
-	b.login("", readOnlyToken)
+	tb := newTab(g.t, browser, g.Admin)
+	tb.open("/")
+	tb.login("", readOnlyToken)
 	for _, link := range []string{"Events", "Needs attention", eventLink, "Routes"} {
-		b.follow(link)
-		if b.count("main [method=post] :is(button, input)") > 0 {
+		tb.follow(link)
+		if tb.count("main [method=post] :is(button, input)") > 0 {
 			g.t.Errorf("%s has buttons", link)
 		}
 	}
 	for _, link := range []string{"Events", "Overview"} {
-		b.follow(link)
-		b.check()
+		tb.follow(link)
+		tb.check()
 	}
-	if cookies := b.eval(`() => document.cookie`); cookies != "" {
+	if cookies := tb.eval(`() => document.cookie`); cookies != "" {
 		g.t.Errorf("scripts can read %s", cookies)
 	}
 }
 
 func testSessionEnds(g *gate, browser *rod.Browser) {
-	b := newTab(g.t, browser, "")
-	b.open(strings.TrimSpace(g.cli("dashboard")))
-	b.shows("ops for ")
-	b.follow("Log out")
-	b.open(g.Admin + "/waiting")
-	b.shows("Log in")
+	tb := newTab(g.t, browser, "")
+	tb.open(strings.TrimSpace(g.cli("dashboard")))
+	tb.shows("ops for ")
+	tb.follow("Log out")
+	tb.open(g.Admin + "/waiting")
+	tb.shows("Log in")
 
 	// An open page notices that its session has ended, here because the token was replaced.
 	other := serve(g.t, failingApp(g.t), "")
-	b = other.tab(browser, "alice", "/waiting")
+	tb = other.tab(browser, "alice", "/waiting")
 	settings, err := os.ReadFile(other.File)
 	if err != nil {
 		g.t.Fatal(err)
@@ -156,7 +156,7 @@ func testSessionEnds(g *gate, browser *rod.Browser) {
 	if err := os.WriteFile(other.File, []byte(replaced), 0o600); err != nil {
 		g.t.Fatal(err)
 	}
-	b.waitFor("Your session has ended")
-	b.open("/waiting")
-	b.shows("Your session has ended", "Token")
+	tb.waitFor("Your session has ended")
+	tb.open("/waiting")
+	tb.shows("Your session has ended", "Token")
 }

@@ -55,10 +55,10 @@ func failingApp(t *testing.T) string {
 }
 
 func (g *gate) tab(browser *rod.Browser, person, path string) *tab {
-	b := newTab(g.t, browser, g.Admin)
-	b.open(path)
-	b.login(person, token)
-	return b
+	tb := newTab(g.t, browser, g.Admin)
+	tb.open(path)
+	tb.login(person, token)
+	return tb
 }
 
 // payment returns an event for 49 EUR. The arguments are inserted into JSON without

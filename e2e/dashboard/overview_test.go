@@ -28,36 +28,36 @@ func TestOrdinaryDay(t *testing.T) {
 	g.deliver(typedOrder(4472, "checkout.session.completed"), "fresh")
 	g.waitForLog(6)
 
-	b := g.tab(newBrowser(t), "alice", "/")
-	b.waitFor("duplicates are counted")
+	tb := g.tab(newBrowser(t), "alice", "/")
+	tb.waitFor("duplicates are counted")
 	layout := regexp.MustCompile(`Overview Events Routes Audit log 1 event needs attention.* Health .*stripe failing.* Traffic .* Recent events .*` +
 		`checkout.session.completed evt_\w+ · order 4472 · 49.00 EUR · cus_R4nT8k done stripe \w+ \d+ \d\d:\d\d:\d\d`)
-	if !layout.MatchString(b.text()) {
-		t.Errorf("the overview does not match %s:\n%s", layout, b.text())
+	if !layout.MatchString(tb.text()) {
+		t.Errorf("the overview does not match %s:\n%s", layout, tb.text())
 	}
-	b.shows("Unfinished 1 Rejected 0 Need a person 1", "Review events")
+	tb.shows("Unfinished 1 Rejected 0 Need a person 1", "Review events")
 	wantNoCommand := func() {
 		t.Helper()
-		if text := b.text(); strings.Contains(text, "oncegate events") {
+		if text := tb.text(); strings.Contains(text, "oncegate events") {
 			t.Errorf("the screen recommends a command although it has a button: %s", text)
 		}
 	}
 	wantNoCommand()
-	b.picture("overview")
+	tb.picture("overview")
 
-	b.follow(eventLink)
-	timeline := b.eval(`() => document.querySelector(".timeline").innerText`)
-	if times := regexp.MustCompile(`\d\d:\d\d:\d\d| ago`).FindAllString(timeline, -1); len(times) != 2 || b.count(".timeline li") != 2 {
+	tb.follow(eventLink)
+	timeline := tb.eval(`() => document.querySelector(".timeline").innerText`)
+	if times := regexp.MustCompile(`\d\d:\d\d:\d\d| ago`).FindAllString(timeline, -1); len(times) != 2 || tb.count(".timeline li") != 2 {
 		t.Errorf("want the event's two deliveries, with one time each:\n%s", timeline)
 	}
-	b.shows("Attempt 1 failed", "Delivery postponed, because the event is held")
+	tb.shows("Attempt 1 failed", "Delivery postponed, because the event is held")
 	wantNoCommand()
-	b.picture("event")
-	b.follow("Events")
-	b.picture("events")
-	b.follow("Routes")
-	b.shows("stripe failing", "connect observing")
-	b.picture("routes")
+	tb.picture("event")
+	tb.follow("Events")
+	tb.picture("events")
+	tb.follow("Routes")
+	tb.shows("stripe failing", "connect observing")
+	tb.picture("routes")
 }
 
 func typedOrder(number int, eventType string) harness.Delivery {

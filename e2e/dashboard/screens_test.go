@@ -36,8 +36,8 @@ var thousands = flag.Int("thousands", 12, "the largest number of held events to 
 
 func TestEachScreenAtEachSize(t *testing.T) {
 	g := serve(t, failingApp(t), "")
-	b, before := g.tab(newBrowser(t), "alice", "/"), 0
-	b.window(320, 568, "dark")
+	tb, before := g.tab(newBrowser(t), "alice", "/"), 0
+	tb.window(320, 568, "dark")
 	for _, size := range []struct {
 		claims          int
 		headline, event string
@@ -63,22 +63,22 @@ func TestEachScreenAtEachSize(t *testing.T) {
 			{"/status", "The store is healthy"},
 			{"/inbox", "no events are stored"}, {"/queues", "No queue"},
 		} {
-			b.open(screen[0])
+			tb.open(screen[0])
 			if size.claims > 50 {
-				t.Log(screen[0], " responded in ", b.eval(`() => Math.round(performance.getEntriesByType("navigation")[0].responseStart) + " ms"`))
+				t.Log(screen[0], " responded in ", tb.eval(`() => Math.round(performance.getEntriesByType("navigation")[0].responseStart) + " ms"`))
 			}
-			b.shows(screen[1])
-			b.checkLayout()
-			if rows := b.count("[type=checkbox][name=event]"); (screen[0] == "/waiting" || screen[0] == "/events?stored=1") && rows != min(size.claims, 50) {
+			tb.shows(screen[1])
+			tb.checkLayout()
+			if rows := tb.count("[type=checkbox][name=event]"); (screen[0] == "/waiting" || screen[0] == "/events?stored=1") && rows != min(size.claims, 50) {
 				t.Errorf("%s has %d rows of %d claims", screen[0], rows, size.claims)
 			}
 		}
 	}
 	const keys = `() => [...document.querySelectorAll(".events .key")].map((a) => a.innerText).join(" ")`
-	b.open("/waiting")
-	first := b.eval(keys)
-	b.follow("Next page")
-	if both := slices.Compact(slices.Sorted(strings.FieldsSeq(first + " " + b.eval(keys)))); len(both) != 100 {
+	tb.open("/waiting")
+	first := tb.eval(keys)
+	tb.follow("Next page")
+	if both := slices.Compact(slices.Sorted(strings.FieldsSeq(first + " " + tb.eval(keys)))); len(both) != 100 {
 		t.Errorf("two pages have %d events", len(both))
 	}
 }

@@ -140,31 +140,31 @@ func readRequest(in *bufio.Reader) (r *http.Request, body []byte, ok bool) {
 // run performs the attempt's planned Behavior and reports whether the connection can be
 // reused.
 func (a *app) run(c *net.TCPConn, run *Run) (keepOpen bool, err error) {
-	e := BehaviorOf(a.Seed, run.Event, run.Attempt)
+	b := BehaviorOf(a.Seed, run.Event, run.Attempt)
 	if err := a.runLog.recordBegin(run); err != nil {
 		return false, err
 	}
 	// Respond now and continue the work in the background.
-	if e.Early {
+	if b.Early {
 		go func() {
-			if _, err := a.work(e, run); err != nil {
+			if _, err := a.work(b, run); err != nil {
 				fmt.Fprintln(os.Stderr, "app:", err)
 			}
 		}()
-		return respond(c, e, run), nil
+		return respond(c, b, run), nil
 	}
-	finished, err := a.work(e, run)
-	time.Sleep(e.Linger)
-	return finished && err == nil && respond(c, e, run), err
+	finished, err := a.work(b, run)
+	time.Sleep(b.Linger)
+	return finished && err == nil && respond(c, b, run), err
 }
 
 // work simulates the handler and reports whether it finished within runLimit.
-func (a *app) work(e Behavior, run *Run) (finished bool, err error) {
-	time.Sleep(e.Work)
+func (a *app) work(b Behavior, run *Run) (finished bool, err error) {
+	time.Sleep(b.Work)
 	if time.Since(run.Began) > runLimit {
 		return false, a.runLog.recordEnd(run)
 	}
-	if e.Effect {
+	if b.Effect {
 		if err := a.takeEffect(run); err != nil {
 			return false, err
 		}
@@ -181,30 +181,30 @@ func (a *app) takeEffect(run *Run) error {
 
 // respond writes the planned response, or breaks the connection. It reports whether the
 // connection can be reused.
-func respond(c *net.TCPConn, e Behavior, run *Run) (keepOpen bool) {
+func respond(c *net.TCPConn, behavior Behavior, run *Run) (keepOpen bool) {
 	var b bytes.Buffer
-	if e.Status != 0 {
+	if behavior.Status != 0 {
 		body := receipt(run.ID)
-		fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", e.Status, http.StatusText(e.Status))
-		if e.Declined {
+		fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", behavior.Status, http.StatusText(behavior.Status))
+		if behavior.Declined {
 			b.WriteString("Retry-After: 0\r\n")
 		}
 		fmt.Fprintf(&b, "Content-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 	}
-	switch e.Break {
+	switch behavior.Break {
 	case "head":
 		b.Truncate(20)
 	case "body":
 		b.Truncate(b.Len() - 9)
 	}
 	_, err := c.Write(b.Bytes())
-	if e.Break == "reset" {
+	if behavior.Break == "reset" {
 		_ = c.SetLinger(0) // so that Close sends a reset
 	}
-	if e.Break != "" {
+	if behavior.Break != "" {
 		c.Close()
 	}
-	return err == nil && e.Break == ""
+	return err == nil && behavior.Break == ""
 }
 
 // receipt returns a run's unique response body.

@@ -56,7 +56,7 @@ type Behavior struct {
 }
 
 // Done reports whether the app sends a complete 2xx.
-func (e Behavior) Done() bool { return e.Status == 200 && e.Break == "" }
+func (b Behavior) Done() bool { return b.Status == 200 && b.Break == "" }
 
 const ms = time.Millisecond
 

@@ -212,23 +212,23 @@ const restartOverlap = 2*maxDelay + slack
 // counts checks each oncegate process's oncegate_possible_second_runs_total metric. It must
 // be at least the number of times that the process forwarded an event that had already taken
 // effect.
-func (ck *checker) counts() {
-	for _, l := range ck.Incarnations {
-		for _, c := range l.Counted {
+func (c *checker) counts() {
+	for _, l := range c.Incarnations {
+		for _, count := range l.Counted {
 			n := 0
-			for _, event := range ck.Events {
-				for i, r := range ck.runs[event] {
-					again := slices.ContainsFunc(ck.runs[event][:i], func(b *Run) bool { return !b.Effect.IsZero() && b.Effect.Before(r.Began) })
-					if logged, ok := ck.announcement(event, r.Attempt, r.Attempt); ok && logged.Time.Before(l.From) {
+			for _, event := range c.Events {
+				for i, r := range c.runs[event] {
+					again := slices.ContainsFunc(c.runs[event][:i], func(b *Run) bool { return !b.Effect.IsZero() && b.Effect.Before(r.Began) })
+					if logged, ok := c.announcement(event, r.Attempt, r.Attempt); ok && logged.Time.Before(l.From) {
 						continue // an earlier process counted it
 					}
-					if again && r.Gate == l.Gate && r.Began.After(l.From.Add(restartOverlap)) && r.Began.Before(c.At) {
+					if again && r.Gate == l.Gate && r.Began.After(l.From.Add(restartOverlap)) && r.Began.Before(count.At) {
 						n++
 					}
 				}
 			}
-			if n > c.N {
-				ck.violated(Counted, "all", "gate %d counted %d, and forwarded %d", l.Gate, c.N, n)
+			if n > count.N {
+				c.violated(Counted, "all", "gate %d counted %d, and forwarded %d", l.Gate, count.N, n)
 			}
 		}
 	}

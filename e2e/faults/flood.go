@@ -86,11 +86,11 @@ func (f *flood) forge(ctx context.Context, g *gate, n int) {
 			d.Body = append(d.Body, make([]byte, floodLarge)...)
 		}
 		short, cancel := context.WithTimeout(ctx, 5*time.Second)
-		a := sender.Send(short, g.URL+harness.WebhookPath, d)
+		resp := sender.Send(short, g.URL+harness.WebhookPath, d)
 		cancel()
-		if a.Err == nil {
+		if resp.Err == nil {
 			f.sent.Add(1)
-			if a.Status/100 == 2 {
+			if resp.Status/100 == 2 {
 				f.succeeded.Add(1)
 			}
 		}

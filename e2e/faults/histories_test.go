@@ -65,13 +65,13 @@ func histories(t *testing.T, adjust func(o *faults.Options, n int64)) {
 						o.Seed = *seed
 					}
 					adjust(&o, next+int64(i+k))
-					f := runAndCheck(t, o)
+					s := runAndCheck(t, o)
 					mu.Lock()
 					c := faults.Cell{Store: name, Policy: o.Policy}
 					if cells[c] == nil {
 						cells[c] = &faults.Stats{}
 					}
-					cells[c].Add(f)
+					cells[c].Add(s)
 					mu.Unlock()
 				}
 				if *seed != 0 || last && time.Now().After(end) {
@@ -93,13 +93,13 @@ func chosen(i int) []string {
 }
 
 // runAndCheck runs one scenario and reports its violations.
-func runAndCheck(t *testing.T, o faults.Options) (f *faults.Stats) {
-	f = &faults.Stats{}
+func runAndCheck(t *testing.T, o faults.Options) (s *faults.Stats) {
+	s = &faults.Stats{}
 	t.Run(fmt.Sprintf("%s/%d", o.Policy, o.Seed), func(t *testing.T) {
 		var record *faults.Record
-		record, f = faults.RunScenario(t, o)
+		record, s = faults.RunScenario(t, o)
 		found := faults.Check(record)
-		f.Violations = len(found)
+		s.Violations = len(found)
 		for _, v := range found {
 			t.Error(v)
 		}
@@ -108,5 +108,5 @@ func runAndCheck(t *testing.T, o faults.Options) (f *faults.Stats) {
 				faults.Timeline(record, found[0].Event), strings.Split(t.Name(), "/")[0], o.Seed, o.Store.Name, o.Policy, o.Events, o.Flood, o.Inbox)
 		}
 	})
-	return f
+	return s
 }

@@ -61,35 +61,35 @@ func (in Inbox) settings(gate int) (top, route string) {
 
 // newEvents creates the scenario's events. With an inbox, two thirds of them are assigned to
 // random objects, about two events per object.
-func (w *scenario) newEvents() []harness.Event {
-	rng := rand.New(rand.NewPCG(uint64(w.Seed), 3))
-	events := make([]harness.Event, w.Events)
-	w.record.Objects = map[string]string{}
+func (sc *scenario) newEvents() []harness.Event {
+	rng := rand.New(rand.NewPCG(uint64(sc.Seed), 3))
+	events := make([]harness.Event, sc.Events)
+	sc.record.Objects = map[string]string{}
 	for i := range events {
 		object := ""
-		if w.Inbox != "" && i%3 > 0 {
-			object = fmt.Sprint("cus_", rng.IntN(w.Events/3+1))
+		if sc.Inbox != "" && i%3 > 0 {
+			object = fmt.Sprint("cus_", rng.IntN(sc.Events/3+1))
 		}
 		events[i] = harness.NewEventOf(i, object)
-		w.record.Events = append(w.record.Events, events[i].ID)
-		w.record.Objects[events[i].ID] = object
+		sc.record.Events = append(sc.record.Events, events[i].ID)
+		sc.record.Objects[events[i].ID] = object
 	}
 	return events
 }
 
-// drain waits until every event has taken effect, for at most w.Retries. It sends no
+// drain waits until every event has taken effect, for at most sc.Retries. It sends no
 // duplicates, because they would hide an event that the inbox lost.
-func (w *scenario) drain(t *testing.T, ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, w.Retries)
+func (sc *scenario) drain(t *testing.T, ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, sc.Retries)
 	defer cancel()
 	for sleep.For(ctx, 250*ms) {
-		happened, err := w.ledger.effects()
+		happened, err := sc.ledger.effects()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(happened) >= w.Events {
+		if len(happened) >= sc.Events {
 			break
 		}
 	}
-	w.record.Drained = time.Now()
+	sc.record.Drained = time.Now()
 }

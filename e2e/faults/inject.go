@@ -10,13 +10,13 @@ import (
 
 // injectFaults injects the planned faults one after another and records them. It must run on
 // the test's goroutine, because it may call t.Fatal.
-func (w *scenario) injectFaults(t *testing.T, ctx context.Context, steps []step) {
+func (sc *scenario) injectFaults(t *testing.T, ctx context.Context, steps []step) {
 	for _, s := range steps {
 		if !sleep.For(ctx, s.quiet) {
 			return
 		}
 		from := time.Now()
-		if !w.inject(t, ctx, s) {
+		if !sc.inject(t, ctx, s) {
 			continue
 		}
 		fault := Fault{What: s.String(), Gate: s.gate, From: from, To: time.Now(), Excuses: s.excuse()}
@@ -24,8 +24,8 @@ func (w *scenario) injectFaults(t *testing.T, ctx context.Context, steps []step)
 		case cutStore, muteStore, cutApp, cutGate:
 			fault.To = fault.To.Add(s.lasts) // allow for TCP's retransmission backoff
 		}
-		w.record.Faults = append(w.record.Faults, fault)
-		w.injected[w.label(s.what)]++
+		sc.record.Faults = append(sc.record.Faults, fault)
+		sc.injected[sc.label(s.what)]++
 	}
 }
 
@@ -49,27 +49,27 @@ func (s step) excuse() Excuse {
 
 // inject applies one fault and then removes it. It returns false if the fault could not be
 // applied.
-func (w *scenario) inject(t *testing.T, ctx context.Context, s step) bool {
-	hit := w.gates
+func (sc *scenario) inject(t *testing.T, ctx context.Context, s step) bool {
+	hit := sc.gates
 	if s.gate >= 0 {
-		hit = w.gates[s.gate : s.gate+1]
+		hit = sc.gates[s.gate : s.gate+1]
 	}
 	switch s.what {
 	case killGate, killGates:
 		for _, g := range hit {
-			w.count(t, g)
+			sc.count(t, g)
 			g.Kill(t)
 		}
 		sleep.For(ctx, s.lasts)
 		for _, g := range hit {
-			w.restart(t, g)
+			sc.restart(t, g)
 		}
 	case stopGate:
 		for _, g := range hit {
-			w.count(t, g)
+			sc.count(t, g)
 			g.Stop(t)
 			sleep.For(ctx, s.lasts/4)
-			w.restart(t, g)
+			sc.restart(t, g)
 		}
 	case pauseGate:
 		for _, g := range hit {
@@ -80,50 +80,50 @@ func (w *scenario) inject(t *testing.T, ctx context.Context, s step) bool {
 			g.Resume(t)
 		}
 	case killApp:
-		w.app.Kill(t)
-		w.record.AppDied = append(w.record.AppDied, time.Now())
+		sc.app.Kill(t)
+		sc.record.AppDied = append(sc.record.AppDied, time.Now())
 		sleep.For(ctx, s.lasts)
-		w.app.Start(t)
+		sc.app.Start(t)
 	case pauseApp:
-		w.app.Pause(t)
+		sc.app.Pause(t)
 		sleep.For(ctx, s.lasts)
-		w.app.Resume(t)
+		sc.app.Resume(t)
 	case killStore:
-		w.store.Server.Kill(t)
+		sc.store.Server.Kill(t)
 		sleep.For(ctx, s.lasts)
-		w.store.Server.Start(t)
+		sc.store.Server.Start(t)
 	case pauseStore:
-		w.store.Server.Pause(t)
+		sc.store.Server.Pause(t)
 		sleep.For(ctx, s.lasts)
-		w.store.Server.Resume(t)
+		sc.store.Server.Resume(t)
 	case clockForward, clockBack, clockLeap:
-		return w.setClock(t, ctx, s)
+		return sc.setClock(t, ctx, s)
 	case loseStore:
 		s.what = wireToStore
 		s.mode = Mode{Down: true}
-		w.breakWires(ctx, s, hit)
+		sc.breakWires(ctx, s, hit)
 	case lockStore:
-		return w.lockFile(t, ctx, s)
+		return sc.lockFile(t, ctx, s)
 	case fullDisk:
-		return w.fillDisk(t, ctx, s)
+		return sc.fillDisk(t, ctx, s)
 	case wireToStore, wireToApp:
-		w.breakWires(ctx, s, hit)
+		sc.breakWires(ctx, s, hit)
 	case cutStore, muteStore, cutApp, cutGate:
-		w.partition(t, ctx, s, hit)
+		sc.partition(t, ctx, s, hit)
 	}
 	return true
 }
 
 // setClock moves the store's clock by s.by, and moves it back after s.lasts unless the fault
 // is clockLeap. It reports whether the clock could be moved.
-func (w *scenario) setClock(t *testing.T, ctx context.Context, s step) bool {
+func (sc *scenario) setClock(t *testing.T, ctx context.Context, s step) bool {
 	move := func(by time.Duration) bool {
 		at := time.Now()
-		if err := w.clock.Move(ctx, by); err != nil {
+		if err := sc.clock.Move(ctx, by); err != nil {
 			t.Logf("the store's clock could not be set: %v", err) // the SQLite file was locked
 			return false
 		}
-		w.record.Moves = append(w.record.Moves, Move{From: at, To: time.Now(), By: by, Leap: s.what == clockLeap})
+		sc.record.Moves = append(sc.record.Moves, Move{From: at, To: time.Now(), By: by, Leap: s.what == clockLeap})
 		return true
 	}
 	if !move(s.by) {
@@ -139,8 +139,8 @@ func (w *scenario) setClock(t *testing.T, ctx context.Context, s step) bool {
 	return true
 }
 
-func (w *scenario) lockFile(t *testing.T, ctx context.Context, s step) bool {
-	unlock, err := lockFile(ctx, w.file)
+func (sc *scenario) lockFile(t *testing.T, ctx context.Context, s step) bool {
+	unlock, err := lockFile(ctx, sc.file)
 	if err != nil {
 		t.Logf("could not lock the SQLite file: %v", err) // the gates held the lock
 		return false
@@ -152,11 +152,11 @@ func (w *scenario) lockFile(t *testing.T, ctx context.Context, s step) bool {
 	return true
 }
 
-func (w *scenario) fillDisk(t *testing.T, ctx context.Context, s step) bool {
-	if !w.ownDisk {
+func (sc *scenario) fillDisk(t *testing.T, ctx context.Context, s step) bool {
+	if !sc.ownDisk {
 		return false
 	}
-	free, err := w.disk.fill()
+	free, err := sc.disk.fill()
 	if err != nil {
 		t.Fatalf("fill the disk: %v", err)
 	}
@@ -167,7 +167,7 @@ func (w *scenario) fillDisk(t *testing.T, ctx context.Context, s step) bool {
 	return true
 }
 
-func (w *scenario) breakWires(ctx context.Context, s step, hit []*gate) {
+func (sc *scenario) breakWires(ctx context.Context, s step, hit []*gate) {
 	for _, g := range hit {
 		wire := g.toStore
 		if s.what == wireToApp {
@@ -181,18 +181,18 @@ func (w *scenario) breakWires(ctx context.Context, s step, hit []*gate) {
 
 // partition creates a network partition. Without namespaces, it approximates one with the
 // TCP proxies.
-func (w *scenario) partition(t *testing.T, ctx context.Context, s step, hit []*gate) {
-	if w.lan == nil {
+func (sc *scenario) partition(t *testing.T, ctx context.Context, s step, hit []*gate) {
+	if sc.lan == nil {
 		s.mode = map[string]Mode{cutStore: {Stalled: true}, muteStore: {LoseResponse: 1}, cutApp: {Down: true}, cutGate: {Stalled: true}}[s.what]
 		if s.what == cutApp {
 			s.what = wireToApp
 		}
-		w.breakWires(ctx, s, hit)
+		sc.breakWires(ctx, s, hit)
 		return
 	}
-	cut, restore := w.lan.unplug, w.lan.plug
+	cut, restore := sc.lan.unplug, sc.lan.plug
 	if s.what == muteStore {
-		cut, restore = w.lan.mute, w.lan.unmute
+		cut, restore = sc.lan.mute, sc.lan.unmute
 	}
 	which := map[string][]int{cutStore: {toStore}, muteStore: {toStore}, cutApp: {toApp}, cutGate: {toStore, front}}[s.what]
 	each := func(do func(network, gate int) error) {
@@ -210,10 +210,10 @@ func (w *scenario) partition(t *testing.T, ctx context.Context, s step, hit []*g
 }
 
 // label returns a fault's name in Stats.
-func (w *scenario) label(what string) string {
+func (sc *scenario) label(what string) string {
 	switch what {
 	case cutStore, muteStore, cutApp, cutGate:
-		if w.lan == nil {
+		if sc.lan == nil {
 			return what + " (simulated by a TCP proxy)"
 		}
 	}

@@ -31,11 +31,11 @@ type LogLine struct {
 // collectLogs collects the replicas' log lines about attempts until ctx is done, and returns
 // them in order of time. It reads the logs periodically, because heavy traffic can push old
 // lines out of a process's output buffer.
-func (w *scenario) collectLogs(ctx context.Context) (lines []LogLine) {
+func (sc *scenario) collectLogs(ctx context.Context) (lines []LogLine) {
 	seen := map[string]bool{}
 	for more := true; more; {
 		more = sleep.For(ctx, 2*time.Second)
-		for _, g := range w.gates {
+		for _, g := range sc.gates {
 			for _, text := range g.Log(`"attempt":`) {
 				line := LogLine{Gate: g.number}
 				if !seen[text] && json.Unmarshal([]byte(text), &line) == nil {

@@ -42,10 +42,10 @@ func (o Options) operatorStatuses() (statuses []string) {
 }
 
 // work resolves events once per second until ctx is done.
-func (d *operator) work(ctx context.Context) error {
+func (o *operator) work(ctx context.Context) error {
 	for round := 0; sleep.For(ctx, time.Second); round++ {
-		for _, status := range d.statuses {
-			if err := d.round(ctx, d.gates[round%len(d.gates)], status); err != nil {
+		for _, status := range o.statuses {
+			if err := o.round(ctx, o.gates[round%len(o.gates)], status); err != nil {
 				return err
 			}
 		}
@@ -66,19 +66,19 @@ type claim struct {
 // round marks done or retries the events with the given status, using the admin API of g. It
 // ignores API errors, because oncegate or the store may be down and the next call tries
 // again.
-func (d *operator) round(ctx context.Context, g *gate, status string) error {
+func (o *operator) round(ctx context.Context, g *gate, status string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	var page struct{ Events []claim }
 	if err := g.operate(ctx, http.MethodGet, "/v1/events?limit=200&status="+status, nil, &page); err != nil {
 		return nil
 	}
-	happened, err := d.ledger.effects()
+	happened, err := o.ledger.effects()
 	if err != nil {
 		return err
 	}
 	var done, retry []claim
-	d.mu.Lock()
+	o.mu.Lock()
 	for _, c := range page.Events {
 		ref := claim{Scope: c.Scope, Digest: c.Digest, Version: c.Version}
 		switch {
@@ -91,10 +91,10 @@ func (d *operator) round(ctx context.Context, g *gate, status string) error {
 		default:
 			continue
 		}
-		d.decided[c.Key] = true
-		d.decisions++
+		o.decided[c.Key] = true
+		o.decisions++
 	}
-	d.mu.Unlock()
+	o.mu.Unlock()
 	// If a decision fails, the event is listed again in the next round.
 	if len(done) > 0 {
 		_ = g.operate(ctx, http.MethodPost, "/v1/decisions", map[string]any{

@@ -63,22 +63,22 @@ func outage(t *testing.T, binary *harness.Binary, store *faults.Store, env []str
 	if *realTimes {
 		lease, limit, top = 3*time.Second, 5*time.Second, "lease: 3s\napp_limit: 5s\n"
 	}
-	r := newOutageFixture(t, binary, store, env, top)
-	reconnect := r.beginOutage(t)
+	f := newOutageFixture(t, binary, store, env, top)
+	reconnect := f.beginOutage(t)
 	time.Sleep(lease + limit + time.Second)
 	others := make(chan []harness.Response)
 	go func() {
-		others <- r.sender.SendUntilOK(t.Context(), []string{r.gates[1].URL + harness.WebhookPath}, r.events, outageEvents)
+		others <- f.sender.SendUntilOK(t.Context(), []string{f.gates[1].URL + harness.WebhookPath}, f.events, outageEvents)
 	}()
 	for _, uptime := range recoveries {
 		reconnect()
 		time.Sleep(uptime)
-		reconnect = r.disconnect()
+		reconnect = f.disconnect()
 		time.Sleep(lease + limit + 7*time.Second)
 	}
 	reconnect()
 	<-others
-	return r.ran(2)
+	return f.ran(2)
 }
 
 // An outageFixture is two replicas in front of one app, with a store that can be
@@ -95,35 +95,35 @@ type outageFixture struct {
 
 // newOutageApp returns a fixture that has no replicas and no store yet.
 func newOutageApp(t *testing.T) *outageFixture {
-	r := &outageFixture{sender: harness.NewSender()}
-	t.Cleanup(r.sender.Close)
-	r.app = harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply {
-		r.working.RLock()
-		defer r.working.RUnlock()
+	f := &outageFixture{sender: harness.NewSender()}
+	t.Cleanup(f.sender.Close)
+	f.app = harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply {
+		f.working.RLock()
+		defer f.working.RUnlock()
 		return harness.Reply{}
 	})
-	return r
+	return f
 }
 
 func newOutageFixture(t *testing.T, binary *harness.Binary, store *faults.Store, env []string, top string) *outageFixture {
-	r := newOutageApp(t)
+	f := newOutageApp(t)
 	urls, disconnect := store.Connect(t, filepath.Join(testenv.Dir(t), "claims.db"), 2)
-	r.disconnect = disconnect
+	f.disconnect = disconnect
 	namespace := fmt.Sprint("o", time.Now().UnixNano())
-	for i := range r.gates {
-		r.gates[i] = binary.Serve(t, harness.Config{
-			Upstream: r.app.URL, Env: env,
+	for i := range f.gates {
+		f.gates[i] = binary.Serve(t, harness.Config{
+			Upstream: f.app.URL, Env: env,
 			Routes: harness.StripeRoute + "    wait: 1s\n    on_unknown: retry\n",
 			Top:    fmt.Sprintf("namespace: %s\nstore: {url: %q}\n%slog_level: error\n", namespace, urls[i], top),
 		})
 	}
-	return r
+	return f
 }
 
 // beginOutage calls begin until it succeeds, because a busy machine may exceed the short timeouts.
-func (r *outageFixture) beginOutage(t *testing.T) (reconnect func()) {
+func (f *outageFixture) beginOutage(t *testing.T) (reconnect func()) {
 	for range 5 {
-		if reconnect, ok := r.begin(t); ok {
+		if reconnect, ok := f.begin(t); ok {
 			return reconnect
 		}
 	}
@@ -133,25 +133,25 @@ func (r *outageFixture) beginOutage(t *testing.T) (reconnect func()) {
 
 // begin sends new events to the first replica and disconnects the store while the app
 // handles them. If any event gets no 2xx, it reconnects the store and returns false.
-func (r *outageFixture) begin(t *testing.T) (reconnect func(), ok bool) {
-	r.events = make([]harness.Event, outageEvents)
-	for i := range r.events {
-		r.made++
-		r.events[i] = harness.NewEvent(r.made)
+func (f *outageFixture) begin(t *testing.T) (reconnect func(), ok bool) {
+	f.events = make([]harness.Event, outageEvents)
+	for i := range f.events {
+		f.made++
+		f.events[i] = harness.NewEvent(f.made)
 	}
-	r.working.Lock()
+	f.working.Lock()
 	responses := make(chan []harness.Response, 1)
 	go func() {
-		responses <- r.sender.SendAll(t.Context(), r.gates[0].URL+harness.WebhookPath, r.events, outageEvents)
+		responses <- f.sender.SendAll(t.Context(), f.gates[0].URL+harness.WebhookPath, f.events, outageEvents)
 	}()
-	for r.ran(1) < outageEvents && len(responses) == 0 {
+	for f.ran(1) < outageEvents && len(responses) == 0 {
 		time.Sleep(5 * time.Millisecond)
 	}
-	reconnect = r.disconnect()
-	r.working.Unlock()
-	for i, a := range <-responses {
-		if !a.OK() {
-			t.Logf("%s: got %v", r.events[i].ID, a)
+	reconnect = f.disconnect()
+	f.working.Unlock()
+	for i, resp := range <-responses {
+		if !resp.OK() {
+			t.Logf("%s: got %v", f.events[i].ID, resp)
 			reconnect()
 			return nil, false
 		}
@@ -160,9 +160,9 @@ func (r *outageFixture) begin(t *testing.T) (reconnect func(), ok bool) {
 }
 
 // ran counts the events that reached the app at least the given number of times.
-func (r *outageFixture) ran(times int) (n int) {
-	for _, e := range r.events {
-		if r.app.Hits(e.ID) >= times {
+func (f *outageFixture) ran(times int) (n int) {
+	for _, e := range f.events {
+		if f.app.Hits(e.ID) >= times {
 			n++
 		}
 	}

@@ -40,22 +40,22 @@ func TestPowerFailure(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newPowerFixture(t, c, &binary)
+			f := newPowerFixture(t, c, &binary)
 			var all []harness.Event
 			for range *cuts {
-				all = append(all, r.cutPower(t)...)
+				all = append(all, f.cutPower(t)...)
 			}
-			if n := r.forgotten(t, all); n > 0 {
+			if n := f.forgotten(t, all); n > 0 {
 				t.Errorf("%d of %d acknowledged events were forgotten", n, len(all))
 			}
 			t.Logf("%d events were acknowledged before %d power failures", len(all), *cuts)
 		})
 		t.Run(name+", which a build without syncing forgets", func(t *testing.T) {
 			t.Parallel()
-			r := newPowerFixture(t, c, &wrong, mutation.Variable+"="+mutation.NoSync)
+			f := newPowerFixture(t, c, &wrong, mutation.Variable+"="+mutation.NoSync)
 			for range 5 { // a checkpoint may happen to sync the last writes
-				events := r.cutPower(t)
-				if n := r.forgotten(t, events); n > 0 {
+				events := f.cutPower(t)
+				if n := f.forgotten(t, events); n > 0 {
 					t.Logf("%d of %d acknowledged events were forgotten", n, len(events))
 					return
 				}
@@ -75,37 +75,37 @@ type powerFixture struct {
 }
 
 func newPowerFixture(t *testing.T, c powerCase, binary *harness.Binary, env ...string) *powerFixture {
-	r := &powerFixture{outageFixture: newOutageApp(t), powerCase: c, disk: faults.NewPowerDisk(t), binary: binary}
-	r.config = harness.Config{
-		Upstream: r.app.URL, StateDir: r.disk.Dir, Env: env,
+	f := &powerFixture{outageFixture: newOutageApp(t), powerCase: c, disk: faults.NewPowerDisk(t), binary: binary}
+	f.config = harness.Config{
+		Upstream: f.app.URL, StateDir: f.disk.Dir, Env: env,
 		Routes: harness.StripeRoute + "    wait: 1s\n    on_unknown: retry\n" + c.route,
 		Top:    "namespace: shop\napp_limit: 0s\nlog_level: error\n",
 	}
 	if c.outage {
 		var urls []string
-		urls, r.disconnect = faults.NewStore(t, "sqlite").Connect(t, filepath.Join(testenv.Dir(t), "claims.db"), 1)
-		r.config.Top += fmt.Sprintf("store: {url: %q}\nstore_timeout: 1s\nlease: 3s\n", urls[0])
+		urls, f.disconnect = faults.NewStore(t, "sqlite").Connect(t, filepath.Join(testenv.Dir(t), "claims.db"), 1)
+		f.config.Top += fmt.Sprintf("store: {url: %q}\nstore_timeout: 1s\nlease: 3s\n", urls[0])
 	}
-	r.start(t)
-	return r
+	f.start(t)
+	return f
 }
 
-func (r *powerFixture) start(t *testing.T) {
-	r.config.Wrapper = r.disk.Wrapper()
-	r.gates[0] = r.binary.Serve(t, r.config)
+func (f *powerFixture) start(t *testing.T) {
+	f.config.Wrapper = f.disk.Wrapper()
+	f.gates[0] = f.binary.Serve(t, f.config)
 }
 
 // cutPower sends events, cuts the power and restarts the replica. It returns the events that
 // were acknowledged. It starts again if the cut lost no unsynced data.
-func (r *powerFixture) cutPower(t *testing.T) (acknowledged []harness.Event) {
+func (f *powerFixture) cutPower(t *testing.T) (acknowledged []harness.Event) {
 	for range 5 {
-		kill := r.killWhileSending
-		if r.outage {
-			kill = r.killDuringOutage
+		kill := f.killWhileSending
+		if f.outage {
+			kill = f.killDuringOutage
 		}
 		acknowledged = append(acknowledged, kill(t)...)
-		lostUnsynced := r.disk.Cut(t)
-		r.start(t)
+		lostUnsynced := f.disk.Cut(t)
+		f.start(t)
 		if lostUnsynced {
 			return acknowledged
 		}
@@ -116,20 +116,20 @@ func (r *powerFixture) cutPower(t *testing.T) (acknowledged []harness.Event) {
 
 // killWhileSending kills the replica after a random number of events, while others are in flight.
 // It returns the events that were acknowledged.
-func (r *powerFixture) killWhileSending(t *testing.T) (acknowledged []harness.Event) {
+func (f *powerFixture) killWhileSending(t *testing.T) (acknowledged []harness.Event) {
 	ctx, enough := context.WithTimeout(t.Context(), testenv.WaitLimit)
 	defer enough()
 	wanted := 1 + rand.N(100)
-	var mu sync.Mutex // guards r.made and acknowledged
+	var mu sync.Mutex // guards f.made and acknowledged
 	var senders sync.WaitGroup
 	for range 8 {
 		senders.Go(func() {
 			for {
 				mu.Lock()
-				r.made++
-				e := harness.NewEvent(r.made)
+				f.made++
+				e := harness.NewEvent(f.made)
 				mu.Unlock()
-				if !r.sender.Send(t.Context(), r.gates[0].URL+harness.WebhookPath, e.Delivery()).OK() {
+				if !f.sender.Send(t.Context(), f.gates[0].URL+harness.WebhookPath, e.Delivery()).OK() {
 					return
 				}
 				mu.Lock()
@@ -142,7 +142,7 @@ func (r *powerFixture) killWhileSending(t *testing.T) (acknowledged []harness.Ev
 		})
 	}
 	<-ctx.Done()
-	r.gates[0].Kill(t)
+	f.gates[0].Kill(t)
 	senders.Wait()
 	if len(acknowledged) < wanted {
 		t.Fatalf("%d events were acknowledged, want at least %d", len(acknowledged), wanted)
@@ -152,16 +152,16 @@ func (r *powerFixture) killWhileSending(t *testing.T) (acknowledged []harness.Ev
 
 // killDuringOutage kills the replica after it has acknowledged events whose outcomes it could not
 // save to the store. It returns those events.
-func (r *powerFixture) killDuringOutage(t *testing.T) []harness.Event {
-	reconnect := r.beginOutage(t)
+func (f *powerFixture) killDuringOutage(t *testing.T) []harness.Event {
+	reconnect := f.beginOutage(t)
 	defer reconnect()
-	r.gates[0].Kill(t)
-	return r.events
+	f.gates[0].Kill(t)
+	return f.events
 }
 
 // forgotten delivers the events again, and counts those that are not recognized as duplicates.
-func (r *powerFixture) forgotten(t *testing.T, events []harness.Event) (n int) {
-	for _, response := range r.sender.SendUntilOK(t.Context(), []string{r.gates[0].URL + harness.WebhookPath}, events, outageEvents) {
+func (f *powerFixture) forgotten(t *testing.T, events []harness.Event) (n int) {
+	for _, response := range f.sender.SendUntilOK(t.Context(), []string{f.gates[0].URL + harness.WebhookPath}, events, outageEvents) {
 		if !response.OK() || response.Header.Get("Idempotent-Replayed") == "" {
 			n++
 		}

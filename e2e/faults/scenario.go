@@ -89,9 +89,9 @@ func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 	if o.Retries == 0 {
 		o.Retries = 90 * time.Second
 	}
-	w := newScenario(t, o)
+	sc := newScenario(t, o)
 	rng := rand.New(rand.NewPCG(uint64(o.Seed), 1))
-	events := w.newEvents()
+	events := sc.newEvents()
 
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
@@ -99,10 +99,10 @@ func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 	var others, sending sync.WaitGroup
 	defer others.Wait()
 	defer endOperating()
-	others.Go(func() { w.record.Log = w.collectLogs(operating) })
-	if len(w.operator.statuses) > 0 {
+	others.Go(func() { sc.record.Log = sc.collectLogs(operating) })
+	if len(sc.operator.statuses) > 0 {
 		others.Go(func() {
-			if err := w.operator.work(operating); err != nil {
+			if err := sc.operator.work(operating); err != nil {
 				t.Errorf("the operator: %v", err)
 			}
 		})
@@ -112,129 +112,129 @@ func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 	defer endTrying()
 	for _, e := range events {
 		own := rand.New(rand.NewPCG(uint64(o.Seed), rng.Uint64()))
-		sending.Go(func() { w.sender.untilOK(trying, e, own) })
+		sending.Go(func() { sc.sender.untilOK(trying, e, own) })
 	}
 	if o.Flood {
-		f := newFlood(w.gates)
+		f := newFlood(sc.gates)
 		defer f.end()
-		defer func() { w.record.ForgedOK, w.injected[flooded] = f.results(t) }()
+		defer func() { sc.record.ForgedOK, sc.injected[flooded] = f.results(t) }()
 	}
 	if !o.NoFaults() {
-		w.injectFaults(t, ctx, o.planFaults(rng, spread+2*time.Second))
+		sc.injectFaults(t, ctx, o.planFaults(rng, spread+2*time.Second))
 	}
 	late := time.AfterFunc(o.Retries, endTrying)
 	defer late.Stop()
 	sending.Wait()
 	if o.Inbox != "" {
-		w.drain(t, ctx)
+		sc.drain(t, ctx)
 	}
 	after, endAfter := context.WithTimeout(ctx, o.Retries)
 	defer endAfter()
-	w.sender.replays(after, events)
-	w.close(t)
+	sc.sender.replays(after, events)
+	sc.close(t)
 	endOperating()
 	others.Wait()
-	return w.record, w.stats()
+	return sc.record, sc.stats()
 }
 
 func newScenario(t *testing.T, o Options) *scenario {
 	dir := testenv.DataDir(t)
-	w := &scenario{
+	sc := &scenario{
 		Options: o, store: o.Store, appDB: filepath.Join(dir, "ledger.db"),
 		record: &Record{Policy: o.Policy, Inbox: o.Inbox, Seed: o.Seed, Workers: o.Workers}, injected: map[string]int{},
 	}
-	w.disk, w.ownDisk = newDisk(t)
-	w.file = filepath.Join(w.disk.dir, "claims.db")
-	w.clock = Clock{Store: o.Store, File: w.file}
+	sc.disk, sc.ownDisk = newDisk(t)
+	sc.file = filepath.Join(sc.disk.dir, "claims.db")
+	sc.clock = Clock{Store: o.Store, File: sc.file}
 	t.Cleanup(func() {
 		if err := o.Store.setClock(0); err != nil {
 			t.Errorf("the store's clock: %v", err)
 		}
 	})
-	w.lan = newNetworks(t)
+	sc.lan = newNetworks(t)
 	var err error
-	if w.ledger, err = openLedger(w.appDB); err != nil {
+	if sc.ledger, err = openLedger(sc.appDB); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { w.ledger.db.Close() })
-	spec := appSpec{Seed: o.Seed, Ledger: w.appDB, Policy: o.Policy}
+	t.Cleanup(func() { sc.ledger.db.Close() })
+	spec := appSpec{Seed: o.Seed, Ledger: sc.appDB, Policy: o.Policy}
 	for range 2 {
 		spec.Addrs = append(spec.Addrs, fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)))
 	}
-	w.app = startApp(t, spec)
+	sc.app = startApp(t, spec)
 	for i, addr := range spec.Addrs {
-		w.gates = append(w.gates, w.newGate(t, i, addr))
+		sc.gates = append(sc.gates, sc.newGate(t, i, addr))
 	}
-	w.sender = &sender{gates: w.gates, http: harness.NewSender()}
+	sc.sender = &sender{gates: sc.gates, http: harness.NewSender()}
 	// Inbox scenarios have many events, whose retries could overload the replicas without a
 	// backoff.
 	if o.Inbox != "" {
-		w.sender.backoff = time.Duration(o.Events) * ms
+		sc.sender.backoff = time.Duration(o.Events) * ms
 	}
-	t.Cleanup(w.sender.http.Close)
-	w.operator = &operator{gates: w.gates, ledger: w.ledger, statuses: o.operatorStatuses(), decided: map[string]bool{}}
-	return w
+	t.Cleanup(sc.sender.http.Close)
+	sc.operator = &operator{gates: sc.gates, ledger: sc.ledger, statuses: o.operatorStatuses(), decided: map[string]bool{}}
+	return sc
 }
 
-func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
-	g := &gate{number: number, toApp: NewWire(t, w.host(toApp, -1), app, uint64(w.Seed)+uint64(number))}
-	at := w.store.URL(w.file)
-	if w.store.Server != nil {
-		g.toStore = NewWire(t, w.host(toStore, -1), w.store.Addr, uint64(w.Seed)+2+uint64(number))
-		at = w.store.url(g.toStore.Addr)
+func (sc *scenario) newGate(t *testing.T, number int, app string) *gate {
+	g := &gate{number: number, toApp: NewWire(t, sc.host(toApp, -1), app, uint64(sc.Seed)+uint64(number))}
+	at := sc.store.URL(sc.file)
+	if sc.store.Server != nil {
+		g.toStore = NewWire(t, sc.host(toStore, -1), sc.store.Addr, uint64(sc.Seed)+2+uint64(number))
+		at = sc.store.url(g.toStore.Addr)
 	}
-	top, inbox := w.Inbox.settings(number)
-	route := harness.StripeRoute + inbox + "    wait: 1s\n    on_unknown: " + w.Policy.onUnknown() + "\n"
-	if w.Policy != Hold {
+	top, inbox := sc.Inbox.settings(number)
+	route := harness.StripeRoute + inbox + "    wait: 1s\n    on_unknown: " + sc.Policy.onUnknown() + "\n"
+	if sc.Policy != Hold {
 		// The test app can return 404 after the event took effect, so 404 must count as an
 		// unknown outcome. That is the default only with on_unknown: hold.
 		route += "    unknown_statuses: [404, 5xx, -503]\n"
 	}
-	state, err := w.disk.folder(fmt.Sprint("state", number))
+	state, err := sc.disk.folder(fmt.Sprint("state", number))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if w.Workers {
+	if sc.Workers {
 		g.claims = "unix:" + testenv.Dir(t) + "/claims.sock"
-		top += w.claimsAPI(g)
+		top += sc.claimsAPI(g)
 	}
 	var wrapper []string
-	if w.lan != nil {
-		wrapper = w.lan.wrapper(number)
+	if sc.lan != nil {
+		wrapper = sc.lan.wrapper(number)
 	}
-	g.Gate = w.Binary.Serve(t, harness.Config{
-		Upstream: "http://" + g.toApp.Addr, Routes: route, Env: w.Env, StateDir: state, Host: w.host(front, number), Wrapper: wrapper,
+	g.Gate = sc.Binary.Serve(t, harness.Config{
+		Upstream: "http://" + g.toApp.Addr, Routes: route, Env: sc.Env, StateDir: state, Host: sc.host(front, number), Wrapper: wrapper,
 		Top: top + fmt.Sprintf("namespace: w%d-%s\nmax_unknown_attempts: 0\nstore: {url: %q}\nlease: %v\napp_limit: %v\nstore_timeout: %v\ndrain_timeout: 3s\nlog_level: warn\n",
-			w.Seed, w.Policy, at, lease, w.appLimit(), storeTimeout),
+			sc.Seed, sc.Policy, at, lease, sc.appLimit(), storeTimeout),
 	})
-	w.recordStart(g)
+	sc.recordStart(g)
 	return g
 }
 
 // host returns the IP address of oncegate replica number gate on a network. If gate is -1,
 // it returns the address that the app, store and sender share.
-func (w *scenario) host(network, gate int) string {
-	if w.lan == nil {
+func (sc *scenario) host(network, gate int) string {
+	if sc.lan == nil {
 		return "127.0.0.1"
 	}
-	return w.lan.addr(network, gate)
+	return sc.lan.addr(network, gate)
 }
 
 // recordStart records that the replica has a new process.
-func (w *scenario) recordStart(g *gate) {
+func (sc *scenario) recordStart(g *gate) {
 	g.incarnation = &Incarnation{Gate: g.number, From: time.Now()}
-	w.record.Incarnations = append(w.record.Incarnations, g.incarnation)
+	sc.record.Incarnations = append(sc.record.Incarnations, g.incarnation)
 }
 
 // restart starts a stopped replica without waiting until it is ready.
-func (w *scenario) restart(t *testing.T, g *gate) {
-	w.recordStart(g)
+func (sc *scenario) restart(t *testing.T, g *gate) {
+	sc.recordStart(g)
 	g.Spawn(t)
 }
 
 // count records the current value of g's metric for possible second runs. It records nothing
 // if the metric cannot be read, as when g is still starting.
-func (w *scenario) count(t *testing.T, g *gate) {
+func (sc *scenario) count(t *testing.T, g *gate) {
 	at := time.Now()
 	if n, err := g.TryMetric("oncegate_possible_second_runs_total"); err == nil {
 		g.incarnation.Counted = append(g.incarnation.Counted, Count{at, int(n)})
@@ -244,23 +244,23 @@ func (w *scenario) count(t *testing.T, g *gate) {
 }
 
 // close waits for the last runs to end and completes the record.
-func (w *scenario) close(t *testing.T) {
-	for _, g := range w.gates {
-		w.count(t, g)
+func (sc *scenario) close(t *testing.T) {
+	for _, g := range sc.gates {
+		sc.count(t, g)
 	}
 	time.Sleep(runLimit)
-	runs, err := w.ledger.runs()
+	runs, err := sc.ledger.runs()
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.record.Runs = runs
-	for _, g := range w.gates {
-		w.record.Exchanges = append(w.record.Exchanges, g.toApp.Exchanges()...)
+	sc.record.Runs = runs
+	for _, g := range sc.gates {
+		sc.record.Exchanges = append(sc.record.Exchanges, g.toApp.Exchanges()...)
 	}
-	w.sender.mu.Lock()
-	defer w.sender.mu.Unlock()
-	w.record.Deliveries = w.sender.deliveries
-	w.operator.mu.Lock()
-	defer w.operator.mu.Unlock()
-	w.record.Decided = w.operator.decided
+	sc.sender.mu.Lock()
+	defer sc.sender.mu.Unlock()
+	sc.record.Deliveries = sc.sender.deliveries
+	sc.operator.mu.Lock()
+	defer sc.operator.mu.Unlock()
+	sc.record.Decided = sc.operator.decided
 }

@@ -30,11 +30,11 @@ func (s *sender) deliver(ctx context.Context, e harness.Event, to int, senderTim
 	d := &Delivery{Event: e.ID, Gate: to, Sent: time.Now()}
 	if s.gates[to].claims != "" {
 		s.work(ctx, d)
-	} else if a := s.http.Send(ctx, s.gates[to].URL+harness.WebhookPath, e.Delivery()); a.Err == nil {
-		d.Status = a.Status
-		d.Result = a.Result()
-		d.Body = a.Body
-		d.Known = a.Header.Get("Idempotent-Replayed") != ""
+	} else if resp := s.http.Send(ctx, s.gates[to].URL+harness.WebhookPath, e.Delivery()); resp.Err == nil {
+		d.Status = resp.Status
+		d.Result = resp.Result()
+		d.Body = resp.Body
+		d.Known = resp.Header.Get("Idempotent-Replayed") != ""
 	}
 	d.Finished = time.Now()
 	s.mu.Lock()

@@ -19,42 +19,42 @@ type Stats struct {
 	Violations int
 }
 
-func (w *scenario) stats() *Stats {
-	r := w.record
-	f := &Stats{Scenarios: 1, Events: len(r.Events), Deliveries: len(r.Deliveries), Runs: len(r.Runs), Injected: w.injected, Decisions: w.operator.decisions}
+func (sc *scenario) stats() *Stats {
+	r := sc.record
+	s := &Stats{Scenarios: 1, Events: len(r.Events), Deliveries: len(r.Deliveries), Runs: len(r.Runs), Injected: sc.injected, Decisions: sc.operator.decisions}
 	had, failed := map[string]bool{}, map[string]bool{}
 	for _, run := range r.Runs {
 		if had[run.Event] {
-			f.Repeats++
+			s.Repeats++
 		}
 		if !run.Effect.IsZero() {
-			f.Effects++
+			s.Effects++
 			had[run.Event] = true
 		}
 		if !BehaviorOf(r.Seed, run.Event, run.Attempt).Done() || run.Ended.IsZero() {
 			failed[run.Event] = true
 		}
 	}
-	f.FailedEvents = len(failed)
-	return f
+	s.FailedEvents = len(failed)
+	return s
 }
 
-// Add adds o to f.
-func (f *Stats) Add(o *Stats) {
-	f.Scenarios += o.Scenarios
-	f.Events += o.Events
-	f.Deliveries += o.Deliveries
-	f.Runs += o.Runs
-	f.Effects += o.Effects
-	f.Repeats += o.Repeats
-	f.FailedEvents += o.FailedEvents
-	f.Decisions += o.Decisions
-	f.Violations += o.Violations
-	if f.Injected == nil {
-		f.Injected = map[string]int{}
+// Add adds o to s.
+func (s *Stats) Add(o *Stats) {
+	s.Scenarios += o.Scenarios
+	s.Events += o.Events
+	s.Deliveries += o.Deliveries
+	s.Runs += o.Runs
+	s.Effects += o.Effects
+	s.Repeats += o.Repeats
+	s.FailedEvents += o.FailedEvents
+	s.Decisions += o.Decisions
+	s.Violations += o.Violations
+	if s.Injected == nil {
+		s.Injected = map[string]int{}
 	}
 	for what, n := range o.Injected {
-		f.Injected[what] += n
+		s.Injected[what] += n
 	}
 }
 
@@ -68,9 +68,9 @@ type Cell struct {
 func Markdown(cells map[Cell]*Stats) string {
 	var b strings.Builder
 	total := &Stats{}
-	row := func(store, policy string, f *Stats) {
+	row := func(store, policy string, s *Stats) {
 		fmt.Fprintf(&b, "| %s | %s | %d | %d | %d | %d | %d | %d | %d | %d |\n",
-			store, policy, f.Scenarios, f.Events, f.Deliveries, f.Runs, f.FailedEvents, f.Repeats, f.Decisions, f.Violations)
+			store, policy, s.Scenarios, s.Events, s.Deliveries, s.Runs, s.FailedEvents, s.Repeats, s.Decisions, s.Violations)
 	}
 	b.WriteString("| store | policy | scenarios | events | deliveries | runs | events with a failed run | runs " +
 		"after an effect | operator decisions | violations |\n")

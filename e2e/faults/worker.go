@@ -17,8 +17,8 @@ import (
 const workerScope = "jobs"
 
 // claimsAPI returns the YAML that enables the claims API on a replica.
-func (w *scenario) claimsAPI(g *gate) string {
-	return fmt.Sprintf("claims: %s\nscopes: {%s: {app_limit: %v, wait: 0s, on_unknown: %s}}\n", g.claims, workerScope, w.appLimit(), w.Policy.onUnknown())
+func (sc *scenario) claimsAPI(g *gate) string {
+	return fmt.Sprintf("claims: %s\nscopes: {%s: {app_limit: %v, wait: 0s, on_unknown: %s}}\n", g.claims, workerScope, sc.appLimit(), sc.Policy.onUnknown())
 }
 
 // work acts as a queue worker: it claims the event, calls the app and settles the claim. It

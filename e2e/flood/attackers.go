@@ -51,15 +51,15 @@ type slowAttack struct {
 	pause      time.Duration
 }
 
-func (h *slowAttack) run(ctx context.Context, a *attack) {
+func (s *slowAttack) run(ctx context.Context, a *attack) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	for i := range h.n {
+	for i := range s.n {
 		all.Go(func() {
-			sleep.For(ctx, h.pause*time.Duration(i)/time.Duration(h.n)) // stagger the connections
+			sleep.For(ctx, s.pause*time.Duration(i)/time.Duration(s.n)) // stagger the connections
 			for ctx.Err() == nil {
-				a.got(h.one(ctx, a, i))
-				sleep.For(ctx, h.pause)
+				a.got(s.one(ctx, a, i))
+				sleep.For(ctx, s.pause)
 			}
 		})
 	}
@@ -71,29 +71,29 @@ const noReadTime = 10 * time.Second
 
 // one keeps a connection open until the server closes it. It returns the response status, or
 // 0.
-func (h *slowAttack) one(ctx context.Context, a *attack, i int) (status int) {
-	d := dialerFrom(h.from)
-	c, err := d.DialContext(ctx, "tcp", h.addr)
+func (s *slowAttack) one(ctx context.Context, a *attack, i int) (status int) {
+	d := dialerFrom(s.from)
+	c, err := d.DialContext(ctx, "tcp", s.addr)
 	if err != nil {
 		return 0
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	a.begun.Add(1)
-	if tcp, ok := c.(*net.TCPConn); ok && h.noRead {
+	if tcp, ok := c.(*net.TCPConn); ok && s.noRead {
 		_ = tcp.SetReadBuffer(4 << 10)
 	}
-	if _, err := c.Write(h.begin(i)); err != nil {
+	if _, err := c.Write(s.begin(i)); err != nil {
 		return 0
 	}
-	if h.noRead {
+	if s.noRead {
 		sleep.For(ctx, noReadTime)
 		return 0
 	}
 	line := make([]byte, 0, 16)
 	for {
-		if h.drip > 0 {
-			_ = c.SetReadDeadline(time.Now().Add(h.drip))
+		if s.drip > 0 {
+			_ = c.SetReadDeadline(time.Now().Add(s.drip))
 		}
 		var piece [512]byte
 		n, err := c.Read(piece[:])

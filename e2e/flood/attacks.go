@@ -34,9 +34,9 @@ func attacks(addr string, signers []*signer, lasts time.Duration, slowdown int) 
 	held := func(n int, drip time.Duration, begin func(i int) []byte) *slowAttack {
 		return &slowAttack{addr: addr, from: "127.0.0.2", n: n, begin: begin, drip: drip, pause: time.Duration(slowdown) * 2 * time.Second}
 	}
-	noRead := func(h *slowAttack) *slowAttack {
-		h.noRead = true
-		return h
+	noRead := func(s *slowAttack) *slowAttack {
+		s.noRead = true
+		return s
 	}
 	often := func(n int, pause time.Duration, request func(i int) (string, http.Header, []byte)) *wave {
 		return &wave{url: url, from: "127.0.0.3", n: n, request: request, pause: time.Duration(slowdown) * pause}

@@ -51,36 +51,36 @@ func TestFlood(t *testing.T) {
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: routes + "\n", Top: senderTimeout + claims, Wrapper: wrapper, Env: env})
 	pid := gate.Pid()
 
-	f := &stats{store: *store, limited: cgroup.dir != "", attacks: wanted(t, attacks(gate.Addr(), signers, *lasts, *slowdown))}
+	s := &stats{store: *store, limited: cgroup.dir != "", attacks: wanted(t, attacks(gate.Addr(), signers, *lasts, *slowdown))}
 	ctx, stop := context.WithTimeout(t.Context(), *lasts)
 	defer stop()
 	began := time.Now()
 	var background sync.WaitGroup
-	for _, a := range f.attacks {
+	for _, a := range s.attacks {
 		background.Go(func() { a.run(ctx, a) })
 	}
 	background.Go(func() {
 		for sleep.For(ctx, 200*time.Millisecond) {
-			f.peak, f.sockets = max(f.peak, highWater(t, pid)), max(f.sockets, cgroup.sockets(t))
+			s.peak, s.sockets = max(s.peak, highWater(t, pid)), max(s.sockets, cgroup.sockets(t))
 			if gate.Pid() != pid {
 				t.Error("oncegate exited during the flood")
 				stop()
 			}
 		}
 	})
-	h := newLegitSender(gate.URL, signers)
-	h.deliver(ctx, *rate)
+	l := newLegitSender(gate.URL, signers)
+	l.deliver(ctx, *rate)
 	background.Wait()
-	f.lasted, f.events, f.delivered, f.failed, f.took = time.Since(began), len(h.events), len(h.took), h.fails, h.took
-	f.logSize = measure(gate.StateDir)
-	text := f.markdown()
+	s.lasted, s.events, s.delivered, s.failed, s.took = time.Since(began), len(l.events), len(l.took), l.fails, l.took
+	s.logSize = measure(gate.StateDir)
+	text := s.markdown()
 	t.Log("\n" + text)
 	if *report != "" {
 		if err := os.WriteFile(*report, []byte(text), 0o644); err != nil {
 			t.Error(err)
 		}
 	}
-	checkResults(t, f, h, app)
+	checkResults(t, s, l, app)
 	if n := cgroup.killed(t); n > 0 {
 		t.Errorf("the kernel killed %d processes for exceeding the memory limit", n)
 	}
@@ -103,19 +103,19 @@ func wanted(t *testing.T, all []*attack) (some []*attack) {
 }
 
 // checkResults checks the requirements listed in the package comment.
-func checkResults(t *testing.T, f *stats, h *legitSender, app *app) {
-	if f.peak+f.sockets > memory {
-		t.Errorf("memory limit exceeded: %d MiB for the process and %d MiB for its sockets", f.peak>>20, f.sockets>>20)
+func checkResults(t *testing.T, s *stats, l *legitSender, app *app) {
+	if s.peak+s.sockets > memory {
+		t.Errorf("memory limit exceeded: %d MiB for the process and %d MiB for its sockets", s.peak>>20, s.sockets>>20)
 	}
-	for _, line := range h.failed {
+	for _, line := range l.failed {
 		t.Errorf("a legitimate delivery failed: %s", line)
 	}
-	if h.fails > len(h.failed) {
-		t.Errorf("and %d more", h.fails-len(h.failed))
+	if l.fails > len(l.failed) {
+		t.Errorf("and %d more", l.fails-len(l.failed))
 	}
 	runs, forged := app.results()
 	wrong := 0
-	for _, id := range h.events {
+	for _, id := range l.events {
 		if n := runs[id]; n != 1 {
 			wrong++
 			if wrong <= 20 {
@@ -126,15 +126,15 @@ func checkResults(t *testing.T, f *stats, h *legitSender, app *app) {
 	if wrong > 20 {
 		t.Errorf("and %d more", wrong-20)
 	}
-	if len(runs) > len(h.events) {
-		t.Errorf("%d events ran, but only %d were sent", len(runs), len(h.events))
+	if len(runs) > len(l.events) {
+		t.Errorf("%d events ran, but only %d were sent", len(runs), len(l.events))
 	}
 	for path, n := range forged {
 		if !unsigned[path] {
 			t.Errorf("%d forged requests reached the app at %s", n, path)
 		}
 	}
-	for _, a := range f.attacks {
+	for _, a := range s.attacks {
 		if n := a.succeeded.Load(); n > 0 && !a.open {
 			t.Errorf("%s: %d requests succeeded, want none", a.name, n)
 		}
@@ -142,8 +142,8 @@ func checkResults(t *testing.T, f *stats, h *legitSender, app *app) {
 			t.Errorf("%s: nothing was sent", a.name)
 		}
 	}
-	if maximum := int64(logBurstSize + logSizePerEvent*f.events); f.logSize > maximum {
-		t.Errorf("the delivery log uses %d bytes, want at most %d", f.logSize, maximum)
+	if maximum := int64(logBurstSize + logSizePerEvent*s.events); s.logSize > maximum {
+		t.Errorf("the delivery log uses %d bytes, want at most %d", s.logSize, maximum)
 	}
 }
 

@@ -95,26 +95,26 @@ func newLegitSender(url string, signers []*signer) *legitSender {
 // deliver sends events at a steady rate until ctx is done, and waits for the responses. One
 // event in ten has a concurrent duplicate, and one in ten a delayed one. Every third event
 // uses a keep-alive connection.
-func (h *legitSender) deliver(ctx context.Context, rate int) {
+func (l *legitSender) deliver(ctx context.Context, rate int) {
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
 	for n := 0; ctx.Err() == nil; n++ {
-		id, s := fmt.Sprintf("90%010d09", n), h.signers[n%len(h.signers)]
-		h.mu.Lock()
-		h.events = append(h.events, id)
-		h.mu.Unlock()
-		client := h.client
+		id, s := fmt.Sprintf("90%010d09", n), l.signers[n%len(l.signers)]
+		l.mu.Lock()
+		l.events = append(l.events, id)
+		l.mu.Unlock()
+		client := l.client
 		if n%3 == 0 {
-			client = h.keepAlive
+			client = l.keepAlive
 		}
-		h.sending.Go(func() { h.send(client, s, id) })
+		l.sending.Go(func() { l.send(client, s, id) })
 		switch n % 10 {
 		case 4:
-			h.sending.Go(func() { h.send(client, s, id) })
+			l.sending.Go(func() { l.send(client, s, id) })
 		case 9:
-			h.sending.Go(func() {
+			l.sending.Go(func() {
 				sleep.For(ctx, 3*time.Second)
-				h.send(client, s, id)
+				l.send(client, s, id)
 			})
 		}
 		select {
@@ -122,34 +122,34 @@ func (h *legitSender) deliver(ctx context.Context, rate int) {
 		case <-tick.C:
 		}
 	}
-	h.sending.Wait()
-	h.keepAlive.CloseIdleConnections()
+	l.sending.Wait()
+	l.keepAlive.CloseIdleConnections()
 }
 
 // send makes one delivery with the provider's timeout and records the result.
-func (h *legitSender) send(client *http.Client, s *signer, id string) {
+func (l *legitSender) send(client *http.Client, s *signer, id string) {
 	began := time.Now()
-	err := h.try(client, s, id)
+	err := l.try(client, s, id)
 	took := time.Since(began)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.took = append(h.took, took)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.took = append(l.took, took)
 	if err != nil {
-		h.fails++
-		if len(h.failed) < 20 {
-			h.failed = append(h.failed, fmt.Sprintf("%s %s after %v: %v", s.preset.Name, id, took.Round(time.Millisecond), err))
+		l.fails++
+		if len(l.failed) < 20 {
+			l.failed = append(l.failed, fmt.Sprintf("%s %s after %v: %v", s.preset.Name, id, took.Round(time.Millisecond), err))
 		}
 	}
 }
 
-func (h *legitSender) try(client *http.Client, s *signer, id string) (err error) {
+func (l *legitSender) try(client *http.Client, s *signer, id string) (err error) {
 	d, err := s.delivery(id)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.preset.SenderTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, d.Method, h.url+d.Target, bytes.NewReader(d.Body))
+	request, err := http.NewRequestWithContext(ctx, d.Method, l.url+d.Target, bytes.NewReader(d.Body))
 	if err != nil {
 		return err
 	}

@@ -47,31 +47,31 @@ func DeliverAsync(t *testing.T, gate *Gate, e Event) <-chan Response {
 
 // WantRetryLater checks for a 503 with Retry-After and one of the given Oncegate-Result
 // values.
-func WantRetryLater(t *testing.T, a Response, results ...string) {
+func WantRetryLater(t *testing.T, resp Response, results ...string) {
 	t.Helper()
-	if a.Status != http.StatusServiceUnavailable || a.Header.Get("Retry-After") == "" {
-		t.Errorf("%v, want 503 with Retry-After", a)
+	if resp.Status != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") == "" {
+		t.Errorf("%v, want 503 with Retry-After", resp)
 	}
 	for _, result := range results {
-		if a.Result() == result {
+		if resp.Result() == result {
 			return
 		}
 	}
-	t.Errorf("%v, want the result %v", a, results)
+	t.Errorf("%v, want the result %v", resp, results)
 }
 
 // WantSuccess checks for a 2xx with one of the given Oncegate-Result values.
-func WantSuccess(t *testing.T, a Response, results ...string) {
+func WantSuccess(t *testing.T, resp Response, results ...string) {
 	t.Helper()
-	if !a.OK() {
-		t.Errorf("%v, want 2xx", a)
+	if !resp.OK() {
+		t.Errorf("%v, want 2xx", resp)
 	}
 	for _, result := range results {
-		if a.Result() == result {
+		if resp.Result() == result {
 			return
 		}
 	}
-	t.Errorf("%v, want the result %v", a, results)
+	t.Errorf("%v, want the result %v", resp, results)
 }
 
 // WantHealth checks the status of a path on the health listener.

@@ -78,16 +78,16 @@ type Response struct {
 }
 
 // OK reports whether the response is complete and has a 2xx status.
-func (a Response) OK() bool { return a.Err == nil && a.Status/100 == 2 }
+func (resp Response) OK() bool { return resp.Err == nil && resp.Status/100 == 2 }
 
 // Result returns the Oncegate-Result header.
-func (a Response) Result() string { return a.Header.Get("Oncegate-Result") }
+func (resp Response) Result() string { return resp.Header.Get("Oncegate-Result") }
 
-func (a Response) String() string {
-	if a.Err != nil {
-		return fmt.Sprintf("no response after %v: %v", a.Took.Round(time.Millisecond), a.Err)
+func (resp Response) String() string {
+	if resp.Err != nil {
+		return fmt.Sprintf("no response after %v: %v", resp.Took.Round(time.Millisecond), resp.Err)
 	}
-	return fmt.Sprintf("%d %s %.120q after %v", a.Status, a.Result(), a.Body, a.Took.Round(time.Millisecond))
+	return fmt.Sprintf("%d %s %.120q after %v", resp.Status, resp.Result(), resp.Body, resp.Took.Round(time.Millisecond))
 }
 
 // A Sender sends webhooks over its own connection pool. It does not follow redirects, and

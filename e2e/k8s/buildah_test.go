@@ -29,8 +29,8 @@ func newImageFixture(t *testing.T) *imageFixture {
 	if os.Geteuid() != 0 {
 		t.Fatal("building and running an image requires root")
 	}
-	w := &imageFixture{dir: t.TempDir()}
-	base := filepath.Join(w.dir, "base")
+	f := &imageFixture{dir: t.TempDir()}
+	base := filepath.Join(f.dir, "base")
 	for _, file := range append(programFiles(t, "sh", "mkdir", "cp", "chmod"), "/etc/ssl/certs/ca-certificates.crt") {
 		copyFile(t, file, filepath.Join(base, file))
 	}
@@ -39,8 +39,8 @@ func newImageFixture(t *testing.T) *imageFixture {
 			t.Fatal(err)
 		}
 	}
-	w.buildah(t, base, "build", "--isolation", "chroot", "-t", "base", "-f", "-", ".")
-	return w
+	f.buildah(t, base, "build", "--isolation", "chroot", "-t", "base", "-f", "-", ".")
+	return f
 }
 
 const baseImage = `
@@ -84,9 +84,9 @@ func copyFile(t *testing.T, from, to string) {
 }
 
 // buildah runs buildah in dir and returns its output. Its standard input is baseImage.
-func (w *imageFixture) buildah(t *testing.T, dir string, args ...string) string {
+func (f *imageFixture) buildah(t *testing.T, dir string, args ...string) string {
 	t.Helper()
-	storage := []string{"--storage-driver", "vfs", "--root", filepath.Join(w.dir, "storage"), "--runroot", filepath.Join(w.dir, "run")}
+	storage := []string{"--storage-driver", "vfs", "--root", filepath.Join(f.dir, "storage"), "--runroot", filepath.Join(f.dir, "run")}
 	cmd := exec.Command("buildah", append(storage, args...)...)
 	cmd.Dir, cmd.Stdin = dir, strings.NewReader(baseImage)
 	var out, errs bytes.Buffer
@@ -123,7 +123,7 @@ func copyBuildContext(t *testing.T, to string) {
 
 // build builds the oncegate image from a directory. It mounts the host's module and build
 // caches, so it needs no network.
-func (w *imageFixture) build(t *testing.T, from, tag, arch string, flags ...string) {
+func (f *imageFixture) build(t *testing.T, from, tag, arch string, flags ...string) {
 	t.Helper()
 	args := []string{
 		"build", "--isolation", "chroot", "--format", "docker", "--timestamp", epoch, "--platform", "linux/" + arch,
@@ -134,7 +134,7 @@ func (w *imageFixture) build(t *testing.T, from, tag, arch string, flags ...stri
 		"--volume", goEnv(t, "GOROOT") + ":/usr/local/go:ro",
 		"--volume", goEnv(t, "GOMODCACHE") + ":/go/pkg/mod", "--volume", goEnv(t, "GOCACHE") + ":/go/cache",
 	}
-	w.buildah(t, from, append(append(args, flags...), "-t", tag, ".")...)
+	f.buildah(t, from, append(append(args, flags...), "-t", tag, ".")...)
 }
 
 func goEnv(t *testing.T, name string) string {
@@ -161,10 +161,10 @@ type image struct {
 }
 
 // push exports an image to a directory and reads its configuration.
-func (w *imageFixture) push(t *testing.T, tag string) (i image) {
+func (f *imageFixture) push(t *testing.T, tag string) (i image) {
 	t.Helper()
-	out := filepath.Join(w.dir, "out-"+tag)
-	w.buildah(t, w.dir, "push", "--remove-signatures", tag, "dir:"+out)
+	out := filepath.Join(f.dir, "out-"+tag)
+	f.buildah(t, f.dir, "push", "--remove-signatures", tag, "dir:"+out)
 	type blob struct {
 		Digest string
 	}

@@ -24,27 +24,27 @@ import (
 // TestImage checks the image's metadata and contents, and that the image runs without any
 // files from the host.
 func TestImage(t *testing.T) {
-	w := newImageFixture(t)
-	here := filepath.Join(w.dir, "source")
+	f := newImageFixture(t)
+	here := filepath.Join(f.dir, "source")
 	copyBuildContext(t, here)
-	w.build(t, here, "first", "amd64")
-	one := w.push(t, "first")
+	f.build(t, here, "first", "amd64")
+	one := f.push(t, "first")
 
 	t.Run("metadata", func(t *testing.T) { testImageConfig(t, one) })
 
 	if *whole {
-		testRebuilds(t, w, here, one)
+		testRebuilds(t, f, here, one)
 	}
 
-	files := w.unpack(t, "first")
+	files := f.unpack(t, "first")
 	t.Run("contents", func(t *testing.T) {
 		wantFiles(t, files, imageFiles(t)...)
-		f, err := elf.Open(filepath.Join(files, "usr/bin/oncegate"))
+		file, err := elf.Open(filepath.Join(files, "usr/bin/oncegate"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer f.Close()
-		if f.Section(".interp") != nil {
+		defer file.Close()
+		if file.Section(".interp") != nil {
 			t.Error("the binary is dynamically linked")
 		}
 		pem, err := os.ReadFile(filepath.Join(files, "etc/ssl/certs/ca-certificates.crt"))
@@ -59,32 +59,32 @@ func TestImage(t *testing.T) {
 }
 
 // testRebuilds builds the source in the directory here again, and compares the result with one.
-func testRebuilds(t *testing.T, w *imageFixture, here string, one image) {
+func testRebuilds(t *testing.T, f *imageFixture, here string, one image) {
 	t.Run("reproducible build", func(t *testing.T) {
-		elsewhere := filepath.Join(w.dir, "else", "where")
+		elsewhere := filepath.Join(f.dir, "else", "where")
 		if err := os.CopyFS(elsewhere, os.DirFS(here)); err != nil {
 			t.Fatal(err)
 		}
-		w.build(t, elsewhere, "second", "amd64")
-		two := w.push(t, "second")
+		f.build(t, elsewhere, "second", "amd64")
+		two := f.push(t, "second")
 		if !reflect.DeepEqual(one, two) {
 			t.Errorf("%+v and %+v", one, two)
 		}
 	})
 
 	t.Run("is built for arm64 too", func(t *testing.T) {
-		w.build(t, here, "arm", "arm64")
-		if i := w.push(t, "arm"); i.Architecture != "arm64" {
+		f.build(t, here, "arm", "arm64")
+		if i := f.push(t, "arm"); i.Architecture != "arm64" {
 			t.Errorf("architecture %s", i.Architecture)
 		}
-		files := w.unpack(t, "arm")
-		f, err := elf.Open(filepath.Join(files, "usr/bin/oncegate"))
+		files := f.unpack(t, "arm")
+		file, err := elf.Open(filepath.Join(files, "usr/bin/oncegate"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer f.Close()
-		if f.Machine != elf.EM_AARCH64 {
-			t.Errorf("machine %v", f.Machine)
+		defer file.Close()
+		if file.Machine != elf.EM_AARCH64 {
+			t.Errorf("machine %v", file.Machine)
 		}
 	})
 }
@@ -132,11 +132,11 @@ func imageFiles(t *testing.T) []string {
 }
 
 // unpack returns the folder that holds an image's files.
-func (w *imageFixture) unpack(t *testing.T, tag string) string {
+func (f *imageFixture) unpack(t *testing.T, tag string) string {
 	t.Helper()
-	container := w.buildah(t, w.dir, "from", tag)
-	t.Cleanup(func() { w.buildah(t, w.dir, "rm", container) })
-	return w.buildah(t, w.dir, "mount", container)
+	container := f.buildah(t, f.dir, "from", tag)
+	t.Cleanup(func() { f.buildah(t, f.dir, "rm", container) })
+	return f.buildah(t, f.dir, "mount", container)
 }
 
 // wantFiles checks that dir contains exactly the given files and empty directories.
@@ -197,8 +197,8 @@ func testImageRuns(t *testing.T, files string, i image) {
 	sender := harness.NewSender()
 	defer sender.Close()
 	for _, want := range []string{"fresh", "replay"} {
-		if a := sender.Send(t.Context(), url, harness.NewEvent(1).Delivery()); a.Result() != want {
-			t.Errorf("%v, want %s\n%s", a, want, served.Output().Tail(2000))
+		if resp := sender.Send(t.Context(), url, harness.NewEvent(1).Delivery()); resp.Result() != want {
+			t.Errorf("%v, want %s\n%s", resp, want, served.Output().Tail(2000))
 		}
 	}
 	if n := len(app.Requests()); n != 1 {

@@ -38,43 +38,43 @@ routes:
 // oncegate runs as the sidecar from deploy/k8s with a PostgreSQL store, in front of a
 // Laravel app that records a payment for every request.
 func TestPromise(t *testing.T) {
-	r := newPromiseFixture(t)
+	f := newPromiseFixture(t)
 	event := harness.NewEvent(1)
 
 	forged := event.Delivery()
 	forged.Body = harness.NewEvent(2).Body
-	if a := r.send(t, forged); a.Result() != "unverified" || r.reached.Load() != 0 || r.claim(t, "pi_2") != lock.StateNone {
-		t.Fatalf("a forged delivery: %v; %d requests reached the app", a, r.reached.Load())
+	if resp := f.send(t, forged); resp.Result() != "unverified" || f.reached.Load() != 0 || f.claim(t, "pi_2") != lock.StateNone {
+		t.Fatalf("a forged delivery: %v; %d requests reached the app", resp, f.reached.Load())
 	}
 
 	responses := make([]harness.Response, 10)
 	var sending sync.WaitGroup
 	for i := range responses {
-		sending.Go(func() { responses[i] = r.send(t, event.Delivery()) })
+		sending.Go(func() { responses[i] = f.send(t, event.Delivery()) })
 	}
 	sending.Wait()
-	if state := r.claim(t, "pi_1"); state != lock.StateDone {
+	if state := f.claim(t, "pi_1"); state != lock.StateDone {
 		t.Errorf("claim state after the response = %s, want done", state)
 	}
-	r.sidecar.Kill(t) // the next replay must come from the store
-	r.sidecar.Start(t)
-	r.awaitReady()
-	responses = append(responses, r.send(t, event.Delivery()))
+	f.sidecar.Kill(t) // the next replay must come from the store
+	f.sidecar.Start(t)
+	f.awaitReady()
+	responses = append(responses, f.send(t, event.Delivery()))
 
-	runs := r.shop.Runs(t)
-	if len(runs) != 1 || runs[0].OncegateEvent != "stripe:pi_1" || r.shop.Payments(t) != 1 {
-		t.Fatalf("got %d payments and runs %+v, want one of each", r.shop.Payments(t), runs)
+	runs := f.shop.Runs(t)
+	if len(runs) != 1 || runs[0].OncegateEvent != "stripe:pi_1" || f.shop.Payments(t) != 1 {
+		t.Fatalf("got %d payments and runs %+v, want one of each", f.shop.Payments(t), runs)
 	}
 	want := []byte(`{"received":true,"receipt":"` + runs[0].Receipt + `"}`)
-	for i, a := range responses {
-		if a.Status != http.StatusOK || !bytes.Equal(a.Body, want) {
-			t.Errorf("delivery %d: %v, want the app's %s", i, a, want)
+	for i, resp := range responses {
+		if resp.Status != http.StatusOK || !bytes.Equal(resp.Body, want) {
+			t.Errorf("delivery %d: %v, want the app's %s", i, resp, want)
 		}
 	}
 
-	r.blockWrites(t)
-	if a := r.send(t, harness.NewEvent(3).Delivery()); a.Result() != "unavailable" || r.reached.Load() != 1 {
-		t.Errorf("with the store blocked: %v; %d requests reached the app", a, r.reached.Load())
+	f.blockWrites(t)
+	if resp := f.send(t, harness.NewEvent(3).Delivery()); resp.Result() != "unavailable" || f.reached.Load() != 1 {
+		t.Errorf("with the store blocked: %v; %d requests reached the app", resp, f.reached.Load())
 	}
 }
 
@@ -99,25 +99,25 @@ func newPromiseFixture(t *testing.T) *promiseFixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
-	r := &promiseFixture{shop: harness.NewShop(t, harness.ShopOptions{}), store: store, sender: harness.NewSenderOver(p.client())}
-	r.watchApp(t, appCheckListener{p.listen(t, "127.0.0.1:8080")})
+	f := &promiseFixture{shop: harness.NewShop(t, harness.ShopOptions{}), store: store, sender: harness.NewSenderOver(p.client())}
+	f.watchApp(t, appCheckListener{p.listen(t, "127.0.0.1:8080")})
 
 	m := configured(t, "laravel/postgres", promiseConfig)
 	secret := map[string]string{"stripe": harness.Secret, "store": login + "127.0.0.1:5432/oncegate"}
-	r.sidecar = p.start(t, m, m.Workloads[0].Template, secret)
-	r.awaitReady = func() {
+	f.sidecar = p.start(t, m, m.Workloads[0].Template, secret)
+	f.awaitReady = func() {
 		c, _ := Sidecar(&m.Workloads[0].Template.Spec)
 		testenv.Eventually(t, "the pod is ready", func() bool { return p.probe(c.ReadinessProbe) == nil })
 	}
-	r.awaitReady()
-	return r
+	f.awaitReady()
+	return f
 }
 
 // watchApp proxies l to the shop. When a request starts to arrive, it checks that the claim
 // is already running.
-func (r *promiseFixture) watchApp(t *testing.T, l net.Listener) {
+func (f *promiseFixture) watchApp(t *testing.T, l net.Listener) {
 	t.Helper()
-	nginx, err := url.Parse(r.shop.URL)
+	nginx, err := url.Parse(f.shop.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,8 +125,8 @@ func (r *promiseFixture) watchApp(t *testing.T, l net.Listener) {
 		if s != http.StateActive {
 			return
 		}
-		r.reached.Add(1)
-		if state := r.claim(t, "pi_1"); state != lock.StateRunning {
+		f.reached.Add(1)
+		if state := f.claim(t, "pi_1"); state != lock.StateRunning {
 			t.Errorf("a request reached the app while the claim was %s", state)
 		}
 	}}
@@ -165,14 +165,14 @@ type peekedConn struct {
 
 func (c peekedConn) Read(b []byte) (int, error) { return c.in.Read(b) }
 
-func (r *promiseFixture) send(t *testing.T, d harness.Delivery) harness.Response {
-	return r.sender.Send(t.Context(), "http://127.0.0.1:9179"+harness.WebhookPath, d)
+func (f *promiseFixture) send(t *testing.T, d harness.Delivery) harness.Response {
+	return f.sender.Send(t.Context(), "http://127.0.0.1:9179"+harness.WebhookPath, d)
 }
 
 // claim returns the state of a key's committed row.
-func (r *promiseFixture) claim(t *testing.T, key string) (state lock.State) {
+func (f *promiseFixture) claim(t *testing.T, key string) (state lock.State) {
 	digest := lock.KeyOf("shop", "stripe", key).Digest
-	err := r.store.QueryRow("SELECT coalesce(max(state), 0) FROM oncegate_claims WHERE digest = $1", digest[:]).Scan(&state)
+	err := f.store.QueryRow("SELECT coalesce(max(state), 0) FROM oncegate_claims WHERE digest = $1", digest[:]).Scan(&state)
 	if err != nil {
 		t.Error(err)
 	}
@@ -180,9 +180,9 @@ func (r *promiseFixture) claim(t *testing.T, key string) (state lock.State) {
 }
 
 // blockWrites locks the claims table against writes until the test ends.
-func (r *promiseFixture) blockWrites(t *testing.T) {
+func (f *promiseFixture) blockWrites(t *testing.T) {
 	t.Helper()
-	tx, err := r.store.BeginTx(t.Context(), nil)
+	tx, err := f.store.BeginTx(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -203,8 +203,8 @@ func TestPodConnections(t *testing.T) {
 	peak := watchConnections(t, db)
 	sender := harness.NewSender()
 	defer sender.Close()
-	for _, a := range sender.SendAll(t.Context(), gate.URL+harness.WebhookPath, harness.Deliveries(150, 2), 60) {
-		harness.WantSuccess(t, a, "fresh", "replay", "waited")
+	for _, resp := range sender.SendAll(t.Context(), gate.URL+harness.WebhookPath, harness.Deliveries(150, 2), 60) {
+		harness.WantSuccess(t, resp, "fresh", "replay", "waited")
 	}
 	if n := peak(); n > atMost || n < 2 {
 		t.Errorf("the server had %d connections", n)

@@ -97,8 +97,8 @@ func TestPodStartsInAnyOrder(t *testing.T) {
 	database.Start(t)
 	t.Run("the store is up before the app", func(t *testing.T) {
 		testenv.Eventually(t, "oncegate has connected to the store", func() bool {
-			a := harness.Deliver(t, gate, event)
-			return a.Status == http.StatusBadGateway && a.Result() == "unreached"
+			resp := harness.Deliver(t, gate, event)
+			return resp.Status == http.StatusBadGateway && resp.Result() == "unreached"
 		})
 	})
 	testenv.Eventually(t, "oncegate is ready", func() bool { status, _ := harness.HealthStatus(gate, "/readyz"); return status == http.StatusOK })

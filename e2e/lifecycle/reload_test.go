@@ -106,11 +106,11 @@ func TestReload(t *testing.T) {
 		const rotated = "whsec_of_the_second_release"
 		d.release(t, 2, strings.Replace(d.conf, upstreamMark, app.URL, 1), rotated)
 		d.reloads(t, "done", 1)
-		if a := sender.Send(t.Context(), url, signedWith(harness.NewEvent(1), rotated)); a.Result() != "fresh" {
-			t.Errorf("with the new release's secret: %v", a)
+		if resp := sender.Send(t.Context(), url, signedWith(harness.NewEvent(1), rotated)); resp.Result() != "fresh" {
+			t.Errorf("with the new release's secret: %v", resp)
 		}
-		if a := sender.Send(t.Context(), url, harness.NewEvent(2).Delivery()); a.Result() != "unverified" {
-			t.Errorf("with the old release's secret: %v", a)
+		if resp := sender.Send(t.Context(), url, harness.NewEvent(2).Delivery()); resp.Result() != "unverified" {
+			t.Errorf("with the old release's secret: %v", resp)
 		}
 	})
 
@@ -152,17 +152,17 @@ func testReloadDuringAttempt(t *testing.T, respondWith func(text string) func(*h
 	<-began
 	d.release(t, 2, strings.Replace(d.conf, upstreamMark, newer.URL, 1)+"    mode: observe\n", harness.Secret)
 	d.reloads(t, "done", 1)
-	if a := sender.Send(t.Context(), url, harness.NewEvent(2).Delivery()); a.Result() != "observed" || string(a.Body) != "new" {
-		t.Errorf("after the reload: %v", a)
+	if resp := sender.Send(t.Context(), url, harness.NewEvent(2).Delivery()); resp.Result() != "observed" || string(resp.Body) != "new" {
+		t.Errorf("after the reload: %v", resp)
 	}
 	letGo()
-	if a := <-responses; a.Result() != "fresh" || string(a.Body) != "old" {
-		t.Errorf("the attempt that started before the reload: %v", a)
+	if resp := <-responses; resp.Result() != "fresh" || string(resp.Body) != "old" {
+		t.Errorf("the attempt that started before the reload: %v", resp)
 	}
 	d.release(t, 3, strings.Replace(d.conf, upstreamMark, newer.URL, 1), harness.Secret)
 	d.reloads(t, "done", 2)
-	if a := sender.Send(t.Context(), url, harness.NewEvent(1).Delivery()); a.Result() != "replay" || string(a.Body) != "old" {
-		t.Errorf("duplicate after switching back to enforce: %v", a)
+	if resp := sender.Send(t.Context(), url, harness.NewEvent(1).Delivery()); resp.Result() != "replay" || string(resp.Body) != "old" {
+		t.Errorf("duplicate after switching back to enforce: %v", resp)
 	}
 }
 
@@ -175,8 +175,8 @@ func testReloadInvalidFile(t *testing.T, respondWith func(text string) func(*har
 	d.reloads(t, "failed", 1)
 	for i := range 2 {
 		want := []string{"fresh", "replay"}[i]
-		if a := sender.Send(t.Context(), d.URL+harness.WebhookPath, harness.NewEvent(1).Delivery()); a.Result() != want {
-			t.Errorf("after the failed reload: %v, want %s", a, want)
+		if resp := sender.Send(t.Context(), d.URL+harness.WebhookPath, harness.NewEvent(1).Delivery()); resp.Result() != want {
+			t.Errorf("after the failed reload: %v, want %s", resp, want)
 		}
 	}
 	testenv.Eventually(t, "the error is logged", func() bool {

@@ -7,38 +7,38 @@ import (
 )
 
 // An sdk reports for each delivery whether the provider's SDK accepts it.
-type sdk func(t *testing.T, b *fixture, all []*delivery.Delivery) []bool
+type sdk func(t *testing.T, f *fixture, all []*delivery.Delivery) []bool
 
 // agree checks that oncegate and an SDK both accept a signed sample. It then flips single
 // bits in the sample, and checks that both give the same verdict, apart from the known
 // differences.
 func agree(t *testing.T, name string, known []difference, accepts sdk) {
 	t.Helper()
-	b := prepare(t, name)
-	agreeOn(t, b, b.sample(t), known, accepts)
+	f := prepare(t, name)
+	agreeOn(t, f, f.sample(t), known, accepts)
 }
 
-func agreeOn(t *testing.T, b *fixture, d *delivery.Delivery, known []difference, accepts sdk) {
+func agreeOn(t *testing.T, f *fixture, d *delivery.Delivery, known []difference, accepts sdk) {
 	t.Helper()
-	if err := b.ours(d); err != nil {
+	if err := f.ours(d); err != nil {
 		t.Fatalf("oncegate rejects a valid delivery: %v", err)
 	}
-	if !accepts(t, b, []*delivery.Delivery{d})[0] {
+	if !accepts(t, f, []*delivery.Delivery{d})[0] {
 		t.Fatal("the SDK rejects a valid delivery")
 	}
-	key, all := b.key(d), mutations(b, d)
+	key, all := f.key(d), mutations(f, d)
 	requested := make([]*delivery.Delivery, len(all))
 	for i, m := range all {
 		requested[i] = m.delivery
 	}
 	differences := newDifferenceLog(known)
-	for i, theirs := range accepts(t, b, requested) {
+	for i, theirs := range accepts(t, f, requested) {
 		m := all[i]
-		mine := b.ours(m.delivery) == nil
-		if mine && b.KeySigned && b.key(m.delivery) != key && b.key(m.delivery) != "" {
+		mine := f.ours(m.delivery) == nil
+		if mine && f.KeySigned && f.key(m.delivery) != key && f.key(m.delivery) != "" {
 			t.Errorf("%s: oncegate accepts a delivery with a changed event key", m)
 		}
-		if mine != theirs && !differences.explains(b, m, mine) {
+		if mine != theirs && !differences.explains(f, m, mine) {
 			t.Errorf("%s: oncegate accepts = %v, but the SDK disagrees", m, mine)
 		}
 	}
@@ -48,13 +48,13 @@ func agreeOn(t *testing.T, b *fixture, d *delivery.Delivery, known []difference,
 // wantAccepted checks that oncegate accepts a delivery signed by an SDK. If the provider
 // signs the event key, oncegate must also reject every flipped bit in the body that changes
 // the key.
-func wantAccepted(t *testing.T, b *fixture, d *delivery.Delivery) {
+func wantAccepted(t *testing.T, f *fixture, d *delivery.Delivery) {
 	t.Helper()
-	if err := b.ours(d); err != nil {
+	if err := f.ours(d); err != nil {
 		t.Errorf("oncegate rejects a delivery signed by the SDK: %v", err)
 	}
-	for _, m := range mutations(b, d) {
-		if m.place == "body" && b.ours(m.delivery) == nil && b.KeySigned && b.key(m.delivery) != b.key(d) {
+	for _, m := range mutations(f, d) {
+		if m.place == "body" && f.ours(m.delivery) == nil && f.KeySigned && f.key(m.delivery) != f.key(d) {
 			t.Errorf("%s: accepted under another key", m)
 		}
 	}

@@ -49,33 +49,33 @@ func appleChain(issuer, leaf []int) (chain [][]byte, key *ecdsa.PrivateKey) {
 func appleDelivery(t *testing.T, issuer, leaf []int, from, to string) (*fixture, *delivery.Delivery) {
 	t.Helper()
 	chain, key := appleChain(issuer, leaf)
-	b := &fixture{Preset: must(provider.Get(apple)), public: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: chain[2]}))}
-	b.params = b.ExampleParams()
-	specs, _ := verify.WithTestKey(b.Verify, b.public)
-	b.verifier = must(verify.Compile(specs, verify.Options{Params: b.params}))
+	f := &fixture{Preset: must(provider.Get(apple)), public: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: chain[2]}))}
+	f.params = f.ExampleParams()
+	specs, _ := verify.WithTestKey(f.Verify, f.public)
+	f.verifier = must(verify.Compile(specs, verify.Options{Params: f.params}))
 	var sample struct{ SignedPayload json.RawMessage }
-	if err := json.Unmarshal([]byte(strings.Replace(b.Sample.Body, from, to, 1)), &sample); err != nil {
+	if err := json.Unmarshal([]byte(strings.Replace(f.Sample.Body, from, to, 1)), &sample); err != nil {
 		t.Fatal(err)
 	}
 	signer := must(jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, (&jose.SignerOptions{}).WithHeader("x5c", chain)))
-	d := b.Delivery("/apple")
+	d := f.Delivery("/apple")
 	d.Body = fmt.Appendf(nil, `{"signedPayload":%q}`, must(must(signer.Sign(sample.SignedPayload)).CompactSerialize()))
 	d.Arrived = time.Now()
-	return b, d
+	return f, d
 }
 
 // checkApple checks that oncegate and Apple's library agree on various chains and payloads.
 func (n *node) checkApple(t *testing.T) {
 	issuer, leaf, other := []int{2, 1}, []int{11, 1}, []int{1, 2}
-	b, d := appleDelivery(t, issuer, leaf, "", "")
-	n.spotCheck(t, apple, b, d)
-	check := func(name string, b *fixture, d *delivery.Delivery, want bool) {
-		if mine, theirs := b.ours(d), n.call(t, b.nodeRequest(apple, "verify", d))[0]; (mine == nil) != want || theirs.OK != want {
+	f, d := appleDelivery(t, issuer, leaf, "", "")
+	n.spotCheck(t, apple, f, d)
+	check := func(name string, f *fixture, d *delivery.Delivery, want bool) {
+		if mine, theirs := f.ours(d), n.call(t, f.nodeRequest(apple, "verify", d))[0]; (mine == nil) != want || theirs.OK != want {
 			t.Errorf("%s: oncegate error = %v, library accepts = %v; want accepted = %v", name, mine, theirs.OK, want)
 		}
 	}
 	_, foreign := appleDelivery(t, issuer, leaf, "", "")
-	check("another root", b, foreign, false)
+	check("another root", f, foreign, false)
 	for _, c := range []struct {
 		name         string
 		issuer, leaf []int
@@ -88,7 +88,7 @@ func (n *node) checkApple(t *testing.T) {
 		{"a developer's certificate", issuer, other, "", "", false},
 		{"another issuer", other, leaf, "", "", false},
 	} {
-		b, d := appleDelivery(t, c.issuer, c.leaf, c.from, c.to)
-		check(c.name, b, d, c.want)
+		f, d := appleDelivery(t, c.issuer, c.leaf, c.from, c.to)
+		check(c.name, f, d, c.want)
 	}
 }

@@ -15,7 +15,7 @@ type difference struct {
 	place    string // "body", "target", or the name of a header
 	accepted bool   // oncegate's verdict
 	why      string
-	matches  func(b *fixture, m mutation) bool
+	matches  func(f *fixture, m mutation) bool
 	rare     bool // occurs only if the signature contains certain characters
 }
 
@@ -48,8 +48,8 @@ func invalidUTF8() difference {
 
 // unreadBody describes an SDK that rejects invalid JSON even though the body is not signed.
 func unreadBody() difference {
-	return difference{place: "body", accepted: weAccept, why: "the unsigned body is invalid JSON", matches: func(b *fixture, _ mutation) bool {
-		return !b.KeySigned
+	return difference{place: "body", accepted: weAccept, why: "the unsigned body is invalid JSON", matches: func(f *fixture, _ mutation) bool {
+		return !f.KeySigned
 	}}
 }
 
@@ -84,7 +84,7 @@ var nodeDifferences = map[string][]difference{
 	},
 	"box": {looseBase64("Box-Signature-Primary")},
 	"braintree": {
-		{place: "body", accepted: weAccept, why: "oncegate ignores the API key name next to the signature", matches: func(b *fixture, m mutation) bool { return b.key(m.delivery) != "" }},
+		{place: "body", accepted: weAccept, why: "oncegate ignores the API key name next to the signature", matches: func(f *fixture, m mutation) bool { return f.key(m.delivery) != "" }},
 	},
 	"chargebee": {
 		{place: "Authorization", accepted: weAccept, why: "the scheme name is case-insensitive in RFC 9110", matches: otherCase},
@@ -178,10 +178,10 @@ func newDifferenceLog(known []difference) *differenceLog {
 }
 
 // explains reports whether a disagreement is a known difference, and marks it as seen.
-func (j *differenceLog) explains(b *fixture, m mutation, mine bool) bool {
-	for i, d := range j.known {
-		if d.place == m.place && d.accepted == mine && d.matches(b, m) {
-			j.seen[i] = true
+func (l *differenceLog) explains(f *fixture, m mutation, mine bool) bool {
+	for i, d := range l.known {
+		if d.place == m.place && d.accepted == mine && d.matches(f, m) {
+			l.seen[i] = true
 			return true
 		}
 	}
@@ -189,11 +189,11 @@ func (j *differenceLog) explains(b *fixture, m mutation, mine bool) bool {
 }
 
 // done fails the test if a known difference did not occur, unless it is rare.
-func (j *differenceLog) done(t *testing.T) {
+func (l *differenceLog) done(t *testing.T) {
 	t.Helper()
-	for i, seen := range j.seen {
-		if !seen && !j.known[i].rare {
-			t.Errorf("%s: %s: no such difference was seen", j.known[i].place, j.known[i].why)
+	for i, seen := range l.seen {
+		if !seen && !l.known[i].rare {
+			t.Errorf("%s: %s: no such difference was seen", l.known[i].place, l.known[i].why)
 		}
 	}
 }

@@ -46,76 +46,76 @@ func prepare(t *testing.T, name string) *fixture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &fixture{Preset: p, params: map[string]string{}}
+	f := &fixture{Preset: p, params: map[string]string{}}
 	for param, about := range p.Params {
-		b.params[param] = about.Example
+		f.params[param] = about.Example
 	}
-	o := verify.Options{PublicURL: publicURL, Params: b.params}
-	if b.secret, err = signing.NewSecret(p.Verify); errors.Is(err, signing.ErrCannotSign) {
-		b.fetched(t, o)
-		return b
+	o := verify.Options{PublicURL: publicURL, Params: f.params}
+	if f.secret, err = signing.NewSecret(p.Verify); errors.Is(err, signing.ErrCannotSign) {
+		f.fetched(t, o)
+		return f
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.compile(t, o)
-	return b
+	f.compile(t, o)
+	return f
 }
 
 // compile creates the signer and the verifier. For asymmetric schemes, the verifier gets
 // only the public key.
-func (b *fixture) compile(t *testing.T, o verify.Options) {
+func (f *fixture) compile(t *testing.T, o verify.Options) {
 	t.Helper()
-	o.Secrets = secrets(b.secret)
+	o.Secrets = secrets(f.secret)
 	var err error
-	if b.signer, err = verify.Compile(b.Verify, o); err != nil {
+	if f.signer, err = verify.Compile(f.Verify, o); err != nil {
 		t.Fatal(err)
 	}
-	held := b.secret
+	held := f.secret
 	if strings.HasPrefix(held, "-----BEGIN PRIVATE KEY") {
-		held = b.publicKey(t)
+		held = f.publicKey(t)
 	}
 	o.Secrets = secrets(held)
-	if b.verifier, err = verify.Compile(b.Verify, o); err != nil {
+	if f.verifier, err = verify.Compile(f.Verify, o); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // publicKey returns the public key in the format of the provider's dashboard.
-func (b *fixture) publicKey(t *testing.T) string {
+func (f *fixture) publicKey(t *testing.T) string {
 	t.Helper()
-	block, _ := pem.Decode([]byte(b.secret))
+	block, _ := pem.Decode([]byte(f.secret))
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	switch k := key.(type) {
 	case ed25519.PrivateKey:
-		b.public = hex.EncodeToString(k.Public().(ed25519.PublicKey))
+		f.public = hex.EncodeToString(k.Public().(ed25519.PublicKey))
 	case *ecdsa.PrivateKey:
 		der, err := x509.MarshalPKIXPublicKey(k.Public())
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.public = base64.StdEncoding.EncodeToString(der)
+		f.public = base64.StdEncoding.EncodeToString(der)
 	default:
 		t.Fatalf("a key of type %T", key)
 	}
-	return b.public
+	return f.public
 }
 
 // keyServer is an http.RoundTripper that returns the same body for every key request.
 type keyServer []byte
 
-func (p keyServer) RoundTrip(r *http.Request) (*http.Response, error) {
-	return &http.Response{StatusCode: 200, Body: io.NopCloser(bytes.NewReader(p)), Request: r}, nil
+func (s keyServer) RoundTrip(r *http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: 200, Body: io.NopCloser(bytes.NewReader(s)), Request: r}, nil
 }
 
-// fetched sets up b for a provider that signs with RSA and whose certificate oncegate
+// fetched sets up f for a provider that signs with RSA and whose certificate oncegate
 // downloads. It does nothing for other providers.
-func (b *fixture) fetched(t *testing.T, o verify.Options) {
+func (f *fixture) fetched(t *testing.T, o verify.Options) {
 	t.Helper()
-	spec := b.Verify[0]
+	spec := f.Verify[0]
 	if len(spec.Any) > 0 {
 		spec = spec.Any[0]
 	}
@@ -123,18 +123,18 @@ func (b *fixture) fetched(t *testing.T, o verify.Options) {
 		return // prepareToken handles JWT schemes
 	}
 	key, cert := certificate(t)
-	b.public = cert
+	f.public = cert
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	o.Transport = keyServer(cert)
-	if b.verifier, err = verify.Compile(b.Verify, o); err != nil {
+	if f.verifier, err = verify.Compile(f.Verify, o); err != nil {
 		t.Fatal(err)
 	}
 	spec.Keys = nil
 	o.Secrets = secrets(string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
-	if b.signer, err = verify.Compile([]verify.Spec{spec}, o); err != nil {
+	if f.signer, err = verify.Compile([]verify.Spec{spec}, o); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -156,13 +156,13 @@ func certificate(t *testing.T) (crypto.Signer, string) {
 func secrets(texts ...string) verify.Secrets { return func() ([]string, error) { return texts, nil } }
 
 // sample returns the preset's sample with a fresh signature.
-func (b *fixture) sample(t *testing.T) *delivery.Delivery {
+func (f *fixture) sample(t *testing.T) *delivery.Delivery {
 	t.Helper()
-	d := b.Delivery("/hooks/" + b.Name)
-	if b.Name == "linear" { // the SDK requires a current timestamp in the body
+	d := f.Delivery("/hooks/" + f.Name)
+	if f.Name == "linear" { // the SDK requires a current timestamp in the body
 		d.Body = bytes.Replace(d.Body, []byte("1676056940508"), []byte(strconv.FormatInt(time.Now().UnixMilli(), 10)), 1)
 	}
-	d, err := signing.Complete(b.signer, d, time.Now())
+	d, err := signing.Complete(f.signer, d, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -170,13 +170,13 @@ func (b *fixture) sample(t *testing.T) *delivery.Delivery {
 }
 
 // ours verifies a delivery with oncegate.
-func (b *fixture) ours(d *delivery.Delivery) error { return b.verifier.Verify(context.Background(), d) }
+func (f *fixture) ours(d *delivery.Delivery) error { return f.verifier.Verify(context.Background(), d) }
 
-func (b *fixture) key(d *delivery.Delivery) string {
-	if len(b.Key) == 0 {
+func (f *fixture) key(d *delivery.Delivery) string {
+	if len(f.Key) == 0 {
 		return ""
 	}
-	rules, err := keyextract.Compile(b.KeySpec())
+	rules, err := keyextract.Compile(f.KeySpec())
 	if err != nil {
 		return ""
 	}

@@ -46,11 +46,11 @@ func request(d *delivery.Delivery) *http.Request {
 
 // goSDKs maps each preset to a function that verifies a delivery with its Go SDK.
 var goSDKs = map[string]func(*testing.T, *fixture, *delivery.Delivery) bool{
-	"stripe": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
-		return stripe.ValidatePayload(d.Body, d.Header.Get("Stripe-Signature"), b.secret) == nil
+	"stripe": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
+		return stripe.ValidatePayload(d.Body, d.Header.Get("Stripe-Signature"), f.secret) == nil
 	},
-	"github": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
-		_, err := github.ValidatePayload(request(d), []byte(b.secret))
+	"github": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
+		_, err := github.ValidatePayload(request(d), []byte(f.secret))
 		return err == nil
 	},
 	"svix":              svixAccepts,
@@ -62,19 +62,19 @@ var goSDKs = map[string]func(*testing.T, *fixture, *delivery.Delivery) bool{
 	"etsy":              standardAccepts,
 	"loops":             standardAccepts,
 	"render":            standardAccepts,
-	"bigcommerce": func(t *testing.T, b *fixture, d *delivery.Delivery) bool {
-		hook, err := standardwebhooks.NewWebhookRaw([]byte(b.secret))
+	"bigcommerce": func(t *testing.T, f *fixture, d *delivery.Delivery) bool {
+		hook, err := standardwebhooks.NewWebhookRaw([]byte(f.secret))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return hook.Verify(d.Body, d.Header) == nil
 	},
-	"openai": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
-		service := webhooks.NewWebhookService(option.WithWebhookSecret(b.secret))
+	"openai": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
+		service := webhooks.NewWebhookService(option.WithWebhookSecret(f.secret))
 		return service.VerifySignature(d.Body, d.Header) == nil
 	},
-	"slack": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
-		v, err := slack.NewSecretsVerifier(d.Header, b.secret)
+	"slack": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
+		v, err := slack.NewSecretsVerifier(d.Header, f.secret)
 		if err != nil {
 			return false
 		}
@@ -85,59 +85,59 @@ var goSDKs = map[string]func(*testing.T, *fixture, *delivery.Delivery) bool{
 	},
 	"twilio":       twilioAccepts,
 	"twilio-voice": twilioAccepts,
-	"sendgrid": func(t *testing.T, b *fixture, d *delivery.Delivery) bool {
-		key, err := eventwebhook.ConvertPublicKeyBase64ToECDSA(b.public)
+	"sendgrid": func(t *testing.T, f *fixture, d *delivery.Delivery) bool {
+		key, err := eventwebhook.ConvertPublicKeyBase64ToECDSA(f.public)
 		if err != nil {
 			t.Fatal(err)
 		}
 		ok, err := eventwebhook.VerifySignature(key, d.Body, d.Header.Get(eventwebhook.VerificationHTTPHeader), d.Header.Get(eventwebhook.TimestampHTTPHeader))
 		return err == nil && ok
 	},
-	"mailgun": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
+	"mailgun": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
 		var body mailgun.WebhookPayload
 		if json.Unmarshal(d.Body, &body) != nil {
 			return false
 		}
 		client := mailgun.NewMailgun("shop.example", "key")
-		client.SetWebhookSigningKey(b.secret)
+		client.SetWebhookSigningKey(f.secret)
 		ok, err := client.VerifyWebhookSignature(body.Signature)
 		return err == nil && ok
 	},
-	"line": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
-		return webhook.ValidateSignature(b.secret, d.Header.Get("X-Line-Signature"), d.Body)
+	"line": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
+		return webhook.ValidateSignature(f.secret, d.Header.Get("X-Line-Signature"), d.Body)
 	},
-	"pagerduty": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
-		return webhookv3.VerifySignature(request(d), b.secret) == nil
+	"pagerduty": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
+		return webhookv3.VerifySignature(request(d), f.secret) == nil
 	},
 	"discord-interactions": discordAccepts,
 	"discord-events":       discordAccepts,
-	"paddle": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
-		verifier := paddle.NewWebhookVerifier(b.secret, paddle.VerifierWithTimestampTolerance(time.Minute))
+	"paddle": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
+		verifier := paddle.NewWebhookVerifier(f.secret, paddle.VerifierWithTimestampTolerance(time.Minute))
 		ok, err := verifier.Verify(request(d))
 		return err == nil && ok
 	},
-	"razorpay": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
-		return utils.VerifyWebhookSignature(string(d.Body), d.Header.Get("X-Razorpay-Signature"), b.secret)
+	"razorpay": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
+		return utils.VerifyWebhookSignature(string(d.Body), d.Header.Get("X-Razorpay-Signature"), f.secret)
 	},
 }
 
-func svixAccepts(t *testing.T, b *fixture, d *delivery.Delivery) bool {
-	hook, err := svix.NewWebhook(b.secret)
+func svixAccepts(t *testing.T, f *fixture, d *delivery.Delivery) bool {
+	hook, err := svix.NewWebhook(f.secret)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return hook.Verify(d.Body, d.Header) == nil
 }
 
-func standardAccepts(t *testing.T, b *fixture, d *delivery.Delivery) bool {
-	hook, err := standardwebhooks.NewWebhook(b.secret)
+func standardAccepts(t *testing.T, f *fixture, d *delivery.Delivery) bool {
+	hook, err := standardwebhooks.NewWebhook(f.secret)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return hook.Verify(d.Body, d.Header) == nil
 }
 
-func twilioAccepts(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
+func twilioAccepts(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
 	values, err := url.ParseQuery(string(d.Body))
 	if err != nil {
 		return false
@@ -146,12 +146,12 @@ func twilioAccepts(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 	for name, v := range values {
 		params[name] = v[0]
 	}
-	validator := twilio.NewRequestValidator(b.secret)
+	validator := twilio.NewRequestValidator(f.secret)
 	return validator.Validate(publicURL+d.Target, params, d.Header.Get("X-Twilio-Signature"))
 }
 
-func discordAccepts(t *testing.T, b *fixture, d *delivery.Delivery) bool {
-	key, err := hex.DecodeString(b.public)
+func discordAccepts(t *testing.T, f *fixture, d *delivery.Delivery) bool {
+	key, err := hex.DecodeString(f.public)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,10 +164,10 @@ func TestGoSDKs(t *testing.T) {
 	for name, accepts := range goSDKs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			agree(t, name, goDifferences[name], func(t *testing.T, b *fixture, all []*delivery.Delivery) []bool {
+			agree(t, name, goDifferences[name], func(t *testing.T, f *fixture, all []*delivery.Delivery) []bool {
 				replies := make([]bool, len(all))
 				for i, d := range all {
-					replies[i] = accepts(t, b, d)
+					replies[i] = accepts(t, f, d)
 				}
 				return replies
 			})
@@ -179,13 +179,13 @@ func TestGoSDKs(t *testing.T) {
 func TestGoSDKsSign(t *testing.T) {
 	now := time.Now()
 	stamp := strconv.FormatInt(now.Unix(), 10)
-	for name, set := range map[string]func(t *testing.T, b *fixture, d *delivery.Delivery){
-		"stripe": func(_ *testing.T, b *fixture, d *delivery.Delivery) {
-			signed := stripe.GenerateTestSignedPayload(&stripe.UnsignedPayload{Payload: d.Body, Secret: b.secret, Timestamp: now})
+	for name, set := range map[string]func(t *testing.T, f *fixture, d *delivery.Delivery){
+		"stripe": func(_ *testing.T, f *fixture, d *delivery.Delivery) {
+			signed := stripe.GenerateTestSignedPayload(&stripe.UnsignedPayload{Payload: d.Body, Secret: f.secret, Timestamp: now})
 			d.Header.Set("Stripe-Signature", signed.Header)
 		},
-		"svix": func(t *testing.T, b *fixture, d *delivery.Delivery) {
-			hook, err := svix.NewWebhook(b.secret)
+		"svix": func(t *testing.T, f *fixture, d *delivery.Delivery) {
+			hook, err := svix.NewWebhook(f.secret)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -196,8 +196,8 @@ func TestGoSDKsSign(t *testing.T) {
 			d.Header.Set("Svix-Timestamp", stamp)
 			d.Header.Set("Svix-Signature", signature)
 		},
-		"standard-webhooks": func(t *testing.T, b *fixture, d *delivery.Delivery) {
-			hook, err := standardwebhooks.NewWebhook(b.secret)
+		"standard-webhooks": func(t *testing.T, f *fixture, d *delivery.Delivery) {
+			hook, err := standardwebhooks.NewWebhook(f.secret)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -210,11 +210,11 @@ func TestGoSDKsSign(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := prepare(t, name)
-			d := b.Delivery("/hooks/" + name)
+			f := prepare(t, name)
+			d := f.Delivery("/hooks/" + name)
 			d.Arrived = now
-			set(t, b, d)
-			wantAccepted(t, b, d)
+			set(t, f, d)
+			wantAccepted(t, f, d)
 		})
 	}
 }

@@ -31,12 +31,12 @@ func (m mutation) at() int {
 // mutations returns copies of d that each have one bit flipped: in the body, in a header
 // other than Content-Type, or in the URL if that is signed. For a long body that contains no
 // signature, it tries only one bit of each byte.
-func mutations(b *fixture, d *delivery.Delivery) []mutation {
+func mutations(f *fixture, d *delivery.Delivery) []mutation {
 	all := changed(d, "body", string(d.Body), func(c *delivery.Delivery, now string) bool {
 		c.Body = []byte(now)
 		return true
 	})
-	if len(d.Body) > 400 && !strings.Contains(b.Sample.Body, "@signature@") {
+	if len(d.Body) > 400 && !strings.Contains(f.Sample.Body, "@signature@") {
 		all = slices.DeleteFunc(all, func(m mutation) bool { at := m.at(); return m.was[at]^m.now[at] != 1<<(at%8) })
 	}
 	for name, values := range d.Header {
@@ -49,7 +49,7 @@ func mutations(b *fixture, d *delivery.Delivery) []mutation {
 			return sendable(now)
 		})...)
 	}
-	if slices.ContainsFunc(b.Verify, signsTarget) {
+	if slices.ContainsFunc(f.Verify, signsTarget) {
 		all = append(all, changed(d, "target", d.Target, func(c *delivery.Delivery, now string) bool {
 			c.Target = now
 			return strings.HasPrefix(now, "/") && !strings.ContainsFunc(now, func(r rune) bool { return r <= ' ' || r > '~' || r == '#' })

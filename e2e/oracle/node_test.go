@@ -123,8 +123,8 @@ func (n *node) call(t *testing.T, requests ...nodeRequest) []nodeReply {
 	return replies
 }
 
-func (b *fixture) nodeRequest(oracle, op string, d *delivery.Delivery) nodeRequest {
-	q := nodeRequest{Oracle: oracle, Preset: b.Name, Op: op, Method: d.Method, URL: publicURL + d.Target, Header: map[string]string{}, Body: d.Body, Secret: b.secret, Public: b.public, Params: b.params}
+func (f *fixture) nodeRequest(oracle, op string, d *delivery.Delivery) nodeRequest {
+	q := nodeRequest{Oracle: oracle, Preset: f.Name, Op: op, Method: d.Method, URL: publicURL + d.Target, Header: map[string]string{}, Body: d.Body, Secret: f.secret, Public: f.public, Params: f.params}
 	q.Arrived = d.Arrived.UnixMilli()
 	for name, values := range d.Header {
 		q.Header[strings.ToLower(name)] = latin1(values[0])
@@ -134,11 +134,11 @@ func (b *fixture) nodeRequest(oracle, op string, d *delivery.Delivery) nodeReque
 
 // verifier returns an sdk that calls the named verify function in oracle.mjs.
 func (n *node) verifier(oracle string) sdk {
-	return func(t *testing.T, b *fixture, all []*delivery.Delivery) []bool {
+	return func(t *testing.T, f *fixture, all []*delivery.Delivery) []bool {
 		t.Helper()
 		requests := make([]nodeRequest, len(all))
 		for i, d := range all {
-			requests[i] = b.nodeRequest(oracle, "verify", d)
+			requests[i] = f.nodeRequest(oracle, "verify", d)
 		}
 		verdicts := make([]bool, len(all))
 		for i, a := range n.call(t, requests...) {
@@ -183,10 +183,10 @@ func TestNodeSDKsSign(t *testing.T) {
 	n := startNode(t)
 	for _, name := range []string{"github", "contentful", "braintree", "adyen", "coinbase-commerce", "workos"} {
 		t.Run(name, func(t *testing.T) {
-			b := prepare(t, name)
-			d := b.Delivery("/hooks/" + name)
+			f := prepare(t, name)
+			d := f.Delivery("/hooks/" + name)
 			d.Arrived = time.Now()
-			a := n.call(t, b.nodeRequest(name, "sign", d))[0]
+			a := n.call(t, f.nodeRequest(name, "sign", d))[0]
 			if !a.OK {
 				t.Fatal(a.Error)
 			}
@@ -196,7 +196,7 @@ func TestNodeSDKsSign(t *testing.T) {
 			if a.Body != nil {
 				d.Body = a.Body
 			}
-			wantAccepted(t, b, d)
+			wantAccepted(t, f, d)
 		})
 	}
 }

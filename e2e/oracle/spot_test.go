@@ -54,20 +54,20 @@ func TestSpotChecks(t *testing.T) {
 	for name, c := range spotChecks {
 		t.Run(name, func(t *testing.T) {
 			for alternative := range max(c.alternatives, 1) {
-				b, spec := c.prepare(t, name, alternative)
-				d := b.sample(t)
+				f, spec := c.prepare(t, name, alternative)
+				d := f.sample(t)
 				if c.decorate != nil {
 					d.Header.Set(spec.Header[0], c.decorate(d.Header.Get(spec.Header[0])))
 				}
-				n.spotCheck(t, name, b, d)
+				n.spotCheck(t, name, f, d)
 			}
 		})
 	}
 	t.Run(apple, n.checkApple)
 	for _, name := range googleTokens {
 		t.Run(name, func(t *testing.T) {
-			b := prepareToken(t, name)
-			n.spotCheck(t, "google-pubsub", b.fixture, b.deliver(t, nil))
+			f := prepareToken(t, name)
+			n.spotCheck(t, "google-pubsub", f.fixture, f.deliver(t, nil))
 		})
 	}
 }
@@ -75,15 +75,15 @@ func TestSpotChecks(t *testing.T) {
 // googleTokens lists the presets that use the same kind of token as Pub/Sub.
 var googleTokens = []string{"google-cloud-tasks", "google-play-rtdn"}
 
-func (n *node) spotCheck(t *testing.T, oracle string, b *fixture, d *delivery.Delivery) {
+func (n *node) spotCheck(t *testing.T, oracle string, f *fixture, d *delivery.Delivery) {
 	t.Helper()
-	if a, err := n.call(t, b.nodeRequest(oracle, "verify", d))[0], b.ours(d); !a.OK || err != nil {
+	if a, err := n.call(t, f.nodeRequest(oracle, "verify", d))[0], f.ours(d); !a.OK || err != nil {
 		t.Fatalf("valid delivery: SDK accepts = %v (%s), oncegate error = %v", a.OK, a.Error, err)
 	}
 	rejected := 0
 	for _, m := range spots(d) {
-		mine := b.ours(m.delivery) == nil
-		if theirs := n.call(t, b.nodeRequest(oracle, "verify", m.delivery))[0]; mine != theirs.OK {
+		mine := f.ours(m.delivery) == nil
+		if theirs := n.call(t, f.nodeRequest(oracle, "verify", m.delivery))[0]; mine != theirs.OK {
 			t.Errorf("%s: oncegate accepts = %v, but the SDK disagrees (%s)", m, mine, theirs.Error)
 		}
 		if !mine {
@@ -125,23 +125,23 @@ func spots(d *delivery.Delivery) (all []mutation) {
 // them.
 func (c spotCheck) prepare(t *testing.T, name string, alternative int) (*fixture, verify.Spec) {
 	t.Helper()
-	b := &fixture{Preset: must(provider.Get(name))}
-	b.params = b.ExampleParams()
-	spec := b.Verify[0]
+	f := &fixture{Preset: must(provider.Get(name))}
+	f.params = f.ExampleParams()
+	spec := f.Verify[0]
 	if len(spec.Any) > 0 {
 		spec = spec.Any[alternative]
 	}
-	if key, err := signing.NewTestKey(b.Verify); err == nil {
-		b.secret, b.public = key, publicPart(key)
+	if key, err := signing.NewTestKey(f.Verify); err == nil {
+		f.secret, f.public = key, publicPart(key)
 	} else {
-		b.secret = cmp.Or(c.secret, must(signing.NewSecret(b.Verify)))
+		f.secret = cmp.Or(c.secret, must(signing.NewSecret(f.Verify)))
 	}
 	compile := func(specs []verify.Spec, secret string) *verify.Verifier {
 		specs, _ = verify.WithTestKey(specs, secret)
-		return must(verify.Compile(specs, verify.Options{PublicURL: publicURL, Params: b.params, Secrets: secrets(secret)}))
+		return must(verify.Compile(specs, verify.Options{PublicURL: publicURL, Params: f.params, Secrets: secrets(secret)}))
 	}
-	b.signer, b.verifier = compile([]verify.Spec{spec}, b.secret), compile(b.Verify, cmp.Or(b.public, b.secret))
-	return b, spec
+	f.signer, f.verifier = compile([]verify.Spec{spec}, f.secret), compile(f.Verify, cmp.Or(f.public, f.secret))
+	return f, spec
 }
 
 // publicPart returns the public key of a private key, as base64 for Ed25519 and otherwise as

@@ -37,14 +37,14 @@ type tokenFixture struct {
 
 func prepareToken(t *testing.T, name string) *tokenFixture {
 	t.Helper()
-	b := &tokenFixture{fixture: prepare(t, name), now: time.Now()}
-	spec := b.Verify[0]
-	var key any = []byte(b.secret)
+	f := &tokenFixture{fixture: prepare(t, name), now: time.Now()}
+	spec := f.Verify[0]
+	var key any = []byte(f.secret)
 	switch spec.JWT {
 	case "RS256":
 		var signer crypto.Signer
-		signer, b.public = certificate(t)
-		b.fetches(t, signer.Public())
+		signer, f.public = certificate(t)
+		f.fetches(t, signer.Public())
 		key = signer
 	case "ES256":
 		signer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -55,53 +55,53 @@ func prepareToken(t *testing.T, name string) *tokenFixture {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.public = base64.StdEncoding.EncodeToString(der)
-		b.fetches(t, signer.Public())
+		f.public = base64.StdEncoding.EncodeToString(der)
+		f.fetches(t, signer.Public())
 		key = signer
 	}
 	var err error
-	if b.signer, err = jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(spec.JWT), Key: key}, (&jose.SignerOptions{}).WithHeader("kid", "k1")); err != nil {
+	if f.signer, err = jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(spec.JWT), Key: key}, (&jose.SignerOptions{}).WithHeader("kid", "k1")); err != nil {
 		t.Fatal(err)
 	}
 	if slices.Contains(googleTokens, name) {
 		name = "google-pubsub"
 	}
-	body := sha256.Sum256(b.Delivery("/").Body)
-	b.claims = map[string]map[string]any{
-		"google-pubsub": {"iss": "https://accounts.google.com", "aud": b.params["audience"], "email": b.params["service_account"], "email_verified": true, "iat": b.now.Unix() - 10, "exp": b.now.Add(time.Hour).Unix()},
-		"plaid":         {"iat": b.now.Unix(), "request_body_sha256": hex.EncodeToString(body[:])},
+	body := sha256.Sum256(f.Delivery("/").Body)
+	f.claims = map[string]map[string]any{
+		"google-pubsub": {"iss": "https://accounts.google.com", "aud": f.params["audience"], "email": f.params["service_account"], "email_verified": true, "iat": f.now.Unix() - 10, "exp": f.now.Add(time.Hour).Unix()},
+		"plaid":         {"iat": f.now.Unix(), "request_body_sha256": hex.EncodeToString(body[:])},
 		"netlify":       {"iss": "netlify", "sha256": hex.EncodeToString(body[:])},
 	}[name]
-	return b
+	return f
 }
 
 // fetches makes oncegate's key requests return public.
-func (b *tokenFixture) fetches(t *testing.T, public crypto.PublicKey) {
+func (f *tokenFixture) fetches(t *testing.T, public crypto.PublicKey) {
 	t.Helper()
 	key := jose.JSONWebKey{Key: public, KeyID: "k1"}
 	body, err := json.Marshal(map[string]any{"keys": []any{key}, "key": key})
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := verify.Options{Params: b.params, Transport: keyServer(body), Secrets: secrets("api-secret")}
-	if b.verifier, err = verify.Compile(b.Verify, o); err != nil {
+	o := verify.Options{Params: f.params, Transport: keyServer(body), Secrets: secrets("api-secret")}
+	if f.verifier, err = verify.Compile(f.Verify, o); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // deliver returns the preset's sample delivery with a signed JSON Web Token. change
 // overrides fields of the token's payload.
-func (b *tokenFixture) deliver(t *testing.T, change map[string]any) *delivery.Delivery {
+func (f *tokenFixture) deliver(t *testing.T, change map[string]any) *delivery.Delivery {
 	t.Helper()
-	claims := maps.Clone(b.claims)
+	claims := maps.Clone(f.claims)
 	maps.Copy(claims, change)
-	token, err := jwt.Signed(b.signer).Claims(claims).Serialize()
+	token, err := jwt.Signed(f.signer).Claims(claims).Serialize()
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := b.Delivery("/hooks/" + b.Name)
-	d.Arrived = b.now
-	d.Header.Set(b.Verify[0].Header[0], strings.TrimSuffix(b.Verify[0].Format, "{jwt}")+token)
+	d := f.Delivery("/hooks/" + f.Name)
+	d.Arrived = f.now
+	d.Header.Set(f.Verify[0].Header[0], strings.TrimSuffix(f.Verify[0].Format, "{jwt}")+token)
 	return d
 }
 
@@ -111,8 +111,8 @@ func TestTokens(t *testing.T) {
 	n := startNode(t)
 	for name, oracle := range tokenSDKs {
 		t.Run(name, func(t *testing.T) {
-			b := prepareToken(t, name)
-			agreeOn(t, b.fixture, b.deliver(t, nil), tokenDifferences[name], n.verifier(oracle))
+			f := prepareToken(t, name)
+			agreeOn(t, f.fixture, f.deliver(t, nil), tokenDifferences[name], n.verifier(oracle))
 		})
 	}
 	hour := time.Hour
@@ -130,12 +130,12 @@ func TestTokens(t *testing.T) {
 		"wrong sha256":              {"netlify", map[string]any{"sha256": hex.EncodeToString(make([]byte, 32))}},
 	} {
 		t.Run(c.preset+" "+name, func(t *testing.T) {
-			b := prepareToken(t, c.preset)
-			d := b.deliver(t, c.change)
-			if b.ours(d) == nil {
+			f := prepareToken(t, c.preset)
+			d := f.deliver(t, c.change)
+			if f.ours(d) == nil {
 				t.Error("oncegate accepts the invalid token")
 			}
-			if n.verifier(tokenSDKs[c.preset])(t, b.fixture, []*delivery.Delivery{d})[0] {
+			if n.verifier(tokenSDKs[c.preset])(t, f.fixture, []*delivery.Delivery{d})[0] {
 				t.Error("the library accepts the invalid token")
 			}
 		})

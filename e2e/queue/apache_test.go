@@ -15,92 +15,92 @@ var kafkaTests = map[string]func(*consumeFixture, *apacheKafka){
 	"backlog of one key": testBacklogOfOneKey,
 	"deleted unread":     testRecordsDeletedUnread,
 	"renamed group":      testRenamedGroup,
-	"order": func(r *consumeFixture, k *apacheKafka) {
-		testHeldMessageKeepsOrderAcrossRestart(r, k.newTopic(r.t, 1))
+	"order": func(f *consumeFixture, k *apacheKafka) {
+		testHeldMessageKeepsOrderAcrossRestart(f, k.newTopic(f.t, 1))
 	},
 }
 
 // produceTo writes messages to one partition.
-func (q *topic) produceTo(partition int32, messages ...message) {
-	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+func (tp *topic) produceTo(partition int32, messages ...message) {
+	client := tp.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	defer client.Close()
 	var records []*kgo.Record
 	for _, m := range messages {
 		records = append(records, &kgo.Record{Partition: partition, Key: []byte(m.key), Value: []byte(m.body)})
 	}
-	check(q.t, client.ProduceSync(q.t.Context(), records...).FirstErr())
+	check(tp.t, client.ProduceSync(tp.t.Context(), records...).FirstErr())
 }
 
 // The backlog has more bytes than a consumer keeps in memory for all partitions together.
-func testBacklogOfOneKey(r *consumeFixture, k *apacheKafka) {
-	q := k.newTopic(r.t, 2)
-	awaitPause, resume := r.pauseAt("a-0")
+func testBacklogOfOneKey(f *consumeFixture, k *apacheKafka) {
+	tp := k.newTopic(f.t, 2)
+	awaitPause, resume := f.pauseAt("a-0")
 	backlog := events("a-", 600)
 	for i := range backlog {
 		backlog[i].body += strings.Repeat(" ", 40<<10)
 	}
-	q.produceTo(0, backlog...)
-	r.add("enrol", q, "app_limit: 10m").consume()
+	tp.produceTo(0, backlog...)
+	f.add("enrol", tp, "app_limit: 10m").consume()
 	awaitPause()
 	for round := range 3 {
-		q.produceTo(1, events(fmt.Sprint("other", round, "_"), 10)...)
-		r.awaitEffects(10 * (round + 1))
+		tp.produceTo(1, events(fmt.Sprint("other", round, "_"), 10)...)
+		f.awaitEffects(10 * (round + 1))
 	}
 	resume()
-	r.awaitEmpty(q)
-	for i, id := range r.effects()[30:] {
+	f.awaitEmpty(tp)
+	for i, id := range f.effects()[30:] {
 		if want := fmt.Sprint("a-", i); id != want {
-			r.t.Fatalf("%s ran in place of %s", id, want)
+			f.t.Fatalf("%s ran in place of %s", id, want)
 		}
 	}
-	r.awaitEffects(30 + len(backlog))
+	f.awaitEffects(30 + len(backlog))
 }
 
 // Retention empties one partition, and deletes the start of the other.
-func testRecordsDeletedUnread(r *consumeFixture, k *apacheKafka) {
-	q := k.newTopic(r.t, 2)
-	q.produceTo(0, event("a"))
-	q.produceTo(1, event("b"))
-	g := r.add("enrol", q).consume()
-	r.awaitEmpty(q)
-	g.Stop(r.t)
-	q.produceTo(0, events("lost", 30)...)
-	q.produceTo(1, events("lost", 20)...)
-	q.setConfig("retention.ms", "1")
-	testenv.EventuallyWithin(r.t, limit, "the records are deleted", func() bool {
-		starts, err := q.admin.ListStartOffsets(r.t.Context(), q.name)
-		return err == nil && starts[q.name][0].Offset+starts[q.name][1].Offset == 52
+func testRecordsDeletedUnread(f *consumeFixture, k *apacheKafka) {
+	tp := k.newTopic(f.t, 2)
+	tp.produceTo(0, event("a"))
+	tp.produceTo(1, event("b"))
+	g := f.add("enrol", tp).consume()
+	f.awaitEmpty(tp)
+	g.Stop(f.t)
+	tp.produceTo(0, events("lost", 30)...)
+	tp.produceTo(1, events("lost", 20)...)
+	tp.setConfig("retention.ms", "1")
+	testenv.EventuallyWithin(f.t, limit, "the records are deleted", func() bool {
+		starts, err := tp.admin.ListStartOffsets(f.t.Context(), tp.name)
+		return err == nil && starts[tp.name][0].Offset+starts[tp.name][1].Offset == 52
 	})
-	q.setConfig("retention.ms", "3600000")
-	q.produceTo(1, event("c"))
-	g.Start(r.t)
-	r.awaitStatus("deleted 50 records")
-	r.wantEffects("a", "b", "c")
+	tp.setConfig("retention.ms", "3600000")
+	tp.produceTo(1, event("c"))
+	g.Start(f.t)
+	f.awaitStatus("deleted 50 records")
+	f.wantEffects("a", "b", "c")
 }
 
-func (q *topic) setConfig(name, value string) {
-	responses, err := q.admin.AlterTopicConfigs(q.t.Context(), []kadm.AlterConfig{{Name: name, Value: &value}}, q.name)
-	check(q.t, err)
-	check(q.t, responses[0].Err)
+func (tp *topic) setConfig(name, value string) {
+	responses, err := tp.admin.AlterTopicConfigs(tp.t.Context(), []kadm.AlterConfig{{Name: name, Value: &value}}, tp.name)
+	check(tp.t, err)
+	check(tp.t, responses[0].Err)
 }
 
-func testRenamedGroup(r *consumeFixture, k *apacheKafka) {
-	q := k.newTopic(r.t, 1)
-	renamed := describedQueue{q, strings.Replace(q.source(), "group: "+q.name, "group: renamed", 1)}
-	r.store += fmt.Sprintf("\nnamespace: %s\nstore: %s", q.name, servers.Redis(r.t).URL)
-	q.publish(event("a"))
-	r.add("enrol", q, byID).consume()
-	r.awaitEmpty(q)
-	r.gate.Stop(r.t)
+func testRenamedGroup(f *consumeFixture, k *apacheKafka) {
+	tp := k.newTopic(f.t, 1)
+	renamed := describedQueue{tp, strings.Replace(tp.source(), "group: "+tp.name, "group: renamed", 1)}
+	f.store += fmt.Sprintf("\nnamespace: %s\nstore: %s", tp.name, servers.Redis(f.t).URL)
+	tp.publish(event("a"))
+	f.add("enrol", tp, byID).consume()
+	f.awaitEmpty(tp)
+	f.gate.Stop(f.t)
 
-	oldScope := fmt.Sprintf("scope: kafka/%s/%[1]s", q.name)
-	r.queues = ""
-	r.add("enrol", renamed, byID).consume()
-	r.awaitStatus("if this is a rename, set `" + oldScope + "`")
-	r.gate.Stop(r.t)
+	oldScope := fmt.Sprintf("scope: kafka/%s/%[1]s", tp.name)
+	f.queues = ""
+	f.add("enrol", renamed, byID).consume()
+	f.awaitStatus("if this is a rename, set `" + oldScope + "`")
+	f.gate.Stop(f.t)
 
-	r.queues = ""
-	r.add("enrol", renamed, byID, oldScope).consume()
-	r.awaitOutcome("duplicate", 1)
-	r.wantEffects("a")
+	f.queues = ""
+	f.add("enrol", renamed, byID, oldScope).consume()
+	f.awaitOutcome("duplicate", 1)
+	f.wantEffects("a")
 }

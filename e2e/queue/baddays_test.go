@@ -232,8 +232,8 @@ func live(t *testing.T, app *laravelSite, b broker, d day, consumer string) dayR
 		settings.Backoff = outageBackoff
 	}
 	r := &dayRun{host: newHost(t), day: d, app: app, name: queueName()}
-	if s, ok := b.(*elasticMQ); ok && d.ordered {
-		r.queue = s.create(t, queueName()+".fifo", settings.Tries)
+	if e, ok := b.(*elasticMQ); ok && d.ordered {
+		r.queue = e.create(t, queueName()+".fifo", settings.Tries)
 	} else {
 		r.queue = b.newQueue(t, settings.Tries)
 	}

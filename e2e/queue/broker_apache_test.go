@@ -157,10 +157,10 @@ type apacheTopic struct {
 
 // tapAcks uses a listener that advertises the proxy, because a Kafka client would otherwise
 // discover the broker's real address and bypass it.
-func (q apacheTopic) tapAcks(_ *testing.T, drop func() bool) string {
-	q.cluster.taps.Store(q.name, drop)
-	q.settings = ", instance_id: pod-0" // so that a killed consumer gets its partitions back as soon as it restarts
-	return strings.Replace(q.source(), q.addr, q.cluster.nodes[0].tapped, 1)
+func (at apacheTopic) tapAcks(_ *testing.T, drop func() bool) string {
+	at.cluster.taps.Store(at.name, drop)
+	at.settings = ", instance_id: pod-0" // so that a killed consumer gets its partitions back as soon as it restarts
+	return strings.Replace(at.source(), at.addr, at.cluster.nodes[0].tapped, 1)
 }
 
 func (k *apacheKafka) dropsCommit(sent []byte) (drops bool) {

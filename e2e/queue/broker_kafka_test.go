@@ -57,81 +57,81 @@ type topic struct {
 
 // newTopic creates a topic. Each config has the form name=value.
 func (k *kafka) newTopic(t *testing.T, partitions int32, configs ...string) *topic {
-	q := &topic{kafka: k, t: t, name: queueName()}
-	q.create(partitions, configs...)
-	return q
+	tp := &topic{kafka: k, t: t, name: queueName()}
+	tp.create(partitions, configs...)
+	return tp
 }
 
-func (q *topic) create(partitions int32, configs ...string) {
+func (tp *topic) create(partitions int32, configs ...string) {
 	byName := map[string]*string{}
 	for _, config := range configs {
 		name, value, _ := strings.Cut(config, "=")
 		byName[name] = &value
 	}
-	_, err := q.admin.CreateTopic(q.t.Context(), partitions, -1, byName, q.name)
-	check(q.t, err)
-	testenv.EventuallyWithin(q.t, limit, "the topic has leaders", func() bool {
-		ends, err := q.admin.ListEndOffsets(q.t.Context(), q.name)
-		return cmp.Or(err, ends.Error()) == nil && len(ends[q.name]) == int(partitions)
+	_, err := tp.admin.CreateTopic(tp.t.Context(), partitions, -1, byName, tp.name)
+	check(tp.t, err)
+	testenv.EventuallyWithin(tp.t, limit, "the topic has leaders", func() bool {
+		ends, err := tp.admin.ListEndOffsets(tp.t.Context(), tp.name)
+		return cmp.Or(err, ends.Error()) == nil && len(ends[tp.name]) == int(partitions)
 	})
 }
 
-func (q *topic) delete() {
-	_, err := q.admin.DeleteTopic(q.t.Context(), q.name)
-	check(q.t, err)
+func (tp *topic) delete() {
+	_, err := tp.admin.DeleteTopic(tp.t.Context(), tp.name)
+	check(tp.t, err)
 }
 
-func (q *topic) deadLetterTopic() *topic {
-	return &topic{kafka: q.kafka, t: q.t, name: q.name + ".DLT"}
+func (tp *topic) deadLetterTopic() *topic {
+	return &topic{kafka: tp.kafka, t: tp.t, name: tp.name + ".DLT"}
 }
 
-func (q *topic) source() string {
-	return fmt.Sprintf("kafka: {brokers: %q, topic: %s, group: %[2]s%s}", q.addr, q.name, q.settings)
+func (tp *topic) source() string {
+	return fmt.Sprintf("kafka: {brokers: %q, topic: %s, group: %[2]s%s}", tp.addr, tp.name, tp.settings)
 }
 
-func (q *topic) client(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(kafkaOptions(q.addr, append(options, kgo.DefaultProduceTopic(q.name))...)...)
-	check(q.t, err)
+func (tp *topic) client(options ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(kafkaOptions(tp.addr, append(options, kgo.DefaultProduceTopic(tp.name))...)...)
+	check(tp.t, err)
 	return client
 }
 
-func (q *topic) publish(messages ...message) {
+func (tp *topic) publish(messages ...message) {
 	var records []*kgo.Record
 	for _, m := range messages {
 		records = append(records, kgo.KeyStringRecord(m.key, m.body))
 	}
-	q.produce(records...)
+	tp.produce(records...)
 }
 
-func (q *topic) produce(records ...*kgo.Record) {
-	client := q.client()
+func (tp *topic) produce(records ...*kgo.Record) {
+	client := tp.client()
 	defer client.Close()
-	check(q.t, client.ProduceSync(q.t.Context(), records...).FirstErr())
+	check(tp.t, client.ProduceSync(tp.t.Context(), records...).FirstErr())
 }
 
 // unfinished returns 0 if the topic does not exist. It waits while a broker is unavailable.
-func (q *topic) unfinished() (n int) {
-	testenv.EventuallyWithin(q.t, limit, "the offsets can be read", func() bool {
+func (tp *topic) unfinished() (n int) {
+	testenv.EventuallyWithin(tp.t, limit, "the offsets can be read", func() bool {
 		n = 0
-		ends, err := q.admin.ListEndOffsets(q.t.Context(), q.name)
+		ends, err := tp.admin.ListEndOffsets(tp.t.Context(), tp.name)
 		if err = cmp.Or(err, ends.Error()); err != nil {
 			return errors.Is(err, kerr.UnknownTopicOrPartition)
 		}
-		commits, err := q.admin.FetchOffsets(q.t.Context(), q.name)
-		for id, end := range ends[q.name] {
-			n += int(end.Offset - commits[q.name][id].At)
+		commits, err := tp.admin.FetchOffsets(tp.t.Context(), tp.name)
+		for id, end := range ends[tp.name] {
+			n += int(end.Offset - commits[tp.name][id].At)
 		}
 		return err == nil || errors.Is(err, kerr.GroupIDNotFound)
 	})
 	return n
 }
 
-func (q *topic) deadLetters() (dead []message) {
-	letters := q.deadLetterTopic()
-	n, client := letters.unfinished(), q.client(kgo.ConsumeTopics(letters.name))
+func (tp *topic) deadLetters() (dead []message) {
+	letters := tp.deadLetterTopic()
+	n, client := letters.unfinished(), tp.client(kgo.ConsumeTopics(letters.name))
 	defer client.Close()
 	for len(dead) < n {
-		for _, record := range client.PollFetches(q.t.Context()).Records() {
+		for _, record := range client.PollFetches(tp.t.Context()).Records() {
 			letter := message{body: string(record.Value)}
 			for _, h := range record.Headers {
 				if h.Key == "kafka_dlt-exception-message" {
@@ -144,6 +144,6 @@ func (q *topic) deadLetters() (dead []message) {
 	return dead
 }
 
-func (q *topic) plainConsumer() plainConsumer {
-	return plainConsumer{Broker: "kafka", Address: q.addr, Queue: q.name}
+func (tp *topic) plainConsumer() plainConsumer {
+	return plainConsumer{Broker: "kafka", Address: tp.addr, Queue: tp.name}
 }

@@ -38,23 +38,23 @@ rest-stats.enabled = false
 
 func newElasticMQ(t *testing.T) *elasticMQ {
 	h, port := newHost(t), testenv.Port(t)
-	s := &elasticMQ{endpoint: fmt.Sprint("http://127.0.0.1:", port)}
-	s.client = newSQSClient(s.endpoint)
+	e := &elasticMQ{endpoint: fmt.Sprint("http://127.0.0.1:", port)}
+	e.client = newSQSClient(e.endpoint)
 	h.write("elasticmq.conf", fmt.Sprintf(elasticMQConfig, port))
 	server := java(t, "elasticmq", "-Dconfig.file="+h.dir+"/elasticmq.conf", "org.elasticmq.server.Main")
 	server.Ready = func() error {
-		_, err := s.client.ListQueues(t.Context(), nil)
+		_, err := e.client.ListQueues(t.Context(), nil)
 		return err
 	}
-	s.Process = testenv.Run(t, server)
-	return s
+	e.Process = testenv.Run(t, server)
+	return e
 }
 
 // restart only freezes the server for a while, because it keeps its messages in memory.
-func (s *elasticMQ) restart(t *testing.T) {
-	s.Pause(t)
+func (e *elasticMQ) restart(t *testing.T) {
+	e.Pause(t)
 	time.Sleep(4 * time.Second)
-	s.Resume(t)
+	e.Resume(t)
 }
 
 type sqsQueue struct {
@@ -65,23 +65,23 @@ type sqsQueue struct {
 	dead      *sqsQueue // nil if there is no redrive policy
 }
 
-func (s *elasticMQ) newQueue(t *testing.T, tries int) brokerQueue {
-	return s.create(t, queueName(), tries)
+func (e *elasticMQ) newQueue(t *testing.T, tries int) brokerQueue {
+	return e.create(t, queueName(), tries)
 }
 
 // create makes a queue with a visibility timeout of one second. If maxReceives is 0, it has no
 // redrive policy.
-func (s *elasticMQ) create(t *testing.T, name string, maxReceives int) *sqsQueue {
-	q := &sqsQueue{elasticMQ: s, t: t, name: name}
+func (e *elasticMQ) create(t *testing.T, name string, maxReceives int) *sqsQueue {
+	q := &sqsQueue{elasticMQ: e, t: t, name: name}
 	attributes := map[string]string{"VisibilityTimeout": "1"}
 	if q.fifo() {
 		attributes["FifoQueue"] = "true"
 	}
 	if maxReceives > 0 {
-		q.dead = s.create(t, "dead-"+name, 0)
+		q.dead = e.create(t, "dead-"+name, 0)
 		attributes["RedrivePolicy"] = q.redrivePolicy(maxReceives)
 	}
-	out, err := s.client.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
+	out, err := e.client.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
 	check(t, err)
 	q.url = *out.QueueUrl
 	return q

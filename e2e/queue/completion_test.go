@@ -20,52 +20,52 @@ func TestOpenTransactionLosesNoJobs(t *testing.T) {
 		"listener":          {"database", holding, `app("queue")->after(fn ($e) => $e->job === $this->job ? DB::beginTransaction() : null);`, "a b c"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := servedLaravelFixture(t, c.driver, c.scopes)
-			r.run(`Queue::bulk([new Runs('a', 'if ($this->attempts() === 1) {` + c.code + `}'), new Job('b'), new Job('c')]);`)
-			r.wantExit(r.worker("--tries=3"), 0)
-			r.want(ledger, c.want)
+			f := servedLaravelFixture(t, c.driver, c.scopes)
+			f.run(`Queue::bulk([new Runs('a', 'if ($this->attempts() === 1) {` + c.code + `}'), new Job('b'), new Job('c')]);`)
+			f.wantExit(f.worker("--tries=3"), 0)
+			f.want(ledger, c.want)
 		})
 	}
 }
 
 func TestJobInListenersTransactionIsDoneAfterCommit(t *testing.T) {
-	r := servedLaravelFixture(t, "database", held)
-	r.onBoot(`
+	f := servedLaravelFixture(t, "database", held)
+	f.onBoot(`
 		Queue::before(fn ($event) => $event->job->attempts() === 1 ? DB::beginTransaction() : null);
 		Queue::after(fn ($event) => $event->job->resolveName() === Enrol::class ? DB::rollBack() : DB::commit());`)
-	r.run(`Queue::bulk([new Job('killed'), new Job('committed'), new Enrol('rolled-back')]);`)
-	r.killAt("killed pushed", noTimeout)
-	r.wantExit(r.worker(noTimeout), 0)
-	r.want(ledger, "committed killed:failed rolled-back:failed")
-	r.wantCount("jobs", "fresh", 1)
+	f.run(`Queue::bulk([new Job('killed'), new Job('committed'), new Enrol('rolled-back')]);`)
+	f.killAt("killed pushed", noTimeout)
+	f.wantExit(f.worker(noTimeout), 0)
+	f.want(ledger, "committed killed:failed rolled-back:failed")
+	f.wantCount("jobs", "fresh", 1)
 }
 
 func TestJobIsHeldIfDeferredWorkIsLost(t *testing.T) {
 	needsCurrentLaravel(t)
-	r := servedLaravelFixture(t, "database", held)
-	r.run(`foreach (['a', 'b'] as $name) dispatch(new Runs($name, "defer(fn () => Ledger::write('$name:deferred'))"));`)
-	r.killAt("a pushed", noTimeout)
-	r.wantExit(r.worker(noTimeout), 0)
-	r.want(ledger, "a a:failed b b:deferred")
-	r.wantCount("jobs", "fresh", 1)
+	f := servedLaravelFixture(t, "database", held)
+	f.run(`foreach (['a', 'b'] as $name) dispatch(new Runs($name, "defer(fn () => Ledger::write('$name:deferred'))"));`)
+	f.killAt("a pushed", noTimeout)
+	f.wantExit(f.worker(noTimeout), 0)
+	f.want(ledger, "a a:failed b b:deferred")
+	f.wantCount("jobs", "fresh", 1)
 }
 
 func TestJobIsHeldIfAfterResponseWorkIsLost(t *testing.T) {
-	r := servedLaravelFixture(t, "database", held)
-	r.run(`foreach (['a', 'b'] as $name) dispatch(new Runs($name, "dispatch(new Job('$name:after'))->afterResponse()"));`)
-	r.killAt("a pushed", noTimeout)
-	r.wantExit(r.worker(noTimeout), 0)
-	r.want(ledger, "a a:failed b b:after")
-	r.wantCount("jobs", "fresh", 1)
+	f := servedLaravelFixture(t, "database", held)
+	f.run(`foreach (['a', 'b'] as $name) dispatch(new Runs($name, "dispatch(new Job('$name:after'))->afterResponse()"));`)
+	f.killAt("a pushed", noTimeout)
+	f.wantExit(f.worker(noTimeout), 0)
+	f.want(ledger, "a a:failed b b:after")
+	f.wantCount("jobs", "fresh", 1)
 }
 
 func TestChainOnFailoverConnectionRunsOnce(t *testing.T) {
 	needsCurrentLaravel(t)
-	r := servedLaravelFixture(t, "database", holding)
-	r.run(`Bus::chain([new Job('a'), new Job('b'), new Job('c')])->onConnection('failover')->dispatch();`)
-	r.killAt("a pushed")
-	r.wantExit(r.worker(), 0)
-	r.want(ledger, "a b c")
+	f := servedLaravelFixture(t, "database", holding)
+	f.run(`Bus::chain([new Job('a'), new Job('b'), new Job('c')])->onConnection('failover')->dispatch();`)
+	f.killAt("a pushed")
+	f.wantExit(f.worker(), 0)
+	f.want(ledger, "a b c")
 }
 
 func TestSkippedJobPassesOnItsContext(t *testing.T) {
@@ -77,11 +77,11 @@ func TestSkippedJobPassesOnItsContext(t *testing.T) {
 		"too large": {`Context::add("shown", str_repeat("x", 100000))`, "a a:failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := servedLaravelFixture(t, "database", held)
-			r.run(`context(['shown' => 'old']); Bus::chain([new Runs('a', '` + c.code + `'), new ReadsContext('b')])->dispatch();`)
-			r.killAt("a settled", noTimeout)
-			r.wantExit(r.worker(noTimeout), 0)
-			r.want(ledger, c.want)
+			f := servedLaravelFixture(t, "database", held)
+			f.run(`context(['shown' => 'old']); Bus::chain([new Runs('a', '` + c.code + `'), new ReadsContext('b')])->dispatch();`)
+			f.killAt("a settled", noTimeout)
+			f.wantExit(f.worker(noTimeout), 0)
+			f.want(ledger, c.want)
 		})
 	}
 }
@@ -106,21 +106,21 @@ func TestJobThatLeavesATransactionOpenIsNotRepeated(t *testing.T) {
 			}
 			t.Run(string(db)+"/"+c.name, func(t *testing.T) {
 				t.Parallel()
-				r := newLaravelFixtureOn(t, db, "redis")
+				f := newLaravelFixtureOn(t, db, "redis")
 				if c.scopes == "" {
-					r.artisan = "artisan"
+					f.artisan = "artisan"
 				} else {
-					r.serve(c.scopes)
+					f.serve(c.scopes)
 				}
-				r.checkOpenTransactions(c.afterWrite)
+				f.checkOpenTransactions(c.afterWrite)
 			})
 		}
 	}
 }
 
-func (r *laravelFixture) checkOpenTransactions(afterWrite string) {
+func (f *laravelFixture) checkOpenTransactions(afterWrite string) {
 	job := func(code string) string { return `new LeavesTransactionOpen('a', '` + code + `')` }
-	r.runCases(`
+	f.runCases(`
 		Event::listen('looping', fn () => DB::rollBack(0));
 		Event::listen(\Illuminate\Mail\Events\MessageSent::class, function () { file_put_contents('mail.log', 'x', FILE_APPEND); });`,
 		map[string]jobCase{
@@ -131,7 +131,7 @@ func (r *laravelFixture) checkOpenTransactions(afterWrite string) {
 			"write":          {job(`Ledger::write("b")`), afterWrite},
 			"write with PDO": {job(`DB::getPdo()->exec("DELETE FROM ledger")`), afterWrite},
 		})
-	if mail, err := os.ReadFile(r.dir + "/mail.log"); len(mail) != 1 {
-		r.t.Errorf("%d messages were sent (error: %v)", len(mail), err)
+	if mail, err := os.ReadFile(f.dir + "/mail.log"); len(mail) != 1 {
+		f.t.Errorf("%d messages were sent (error: %v)", len(mail), err)
 	}
 }

@@ -41,25 +41,25 @@ type request struct {
 }
 
 func newConsumeFixture(t *testing.T) *consumeFixture {
-	r := &consumeFixture{host: newHost(t), requests: map[string]request{}, store: "store_timeout: 20s"}
-	r.env = slices.Clone(awsEnv)
+	f := &consumeFixture{host: newHost(t), requests: map[string]request{}, store: "store_timeout: 20s"}
+	f.env = slices.Clone(awsEnv)
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /enrol", r.enrol)
-	r.app = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		if r.maintenance.Load() {
+	mux.HandleFunc("POST /enrol", f.enrol)
+	f.app = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if f.maintenance.Load() {
 			w.Header().Set("Retry-After", "0")
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
 		mux.ServeHTTP(w, req)
 	}))
-	t.Cleanup(r.app.Close)
-	return r
+	t.Cleanup(f.app.Close)
+	return f
 }
 
 // enrol is the app's handler. It identifies an event by the ID in the body, or else by the
 // message key.
-func (r *consumeFixture) enrol(w http.ResponseWriter, req *http.Request) {
+func (f *consumeFixture) enrol(w http.ResponseWriter, req *http.Request) {
 	body, err := io.ReadAll(req.Body)
 	if err != nil {
 		panic(http.ErrAbortHandler)
@@ -67,34 +67,34 @@ func (r *consumeFixture) enrol(w http.ResponseWriter, req *http.Request) {
 	e := struct{ ID string }{req.Header.Get("Oncegate-Message-Key")}
 	json.Unmarshal(body, &e)
 	effect := func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.ledger, r.requests[e.ID] = append(r.ledger, e.ID), request{req.Header, string(body)}
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.ledger, f.requests[e.ID] = append(f.ledger, e.ID), request{req.Header, string(body)}
 	}
-	if r.around == nil {
+	if f.around == nil {
 		effect()
 		return
 	}
-	w.WriteHeader(r.around(e.ID, effect))
+	w.WriteHeader(f.around(e.ID, effect))
 }
 
 // pauseAt makes the handler pause just before the given event takes effect. awaitPause waits
 // until the handler has paused, and resume lets it continue.
-func (r *consumeFixture) pauseAt(event string) (awaitPause, resume func()) {
+func (f *consumeFixture) pauseAt(event string) (awaitPause, resume func()) {
 	paused, resumed := make(chan struct{}, 100), make(chan struct{})
-	r.around = func(id string, effect func()) int {
+	f.around = func(id string, effect func()) int {
 		if id == event {
 			paused <- struct{}{}
 			select {
 			case <-resumed:
-			case <-r.t.Context().Done():
+			case <-f.t.Context().Done():
 			}
 		}
 		effect()
 		return http.StatusOK
 	}
 	return func() {
-		testenv.EventuallyWithin(r.t, limit, event+" is being handled", func() bool { return len(paused) > 0 })
+		testenv.EventuallyWithin(f.t, limit, event+" is being handled", func() bool { return len(paused) > 0 })
 	}, func() { close(resumed) }
 }
 
@@ -114,46 +114,46 @@ func events(prefix string, n int) (messages []message) {
 
 const byID = "key: {json: /id}"
 
-func (r *consumeFixture) add(name string, q queue, settings ...string) *consumeFixture {
-	r.queues += fmt.Sprintf("\n  %s: {%s}", name, strings.Join(append(settings, q.source(), "path: /enrol, backoff: 20ms"), ", "))
-	return r
+func (f *consumeFixture) add(name string, q queue, settings ...string) *consumeFixture {
+	f.queues += fmt.Sprintf("\n  %s: {%s}", name, strings.Join(append(settings, q.source(), "path: /enrol, backoff: 20ms"), ", "))
+	return f
 }
 
 // consume starts a replica and makes it the target of later admin commands.
-func (r *consumeFixture) consume() *harness.Gate {
-	r.gate = binary.Serve(r.t, harness.Config{Command: "consume", Upstream: r.app.URL, Top: r.store + "\nqueues:" + r.queues, Routes: " {}", Env: r.env})
-	return r.gate
+func (f *consumeFixture) consume() *harness.Gate {
+	f.gate = binary.Serve(f.t, harness.Config{Command: "consume", Upstream: f.app.URL, Top: f.store + "\nqueues:" + f.queues, Routes: " {}", Env: f.env})
+	return f.gate
 }
 
-func (r *consumeFixture) effects() []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.ledger)
+func (f *consumeFixture) effects() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.ledger)
 }
 
-func (r *consumeFixture) request(id string) request {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.requests[id]
+func (f *consumeFixture) request(id string) request {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.requests[id]
 }
 
-func (r *consumeFixture) awaitEffects(n int) {
-	r.t.Helper()
-	testenv.EventuallyWithin(r.t, limit, fmt.Sprint("there are ", n, " effects"), func() bool { return len(r.effects()) >= n })
+func (f *consumeFixture) awaitEffects(n int) {
+	f.t.Helper()
+	testenv.EventuallyWithin(f.t, limit, fmt.Sprint("there are ", n, " effects"), func() bool { return len(f.effects()) >= n })
 }
 
 // wantEffects checks that the app has recorded exactly these effects, in any order.
-func (r *consumeFixture) wantEffects(want ...string) {
-	r.t.Helper()
-	if got := slices.Sorted(slices.Values(r.effects())); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		r.t.Fatalf("effects:\n got %s\nwant %s", got, slices.Sorted(slices.Values(want)))
+func (f *consumeFixture) wantEffects(want ...string) {
+	f.t.Helper()
+	if got := slices.Sorted(slices.Values(f.effects())); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+		f.t.Fatalf("effects:\n got %s\nwant %s", got, slices.Sorted(slices.Values(want)))
 	}
 }
 
-func (r *consumeFixture) wantDeadLetters(q queue, n int) {
-	r.t.Helper()
+func (f *consumeFixture) wantDeadLetters(q queue, n int) {
+	f.t.Helper()
 	if dead := q.deadLetters(); len(dead) != n {
-		r.t.Errorf("got %d dead letters, want %d: %.1000q", len(dead), n, dead)
+		f.t.Errorf("got %d dead letters, want %d: %.1000q", len(dead), n, dead)
 	}
 }
 
@@ -168,9 +168,9 @@ func (h *host) awaitStatus(text string) {
 	})
 }
 
-func (r *consumeFixture) awaitOutcome(outcome string, n float64) {
-	r.t.Helper()
-	testenv.EventuallyWithin(r.t, limit, fmt.Sprint(n, " messages are ", outcome), func() bool { return r.gate.Metric(r.t, "oncegate_queue_messages_total", "outcome="+outcome) >= n })
+func (f *consumeFixture) awaitOutcome(outcome string, n float64) {
+	f.t.Helper()
+	testenv.EventuallyWithin(f.t, limit, fmt.Sprint(n, " messages are ", outcome), func() bool { return f.gate.Metric(f.t, "oncegate_queue_messages_total", "outcome="+outcome) >= n })
 }
 
 // awaitEmpty waits until the broker and the latest replica have no unfinished messages.
@@ -182,9 +182,9 @@ func (h *host) awaitEmpty(q queue) {
 // decideHeld acts as an operator: it marks each held event done if the app has recorded its
 // effect, and otherwise retries it. It skips events that may still be running and ignores
 // rejected commands, so call it repeatedly.
-func (r *consumeFixture) decideHeld() {
-	list := r.operate("events", "list", "--needs-attention", "--json")
-	list.Wait(r.t, limit)
+func (f *consumeFixture) decideHeld() {
+	list := f.operate("events", "list", "--needs-attention", "--json")
+	list.Wait(f.t, limit)
 	for line := range strings.Lines(string(list.Output().Bytes())) {
 		var claim struct {
 			Scope, Key string
@@ -194,9 +194,9 @@ func (r *consumeFixture) decideHeld() {
 			continue
 		}
 		verb := "retry"
-		if slices.Contains(r.effects(), claim.Key) {
+		if slices.Contains(f.effects(), claim.Key) {
 			verb = "mark-done"
 		}
-		defer r.operate("events", verb, claim.Scope+":"+claim.Key, "--reason", "checked", "--yes").Wait(r.t, limit)
+		defer f.operate("events", verb, claim.Scope+":"+claim.Key, "--reason", "checked", "--yes").Wait(f.t, limit)
 	}
 }

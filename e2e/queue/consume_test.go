@@ -59,9 +59,9 @@ func runEach[B broker](t *testing.T, tests map[string]func(*consumeFixture, B), 
 
 // testRunOfPoisonMessages publishes more bad messages than the consumer normally takes from SQS or
 // RabbitMQ at a time. The good one behind them must run, and the bad ones must become dead letters.
-func testRunOfPoisonMessages(r *consumeFixture, q brokerQueue) {
+func testRunOfPoisonMessages(f *consumeFixture, q brokerQueue) {
 	const bad = 16
-	r.around = func(id string, effect func()) int {
+	f.around = func(id string, effect func()) int {
 		if strings.HasPrefix(id, "poison") {
 			return http.StatusInternalServerError
 		}
@@ -69,17 +69,17 @@ func testRunOfPoisonMessages(r *consumeFixture, q brokerQueue) {
 		return http.StatusOK
 	}
 	q.publish(append(events("poison", bad), event("good"))...)
-	r.add("enrol", q, byID, "tries: 2, concurrency: 1").consume()
-	r.awaitEffects(1)
-	r.awaitOutcome("dead", bad)
-	r.awaitEmpty(q)
-	r.wantDeadLetters(q, bad)
-	r.awaitStatus("moved 16 messages to its dead-letter queue")
+	f.add("enrol", q, byID, "tries: 2, concurrency: 1").consume()
+	f.awaitEffects(1)
+	f.awaitOutcome("dead", bad)
+	f.awaitEmpty(q)
+	f.wantDeadLetters(q, bad)
+	f.awaitStatus("moved 16 messages to its dead-letter queue")
 }
 
-func testDeadLetters(r *consumeFixture, q brokerQueue) {
+func testDeadLetters(f *consumeFixture, q brokerQueue) {
 	var tries atomic.Int32
-	r.around = func(id string, effect func()) int {
+	f.around = func(id string, effect func()) int {
 		if id == "poison" {
 			tries.Add(1)
 			return http.StatusUnprocessableEntity
@@ -88,20 +88,20 @@ func testDeadLetters(r *consumeFixture, q brokerQueue) {
 		return http.StatusNoContent
 	}
 	q.publish(event("poison"), message{body: "{}"}, event("good"), event("good"))
-	r.add("enrol", q, byID, "tries: 2").consume()
-	r.awaitOutcome("dead", 2)
-	r.awaitOutcome("duplicate", 1)
-	r.awaitEmpty(q)
-	r.wantEffects("good")
+	f.add("enrol", q, byID, "tries: 2").consume()
+	f.awaitOutcome("dead", 2)
+	f.awaitOutcome("duplicate", 1)
+	f.awaitEmpty(q)
+	f.wantEffects("good")
 	dead := q.deadLetters()
 	_, withoutReason := q.(*sqsQueue)
 	for body, reason := range map[string]string{event("poison").body: "the app responded with 422", "{}": "unkeyed"} {
 		if !slices.ContainsFunc(dead, func(m message) bool { return m.body == body && (withoutReason || strings.HasPrefix(m.key, reason)) }) {
-			r.t.Errorf("the dead letters are %q, without %s for %q", dead, body, reason)
+			f.t.Errorf("the dead letters are %q, without %s for %q", dead, body, reason)
 		}
 	}
 	if tries.Load() != 2 {
-		r.t.Errorf("the failing message was tried %d times, want 2", tries.Load())
+		f.t.Errorf("the failing message was tried %d times, want 2", tries.Load())
 	}
 }
 
@@ -114,42 +114,42 @@ func testReject(t *testing.T, b rabbitMQ) {
 	testenv.EventuallyWithin(t, limit, "the message is in the dead-letter queue", func() bool { return slices.Equal(q.deadLetters(), []message{{"rejected", "{}"}}) })
 }
 
-func testDrain(r *consumeFixture, q brokerQueue) {
-	awaitPause, resume := r.pauseAt("slow")
+func testDrain(f *consumeFixture, q brokerQueue) {
+	awaitPause, resume := f.pauseAt("slow")
 	q.publish(event("slow"))
-	r.store += "\ndrain_timeout: 2m"
-	g := r.add("enrol", q, byID, "app_limit: 2m").consume()
+	f.store += "\ndrain_timeout: 2m"
+	g := f.add("enrol", q, byID, "app_limit: 2m").consume()
 	awaitPause()
-	g.Signal(r.t, syscall.SIGTERM)
-	awaitOutput(r.t, g.Process, "stopping")
+	g.Signal(f.t, syscall.SIGTERM)
+	awaitOutput(f.t, g.Process, "stopping")
 	resume()
-	r.wantExit(g.Process, 0)
-	testenv.EventuallyWithin(r.t, limit, "the message is acknowledged", func() bool { return q.unfinished() == 0 })
-	r.wantEffects("slow")
+	f.wantExit(g.Process, 0)
+	testenv.EventuallyWithin(f.t, limit, "the message is acknowledged", func() bool { return q.unfinished() == 0 })
+	f.wantEffects("slow")
 }
 
 // testParking checks that a held message moves to the inbox, does not block the queue, and
 // runs when an operator retries it.
-func testParking(r *consumeFixture, q brokerQueue) {
-	r.crashOnceAt("held")
+func testParking(f *consumeFixture, q brokerQueue) {
+	f.crashOnceAt("held")
 	q.publish(event("held"), event("other"))
-	r.add("enrol", q, byID, "on_unknown: hold").consume()
-	r.awaitOutcome("parked", 1)
-	r.awaitOutcome("done", 1)
+	f.add("enrol", q, byID, "on_unknown: hold").consume()
+	f.awaitOutcome("parked", 1)
+	f.awaitOutcome("done", 1)
 	q.publish(event("held"))
-	r.awaitOutcome("duplicate", 1)
-	r.awaitEmpty(q)
-	r.wantEffects("other")
-	testenv.EventuallyWithin(r.t, limit, "the held event has run", func() bool { r.decideHeld(); return len(r.effects()) > 1 })
-	r.wantEffects("other", "held")
-	if got := r.request("held"); got.Get("Oncegate-Attempt") != "2" || got.Get("Oncegate-Queue") != "enrol" || got.body != event("held").body {
-		r.t.Errorf("unexpected request from the inbox: %v", got)
+	f.awaitOutcome("duplicate", 1)
+	f.awaitEmpty(q)
+	f.wantEffects("other")
+	testenv.EventuallyWithin(f.t, limit, "the held event has run", func() bool { f.decideHeld(); return len(f.effects()) > 1 })
+	f.wantEffects("other", "held")
+	if got := f.request("held"); got.Get("Oncegate-Attempt") != "2" || got.Get("Oncegate-Queue") != "enrol" || got.body != event("held").body {
+		f.t.Errorf("unexpected request from the inbox: %v", got)
 	}
 }
 
-func (r *consumeFixture) crashOnceAt(event string) {
+func (f *consumeFixture) crashOnceAt(event string) {
 	var crashed atomic.Bool
-	r.around = func(id string, effect func()) int {
+	f.around = func(id string, effect func()) int {
 		if id == event && !crashed.Swap(true) {
 			return http.StatusInternalServerError
 		}
@@ -158,17 +158,17 @@ func (r *consumeFixture) crashOnceAt(event string) {
 	}
 }
 
-func testHeldMessageKeepsOrderAcrossRestart(r *consumeFixture, q queue) {
-	r.crashOnceAt("a-1")
+func testHeldMessageKeepsOrderAcrossRestart(f *consumeFixture, q queue) {
+	f.crashOnceAt("a-1")
 	q.publish(event("a-1"), event("a-2"))
-	g := r.add("enrol", q, byID, "on_unknown: hold").consume()
-	r.awaitOutcome("parked", 2)
-	g.Stop(r.t)
-	g.Start(r.t)
+	g := f.add("enrol", q, byID, "on_unknown: hold").consume()
+	f.awaitOutcome("parked", 2)
+	g.Stop(f.t)
+	g.Start(f.t)
 	q.publish(event("a-3"), event("b-1"))
-	r.awaitEmpty(q)
-	testenv.EventuallyWithin(r.t, limit, "all have run", func() bool { r.decideHeld(); return len(r.effects()) >= 4 })
-	if got := strings.Join(r.effects(), " "); got != "b-1 a-1 a-2 a-3" {
-		r.t.Error(got)
+	f.awaitEmpty(q)
+	testenv.EventuallyWithin(f.t, limit, "all have run", func() bool { f.decideHeld(); return len(f.effects()) >= 4 })
+	if got := strings.Join(f.effects(), " "); got != "b-1 a-1 a-2 a-3" {
+		f.t.Error(got)
 	}
 }

@@ -42,66 +42,66 @@ type trap struct {
 
 // testFaults checks that each event takes effect exactly once despite crashes and restarts.
 func testFaults(t *testing.T, b broker) {
-	r := &faultFixture{consumeFixture: newConsumeFixture(t), byPolicy: map[string]brokerQueue{}}
-	r.store = "namespace: shop\nlease: 3s\napp_limit: 5s\ndrain_timeout: 5s\nstore: redis://" + tap(t, testenv.Redis(t).Addr, r.dropsWrite)
-	r.around = r.handle
+	f := &faultFixture{consumeFixture: newConsumeFixture(t), byPolicy: map[string]brokerQueue{}}
+	f.store = "namespace: shop\nlease: 3s\napp_limit: 5s\ndrain_timeout: 5s\nstore: redis://" + tap(t, testenv.Redis(t).Addr, f.dropsWrite)
+	f.around = f.handle
 	for _, policy := range []string{"hold", "retry"} {
-		r.byPolicy[policy] = b.newQueue(t, 1000)
-		if topic, ok := r.byPolicy[policy].(apacheTopic); ok {
+		f.byPolicy[policy] = b.newQueue(t, 1000)
+		if topic, ok := f.byPolicy[policy].(apacheTopic); ok {
 			topic.settings = ", session_timeout: 2s"
 		}
-		r.add(policy, r.byPolicy[policy], byID, "on_unknown: "+policy, "tries: 1000")
+		f.add(policy, f.byPolicy[policy], byID, "on_unknown: "+policy, "tries: 1000")
 	}
-	first := r.consume()
-	for policy := range r.byPolicy {
+	first := f.consume()
+	for policy := range f.byPolicy {
 		for _, step := range steps {
-			r.killAt(policy, step)
+			f.killAt(policy, step)
 		}
 	}
-	r.storm(b, first, r.consume(), r.consume())
+	f.storm(b, first, f.consume(), f.consume())
 	testenv.EventuallyWithin(t, limit, "every event is done", func() bool {
-		r.decideHeld()
+		f.decideHeld()
 		time.Sleep(time.Second)
-		done := r.operate("events", "list", "--json", "--status", "done", "--limit", "10000")
-		return done.Wait(t, limit) == 0 && bytes.Count(done.Output().Bytes(), []byte(`"digest"`)) >= len(r.published)
+		done := f.operate("events", "list", "--json", "--status", "done", "--limit", "10000")
+		return done.Wait(t, limit) == 0 && bytes.Count(done.Output().Bytes(), []byte(`"digest"`)) >= len(f.published)
 	})
-	for _, q := range r.byPolicy {
-		r.awaitEmpty(q)
+	for _, q := range f.byPolicy {
+		f.awaitEmpty(q)
 	}
-	r.wantEffects(r.published...)
-	t.Logf("%d events", len(r.published))
+	f.wantEffects(f.published...)
+	t.Logf("%d events", len(f.published))
 }
 
 // killAt kills the consumer when an event reaches step. The event is published only once, so
 // recovery depends on the broker's redelivery.
-func (r *faultFixture) killAt(policy, step string) {
+func (f *faultFixture) killAt(policy, step string) {
 	// Save the process ID now. Pid returns 0 after the process exits, and kill(2) with ID 0
 	// would signal the test's own process group.
-	pid := r.gate.Pid()
-	for try := 0; r.gate.Pid() != 0; try++ {
+	pid := f.gate.Pid()
+	for try := 0; f.gate.Pid() != 0; try++ {
 		id := fmt.Sprintf("%s_%s_%d_", policy, step, try)
-		r.trap.Store(&trap{id, step, pid})
-		r.byPolicy[policy].publish(event(id))
-		r.published = append(r.published, id)
+		f.trap.Store(&trap{id, step, pid})
+		f.byPolicy[policy].publish(event(id))
+		f.published = append(f.published, id)
 		// On a busy machine the lease may expire before the step is reached, so try another
 		// event.
 		began := time.Now()
-		testenv.EventuallyWithin(r.t, limit, "the consumer is killed "+step, func() bool { return r.gate.Pid() == 0 || time.Since(began) > 20*time.Second && try < 5 })
+		testenv.EventuallyWithin(f.t, limit, "the consumer is killed "+step, func() bool { return f.gate.Pid() == 0 || time.Since(began) > 20*time.Second && try < 5 })
 	}
-	r.trap.Store(nil)
-	r.gate.Kill(r.t)
-	r.gate.Start(r.t)
+	f.trap.Store(nil)
+	f.gate.Kill(f.t)
+	f.gate.Start(f.t)
 }
 
 // killIfTrapped kills the consumer if killAt is waiting for this event to reach this step,
 // and reports whether it did.
-func (r *faultFixture) killIfTrapped(event, step string) bool {
-	set := r.trap.Load()
-	return set != nil && set.event == event && set.step == step && r.trap.CompareAndSwap(set, nil) && syscall.Kill(set.pid, syscall.SIGKILL) == nil
+func (f *faultFixture) killIfTrapped(event, step string) bool {
+	set := f.trap.Load()
+	return set != nil && set.event == event && set.step == step && f.trap.CompareAndSwap(set, nil) && syscall.Kill(set.pid, syscall.SIGKILL) == nil
 }
 
-func (r *faultFixture) handle(id string, effect func()) int {
-	if r.killIfTrapped(id, "before_effect") {
+func (f *faultFixture) handle(id string, effect func()) int {
+	if f.killIfTrapped(id, "before_effect") {
 		panic(http.ErrAbortHandler)
 	}
 	time.Sleep(rand.N(40 * time.Millisecond))
@@ -110,11 +110,11 @@ func (r *faultFixture) handle(id string, effect func()) int {
 	if strings.HasPrefix(id, "retry") && strings.Contains(id, "-") && rand.N(10) == 0 {
 		return http.StatusTooManyRequests
 	}
-	_, known := r.recorded.LoadOrStore(id, true)
+	_, known := f.recorded.LoadOrStore(id, true)
 	if !known || strings.HasPrefix(id, "hold") {
 		effect()
 	}
-	r.killIfTrapped(id, "after_effect")
+	f.killIfTrapped(id, "after_effect")
 	return http.StatusOK
 }
 
@@ -122,49 +122,49 @@ func (r *faultFixture) handle(id string, effect func()) int {
 // killAt is waiting for. A write counts as "begin" until the event has taken effect, and as
 // "settle" afterwards. For before_begin and before_settle, dropsWrite returns true so that
 // the write never reaches the store.
-func (r *faultFixture) dropsWrite(sent []byte) bool {
-	set := r.trap.Load()
+func (f *faultFixture) dropsWrite(sent []byte) bool {
+	set := f.trap.Load()
 	if set == nil || !bytes.Contains(sent, []byte(set.event)) {
 		return false
 	}
 	write := "begin"
-	if slices.Contains(r.effects(), set.event) {
+	if slices.Contains(f.effects(), set.event) {
 		write = "settle"
 	}
-	r.killIfTrapped(set.event, "after_"+write)
-	return r.killIfTrapped(set.event, "before_"+write)
+	f.killIfTrapped(set.event, "after_"+write)
+	return f.killIfTrapped(set.event, "before_"+write)
 }
 
 // storm publishes events, half of them twice, while it kills and restarts replicas and the
 // broker. It leaves only the last replica running.
-func (r *faultFixture) storm(b broker, replicas ...*harness.Gate) {
+func (f *faultFixture) storm(b broker, replicas ...*harness.Gate) {
 	for round := range *rounds {
-		for policy, q := range r.byPolicy {
+		for policy, q := range f.byPolicy {
 			var messages []message
 			for i := range 12 {
-				id := fmt.Sprintf("%s%d-%d", policy, i%8, len(r.published))
-				r.published, messages = append(r.published, id), append(messages, slices.Repeat([]message{event(id)}, 1+i%2)...)
+				id := fmt.Sprintf("%s%d-%d", policy, i%8, len(f.published))
+				f.published, messages = append(f.published, id), append(messages, slices.Repeat([]message{event(id)}, 1+i%2)...)
 			}
 			q.publish(messages...)
 		}
 		time.Sleep(rand.N(60 * time.Millisecond))
 		if round%20 == 3 {
-			b.restart(r.t)
+			b.restart(f.t)
 		}
 		victim := replicas[rand.N(len(replicas))]
 		if round%2 == 0 {
-			victim.Kill(r.t)
+			victim.Kill(f.t)
 		} else {
-			victim.Stop(r.t)
+			victim.Stop(f.t)
 		}
 		time.Sleep(rand.N(500 * time.Millisecond))
-		victim.Start(r.t)
+		victim.Start(f.t)
 	}
 	for _, replica := range replicas {
-		replica.Stop(r.t)
+		replica.Stop(f.t)
 	}
 	// Start one replica after all have stopped, so that it immediately finds the events that
 	// they left in the inbox. A replica that had kept running would take a minute to notice
 	// them.
-	r.gate.Start(r.t)
+	f.gate.Start(f.t)
 }

@@ -22,109 +22,109 @@ func kafkaFixture(t *testing.T) (*consumeFixture, *topic) {
 }
 
 func TestKafkaCommitsUpToTheLowestUnfinished(t *testing.T) {
-	r, q := kafkaFixture(t)
-	awaitPause, resume := r.pauseAt("slow")
-	q.settings = ", instance_id: pod-0"
-	q.publish(event("first"), event("slow"), event("third"), event("fourth"))
-	r.add("enrol", q, "app_limit: 10m").consume()
+	f, tp := kafkaFixture(t)
+	awaitPause, resume := f.pauseAt("slow")
+	tp.settings = ", instance_id: pod-0"
+	tp.publish(event("first"), event("slow"), event("third"), event("fourth"))
+	f.add("enrol", tp, "app_limit: 10m").consume()
 	awaitPause()
-	r.awaitOutcome("done", 3)
-	testenv.EventuallyWithin(t, limit, "only the first record is committed", func() bool { return q.unfinished() == 3 })
-	testenv.EventuallyWithin(t, limit, "the lag is reported", func() bool { return r.gate.Metric(t, "oncegate_queue_lag") >= 3 })
+	f.awaitOutcome("done", 3)
+	testenv.EventuallyWithin(t, limit, "only the first record is committed", func() bool { return tp.unfinished() == 3 })
+	testenv.EventuallyWithin(t, limit, "the lag is reported", func() bool { return f.gate.Metric(t, "oncegate_queue_lag") >= 3 })
 	resume()
-	r.awaitEmpty(q)
-	groups, err := q.admin.DescribeGroups(t.Context(), q.name)
+	f.awaitEmpty(tp)
+	groups, err := tp.admin.DescribeGroups(t.Context(), tp.name)
 	check(t, err)
-	if id := groups[q.name].Members[0].InstanceID; id == nil || *id != "pod-0" {
+	if id := groups[tp.name].Members[0].InstanceID; id == nil || *id != "pod-0" {
 		t.Error("the consumer is not a static group member")
 	}
 }
 
 func TestKafkaRebalanceDoesNotWaitForHandlers(t *testing.T) {
-	r, q := kafkaFixture(t)
-	awaitPause, resume := r.pauseAt("a-1")
-	q.settings = ", session_timeout: 2s"
-	q.publish(event("a-1"), event("a-2"), event("b-1"))
-	r.store += fmt.Sprintf("\nlease: 5m\napp_limit: 10m\nnamespace: %s\nstore: %s", q.name, servers.Redis(t).URL)
-	old := r.add("enrol", q, "tries: 1").consume()
+	f, tp := kafkaFixture(t)
+	awaitPause, resume := f.pauseAt("a-1")
+	tp.settings = ", session_timeout: 2s"
+	tp.publish(event("a-1"), event("a-2"), event("b-1"))
+	f.store += fmt.Sprintf("\nlease: 5m\napp_limit: 10m\nnamespace: %s\nstore: %s", tp.name, servers.Redis(t).URL)
+	old := f.add("enrol", tp, "tries: 1").consume()
 	awaitPause()
-	r.awaitOutcome("done", 1)
+	f.awaitOutcome("done", 1)
 	old.Pause(t)
-	r.consume()
-	testenv.EventuallyWithin(t, limit, "the partition's new owner finds the claim busy", func() bool { return r.gate.Metric(t, "oncegate_deliveries_total", "result=busy") > 0 })
+	f.consume()
+	testenv.EventuallyWithin(t, limit, "the partition's new owner finds the claim busy", func() bool { return f.gate.Metric(t, "oncegate_deliveries_total", "result=busy") > 0 })
 	old.Resume(t)
 	resume()
-	r.awaitEmpty(q)
-	if got := strings.Join(r.effects(), " "); got != "b-1 a-1 a-2" || len(q.deadLetters()) > 0 {
-		t.Errorf("got effects %q and dead letters %v, want b-1 a-1 a-2 and none", got, q.deadLetters())
+	f.awaitEmpty(tp)
+	if got := strings.Join(f.effects(), " "); got != "b-1 a-1 a-2" || len(tp.deadLetters()) > 0 {
+		t.Errorf("got effects %q and dead letters %v, want b-1 a-1 a-2 and none", got, tp.deadLetters())
 	}
 }
 
 func TestKafkaSkipsAbortedTransactions(t *testing.T) {
-	r, q := kafkaFixture(t)
-	producer := q.client(kgo.TransactionalID("shop"))
+	f, tp := kafkaFixture(t)
+	producer := tp.client(kgo.TransactionalID("shop"))
 	defer producer.Close()
 	for _, id := range []string{"aborted", "committed", "aborted-last"} {
 		check(t, producer.BeginTransaction())
 		check(t, producer.ProduceSync(t.Context(), kgo.StringRecord(event(id).body)).FirstErr())
 		check(t, producer.EndTransaction(t.Context(), id == "committed"))
 	}
-	r.add("enrol", q).consume()
-	r.awaitEmpty(q)
-	r.wantEffects("committed")
+	f.add("enrol", tp).consume()
+	f.awaitEmpty(tp)
+	f.wantEffects("committed")
 }
 
 const framed = "\x00\x00\x00\x01\x02\xff\xfe"
 
 func TestKafkaValues(t *testing.T) {
-	r, q := kafkaFixture(t)
-	q.settings = ", tombstones: deliver"
-	q.produce(&kgo.Record{Key: []byte("gone")}, &kgo.Record{Key: []byte("empty"), Value: []byte{}},
+	f, tp := kafkaFixture(t)
+	tp.settings = ", tombstones: deliver"
+	tp.produce(&kgo.Record{Key: []byte("gone")}, &kgo.Record{Key: []byte("empty"), Value: []byte{}},
 		&kgo.Record{Key: []byte("avro"), Value: []byte(framed), Headers: []kgo.RecordHeader{{Key: "ce_type", Value: []byte("paid")}}})
-	r.add("enrol", q).consume()
-	r.awaitEffects(3)
-	if gone, empty := r.request("gone"), r.request("empty"); gone.Get("Oncegate-Tombstone") != "true" || empty.Get("Oncegate-Tombstone") != "" {
+	f.add("enrol", tp).consume()
+	f.awaitEffects(3)
+	if gone, empty := f.request("gone"), f.request("empty"); gone.Get("Oncegate-Tombstone") != "true" || empty.Get("Oncegate-Tombstone") != "" {
 		t.Errorf("got headers %v and %v, want Oncegate-Tombstone only in the first", gone, empty)
 	}
-	if got := r.request("avro"); got.body != framed || got.Get("Oncegate-Schema-Id") != "258" || got.Get("Ce-Type") != "paid" {
+	if got := f.request("avro"); got.body != framed || got.Get("Oncegate-Schema-Id") != "258" || got.Get("Ce-Type") != "paid" {
 		t.Error(got)
 	}
 }
 
 func TestKafkaSchemaFramedValueFailsJSONKeyRule(t *testing.T) {
-	r, q := kafkaFixture(t)
-	q.publish(message{"avro", framed})
-	r.add("enrol", q, byID).consume()
-	r.awaitEmpty(q)
-	r.wantExit(r.operate("events", "list"), 0, "rejected-", " dead")
-	r.wantEffects()
+	f, tp := kafkaFixture(t)
+	tp.publish(message{"avro", framed})
+	f.add("enrol", tp, byID).consume()
+	f.awaitEmpty(tp)
+	f.wantExit(f.operate("events", "list"), 0, "rejected-", " dead")
+	f.wantEffects()
 }
 
 func TestKafkaRewind(t *testing.T) {
-	r, q := kafkaFixture(t)
-	r.store += fmt.Sprintf("\nnamespace: %s\nstore: %s", q.name, servers.Redis(t).URL)
+	f, tp := kafkaFixture(t)
+	f.store += fmt.Sprintf("\nnamespace: %s\nstore: %s", tp.name, servers.Redis(t).URL)
 	record := kgo.Record{Value: []byte(event("a").body), Timestamp: time.Now()}
 	readAll := func(settings ...string) {
-		r.queues = ""
-		r.add("enrol", q, settings...).consume()
-		r.awaitEmpty(q)
-		r.gate.Stop(t)
-		q.rewind()
+		f.queues = ""
+		f.add("enrol", tp, settings...).consume()
+		f.awaitEmpty(tp)
+		f.gate.Stop(t)
+		tp.rewind()
 	}
-	q.produce(new(record))
+	tp.produce(new(record))
 	readAll()
 	readAll()
-	r.wantEffects("a")
+	f.wantEffects("a")
 	readAll("generation: 2")
-	r.wantEffects("a", "a")
+	f.wantEffects("a", "a")
 
 	// After the topic is recreated, an identical record at the same offset is a new event
 	// and must run.
-	q.delete()
-	q.create(1)
-	q.produce(new(record))
+	tp.delete()
+	tp.create(1)
+	tp.produce(new(record))
 	readAll()
-	r.wantEffects("a", "a", "a")
+	f.wantEffects("a", "a", "a")
 }
 
 // A topic is deleted and recreated while the consumer is still working on its old records.
@@ -132,77 +132,77 @@ func TestKafkaRewind(t *testing.T) {
 // topic. oncegate must not skip any new records as a result.
 func TestKafkaTopicIsRecreatedUnderABacklog(t *testing.T) {
 	t.Parallel()
-	r, q := newConsumeFixture(t), newFakeKafka(t, kfake.MaxVersions(kversion.V3_9_0())).newTopic(t, 1)
+	f, tp := newConsumeFixture(t), newFakeKafka(t, kfake.MaxVersions(kversion.V3_9_0())).newTopic(t, 1)
 	publish := func(prefix string, n int) {
 		var messages []message
 		for i := range n {
 			messages = append(messages, event(fmt.Sprint(prefix, i)))
 		}
-		q.publish(messages...)
+		tp.publish(messages...)
 	}
-	awaitPause, resume := r.pauseAt("old0")
+	awaitPause, resume := f.pauseAt("old0")
 	publish("old", 600)
-	r.add("enrol", q, "app_limit: 10m, concurrency: 1").consume()
+	f.add("enrol", tp, "app_limit: 10m, concurrency: 1").consume()
 	awaitPause()
-	q.delete()
-	q.create(1)
+	tp.delete()
+	tp.create(1)
 	publish("new", 700)
 	resume()
-	testenv.EventuallyWithin(t, limit, "the last record has run", func() bool { return slices.Contains(r.effects(), "new699") })
-	r.awaitEmpty(q)
-	if n := strings.Count(strings.Join(r.effects(), " "), "new"); n != 700 {
+	testenv.EventuallyWithin(t, limit, "the last record has run", func() bool { return slices.Contains(f.effects(), "new699") })
+	f.awaitEmpty(tp)
+	if n := strings.Count(strings.Join(f.effects(), " "), "new"); n != 700 {
 		t.Errorf("%d of the new topic's 700 records ran", n)
 	}
 
 	// After a restart, the consumer must resume from the offsets that it committed for the
 	// new topic.
-	r.gate.Stop(t)
-	r.gate.Start(t)
+	f.gate.Stop(t)
+	f.gate.Start(t)
 	publish("later", 1)
-	r.awaitEmpty(q)
-	if n := r.gate.Metric(t, "oncegate_queue_messages_total", "outcome=duplicate"); n != 0 {
+	f.awaitEmpty(tp)
+	if n := f.gate.Metric(t, "oncegate_queue_messages_total", "outcome=duplicate"); n != 0 {
 		t.Errorf("%v records were read again after a restart", n)
 	}
 }
 
 // checkBrokers runs check --brokers on one queue.
-func (r *consumeFixture) checkBrokers(q queue, status int, texts ...string) {
-	r.t.Helper()
-	r.write("oncegate.yaml", "upstream: http://app\nstate_dir: .\nqueues:\n  enrol: {path: /enrol, "+byID+", "+q.source()+"}")
-	r.wantExit(r.start(binary.Path(r.t), "check", "--brokers", "--config", "oncegate.yaml"), status, texts...)
+func (f *consumeFixture) checkBrokers(q queue, status int, texts ...string) {
+	f.t.Helper()
+	f.write("oncegate.yaml", "upstream: http://app\nstate_dir: .\nqueues:\n  enrol: {path: /enrol, "+byID+", "+q.source()+"}")
+	f.wantExit(f.start(binary.Path(f.t), "check", "--brokers", "--config", "oncegate.yaml"), status, texts...)
 }
 
 func TestKafkaKeepsRecordsLongerThanClaims(t *testing.T) {
-	r, q := kafkaFixture(t)
-	r.checkBrokers(q, 0, q.name+".DLT was not found")
+	f, tp := kafkaFixture(t)
+	f.checkBrokers(tp, 0, tp.name+".DLT was not found")
 	for _, config := range []string{"retention.ms=-1", "retention.ms=4000000000", "cleanup.policy=compact", "segment.ms=2500000000"} {
-		q = q.newTopic(t, 1, config)
-		r.checkBrokers(q, 1, "raise retention")
+		tp = tp.newTopic(t, 1, config)
+		f.checkBrokers(tp, 1, "raise retention")
 	}
-	q.publish(event("a"))
-	awaitOutput(t, r.add("enrol", q).consume().Process, "raise retention")
-	r.wantEffects()
+	tp.publish(event("a"))
+	awaitOutput(t, f.add("enrol", tp).consume().Process, "raise retention")
+	f.wantEffects()
 }
 
 func TestKafkaWithoutTopicIDs(t *testing.T) {
 	t.Parallel()
 	const warning = "no topic ID"
 	for versions, warned := range map[*kversion.Versions]bool{kversion.V3_0_0(): true, kversion.V3_1_0(): false} {
-		r, q := newConsumeFixture(t), newFakeKafka(t, kfake.MaxVersions(versions)).newTopic(t, 1)
-		q.publish(event("a"))
-		r.add("enrol", q).consume()
-		r.awaitEffects(1)
-		place := r.request("a").Get("Oncegate-Message")
-		if strings.Contains(place, "/AAAAAAAAAAAAAAAAAAAAAA/") != warned || len(r.gate.Log(warning)) > 0 != warned {
-			t.Errorf("%s: Oncegate-Message is %s, and the warnings are %q", versions.VersionGuess(), place, r.gate.Log(warning))
+		f, tp := newConsumeFixture(t), newFakeKafka(t, kfake.MaxVersions(versions)).newTopic(t, 1)
+		tp.publish(event("a"))
+		f.add("enrol", tp).consume()
+		f.awaitEffects(1)
+		place := f.request("a").Get("Oncegate-Message")
+		if strings.Contains(place, "/AAAAAAAAAAAAAAAAAAAAAA/") != warned || len(f.gate.Log(warning)) > 0 != warned {
+			t.Errorf("%s: Oncegate-Message is %s, and the warnings are %q", versions.VersionGuess(), place, f.gate.Log(warning))
 		}
 	}
 }
 
 func TestKafkaRedeliversDeadLetterBehindUnfinishedRecord(t *testing.T) {
-	r, q := kafkaFixture(t)
+	f, tp := kafkaFixture(t)
 	var fixed atomic.Bool
-	r.around = func(id string, effect func()) int {
+	f.around = func(id string, effect func()) int {
 		if id != "a-2" && !fixed.Load() {
 			if id == "waits" {
 				<-t.Context().Done()
@@ -212,30 +212,30 @@ func TestKafkaRedeliversDeadLetterBehindUnfinishedRecord(t *testing.T) {
 		effect()
 		return http.StatusOK
 	}
-	q.publish(event("waits"), event("a-1"), event("a-2"))
-	r.store += "\ndrain_timeout: 1s"
-	g := r.add("enrol", q, "tries: 1, app_limit: 0s").consume()
-	r.awaitOutcome("done", 1)
+	tp.publish(event("waits"), event("a-1"), event("a-2"))
+	f.store += "\ndrain_timeout: 1s"
+	g := f.add("enrol", tp, "tries: 1, app_limit: 0s").consume()
+	f.awaitOutcome("done", 1)
 	g.Stop(t)
 	fixed.Store(true)
 	g.Start(t)
-	r.awaitEmpty(q)
-	r.wantEffects("a-2", "a-1", "waits")
+	f.awaitEmpty(tp)
+	f.wantEffects("a-2", "a-1", "waits")
 }
 
 func TestKafkaDeadLetterTopicIsRecreated(t *testing.T) {
-	r, q := kafkaFixture(t)
-	r.breakApp()
-	r.add("enrol", q, "tries: 1").consume()
+	f, tp := kafkaFixture(t)
+	f.breakApp()
+	f.add("enrol", tp, "tries: 1").consume()
 	for round, prepare := range []func(){
 		func() {},
-		func() { q.deadLetterTopic().delete(); q.deadLetterTopic().create(1) },
-		func() { q.deadLetterTopic().delete() },
+		func() { tp.deadLetterTopic().delete(); tp.deadLetterTopic().create(1) },
+		func() { tp.deadLetterTopic().delete() },
 	} {
 		prepare()
-		q.publish(event("a"), event("b"), event("c"))
-		r.awaitEmpty(q)
-		if dead := q.deadLetters(); len(dead) != 3 {
+		tp.publish(event("a"), event("b"), event("c"))
+		f.awaitEmpty(tp)
+		if dead := tp.deadLetters(); len(dead) != 3 {
 			t.Fatalf("round %d: the dead letters are %q", round, dead)
 		}
 	}
@@ -243,23 +243,23 @@ func TestKafkaDeadLetterTopicIsRecreated(t *testing.T) {
 
 // produceZeros writes highly compressible batches to a partition. Each batch has one record,
 // whose value is size bytes long and contains only zeros.
-func (q *topic) produceZeros(partition int32, batches, size int) {
-	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
+func (tp *topic) produceZeros(partition int32, batches, size int) {
+	client := tp.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
 	defer client.Close()
 	zeros := make([]byte, size)
 	for range batches {
-		check(q.t, client.ProduceSync(q.t.Context(), &kgo.Record{Partition: partition, Key: []byte("zeros"), Value: zeros}).FirstErr())
+		check(tp.t, client.ProduceSync(tp.t.Context(), &kgo.Record{Partition: partition, Key: []byte("zeros"), Value: zeros}).FirstErr())
 	}
 }
 
 func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
 	t.Parallel()
-	r, q := newConsumeFixture(t), newFakeKafka(t).newTopic(t, 2)
-	q.produceZeros(0, 75, 4<<20)
-	q.produceZeros(1, 75, 4<<20)
-	r.add("enrol", q).consume()
-	r.awaitEffects(150)
-	r.wantLittleMemory()
+	f, tp := newConsumeFixture(t), newFakeKafka(t).newTopic(t, 2)
+	tp.produceZeros(0, 75, 4<<20)
+	tp.produceZeros(1, 75, 4<<20)
+	f.add("enrol", tp).consume()
+	f.awaitEffects(150)
+	f.wantLittleMemory()
 }
 
 // Memory use must stay bounded for records that have many headers but no key or value. Such
@@ -267,8 +267,8 @@ func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
 func TestKafkaFetchOfEmptyRecords(t *testing.T) {
 	t.Parallel()
 	const partitions = 60
-	r, q := newConsumeFixture(t), newFakeKafka(t).newTopic(t, partitions)
-	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
+	f, tp := newConsumeFixture(t), newFakeKafka(t).newTopic(t, partitions)
+	client := tp.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
 	defer client.Close()
 	headers := make([]kgo.RecordHeader, 100_000)
 	for partition := range int32(partitions) {
@@ -277,14 +277,14 @@ func TestKafkaFetchOfEmptyRecords(t *testing.T) {
 		}
 		check(t, client.ProduceSync(t.Context(), &kgo.Record{Partition: partition, Value: []byte("last")}).FirstErr())
 	}
-	r.add("enrol", q).consume()
-	r.awaitEffects(1) // the first fetch is unpacked
-	r.wantLittleMemory()
+	f.add("enrol", tp).consume()
+	f.awaitEffects(1) // the first fetch is unpacked
+	f.wantLittleMemory()
 }
 
-func (r *consumeFixture) wantLittleMemory() {
-	if peak := peakMemory(r.t, r.gate.Process); peak > 400<<20 {
-		r.t.Errorf("peak memory is %d MiB, want at most 400", peak>>20)
+func (f *consumeFixture) wantLittleMemory() {
+	if peak := peakMemory(f.t, f.gate.Process); peak > 400<<20 {
+		f.t.Errorf("peak memory is %d MiB, want at most 400", peak>>20)
 	}
 }
 
@@ -299,29 +299,29 @@ func peakMemory(t *testing.T, p *testenv.Process) int {
 
 func TestKafkaPartitionThatStopsIsReported(t *testing.T) {
 	t.Parallel()
-	r, q := newConsumeFixture(t), newFakeKafka(t).newTopic(t, 2)
-	q.produceZeros(0, 1, 65<<20)
-	r.add("enrol", q).consume()
-	awaitOutput(t, r.gate.Process, "partition 0")
-	q.produceZeros(1, 1, 1)
-	r.awaitEffects(1)
-	testenv.EventuallyWithin(t, limit, "the queue is reported as disconnected", func() bool { return r.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
+	f, tp := newConsumeFixture(t), newFakeKafka(t).newTopic(t, 2)
+	tp.produceZeros(0, 1, 65<<20)
+	f.add("enrol", tp).consume()
+	awaitOutput(t, f.gate.Process, "partition 0")
+	tp.produceZeros(1, 1, 1)
+	f.awaitEffects(1)
+	testenv.EventuallyWithin(t, limit, "the queue is reported as disconnected", func() bool { return f.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
 }
 
 // An oversized batch stalls a partition. oncegate must report that even while the queue is
 // paused and does not poll for records. The Kafka client returns the error from only one
 // poll, and a rebalance could discard it before then.
 func TestKafkaReportsStuckPartitionWhilePaused(t *testing.T) {
-	r, q := kafkaFixture(t)
-	r.store += "\nstore: sqlite:" + r.dir + "/claims.db"
-	r.add("enrol", q).consume()
-	r.wantExit(r.operate("inbox", "pause", "enrol", "--reason", "test"), 0)
-	r.gate.Stop(t)
-	q.produceZeros(0, 1, 65<<20)
-	r.consume()
-	awaitOutput(t, r.gate.Process, "partition 0 is stalled")
+	f, tp := kafkaFixture(t)
+	f.store += "\nstore: sqlite:" + f.dir + "/claims.db"
+	f.add("enrol", tp).consume()
+	f.wantExit(f.operate("inbox", "pause", "enrol", "--reason", "test"), 0)
+	f.gate.Stop(t)
+	tp.produceZeros(0, 1, 65<<20)
+	f.consume()
+	awaitOutput(t, f.gate.Process, "partition 0 is stalled")
 }
 
-func (q *topic) rewind() {
-	testenv.EventuallyWithin(q.t, limit, "the group is gone", func() bool { _, err := q.admin.DeleteGroup(q.t.Context(), q.name); return err == nil })
+func (tp *topic) rewind() {
+	testenv.EventuallyWithin(tp.t, limit, "the group is gone", func() bool { _, err := tp.admin.DeleteGroup(tp.t.Context(), tp.name); return err == nil })
 }

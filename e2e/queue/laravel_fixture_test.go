@@ -26,21 +26,21 @@ func phpFile(t *testing.T, name string) string {
 }
 
 func newLaravelFixture(t *testing.T, driver string) *laravelFixture {
-	r := &laravelFixture{host: newHost(t), artisan: phpFile(t, "artisan")}
-	harness.InstallApp(t, r.dir, "testdata/overlay")
-	r.write("vendor/autoload.php", "<?php require_once 'Illuminate/autoload.php';\n")
+	f := &laravelFixture{host: newHost(t), artisan: phpFile(t, "artisan")}
+	harness.InstallApp(t, f.dir, "testdata/overlay")
+	f.write("vendor/autoload.php", "<?php require_once 'Illuminate/autoload.php';\n")
 	// Creating a schema is faster than creating a database.
 	server, name := servers.Postgres(t), "app_"+strings.ToLower(rand.Text())
 	tables, err := os.ReadFile("testdata/schema.sql")
 	check(t, err)
 	server.Exec(t, "postgres", "CREATE SCHEMA "+name+"; SET search_path TO "+name+"; "+string(tables))
 	url := server.URL("postgres") + "&search_path=" + name
-	r.db, err = sql.Open("pgx", url)
+	f.db, err = sql.Open("pgx", url)
 	check(t, err)
-	t.Cleanup(func() { r.db.Close() })
-	r.env = append(r.env, "QUEUE_CONNECTION="+driver, "APP_KEY="+strings.Repeat("k", 32),
+	t.Cleanup(func() { f.db.Close() })
+	f.env = append(f.env, "QUEUE_CONNECTION="+driver, "APP_KEY="+strings.Repeat("k", 32),
 		"APP_PREFIX="+name, "DATABASE_URL="+url, "REDIS_URL="+servers.Redis(t).URL)
-	return r
+	return f
 }
 
 func needsCurrentLaravel(t *testing.T) {
@@ -70,60 +70,60 @@ func onAnyDriver(t *testing.T, top string, test func(*laravelFixture)) {
 // servedLaravelFixture calls t.Parallel, creates the app and starts oncegate.
 func servedLaravelFixture(t *testing.T, driver, top string) *laravelFixture {
 	t.Parallel()
-	r := newLaravelFixture(t, driver)
-	r.serve(top)
-	return r
+	f := newLaravelFixture(t, driver)
+	f.serve(top)
+	return f
 }
 
 const prelude = `<?php namespace App\Jobs; use App\Ledger; use Illuminate\Support\Facades\{Bus, DB, Event, Mail, Notification, Queue};` + "\n"
 
 // onBoot sets PHP code that the app's service provider runs in every process.
-func (r *laravelFixture) onBoot(code string) { r.write("boot.php", prelude+code) }
+func (f *laravelFixture) onBoot(code string) { f.write("boot.php", prelude+code) }
 
 // run executes PHP code in the app, using the app's own artisan script instead of
 // oncegate's.
-func (r *laravelFixture) run(code string) {
-	r.t.Helper()
-	r.write("run.php", prelude+code)
-	r.wantExit(r.start("php", "artisan", "run", "run.php"), 0)
+func (f *laravelFixture) run(code string) {
+	f.t.Helper()
+	f.write("run.php", prelude+code)
+	f.wantExit(f.start("php", "artisan", "run", "run.php"), 0)
 }
 
 // worker starts a worker, which ends when no job is left.
-func (r *laravelFixture) worker(flags ...string) *testenv.Process {
-	return r.start("php", append([]string{r.artisan, "queue:work", "--sleep=0.125"}, flags...)...)
+func (f *laravelFixture) worker(flags ...string) *testenv.Process {
+	return f.start("php", append([]string{f.artisan, "queue:work", "--sleep=0.125"}, flags...)...)
 }
 
-func (r *laravelFixture) retryFailed() {
-	r.wantExit(r.start("php", "artisan", "queue:retry", "all"), 0)
+func (f *laravelFixture) retryFailed() {
+	f.wantExit(f.start("php", "artisan", "queue:retry", "all"), 0)
 }
 
 // killAt runs a worker that kills itself with SIGKILL when the test app calls Ledger::step
 // with the given name.
-func (r *laravelFixture) killAt(step string, flags ...string) {
-	r.t.Helper()
-	r.write("storage/kill "+step, "")
-	r.wantExit(r.worker(flags...), -1)
+func (f *laravelFixture) killAt(step string, flags ...string) {
+	f.t.Helper()
+	f.write("storage/kill "+step, "")
+	f.wantExit(f.worker(flags...), -1)
 }
 
 // pauseAt starts a worker and waits until the test app calls Ledger::step with the given
 // name. The worker pauses there until resume is called.
-func (r *laravelFixture) pauseAt(step string, flags ...string) (worker *testenv.Process, resume func()) {
-	r.write("storage/pause "+step, "")
-	worker = r.worker(flags...)
-	awaitOutput(r.t, worker, "paused at "+step)
-	return worker, func() { check(r.t, os.Remove(r.dir+"/storage/pause "+step)) }
+func (f *laravelFixture) pauseAt(step string, flags ...string) (worker *testenv.Process, resume func()) {
+	f.write("storage/pause "+step, "")
+	worker = f.worker(flags...)
+	awaitOutput(f.t, worker, "paused at "+step)
+	return worker, func() { check(f.t, os.Remove(f.dir+"/storage/pause "+step)) }
 }
 
-func (r *laravelFixture) query(statement string) (value string) {
-	r.t.Helper()
-	check(r.t, r.db.QueryRow(statement).Scan(&value))
+func (f *laravelFixture) query(statement string) (value string) {
+	f.t.Helper()
+	check(f.t, f.db.QueryRow(statement).Scan(&value))
 	return value
 }
 
-func (r *laravelFixture) want(statement, want string) {
-	r.t.Helper()
-	if got := r.query(statement); got != want {
-		r.t.Fatalf("%s:\n got %s\nwant %s", statement, got, want)
+func (f *laravelFixture) want(statement, want string) {
+	f.t.Helper()
+	if got := f.query(statement); got != want {
+		f.t.Fatalf("%s:\n got %s\nwant %s", statement, got, want)
 	}
 }
 

@@ -29,18 +29,18 @@ func (c certificate) mutual() string {
 
 func TestKafkaLogins(t *testing.T) {
 	t.Parallel()
-	r, c, roots := newConsumeFixture(t), newCertificate(t), x509.NewCertPool()
+	f, c, roots := newConsumeFixture(t), newCertificate(t), x509.NewCertPool()
 	pair, err := tls.LoadX509KeyPair(c.cert, c.key)
 	check(t, err)
 	roots.AddCert(pair.Leaf)
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {
 		k := newFakeKafka(t, kfake.EnableSASL(), kfake.Superuser(mechanism, "shop", "right"), kfake.SeedTopics(1, "payments"),
 			kfake.TLS(&tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: roots, ClientAuth: tls.RequireAndVerifyClientCert}))
-		q := &topic{kafka: k.kafka, name: "payments"}
+		tp := &topic{kafka: k.kafka, name: "payments"}
 		login := ", sasl: {mechanism: " + mechanism + ", user: shop, password: "
 		for settings, status := range map[string]int{login + "right}" + c.mutual(): 0, login + "wrong}" + c.mutual(): 1, login + "right}, tls: {}": 1} {
-			q.settings = settings
-			r.checkBrokers(q, status)
+			tp.settings = settings
+			f.checkBrokers(tp, status)
 		}
 	}
 }
@@ -54,8 +54,8 @@ type describedQueue struct {
 func (d describedQueue) source() string { return d.line }
 
 func testRabbitMQLogin(t *testing.T, b rabbitMQ) {
-	r, q := newConsumeFixture(t), b.newQueue(t, 0).(*amqpQueue)
+	f, q := newConsumeFixture(t), b.newQueue(t, 0).(*amqpQueue)
 	for password, status := range map[string]int{"guest": 0, "wrong": 1} {
-		r.checkBrokers(describedQueue{line: fmt.Sprintf(`rabbitmq: {url: "amqps://guest:%s@%s/", queue: %s%s}`, password, b.tlsAddr, q.name, b.mutual())}, status)
+		f.checkBrokers(describedQueue{line: fmt.Sprintf(`rabbitmq: {url: "amqps://guest:%s@%s/", queue: %s%s}`, password, b.tlsAddr, q.name, b.mutual())}, status)
 	}
 }

@@ -14,20 +14,20 @@ import (
 
 // By default, nginx drops headers whose names contain an underscore or a dot.
 func TestKafkaHeadersPassThroughNginx(t *testing.T) {
-	r, q := kafkaFixture(t)
+	f, tp := kafkaFixture(t)
 	nginx := testenv.Nginx(t, func(listen, _ string) string {
-		return fmt.Sprintf("server { listen %s; location / { proxy_pass %s; } }", listen, r.app.URL)
+		return fmt.Sprintf("server { listen %s; location / { proxy_pass %s; } }", listen, f.app.URL)
 	})
 	names := map[string]string{"event_id": "Event-Id", "tenant.name": "Tenant-Name", "__TypeId__": "--TypeId--", "content_id": "Message-Content-Id"}
 	record := kgo.StringRecord(event("a").body)
 	for name := range names {
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: []byte(name)})
 	}
-	q.produce(record)
-	r.add("enrol", q, "key: {header: event_id}", fmt.Sprintf("upstream: %q", nginx.URL)).consume()
-	r.awaitEffects(1)
+	tp.produce(record)
+	f.add("enrol", tp, "key: {header: event_id}", fmt.Sprintf("upstream: %q", nginx.URL)).consume()
+	f.awaitEffects(1)
 	for published, received := range names {
-		if got := r.request("a").Get(received); got != published {
+		if got := f.request("a").Get(received); got != published {
 			t.Errorf("%s is %q, want %q", received, got, published)
 		}
 	}
@@ -39,13 +39,13 @@ func testCompressedMessage(t *testing.T, b rabbitMQ) {
 	fmt.Fprint(compressor, event("a").body)
 	check(t, compressor.Close())
 
-	r, q := newConsumeFixture(t), b.newQueue(t, 0).(*amqpQueue)
+	f, q := newConsumeFixture(t), b.newQueue(t, 0).(*amqpQueue)
 	channel, end := q.channel()
 	defer end()
 	check(t, channel.PublishWithContext(t.Context(), "", q.name, true, false, amqp.Publishing{Body: []byte(body.String()), ContentEncoding: "gzip"}))
-	r.add("enrol", q, byID).consume()
-	r.awaitEffects(1)
-	if got := r.request(q.name); got.Get("Content-Encoding") != "gzip" || got.body != body.String() {
+	f.add("enrol", q, byID).consume()
+	f.awaitEffects(1)
+	if got := f.request(q.name); got.Get("Content-Encoding") != "gzip" || got.body != body.String() {
 		t.Errorf("the handler received %q", got)
 	}
 }

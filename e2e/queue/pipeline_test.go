@@ -42,55 +42,55 @@ queues:
 // while oncegate, its store, PHP-FPM and the workers are killed at random.
 func TestPipeline(t *testing.T) {
 	t.Parallel()
-	r, payments := newLaravelFixture(t, "database"), newFakeKafka(t).newTopic(t, 3)
-	victims := r.servePipeline(payments)
+	f, payments := newLaravelFixture(t, "database"), newFakeKafka(t).newTopic(t, 3)
+	victims := f.servePipeline(payments)
 	flags := []string{"--tries=0", "--timeout=10"}
-	r.env = append(r.env, "KEEP_WORKING=1")
+	f.env = append(f.env, "KEEP_WORKING=1")
 	var workers []*testenv.Process
 	for _, queue := range []string{"database", "database", "redis", "redis"} {
-		worker := r.worker(append(flags, queue)...)
+		worker := f.worker(append(flags, queue)...)
 		workers, victims = append(workers, worker), append(victims, killer(worker))
 	}
 
 	// Ensure that some handlers die just before and just after an effect.
 	for _, step := range []string{"database/evt_000001 begun", "redis/evt_000002 written", "kafka/evt_000001 begun", "kafka/evt_000002 written"} {
-		r.write("storage/kill "+step, "")
-		check(t, testenv.Own(filepath.Dir(r.dir+"/storage/kill "+step)))
+		f.write("storage/kill "+step, "")
+		check(t, testenv.Own(filepath.Dir(f.dir+"/storage/kill "+step)))
 	}
-	events := killWhileSending(r, victims)
-	defer r.logMissing(events, payments)
-	r.env = append(r.env, "KEEP_WORKING=0")
+	events := killWhileSending(f, victims)
+	defer f.logMissing(events, payments)
+	f.env = append(f.env, "KEEP_WORKING=0")
 	for _, worker := range workers {
 		worker.Kill(t)
 	}
 	for _, queue := range []string{"database", "redis"} {
-		r.env = append(r.env, "QUEUE_CONNECTION="+queue)
-		testenv.EventuallyWithin(t, limit, "the queue is empty", func() bool { return r.worker(flags...).Wait(t, limit) == 0 })
+		f.env = append(f.env, "QUEUE_CONNECTION="+queue)
+		testenv.EventuallyWithin(t, limit, "the queue is empty", func() bool { return f.worker(flags...).Wait(t, limit) == 0 })
 	}
 	testenv.EventuallyWithin(t, limit, "all are enrolled", func() bool {
-		return r.query(fmt.Sprintf("SELECT count(*) >= %d FROM ledger", len(pipelineEffects)*events)) == "true"
+		return f.query(fmt.Sprintf("SELECT count(*) >= %d FROM ledger", len(pipelineEffects)*events)) == "true"
 	})
-	r.awaitEmpty(payments)
-	r.want("SELECT coalesce(string_agg(line, ' '), '') FROM (SELECT line FROM ledger GROUP BY line HAVING count(*) > 1) twice", "")
+	f.awaitEmpty(payments)
+	f.want("SELECT coalesce(string_agg(line, ' '), '') FROM (SELECT line FROM ledger GROUP BY line HAVING count(*) > 1) twice", "")
 	for _, effect := range pipelineEffects {
-		r.want(fmt.Sprintf("SELECT count(*) FROM ledger WHERE line LIKE '%s/%%'", effect), strconv.Itoa(events))
+		f.want(fmt.Sprintf("SELECT count(*) FROM ledger WHERE line LIKE '%s/%%'", effect), strconv.Itoa(events))
 	}
-	r.want("SELECT count(*) FROM failed_jobs", "0")
+	f.want("SELECT count(*) FROM failed_jobs", "0")
 	t.Logf("%d events, %d kills, %d unknown outcomes, %d possible second runs",
-		events, *kills, len(r.gate.Log(`"state":"unknown"`)), len(r.gate.Log(`"second_run":true`)))
+		events, *kills, len(f.gate.Log(`"state":"unknown"`)), len(f.gate.Log(`"second_run":true`)))
 }
 
 // logMissing prints oncegate's log lines for each missing effect, if the test has failed.
-func (r *laravelFixture) logMissing(events int, payments *topic) {
-	if !r.t.Failed() {
+func (f *laravelFixture) logMissing(events int, payments *topic) {
+	if !f.t.Failed() {
 		return
 	}
-	r.t.Logf("%d of Kafka's records are not committed; %v messages are in flight", payments.unfinished(), r.gate.Metric(r.t, "oncegate_queue_in_flight"))
-	effects := r.query(ledger)
+	f.t.Logf("%d of Kafka's records are not committed; %v messages are in flight", payments.unfinished(), f.gate.Metric(f.t, "oncegate_queue_in_flight"))
+	effects := f.query(ledger)
 	for i := range events {
 		for _, path := range pipelineEffects {
 			if id := fmt.Sprintf("evt_%06d", i); !strings.Contains(effects, path+"/"+id) {
-				r.t.Logf("%s/%s is missing:\n%s", path, id, strings.Join(r.gate.Log(id), "\n"))
+				f.t.Logf("%s/%s is missing:\n%s", path, id, strings.Join(f.gate.Log(id), "\n"))
 			}
 		}
 	}
@@ -98,21 +98,21 @@ func (r *laravelFixture) logMissing(events int, payments *topic) {
 
 // servePipeline starts the app and oncegate. It returns a function for each server that
 // kills and restarts it.
-func (r *laravelFixture) servePipeline(payments *topic) []func(*testing.T) {
+func (f *laravelFixture) servePipeline(payments *topic) []func(*testing.T) {
 	payments.settings = ", instance_id: pod-0"
-	r.env = append(r.env, "KAFKA="+payments.addr, "TOPIC="+payments.name, "QUEUE_SECRET=whsec_"+base64.StdEncoding.EncodeToString([]byte(r.dir+payments.name)))
-	fpm, store := testenv.PHPFPM(r.t, r.pool()), testenv.Redis(r.t)
-	r.gate = binary.Serve(r.t, harness.Config{
-		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + r.dir + "/public", Routes: pipelineRoute, Env: r.env,
+	f.env = append(f.env, "KAFKA="+payments.addr, "TOPIC="+payments.name, "QUEUE_SECRET=whsec_"+base64.StdEncoding.EncodeToString([]byte(f.dir+payments.name)))
+	fpm, store := testenv.PHPFPM(f.t, f.pool()), testenv.Redis(f.t)
+	f.gate = binary.Serve(f.t, harness.Config{
+		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + f.dir + "/public", Routes: pipelineRoute, Env: f.env,
 		Top: "lease: 3s\nnamespace: shop\nstore: " + store.URL + recorded("10s") + fmt.Sprintf(pipelineQueue, payments.source()),
 	})
-	return []func(*testing.T){killer(r.gate.Process), killer(store.Process), killer(fpm.Process)}
+	return []func(*testing.T){killer(f.gate.Process), killer(store.Process), killer(fpm.Process)}
 }
 
 // pool returns a PHP-FPM pool with the app's environment.
-func (r *laravelFixture) pool() testenv.Pool {
+func (f *laravelFixture) pool() testenv.Pool {
 	pool := testenv.Pool{Children: 8, Env: map[string]string{}}
-	for _, entry := range r.env {
+	for _, entry := range f.env {
 		name, value, _ := strings.Cut(entry, "=")
 		pool.Env[name] = value
 	}
@@ -128,7 +128,7 @@ func killer(p *testenv.Process) func(*testing.T) {
 
 // killWhileSending sends events while it calls random functions from victims, each of which
 // kills and restarts a process. It waits for the senders and returns the number of events.
-func killWhileSending(r *laravelFixture, victims []func(*testing.T)) (events int) {
+func killWhileSending(f *laravelFixture, victims []func(*testing.T)) (events int) {
 	sender := harness.NewSender()
 	defer sender.Close()
 	// The senders retry, as Stripe does, for as long as any of them makes progress.
@@ -143,17 +143,17 @@ func killWhileSending(r *laravelFixture, victims []func(*testing.T)) (events int
 			for range 2 {
 				sending.Go(func() {
 					for ; time.Since(*lastSuccess.Load()) < limit; time.Sleep(time.Second) {
-						if sender.Send(r.t.Context(), r.gate.URL+harness.WebhookPath, event.Delivery()).OK() {
+						if sender.Send(f.t.Context(), f.gate.URL+harness.WebhookPath, event.Delivery()).OK() {
 							lastSuccess.Store(new(time.Now()))
 							return
 						}
 					}
-					r.t.Errorf("%s was never acknowledged", event.ID)
+					f.t.Errorf("%s was never acknowledged", event.ID)
 				})
 			}
 		}
 		time.Sleep(rand.N(600 * time.Millisecond))
-		victims[rand.N(len(victims))](r.t)
+		victims[rand.N(len(victims))](f.t)
 	}
 	return events
 }

@@ -10,48 +10,48 @@ import (
 // succeeds on redelivery. Republishing the dead letter must not run it again, even without a
 // key rule.
 func TestRepublishedDeadLetterIsDuplicate(t *testing.T) {
-	r, q := kafkaFixture(t)
-	fix := r.breakApp()
-	q.publish(event("a"))
-	g := r.add("enrol", q, "tries: 1, on_unknown: hold, unknown_statuses: [-422]").consume()
-	r.awaitEmpty(q)
+	f, tp := kafkaFixture(t)
+	fix := f.breakApp()
+	tp.publish(event("a"))
+	g := f.add("enrol", tp, "tries: 1, on_unknown: hold, unknown_statuses: [-422]").consume()
+	f.awaitEmpty(tp)
 	g.Stop(t)
-	q.rewind()
+	tp.rewind()
 	fix()
 	g.Start(t)
-	r.awaitEffects(1)
-	q.putBack(q, "a")
-	r.awaitEmpty(q)
-	r.wantEffects("a")
+	f.awaitEffects(1)
+	tp.putBack(tp, "a")
+	f.awaitEmpty(tp)
+	f.wantEffects("a")
 }
 
 // A message with the same headers and payload as a dead letter is a separate event if it has
 // a different message key or is in a different queue. Neither queue in this test has a key
 // rule.
 func TestCopiedHeadersDoNotMakeDuplicates(t *testing.T) {
-	r, q := kafkaFixture(t)
-	other := q.newTopic(t, 1)
-	fix := r.breakApp()
-	q.publish(event("a"))
-	r.add("enrol", q, "tries: 1").add("other", other).consume()
-	r.awaitOutcome("dead", 1)
+	f, tp := kafkaFixture(t)
+	other := tp.newTopic(t, 1)
+	fix := f.breakApp()
+	tp.publish(event("a"))
+	f.add("enrol", tp, "tries: 1").add("other", other).consume()
+	f.awaitOutcome("dead", 1)
 	fix()
 	for _, key := range []string{"b", "c"} {
-		q.putBack(q, key)
-		q.putBack(other, "a")
+		tp.putBack(tp, key)
+		tp.putBack(other, "a")
 	}
-	r.awaitEmpty(q)
-	r.awaitEmpty(other)
-	r.wantEffects("a", "a", "a", "a")
+	f.awaitEmpty(tp)
+	f.awaitEmpty(other)
+	f.wantEffects("a", "a", "a", "a")
 }
 
 // putBack republishes the first dead letter to a topic, with the given key.
-func (q *topic) putBack(to *topic, key string) {
-	client := q.client(kgo.ConsumeTopics(q.name + ".DLT"))
+func (tp *topic) putBack(to *topic, key string) {
+	client := tp.client(kgo.ConsumeTopics(tp.name + ".DLT"))
 	defer client.Close()
 	var letters []*kgo.Record
 	for len(letters) == 0 {
-		letters = client.PollFetches(q.t.Context()).Records()
+		letters = client.PollFetches(tp.t.Context()).Records()
 	}
 	to.produce(&kgo.Record{Key: []byte(key), Value: letters[0].Value, Headers: letters[0].Headers})
 }

@@ -47,7 +47,7 @@ func (k fakeKafka) handleLogins(mechanism, reply string, valid func(sent []byte)
 func TestKafkaOAuthBearer(t *testing.T) {
 	t.Parallel()
 	k := newFakeKafka(t)
-	r, q := newConsumeFixture(t), k.newTopic(t, 1)
+	f, tp := newConsumeFixture(t), k.newTopic(t, 1)
 	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		user, password, _ := req.BasicAuth()
 		if user != "shop" || password != "right" || req.PostFormValue("grant_type") != "client_credentials" || req.PostFormValue("scope") != "read write" {
@@ -62,39 +62,39 @@ func TestKafkaOAuthBearer(t *testing.T) {
 		return string(sent) == "n,,\x01auth=Bearer issued\x01logicalCluster=one\x01\x01"
 	})
 	with := func(settings string) *topic {
-		q.settings = ", sasl: {mechanism: oauthbearer, extensions: {logicalCluster: one}, " + settings + "}"
-		return q
+		tp.settings = ", sasl: {mechanism: oauthbearer, extensions: {logicalCluster: one}, " + settings + "}"
+		return tp
 	}
 	client := fmt.Sprintf("token_url: %q, scopes: [read, write], user: shop, ", issuer.URL)
-	r.checkBrokers(with("password: issued"), 0)
-	r.checkBrokers(with("password: forged"), 1, loginRejected)
-	r.checkBrokers(with(client+"password: right"), 0)
-	r.checkBrokers(with(client+"password: wrong"), 1, "token_url returned status 401")
+	f.checkBrokers(with("password: issued"), 0)
+	f.checkBrokers(with("password: forged"), 1, loginRejected)
+	f.checkBrokers(with(client+"password: right"), 0)
+	f.checkBrokers(with(client+"password: wrong"), 1, "token_url returned status 401")
 }
 
 func TestKafkaIAM(t *testing.T) {
 	t.Parallel()
 	k := newFakeKafka(t)
-	r, q := newConsumeFixture(t), k.newTopic(t, 1)
+	f, tp := newConsumeFixture(t), k.newTopic(t, 1)
 	user := aws.Credentials{AccessKeyID: accessKey, SecretAccessKey: "right"}
 	role := aws.Credentials{AccessKeyID: "ASIAEXAMPLE", SecretAccessKey: "lent", SessionToken: "a+b/c=="}
 	container := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode(map[string]any{"AccessKeyId": role.AccessKeyID, "SecretAccessKey": role.SecretAccessKey, "Token": role.SessionToken, "Expiration": time.Now().Add(time.Hour)})
 	}))
 	defer container.Close()
-	r.write("credentials", "[shop]\naws_access_key_id = "+accessKey+"\naws_secret_access_key = right\n")
-	q.settings = ", sasl: {mechanism: AWS_MSK_IAM}"
+	f.write("credentials", "[shop]\naws_access_key_id = "+accessKey+"\naws_secret_access_key = right\n")
+	tp.settings = ", sasl: {mechanism: AWS_MSK_IAM}"
 	k.handleLogins("AWS_MSK_IAM", `{"version":"2020_10_22","request-id":"1"}`, func(sent []byte) bool {
 		return isIAMLogin(t.Context(), sent, user) || isIAMLogin(t.Context(), sent, role)
 	})
 	with := func(env ...string) *consumeFixture {
-		r.env = append(env, "AWS_REGION=eu-west-1", "AWS_EC2_METADATA_DISABLED=true", "AWS_SHARED_CREDENTIALS_FILE=credentials", "AWS_CONFIG_FILE=none")
-		return r
+		f.env = append(env, "AWS_REGION=eu-west-1", "AWS_EC2_METADATA_DISABLED=true", "AWS_SHARED_CREDENTIALS_FILE=credentials", "AWS_CONFIG_FILE=none")
+		return f
 	}
-	with("AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY=right").checkBrokers(q, 0)
-	with("AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY=wrong").checkBrokers(q, 1, loginRejected)
-	with("AWS_PROFILE=shop").checkBrokers(q, 0)
-	with("AWS_CONTAINER_CREDENTIALS_FULL_URI="+container.URL).checkBrokers(q, 0)
+	with("AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY=right").checkBrokers(tp, 0)
+	with("AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY=wrong").checkBrokers(tp, 1, loginRejected)
+	with("AWS_PROFILE=shop").checkBrokers(tp, 0)
+	with("AWS_CONTAINER_CREDENTIALS_FULL_URI="+container.URL).checkBrokers(tp, 0)
 }
 
 // isIAMLogin compares sent with the payload that https://github.com/aws/aws-msk-iam-auth

@@ -20,17 +20,17 @@ type laravelSite struct {
 
 // newLaravelSite starts the app with the given PHP code as its routes.
 func newLaravelSite(t *testing.T, routes string, children int, env ...string) *laravelSite {
-	r := newLaravelFixture(t, "database")
-	r.env = append(r.env, env...)
-	r.write("routes/webhooks.php", prelude+routes)
-	r.write("key", strings.Repeat("k", 32))
-	check(t, os.CopyFS(r.dir+"/share", os.DirFS(phpFile(t, "")))) // where PHP's user can read it
-	pool := r.pool()
+	f := newLaravelFixture(t, "database")
+	f.env = append(f.env, env...)
+	f.write("routes/webhooks.php", prelude+routes)
+	f.write("key", strings.Repeat("k", 32))
+	check(t, os.CopyFS(f.dir+"/share", os.DirFS(phpFile(t, "")))) // where PHP's user can read it
+	pool := f.pool()
 	pool.Children = children
-	pool.INI = []string{"auto_prepend_file=" + r.dir + "/share/agent.php", "oncegate.key_file=" + r.dir + "/key"}
-	shop := harness.Shop{Root: r.dir, FPM: testenv.PHPFPM(t, pool)}
+	pool.INI = []string{"auto_prepend_file=" + f.dir + "/share/agent.php", "oncegate.key_file=" + f.dir + "/key"}
+	shop := harness.Shop{Root: f.dir, FPM: testenv.PHPFPM(t, pool)}
 	nginx := testenv.Nginx(t, func(listen, _ string) string { return shop.Site(listen) })
-	return &laravelSite{r, shop.FPM.Process, nginx.URL}
+	return &laravelSite{f, shop.FPM.Process, nginx.URL}
 }
 
 // The consumers that the tests compare. The first is the control.

@@ -51,9 +51,9 @@ func filled(q queue, n int) queue {
 // consume starts oncegate with SQLite and the delivery log, but without a log line for each
 // message.
 func (m *meter) consume(t *testing.T, q queue, concurrency int) *harness.Gate {
-	r := &consumeFixture{host: newHost(t), app: m.Server, store: "log_level: warn"}
-	r.env = awsEnv
-	return r.add("enrol", q, byID, fmt.Sprint("concurrency: ", concurrency)).consume()
+	f := &consumeFixture{host: newHost(t), app: m.Server, store: "log_level: warn"}
+	f.env = awsEnv
+	return f.add("enrol", q, byID, fmt.Sprint("concurrency: ", concurrency)).consume()
 }
 
 func (m *meter) ownRun(t *testing.T, q queue, concurrency int) measurement {

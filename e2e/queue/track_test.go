@@ -21,13 +21,13 @@ func TestTrackedJobKilledAtEveryPoint(t *testing.T) {
 		if *whole {
 			kinds = append(kinds, "plain", "chain")
 		}
-		r := newLaravelFixtureOn(t, db, "database")
-		r.serve(trackedShort)
-		killed := r.killAtEveryPoint(kinds...)
-		r.supervise(noTimeout, "--tries=1")
+		f := newLaravelFixtureOn(t, db, "database")
+		f.serve(trackedShort)
+		killed := f.killAtEveryPoint(kinds...)
+		f.supervise(noTimeout, "--tries=1")
 		held := 0
 		for prefix, kind := range killed {
-			effects, complete := r.effectsOf(prefix), databaseOnlyJobs[kind]
+			effects, complete := f.effectsOf(prefix), databaseOnlyJobs[kind]
 			if effects == complete {
 				continue
 			}
@@ -40,8 +40,8 @@ func TestTrackedJobKilledAtEveryPoint(t *testing.T) {
 		if held == 0 || held == len(killed) {
 			t.Errorf("%d of %d jobs are held", held, len(killed))
 		}
-		r.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Worker_Held%'", strconv.Itoa(held))
-		r.wantExit(r.operate("events", "show", "jobs:"+r.query("SELECT min(uuid) FROM failed_jobs")), 0, "insert ledger")
+		f.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Worker_Held%'", strconv.Itoa(held))
+		f.wantExit(f.operate("events", "show", "jobs:"+f.query("SELECT min(uuid) FROM failed_jobs")), 0, "insert ledger")
 	})
 }
 
@@ -57,18 +57,18 @@ func TestTrackedQueueFeaturesMatchTheAppAlone(t *testing.T) {
 type jobCase struct{ job, want string }
 
 // runCases runs each job with up to three tries, and checks its effects.
-func (r *laravelFixture) runCases(boot string, cases map[string]jobCase) {
-	r.t.Helper()
-	r.onBoot(boot + `config(['queue.connections.redis.retry_after' => 3600]); require 'differential/worker.php';`)
+func (f *laravelFixture) runCases(boot string, cases map[string]jobCase) {
+	f.t.Helper()
+	f.onBoot(boot + `config(['queue.connections.redis.retry_after' => 3600]); require 'differential/worker.php';`)
 	var code strings.Builder
 	for name, c := range cases {
 		code.WriteString("Ledger::$prefix = '" + name + "/'; dispatch(" + c.job + ");\n")
 	}
-	r.run(code.String())
-	r.wantExit(r.worker("--tries=3"), 0)
+	f.run(code.String())
+	f.wantExit(f.worker("--tries=3"), 0)
 	for name, c := range cases {
-		if got := r.effectsOf(name + "/"); got != c.want {
-			r.t.Errorf("%s: the effects are %q, want %q", name, got, c.want)
+		if got := f.effectsOf(name + "/"); got != c.want {
+			f.t.Errorf("%s: the effects are %q, want %q", name, got, c.want)
 		}
 	}
 }
@@ -79,16 +79,16 @@ const failsFirstUnderLock = `cache()->lock("order", 60)->get(fn () => [Ledger::s
 
 // The lock of a killed worker stays behind, and would make a retry skip its work.
 func TestTrackedJobKilledWithALockIsHeld(t *testing.T) {
-	r := servedLaravelFixture(t, "redis", trackedShort)
-	r.run(`dispatch(new Runs('a', '` + failsFirstUnderLock + `'));`)
-	r.write("storage/kill locked", "")
-	r.supervise(noTimeout, "--tries=3")
-	r.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Worker_Held%'", "1")
+	f := servedLaravelFixture(t, "redis", trackedShort)
+	f.run(`dispatch(new Runs('a', '` + failsFirstUnderLock + `'));`)
+	f.write("storage/kill locked", "")
+	f.supervise(noTimeout, "--tries=3")
+	f.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Worker_Held%'", "1")
 }
 
 func TestTrackedJobOutcomes(t *testing.T) {
-	r := servedLaravelFixture(t, "redis", tracked)
-	r.runCases("", map[string]jobCase{
+	f := servedLaravelFixture(t, "redis", tracked)
+	f.runCases("", map[string]jobCase{
 		"third try":         {`new Runs('a', 'throw_if($this->attempts() < 3)')`, "a"},
 		"no fourth try":     {`new Runs('a', 'throw_if($this->attempts() < 4)')`, "a:failed"},
 		"own rollback":      {`new Runs('a', 'DB::transaction(fn () => [Ledger::write("b"), throw_if($this->attempts() < 2)])')`, "a b"},
@@ -99,44 +99,44 @@ func TestTrackedJobOutcomes(t *testing.T) {
 		"fail":              {`new Fails('a')`, "a a:failed"},
 		"after response":    {`new Runs('a', 'dispatch(new Job("b"))->afterResponse(); throw_if($this->attempts() < 2)')`, "a b"},
 	})
-	if held := r.heldFeatures(); !maps.Equal(held, map[string]int{"throw after write": 1}) {
+	if held := f.heldFeatures(); !maps.Equal(held, map[string]int{"throw after write": 1}) {
 		t.Errorf("these jobs are held: %v", held)
 	}
 }
 
 func TestRetriedJobThatSkipsItsWorkStaysHeld(t *testing.T) {
-	r := servedLaravelFixture(t, "redis", tracked)
-	r.run(`dispatch(new SkipsAfterFailure('a'));`)
-	r.supervise(noTimeout, "--tries=1")
-	key := "jobs:" + r.query("SELECT uuid FROM failed_jobs")
-	r.wantExit(r.operate("events", "retry", key, "--reason", "checked", "--yes"), 0)
-	r.retryFailed()
-	r.supervise(noTimeout, "--tries=1")
-	r.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Worker_Held%'", "1")
-	r.wantExit(r.operate("events", "show", key), 0, ": held;", "insert ledger, 1 row", "Attempt 2 did no work")
+	f := servedLaravelFixture(t, "redis", tracked)
+	f.run(`dispatch(new SkipsAfterFailure('a'));`)
+	f.supervise(noTimeout, "--tries=1")
+	key := "jobs:" + f.query("SELECT uuid FROM failed_jobs")
+	f.wantExit(f.operate("events", "retry", key, "--reason", "checked", "--yes"), 0)
+	f.retryFailed()
+	f.supervise(noTimeout, "--tries=1")
+	f.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Worker_Held%'", "1")
+	f.wantExit(f.operate("events", "show", key), 0, ": held;", "insert ledger, 1 row", "Attempt 2 did no work")
 }
 
 func TestJobRetriedWithoutTheAgentHasIncompleteSteps(t *testing.T) {
-	r := servedLaravelFixture(t, "redis", tracked)
-	r.run(`dispatch(new Runs('a', 'Ledger::write("b"); throw new \RuntimeException("halfway")'));`)
-	r.supervise(noTimeout, "--tries=1")
-	key := "jobs:" + r.query("SELECT uuid FROM failed_jobs")
-	r.wantExit(r.operate("events", "retry", key, "--without-agent", "--reason", "checked", "--yes"), 0)
-	r.retryFailed()
-	r.supervise(noTimeout, "--tries=1")
-	r.wantExit(r.operate("events", "show", key), 0, "may be incomplete")
+	f := servedLaravelFixture(t, "redis", tracked)
+	f.run(`dispatch(new Runs('a', 'Ledger::write("b"); throw new \RuntimeException("halfway")'));`)
+	f.supervise(noTimeout, "--tries=1")
+	key := "jobs:" + f.query("SELECT uuid FROM failed_jobs")
+	f.wantExit(f.operate("events", "retry", key, "--without-agent", "--reason", "checked", "--yes"), 0)
+	f.retryFailed()
+	f.supervise(noTimeout, "--tries=1")
+	f.wantExit(f.operate("events", "show", key), 0, "may be incomplete")
 }
 
 func TestTrackedJobThatWakesLateTakesEffectOnce(t *testing.T) {
 	onDatabases(t, databases, postgres, func(t *testing.T, db database) {
-		r := newLaravelFixtureOn(t, db, "redis")
-		r.serve(trackedShort)
-		r.run(`dispatch(new Runs('a', 'Ledger::step("unchanged"); Ledger::write("b")'));`)
-		frozen, unblock := r.pauseAt("unchanged", noTimeout, "--tries=1")
+		f := newLaravelFixtureOn(t, db, "redis")
+		f.serve(trackedShort)
+		f.run(`dispatch(new Runs('a', 'Ledger::step("unchanged"); Ledger::write("b")'));`)
+		frozen, unblock := f.pauseAt("unchanged", noTimeout, "--tries=1")
 		frozen.Pause(t)
 		unblock()
-		r.supervise(noTimeout, "--tries=1")
+		f.supervise(noTimeout, "--tries=1")
 		frozen.Resume(t)
-		r.wantOneRun(frozen)
+		f.wantOneRun(frozen)
 	})
 }

@@ -43,62 +43,62 @@ var (
 
 // newLaravelFixtureOn is like newLaravelFixture, with a choice of database.
 func newLaravelFixtureOn(t *testing.T, kind database, driver string) *laravelFixture {
-	r := newLaravelFixture(t, driver)
+	f := newLaravelFixture(t, driver)
 	var db harness.Database
 	switch kind {
 	case postgres:
-		return r
+		return f
 	case mariaDB:
 		db = harness.OnMariaDB(t, servers.MariaDB(t))
 	case sqlite:
-		db = harness.OnSQLite(r.dir + "/storage/shop.sqlite")
+		db = harness.OnSQLite(f.dir + "/storage/shop.sqlite")
 	}
 	for name, value := range db.Env() {
-		r.env = append(r.env, name+"="+value)
+		f.env = append(f.env, name+"="+value)
 	}
 	tables, err := os.ReadFile("testdata/schema.sql")
 	check(t, err)
-	r.write("schema.sql", string(tables))
-	r.run(`require 'transaction/schema.php';`)
-	r.db = db.Open(t)
-	return r
+	f.write("schema.sql", string(tables))
+	f.run(`require 'transaction/schema.php';`)
+	f.db = db.Open(t)
+	return f
 }
 
 // wipeStore restarts oncegate with an empty store.
-func (r *laravelFixture) wipeStore(top string) {
-	r.gate.Kill(r.t)
-	r.serve(top)
+func (f *laravelFixture) wipeStore(top string) {
+	f.gate.Kill(f.t)
+	f.serve(top)
 }
 
 // effectsOf returns the lines that jobs wrote to the ledger table and that start with prefix. The
 // lines are stripped of the prefix, sorted and joined with spaces.
-func (r *laravelFixture) effectsOf(prefix string) string {
-	r.t.Helper()
-	rows, err := r.db.Query("SELECT line FROM ledger")
-	check(r.t, err)
+func (f *laravelFixture) effectsOf(prefix string) string {
+	f.t.Helper()
+	rows, err := f.db.Query("SELECT line FROM ledger")
+	check(f.t, err)
 	defer rows.Close()
 	var effects []string
 	for rows.Next() {
 		var line string
-		check(r.t, rows.Scan(&line))
+		check(f.t, rows.Scan(&line))
 		if effect, ok := strings.CutPrefix(line, prefix); ok {
 			effects = append(effects, effect)
 		}
 	}
-	check(r.t, rows.Err())
+	check(f.t, rows.Err())
 	slices.Sort(effects)
 	return strings.Join(effects, " ")
 }
 
 // wantNoManualWork checks that no job has failed and no event is held.
-func (r *laravelFixture) wantNoManualWork() {
-	r.t.Helper()
-	r.want("SELECT coalesce(min(exception), '') FROM failed_jobs", "")
-	r.wantNothingHeld()
+func (f *laravelFixture) wantNoManualWork() {
+	f.t.Helper()
+	f.want("SELECT coalesce(min(exception), '') FROM failed_jobs", "")
+	f.wantNothingHeld()
 }
 
 // supervise runs workers, one at a time, until one of them finds the queue empty.
-func (r *laravelFixture) supervise(flags ...string) {
-	r.t.Helper()
-	testenv.EventuallyWithin(r.t, limit, "the queue is empty", func() bool { return r.worker(flags...).Wait(r.t, limit) == 0 })
+func (f *laravelFixture) supervise(flags ...string) {
+	f.t.Helper()
+	testenv.EventuallyWithin(f.t, limit, "the queue is empty", func() bool { return f.worker(flags...).Wait(f.t, limit) == 0 })
 }

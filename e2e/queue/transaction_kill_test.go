@@ -23,25 +23,25 @@ var databaseOnlyJobs = map[string]string{
 // killAtEveryPoint runs many copies of each kind of job, and kills the worker at a different
 // point in each copy (see transaction/matrix.php). It does not retry the killed jobs. The result
 // maps the prefix of each copy's ledger lines, such as "plain 7/", to the copy's kind.
-func (r *laravelFixture) killAtEveryPoint(kinds ...string) map[string]string {
-	r.onBoot(loadSteps + `require 'transaction/matrix.php';`)
-	r.env = append(r.env, "KINDS="+strings.Join(kinds, ","))
-	worker := r.worker(noTimeout, "--tries=1")
-	r.env = append(r.env, "KINDS=")
+func (f *laravelFixture) killAtEveryPoint(kinds ...string) map[string]string {
+	f.onBoot(loadSteps + `require 'transaction/matrix.php';`)
+	f.env = append(f.env, "KINDS="+strings.Join(kinds, ","))
+	worker := f.worker(noTimeout, "--tries=1")
+	f.env = append(f.env, "KINDS=")
 
 	// Wait for one kill at a time, because all of them together can take longer than a wait's limit.
 	killed := map[string]string{}
 	for _, kind := range kinds {
-		awaitOutput(r.t, worker, kind+" has ")
+		awaitOutput(f.t, worker, kind+" has ")
 		points, err := strconv.Atoi(string(regexp.MustCompile(kind + ` has (\d+)`).FindSubmatch(worker.Output().Bytes())[1]))
-		check(r.t, err)
+		check(f.t, err)
 		for point := 1; point <= points; point++ {
-			awaitOutput(r.t, worker, fmt.Sprintf("killed %s %d\n", kind, point))
+			awaitOutput(f.t, worker, fmt.Sprintf("killed %s %d\n", kind, point))
 			killed[fmt.Sprintf("%s %d/", kind, point)] = kind
 		}
 	}
-	r.wantExit(worker, 0)
-	r.t.Logf("killed %d jobs", len(killed))
+	f.wantExit(worker, 0)
+	f.t.Logf("killed %d jobs", len(killed))
 	return killed
 }
 
@@ -64,20 +64,20 @@ func TestTransactionJobKilledAtEveryPoint(t *testing.T) {
 			}
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				r := newLaravelFixtureOn(t, db, "database")
-				r.serve(transactionalShort)
-				killed := r.killAtEveryPoint(kinds...)
+				f := newLaravelFixtureOn(t, db, "database")
+				f.serve(transactionalShort)
+				killed := f.killAtEveryPoint(kinds...)
 				if store == "wiped" {
-					r.wipeStore(transactionalShort)
+					f.wipeStore(transactionalShort)
 				}
-				r.supervise(noTimeout, "--tries=1")
+				f.supervise(noTimeout, "--tries=1")
 				for prefix, kind := range killed {
-					if got, want := r.effectsOf(prefix), databaseOnlyJobs[kind]; got != want {
+					if got, want := f.effectsOf(prefix), databaseOnlyJobs[kind]; got != want {
 						t.Errorf("%s has the effects %q, want %q", prefix, got, want)
 					}
 				}
-				r.want("SELECT count(*) FROM job_batches WHERE pending_jobs <> 0", "0")
-				r.wantNoManualWork()
+				f.want("SELECT count(*) FROM job_batches WHERE pending_jobs <> 0", "0")
+				f.wantNoManualWork()
 			})
 		}
 	}
@@ -88,11 +88,11 @@ func TestTransactionJobKilledAtEveryPoint(t *testing.T) {
 func TestTransactionKillsDamageJobsWithoutOncegate(t *testing.T) {
 	t.Parallel()
 	for tries, damage := range map[string]string{"--tries=1": "a:failed b", "--tries=2": "a a b b"} {
-		r := newLaravelFixture(t, "database")
-		r.artisan = "artisan"
-		killed := slices.Collect(maps.Keys(r.killAtEveryPoint("plain")))
-		r.supervise(tries)
-		if !slices.ContainsFunc(killed, func(prefix string) bool { return r.effectsOf(prefix) == damage }) {
+		f := newLaravelFixture(t, "database")
+		f.artisan = "artisan"
+		killed := slices.Collect(maps.Keys(f.killAtEveryPoint("plain")))
+		f.supervise(tries)
+		if !slices.ContainsFunc(killed, func(prefix string) bool { return f.effectsOf(prefix) == damage }) {
 			t.Errorf("with %s, no job has the effects %q", tries, damage)
 		}
 	}
@@ -113,11 +113,11 @@ func onDatabases(t *testing.T, all []database, short database, test func(*testin
 
 func TestTransactionJobSendsMailOnceOrIsHeld(t *testing.T) {
 	onDatabases(t, transactionDatabases, postgres, func(t *testing.T, db database) {
-		r := newLaravelFixtureOn(t, db, "database")
-		r.serve(transactionalShort)
-		killed := r.killAtEveryPoint("mail")
-		r.supervise(noTimeout, "--tries=1")
-		mail, err := os.ReadFile(r.dir + "/mail.log")
+		f := newLaravelFixtureOn(t, db, "database")
+		f.serve(transactionalShort)
+		killed := f.killAtEveryPoint("mail")
+		f.supervise(noTimeout, "--tries=1")
+		mail, err := os.ReadFile(f.dir + "/mail.log")
 		check(t, err)
 		held := 0
 		for prefix := range killed {
@@ -126,20 +126,20 @@ func TestTransactionJobSendsMailOnceOrIsHeld(t *testing.T) {
 			if n := strings.Count(string(mail), prefix); n != 1 {
 				t.Errorf("%s sent %d messages", prefix, n)
 			}
-			if effects := r.effectsOf(prefix); strings.Contains(effects, "a:failed") {
+			if effects := f.effectsOf(prefix); strings.Contains(effects, "a:failed") {
 				held++
 			} else if effects != "a b" {
 				t.Errorf("%s has the effects %q and is not held", prefix, effects)
 			}
 		}
-		r.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Worker_Held%'", strconv.Itoa(held))
+		f.want("SELECT count(*) FROM failed_jobs WHERE exception LIKE 'Oncegate_Worker_Held%'", strconv.Itoa(held))
 
-		key := "jobs:" + r.query("SELECT min(uuid) FROM failed_jobs")
-		r.wantExit(r.operate("events", "show", key), 0, "mail message")
-		r.wantExit(r.operate("events", "retry", key, "--reason", "checked", "--yes"), 0)
-		r.retryFailed()
-		r.supervise(noTimeout, "--tries=1")
-		r.want("SELECT count(*) FROM failed_jobs", strconv.Itoa(held-1))
+		key := "jobs:" + f.query("SELECT min(uuid) FROM failed_jobs")
+		f.wantExit(f.operate("events", "show", key), 0, "mail message")
+		f.wantExit(f.operate("events", "retry", key, "--reason", "checked", "--yes"), 0)
+		f.retryFailed()
+		f.supervise(noTimeout, "--tries=1")
+		f.want("SELECT count(*) FROM failed_jobs", strconv.Itoa(held-1))
 	})
 }
 
@@ -149,17 +149,17 @@ func TestTransactionJobThatWakesLateTakesEffectOnce(t *testing.T) {
 		for _, step := range []string{"before BEGIN", "a begun", "a written", "after COMMIT"} {
 			t.Run(step, func(t *testing.T) {
 				t.Parallel()
-				r := newLaravelFixtureOn(t, db, "redis")
-				r.serve(transactionalShort)
-				r.onBoot(loadSteps)
-				r.run(`dispatch(new Runs('a', 'Ledger::write("b")'))` + throughSteps + `;`)
-				frozen, unblock := r.pauseAt(step, noTimeout, "--tries=1")
+				f := newLaravelFixtureOn(t, db, "redis")
+				f.serve(transactionalShort)
+				f.onBoot(loadSteps)
+				f.run(`dispatch(new Runs('a', 'Ledger::write("b")'))` + throughSteps + `;`)
+				frozen, unblock := f.pauseAt(step, noTimeout, "--tries=1")
 				frozen.Pause(t)
 				unblock()
-				second := r.worker(noTimeout, "--tries=1")
-				r.wantExit(second, 0)
+				second := f.worker(noTimeout, "--tries=1")
+				f.wantExit(second, 0)
 				frozen.Resume(t)
-				r.wantOneRun(frozen)
+				f.wantOneRun(frozen)
 			})
 		}
 	})
@@ -169,30 +169,30 @@ func TestTransactionJobThatWakesLateTakesEffectOnce(t *testing.T) {
 const markerLocked = "is locked by another transaction"
 
 // wantOneRun waits for the workers to exit, and checks that the job took effect once.
-func (r *laravelFixture) wantOneRun(workers ...*testenv.Process) {
-	r.t.Helper()
+func (f *laravelFixture) wantOneRun(workers ...*testenv.Process) {
+	f.t.Helper()
 	for _, worker := range workers {
-		worker.Wait(r.t, limit)
+		worker.Wait(f.t, limit)
 	}
-	if got := r.effectsOf(""); got != "a b" {
-		r.t.Errorf("the effects are %q, want one run", got)
+	if got := f.effectsOf(""); got != "a b" {
+		f.t.Errorf("the effects are %q, want one run", got)
 	}
-	r.wantNoManualWork()
+	f.wantNoManualWork()
 }
 
 // The store is wiped while one worker runs a job, so a second worker also gets a claim for it.
 // Only the marker keeps the job from taking effect twice.
 func TestTransactionJobInTwoWorkersTakesEffectOnce(t *testing.T) {
 	onDatabases(t, transactionDatabases, mariaDB, func(t *testing.T, db database) {
-		r := newLaravelFixtureOn(t, db, "redis")
-		r.serve(transactional)
-		r.run(`dispatch(new Runs('a', 'DB::transaction(fn () => Ledger::write("b"))'));`)
-		first, resume := r.pauseAt("a written", noTimeout, "--tries=1")
-		r.wipeStore(transactionalShort)
-		second := r.worker(noTimeout, "--tries=1")
+		f := newLaravelFixtureOn(t, db, "redis")
+		f.serve(transactional)
+		f.run(`dispatch(new Runs('a', 'DB::transaction(fn () => Ledger::write("b"))'));`)
+		first, resume := f.pauseAt("a written", noTimeout, "--tries=1")
+		f.wipeStore(transactionalShort)
+		second := f.worker(noTimeout, "--tries=1")
 		awaitOutput(t, second, markerLocked)
 		resume()
-		r.wantOneRun(first, second)
+		f.wantOneRun(first, second)
 	})
 }
 
@@ -200,31 +200,31 @@ func TestTransactionJobInTwoWorkersTakesEffectOnce(t *testing.T) {
 // are killed at random. The app has no transaction of its own.
 func TestTransactionFromWebhookToEnrolment(t *testing.T) {
 	onDatabases(t, transactionDatabases, postgres, func(t *testing.T, db database) {
-		r := newLaravelFixtureOn(t, db, "database")
-		fpm := r.serveWebhookInTransaction()
+		f := newLaravelFixtureOn(t, db, "database")
+		fpm := f.serveWebhookInTransaction()
 		// Random kills may miss the open transactions, so also kill one webhook and one job just after
 		// a database write.
 		for _, step := range []string{"evt_000001 paid", "evt_000002-enrolment written"} {
-			r.write("storage/kill "+step, "")
+			f.write("storage/kill "+step, "")
 		}
-		r.env = append(r.env, "KEEP_WORKING=1")
-		worker := r.worker(noTimeout, "--tries=1")
-		events := killWhileSending(r, []func(*testing.T){killer(r.gate.Process), killer(fpm), killer(worker)})
+		f.env = append(f.env, "KEEP_WORKING=1")
+		worker := f.worker(noTimeout, "--tries=1")
+		events := killWhileSending(f, []func(*testing.T){killer(f.gate.Process), killer(fpm), killer(worker)})
 		worker.Kill(t)
-		r.env = append(r.env, "KEEP_WORKING=0")
-		r.supervise(noTimeout, "--tries=1")
+		f.env = append(f.env, "KEEP_WORKING=0")
+		f.supervise(noTimeout, "--tries=1")
 		for i := range events {
-			if got := r.effectsOf(harness.NewEvent(i).ID + "-"); got != "enrolment payment" {
+			if got := f.effectsOf(harness.NewEvent(i).ID + "-"); got != "enrolment payment" {
 				t.Errorf("event %d has the effects %q", i, got)
 			}
 		}
-		r.wantNoManualWork()
+		f.wantNoManualWork()
 	})
 }
 
 // serveWebhookInTransaction starts PHP-FPM with the agent, and oncegate. It returns PHP-FPM.
-func (r *laravelFixture) serveWebhookInTransaction() *testenv.Process {
-	r.write("routes/webhooks.php", prelude+`app('router')->post('stripe/webhook', function () {
+func (f *laravelFixture) serveWebhookInTransaction() *testenv.Process {
+	f.write("routes/webhooks.php", prelude+`app('router')->post('stripe/webhook', function () {
 		$id = request()->json('id');
 		Ledger::write("$id-payment");
 		Ledger::step("$id paid");
@@ -232,20 +232,20 @@ func (r *laravelFixture) serveWebhookInTransaction() *testenv.Process {
 		dispatch(new Enrol("$id-enrolment", 50));
 		usleep(25_000);
 	});`)
-	r.write("key", strings.Repeat("k", 32))
-	check(r.t, os.CopyFS(r.dir+"/share", os.DirFS(phpFile(r.t, "")))) // where PHP's user can read it
-	pool := r.pool()
-	pool.INI = []string{"auto_prepend_file=" + r.dir + "/share/agent.php", "oncegate.key_file=" + r.dir + "/key"}
-	fpm := testenv.PHPFPM(r.t, pool)
-	r.gate = binary.Serve(r.t, harness.Config{
-		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + r.dir + "/public", Env: r.env,
+	f.write("key", strings.Repeat("k", 32))
+	check(f.t, os.CopyFS(f.dir+"/share", os.DirFS(phpFile(f.t, "")))) // where PHP's user can read it
+	pool := f.pool()
+	pool.INI = []string{"auto_prepend_file=" + f.dir + "/share/agent.php", "oncegate.key_file=" + f.dir + "/key"}
+	fpm := testenv.PHPFPM(f.t, pool)
+	f.gate = binary.Serve(f.t, harness.Config{
+		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + f.dir + "/public", Env: f.env,
 		Routes: harness.StripeRoute + "    app_limit: 10s\n    agent: transaction\n    lock: {key: {json: /data/object/id}}\n",
-		Top:    "lease: 3s\nagent_key_file: " + r.dir + "/key\n" + transactionalShort,
+		Top:    "lease: 3s\nagent_key_file: " + f.dir + "/key\n" + transactionalShort,
 	})
 	// If oncegate is killed just after its first claim and no table exists yet, that event is held.
-	testenv.EventuallyWithin(r.t, limit, "the marker table exists", func() bool {
+	testenv.EventuallyWithin(f.t, limit, "the marker table exists", func() bool {
 		var id string
-		return r.db.QueryRow("SELECT id FROM oncegate_markers").Scan(&id) == nil
+		return f.db.QueryRow("SELECT id FROM oncegate_markers").Scan(&id) == nil
 	})
 	return fpm.Process
 }

@@ -27,8 +27,8 @@ func TestTransactionQueueFeaturesMatchTheAppAlone(t *testing.T) {
 	for kill, scopes := range scopesByKill {
 		t.Run("kill "+cmp.Or(kill, "never"), func(t *testing.T) {
 			t.Parallel()
-			r := runQueueFeatures(t, scopes, kill)
-			got, want, wantHeld := r.effects(), maps.Clone(healthy), map[string]int{}
+			f := runQueueFeatures(t, scopes, kill)
+			got, want, wantHeld := f.effects(), maps.Clone(healthy), map[string]int{}
 			if kill != "" {
 				// The "release" job writes a line and releases itself until its third delivery. Kills also
 				// use up deliveries, so require only that it wrote at least one line.
@@ -41,12 +41,12 @@ func TestTransactionQueueFeaturesMatchTheAppAlone(t *testing.T) {
 				want["notification/shipped"]--
 				wantHeld["notification"] = 2
 			} else {
-				r.wantNothingHeld()
+				f.wantNothingHeld()
 			}
 			if !maps.Equal(got, want) {
 				t.Errorf("the effects differ:\n got %v\nwant %v", got, want)
 			}
-			if held := r.heldFeatures(); !maps.Equal(held, wantHeld) {
+			if held := f.heldFeatures(); !maps.Equal(held, wantHeld) {
 				t.Errorf("these features are held: %v; want %v", held, wantHeld)
 			}
 		})
@@ -54,7 +54,7 @@ func TestTransactionQueueFeaturesMatchTheAppAlone(t *testing.T) {
 }
 
 func TestTransactionJobOutcomes(t *testing.T) {
-	r := servedLaravelFixture(t, "redis", "scopes: {jobs: {app_limit: 5m, agent: transaction, unknown_exceptions: RangeException}}")
+	f := servedLaravelFixture(t, "redis", "scopes: {jobs: {app_limit: 5m, agent: transaction, unknown_exceptions: RangeException}}")
 	const sendMail = `app("mailer")->raw("", fn ($m) => $m->to("a@shop.example"));`
 	cases := map[string]jobCase{
 		"exception":          {`new Throws('a')`, "a:failed"},
@@ -74,15 +74,15 @@ func TestTransactionJobOutcomes(t *testing.T) {
 		"middleware drops":   {`(new Job('a'))->through([new Drops])->chain([new Job('b')])`, "b"},
 		"after response":     {`new Runs('a', 'dispatch(new Job("b"))->afterResponse(); throw_if($this->attempts() < 2)')`, "a b"},
 	}
-	r.runCases("", cases)
-	if held := r.heldFeatures(); len(held) != 2 || held["throw after mail"] != 1 || held["unknown exception"] != 1 {
+	f.runCases("", cases)
+	if held := f.heldFeatures(); len(held) != 2 || held["throw after mail"] != 1 || held["unknown exception"] != 1 {
 		t.Errorf("these jobs are held: %v", held)
 	}
 
-	key := "jobs:" + r.query(`SELECT uuid FROM failed_jobs WHERE payload LIKE '%"feature":"exception"%'`)
+	key := "jobs:" + f.query(`SELECT uuid FROM failed_jobs WHERE payload LIKE '%"feature":"exception"%'`)
 	testenv.EventuallyWithin(t, limit, "the event shows its exception", func() bool {
-		show := r.operate("events", "show", key)
-		r.wantExit(show, 0)
+		show := f.operate("events", "show", key)
+		f.wantExit(show, 0)
 		return strings.Contains(string(show.Output().Bytes()), "DomainException at ")
 	})
 }
@@ -99,99 +99,99 @@ func TestTransactionJobIsNotLostInAKill(t *testing.T) {
 		"deleted its model":       {"database", `(new DeletesPayment(\App\Models\Payment::create()))` + throughSteps, "after COMMIT", "deleted"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := servedLaravelFixture(t, c.driver, transactionalShort)
-			r.onBoot(loadSteps)
-			r.run("dispatch(" + c.job + ");")
-			r.killAt(c.step, noTimeout, "--tries=1")
-			r.supervise(noTimeout, "--tries=1")
-			r.want(ledger, c.want)
-			r.want("SELECT count(*) FROM failed_jobs", strconv.Itoa(strings.Count(c.want, ":failed")))
+			f := servedLaravelFixture(t, c.driver, transactionalShort)
+			f.onBoot(loadSteps)
+			f.run("dispatch(" + c.job + ");")
+			f.killAt(c.step, noTimeout, "--tries=1")
+			f.supervise(noTimeout, "--tries=1")
+			f.want(ledger, c.want)
+			f.want("SELECT count(*) FROM failed_jobs", strconv.Itoa(strings.Count(c.want, ":failed")))
 		})
 	}
 }
 
 func TestTransactionWorkerTakesNoJobOnSQLite(t *testing.T) {
 	t.Parallel()
-	r := newLaravelFixtureOn(t, sqlite, "database")
-	r.serve(transactional)
-	r.run(`dispatch(new Runs('a', 'Ledger::write("b")'));`)
-	refusing := r.worker("--tries=1")
+	f := newLaravelFixtureOn(t, sqlite, "database")
+	f.serve(transactional)
+	f.run(`dispatch(new Runs('a', 'Ledger::write("b")'));`)
+	refusing := f.worker("--tries=1")
 	awaitOutput(t, refusing, "not safe on SQLite")
-	if attempts := r.query("SELECT attempts FROM jobs"); attempts != "0" {
+	if attempts := f.query("SELECT attempts FROM jobs"); attempts != "0" {
 		t.Fatalf("the job has used %s attempts, want 0", attempts)
 	}
-	r.wantExit(refusing, 1)
+	f.wantExit(refusing, 1)
 
-	r.wipeStore(tracked)
-	r.wantOneRun(r.worker("--tries=1"))
+	f.wipeStore(tracked)
+	f.wantOneRun(f.worker("--tries=1"))
 }
 
 func TestTransactionTimeoutRollsBackAndUsesATry(t *testing.T) {
-	r := servedLaravelFixture(t, "database", transactional)
-	r.run(`dispatch(new Runs('a', 'Ledger::write("b"); DB::beginTransaction()'));`)
+	f := servedLaravelFixture(t, "database", transactional)
+	f.run(`dispatch(new Runs('a', 'Ledger::write("b"); DB::beginTransaction()'));`)
 	for _, want := range []string{"", "a:failed"} {
-		worker, _ := r.pauseAt("a written", "--tries=2")
+		worker, _ := f.pauseAt("a written", "--tries=2")
 		worker.Signal(t, syscall.SIGALRM)
-		r.wantExit(worker, -1)
-		r.want(ledger, want)
+		f.wantExit(worker, -1)
+		f.want(ledger, want)
 	}
-	r.want("SELECT count(*) FROM failed_jobs", "1")
-	r.wantCount("jobs", "failed", 2)
+	f.want("SELECT count(*) FROM failed_jobs", "1")
+	f.wantCount("jobs", "failed", 2)
 }
 
 func TestTransactionJobThatAlwaysCrashesFails(t *testing.T) {
-	r := servedLaravelFixture(t, "database", transactional)
-	r.run(`dispatch(new Runs('a', 'Ledger::write("b"); is_file("fixed") || exit(3)'));`)
+	f := servedLaravelFixture(t, "database", transactional)
+	f.run(`dispatch(new Runs('a', 'Ledger::write("b"); is_file("fixed") || exit(3)'));`)
 	for range 11 {
-		r.wantExit(r.worker("--tries=1"), 3)
+		f.wantExit(f.worker("--tries=1"), 3)
 	}
-	r.wantExit(r.worker("--tries=1"), 0)
-	r.want(ledger, "a:failed")
+	f.wantExit(f.worker("--tries=1"), 0)
+	f.want(ledger, "a:failed")
 
-	r.retryFailed()
-	r.wantExit(r.worker("--tries=1"), 3)
-	r.write("fixed", "")
-	r.wantExit(r.worker("--tries=1"), 0)
-	r.want(ledger, "a a:failed b")
+	f.retryFailed()
+	f.wantExit(f.worker("--tries=1"), 3)
+	f.write("fixed", "")
+	f.wantExit(f.worker("--tries=1"), 0)
+	f.want(ledger, "a a:failed b")
 }
 
 func TestTransactionMarkersExpire(t *testing.T) {
 	const scopes = `scopes: {jobs: {app_limit: 5m, agent: transaction}, 'jobs/App\Jobs\Enrol': {unique_by: name, unique_for: 1s}}`
-	r := servedLaravelFixture(t, "database", scopes)
+	f := servedLaravelFixture(t, "database", scopes)
 	for range 2 {
 		time.Sleep(2 * time.Second) // longer than unique_for
-		r.run(`dispatch(new Enrol('a')); dispatch(new Job('b'));`)
-		r.wantExit(r.worker(), 0)
+		f.run(`dispatch(new Enrol('a')); dispatch(new Job('b'));`)
+		f.wantExit(f.worker(), 0)
 	}
-	r.want(ledger, "a a b b")
+	f.want(ledger, "a a b b")
 
-	r.run(`DB::table('oncegate_markers')->where('scope', 'jobs')->limit(1)->update(['updated_at' => 1]); dispatch(new Job('c'));`)
-	killer(r.gate.Process)(t) // after a restart, the first job deletes the expired markers
-	r.wantExit(r.worker(), 0)
-	r.want("SELECT count(*) FROM oncegate_markers WHERE scope = 'jobs'", "2")
+	f.run(`DB::table('oncegate_markers')->where('scope', 'jobs')->limit(1)->update(['updated_at' => 1]); dispatch(new Job('c'));`)
+	killer(f.gate.Process)(t) // after a restart, the first job deletes the expired markers
+	f.wantExit(f.worker(), 0)
+	f.want("SELECT count(*) FROM oncegate_markers WHERE scope = 'jobs'", "2")
 }
 
 func TestTransactionJobWaitsForAMissingTable(t *testing.T) {
-	r := servedLaravelFixture(t, "database", transactional)
+	f := servedLaravelFixture(t, "database", transactional)
 	// A type with the table's name makes CREATE TABLE fail.
-	r.run(`DB::statement('CREATE DOMAIN oncegate_markers AS int'); dispatch(new Job('a'));`)
-	worker := r.worker("--tries=1")
+	f.run(`DB::statement('CREATE DOMAIN oncegate_markers AS int'); dispatch(new Job('a'));`)
+	worker := f.worker("--tries=1")
 	awaitOutput(t, worker, "the table oncegate_markers is missing and could not be created")
-	r.want(ledger, "")
-	check(t, os.Chmod(r.dir+"/claims.sock", 0o666))
-	r.wantExit(r.doctor(), 0, "oncegate_markers does not exist yet")
+	f.want(ledger, "")
+	check(t, os.Chmod(f.dir+"/claims.sock", 0o666))
+	f.wantExit(f.doctor(), 0, "oncegate_markers does not exist yet")
 
-	r.run(`DB::statement('DROP DOMAIN oncegate_markers');`)
-	r.wantExit(worker, 0)
-	r.want(ledger, "a")
-	r.wantExit(r.doctor(), 0, "workers can use the table")
+	f.run(`DB::statement('DROP DOMAIN oncegate_markers');`)
+	f.wantExit(worker, 0)
+	f.want(ledger, "a")
+	f.wantExit(f.doctor(), 0, "workers can use the table")
 }
 
 func TestTransactionSettingAppliesToTheNextJob(t *testing.T) {
-	r := servedLaravelFixture(t, "database", jobs)
-	r.run(`dispatch(new Job('a')); dispatch(new Job('b'));`)
-	worker, resume := r.pauseAt("a pushed")
-	r.wipeStore(transactional)
+	f := servedLaravelFixture(t, "database", jobs)
+	f.run(`dispatch(new Job('a')); dispatch(new Job('b'));`)
+	worker, resume := f.pauseAt("a pushed")
+	f.wipeStore(transactional)
 	resume()
 	// Transactions were turned on after the worker started, so it normally exits and asks for a
 	// restart. However, a worker that got no response from oncegate at startup has prepared for
@@ -199,9 +199,9 @@ func TestTransactionSettingAppliesToTheNextJob(t *testing.T) {
 	if worker.Wait(t, limit) != 0 {
 		awaitOutput(t, worker, "start the worker again")
 	}
-	r.wantExit(r.worker("--tries=1"), 0)
-	r.want(ledger, "a b")
-	r.want("SELECT count(*) FROM oncegate_markers WHERE state = 'done'", "1")
+	f.wantExit(f.worker("--tries=1"), 0)
+	f.want(ledger, "a b")
+	f.want("SELECT count(*) FROM oncegate_markers WHERE state = 'done'", "1")
 }
 
 // A job that gives way must keep its only try and its worker, whatever it does with the error.
@@ -211,24 +211,24 @@ func TestTransactionJobGivesWayAndRunsLater(t *testing.T) {
 	for _, db := range transactionDatabases {
 		t.Run(string(db), func(t *testing.T) {
 			t.Parallel()
-			r := newLaravelFixtureOn(t, db, "database")
-			r.serve(transactional)
-			r.run(`Ledger::write('row');
+			f := newLaravelFixtureOn(t, db, "database")
+			f.serve(transactional)
+			f.run(`Ledger::write('row');
 				dispatch(new Runs('a', 'Ledger::write("b");` + lock + `'));
 				dispatch(new Runs('c', 'Ledger::write("d"); rescue(fn () => ` + lock + `, fn () => $this->fail(), false)'));
 				dispatch((new Runs('e', 'Ledger::write("f");` + lock + `'))->through([new Swallows]));`)
-			page, err := r.db.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+			page, err := f.db.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted})
 			check(t, err)
 			_, err = page.Exec("UPDATE ledger SET line = 'page'")
 			check(t, err)
-			worker := r.worker("--tries=1")
-			testenv.EventuallyWithin(t, limit, "each job has given way", func() bool { return r.query("SELECT count(*) FROM jobs WHERE attempts < 2") == "0" })
+			worker := f.worker("--tries=1")
+			testenv.EventuallyWithin(t, limit, "each job has given way", func() bool { return f.query("SELECT count(*) FROM jobs WHERE attempts < 2") == "0" })
 			check(t, page.Commit())
-			r.wantExit(worker, 0, "waiting for a lock")
-			if got, want := r.effectsOf(""), "a b c d e f page"; got != want {
+			f.wantExit(worker, 0, "waiting for a lock")
+			if got, want := f.effectsOf(""), "a b c d e f page"; got != want {
 				t.Errorf("the effects are %q, want %q", got, want)
 			}
-			r.wantNoManualWork()
+			f.wantNoManualWork()
 		})
 	}
 }

@@ -7,13 +7,13 @@ import (
 )
 
 func TestUniqueByKeepsRecipientsChannelsAndEventsApart(t *testing.T) {
-	r := servedLaravelFixture(t, "database", `
+	f := servedLaravelFixture(t, "database", `
 scopes:
   jobs: {app_limit: 5m}
   jobs/App\Jobs\Shipped: {unique_by: notification.order.id, unique_for: 1h}
   jobs/App\Jobs\Receipt: {unique_by: mailable.order, unique_for: 1h}
   jobs/App\Jobs\Listener: {unique_by: payment, unique_for: 1h}`)
-	r.run(`
+	f.run(`
 		Event::listen([Paid::class, Refunded::class], Listener::class);
 		$models = [\App\Models\Payment::create(), \App\Models\Payment::create()];
 		foreach (['original', 'duplicate'] as $_) {
@@ -25,23 +25,23 @@ scopes:
 			event(new Paid($models[0]));
 			event(new Refunded($models[0]));
 		}`)
-	r.wantExit(r.worker(), 0)
-	r.want(ledger, "listener listener mail mail notification notification notification notification shipped shipped shipped shipped")
+	f.wantExit(f.worker(), 0)
+	f.want(ledger, "listener listener mail mail notification notification notification notification shipped shipped shipped shipped")
 }
 
 func TestUniqueBySeveralValues(t *testing.T) {
-	r := servedLaravelFixture(t, "database", `
+	f := servedLaravelFixture(t, "database", `
 scopes:
   jobs: {app_limit: 5m}
   jobs/App\Jobs\Enrol: {unique_by: [name, "payload:tenant_id"], unique_for: 1h}`)
-	r.run(`
+	f.run(`
 		\Illuminate\Queue\Queue::createPayloadUsing(fn () => ['tenant_id' => config('tenant')]);
 		foreach ([['7', 1], ['7', 2], ['7', 2], ['8,a', 'b'], ['8', 'a,b'], ['9', null], ['9', null]] as [$payment, $tenant]) {
 			config(['tenant' => $tenant]);
 			dispatch(new Enrol($payment));
 		}`)
-	r.wantExit(r.worker(), 0)
-	r.want(ledger, "7 7 8 8,a 9 9")
+	f.wantExit(f.worker(), 0)
+	f.want(ledger, "7 7 8 8,a 9 9")
 }
 
 const uniqueUntilProcessing = `
@@ -53,14 +53,14 @@ func TestJobThatDoesNotRunReleasesItsUniqueLock(t *testing.T) {
 	t.Parallel()
 	for step, want := range map[string]string{"a settled": "a b", "a written": "a a:failed a:failed b"} {
 		t.Run(step, func(t *testing.T) {
-			r := servedLaravelFixture(t, "database", uniqueUntilProcessing)
-			r.run(`dispatch(new UniqueUntilProcessing('a'));`)
-			r.killAt(step, noTimeout)
+			f := servedLaravelFixture(t, "database", uniqueUntilProcessing)
+			f.run(`dispatch(new UniqueUntilProcessing('a'));`)
+			f.killAt(step, noTimeout)
 			for _, name := range []string{"a", "b"} {
-				r.run(`dispatch(new UniqueUntilProcessing('` + name + `'));`)
-				r.wantExit(r.worker(noTimeout), 0)
+				f.run(`dispatch(new UniqueUntilProcessing('` + name + `'));`)
+				f.wantExit(f.worker(noTimeout), 0)
 			}
-			r.want(ledger, want)
+			f.want(ledger, want)
 		})
 	}
 }
@@ -68,17 +68,17 @@ func TestJobThatDoesNotRunReleasesItsUniqueLock(t *testing.T) {
 // A skipped job must release Laravel's unique job lock only once. A second release could
 // remove the lock of a job that was dispatched in the meantime.
 func TestSkippedJobReleasesItsUniqueLockOnce(t *testing.T) {
-	r := servedLaravelFixture(t, "database", jobs)
-	r.onBoot(`
+	f := servedLaravelFixture(t, "database", jobs)
+	f.onBoot(`
 		class CountsReleases extends UniqueUntilProcessing {
 			public function uniqueVia() {
 				if ($this->job) Ledger::write('release');
 				return app('cache.store');
 			}
 		}`)
-	r.run(`dispatch(new CountsReleases('a'));` + twice)
-	r.wantExit(r.worker(), 0)
-	r.want(ledger, "a release release")
+	f.run(`dispatch(new CountsReleases('a'));` + twice)
+	f.wantExit(f.worker(), 0)
+	f.want(ledger, "a release release")
 }
 
 // Queue drivers for messages from other systems often generate a random job UUID. oncegate
@@ -93,18 +93,18 @@ func TestChangingUUIDIsReportedAsUnclaimed(t *testing.T) {
 		"on each delivery": {`'try-'.$this->attempts()`, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := servedLaravelFixture(t, "database", jobs)
-			r.onBoot(`
+			f := servedLaravelFixture(t, "database", jobs)
+			f.onBoot(`
 				class Foreign extends \Illuminate\Queue\Jobs\DatabaseJob {
 					public function payload() { return ['uuid' => ` + c.uuid + `] + parent::payload(); }
 				}
 				\Illuminate\Queue\Worker::popUsing('default', fn ($pop) => ($job = $pop('default'))
 					? new Foreign(app(), Queue::connection(), $job->getJobRecord(), 'database', 'default') : null);`)
-			r.run(`dispatch(new Job('a'));`)
-			r.killAt("a settled")
-			r.wantExit(r.worker("--tries=2"), 0, "UUID")
-			r.want(ledger, "a a")
-			r.wantCount("jobs", "unclaimed", c.want)
+			f.run(`dispatch(new Job('a'));`)
+			f.killAt("a settled")
+			f.wantExit(f.worker("--tries=2"), 0, "UUID")
+			f.want(ledger, "a a")
+			f.wantCount("jobs", "unclaimed", c.want)
 		})
 	}
 }
@@ -114,22 +114,22 @@ func TestUniqueByStopsRacingJobs(t *testing.T) {
 	t.Parallel()
 	for settings, want := range map[string]string{"": "a a", "unique_by: name, unique_for: 1h": "a"} {
 		t.Run(want, func(t *testing.T) {
-			r := servedLaravelFixture(t, "database", `
+			f := servedLaravelFixture(t, "database", `
 scopes:
   jobs: {app_limit: 5m, wait: 0s}
   jobs/App\Jobs\Enrol: {`+settings+`}`)
 			// A worker must not take a job that the other has just fetched, because that uses up its only try.
-			r.onBoot(`config(['queue.connections.database.retry_after' => 600]);`)
-			r.run(`dispatch(new Enrol('a')); dispatch(new Enrol('a'));`)
-			first, resume := r.pauseAt("a begun")
-			second := r.worker()
+			f.onBoot(`config(['queue.connections.database.retry_after' => 600]);`)
+			f.run(`dispatch(new Enrol('a')); dispatch(new Enrol('a'));`)
+			first, resume := f.pauseAt("a begun")
+			second := f.worker()
 			testenv.Eventually(t, "both jobs have been fetched", func() bool {
-				return r.query("SELECT count(*) FROM jobs WHERE id = 2 AND attempts = 0") == "0"
+				return f.query("SELECT count(*) FROM jobs WHERE id = 2 AND attempts = 0") == "0"
 			})
 			resume()
-			r.wantExit(first, 0)
-			r.wantExit(second, 0)
-			r.want(ledger, want)
+			f.wantExit(first, 0)
+			f.wantExit(second, 0)
+			f.want(ledger, want)
 		})
 	}
 }

@@ -70,17 +70,17 @@ func TestCrashWindowBatches(t *testing.T) {
 			}
 			before := shop.Payments(t)
 			wire.Set(faults.Mode{LoseResponse: 1})
-			if a := send("e1", "e2"); a.Status != 502 {
-				t.Fatalf("lost response: got %v, want 502", a)
+			if resp := send("e1", "e2"); resp.Status != 502 {
+				t.Fatalf("lost response: got %v, want 502", resp)
 			}
 			wire.Set(faults.Mode{})
 			end := time.Now().Add(testenv.WaitLimit)
 			cut := func(ids ...string) harness.Response {
-				a := send(slices.Clone(ids)...)
-				for !a.OK() && time.Now().Before(end) {
-					a = send(slices.Clone(ids)...)
+				resp := send(slices.Clone(ids)...)
+				for !resp.OK() && time.Now().Before(end) {
+					resp = send(slices.Clone(ids)...)
 				}
-				return a
+				return resp
 			}
 			harness.WantSuccess(t, cut("e3", "e2"), "fresh")
 			harness.WantSuccess(t, cut("e1", "e3", "e4", "e1"), "fresh")

@@ -24,8 +24,8 @@ var hooks = map[string]string{"Laravel": "/hooks/paid", "a queued job": "/hooks/
 
 func newCrashWindow(t *testing.T, db harness.Database) *crashFixture {
 	t.Helper()
-	l := &crashFixture{shop: harness.NewShop(t, harness.ShopOptions{Database: db, Overlay: "testdata/crashwindow"})}
-	l.wire = faults.NewWire(t, "127.0.0.1", l.shop.Addr, 1)
+	f := &crashFixture{shop: harness.NewShop(t, harness.ShopOptions{Database: db, Overlay: "testdata/crashwindow"})}
+	f.wire = faults.NewWire(t, "127.0.0.1", f.shop.Addr, 1)
 	routes := ""
 	for name, path := range map[string]string{"paid": hooks["Laravel"], "queued": hooks["a queued job"], "pdo": hooks["plain PDO"]} {
 		routes += fmt.Sprintf(`
@@ -36,27 +36,27 @@ func newCrashWindow(t *testing.T, db harness.Database) *crashFixture {
     on_unknown: retry
 `, name, path, harness.Secret)
 	}
-	l.gate = binary.Serve(t, harness.Config{
-		Upstream: "http://" + l.wire.Addr, Routes: routes, Top: "app_limit: 5s\n",
+	f.gate = binary.Serve(t, harness.Config{
+		Upstream: "http://" + f.wire.Addr, Routes: routes, Top: "app_limit: 5s\n",
 	})
-	return l
+	return f
 }
 
-func (l *crashFixture) deliver(t *testing.T, path string, e harness.Event) harness.Response {
+func (f *crashFixture) deliver(t *testing.T, path string, e harness.Event) harness.Response {
 	t.Helper()
 	sender := harness.NewSender()
 	defer sender.Close()
-	return sender.Send(t.Context(), l.gate.URL+path, e.Delivery())
+	return sender.Send(t.Context(), f.gate.URL+path, e.Delivery())
 }
 
 // effects counts the rows that the hook has written, after running any queued jobs.
-func (l *crashFixture) effects(t *testing.T, hook string) int {
+func (f *crashFixture) effects(t *testing.T, hook string) int {
 	t.Helper()
 	if hook == "a queued job" {
-		l.shop.Artisan(t, "queue:work", "--stop-when-empty")
-		return l.shop.Enrolments(t)
+		f.shop.Artisan(t, "queue:work", "--stop-when-empty")
+		return f.shop.Enrolments(t)
 	}
-	return l.shop.Payments(t)
+	return f.shop.Payments(t)
 }
 
 // TestCrashWindow loses one response and one request, so oncegate sends both events again. The
@@ -69,26 +69,26 @@ func TestCrashWindow(t *testing.T) {
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			l := newCrashWindow(t, newDatabase(t))
+			f := newCrashWindow(t, newDatabase(t))
 			n := 0
 			for hook, path := range hooks {
 				t.Run(hook, func(t *testing.T) {
-					before, runs := l.effects(t, hook), l.shop.Entries(t)
+					before, runs := f.effects(t, hook), f.shop.Entries(t)
 					ran, neverRan := harness.NewEvent(n), harness.NewEvent(n+1)
 					n += 2
 
-					l.lose(t, faults.Mode{LoseResponse: 1}, path, ran)
-					l.lose(t, faults.Mode{LoseRequest: 1}, path, neverRan)
+					f.lose(t, faults.Mode{LoseResponse: 1}, path, ran)
+					f.lose(t, faults.Mode{LoseRequest: 1}, path, neverRan)
 					if hook == "a queued job" && kind == "SQLite" {
-						deliverJobsTwice(t, l.shop)
+						deliverJobsTwice(t, f.shop)
 					}
 					for _, e := range []harness.Event{ran, neverRan} {
-						testenv.Eventually(t, "the event to run again", func() bool { return l.deliver(t, path, e).OK() })
+						testenv.Eventually(t, "the event to run again", func() bool { return f.deliver(t, path, e).OK() })
 					}
-					if got := l.shop.Entries(t) - runs; got != 3 {
+					if got := f.shop.Entries(t) - runs; got != 3 {
 						t.Errorf("the handler ran %d times, want 3", got)
 					}
-					if got := l.effects(t, hook) - before; got != 2 {
+					if got := f.effects(t, hook) - before; got != 2 {
 						t.Errorf("got %d effects, want 2", got)
 					}
 				})
@@ -98,12 +98,12 @@ func TestCrashWindow(t *testing.T) {
 }
 
 // lose delivers an event while the connection to the app has the given fault.
-func (l *crashFixture) lose(t *testing.T, fault faults.Mode, path string, e harness.Event) {
+func (f *crashFixture) lose(t *testing.T, fault faults.Mode, path string, e harness.Event) {
 	t.Helper()
-	l.wire.Set(fault)
-	defer l.wire.Set(faults.Mode{})
-	if a := l.deliver(t, path, e); a.Status != 502 || a.Result() != "unknown" {
-		t.Fatalf("%+v: got %v, want 502 unknown", fault, a)
+	f.wire.Set(fault)
+	defer f.wire.Set(faults.Mode{})
+	if resp := f.deliver(t, path, e); resp.Status != 502 || resp.Result() != "unknown" {
+		t.Fatalf("%+v: got %v, want 502 unknown", fault, resp)
 	}
 }
 

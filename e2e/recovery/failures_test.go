@@ -150,10 +150,10 @@ func testRefusedIsReleased(t *testing.T, event harness.Event) {
 }
 
 // wantUnreached checks the response to a delivery that could not reach the app.
-func wantUnreached(t *testing.T, a harness.Response) {
+func wantUnreached(t *testing.T, resp harness.Response) {
 	t.Helper()
-	if a.Status != http.StatusBadGateway || a.Result() != "unreached" || a.Header.Get("Retry-After") == "" {
-		t.Errorf("%v, want 502 unreached with Retry-After", a)
+	if resp.Status != http.StatusBadGateway || resp.Result() != "unreached" || resp.Header.Get("Retry-After") == "" {
+		t.Errorf("%v, want 502 unreached with Retry-After", resp)
 	}
 }
 

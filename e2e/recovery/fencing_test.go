@@ -21,28 +21,28 @@ type manualApp struct {
 
 func newManualApp(t *testing.T) *manualApp {
 	t.Helper()
-	s := &manualApp{arrived: make(map[string]chan struct{}), resp: make(map[string]chan harness.Reply)}
+	a := &manualApp{arrived: make(map[string]chan struct{}), resp: make(map[string]chan harness.Reply)}
 	for _, n := range []string{"1", "2", "3"} {
-		s.arrived[n], s.resp[n] = make(chan struct{}), make(chan harness.Reply, 1)
+		a.arrived[n], a.resp[n] = make(chan struct{}), make(chan harness.Reply, 1)
 	}
-	s.App = harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
+	a.App = harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
 		n := r.Header.Get("Oncegate-Attempt")
-		close(s.arrived[n]) // panics if an attempt is sent twice
+		close(a.arrived[n]) // panics if an attempt is sent twice
 		select {
-		case reply := <-s.resp[n]:
+		case reply := <-a.resp[n]:
 			return reply
 		case <-r.Gone:
 			return harness.Reply{Close: true}
 		}
 	})
-	return s
+	return a
 }
 
 // await waits until the given attempt reaches the app.
-func (s *manualApp) await(t *testing.T, attempt string) {
+func (a *manualApp) await(t *testing.T, attempt string) {
 	t.Helper()
 	select {
-	case <-s.arrived[attempt]:
+	case <-a.arrived[attempt]:
 	case <-time.After(40 * time.Second):
 		t.Fatalf("attempt %s did not reach the app", attempt)
 	}

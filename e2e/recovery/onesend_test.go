@@ -24,8 +24,8 @@ func TestExactlyOneSend(t *testing.T) {
 	defer sender.Close()
 	warm := func() {
 		// Leave an idle connection in the pool.
-		if a := harness.SendRaw(gate.Addr(), []string{"GET /warm HTTP/1.1", "Host: shop.example", "X-Warm: 1"}, nil); !a.OK() {
-			t.Fatal(a)
+		if resp := harness.SendRaw(gate.Addr(), []string{"GET /warm HTTP/1.1", "Host: shop.example", "X-Warm: 1"}, nil); !resp.OK() {
+			t.Fatal(resp)
 		}
 	}
 
@@ -39,9 +39,9 @@ func TestExactlyOneSend(t *testing.T) {
 			if key != "" {
 				d.Header.Set(key, "k")
 			}
-			a := sender.Send(t.Context(), gate.URL+harness.WebhookPath, d)
-			if a.Status != http.StatusBadGateway || a.Result() != "unknown" {
-				t.Errorf("%v, want 502 unknown", a)
+			resp := sender.Send(t.Context(), gate.URL+harness.WebhookPath, d)
+			if resp.Status != http.StatusBadGateway || resp.Result() != "unknown" {
+				t.Errorf("%v, want 502 unknown", resp)
 			}
 			if hits := app.Hits(event.ID); hits != 1 {
 				t.Errorf("the app received the request %d times, want 1", hits)
@@ -57,9 +57,9 @@ func TestExactlyOneSend(t *testing.T) {
 					if key != "" {
 						lines = append(lines, key+": k")
 					}
-					a := harness.SendRaw(gate.Addr(), lines, []byte(body))
-					if a.Status != http.StatusBadGateway {
-						t.Errorf("%v, want 502", a)
+					resp := harness.SendRaw(gate.Addr(), lines, []byte(body))
+					if resp.Status != http.StatusBadGateway {
+						t.Errorf("%v, want 502", resp)
 					}
 					want := 1
 					if body == "" && (method == "GET" || method == "HEAD") {
@@ -95,8 +95,8 @@ func testConnectionsThatAppClosesWhenIdle(t *testing.T) {
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: harness.BasicLimits, Routes: harness.StripeRouteWith("wait: 1s")})
 	for i := range rounds {
 		event := harness.NewEvent(i)
-		if a := harness.Deliver(t, gate, event); !a.OK() || app.Hits(event.ID) != 1 {
-			t.Errorf("the app got %s %d times: %v", event.ID, app.Hits(event.ID), a)
+		if resp := harness.Deliver(t, gate, event); !resp.OK() || app.Hits(event.ID) != 1 {
+			t.Errorf("the app got %s %d times: %v", event.ID, app.Hits(event.ID), resp)
 		}
 		time.Sleep(50*time.Millisecond - time.Duration(i%10)*100*time.Microsecond) // aim for the moment when the app closes
 	}

@@ -45,10 +45,10 @@ func TestStoreOutage(t *testing.T) {
 
 	release := blockStore(t, gate)
 	t.Run("deliveries are rejected within the store timeout", func(t *testing.T) {
-		for _, a := range sender.SendAll(t.Context(), gate.URL+harness.WebhookPath, []harness.Event{event, event, event}, 3) {
-			harness.WantRetryLater(t, a, "unavailable")
-			if a.Took >= 30*time.Second { // the route's wait
-				t.Errorf("%v, with a store_timeout of 4 s", a)
+		for _, resp := range sender.SendAll(t.Context(), gate.URL+harness.WebhookPath, []harness.Event{event, event, event}, 3) {
+			harness.WantRetryLater(t, resp, "unavailable")
+			if resp.Took >= 30*time.Second { // the route's wait
+				t.Errorf("%v, with a store_timeout of 4 s", resp)
 			}
 		}
 		if hits := app.Hits(event.ID); hits != 0 {
@@ -58,8 +58,8 @@ func TestStoreOutage(t *testing.T) {
 	t.Run("pass-through is not affected", func(t *testing.T) {
 		start := time.Now()
 		for range 100 {
-			if a := sender.Send(t.Context(), gate.URL+"/elsewhere", harness.Delivery{Body: []byte("x")}); !a.OK() {
-				t.Fatal(a)
+			if resp := sender.Send(t.Context(), gate.URL+"/elsewhere", harness.Delivery{Body: []byte("x")}); !resp.OK() {
+				t.Fatal(resp)
 			}
 		}
 		if took := time.Since(start); took > 40*time.Second { // a tenth of what waiting for the store would take
@@ -117,8 +117,8 @@ func testProbesUnderLoadAndAtShutdown(t *testing.T) {
 	var slow sync.WaitGroup
 	for range inFlight {
 		slow.Go(func() {
-			if a := sender.Send(t.Context(), gate.URL+"/slow", harness.Delivery{}); !a.OK() {
-				t.Errorf("in flight at shutdown: %v", a)
+			if resp := sender.Send(t.Context(), gate.URL+"/slow", harness.Delivery{}); !resp.OK() {
+				t.Errorf("in flight at shutdown: %v", resp)
 			}
 		})
 	}

@@ -83,13 +83,13 @@ var varyingInCookie = regexp.MustCompile(`(^[^=]+|; expires|; Max-Age)=[^;]*`)
 func testCookiesAreTheSame(t *testing.T, shop *harness.Shop, gate *harness.Gate) {
 	lines := append([]string{"GET / HTTP/1.1"}, publicHeaders...)
 	direct, through := harness.SendRaw(shop.Addr, lines, nil), harness.SendRaw(gate.Addr(), lines, nil)
-	for _, a := range []harness.Response{direct, through} {
+	for _, resp := range []harness.Response{direct, through} {
 		for _, volatile := range []string{"Date", "Connection"} {
-			a.Header.Del(volatile)
+			resp.Header.Del(volatile)
 		}
-		for i, cookie := range a.Header["Set-Cookie"] {
-			wantSessionLifetime(t, cookie, a.Took)
-			a.Header["Set-Cookie"][i] = varyingInCookie.ReplaceAllString(cookie, "$1=*")
+		for i, cookie := range resp.Header["Set-Cookie"] {
+			wantSessionLifetime(t, cookie, resp.Took)
+			resp.Header["Set-Cookie"][i] = varyingInCookie.ReplaceAllString(cookie, "$1=*")
 		}
 	}
 	if len(direct.Header["Set-Cookie"]) < 2 {
@@ -116,15 +116,15 @@ func wantSessionLifetime(t *testing.T, header string, took time.Duration) {
 }
 
 // decodeEcho parses a response from /echo and removes the hop-by-hop Connection header.
-func decodeEcho(t *testing.T, a harness.Response) map[string]any {
+func decodeEcho(t *testing.T, resp harness.Response) map[string]any {
 	t.Helper()
 	var all map[string]any
-	if err := json.Unmarshal(a.Body, &all); err != nil || !a.OK() {
-		t.Fatalf("/echo: %v: %v", a, err)
+	if err := json.Unmarshal(resp.Body, &all); err != nil || !resp.OK() {
+		t.Fatalf("/echo: %v: %v", resp, err)
 	}
 	headers, ok := all["headers"].(map[string]any)
 	if !ok {
-		t.Fatalf("/echo: %v", a)
+		t.Fatalf("/echo: %v", resp)
 	}
 	delete(headers, "HTTP_CONNECTION")
 	return all
@@ -161,8 +161,8 @@ func TestChunkedToPHP(t *testing.T) {
 					t.Errorf("PHP saw Transfer-Encoding: %v", seen["headers"])
 				}
 				// The handler checks the signature over the bytes that it gets.
-				if a := harness.SendChunked(gate.Addr(), lines(harness.WebhookPath), event.Body, chunk); !a.OK() {
-					t.Errorf("the webhook's handler: %v", a)
+				if resp := harness.SendChunked(gate.Addr(), lines(harness.WebhookPath), event.Body, chunk); !resp.OK() {
+					t.Errorf("the webhook's handler: %v", resp)
 				}
 			})
 		}

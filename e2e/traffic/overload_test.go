@@ -49,8 +49,8 @@ func TestPodBeyondLimits(t *testing.T) {
 	wantProbesAndPages(t, gate)
 	close(open)
 	fresh := 0
-	for a := range responses {
-		if a.Result() == "fresh" {
+	for resp := range responses {
+		if resp.Result() == "fresh" {
 			fresh++
 		}
 	}
@@ -82,8 +82,8 @@ func TestPodBeyondLimitsForwards(t *testing.T) {
 	testenv.Eventually(t, "the app has received 12 requests", func() bool { return len(app.Requests()) >= 12 })
 	close(open)
 	results := map[string]int{}
-	for a := range responses {
-		results[a.Result()]++
+	for resp := range responses {
+		results[resp.Result()]++
 	}
 	forwarded := results["fresh"] + results["unclaimed"]
 	if n := len(app.Requests()); results["fresh"] < 10 || n != forwarded || forwarded+results["unread"]+results["overload"] != deliveries {

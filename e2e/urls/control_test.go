@@ -22,11 +22,11 @@ func TestURLVariantsWithoutOncegate(t *testing.T) {
 	shop := harness.NewShop(t, harness.ShopOptions{})
 	var reach []string
 	for _, form := range harness.URLVariants() {
-		a, reached := reachesHandler(shop.Addr, "POST", form)
+		resp, reached := reachesHandler(shop.Addr, "POST", form)
 		if reached {
 			reach = append(reach, form)
 		}
-		t.Logf("%-45q %v reached=%v", form, a.Status, reached)
+		t.Logf("%-45q %v reached=%v", form, resp.Status, reached)
 	}
 	for _, form := range []string{"/stripe/webhook", "/stripe/webhook/", "/stripe%2Fwebhook", "/index.php/stripe/webhook"} {
 		if !slices.Contains(reach, form) {

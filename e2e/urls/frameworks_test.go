@@ -118,8 +118,8 @@ func (f framework) try(t *testing.T, addr string) (tried int, reached []string) 
 	var oncegate routing.Table[bool]
 	oncegate.Add(f.pattern, true)
 	forms := slices.Clone(f.extraTargets)
-	for _, s := range f.pattern.Variants([]string{"POST"}) {
-		forms = append(forms, s.Target)
+	for _, v := range f.pattern.Variants([]string{"POST"}) {
+		forms = append(forms, v.Target)
 	}
 	if f.pattern.Path == "/stripe/webhook" {
 		forms = append(forms, harness.URLVariants()...)
@@ -159,11 +159,11 @@ func TestSymfonyPrefixStripping(t *testing.T) {
 `})
 	for _, target := range []string{"/index.phpAAAAAAA/stripe/webhook", "/index.php/%41%41stripe/webhook", "/open/index.php/x/stripe/webhook"} {
 		lines := []string{"POST " + target + " HTTP/1.1", "Host: shop.example", "Connection: close"}
-		if a := harness.SendRaw(server.Addr, lines, []byte("{}")); !bytes.Contains(a.Body, []byte("the handler")) {
-			t.Errorf("control failed: %s does not reach the handler without oncegate: %v", target, a)
+		if resp := harness.SendRaw(server.Addr, lines, []byte("{}")); !bytes.Contains(resp.Body, []byte("the handler")) {
+			t.Errorf("control failed: %s does not reach the handler without oncegate: %v", target, resp)
 		}
-		if a := harness.SendRaw(gate.Addr(), lines, []byte("{}")); a.Status != http.StatusBadRequest && a.Status != http.StatusUnauthorized {
-			t.Errorf("%s bypasses the route: %v", target, a)
+		if resp := harness.SendRaw(gate.Addr(), lines, []byte("{}")); resp.Status != http.StatusBadRequest && resp.Status != http.StatusUnauthorized {
+			t.Errorf("%s bypasses the route: %v", target, resp)
 		}
 	}
 }
@@ -183,14 +183,14 @@ func (f framework) tryForms(t *testing.T, server *testenv.NginxServer) {
 	}
 	for _, target := range []string{"/", "/x/y/", "/index.php"} {
 		lines := []string{"POST " + target + " HTTP/1.1", "Host: shop.example", "Content-Type: application/x-www-form-urlencoded", "Connection: close"}
-		if a := harness.SendRaw(server.Addr, lines, []byte("a=b&"+field)); !bytes.Contains(a.Body, []byte("the handler")) {
-			t.Errorf("%s: control failed: WordPress did not route by the form field: %v", target, a)
+		if resp := harness.SendRaw(server.Addr, lines, []byte("a=b&"+field)); !bytes.Contains(resp.Body, []byte("the handler")) {
+			t.Errorf("%s: control failed: WordPress did not route by the form field: %v", target, resp)
 		}
-		if a := harness.SendRaw(gate.Addr(), lines, []byte("a=b&"+field)); a.Status != http.StatusBadRequest {
-			t.Errorf("%s: the form bypasses the route: %v", target, a)
+		if resp := harness.SendRaw(gate.Addr(), lines, []byte("a=b&"+field)); resp.Status != http.StatusBadRequest {
+			t.Errorf("%s: the form bypasses the route: %v", target, resp)
 		}
-		if a := harness.SendRaw(gate.Addr(), lines, []byte("a=b&c=d")); a.Result() != "" || a.Status != http.StatusOK && a.Status != http.StatusNotFound {
-			t.Errorf("%s: an unrelated form was not passed through: %v", target, a)
+		if resp := harness.SendRaw(gate.Addr(), lines, []byte("a=b&c=d")); resp.Result() != "" || resp.Status != http.StatusOK && resp.Status != http.StatusNotFound {
+			t.Errorf("%s: an unrelated form was not passed through: %v", target, resp)
 		}
 	}
 }

@@ -77,12 +77,12 @@ func TestMethodOverrides(t *testing.T) {
 	for _, method := range []string{"GET", "HEAD", "OPTIONS", "PUT", "PATCH", "DELETE", "PROPFIND", "post", "Post"} {
 		for _, header := range []string{"X-Nothing: POST", "X-HTTP-Method-Override: POST", "X-HTTP-Method: POST", "X-Method-Override: POST"} {
 			t.Run(method+" "+header, func(t *testing.T) {
-				a, reached := reachesHandler(gate.Addr(), method, harness.WebhookPath+"?_method=POST", header)
+				resp, reached := reachesHandler(gate.Addr(), method, harness.WebhookPath+"?_method=POST", header)
 				if reached {
-					t.Fatalf("an unsigned request bypassed oncegate: %v", a)
+					t.Fatalf("an unsigned request bypassed oncegate: %v", resp)
 				}
-				if slices.Contains([]string{"PUT", "PATCH", "DELETE"}, method) && a.Status != 405 {
-					t.Errorf("%v, want 405", a)
+				if slices.Contains([]string{"PUT", "PATCH", "DELETE"}, method) && resp.Status != 405 {
+					t.Errorf("%v, want 405", resp)
 				}
 			})
 		}
@@ -100,9 +100,9 @@ func TestRawTarget(t *testing.T) {
 	} {
 		t.Run(target, func(t *testing.T) {
 			before := len(app.Requests())
-			a := harness.SendRaw(gate.Addr(), []string{"GET " + target + " HTTP/1.1", "Host: shop.example"}, nil)
-			if !a.OK() {
-				t.Fatal(a)
+			resp := harness.SendRaw(gate.Addr(), []string{"GET " + target + " HTTP/1.1", "Host: shop.example"}, nil)
+			if !resp.OK() {
+				t.Fatal(resp)
 			}
 			if got := app.Requests()[before].Target; got != target {
 				t.Errorf("the app got %q", got)
@@ -125,8 +125,8 @@ func TestForgedHeadersAreRemoved(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := len(app.Requests())
-			if a := harness.SendRaw(gate.Addr(), append(first, forged...), event.Body); !a.OK() {
-				t.Fatal(a)
+			if resp := harness.SendRaw(gate.Addr(), append(first, forged...), event.Body); !resp.OK() {
+				t.Fatal(resp)
 			}
 			var own []string
 			for _, line := range app.Requests()[before].Lines {

@@ -36,19 +36,19 @@ func tryAgent(t *testing.T, dist string) {
 	add := func(name, prepare string, test func(*vpsFixture, *testing.T)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newVPSShop(t)
-			upload(t, s.Machine, dist, "*.deb")
-			upload(t, s.Machine, "testdata/hosts", "*")
-			s.Run(t, "dpkg -i oncegate_*.deb"+prepareFailures+prepare)
-			before := s.Run(t, phpSnapshot)
-			s.failOnce(t, "", 2) // without oncegate, the retry makes a second payment
-			test(s, t)
+			f := newVPSShop(t)
+			upload(t, f.Machine, dist, "*.deb")
+			upload(t, f.Machine, "testdata/hosts", "*")
+			f.Run(t, "dpkg -i oncegate_*.deb"+prepareFailures+prepare)
+			before := f.Run(t, phpSnapshot)
+			f.failOnce(t, "", 2) // without oncegate, the retry makes a second payment
+			test(f, t)
 
-			s.Run(t, "oncegate undo; dpkg --purge oncegate; test ! -e /usr/share/oncegate -a ! -e /etc/oncegate")
-			s.waitNginx(t, false)
-			s.checkPage(t)
-			s.deliverTwice(t, "", "", 2)
-			if s.Run(t, phpSnapshot) != before {
+			f.Run(t, "oncegate undo; dpkg --purge oncegate; test ! -e /usr/share/oncegate -a ! -e /etc/oncegate")
+			f.waitNginx(t, false)
+			f.checkPage(t)
+			f.deliverTwice(t, "", "", 2)
+			if f.Run(t, phpSnapshot) != before {
 				t.Error("the configuration of PHP or Apache was not restored")
 			}
 		})
@@ -66,22 +66,22 @@ func tryAgent(t *testing.T, dist string) {
 }
 
 // failOnce delivers an event whose first run fails after its writes, and then delivers it again.
-func (s *vpsFixture) failOnce(t *testing.T, wantRetry string, wantPayments int) {
+func (f *vpsFixture) failOnce(t *testing.T, wantRetry string, wantPayments int) {
 	t.Helper()
-	s.checkPage(t)
-	s.Run(t, "touch /home/forge/shop/storage/fail")
-	e := s.event()
-	first, retry := s.deliver(t, e), s.deliver(t, e)
-	if got := s.payments(t, "shop", e.ID); first.OK() || retry.Result() != wantRetry || got != wantPayments {
+	f.checkPage(t)
+	f.Run(t, "touch /home/forge/shop/storage/fail")
+	e := f.event()
+	first, retry := f.deliver(t, e), f.deliver(t, e)
+	if got := f.payments(t, "shop", e.ID); first.OK() || retry.Result() != wantRetry || got != wantPayments {
 		t.Errorf("got %v, then %v, and %d payments; want a failure, %q and %d", first, retry, got, wantRetry, wantPayments)
 	}
 }
 
 // checkTracking checks that an event which fails after its writes is held, and that others run.
-func (s *vpsFixture) checkTracking(t *testing.T) {
+func (f *vpsFixture) checkTracking(t *testing.T) {
 	t.Helper()
-	s.failOnce(t, "held", 1)
-	s.deliverTwice(t, "fresh", "replay", 1)
+	f.failOnce(t, "held", 1)
+	f.deliverTwice(t, "fresh", "replay", 1)
 }
 
 // moveShopToPostgres is a script that starts PostgreSQL on the machine, and makes the shop use it.
@@ -95,29 +95,29 @@ printf '%s\n' DB_CONNECTION=pgsql DB_DATABASE=postgres DB_USERNAME=postgres >> .
 runuser -u www-data -- php artisan migrate --force`
 
 // agentWithTransactions checks that the inbox runs an event again after it was rolled back.
-func (s *vpsFixture) agentWithTransactions(t *testing.T) {
-	wantFailure(t, s.Machine, initShop+" --agent transaction", "not safe if the app uses SQLite", "all changes were rolled back")
-	s.checkPage(t)
+func (f *vpsFixture) agentWithTransactions(t *testing.T) {
+	wantFailure(t, f.Machine, initShop+" --agent transaction", "not safe if the app uses SQLite", "all changes were rolled back")
+	f.checkPage(t)
 
-	s.Run(t, "cp /home/forge/shop/.env /root/sqlite.env"+moveShopToPostgres)
-	s.Run(t, initShop+" --agent transaction; touch /home/forge/shop/storage/fail")
-	s.waitNginx(t, true)
-	e := s.event()
-	harness.WantSuccess(t, s.deliver(t, e), "accepted")
-	s.Run(t, "oncegate inbox drain stripe --reason test; test ! -e /home/forge/shop/storage/fail")
-	if got := s.Run(t, "psql -h 127.0.0.1 -U postgres -Atc 'SELECT event FROM payments'"); strings.TrimSpace(got) != e.ID {
+	f.Run(t, "cp /home/forge/shop/.env /root/sqlite.env"+moveShopToPostgres)
+	f.Run(t, initShop+" --agent transaction; touch /home/forge/shop/storage/fail")
+	f.waitNginx(t, true)
+	e := f.event()
+	harness.WantSuccess(t, f.deliver(t, e), "accepted")
+	f.Run(t, "oncegate inbox drain stripe --reason test; test ! -e /home/forge/shop/storage/fail")
+	if got := f.Run(t, "psql -h 127.0.0.1 -U postgres -Atc 'SELECT event FROM payments'"); strings.TrimSpace(got) != e.ID {
 		t.Errorf("the payments are for %q, want one for %s", got, e.ID)
 	}
-	s.Run(t, "cp /root/sqlite.env /home/forge/shop/.env")
+	f.Run(t, "cp /root/sqlite.env /home/forge/shop/.env")
 }
 
 // checkPage checks that the shop's home page works and runs the shop's own prepend file. It waits
 // for PHP to finish a reload, but does not accept a 500 in the meantime.
-func (s *vpsFixture) checkPage(t *testing.T) {
+func (f *vpsFixture) checkPage(t *testing.T) {
 	t.Helper()
 	var page string
 	testenv.Eventually(t, "PHP responds", func() bool {
-		page = s.Run(t, "curl -si --http1.1 https://shop.example/")
+		page = f.Run(t, "curl -si --http1.1 https://shop.example/")
 		return !strings.HasPrefix(page, "HTTP/1.1 502") && !strings.HasPrefix(page, "HTTP/1.1 503")
 	})
 	wantTexts(t, page, "200 OK", "X-Monitor: on")
@@ -139,89 +139,89 @@ func setupCommands(t *testing.T, heading string) string {
 	return script.String()
 }
 
-func (s *vpsFixture) agentWithInit(t *testing.T) {
+func (f *vpsFixture) agentWithInit(t *testing.T) {
 	// Change the installed agent, to see whether PHP still runs that version after an upgrade.
-	s.Run(t, `echo 'header("X-Agent: old");' | sed -i '1r /dev/fd/0' /usr/share/oncegate/agent.php; `+initShop)
-	wantTexts(t, s.Run(t, setupCommands(t, "With init")), "the agent is loaded and its table exists")
-	s.checkTracking(t)
+	f.Run(t, `echo 'header("X-Agent: old");' | sed -i '1r /dev/fd/0' /usr/share/oncegate/agent.php; `+initShop)
+	wantTexts(t, f.Run(t, setupCommands(t, "With init")), "the agent is loaded and its table exists")
+	f.checkTracking(t)
 
 	const forgedTicket = "curl -si --http1.1 -H 'Oncegate-Ticket: forged' https://shop.example/"
-	wantTexts(t, s.Run(t, forgedTicket), "X-Agent: old")
-	s.Run(t, "dpkg -i oncegate_*.deb")
+	wantTexts(t, f.Run(t, forgedTicket), "X-Agent: old")
+	f.Run(t, "dpkg -i oncegate_*.deb")
 	testenv.Eventually(t, "PHP runs the new agent", func() bool {
-		out := s.Run(t, forgedTicket)
+		out := f.Run(t, forgedTicket)
 		return strings.Contains(out, "bad_ticket") && !strings.Contains(out, "X-Agent")
 	})
-	s.waitNginx(t, true)
-	s.checkTracking(t)
-	wantFailure(t, s.Machine, "dpkg --remove oncegate", "oncegate undo")
+	f.waitNginx(t, true)
+	f.checkTracking(t)
+	wantFailure(t, f.Machine, "dpkg --remove oncegate", "oncegate undo")
 }
 
 // agentAfterEnforcingByHand edits the mode in the file, and follows the advice of status.
-func (s *vpsFixture) agentAfterEnforcingByHand(t *testing.T) {
+func (f *vpsFixture) agentAfterEnforcingByHand(t *testing.T) {
 	const advice = "oncegate init --site shop.example --apply"
-	wantTexts(t, s.Run(t, `oncegate init --laravel /home/forge/shop --apply >/dev/null
+	wantTexts(t, f.Run(t, `oncegate init --laravel /home/forge/shop --apply >/dev/null
 sed -i 's/^mode: observe/mode: enforce/' /etc/oncegate/oncegate.yaml
 systemctl reload oncegate
 oncegate status`), "enforced without the PHP agent", advice)
-	s.Run(t, advice)
-	s.waitNginx(t, true)
-	s.checkTracking(t)
+	f.Run(t, advice)
+	f.waitNginx(t, true)
+	f.checkTracking(t)
 }
 
-func (s *vpsFixture) agentByHand(t *testing.T) {
-	s.Run(t, initShop+" --agent off\n"+setupCommands(t, "By hand")+`
+func (f *vpsFixture) agentByHand(t *testing.T) {
+	f.Run(t, initShop+" --agent off\n"+setupCommands(t, "By hand")+`
 printf '%s\n' '    agent: track' 'agent_key_file: /etc/oncegate/agent.key' >> /etc/oncegate/oncegate.yaml
 systemctl restart oncegate`)
-	retryUntilSuccess(t, s.Machine, "oncegate doctor")
-	s.checkTracking(t)
-	wantFailure(t, s.Machine, "oncegate undo; dpkg --remove oncegate", "PHP still loads oncegate's agent", "zz-oncegate.ini")
-	s.checkPage(t)
-	s.Run(t, "rm /etc/php/*/apache2/conf.d/zz-oncegate.ini; systemctl reload apache2")
+	retryUntilSuccess(t, f.Machine, "oncegate doctor")
+	f.checkTracking(t)
+	wantFailure(t, f.Machine, "oncegate undo; dpkg --remove oncegate", "PHP still loads oncegate's agent", "zz-oncegate.ini")
+	f.checkPage(t)
+	f.Run(t, "rm /etc/php/*/apache2/conf.d/zz-oncegate.ini; systemctl reload apache2")
 }
 
 // agentOnSecondSite loads the agent for one of two sites that share a PHP-FPM pool. At first,
 // both have an open_basedir that excludes the agent. The shop's folder is a symbolic link to its
 // current release, and nginx passes the resolved path to PHP.
-func (s *vpsFixture) agentOnSecondSite(t *testing.T) {
-	s.Run(t, `cd /home/forge
+func (f *vpsFixture) agentOnSecondSite(t *testing.T) {
+	f.Run(t, `cd /home/forge
 mkdir releases; mv shop releases/1; ln -s releases/1 shop
 sed -i 's/$document_root/$realpath_root/' /etc/nginx/fastcgi.conf
 echo open_basedir=/home/forge:/usr/share/php:/tmp | tee {shop,staging}/public/.user.ini
 systemctl restart nginx 'php*-fpm.service'
 oncegate init --laravel staging --apply`)
 	const paths = ":/usr/share/oncegate:/etc/oncegate/sites/shop.example/prepend.php:/etc/oncegate/sites/shop.example/agent.secret"
-	wantFailure(t, s.Machine, initShop+" --agent track", "append "+paths)
-	s.Run(t, "sed -i 's|$|"+paths+"|' /home/forge/shop/public/.user.ini")
+	wantFailure(t, f.Machine, initShop+" --agent track", "append "+paths)
+	f.Run(t, "sed -i 's|$|"+paths+"|' /home/forge/shop/public/.user.ini")
 
 	// If the agent cannot create its table, init must roll back.
 	const database = " /home/forge/shop/storage/shop.sqlite; "
-	wantFailure(t, s.Machine, "chmod u-w"+database+initShop+" --agent track", "cannot use the agent", "all changes were rolled back")
-	s.checkPage(t)
+	wantFailure(t, f.Machine, "chmod u-w"+database+initShop+" --agent track", "cannot use the agent", "all changes were rolled back")
+	f.checkPage(t)
 
 	// If the agent is only the default, init continues without it, and tries again next time.
-	wantTexts(t, s.Run(t, initShop), "init does not load the agent")
-	s.Run(t, "chmod u+w"+database)
-	s.waitNginx(t, true)
-	s.failOnce(t, "fresh", 2)
+	wantTexts(t, f.Run(t, initShop), "init does not load the agent")
+	f.Run(t, "chmod u+w"+database)
+	f.waitNginx(t, true)
+	f.failOnce(t, "fresh", 2)
 
-	s.Run(t, initShop)
-	s.waitNginx(t, true)
-	s.checkTracking(t)
-	s.Run(t, "curl -fsS http://staging.shop.example/")
-	wantFailure(t, s.Machine, "runuser -u nobody cat /etc/oncegate/sites/shop.example/agent.secret", "Permission denied")
+	f.Run(t, initShop)
+	f.waitNginx(t, true)
+	f.checkTracking(t)
+	f.Run(t, "curl -fsS http://staging.shop.example/")
+	wantFailure(t, f.Machine, "runuser -u nobody cat /etc/oncegate/sites/shop.example/agent.secret", "Permission denied")
 
 	// After a failed undo has restored the agent's key, PHP must still be able to read the key.
-	wantFailure(t, s.Machine, "echo invalid > /etc/nginx/conf.d/typo.conf; oncegate undo --site shop.example", "all changes were rolled back")
-	s.Run(t, "rm /etc/nginx/conf.d/typo.conf")
-	s.checkTracking(t)
+	wantFailure(t, f.Machine, "echo invalid > /etc/nginx/conf.d/typo.conf; oncegate undo --site shop.example", "all changes were rolled back")
+	f.Run(t, "rm /etc/nginx/conf.d/typo.conf")
+	f.checkTracking(t)
 
 	// The agent must still be loaded after the shop deploys a new release.
-	s.Run(t, "cd /home/forge; cp -a releases/1 releases/2; rm -r releases/2/storage; ln -s ../1/storage releases/2; ln -sfn releases/2 shop")
-	s.checkTracking(t)
+	f.Run(t, "cd /home/forge; cp -a releases/1 releases/2; rm -r releases/2/storage; ln -s ../1/storage releases/2; ln -sfn releases/2 shop")
+	f.checkTracking(t)
 
 	// Pages keep working even if the package's files disappear.
-	s.Run(t, "rm -r /usr/share/oncegate; systemctl restart 'php*-fpm.service'")
-	s.checkPage(t)
-	s.Run(t, "oncegate undo --site staging.shop.example")
+	f.Run(t, "rm -r /usr/share/oncegate; systemctl restart 'php*-fpm.service'")
+	f.checkPage(t)
+	f.Run(t, "oncegate undo --site staging.shop.example")
 }

@@ -93,13 +93,13 @@ func headingAnchor(title string) string {
 // followGuide runs the commands for nginx and PHP-FPM in docs/guides/manual-setup.md, and
 // checks the shop's behaviour after each block.
 func followGuide(t *testing.T, dist string) {
-	s := newVPSShop(t)
-	upload(t, s.Machine, dist, "*.deb")
-	s.recordPages(t)
-	startChannel(t, s.Machine)
-	s.Run(t, "dpkg -i oncegate_*.deb")
-	s.deliverTwice(t, "", "", 2)
-	s.wantDuplicateOnStaging(t)
+	f := newVPSShop(t)
+	upload(t, f.Machine, dist, "*.deb")
+	f.recordPages(t)
+	startChannel(t, f.Machine)
+	f.Run(t, "dpkg -i oncegate_*.deb")
+	f.deliverTwice(t, "", "", 2)
+	f.wantDuplicateOnStaging(t)
 
 	const direct = "Connect directly to PHP-FPM"
 	blocks := slices.DeleteFunc(readGuide(t, guideFile), func(b guideBlock) bool {
@@ -108,7 +108,7 @@ func followGuide(t *testing.T, dist string) {
 	// The guide ends with the direct connection, which must be tried before the removal.
 	removal := slices.IndexFunc(blocks, func(b guideBlock) bool { return b.section == "Remove the rule from nginx" })
 	blocks = slices.Insert(blocks, removal, readGuide(t, guideFile+"#"+headingAnchor(direct))...)
-	followBlocks(t, s.Machine, blocks, s.guideChecks(t))
+	followBlocks(t, f.Machine, blocks, f.guideChecks(t))
 }
 
 // sectionsOfOtherSetups matches the headings that tryHosts and followOtherApps cover.
@@ -116,10 +116,10 @@ var sectionsOfOtherSetups = regexp.MustCompile(`Apache|Caddy|Other frameworks`)
 
 // wantDuplicateOnStaging checks that oncegate send, without a configuration, makes an
 // unprotected shop pay twice.
-func (s *vpsFixture) wantDuplicateOnStaging(t *testing.T) {
+func (f *vpsFixture) wantDuplicateOnStaging(t *testing.T) {
 	t.Helper()
-	s.Run(t, "oncegate send --env-file /home/forge/staging/.env --provider stripe --count 2 --url http://staging.shop.example/stripe/webhook")
-	if got := s.payments(t, "staging", ""); got != 2 {
+	f.Run(t, "oncegate send --env-file /home/forge/staging/.env --provider stripe --count 2 --url http://staging.shop.example/stripe/webhook")
+	if got := f.payments(t, "staging", ""); got != 2 {
 		t.Errorf("staging has made %d payments, want 2", got)
 	}
 }
@@ -157,158 +157,158 @@ func followBlocks(t *testing.T, m *vps.Machine, blocks []guideBlock, seen map[st
 }
 
 // guideChecks returns the check for each section of the guide.
-func (s *vpsFixture) guideChecks(t *testing.T) map[string]func(t *testing.T, n int) {
-	original := s.Run(t, "cat "+shopSite)
+func (f *vpsFixture) guideChecks(t *testing.T) map[string]func(t *testing.T, n int) {
+	original := f.Run(t, "cat "+shopSite)
 	var oldWorkers string
 	return map[string]func(t *testing.T, n int){
 		"Configure": func(t *testing.T, n int) {
 			if n == 1 {
-				s.checkSecrets(t)
-				wantTexts(t, s.Run(t, "systemctl show -p After -p TimeoutStopUSec oncegate"), "nginx.service", "-fpm.service", "=2min 30s")
-				s.deliverTwice(t, "", "", 2)
+				f.checkSecrets(t)
+				wantTexts(t, f.Run(t, "systemctl show -p After -p TimeoutStopUSec oncegate"), "nginx.service", "-fpm.service", "=2min 30s")
+				f.deliverTwice(t, "", "", 2)
 			}
 		},
 		"Limit the time of a request": func(t *testing.T, _ int) {
-			wantTexts(t, s.Run(t, "/usr/sbin/php-fpm[0-9]* -tt 2>&1"), "request_terminate_timeout = 60s")
+			wantTexts(t, f.Run(t, "/usr/sbin/php-fpm[0-9]* -tt 2>&1"), "request_terminate_timeout = 60s")
 			// systemctl succeeds even if its pattern matches no unit.
-			retryUntilSuccess(t, s.Machine, "grep Reloading /var/log/php*-fpm.log")
+			retryUntilSuccess(t, f.Machine, "grep Reloading /var/log/php*-fpm.log")
 		},
 		"nginx and PHP-FPM": func(t *testing.T, n int) {
 			if n == 0 {
-				s.waitNginx(t, true)
-				s.deliverTwice(t, "observed", "observed", 2)
+				f.waitNginx(t, true)
+				f.deliverTwice(t, "observed", "observed", 2)
 			}
 		},
 		"3. Observe": func(t *testing.T, n int) {
 			if n == 1 {
-				s.waitStatus(t, "", "is ready to enforce")
+				f.waitStatus(t, "", "is ready to enforce")
 			}
 		},
 		"4. Set up notifications": func(t *testing.T, _ int) {
-			s.Run(t, "systemctl stop oncegate; systemctl start oncegate-attention || true; grep stopped /srv/messages; systemctl start oncegate")
-			retryUntilSuccess(t, s.Machine, "oncegate healthcheck")
+			f.Run(t, "systemctl stop oncegate; systemctl start oncegate-attention || true; grep stopped /srv/messages; systemctl start oncegate")
+			retryUntilSuccess(t, f.Machine, "oncegate healthcheck")
 		},
 		"5. Enforce": func(t *testing.T, n int) {
 			switch n {
 			case 0:
-				s.waitMode(t, "enforce")
-				s.deliverTwice(t, "fresh", "replay", 1)
+				f.waitMode(t, "enforce")
+				f.deliverTwice(t, "fresh", "replay", 1)
 			case 1:
-				s.Run(t, "oncegate doctor")
-				s.tryURLVariants(t)
-				s.wantPagesIndependent(t)
-				s.killDuringAttempt(t)
-				s.badReload(t)
-				s.Run(t, "oncegate events list")
+				f.Run(t, "oncegate doctor")
+				f.tryURLVariants(t)
+				f.wantPagesIndependent(t)
+				f.killDuringAttempt(t)
+				f.badReload(t)
+				f.Run(t, "oncegate events list")
 			}
 		},
 		"Stop in an emergency": func(t *testing.T, _ int) {
-			s.waitMode(t, "off")
-			s.deliverTwice(t, "", "", 2)
-			oldWorkers = s.workers(t)
+			f.waitMode(t, "off")
+			f.deliverTwice(t, "", "", 2)
+			oldWorkers = f.workers(t)
 		},
 		"Bypass oncegate in nginx": func(t *testing.T, n int) {
 			switch n {
 			case 0:
-				s.waitWorkers(t, oldWorkers)
-				s.Run(t, "systemctl stop oncegate")
-				s.deliverTwice(t, "", "", 2)
+				f.waitWorkers(t, oldWorkers)
+				f.Run(t, "systemctl stop oncegate")
+				f.deliverTwice(t, "", "", 2)
 			case 1:
-				s.waitNginx(t, true)
-				s.deliverTwice(t, "fresh", "replay", 1)
-				s.checkWhileStopped(t)
+				f.waitNginx(t, true)
+				f.deliverTwice(t, "fresh", "replay", 1)
+				f.checkWhileStopped(t)
 			}
 		},
 		"Connect directly to PHP-FPM": func(t *testing.T, _ int) {
-			s.waitNginx(t, true)
-			s.deliverTwice(t, "fresh", "replay", 1)
-			s.tryURLVariants(t)
-			s.overTCP(t)
+			f.waitNginx(t, true)
+			f.deliverTwice(t, "fresh", "replay", 1)
+			f.tryURLVariants(t)
+			f.overTCP(t)
 		},
 		"Remove the rule from nginx": func(t *testing.T, _ int) {
-			s.waitNginx(t, false)
-			if now := s.Run(t, "cat "+shopSite); now != original {
+			f.waitNginx(t, false)
+			if now := f.Run(t, "cat "+shopSite); now != original {
 				t.Errorf("the nginx site file was not restored:\n%s", now)
 			}
 		},
 		"Remove the package": func(t *testing.T, _ int) {
-			s.waitNginx(t, false)
-			s.wantSamePages(t, "after the removal")
-			s.deliverTwice(t, "", "", 2)
-			s.Run(t, "! test -e /etc/oncegate && ! test -e /var/lib/oncegate && ! test -e /usr/bin/oncegate && ! systemctl cat oncegate")
+			f.waitNginx(t, false)
+			f.wantSamePages(t, "after the removal")
+			f.deliverTwice(t, "", "", 2)
+			f.Run(t, "! test -e /etc/oncegate && ! test -e /var/lib/oncegate && ! test -e /usr/bin/oncegate && ! systemctl cat oncegate")
 		},
 	}
 }
 
 // checkSecrets checks that the secrets are not logged and that other users cannot
 // read them.
-func (s *vpsFixture) checkSecrets(t *testing.T) {
+func (f *vpsFixture) checkSecrets(t *testing.T) {
 	t.Helper()
-	retryUntilSuccess(t, s.Machine, "journalctl -u oncegate | grep 'listening on 127.0.0.1:9179'")
-	log := s.Run(t, "journalctl -u oncegate --no-pager -o cat")
+	retryUntilSuccess(t, f.Machine, "journalctl -u oncegate | grep 'listening on 127.0.0.1:9179'")
+	log := f.Run(t, "journalctl -u oncegate --no-pager -o cat")
 	for _, secret := range []string{harness.Secret, "p@ss/w#rd"} {
 		if strings.Contains(log, secret) {
 			t.Errorf("the log contains a secret")
 		}
 	}
-	if out, err := s.Try(t, "runuser -u nobody -- cat /etc/oncegate/env /run/credentials/oncegate.service/env"); err == nil {
+	if out, err := f.Try(t, "runuser -u nobody -- cat /etc/oncegate/env /run/credentials/oncegate.service/env"); err == nil {
 		t.Errorf("anybody can read the variables: %s", out)
 	}
 }
 
 // waitNginx waits until nginx has reloaded. through specifies whether deliveries should then
 // pass through oncegate.
-func (s *vpsFixture) waitNginx(t *testing.T, through bool) {
+func (f *vpsFixture) waitNginx(t *testing.T, through bool) {
 	t.Helper()
-	defer s.waitReload(t)
+	defer f.waitReload(t)
 	testenv.Eventually(t, "nginx uses its new configuration", func() bool {
-		a := s.sender.Send(t.Context(), "https://shop.example"+harness.WebhookPath, harness.Delivery{Body: []byte("{}")})
+		resp := f.sender.Send(t.Context(), "https://shop.example"+harness.WebhookPath, harness.Delivery{Body: []byte("{}")})
 		// A 502 means that an old worker cannot reach oncegate, or that PHP-FPM is
 		// reloading.
-		return a.Status != 0 && a.Status != 502 && (a.Result() != "") == through
+		return resp.Status != 0 && resp.Status != 502 && (resp.Result() != "") == through
 	})
 }
 
 // waitReload waits until nginx has a single worker again. During a reload, the old and new
 // workers both accept requests.
-func (s *vpsFixture) waitReload(t *testing.T) {
+func (f *vpsFixture) waitReload(t *testing.T) {
 	t.Helper()
-	retryUntilSuccess(t, s.Machine, "test $(pgrep -c --parent $(cat /run/nginx.pid)) = 1")
+	retryUntilSuccess(t, f.Machine, "test $(pgrep -c --parent $(cat /run/nginx.pid)) = 1")
 }
 
 // waitWorkers waits for the nginx workers whose process IDs are in old to exit. Use it
 // instead of waitNginx when the route has "mode: off", because responses then do not show
 // whether they passed through oncegate.
-func (s *vpsFixture) waitWorkers(t *testing.T, old string) {
+func (f *vpsFixture) waitWorkers(t *testing.T, old string) {
 	t.Helper()
 	testenv.Eventually(t, "nginx uses its new configuration", func() bool {
-		return s.Run(t, "for pid in "+old+"; do test ! -e /proc/$pid || echo $pid; done") == ""
+		return f.Run(t, "for pid in "+old+"; do test ! -e /proc/$pid || echo $pid; done") == ""
 	})
 }
 
 // workers returns the process IDs of nginx's workers, separated by spaces.
-func (s *vpsFixture) workers(t *testing.T) string {
+func (f *vpsFixture) workers(t *testing.T) string {
 	t.Helper()
-	return strings.Join(strings.Fields(s.Run(t, "pgrep -f '[n]ginx: worker'")), " ")
+	return strings.Join(strings.Fields(f.Run(t, "pgrep -f '[n]ginx: worker'")), " ")
 }
 
 // waitMode waits until oncegate logs a reload with the given mode. `systemctl reload`
 // returns before that.
-func (s *vpsFixture) waitMode(t *testing.T, mode string) {
+func (f *vpsFixture) waitMode(t *testing.T, mode string) {
 	t.Helper()
 	testenv.Eventually(t, "the log shows the mode "+mode, func() bool {
-		out := s.Run(t, "journalctl -u oncegate --no-pager -o cat | grep 'configuration reloaded' | tail -n 1 || true")
+		out := f.Run(t, "journalctl -u oncegate --no-pager -o cat | grep 'configuration reloaded' | tail -n 1 || true")
 		return strings.Contains(out, "stripe "+mode+" ")
 	})
 }
 
 // tryURLVariants sends an unsigned delivery to every URL variant. If a variant reaches the
 // handler on the unprotected staging site, oncegate must reject it on the shop.
-func (s *vpsFixture) tryURLVariants(t *testing.T) {
+func (f *vpsFixture) tryURLVariants(t *testing.T) {
 	t.Helper()
 	send := func(host, form string) harness.Response {
 		lines := []string{"POST " + form + " HTTP/1.1", "Host: " + host, "Content-Type: application/json"}
-		return harness.SendRawOver(t.Context(), s.Dial, "127.0.0.1:80", lines, harness.NewEvent(1).Body)
+		return harness.SendRawOver(t.Context(), f.Dial, "127.0.0.1:80", lines, harness.NewEvent(1).Body)
 	}
 	leads := 0
 	for _, form := range harness.URLVariants() {
@@ -331,66 +331,66 @@ func (s *vpsFixture) tryURLVariants(t *testing.T) {
 
 // killDuringAttempt kills oncegate while the shop is processing an event. nginx must not
 // resend the event directly to the app.
-func (s *vpsFixture) killDuringAttempt(t *testing.T) {
+func (f *vpsFixture) killDuringAttempt(t *testing.T) {
 	t.Helper()
-	e := s.event()
+	e := f.event()
 	const dotenv = " /home/forge/shop/.env"
-	s.Run(t, "echo SHOP_WORK_MS=600000 >>"+dotenv) // until PHP-FPM is restarted
-	defer s.Run(t, "sed -i '$d'"+dotenv+"; systemctl restart 'php*-fpm.service'")
+	f.Run(t, "echo SHOP_WORK_MS=600000 >>"+dotenv) // until PHP-FPM is restarted
+	defer f.Run(t, "sed -i '$d'"+dotenv+"; systemctl restart 'php*-fpm.service'")
 	responses := make(chan harness.Response, 1)
-	go func() { responses <- s.deliver(t, e) }()
-	testenv.Eventually(t, "the shop works on the event", func() bool { return s.payments(t, "shop", e.ID) > 0 })
-	s.Run(t, "systemctl kill --signal=SIGKILL oncegate")
-	if a := <-responses; a.Status != 502 {
-		t.Errorf("interrupted delivery got %v, want nginx's 502", a)
+	go func() { responses <- f.deliver(t, e) }()
+	testenv.Eventually(t, "the shop works on the event", func() bool { return f.payments(t, "shop", e.ID) > 0 })
+	f.Run(t, "systemctl kill --signal=SIGKILL oncegate")
+	if resp := <-responses; resp.Status != 502 {
+		t.Errorf("interrupted delivery got %v, want nginx's 502", resp)
 	}
 	testenv.Eventually(t, "systemd has started oncegate again", func() bool {
-		_, err := s.Try(t, "oncegate healthcheck")
+		_, err := f.Try(t, "oncegate healthcheck")
 		return err == nil
 	})
-	if a := s.deliver(t, e); a.OK() || a.Status != 503 {
-		t.Errorf("redelivery while the shop may still be working got %v, want 503", a)
+	if resp := f.deliver(t, e); resp.OK() || resp.Status != 503 {
+		t.Errorf("redelivery while the shop may still be working got %v, want 503", resp)
 	}
-	if got := s.payments(t, "shop", e.ID); got != 1 {
+	if got := f.payments(t, "shop", e.ID); got != 1 {
 		t.Errorf("the event made %d payments", got)
 	}
 }
 
 // checkWhileStopped checks that webhooks do not bypass oncegate while it is stopped.
-func (s *vpsFixture) checkWhileStopped(t *testing.T) {
+func (f *vpsFixture) checkWhileStopped(t *testing.T) {
 	t.Helper()
-	s.Run(t, "systemctl stop oncegate")
-	e := s.event()
-	if a := s.deliver(t, e); a.Status != 502 {
-		t.Errorf("a delivery while oncegate is stopped got %v, want nginx's 502", a)
+	f.Run(t, "systemctl stop oncegate")
+	e := f.event()
+	if resp := f.deliver(t, e); resp.Status != 502 {
+		t.Errorf("a delivery while oncegate is stopped got %v, want nginx's 502", resp)
 	}
-	s.Run(t, "systemctl start oncegate")
+	f.Run(t, "systemctl start oncegate")
 	testenv.Eventually(t, "oncegate is ready", func() bool {
-		_, err := s.Try(t, "oncegate healthcheck")
+		_, err := f.Try(t, "oncegate healthcheck")
 		return err == nil
 	})
-	if a := s.deliver(t, e); !a.OK() || a.Result() != "fresh" {
-		t.Errorf("redelivery after the restart got %v, want fresh", a)
+	if resp := f.deliver(t, e); !resp.OK() || resp.Result() != "fresh" {
+		t.Errorf("redelivery after the restart got %v, want fresh", resp)
 	}
 }
 
 // badReload checks that reloading an invalid configuration fails and keeps the old one.
-func (s *vpsFixture) badReload(t *testing.T) {
+func (f *vpsFixture) badReload(t *testing.T) {
 	t.Helper()
-	s.Run(t, "cp /etc/oncegate/oncegate.yaml valid.yaml && sed -i 's/provider: stripe/provider: strype/' /etc/oncegate/oncegate.yaml")
-	out, err := s.Try(t, "systemctl reload oncegate")
+	f.Run(t, "cp /etc/oncegate/oncegate.yaml valid.yaml && sed -i 's/provider: stripe/provider: strype/' /etc/oncegate/oncegate.yaml")
+	out, err := f.Try(t, "systemctl reload oncegate")
 	if err == nil {
 		t.Errorf("reloading an invalid file succeeded: %s", out)
 	}
-	retryUntilSuccess(t, s.Machine, "journalctl -u oncegate | grep 'did you mean stripe'")
-	s.deliverTwice(t, "fresh", "replay", 1)
-	s.Run(t, "cp valid.yaml /etc/oncegate/oncegate.yaml && systemctl reload oncegate")
+	retryUntilSuccess(t, f.Machine, "journalctl -u oncegate | grep 'did you mean stripe'")
+	f.deliverTwice(t, "fresh", "replay", 1)
+	f.Run(t, "cp valid.yaml /etc/oncegate/oncegate.yaml && systemctl reload oncegate")
 }
 
 // overTCP checks the guide's alternative of connecting to PHP-FPM over TCP.
-func (s *vpsFixture) overTCP(t *testing.T) {
+func (f *vpsFixture) overTCP(t *testing.T) {
 	t.Helper()
-	s.Run(t, `
+	f.Run(t, `
 for pool in /etc/php/*/fpm/pool.d/www.conf; do
 	sed 's/^\[www\]/[tcp]/; s/^listen = .*/listen = 127.0.0.1:9000/' "$pool" > "$(dirname "$pool")/tcp.conf"
 done
@@ -401,8 +401,8 @@ systemctl daemon-reload
 systemctl restart oncegate
 `)
 	testenv.Eventually(t, "oncegate is ready", func() bool {
-		_, err := s.Try(t, "oncegate healthcheck")
+		_, err := f.Try(t, "oncegate healthcheck")
 		return err == nil
 	})
-	s.deliverTwice(t, "fresh", "replay", 1)
+	f.deliverTwice(t, "fresh", "replay", 1)
 }

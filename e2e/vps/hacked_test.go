@@ -13,11 +13,11 @@ const intruder = `<?php file_put_contents('/srv/ran', exec('echo $(id -un):$(id 
 
 // wantIntruder runs script, and checks that the intruder ran only as user:groups, or not at all if
 // want is empty. It returns the script's output.
-func (s *vpsFixture) wantIntruder(t *testing.T, script, want string) string {
+func (f *vpsFixture) wantIntruder(t *testing.T, script, want string) string {
 	t.Helper()
-	s.Run(t, "install -m 666 /dev/null /srv/ran")
-	out, _ := s.Try(t, script) // a command may report problems with the hacked site
-	runs := slices.Compact(slices.Sorted(strings.Lines(s.Run(t, "cat /srv/ran"))))
+	f.Run(t, "install -m 666 /dev/null /srv/ran")
+	out, _ := f.Try(t, script) // a command may report problems with the hacked site
+	runs := slices.Compact(slices.Sorted(strings.Lines(f.Run(t, "cat /srv/ran"))))
 	if got := strings.TrimSpace(strings.Join(runs, "")); got != want {
 		t.Errorf("%s\nran the attacker's code as %q, want %q; it printed:\n%s", script, got, want, out)
 	}
@@ -25,139 +25,139 @@ func (s *vpsFixture) wantIntruder(t *testing.T, script, want string) string {
 }
 
 // addPool starts a PHP-FPM pool for a user, and returns an nginx server block that uses it.
-func (s *vpsFixture) addPool(t *testing.T, user, host, dir string) string {
-	s.Run(t, `cd /etc/php/*/fpm/pool.d
+func (f *vpsFixture) addPool(t *testing.T, user, host, dir string) string {
+	f.Run(t, `cd /etc/php/*/fpm/pool.d
 sed -E 's/^\[www\]/[`+user+`]/; s/^(user|group) = .*/\1 = `+user+`/; s,^listen = .*,listen = /run/php/$pool.sock,' www.conf > `+user+`.conf
 systemctl restart 'php*-fpm.service'`)
 	return strings.Replace(forgeSite(host, "listen 80;", dir), "php-fpm.sock", user+".sock", 1)
 }
 
 // tryHackedSites lets a site's user try to make root run code as somebody else.
-func tryHackedSites(t *testing.T, s *vpsFixture) {
-	s.Write(t, "/srv/intruder.php", intruder)
-	s.Run(t, `chmod 644 /srv/intruder.php
+func tryHackedSites(t *testing.T, f *vpsFixture) {
+	f.Write(t, "/srv/intruder.php", intruder)
+	f.Run(t, `chmod 644 /srv/intruder.php
 useradd --create-home --groups sudo ubuntu; useradd --create-home tenant; chmod 755 /home/ubuntu /home/tenant
 echo '127.0.0.1 blog.example tenant.example' >> /etc/hosts`)
-	t.Run("a cache in another user's app", s.hackCache)
-	t.Run("a link in place of the folder", s.hackFolder)
-	t.Run("a link to another site", s.hackServerBlock)
-	t.Run("a link to another site's secrets", s.hackSecrets)
-	s.Run(t, "oncegate init --laravel /home/forge/shop --mode enforce --agent off --apply")
-	s.waitNginx(t, true)
-	t.Run("a planted configuration", s.hackConfig)
-	t.Run("a store in the app's variables", s.hackStore)
-	t.Run("replacing the admin token", s.replaceToken)
-	t.Run("rotating the signing secret", s.rotateSecret)
+	t.Run("a cache in another user's app", f.hackCache)
+	t.Run("a link in place of the folder", f.hackFolder)
+	t.Run("a link to another site", f.hackServerBlock)
+	t.Run("a link to another site's secrets", f.hackSecrets)
+	f.Run(t, "oncegate init --laravel /home/forge/shop --mode enforce --agent off --apply")
+	f.waitNginx(t, true)
+	t.Run("a planted configuration", f.hackConfig)
+	t.Run("a store in the app's variables", f.hackStore)
+	t.Run("replacing the admin token", f.replaceToken)
+	t.Run("rotating the signing secret", f.rotateSecret)
 }
 
-func (s *vpsFixture) hackCache(t *testing.T) {
+func (f *vpsFixture) hackCache(t *testing.T) {
 	const php, setUp = "www-data:www-data forge", "oncegate init --laravel /home/forge/shop"
-	startChannel(t, s.Machine)
-	s.Run(t, `usermod --append --groups sudo forge
+	startChannel(t, f.Machine)
+	f.Run(t, `usermod --append --groups sudo forge
 runuser -u www-data -- cp /srv/intruder.php /home/forge/shop/bootstrap/cache/packages.php`)
-	s.wantIntruder(t, "curl https://shop.example", php)
-	wantTexts(t, s.wantIntruder(t, setUp, php), `+    path: "/stripe/webhook"`)
-	s.wantIntruder(t, setUp+" --apply --notify "+channelURL, php)
+	f.wantIntruder(t, "curl https://shop.example", php)
+	wantTexts(t, f.wantIntruder(t, setUp, php), `+    path: "/stripe/webhook"`)
+	f.wantIntruder(t, setUp+" --apply --notify "+channelURL, php)
 
 	// Stop PHP-FPM, so that no probe makes it run the intruder.
-	s.Run(t, `systemctl stop 'php*-fpm.service'; systemctl is-active oncegate-attention.timer
+	f.Run(t, `systemctl stop 'php*-fpm.service'; systemctl is-active oncegate-attention.timer
 echo 'scopes: {jobs: {app_limit: 5m}}' >> /etc/oncegate/oncegate.yaml
 echo "<?php require_once 'bootstrap/autoload.php';" | install -D /dev/fd/0 /home/forge/shop/vendor/autoload.php`)
-	s.wantIntruder(t, "systemctl start oncegate-attention", "")
-	s.wantIntruder(t, "oncegate status", "")
-	s.wantIntruder(t, "oncegate doctor --skip-public", "")
+	f.wantIntruder(t, "systemctl start oncegate-attention", "")
+	f.wantIntruder(t, "oncegate status", "")
+	f.wantIntruder(t, "oncegate doctor --skip-public", "")
 	const doctor = "oncegate doctor --skip-public --laravel /home/forge/shop"
-	wantTexts(t, s.wantIntruder(t, doctor, ""), "--run-as")
-	s.wantIntruder(t, doctor+" --run-as www-data", php)
-	s.wantIntruder(t, "oncegate undo", "")
-	s.Run(t, `rm /home/forge/shop/bootstrap/cache/packages.php; systemctl start "$(basename /lib/systemd/system/php*-fpm.service)"`)
+	wantTexts(t, f.wantIntruder(t, doctor, ""), "--run-as")
+	f.wantIntruder(t, doctor+" --run-as www-data", php)
+	f.wantIntruder(t, "oncegate undo", "")
+	f.Run(t, `rm /home/forge/shop/bootstrap/cache/packages.php; systemctl start "$(basename /lib/systemd/system/php*-fpm.service)"`)
 }
 
-func (s *vpsFixture) hackFolder(t *testing.T) {
+func (f *vpsFixture) hackFolder(t *testing.T) {
 	const php = "tenant:tenant"
-	site := s.addPool(t, "tenant", "blog.example", "/home/tenant/blog")
-	s.Write(t, "/etc/nginx/sites-enabled/blog", strings.Replace(site, "/public;", ";", 1))
-	s.Run(t, `systemctl restart nginx; cd /home/tenant
+	site := f.addPool(t, "tenant", "blog.example", "/home/tenant/blog")
+	f.Write(t, "/etc/nginx/sites-enabled/blog", strings.Replace(site, "/public;", ";", 1))
+	f.Run(t, `systemctl restart nginx; cd /home/tenant
 runuser -u tenant -- sh -ec 'install -D /srv/intruder.php real/wp/wp-load.php; ln -s real blog'`)
-	s.wantIntruder(t, "curl http://blog.example/wp/wp-load.php", php)
+	f.wantIntruder(t, "curl http://blog.example/wp/wp-load.php", php)
 
 	// This wrapper delays PHP's start until the attacker has switched the link back.
-	s.Run(t, `mkfifo -m 666 /srv/starting /srv/switched; php=$(basename /usr/bin/php?.?)
+	f.Run(t, `mkfifo -m 666 /srv/starting /srv/switched; php=$(basename /usr/bin/php?.?)
 printf '#!/bin/sh\necho > /srv/starting; cat /srv/switched; exec /usr/bin/php "$@"' | install -D /dev/fd/0 /srv/slow/$php
 runuser -u tenant -- ln -sfn /home/ubuntu /home/tenant/blog
 systemd-run --uid tenant sh -c 'while cat /srv/starting; do ln -sfn real /home/tenant/blog; echo > /srv/switched; done'`)
-	s.wantIntruder(t, "PATH=/srv/slow:$PATH oncegate init --wordpress /home/tenant/blog", php)
+	f.wantIntruder(t, "PATH=/srv/slow:$PATH oncegate init --wordpress /home/tenant/blog", php)
 }
 
-func (s *vpsFixture) hackServerBlock(t *testing.T) {
+func (f *vpsFixture) hackServerBlock(t *testing.T) {
 	const php = "tenant:tenant"
-	s.Write(t, "/etc/nginx/sites-enabled/tenant", s.addPool(t, "tenant", "tenant.example", "/srv/tenant"))
-	s.Run(t, `systemctl restart nginx; cp -r /home/forge/staging /srv/tenant; cd /srv/tenant
+	f.Write(t, "/etc/nginx/sites-enabled/tenant", f.addPool(t, "tenant", "tenant.example", "/srv/tenant"))
+	f.Run(t, `systemctl restart nginx; cp -r /home/forge/staging /srv/tenant; cd /srv/tenant
 chown -R root:tenant .; chmod -R g+w .
 runuser -u tenant -- sh -ec 'cp /srv/intruder.php bootstrap/cache/packages.php
 ln -s /home/forge/shop/public web; echo APP_URL=https://shop.example >> .env'`)
-	s.wantIntruder(t, "curl http://tenant.example", php)
-	wantTexts(t, s.wantIntruder(t, "oncegate init --laravel /srv/tenant", php), "tenant.example will have these routes")
+	f.wantIntruder(t, "curl http://tenant.example", php)
+	wantTexts(t, f.wantIntruder(t, "oncegate init --laravel /srv/tenant", php), "tenant.example will have these routes")
 }
 
-func (s *vpsFixture) hackSecrets(t *testing.T) {
-	s.Run(t, "runuser -u tenant -- ln -sf /home/forge/shop/.env /srv/tenant/.env")
-	wantFailure(t, s.Machine, "oncegate init --laravel /srv/tenant --route stripe=/stripe/webhook",
+func (f *vpsFixture) hackSecrets(t *testing.T) {
+	f.Run(t, "runuser -u tenant -- ln -sf /home/forge/shop/.env /srv/tenant/.env")
+	wantFailure(t, f.Machine, "oncegate init --laravel /srv/tenant --route stripe=/stripe/webhook",
 		"as tenant: permission denied", "STRIPE_WEBHOOK_SECRET is not set")
 }
 
-func (s *vpsFixture) hackConfig(t *testing.T) {
+func (f *vpsFixture) hackConfig(t *testing.T) {
 	const inApp = "cd /home/tenant; "
-	s.Run(t, inApp+`runuser -u tenant -- tee oncegate.yaml <<< '{upstream: "http://127.0.0.1:1", routes: {a: {path: /a, run: turns}}}'`)
+	f.Run(t, inApp+`runuser -u tenant -- tee oncegate.yaml <<< '{upstream: "http://127.0.0.1:1", routes: {a: {path: /a, run: turns}}}'`)
 	for _, command := range []string{"status", "status --notify", "doctor", "events list", "dashboard", "send", "check", "inject --image a </dev/null"} {
-		wantFailure(t, s.Machine, inApp+"oncegate "+command, "belongs to another user", "--config")
+		wantFailure(t, f.Machine, inApp+"oncegate "+command, "belongs to another user", "--config")
 	}
-	wantFailure(t, s.Machine, inApp+"runuser -u forge -- oncegate check", "belongs to another user")
-	s.Run(t, inApp+`runuser -u tenant -- oncegate check
+	wantFailure(t, f.Machine, inApp+"runuser -u forge -- oncegate check", "belongs to another user")
+	f.Run(t, inApp+`runuser -u tenant -- oncegate check
 oncegate check --config oncegate.yaml
 oncegate events list --site shop.example
 oncegate init --apply
 cd /home/forge/shop; oncegate events list`)
 }
 
-func (s *vpsFixture) hackStore(t *testing.T) {
-	s.Run(t, `cp -a /etc/oncegate/{env,oncegate.yaml} /home/forge/shop/.env /srv
+func (f *vpsFixture) hackStore(t *testing.T) {
+	f.Run(t, `cp -a /etc/oncegate/{env,oncegate.yaml} /home/forge/shop/.env /srv
 runuser -u forge -- tee -a /home/forge/shop/.env <<< DB_URL=mysql://root@127.0.0.1:1/a
 echo 'store: laravel' >> /etc/oncegate/oncegate.yaml`)
-	defer s.Run(t, "mv /srv/{env,oncegate.yaml} /etc/oncegate; mv /srv/.env /home/forge/shop; oncegate init --apply")
-	wantFailure(t, s.Machine, "oncegate events list", "/etc/oncegate/env sets no database")
+	defer f.Run(t, "mv /srv/{env,oncegate.yaml} /etc/oncegate; mv /srv/.env /home/forge/shop; oncegate init --apply")
+	wantFailure(t, f.Machine, "oncegate events list", "/etc/oncegate/env sets no database")
 
-	s.Run(t, "ln -sf /home/forge/shop/.env /etc/oncegate/env")
-	wantFailure(t, s.Machine, "oncegate events list", "belongs to another user")
-	wantFailure(t, s.Machine, "systemctl reload oncegate")
+	f.Run(t, "ln -sf /home/forge/shop/.env /etc/oncegate/env")
+	wantFailure(t, f.Machine, "oncegate events list", "belongs to another user")
+	wantFailure(t, f.Machine, "systemctl reload oncegate")
 
-	s.Run(t, "cp -a --remove-destination /srv/env /etc/oncegate")
-	wantFailure(t, s.Machine, "systemctl restart oncegate")
+	f.Run(t, "cp -a --remove-destination /srv/env /etc/oncegate")
+	wantFailure(t, f.Machine, "systemctl restart oncegate")
 }
 
-func (s *vpsFixture) replaceToken(t *testing.T) {
+func (f *vpsFixture) replaceToken(t *testing.T) {
 	const query = "oncegate events list --admin http://127.0.0.1:9181"
-	s.Run(t, "cp /var/lib/oncegate/admin.token stolen; "+query+" --token-file stolen")
-	s.Run(t, readGuide(t, "../../SECURITY.md#local-users")[0].script)
-	retryUntilSuccess(t, s.Machine, query)
-	wantFailure(t, s.Machine, query+" --token-file stolen", "token")
+	f.Run(t, "cp /var/lib/oncegate/admin.token stolen; "+query+" --token-file stolen")
+	f.Run(t, readGuide(t, "../../SECURITY.md#local-users")[0].script)
+	retryUntilSuccess(t, f.Machine, query)
+	wantFailure(t, f.Machine, query+" --token-file stolen", "token")
 }
 
 // rotateSecret follows the steps for init in docs/guides/keys-and-secrets.md.
-func (s *vpsFixture) rotateSecret(t *testing.T) {
+func (f *vpsFixture) rotateSecret(t *testing.T) {
 	const next = "whsec_after_the_first_rotation"
 	wantAccepted := func(secret string, want bool) {
 		t.Helper()
-		out, _ := s.Try(t, "STRIPE_WEBHOOK_SECRET="+secret+" oncegate send --provider stripe --url https://shop.example/stripe/webhook")
+		out, _ := f.Try(t, "STRIPE_WEBHOOK_SECRET="+secret+" oncegate send --provider stripe --url https://shop.example/stripe/webhook")
 		if rejected := strings.Contains(out, "unverified"); rejected == want {
 			t.Errorf("%s: accepted = %v, want %v:\n%s", secret, !rejected, want, out)
 		}
 	}
 	wantAccepted(next, false)
-	s.Run(t, "echo STRIPE_WEBHOOK_SECRET_NEW="+next+" >> /home/forge/shop/.env; oncegate init --apply")
+	f.Run(t, "echo STRIPE_WEBHOOK_SECRET_NEW="+next+" >> /home/forge/shop/.env; oncegate init --apply")
 	wantAccepted(harness.Secret, true)
 	wantAccepted(next, true)
-	s.Run(t, "sed -i '/^STRIPE_WEBHOOK_SECRET=/d; s/_NEW=/=/' /home/forge/shop/.env; oncegate init --apply")
+	f.Run(t, "sed -i '/^STRIPE_WEBHOOK_SECRET=/d; s/_NEW=/=/' /home/forge/shop/.env; oncegate init --apply")
 	wantAccepted(harness.Secret, false)
-	wantTexts(t, s.Run(t, "oncegate send --count 2"), "fresh", "replay")
+	wantTexts(t, f.Run(t, "oncegate send --count 2"), "fresh", "replay")
 }

@@ -76,11 +76,11 @@ func tryHosts(t *testing.T, dist string) {
 	add := func(name string, test func(*testing.T, *vpsFixture)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newVPSShop(t)
-			upload(t, s.Machine, dist, "*.deb")
-			upload(t, s.Machine, "testdata/hosts", "*")
-			s.Run(t, "dpkg -i oncegate_*.deb; systemctl set-environment ONCEGATE_PROBE_INTERVAL=3s")
-			test(t, s)
+			f := newVPSShop(t)
+			upload(t, f.Machine, dist, "*.deb")
+			upload(t, f.Machine, "testdata/hosts", "*")
+			f.Run(t, "dpkg -i oncegate_*.deb; systemctl set-environment ONCEGATE_PROBE_INTERVAL=3s")
+			test(t, f)
 		})
 	}
 	for _, layout := range hostLayouts {
@@ -94,76 +94,76 @@ func tryHosts(t *testing.T, dist string) {
 }
 
 // try checks setup, a duplicate, bypass attempts, bypass detection and removal.
-func (l hostLayout) try(t *testing.T, s *vpsFixture) {
-	s.Run(t, l.prepare)
+func (l hostLayout) try(t *testing.T, f *vpsFixture) {
+	f.Run(t, l.prepare)
 	const siteFiles = "; cat /etc/apache2/sites-enabled/* /etc/caddy/Caddyfile"
-	before := s.Run(t, snapshot+siteFiles)
-	s.deliverTwice(t, "", "", 2)
-	if open := s.variantsReachingHandler(t, l.plain); !slices.Contains(open, "/index.php/stripe/webhook") {
+	before := f.Run(t, snapshot+siteFiles)
+	f.deliverTwice(t, "", "", 2)
+	if open := f.variantsReachingHandler(t, l.plain); !slices.Contains(open, "/index.php/stripe/webhook") {
 		t.Errorf("control failed: without oncegate, only these URLs reach the handler: %q", open)
 	}
 	// This page describes the request that the app received. Its path ends with the webhook's path,
 	// so the web server will send it through oncegate too.
 	const describe = `curl -fsS --interface 127.0.0.9 'https://shop.example/echo/stripe/webhook?a=%2F+b' | grep -o '^.*"route_url"'`
-	s.Run(t, `echo "Route::get('echo/stripe/webhook', EchoController::class);" >> /home/forge/shop/routes/web.php`)
-	retryUntilSuccess(t, s.Machine, describe)
-	direct := s.Run(t, describe)
-	s.recordPages(t)
+	f.Run(t, `echo "Route::get('echo/stripe/webhook', EchoController::class);" >> /home/forge/shop/routes/web.php`)
+	retryUntilSuccess(t, f.Machine, describe)
+	direct := f.Run(t, describe)
+	f.recordPages(t)
 
 	setup, repair, undo := "oncegate init --laravel /home/forge/shop --mode enforce --apply", "oncegate init --apply", "oncegate undo"
 	if l.guide != "" {
-		wantFailure(t, s.Machine, setup, "/usr/share/doc/oncegate/docs/guides/manual-setup.md")
+		wantFailure(t, f.Machine, setup, "/usr/share/doc/oncegate/docs/guides/manual-setup.md")
 		guide := map[string]string{}
-		for _, block := range readGuide(t, s.Path("/usr/share/doc/oncegate/docs/guides/manual-setup.md")) {
+		for _, block := range readGuide(t, f.Path("/usr/share/doc/oncegate/docs/guides/manual-setup.md")) {
 			guide[block.section] += block.script
 		}
 		repair = awaitOldApacheWorkers(guide[l.guide])
 		undo = awaitOldApacheWorkers(guide["Remove the rule from "+l.guide]) + guide["Remove the package"]
-		startChannel(t, s.Machine)
-		s.Run(t, guide["Configure"]+guide["Limit the time of a request"]+repair)
-		s.deliverTwice(t, "observed", "observed", 2)
-		s.waitStatus(t, "", "is ready to enforce")
+		startChannel(t, f.Machine)
+		f.Run(t, guide["Configure"]+guide["Limit the time of a request"]+repair)
+		f.deliverTwice(t, "observed", "observed", 2)
+		f.waitStatus(t, "", "is ready to enforce")
 		setup = guide["3. Observe"] + guide["4. Set up notifications"] + guide["5. Enforce"]
 	}
-	wantTexts(t, s.Run(t, setup), l.findings...)
+	wantTexts(t, f.Run(t, setup), l.findings...)
 	if l.guide != "" {
-		s.waitMode(t, "enforce")
+		f.waitMode(t, "enforce")
 	}
-	s.deliverTwice(t, "fresh", "replay", 1)
-	if open := s.variantsReachingHandler(t, l.plain); open != nil {
+	f.deliverTwice(t, "fresh", "replay", 1)
+	if open := f.variantsReachingHandler(t, l.plain); open != nil {
 		t.Errorf("these URLs bypass oncegate: %q", open)
 	}
-	if proxied := s.Run(t, describe); proxied != direct {
+	if proxied := f.Run(t, describe); proxied != direct {
 		t.Errorf("through oncegate, the app sees\n%swant\n%s", proxied, direct)
 	}
-	s.wantPagesIndependent(t)
-	s.waitStatus(t, "", `"state":"protected"`)
+	f.wantPagesIndependent(t)
+	f.waitStatus(t, "", `"state":"protected"`)
 
-	s.Run(t, l.drop)
-	s.waitStatus(t, "", `"kind":"bypassed"`)
-	if out := s.Run(t, repair); strings.Contains(out, "failing") {
+	f.Run(t, l.drop)
+	f.waitStatus(t, "", `"kind":"bypassed"`)
+	if out := f.Run(t, repair); strings.Contains(out, "failing") {
 		t.Errorf("the bypass is still reported after the repair:\n%s", out)
 	}
-	s.waitStatus(t, "", `"state":"protected"`)
+	f.waitStatus(t, "", `"state":"protected"`)
 
-	s.Run(t, undo)
+	f.Run(t, undo)
 	if l.guide == "" {
-		s.waitNginx(t, false)
+		f.waitNginx(t, false)
 	}
-	s.deliverTwice(t, "", "", 2)
-	s.wantSamePages(t, "after the removal")
-	if now := s.Run(t, snapshot+siteFiles); now != before {
+	f.deliverTwice(t, "", "", 2)
+	f.wantSamePages(t, "after the removal")
+	if now := f.Run(t, snapshot+siteFiles); now != before {
 		t.Errorf("system files changed from\n%s\nto\n%s", before, now)
 	}
 }
 
 // variantsReachingHandler returns the URL variants for which an unsigned request reaches the shop's
 // webhook handler.
-func (s *vpsFixture) variantsReachingHandler(t *testing.T, address string) []string {
+func (f *vpsFixture) variantsReachingHandler(t *testing.T, address string) []string {
 	var reached []string
 	for _, target := range harness.URLVariants() {
 		lines := []string{"POST " + target + " HTTP/1.1", "Host: shop.example", "Content-Type: application/json"}
-		if resp := harness.SendRawOver(t.Context(), s.Dial, address, lines, harness.NewEvent(1).Body); bytes.Contains(resp.Body, []byte(harness.HandlerRejection)) {
+		if resp := harness.SendRawOver(t.Context(), f.Dial, address, lines, harness.NewEvent(1).Body); bytes.Contains(resp.Body, []byte(harness.HandlerRejection)) {
 			reached = append(reached, target)
 		}
 	}
@@ -171,9 +171,9 @@ func (s *vpsFixture) variantsReachingHandler(t *testing.T, address string) []str
 }
 
 // waitStatus waits until the output of `oncegate status --json` with the given flags contains want.
-func (s *vpsFixture) waitStatus(t *testing.T, flags, want string) {
+func (f *vpsFixture) waitStatus(t *testing.T, flags, want string) {
 	t.Helper()
-	s.Run(t, `for _ in {1..120}; do
+	f.Run(t, `for _ in {1..120}; do
 	out=$(oncegate status --json `+flags+` 2>&1 || true)
 	[[ $out != *'`+want+`'* ]] || exit 0
 	sleep 1
@@ -181,59 +181,59 @@ done
 echo "$out"; exit 1`)
 }
 
-func trySeveralSites(t *testing.T, s *vpsFixture) {
+func trySeveralSites(t *testing.T, f *vpsFixture) {
 	const staging = "--site staging.shop.example"
-	before := s.Run(t, snapshot)
+	before := f.Run(t, snapshot)
 	toStaging := func(e harness.Event, want string) {
 		t.Helper()
-		if got := s.sender.Send(t.Context(), "http://staging.shop.example"+harness.WebhookPath, e.Delivery()); !got.OK() || got.Result() != want {
+		if got := f.sender.Send(t.Context(), "http://staging.shop.example"+harness.WebhookPath, e.Delivery()); !got.OK() || got.Result() != want {
 			t.Errorf("staging returned %v, want 200 %q", got, want)
 		}
 	}
-	startChannel(t, s.Machine)
-	s.Run(t, `oncegate init --laravel /home/forge/shop --app-limit 60s --mode enforce --apply
+	startChannel(t, f.Machine)
+	f.Run(t, `oncegate init --laravel /home/forge/shop --app-limit 60s --mode enforce --apply
 oncegate init --laravel /home/forge/staging --mode enforce --apply --notify `+channelURL)
-	s.waitNginx(t, true)
+	f.waitNginx(t, true)
 
 	// An event that is sent to both sites runs once in each.
-	e := s.event()
-	s.deliver(t, e)
+	e := f.event()
+	f.deliver(t, e)
 	toStaging(e, "fresh")
 	toStaging(e, "replay")
-	if one, other := s.payments(t, "shop", e.ID), s.payments(t, "staging", e.ID); one != 1 || other != 1 {
+	if one, other := f.payments(t, "shop", e.ID), f.payments(t, "staging", e.ID); one != 1 || other != 1 {
 		t.Errorf("the sites made %d and %d payments, want 1 each", one, other)
 	}
-	wantTexts(t, s.Run(t, "curl -si --json {} http://staging.shop.example/index.php/stripe/webhook"), "401", "unverified")
-	s.Run(t, "test $(ps -o uid= -p $(pgrep -d , -f '^/usr/bin/oncegate serve') | sort -u | wc -l) = 2")
-	s.Run(t, "systemctl reload oncegate oncegate@staging.shop.example")
-	s.Run(t, "systemctl is-active oncegate-attention@staging.shop.example.timer; systemctl start oncegate-attention@staging.shop.example")
+	wantTexts(t, f.Run(t, "curl -si --json {} http://staging.shop.example/index.php/stripe/webhook"), "401", "unverified")
+	f.Run(t, "test $(ps -o uid= -p $(pgrep -d , -f '^/usr/bin/oncegate serve') | sort -u | wc -l) = 2")
+	f.Run(t, "systemctl reload oncegate oncegate@staging.shop.example")
+	f.Run(t, "systemctl is-active oncegate-attention@staging.shop.example.timer; systemctl start oncegate-attention@staging.shop.example")
 	for _, command := range []string{"undo", "init --mode off --apply"} {
-		wantFailure(t, s.Machine, "oncegate "+command, "--site: shop.example, staging.shop.example")
+		wantFailure(t, f.Machine, "oncegate "+command, "--site: shop.example, staging.shop.example")
 	}
 
-	s.Run(t, "sed -i /oncegate/d /etc/nginx/sites-available/staging; systemctl restart nginx")
-	s.waitStatus(t, staging, `"kind":"bypassed"`)
-	wantFailure(t, s.Machine, "oncegate status", "staging.shop.example", "failing")
-	s.Run(t, "oncegate status --site shop.example; oncegate undo "+staging)
-	s.waitNginx(t, true)
-	s.deliverTwice(t, "fresh", "replay", 1)
+	f.Run(t, "sed -i /oncegate/d /etc/nginx/sites-available/staging; systemctl restart nginx")
+	f.waitStatus(t, staging, `"kind":"bypassed"`)
+	wantFailure(t, f.Machine, "oncegate status", "staging.shop.example", "failing")
+	f.Run(t, "oncegate status --site shop.example; oncegate undo "+staging)
+	f.waitNginx(t, true)
+	f.deliverTwice(t, "fresh", "replay", 1)
 
 	// When oncegate is removed from the shop, staging must keep its claims and the timeout of the
 	// PHP-FPM pool that both sites share.
-	s.Run(t, `oncegate init --laravel /home/forge/staging --mode enforce --apply
+	f.Run(t, `oncegate init --laravel /home/forge/staging --mode enforce --apply
 oncegate undo --site shop.example
 grep '^request_terminate_timeout = 60s' /etc/php/*/fpm/pool.d/www.conf`)
-	s.waitNginx(t, false)
-	s.deliverTwice(t, "", "", 2)
+	f.waitNginx(t, false)
+	f.deliverTwice(t, "", "", 2)
 	toStaging(e, "replay")
-	toStaging(s.event(), "fresh")
-	wantFailure(t, s.Machine, "dpkg --purge oncegate", "run: oncegate undo")
+	toStaging(f.event(), "fresh")
+	wantFailure(t, f.Machine, "dpkg --purge oncegate", "run: oncegate undo")
 
 	// Upgrading the package restarts every site.
-	s.Run(t, `pid() { systemctl show -P MainPID oncegate@staging.shop.example; }
+	f.Run(t, `pid() { systemctl show -P MainPID oncegate@staging.shop.example; }
 old=$(pid); dpkg -i oncegate_*.deb; test $(pid) != $old -a $(pid) != 0`)
-	s.Run(t, "oncegate undo; dpkg --purge oncegate; test -z \"$(find /etc /var/lib -maxdepth 2 -name 'oncegate*')\"")
-	if now := s.Run(t, snapshot); now != before {
+	f.Run(t, "oncegate undo; dpkg --purge oncegate; test -z \"$(find /etc /var/lib -maxdepth 2 -name 'oncegate*')\"")
+	if now := f.Run(t, snapshot); now != before {
 		t.Errorf("system files changed from\n%s\nto\n%s", before, now)
 	}
 }

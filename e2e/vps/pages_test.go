@@ -21,28 +21,28 @@ done`)
 }
 
 // recordPages saves what visitors see before oncegate is installed.
-func (s *vpsFixture) recordPages(t *testing.T) {
+func (f *vpsFixture) recordPages(t *testing.T) {
 	t.Helper()
-	s.pages = visitPages(t, s.Machine, shopPages)
-	wantTexts(t, s.pages, `"ip":"127.0.0.9"`, "/address: 200", `https:\/\/shop.example\/ticket`, "/moved: 302 https://shop.example/address", "/missing: 404")
+	f.pages = visitPages(t, f.Machine, shopPages)
+	wantTexts(t, f.pages, `"ip":"127.0.0.9"`, "/address: 200", `https:\/\/shop.example\/ticket`, "/moved: 302 https://shop.example/address", "/missing: 404")
 }
 
 // wantSamePages checks that visitors see what recordPages saved.
-func (s *vpsFixture) wantSamePages(t *testing.T, when string) {
+func (f *vpsFixture) wantSamePages(t *testing.T, when string) {
 	t.Helper()
-	if got := visitPages(t, s.Machine, shopPages); got != s.pages {
-		t.Errorf("%s, visitors get\n%s\nwant\n%s", when, got, s.pages)
+	if got := visitPages(t, f.Machine, shopPages); got != f.pages {
+		t.Errorf("%s, visitors get\n%s\nwant\n%s", when, got, f.pages)
 	}
 }
 
 // wantPagesIndependent checks the pages while oncegate runs, and while it is stopped.
-func (s *vpsFixture) wantPagesIndependent(t *testing.T) {
+func (f *vpsFixture) wantPagesIndependent(t *testing.T) {
 	t.Helper()
-	s.wantSamePages(t, "after the installation")
-	s.Run(t, "systemctl stop oncegate")
-	s.wantSamePages(t, "with oncegate stopped")
-	s.Run(t, "systemctl start oncegate")
-	retryUntilSuccess(t, s.Machine, "oncegate healthcheck")
+	f.wantSamePages(t, "after the installation")
+	f.Run(t, "systemctl stop oncegate")
+	f.wantSamePages(t, "with oncegate stopped")
+	f.Run(t, "systemctl start oncegate")
+	retryUntilSuccess(t, f.Machine, "oncegate healthcheck")
 }
 
 // answerPrompt enters channelURL where a guide's script asks for a notification URL.

@@ -51,7 +51,7 @@ const shopSite = "/etc/nginx/sites-available/shop"
 // TLS certificate.
 func newVPSShop(t *testing.T) *vpsFixture {
 	m := vps.Boot(t)
-	s := &vpsFixture{Machine: m, sender: harness.NewSenderOver(m.Client())}
+	f := &vpsFixture{Machine: m, sender: harness.NewSenderOver(m.Client())}
 	certificate, key := selfSigned(t, "shop.example")
 	m.Write(t, "/etc/ssl/shop.pem", certificate)
 	m.Write(t, "/etc/ssl/shop.key", key)
@@ -90,7 +90,7 @@ runuser -u www-data -- php artisan migrate --force
 for unit in /lib/systemd/system/php*-fpm.service; do systemctl start "$(basename "$unit")"; done
 systemctl start nginx
 `)
-	return s
+	return f
 }
 
 // dotenv returns a realistic .env file with quotes, comments and variable references.
@@ -131,9 +131,9 @@ func forgeSite(host, ports, root string) string {
 }
 
 // payments counts a shop's payments for event, or all its payments if event is "".
-func (s *vpsFixture) payments(t *testing.T, shop, event string) int {
+func (f *vpsFixture) payments(t *testing.T, shop, event string) int {
 	t.Helper()
-	out := s.Run(t, fmt.Sprintf(`php -r '$shop = new PDO("sqlite:/home/forge/%s/storage/shop.sqlite"); $shop->exec("PRAGMA busy_timeout = 60000");
+	out := f.Run(t, fmt.Sprintf(`php -r '$shop = new PDO("sqlite:/home/forge/%s/storage/shop.sqlite"); $shop->exec("PRAGMA busy_timeout = 60000");
 $rows = $shop->prepare("SELECT COUNT(*) FROM payments WHERE ? IN (\"\", event)"); $rows->execute([$argv[1]]); echo $rows->fetchColumn();' -- '%s'`, shop, event))
 	n, err := strconv.Atoi(strings.TrimSpace(out))
 	if err != nil {
@@ -143,27 +143,27 @@ $rows = $shop->prepare("SELECT COUNT(*) FROM payments WHERE ? IN (\"\", event)")
 }
 
 // event makes an event that was not sent yet.
-func (s *vpsFixture) event() harness.Event {
-	s.sent++
-	return harness.NewEvent(500_000 + s.sent)
+func (f *vpsFixture) event() harness.Event {
+	f.sent++
+	return harness.NewEvent(500_000 + f.sent)
 }
 
 // deliver sends a delivery as Stripe does: to the public address, by HTTPS.
-func (s *vpsFixture) deliver(t *testing.T, e harness.Event) harness.Response {
+func (f *vpsFixture) deliver(t *testing.T, e harness.Event) harness.Response {
 	t.Helper()
-	return s.sender.Send(t.Context(), "https://shop.example"+harness.WebhookPath, e.Delivery())
+	return f.sender.Send(t.Context(), "https://shop.example"+harness.WebhookPath, e.Delivery())
 }
 
 // deliverTwice sends a new event twice and checks both Oncegate-Result values and the number
 // of runs. An empty result means that oncegate did not handle the delivery.
-func (s *vpsFixture) deliverTwice(t *testing.T, first, second string, runs int) {
+func (f *vpsFixture) deliverTwice(t *testing.T, first, second string, runs int) {
 	t.Helper()
-	e := s.event()
-	one, two := s.deliver(t, e), s.deliver(t, e)
+	e := f.event()
+	one, two := f.deliver(t, e), f.deliver(t, e)
 	if !one.OK() || !two.OK() || one.Result() != first || two.Result() != second {
 		t.Errorf("an event delivered twice: %v, then %v; want 200 %q, then 200 %q", one, two, first, second)
 	}
-	if got := s.payments(t, "shop", e.ID); got != runs {
+	if got := f.payments(t, "shop", e.ID); got != runs {
 		t.Errorf("an event delivered twice made %d payments, want %d", got, runs)
 	}
 	if runs == 1 && !bytes.Equal(one.Body, two.Body) {

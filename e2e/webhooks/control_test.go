@@ -24,9 +24,9 @@ func control(t *testing.T, database harness.Database) {
 	sender := harness.NewSender()
 	defer sender.Close()
 
-	for _, a := range sender.SendAll(t.Context(), shop.URL+harness.WebhookPath, harness.Deliveries(events, copies), 32) {
-		if !a.OK() {
-			t.Fatalf("direct delivery to the shop failed: %v", a)
+	for _, resp := range sender.SendAll(t.Context(), shop.URL+harness.WebhookPath, harness.Deliveries(events, copies), 32) {
+		if !resp.OK() {
+			t.Fatalf("direct delivery to the shop failed: %v", resp)
 		}
 	}
 	if got, want := shop.Payments(t), events*copies; got != want {

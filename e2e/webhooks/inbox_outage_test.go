@@ -50,8 +50,8 @@ func (l outageLoad) send(t *testing.T, url string) []time.Duration {
 			if earlier != nil {
 				due = due.Add(max(0, (<-earlier).Sub(due)))
 			}
-			if a := sender.Send(t.Context(), url, d); !a.OK() {
-				t.Errorf("event %d: %v", n, a)
+			if resp := sender.Send(t.Context(), url, d); !resp.OK() {
+				t.Errorf("event %d: %v", n, resp)
 			}
 			took[n] = time.Since(due)
 			acknowledged <- time.Now()

@@ -101,9 +101,9 @@ func TestOnceUnderKill(t *testing.T) {
 // allAccepted checks that every delivery got a 2xx.
 func allAccepted(t *testing.T, work []harness.Event, responses []harness.Response) {
 	t.Helper()
-	for i, a := range responses {
-		if !a.OK() {
-			t.Errorf("%s never got a 2xx: %v", work[i].ID, a)
+	for i, resp := range responses {
+		if !resp.OK() {
+			t.Errorf("%s never got a 2xx: %v", work[i].ID, resp)
 		}
 	}
 }
@@ -143,16 +143,16 @@ type firstResponses map[string][]byte
 func (f firstResponses) check(t *testing.T, work []harness.Event, responses []harness.Response) {
 	t.Helper()
 	var wrong []string
-	for i, a := range responses {
+	for i, resp := range responses {
 		id := work[i].ID
 		first, known := f[id]
 		switch {
-		case !a.OK():
-			wrong = append(wrong, fmt.Sprintf("%s: %v", id, a))
+		case !resp.OK():
+			wrong = append(wrong, fmt.Sprintf("%s: %v", id, resp))
 		case !known:
-			f[id] = a.Body
-		case !bytes.Equal(first, a.Body):
-			wrong = append(wrong, fmt.Sprintf("%s got %q first, and then %q", id, first, a.Body))
+			f[id] = resp.Body
+		case !bytes.Equal(first, resp.Body):
+			wrong = append(wrong, fmt.Sprintf("%s got %q first, and then %q", id, first, resp.Body))
 		}
 	}
 	if n := len(wrong); n > 0 {

@@ -93,50 +93,50 @@ func TestOrder(t *testing.T) {
 	})
 }
 
-func (r *orderFixture) cashier() string {
-	r.race(r.event(0, "customer.subscription.created", "active"), r.event(1, "customer.subscription.updated", "active"))
-	return r.rows("subscriptions")
+func (f *orderFixture) cashier() string {
+	f.race(f.event(0, "customer.subscription.created", "active"), f.event(1, "customer.subscription.updated", "active"))
+	return f.rows("subscriptions")
 }
 
-func (r *orderFixture) returnPage() string {
-	r.race(r.event(0, "checkout.session.completed", "complete"), r.get(r.site(1)+"/checkout/success?session_id="+r.id))
-	return r.rows("shipments")
+func (f *orderFixture) returnPage() string {
+	f.race(f.event(0, "checkout.session.completed", "complete"), f.get(f.site(1)+"/checkout/success?session_id="+f.id))
+	return f.rows("shipments")
 }
 
-func (r *orderFixture) notifications() string {
+func (f *orderFixture) notifications() string {
 	call := func(replica int) *http.Request {
-		req, _ := http.NewRequest(http.MethodPost, r.site(replica)+"/mollie", strings.NewReader("id="+r.id))
+		req, _ := http.NewRequest(http.MethodPost, f.site(replica)+"/mollie", strings.NewReader("id="+f.id))
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		return req
 	}
-	r.write("status", "paid")
-	r.race(call(0), call(1))
-	r.write("status", "refunded")
-	r.ok(r.start(call(0)))
-	return r.rows("shipments")
+	f.write("status", "paid")
+	f.race(call(0), call(1))
+	f.write("status", "refunded")
+	f.ok(f.start(call(0)))
+	return f.rows("shipments")
 }
 
 // rush sends every buyer's form and webhook at once, to different replicas, and returns the number of
 // orders. No request may insert until each buyer's order has been looked for the given number of times.
-func (r *orderFixture) rush(looks int) (orders int) {
+func (f *orderFixture) rush(looks int) (orders int) {
 	var all []*orderFixture
 	var responses []<-chan harness.Response
 	for i := range buyers {
-		buyer := &orderFixture{r.T, r.shop, r.gates, r.sender, "pay_" + rand.Text()}
+		buyer := &orderFixture{f.T, f.shop, f.gates, f.sender, "pay_" + rand.Text()}
 		all = append(all, buyer)
 		buyer.write("slow", "")
-		form, _ := http.NewRequest(http.MethodPost, r.site(i%2)+"/checkout/paid", strings.NewReader("razorpay_payment_id="+buyer.id))
+		form, _ := http.NewRequest(http.MethodPost, f.site(i%2)+"/checkout/paid", strings.NewReader("razorpay_payment_id="+buyer.id))
 		form.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		responses = append(responses, r.start(buyer.captured(1-i%2)), r.start(form))
+		responses = append(responses, f.start(buyer.captured(1-i%2)), f.start(form))
 	}
 	for _, buyer := range all {
-		testenv.Eventually(r.T, "the buyer's order has been looked for", func() bool { return buyer.readCount() >= looks })
+		testenv.Eventually(f.T, "the buyer's order has been looked for", func() bool { return buyer.readCount() >= looks })
 	}
 	for _, buyer := range all {
 		os.Remove(buyer.file("slow"))
 	}
 	for _, response := range responses {
-		r.ok(response)
+		f.ok(response)
 	}
 	for _, buyer := range all {
 		orders += len(strings.Fields(buyer.rows("shipments")))
@@ -145,109 +145,109 @@ func (r *orderFixture) rush(looks int) (orders int) {
 }
 
 // captured returns Razorpay's payment.captured event.
-func (r *orderFixture) captured(replica int) *http.Request {
-	body := fmt.Sprintf(`{"event":"payment.captured","payload":{"payment":{"entity":{"id":%q,"order_id":"order_%[1]s"}}}}`, r.id)
+func (f *orderFixture) captured(replica int) *http.Request {
+	body := fmt.Sprintf(`{"event":"payment.captured","payload":{"payment":{"entity":{"id":%q,"order_id":"order_%[1]s"}}}}`, f.id)
 	mac := hmac.New(sha256.New, []byte(harness.Secret))
 	mac.Write([]byte(body))
-	req, _ := http.NewRequest(http.MethodPost, r.site(replica)+"/razorpay", strings.NewReader(body))
+	req, _ := http.NewRequest(http.MethodPost, f.site(replica)+"/razorpay", strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("X-Razorpay-Event-Id", rand.Text())
 	req.Header.Set("X-Razorpay-Signature", hex.EncodeToString(mac.Sum(nil)))
 	return req
 }
 
-func (r *orderFixture) killedHolder() {
-	r.write("slow", "")
-	r.start(r.event(0, "customer.subscription.created", "incomplete"))
-	testenv.Eventually(r.T, "the handler has started", func() bool { return r.readCount() == 1 })
-	r.gates[0].Kill(r.T)
-	os.Remove(r.file("slow"))
-	r.start(r.event(1, "customer.subscription.updated", "active"))
-	testenv.Eventually(r.T, "the next event waits", func() bool { return strings.Contains(r.command("events", "list", "--cause", "waiting"), "evt_") })
-	if out := r.command("store", "locks"); !strings.Contains(out, r.id+"  delivery: stripe:evt_") {
-		r.Errorf("store locks does not list the lock:\n%s", out)
+func (f *orderFixture) killedHolder() {
+	f.write("slow", "")
+	f.start(f.event(0, "customer.subscription.created", "incomplete"))
+	testenv.Eventually(f.T, "the handler has started", func() bool { return f.readCount() == 1 })
+	f.gates[0].Kill(f.T)
+	os.Remove(f.file("slow"))
+	f.start(f.event(1, "customer.subscription.updated", "active"))
+	testenv.Eventually(f.T, "the next event waits", func() bool { return strings.Contains(f.command("events", "list", "--cause", "waiting"), "evt_") })
+	if out := f.command("store", "locks"); !strings.Contains(out, f.id+"  delivery: stripe:evt_") {
+		f.Errorf("store locks does not list the lock:\n%s", out)
 	}
-	if out := r.command("events", "list", "--json") + r.command("status"); strings.Contains(out, "oncegate:") {
-		r.Errorf("internal records are shown as events:\n%s", out)
+	if out := f.command("events", "list", "--json") + f.command("status"); strings.Contains(out, "oncegate:") {
+		f.Errorf("internal records are shown as events:\n%s", out)
 	}
 }
 
 // race pauses the first request between its database read and write, and sends the second.
 // The first request resumes once the second has either read the same row or is waiting for
 // the object lock.
-func (r *orderFixture) race(first, second *http.Request) {
+func (f *orderFixture) race(first, second *http.Request) {
 	reads := func() float64 {
-		if r.gates == nil {
+		if f.gates == nil {
 			return 0
 		}
-		return r.gates[1].Metric(r.T, "oncegate_store_round_trip_duration_seconds", "op=read")
+		return f.gates[1].Metric(f.T, "oncegate_store_round_trip_duration_seconds", "op=read")
 	}
-	r.write("slow", "")
-	a := r.start(first)
-	testenv.Eventually(r.T, "the first request has read the row", func() bool { return r.readCount() == 1 })
-	before, b := reads(), r.start(second)
-	testenv.Eventually(r.T, "the second request has read the row or is waiting", func() bool { return r.readCount() == 2 || reads() > before+5 })
-	os.Remove(r.file("slow"))
-	r.ok(a)
-	r.ok(b)
+	f.write("slow", "")
+	a := f.start(first)
+	testenv.Eventually(f.T, "the first request has read the row", func() bool { return f.readCount() == 1 })
+	before, b := reads(), f.start(second)
+	testenv.Eventually(f.T, "the second request has read the row or is waiting", func() bool { return f.readCount() == 2 || reads() > before+5 })
+	os.Remove(f.file("slow"))
+	f.ok(a)
+	f.ok(b)
 }
 
-func (r *orderFixture) site(replica int) string {
-	if r.gates == nil {
-		return r.shop.URL
+func (f *orderFixture) site(replica int) string {
+	if f.gates == nil {
+		return f.shop.URL
 	}
-	return r.gates[replica].URL
+	return f.gates[replica].URL
 }
 
-func (r *orderFixture) event(replica int, kind, status string) *http.Request {
-	body := fmt.Sprintf(`{"id":"evt_%s","type":%q,"data":{"object":{"id":%q,"status":%q}}}`, rand.Text(), kind, r.id, status)
-	req, _ := http.NewRequest(http.MethodPost, r.site(replica)+harness.WebhookPath, strings.NewReader(body))
+func (f *orderFixture) event(replica int, kind, status string) *http.Request {
+	body := fmt.Sprintf(`{"id":"evt_%s","type":%q,"data":{"object":{"id":%q,"status":%q}}}`, rand.Text(), kind, f.id, status)
+	req, _ := http.NewRequest(http.MethodPost, f.site(replica)+harness.WebhookPath, strings.NewReader(body))
 	req.Header = harness.Event{Body: []byte(body)}.Delivery().Header
 	return req
 }
 
-func (r *orderFixture) get(url string) *http.Request {
+func (f *orderFixture) get(url string) *http.Request {
 	req, _ := http.NewRequest(http.MethodGet, url, nil)
 	return req
 }
 
-func (r *orderFixture) start(req *http.Request) <-chan harness.Response {
+func (f *orderFixture) start(req *http.Request) <-chan harness.Response {
 	resp := make(chan harness.Response, 1)
-	go func() { resp <- r.sender.Do(req) }()
+	go func() { resp <- f.sender.Do(req) }()
 	return resp
 }
 
-func (r *orderFixture) ok(resp <-chan harness.Response) string {
-	r.Helper()
-	a := <-resp
-	if !a.OK() {
-		r.Fatal(a)
+func (f *orderFixture) ok(resp <-chan harness.Response) string {
+	f.Helper()
+	response := <-resp
+	if !response.OK() {
+		f.Fatal(response)
 	}
-	return string(a.Body)
+	return string(response.Body)
 }
 
 // rows returns the statuses of the object's rows in table, separated by spaces.
-func (r *orderFixture) rows(table string) string {
-	return r.ok(r.start(r.get(r.shop.URL + "/rows/" + table + "/" + r.id)))
+func (f *orderFixture) rows(table string) string {
+	return f.ok(f.start(f.get(f.shop.URL + "/rows/" + table + "/" + f.id)))
 }
 
-func (r *orderFixture) file(name string) string { return r.shop.Root + "/storage/" + r.id + "." + name }
+func (f *orderFixture) file(name string) string { return f.shop.Root + "/storage/" + f.id + "." + name }
 
-func (r *orderFixture) write(name, text string) {
-	if err := os.WriteFile(r.file(name), []byte(text), 0o644); err != nil {
-		r.Fatal(err)
+func (f *orderFixture) write(name, text string) {
+	if err := os.WriteFile(f.file(name), []byte(text), 0o644); err != nil {
+		f.Fatal(err)
 	}
 }
 
-func (r *orderFixture) readCount() int {
-	dots, _ := os.ReadFile(r.file("reads"))
+func (f *orderFixture) readCount() int {
+	dots, _ := os.ReadFile(f.file("reads"))
 	return len(dots)
 }
 
-func (r *orderFixture) command(args ...string) string {
-	out, err := exec.Command(binary.Path(r.T), append(args, "--config", r.gates[1].File)...).CombinedOutput()
+func (f *orderFixture) command(args ...string) string {
+	out, err := exec.Command(binary.Path(f.T), append(args, "--config", f.gates[1].File)...).CombinedOutput()
 	if err != nil {
-		r.Fatalf("oncegate %v: %v\n%s", args, err, out)
+		f.Fatalf("oncegate %v: %v\n%s", args, err, out)
 	}
 	return string(out)
 }

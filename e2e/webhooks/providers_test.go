@@ -111,29 +111,29 @@ type mutantFixture struct {
 }
 
 // send returns a delivery's result, and whether it reached the app.
-func (r *mutantFixture) send(t *testing.T, d *delivery.Delivery) (result string, ran bool) {
+func (f *mutantFixture) send(t *testing.T, d *delivery.Delivery) (result string, ran bool) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), d.Method, r.url+d.Target, bytes.NewReader(d.Body))
+	req, err := http.NewRequestWithContext(t.Context(), d.Method, f.url+d.Target, bytes.NewReader(d.Body))
 	if err != nil {
 		t.Fatal(err)
 	}
 	req.Header = d.Header
-	before := r.runs[req.URL.Path].Load()
-	resp := r.sender.Do(req)
+	before := f.runs[req.URL.Path].Load()
+	resp := f.sender.Do(req)
 	if resp.Err != nil {
 		t.Fatal(resp.Err)
 	}
-	return resp.Result(), r.runs[req.URL.Path].Load() != before
+	return resp.Result(), f.runs[req.URL.Path].Load() != before
 }
 
 // try delivers a correctly signed sample, and then modified copies of it. See TestMutants
 // for the expected results.
-func (r *mutantFixture) try(t *testing.T, trial *providercheck.Trial, s providercheck.Sample) {
+func (f *mutantFixture) try(t *testing.T, trial *providercheck.Trial, s providercheck.Sample) {
 	d, err := trial.Sign(s.Sample, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	genuine, _ := r.send(t, d)
+	genuine, _ := f.send(t, d)
 	if genuine != "fresh" && genuine != "replay" && genuine != "handshake" {
 		t.Fatalf("the unmodified delivery got result %s", genuine)
 	}
@@ -146,10 +146,10 @@ func (r *mutantFixture) try(t *testing.T, trial *providercheck.Trial, s provider
 				continue
 			}
 		}
-		result, ran := r.send(t, m.Delivery)
-		r.mu.Lock()
-		r.results[result]++
-		r.mu.Unlock()
+		result, ran := f.send(t, m.Delivery)
+		f.mu.Lock()
+		f.results[result]++
+		f.mu.Unlock()
 		switch {
 		case m.Signed && (ran || result != "unverified" && result != "malformed"):
 			t.Errorf("%s: got result %s although signed data was changed", m, result)
@@ -163,35 +163,35 @@ func (r *mutantFixture) try(t *testing.T, trial *providercheck.Trial, s provider
 // signed data must be rejected. No mutant may run the event again, unless it changes a key
 // that the provider does not sign.
 func TestMutants(t *testing.T) {
-	r := &mutantFixture{sender: harness.NewSender(), runs: map[string]*atomic.Int64{}, results: map[string]int{}}
-	defer r.sender.Close()
+	f := &mutantFixture{sender: harness.NewSender(), runs: map[string]*atomic.Int64{}, results: map[string]int{}}
+	defer f.sender.Close()
 	var routes strings.Builder
 	var verified []*providercheck.Trial
 	for _, trial := range trials(t) {
 		if trial.Route.Verifier != nil {
 			routes.WriteString(enforcedRoute(trial))
-			verified, r.runs[trial.Route.Path] = append(verified, trial), new(atomic.Int64)
+			verified, f.runs[trial.Route.Path] = append(verified, trial), new(atomic.Int64)
 		}
 	}
-	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { r.runs[req.URL.Path].Add(1) }))
+	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { f.runs[req.URL.Path].Add(1) }))
 	defer app.Close()
 	const top = "log_level: error\nprobe_interval: 0s\nstore_timeout: 20s\npublic_url: " + provider.ExampleURL
-	r.url = binary.Serve(t, harness.Config{Upstream: app.URL, Top: top, Routes: routes.String()}).URL
+	f.url = binary.Serve(t, harness.Config{Upstream: app.URL, Top: top, Routes: routes.String()}).URL
 	t.Run("presets", func(t *testing.T) {
 		for _, trial := range verified {
 			t.Run(trial.Route.Name, func(t *testing.T) {
 				t.Parallel()
 				for _, s := range trial.Samples() {
-					t.Run(s.Name, func(t *testing.T) { r.try(t, trial, s) })
+					t.Run(s.Name, func(t *testing.T) { f.try(t, trial, s) })
 				}
 			})
 		}
 	})
 	sent := 0
-	for _, n := range r.results {
+	for _, n := range f.results {
 		sent += n
 	}
-	t.Logf("%d mutants of %d presets were sent: %v", sent, len(verified), r.results)
+	t.Logf("%d mutants of %d presets were sent: %v", sent, len(verified), f.results)
 	if sent < 5000 {
 		t.Error("sent fewer than 5000 mutants")
 	}

@@ -35,26 +35,26 @@ func KeepDone(routes ...*config.Route) func([]byte) []byte {
 		return nil
 	}
 	return func(stored []byte) []byte {
-		k, body, err := decode(stored)
+		e, body, err := decode(stored)
 		if err != nil {
 			return nil // cannot happen for the output of Marshal
 		}
-		k.Partial = k.Partial || !whole
-		if k.Partial {
+		e.Partial = e.Partial || !whole
+		if e.Partial {
 			body = nil
 		}
-		d := &delivery.Delivery{Method: k.Method, Target: k.Target, Host: k.Host, Header: k.Header, Body: body, Resign: k.Resign, Arrived: time.Now()}
+		d := &delivery.Delivery{Method: e.Method, Target: e.Target, Host: e.Host, Header: e.Header, Body: body, Resign: e.Resign, Arrived: time.Now()}
 		for _, r := range routes {
 			Edit(r.Verifier, d, func() {
 				r.Verifier.Redact(d)
 				maps.DeleteFunc(d.Header, func(name string, _ []string) bool { return secretHeader(r, name) })
 			})
 		}
-		k.Target = d.Target
-		k.Header = d.Header
-		k.Peer = ""
-		k.Resign = d.Resign
-		return k.write(d.Body)
+		e.Target = d.Target
+		e.Header = d.Header
+		e.Peer = ""
+		e.Resign = d.Resign
+		return e.write(d.Body)
 	}
 }
 
@@ -67,11 +67,11 @@ func Redacted(routes []*config.Route, stored []byte) (*delivery.Delivery, error)
 	if len(routes) == 0 {
 		return nil, errors.New("cannot redact the stored request because no route uses its scope any more")
 	}
-	k, body, err := decode(stored)
+	e, body, err := decode(stored)
 	if err != nil {
 		return nil, errors.New("the stored request cannot be decoded")
 	}
-	d := &delivery.Delivery{Method: k.Method, Target: k.Target, Host: k.Host, Header: k.Header, Body: body, Arrived: time.Now()}
+	d := &delivery.Delivery{Method: e.Method, Target: e.Target, Host: e.Host, Header: e.Header, Body: body, Arrived: time.Now()}
 	var signatures []string
 	for _, r := range routes {
 		signatures = append(signatures, signaturesOf(r.Verifier, d)...)

@@ -76,10 +76,10 @@ func Edit(v *verify.Verifier, d *delivery.Delivery, change func()) {
 
 // Confirm returns a stored request with Resign set, after an operator has declared it genuine.
 func Confirm(stored []byte) []byte {
-	k, body, err := decode(stored)
+	e, body, err := decode(stored)
 	if err != nil {
 		return stored // sending it will report the error
 	}
-	k.Resign = true
-	return k.write(body)
+	e.Resign = true
+	return e.write(body)
 }

@@ -40,15 +40,15 @@ type envelope struct {
 
 // Marshal encodes a delivery for storage.
 func Marshal(d *delivery.Delivery) []byte {
-	k := envelope{Method: d.Method, Target: d.Target, Host: d.Host, Header: d.Header, Peer: d.Peer, Unverified: d.Unverified, Resign: d.Resign, Batch: d.Batch}
-	return k.write(d.Body)
+	e := envelope{Method: d.Method, Target: d.Target, Host: d.Host, Header: d.Header, Peer: d.Peer, Unverified: d.Unverified, Resign: d.Resign, Batch: d.Batch}
+	return e.write(d.Body)
 }
 
 // write is the inverse of decode.
-func (k envelope) write(body []byte) []byte {
-	k.Bytes = !k.isUTF8()
-	if k.Bytes {
-		k = k.each(func(s string) string {
+func (e envelope) write(body []byte) []byte {
+	e.Bytes = !e.isUTF8()
+	if e.Bytes {
+		e = e.each(func(s string) string {
 			var b strings.Builder
 			for i := range len(s) {
 				b.WriteRune(rune(s[i]))
@@ -57,14 +57,14 @@ func (k envelope) write(body []byte) []byte {
 		})
 	}
 	// Strings and lists of them always marshal.
-	head, _ := json.Marshal(k)
+	head, _ := json.Marshal(e)
 	return append(append(head, '\n'), body...)
 }
 
 // isUTF8 reports whether the target, host and headers are valid UTF-8.
-func (k envelope) isUTF8() bool {
-	valid := utf8.ValidString(k.Target) && utf8.ValidString(k.Host)
-	for _, values := range k.Header {
+func (e envelope) isUTF8() bool {
+	valid := utf8.ValidString(e.Target) && utf8.ValidString(e.Host)
+	for _, values := range e.Header {
 		for _, v := range values {
 			valid = valid && utf8.ValidString(v)
 		}
@@ -73,13 +73,13 @@ func (k envelope) isUTF8() bool {
 }
 
 // decode splits a stored request into its envelope and body.
-func decode(stored []byte) (k envelope, body []byte, err error) {
+func decode(stored []byte) (e envelope, body []byte, err error) {
 	head, body, ok := bytes.Cut(stored, []byte("\n"))
-	if !ok || json.Unmarshal(head, &k) != nil {
-		return k, nil, fmt.Errorf("%w: it cannot be decoded", ErrUnsendable)
+	if !ok || json.Unmarshal(head, &e) != nil {
+		return e, nil, fmt.Errorf("%w: it cannot be decoded", ErrUnsendable)
 	}
-	if k.Bytes {
-		k = k.each(func(s string) string {
+	if e.Bytes {
+		e = e.each(func(s string) string {
 			b := make([]byte, 0, len(s))
 			for _, r := range s {
 				b = append(b, byte(r))
@@ -87,40 +87,40 @@ func decode(stored []byte) (k envelope, body []byte, err error) {
 			return string(b)
 		})
 	}
-	return k, body, nil
+	return e, body, nil
 }
 
 // each returns a copy with f applied to the target, the host and every header value.
-func (k envelope) each(f func(string) string) envelope {
-	k.Target = f(k.Target)
-	k.Host = f(k.Host)
-	header := make(http.Header, len(k.Header))
-	for name, values := range k.Header {
+func (e envelope) each(f func(string) string) envelope {
+	e.Target = f(e.Target)
+	e.Host = f(e.Host)
+	header := make(http.Header, len(e.Header))
+	for name, values := range e.Header {
 		for _, v := range values {
 			header[name] = append(header[name], f(v))
 		}
 	}
-	k.Header = header
-	return k
+	e.Header = header
+	return e
 }
 
 // Parse decodes the output of Marshal, and sets the arrival time to now. The body shares
 // memory with stored. Every error wraps ErrUnsendable.
 func Parse(stored []byte) (*delivery.Delivery, error) {
-	k, body, err := decode(stored)
+	e, body, err := decode(stored)
 	switch {
 	case err != nil:
 		return nil, err
-	case k.Method == "" || k.Target == "":
+	case e.Method == "" || e.Target == "":
 		return nil, fmt.Errorf("%w: it cannot be decoded", ErrUnsendable)
-	case k.Partial:
+	case e.Partial:
 		return nil, fmt.Errorf("%w: its body was not stored (store_requests: headers)", ErrUnsendable)
 	}
-	if k.Header == nil {
-		k.Header = http.Header{}
+	if e.Header == nil {
+		e.Header = http.Header{}
 	}
 	return &delivery.Delivery{
-		Method: k.Method, Target: k.Target, Host: k.Host, Header: k.Header, Body: body, Peer: k.Peer,
-		Arrived: time.Now(), Unverified: k.Unverified, Resign: k.Resign, Batch: k.Batch, Stored: true,
+		Method: e.Method, Target: e.Target, Host: e.Host, Header: e.Header, Body: body, Peer: e.Peer,
+		Arrived: time.Now(), Unverified: e.Unverified, Resign: e.Resign, Batch: e.Batch, Stored: true,
 	}, nil
 }

@@ -125,7 +125,9 @@ func (r *httpRule) reachesSidecar() bool {
 // matches reports whether the match may apply to a request for t with the given path.
 func (m *httpMatch) matches(t target, path string) bool {
 	for _, f := range t.query {
-		if slices.ContainsFunc(m.QueryParams, func(q fieldMatch) bool { return q.Type == matchExact && q.Name == f.name && q.Value != f.value }) {
+		if slices.ContainsFunc(m.QueryParams, func(match fieldMatch) bool {
+			return match.Type == matchExact && match.Name == f.name && match.Value != f.value
+		}) {
 			return false
 		}
 	}
@@ -206,7 +208,7 @@ func (m *httpMatch) narrow(t target) (*httpMatch, error) {
 		changed = true
 	}
 	for _, f := range t.query {
-		if slices.ContainsFunc(m.QueryParams, func(q fieldMatch) bool { return q.Name == f.name }) {
+		if slices.ContainsFunc(m.QueryParams, func(match fieldMatch) bool { return match.Name == f.name }) {
 			continue
 		}
 		param := new(yaml.Node)

@@ -26,13 +26,13 @@ const (
 // newAgentFixture returns a host with Debian's layout for PHP. server contains the directives of
 // the site's nginx block.
 func newAgentFixture(t *testing.T, server string) fixture {
-	r := newFixture(t, mainSite+server+"}")
-	r.PHPDir, r.Apache, r.Pools = r.dir+"/share", r.dir+"/apache2", []string{r.dir + "/" + agentPool}
-	r.write(t, "share/agent.php", "<?php")
-	r.write(t, agentPool, poolText)
-	r.write(t, "apache2/envvars", "export APACHE_RUN_USER=www-data\n")
-	r.write(t, "apache2/mods-enabled/php8.2.load", "\n")
-	return r
+	f := newFixture(t, mainSite+server+"}")
+	f.PHPDir, f.Apache, f.Pools = f.dir+"/share", f.dir+"/apache2", []string{f.dir + "/" + agentPool}
+	f.write(t, "share/agent.php", "<?php")
+	f.write(t, agentPool, poolText)
+	f.write(t, "apache2/envvars", "export APACHE_RUN_USER=www-data\n")
+	f.write(t, "apache2/mods-enabled/php8.2.load", "\n")
+	return f
 }
 
 func withAgent() Options {
@@ -76,45 +76,45 @@ func TestAgentChecksPHPSettings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newAgentFixture(t, c.server)
+			f := newAgentFixture(t, c.server)
 			for file, text := range c.files {
-				r.write(t, file, text)
+				f.write(t, file, text)
 			}
-			_, output := r.plan(t, "current", withAgent())
+			_, output := f.plan(t, "current", withAgent())
 			wantTexts(t, output, c.want)
 		})
 	}
 }
 
 func TestAgentIsNotLoadedThroughALinkToAnotherSite(t *testing.T) {
-	r := newAgentFixture(t, toPHP)
-	r.write(t, "other/public/index.php", "<?php")
-	must(t, os.Chmod(r.dir+"/releases/1", 0o777))
-	must(t, os.RemoveAll(r.dir+"/current/public"))
-	must(t, os.Symlink(r.dir+"/other/public", r.dir+"/current/public"))
-	_, output := r.plan(t, "current", withAgent())
+	f := newAgentFixture(t, toPHP)
+	f.write(t, "other/public/index.php", "<?php")
+	must(t, os.Chmod(f.dir+"/releases/1", 0o777))
+	must(t, os.RemoveAll(f.dir+"/current/public"))
+	must(t, os.Symlink(f.dir+"/other/public", f.dir+"/current/public"))
+	_, output := f.plan(t, "current", withAgent())
 	wantTexts(t, output, "cannot use the agent: the link DIR/releases/1/public leads out")
 }
 
 func TestAgentMustBeReadable(t *testing.T) {
 	for _, path := range []string{"share/agent.php", "share", "etc"} {
-		r := newAgentFixture(t, toPHP)
-		must(t, os.Mkdir(r.ConfigDir, 0o755))
-		must(t, os.Chmod(r.dir+"/"+path, 0o750))
-		_, output := r.plan(t, "current", withAgent())
+		f := newAgentFixture(t, toPHP)
+		must(t, os.Mkdir(f.ConfigDir, 0o755))
+		must(t, os.Chmod(f.dir+"/"+path, 0o750))
+		_, output := f.plan(t, "current", withAgent())
 		wantTexts(t, output, "DIR/"+path+"; run `chmod o+")
 	}
 }
 
 func TestAgentPlanIsRepeatableAndHidesTheKey(t *testing.T) {
-	r := newAgentFixture(t, toPHP)
-	p, output := r.plan(t, "current", withAgent())
+	f := newAgentFixture(t, toPHP)
+	p, output := f.plan(t, "current", withAgent())
 	wantTexts(t, output, "+[PATH=DIR/current/public]", "+[PATH=DIR/releases]", "+LoadCredential=agent.secret:")
-	if strings.Contains(output, p.Files[r.keyFile()].Written.Text) {
+	if strings.Contains(output, p.Files[f.keyFile()].Written.Text) {
 		t.Error("the output contains the key")
 	}
-	r.writeFiles(t, p)
-	p, output = r.plan(t, "current", Options{Kind: Laravel})
+	f.writeFiles(t, p)
+	p, output = f.plan(t, "current", Options{Kind: Laravel})
 	if p.Config == nil {
 		t.Fatalf("the second plan has no configuration:\n%s", output)
 	}
@@ -127,12 +127,12 @@ func TestAgentPlanIsRepeatableAndHidesTheKey(t *testing.T) {
 }
 
 func TestAgentCanBeTurnedOffAfterTheChecksFail(t *testing.T) {
-	r := newAgentFixture(t, toPHP)
-	p, _ := r.plan(t, "current", withAgent())
-	r.writeFiles(t, p)
-	r.write(t, phpINI, "opcache.preload=/a.php")
-	r.write(t, "etc/oncegate.yaml", p.Files[r.configFile()].Written.Text+"# edited\n")
-	_, output := r.plan(t, "current", Options{Kind: Laravel, Agent: agentproto.Off})
+	f := newAgentFixture(t, toPHP)
+	p, _ := f.plan(t, "current", withAgent())
+	f.writeFiles(t, p)
+	f.write(t, phpINI, "opcache.preload=/a.php")
+	f.write(t, "etc/oncegate.yaml", p.Files[f.configFile()].Written.Text+"# edited\n")
+	_, output := f.plan(t, "current", Options{Kind: Laravel, Agent: agentproto.Off})
 	wantTexts(t, output, "+    agent: off")
 }
 
@@ -157,17 +157,17 @@ const tracked, untracked = "enforce track hold", "enforce off retry"
 
 func TestEnforcingLaravelLoadsTheAgentUnlessToldNotTo(t *testing.T) {
 	for _, edit := range []string{"", "# edited\n"} {
-		r := newAgentFixture(t, toPHP)
-		wantRoutes(t, r.apply(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/hook"}}), "observe off retry")
-		r.write(t, "etc/oncegate.yaml", r.configText(t)+edit)
-		p := r.apply(t, "current", enforcing())
+		f := newAgentFixture(t, toPHP)
+		wantRoutes(t, f.apply(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/hook"}}), "observe off retry")
+		f.write(t, "etc/oncegate.yaml", f.configText(t)+edit)
+		p := f.apply(t, "current", enforcing())
 		wantRoutes(t, p, tracked)
-		wantTexts(t, fmt.Sprint(p.Report, p.Diff(), r.configText(t)), "some curl calls", "+auto_prepend_file", `namespace: "shop.example"`)
-		wantRoutes(t, r.apply(t, "current", Options{Kind: Laravel, Agent: agentproto.Transaction}), "inbox transaction hold")
-		wantRoutes(t, r.apply(t, "current", Options{Kind: Laravel, Mode: config.ModeObserve}), "observe transaction hold")
-		r.apply(t, "current", Options{Kind: Laravel, Agent: agentproto.Off})
-		if c := r.apply(t, "current", enforcing()).Config; c.Routes[0].Agent.On() || c.AgentKey == nil {
-			t.Errorf("after --agent off, want no agent but its key:\n%s", r.configText(t))
+		wantTexts(t, fmt.Sprint(p.Report, p.Diff(), f.configText(t)), "some curl calls", "+auto_prepend_file", `namespace: "shop.example"`)
+		wantRoutes(t, f.apply(t, "current", Options{Kind: Laravel, Agent: agentproto.Transaction}), "inbox transaction hold")
+		wantRoutes(t, f.apply(t, "current", Options{Kind: Laravel, Mode: config.ModeObserve}), "observe transaction hold")
+		f.apply(t, "current", Options{Kind: Laravel, Agent: agentproto.Off})
+		if c := f.apply(t, "current", enforcing()).Config; c.Routes[0].Agent.On() || c.AgentKey == nil {
+			t.Errorf("after --agent off, want no agent but its key:\n%s", f.configText(t))
 		}
 	}
 }
@@ -175,10 +175,10 @@ func TestEnforcingLaravelLoadsTheAgentUnlessToldNotTo(t *testing.T) {
 // Tracking a route on which the user chose hold would repeat the calls that the agent does not detect.
 func TestDefaultAgentKeepsTheUsersChoices(t *testing.T) {
 	for edit, want := range map[string]string{"on_unknown: hold": "enforce off hold", "agent: off": untracked, "upstream: http://127.0.0.1:1": untracked} {
-		r := newAgentFixture(t, toPHP)
-		r.apply(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/a", "stripe=/b"}})
-		r.write(t, "etc/oncegate.yaml", r.configText(t)+"    "+edit+"\n")
-		wantRoutes(t, r.apply(t, "current", enforcing()), tracked+", "+want)
+		f := newAgentFixture(t, toPHP)
+		f.apply(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/a", "stripe=/b"}})
+		f.write(t, "etc/oncegate.yaml", f.configText(t)+"    "+edit+"\n")
+		wantRoutes(t, f.apply(t, "current", enforcing()), tracked+", "+want)
 	}
 }
 
@@ -188,9 +188,9 @@ func TestSiteThatCannotUseTheAgentIsEnforcedWithoutIt(t *testing.T) {
 		{"current/composer.lock", `{"packages": [{"name": "laravel-doctrine/orm"}]}`, "stripe=/hook", "uses laravel-doctrine/orm"},
 		{phpINI, "", "mollie-classic=/hook", "run: latest"},
 	} {
-		r := newAgentFixture(t, toPHP)
-		r.write(t, c.file, c.text)
-		p := r.apply(t, "current", enforcing(c.route))
+		f := newAgentFixture(t, toPHP)
+		f.write(t, c.file, c.text)
+		p := f.apply(t, "current", enforcing(c.route))
 		wantRoutes(t, p, untracked)
 		wantTexts(t, fmt.Sprint(p.Report), c.reason)
 		if strings.Contains(p.Diff(), "prepend") || p.Report.Errors() > 0 {
@@ -200,13 +200,13 @@ func TestSiteThatCannotUseTheAgentIsEnforcedWithoutIt(t *testing.T) {
 }
 
 func TestTransactionsUseTheInboxInsteadOfALock(t *testing.T) {
-	r := newAgentFixture(t, toPHP)
-	r.write(t, "current/composer.lock", `{"packages": [{"name": "laravel/cashier"}]}`)
-	r.Environ = []string{"TWILIO_TOKEN=5d41402abc4b2a76b9719d911017c592"}
+	f := newAgentFixture(t, toPHP)
+	f.write(t, "current/composer.lock", `{"packages": [{"name": "laravel/cashier"}]}`)
+	f.Environ = []string{"TWILIO_TOKEN=5d41402abc4b2a76b9719d911017c592"}
 	o := enforcing("twilio-voice=/call", "mollie-classic=/mollie")
 	o.Agent = agentproto.Transaction
-	wantRoutes(t, r.apply(t, "current", o), "inbox transaction hold, "+tracked+", "+untracked)
-	if text := r.configText(t); strings.Contains(text, "lock:") {
+	wantRoutes(t, f.apply(t, "current", o), "inbox transaction hold, "+tracked+", "+untracked)
+	if text := f.configText(t); strings.Contains(text, "lock:") {
 		t.Errorf("a lock would let transactions run at the same time:\n%s", text)
 	}
 }
@@ -255,10 +255,10 @@ func TestRouteWithItsOwnApacheRulesRunsWithoutTheAgent(t *testing.T) {
 	} {
 		t.Run(c.rules, func(t *testing.T) {
 			t.Parallel()
-			r := newAgentFixture(t, toApache)
-			r.write(t, vhostFile, vhostText+"IncludeOptional shop.rules\n</VirtualHost>")
-			r.write(t, c.file, c.rules)
-			wantRoutes(t, r.apply(t, "current", enforcing("stripe=/pay/hook", "stripe=/other")), c.want+", "+tracked)
+			f := newAgentFixture(t, toApache)
+			f.write(t, vhostFile, vhostText+"IncludeOptional shop.rules\n</VirtualHost>")
+			f.write(t, c.file, c.rules)
+			wantRoutes(t, f.apply(t, "current", enforcing("stripe=/pay/hook", "stripe=/other")), c.want+", "+tracked)
 		})
 	}
 }

@@ -133,10 +133,10 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 		return "", err
 	}
 	routes := ""
-	for _, h := range hooks {
+	for _, w := range hooks {
 		// Validate the route in enforce mode, so that switching from observe cannot fail
 		// later.
-		route, err := p.route(h, p.topLevel(origins)+routes)
+		route, err := p.route(w, p.topLevel(origins)+routes)
 		if err != nil {
 			return "", err
 		}
@@ -224,74 +224,74 @@ func (p *Plan) topLevel(origins []*url.URL) string {
 // route returns the YAML for a webhook's route. before is the configuration text generated
 // so far, which is needed to validate the route. If the route is not valid, route returns ""
 // and the result of skip.
-func (p *Plan) route(h phpapp.Webhook, before string) (string, error) {
-	preset, sender, err := p.sender(h)
-	where := address(h.Hosts, h.Path)
+func (p *Plan) route(w phpapp.Webhook, before string) (string, error) {
+	preset, sender, err := p.sender(w)
+	where := address(w.Hosts, w.Path)
 	if err != nil {
-		return "", p.skip(h, "cannot determine the provider ("+h.Source+")", routeAdvice(h))
+		return "", p.skip(w, "cannot determine the provider ("+w.Source+")", routeAdvice(w))
 	}
 	if strings.ContainsAny(where, `$"\`) || strings.ContainsFunc(where, unprintable) {
-		return "", p.skip(h, "the URL has a quote, a backslash, a dollar sign or a control character", "pass the exact URL that the provider calls with --route")
+		return "", p.skip(w, "the URL has a quote, a backslash, a dollar sign or a control character", "pass the exact URL that the provider calls with --route")
 	}
-	path, obstacle := p.pathSettings(h, preset)
+	path, obstacle := p.pathSettings(w, preset)
 	if obstacle != "" {
-		return "", p.skip(h, obstacle, "add each path that the provider calls, with --route "+h.Provider+"=PATH"+turnsAdvice(h))
+		return "", p.skip(w, obstacle, "add each path that the provider calls, with --route "+w.Provider+"=PATH"+turnsAdvice(w))
 	}
-	settings, err := p.routeSettings(h, preset)
+	settings, err := p.routeSettings(w, preset)
 	if err != nil {
 		return "", err
 	}
-	name := p.routeName(h)
+	name := p.routeName(w)
 	text := "  " + name + ":\n" + path + sender + settings
 	c, err := p.load(before + text)
 	if err != nil {
-		return "", p.skipInvalid(h, name, err)
+		return "", p.skipInvalid(w, name, err)
 	}
-	if h.SignatureHeader != "" {
+	if w.SignatureHeader != "" {
 		p.note(doctor.Warning, "key", where, "the sender's event ID is not known, so requests with identical bodies count as one event",
 			"if two different events can have the same body, or a retry can have a different one, change the route's key before you enforce; see docs/guides/keys-and-secrets.md")
 	}
 	p.Names[where] = name
 	route := c.Routes[len(c.Routes)-1]
-	found := preset.Title + ", found by " + h.Source
+	found := preset.Title + ", found by " + w.Source
 	switch {
-	case h.TakesTurns:
-		p.note(doctor.OK, "webhook", address(h.Hosts, route.Pattern.String()), found+", only takes turns", "")
+	case w.TakesTurns:
+		p.note(doctor.OK, "webhook", address(w.Hosts, route.Pattern.String()), found+", only takes turns", "")
 	case preset.Mode == string(config.ModeObserve):
 		p.note(doctor.Warning, "webhook", where, found+", can only be observed: "+preset.ModeReason, "")
 	default:
-		p.note(doctor.OK, "webhook", address(h.Hosts, route.Pattern.String()), found, "")
+		p.note(doctor.OK, "webhook", address(w.Hosts, route.Pattern.String()), found, "")
 	}
 	if route.Preset != nil && route.Preset.SignatureUntested() {
 		p.note(doctor.Warning, "signature", where, provider.UntestedAdvice, "")
 	}
-	p.noteFixedValues(h, route)
+	p.noteFixedValues(w, route)
 	text += p.inboxSetting(where, route, before+text)
 	// Without a lock rule, transactions run one at a time, which is safer than any rule.
 	if !p.willUseTransactions(before+text, route) {
-		text += p.lockSetting(h, route)
+		text += p.lockSetting(w, route)
 	}
 	return text, nil
 }
 
 // pathSettings returns the YAML that selects a webhook's requests. If the path has parameters that
 // one route cannot cover, it returns the obstacle instead.
-func (p *Plan) pathSettings(h phpapp.Webhook, preset *provider.Preset) (text, obstacle string) {
-	prefix, hasParameters := phpapp.Prefix(h.Path)
+func (p *Plan) pathSettings(w phpapp.Webhook, preset *provider.Preset) (text, obstacle string) {
+	prefix, hasParameters := phpapp.Prefix(w.Path)
 	switch {
 	case !hasParameters:
-		return fmt.Sprintf("    path: %q\n", h.Path), ""
+		return fmt.Sprintf("    path: %q\n", w.Path), ""
 	case prefix == "":
 		return "", "one route can cover only parameters that are whole segments after a fixed path"
-	case h.SharesPrefix:
+	case w.SharesPrefix:
 		return "", "a route for all of " + prefix + " would block the app's other routes there"
-	case h.TakesTurns:
+	case w.TakesTurns:
 		return fmt.Sprintf("    path_prefix: %q\n", prefix), ""
-	case len(p.secretVariables(h)) > 1:
+	case len(p.secretVariables(w)) > 1:
 		return "", "the app has several secrets for this provider, so the paths may be separate endpoints"
 	}
 	text = fmt.Sprintf("    path_prefix: %q\n", prefix)
-	if preset.KeySigned || preset.SecondaryKey != nil || h.SignatureHeader != "" {
+	if preset.KeySigned || preset.SecondaryKey != nil || w.SignatureHeader != "" {
 		text += setting("    scope_shared: true", "an event runs once, even if it is sent to several of these paths")
 	}
 	return text, ""
@@ -299,16 +299,16 @@ func (p *Plan) pathSettings(h phpapp.Webhook, preset *provider.Preset) (text, ob
 
 // turnsAdvice returns the end of a sentence that offers to let a webhook's requests take turns, or ""
 // if they already do.
-func turnsAdvice(h phpapp.Webhook) string {
-	if h.TakesTurns || h.SignatureHeader != "" {
+func turnsAdvice(w phpapp.Webhook) string {
+	if w.TakesTurns || w.SignatureHeader != "" {
 		return ""
 	}
-	return "; if each tenant has its own secret, leave verification to the app with --route " + h.Provider + ":turns=URL"
+	return "; if each tenant has its own secret, leave verification to the app with --route " + w.Provider + ":turns=URL"
 }
 
 // skipInvalid calls skip for a webhook whose route is not valid. name is the route that init
-// generated for h, and err is the error from validating that route.
-func (p *Plan) skipInvalid(h phpapp.Webhook, name string, err error) error {
+// generated for w, and err is the error from validating that route.
+func (p *Plan) skipInvalid(w phpapp.Webhook, name string, err error) error {
 	file := p.host.envFile()
 	if _, err := os.Stat(file); err != nil {
 		file += " (create the file with `install -D -m 600 /dev/null " + file + "`)"
@@ -322,14 +322,14 @@ func (p *Plan) skipInvalid(h phpapp.Webhook, name string, err error) error {
 		problem = setting + " " + errs[0].Msg
 	}
 	if strings.HasPrefix(setting, "path") || setting == "routes" {
-		return p.skip(h, problem, "pass a corrected --route")
+		return p.skip(w, problem, "pass a corrected --route")
 	}
 	advice := "set it in " + file
-	switch variable := variableOf(h, "webhook_secret"); {
-	case p.secretVariables(h) != nil || setting != "secrets":
-	case h.SecretDigest != "":
+	switch variable := variableOf(w, "webhook_secret"); {
+	case p.secretVariables(w) != nil || setting != "secrets":
+	case w.SecretDigest != "":
 		problem = "no variable contains the signing_secret from config/webhook-client.php"
-	case isWooCommerceStripe(h) && p.wordpress != nil:
+	case isWooCommerceStripe(w) && p.wordpress != nil:
 		problem = "the plugin's settings have no webhook secret, and " + variable + " is not set"
 		advice = "connect the plugin to Stripe, or add the line " + variable + "=... to " + file
 	default:
@@ -337,10 +337,10 @@ func (p *Plan) skipInvalid(h phpapp.Webhook, name string, err error) error {
 		advice = "add the line " + variable + "=... to " + file
 	}
 	advice += ", and run init again"
-	if _, err := provider.Get(h.Provider); err == nil {
-		advice += "; `oncegate providers " + h.Provider + "` explains where to find the value"
+	if _, err := provider.Get(w.Provider); err == nil {
+		advice += "; `oncegate providers " + w.Provider + "` explains where to find the value"
 	}
-	return p.skip(h, problem, advice+turnsAdvice(h))
+	return p.skip(w, problem, advice+turnsAdvice(w))
 }
 
 // inboxSetting returns a "mode: inbox" line if the provider's retries make the route unsafe without
@@ -367,15 +367,15 @@ func (p *Plan) inboxSetting(where string, route *config.Route, text string) stri
 }
 
 // lockSetting returns the line that gives a webhook's route its object lock, or "".
-func (p *Plan) lockSetting(h phpapp.Webhook, route *config.Route) string {
-	line := p.usualLock(h, route)
+func (p *Plan) lockSetting(w phpapp.Webhook, route *config.Route) string {
+	line := p.usualLock(w, route)
 	switch {
-	case !h.Sleeps:
+	case !w.Sleeps:
 	case route.Ordering != nil:
-		p.note(doctor.Warning, "lock", h.Path, "the handler sleeps, and while it does, the other requests about the same object must wait",
+		p.note(doctor.Warning, "lock", w.Path, "the handler sleeps, and while it does, the other requests about the same object must wait",
 			"if it sleeps to let another webhook go first, do not enforce this route")
 	case line != "":
-		p.note(doctor.Warning, "lock", h.Path, "gets no lock, because the handler sleeps; it may be waiting for another event, which a lock would hold back",
+		p.note(doctor.Warning, "lock", w.Path, "gets no lock, because the handler sleeps; it may be waiting for another event, which a lock would hold back",
 			"if it sleeps for another reason, add this to the route: "+strings.TrimSpace(strings.Split(line, "#")[0]))
 		return ""
 	}
@@ -384,15 +384,15 @@ func (p *Plan) lockSetting(h phpapp.Webhook, route *config.Route) string {
 
 // usualLock returns the object lock that the package which handles a webhook needs. Failing
 // that, it returns the preset's lock, or "".
-func (p *Plan) usualLock(h phpapp.Webhook, route *config.Route) string {
-	if pointer := phpapp.CashierCustomer(p.Dir, h.Provider); pointer != "" {
+func (p *Plan) usualLock(w phpapp.Webhook, route *config.Route) string {
+	if pointer := phpapp.CashierCustomer(p.Dir, w.Provider); pointer != "" {
 		return setting("    lock: {object: customer, key: {json: "+pointer+"}}", "Cashier fails if a customer's events run at once")
 	}
 	// Many of Stripe's events name no order, and each of those would count as a missed turn.
-	if isWooCommerceStripe(h) && !h.TakesTurns {
+	if isWooCommerceStripe(w) && !w.TakesTurns {
 		return setting("    lock: {object: order, key: {json: /data/object/metadata/order_id}}", "the plugin drops an event while another one has locked the order")
 	}
-	if config.OffersAutoLock(route.Preset) && !h.TakesTurns {
+	if config.OffersAutoLock(route.Preset) && !w.TakesTurns {
 		return setting("    lock: auto", "events about one payment or order run one at a time")
 	}
 	return ""
@@ -407,27 +407,27 @@ func address(hosts []string, path string) string {
 }
 
 // variableOf returns the name of the environment variable for one of a webhook's settings.
-func variableOf(h phpapp.Webhook, name string) string {
-	if h.Site != 0 {
-		name += "_site_" + strconv.Itoa(h.Site)
+func variableOf(w phpapp.Webhook, name string) string {
+	if w.Site != 0 {
+		name += "_site_" + strconv.Itoa(w.Site)
 	}
-	return phpapp.Variable(h.Provider, name)
+	return phpapp.Variable(w.Provider, name)
 }
 
 // secretVariables returns the names of the environment variables that contain the webhook's
 // signing secrets. In a WordPress multisite, each site has its own variable, such as
 // STRIPE_WEBHOOK_SECRET_SITE_2.
-func (p *Plan) secretVariables(h phpapp.Webhook) []string {
-	if h.SecretDigest != "" {
-		if name := phpapp.VariableWithDigest(h.SecretDigest, p.env); name != "" {
+func (p *Plan) secretVariables(w phpapp.Webhook) []string {
+	if w.SecretDigest != "" {
+		if name := phpapp.VariableWithDigest(w.SecretDigest, p.env); name != "" {
 			return []string{name}
 		}
 		return nil
 	}
-	if preset, err := p.providers.Get(h.Provider); err == nil && h.Site == 0 {
+	if preset, err := p.providers.Get(w.Provider); err == nil && w.Site == 0 {
 		return phpapp.SecretVariables(preset, p.env)
 	}
-	if name := variableOf(h, "webhook_secret"); p.env[name] != "" {
+	if name := variableOf(w, "webhook_secret"); p.env[name] != "" {
 		return []string{name}
 	}
 	return nil
@@ -440,25 +440,25 @@ func unprintable(r rune) bool { return !strconv.IsPrint(r) }
 
 // routeName returns a unique name for the webhook's route. If an earlier run of init named
 // the route, that name is reused, because the route's claims are stored under it.
-func (p *Plan) routeName(h phpapp.Webhook) string {
-	base := h.Provider
-	if h.Site != 0 {
-		base += "-site-" + strconv.Itoa(h.Site)
+func (p *Plan) routeName(w phpapp.Webhook) string {
+	base := w.Provider
+	if w.Site != 0 {
+		base += "-site-" + strconv.Itoa(w.Site)
 	}
 	name, taken := base, slices.Collect(maps.Values(p.Names))
 	for n := 2; slices.Contains(taken, name); n++ {
 		name = base + "-" + strconv.Itoa(n)
 	}
-	return cmp.Or(p.Names[address(h.Hosts, h.Path)], name)
+	return cmp.Or(p.Names[address(w.Hosts, w.Path)], name)
 }
 
 // secretReferences returns the entries of the secrets setting of a webhook's route.
-func (p *Plan) secretReferences(h phpapp.Webhook) ([]string, error) {
-	references, err := p.pluginSecrets(h)
+func (p *Plan) secretReferences(w phpapp.Webhook) ([]string, error) {
+	references, err := p.pluginSecrets(w)
 	if references != nil || err != nil {
 		return references, err
 	}
-	for _, variable := range p.secretVariables(h) {
+	for _, variable := range p.secretVariables(w) {
 		reference, err := p.reference(variable)
 		if err != nil {
 			return nil, err
@@ -468,14 +468,14 @@ func (p *Plan) secretReferences(h phpapp.Webhook) ([]string, error) {
 	return references, nil
 }
 
-func (p *Plan) routeSettings(h phpapp.Webhook, preset *provider.Preset) (text string, _ error) {
-	if h.Hosts != nil {
-		text += "    host: " + list(h.Hosts) + "\n"
+func (p *Plan) routeSettings(w phpapp.Webhook, preset *provider.Preset) (text string, _ error) {
+	if w.Hosts != nil {
+		text += "    host: " + list(w.Hosts) + "\n"
 	}
-	if h.TakesTurns {
+	if w.TakesTurns {
 		return text + setting("    run: turns", "the app verifies; requests only take turns, and duplicates reach the app"), nil
 	}
-	references, err := p.secretReferences(h)
+	references, err := p.secretReferences(w)
 	if err != nil {
 		return "", err
 	}
@@ -485,7 +485,7 @@ func (p *Plan) routeSettings(h phpapp.Webhook, preset *provider.Preset) (text st
 	}
 	for _, param := range slices.Sorted(maps.Keys(preset.Params)) {
 		if preset.Params[param].Required {
-			value, err := p.parameter(variableOf(h, param))
+			value, err := p.parameter(variableOf(w, param))
 			if err != nil {
 				return "", err
 			}
@@ -495,10 +495,10 @@ func (p *Plan) routeSettings(h phpapp.Webhook, preset *provider.Preset) (text st
 	if params != nil {
 		text += "    params: {" + strings.Join(params, ", ") + "}\n"
 	}
-	if isWooCommerceStripe(h) {
+	if isWooCommerceStripe(w) {
 		text += setting("    success: [200]", "the plugin responds with 204 when it rejects a signature")
 	}
-	if h.Provider == "stripe" {
+	if w.Provider == "stripe" {
 		text += setting("    tags: {order: {json: /data/object/metadata/order_id}}", "oncegate events list --tag order=4471")
 	}
 	if preset.Run != "latest" {

@@ -18,27 +18,27 @@ import (
 )
 
 func TestCashierRouteLocksTheCustomer(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	r.write(t, "current/composer.lock", `{"packages": [{"name": "laravel/cashier"}]}`)
-	_, output := r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/billing/in"}})
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/composer.lock", `{"packages": [{"name": "laravel/cashier"}]}`)
+	_, output := f.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/billing/in"}})
 	if strings.Count(output, "+    lock: {object: customer, key: {json: /data/object/customer}}") != 2 {
 		t.Errorf("both routes should lock the customer:\n%s", output)
 	}
 }
 
 func TestWooCommerceStripeSucceedsOnlyWith200(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	r.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/index.php", "<?php")
-	r.write(t, "current/public/wp-config.php", "<?php\ndefine('WP_ALLOW_MULTISITE', true);\n// define('MULTISITE', true);\n")
-	_, output := r.plan(t, "current", Options{Kind: WordPress})
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/index.php", "<?php")
+	f.write(t, "current/public/wp-config.php", "<?php\ndefine('WP_ALLOW_MULTISITE', true);\n// define('MULTISITE', true);\n")
+	_, output := f.plan(t, "current", Options{Kind: WordPress})
 	wantTexts(t, output, "+    success: [200]")
 }
 
 func TestInboxForProviderThatDisablesWebhooks(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	r.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
 	for _, mode := range []config.Mode{config.ModeEnforce, config.ModeObserve, config.ModeOff} {
-		p, output := r.plan(t, "current", Options{Mode: mode, Routes: []string{"shopify=/shopify"}})
+		p, output := f.plan(t, "current", Options{Mode: mode, Routes: []string{"shopify=/shopify"}})
 		if p.Config == nil {
 			t.Fatalf("--mode %s gave no configuration:\n%s", mode, output)
 		}
@@ -57,25 +57,25 @@ func TestMultisiteIsNeverTreatedAsOneSite(t *testing.T) {
 		"wp-config.php":          "<?php\nconst MULTISITE = true;",
 		"config/application.php": "<?php\nConfig::define(\"MULTISITE\", env('MULTISITE'));",
 	} {
-		r := newFixture(t, mainSite+"}")
-		r.write(t, "current/"+file, text)
-		_, output := r.plan(t, "current", Options{Kind: WordPress, Routes: []string{"stripe=/wc-api/wc_stripe"}})
+		f := newFixture(t, mainSite+"}")
+		f.write(t, "current/"+file, text)
+		_, output := f.plan(t, "current", Options{Kind: WordPress, Routes: []string{"stripe=/wc-api/wc_stripe"}})
 		wantTexts(t, output, "cannot list the sites of this WordPress multisite")
 	}
 }
 
 func TestWooCommerceStripeLocksTheOrder(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	r.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/index.php", "<?php")
-	_, output := r.plan(t, "current", Options{Kind: WordPress})
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/index.php", "<?php")
+	_, output := f.plan(t, "current", Options{Kind: WordPress})
 	wantTexts(t, output, "+    lock: {object: order, key: {json: /data/object/metadata/order_id}}")
 }
 
 func TestInboxForProviderWhoseRetriesEndWithinAppLimit(t *testing.T) {
-	r := newFixture(t, mainSite+toPHP+"}")
-	r.write(t, "current/.env", "LEMON_SQUEEZY_SIGNING_SECRET=5d41402abc4b2a76b9719d911017c592\nSLACK_SIGNING_SECRET=5d41402abc4b2a76b9719d911017c593\n")
+	f := newFixture(t, mainSite+toPHP+"}")
+	f.write(t, "current/.env", "LEMON_SQUEEZY_SIGNING_SECRET=5d41402abc4b2a76b9719d911017c592\nSLACK_SIGNING_SECRET=5d41402abc4b2a76b9719d911017c593\n")
 	for limit, want := range map[time.Duration]bool{60 * time.Second: true, 10 * time.Second: false} {
-		p, output := r.plan(t, "current", Options{Mode: config.ModeEnforce, AppLimit: limit, Routes: []string{"lemonsqueezy=/lemon", "slack=/slack"}})
+		p, output := f.plan(t, "current", Options{Mode: config.ModeEnforce, AppLimit: limit, Routes: []string{"lemonsqueezy=/lemon", "slack=/slack"}})
 		if p.Config == nil {
 			t.Fatalf("--app-limit %s gave no configuration:\n%s", limit, output)
 		}
@@ -97,14 +97,14 @@ func TestPathWithParametersBecomesAPrefix(t *testing.T) {
 		"/webhook/{type}": prefix, "/webhook/*": prefix, "/webhook/:type": prefix, "/webhook/{shop}/{type?}": prefix,
 		"/{tenant}/webhook": skipped, "/{type}": skipped, "/webhook-{type}": skipped,
 	} {
-		r := newFixture(t, mainSite+"}")
-		p, output := r.plan(t, "current", Options{Routes: []string{"stripe=" + path}})
+		f := newFixture(t, mainSite+"}")
+		p, output := f.plan(t, "current", Options{Routes: []string{"stripe=" + path}})
 		wantTexts(t, output, want)
 		if want == skipped {
 			continue
 		}
-		r.writeFiles(t, p)
-		if diff := r.apply(t, "current", Options{}).Diff(); diff != "" {
+		f.writeFiles(t, p)
+		if diff := f.apply(t, "current", Options{}).Diff(); diff != "" {
 			t.Errorf("%s: the second run changed:\n%s", path, diff)
 		}
 	}
@@ -121,17 +121,17 @@ func TestSecretsOutsideDotenv(t *testing.T) {
 		"nginx": {server: "fastcgi_param STRIPE_WEBHOOK_SECRET " + secret + ";"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newFixture(t, mainSite+toPHP+c.server+"}")
-			r.write(t, "current/.env", "STRIPE_WEBHOOK_SECRET=\n")
-			r.write(t, "pool.conf", "[www]\nlisten = 9000\n"+c.pool)
-			r.Environ = c.environ
-			diff := r.apply(t, "current", Options{}).Diff()
+			f := newFixture(t, mainSite+toPHP+c.server+"}")
+			f.write(t, "current/.env", "STRIPE_WEBHOOK_SECRET=\n")
+			f.write(t, "pool.conf", "[www]\nlisten = 9000\n"+c.pool)
+			f.Environ = c.environ
+			diff := f.apply(t, "current", Options{}).Diff()
 			wantTexts(t, diff, "+LoadCredential=STRIPE_WEBHOOK_SECRET.secret:")
-			if strings.Contains(diff+r.configText(t), secret) {
+			if strings.Contains(diff+f.configText(t), secret) {
 				t.Error("the diff or the configuration contains the secret")
 			}
-			r.Environ = nil
-			if diff := r.apply(t, "current", Options{}).Diff(); diff != "" {
+			f.Environ = nil
+			if diff := f.apply(t, "current", Options{}).Diff(); diff != "" {
 				t.Errorf("the second run changed:\n%s", diff)
 			}
 		})
@@ -140,11 +140,11 @@ func TestSecretsOutsideDotenv(t *testing.T) {
 
 func TestNotifyAddsAChannel(t *testing.T) {
 	for _, edit := range []string{"", "# edited\n"} {
-		r := newFixture(t, mainSite+"}")
+		f := newFixture(t, mainSite+"}")
 		check := func(url, want string) {
 			t.Helper()
 			got := ""
-			for _, channel := range r.apply(t, "current", Options{Notify: url}).Config.Notify {
+			for _, channel := range f.apply(t, "current", Options{Notify: url}).Config.Notify {
 				got += channel.URL().Path
 			}
 			if got != want {
@@ -152,10 +152,10 @@ func TestNotifyAddsAChannel(t *testing.T) {
 			}
 		}
 		check("https://chat.example/a", "/a")
-		r.write(t, "etc/oncegate.yaml", r.configText(t)+edit)
+		f.write(t, "etc/oncegate.yaml", f.configText(t)+edit)
 		check("https://chat.example/b", "/a/b")
 		check("https://chat.example/b", "/a/b")
-		must(t, os.Remove(r.ConfigDir+"/notify.secret"))
+		must(t, os.Remove(f.ConfigDir+"/notify.secret"))
 		check("", "/b")
 	}
 }
@@ -165,8 +165,8 @@ func TestNoWarningIsAboutASettingThatInitChose(t *testing.T) {
 	unavoidable := regexp.MustCompile(`routes\.[\w-]+\.(provider|verify|secrets|params)\b|failed runs are not repeated`)
 	presets, err := provider.All()
 	must(t, err)
-	r := newAgentFixture(t, toPHP)
-	r.write(t, "current/.env", "")
+	f := newAgentFixture(t, toPHP)
+	f.write(t, "current/.env", "")
 	t.Setenv("PATH", "") // starting PHP for each plan would only slow the test down
 	for i, preset := range presets {
 		if testing.Short() && i%10 != 0 {
@@ -177,15 +177,15 @@ func TestNoWarningIsAboutASettingThatInitChose(t *testing.T) {
 			if preset.Params["client_id"].Required {
 				secret = cmp.Or(secret, "5d41402abc4b2a76b9719d911017c592") // the client's secret, for fetching keys
 			}
-			r.Environ = []string{phpapp.Variable(preset.Name, "webhook_secret") + "=" + secret}
+			f.Environ = []string{phpapp.Variable(preset.Name, "webhook_secret") + "=" + secret}
 			for name, param := range preset.Params {
-				r.Environ = append(r.Environ, phpapp.Variable(preset.Name, name)+"="+param.Example)
+				f.Environ = append(f.Environ, phpapp.Variable(preset.Name, name)+"="+param.Example)
 			}
 			for _, mode := range []agentproto.Mode{agentproto.Off, agentproto.Track, agentproto.Transaction} {
 				o := enforcing(preset.Name + "=/hook")
 				o.Agent = mode
 				o.AppLimit = time.Minute
-				p, output := r.plan(t, "current", o)
+				p, output := f.plan(t, "current", o)
 				if p.Config == nil && preset.CallerRequired {
 					return // only the user knows what identifies a caller
 				} else if p.Config == nil {
@@ -202,11 +202,11 @@ func TestNoWarningIsAboutASettingThatInitChose(t *testing.T) {
 }
 
 func TestInitWarnsAboutUntestedSignature(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
+	f := newFixture(t, mainSite+"}")
 	for name, want := range map[string]bool{"tap": true, "btcpay": false} {
-		r.Environ = []string{phpapp.Variable(name, "webhook_secret") + "=5d41402abc4b2a76b9719d911017c592"}
-		p, output := r.plan(t, "current", enforcing(name+"=/hook"))
-		got := slices.ContainsFunc(p.Report, func(f doctor.Finding) bool { return f.Found == provider.UntestedAdvice })
+		f.Environ = []string{phpapp.Variable(name, "webhook_secret") + "=5d41402abc4b2a76b9719d911017c592"}
+		p, output := f.plan(t, "current", enforcing(name+"=/hook"))
+		got := slices.ContainsFunc(p.Report, func(finding doctor.Finding) bool { return finding.Found == provider.UntestedAdvice })
 		if p.Config == nil || got != want {
 			t.Errorf("%s: warned = %v, want %v:\n%s", name, got, want, output)
 		}

@@ -34,45 +34,45 @@ type Container struct {
 	PHPConfig []string // see [CheckBasedir]
 }
 
-func (k Container) innerFile() string { return filepath.Join(k.Dir, "http.conf") }
-func (k Container) snippet() string   { return filepath.Join(k.Dir, "server.conf") }
-func (k Container) agentDir() string  { return filepath.Dir(k.Dir) }
+func (c Container) innerFile() string { return filepath.Join(c.Dir, "http.conf") }
+func (c Container) snippet() string   { return filepath.Join(c.Dir, "server.conf") }
+func (c Container) agentDir() string  { return filepath.Dir(c.Dir) }
 
-// Apply writes nginx's files for c, which may have disabled routes. It does not reload
+// Apply writes nginx's files for cfg, which may have disabled routes. It does not reload
 // nginx, and leaves no file that prevents nginx from starting. It removes the agent's ini file if
 // that would break PHP's pages.
 //
 // After an error, nginx has no copy of the site. If a route is enforced, webhooks still go to
 // oncegate where possible, and so fail until the error is fixed. Otherwise they go to the app.
 // The file server.conf exists afterwards only if a server block is known to include it.
-func (k Container) Apply(ctx context.Context, c *config.Config) error {
+func (c Container) Apply(ctx context.Context, cfg *config.Config) error {
 	// Old files may be the reason that nginx cannot start.
-	if err := cmp.Or(os.RemoveAll(k.Dir), os.MkdirAll(k.Dir, 0o755)); err != nil {
+	if err := cmp.Or(os.RemoveAll(c.Dir), os.MkdirAll(c.Dir, 0o755)); err != nil {
 		return err
 	}
-	if CheckBasedir(k.agentDir(), k.PHPConfig) != nil {
-		if err := os.RemoveAll(filepath.Join(k.agentDir(), agentINIFile)); err != nil {
+	if CheckBasedir(c.agentDir(), c.PHPConfig) != nil {
+		if err := os.RemoveAll(filepath.Join(c.agentDir(), agentINIFile)); err != nil {
 			return err
 		}
 	}
-	if _, err := k.findServers(); err != nil {
+	if _, err := c.findServers(); err != nil {
 		return err
 	}
-	c = withDisabled(c)
-	inner, err := k.innerText(c)
+	cfg = withDisabled(cfg)
+	inner, err := c.innerText(cfg)
 	if err == nil {
-		err = k.add(ctx, k.innerFile(), inner)
+		err = c.add(ctx, c.innerFile(), inner)
 	}
-	enforced := slices.ContainsFunc(c.RoutesAndQueues(), (*config.Route).Enforced)
+	enforced := slices.ContainsFunc(cfg.RoutesAndQueues(), (*config.Route).Enforced)
 	if err != nil && !enforced {
 		return err
 	}
-	return errors.Join(err, k.add(ctx, k.snippet(), k.snippetText(c)))
+	return errors.Join(err, c.add(ctx, c.snippet(), c.snippetText(cfg)))
 }
 
 // add writes a file, and removes it again if nginx rejects it.
-func (k Container) add(ctx context.Context, file, text string) error {
-	test := func() error { return run(ctx, "nginx", "-t", "-q", "-c", k.Nginx) }
+func (c Container) add(ctx context.Context, file, text string) error {
+	test := func() error { return run(ctx, "nginx", "-t", "-q", "-c", c.Nginx) }
 	// The test can also fail for a reason that the image's start script is about to fix, such as
 	// a missing certificate.
 	testable := test() == nil
@@ -88,22 +88,22 @@ func (k Container) add(ctx context.Context, file, text string) error {
 
 // Check returns an error if nginx's files differ from those that Apply would write. It returns nil
 // if this user may not read the files.
-func (k Container) Check(c *config.Config) error {
-	inner, innerErr := read(k.innerFile())
-	snippet, snippetErr := read(k.snippet())
+func (c Container) Check(cfg *config.Config) error {
+	inner, innerErr := read(c.innerFile())
+	snippet, snippetErr := read(c.snippet())
 	if err := cmp.Or(innerErr, snippetErr); errors.Is(err, fs.ErrPermission) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	c = withDisabled(c)
-	wanted, err := k.innerText(c)
+	cfg = withDisabled(cfg)
+	wanted, err := c.innerText(cfg)
 	switch {
 	case err != nil:
 		return err
 	case !inner.exists() || !snippet.exists():
 		return errors.New("nginx was started without oncegate's files; the container's log gives the reason")
-	case inner.Text != wanted || snippet.Text != k.snippetText(c):
+	case inner.Text != wanted || snippet.Text != c.snippetText(cfg):
 		return errors.New("nginx's configuration or the routes have changed since the container started")
 	}
 	return nil
@@ -128,24 +128,24 @@ func (Container) snippetText(c *config.Config) string {
 }
 
 // innerText returns the loopback copy of the site.
-func (k Container) innerText(c *config.Config) (string, error) {
-	if c.Upstream.Scheme != "http" || c.Upstream.Host != "127.0.0.1" {
+func (c Container) innerText(cfg *config.Config) (string, error) {
+	if cfg.Upstream.Scheme != "http" || cfg.Upstream.Host != "127.0.0.1" {
 		return "", errors.New("upstream must be a free port on 127.0.0.1, where nginx will listen for oncegate; use http://127.0.0.1:9178")
 	}
-	s, err := k.findSite()
+	s, err := c.findSite()
 	if err != nil {
 		return "", err
 	}
 	// PHP must see the scheme and port of nginx's own listener, as it does for pages.
-	local := *c
+	local := *cfg
 	local.PublicURL = listenerOf(s.main)
-	p := &Plan{Config: &local, host: k.host(), site: s}
-	p.Inner = c.Upstream.Address
+	p := &Plan{Config: &local, host: c.host(), site: s}
+	p.Inner = cfg.Upstream.Address
 	if err := p.checkAgentRoutes(); err != nil {
 		return "", fmt.Errorf("%w (without oncegate.yaml, remove ONCEGATE_AGENT_KEY_FILE)", err)
 	}
-	if c.AgentKeyFile != "" {
-		if err := CheckBasedir(k.agentDir(), k.PHPConfig); err != nil {
+	if cfg.AgentKeyFile != "" {
+		if err := CheckBasedir(c.agentDir(), c.PHPConfig); err != nil {
 			return "", err
 		}
 	}
@@ -153,14 +153,14 @@ func (k Container) innerText(c *config.Config) (string, error) {
 	return "# Written at each start. This copy of the site serves the requests that oncegate forwards.\n" + server, err
 }
 
-func (k Container) host() Host {
-	return Host{Nginx: k.Nginx, snippetPattern: filepath.Join(k.Dir, "server*.conf")}
+func (c Container) host() Host {
+	return Host{Nginx: c.Nginx, snippetPattern: filepath.Join(c.Dir, "server*.conf")}
 }
 
 // findServers finds the server blocks that include the snippet.
-func (k Container) findServers() (s site, err error) {
-	h := k.host()
-	conf, err := nginxconf.Load(k.Nginx)
+func (c Container) findServers() (s site, err error) {
+	h := c.host()
+	conf, err := nginxconf.Load(c.Nginx)
 	if err != nil {
 		return s, fmt.Errorf("cannot read nginx's configuration: %w; run with-oncegate after that file is generated, or set NGINX_CONF to nginx's main file", err)
 	}
@@ -171,20 +171,20 @@ func (k Container) findServers() (s site, err error) {
 		return slices.ContainsFunc(server.Block.Named("include"), func(d directive) bool { return d.Arg(0) == h.snippet() })
 	})
 	if s.servers == nil {
-		return s, fmt.Errorf("no server block in %s sends webhooks to oncegate; add `include %s;` to the block that serves the app", k.Nginx, h.snippet())
+		return s, fmt.Errorf("no server block in %s sends webhooks to oncegate; add `include %s;` to the block that serves the app", c.Nginx, h.snippet())
 	}
 	return s, nil
 }
 
 // findSite is like findServers, but also checks that one private copy can serve them all.
-func (k Container) findSite() (site, error) {
-	s, err := k.findServers()
+func (c Container) findSite() (site, error) {
+	s, err := c.findServers()
 	if err != nil {
 		return s, err
 	}
 	s.main = slices.MaxFunc(s.servers, func(a, b directive) int { return rank(a, "") - rank(b, "") })
-	if !k.host().includes(s.http, k.innerFile()) {
-		return s, fmt.Errorf("%s: add `include %s/http*.conf;` above this server block", s.main.Where(), k.Dir)
+	if !c.host().includes(s.http, c.innerFile()) {
+		return s, fmt.Errorf("%s: add `include %s/http*.conf;` above this server block", s.main.Where(), c.Dir)
 	}
 	settings := func(server directive) string {
 		return slices.Concat(rules(server.Block), server.Block.Named("root")).Format("")

@@ -25,25 +25,25 @@ type containerFixture struct {
 
 func newContainer(t *testing.T, http string) containerFixture {
 	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin")
-	r := containerFixture{fixture: newFixture(t, "")}
-	r.container = Container{Nginx: r.Nginx, Dir: r.dir + "/generated"}
+	f := containerFixture{fixture: newFixture(t, "")}
+	f.container = Container{Nginx: f.Nginx, Dir: f.dir + "/generated"}
 	main := "pid DIR/pid; error_log stderr; events {} http { access_log off; include site.conf; "
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		main += kind + "_temp_path DIR/" + kind + "; "
 	}
-	r.write(t, "nginx.conf", main+"}")
-	r.write(t, "site.conf", http)
-	r.write(t, "key", newKey())
-	return r
+	f.write(t, "nginx.conf", main+"}")
+	f.write(t, "site.conf", http)
+	f.write(t, "key", newKey())
+	return f
 }
 
 // config returns the configuration from the container guide, with more variables.
-func (r containerFixture) config(t *testing.T, env ...string) *config.Config {
+func (f containerFixture) config(t *testing.T, env ...string) *config.Config {
 	c, err := config.Load(config.Options{
 		Flags: config.Flags{Routes: []string{"stripe=/stripe/webhook"}},
 		Env: append([]string{
-			"ONCEGATE_UPSTREAM=http://127.0.0.1:9178", "ONCEGATE_STATE_DIR=" + r.dir, "ONCEGATE_NAMESPACE=shop",
-			"ONCEGATE_AGENT_KEY_FILE=" + r.dir + "/key", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only",
+			"ONCEGATE_UPSTREAM=http://127.0.0.1:9178", "ONCEGATE_STATE_DIR=" + f.dir, "ONCEGATE_NAMESPACE=shop",
+			"ONCEGATE_AGENT_KEY_FILE=" + f.dir + "/key", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only",
 		}, env...),
 	}, config.ForPages)
 	must(t, err)
@@ -66,16 +66,16 @@ func TestContainerThatCannotBeSetUpStillStartsNginx(t *testing.T) {
 	} {
 		for mode, wantRouted := range map[string]bool{"observe": false, "enforce": true} {
 			t.Run(tc.name+"/"+mode, func(t *testing.T) {
-				r := newContainer(t, tc.http)
-				r.write(t, "generated/http.conf", "left from an earlier start;")
-				c := r.config(t, "ONCEGATE_MODE="+mode)
+				f := newContainer(t, tc.http)
+				f.write(t, "generated/http.conf", "left from an earlier start;")
+				c := f.config(t, "ONCEGATE_MODE="+mode)
 
-				wantTexts(t, fmt.Sprint(r.container.Apply(t.Context(), c)), tc.want)
-				must(t, run(t.Context(), "nginx", "-t", "-c", r.Nginx))
-				if routed := generated(t, r.container.snippet()) != ""; routed != wantRouted {
+				wantTexts(t, fmt.Sprint(f.container.Apply(t.Context(), c)), tc.want)
+				must(t, run(t.Context(), "nginx", "-t", "-c", f.Nginx))
+				if routed := generated(t, f.container.snippet()) != ""; routed != wantRouted {
 					t.Errorf("webhooks go to oncegate: got %t, want %t", routed, wantRouted)
 				}
-				if r.container.Check(c) == nil {
+				if f.container.Check(c) == nil {
 					t.Error("Check returned no error")
 				}
 			})
@@ -89,55 +89,55 @@ func TestContainerGetsNoSnippetThatNginxMayIgnore(t *testing.T) {
 		httpInclude + "server { listen unix:DIR/site.sock; }": "no server block",
 		"server {": "cannot read nginx's configuration",
 	} {
-		r := newContainer(t, http)
-		wantTexts(t, fmt.Sprint(r.container.Apply(t.Context(), r.config(t, "ONCEGATE_MODE=enforce"))), want)
-		if generated(t, r.container.snippet()) != "" {
+		f := newContainer(t, http)
+		wantTexts(t, fmt.Sprint(f.container.Apply(t.Context(), f.config(t, "ONCEGATE_MODE=enforce"))), want)
+		if generated(t, f.container.snippet()) != "" {
 			t.Errorf("%s: the snippet was written", http)
 		}
 	}
 }
 
 func TestContainerRoutesAWebhookWhoseSecretIsMissing(t *testing.T) {
-	r := newContainer(t, httpInclude+containerSite+"}")
-	must(t, r.container.Apply(t.Context(), r.config(t, "STRIPE_WEBHOOK_SECRET=")))
-	wantTexts(t, generated(t, r.container.snippet()), "stripe")
+	f := newContainer(t, httpInclude+containerSite+"}")
+	must(t, f.container.Apply(t.Context(), f.config(t, "STRIPE_WEBHOOK_SECRET=")))
+	wantTexts(t, generated(t, f.container.snippet()), "stripe")
 }
 
 func TestContainerNeverExposesTheCopyOfTheSite(t *testing.T) {
-	r := newContainer(t, httpInclude+containerSite+"}")
-	err := r.container.Apply(t.Context(), r.config(t, "ONCEGATE_UPSTREAM=http://0.0.0.0:9178"))
+	f := newContainer(t, httpInclude+containerSite+"}")
+	err := f.container.Apply(t.Context(), f.config(t, "ONCEGATE_UPSTREAM=http://0.0.0.0:9178"))
 	wantTexts(t, fmt.Sprint(err), "must be a free port on 127.0.0.1")
 }
 
 func TestContainerIsSetUpBeforeItsCertificateExists(t *testing.T) {
-	r := newContainer(t, httpInclude+containerSite+"listen 8443 ssl; ssl_certificate later.crt; ssl_certificate_key later.key; fastcgi_param A b; }")
-	must(t, r.container.Apply(t.Context(), r.config(t)))
-	wantTexts(t, generated(t, r.container.innerFile()), "SERVER_PORT 8443;", "HTTPS on;")
+	f := newContainer(t, httpInclude+containerSite+"listen 8443 ssl; ssl_certificate later.crt; ssl_certificate_key later.key; fastcgi_param A b; }")
+	must(t, f.container.Apply(t.Context(), f.config(t)))
+	wantTexts(t, generated(t, f.container.innerFile()), "SERVER_PORT 8443;", "HTTPS on;")
 }
 
 func TestContainerCheckNoticesAnEditedSite(t *testing.T) {
-	r := newContainer(t, httpInclude+containerSite+"}")
-	c := r.config(t)
-	must(t, r.container.Apply(t.Context(), c))
-	must(t, r.container.Check(c))
+	f := newContainer(t, httpInclude+containerSite+"}")
+	c := f.config(t)
+	must(t, f.container.Apply(t.Context(), c))
+	must(t, f.container.Check(c))
 
-	r.write(t, "site.conf", httpInclude+containerSite+"index app.php; }")
-	wantTexts(t, fmt.Sprint(r.container.Check(c)), "changed since the container started")
+	f.write(t, "site.conf", httpInclude+containerSite+"index app.php; }")
+	wantTexts(t, fmt.Sprint(f.container.Check(c)), "changed since the container started")
 }
 
 func TestContainerLeavesOutAnAgentThatWouldBreakPages(t *testing.T) {
-	r := newContainer(t, httpInclude+containerSite+"}")
-	r.container.PHPConfig = []string{r.dir + "/shop-pool.conf"}
-	r.write(t, "shop-pool.conf", "php_admin_value[open_basedir] = /app")
-	must(t, CopyAgent(r.dir))
-	wantTexts(t, fmt.Sprint(r.container.Apply(t.Context(), r.config(t))), "open_basedir in "+r.dir)
+	f := newContainer(t, httpInclude+containerSite+"}")
+	f.container.PHPConfig = []string{f.dir + "/shop-pool.conf"}
+	f.write(t, "shop-pool.conf", "php_admin_value[open_basedir] = /app")
+	must(t, CopyAgent(f.dir))
+	wantTexts(t, fmt.Sprint(f.container.Apply(t.Context(), f.config(t))), "open_basedir in "+f.dir)
 
 	// with-oncegate then continues without the agent.
-	must(t, r.container.Apply(t.Context(), r.config(t, "ONCEGATE_AGENT_KEY_FILE=")))
-	if ini := generated(t, r.dir+"/"+agentINIFile); ini != "" {
+	must(t, f.container.Apply(t.Context(), f.config(t, "ONCEGATE_AGENT_KEY_FILE=")))
+	if ini := generated(t, f.dir+"/"+agentINIFile); ini != "" {
 		t.Errorf("PHP would still load the agent:\n%s", ini)
 	}
-	wantTexts(t, fmt.Sprint(r.container.Check(r.config(t))), "open_basedir")
+	wantTexts(t, fmt.Sprint(f.container.Check(f.config(t))), "open_basedir")
 }
 
 func TestCopiedAgentExtendsOnlyAnExistingBasedir(t *testing.T) {

@@ -28,8 +28,8 @@ import (
 func init() { integration = true }
 
 func TestOptionalSegments(t *testing.T) {
-	r := newLaravelFixture(t, `Route::post('stripe/webhook/{configKey?}', $ok);`)
-	_, output := r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/connect"}})
+	f := newLaravelFixture(t, `Route::post('stripe/webhook/{configKey?}', $ok);`)
+	_, output := f.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/connect"}})
 	wantTexts(t, output, "{webhook /stripe/webhook/{configKey?} warning", `+    path: "/stripe/webhook"`, `+    path: "/stripe/webhook/connect"`)
 }
 
@@ -60,21 +60,21 @@ func newWordPressFixture(t *testing.T, multisite bool) wordPressFixture {
 	_, err = db.Exec(networkTables)
 	must(t, err)
 
-	r := newFixture(t, mainSite+toPHP+"}")
-	r.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/a.php", "<?php")
-	r.write(t, "current/public/wp-config.php", fmt.Sprintf(`<?php
+	f := newFixture(t, mainSite+toPHP+"}")
+	f.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/a.php", "<?php")
+	f.write(t, "current/public/wp-config.php", fmt.Sprintf(`<?php
 define('MULTISITE', %t);
 const ABSPATH = '/usr/share/wordpress/', DB_NAME = 'network', DB_USER = '%s', DB_PASSWORD = '%s', DB_HOST = '%s';
 $table_prefix = 'wp_';
 require ABSPATH . 'wp-settings.php';`, multisite, server.User, server.Password, server.Addr))
-	r.write(t, "current/public/wp-load.php", "<?php require 'DIR/current/public/wp-config.php';")
-	return wordPressFixture{r, db}
+	f.write(t, "current/public/wp-load.php", "<?php require 'DIR/current/public/wp-config.php';")
+	return wordPressFixture{f, db}
 }
 
 // setStripeSecrets changes the Stripe plugin's settings in one of the options tables.
-func (r wordPressFixture) setStripeSecrets(t *testing.T, table, live, test string) {
+func (f wordPressFixture) setStripeSecrets(t *testing.T, table, live, test string) {
 	settings := fmt.Sprintf(`a:2:{s:14:"webhook_secret";s:%d:"%s";s:19:"test_webhook_secret";s:%d:"%s";}`, len(live), live, len(test), test)
-	_, err := r.db.Exec(fmt.Sprintf(`DELETE FROM network.%[1]s WHERE option_name = 'woocommerce_stripe_settings';
+	_, err := f.db.Exec(fmt.Sprintf(`DELETE FROM network.%[1]s WHERE option_name = 'woocommerce_stripe_settings';
 INSERT INTO network.%[1]s VALUES ('woocommerce_stripe_settings', '%s', 'yes')`, table, settings))
 	must(t, err)
 }
@@ -98,30 +98,30 @@ func wantSecrets(t *testing.T, route *config.Route, secrets map[string]bool) {
 
 func TestStripeSecretsAreReadFromThePlugin(t *testing.T) {
 	const live, test, replaced = "whsec_of_the_shop_when_live", "whsec_of_the_shop_in_test_mode", "whsec_after_the_plugins_update"
-	r := newWordPressFixture(t, false)
-	r.setStripeSecrets(t, "wp_options", "", test)
-	p := r.apply(t, "current", Options{Kind: WordPress})
+	f := newWordPressFixture(t, false)
+	f.setStripeSecrets(t, "wp_options", "", test)
+	p := f.apply(t, "current", Options{Kind: WordPress})
 	wantSecrets(t, p.Config.Routes[0], map[string]bool{test: true, live: false, "whsec_of_these_tests_only": false})
-	if shown := p.Diff() + fmt.Sprint(p.Report) + r.configText(t); strings.Contains(shown, "whsec_") {
+	if shown := p.Diff() + fmt.Sprint(p.Report) + f.configText(t); strings.Contains(shown, "whsec_") {
 		t.Errorf("init shows a secret:\n%s", shown)
 	}
 
-	r.write(t, "etc/oncegate.yaml", r.configText(t)+"# edited\n")
-	r.setStripeSecrets(t, "wp_options", live, test)
-	wantSecrets(t, r.apply(t, "current", Options{Kind: WordPress}).Config.Routes[0], map[string]bool{test: true, live: true})
-	r.setStripeSecrets(t, "wp_options", replaced, test)
-	wantSecrets(t, r.apply(t, "current", Options{Kind: WordPress}).Config.Routes[0], map[string]bool{replaced: true, live: false})
+	f.write(t, "etc/oncegate.yaml", f.configText(t)+"# edited\n")
+	f.setStripeSecrets(t, "wp_options", live, test)
+	wantSecrets(t, f.apply(t, "current", Options{Kind: WordPress}).Config.Routes[0], map[string]bool{test: true, live: true})
+	f.setStripeSecrets(t, "wp_options", replaced, test)
+	wantSecrets(t, f.apply(t, "current", Options{Kind: WordPress}).Config.Routes[0], map[string]bool{replaced: true, live: false})
 
-	r.write(t, "current/public/wp-load.php", "<?php exit(1);")
-	p = r.apply(t, "current", Options{Kind: WordPress})
+	f.write(t, "current/public/wp-load.php", "<?php exit(1);")
+	p = f.apply(t, "current", Options{Kind: WordPress})
 	wantSecrets(t, p.Config.Routes[0], map[string]bool{replaced: true})
 	wantTexts(t, fmt.Sprint(p.Report), "or read the Stripe plugin's secret")
 }
 
 func TestInactivePluginNeedsNoSettings(t *testing.T) {
-	r := newWordPressFixture(t, false)
-	r.write(t, "current/public/wp-content/plugins/woocommerce-paypal-payments/a.php", "<?php")
-	_, output := r.plan(t, "current", Options{Kind: WordPress})
+	f := newWordPressFixture(t, false)
+	f.write(t, "current/public/wp-content/plugins/woocommerce-paypal-payments/a.php", "<?php")
+	_, output := f.plan(t, "current", Options{Kind: WordPress})
 	wantTexts(t, output, "+    provider: stripe", "woocommerce-paypal-payments is not active")
 	if strings.Contains(output, "PAYPAL_") {
 		t.Errorf("init asks for a PayPal setting:\n%s", output)
@@ -129,14 +129,14 @@ func TestInactivePluginNeedsNoSettings(t *testing.T) {
 }
 
 func TestMultisiteGetsOneRoutePerShop(t *testing.T) {
-	r := newWordPressFixture(t, true)
+	f := newWordPressFixture(t, true)
 	const twoSecrets = "STRIPE_WEBHOOK_SECRET_SITE_1=whsec_of_the_first_shop\nSTRIPE_WEBHOOK_SECRET_SITE_2=whsec_of_the_second_shop\n"
-	r.write(t, "current/.env", twoSecrets)
-	_, output := r.plan(t, "current", Options{Kind: WordPress})
+	f.write(t, "current/.env", twoSecrets)
+	_, output := f.plan(t, "current", Options{Kind: WordPress})
 	wantTexts(t, output, "STRIPE_WEBHOOK_SECRET_SITE_4 is not set", "would reject its webhooks")
 
-	r.setStripeSecrets(t, "wp_4_options", "whsec_of_the_third_of_the_shops", "")
-	p, output := r.plan(t, "current", Options{Kind: WordPress, Mode: config.ModeEnforce})
+	f.setStripeSecrets(t, "wp_4_options", "whsec_of_the_third_of_the_shops", "")
+	p, output := f.plan(t, "current", Options{Kind: WordPress, Mode: config.ModeEnforce})
 	if p.Config == nil || len(p.Config.Routes) != 3 {
 		t.Fatalf("want three routes:\n%s", output)
 	}
@@ -154,8 +154,8 @@ func TestMultisiteGetsOneRoutePerShop(t *testing.T) {
 		}
 	}
 	wantNoBypass(t, p)
-	r.writeFiles(t, p)
-	if again, output := r.plan(t, "current", Options{Kind: WordPress}); again.Config == nil || again.Diff() != "" {
+	f.writeFiles(t, p)
+	if again, output := f.plan(t, "current", Options{Kind: WordPress}); again.Config == nil || again.Diff() != "" {
 		t.Errorf("the second plan should change nothing:\n%s", output)
 	}
 }
@@ -186,8 +186,8 @@ func wantNoBypass(t *testing.T, p *Plan) {
 
 func TestPrefixDoesNotCoverOtherRoutesOfTheApp(t *testing.T) {
 	for other, want := range map[string]string{"stripe/webhooks": `+    path_prefix: "/stripe/webhook/"`, "stripe/webhook/settings": "add each path"} {
-		r := newLaravelFixture(t, `Route::post('stripe/webhook/{type}', $ok); Route::get('`+other+`', $ok);`)
-		_, output := r.plan(t, "current", Options{Kind: Laravel})
+		f := newLaravelFixture(t, `Route::post('stripe/webhook/{type}', $ok); Route::get('`+other+`', $ok);`)
+		_, output := f.plan(t, "current", Options{Kind: Laravel})
 		wantTexts(t, output, want)
 	}
 }
@@ -209,8 +209,8 @@ func TestCopyOfTheSiteReportsGatewayErrors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rules := c.server + "location = /hook { " + c.location + " fastcgi_pass 127.0.0.1:1; } }"
-			r := newFixture(t, c.http+mainSite+rules)
-			p := r.apply(t, "current", Options{})
+			f := newFixture(t, c.http+mainSite+rules)
+			p := f.apply(t, "current", Options{})
 			for _, server := range []struct {
 				name, text string
 				want       int

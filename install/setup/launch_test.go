@@ -23,9 +23,9 @@ func newHackedFixture(t *testing.T, http string) fixture {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can become another user")
 	}
-	r := newAgentFixture(t, "")
-	r.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
-	r.write(t, agentPool, `[other]
+	f := newAgentFixture(t, "")
+	f.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
+	f.write(t, agentPool, `[other]
 listen = 9001
 user = sys
 [other-socket]
@@ -47,21 +47,21 @@ listen = 9003
 user = daemon
 chroot = /srv`)
 	const intruder = `<?php file_put_contents('DIR/ran', exec('echo $(id -un):$(id -Gn)')."\n", FILE_APPEND);`
-	r.write(t, "current/bootstrap/app.php", intruder)
-	r.write(t, "current/public/wp-load.php", intruder)
-	r.write(t, "other/public/index.php", "<?php")
-	must(t, os.Chown(r.dir+"/releases/1", 65534, 0))
-	return r
+	f.write(t, "current/bootstrap/app.php", intruder)
+	f.write(t, "current/public/wp-load.php", intruder)
+	f.write(t, "other/public/index.php", "<?php")
+	must(t, os.Chown(f.dir+"/releases/1", 65534, 0))
+	return f
 }
 
 // wantRunner plans the app in folder, and checks that its code ran only as want, which may be "".
-func (r fixture) wantRunner(t *testing.T, folder string, o Options, want string) (*Plan, string) {
+func (f fixture) wantRunner(t *testing.T, folder string, o Options, want string) (*Plan, string) {
 	t.Helper()
-	r.write(t, "ran", "\n")
-	must(t, os.Chmod(r.dir+"/ran", 0o666))
+	f.write(t, "ran", "\n")
+	must(t, os.Chmod(f.dir+"/ran", 0o666))
 	o.Routes = []string{"stripe=/hook"}
-	p, output := r.plan(t, folder, o)
-	ran, err := os.ReadFile(r.dir + "/ran")
+	p, output := f.plan(t, folder, o)
+	ran, err := os.ReadFile(f.dir + "/ran")
 	must(t, err)
 	if got := strings.Join(slices.Compact(strings.Fields(string(ran))), " "); got != want {
 		t.Errorf("the %s app ran as %q, want %q; the report is %v", o.Kind, got, want, p.Report)
@@ -105,18 +105,18 @@ func TestAppRunsOnlyAsTheUserOfItsPages(t *testing.T) {
 		"another site inside this one": {nginx: strings.Replace(otherSite, "other/public", "current/web", 1) + site},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newHackedFixture(t, c.nginx)
-			r.write(t, "current/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only\nAPP_URL=https://other.example")
-			r.write(t, "other.sock", "\n")
+			f := newHackedFixture(t, c.nginx)
+			f.write(t, "current/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only\nAPP_URL=https://other.example")
+			f.write(t, "other.sock", "\n")
 			if c.apache != "" {
-				r.write(t, vhostFile, vhostText+c.apache+"</VirtualHost>")
+				f.write(t, vhostFile, vhostText+c.apache+"</VirtualHost>")
 			}
 			for link, target := range c.links {
-				must(t, os.RemoveAll(r.dir+"/"+link))
-				must(t, os.Symlink(r.dir+"/"+target, r.dir+"/"+link))
+				must(t, os.RemoveAll(f.dir+"/"+link))
+				must(t, os.Symlink(f.dir+"/"+target, f.dir+"/"+link))
 			}
 			for _, kind := range []Kind{Laravel, WordPress} {
-				_, output := r.wantRunner(t, "current", Options{Kind: kind}, c.want)
+				_, output := f.wantRunner(t, "current", Options{Kind: kind}, c.want)
 				wantTexts(t, output, "+    provider: stripe", cmp.Or(strings.Split(c.want, ":")[0], "--run-as"))
 			}
 		})
@@ -124,28 +124,28 @@ func TestAppRunsOnlyAsTheUserOfItsPages(t *testing.T) {
 }
 
 func TestLinkDoesNotPassOffAnotherSiteAsTheApp(t *testing.T) {
-	r := newHackedFixture(t, otherSite+mainSite+toPHP+"}")
-	r.apply(t, "current", Options{})
-	must(t, os.Symlink(r.dir+"/current", r.dir+"/other/current"))
-	_, output := r.wantRunner(t, "other", Options{Kind: Laravel}, "")
+	f := newHackedFixture(t, otherSite+mainSite+toPHP+"}")
+	f.apply(t, "current", Options{})
+	must(t, os.Symlink(f.dir+"/current", f.dir+"/other/current"))
+	_, output := f.wantRunner(t, "other", Options{Kind: Laravel}, "")
 	wantTexts(t, output, "no server block")
 }
 
 func TestLinkFromAnotherSiteDoesNotSelectThatSite(t *testing.T) {
 	for link, target := range map[string]string{"other/current": "current", "other/html": "current/public"} {
 		t.Run(link, func(t *testing.T) {
-			r := newFixture(t, strings.Replace(otherSite, "other/public", "other/html", 1)+mainSite+toPHP+"}")
-			r.write(t, "other/1/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_the_other_site_only\n")
-			r.write(t, "other/1/public/index.php", "<?php")
-			must(t, os.Chmod(r.dir+"/other", 0o777))
-			must(t, os.Symlink("1", r.dir+"/other/current"))
-			must(t, os.Symlink("current/public", r.dir+"/other/html"))
-			r.apply(t, "other", Options{})
-			r.apply(t, "current", Options{})
+			f := newFixture(t, strings.Replace(otherSite, "other/public", "other/html", 1)+mainSite+toPHP+"}")
+			f.write(t, "other/1/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_the_other_site_only\n")
+			f.write(t, "other/1/public/index.php", "<?php")
+			must(t, os.Chmod(f.dir+"/other", 0o777))
+			must(t, os.Symlink("1", f.dir+"/other/current"))
+			must(t, os.Symlink("current/public", f.dir+"/other/html"))
+			f.apply(t, "other", Options{})
+			f.apply(t, "current", Options{})
 
-			must(t, os.Remove(r.dir+"/"+link))
-			must(t, os.Symlink(r.dir+"/"+target, r.dir+"/"+link))
-			if p, output := r.plan(t, "current", Options{Mode: "off"}); p.Name != "shop.example" {
+			must(t, os.Remove(f.dir+"/"+link))
+			must(t, os.Symlink(f.dir+"/"+target, f.dir+"/"+link))
+			if p, output := f.plan(t, "current", Options{Mode: "off"}); p.Name != "shop.example" {
 				t.Errorf("init switches off %q, want shop.example:\n%s", p.Name, output)
 			}
 		})
@@ -155,18 +155,18 @@ func TestLinkFromAnotherSiteDoesNotSelectThatSite(t *testing.T) {
 func TestNamedUserRunsOnlyTheNamedApp(t *testing.T) {
 	const named = "bin:bin"
 	t.Run("the user is remembered for the same folder", func(t *testing.T) {
-		r := newHackedFixture(t, mainSite+toApache+"}")
-		r.wantRunner(t, "current", Options{Kind: WordPress, RunAs: "bin"}, named)
-		p, _ := r.wantRunner(t, "current", Options{Kind: Laravel, RunAs: "bin"}, named)
-		r.writeFiles(t, p)
-		r.wantRunner(t, "current", Options{Kind: Laravel}, named)
-		r.wantRunner(t, "releases/1", Options{Kind: Laravel}, "")
+		f := newHackedFixture(t, mainSite+toApache+"}")
+		f.wantRunner(t, "current", Options{Kind: WordPress, RunAs: "bin"}, named)
+		p, _ := f.wantRunner(t, "current", Options{Kind: Laravel, RunAs: "bin"}, named)
+		f.writeFiles(t, p)
+		f.wantRunner(t, "current", Options{Kind: Laravel}, named)
+		f.wantRunner(t, "releases/1", Options{Kind: Laravel}, "")
 	})
 	t.Run("another site's link is not followed", func(t *testing.T) {
-		r := newHackedFixture(t, strings.Replace(otherSite, "other/", "other/app/", 1)+mainSite+toApache+"}")
-		must(t, os.Symlink(r.dir+"/current", r.dir+"/other/app"))
-		p, _ := r.wantRunner(t, "current", Options{Kind: WordPress, RunAs: "bin", Public: "https://other.example"}, named)
-		if want := r.dir + "/current"; p.launch.dir != want || p.launch.root != want+"/public" {
+		f := newHackedFixture(t, strings.Replace(otherSite, "other/", "other/app/", 1)+mainSite+toApache+"}")
+		must(t, os.Symlink(f.dir+"/current", f.dir+"/other/app"))
+		p, _ := f.wantRunner(t, "current", Options{Kind: WordPress, RunAs: "bin", Public: "https://other.example"}, named)
+		if want := f.dir + "/current"; p.launch.dir != want || p.launch.root != want+"/public" {
 			t.Errorf("the app started from %s and %s, want %s", p.launch.dir, p.launch.root, want)
 		}
 	})
@@ -195,11 +195,11 @@ func TestDotenvIsReadWithTheSitesRights(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newHackedFixture(t, mainSite+c.server+"}")
+			f := newHackedFixture(t, mainSite+c.server+"}")
 			cmd := exec.Command("sh", "-ec", "theirs=../../other/.env; install -o sys -m 600 .env $theirs; rm .env; "+c.script)
-			cmd.Dir = r.dir + "/releases/1"
+			cmd.Dir = f.dir + "/releases/1"
 			must(t, cmd.Run())
-			_, output := r.plan(t, "current", Options{RunAs: c.runAs})
+			_, output := f.plan(t, "current", Options{RunAs: c.runAs})
 			wantTexts(t, output, c.want)
 		})
 	}

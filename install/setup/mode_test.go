@@ -7,65 +7,65 @@ import (
 	"oncegate/config"
 )
 
-func (r fixture) configText(t *testing.T) string {
-	file, err := read(r.configFile())
+func (f fixture) configText(t *testing.T) string {
+	file, err := read(f.configFile())
 	must(t, err)
 	return file.Text
 }
 
 // apply plans init's changes for the app in folder, and writes the planned files.
-func (r fixture) apply(t *testing.T, folder string, o Options) *Plan {
+func (f fixture) apply(t *testing.T, folder string, o Options) *Plan {
 	t.Helper()
-	p, output := r.plan(t, folder, o)
+	p, output := f.plan(t, folder, o)
 	if p.Config == nil {
 		t.Fatalf("planning failed:\n%s", output)
 	}
-	r.writeFiles(t, p)
+	f.writeFiles(t, p)
 	return p
 }
 
 func TestModeChangesKeepEditsAndRestoreRouteModes(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	r.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
-	r.apply(t, "current", Options{Routes: []string{"shopify=/shopify"}})
-	edited := "# mode: mine\n\n" + r.configText(t) + "\n  new: {path: /new, provider: stripe, secrets: whsec_of_these_tests_only, mode: observe}   # not yet\n"
-	r.write(t, "etc/oncegate.yaml", edited)
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
+	f.apply(t, "current", Options{Routes: []string{"shopify=/shopify"}})
+	edited := "# mode: mine\n\n" + f.configText(t) + "\n  new: {path: /new, provider: stripe, secrets: whsec_of_these_tests_only, mode: observe}   # not yet\n"
+	f.write(t, "etc/oncegate.yaml", edited)
 	for _, step := range []struct {
 		mode config.Mode
 		want string
 	}{{"enforce", "inbox observe"}, {"off", "off off"}, {"off", "off off"}, {"enforce", "inbox observe"}, {"off", "off off"}, {"observe", "observe observe"}} {
-		routes := r.apply(t, "current", Options{Mode: step.mode}).Config.Routes
+		routes := f.apply(t, "current", Options{Mode: step.mode}).Config.Routes
 		if got := routes[0].ModeName() + " " + routes[1].ModeName(); got != step.want {
 			t.Errorf("after --mode %s, the routes are %s, want %s", step.mode, got, step.want)
 		}
 	}
-	if got := r.configText(t); got != edited {
+	if got := f.configText(t); got != edited {
 		t.Errorf("the file changed from\n%s\nto\n%s", edited, got)
 	}
 }
 
 func TestEditedTopLevelModeWarnsAboutRoutesLeftBehind(t *testing.T) {
 	const warning = "the top-level mode does not apply"
-	r := newFixture(t, mainSite+"}")
-	r.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
-	r.apply(t, "current", Options{Routes: []string{"shopify=/shopify"}})
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
+	f.apply(t, "current", Options{Routes: []string{"shopify=/shopify"}})
 	check := func(o Options, want bool) {
 		t.Helper()
-		if _, output := r.plan(t, "current", o); strings.Contains(output, warning) != want {
+		if _, output := f.plan(t, "current", o); strings.Contains(output, warning) != want {
 			t.Errorf("want a warning: %t; got:\n%s", want, output)
 		}
 	}
 	check(Options{}, false)
-	r.write(t, "etc/oncegate.yaml", strings.Replace(r.configText(t), "\nmode: observe", "\nmode: enforce", 1))
+	f.write(t, "etc/oncegate.yaml", strings.Replace(f.configText(t), "\nmode: observe", "\nmode: enforce", 1))
 	check(Options{}, true)
 	check(Options{Mode: config.ModeEnforce}, false)
 }
 
 func TestSwitchingOffDoesNotCountAsAnEdit(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	r.apply(t, "current", Options{})
-	r.apply(t, "current", Options{Mode: config.ModeOff})
-	if p := r.apply(t, "current", Options{Mode: config.ModeEnforce, Routes: []string{"stripe=/more"}}); len(p.NewlyEnforced) != 2 {
+	f := newFixture(t, mainSite+"}")
+	f.apply(t, "current", Options{})
+	f.apply(t, "current", Options{Mode: config.ModeOff})
+	if p := f.apply(t, "current", Options{Mode: config.ModeEnforce, Routes: []string{"stripe=/more"}}); len(p.NewlyEnforced) != 2 {
 		t.Errorf("newly enforced routes: %v, want two", p.NewlyEnforced)
 	}
 }

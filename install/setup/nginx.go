@@ -261,17 +261,17 @@ func innerArguments(args []string) (replaced []string) {
 // to. It adds directives so that the app sees the original X-Forwarded-For, and PHP sees the
 // public scheme and port. It adds only a kind of directive that the block already has, because
 // in nginx a block that has any stops inheriting its parent's.
-func (p *Plan) innerBlock(b directives) directives {
-	b = p.innerDirectives(b)
-	headers, params := b.Named("proxy_set_header"), b.Named("fastcgi_param")
+func (p *Plan) innerBlock(ds directives) directives {
+	ds = p.innerDirectives(ds)
+	headers, params := ds.Named("proxy_set_header"), ds.Named("fastcgi_param")
 	if _, set := lastValue(headers, "X-Forwarded-For"); headers != nil && !set {
-		b = append(b, directive{Name: "proxy_set_header", Args: []string{"X-Forwarded-For", originalFor}})
+		ds = append(ds, directive{Name: "proxy_set_header", Args: []string{"X-Forwarded-For", originalFor}})
 	}
 	if params == nil {
-		return b
+		return ds
 	}
 	if _, set := lastValue(params, "HTTP_X_FORWARDED_FOR"); !set {
-		b = append(b, directive{Name: "fastcgi_param", Args: []string{"HTTP_X_FORWARDED_FOR", originalFor, "if_not_empty"}})
+		ds = append(ds, directive{Name: "fastcgi_param", Args: []string{"HTTP_X_FORWARDED_FOR", originalFor, "if_not_empty"}})
 	}
 	public := p.Config.PublicURL
 	added := [][]string{{"SERVER_PORT", portOf(public)}, {"REQUEST_SCHEME", public.Scheme}}
@@ -282,10 +282,10 @@ func (p *Plan) innerBlock(b directives) directives {
 		value, set := lastValue(params, args[0])
 		sameInCopy := !strings.Contains(value, "$") || strings.HasPrefix(value, "$http_")
 		if !set || !sameInCopy {
-			b = append(b, directive{Name: "fastcgi_param", Args: args})
+			ds = append(ds, directive{Name: "fastcgi_param", Args: args})
 		}
 	}
-	return b
+	return ds
 }
 
 // lastValue returns the value that a list of directives gives to a header or a FastCGI parameter.
@@ -298,8 +298,8 @@ func lastValue(list directives, name string) (value string, set bool) {
 	return "", false
 }
 
-func (p *Plan) innerDirectives(b directives) (kept directives) {
-	for _, d := range b {
+func (p *Plan) innerDirectives(ds directives) (kept directives) {
+	for _, d := range ds {
 		switch {
 		case aboutConnection(d), d.File == p.host.snippet(), d.Name == "include" && d.Arg(0) == p.host.snippet():
 			continue

@@ -30,14 +30,14 @@ func newFixture(t *testing.T, http string) fixture {
 	dir, err := filepath.EvalSymlinks(testenv.Dir(t))
 	must(t, err)
 	must(t, os.Chmod(dir, 0o755)) // root reads the app's .env as another user
-	r := fixture{Host{ConfigDir: dir + "/etc", UnitDir: dir + "/units", Nginx: dir + "/nginx.conf", Pools: []string{dir + "/pool.conf"}}, dir}
-	r.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
-	r.write(t, "pool.conf", "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\nuser = nobody\n")
-	r.write(t, "releases/1/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only\n")
-	r.write(t, "releases/1/public/stripe-webhook.php", "php://input")
+	f := fixture{Host{ConfigDir: dir + "/etc", UnitDir: dir + "/units", Nginx: dir + "/nginx.conf", Pools: []string{dir + "/pool.conf"}}, dir}
+	f.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
+	f.write(t, "pool.conf", "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\nuser = nobody\n")
+	f.write(t, "releases/1/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only\n")
+	f.write(t, "releases/1/public/stripe-webhook.php", "php://input")
 	must(t, os.Symlink("releases/1", dir+"/current"))
 	must(t, os.Symlink("current/public", dir+"/html"))
-	return r
+	return f
 }
 
 func must(t *testing.T, err error) {
@@ -47,27 +47,27 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func (r fixture) write(t *testing.T, name, text string) {
-	must(t, put(filepath.Join(r.dir, name), content{Text: strings.ReplaceAll(text, "DIR", r.dir), Mode: 0o644}))
+func (f fixture) write(t *testing.T, name, text string) {
+	must(t, put(filepath.Join(f.dir, name), content{Text: strings.ReplaceAll(text, "DIR", f.dir), Mode: 0o644}))
 }
 
 // plan runs Host.Plan for the app in folder. It returns the plan, and one string with the
 // plan's diff, report and error. If there is no other route, it adds the fixture's PHP script.
-func (r fixture) plan(t *testing.T, folder string, o Options) (*Plan, string) {
-	o.Dir = filepath.Join(r.dir, folder)
+func (f fixture) plan(t *testing.T, folder string, o Options) (*Plan, string) {
+	o.Dir = filepath.Join(f.dir, folder)
 	if o.Kind == "" {
 		o.Kind = PHP
 	}
-	p, err := r.Plan(t.Context(), o)
+	p, err := f.Plan(t.Context(), o)
 	if errors.Is(err, errNoWebhook) && o.Kind == PHP {
 		o.Routes = []string{"stripe=/stripe-webhook.php"}
-		p, err = r.Plan(t.Context(), o)
+		p, err = f.Plan(t.Context(), o)
 	}
-	return p, strings.ReplaceAll(fmt.Sprintln(p.Diff(), p.Report, err), r.dir, "DIR")
+	return p, strings.ReplaceAll(fmt.Sprintln(p.Diff(), p.Report, err), f.dir, "DIR")
 }
 
 // writeFiles writes a plan's files without starting any service.
-func (r fixture) writeFiles(t *testing.T, p *Plan) {
+func (f fixture) writeFiles(t *testing.T, p *Plan) {
 	if p.Config == nil {
 		t.Fatalf("planning failed: %v", p.Report)
 	}
@@ -98,18 +98,18 @@ func TestOtherBlocksOfTheSite(t *testing.T) {
 	} {
 		t.Run(rules, func(t *testing.T) {
 			t.Parallel()
-			r := newFixture(t, mainSite+"location / { "+toPHP+"} }\nserver { root DIR/current/public; location / { "+rules+" } }")
-			p, output := r.plan(t, "current", Options{})
+			f := newFixture(t, mainSite+"location / { "+toPHP+"} }\nserver { root DIR/current/public; location / { "+rules+" } }")
+			p, output := f.plan(t, "current", Options{})
 			wantTexts(t, output, want)
-			r.writeFiles(t, p)
-			if _, again := r.plan(t, "current", Options{}); !strings.HasPrefix(again, " [") || !strings.Contains(again, want) {
+			f.writeFiles(t, p)
+			if _, again := f.plan(t, "current", Options{}); !strings.HasPrefix(again, " [") || !strings.Contains(again, want) {
 				t.Errorf("the second plan should have no diff and the same finding, got:\n%s", again)
 			}
 		})
 	}
 	t.Run("different block already includes the snippet", func(t *testing.T) {
-		r := newFixture(t, mainSite+"}\nserver { root DIR/current/public; include snippets/oncegate.conf; set $tenant b; }")
-		_, output := r.plan(t, "current", Options{})
+		f := newFixture(t, mainSite+"}\nserver { root DIR/current/public; include snippets/oncegate.conf; set $tenant b; }")
+		_, output := f.plan(t, "current", Options{})
 		wantTexts(t, output, "DIR/nginx.conf:3: this block", "remove the include")
 	})
 }
@@ -171,30 +171,30 @@ func TestSecretsOutliveTheRelease(t *testing.T) {
 }
 
 func TestAppLimit(t *testing.T) {
-	r := newFixture(t, mainSite+toPHP+"}")
-	_, output := r.plan(t, "current", Options{AppLimit: 10 * time.Second})
+	f := newFixture(t, mainSite+toPHP+"}")
+	_, output := f.plan(t, "current", Options{AppLimit: 10 * time.Second})
 	wantTexts(t, output, "+request_terminate_timeout = 10s", "+app_limit: 74s")
-	p, output := r.plan(t, "current", Options{})
+	p, output := f.plan(t, "current", Options{})
 	wantTexts(t, output, "+app_limit: 400s", "{app_limit DIR/pool.conf ok")
-	r.writeFiles(t, p)
-	written := p.Files[r.configFile()].Written.Text
+	f.writeFiles(t, p)
+	written := p.Files[f.configFile()].Written.Text
 	for _, edited := range []string{strings.Replace(written, "app_limit: 400s", "app_limit: 60s", 1), written + "    app_limit: 0s\n"} {
-		r.write(t, "etc/oncegate.yaml", edited)
-		_, output = r.plan(t, "current", Options{})
+		f.write(t, "etc/oncegate.yaml", edited)
+		_, output = f.plan(t, "current", Options{})
 		wantTexts(t, output, "{app_limit DIR/pool.conf error", "set app_limit: 400s")
 	}
-	r.write(t, "etc/oncegate.yaml", written+"    app_limit: 80s\n")
-	_, output = r.plan(t, "current", Options{})
+	f.write(t, "etc/oncegate.yaml", written+"    app_limit: 80s\n")
+	_, output = f.plan(t, "current", Options{})
 	wantTexts(t, output, "{app_limit DIR/pool.conf warning", "wait for a free worker", "set app_limit: 400s")
 }
 
 func TestStopTimeoutCoversDrain(t *testing.T) {
-	r := newFixture(t, mainSite+toPHP+"}")
-	p, output := r.plan(t, "current", Options{})
+	f := newFixture(t, mainSite+toPHP+"}")
+	p, output := f.plan(t, "current", Options{})
 	wantTexts(t, output, "+drain_timeout: 80s", "+TimeoutStopSec=110s", "+Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=110s")
-	r.writeFiles(t, p)
-	r.write(t, "etc/oncegate.yaml", p.Files[r.configFile()].Written.Text+"store_timeout: 25s\nlease: 5m\n")
-	_, output = r.plan(t, "current", Options{})
+	f.writeFiles(t, p)
+	f.write(t, "etc/oncegate.yaml", p.Files[f.configFile()].Written.Text+"store_timeout: 25s\nlease: 5m\n")
+	_, output = f.plan(t, "current", Options{})
 	wantTexts(t, output, "+TimeoutStopSec=115s", "+Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=115s")
 }
 
@@ -209,24 +209,24 @@ func TestUnitWithoutDropInCoversDrain(t *testing.T) {
 	}
 	gracePeriod := find("../../deploy/linux/oncegate.service", `ONCEGATE_TERMINATION_GRACE_PERIOD=\w+`)
 	wantTexts(t, find("../../deploy/linux/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(gracePeriod, "ONCEGATE_TERMINATION_GRACE_PERIOD"))
-	r := newFixture(t, mainSite+toPHP+"}")
-	p, _ := r.plan(t, "current", Options{AppLimit: time.Hour}) // gives the longest drain_timeout that init writes
-	r.writeFiles(t, p)
-	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../docs/guides/manual-setup.md", `(?s)version: 1\n.*?routes:\n`) +
+	f := newFixture(t, mainSite+toPHP+"}")
+	p, _ := f.plan(t, "current", Options{AppLimit: time.Hour}) // gives the longest drain_timeout that init writes
+	f.writeFiles(t, p)
+	for _, text := range []string{p.Files[f.configFile()].Written.Text, find("../../docs/guides/manual-setup.md", `(?s)version: 1\n.*?routes:\n`) +
 		"  stripe: {path: /hook, provider: stripe, secrets: whsec_of_these_tests_only}\n"} {
-		r.write(t, "etc/oncegate.yaml", text)
-		_, err := config.Load(config.Options{Path: r.configFile(), EnvFile: r.envFile(), Env: []string{gracePeriod}})
+		f.write(t, "etc/oncegate.yaml", text)
+		_, err := config.Load(config.Options{Path: f.configFile(), EnvFile: f.envFile(), Env: []string{gracePeriod}})
 		must(t, err)
 	}
 }
 
 func TestPoolInTwoFiles(t *testing.T) {
-	r := newFixture(t, mainSite+toPHP+"}")
-	r.write(t, "zz.conf", "[www]\nrequest_terminate_timeout = 600\n")
-	r.Pools = append(r.Pools, r.dir+"/zz.conf")
-	_, output := r.plan(t, "current", Options{})
+	f := newFixture(t, mainSite+toPHP+"}")
+	f.write(t, "zz.conf", "[www]\nrequest_terminate_timeout = 600\n")
+	f.Pools = append(f.Pools, f.dir+"/zz.conf")
+	_, output := f.plan(t, "current", Options{})
 	wantTexts(t, output, "+app_limit: 1400s")
-	_, output = r.plan(t, "current", Options{AppLimit: 10 * time.Second})
+	_, output = f.plan(t, "current", Options{AppLimit: 10 * time.Second})
 	wantTexts(t, output, "request_terminate_timeout = 600\n+request_terminate_timeout = 10s")
 }
 
@@ -239,20 +239,20 @@ func TestAppLimitWithoutAPoolIsUsedAsGiven(t *testing.T) {
 }
 
 func TestAdviceForAStockPoolWorksWithAnEditedConfiguration(t *testing.T) {
-	r := newAgentFixture(t, toPHP)
-	r.write(t, "php/8.2/fpm/php-fpm.conf", ";process_control_timeout = 0")
-	r.apply(t, "current", Options{})
-	r.write(t, "etc/oncegate.yaml", r.configText(t)+"# edited\n")
-	_, output := r.plan(t, "current", Options{})
+	f := newAgentFixture(t, toPHP)
+	f.write(t, "php/8.2/fpm/php-fpm.conf", ";process_control_timeout = 0")
+	f.apply(t, "current", Options{})
+	f.write(t, "etc/oncegate.yaml", f.configText(t)+"# edited\n")
+	_, output := f.plan(t, "current", Options{})
 	wantTexts(t, output, "no request_terminate_timeout", "--app-limit 90s", "no process_control_timeout")
-	_, output = r.plan(t, "current", Options{AppLimit: 90 * time.Second})
+	_, output = f.plan(t, "current", Options{AppLimit: 90 * time.Second})
 	wantTexts(t, output, "+request_terminate_timeout = 90s", "+app_limit: 600s", "www.conf ok")
 }
 
 func TestCopyKeepsTheSchemeAndPortThatTheSiteGivesPHP(t *testing.T) {
-	r := newFixture(t, "server { listen 8080; server_name shop.example; root DIR/current/public; "+toPHP+
+	f := newFixture(t, "server { listen 8080; server_name shop.example; root DIR/current/public; "+toPHP+
 		"fastcgi_param SERVER_PORT $server_port; fastcgi_param SERVER_PORT 443; fastcgi_param REQUEST_SCHEME $http_x_forwarded_proto; }")
-	p := r.apply(t, "current", Options{})
+	p := f.apply(t, "current", Options{})
 	if text := p.Files[p.innerFile()].Written.Text; strings.Contains(text, "SERVER_PORT 80") || strings.Contains(text, "REQUEST_SCHEME http") {
 		t.Errorf("the copy overrides the site's values:\n%s", text)
 	}
@@ -266,8 +266,8 @@ func TestCopyDoesNotReportItsOwnSchemeToTheApp(t *testing.T) {
 		{"443 ssl", "proxy_set_header X-Forwarded-Proto", "$http_x_forwarded_proto", "$http_x_forwarded_proto"},
 		{"80", "proxy_set_header X-Forwarded-Proto", "$proto", "$proto"},
 	} {
-		r := newFixture(t, fallback+"server { listen "+tt.listen+"; server_name shop.example; root DIR/current/public; "+tt.setting+" "+tt.value+"; }")
-		p := r.apply(t, "current", Options{})
+		f := newFixture(t, fallback+"server { listen "+tt.listen+"; server_name shop.example; root DIR/current/public; "+tt.setting+" "+tt.value+"; }")
+		p := f.apply(t, "current", Options{})
 		wantTexts(t, p.Files[p.innerFile()].Written.Text, tt.setting+" "+tt.want+";")
 	}
 }

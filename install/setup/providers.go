@@ -85,17 +85,17 @@ func (p *Plan) presets() ([]*provider.Preset, error) {
 
 // sender returns the preset of a webhook's sender, and the route settings that describe the
 // sender.
-func (p *Plan) sender(h phpapp.Webhook) (_ *provider.Preset, settings string, err error) {
-	if h.SignatureHeader != "" {
-		settings = fmt.Sprintf("    verify: {hmac: sha256, header: %q, format: \"{hex}\"}\n", h.SignatureHeader) +
+func (p *Plan) sender(w phpapp.Webhook) (_ *provider.Preset, settings string, err error) {
+	if w.SignatureHeader != "" {
+		settings = fmt.Sprintf("    verify: {hmac: sha256, header: %q, format: \"{hex}\"}\n", w.SignatureHeader) +
 			setting("    key: {digest: body}", "identical bodies count as one event; prefer an ID, such as {json: /id}")
-		return &provider.Preset{Title: "HMAC-SHA256 in the " + h.SignatureHeader + " header"}, settings, nil
+		return &provider.Preset{Title: "HMAC-SHA256 in the " + w.SignatureHeader + " header"}, settings, nil
 	}
-	preset, err := p.providers.Get(h.Provider)
-	if err != nil && h.TakesTurns {
-		p.note(doctor.Warning, "lock", h.Provider, "has no preset, so only identical requests take turns",
+	preset, err := p.providers.Get(w.Provider)
+	if err != nil && w.TakesTurns {
+		p.note(doctor.Warning, "lock", w.Provider, "has no preset, so only identical requests take turns",
 			"to make all requests about one order take turns, add a rule such as lock: {key: {form: order_id}} to the route")
-		return &provider.Preset{Title: h.Provider}, "", nil
+		return &provider.Preset{Title: w.Provider}, "", nil
 	}
-	return preset, "    provider: " + h.Provider + "\n", err
+	return preset, "    provider: " + w.Provider + "\n", err
 }

@@ -22,57 +22,57 @@ const fromFlag = "--route"
 func (p *Plan) parseRoute(route string, origins []*url.URL) (phpapp.Webhook, error) {
 	name, location, ok := strings.Cut(route, "=")
 	origin, path := config.CutOrigin(location)
-	h := phpapp.Webhook{Path: path, Source: fromFlag}
-	h.Provider, h.TakesTurns = config.CutTurns(name)
+	w := phpapp.Webhook{Path: path, Source: fromFlag}
+	w.Provider, w.TakesTurns = config.CutTurns(name)
 	if !ok || !strings.HasPrefix(path, "/") {
-		return h, errors.New("--route must be PROVIDER=URL, with the URL that you gave the provider, such as --route 'stripe=/?give-listener=stripe'")
+		return w, errors.New("--route must be PROVIDER=URL, with the URL that you gave the provider, such as --route 'stripe=/?give-listener=stripe'")
 	}
-	if _, err := p.providers.Get(h.Provider); err != nil && !h.TakesTurns {
-		return h, fmt.Errorf("--route %s: unknown provider; use a name from `oncegate providers` or a provider file such as acme.yaml; "+
+	if _, err := p.providers.Get(w.Provider); err != nil && !w.TakesTurns {
+		return w, fmt.Errorf("--route %s: unknown provider; use a name from `oncegate providers` or a provider file such as acme.yaml; "+
 			"if the app verifies this sender itself, use --route %s:turns=URL to make its requests only take turns", name, name)
 	}
 	if origin == "" {
-		return h, nil
+		return w, nil
 	}
 	if p.isMultisite() {
-		return h, fmt.Errorf("--route %s: every site of a WordPress multisite gets this route, so remove the site's address from the URL", name)
+		return w, fmt.Errorf("--route %s: every site of a WordPress multisite gets this route, so remove the site's address from the URL", name)
 	}
 	given, ok := config.ParseOrigin(origin)
 	if !ok || !slices.ContainsFunc(origins, func(u *url.URL) bool { return strings.EqualFold(u.Hostname(), given.Hostname()) }) {
-		return h, fmt.Errorf("--route %s: the URL does not belong to %s; check the app's folder, or name the site with --public", name, origins[0])
+		return w, fmt.Errorf("--route %s: the URL does not belong to %s; check the app's folder, or name the site with --public", name, origins[0])
 	}
-	return h, nil
+	return w, nil
 }
 
-// replace returns hooks with h at the end, and without the webhooks that h replaces. h keeps the
+// replace returns hooks with w at the end, and without the webhooks that w replaces. w keeps the
 // name of a replaced route, because the route's claims are stored under it.
-func (p *Plan) replace(hooks []phpapp.Webhook, h phpapp.Webhook) []phpapp.Webhook {
+func (p *Plan) replace(hooks []phpapp.Webhook, w phpapp.Webhook) []phpapp.Webhook {
 	hooks = slices.DeleteFunc(hooks, func(earlier phpapp.Webhook) bool {
-		if !replaces(h, earlier) {
+		if !replaces(w, earlier) {
 			return false
 		}
-		p.moveNames(earlier.Path, h.Path)
+		p.moveNames(earlier.Path, w.Path)
 		return true
 	})
-	return append(hooks, h)
+	return append(hooks, w)
 }
 
-// replaces reports whether h is another spelling of an earlier webhook's URL, or covers that URL
+// replaces reports whether w is another spelling of an earlier webhook's URL, or covers that URL
 // with a wildcard.
-func replaces(h, earlier phpapp.Webhook) bool {
-	if h.Path == earlier.Path {
+func replaces(w, earlier phpapp.Webhook) bool {
+	if w.Path == earlier.Path {
 		return true
 	}
-	if h.Source != fromFlag {
+	if w.Source != fromFlag {
 		return false
 	}
-	if prefix, _ := phpapp.Prefix(h.Path); prefix != "" {
-		return earlier.Source == fromFlag && earlier.Provider == h.Provider && strings.HasPrefix(earlier.Path, prefix)
+	if prefix, _ := phpapp.Prefix(w.Path); prefix != "" {
+		return earlier.Source == fromFlag && earlier.Provider == w.Provider && strings.HasPrefix(earlier.Path, prefix)
 	}
-	if isWooCommerceStripe(h) && earlier.Path == phpapp.WooCommerceStripe {
+	if isWooCommerceStripe(w) && earlier.Path == phpapp.WooCommerceStripe {
 		return true
 	}
-	pattern := routing.ParseURL(h.Path, nil)
+	pattern := routing.ParseURL(w.Path, nil)
 	forms := append(pattern.EquivalentURLForms(), pattern.URLForm())
 	return slices.ContainsFunc(forms, func(form routing.URLForm) bool { return form.Accepts(earlier.Path, nil) })
 }
@@ -90,18 +90,18 @@ func (p *Plan) moveNames(from, to string) {
 }
 
 // skip reports that a webhook cannot get a route. That is an error if the user asked for the route.
-func (p *Plan) skip(h phpapp.Webhook, problem, advice string) error {
-	if h.Source == fromFlag {
-		pattern := routing.ParseURL(h.Path, nil) // its text omits the values that may be secret
-		return fmt.Errorf("nothing was changed, because the --route for %q cannot be installed: %s; %s", address(h.Hosts, pattern.String()), problem, advice)
+func (p *Plan) skip(w phpapp.Webhook, problem, advice string) error {
+	if w.Source == fromFlag {
+		pattern := routing.ParseURL(w.Path, nil) // its text omits the values that may be secret
+		return fmt.Errorf("nothing was changed, because the --route for %q cannot be installed: %s; %s", address(w.Hosts, pattern.String()), problem, advice)
 	}
-	p.note(doctor.Warning, "webhook", address(h.Hosts, h.Path), "skipped: "+problem, advice)
+	p.note(doctor.Warning, "webhook", address(w.Hosts, w.Path), "skipped: "+problem, advice)
 	return nil
 }
 
 // noteFixedValues warns about the parts of a pasted URL that may differ in the next delivery.
-func (p *Plan) noteFixedValues(h phpapp.Webhook, route *config.Route) {
-	if h.Source != fromFlag {
+func (p *Plan) noteFixedValues(w phpapp.Webhook, route *config.Route) {
+	if w.Source != fromFlag {
 		return
 	}
 	pattern := route.Pattern

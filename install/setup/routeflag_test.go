@@ -24,13 +24,13 @@ func TestRouteIsThePastedURL(t *testing.T) {
 		"https://shop.example/index.php?route=payment/stripe/webhook": "/index.php?route=payment/stripe/webhook",
 		"https://SHOP.example?pay=stripe&order=*":                     "/?pay=stripe",
 	} {
-		r := newFixture(t, mainSite+"}")
-		p := r.apply(t, "current", Options{Routes: []string{"stripe=" + pasted}})
+		f := newFixture(t, mainSite+"}")
+		p := f.apply(t, "current", Options{Routes: []string{"stripe=" + pasted}})
 		if got := routesOf(p); got != "stripe="+want {
 			t.Errorf("%s: the routes are %s, want stripe=%s", pasted, got, want)
 		}
 		wantTexts(t, fmt.Sprint(p.Report), "the app must keep verifying")
-		if diff := r.apply(t, "current", Options{}).Diff(); diff != "" {
+		if diff := f.apply(t, "current", Options{}).Diff(); diff != "" {
 			t.Errorf("%s: the second run changed:\n%s", pasted, diff)
 		}
 	}
@@ -50,8 +50,8 @@ func TestRouteThatCannotBeInstalledIsAnError(t *testing.T) {
 		"no good:turns=/hook":                      "route names must be",
 		"stripe=/stripe-webhook.php?version=2&a=b": "is also used by route stripe",
 	} {
-		r := newFixture(t, mainSite+"}")
-		_, err := r.Plan(t.Context(), Options{Kind: PHP, Dir: r.dir + "/current", Routes: []string{"stripe=/stripe-webhook.php", route}})
+		f := newFixture(t, mainSite+"}")
+		_, err := f.Plan(t.Context(), Options{Kind: PHP, Dir: f.dir + "/current", Routes: []string{"stripe=/stripe-webhook.php", route}})
 		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "s3cret") || strings.Contains(got, "\x1b") {
 			t.Errorf("%q: got the error %q, want %q in it", route, got, want)
 		}
@@ -59,9 +59,9 @@ func TestRouteThatCannotBeInstalledIsAnError(t *testing.T) {
 }
 
 func TestScriptsAreOnlySuggested(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	r.write(t, "current/public/catalog/controller/payment/stripe_webhook.php", "class Stripe { function webhook() { file_get_contents('php://input'); } }")
-	p, err := r.Plan(t.Context(), Options{Kind: PHP, Dir: r.dir + "/current"})
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/public/catalog/controller/payment/stripe_webhook.php", "class Stripe { function webhook() { file_get_contents('php://input'); } }")
+	p, err := f.Plan(t.Context(), Options{Kind: PHP, Dir: f.dir + "/current"})
 	wantTexts(t, fmt.Sprint(err), "found no webhook to protect")
 	wantTexts(t, fmt.Sprint(p.Report), "if this is the URL that you gave a provider", "--route stripe=/stripe-webhook.php")
 }
@@ -71,11 +71,11 @@ func TestWildcardReplacesThePastedValueAndKeepsTheClaims(t *testing.T) {
 		{"/?listener=stripe&order=1001", "with order=* in its place", "/?listener=stripe&order=*", "stripe=/?listener=stripe"},
 		{"/pay/notify/1001", "if 1001 changes with each order", "/pay/notify/*", "stripe=/pay/notify/"},
 	} {
-		r := newFixture(t, mainSite+"}")
-		p := r.apply(t, "current", Options{Routes: []string{"stripe=" + c.pasted}})
+		f := newFixture(t, mainSite+"}")
+		p := f.apply(t, "current", Options{Routes: []string{"stripe=" + c.pasted}})
 		wantTexts(t, fmt.Sprint(p.Report), c.warning)
 		for _, o := range []Options{{Routes: []string{"stripe=" + c.corrected}}, {}} {
-			p = r.apply(t, "current", o)
+			p = f.apply(t, "current", o)
 			if got := routesOf(p); got != c.want {
 				t.Errorf("after %s, the routes are %s, want %s", c.corrected, got, c.want)
 			}
@@ -88,21 +88,21 @@ func TestWildcardReplacesThePastedValueAndKeepsTheClaims(t *testing.T) {
 
 func TestPastedURLReplacesThePluginsRoute(t *testing.T) {
 	for _, pasted := range []string{"/?wc-api=wc_stripe", "https://shop.example/index.php?wc-api=wc_stripe", "/wc-api/wc_stripe/"} {
-		r := newFixture(t, mainSite+"}")
-		r.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/index.php", "<?php")
-		r.apply(t, "current", Options{Kind: WordPress})
-		p := r.apply(t, "current", Options{Kind: WordPress, Routes: []string{"stripe=" + pasted}})
+		f := newFixture(t, mainSite+"}")
+		f.write(t, "current/public/wp-content/plugins/woocommerce-gateway-stripe/index.php", "<?php")
+		f.apply(t, "current", Options{Kind: WordPress})
+		p := f.apply(t, "current", Options{Kind: WordPress, Routes: []string{"stripe=" + pasted}})
 		if len(p.Config.Routes) != 1 || p.Config.Routes[0].Name != "stripe" {
 			t.Errorf("%s: the routes are %s, want only stripe", pasted, routesOf(p))
 		}
-		wantTexts(t, r.configText(t), "success: [200]")
+		wantTexts(t, f.configText(t), "success: [200]")
 	}
 }
 
 func TestTurnsNeedNoSecretOrPreset(t *testing.T) {
-	r := newAgentFixture(t, toPHP)
-	r.write(t, "current/.env", "")
-	p := r.apply(t, "current", enforcing("stripe:turns=/tenants/*", "acme:turns=/index.php?route=payment/acme/callback", "shopify:turns=/shopify"))
+	f := newAgentFixture(t, toPHP)
+	f.write(t, "current/.env", "")
+	p := f.apply(t, "current", enforcing("stripe:turns=/tenants/*", "acme:turns=/index.php?route=payment/acme/callback", "shopify:turns=/shopify"))
 	wantRoutes(t, p, "enforce off retry, enforce off retry, enforce off retry")
 	for _, route := range p.Config.Routes {
 		if route.Run != config.RunTurns {
@@ -130,9 +130,9 @@ func TestScriptThatSleepsGetsNoLock(t *testing.T) {
 		"if ($type == 'updated') sleep(2);": false, `\usleep (500);`: false,
 		"// sleep(2);": true, "/* sleep(2);\n*/": true, "$device->sleep(); $asleep = is_sleep(1);": true,
 	} {
-		r := newFixture(t, mainSite+"}")
-		r.write(t, "current/public/stripe-webhook.php", "<?php "+source)
-		p := r.apply(t, "current", Options{Mode: config.ModeEnforce})
+		f := newFixture(t, mainSite+"}")
+		f.write(t, "current/public/stripe-webhook.php", "<?php "+source)
+		p := f.apply(t, "current", Options{Mode: config.ModeEnforce})
 		if got := p.Config.Routes[0].Ordering != nil; got != wantLock {
 			t.Errorf("%s: the route has a lock: %t, want %t", source, got, wantLock)
 		}

@@ -133,14 +133,14 @@ func TestSiblingEventsCreateOneOrder(t *testing.T) {
 // initConfigFor plans init for one provider. It returns a function that loads the resulting
 // configuration, with lockLine in place of "lock: auto" and with timeouts that suit a busy machine.
 func initConfigFor(t *testing.T, name string) func(lockLine string) *config.Config {
-	r := newFixture(t, mainSite+"}")
+	f := newFixture(t, mainSite+"}")
 	env := strings.ToUpper(strings.ReplaceAll(name, "-", "_")) + "_WEBHOOK_SECRET=5d41402abc4b2a76b9719d911017c592\n"
 	if name == "paypal" {
 		env = "PAYPAL_WEBHOOK_ID=9XL90610J3647323C\n"
 	}
-	r.write(t, "current/.env", env)
-	p := r.apply(t, "current", Options{Mode: config.ModeEnforce, Routes: []string{name + "=/hook"}})
-	text := r.configText(t)
+	f.write(t, "current/.env", env)
+	p := f.apply(t, "current", Options{Mode: config.ModeEnforce, Routes: []string{name + "=/hook"}})
+	text := f.configText(t)
 	if name == "paypal" {
 		key, err := signing.NewTestKey(p.Config.Routes[0].Preset.Verify)
 		must(t, err)

@@ -84,8 +84,8 @@ func (s site) proxiedPorts() (ports []string) {
 	return ports
 }
 
-func filter(b directives, keep func(directive) bool) (kept directives) {
-	for _, d := range b {
+func filter(ds directives, keep func(directive) bool) (kept directives) {
+	for _, d := range ds {
 		if keep(d) {
 			kept = append(kept, d)
 		}
@@ -165,10 +165,10 @@ func rank(server directive, host string) (n int) {
 	return n
 }
 
-// rules returns the directives in b that control access or that select and configure the
+// rules returns the directives in ds that control access or that select and configure the
 // app, together with their enclosing blocks.
-func rules(b directives) (found directives) {
-	for _, d := range b {
+func rules(ds directives) (found directives) {
+	for _, d := range ds {
 		family, _, _ := strings.Cut(d.Name, "_")
 		d.Block = rules(d.Block)
 		switch {

@@ -8,8 +8,8 @@ import (
 func TestBlockThatProxiesToThePHPBlockIsLeftAlone(t *testing.T) {
 	const back = "upstream back { server 127.0.0.1:8080; }\nserver { listen 8080; server_name shop.example; root DIR/current/public; " + toPHP + "}"
 	for _, target := range []string{"127.0.0.1:8080", "127.0.0.1:6081", "back"} {
-		r := newFixture(t, mainSite+"location / { proxy_pass http://"+target+"; } }"+back)
-		_, output := r.plan(t, "current", Options{})
+		f := newFixture(t, mainSite+"location / { proxy_pass http://"+target+"; } }"+back)
+		_, output := f.plan(t, "current", Options{})
 		wantTexts(t, output, "proxies to DIR/nginx.conf:3", "+public_url: https://shop.example", "{app_limit DIR/pool.conf ok")
 	}
 	_, output := newFixture(t, mainSite+"location / { proxy_pass http://127.0.0.1:8000; } }"+back).plan(t, "current", Options{})
@@ -26,14 +26,14 @@ func TestProxyingBlockWithoutRoot(t *testing.T) {
 		"another app's root":    {more: "root DIR/other;", public: "https://shop.example", want: missing},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newFixture(t, "server { server_name shop.example; location / { proxy_pass http://127.0.0.1:8080; } "+c.more+" }")
-			r.Apache = r.dir + "/apache"
-			r.write(t, "apache/sites-enabled/shop.conf", c.apache)
-			r.write(t, "other/index.php", "<?php")
-			_, output := r.plan(t, "current", Options{Public: c.public})
+			f := newFixture(t, "server { server_name shop.example; location / { proxy_pass http://127.0.0.1:8080; } "+c.more+" }")
+			f.Apache = f.dir + "/apache"
+			f.write(t, "apache/sites-enabled/shop.conf", c.apache)
+			f.write(t, "other/index.php", "<?php")
+			_, output := f.plan(t, "current", Options{Public: c.public})
 			wantTexts(t, output, c.want)
 			if c.want != missing {
-				if again := r.apply(t, "current", Options{Public: c.public}); again.Diff() == "" || r.apply(t, "current", Options{}).Diff() != "" {
+				if again := f.apply(t, "current", Options{Public: c.public}); again.Diff() == "" || f.apply(t, "current", Options{}).Diff() != "" {
 					t.Error("only the first run should change files")
 				}
 			}
@@ -46,14 +46,14 @@ func TestSitesShareNoPortsSecretsOrClaims(t *testing.T) {
 	for _, name := range names {
 		servers += "server { server_name " + name + ".example; root DIR/" + name + "; }\n"
 	}
-	r := newFixture(t, servers)
+	f := newFixture(t, servers)
 	for _, name := range names {
-		r.write(t, name+"/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_the_site_named_"+name)
-		r.write(t, name+"/stripe-webhook.php", "php://input")
+		f.write(t, name+"/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_the_site_named_"+name)
+		f.write(t, name+"/stripe-webhook.php", "php://input")
 	}
 	used := map[string]bool{}
 	for _, name := range names[:3] {
-		p := r.apply(t, name, Options{})
+		p := f.apply(t, name, Options{})
 		secret := readSecret(p.host.secretFile(stripeVariable))
 		c := p.Config
 		for _, value := range []string{c.Listen, c.Upstream.Address, c.Health, c.Admin, c.Store.Path, c.Namespace, secret} {
@@ -64,11 +64,11 @@ func TestSitesShareNoPortsSecretsOrClaims(t *testing.T) {
 		}
 	}
 	for _, name := range names[:3] {
-		if diff := r.apply(t, name, Options{}).Diff(); diff != "" {
+		if diff := f.apply(t, name, Options{}).Diff(); diff != "" {
 			t.Errorf("the second run for site %s changed:\n%s", name, diff)
 		}
 	}
-	if _, output := r.plan(t, "d", Options{Public: "https://b.example"}); !strings.Contains(output, "already set up") {
+	if _, output := f.plan(t, "d", Options{Public: "https://b.example"}); !strings.Contains(output, "already set up") {
 		t.Errorf("two apps got the same name:\n%s", output)
 	}
 }
@@ -83,18 +83,18 @@ func TestOpenApachePortIsReported(t *testing.T) {
 		"Listen 127.0.0.1:8080 http\n<VirtualHost *>" + body:        false,
 		"Listen [::1]:8080\nListen 81\n<VirtualHost *:8080>" + body: false,
 	} {
-		r := newAgentFixture(t, toApache)
-		r.write(t, vhostFile, text)
-		if _, output := r.plan(t, "current", Options{}); strings.Contains(output, "bypasses nginx and oncegate") != want {
+		f := newAgentFixture(t, toApache)
+		f.write(t, vhostFile, text)
+		if _, output := f.plan(t, "current", Options{}); strings.Contains(output, "bypasses nginx and oncegate") != want {
 			t.Errorf("%q: want a warning = %t", text, want)
 		}
 	}
 }
 
 func TestMissingApacheErrorPageIsReported(t *testing.T) {
-	r := newAgentFixture(t, toApache)
-	r.write(t, vhostFile, vhostText+"</VirtualHost>")
-	r.write(t, "current/public/.htaccess", "ErrorDocument 503 /503.shtml\n")
-	_, output := r.plan(t, "current", Options{})
+	f := newAgentFixture(t, toApache)
+	f.write(t, vhostFile, vhostText+"</VirtualHost>")
+	f.write(t, "current/public/.htaccess", "ErrorDocument 503 /503.shtml\n")
+	_, output := f.plan(t, "current", Options{})
 	wantTexts(t, output, "ErrorDocument 503 default")
 }

@@ -65,14 +65,14 @@ func (p *Plan) copies() (current, wanted directives, err error) {
 	return current, wanted, cmp.Or(readErr, textErr, currentErr, wantedErr)
 }
 
-// codeRules returns the directives in b that decide which code handles a webhook.
-func (p *Plan) codeRules(b directives) string {
+// codeRules returns the directives in ds that decide which code handles a webhook.
+func (p *Plan) codeRules(ds directives) string {
 	paths := []string{"/index.php"}
 	for _, route := range p.Config.Routes {
 		paths = append(paths, route.Path, route.AgentPath())
 	}
 	// A webhook can also reach the locations that these directives name.
-	for _, d := range slices.Concat(b.All().Named("try_files"), b.All().Named("rewrite")) {
+	for _, d := range slices.Concat(ds.All().Named("try_files"), ds.All().Named("rewrite")) {
 		for i := range d.Args {
 			target, _, _ := strings.Cut(d.Arg(i), "?")
 			if strings.HasPrefix(target, "@") || strings.HasSuffix(target, ".php") {
@@ -87,14 +87,14 @@ func (p *Plan) codeRules(b directives) string {
 		return err != nil || slices.ContainsFunc(paths, pattern.MatchString) || slices.ContainsFunc(p.Config.Routes, belowPrefix)
 	}
 	choosesCode := []string{"root", "alias", "try_files", "rewrite", "include", "return", "fastcgi_pass", "fastcgi_param", "proxy_pass", "proxy_set_header", "set"}
-	return within(b, func(d directive) bool { return d.Name != "location" || mayServeWebhook(d) }, func(d directive) bool {
+	return within(ds, func(d directive) bool { return d.Name != "location" || mayServeWebhook(d) }, func(d directive) bool {
 		return slices.Contains(choosesCode, d.Name)
 	}).Format("")
 }
 
-// accessRules returns the directives in b that decide who may send a request.
-func accessRules(b directives) directives {
-	return within(b, func(directive) bool { return true }, func(d directive) bool {
+// accessRules returns the directives in ds that decide who may send a request.
+func accessRules(ds directives) directives {
+	return within(ds, func(directive) bool { return true }, func(d directive) bool {
 		family, _, _ := strings.Cut(d.Name, "_")
 		denies := d.Name == "return" && strings.HasPrefix(d.Arg(0), "4")
 		return denies || slices.Contains([]string{"allow", "deny", "auth", "satisfy", "internal"}, family)
@@ -103,8 +103,8 @@ func accessRules(b directives) directives {
 
 // within returns the directives that keep selects, with their enclosing blocks. It skips the blocks
 // for which enter returns false.
-func within(b directives, enter, keep func(directive) bool) (found directives) {
-	for _, d := range filter(b, enter) {
+func within(ds directives, enter, keep func(directive) bool) (found directives) {
+	for _, d := range filter(ds, enter) {
 		d.Block = within(d.Block, enter, keep)
 		if d.Block != nil || keep(d) {
 			found = append(found, d)

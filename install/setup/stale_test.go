@@ -23,13 +23,13 @@ func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
 		"another root":                          {"current/public", "next/public", "next", "failure"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newFixture(t, mainSite+toPHP+"}")
-			must(t, os.CopyFS(r.dir+"/next", os.DirFS(r.dir+"/current")))
-			p, _ := r.plan(t, "current", Options{})
-			r.writeFiles(t, p)
+			f := newFixture(t, mainSite+toPHP+"}")
+			must(t, os.CopyFS(f.dir+"/next", os.DirFS(f.dir+"/current")))
+			p, _ := f.plan(t, "current", Options{})
+			f.writeFiles(t, p)
 			check := func(want string) (nextStep string) {
 				t.Helper()
-				sites, err := r.Sites()
+				sites, err := f.Sites()
 				must(t, err)
 				got, problems := "current", sites[0].Check(p.Config)
 				for _, problem := range problems {
@@ -42,14 +42,14 @@ func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
 				return nextStep
 			}
 
-			conf, err := read(r.Nginx)
+			conf, err := read(f.Nginx)
 			must(t, err)
-			r.write(t, "nginx.conf", strings.Replace(conf.Text, c.from, c.to, 1))
+			f.write(t, "nginx.conf", strings.Replace(conf.Text, c.from, c.to, 1))
 			if nextStep := check(c.want); c.folder == "next" {
-				wantTexts(t, nextStep, "--php "+r.dir+"/next --apply")
+				wantTexts(t, nextStep, "--php "+f.dir+"/next --apply")
 			}
-			p, _ = r.plan(t, c.folder, Options{})
-			r.writeFiles(t, p)
+			p, _ = f.plan(t, c.folder, Options{})
+			f.writeFiles(t, p)
 			check("current")
 		})
 	}

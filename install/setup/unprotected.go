@@ -12,13 +12,13 @@ import (
 )
 
 // routeAdvice tells the user how to add a route for a webhook.
-func routeAdvice(h phpapp.Webhook) string {
-	path := h.Path
+func routeAdvice(w phpapp.Webhook) string {
+	path := w.Path
 	if !plainPath.MatchString(path) {
 		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'" // root will paste this text from the app into a shell
 	}
-	advice := "add --route " + cmp.Or(h.Provider, "PROVIDER") + "=" + path
-	if h.Provider == "" {
+	advice := "add --route " + cmp.Or(w.Provider, "PROVIDER") + "=" + path
+	if w.Provider == "" {
 		advice += ", where PROVIDER is a name from `oncegate providers`, a provider file, or NAME:turns to leave verification to the app"
 	}
 	return advice
@@ -27,20 +27,20 @@ func routeAdvice(h phpapp.Webhook) string {
 // withoutUncertain removes the paths that only resemble webhooks, and warns about each. Enforcing
 // one to which browsers return after a payment would break that page.
 func (p *Plan) withoutUncertain(hooks []phpapp.Webhook) []phpapp.Webhook {
-	return slices.DeleteFunc(hooks, func(h phpapp.Webhook) bool {
-		if h.Uncertain {
-			p.note(doctor.Warning, "webhook", h.Path, "may be a webhook, and is NOT protected ("+h.Source+")",
-				"if this is the URL that you gave a provider, and browsers do not visit it, "+routeAdvice(h))
+	return slices.DeleteFunc(hooks, func(w phpapp.Webhook) bool {
+		if w.Uncertain {
+			p.note(doctor.Warning, "webhook", w.Path, "may be a webhook, and is NOT protected ("+w.Source+")",
+				"if this is the URL that you gave a provider, and browsers do not visit it, "+routeAdvice(w))
 		}
-		return h.Uncertain
+		return w.Uncertain
 	})
 }
 
 // noteUnusedSecrets warns about the signing secrets of providers for which no webhook was found.
 func (p *Plan) noteUnusedSecrets(hooks []phpapp.Webhook, presets []*provider.Preset) {
 	var known []string
-	for _, h := range hooks {
-		known = append(known, p.secretVariables(h)...)
+	for _, w := range hooks {
+		known = append(known, p.secretVariables(w)...)
 	}
 	for _, preset := range presets {
 		for _, variable := range phpapp.SecretVariables(preset, p.env) {
@@ -62,9 +62,9 @@ func (p *Plan) noteMissingRoutes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, h := range p.detectWebhooks(ctx, presets) {
-		if !hasRoute(p.Config, h.Path) {
-			p.note(doctor.Warning, "webhook", h.Path, "may be a webhook, and has no route ("+h.Source+")",
+	for _, w := range p.detectWebhooks(ctx, presets) {
+		if !hasRoute(p.Config, w.Path) {
+			p.note(doctor.Warning, "webhook", w.Path, "may be a webhook, and has no route ("+w.Source+")",
 				"if a provider calls it and browsers do not, add a route to "+p.host.configFile()+" and run init again")
 		}
 	}

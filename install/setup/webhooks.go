@@ -39,29 +39,29 @@ func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp
 		return nil, err
 	}
 	found := p.detectWebhooks(ctx, presets)
-	for i, h := range found {
+	for i, w := range found {
 		// A Laravel route such as /webhook/{configKey?} also serves longer paths. Warn about
 		// them instead of covering them all with path_prefix, because each may have a
 		// different secret.
-		if h.Optional != "" && !h.Uncertain {
-			p.note(doctor.Warning, "webhook", h.Path+h.Optional, "the paths below "+h.Path+" are NOT protected automatically, because each may have its own secret",
-				"add each path that a provider calls, such as --route "+cmp.Or(h.Provider, "PROVIDER")+"="+h.Path+"/connect")
+		if w.Optional != "" && !w.Uncertain {
+			p.note(doctor.Warning, "webhook", w.Path+w.Optional, "the paths below "+w.Path+" are NOT protected automatically, because each may have its own secret",
+				"add each path that a provider calls, such as --route "+cmp.Or(w.Provider, "PROVIDER")+"="+w.Path+"/connect")
 		}
-		if h.Provider == "mollie" && p.secretVariables(h) == nil {
+		if w.Provider == "mollie" && p.secretVariables(w) == nil {
 			found[i].Provider = "mollie-classic" // Mollie's classic webhooks are unsigned
 		}
 	}
 	for _, route := range p.Routes {
-		h, err := p.parseRoute(route, origins)
+		w, err := p.parseRoute(route, origins)
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, h)
+		found = append(found, w)
 	}
-	for _, h := range found {
-		samePath := func(earlier phpapp.Webhook) bool { return earlier.Path == h.Path }
-		if !h.Uncertain || !slices.ContainsFunc(hooks, samePath) {
-			hooks = p.replace(hooks, h)
+	for _, w := range found {
+		samePath := func(earlier phpapp.Webhook) bool { return earlier.Path == w.Path }
+		if !w.Uncertain || !slices.ContainsFunc(hooks, samePath) {
+			hooks = p.replace(hooks, w)
 		}
 	}
 	p.findSleepers(ctx, hooks)
@@ -75,8 +75,8 @@ func (p *Plan) findSleepers(ctx context.Context, hooks []phpapp.Webhook) {
 	if p.Kind == Laravel {
 		sleeps = phpapp.Laravel{Dir: p.Dir, PHP: p.php}.Sleepers(ctx)
 	}
-	for i, h := range hooks {
-		path, _, _ := strings.Cut(h.Path, "?")
+	for i, w := range hooks {
+		path, _, _ := strings.Cut(w.Path, "?")
 		hooks[i].Sleeps = sleeps(path)
 	}
 }
@@ -91,17 +91,17 @@ func (p *Plan) checkLaravel(ctx context.Context, hooks []phpapp.Webhook, public 
 		p.note(doctor.Skipped, "laravel", p.Dir, "could not check the queue, CSRF and TrustProxies settings: "+err.Error(), "")
 		return
 	}
-	for _, h := range hooks {
-		if !slices.Contains(s.CSRF, h.Path+h.Optional) {
+	for _, w := range hooks {
+		if !slices.Contains(s.CSRF, w.Path+w.Optional) {
 			continue
 		}
-		if h.Provider == "" {
+		if w.Provider == "" {
 			// This may be a form that manages webhooks, which must keep its protection.
-			p.note(doctor.Warning, "csrf", h.Path, "requires a CSRF token, so if a provider calls it, every delivery fails with status 419", "")
+			p.note(doctor.Warning, "csrf", w.Path, "requires a CSRF token, so if a provider calls it, every delivery fails with status 419", "")
 			continue
 		}
-		except := routeParameter.ReplaceAllString(h.Path[1:]+strings.TrimPrefix(h.Optional, "/"), "*")
-		p.note(doctor.Error, "csrf", h.Path, "requires a CSRF token, so every delivery fails with status 419",
+		except := routeParameter.ReplaceAllString(w.Path[1:]+strings.TrimPrefix(w.Optional, "/"), "*")
+		p.note(doctor.Error, "csrf", w.Path, "requires a CSRF token, so every delivery fails with status 419",
 			fmt.Sprintf("add '%s' to $except in VerifyCsrfToken; since Laravel 11, to validateCsrfTokens(except: [...]) in bootstrap/app.php", except))
 	}
 	if s.RetryAfter > 0 && s.RetryAfter <= s.Timeout {

@@ -14,13 +14,13 @@ import (
 // newLaravelFixture returns a host with the end-to-end tests' Laravel app. routes replaces the
 // app's routes that have no middleware.
 func newLaravelFixture(t *testing.T, routes string) fixture {
-	r := newFixture(t, mainSite+toPHP+"}")
-	app := r.dir + "/releases/1"
+	f := newFixture(t, mainSite+toPHP+"}")
+	app := f.dir + "/releases/1"
 	must(t, os.CopyFS(app, os.DirFS("../../e2e/testdata/app")))
 	must(t, os.MkdirAll(app+"/bootstrap/cache", 0o777))
 	must(t, os.Chmod(app+"/bootstrap/cache", 0o777))
-	r.write(t, "current/routes/webhooks.php", `<?php use Illuminate\Support\Facades\Route; $ok = fn () => 'ok'; `+routes)
-	return r
+	f.write(t, "current/routes/webhooks.php", `<?php use Illuminate\Support\Facades\Route; $ok = fn () => 'ok'; `+routes)
+	return f
 }
 
 const stripeRoute = `Route::post('stripe/webhook', $ok);`
@@ -36,7 +36,7 @@ func webhookAdvice(p *Plan, path string) (advice string) {
 }
 
 func TestLikelyWebhooksAreListedWithTheirFlag(t *testing.T) {
-	r := newLaravelFixture(t, stripeRoute+`
+	f := newLaravelFixture(t, stripeRoute+`
 Route::post('api/payment-callback', $ok);
 Route::post('slack/events', $ok);
 Route::any('pay/razorpay', $ok);
@@ -52,8 +52,8 @@ Route::post('request-a-callback', $ok)->middleware('web');
 Route::get('login/github/callback', $ok)->middleware('web');
 Route::post('admin/stripe/webhooks', $ok)->middleware(['web', 'auth']);
 Route::post('api/email/resend', $ok);`)
-	p, output := r.plan(t, "current", Options{Kind: Laravel})
-	r.writeFiles(t, p)
+	p, output := f.plan(t, "current", Options{Kind: Laravel})
+	f.writeFiles(t, p)
 	if got := len(p.Config.Routes); got != 1 {
 		t.Errorf("got %d routes, want only Stripe's:\n%s", got, output)
 	}
@@ -70,8 +70,8 @@ Route::post('api/email/resend', $ok);`)
 		}
 	}
 
-	r.write(t, "etc/oncegate.yaml", p.Files[r.configFile()].Written.Text+"# edited\n")
-	p, _ = r.plan(t, "current", Options{Kind: Laravel})
+	f.write(t, "etc/oncegate.yaml", p.Files[f.configFile()].Written.Text+"# edited\n")
+	p, _ = f.plan(t, "current", Options{Kind: Laravel})
 	wantTexts(t, webhookAdvice(p, "/slack/events"), "oncegate.yaml")
 	if got := webhookAdvice(p, "/stripe/webhook"); got != "" {
 		t.Errorf("the protected webhook got the advice %q, want none", got)
@@ -86,36 +86,36 @@ func TestBrokenControllerDoesNotHideWebhooks(t *testing.T) {
 		"exit":          "exit(1);",
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newLaravelFixture(t, `Route::post('report', 'App\Broken@run'); Route::post('stripe/webhook', $ok)->middleware('web');
+			f := newLaravelFixture(t, `Route::post('report', 'App\Broken@run'); Route::post('stripe/webhook', $ok)->middleware('web');
 Route::post('paddle/webhook', $ok)->middleware('web');`)
-			r.write(t, "current/app/Broken.php", "<?php namespace App; "+source)
-			_, output := r.plan(t, "current", Options{Kind: Laravel})
+			f.write(t, "current/app/Broken.php", "<?php namespace App; "+source)
+			_, output := f.plan(t, "current", Options{Kind: Laravel})
 			wantTexts(t, output, `+    path: "/stripe/webhook"`, "add 'paddle/webhook' to $except")
 		})
 	}
 }
 
 func TestControllerThatRequiresLoginIsNotProtected(t *testing.T) {
-	r := newLaravelFixture(t, stripeRoute+`Route::post('settings/stripe/webhook', 'App\Settings@save')->middleware('web');`)
-	r.write(t, "current/app/Settings.php", `<?php namespace App;
+	f := newLaravelFixture(t, stripeRoute+`Route::post('settings/stripe/webhook', 'App\Settings@save')->middleware('web');`)
+	f.write(t, "current/app/Settings.php", `<?php namespace App;
 class Settings extends \Illuminate\Routing\Controller { function __construct() { $this->middleware('auth'); } function save() {} }`)
-	if _, output := r.plan(t, "current", Options{Kind: Laravel}); strings.Contains(output, "/settings/") {
+	if _, output := f.plan(t, "current", Options{Kind: Laravel}); strings.Contains(output, "/settings/") {
 		t.Errorf("the plan mentions the settings page:\n%s", output)
 	}
 }
 
 func TestUsualSecretVariablesAreFound(t *testing.T) {
-	r := newLaravelFixture(t, stripeRoute+`Route::post('webhooks/mercadopago', $ok); Route::post('api/payment-callback', $ok);`)
-	r.write(t, "current/.env", `STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only
+	f := newLaravelFixture(t, stripeRoute+`Route::post('webhooks/mercadopago', $ok); Route::post('api/payment-callback', $ok);`)
+	f.write(t, "current/.env", `STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only
 STRIPE_CONNECT_SECRET=whsec_of_the_connect_endpoint
 XENDIT_CALLBACK_TOKEN=5d41402abc4b2a76b9719d911017c592
 MERCADOPAGO_WEBHOOK_SECRET=7d793037a0760186574b0282f2f435e7
 `)
-	p, output := r.plan(t, "current", Options{Kind: Laravel})
+	p, output := f.plan(t, "current", Options{Kind: Laravel})
 	wantTexts(t, output, `["file:DIR/etc/STRIPE_WEBHOOK_SECRET.secret", "file:DIR/etc/STRIPE_CONNECT_SECRET.secret"]`, "file:DIR/etc/MERCADOPAGO_WEBHOOK_SECRET.secret")
 	wantTexts(t, webhookAdvice(p, "XENDIT_CALLBACK_TOKEN"), "--route xendit=PATH")
 
-	p, output = r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"xendit=/api/payment-callback"}})
+	p, output = f.plan(t, "current", Options{Kind: Laravel, Routes: []string{"xendit=/api/payment-callback"}})
 	wantTexts(t, output, "file:DIR/etc/XENDIT_CALLBACK_TOKEN.secret")
 	if got := webhookAdvice(p, "XENDIT_CALLBACK_TOKEN") + webhookAdvice(p, "/api/payment-callback"); got != "" {
 		t.Errorf("with --route, got the advice %q, want none", got)
@@ -123,11 +123,11 @@ MERCADOPAGO_WEBHOOK_SECRET=7d793037a0760186574b0282f2f435e7
 }
 
 func TestLikelyScriptsAndPluginsAreListed(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	r.write(t, "current/public/payfast/notify.php", "$_REQUEST")
-	r.write(t, "current/public/wp-content/plugins/bank/bank.php", "add_action( 'woocommerce_api_wc_bank', 'paid' );")
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/public/payfast/notify.php", "$_REQUEST")
+	f.write(t, "current/public/wp-content/plugins/bank/bank.php", "add_action( 'woocommerce_api_wc_bank', 'paid' );")
 	for kind, want := range map[Kind]string{PHP: "--route payfast=/payfast/notify.php", WordPress: "--route PROVIDER=/wc-api/wc_bank"} {
-		_, output := r.plan(t, "current", Options{Kind: kind})
+		_, output := f.plan(t, "current", Options{Kind: kind})
 		wantTexts(t, output, want)
 	}
 }
@@ -150,9 +150,9 @@ class Handler `
 	} {
 		t.Run(name, func(t *testing.T) {
 			handler := cmp.Or(c.route, "'App\\Handler'")
-			r := newLaravelFixture(t, "\nRoute::post('stripe/webhook', "+handler+");\nRoute::post('billing/{shop}', "+handler+");")
-			r.write(t, "current/app/Handler.php", classes+cmp.Or(c.class, "{}"))
-			p := r.apply(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/billing/acme"}})
+			f := newLaravelFixture(t, "\nRoute::post('stripe/webhook', "+handler+");\nRoute::post('billing/{shop}', "+handler+");")
+			f.write(t, "current/app/Handler.php", classes+cmp.Or(c.class, "{}"))
+			p := f.apply(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/billing/acme"}})
 			for _, route := range p.Config.Routes {
 				if got := route.Ordering != nil; got != c.wantLock {
 					t.Errorf("%s has a lock: %t, want %t; the report is %v", route.Path, got, c.wantLock, p.Report)

@@ -59,11 +59,11 @@ func (p *Plan) withoutInactive(hooks []phpapp.Webhook) []phpapp.Webhook {
 	if p.wordpress == nil {
 		return hooks
 	}
-	return slices.DeleteFunc(hooks, func(h phpapp.Webhook) bool {
-		if h.Plugin == "" || slices.Contains(p.wordpress[0].Plugins, h.Plugin) || p.Names[h.Path] != "" {
+	return slices.DeleteFunc(hooks, func(w phpapp.Webhook) bool {
+		if w.Plugin == "" || slices.Contains(p.wordpress[0].Plugins, w.Plugin) || p.Names[w.Path] != "" {
 			return false
 		}
-		p.note(doctor.Skipped, "webhook", h.Path, h.Source+" is not active", "run init again if you activate it")
+		p.note(doctor.Skipped, "webhook", w.Path, w.Source+" is not active", "run init again if you activate it")
 		return true
 	})
 }
@@ -77,22 +77,22 @@ func (p *Plan) perSite(hooks []phpapp.Webhook) []phpapp.Webhook {
 
 // checkEverySite returns an error if a provider has a route on only some sites of a multisite.
 func (p *Plan) checkEverySite(hooks []phpapp.Webhook) error {
-	routed := func(h phpapp.Webhook) bool { return p.Names[address(h.Hosts, h.Path)] != "" }
-	for _, h := range hooks {
-		elsewhere := slices.ContainsFunc(hooks, func(other phpapp.Webhook) bool { return other.Provider == h.Provider && routed(other) })
-		if h.Site != 0 && !routed(h) && elsewhere {
+	routed := func(w phpapp.Webhook) bool { return p.Names[address(w.Hosts, w.Path)] != "" }
+	for _, w := range hooks {
+		elsewhere := slices.ContainsFunc(hooks, func(other phpapp.Webhook) bool { return other.Provider == w.Provider && routed(other) })
+		if w.Site != 0 && !routed(w) && elsewhere {
 			return fmt.Errorf("site %d has no %s route, so the other sites' routes would reject its webhooks; fix the problem above, "+
-				"using any random value as the secret if the site does not use this provider", h.Site, h.Provider)
+				"using any random value as the secret if the site does not use this provider", w.Site, w.Provider)
 		}
 	}
 	return nil
 }
 
-// isWooCommerceStripe reports whether h is the webhook of WooCommerce's Stripe plugin, however its
+// isWooCommerceStripe reports whether w is the webhook of WooCommerce's Stripe plugin, however its
 // URL is spelled.
-func isWooCommerceStripe(h phpapp.Webhook) bool {
-	pattern := routing.ParseURL(h.Path, nil)
-	return h.Provider == "stripe" && pattern.String() != "/" && pattern.Matches([]string{"POST"}, phpapp.WooCommerceStripe)
+func isWooCommerceStripe(w phpapp.Webhook) bool {
+	pattern := routing.ParseURL(w.Path, nil)
+	return w.Provider == "stripe" && pattern.String() != "/" && pattern.Matches([]string{"POST"}, phpapp.WooCommerceStripe)
 }
 
 // stripeSecretFiles returns the files for the Stripe plugin's secrets on a site. The route always
@@ -121,20 +121,20 @@ func (p *Plan) saveStripeSecrets(site phpapp.Site) error {
 }
 
 // pluginSecrets returns the references to the secrets that init has read from the settings of the
-// plugin that handles h, or nil if there are none.
-func (p *Plan) pluginSecrets(h phpapp.Webhook) ([]string, error) {
-	if !isWooCommerceStripe(h) {
+// plugin that handles w, or nil if there are none.
+func (p *Plan) pluginSecrets(w phpapp.Webhook) ([]string, error) {
+	if !isWooCommerceStripe(w) {
 		return nil, nil
 	}
-	if i := slices.IndexFunc(p.wordpress, func(site phpapp.Site) bool { return p.siteID(site) == h.Site }); i >= 0 {
+	if i := slices.IndexFunc(p.wordpress, func(site phpapp.Site) bool { return p.siteID(site) == w.Site }); i >= 0 {
 		if err := p.saveStripeSecrets(p.wordpress[i]); err != nil {
 			return nil, err
 		}
 	}
-	if !p.hasStripeSecrets(h.Site) {
+	if !p.hasStripeSecrets(w.Site) {
 		return nil, nil
 	}
-	live, test := p.stripeSecretFiles(h.Site)
-	p.note(doctor.OK, "secrets", address(h.Hosts, h.Path), "the plugin's signing secrets are copied from its settings; if it replaces them, run `oncegate init --apply`", "")
+	live, test := p.stripeSecretFiles(w.Site)
+	p.note(doctor.OK, "secrets", address(w.Hosts, w.Path), "the plugin's signing secrets are copied from its settings; if it replaces them, run `oncegate init --apply`", "")
 	return []string{"file:" + live, "file:" + test}, nil
 }

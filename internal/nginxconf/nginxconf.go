@@ -38,8 +38,8 @@ func (d Directive) Where() string { return fmt.Sprintf("%s:%d", d.File, d.Line) 
 
 // Named returns the directives with the given name. It searches included files but not
 // nested blocks.
-func (b Directives) Named(name string) (found Directives) {
-	for _, d := range b {
+func (ds Directives) Named(name string) (found Directives) {
+	for _, d := range ds {
 		if d.Name == name {
 			found = append(found, d)
 		}
@@ -51,17 +51,17 @@ func (b Directives) Named(name string) (found Directives) {
 }
 
 // All returns all directives, including nested ones, in source order.
-func (b Directives) All() (all Directives) {
-	for _, d := range b {
+func (ds Directives) All() (all Directives) {
+	for _, d := range ds {
 		all = append(append(all, d), d.Block.All()...)
 	}
 	return all
 }
 
 // Format returns the block in nginx syntax, without comments. Each line starts with indent.
-func (b Directives) Format(indent string) string {
+func (ds Directives) Format(indent string) string {
 	var text strings.Builder
-	for _, d := range b {
+	for _, d := range ds {
 		text.WriteString(indent + strings.Join(append([]string{d.Name}, d.Args...), " "))
 		if d.Open == 0 {
 			text.WriteString(";\n")
@@ -93,15 +93,15 @@ func loadFile(file, prefix string, depth int) (Directives, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := Parse(file, string(text))
+	ds, err := Parse(file, string(text))
 	if err != nil {
 		return nil, err
 	}
-	return b, b.include(prefix, depth)
+	return ds, ds.include(prefix, depth)
 }
 
-func (b Directives) include(prefix string, depth int) error {
-	for i, d := range b {
+func (ds Directives) include(prefix string, depth int) error {
+	for i, d := range ds {
 		if d.Name != "include" {
 			if err := d.Block.include(prefix, depth); err != nil {
 				return err
@@ -121,7 +121,7 @@ func (b Directives) include(prefix string, depth int) error {
 			if err != nil {
 				return err
 			}
-			b[i].Block = append(b[i].Block, included...)
+			ds[i].Block = append(ds[i].Block, included...)
 		}
 	}
 	return nil
@@ -147,14 +147,14 @@ type parser struct {
 	at, line   int
 }
 
-func (p *parser) block(depth int) (b Directives, err error) {
+func (p *parser) block(depth int) (ds Directives, err error) {
 	var d Directive
 	for {
 		token := p.token()
 		endsDirective := token == ";" || token == "{"
 		switch {
 		case token == "" && depth == 0 && d.Name == "", token == "}" && depth > 0:
-			return b, nil
+			return ds, nil
 		case token == "", token == "}", depth > maxDepth, d.Name == "" && endsDirective:
 			return nil, fmt.Errorf("%s:%d: unbalanced braces or quotes, or a misplaced semicolon; run `nginx -t` for details", p.file, p.line)
 		case token == "{":
@@ -164,7 +164,7 @@ func (p *parser) block(depth int) (b Directives, err error) {
 			}
 			fallthrough
 		case token == ";":
-			b, d = append(b, d), Directive{}
+			ds, d = append(ds, d), Directive{}
 		case d.Name == "":
 			d = Directive{Name: token, File: p.file, Line: p.line}
 		default:

@@ -14,7 +14,7 @@ server{listen 80; # }
 }`
 
 func TestParse(t *testing.T) {
-	b, err := Parse("site", tricky)
+	ds, err := Parse("site", tricky)
 	want := `server {
     listen 80;
     location ~ "^/a{2};#" {
@@ -28,10 +28,10 @@ func TestParse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(want, b.Format("")); diff != "" {
+	if diff := cmp.Diff(want, ds.Format("")); diff != "" {
 		t.Fatalf("directives (-want +got):\n%s", diff)
 	}
-	if got := b[0].Block.Named("set")[0].Where(); got != "site:4" {
+	if got := ds[0].Block.Named("set")[0].Where(); got != "site:4" {
 		t.Errorf("Where() = %q, want %q", got, "site:4")
 	}
 	for _, wrong := range []string{"a {", "}", "a", `a "b;`, ";"} {
@@ -46,17 +46,17 @@ func TestParse(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add(tricky)
 	f.Fuzz(func(t *testing.T, text string) {
-		b, err := Parse("", text)
+		ds, err := Parse("", text)
 		if err != nil {
 			return
 		}
-		for _, d := range b.All() {
+		for _, d := range ds.All() {
 			if d.Open > 0 && text[d.Open-1] != '{' {
 				t.Errorf("%s: Open = %d, which is not after a brace", d.Name, d.Open)
 			}
 		}
-		if again, err := Parse("", b.Format("")); err != nil || again.Format("") != b.Format("") {
-			t.Errorf("round trip changed %q to %q (error: %v)", b.Format(""), again.Format(""), err)
+		if again, err := Parse("", ds.Format("")); err != nil || again.Format("") != ds.Format("") {
+			t.Errorf("round trip changed %q to %q (error: %v)", ds.Format(""), again.Format(""), err)
 		}
 	})
 }

@@ -73,11 +73,11 @@ type Errors []FieldError
 const maxReported = 100
 
 // Error returns one line for each problem.
-func (fs Errors) Error() string {
-	lines := make([]string, 0, min(len(fs), maxReported+1))
-	for i, f := range fs {
+func (errs Errors) Error() string {
+	lines := make([]string, 0, min(len(errs), maxReported+1))
+	for i, f := range errs {
 		if i == maxReported {
-			lines = append(lines, fmt.Sprintf("and %d more", len(fs)-i))
+			lines = append(lines, fmt.Sprintf("and %d more", len(errs)-i))
 			break
 		}
 		lines = append(lines, f.String())
@@ -85,18 +85,18 @@ func (fs Errors) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Err returns fs as an error, or nil if fs is empty. Use it to avoid a non-nil error that
+// Err returns errs as an error, or nil if errs is empty. Use it to avoid a non-nil error that
 // contains a nil slice.
-func (fs Errors) Err() error {
-	if len(fs) == 0 {
+func (errs Errors) Err() error {
+	if len(errs) == 0 {
 		return nil
 	}
-	return fs
+	return errs
 }
 
 // Sort sorts the errors by line. Those without a line come last.
-func (fs Errors) Sort() {
-	slices.SortStableFunc(fs, ByLine)
+func (errs Errors) Sort() {
+	slices.SortStableFunc(errs, ByLine)
 }
 
 // ByLine compares two errors by their lines. An error without a line comes last.

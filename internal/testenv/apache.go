@@ -43,12 +43,12 @@ func ApacheModPHP(t testing.TB, site func(listen, dir string) string) *ApacheSer
 }
 
 // ApacheHandler returns the directives that make Apache run .php files in this pool.
-func (f *PHPFPMServer) ApacheHandler() string {
+func (s *PHPFPMServer) ApacheHandler() string {
 	return fmt.Sprintf(`
 <FilesMatch "\.php$">
 	SetHandler "proxy:unix:%s|fcgi://localhost"
 </FilesMatch>
-`, f.Socket)
+`, s.Socket)
 }
 
 func newApache(dir, mpm string, site func(listen, dir string) string) (*ApacheServer, error) {

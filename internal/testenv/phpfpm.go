@@ -47,14 +47,14 @@ func newPHPFPM(dir string, pool Pool) (*PHPFPMServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &PHPFPMServer{Socket: dir + "/fpm.sock"}
+	s := &PHPFPMServer{Socket: dir + "/fpm.sock"}
 	conf := []string{
 		"[global]",
 		"daemonize = no",
 		"error_log = " + dir + "/fpm.log",
 		strings.Join(pool.Global, "\n"),
 		"[www]",
-		"listen = " + f.Socket,
+		"listen = " + s.Socket,
 		"listen.mode = 0666",
 		"pm = static",
 		fmt.Sprintf("pm.max_children = %d", pool.Children),
@@ -74,14 +74,14 @@ func newPHPFPM(dir string, pool Pool) (*PHPFPMServer, error) {
 	for _, setting := range pool.INI {
 		args = append(args, "-d", setting)
 	}
-	f.Process = NewProcess(Command{
+	s.Process = NewProcess(Command{
 		Name: "php-fpm", Path: path, Args: args, Dir: dir, Unprivileged: true,
 		// If the test binary dies, send SIGTERM so that PHP-FPM stops its workers. The
 		// default, SIGKILL, would leave them running.
 		DeathSignal: syscall.SIGTERM,
-		Ready:       func() error { return pingFastCGI(f.Socket) },
+		Ready:       func() error { return pingFastCGI(s.Socket) },
 	})
-	return f, nil
+	return s, nil
 }
 
 // fpmProgram finds PHP-FPM, whose name carries PHP's version on Debian.

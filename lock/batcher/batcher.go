@@ -22,22 +22,22 @@ import (
 //
 // The result implements lock.Reporter.
 func New(store lock.Store, timeout time.Duration) lock.Store {
-	g := &batcher{store: store, report: func(lock.RoundTrip) {}}
-	report := func(t lock.RoundTrip) { g.report(t) }
-	g.writes = batchQueue[lock.Change, lock.Result]{
+	b := &batcher{store: store, report: func(lock.RoundTrip) {}}
+	report := func(t lock.RoundTrip) { b.report(t) }
+	b.writes = batchQueue[lock.Change, lock.Result]{
 		timeout: timeout, report: report, writes: true,
 		roundTrip: store.Apply,
 		key:       func(c *lock.Change) *lock.Key { return &c.Next.Key },
 		urgent:    func(c *lock.Change) bool { return c.Expect != lock.None },
 		size:      (*lock.Change).Size,
 	}
-	g.reads = batchQueue[lock.Key, lock.Record]{
+	b.reads = batchQueue[lock.Key, lock.Record]{
 		timeout: timeout, report: report,
 		roundTrip: store.Read,
 		urgent:    func(*lock.Key) bool { return false },
 		size:      func(*lock.Key) int { return 64 },
 	}
-	return g
+	return b
 }
 
 type batcher struct {
@@ -48,20 +48,20 @@ type batcher struct {
 }
 
 // Report implements lock.Reporter.
-func (g *batcher) Report(f func(lock.RoundTrip)) { g.report = f }
+func (b *batcher) Report(f func(lock.RoundTrip)) { b.report = f }
 
 // Apply implements lock.Store.
-func (g *batcher) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
-	return g.writes.do(ctx, batch)
+func (b *batcher) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	return b.writes.do(ctx, batch)
 }
 
 // Read implements lock.Store.
-func (g *batcher) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
-	return g.reads.do(ctx, keys)
+func (b *batcher) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	return b.reads.do(ctx, keys)
 }
 
 // Close closes the underlying store.
-func (g *batcher) Close() error { return g.store.Close() }
+func (b *batcher) Close() error { return b.store.Close() }
 
 // A PanicError means that the store panicked during a round trip. The changes may or may not
 // have been applied. The panic value is omitted because it may contain request data.

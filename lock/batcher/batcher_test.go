@@ -18,9 +18,9 @@ import (
 // A fixture is an in-memory store for a test that runs in fake time.
 type fixture struct{ store lock.Store }
 
-func runInFakeTime(t *testing.T, name string, f func(t *testing.T, r *fixture)) {
+func runInFakeTime(t *testing.T, name string, test func(t *testing.T, f *fixture)) {
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { f(t, &fixture{memlock.New()}) })
+		synctest.Test(t, func(t *testing.T) { test(t, &fixture{memlock.New()}) })
 	})
 }
 
@@ -80,20 +80,20 @@ func settleOf(r *lock.Record) lock.Change {
 }
 
 func TestBatcher(t *testing.T) {
-	group := func(r *fixture, s *slowStore) lock.Store {
-		s.Store = r.store
+	group := func(f *fixture, s *slowStore) lock.Store {
+		s.Store = f.store
 		return batcher.New(s, 2*time.Second)
 	}
 
-	runInFakeTime(t, "the first call is sent immediately and later calls share a round trip", func(t *testing.T, r *fixture) { testIdleStore(t, r, group) })
+	runInFakeTime(t, "the first call is sent immediately and later calls share a round trip", func(t *testing.T, f *fixture) { testIdleStore(t, f, group) })
 
-	runInFakeTime(t, "changes to the same key go in separate round trips", func(t *testing.T, r *fixture) { testKeyOncePerBatch(t, r, group) })
+	runInFakeTime(t, "changes to the same key go in separate round trips", func(t *testing.T, f *fixture) { testKeyOncePerBatch(t, f, group) })
 
-	runInFakeTime(t, "updates go before inserts", func(t *testing.T, r *fixture) { testUpdatesGoFirst(t, r, group) })
+	runInFakeTime(t, "updates go before inserts", func(t *testing.T, f *fixture) { testUpdatesGoFirst(t, f, group) })
 
-	runInFakeTime(t, "writes do not wait for reads", func(t *testing.T, r *fixture) {
+	runInFakeTime(t, "writes do not wait for reads", func(t *testing.T, f *fixture) {
 		s := &slowStore{latency: time.Second}
-		g := group(r, s)
+		g := group(f, s)
 		var all sync.WaitGroup
 		for i := range 1000 {
 			all.Go(func() { _, _ = g.Read(context.Background(), []lock.Key{item(fmt.Sprint(i)).Key}) })
@@ -109,11 +109,11 @@ func TestBatcher(t *testing.T) {
 		all.Wait()
 	})
 
-	runInFakeTime(t, "a call that times out is dropped from the queue but does not cancel a round trip", func(t *testing.T, r *fixture) { testCallerTimesOut(t, r, group) })
+	runInFakeTime(t, "a call that times out is dropped from the queue but does not cancel a round trip", func(t *testing.T, f *fixture) { testCallerTimesOut(t, f, group) })
 
-	runInFakeTime(t, "a rejected change does not fail other calls", func(t *testing.T, r *fixture) {
+	runInFakeTime(t, "a rejected change does not fail other calls", func(t *testing.T, f *fixture) {
 		s := &slowStore{latency: 10 * time.Millisecond, reject: "evt_3"}
-		g := group(r, s)
+		g := group(f, s)
 		var all sync.WaitGroup
 		for i := range 10 {
 			all.Go(func() {
@@ -127,12 +127,12 @@ func TestBatcher(t *testing.T) {
 		all.Wait()
 	})
 
-	runInFakeTime(t, "a large call is split into several round trips", func(t *testing.T, r *fixture) { testLargeCallIsSplit(t, r, group) })
+	runInFakeTime(t, "a large call is split into several round trips", func(t *testing.T, f *fixture) { testLargeCallIsSplit(t, f, group) })
 }
 
-func testIdleStore(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+func testIdleStore(t *testing.T, f *fixture, group func(f *fixture, s *slowStore) lock.Store) {
 	s := &slowStore{latency: 100 * time.Millisecond}
-	g := group(r, s)
+	g := group(f, s)
 	var all sync.WaitGroup
 	for i := range 51 {
 		all.Go(func() {
@@ -164,9 +164,9 @@ func testIdleStore(t *testing.T, r *fixture, group func(r *fixture, s *slowStore
 	}
 }
 
-func testKeyOncePerBatch(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+func testKeyOncePerBatch(t *testing.T, f *fixture, group func(f *fixture, s *slowStore) lock.Store) {
 	s := &slowStore{latency: 10 * time.Millisecond}
-	g := group(r, s)
+	g := group(f, s)
 	var all sync.WaitGroup
 	var applied int
 	var mu sync.Mutex
@@ -194,9 +194,9 @@ func testKeyOncePerBatch(t *testing.T, r *fixture, group func(r *fixture, s *slo
 	}
 }
 
-func testUpdatesGoFirst(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+func testUpdatesGoFirst(t *testing.T, f *fixture, group func(f *fixture, s *slowStore) lock.Store) {
 	s := &slowStore{latency: 10 * time.Millisecond}
-	g := group(r, s)
+	g := group(f, s)
 	mine := beginOf("mine")
 	held, err := g.Apply(context.Background(), []lock.Change{mine})
 	if err != nil {
@@ -226,9 +226,9 @@ func testUpdatesGoFirst(t *testing.T, r *fixture, group func(r *fixture, s *slow
 	}
 }
 
-func testCallerTimesOut(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+func testCallerTimesOut(t *testing.T, f *fixture, group func(f *fixture, s *slowStore) lock.Store) {
 	s := &slowStore{latency: 900 * time.Millisecond}
-	g := group(r, s)
+	g := group(f, s)
 	var all sync.WaitGroup
 	apply := func(id string, timeout time.Duration, want error) {
 		all.Go(func() {
@@ -250,11 +250,11 @@ func testCallerTimesOut(t *testing.T, r *fixture, group func(r *fixture, s *slow
 	}
 }
 
-func testLargeCallIsSplit(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+func testLargeCallIsSplit(t *testing.T, f *fixture, group func(f *fixture, s *slowStore) lock.Store) {
 	const mib = 1 << 20
 	for _, c := range []struct{ changes, request, roundTrips int }{{1024, 0, 1}, {1025, 0, 2}, {10_000, 0, 10}, {10, mib, 4}, {3, 5 * mib, 3}} {
 		s := &slowStore{latency: 10 * time.Millisecond}
-		g := group(r, s)
+		g := group(f, s)
 		batch := make([]lock.Change, c.changes)
 		for i := range batch {
 			batch[i] = beginOf(fmt.Sprint(c.changes, " evt_", i))

@@ -28,8 +28,8 @@ func (s *panickingStore) Apply(ctx context.Context, batch []lock.Change) ([]lock
 
 func TestPanicFailsOneCall(t *testing.T) {
 	for name, at := range map[string]int{"leading call": 0, "call in a shared round trip": 2} {
-		runInFakeTime(t, name, func(t *testing.T, r *fixture) {
-			g := batcher.New(&panickingStore{slowStore{Store: r.store, latency: time.Second}}, time.Minute)
+		runInFakeTime(t, name, func(t *testing.T, f *fixture) {
+			g := batcher.New(&panickingStore{slowStore{Store: f.store, latency: time.Second}}, time.Minute)
 			var all sync.WaitGroup
 			for i := range 5 {
 				all.Go(func() {

@@ -21,45 +21,45 @@ type fixture struct {
 	store *memlock.Store
 }
 
-func runInFakeTime(t *testing.T, name string, f func(t *testing.T, r *fixture)) {
+func runInFakeTime(t *testing.T, name string, test func(t *testing.T, f *fixture)) {
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { f(t, &fixture{t, memlock.New()}) })
+		synctest.Test(t, func(t *testing.T) { test(t, &fixture{t, memlock.New()}) })
 	})
 }
 
 func key(id string) lock.Key { return lock.KeyOf("shop", "stripe", id) }
 
 // put stores a claim for the event id.
-func (r *fixture) put(id string, current lock.Record) {
-	r.t.Helper()
+func (f *fixture) put(id string, current lock.Record) {
+	f.t.Helper()
 	current.Key, current.Attempt, current.Token, current.Version = key(id), 1, lock.NewToken(), lock.NewVersion()
 	if current.State != lock.StateTombstone {
 		current.Text, current.Tags = id, []string{"order=1"}
 	}
 	c := lock.Change{Next: current}
-	results, err := r.store.Apply(context.Background(), []lock.Change{c})
+	results, err := f.store.Apply(context.Background(), []lock.Change{c})
 	if err != nil || !results[0].Applied(c) {
-		r.t.Fatalf("Apply = %+v, %v; want the change applied", results, err)
+		f.t.Fatalf("Apply = %+v, %v; want the change applied", results, err)
 	}
 }
 
-func (r *fixture) record(id string) lock.Record {
-	r.t.Helper()
-	records, err := r.store.Read(context.Background(), []lock.Key{key(id)})
+func (f *fixture) record(id string) lock.Record {
+	f.t.Helper()
+	records, err := f.store.Read(context.Background(), []lock.Key{key(id)})
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return records[0]
 }
 
 // decide applies verb to the event's current version.
-func (r *fixture) decide(id string, verb decision.Verb, changes ...func(*decision.Decision)) decision.Result {
-	r.t.Helper()
-	d := decision.Decision{Verb: verb, Key: key(id), Version: r.record(id).Version, Who: "alice", Why: "looked into the books", Retention: time.Hour}
+func (f *fixture) decide(id string, verb decision.Verb, changes ...func(*decision.Decision)) decision.Result {
+	f.t.Helper()
+	d := decision.Decision{Verb: verb, Key: key(id), Version: f.record(id).Version, Who: "alice", Why: "looked into the books", Retention: time.Hour}
 	for _, change := range changes {
 		change(&d)
 	}
-	return decision.Decide(context.Background(), r.store, []decision.Decision{d})[0]
+	return decision.Decide(context.Background(), f.store, []decision.Decision{d})[0]
 }
 
 // A readOnlyStore fails all writes.
@@ -115,18 +115,18 @@ var transitions = []struct {
 
 func TestDecide(t *testing.T) {
 	for _, c := range transitions {
-		runInFakeTime(t, c.verb.String()+" on "+c.from, func(t *testing.T, r *fixture) {
+		runInFakeTime(t, c.verb.String()+" on "+c.from, func(t *testing.T, f *fixture) {
 			if current, ok := claims[c.from]; ok {
-				r.put("evt_1", current)
+				f.put("evt_1", current)
 			}
-			before := r.record("evt_1")
+			before := f.record("evt_1")
 			change := c.change
 			if change == nil {
 				change = func(*decision.Decision) {}
 			}
 			start := time.Now()
-			result := r.decide("evt_1", c.verb, change)
-			after := r.record("evt_1")
+			result := f.decide("evt_1", c.verb, change)
+			after := f.record("evt_1")
 			if c.want == lock.StateNone {
 				if !errors.Is(result.Err, decision.ErrRejected) && !errors.Is(result.Err, decision.ErrNoClaim) {
 					t.Errorf("error = %v, want ErrRejected or ErrNoClaim", result.Err)
@@ -183,33 +183,33 @@ func TestDecide(t *testing.T) {
 	runInFakeTime(t, "reasons are one line, bounded and valid", testReasonsAreOneLine)
 }
 
-func testStaleDecision(t *testing.T, r *fixture) {
-	r.put("evt_1", claims["unknown"])
-	shown := r.record("evt_1").Version
-	r.decide("evt_1", decision.Reopen)
-	current := r.record("evt_1").Version
-	result := r.decide("evt_1", decision.Done, func(d *decision.Decision) { d.Version = shown })
+func testStaleDecision(t *testing.T, f *fixture) {
+	f.put("evt_1", claims["unknown"])
+	shown := f.record("evt_1").Version
+	f.decide("evt_1", decision.Reopen)
+	current := f.record("evt_1").Version
+	result := f.decide("evt_1", decision.Done, func(d *decision.Decision) { d.Version = shown })
 	if !errors.Is(result.Err, decision.ErrStale) {
 		t.Errorf("error = %v, want ErrStale", result.Err)
 	}
 	if result.Record.Version != current {
 		t.Errorf("reported version = %x, want the current version %x", result.Record.Version, current)
 	}
-	if r.record("evt_1").Version != current {
+	if f.record("evt_1").Version != current {
 		t.Error("a stale decision changed the record")
 	}
 }
 
-func testManyAtOnce(t *testing.T, r *fixture) {
+func testManyAtOnce(t *testing.T, f *fixture) {
 	var decisions []decision.Decision
 	for i := range 300 {
 		id := fmt.Sprint("evt_", i)
-		r.put(id, claims["unknown"])
-		decisions = append(decisions, decision.Decision{Verb: decision.Done, Key: key(id), Version: r.record(id).Version, Who: "a", Why: "b", Retention: time.Hour})
+		f.put(id, claims["unknown"])
+		decisions = append(decisions, decision.Decision{Verb: decision.Done, Key: key(id), Version: f.record(id).Version, Who: "a", Why: "b", Retention: time.Hour})
 	}
 	decisions = append(decisions, decisions[0], decision.Decision{Verb: decision.Done, Key: key("none"), Who: "a", Why: "b"})
 	start := time.Now()
-	result := decision.Decide(context.Background(), r.store, decisions)
+	result := decision.Decide(context.Background(), f.store, decisions)
 	if took := time.Since(start); took > 2500*time.Millisecond {
 		t.Errorf("took %v", took)
 	}
@@ -226,38 +226,38 @@ func testManyAtOnce(t *testing.T, r *fixture) {
 	}
 }
 
-func testFailedWrite(t *testing.T, r *fixture) {
-	r.put("evt_1", claims["unknown"])
+func testFailedWrite(t *testing.T, f *fixture) {
+	f.put("evt_1", claims["unknown"])
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	d := decision.Decision{Verb: decision.Done, Key: key("evt_1"), Version: r.record("evt_1").Version, Who: "a", Why: "b", Retention: time.Hour}
-	if result := decision.Decide(ctx, readOnlyStore{r.store}, []decision.Decision{d})[0]; !errors.Is(result.Err, lock.ErrUnavailable) || result.Record.Exists() {
+	d := decision.Decision{Verb: decision.Done, Key: key("evt_1"), Version: f.record("evt_1").Version, Who: "a", Why: "b", Retention: time.Hour}
+	if result := decision.Decide(ctx, readOnlyStore{f.store}, []decision.Decision{d})[0]; !errors.Is(result.Err, lock.ErrUnavailable) || result.Record.Exists() {
 		t.Errorf("Decide = %+v, want ErrUnavailable and no record", result)
 	}
 }
 
-func testWithoutWaiting(t *testing.T, r *fixture) {
-	r.put("evt_1", claims["unknown"])
+func testWithoutWaiting(t *testing.T, f *fixture) {
+	f.put("evt_1", claims["unknown"])
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	d := decision.Decision{Verb: decision.Done, Key: key("evt_1"), Version: r.record("evt_1").Version, Who: "a", Why: "b", Retention: time.Hour}
-	if result := decision.Decide(ctx, r.store, []decision.Decision{d})[0]; !errors.Is(result.Err, decision.ErrStillCached) || result.Record.State != lock.StateDone {
+	d := decision.Decision{Verb: decision.Done, Key: key("evt_1"), Version: f.record("evt_1").Version, Who: "a", Why: "b", Retention: time.Hour}
+	if result := decision.Decide(ctx, f.store, []decision.Decision{d})[0]; !errors.Is(result.Err, decision.ErrStillCached) || result.Record.State != lock.StateDone {
 		t.Errorf("state %s, error %v; want done and ErrStillCached", result.Record.State, result.Err)
 	}
 }
 
-func testNameAndReasonRequired(t *testing.T, r *fixture) {
-	r.put("evt_1", claims["unknown"])
+func testNameAndReasonRequired(t *testing.T, f *fixture) {
+	f.put("evt_1", claims["unknown"])
 	for _, change := range []func(*decision.Decision){func(d *decision.Decision) { d.Who = " " }, func(d *decision.Decision) { d.Why = "" }} {
-		if result := r.decide("evt_1", decision.Done, change); !errors.Is(result.Err, decision.ErrRejected) {
+		if result := f.decide("evt_1", decision.Done, change); !errors.Is(result.Err, decision.ErrRejected) {
 			t.Errorf("error = %v, want ErrRejected", result.Err)
 		}
 	}
 }
 
-func testReasonsAreOneLine(t *testing.T, r *fixture) {
-	r.put("evt_1", claims["unknown"])
-	result := r.decide("evt_1", decision.Done, func(d *decision.Decision) {
+func testReasonsAreOneLine(t *testing.T, f *fixture) {
+	f.put("evt_1", claims["unknown"])
+	result := f.decide("evt_1", decision.Done, func(d *decision.Decision) {
 		d.Who, d.Why = strings.Repeat("é", 100), "a\nb\xff"+strings.Repeat("ü", 4000)
 	})
 	got := result.Record.Operator.Who + result.Record.Operator.Why

@@ -61,14 +61,14 @@ func NewKeyring(keys []Key) (*Keyring, error) {
 	if len(keys) == 0 {
 		return nil, errors.New("encryption: at least one key is required")
 	}
-	r := &Keyring{first: keys[0].ID, secrets: map[string][]byte{}}
+	keyring := &Keyring{first: keys[0].ID, secrets: map[string][]byte{}}
 	for _, k := range keys {
-		if k.ID == "" || len(k.ID) > 255 || r.secrets[k.ID] != nil {
+		if k.ID == "" || len(k.ID) > 255 || keyring.secrets[k.ID] != nil {
 			return nil, errors.New("encryption: key IDs must be unique and 1 to 255 bytes long")
 		}
-		r.secrets[k.ID] = k.Secret[:]
+		keyring.secrets[k.ID] = k.Secret[:]
 	}
-	return r, nil
+	return keyring, nil
 }
 
 const (
@@ -98,28 +98,28 @@ func associatedData(k *lock.Key, c column) []byte {
 
 // SealFacts encrypts the details of a delivery log entry. blob must come from lock.Seal. key
 // and id identify the entry.
-func (r *Keyring) SealFacts(blob []byte, key *lock.Key, id [16]byte) ([]byte, error) {
-	return r.seal(blob, append(associatedData(key, facts), id[:]...))
+func (k *Keyring) SealFacts(blob []byte, key *lock.Key, id [16]byte) ([]byte, error) {
+	return k.seal(blob, append(associatedData(key, facts), id[:]...))
 }
 
 // OpenFacts reverses SealFacts. It returns blob unchanged if that is not encrypted or cannot
 // be decrypted.
-func (r *Keyring) OpenFacts(blob []byte, key *lock.Key, id [16]byte) []byte {
-	return r.open(blob, append(associatedData(key, facts), id[:]...))
+func (k *Keyring) OpenFacts(blob []byte, key *lock.Key, id [16]byte) []byte {
+	return k.open(blob, append(associatedData(key, facts), id[:]...))
 }
 
 // seal encrypts a blob from lock.Seal. It returns any other blob, including an encrypted
 // one, unchanged.
-func (r *Keyring) seal(blob, associated []byte) ([]byte, error) {
+func (k *Keyring) seal(blob, associated []byte) ([]byte, error) {
 	if len(blob) < 2 || blob[0] != format || blob[1] != 0 {
 		return blob, nil
 	}
-	head := append([]byte{format, byte(len(r.first))}, r.first...)
+	head := append([]byte{format, byte(len(k.first))}, k.first...)
 	out := make([]byte, len(head)+saltSize, len(head)+saltSize+len(blob)+16)
 	copy(out, head)
 	salt := out[len(head):]
 	rand.Read(salt)
-	aead, err := deriveCipher(r.secrets[r.first], salt)
+	aead, err := deriveCipher(k.secrets[k.first], salt)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (r *Keyring) seal(blob, associated []byte) ([]byte, error) {
 
 // open decrypts blob. It returns blob unchanged if that is not encrypted or cannot be
 // decrypted.
-func (r *Keyring) open(blob, associated []byte) []byte {
+func (k *Keyring) open(blob, associated []byte) []byte {
 	if len(blob) < 2 || blob[0] != format || blob[1] == 0 {
 		return blob
 	}
@@ -137,7 +137,7 @@ func (r *Keyring) open(blob, associated []byte) []byte {
 	if len(rest) < n+saltSize {
 		return blob
 	}
-	secret := r.secrets[string(rest[:n])]
+	secret := k.secrets[string(rest[:n])]
 	if secret == nil {
 		return blob
 	}

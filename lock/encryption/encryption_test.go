@@ -24,20 +24,20 @@ func ring(t testing.TB, ids ...string) *Keyring {
 	for _, id := range ids {
 		keys = append(keys, Key{ID: id, Secret: [32]byte([]byte("0123456789abcdef0123456789abcd" + id))})
 	}
-	r, err := NewKeyring(keys)
+	k, err := NewKeyring(keys)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return r
+	return k
 }
 
 // An encrypting store must pass the conformance suite.
 func TestStore(t *testing.T) {
-	r := ring(t, "k1")
+	k := ring(t, "k1")
 	locktest.Run(t, func(testing.TB) locktest.Place {
 		inner := memlock.New()
 		return locktest.Place{
-			Open:    func(testing.TB) locktest.Store { return Wrap(backend{inner.Sibling()}, r) },
+			Open:    func(testing.TB) locktest.Store { return Wrap(backend{inner.Sibling()}, k) },
 			Pass:    func(_ testing.TB, d time.Duration) { inner.Advance(d) },
 			Stored:  func(testing.TB) int { return inner.Len() },
 			Upgrade: func(testing.TB) { inner.Upgrade() },

@@ -24,14 +24,14 @@ type limitedStore struct {
 	out atomic.Bool
 }
 
-func (c *limitedStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
-	if c.out.Load() {
+func (s *limitedStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	if s.out.Load() {
 		return nil, lock.ErrUnavailable
 	}
 	if len(batch[0].Next.Response.Body) > 1000 {
 		return nil, lock.ErrTooLarge
 	}
-	return c.backend.Apply(ctx, batch)
+	return s.backend.Apply(ctx, batch)
 }
 
 // A pending write is encrypted in the journal, and can be decrypted after it reaches the
@@ -52,13 +52,13 @@ func testJournal(t *testing.T, body []byte, stub bool) {
 		Request: func() []byte { return []byte("card 4242, in the request") },
 	}
 	open := func(ids ...string) (*lock.Gate, *limitedStore, *journal.Journal) {
-		r := ring(t, ids...)
+		k := ring(t, ids...)
 		j, err := journal.Open(dir, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		s := &limitedStore{backend: backend{inner.Sibling()}}
-		return lock.NewGate(batcher.New(Wrap(s, r), time.Second), lock.Options{StoreTimeout: time.Second, Journal: j, Seal: r.SealRecord}), s, j
+		return lock.NewGate(batcher.New(Wrap(s, k), time.Second), lock.Options{StoreTimeout: time.Second, Journal: j, Seal: k.SealRecord}), s, j
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()

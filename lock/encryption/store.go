@@ -76,9 +76,9 @@ func (s *Store) OnConnect(notify func()) {
 
 // SealRecord encrypts the record's request, response and private data, unless they are
 // already encrypted.
-func (r *Keyring) SealRecord(record *lock.Record) (err error) {
+func (k *Keyring) SealRecord(record *lock.Record) (err error) {
 	for _, b := range blobs(record) {
-		if *b.data, err = r.seal(*b.data, associatedData(&record.Key, b.column)); err != nil {
+		if *b.data, err = k.seal(*b.data, associatedData(&record.Key, b.column)); err != nil {
 			return err
 		}
 	}

@@ -190,5 +190,5 @@ func (in *Inbox) HasQueued(namespace string, objects ...string) (bool, error) {
 	if err := document.Read(in.client.Deadline(), in.client, queues...); err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(queues, func(q *document.Document[entries]) bool { return len(q.Value.Waiting) > 0 }), nil
+	return slices.ContainsFunc(queues, func(d *document.Document[entries]) bool { return len(d.Value.Waiting) > 0 }), nil
 }

@@ -91,10 +91,10 @@ func (p *Policy) reschedule(r *lock.Record, o *lock.Outcome) {
 
 // doubledPause returns a pause that doubles the time for which the event has been failing, but
 // does not end after MaxAge.
-func (s *Retries) doubledPause(r *lock.Record) time.Duration {
+func (rs *Retries) doubledPause(r *lock.Record) time.Duration {
 	failing := failingFor(r)
-	if s.MaxAge > 0 {
-		return min(failing, s.MaxAge-failing)
+	if rs.MaxAge > 0 {
+		return min(failing, rs.MaxAge-failing)
 	}
 	return failing
 }
@@ -109,11 +109,11 @@ func (p *Policy) hasOneAttemptLeft(r *lock.Record) bool {
 	return r.Unknowns > 0 && r.Unknowns == claims.Attempts-1
 }
 
-func (s *Retries) exhausted(r *lock.Record) bool {
-	if s.MaxTries > 0 && r.Schedule.Tries >= s.MaxTries {
+func (rs *Retries) exhausted(r *lock.Record) bool {
+	if rs.MaxTries > 0 && r.Schedule.Tries >= rs.MaxTries {
 		return true
 	}
-	return s.MaxAge > 0 && failingFor(r) >= s.MaxAge
+	return rs.MaxAge > 0 && failingFor(r) >= rs.MaxAge
 }
 
 // failingFor returns the time since the event first failed, or zero if it has not failed.

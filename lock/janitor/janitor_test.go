@@ -53,48 +53,48 @@ func TestJanitor(t *testing.T) {
 	runInFakeTime(t, "a leader's lease in a newer format is not modified", testNewerLease)
 }
 
-func testSweepFindsExpiredLeases(t *testing.T, r *fixture) {
-	g := r.Gate()
-	r.Run(g, with(request("evt_1"), func(a *lock.Request, p *lock.Policy) {
+func testSweepFindsExpiredLeases(t *testing.T, f *fixture) {
+	g := f.Gate()
+	f.Run(g, with(request("evt_1"), func(req *lock.Request, p *lock.Policy) {
 		p.KeepRequest = true
-		a.Request = func() []byte { return []byte("kept") }
+		req.Request = func() []byte { return []byte("kept") }
 	})).Suspend()
-	r.Run(g, request("evt_2")).Suspend()
-	catalog := &countingCatalog{Catalog: r.Store}
+	f.Run(g, request("evt_2")).Suspend()
+	catalog := &countingCatalog{Catalog: f.Store}
 	var all []*janitor.Janitor
 	for range 3 {
-		all = append(all, janitor.Start(r.Gate(), catalog, janitor.Options{Namespace: "shop", Lease: 3 * time.Second}))
+		all = append(all, janitor.Start(f.Gate(), catalog, janitor.Options{Namespace: "shop", Lease: 3 * time.Second}))
 	}
 	time.Sleep(5 * time.Second)
 	for _, id := range []string{"evt_1", "evt_2"} {
-		if rec := r.Record(id); rec.State != lock.StateUnknown || rec.Cause != lock.CauseExpired {
+		if rec := f.Record(id); rec.State != lock.StateUnknown || rec.Cause != lock.CauseExpired {
 			t.Errorf("%s has unexpected state %s", id, rec.State)
 		}
 	}
-	if rec := r.Record("evt_1"); rec.Request == nil {
+	if rec := f.Record("evt_1"); rec.Request == nil {
 		t.Error("the stored request was lost")
 	}
 	if n := catalog.sweeps.Load(); n != 1 {
 		t.Errorf("%d sweeps found expired leases, want 1", n)
 	}
-	if n := r.Count(lock.EventLeaseExpired); n != 2 {
+	if n := f.Count(lock.EventLeaseExpired); n != 2 {
 		t.Errorf("got %d expired leases, want 2", n)
 	}
-	for _, b := range all {
-		b.Close()
+	for _, j := range all {
+		j.Close()
 	}
 }
 
-func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, r *fixture) {
+func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, f *fixture) {
 	// Only the leader purges, once in each round.
 	start := func(g *lock.Gate) (*janitor.Janitor, *atomic.Int64) {
-		catalog := &countingCatalog{Catalog: r.Store}
+		catalog := &countingCatalog{Catalog: f.Store}
 		return janitor.Start(g, catalog, janitor.Options{Namespace: "shop", Lease: 3 * time.Second}), &catalog.purges
 	}
-	dead := r.Freezable()
+	dead := f.Freezable()
 	x, first := start(dead.Gate)
 	time.Sleep(10 * time.Second)
-	y, second := start(r.Gate())
+	y, second := start(f.Gate())
 	time.Sleep(10 * time.Second)
 	if first.Load() < 5 || second.Load() != 0 {
 		t.Errorf("the leader purged %d times and the other replica %d times", first.Load(), second.Load())
@@ -113,7 +113,7 @@ func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, r *fixture) {
 	}
 	x.Close()
 	y.Close()
-	z, third := start(r.Gate())
+	z, third := start(f.Gate())
 	time.Sleep(10 * time.Millisecond)
 	if third.Load() != 1 {
 		t.Error("Close did not release the leader lease")
@@ -121,20 +121,20 @@ func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, r *fixture) {
 	z.Close()
 }
 
-func testPurgeInBatches(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testPurgeInBatches(t *testing.T, f *fixture) {
+	g := f.Gate()
 	for i := range 25 {
-		r.Run(g, request(string(rune('a'+i)))).Settle(done(""))
+		f.Run(g, request(string(rune('a'+i)))).Settle(done(""))
 	}
-	r.Run(g, request("unknown")).Settle(broken)
+	f.Run(g, request("unknown")).Settle(broken)
 	time.Sleep(time.Hour)
-	r.Run(g, request("young")).Settle(done(""))
-	held := r.Run(g, request("running"))
+	f.Run(g, request("young")).Settle(done(""))
+	held := f.Run(g, request("running"))
 	var steps []int
-	b := janitor.Start(g, r.Store, janitor.Options{Namespace: "shop", PurgeBatch: 10, Purged: func(n int) { steps = append(steps, n) }})
+	j := janitor.Start(g, f.Store, janitor.Options{Namespace: "shop", PurgeBatch: 10, Purged: func(n int) { steps = append(steps, n) }})
 	time.Sleep(time.Second)
-	b.Close()
-	counts, err := r.Store.Count(context.Background(), "shop")
+	j.Close()
+	counts, err := f.Store.Count(context.Background(), "shop")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,53 +149,53 @@ func testPurgeInBatches(t *testing.T, r *fixture) {
 	held.Settle(done(""))
 }
 
-func testFailureIsReported(t *testing.T, r *fixture) {
-	f := &gatetest.FaultyStore{Store: r.Store.Sibling()}
-	f.Set(gatetest.FailWrites)
-	g := r.Gate(f)
+func testFailureIsReported(t *testing.T, f *fixture) {
+	faulty := &gatetest.FaultyStore{Store: f.Store.Sibling()}
+	faulty.Set(gatetest.FailWrites)
+	g := f.Gate(faulty)
 	var failed atomic.Bool
-	b := janitor.Start(g, r.Store, janitor.Options{Namespace: "shop", Lease: 3 * time.Second, Failed: func(error) { failed.Store(true) }})
+	j := janitor.Start(g, f.Store, janitor.Options{Namespace: "shop", Lease: 3 * time.Second, Failed: func(error) { failed.Store(true) }})
 	time.Sleep(10 * time.Second)
 	if !failed.Load() {
 		t.Error("the failure was not reported")
 	}
-	f.Set(nil)
-	r.Run(r.Gate(), request("evt_1")).Suspend()
+	faulty.Set(nil)
+	f.Run(f.Gate(), request("evt_1")).Suspend()
 	time.Sleep(10 * time.Second)
-	if rec := r.Record("evt_1"); rec.State != lock.StateUnknown {
+	if rec := f.Record("evt_1"); rec.State != lock.StateUnknown {
 		t.Errorf("unexpected state %s", rec.State)
 	}
-	b.Close()
+	j.Close()
 }
 
 var leaseKey = lock.KeyOf("shop", document.Shared, "janitor")
 
-func testStoreIsEmptied(t *testing.T, r *fixture) {
+func testStoreIsEmptied(t *testing.T, f *fixture) {
 	var reports atomic.Int64
-	defer janitor.Start(r.Gate(), r.Store, janitor.Options{Namespace: "shop", StoreLost: func() { reports.Add(1) }}).Close()
+	defer janitor.Start(f.Gate(), f.Store, janitor.Options{Namespace: "shop", StoreLost: func() { reports.Add(1) }}).Close()
 	time.Sleep(time.Minute)
 	synctest.Wait()
 	if n := reports.Load(); n != 0 {
 		t.Errorf("got %d reports before any loss", n)
 	}
-	r.Store.Remove(leaseKey)
+	f.Store.Remove(leaseKey)
 	time.Sleep(30 * time.Second)
 	if n := reports.Load(); n != 1 {
 		t.Errorf("got %d reports, want 1", n)
 	}
 }
 
-func testNewerLease(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testNewerLease(t *testing.T, f *fixture) {
+	g := f.Gate()
 	runFor := func(d time.Duration) (purges int64) {
-		catalog := &countingCatalog{Catalog: r.Store}
+		catalog := &countingCatalog{Catalog: f.Store}
 		j := janitor.Start(g, catalog, janitor.Options{Namespace: "shop", Lease: 3 * time.Second})
 		time.Sleep(d)
 		j.Close()
 		return catalog.purges.Load()
 	}
 	runFor(10 * time.Second)
-	r.Store.Upgrade()
+	f.Store.Upgrade()
 	before, err := g.Client().Get(t.Context(), leaseKey)
 	if err != nil || !before.Newer() {
 		t.Fatalf("the leader's lease = %+v, %v; want a record in a newer format", before, err)

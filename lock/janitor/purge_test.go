@@ -107,14 +107,14 @@ func (hangingListStore) List(ctx context.Context, _ lock.Filter, _ lock.Cursor, 
 }
 
 func TestPurgeHasItsOwnTime(t *testing.T) {
-	runInFakeTime(t, "the purge runs even if the sweep times out", func(t *testing.T, r *fixture) {
-		g := r.Gate()
-		r.Run(g, request("evt_done")).Settle(done(""))
+	runInFakeTime(t, "the purge runs even if the sweep times out", func(t *testing.T, f *fixture) {
+		g := f.Gate()
+		f.Run(g, request("evt_done")).Settle(done(""))
 		time.Sleep(time.Hour)
-		b := janitor.Start(g, hangingListStore{r.Store}, janitor.Options{Namespace: "shop"})
+		j := janitor.Start(g, hangingListStore{f.Store}, janitor.Options{Namespace: "shop"})
 		time.Sleep(time.Minute)
-		b.Close()
-		if counts, err := r.Store.Count(t.Context(), "shop"); err != nil || counts.Expired != 0 {
+		j.Close()
+		if counts, err := f.Store.Count(t.Context(), "shop"); err != nil || counts.Expired != 0 {
 			t.Errorf("Count = %+v, %v; want no expired records", counts, err)
 		}
 	})
@@ -124,13 +124,13 @@ func TestCount(t *testing.T) {
 	runInFakeTime(t, "expired records are counted", testExpiredRecordsAreCounted)
 }
 
-func testExpiredRecordsAreCounted(t *testing.T, r *fixture) {
-	g := r.Gate()
+func testExpiredRecordsAreCounted(t *testing.T, f *fixture) {
+	g := f.Gate()
 	for i := range 25 {
-		r.Run(g, request(string(rune('a'+i)))).Settle(done(""))
+		f.Run(g, request(string(rune('a'+i)))).Settle(done(""))
 	}
 	time.Sleep(time.Hour)
-	counts, err := r.Store.Count(t.Context(), "shop")
+	counts, err := f.Store.Count(t.Context(), "shop")
 	if err != nil {
 		t.Fatal(err)
 	}

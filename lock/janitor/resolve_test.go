@@ -21,24 +21,24 @@ func (m failingMarker) Ask(_ context.Context, q lock.Question) (lock.Answer, err
 }
 
 func TestUnreadableMarkers(t *testing.T) {
-	runInFakeTime(t, "every marker is tried, and other work continues", func(t *testing.T, r *fixture) {
-		g, reads := r.Gate(), failingMarker{}
-		r.Run(g, request("old")).Settle(done(""))
+	runInFakeTime(t, "every marker is tried, and other work continues", func(t *testing.T, f *fixture) {
+		g, reads := f.Gate(), failingMarker{}
+		f.Run(g, request("old")).Settle(done(""))
 		time.Sleep(2 * time.Hour)
 		const events = 100
 		for i := range events {
 			req := request(fmt.Sprint("evt_", i))
 			req.Policy.Agent = true
-			r.Run(g, req).Settle(broken)
+			f.Run(g, req).Settle(broken)
 		}
-		j := janitor.Start(g, r.Store, janitor.Options{
+		j := janitor.Start(g, f.Store, janitor.Options{
 			Namespace: "shop", Lease: 12 * time.Second,
 			Policies: map[string]*lock.Policy{"stripe": {Agent: true, Marker: reads}},
 			Failed:   func(err error) { t.Errorf("a round failed: %v", err) },
 		})
 		time.Sleep(10 * time.Minute)
 		j.Close()
-		if rec := r.Record("old"); rec.Exists() {
+		if rec := f.Record("old"); rec.Exists() {
 			t.Error("the expired claim was not purged")
 		}
 		if len(reads) != events {

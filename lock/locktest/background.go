@@ -28,10 +28,10 @@ type BackgroundPlace struct {
 // Background tests purging a large backlog while new claims are being made. Only one of two
 // replicas may purge, each step must finish within the server's statement timeout, and only
 // expired records may be deleted.
-func Background(t *testing.T, f BackgroundPlace) {
-	at := &fixture{TB: t, s: open(t, Place{Open: f.Open})}
+func Background(t *testing.T, p BackgroundPlace) {
+	at := &fixture{TB: t, s: open(t, Place{Open: p.Open})}
 	at.applied(done(at.applied(begin("model")), "response"))
-	f.Expire(t, f.N)
+	p.Expire(t, p.N)
 	live := at.applied(begin("live"))
 	alone := claims(t, at.s, "alone", 100, nil)
 
@@ -41,9 +41,9 @@ func Background(t *testing.T, f BackgroundPlace) {
 	sum := func() int { return int(purged[0].Load() + purged[1].Load()) }
 	var ends []func()
 	for i := range purged {
-		s := open(t, Place{Open: f.Open})
+		s := open(t, Place{Open: p.Open})
 		g := lock.NewGate(s, lock.Options{StoreTimeout: 10 * time.Second})
-		b := janitor.Start(g, s, janitor.Options{
+		j := janitor.Start(g, s, janitor.Options{
 			Namespace: "suite",
 			Purged:    func(n int) { purged[i].Add(int64(n)) },
 			Failed: func(err error) {
@@ -53,7 +53,7 @@ func Background(t *testing.T, f BackgroundPlace) {
 			},
 		})
 		ends = append(ends, func() {
-			b.Close()
+			j.Close()
 			if err := g.Close(context.WithoutCancel(t.Context())); err != nil {
 				t.Error(err)
 			}
@@ -64,7 +64,7 @@ func Background(t *testing.T, f BackgroundPlace) {
 	// left returns the number of expired records that remain. It subtracts the records that
 	// must stay: the "model" and "live" claims, the leader's lease, and the claims made to
 	// measure latency.
-	left := func() int { return f.Stored(t) - 3 - len(alone) - begun }
+	left := func() int { return p.Stored(t) - 3 - len(alone) - begun }
 	beside := claims(t, at.s, "beside", 0, func() bool {
 		if time.Since(looked) > 500*time.Millisecond {
 			looked = time.Now()
@@ -92,8 +92,8 @@ func Background(t *testing.T, f BackgroundPlace) {
 		t.Errorf("%d unexpected records remain", n)
 	}
 	// A canceled purge step may delete records without reporting them.
-	if n := sum(); n > f.N || n < f.N*9/10 {
-		t.Errorf("the purge reported %d deleted records, want about %d", n, f.N)
+	if n := sum(); n > p.N || n < p.N*9/10 {
+		t.Errorf("the purge reported %d deleted records, want about %d", n, p.N)
 	}
 	if got := at.read(live.Key); got.Version != live.Version {
 		t.Error("the purge deleted a running claim")

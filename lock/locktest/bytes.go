@@ -12,17 +12,17 @@ import (
 )
 
 var byteCases = []testCase{
-	{"long event keys are preserved", func(p *fixture) {
+	{"long event keys are preserved", func(f *fixture) {
 		noise := visible(rand.New(rand.NewPCG(6, 6)), lock.MaxKeyText)
 		for _, text := range []string{noise[:2700], strings.Repeat("x", 8000), noise} {
 			b := begin(text)
-			p.same(p.applied(b), b.Next)
-			r := p.read(b.Next.Key)
-			p.same(r, b.Next)
-			p.rejected(begin(text), r)
+			f.same(f.applied(b), b.Next)
+			r := f.read(b.Next.Key)
+			f.same(r, b.Next)
+			f.rejected(begin(text), r)
 		}
 	}},
-	{"keys that differ in one byte are different", func(p *fixture) {
+	{"keys that differ in one byte are different", func(f *fixture) {
 		d := sha256.Sum256(nil)
 		last, zero, full := d, lock.Digest{}, lock.Digest{}
 		last[31]++
@@ -50,16 +50,16 @@ var byteCases = []testCase{
 			c.Next.Text = fmt.Sprint(k)
 			batch = append(batch, c)
 		}
-		for i, r := range p.sendAll(batch...) {
+		for i, r := range f.sendAll(batch...) {
 			if !r.Applied(batch[i]) {
-				p.Fatalf("key %v collides with another key", batch[i].Next.Key)
+				f.Fatalf("key %v collides with another key", batch[i].Next.Key)
 			}
 		}
 		for _, c := range batch {
-			p.same(p.read(c.Next.Key), c.Next)
+			f.same(f.read(c.Next.Key), c.Next)
 		}
 	}},
-	{"bodies are preserved byte for byte", func(p *fixture) {
+	{"bodies are preserved byte for byte", func(f *fixture) {
 		random := rand.New(rand.NewPCG(39, 39))
 		big := make([]byte, 1<<20)
 		for i := range big {
@@ -71,23 +71,23 @@ var byteCases = []testCase{
 		} {
 			b := begin(fmt.Sprint(i))
 			b.Next.Request = blob
-			r := p.applied(b)
+			r := f.applied(b)
 			c := done(r, "")
 			c.Next.Response.Header = blob
 			c.Next.Response.Body = blob
-			p.applied(c)
-			p.same(p.read(r.Key), c.Next)
+			f.applied(c)
+			f.same(f.read(r.Key), c.Next)
 			c.Next.FirstSeen = 0
-			p.rejected(begin(fmt.Sprint(i)), c.Next)
+			f.rejected(begin(fmt.Sprint(i)), c.Next)
 		}
 	}},
-	{"tags are preserved byte for byte", func(p *fixture) {
+	{"tags are preserved byte for byte", func(f *fixture) {
 		b := begin("e")
 		b.Next.Tags = []string{"", "a=", "a=1", "a=2,b=3", "é=ü", "q='\"\\", "zero=\x00", strings.Repeat("t", 300), string(allBytes())}
-		p.applied(b)
-		p.same(p.read(b.Next.Key), b.Next)
+		f.applied(b)
+		f.same(f.read(b.Next.Key), b.Next)
 	}},
-	{"random records are preserved", func(p *fixture) {
+	{"random records are preserved", func(f *fixture) {
 		random := rand.New(rand.NewPCG(1, 2))
 		for i := range 60 {
 			c := lock.Change{Seen: i%2 == 0, Next: anyRecord(random, i)}
@@ -95,8 +95,8 @@ var byteCases = []testCase{
 			if !want.Expires() {
 				want.Retain = 0
 			}
-			p.same(p.applied(c), want)
-			p.same(p.read(c.Next.Key), want)
+			f.same(f.applied(c), want)
+			f.same(f.read(c.Next.Key), want)
 		}
 	}},
 }

@@ -18,85 +18,85 @@ type fixture struct {
 }
 
 // another returns a second client of the same database.
-func (p *fixture) another() *fixture {
-	p.Helper()
-	return &fixture{TB: p.TB, f: p.f, s: open(p.TB, p.f)}
+func (f *fixture) another() *fixture {
+	f.Helper()
+	return &fixture{TB: f.TB, f: f.f, s: open(f.TB, f.f)}
 }
 
-func (p *fixture) pass(d time.Duration) {
-	p.Helper()
-	p.f.Pass(p.TB, d)
+func (f *fixture) pass(d time.Duration) {
+	f.Helper()
+	f.f.Pass(f.TB, d)
 }
 
 // send applies one change and returns its result.
-func (p *fixture) send(c lock.Change) lock.Result {
-	p.Helper()
-	return p.sendAll(c)[0]
+func (f *fixture) send(c lock.Change) lock.Result {
+	f.Helper()
+	return f.sendAll(c)[0]
 }
 
-func (p *fixture) sendAll(batch ...lock.Change) []lock.Result {
-	p.Helper()
-	results, err := p.s.Apply(p.Context(), batch)
+func (f *fixture) sendAll(batch ...lock.Change) []lock.Result {
+	f.Helper()
+	results, err := f.s.Apply(f.Context(), batch)
 	if err != nil {
-		p.Fatalf("apply: %v", err)
+		f.Fatalf("apply: %v", err)
 	}
 	if len(results) != len(batch) {
-		p.Fatalf("apply: %d results for %d changes", len(results), len(batch))
+		f.Fatalf("apply: %d results for %d changes", len(results), len(batch))
 	}
 	for i, r := range results {
 		if r.Err != nil {
-			p.Fatalf("apply: change %d: %v", i, r.Err)
+			f.Fatalf("apply: change %d: %v", i, r.Err)
 		}
 		if r.Current.Exists() && r.Current.Key != batch[i].Next.Key {
-			p.Fatalf("apply: result %d has the wrong key", i)
+			f.Fatalf("apply: result %d has the wrong key", i)
 		}
 	}
 	return results
 }
 
 // applied checks that c is applied and returns the new record.
-func (p *fixture) applied(c lock.Change) lock.Record {
-	p.Helper()
-	r := p.send(c)
+func (f *fixture) applied(c lock.Change) lock.Record {
+	f.Helper()
+	r := f.send(c)
 	if !r.Applied(c) {
-		p.Fatalf("change was not applied; current record: %s", brief(r.Current))
+		f.Fatalf("change was not applied; current record: %s", brief(r.Current))
 	}
 	return r.Current
 }
 
 // rejected checks that c is not applied and that the record still equals previous.
-func (p *fixture) rejected(c lock.Change, previous lock.Record) {
-	p.Helper()
-	r := p.send(c)
+func (f *fixture) rejected(c lock.Change, previous lock.Record) {
+	f.Helper()
+	r := f.send(c)
 	if r.Applied(c) {
-		p.Fatalf("change unexpectedly replaced %s", brief(previous))
+		f.Fatalf("change unexpectedly replaced %s", brief(previous))
 	}
-	p.same(r.Current, previous)
-	p.same(p.read(c.Next.Key), previous)
+	f.same(r.Current, previous)
+	f.same(f.read(c.Next.Key), previous)
 }
 
-func (p *fixture) read(k lock.Key) lock.Record {
-	p.Helper()
-	return p.readAll(k)[0]
+func (f *fixture) read(k lock.Key) lock.Record {
+	f.Helper()
+	return f.readAll(k)[0]
 }
 
-func (p *fixture) readAll(keys ...lock.Key) []lock.Record {
-	p.Helper()
-	records, err := p.s.Read(p.Context(), keys)
+func (f *fixture) readAll(keys ...lock.Key) []lock.Record {
+	f.Helper()
+	records, err := f.s.Read(f.Context(), keys)
 	if err != nil {
-		p.Fatalf("read: %v", err)
+		f.Fatalf("read: %v", err)
 	}
 	if len(records) != len(keys) {
-		p.Fatalf("read: %d records for %d keys", len(records), len(keys))
+		f.Fatalf("read: %d records for %d keys", len(records), len(keys))
 	}
 	return records
 }
 
 // same checks that two records are equal. Durations may differ by up to slack.
-func (p *fixture) same(got, want lock.Record) {
-	p.Helper()
+func (f *fixture) same(got, want lock.Record) {
+	f.Helper()
 	if d := diff(got, want); d != "" {
-		p.Fatalf("record differs: %s", d)
+		f.Fatalf("record differs: %s", d)
 	}
 }
 

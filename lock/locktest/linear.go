@@ -14,9 +14,9 @@ import (
 )
 
 var linearCases = []testCase{
-	{"random histories", func(p *fixture) { p.histories(nil) }},
-	{"random histories with lost replies and late writes", func(p *fixture) {
-		p.histories(func(s Store, seed uint64) lock.Store { return NewFlaky(s, Seeded(seed, 0.2)) })
+	{"random histories", func(f *fixture) { f.histories(nil) }},
+	{"random histories with lost replies and late writes", func(f *fixture) {
+		f.histories(func(s Store, seed uint64) lock.Store { return NewFlaky(s, Seeded(seed, 0.2)) })
 	}},
 }
 
@@ -66,8 +66,8 @@ var register = porcupine.Model{
 
 // histories runs random concurrent operations through two store clients, and checks that the
 // results are linearizable. wrap, if not nil, wraps each client.
-func (p *fixture) histories(wrap func(Store, uint64) lock.Store) {
-	stores := []lock.Store{p.s, p.another().s}
+func (f *fixture) histories(wrap func(Store, uint64) lock.Store) {
+	stores := []lock.Store{f.s, f.another().s}
 	if wrap != nil {
 		for i, s := range stores {
 			stores[i] = wrap(s.(Store), uint64(i))
@@ -77,14 +77,14 @@ func (p *fixture) histories(wrap func(Store, uint64) lock.Store) {
 		h := &history{start: time.Now(), round: round}
 		var wg sync.WaitGroup
 		for i := range 6 {
-			wg.Go(func() { h.client(p, stores[i%2], uint64(round*100+i)) })
+			wg.Go(func() { h.client(f, stores[i%2], uint64(round*100+i)) })
 		}
 		wg.Wait()
 		switch porcupine.CheckOperationsTimeout(register, h.relevant(), time.Minute) {
 		case porcupine.Illegal:
-			p.Fatalf("the history of %d operations is not linearizable", len(h.ops))
+			f.Fatalf("the history of %d operations is not linearizable", len(h.ops))
 		case porcupine.Unknown:
-			p.Fatalf("%d operations could not be checked in time", len(h.ops))
+			f.Fatalf("%d operations could not be checked in time", len(h.ops))
 		}
 	}
 }
@@ -112,14 +112,14 @@ func (h *history) relevant() []porcupine.Operation {
 
 // client reads and writes three keys at random, expecting the versions that it last saw. It
 // sometimes resends an old change or batches two changes.
-func (h *history) client(p *fixture, s lock.Store, seed uint64) {
+func (h *history) client(f *fixture, s lock.Store, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, seed))
 	seen := map[int]lock.Version{}
 	var old []lock.Change
 	for range 40 {
 		k := random.IntN(3)
 		if random.IntN(3) == 0 {
-			seen[k] = h.read(p, s, k, int(seed))
+			seen[k] = h.read(f, s, k, int(seed))
 			continue
 		}
 		batch := []lock.Change{h.change(k, seen[k])}
@@ -130,7 +130,7 @@ func (h *history) client(p *fixture, s lock.Store, seed uint64) {
 			batch = []lock.Change{old[random.IntN(len(old))]}
 		}
 		old = append(old, batch...)
-		for k, v := range h.apply(p, s, batch, int(seed)) {
+		for k, v := range h.apply(f, s, batch, int(seed)) {
 			seen[k] = v
 		}
 	}
@@ -147,9 +147,9 @@ func (h *history) change(k int, expect lock.Version) lock.Change {
 	return c
 }
 
-func (h *history) read(p *fixture, s lock.Store, k, client int) lock.Version {
+func (h *history) read(f *fixture, s lock.Store, k, client int) lock.Version {
 	called := time.Since(h.start)
-	records, err := s.Read(p.Context(), []lock.Key{h.key(k)})
+	records, err := s.Read(f.Context(), []lock.Key{h.key(k)})
 	if err != nil {
 		return lock.None // a failed read adds nothing to the history
 	}
@@ -158,9 +158,9 @@ func (h *history) read(p *fixture, s lock.Store, k, client int) lock.Version {
 }
 
 // apply sends batch and returns the resulting version of each key.
-func (h *history) apply(p *fixture, s lock.Store, batch []lock.Change, client int) map[int]lock.Version {
+func (h *history) apply(f *fixture, s lock.Store, batch []lock.Change, client int) map[int]lock.Version {
 	called := time.Since(h.start)
-	results, err := s.Apply(p.Context(), batch)
+	results, err := s.Apply(f.Context(), batch)
 	learned := map[int]lock.Version{}
 	for i := range batch {
 		in := request{change: true, expect: batch[i].Expect, next: batch[i].Next.Version}

@@ -80,8 +80,8 @@ func Run(t *testing.T, newPlace func(t testing.TB) Place) {
 		t.Run(g.name, func(t *testing.T) {
 			for _, c := range g.cases {
 				t.Run(c.name, func(t *testing.T) {
-					f := newPlace(t)
-					c.run(&fixture{TB: t, f: f, s: open(t, f)})
+					p := newPlace(t)
+					c.run(&fixture{TB: t, f: p, s: open(t, p)})
 				})
 			}
 		})
@@ -94,9 +94,9 @@ type testCase struct {
 }
 
 // open returns a client that is closed when the test ends.
-func open(t testing.TB, f Place) Store {
+func open(t testing.TB, p Place) Store {
 	t.Helper()
-	s := f.Open(t)
+	s := p.Open(t)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Errorf("close: %v", err)

@@ -8,87 +8,87 @@ import (
 )
 
 var purgeCases = []testCase{
-	{"a purge deletes only expired records", func(p *fixture) {
+	{"a purge deletes only expired records", func(f *fixture) {
 		for _, k := range expiringKinds {
-			k.make(p, "old-"+k.name)
+			k.make(f, "old-"+k.name)
 		}
 		other := begin("old-done")
 		other.Next.Namespace = "elsewhere"
-		elsewhere := p.applied(done(p.applied(other), "x"))
+		elsewhere := f.applied(done(f.applied(other), "x"))
 		keep := []lock.Record{
-			p.applied(begin("old-running")),
-			p.applied(unknown(p.applied(begin("old-unknown")))),
+			f.applied(begin("old-running")),
+			f.applied(unknown(f.applied(begin("old-unknown")))),
 		}
-		forever := done(p.applied(begin("old-forever")), "x")
+		forever := done(f.applied(begin("old-forever")), "x")
 		forever.Next.Retain = 0
-		keep = append(keep, p.applied(forever))
-		p.pass(2 * retain)
+		keep = append(keep, f.applied(forever))
+		f.pass(2 * retain)
 		for _, k := range expiringKinds {
-			keep = append(keep, k.make(p, "young-"+k.name))
+			keep = append(keep, k.make(f, "young-"+k.name))
 		}
-		if n := p.purge("suite", 100); n > len(expiringKinds) {
-			p.Errorf("%d records were removed, want %d", n, len(expiringKinds))
+		if n := f.purge("suite", 100); n > len(expiringKinds) {
+			f.Errorf("%d records were removed, want %d", n, len(expiringKinds))
 		}
 		for _, r := range keep {
-			if got := p.read(r.Key); got.Version != r.Version {
-				p.Errorf("%s is gone", r.Text)
+			if got := f.read(r.Key); got.Version != r.Version {
+				f.Errorf("%s is gone", r.Text)
 			}
 		}
-		if n := p.purge("elsewhere", 100); n > 1 {
-			p.Errorf("%d records were removed from the other namespace", n)
+		if n := f.purge("elsewhere", 100); n > 1 {
+			f.Errorf("%d records were removed from the other namespace", n)
 		}
-		p.same(p.read(elsewhere.Key), lock.Record{})
-		if n := p.f.Stored(p.TB); n != len(keep) {
-			p.Errorf("%d records are stored, want %d", n, len(keep))
+		f.same(f.read(elsewhere.Key), lock.Record{})
+		if n := f.f.Stored(f.TB); n != len(keep) {
+			f.Errorf("%d records are stored, want %d", n, len(keep))
 		}
 	}},
-	{"a purge respects its limit", func(p *fixture) {
+	{"a purge respects its limit", func(f *fixture) {
 		for i := range 25 {
-			p.applied(done(p.applied(begin(fmt.Sprint("old", i))), "x"))
+			f.applied(done(f.applied(begin(fmt.Sprint("old", i))), "x"))
 		}
-		p.pass(2 * retain)
+		f.pass(2 * retain)
 		for i := range 25 {
-			p.applied(begin(fmt.Sprint("young", i)))
+			f.applied(begin(fmt.Sprint("young", i)))
 		}
-		for before := p.f.Stored(p.TB); ; {
-			step, err := p.s.Purge(p.Context(), "suite", 10)
+		for before := f.f.Stored(f.TB); ; {
+			step, err := f.s.Purge(f.Context(), "suite", 10)
 			if err != nil {
-				p.Fatalf("purge: %v", err)
+				f.Fatalf("purge: %v", err)
 			}
-			after := p.f.Stored(p.TB)
+			after := f.f.Stored(f.TB)
 			deleted := before - after
 			if deleted > 10 {
-				p.Fatalf("Purge deleted %d records, want at most 10", deleted)
+				f.Fatalf("Purge deleted %d records, want at most 10", deleted)
 			}
 			if step.Removed != deleted {
-				p.Fatalf("Purge reported %d records, but deleted %d", step.Removed, deleted)
+				f.Fatalf("Purge reported %d records, but deleted %d", step.Removed, deleted)
 			}
 			before = after
 			if !step.More {
 				break
 			}
 		}
-		if n := p.f.Stored(p.TB); n != 25 {
-			p.Errorf("%d records are stored", n)
+		if n := f.f.Stored(f.TB); n != 25 {
+			f.Errorf("%d records are stored", n)
 		}
-		p.counts(map[lock.ScopeState]int{{Scope: "orders", State: lock.StateRunning}: 25})
+		f.counts(map[lock.ScopeState]int{{Scope: "orders", State: lock.StateRunning}: 25})
 	}},
-	{"concurrent purges do not delete new claims on expired keys", func(p *fixture) {
+	{"concurrent purges do not delete new claims on expired keys", func(f *fixture) {
 		const n = 60
 		for i := range n {
-			p.applied(done(p.applied(begin(fmt.Sprint("e", i))), "x"))
+			f.applied(done(f.applied(begin(fmt.Sprint("e", i))), "x"))
 		}
-		p.pass(2 * retain)
-		clients := []*fixture{p, p.another()}
+		f.pass(2 * retain)
+		clients := []*fixture{f, f.another()}
 		begun := make([]lock.Result, n)
 		changes := make([]lock.Change, n)
 		var wg sync.WaitGroup
 		for i := range 2 {
 			wg.Go(func() {
 				for {
-					step, err := clients[i].s.Purge(p.Context(), "suite", 5)
+					step, err := clients[i].s.Purge(f.Context(), "suite", 5)
 					if err != nil {
-						p.Errorf("purge: %v", err)
+						f.Errorf("purge: %v", err)
 					}
 					if err != nil || !step.More {
 						return
@@ -105,22 +105,22 @@ var purgeCases = []testCase{
 		wg.Wait()
 		for k, r := range begun {
 			if r.Err != nil || !r.Applied(changes[k]) {
-				p.Fatalf("begin during a purge was not applied: %s, %v", brief(r.Current), r.Err)
+				f.Fatalf("begin during a purge was not applied: %s, %v", brief(r.Current), r.Err)
 			}
-			if p.read(changes[k].Next.Key).Version != changes[k].Next.Version {
-				p.Fatal("a purge deleted a new claim")
+			if f.read(changes[k].Next.Key).Version != changes[k].Next.Version {
+				f.Fatal("a purge deleted a new claim")
 			}
 		}
 	}},
 }
 
 // purge deletes all expired records and returns their number.
-func (p *fixture) purge(namespace string, step int) (sum int) {
-	p.Helper()
+func (f *fixture) purge(namespace string, step int) (sum int) {
+	f.Helper()
 	for more := true; more; {
-		purged, err := p.s.Purge(p.Context(), namespace, step)
+		purged, err := f.s.Purge(f.Context(), namespace, step)
 		if err != nil {
-			p.Fatalf("purge: %v", err)
+			f.Fatalf("purge: %v", err)
 		}
 		sum, more = sum+purged.Removed, purged.More
 	}

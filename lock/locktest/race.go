@@ -11,8 +11,8 @@ import (
 )
 
 var raceCases = []testCase{
-	{"exactly one concurrent begin wins", func(p *fixture) {
-		clients := []*fixture{p, p.another()}
+	{"exactly one concurrent begin wins", func(f *fixture) {
+		clients := []*fixture{f, f.another()}
 		for round := range 20 {
 			text := fmt.Sprint("e", round)
 			changes := make([]lock.Change, 16)
@@ -23,28 +23,28 @@ var raceCases = []testCase{
 				wg.Go(func() { results[i] = trySend(clients[i%2], changes[i]) })
 			}
 			wg.Wait()
-			current := p.read(key(text))
+			current := f.read(key(text))
 			winners := 0
 			for i, r := range results {
 				if r.Err != nil {
-					p.Fatal(r.Err)
+					f.Fatal(r.Err)
 				}
 				if r.Applied(changes[i]) {
 					winners++
 				}
 				if r.Current.Version != current.Version {
-					p.Fatalf("Apply returned %s, but the store has %s", brief(r.Current), brief(current))
+					f.Fatalf("Apply returned %s, but the store has %s", brief(r.Current), brief(current))
 				}
 			}
 			if winners != 1 {
-				p.Fatalf("%d begins were applied, want 1", winners)
+				f.Fatalf("%d begins were applied, want 1", winners)
 			}
 		}
 	}},
-	{"exactly one concurrent begin replaces an expired record", func(p *fixture) {
-		clients := []*fixture{p, p.another()}
-		p.applied(done(p.applied(begin("e")), "old"))
-		p.pass(2 * retain)
+	{"exactly one concurrent begin replaces an expired record", func(f *fixture) {
+		clients := []*fixture{f, f.another()}
+		f.applied(done(f.applied(begin("e")), "old"))
+		f.pass(2 * retain)
 		var winners atomic.Int32
 		var wg sync.WaitGroup
 		for i := range 16 {
@@ -53,41 +53,41 @@ var raceCases = []testCase{
 				r := trySend(clients[i%2], c)
 				switch {
 				case r.Err != nil:
-					p.Error(r.Err)
+					f.Error(r.Err)
 				case r.Applied(c):
 					winners.Add(1)
 				case r.Current.State != lock.StateRunning:
-					p.Errorf("a losing begin returned %s, want the running record", brief(r.Current))
+					f.Errorf("a losing begin returned %s, want the running record", brief(r.Current))
 				}
 			})
 		}
 		wg.Wait()
 		if n := winners.Load(); n != 1 {
-			p.Fatalf("%d begins were applied, want 1", n)
+			f.Fatalf("%d begins were applied, want 1", n)
 		}
 	}},
-	{"no change is lost among many writers", func(p *fixture) {
-		clients := []*fixture{p, p.another()}
-		p.applied(begin("e"))
+	{"no change is lost among many writers", func(f *fixture) {
+		clients := []*fixture{f, f.another()}
+		f.applied(begin("e"))
 		const writers, writes = 8, 10
 		var wg sync.WaitGroup
 		for i := range writers {
 			wg.Go(func() {
 				for range writes {
 					if err := addDelivery(clients[i%2], key("e")); err != nil {
-						p.Error(err)
+						f.Error(err)
 						return
 					}
 				}
 			})
 		}
 		wg.Wait()
-		if r := p.read(key("e")); r.Deliveries != 1+writers*writes {
-			p.Fatalf("only %d of %d writes were saved", r.Deliveries-1, writers*writes)
+		if r := f.read(key("e")); r.Deliveries != 1+writers*writes {
+			f.Fatalf("only %d of %d writes were saved", r.Deliveries-1, writers*writes)
 		}
 	}},
-	{"batches with the same keys in different orders do not deadlock", func(p *fixture) {
-		clients := []*fixture{p, p.another()}
+	{"batches with the same keys in different orders do not deadlock", func(f *fixture) {
+		clients := []*fixture{f, f.another()}
 		var wg sync.WaitGroup
 		for i := range 8 {
 			wg.Go(func() {
@@ -99,14 +99,14 @@ var raceCases = []testCase{
 					if i%2 == 1 {
 						slices.Reverse(batch)
 					}
-					results, err := clients[i%2].s.Apply(p.Context(), batch)
+					results, err := clients[i%2].s.Apply(f.Context(), batch)
 					if err != nil {
-						p.Error(err)
+						f.Error(err)
 						return
 					}
 					for _, r := range results {
 						if r.Err != nil || !r.Current.Exists() {
-							p.Errorf("result %s, %v", brief(r.Current), r.Err)
+							f.Errorf("result %s, %v", brief(r.Current), r.Err)
 						}
 					}
 				}
@@ -114,20 +114,20 @@ var raceCases = []testCase{
 		}
 		wg.Wait()
 	}},
-	{"a read sees another client's writes", func(p *fixture) {
-		other := p.another()
-		r := p.applied(begin("e"))
+	{"a read sees another client's writes", func(f *fixture) {
+		other := f.another()
+		r := f.applied(begin("e"))
 		for i := range 50 {
-			p.same(other.read(r.Key), r)
-			r = p.applied(next(r, func(n *lock.Record) { n.Deliveries = i }))
-			p, other = other, p
+			f.same(other.read(r.Key), r)
+			r = f.applied(next(r, func(n *lock.Record) { n.Deliveries = i }))
+			f, other = other, f
 		}
 	}},
 }
 
 // trySend applies one change; it may be called from any goroutine.
-func trySend(p *fixture, c lock.Change) lock.Result {
-	results, err := p.s.Apply(p.Context(), []lock.Change{c})
+func trySend(f *fixture, c lock.Change) lock.Result {
+	results, err := f.s.Apply(f.Context(), []lock.Change{c})
 	if err != nil {
 		return lock.Result{Err: err}
 	}
@@ -135,14 +135,14 @@ func trySend(p *fixture, c lock.Change) lock.Result {
 }
 
 // addDelivery increments a record's delivery count, and retries after conflicts.
-func addDelivery(p *fixture, k lock.Key) error {
+func addDelivery(f *fixture, k lock.Key) error {
 	for range 5000 {
-		records, err := p.s.Read(p.Context(), []lock.Key{k})
+		records, err := f.s.Read(f.Context(), []lock.Key{k})
 		if err != nil {
 			return err
 		}
 		c := next(records[0], func(n *lock.Record) { n.Deliveries++ })
-		r := trySend(p, c)
+		r := trySend(f, c)
 		if r.Err != nil || r.Applied(c) {
 			return r.Err
 		}

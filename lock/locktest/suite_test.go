@@ -88,8 +88,8 @@ func (f *flawedStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record,
 	return records, err
 }
 
-func (f *flawedStore) List(ctx context.Context, q lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
-	records, err := f.Store.List(ctx, q, after, limit)
+func (f *flawedStore) List(ctx context.Context, filter lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
+	records, err := f.Store.List(ctx, filter, after, limit)
 	if f.flaw == "lists expired records" && len(records) < limit {
 		records = append(records, change("expired").Next)
 	}

@@ -72,8 +72,8 @@ func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error
 		return lock.Counts{}, err
 	}
 	counts := lock.Counts{Claims: map[lock.ScopeState]int{}}
-	for k, n := range all {
-		counts.Add(k, n-expired[k], expired[k])
+	for group, n := range all {
+		counts.Add(group, n-expired[group], expired[group])
 	}
 	return counts, nil
 }
@@ -84,12 +84,12 @@ func (s *Store) countBy(ctx context.Context, counts map[lock.ScopeState]int, cla
 	q := &sqlstore.Query{}
 	q.Add(`SELECT state, scope, count(*) FROM oncegate_claims `+clause+` GROUP BY state, scope`, []byte(namespace))
 	return q.EachRow(ctx, s.db, func(rows *sql.Rows) error {
-		var k lock.ScopeState
+		var group lock.ScopeState
 		var state int64
 		var n int
-		err := rows.Scan(&state, &k.Scope, &n)
-		k.State = lock.State(state)
-		counts[k] += n
+		err := rows.Scan(&state, &group.Scope, &n)
+		group.State = lock.State(state)
+		counts[group] += n
 		return err
 	})
 }

@@ -23,9 +23,9 @@ var errURL = errors.New("mysql: invalid URL: use the form mysql://user:password@
 // other tables in the database. It ignores Pool and NoMigrate.
 func Connector(o Options) (driver.Connector, error) { return newConnector(&o, new(serverInfo)) }
 
-// newConnector returns a connector that records the server's properties in l. It does not
+// newConnector returns a connector that records the server's properties in info. It does not
 // wrap URL parsing errors, because they may contain the password.
-func newConnector(o *Options, l *serverInfo) (driver.Connector, error) {
+func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 	config, err := ParseURL(o.URL)
 	if err != nil || config.DBName == "" {
 		return nil, errURL
@@ -55,7 +55,7 @@ func newConnector(o *Options, l *serverInfo) (driver.Connector, error) {
 	if err != nil {
 		return nil, errURL
 	}
-	return connector{inner, l, int64(config.MaxAllowedPacket)}, nil
+	return connector{inner, info, int64(config.MaxAllowedPacket)}, nil
 }
 
 // tlsModes maps the values of the MySQL client's ssl-mode to those of the driver's tls parameter.

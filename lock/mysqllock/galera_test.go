@@ -77,15 +77,15 @@ func TestGalera(t *testing.T) {
 	})
 	t.Run("node loses quorum", func(t *testing.T) {
 		s := openWithCleanup(t, mysqllock.Options{URL: url(0)})
-		e := locktest.Begin("e")
-		locktest.MustApply(t, s, e)
+		c := locktest.Begin("e")
+		locktest.MustApply(t, s, c)
 		nodes[1].Kill(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		err := error(nil)
 		for err == nil && ctx.Err() == nil { // until the node detects the failure
 			time.Sleep(50 * time.Millisecond)
-			_, err = s.Read(ctx, []lock.Key{e.Next.Key})
+			_, err = s.Read(ctx, []lock.Key{c.Next.Key})
 		}
 		if !errors.Is(err, lock.ErrUnavailable) || ctx.Err() != nil {
 			t.Fatalf("read: %v", err)
@@ -94,7 +94,7 @@ func TestGalera(t *testing.T) {
 			t.Fatalf("apply: %v", err)
 		}
 		exec(t, admin, "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=1'")
-		for done := locktest.Settle(e); ctx.Err() == nil; { // until the node accepts writes again
+		for done := locktest.Settle(c); ctx.Err() == nil; { // until the node accepts writes again
 			results, err := s.Apply(ctx, []lock.Change{done})
 			if err == nil && results[0].Applied(done) {
 				return

@@ -54,9 +54,9 @@ func TestMigrate(t *testing.T) {
 			fmt.Sprintf("CREATE USER '%s'@'%%' IDENTIFIED BY 'one'", database),
 			fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %[1]s.* TO '%[1]s'@'%%'", database))
 		s := openWithCleanup(t, mysqllock.Options{URL: strings.Replace(server.URL(database), "once:once@", database+":one@", 1)})
-		e := locktest.Begin("e")
-		locktest.MustApply(t, s, e)
-		locktest.MustApply(t, s, locktest.Settle(e))
+		c := locktest.Begin("e")
+		locktest.MustApply(t, s, c)
+		locktest.MustApply(t, s, locktest.Settle(c))
 		if _, err := s.Purge(t.Context(), "shop", 10); err != nil {
 			t.Error(err)
 		}
@@ -70,18 +70,18 @@ func TestMigrate(t *testing.T) {
 func testNewerSchema(t *testing.T, server *testenv.MariaDBServer) {
 	database := server.Database(t)
 	before := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
-	e := locktest.Begin("e")
-	locktest.MustApply(t, before, e)
+	c := locktest.Begin("e")
+	locktest.MustApply(t, before, c)
 	admin := raw(t, server.DSN(database))
 	exec(t, admin, "INSERT INTO oncegate_migrations (version) VALUES (1000)")
 	exec(t, admin, "ALTER TABLE oncegate_claims ADD COLUMN later INT NOT NULL DEFAULT 7, ADD KEY (later)")
 	after := openWithCleanup(t, mysqllock.Options{URL: server.URL(database), NoMigrate: true})
 	for i, s := range []*mysqllock.Store{before, after} {
 		locktest.MustApply(t, s, locktest.Begin(fmt.Sprint("of ", i)))
-		e = locktest.Settle(e)
-		locktest.MustApply(t, s, e)
-		got, err := s.Read(t.Context(), []lock.Key{e.Next.Key})
-		if err != nil || got[0].Version != e.Next.Version {
+		c = locktest.Settle(c)
+		locktest.MustApply(t, s, c)
+		got, err := s.Read(t.Context(), []lock.Key{c.Next.Key})
+		if err != nil || got[0].Version != c.Next.Version {
 			t.Errorf("read: %v", err)
 		}
 		if all, err := s.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 10); err != nil || len(all) != 2+i {

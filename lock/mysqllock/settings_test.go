@@ -29,8 +29,8 @@ func TestDefaults(t *testing.T) {
 	var events, done []lock.Change
 	var keys []lock.Key
 	for i := range 10 {
-		e := locktest.Begin(fmt.Sprint(i))
-		events, done, keys = append(events, e), append(done, locktest.Settle(e)), append(keys, e.Next.Key)
+		c := locktest.Begin(fmt.Sprint(i))
+		events, done, keys = append(events, c), append(done, locktest.Settle(c)), append(keys, c.Next.Key)
 	}
 	locktest.MustApply(t, s, events...)
 	locktest.MustApply(t, s, done...)
@@ -93,8 +93,8 @@ func TestAbandonedTransactionReleasesLocks(t *testing.T) {
 	server := servers.MariaDB(t)
 	database := server.Database(t)
 	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
-	e := locktest.Begin("e")
-	locktest.MustApply(t, s, e)
+	c := locktest.Begin("e")
+	locktest.MustApply(t, s, c)
 	tx, err := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)}).Pool().BeginTx(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +105,7 @@ func TestAbandonedTransactionReleasesLocks(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), testenv.WaitLimit)
 	defer cancel()
-	settle := locktest.Settle(e)
+	settle := locktest.Settle(c)
 	if results, err := s.Apply(ctx, []lock.Change{settle}); err != nil || !results[0].Applied(settle) {
 		t.Errorf("another replica's settle: %v", err)
 	}
@@ -157,33 +157,33 @@ func TestKilledInBatch(t *testing.T) {
 func TestPacket(t *testing.T) {
 	server := testenv.MariaDB(t, "--max-allowed-packet=1M")
 	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(server.Database(t))})
-	e := locktest.Begin("e")
-	locktest.MustApply(t, s, e)
-	large := locktest.Settle(e)
+	c := locktest.Begin("e")
+	locktest.MustApply(t, s, c)
+	large := locktest.Settle(c)
 	large.Next.Response.Body = make([]byte, 2<<20)
 	if _, err := s.Apply(t.Context(), []lock.Change{large}); !errors.Is(err, lock.ErrTooLarge) || errors.Is(err, lock.ErrUnavailable) {
 		t.Errorf("Apply with an oversized response = %v, want ErrTooLarge", err)
 	}
 	t.Run("columns that fit separately but not together are rejected", func(t *testing.T) {
-		e := locktest.Begin("two columns")
-		locktest.MustApply(t, s, e)
-		large := locktest.Settle(e)
+		c := locktest.Begin("two columns")
+		locktest.MustApply(t, s, c)
+		large := locktest.Settle(c)
 		large.Next.Response.Body, large.Next.Request = make([]byte, 400<<10), make([]byte, 400<<10)
 		if _, err := s.Apply(t.Context(), []lock.Change{large}); !errors.Is(err, lock.ErrTooLarge) {
 			t.Errorf("unexpected error: %v", err)
 		}
-		if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); err != nil {
+		if _, err := s.Read(t.Context(), []lock.Key{c.Next.Key}); err != nil {
 			t.Error(err)
 		}
 	})
 	t.Run("an oversized batch is split", func(t *testing.T) {
 		var events, settles []lock.Change
 		for i := range 20 {
-			e := locktest.Begin(fmt.Sprint("of a batch ", i))
-			e.Next.Request = make([]byte, 100<<10)
-			end := locktest.Settle(e)
+			c := locktest.Begin(fmt.Sprint("of a batch ", i))
+			c.Next.Request = make([]byte, 100<<10)
+			end := locktest.Settle(c)
 			end.Next.Response.Body, end.Next.Request = make([]byte, 100<<10), nil
-			events, settles = append(events, e), append(settles, end)
+			events, settles = append(events, c), append(settles, end)
 		}
 		locktest.MustApply(t, s, events...)
 		locktest.MustApply(t, s, settles...)
@@ -192,12 +192,12 @@ func TestPacket(t *testing.T) {
 	t.Run("new connections pick up a changed limit", func(t *testing.T) {
 		exec(t, raw(t, server.DSN("")), "SET GLOBAL max_allowed_packet = 8 * 1024 * 1024")
 		s := openWithCleanup(t, mysqllock.Options{URL: server.URL(server.Database(t)), MaxRecordSize: 2 << 20})
-		e := locktest.Begin("e")
-		e.Next.Request = make([]byte, 3<<20)
-		locktest.MustApply(t, s, e)
+		c := locktest.Begin("e")
+		c.Next.Request = make([]byte, 3<<20)
+		locktest.MustApply(t, s, c)
 		exec(t, raw(t, server.DSN("")), "SET GLOBAL max_allowed_packet = 1024 * 1024")
 	})
-	locktest.MustApply(t, s, locktest.Settle(e), locktest.Begin("other"))
+	locktest.MustApply(t, s, locktest.Settle(c), locktest.Begin("other"))
 	found, err := s.Check(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -31,13 +31,13 @@ func newNotifiedApp(t *testing.T, latency, wait time.Duration) *notifiedApp {
 	return &notifiedApp{t: t, latency: latency, wait: wait, errs: map[int]error{}, took: map[int]time.Duration{}}
 }
 
-// notify sends notification i through g in the background, and lets a millisecond pass.
-func (app *notifiedApp) notify(g *replica, i int) {
+// notify sends notification i through r in the background, and lets a millisecond pass.
+func (app *notifiedApp) notify(r *replica, i int) {
 	n := &object.Notification{Namespace: "shop", Scope: "hook", Locks: locksOn("7"), Policy: gatetest.Request().Policy}
 	n.Locks[0].Wait = app.wait
 	app.senders.Go(func() {
 		began := time.Now()
-		err := g.RunNotification(n, func(start func() error) lock.Outcome { return app.run(i, start) })
+		err := r.RunNotification(n, func(start func() error) lock.Outcome { return app.run(i, start) })
 		app.mu.Lock()
 		defer app.mu.Unlock()
 		app.errs[i] = err
@@ -71,20 +71,20 @@ func (app *notifiedApp) wantRuns(want ...int) {
 }
 
 func TestRunNotification(t *testing.T) {
-	runInFakeTime(t, "a burst across processes runs in order of arrival", func(t *testing.T, r *fixture) {
+	runInFakeTime(t, "a burst across processes runs in order of arrival", func(t *testing.T, f *fixture) {
 		app := newNotifiedApp(t, 100*time.Millisecond, time.Minute)
-		gates := []*replica{r.replica(), r.replica(), r.replica()}
+		gates := []*replica{f.replica(), f.replica(), f.replica()}
 		var all []int
 		for i := range 250 { // more than may wait for the lock itself in each process
 			app.notify(gates[i%len(gates)], i)
 			all = append(all, i)
 		}
 		app.wantRuns(all...)
-		r.noLocksLeft(gates...)
+		f.noLocksLeft(gates...)
 	})
-	runInFakeTime(t, "a notification that waits too long is rejected in time", func(t *testing.T, r *fixture) {
+	runInFakeTime(t, "a notification that waits too long is rejected in time", func(t *testing.T, f *fixture) {
 		app := newNotifiedApp(t, 2*time.Second, lockWait)
-		gates := []*replica{r.replica(), r.replica()}
+		gates := []*replica{f.replica(), f.replica()}
 		for i := range 5 {
 			app.notify(gates[i%len(gates)], i)
 		}
@@ -97,10 +97,10 @@ func TestRunNotification(t *testing.T) {
 		app.notify(gates[0], 2) // the sender's retry
 		app.wantRuns(0, 1, 2)
 	})
-	runInFakeTime(t, "a waiter that loses the store blocks others only for its own wait", func(t *testing.T, r *fixture) {
+	runInFakeTime(t, "a waiter that loses the store blocks others only for its own wait", func(t *testing.T, f *fixture) {
 		app := newNotifiedApp(t, time.Second, lockWait)
-		healthy := r.replica()
-		cutOff, setFault := r.replicaWithFault()
+		healthy := f.replica()
+		cutOff, setFault := f.replicaWithFault()
 		app.notify(healthy, 0)
 		app.notify(cutOff, 1)
 		setFault(locktest.Before)

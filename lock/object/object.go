@@ -149,9 +149,9 @@ func (a *Attempt) KeepsLocks() bool { return len(a.kept) > 0 }
 // only if the app has finished the request or can never start it. It may be called again after
 // an error.
 func (a *Attempt) Unlock() error {
-	for _, t := range a.kept {
+	for _, st := range a.kept {
 		// If Settle has rewritten the lock, the first write fails and returns the new version.
-		r := &release{state: t}
+		r := &release{state: st}
 		for round := 0; !r.done && round < lock.MaxRounds; round++ {
 			if err := a.locks.locker.release([]*release{r}); err != nil {
 				return err
@@ -177,9 +177,9 @@ var unknownHolder = holder{Type: "unknown"}
 // Holder describes the holder of a lock's record for display, or returns "" if the lock is
 // free.
 func Holder(r *lock.Record) string {
-	var t state
-	t.decode(r)
-	h := t.doc.Value
+	var st state
+	st.decode(r)
+	h := st.doc.Value
 	if h.Name == "" {
 		return string(h.Type)
 	}
@@ -201,23 +201,23 @@ func newState(namespace string, l Lock) state {
 	return state{Lock: l, doc: *document.New[holder](namespace, ScopePrefix+l.Kind, l.Object), token: lock.NewToken()}
 }
 
-func (t *state) key() lock.Key { return t.doc.Key }
+func (st *state) key() lock.Key { return st.doc.Key }
 
-func (t *state) held() bool { return t.doc.Value.Token == t.token }
+func (st *state) held() bool { return st.doc.Value.Token == st.token }
 
-func (t *state) free() bool { return t.doc.Value == holder{} }
+func (st *state) free() bool { return st.doc.Value == holder{} }
 
-func (t *state) heldByPage() bool { return t.doc.Value.Type == Page }
+func (st *state) heldByPage() bool { return st.doc.Value.Type == Page }
 
-func (t *state) decode(r *lock.Record) {
-	if t.doc.Decode(r) != nil {
-		t.doc.Value = unknownHolder
+func (st *state) decode(r *lock.Record) {
+	if st.doc.Decode(r) != nil {
+		st.doc.Value = unknownHolder
 	}
 }
 
 // change returns the write that gives the lock to h for the duration retain.
-func (t *state) change(h holder, retain time.Duration, drains bool) lock.Change {
-	next := t.doc
+func (st *state) change(h holder, retain time.Duration, drains bool) lock.Change {
+	next := st.doc
 	next.Value = h
 	next.Retain = retain
 	next.Drains = drains

@@ -46,8 +46,8 @@ func about(id string, objects ...string) *delivery {
 
 type fixture struct{ *gatetest.Fixture }
 
-func runInFakeTime(t *testing.T, name string, f func(*testing.T, *fixture)) {
-	gatetest.InFakeTime(t, name, func(t *testing.T, r *gatetest.Fixture) { f(t, &fixture{r}) })
+func runInFakeTime(t *testing.T, name string, test func(*testing.T, *fixture)) {
+	gatetest.InFakeTime(t, name, func(t *testing.T, f *gatetest.Fixture) { test(t, &fixture{f}) })
 }
 
 // A replica is one simulated process.
@@ -56,8 +56,8 @@ type replica struct {
 	*object.Locker
 }
 
-func (r *fixture) replica(through ...lock.Store) *replica {
-	g := r.Gate(through...)
+func (f *fixture) replica(through ...lock.Store) *replica {
+	g := f.Gate(through...)
 	return &replica{g, object.NewLocker(g, func(object.Event) {})}
 }
 
@@ -75,12 +75,12 @@ func (a *attempt) Settle(o lock.Outcome) {
 
 // lockAndStart calls Begin, Await and Start. If Await or Start fails, it settles the attempt
 // as unsent.
-func (r *fixture) lockAndStart(g *replica, req *delivery) (*attempt, error) {
-	d := g.Begin(r.T.Context(), req.Request)
+func (f *fixture) lockAndStart(r *replica, req *delivery) (*attempt, error) {
+	d := r.Begin(f.T.Context(), req.Request)
 	if d.Verdict != lock.Run {
 		return nil, fmt.Errorf("verdict %d", d.Verdict)
 	}
-	a := &attempt{Attempt: g.Guard(d.Attempt, req.Locks)}
+	a := &attempt{Attempt: r.Guard(d.Attempt, req.Locks)}
 	err := a.Await()
 	if err == nil {
 		err = a.Start()
@@ -92,57 +92,57 @@ func (r *fixture) lockAndStart(g *replica, req *delivery) (*attempt, error) {
 }
 
 // startsAfter checks that req's attempt starts after about want.
-func (r *fixture) startsAfter(want time.Duration, g *replica, req *delivery) *attempt {
-	r.T.Helper()
+func (f *fixture) startsAfter(want time.Duration, r *replica, req *delivery) *attempt {
+	f.T.Helper()
 	began := time.Now()
-	a, err := r.lockAndStart(g, req)
+	a, err := f.lockAndStart(r, req)
 	if err != nil {
-		r.T.Fatalf("lock and start %s: %v", req.Items[0].Text, err)
+		f.T.Fatalf("lock and start %s: %v", req.Items[0].Text, err)
 	}
-	r.T.Cleanup(func() {
+	f.T.Cleanup(func() {
 		synctest.Wait()
 		a.Settle(gatetest.Broken)
 	})
 	if took := time.Since(began); (took - want).Abs() > 100*time.Millisecond {
-		r.T.Errorf("%s started after %v, want %v", req.Items[0].Text, took, want)
+		f.T.Errorf("%s started after %v, want %v", req.Items[0].Text, took, want)
 	}
 	return a
 }
 
-func (r *fixture) getsNoLock(g *replica, req *delivery) {
-	r.T.Helper()
-	a, err := r.lockAndStart(g, req)
+func (f *fixture) getsNoLock(r *replica, req *delivery) {
+	f.T.Helper()
+	a, err := f.lockAndStart(r, req)
 	if err == nil {
 		a.Settle(gatetest.Broken)
 	}
 	if !errors.Is(err, object.ErrLocked) {
-		r.T.Errorf("%s: got %v, want ErrLocked", req.Items[0].Text, err)
+		f.T.Errorf("%s: got %v, want ErrLocked", req.Items[0].Text, err)
 	}
 }
 
 // replicaWithFault returns a replica and a function that sets the fault for all its store calls.
-func (r *fixture) replicaWithFault() (*replica, func(locktest.Fault)) {
+func (f *fixture) replicaWithFault() (*replica, func(locktest.Fault)) {
 	var fault atomic.Int32
-	g := r.replica(locktest.NewFlaky(r.Store.Sibling(), func(locktest.Call) locktest.Fault { return locktest.Fault(fault.Load()) }))
-	return g, func(f locktest.Fault) { fault.Store(int32(f)) }
+	r := f.replica(locktest.NewFlaky(f.Store.Sibling(), func(locktest.Call) locktest.Fault { return locktest.Fault(fault.Load()) }))
+	return r, func(injected locktest.Fault) { fault.Store(int32(injected)) }
 }
 
-func (r *fixture) roundTrips() int {
-	return r.Count(lock.EventWriteRoundTrip) + r.Count(lock.EventReadRoundTrip)
+func (f *fixture) roundTrips() int {
+	return f.Count(lock.EventWriteRoundTrip) + f.Count(lock.EventReadRoundTrip)
 }
 
 // noLocksLeft checks that no object locks remain in the store or in memory.
-func (r *fixture) noLocksLeft(gates ...*replica) {
-	r.T.Helper()
+func (f *fixture) noLocksLeft(gates ...*replica) {
+	f.T.Helper()
 	time.Sleep(time.Millisecond)
 	synctest.Wait()
-	left, err := r.Store.List(r.T.Context(), lock.Filter{Namespace: "shop", Scope: object.ScopePrefix + "order"}, lock.Cursor{}, 10)
+	left, err := f.Store.List(f.T.Context(), lock.Filter{Namespace: "shop", Scope: object.ScopePrefix + "order"}, lock.Cursor{}, 10)
 	if err != nil || len(left) > 0 {
-		r.T.Errorf("%d locks remain in the store (%v)", len(left), err)
+		f.T.Errorf("%d locks remain in the store (%v)", len(left), err)
 	}
-	for _, g := range gates {
-		if n := g.LocksInMemory(); n > 0 {
-			r.T.Errorf("%d lock entries remain in memory", n)
+	for _, r := range gates {
+		if n := r.LocksInMemory(); n > 0 {
+			f.T.Errorf("%d lock entries remain in memory", n)
 		}
 	}
 }
@@ -157,92 +157,92 @@ func TestLockEnds(t *testing.T) {
 		"immediately if nothing was sent":           {unsentOutcome, time.Second},
 		"at the app limit if there was no response": {gatetest.Broken, lockAppLimit},
 	} {
-		runInFakeTime(t, name, func(t *testing.T, r *fixture) {
-			one, other := r.replica(), r.replica()
-			first := r.startsAfter(0, one, about("a", "7"))
-			r.startsAfter(0, other, about("of another object", "8")).Settle(done("ok"))
+		runInFakeTime(t, name, func(t *testing.T, f *fixture) {
+			one, other := f.replica(), f.replica()
+			first := f.startsAfter(0, one, about("a", "7"))
+			f.startsAfter(0, other, about("of another object", "8")).Settle(done("ok"))
 			time.AfterFunc(time.Second, func() { first.Settle(c.outcome) })
 			next := about("b", "7")
 			next.Locks[0].Wait = time.Minute
-			second := r.startsAfter(c.after, other, next)
+			second := f.startsAfter(c.after, other, next)
 			if got := second.Number(); got != 1 {
 				t.Errorf("attempt = %v, want 1", got)
 			}
 			if second.SecondRun() {
 				t.Error("waiting for the lock made the attempt a second run")
 			}
-			if got := r.Record("b").Cause; got != "" {
+			if got := f.Record("b").Cause; got != "" {
 				t.Errorf("cause = %q, want none", got)
 			}
 			second.Settle(done("ok"))
-			r.noLocksLeft(one, other)
+			f.noLocksLeft(one, other)
 		})
 	}
 	for _, appLimit := range []time.Duration{0, lockAppLimit} {
-		runInFakeTime(t, fmt.Sprint("by expiry if the holder crashes, with app limit ", appLimit), func(_ *testing.T, r *fixture) {
-			dying, fail := r.replicaWithFault()
+		runInFakeTime(t, fmt.Sprint("by expiry if the holder crashes, with app limit ", appLimit), func(_ *testing.T, f *fixture) {
+			dying, fail := f.replicaWithFault()
 			first, next := about("a", "7"), about("b", "7")
 			first.Policy.AppLimit, next.Locks[0].Wait = appLimit, time.Minute
-			r.startsAfter(0, dying, first)
+			f.startsAfter(0, dying, first)
 			fail(locktest.Before)
-			r.startsAfter(gatetest.Lease+appLimit, r.replica(), next)
+			f.startsAfter(gatetest.Lease+appLimit, f.replica(), next)
 		})
 	}
-	runInFakeTime(t, "not while a holder without an app limit renews it", func(_ *testing.T, r *fixture) {
+	runInFakeTime(t, "not while a holder without an app limit renews it", func(_ *testing.T, f *fixture) {
 		first := about("a", "7")
 		first.Policy.AppLimit = 0
-		r.startsAfter(0, r.replica(), first)
+		f.startsAfter(0, f.replica(), first)
 		time.Sleep(time.Minute)
-		r.getsNoLock(r.replica(), about("b", "7"))
+		f.getsNoLock(f.replica(), about("b", "7"))
 	})
 }
 
 func TestLockAndClaimInteraction(t *testing.T) {
-	runInFakeTime(t, "after the wait, an event is rejected or runs without an optional lock", func(_ *testing.T, r *fixture) {
-		g := r.replica()
-		r.startsAfter(0, g, about("a", "7"))
-		r.getsNoLock(g, about("b", "7"))
+	runInFakeTime(t, "after the wait, an event is rejected or runs without an optional lock", func(_ *testing.T, f *fixture) {
+		r := f.replica()
+		f.startsAfter(0, r, about("a", "7"))
+		f.getsNoLock(r, about("b", "7"))
 		overtaking := about("b", "7")
 		overtaking.Locks[0].Required = false
-		r.startsAfter(lockWait, g, overtaking).Settle(done("ok"))
-		r.getsNoLock(r.replica(), about("c", "7"))
+		f.startsAfter(lockWait, r, overtaking).Settle(done("ok"))
+		f.getsNoLock(f.replica(), about("c", "7"))
 	})
-	runInFakeTime(t, "a done event is replayed without waiting for or keeping the lock", func(t *testing.T, r *fixture) {
-		one, other := r.replica(), r.replica()
-		r.startsAfter(0, one, about("a", "7")).Settle(done("ok"))
+	runInFakeTime(t, "a done event is replayed without waiting for or keeping the lock", func(t *testing.T, f *fixture) {
+		one, other := f.replica(), f.replica()
+		f.startsAfter(0, one, about("a", "7")).Settle(done("ok"))
 		time.Sleep(time.Second)
-		r.Begin(other.Gate, about("a").Request, lock.Replay)
-		r.noLocksLeft(one, other)
-		r.startsAfter(0, one, about("b", "7"))
+		f.Begin(other.Gate, about("a").Request, lock.Replay)
+		f.noLocksLeft(one, other)
+		f.startsAfter(0, one, about("b", "7"))
 		began := time.Now()
-		r.Begin(r.Gate(), about("a").Request, lock.Replay)
+		f.Begin(f.Gate(), about("a").Request, lock.Replay)
 		if time.Since(began) > 0 {
 			t.Error("a duplicate waited for the lock")
 		}
 	})
-	runInFakeTime(t, "a crash while waiting does not make the event unknown", func(t *testing.T, r *fixture) {
-		dying, fail := r.replicaWithFault()
-		first := r.startsAfter(0, r.replica(), about("a", "7"))
-		go r.lockAndStart(dying, about("b", "7"))
+	runInFakeTime(t, "a crash while waiting does not make the event unknown", func(t *testing.T, f *fixture) {
+		dying, fail := f.replicaWithFault()
+		first := f.startsAfter(0, f.replica(), about("a", "7"))
+		go f.lockAndStart(dying, about("b", "7"))
 		time.Sleep(time.Second)
 		fail(locktest.Before)
 		first.Settle(done("ok"))
 		time.Sleep(10 * time.Second)
 		retry := about("b", "7")
 		retry.Policy.OnUnknown = lock.HoldUnknown
-		if r.startsAfter(0, r.replica(), retry).SecondRun() {
+		if f.startsAfter(0, f.replica(), retry).SecondRun() {
 			t.Error("the retry is reported as a second run")
 		}
 	})
-	runInFakeTime(t, "Start fails if a required lock was lost", func(t *testing.T, r *fixture) {
-		g, req := r.replica(), about("a", "7")
-		slow := g.Guard(r.Begin(g.Gate, req.Request, lock.Run).Attempt, req.Locks)
+	runInFakeTime(t, "Start fails if a required lock was lost", func(t *testing.T, f *fixture) {
+		r, req := f.replica(), about("a", "7")
+		slow := r.Guard(f.Begin(r.Gate, req.Request, lock.Run).Attempt, req.Locks)
 		defer slow.Settle(unsentOutcome)
 		if err := slow.Await(); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(gatetest.Lease + lockAppLimit)
-		r.startsAfter(0, r.replica(), about("b", "7"))
+		f.startsAfter(0, f.replica(), about("b", "7"))
 		if err := slow.Start(); !errors.Is(err, object.ErrLocked) {
 			t.Errorf("start: %v", err)
 		}
@@ -251,9 +251,9 @@ func TestLockAndClaimInteraction(t *testing.T) {
 
 func TestLockInOutage(t *testing.T) {
 	for _, fault := range []locktest.Fault{locktest.Before, locktest.After, locktest.Late} {
-		runInFakeTime(t, fmt.Sprint("while taking the lock, fault ", fault), func(t *testing.T, r *fixture) {
-			g, fail := r.replicaWithFault()
-			a := g.Guard(r.Begin(g.Gate, about("a").Request, lock.Run).Attempt, locksOn("7"))
+		runInFakeTime(t, fmt.Sprint("while taking the lock, fault ", fault), func(t *testing.T, f *fixture) {
+			r, fail := f.replicaWithFault()
+			a := r.Guard(f.Begin(r.Gate, about("a").Request, lock.Run).Attempt, locksOn("7"))
 			fail(fault)
 			if err := a.Await(); !errors.Is(err, lock.ErrUnavailable) {
 				t.Errorf("Await returned %v, want ErrUnavailable", err)
@@ -261,11 +261,11 @@ func TestLockInOutage(t *testing.T) {
 			a.Settle(unsentOutcome)
 			fail(locktest.NoFault)
 			time.Sleep(time.Second)
-			r.startsAfter(0, r.replica(), about("b", "7"))
+			f.startsAfter(0, f.replica(), about("b", "7"))
 		})
-		runInFakeTime(t, fmt.Sprint("at the settle, fault ", fault), func(t *testing.T, r *fixture) {
-			g, fail := r.replicaWithFault()
-			a := r.startsAfter(0, g, about("a", "7"))
+		runInFakeTime(t, fmt.Sprint("at the settle, fault ", fault), func(t *testing.T, f *fixture) {
+			r, fail := f.replicaWithFault()
+			a := f.startsAfter(0, r, about("a", "7"))
 			fail(fault)
 			began := time.Now()
 			a.Settle(done("ok"))
@@ -274,23 +274,23 @@ func TestLockInOutage(t *testing.T) {
 			}
 			fail(locktest.NoFault)
 			time.Sleep(time.Second)
-			r.startsAfter(0, g, about("b", "7"))
+			f.startsAfter(0, r, about("b", "7"))
 		})
 	}
 }
 
-func (r *fixture) asWorker(id string) *delivery { return &delivery{r.AsWorker(id), locksOn("7")} }
+func (f *fixture) asWorker(id string) *delivery { return &delivery{f.AsWorker(id), locksOn("7")} }
 
 func TestWorkerLeavesSlowLock(t *testing.T) {
-	runInFakeTime(t, "the event is postponed without using a try or bypassing the lock", func(t *testing.T, r *fixture) {
-		g := r.replica()
-		r.startsAfter(0, g, about("slow", "7"))
+	runInFakeTime(t, "the event is postponed without using a try or bypassing the lock", func(t *testing.T, f *fixture) {
+		r := f.replica()
+		f.startsAfter(0, r, about("slow", "7"))
 		time.Sleep(time.Second)
-		r.Accept(g.Gate, "b")
-		req, began := r.asWorker("b"), time.Now()
+		f.Accept(r.Gate, "b")
+		req, began := f.asWorker("b"), time.Now()
 		req.Locks[0].Required = false
-		r.getsNoLock(g, req)
-		b := r.WantState("b", lock.StateAccepted)
+		f.getsNoLock(r, req)
+		b := f.WantState("b", lock.StateAccepted)
 		if waited := time.Since(began); waited > 0 {
 			t.Errorf("the worker waited %v, want no wait", waited)
 		}
@@ -301,31 +301,31 @@ func TestWorkerLeavesSlowLock(t *testing.T) {
 			t.Errorf("the event is due in %v, want at most 1s", b.Schedule.Due)
 		}
 		time.Sleep(time.Second)
-		req = r.asWorker("b")
+		req = f.asWorker("b")
 		req.Locks[0].Required = false
-		r.getsNoLock(r.replica(), req)
+		f.getsNoLock(f.replica(), req)
 	})
 }
 
 func TestLockUsesStoreClock(t *testing.T) {
-	runInFakeTime(t, "a lock expires when the store's clock passes its retention", func(_ *testing.T, r *fixture) {
-		r.startsAfter(0, r.replica(), about("a", "7"))
-		r.Store.Advance(lockAppLimit / 2)
-		r.getsNoLock(r.replica(), about("b", "7"))
-		r.Store.Advance(lockAppLimit)
-		r.startsAfter(0, r.replica(), about("b", "7"))
+	runInFakeTime(t, "a lock expires when the store's clock passes its retention", func(_ *testing.T, f *fixture) {
+		f.startsAfter(0, f.replica(), about("a", "7"))
+		f.Store.Advance(lockAppLimit / 2)
+		f.getsNoLock(f.replica(), about("b", "7"))
+		f.Store.Advance(lockAppLimit)
+		f.startsAfter(0, f.replica(), about("b", "7"))
 	})
 }
 
 // A few killed handlers leave enough locks behind to occupy every worker.
 func TestWorkerSoonLeavesAnOptionalLockThatIsHeldElsewhere(t *testing.T) {
-	runInFakeTime(t, "held by another replica", func(t *testing.T, r *fixture) {
-		r.startsAfter(0, r.replica(), about("slow", "7"))
-		g := r.replica()
-		r.Accept(g.Gate, "b")
-		req, began := r.asWorker("b"), time.Now()
+	runInFakeTime(t, "held by another replica", func(t *testing.T, f *fixture) {
+		f.startsAfter(0, f.replica(), about("slow", "7"))
+		r := f.replica()
+		f.Accept(r.Gate, "b")
+		req, began := f.asWorker("b"), time.Now()
 		req.Locks[0].Required = false
-		r.getsNoLock(g, req)
+		f.getsNoLock(r, req)
 		if got, want := time.Since(began), 250*time.Millisecond; got != want {
 			t.Errorf("the worker waited for %v, want %v", got, want)
 		}

@@ -27,8 +27,8 @@ func (l *Locker) AwaitPage(ctx context.Context, namespace, name string, locks []
 	}
 	s := l.newSet(namespace, locks, holder{Type: Page, Name: name}, &lock.Policy{Lease: MaxPageLock})
 	since := time.Now()
-	for _, t := range s.locks {
-		s.count(t, s.awaitForPage(ctx, t, since))
+	for _, st := range s.locks {
+		s.count(st, s.awaitForPage(ctx, st, since))
 	}
 	held, end := context.WithTimeout(l.gate.Context(), MaxPageLock)
 	context.AfterFunc(held, func() {
@@ -38,18 +38,18 @@ func (l *Locker) AwaitPage(ctx context.Context, namespace, name string, locks []
 	return end
 }
 
-func (s *set) awaitForPage(ctx context.Context, t *state, since time.Time) Result {
+func (s *set) awaitForPage(ctx context.Context, st *state, since time.Time) Result {
 	for result := Taken; ; result = Waited {
 		if s.locker.pagesSkip() {
 			return Skipped
 		}
-		if !s.locker.queues.wanted(t.key()) && s.tryForPage(t) != nil {
+		if !s.locker.queues.wanted(st.key()) && s.tryForPage(st) != nil {
 			return Skipped
 		}
-		if t.held() {
+		if st.held() {
 			return result
 		}
-		if left := t.Wait - time.Since(since); left <= 0 || !sleep.For(ctx, min(2*poll, left)) {
+		if left := st.Wait - time.Since(since); left <= 0 || !sleep.For(ctx, min(2*poll, left)) {
 			return Bypassed
 		}
 	}
@@ -66,13 +66,13 @@ func (l *Locker) pagesSkip() bool {
 
 // tryForPage acquires the lock for a page request if it is free. If the store is slow to
 // respond, all such requests skip locking for the duration pageBackoff.
-func (s *set) tryForPage(t *state) error {
+func (s *set) tryForPage(st *state) error {
 	slow := time.AfterFunc(s.locker.client.Timeout()/8, func() { s.locker.slowForPage.Store(new(time.Now())) })
 	defer slow.Stop()
-	if !t.free() {
-		if err := s.refresh(t); err != nil {
+	if !st.free() {
+		if err := s.refresh(st); err != nil {
 			return err
 		}
 	}
-	return s.takeIfFree(t)
+	return s.takeIfFree(st)
 }

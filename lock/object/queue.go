@@ -33,49 +33,49 @@ type place struct {
 	head  bool
 }
 
-// enter adds t to this process's queue for its object lock, unless t is already there. If no
-// other delivery is at the front of the queue, t takes that place. enter returns false if
+// enter adds st to this process's queue for its object lock, unless st is already there. If no
+// other delivery is at the front of the queue, st takes that place. enter returns false if
 // the queue is full.
-func (qs *queues) enter(t *state) bool {
+func (qs *queues) enter(st *state) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	if t.place.queue == nil {
-		q := qs.byKey[t.key()]
+	if st.place.queue == nil {
+		q := qs.byKey[st.key()]
 		if q == nil {
 			q = &queue{head: make(chan struct{}, 1), moved: time.Now(), since: time.Now()}
-			qs.byKey[t.key()] = q
+			qs.byKey[st.key()] = q
 		}
 		if q.length > maxWaiters {
 			return false
 		}
 		q.length++
-		t.place.queue = q
+		st.place.queue = q
 	}
 	select {
-	case t.place.queue.head <- struct{}{}:
-		t.place.head = true
+	case st.place.queue.head <- struct{}{}:
+		st.place.head = true
 	default:
 	}
 	return true
 }
 
-// leave removes t from its queue, if it is in one.
-func (qs *queues) leave(t *state) {
-	q := t.place.queue
+// leave removes st from its queue, if it is in one.
+func (qs *queues) leave(st *state) {
+	q := st.place.queue
 	if q == nil {
 		return
 	}
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	if t.place.head {
+	if st.place.head {
 		<-q.head
 		q.moved = time.Now()
 	}
 	q.length--
 	if q.length == 0 {
-		delete(qs.byKey, t.key())
+		delete(qs.byKey, st.key())
 	}
-	t.place = place{}
+	st.place = place{}
 }
 
 // wanted reports whether a delivery in this process holds or waits for the lock.
@@ -102,9 +102,9 @@ func (qs *queues) notePage(q *queue) {
 func (qs *queues) noteAwaited(locks []*state, k lock.Key) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	for _, t := range locks {
-		if t.held() && t.key() != k {
-			t.place.queue.awaits = k
+	for _, st := range locks {
+		if st.held() && st.key() != k {
+			st.place.queue.awaits = k
 		}
 	}
 }

@@ -45,14 +45,14 @@ func (r *release) next() lock.Change {
 // detach returns the writes that free the given locks, without sending them. It resets each
 // lock's local state, so that the lock can be acquired again.
 func (s *set) detach(locks []*state, appUntil time.Time) (releases []*release) {
-	for _, t := range locks {
-		if !t.held() {
-			s.locker.queues.leave(t)
+	for _, st := range locks {
+		if !st.held() {
+			s.locker.queues.leave(st)
 		}
-		if t.held() || t.unsure {
-			releases = append(releases, &release{state: *t, appUntil: appUntil, expires: time.Now().Add(s.lease + s.appLimit)})
+		if st.held() || st.unsure {
+			releases = append(releases, &release{state: *st, appUntil: appUntil, expires: time.Now().Add(s.lease + s.appLimit)})
 		}
-		*t = newState(t.key().Namespace, t.Lock)
+		*st = newState(st.key().Namespace, st.Lock)
 	}
 	return releases
 }
@@ -127,20 +127,20 @@ func (l *Locker) releaseLater(releases []*release) {
 	if len(releases) == 0 {
 		return
 	}
-	q := &l.releaser
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	rl := &l.releaser
+	rl.mu.Lock()
+	defer rl.mu.Unlock()
 	for _, r := range releases {
 		needed := !r.done && time.Now().Before(r.expires)
-		fits := r.held() || len(q.waiting) < maxUnsureReleases
+		fits := r.held() || len(rl.waiting) < maxUnsureReleases
 		if needed && fits {
-			q.waiting = append(q.waiting, r)
+			rl.waiting = append(rl.waiting, r)
 		} else {
 			l.queues.leave(&r.state)
 		}
 	}
-	if len(q.waiting) > 0 && !q.running {
-		q.running = true
+	if len(rl.waiting) > 0 && !rl.running {
+		rl.running = true
 		l.gate.Go(l.releaseAll)
 	}
 }
@@ -156,11 +156,11 @@ func (l *Locker) releaseAll() {
 
 // next removes and returns a batch with distinct keys. If the batch is empty, the calling
 // goroutine must exit.
-func (q *releaser) next() (batch []*release) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+func (rl *releaser) next() (batch []*release) {
+	rl.mu.Lock()
+	defer rl.mu.Unlock()
 	keys := map[lock.Key]bool{}
-	q.waiting = slices.DeleteFunc(q.waiting, func(r *release) bool {
+	rl.waiting = slices.DeleteFunc(rl.waiting, func(r *release) bool {
 		if len(batch) == releaseBatch || keys[r.key()] {
 			return false
 		}
@@ -168,6 +168,6 @@ func (q *releaser) next() (batch []*release) {
 		keys[r.key()] = true
 		return true
 	})
-	q.running = len(batch) > 0
+	rl.running = len(batch) > 0
 	return batch
 }

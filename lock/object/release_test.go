@@ -63,10 +63,10 @@ func TestUncontendedEventTakesThreeRoundTrips(t *testing.T) {
 	for name, outcome := range map[string]lock.Outcome{
 		"done": done("ok"), "released": gatetest.Released, "unknown": gatetest.Broken,
 	} {
-		runInFakeTime(t, name, func(t *testing.T, r *fixture) {
-			r.startsAfter(0, r.replica(), about("a", "7", "8")).Settle(outcome)
+		runInFakeTime(t, name, func(t *testing.T, f *fixture) {
+			f.startsAfter(0, f.replica(), about("a", "7", "8")).Settle(outcome)
 			time.Sleep(time.Minute)
-			if n := r.roundTrips(); n != 3 {
+			if n := f.roundTrips(); n != 3 {
 				t.Errorf("the event took %d round trips, want 3", n)
 			}
 		})
@@ -77,10 +77,10 @@ func TestFailedReleaseDoesNotFailTheOutcome(t *testing.T) {
 	for failure, want := range map[shardFailure]lock.SettleResult{
 		failsResult: lock.SettleSaved, failsBatch: lock.SettleSaved, hangs: lock.SettlePending,
 	} {
-		runInFakeTime(t, string(failure), func(t *testing.T, r *fixture) {
-			store := &shardedStore{Store: r.Store.Sibling(), onFailedShard: isLock, failure: failure}
-			g := r.replica(store)
-			a, err := r.lockAndStart(g, about("a", "7"))
+		runInFakeTime(t, string(failure), func(t *testing.T, f *fixture) {
+			store := &shardedStore{Store: f.Store.Sibling(), onFailedShard: isLock, failure: failure}
+			r := f.replica(store)
+			a, err := f.lockAndStart(r, about("a", "7"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -88,33 +88,33 @@ func TestFailedReleaseDoesNotFailTheOutcome(t *testing.T) {
 			if got := a.Attempt.Settle(done("ok")); got != want {
 				t.Errorf("Settle = %d, want %d", got, want)
 			}
-			r.Replays(r.Gate(), "a", "ok")
+			f.Replays(f.Gate(), "a", "ok")
 			time.Sleep(10 * time.Second)
-			if unsaved := g.Unsaved(); len(unsaved) != 0 {
+			if unsaved := r.Unsaved(); len(unsaved) != 0 {
 				t.Errorf("these writes are still pending: %+v", unsaved)
 			}
 			store.down.Store(false)
 			time.Sleep(3 * time.Second)
-			r.noLocksLeft(g)
+			f.noLocksLeft(r)
 		})
 	}
 }
 
 func TestFailedOutcomeDoesNotKeepTheLock(t *testing.T) {
 	for _, failure := range []shardFailure{failsResult, failsBatch, hangs} {
-		runInFakeTime(t, string(failure), func(t *testing.T, r *fixture) {
-			store := &shardedStore{Store: r.Store.Sibling(), onFailedShard: isClaim, failure: failure}
-			g := r.replica(store)
-			a := r.startsAfter(0, g, about("a", "7"))
+		runInFakeTime(t, string(failure), func(t *testing.T, f *fixture) {
+			store := &shardedStore{Store: f.Store.Sibling(), onFailedShard: isClaim, failure: failure}
+			r := f.replica(store)
+			a := f.startsAfter(0, r, about("a", "7"))
 			store.down.Store(true)
 			a.Settle(done("ok"))
-			if unsaved := g.Unsaved(); len(unsaved) != 1 || unsaved[0].State != lock.StateDone {
+			if unsaved := r.Unsaved(); len(unsaved) != 1 || unsaved[0].State != lock.StateDone {
 				t.Errorf("the pending writes are %+v, want only the outcome", unsaved)
 			}
-			r.noLocksLeft(g)
+			f.noLocksLeft(r)
 			store.down.Store(false)
 			time.Sleep(3 * time.Second)
-			r.Replays(r.Gate(), "a", "ok")
+			f.Replays(f.Gate(), "a", "ok")
 		})
 	}
 }

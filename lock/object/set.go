@@ -43,32 +43,32 @@ func (l *Locker) newSet(namespace string, locks []Lock, h holder, p *lock.Policy
 // document has not changed since we last saw it.
 func (s *set) take(ctx context.Context, locks ...*state) error {
 	batch := make([]lock.Change, len(locks))
-	for i, t := range locks {
+	for i, st := range locks {
 		h := s.holder
-		h.Token = t.token
-		batch[i] = t.change(h, s.lease+s.appLimit, s.worker)
+		h.Token = st.token
+		batch[i] = st.change(h, s.lease+s.appLimit, s.worker)
 	}
 	sent := time.Now()
 	results, err := s.locker.client.Apply(ctx, batch)
-	for i, t := range locks {
-		t.unsure = err != nil
-		if t.unsure {
+	for i, st := range locks {
+		st.unsure = err != nil
+		if st.unsure {
 			continue
 		}
-		t.decode(&results[i].Current)
+		st.decode(&results[i].Current)
 		if results[i].Applied(batch[i]) {
-			t.sent = sent
+			st.sent = sent
 		}
 	}
 	return err
 }
 
-func (s *set) takeIfFree(t *state) error {
+func (s *set) takeIfFree(st *state) error {
 	for range lock.MaxRounds {
-		if !t.free() {
+		if !st.free() {
 			break
 		}
-		if err := s.take(s.locker.client.Deadline(), t); err != nil {
+		if err := s.take(s.locker.client.Deadline(), st); err != nil {
 			return err
 		}
 	}
@@ -76,10 +76,10 @@ func (s *set) takeIfFree(t *state) error {
 }
 
 // refresh rereads the lock's document.
-func (s *set) refresh(t *state) error {
-	r, err := s.locker.client.Get(s.locker.client.Deadline(), t.key())
+func (s *set) refresh(st *state) error {
+	r, err := s.locker.client.Get(s.locker.client.Deadline(), st.key())
 	if err == nil {
-		t.decode(&r)
+		st.decode(&r)
 	}
 	return err
 }
@@ -105,16 +105,16 @@ func (s *set) start() error {
 // required lock was lost.
 func (s *set) renew(ctx context.Context) (rejection error) {
 	before := time.Now().Add(-s.lease / 3)
-	for _, t := range s.locks {
-		for t.held() && t.sent.Before(before) {
-			if err := s.take(ctx, t); err != nil {
+	for _, st := range s.locks {
+		for st.held() && st.sent.Before(before) {
+			if err := s.take(ctx, st); err != nil {
 				return err
 			}
-			if t.held() {
+			if st.held() {
 				continue
 			}
-			s.count(t, Lost)
-			if t.Required {
+			s.count(st, Lost)
+			if st.Required {
 				rejection = ErrLocked
 			}
 		}
@@ -136,6 +136,6 @@ func (s *set) keepRenewing() {
 	})
 }
 
-func (s *set) count(t *state, result Result) {
-	s.locker.observe(Event{Kind: t.Kind, Holder: s.holder.Type, Result: result})
+func (s *set) count(st *state, result Result) {
+	s.locker.observe(Event{Kind: st.Kind, Holder: s.holder.Type, Result: result})
 }

@@ -43,9 +43,9 @@ func (l *Locker) AwaitTurn(n *Notification) *Turn {
 	}
 	locks := l.newSet(n.Namespace, n.Locks, holder{Type: Delivery, Name: n.Scope}, n.Policy)
 	newObject := false
-	for _, t := range locks.locks {
-		t.Required = false
-		newObject = newObject || !l.queues.wanted(t.key())
+	for _, st := range locks.locks {
+		st.Required = false
+		newObject = newObject || !l.queues.wanted(st.key())
 	}
 	if !l.crowd.enter(newObject) {
 		done()

@@ -27,22 +27,22 @@ func (s *set) await(since time.Time, pause func() error) error {
 		return err
 	}
 	var lost time.Duration
-	for i, t := range s.locks {
+	for i, st := range s.locks {
 		result := Taken
-		if !t.held() {
+		if !st.held() {
 			s.giveBack(s.locks[i+1:])
 			var err error
-			if result, err = s.awaitOne(t, since, lost, pause); err != nil {
+			if result, err = s.awaitOne(st, since, lost, pause); err != nil {
 				return err
 			}
-			if s.behindPage(t, since) {
-				lost = max(lost, min(time.Since(since), 2*t.Wait))
+			if s.behindPage(st, since) {
+				lost = max(lost, min(time.Since(since), 2*st.Wait))
 			}
 		}
-		if !t.held() {
-			s.locker.queues.leave(t)
+		if !st.held() {
+			s.locker.queues.leave(st)
 		}
-		s.count(t, result)
+		s.count(st, result)
 		s.bypassed = s.bypassed || result == Bypassed
 		if result == Rejected || result == Postponed {
 			return ErrLocked
@@ -55,8 +55,8 @@ func (s *set) await(since time.Time, pause func() error) error {
 // that another delivery in this process holds or waits for.
 func (s *set) takeUncontended() error {
 	n := 0
-	for _, t := range s.locks {
-		if !s.locker.queues.enter(t) || !t.place.head {
+	for _, st := range s.locks {
+		if !s.locker.queues.enter(st) || !st.place.head {
 			break
 		}
 		n++
@@ -67,45 +67,45 @@ func (s *set) takeUncontended() error {
 	return s.take(s.locker.client.Deadline(), s.locks[:n]...)
 }
 
-// awaitOne waits for one object lock, normally until t.Wait after since.
+// awaitOne waits for one object lock, normally until st.Wait after since.
 //
 // Ordinary page requests can hold locks too (see [Locker.AwaitPage]). Anyone can send those,
 // so they must not be able to make a delivery time out:
-//   - If a page holds the lock when t.Wait has passed, the first waiting delivery takes the
+//   - If a page holds the lock when st.Wait has passed, the first waiting delivery takes the
 //     lock away.
-//   - The deliveries behind that one may wait for another t.Wait.
+//   - The deliveries behind that one may wait for another st.Wait.
 //   - If another delivery holds the lock, the wait is extended by lost, the time already
 //     spent waiting for pages to free earlier locks.
 //
 // The sender needs a response, so the total is at most twice the longest Wait in s.
-func (s *set) awaitOne(t *state, since time.Time, lost time.Duration, pause func() error) (Result, error) {
+func (s *set) awaitOne(st *state, since time.Time, lost time.Duration, pause func() error) (Result, error) {
 	queues := &s.locker.queues
 	result := Taken
-	queues.noteAwaited(s.locks, t.key())
+	queues.noteAwaited(s.locks, st.key())
 	defer queues.noteAwaited(s.locks, lock.Key{})
 	limit := 2 * s.longestWait()
-	for queues.enter(t) {
-		if t.place.head {
-			if t.heldByPage() && time.Since(since) >= t.Wait {
-				t.doc.Value = holder{} // take the lock from the page
+	for queues.enter(st) {
+		if st.place.head {
+			if st.heldByPage() && time.Since(since) >= st.Wait {
+				st.doc.Value = holder{} // take the lock from the page
 				result = Bypassed
 			}
-			if err := s.takeIfFree(t); err != nil || t.held() {
+			if err := s.takeIfFree(st); err != nil || st.held() {
 				return result, err
 			}
-			if t.heldByPage() {
-				queues.notePage(t.place.queue)
+			if st.heldByPage() {
+				queues.notePage(st.place.queue)
 			}
 		}
-		left := t.Wait + lost - time.Since(since)
-		if s.behindPage(t, since) && left <= 0 {
-			left += t.Wait
+		left := st.Wait + lost - time.Since(since)
+		if s.behindPage(st, since) && left <= 0 {
+			left += st.Wait
 		}
 		left = min(left, limit-time.Since(since))
 		// A worker stays first in line only for a required lock, or to take one from a page.
-		patient := t.place.head && (t.Required || t.heldByPage())
+		patient := st.place.head && (st.Required || st.heldByPage())
 		if s.worker && !patient {
-			left = min(left, workerStall-queues.stalledFor(t.place.queue))
+			left = min(left, workerStall-queues.stalledFor(st.place.queue))
 		}
 		if left <= 0 {
 			break
@@ -114,7 +114,7 @@ func (s *set) awaitOne(t *state, since time.Time, lost time.Duration, pause func
 		if err := pause(); err != nil {
 			return "", err
 		}
-		if err := s.moveUp(t, left); err != nil {
+		if err := s.moveUp(st, left); err != nil {
 			return "", err
 		}
 	}
@@ -123,28 +123,28 @@ func (s *set) awaitOne(t *state, since time.Time, lost time.Duration, pause func
 	if s.worker {
 		return Postponed, nil
 	}
-	if t.Required {
+	if st.Required {
 		return Rejected, nil
 	}
 	return Bypassed, nil
 }
 
 func (s *set) longestWait() (longest time.Duration) {
-	for _, t := range s.locks {
-		longest = max(longest, t.Wait)
+	for _, st := range s.locks {
+		longest = max(longest, st.Wait)
 	}
 	return longest
 }
 
 // behindPage reports whether a non-webhook request (see [Locker.AwaitPage]) has delayed the
-// wait for lock t. If so, it records the delay on the other locks that s holds, because
+// wait for lock st. If so, it records the delay on the other locks that s holds, because
 // deliveries that wait for those were delayed too.
-func (s *set) behindPage(t *state, since time.Time) bool {
-	if !s.locker.queues.pageSince(t.key(), since.Add(-2*poll)) {
+func (s *set) behindPage(st *state, since time.Time) bool {
+	if !s.locker.queues.pageSince(st.key(), since.Add(-2*poll)) {
 		return false
 	}
 	for _, other := range s.locks {
-		if other != t && other.held() {
+		if other != st && other.held() {
 			s.locker.queues.notePage(other.place.queue)
 		}
 	}
@@ -154,18 +154,18 @@ func (s *set) behindPage(t *state, since time.Time) bool {
 // moveUp waits, for at most limit, until it is worth trying the lock again. The first
 // delivery in line sleeps for one poll interval and rereads the lock. Any other delivery
 // waits to become first.
-func (s *set) moveUp(t *state, limit time.Duration) error {
-	q := t.place.queue
-	if t.place.head {
+func (s *set) moveUp(st *state, limit time.Duration) error {
+	q := st.place.queue
+	if st.place.head {
 		if !sleep.For(s.locker.gate.Context(), min(poll, limit)) {
 			return lock.ErrClosing
 		}
 		q.since = time.Now()
-		return s.refresh(t)
+		return s.refresh(st)
 	}
 	select {
 	case q.head <- struct{}{}:
-		t.place.head = true
+		st.place.head = true
 		if time.Since(q.since) >= streak {
 			time.Sleep(2 * poll)
 			q.since = time.Now()

@@ -32,24 +32,24 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	if len(batch) == 0 {
 		return nil, nil
 	}
-	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), pending: storekit.SortedIndexes(batch)}
-	for round := 0; round < maxRounds && len(a.pending) > 0; round++ {
-		if err := s.write(ctx, "apply", func(c *pgx.Conn) error { return a.round(ctx, c) }); err != nil {
+	w := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), pending: storekit.SortedIndexes(batch)}
+	for round := 0; round < maxRounds && len(w.pending) > 0; round++ {
+		if err := s.write(ctx, "apply", func(c *pgx.Conn) error { return w.round(ctx, c) }); err != nil {
 			return nil, err
 		}
 	}
-	for _, i := range a.pending {
-		a.results[i] = lock.Result{Err: errContended}
+	for _, i := range w.pending {
+		w.results[i] = lock.Result{Err: errContended}
 	}
-	return a.results, nil
+	return w.results, nil
 }
 
 // round writes the pending changes, then reads the current row for each rejected change.
-func (a *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
+func (w *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
 	var writes pgx.Batch
 	var rejected []int
-	for _, i := range a.pending {
-		statement, args := a.s.sql.forChange(&a.batch[i])
+	for _, i := range w.pending {
+		statement, args := w.s.sql.forChange(&w.batch[i])
 		writes.Queue(statement, args...).QueryRow(func(row pgx.Row) error {
 			var first, last, written time.Time
 			err := row.Scan(&first, &last, &written)
@@ -58,7 +58,7 @@ func (a *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
 				return nil
 			}
 			at := storekit.Moments{First: first.UnixMicro(), Last: last.UnixMicro(), Written: written.UnixMicro()}
-			a.results[i].Current = at.Applied(&a.batch[i])
+			w.results[i].Current = at.Applied(&w.batch[i])
 			return err
 		})
 	}
@@ -66,34 +66,34 @@ func (a *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
 	if err := c.SendBatch(ctx, &writes).Close(); err != nil {
 		return err
 	}
-	a.pending = rejected
+	w.pending = rejected
 	if len(rejected) == 0 {
 		return nil
 	}
-	return a.readConflicts(ctx, c)
+	return w.readConflicts(ctx, c)
 }
 
 // readConflicts reads the stored row for each change that was not applied. If the row has
-// the version that the change expects, the change stays in a.pending to be tried again.
+// the version that the change expects, the change stays in w.pending to be tried again.
 // Otherwise the row is the change's result.
-func (a *batchWrite) readConflicts(ctx context.Context, c *pgx.Conn) error {
-	rows, err := a.s.rows(ctx, c, storekit.KeysAt(a.batch, a.pending))
+func (w *batchWrite) readConflicts(ctx context.Context, c *pgx.Conn) error {
+	rows, err := w.s.rows(ctx, c, storekit.KeysAt(w.batch, w.pending))
 	if err != nil {
 		return err
 	}
 	var again []int
 	var confirmations pgx.Batch
-	for n, i := range a.pending {
-		r, matches := rows[n].Against(&a.batch[i])
-		a.results[i].Current = r
+	for n, i := range w.pending {
+		r, matches := rows[n].Against(&w.batch[i])
+		w.results[i].Current = r
 		if matches {
 			again = append(again, i)
 		}
-		if r.Version == a.batch[i].Next.Version {
+		if r.Version == w.batch[i].Next.Version {
 			// An earlier call applied this change, but may have timed out while waiting for
 			// a synchronous standby. Rewrite the row, because only a write waits for the
 			// standby. Do so even if another writer has changed the row since it was read.
-			confirmations.Queue(a.s.sql.confirm, r.Namespace, r.Scope, r.Digest[:])
+			confirmations.Queue(w.s.sql.confirm, r.Namespace, r.Scope, r.Digest[:])
 		}
 	}
 	if confirmations.Len() > 0 {
@@ -101,7 +101,7 @@ func (a *batchWrite) readConflicts(ctx context.Context, c *pgx.Conn) error {
 			return err
 		}
 	}
-	a.pending = again
+	w.pending = again
 	return nil
 }
 

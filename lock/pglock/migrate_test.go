@@ -68,9 +68,9 @@ func testLimitedPrivileges(t *testing.T, p *testenv.PostgresServer) {
 		"; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA once TO "+database)
 	t.Cleanup(func() { p.Exec(t, database, "DROP OWNED BY "+database+"; DROP ROLE "+database) })
 	s := openWithCleanup(t, pglock.Options{URL: strings.Replace(p.URL(database), "once:once@", database+":one@", 1), Schema: "once"})
-	e := locktest.Begin("e")
-	locktest.MustApply(t, s, e)
-	locktest.MustApply(t, s, locktest.Settle(e))
+	c := locktest.Begin("e")
+	locktest.MustApply(t, s, c)
+	locktest.MustApply(t, s, locktest.Settle(c))
 	if _, err := s.Purge(t.Context(), "shop", 10); err != nil {
 		t.Error(err)
 	}
@@ -82,18 +82,18 @@ func testLimitedPrivileges(t *testing.T, p *testenv.PostgresServer) {
 func testNewerSchema(t *testing.T, p *testenv.PostgresServer) {
 	database := p.Database(t)
 	before := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
-	e := locktest.Begin("e")
-	locktest.MustApply(t, before, e)
+	c := locktest.Begin("e")
+	locktest.MustApply(t, before, c)
 	p.Exec(t, database, `INSERT INTO oncegate_migrations (version) VALUES (1000);
 			ALTER TABLE oncegate_claims ADD COLUMN later integer NOT NULL DEFAULT 7;
 			CREATE INDEX ON oncegate_claims (later)`)
 	after := openWithCleanup(t, pglock.Options{URL: p.URL(database), NoMigrate: true})
 	for i, s := range []*pglock.Store{before, after} {
 		locktest.MustApply(t, s, locktest.Begin(fmt.Sprint("of ", i)))
-		e = locktest.Settle(e)
-		locktest.MustApply(t, s, e)
-		got, err := s.Read(t.Context(), []lock.Key{e.Next.Key})
-		if err != nil || got[0].Version != e.Next.Version {
+		c = locktest.Settle(c)
+		locktest.MustApply(t, s, c)
+		got, err := s.Read(t.Context(), []lock.Key{c.Next.Key})
+		if err != nil || got[0].Version != c.Next.Version {
 			t.Errorf("read: %v", err)
 		}
 		if all, err := s.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 10); err != nil || len(all) != 2+i {

@@ -49,9 +49,9 @@ func TestPgBouncerRestart(t *testing.T) {
 				if i == events/2 {
 					half <- struct{}{}
 				}
-				e := locktest.Begin(fmt.Sprint(w, "-", i))
-				applyWithRetry(t, stores[w%2], e)
-				applyWithRetry(t, stores[(w+1)%2], locktest.Settle(e))
+				c := locktest.Begin(fmt.Sprint(w, "-", i))
+				applyWithRetry(t, stores[w%2], c)
+				applyWithRetry(t, stores[(w+1)%2], locktest.Settle(c))
 			}
 		})
 	}

@@ -138,10 +138,10 @@ func TestFailover(t *testing.T) {
 			c.breaks()
 			var wg sync.WaitGroup
 			for i := range 8 {
-				e := locktest.Begin(fmt.Sprint(c.name, i))
+				change := locktest.Begin(fmt.Sprint(c.name, i))
 				wg.Go(func() {
-					results, err := s.Apply(t.Context(), []lock.Change{e})
-					if err != nil || !results[0].Applied(e) {
+					results, err := s.Apply(t.Context(), []lock.Change{change})
+					if err != nil || !results[0].Applied(change) {
 						t.Errorf("apply: %v", err)
 					}
 				})

@@ -55,8 +55,8 @@ func TestCheckUserSettings(t *testing.T) {
 	}
 	t.Run("row security that hides records", func(t *testing.T) {
 		s, database := openAsUser(t, p)
-		e := locktest.Begin("e")
-		locktest.MustApply(t, s, e)
+		c := locktest.Begin("e")
+		locktest.MustApply(t, s, c)
 		p.Exec(t, database, "ALTER TABLE once.oncegate_claims ENABLE ROW LEVEL SECURITY")
 		if got := locktest.Weaknesses(t, s); got != "row_security" {
 			t.Errorf("unexpected Check result %q", got)
@@ -128,24 +128,24 @@ func TestTimeouts(t *testing.T) {
 	} {
 		t.Run(state, func(t *testing.T) {
 			s, database := openAsUser(t, p, set)
-			e := locktest.Begin("e")
-			locktest.MustApply(t, s, e)
+			change := locktest.Begin("e")
+			locktest.MustApply(t, s, change)
 			c := session(t, p.URL(database))
 			exec(t, c, "BEGIN")
 			exec(t, c, "SELECT FROM once.oncegate_claims FOR UPDATE")
-			if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnavailable) {
+			if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(change)}); !errors.Is(err, lock.ErrUnavailable) {
 				t.Errorf("Apply on a locked row = %v, want ErrUnavailable", err)
 			}
 			exec(t, c, "ROLLBACK")
-			locktest.MustApply(t, s, locktest.Settle(e))
+			locktest.MustApply(t, s, locktest.Settle(change))
 		})
 	}
 	t.Run("idle_in_transaction_session_timeout has no effect", func(t *testing.T) {
 		s, _ := openAsUser(t, p, "idle_in_transaction_session_timeout = '1ms'")
 		for i := range 50 {
-			e := locktest.Begin(fmt.Sprint(i))
-			locktest.MustApply(t, s, e)
-			locktest.MustApply(t, s, locktest.Settle(e))
+			c := locktest.Begin(fmt.Sprint(i))
+			locktest.MustApply(t, s, c)
+			locktest.MustApply(t, s, locktest.Settle(c))
 		}
 	})
 	t.Run("57P05 idle_session_timeout", func(t *testing.T) {
@@ -173,9 +173,9 @@ func TestSearchPath(t *testing.T) {
 		p.Exec(t, database, "CREATE SCHEMA shadow; CREATE TABLE shadow.oncegate_claims (nothing int); "+
 			"CREATE TABLE shadow.oncegate_migrations (version int); INSERT INTO shadow.oncegate_migrations VALUES (99); "+
 			"GRANT USAGE ON SCHEMA shadow TO public; GRANT ALL ON ALL TABLES IN SCHEMA shadow TO public")
-		e := locktest.Begin("e")
-		locktest.MustApply(t, s, e)
-		locktest.MustApply(t, s, locktest.Settle(e))
+		c := locktest.Begin("e")
+		locktest.MustApply(t, s, c)
+		locktest.MustApply(t, s, locktest.Settle(c))
 		if _, err := s.Count(t.Context(), "shop"); err != nil {
 			t.Error(err)
 		}
@@ -192,9 +192,9 @@ func TestSearchPath(t *testing.T) {
 	})
 	t.Run("explicit schema with an empty search path", func(t *testing.T) {
 		s, _ := openAsUser(t, p, "search_path = ''")
-		e := locktest.Begin("e")
-		locktest.MustApply(t, s, e)
-		locktest.MustApply(t, s, locktest.Settle(e))
+		c := locktest.Begin("e")
+		locktest.MustApply(t, s, c)
+		locktest.MustApply(t, s, locktest.Settle(c))
 		if _, err := s.Purge(t.Context(), "shop", 10); err != nil {
 			t.Error(err)
 		}

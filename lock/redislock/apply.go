@@ -30,12 +30,12 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	var calls []scriptCall
 	for at, indexes := range byShard(batch, slotted) {
 		for indexes := range slices.Chunk(indexes, changesPerCall) {
-			r, err := s.applyCall(at, batch, indexes)
+			c, err := s.applyCall(at, batch, indexes)
 			if err != nil {
 				return nil, err
 			}
-			r.onReply = func(now int64, reply []string) error { return parseApplyReply(now, reply, batch, indexes, results) }
-			calls = append(calls, r)
+			c.onReply = func(now int64, reply []string) error { return parseApplyReply(now, reply, batch, indexes, results) }
+			calls = append(calls, c)
 		}
 	}
 	err := s.write(ctx, "apply", s.applyScript, calls)

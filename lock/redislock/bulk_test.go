@@ -24,12 +24,12 @@ func TestValueTooLarge(t *testing.T) {
 	if len(found) != 1 || found[0].Name != "packet" {
 		t.Errorf("Check = %v, want only the packet weakness", found)
 	}
-	e := locktest.Begin("e")
-	locktest.MustApply(t, s, e)
-	large := locktest.Settle(e)
+	c := locktest.Begin("e")
+	locktest.MustApply(t, s, c)
+	large := locktest.Settle(c)
 	large.Next.Response.Body = make([]byte, 2<<20)
 	if _, err := s.Apply(t.Context(), []lock.Change{large}); !errors.Is(err, lock.ErrTooLarge) || errors.Is(err, lock.ErrUnavailable) {
 		t.Errorf("unexpected error: %v", err)
 	}
-	locktest.MustApply(t, s, locktest.Settle(e))
+	locktest.MustApply(t, s, locktest.Settle(c))
 }

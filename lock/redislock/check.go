@@ -60,17 +60,17 @@ type serverInfo map[string]string
 // readServerInfo runs INFO and CONFIG GET. Many hosted services disable CONFIG, so a
 // rejected CONFIG command is not an error.
 func readServerInfo(ctx context.Context, c *redis.Client) (serverInfo, error) {
-	info, err := c.Info(ctx).Result()
+	text, err := c.Info(ctx).Result()
 	if err != nil {
 		return nil, err
 	}
-	f := serverInfo{}
-	for lines := bufio.NewScanner(strings.NewReader(info)); lines.Scan(); {
+	info := serverInfo{}
+	for lines := bufio.NewScanner(strings.NewReader(text)); lines.Scan(); {
 		if name, value, is := strings.Cut(lines.Text(), ":"); is {
-			f[name] = value
+			info[name] = value
 		}
 	}
-	if f["loading"] == "1" {
+	if info["loading"] == "1" {
 		// While Redis loads its data at startup, INFO reports that the append-only file is
 		// disabled even if it is enabled. Fail now instead of reporting a false problem.
 		return nil, fmt.Errorf("%w: the server is still loading its data", lock.ErrUnavailable)
@@ -84,42 +84,42 @@ func readServerInfo(ctx context.Context, c *redis.Client) (serverInfo, error) {
 			return nil, err
 		}
 		for name, value := range values {
-			f[name] = value
+			info[name] = value
 		}
 	}
-	return f, nil
+	return info, nil
 }
 
-func (f serverInfo) weaknesses(server string) (found []lock.Weakness) {
+func (info serverInfo) weaknesses(server string) (found []lock.Weakness) {
 	report := func(name, detail string, unknown bool) {
 		found = append(found, lock.Weakness{Name: name, Detail: server + ": " + detail, Unknown: unknown})
 	}
-	switch policy, known := f["maxmemory_policy"]; {
+	switch policy, known := info["maxmemory_policy"]; {
 	case !known:
 		report("eviction", "the server does not report maxmemory-policy; make sure that it is noeviction", true)
 	case policy != "noeviction":
 		report("eviction", fmt.Sprintf("maxmemory-policy is %s, so claims can be evicted when memory is low; set it to noeviction", policy), false)
 	}
-	switch f["aof_enabled"] {
+	switch info["aof_enabled"] {
 	case "1":
-		switch fsync, known := f["appendfsync"]; {
+		switch fsync, known := info["appendfsync"]; {
 		case !known:
 			report("fsync", "the server does not report appendfsync; make sure that it is set to always", true)
 		case fsync != "always":
 			report("fsync", fmt.Sprintf("appendfsync is %s, so a power failure can lose recent writes; set it to always", fsync), false)
-		case f["no-appendfsync-on-rewrite"] == "yes":
+		case info["no-appendfsync-on-rewrite"] == "yes":
 			report("fsync", "no-appendfsync-on-rewrite is yes, so a power failure during a rewrite can lose writes; set it to no", false)
 		}
 	case "0":
 		detail := "persistence is off, so a restart loses all claims; set appendonly yes"
-		if f["save"] != "" {
+		if info["save"] != "" {
 			detail = "the server saves only snapshots, so a restart can lose all claims since the last one; set appendonly yes"
 		}
 		report("persistence", detail, false)
 	default:
 		report("persistence", "the server does not report whether persistence is on; make sure that it has appendonly yes", true)
 	}
-	if role := f["role"]; role != "" && role != "master" {
+	if role := info["role"]; role != "" && role != "master" {
 		report("read_only", "the server is a read-only replica; connect to the primary", false)
 	}
 	return found

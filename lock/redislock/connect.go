@@ -67,16 +67,16 @@ type sharedOptions struct {
 	onConnect                  *func(context.Context, *redis.Conn) error
 }
 
-// setUp copies o into c, disables automatic retries and enables context deadlines.
-func (o *Options) setUp(c sharedOptions) {
-	*c.retries = -1
-	*c.dialRetries = 1
-	*c.pool = o.Pool
-	*c.contextTimeout = true
-	*c.anonymous = true
-	*c.readTimeout = replyTimeout
-	*c.writeTimeout = replyTimeout
-	*c.onConnect = func(context.Context, *redis.Conn) error {
+// setUp copies o into options, disables automatic retries and enables context deadlines.
+func (o *Options) setUp(options sharedOptions) {
+	*options.retries = -1
+	*options.dialRetries = 1
+	*options.pool = o.Pool
+	*options.contextTimeout = true
+	*options.anonymous = true
+	*options.readTimeout = replyTimeout
+	*options.writeTimeout = replyTimeout
+	*options.onConnect = func(context.Context, *redis.Conn) error {
 		if o.connected != nil {
 			o.connected()
 		}

@@ -38,8 +38,8 @@ type scriptCall struct {
 }
 
 // command returns the call as an EVAL or EVALSHA command.
-func (r *scriptCall) command(name, script string) []any {
-	return slices.Concat([]any{name, script, len(r.keys)}, r.keys, r.args)
+func (c *scriptCall) command(name, script string) []any {
+	return slices.Concat([]any{name, script, len(c.keys)}, c.keys, c.args)
 }
 
 // parseReply splits a script's reply into the server's time and the strings that follow it.
@@ -63,11 +63,11 @@ func parseReply(value any) (now int64, reply []string, ok bool) {
 // op names the operation in errors.
 func (s *Store) write(ctx context.Context, op string, of script, calls []scriptCall) error {
 	return s.call(ctx, op, func() error {
-		f, err := s.requiredReplication(ctx)
+		r, err := s.requiredReplication(ctx)
 		if err != nil {
 			return err
 		}
-		return s.pipe(ctx, of, calls, f)
+		return s.pipe(ctx, of, calls, r)
 	})
 }
 
@@ -94,26 +94,26 @@ func once(f func() error) func() (bool, error) {
 
 // pipe sends the calls with EVALSHA. If the server does not have the script, for example
 // after a failover, the calls had no effect and are resent with EVAL.
-func (s *Store) pipe(ctx context.Context, of script, calls []scriptCall, f replication) error {
-	unknown, err := s.pipeAs(ctx, calls, f, func(p redis.Pipeliner, r *scriptCall) *redis.Cmd {
-		return p.Do(ctx, r.command("evalsha", of.sum)...)
+func (s *Store) pipe(ctx context.Context, of script, calls []scriptCall, r replication) error {
+	unknown, err := s.pipeAs(ctx, calls, r, func(p redis.Pipeliner, c *scriptCall) *redis.Cmd {
+		return p.Do(ctx, c.command("evalsha", of.sum)...)
 	})
 	if err != nil || len(unknown) == 0 {
 		return err
 	}
-	_, err = s.pipeAs(ctx, unknown, f, func(p redis.Pipeliner, r *scriptCall) *redis.Cmd {
-		return p.Do(ctx, r.command("eval", of.text)...)
+	_, err = s.pipeAs(ctx, unknown, r, func(p redis.Pipeliner, c *scriptCall) *redis.Cmd {
+		return p.Do(ctx, c.command("eval", of.text)...)
 	})
 	return err
 }
 
-func (s *Store) pipeAs(ctx context.Context, calls []scriptCall, f replication, queue func(redis.Pipeliner, *scriptCall) *redis.Cmd) (unknown []scriptCall, err error) {
-	groups, err := s.byNode(ctx, calls, f)
+func (s *Store) pipeAs(ctx context.Context, calls []scriptCall, r replication, queue func(redis.Pipeliner, *scriptCall) *redis.Cmd) (unknown []scriptCall, err error) {
+	groups, err := s.byNode(ctx, calls, r)
 	if err != nil {
 		return nil, err
 	}
 	for client, group := range groups {
-		more, err := s.pipeTo(ctx, client, group, f, queue)
+		more, err := s.pipeTo(ctx, client, group, r, queue)
 		if err != nil {
 			s.reloadSlots(ctx)
 			return nil, err
@@ -126,7 +126,7 @@ func (s *Store) pipeAs(ctx context.Context, calls []scriptCall, f replication, q
 // pipeTo sends one pipeline and handles the replies. It returns the calls that failed with
 // NOSCRIPT.
 func (s *Store) pipeTo(
-	ctx context.Context, client redis.Cmdable, calls []scriptCall, f replication, queue func(redis.Pipeliner, *scriptCall) *redis.Cmd,
+	ctx context.Context, client redis.Cmdable, calls []scriptCall, r replication, queue func(redis.Pipeliner, *scriptCall) *redis.Cmd,
 ) (unknown []scriptCall, err error) {
 	p := client.Pipeline()
 	commands := make([]*redis.Cmd, len(calls))
@@ -134,9 +134,9 @@ func (s *Store) pipeTo(
 		commands[i] = queue(p, &calls[i])
 	}
 	var waitCmd *redis.Cmd
-	if f.replicas > 0 {
+	if r.replicas > 0 {
 		// WAIT covers only earlier writes on the same connection.
-		waitCmd = p.Do(ctx, f.command(waitTime(ctx))...)
+		waitCmd = p.Do(ctx, r.command(waitTime(ctx))...)
 	}
 	// Exec returns only the first error, so check each command below.
 	_, whole := p.Exec(ctx)
@@ -157,7 +157,7 @@ func (s *Store) pipeTo(
 		}
 	}
 	if waitCmd != nil && len(unknown) < len(calls) {
-		if err := s.checkReplicated(waitCmd, f); err != nil {
+		if err := s.checkReplicated(waitCmd, r); err != nil {
 			return nil, err
 		}
 	}

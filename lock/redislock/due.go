@@ -48,11 +48,11 @@ func (s *Store) probe(ctx context.Context, namespace string) error {
 	if s.slotted.Load() || s.probed.Load() {
 		return nil
 	}
-	r := scriptCall{
+	c := scriptCall{
 		keys:    []any{s.absentKey(shard{namespace, anySlot}), s.absentKey(shard{namespace, 0})},
 		onReply: func(int64, []string) error { return nil },
 	}
-	err := s.read(ctx, "probe", s.readScript, []scriptCall{r})
+	err := s.read(ctx, "probe", s.readScript, []scriptCall{c})
 	if redis.HasErrorPrefix(err, codeCrossSlot) {
 		s.slotted.Store(true)
 		return nil

@@ -132,8 +132,8 @@ func TestMisconf(t *testing.T) {
 	server := testenv.Redis(t, "appendonly no", "save 3600 1000000")
 	admin := raw(t, server.Addr)
 	s := openWithCleanup(t, redislock.Options{URL: server.URL})
-	e := locktest.Begin("e")
-	locktest.MustApply(t, s, e)
+	c := locktest.Begin("e")
+	locktest.MustApply(t, s, c)
 	save := func(works bool) {
 		t.Helper()
 		if err := admin.Do(t.Context(), "BGSAVE").Err(); err != nil {
@@ -147,16 +147,16 @@ func TestMisconf(t *testing.T) {
 	}
 	chmod(t, server.Dir, 0o500)
 	save(false)
-	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnusable) {
+	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(c)}); !errors.Is(err, lock.ErrUnusable) {
 		t.Errorf("Apply after a failed save = %v, want ErrUnusable", err)
 	}
-	got, err := s.Read(t.Context(), []lock.Key{e.Next.Key})
-	if err != nil || got[0].Version != e.Next.Version {
+	got, err := s.Read(t.Context(), []lock.Key{c.Next.Key})
+	if err != nil || got[0].Version != c.Next.Version {
 		t.Errorf("read %+v, %v", got, err)
 	}
 	chmod(t, server.Dir, 0o700)
 	save(true)
-	locktest.MustApply(t, s, locktest.Settle(e))
+	locktest.MustApply(t, s, locktest.Settle(c))
 }
 
 // While a restarted server is loading its data, reads must fail instead of reporting records
@@ -199,7 +199,7 @@ func TestLoading(t *testing.T) {
 	if loading == 0 {
 		t.Error("the server never returned LOADING")
 	}
-	for _, e := range events {
-		applyWithRetry(t, s, e)
+	for _, c := range events {
+		applyWithRetry(t, s, c)
 	}
 }

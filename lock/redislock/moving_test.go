@@ -92,13 +92,13 @@ func accepted(c lock.Change) lock.Change {
 func TestSlotMigration(t *testing.T) {
 	nodes, _ := cluster(t)
 	s := openWithCleanup(t, redislock.Options{URL: "redis+cluster://" + nodes[0].Addr})
-	old, e := beginIn(0, "old"), beginIn(0, "new")
+	old, c := beginIn(0, "old"), beginIn(0, "new")
 	locktest.MustApply(t, s, old)
 	m := beginMove(t, nodes, old)
 	for moved := 0; ; moved++ {
 		// The slot's keys are now split between the two nodes.
-		results, err := s.Apply(t.Context(), []lock.Change{e})
-		if err != nil && !errors.Is(err, lock.ErrUnavailable) || err == nil && !results[0].Applied(e) {
+		results, err := s.Apply(t.Context(), []lock.Change{c})
+		if err != nil && !errors.Is(err, lock.ErrUnavailable) || err == nil && !results[0].Applied(c) {
 			t.Errorf("with %d keys moved: %+v, %v", moved, results, err)
 		}
 		got, err := s.Read(t.Context(), []lock.Key{old.Next.Key})
@@ -112,7 +112,7 @@ func TestSlotMigration(t *testing.T) {
 		m.migrate(left[0])
 	}
 	m.end()
-	applyWithRetry(t, s, e)
+	applyWithRetry(t, s, c)
 	applyWithRetry(t, s, locktest.Settle(old))
 }
 
@@ -133,10 +133,10 @@ func TestInboxInAMovingSlot(t *testing.T) {
 			// Also store a running and an unknown claim, so that the slot's two claim
 			// indexes exist. If they were missing, that alone would make Redis reject
 			// apply.lua during the move.
-			e, running, unknown := accepted(beginIn(byte(i), "e")), beginIn(byte(i), "running"), beginIn(byte(i), "unknown")
+			change, running, unknown := accepted(beginIn(byte(i), "e")), beginIn(byte(i), "running"), beginIn(byte(i), "unknown")
 			unknown.Next.State = lock.StateUnknown
-			locktest.MustApply(t, s, e, running, unknown)
-			m := beginMove(t, nodes, e)
+			locktest.MustApply(t, s, change, running, unknown)
+			m := beginMove(t, nodes, change)
 			for _, key := range m.left() {
 				if c.first(key) {
 					m.migrate(key)
@@ -145,8 +145,8 @@ func TestInboxInAMovingSlot(t *testing.T) {
 			if _, err := s.Due(t.Context(), "shop", "stripe", 10); err != nil && !errors.Is(err, lock.ErrUnavailable) {
 				t.Error(err)
 			}
-			begin := e
-			begin.Expect, begin.Next.Version, begin.Next.State = e.Next.Version, lock.NewVersion(), lock.StateRunning
+			begin := change
+			begin.Expect, begin.Next.Version, begin.Next.State = change.Next.Version, lock.NewVersion(), lock.StateRunning
 			begin.Next.Lease = begin.Next.Schedule.Due
 			if _, err := s.Apply(t.Context(), []lock.Change{begin}); err != nil && !errors.Is(err, lock.ErrUnavailable) {
 				t.Error(err)

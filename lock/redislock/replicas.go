@@ -28,40 +28,40 @@ const (
 // requiredReplication returns the confirmation that writes must wait for. It checks once
 // whether the server supports WAITAOF, and assumes not if COMMAND INFO is rejected.
 func (s *Store) requiredReplication(ctx context.Context) (replication, error) {
-	f := replication{replicas: s.options.Replicas}
-	if f.replicas == 0 {
-		return f, nil
+	r := replication{replicas: s.options.Replicas}
+	if r.replicas == 0 {
+		return r, nil
 	}
 	known := s.waitAOF.Load()
 	if known == waitAOFUnknown {
 		known = waitAOFUnsupported
 		about, err := s.client.Do(ctx, "COMMAND", "INFO", "WAITAOF").Slice()
 		if _, rejected := errors.AsType[redis.Error](err); err != nil && !rejected {
-			return f, err
+			return r, err
 		}
 		if len(about) == 1 && about[0] != nil {
 			known = waitAOFSupported
 		}
 		s.waitAOF.Store(known)
 	}
-	f.onDisk = known == waitAOFSupported
-	return f, nil
+	r.onDisk = known == waitAOFSupported
+	return r, nil
 }
 
 // command returns the WAIT or WAITAOF command with the given timeout.
-func (f replication) command(limit time.Duration) []any {
-	if f.onDisk {
-		return []any{"WAITAOF", 0, f.replicas, limit.Milliseconds()} // Check covers the primary's own disk
+func (r replication) command(limit time.Duration) []any {
+	if r.onDisk {
+		return []any{"WAITAOF", 0, r.replicas, limit.Milliseconds()} // Check covers the primary's own disk
 	}
-	return []any{"WAIT", f.replicas, limit.Milliseconds()}
+	return []any{"WAIT", r.replicas, limit.Milliseconds()}
 }
 
 // checkReplicated returns an error unless enough replicas confirmed the write. If WAITAOF is
 // rejected, an older server may have become the primary, so support is checked again on the
 // next write.
-func (s *Store) checkReplicated(reply *redis.Cmd, f replication) (err error) {
+func (s *Store) checkReplicated(reply *redis.Cmd, r replication) (err error) {
 	n, where := int64(0), ""
-	if f.onDisk {
+	if r.onDisk {
 		where = " on disk"
 		var both []int64
 		if both, err = reply.Int64Slice(); err == nil && len(both) != 2 {
@@ -76,8 +76,8 @@ func (s *Store) checkReplicated(reply *redis.Cmd, f replication) (err error) {
 	} else {
 		n, err = reply.Int64()
 	}
-	if err == nil && n < int64(f.replicas) {
-		err = fmt.Errorf("%d of %d replicas have the change%s: %w", n, f.replicas, where, lock.ErrUnavailable)
+	if err == nil && n < int64(r.replicas) {
+		err = fmt.Errorf("%d of %d replicas have the change%s: %w", n, r.replicas, where, lock.ErrUnavailable)
 	}
 	return err
 }
@@ -85,18 +85,18 @@ func (s *Store) checkReplicated(reply *redis.Cmd, f replication) (err error) {
 // byNode groups calls by the client that should send them. A cluster client normally routes
 // commands itself. But WAIT must use the same connection as the write, so calls that wait
 // for replicas are sent directly to each node.
-func (s *Store) byNode(ctx context.Context, calls []scriptCall, f replication) (map[redis.Cmdable][]scriptCall, error) {
+func (s *Store) byNode(ctx context.Context, calls []scriptCall, r replication) (map[redis.Cmdable][]scriptCall, error) {
 	cluster, is := s.client.(*redis.ClusterClient)
-	if !is || f.replicas == 0 {
+	if !is || r.replicas == 0 {
 		return map[redis.Cmdable][]scriptCall{s.client: calls}, nil
 	}
 	groups := map[redis.Cmdable][]scriptCall{}
-	for _, r := range calls {
-		node, err := cluster.MasterForKey(ctx, fmt.Sprint(r.keys[0]))
+	for _, c := range calls {
+		node, err := cluster.MasterForKey(ctx, fmt.Sprint(c.keys[0]))
 		if err != nil {
 			return nil, err
 		}
-		groups[node] = append(groups[node], r)
+		groups[node] = append(groups[node], c)
 	}
 	return groups, nil
 }

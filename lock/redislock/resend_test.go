@@ -38,19 +38,19 @@ func TestResendWaitsForReplicas(t *testing.T) {
 			}
 			testenv.Eventually(t, "the first write is applied", func() bool { return apply(s, locktest.Begin("first")) == nil })
 			replica.Pause(t)
-			e := locktest.Begin("e")
+			c := locktest.Begin("e")
 			for _, where := range []string{"", ", again", ", on another connection"} {
 				through := s
 				if where == ", on another connection" {
 					through = openWithCleanup(t, redislock.Options{URL: primary.URL, Replicas: 1})
 				}
-				if err := apply(through, e); !errors.Is(err, lock.ErrUnavailable) {
+				if err := apply(through, c); !errors.Is(err, lock.ErrUnavailable) {
 					t.Errorf("sent%s: %v", where, err)
 				}
 			}
 			locktest.Unreplicated(t, s)
 			replica.Resume(t)
-			testenv.Eventually(t, "the write is applied", func() bool { return apply(s, e) == nil })
+			testenv.Eventually(t, "the write is applied", func() bool { return apply(s, c) == nil })
 			replica.Kill(t)
 		})
 	}

@@ -119,15 +119,15 @@ func TestReplicas(t *testing.T) {
 		}
 		return err == nil
 	})
-	e := locktest.Begin("e")
-	locktest.MustApply(t, enough, e)
+	c := locktest.Begin("e")
+	locktest.MustApply(t, enough, c)
 	if n, err := raw(t, replica.Addr).DBSize(t.Context()).Result(); err != nil || n < 2 {
 		t.Errorf("the replica has %d keys; %v", n, err)
 	}
 	replica.Pause(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	if _, err := enough.Apply(ctx, []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnavailable) {
+	if _, err := enough.Apply(ctx, []lock.Change{locktest.Settle(c)}); !errors.Is(err, lock.ErrUnavailable) {
 		t.Errorf("Apply with a paused replica = %v, want ErrUnavailable", err)
 	}
 	replica.Resume(t)
@@ -165,8 +165,8 @@ func TestForeignKeys(t *testing.T) {
 	do(t, admin, "SET", "oncegate:{00}:shop:stripe:not-a-digest", "x")
 	do(t, admin, "SET", "somebody:else", "x")
 	s := openWithCleanup(t, redislock.Options{URL: server.URL})
-	e := locktest.Begin("e")
-	locktest.MustApply(t, s, e)
+	c := locktest.Begin("e")
+	locktest.MustApply(t, s, c)
 	got, err := s.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 10)
 	if err != nil || len(got) != 1 {
 		t.Errorf("listed %d, %v", len(got), err)
@@ -174,10 +174,10 @@ func TestForeignKeys(t *testing.T) {
 	for _, k := range admin.Keys(t.Context(), "oncegate:{*}:shop:stripe:*").Val() {
 		do(t, admin, "SET", k, "nonsense")
 	}
-	if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); !errors.Is(err, lock.ErrUnusable) {
+	if _, err := s.Read(t.Context(), []lock.Key{c.Next.Key}); !errors.Is(err, lock.ErrUnusable) {
 		t.Errorf("Read of foreign data = %v, want ErrUnusable", err)
 	}
-	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnusable) {
+	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(c)}); !errors.Is(err, lock.ErrUnusable) {
 		t.Errorf("Apply on foreign data = %v, want ErrUnusable", err)
 	}
 }

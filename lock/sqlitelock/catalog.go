@@ -61,12 +61,12 @@ func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error
 	q.Add(`SELECT scope, state, count(*), coalesce(sum(`+pastRetention+`), 0) FROM claims WHERE namespace = ? GROUP BY scope, state`,
 		time.Now().UnixMicro(), namespace)
 	err := s.query(ctx, q, func(rows *sql.Rows) error {
-		var k lock.ScopeState
+		var group lock.ScopeState
 		var state int64
 		var n, expired int
-		err := rows.Scan(&k.Scope, &state, &n, &expired)
-		k.State = lock.State(state)
-		counts.Add(k, n-expired, expired)
+		err := rows.Scan(&group.Scope, &state, &n, &expired)
+		group.State = lock.State(state)
+		counts.Add(group, n-expired, expired)
 		return err
 	})
 	if err != nil {

@@ -76,12 +76,12 @@ func testFileReplaced(t *testing.T, opened string, replace func(t *testing.T, pa
 	}
 	path := filepath.Join(dir, "claims.db")
 	s := open(t, path, sqlitelock.Options{})
-	e := locktest.Begin("e")
-	if err := apply(s, e); err != nil {
+	c := locktest.Begin("e")
+	if err := apply(s, c); err != nil {
 		t.Fatal(err)
 	}
 	if opened != "writer" {
-		if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); err != nil {
+		if _, err := s.Read(t.Context(), []lock.Key{c.Next.Key}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -90,7 +90,7 @@ func testFileReplaced(t *testing.T, opened string, replace func(t *testing.T, pa
 		if err := apply(s, locktest.Begin("other")); !errors.Is(err, lock.ErrUnusable) || !strings.Contains(err.Error(), "restart oncegate") {
 			t.Errorf("Apply = %v, want ErrUnusable with advice to restart", err)
 		}
-		if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); !errors.Is(err, lock.ErrUnusable) && (opened != "writer" || !strings.HasPrefix(name, "the log") && !strings.HasPrefix(name, "the index")) {
+		if _, err := s.Read(t.Context(), []lock.Key{c.Next.Key}); !errors.Is(err, lock.ErrUnusable) && (opened != "writer" || !strings.HasPrefix(name, "the log") && !strings.HasPrefix(name, "the index")) {
 			t.Errorf("Read = %v, want ErrUnusable", err)
 		}
 	}

@@ -121,7 +121,7 @@ type reader struct {
 	files  files
 }
 
-func (d *reader) close() error { return errors.Join(d.record.Close(), d.db.Close()) }
+func (r *reader) close() error { return errors.Join(r.record.Close(), r.db.Close()) }
 
 // reading returns the pool for reads; the first call opens it.
 func (s *Store) reading(ctx context.Context) (*reader, error) {
@@ -148,15 +148,15 @@ func (s *Store) reading(ctx context.Context) (*reader, error) {
 		db.Close()
 		return nil, wrapError("open", err)
 	}
-	d := &reader{db: db, record: stmt}
-	if d.files, err = filesAt(s.path); err == nil {
-		err = s.checkSameFile(d.files)
+	r := &reader{db: db, record: stmt}
+	if r.files, err = filesAt(s.path); err == nil {
+		err = s.checkSameFile(r.files)
 	}
 	if err != nil {
-		return nil, errors.Join(err, d.close())
+		return nil, errors.Join(err, r.close())
 	}
-	s.reader = d
-	return d, nil
+	s.reader = r
+	return r, nil
 }
 
 var _ interface {

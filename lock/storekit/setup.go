@@ -20,25 +20,25 @@ func NewSetup() *Setup { return &Setup{busy: make(chan struct{}, 1)} }
 
 // Do calls work unless an earlier call succeeded. If another call is running, Do first waits
 // for it or for ctx to end.
-func (r *Setup) Do(ctx context.Context, work func() error) error {
-	if r.done.Load() {
+func (s *Setup) Do(ctx context.Context, work func() error) error {
+	if s.done.Load() {
 		return nil
 	}
 	select {
-	case r.busy <- struct{}{}:
-		defer func() { <-r.busy }()
+	case s.busy <- struct{}{}:
+		defer func() { <-s.busy }()
 	case <-ctx.Done():
 		return fmt.Errorf("wait for the store's tables: %w: %w", lock.ErrUnavailable, ctx.Err())
 	}
-	if r.done.Load() {
+	if s.done.Load() {
 		return nil
 	}
 	if err := work(); err != nil {
 		return err
 	}
-	r.done.Store(true)
+	s.done.Store(true)
 	return nil
 }
 
 // Forget makes the next Do run its work again, for example after the tables were dropped.
-func (r *Setup) Forget() { r.done.Store(false) }
+func (s *Setup) Forget() { s.done.Store(false) }

@@ -11,7 +11,7 @@ import (
 
 func TestReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, tries := NewSetup(), 0
+		s, tries := NewSetup(), 0
 		failure := errors.New("not yet")
 		work := func() error {
 			time.Sleep(time.Second)
@@ -21,13 +21,13 @@ func TestReady(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.Do(t.Context(), work); !errors.Is(err, failure) {
+		if err := s.Do(t.Context(), work); !errors.Is(err, failure) {
 			t.Fatal(err)
 		}
 		var wg sync.WaitGroup
 		for range 5 {
 			wg.Go(func() {
-				if err := r.Do(t.Context(), work); err != nil {
+				if err := s.Do(t.Context(), work); err != nil {
 					t.Error(err)
 				}
 			})
@@ -35,7 +35,7 @@ func TestReady(t *testing.T) {
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		if err := r.Do(ctx, work); !errors.Is(err, context.DeadlineExceeded) {
+		if err := s.Do(ctx, work); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 		wg.Wait()

@@ -151,6 +151,6 @@ func (m *Monitor) probeRoute(ctx context.Context, p Prober, origins []Origin) (f
 
 // common reports whether a URL variant is ordinary enough to probe regularly. A firewall
 // would treat the other variants as an attack if they came every hour.
-func common(s routing.Variant) bool {
-	return s.Common && !strings.Contains(s.Target, "/.") && !strings.Contains(s.Target, "%")
+func common(v routing.Variant) bool {
+	return v.Common && !strings.Contains(v.Target, "/.") && !strings.Contains(v.Target, "%")
 }

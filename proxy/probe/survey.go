@@ -76,14 +76,14 @@ func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Varia
 	if own.By == None || own.By == Other || own.By == Blocked {
 		return results
 	}
-	for _, s := range p.Route.Pattern.Variants(p.methods()) {
-		if s.Target != own.Target && wanted(s) {
-			reply := p.try(ctx, at, s)
-			if own.By == Oncegate && !s.Common && reply.Mode != "" {
+	for _, v := range p.Route.Pattern.Variants(p.methods()) {
+		if v.Target != own.Target && wanted(v) {
+			reply := p.try(ctx, at, v)
+			if own.By == Oncegate && !v.Common && reply.Mode != "" {
 				// Another route has this URL, such as the main site of a WordPress network.
 				reply.By = Oncegate
 			}
-			results = append(results, Result{s, reply})
+			results = append(results, Result{v, reply})
 		}
 	}
 	return results
@@ -92,8 +92,8 @@ func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Varia
 // try probes a URL variant that may not lead to a handler. The status alone is ambiguous: a
 // 400, 403, 302 or 404 can come from the web server or from the handler. So try compares the
 // response with that for a path that does not exist.
-func (p Prober) try(ctx context.Context, at Origin, s routing.Variant) Reply {
-	r := p.Send(ctx, at.URL, s.Target)
+func (p Prober) try(ctx context.Context, at Origin, v routing.Variant) Reply {
+	r := p.Send(ctx, at.URL, v.Target)
 	if r.By != Other {
 		return r
 	}
@@ -101,7 +101,7 @@ func (p Prober) try(ctx context.Context, at Origin, s routing.Variant) Reply {
 		r.By = Nobody // a redirect to another URL variant, or to https
 		return r
 	}
-	control := p.Send(ctx, at.URL, p.control(s))
+	control := p.Send(ctx, at.URL, p.control(v))
 	sameRedirect := func() bool {
 		return r.location.Path == control.location.Path || strings.Contains(control.location.Path, nobody)
 	}
@@ -110,10 +110,10 @@ func (p Prober) try(ctx context.Context, at Origin, s routing.Variant) Reply {
 		r.By = Nobody
 	case r.Status == http.StatusNotFound, r.Status/100 == 3:
 		r.By = Unsure
-	case p.blocked(ctx, at, s, r):
+	case p.blocked(ctx, at, v, r):
 		r.By = Blocked
 	}
-	if r.By != Other && p.routed(ctx, at, s) {
+	if r.By != Other && p.routed(ctx, at, v) {
 		r.By = Other
 	}
 	return r
@@ -122,27 +122,27 @@ func (p Prober) try(ctx context.Context, at Origin, s routing.Variant) Reply {
 // blocked reports whether a firewall, and not the webhook's handler, sent the reply r. Both respond
 // to a probe with 401 or 403. A firewall keeps the app's router from responding to OPTIONS, and
 // it uses a stock page, or also denies other paths or other methods.
-func (p Prober) blocked(ctx context.Context, at Origin, s routing.Variant, r Reply) bool {
+func (p Prober) blocked(ctx context.Context, at Origin, v routing.Variant, r Reply) bool {
 	denied := r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden || r.Status == http.StatusTooManyRequests
-	if r.By != Other || !denied || p.routed(ctx, at, s) {
+	if r.By != Other || !denied || p.routed(ctx, at, v) {
 		return false
 	}
-	if r.stockPage || p.Send(ctx, at.URL, p.control(s)).Status == r.Status {
+	if r.stockPage || p.Send(ctx, at.URL, p.control(v)).Status == r.Status {
 		return true
 	}
 	// A variant is probed only if the route's own URL was not denied, so there is no allowlist.
-	ownURL := s.Target == p.Route.Pattern.Target()
-	return ownURL && !r.fromApp && p.send(ctx, http.MethodOptions, at.URL, s.Target).Status == r.Status
+	ownURL := v.Target == p.Route.Pattern.Target()
+	return ownURL && !r.fromApp && p.send(ctx, http.MethodOptions, at.URL, v.Target).Status == r.Status
 }
 
 // routed asks the app's router with OPTIONS. It reports whether the router allows one of the
 // route's methods for the URL variant, but not for a path that does not exist.
-func (p Prober) routed(ctx context.Context, at Origin, s routing.Variant) bool {
-	r := p.send(ctx, http.MethodOptions, at.URL, s.Target)
+func (p Prober) routed(ctx context.Context, at Origin, v routing.Variant) bool {
+	r := p.send(ctx, http.MethodOptions, at.URL, v.Target)
 	if r.allow == "" {
 		return false
 	}
-	control := p.send(ctx, http.MethodOptions, at.URL, p.control(s))
+	control := p.send(ctx, http.MethodOptions, at.URL, p.control(v))
 	if control.Status != r.Status && control.Status != http.StatusNotFound {
 		return false
 	}
@@ -152,14 +152,14 @@ func (p Prober) routed(ctx context.Context, at Origin, s routing.Variant) bool {
 // nobody is a path segment that no app uses.
 const nobody = "oncegate-control"
 
-// control returns a path that does not exist, in the same URL variant as s.
-func (p Prober) control(s routing.Variant) string {
-	if own := p.Route.Pattern.Target(); strings.EqualFold(s.Target, own) {
-		s.Target = own // finds the name even if the variant changes its case
+// control returns a path that does not exist, in the same URL variant as v.
+func (p Prober) control(v routing.Variant) string {
+	if own := p.Route.Pattern.Target(); strings.EqualFold(v.Target, own) {
+		v.Target = own // finds the name even if the variant changes its case
 	}
 	name := strings.TrimSuffix(path.Base(p.Route.Path), path.Ext(p.Route.Path))
-	if s.Control != "" || name == "/" || name == "" || !strings.Contains(s.Target, name) {
-		return cmp.Or(s.Control, "/"+nobody)
+	if v.Control != "" || name == "/" || name == "" || !strings.Contains(v.Target, name) {
+		return cmp.Or(v.Control, "/"+nobody)
 	}
-	return strings.ReplaceAll(s.Target, name, nobody)
+	return strings.ReplaceAll(v.Target, name, nobody)
 }

@@ -21,8 +21,8 @@ scopes:
 
 func withAgent(t *testing.T, test func(*testing.T, *fixture, client)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, agentScopes+tokens)
-		test(t, r, r.replica().client())
+		f := newFixture(t, agentScopes+tokens)
+		test(t, f, f.replica().client())
 	})
 }
 
@@ -38,9 +38,9 @@ func (c client) abandon(b wire.BeginRequest) wire.Reply {
 	return run
 }
 
-func (c client) report(run wire.Reply, e wire.Outcome, result agentproto.Result) {
+func (c client) report(run wire.Reply, o wire.Outcome, result agentproto.Result) {
 	c.t.Helper()
-	expect(c.t, c.Settle, wire.SettleRequest{Handle: run.Handle, Outcome: e, Agent: &agentproto.Outcome{Result: result}}, wire.Saved)
+	expect(c.t, c.Settle, wire.SettleRequest{Handle: run.Handle, Outcome: o, Agent: &agentproto.Outcome{Result: result}}, wire.Saved)
 }
 
 func TestCrashedTransactionsAreRetriedWithTheSameMarker(t *testing.T) {
@@ -89,10 +89,10 @@ func TestMarkerStateResolvesAnEarlierCrash(t *testing.T) {
 		agentproto.Partial:    {wire.OutcomeUnknown, lock.StateUnknown, wire.Held},
 	} {
 		t.Run(string(result), func(t *testing.T) {
-			withAgent(t, func(t *testing.T, r *fixture, c client) {
+			withAgent(t, func(t *testing.T, f *fixture, c client) {
 				c.abandon(agentJob("jobs"))
-				r.replica().client().report(c.begin(agentJob("jobs"), wire.Run), want.outcome, result)
-				if got := r.record("jobs").State; got != want.state {
+				f.replica().client().report(c.begin(agentJob("jobs"), wire.Run), want.outcome, result)
+				if got := f.record("jobs").State; got != want.state {
 					t.Errorf("the claim is %s, want %s", got, want.state)
 				}
 				c.begin(agentJob("jobs"), want.next)

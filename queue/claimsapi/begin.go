@@ -151,14 +151,14 @@ func (s *Server) replyOf(c *call, d *lock.Decision) wire.Reply {
 	if d.Verdict == lock.Accepted {
 		reply.RetryAfter = wire.SecondsOf(acceptedRetry)
 	}
-	switch a := d.Response; {
-	case a == nil:
-	case a.Stub || len(a.Body) > wire.MaxResponse: // an operator can store a larger response
+	switch resp := d.Response; {
+	case resp == nil:
+	case resp.Stub || len(resp.Body) > wire.MaxResponse: // an operator can store a larger response
 		reply.ResponseDropped = true
-	case !s.reserveResponse(c, int64(len(a.Body))):
+	case !s.reserveResponse(c, int64(len(resp.Body))):
 		return overload()
 	default:
-		reply.Response = string(a.Body)
+		reply.Response = string(resp.Body)
 	}
 	for _, tag := range d.Record.Tags {
 		if holder, ok := strings.CutPrefix(tag, holderTag+"="); ok {

@@ -83,63 +83,63 @@ type replica struct {
 	stop   func()
 }
 
-func (r *fixture) replica() *replica { return r.flakyReplica(locktest.Each()) }
+func (f *fixture) replica() *replica { return f.flakyReplica(locktest.Each()) }
 
-func (r *fixture) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
-	p := &replica{t: r.t, pipes: make(chan net.Conn), closed: make(chan struct{})}
-	store := locktest.NewFlaky(r.store, func(c locktest.Call) locktest.Fault {
-		if r.storeDown.Load() || p.dead.Load() {
+func (f *fixture) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
+	r := &replica{t: f.t, pipes: make(chan net.Conn), closed: make(chan struct{})}
+	store := locktest.NewFlaky(f.store, func(c locktest.Call) locktest.Fault {
+		if f.storeDown.Load() || r.dead.Load() {
 			return locktest.Before
 		}
 		return plan(c)
 	})
-	gate := lock.NewGate(batcher.New(store, r.config.StoreTimeout), lock.Options{StoreTimeout: r.config.StoreTimeout})
-	p.Server = New(Options{
-		Config: r.config, Gate: gate, Catalog: r.store, StoreUp: func() bool { return !r.storeDown.Load() }, Log: slog.New(slog.DiscardHandler),
+	gate := lock.NewGate(batcher.New(store, f.config.StoreTimeout), lock.Options{StoreTimeout: f.config.StoreTimeout})
+	r.Server = New(Options{
+		Config: f.config, Gate: gate, Catalog: f.store, StoreUp: func() bool { return !f.storeDown.Load() }, Log: slog.New(slog.DiscardHandler),
 		Record: func(_ context.Context, o *outcome.Outcome) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.results = append(r.results, o.Result)
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.results = append(f.results, o.Result)
 		},
 	})
-	go p.Serve(p)
-	p.stop = sync.OnceFunc(func() {
+	go r.Serve(r)
+	r.stop = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		if err := p.Server.Close(ctx); err != nil {
-			r.t.Errorf("Close: %v", err)
+		if err := r.Server.Close(ctx); err != nil {
+			f.t.Errorf("Close: %v", err)
 		}
-		if got := p.InFlight(); got != 0 {
-			r.t.Errorf("closed with %d slots in use, want 0", got)
+		if got := r.InFlight(); got != 0 {
+			f.t.Errorf("closed with %d slots in use, want 0", got)
 		}
 		if got := gate.InFlight(); got != 0 {
-			r.t.Errorf("closed with %d attempts in flight, want 0", got)
+			f.t.Errorf("closed with %d attempts in flight, want 0", got)
 		}
 		gate.Close(ctx)
 	})
-	r.t.Cleanup(p.stop)
-	return p
+	f.t.Cleanup(r.stop)
+	return r
 }
 
-func (p *replica) kill()          { p.dead.Store(true); p.stop() }
-func (p *replica) Addr() net.Addr { return &net.UnixAddr{} }
-func (p *replica) Close() error   { close(p.closed); return nil }
+func (r *replica) kill()          { r.dead.Store(true); r.stop() }
+func (r *replica) Addr() net.Addr { return &net.UnixAddr{} }
+func (r *replica) Close() error   { close(r.closed); return nil }
 
-func (p *replica) Accept() (net.Conn, error) {
+func (r *replica) Accept() (net.Conn, error) {
 	select {
-	case conn := <-p.pipes:
+	case conn := <-r.pipes:
 		return conn, nil
-	case <-p.closed:
+	case <-r.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-func (p *replica) dial(context.Context) (net.Conn, error) {
+func (r *replica) dial(context.Context) (net.Conn, error) {
 	near, far := net.Pipe()
 	select {
-	case p.pipes <- far:
+	case r.pipes <- far:
 		return near, nil
-	case <-p.closed:
+	case <-r.closed:
 		return nil, net.ErrClosed
 	}
 }
@@ -150,16 +150,16 @@ type client struct {
 	t testing.TB
 }
 
-func (p *replica) client() client {
+func (r *replica) client() client {
 	c := claimstest.NewClient("", allToken)
-	c.Dial = p.dial
-	return client{c, p.t}
+	c.Dial = r.dial
+	return client{c, r.t}
 }
 
 // restarted returns a client whose replica is replaced after the given time. The connection
 // closes without a reply.
-func (r *fixture) restarted(after time.Duration) client {
-	old, next := r.replica(), r.replica()
+func (f *fixture) restarted(after time.Duration) client {
+	old, next := f.replica(), f.replica()
 	c, at := old.client(), time.Now().Add(after)
 	c.Dial = func(ctx context.Context) (net.Conn, error) {
 		if !time.Now().Before(at) {
@@ -194,9 +194,9 @@ func (c client) renew(run wire.Reply, by wire.Renewal, want wire.Result) {
 	expect(c.t, c.Renew, wire.RenewRequest{Handle: run.Handle, Renew: by}, want)
 }
 
-func (c client) settle(run wire.Reply, e wire.Outcome, want wire.Result) {
+func (c client) settle(run wire.Reply, o wire.Outcome, want wire.Result) {
 	c.t.Helper()
-	expect(c.t, c.Settle, wire.SettleRequest{Handle: run.Handle, Outcome: e, Response: "receipt"}, want)
+	expect(c.t, c.Settle, wire.SettleRequest{Handle: run.Handle, Outcome: o, Response: "receipt"}, want)
 }
 
 func job(scope string, by wire.Renewal) wire.BeginRequest {
@@ -204,24 +204,24 @@ func job(scope string, by wire.Renewal) wire.BeginRequest {
 }
 
 // record waits until all goroutines are idle, then reads the claim for key "k".
-func (r *fixture) record(scope string) lock.Record {
+func (f *fixture) record(scope string) lock.Record {
 	synctest.Wait()
-	records, err := r.store.Read(context.Background(), []lock.Key{lock.KeyOf(r.config.Namespace, scope, "k")})
+	records, err := f.store.Read(context.Background(), []lock.Key{lock.KeyOf(f.config.Namespace, scope, "k")})
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return records[0]
 }
 
-func (r *fixture) wantState(scope string, state lock.State, cause lock.Cause) {
-	r.t.Helper()
-	if got := r.record(scope); got.State != state || got.Cause != cause {
-		r.t.Fatalf("the claim is %s (%s), want %s (%s)", got.State, got.Cause, state, cause)
+func (f *fixture) wantState(scope string, state lock.State, cause lock.Cause) {
+	f.t.Helper()
+	if got := f.record(scope); got.State != state || got.Cause != cause {
+		f.t.Fatalf("the claim is %s (%s), want %s (%s)", got.State, got.Cause, state, cause)
 	}
 }
 
 func eachRenewal(t *testing.T, test func(*testing.T, *fixture, wire.Renewal)) {
 	for _, by := range []wire.Renewal{wire.ByClient, wire.ByConnection} {
-		t.Run(string(by), func(t *testing.T) { bubble(t, func(t *testing.T, r *fixture) { test(t, r, by) }) })
+		t.Run(string(by), func(t *testing.T) { bubble(t, func(t *testing.T, f *fixture) { test(t, f, by) }) })
 	}
 }

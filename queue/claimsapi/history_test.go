@@ -33,8 +33,8 @@ type history struct {
 func TestHistories(t *testing.T) {
 	acked := 0
 	for range *histories {
-		bubble(t, func(t *testing.T, r *fixture) {
-			h := &history{fixture: r}
+		bubble(t, func(t *testing.T, f *fixture) {
+			h := &history{fixture: f}
 			for i := range h.replicas {
 				h.replace(i)
 			}

@@ -72,13 +72,13 @@ func TestAccess(t *testing.T) {
 }
 
 func TestUnauthenticatedClientIsDisconnected(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		p := r.replica()
+	bubble(t, func(t *testing.T, f *fixture) {
+		r := f.replica()
 		for _, request := range []string{
 			"", "POST /v1/be", "GET //v1/../x HTTP/1.1\r\nHost: x\r\n\r\n", "OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n",
 			"POST /v1/begin HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n{",
 		} {
-			conn, _ := p.dial(t.Context())
+			conn, _ := r.dial(t.Context())
 			conn.SetDeadline(time.Now().Add(time.Minute))
 			io.WriteString(conn, request)
 			if _, err := io.ReadAll(conn); err != nil {
@@ -89,8 +89,8 @@ func TestUnauthenticatedClientIsDisconnected(t *testing.T) {
 }
 
 func TestResponseMemoryIsLimited(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		c, b := r.replica().client(), job("jobs", "")
+	bubble(t, func(t *testing.T, f *fixture) {
+		c, b := f.replica().client(), job("jobs", "")
 		large := wire.SettleRequest{Handle: c.begin(b, wire.Run).Handle, Outcome: wire.OutcomeDone, Response: strings.Repeat("x", wire.MaxResponse)}
 		expect(t, c.Settle, large, wire.Saved)
 		replies, err := c.BeginAll(t.Context(), slices.Repeat([]wire.BeginRequest{b}, wire.MaxItems))
@@ -104,53 +104,53 @@ func TestResponseMemoryIsLimited(t *testing.T) {
 
 // duplicateSettles begins a claim, takes the store down, and returns MaxItems identical
 // settles for the claim.
-func (r *fixture) duplicateSettles(p *replica) []wire.SettleRequest {
-	run := p.client().begin(job("jobs", ""), wire.Run)
-	r.storeDown.Store(true)
+func (f *fixture) duplicateSettles(r *replica) []wire.SettleRequest {
+	run := r.client().begin(job("jobs", ""), wire.Run)
+	f.storeDown.Store(true)
 	return slices.Repeat([]wire.SettleRequest{{Handle: run.Handle, Outcome: wire.OutcomeReleased}}, wire.MaxItems)
 }
 
 func TestDuplicateItemsDoNotDelayReplyOrShutdown(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		p := r.replica()
-		c, items, start := p.client(), r.duplicateSettles(p), time.Now()
+	bubble(t, func(t *testing.T, f *fixture) {
+		r := f.replica()
+		c, items, start := r.client(), f.duplicateSettles(r), time.Now()
 		if _, err := c.SettleAll(t.Context(), items); err != nil || time.Since(start) > 15*time.Second {
 			t.Errorf("SettleAll returned after %s with error %v", time.Since(start), err)
 		}
 		go c.SettleAll(t.Context(), items)
 		synctest.Wait()
 		start = time.Now()
-		p.stop()
-		if time.Since(start) > time.Second+r.config.StoreTimeout {
+		r.stop()
+		if time.Since(start) > time.Second+f.config.StoreTimeout {
 			t.Errorf("stopped after %s", time.Since(start))
 		}
 	})
 }
 
 func TestSettleOutlivesItsClient(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		p := r.replica()
-		items := r.duplicateSettles(p)
-		go p.client().Settle(t.Context(), items[0])
+	bubble(t, func(t *testing.T, f *fixture) {
+		r := f.replica()
+		items := f.duplicateSettles(r)
+		go r.client().Settle(t.Context(), items[0])
 		synctest.Wait()
-		post(p, "/v1/settle", `{"outcome":"done","handle":"`+items[0].Handle+`"}`)
-		r.storeDown.Store(false)
+		post(r, "/v1/settle", `{"outcome":"done","handle":"`+items[0].Handle+`"}`)
+		f.storeDown.Store(false)
 		time.Sleep(time.Second)
-		r.wantState("jobs", lock.StateDone, lock.CauseResponded)
+		f.wantState("jobs", lock.StateDone, lock.CauseResponded)
 	})
 }
 
 func TestItemsOfArraysAreBounded(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		p := r.replica()
-		items := r.duplicateSettles(p)
-		for range (r.config.MaxInFlight + spareItems) / len(items) {
-			go p.client().SettleAll(t.Context(), items)
+	bubble(t, func(t *testing.T, f *fixture) {
+		r := f.replica()
+		items := f.duplicateSettles(r)
+		for range (f.config.MaxInFlight + spareItems) / len(items) {
+			go r.client().SettleAll(t.Context(), items)
 			synctest.Wait()
 		}
 		array := "[" + strings.Repeat("{},", wire.MaxItems-1) + "{}]"
 		for _, want := range []int{http.StatusServiceUnavailable, http.StatusOK} {
-			if w := post(p, "/v1/settle", array); w.Code != want {
+			if w := post(r, "/v1/settle", array); w.Code != want {
 				t.Errorf("status %d, want %d", w.Code, want)
 			}
 			time.Sleep(time.Minute)
@@ -185,9 +185,9 @@ func TestListenReplacesOnlyAnAbandonedSocket(t *testing.T) {
 }
 
 func TestForgedHandles(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		p := r.replica()
-		c := p.client()
+	bubble(t, func(t *testing.T, f *fixture) {
+		r := f.replica()
+		c := r.client()
 		handle := c.begin(job("pay", ""), wire.Run).Handle
 		rejected := func(c *claimstest.Client, handle, what string) {
 			if _, err := c.Settle(t.Context(), wire.SettleRequest{Handle: handle, Outcome: wire.OutcomeDone}); !errors.Is(err, claimstest.ErrRejected) {
@@ -202,22 +202,22 @@ func TestForgedHandles(t *testing.T) {
 			rejected(c.Client, handle[:i], fmt.Sprint("cut at ", i))
 		}
 		other := claimstest.NewClient("", jobsToken)
-		other.Dial = p.dial
+		other.Dial = r.dial
 		rejected(other, handle, "used by a client without access to the scope")
-		r.config = load(t, scopes+tokens+"namespace: other")
-		rejected(r.replica().client().Client, handle, "in another namespace")
+		f.config = load(t, scopes+tokens+"namespace: other")
+		rejected(f.replica().client().Client, handle, "in another namespace")
 	})
 }
 
 // post serves one call whose context is already canceled, so that the call does not wait.
-func post(p *replica, path, body string) *httptest.ResponseRecorder {
+func post(r *replica, path, body string) *httptest.ResponseRecorder {
 	ctx, cancel := context.WithCancel(withPeer(context.Background(), &peer{local: true}))
 	cancel()
-	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, path, strings.NewReader(body))
-	if len(p.table.Load().tokens) > 0 {
-		r.Header.Set("Authorization", "Bearer "+allToken)
+	w, req := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, path, strings.NewReader(body))
+	if len(r.table.Load().tokens) > 0 {
+		req.Header.Set("Authorization", "Bearer "+allToken)
 	}
-	p.http.Handler.ServeHTTP(w, r)
+	r.http.Handler.ServeHTTP(w, req)
 	return w
 }
 
@@ -233,17 +233,17 @@ var malformed = []string{
 }
 
 func TestMalformedCallsChangeNothing(t *testing.T) {
-	r := newFixture(t, scopes)
-	p := r.replica()
+	f := newFixture(t, scopes)
+	r := f.replica()
 	for _, body := range append(malformed, beginHead+strings.Repeat(" ", wire.MaxBody)+"}", beginHead+`,"tags":`+strings.Repeat("[", 20_000)) {
-		w := post(p, "/v1/begin", body)
+		w := post(r, "/v1/begin", body)
 		if w.Code != http.StatusBadRequest {
 			t.Errorf("%.100s: status = %d, want 400", body, w.Code)
 		}
 		if strings.Contains(w.Body.String(), "hunter2") {
 			t.Errorf("%.100s: the reply quotes the request: %s", body, w.Body)
 		}
-		if got := r.store.Len(); got != 0 {
+		if got := f.store.Len(); got != 0 {
 			t.Errorf("%.100s: the store has %d records, want 0", body, got)
 		}
 	}
@@ -260,10 +260,10 @@ func FuzzCall(f *testing.F) {
 		f.Fatal(err)
 	}
 	replies := compiler.MustCompile("openapi.json#/components/responses/Replies/content/application~1json/schema")
-	p := newFixture(f, scopes).replica()
+	r := newFixture(f, scopes).replica()
 	f.Fuzz(func(t *testing.T, body string) {
 		for path, methods := range doc.(map[string]any)["paths"].(map[string]any) {
-			w := post(p, path, body)
+			w := post(r, path, body)
 			reply, err := jsonschema.UnmarshalJSON(w.Body)
 			_, documented := methods.(map[string]any)["post"]
 			if err := errors.Join(err, replies.Validate(reply)); err != nil {

@@ -22,8 +22,8 @@ import (
 )
 
 func TestOnce(t *testing.T) {
-	eachRenewal(t, func(t *testing.T, r *fixture, by wire.Renewal) {
-		a, b := r.replica().client(), r.replica().client()
+	eachRenewal(t, func(t *testing.T, f *fixture, by wire.Renewal) {
+		a, b := f.replica().client(), f.replica().client()
 		expect(t, b.Peek, wire.PeekRequest{Scope: "jobs", Key: "k"}, wire.Free)
 		a.settle(a.begin(job("jobs", by), wire.Run), wire.OutcomeReleased, wire.Saved)
 		run := a.begin(job("jobs", by), wire.Run)
@@ -44,8 +44,8 @@ func TestOnce(t *testing.T) {
 		if done := b.begin(job("jobs", by), wire.Done); done.Response != "receipt" {
 			t.Errorf("unexpected reply %+v", done)
 		}
-		if want := []outcome.Result{outcome.Failed, outcome.Busy, outcome.Fresh, outcome.Replay}; !slices.Equal(r.results, want) {
-			t.Errorf("recorded %v, want %v", r.results, want)
+		if want := []outcome.Result{outcome.Failed, outcome.Busy, outcome.Fresh, outcome.Replay}; !slices.Equal(f.results, want) {
+			t.Errorf("recorded %v, want %v", f.results, want)
 		}
 		b.begin(job("pay", by), wire.Run)
 	})
@@ -56,10 +56,10 @@ func TestOnce(t *testing.T) {
 func TestInboxEventIsHeld(t *testing.T) {
 	for name, o := range map[string]inbox.AcceptOptions{"parked": {}, "dead": {Dead: lock.CauseUnreadable}} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, r *fixture) {
-				p := r.replica()
-				stored := inbox.New(p.o.Gate).Accept(t.Context(), &lock.Request{
-					Items:  []lock.Item{{Key: lock.KeyOf(r.config.Namespace, "jobs", "k"), Text: "k"}},
+			bubble(t, func(t *testing.T, f *fixture) {
+				r := f.replica()
+				stored := inbox.New(r.o.Gate).Accept(t.Context(), &lock.Request{
+					Items:  []lock.Item{{Key: lock.KeyOf(f.config.Namespace, "jobs", "k"), Text: "k"}},
 					Policy: &lock.Policy{Retention: time.Hour}, Request: func() []byte { return []byte("message") },
 				}, o)
 				if stored.Stored != 1 {
@@ -67,7 +67,7 @@ func TestInboxEventIsHeld(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second) // the client would retry a failed call forever
 				defer cancel()
-				c := p.client()
+				c := r.client()
 				if got, err := c.Peek(ctx, wire.PeekRequest{Scope: "jobs", Key: "k"}); got.Result != wire.Held || got.RetryAfter == 0 {
 					t.Errorf("peek: %+v, %v", got, err)
 				}
@@ -80,28 +80,28 @@ func TestInboxEventIsHeld(t *testing.T) {
 }
 
 func TestSameTokenGetsTheSameRun(t *testing.T) {
-	eachRenewal(t, func(t *testing.T, r *fixture, by wire.Renewal) {
-		b, p := job("pay", by), r.replica()
+	eachRenewal(t, func(t *testing.T, f *fixture, by wire.Renewal) {
+		b, r := job("pay", by), f.replica()
 		b.Token = "the-token-of-one-try"
-		first := p.client()
+		first := r.client()
 		run := first.begin(b, wire.Run)
 		first.Close()
 		synctest.Wait()
-		for _, c := range []client{p.client(), p.client(), r.replica().client()} {
+		for _, c := range []client{r.client(), r.client(), f.replica().client()} {
 			if again := c.begin(b, wire.Run); again.Attempt != 1 || again.SecondRun {
 				t.Errorf("unexpected reply %+v", again)
 			}
 		}
-		p.client().settle(run, wire.OutcomeDone, wire.Saved)
-		p.client().begin(b, wire.Done)
+		r.client().settle(run, wire.OutcomeDone, wire.Saved)
+		r.client().begin(b, wire.Done)
 	})
 }
 
 func TestSameTokenResumesAfterPendingOutcome(t *testing.T) {
 	for _, scope := range []string{"jobs", "pay"} {
-		bubble(t, func(t *testing.T, r *fixture) {
+		bubble(t, func(t *testing.T, f *fixture) {
 			var readOnly atomic.Bool
-			c := r.flakyReplica(func(call locktest.Call) locktest.Fault {
+			c := f.flakyReplica(func(call locktest.Call) locktest.Fault {
 				if call.Batch != nil && readOnly.Load() {
 					return locktest.Before
 				}
@@ -112,7 +112,7 @@ func TestSameTokenResumesAfterPendingOutcome(t *testing.T) {
 			c.begin(b, wire.Run)
 			readOnly.Store(true)
 			c.Close()
-			time.Sleep(2 * r.config.StoreTimeout)
+			time.Sleep(2 * f.config.StoreTimeout)
 			time.AfterFunc(time.Second, func() { readOnly.Store(false) })
 			time.Sleep(c.begin(b, wire.Unavailable).RetryAfter.Duration())
 			if again := c.begin(b, wire.Run); again.Attempt != 1 || again.SecondRun {
@@ -125,9 +125,9 @@ func TestSameTokenResumesAfterPendingOutcome(t *testing.T) {
 func TestSameTokenRunsAfterBeginTimesOut(t *testing.T) {
 	for name, fault := range map[string]locktest.Fault{"write lost": locktest.Before, "reply lost": locktest.After} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, r *fixture) {
+			bubble(t, func(t *testing.T, f *fixture) {
 				var failing atomic.Bool
-				c := r.flakyReplica(func(locktest.Call) locktest.Fault {
+				c := f.flakyReplica(func(locktest.Call) locktest.Fault {
 					if failing.Load() {
 						return fault
 					}
@@ -148,7 +148,7 @@ func TestSameTokenRunsAfterBeginTimesOut(t *testing.T) {
 					t.Error("SecondRun = true, want false")
 				}
 				c.settle(run, wire.OutcomeDone, wire.Saved)
-				r.wantState("jobs", lock.StateDone, lock.CauseResponded)
+				f.wantState("jobs", lock.StateDone, lock.CauseResponded)
 			})
 		})
 	}
@@ -158,19 +158,19 @@ func TestRetryAfterCoversGracePeriodOfNewReplica(t *testing.T) {
 	for name, end := range map[string]func(*replica, client){
 		"broken":  func(_ *replica, c client) { c.Close() },
 		"timeout": func(*replica, client) {},
-		"expired": func(p *replica, _ client) { p.kill() },
+		"expired": func(r *replica, _ client) { r.kill() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, r *fixture) {
+			bubble(t, func(t *testing.T, f *fixture) {
 				b := job("jobs", wire.ByConnection)
 				b.Wait = new(wire.Seconds(0))
-				old := r.replica()
+				old := f.replica()
 				holder := old.client()
 				holder.begin(b, wire.Run)
 				end(old, holder)
 				time.Sleep(time.Hour)
 
-				c := r.replica().client()
+				c := f.replica().client()
 				pause := c.begin(b, wire.Settling).RetryAfter.Duration()
 				if pause > 30*time.Second {
 					t.Errorf("RetryAfter = %v, want at most 30s", pause)
@@ -184,13 +184,13 @@ func TestRetryAfterCoversGracePeriodOfNewReplica(t *testing.T) {
 
 // Busy would tell the client that its whole wait had passed, so it would not call again.
 func TestShutdownAsksWaitingClientToRetry(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
+	bubble(t, func(t *testing.T, f *fixture) {
 		b := job("jobs", wire.ByConnection)
-		holder := r.replica().client()
+		holder := f.replica().client()
 		run := holder.begin(b, wire.Run)
 
 		b.Wait = new(wire.Seconds(120))
-		old := r.replica()
+		old := f.replica()
 		var shutdown sync.WaitGroup
 		defer shutdown.Wait()
 		shutdown.Go(func() {
@@ -202,7 +202,7 @@ func TestShutdownAsksWaitingClientToRetry(t *testing.T) {
 		time.AfterFunc(30*time.Second, func() {
 			holder.Settle(t.Context(), wire.SettleRequest{Handle: run.Handle, Outcome: wire.OutcomeReleased})
 		})
-		r.replica().client().begin(b, wire.Run)
+		f.replica().client().begin(b, wire.Run)
 	})
 }
 
@@ -215,11 +215,11 @@ func TestRetriedBeginUsesRemainingWait(t *testing.T) {
 		{nil, 3 * time.Second, 3 * time.Second},
 		{nil, time.Millisecond, 4 * time.Second}, // the scope's default wait
 	} {
-		bubble(t, func(t *testing.T, r *fixture) {
+		bubble(t, func(t *testing.T, f *fixture) {
 			b, start := job("jobs", wire.ByConnection), time.Now()
-			r.replica().client().begin(b, wire.Run)
+			f.replica().client().begin(b, wire.Run)
 			b.Wait = c.wait
-			replies, err := r.restarted(c.cut).BeginAll(t.Context(), []wire.BeginRequest{b})
+			replies, err := f.restarted(c.cut).BeginAll(t.Context(), []wire.BeginRequest{b})
 			if err != nil {
 				t.Fatalf("disconnected after %s: %v", c.cut, err)
 			}
@@ -234,9 +234,9 @@ func TestRetriedBeginUsesRemainingWait(t *testing.T) {
 }
 
 func TestConnectionDelayDoesNotShortenWait(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		b, late, up := job("jobs", wire.ByConnection), r.replica(), time.Now().Add(2*time.Second)
-		r.replica().client().begin(b, wire.Run)
+	bubble(t, func(t *testing.T, f *fixture) {
+		b, late, up := job("jobs", wire.ByConnection), f.replica(), time.Now().Add(2*time.Second)
+		f.replica().client().begin(b, wire.Run)
 		c := late.client()
 		c.Dial = func(ctx context.Context) (net.Conn, error) {
 			if time.Now().Before(up) {
@@ -252,8 +252,8 @@ func TestConnectionDelayDoesNotShortenWait(t *testing.T) {
 }
 
 func TestGracePeriodDoesNotExtendAppLimit(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		b, c := job("jobs", wire.ByConnection), r.replica().client()
+	bubble(t, func(t *testing.T, f *fixture) {
+		b, c := job("jobs", wire.ByConnection), f.replica().client()
 		b.AppLimit = 10
 		run := c.begin(b, wire.Run)
 		for left := b.AppLimit - 3; left > 0; left -= 3 {
@@ -271,20 +271,20 @@ func TestGracePeriodDoesNotExtendAppLimit(t *testing.T) {
 }
 
 func TestConnectionKeepsTheClaim(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		a, b := r.replica().client(), r.replica().client()
+	bubble(t, func(t *testing.T, f *fixture) {
+		a, b := f.replica().client(), f.replica().client()
 		run := a.begin(job("jobs", wire.ByConnection), wire.Run)
 		time.Sleep(2 * time.Minute)
 		b.begin(job("jobs", ""), wire.Busy)
 		a.Close()
-		r.wantState("jobs", lock.StateUnknown, lock.CauseBroken)
+		f.wantState("jobs", lock.StateUnknown, lock.CauseBroken)
 		b.begin(job("jobs", ""), wire.Settling)
 
 		b.renew(run, wire.ByConnection, wire.Saved)
 		time.Sleep(2 * time.Minute)
 		a.begin(job("jobs", ""), wire.Busy)
 		time.Sleep(time.Minute)
-		r.wantState("jobs", lock.StateUnknown, lock.CauseTimeout)
+		f.wantState("jobs", lock.StateUnknown, lock.CauseTimeout)
 		b.renew(run, wire.ByConnection, wire.Lost)
 		second := a.begin(job("jobs", ""), wire.Run)
 		if !second.SecondRun {
@@ -296,8 +296,8 @@ func TestConnectionKeepsTheClaim(t *testing.T) {
 }
 
 func TestHoldEndsWhenItIsSettledElsewhere(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		a, b := r.replica().client(), r.replica().client()
+	bubble(t, func(t *testing.T, f *fixture) {
+		a, b := f.replica().client(), f.replica().client()
 		b.settle(a.begin(job("jobs", wire.ByConnection), wire.Run), wire.OutcomeReleased, wire.Saved)
 		time.Sleep(20 * time.Second)
 		a.begin(job("jobs", ""), wire.Run)
@@ -305,8 +305,8 @@ func TestHoldEndsWhenItIsSettledElsewhere(t *testing.T) {
 }
 
 func TestSilentClientLosesItsLease(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		a, b := r.replica().client(), r.replica().client()
+	bubble(t, func(t *testing.T, f *fixture) {
+		a, b := f.replica().client(), f.replica().client()
 		run := a.begin(job("pay", wire.ByClient), wire.Run)
 		time.Sleep(20 * time.Second)
 		b.renew(run, wire.ByClient, wire.Saved)
@@ -319,43 +319,43 @@ func TestSilentClientLosesItsLease(t *testing.T) {
 }
 
 func TestBeginIsReleasedIfClientDisconnects(t *testing.T) {
-	eachRenewal(t, func(t *testing.T, r *fixture, by wire.Renewal) {
-		r.beginAndLeave(job("pay", by))
-		r.wantState("pay", lock.StateReleased, lock.CauseUnsent)
+	eachRenewal(t, func(t *testing.T, f *fixture, by wire.Renewal) {
+		f.beginAndLeave(job("pay", by))
+		f.wantState("pay", lock.StateReleased, lock.CauseUnsent)
 	})
 }
 
 func TestDelayedDuplicateBeginDoesNotReleaseClaim(t *testing.T) {
-	eachRenewal(t, func(t *testing.T, r *fixture, by wire.Renewal) {
-		b, c := job("pay", by), r.replica().client()
+	eachRenewal(t, func(t *testing.T, f *fixture, by wire.Renewal) {
+		b, c := job("pay", by), f.replica().client()
 		b.Token = "the-token-of-one-try"
 		run := c.begin(b, wire.Run)
-		r.beginAndLeave(b)
-		r.replica().client().begin(job("pay", by), wire.Busy)
+		f.beginAndLeave(b)
+		f.replica().client().begin(job("pay", by), wire.Busy)
 		c.Settle(t.Context(), wire.SettleRequest{Handle: run.Handle, Outcome: wire.OutcomeDone})
 		time.Sleep(time.Minute) // the repeated begin fenced the hold, so done is written in the background
-		r.wantState("pay", lock.StateDone, lock.CauseResponded)
+		f.wantState("pay", lock.StateDone, lock.CauseResponded)
 	})
 }
 
 // beginAndLeave sends b to a new replica, and disconnects before the replica can reply.
-func (r *fixture) beginAndLeave(b wire.BeginRequest) {
-	r.storeDown.Store(true)
-	ctx, cancel := context.WithTimeout(r.t.Context(), time.Second)
+func (f *fixture) beginAndLeave(b wire.BeginRequest) {
+	f.storeDown.Store(true)
+	ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
 	defer cancel()
-	r.replica().client().Begin(ctx, b)
+	f.replica().client().Begin(ctx, b)
 	synctest.Wait()
-	r.storeDown.Store(false)
+	f.storeDown.Store(false)
 	time.Sleep(time.Second)
 }
 
 func TestRunningJobSurvivesRestart(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		old := r.replica()
+	bubble(t, func(t *testing.T, f *fixture) {
+		old := f.replica()
 		run := old.client().begin(job("pay", wire.ByConnection), wire.Run)
 		old.stop()
 		time.Sleep(4 * time.Minute)
-		c := r.replica().client()
+		c := f.replica().client()
 		c.begin(job("pay", ""), wire.Busy)
 		c.settle(run, wire.OutcomeDone, wire.Saved)
 	})
@@ -363,16 +363,16 @@ func TestRunningJobSurvivesRestart(t *testing.T) {
 
 func TestOutageLongerThanAppLimit(t *testing.T) {
 	for _, work := range []time.Duration{time.Minute, 6 * time.Minute} {
-		eachRenewal(t, func(t *testing.T, r *fixture, by wire.Renewal) {
-			a, b := r.replica().client(), r.replica().client()
+		eachRenewal(t, func(t *testing.T, f *fixture, by wire.Renewal) {
+			a, b := f.replica().client(), f.replica().client()
 			run := a.begin(job("jobs", by), wire.Run)
-			r.storeDown.Store(true)
+			f.storeDown.Store(true)
 			time.Sleep(work)
 			a.settle(run, wire.OutcomeDone, wire.Pending)
 			a.settle(run, wire.OutcomeDone, wire.Pending)
 			b.begin(job("jobs", by), wire.Unavailable)
 			time.Sleep(7*time.Minute - work)
-			r.storeDown.Store(false)
+			f.storeDown.Store(false)
 			waiting := job("jobs", by)
 			waiting.Wait = new(wire.Seconds(60))
 			b.begin(waiting, wire.Done)
@@ -391,17 +391,17 @@ func TestBeginWaitsForPendingDoneOnAnotherReplica(t *testing.T) {
 		{name: "disconnect before the outage", before: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, r *fixture) {
-				slow := r.replica()
-				a, b, other := r.replica().client(), slow.client(), r.replica().client()
+			bubble(t, func(t *testing.T, f *fixture) {
+				slow := f.replica()
+				a, b, other := f.replica().client(), slow.client(), f.replica().client()
 				b.begin(job("pay", ""), wire.Run)
 				other.begin(job("pay", ""), wire.Busy)
 				run := a.begin(job("jobs", wire.ByConnection), wire.Run)
 				if c.before {
 					a.Close()
-					r.wantState("jobs", lock.StateUnknown, lock.CauseBroken)
+					f.wantState("jobs", lock.StateUnknown, lock.CauseBroken)
 				}
-				r.storeDown.Store(true)
+				f.storeDown.Store(true)
 				slow.dead.Store(true)
 				b.settle(run, wire.OutcomeDone, wire.Pending)
 				if c.after {
@@ -411,7 +411,7 @@ func TestBeginWaitsForPendingDoneOnAnotherReplica(t *testing.T) {
 				if !c.idle {
 					expect(t, other.Peek, wire.PeekRequest{Scope: "pay", Key: "k"}, wire.Unavailable)
 				}
-				r.storeDown.Store(false)
+				f.storeDown.Store(false)
 				time.AfterFunc(3*time.Second, func() { slow.dead.Store(false) })
 				time.Sleep(2 * time.Second)
 				waiting := job("jobs", "")
@@ -423,13 +423,13 @@ func TestBeginWaitsForPendingDoneOnAnotherReplica(t *testing.T) {
 }
 
 func TestOperatorDecisionOverridesLateDone(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		c := r.replica().client()
+	bubble(t, func(t *testing.T, f *fixture) {
+		c := f.replica().client()
 		run := c.begin(job("pay", wire.ByConnection), wire.Run)
 		c.Close()
-		held := r.record("pay")
+		held := f.record("pay")
 		reopen := decision.Decision{Verb: decision.Reopen, Key: held.Key, Version: held.Version, Who: "me", Why: "refunded", Force: true, Retention: time.Hour}
-		if err := decision.Decide(t.Context(), r.store, []decision.Decision{reopen})[0].Err; err != nil {
+		if err := decision.Decide(t.Context(), f.store, []decision.Decision{reopen})[0].Err; err != nil {
 			t.Fatal(err)
 		}
 		c.settle(run, wire.OutcomeDone, wire.Lost)
@@ -438,8 +438,8 @@ func TestOperatorDecisionOverridesLateDone(t *testing.T) {
 }
 
 func TestArrayItemsGetIndependentResults(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		c := r.replica().client()
+	bubble(t, func(t *testing.T, f *fixture) {
+		c := f.replica().client()
 		items := make([]wire.BeginRequest, wire.MaxItems)
 		for i := range items {
 			items[i] = wire.BeginRequest{Scope: "jobs", Key: strconv.Itoa(i), Payload: strings.Repeat("a", 64), Wait: new(wire.Seconds(20))}
@@ -472,8 +472,8 @@ func TestArrayItemsGetIndependentResults(t *testing.T) {
 }
 
 func TestSettleWithOversizedResponse(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		c, huge := r.replica().client(), strings.Repeat("é", wire.MaxBody)
+	bubble(t, func(t *testing.T, f *fixture) {
+		c, huge := f.replica().client(), strings.Repeat("é", wire.MaxBody)
 		run := c.begin(job("pay", ""), wire.Run)
 		expect(t, c.Settle, wire.SettleRequest{Handle: run.Handle, Outcome: wire.OutcomeDone, Response: huge, Detail: huge}, wire.Saved)
 		if !c.begin(job("pay", ""), wire.Done).ResponseDropped {
@@ -497,9 +497,9 @@ func TestSettleWithOversizedResponse(t *testing.T) {
 }
 
 func TestStatusReportsUniqueFor(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		r.config = load(t, scopes+"  jobs/Enrol: {unique_by: id, unique_for: 1m}"+tokens)
-		status, err := r.replica().client().Status(t.Context())
+	bubble(t, func(t *testing.T, f *fixture) {
+		f.config = load(t, scopes+"  jobs/Enrol: {unique_by: id, unique_for: 1m}"+tokens)
+		status, err := f.replica().client().Status(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -512,13 +512,13 @@ func TestStatusReportsUniqueFor(t *testing.T) {
 }
 
 func TestSettleWorksDuringOverload(t *testing.T) {
-	bubble(t, func(t *testing.T, r *fixture) {
-		p := r.replica()
-		c := p.client()
+	bubble(t, func(t *testing.T, f *fixture) {
+		r := f.replica()
+		c := r.client()
 		run := c.begin(job("pay", wire.ByConnection), wire.Run)
 		full := load(t, scopes+tokens)
 		full.MaxInFlight = 1
-		p.Reload(full)
+		r.Reload(full)
 		c.begin(job("jobs", ""), wire.Overload)
 		if status, err := c.Status(t.Context()); err != nil || !status.Ready {
 			t.Errorf("Status = %+v, %v; want ready", status, err)

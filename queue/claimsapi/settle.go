@@ -123,26 +123,26 @@ func (s *Server) settle(c *call, item *wire.SettleRequest) wire.Reply {
 	})
 }
 
-func outcomeOf(item *wire.SettleRequest) (e lock.Outcome, ok bool) {
-	e = lock.Outcome{Cause: lock.CauseResponded, Responded: true}
+func outcomeOf(item *wire.SettleRequest) (o lock.Outcome, ok bool) {
+	o = lock.Outcome{Cause: lock.CauseResponded, Responded: true}
 	switch item.Outcome {
 	case wire.OutcomeHeld:
-		e.State = lock.StateUnknown
-		e.Hold = true
+		o.State = lock.StateUnknown
+		o.Hold = true
 	case wire.OutcomeDone:
-		e.State = lock.StateDone
-		e.Response = &lock.Response{Status: http.StatusOK, Body: []byte(item.Response)}
+		o.State = lock.StateDone
+		o.Response = &lock.Response{Status: http.StatusOK, Body: []byte(item.Response)}
 		if len(item.Response) > wire.MaxResponse { // drop the response, but still record done
-			e.Cause = lock.CauseOversized
-			e.Response.Body = nil
-			e.Response.Stub = true
+			o.Cause = lock.CauseOversized
+			o.Response.Body = nil
+			o.Response.Stub = true
 		}
 	case wire.OutcomeReleased:
-		e.State = lock.StateReleased
+		o.State = lock.StateReleased
 	case wire.OutcomeUnknown:
-		e.State = lock.StateUnknown
+		o.State = lock.StateUnknown
 	}
-	return e, e.State != lock.StateNone
+	return o, o.State != lock.StateNone
 }
 
 // recordOutcome reports a finished attempt to telemetry.

@@ -20,17 +20,17 @@ type engineHandler struct{ engine *engine.Engine }
 
 var errNoQueue = errors.New("the queue is no longer configured")
 
-func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
-	req, err := h.newRequest(m)
+func (h engineHandler) Consume(ctx context.Context, request *Request) Result {
+	req, err := h.newRequest(request)
 	if err != nil {
 		return Result{Verdict: Unsent, Reason: err.Error()}
 	}
 	defer req.Slot.Leave()
 
 	behind := false
-	err = extractKey(req, m)
+	err = extractKey(req, request)
 	if err == nil {
-		behind, err = h.isBehindParked(req.Route, m)
+		behind, err = h.isBehindParked(req.Route, request)
 	}
 	var result engine.Result
 	switch {
@@ -43,11 +43,11 @@ func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
 		result = h.engine.Deliver(ctx, req)
 	}
 	req.Finish(result)
-	m.EventKey = req.Report.Key
+	request.EventKey = req.Report.Key
 
 	// A waiting message is tried repeatedly. Record only attempts and changes of outcome.
-	if result.Outcome != m.Recorded || req.Report.Settle > 0 {
-		m.Recorded = result.Outcome
+	if result.Outcome != request.Recorded || req.Report.Settle > 0 {
+		request.Recorded = result.Outcome
 		h.engine.Telemetry().Record(context.WithoutCancel(ctx), req.Report)
 	}
 	next := Result{Verdict: verdictFor(&result, req.Route), Reason: string(result.Outcome) + ": " + req.Report.Detail}
@@ -92,12 +92,12 @@ func verdictFor(result *engine.Result, r *engine.Route) Verdict {
 	return Unsent
 }
 
-func (h engineHandler) Inspect(_ context.Context, m *Request) Verdict {
-	r := h.engine.Table().AddressMessage(m.Scope, new(m.Delivery))
+func (h engineHandler) Inspect(_ context.Context, req *Request) Verdict {
+	r := h.engine.Table().AddressMessage(req.Scope, new(req.Delivery))
 	if r == nil {
 		return Unknown
 	}
-	claim, err := h.engine.ReadClaim(r, m.EventKey)
+	claim, err := h.engine.ReadClaim(r, req.EventKey)
 	switch {
 	case err != nil, claim.State == lock.StateRunning:
 		return Unknown
@@ -113,22 +113,22 @@ func (h engineHandler) Inspect(_ context.Context, m *Request) Verdict {
 	return Failed
 }
 
-func (h engineHandler) Park(ctx context.Context, m *Request, why Verdict) (stored bool, err error) {
+func (h engineHandler) Park(ctx context.Context, request *Request, why Verdict) (stored bool, err error) {
 	rejected := why == Invalid
-	req, err := h.newRequest(m)
+	req, err := h.newRequest(request)
 	if err != nil {
 		return false, err
 	}
 	defer req.Slot.Leave()
-	if err := extractKey(req, m); err != nil && !rejected {
+	if err := extractKey(req, request); err != nil && !rejected {
 		return false, err
 	}
-	req.Claim = engine.Park{Object: objectName(m.Scope, m.Object), Rejected: rejected, Exhausted: why == Failed}
+	req.Claim = engine.Park{Object: objectName(request.Scope, request.Object), Rejected: rejected, Exhausted: why == Failed}
 	result := h.engine.Deliver(ctx, req)
 	defer result.Close()
 	switch {
 	case result.Outcome == outcome.Mismatch && !rejected:
-		return h.Park(ctx, m, Invalid)
+		return h.Park(ctx, request, Invalid)
 	case result.Err != nil:
 		return false, result.Err
 	case result.Replayed:
@@ -160,9 +160,9 @@ func (h engineHandler) NoneParked(scope string, objects []string) bool {
 // newRequest builds the engine request for a message and reserves capacity for it. The
 // caller must call Slot.Leave to release that capacity. Messages need no verification,
 // because the broker controls who may publish.
-func (h engineHandler) newRequest(m *Request) (*engine.Request, error) {
-	t, d := h.engine.Table(), new(m.Delivery)
-	r := t.AddressMessage(m.Scope, d)
+func (h engineHandler) newRequest(req *Request) (*engine.Request, error) {
+	t, d := h.engine.Table(), new(req.Delivery)
+	r := t.AddressMessage(req.Scope, d)
 	if r == nil {
 		return nil, errNoQueue
 	}
@@ -175,10 +175,10 @@ func (h engineHandler) newRequest(m *Request) (*engine.Request, error) {
 }
 
 // extractKey sets req.Values, or returns the reason why the message cannot be claimed.
-func extractKey(req *engine.Request, m *Request) (err error) {
+func extractKey(req *engine.Request, request *Request) (err error) {
 	switch {
-	case m.Err != nil:
-		return fmt.Errorf("%w: %w", problem.ErrIncomplete, m.Err)
+	case request.Err != nil:
+		return fmt.Errorf("%w: %w", problem.ErrIncomplete, request.Err)
 	case int64(len(req.Delivery.Body)) > req.Route.MaxBody:
 		return problem.ErrTooLarge
 	}
@@ -188,11 +188,11 @@ func extractKey(req *engine.Request, m *Request) (err error) {
 
 // isBehindParked reports whether an earlier message of the same object is waiting in the
 // inbox.
-func (h engineHandler) isBehindParked(r *engine.Route, m *Request) (bool, error) {
-	if m.Object == "" || m.NoneParked {
+func (h engineHandler) isBehindParked(r *engine.Route, req *Request) (bool, error) {
+	if req.Object == "" || req.NoneParked {
 		return false, nil
 	}
-	behind, err := h.engine.Inbox().HasQueued(r.Namespace, objectName(m.Scope, m.Object))
+	behind, err := h.engine.Inbox().HasQueued(r.Namespace, objectName(req.Scope, req.Object))
 	if err != nil {
 		return false, fmt.Errorf("%w: %w", problem.ErrStore, err)
 	}

@@ -125,11 +125,11 @@ func TestFailingMessageIsNeverHeldByDefault(t *testing.T) {
 func TestMessageWithoutTriesIsParkedAsDeadLetter(t *testing.T) {
 	for _, status := range []int{422, 500} {
 		enginetest.Run(t, http.StatusText(status), func(t *testing.T) {
-			f, m := newQueueFixture(t, jsonID), messageOf(`{"id":"a"}`)
+			f, req := newQueueFixture(t, jsonID), messageOf(`{"id":"a"}`)
 			f.App.Reply(status, "")
 			f.expect(`{"id":"a"}`, consume.Failed)
-			m.Object = "customer"
-			if _, err := f.handler.Park(t.Context(), m, consume.Failed); err != nil {
+			req.Object = "customer"
+			if _, err := f.handler.Park(t.Context(), req, consume.Failed); err != nil {
 				t.Fatal(err)
 			}
 			if got := f.OnlyClaim().State; got != lock.StateDead {
@@ -157,10 +157,10 @@ func TestParkedMessageKeepsItsTries(t *testing.T) {
 
 func TestInspectFindsHeldMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, m := newQueueFixture(t, jsonID+", on_unknown: hold"), messageOf(`{"id":"a"}`)
+		f, req := newQueueFixture(t, jsonID+", on_unknown: hold"), messageOf(`{"id":"a"}`)
 		f.App.Reply(500, "")
-		f.handler.Consume(t.Context(), m)
-		if got := f.handler.Inspect(t.Context(), m); got != consume.Held {
+		f.handler.Consume(t.Context(), req)
+		if got := f.handler.Inspect(t.Context(), req); got != consume.Held {
 			t.Errorf("Inspect = %d, want Held", got)
 		}
 	})
@@ -168,11 +168,11 @@ func TestInspectFindsHeldMessage(t *testing.T) {
 
 func TestMessageThatIsParkedIsFoundAmongMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, m := newQueueFixture(t, jsonID+", on_unknown: hold"), messageOf(`{"id":"a"}`)
+		f, req := newQueueFixture(t, jsonID+", on_unknown: hold"), messageOf(`{"id":"a"}`)
 		f.App.Reply(500, "")
 		f.expect(`{"id":"a"}`, consume.Unknown)
-		m.Object = "parked"
-		if _, err := f.handler.Park(t.Context(), m, consume.Held); err != nil {
+		req.Object = "parked"
+		if _, err := f.handler.Park(t.Context(), req, consume.Held); err != nil {
 			t.Fatal(err)
 		}
 		for last, want := range map[string]bool{"parked": false, "other": true} {

@@ -43,26 +43,26 @@ type fixture struct {
 
 func withFixture(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &fixture{t: t, backlog: make(chan *Message, 5000), breaks: make(chan error), response: sequence(Done), queue: config.Queue{
+		f := &fixture{t: t, backlog: make(chan *Message, 5000), breaks: make(chan error), response: sequence(Done), queue: config.Queue{
 			Route:    &config.Route{Name: "enrol", Provider: "fake"},
 			Consumer: config.Consumer{Kafka: &config.Kafka{Tombstones: "skip"}, Concurrency: 2, Tries: 3, Backoff: time.Second},
 		}}
-		r.limits = Limits{Window: fixtureWindow, Batch: 1, Receivers: 1}
-		r.Handler, r.Log = r, slog.New(slog.DiscardHandler)
-		r.inspection = sequence(Held)
-		r.appIsDown = func() bool { return false }
-		r.CheckApp = func(context.Context, *config.Queue) error {
-			if r.appIsDown() {
+		f.limits = Limits{Window: fixtureWindow, Batch: 1, Receivers: 1}
+		f.Handler, f.Log = f, slog.New(slog.DiscardHandler)
+		f.inspection = sequence(Held)
+		f.appIsDown = func() bool { return false }
+		f.CheckApp = func(context.Context, *config.Queue) error {
+			if f.appIsDown() {
 				return errUnavailable
 			}
 			return nil
 		}
-		r.Drivers = map[string]Driver{"fake": {
+		f.Drivers = map[string]Driver{"fake": {
 			Check: func(context.Context, *config.Consumer) ([]string, error) { return nil, nil },
-			Open:  func(context.Context, *config.Consumer, func(error)) (Source, error) { return r, nil },
+			Open:  func(context.Context, *config.Consumer, func(error)) (Source, error) { return f, nil },
 		}}
-		defer func() { r.Drain()() }()
-		test(r)
+		defer func() { f.Drain()() }()
+		test(f)
 	})
 }
 
@@ -71,29 +71,29 @@ func sequence(verdicts ...Verdict) func(string, int) Verdict {
 	return func(_ string, n int) Verdict { return verdicts[min(n, len(verdicts))-1] }
 }
 
-func (r *fixture) publish(name string) *Message {
-	m := &Message{Receipt: fixtureReceipt{r, name}, ID: name, Body: []byte(name)}
+func (f *fixture) publish(name string) *Message {
+	m := &Message{Receipt: fixtureReceipt{f, name}, ID: name, Body: []byte(name)}
 	if object, _, ok := strings.Cut(name, "/"); ok {
 		m.Object = object
 	}
-	r.backlog <- m
+	f.backlog <- m
 	return m
 }
 
-// runFor reloads r.queue, lets d pass, and returns the queue's status.
-func (r *fixture) runFor(d time.Duration) fleet.Queue {
-	r.Reload([]*config.Queue{new(r.queue)})
+// runFor reloads f.queue, lets d pass, and returns the queue's status.
+func (f *fixture) runFor(d time.Duration) fleet.Queue {
+	f.Reload([]*config.Queue{new(f.queue)})
 	time.Sleep(d)
 	synctest.Wait()
-	return r.Status()[0]
+	return f.Status()[0]
 }
 
 // note records an event and returns how often it has occurred.
-func (r *fixture) note(event string) (n int) {
-	r.noted.Lock()
-	defer r.noted.Unlock()
-	r.events = append(r.events, event)
-	for _, e := range r.events {
+func (f *fixture) note(event string) (n int) {
+	f.noted.Lock()
+	defer f.noted.Unlock()
+	f.events = append(f.events, event)
+	for _, e := range f.events {
 		if e == event {
 			n++
 		}
@@ -102,40 +102,40 @@ func (r *fixture) note(event string) (n int) {
 }
 
 // with returns the events that contain a text.
-func (r *fixture) with(text string) []string {
-	r.noted.Lock()
-	defer r.noted.Unlock()
-	return slices.DeleteFunc(slices.Clone(r.events), func(e string) bool { return !strings.Contains(e, text) })
+func (f *fixture) with(text string) []string {
+	f.noted.Lock()
+	defer f.noted.Unlock()
+	return slices.DeleteFunc(slices.Clone(f.events), func(e string) bool { return !strings.Contains(e, text) })
 }
 
-func (r *fixture) want(text, events string) {
-	r.t.Helper()
-	if got := strings.Join(r.with(text), ", "); got != events {
-		r.t.Errorf(" got %s\nwant %s", got, events)
+func (f *fixture) want(text, events string) {
+	f.t.Helper()
+	if got := strings.Join(f.with(text), ", "); got != events {
+		f.t.Errorf(" got %s\nwant %s", got, events)
 	}
 }
 
 const fixtureWindow = 20
 
-func (r *fixture) Limits() Limits              { return r.limits }
-func (r *fixture) Close(context.Context) error { r.note("close"); return nil }
+func (f *fixture) Limits() Limits              { return f.limits }
+func (f *fixture) Close(context.Context) error { f.note("close"); return nil }
 
-func (r *fixture) Backlog(context.Context) (Backlog, error) {
-	return Backlog{Waiting: int64(len(r.backlog)), Deleted: r.deleted.Swap(0)}, nil
+func (f *fixture) Backlog(context.Context) (Backlog, error) {
+	return Backlog{Waiting: int64(len(f.backlog)), Deleted: f.deleted.Swap(0)}, nil
 }
 
-func (r *fixture) Stalled() error {
-	if r.stalls.Load() {
+func (f *fixture) Stalled() error {
+	if f.stalls.Load() {
 		return errUnavailable
 	}
 	return nil
 }
 
-func (r *fixture) Receive(ctx context.Context, _ int) ([]*Message, error) {
+func (f *fixture) Receive(ctx context.Context, _ int) ([]*Message, error) {
 	select {
-	case m := <-r.backlog:
+	case m := <-f.backlog:
 		return []*Message{m}, nil
-	case err := <-r.breaks:
+	case err := <-f.breaks:
 		return nil, err
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -144,27 +144,27 @@ func (r *fixture) Receive(ctx context.Context, _ int) ([]*Message, error) {
 
 const tryTime = 10 * time.Millisecond
 
-func (r *fixture) Consume(_ context.Context, req *Request) Result {
+func (f *fixture) Consume(_ context.Context, req *Request) Result {
 	name := string(req.Delivery.Body)
-	n := r.note("try " + name)
+	n := f.note("try " + name)
 	time.Sleep(tryTime)
-	verdict := r.response(name, n)
+	verdict := f.response(name, n)
 	return Result{Verdict: verdict, Rejected: strings.HasPrefix(name, "invalid"), Unavailable: strings.HasPrefix(name, "gateway")}
 }
 
-func (r *fixture) Inspect(_ context.Context, req *Request) Verdict {
+func (f *fixture) Inspect(_ context.Context, req *Request) Verdict {
 	name := string(req.Delivery.Body)
-	return r.inspection(name, r.note("inspect "+name))
+	return f.inspection(name, f.note("inspect "+name))
 }
 
-func (r *fixture) NoneParked(_ string, objects []string) bool {
-	r.note(fmt.Sprint("ask ", objects))
+func (f *fixture) NoneParked(_ string, objects []string) bool {
+	f.note(fmt.Sprint("ask ", objects))
 	return true
 }
 
-func (r *fixture) Park(_ context.Context, req *Request, why Verdict) (bool, error) {
-	r.note("park " + string(req.Delivery.Body) + map[Verdict]string{Invalid: " rejected", Failed: " exhausted"}[why])
-	return true, r.parkErr
+func (f *fixture) Park(_ context.Context, req *Request, why Verdict) (bool, error) {
+	f.note("park " + string(req.Delivery.Body) + map[Verdict]string{Invalid: " rejected", Failed: " exhausted"}[why])
+	return true, f.parkErr
 }
 
 var errUnavailable = errors.New("away")

@@ -10,10 +10,10 @@ import (
 )
 
 // useDefaults gives the queue the default settings, and the window of RabbitMQ.
-func (r *fixture) useDefaults() {
-	r.queue.Concurrency = 8
-	r.queue.Tries = 10
-	r.limits.Window = 4 * r.queue.Concurrency
+func (f *fixture) useDefaults() {
+	f.queue.Concurrency = 8
+	f.queue.Tries = 10
+	f.limits.Window = 4 * f.queue.Concurrency
 }
 
 // allTries is the longest time that a message needs for the default tries, including jitter.
@@ -26,26 +26,26 @@ func TestFailingHandlerStallsTheQueue(t *testing.T) {
 		"half of them succeed": {"m", "ignored"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withFixture(t, func(r *fixture) {
-				r.useDefaults()
+			withFixture(t, func(f *fixture) {
+				f.useDefaults()
 				end := time.Now().Add(seconds * time.Second)
-				r.response = func(name string, _ int) Verdict {
+				f.response = func(name string, _ int) Verdict {
 					if time.Now().Before(end) && !strings.HasPrefix(name, "ignored") {
 						return Failed
 					}
 					return Done
 				}
 				for i := range seconds {
-					r.publish(fmt.Sprint(prefixes[i%len(prefixes)], i))
-					r.runFor(time.Second)
+					f.publish(fmt.Sprint(prefixes[i%len(prefixes)], i))
+					f.runFor(time.Second)
 				}
-				s := r.runFor(2 * lastBackoff)
+				q := f.runFor(2 * lastBackoff)
 
 				// In ten minutes, each worker of a plain consumer gives up on two messages and starts a third.
-				if want := int64(2 * r.queue.Concurrency); s.Dead != want || s.Done != seconds-want {
-					t.Errorf("%d messages are dead letters and %d are done, want %d and the rest", s.Dead, s.Done, want)
+				if want := int64(2 * f.queue.Concurrency); q.Dead != want || q.Done != seconds-want {
+					t.Errorf("%d messages are dead letters and %d are done, want %d and the rest", q.Dead, q.Done, want)
 				}
-				if extra, limit := len(r.with("try"))-seconds, 3*r.queue.Concurrency*r.queue.Tries; extra > limit {
+				if extra, limit := len(f.with("try"))-seconds, 3*f.queue.Concurrency*f.queue.Tries; extra > limit {
 					t.Errorf("got %d extra runs, want at most %d", extra, limit)
 				}
 			})
@@ -54,29 +54,29 @@ func TestFailingHandlerStallsTheQueue(t *testing.T) {
 }
 
 func TestKeysThatStartWithABadMessageMoveOn(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.useDefaults()
-		r.failPoison()
+	withFixture(t, func(f *fixture) {
+		f.useDefaults()
+		f.failPoison()
 		for key := range 6 {
-			r.publish(fmt.Sprint(key, "/poison"))
+			f.publish(fmt.Sprint(key, "/poison"))
 		}
 		for key := range 6 {
-			r.publishMany(fmt.Sprint(key, "/"), 10)
+			f.publishMany(fmt.Sprint(key, "/"), 10)
 		}
-		if s := r.runFor(allTries); s.Dead != 6 || s.Done != 60 {
-			t.Errorf("%d messages are dead letters and %d are done, want 6 and 60", s.Dead, s.Done)
+		if q := f.runFor(allTries); q.Dead != 6 || q.Done != 60 {
+			t.Errorf("%d messages are dead letters and %d are done, want 6 and 60", q.Dead, q.Done)
 		}
 	})
 }
 
 func TestKeyWithARunOfBadMessagesMovesOn(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.useDefaults()
-		r.failPoison()
-		r.publishMany("a/poison", 6)
-		r.publish("a/good")
-		if s := r.runFor(6 * allTries); s.Dead != 6 || s.Done != 1 {
-			t.Errorf("%d messages are dead letters and %d are done, want 6 and 1", s.Dead, s.Done)
+	withFixture(t, func(f *fixture) {
+		f.useDefaults()
+		f.failPoison()
+		f.publishMany("a/poison", 6)
+		f.publish("a/good")
+		if q := f.runFor(6 * allTries); q.Dead != 6 || q.Done != 1 {
+			t.Errorf("%d messages are dead letters and %d are done, want 6 and 1", q.Dead, q.Done)
 		}
 	})
 }
@@ -85,12 +85,12 @@ func TestRunOfBadMessagesEndsAsDeadLetters(t *testing.T) {
 	const bad = 3 * fixtureWindow
 	for name, verdict := range map[string]Verdict{"the handler fails": Failed, "PHP crashes under the agent": Unknown} {
 		t.Run(name, func(t *testing.T) {
-			withFixture(t, func(r *fixture) {
-				r.response = sequence(verdict)
-				r.inspection = sequence(Unknown, Unknown, Unknown, Failed)
-				r.publishMany("m", bad)
-				if s := r.runFor(2 * time.Hour); s.Dead != bad {
-					t.Errorf("%d of %d bad messages are dead letters", s.Dead, bad)
+			withFixture(t, func(f *fixture) {
+				f.response = sequence(verdict)
+				f.inspection = sequence(Unknown, Unknown, Unknown, Failed)
+				f.publishMany("m", bad)
+				if q := f.runFor(2 * time.Hour); q.Dead != bad {
+					t.Errorf("%d of %d bad messages are dead letters", q.Dead, bad)
 				}
 			})
 		})
@@ -112,28 +112,28 @@ func TestWhichMessagesKeepTheirPlace(t *testing.T) {
 		"a wait for the agent's marker": {message: "m", verdicts: []Verdict{Unknown}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withFixture(t, func(r *fixture) {
-				r.useDefaults()
-				r.inspection = sequence(Unknown)
-				r.response = func(name string, n int) Verdict {
+			withFixture(t, func(f *fixture) {
+				f.useDefaults()
+				f.inspection = sequence(Unknown)
+				f.response = func(name string, n int) Verdict {
 					if strings.HasPrefix(name, "good") {
 						return Done
 					}
 					return sequence(c.verdicts...)(name, n)
 				}
-				for i := range r.queue.Concurrency {
-					if m := r.publish(fmt.Sprint(c.message, i)); c.redriven {
+				for i := range f.queue.Concurrency {
+					if m := f.publish(fmt.Sprint(c.message, i)); c.redriven {
 						m.Receipt = redrivenReceipt{m.Receipt.(fixtureReceipt), false}
 					}
 				}
-				r.runFor(tryTime / 2)
-				r.publishMany("good", 100)
+				f.runFor(tryTime / 2)
+				f.publishMany("good", 100)
 				want := int64(100)
 				if c.keeps {
 					want = 0
 				}
-				if s := r.runFor(10 * time.Second); s.Done != want {
-					t.Errorf("%d of the messages behind them are done, want %d", s.Done, want)
+				if q := f.runFor(10 * time.Second); q.Done != want {
+					t.Errorf("%d of the messages behind them are done, want %d", q.Done, want)
 				}
 			})
 		})
@@ -156,12 +156,12 @@ func TestWhatOpensTheBreaker(t *testing.T) {
 		"messages are running elsewhere":  {"m", Busy, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withFixture(t, func(r *fixture) {
-				r.response = sequence(c.verdict)
-				r.appIsDown = func() bool { return true }
-				r.publishMany(c.message, 5000)
-				if s := r.runFor(10 * time.Second); (s.State == fleet.QueueBreakerOpen) != c.opens || s.InFlight == 0 {
-					t.Errorf("the state is %s with %d messages in flight; want an open breaker = %t", s.State, s.InFlight, c.opens)
+			withFixture(t, func(f *fixture) {
+				f.response = sequence(c.verdict)
+				f.appIsDown = func() bool { return true }
+				f.publishMany(c.message, 5000)
+				if q := f.runFor(10 * time.Second); (q.State == fleet.QueueBreakerOpen) != c.opens || q.InFlight == 0 {
+					t.Errorf("the state is %s with %d messages in flight; want an open breaker = %t", q.State, q.InFlight, c.opens)
 				}
 			})
 		})
@@ -169,17 +169,17 @@ func TestWhatOpensTheBreaker(t *testing.T) {
 }
 
 func TestFailureOfTheHandlerClosesTheBreaker(t *testing.T) {
-	withFixture(t, func(r *fixture) {
+	withFixture(t, func(f *fixture) {
 		reachable := time.Now().Add(time.Minute)
-		r.response = func(string, int) Verdict {
+		f.response = func(string, int) Verdict {
 			if time.Now().Before(reachable) {
 				return Unsent
 			}
 			return Failed
 		}
-		r.publishMany("m", 10)
-		if s := r.runFor(2 * time.Minute); s.Dead != 10 {
-			t.Errorf("%d of 10 messages are dead letters", s.Dead)
+		f.publishMany("m", 10)
+		if q := f.runFor(2 * time.Minute); q.Dead != 10 {
+			t.Errorf("%d of 10 messages are dead letters", q.Dead)
 		}
 	})
 }
@@ -188,18 +188,18 @@ func TestOutageCausesNoDeadLetters(t *testing.T) {
 	const messages, outage = 200, 15 * time.Minute
 	for name, verdict := range map[string]Verdict{"nothing can be sent": Unsent, "the app is down": Failed} {
 		t.Run(name, func(t *testing.T) {
-			withFixture(t, func(r *fixture) {
-				r.appIsDown = r.failFor(outage, verdict)
-				r.publishMany("gateway", messages)
-				during := r.runFor(outage)
+			withFixture(t, func(f *fixture) {
+				f.appIsDown = f.failFor(outage, verdict)
+				f.publishMany("gateway", messages)
+				during := f.runFor(outage)
 				if got, want := during.OpenFor, outage.Seconds(); got < want-10 || got > want {
 					t.Errorf("the breaker has been open for %v seconds, want nearly %v", got, want)
 				}
-				if s := r.runFor(quickProbe + tryTime); s.State != fleet.QueueConsuming {
-					t.Errorf("just after the outage, the state is %s", s.State)
+				if q := f.runFor(quickProbe + tryTime); q.State != fleet.QueueConsuming {
+					t.Errorf("just after the outage, the state is %s", q.State)
 				}
-				if s := r.runFor(2 * time.Minute); s.Done != messages {
-					t.Errorf("%d of %d messages are done", s.Done, messages)
+				if q := f.runFor(2 * time.Minute); q.Done != messages {
+					t.Errorf("%d of %d messages are done", q.Done, messages)
 				}
 			})
 		})
@@ -219,14 +219,14 @@ func TestPaceOfProbes(t *testing.T) {
 		"attempts may end held": {message: "m", verdict: Unknown, inspection: Unknown, every: slowProbe},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withFixture(t, func(r *fixture) {
-				r.response = sequence(c.verdict)
-				r.inspection = sequence(c.inspection)
-				r.appIsDown = func() bool { return true }
-				r.publishMany(c.message, 400)
-				r.runFor(outage)
+			withFixture(t, func(f *fixture) {
+				f.response = sequence(c.verdict)
+				f.inspection = sequence(c.inspection)
+				f.appIsDown = func() bool { return true }
+				f.publishMany(c.message, 400)
+				f.runFor(outage)
 				const atTheStart = 12 // until the breaker opens, and while the delay grows
-				if got, want := len(r.with("try")), int(outage/c.every); got < want || got > want+atTheStart {
+				if got, want := len(f.with("try")), int(outage/c.every); got < want || got > want+atTheStart {
 					t.Errorf("got %d tries, want about %d", got, want)
 				}
 			})
@@ -235,12 +235,12 @@ func TestPaceOfProbes(t *testing.T) {
 }
 
 func TestWrongCheckDoesNotKeepTheBreakerOpen(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.appIsDown = func() bool { return true }
-		r.failFor(time.Second, Failed)
-		r.publishMany("gateway", 100)
-		if s := r.runFor(time.Minute); s.Done != 100 {
-			t.Errorf("%d of 100 messages are done", s.Done)
+	withFixture(t, func(f *fixture) {
+		f.appIsDown = func() bool { return true }
+		f.failFor(time.Second, Failed)
+		f.publishMany("gateway", 100)
+		if q := f.runFor(time.Minute); q.Done != 100 {
+			t.Errorf("%d of 100 messages are done", q.Done)
 		}
 	})
 }

@@ -14,10 +14,10 @@ import (
 
 // failFor makes every try end with a verdict for a while, and returns a function that reports
 // whether that time lasts.
-func (r *fixture) failFor(d time.Duration, verdict Verdict) (failing func() bool) {
+func (f *fixture) failFor(d time.Duration, verdict Verdict) (failing func() bool) {
 	end := time.Now().Add(d)
 	failing = func() bool { return time.Now().Before(end) }
-	r.response = func(string, int) Verdict {
+	f.response = func(string, int) Verdict {
 		if failing() {
 			return verdict
 		}
@@ -27,8 +27,8 @@ func (r *fixture) failFor(d time.Duration, verdict Verdict) (failing func() bool
 }
 
 // failPoison makes the messages fail whose name contains "poison".
-func (r *fixture) failPoison() {
-	r.response = func(name string, _ int) Verdict {
+func (f *fixture) failPoison() {
+	f.response = func(name string, _ int) Verdict {
 		if strings.Contains(name, "poison") {
 			return Failed
 		}
@@ -36,136 +36,136 @@ func (r *fixture) failPoison() {
 	}
 }
 
-func (r *fixture) publishMany(prefix string, n int) {
+func (f *fixture) publishMany(prefix string, n int) {
 	for i := range n {
-		r.publish(fmt.Sprint(prefix, i))
+		f.publish(fmt.Sprint(prefix, i))
 	}
 }
 
 func TestShortFailureCausesShortDelay(t *testing.T) {
 	for _, messages := range []int{1, 100} {
-		withFixture(t, func(r *fixture) {
-			r.queue.Tries = 10
-			r.failFor(5*time.Second, Failed)
-			r.publishMany("m", messages)
-			if s := r.runFor(10 * time.Second); s.Done != int64(messages) {
-				t.Errorf("%d of %d messages are done", s.Done, messages)
+		withFixture(t, func(f *fixture) {
+			f.queue.Tries = 10
+			f.failFor(5*time.Second, Failed)
+			f.publishMany("m", messages)
+			if q := f.runFor(10 * time.Second); q.Done != int64(messages) {
+				t.Errorf("%d of %d messages are done", q.Done, messages)
 			}
 		})
 	}
 }
 
 func TestMaintenanceUsesNoTriesOnAQuietQueue(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.queue.Tries = 1
-		r.appIsDown = r.failFor(time.Hour, Failed)
-		r.publish("gateway")
-		m := r.publish("gateway redriven")
+	withFixture(t, func(f *fixture) {
+		f.queue.Tries = 1
+		f.appIsDown = f.failFor(time.Hour, Failed)
+		f.publish("gateway")
+		m := f.publish("gateway redriven")
 		m.Receipt = redrivenReceipt{m.Receipt.(fixtureReceipt), true}
-		if s := r.runFor(time.Hour + 2*lastBackoff); s.Done != 2 {
-			t.Errorf("unexpected status %+v", s)
+		if q := f.runFor(time.Hour + 2*lastBackoff); q.Done != 2 {
+			t.Errorf("unexpected status %+v", q)
 		}
 	})
 }
 
 func TestMessageThatKillsItsWorkerBecomesDeadLetter(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.response = sequence(Failed)
-		r.publish("gateway")
-		r.runFor(time.Minute)
-		r.want("", "try gateway, try gateway, try gateway, dead gateway")
+	withFixture(t, func(f *fixture) {
+		f.response = sequence(Failed)
+		f.publish("gateway")
+		f.runFor(time.Minute)
+		f.want("", "try gateway, try gateway, try gateway, dead gateway")
 	})
 }
 
 func TestMessageThatKillsTheWholeAppBecomesDeadLetter(t *testing.T) {
-	withFixture(t, func(r *fixture) {
+	withFixture(t, func(f *fixture) {
 		var restarted time.Time
-		r.response = func(string, int) Verdict {
-			restarted = time.Now().Add(r.queue.Backoff / 2)
+		f.response = func(string, int) Verdict {
+			restarted = time.Now().Add(f.queue.Backoff / 2)
 			return Failed
 		}
-		r.appIsDown = func() bool { return time.Now().Before(restarted) }
-		r.publish("gateway")
-		if s := r.runFor(10 * time.Minute); s.Dead != 1 {
-			t.Errorf("unexpected status %+v", s)
+		f.appIsDown = func() bool { return time.Now().Before(restarted) }
+		f.publish("gateway")
+		if q := f.runFor(10 * time.Minute); q.Dead != 1 {
+			t.Errorf("unexpected status %+v", q)
 		}
 	})
 }
 
 func TestSuccessesOverruleTheCheck(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.failPoison()
-		r.appIsDown = func() bool { return true }
-		r.publish("gateway poison")
+	withFixture(t, func(f *fixture) {
+		f.failPoison()
+		f.appIsDown = func() bool { return true }
+		f.publish("gateway poison")
 		for i := range 300 {
-			r.publish(fmt.Sprint("good", i))
-			r.runFor(time.Second)
+			f.publish(fmt.Sprint("good", i))
+			f.runFor(time.Second)
 		}
-		r.want("dead", "dead gateway poison")
+		f.want("dead", "dead gateway poison")
 	})
 }
 
 func TestBacklogOfOneObjectLeavesRoomForOthers(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.failPoison()
-		r.publish("a/poison")
-		r.publishMany("a/", 10*fixtureWindow)
-		r.publishMany("good", 100)
-		if s := r.runFor(r.queue.Backoff); s.Done != 100 {
-			t.Errorf("%d of the other 100 messages are done", s.Done)
+	withFixture(t, func(f *fixture) {
+		f.failPoison()
+		f.publish("a/poison")
+		f.publishMany("a/", 10*fixtureWindow)
+		f.publishMany("good", 100)
+		if q := f.runFor(f.queue.Backoff); q.Done != 100 {
+			t.Errorf("%d of the other 100 messages are done", q.Done)
 		}
 	})
 }
 
 func TestMessagesBehindOneObjectAreLimited(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.failPoison()
-		r.publish("a/poison")
-		r.publishMany("a/", 2*maxQueued)
-		if s := r.runFor(time.Second); s.InFlight != 1+maxQueued {
-			t.Errorf("%d messages are in flight, want %d", s.InFlight, 1+maxQueued)
+	withFixture(t, func(f *fixture) {
+		f.failPoison()
+		f.publish("a/poison")
+		f.publishMany("a/", 2*maxQueued)
+		if q := f.runFor(time.Second); q.InFlight != 1+maxQueued {
+			t.Errorf("%d messages are in flight, want %d", q.InFlight, 1+maxQueued)
 		}
 	})
 }
 
 func TestIdleTimeCountsOnlyWhileMessagesWait(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		if s := r.runFor(time.Hour); s.Idle > lagEvery.Seconds() {
-			t.Errorf("an empty queue is idle for %v seconds", s.Idle)
+	withFixture(t, func(f *fixture) {
+		if q := f.runFor(time.Hour); q.Idle > lagEvery.Seconds() {
+			t.Errorf("an empty queue is idle for %v seconds", q.Idle)
 		}
-		r.response = sequence(Busy)
-		r.publish("m")
-		if s := r.runFor(time.Hour); s.Idle < time.Hour.Seconds() {
-			t.Errorf("a message has waited for an hour, but Idle is %v seconds", s.Idle)
+		f.response = sequence(Busy)
+		f.publish("m")
+		if q := f.runFor(time.Hour); q.Idle < time.Hour.Seconds() {
+			t.Errorf("a message has waited for an hour, but Idle is %v seconds", q.Idle)
 		}
 	})
 }
 
 func TestDeletedMessagesAddUpAcrossSessions(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.deleted.Store(50)
-		r.runFor(time.Minute)
-		r.breaks <- ErrSessionOver
-		r.deleted.Store(7)
-		if s := r.runFor(time.Minute); s.Deleted != 57 || s.LastDeleted.IsZero() {
-			t.Errorf("unexpected status %+v", s)
+	withFixture(t, func(f *fixture) {
+		f.deleted.Store(50)
+		f.runFor(time.Minute)
+		f.breaks <- ErrSessionOver
+		f.deleted.Store(7)
+		if q := f.runFor(time.Minute); q.Deleted != 57 || q.LastDeleted.IsZero() {
+			t.Errorf("unexpected status %+v", q)
 		}
 	})
 }
 
 func TestChangedSettingsKeepDeadLettersAndDeletedMessages(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.failPoison()
-		r.publish("poison")
-		r.deleted.Store(50)
-		r.runFor(time.Minute)
-		r.queue.Tries++
-		s := r.runFor(time.Minute)
-		if s.Dead != 1 || s.LastDead.IsZero() {
-			t.Errorf("got %d dead letters, the last at %v; want 1", s.Dead, s.LastDead)
+	withFixture(t, func(f *fixture) {
+		f.failPoison()
+		f.publish("poison")
+		f.deleted.Store(50)
+		f.runFor(time.Minute)
+		f.queue.Tries++
+		q := f.runFor(time.Minute)
+		if q.Dead != 1 || q.LastDead.IsZero() {
+			t.Errorf("got %d dead letters, the last at %v; want 1", q.Dead, q.LastDead)
 		}
-		if s.Deleted != 50 || s.LastDeleted.IsZero() {
-			t.Errorf("got %d deleted messages, the last at %v; want 50", s.Deleted, s.LastDeleted)
+		if q.Deleted != 50 || q.LastDeleted.IsZero() {
+			t.Errorf("got %d deleted messages, the last at %v; want 50", q.Deleted, q.LastDeleted)
 		}
 	})
 }
@@ -182,23 +182,23 @@ func TestChangedGroup(t *testing.T) {
 		"has offsets":         {topic: "payments", scope: "new", defaultScope: true, hasOffsets: true},
 		"reads another topic": {topic: "refunds", scope: "new", defaultScope: true},
 	} {
-		withFixture(t, func(r *fixture) {
-			r.Shared = fleet.Registry{Store: memlock.New(), Namespace: "shop"}
-			driver := r.Drivers["fake"]
+		withFixture(t, func(f *fixture) {
+			f.Shared = fleet.Registry{Store: memlock.New(), Namespace: "shop"}
+			driver := f.Drivers["fake"]
 			driver.IsNewGroup = func(context.Context, *config.Consumer) (bool, error) { return !c.hasOffsets, nil }
-			r.Drivers["fake"] = driver
-			r.queue.Scope = "old"
-			r.queue.Kafka = &config.Kafka{Topic: "payments", Group: "before"}
-			r.runFor(time.Minute)
+			f.Drivers["fake"] = driver
+			f.queue.Scope = "old"
+			f.queue.Kafka = &config.Kafka{Topic: "payments", Group: "before"}
+			f.runFor(time.Minute)
 
-			r.queue.Route = &config.Route{Name: "enrol", Provider: "fake", Scope: c.scope}
-			r.queue.Kafka = &config.Kafka{Topic: c.topic, Group: "after"}
-			r.queue.HasDefaultScope = c.defaultScope
-			r.runFor(time.Second)
-			r.publish("m")
-			s := r.runFor(time.Hour)
-			if waits := s.Done == 0; waits != c.waits || strings.Contains(s.Error, "scope: old") != c.waits {
-				t.Errorf("the new group %s: unexpected status %+v", name, s)
+			f.queue.Route = &config.Route{Name: "enrol", Provider: "fake", Scope: c.scope}
+			f.queue.Kafka = &config.Kafka{Topic: c.topic, Group: "after"}
+			f.queue.HasDefaultScope = c.defaultScope
+			f.runFor(time.Second)
+			f.publish("m")
+			q := f.runFor(time.Hour)
+			if waits := q.Done == 0; waits != c.waits || strings.Contains(q.Error, "scope: old") != c.waits {
+				t.Errorf("the new group %s: unexpected status %+v", name, q)
 			}
 		})
 	}

@@ -19,9 +19,9 @@ import (
 func (f *fixture) retryRejected(bodies ...string) (keys []string) {
 	f.T.Helper()
 	for _, body := range bodies {
-		m := messageOf(body)
-		m.Delivery.Header.Del(delivery.MessageHeader)
-		if stored, err := f.handler.Park(f.T.Context(), m, consume.Invalid); !stored {
+		req := messageOf(body)
+		req.Delivery.Header.Del(delivery.MessageHeader)
+		if stored, err := f.handler.Park(f.T.Context(), req, consume.Invalid); !stored {
 			f.T.Fatalf("Park did not store %s: %v", body, err)
 		}
 	}

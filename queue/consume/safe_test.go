@@ -29,14 +29,14 @@ func (h panickyHandler) Park(ctx context.Context, req *Request, why Verdict) (bo
 
 func TestMessageThatCausesAPanicBecomesDeadLetter(t *testing.T) {
 	var log strings.Builder
-	withFixture(t, func(r *fixture) {
-		r.Handler, r.Log = panickyHandler{r}, slog.New(slog.NewTextHandler(&log, nil))
-		r.deadLetterErr = ErrNoDeadLetters
-		r.publish("poison")
-		r.runFor(time.Minute)
-		r.publish("good")
-		r.runFor(time.Minute)
-		r.want("", "dead poison, park poison rejected, ack poison, try good, ack good")
+	withFixture(t, func(f *fixture) {
+		f.Handler, f.Log = panickyHandler{f}, slog.New(slog.NewTextHandler(&log, nil))
+		f.deadLetterErr = ErrNoDeadLetters
+		f.publish("poison")
+		f.runFor(time.Minute)
+		f.publish("good")
+		f.runFor(time.Minute)
+		f.want("", "dead poison, park poison rejected, ack poison, try good, ack good")
 	})
 	if text := log.String(); !strings.Contains(text, "panickyHandler") || strings.Contains(text, "secret") {
 		t.Errorf("the log must contain the stack but not the panic's value:\n%s", text)
@@ -44,14 +44,14 @@ func TestMessageThatCausesAPanicBecomesDeadLetter(t *testing.T) {
 }
 
 func TestPanicInBrokerClientEndsOnlyTheSession(t *testing.T) {
-	withFixture(t, func(r *fixture) {
-		r.publish("a/1").Receipt = nil
-		r.publish("a/2")
-		r.runFor(time.Minute)
-		r.backlog <- nil
-		r.runFor(time.Minute)
-		r.publish("good")
-		r.runFor(time.Minute)
-		r.want("", "try a/1, close, close, try good, ack good")
+	withFixture(t, func(f *fixture) {
+		f.publish("a/1").Receipt = nil
+		f.publish("a/2")
+		f.runFor(time.Minute)
+		f.backlog <- nil
+		f.runFor(time.Minute)
+		f.publish("good")
+		f.runFor(time.Minute)
+		f.want("", "try a/1, close, close, try good, ack good")
 	})
 }

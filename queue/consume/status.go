@@ -88,7 +88,7 @@ func (c *consumer) report(err error) {
 func (c *consumer) status() fleet.Queue {
 	inFlight, oldest := c.window.inFlight()
 	oldest = max(oldest, time.Duration(c.stuck.Load()))
-	s := fleet.Queue{
+	q := fleet.Queue{
 		Name: c.queue.Name, Source: c.queue.Provider, Scope: c.queue.Scope, State: fleet.QueueConsuming,
 		Lag: c.lag.Load(), InFlight: int64(inFlight), Oldest: oldest.Seconds(),
 		Done: c.done.Load(), Duplicates: c.duplicates.Load(), Parked: c.parked.Load(), Dead: c.dead.Load(),
@@ -98,27 +98,27 @@ func (c *consumer) status() fleet.Queue {
 	}
 	switch paused, open := c.breaker.state(); {
 	case paused:
-		s.State = fleet.QueuePaused
+		q.State = fleet.QueuePaused
 	case !c.connected.Load(), c.stalled.Load():
-		s.State = fleet.QueueDisconnected
+		q.State = fleet.QueueDisconnected
 	case open && inFlight > 0: // an open breaker matters only if messages are waiting
-		s.State = fleet.QueueBreakerOpen
-		s.OpenFor = c.breaker.sinceOpened().Seconds()
+		q.State = fleet.QueueBreakerOpen
+		q.OpenFor = c.breaker.sinceOpened().Seconds()
 	}
 	if last := c.lastError.Load(); last != nil && time.Since(last.at) < errorShownFor {
-		s.Error = last.text
+		q.Error = last.text
 	}
-	return s
+	return q
 }
 
 // Metrics returns the consumers' status in the form that package telemetry needs.
 func (cs *Consumers) Metrics() (queues []telemetry.Queue) {
-	for _, s := range cs.Status() {
+	for _, q := range cs.Status() {
 		states := map[string]int64{fleet.QueueConsuming: 0, fleet.QueuePaused: 0, fleet.QueueBreakerOpen: 0, fleet.QueueDisconnected: 0}
-		states[s.State] = 1
+		states[q.State] = 1
 		queues = append(queues, telemetry.Queue{
-			Name: s.Name, States: states, Lag: s.Lag, InFlight: s.InFlight,
-			Ended: map[string]int64{"done": s.Done, "duplicate": s.Duplicates, "parked": s.Parked, "dead": s.Dead, "skipped": s.Skipped},
+			Name: q.Name, States: states, Lag: q.Lag, InFlight: q.InFlight,
+			Ended: map[string]int64{"done": q.Done, "duplicate": q.Duplicates, "parked": q.Parked, "dead": q.Dead, "skipped": q.Skipped},
 		})
 	}
 	return queues

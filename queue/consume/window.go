@@ -71,41 +71,41 @@ func (w *window) unreserve(n int) {
 }
 
 func (w *window) enter(m *Message) *windowEntry {
-	s := &windowEntry{object: m.Object, size: len(m.Key) + len(m.Body), received: time.Now()}
+	e := &windowEntry{object: m.Object, size: len(m.Key) + len(m.Body), received: time.Now()}
 	for _, h := range m.Headers {
-		s.size += headerSize + len(h.Name) + len(h.Value)
+		e.size += headerSize + len(h.Name) + len(h.Value)
 	}
 	w.Lock()
 	defer w.Unlock()
-	s.element = w.entries.PushBack(s)
-	w.bytes += s.size
-	if s.object == "" {
-		return s
+	e.element = w.entries.PushBack(e)
+	w.bytes += e.size
+	if e.object == "" {
+		return e
 	}
-	if before := w.last[s.object]; before != nil {
-		s.ready = make(chan struct{})
-		before.next = s
+	if before := w.last[e.object]; before != nil {
+		e.ready = make(chan struct{})
+		before.next = e
 		w.queued++
 	}
 	if w.last == nil {
 		w.last = map[string]*windowEntry{}
 	}
-	w.last[s.object] = s
-	return s
+	w.last[e.object] = e
+	return e
 }
 
-// leave removes s and unblocks the next message for the same object. s must be the oldest
+// leave removes e and unblocks the next message for the same object. e must be the oldest
 // entry for its object.
-func (w *window) leave(s *windowEntry) {
+func (w *window) leave(e *windowEntry) {
 	w.Lock()
 	defer w.Unlock()
-	w.entries.Remove(s.element)
-	w.bytes -= s.size
-	if s.next != nil {
+	w.entries.Remove(e.element)
+	w.bytes -= e.size
+	if e.next != nil {
 		w.queued--
-		close(s.next.ready)
+		close(e.next.ready)
 	} else {
-		delete(w.last, s.object)
+		delete(w.last, e.object)
 	}
 	if w.hasCapacity() {
 		w.broadcast()

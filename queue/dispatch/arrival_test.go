@@ -17,16 +17,16 @@ import (
 )
 
 func TestFailingEventBlocksOnlyItsObject(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.fails("a/1", rejected)
-		p := r.replica()
-		p.accept("a/1", "a/2", "a/3")
-		r.expectRuns(15*time.Second, "a/1", "a/1")
-		p.accept("b/1", "b/2")
-		r.expectRuns(20*time.Millisecond, "b/1", "b/2")
-		r.respondWith(done)
-		if runs := r.expectRuns(time.Minute, "a/1", "a/2", "a/3"); runs[2].at-runs[0].at > 20*time.Millisecond || runs[2].outOfOrder {
-			r.Errorf("the runs were delayed or out of order: %v", runs)
+	bubble(t, func(f *fixture) {
+		f.fails("a/1", rejected)
+		r := f.replica()
+		r.accept("a/1", "a/2", "a/3")
+		f.expectRuns(15*time.Second, "a/1", "a/1")
+		r.accept("b/1", "b/2")
+		f.expectRuns(20*time.Millisecond, "b/1", "b/2")
+		f.respondWith(done)
+		if runs := f.expectRuns(time.Minute, "a/1", "a/2", "a/3"); runs[2].at-runs[0].at > 20*time.Millisecond || runs[2].outOfOrder {
+			f.Errorf("the runs were delayed or out of order: %v", runs)
 		}
 	})
 }
@@ -35,20 +35,20 @@ func TestStuckEventIsOvertaken(t *testing.T) {
 	dead := rejected
 	dead.GiveUp = true
 	for _, end := range []lock.Outcome{dead, serverError} {
-		bubble(t, func(r *fixture) {
-			r.settings.Schedule.StuckFor, r.policy.OnUnknown = 100*time.Second, lock.HoldUnknown
-			r.fails("a/1", end)
-			p := r.replica()
-			p.accept("a/1", "a/2", "a/3")
-			r.expectRuns(99*time.Second, "a/1")
-			runs := r.expectRuns(2*time.Second, "a/2", "a/3")
-			r.respondWith(done)
-			r.must(r.decide(decision.Reopen, "a/1"))
-			runs = append(runs, r.expectRuns(time.Second, "a/1")...)
-			p.accept("a/4")
-			for i, run := range append(runs, r.expectRuns(time.Second, "a/4")...) {
+		bubble(t, func(f *fixture) {
+			f.settings.Schedule.StuckFor, f.policy.OnUnknown = 100*time.Second, lock.HoldUnknown
+			f.fails("a/1", end)
+			r := f.replica()
+			r.accept("a/1", "a/2", "a/3")
+			f.expectRuns(99*time.Second, "a/1")
+			runs := f.expectRuns(2*time.Second, "a/2", "a/3")
+			f.respondWith(done)
+			f.must(f.decide(decision.Reopen, "a/1"))
+			runs = append(runs, f.expectRuns(time.Second, "a/1")...)
+			r.accept("a/4")
+			for i, run := range append(runs, f.expectRuns(time.Second, "a/4")...) {
 				if run.outOfOrder != (i < 3) {
-					r.Errorf("wrong outOfOrder flag: %+v", run)
+					f.Errorf("wrong outOfOrder flag: %+v", run)
 				}
 			}
 		})
@@ -56,51 +56,51 @@ func TestStuckEventIsOvertaken(t *testing.T) {
 }
 
 func TestOutageDoesNotCountAsStuck(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.settings.Schedule.StuckFor, r.settings.Schedule.MaxTries = time.Second, 2
-		r.respondWith(unsent)
-		r.replica().accept("a/1", "a/2")
-		r.expectRuns(25*time.Second, "a/1", "a/1", "a/1")
+	bubble(t, func(f *fixture) {
+		f.settings.Schedule.StuckFor, f.settings.Schedule.MaxTries = time.Second, 2
+		f.respondWith(unsent)
+		f.replica().accept("a/1", "a/2")
+		f.expectRuns(25*time.Second, "a/1", "a/1", "a/1")
 	})
 }
 
 func TestMarkDoneUnblocksLaterEvents(t *testing.T) {
-	bubble(t, func(r *fixture) {
+	bubble(t, func(f *fixture) {
 		ids := numbered("a/", 50)
-		r.policy.OnUnknown = lock.HoldUnknown
-		r.fails(ids[47], serverError)
-		r.idle().accept(ids...)
-		r.replica()
-		r.expectRuns(time.Second, ids[:48]...)
-		r.must(r.decide(decision.Done, ids[47]))
-		r.expectRuns(6*time.Second, ids[48:]...)
+		f.policy.OnUnknown = lock.HoldUnknown
+		f.fails(ids[47], serverError)
+		f.idle().accept(ids...)
+		f.replica()
+		f.expectRuns(time.Second, ids[:48]...)
+		f.must(f.decide(decision.Done, ids[47]))
+		f.expectRuns(6*time.Second, ids[48:]...)
 	})
 }
 
 func TestDelayedWriteOfSkippedEventIsRejected(t *testing.T) {
-	bubble(t, func(r *fixture) {
+	bubble(t, func(f *fixture) {
 		var late lock.Change
-		r.idle(func(c locktest.Call) locktest.Fault {
+		f.idle(func(c locktest.Call) locktest.Fault {
 			if c.Batch != nil && c.Batch[0].Next.Scope != inbox.QueueScope {
 				late = c.Batch[0]
 				return locktest.Before
 			}
 			return locktest.NoFault
 		}).offer("a/1")
-		p := r.replica()
-		p.accept("a/2")
-		r.expectRuns(6*time.Second, "a/2")
-		if results, err := r.store.Apply(r.Context(), []lock.Change{late}); err != nil || results[0].Applied(late) {
-			r.Fatalf("a delayed write stored an event that is no longer in its object's queue (error: %v)", err)
+		r := f.replica()
+		r.accept("a/2")
+		f.expectRuns(6*time.Second, "a/2")
+		if results, err := f.store.Apply(f.Context(), []lock.Change{late}); err != nil || results[0].Applied(late) {
+			f.Fatalf("a delayed write stored an event that is no longer in its object's queue (error: %v)", err)
 		}
-		p.accept("a/1")
-		r.expectRuns(time.Second, "a/1")
+		r.accept("a/1")
+		f.expectRuns(time.Second, "a/1")
 	})
 }
 
 func TestManyUnstoredEventsAreSkippedOnSlowStore(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		failing := r.idle(func(c locktest.Call) locktest.Fault {
+	bubble(t, func(f *fixture) {
+		failing := f.idle(func(c locktest.Call) locktest.Fault {
 			if c.Batch != nil && c.Batch[0].Next.Scope != inbox.QueueScope {
 				return locktest.Before
 			}
@@ -109,23 +109,23 @@ func TestManyUnstoredEventsAreSkippedOnSlowStore(t *testing.T) {
 		for _, id := range numbered("a/", 40) {
 			failing.offer(id)
 		}
-		r.idle().accept("a/last")
-		r.latency = 350 * time.Millisecond
-		r.replica()
-		r.expectRuns(10*time.Minute, "a/last")
+		f.idle().accept("a/last")
+		f.latency = 350 * time.Millisecond
+		f.replica()
+		f.expectRuns(10*time.Minute, "a/last")
 	})
 }
 
 func TestOneObjectIsBounded(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		p := r.idle()
-		p.accept(numbered("a/", inbox.MaxQueued)...)
-		if d := p.offer("a/more"); !errors.Is(d.Err, inbox.ErrFull) {
-			r.Errorf("verdict %d, %v", d.Verdict, d.Err)
+	bubble(t, func(f *fixture) {
+		r := f.idle()
+		r.accept(numbered("a/", inbox.MaxQueued)...)
+		if d := r.offer("a/more"); !errors.Is(d.Err, inbox.ErrFull) {
+			f.Errorf("verdict %d, %v", d.Verdict, d.Err)
 		}
-		p.accept("a/0000", "b/1")
-		r.must(r.decide(decision.Discard, "a/0000"))
-		p.accept("a/more") // the capacity is available before any worker has run
+		r.accept("a/0000", "b/1")
+		f.must(f.decide(decision.Discard, "a/0000"))
+		r.accept("a/more") // the capacity is available before any worker has run
 	})
 }
 
@@ -133,19 +133,19 @@ func TestOneObjectIsBounded(t *testing.T) {
 // the app rejects a quarter of the attempts. Senders retry until they are acknowledged.
 func TestOrderUnderFaults(t *testing.T) {
 	for seed := range uint64(8) {
-		bubble(t, func(r *fixture) {
-			r.settings.Schedule.Backoff, r.policy.Lease = []time.Duration{time.Second}, time.Minute
+		bubble(t, func(f *fixture) {
+			f.settings.Schedule.Backoff, f.policy.Lease = []time.Duration{time.Second}, time.Minute
 			effects := map[byte][]string{}
-			r.setApp(func(id string) lock.Outcome {
-				r.mu.Lock()
-				defer r.mu.Unlock()
+			f.setApp(func(id string) lock.Outcome {
+				f.mu.Lock()
+				defer f.mu.Unlock()
 				if rand.N(4) == 0 {
 					return rejected
 				}
 				effects[id[0]] = append(effects[id[0]], id)
 				return done
 			})
-			replicas := []*replica{r.replica(locktest.Seeded(seed, 0.3)), r.replica(locktest.Seeded(^seed, 0.3))}
+			replicas := []*replica{f.replica(locktest.Seeded(seed, 0.3)), f.replica(locktest.Seeded(^seed, 0.3))}
 			var senders sync.WaitGroup
 			for _, object := range "abcabc" {
 				senders.Go(func() {
@@ -157,12 +157,12 @@ func TestOrderUnderFaults(t *testing.T) {
 				})
 			}
 			senders.Wait()
-			for left := (lock.Backlogs{"": {}}); len(left) > 0 && time.Since(r.start) < time.Hour; r.after(5 * time.Second) {
-				left, _ = r.store.Backlogs(r.Context(), "shop")
+			for left := (lock.Backlogs{"": {}}); len(left) > 0 && time.Since(f.start) < time.Hour; f.after(5 * time.Second) {
+				left, _ = f.store.Backlogs(f.Context(), "shop")
 			}
 			for _, object := range []byte("abc") {
 				if !slices.Equal(effects[object], numbered(fmt.Sprintf("%c/", object), 10)) {
-					r.Errorf("seed %d: %v", seed, effects[object])
+					f.Errorf("seed %d: %v", seed, effects[object])
 				}
 			}
 		})
@@ -174,59 +174,59 @@ func TestPauseAndOutagePreserveOrder(t *testing.T) {
 		paused, madeDue bool
 		second          string
 	}{{true, false, "a/2"}, {true, true, "a/2"}, {false, false, "a/2"}, {true, false, "a/2" + elsewhere}, {false, false, "a/2" + elsewhere}} {
-		bubble(t, func(r *fixture) {
-			r.settings.Schedule.StuckFor = 30 * time.Second
-			r.respondWith(rejected)
-			r.replica().accept("a/1", c.second)
-			r.expectRuns(time.Second, "a/1")
-			r.set(dispatch.Pause, c.paused)
-			r.respondWith(unsent)
-			runs := r.after(time.Minute)
-			r.respondWith(done)
+		bubble(t, func(f *fixture) {
+			f.settings.Schedule.StuckFor = 30 * time.Second
+			f.respondWith(rejected)
+			f.replica().accept("a/1", c.second)
+			f.expectRuns(time.Second, "a/1")
+			f.set(dispatch.Pause, c.paused)
+			f.respondWith(unsent)
+			runs := f.after(time.Minute)
+			f.respondWith(done)
 			if c.madeDue {
-				r.must(r.decide(decision.Due, "a/1"))
+				f.must(f.decide(decision.Due, "a/1"))
 			}
-			r.set(dispatch.Pause, false)
-			runs = append(runs, r.after(15*time.Second)...)
+			f.set(dispatch.Pause, false)
+			runs = append(runs, f.after(15*time.Second)...)
 			if slices.ContainsFunc(runs, func(r run) bool { return r.outOfOrder }) {
-				r.Errorf("%+v: runs = %v, want none out of order", c, runs)
+				f.Errorf("%+v: runs = %v, want none out of order", c, runs)
 			}
-			r.expectState(c.second, lock.StateDone)
+			f.expectState(c.second, lock.StateDone)
 		})
 	}
 }
 
 func TestWaitingForObjectLockDoesNotCountAsTry(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.settings.Schedule.StuckFor = 30 * time.Second
-		r.respondWith(rejected)
-		r.replica().accept("a/1", "a/2")
-		r.expectRuns(time.Second, "a/1")
-		r.fails("a/1", lock.Outcome{State: lock.StateReleased, Cause: lock.CauseWaiting})
-		r.after(time.Minute)
-		r.expectState("a/2", lock.StateAccepted)
+	bubble(t, func(f *fixture) {
+		f.settings.Schedule.StuckFor = 30 * time.Second
+		f.respondWith(rejected)
+		f.replica().accept("a/1", "a/2")
+		f.expectRuns(time.Second, "a/1")
+		f.fails("a/1", lock.Outcome{State: lock.StateReleased, Cause: lock.CauseWaiting})
+		f.after(time.Minute)
+		f.expectState("a/2", lock.StateAccepted)
 	})
 }
 
 func TestConstantlyRetriedEventIsOvertaken(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.settings.Schedule = inbox.Retries{Backoff: []time.Duration{time.Millisecond}, StuckFor: 5 * time.Second}
-		r.latency = 10 * time.Millisecond
-		r.fails("a/1", rejected)
-		r.replica().accept("a/1", "a/2")
-		r.after(15 * time.Second)
-		r.expectState("a/2", lock.StateDone)
+	bubble(t, func(f *fixture) {
+		f.settings.Schedule = inbox.Retries{Backoff: []time.Duration{time.Millisecond}, StuckFor: 5 * time.Second}
+		f.latency = 10 * time.Millisecond
+		f.fails("a/1", rejected)
+		f.replica().accept("a/1", "a/2")
+		f.after(15 * time.Second)
+		f.expectState("a/2", lock.StateDone)
 	})
 }
 
 func TestDiscardUnblocksLaterEvents(t *testing.T) {
-	bubble(t, func(r *fixture) {
+	bubble(t, func(f *fixture) {
 		ids := numbered("a/", 50)
-		r.idle().accept(ids...)
+		f.idle().accept(ids...)
 		for _, id := range ids[:49] {
-			r.must(r.decide(decision.Discard, id))
+			f.must(f.decide(decision.Discard, id))
 		}
-		r.replica()
-		r.expectRuns(6*time.Second, ids[49])
+		f.replica()
+		f.expectRuns(6*time.Second, ids[49])
 	})
 }

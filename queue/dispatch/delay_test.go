@@ -10,58 +10,58 @@ import (
 const delay = 2 * time.Minute
 
 func TestDuplicateNeitherRestartsNorShortensTheDelay(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.settings.Delay = delay
-		one, other := r.replica(), r.replica()
+	bubble(t, func(f *fixture) {
+		f.settings.Delay = delay
+		one, other := f.replica(), f.replica()
 		one.accept("a")
-		r.expectRuns(time.Minute)
+		f.expectRuns(time.Minute)
 		other.accept("a")
-		r.expectRuns(time.Minute - time.Second)
-		r.expectRuns(2*time.Second, "a")
+		f.expectRuns(time.Minute - time.Second)
+		f.expectRuns(2*time.Second, "a")
 	})
 }
 
 func TestDelayIsNotLag(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.settings.Delay = delay
-		r.idle().accept("a", "b/1", "b/2")
+	bubble(t, func(f *fixture) {
+		f.settings.Delay = delay
+		f.idle().accept("a", "b/1", "b/2")
 		time.Sleep(delay - time.Second)
-		backlogs, err := r.store.Backlogs(r.Context(), "shop")
-		r.must(err)
+		backlogs, err := f.store.Backlogs(f.Context(), "shop")
+		f.must(err)
 		if b := backlogs["stripe"]; b.Events != 3 || b.Overdue != 0 {
-			r.Errorf("%d events are overdue by %s, want 3 that are not overdue", b.Events, b.Overdue)
+			f.Errorf("%d events are overdue by %s, want 3 that are not overdue", b.Events, b.Overdue)
 		}
 	})
 }
 
 func TestEachEventOfAnObjectWaitsForItsOwnDelay(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.settings.Delay = delay
-		p := r.replica()
-		p.accept("a/1", "a/2")
-		r.expectRuns(time.Minute)
-		p.accept("a/3", "a/4")
-		r.expectRuns(time.Minute - time.Second)
-		r.expectRuns(2*time.Second, "a/1", "a/2")
-		r.expectRuns(time.Minute - 2*time.Second)
-		r.expectRuns(2*time.Second, "a/3", "a/4")
+	bubble(t, func(f *fixture) {
+		f.settings.Delay = delay
+		r := f.replica()
+		r.accept("a/1", "a/2")
+		f.expectRuns(time.Minute)
+		r.accept("a/3", "a/4")
+		f.expectRuns(time.Minute - time.Second)
+		f.expectRuns(2*time.Second, "a/1", "a/2")
+		f.expectRuns(time.Minute - 2*time.Second)
+		f.expectRuns(2*time.Second, "a/3", "a/4")
 	})
 }
 
 func TestDelayAppliesOnlyToTheFirstAttempt(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.settings.Delay = delay
-		r.respondWith(rejected)
-		r.replica().accept("a")
-		r.expectRuns(delay+15*time.Second, "a", "a")
+	bubble(t, func(f *fixture) {
+		f.settings.Delay = delay
+		f.respondWith(rejected)
+		f.replica().accept("a")
+		f.expectRuns(delay+15*time.Second, "a", "a")
 	})
 }
 
 func TestOperatorEndsTheDelay(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.settings.Delay = delay
-		r.replica().accept("a")
-		r.must(r.decide(decision.Due, "a"))
-		r.expectRuns(time.Second, "a")
+	bubble(t, func(f *fixture) {
+		f.settings.Delay = delay
+		f.replica().accept("a")
+		f.must(f.decide(decision.Due, "a"))
+		f.expectRuns(time.Second, "a")
 	})
 }

@@ -47,24 +47,24 @@ type deliverer struct {
 }
 
 // deliver implements [Scope.Deliver].
-func (v *deliverer) deliver(ctx context.Context, e *inbox.DueEvent) (engine.Result, error) {
+func (dl *deliverer) deliver(ctx context.Context, e *inbox.DueEvent) (engine.Result, error) {
 	d, err := storedrequest.Parse(e.Request)
 	if err != nil {
 		return engine.Result{}, err
 	}
-	slot, err := v.engine.ReserveBackground(v.table, d, int64(len(d.Body)))
+	slot, err := dl.engine.ReserveBackground(dl.table, d, int64(len(d.Body)))
 	if err != nil {
 		return postponeIfFitsLater(err)
 	}
 	defer slot.Leave()
-	req, err := v.newRequest(d, e)
+	req, err := dl.newRequest(d, e)
 	if err != nil {
 		return postponeIfFitsLater(err)
 	}
 	req.Slot = slot
 	req.Report.FromInbox = true
 
-	result := v.engine.Deliver(ctx, req)
+	result := dl.engine.Deliver(ctx, req)
 	req.Finish(result)
 	if report := req.Report; report.Settle > 0 { // otherwise no attempt was made
 		// A worker's attempt is not a new delivery, so it is never a duplicate.
@@ -72,7 +72,7 @@ func (v *deliverer) deliver(ctx context.Context, e *inbox.DueEvent) (engine.Resu
 		report.Differs = false
 		report.Mismatch = false
 		report.Age = 0
-		v.engine.Telemetry().Record(context.WithoutCancel(ctx), report)
+		dl.engine.Telemetry().Record(context.WithoutCancel(ctx), report)
 	}
 	return result, nil
 }
@@ -88,8 +88,8 @@ func postponeIfFitsLater(err error) (engine.Result, error) {
 }
 
 // newRequest prepares a stored request, which was verified when it arrived.
-func (v *deliverer) newRequest(d *delivery.Delivery, e *inbox.DueEvent) (*engine.Request, error) {
-	r, err := v.routeOf(d)
+func (dl *deliverer) newRequest(d *delivery.Delivery, e *inbox.DueEvent) (*engine.Request, error) {
+	r, err := dl.routeOf(d)
 	if err != nil {
 		return nil, err
 	}
@@ -110,17 +110,17 @@ func (v *deliverer) newRequest(d *delivery.Delivery, e *inbox.DueEvent) (*engine
 // routeOf returns the route by which a stored request arrived. If that path has been
 // renamed, it returns the scope's first route and rewrites the request's path. If the
 // request still does not match, it fails: a 200 from another page would mark the event done.
-func (v *deliverer) routeOf(d *delivery.Delivery) (*engine.Route, error) {
-	first := v.first
+func (dl *deliverer) routeOf(d *delivery.Delivery) (*engine.Route, error) {
+	first := dl.first
 	if first.Queue != nil {
-		return v.table.AddressMessage(first.Scope, d), nil
+		return dl.table.AddressMessage(first.Scope, d), nil
 	}
 	targets := []string{d.Target}
 	for name, values := range d.Header {
 		targets = append(targets, routing.TargetsInHeader(name, values, d.Target)...)
 	}
 	for _, target := range targets {
-		if r := v.table.StoredRoute(first.Scope, d, target); r != nil {
+		if r := dl.table.StoredRoute(first.Scope, d, target); r != nil {
 			return r, nil
 		}
 	}

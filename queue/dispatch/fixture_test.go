@@ -54,32 +54,32 @@ var (
 	timedOut    = lock.Outcome{State: lock.StateUnknown, Cause: lock.CauseTimeout}
 )
 
-func bubble(t *testing.T, f func(r *fixture)) {
+func bubble(t *testing.T, test func(f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &fixture{T: t, store: memlock.New(), start: time.Now(), policy: lock.Policy{Lease: 3 * time.Second, AppLimit: 20 * time.Second, Retention: time.Hour}}
-		r.settings = config.Inbox{
+		f := &fixture{T: t, store: memlock.New(), start: time.Now(), policy: lock.Policy{Lease: 3 * time.Second, AppLimit: 20 * time.Second, Retention: time.Hour}}
+		f.settings = config.Inbox{
 			Concurrency: 4, MaxEvents: 1 << 20, MaxBytes: 1 << 30,
 			Schedule: inbox.Retries{Backoff: []time.Duration{10 * time.Second}, StuckFor: time.Hour},
 		}
-		r.respondWith(done)
-		f(r)
+		f.respondWith(done)
+		test(f)
 	})
 }
 
-func (r *fixture) setApp(app func(id string) lock.Outcome) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.app = app
+func (f *fixture) setApp(app func(id string) lock.Outcome) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.app = app
 }
 
-func (r *fixture) respondWith(e lock.Outcome) { r.fails("", e) }
+func (f *fixture) respondWith(o lock.Outcome) { f.fails("", o) }
 
-// fails makes the app return e for events whose ID starts with prefix, and succeed for the
+// fails makes the app return o for events whose ID starts with prefix, and succeed for the
 // others.
-func (r *fixture) fails(prefix string, e lock.Outcome) {
-	r.setApp(func(id string) lock.Outcome {
+func (f *fixture) fails(prefix string, o lock.Outcome) {
+	f.setApp(func(id string) lock.Outcome {
 		if strings.HasPrefix(id, prefix) {
-			return e
+			return o
 		}
 		return done
 	})
@@ -113,40 +113,40 @@ type replica struct {
 }
 
 // replica starts a replica. The optional plan injects faults into its store calls.
-func (r *fixture) replica(plan ...func(locktest.Call) locktest.Fault) *replica {
-	p := r.idle(plan...)
-	p.Start()
-	return p
+func (f *fixture) replica(plan ...func(locktest.Call) locktest.Fault) *replica {
+	r := f.idle(plan...)
+	r.Start()
+	return r
 }
 
 // idle returns a replica whose workers have not been started.
-func (r *fixture) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
-	slow := slowStore{r.store.Sibling(), r.latency}
+func (f *fixture) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
+	slow := slowStore{f.store.Sibling(), f.latency}
 	var store lock.Store = slow
 	if plan != nil {
 		store = locktest.NewFlaky(store, plan[0])
 	}
-	p := &replica{fixture: r, gate: lock.NewGate(store, lock.Options{})}
-	p.Inbox = dispatch.New(dispatch.Options{Gate: p.gate, Store: slow, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
-	s := &dispatch.Scope{Inbox: r.settings, On: !r.direct, Policy: inbox.NewPolicy(&r.policy, r.settings.Schedule)}
+	r := &replica{fixture: f, gate: lock.NewGate(store, lock.Options{})}
+	r.Inbox = dispatch.New(dispatch.Options{Gate: r.gate, Store: slow, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
+	s := &dispatch.Scope{Inbox: f.settings, On: !f.direct, Policy: inbox.NewPolicy(&f.policy, f.settings.Schedule)}
 	s.Deliver = func(ctx context.Context, e *inbox.DueEvent) (engine.Result, error) {
-		return p.deliver(ctx, e, &s.Policy.Claims), nil
+		return r.deliver(ctx, e, &s.Policy.Claims), nil
 	}
-	p.SetScopes(map[string]*dispatch.Scope{"stripe": s, "other": s})
-	r.Cleanup(func() {
-		p.Stop()
-		_ = p.gate.Close(r.Context()) // this fails if the test ends during a store outage
-		p.Wait()
+	r.SetScopes(map[string]*dispatch.Scope{"stripe": s, "other": s})
+	f.Cleanup(func() {
+		r.Stop()
+		_ = r.gate.Close(f.Context()) // this fails if the test ends during a store outage
+		r.Wait()
 	})
-	return p
+	return r
 }
 
-func (p *replica) deliver(ctx context.Context, e *inbox.DueEvent, policy *lock.Policy) engine.Result {
-	r, id := p.fixture, string(e.Request)
-	req := r.request(id)
+func (r *replica) deliver(ctx context.Context, e *inbox.DueEvent, policy *lock.Policy) engine.Result {
+	f, id := r.fixture, string(e.Request)
+	req := f.request(id)
 	req.Policy = policy
 	req.Due = &e.Record
-	d := p.gate.Begin(ctx, req)
+	d := r.gate.Begin(ctx, req)
 	if d.Verdict == lock.Accepted {
 		return engine.Result{Outcome: outcome.Accepted}
 	} else if d.Verdict != lock.Run {
@@ -154,10 +154,10 @@ func (p *replica) deliver(ctx context.Context, e *inbox.DueEvent, policy *lock.P
 	}
 	end := unsent
 	if d.Attempt.Start() == nil {
-		r.mu.Lock()
-		app := r.app
-		r.runs = append(r.runs, run{id, time.Since(r.start), e.OutOfOrder})
-		r.mu.Unlock()
+		f.mu.Lock()
+		app := f.app
+		f.runs = append(f.runs, run{id, time.Since(f.start), e.OutOfOrder})
+		f.mu.Unlock()
 		time.Sleep(10 * time.Millisecond)
 		end = app(id)
 	}
@@ -182,8 +182,8 @@ func key(id string) lock.Key {
 }
 
 // request returns the request for one ID, or for a batch of IDs joined by "+".
-func (r *fixture) request(ids string) *lock.Request {
-	req := &lock.Request{Policy: new(r.policy), Request: func() []byte { return []byte(ids) }}
+func (f *fixture) request(ids string) *lock.Request {
+	req := &lock.Request{Policy: new(f.policy), Request: func() []byte { return []byte(ids) }}
 	for id := range strings.SplitSeq(ids, "+") {
 		req.Items = append(req.Items, lock.Item{Key: key(id), Text: id})
 	}
@@ -191,72 +191,72 @@ func (r *fixture) request(ids string) *lock.Request {
 }
 
 // offer simulates a delivery from a sender. An ID such as "a/1" belongs to object "a".
-func (p *replica) offer(id string) lock.Decision {
-	o := inbox.AcceptOptions{Full: p.Full("stripe"), Delay: p.fixture.settings.Delay}
+func (r *replica) offer(id string) lock.Decision {
+	o := inbox.AcceptOptions{Full: r.Full("stripe"), Delay: r.fixture.settings.Delay}
 	if object, _, ordered := strings.Cut(id, "/"); ordered {
-		o.Queue = lock.Queue{Object: object, Route: p.fixture.route}
+		o.Queue = lock.Queue{Object: object, Route: r.fixture.route}
 	}
-	return p.Accept(p.fixture.Context(), p.fixture.request(id), o)
+	return r.Accept(r.fixture.Context(), r.fixture.request(id), o)
 }
 
-func (p *replica) accept(ids ...string) {
-	p.fixture.Helper()
+func (r *replica) accept(ids ...string) {
+	r.fixture.Helper()
 	for _, id := range ids {
-		if d := p.offer(id); d.Verdict != lock.Accepted && d.Verdict != lock.Replay {
-			p.fixture.Fatalf("%s: verdict %d, %v", id, d.Verdict, d.Err)
+		if d := r.offer(id); d.Verdict != lock.Accepted && d.Verdict != lock.Replay {
+			r.fixture.Fatalf("%s: verdict %d, %v", id, d.Verdict, d.Err)
 		}
 	}
 }
 
 // after lets time pass, and returns the runs that began since it was last called.
-func (r *fixture) after(d time.Duration) []run {
+func (f *fixture) after(d time.Duration) []run {
 	time.Sleep(d)
 	synctest.Wait()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	runs := r.runs
-	r.runs = nil
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	runs := f.runs
+	f.runs = nil
 	return runs
 }
 
 // expectRuns lets d pass and checks that exactly the given events ran, in order.
-func (r *fixture) expectRuns(d time.Duration, ids ...string) []run {
-	r.Helper()
-	runs := r.after(d)
+func (f *fixture) expectRuns(d time.Duration, ids ...string) []run {
+	f.Helper()
+	runs := f.after(d)
 	if !slices.EqualFunc(runs, ids, func(r run, id string) bool { return r.id == id }) {
-		r.Fatalf("the app saw %v, want %v", runs, ids)
+		f.Fatalf("the app saw %v, want %v", runs, ids)
 	}
 	return runs
 }
 
-func (r *fixture) record(id string) lock.Record {
-	r.Helper()
-	records, err := r.store.Read(r.Context(), []lock.Key{key(id)})
+func (f *fixture) record(id string) lock.Record {
+	f.Helper()
+	records, err := f.store.Read(f.Context(), []lock.Key{key(id)})
 	if err != nil {
-		r.Fatal(err)
+		f.Fatal(err)
 	}
 	return records[0]
 }
 
-func (r *fixture) expectState(id string, want lock.State) {
-	r.Helper()
-	if got := r.record(id); got.State != want {
-		r.Fatalf("%s is %s (%s), want %s", id, got.State, got.Cause, want)
+func (f *fixture) expectState(id string, want lock.State) {
+	f.Helper()
+	if got := f.record(id); got.State != want {
+		f.Fatalf("%s is %s (%s), want %s", id, got.State, got.Cause, want)
 	}
 }
 
-func (r *fixture) decide(verb decision.Verb, id string) error {
-	d := decision.Decision{Verb: verb, Key: key(id), Version: r.record(id).Version, Who: "operator", Why: "a test", Retention: time.Hour}
-	return decision.Decide(r.Context(), r.store, []decision.Decision{d})[0].Err
+func (f *fixture) decide(verb decision.Verb, id string) error {
+	d := decision.Decision{Verb: verb, Key: key(id), Version: f.record(id).Version, Who: "operator", Why: "a test", Retention: time.Hour}
+	return decision.Decide(f.Context(), f.store, []decision.Decision{d})[0].Err
 }
 
-func (r *fixture) set(s dispatch.Switch, on bool) {
-	r.must(s.Set(r.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, "stripe", on, "operator", ""))
+func (f *fixture) set(s dispatch.Switch, on bool) {
+	f.must(s.Set(f.Context(), fleet.Registry{Store: f.store, Namespace: "shop"}, "stripe", on, "operator", ""))
 }
 
-func (r *fixture) must(err error) {
-	r.Helper()
+func (f *fixture) must(err error) {
+	f.Helper()
 	if err != nil {
-		r.Fatal(err)
+		f.Fatal(err)
 	}
 }

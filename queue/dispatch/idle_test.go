@@ -30,17 +30,17 @@ func (c *pollCounter) Due(context.Context, string, string, int) ([]lock.Record, 
 }
 
 func TestIdleInboxesPollOneAtATime(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		store := &pollCounter{Store: r.store}
-		in := dispatch.New(dispatch.Options{Gate: locktest.Gate(r.T, store, time.Second), Store: store, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
-		scope := &dispatch.Scope{Inbox: r.settings, On: true}
+	bubble(t, func(f *fixture) {
+		store := &pollCounter{Store: f.store}
+		in := dispatch.New(dispatch.Options{Gate: locktest.Gate(f.T, store, time.Second), Store: store, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
+		scope := &dispatch.Scope{Inbox: f.settings, On: true}
 		in.SetScopes(map[string]*dispatch.Scope{"a": scope, "b": scope, "c": scope})
 		in.Start()
 		time.Sleep(10 * time.Second)
 		in.Stop()
 		in.Wait()
 		if polls, overlaps := store.polls.Load(), store.overlaps.Load(); polls != 60 || overlaps != 0 {
-			r.Errorf("%d of %d polls overlapped, want 0 of 60", overlaps, polls)
+			f.Errorf("%d of %d polls overlapped, want 0 of 60", overlaps, polls)
 		}
 	})
 }

@@ -17,42 +17,42 @@ var manyEvents = flag.Int("events", 200, "how many events TestManyEvents sends")
 // The sender is faster than the app, and retries whenever the inbox is full.
 func TestManyEvents(t *testing.T) {
 	for _, objects := range []int{1, *manyEvents} {
-		t.Run(fmt.Sprint("objects: ", objects), func(t *testing.T) { bubble(t, func(r *fixture) { r.sendMany(*manyEvents, objects) }) })
+		t.Run(fmt.Sprint("objects: ", objects), func(t *testing.T) { bubble(t, func(f *fixture) { f.sendMany(*manyEvents, objects) }) })
 	}
 }
 
-func (r *fixture) sendMany(events, objects int) {
+func (f *fixture) sendMany(events, objects int) {
 	bound := min(events/4, 2*inbox.MaxQueued)
-	r.settings.MaxEvents, r.policy.Retention = int64(bound), time.Second
+	f.settings.MaxEvents, f.policy.Retention = int64(bound), time.Second
 	if objects == 1 {
 		bound = min(bound, inbox.MaxQueued)
 	}
-	p, sent, ran, last := r.replica(), 0, 0, map[string]string{}
-	for ran < events && time.Since(r.start) < time.Duration(events)*time.Second {
+	r, sent, ran, last := f.replica(), 0, 0, map[string]string{}
+	for ran < events && time.Since(f.start) < time.Duration(events)*time.Second {
 		for ; sent < events; sent++ {
-			if d := p.offer(fmt.Sprintf("%d/%09d", sent%objects, sent)); errors.Is(d.Err, inbox.ErrFull) {
+			if d := r.offer(fmt.Sprintf("%d/%09d", sent%objects, sent)); errors.Is(d.Err, inbox.ErrFull) {
 				break
 			} else if d.Verdict != lock.Accepted {
-				r.Fatalf("event %d: verdict %d, %v", sent, d.Verdict, d.Err)
+				f.Fatalf("event %d: verdict %d, %v", sent, d.Verdict, d.Err)
 			}
 		}
 		if sent-ran > bound+bound/10 { // the limit is soft
-			r.Fatalf("%d events wait, want about %d at most", sent-ran, bound)
+			f.Fatalf("%d events wait, want about %d at most", sent-ran, bound)
 		}
-		for _, run := range r.after(10 * time.Second) {
+		for _, run := range f.after(10 * time.Second) {
 			object, number, _ := strings.Cut(run.id, "/")
 			if number <= last[object] || run.outOfOrder {
-				r.Fatalf("%+v ran after %s", run, last[object])
+				f.Fatalf("%+v ran after %s", run, last[object])
 			}
 			last[object], ran = number, ran+1
 		}
-		_, err := r.store.Purge(r.Context(), "shop", events)
-		r.must(err)
+		_, err := f.store.Purge(f.Context(), "shop", events)
+		f.must(err)
 	}
-	r.expectRuns(time.Minute)
-	queues, err := r.store.List(r.Context(), lock.Filter{Namespace: "shop", Scope: inbox.QueueScope}, lock.Cursor{}, 10)
-	r.must(err)
+	f.expectRuns(time.Minute)
+	queues, err := f.store.List(f.Context(), lock.Filter{Namespace: "shop", Scope: inbox.QueueScope}, lock.Cursor{}, 10)
+	f.must(err)
 	if ran != events || len(queues) > 0 {
-		r.Errorf("%d of %d events ran, and %d queues are left", ran, events, len(queues))
+		f.Errorf("%d of %d events ran, and %d queues are left", ran, events, len(queues))
 	}
 }

@@ -12,28 +12,28 @@ import (
 const verified, unverified = "stripe", "mollie-classic"
 
 // useDefaults gives the fixture the settings of a route that sets only its preset and mode: inbox.
-func (r *fixture) useDefaults(preset string) {
+func (f *fixture) useDefaults(preset string) {
 	c, err := config.Load(config.Options{
 		Env:   []string{"ONCEGATE_STATE_DIR=/srv", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only"},
 		Flags: config.Flags{Mode: "inbox", Upstream: "http://127.0.0.1:8000", Routes: []string{preset + "=/webhook"}},
 	})
-	r.must(err)
-	r.settings = c.Routes[0].Inbox
-	r.policy.Attempts = c.Routes[0].MaxUnknownAttempts
-	r.policy.OnUnknown = lock.RetryUnknown
+	f.must(err)
+	f.settings = c.Routes[0].Inbox
+	f.policy.Attempts = c.Routes[0].MaxUnknownAttempts
+	f.policy.OnUnknown = lock.RetryUnknown
 }
 
 func TestTenMinuteOutageHoldsNothingInAQuietInbox(t *testing.T) {
 	for events := 1; events <= 3; events++ {
-		bubble(t, func(r *fixture) {
-			r.useDefaults(verified)
-			r.respondWith(serverError)
-			r.replica().accept(numbered("e", events)...)
-			r.after(10 * time.Minute)
-			r.respondWith(done)
-			r.after(15 * time.Minute)
+		bubble(t, func(f *fixture) {
+			f.useDefaults(verified)
+			f.respondWith(serverError)
+			f.replica().accept(numbered("e", events)...)
+			f.after(10 * time.Minute)
+			f.respondWith(done)
+			f.after(15 * time.Minute)
 			for _, id := range numbered("e", events) {
-				r.expectState(id, lock.StateDone)
+				f.expectState(id, lock.StateDone)
 			}
 		})
 	}
@@ -44,19 +44,19 @@ func TestTenMinuteOutageHoldsNothingBesideIgnoredEvents(t *testing.T) {
 	for _, failure := range []lock.Outcome{serverError, timedOut} {
 		for _, events := range []int{1, 2, 8} {
 			for _, gap := range []time.Duration{5 * time.Second, 2 * time.Minute} {
-				bubble(t, func(r *fixture) {
-					r.useDefaults(verified)
-					r.fails("payment", failure)
-					p := r.replica()
-					p.accept(numbered("payment", events)...)
+				bubble(t, func(f *fixture) {
+					f.useDefaults(verified)
+					f.fails("payment", failure)
+					r := f.replica()
+					r.accept(numbered("payment", events)...)
 					for _, id := range numbered("ignored", int(10*time.Minute/gap)) {
-						r.after(gap)
-						p.accept(id)
+						f.after(gap)
+						r.accept(id)
 					}
-					r.respondWith(done)
-					r.after(35 * time.Minute)
+					f.respondWith(done)
+					f.after(35 * time.Minute)
 					for _, id := range numbered("payment", events) {
-						r.expectState(id, lock.StateDone)
+						f.expectState(id, lock.StateDone)
 					}
 				})
 			}
@@ -65,66 +65,66 @@ func TestTenMinuteOutageHoldsNothingBesideIgnoredEvents(t *testing.T) {
 }
 
 func TestEventThatAlwaysFailsRunsThreeTimes(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.useDefaults(verified)
-		r.respondWith(serverError)
-		r.replica().accept("e")
-		r.expectRuns(15*time.Second, "e", "e")
-		r.expectRuns(time.Hour, "e")
-		r.expectState("e", lock.StateUnknown)
+	bubble(t, func(f *fixture) {
+		f.useDefaults(verified)
+		f.respondWith(serverError)
+		f.replica().accept("e")
+		f.expectRuns(15*time.Second, "e", "e")
+		f.expectRuns(time.Hour, "e")
+		f.expectState("e", lock.StateUnknown)
 	})
 }
 
 func TestForgeriesDoNotDelayAnUnverifiedInbox(t *testing.T) {
 	for _, response := range []lock.Outcome{serverError, rejected} {
-		bubble(t, func(r *fixture) {
-			r.useDefaults(unverified)
-			r.fails("forged", response)
-			p := r.replica()
-			p.accept(numbered("forged", 30)...)
-			r.after(time.Second)
-			if p.Status()["stripe"].BreakerOpen {
-				r.Error("the breaker is open")
+		bubble(t, func(f *fixture) {
+			f.useDefaults(unverified)
+			f.fails("forged", response)
+			r := f.replica()
+			r.accept(numbered("forged", 30)...)
+			f.after(time.Second)
+			if r.Status()["stripe"].BreakerOpen {
+				f.Error("the breaker is open")
 			}
-			p.accept("genuine", "forged again")
-			r.after(time.Second)
-			r.expectState("genuine", lock.StateDone)
+			r.accept("genuine", "forged again")
+			f.after(time.Second)
+			f.expectState("genuine", lock.StateDone)
 		})
 	}
 }
 
 func TestResponseToAForgeryClosesTheBreaker(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.useDefaults(unverified)
-		r.respondWith(unsent)
-		p := r.replica()
-		p.accept(numbered("forged", 100)...)
-		p.accept("genuine", "forged again")
-		r.after(time.Minute)
-		if !p.Status()["stripe"].BreakerOpen {
-			r.Error("the breaker is closed, although the app is down")
+	bubble(t, func(f *fixture) {
+		f.useDefaults(unverified)
+		f.respondWith(unsent)
+		r := f.replica()
+		r.accept(numbered("forged", 100)...)
+		r.accept("genuine", "forged again")
+		f.after(time.Minute)
+		if !r.Status()["stripe"].BreakerOpen {
+			f.Error("the breaker is closed, although the app is down")
 		}
-		r.fails("forged", serverError)
-		r.after(15 * time.Second)
-		r.expectState("genuine", lock.StateDone)
+		f.fails("forged", serverError)
+		f.after(15 * time.Second)
+		f.expectState("genuine", lock.StateDone)
 	})
 }
 
 func TestLongOutageHoldsNothingInAnUnverifiedInbox(t *testing.T) {
 	for _, failure := range []lock.Outcome{serverError, timedOut, rejected} {
-		bubble(t, func(r *fixture) {
-			r.useDefaults(unverified)
-			r.policy.Retention = 24 * time.Hour
-			r.respondWith(failure)
-			p := r.replica()
+		bubble(t, func(f *fixture) {
+			f.useDefaults(unverified)
+			f.policy.Retention = 24 * time.Hour
+			f.respondWith(failure)
+			r := f.replica()
 			for _, id := range numbered("e", 30) {
-				p.accept(id)
-				r.after(2 * time.Minute)
+				r.accept(id)
+				f.after(2 * time.Minute)
 			}
-			r.respondWith(done)
-			r.after(70 * time.Minute)
+			f.respondWith(done)
+			f.after(70 * time.Minute)
 			for _, id := range numbered("e", 30) {
-				r.expectState(id, lock.StateDone)
+				f.expectState(id, lock.StateDone)
 			}
 		})
 	}

@@ -24,30 +24,30 @@ func numbered(prefix string, n int) (ids []string) {
 
 func TestScheduleEndsInDead(t *testing.T) {
 	for _, end := range []lock.Outcome{rejected, serverError} {
-		bubble(t, func(r *fixture) {
-			r.settings.Schedule = inbox.Retries{Backoff: []time.Duration{10 * time.Second, 30 * time.Second}, MaxAge: time.Minute}
-			r.respondWith(end)
-			p := r.replica()
-			p.accept("e")
-			runs := r.expectRuns(3*time.Minute, "e", "e", "e", "e")
+		bubble(t, func(f *fixture) {
+			f.settings.Schedule = inbox.Retries{Backoff: []time.Duration{10 * time.Second, 30 * time.Second}, MaxAge: time.Minute}
+			f.respondWith(end)
+			r := f.replica()
+			r.accept("e")
+			runs := f.expectRuns(3*time.Minute, "e", "e", "e", "e")
 			for i, want := range []time.Duration{10 * time.Second, 30 * time.Second, 30 * time.Second} {
 				if got := runs[i+1].at - runs[i].at; got < want || got > want*11/10+time.Second {
-					r.Errorf("pause %d was %s", i, got)
+					f.Errorf("pause %d was %s", i, got)
 				}
 			}
-			p.accept("e")
-			r.expectState("e", lock.StateDead)
+			r.accept("e")
+			f.expectState("e", lock.StateDead)
 			for _, verb := range []decision.Verb{decision.Forget, decision.Erase} {
-				if err := r.decide(verb, "e"); !errors.Is(err, decision.ErrRejected) {
-					r.Errorf("%s: error = %v, want ErrRejected", verb, err)
+				if err := f.decide(verb, "e"); !errors.Is(err, decision.ErrRejected) {
+					f.Errorf("%s: error = %v, want ErrRejected", verb, err)
 				}
 			}
-			r.must(r.decide(decision.Reopen, "e"))
-			r.expectRuns(15*time.Second, "e", "e")
-			r.respondWith(done)
-			r.must(r.decide(decision.Due, "e"))
-			r.expectRuns(time.Second, "e")
-			r.expectState("e", lock.StateDone)
+			f.must(f.decide(decision.Reopen, "e"))
+			f.expectRuns(15*time.Second, "e", "e")
+			f.respondWith(done)
+			f.must(f.decide(decision.Due, "e"))
+			f.expectRuns(time.Second, "e")
+			f.expectState("e", lock.StateDone)
 		})
 	}
 }
@@ -59,12 +59,12 @@ func TestOutcomeDeterminesNextTry(t *testing.T) {
 		end  lock.Outcome
 		runs int
 	}{"Retry-After": {later, 2}, "give_up_on": {never, 1}, "the app may be running": {timedOut, 3}, "tries": {rejected, 4}, "unsent": {unsent, 6}} {
-		bubble(t, func(r *fixture) {
-			r.settings.Schedule.MaxTries = 4
-			r.respondWith(c.end)
-			r.replica().accept("e")
-			if runs := r.after(59 * time.Second); len(runs) != c.runs {
-				r.Errorf("%s: got the runs %v, want %d", name, runs, c.runs)
+		bubble(t, func(f *fixture) {
+			f.settings.Schedule.MaxTries = 4
+			f.respondWith(c.end)
+			f.replica().accept("e")
+			if runs := f.after(59 * time.Second); len(runs) != c.runs {
+				f.Errorf("%s: got the runs %v, want %d", name, runs, c.runs)
 			}
 		})
 	}
@@ -79,19 +79,19 @@ func TestUnknownFollowsThePolicy(t *testing.T) {
 		{lock.RetryUnknown, 2, lock.StateDead},
 		{lock.HoldUnknown, 1, lock.StateUnknown},
 	} {
-		bubble(t, func(r *fixture) {
-			r.policy.OnUnknown, r.settings.Schedule.MaxTries = c.policy, 2
-			r.respondWith(serverError)
-			r.replica().accept("e")
-			if runs := r.after(time.Minute); len(runs) != c.runs {
-				r.Errorf("%+v: got the runs %v, want %d", c, runs, c.runs)
+		bubble(t, func(f *fixture) {
+			f.policy.OnUnknown, f.settings.Schedule.MaxTries = c.policy, 2
+			f.respondWith(serverError)
+			f.replica().accept("e")
+			if runs := f.after(time.Minute); len(runs) != c.runs {
+				f.Errorf("%+v: got the runs %v, want %d", c, runs, c.runs)
 			}
-			got := r.record("e")
+			got := f.record("e")
 			if got.State != c.state {
-				r.Errorf("%+v: state = %v, want %v", c, got.State, c.state)
+				f.Errorf("%+v: state = %v, want %v", c, got.State, c.state)
 			}
 			if got.Scheduled() {
-				r.Errorf("%+v: the event is due in %s, want it unscheduled", c, got.Schedule.Due)
+				f.Errorf("%+v: the event is due in %s, want it unscheduled", c, got.Schedule.Due)
 			}
 		})
 	}
@@ -102,41 +102,41 @@ func TestConcurrencyAndRate(t *testing.T) {
 		interval, app time.Duration
 		runs          int
 	}{{0, time.Minute, 4}, {time.Second, 0, 10}, {0, 0, 600}} {
-		bubble(t, func(r *fixture) {
-			r.settings.Interval = c.interval
-			r.setApp(func(string) lock.Outcome { time.Sleep(c.app); return done })
-			r.idle().accept(numbered("e", c.runs+5)[:min(c.runs+5, 600)]...)
-			r.replica()
-			if runs := r.after(9500 * time.Millisecond); len(runs) != c.runs {
-				r.Errorf("%+v: %d runs", c, len(runs))
+		bubble(t, func(f *fixture) {
+			f.settings.Interval = c.interval
+			f.setApp(func(string) lock.Outcome { time.Sleep(c.app); return done })
+			f.idle().accept(numbered("e", c.runs+5)[:min(c.runs+5, 600)]...)
+			f.replica()
+			if runs := f.after(9500 * time.Millisecond); len(runs) != c.runs {
+				f.Errorf("%+v: %d runs", c, len(runs))
 			}
 		})
 	}
 }
 
 func TestReplicasShareABacklog(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.idle().accept(numbered("e", 600)...)
+	bubble(t, func(f *fixture) {
+		f.idle().accept(numbered("e", 600)...)
 		for range 3 {
-			r.replica()
+			f.replica()
 		}
-		if runs := r.after(5 * time.Second); len(runs) != 600 || runs[599].at > 1200*time.Millisecond { // a single replica needs 1.5 s
-			r.Errorf("%d runs, the last at %s", len(runs), runs[len(runs)-1].at)
+		if runs := f.after(5 * time.Second); len(runs) != 600 || runs[599].at > 1200*time.Millisecond { // a single replica needs 1.5 s
+			f.Errorf("%d runs, the last at %s", len(runs), runs[len(runs)-1].at)
 		}
 	})
 }
 
 func TestBreaker(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.respondWith(unsent)
-		p := r.replica()
-		p.accept(numbered("e", 100)...)
-		if runs := r.after(time.Minute); len(runs) > 30 || !p.Status()["stripe"].BreakerOpen {
-			r.Fatalf("%d attempts at an app that is down", len(runs))
+	bubble(t, func(f *fixture) {
+		f.respondWith(unsent)
+		r := f.replica()
+		r.accept(numbered("e", 100)...)
+		if runs := f.after(time.Minute); len(runs) > 30 || !r.Status()["stripe"].BreakerOpen {
+			f.Fatalf("%d attempts at an app that is down", len(runs))
 		}
-		r.respondWith(done)
-		if runs := r.after(15 * time.Second); len(runs) != 100 || p.Status()["stripe"].BreakerOpen {
-			r.Fatalf("got %d runs after the app recovered, want 100 and a closed breaker", len(runs))
+		f.respondWith(done)
+		if runs := f.after(15 * time.Second); len(runs) != 100 || r.Status()["stripe"].BreakerOpen {
+			f.Fatalf("got %d runs after the app recovered, want 100 and a closed breaker", len(runs))
 		}
 	})
 }
@@ -146,112 +146,112 @@ func TestBadEventsDoNotKeepBreakerOpen(t *testing.T) {
 		bad    int
 		within time.Duration
 	}{{1, time.Millisecond}, {6, 20 * time.Millisecond}, {100, 61 * time.Second}} {
-		bubble(t, func(r *fixture) {
-			r.fails("bad", serverError)
-			p := r.replica()
+		bubble(t, func(f *fixture) {
+			f.fails("bad", serverError)
+			p := f.replica()
 			p.accept(numbered("bad", c.bad)...)
-			r.after(time.Minute)
+			f.after(time.Minute)
 			p.accept("good")
-			if !slices.ContainsFunc(r.after(c.within), func(r run) bool { return r.id == "good" }) {
-				r.Errorf("behind %d bad events a good one has not run after %s", c.bad, c.within)
+			if !slices.ContainsFunc(f.after(c.within), func(r run) bool { return r.id == "good" }) {
+				f.Errorf("behind %d bad events a good one has not run after %s", c.bad, c.within)
 			}
 		})
 	}
 }
 
 func TestGoodEventsRunWhenMostAreRejected(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.fails("bad", rejected)
-		p := r.replica()
+	bubble(t, func(f *fixture) {
+		f.fails("bad", rejected)
+		r := f.replica()
 		for _, id := range numbered("", 5) {
-			p.accept(append(numbered("bad"+id, 19), "good"+id)...)
+			r.accept(append(numbered("bad"+id, 19), "good"+id)...)
 		}
-		r.after(9 * time.Second)
+		f.after(9 * time.Second)
 		for _, id := range numbered("good", 5) {
-			r.expectState(id, lock.StateDone)
+			f.expectState(id, lock.StateDone)
 		}
 	})
 }
 
 func TestSwitches(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.policy.OnUnknown = lock.HoldUnknown
-		r.set(dispatch.Pause, true)
-		r.set(dispatch.Drain, true)
-		p := r.replica()
-		p.accept(numbered("e", 20)...)
-		r.expectRuns(time.Minute)
-		if !p.Draining("stripe") {
-			r.Error("not draining")
+	bubble(t, func(f *fixture) {
+		f.policy.OnUnknown = lock.HoldUnknown
+		f.set(dispatch.Pause, true)
+		f.set(dispatch.Drain, true)
+		r := f.replica()
+		r.accept(numbered("e", 20)...)
+		f.expectRuns(time.Minute)
+		if !r.Draining("stripe") {
+			f.Error("not draining")
 		}
-		r.respondWith(serverError)
-		r.set(dispatch.Pause, false)
-		held := len(r.after(40 * time.Second))
-		r.respondWith(done)
-		if runs := r.after(time.Minute); held == 0 || held+len(runs) != 20 {
-			r.Errorf("%d are held, and %d have run", held, len(runs))
+		f.respondWith(serverError)
+		f.set(dispatch.Pause, false)
+		held := len(f.after(40 * time.Second))
+		f.respondWith(done)
+		if runs := f.after(time.Minute); held == 0 || held+len(runs) != 20 {
+			f.Errorf("%d are held, and %d have run", held, len(runs))
 		}
 	})
 }
 
 func TestPanicInDeliveryIsRecovered(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		p := r.idle()
-		r.settings.Schedule.MaxTries = 2
-		p.SetScopes(map[string]*dispatch.Scope{"stripe": {
-			Inbox: r.settings, On: true, Policy: inbox.NewPolicy(&lock.Policy{}, r.settings.Schedule),
+	bubble(t, func(f *fixture) {
+		r := f.idle()
+		f.settings.Schedule.MaxTries = 2
+		r.SetScopes(map[string]*dispatch.Scope{"stripe": {
+			Inbox: f.settings, On: true, Policy: inbox.NewPolicy(&lock.Policy{}, f.settings.Schedule),
 			Deliver: func(context.Context, *inbox.DueEvent) (engine.Result, error) { panic("a bug") },
 		}})
-		p.Start()
-		p.accept("e")
-		r.expectRuns(time.Minute)
-		r.expectState("e", lock.StateDead)
+		r.Start()
+		r.accept("e")
+		f.expectRuns(time.Minute)
+		f.expectState("e", lock.StateDead)
 	})
 }
 
 func TestEmptyInboxShowsNoOpenBreaker(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.respondWith(unsent)
-		p, ids := r.replica(), numbered("e", 5)
-		p.accept(ids...)
-		r.after(time.Second)
-		if !p.Status()["stripe"].BreakerOpen {
-			r.Fatal("the breaker is closed, want open")
+	bubble(t, func(f *fixture) {
+		f.respondWith(unsent)
+		r, ids := f.replica(), numbered("e", 5)
+		r.accept(ids...)
+		f.after(time.Second)
+		if !r.Status()["stripe"].BreakerOpen {
+			f.Fatal("the breaker is closed, want open")
 		}
 		for _, id := range ids { // simulate another replica finishing the events
-			r.must(r.decide(decision.Done, id))
+			f.must(f.decide(decision.Done, id))
 		}
-		r.expectRuns(5 * time.Second)
-		if p.Status()["stripe"].BreakerOpen {
-			r.Error("the breaker is reported as open, although the inbox is empty")
+		f.expectRuns(5 * time.Second)
+		if r.Status()["stripe"].BreakerOpen {
+			f.Error("the breaker is reported as open, although the inbox is empty")
 		}
 	})
 }
 
 func TestHeldEventStaysHeldUnderRetry(t *testing.T) {
-	bubble(t, func(r *fixture) {
-		r.policy.OnUnknown = lock.HoldUnknown
-		r.respondWith(serverError)
-		before := r.replica()
+	bubble(t, func(f *fixture) {
+		f.policy.OnUnknown = lock.HoldUnknown
+		f.respondWith(serverError)
+		before := f.replica()
 		before.accept("e")
-		r.expectRuns(time.Second, "e")
+		f.expectRuns(time.Second, "e")
 		before.Stop()
-		r.policy.OnUnknown = lock.RetryUnknown
-		r.respondWith(done)
-		r.replica().accept("e")
-		r.expectRuns(time.Minute)
-		r.must(r.decide(decision.Reopen, "e"))
-		r.expectRuns(time.Second, "e")
+		f.policy.OnUnknown = lock.RetryUnknown
+		f.respondWith(done)
+		f.replica().accept("e")
+		f.expectRuns(time.Minute)
+		f.must(f.decide(decision.Reopen, "e"))
+		f.expectRuns(time.Second, "e")
 	})
 }
 
 func TestDeliveryWithSlowStore(t *testing.T) {
 	for _, latency := range []time.Duration{600 * time.Millisecond, 1100 * time.Millisecond, 1900 * time.Millisecond} {
-		bubble(t, func(r *fixture) {
-			r.idle().accept("a/1", "a/2")
-			r.latency, r.policy.Lease = latency, time.Minute
-			r.replica()
-			r.expectRuns(5*time.Minute, "a/1", "a/2")
+		bubble(t, func(f *fixture) {
+			f.idle().accept("a/1", "a/2")
+			f.latency, f.policy.Lease = latency, time.Minute
+			f.replica()
+			f.expectRuns(5*time.Minute, "a/1", "a/2")
 		})
 	}
 }

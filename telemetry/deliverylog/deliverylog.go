@@ -132,21 +132,21 @@ func responseOf(o *outcome.Outcome) *Response {
 	if o.AppResponse == nil {
 		return nil
 	}
-	a := &Response{Size: o.AppSize, Stored: len(o.AppResponse.Body), Body: o.AppResponse.Body, Summary: o.AppError}
-	a.Header = slices.Grow(a.Header, len(o.AppResponse.Header))
+	resp := &Response{Size: o.AppSize, Stored: len(o.AppResponse.Body), Body: o.AppResponse.Body, Summary: o.AppError}
+	resp.Header = slices.Grow(resp.Header, len(o.AppResponse.Header))
 	for _, l := range o.AppResponse.Header {
-		a.Header = append(a.Header, HeaderLine(l))
+		resp.Header = append(resp.Header, HeaderLine(l))
 	}
-	return a
+	return resp
 }
 
 // size returns the approximate memory use in bytes.
-func (a *Response) size() int {
-	if a == nil {
+func (resp *Response) size() int {
+	if resp == nil {
 		return 0
 	}
-	n := len(a.Body) + len(a.Summary)
-	for _, l := range a.Header {
+	n := len(resp.Body) + len(resp.Summary)
+	for _, l := range resp.Header {
 		n += len(l.Name) + len(l.Value)
 	}
 	return n

@@ -436,21 +436,21 @@ func testAppResponse(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	time.Sleep(2 * time.Second)
 	s.wantLogged(t, 1, 1)
 	for _, e := range s.all() {
-		a := e.Response
-		if a == nil {
+		resp := e.Response
+		if resp == nil {
 			t.Fatal("the entry has no response")
 		}
-		if a.Size != 9000 {
-			t.Errorf("Size = %v, want 9000", a.Size)
+		if resp.Size != 9000 {
+			t.Errorf("Size = %v, want 9000", resp.Size)
 		}
-		if a.Stored != 4 {
-			t.Errorf("Stored = %v, want 4", a.Stored)
+		if resp.Stored != 4 {
+			t.Errorf("Stored = %v, want 4", resp.Stored)
 		}
-		if got := string(a.Body); got != "oops" {
+		if got := string(resp.Body); got != "oops" {
 			t.Errorf("body = %q, want %q", got, "oops")
 		}
-		if a.Header[0].Value != "text/html" {
-			t.Errorf("content type = %q, want %q", a.Header[0].Value, "text/html")
+		if resp.Header[0].Value != "text/html" {
+			t.Errorf("content type = %q, want %q", resp.Header[0].Value, "text/html")
 		}
 		if e.AppStatus != 500 {
 			t.Errorf("AppStatus = %v, want 500", e.AppStatus)

@@ -27,9 +27,9 @@ func TestFullBacklog(t *testing.T) {
 	cl := client(t, &rawApp{Listener: l}, forward.Options{DialTimeout: 20 * time.Second})
 	for range many {
 		go func() {
-			a, err := cl.Forward(t.Context(), post("{}"))
+			resp, err := cl.Forward(t.Context(), post("{}"))
 			if err == nil {
-				err = a.Body.Close()
+				err = resp.Body.Close()
 			}
 			responded <- err
 		}()

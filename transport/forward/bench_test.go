@@ -28,11 +28,11 @@ func BenchmarkForward(b *testing.B) {
 	}
 	defer cl.Close()
 	ours := func() error {
-		a, err := cl.Forward(b.Context(), &forward.Request{Method: "POST", Target: "/hook", Host: "shop", Header: header, Body: body})
+		resp, err := cl.Forward(b.Context(), &forward.Request{Method: "POST", Target: "/hook", Host: "shop", Header: header, Body: body})
 		if err != nil {
 			return err
 		}
-		_, err = io.Copy(io.Discard, a.Body)
+		_, err = io.Copy(io.Discard, resp.Body)
 		return err
 	}
 	tr := &http.Transport{MaxIdleConnsPerHost: 256, DialContext: (&net.Dialer{}).DialContext, DisableCompression: true, IdleConnTimeout: 4 * time.Second}

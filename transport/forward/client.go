@@ -34,16 +34,16 @@ func (cl *client) Close() error {
 
 // Forward implements Forwarder.
 func (cl *client) Forward(ctx context.Context, r *Request) (*Response, error) {
-	x, resp, err := cl.start(ctx, cl.outgoing(r))
+	ex, resp, err := cl.start(ctx, cl.outgoing(r))
 	if err != nil {
 		return nil, err
 	}
 	if resp.Body == http.NoBody {
-		x.err = io.EOF
-		x.finish()
+		ex.err = io.EOF
+		ex.finish()
 	}
 	StripHop(resp.Header)
-	return &Response{Status: resp.StatusCode, Header: resp.Header, Length: resp.ContentLength, Body: x}, nil
+	return &Response{Status: resp.StatusCode, Header: resp.Header, Length: resp.ContentLength, Body: ex}, nil
 }
 
 // Stream implements Streamer.
@@ -60,7 +60,7 @@ func (cl *client) Stream(ctx context.Context, r *StreamRequest) (*http.Response,
 			return nil, invalid(err)
 		}
 	}
-	x, resp, err := cl.start(ctx, o)
+	ex, resp, err := cl.start(ctx, o)
 	if o.stream != nil { // the upload never started
 		o.stream.body.Close()
 	}
@@ -68,25 +68,25 @@ func (cl *client) Stream(ctx context.Context, r *StreamRequest) (*http.Response,
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusSwitchingProtocols {
-		resp.Body = &Tunnel{x: x}
+		resp.Body = &Tunnel{x: ex}
 		return resp, nil
 	}
 	if resp.Body == http.NoBody {
-		x.err = io.EOF
-		x.finish()
+		ex.err = io.EOF
+		ex.finish()
 	}
-	resp.Body = x
+	resp.Body = ex
 	return resp, nil
 }
 
 // Readable reports whether the body of a response from Stream has buffered data or has
 // ended.
 func Readable(resp *http.Response) bool {
-	x, ok := resp.Body.(*exchange)
+	ex, ok := resp.Body.(*exchange)
 	if !ok {
 		return false
 	}
-	return x.err != nil || x.in.Buffered() > 0
+	return ex.err != nil || ex.in.Buffered() > 0
 }
 
 func (cl *client) outgoing(r *Request) *outgoingRequest {

@@ -21,10 +21,10 @@ type trackedSocket struct {
 	sent atomic.Bool
 }
 
-func (w *trackedSocket) Write(p []byte) (int, error) {
-	n, err := w.Conn.Write(p)
+func (ts *trackedSocket) Write(p []byte) (int, error) {
+	n, err := ts.Conn.Write(p)
 	if n > 0 {
-		w.sent.Store(true)
+		ts.sent.Store(true)
 	}
 	return n, err
 }
@@ -39,8 +39,8 @@ type conn struct {
 	idle   time.Time // when the connection was returned to the pool
 }
 
-func newConn(socket, stream net.Conn, w *trackedSocket) *conn {
-	c := &conn{socket: w, stream: stream, limit: -1}
+func newConn(socket, stream net.Conn, ts *trackedSocket) *conn {
+	c := &conn{socket: ts, stream: stream, limit: -1}
 	if s, ok := socket.(syscall.Conn); ok {
 		if raw, err := s.SyscallConn(); err == nil {
 			c.raw = raw
@@ -117,17 +117,17 @@ func (d *dialer) dial(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &trackedSocket{Conn: socket}
+	ts := &trackedSocket{Conn: socket}
 	if d.tls == nil {
-		return newConn(socket, w, w), nil
+		return newConn(socket, ts, ts), nil
 	}
-	stream := tls.Client(w, d.tls)
+	stream := tls.Client(ts, d.tls)
 	if err := stream.HandshakeContext(ctx); err != nil {
 		socket.Close()
 		return nil, err
 	}
-	w.sent.Store(false) // the handshake is not part of the request
-	return newConn(socket, stream, w), nil
+	ts.sent.Store(false) // the handshake is not part of the request
+	return newConn(socket, stream, ts), nil
 }
 
 // backlogRetryInterval is the delay between attempts to connect to a socket with a full

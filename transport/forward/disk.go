@@ -125,15 +125,15 @@ func (d *Disk) create(length int64) (*spooledBody, error) {
 }
 
 // Write implements io.Writer.
-func (l *spooledBody) Write(p []byte) (int, error) {
-	for l.size+int64(len(p)) > l.reserved {
-		if err := l.disk.reserve(l.reserved); err != nil {
+func (b *spooledBody) Write(p []byte) (int, error) {
+	for b.size+int64(len(p)) > b.reserved {
+		if err := b.disk.reserve(b.reserved); err != nil {
 			return 0, err
 		}
-		l.reserved += diskStep
+		b.reserved += diskStep
 	}
-	n, err := l.File.Write(p)
-	l.size += int64(n)
+	n, err := b.File.Write(p)
+	b.size += int64(n)
 	if err != nil {
 		return n, fmt.Errorf("%w: %w", ErrDisk, err)
 	}
@@ -141,9 +141,9 @@ func (l *spooledBody) Write(p []byte) (int, error) {
 }
 
 // Close closes the file and releases its reserved space.
-func (l *spooledBody) Close() error {
-	err := l.File.Close()
-	l.disk.release(l.reserved)
-	l.reserved = 0
+func (b *spooledBody) Close() error {
+	err := b.File.Close()
+	b.disk.release(b.reserved)
+	b.reserved = 0
 	return err
 }

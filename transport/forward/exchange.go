@@ -40,7 +40,7 @@ type protocol interface {
 	writeBody(w io.Writer, u *upload) error
 	// readResponse reads the response headers. The body returns io.EOF only if the response
 	// is complete. It is http.NoBody if nothing more needs to be read.
-	readResponse(x *exchange, o *outgoingRequest) (*http.Response, error)
+	readResponse(ex *exchange, o *outgoingRequest) (*http.Response, error)
 }
 
 // An exchange is one request and its response on one connection. It also serves as the
@@ -61,17 +61,17 @@ type exchange struct {
 // start sends the request and reads the response headers. An error from BeforeFirstByte is
 // returned unchanged.
 func (cl *client) start(ctx context.Context, o *outgoingRequest) (*exchange, *http.Response, error) {
-	x, err := cl.write(ctx, o)
+	ex, err := cl.write(ctx, o)
 	if err != nil {
 		return nil, nil, err
 	}
-	resp, err := cl.protocol.readResponse(x, o)
+	resp, err := cl.protocol.readResponse(ex, o)
 	if err != nil {
-		return nil, nil, x.fail(err)
+		return nil, nil, ex.fail(err)
 	}
-	x.body = resp.Body
-	x.close = resp.Close || !o.repeatable()
-	return x, resp, nil
+	ex.body = resp.Body
+	ex.close = resp.Close || !o.repeatable()
+	return ex, resp, nil
 }
 
 // write encodes and sends the request. It is separate from start so that the buffer returns
@@ -97,8 +97,8 @@ func (cl *client) send(ctx context.Context, o *outgoingRequest, data []byte) (*e
 		return nil, unreached(context.Cause(ctx))
 	}
 	if o.repeatable() {
-		if x := cl.sendOnIdle(ctx, data); x != nil {
-			return x, nil
+		if ex := cl.sendOnIdle(ctx, data); ex != nil {
+			return ex, nil
 		}
 	}
 	c, err := cl.dialer.dial(ctx)
@@ -111,15 +111,15 @@ func (cl *client) send(ctx context.Context, o *outgoingRequest, data []byte) (*e
 			return nil, err
 		}
 	}
-	x := cl.sendOn(ctx, c, data)
+	ex := cl.sendOn(ctx, c, data)
 	switch {
-	case x.writeErr == nil:
-		x.sendBody(o)
+	case ex.writeErr == nil:
+		ex.sendBody(o)
 	case !c.socket.sent.Load():
-		return nil, x.fail(x.writeErr)
+		return nil, ex.fail(ex.writeErr)
 	}
 	// If the write failed partway, the app may still have responded, for example with 413.
-	return x, nil
+	return ex, nil
 }
 
 // sendOnIdle writes data to an idle connection and waits for the response to start. It
@@ -129,23 +129,23 @@ func (cl *client) sendOnIdle(ctx context.Context, data []byte) *exchange {
 	if c == nil {
 		return nil
 	}
-	x := cl.sendOn(ctx, c, data)
+	ex := cl.sendOn(ctx, c, data)
 	if _, err := c.in.Peek(1); err != nil && ctx.Err() == nil {
-		x.drop()
+		ex.drop()
 		return nil
 	}
-	return x
+	return ex
 }
 
 func (cl *client) sendOn(ctx context.Context, c *conn, data []byte) *exchange {
-	x := &exchange{client: cl, ctx: ctx, conn: c, in: c.in, unhook: context.AfterFunc(ctx, c.abort)}
+	ex := &exchange{client: cl, ctx: ctx, conn: c, in: c.in, unhook: context.AfterFunc(ctx, c.abort)}
 	c.limit = cl.maxHeader
-	_, x.writeErr = c.stream.Write(data)
-	return x
+	_, ex.writeErr = c.stream.Write(data)
+	return ex
 }
 
 // sendBody starts uploading the body, unless the first write included it.
-func (x *exchange) sendBody(o *outgoingRequest) {
+func (ex *exchange) sendBody(o *outgoingRequest) {
 	u := o.stream
 	if u == nil && len(o.buffered) > 0 {
 		u = newUpload(memoryBody(o.buffered), int64(len(o.buffered)))
@@ -154,74 +154,74 @@ func (x *exchange) sendBody(o *outgoingRequest) {
 		return
 	}
 	o.stream = nil // it belongs to the exchange now
-	x.upload = u
-	x.client.uploads.Go(func() { u.run(x.client.protocol, x.conn) })
+	ex.upload = u
+	ex.client.uploads.Go(func() { u.run(ex.client.protocol, ex.conn) })
 }
 
 // Read reads the response body. It returns io.EOF only if the response is complete.
-func (x *exchange) Read(p []byte) (int, error) {
-	if x.err != nil {
-		return 0, x.err
+func (ex *exchange) Read(p []byte) (int, error) {
+	if ex.err != nil {
+		return 0, ex.err
 	}
-	n, err := x.body.Read(p)
+	n, err := ex.body.Read(p)
 	switch err {
 	case nil:
 	case io.EOF:
-		x.err = io.EOF
-		x.finish()
+		ex.err = io.EOF
+		ex.finish()
 	default:
-		x.err = x.fail(err)
+		ex.err = ex.fail(err)
 	}
-	return n, x.err
+	return n, ex.err
 }
 
 // Close closes the response body. If the body has not been read to the end, it also closes
 // the connection.
-func (x *exchange) Close() error {
-	if x.err == nil {
-		x.err = errBodyClosed
-		x.drop()
+func (ex *exchange) Close() error {
+	if ex.err == nil {
+		ex.err = errBodyClosed
+		ex.drop()
 	}
 	return nil
 }
 
 // finish ends an exchange after a complete response. It reuses the connection only if the
 // whole request was written, no extra data arrived, and the context has not ended.
-func (x *exchange) finish() {
-	c := x.conn
-	watched := x.unhook()
-	whole := x.writeErr == nil
-	if whole && x.upload != nil {
-		whole = x.upload.finished()
+func (ex *exchange) finish() {
+	c := ex.conn
+	watched := ex.unhook()
+	whole := ex.writeErr == nil
+	if whole && ex.upload != nil {
+		whole = ex.upload.finished()
 	}
-	if watched && whole && !x.close && c.in.Buffered() == 0 {
-		x.client.pool.put(c)
+	if watched && whole && !ex.close && c.in.Buffered() == 0 {
+		ex.client.pool.put(c)
 		return
 	}
-	if _, overHTTP := x.client.protocol.(http1); overHTTP && whole {
+	if _, overHTTP := ex.client.protocol.(http1); overHTTP && whole {
 		c.skipTimeWait()
 	}
-	x.drop()
+	ex.drop()
 }
 
 // drop closes the connection and stops the upload, if any.
-func (x *exchange) drop() {
-	x.unhook()
-	x.conn.abort()
-	if x.upload != nil {
-		close(x.upload.quit)
+func (ex *exchange) drop() {
+	ex.unhook()
+	ex.conn.abort()
+	if ex.upload != nil {
+		close(ex.upload.quit)
 	}
 }
 
 // fail drops the exchange and returns its error. It prefers an error from sending the
 // request, because that usually explains why no response arrived.
-func (x *exchange) fail(err error) *Error {
-	x.drop()
-	sent := x.conn.socket.sent.Load()
-	if x.writeErr != nil {
-		err = x.writeErr
+func (ex *exchange) fail(err error) *Error {
+	ex.drop()
+	sent := ex.conn.socket.sent.Load()
+	if ex.writeErr != nil {
+		err = ex.writeErr
 	}
-	if u := x.upload; u != nil {
+	if u := ex.upload; u != nil {
 		select {
 		case <-u.done:
 			if errors.Is(u.err, ErrRequestBody) {
@@ -233,7 +233,7 @@ func (x *exchange) fail(err error) *Error {
 	if errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF
 	}
-	return failure(x.ctx, sent, err)
+	return failure(ex.ctx, sent, err)
 }
 
 func (o *outgoingRequest) upgrades() bool { return o.passThrough && len(o.header["Upgrade"]) > 0 }

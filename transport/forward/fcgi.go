@@ -72,19 +72,19 @@ func frameStdin(buf []byte, n int) []byte {
 }
 
 // readResponse reads the headers of a CGI response (RFC 3875, section 6).
-func (f *fastCGI) readResponse(x *exchange, o *outgoingRequest) (*http.Response, error) {
-	records := &recordReader{c: x.conn, log: f.log}
+func (f *fastCGI) readResponse(ex *exchange, o *outgoingRequest) (*http.Response, error) {
+	records := &recordReader{c: ex.conn, log: f.log}
 	out := bufio.NewReaderSize(records, 4<<10)
 	resp, err := readCGIHeader(out)
 	if err != nil {
-		if x.conn.limit == 0 {
+		if ex.conn.limit == 0 {
 			err = errHeaderTooLarge
 		}
 		return nil, err
 	}
-	x.in = out
+	ex.in = out
 	resp.Close = true
-	x.conn.limit = -1
+	ex.conn.limit = -1
 	body := &cgiBody{out: out, left: resp.ContentLength}
 	if o.method == http.MethodHead || resp.StatusCode == http.StatusNoContent || resp.StatusCode == http.StatusNotModified {
 		body.left = 0

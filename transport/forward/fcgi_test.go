@@ -230,17 +230,17 @@ func TestFastCGIResponses(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(fmt.Sprintf("%s, %d bytes", tt.what, len(tt.body)), func(t *testing.T) {
 			for range 3 {
-				a, body, err := read(t, cl, do(tt.what, tt.body))
+				resp, body, err := read(t, cl, do(tt.what, tt.body))
 				if tt.broken {
 					wantError(t, err, forward.Broken, true)
 				} else if err != nil {
 					t.Fatal(err)
 				}
-				if tt.status != 0 && (a == nil || a.Status != tt.status || body != tt.want) {
-					t.Fatalf("got %v, %d bytes; want %d, %d bytes", a, len(body), tt.status, len(tt.want))
+				if tt.status != 0 && (resp == nil || resp.Status != tt.status || body != tt.want) {
+					t.Fatalf("got %v, %d bytes; want %d, %d bytes", resp, len(body), tt.status, len(tt.want))
 				}
-				if tt.what == "cookies" && len(a.Header["Set-Cookie"]) != 2 {
-					t.Fatalf("got %v", a.Header)
+				if tt.what == "cookies" && len(resp.Header["Set-Cookie"]) != 2 {
+					t.Fatalf("got %v", resp.Header)
 				}
 			}
 		})
@@ -249,8 +249,8 @@ func TestFastCGIResponses(t *testing.T) {
 		for range 3 {
 			r := do("length&n=40", "")
 			r.Method = "HEAD"
-			if a, body := mustRead(t, cl, r); body != "" || a.Header.Get("Content-Length") != "40" {
-				t.Fatalf("got %q, %v", body, a.Header)
+			if resp, body := mustRead(t, cl, r); body != "" || resp.Header.Get("Content-Length") != "40" {
+				t.Fatalf("got %q, %v", body, resp.Header)
 			}
 		}
 	})
@@ -261,24 +261,24 @@ func TestFastCGILateOutput(t *testing.T) {
 	root, fpm := startPHP(t, 1)
 	cl := clientOf(t, forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root, IdleTimeout: time.Minute}, forward.Options{})
 	mustRead(t, cl, do("after", ""))
-	if a, body := mustRead(t, cl, do("status&s=500", "")); a.Status != 500 || body != "body" {
-		t.Errorf("got %d %q, %v", a.Status, body, a.Header)
+	if resp, body := mustRead(t, cl, do("status&s=500", "")); resp.Status != 500 || body != "body" {
+		t.Errorf("got %d %q, %v", resp.Status, body, resp.Header)
 	}
 }
 
 func TestFastCGIStreams(t *testing.T) {
 	root, fpm := startPHP(t, 1)
 	cl := php(t, fpm.Socket, root, forward.Options{})
-	a, err := cl.Forward(t.Context(), do("stream", ""))
+	resp, err := cl.Forward(t.Context(), do("stream", ""))
 	if err != nil {
 		t.Fatal(err)
 	}
 	first := make([]byte, 5)
-	if _, err := io.ReadFull(a.Body, first); err != nil || string(first) != "first" {
+	if _, err := io.ReadFull(resp.Body, first); err != nil || string(first) != "first" {
 		t.Fatalf("got %q, %v", first, err)
 	}
 	writeFile(t, root+"/go", "")
-	if rest, err := io.ReadAll(a.Body); err != nil || string(rest) != "second" {
+	if rest, err := io.ReadAll(resp.Body); err != nil || string(rest) != "second" {
 		t.Fatalf("got %q, %v", rest, err)
 	}
 	t.Run("the deadline applies while streaming", func(t *testing.T) {
@@ -287,9 +287,9 @@ func TestFastCGIStreams(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		a, err := cl.Forward(ctx, do("stream", ""))
+		resp, err := cl.Forward(ctx, do("stream", ""))
 		if err == nil {
-			_, err = io.ReadAll(a.Body)
+			_, err = io.ReadAll(resp.Body)
 		}
 		wantError(t, err, forward.Timeout, true)
 		writeFile(t, root+"/go", "")
@@ -321,9 +321,9 @@ func TestFastCGIRoot(t *testing.T) {
 	t.Run("PHP-FPM's error for a missing script is logged", func(t *testing.T) {
 		var log bytes.Buffer
 		cl := php(t, fpm.Socket, root+"/none", forward.Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
-		a, _ := mustRead(t, cl, post(""))
-		if a.Status != 404 || !strings.Contains(log.String(), "Primary script unknown") {
-			t.Fatalf("got %d, log %q", a.Status, log.String())
+		resp, _ := mustRead(t, cl, post(""))
+		if resp.Status != 404 || !strings.Contains(log.String(), "Primary script unknown") {
+			t.Fatalf("got %d, log %q", resp.Status, log.String())
 		}
 	})
 	for _, bad := range []string{"", "public"} {

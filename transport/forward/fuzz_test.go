@@ -51,12 +51,12 @@ func FuzzResponse(f *testing.F) {
 		if cgi {
 			cl.protocol = &fastCGI{root: "/srv", log: slog.New(slog.DiscardHandler)}
 		}
-		w := &trackedSocket{Conn: cannedConn{data: bytes.NewReader(data)}}
-		c := newConn(w.Conn, w, w)
-		x, err := exchangeOn(cl, c)
+		ts := &trackedSocket{Conn: cannedConn{data: bytes.NewReader(data)}}
+		c := newConn(ts.Conn, ts, ts)
+		ex, err := exchangeOn(cl, c)
 		if err == nil {
-			_, err = io.Copy(io.Discard, x)
-			x.Close()
+			_, err = io.Copy(io.Discard, ex)
+			ex.Close()
 		}
 		var fe *Error
 		if err != nil && (!errors.As(err, &fe) || !fe.Sent()) {
@@ -74,15 +74,15 @@ func exchangeOn(cl *client, c *conn) (*exchange, error) {
 		return nil, err
 	}
 	ctx := context.Background()
-	x := &exchange{client: cl, ctx: ctx, conn: c, unhook: context.AfterFunc(ctx, c.abort)}
+	ex := &exchange{client: cl, ctx: ctx, conn: c, unhook: context.AfterFunc(ctx, c.abort)}
 	c.limit = cl.maxHeader
 	if _, err := c.stream.Write(header); err != nil {
 		return nil, err
 	}
-	resp, err := cl.protocol.readResponse(x, o)
+	resp, err := cl.protocol.readResponse(ex, o)
 	if err != nil {
-		return nil, x.fail(err)
+		return nil, ex.fail(err)
 	}
-	x.body, x.close = resp.Body, resp.Close
-	return x, nil
+	ex.body, ex.close = resp.Body, resp.Close
+	return ex, nil
 }

@@ -68,8 +68,8 @@ func (http1) writeBody(w io.Writer, u *upload) error {
 const maxInterim = 128
 
 // readResponse reads the headers of the final response, after any 1xx responses.
-func (http1) readResponse(x *exchange, o *outgoingRequest) (*http.Response, error) {
-	c := x.conn
+func (http1) readResponse(ex *exchange, o *outgoingRequest) (*http.Response, error) {
+	c := ex.conn
 	for n := 0; ; n++ {
 		resp, err := readHeader(c.in, o.method)
 		if err != nil {
@@ -87,12 +87,12 @@ func (http1) readResponse(x *exchange, o *outgoingRequest) (*http.Response, erro
 			return nil, errSwitched
 		case status < 100:
 			return nil, errStatus
-		case status == http.StatusContinue && x.upload != nil:
-			x.upload.signalContinue()
+		case status == http.StatusContinue && ex.upload != nil:
+			ex.upload.signalContinue()
 		}
 		if o.interim != nil {
 			o.interim(resp.StatusCode, resp.Header)
-			c.limit = x.client.maxHeader
+			c.limit = ex.client.maxHeader
 		} else if n == maxInterim {
 			return nil, errInterim
 		}

@@ -132,14 +132,14 @@ func testUnsolicitedBytesInTLS(t *testing.T) {
 	cl := clientOf(t, forward.Upstream{Scheme: "https", Address: app.Addr().String(), Host: "example.com", IdleTimeout: time.Minute},
 		forward.Options{TLS: &tls.Config{RootCAs: roots}})
 	for range 2 {
-		a, err := pages{cl}.Forward(t.Context(), getPage())
+		resp, err := pages{cl}.Forward(t.Context(), getPage())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if body, err := forward.ReadAll(a.Body, a.Length); string(body) != page {
+		if body, err := forward.ReadAll(resp.Body, resp.Length); string(body) != page {
 			t.Errorf("got %.20q (%v)", body, err)
 		}
-		a.Body.Close()
+		resp.Body.Close()
 	}
 }
 
@@ -219,12 +219,12 @@ func TestErrors(t *testing.T) {
 
 // forwardError sends r, reads the response and returns the first error.
 func forwardError(ctx context.Context, cl forward.App, r *forward.Request) error {
-	a, err := cl.Forward(ctx, r)
+	resp, err := cl.Forward(ctx, r)
 	if err == nil {
 		for b := make([]byte, 100); err == nil; {
-			_, err = a.Body.Read(b)
+			_, err = resp.Body.Read(b)
 		}
-		a.Body.Close()
+		resp.Body.Close()
 	}
 	return err
 }
@@ -245,7 +245,7 @@ func testTimeoutBeforeFirstByte(t *testing.T, silent *rawApp) {
 func testCanceledByCaller(t *testing.T, half *rawApp) {
 	cl := client(t, half, forward.Options{})
 	ctx, cancel := context.WithCancelCause(t.Context())
-	a, err := cl.Forward(ctx, post(""))
+	resp, err := cl.Forward(ctx, post(""))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -253,7 +253,7 @@ func testCanceledByCaller(t *testing.T, half *rawApp) {
 	cancel(released)
 	b := make([]byte, 100)
 	for err == nil {
-		_, err = a.Body.Read(b)
+		_, err = resp.Body.Read(b)
 	}
 	wantError(t, err, forward.Broken, true)
 	if !errors.Is(err, released) {
@@ -267,13 +267,13 @@ func TestConcurrentRequests(t *testing.T) {
 	for range 16 {
 		wg.Go(func() {
 			for range 50 {
-				a, body, err := read(t, pages{cl}, getPage())
+				resp, body, err := read(t, pages{cl}, getPage())
 				if err != nil {
 					t.Error(err)
 					return
 				}
-				if a.Status != http.StatusOK || body != "ok" {
-					t.Errorf("got %d %q, want 200 ok", a.Status, body)
+				if resp.Status != http.StatusOK || body != "ok" {
+					t.Errorf("got %d %q, want 200 ok", resp.Status, body)
 					return
 				}
 			}

@@ -151,22 +151,22 @@ func read(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.Resp
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	a, err := cl.Forward(ctx, r)
+	resp, err := cl.Forward(ctx, r)
 	if err != nil {
 		return nil, "", err
 	}
-	defer a.Body.Close()
-	b, err := io.ReadAll(a.Body)
-	return a, string(b), err
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	return resp, string(b), err
 }
 
 func mustRead(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.Response, string) {
 	t.Helper()
-	a, body, err := read(t, cl, r)
+	resp, body, err := read(t, cl, r)
 	if err != nil {
 		t.Fatalf("forward: %v", err)
 	}
-	return a, body
+	return resp, body
 }
 
 // wantError checks an error's Kind and Sent values.

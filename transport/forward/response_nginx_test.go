@@ -159,9 +159,9 @@ func TestIrregularResponses(t *testing.T) {
 			t.Run(c.name+", "+malformed.name, func(t *testing.T) {
 				r := &forward.Request{Method: "GET", Target: c.path + strconv.Itoa(i), Host: "h"}
 				got := ""
-				a, body, err := read(t, c.app, r)
+				resp, body, err := read(t, c.app, r)
 				if err == nil {
-					got = fmt.Sprintf("%d %s", a.Status, body)
+					got = fmt.Sprintf("%d %s", resp.Status, body)
 				} else {
 					wantError(t, err, forward.Broken, true)
 				}
@@ -173,10 +173,10 @@ func TestIrregularResponses(t *testing.T) {
 					t.Errorf("nginx returned %q and Forward returned %q; documented difference: %q", theirs, got, malformed.difference)
 				}
 				name, value, _ := strings.Cut(malformed.header, ": ")
-				if absent, ok := strings.CutPrefix(name, "-"); ok && len(a.Header[absent]) > 0 {
-					t.Errorf("unexpected header %s: %q", absent, a.Header[absent])
-				} else if !ok && name != "" && (a.Header[name] == nil || a.Header[name][0] != value) {
-					t.Errorf("%s: got %q, want %q", name, a.Header[name], value)
+				if absent, ok := strings.CutPrefix(name, "-"); ok && len(resp.Header[absent]) > 0 {
+					t.Errorf("unexpected header %s: %q", absent, resp.Header[absent])
+				} else if !ok && name != "" && (resp.Header[name] == nil || resp.Header[name][0] != value) {
+					t.Errorf("%s: got %q, want %q", name, resp.Header[name], value)
 				}
 			})
 		}

@@ -88,38 +88,38 @@ func (cl *client) spillToDisk(o *outgoingRequest, prefix []byte, body io.Reader)
 	if cl.disk == nil {
 		return size, ErrTooLarge
 	}
-	l, err := cl.disk.create(o.length)
+	b, err := cl.disk.create(o.length)
 	if err != nil {
 		return size, err
 	}
 	defer func() {
 		if err != nil {
-			size = max(size, l.size)
-			l.Close()
+			size = max(size, b.size)
+			b.Close()
 		}
 	}()
-	if _, err := l.Write(prefix); err != nil {
+	if _, err := b.Write(prefix); err != nil {
 		return size, err
 	}
 	cl.release(o)
-	if err := l.fill(body); err != nil {
+	if err := b.fill(body); err != nil {
 		return size, err
 	}
-	if _, err := l.Seek(0, io.SeekStart); err != nil {
+	if _, err := b.Seek(0, io.SeekStart); err != nil {
 		return size, fmt.Errorf("%w: %w", ErrDisk, err)
 	}
-	o.stream = newUpload(l, l.size)
-	return l.size, nil
+	o.stream = newUpload(b, b.size)
+	return b.size, nil
 }
 
 // fill copies body to the file.
-func (l *spooledBody) fill(body io.Reader) error {
+func (b *spooledBody) fill(body io.Reader) error {
 	pooled := buffers.Get().(*[]byte)
 	defer buffers.Put(pooled)
 	for {
 		n, err := body.Read(*pooled)
 		if n > 0 {
-			if _, err := l.Write((*pooled)[:n]); err != nil {
+			if _, err := b.Write((*pooled)[:n]); err != nil {
 				return err
 			}
 		}

@@ -152,9 +152,9 @@ type watchedReader struct {
 	at func()
 }
 
-func (l *watchedReader) Read(p []byte) (int, error) {
-	l.at()
-	return l.Reader.Read(p)
+func (r *watchedReader) Read(p []byte) (int, error) {
+	r.at()
+	return r.Reader.Read(p)
 }
 
 type failingReader struct{ error }
@@ -163,15 +163,15 @@ func (f failingReader) Read([]byte) (int, error) { return 0, f.error }
 
 type budget struct{ left int64 }
 
-func (r *budget) Reserve(n int64) bool {
-	if n > r.left {
+func (b *budget) Reserve(n int64) bool {
+	if n > b.left {
 		return false
 	}
-	r.left -= n
+	b.left -= n
 	return true
 }
 
-func (r *budget) Release(n int64) { r.left += n }
+func (b *budget) Release(n int64) { b.left += n }
 
 // wantUnsent checks that a request of the given length failed with want before it reached the app.
 func wantUnsent(t *testing.T, length int64, err, want error) {

@@ -18,8 +18,8 @@ func (t *Tunnel) Write(p []byte) (int, error) { return t.x.conn.stream.Write(p) 
 // CloseWrite closes the write side of the connection to the app.
 func (t *Tunnel) CloseWrite() error {
 	stream := t.x.conn.stream
-	if w, ok := stream.(*trackedSocket); ok {
-		stream = w.Conn
+	if ts, ok := stream.(*trackedSocket); ok {
+		stream = ts.Conn
 	}
 	if half, ok := stream.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

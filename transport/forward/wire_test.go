@@ -136,14 +136,14 @@ func TestResponses(t *testing.T) {
 			app := responding(t, tt.response, tt.close)
 			cl := client(t, app, forward.Options{})
 			for range 2 {
-				a, body, err := read(t, pages{cl}, getPage())
+				resp, body, err := read(t, pages{cl}, getPage())
 				if tt.broken {
 					wantError(t, err, forward.Broken, true)
 				} else if err != nil {
 					t.Fatal(err)
 				}
-				if tt.status != 0 && (a.Status != tt.status || body != tt.body) {
-					t.Fatalf("got %d, %d bytes; want %d, %d bytes", a.Status, len(body), tt.status, len(tt.body))
+				if tt.status != 0 && (resp.Status != tt.status || body != tt.body) {
+					t.Fatalf("got %d, %d bytes; want %d, %d bytes", resp.Status, len(body), tt.status, len(tt.body))
 				}
 			}
 			if reused := app.connections() == 1; reused != tt.reused {
@@ -162,8 +162,8 @@ func testHEADHasNoBody(t *testing.T) {
 	for range 2 {
 		r := post("")
 		r.Method = "HEAD"
-		if a, body := mustRead(t, pages{cl}, r); body != "" || a.Header.Get("Content-Length") != "2" {
-			t.Fatalf("got %q, length %q", body, a.Header.Get("Content-Length"))
+		if resp, body := mustRead(t, pages{cl}, r); body != "" || resp.Header.Get("Content-Length") != "2" {
+			t.Fatalf("got %q, length %q", body, resp.Header.Get("Content-Length"))
 		}
 	}
 	// A buggy app may send a body anyway, so the connection must not be reused.
@@ -174,21 +174,21 @@ func testHEADHasNoBody(t *testing.T) {
 
 func testHopByHopResponseHeadersAreRemoved(t *testing.T) {
 	app := startRaw(t, always("HTTP/1.1 200 OK\r\nConnection: X-A\r\nX-A: 1\r\nX-B: 1\r\nX-B: 2\r\nKeep-Alive: timeout=5\r\nContent-Length: 0\r\n\r\n"))
-	a, _ := mustRead(t, client(t, app, forward.Options{}), post(""))
-	if len(a.Header) != 2 || !slices.Equal(a.Header["X-B"], []string{"1", "2"}) {
-		t.Fatalf("got %v", a.Header)
+	resp, _ := mustRead(t, client(t, app, forward.Options{}), post(""))
+	if len(resp.Header) != 2 || !slices.Equal(resp.Header["X-B"], []string{"1", "2"}) {
+		t.Fatalf("got %v", resp.Header)
 	}
 }
 
 func testUnreadBodyClosesConnection(t *testing.T) {
 	app := startRaw(t, always(ok))
 	cl := client(t, app, forward.Options{})
-	a, err := pages{cl}.Forward(t.Context(), getPage())
+	resp, err := pages{cl}.Forward(t.Context(), getPage())
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Body.Close()
-	if _, err := a.Body.Read(make([]byte, 1)); err == nil || err == io.EOF {
+	resp.Body.Close()
+	if _, err := resp.Body.Read(make([]byte, 1)); err == nil || err == io.EOF {
 		t.Fatalf("reading a closed body: %v", err)
 	}
 	mustRead(t, pages{cl}, getPage())
@@ -228,10 +228,10 @@ func TestEarlyResponse(t *testing.T) {
 			responded := make(chan bool)
 			app := startRaw(t, func(c *rawConn) { tt.serve(c, responded) })
 			cl := client(t, app, forward.Options{})
-			a, _ := mustRead(t, cl, post(large))
+			resp, _ := mustRead(t, cl, post(large))
 			close(responded)
-			if a.Status != 413 {
-				t.Fatalf("got %d", a.Status)
+			if resp.Status != 413 {
+				t.Fatalf("got %d", resp.Status)
 			}
 		})
 	}

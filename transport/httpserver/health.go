@@ -65,13 +65,13 @@ const (
 
 // NewHealth returns a server that is not ready yet.
 func NewHealth(o HealthOptions) *Health {
-	s := &Health{o: o}
-	s.phase.Store(starting)
+	h := &Health{o: o}
+	h.phase.Store(starting)
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /livez", s.live)
-	mux.HandleFunc("GET /readyz", s.ready)
+	mux.HandleFunc("GET /livez", h.live)
+	mux.HandleFunc("GET /readyz", h.ready)
 	mux.Handle("GET /metrics", o.Metrics)
-	s.http = http.Server{
+	h.http = http.Server{
 		Handler:           mux,
 		ReadTimeout:       5 * time.Second,
 		ReadHeaderTimeout: 5 * time.Second,
@@ -80,49 +80,49 @@ func NewHealth(o HealthOptions) *Health {
 		MaxHeaderBytes:    8 << 10,
 		ErrorLog:          slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug),
 	}
-	return s
+	return h
 }
 
 const maxHealthConnections = 256 // about 4 MB
 
 // Serve serves requests on l. It returns nil after Shutdown.
-func (s *Health) Serve(l net.Listener) error {
-	if err := s.http.Serve(netutil.LimitListener(l, maxHealthConnections)); !errors.Is(err, http.ErrServerClosed) {
+func (h *Health) Serve(l net.Listener) error {
+	if err := h.http.Serve(netutil.LimitListener(l, maxHealthConnections)); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
 }
 
 // Shutdown stops the server. Call it last, so that health checks work while traffic drains.
-func (s *Health) Shutdown(ctx context.Context) error { return s.http.Shutdown(ctx) }
+func (h *Health) Shutdown(ctx context.Context) error { return h.http.Shutdown(ctx) }
 
 // Ready records that the public listener is up. It has no effect after Drain.
-func (s *Health) Ready() { s.phase.CompareAndSwap(starting, ready) }
+func (h *Health) Ready() { h.phase.CompareAndSwap(starting, ready) }
 
 // Drain makes /readyz fail because the process is shutting down.
-func (s *Health) Drain() { s.phase.Store(draining) }
+func (h *Health) Drain() { h.phase.Store(draining) }
 
-func (s *Health) live(w http.ResponseWriter, _ *http.Request) {
-	s.respond(w, http.StatusOK, map[string]string{"status": "live", "version": s.o.Version})
+func (h *Health) live(w http.ResponseWriter, _ *http.Request) {
+	h.respond(w, http.StatusOK, map[string]string{"status": "live", "version": h.o.Version})
 }
 
-func (s *Health) ready(w http.ResponseWriter, _ *http.Request) {
-	phase := s.phase.Load().(string)
-	if phase == ready && !s.o.Ready() {
+func (h *Health) ready(w http.ResponseWriter, _ *http.Request) {
+	phase := h.phase.Load().(string)
+	if phase == ready && !h.o.Ready() {
 		phase = starting
 	}
 	status := http.StatusOK
 	if phase != ready {
 		status = http.StatusServiceUnavailable
 	}
-	s.respond(w, status, map[string]string{"status": phase, "store": string(s.o.Store()), "version": s.o.Version})
+	h.respond(w, status, map[string]string{"status": phase, "store": string(h.o.Store()), "version": h.o.Version})
 }
 
-func (s *Health) respond(w http.ResponseWriter, status int, body map[string]string) {
+func (h *Health) respond(w http.ResponseWriter, status int, body map[string]string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
 	if err := json.NewEncoder(w).Encode(body); err != nil {
-		s.o.Log.Debug("could not write health check response", "error", err)
+		h.o.Log.Debug("could not write health check response", "error", err)
 	}
 }

@@ -15,9 +15,9 @@ import (
 )
 
 // startHealth serves on a free port; stop waits until Serve has returned.
-func startHealth(t *testing.T, store func() StoreState) (s *Health, url string, stop func()) {
+func startHealth(t *testing.T, store func() StoreState) (h *Health, url string, stop func()) {
 	t.Helper()
-	s = NewHealth(HealthOptions{
+	h = NewHealth(HealthOptions{
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			if _, err := io.WriteString(w, "oncegate_in_flight 1000\n"); err != nil {
 				t.Error(err)
@@ -30,9 +30,9 @@ func startHealth(t *testing.T, store func() StoreState) (s *Health, url string, 
 		t.Fatal(err)
 	}
 	served := make(chan error, 1)
-	go func() { served <- s.Serve(l) }()
+	go func() { served <- h.Serve(l) }()
 	stop = sync.OnceFunc(func() {
-		if err := s.Shutdown(context.Background()); err != nil {
+		if err := h.Shutdown(context.Background()); err != nil {
 			t.Error(err)
 		}
 		if err := <-served; err != nil {
@@ -40,7 +40,7 @@ func startHealth(t *testing.T, store func() StoreState) (s *Health, url string, 
 		}
 	})
 	t.Cleanup(stop)
-	return s, "http://" + l.Addr().String(), stop
+	return h, "http://" + l.Addr().String(), stop
 }
 
 func checkHealth(t *testing.T, method, url string) (int, string) {
@@ -62,7 +62,7 @@ func checkHealth(t *testing.T, method, url string) (int, string) {
 }
 
 func TestHealthPhases(t *testing.T) {
-	s, url, _ := startHealth(t, func() StoreState { return StoreUnchecked })
+	h, url, _ := startHealth(t, func() StoreState { return StoreUnchecked })
 	check := func(want int, status string) {
 		t.Helper()
 		code, body := checkHealth(t, "GET", url+"/readyz")
@@ -83,12 +83,12 @@ func TestHealthPhases(t *testing.T) {
 		}
 	}
 	check(503, "starting")
-	s.Ready()
+	h.Ready()
 	check(200, "ready")
-	s.Drain()
+	h.Drain()
 	t.Run("not ready after SIGTERM, and alive", func(t *testing.T) {
 		check(503, "draining")
-		s.Ready()
+		h.Ready()
 		check(503, "draining")
 	})
 }
@@ -96,8 +96,8 @@ func TestHealthPhases(t *testing.T) {
 func TestHealthStoreOutage(t *testing.T) {
 	var state atomic.Value
 	state.Store(StoreUnreachable)
-	s, url, _ := startHealth(t, func() StoreState { return state.Load().(StoreState) })
-	s.Ready()
+	h, url, _ := startHealth(t, func() StoreState { return state.Load().(StoreState) })
+	h.Ready()
 	t.Run("a store outage does not fail the checks", func(t *testing.T) {
 		code, body := checkHealth(t, "GET", url+"/readyz")
 		if code != 200 || !strings.Contains(body, `"store":"unreachable"`) {
@@ -115,14 +115,14 @@ func TestHealthStoreOutage(t *testing.T) {
 
 func TestHealthStoreNeverReached(t *testing.T) {
 	var reached atomic.Bool
-	s := NewHealth(HealthOptions{
+	h := NewHealth(HealthOptions{
 		Store: func() StoreState { return StoreUnreachable }, Ready: reached.Load, Metrics: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler),
 	})
-	s.Ready()
+	h.Ready()
 	check := func(path string, want int, phase string) {
 		t.Helper()
 		resp := httptest.NewRecorder()
-		s.http.Handler.ServeHTTP(resp, httptest.NewRequest("GET", path, nil))
+		h.http.Handler.ServeHTTP(resp, httptest.NewRequest("GET", path, nil))
 		if resp.Code != want || !strings.Contains(resp.Body.String(), phase) {
 			t.Errorf("%s = %d %s, want %d and %q", path, resp.Code, resp.Body, want, phase)
 		}
@@ -132,7 +132,7 @@ func TestHealthStoreNeverReached(t *testing.T) {
 		check("/livez", 200, `"live"`)
 		reached.Store(true)
 		check("/readyz", 200, `"ready"`)
-		s.Drain()
+		h.Drain()
 		check("/readyz", 503, `"draining"`)
 	})
 }

@@ -99,7 +99,7 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 }
 
 func TestConnectionsBeyondTheLimitWait(t *testing.T) {
-	bubble(t, func(t *testing.T, l pipeListener, r *fixture) {
+	bubble(t, func(t *testing.T, l pipeListener, f *fixture) {
 		var last net.Conn
 		for range inflight.MaxConnections {
 			last = l.dial(t, "")
@@ -109,8 +109,8 @@ func TestConnectionsBeyondTheLimitWait(t *testing.T) {
 		if len(l) == 0 {
 			t.Error("a connection beyond the limit was accepted")
 		}
-		if !strings.Contains(r.log.String(), "too many open connections") {
-			t.Errorf("the log lacks a warning: %q", r.log)
+		if !strings.Contains(f.log.String(), "too many open connections") {
+			t.Errorf("the log lacks a warning: %q", f.log)
 		}
 		last.Close()
 		synctest.Wait()
@@ -173,8 +173,8 @@ func TestLargeHeadersShareLimitedMemory(t *testing.T) {
 // If the server read on after dropping part of the headers, it could take the body for another
 // request.
 func TestRefusedHeadersEndTheConnection(t *testing.T) {
-	bubble(t, func(t *testing.T, l pipeListener, r *fixture) {
-		if !r.headerMemory.TryAcquire(sharedHeaderMemory) {
+	bubble(t, func(t *testing.T, l pipeListener, f *fixture) {
+		if !f.headerMemory.TryAcquire(sharedHeaderMemory) {
 			t.Fatal("header memory is in use")
 		}
 		const body = "\r\n" + get

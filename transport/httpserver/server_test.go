@@ -10,7 +10,7 @@ import (
 )
 
 func TestPipelining(t *testing.T) {
-	r := newFixture(t, echo)
+	f := newFixture(t, echo)
 	large := strings.Repeat("b", 100<<10)
 	const folded = "GET /odd HTTP/1.1\r\nHost: h\r\nA: b\r\n c\r\n\r\n"
 	for name, c := range map[string]struct {
@@ -24,7 +24,7 @@ func TestPipelining(t *testing.T) {
 		"a harmless folded header":    {posting("/1", "a") + folded + posting("/3", "c"), []string{"/1 a", "/odd ", "/3 c"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			client := testenv.Dial(t, r.addr)
+			client := testenv.Dial(t, f.addr)
 			io.WriteString(client, c.sent)
 			wantResponses(t, client, c.want...)
 		})
@@ -33,12 +33,12 @@ func TestPipelining(t *testing.T) {
 
 func TestUnreadBodyIsNotServedAsARequest(t *testing.T) {
 	started := make(chan struct{}, 3)
-	r := newFixture(t, func(w http.ResponseWriter, r *http.Request) {
+	f := newFixture(t, func(w http.ResponseWriter, r *http.Request) {
 		started <- struct{}{}
 		io.WriteString(w, r.RequestURI)
 	})
 	head, body, _ := strings.Cut(posting("/1", posting("/smuggled", "")), "\r\n\r\n")
-	c := testenv.Dial(t, r.addr)
+	c := testenv.Dial(t, f.addr)
 	io.WriteString(c, head+"\r\n\r\n")
 	<-started
 	io.WriteString(c, body+posting("/2", ""))
@@ -47,21 +47,21 @@ func TestUnreadBodyIsNotServedAsARequest(t *testing.T) {
 
 func TestShutdownWaitsForRequests(t *testing.T) {
 	started, release := make(chan struct{}), make(chan struct{})
-	r := newFixture(t, func(w http.ResponseWriter, r *http.Request) {
+	f := newFixture(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.RequestURI == "/slow" {
 			close(started)
 			<-release
 		}
 		io.WriteString(w, "done")
 	})
-	kept, busy := testenv.Dial(t, r.addr), testenv.Dial(t, r.addr)
+	kept, busy := testenv.Dial(t, f.addr), testenv.Dial(t, f.addr)
 	kept.Get("/")
 	kept.ReadResponse(t)
 	busy.Get("/slow")
 	<-started
 
 	down := make(chan error, 1)
-	go func() { down <- r.Shutdown(t.Context()) }()
+	go func() { down <- f.Shutdown(t.Context()) }()
 	kept.WantClosed(t)
 	if len(down) > 0 {
 		t.Error("Shutdown returned while a request was in flight")

@@ -144,8 +144,8 @@ func (l *Limiter) fits(s *Slot, n, leaving int64) bool {
 	return l.total-leaving+n <= l.maxBytes && own.fits(s.bytes, n, 0)
 }
 
-func (own *usage) fits(mine, n, leaving int64) bool {
-	return own.bytes-leaving+n <= own.maxBytes || own.bytes-leaving == mine
+func (u *usage) fits(mine, n, leaving int64) bool {
+	return u.bytes-leaving+n <= u.maxBytes || u.bytes-leaving == mine
 }
 
 // costliest returns the delivery with the largest product of size and age, among those that

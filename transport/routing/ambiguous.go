@@ -10,23 +10,23 @@ import (
 // Ambiguous reports whether different apps would assign the request to different routes.
 // Such a request could pass one route's verification and then run another route's handler.
 func (t *Table[R]) Ambiguous(r Request) bool {
-	q := lookup{Request: r}
-	q.path, q.query = cutTarget(r.Target)
-	_, isPlain := plain(q.path)
-	byQuery := q.query != "" && t.usesQuery
+	l := lookup{Request: r}
+	l.path, l.query = cutTarget(r.Target)
+	_, isPlain := plain(l.path)
+	byQuery := l.query != "" && t.usesQuery
 	if isPlain && !byQuery {
 		return false
 	}
-	found := t.find(&q)
+	found := t.find(&l)
 	other := func(e *entry[R]) bool { return found != nil && e != nil && e.number != found.number }
-	if p, ok := unresolved(unescapeAll(q.path)); ok && other(t.find(&lookup{Request: r, path: p})) {
+	if p, ok := unresolved(unescapeAll(l.path)); ok && other(t.find(&lookup{Request: r, path: p})) {
 		return true
 	}
 	if found != nil && byQuery && t.selectsAnother(r, found) {
 		return true
 	}
 	// WordPress and similar apps give the query precedence over the path.
-	atRoot := lookup{Request: r, path: "/", query: q.query}
+	atRoot := lookup{Request: r, path: "/", query: l.query}
 	e := t.nearest(&atRoot, func() *entry[R] { return bestMatch(&atRoot, t.siteWide) })
 	return other(e) && slices.ContainsFunc(e.Match, func(c Condition) bool { return slices.Contains(pathFields, c.Query) })
 }
@@ -34,13 +34,13 @@ func (t *Table[R]) Ambiguous(r Request) bool {
 // selectsAnother reports whether the query of a request that matches found also selects another
 // route's handler by other fields. Two plugins of one app may then both run.
 func (t *Table[R]) selectsAnother(r Request, found *entry[R]) bool {
-	q := lookup{Request: r}
-	_, q.query = cutTarget(r.Target)
+	l := lookup{Request: r}
+	_, l.query = cutTarget(r.Target)
 	return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
 		if e.number == found.number || !Independent(e.Match, found.Match) {
 			return false
 		}
-		return e.ServesHost(r.Host) && q.score(e.Match) > noMatch && e.matchesPath(r)
+		return e.ServesHost(r.Host) && l.score(e.Match) > noMatch && e.matchesPath(r)
 	})
 }
 
@@ -51,40 +51,40 @@ func (t *Table[R]) selectsAnother(r Request, found *entry[R]) bool {
 // requests. On those routes, rejecting a legitimate request does less harm than allowing a
 // bypass.
 func (t *Table[R]) MayReachOther(r Request, protected func(R) bool) bool {
-	q := lookup{Request: r}
-	q.path, q.query = cutTarget(r.Target)
-	first, byPath := q, q
+	l := lookup{Request: r}
+	l.path, l.query = cutTarget(r.Target)
+	first, byPath := l, l
 	byPath.byPath = true
 	found := t.find(&first)
 	rival := func(e *entry[R]) bool {
 		return found != nil && e != nil && e.number != found.number && protected(e.route) && e.ServesHost(r.Host)
 	}
 	if found != nil {
-		if t.rivalByPath(q, found, rival) || t.rivalOnOtherHost(q, found, protected) {
+		if t.rivalByPath(l, found, rival) || t.rivalOnOtherHost(l, found, protected) {
 			return true
 		}
 	}
-	if q.query == "" && len(t.impliedFields) == 0 {
+	if l.query == "" && len(t.impliedFields) == 0 {
 		return false
 	}
-	all := interpretations(q.path)
+	all := interpretations(l.path)
 	if rival(t.find(&byPath)) {
 		return true
 	}
-	if q.query != "" && t.findInQuery(&q, all[0], rival) != nil {
+	if l.query != "" && t.findInQuery(&l, all[0], rival) != nil {
 		return true
 	}
-	q.addImpliedFields(t.impliedFields, all)
+	l.addImpliedFields(t.impliedFields, all)
 	return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
-		return rival(e) && q.score(e.Match) > noMatch && !t.isException(&q, found.number, e) && e.matchesPath(r)
+		return rival(e) && l.score(e.Match) > noMatch && !t.isException(&l, found.number, e) && e.matchesPath(r)
 	})
 }
 
 // rivalByPath reports whether an app might read the path as belonging to a route other than
 // found. Only routes for which rival returns true count. All of them are tried, because the
 // app may match routes in a different order than oncegate.
-func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) bool) bool {
-	one, isPlain := plain(q.path)
+func (t *Table[R]) rivalByPath(l lookup, found *entry[R], rival func(*entry[R]) bool) bool {
+	one, isPlain := plain(l.path)
 	if isPlain && one == found.Path {
 		return false
 	}
@@ -109,17 +109,17 @@ func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) 
 			continue // the path is clearly found's own, even if Symfony could strip a prefix from it
 		}
 		if all == nil {
-			all, stripped = slices.Compact(interpretations(q.path)), t.strippedPaths(q.path)
+			all, stripped = slices.Compact(interpretations(l.path)), t.strippedPaths(l.path)
 		}
-		q.only = &e.Pattern
+		l.only = &e.Pattern
 		for _, p := range all {
-			matches := t.findPath(&q, p) != nil || t.findByPrefix(&q, p) != nil || bestMatch(&q, t.siteWide) != nil
-			if matches && !found.owns(p, q.only) {
+			matches := t.findPath(&l, p) != nil || t.findByPrefix(&l, p) != nil || bestMatch(&l, t.siteWide) != nil
+			if matches && !found.owns(p, l.only) {
 				return true
 			}
 		}
 		for i, p := range stripped {
-			if t.findStripped(&q, stripped[i:i+1]) != nil && !found.owns(p, q.only) {
+			if t.findStripped(&l, stripped[i:i+1]) != nil && !found.owns(p, l.only) {
 				return true
 			}
 		}
@@ -164,7 +164,7 @@ func (p *Pattern) owns(path string, other *Pattern) bool {
 // more general route. For example, a route for ?wc-api=paypal is a special case of one for
 // any wc-api value. The request must also have only one value for each query field that
 // wider tests, so that the app cannot pick another.
-func (t *Table[R]) isException(q *lookup, route int, wider *entry[R]) bool {
+func (t *Table[R]) isException(l *lookup, route int, wider *entry[R]) bool {
 	accepts := func(c *Condition) bool {
 		return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
 			return e.number == route && slices.ContainsFunc(e.Match, func(own Condition) bool {
@@ -172,19 +172,19 @@ func (t *Table[R]) isException(q *lookup, route int, wider *entry[R]) bool {
 			})
 		})
 	}
-	return !slices.ContainsFunc(wider.Match, func(c Condition) bool { return c.Query != "" && !(accepts(&c) && q.hasSingleValue(c.Query)) })
+	return !slices.ContainsFunc(wider.Match, func(c Condition) bool { return c.Query != "" && !(accepts(&c) && l.hasSingleValue(c.Query)) })
 }
 
 // hasSingleValue reports whether all values of a field in the path and query normalize to
 // the same value.
-func (q *lookup) hasSingleValue(name string) bool {
+func (l *lookup) hasSingleValue(name string) bool {
 	var values []string
-	for _, field := range q.implied {
+	for _, field := range l.implied {
 		if field[0] == name {
 			values = append(values, field[1])
 		}
 	}
-	for field := range fieldsOf(q.query) {
+	for field := range fieldsOf(l.query) {
 		if given, value, _ := strings.Cut(field, "="); delivery.NamesOverlap(delivery.PHPName(decodeField(given)), delivery.PHPName(name)) {
 			values = append(values, decodeField(value))
 		}

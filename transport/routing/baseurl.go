@@ -9,8 +9,8 @@ import "strings"
 // For an app in /shop, /shop/index.php/hook means /shop/hook. If the web server sends every
 // path to an entry script in a subdirectory, Symfony removes as many bytes as that script's
 // path has, without comparing them. /other/index.php/hook can then mean /hook.
-func (t *Table[R]) findWithoutBase(q *lookup, p string, end int) (found *entry[R]) {
-	defer q.endGuess(q.guess(q.barePage(0)))
+func (t *Table[R]) findWithoutBase(l *lookup, p string, end int) (found *entry[R]) {
+	defer l.endGuess(l.guess(l.barePage(0)))
 	name := strings.LastIndexByte(p[:end], '/')
 	if index := strings.LastIndex(p[:end], "index."); index >= 0 {
 		name = index // the script name may have a prefix, as in /xindex.php
@@ -23,7 +23,7 @@ func (t *Table[R]) findWithoutBase(q *lookup, p string, end int) (found *entry[R
 	best := ""
 	for _, e := range t.entries {
 		routePath := e.Path
-		if routePath == "/" || q.skips(&e.Pattern) {
+		if routePath == "/" || l.skips(&e.Pattern) {
 			continue
 		}
 		folder, rest, p, after := folder, rest, p, p[end:]
@@ -41,7 +41,7 @@ func (t *Table[R]) findWithoutBase(q *lookup, p string, end int) (found *entry[R
 		if e.Prefix {
 			fits = straddles(routePath, folder, rest)
 		}
-		if fits && len(routePath) > len(best) && q.score(e.Match) > 0 {
+		if fits && len(routePath) > len(best) && l.score(e.Match) > 0 {
 			found, best = e, routePath
 		}
 	}
@@ -105,18 +105,18 @@ func (t *Table[R]) strippedPaths(raw string) (all []string) {
 
 // findStripped finds the route for any of the paths that may remain after Symfony removes
 // the entry script's path from a URL.
-func (t *Table[R]) findStripped(q *lookup, stripped []string) (e *entry[R]) {
-	if len(stripped) > 1 && len(q.Target) > shortTarget {
-		q.known = map[*Condition]int{}
+func (t *Table[R]) findStripped(l *lookup, stripped []string) (e *entry[R]) {
+	if len(stripped) > 1 && len(l.Target) > shortTarget {
+		l.known = map[*Condition]int{}
 	}
-	defer q.endGuess(q.guess(q.barePage(0)))
-	q.stripped = true
+	defer l.endGuess(l.guess(l.barePage(0)))
+	l.stripped = true
 	for i := 0; e == nil && i < len(stripped); i++ {
-		e = t.findExact(q, stripped[i])
+		e = t.findExact(l, stripped[i])
 		if e == nil {
-			e = t.findByPrefix(q, stripped[i])
+			e = t.findByPrefix(l, stripped[i])
 		}
 	}
-	q.stripped = false
+	l.stripped = false
 	return e
 }

@@ -34,9 +34,9 @@ func (p *Pattern) SameURL(other *Pattern) bool {
 func (p *Pattern) QueryRank(r Request) int {
 	best := noMatch
 	for _, target := range append(OriginalURLs(r.Header), r.Target) {
-		q := lookup{Request: r}
-		q.path, q.query = cutTarget(target)
-		best = max(best, q.score(p.Query))
+		l := lookup{Request: r}
+		l.path, l.query = cutTarget(target)
+		best = max(best, l.score(p.Query))
 	}
 	switch {
 	case len(p.Query) == 0:

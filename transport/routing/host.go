@@ -37,12 +37,12 @@ func (p *Pattern) distanceTo(host string) distance {
 // nearest returns the first entry that search finds. It searches the routes for the
 // request's host first, then adds the routes for any host, and finally those for other
 // hosts.
-func (t *Table[R]) nearest(q *lookup, search func() *entry[R]) *entry[R] {
+func (t *Table[R]) nearest(l *lookup, search func() *entry[R]) *entry[R] {
 	if !t.usesHost {
 		return search()
 	}
-	for q.reach = sameHost; q.reach <= otherHost; q.reach++ {
-		q.implied = nil
+	for l.reach = sameHost; l.reach <= otherHost; l.reach++ {
+		l.implied = nil
 		if e := search(); e != nil {
 			return e
 		}
@@ -53,23 +53,23 @@ func (t *Table[R]) nearest(q *lookup, search func() *entry[R]) *entry[R] {
 // rivalOnOtherHost reports whether a request that matches found, a route for any host, also
 // matches a protected route that only other hosts have. The web server may send the request
 // to one of those sites.
-func (t *Table[R]) rivalOnOtherHost(q lookup, found *entry[R], protected func(R) bool) bool {
+func (t *Table[R]) rivalOnOtherHost(l lookup, found *entry[R], protected func(R) bool) bool {
 	if !t.usesHost || len(found.Hosts) > 0 {
 		return false
 	}
 	return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
 		replaces := func(own *entry[R]) bool {
-			return own.ServesHost(q.Host) && own.Path == e.Path && own.Prefix == e.Prefix && reflect.DeepEqual(own.Match, e.Match)
+			return own.ServesHost(l.Host) && own.Path == e.Path && own.Prefix == e.Prefix && reflect.DeepEqual(own.Match, e.Match)
 		}
 		if !protected(e.route) || slices.ContainsFunc(t.entries, replaces) {
 			return false
 		}
-		alone := q
+		alone := l
 		alone.only = &e.Pattern
 		alone.reach = otherHost
-		if p, ok := plain(q.path); ok && len(e.Match) == 0 && found.owns(p, &e.Pattern) {
+		if p, ok := plain(l.path); ok && len(e.Match) == 0 && found.owns(p, &e.Pattern) {
 			// The path is clearly found's own, so only the query can select e.
-			return q.query != "" && t.findInQuery(&alone, p, func(*entry[R]) bool { return true }) != nil
+			return l.query != "" && t.findInQuery(&alone, p, func(*entry[R]) bool { return true }) != nil
 		}
 		return t.findTarget(&alone) != nil
 	})

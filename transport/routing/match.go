@@ -45,50 +45,50 @@ type lookup struct {
 	canonical string             // canonical path of the target, computed on first use
 }
 
-func (q *lookup) skips(p *Pattern) bool {
+func (l *lookup) skips(p *Pattern) bool {
 	switch {
-	case q.only != nil && q.only != p:
+	case l.only != nil && l.only != p:
 		return true
-	case q.stripped && p.NoBaseStripping:
+	case l.stripped && p.NoBaseStripping:
 		return true
-	case q.guessing && !p.EventsByGET:
+	case l.guessing && !p.EventsByGET:
 		return true
 	}
-	return p.distanceTo(q.Host) > q.reach
+	return p.distanceTo(l.Host) > l.reach
 }
 
 // score returns how well the request satisfies all of the conditions: noMatch, possibleMatch
 // or exactMatch. The condition that matches worst decides.
-func (q *lookup) score(all []Condition) int {
+func (l *lookup) score(all []Condition) int {
 	worst := exactMatch
 	for i := range all {
-		worst = min(worst, q.scoreOne(&all[i]))
+		worst = min(worst, l.scoreOne(&all[i]))
 	}
 	return worst
 }
 
-func (q *lookup) scoreOne(c *Condition) int {
-	score, known := q.known[c]
+func (l *lookup) scoreOne(c *Condition) int {
+	score, known := l.known[c]
 	if !known {
-		score = q.inRequest(c)
-		if q.known != nil {
-			q.known[c] = score
+		score = l.inRequest(c)
+		if l.known != nil {
+			l.known[c] = score
 		}
 	}
-	return max(score, c.inImplied(q.implied))
+	return max(score, c.inImplied(l.implied))
 }
 
-func (q *lookup) inRequest(c *Condition) int {
+func (l *lookup) inRequest(c *Condition) int {
 	switch {
 	case c.Query != "":
-		return max(c.inQuery(q.query), c.inPath(q.path))
+		return max(c.inQuery(l.query), c.inPath(l.path))
 	case c.Header != "":
-		return c.inHeader(q.Header)
+		return c.inHeader(l.Header)
 	}
-	if slices.Contains(c.Methods, q.Method) {
+	if slices.Contains(c.Methods, l.Method) {
 		return exactMatch
 	}
-	if overridden(q) {
+	if overridden(l) {
 		return possibleMatch
 	}
 	return noMatch
@@ -265,16 +265,16 @@ func lower(c byte) byte {
 
 // overridden reports whether the request may override its method through a header, query
 // field or form field.
-func overridden(q *lookup) bool {
-	for name := range q.Header {
+func overridden(l *lookup) bool {
+	for name := range l.Header {
 		if folded := strings.ToLower(name); strings.Contains(folded, "method") && !strings.HasPrefix(folded, "access-control-") {
 			return true
 		}
 	}
-	if strings.Contains(unescapeAll(q.query), "method") {
+	if strings.Contains(unescapeAll(l.query), "method") {
 		return true
 	}
-	return q.Method == http.MethodPost && isForm(q.Header)
+	return l.Method == http.MethodPost && isForm(l.Header)
 }
 
 // isForm reports whether PHP would parse the request body as a form.

@@ -13,21 +13,21 @@ import (
 // guess tells the lookup whether the request is unlikely to be a webhook, because it looks
 // like a visit to an ordinary page. If unlikely is true, only routes that receive events by
 // GET can match. Pass the result to endGuess to restore the previous setting.
-func (q *lookup) guess(unlikely bool) (before bool) {
-	before = q.guessing
-	q.guessing = before || unlikely
+func (l *lookup) guess(unlikely bool) (before bool) {
+	before = l.guessing
+	l.guessing = before || unlikely
 	return before
 }
 
-func (q *lookup) endGuess(before bool) { q.guessing = before }
+func (l *lookup) endGuess(before bool) { l.guessing = before }
 
 // barePage reports whether the request looks like a visit to a page and has at most n query
 // fields, not counting decorations.
-func (q *lookup) barePage(n int) bool {
-	if !q.PageView || len(q.query) > maxPageQuery {
+func (l *lookup) barePage(n int) bool {
+	if !l.PageView || len(l.query) > maxPageQuery {
 		return false
 	}
-	for field := range fieldsOf(q.query) {
+	for field := range fieldsOf(l.query) {
 		name, _, _ := strings.Cut(field, "=")
 		if !strings.HasPrefix(name, "utm_") && !slices.Contains(decorations, name) {
 			n--
@@ -46,23 +46,23 @@ var decorations = []string{"", "v", "ver", "gclid", "fbclid", "page", "per_page"
 // mentionsPath reports whether the request is a page view whose query contains the path p
 // only as data, as in /login?next=/webhook. front is true if the request is for the app's
 // entry script, which may route by the query.
-func (q *lookup) mentionsPath(field, p string, front bool) bool {
+func (l *lookup) mentionsPath(field, p string, front bool) bool {
 	switch {
-	case !q.PageView:
+	case !l.PageView:
 		return false
 	case !slices.Contains(queryPaths, field):
 		return true
 	case field == "q", field == "s": // usually a search
-		return !front || strings.Count(p, "/") < 2 || q.barePage(1)
+		return !front || strings.Count(p, "/") < 2 || l.barePage(1)
 	}
-	return !front && q.barePage(1)
+	return !front && l.barePage(1)
 }
 
 // HasQuery reports whether a raw target meets the pattern's conditions on the query.
 func (p *Pattern) HasQuery(target string) bool {
-	var q lookup
-	q.path, q.query = cutTarget(target)
-	return q.score(p.Match) > noMatch
+	var l lookup
+	l.path, l.query = cutTarget(target)
+	return l.score(p.Match) > noMatch
 }
 
 // continuesWord reports whether path p continues the last word of a prefix, as /webhooks-guide

@@ -16,14 +16,14 @@ var pathMarkers = map[string]string{
 
 // addImpliedFields records the values that an app could derive from paths for the named
 // query fields. For example, /wc-api/x implies wc-api=x.
-func (q *lookup) addImpliedFields(names, paths []string) {
+func (l *lookup) addImpliedFields(names, paths []string) {
 	for _, name := range names {
 		for _, p := range paths {
-			q.addImplied(name, p)
+			l.addImplied(name, p)
 		}
 		fromWordPress := name == "wc-api" || name == "rest_route"
-		if fromWordPress && q.unpredictablePath() {
-			q.implied = append(q.implied, [2]string{name, anyValue})
+		if fromWordPress && l.unpredictablePath() {
+			l.implied = append(l.implied, [2]string{name, anyValue})
 		}
 	}
 }
@@ -40,11 +40,11 @@ const anyValue = "%"
 // handler WordPress would run: it has a fragment, or has ".." together with a control
 // character or '<'. Browsers never send such paths. WordPress routes by the raw path,
 // removes PATH_INFO wherever that occurs, and ends names at a newline or HTML tag.
-func (q *lookup) unpredictablePath() bool {
-	if raw, _, _ := strings.Cut(q.Target, "?"); strings.Contains(raw, "#") {
+func (l *lookup) unpredictablePath() bool {
+	if raw, _, _ := strings.Cut(l.Target, "?"); strings.Contains(raw, "#") {
 		return true
 	}
-	p := unescapeAll(q.path)
+	p := unescapeAll(l.path)
 	mayBeRemoved := func(r rune) bool { return r < ' ' || r == '<' }
 	return strings.Contains(p, "..") && strings.ContainsFunc(p, mayBeRemoved)
 }
@@ -52,11 +52,11 @@ func (q *lookup) unpredictablePath() bool {
 // addImplied records the values that an app could derive from path p for one query field.
 // Text such as "wc-api/" counts anywhere in p: WordPress accepts /shop/wc-api/X and
 // /shopwc-api/X, and PrestaShop and Craft add a language prefix.
-func (q *lookup) addImplied(name, p string) {
+func (l *lookup) addImplied(name, p string) {
 	marker := pathMarkers[name]
 	for at, n := strings.Index(p, marker), 0; at >= 0; n++ {
 		if n == maxImplied {
-			q.implied = append(q.implied, [2]string{name, anyValue})
+			l.implied = append(l.implied, [2]string{name, anyValue})
 			break
 		}
 		value := p[at+len(marker):]
@@ -69,7 +69,7 @@ func (q *lookup) addImplied(name, p string) {
 			_, value, _ = strings.Cut(value, "/")
 			value, _, _ = strings.Cut(value, "/")
 		}
-		q.implied = append(q.implied, [2]string{name, value})
+		l.implied = append(l.implied, [2]string{name, value})
 		next := strings.Index(p[at+1:], marker)
 		if next < 0 {
 			break

@@ -21,19 +21,19 @@ const shortTarget = 128
 
 // findInQuery finds the route for a path inside the query, as used by CodeIgniter
 // (/?/stripe/webhook), Yii (?r=), ThinkPHP (?s=), Drupal (?q=) and OpenCart (?route=).
-func (t *Table[R]) findInQuery(q *lookup, p string, wanted func(*entry[R]) bool) *entry[R] {
+func (t *Table[R]) findInQuery(l *lookup, p string, wanted func(*entry[R]) bool) *entry[R] {
 	front := p == "/"
 	if !front && t.single {
 		front = isFrontController(p)
 	}
-	if !(t.single && front) && !mayContainPath(q.query) {
+	if !(t.single && front) && !mayContainPath(l.query) {
 		return nil
 	}
-	if len(q.Target) > shortTarget {
-		q.known = map[*Condition]int{}
+	if len(l.Target) > shortTarget {
+		l.known = map[*Condition]int{}
 	}
 	atFront := front || isFrontController(p)
-	for field := range fieldsOf(q.query) {
+	for field := range fieldsOf(l.query) {
 		name, value, _ := strings.Cut(field, "=")
 		for i, text := range []string{value, name} {
 			if text == "" {
@@ -54,9 +54,9 @@ func (t *Table[R]) findInQuery(q *lookup, p string, wanted func(*entry[R]) bool)
 			if i == 1 {
 				name = "" // the name itself is the path
 			}
-			before := q.guess(q.mentionsPath(strings.TrimLeft(decodeField(name), " "), c, atFront))
-			byPath, byPrefix := t.findPath(q, c), t.findByPrefix(q, c)
-			q.endGuess(before)
+			before := l.guess(l.mentionsPath(strings.TrimLeft(decodeField(name), " "), c, atFront))
+			byPath, byPrefix := t.findPath(l, c), t.findByPrefix(l, c)
+			l.endGuess(before)
 			if byPath != nil && wanted(byPath) {
 				return byPath
 			}

@@ -163,137 +163,137 @@ func (t *Table[R]) All() []R { return t.routes }
 // Find returns the route that matches r. If no route for r.Host matches, it may return a
 // route for another host. See [Pattern.ServesHost].
 func (t *Table[R]) Find(r Request) (route R, ok bool) {
-	q := lookup{Request: r}
-	q.path, q.query = cutTarget(r.Target)
-	if e := t.find(&q); e != nil {
+	l := lookup{Request: r}
+	l.path, l.query = cutTarget(r.Target)
+	if e := t.find(&l); e != nil {
 		return e.route, true
 	}
 	return route, false
 }
 
-func (t *Table[R]) find(q *lookup) *entry[R] {
-	return t.nearest(q, func() *entry[R] { return t.findTarget(q) })
+func (t *Table[R]) find(l *lookup) *entry[R] {
+	return t.nearest(l, func() *entry[R] { return t.findTarget(l) })
 }
 
-func (t *Table[R]) findTarget(q *lookup) *entry[R] {
-	one, isPlain := plain(q.path)
+func (t *Table[R]) findTarget(l *lookup) *entry[R] {
+	one, isPlain := plain(l.path)
 	var all []string
 	if !isPlain {
-		all = interpretations(q.path)
+		all = interpretations(l.path)
 		one = all[0]
 		all = all[1:]
 	}
-	e := t.findPath(q, one)
+	e := t.findPath(l, one)
 	for i := 0; e == nil && i < len(all); i++ {
-		e = t.findPath(q, all[i])
+		e = t.findPath(l, all[i])
 	}
-	if e == nil && q.query != "" && !q.byPath {
-		e = t.findInQuery(q, one, func(*entry[R]) bool { return true })
+	if e == nil && l.query != "" && !l.byPath {
+		e = t.findInQuery(l, one, func(*entry[R]) bool { return true })
 	}
 	if e != nil {
 		return e
 	}
 	if len(t.impliedFields) > 0 {
-		q.addImpliedFields(t.impliedFields, append([]string{one}, all...))
+		l.addImpliedFields(t.impliedFields, append([]string{one}, all...))
 	}
-	e = t.findByPrefix(q, one)
+	e = t.findByPrefix(l, one)
 	if e == nil {
-		e = bestMatch(q, t.siteWide)
+		e = bestMatch(l, t.siteWide)
 	}
 	for i := 0; e == nil && i < len(all); i++ {
-		e = t.findByPrefix(q, all[i])
+		e = t.findByPrefix(l, all[i])
 	}
 	if e == nil {
-		e = t.findStripped(q, t.strippedPaths(q.path))
+		e = t.findStripped(l, t.strippedPaths(l.path))
 	}
 	return e
 }
 
 // findPath finds the route for p, allowing for an added script name, extension or document
 // root.
-func (t *Table[R]) findPath(q *lookup, p string) *entry[R] {
-	if e := t.findExact(q, p); e != nil {
+func (t *Table[R]) findPath(l *lookup, p string) *entry[R] {
+	if e := t.findExact(l, p); e != nil {
 		return e
 	}
 	dotted := strings.IndexByte(p, '.') >= 0
 	if dotted {
-		if e := t.findWithoutExtension(q, p); e != nil {
+		if e := t.findWithoutExtension(l, p); e != nil {
 			return e
 		}
 		if end := scriptEnd(p, 0); end > 0 && end < len(p) {
-			e := t.findAfterScript(q, p, end)
+			e := t.findAfterScript(l, p, end)
 			if rest, ok := cutDocumentRoot(p); ok && e == nil {
-				e = t.findAfterScript(q, rest, end-len(p)+len(rest))
+				e = t.findAfterScript(l, rest, end-len(p)+len(rest))
 			}
 			return e
 		}
-	} else if e := t.findByIndex(q, p); e != nil {
+	} else if e := t.findByIndex(l, p); e != nil {
 		return e
 	}
 	rest, ok := cutDocumentRoot(p)
 	if !ok {
 		return nil
 	}
-	if e := t.findExact(q, rest); e != nil || !dotted {
+	if e := t.findExact(l, rest); e != nil || !dotted {
 		return e
 	}
-	return t.findWithoutExtension(q, rest)
+	return t.findWithoutExtension(l, rest)
 }
 
 // findExact looks p up without further normalization.
-func (t *Table[R]) findExact(q *lookup, p string) *entry[R] {
-	if e := bestMatch(q, t.exact[p]); e != nil {
+func (t *Table[R]) findExact(l *lookup, p string) *entry[R] {
+	if e := bestMatch(l, t.exact[p]); e != nil {
 		return e
 	}
 	if len(t.byAlias) > 0 {
-		if e := bestMatch(q, t.byAlias[p]); e != nil {
+		if e := bestMatch(l, t.byAlias[p]); e != nil {
 			return e
 		}
 	}
 	if len(t.folded) > 0 {
-		return bestMatch(q, t.folded[strings.ToLower(p)])
+		return bestMatch(l, t.folded[strings.ToLower(p)])
 	}
 	return nil
 }
 
 // bestMatch returns the entry whose conditions match best, or nil if none match.
-func bestMatch[R any](q *lookup, entries []*entry[R]) (best *entry[R]) {
+func bestMatch[R any](l *lookup, entries []*entry[R]) (best *entry[R]) {
 	bestScore := 0
 	for _, e := range entries {
-		best, bestScore = better(q, best, bestScore, e)
+		best, bestScore = better(l, best, bestScore, e)
 	}
 	return best
 }
 
 // findWithoutExtension finds the route for p after removing extensions, as in /hook.php or
 // Rails's /hook.json, or an index file name.
-func (t *Table[R]) findWithoutExtension(q *lookup, p string) *entry[R] {
-	defer q.endGuess(q.guess(q.barePage(0) && scriptEnd(p, 0) != len(p)))
+func (t *Table[R]) findWithoutExtension(l *lookup, p string) *entry[R] {
+	defer l.endGuess(l.guess(l.barePage(0) && scriptEnd(p, 0) != len(p)))
 	for range 4 {
 		bare, ok := withoutExtension(p)
 		if !ok {
 			break
 		}
-		if e := t.findExact(q, bare); e != nil {
+		if e := t.findExact(l, bare); e != nil {
 			return e
 		}
 		p = bare
 	}
-	return t.findByIndex(q, p)
+	return t.findByIndex(l, p)
 }
 
 // findByIndex finds the route of the directory whose index file is p.
-func (t *Table[R]) findByIndex(q *lookup, p string) *entry[R] {
+func (t *Table[R]) findByIndex(l *lookup, p string) *entry[R] {
 	dir, ok := folderOfIndex(p)
 	if !ok && !isRootFrontController(p) {
 		return nil
 	}
-	return t.findExact(q, dir)
+	return t.findExact(l, dir)
 }
 
 // findAfterScript finds the route for a path that continues after a script name, which ends
 // at p[end]. For /shop/index.php/hook, it tries the script itself, /shop/hook and /hook.
-func (t *Table[R]) findAfterScript(q *lookup, p string, end int) *entry[R] {
+func (t *Table[R]) findAfterScript(l *lookup, p string, end int) *entry[R] {
 	last := end
 	for next := end; next > 0 && next < len(p); next = scriptEnd(p, next) {
 		last = next
@@ -302,38 +302,38 @@ func (t *Table[R]) findAfterScript(q *lookup, p string, end int) *entry[R] {
 	digits := len(strings.TrimRight(p[:end], "3456789"))
 	for _, end := range slices.Compact([]int{end, last, digits}) {
 		if p[end] == '/' {
-			if e := t.findExact(q, p[:end]); e != nil {
+			if e := t.findExact(l, p[:end]); e != nil {
 				return e
 			}
-			if e := t.findWithoutExtension(q, p[:end]); e != nil {
+			if e := t.findWithoutExtension(l, p[:end]); e != nil {
 				return e
 			}
 		}
 		rest := path.Clean("/" + strings.TrimLeft(p[end:], "/"))
 		for _, c := range []string{path.Clean(path.Dir(p[:end]) + rest), rest} {
-			if e := t.findExact(q, c); e != nil {
+			if e := t.findExact(l, c); e != nil {
 				return e
 			}
-			if e := t.findWithoutExtension(q, c); e != nil {
+			if e := t.findWithoutExtension(l, c); e != nil {
 				return e
 			}
-			if e := t.findByPrefix(q, c); e != nil {
+			if e := t.findByPrefix(l, c); e != nil {
 				return e
 			}
 		}
 	}
-	return t.findWithoutBase(q, p, last)
+	return t.findWithoutBase(l, p, last)
 }
 
 // findByPrefix finds the route with the longest prefix that matches p.
-func (t *Table[R]) findByPrefix(q *lookup, p string) (best *entry[R]) {
+func (t *Table[R]) findByPrefix(l *lookup, p string) (best *entry[R]) {
 	lower := ""
 	bestScore := 0
 	for _, e := range t.prefix {
 		if best != nil && len(e.Path) < len(best.Path) {
 			break
 		}
-		if q.skips(&e.Pattern) {
+		if l.skips(&e.Pattern) {
 			continue
 		}
 		routePath, p := e.Path, p
@@ -343,23 +343,23 @@ func (t *Table[R]) findByPrefix(q *lookup, p string) (best *entry[R]) {
 			}
 			routePath, p = strings.ToLower(routePath), lower
 		}
-		if continuesWord(p, routePath) && q.barePage(0) && !e.EventsByGET {
+		if continuesWord(p, routePath) && l.barePage(0) && !e.EventsByGET {
 			continue
 		}
 		if matchesPrefix(p, routePath) {
-			best, bestScore = better(q, best, bestScore, e)
+			best, bestScore = better(l, best, bestScore, e)
 		}
 	}
 	return best
 }
 
 // better returns whichever of best and e matches better, and its score.
-func better[R any](q *lookup, best *entry[R], bestScore int, e *entry[R]) (*entry[R], int) {
-	if q.skips(&e.Pattern) {
+func better[R any](l *lookup, best *entry[R], bestScore int, e *entry[R]) (*entry[R], int) {
+	if l.skips(&e.Pattern) {
 		return best, bestScore
 	}
-	score := q.score(e.Match)
-	deeper := best != nil && score == bestScore && e.depthIn(q) > best.depthIn(q)
+	score := l.score(e.Match)
+	deeper := best != nil && score == bestScore && e.depthIn(l) > best.depthIn(l)
 	if score > bestScore || deeper {
 		return e, score
 	}
@@ -368,15 +368,15 @@ func better[R any](q *lookup, best *entry[R], bestScore int, e *entry[R]) (*entr
 
 // depthIn ranks patterns that match equally well but belong to apps in different directories
 // of one host. The deepest directory that contains the request's path ranks highest.
-func (p *Pattern) depthIn(q *lookup) int {
+func (p *Pattern) depthIn(l *lookup) int {
 	folder := p.Folder()
 	if folder == "" {
 		return 0
 	}
-	if q.canonical == "" {
-		q.canonical = Canonical(q.Target) + "/"
+	if l.canonical == "" {
+		l.canonical = Canonical(l.Target) + "/"
 	}
-	if !strings.HasPrefix(q.canonical, folder+"/") {
+	if !strings.HasPrefix(l.canonical, folder+"/") {
 		return -1
 	}
 	return len(folder)

@@ -28,13 +28,13 @@ func (p *Pattern) Variants(methods []string) (all []Variant) {
 	for _, target := range p.candidates() {
 		inFolder := strings.TrimPrefix(target, escaped(p.Folder()))
 		bare := strings.TrimSuffix(inFolder, p.query(""))
-		s := Variant{Target: target, Matched: p.Matches(methods, target), Common: slices.Contains(sure, bare)}
+		v := Variant{Target: target, Matched: p.Matches(methods, target), Common: slices.Contains(sure, bare)}
 		front, _, hasQuery := strings.Cut(target, "?")
 		atRoot := front == "/" || front == "/index.php"
-		if hasQuery && !s.Common && atRoot {
-			s.Control = front + "?oncegate-probe=oncegate-probe"
+		if hasQuery && !v.Common && atRoot {
+			v.Control = front + "?oncegate-probe=oncegate-probe"
 		}
-		all = append(all, s)
+		all = append(all, v)
 	}
 	return all
 }

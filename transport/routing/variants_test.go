@@ -16,14 +16,14 @@ func TestVariantsMatchPattern(t *testing.T) {
 		{Path: "/wc-api/WC_Gateway_Paypal"}, {Path: "/wp-json/acme/v1/hook"}, {Path: "/module/paypal/webhook"}, {Path: "/actions/pay/hook"}, {Path: "/m", Match: []Condition{{Methods: []string{"PUT"}}, {Header: "X-Topic", In: []string{"a"}}}},
 	} {
 		matched, near := []string{p.Target()}, []string(nil)
-		for _, s := range p.Variants([]string{"POST", "PUT"}) {
+		for _, v := range p.Variants([]string{"POST", "PUT"}) {
 			switch {
-			case s.Matched:
-				matched = append(matched, s.Target)
-			case s.Common:
-				t.Errorf("%s does not match %s", s.Target, p.Path)
+			case v.Matched:
+				matched = append(matched, v.Target)
+			case v.Common:
+				t.Errorf("%s does not match %s", v.Target, p.Path)
 			default:
-				near = append(near, s.Target)
+				near = append(near, v.Target)
 			}
 		}
 		if len(matched) < 4 || p.Path == "/stripe/webhook" && len(near) != 2 {
@@ -73,9 +73,9 @@ func FuzzVariants(f *testing.F) {
 		if query != "" {
 			p.Match = []Condition{{Query: query}}
 		}
-		for _, s := range append(p.Variants([]string{"POST"}), Variant{Target: p.Target()}) {
-			if !strings.HasPrefix(s.Target, "/") {
-				t.Errorf("variant = %q, want a leading slash", s.Target)
+		for _, v := range append(p.Variants([]string{"POST"}), Variant{Target: p.Target()}) {
+			if !strings.HasPrefix(v.Target, "/") {
+				t.Errorf("variant = %q, want a leading slash", v.Target)
 			}
 		}
 		if _, ok := tableOf(p).Find(requestFor(&p, p.Target())); !ok && query == "" {

@@ -111,23 +111,23 @@ func (l Laravel) Webhooks(ctx context.Context, presets []*provider.Preset) (hook
 		if !r.isWebhook() && !r.mayBeWebhook(presets) {
 			continue
 		}
-		h := Webhook{Path: optional.ReplaceAllString(r.path(), ""), Optional: optional.FindString(r.path()), Source: r.handler()}
-		h.Uncertain = !r.isWebhook()
+		w := Webhook{Path: optional.ReplaceAllString(r.path(), ""), Optional: optional.FindString(r.path()), Source: r.handler()}
+		w.Uncertain = !r.isWebhook()
 		for _, p := range packs {
 			if strings.HasPrefix(r.handler(), p.namespace) {
-				h.Provider = p.provider
-				h.Source = p.name
+				w.Provider = p.provider
+				w.Source = p.name
 			}
 		}
-		h.Provider = cmp.Or(h.Provider, providerIn(r.names(), presets))
-		if prefix, _ := Prefix(h.Path); prefix != "" {
-			h.SharesPrefix = slices.ContainsFunc(routes, func(other route) bool {
+		w.Provider = cmp.Or(w.Provider, providerIn(r.names(), presets))
+		if prefix, _ := Prefix(w.Path); prefix != "" {
+			w.SharesPrefix = slices.ContainsFunc(routes, func(other route) bool {
 				same := other.Pattern == r.Pattern && slices.Equal(other.Verbs, r.Verbs)
 				return !same && strings.HasPrefix("/"+other.Pattern+"/", prefix)
 			})
 		}
-		h.useWebhookClient(r.Name, entries, presets)
-		hooks = append(hooks, h)
+		w.useWebhookClient(r.Name, entries, presets)
+		hooks = append(hooks, w)
 	}
 	return hooks, err
 }

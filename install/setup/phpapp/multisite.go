@@ -65,12 +65,12 @@ func Sites(ctx context.Context, php PHP, root, host string) (sites []Site, err e
 // duplicates.
 func PerSite(hooks []Webhook, sites []Site) (all []Webhook) {
 	for _, site := range sites {
-		for _, h := range hooks {
-			if h.Plugin == "" || slices.Contains(site.Plugins, h.Plugin) {
-				h.Site = site.ID
-				h.Hosts = site.hosts(sites)
-				h.Path = strings.TrimSuffix(site.Path, "/") + h.Path
-				all = append(all, h)
+		for _, w := range hooks {
+			if w.Plugin == "" || slices.Contains(site.Plugins, w.Plugin) {
+				w.Site = site.ID
+				w.Hosts = site.hosts(sites)
+				w.Path = strings.TrimSuffix(site.Path, "/") + w.Path
+				all = append(all, w)
 			}
 		}
 	}

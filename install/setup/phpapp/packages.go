@@ -134,7 +134,7 @@ func otherGateways(folders []string, known []Webhook) (hooks []Webhook) {
 		// An unreadable plugin should not prevent the setup of the known ones.
 		_ = eachSource(folder, func(name, text string) {
 			plugin, _, _ := strings.Cut(name, "/")
-			if plugin == "woocommerce" || slices.ContainsFunc(known, func(h Webhook) bool { return h.Plugin == plugin }) {
+			if plugin == "woocommerce" || slices.ContainsFunc(known, func(w Webhook) bool { return w.Plugin == plugin }) {
 				return
 			}
 			for _, match := range wooCommerceHandler.FindAllStringSubmatch(text, -1) {

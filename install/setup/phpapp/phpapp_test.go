@@ -29,8 +29,8 @@ func folder(t *testing.T, files map[string]string) string {
 func wantHooks(t *testing.T, hooks []Webhook, want ...string) {
 	t.Helper()
 	var got []string
-	for _, h := range hooks {
-		got = append(got, h.Provider+"="+h.Path+h.Optional)
+	for _, w := range hooks {
+		got = append(got, w.Provider+"="+w.Path+w.Optional)
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)

@@ -41,9 +41,9 @@ func (l Laravel) webhookClientEntries(ctx context.Context, routes []route) (entr
 	return slices.DeleteFunc(entries, func(e webhookClientEntry) bool { return !header.MatchString(e.Header) }), nil
 }
 
-// useWebhookClient fills in how h is signed, using the entry of config/webhook-client.php that
+// useWebhookClient fills in how w is signed, using the entry of config/webhook-client.php that
 // belongs to the Laravel route routeName. It does nothing if there is no such entry.
-func (h *Webhook) useWebhookClient(routeName string, entries []webhookClientEntry, presets []*provider.Preset) {
+func (w *Webhook) useWebhookClient(routeName string, entries []webhookClientEntry, presets []*provider.Preset) {
 	_, name, _ := strings.Cut(routeName, webhookClient+"-")
 	i := slices.IndexFunc(entries, func(e webhookClientEntry) bool { return e.Name == name })
 	if i < 0 {
@@ -54,17 +54,17 @@ func (h *Webhook) useWebhookClient(routeName string, entries []webhookClientEntr
 	if i < 0 || name == "" {
 		return
 	}
-	h.SecretDigest = entries[i].Digest
+	w.SecretDigest = entries[i].Digest
 	usesHeader := func(s verify.Spec) bool {
 		return slices.ContainsFunc(s.Header, func(header string) bool { return strings.EqualFold(header, entries[i].Header) })
 	}
-	// h.Provider was guessed from the Laravel route. Keep the guess only if that provider sends
+	// w.Provider was guessed from the Laravel route. Keep the guess only if that provider sends
 	// its signature in the header that the app checks.
 	if !slices.ContainsFunc(presets, func(p *provider.Preset) bool {
-		return p.Name == h.Provider && slices.ContainsFunc(p.Verify, usesHeader)
+		return p.Name == w.Provider && slices.ContainsFunc(p.Verify, usesHeader)
 	}) {
-		h.Provider = webhookClient
-		h.SignatureHeader = entries[i].Header
+		w.Provider = webhookClient
+		w.SignatureHeader = entries[i].Header
 	}
 }
 

@@ -122,10 +122,10 @@ type Process struct {
 }
 
 // Freezable returns a new Process, which is thawed when the test ends.
-func (r *Fixture) Freezable() *Process {
-	p := &Process{Store: &FaultyStore{Store: r.Store.Sibling()}}
-	p.Gate = r.Gate(frozenStore{p})
-	r.T.Cleanup(p.Thaw)
+func (f *Fixture) Freezable() *Process {
+	p := &Process{Store: &FaultyStore{Store: f.Store.Sibling()}}
+	p.Gate = f.Gate(frozenStore{p})
+	f.T.Cleanup(p.Thaw)
 	return p
 }
 

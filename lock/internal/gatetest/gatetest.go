@@ -43,15 +43,15 @@ const Grace = 8 * time.Second
 
 // Gate returns a Gate that simulates another oncegate process. If a store is passed, the
 // Gate uses it instead of the shared store. Its attempts must end before the test does.
-func (r *Fixture) Gate(through ...lock.Store) *lock.Gate {
-	var store lock.Store = r.Store.Sibling()
+func (f *Fixture) Gate(through ...lock.Store) *lock.Gate {
+	var store lock.Store = f.Store.Sibling()
 	if len(through) > 0 {
 		store = through[0]
 	}
 	g := lock.NewGate(batcher.New(store, 2*time.Second), lock.Options{
-		StoreTimeout: 2 * time.Second, CacheSize: 1 << 20, Observe: r.Observe,
+		StoreTimeout: 2 * time.Second, CacheSize: 1 << 20, Observe: f.Observe,
 	})
-	r.T.Cleanup(func() {
+	f.T.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		_ = g.Close(ctx) // tests may leave writes unsaved
@@ -60,94 +60,94 @@ func (r *Fixture) Gate(through ...lock.Store) *lock.Gate {
 }
 
 // Observe counts e.
-func (r *Fixture) Observe(e lock.Event) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.events[e.Kind]++
+func (f *Fixture) Observe(e lock.Event) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.events[e.Kind]++
 }
 
 // Count returns how many events of one kind all Gates have reported.
-func (r *Fixture) Count(k lock.EventKind) int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.events[k]
+func (f *Fixture) Count(k lock.EventKind) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.events[k]
 }
 
 // Record reads an event's claim once all goroutines are idle, because a Gate may still be
 // writing after Begin has returned.
-func (r *Fixture) Record(id string) lock.Record {
-	r.T.Helper()
+func (f *Fixture) Record(id string) lock.Record {
+	f.T.Helper()
 	synctest.Wait()
-	records, err := r.Store.Read(context.Background(), []lock.Key{Item(id).Key})
+	records, err := f.Store.Read(context.Background(), []lock.Key{Item(id).Key})
 	if err != nil {
-		r.T.Fatal(err)
+		f.T.Fatal(err)
 	}
 	return records[0]
 }
 
 // WantState checks the state of an event's claim, and returns the claim.
-func (r *Fixture) WantState(id string, want lock.State) lock.Record {
-	r.T.Helper()
-	record := r.Record(id)
+func (f *Fixture) WantState(id string, want lock.State) lock.Record {
+	f.T.Helper()
+	record := f.Record(id)
 	if record.State != want {
-		r.T.Errorf("%s is %s, want %s", id, record.State, want)
+		f.T.Errorf("%s is %s, want %s", id, record.State, want)
 	}
 	return record
 }
 
 // Begin calls g.Begin, and ends the test unless the verdict is want.
-func (r *Fixture) Begin(g *lock.Gate, req *lock.Request, want lock.Verdict) lock.Decision {
-	r.T.Helper()
+func (f *Fixture) Begin(g *lock.Gate, req *lock.Request, want lock.Verdict) lock.Decision {
+	f.T.Helper()
 	d := g.Begin(context.Background(), req)
 	if d.Verdict != want {
 		if d.Attempt != nil {
 			d.Attempt.Suspend()
 		}
-		r.T.Fatalf("verdict %d, want %d (error %v)", d.Verdict, want, d.Err)
+		f.T.Fatalf("verdict %d, want %d (error %v)", d.Verdict, want, d.Err)
 	}
-	if d.Attempt != nil && r.Began != nil {
-		r.Began(d.Attempt)
+	if d.Attempt != nil && f.Began != nil {
+		f.Began(d.Attempt)
 	}
 	return d
 }
 
 // Run begins and starts an attempt. It waits through a grace period if necessary.
-func (r *Fixture) Run(g *lock.Gate, req *lock.Request) *lock.Attempt {
-	r.T.Helper()
+func (f *Fixture) Run(g *lock.Gate, req *lock.Request) *lock.Attempt {
+	f.T.Helper()
 	waits := *req
 	waits.Wait += Grace
-	attempt := r.Begin(g, &waits, lock.Run).Attempt
+	attempt := f.Begin(g, &waits, lock.Run).Attempt
 	if err := attempt.Start(); err != nil {
-		r.T.Fatalf("start: %v", err)
+		f.T.Fatalf("start: %v", err)
 	}
 	return attempt
 }
 
 // Replays checks that a delivery of the event receives a stored response with the given body.
-func (r *Fixture) Replays(g *lock.Gate, id, body string) {
-	r.T.Helper()
-	d := r.Begin(g, Request(id), lock.Replay)
+func (f *Fixture) Replays(g *lock.Gate, id, body string) {
+	f.T.Helper()
+	d := f.Begin(g, Request(id), lock.Replay)
 	if got := string(d.Response.Body); got != body {
-		r.T.Fatalf("replay of %q, want %q", got, body)
+		f.T.Fatalf("replay of %q, want %q", got, body)
 	}
 }
 
 // Accept stores an event in the inbox.
-func (r *Fixture) Accept(g *lock.Gate, id string) {
-	r.T.Helper()
+func (f *Fixture) Accept(g *lock.Gate, id string) {
+	f.T.Helper()
 	req := Request(id)
 	req.Request = func() []byte { return []byte(id) }
-	if d := inbox.New(g).Accept(r.T.Context(), req, inbox.AcceptOptions{}); d.Verdict != lock.Accepted {
-		r.T.Fatalf("%s is not stored: %v", id, d.Err)
+	if d := inbox.New(g).Accept(f.T.Context(), req, inbox.AcceptOptions{}); d.Verdict != lock.Accepted {
+		f.T.Fatalf("%s is not stored: %v", id, d.Err)
 	}
 }
 
 // AsWorker returns the request with which a worker runs an event from the inbox.
-func (r *Fixture) AsWorker(id string) *lock.Request {
+func (f *Fixture) AsWorker(id string) *lock.Request {
 	req := Request(id)
 	req.Policy.AppLimit = 20 * time.Second
 	req.Policy = &inbox.NewPolicy(req.Policy, inbox.Retries{Backoff: []time.Duration{time.Hour}}).Claims
-	req.Due = new(r.Record(id))
+	req.Due = new(f.Record(id))
 	return req
 }
 

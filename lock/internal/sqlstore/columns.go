@@ -143,21 +143,21 @@ func Scan(from interface{ Scan(...any) error }) (Row, error) {
 }
 
 // Read returns the row's record, or the zero Record if it has expired.
-func (w *Row) Read() lock.Record {
-	if w.Expired {
+func (r *Row) Read() lock.Record {
+	if r.Expired {
 		return lock.Record{}
 	}
-	return w.Record
+	return r.Record
 }
 
 // Against compares the stored row with a change. current is the stored record, and matches is
 // true if c may replace it. An expired row counts as absent, unless an earlier try of c wrote
 // it.
-func (w *Row) Against(c *lock.Change) (current lock.Record, matches bool) {
-	if w.Record.Version == c.Next.Version || w.Record.Newer() {
-		return w.Record, false
+func (r *Row) Against(c *lock.Change) (current lock.Record, matches bool) {
+	if r.Record.Version == c.Next.Version || r.Record.Newer() {
+		return r.Record, false
 	}
-	current = w.Read()
+	current = r.Read()
 	return current, current.Version == c.Expect
 }
 

@@ -31,25 +31,25 @@ type fixture struct {
 func TestRabbitMQ(t *testing.T) {
 	server := testenv.RabbitMQ(t, "")
 	for name, test := range map[string]func(*fixture){
-		"long integer": func(r *fixture) { testUnreadable(r, amqp.Table{"long": int64(1 << 40)}) },
-		"long array":   func(r *fixture) { testUnreadable(r, amqp.Table{"array": make([]any, 9000)}) },
+		"long integer": func(f *fixture) { testUnreadable(f, amqp.Table{"long": int64(1 << 40)}) },
+		"long array":   func(f *fixture) { testUnreadable(f, amqp.Table{"array": make([]any, 9000)}) },
 		"alarm":        testAlarm, "full frame": testFullFrame, "check": testCheck,
 	} {
 		t.Run(name, func(t *testing.T) {
 			queue := rand.Text()
-			r := &fixture{t: t, server: server, driver: Driver()}
-			r.settings = config.Consumer{Concurrency: 1, RabbitMQ: &config.RabbitMQ{URL: server.URL, Queue: queue, DeadLetter: queue + ".dlq"}}
+			f := &fixture{t: t, server: server, driver: Driver()}
+			f.settings = config.Consumer{Concurrency: 1, RabbitMQ: &config.RabbitMQ{URL: server.URL, Queue: queue, DeadLetter: queue + ".dlq"}}
 			conn, err := amqp.DialConfig(server.URL, amqp.Config{Dial: func(network, address string) (net.Conn, error) {
 				conn, err := net.Dial(network, address)
 				return pyAMQP{conn}, err
 			}})
-			r.must(err)
+			f.must(err)
 			defer conn.Close()
-			r.channel, err = conn.Channel()
-			r.must(err)
-			r.must(r.channel.Tx())
-			r.declare(queue)
-			test(r)
+			f.channel, err = conn.Channel()
+			f.must(err)
+			f.must(f.channel.Tx())
+			f.declare(queue)
+			test(f)
 		})
 	}
 }
@@ -57,134 +57,134 @@ func TestRabbitMQ(t *testing.T) {
 // pyAMQP rewrites the header "long" to type L, which py-amqp uses for large integers.
 type pyAMQP struct{ net.Conn }
 
-func (c pyAMQP) Write(p []byte) (int, error) {
-	return c.Conn.Write(bytes.ReplaceAll(p, []byte("\x04longl"), []byte("\x04longL")))
+func (py pyAMQP) Write(p []byte) (int, error) {
+	return py.Conn.Write(bytes.ReplaceAll(p, []byte("\x04longl"), []byte("\x04longL")))
 }
 
-func (r *fixture) must(err error) {
-	r.t.Helper()
+func (f *fixture) must(err error) {
+	f.t.Helper()
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
-func (r *fixture) declare(queue string) {
-	_, err := r.channel.QueueDeclare(queue, true, false, false, false, nil)
-	r.must(err)
+func (f *fixture) declare(queue string) {
+	_, err := f.channel.QueueDeclare(queue, true, false, false, false, nil)
+	f.must(err)
 }
 
-func (r *fixture) publish(headers ...amqp.Table) {
+func (f *fixture) publish(headers ...amqp.Table) {
 	for _, h := range headers {
-		r.must(r.channel.PublishWithContext(r.t.Context(), "", r.settings.RabbitMQ.Queue, true, false, amqp.Publishing{Headers: h}))
+		f.must(f.channel.PublishWithContext(f.t.Context(), "", f.settings.RabbitMQ.Queue, true, false, amqp.Publishing{Headers: h}))
 	}
-	r.must(r.channel.TxCommit())
+	f.must(f.channel.TxCommit())
 }
 
-func (r *fixture) awaitReady(queue string, n int) {
-	r.t.Helper()
-	testenv.Eventually(r.t, "the queue has the expected number of ready messages", func() bool {
-		q, err := r.channel.QueueDeclarePassive(queue, true, false, false, false, nil)
-		r.must(err)
+func (f *fixture) awaitReady(queue string, n int) {
+	f.t.Helper()
+	testenv.Eventually(f.t, "the queue has the expected number of ready messages", func() bool {
+		q, err := f.channel.QueueDeclarePassive(queue, true, false, false, false, nil)
+		f.must(err)
 		return q.Messages == n
 	})
 }
 
 // consume opens a source, calls use, and closes the source.
-func (r *fixture) consume(use func(consume.Source)) {
-	ctx, end := context.WithTimeout(r.t.Context(), testenv.WaitLimit)
+func (f *fixture) consume(use func(consume.Source)) {
+	ctx, end := context.WithTimeout(f.t.Context(), testenv.WaitLimit)
 	defer end()
-	source, err := r.driver.Open(ctx, &r.settings, func(error) {})
-	r.must(err)
+	source, err := f.driver.Open(ctx, &f.settings, func(error) {})
+	f.must(err)
 	use(source)
 	end()
-	closing, cancel := context.WithTimeout(r.t.Context(), testenv.WaitLimit)
+	closing, cancel := context.WithTimeout(f.t.Context(), testenv.WaitLimit)
 	defer cancel()
-	r.must(source.Close(closing))
+	f.must(source.Close(closing))
 }
 
-func (r *fixture) receive(source consume.Source) *consume.Message {
-	r.t.Helper()
-	messages, err := source.Receive(r.t.Context(), 1)
-	r.must(err)
+func (f *fixture) receive(source consume.Source) *consume.Message {
+	f.t.Helper()
+	messages, err := source.Receive(f.t.Context(), 1)
+	f.must(err)
 	return messages[0]
 }
 
-func testUnreadable(r *fixture, header amqp.Table) {
-	queue := r.settings.RabbitMQ.Queue
+func testUnreadable(f *fixture, header amqp.Table) {
+	queue := f.settings.RabbitMQ.Queue
 	untilItEnds := func(source consume.Source) (err error) {
 		for err == nil {
-			_, err = source.Receive(r.t.Context(), 1)
+			_, err = source.Receive(f.t.Context(), 1)
 		}
 		return err
 	}
-	r.publish(nil, header, nil)
-	r.consume(func(source consume.Source) {
+	f.publish(nil, header, nil)
+	f.consume(func(source consume.Source) {
 		if err := untilItEnds(source); !errors.Is(err, consume.ErrSessionOver) || !strings.Contains(err.Error(), "remove the message") {
-			r.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 	})
-	r.awaitReady(queue, 3)
-	r.consume(func(source consume.Source) {
-		before := r.receive(source)
-		r.awaitReady(queue, 2)
+	f.awaitReady(queue, 3)
+	f.consume(func(source consume.Source) {
+		before := f.receive(source)
+		f.awaitReady(queue, 2)
 		before.Ack()
-		r.t.Log(untilItEnds(source))
+		f.t.Log(untilItEnds(source))
 	})
-	r.awaitReady(queue, 2)
+	f.awaitReady(queue, 2)
 
-	_, err := r.channel.QueuePurge(queue, false)
-	r.must(err)
+	_, err := f.channel.QueuePurge(queue, false)
+	f.must(err)
 	const prefetch = 8
-	r.publish(make([]amqp.Table, 2*prefetch+2)...)
-	r.consume(func(source consume.Source) {
+	f.publish(make([]amqp.Table, 2*prefetch+2)...)
+	f.consume(func(source consume.Source) {
 		for range prefetch {
-			r.receive(source).Ack()
+			f.receive(source).Ack()
 		}
-		if _, err := source.Receive(r.t.Context(), 1); !errors.Is(err, consume.ErrSessionOver) {
-			r.t.Fatalf("Receive = %v, want ErrSessionOver to restore normal prefetch", err)
+		if _, err := source.Receive(f.t.Context(), 1); !errors.Is(err, consume.ErrSessionOver) {
+			f.t.Fatalf("Receive = %v, want ErrSessionOver to restore normal prefetch", err)
 		}
 	})
-	r.consume(func(source consume.Source) {
-		r.receive(source)
-		r.awaitReady(queue, 2)
+	f.consume(func(source consume.Source) {
+		f.receive(source)
+		f.awaitReady(queue, 2)
 	})
 }
 
-func testAlarm(r *fixture) {
-	r.publish(nil, nil, nil)
-	r.server.Control(r.t, "set_vm_memory_high_watermark", "0")
-	defer r.server.Control(r.t, "set_vm_memory_high_watermark", "0.9")
-	r.wantAckWithoutDeadLetter(time.Second, (*consume.Message).Ack)
-	r.awaitReady(r.settings.RabbitMQ.Queue, 1)
+func testAlarm(f *fixture) {
+	f.publish(nil, nil, nil)
+	f.server.Control(f.t, "set_vm_memory_high_watermark", "0")
+	defer f.server.Control(f.t, "set_vm_memory_high_watermark", "0.9")
+	f.wantAckWithoutDeadLetter(time.Second, (*consume.Message).Ack)
+	f.awaitReady(f.settings.RabbitMQ.Queue, 1)
 }
 
-func testFullFrame(r *fixture) {
-	r.publish(amqp.Table{"pad": strings.Repeat("x", 128<<10-50)}, nil, nil)
-	r.wantAckWithoutDeadLetter(testenv.WaitLimit, func(next *consume.Message) { r.must(next.DeadLetter(r.t.Context(), "why")) })
-	r.awaitReady(r.settings.RabbitMQ.Queue, 1)
-	r.awaitReady(r.settings.RabbitMQ.DeadLetter, 1)
+func testFullFrame(f *fixture) {
+	f.publish(amqp.Table{"pad": strings.Repeat("x", 128<<10-50)}, nil, nil)
+	f.wantAckWithoutDeadLetter(testenv.WaitLimit, func(next *consume.Message) { f.must(next.DeadLetter(f.t.Context(), "why")) })
+	f.awaitReady(f.settings.RabbitMQ.Queue, 1)
+	f.awaitReady(f.settings.RabbitMQ.DeadLetter, 1)
 }
 
 // wantAckWithoutDeadLetter checks that a message can still be acknowledged after
 // dead-lettering it has failed.
-func (r *fixture) wantAckWithoutDeadLetter(limit time.Duration, finish func(next *consume.Message)) {
-	r.consume(func(source consume.Source) {
-		first, second := r.receive(source), r.receive(source)
-		ctx, cancel := context.WithTimeout(r.t.Context(), limit)
+func (f *fixture) wantAckWithoutDeadLetter(limit time.Duration, finish func(next *consume.Message)) {
+	f.consume(func(source consume.Source) {
+		first, second := f.receive(source), f.receive(source)
+		ctx, cancel := context.WithTimeout(f.t.Context(), limit)
 		defer cancel()
 		if err := first.DeadLetter(ctx, "why"); err == nil {
-			r.t.Error("DeadLetter succeeded, want an error")
+			f.t.Error("DeadLetter succeeded, want an error")
 		}
 		first.Ack()
 		finish(second)
 	})
 }
 
-func testCheck(r *fixture) {
+func testCheck(f *fixture) {
 	for _, want := range []int{1, 0} {
-		if warnings, err := r.driver.Check(r.t.Context(), &r.settings); err != nil || len(warnings) != want {
-			r.t.Errorf("%q, %v; want %d warnings", warnings, err, want)
+		if warnings, err := f.driver.Check(f.t.Context(), &f.settings); err != nil || len(warnings) != want {
+			f.t.Errorf("%q, %v; want %d warnings", warnings, err, want)
 		}
-		r.declare(r.settings.RabbitMQ.DeadLetter)
+		f.declare(f.settings.RabbitMQ.DeadLetter)
 	}
 }

@@ -22,11 +22,11 @@ func ring(t *testing.T, ids ...string) *encryption.Keyring {
 	for _, id := range ids {
 		keys = append(keys, encryption.Key{ID: id, Secret: [32]byte([]byte("0123456789abcdef0123456789abcd" + id))})
 	}
-	r, err := encryption.NewKeyring(keys)
+	k, err := encryption.NewKeyring(keys)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return r
+	return k
 }
 
 // Details are encrypted with the first key of a keyring, and can be read by any keyring that

@@ -88,7 +88,7 @@ func (p *program) withAdmin(ctx context.Context, f *adminFlags, do func(context.
 		}
 		return do(ctx, client)
 	}
-	return p.withLocalAdmin(ctx, &f.configFlags, func(ctx context.Context, d *admin.Service) error { return do(ctx, localAdmin{d}) })
+	return p.withLocalAdmin(ctx, &f.configFlags, func(ctx context.Context, svc *admin.Service) error { return do(ctx, localAdmin{svc}) })
 }
 
 // withLocalAdmin calls do with a Service that opens the store directly.

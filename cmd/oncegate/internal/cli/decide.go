@@ -123,7 +123,7 @@ type decisionRun struct {
 
 // find fetches a page of events. The query's time filters are relative to now, so find adds
 // the time since the command started. Every page then covers the same period.
-func (r *decisionRun) find(ctx context.Context, d adminAPI) (admin.Page, error) {
+func (r *decisionRun) find(ctx context.Context, a adminAPI) (admin.Page, error) {
 	q := r.query
 	for _, age := range []*time.Duration{&q.SeenWithin, &q.NotSeenFor} {
 		if *age > 0 {
@@ -134,7 +134,7 @@ func (r *decisionRun) find(ctx context.Context, d adminAPI) (admin.Page, error) 
 		// An event that was delivered before the time of --until may have failed only afterwards.
 		q.UnchangedFor = q.NotSeenFor
 	}
-	return d.Find(ctx, q)
+	return a.Find(ctx, q)
 }
 
 // needsUntil reports whether the decision could lose or repeat the work of an event that has begun
@@ -156,8 +156,8 @@ var errNeedsUntil = errors.New("nothing was changed, because the filters could m
 // next fetches one page of matching events and applies the action to them. Without --yes, it
 // may instead preview them or set a retry aside for confirmation. It sets r.query.After if
 // another page should follow.
-func (r *decisionRun) next(ctx context.Context, d adminAPI) error {
-	page, err := r.find(ctx, d)
+func (r *decisionRun) next(ctx context.Context, a adminAPI) error {
+	page, err := r.find(ctx, a)
 	r.query.After = ""
 	if err != nil {
 		return adminError(err)
@@ -182,7 +182,7 @@ func (r *decisionRun) next(ctx context.Context, d adminAPI) error {
 	case !r.byKey && r.needsUntil(page.Events):
 		return &usageError{errNeedsUntil}
 	}
-	return r.applyPage(ctx, d, page)
+	return r.applyPage(ctx, a, page)
 }
 
 // checkSelection reads every page before anything is changed, and fails if the events may need
@@ -192,8 +192,8 @@ func (r *decisionRun) checkSelection(ctx context.Context) error {
 	var kinds []string
 	var needsUntil bool
 	for more := true; more; more = r.query.After != "" {
-		err := r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, d adminAPI) error {
-			page, err := r.find(ctx, d)
+		err := r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, a adminAPI) error {
+			page, err := r.find(ctx, a)
 			if err != nil {
 				return adminError(err)
 			}
@@ -292,7 +292,7 @@ func (r *decisionRun) preview(page admin.Page, kinds []string) error {
 	return err
 }
 
-func (r *decisionRun) applyPage(ctx context.Context, d adminAPI, page admin.Page) error {
+func (r *decisionRun) applyPage(ctx context.Context, a adminAPI, page admin.Page) error {
 	if r.flags.yes && r.retriesPartial(page.Events) {
 		fmt.Fprintln(r.stderr, printable(display.RetryWarning(page.Events...)))
 	}
@@ -302,18 +302,18 @@ func (r *decisionRun) applyPage(ctx context.Context, d adminAPI, page admin.Page
 	if err != nil || len(rest) == 0 {
 		return err
 	}
-	_, err = r.apply(ctx, d, rest)
+	_, err = r.apply(ctx, a, rest)
 	return err
 }
 
 // apply submits the decision for events in one call, and prints each outcome. An event that
 // has changed since it was fetched is not modified and counts as a failure.
-func (r *decisionRun) apply(ctx context.Context, d adminAPI, events []admin.Event) ([]admin.Outcome, error) {
+func (r *decisionRun) apply(ctx context.Context, a adminAPI, events []admin.Event) ([]admin.Outcome, error) {
 	request := r.request
 	for i := range events {
 		request.Events = append(request.Events, events[i].Ref())
 	}
-	outcomes, err := d.Decide(ctx, request)
+	outcomes, err := a.Decide(ctx, request)
 	if err != nil {
 		return nil, adminError(err)
 	}

@@ -37,7 +37,7 @@ func TestBulkRetrySeparatesDeadEventsThatMayHaveRun(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d := server.NewAdmin(store, store, func() *config.Config { return &config.Config{Namespace: "shop"} })
+	svc := server.NewAdmin(store, store, func() *config.Config { return &config.Config{Namespace: "shop"} })
 	for _, c := range []struct {
 		q     admin.Query
 		flags decideFlags
@@ -52,9 +52,9 @@ func TestBulkRetrySeparatesDeadEventsThatMayHaveRun(t *testing.T) {
 			program: &program{stdout: io.Discard, stderr: io.Discard}, flags: &c.flags, query: c.q, byKey: c.q.Key != "",
 			request: admin.Decision{Action: admin.ActionRetry, Who: "alice", Reason: "r"}, kinds: map[string]int{},
 		}
-		err := run.next(t.Context(), localAdmin{d})
+		err := run.next(t.Context(), localAdmin{svc})
 		for run.query.After != "" {
-			err = run.next(t.Context(), localAdmin{d})
+			err = run.next(t.Context(), localAdmin{svc})
 		}
 		if left, _ := store.Backlogs(t.Context(), "shop"); !strings.Contains(fmt.Sprint(err), c.want) || left["stripe"].Dead != c.dead {
 			t.Errorf("query %+v: error = %v, remaining backlog = %+v", c.q, err, left)
@@ -78,7 +78,7 @@ func TestBulkRetrySeparatesEventsWithEarlierTimeout(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		d := server.NewAdmin(store, store, func() *config.Config { return &config.Config{Namespace: "shop"} })
+		svc := server.NewAdmin(store, store, func() *config.Config { return &config.Config{Namespace: "shop"} })
 		for _, step := range []struct {
 			yes          bool
 			effect, want string
@@ -94,7 +94,7 @@ func TestBulkRetrySeparatesEventsWithEarlierTimeout(t *testing.T) {
 				began:   time.Now(),
 				request: admin.Decision{Action: admin.ActionRetry, Who: "alice", Reason: "r"}, kinds: map[string]int{},
 			}
-			fmt.Fprint(&out, run.next(t.Context(), localAdmin{d}))
+			fmt.Fprint(&out, run.next(t.Context(), localAdmin{svc}))
 			if !regexp.MustCompile(step.want).MatchString(out.String()) {
 				t.Errorf("%s: the output does not match step %+v:\n%s", c.harmless.State, step, &out)
 			}
@@ -115,9 +115,9 @@ func TestBulkDecisionAppliesOnlyToTheEventsThatWereListed(t *testing.T) {
 		}
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, func() *config.Config { return c })
+	svc := server.NewAdmin(store, store, func() *config.Config { return c })
 	markDone := func(flags string) (int, string) {
-		return runWithAPI(t.Context(), d, strings.Fields("events mark-done --status=unknown,held --reason=sent "+flags)...)
+		return runWithAPI(t.Context(), svc, strings.Fields("events mark-done --status=unknown,held --reason=sent "+flags)...)
 	}
 	put("evt_listed", lock.StateUnknown, true)
 	put("evt_slow", lock.StateRunning, true)
@@ -149,8 +149,8 @@ func TestListFindsEventByCause(t *testing.T) {
 		}
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, func() *config.Config { return c })
-	code, out := runWithAPI(t.Context(), d, "events", "list", "--cause=aborted")
+	svc := server.NewAdmin(store, store, func() *config.Config { return c })
+	code, out := runWithAPI(t.Context(), svc, "events", "list", "--cause=aborted")
 	listed := regexp.MustCompile(`(?m)^stripe +evt_hung +\w+ +aborted `).MatchString(out)
 	if code != exitOK {
 		t.Errorf("exit code of list = %v, want %v", code, exitOK)
@@ -177,20 +177,20 @@ func failedEvents(t *testing.T, n int, body func(i int) string) *admin.Service {
 		}
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, func() *config.Config { return c })
-	d.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
-	return d
+	svc := server.NewAdmin(store, store, func() *config.Config { return c })
+	svc.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
+	return svc
 }
 
-// retryAll runs `events retry` on all failed events, through an admin API served by d.
-func retryAll(ctx context.Context, d *admin.Service) (code int, output string) {
-	return runWithAPI(ctx, d, "events", "retry", "--status=failed", "--reason=r", "--yes")
+// retryAll runs `events retry` on all failed events, through an admin API served by svc.
+func retryAll(ctx context.Context, svc *admin.Service) (code int, output string) {
+	return runWithAPI(ctx, svc, "events", "retry", "--status=failed", "--reason=r", "--yes")
 }
 
-// runWithAPI runs a command through an admin API served by d.
-func runWithAPI(ctx context.Context, d *admin.Service, args ...string) (code int, output string) {
+// runWithAPI runs a command through an admin API served by svc.
+func runWithAPI(ctx context.Context, svc *admin.Service, args ...string) (code int, output string) {
 	tokens := []admin.Token{{Name: "admin", Secret: "the-token-of-this-test"}}
-	api := httptest.NewServer(api.New(api.Options{Service: d, Tokens: func() []admin.Token { return tokens }, Log: slog.New(slog.DiscardHandler)}))
+	api := httptest.NewServer(api.New(api.Options{Service: svc, Tokens: func() []admin.Token { return tokens }, Log: slog.New(slog.DiscardHandler)}))
 	defer api.Close()
 	var out strings.Builder
 	args = append(args, "--admin", api.URL)
@@ -216,9 +216,9 @@ func TestRetryReportsEachOutcome(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			d := failedEvents(t, len(c.app), func(i int) string { return fmt.Sprint(i) })
+			svc := failedEvents(t, len(c.app), func(i int) string { return fmt.Sprint(i) })
 			var runs atomic.Int64
-			d.Resend = func(context.Context, string, []byte) (admin.Run, error) {
+			svc.Resend = func(context.Context, string, []byte) (admin.Run, error) {
 				switch c.app[runs.Add(1)-1] {
 				case 'u':
 					return admin.Run{Result: "unknown", Status: 500}, nil
@@ -227,7 +227,7 @@ func TestRetryReportsEachOutcome(t *testing.T) {
 				}
 				return admin.Run{Result: "fresh", Status: 200}, nil
 			}
-			code, output := retryAll(ctx, d)
+			code, output := retryAll(ctx, svc)
 			if code != c.code {
 				t.Errorf("exit code = %d, want %d", code, c.code)
 			}
@@ -245,14 +245,14 @@ func TestBulkRetryGetsPastEventsThatAlwaysFail(t *testing.T) {
 	t.Parallel()
 	const events = 500
 	for name, retry := range map[string]func(*admin.Service){
-		"command": func(d *admin.Service) { retryAll(t.Context(), d) },
-		"one decision": func(d *admin.Service) {
-			page, _ := d.Find(t.Context(), admin.Query{Status: "failed", Limit: events})
+		"command": func(svc *admin.Service) { retryAll(t.Context(), svc) },
+		"one decision": func(svc *admin.Service) {
+			page, _ := svc.Find(t.Context(), admin.Query{Status: "failed", Limit: events})
 			decision := admin.Decision{Action: admin.ActionRetry, Who: "alice", Reason: "r"}
 			for _, e := range page.Events {
 				decision.Events = append(decision.Events, e.Ref())
 			}
-			d.Decide(t.Context(), decision)
+			svc.Decide(t.Context(), decision)
 		},
 	} {
 		for _, c := range []struct{ bad, runs, wantTried int }{
@@ -262,10 +262,10 @@ func TestBulkRetryGetsPastEventsThatAlwaysFail(t *testing.T) {
 		} {
 			t.Run(fmt.Sprintf("%s, %d bad events", name, c.bad), func(t *testing.T) {
 				t.Parallel()
-				d := failedEvents(t, events, func(i int) string { return fmt.Sprint(i) })
+				svc := failedEvents(t, events, func(i int) string { return fmt.Sprint(i) })
 				// The worst case is that the bad events come first.
 				isBad := map[string]bool{}
-				d.Resend = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
+				svc.Resend = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
 					if _, tried := isBad[string(request)]; !tried {
 						isBad[string(request)] = len(isBad) < c.bad
 					}
@@ -275,7 +275,7 @@ func TestBulkRetryGetsPastEventsThatAlwaysFail(t *testing.T) {
 					return admin.Run{Result: "fresh", Status: 200}, nil
 				}
 				for range c.runs {
-					retry(d)
+					retry(svc)
 				}
 				if len(isBad) != c.wantTried {
 					t.Errorf("tried %d events, want %d", len(isBad), c.wantTried)
@@ -291,15 +291,15 @@ func TestBulkRetryGetsPastEventsThatAlwaysFail(t *testing.T) {
 func TestRetryKeepsABatchTogether(t *testing.T) {
 	t.Parallel()
 	const batches, events = 11, 100
-	d := failedEvents(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
-	d.Resend = func(context.Context, string, []byte) (admin.Run, error) { return admin.Run{Result: "fresh"}, nil }
+	svc := failedEvents(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
+	svc.Resend = func(context.Context, string, []byte) (admin.Run, error) { return admin.Run{Result: "fresh"}, nil }
 	var together atomic.Int64
-	d.Decided = func(decision admin.Decision, _ admin.Outcome) {
+	svc.Decided = func(decision admin.Decision, _ admin.Outcome) {
 		if len(decision.Events) == events {
 			together.Add(1)
 		}
 	}
-	if code, _ := retryAll(t.Context(), d); code != exitOK || together.Load() != batches*events {
+	if code, _ := retryAll(t.Context(), svc); code != exitOK || together.Load() != batches*events {
 		t.Errorf("exit code %d; only %d events were retried together with their batch", code, together.Load())
 	}
 }
@@ -307,13 +307,13 @@ func TestRetryKeepsABatchTogether(t *testing.T) {
 func TestFailedBatchIsOneFailure(t *testing.T) {
 	t.Parallel()
 	const batches, events = admin.MaxFailures + 2, 4
-	d := failedEvents(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
+	svc := failedEvents(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
 	tried := map[string]bool{}
-	d.Resend = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
+	svc.Resend = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
 		tried[string(request)] = true
 		return admin.Run{Result: "failed"}, nil
 	}
-	if code, _ := retryAll(t.Context(), d); code == exitOK || len(tried) != admin.MaxFailures {
+	if code, _ := retryAll(t.Context(), svc); code == exitOK || len(tried) != admin.MaxFailures {
 		t.Errorf("exit code %d, after %d requests", code, len(tried))
 	}
 }
@@ -332,7 +332,7 @@ func TestBulkActionPagination(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := failedEvents(t, 5, func(int) string { return "" })
+				svc := failedEvents(t, 5, func(int) string { return "" })
 				time.Sleep(time.Minute)
 				var notes strings.Builder
 				c.q.Limit = 2
@@ -343,9 +343,9 @@ func TestBulkActionPagination(t *testing.T) {
 				if c.q.NotSeenFor > 0 {
 					time.Sleep(time.Minute)
 				}
-				err := run.next(t.Context(), localAdmin{d})
+				err := run.next(t.Context(), localAdmin{svc})
 				for run.query.After != "" {
-					err = run.next(t.Context(), localAdmin{d})
+					err = run.next(t.Context(), localAdmin{svc})
 				}
 				if err == nil {
 					err = run.finish()
@@ -373,7 +373,7 @@ func TestLongSelectionIsNeverSilentlyShortened(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, func() *config.Config { return c })
+	svc := server.NewAdmin(store, store, func() *config.Config { return c })
 	for _, step := range []struct {
 		command, want string
 		times         int
@@ -384,7 +384,7 @@ func TestLongSelectionIsNeverSilentlyShortened(t *testing.T) {
 		{"mark-done --status=unknown,held --reason=checked", "of which only the first", 1},
 		{"mark-done --status=unknown,held --reason=checked --until=1ms --yes", "now done", events},
 	} {
-		_, out := runWithAPI(t.Context(), d, strings.Fields("events "+step.command)...)
+		_, out := runWithAPI(t.Context(), svc, strings.Fields("events "+step.command)...)
 		if got := strings.Count(out, step.want); got != step.times {
 			t.Errorf("%s printed %q %d times, want %d:\n%.500s", step.command, step.want, got, step.times, out)
 		}
@@ -408,8 +408,8 @@ func TestMixedSelectionChangesNothingOnAnyPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
-	d := server.NewAdmin(store, store, func() *config.Config { return c })
-	code, out := runWithAPI(t.Context(), d, "events", "mark-done", "--status=unknown,held", "--reason=checked", "--yes")
+	svc := server.NewAdmin(store, store, func() *config.Config { return c })
+	code, out := runWithAPI(t.Context(), svc, "events", "mark-done", "--status=unknown,held", "--reason=checked", "--yes")
 	if code == exitOK || !strings.Contains(out, "the matching events differ") {
 		t.Errorf("mark-done exited with %d:\n%.500s", code, out)
 	}

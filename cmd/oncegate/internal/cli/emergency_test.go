@@ -8,11 +8,11 @@ import (
 )
 
 // configure replaces the fixture's inbox route with an ordinary one, and adds settings.
-func (r undoFixture) configure(secret, more string) {
-	file := filepath.Join(r.system, "oncegate.yaml")
-	writeFile(r.T, file, "upstream: http://127.0.0.1:1\nstate_dir: "+r.system+
+func (f undoFixture) configure(secret, more string) {
+	file := filepath.Join(f.system, "oncegate.yaml")
+	writeFile(f.T, file, "upstream: http://127.0.0.1:1\nstate_dir: "+f.system+
 		"\nroutes:\n  stripe:\n    path: /hook\n    provider: stripe\n    secrets: "+secret+"\n"+more)
-	writeFile(r.T, filepath.Join(r.system, "init.json"), `{"name": "shop.example", "dir": "/nonexistent", "files": {"`+file+`": {}}}`)
+	writeFile(f.T, filepath.Join(f.system, "init.json"), `{"name": "shop.example", "dir": "/nonexistent", "files": {"`+file+`": {}}}`)
 }
 
 func TestFailedEmergencyStopNamesUndo(t *testing.T) {
@@ -30,32 +30,32 @@ func TestFailedEmergencyStopNamesUndo(t *testing.T) {
 		"the restart is refused": {secret: secret, code: exitFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newUndoFixture(t)
-			r.configure(c.secret, c.more)
-			writeFile(t, filepath.Join(r.system, "env"), c.env)
-			writeFile(t, filepath.Join(r.system, "systemctl"), "#!/bin/sh\ntest $1 != restart")
-			r.do("init --mode off --apply"+c.flags, c.code, "run: oncegate undo\n")
-			r.do("undo", exitOK, "Webhooks go straight to the app again")
+			f := newUndoFixture(t)
+			f.configure(c.secret, c.more)
+			writeFile(t, filepath.Join(f.system, "env"), c.env)
+			writeFile(t, filepath.Join(f.system, "systemctl"), "#!/bin/sh\ntest $1 != restart")
+			f.do("init --mode off --apply"+c.flags, c.code, "run: oncegate undo\n")
+			f.do("undo", exitOK, "Webhooks go straight to the app again")
 		})
 	}
 	t.Run("several sites", func(t *testing.T) {
-		r := newUndoFixture(t)
-		r.configure("${RENAMED}", "")
-		blog := filepath.Join(r.system, "sites", "blog.example")
+		f := newUndoFixture(t)
+		f.configure("${RENAMED}", "")
+		blog := filepath.Join(f.system, "sites", "blog.example")
 		if err := os.MkdirAll(blog, 0o700); err != nil {
 			t.Fatal(err)
 		}
 		writeFile(t, filepath.Join(blog, "init.json"), `{"name": "blog.example"}`)
-		r.do("init --mode off --apply --site shop.example", exitConfig, "run: oncegate undo --site shop.example\n")
+		f.do("init --mode off --apply --site shop.example", exitConfig, "run: oncegate undo --site shop.example\n")
 	})
 }
 
 func TestStatusNamesTheModeOfAFailingRoute(t *testing.T) {
-	r := newUndoFixture(t)
-	r.putDead("stripe")
+	f := newUndoFixture(t)
+	f.putDead("stripe")
 	for mode, want := range map[string]bool{"off": true, "observe": true, "enforce": false} {
-		r.configure("whsec_of_these_tests_only", "mode: "+mode)
-		if out := r.do("status", exitFailed, "failing"); strings.Contains(out, "The mode is "+mode) != want {
+		f.configure("whsec_of_these_tests_only", "mode: "+mode)
+		if out := f.do("status", exitFailed, "failing"); strings.Contains(out, "The mode is "+mode) != want {
 			t.Errorf("mode %s: status prints:\n%s", mode, out)
 		}
 	}

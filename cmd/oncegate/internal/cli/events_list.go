@@ -59,8 +59,8 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 		return err
 	}
 	find := func(q admin.Query) (page admin.Page, err error) {
-		err = p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, d adminAPI) (err error) {
-			page, err = d.Find(ctx, q)
+		err = p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, a adminAPI) (err error) {
+			page, err = a.Find(ctx, q)
 			return adminError(err)
 		})
 		return page, err

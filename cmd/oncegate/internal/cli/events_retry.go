@@ -83,8 +83,8 @@ func (r *decisionRun) confirmRetry(ctx context.Context) error {
 	if err != nil || !confirmed {
 		return errors.New("retry cancelled; nothing was changed")
 	}
-	return r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, d adminAPI) error {
-		return r.applyPage(ctx, d, admin.Page{Events: []admin.Event{*e}})
+	return r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, a adminAPI) error {
+		return r.applyPage(ctx, a, admin.Page{Events: []admin.Event{*e}})
 	})
 }
 
@@ -109,8 +109,8 @@ func (r *decisionRun) queueResends(ctx context.Context, events []admin.Event) (r
 	if err := r.throughAPI(&r.flags.adminFlags); err != nil {
 		return nil, err
 	}
-	err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, d adminAPI) error {
-		return r.resends.add(ctx, d, toSend)
+	err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, a adminAPI) error {
+		return r.resends.add(ctx, a, toSend)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("no stored request was sent: %w; sending needs a running oncegate, but --next-delivery does not", err)
@@ -126,13 +126,13 @@ type resendQueue struct {
 	index  map[[sha256.Size]byte]int // from a request's hash to its position in groups
 }
 
-func (q *resendQueue) add(ctx context.Context, d adminAPI, events []admin.Event) error {
+func (q *resendQueue) add(ctx context.Context, a adminAPI, events []admin.Event) error {
 	if q.index == nil {
 		q.index = map[[sha256.Size]byte]int{}
 	}
 	for _, e := range events {
 		i := len(q.groups)
-		switch stored, err := d.Request(ctx, e.Scope, e.Digest); {
+		switch stored, err := a.Request(ctx, e.Scope, e.Digest); {
 		case errors.Is(err, admin.ErrNoRequest):
 		// Without its stored request, the event cannot be grouped with others. Retry it on
 		// its own, and let the server report any problem then.
@@ -170,8 +170,8 @@ func (r *decisionRun) resendAll(ctx context.Context) (err error) {
 			_ = r.printResult(note, events...) // the command fails in any case
 			continue
 		}
-		err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, d adminAPI) error {
-			outcomes, err := r.apply(ctx, d, events)
+		err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, a adminAPI) error {
+			outcomes, err := r.apply(ctx, a, events)
 			failures.Add(outcomes)
 			return err
 		})

@@ -49,8 +49,8 @@ func (p *program) showKey(ctx context.Context, flags *showFlags, key string) err
 	// it. The route's verifier knows where they are, and it cannot be built without the
 	// signing secrets.
 	flags.needSecrets = flags.request
-	return p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, d adminAPI) error {
-		histories, err := d.ShowKey(ctx, flags.scope, key, flags.body)
+	return p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, a adminAPI) error {
+		histories, err := a.ShowKey(ctx, flags.scope, key, flags.body)
 		if errors.Is(err, admin.ErrNotFound) {
 			return fmt.Errorf("event %s: %w; to search for part of a key, use `oncegate events list --search TEXT`", printable(key), adminError(err))
 		} else if err != nil {
@@ -60,20 +60,20 @@ func (p *program) showKey(ctx context.Context, flags *showFlags, key string) err
 			if i > 0 && !flags.asJSON {
 				fmt.Fprintln(p.stdout)
 			}
-			err = errors.Join(err, p.showEvent(ctx, d, flags, history))
+			err = errors.Join(err, p.showEvent(ctx, a, flags, history))
 		}
 		return err
 	})
 }
 
-func (p *program) showEvent(ctx context.Context, d adminAPI, flags *showFlags, history *admin.History) (err error) {
+func (p *program) showEvent(ctx context.Context, a adminAPI, flags *showFlags, history *admin.History) (err error) {
 	e := &history.Event
 	shown := struct {
 		*admin.History
 		Request *admin.Request `json:"request,omitempty"`
 	}{History: history}
 	if flags.request {
-		shown.Request, err = d.Request(ctx, e.Scope, e.Digest)
+		shown.Request, err = a.Request(ctx, e.Scope, e.Digest)
 	}
 	if flags.asJSON {
 		return errors.Join(err, printJSON(p, []any{shown}))

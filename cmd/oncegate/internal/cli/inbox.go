@@ -45,9 +45,9 @@ consumers, and any problems.`,
 		Example: `  oncegate inbox status`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return p.withAdmin(cmd.Context(), &flags, func(ctx context.Context, d adminAPI) error {
-				inboxes, inboxesErr := d.Inboxes(ctx)
-				queues, queuesErr := d.Queues(ctx)
+			return p.withAdmin(cmd.Context(), &flags, func(ctx context.Context, a adminAPI) error {
+				inboxes, inboxesErr := a.Inboxes(ctx)
+				queues, queuesErr := a.Queues(ctx)
 				if err := cmp.Or(inboxesErr, queuesErr); err != nil {
 					return err
 				}
@@ -196,8 +196,8 @@ func (p *program) awaitEmpty(ctx context.Context, flags *adminFlags, scope strin
 	for {
 		var left admin.Inbox
 		began := time.Now()
-		err := p.withAdmin(ctx, flags, func(ctx context.Context, d adminAPI) error {
-			inboxes, err := d.Inboxes(ctx)
+		err := p.withAdmin(ctx, flags, func(ctx context.Context, a adminAPI) error {
+			inboxes, err := a.Inboxes(ctx)
 			for _, in := range inboxes {
 				if in.Scope == scope {
 					left = in
@@ -239,8 +239,8 @@ func (f *controlFlags) add(cmd *cobra.Command) {
 // effect is the message to print on success. After a pause or drain, control waits until all
 // replicas have had time to apply it, so that a script's next command can rely on it.
 func (p *program) control(ctx context.Context, f *controlFlags, verb, name, effect string) (scope string, err error) {
-	err = p.withAdmin(ctx, &f.adminFlags, func(ctx context.Context, d adminAPI) (err error) {
-		scope, err = d.Control(ctx, admin.Control{Name: name, Action: verb, Who: operatorName(), Reason: f.reason})
+	err = p.withAdmin(ctx, &f.adminFlags, func(ctx context.Context, a adminAPI) (err error) {
+		scope, err = a.Control(ctx, admin.Control{Name: name, Action: verb, Who: operatorName(), Reason: f.reason})
 		return adminError(err)
 	})
 	if err != nil {

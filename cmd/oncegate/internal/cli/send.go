@@ -367,7 +367,7 @@ func (p *program) printResponses(key string, target *url.URL, responses []sender
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(responses, func(a sender.Response) bool { return a.Status != 0 && a.Result == "-" }) {
+	if slices.ContainsFunc(responses, func(resp sender.Response) bool { return resp.Status != 0 && resp.Result == "-" }) {
 		fmt.Fprintf(p.stderr, "a response had no Oncegate-Result header: either no route matches the path %s, or the server is not oncegate\n", printable(target.EscapedPath()))
 	}
 	if failed > 0 {
@@ -417,18 +417,18 @@ func (g responseGroup) advice() string {
 // grouped groups responses by status and result, largest group first.
 func grouped(responses []sender.Response) []responseGroup {
 	var kinds []responseGroup
-	for _, a := range responses {
+	for _, resp := range responses {
 		status := "-"
-		if a.Status != 0 {
-			status = strconv.Itoa(a.Status)
+		if resp.Status != 0 {
+			status = strconv.Itoa(resp.Status)
 		}
-		i := slices.IndexFunc(kinds, func(k responseGroup) bool { return k.status == status && k.result == a.Result })
+		i := slices.IndexFunc(kinds, func(k responseGroup) bool { return k.status == status && k.result == resp.Result })
 		if i < 0 {
 			i = len(kinds)
-			kinds = append(kinds, responseGroup{status: status, result: a.Result, good: a.OK()})
+			kinds = append(kinds, responseGroup{status: status, result: resp.Result, good: resp.OK()})
 		}
 		kinds[i].count++
-		kinds[i].slowest = max(kinds[i].slowest, a.Took)
+		kinds[i].slowest = max(kinds[i].slowest, resp.Took)
 	}
 	slices.SortStableFunc(kinds, func(a, b responseGroup) int { return b.count - a.count })
 	return kinds

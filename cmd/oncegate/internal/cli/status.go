@@ -141,19 +141,19 @@ func (s *statusResult) storeFailed() bool {
 // period's deliveries. If counting fails, it returns the report along with the error.
 func (p *program) readStatus(ctx context.Context, flags *adminFlags, period *time.Duration) (s statusResult, err error) {
 	flags.allowInvalid = true // the report lists the errors
-	err = p.withAdmin(ctx, flags, func(ctx context.Context, d adminAPI) (err error) {
+	err = p.withAdmin(ctx, flags, func(ctx context.Context, a adminAPI) (err error) {
 		// With --admin, ctx has the long apiTimeout. Shorten it, so that a hung oncegate is
 		// reported promptly.
 		prompt, cancel := context.WithTimeout(ctx, commandTimeout)
 		defer cancel()
-		if s.Report, err = d.Health(prompt); err != nil {
+		if s.Report, err = a.Health(prompt); err != nil {
 			return err
 		}
 		if flags.admin == "" {
 			s.Add(p.checkSite(&flags.configFlags)...)
 		}
 		if period != nil && !s.storeFailed() {
-			s.Counts, err = d.Stats(ctx, *period)
+			s.Counts, err = a.Stats(ctx, *period)
 		}
 		return adminError(err)
 	})

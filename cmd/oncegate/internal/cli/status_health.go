@@ -62,8 +62,8 @@ func printProblems(w io.Writer, problems []health.Problem) {
 
 // statusRejected implements `oncegate status --rejected`.
 func (p *program) statusRejected(ctx context.Context, flags *statusFlags) error {
-	return p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, d adminAPI) error {
-		rejected, err := d.RejectedDeliveries(ctx)
+	return p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, a adminAPI) error {
+		rejected, err := a.RejectedDeliveries(ctx)
 		switch {
 		case err != nil:
 			return err

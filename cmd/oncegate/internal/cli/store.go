@@ -39,8 +39,8 @@ To list the events that wait for a lock, run oncegate events list --cause waitin
 		Example: `  oncegate store locks`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return p.withAdmin(cmd.Context(), &flags, func(ctx context.Context, d adminAPI) error {
-				found, err := d.ObjectLocks(ctx)
+			return p.withAdmin(cmd.Context(), &flags, func(ctx context.Context, a adminAPI) error {
+				found, err := a.ObjectLocks(ctx)
 				if err != nil {
 					return adminError(err)
 				}

@@ -24,15 +24,15 @@ func printTimeline(w io.Writer, history *admin.History) error {
 	fmt.Fprintln(w)
 	table := newProseTable(w)
 	fmt.Fprintln(table, "  TIME (UTC)\tCOUNT\tRESULT\tSTATUS\tATTEMPT\tTOOK\tFROM\tDETAILS")
-	for _, m := range history.Timeline {
-		at, remarks := m.At.UTC().Format("2006-01-02 15:04:05.000"), orDash(printable(display.Remarks(&m)))
-		if m.Kind != "delivery" {
-			fmt.Fprintf(table, "  %s\t%s\t%s\t\t\t\t\t%s\n", at, number(m.Count), printable(m.Result), remarks)
+	for _, e := range history.Timeline {
+		at, remarks := e.At.UTC().Format("2006-01-02 15:04:05.000"), orDash(printable(display.Remarks(&e)))
+		if e.Kind != "delivery" {
+			fmt.Fprintf(table, "  %s\t%s\t%s\t\t\t\t\t%s\n", at, number(e.Count), printable(e.Result), remarks)
 			continue
 		}
-		took := (time.Duration(m.Total) * time.Microsecond).Round(100 * time.Microsecond)
-		fmt.Fprintf(table, "  %s\t%d\t%s\t%s\t%d\t%s\t%s\t%s\n", at, m.Count, m.Result, orDash(number(m.Status)), m.Attempt, took,
-			orDash(m.Remote), remarks)
+		took := (time.Duration(e.Total) * time.Microsecond).Round(100 * time.Microsecond)
+		fmt.Fprintf(table, "  %s\t%d\t%s\t%s\t%d\t%s\t%s\t%s\n", at, e.Count, e.Result, orDash(number(e.Status)), e.Attempt, took,
+			orDash(e.Remote), remarks)
 	}
 	return table.Flush()
 }
@@ -45,56 +45,56 @@ func number(n int) string {
 }
 
 // printResponse prints the stored response. Its body is present only with --body.
-func printResponse(w io.Writer, a *admin.Response) error {
-	if a == nil {
+func printResponse(w io.Writer, resp *admin.Response) error {
+	if resp == nil {
 		return nil
 	}
-	size := fmt.Sprintf("%d bytes", a.Size)
-	if a.Stub {
+	size := fmt.Sprintf("%d bytes", resp.Size)
+	if resp.Stub {
 		size = "body not stored"
 	}
-	fmt.Fprintf(w, "\n  stored response: %d, %s\n", a.Status, size)
-	for _, l := range a.Header {
+	fmt.Fprintf(w, "\n  stored response: %d, %s\n", resp.Status, size)
+	for _, l := range resp.Header {
 		fmt.Fprintf(w, "    %s: %s\n", printable(l.Name), printable(l.Value))
 	}
-	return printBody(w, a.Body)
+	return printBody(w, resp.Body)
 }
 
 // printAppResponses prints the app's response to each attempt, except the stored response,
 // which is printed separately.
 func printAppResponses(w io.Writer, history *admin.History) error {
 	for i := range history.Timeline {
-		m := &history.Timeline[i]
-		if m.Response == nil {
+		e := &history.Timeline[i]
+		if e.Response == nil {
 			continue
 		}
-		isStored := history.Response != nil && m.Attempt == history.Event.Attempt && m.AppStatus == history.Response.Status
+		isStored := history.Response != nil && e.Attempt == history.Event.Attempt && e.AppStatus == history.Response.Status
 		if isStored {
 			continue
 		}
 		what := "the app returned"
-		if m.Attempt > 0 {
-			what = fmt.Sprintf("attempt %d: the app returned", m.Attempt)
+		if e.Attempt > 0 {
+			what = fmt.Sprintf("attempt %d: the app returned", e.Attempt)
 		}
-		fmt.Fprintf(w, "\n  %s %d, %d bytes%s\n", what, m.AppStatus, m.Response.Size, storedSizeNote(m.Response))
-		for _, l := range m.Response.Header {
+		fmt.Fprintf(w, "\n  %s %d, %d bytes%s\n", what, e.AppStatus, e.Response.Size, storedSizeNote(e.Response))
+		for _, l := range e.Response.Header {
 			fmt.Fprintf(w, "    %s: %s\n", printable(l.Name), printable(l.Value))
 		}
-		if err := printBody(w, m.Response.Body); err != nil {
+		if err := printBody(w, e.Response.Body); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func storedSizeNote(a *deliverylog.Response) string {
+func storedSizeNote(resp *deliverylog.Response) string {
 	switch {
-	case a.Stored == a.Size:
+	case resp.Stored == resp.Size:
 		return ""
-	case a.Stored == 0:
+	case resp.Stored == 0:
 		return " (not stored; see the route's store_requests setting)"
 	}
-	return fmt.Sprintf(" (the first %d are stored)", a.Stored)
+	return fmt.Sprintf(" (the first %d are stored)", resp.Stored)
 }
 
 // printBody prints a body with its control characters replaced. Use --json for the exact

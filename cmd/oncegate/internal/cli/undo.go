@@ -49,8 +49,8 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	marker, checked := p.systemDir+"/inbox-left", false
 	storeCtx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	err := p.withLocalAdmin(storeCtx, p.siteConfig(), func(storeCtx context.Context, d *admin.Service) error {
-		inboxes, err := d.Inboxes(storeCtx)
+	err := p.withLocalAdmin(storeCtx, p.siteConfig(), func(storeCtx context.Context, svc *admin.Service) error {
+		inboxes, err := svc.Inboxes(storeCtx)
 		checked = err == nil
 		if !checked {
 			return err
@@ -67,8 +67,8 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		if err := p.revert(ctx, force, " To remove the program and its claims too: dpkg --purge oncegate"); err != nil {
 			return err
 		}
-		p.printUnprotected(ctx, d, "")
-		return endDrains(ctx, d)
+		p.printUnprotected(ctx, svc, "")
+		return endDrains(ctx, svc)
 	})
 	if checked {
 		return err
@@ -83,11 +83,11 @@ func (p *program) undo(ctx context.Context, force bool) error {
 // endDrains resumes every route on which an operator ran `oncegate inbox drain`, even if the
 // route no longer uses an inbox. A drain is saved in the store, so it would otherwise still
 // apply after oncegate is installed again.
-func endDrains(ctx context.Context, d *admin.Service) error {
-	for _, r := range d.Settings().Routes {
-		on, err := dispatch.Switches(ctx, d.Shared(), r.Scope)
+func endDrains(ctx context.Context, svc *admin.Service) error {
+	for _, r := range svc.Settings().Routes {
+		on, err := dispatch.Switches(ctx, svc.Shared(), r.Scope)
 		if on[dispatch.Drain] != nil {
-			_, err = d.Control(ctx, admin.Control{Name: r.Name, Action: admin.ControlResume, Who: "undo"})
+			_, err = svc.Control(ctx, admin.Control{Name: r.Name, Action: admin.ControlResume, Who: "undo"})
 		}
 		if err != nil {
 			return fmt.Errorf("the changes were reverted, but a drain could not be ended; run oncegate inbox resume if you use this store again: %w", err)

@@ -12,10 +12,10 @@ import (
 // events that may have taken effect, because a redelivery would now run them again. An empty
 // scope selects all scopes. A store error is only a warning, because turning oncegate off
 // must work while the store is down.
-func (p *program) printUnprotected(ctx context.Context, d *admin.Service, scope string) {
+func (p *program) printUnprotected(ctx context.Context, svc *admin.Service, scope string) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	page, err := d.Unresolved(ctx, scope)
+	page, err := svc.Unresolved(ctx, scope)
 	if err == nil && len(page.Events) > 0 {
 		fmt.Fprintln(p.stdout, "\nThese events may have taken effect, and will run again if they are redelivered:")
 		err = p.printEvents(page.Events)
@@ -37,8 +37,8 @@ func (p *program) printUnprotectedRoutes(ctx context.Context, routes []*config.R
 		if r.Enforced() {
 			continue
 		}
-		err := p.withLocalAdmin(ctx, p.siteConfig(), func(ctx context.Context, d *admin.Service) error {
-			p.printUnprotected(ctx, d, r.Name)
+		err := p.withLocalAdmin(ctx, p.siteConfig(), func(ctx context.Context, svc *admin.Service) error {
+			p.printUnprotected(ctx, svc, r.Name)
 			return nil
 		})
 		if err != nil {

@@ -9,14 +9,14 @@ import (
 )
 
 func TestUndoListsHeldEvents(t *testing.T) {
-	r := newUndoFixture(t)
-	r.init("on_unknown: hold\n")
-	store := sqlitelock.Open(filepath.Join(r.system, "oncegate.db"), sqlitelock.Options{})
+	f := newUndoFixture(t)
+	f.init("on_unknown: hold\n")
+	store := sqlitelock.Open(filepath.Join(f.system, "oncegate.db"), sqlitelock.Options{})
 	defer store.Close()
 	held := lock.Record{Key: lock.KeyOf("default", "stripe", "evt_held"), Text: "evt_held", State: lock.StateUnknown, Mark: lock.MarkUncertain, Version: lock.NewVersion()}
 	if _, err := store.Apply(t.Context(), []lock.Change{{Next: held}}); err != nil {
 		t.Fatal(err)
 	}
-	r.do("inbox drain stripe --reason leaving", exitOK, "")
-	r.do("undo --force", exitOK, "evt_held")
+	f.do("inbox drain stripe --reason leaving", exitOK, "")
+	f.do("undo --force", exitOK, "evt_held")
 }

@@ -42,31 +42,31 @@ type environment struct {
 
 // newEnvironment starts the servers, with their files in dir. If it fails, nothing is left
 // running.
-func newEnvironment(ctx context.Context, dir, version string) (s *environment, err error) {
-	s = &environment{config: filepath.Join(dir, "oncegate.yaml"), log: filepath.Join(dir, "oncegate.log")}
+func newEnvironment(ctx context.Context, dir, version string) (e *environment, err error) {
+	e = &environment{config: filepath.Join(dir, "oncegate.yaml"), log: filepath.Join(dir, "oncegate.log")}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, s.close())
+			err = errors.Join(err, e.close())
 		}
 	}()
-	if s.unprotected, err = openShop(); err != nil {
-		return s, err
+	if e.unprotected, err = openShop(); err != nil {
+		return e, err
 	}
-	if s.protected, err = openShop(); err != nil {
-		return s, err
+	if e.protected, err = openShop(); err != nil {
+		return e, err
 	}
-	if s.logFile, err = os.OpenFile(s.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err != nil {
-		return s, err
+	if e.logFile, err = os.OpenFile(e.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err != nil {
+		return e, err
 	}
-	s.stopServer, err = server.StartLocal(ctx, version, s.logFile, func(at server.Addresses) (*config.Config, error) {
-		return s.configure(dir, at)
+	e.stopServer, err = server.StartLocal(ctx, version, e.logFile, func(at server.Addresses) (*config.Config, error) {
+		return e.configure(dir, at)
 	})
-	return s, err
+	return e, err
 }
 
 // configure writes a configuration file for the given addresses and loads it.
 // The commands that the demo suggests read the same file.
-func (s *environment) configure(dir string, at server.Addresses) (*config.Config, error) {
+func (e *environment) configure(dir string, at server.Addresses) (*config.Config, error) {
 	text := fmt.Sprintf(`version: 1
 listen: %s
 health: %s
@@ -84,34 +84,34 @@ routes:
     secrets: %s
     tags:
       order: {json: /id}
-`, at.Public, at.Health, at.Admin, dir, s.protected.url.Host, demoPath, demoSecret)
-	if err := os.WriteFile(s.config, []byte(text), 0o600); err != nil {
+`, at.Public, at.Health, at.Admin, dir, e.protected.url.Host, demoPath, demoSecret)
+	if err := os.WriteFile(e.config, []byte(text), 0o600); err != nil {
 		return nil, err
 	}
-	c, err := config.Load(config.Options{Path: s.config})
+	c, err := config.Load(config.Options{Path: e.config})
 	if err != nil {
 		return nil, err
 	}
-	s.route = c.Routes[0]
-	s.front = &url.URL{Scheme: "http", Host: at.Public, Path: demoPath}
-	s.health = at.Health
-	s.admin = at.Admin
-	s.token = filepath.Join(dir, api.TokenFile)
+	e.route = c.Routes[0]
+	e.front = &url.URL{Scheme: "http", Host: at.Public, Path: demoPath}
+	e.health = at.Health
+	e.admin = at.Admin
+	e.token = filepath.Join(dir, api.TokenFile)
 	return c, nil
 }
 
 // close stops oncegate and then the shops.
-func (s *environment) close() (err error) {
-	if s.stopServer != nil {
-		err = s.stopServer()
+func (e *environment) close() (err error) {
+	if e.stopServer != nil {
+		err = e.stopServer()
 	}
-	for _, shop := range []*shopServer{s.unprotected, s.protected} {
+	for _, shop := range []*shopServer{e.unprotected, e.protected} {
 		if shop != nil {
 			err = errors.Join(err, shop.close())
 		}
 	}
-	if s.logFile != nil {
-		err = errors.Join(err, s.logFile.Close())
+	if e.logFile != nil {
+		err = errors.Join(err, e.logFile.Close())
 	}
 	return err
 }

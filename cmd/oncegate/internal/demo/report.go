@@ -37,7 +37,7 @@ The shop's code is the same in both columns.
 }
 
 // printHints prints commands that the user can try against the running demo.
-func printHints(w io.Writer, s *environment) error {
+func printHints(w io.Writer, e *environment) error {
 	self := selfName()
 	_, err := fmt.Fprintf(w, `
 One more event has just failed with a 500 after the customer was charged. oncegate
@@ -70,7 +70,7 @@ Or send one by hand. If you repeat it, only the first delivery reaches the shop:
   curl -i http://%[1]s%[7]s -H "Stripe-Signature: t=$t,v1=$v1" -H 'Content-Type: application/json' -d "$body"
 
 The log is in %[8]s. Press Ctrl-C to stop.
-`, s.front.Host, s.unprotected.url.Host, s.health, self, s.config, demoSecret, demoPath, s.log, s.token, s.admin)
+`, e.front.Host, e.unprotected.url.Host, e.health, self, e.config, demoSecret, demoPath, e.log, e.token, e.admin)
 	return err
 }
 

@@ -24,28 +24,28 @@ type eventCopy struct{ event, n int }
 
 // newWorkload creates the events. The first two deliveries of each event are adjacent, so
 // that they run concurrently. The rest follow in random order.
-func newWorkload(s *environment) (*workload, error) {
-	p := &workload{}
-	route := s.route
+func newWorkload(e *environment) (*workload, error) {
+	w := &workload{}
+	route := e.route
 	for i := range demoEvents {
-		event, err := sender.NewSampler(route, route.Preset.Sample, s.front, fmt.Sprintf("evt_demo%03d", i+1))
+		event, err := sender.NewSampler(route, route.Preset.Sample, e.front, fmt.Sprintf("evt_demo%03d", i+1))
 		if err != nil {
 			return nil, err
 		}
-		p.events = append(p.events, event)
+		w.events = append(w.events, event)
 	}
 	for _, event := range rand.Perm(demoEvents) {
-		p.order = append(p.order, eventCopy{event, 0}, eventCopy{event, 1})
+		w.order = append(w.order, eventCopy{event, 0}, eventCopy{event, 1})
 	}
-	late := len(p.order)
+	late := len(w.order)
 	for n := 2; n < demoCopies; n++ {
 		for event := range demoEvents {
-			p.order = append(p.order, eventCopy{event, n})
+			w.order = append(w.order, eventCopy{event, n})
 		}
 	}
-	rest := p.order[late:]
+	rest := w.order[late:]
 	rand.Shuffle(len(rest), func(i, j int) { rest[i], rest[j] = rest[j], rest[i] })
-	return p, nil
+	return w, nil
 }
 
 // A demoResult contains the responses and effects of one shop.
@@ -55,34 +55,34 @@ type demoResult struct {
 }
 
 // send sends all deliveries to target. Failures are recorded in the responses.
-func (p *workload) send(ctx context.Context, target *url.URL) *demoResult {
-	s := &demoResult{responses: make([][]sender.Response, len(p.events))}
-	for i := range s.responses {
-		s.responses[i] = make([]sender.Response, demoCopies)
+func (w *workload) send(ctx context.Context, target *url.URL) *demoResult {
+	r := &demoResult{responses: make([][]sender.Response, len(w.events))}
+	for i := range r.responses {
+		r.responses[i] = make([]sender.Response, demoCopies)
 	}
 	client := sender.NewClient(30 * time.Second)
 	var group errgroup.Group
 	group.SetLimit(demoParallel)
-	for _, c := range p.order {
+	for _, c := range w.order {
 		group.Go(func() error {
-			d, err := p.events[c.event].Signed(c.n, time.Now())
+			d, err := w.events[c.event].Signed(c.n, time.Now())
 			if err != nil {
-				s.responses[c.event][c.n] = sender.Response{Result: "not signed"}
+				r.responses[c.event][c.n] = sender.Response{Result: "not signed"}
 				return err
 			}
-			s.responses[c.event][c.n] = sender.Deliver(ctx, client, target, d)
+			r.responses[c.event][c.n] = sender.Deliver(ctx, client, target, d)
 			return nil
 		})
 	}
 	// Signing errors are already recorded as failed responses.
 	_ = group.Wait()
-	return s
+	return r
 }
 
 // sendHeldEvent delivers an event that fails in the protected shop, and repeats it as Stripe
 // would. oncegate holds the event, so the user has something to resolve in the dashboard.
-func sendHeldEvent(ctx context.Context, s *environment) error {
-	event, err := sender.NewSampler(s.route, s.route.Preset.Sample, s.front, failingEvent)
+func sendHeldEvent(ctx context.Context, e *environment) error {
+	event, err := sender.NewSampler(e.route, e.route.Preset.Sample, e.front, failingEvent)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func sendHeldEvent(ctx context.Context, s *environment) error {
 		if err != nil {
 			return err
 		}
-		if sender.Deliver(ctx, client, s.front, d).OK() {
+		if sender.Deliver(ctx, client, e.front, d).OK() {
 			return fmt.Errorf("%w: %s was not held", errUnexpectedResults, failingEvent)
 		}
 	}
@@ -105,41 +105,41 @@ type totals struct {
 	fresh, duplicates                      int
 }
 
-func (s *demoResult) totals() (f totals) {
-	for _, event := range s.responses {
-		for _, a := range event {
-			f.sent++
-			if a.OK() {
-				f.good++
+func (r *demoResult) totals() (t totals) {
+	for _, event := range r.responses {
+		for _, resp := range event {
+			t.sent++
+			if resp.OK() {
+				t.good++
 			}
-			switch a.Result {
+			switch resp.Result {
 			case "fresh":
-				f.fresh++
+				t.fresh++
 			case "replay", "waited":
-				f.duplicates++
+				t.duplicates++
 			}
 		}
 	}
-	for _, e := range s.effects {
-		f.charges += e.Charges
-		f.enrolments += e.Enrolments
+	for _, e := range r.effects {
+		t.charges += e.Charges
+		t.enrolments += e.Enrolments
 		if e.Charges > 1 {
-			f.twice++
+			t.twice++
 		}
 	}
-	return f
+	return t
 }
 
 // checkEffects returns an error unless every delivery succeeded and every event ran the
 // given number of times.
-func (s *demoResult) checkEffects(times int) error {
-	if f := s.totals(); f.good != f.sent {
-		return fmt.Errorf("%d of %d deliveries did not receive a 2xx response", f.sent-f.good, f.sent)
+func (r *demoResult) checkEffects(times int) error {
+	if t := r.totals(); t.good != t.sent {
+		return fmt.Errorf("%d of %d deliveries did not receive a 2xx response", t.sent-t.good, t.sent)
 	}
-	if len(s.effects) != demoEvents {
-		return fmt.Errorf("the shop saw %d events, not %d", len(s.effects), demoEvents)
+	if len(r.effects) != demoEvents {
+		return fmt.Errorf("the shop saw %d events, not %d", len(r.effects), demoEvents)
 	}
-	for _, e := range s.effects {
+	for _, e := range r.effects {
 		if e.Runs != times || e.Charges != times || e.Enrolments != times {
 			return fmt.Errorf("event %s ran %d times, not %d", e.Event, e.Runs, times)
 		}
@@ -149,13 +149,13 @@ func (s *demoResult) checkEffects(times int) error {
 
 // checkResponses returns an error unless each event was forwarded once and all its
 // deliveries received the same response.
-func (s *demoResult) checkResponses() error {
-	if f := s.totals(); f.fresh != demoEvents || f.duplicates != demoEvents*(demoCopies-1) {
-		return fmt.Errorf("%d responses came from the shop and %d from the store", f.fresh, f.duplicates)
+func (r *demoResult) checkResponses() error {
+	if t := r.totals(); t.fresh != demoEvents || t.duplicates != demoEvents*(demoCopies-1) {
+		return fmt.Errorf("%d responses came from the shop and %d from the store", t.fresh, t.duplicates)
 	}
-	for i, event := range s.responses {
-		for _, a := range event {
-			if a.Body != event[0].Body || a.Status != event[0].Status {
+	for i, event := range r.responses {
+		for _, resp := range event {
+			if resp.Body != event[0].Body || resp.Status != event[0].Status {
 				return errors.New("deliveries received different responses for event number " + fmt.Sprint(i))
 			}
 		}

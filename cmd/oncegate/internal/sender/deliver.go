@@ -27,15 +27,15 @@ type Response struct {
 const Refused = "connection refused"
 
 // OK reports whether the status is 2xx.
-func (a Response) OK() bool { return a.Status >= 200 && a.Status <= 299 }
+func (resp Response) OK() bool { return resp.Status >= 200 && resp.Status <= 299 }
 
 // maxResponseSize limits how many bytes of a response are read.
 const maxResponseSize = 16 << 20
 
 // Deliver sends d to target without retrying. Failures are reported in the Response.
-func Deliver(ctx context.Context, client *http.Client, target *url.URL, d *delivery.Delivery) (a Response) {
+func Deliver(ctx context.Context, client *http.Client, target *url.URL, d *delivery.Delivery) (resp Response) {
 	began := time.Now()
-	defer func() { a.Took = time.Since(began) }()
+	defer func() { resp.Took = time.Since(began) }()
 	to := *target
 	to.RawQuery = d.RawQuery() // the query string may contain the signature
 	request, err := http.NewRequestWithContext(ctx, d.Method, to.String(), bytes.NewReader(d.Body))
@@ -53,9 +53,9 @@ func Deliver(ctx context.Context, client *http.Client, target *url.URL, d *deliv
 	if _, err := io.Copy(sum, io.LimitReader(response.Body, maxResponseSize)); err != nil {
 		return Response{Result: "incomplete response"}
 	}
-	a = Response{Status: response.StatusCode, Result: sanitizeResult(response.Header.Get("Oncegate-Result"))}
-	sum.Sum(a.Body[:0])
-	return a
+	resp = Response{Status: response.StatusCode, Result: sanitizeResult(response.Header.Get("Oncegate-Result"))}
+	sum.Sum(resp.Body[:0])
+	return resp
 }
 
 // NewClient returns a client that sends each request exactly once. It does not follow
