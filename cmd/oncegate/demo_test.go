@@ -3,17 +3,19 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"net/http/cookiejar"
 	"os"
 	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"oncegate/internal/testenv"
 )
 
-// Every command that the demo suggests must work.
+// The link and every command that the demo prints must work.
 func TestDemoHints(t *testing.T) {
 	t.Parallel()
 	cmd := exec.Command(binary(t), "demo")
@@ -30,42 +32,58 @@ func TestDemoHints(t *testing.T) {
 		}
 	})
 	testenv.Eventually(t, "the demo has started", func() bool { return strings.Contains(out.String(), "Press Ctrl-C to stop") })
-	_, hints, _ := strings.Cut(out.String(), "Try these in another terminal:")
-	hints, manual, _ := strings.Cut(hints, "Or send one by hand")
-	var results []string
-	run := func(text string) {
-		t.Helper()
-		sh := exec.Command("sh", "-ec", text)
-		output, err := sh.CombinedOutput()
-		if err != nil {
-			t.Errorf("running %s: %v\n%s", text, err, output)
-		}
-		results = append(results, string(output))
+	_, text, _ := strings.Cut(out.String(), "Resolve it in the dashboard:")
+	hints := regexp.MustCompile(`(?m)^  [^#].*`).FindAllString(text, -1)
+	if len(hints) != 5 {
+		t.Fatalf("got %d hints, want a link and four commands:\n%s", len(hints), text)
 	}
-	for _, m := range regexp.MustCompile(`(?m)^  (\S.*?)(?:  +\S.*)?$`).FindAllStringSubmatch(hints, -1) {
-		if strings.Contains(m[1], " status") {
-			m[1] = "! " + m[1] // the held event makes the command exit with status 1
-			// The counts are saved asynchronously.
-			for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-				if figures, err := exec.Command("sh", "-ec", m[1]).Output(); err != nil || strings.Contains(string(figures), " 502 ") {
-					break
-				}
-			}
-		}
-		run(m[1])
-	}
-	if len(results) != 11 {
-		t.Errorf("ran %d suggested commands, want 11", len(results))
-	}
-	_, manual, _ = strings.Cut(manual, ":\n\n")
-	manual, _, _ = strings.Cut(manual, "\n\n")
-	run(manual)
-	for i, want := range []string{
-		`evt_demo\d`, `evt_demo\d`, `oncegate_deliveries_total`, `evt_demo\d`, `order=evt_demo001 type=invoice.paid`, `event evt_demo001 of stripe: done`,
-		`(?s)1 event needs attention\n.*is +held.*stripe +502 +100 +1 +0 +401`, `/login\?ticket=`, `"result":"fresh"`, `event evt_demo001 of stripe: done`, `10 |9 `, `Oncegate-Result: fresh`,
+	link, dashboard, status, send, charges := hints[0], hints[1], hints[2], hints[3], hints[4]
+
+	wantLogin(t, link)
+	wantLogin(t, runHint(t, dashboard))
+
+	// The counts are saved asynchronously. The held event makes the command exit with status 1.
+	status = "! " + status
+	testenv.Eventually(t, "status counts every delivery", func() bool { return strings.Contains(runHint(t, status), " 502 ") })
+	for _, hint := range []struct{ command, want string }{
+		{status, `(?s)1 event needs attention\n.*is +held.*stripe +502 +100 +1 +0 +401`},
+		{send, `\bfresh\b`},
+		{charges, `"evt_demo_held" +1 `},
 	} {
-		if i >= len(results) || !regexp.MustCompile(want).MatchString(results[i]) {
-			t.Errorf("hint %d does not print %s: %s", i, want, results[min(i, len(results)-1)])
+		if got := runHint(t, hint.command); !regexp.MustCompile(hint.want).MatchString(got) {
+			t.Errorf("%s does not print %s:\n%s", hint.command, hint.want, got)
 		}
+	}
+}
+
+// runHint runs a shell command, and returns its output.
+func runHint(t *testing.T, command string) string {
+	t.Helper()
+	output, err := exec.Command("sh", "-c", command).CombinedOutput()
+	if err != nil {
+		t.Fatalf("running %s: %v\n%s", command, err, output)
+	}
+	return string(output)
+}
+
+// wantLogin checks that link takes a new browser to a dashboard that reports the held event.
+func wantLogin(t *testing.T, link string) {
+	t.Helper()
+	jar, err := cookiejar.New(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	browser := &http.Client{Jar: jar, Timeout: testenv.WaitLimit}
+	resp, err := browser.Get(strings.TrimSpace(link))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := "1 event needs attention"; !strings.Contains(string(page), want) {
+		t.Errorf("the link leads to a page with status %d and without %q:\n%s", resp.StatusCode, want, page)
 	}
 }

@@ -15,8 +15,8 @@ func (p *program) demoCommand() *cobra.Command {
 receives. One copy is behind oncegate. Send both the same signed Stripe events with
 duplicates, and compare the number of charges.
 
-The demo uses free local ports and a temporary SQLite database. It keeps running
-until you press Ctrl-C, so that you can try other commands against it.`,
+The demo uses free local ports and a temporary SQLite database. It prints a link to
+the dashboard, and keeps running until you press Ctrl-C.`,
 		Example: `  oncegate demo
   oncegate demo --once`,
 		Args: cobra.NoArgs,

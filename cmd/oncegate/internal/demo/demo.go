@@ -55,7 +55,11 @@ func Run(ctx context.Context, w io.Writer, version string, once bool) (err error
 	if err := sendHeldEvent(ctx, env); err != nil {
 		return err
 	}
-	if err := printHints(w, env); err != nil {
+	link, err := env.loginLink(ctx)
+	if err != nil {
+		return fmt.Errorf("get a link to the dashboard: %w", err)
+	}
+	if err := printHints(w, env, link); err != nil {
 		return err
 	}
 	<-ctx.Done()

@@ -34,8 +34,8 @@ type environment struct {
 	stopServer             func() error // nil until the server has started
 	route                  *config.Route
 	front                  *url.URL // the webhook URL that goes through oncegate
-	health                 string
-	admin, token           string // the admin address and the path of its token file
+	admin                  *url.URL
+	stateDir               string
 	config, log            string // file paths
 	logFile                *os.File
 }
@@ -94,10 +94,19 @@ routes:
 	}
 	e.route = c.Routes[0]
 	e.front = &url.URL{Scheme: "http", Host: at.Public, Path: demoPath}
-	e.health = at.Health
-	e.admin = at.Admin
-	e.token = filepath.Join(dir, api.TokenFile)
+	e.admin = &url.URL{Scheme: "http", Host: at.Admin}
+	e.stateDir = dir
 	return c, nil
+}
+
+// loginLink returns a single-use URL that logs in to the dashboard.
+func (e *environment) loginLink(ctx context.Context) (string, error) {
+	token, err := api.ReadToken(e.stateDir)
+	if err != nil {
+		return "", err
+	}
+	client := api.Client{URL: e.admin, Token: token, HTTP: &http.Client{Timeout: 30 * time.Second}}
+	return client.Login(ctx, "demo")
 }
 
 // close stops oncegate and then the shops.

@@ -36,41 +36,31 @@ The shop's code is the same in both columns.
 	return err
 }
 
-// printHints prints commands that the user can try against the running demo.
-func printHints(w io.Writer, e *environment) error {
-	self := selfName()
+// printHints prints the dashboard's login link, and commands to try against the running demo.
+func printHints(w io.Writer, e *environment, loginLink string) error {
 	_, err := fmt.Fprintf(w, `
 One more event has just failed with a 500 after the customer was charged. oncegate
-is holding that event instead of charging again. You can resolve it in the dashboard.
+is holding that event instead of charging again. Resolve it in the dashboard:
+
+  %[1]s
+
+The link works once, and expires after two minutes. To get another, run:
+
+  %[2]s dashboard --config %[3]s
 
 The demo is still running. Try these in another terminal:
 
-  curl http://%[1]s/           # charges in the shop behind oncegate
-  curl http://%[2]s/           # charges in the unprotected shop
-  curl http://%[3]s/metrics    # oncegate's metrics
-  %[4]s events list --config %[5]s
-  %[4]s events list --tag order=evt_demo001 --config %[5]s
-  %[4]s events show evt_demo001 --config %[5]s
-  %[4]s status --config %[5]s
-  %[4]s dashboard --config %[5]s   # prints a login link
+  # See what needs attention.
+  %[2]s status --config %[3]s
 
-Look up an event through the admin API:
+  # Send one new event ten times at once.
+  %[2]s send --config %[3]s --count 10 --parallel 10
 
-  curl -H "Authorization: Bearer $(cat %[9]s)" 'http://%[10]s/v1/history?key=evt_demo001'
-  %[4]s events show evt_demo001 --admin http://%[10]s --token-file %[9]s
+  # List the shop's charges.
+  curl http://%[4]s/
 
-Send one new event ten times at once:
-
-  %[4]s send --config %[5]s --count 10 --parallel 10
-
-Or send one by hand. If you repeat it, only the first delivery reaches the shop:
-
-  body='{"id":"evt_mine","type":"invoice.paid"}'; t=$(date +%%s)
-  v1=$(printf '%%s.%%s' "$t" "$body" | openssl dgst -sha256 -hmac %[6]s | sed 's/.* //')
-  curl -i http://%[1]s%[7]s -H "Stripe-Signature: t=$t,v1=$v1" -H 'Content-Type: application/json' -d "$body"
-
-The log is in %[8]s. Press Ctrl-C to stop.
-`, e.front.Host, e.unprotected.url.Host, e.health, self, e.config, demoSecret, demoPath, e.log, e.token, e.admin)
+The log is in %[5]s. Press Ctrl-C to stop.
+`, loginLink, selfName(), e.config, e.front.Host, e.log)
 	return err
 }
 
