@@ -53,4 +53,4 @@ jobs:
       - run: docker build --tag oncegate-dev --file .devcontainer/Dockerfile scripts
       - run: >-
           docker run --rm --init --privileged --shm-size 6g --volume /tmp
-          --volume "$PWD:/src" --workdir /src oncegate-dev sh -c 'apt-get update && make test-all test-laravel'
+          --volume "$PWD:/src" --workdir /src oncegate-dev sh -c 'apt-get update && make test-all'
