@@ -61,7 +61,7 @@ func (h Host) findSite(dir, host string) (s site, err error) {
 	}
 	if s.servers == nil {
 		return s, fmt.Errorf("no server block in %s has %s or its public directory as its root; check the directory, and pass its target if it is a link\n"+
-			"if its public directory is a link to the root, move the files there and make the root the link instead\n"+
+			"if its public directory is a link to the root, see \"Limits\" in docs/reference/init.md\n"+
 			"if nginx proxies to the app, specify the site's URL with --public\n"+otherWebServers, h.Nginx, dir)
 	}
 	s.fronts = filter(all, s.isFront)
