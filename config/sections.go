@@ -78,8 +78,8 @@ var sectionTags = map[string]Section{
 	"admin": SectionAdmin, "notify": SectionNotify, "probes": SectionProbes, "server": SectionServer,
 }
 
-// section returns the sections that the setting's tag names, or otherwise if it has no tag.
-func (s setting) section(otherwise Section) (sections Section) {
+// section returns the sections that the setting's tag names, or fallback if it has no tag.
+func (s setting) section(fallback Section) (sections Section) {
 	for name := range strings.FieldsSeq(s.tag.Get("section")) {
 		section, ok := sectionTags[name]
 		if !ok {
@@ -87,7 +87,7 @@ func (s setting) section(otherwise Section) (sections Section) {
 		}
 		sections |= section
 	}
-	return cmp.Or(sections, otherwise)
+	return cmp.Or(sections, fallback)
 }
 
 var listIndex = regexp.MustCompile(`\[\d+\]`)
