@@ -1,19 +1,15 @@
 package alerts
 
 import (
-	"bufio"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/prometheus/common/expfmt"
@@ -200,30 +196,25 @@ func allSeries(t *testing.T) map[string][]string {
 // scrapeDemo returns the label names of each metric that `oncegate demo` exposes.
 func scrapeDemo(t *testing.T, binary string) map[string][]string {
 	t.Helper()
-	demo := exec.Command(binary, "demo")
-	demo.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
-	out, err := demo.StdoutPipe()
+	demo := testenv.Run(t, testenv.Command{
+		Name: "the demo", Path: binary, Args: []string{"demo"}, FailOnCrash: true,
+		Env: append(os.Environ(), "TMPDIR="+t.TempDir()),
+	})
+	configFlag := regexp.MustCompile(`--config (\S+)\s`)
+	var hint [][]byte
+	testenv.Eventually(t, "the demo has printed the path of its configuration", func() bool {
+		hint = configFlag.FindSubmatch(demo.Output().Bytes())
+		return hint != nil
+	})
+	text, err := os.ReadFile(string(hint[1]))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := demo.Start(); err != nil {
-		t.Fatal(err)
+	health := regexp.MustCompile(`(?m)^health: (\S+)`).FindSubmatch(text)
+	if health == nil {
+		t.Fatalf("the demo's configuration has no health address:\n%s", text)
 	}
-	t.Cleanup(func() {
-		_ = demo.Process.Signal(syscall.SIGINT) // the demo may have exited already
-		if err := demo.Wait(); err != nil {
-			t.Errorf("demo: %v", err)
-		}
-	})
-	at := regexp.MustCompile(`http://\S+/metrics`)
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if url := at.FindString(lines.Text()); url != "" {
-			go func() { _, _ = io.Copy(io.Discard, out) }()
-			return series(t, url)
-		}
-	}
-	t.Fatal("the demo did not print its metrics URL")
-	return nil
+	return series(t, fmt.Sprintf("http://%s/metrics", health[1]))
 }
 
 func series(t *testing.T, url string) (shown map[string][]string) {
