@@ -72,11 +72,7 @@ var goDifferences = map[string][]difference{
 }
 
 var nodeDifferences = map[string][]difference{
-	"adyen": {
-		invalidUTF8(),
-		{place: "body", accepted: weReject, why: "non-canonical base64", matches: within("hmacSignature")},
-	},
-	"adyen-platform": {looseBase64("Hmacsignature")},
+	"adyen": {invalidUTF8()},
 	"amazon-sns": {
 		invalidUTF8(),
 		{place: "body", accepted: weReject, why: "the SDK checks only the host of the unsigned certificate URL, while oncegate also checks the path", matches: within("SigningCertURL")},
