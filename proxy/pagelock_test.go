@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"oncegate/internal/testenv"
+	"oncegate/lock/object"
 )
 
 func TestPagesThatTakeNoLock(t *testing.T) {
@@ -76,13 +77,19 @@ func TestOpenPagesDoNotBlockDeliveries(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, newApp(t), newMem(), strings.Replace(stripeCheckout, "wait: 1m, on_timeout: forward", "wait: 20ms, on_timeout: reject", 1))
 	arrived, release := f.app.hold(t)
+	began := time.Now()
 	var pages []<-chan clientResponse
 	for i := range 100 {
 		pages = append(pages, f.sendAsync(f.visit(fmt.Sprint("/checkout/success?session_id=cs_", i*3/4))))
 		<-arrived
 	}
-	if locks := f.locks("checkout"); locks > 64 || f.sum(skippedPages) < 100-64 {
-		t.Errorf("%d pages hold a lock, and %d were skipped", locks, f.sum(skippedPages))
+	// On a slow machine, the first locks expire and make room for later pages.
+	limit := 64 * (1 + int(time.Since(began)/object.MaxPageLock))
+	if locks := f.locks("checkout"); locks > limit {
+		t.Errorf("%d pages hold a lock, want at most %d", locks, limit)
+	}
+	if asked := len(pages) - f.sum(skippedPages); asked > limit {
+		t.Errorf("%d pages asked for a lock, want at most %d", asked, limit)
 	}
 	f.app.reply(200, "ok")
 	f.expect(f.checkout("evt_1", "expired", "cs_0"), 200, "fresh")
