@@ -21,6 +21,9 @@ mount -t tmpfs tmpfs "$1"
 mkdir "$1/changes" "$1/work" "$1/root"
 root=$1/root
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/changes,workdir=$1/work" "$root"
+# Let tests list the machine's own files without searching all of the host's.
+mkdir -p "$root/mnt/changes"
+mount --bind -o ro "$1/changes" "$root/mnt/changes"
 
 mount -t proc proc "$root/proc"
 mount -t sysfs -o ro sysfs "$root/sys"

@@ -35,7 +35,6 @@ func packageLifecycle(t *testing.T, first, next string) {
 	// nginx acts as a minimal app.
 	m.Write(t, "/etc/nginx/sites-enabled/default", "server { listen 127.0.0.1:8000; location / { return 200 \"$request_id\"; } }\n")
 	m.Run(t, "systemctl start nginx")
-	before := oncegateFiles(t, m)
 
 	installAndConfigure(t, m)
 	ready := func() bool { _, err := m.Try(t, "oncegate healthcheck"); return err == nil }
@@ -81,12 +80,11 @@ func packageLifecycle(t *testing.T, first, next string) {
 	t.Run("purge keeps pending inbox events", func(t *testing.T) { purgeKeepsInbox(t, m) })
 	t.Run("the claims socket", func(t *testing.T) { claimsSocket(t, m) })
 
+	wantTexts(t, oncegateFiles(t, m), "/usr/bin/oncegate", "/etc/oncegate/oncegate.yaml", "/var/lib/private/oncegate/oncegate.db")
 	m.Run(t, "dpkg --purge oncegate")
 	wantFailure(t, m, "getent group oncegate-claims")
-	for name := range oncegateFiles(t, m) {
-		if !before[name] {
-			t.Errorf("purge left %s behind", name)
-		}
+	if left := oncegateFiles(t, m); left != "" {
+		t.Errorf("purge left these files behind:\n%s", left)
 	}
 }
 
@@ -167,14 +165,12 @@ func checkSandbox(t *testing.T, m *vps.Machine) {
 	}
 }
 
-// oncegateFiles returns the paths that contain "oncegate", except in logs, caches and
-// similar directories.
-func oncegateFiles(t *testing.T, m *vps.Machine) map[string]bool {
+// oncegateFiles lists the paths that contain "oncegate" among those that the machine has written. It
+// leaves out root's home, logs, caches and the state of dpkg and systemd.
+func oncegateFiles(t *testing.T, m *vps.Machine) string {
 	t.Helper()
-	names := map[string]bool{}
-	out := m.Run(t, `find /etc /home /opt /srv /usr /var -xdev \( -path /var/lib/dpkg -o -path /var/log -o -path /var/cache -o -path /var/lib/systemd -o -path /var/tmp \) -prune -o -print | grep -i oncegate || true`)
-	for name := range strings.Lines(out) {
-		names[strings.TrimSpace(name)] = true
-	}
-	return names
+	// The overlay records a deleted file as a character device.
+	return m.Run(t, `cd /mnt/changes
+find . -regextype egrep -regex '\./(root|var/(log|cache|tmp|lib/dpkg|lib/systemd))' -prune \
+	-o -ipath '*oncegate*' ! -type c -printf '/%P\n'`)
 }
