@@ -12,6 +12,7 @@ func TestAgent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t)
+			s.watchLogs()
 			s.startDatabases()
 			s.createSecrets()
 			s.migrate()

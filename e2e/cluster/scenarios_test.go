@@ -54,6 +54,7 @@ func TestScenarios(t *testing.T) {
 			mu.Lock()
 			failedPages[name] = s.failedPages
 			mu.Unlock()
+			s.watchLogs()
 			s.startDatabases()
 			scenarios(s)
 		})

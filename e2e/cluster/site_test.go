@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 // nodePID is the ID of the first process in the node's namespaces.
@@ -72,6 +74,11 @@ func newSite(t *testing.T) *site {
 	s.run(`kubectl label namespace $NAMESPACE pod-security.kubernetes.io/{enforce,warn}=restricted
 		kubectl wait --for=create --timeout=5m serviceaccount/default`)
 	return s
+}
+
+// watchLogs fails the test if one of the site's containers reports a panic.
+func (s *site) watchLogs() {
+	testenv.WatchLogs(s.t, fmt.Sprintf("/proc/%s/root/var/log/pods/%s_*/*/*.log", nodePID, s.namespace))
 }
 
 // startDatabases starts PostgreSQL, and creates the app's Secret.

@@ -75,7 +75,11 @@ func newSite(t *testing.T, project string) *site {
 	return s
 }
 
-// cleanUp runs a command when the test ends, after printing the log of a failed test.
+// containerLogs matches the logs of every site, because podman names them after random IDs.
+const containerLogs = "/var/lib/containers/storage/overlay-containers/*/userdata/ctr.log"
+
+// cleanUp runs a command when the test ends, after printing the log of a failed test. The test
+// fails if a container reports a panic.
 func (s *site) cleanUp(t *testing.T, command string) {
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -83,6 +87,7 @@ func (s *site) cleanUp(t *testing.T, command string) {
 		}
 		s.run(t, command)
 	})
+	testenv.WatchLogs(t, containerLogs)
 }
 
 func must(t *testing.T, err error) {
