@@ -13,7 +13,7 @@ import (
 	"oncegate/lock/storekit"
 )
 
-// maxRounds limits how often a batch is retried after conflicts with concurrent writers.
+// maxRounds limits how often a write is tried after conflicts with concurrent writers.
 const maxRounds = 8
 
 var errContended = fmt.Errorf("gave up after repeated conflicts with concurrent writers: %w", lock.ErrUnavailable)
@@ -41,21 +41,36 @@ func (s *Store) apply(ctx context.Context, batch []lock.Change) (results []lock.
 		return nil, nil
 	}
 	err = s.write(ctx, "apply", func() error {
-		for range maxRounds {
-			err := s.transact(ctx, func(tx *sql.Tx) (err error) {
+		return retryConflicts(func() error {
+			return s.transact(ctx, func(tx *sql.Tx) (err error) {
 				results, err = s.compareAndSet(ctx, tx, batch)
 				return err
 			})
-			if !isConflict(err) {
-				return err
-			}
-		}
-		return errContended
+		})
 	})
 	if err != nil {
 		return nil, err
 	}
 	return results, nil
+}
+
+// retryConflicts repeats f while it conflicts with other writers. f must fail once its
+// context ends.
+//
+// Deadlocks do not count toward maxRounds. Galera reports one each time another node writes
+// a row of the transaction, so a healthy cluster can report any number of them. Lock wait
+// timeouts must count, because a node without quorum reports one immediately.
+func retryConflicts(f func() error) error {
+	for rounds := 0; rounds < maxRounds; {
+		err := f()
+		if !isConflict(err) {
+			return err
+		}
+		if errorNumber(err) != deadlock {
+			rounds++
+		}
+	}
+	return errContended
 }
 
 // compareAndSet locks the batch's rows and writes the changes whose expected version matches.

@@ -164,16 +164,15 @@ func (s *Store) expiredKeys(ctx context.Context, namespace string, limit int) (k
 // with another writer.
 func (s *Store) remove(ctx context.Context, keys []lock.Key) (int, error) {
 	where, args := whereKeys(keys)
-	for try := 0; ; try++ {
-		result, err := s.db.ExecContext(ctx, `DELETE c FROM oncegate_claims c FORCE INDEX (PRIMARY)
+	var result sql.Result
+	err := retryConflicts(func() (err error) {
+		result, err = s.db.ExecContext(ctx, `DELETE c FROM oncegate_claims c FORCE INDEX (PRIMARY)
 			WHERE `+where+` AND `+pastRetention, args...)
-		if isConflict(err) && try < maxRounds {
-			continue
-		}
-		if err != nil {
-			return 0, err
-		}
-		n, err := result.RowsAffected()
-		return int(n), err
+		return err
+	})
+	if err != nil {
+		return 0, err
 	}
+	n, err := result.RowsAffected()
+	return int(n), err
 }

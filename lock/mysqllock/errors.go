@@ -24,6 +24,7 @@ func errorNumber(err error) uint16 {
 const (
 	noTable         = 1146
 	unknownVariable = 1193
+	deadlock        = 1213
 )
 
 // tooLarge reports whether a statement exceeded a size limit of the server or the driver.
@@ -98,7 +99,8 @@ func isServerFull(err error) bool {
 func isConflict(err error) bool {
 	switch errorNumber(err) {
 	case 1062, // duplicate key
-		1205, 1213, // lock wait timeout; deadlock
+		1205, // lock wait timeout
+		deadlock,
 		1020: // MariaDB: the row has changed since it was read
 		return true
 	}

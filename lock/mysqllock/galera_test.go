@@ -90,8 +90,9 @@ func TestGalera(t *testing.T) {
 		if !errors.Is(err, lock.ErrUnavailable) || ctx.Err() != nil {
 			t.Fatalf("read: %v", err)
 		}
-		if _, err := s.Apply(ctx, []lock.Change{locktest.Begin("new")}); !errors.Is(err, lock.ErrUnavailable) {
-			t.Fatalf("apply: %v", err)
+		_, err = s.Apply(ctx, []lock.Change{locktest.Begin("new")})
+		if !errors.Is(err, lock.ErrUnavailable) || ctx.Err() != nil {
+			t.Fatalf("Apply = %v, want ErrUnavailable before the deadline", err)
 		}
 		exec(t, admin, "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=1'")
 		for done := locktest.Settle(c); ctx.Err() == nil; { // until the node accepts writes again

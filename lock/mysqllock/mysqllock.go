@@ -18,8 +18,9 @@
 //
 // # Galera
 //
-// Galera may abort a transaction at commit, and the store then retries it. Each read waits
-// for the commits of other nodes, so replicas may connect to different nodes.
+// Galera aborts a transaction if another node writes one of its rows. The store then retries
+// it until the context ends. Each read waits for the commits of other nodes, so replicas may
+// connect to different nodes.
 //
 // # Connections
 //

@@ -5,6 +5,7 @@ package mysqllock_test
 import (
 	"database/sql"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -58,6 +59,37 @@ func TestDeadlock(t *testing.T) {
 	}
 	if err := <-reported; err != nil {
 		t.Fatalf("%v; the other session: %v", err, held)
+	}
+}
+
+// Galera aborts a transaction each time another node writes one of its rows, so a busy key can
+// cause many aborts in a row. The store must not report them as an outage.
+func TestRepeatedConflictsAreNotAnOutage(t *testing.T) {
+	server := servers.MariaDB(t)
+	database := server.Database(t)
+	admin := raw(t, server.DSN(database))
+	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
+	claim := locktest.Begin("e")
+	locktest.MustApply(t, s, claim)
+
+	// The triggers count in a session variable, because a rollback does not reset it.
+	const abortFiftyTimes = `CREATE TRIGGER abort_%[1]s BEFORE %[1]s ON oncegate_claims FOR EACH ROW BEGIN
+		SET @%[1]s_tries = COALESCE(@%[1]s_tries, 0) + 1;
+		IF @%[1]s_tries <= 50 THEN
+			SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213;
+		END IF;
+	END`
+
+	exec(t, admin, fmt.Sprintf(abortFiftyTimes, "UPDATE"))
+	done := locktest.Settle(claim)
+	locktest.MustApply(t, s, done)
+	exec(t, admin, "DROP TRIGGER abort_UPDATE")
+
+	advanceTime(t, admin, 2*done.Next.Retain)
+	exec(t, admin, fmt.Sprintf(abortFiftyTimes, "DELETE"))
+	purged, err := s.Purge(t.Context(), claim.Next.Namespace, 10)
+	if err != nil || purged.Removed != 1 {
+		t.Errorf("Purge = %+v, %v; want one record removed", purged, err)
 	}
 }
 

@@ -51,7 +51,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// After a lock wait timeout (error 1205), Apply retries until its context ends.
+// After a lock wait timeout (error 1205), Apply retries unless its context has ended.
 func TestLockWait(t *testing.T) {
 	server := testenv.MariaDB(t, "--innodb-lock-wait-timeout=1")
 	database := server.Database(t)
