@@ -174,7 +174,7 @@ func (g *Gate) isClosing() bool {
 	}
 }
 
-// Expire saves that the leases of the given claims have expired, and returns how many of
+// Expire marks the leases of the given claims as expired, and returns how many of
 // them it changed. It skips claims that have changed since they were read. The records must
 // be complete, and [Record.LeaseExpired] must be true for each.
 //

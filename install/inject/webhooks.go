@@ -128,7 +128,7 @@ type doubt struct {
 
 func (d *doubt) Error() string { return d.resource.String() + " " + d.reason }
 
-// advice tells the user what to add, and how to continue.
+// advice returns a message that tells the user what to add and how to continue.
 func (d *doubt) advice(targets []target) string {
 	var b strings.Builder
 	if d.remedy != "" {
