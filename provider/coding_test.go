@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"compress/zlib"
 	"context"
+	"encoding/hex"
 	"fmt"
+	"io"
 	"testing"
 
 	"oncegate/delivery"
@@ -99,24 +101,23 @@ func TestFormInDisguise(t *testing.T) {
 	}
 }
 
-// deflated returns a compressed form whose raw bytes also parse as a single form field.
+// deflated returns a compressed form whose raw bytes also parse as a single form field, because
+// they contain no "%", "&" or "=". The bytes are fixed, since a compressor's output may change.
 func deflated(t *testing.T) []byte {
 	t.Helper()
-	for n := range 1000 {
-		var out bytes.Buffer
-		w := zlib.NewWriter(&out)
-		if _, err := fmt.Fprintf(w, "bt_payload=forged%d&bt_signature=x", n); err != nil {
-			t.Fatal(err)
-		}
-		if err := w.Close(); err != nil {
-			t.Fatal(err)
-		}
-		if !bytes.ContainsAny(out.Bytes(), "%&=") {
-			return out.Bytes()
-		}
+	const forgery = "bt_payload=forged0&bt_signature=x"
+	compressed, err := hex.DecodeString("789c4b2a892f48acccc94f4cb14dcb2f4a4f4d31504b2a892fce4ccf4b2c292d4ab5ad0000dbde0ce6")
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Fatal("every compressed candidate contains a form delimiter")
-	return nil
+	r, err := zlib.NewReader(bytes.NewReader(compressed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(r); err != nil || string(got) != forgery {
+		t.Fatalf("got the form %q and error %v, want %q", got, err, forgery)
+	}
+	return compressed
 }
 
 // Slack does not sign Content-Type, and any workspace member can put text in the body. An

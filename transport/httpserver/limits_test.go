@@ -195,10 +195,17 @@ func TestRefusedHeadersEndTheConnection(t *testing.T) {
 // otherwise take all of it.
 func TestHeaderLinesAreLimited(t *testing.T) {
 	bubble(t, func(t *testing.T, l pipeListener, _ *fixture) {
-		for lines, want := range map[int]int{600: http.StatusNoContent, 1500: http.StatusBadRequest} {
-			request := "GET / HTTP/1.1\r\nHost: h\r\n" + strings.Repeat("A:\r\n", lines) + "\r\n"
-			if got := readResponse(t, l.dial(t, request)).StatusCode; got != want {
-				t.Errorf("%d lines: got status %d, want %d", lines, got, want)
+		// Since Go 1.27, net/http itself rejects more than 500 lines, with status 431.
+		for _, c := range []struct{ lines, length, want int }{
+			{490, 0, http.StatusNoContent},
+			{1500, 0, http.StatusBadRequest},
+			{49, 1000, http.StatusNoContent},
+			{490, 100, http.StatusBadRequest}, // the same text in more lines
+		} {
+			line := "A:" + strings.Repeat("a", c.length) + "\r\n"
+			request := "GET / HTTP/1.1\r\nHost: h\r\n" + strings.Repeat(line, c.lines) + "\r\n"
+			if got := readResponse(t, l.dial(t, request)).StatusCode; got != c.want {
+				t.Errorf("%d lines of %d bytes: got status %d, want %d", c.lines, c.length, got, c.want)
 			}
 		}
 	})
