@@ -15,18 +15,19 @@ concurrency:
 
 jobs:
   test:
-    name: make test on ${{ matrix.system }}
+    name: make test on ${{ matrix.system }} with Go ${{ matrix.go }}
     runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
         system: [ubuntu-latest, macos-latest]
+        go: [1.26.x, stable]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: ${{ matrix.go }}
           check-latest: true
       - run: make test
 
