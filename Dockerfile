@@ -3,24 +3,26 @@
 #
 #   docker build --build-arg VERSION=0.1.0 .
 #
-# GO_IMAGE must provide Go, a shell and CA certificates. For a reproducible build, pin it
-# by digest and fix the file times (buildah's --timestamp, or BuildKit's SOURCE_DATE_EPOCH
-# with rewrite-timestamp). To cross-compile, pass --platform linux/amd64,linux/arm64.
+# For a reproducible build, pin the Go image by digest and fix the file times (buildah's
+# --timestamp, or BuildKit's SOURCE_DATE_EPOCH with rewrite-timestamp). To cross-compile, pass
+# --platform linux/amd64,linux/arm64.
 
-ARG GO_IMAGE=golang:1.26
-FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS files
+# Any image with Go, a shell and CA certificates can replace this one, through buildah's --from
+# or BuildKit's --build-context.
+FROM --platform=$BUILDPLATFORM golang:1.26 AS go
 WORKDIR /src
+
+FROM go AS files
 COPY php php
 COPY scripts/copy-php scripts/
 RUN mkdir /out && mkdir -m 700 /out/state && sh scripts/copy-php /out/php
 COPY LICENSE THIRD_PARTY_LICENSES /out/doc/
 RUN chmod -R u=rwX,go=rX /out/doc
 
-FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS build
+FROM go AS build
 ARG TARGETOS TARGETARCH VERSION
 # Set GOPROXY to download modules from a mirror.
 ARG GOPROXY
-WORKDIR /src
 COPY . .
 RUN GOOS=$TARGETOS GOARCH=$TARGETARCH sh scripts/build /out/oncegate
 

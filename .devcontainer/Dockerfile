@@ -1,12 +1,15 @@
 # Debian 12 with Go, Node.js and the servers that "make test-all" and "make lint" need.
 # The build context is the scripts directory.
+FROM golang:1.26-bookworm AS go
+FROM mambaorg/micromamba:2 AS micromamba
+
 FROM node:20-bookworm
 
-COPY --from=golang:1.26-bookworm /usr/local/go /usr/local/go
+COPY --from=go /usr/local/go /usr/local/go
 ENV PATH=/usr/local/go/bin:$PATH
 
 # The long tests download MySQL from conda-forge.
-COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/micromamba
+COPY --from=micromamba /bin/micromamba /usr/local/bin/micromamba
 
 COPY test-servers /usr/local/bin/test-servers
 RUN test-servers php-codesniffer

@@ -40,7 +40,7 @@ build_oncegate() {
 		script=(--volume "$binary:/binary:ro" --volume "$work/build:/src/scripts/build:ro")
 	fi
 	podman build --quiet --layers=false --tag oncegate:0.1.0 "${script[@]}" \
-		--build-arg "BUILDPLATFORM=linux/$(go env GOARCH)" --build-arg GO_IMAGE=localhost/base --build-arg GOPROXY=off \
+		--build-arg "BUILDPLATFORM=linux/$(go env GOARCH)" --from localhost/base --build-arg GOPROXY=off \
 		--volume "$(go env GOROOT):/usr/local/go:ro" --volume "$(go env GOMODCACHE):/root/go/pkg/mod" \
 		--volume "$(go env GOCACHE):/root/.cache/go-build" "$repository"
 }

@@ -130,7 +130,7 @@ func (f *imageFixture) build(t *testing.T, from, tag, arch string, flags ...stri
 		// Docker's BuildKit sets BUILDPLATFORM automatically, but buildah needs it as an
 		// argument.
 		"--build-arg", "BUILDPLATFORM=" + runtime.GOOS + "/" + runtime.GOARCH,
-		"--build-arg", "GO_IMAGE=localhost/base", "--build-arg", "GOPROXY=off", "--build-arg", "VERSION=1.2.3", "--build-arg", "REVISION=abc",
+		"--from", "localhost/base", "--build-arg", "GOPROXY=off", "--build-arg", "VERSION=1.2.3", "--build-arg", "REVISION=abc",
 		"--volume", goEnv(t, "GOROOT") + ":/usr/local/go:ro",
 		"--volume", goEnv(t, "GOMODCACHE") + ":/go/pkg/mod", "--volume", goEnv(t, "GOCACHE") + ":/go/cache",
 	}
