@@ -143,10 +143,10 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case r.Queue != nil:
 		req.Header.Del("Upgrade") // an upgraded connection could carry messages
 		h.passThrough(w, req, t, t.Config.Upstream)
+	case probe.Is(req) && t.probedAt(r, req) != nil:
+		probe.Respond(w, req, r.Namespace, h.replica(), t.probedAt(r, req)...)
 	case r.Handling == config.HandleOff:
 		h.passThrough(w, req, t, r.Upstream)
-	case probe.Is(req):
-		probe.Respond(w, req, r.Namespace, h.replica(), t.Config.Endpoints(r.Route)...)
 	case !isDeliveryOnURL(r, metaOf(req)):
 		// An upgraded connection could carry deliveries that bypass the route.
 		req.Header.Del("Upgrade")

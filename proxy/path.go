@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"oncegate/config"
 	"oncegate/engine"
 	"oncegate/engine/problem"
 	"oncegate/proxy/probe"
@@ -45,6 +46,24 @@ func (t *table) routeOf(req *http.Request) (r *engine.Route, ok bool, err error)
 		}
 	}
 	return r, ok, nil
+}
+
+// probedAt returns the routes for which a probe that matches r may be meant. A prefix is probed at
+// its bare path, even if that path has a route of its own.
+func (t *table) probedAt(r *engine.Route, req *http.Request) (routes []*config.Route) {
+	if r.Handling != config.HandleOff {
+		routes = t.Config.Endpoints(r.Route)
+	}
+	if r.Pattern.Prefix {
+		return routes
+	}
+	for _, other := range t.Config.PublicRoutes() {
+		below := other.Pattern.Prefix && strings.TrimSuffix(other.Path, "/") == strings.TrimSuffix(r.Path, "/")
+		if below && other.Pattern.ServesHost(req.Host) && other.Handling != config.HandleOff {
+			routes = append(routes, other)
+		}
+	}
+	return routes
 }
 
 // ambiguous reports whether a request that matches r might run another route's handler.
