@@ -288,7 +288,8 @@ type routeSpec struct {
 	// Example: stripe
 	Provider *string `yaml:"provider" section:"routes probes"`
 	// The signing secrets. A delivery is accepted if it verifies with any of them, so you
-	// can list two while you rotate. Use `file:/path` to read a secret from a file.
+	// can list two while you rotate. Another endpoint's secret needs its own route. Use
+	// `file:/path` to read a secret from a file.
 	//
 	// Example: ${STRIPE_WEBHOOK_SECRET}
 	Secrets []string `yaml:"secrets" section:"secrets"`
@@ -361,7 +362,7 @@ type routeSpec struct {
 	// first that yields an object applies. An event without an object takes no lock.
 	//
 	// With `agent: transaction`, the events without an object share one lock, as do all events
-	// unless you write your own rules.
+	// unless you write your own rules. Without such rules, a provider's routes share that lock.
 	//
 	// Example: auto
 	Lock yaml.Node `yaml:"lock"`
@@ -412,7 +413,8 @@ type handlerSpec struct {
 	// Example: stripe
 	Scope *string `yaml:"scope"`
 	// Confirms that the routes or queues with this scope lead to the same handler. Set it on
-	// all of them. If each must receive every event, use separate scopes instead.
+	// all of them. If each must receive every event, use separate scopes instead. On a single
+	// route, it confirms the same for all of the route's hosts and paths.
 	ScopeShared bool `yaml:"scope_shared"`
 	// The address of the app for this route or queue.
 	//

@@ -152,6 +152,7 @@ func (l *loader) compileOrder(c *Config, field string, spec routeSpec, r *Route)
 	case r.Agent == agentproto.Transaction:
 		// A preset cannot know which events use the same rows.
 		r.OneAtATime = true
+		kind = cmp.Or(preset.Name, kind) // a provider's endpoints have separate routes, but one handler
 		rules = []lockSpec{{Key: []keyextract.Selector{{Const: "all"}}}}
 	case r.Run == RunLatest:
 		rules = lockRulesOf(&preset)

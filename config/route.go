@@ -73,6 +73,7 @@ func (l *loader) resolveRoute(c *Config, field string, spec routeSpec, r *Route)
 	r.AlsoPage = l.alsoPage(spec)
 	r.Methods = l.methods(field, spec, r.Preset)
 	r.Scope = l.scope(field, r.Name, spec)
+	r.ScopeShared = spec.ScopeShared
 	r.Upstream = l.upstreamFor(c, field, spec.Upstream)
 
 	// What the route inherits.
@@ -108,7 +109,7 @@ func (l *loader) resolveRoute(c *Config, field string, spec routeSpec, r *Route)
 // change r. A setting keeps only its first error, so the order decides nothing else.
 func (l *loader) checkRoute(c *Config, field string, spec routeSpec, r *Route) {
 	l.checkScript(field+".path", r)
-	l.checkPrefix(field, spec, r)
+	l.checkPrefix(field, r)
 	l.checkOwnQuery(field, r)
 	l.checkOneEndpoint(field, spec)
 
@@ -208,7 +209,7 @@ func (l *loader) checkScopes(routes []*Route) {
 		field := "routes." + r.Name + "."
 		if r.Enforced() && other.Enforced() {
 			for _, one := range []*Route{other, r} {
-				if !l.top.Routes[one.Name].ScopeShared {
+				if !one.ScopeShared {
 					l.errorf("routes."+one.Name+".scope", "is shared by routes %s and %s, so an event that ran on one would be skipped on the other; use "+
 						"separate scopes, or set scope_shared: true on both if they have the same handler", other.Name, r.Name)
 				}
@@ -239,13 +240,12 @@ func (l *loader) checkScopes(routes []*Route) {
 
 // checkPrefix warns that all paths under a path_prefix share claims, although they may have
 // different handlers.
-func (l *loader) checkPrefix(field string, spec routeSpec, r *Route) {
-	if !r.Pattern.Prefix || spec.ScopeShared || !r.UsesKeys() || !r.Claims() || slices.ContainsFunc(r.keyedBy.Key, readsPath) {
+func (l *loader) checkPrefix(field string, r *Route) {
+	if !r.Pattern.Prefix || r.ScopeShared || !r.UsesKeys() || !r.Claims() || slices.ContainsFunc(r.keyedBy.Key, readsPath) {
 		return
 	}
 	l.warn(field+".path_prefix", "treats all paths below it as one handler, so an event sent to two of them runs only once; if they "+
-		"are different handlers, use separate routes or add {path: ^%s/?([^/]+)} to the key, and otherwise "+
-		"set scope_shared: true", r.Path)
+		"are different handlers or tenants, give each its own route or use run: turns, and otherwise set scope_shared: true")
 }
 
 func readsPath(s keyextract.Selector) bool { return s.Path != "" }

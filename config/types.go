@@ -45,7 +45,8 @@ type Config struct {
 	Routes   []*Route // in file order
 	Claims   Claims
 	Queues   []*Queue // sorted by name
-	// Warnings describes risky settings, one per line. They do not prevent startup.
+	// Warnings describes risky settings, one per line. They do not prevent startup. A warning
+	// about a setting in the file has the form "FILE:LINE: routes.NAME.SETTING: MESSAGE".
 	Warnings []string
 	// Disabled is empty unless the Config was loaded with [ForPages].
 	Disabled Disabled `json:"-"`
@@ -130,11 +131,13 @@ type Route struct {
 	AlsoPage bool     // page views pass through without verification
 	Provider string   // the preset's name, or empty
 	Scope    string   // defaults to Name
-	Methods  []string
-	Handling Handling
-	Run      Run
-	Upstream Upstream
-	Inbox    Inbox
+	// ScopeShared is true if the user has confirmed that all URLs of the scope have one handler.
+	ScopeShared bool
+	Methods     []string
+	Handling    Handling
+	Run         Run
+	Upstream    Upstream
+	Inbox       Inbox
 	// Ordering contains the lock rules. It is nil if the route has none and uses event keys.
 	Ordering *Ordering
 	// Identical is the kind of lock that identical requests share if they take turns and name no

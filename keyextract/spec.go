@@ -27,7 +27,9 @@ type Selector struct {
 	// /Envelope/Body/Id`.
 	XML string `yaml:"xml"`
 	// An RE2 regular expression with one capturing group, matched against the raw URL path.
-	// The value is the captured text, percent-decoded. Example: `path: "^/hooks/([^/]+)$"`.
+	// The value is the captured text, percent-decoded. Do not use it in a webhook's event key,
+	// because a captured delivery could then run again at another path. Example: `path:
+	// "^/hooks/([^/]+)$"`.
 	Path string `yaml:"path"`
 	// Selects the HTTP method. Example: `method: true`.
 	Method bool `yaml:"method"`

@@ -177,7 +177,7 @@ func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 	case s.Unverified.Last.Equal(s.Unchecked):
 		advice = findUnchecked
 	case r.Verifier != nil:
-		advice = "Add the secret of each endpoint to `secrets`, and check that the provider signs every kind of webhook. " + f.secretAdvice(r, s)
+		advice = "Give each endpoint its own route and secret, and check that the provider signs every kind of webhook. " + f.secretAdvice(r, s)
 	}
 	return []Problem{{
 		Kind: KindUnverified, Warning: true, Notify: n >= persistentCount, Count: n,
