@@ -120,7 +120,7 @@ func (r *Route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 		req.Items = append(req.Items, item)
 	}
 	if v.SecondaryKey != "" {
-		req.Alias = lock.Item{Key: r.ClaimKey(guardPrefix + v.SecondaryKey), Text: v.SecondaryKey}
+		req.Alias = lock.Item{Key: r.AliasKey(v.SecondaryKey), Text: v.SecondaryKey}
 	}
 	return req
 }
@@ -178,3 +178,6 @@ func (e *Engine) RecordObserved(r *Route, d *delivery.Delivery, v keyextract.Val
 	req.Request = nil // do not keep the body in memory
 	e.gate.RecordObserved(req, r.Inbox.Response)
 }
+
+// AliasKey returns the key under which the route stores an event's secondary key.
+func (r *Route) AliasKey(secondary string) lock.Key { return r.ClaimKey(guardPrefix + secondary) }

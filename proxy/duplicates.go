@@ -2,16 +2,22 @@ package proxy
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/engine"
 	"oncegate/engine/problem"
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/lock/sighting"
 	"oncegate/telemetry/outcome"
+	"oncegate/transport/routing"
 )
 
 const (
@@ -47,7 +53,16 @@ func (c *hourlyCount) add(n int) int {
 // An observation contains what is needed to compare an observed delivery with earlier ones.
 type observation struct {
 	keyextract.Values
-	accepted bool // the app's status would have marked the events done
+	accepted bool   // the app's status would have marked the events done
+	url      string // see urlID
+}
+
+// urlID identifies the host and path of a delivery. It is a hash, because a path may contain a
+// token. It ignores the query, which some providers change with each retry.
+func urlID(d *delivery.Delivery) string {
+	host := strings.TrimPrefix(routing.Hostname(d.Host), "www.")
+	path := strings.TrimSuffix(d.RawPath(), "/")
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(host+path)))
 }
 
 // afterComparison finds out whether an observed delivery is a duplicate, and calls record with the
@@ -74,7 +89,8 @@ func (ex *exchange) afterComparison(record func(*outcome.Outcome)) {
 }
 
 // compare records in out whether the delivery is a duplicate, and whether the app accepted one of
-// its events earlier with a different payload. A batch is a duplicate if none of its events is new.
+// its events earlier with a different payload or at another URL. A batch is a duplicate if none of
+// its events is new.
 func compare(store *lock.Client, r *engine.Route, observed observation, out *outcome.Outcome) {
 	payload := func(i int) lock.Digest {
 		if observed.Sums != nil {
@@ -85,9 +101,16 @@ func compare(store *lock.Client, r *engine.Route, observed observation, out *out
 	events := make([]sighting.Event, len(observed.Keys))
 	for i, key := range observed.Keys {
 		events[i].Key = r.ClaimKey(key)
+		events[i].URL = observed.url
 		if observed.accepted {
 			events[i].Accepted = payload(i)
 		}
+	}
+	if observed.SecondaryKey != "" {
+		// Two endpoints' copies of an event may have only this key in common.
+		alias := events[0]
+		alias.Key = r.AliasKey(observed.SecondaryKey)
+		events = append(events, alias)
 	}
 	earlier, err := sighting.Note(store.Deadline(), store, events, sightingPeriod)
 	if err != nil {
@@ -98,7 +121,7 @@ func compare(store *lock.Client, r *engine.Route, observed observation, out *out
 	out.Duplicate = true
 	out.WouldReplay = true
 	out.Differs = observed.Conflicting
-	for i, before := range earlier {
+	for i, before := range earlier[:len(observed.Keys)] {
 		accepted := before.Accepted != lock.Digest{}
 		out.Duplicate = out.Duplicate && before.Seen
 		out.WouldReplay = out.WouldReplay && accepted
@@ -109,7 +132,16 @@ func compare(store *lock.Client, r *engine.Route, observed observation, out *out
 		out.Age = oldest
 	}
 	r.NoteMismatch(out, lock.Replay)
-	if out.Trial == outcome.TrialPassed && out.Differs && r.OnMismatch == config.MismatchReject {
+
+	acceptedElsewhere := slices.ContainsFunc(earlier, func(before sighting.Earlier) bool {
+		return before.Accepted != lock.Digest{} && before.URL != observed.url
+	})
+	switch {
+	case out.Trial != outcome.TrialPassed:
+	case acceptedElsewhere && out.Verified && !r.ScopeShared:
+		out.Trial = outcome.TrialOtherURL
+		out.Detail = "the app had accepted this event at another host or path"
+	case out.Differs && r.OnMismatch == config.MismatchReject:
 		out.Trial = outcome.TrialBadKey
 		out.Detail = cmp.Or(out.Detail, problem.ErrMismatch.Error())
 	}

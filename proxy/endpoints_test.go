@@ -296,3 +296,43 @@ func TestShopifySubscriptions(t *testing.T) {
 	}
 	f.expect(f.post("/index.php/webhook/any", "{}"), 401, "unverified")
 }
+
+func TestObserveNoticesAnEventAtTwoURLs(t *testing.T) {
+	t.Parallel()
+	const (
+		signed = "verify: {hmac: sha256, header: X-Sig}, secrets: " + secret + ", "
+		usual  = signed + "key: {json: /id}"
+		body   = `{"id":"evt_1"}`
+	)
+	for name, c := range map[string]struct {
+		settings, second string
+		statuses         [2]int
+		want             int64
+	}{
+		"another host":       {usual, "b.shop.example/hooks/a", [2]int{200, 200}, 1},
+		"another path":       {usual, "shop.example/hooks/b", [2]int{200, 200}, 1},
+		"same secondary key": {signed + "key: {header: X-Id}, secondary_key: {digest: body}", "shop.example/hooks/b", [2]int{200, 200}, 1},
+		"another event":      {signed + "key: {header: X-Id}", "shop.example/hooks/b", [2]int{200, 200}, 0},
+		"www and a port":     {usual, "WWW.Shop.Example.:8443/hooks/a", [2]int{200, 200}, 0},
+		"another query":      {usual + `, accept_urls: "/hooks/a?try=*"`, "shop.example/hooks/a?try=2", [2]int{200, 200}, 0},
+		"first is rejected":  {usual, "shop.example/hooks/b", [2]int{404, 200}, 0},
+		"second is rejected": {usual, "shop.example/hooks/b", [2]int{200, 404}, 0},
+		"confirmed":          {usual + ", scope_shared: true", "shop.example/hooks/b", [2]int{200, 200}, 0},
+		"unverified":         {"verify: none, key: {json: /id}", "shop.example/hooks/b", [2]int{200, 200}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, newApp(t), newMem(), "routes:\n  acme: {path_prefix: /hooks/, mode: observe, "+c.settings+"}\n")
+			for i, address := range []string{"shop.example/hooks/a", c.second} {
+				host, path, _ := strings.Cut(address, "/")
+				req := f.post("/"+path, body, "X-Sig", mac(secret, body), "X-Id", fmt.Sprint(i))
+				req.Host = host
+				f.app.reply(c.statuses[i], "")
+				f.expect(req, c.statuses[i], "observed")
+				testenv.Eventually(t, "the delivery is reported", func() bool { return f.outcomes.Load() > int64(i) })
+			}
+			if got := f.otherURL.Load(); got != c.want {
+				t.Errorf("%d deliveries were reported as copies for another URL, want %d", got, c.want)
+			}
+		})
+	}
+}

@@ -48,6 +48,8 @@ type fixture struct {
 	handler     *proxy.Handler
 	tel         *telemetry.Telemetry
 	unlocked    atomic.Int64 // counts the outcomes with Unlocked set
+	otherURL    atomic.Int64 // counts the outcomes with TrialOtherURL
+	outcomes    atomic.Int64 // counts all outcomes, after the counts above
 	front       *proxy.Server
 	log         *testenv.Buffer
 	deliveryLog *logStore
@@ -76,6 +78,10 @@ func startFixture(t testing.TB, url string, s store, yaml string) *fixture {
 		if o.Unlocked {
 			f.unlocked.Add(1)
 		}
+		if o.Trial == outcome.TrialOtherURL {
+			f.otherURL.Add(1)
+		}
+		f.outcomes.Add(1)
 		recorder.Record(o)
 	}
 	var err error

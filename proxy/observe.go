@@ -134,7 +134,7 @@ func (ex *exchange) noteObserved(d *delivery.Delivery, in inspection, responded 
 	out.Payload = r.PayloadDigest(d)
 	out.Tags = in.values.Tags
 	out.Unauthenticated = r.Verifier == nil
-	ex.observed = observation{in.values, marksDone(r, out)}
+	ex.observed = observation{in.values, marksDone(r, out), urlID(d)}
 	if responded && out.Verified && marksDone(r, out) {
 		h.engine.RecordObserved(r, d, in.values)
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"oncegate/admin/display"
 	"oncegate/config"
@@ -18,7 +19,8 @@ var obstacles = []struct {
 }{
 	{
 		outcome.TrialWrongSignature, "the signature is wrong or too old",
-		"Add the missing secret to the route's `secrets`. Each endpoint, account and test mode at the provider has its own. Also check this server's clock.",
+		"Check the route's `secrets` and this server's clock. Each endpoint, account and test mode at the provider has its own secret, " +
+			"and needs its own route, which can have the same path.",
 	}, {
 		outcome.TrialUnsigned, "there is no signature",
 		"Check the route's `provider`, and that the provider signs every webhook. If browsers also visit this path, see `also_page`.",
@@ -31,6 +33,10 @@ var obstacles = []struct {
 	}, {
 		outcome.TrialBadKey, "the event key is missing or is not unique",
 		"Change the route's `key`, so that it identifies every type of event.",
+	}, {
+		outcome.TrialOtherURL, "the same event had already arrived at another host or path",
+		"If each site or tenant needs its copy, give each a route with its own `host` or `path`, or use `run: turns` if tenants come and go. " +
+			"If one copy is enough, set `scope_shared: true`.",
 	},
 }
 
@@ -53,7 +59,19 @@ func NewTrials(c *config.Config, r *config.Route) fleet.Trials {
 		outcome.TrialUnverifiable:   dependsOn(signature),
 		outcome.TrialMalformed:      dependsOn(form),
 		outcome.TrialBadKey:         dependsOn(key),
+		outcome.TrialOtherURL:       dependsOn(signature, r.Scope, r.ScopeShared, r.Run, urlsWithin(c, r)),
 	}
+}
+
+// urlsWithin returns the hosts and paths of r, and of the routes that can take over some of its
+// requests.
+func urlsWithin(c *config.Config, r *config.Route) (urls []string) {
+	for _, other := range c.Routes {
+		if other.Path == r.Path || r.Pattern.Prefix && strings.HasPrefix(other.Path, r.Path) {
+			urls = append(urls, fmt.Sprint(other.Pattern.Hosts, other.Path))
+		}
+	}
+	return urls
 }
 
 func dependsOn(settings ...any) fleet.TrialCount {
@@ -109,7 +127,10 @@ func (f *Facts) notReady(trials fleet.Trials) (problems []Problem) {
 		p := Problem{
 			Kind: KindNotReady, Warning: true, Count: found.Count,
 			Reason:   "The app accepted " + display.Count(found.Count, "delivery", "deliveries") + " that enforce mode would reject, because " + obstacle.cause + ".",
-			NextStep: obstacle.fix + " If the requests are not genuine, the app accepts forgeries, and enforcing stops them.",
+			NextStep: obstacle.fix,
+		}
+		if obstacle.trial != outcome.TrialOtherURL { // those deliveries were verified
+			p.NextStep += " If the requests are not genuine, the app accepts forgeries, and enforcing stops them."
 		}
 		for _, e := range found.Examples {
 			p.Examples = append(p.Examples, fmt.Sprintf("%s, from %s, status %d: %s", display.UTC(e.At), e.Remote, e.Status, e.Detail))

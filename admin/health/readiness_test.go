@@ -8,6 +8,7 @@ import (
 	"oncegate/config"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
+	"oncegate/transport/routing"
 )
 
 func (s *site) observeTrial(trial outcome.Trial, wantReady bool) {
@@ -38,4 +39,37 @@ func TestRouteIsReadyOnceTheProvidersKeysCanBeFetched(t *testing.T) {
 		s.observeTrial(outcome.TrialUnverifiable, false)
 		s.observeTrial(outcome.TrialPassed, true)
 	})
+}
+
+func TestEventAtTwoURLsCountsUntilTheAdviceIsFollowed(t *testing.T) {
+	addRoute := func(path string, hosts ...string) func(*site) {
+		return func(s *site) {
+			route := &config.Route{Name: "tenant", Path: path, Pattern: routing.Pattern{Path: path, Hosts: hosts}, Handling: config.HandleObserve}
+			s.config.Routes = append(s.config.Routes, route)
+		}
+	}
+	for name, c := range map[string]struct {
+		change    func(*site)
+		wantReady bool
+	}{
+		"a route for one host": {addRoute("/hooks/", "b.shop.example"), true},
+		"a route for one path": {addRoute("/hooks/b"), true},
+		"turns":                {func(s *site) { s.route.Run = config.RunTurns }, true},
+		"scope_shared":         {func(s *site) { s.route.ScopeShared = true }, true},
+		"an unrelated route":   {addRoute("/other"), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, func(s *site) {
+				load := func() { s.service.Tracker.Add("stripe", &fleet.Signals{Trials: health.NewTrials(s.config, s.route)}) }
+				s.route.Path = "/hooks/"
+				s.route.Pattern = routing.Pattern{Path: "/hooks/", Prefix: true}
+				load()
+				s.observeTrial(outcome.TrialPassed, true)
+				s.observeTrial(outcome.TrialOtherURL, false)
+				c.change(s)
+				load()
+				s.observeTrial(outcome.TrialPassed, c.wantReady)
+			})
+		})
+	}
 }

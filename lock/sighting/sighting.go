@@ -21,6 +21,8 @@ type Event struct {
 	Key lock.Key // the key that its claim would have
 	// Accepted is the digest of its payload if the app accepted the delivery, and otherwise zero.
 	Accepted lock.Digest
+	// URL is a short ID for the URL of the delivery. It must not contain a secret.
+	URL string
 }
 
 // Earlier describes the earlier deliveries of an event. It is zero if there were none.
@@ -28,13 +30,16 @@ type Earlier struct {
 	Seen bool
 	// Accepted is the digest of the first payload that the app accepted, or zero.
 	Accepted lock.Digest
-	// Age is the time since that delivery or, if there is none, since the first one.
+	// URL is the [Event.URL] of that delivery or, if there is none, of the first one.
+	URL string
+	// Age is the time since the same delivery.
 	Age time.Duration
 }
 
 type value struct {
 	Writer   lock.Token  `json:"writer"` // identifies the call of Note
 	Accepted lock.Digest `json:"accepted,omitzero"`
+	URL      string      `json:"url,omitempty"`
 }
 
 // Note records a delivery of events, whose keys must differ, for the duration retain. It returns
@@ -53,10 +58,10 @@ func Note(ctx context.Context, s document.Store, events []Event, retain time.Dur
 			if d.Value.Writer == writer {
 				continue // saved in an earlier round
 			}
-			earlier[i] = Earlier{Seen: d.Exists(), Accepted: d.Value.Accepted, Age: d.Age}
+			earlier[i] = Earlier{Seen: d.Exists(), Accepted: d.Value.Accepted, URL: d.Value.URL, Age: d.Age}
 			firstAccepted := events[i].Accepted != lock.Digest{} && d.Value.Accepted == lock.Digest{}
 			if !d.Exists() || firstAccepted {
-				d.Value = value{Writer: writer, Accepted: events[i].Accepted}
+				d.Value = value{Writer: writer, Accepted: events[i].Accepted, URL: events[i].URL}
 				d.Retain = retain
 				changed = append(changed, d)
 			}

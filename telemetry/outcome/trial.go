@@ -10,5 +10,6 @@ const (
 	TrialUnsigned       Trial = "unsigned"
 	TrialUnverifiable   Trial = "unverifiable" // the provider's keys could not be fetched
 	TrialMalformed      Trial = "malformed"
-	TrialBadKey         Trial = "bad_key" // the event key is missing, or belongs to another payload
+	TrialBadKey         Trial = "bad_key"   // the event key is missing, or belongs to another payload
+	TrialOtherURL       Trial = "other_url" // the app had accepted the event at another host or path of the scope
 )
