@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,8 +33,8 @@ func (p *Plan) planConfig(ctx context.Context) error {
 	if p.Config, err = p.load(text); err != nil {
 		return err
 	}
-	for _, path := range slices.Sorted(maps.Keys(p.Names)) {
-		if !slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool { return r.Name == p.Names[path] }) {
+	for _, path := range slices.Sorted(maps.Keys(p.Endpoints)) {
+		if !slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool { return r.Name == p.Endpoints[path][0].Route }) {
 			return fmt.Errorf("the existing route for %s would be removed; keep it with --route, or delete it from %s yourself", path, file)
 		}
 	}
@@ -136,11 +135,11 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 	for _, w := range hooks {
 		// Validate the route in enforce mode, so that switching from observe cannot fail
 		// later.
-		route, err := p.route(w, p.topLevel(origins)+routes)
+		more, err := p.routes(w, p.topLevel(origins)+routes)
 		if err != nil {
 			return "", err
 		}
-		routes += route
+		routes += more
 	}
 	if p.Kind == Laravel {
 		p.checkLaravel(ctx, hooks, origins[0])
@@ -221,10 +220,10 @@ func (p *Plan) topLevel(origins []*url.URL) string {
 		"routes:\n"
 }
 
-// route returns the YAML for a webhook's route. before is the configuration text generated
-// so far, which is needed to validate the route. If the route is not valid, route returns ""
-// and the result of skip.
-func (p *Plan) route(w phpapp.Webhook, before string) (string, error) {
+// routes returns the YAML for a webhook's routes, one for each endpoint. before is the configuration
+// text generated so far, which is needed to validate them. If any route is not valid, routes returns
+// "" and the result of skip, because the others would reject that endpoint's deliveries.
+func (p *Plan) routes(w phpapp.Webhook, before string) (string, error) {
 	preset, sender, err := p.sender(w)
 	where := address(w.Hosts, w.Path)
 	if err != nil {
@@ -233,26 +232,48 @@ func (p *Plan) route(w phpapp.Webhook, before string) (string, error) {
 	if strings.ContainsAny(where, `$"\`) || strings.ContainsFunc(where, unprintable) {
 		return "", p.skip(w, "the URL has a quote, a backslash, a dollar sign or a control character", "pass the exact URL that the provider calls with --route")
 	}
-	path, obstacle := p.pathSettings(w, preset)
+	path, obstacle := pathSettings(w)
 	if obstacle != "" {
-		return "", p.skip(w, obstacle, "add each path that the provider calls, with --route "+w.Provider+"=PATH"+turnsAdvice(w))
+		return "", p.skip(w, obstacle, pathsAdvice(w)+turnsAdvice(w))
 	}
-	settings, err := p.routeSettings(w, preset)
-	if err != nil {
-		return "", err
+	endpoints := p.findEndpoints(w, preset)
+	removed := p.nameRoutes(w, endpoints)
+	var text string
+	var route *config.Route
+	for _, e := range endpoints {
+		settings, err := p.routeSettings(w, e, preset)
+		if err != nil {
+			return "", err
+		}
+		text += "  " + e.Route + ":\n" + path + sender + settings
+		c, err := p.load(before + text)
+		if err != nil {
+			return "", p.skipInvalid(w, e.Route, err)
+		}
+		route = c.Routes[len(c.Routes)-1]
+		if route.Pattern.Prefix && route.KeySigned && e.Variables == nil {
+			return "", p.skip(w, "this provider has no secret for each endpoint, so an event that it sends to several of these paths would reach only one",
+				pathsAdvice(w)+", or leave verification to the app with --route "+w.Provider+":turns=URL")
+		}
+		text += p.inboxSetting(where, route, before+text)
+		// Without a lock rule, transactions run one at a time, which is safer than any rule.
+		if !p.willUseTransactions(before+text, route) {
+			text += p.lockSetting(w, route)
+		}
 	}
-	name := p.routeName(w)
-	text := "  " + name + ":\n" + path + sender + settings
-	c, err := p.load(before + text)
-	if err != nil {
-		return "", p.skipInvalid(w, name, err)
-	}
+	p.Endpoints[where] = slices.Concat(endpoints, removed)
+	p.noteWebhook(w, preset, route)
+	p.noteEndpoints(route, endpoints)
+	return text, nil
+}
+
+// noteWebhook adds a webhook to the report. route is any of its routes.
+func (p *Plan) noteWebhook(w phpapp.Webhook, preset *provider.Preset, route *config.Route) {
+	where := address(w.Hosts, w.Path)
 	if w.SignatureHeader != "" {
 		p.note(doctor.Warning, "key", where, "the sender's event ID is not known, so requests with identical bodies count as one event",
 			"if two different events can have the same body, or a retry can have a different one, change the route's key before you enforce; see docs/guides/keys-and-secrets.md")
 	}
-	p.Names[where] = name
-	route := c.Routes[len(c.Routes)-1]
 	found := preset.Title + ", found by " + w.Source
 	switch {
 	case w.TakesTurns:
@@ -266,17 +287,11 @@ func (p *Plan) route(w phpapp.Webhook, before string) (string, error) {
 		p.note(doctor.Warning, "signature", where, provider.UntestedAdvice, "")
 	}
 	p.noteFixedValues(w, route)
-	text += p.inboxSetting(where, route, before+text)
-	// Without a lock rule, transactions run one at a time, which is safer than any rule.
-	if !p.willUseTransactions(before+text, route) {
-		text += p.lockSetting(w, route)
-	}
-	return text, nil
 }
 
 // pathSettings returns the YAML that selects a webhook's requests. If the path has parameters that
 // one route cannot cover, it returns the obstacle instead.
-func (p *Plan) pathSettings(w phpapp.Webhook, preset *provider.Preset) (text, obstacle string) {
+func pathSettings(w phpapp.Webhook) (text, obstacle string) {
 	prefix, hasParameters := phpapp.Prefix(w.Path)
 	switch {
 	case !hasParameters:
@@ -285,16 +300,13 @@ func (p *Plan) pathSettings(w phpapp.Webhook, preset *provider.Preset) (text, ob
 		return "", "one route can cover only parameters that are whole segments after a fixed path"
 	case w.SharesPrefix:
 		return "", "a route for all of " + prefix + " would block the app's other routes there"
-	case w.TakesTurns:
-		return fmt.Sprintf("    path_prefix: %q\n", prefix), ""
-	case len(p.secretVariables(w)) > 1:
-		return "", "the app has several secrets for this provider, so the paths may be separate endpoints"
 	}
-	text = fmt.Sprintf("    path_prefix: %q\n", prefix)
-	if preset.KeySigned || preset.SecondaryKey != nil || w.SignatureHeader != "" {
-		text += setting("    scope_shared: true", "an event runs once, even if it is sent to several of these paths")
-	}
-	return text, ""
+	return fmt.Sprintf("    path_prefix: %q\n", prefix), ""
+}
+
+// pathsAdvice tells the user to replace a webhook's parameters with exact paths.
+func pathsAdvice(w phpapp.Webhook) string {
+	return "add each path that the provider calls, with --route " + w.Provider + "=PATH"
 }
 
 // turnsAdvice returns the end of a sentence that offers to let a webhook's requests take turns, or ""
@@ -438,27 +450,13 @@ func (p *Plan) secretVariables(w phpapp.Webhook) []string {
 // characters into the generated files or the terminal.
 func unprintable(r rune) bool { return !strconv.IsPrint(r) }
 
-// routeName returns a unique name for the webhook's route. If an earlier run of init named
-// the route, that name is reused, because the route's claims are stored under it.
-func (p *Plan) routeName(w phpapp.Webhook) string {
-	base := w.Provider
-	if w.Site != 0 {
-		base += "-site-" + strconv.Itoa(w.Site)
-	}
-	name, taken := base, slices.Collect(maps.Values(p.Names))
-	for n := 2; slices.Contains(taken, name); n++ {
-		name = base + "-" + strconv.Itoa(n)
-	}
-	return cmp.Or(p.Names[address(w.Hosts, w.Path)], name)
-}
-
-// secretReferences returns the entries of the secrets setting of a webhook's route.
-func (p *Plan) secretReferences(w phpapp.Webhook) ([]string, error) {
+// secretReferences returns the entries of the secrets setting of an endpoint's route.
+func (p *Plan) secretReferences(w phpapp.Webhook, e endpoint) ([]string, error) {
 	references, err := p.pluginSecrets(w)
 	if references != nil || err != nil {
 		return references, err
 	}
-	for _, variable := range p.secretVariables(w) {
+	for _, variable := range e.Variables {
 		reference, err := p.reference(variable)
 		if err != nil {
 			return nil, err
@@ -468,14 +466,14 @@ func (p *Plan) secretReferences(w phpapp.Webhook) ([]string, error) {
 	return references, nil
 }
 
-func (p *Plan) routeSettings(w phpapp.Webhook, preset *provider.Preset) (text string, _ error) {
+func (p *Plan) routeSettings(w phpapp.Webhook, e endpoint, preset *provider.Preset) (text string, _ error) {
 	if w.Hosts != nil {
 		text += "    host: " + list(w.Hosts) + "\n"
 	}
 	if w.TakesTurns {
 		return text + setting("    run: turns", "the app verifies; requests only take turns, and duplicates reach the app"), nil
 	}
-	references, err := p.secretReferences(w)
+	references, err := p.secretReferences(w, e)
 	if err != nil {
 		return "", err
 	}

@@ -87,6 +87,7 @@ func (h Host) plan(ctx context.Context, o Options, agentFailure error) (*Plan, e
 		p.noteBodySelectors,
 		p.planEnforced,
 		p.checkNotify,
+		p.noteConfigWarnings,
 	}
 	// If the only change is --mode off, skip the steps that inspect the app and nginx.
 	// Switching off must work in an emergency, even if one of those is broken.
@@ -118,8 +119,12 @@ func (p *Plan) Export(dir string) error {
 	return nil
 }
 
+// note adds a finding to the report, unless the report already has it.
 func (p *Plan) note(v doctor.Verdict, what, where, found, advice string) {
-	p.Report = append(p.Report, doctor.Finding{What: what, Where: where, Verdict: v, Found: found, Advice: advice})
+	finding := doctor.Finding{What: what, Where: where, Verdict: v, Found: found, Advice: advice}
+	if !slices.Contains(p.Report, finding) {
+		p.Report = append(p.Report, finding)
+	}
 }
 
 // loadRecord selects the site that o refers to, and loads what earlier runs of init did for it.

@@ -31,8 +31,9 @@ type record struct {
 	Lowered map[string]loweredMode `json:"lowered,omitempty"`
 	// Enforced lists the names of the enforced routes.
 	Enforced []string `json:"enforced,omitempty"`
-	// Names maps the address of each webhook to its route name.
-	Names map[string]string `json:"names"`
+	// Endpoints lists the endpoints of each webhook, by its address. Those that the app no longer
+	// has come last. They are kept so that a new endpoint does not inherit their claims.
+	Endpoints map[string][]endpoint `json:"endpoints"`
 	// Nginx is nginx's main file. FPM is PHP-FPM's systemd unit, if init changed its pool.
 	Nginx string `json:"nginx"`
 	FPM   string `json:"fpm,omitempty"`
@@ -63,7 +64,7 @@ type addedLine struct {
 // readRecord reads init.json, which lists the changes that init has applied, and returns it
 // both parsed and raw. Both results are empty if the file does not exist.
 func (h Host) readRecord() (record, content, error) {
-	r := record{Names: map[string]string{}, Files: map[string]writtenFile{}, Lines: map[string]addedLine{}}
+	r := record{Endpoints: map[string][]endpoint{}, Files: map[string]writtenFile{}, Lines: map[string]addedLine{}}
 	file, err := read(h.recordFile())
 	if errors.Is(err, fs.ErrPermission) {
 		err = fmt.Errorf("%w; run this as root", err)

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -51,7 +50,7 @@ func (p *Plan) replace(hooks []phpapp.Webhook, w phpapp.Webhook) []phpapp.Webhoo
 		if !replaces(w, earlier) {
 			return false
 		}
-		p.moveNames(earlier.Path, w.Path)
+		p.moveEndpoints(earlier.Path, w.Path)
 		return true
 	})
 	return append(hooks, w)
@@ -77,15 +76,15 @@ func replaces(w, earlier phpapp.Webhook) bool {
 	return slices.ContainsFunc(forms, func(form routing.URLForm) bool { return form.Accepts(earlier.Path, nil) })
 }
 
-// moveNames gives the routes for one path to another.
-func (p *Plan) moveNames(from, to string) {
-	for _, where := range slices.Sorted(maps.Keys(p.Names)) {
+// moveEndpoints gives the routes for one path to another.
+func (p *Plan) moveEndpoints(from, to string) {
+	for _, where := range slices.Sorted(maps.Keys(p.Endpoints)) {
 		site, ok := strings.CutSuffix(where, from)
 		if !ok || strings.HasPrefix(site, "/") || from == to {
 			continue
 		}
-		p.Names[site+to] = cmp.Or(p.Names[site+to], p.Names[where])
-		delete(p.Names, where)
+		p.Endpoints[site+to] = append(p.Endpoints[site+to], p.Endpoints[where]...)
+		delete(p.Endpoints, where)
 	}
 }
 

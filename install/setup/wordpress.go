@@ -60,7 +60,7 @@ func (p *Plan) withoutInactive(hooks []phpapp.Webhook) []phpapp.Webhook {
 		return hooks
 	}
 	return slices.DeleteFunc(hooks, func(w phpapp.Webhook) bool {
-		if w.Plugin == "" || slices.Contains(p.wordpress[0].Plugins, w.Plugin) || p.Names[w.Path] != "" {
+		if w.Plugin == "" || slices.Contains(p.wordpress[0].Plugins, w.Plugin) || p.Endpoints[w.Path] != nil {
 			return false
 		}
 		p.note(doctor.Skipped, "webhook", w.Path, w.Source+" is not active", "run init again if you activate it")
@@ -77,7 +77,7 @@ func (p *Plan) perSite(hooks []phpapp.Webhook) []phpapp.Webhook {
 
 // checkEverySite returns an error if a provider has a route on only some sites of a multisite.
 func (p *Plan) checkEverySite(hooks []phpapp.Webhook) error {
-	routed := func(w phpapp.Webhook) bool { return p.Names[address(w.Hosts, w.Path)] != "" }
+	routed := func(w phpapp.Webhook) bool { return p.Endpoints[address(w.Hosts, w.Path)] != nil }
 	for _, w := range hooks {
 		elsewhere := slices.ContainsFunc(hooks, func(other phpapp.Webhook) bool { return other.Provider == w.Provider && routed(other) })
 		if w.Site != 0 && !routed(w) && elsewhere {
