@@ -47,8 +47,8 @@ type schemeSpec struct {
 	//
 	// Example: token
 	Query string `yaml:"query"`
-	// The format of the signature, as literal text with placeholders such as `{hex}`,
-	// `{base64}` and `{time}`.
+	// The format of the signature, as literal text with
+	// [placeholders](provider-files.md#placeholders-in-format) such as `{hex}` and `{time}`.
 	//
 	// Default: `{hex}`
 	// Example: "sha256={hex}"
@@ -58,7 +58,7 @@ type schemeSpec struct {
 	//
 	// Example: ","
 	List string `yaml:"list"`
-	// A template for the text that the provider signs.
+	// The text that the provider signs, with [placeholders](provider-files.md#placeholders-in-signed).
 	//
 	// Default: `{body}`
 	// Example: "{time}.{body}"

@@ -50,8 +50,8 @@ func (j *jwtScheme) setClaims(claims *Claims, params map[string]string) error {
 	if j.trust != nil && len(claims.Audience)+len(claims.Equals)+len(claims.Payload) == 0 {
 		return errors.New("set audience, equals or payload to identify your account; otherwise any customer's events would be accepted")
 	}
-	if !slices.Contains([]string{"", "hex", "base64url"}, claims.Encoding) {
-		return fmt.Errorf("encoding: %q is neither hex nor base64url", claims.Encoding)
+	if !slices.Contains([]string{"", "hex", "base64", "base64url"}, claims.Encoding) {
+		return fmt.Errorf("encoding: %q is not hex, base64 or base64url", claims.Encoding)
 	}
 	var err error
 	j.payload, err = compilePayload(claims.Payload, params)
@@ -85,14 +85,20 @@ func (j *jwtScheme) check(r *request, std jwt.Claims, all map[string]any) error 
 	}
 	for name, want := range bindings {
 		got, _ := all[name].(string)
-		padded := j.claims.Encoding == "base64url" && name != j.claims.URL && got == want+"="
+		isBase64 := strings.HasPrefix(j.claims.Encoding, "base64") && name != j.claims.URL
+		sameHash := isBase64 && rawURLBase64(got) == rawURLBase64(want)
 		bodiless := name == j.claims.BodySHA256 && all[name] == nil && len(r.Body) == 0 && j.claims.URLSHA256 != ""
-		if got != want && !padded && !bodiless {
+		if got != want && !sameHash && !bodiless {
 			return mismatch(name)
 		}
 	}
 	return j.checkTime(r.Arrived, std)
 }
+
+var toURLAlphabet = strings.NewReplacer("+", "-", "/", "_")
+
+// rawURLBase64 converts a SHA-256 hash in either base64 alphabet to the URL-safe one, without padding.
+func rawURLBase64(hash string) string { return toURLAlphabet.Replace(strings.TrimSuffix(hash, "=")) }
 
 // bindings returns the JWT claims that a token must have in order to be valid for d, by
 // claim name. Depending on the configuration, they contain the hash of d's body, its URL, or
@@ -100,7 +106,10 @@ func (j *jwtScheme) check(r *request, std jwt.Claims, all map[string]any) error 
 func (j *jwtScheme) bindings(d *delivery.Delivery) (map[string]string, error) {
 	digest := func(text []byte) string {
 		sum := sha256.Sum256(text)
-		if j.claims.Encoding == "base64url" {
+		switch j.claims.Encoding {
+		case "base64":
+			return base64.StdEncoding.EncodeToString(sum[:])
+		case "base64url":
 			return base64.RawURLEncoding.EncodeToString(sum[:])
 		}
 		return hex.EncodeToString(sum[:])

@@ -101,6 +101,37 @@ func TestTokenOverBody(t *testing.T) {
 	}
 }
 
+func TestBodyHashInEitherBase64(t *testing.T) {
+	const (
+		secret   = "0123456789abcdef0123456789abcdef"
+		body     = `{"id":2}`
+		standard = "nn5lRTc5u8ZLoVXu0Yo3vV+xGWx/Kd7R2mYLlEFNetg="
+		urlSafe  = "nn5lRTc5u8ZLoVXu0Yo3vV-xGWx_Kd7R2mYLlEFNetg"
+	)
+	for encoding, written := range map[string]string{"base64": standard, "base64url": urlSafe} {
+		t.Run(encoding, func(t *testing.T) {
+			spec := verify.Spec{JWT: "HS256", Header: []string{"Authorization"}, Claims: &verify.Claims{BodySHA256: "sha256", Encoding: encoding, NoExpiry: true}}
+			v := mustCompile(t, spec, verify.Options{Secrets: secrets(secret)})
+			for hash, want := range map[string]string{
+				standard:      "ok",
+				standard[:43]: "ok",
+				urlSafe:       "ok",
+				urlSafe + "=": "ok",
+				standard[1:]:  "mismatch",
+				"":            "mismatch",
+			} {
+				token := makeToken(t, "HS256", []byte(secret), "", map[string]any{"sha256": hash})
+				if got := outcome(t, v.Verify(t.Context(), post(body, "Authorization", token))); got != want {
+					t.Errorf("hash %q: got %s, want %s", hash, got, want)
+				}
+			}
+			if claims, err := v.Schemes()[0].Bindings(post(body)); claims["sha256"] != written {
+				t.Errorf("a new token gets the hash %q (%v), want %q", claims["sha256"], err, written)
+			}
+		})
+	}
+}
+
 // Short HMAC secrets must work, because providers let users choose them.
 func TestTokenOfShortSecret(t *testing.T) {
 	encode := base64.RawURLEncoding.EncodeToString

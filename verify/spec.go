@@ -72,8 +72,8 @@ type Spec struct {
 	Form string `yaml:"form"`
 	// The query parameter that contains the signature. Example: `query: hmac`.
 	Query string `yaml:"query"`
-	// The format of the signature, as literal text with placeholders. Default: `{hex}`.
-	// Example: `format: "sha256={hex}"`.
+	// The format of the signature, as literal text with [placeholders](#placeholders-in-format).
+	// Default: `{hex}`. Example: `format: "sha256={hex}"`.
 	Format string `yaml:"format"`
 	// The separator, if the signature is a list of items. Both `format` and the received
 	// value are split on it, and items that match no part of `format` are ignored. Default:
@@ -82,8 +82,8 @@ type Spec struct {
 	// An encoding that wraps the signature. Default: none. Example: `envelope: {kind:
 	// base64}`.
 	Envelope *Envelope `yaml:"envelope"`
-	// A template for the text that the provider signs. Default: `{body}`. Example: `signed:
-	// "{time}.{body}"`.
+	// The text that the provider signs, with [placeholders](#placeholders-in-signed). Default:
+	// `{body}`. Example: `signed: "{time}.{body}"`.
 	Signed string `yaml:"signed"`
 	// Converts the signed text to lowercase before verifying it. Default: `false`. Example:
 	// `lowercase: true`.
@@ -320,9 +320,12 @@ type Claims struct {
 	// request without a body may omit the body hash. Default: none. Example: `url_sha256:
 	// url_hash`.
 	URLSHA256 string `yaml:"url_sha256"`
-	// The encoding of hashes in claims. Default: `hex`. Example: `encoding: base64url`.
+	// The encoding of hashes in claims. Each kind of base64 also accepts the other. Choose the
+	// provider's, because oncegate uses it to sign stored requests again. Default: `hex`. Example:
+	// `encoding: base64url`.
 	//   - `hex`: lowercase hexadecimal.
-	//   - `base64url`: URL-safe base64.
+	//   - `base64`: standard base64, with padding.
+	//   - `base64url`: URL-safe base64, without padding.
 	Encoding string `yaml:"encoding"`
 	// The claim that must equal the SHA-256 hash of the body. Default: the body is not
 	// checked. Example: `body_sha256: payload_hash`.
