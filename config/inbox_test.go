@@ -183,3 +183,16 @@ func TestTransactionsAreOrderedOnlyByALockRule(t *testing.T) {
 		}
 	}
 }
+
+func TestInboxGuidesFirstExampleKeepsEventsInOrder(t *testing.T) {
+	example := yamlBlock.FindStringSubmatch(readFile(t, "../docs/guides/inbox.md"))[1]
+	o := writeConfig(t, "upstream: http://127.0.0.1:1\nstate_dir: /srv\n"+example)
+	o.Env = append(o.Env, "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only")
+	c, err := Load(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := c.Routes[0].Inbox.Order; got != OrderFirstAttempts {
+		t.Errorf("order = %v, want OrderFirstAttempts", got)
+	}
+}
