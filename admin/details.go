@@ -108,6 +108,9 @@ func attemptError(e *deliverylog.Entry, body bool) string {
 		return e.Detail
 	}
 	status, message := strconv.Itoa(e.AppStatus)+" ", http.StatusText(e.AppStatus)
+	if e.AppStatus == http.StatusOK {
+		message = "(not a success on this route)" // "OK" would read like the body
+	}
 	if body && e.Response != nil {
 		message = cmp.Or(e.Response.Summary, message)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/outcome"
 )
 
 // A LateDuplicate is a duplicate of a done event that arrived long after the sender had received
@@ -107,8 +108,11 @@ func (svc *Service) mayBeResend(duplicate *deliverylog.Entry, timeline []deliver
 	return received
 }
 
-// receivedInTime reports whether the sender of a delivery was still waiting when it got a 2xx.
+// receivedInTime reports whether the sender of a delivery was still waiting when it got a success.
 func (svc *Service) receivedInTime(e *deliverylog.Entry) bool {
+	if outcome.Result(e.Result) == outcome.Failed {
+		return false // even a 2xx can have the wrong body
+	}
 	// The status is 0 if the sender had left. A proxy in between may hide that, so check the time too.
 	if e.Status < http.StatusOK || e.Status >= http.StatusMultipleChoices {
 		return false

@@ -67,6 +67,7 @@ func TestOnlyUnexplainedDuplicatesAreListed(t *testing.T) {
 		{"a retry after a timeout", []step{timedOut, resent}, 0},
 		{"a retry after the sender left", []step{{3 * time.Hour, "fresh", 0, time.Second}, resent}, 0},
 		{"two copies of a retry after a failure", []step{{3 * time.Hour, "failed", 500, 0}, {time.Hour + time.Second, "fresh", 200, 0}, resent}, 0},
+		{"two copies of a retry after a wrong body", []step{{3 * time.Hour, "failed", 200, 0}, {time.Hour + time.Second, "fresh", 200, 0}, resent}, 0},
 		{"resent after a retry", []step{timedOut, {2 * time.Hour, "replay", 200, 0}, resent}, 1},
 		{"already run again", []step{succeeded, resent, {time.Minute, "retry", 0, 0}}, 0},
 		{"resent long ago", []step{{72 * time.Hour, "fresh", 200, 0}, {48 * time.Hour, "replay", 200, 0}}, 0},

@@ -82,6 +82,10 @@ func (l *loader) checkRouteAgent(field string, r *Route) {
 	if len(r.SuccessRedirects) > 0 {
 		l.errorf(field+".success", "cannot include a redirect if the route uses the agent, which treats a redirect as a failure; set agent: off on this route")
 	}
+	if r.ChecksBody() {
+		l.errorf(field+".success", "depends on the response's body, which the agent does not read; "+
+			"set agent: off on this route, or success: [2xx] if your handler never reports a failure with a 2xx")
+	}
 	retries := value(r.Preset).Retries
 	synchronous := r.Handling == HandleDirect
 	switch at := field + ".agent"; {

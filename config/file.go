@@ -354,7 +354,11 @@ type routeSpec struct {
 	// require a query. This cannot be used with `agent`. If the route verifies nothing and has
 	// no `caller`, duplicates receive `inbox_response` instead of the redirect.
 	//
-	// Default: `[2xx]`
+	// If the provider retries until it receives a certain text, list a 2xx and
+	// [that body](responses.md#bodies), as in `"200 OK*"`. Any other 2xx then counts like a 500, but
+	// reaches the provider unchanged. This cannot be used with `agent` either.
+	//
+	// Default: the provider's `success` if it has a body, and otherwise `[2xx]`
 	// Example: [200, "302 /thanks"]
 	Success []string `yaml:"success"`
 	// Runs the events for one object, such as an order, one at a time. `auto` uses the preset's

@@ -280,6 +280,9 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 			"their signatures as too old; if your app does not check the timestamp, set app_checks_time: false", sender)
 	}
 	l.checkDurable(c, field+".mode")
+	if slices.ContainsFunc(preset.Success, hasBody) && cmp.Or(spec.Response, preset.InboxResponse) == nil {
+		l.warn(field+".mode", "inbox responds without a body, but %s retries until it receives a certain one; set inbox_response", sender)
+	}
 	if len(c.EncryptionKeys) == 0 && r.StoreRequests != RecordFull { // with full, the inbox stores nothing more
 		l.warn(field+".mode", "inbox stores whole requests unencrypted until they are delivered; set encryption_keys to encrypt them")
 	}

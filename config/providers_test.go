@@ -31,6 +31,7 @@ func TestProviderFileErrors(t *testing.T) {
 		"sender_timout: 1s":                     "sender_timout: unknown setting; did you mean sender_timeout?",
 		"statuses: {busy: 200}":                 "statuses.busy: must be between 400 and 599",
 		"on_overload: foward":                   "on_overload: must be one of reject, forward", //nolint:misspell // on purpose
+		"success: [OK]":                         "success[0]: must be a status",
 		"mode: off":                             "mode: must be one of",
 		"secondary_key: {json: id}":             "secondary_key[0].json: ",
 		"handshakes: {name: a, unsigned: true}": "handshakes[0].when: is missing",

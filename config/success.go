@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"oncegate/delivery"
+	"oncegate/provider"
 	"oncegate/transport/routing"
 )
 
@@ -26,16 +27,24 @@ var redirectStatuses = []int{
 // compileSuccess compiles a route's success setting.
 func (l *loader) compileSuccess(field string, success []string, r *Route) {
 	if success == nil {
+		success = inheritedSuccess(r.Preset)
+	}
+	if success == nil {
 		return
 	}
 	var accepted StatusSet
 	for i, text := range success {
-		low, high, add, _ := statusRange(text)
+		code, body, _ := strings.Cut(text, " ")
+		low, high, add, _ := statusRange(code)
 		switch {
 		case strings.HasPrefix(text, "3"):
 			r.SuccessRedirects = append(r.SuccessRedirects, l.redirect(item(field, i), text))
-		case len(strings.TrimPrefix(text, "-")) != 3 || low < 200 || high > 299:
+		case len(strings.TrimPrefix(code, "-")) != 3 || low < 200 || high > 299:
 			l.errorf(item(field, i), "must be 2xx or a status from 200 to 299, with a minus sign to exclude it, such as [2xx, -202]")
+		case hasBody(text):
+			r.SuccessBodies = append(r.SuccessBodies, newSuccessBody(low, high, body))
+		case text != code:
+			l.errorf(item(field, i), `must be a status, or a status without a minus sign and a body, such as "200 OK*"`)
 		default:
 			for status := low; status <= high; status++ {
 				accepted[status] = add
@@ -43,6 +52,9 @@ func (l *loader) compileSuccess(field string, success []string, r *Route) {
 		}
 	}
 	switch redirects := len(r.SuccessRedirects); {
+	case r.ChecksBody():
+		l.acceptAnyBody(field, &accepted, r)
+		return // any other 2xx counts like a 500, so none is declined
 	case redirects > 0 && redirects == len(success):
 		return // every 2xx remains a success
 	case redirects == 0 && accepted == (StatusSet{}) && !l.hasError(field):
@@ -50,6 +62,29 @@ func (l *loader) compileSuccess(field string, success []string, r *Route) {
 	}
 	for status := 200; status < 300; status++ {
 		r.Declined[status] = !accepted[status]
+	}
+}
+
+// inheritedSuccess returns the 2xx entries of a preset's success if any has a body, and otherwise nil.
+// Statuses alone are not inherited, because they show only when the provider stops retrying. p may be nil.
+func inheritedSuccess(p *provider.Preset) []string {
+	if !slices.ContainsFunc(value(p).Success, hasBody) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.Success), func(entry string) bool { return !strings.HasPrefix(entry, "2") })
+}
+
+// acceptAnyBody adds the statuses that are listed without a body to r.SuccessBodies.
+func (l *loader) acceptAnyBody(field string, statuses *StatusSet, r *Route) {
+	for _, b := range r.SuccessBodies {
+		if !slices.Contains(statuses[b.low:b.high+1], false) {
+			l.errorf(field, "lists %d both with and without a body, so any body would be a success; remove one of the entries", b.low)
+		}
+	}
+	for status, listed := range statuses {
+		if listed {
+			r.SuccessBodies = append(r.SuccessBodies, newSuccessBody(status, status, "*"))
+		}
 	}
 }
 
@@ -70,7 +105,8 @@ func (l *loader) redirect(field, text string) Redirect {
 	return Redirect{Status: status, Target: routing.ParseURLForm(target), AnyQuery: hasQuery || !selectsByQuery}
 }
 
-// Succeeds reports whether the app's response status alone means that the event took effect.
+// Succeeds reports whether the app's response status means that the event took effect. If the route
+// checks the body, [Route.BodySucceeds] must agree.
 func (r *Route) Succeeds(status int) bool {
 	return status >= 200 && status < 300 && !r.Declined.Has(status)
 }

@@ -178,6 +178,8 @@ type Route struct {
 	Statuses                 map[string]int // overrides the HTTP status of an Oncegate-Result value
 	// SuccessRedirects are the redirects that count as success.
 	SuccessRedirects []Redirect
+	// SuccessBodies, if there are any, are the only 2xx responses that count as success.
+	SuccessBodies []SuccessBody
 	// Declined contains the 2xx statuses that do not count as success, because the route's
 	// success setting leaves them out.
 	Declined             StatusSet

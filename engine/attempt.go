@@ -110,6 +110,9 @@ func (r *Route) outcomeOf(rep *reply, shuttingDown bool) lock.Outcome {
 		// Anyone who guesses the key gets the stored response, and the redirect may lead to a
 		// customer's order.
 		return lock.Outcome{State: lock.StateDone, Cause: lock.CauseResponded, Response: r.Inbox.Response}
+	case rep.succeeded() && rep.oversized() && r.ChecksBody():
+		// The sender would treat a replay without a body as a failure.
+		return lock.Outcome{State: lock.StateDone, Cause: lock.CauseOversized, Response: r.Inbox.Response}
 	case rep.succeeded() && rep.oversized():
 		return lock.Outcome{State: lock.StateDone, Cause: lock.CauseOversized, Response: rep.ForReplay(r.ReplayHeaders)}
 	case rep.succeeded():
@@ -156,7 +159,7 @@ const maxRetryAfter = time.Hour
 func (r *Route) scheduleRetry(o *lock.Outcome, rep *reply) {
 	app, failed := errors.AsType[*forward.Error](rep.err)
 	unsendable := failed && app.Kind == forward.Invalid
-	refused := rep.err == nil && r.Inbox.GiveUpOn.Has(rep.Status)
+	refused := rep.err == nil && r.Inbox.GiveUpOn.Has(rep.countedStatus())
 	o.GiveUp = unsendable || refused
 	o.RetryAfter = min(rep.RetryAfter(), maxRetryAfter)
 }

@@ -63,6 +63,14 @@ func TestRedirectSucceedsOnARouteThatHolds(t *testing.T) {
 	})
 }
 
+func TestRedirectNeedsNoBody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newBodyFixture(t, `success: ["200 OK", "302 /thanks"]`)
+		f.redirect(302, "/thanks")
+		f.expect(event, 302, outcome.Fresh)
+	})
+}
+
 func TestGuessedKeyDoesNotRevealARedirect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, `routes: {a: {path: /a, verify: none, key: {json: /id}, success: ["302 /thanks"]}}`)

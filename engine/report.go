@@ -2,8 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"compress/gzip"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -95,6 +93,10 @@ func (r *Route) NoteMismatch(report *outcome.Outcome, v lock.Verdict) {
 // maxLoggedBytes limits the body of a response in the delivery log, and separately its headers.
 const maxLoggedBytes = 4 << 10
 
+// wrongBodyDetail explains why a 2xx failed. It must not quote the body, because it is logged.
+const wrongBodyDetail = "the response lacks the body that the route's success setting requires; " +
+	"if the handler never prints that text, set success: [2xx]"
+
 // noteReply adds the app's response to the report, with secrets concealed.
 //
 // The body of a successful response is logged, since the claim stores it anyway. An error
@@ -104,6 +106,9 @@ func (j *job) noteReply(rep *reply) {
 	r := j.Route
 	j.Report.AppStatus = rep.Status
 	j.Report.AppSize = len(rep.Body)
+	if rep.wrongBody {
+		j.Report.Detail = strings.TrimSuffix(wrongBodyDetail+"; "+j.Report.Detail, "; ")
+	}
 	stored := rep.succeeded() && !rep.oversized()
 	resp := rep.withoutBody(rep.succeeded() && !stored, nil)
 	slices.SortStableFunc(resp.Header, func(x, y lock.HeaderField) int { return strings.Compare(x.Name, y.Name) })
@@ -155,17 +160,11 @@ const maxErrorPage = 128 << 10
 
 // summarizeError returns the error message in r's body as one short line, without secrets.
 func summarizeError(r *Response, secrets []string) string {
-	page := r.peek(maxErrorPage)
-	truncated := len(page) == maxErrorPage
-	// Apache compresses error pages if the sender accepts gzip.
-	if unzipped, err := gzip.NewReader(bytes.NewReader(page)); err == nil {
-		page, err = io.ReadAll(io.LimitReader(unzipped, maxErrorPage))
-		truncated = err != nil || len(page) == maxErrorPage
-	}
+	page, whole := r.text(maxErrorPage)
 	page = storedrequest.Conceal(page, secrets)
 	// Drop the end of a truncated page. It may contain the first part of a secret, which
 	// Conceal would not recognize.
-	if truncated {
+	if !whole {
 		page = page[:max(0, len(page)-storedrequest.MaxSecret)]
 	}
 	// Conceal again, because decoding HTML or JSON can reveal a secret that was escaped.

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"bufio"
+	"bytes"
+	"compress/gzip"
 	"io"
 	"net/http"
 	"slices"
@@ -122,6 +124,17 @@ func (r *Response) peek(n int) []byte {
 	}{buffered, r.Rest}
 	more, _ := buffered.Peek(n - len(r.Body)) // the body may be shorter than n
 	return slices.Concat(r.Body, more)
+}
+
+// text returns up to n bytes from the start of the body, and whether they are certainly all of it.
+// It decompresses gzip, which Apache uses if the sender accepts it.
+func (r *Response) text(n int) (body []byte, whole bool) {
+	body = r.peek(n)
+	if unzipped, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
+		body, err = io.ReadAll(io.LimitReader(unzipped, int64(n)))
+		return body, err == nil && len(body) < n
+	}
+	return body, len(body) < n && !r.Stub
 }
 
 // oversized reports whether the body is too large to store.

@@ -26,6 +26,7 @@ type reply struct {
 
 	declined      bool // the status is a 2xx that does not complete the event
 	redirected    bool // the response is a redirect that the route counts as a success
+	wrongBody     bool // the response is a 2xx without the body that the route requires
 	successStatus bool // the route counts the status as a success
 	unknownStatus bool // the status is among the route's unknown_statuses
 }
@@ -49,6 +50,14 @@ func (r *reply) result() Result {
 func (r *reply) senderStatus() int {
 	if r.declined {
 		return problem.StatusUnavailable
+	}
+	return r.Status
+}
+
+// countedStatus returns the HTTP status to look up in the route's settings.
+func (r *reply) countedStatus() int {
+	if r.wrongBody {
+		return problem.StatusServerError
 	}
 	return r.Status
 }
@@ -90,6 +99,9 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	if err := r.finishHeader(header, d); err != nil {
 		return reply{err: err}
 	}
+	if r.ChecksBody() {
+		header.Del("Accept-Encoding") // the app could choose an encoding that checkBody cannot read
+	}
 
 	prevented := false
 	remote, https := r.proxies.Origin(d.Peer, d.Header)
@@ -117,12 +129,32 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 		rep.successStatus = r.Succeeds(rep.Status) || rep.redirected
 		rep.unknownStatus = r.UnknownStatuses.Has(rep.Status) && !rep.redirected
 		rep.err = j.readBody(&rep.Response, response)
+		j.checkBody(&rep)
 		j.noteReply(&rep)
 	}
 	app, failed := errors.AsType[*forward.Error](rep.err)
 	failedEarly := failed && !app.Sent()
 	rep.sent = !prevented && !failedEarly
 	return rep
+}
+
+// maxCheckedBody is how many bytes of a response are compared with the route's success setting.
+const maxCheckedBody = 256 << 10
+
+// checkBody makes a 2xx count like a 500 if it lacks the body that the route requires. The sender
+// still receives the app's status, because it must not retry if it accepts that body.
+func (j *job) checkBody(rep *reply) {
+	r := j.Route
+	isHandshake := j.Claim == Unclaimed{Outcome: outcome.Handshake}
+	if !r.ChecksBody() || isHandshake || !rep.succeeded() || rep.redirected {
+		return
+	}
+	if body, whole := rep.text(maxCheckedBody); r.BodySucceeds(rep.Status, body, whole) {
+		return
+	}
+	rep.wrongBody = true
+	rep.successStatus = false
+	rep.unknownStatus = r.UnknownStatuses.Has(rep.countedStatus())
 }
 
 // smallResponse is the size in bytes up to which a response is kept in memory even if

@@ -83,6 +83,9 @@ func (c *checker) facts(p *Preset) {
 	c.require(!p.Retries.Never || p.Retries.For == 0, "retries.for", "cannot be combined with never")
 }
 
+// successEntry matches a status or a class, or a 2xx and a body.
+var successEntry = regexp.MustCompile(`^(?:[1-5](?:\d\d|xx)$|2(?:\d\d|xx) \s*\S)`)
+
 func (c *checker) policies(p *Preset) {
 	c.oneOf("mode", p.Mode, "enforce", "observe")
 	c.require(p.Mode != "observe" || p.ModeReason != "", "mode_reason", "is required with mode: observe; explain why the provider cannot be enforced safely")
@@ -95,6 +98,9 @@ func (c *checker) policies(p *Preset) {
 	for _, word := range slices.Sorted(maps.Keys(p.Statuses)) {
 		c.oneOf("statuses."+word, word, ConfigurableResults()...)
 		c.require(p.Statuses[word] >= 400 && p.Statuses[word] <= 599, "statuses."+word, "must be between 400 and 599, so that a rejection does not look like a success")
+	}
+	for i, entry := range p.Success {
+		c.require(successEntry.MatchString(entry), fmt.Sprintf("success[%d]", i), `must be a status, a class such as 2xx, or a 2xx and a body, such as "200 OK*"`)
 	}
 	c.require(len(p.Methods) > 0, "methods", "is empty; list at least one method, or remove the setting to use POST")
 	c.methods("methods", p.Methods)

@@ -78,9 +78,13 @@ func keyCells(p *Preset) []string {
 }
 
 func retryCells(p *Preset) []string {
+	success := strings.Join(p.Success, ", ")
+	if strings.Contains(success, "*") {
+		success = "`" + strings.Join(p.Success, "`, `") + "`"
+	}
 	return []string{
 		marked(p, "retries", cmp.Or(p.RetriesFor(), "unknown")), marked(p, "timeout", cmp.Or(p.WaitsFor(), "unknown")),
-		marked(p, "statuses", strings.Join(p.Success, ", ")), marked(p, "statuses", strings.Join(p.Retries.Final, ", ")),
+		marked(p, "statuses", success), marked(p, "statuses", strings.Join(p.Retries.Final, ", ")),
 		marked(p, "statuses", p.Retries.Disables),
 	}
 }

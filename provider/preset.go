@@ -129,7 +129,9 @@ type Preset struct {
 	// How the provider retries a failed delivery. Default: unknown. Example: `retries: {for:
 	// 3d}`.
 	Retries Retries `yaml:"retries"`
-	// The statuses that the provider treats as success. Default: none. Example: `success: [2xx]`.
+	// The statuses that the provider treats as success. If it also requires a
+	// [body](responses.md#bodies), add that to the 2xx. The list's 2xx entries are then the default for
+	// the route setting of the same name. Default: none. Example: `success: ["200 OK*"]`.
 	Success []string `yaml:"success"`
 	// Overrides the HTTP status of oncegate's rejections, by `Oncegate-Result` value. Use it
 	// if the usual status would stop the provider's retries. Default: none. Example:

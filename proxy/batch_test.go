@@ -196,6 +196,7 @@ func TestXMLBatches(t *testing.T) {
 		around: `<soapenv:Envelope xmlns:soapenv="x"><soapenv:Body><notifications><OrganizationId>o</OrganizationId>%s</notifications></soapenv:Body></soapenv:Envelope>`,
 	}
 	f := newPresetFixture(t, newMem(), "salesforce", "mode: enforce\n    verify: none")
+	f.app.reply(200, soap)
 	send := func(ids ...string) *http.Request { return f.post("/hook", s.body(ids...), "Content-Type", "text/xml") }
 	f.expect(send("n1", "n2"), 200, "fresh")
 	f.expect(send("n2", "n1"), 200, "replay")

@@ -107,8 +107,9 @@ func TestCatalogue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f.t = t
 			a.take()
-			a.reply(200, "ok")
 			route := routes[name]
+			acknowledgement := string(route.Inbox.Response.Body)
+			a.reply(200, acknowledgement)
 			retry := route.Preset.Sample.Retry
 			f.expect(catalogueDelivery(t, f, route, ""), 200, "fresh")
 			f.expect(catalogueDelivery(t, f, route, ""), 200, "replay")
@@ -118,7 +119,7 @@ func TestCatalogue(t *testing.T) {
 			route = routes[name+"-failing"]
 			a.reply(500, "no")
 			f.expect(catalogueDelivery(t, f, route, ""), 500, "failed")
-			a.reply(200, "ok")
+			a.reply(200, acknowledgement)
 			f.expect(catalogueDelivery(t, f, route, retry), 200, "fresh")
 			f.expect(catalogueDelivery(t, f, route, ""), 200, "replay")
 			f.wantHits(3)

@@ -135,7 +135,8 @@ func (ex *exchange) noteObserved(d *delivery.Delivery, in inspection, responded 
 	out.Tags = in.values.Tags
 	out.Unauthenticated = r.Verifier == nil
 	ex.observed = observation{in.values, marksDone(r, out), urlID(d)}
-	if responded && out.Verified && marksDone(r, out) {
+	// The response's body is not kept, so a route that checks it cannot tell a success from a failure.
+	if responded && out.Verified && marksDone(r, out) && !r.ChecksBody() {
 		h.engine.RecordObserved(r, d, in.values)
 	}
 }

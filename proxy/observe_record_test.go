@@ -75,6 +75,20 @@ func TestObserveDoesNotRecordAnUnknownStatus(t *testing.T) {
 	}
 }
 
+func TestObserveRecordsNothingIfSuccessDependsOnTheBody(t *testing.T) {
+	t.Parallel()
+	f := newPresetFixture(t, newMem(), "multisafepay", "mode: observe")
+	f.app.reply(200, "failed")
+	f.expect(f.sample(), 200, "observed")
+	testenv.Eventually(t, "the delivery is counted", func() bool { return f.metric(`oncegate_deliveries_total{result="observed",route="shop"}`) == "1" })
+	if err := f.gate.Close(t.Context()); err != nil { // waits for the writes
+		t.Fatal(err)
+	}
+	if n := f.records(); n != 0 {
+		t.Errorf("%d records, want none", n)
+	}
+}
+
 func TestReplicasCountEachOthersDuplicates(t *testing.T) {
 	t.Parallel()
 	routes := acmeRoute(jsonID+"\nmode: observe") + "  open: {path: /open, verify: none, key: {json: /id}, mode: observe}\n"

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"testing"
 
 	"oncegate/delivery"
@@ -22,6 +23,7 @@ var providerResponses = []struct {
 	{"twilio", "", 200, "text/xml", "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Response><Message>Hi</Message></Response>"},
 	{"twilio-voice", "", 200, "application/xml", "<Response><Say>Hi</Say></Response>"},
 	{"dropbox-sign", "", 200, "text/html; charset=UTF-8", "Hello API Event Received"},
+	{"multisafepay", "", 200, "text/html; charset=UTF-8", "OK"},
 	{"slack", "", 200, "application/json; charset=utf-8", `{"response_type":"in_channel","text":"ok"}`},
 	{"discord-interactions", "", 200, "application/json", `{"type":4,"data":{"content":"ok"}}`},
 	{"discord-events", "", 204, "", ""},
@@ -47,16 +49,9 @@ func TestProviderResponsesAreReplayedExactly(t *testing.T) {
 				w.WriteHeader(c.status)
 				io.WriteString(w, c.body)
 			})
-			sample := func() *http.Request {
-				d := f.route.Preset.Delivery("/hook")
-				if f.route.Verifier != nil {
-					return f.complete(d)
-				}
-				return f.unsignedOf(d)
-			}
-			first := f.sendAsync(sample())
+			first := f.sendAsync(f.sample())
 			<-arrived
-			second := f.sendAsync(sample())
+			second := f.sendAsync(f.sample())
 			f.inFlight(2)
 			close(open)
 			check := func(got clientResponse, result string) {
@@ -79,11 +74,40 @@ func TestProviderResponsesAreReplayedExactly(t *testing.T) {
 			check(<-first, "fresh")
 			check(<-second, "replay")
 			for range 2 {
-				check(f.send(sample()), "replay")
+				check(f.send(f.sample()), "replay")
 			}
 			f.wantHits(1)
 		})
 	}
+}
+
+func TestPresetsRecognizeAFailureInTheBody(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ preset, more, failure, success string }{
+		{"multisafepay", "", "invalid token", "OK"},
+		{"dropbox-sign", "max_stored_response: 4KiB", strings.Repeat("a long error page ", 20_000), "Hello API Event Received"},
+		{"salesforce", "mode: enforce\n    verify: none", strings.Replace(soap, "true", "false", 1), soap},
+	} {
+		t.Run(c.preset, func(t *testing.T) {
+			f := newPresetFixture(t, newMem(), c.preset, c.more)
+			f.app.reply(200, c.failure)
+			f.expect(f.sample(), 200, "failed").wantBody(t, c.failure)
+			f.app.reply(200, c.success)
+			f.expect(f.sample(), 200, "fresh")
+			f.expect(f.sample(), 200, "replay").wantBody(t, c.success)
+			f.wantHits(2)
+		})
+	}
+}
+
+// sample returns the preset's sample, which is signed if the route verifies it.
+func (f *presetFixture) sample() *http.Request {
+	f.t.Helper()
+	d := f.route.Preset.Delivery("/hook")
+	if f.route.Verifier != nil {
+		return f.complete(d)
+	}
+	return f.unsignedOf(d)
 }
 
 // unsignedOf converts a delivery to a request without signing it.

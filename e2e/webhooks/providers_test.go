@@ -167,13 +167,18 @@ func TestMutants(t *testing.T) {
 	defer f.sender.Close()
 	var routes strings.Builder
 	var verified []*providercheck.Trial
+	acknowledgements := map[string][]byte{} // by path
 	for _, trial := range trials(t) {
 		if trial.Route.Verifier != nil {
 			routes.WriteString(enforcedRoute(trial))
+			acknowledgements[trial.Route.Path] = trial.Route.Inbox.Response.Body
 			verified, f.runs[trial.Route.Path] = append(verified, trial), new(atomic.Int64)
 		}
 	}
-	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { f.runs[req.URL.Path].Add(1) }))
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		f.runs[req.URL.Path].Add(1)
+		w.Write(acknowledgements[req.URL.Path])
+	}))
 	defer app.Close()
 	const top = "log_level: error\nprobe_interval: 0s\nstore_timeout: 20s\npublic_url: " + provider.ExampleURL
 	f.url = binary.Serve(t, harness.Config{Upstream: app.URL, Top: top, Routes: routes.String()}).URL

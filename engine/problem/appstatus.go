@@ -10,6 +10,8 @@ import (
 
 // These statuses have a special meaning when the engine interprets the app's response.
 const (
+	// StatusServerError means that the app's handler failed.
+	StatusServerError = http.StatusInternalServerError
 	// StatusBadGateway means that a gateway lost its connection to the app.
 	StatusBadGateway = http.StatusBadGateway
 	// StatusGatewayTimeout means that a gateway stopped waiting for the app.

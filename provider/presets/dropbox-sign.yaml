@@ -49,7 +49,7 @@ retries:
   schedule: 6 retries; the delay starts at 5 min and triples each time
   disables: clears the URL after 10 failures in a row
   one_event_disables: true
-success: ["200"]
+success: ["200 *Hello API Event Received*"]
 response: must be the text "Hello API Event Received"
 inbox_response: {header: {Content-Type: text/plain}, body: 'Hello API Event Received'}
 notes:

@@ -46,7 +46,7 @@ retries:
   schedule: up to 4 retries, 15 min apart
   disables: unknown
 query_fields: ["*"]               # apps and plugins can set a URL for each payment
-success: ["200"]
+success: ["200 OK*", "200 * OK", "200 *MULTISAFEPAY_OK*"]   # "*OK" would match "invalid webhook"
 changes_on_retry:
   - Auth, and the query's timestamp
 response: must begin or end with OK

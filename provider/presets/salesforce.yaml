@@ -31,7 +31,11 @@ retries:
   for: 24h
   schedule: exponential backoff up to 2 h between attempts
   disables: unknown
-success: ["200 with Ack true"]
+success:                          # the ways in which SOAP libraries write a true Ack
+  - "200 *>true</Ack>*"
+  - "200 *>true</*:Ack>*"
+  - "200 *Ack> true </*"
+  - "200 *Ack>1</*"
 changes_on_retry:
   - the record's values (read when the message is sent) and the grouping of notifications
 notes:

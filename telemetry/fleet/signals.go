@@ -25,7 +25,7 @@ type Signals struct {
 	// Arrived is the time of the last request that was verified or accepted. Unlike the fields
 	// above, it outlasts a change of the secrets.
 	Arrived time.Time `json:"arrived,omitzero"`
-	// Tested is the time of the last delivery from `oncegate send` that received a 2xx. Such
+	// Tested is the time of the last delivery from `oncegate send` that succeeded. Such
 	// deliveries affect no other field except Gateway and Agent.
 	Tested time.Time `json:"tested,omitzero"`
 

@@ -79,7 +79,7 @@ func (t *Tracker) Record(o *outcome.Outcome) {
 func signalsOf(o *outcome.Outcome, now time.Time) (s Signals) {
 	s.noteUpstream(o, now)
 	if o.Test {
-		if o.Status/100 == 2 {
+		if o.Status/100 == 2 && o.Result != outcome.Failed {
 			s.Tested = now
 		}
 		return s

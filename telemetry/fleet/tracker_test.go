@@ -21,3 +21,10 @@ func TestObservedDeliveryDoesNotFailBecauseItsSenderLeft(t *testing.T) {
 		t.Errorf("unfinished deliveries = %+v, want none", got)
 	}
 }
+
+func TestSendThatFailsWithA200DoesNotCountAsWorking(t *testing.T) {
+	o := &outcome.Outcome{Test: true, Result: outcome.Failed, Status: 200}
+	if got := signalsOf(o, time.Now()).Tested; !got.IsZero() {
+		t.Errorf("Tested = %v, want zero", got)
+	}
+}

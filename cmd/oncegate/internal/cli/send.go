@@ -65,7 +65,7 @@ without a provider have no sample, so pass your own with --body.
 PayPal, Amazon SNS, Plaid and Pub/Sub sign with their own private keys. To test such
 a route, create a key with --make-key and set it as the route's test_key.
 
-The exit status is 0 if every delivery receives a 2xx response.`,
+The exit status is 0 if every delivery receives a 2xx response, and no result is "failed".`,
 		Example: `  oncegate send --route stripe --count 20 --parallel 20
   oncegate send --provider stripe --url http://127.0.0.1:8000/stripe/webhook
   oncegate send --route paypal --make-key test.pem`,
@@ -372,6 +372,10 @@ func (p *program) printResponses(key string, target *url.URL, responses []sender
 	}
 	if failed > 0 {
 		return fmt.Errorf("%s did not receive a 2xx response; %s", countDeliveries(failed), cmp.Or(advice, "check the logs of oncegate and the app"))
+	}
+	if slices.ContainsFunc(responses, func(resp sender.Response) bool { return resp.Result == string(outcome.Failed) }) {
+		return errors.New("the app responded with a 2xx that the route does not count as a success; see it with `oncegate events show KEY --body`; " +
+			"if the handler never prints the body that the provider requires, set success: [2xx]")
 	}
 	return nil
 }
