@@ -124,15 +124,6 @@ func TestPromotingALaggingStandbyIsReportedOnce(t *testing.T) {
 	}
 }
 
-func TestEmptiedStoreIsReported(t *testing.T) {
-	t.Parallel()
-	p := testenv.Postgres(t)
-	s := newSite(t, 1, "store: "+p.URL("postgres"))
-	s.send(5)
-	p.Exec(t, "postgres", "TRUNCATE oncegate_claims")
-	testenv.Eventually(t, "the loss is exported", func() bool { return s.replicas[0].Metric(t, "oncegate_warning", "kind=data_loss") == 1 })
-}
-
 func TestKillingARedisClusterPrimaryLosesNothing(t *testing.T) {
 	t.Parallel()
 	primaries := redisCluster(t)

@@ -159,9 +159,7 @@ func (s *site) wantEachEventOnce() {
 	for path, events := range s.events {
 		s.deliver(path, events)
 	}
-	if out, err := s.command("inbox", "drain", "inbox", "--reason=test", "--timeout=1m").CombinedOutput(); err != nil {
-		s.t.Errorf("inbox drain: %v\n%s", err, out)
-	}
+	s.run("inbox", "drain", "inbox", "--reason=test", "--timeout=1m")
 	for _, e := range all {
 		if n := s.app.Hits(e.ID); n != 1 {
 			s.t.Errorf("%s ran %d times, want 1", e.ID, n)
@@ -172,6 +170,14 @@ func (s *site) wantEachEventOnce() {
 
 func (s *site) command(args ...string) *exec.Cmd {
 	return exec.CommandContext(s.t.Context(), binary.Path(s.t), append(args, "--config", s.replicas[0].File)...)
+}
+
+// run runs a command that must succeed.
+func (s *site) run(args ...string) {
+	s.t.Helper()
+	if out, err := s.command(args...).CombinedOutput(); err != nil {
+		s.t.Fatalf("oncegate %v: %v\n%s", args, err, out)
+	}
 }
 
 // loss returns the warning of "oncegate status" about lost data, or "" if there is none.

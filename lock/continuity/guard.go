@@ -10,6 +10,9 @@
 // is then held, and a new timeline begins, so that other replicas do not hold it again.
 // The checkpoint also keeps the period of the loss, which [RecentLoss] returns.
 //
+// The checkpoint never expires. If a replica has seen it and then finds none, the store was
+// emptied, and the replica records that loss in a new checkpoint.
+//
 // A different timeline proves nothing. Neither do clocks, idle periods or a missing file,
 // so none of these ever holds an event.
 //
@@ -64,6 +67,7 @@ type Guard struct {
 	Store
 	o       Options
 	records records
+	synced  atomic.Bool // a sync has read or created the checkpoint
 	written atomic.Bool // an event was written since the checkpoint last advanced
 	copying atomic.Bool // the last sync found an unfinished Copy
 	missing atomic.Bool // RecordMissing was called, and the checkpoint does not show it yet
@@ -103,13 +107,18 @@ func NewGuard(store Store, scopes Scopes, o Options) *Guard {
 	return g
 }
 
-// Stop ends the background work. If events were written recently, it increases the counter
-// that detects a restored store once more, unless ctx ends first.
+// Stop ends the background work. Unless ctx ends first, it checks the store once more, because
+// the next process cannot tell an emptied store from a new one. If events were written recently,
+// it also increases the counter that detects a restored store.
 func (g *Guard) Stop(ctx context.Context) {
 	g.stop()
 	g.wg.Wait()
-	if g.written.Load() {
-		g.catchUp(ctx)
+	written := g.written.Swap(false)
+	if !written && !g.synced.Load() {
+		return
+	}
+	if err := g.sync(ctx, written); err != nil {
+		g.o.Log.Debug("could not update the store's checkpoint", "error", err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/continuity"
 	"oncegate/lock/document"
+	"oncegate/lock/locktest"
 	"oncegate/lock/memlock"
 )
 
@@ -30,8 +31,8 @@ func (s *site) run(dir string, work func(*continuity.Guard)) {
 	g := continuity.NewGuard(s.store, enforcing("a"), continuity.Options{
 		Namespace: "shop", Dir: dir, Timeout: time.Second, Log: slog.New(slog.DiscardHandler), Restored: func() {},
 	})
+	defer g.Stop(s.t.Context())
 	work(g)
-	g.Stop(s.t.Context())
 }
 
 // deliver increases the checkpoint through a replica that keeps its state in dir.
@@ -132,6 +133,63 @@ func TestAnnouncedRestoreIsNotReported(t *testing.T) {
 		_, err := continuity.HoldRestored(s.t.Context(), s.store, "shop")
 		s.must(err)
 		s.deliver(s.dir)
+		s.want(continuity.Loss{})
+	})
+}
+
+// empty deletes all records.
+func (s *site) empty() {
+	synctest.Wait()
+	records, err := s.store.List(s.t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 100)
+	s.must(err)
+	for _, r := range records {
+		s.store.Remove(r.Key)
+	}
+}
+
+func TestReplicaThatOnlyReadTheCheckpointReportsAnEmptiedStore(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver(s.t.TempDir())
+		s.run(s.dir, func(g *continuity.Guard) {
+			s.must(g.Verify(s.t.Context()))
+			s.empty()
+			s.must(accept(g, "event"))
+			loss := continuity.Loss{Detected: time.Now().Add(time.Second)}
+			time.Sleep(time.Minute)
+			s.want(loss)
+		})
+	})
+}
+
+func TestIdleReplicaReportsAnEmptiedStoreWhenItStops(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.run(s.dir, func(g *continuity.Guard) {
+			s.must(accept(g, "event"))
+			time.Sleep(time.Minute)
+			s.empty()
+		})
+		s.deliver(s.dir)
+		s.want(continuity.Loss{Detected: time.Now()})
+	})
+}
+
+func TestNewStoreIsNotReported(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver(s.dir)
+		s.store = memlock.New()
+		s.deliver(s.dir)
+		s.want(continuity.Loss{})
+	})
+}
+
+func TestFailureToCreateTheCheckpointIsNotReported(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.inject(locktest.Each(locktest.NoFault, locktest.Before))
+		g := f.replica(t.TempDir(), "a")
+		f.want(g.Verify(t.Context()), locktest.ErrFault)
+		f.want(accept(g, "event"), nil)
+		time.Sleep(time.Minute)
+		s := &site{t: t, store: f.mem}
 		s.want(continuity.Loss{})
 	})
 }

@@ -68,6 +68,7 @@ func (g *Guard) sync(ctx context.Context, advance bool) error {
 		if err != nil {
 			return err
 		}
+		g.synced.Store(true)
 		g.copying.Store(false)
 		g.setLast(current)
 		return g.syncScopes(ctx)
@@ -76,7 +77,7 @@ func (g *Guard) sync(ctx context.Context, advance bool) error {
 
 // syncCheckpoint returns the store's [checkpoint], and creates it if it is missing. If the
 // checkpoint shows that the store was restored, syncCheckpoint first holds the inbox events.
-// Otherwise it increases the counter if advance is true.
+// Otherwise it increases the counter if advance is true or there is a loss to record.
 func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, error) {
 	asked := time.Now()
 	d, err := g.records.readCheckpoint(ctx)
@@ -90,6 +91,9 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 		}
 		return checkpoint{}, ErrCopying
 	case d.Version == lock.None:
+		if g.synced.Load() {
+			g.RecordMissing()
+		}
 		c.Timeline = lock.NewToken()
 	case c.Restored || c.Counter < g.local.load(c.Timeline):
 		g.setLast(checkpoint{}) // new events must wait, or they would be held too
@@ -103,7 +107,7 @@ func (g *Guard) syncCheckpoint(ctx context.Context, advance bool) (checkpoint, e
 			g.o.Restored()
 		}
 		return d.Value, err
-	case advance:
+	case advance, g.missing.Load():
 		c.Counter++
 	default:
 		return d.Value, nil

@@ -34,11 +34,11 @@ func NewLeader(s Store, namespace, name string, lease time.Duration) *Leader {
 // Claim acquires or renews the lease. If it returns true, this replica is the leader for one
 // lease duration from the start of the call.
 func (l *Leader) Claim(ctx context.Context) (bool, error) {
-	led := l.doc.Exists() && l.doc.Value == l.own
+	existed := l.doc.Exists()
 	l.lost = false
 	err := Read(ctx, l.store, l.doc)
 	if err == nil {
-		l.lost = led && !l.doc.Exists()
+		l.lost = existed && !l.doc.Exists()
 		if l.doc.Value != l.own && l.doc.Age < l.doc.Value.Lease {
 			return false, nil
 		}
@@ -48,8 +48,9 @@ func (l *Leader) Claim(ctx context.Context) (bool, error) {
 	return err == nil, l.failure(err)
 }
 
-// Lost reports whether the last call of Claim found that the lease had disappeared while this
-// replica held it. That means that the store was emptied or replaced.
+// Lost reports whether the last call of Claim found that the lease had disappeared, whichever
+// replica held it. That means that the store was emptied or replaced. Only the first candidate to
+// look is sure to notice, because it creates a new lease.
 func (l *Leader) Lost() bool { return l.lost }
 
 // Resign releases the lease, if this replica has it, so that another replica can acquire it

@@ -46,4 +46,11 @@ func TestLeader(t *testing.T) {
 	if !a.Lost() {
 		t.Error("Lost is false although the store was emptied")
 	}
+
+	claim("during the new lease", b, false)
+	store.Remove(lock.KeyOf("shop", document.Shared, "job"))
+	claim("before the leader, in an emptied store", b, true)
+	if !b.Lost() {
+		t.Error("Lost is false although another candidate's lease has disappeared")
+	}
 }
