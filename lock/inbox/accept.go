@@ -154,17 +154,18 @@ type deadlines struct {
 	all   context.Context
 }
 
-// newDeadlines allows one store timeout for all steps. A lenient queue gets half a timeout of
-// its own, so that a busy object or a slow store leaves the usual time to store the event.
+// newDeadlines allows one store timeout for all steps. A lenient queue gets a timeout of its own,
+// so that a busy object or a slow store leaves the usual time to store the event. The queue needs a
+// whole timeout, because its first call may have to connect to the store.
 func newDeadlines(c *lock.Client, q lock.Queue) (_ deadlines, cancel func()) {
 	if !q.Lenient() {
 		ctx := c.Deadline()
 		return deadlines{turn: ctx, queue: ctx, all: ctx}, func() {}
 	}
-	extra := c.Timeout() / 2
-	all, cancelAll := context.WithTimeout(context.Background(), c.Timeout()+extra)
-	queue, cancelQueue := context.WithTimeout(all, extra)
-	turn, cancelTurn := context.WithTimeout(all, extra/2)
+	timeout := c.Timeout()
+	all, cancelAll := context.WithTimeout(context.Background(), 2*timeout)
+	queue, cancelQueue := context.WithTimeout(all, timeout)
+	turn, cancelTurn := context.WithTimeout(all, timeout/4)
 	return deadlines{turn: turn, queue: queue, all: all}, func() {
 		cancelTurn()
 		cancelQueue()

@@ -1,0 +1,82 @@
+package inbox_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/internal/sleep"
+	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/inbox"
+	"oncegate/lock/memlock"
+)
+
+// A slowStore delays each kind of call. A call fails if its context ends first.
+type slowStore struct {
+	lock.Store
+	read, queueWrite, eventWrite time.Duration
+}
+
+func (s slowStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	if !sleep.For(ctx, s.read) {
+		return nil, ctx.Err()
+	}
+	return s.Store.Read(ctx, keys)
+}
+
+func (s slowStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	delay := s.eventWrite
+	if batch[0].Next.Scope == inbox.QueueScope {
+		delay = s.queueWrite
+	}
+	if !sleep.For(ctx, delay) {
+		return nil, ctx.Err()
+	}
+	return s.Store.Apply(ctx, batch)
+}
+
+func TestLenientQueueAndEventEachHaveAStoreTimeout(t *testing.T) {
+	const (
+		timeout = lock.DefaultStoreTimeout
+		slow    = timeout * 9 / 10
+		hangs   = time.Hour
+	)
+	queue := lock.Queue{Object: "order:1", Route: "stripe"}
+	for name, c := range map[string]struct {
+		store   slowStore
+		verdict lock.Verdict
+		queue   lock.Queue
+	}{
+		"reading the queue is slow": {slowStore{read: slow, eventWrite: slow}, lock.Accepted, queue},
+		"writing the queue is slow": {slowStore{queueWrite: slow, eventWrite: slow}, lock.Accepted, queue},
+		"reading the queue hangs":   {slowStore{read: hangs, eventWrite: slow}, lock.Accepted, lock.Queue{}},
+		"writing the queue hangs":   {slowStore{read: slow, queueWrite: hangs, eventWrite: slow}, lock.Accepted, lock.Queue{}},
+		"the whole store hangs":     {slowStore{read: hangs, eventWrite: hangs}, lock.Unavailable, lock.Queue{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c.store.Store = memlock.New()
+				gate := lock.NewGate(batcher.New(c.store, timeout), lock.Options{})
+				defer gate.Close(t.Context())
+				req := &lock.Request{
+					Items:   []lock.Item{{Key: lock.KeyOf("shop", "stripe", "evt_1"), Text: "evt_1"}},
+					Policy:  &lock.Policy{},
+					Request: func() []byte { return []byte("request") },
+				}
+				start := time.Now()
+				d := inbox.New(gate).Accept(t.Context(), req, inbox.AcceptOptions{Queue: queue})
+				if d.Verdict != c.verdict {
+					t.Errorf("verdict = %d (%v), want %d", d.Verdict, d.Err, c.verdict)
+				}
+				if got := d.Record.Schedule.Queue; got != c.queue {
+					t.Errorf("queue = %+v, want %+v", got, c.queue)
+				}
+				if waited := time.Since(start); waited > 2*timeout {
+					t.Errorf("the sender waited for %v, want at most %v", waited, 2*timeout)
+				}
+			})
+		})
+	}
+}
