@@ -109,7 +109,7 @@ const (
 )
 
 // Format is the version of the stored format. Stores save it with every record. Increase it
-// when you add a field, role, state, mark or cause that older releases must not ignore.
+// when you add or change a stored field, role, state, mark or cause.
 const Format = 1
 
 // Exists reports whether the record is present in the store.

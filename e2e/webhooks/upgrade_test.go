@@ -36,7 +36,7 @@ func everyStore(t *testing.T) map[string]string {
 }
 
 // TestUpgradeAndBack upgrades and then downgrades under load. Each version must replay the
-// responses that the other stored.
+// responses that the other stored, and deliver the events that the other left in the inbox.
 func TestUpgradeAndBack(t *testing.T) {
 	old, stores := &binary, map[string]string{"SQLite": "sqlite"}
 	if *upgradeFrom != "" {
@@ -65,5 +65,37 @@ func TestUpgradeAndBack(t *testing.T) {
 				leaving = coming
 			}
 		})
+		t.Run(name+" inbox", func(t *testing.T) { handOverInbox(t, store, old, &binary, old) })
+	}
+}
+
+// handOverInbox lets each release store events in an inbox with a lock, and checks that the next
+// release delivers them in order.
+func handOverInbox(t *testing.T, store string, releases ...*harness.Binary) {
+	const subscriptions = 10
+	s := newSubscriptionApp(t, 0)
+	appUp := harness.Config{
+		Upstream: s.urls[0],
+		StateDir: testenv.DataDir(t),
+		Top:      fmt.Sprintf("namespace: inbox\nstore: {url: %q}\n", store),
+		Routes:   harness.StripeRouteWith("mode: inbox", "lock: auto", "store_requests: full", "schedule: [1s]"),
+	}
+	appDown := appUp
+	appDown.Upstream = fmt.Sprint("http://127.0.0.1:", testenv.Port(t))
+	for step, next := range releases[1:] {
+		first := step * subscriptions
+		leaving := releases[step].Serve(t, appDown)
+		s.urls = []string{leaving.URL}
+		for n := range subscriptions {
+			s.send(first+n, "created")
+			s.send(first+n, "updated")
+		}
+		leaving.Stop(t)
+
+		coming := next.Serve(t, appUp)
+		for n := range subscriptions {
+			s.wantHandled(first+n, "created", "updated")
+		}
+		coming.Stop(t)
 	}
 }
