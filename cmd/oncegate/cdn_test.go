@@ -80,12 +80,12 @@ func TestRecipesShowTheAppTheSameClient(t *testing.T) {
 	recipes := map[string]recipe{
 		"nginx":                         nginxByHand(nginxToPHP("")),
 		"nginx that trusts the CDN":     nginxByHand(trustCDN + nginxToPHP("")),
-		"Apache":                        apacheByHand(""),
-		"Apache that trusts the CDN":    apacheByHand("RemoteIPHeader X-Forwarded-For\nRemoteIPTrustedProxy " + cdnAddress),
-		"Caddy":                         caddyByHand("", ""),
-		"Caddy that trusts the CDN":     caddyByHand("", trustInCaddy),
-		"Caddy beside a site that does": caddyByHand(trustInCaddy, ""),
-		"other frameworks":              otherFrameworks,
+		"Apache":                        apacheByHand(apacheSite{}),
+		"Apache that trusts the CDN":    apacheByHand(apacheSite{global: "RemoteIPHeader X-Forwarded-For\nRemoteIPTrustedProxy " + cdnAddress}),
+		"Caddy":                         caddyByHand(caddySite{}),
+		"Caddy that trusts the CDN":     caddyByHand(caddySite{php: trustInCaddy}),
+		"Caddy beside a site that does": caddyByHand(caddySite{otherPHP: trustInCaddy}),
+		"other frameworks":              otherFrameworks(nginxToApp("include proxy_params;")),
 	}
 	for name, site := range map[string]string{
 		"PHP-FPM":                   nginxToPHP(""),
@@ -118,7 +118,7 @@ func TestRecipesShowTheAppTheSameClient(t *testing.T) {
 func TestManualRecipesTellPHPThatTheSiteUsesHTTPS(t *testing.T) {
 	t.Parallel()
 	app := newViewApp(t)
-	for name, start := range map[string]recipe{"nginx": nginxByHand(nginxToPHP("")), "Apache": apacheByHand(""), "Caddy": caddyByHand("", "")} {
+	for name, start := range map[string]recipe{"nginx": nginxByHand(nginxToPHP("")), "Apache": apacheByHand(apacheSite{}), "Caddy": caddyByHand(caddySite{})} {
 		t.Run(name, func(t *testing.T) {
 			s := app.newSite(t)
 			s.write(s.root+"/index.php", `<?php echo json_encode(['Scheme' => "$_SERVER[HTTPS] $_SERVER[REQUEST_SCHEME]"]);`)
@@ -236,19 +236,29 @@ func (s *cdnSite) write(file, text string) {
 func (s *cdnSite) localize(text string) string {
 	return strings.NewReplacer(
 		"127.0.0.1:9179", s.gate.url, ":9178", strings.TrimPrefix(s.private, "127.0.0.1"), "127.0.0.1:8000", s.address,
-		"/home/forge/shop/public", s.root, "/run/php/php-fpm.sock", s.fpm.Socket, "/etc/caddy", s.dir,
+		"/home/forge/shop/public", s.root, "/run/php/php-fpm.sock", s.fpm.Socket, "/etc/caddy", s.dir, "/etc/apache2", s.dir,
 		"include fastcgi_params", "include /etc/nginx/fastcgi_params", "include proxy_params", "include /etc/nginx/proxy_params",
 	).Replace(text)
 }
 
 // fromGuide returns the text that a section of the manual setup writes to a file.
 func (s *cdnSite) fromGuide(heading, file string) string {
+	return s.shell("cat" + s.arguments(heading, "cat > "+file))
+}
+
+// arguments finds a command in a section of the manual setup, and returns the rest of it, up to the
+// end of its here document.
+func (s *cdnSite) arguments(heading, command string) string {
 	_, section, _ := strings.Cut(s.read("../../docs/guides/manual-setup.md"), "\n### "+heading+"\n")
-	heredoc := regexp.MustCompile(`(?s)\ncat > ` + regexp.QuoteMeta(file) + ` (<<.*?\n(?:EOF|END)\n)`).FindStringSubmatch(section)
-	if heredoc == nil {
-		s.t.Fatalf("the section %q does not write %s", heading, file)
+	found := regexp.MustCompile(`(?s)\n` + regexp.QuoteMeta(command) + `( .*?\n(?:EOF|END)\n)`).FindStringSubmatch(section)
+	if found == nil {
+		s.t.Fatalf("the section %q does not run %s", heading, command)
 	}
-	text, err := exec.Command("sh", "-c", "cat "+s.localize(heredoc[1])).Output()
+	return found[1]
+}
+
+func (s *cdnSite) shell(script string) string {
+	text, err := exec.Command("sh", "-c", s.localize(script)).Output()
 	s.must(err)
 	return string(text)
 }
@@ -321,10 +331,11 @@ func nginxByHand(site string) recipe {
 	}
 }
 
-func otherFrameworks(s *cdnSite) (alone, protected string) {
-	s.upstream = "http://" + s.address
-	site := nginxToApp("include proxy_params;")
-	return s.nginx("", site), s.nginx("", s.fromGuide("Other frameworks", "/etc/nginx/snippets/oncegate.conf")+site)
+func otherFrameworks(site string) recipe {
+	return func(s *cdnSite) (alone, protected string) {
+		s.upstream = "http://" + s.address
+		return s.nginx("", site), s.nginx("", s.fromGuide("Other frameworks", "/etc/nginx/snippets/oncegate.conf")+site)
+	}
 }
 
 func withInit(site string) recipe {
@@ -354,33 +365,55 @@ func inContainer(site string) recipe {
 	}
 }
 
-func apacheByHand(global string) recipe {
+// An apacheSite has the directives that a test adds to Apache's configuration.
+type apacheSite struct {
+	global string
+	rules  string // in the site's virtual host
+	// widened follows the guide's section on queries, which also repeats the rules in the private copy.
+	widened bool
+}
+
+func apacheByHand(site apacheSite) recipe {
 	return func(s *cdnSite) (alone, protected string) {
 		s.write(s.root+"/.htaccess", "RewriteEngine On\nRewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule ^ index.php [L]\n")
 		start := func(beside, rule string) string {
 			server := testenv.Apache(s.t, func(listen, _ string) string {
-				return fmt.Sprintf("%s%s%s<VirtualHost %s>\n%sDocumentRoot %s\n<Directory %[6]s>\nAllowOverride All\n</Directory>\n</VirtualHost>",
-					global, s.fpm.ApacheHandler(), beside, listen, rule, s.root)
+				return fmt.Sprintf("%s%s%s<VirtualHost %s>\n%s\nDocumentRoot %s\n<Directory %[6]s>\nAllowOverride All\n</Directory>\n</VirtualHost>",
+					site.global, s.fpm.ApacheHandler(), beside, listen, rule+s.localize(site.rules), s.root)
 			})
 			return strings.TrimPrefix(server.URL, "http://")
 		}
 		private := s.fromGuide("Apache", "/etc/apache2/sites-available/oncegate.conf")
-		return start("", ""), start(private, s.fromGuide("Apache", "/etc/apache2/oncegate-webhooks.conf"))
+		file := s.dir + "/oncegate-webhooks.conf"
+		s.write(file, s.fromGuide("Apache", "/etc/apache2/oncegate-webhooks.conf"))
+		if site.widened {
+			private = strings.Replace(private, "</VirtualHost>", s.localize(site.rules)+"\n</VirtualHost>", 1)
+			s.shell("sed" + s.arguments("Webhook URLs with a query", "sed"))
+		}
+		return start("", ""), start(private, s.read(file))
 	}
 }
 
-// caddyByHand takes the options of php_fastcgi for another site in the Caddyfile, and for the shop.
-func caddyByHand(other, shop string) recipe {
+// A caddySite has the directives that a test adds to the Caddyfile.
+type caddySite struct {
+	php, otherPHP string // the options of php_fastcgi in the shop, and in another site
+	rules         string // in the shop's block
+	repeated      string // where the guide says to repeat access rules
+}
+
+func caddyByHand(site caddySite) recipe {
 	block := func(address, rule, options string) string {
 		return address + " {\n\tbind 127.0.0.1\n\t" + rule + "\n\troot * /home/forge/shop/public\n" +
 			"\tphp_fastcgi unix//run/php/php-fpm.sock {\n\t\t" + options + "\n\t}\n}\n"
 	}
 	return func(s *cdnSite) (alone, protected string) {
 		file := s.dir + "/Caddyfile"
-		s.write(file, block("shop.example", "", shop)+block("blog.example", "", other))
+		s.write(file, block("shop.example", "", site.php)+block("blog.example", "", site.otherPHP))
 		without, with := fmt.Sprint(":", testenv.Port(s.t)), fmt.Sprint(":", testenv.Port(s.t))
-		s.write(file, "{\n\tadmin off\n}\n"+s.fromGuide("Caddy", "/etc/caddy/oncegate.caddy")+
-			block("http://"+without, "", shop)+block("http://"+with, "import oncegate", shop))
+		const handle = "handle @oncegate {\n"
+		snippet := strings.Replace(s.fromGuide("Caddy", "/etc/caddy/oncegate.caddy"), handle, handle+site.repeated+"\n", 1)
+		s.write(file, "{\n\tadmin off\n}\n"+snippet+
+			block("http://"+without, site.rules, site.php)+block("http://"+with, "import oncegate\n"+site.rules, site.php))
 		testenv.Run(s.t, testenv.Command{
 			Name: "caddy", Path: "caddy", Args: []string{"run", "--config", file, "--adapter", "caddyfile"},
 			Env: []string{"HOME=" + s.dir, "XDG_CONFIG_HOME=" + s.dir, "XDG_DATA_HOME=" + s.dir},

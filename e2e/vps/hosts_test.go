@@ -102,10 +102,10 @@ func (l hostLayout) try(t *testing.T, f *vpsFixture) {
 	if open := f.variantsReachingHandler(t, l.plain); !slices.Contains(open, "/index.php/stripe/webhook") {
 		t.Errorf("control failed: without oncegate, only these URLs reach the handler: %q", open)
 	}
-	// This page describes the request that the app received. Its path ends with the webhook's path,
+	// This page describes the request that the app received. Its path is below the webhook's path,
 	// so the web server will send it through oncegate too.
-	const describe = `curl -fsS --interface 127.0.0.9 'https://shop.example/echo/stripe/webhook?a=%2F+b' | grep -o '^.*"route_url"'`
-	f.Run(t, `echo "Route::get('echo/stripe/webhook', EchoController::class);" >> /home/forge/shop/routes/web.php`)
+	const describe = `curl -fsS --interface 127.0.0.9 'https://shop.example/stripe/webhook/echo?a=%2F+b' | grep -o '^.*"route_url"'`
+	f.Run(t, `echo "Route::get('stripe/webhook/echo', EchoController::class);" >> /home/forge/shop/routes/web.php`)
 	retryUntilSuccess(t, f.Machine, describe)
 	direct := f.Run(t, describe)
 	f.recordPages(t)

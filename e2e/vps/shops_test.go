@@ -163,9 +163,10 @@ a2enmod -q ssl mpm_prefork $(basename /etc/apache2/mods-available/php*.load .loa
 	s.wantUnprotected(t)
 
 	routes, expression := s.apacheRoutes(t)
-	guide := steps(t, guideFile, strings.NewReplacer("/home/forge/shop/public", s.root, "stripe/+webhook", expression))
+	guide := steps(t, guideFile, strings.NewReplacer("/home/forge/shop/public", s.root, "stripe(/|%2f)+webhook", expression))
 	install := regexp.MustCompile(`(?s)\n  stripe:\n.*\nEOF`).ReplaceAllLiteralString(guide["Configure"][0], "\n"+routes+"EOF")
 	s.Run(t, install+guide["Configure"][1]+awaitOldApacheWorkers(guide["Apache"][0]))
+	s.Run(t, awaitOldApacheWorkers(guide["Webhook URLs with a query"][0]))
 	s.wantRuns(t, "observed", 2)
 	s.waitStatus(t, "", "is ready to enforce")
 	s.Run(t, strings.Join(slices.Concat(guide["3. Observe"], guide["4. Set up notifications"], guide["5. Enforce"]), ""))
