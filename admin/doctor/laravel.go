@@ -43,7 +43,6 @@ func runArtisan(ctx context.Context, o Options) (findings Report, err error) {
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, "php", artisan, "oncegate:doctor")
-	// Do not inherit the environment, which may contain oncegate's secrets.
 	cmd.Env = []string{"ONCEGATE_CLAIMS=" + o.Config.Claims.Addresses[0], "ONCEGATE_CLAIMS_TOKEN=" + o.ClaimsToken}
 	cmd.Dir = o.Laravel
 	cmd.WaitDelay = o.Timeout

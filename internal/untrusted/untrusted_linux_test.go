@@ -41,12 +41,16 @@ func TestCommandGetsOnlyTheRightsOfItsUser(t *testing.T) {
 	must(t, err)
 	defer syscall.Close(inherited)
 
+	t.Setenv("SECRET", "root's")
+
 	const who = `echo $(id -un) $(id -Gn)`
 	for name, c := range map[string]struct{ user, group, script, want string }{
 		"the user's group":     {"daemon", "", who, "daemon daemon"},
 		"another group":        {"daemon", "bin", who, "daemon bin"},
 		"IDs":                  {"1", "2", who, "daemon bin"},
 		"a session of its own": {"daemon", "", `echo $(($(cut -d' ' -f6 /proc/$$/stat) == $$))`, "1"},
+		"no variables":         {"daemon", "", "echo ${SECRET-unset}", "unset"},
+		"no working directory": {"daemon", "", "readlink /proc/$$/cwd", "/"},
 		"no open files":        {"daemon", "", fmt.Sprintf("test -L /proc/$$/fd/%d || echo closed", inherited), "closed"},
 	} {
 		u, err := LookupUser(c.user, c.group)
@@ -59,6 +63,44 @@ func TestCommandGetsOnlyTheRightsOfItsUser(t *testing.T) {
 	if _, _, err := Output(exec.Command("true"), nil); !errors.Is(err, ErrNoUser) {
 		t.Errorf("without a user: got %v, want ErrNoUser", err)
 	}
+}
+
+func TestUserCannotReadThroughRootsWorkingDirectory(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can become another user")
+	}
+	// Only the mode of home protects the file.
+	home := t.TempDir()
+	must(t, os.Chmod(home, 0o700), os.Mkdir(home+"/shop", 0o755))
+	t.Chdir(home + "/shop")
+	must(t, os.WriteFile(".env", []byte("secret"), 0o644), os.Chmod(".env", 0o644), os.Chmod(".", 0o755))
+	u, err := LookupUser("daemon", "")
+	must(t, err)
+
+	for _, name := range []string{"/proc/self/cwd/.env", ".env"} {
+		if text, err := ReadFileAs(t.Context(), name, u); !errors.Is(err, os.ErrPermission) {
+			t.Errorf("ReadFileAs(%q) = %q, %v; want ErrPermission", name, text, err)
+		}
+	}
+	for _, dir := range []string{"", "."} {
+		cmd := exec.Command("cat", ".env")
+		cmd.Dir = dir
+		if text, _, err := Output(cmd, u); err == nil {
+			t.Errorf("with the folder %q, the command read %q; want an error", dir, text)
+		}
+	}
+}
+
+func TestRelativeNamesStartAtTheCallersWorkingDirectory(t *testing.T) {
+	t.Chdir("/etc")
+	u, _ := LookupUser("nobody", "") // only root needs a user
+	_, err := ReadFileAs(t.Context(), "passwd", u)
+	must(t, err)
+
+	cmd := exec.Command("cat", "passwd")
+	cmd.Dir = "."
+	_, _, err = Output(cmd, u)
+	must(t, err)
 }
 
 func TestRootAndStrangersAreNotUsers(t *testing.T) {
