@@ -191,7 +191,7 @@ func (l *loader) readVariables() {
 
 // refusal returns the message for a file that another user controls.
 func refusal(cause error, howToName string) string {
-	return fmt.Sprintf("is refused, because %s; if you trust the file, name it with %s", cause, howToName)
+	return fmt.Sprintf("is refused, because %s; if you trust everyone who can change the file, name it with %s", cause, howToName)
 }
 
 // installedDir returns the configuration's folder if the variables come from the file "env" in it,
@@ -237,7 +237,7 @@ func (l *loader) readFile() bool {
 	data, err := l.readSource(source{name: l.file, limit: strictyaml.MaxBytes, found: found})
 	l.text = string(data)
 	if errors.Is(err, untrusted.ErrOtherUser) {
-		msg := refusal(err, "--config or "+configVariable+", and otherwise run the command in another folder")
+		msg := refusal(err, "--config; otherwise keep your configuration in "+SystemDir+", and run the command in another folder")
 		l.recordIn(AllSections, strictyaml.FieldError{File: l.file, Msg: msg})
 		return false
 	}
