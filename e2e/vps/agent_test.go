@@ -157,14 +157,22 @@ func (f *vpsFixture) agentWithInit(t *testing.T) {
 	wantFailure(t, f.Machine, "dpkg --remove oncegate", "oncegate undo")
 }
 
-// agentAfterEnforcingByHand edits the mode in the file, and follows the advice of status.
+// agentAfterEnforcingByHand edits the mode in the file, and follows the advice of status. At first,
+// an open_basedir keeps init from loading the agent.
 func (f *vpsFixture) agentAfterEnforcingByHand(t *testing.T) {
 	const advice = "oncegate init --site shop.example --apply"
 	wantTexts(t, f.Run(t, `oncegate init --laravel /home/forge/shop --apply >/dev/null
 sed -i 's/^mode: observe/mode: enforce/' /etc/oncegate/oncegate.yaml
 systemctl reload oncegate
 oncegate status`), "enforced without the PHP agent", advice)
-	f.Run(t, advice)
+
+	f.Run(t, "sed -i '$a php_admin_value[open_basedir] = /home/forge:/usr/share/php:/tmp' /etc/php/*/fpm/pool.d/www.conf; "+advice)
+	wantTexts(t, f.Run(t, "oncegate status"), "init could not load the agent: open_basedir in /etc/php/", advice)
+
+	f.Run(t, "sed -i '$d' /etc/php/*/fpm/pool.d/www.conf; "+advice)
+	if status := f.Run(t, "oncegate status"); strings.Contains(status, "without the PHP agent") {
+		t.Errorf("status still warns after the agent was loaded:\n%s", status)
+	}
 	f.waitNginx(t, true)
 	f.checkTracking(t)
 }
@@ -201,6 +209,7 @@ oncegate init --laravel staging --apply`)
 
 	// If the agent is only the default, init continues without it, and tries again next time.
 	wantTexts(t, f.Run(t, initShop), "init does not load the agent")
+	wantTexts(t, f.Run(t, "oncegate status --site shop.example"), "init could not load the agent")
 	f.Run(t, "chmod u+w"+database)
 	f.waitNginx(t, true)
 	f.failOnce(t, "fresh", 2)

@@ -54,6 +54,7 @@ func (p *Plan) phpRoot() string { return filepath.Clean(cmp.Or(p.site.apache.roo
 // checkAgent sets p.agent if the site should use the PHP agent and can load it. If the site cannot,
 // that is an error only if this run asked for the agent, or if the site already depends on it.
 func (p *Plan) checkAgent() error {
+	p.AgentFailures = map[string]string{}
 	a := &agentPlan{mode: p.agentMode(), optional: p.given.Agent == "" && !p.hasAgent()}
 	if !a.mode.On() {
 		return nil
@@ -63,6 +64,7 @@ func (p *Plan) checkAgent() error {
 		a.key = cmp.Or(readSecret(p.host.keyFile()), strings.TrimSpace(newKey()))
 		p.agent = a
 	case a.optional:
+		p.agentFailure = err
 		p.note(doctor.Warning, "agent", p.Name, "init does not load the agent, because "+err.Error(),
 			"without it, an event that fails halfway runs again; fix the cause and run init again, or add --agent off")
 	default:

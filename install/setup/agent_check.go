@@ -31,16 +31,18 @@ func fpmServer(p pool) phpServer {
 	return phpServer{unit: p.unit(), user: p.User, group: p.Group, version: p.version(), iniDir: filepath.Join(p.File, "../..")}
 }
 
+var errAppServer = errors.New("the agent needs PHP-FPM or mod_php")
+
 // findPHPServer returns the site's PHP server, or an error if the agent cannot run there.
 func (p *Plan) findPHPServer() (s phpServer, err error) {
 	usesOctane := slices.ContainsFunc(p.site.main.Block.Named("location"), func(d directive) bool { return d.Arg(0) == "@octane" })
 	switch {
 	case p.Kind != Laravel:
 		return s, errors.New("the agent supports only Laravel apps; see docs/guides/failures.md for other apps")
+	case usesOctane, onlyProxies(p.site.main) && p.site.apache.file == "":
+		return s, fmt.Errorf("%s proxies to Octane or another app server, but %w", p.site.main.Where(), errAppServer)
 	case phpapp.UsesDoctrine(p.Dir):
 		return s, errors.New("the app uses laravel-doctrine/orm, whose database connection the agent cannot see")
-	case usesOctane, onlyProxies(p.site.main) && p.site.apache.file == "":
-		return s, fmt.Errorf("%s proxies to Octane or another app server, but the agent needs PHP-FPM or mod_php", p.site.main.Where())
 	case p.pool.Chroot != "":
 		return s, fmt.Errorf("%s sets chroot, which hides the agent from PHP; "+manualAgentSetup, p.pool.File)
 	case p.site.apache.file != "" && p.site.apache.fastCGI == "":

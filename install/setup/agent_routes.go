@@ -34,6 +34,8 @@ func (p *Plan) setAgent(text string) (string, error) {
 			if text, err = setSetting(text, string(agentproto.Off), "routes", route.Name, "agent"); err != nil {
 				return "", err
 			}
+		case p.agentFailure != nil:
+			p.recordAgentFailure(text, route)
 		case p.agent == nil:
 		case !explicit && route.Agent != "":
 		case acceptsForgeries(route):
@@ -48,6 +50,19 @@ func (p *Plan) setAgent(text string) (string, error) {
 		}
 	}
 	return text, nil
+}
+
+// recordAgentFailure saves the reason why the agent cannot be loaded, for [Site.Check]. It saves
+// nothing for Octane, or for a route that could not use a working agent either.
+func (p *Plan) recordAgentFailure(text string, route *config.Route) {
+	if errors.Is(p.agentFailure, errAppServer) {
+		return
+	}
+	working := *p
+	working.agent = &agentPlan{key: newKey()}
+	if _, err := working.withAgent(text, route, agentproto.Track); err == nil {
+		p.AgentFailures[route.Name] = p.agentFailure.Error()
+	}
 }
 
 // acceptsForgeries reports whether anyone can send the route an event.

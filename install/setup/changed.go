@@ -29,28 +29,40 @@ func (s Site) Check(c *config.Config) (problems []health.Problem) {
 			})
 		}
 	}
-	return append(problems, s.checkAgentTried(c)...)
+	return append(problems, s.checkAgentLoaded(c)...)
 }
 
-// checkAgentTried warns about the routes that were enforced by hand, and for which init would try
-// to load the PHP agent.
-func (s Site) checkAgentTried(c *config.Config) (problems []health.Problem) {
+// checkAgentLoaded warns about the enforced routes for which init has failed to load the PHP agent,
+// or has not tried yet.
+func (s Site) checkAgentLoaded(c *config.Config) (problems []health.Problem) {
 	if s.record.Kind != Laravel || s.record.Agent == agentproto.Off {
 		return nil
 	}
+	command := "oncegate init --site " + s.Name
 	for _, route := range c.Routes {
-		enforcedByHand := route.Enforced() && !slices.Contains(s.record.Enforced, route.Name)
 		userHasChosen := route.Agent != "" || route.OnUnknown != config.UnknownRetry
-		if !enforcedByHand || userHasChosen || acceptsForgeries(route) {
+		if !route.Enforced() || userHasChosen || acceptsForgeries(route) {
 			continue
 		}
-		problems = append(problems, health.Problem{
-			Kind:     health.KindAgent,
-			Route:    route.Name,
-			Warning:  true,
-			Reason:   "The route is enforced without the PHP agent, so an event that fails halfway runs again and repeats its work.",
-			NextStep: "Run `oncegate init --site " + s.Name + " --apply` to load the agent, or set `agent: off` on the route.",
-		})
+		problem := health.Problem{
+			Kind:    health.KindAgent,
+			Route:   route.Name,
+			Warning: true,
+			Reason:  "The route is enforced without the PHP agent, so an event that fails halfway runs again and repeats its work.",
+		}
+		cause, failed := s.record.AgentFailures[route.Name]
+		enforcedByHand := !slices.Contains(s.record.Enforced, route.Name)
+		switch {
+		case failed:
+			// The cause gets no full stop, because it can end with SQL to copy.
+			problem.Reason += " init could not load the agent: " + cause
+			problem.NextStep = "Fix the cause, and run `" + command + " --apply`. To do without the agent, run `" + command + " --agent off --apply`."
+		case enforcedByHand:
+			problem.NextStep = "Run `" + command + " --apply` to load the agent, or set `agent: off` on the route."
+		default:
+			continue // init has found that the route cannot use the agent
+		}
+		problems = append(problems, problem)
 	}
 	return problems
 }

@@ -92,7 +92,7 @@ func (p *Plan) editConfig() error {
 	if err == nil && p.given.AppLimit != 0 {
 		next.Text, err = setSetting(next.Text, seconds(p.appLimit()), "app_limit")
 	}
-	choosesAgent := p.agent != nil || p.given.Agent != ""
+	choosesAgent := p.agent != nil || p.agentFailure != nil || p.given.Agent != ""
 	if err == nil && choosesAgent {
 		next.Text, err = p.setAgent(next.Text)
 	}

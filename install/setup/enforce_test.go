@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/transport/agentproto"
 )
@@ -18,8 +19,9 @@ func (f fixture) editMode(t *testing.T, from, to string) {
 	f.write(t, "etc/oncegate.yaml", strings.Replace(f.configText(t), "\nmode: "+from, "\nmode: "+to, 1))
 }
 
-// wantAgentWarnings checks for which routes status would warn that the agent is not loaded.
-func (f fixture) wantAgentWarnings(t *testing.T, want string) {
+// wantAgentWarnings checks for which routes status would warn that the agent is not loaded. Each
+// warning must contain the texts, and must not cause a notification.
+func (f fixture) wantAgentWarnings(t *testing.T, want string, texts ...string) {
 	t.Helper()
 	sites, err := f.Sites()
 	must(t, err)
@@ -28,6 +30,12 @@ func (f fixture) wantAgentWarnings(t *testing.T, want string) {
 	var routes []string
 	for _, problem := range sites[0].Check(c) {
 		wantTexts(t, problem.Reason+problem.NextStep, "without the PHP agent", "`oncegate init --site shop.example --apply`")
+		wantTexts(t, problem.Reason+problem.NextStep, texts...)
+		var report health.Report
+		report.Add(problem)
+		if report.NeedsAttention || len(report.Notifiable()) > 0 {
+			t.Errorf("got %+v, want a warning without a notification", problem)
+		}
 		routes = append(routes, problem.Route)
 	}
 	if got := strings.Join(routes, " "); got != want {
@@ -79,19 +87,73 @@ func TestNoAgentWarningIfInitWouldNotLoadIt(t *testing.T) {
 		f.wantAgentWarnings(t, "")
 		wantRoutes(t, f.apply(t, "current", Options{Kind: Laravel}), untracked+", "+untracked)
 	})
-	t.Run("init has tried", func(t *testing.T) {
-		f := newObservedLaravel(t, "")
-		f.write(t, phpINI, "opcache.preload=/a.php")
-		f.editMode(t, "observe", "enforce")
-		wantTexts(t, fmt.Sprint(f.apply(t, "current", Options{Kind: Laravel}).Report), "init does not load the agent")
-		f.wantAgentWarnings(t, "")
-	})
 	t.Run("not Laravel", func(t *testing.T) {
 		f := newAgentFixture(t, toPHP)
 		f.apply(t, "current", Options{})
 		f.editMode(t, "observe", "enforce")
 		f.wantAgentWarnings(t, "")
 	})
+}
+
+const poolWithBasedir = poolText + "php_admin_value[open_basedir] = /srv\n"
+
+func TestAgentThatCannotLoadIsReportedUntilItLoadsOrIsTurnedOff(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit, laterPool string
+		laterAgent      agentproto.Mode
+	}{
+		"it loads":                         {"", poolText, ""},
+		"it loads, with an edited file":    {"# edited\n", poolText, ""},
+		"--agent off":                      {"", poolWithBasedir, agentproto.Off},
+		"--agent off, with an edited file": {"# edited\n", poolWithBasedir, agentproto.Off},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newObservedLaravel(t, "")
+			f.write(t, "etc/oncegate.yaml", f.configText(t)+c.edit)
+			f.write(t, agentPool, poolWithBasedir)
+			for _, mode := range []config.Mode{config.ModeOff, config.ModeObserve} {
+				f.apply(t, "current", Options{Kind: Laravel, Mode: mode})
+				f.wantAgentWarnings(t, "")
+				f.apply(t, "current", enforcing())
+				f.wantAgentWarnings(t, "stripe stripe-2", "open_basedir in "+f.Pools[0], "--agent off --apply`")
+			}
+			f.apply(t, "current", Options{Kind: Laravel})
+			f.wantAgentWarnings(t, "stripe stripe-2", "open_basedir")
+
+			f.write(t, agentPool, c.laterPool)
+			f.apply(t, "current", Options{Kind: Laravel, Agent: c.laterAgent})
+			f.wantAgentWarnings(t, "")
+		})
+	}
+}
+
+func TestAgentThatCannotLoadIsNotReportedForARouteThatWouldNotUseIt(t *testing.T) {
+	const stripe = "path: /c, provider: stripe, secrets: whsec_of_these_tests_only"
+	for name, settings := range map[string]string{
+		"batches":          "path: /c, provider: gocardless, secrets: secret_of_these_tests_only",
+		"run: latest":      "path: /c, provider: mollie-classic",
+		"run: turns":       "path: /c, run: turns",
+		"its own upstream": stripe + `, upstream: "http://127.0.0.1:1"`,
+		"agent: off":       stripe + ", agent: off",
+		"on_unknown: hold": stripe + ", on_unknown: hold",
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newObservedLaravel(t, "")
+			f.write(t, "etc/oncegate.yaml", f.configText(t)+"  other: {"+settings+"}\n")
+			f.write(t, agentPool, poolWithBasedir)
+			f.apply(t, "current", enforcing())
+			f.wantAgentWarnings(t, "stripe stripe-2")
+		})
+	}
+}
+
+func TestOctaneGetsNoLastingAgentWarning(t *testing.T) {
+	for _, packages := range []string{"", `{"name": "laravel-doctrine/orm"}`} {
+		f := newAgentFixture(t, "location @octane { proxy_pass http://127.0.0.1:8000; }")
+		f.write(t, "current/composer.lock", `{"packages": [`+packages+`]}`)
+		wantRoutes(t, f.apply(t, "current", enforcing("stripe=/a")), untracked)
+		f.wantAgentWarnings(t, "")
+	}
 }
 
 func TestInitWithoutAModeChangesNoMode(t *testing.T) {

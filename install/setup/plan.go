@@ -50,7 +50,7 @@ type Plan struct {
 	wordpress    []phpapp.Site // nil unless the app is WordPress and could be loaded
 	providers    provider.Catalog
 	oldNotify    string // the value of notify that the last run wrote
-	agentFailure error  // why an earlier attempt to apply the plan could not load the agent
+	agentFailure error  // why the agent cannot be loaded, according to checkAgent or an earlier Apply
 	onlyOff      bool   // the plan only switches the routes off
 }
 

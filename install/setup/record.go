@@ -40,6 +40,9 @@ type record struct {
 	// AgentUnits lists the systemd units (PHP-FPM or Apache) that init has configured to load
 	// the PHP agent.
 	AgentUnits []string `json:"agent_units,omitempty"`
+	// AgentFailures maps the name of each route that could use the PHP agent to the reason why init
+	// could not load the agent.
+	AgentFailures map[string]string `json:"agent_failures,omitempty"`
 	// OtherServers lists the app's server blocks that init left unchanged, so that [Site.Check] can
 	// tell which are new.
 	OtherServers []string `json:"other_servers,omitempty"`
