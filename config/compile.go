@@ -220,6 +220,7 @@ func (l *loader) secret(field, text string) string {
 		if err != nil {
 			before := len(l.errs)
 			l.errorf(field, "cannot read the file: %s", err)
+			l.errs[before:].setReadErr(err)
 			if slices.Contains(l.options.PodMounts, filepath.Dir(path)) {
 				l.errs[before:].assign(noSection)
 			}

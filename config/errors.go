@@ -16,6 +16,8 @@ type Error struct {
 	Section Section
 	// Route is the name of the route or queue that has the setting, or "".
 	Route string
+	// ReadErr is the error from reading a file, if that caused the problem.
+	ReadErr error
 
 	setting string // the setting's path, such as "routes.stripe.secrets[0]"
 }
@@ -52,6 +54,13 @@ func (errs Errors) in(sections Section) Errors {
 func (errs Errors) assign(sections Section) {
 	for i := range errs {
 		errs[i].Section = sections
+	}
+}
+
+// setReadErr records that a failure to read a file caused the errors.
+func (errs Errors) setReadErr(err error) {
+	for i := range errs {
+		errs[i].ReadErr = err
 	}
 }
 

@@ -185,7 +185,7 @@ func (l *loader) readVariables() {
 		if errors.Is(err, untrusted.ErrOtherUser) {
 			problem.Msg = refusal(err, "--env-file, or set its variables in the environment")
 		}
-		l.recordIn(SectionStore, problem)
+		l.errs = append(l.errs, Error{FieldError: problem, Section: SectionStore, ReadErr: err})
 	}
 }
 
@@ -250,7 +250,8 @@ func (l *loader) readFile() bool {
 			msg += ", or " + l.options.NoFileHint
 		}
 		sections := l.sectionsThatNeedFile()
-		l.recordIn(sections, strictyaml.FieldError{File: l.file, Msg: msg})
+		problem := strictyaml.FieldError{File: l.file, Msg: msg}
+		l.errs = append(l.errs, Error{FieldError: problem, Section: sections, ReadErr: err})
 		return !l.need.Has(sections)
 	}
 	root, errs := strictyaml.Parse(data)

@@ -113,6 +113,9 @@ func (p *program) printError(err error) {
 	var configErrs strictyaml.Errors
 	switch {
 	case err == nil || errors.Is(err, errReported):
+	case errors.As(err, &configErrs) && isConfigDenied(err):
+		fmt.Fprintln(p.stderr, configErrs)
+		fmt.Fprintln(p.stderr, "oncegate: this user may not read the configuration; "+deniedAdvice)
 	case errors.As(err, &configErrs):
 		fmt.Fprintln(p.stderr, configErrs)
 		hint := ""

@@ -1,7 +1,10 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -52,6 +55,15 @@ func (p *program) findFile(o config.Options) config.Options {
 		fmt.Fprintln(p.stderr, "oncegate: reading", which)
 	}
 	return o
+}
+
+const deniedAdvice = "run the command with sudo, or as a user who may read the file"
+
+// isConfigDenied reports whether loading the configuration failed because the user may not read
+// one of its files.
+func isConfigDenied(err error) bool {
+	errs, _ := errors.AsType[config.Errors](err)
+	return slices.ContainsFunc(errs, func(e config.Error) bool { return errors.Is(e.ReadErr, fs.ErrPermission) })
 }
 
 // checkStoreURL returns an error if the driver cannot parse the store's URL and options. It

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 	"time"
@@ -103,7 +104,7 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 		need = config.SectionPaths | config.SectionMode | config.SectionProbes
 	}
 	c, err := config.Load(p.find(flags.options(p.env)), need)
-	var configErrs strictyaml.Errors
+	var configErrs config.Errors
 	if errors.As(err, &configErrs) {
 		return p.printReport(reportOf(configErrs), flags.asJSON)
 	} else if err != nil {
@@ -150,9 +151,13 @@ const doctorTimeout = 5 * time.Minute
 
 // reportOf converts configuration errors to a report. No other check can run without a valid
 // configuration.
-func reportOf(configErrs strictyaml.Errors) (report doctor.Report) {
-	for _, f := range configErrs {
-		report = append(report, doctor.Finding{What: "config", Where: placeOf(f), Verdict: doctor.Error, Found: f.Msg})
+func reportOf(configErrs config.Errors) (report doctor.Report) {
+	for _, e := range configErrs {
+		finding := doctor.Finding{What: "config", Where: placeOf(e.FieldError), Verdict: doctor.Error, Found: e.Msg}
+		if errors.Is(e.ReadErr, fs.ErrPermission) {
+			finding.Advice = deniedAdvice
+		}
+		report = append(report, finding)
 	}
 	return report
 }
