@@ -11,15 +11,24 @@ import (
 	"oncegate/config"
 )
 
-// loadConfig loads the configuration as the sidecar in deploy/k8s will, and sets
-// o.AppPort from it.
-func loadConfig(o *Options) (*config.Config, error) {
-	c, err := config.Load(config.Options{
-		Path:      o.File,
-		Overlay:   map[string]string{o.File: o.Config},
+// SecretsDir is the folder in which the sidecar finds its secrets.
+const SecretsDir = "/run/secrets/oncegate"
+
+// SidecarOptions returns options that check a file as the sidecar in deploy/k8s will load it,
+// without the secrets and the store that only the pod has.
+func SidecarOptions(file string) config.Options {
+	return config.Options{
+		Path:      file,
 		Env:       []string{fmt.Sprint("ONCEGATE_LISTEN=:", sidecarPort), "ONCEGATE_AGENT_KEY_FILE=/oncegate/key", "STATE_DIRECTORY=/var/lib/oncegate"},
-		PodMounts: []string{"/run/secrets/oncegate", "/oncegate"},
-	})
+		PodMounts: []string{SecretsDir, "/oncegate"},
+	}
+}
+
+// loadConfig loads the sidecar's configuration, and sets o.AppPort from it.
+func loadConfig(o *Options) (*config.Config, error) {
+	options := SidecarOptions(o.File)
+	options.Overlay = map[string]string{o.File: o.Config}
+	c, err := config.Load(options)
 	if err != nil {
 		return nil, err
 	}

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"oncegate/cmd/oncegate/internal/server"
 	"oncegate/config"
+	"oncegate/install/inject"
 	"oncegate/queue/consume"
 )
 
@@ -26,7 +30,11 @@ By default, this command does not contact the store or the app. Use doctor for t
 		Example: `  oncegate check --config oncegate.yaml`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := config.Load(p.find(flags.options(p.env)))
+			o := p.find(flags.options(p.env))
+			c, err := config.Load(o)
+			if needsPod(err) && len(o.Flags.Routes) == 0 {
+				return p.checkOutsidePod(o)
+			}
 			if err != nil {
 				return err
 			}
@@ -56,6 +64,32 @@ By default, this command does not contact the store or the app. Use doctor for t
 	cmd.Flags().BoolVar(&checkBrokers, "brokers", false, "also connect to each queue's broker and check its retention and dead-letter settings")
 	cmd.Flags().BoolVar(&checkKeys, "keys", false, "also connect to the store and check that no key rule has changed")
 	return cmd
+}
+
+// needsPod reports whether loading failed because the configuration names a sidecar's secret, and
+// this machine lacks the whole folder of those secrets.
+func needsPod(loadErr error) bool {
+	if _, err := os.Stat(inject.SecretsDir); err == nil {
+		return false
+	}
+	errs, _ := errors.AsType[config.Errors](loadErr)
+	return slices.ContainsFunc(errs, func(e config.Error) bool {
+		file, ok := errors.AsType[*fs.PathError](e.ReadErr)
+		return ok && errors.Is(file, fs.ErrNotExist) && filepath.Dir(file.Path) == inject.SecretsDir
+	})
+}
+
+// checkOutsidePod returns the errors that a sidecar would find in o's file. It fails even if there
+// are none, because serve could not use the file on this machine.
+func (p *program) checkOutsidePod(o config.Options) error {
+	fmt.Fprintf(p.stderr, "oncegate: %s does not exist here, so the file is checked as a Kubernetes sidecar's\n", inject.SecretsDir)
+	sidecar := inject.SidecarOptions(o.Path)
+	sidecar.PathFound = o.PathFound
+	if _, err := config.Load(sidecar); err != nil {
+		return err
+	}
+	return errors.New("the settings are valid for a sidecar, but its secrets can only be checked in the pod; " +
+		"deploy with `oncegate inject`, and run `kubectl exec deployment/NAME -c oncegate -- oncegate check`")
 }
 
 // checkQueues runs the checks that a consumer runs on its broker at startup. It does nothing
