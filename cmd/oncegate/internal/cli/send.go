@@ -20,6 +20,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 	"golang.org/x/sync/errgroup"
 
+	"oncegate/admin/health"
 	"oncegate/cmd/oncegate/internal/sender"
 	"oncegate/config"
 	"oncegate/delivery"
@@ -134,7 +135,7 @@ func (p *program) send(ctx context.Context, flags *sendFlags) error {
 	if flags.body == "" && flags.sample == "test" {
 		fmt.Fprintf(p.stdout, "sent: %s\n", route.Probe.Description)
 	}
-	return p.printResponses(s.Key, target, responses)
+	return p.printResponses(s.Key, target, responses, rotationAdvice(c, route))
 }
 
 // sampler returns a Sampler for --body or for the provider's sample.
@@ -347,8 +348,21 @@ var sendAdvice = map[string]string{
 	string(outcome.Mismatch):   "an earlier delivery had the same event key but a different body (see the on_mismatch setting)",
 }
 
-// printResponses prints the number of responses for each status and result.
-func (p *program) printResponses(key string, target *url.URL, responses []sender.Response) error {
+// rotationAdvice returns the next step for a user who has changed the route's secret, or "" if the
+// route verifies nothing.
+func rotationAdvice(c *config.Config, route *config.Route) string {
+	switch {
+	case route.Verifier == nil:
+		return ""
+	case c.FromInit:
+		return health.ForSite(c, "if you have changed the signing secret, run `oncegate init --apply`")
+	}
+	return "if you have changed the signing secret, give the new one to both oncegate and the app, and restart them"
+}
+
+// printResponses prints the number of responses for each status and result. If a delivery failed,
+// it returns an error with advice. rotation is the result of [rotationAdvice].
+func (p *program) printResponses(key string, target *url.URL, responses []sender.Response, rotation string) error {
 	of := "event " + key
 	if key == "" {
 		of = "the sample (no event key found)"
@@ -361,7 +375,7 @@ func (p *program) printResponses(key string, target *url.URL, responses []sender
 		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", g.count, g.status, g.result, g.slowest.Round(time.Millisecond))
 		if !g.good {
 			failed += g.count
-			advice = cmp.Or(advice, g.advice())
+			advice = cmp.Or(advice, g.advice(rotation))
 		}
 	}
 	if err := table.Flush(); err != nil {
@@ -410,10 +424,16 @@ type responseGroup struct {
 }
 
 // advice returns the user's next step after failed deliveries, or "".
-func (g responseGroup) advice() string {
+func (g responseGroup) advice(rotation string) string {
 	// A failed connection has status 502, unless the provider's preset changes that.
 	if g.result == string(outcome.Unreached) && g.status != strconv.Itoa(http.StatusBadGateway) {
 		return "the app's PHP agent is not working, or the app is down; run `oncegate doctor` to find the cause"
+	}
+	// If only the app has the new secret, oncegate accepts the test event and the app rejects it.
+	// Apps use various statuses for that, including 500.
+	mayBeOldSecret := []outcome.Result{outcome.Unverified, outcome.Failed, outcome.Observed, outcome.Unclaimed}
+	if rotation != "" && slices.Contains(mayBeOldSecret, outcome.Result(g.result)) {
+		return rotation + "; otherwise " + cmp.Or(sendAdvice[g.result], "check the app's log")
 	}
 	return sendAdvice[g.result]
 }
