@@ -15,7 +15,7 @@ func TestAdviceToEnforceNamesInitIfItSetUpTheSite(t *testing.T) {
 		fromInit   bool
 		site, want string
 	}{
-		{true, "", "Run `oncegate init --mode enforce --apply`"},
+		{true, "", "Run `oncegate init --mode enforce --apply` when you are ready. Unless PHP-FPM already has a timeout, add `--app-limit 60s`"},
 		{true, "blog.example", "Run `oncegate init --mode enforce --apply --site blog.example`"},
 		{false, "", "Set `mode: enforce`"},
 	} {

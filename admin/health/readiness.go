@@ -107,11 +107,13 @@ func (f *Facts) addReadiness(route *Route, r *config.Route) {
 // enforceAdvice returns the next step for a route that is observed or off. It prefers init, because
 // editing the file does not load the PHP agent.
 func enforceAdvice(c *config.Config) string {
-	step := "Set `mode: enforce`"
+	step := "Set `mode: enforce` when you are ready."
 	if c.FromInit {
-		step = ForSite(c, "Run `oncegate init --mode enforce --apply`")
+		// The flag is not part of the command, because it would replace a longer timeout that pages need.
+		step = ForSite(c, "Run `oncegate init --mode enforce --apply` when you are ready. "+
+			"Unless PHP-FPM already has a timeout, add `--app-limit 60s`, which stops any request after that time, including a page.")
 	}
-	return step + " when you are ready. A route's own `mode` overrides the top-level one."
+	return step + " A route's own `mode` overrides the top-level one."
 }
 
 // notReady warns about the recent deliveries that the app accepted and enforce mode would reject.

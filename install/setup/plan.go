@@ -264,6 +264,9 @@ const assumedLimit = 120 * time.Second
 // poolLimit returns the value that request_terminate_timeout will have after Apply.
 func (p *Plan) poolLimit() time.Duration { return cmp.Or(p.AppLimit, p.pool.Limit) }
 
+// LacksTimeout reports whether the site's PHP-FPM pool will have no request timeout after Apply.
+func (p *Plan) LacksTimeout() bool { return p.pool.File != "" && p.poolLimit() == 0 }
+
 // appLimit returns how long a request can take, including its wait for a PHP-FPM worker.
 func (p *Plan) appLimit() time.Duration {
 	if p.pool.File == "" || p.poolLimit() == 0 {

@@ -48,6 +48,9 @@ func (p *program) applyPlan(ctx context.Context, plan *setup.Plan, f *initFlags)
 		result = printHealth(p.stdout, report)
 		if plan.Enforced == nil && plan.Mode != config.ModeEnforce {
 			fmt.Fprintf(p.stdout, "\nTo stop duplicates, run: oncegate init --site %s --mode enforce --apply\n", plan.Name)
+			if plan.LacksTimeout() {
+				fmt.Fprintln(p.stdout, "PHP-FPM has no timeout, so add --app-limit 60s, which stops any request after that time, including a page.")
+			}
 		}
 	}
 	p.printLimits(plan)
