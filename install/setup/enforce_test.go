@@ -131,6 +131,8 @@ func TestAgentThatCannotLoadIsNotReportedForARouteThatWouldNotUseIt(t *testing.T
 	const stripe = "path: /c, provider: stripe, secrets: whsec_of_these_tests_only"
 	for name, settings := range map[string]string{
 		"batches":          "path: /c, provider: gocardless, secrets: secret_of_these_tests_only",
+		"a preset's body":  "path: /c, provider: multisafepay, secrets: secret_of_these_tests_only",
+		"its own body":     stripe + `, success: ["200 OK"]`,
 		"run: latest":      "path: /c, provider: mollie-classic",
 		"run: turns":       "path: /c, run: turns",
 		"its own upstream": stripe + `, upstream: "http://127.0.0.1:1"`,
