@@ -68,6 +68,10 @@ func followShopGuide(t *testing.T, dist string) {
 			newShopFixture(t, dist, shop).followWithApache(t)
 		})
 	}
+	t.Run("tenants", func(t *testing.T) {
+		t.Parallel()
+		tryTenants(t, dist)
+	})
 }
 
 // A shopFixture is a machine with a phpShop and oncegate's package.
@@ -109,12 +113,17 @@ func steps(t *testing.T, guide string, r *strings.Replacer) map[string][]string 
 	return scripts
 }
 
-func (s *shopFixture) followWithNginx(t *testing.T) {
-	const tls = "listen 443 ssl; ssl_certificate /etc/ssl/shop.pem; ssl_certificate_key /etc/ssl/shop.key;"
-	s.Write(t, shopSite, strings.Replace(forgeSite("shop.example", tls, s.root), "/public;", ";", 1))
+// startNginx starts PHP-FPM, and nginx with shopSite as its only site.
+func (s *shopFixture) startNginx(t *testing.T) {
 	s.Run(t, `sed -i 's/^worker_processes .*/worker_processes 1;/' /etc/nginx/nginx.conf
 rm /etc/nginx/sites-enabled/*; ln -s `+shopSite+` /etc/nginx/sites-enabled
 systemctl start nginx "$(basename /lib/systemd/system/php*-fpm.service)"`)
+}
+
+func (s *shopFixture) followWithNginx(t *testing.T) {
+	const tls = "listen 443 ssl; ssl_certificate /etc/ssl/shop.pem; ssl_certificate_key /etc/ssl/shop.key;"
+	s.Write(t, shopSite, strings.Replace(forgeSite("shop.example", tls, s.root), "/public;", ";", 1))
+	s.startNginx(t)
 	s.wantUnprotected(t)
 	if !s.isWordPress() {
 		s.wantOrders(t, 12)
