@@ -18,9 +18,12 @@ func (r *Report) agents(ctx context.Context, c *config.Config) {
 		if !route.Agent.On() {
 			continue
 		}
-		err := engine.AskAgent(ctx, c, route, agentproto.Check)
+		warning, err := engine.AskAgent(ctx, c, route, agentproto.Check)
 		if err == nil {
 			r.add("agent", route.Name, OK, "the agent is loaded and its table exists", "")
+			if found, advice := warning.Explain(); found != "" {
+				r.add("agent", route.Name, Warning, found, advice)
+			}
 			continue
 		}
 		verdict := Error

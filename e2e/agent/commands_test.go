@@ -50,6 +50,8 @@ func TestDoctorChecksTheAgentAndItsTable(t *testing.T) {
 	doctor(s, "mode: observe", "warning +agent .*oncegate_markers is missing")
 	s.newGate(t, gateOptions{})
 	doctor(s, "", "ok +agent .*its table exists")
+	doctor(s.withPHP(t, siteOptions{ini: []string{jitBuffer, "opcache.jit=tracing"}}), "", "warning +agent .*tracing JIT(?s:.*)opcache.jit=function")
+	doctor(s.withPHP(t, siteOptions{ini: []string{"disable_functions=get_declared_classes"}}), "", "warning +agent .*disable_functions")
 
 	s.keyFile += ".other"
 	writeFile(t, s.keyFile, strings.ToUpper(ticketKey))

@@ -113,3 +113,23 @@ func TestHooksWorkWithoutTheCache(t *testing.T) {
 		})
 	}
 }
+
+func TestDisabledFunctionLeavesOtherDetectionOn(t *testing.T) {
+	t.Parallel()
+	app := newSite(t, siteOptions{database: sqlite})
+	app.installMarkerTable(t)
+	for _, c := range []struct{ disabled, handler, wantEffect string }{
+		{"get_declared_classes,get_declared_traits,get_defined_functions", "use curl", calledAPI},
+		{"curl_errno,curl_multi_add_handle", "use curl", calledAPI},
+		{"curl_getinfo", "use File", "changed a file"},
+	} {
+		t.Run(c.disabled, func(t *testing.T) {
+			s := app.withPHP(t, siteOptions{ini: []string{"disable_functions=" + c.disabled}})
+			s.wantPage(t, c.handler)
+			_, outcome := s.track(t, newEvent(c.handler))
+			if got := outcome.ExternalEffects(); !strings.Contains(got, c.wantEffect) {
+				t.Errorf("the effects are %q, want %q", got, c.wantEffect)
+			}
+		})
+	}
+}

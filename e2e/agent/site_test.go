@@ -83,18 +83,24 @@ func newSite(t *testing.T, o siteOptions) *site {
 	}
 	writeFile(t, s.root+"/.env", dotenv.String())
 	s.artisan(t, "migrate", "--force")
+	return s.withPHP(t, o)
+}
 
+// withPHP returns a copy of the site that has its own web server and PHP. It ignores o.database and o.env.
+func (s *site) withPHP(t *testing.T, o siteOptions) *site {
+	t.Helper()
 	ini := []string{"opcache.file_update_protection=0", "display_errors=0", "log_errors=1"}
 	if !o.noAgent {
 		ini = append(ini, "auto_prepend_file="+s.agentDir+"/agent.php", "oncegate.key_file="+s.keyFile)
 	}
 	ini = append(ini, o.ini...)
+	served := *s
 	if o.modPHP {
-		s.endpoint = newEndpoint(t, s.startApache(t, ini))
+		served.endpoint = newEndpoint(t, s.startApache(t, ini))
 	} else {
-		s.endpoint = newEndpoint(t, s.startNginx(t, ini, o.pool))
+		served.endpoint = newEndpoint(t, s.startNginx(t, ini, o.pool))
 	}
-	return s
+	return &served
 }
 
 // createDatabase sets s.db and returns the variables that connect Laravel to that database.

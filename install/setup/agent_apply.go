@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/admin/doctor"
 	"oncegate/engine"
 	"oncegate/internal/sleep"
 	"oncegate/transport/agentproto"
@@ -103,14 +104,22 @@ func (e *agentError) Error() string { return "cannot use the agent: " + e.cause.
 const agentTries = 3
 
 // confirmAgent checks that a newly loaded PHP agent works, by asking it to create the marker table.
+// It adds the agent's warning, if any, to p.Report.
 func (p *Plan) confirmAgent(ctx context.Context) error {
 	for _, route := range p.Config.Routes {
 		if !route.Agent.On() {
 			continue
 		}
-		install := func() error { return engine.AskAgent(ctx, p.Config, route, agentproto.Install) }
+		var warning agentproto.Warning
+		install := func() (err error) {
+			warning, err = engine.AskAgent(ctx, p.Config, route, agentproto.Install)
+			return err
+		}
 		if err := awaitAgent(ctx, 10*time.Second+p.pool.ReloadWait(), install); err != nil {
 			return err
+		}
+		if found, advice := warning.Explain(); found != "" {
+			p.note(doctor.Warning, "agent", route.Name, found, advice)
 		}
 	}
 	return nil

@@ -3,10 +3,14 @@ package setup
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"oncegate/config"
 	"oncegate/transport/agentproto"
 )
 
@@ -24,10 +28,30 @@ func TestAgentCheckIsRetriedAfterATimeout(t *testing.T) {
 	})
 }
 
+func TestInitReportsTheAgentsWarning(t *testing.T) {
+	p, _ := newAgentFixture(t, toPHP).plan(t, "current", withAgent())
+	key := p.Config.AgentKey
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ticket, err := key.ParseTicket(r.Header.Get(agentproto.TicketHeader))
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		outcome := &agentproto.Outcome{Nonce: ticket.Nonce, Result: agentproto.OK, Warning: agentproto.WarnTracingJIT}
+		w.Header().Set(agentproto.OutcomeHeader, key.SignOutcome(outcome))
+	}))
+	defer app.Close()
+	p.Config.Routes[0].Upstream = config.Upstream{Scheme: "http", Address: app.Listener.Addr().String()}
+
+	must(t, p.confirmAgent(t.Context()))
+	wantTexts(t, fmt.Sprint(p.Report), "tracing JIT", "opcache.jit=function")
+}
+
 func TestInitContinuesWithoutTheAgentOnlyIfTheSiteCannotUseIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for cause, want := range map[error]bool{
 			agentproto.ErrOldVersion:          true,
+			agentproto.ErrOldJIT:              true,
 			&agentproto.MissingTableError{}:   true,
 			context.DeadlineExceeded:          false,
 			agentproto.ErrExpiredTicket:       false,

@@ -14,6 +14,7 @@ use Illuminate\Http\Exceptions\HttpResponseException;
 use Oncegate\Agent\Effects\Effects;
 use Oncegate\Agent\Effects\Responses;
 use Oncegate\Agent\Hooks\Hooks;
+use Oncegate\Agent\Hooks\Jit;
 use Oncegate\Agent\Hooks\Startup;
 use Oncegate\Agent\Marker\Markers;
 use Oncegate\Agent\Protocol\Key;
@@ -85,6 +86,8 @@ final class Agent
             isset($_SERVER['LARAVEL_OCTANE']) => 'octane',
             // Preloaded classes bypass the autoloader, which the agent needs to find the app.
             (bool) ini_get('opcache.preload') => 'preload',
+            // In older versions, that JIT can crash even without the agent's curl and file functions.
+            PHP_VERSION_ID < 80200 && Jit::sharesTraces() => 'old_jit',
             default => null,
         };
     }

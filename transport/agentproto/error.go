@@ -17,6 +17,7 @@ const (
 	ErrCannotGiveWay       Error = "cannot_give_way"
 	ErrSingleWriter        Error = "single_writer"
 	ErrPreload             Error = "preload"
+	ErrOldJIT              Error = "old_jit"
 	ErrOctane              Error = "octane"
 	ErrDoctrine            Error = "doctrine"
 	ErrOldVersion          Error = "old_version"
@@ -44,6 +45,7 @@ var messages = map[Error]string{
 	ErrCannotGiveWay:       "agent: transaction is not safe on this MySQL server, because a handler's locks could make pages fail with deadlocks; use agent: track, or see docs/reference/agent.md#mysql",
 	ErrSingleWriter:        "agent: transaction is not safe if the app uses SQLite, because a handler would lock the whole database and could make pages fail; use agent: track",
 	ErrPreload:             "the PHP agent does not work with opcache.preload; remove that setting from PHP, or set agent: off",
+	ErrOldJIT:              "the PHP agent does not work with the tracing JIT before PHP 8.2; set opcache.jit=function in php.ini, upgrade PHP, or set agent: off",
 	ErrOctane:              "the PHP agent does not work with Laravel Octane; use PHP-FPM for this route, or set agent: off",
 	ErrDoctrine:            "the PHP agent cannot see the writes of laravel-doctrine/orm, so a failed event can repeat them; set agent: off",
 	ErrOldVersion:          "the PHP agent needs PHP 8 and Laravel 8.17 or later; set agent: off, which still stops duplicates",

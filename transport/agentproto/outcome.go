@@ -59,6 +59,8 @@ type Outcome struct {
 	FailedSend bool `json:"failed_send,omitempty"`
 	// SQL accompanies ErrMissingTable. See [MissingTableError].
 	SQL string `json:"sql,omitempty"`
+	// Warning can accompany the success of a check or install operation.
+	Warning Warning `json:"warning,omitempty"`
 	// Mode is the mode in which the attempt ran. oncegate sets it, not the agent.
 	Mode Mode `json:"-"`
 }

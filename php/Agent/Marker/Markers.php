@@ -9,6 +9,7 @@ use Exception;
 use Illuminate\Container\Container;
 use Oncegate\Agent\Database\Database;
 use Oncegate\Agent\Database\Unsupported;
+use Oncegate\Agent\Effects\Effects;
 use Oncegate\Agent\Protocol\Outcome;
 use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Agent\Run;
@@ -133,7 +134,10 @@ final class Markers
         // Marker::query() inserts a row and rolls it back, which proves that the app may write to the table.
         (new Marker($db, Ticket::fromArray(['marker' => bin2hex(random_bytes(32))])))->query();
 
-        return new Outcome(Outcome::OK);
+        $outcome = new Outcome(Outcome::OK);
+        $outcome->warning = Effects::warning();
+
+        return $outcome;
     }
 
     /** Deletes the scope's expired markers, at most PRUNE_BATCHES * PRUNE_BATCH_SIZE rows in one call. */

@@ -29,6 +29,8 @@ final class Outcome
     public bool $skipped = false;
     /** The statements with which an administrator can create a missing marker table. */
     public ?string $sql = null;
+    /** After a successful check or installation, the result of Effects::warning(). */
+    public ?string $warning = null;
     /** Whether a mail or a push threw in a run that was rolled back. The server may still have accepted it. */
     public bool $failed_send = false;
 
