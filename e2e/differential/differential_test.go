@@ -170,8 +170,11 @@ func (c *comparison) testDay(t *testing.T, h handler, f failure, end ending) {
 		want.final = calmDay.final
 		kinds = effects
 	}
+	checkResult(t, c.site.run(t, c.entrance, h, f), want, kinds)
+}
 
-	got := c.site.run(t, c.entrance, h, f)
+// checkResult compares two results. Of their records, it compares only the given kinds of line.
+func checkResult(t *testing.T, got, want result, kinds []kind) {
 	if got.status != want.status {
 		t.Fatalf("the event is %s, want %s:\n%s", got.status, want.status, got.final)
 	}
@@ -208,7 +211,7 @@ func (c *comparison) comparedKinds(t *testing.T, h handler) []kind {
 		}
 	}
 	kinds := slices.Concat(effects, []kind{kindRead, kindValue})
-	if c.mode == agentproto.Track {
+	if c.mode != agentproto.Transaction {
 		kinds = append(kinds, kindEvent)
 	}
 	return kinds

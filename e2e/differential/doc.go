@@ -17,7 +17,7 @@
 //
 // By default, every handler runs as a webhook on PostgreSQL, and a sample runs on the other
 // databases, through the inbox, from a broker and as a queued job. The -whole flag runs every
-// combination. To run one handler:
+// combination, and also runs the handlers under PHP's tracing JIT. To run one handler:
 //
 //	go test -C e2e ./differential -whole -run TestHandlers/SQLite/webhook/track/only_mails
 package differential

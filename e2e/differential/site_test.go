@@ -70,7 +70,8 @@ type site struct {
 	jobResults  chan string
 }
 
-func newSite(t *testing.T, db database) *site {
+// newSite starts a site. agentINI contains further settings for the PHP process that has the agent.
+func newSite(t *testing.T, db database, agentINI ...string) *site {
 	dir := testenv.DataDir(t)
 	s := &site{
 		root:        dir + "/app",
@@ -87,7 +88,8 @@ func newSite(t *testing.T, db database) *site {
 	s.install(t)
 	s.startServices(t, db)
 	s.aloneURL = s.startPHP(t)
-	s.agentURL = s.startPHP(t, "auto_prepend_file="+s.agentDir+"/agent.php", "oncegate.key_file="+s.keyFile)
+	agentINI = append([]string{"auto_prepend_file=" + s.agentDir + "/agent.php", "oncegate.key_file=" + s.keyFile}, agentINI...)
+	s.agentURL = s.startPHP(t, agentINI...)
 	s.post(t, "/test/migrate", newEvent(""))
 	return s
 }

@@ -6,6 +6,11 @@ use Illuminate\Support\Facades\{Cache, Queue, Route};
 
 Route::aliasMiddleware('handler', fn ($request, $next) => (Handler::named($request['handler'])->middleware)($request, $next));
 Route::post('stripe/webhook', fn () => Handler::named(request('handler'))->run() ?? 'ok')->middleware('handler');
+Route::post('test/jit', function () {
+    $jit = opcache_get_status(false)['jit'];
+
+    return $jit['buffer_size'] - $jit['buffer_free'] > 1_000_000 ? 'compiled' : $jit;
+});
 
 // The test sends these requests to the app alone.
 Route::post('test/migrate', fn () => require database_path('schema.php'));
