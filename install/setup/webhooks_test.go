@@ -112,7 +112,7 @@ XENDIT_CALLBACK_TOKEN=5d41402abc4b2a76b9719d911017c592
 MERCADOPAGO_WEBHOOK_SECRET=7d793037a0760186574b0282f2f435e7
 `)
 	p, output := f.plan(t, "current", Options{Kind: Laravel})
-	wantTexts(t, output, `["file:DIR/etc/STRIPE_WEBHOOK_SECRET.secret", "file:DIR/etc/STRIPE_CONNECT_SECRET.secret"]`, "file:DIR/etc/MERCADOPAGO_WEBHOOK_SECRET.secret")
+	wantTexts(t, output, `["file:DIR/etc/STRIPE_WEBHOOK_SECRET.secret"]`, `["file:DIR/etc/STRIPE_CONNECT_SECRET.secret"]`, "file:DIR/etc/MERCADOPAGO_WEBHOOK_SECRET.secret")
 	wantTexts(t, webhookAdvice(p, "XENDIT_CALLBACK_TOKEN"), "--route xendit=PATH")
 
 	p, output = f.plan(t, "current", Options{Kind: Laravel, Routes: []string{"xendit=/api/payment-callback"}})
