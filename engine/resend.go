@@ -15,6 +15,9 @@ import (
 
 // Resend delivers a stored request again for an operator, and returns the recorded outcome.
 // One of the route's secrets must still verify the request, unless an operator has confirmed it.
+//
+// If Resend returns an error, nothing was claimed or sent. The error is [inflight.ErrOverload], or
+// wraps [storedrequest.ErrUnsendable]. A failure of the store or the app is reported in the outcome.
 func (e *Engine) Resend(ctx context.Context, scope string, stored []byte) (outcome.Outcome, error) {
 	d, r, err := e.Table().parseForResend(scope, stored)
 	if err != nil {
@@ -47,7 +50,8 @@ func (e *Engine) Resend(ctx context.Context, scope string, stored []byte) (outco
 
 // CanResend checks that a stored request can be resent as the event with the given key, and
 // returns the keys of all events in it. A request cannot be resent if something essential
-// was redacted from it, or if the route's key rule has changed.
+// was redacted from it, or if the route's key rule has changed. Every error wraps
+// [storedrequest.ErrUnsendable].
 func (e *Engine) CanResend(key lock.Key, stored []byte) ([]lock.Key, error) {
 	d, r, err := e.Table().parseForResend(key.Scope, stored)
 	if err != nil {

@@ -43,7 +43,7 @@ type Portion struct {
 // any item count, are copied byte for byte. If the batch is in a URL-encoded form field,
 // that field is encoded again.
 //
-// Only returns an error if the batch cannot be split or parsed.
+// Only returns the error from [Rules.CanSplit], or an *Error if the batch cannot be parsed.
 func (r *Rules) Only(doc *Document, keys []string) (left Portion, err error) {
 	if err := r.CanSplit(); err != nil {
 		return Portion{}, err

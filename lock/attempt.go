@@ -214,7 +214,8 @@ func (a *Attempt) first() *heldClaim {
 
 // Pause records in the claims that nothing has been sent yet. Call it before a long wait
 // between Begin and Start. If the process crashes during that wait, the claims are then
-// released instead of becoming unknown. It returns ErrFenced or an error from the store.
+// released instead of becoming unknown. It returns ErrFenced or an error from the store. After a
+// store error, the write may have been applied, and the caller must still settle the attempt.
 func (a *Attempt) Pause() error {
 	a.mu.lock()
 	defer a.mu.unlock()
@@ -231,7 +232,8 @@ func (a *Attempt) Pause() error {
 //
 // The caller can add checks of its own. They run after the write that ends a Pause, so that
 // a slow store cannot make their results out of date. Start returns a check's error,
-// ErrFenced if a claim was taken over, or a store error if a necessary renewal failed.
+// ErrFenced if a claim was taken over, or a store error if a necessary renewal failed. That
+// renewal may have been applied. The caller must settle the attempt in every case.
 func (a *Attempt) Start(checks ...func() error) error {
 	ctx := a.g.client.Deadline()
 	a.mu.lock()

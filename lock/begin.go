@@ -8,6 +8,9 @@ import (
 // Begin decides whether a delivery may be forwarded to the app. If another attempt is
 // running, it waits until req.Wait has passed or ctx ends. It always completes one lookup,
 // even if ctx has already ended. If the verdict is Run, the caller must settle the attempt.
+//
+// If the verdict is Unavailable, Decision.Err may wrap [ErrAlreadyDone], and a claim may have been
+// written. The Gate undoes such a claim when the store responds again.
 func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 	if d, ok := g.Cached(req); ok {
 		return d
@@ -101,7 +104,8 @@ func AliasDecision(err error) Decision {
 
 // ResolveAlias stores req.Alias, if there is one, as a second key of the request's event,
 // and returns req. If the alias already points to another event, it returns a copy of req
-// for that event. It returns ErrNewer or an error from the store.
+// for that event. It returns ErrNewer or an error from the store. After a store error, the alias
+// may have been stored, and the call is safe to repeat.
 func (g *Gate) ResolveAlias(req *Request) (*Request, error) {
 	if req.Alias.Text == "" {
 		return req, nil

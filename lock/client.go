@@ -44,8 +44,9 @@ func (c *Client) LongDeadline(ctx context.Context) (context.Context, context.Can
 	return context.WithTimeout(ctx, 8*c.timeout)
 }
 
-// Apply is like [Store.Apply], but it first calls [Record.Normalize] on each change. If it
-// returns no error, no Result has one.
+// Apply is like [Store.Apply], but it first calls [Record.Normalize] on each change, and it
+// retries for up to the store timeout. If it returns no error, no Result has one. After an error,
+// any of the changes may have been applied.
 func (c *Client) Apply(ctx context.Context, batch []Change) (results []Result, err error) {
 	for i := range batch {
 		batch[i].Next.Normalize()
@@ -101,7 +102,8 @@ func (c *Client) Get(ctx context.Context, key Key) (Record, error) {
 }
 
 // Replace saves next under a new version if the stored record still has the version expect.
-// It sets Change.Drains, so use it only for records that do not grow.
+// It sets Change.Drains, so use it only for records that do not grow. After an error, next may
+// have been saved, although applied is false.
 func (c *Client) Replace(ctx context.Context, expect Version, next Record) (applied bool, err error) {
 	next.Version = NewVersion()
 	change := Change{Expect: expect, Next: next, Drains: true}

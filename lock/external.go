@@ -154,7 +154,7 @@ func (g *Gate) Peek(key Key, p *Policy) Decision {
 }
 
 // Renew renews the lease immediately. It returns ErrEnded if the attempt has ended or its
-// claim was taken over. Other errors come from the store.
+// claim was taken over. Other errors come from the store, which may have applied the renewal.
 func (a *Attempt) Renew() error {
 	ctx := a.g.client.Deadline()
 	a.mu.lock()
@@ -185,8 +185,8 @@ func (a *Attempt) Suspend() {
 }
 
 // HandOver is like Suspend, for a holder that cannot renew its lease. It first extends the
-// lease to cover the rest of the app limit. If that fails, the attempt is suspended with its
-// existing lease.
+// lease to cover the rest of the app limit. After an error from the store, the attempt is
+// suspended too, and its lease may or may not have been extended.
 func (a *Attempt) HandOver() error {
 	defer a.Suspend()
 	ctx := a.g.client.Deadline()
@@ -285,7 +285,8 @@ func (t *Ticket) record(current *Record) *Record {
 
 // Resume renews the lease of a ticket's attempt and returns the attempt, already started.
 // The caller must settle or suspend it. Its remaining app limit comes from the store. Resume
-// returns ErrEnded if the attempt cannot continue.
+// returns ErrEnded if the attempt cannot continue. After any other error, the lease may have been
+// renewed, and the holder can try again.
 func (g *Gate) Resume(t *Ticket, p *Policy) (*Attempt, error) {
 	current, err := g.client.Get(context.Background(), t.Key)
 	if err != nil {

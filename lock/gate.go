@@ -176,7 +176,8 @@ func (g *Gate) isClosing() bool {
 
 // Expire marks the leases of the given claims as expired, and returns how many of
 // them it changed. It skips claims that have changed since they were read. The records must
-// be complete, and [Record.LeaseExpired] must be true for each.
+// be complete, and [Record.LeaseExpired] must be true for each. After an error from the store,
+// some claims may have changed, although the count is zero.
 //
 // Begin does the same for the claims that it finds. Without Expire, a claim would stay
 // running until the next delivery, which may never come.

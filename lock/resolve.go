@@ -45,7 +45,8 @@ const (
 const resolveLimit = 30 * time.Second
 
 // Resolve asks p.Marker about the unknown claim r, which must be complete, and saves a
-// conclusive answer. It returns the error from the Resolver or from the store.
+// conclusive answer. It returns the error from the Resolver or from the store. After a store
+// error, the answer may have been saved.
 //
 // If the event took effect, the claim is marked done. Any other answer is believed only if
 // the app could no longer be working when r was read. The write expects r's version, so the

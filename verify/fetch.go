@@ -378,7 +378,7 @@ func connectionError(err error) error {
 var ErrOffline error = safeError("network requests are disabled")
 
 // Offline returns a copy of v that makes no network requests. If verification needs one, it
-// fails as Unavailable.
+// fails as Unavailable, with an error that wraps [ErrOffline].
 func (v *Verifier) Offline() (*Verifier, error) {
 	if v == nil {
 		return nil, nil

@@ -19,6 +19,7 @@ var ErrUnverified = errors.New("none of the route's secrets verifies it any more
 
 // Authorize checks that a stored delivery may be sent with the route's current secrets. If
 // d.Resign is set, it signs d with the first of them instead. Every error wraps ErrUnsendable.
+// If no secret verifies d, the error also wraps [ErrUnverified].
 func Authorize(v *verify.Verifier, d *delivery.Delivery) error {
 	if v == nil {
 		return nil
@@ -45,7 +46,7 @@ func Authorize(v *verify.Verifier, d *delivery.Delivery) error {
 
 // Renew writes a signature for d with the current time to header, using the secret that signed
 // d. Call it just before sending, because d may have waited for a lock. It does nothing unless d
-// came from Parse.
+// came from Parse. Every error wraps ErrUnsendable.
 func Renew(v *verify.Verifier, d *delivery.Delivery, header http.Header) error {
 	if !d.Stored {
 		return nil

@@ -153,9 +153,9 @@ func (g *Guard) Refused() Scopes {
 // finished. It does not contact the store.
 func (g *Guard) Copying() bool { return g.copying.Load() }
 
-// CheckReload returns an error if the new configuration, next, would enforce a changed key
-// rule that no operator has confirmed with [AcceptKeyRule]. If the store is unreachable, it
-// returns an error only if a rule differs from this replica's current one.
+// CheckReload returns an error that wraps [ErrKeyRuleChanged] if the new configuration, next, would
+// enforce a changed key rule that no operator has confirmed with [AcceptKeyRule]. If the store is
+// unreachable, it returns the store's error only if a rule differs from this replica's current one.
 func (g *Guard) CheckReload(ctx context.Context, next Scopes) error {
 	changed, rekeyed := Scopes{}, false
 	g.mu.Lock()
@@ -180,8 +180,8 @@ func (g *Guard) CheckReload(ctx context.Context, next Scopes) error {
 }
 
 // Apply implements lock.Store. If a scope's key rule has changed without confirmation, Apply
-// rejects the writes that claim or store a new delivery in that scope. Running attempts
-// still settle, and the inbox delivers its events under their old keys.
+// rejects the writes that claim or store a new delivery in that scope, with [ErrKeyRuleChanged].
+// Running attempts still settle, and the inbox delivers its events under their old keys.
 func (g *Guard) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	if g.Copying() {
 		return nil, ErrCopying

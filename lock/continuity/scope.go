@@ -86,7 +86,8 @@ func ChangedKeyRules(ctx context.Context, store Store, namespace string, scopes 
 }
 
 // AcceptKeyRule allows the rule with the given fingerprint to replace the scope's current
-// one, once. The current rule stays valid until a replica starts to use the new one.
+// one, once. The current rule stays valid until a replica starts to use the new one. After an
+// error from the store, the rule may have been accepted, and the call is safe to repeat.
 func AcceptKeyRule(ctx context.Context, store Store, namespace, scope, fingerprint string) error {
 	r := records{store, namespace, slowCall}
 	return retryConflicts(func() error {

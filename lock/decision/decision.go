@@ -82,7 +82,8 @@ type Result struct {
 	// Record is the current record, or zero if it is not known.
 	Record lock.Record
 	// Err is nil if the decision was saved and no replica still caches the old record.
-	// Otherwise it wraps one of this package's errors, lock.ErrUnreadable or a store error.
+	// Otherwise it wraps one of this package's errors, lock.ErrUnreadable or a store error. After a
+	// store error, the decision may have been saved.
 	Err error
 
 	// uncached is true if no replica can have cached the claim, so Decide need not wait.

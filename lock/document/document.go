@@ -157,7 +157,8 @@ func Read[T any](ctx context.Context, s Store, documents ...*Document[T]) error 
 
 // Write saves the documents with one call of the store, which is not a transaction. If a
 // document has changed since it was read, Write loads its current value and returns
-// ErrConflict. Other errors come from the store or from [Document.Decode].
+// ErrConflict. Other errors come from the store or from [Document.Decode]. After any error, some
+// of the documents may have been saved.
 func Write[T any](ctx context.Context, s Store, documents ...*Document[T]) error {
 	if len(documents) == 0 {
 		return nil
@@ -193,7 +194,8 @@ func Write[T any](ctx context.Context, s Store, documents ...*Document[T]) error
 }
 
 // Secret returns the named secret that all processes in a namespace share. If none exists,
-// it stores and returns proposed. The secret never expires.
+// it stores and returns proposed. The secret never expires. After an error, proposed may have been
+// stored, and the call is safe to repeat.
 func Secret(ctx context.Context, s Store, namespace, name string, proposed lock.Token) (lock.Token, error) {
 	d := New[lock.Token](namespace, Shared, name)
 	d.Value = proposed

@@ -32,7 +32,8 @@ func NewLeader(s Store, namespace, name string, lease time.Duration) *Leader {
 }
 
 // Claim acquires or renews the lease. If it returns true, this replica is the leader for one
-// lease duration from the start of the call.
+// lease duration from the start of the call. After an error, the lease may have been written, but the
+// replica must not act as the leader.
 func (l *Leader) Claim(ctx context.Context) (bool, error) {
 	existed := l.doc.Exists()
 	l.lost = false
@@ -54,7 +55,7 @@ func (l *Leader) Claim(ctx context.Context) (bool, error) {
 func (l *Leader) Lost() bool { return l.lost }
 
 // Resign releases the lease, if this replica has it, so that another replica can acquire it
-// immediately.
+// immediately. After an error, the lease has either been released or will expire.
 func (l *Leader) Resign(ctx context.Context) error {
 	if l.doc.Value != l.own {
 		return nil

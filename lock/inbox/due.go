@@ -25,7 +25,8 @@ type DueEvent struct {
 // reschedules the event as needed and returns nil. Only the candidate's Key is required.
 //
 // If the stored request cannot be read, Prepare counts a failed try and returns an error
-// that wraps lock.ErrUnreadable. Other errors come from the store.
+// that wraps lock.ErrUnreadable. Other errors come from the store, which may have rescheduled the
+// event anyway.
 func (in *Inbox) Prepare(ctx context.Context, candidate *lock.Record, p *Policy) (e *DueEvent, err error) {
 	e = &DueEvent{Record: *candidate}
 	r := &e.Record
@@ -82,6 +83,7 @@ func (in *Inbox) mayRunAgain(r *lock.Record, p *lock.Policy) (bool, error) {
 // Undeliverable counts a failed try for an event whose request this replica cannot read or
 // send. With CauseUnreadable the event is retried, because another replica may have the
 // necessary encryption key or configuration. With CauseUnverified it becomes a dead letter.
+// After an error, the try may have been counted.
 func (in *Inbox) Undeliverable(e *DueEvent, p *Policy, cause lock.Cause) error {
 	next := e.Record
 	switch next.State {
@@ -103,7 +105,7 @@ func (in *Inbox) Undeliverable(e *DueEvent, p *Policy, cause lock.Cause) error {
 }
 
 // Postpone delays a due event that could not be started, so that it does not block other
-// events. This does not count as a try.
+// events. This does not count as a try. After an error, the event may have been delayed.
 func (in *Inbox) Postpone(k lock.Key, by time.Duration) error {
 	ctx := in.client.Deadline()
 	r, err := in.client.Get(ctx, k)
@@ -151,7 +153,8 @@ func (in *Inbox) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 }
 
 // Advance updates the object's queue after an attempt on e. It returns the object's next
-// event, and ok is true if a worker should try that event without waiting for a poll.
+// event, and ok is true if a worker should try that event without waiting for a poll. After an
+// error, the queue may have advanced, and the call is safe to repeat.
 func (in *Inbox) Advance(e *DueEvent, p *Policy) (next lock.Key, ok bool, err error) {
 	r := &e.Record
 	if r.Schedule.Queue.IsZero() {

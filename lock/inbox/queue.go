@@ -72,7 +72,8 @@ func newQueue(c *lock.Client, event lock.Key, id lock.Queue) *queue {
 // AdvanceQueue removes finished events from the front of r's queue and makes the
 // first remaining event due. Code other than a worker, such as an operator's command, should
 // call it after finishing queued events. Otherwise the remaining events wait until their next
-// scheduled check, which can take a long time.
+// scheduled check, which can take a long time. After an error, the queue may have advanced, and
+// the call is safe to repeat.
 func AdvanceQueue(ctx context.Context, c *lock.Client, r *lock.Record) error {
 	_, err := newQueue(c, r.Key, r.Schedule.Queue).advance(ctx, lock.Never)
 	return err
