@@ -121,15 +121,17 @@ func TestRecipesLetNoURLVariantAroundOncegate(t *testing.T) {
 			"/public/index.php/stripe/webhook", "/x/public/index.php/stripe/webhook",
 			"/index.phpAAAAAAA/stripe/webhook", "/%69ndex.php/../a/stripe/webhook",
 		}
-		script        = []string{"/stripe/webhook.php", "//stripe/./webhook.php/x", "/x/../stripe/webhook.php"}
-		scriptInCaddy = []string{"/%5Cstripe/webhook/", "/st%5Cripe/webhook.php", "/stripe/webhook.php/../x.php"}
-		rails         = []string{"//stripe//webhook.json", "/stripe/webhook.x%2F%2e%2e%2Fy"}
-		express       = []string{"/stripe/webhook#", "//user@host/stripe/webhook#", `/stripe\webhook#`}
-		spring        = []string{"/;x/stripe;x/;x/webhook;x", "/;%2Fx/stripe/webhook", "/stripe/webhook;%2F..%2Fy"}
-		otherRouters  = []string{"//host/stripe/webhook", "/index.php?r=stripe/webhook", "/?r=stripe%2Fwebhook", "/?r=%73tripe/webhook"}
+		script         = []string{"/stripe/webhook.php", "//stripe/./webhook.php/x", "/x/../stripe/webhook.php"}
+		scriptInCaddy  = []string{"/%5Cstripe/webhook/", "/st%5Cripe/webhook.php", "/stripe/webhook.php/../x.php"}
+		rails          = []string{"//stripe//webhook.json", "/stripe/webhook.x%2F%2e%2e%2Fy"}
+		express        = []string{"/stripe/webhook#", "//user@host/stripe/webhook#", `/stripe\webhook#`}
+		spring         = []string{"/;x/stripe;x/;x/webhook;x", "/;%2Fx/stripe/webhook", "/stripe/webhook;%2F..%2Fy"}
+		springInTomcat = []string{"/x/..;/stripe/webhook", "/%2e;/stripe/webhook", "/x/;x/../stripe/webhook"}
+		otherRouters   = []string{"//host/stripe/webhook", "/index.php?r=stripe/webhook", "/?r=stripe%2Fwebhook", "/?r=%73tripe/webhook"}
 	)
 	similarPages := []string{
-		"GET /login;next=%2Fhome", "GET /a/../b", "POST /caf%C3%A9/settings/stripe/webhook",
+		"GET /login;next=%2Fhome", "GET /a/../b", "POST /files/a%2Fb;jsessionid=1", "POST /.well-known/a.;b",
+		"POST /caf%C3%A9/settings/stripe/webhook",
 		"POST /models/App%5CUser", "POST /index.php/files?name=a;..%2Fb.php",
 	}
 	app := newViewApp(t)
@@ -143,7 +145,7 @@ func TestRecipesLetNoURLVariantAroundOncegate(t *testing.T) {
 		"Apache with the wider rule": {apacheByHand(apacheSite{widened: true}), otherRouters},
 		"Caddy":                      {caddyByHand(caddySite{}), slices.Concat(laravel, script, scriptInCaddy)},
 		"Caddy that rewrites paths":  {caddyByHand(caddySite{rules: "try_files {path} /index.php"}), laravel},
-		"other frameworks":           {otherFrameworks(nginxToApp("include proxy_params;")), slices.Concat(laravel, rails, express, spring)},
+		"other frameworks":           {otherFrameworks(nginxToApp("include proxy_params;")), slices.Concat(laravel, rails, express, spring, springInTomcat)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := app.newSite(t)
@@ -164,6 +166,22 @@ func TestRecipesLetNoURLVariantAroundOncegate(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// In nginx, an "if" with a regular expression clears $1, even if the expression does not match.
+func TestRecipeForOtherFrameworksKeepsTheCapturesOfTheServerName(t *testing.T) {
+	t.Parallel()
+	s := newViewApp(t).newSite(t)
+	beside := s.fromGuide("Other frameworks", "/etc/nginx/conf.d/oncegate.conf")
+	snippet := s.fromGuide("Other frameworks", "/etc/nginx/snippets/oncegate.conf")
+	server := testenv.Nginx(t, func(listen, _ string) string {
+		return fmt.Sprintf(`%s server { listen %s; server_name ~^(.+)\.example$; %s location / { return 200 $1; } }`, beside, listen, snippet)
+	})
+	for _, page := range []string{"GET /", "POST /login"} {
+		if got := s.request(server.Addr, page); got.body != "shop" {
+			t.Errorf("%s got %+v, want the body %q", page, got, "shop")
+		}
 	}
 }
 

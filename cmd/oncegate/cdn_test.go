@@ -334,7 +334,9 @@ func nginxByHand(site string) recipe {
 func otherFrameworks(site string) recipe {
 	return func(s *cdnSite) (alone, protected string) {
 		s.upstream = "http://" + s.address
-		return s.nginx("", site), s.nginx("", s.fromGuide("Other frameworks", "/etc/nginx/snippets/oncegate.conf")+site)
+		beside := s.fromGuide("Other frameworks", "/etc/nginx/conf.d/oncegate.conf")
+		snippet := s.fromGuide("Other frameworks", "/etc/nginx/snippets/oncegate.conf")
+		return s.nginx("", site), s.nginx(beside, snippet+site)
 	}
 }
 
