@@ -270,6 +270,11 @@ func (l *loader) testKey(field string, text *string, specs []verify.Spec, secret
 	return with
 }
 
+// IgnoresSecrets reports whether a provider's signatures are verified without the route's secrets.
+func IgnoresSecrets(p *provider.Preset) bool {
+	return len(p.Verify) > 0 && !verify.Unverified(p.Verify) && !needsSecret(p.Verify)
+}
+
 // needsSecret reports whether any of the schemes uses the route's secrets.
 func needsSecret(specs []verify.Spec) bool {
 	return slices.ContainsFunc(specs, func(s verify.Spec) bool {

@@ -48,6 +48,9 @@ func stem(variable string) string {
 // findEndpoints groups a webhook's secrets by endpoint. It returns at least one endpoint, and does
 // not set Route.
 func (p *Plan) findEndpoints(w phpapp.Webhook, preset *provider.Preset) (endpoints []endpoint) {
+	if config.IgnoresSecrets(preset) {
+		return []endpoint{{}} // any variables are for something else, such as signing the app's requests
+	}
 	var rest []endpoint
 	for _, name := range p.secretVariables(w) {
 		digest := fmt.Sprintf("%x", sha256.Sum256([]byte(p.env[name])))
@@ -89,8 +92,11 @@ func (p *Plan) nameRoutes(w phpapp.Webhook, endpoints []endpoint) (removed []end
 	// The secret is the best evidence, because a variable can be reused for another endpoint.
 	recognize(endpoint.sharesSecret)
 	recognize(endpoint.sharesVariable)
-	if len(endpoints) == 1 { // it may have no secret, or both its variable and its secret may be new
-		recognize(func(_, _ endpoint) bool { return true })
+	if len(endpoints) == 1 {
+		// The only endpoint that a URL has ever had may get a new variable and a new secret at once.
+		// After several, a guess could give it the claims of one that ignored its events.
+		onlyOne := len(earlier) == 1
+		recognize(func(e, _ endpoint) bool { return onlyOne || e.Variables == nil })
 	}
 	for i, e := range endpoints {
 		if e.Route == "" {

@@ -71,6 +71,7 @@ func TestEndpointKeepsItsRoute(t *testing.T) {
 		"removed and restored":      {"S_A=1 S_B=2, S_B=2, S_A=1 S_B=2", "stripe[S_A] stripe-2[S_B]"},
 		"nobody inherits it":        {"S_A=1 S_B=2, S_B=2, S_B=2 S_C=3", "stripe-2[S_B] stripe-3[S_C]"},
 		"split":                     {"S_A=1 S_B=1, S_A=2 S_B=1", "stripe-2[S_A] stripe[S_B]"},
+		"replaces two others":       {"S_A=1 S_B=2, S_C=3", "stripe-3[S_C]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, mainSite+"}")
@@ -124,6 +125,19 @@ func TestPathForEachTenantOfASenderWithoutSecrets(t *testing.T) {
 		f := newFixture(t, mainSite+"}")
 		f.write(t, "current/.env", "AMAZON_SNS_TOPIC_ARN=arn:aws:sns:us-west-2:123456789012:Payments")
 		_, output := f.plan(t, "current", Options{Mode: config.ModeEnforce, Routes: strings.Fields(routes)})
+		wantTexts(t, output, want)
+	}
+}
+
+func TestAppsOwnKeysAreNotEndpoints(t *testing.T) {
+	for route, want := range map[string]string{
+		"truelayer=/pay":          "+  truelayer:",
+		"truelayer=/pay/{tenant}": "--route truelayer:turns=URL",
+	} {
+		f := newFixture(t, mainSite+"}")
+		// The app signs its own requests with these. TrueLayer's webhooks need no secret.
+		f.write(t, "current/.env", "TRUELAYER_SIGNING_KEY_ID=5d41402abc4b2a76b9719d911017c592\nTRUELAYER_SIGNING_KEY=7d793037a0760186574b0282f2f435e7")
+		_, output := f.plan(t, "current", Options{Routes: []string{route}})
 		wantTexts(t, output, want)
 	}
 }
