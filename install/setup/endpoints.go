@@ -28,21 +28,11 @@ func (e endpoint) sharesSecret(other endpoint) bool {
 	return slices.ContainsFunc(e.Digests, func(digest string) bool { return slices.Contains(other.Digests, digest) })
 }
 
-// sharesVariable reports whether two endpoints have a variable in common, ignoring rotationWords.
+// sharesVariable reports whether two endpoints have a variable in common, ignoring words such as NEW.
 func (e endpoint) sharesVariable(other endpoint) bool {
 	return slices.ContainsFunc(e.Variables, func(ours string) bool {
-		return slices.ContainsFunc(other.Variables, func(theirs string) bool { return stem(ours) == stem(theirs) })
+		return slices.ContainsFunc(other.Variables, func(theirs string) bool { return phpapp.Stem(ours) == phpapp.Stem(theirs) })
 	})
-}
-
-// rotationWords distinguish the variables of one endpoint while its secret is rotated.
-var rotationWords = []string{"NEW", "NEXT", "CURRENT", "PREVIOUS"}
-
-// stem returns a variable's name without rotationWords.
-func stem(variable string) string {
-	words := strings.Split(variable, "_")
-	words = slices.DeleteFunc(words, func(word string) bool { return slices.Contains(rotationWords, word) })
-	return strings.Join(words, "_")
 }
 
 // findEndpoints groups a webhook's secrets by endpoint. It returns at least one endpoint, and does

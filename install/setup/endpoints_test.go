@@ -141,3 +141,10 @@ func TestAppsOwnKeysAreNotEndpoints(t *testing.T) {
 		wantTexts(t, output, want)
 	}
 }
+
+func TestRotatingAnAPIKeyKeepsBothKeysOnOneRoute(t *testing.T) {
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/.env", "PAYSTACK_SECRET_KEY=sk_live_5d41402abc4b2a76b9719d91\nPAYSTACK_SECRET_KEY_NEW=sk_live_7d793037a0760186574b0282")
+	_, output := f.plan(t, "current", Options{Routes: []string{"paystack=/hook"}})
+	wantTexts(t, output, `["file:DIR/etc/PAYSTACK_SECRET_KEY.secret", "file:DIR/etc/PAYSTACK_SECRET_KEY_NEW.secret"]`)
+}

@@ -128,6 +128,16 @@ var (
 	spareVariable   = regexp.MustCompile(`(^|_)(TEST|SANDBOX|OLD)(_|$)`)
 )
 
+// rotationWords distinguish the variables of one endpoint while its secret is rotated.
+var rotationWords = []string{"NEW", "NEXT", "CURRENT", "PREVIOUS"}
+
+// Stem returns a variable's name without the words that mark a rotation, such as NEW.
+func Stem(variable string) string {
+	parts := strings.Split(variable, "_")
+	parts = slices.DeleteFunc(parts, func(word string) bool { return slices.Contains(rotationWords, word) })
+	return strings.Join(parts, "_")
+}
+
 // SecretVariables returns the names of the variables in env that appear to contain the
 // provider's signing secrets, most likely first. API keys are included only if the preset lists them.
 func SecretVariables(p *provider.Preset, env map[string]string) []string {
@@ -139,7 +149,7 @@ func SecretVariables(p *provider.Preset, env map[string]string) []string {
 	for name, value := range env {
 		switch {
 		case value == "", spareVariable.MatchString(name):
-		case slices.Contains(p.Secret.Variables, name), signingVariable.MatchString(name) && namesProvider(name):
+		case slices.Contains(p.Secret.Variables, Stem(name)), signingVariable.MatchString(name) && namesProvider(name):
 			byName = append(byName, name)
 		case strings.HasPrefix(value, "whsec_") && namesProvider(name):
 			byValue = append(byValue, name)
