@@ -9,7 +9,7 @@
 // The test checks that:
 //   - the process survives;
 //   - every legitimate delivery gets a 2xx within its provider's timeout;
-//   - every event runs once;
+//   - every acknowledged event runs, and no event runs twice;
 //   - no forged request reaches the app on a route that requires a signature;
 //   - the size of the delivery log stays bounded.
 package flood

@@ -116,10 +116,13 @@ func checkResults(t *testing.T, s *stats, l *legitSender, app *app) {
 	runs, forged := app.results()
 	wrong := 0
 	for _, id := range l.events {
-		if n := runs[id]; n != 1 {
+		// The sender does not retry, so an event that got no 2xx may never run. Its failed
+		// delivery is reported above.
+		lost := runs[id] == 0 && l.acknowledged[id]
+		if lost || runs[id] > 1 {
 			wrong++
 			if wrong <= 20 {
-				t.Errorf("event %s ran %d times", id, n)
+				t.Errorf("event %s ran %d times, want once", id, runs[id])
 			}
 		}
 	}

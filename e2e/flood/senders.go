@@ -77,18 +77,20 @@ type legitSender struct {
 	keepAlive *http.Client // reuses connections
 	sending   sync.WaitGroup
 
-	mu     sync.Mutex // guards the fields below
-	took   []time.Duration
-	events []string
-	failed []string
-	fails  int
+	mu           sync.Mutex // guards the fields below
+	took         []time.Duration
+	events       []string
+	acknowledged map[string]bool // the events for which a delivery got a 2xx
+	failed       []string
+	fails        int
 }
 
 func newLegitSender(url string, signers []*signer) *legitSender {
 	return &legitSender{
 		url: url, signers: signers,
-		client:    &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
-		keepAlive: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}},
+		client:       &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
+		keepAlive:    &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}},
+		acknowledged: map[string]bool{},
 	}
 }
 
@@ -134,11 +136,13 @@ func (l *legitSender) send(client *http.Client, s *signer, id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.took = append(l.took, took)
-	if err != nil {
-		l.fails++
-		if len(l.failed) < 20 {
-			l.failed = append(l.failed, fmt.Sprintf("%s %s after %v: %v", s.preset.Name, id, took.Round(time.Millisecond), err))
-		}
+	if err == nil {
+		l.acknowledged[id] = true
+		return
+	}
+	l.fails++
+	if len(l.failed) < 20 {
+		l.failed = append(l.failed, fmt.Sprintf("%s %s after %v: %v", s.preset.Name, id, took.Round(time.Millisecond), err))
 	}
 }
 
