@@ -14,11 +14,18 @@ import (
 
 var manyEvents = flag.Int("events", 200, "how many events TestManyEvents sends")
 
+// maxEventsOfOneObject is enough to fill the object's queue several times. More events would only
+// take longer.
+const maxEventsOfOneObject = 5000
+
 // The sender is faster than the app, and retries whenever the inbox is full.
 func TestManyEvents(t *testing.T) {
-	for _, objects := range []int{1, *manyEvents} {
-		t.Run(fmt.Sprint("objects: ", objects), func(t *testing.T) { bubble(t, func(f *fixture) { f.sendMany(*manyEvents, objects) }) })
-	}
+	t.Run("one object", func(t *testing.T) {
+		bubble(t, func(f *fixture) { f.sendMany(min(*manyEvents, maxEventsOfOneObject), 1) })
+	})
+	t.Run("an object for each event", func(t *testing.T) {
+		bubble(t, func(f *fixture) { f.sendMany(*manyEvents, *manyEvents) })
+	})
 }
 
 func (f *fixture) sendMany(events, objects int) {
