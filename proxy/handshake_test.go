@@ -249,3 +249,14 @@ type keyServer []byte
 func (k keyServer) RoundTrip(req *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: 200, Body: io.NopCloser(bytes.NewReader(k)), Request: req}, nil
 }
+
+// The signature does not cover the query. If a query could make an event a handshake, a copy of the
+// event would reach the app without a claim.
+func TestHandshakeMatchesOnlyItsOwnMethods(t *testing.T) {
+	t.Parallel()
+	const handshake = "handshakes: [{name: challenge, methods: GET, when: {query: challenge, present: true}}]"
+	f := newFixture(t, newApp(t), newMem(), acmeRouteFrom(handshake, jsonID))
+	req := f.acme(`{"id":"evt_1"}`)
+	req.URL.RawQuery = "challenge=1"
+	f.expect(req, 200, "fresh")
+}

@@ -114,3 +114,12 @@ func TestManyPages(t *testing.T) {
 	limit := 100 * (1 + int(time.Since(began).Seconds()))
 	testenv.Eventually(t, "the skipped pages are counted and the locks are released", func() bool { return *manyPages-f.sum(skippedPages) <= limit && f.locks("checkout") == 0 })
 }
+
+func TestPageRunsWithoutItsLockWhileTheStoreIsDown(t *testing.T) {
+	t.Parallel()
+	s := &faultyStore{store: newMem()}
+	f := newFixture(t, newApp(t), s, strings.Replace(stripeCheckout, longTimeouts, "store_timeout: 200ms\n", 1))
+	s.fail(connRefused)
+	f.expect(f.visit("/checkout/success?session_id=cs_1"), 200, "")
+	f.wantHits(1)
+}
