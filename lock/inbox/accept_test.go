@@ -10,6 +10,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/batcher"
 	"oncegate/lock/inbox"
+	"oncegate/lock/internal/gatetest"
 	"oncegate/lock/memlock"
 )
 
@@ -79,4 +80,44 @@ func TestLenientQueueAndEventEachHaveAStoreTimeout(t *testing.T) {
 			})
 		})
 	}
+}
+
+// offer passes the event "evt_1" to the inbox of a new replica, whose store rejects the writes for
+// which fails returns true.
+func offer(f *gatetest.Fixture, o inbox.AcceptOptions, fails func(next *lock.Record) bool) lock.Decision {
+	store := &gatetest.FaultyStore{Store: f.Store.Sibling()}
+	store.Reject(func(batch []lock.Change) error {
+		if fails(&batch[0].Next) {
+			return gatetest.ErrConnLost
+		}
+		return nil
+	})
+	req := gatetest.Request("evt_1")
+	req.Request = func() []byte { return []byte("request") }
+	return inbox.New(f.Gate(store)).Accept(f.T.Context(), req, o)
+}
+
+// The engine warns about the lost order only if the record names no queue.
+func TestEventThatCannotJoinItsQueueNamesNone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := gatetest.New(t)
+		lenient := inbox.AcceptOptions{Queue: lock.Queue{Object: "order:1", Route: "stripe"}}
+		offer(f, lenient, func(next *lock.Record) bool { return next.Scope == inbox.QueueScope })
+		if got := f.WantState("evt_1", lock.StateAccepted).Schedule.Queue; !got.IsZero() {
+			t.Errorf("queue = %+v, want none", got)
+		}
+	})
+}
+
+// A record can be readable before it is replicated, so a failover could still lose it.
+func TestDuplicateIsNotAcknowledgedUntilTheStoreConfirmsTheEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := gatetest.New(t)
+		f.Accept(f.Gate(), "evt_1")
+		unreplicated := f.Record("evt_1").Version
+		d := offer(f, inbox.AcceptOptions{}, func(next *lock.Record) bool { return next.Version == unreplicated })
+		if d.Verdict != lock.Unavailable {
+			t.Errorf("verdict = %d, want Unavailable", d.Verdict)
+		}
+	})
 }
