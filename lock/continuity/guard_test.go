@@ -206,3 +206,25 @@ func TestKeyRuleChangeDuringRollingUpdate(t *testing.T) {
 		f.want(accept(f.replica(t.TempDir(), "a"), "3"), continuity.ErrKeyRuleChanged)
 	})
 }
+
+func TestConfirmationAllowsOnlyTheRuleThatItNames(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.want(f.replica(t.TempDir(), "a").Verify(t.Context()), nil)
+		f.want(continuity.AcceptKeyRule(t.Context(), f, "shop", "stripe", "b"), nil)
+		f.want(accept(f.replica(t.TempDir(), "c"), "1"), continuity.ErrKeyRuleChanged)
+	})
+}
+
+func TestKeyRuleIsCheckedAgainAfterARestore(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		restore := f.backUp(f.replica(t.TempDir(), "a"))
+		f.want(continuity.AcceptKeyRule(t.Context(), f, "shop", "stripe", "b"), nil)
+		g := f.replica(t.TempDir(), "b")
+		f.want(accept(g, "before the restore"), nil)
+		time.Sleep(time.Minute) // until g has saved the counter
+
+		restore()
+		f.want(g.Verify(t.Context()), nil)
+		f.want(accept(g, "after the restore"), continuity.ErrKeyRuleChanged)
+	})
+}
