@@ -274,3 +274,27 @@ func testReasonsAreOneLine(t *testing.T, f *fixture) {
 		t.Errorf("stored %q, want it to contain %q", got, want)
 	}
 }
+
+func TestForcedRetryEndsTheWaitForTheApp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{t, memlock.New()}
+		f.put("evt_1", lock.Record{State: lock.StateUnknown, Mark: lock.MarkAcknowledged, RunsUntil: time.Hour})
+		if err := f.decide("evt_1", decision.Reopen, force).Err; err != nil {
+			t.Fatal(err)
+		}
+		if got := f.record("evt_1").RunsUntil; got > 0 {
+			t.Errorf("the next attempt must wait for %v, want no wait", got)
+		}
+	})
+}
+
+// The sender will not retry, so the stored request is the only copy of the event.
+func TestRequestOfAnUnfinishedInboxEventCannotBeErased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{t, memlock.New()}
+		f.put("evt_1", lock.Record{State: lock.StateUnknown, Mark: lock.MarkAcknowledged, Request: lock.Seal([]byte("kept"))})
+		if err := f.decide("evt_1", decision.Erase).Err; !errors.Is(err, decision.ErrRejected) {
+			t.Errorf("error = %v, want ErrRejected", err)
+		}
+	})
+}
