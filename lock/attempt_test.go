@@ -2,6 +2,7 @@ package lock_test
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,8 @@ import (
 func TestTakeover(t *testing.T) {
 	runInFakeTime(t, "a renewal before the first byte keeps the full app limit", testEarlyRenewalKeepsAppLimit)
 	runInFakeTime(t, "an expired lease is taken over once", testExpiredLeaseIsTakenOver)
+	runInFakeTime(t, "an expired lease counts as an unknown outcome", testExpiredLeaseIsCounted)
+	runInFakeTime(t, "a late sweep does not overwrite the outcome", testLateSweepKeepsOutcome)
 
 	for _, outcome := range []struct {
 		name string
@@ -54,6 +57,7 @@ func TestTakeover(t *testing.T) {
 	}
 
 	runInFakeTime(t, "Start fails after a takeover", testStartFailsAfterTakeover)
+	runInFakeTime(t, "Start fails after a takeover even if the lease is valid by the local clock", testStartFailsAfterEarlyTakeover)
 	runInFakeTime(t, "Start renews an expired lease that was not taken over", testRenewalBeforeSend)
 }
 
@@ -194,6 +198,44 @@ func testStartFailsAfterTakeover(t *testing.T, f *fixture) {
 	f.Replays(a.Gate, "evt_1", "B")
 }
 
+func testStartFailsAfterEarlyTakeover(t *testing.T, f *fixture) {
+	attempt := f.Begin(f.Gate(), request("evt_1"), lock.Run).Attempt
+	taken := f.Record("evt_1")
+	taken.Token = lock.NewToken()
+	if _, err := f.Gate().Client().Replace(t.Context(), taken.Version, taken); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(gatetest.Lease / 2) // long enough for a renewal
+	if err := attempt.Start(); !errors.Is(err, lock.ErrFenced) {
+		t.Errorf("Start = %v, want ErrFenced", err)
+	}
+}
+
+func testExpiredLeaseIsCounted(t *testing.T, f *fixture) {
+	once := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Attempts = 1 })
+	dead := f.Freezable()
+	f.Run(dead.Gate, once)
+	dead.Freeze()
+	defer dead.Thaw()
+	time.Sleep(2 * gatetest.Lease)
+	f.Begin(f.Gate(), once, lock.Held)
+}
+
+func testLateSweepKeepsOutcome(t *testing.T, f *fixture) {
+	holder := f.Freezable()
+	attempt := f.Run(holder.Gate, request("evt_1"))
+	holder.Freeze()
+	time.Sleep(2 * gatetest.Lease)
+	expired := f.Record("evt_1")
+	holder.Thaw()
+	attempt.Settle(done("ok"))
+
+	if _, err := f.Gate().Expire(t.Context(), []lock.Record{expired}); err != nil {
+		t.Fatal(err)
+	}
+	f.WantState("evt_1", lock.StateDone)
+}
+
 func testRenewalBeforeSend(t *testing.T, f *fixture) {
 	a := f.Freezable()
 	d := f.Begin(a.Gate, request("evt_1"), lock.Run)
@@ -254,4 +296,32 @@ func TestLostContext(t *testing.T) {
 		a.Store.ComeUp()
 		first.Settle(done("A"))
 	})
+}
+
+// A lateReplyStore applies each write at once, and delays its reply.
+type lateReplyStore struct {
+	lock.Store
+	delay time.Duration
+}
+
+func (s lateReplyStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	defer time.Sleep(s.delay)
+	return s.Store.Apply(ctx, batch)
+}
+
+// The store starts a lease when it applies the write, not when its reply arrives.
+func TestLateReplyDoesNotExtendTheLease(t *testing.T) {
+	for name, lastWrite := range map[string]int{"to the begin": 1, "to a renewal": 2} {
+		runInFakeTime(t, name, func(t *testing.T, f *fixture) {
+			faulty := &faultyStore{Store: lateReplyStore{f.Store.Sibling(), gatetest.Lease / 4}}
+			faulty.Set(func(n int, _ []lock.Change) (applied, replied bool) { return n <= lastWrite, true })
+			attempt := f.Run(f.Gate(faulty), request("evt_1"))
+			time.Sleep(gatetest.Lease / 2) // long enough for a renewal
+
+			time.Sleep(f.Record("evt_1").Lease + time.Millisecond)
+			if attempt.Lost().Err() == nil {
+				t.Error("the attempt continues after its lease has expired in the store")
+			}
+		})
+	}
 }

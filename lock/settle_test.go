@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"oncegate/lock"
@@ -182,4 +183,19 @@ func testBatchDropsFewestBodies(t *testing.T, f *fixture) {
 	if with != 2 {
 		t.Errorf("%d events kept their request, want 2", with)
 	}
+}
+
+// The sender will not retry, so the stored request is the only copy of the event.
+func TestInboxEventKeepsItsRequestIfTheAppDeniesAccess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		g := f.Gate()
+		f.Accept(g, "evt_1")
+		denied := released
+		denied.Unauthenticated = true
+		f.Run(g, f.AsWorker("evt_1")).Settle(denied)
+		if got, err := lock.Unseal(f.Record("evt_1").Request); string(got) != "evt_1" {
+			t.Errorf(`stored request = %q (%v), want "evt_1"`, got, err)
+		}
+	})
 }
