@@ -1,6 +1,8 @@
 package engine_test
 
 import (
+	"context"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -124,5 +126,47 @@ func TestOversizedResponseCompletesTheEvent(t *testing.T) {
 		f.expect(event, 200, outcome.Fresh)
 		f.wantClaim(lock.StateDone, lock.CauseOversized)
 		f.expect(event, 200, outcome.Replay).wantStored(t, "")
+	})
+}
+
+func TestPanicAfterSendingLeavesTheOutcomeUnknown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID))
+		f.App.Handle(func(http.ResponseWriter, *http.Request) { panic("a bug") }) // runs inside Deliver
+		defer func() {
+			if recover() == nil {
+				t.Error("Deliver did not panic")
+			}
+			f.wantClaim(lock.StateUnknown, lock.CauseBroken)
+		}()
+		f.send(event)
+	})
+}
+
+// withoutRenewals returns a store that rejects every write of a running claim except the first.
+func withoutRenewals() enginetest.Store {
+	return enginetest.FailingStore(func(batch []lock.Change) bool {
+		return len(batch) > 0 && batch[0].Expect != lock.None && batch[0].Next.State == lock.StateRunning
+	})
+}
+
+// A distantApp delays each connection to the app.
+type distantApp struct {
+	forward.App
+	delay time.Duration
+}
+
+func (a distantApp) Forward(ctx context.Context, r *forward.Request) (*forward.Response, error) {
+	time.Sleep(a.delay)
+	return a.App.Forward(ctx, r)
+}
+
+func TestNothingIsSentIfTheLeaseExpiresWhileConnecting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		// Without an app_limit, the lost lease would also cancel the request.
+		f := newReplica(t, withoutRenewals(), acmeRoute(jsonID+"\nlease: 10s\napp_limit: 5m"))
+		f.Engine.Table().All[0].App = distantApp{f.App, 11 * time.Second}
+		f.send(event)
+		f.App.WantCount(0)
 	})
 }

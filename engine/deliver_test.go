@@ -171,3 +171,16 @@ func TestUnclaimedDeliveryStoresNothing(t *testing.T) {
 		})
 	}
 }
+
+// An app that dies while it responds may not have done its work.
+func TestUnclaimedDeliveryIsReportedAsLostIfIts2xxBreaksOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID))
+		f.App.Truncate(200, "part")
+		req := f.request(event)
+		req.Claim = engine.Unclaimed{Outcome: outcome.Unclaimed}
+		if !f.deliver(t.Context(), req).report.Lost {
+			t.Error("Lost = false, want true")
+		}
+	})
+}
