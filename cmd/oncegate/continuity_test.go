@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -9,8 +10,10 @@ import (
 	"syscall"
 	"testing"
 
+	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/document"
 )
 
 // stop shuts the server down so that it can be started again.
@@ -120,4 +123,66 @@ func TestHeldEventIsListedAndResolvedInObserveMode(t *testing.T) {
 	f.waitForLog(t, `will run again if it is redelivered","scope":"stripe","key":"evt_1"`)
 	<-f.deliverAsync(t, "evt_1")
 	testenv.Eventually(t, "the event is done", func() bool { return f.readClaim(t, "evt_1").State == lock.StateDone })
+}
+
+// withStore calls use with a client of the server's store.
+func (f *fixture) withStore(t *testing.T, use func(context.Context, stores.Backend) error) {
+	t.Helper()
+	if err := stores.WithExisting(t.Context(), f.config(t), use); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// backUp reads an event's claim and the store's checkpoint, and returns a function that restores
+// both in one write.
+func (f *fixture) backUp(t *testing.T, event string) (restore func()) {
+	t.Helper()
+	namespace := f.config(t).Namespace
+	keys := []lock.Key{lock.KeyOf(namespace, "stripe", event), lock.KeyOf(namespace, document.Shared, "checkpoint")}
+	var backup []lock.Record
+	f.withStore(t, func(ctx context.Context, store stores.Backend) (err error) {
+		backup, err = store.Read(ctx, keys)
+		return err
+	})
+	// End any attempt, so that the restored event is due at once.
+	backup[0].Lease = 0
+	backup[0].RunsUntil = 0
+	backup[0].Transition(lock.StateAccepted, lock.CauseStored)
+	backup[0].Reschedule()
+	return func() {
+		f.withStore(t, func(ctx context.Context, store stores.Backend) error {
+			current, err := store.Read(ctx, keys)
+			if err != nil {
+				return err
+			}
+			_, err = store.Apply(ctx, []lock.Change{
+				{Expect: current[0].Version, Next: backup[0]},
+				{Expect: current[1].Version, Next: backup[1]},
+			})
+			return err
+		})
+	}
+}
+
+func TestRestoreUnderARunningServerHoldsTheInbox(t *testing.T) {
+	t.Parallel()
+	app := newSlowApp(t)
+	f := serveProcess(t, app.URL, "mode: inbox")
+	<-f.deliverAsync(t, "evt_1")
+	<-app.arrived
+	restore := f.backUp(t, "evt_1")
+	close(app.release)
+	testenv.Eventually(t, "the event is done", func() bool { return f.readClaim(t, "evt_1").State == lock.StateDone })
+
+	// A server that has written nothing does not check the store in the background. Only the
+	// inbox's search for due events can then notice the restore.
+	f.stop(t)
+	f.start(t)
+	restore()
+	testenv.Eventually(t, "the event is held or has run", func() bool {
+		return f.readClaim(t, "evt_1").Cause == lock.CauseRestored || len(app.arrived) > 0
+	})
+	if len(app.arrived) > 0 {
+		t.Error("the restored event ran again")
+	}
 }
