@@ -84,15 +84,15 @@ func (j *job) forwardAndSettle(ctx context.Context, a *object.Attempt) (rep repl
 
 func (j *job) settle(a *object.Attempt, settleAs lock.Outcome) lock.SettleResult {
 	if settleAs.Cause == lock.CauseUnsent {
-		settleAs.Responded = j.Report.AppStatus != 0
+		settleAs.Responded = j.appStatus != 0
 	}
 	start := time.Now()
 	settled := a.Settle(settleAs)
 	j.Report.Settle = time.Since(start)
 	if settleAs.State != lock.StateDone {
-		j.Report.State = settleAs.State
+		j.setState(settleAs.State)
 		if settled == lock.SettleSaved && a.Request().Policy.Origin == lock.OriginInbox {
-			j.Report.State = a.Record().State // the retry schedule may have changed it
+			j.setState(a.Record().State) // the retry schedule may have changed it
 		}
 	}
 	return settled

@@ -102,8 +102,9 @@ func (u Unclaimed) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 
 func (j *job) sendUnclaimed(ctx context.Context, r outcome.Result) Result {
 	rep := j.send(j.Route.Detach(ctx), j.Delivery, forward.EndToEnd(j.Delivery.Header), 0, nil)
-	j.Report.Lost = r == outcome.Unclaimed && !rep.succeeded()
-	if j.Report.Lost && len(j.Values.Keys) > 0 {
+	lost := r == outcome.Unclaimed && !rep.succeeded()
+	j.Report.Lost = lost
+	if lost && len(j.Values.Keys) > 0 {
 		j.Report.Key = j.Values.Keys[0]
 	}
 	if rep.err != nil {

@@ -32,7 +32,7 @@ func (j *job) awaitLocks(ctx context.Context, a *object.Attempt) (_ Result, ok b
 	if a.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseWaiting}) == lock.SettleFenced {
 		return j.follow(ctx), false
 	}
-	j.Report.State = a.Record().State
+	j.setState(a.Record().State)
 	result := Reject(problem.GateError(err))
 	// During shutdown, never fall back to forwarding the delivery without a claim. Shutdown
 	// would interrupt the request, and nothing would record that it may have taken effect.

@@ -98,7 +98,7 @@ func (rk Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	if err != nil {
 		j.engine.log.Error("retried message still has no usable key; fix the queue's key rule or discard the dead letter", "queue", r.Name, "digest", rk.Event.Record.Digest.String(), "error", err.Error())
 		placeholder.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnreadable, GiveUp: true})
-		j.Report.State = lock.StateDead
+		j.setState(lock.StateDead)
 		return nil, Result{Outcome: outcome.Held, Err: err}
 	}
 	placeholder.Attempt.Settle(settleAs)

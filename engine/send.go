@@ -122,6 +122,7 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	response, err := r.App.Forward(ctx, req)
 	rep.err = err
 	if err == nil {
+		j.appStatus = response.Status
 		rep.Status = response.Status
 		rep.Header = response.Header
 		rep.declined = r.Declined.Has(rep.Status)

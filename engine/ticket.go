@@ -55,7 +55,9 @@ func (j *job) prepareTable(ctx context.Context, a *lock.Attempt) (failure *reply
 	case err == nil:
 		client.noteTable()
 		rep.close()
-		*j.Report = report // the query's response is not the event's
+		// The query's response is not the event's.
+		j.appStatus = 0
+		*j.Report = report
 		return nil
 	case rep.err == nil:
 		j.withoutOutcome(ctx, &rep, lock.Outcome{}, err) // adds the cause to rep and the report
@@ -187,7 +189,7 @@ func (j *job) readOutcome(ctx context.Context, a *lock.Attempt, rep *reply) (*ag
 
 // senderWaits reports whether a provider is waiting for the response, and will time out.
 func (j *job) senderWaits() bool {
-	return !j.Report.FromInbox && j.Route.Queue == nil && !j.byOperator
+	return !j.FromInbox && j.Route.Queue == nil && !j.byOperator
 }
 
 // The pause between two reads of a running handler's marker doubles within these limits.

@@ -62,7 +62,7 @@ func (dl *deliverer) deliver(ctx context.Context, e *inbox.DueEvent) (engine.Res
 		return postponeIfFitsLater(err)
 	}
 	req.Slot = slot
-	req.Report.FromInbox = true
+	req.FromInbox = true
 
 	result := dl.engine.Deliver(ctx, req)
 	req.Finish(result)
