@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -101,6 +103,23 @@ func TestRelativeNamesStartAtTheCallersWorkingDirectory(t *testing.T) {
 	cmd.Dir = "."
 	_, _, err = Output(cmd, u)
 	must(t, err)
+}
+
+func TestParentOfALinkIsTheParentOfItsTarget(t *testing.T) {
+	dir := testenv.Dir(t)
+	must(t, os.Symlink("/etc/default", dir+"/link"), os.Chmod(dir, 0o755))
+	t.Chdir(dir)
+	u, _ := LookupUser("nobody", "") // only root needs a user
+	for _, parent := range []string{"link/..", dir + "/link/.."} {
+		if _, err := ReadFileAs(t.Context(), parent+"/passwd", u); err != nil {
+			t.Errorf("reading a file in %s: %v", parent, err)
+		}
+		cmd := exec.Command("cat", "passwd")
+		cmd.Dir = parent
+		if _, _, err := Output(cmd, u); err != nil {
+			t.Errorf("running a command in %s: %v", parent, err)
+		}
+	}
 }
 
 func TestRootAndStrangersAreNotUsers(t *testing.T) {
