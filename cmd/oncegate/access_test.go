@@ -197,6 +197,58 @@ func TestCaddyRecipeKeepsTheWebhooksAllowlist(t *testing.T) {
 	}
 }
 
+// A web server that expanded a visitor's text could reveal its variables, or run out of memory on many
+// copies of {http.request.body}.
+func TestRecipesExpandNoPlaceholderFromAVisitor(t *testing.T) {
+	t.Parallel()
+	const (
+		inPath       = "$request_method,%7Bhttp.request.method%7D,%25%7BREQUEST_METHOD%7D"
+		placeholders = inPath + ",{http.request.method},%{REQUEST_METHOD},${request_method}"
+	)
+	var headers strings.Builder
+	for _, name := range []string{"For", "Original-For", "Peer", "Proto", "Host"} {
+		fmt.Fprintf(&headers, "X-Forwarded-%s: %s\r\n", name, placeholders)
+	}
+	app := newViewApp(t)
+	for name, start := range map[string]recipe{
+		"nginx":                     nginxByHand(nginxToPHP("")),
+		"init":                      withInit(nginxToPHP("")),
+		"container":                 inContainer(nginxToPHP("")),
+		"other frameworks":          otherFrameworks(nginxToApp("include proxy_params;")),
+		"Apache":                    apacheByHand(apacheSite{widened: true}),
+		"Caddy":                     caddyByHand(caddySite{php: "trusted_proxies 127.0.0.1"}),
+		"Caddy that rewrites paths": caddyByHand(caddySite{rules: "try_files {path} /index.php"}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := app.newSite(t)
+			s.writeScript("", `<?php unset($_SERVER['REQUEST_METHOD']); print_r($_SERVER);`)
+			_, protected := start(s)
+			s.serve("observe")
+			for _, rest := range []string{"?a=" + placeholders, "?" + placeholders, "/" + inPath, "/%3F" + inPath, "/{http.request.method}"} {
+				client := testenv.Dial(t, protected)
+				fmt.Fprintf(client, "POST /stripe/webhook%s HTTP/1.1\r\nHost: shop.example\r\n%sContent-Length: 0\r\nConnection: close\r\n\r\n", rest, &headers)
+				_, seen := client.ReadResponse(t)
+				client.Close()
+				if strings.Contains(seen, "POST") {
+					t.Errorf("%s: a placeholder was expanded:\n%s", rest, seen)
+				}
+				if rest[0] == '?' && !strings.Contains(seen, "/stripe/webhook"+rest+"\n") {
+					t.Errorf("%s: the app did not receive this query:\n%s", rest, seen)
+				}
+			}
+		})
+	}
+}
+
+// An enforced route would reject a delivery with the field that this site adds.
+func TestCaddyRecipeUndoesARewriteOfTheQuery(t *testing.T) {
+	t.Parallel()
+	s := newViewApp(t).newSite(t)
+	_, protected := caddyByHand(caddySite{rules: "try_files {path} /index.php?{query}&p={path}"})(s)
+	s.serve("enforce")
+	s.view(protected, "enforce", cdn)
+}
+
 // writeScript writes index.php to a folder of the site, such as "/admin", or "" for its root.
 func (s *cdnSite) writeScript(folder, text string) {
 	s.must(os.MkdirAll(s.root+folder, 0o755))
@@ -204,7 +256,7 @@ func (s *cdnSite) writeScript(folder, text string) {
 }
 
 func (s *cdnSite) serve(mode string) {
-	writeFile(s.t, s.gate.file, s.gate.configText(s.upstream, "trusted_proxies: 127.0.0.1\nmode: "+mode))
+	s.configure("trusted_proxies: 127.0.0.1\nmode: " + mode)
 	s.gate.start(s.t)
 }
 

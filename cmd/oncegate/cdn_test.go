@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -207,11 +208,25 @@ type cdnSite struct {
 	dir      string
 	private  string // the address of the site's private copy
 	upstream string
+	webhook  string // the path and query of the route
+	prefix   string // if set, the route has this path_prefix instead
 }
 
 func (app *viewApp) newSite(t *testing.T) *cdnSite {
 	private := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	return &cdnSite{viewApp: app, t: t, gate: newFixture(t), dir: testenv.Dir(t), private: private, upstream: "http://" + private}
+	return &cdnSite{
+		viewApp: app, t: t, gate: newFixture(t), dir: testenv.Dir(t),
+		private: private, upstream: "http://" + private, webhook: "/stripe/webhook",
+	}
+}
+
+// configure writes oncegate's configuration, with more top-level settings.
+func (s *cdnSite) configure(more string) {
+	path := fmt.Sprintf("path: %q", s.webhook)
+	if s.prefix != "" {
+		path = "path_prefix: " + s.prefix
+	}
+	writeFile(s.t, s.gate.file, strings.Replace(s.gate.configText(s.upstream, more), "path: /stripe/webhook", path, 1))
 }
 
 func (s *cdnSite) must(err error) {
@@ -347,7 +362,7 @@ func withInit(site string) recipe {
 			Environ: []string{"STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only"},
 		}
 		s.write(host.Nginx, "http { include conf.d/*.conf; "+serverBlock("80", site)+" }")
-		plan, err := host.Plan(s.t.Context(), setup.Options{Kind: setup.PHP, Dir: s.root, Routes: []string{"stripe=/stripe/webhook"}})
+		plan, err := host.Plan(s.t.Context(), setup.Options{Kind: setup.PHP, Dir: s.root, Routes: []string{"stripe=" + s.webhook}})
 		s.must(err)
 		out := s.t.TempDir()
 		s.must(plan.Export(out))
@@ -361,7 +376,7 @@ func inContainer(site string) recipe {
 	return func(s *cdnSite) (alone, protected string) {
 		c := setup.Container{Nginx: s.dir + "/nginx.conf", Dir: s.dir + "/generated"}
 		s.write(c.Nginx, "http { include "+c.Dir+"/http*.conf; "+serverBlock("80", "include "+c.Dir+"/server*.conf; "+site)+" }")
-		writeFile(s.t, s.gate.file, s.gate.configText(s.upstream, ""))
+		s.configure("")
 		s.must(c.Apply(s.t.Context(), s.gate.config(s.t)))
 		return s.nginx("", site), s.nginx(s.read(c.Dir+"/http.conf"), s.read(c.Dir+"/server.conf")+site)
 	}
@@ -372,12 +387,16 @@ type apacheSite struct {
 	global string
 	rules  string // in the site's virtual host
 	// widened follows the guide's section on queries, which also repeats the rules in the private copy.
-	widened bool
+	widened    bool
+	expression string // if set, replaces the one in the wider rule
+	folder     string // the app's subdirectory
 }
+
+const frontControllerRules = "RewriteEngine On\nRewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule ^ index.php [L]\n"
 
 func apacheByHand(site apacheSite) recipe {
 	return func(s *cdnSite) (alone, protected string) {
-		s.write(s.root+"/.htaccess", "RewriteEngine On\nRewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule ^ index.php [L]\n")
+		s.write(s.root+"/.htaccess", frontControllerRules)
 		start := func(beside, rule string) string {
 			server := testenv.Apache(s.t, func(listen, _ string) string {
 				return fmt.Sprintf("%s%s%s<VirtualHost %s>\n%s\nDocumentRoot %s\n<Directory %[6]s>\nAllowOverride All\n</Directory>\n</VirtualHost>",
@@ -387,10 +406,11 @@ func apacheByHand(site apacheSite) recipe {
 		}
 		private := s.fromGuide("Apache", "/etc/apache2/sites-available/oncegate.conf")
 		file := s.dir + "/oncegate-webhooks.conf"
-		s.write(file, s.fromGuide("Apache", "/etc/apache2/oncegate-webhooks.conf"))
+		s.write(file, strings.Replace(s.fromGuide("Apache", "/etc/apache2/oncegate-webhooks.conf"), "^", "^"+site.folder, 1))
 		if site.widened {
 			private = strings.Replace(private, "</VirtualHost>", s.localize(site.rules)+"\n</VirtualHost>", 1)
-			s.shell("sed" + s.arguments("Webhook URLs with a query", "sed"))
+			const example = "stripe(/|%2f)+webhook"
+			s.shell("sed" + strings.Replace(s.arguments("Webhook URLs with a query", "sed"), example, cmp.Or(site.expression, example), 1))
 		}
 		return start("", ""), start(private, s.read(file))
 	}
