@@ -84,7 +84,7 @@ func (l *loader) urlForms(field string, texts []string, r *Route) []routing.URLF
 		switch {
 		case !strings.HasPrefix(text, "/"):
 			l.errorf(item(field, i), "must be a path with an optional query, such as /stripe/webhook?shop=*")
-		case !r.Pattern.Matches(r.Methods, strings.ReplaceAll(text, "*", "x")):
+		case !r.Pattern.Matches(strings.ReplaceAll(text, "*", "x")):
 			l.warn(item(field, i), "does not match the route, so requests for it are not protected; give it its own route, "+
 				"unless a gateway rewrites it to the route's path")
 		}
@@ -132,14 +132,13 @@ func queryFieldsIn(settings any) (names []string) {
 }
 
 // alsoPage reports whether the route's path also serves a web page to visitors. It does if
-// the route sets also_page, if the pages setting lists the same path and the route has no
-// match conditions, or if a match condition excludes GET.
+// the route sets also_page, or if the pages setting lists the same path and the route has no
+// match conditions.
 func (l *loader) alsoPage(spec routeSpec) bool {
 	for _, page := range l.top.Pages {
 		if spec.Path != nil && spec.Match == nil && value(page.Path) == *spec.Path {
 			return true
 		}
 	}
-	excludesGET := func(m matchSpec) bool { return m.Method != nil && !slices.Contains(m.Method, "GET") }
-	return spec.AlsoPage || slices.ContainsFunc(spec.Match, excludesGET)
+	return spec.AlsoPage
 }

@@ -109,66 +109,25 @@ func safeToPrint(s string) bool {
 func (l *loader) match(field string, specs []matchSpec) (all []routing.Condition) {
 	for i, spec := range specs {
 		at := item(field, i)
-		c := routing.Condition{Query: value(spec.Query), Header: value(spec.Header), Methods: spec.Method, In: spec.In}
-		explicit := 0
-		for _, one := range []bool{spec.Query != nil, spec.Header != nil, spec.Method != nil} {
-			if one {
-				explicit++
-			}
-		}
-		switch {
-		case explicit != 1:
-			l.errorf(at, "must set exactly one of query, header and method")
-		case spec.Query != nil && !queryName(c.Query):
-			l.errorf(at+".query", "must be the name of a query parameter, such as wc-api")
-		case spec.Header != nil && !headerName.MatchString(c.Header):
-			l.errorf(at+".header", "must be a valid header name")
-		case strings.EqualFold(c.Header, "Host"):
-			l.errorf(at+".header", "cannot match Host; use the route's host setting, such as host: shop.example")
-		case strings.EqualFold(c.Header, "Transfer-Encoding"), strings.EqualFold(c.Header, "Trailer"):
-			l.errorf(at+".header", "cannot be matched, because the HTTP server removes this header; remove the condition")
-		case spec.Equals != nil && spec.In != nil:
-			l.errorf(at+".in", "cannot be combined with equals")
-		case spec.Method != nil && spec.Equals != nil, spec.Method != nil && spec.In != nil:
-			l.errorf(at+".method", "cannot be combined with equals or in; list the methods directly, such as {method: [POST, PUT]}")
-		case spec.Method != nil && len(spec.Method) == 0, spec.In != nil && len(spec.In) == 0:
-			l.errorf(at, "has an empty list, so no request would match")
-		}
+		c := routing.Condition{Query: value(spec.Query), In: spec.In}
 		if spec.Equals != nil {
 			c.In = []string{*spec.Equals}
 		}
-		for n, method := range spec.Method {
-			if !methodName.MatchString(method) {
-				l.errorf(item(at+".method", n), "must be an uppercase HTTP method, such as POST")
-			}
+		switch {
+		case !queryName(c.Query):
+			l.errorf(at+".query", "must be the name of a query parameter, such as wc-api")
+		case spec.Equals != nil && spec.In != nil:
+			l.errorf(at+".in", "cannot be combined with equals")
+		case spec.In != nil && len(spec.In) == 0:
+			l.errorf(at, "has an empty list, so no request would match")
+		case slices.Contains(c.In, ""):
+			l.errorf(at, "cannot match an empty value; omit equals to match any value")
+		case routing.Exclusive(all, []routing.Condition{c}):
+			l.errorf(at, "contradicts an earlier condition, and a request must meet all of them; list the alternatives in one condition")
 		}
-		l.checkSatisfiable(at, c, all)
 		all = append(all, c)
 	}
 	return all
-}
-
-// checkSatisfiable records an error if no request can meet both the match condition c and
-// the route's earlier conditions. Such a route would never match, and so would protect
-// nothing.
-func (l *loader) checkSatisfiable(field string, c routing.Condition, earlier []routing.Condition) {
-	invalid := func(v string) bool { return v != strings.TrimSpace(v) || strings.ContainsAny(v, "\r\n\x00") }
-	switch {
-	case c.Query != "" && slices.Contains(c.In, ""):
-		l.errorf(field, "cannot match an empty value; omit equals to match any value")
-	case c.Header != "" && slices.ContainsFunc(c.In, invalid):
-		l.errorf(field, "has a value with a line break or surrounding spaces, so no request would match; remove them")
-	case !l.hasError(field) && routing.Exclusive(earlier, []routing.Condition{c}):
-		l.errorf(field, "contradicts an earlier condition, and a request must meet all of them; list the alternatives in one condition")
-	}
-}
-
-// checkMatchedMethods rejects a method condition that excludes every delivery.
-func (l *loader) checkMatchedMethods(r *Route) {
-	field := "routes." + r.Name + ".match"
-	if !l.hasError(field) && routing.Exclusive(r.Pattern.Match, []routing.Condition{{Methods: r.Methods}}) {
-		l.errorf(field, "matches none of the route's methods (%s); change the condition or set methods", strings.Join(r.Methods, ", "))
-	}
 }
 
 func queryName(s string) bool {
@@ -208,7 +167,6 @@ func (l *loader) checkPaths(routes []*Route) {
 			l.errorf("routes."+r.Name, "shares its URL with %d other routes, which is too many; use another path", maxEndpoints)
 		}
 		at[key] = append(at[key], r)
-		l.checkMatchedMethods(r)
 		l.checkBypasses(r)
 	}
 }
@@ -238,9 +196,6 @@ func (l *loader) checkBypasses(r *Route) {
 	// The conditions from the match setting follow those from the path's query.
 	written := r.Pattern.Match[len(r.Pattern.Match)-len(l.top.Routes[r.Name].Match):]
 	for i, c := range written {
-		if c.Header != "" {
-			l.warn(item(field+".match", i), "requests without this header bypass verification; remove the condition if the app would still run the handler for them")
-		}
 		if c.Query != "" && !strings.Contains(r.Path, ".php") && !routing.MaySelectHandler(r.Path, c.Query) {
 			l.warn(item(field+".match", i), "requests without this query field bypass verification; if the app would still run the handler "+
 				"for them, move the query to the path, such as path: /stripe/webhook?version=2")

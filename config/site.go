@@ -95,9 +95,4 @@ func (c *Config) AsPublic(d *delivery.Delivery, r *Route) {
 	if !r.Pattern.ServesHost(d.Host) {
 		d.Host = r.Pattern.Hosts[0]
 	}
-	for name, value := range r.Pattern.Header() {
-		if d.Header.Get(name) == "" {
-			d.Header.Set(name, value)
-		}
-	}
 }

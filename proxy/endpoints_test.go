@@ -113,7 +113,7 @@ func TestEndpointsRejectWhatNoneOfThemVerifies(t *testing.T) {
 			f.expect(f.signedWith("forged", query), 401, "unverified")
 			f.expect(f.visit("/stripe/webhook"+query), 405, "malformed")
 			forged := "Stripe-Signature: " + stripeSignature("forged", "{}", now())
-			for _, variant := range f.engine.Table().All[1].Pattern.Variants([]string{"POST"}) {
+			for _, variant := range f.engine.Table().All[1].Pattern.Variants() {
 				if variant.Matched {
 					f.raw("{}", "POST "+variant.Target+" HTTP/1.1", "Host: h", jsonLine, forged)
 					f.raw("{}", "POST /page HTTP/1.1", "Host: h", jsonLine, "X-Original-URL: "+variant.Target)

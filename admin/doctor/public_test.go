@@ -57,7 +57,6 @@ func TestPublic(t *testing.T) {
 		"a route of one letter":         {other + "/é}\n", "-", map[string]Verdict{"/%C3%A9": OK}},
 		"a route that is hidden":        {other + "/.well-known}\n", "-", map[string]Verdict{"/.well-known": OK}},
 		"unverified route":              {"  own: {path: /own, verify: none, key: {json: /id}}\n", "-", map[string]Verdict{"/own": OK}},
-		"unverified POST-only route":    {"  own: {path: /own, verify: none, key: {json: /id}, match: {method: [POST]}}\n", "-", map[string]Verdict{"own": Skipped}},
 		"app redirects":                 {other + "/script}\n", "/app.php", map[string]Verdict{"/app.php/script": Warning}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -118,7 +118,7 @@ func (f framework) try(t *testing.T, addr string) (tried int, reached []string) 
 	var oncegate routing.Table[bool]
 	oncegate.Add(f.pattern, true)
 	forms := slices.Clone(f.extraTargets)
-	for _, v := range f.pattern.Variants([]string{"POST"}) {
+	for _, v := range f.pattern.Variants() {
 		forms = append(forms, v.Target)
 	}
 	if f.pattern.Path == "/stripe/webhook" {

@@ -109,16 +109,16 @@ type Prober struct {
 	Route     *config.Route
 }
 
-// methods returns the methods to probe with, best first. On an unverified route the app may
+// method returns the method to probe with. On an unverified route the app may
 // treat any POST as an event, so a probe that might bypass oncegate must not be a POST.
-func (p Prober) methods() []string {
+func (p Prober) method() string {
 	switch {
 	case p.acceptsUnsigned():
-		return append([]string{http.MethodOptions}, p.Route.Methods...)
+		return http.MethodOptions
 	case slices.Contains(p.Route.Methods, http.MethodPost):
-		return append([]string{http.MethodPost}, p.Route.Methods...)
+		return http.MethodPost
 	}
-	return p.Route.Methods
+	return p.Route.Methods[0]
 }
 
 // acceptsUnsigned reports whether the app may act on an unsigned request. That is unknown for a
@@ -129,7 +129,7 @@ func (p Prober) acceptsUnsigned() bool { return !p.Route.RequiresSignature() || 
 // does not check whether the path exists in the app, so even an ordinary 404 is reported as
 // [Other].
 func (p Prober) Send(ctx context.Context, origin *url.URL, target string) Reply {
-	return p.send(ctx, p.Route.Pattern.Method(p.methods()), origin, target)
+	return p.send(ctx, p.method(), origin, target)
 }
 
 func (p Prober) send(ctx context.Context, method string, origin *url.URL, target string) Reply {
@@ -139,9 +139,6 @@ func (p Prober) send(ctx context.Context, method string, origin *url.URL, target
 		return Reply{By: None, Err: errors.Unwrap(err)}
 	}
 	req.Host = p.Route.Origin(origin).Host
-	for name, value := range p.Route.Pattern.Header() {
-		req.Header.Set(name, value)
-	}
 	req.Header.Set(header, nonce)
 	req.Header.Set("User-Agent", userAgent)
 	placeholders := p.addPlaceholders(req.Header)

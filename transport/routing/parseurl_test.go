@@ -37,7 +37,7 @@ func TestOnlyFieldsThatSelectTheHandlerAreConditions(t *testing.T) {
 		}
 		own := p.URLForm()
 		for _, url := range []string{target, p.Target()} {
-			if !p.Matches([]string{"POST"}, url) {
+			if !p.Matches(url) {
 				t.Errorf("%s does not match %s", target, url)
 			}
 			if !own.Accepts(url, nil) {
@@ -64,7 +64,7 @@ func TestFrontControllerInAFolderAcceptsOnlyItsOwnURLs(t *testing.T) {
 		"/shop/index.php?pay-listener=acme": true, "/shop/?pay-listener=acme": true,
 		"/?pay-listener=acme": false, "/shopping/?pay-listener=acme": false, "/shop/cart?pay-listener=acme": false,
 	} {
-		if !p.Matches([]string{"POST"}, target) {
+		if !p.Matches(target) {
 			t.Errorf("%s does not match", target)
 		}
 		if got := slices.ContainsFunc(forms, func(f URLForm) bool { return f.Accepts(target, nil) }); got != want {

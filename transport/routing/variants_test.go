@@ -13,10 +13,10 @@ func TestVariantsMatchPattern(t *testing.T) {
 	for _, p := range []Pattern{
 		{Path: "/"}, {Path: "/stripe/webhook"}, {Path: "/h"}, {Path: "/hook.php"}, {Path: "/hooks/acme/index.php"}, {Path: "/caf\u00e9/h"}, {Path: "/a b"}, {Path: "/a;b"}, {Path: "/.well-known/x"}, {Path: "/hooks/\u00e9"},
 		{Path: "/Stripe/w", IgnoreCase: true}, {Path: "/hooks/", Prefix: true}, {Path: "/hooks", Prefix: true, IgnoreCase: true}, {Path: "/", Prefix: true}, {Path: "/", Match: wc}, {Path: "/pay", Match: wc},
-		{Path: "/wc-api/WC_Gateway_Paypal"}, {Path: "/wp-json/acme/v1/hook"}, {Path: "/module/paypal/webhook"}, {Path: "/actions/pay/hook"}, {Path: "/m", Match: []Condition{{Methods: []string{"PUT"}}, {Header: "X-Topic", In: []string{"a"}}}},
+		{Path: "/wc-api/WC_Gateway_Paypal"}, {Path: "/wp-json/acme/v1/hook"}, {Path: "/module/paypal/webhook"}, {Path: "/actions/pay/hook"},
 	} {
 		matched, near := []string{p.Target()}, []string(nil)
-		for _, v := range p.Variants([]string{"POST", "PUT"}) {
+		for _, v := range p.Variants() {
 			switch {
 			case v.Matched:
 				matched = append(matched, v.Target)
@@ -34,19 +34,11 @@ func TestVariantsMatchPattern(t *testing.T) {
 	}
 }
 
-func requestFor(p *Pattern, target string) Request {
-	r := Request{Method: p.Method([]string{"POST", "PUT"}), Target: target, Header: http.Header{}}
-	for name, value := range p.Header() {
-		r.Header.Set(name, value)
-	}
-	return r
-}
-
 func checkVariants(t *testing.T, p Pattern, variant []string, matched bool) {
 	t.Helper()
 	table := tableOf(p)
 	for _, target := range variant {
-		if _, ok := table.Find(requestFor(&p, target)); ok != matched {
+		if _, ok := table.Find(Request{Method: http.MethodPost, Target: target}); ok != matched {
 			t.Errorf("%s matches %s = %v", target, p.Path, ok)
 		}
 		raw, _, _ := strings.Cut(target, "?")
@@ -73,12 +65,12 @@ func FuzzVariants(f *testing.F) {
 		if query != "" {
 			p.Match = []Condition{{Query: query}}
 		}
-		for _, v := range append(p.Variants([]string{"POST"}), Variant{Target: p.Target()}) {
+		for _, v := range append(p.Variants(), Variant{Target: p.Target()}) {
 			if !strings.HasPrefix(v.Target, "/") {
 				t.Errorf("variant = %q, want a leading slash", v.Target)
 			}
 		}
-		if _, ok := tableOf(p).Find(requestFor(&p, p.Target())); !ok && query == "" {
+		if _, ok := tableOf(p).Find(Request{Method: http.MethodPost, Target: p.Target()}); !ok && query == "" {
 			t.Errorf("%q does not match %q", p.Target(), path)
 		}
 	})
