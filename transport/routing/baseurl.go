@@ -34,7 +34,8 @@ func (t *Table[R]) findWithoutBase(l *lookup, p string, end int) (found *entry[R
 			p = strings.ToLower(p)
 			after = strings.ToLower(after)
 		}
-		fits := strings.HasSuffix(routePath, rest) && strings.HasSuffix(folder+rest, routePath)
+		// Caddy ignores case when it chooses the app's directory.
+		fits := strings.HasSuffix(routePath, rest) && foldSuffix(folder+rest, routePath)
 		if !fits {
 			fits = strings.HasSuffix(after, routePath[1:]) && strings.HasSuffix(p, routePath[1:])
 		}
@@ -52,7 +53,7 @@ func (t *Table[R]) findWithoutBase(l *lookup, p string, end int) (found *entry[R
 // rest.
 func straddles(prefix, folder, rest string) bool {
 	for i := 1; i < len(prefix)-1; i++ {
-		if prefix[i] == '/' && strings.HasSuffix(folder, prefix[:i]) && matchesPrefix(rest, prefix[i:]) {
+		if prefix[i] == '/' && foldSuffix(folder, prefix[:i]) && matchesPrefix(rest, prefix[i:]) {
 			return true
 		}
 	}

@@ -26,6 +26,15 @@ func symfonyPath(p string) string {
 	return unescapeOnce("/" + strings.TrimPrefix(p, "/"))
 }
 
+func TestDirectoryBeforeTheScriptMatchesInAnyCase(t *testing.T) {
+	const target = "/Shop/index.php/hooks/a"
+	for _, p := range []Pattern{{Path: "/shop/hooks/a"}, {Path: "/shop/hooks/", Prefix: true}} {
+		if !p.Matches(target) {
+			t.Errorf("%s does not match %s", target, p.Path)
+		}
+	}
+}
+
 // eachPath calls f for every path formed by appending up to n pieces to p.
 func eachPath(p string, n int, f func(string)) {
 	if p != "" {
