@@ -197,8 +197,7 @@ func TestCaddyRecipeKeepsTheWebhooksAllowlist(t *testing.T) {
 	}
 }
 
-// A web server that expanded a visitor's text could reveal its variables, or run out of memory on many
-// copies of {http.request.body}.
+// A web server that expanded a visitor's text could reveal its variables.
 func TestRecipesExpandNoPlaceholderFromAVisitor(t *testing.T) {
 	t.Parallel()
 	const (
@@ -240,13 +239,31 @@ func TestRecipesExpandNoPlaceholderFromAVisitor(t *testing.T) {
 	}
 }
 
-// An enforced route would reject a delivery with the field that this site adds.
-func TestCaddyRecipeUndoesARewriteOfTheQuery(t *testing.T) {
+// Caddy can also expand a query and then discard the result, which only its memory shows.
+func TestCaddyRecipeCopiesNoBodyIntoTheQuery(t *testing.T) {
 	t.Parallel()
+	const copies, size = 60, 1 << 20
 	s := newViewApp(t).newSite(t)
-	_, protected := caddyByHand(caddySite{rules: "try_files {path} /index.php?{query}&p={path}"})(s)
-	s.serve("enforce")
-	s.view(protected, "enforce", cdn)
+	_, protected := caddyByHand(caddySite{rules: "metrics /metrics"})(s)
+	s.serve("observe")
+	allocated := func() (bytes float64) {
+		_, value, _ := strings.Cut(s.request(protected, "GET /metrics").body, "\ngo_memstats_alloc_bytes_total ")
+		_, err := fmt.Sscan(value, &bytes)
+		s.must(err)
+		return bytes
+	}
+
+	before := allocated()
+	client := testenv.Dial(t, protected)
+	defer client.Close()
+	fmt.Fprintf(client, "POST /stripe/webhook?%s HTTP/1.1\r\nHost: shop.example\r\nContent-Length: %d\r\n\r\n%s",
+		strings.Repeat("a={http.request.body}&", copies), size, strings.Repeat("x", size))
+	if response, _ := client.ReadResponse(t); response.Header.Get("Oncegate-Result") == "" {
+		t.Errorf("control failed: the request got status %d, and did not pass through oncegate", response.StatusCode)
+	}
+	if got := allocated() - before; got > copies*size/2 {
+		t.Errorf("Caddy allocated %.0f MiB for a body of 1 MiB", got/size)
+	}
 }
 
 // writeScript writes index.php to a folder of the site, such as "/admin", or "" for its root.
