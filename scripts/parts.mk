@@ -65,6 +65,9 @@ test/%:
 # "make long SUITE=sdks" runs the rest.
 test/e2e/oracle: SAMPLE = -run '^TestTokens$$|^TestNodeSDKs/^(github|shopify|paddle|adyen)$$'
 
+# The URL sweep and e2e/vps cover these URLs. "make long SUITE=whole" tries them on current Laravel.
+test/e2e/urls: SAMPLE = -skip '^TestURLVariants'
+
 # CI also runs this sample of the tests on current PHP and Laravel. It is not part of "make test-all",
 # because Debian's testing suite cannot be pinned to a version.
 LARAVEL_SAMPLE := Test(Laravel.*|Once|Agent|PHPUnit|EffectDetection|WhatCountsAsAChange|TrackedHandlerNeverRepeatsAChange|InterruptedWebhookTakesEffectOnce|Competing.*|Tra.*JobOutcomes)

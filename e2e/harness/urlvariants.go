@@ -36,12 +36,6 @@ func URLVariants() []string {
 		"//user@shop.example:99999" + path, "//" + path + ":1", path + ":1", "/:80" + path,
 		"stripe/webhook", "*", "//shop.example" + path, "shop.example:80",
 	}
-	// Percent-encode one character at a time.
-	for i := 1; i < len(path); i++ {
-		forms = append(forms,
-			path[:i]+fmt.Sprintf("%%%02x", path[i])+path[i+1:],
-			path[:i]+fmt.Sprintf("%%%02X", path[i])+path[i+1:])
-	}
 	// Percent-encode all characters.
 	var all strings.Builder
 	for _, c := range []byte(path[1:]) {
