@@ -74,6 +74,14 @@ func (s *Store) OnConnect(notify func()) {
 	}
 }
 
+// Reconnect implements lock.Reconnector. It does nothing if the Backend does not implement
+// that interface.
+func (s *Store) Reconnect(ctx context.Context) {
+	if r, ok := s.Backend.(lock.Reconnector); ok {
+		r.Reconnect(ctx)
+	}
+}
+
 // SealRecord encrypts the record's request, response and private data, unless they are
 // already encrypted.
 func (k *Keyring) SealRecord(record *lock.Record) (err error) {

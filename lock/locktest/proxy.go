@@ -2,7 +2,9 @@ package locktest
 
 import (
 	"io"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,7 +16,7 @@ type Proxy struct {
 	// Addr is the proxy's listening address.
 	Addr string
 
-	server   string
+	server   atomic.Pointer[string]
 	listener net.Listener
 	lose     atomic.Int32
 	lost     atomic.Int32
@@ -34,10 +36,21 @@ func NewProxy(t testing.TB, addr string) *Proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Proxy{Addr: l.Addr().String(), server: addr, listener: l, conns: map[net.Conn]bool{}}
+	p := &Proxy{Addr: l.Addr().String(), listener: l, conns: map[net.Conn]bool{}}
+	p.PointAt(addr)
 	p.running.Go(p.accept)
 	t.Cleanup(p.close)
 	return p
+}
+
+// PointAt sends new connections to addr. Open connections keep their server, as after a change in DNS.
+func (p *Proxy) PointAt(addr string) { p.server.Store(&addr) }
+
+// sockets returns both ends of each open connection.
+func (p *Proxy) sockets() []net.Conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Collect(maps.Keys(p.conns))
 }
 
 // Lose drops the next n replies and closes their connections.
@@ -101,7 +114,7 @@ func (p *Proxy) accept() {
 		if err != nil {
 			return
 		}
-		server, err := net.Dial("tcp", p.server)
+		server, err := net.Dial("tcp", *p.server.Load())
 		if err != nil {
 			client.Close()
 			continue

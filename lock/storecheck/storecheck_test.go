@@ -158,7 +158,7 @@ func TestLocalStore(t *testing.T) {
 
 func TestWeakErrorSaysWhatToDo(t *testing.T) {
 	_, err := Open(t.Context(), &backend{check: weak("eviction", "fsync")}, Options{Log: quiet()})
-	want := "the store's settings could cause data loss; " +
+	want := "the store's settings are unsafe; " +
 		"eviction: change eviction; fsync: change fsync; " +
 		"if the store is safe anyway, add store.accept_risks: [eviction, fsync] or ONCEGATE_STORE_ACCEPT_RISKS=eviction,fsync"
 	if err == nil || err.Error() != want {
@@ -273,10 +273,10 @@ func TestBecomesUnusable(t *testing.T) {
 		}
 		changesTo(usable, checkInterval, true)
 		changesTo(weak("eviction"), checkInterval, false)
-		changesTo(out, recheckLimit, false) // an outage does not clear the failed check
-		changesTo(usable, recheckLimit, true)
+		changesTo(out, 2*maxPause, false) // an outage does not clear the failed check
+		changesTo(usable, 2*maxPause, true)
 		changesTo(out, checkInterval, true)
-		changesTo(weak("eviction"), recheckLimit, false) // failover to an unsafe server
+		changesTo(weak("eviction"), 2*maxPause, false) // failover to an unsafe server
 		if _, err := s.Apply(t.Context(), []lock.Change{begin}); err != nil || len(b.wrote) != 1 {
 			t.Errorf("Apply of only a begin returned %v; the backend has %d writes, want 1", err, len(b.wrote))
 		}

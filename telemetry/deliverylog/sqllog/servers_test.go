@@ -152,3 +152,18 @@ func TestLogSkipsAStandbyInItsURL(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestLogLeavesAReadOnlySession(t *testing.T) {
+	server := servers.Postgres(t)
+	database := server.Database(t)
+	server.Exec(t, "postgres", "ALTER DATABASE "+database+" SET default_transaction_read_only = on")
+	s := must(t)(sqllog.Postgres(server.URL(database), "", sqllog.Options{}))
+	entries := []deliverylog.Entry{entry(1, "evt_1", time.Now())}
+	if err := s.Write(t.Context(), entries); err == nil {
+		t.Fatal("a read-only database accepted a write")
+	}
+	server.Exec(t, "postgres", "ALTER DATABASE "+database+" RESET default_transaction_read_only")
+	if err := s.Write(t.Context(), entries); err != nil {
+		t.Errorf("after the fix: %v", err)
+	}
+}
