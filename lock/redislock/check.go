@@ -22,7 +22,7 @@ import (
 func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	var mu sync.Mutex // guards found, because cluster nodes are checked concurrently
 	var found []lock.Weakness
-	err := s.reading(ctx, "check", func() error {
+	err := s.reading(ctx, "check", func(client redis.UniversalClient) error {
 		found = nil
 		node := func(ctx context.Context, c *redis.Client) error {
 			info, err := readServerInfo(ctx, c)
@@ -43,7 +43,7 @@ func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 			}
 			return nil
 		}
-		return s.eachPrimary(ctx, node)
+		return eachPrimary(ctx, client, node)
 	})
 	if err != nil {
 		return nil, err
@@ -127,8 +127,8 @@ func (info serverInfo) weaknesses(server string) (found []lock.Weakness) {
 
 // Now returns the server's time. The claim protocol does not use it.
 func (s *Store) Now(ctx context.Context) (now time.Time, err error) {
-	err = s.reading(ctx, "get server time", func() (err error) {
-		now, err = s.client.Time(ctx).Result()
+	err = s.reading(ctx, "get server time", func(client redis.UniversalClient) (err error) {
+		now, err = client.Time(ctx).Result()
 		return err
 	})
 	return now, err

@@ -2,6 +2,7 @@ package redislock
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
@@ -46,7 +47,7 @@ func (s *Store) pages(ctx context.Context, namespace string, each func([]string)
 	node := func(ctx context.Context, c *redis.Client) error {
 		for cursor := uint64(0); ; {
 			var page []string
-			err := s.reading(ctx, "count", func() (err error) {
+			err := s.reading(ctx, "count", func(redis.UniversalClient) (err error) {
 				page, cursor, err = c.Scan(ctx, cursor, s.pattern(namespace), perScan).Result()
 				return err
 			})
@@ -61,16 +62,12 @@ func (s *Store) pages(ctx context.Context, namespace string, each func([]string)
 			}
 		}
 	}
-	switch c := s.client.(type) {
-	case *redis.ClusterClient:
-		if err := c.ForEachMaster(ctx, node); err != nil {
-			return wrapError("count", err)
-		}
-		return nil
-	case *redis.Client:
-		return node(ctx, c)
+	// A cursor is valid only on its server, so every page comes from the same client.
+	err := s.withClient(func(client redis.UniversalClient) error { return eachPrimary(ctx, client, node) })
+	if err == nil || errors.Is(err, lock.ErrUnavailable) || errors.Is(err, lock.ErrUnusable) {
+		return err
 	}
-	return wrapError("count", errBadReply)
+	return wrapError("count", err) // the cluster's nodes could not be listed
 }
 
 // countStates adds the records with the given keys to counts.
@@ -80,8 +77,8 @@ func (s *Store) countStates(ctx context.Context, keys []lock.Key, counts *lock.C
 		texts[i] = s.key(&keys[i])
 	}
 	var states []int
-	err := s.reading(ctx, "count", func() (err error) {
-		states, err = s.states(ctx, texts)
+	err := s.reading(ctx, "count", func(client redis.UniversalClient) (err error) {
+		states, err = readStates(ctx, client, texts)
 		return err
 	})
 	if err != nil {
@@ -98,13 +95,13 @@ func (s *Store) countStates(ctx context.Context, keys []lock.Key, counts *lock.C
 // stateMissing means that a record no longer exists.
 const stateMissing = -1
 
-// states returns the state of the record at each Redis key. A value in an unknown format is
+// readStates returns the state of the record at each Redis key. A value in an unknown format is
 // reported as StateNewer.
-func (s *Store) states(ctx context.Context, keys []string) ([]int, error) {
+func readStates(ctx context.Context, client redis.UniversalClient, keys []string) ([]int, error) {
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	p := s.client.Pipeline()
+	p := client.Pipeline()
 	requested := make([]*redis.StringCmd, len(keys))
 	for i, k := range keys {
 		requested[i] = p.GetRange(ctx, k, 0, int64(atState))

@@ -62,60 +62,62 @@ func parseReply(value any) (now int64, reply []string, ok bool) {
 // write sends the script calls in one pipeline, and retries once if the connection is lost.
 // op names the operation in errors.
 func (s *Store) write(ctx context.Context, op string, of script, calls []scriptCall) error {
-	return s.call(ctx, op, func() error {
-		r, err := s.requiredReplication(ctx)
+	return s.call(ctx, op, func(client redis.UniversalClient) error {
+		r, err := s.requiredReplication(ctx, client)
 		if err != nil {
 			return err
 		}
-		return s.pipe(ctx, of, calls, r)
+		return s.pipe(ctx, client, of, calls, r)
 	})
 }
 
 // read is like write, but does not use the connections that are reserved for writes.
 func (s *Store) read(ctx context.Context, op string, of script, calls []scriptCall) error {
-	return s.reading(ctx, op, func() error { return s.pipe(ctx, of, calls, replication{}) })
+	return s.reading(ctx, op, func(client redis.UniversalClient) error { return s.pipe(ctx, client, of, calls, replication{}) })
 }
 
 // reading calls f, subject to the limit on concurrent reads.
-func (s *Store) reading(ctx context.Context, op string, f func() error) error {
-	return s.calls.Read(ctx, op, once(f))
+func (s *Store) reading(ctx context.Context, op string, f func(redis.UniversalClient) error) error {
+	return s.calls.Read(ctx, op, s.once(f))
 }
 
-func (s *Store) call(ctx context.Context, op string, f func() error) error {
-	return s.calls.Write(ctx, op, once(f))
+func (s *Store) call(ctx context.Context, op string, f func(redis.UniversalClient) error) error {
+	return s.calls.Write(ctx, op, s.once(f))
 }
 
-func once(f func() error) func() (bool, error) {
+func (s *Store) once(f func(redis.UniversalClient) error) func() (bool, error) {
 	return func() (bool, error) {
-		err := f()
+		err := s.withClient(f)
 		return err != nil && isConnectionLost(err), err
 	}
 }
 
 // pipe sends the calls with EVALSHA. If the server does not have the script, for example
 // after a failover, the calls had no effect and are resent with EVAL.
-func (s *Store) pipe(ctx context.Context, of script, calls []scriptCall, r replication) error {
-	unknown, err := s.pipeAs(ctx, calls, r, func(p redis.Pipeliner, c *scriptCall) *redis.Cmd {
+func (s *Store) pipe(ctx context.Context, client redis.UniversalClient, of script, calls []scriptCall, r replication) error {
+	unknown, err := s.pipeAs(ctx, client, calls, r, func(p redis.Pipeliner, c *scriptCall) *redis.Cmd {
 		return p.Do(ctx, c.command("evalsha", of.sum)...)
 	})
 	if err != nil || len(unknown) == 0 {
 		return err
 	}
-	_, err = s.pipeAs(ctx, unknown, r, func(p redis.Pipeliner, c *scriptCall) *redis.Cmd {
+	_, err = s.pipeAs(ctx, client, unknown, r, func(p redis.Pipeliner, c *scriptCall) *redis.Cmd {
 		return p.Do(ctx, c.command("eval", of.text)...)
 	})
 	return err
 }
 
-func (s *Store) pipeAs(ctx context.Context, calls []scriptCall, r replication, queue func(redis.Pipeliner, *scriptCall) *redis.Cmd) (unknown []scriptCall, err error) {
-	groups, err := s.byNode(ctx, calls, r)
+func (s *Store) pipeAs(
+	ctx context.Context, client redis.UniversalClient, calls []scriptCall, r replication, queue func(redis.Pipeliner, *scriptCall) *redis.Cmd,
+) (unknown []scriptCall, err error) {
+	groups, err := byNode(ctx, client, calls, r)
 	if err != nil {
 		return nil, err
 	}
-	for client, group := range groups {
-		more, err := s.pipeTo(ctx, client, group, r, queue)
+	for node, group := range groups {
+		more, err := s.pipeTo(ctx, node, group, r, queue)
 		if err != nil {
-			s.reloadSlots(ctx)
+			reloadSlots(ctx, client)
 			return nil, err
 		}
 		unknown = append(unknown, more...)
@@ -168,8 +170,8 @@ func (s *Store) pipeTo(
 }
 
 // eachPrimary calls f for the server, or concurrently for every primary of a cluster.
-func (s *Store) eachPrimary(ctx context.Context, f func(context.Context, *redis.Client) error) error {
-	switch c := s.client.(type) {
+func eachPrimary(ctx context.Context, client redis.UniversalClient, f func(context.Context, *redis.Client) error) error {
+	switch c := client.(type) {
 	case *redis.ClusterClient:
 		return c.ForEachMaster(ctx, f)
 	case *redis.Client:

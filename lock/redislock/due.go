@@ -67,8 +67,8 @@ func inShards[C any](ctx context.Context, s *Store, op, namespace string, send f
 	if err != nil {
 		return nil, err
 	}
-	err = s.reading(ctx, op, func() error {
-		p := s.client.Pipeline()
+	err = s.reading(ctx, op, func(client redis.UniversalClient) error {
+		p := client.Pipeline()
 		commands = nil
 		for _, at := range shards {
 			commands = append(commands, send(p, at))

@@ -47,12 +47,38 @@ func TestIndexesEmpty(t *testing.T) {
 	})
 }
 
-// Some services put a cluster behind a single address. Scripts are then limited to one slot.
-func TestClusterBehindOneAddress(t *testing.T) {
-	node := testenv.Redis(t, "cluster-enabled yes", fmt.Sprint("cluster-port ", testenv.Port(t)))
+// Some services charge for each command.
+func TestSingleServerReadsOneIndex(t *testing.T) {
+	server := testenv.Redis(t)
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
+	for _, state := range []lock.State{lock.StateRunning, lock.StateUnknown, lock.StateReleased} {
+		if _, err := s.List(t.Context(), lock.Filter{Namespace: "shop", State: state}, lock.Cursor{}, 10); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := s.Purge(t.Context(), "shop", 10); err != nil {
+		t.Fatal(err)
+	}
+	stats := raw(t, server.Addr).Info(t.Context(), "commandstats").Val()
+	for _, command := range []string{"smembers", "zrangebyscore", "zrange", "zremrangebyscore"} {
+		if !strings.Contains(stats, "cmdstat_"+command+":calls=1,") {
+			t.Errorf("want one call of %s, got:\n%s", command, stats)
+		}
+	}
+}
+
+// clusterOfOne starts a cluster whose only node serves every slot.
+func clusterOfOne(t *testing.T) *testenv.RedisServer {
+	node := testenv.Redis(t, "cluster-enabled yes", "cluster-announce-ip 127.0.0.1", fmt.Sprint("cluster-port ", testenv.Port(t)))
 	admin := raw(t, node.Addr)
 	do(t, admin, "CLUSTER", "ADDSLOTSRANGE", 0, 16383)
 	testenv.Eventually(t, "the cluster is up", func() bool { return strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
+	return node
+}
+
+// Some services put a cluster behind a single address. Scripts are then limited to one slot.
+func TestClusterBehindOneAddress(t *testing.T) {
+	node := clusterOfOne(t)
 	s := openWithCleanup(t, redislock.Options{URL: node.URL})
 	locktest.FillRoutine(t, s)
 	locktest.Routine(t, s)

@@ -27,7 +27,7 @@ const (
 
 // requiredReplication returns the confirmation that writes must wait for. It checks once
 // whether the server supports WAITAOF, and assumes not if COMMAND INFO is rejected.
-func (s *Store) requiredReplication(ctx context.Context) (replication, error) {
+func (s *Store) requiredReplication(ctx context.Context, client redis.UniversalClient) (replication, error) {
 	r := replication{replicas: s.options.Replicas}
 	if r.replicas == 0 {
 		return r, nil
@@ -35,7 +35,7 @@ func (s *Store) requiredReplication(ctx context.Context) (replication, error) {
 	known := s.waitAOF.Load()
 	if known == waitAOFUnknown {
 		known = waitAOFUnsupported
-		about, err := s.client.Do(ctx, "COMMAND", "INFO", "WAITAOF").Slice()
+		about, err := client.Do(ctx, "COMMAND", "INFO", "WAITAOF").Slice()
 		if _, rejected := errors.AsType[redis.Error](err); err != nil && !rejected {
 			return r, err
 		}
@@ -85,10 +85,10 @@ func (s *Store) checkReplicated(reply *redis.Cmd, r replication) (err error) {
 // byNode groups calls by the client that should send them. A cluster client normally routes
 // commands itself. But WAIT must use the same connection as the write, so calls that wait
 // for replicas are sent directly to each node.
-func (s *Store) byNode(ctx context.Context, calls []scriptCall, r replication) (map[redis.Cmdable][]scriptCall, error) {
-	cluster, is := s.client.(*redis.ClusterClient)
+func byNode(ctx context.Context, client redis.UniversalClient, calls []scriptCall, r replication) (map[redis.Cmdable][]scriptCall, error) {
+	cluster, is := client.(*redis.ClusterClient)
 	if !is || r.replicas == 0 {
-		return map[redis.Cmdable][]scriptCall{s.client: calls}, nil
+		return map[redis.Cmdable][]scriptCall{client: calls}, nil
 	}
 	groups := map[redis.Cmdable][]scriptCall{}
 	for _, c := range calls {
@@ -104,8 +104,8 @@ func (s *Store) byNode(ctx context.Context, calls []scriptCall, r replication) (
 // reloadSlots makes a cluster client look up again which node serves each slot. Writes that
 // wait for Redis replicas go directly to a node (see byNode), so the cluster client does not
 // see their errors and would take minutes to notice a failover.
-func (s *Store) reloadSlots(ctx context.Context) {
-	if cluster, is := s.client.(*redis.ClusterClient); is {
+func reloadSlots(ctx context.Context, client redis.UniversalClient) {
+	if cluster, is := client.(*redis.ClusterClient); is {
 		cluster.ReloadState(ctx)
 	}
 }

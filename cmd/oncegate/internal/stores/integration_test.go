@@ -4,10 +4,13 @@ package stores
 
 import (
 	"fmt"
+	"log/slog"
 	"testing"
 
 	"oncegate/config"
 	"oncegate/internal/testenv"
+	"oncegate/lock/locktest"
+	"oncegate/lock/storecheck"
 )
 
 func TestStoreConnectsWithTheAppsURL(t *testing.T) {
@@ -39,4 +42,26 @@ func TestStoreConnectsWithTheAppsURL(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRefusedEncryptedStoreFollowsItsAddress(t *testing.T) {
+	address := locktest.NewProxy(t, testenv.Redis(t, "replicaof 127.0.0.1 1").Addr)
+	backend, err := Open(&config.Config{
+		Store:          config.Store{Kind: "redis", URL: "redis://" + address.Addr},
+		EncryptionKeys: []config.EncryptionKey{{ID: "k1"}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	store, err := storecheck.Open(t.Context(), backend, storecheck.Options{KeepTrying: true, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	if store.Usable() {
+		t.Fatal("a replica passed the check")
+	}
+	address.PointAt(testenv.Redis(t).Addr)
+	testenv.Eventually(t, "the store is usable", store.Usable)
+	locktest.MustApply(t, store, locktest.Begin("e"))
 }

@@ -1,0 +1,69 @@
+//go:build integration
+
+package redislock_test
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock/locktest"
+	"oncegate/lock/redislock"
+)
+
+func TestReconnect(t *testing.T) {
+	proxy := locktest.NewProxy(t, testenv.Redis(t).Addr)
+	locktest.Reconnect(t, openWithCleanup(t, redislock.Options{URL: "redis://" + proxy.Addr}), proxy)
+}
+
+func TestReconnectWithSentinelAndCluster(t *testing.T) {
+	// Each function returns a primary, and the address at which a client can discover it.
+	for url, start := range map[string]func(t *testing.T) (*testenv.RedisServer, string){
+		"redis+sentinel://HOST?master_name=main&client_name=store": func(t *testing.T) (*testenv.RedisServer, string) {
+			server := testenv.Redis(t)
+			host, port, _ := net.SplitHostPort(server.Addr)
+			at := fmt.Sprint("127.0.0.1:", testenv.Port(t))
+			sentinel(t, at, host, port)
+			return server, at
+		},
+		"redis+cluster://HOST?client_name=store": func(t *testing.T) (*testenv.RedisServer, string) {
+			node := clusterOfOne(t)
+			return node, node.Addr
+		},
+	} {
+		scheme, _, _ := strings.Cut(url, ":")
+		t.Run(scheme, func(t *testing.T) {
+			server, at := start(t)
+			host, admin := locktest.NewProxy(t, at), raw(t, server.Addr)
+			s := openWithCleanup(t, redislock.Options{URL: strings.Replace(url, "HOST", host.Addr, 1)})
+			locktest.MustApply(t, s, locktest.Begin("before"))
+			before := admin.ClientList(t.Context()).Val()
+			if !strings.Contains(before, "name=store") {
+				t.Fatalf("the store is not among the clients:\n%s", before)
+			}
+
+			s.Reconnect(t.Context())
+			for client := range strings.Lines(before) {
+				if id, _, _ := strings.Cut(client, " fd="); strings.Contains(client, "name=store") {
+					testenv.Eventually(t, id+" is closed", func() bool { return !strings.Contains(admin.ClientList(t.Context()).Val(), id) })
+				}
+			}
+			locktest.MustApply(t, s, locktest.Begin("after"))
+
+			host.PointAt("127.0.0.1:1")
+			s.Reconnect(t.Context())
+			locktest.MustApply(t, s, locktest.Begin("while the URL's host is down"))
+		})
+	}
+}
+
+func TestReconnectKeepsConnectionsToAFullServer(t *testing.T) {
+	server := testenv.Redis(t)
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
+	locktest.MustApply(t, s, locktest.Begin("before"))
+	do(t, raw(t, server.Addr), "CONFIG", "SET", "maxclients", 1)
+	s.Reconnect(t.Context())
+	locktest.MustApply(t, s, locktest.Begin("after"))
+}
