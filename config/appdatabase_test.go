@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -40,6 +41,39 @@ func TestStoreRejectsUnusableLaravelVariables(t *testing.T) {
 		_, err := Load(Options{Env: strings.Fields("ONCEGATE_STORE=laravel ONCEGATE_STATE_DIR=/srv " + variables)}, SectionState, SectionStore)
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got the error %v, want one that names %s", variables, err, want)
+		}
+	}
+}
+
+func TestStoreUsesTLSIfLaravelDoes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("ca.pem", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const present, absent = " MYSQL_ATTR_SSL_CA=ca.pem", " MYSQL_ATTR_SSL_CA=absent.pem"
+	for variables, want := range map[string]string{
+		"DB_HOST=db DB_DATABASE=shop" + present:                    "ssl-ca=ca.pem",
+		"DB_URL=mysql://db/shop" + present:                         "ssl-ca=ca.pem",
+		"DATABASE_URL=mariadb://db/shop" + present:                 "ssl-ca=ca.pem",
+		"DB_URL=mysql://db/shop?ssl-mode=REQUIRED" + present:       "ssl-ca=ca.pem&ssl-mode=REQUIRED",
+		"DB_URL=mysql://db/shop?ssl-ca=own.pem" + present:          "ssl-ca=own.pem",
+		"DB_URL=mysql://db/shop" + absent:                          "tls=true",
+		"DB_URL=mysql://db/shop?tls=false" + absent:                "tls=true",
+		"DB_URL=mysql://db/shop?ssl-mode=PREFERRED" + absent:       "ssl-mode=PREFERRED&tls=true",
+		"DB_URL=mysql://db/shop?ssl-mode=REQUIRED" + absent:        "ssl-mode=REQUIRED",
+		"DB_URL=mysql://db/shop MYSQL_ATTR_SSL_CA=false":           "",
+		"DB_SOCKET=my.sock DB_DATABASE=shop" + present:             "unix_socket=my.sock",
+		"DB_URL=mysql://db/shop DB_SSLMODE=require":                "",
+		"DB_URL=pgsql://db/shop" + present:                         "",
+		"DB_URL=pgsql://db/shop DB_SSLMODE=require":                "sslmode=require",
+		"DB_URL=pgsql://db/shop?port=1 DB_SSLMODE=require":         "port=1&sslmode=require",
+		"DB_URL=pgsql://db/shop?sslmode=require DB_SSLMODE=prefer": "sslmode=require",
+	} {
+		c, err := Load(Options{Env: strings.Fields("ONCEGATE_STORE=laravel ONCEGATE_STATE_DIR=/srv " + variables)}, SectionState, SectionStore)
+		if err != nil {
+			t.Errorf("%s: cannot load the store: %v", variables, err)
+		} else if _, got, _ := strings.Cut(c.Store.URL, "?"); got != want {
+			t.Errorf("%s: got the parameters %q, want %q", variables, got, want)
 		}
 	}
 }
