@@ -282,3 +282,19 @@ func TestWatchDoesNotRepeatForcedReload(t *testing.T) {
 		w.wantNoReload()
 	})
 }
+
+func TestNewPasswordSharesClaims(t *testing.T) {
+	before := &Config{Store: Store{URL: "postgres://gate:old@db/shop"}}
+	for url, want := range map[string]bool{
+		"postgres://gate:new@db/shop":                   true,
+		"postgres://gate@db/shop":                       true,
+		"postgres://gate@db/shop?password=new":          true,
+		"postgres://other:old@db/shop":                  false,
+		"postgres://gate:old@db/other":                  false,
+		"postgres://gate:old@db/shop?search_path=other": false,
+	} {
+		if got := before.SharesClaims(&Config{Store: Store{URL: url}}); got != want {
+			t.Errorf("%s: got %t, want %t", url, got, want)
+		}
+	}
+}
