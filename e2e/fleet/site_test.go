@@ -62,11 +62,15 @@ func newSite(t *testing.T, n int, settings string) *site {
 	return s
 }
 
+// top returns a replica's top-level YAML.
+func (s *site) top() string {
+	return fmt.Sprintf("namespace: shop\nnotify: %s\n%s\n", s.channel.URL, s.settings)
+}
+
 // start adds n replicas, and waits until they have reached the store.
 func (s *site) start(n int) {
-	top := fmt.Sprintf("namespace: shop\nnotify: %s\n%s\n", s.channel.URL, s.settings)
 	for range n {
-		replica := binary.Serve(s.t, harness.Config{Upstream: s.app.URL, Top: top, Routes: routes})
+		replica := binary.Serve(s.t, harness.Config{Upstream: s.app.URL, Top: s.top(), Routes: routes})
 		testenv.Eventually(s.t, "the replica reaches the store", func() bool { return replica.Metric(s.t, "oncegate_store_usable") == 1 })
 		s.replicas = append(s.replicas, replica)
 	}
