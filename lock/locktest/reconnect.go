@@ -32,6 +32,10 @@ func Reconnect(t *testing.T, s ReconnectingStore, p *Proxy) {
 	old := p.sockets()
 
 	s.Reconnect(t.Context())
+	MustApply(t, s, Begin("meanwhile"))
+	if len(finished) > 0 {
+		t.Error("the running call was interrupted before its reply arrived")
+	}
 	p.Release()
 	if err := <-finished; err != nil {
 		t.Errorf("the running call failed: %v", err)
