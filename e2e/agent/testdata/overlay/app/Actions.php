@@ -90,6 +90,12 @@ class Actions
             'rate limiter' => [RateLimiter::hit($id), Redis::throttle($id)->allow(9)->every(9)->then(fn () => null)],
             'logging' => [Log::listen(fn () => [Http::post($url), $second()]), Log::error('logged by a test')],
             'error report' => $this->reportTo($url),
+            'trace' => (new class implements \OpenTelemetry\SDK\Common\Export\TransportInterface {
+                public function send(string $url): void
+                {
+                    (new \GuzzleHttp\Client())->post($url);
+                }
+            })->send($url),
             'view' => view('receipt', ['id' => $id])->render(),
             'session' => [session()->start(), session()->save()],
         };
