@@ -18,6 +18,7 @@ import (
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/lock/memlock"
+	"oncegate/provider"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/agentproto"
@@ -485,6 +486,56 @@ func TestJunkAndSilenceCauseNoAlarm(t *testing.T) {
 		s.wait(30 * 24 * time.Hour)
 		s.want(allWell, 0)
 	})
+}
+
+func TestFirstWrongSignatureNotifiesIfTheEventIsLost(t *testing.T) {
+	for _, handling := range []config.Handling{config.HandleDirect, config.HandleInbox} {
+		inEachShop(t, func(s *shop) {
+			s.useProvider("github", handling)
+			s.unverified(outcome.SignatureWrong)
+			s.want(warning, 1)
+			if got := fmt.Sprint(*s.messages[0]); !strings.Contains(got, "redeliver") {
+				s.t.Errorf("the notification does not say to redeliver:\n%s", got)
+			}
+			s.unverified(outcome.SignatureWrong)
+			s.unverified(outcome.SignatureWrong)
+			s.wait(time.Hour)
+			s.want(failing, len(s.messages), "redeliver")
+		})
+	}
+}
+
+func TestOneUnverifiedRequestThatLosesNothingDoesNotNotify(t *testing.T) {
+	for name, c := range map[string]struct {
+		provider  string
+		handling  config.Handling
+		signature outcome.Signature
+	}{
+		"the provider retries":  {"stripe", config.HandleDirect, outcome.SignatureWrong},
+		"Discord's own check":   {"discord-interactions", config.HandleDirect, outcome.SignatureWrong},
+		"the route is observed": {"github", config.HandleObserve, outcome.SignatureWrong},
+		"a scanner":             {"github", config.HandleDirect, outcome.SignatureMissing},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachShop(t, func(s *shop) {
+				s.useProvider(c.provider, c.handling)
+				s.unverified(c.signature)
+				s.want(warning, 0)
+			})
+		})
+	}
+}
+
+// useProvider gives the shop's route a built-in preset.
+func (s *shop) useProvider(name string, handling config.Handling) {
+	preset, err := provider.Catalog{}.Get(name)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	route := s.config.Routes[0]
+	route.Preset = preset
+	route.NeverRetries = preset.Retries.Never
+	route.Handling = handling
 }
 
 // blockProbes simulates a probe that is blocked, once a minute.
