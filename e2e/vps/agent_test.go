@@ -208,7 +208,11 @@ oncegate init --laravel staging --apply`)
 	f.checkPage(t)
 
 	// If the agent is only the default, init continues without it, and tries again next time.
-	wantTexts(t, f.Run(t, initShop), "init does not load the agent")
+	out := f.Run(t, initShop)
+	wantTexts(t, out, "init does not load the agent")
+	if strings.Contains(out, "Nothing needs attention") {
+		t.Errorf("the headline hides that the agent is missing:\n%s", out)
+	}
 	wantTexts(t, f.Run(t, "oncegate status --site shop.example"), "init could not load the agent")
 	f.Run(t, "chmod u+w"+database)
 	f.waitNginx(t, true)
