@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"oncegate/e2e/harness"
 )
 
 // intruder is PHP code that an attacker has planted. It records the user and groups that run it.
@@ -47,7 +45,6 @@ echo '127.0.0.1 blog.example tenant.example' >> /etc/hosts`)
 	t.Run("a planted configuration", f.hackConfig)
 	t.Run("a store in the app's variables", f.hackStore)
 	t.Run("replacing the admin token", f.replaceToken)
-	t.Run("rotating the signing secret", f.rotateSecret)
 }
 
 func (f *vpsFixture) hackCache(t *testing.T) {
@@ -141,23 +138,4 @@ func (f *vpsFixture) replaceToken(t *testing.T) {
 	f.Run(t, readGuide(t, "../../SECURITY.md#local-users")[0].script)
 	retryUntilSuccess(t, f.Machine, query)
 	wantFailure(t, f.Machine, query+" --token-file stolen", "token")
-}
-
-// rotateSecret follows the steps for init in docs/guides/keys-and-secrets.md.
-func (f *vpsFixture) rotateSecret(t *testing.T) {
-	const next = "whsec_after_the_first_rotation"
-	wantAccepted := func(secret string, want bool) {
-		t.Helper()
-		out, _ := f.Try(t, "STRIPE_WEBHOOK_SECRET="+secret+" oncegate send --provider stripe --url https://shop.example/stripe/webhook")
-		if rejected := strings.Contains(out, "unverified"); rejected == want {
-			t.Errorf("%s: accepted = %v, want %v:\n%s", secret, !rejected, want, out)
-		}
-	}
-	wantAccepted(next, false)
-	f.Run(t, "echo STRIPE_WEBHOOK_SECRET_NEW="+next+" >> /home/forge/shop/.env; oncegate init --apply")
-	wantAccepted(harness.Secret, true)
-	wantAccepted(next, true)
-	f.Run(t, "sed -i '/^STRIPE_WEBHOOK_SECRET=/d; s/_NEW=/=/' /home/forge/shop/.env; oncegate init --apply")
-	wantAccepted(harness.Secret, false)
-	wantTexts(t, f.Run(t, "oncegate send --count 2"), "fresh", "replay")
 }

@@ -58,6 +58,10 @@ func (s phpShop) isWordPress() bool { return slices.Contains(s.webhooks, wooComm
 
 // followShopGuide follows docs/guides/one-server.md for each kind of shop and web server.
 func followShopGuide(t *testing.T, dist string) {
+	t.Run("rotating a secret", func(t *testing.T) {
+		t.Parallel()
+		tryRotation(t, dist)
+	})
 	t.Run("failures in the body", func(t *testing.T) {
 		t.Parallel()
 		newShopFixture(t, dist, notifiedShop).tryFailuresInTheBody(t)

@@ -1,0 +1,284 @@
+package vps_test
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
+)
+
+const shopEnv = "/home/forge/shop/.env"
+
+// These match the parts of the guide's section about rotation.
+var (
+	setupRow     = regexp.MustCompile("(?m)^\\|.*\\|.*`(.*)` \\| `(.*)` \\|$")
+	numberedStep = regexp.MustCompile(`(?m)^\d+\. .*\n(?:(?:   .*)?\n)*`)
+	stepBlock    = regexp.MustCompile("(?s)```(\\w+)\n(.*?)```")
+)
+
+// A rotationSetup describes how a site uses oncegate. The zero value is the app alone.
+type rotationSetup struct {
+	secretsFile, apply string // from the guide's table
+	edited             bool
+}
+
+// A signer is a provider whose secret is being rotated.
+type signer struct {
+	name      string
+	inbox     bool // whether its route has one
+	old, next string
+	signsWith []string
+	events    []string // the IDs that it has sent during this rotation
+	failed    []string // those that it lists as failed
+}
+
+// A rotationFixture is a Laravel shop with testdata/shops/rotation.php.
+type rotationFixture struct {
+	*shopFixture
+	steps          []string
+	stripe, github *signer
+}
+
+// tryRotation follows the guide to rotating a secret, with an event from Stripe and one from GitHub
+// after each step.
+func tryRotation(t *testing.T, dist string) {
+	page, err := os.ReadFile("../../docs/guides/keys-and-secrets.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	guide := guideSection(string(page), "rotate-a-signing-secret")
+	rows := setupRow.FindAllStringSubmatch(guide, -1)
+	if len(rows) != 2 {
+		t.Fatalf("the guide's table has %d setups, want 2", len(rows))
+	}
+	withInit := rotationSetup{secretsFile: "/home/forge/shop/" + rows[0][1], apply: rows[0][2]}
+	edited := rotationSetup{secretsFile: rows[1][1], apply: rows[1][2], edited: true}
+
+	f := newRotationFixture(t, dist, numberedStep.FindAllString(guide, -1))
+	t.Run("the app alone", func(t *testing.T) { f.rotate(t, rotationSetup{}) })
+
+	f.apply(t, initShop+" --route stripe=/stripe/webhook --route github=/github/webhook --notify "+channelURL)
+	t.Run("a forgotten step is reported", f.forgetToApply)
+	t.Run("init, direct", func(t *testing.T) { f.rotate(t, withInit) })
+
+	// This gives Stripe's route an inbox. GitHub's can get one only by an edit.
+	f.apply(t, "oncegate init --agent transaction --apply")
+	f.stripe.inbox = true
+	t.Run("init, inbox", func(t *testing.T) { f.rotate(t, withInit) })
+
+	f.apply(t, "sed -i '/^    agent:/d; /^    mode:/d' /etc/oncegate/oncegate.yaml; "+edited.apply)
+	f.stripe.inbox = false
+	t.Run("edited, direct", func(t *testing.T) { f.rotate(t, edited) })
+
+	f.apply(t, `sed -i 's/^    provider:.*/&\n    mode: inbox\n    schedule: [1h]/' /etc/oncegate/oncegate.yaml; `+edited.apply)
+	f.stripe.inbox = true
+	f.github.inbox = true
+	t.Run("edited, inbox", func(t *testing.T) {
+		f.failInTheInbox(t)
+		f.rotate(t, edited)
+	})
+}
+
+func newRotationFixture(t *testing.T, dist string, steps []string) *rotationFixture {
+	f := &rotationFixture{
+		shopFixture: &shopFixture{vpsFixture: newVPSShop(t)},
+		steps:       steps,
+		stripe:      &signer{name: "stripe"},
+		github:      &signer{name: "github"},
+	}
+	upload(t, f.Machine, dist, "*.deb")
+	upload(t, f.Machine, "testdata/shops", "rotation.php")
+	f.Run(t, `dpkg -i oncegate_*.deb
+cp rotation.php /home/forge/shop/routes/webhooks.php
+sed -i '/^STRIPE_/d' `+shopEnv+`
+install -D -m 666 /dev/null /srv/shop/ledger`+moveShopToPostgres)
+	startChannel(t, f.Machine)
+	for _, p := range f.providers() {
+		f.replaceSecretAtOnce(t, p)
+	}
+	return f
+}
+
+func (f *rotationFixture) providers() []*signer { return []*signer{f.stripe, f.github} }
+
+// apply runs a script that restarts oncegate, and waits until webhooks can reach it.
+func (f *rotationFixture) apply(t *testing.T, script string) {
+	t.Helper()
+	f.Run(t, script)
+	retryUntilSuccess(t, f.Machine, "oncegate healthcheck")
+	f.waitReload(t)
+}
+
+// rotate follows the steps for both providers, and checks that each event is booked once.
+func (f *rotationFixture) rotate(t *testing.T, setup rotationSetup) {
+	for _, p := range f.providers() {
+		p.chooseSecret()
+	}
+	for _, step := range f.steps {
+		for _, p := range f.providers() {
+			f.followText(t, p, step)
+			f.followCode(t, p, step, setup)
+		}
+		if strings.Contains(step, "Then apply the change") && setup.apply != "" {
+			f.apply(t, setup.apply)
+		}
+		for _, p := range f.providers() {
+			got := f.sendNew(t, p)
+			mustFail := p == f.github && !p.inbox && strings.Contains(step, "the app rejects events")
+			if got.OK() == mustFail || (got.Result() == "accepted") != p.inbox {
+				t.Errorf("%s got %v, want success = %t and inbox = %t, after step %.40q", p.name, got, !mustFail, p.inbox, step)
+			}
+		}
+	}
+	for _, p := range f.providers() {
+		if got := f.sendSigned(t, p, f.event().ID, p.old); got.OK() {
+			t.Errorf("%s's old secret still works: %v", p.name, got)
+		}
+		if setup.apply != "" {
+			f.sendSigned(t, p, p.events[0], p.next) // must still be a duplicate
+		}
+		f.wantBookedOnce(t, p)
+	}
+}
+
+// followText does what a step asks of the app and the provider.
+func (f *rotationFixture) followText(t *testing.T, p *signer, step string) {
+	switch {
+	case strings.Contains(step, "At Stripe, roll the secret") && p == f.stripe:
+		p.signsWith = []string{p.next, p.old}
+	case strings.Contains(step, "Give the app the new secret"):
+		f.giveToApp(t, p)
+	case strings.Contains(step, "Give the provider the new secret"):
+		p.signsWith = []string{p.next}
+	case strings.Contains(step, "redeliver the events"):
+		f.redeliver(t, p)
+	}
+}
+
+// followCode applies those of a step's code blocks that the setup needs.
+func (f *rotationFixture) followCode(t *testing.T, p *signer, step string, setup rotationSetup) {
+	for _, block := range stepBlock.FindAllStringSubmatch(p.adapt(step), -1) {
+		language := block[1]
+		code := strings.TrimSpace(strings.ReplaceAll(block[2], "\n   ", "\n"))
+		switch {
+		case language == "ini" && setup.secretsFile != "":
+			f.Run(t, fmt.Sprintf("sed -i '/^%s_/d' %s; echo '%s' >> %[2]s", strings.ToUpper(p.name), setup.secretsFile, code))
+		case language == "yaml" && setup.edited:
+			f.Run(t, fmt.Sprintf("sed -i 's|secrets:.*%s_.*|%s|' /etc/oncegate/oncegate.yaml", strings.ToUpper(p.name), code))
+		case language == "sh" && p.inbox:
+			for command := range strings.Lines(code) {
+				if out, err := f.Try(t, command); err != nil && !strings.Contains(out, "no events match") {
+					t.Fatalf("%s: %v\n%s", command, err, out)
+				}
+			}
+		}
+	}
+}
+
+// failInTheInbox leaves an event of each provider waiting for a retry after an unknown outcome.
+func (f *rotationFixture) failInTheInbox(t *testing.T) {
+	f.Run(t, "touch /srv/shop/database-is-down")
+	for _, p := range f.providers() {
+		f.sendNew(t, p)
+	}
+	for _, p := range f.providers() {
+		retryUntilSuccess(t, f.Machine, "oncegate events list --json --status unknown --until 1s | grep "+p.events[0])
+	}
+	f.Run(t, "rm /srv/shop/database-is-down")
+}
+
+// forgetToApply gives a new secret only to GitHub and the app, and then follows the notification.
+func (f *rotationFixture) forgetToApply(t *testing.T) {
+	f.replaceSecretAtOnce(t, f.github)
+	if got := f.sendNew(t, f.github); got.Status != 401 {
+		t.Errorf("got %v, want 401", got)
+	}
+	wantTexts(t, retryUntilSuccess(t, f.Machine, "grep redeliver /srv/messages"), "oncegate init")
+	f.apply(t, "oncegate init --apply")
+	f.redeliver(t, f.github)
+	f.wantBookedOnce(t, f.github)
+}
+
+func (f *rotationFixture) replaceSecretAtOnce(t *testing.T, p *signer) {
+	p.chooseSecret()
+	p.signsWith = []string{p.next}
+	f.giveToApp(t, p)
+}
+
+func (f *rotationFixture) giveToApp(t *testing.T, p *signer) {
+	f.Run(t, p.adapt("sed -i '/^STRIPE_WEBHOOK_SECRET=/d' "+shopEnv+"; echo STRIPE_WEBHOOK_SECRET=whsec_new >> "+shopEnv))
+}
+
+// wantBookedOnce checks the events that p has sent, and then forgets them.
+func (f *rotationFixture) wantBookedOnce(t *testing.T, p *signer) {
+	t.Helper()
+	testenv.Eventually(t, "every event from "+p.name+" is booked", func() bool {
+		return !slices.ContainsFunc(p.events, func(id string) bool { return f.recorded(t, id) == 0 })
+	})
+	if got := f.recorded(t, "("+strings.Join(p.events, "|")+")"); got != len(p.events) {
+		t.Errorf("%d events from %s were booked %d times", len(p.events), p.name, got)
+	}
+	p.events = nil
+}
+
+func (f *rotationFixture) sendNew(t *testing.T, p *signer) harness.Response {
+	id := f.event().ID
+	p.events = append(p.events, id)
+	response := f.sendSigned(t, p, id, p.signsWith...)
+	if !response.OK() {
+		p.failed = append(p.failed, id)
+	}
+	return response
+}
+
+func (f *rotationFixture) redeliver(t *testing.T, p *signer) {
+	for _, id := range p.failed {
+		if got := f.sendSigned(t, p, id, p.signsWith...); !got.OK() {
+			t.Errorf("%s's redelivery got %v, want 200", p.name, got)
+		}
+	}
+	p.failed = nil
+}
+
+func (f *rotationFixture) sendSigned(t *testing.T, p *signer, id string, secrets ...string) harness.Response {
+	body := fmt.Sprintf(`{"id":%q,"type":"payment_intent.succeeded","data":{"object":{"id":%[1]q}}}`, id)
+	header := http.Header{"Content-Type": {"application/json"}}
+	if p == f.github {
+		header.Set("X-GitHub-Delivery", id)
+		header.Set("X-Hub-Signature-256", "sha256="+hexHMAC(secrets[0], body))
+	} else {
+		now := fmt.Sprint(time.Now().Unix())
+		signature := "t=" + now
+		for _, secret := range secrets {
+			signature += ",v1=" + hexHMAC(secret, now+"."+body)
+		}
+		header.Set("Stripe-Signature", signature)
+	}
+	return f.sender.Send(t.Context(), "https://shop.example/"+p.name+"/webhook", harness.Delivery{Header: header, Body: []byte(body)})
+}
+
+func hexHMAC(secret, text string) string {
+	mac := hmac.New(sha256.New, []byte(secret))
+	mac.Write([]byte(text))
+	return fmt.Sprintf("%x", mac.Sum(nil))
+}
+
+func (p *signer) chooseSecret() {
+	p.old = p.next
+	p.next = "whsec_" + rand.Text()
+}
+
+// adapt replaces the provider and the secrets in the guide's examples with p's.
+func (p *signer) adapt(text string) string {
+	return strings.NewReplacer("stripe", p.name, "STRIPE", strings.ToUpper(p.name), "whsec_old", p.old, "whsec_new", p.next).Replace(text)
+}
