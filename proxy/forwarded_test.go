@@ -1,8 +1,11 @@
 package proxy_test
 
 import (
+	"net/http"
 	"slices"
 	"testing"
+
+	"oncegate/lock"
 )
 
 // X-Forwarded-For is handled the same way for pages, observed routes and enforced routes.
@@ -25,4 +28,43 @@ func TestForwardedFor(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Load balancers and service meshes often connect from an address that trusted_proxies lacks.
+func TestAppThatRequiresHTTPSWorksBehindAnUnlistedProxy(t *testing.T) {
+	t.Parallel()
+	start := func(t *testing.T, mode string) *fixture {
+		f := newFixture(t, newApp(t), newMem(), "trusted_proxies: 10.0.0.0/8"+acmeRoute("key: {json: /id}\nmode: "+mode))
+		f.app.handle(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("X-Forwarded-Proto") != "https" {
+				http.Redirect(w, r, "https://shop.example"+r.RequestURI, http.StatusMovedPermanently)
+			}
+		})
+		return f
+	}
+	const event = `{"id":"evt_1"}`
+	https := []string{"X-Forwarded-Proto", "https"}
+
+	t.Run("page", func(t *testing.T) {
+		f := start(t, "enforce")
+		f.expect(f.post("/page", "", https...), 200, "")
+	})
+	t.Run("observe", func(t *testing.T) {
+		f := start(t, "observe")
+		f.expect(f.acme(event, https...), 200, "observed")
+	})
+	t.Run("enforce", func(t *testing.T) {
+		f := start(t, "enforce")
+		f.expect(f.acme(event, https...), 200, "fresh")
+	})
+	t.Run("inbox", func(t *testing.T) {
+		f := start(t, "inbox")
+		f.inbox.Start()
+		f.expect(f.acme(event, https...), 200, "accepted")
+		f.becomes("acme", "evt_1", lock.StateDone)
+	})
+	t.Run("plain HTTP is still redirected", func(t *testing.T) {
+		f := start(t, "enforce")
+		f.expect(f.post("/page", "", "X-Forwarded-Proto", "http"), 301, "")
+	})
 }
