@@ -173,7 +173,7 @@ func background(t *testing.T, o *openedStore) removal {
 			var ctx context.Context
 			ctx, stop = context.WithCancel(t.Context())
 			go func() {
-				stopped <- janitor.Purge(ctx, o.catalog, namespace, 500, func(n int) { removed.Add(int64(n)) })
+				stopped <- janitor.Purge(ctx, o.catalog, namespace, 500, janitor.MinPurgeRate, func(n int) { removed.Add(int64(n)) })
 			}()
 		},
 		pause: func() {

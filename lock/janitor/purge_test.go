@@ -48,7 +48,7 @@ func TestPurge(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := &backlog{left: 10_000, each: c.each}
 				sum, start := 0, time.Now()
-				err := janitor.Purge(t.Context(), b, "shop", 500, func(n int) { sum += n })
+				err := janitor.Purge(t.Context(), b, "shop", 500, 1000, func(n int) { sum += n })
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -73,7 +73,7 @@ func TestPurge(t *testing.T) {
 	t.Run("a failed step is reported and ends the purge", func(t *testing.T) {
 		b := &backlog{left: 100, err: errors.New("cut off")}
 		sum := 0
-		err := janitor.Purge(t.Context(), b, "shop", 500, func(n int) { sum += n })
+		err := janitor.Purge(t.Context(), b, "shop", 500, 1000, func(n int) { sum += n })
 		if !errors.Is(err, b.err) {
 			t.Errorf("Purge = %v, want %v", err, b.err)
 		}
@@ -90,7 +90,7 @@ func TestPurge(t *testing.T) {
 			defer cancel()
 			b := &backlog{left: 1_000_000, each: time.Millisecond}
 			start := time.Now()
-			err := janitor.Purge(ctx, b, "shop", 500, nil)
+			err := janitor.Purge(ctx, b, "shop", 500, 1000, nil)
 			if took := time.Since(start); !errors.Is(err, context.DeadlineExceeded) || took > 1130*time.Millisecond {
 				t.Errorf("%v after %v", err, took)
 			}

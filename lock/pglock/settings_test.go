@@ -220,7 +220,7 @@ func TestAnotherDateStyle(t *testing.T) {
 		t.Errorf("Now = %v, %v; want the current time", now, err)
 	}
 	p.Exec(t, database, "UPDATE oncegate_claims SET state = 2, expires_at = now()")
-	if err := janitor.Purge(t.Context(), s, "shop", 2, func(int) {}); err != nil {
+	if err := janitor.Purge(t.Context(), s, "shop", 2, janitor.MinPurgeRate, func(int) {}); err != nil {
 		t.Error(err)
 	}
 	if n := stored(t, p.URL(database), "oncegate_claims"); n != 0 {
