@@ -48,12 +48,14 @@ func (s *site) readSection(heading string, steps ...*string) {
 	}
 }
 
-// guideByIngress follows the guide on a site whose PHP-FPM pool has an open_basedir.
+// guideByIngress follows the guide on a site whose PHP-FPM pool has an open_basedir. The site
+// switches to server-side apply on the way.
 func guideByIngress(s *site) {
 	const basedir = "/app:/usr/share/php:/tmp"
 	s.setSecret("shop", "OPEN_BASEDIR", basedir)
 	g, alone := s.installByGuide()
 	s.countDuplicates()
+	s.switchToServerSideApply(&g)
 	s.enforceByGuide(g)
 
 	s.scenario("agent that breaks pages", withoutInbox, func() {
@@ -98,6 +100,7 @@ func (s *site) installByGuide() (g guide, alone string) {
 	// The default limit would delay the events of replaced pods by minutes.
 	s.run("sed -i '/^mode:/a app_limit: 30s' oncegate.yaml")
 	s.wantFailure(checkPublic, "not from oncegate")
+	s.deployAgainstQuota(g)
 	s.scenario("add", withoutDuplicates, func() {
 		s.t.Log(s.run(g.deploy))
 		s.awaitRouting()
@@ -107,6 +110,31 @@ func (s *site) installByGuide() (g guide, alone string) {
 	s.await(g.status, "ready to enforce")
 	s.wantPages("while observing", alone)
 	return g, alone
+}
+
+// deployAgainstQuota tries the first deployment while a quota blocks the new pods. The commands
+// must fail, and the app must keep receiving its webhooks.
+func (s *site) deployAgainstQuota(g guide) {
+	s.run(`kubectl create quota cpu --hard=limits.cpu=100
+		kubectl wait --for=jsonpath={.status.hard} --timeout=5m quota/cpu
+		kubectl patch deployment shop -p '{"spec":{"progressDeadlineSeconds":15}}'`)
+	s.scenario("quota", withoutDuplicates, func() {
+		// A reader's shell continues after a failed command.
+		s.wantFailure("set +e +o pipefail\n"+g.deploy, "exceeded its progress deadline")
+		s.wantOutput("kubectl events --types=Warning", "must specify limits.cpu")
+	})
+	s.run(`kubectl patch deployment shop -p '{"spec":{"progressDeadlineSeconds":null}}'
+		kubectl apply -k shop
+		kubectl delete quota cpu`)
+	s.await(rolloutStatus, "successfully rolled out")
+}
+
+// switchToServerSideApply changes the deployment script and the guide's removal step, as the guide
+// describes. The switch must cause no conflict.
+func (s *site) switchToServerSideApply(g *guide) {
+	s.run(`sed -i 's/kubectl apply/& --server-side/' deploy.sh
+		sh deploy.sh`)
+	g.remove = strings.Replace(g.remove, "kubectl apply", "kubectl apply --server-side", 1)
 }
 
 func (s *site) enforceByGuide(g guide) {
@@ -126,6 +154,7 @@ func (s *site) removeByGuide(g guide, alone string) {
 		s.run(g.remove)
 		s.awaitRollout()
 	})
+	s.wantOutput("kubectl get pods -l oncegate=sidecar", "No resources found")
 	s.wantPages("after the removal", alone)
 	s.wantOneEffectEach()
 }

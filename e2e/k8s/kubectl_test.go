@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,11 +24,11 @@ const clusterVariable = "ONCE_TEST_CLUSTER"
 // A cluster is a directory through which the test and the fake kubectl share state.
 type cluster struct{ dir string }
 
-// Files in the cluster directory. secretFile contains the Secret, and execFile contains the
-// command prefix that runs oncegate in its container.
+// Files in the cluster directory.
 const (
-	secretFile = "secret.json"
-	execFile   = "exec.json"
+	secretFile  = "secret.json"  // the Secret
+	execFile    = "exec.json"    // the command prefix that runs oncegate in its container
+	rolloutFile = "rollout.json" // the URL at which the test starts a new pod
 )
 
 func (c cluster) write(name string, value any) error {
@@ -64,6 +65,8 @@ func kubectl(args []string) int {
 		err = c.remove(args[1], args[2])
 	case len(args) > 1 && args[0] == "exec":
 		err = c.exec(args[1:])
+	case slices.Equal(args, []string{"rollout", "status", "deployment/shop"}):
+		err = c.awaitRollout()
 	default:
 		err = fmt.Errorf("the fake kubectl does not support: %s", strings.Join(args, " "))
 	}
@@ -134,6 +137,23 @@ func (c cluster) apply(args []string) error {
 		}
 		return nil
 	})
+}
+
+// awaitRollout asks the test to start a pod from the latest manifests.
+func (c cluster) awaitRollout() error {
+	var url string
+	if err := c.read(rolloutFile, &url); err != nil {
+		return err
+	}
+	response, err := http.Post(url, "", nil)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return errors.New("the deployment exceeded its progress deadline")
+	}
+	return nil
 }
 
 func (c cluster) patchSecret(name, patch string) error {
