@@ -28,8 +28,9 @@ func wrapError(op string, err error) error {
 	kind := lock.ErrUnavailable
 	for _, code := range []string{
 		codeReadOnly, "NOPERM", // no permission for a command or key
-		"MISCONF",   // the server cannot write to its disk
-		"WRONGTYPE", // the key belongs to another program
+		"MISCONF",    // the server cannot write to its disk
+		"WRONGTYPE",  // the key belongs to another program
+		"MASTERDOWN", // the server is a replica that has lost its primary
 	} {
 		if redis.HasErrorPrefix(err, code) {
 			kind = lock.ErrUnusable

@@ -3,12 +3,14 @@
 package redislock_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"testing"
 
 	"oncegate/internal/testenv"
+	"oncegate/lock"
 	"oncegate/lock/locktest"
 	"oncegate/lock/redislock"
 )
@@ -16,6 +18,20 @@ import (
 func TestReconnect(t *testing.T) {
 	proxy := locktest.NewProxy(t, testenv.Redis(t).Addr)
 	locktest.Reconnect(t, openWithCleanup(t, redislock.Options{URL: "redis://" + proxy.Addr}), proxy)
+}
+
+// Only ErrUnusable starts the safety check that replaces the connections. With any other error,
+// an inbox would keep asking the old primary for its events.
+func TestADemotedPrimaryThatRefusesReadsIsUnusable(t *testing.T) {
+	server := testenv.Redis(t, "replica-serve-stale-data no")
+	s := openWithCleanup(t, redislock.Options{URL: "redis://" + server.Addr})
+	locktest.MustApply(t, s, locktest.Begin("before"))
+	if err := raw(t, server.Addr).Do(t.Context(), "REPLICAOF", "127.0.0.1", testenv.Port(t)).Err(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Due(t.Context(), "shop", "stripe", 1); !errors.Is(err, lock.ErrUnusable) {
+		t.Errorf("Due returned %v, want ErrUnusable", err)
+	}
 }
 
 func TestReconnectWithSentinelAndCluster(t *testing.T) {
