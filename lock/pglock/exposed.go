@@ -48,6 +48,6 @@ func (s *Store) checkExposure(ctx context.Context, c *pgx.Conn) ([]lock.Weakness
 	}
 	return []lock.Weakness{{Name: "exposed", Detail: fmt.Sprintf(
 		"the role anon or authenticated can use %s, so strangers could read or forge events through the database's HTTP API; "+
-			"for a new store, set store.schema to a private schema, such as oncegate; otherwise look for forged events, "+
-			"and revoke these roles' privileges as in docs/guides/stores.md", exposed)}}, nil
+			"for a new store, set store.schema to a private schema, such as oncegate; otherwise stop oncegate, "+
+			"revoke these roles' privileges and look for forged events, as in docs/guides/stores.md", exposed)}}, nil
 }
