@@ -39,7 +39,6 @@ func TestAppResponsesInDeliveryLog(t *testing.T) {
 		{name: "a 2xx", record: "none", response: leakyApp(200, "thanks"), stored: "thanks", size: 6},
 		{name: "a large 2xx", record: "none", response: leakyApp(200, long), stored: long[:4096], size: 10 << 10},
 		{name: "a failure", record: "none", response: leakyApp(500, "oops"), size: 4},
-		{name: "a failure on a route that stores headers", record: "headers", response: leakyApp(500, "oops"), size: 4},
 		{name: "a failure on a route that stores requests", record: "until-done", response: leakyApp(500, "oops"), stored: "oops", size: 4},
 		{name: "a large failure", record: "full", response: leakyApp(404, long), stored: long[:4096], size: 10 << 10},
 	} {

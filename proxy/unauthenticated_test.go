@@ -72,7 +72,7 @@ func TestUnauthenticatedClaimRetention(t *testing.T) {
 		"a denied request is not stored":                      {"", ", on_unknown: hold", []int{401, 302}, false, brief},
 		"a denied request is stored after an unknown outcome": {"", ", store_requests: until-done", []int{500, 401}, true, long},
 		"a 429 is not a denial":                               {"", ", store_requests: until-done", []int{429}, true, long},
-		"the route can store headers":                         {"", ", store_requests: headers", []int{200}, true, long},
+		"the route can keep done requests":                    {"", ", store_requests: full", []int{200}, true, long},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, newApp(t), newMem(), c.top+"retention: 100h\nroutes: {api: {path: /api, provider: idempotency-key, caller: {header: Authorization}"+c.route+"}}")

@@ -95,7 +95,7 @@ routes:
     unknown_statuses: [-404]
     on_mismatch: reject
     tags: {order: {json: /data/object/metadata/order_id}}
-  orders: {path: /orders, provider: stripe, secrets: whsec_of_these_tests_only, mode: inbox, give_up_on: [404]}
+  orders: {path: /orders, provider: stripe, secrets: whsec_of_these_tests_only, mode: inbox, give_up_after: {tries: 1}}
 `, f.url, f.health, f.adminURL, f.dir, app.URL))
 	f.start(t)
 	f.path = filepath.Dir(binary(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
