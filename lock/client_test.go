@@ -75,7 +75,7 @@ func testLateInsertIsNotApplied(t *testing.T, f *fixture) {
 	}
 	rec := f.Record("evt_1")
 	if rec.State != lock.StateReleased {
-		t.Errorf("state = %v, want released", rec.State)
+		t.Errorf("state = %v, want failed", rec.State)
 	}
 	if rec.Attempt != 1 {
 		t.Errorf("attempt = %v, want 1", rec.Attempt)
