@@ -39,10 +39,18 @@ func (h hit) wantTarget(t testing.TB, want string) {
 	}
 }
 
+// wantHeader checks that the header has exactly one value, which is want.
+func (h hit) wantHeader(t testing.TB, name, want string) {
+	t.Helper()
+	if got := h.header[name]; len(got) != 1 || got[0] != want {
+		t.Errorf("the app got %s %.300q, want only %.300q", name, got, want)
+	}
+}
+
 func (h hit) wantBody(t testing.TB, want string) {
 	t.Helper()
 	if h.body != want {
-		t.Errorf("the app got body %q, want %q", h.body, want)
+		t.Errorf("the app got body %.300q, want %.300q", h.body, want)
 	}
 }
 
