@@ -56,7 +56,7 @@ func TestScanListsEveryMatchOnce(t *testing.T) {
 	}
 	// The rare events are the oldest, and the store cannot tell them from the others.
 	put("stripe", "held", lock.StateUnknown, func(r *lock.Record) { r.NoResponses, r.Unknowns = 2, 2 })
-	put("stripe", "twice", lock.StateDone, func(r *lock.Record) { r.Attempt, r.Mark = 2, lock.MarkUncertain })
+	put("stripe", "twice", lock.StateDone, func(r *lock.Record) { r.Attempt, r.Flags = 2, lock.FlagMayHaveRun })
 	store.Advance(time.Minute)
 	for i := range many {
 		put("stripe", fmt.Sprint("unknown_", i), lock.StateUnknown)

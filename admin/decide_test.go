@@ -34,7 +34,7 @@ func TestDecidedEventRepliesWithTheProvidersAcknowledgement(t *testing.T) {
 			put(test.scope, "evt_1", test.state, func(r *lock.Record) {
 				r.Retain = 0
 				if test.state == lock.StateAccepted {
-					r.Mark |= lock.MarkAcknowledged
+					r.Flags |= lock.FlagAcknowledged
 				}
 			})
 			key := lock.KeyOf("shop", test.scope, "evt_1")

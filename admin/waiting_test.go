@@ -36,7 +36,7 @@ func TestSortAndFilter(t *testing.T) {
 	put("paddle", "evt_2", lock.StateUnknown, why(lock.CauseTimeout, "order=4472"))
 	put("paddle", "evt_3", lock.StateUnknown, why(lock.CauseTimeout), func(r *lock.Record) { r.NoResponses, r.RunsUntil = 1, time.Hour })
 	put("paddle", "evt_4", lock.StateUnknown, why(lock.CauseTimeout), func(r *lock.Record) { r.NoResponses, r.Unknowns = 2, 2 })
-	put("asked", "evt_5", lock.StateUnknown, why(lock.CauseBroken), func(r *lock.Record) { r.Mark = lock.MarkAgent })
+	put("asked", "evt_5", lock.StateUnknown, why(lock.CauseBroken), func(r *lock.Record) { r.Flags = lock.FlagAgent })
 	put("github", "evt_6", lock.StateReleased, why(lock.CauseResponded))
 	store.Advance(2 * time.Minute)
 	put("github", "evt_7", lock.StateReleased, why(lock.CauseUnsent))

@@ -127,7 +127,7 @@ func testLate2xxWaitsForItsSuccessor(t *testing.T, f *fixture) {
 	second.Settle(broken)
 	time.Sleep(5 * time.Second)
 	f.Replays(b, "evt_1", "A")
-	if rec := f.Record("evt_1"); rec.Mark&lock.MarkLate == 0 || a.Gate.Pending() != 0 {
+	if rec := f.Record("evt_1"); rec.Flags&lock.FlagLate == 0 || a.Gate.Pending() != 0 {
 		t.Error("not marked late")
 	}
 }

@@ -133,7 +133,7 @@ func testRetryAfter500(t *testing.T, f *fixture) {
 	third.Settle(released)
 	fourth := f.Run(g, limited())
 	if !fourth.SecondRun() {
-		t.Error("a released attempt cleared MarkUncertain")
+		t.Error("a released attempt cleared FlagMayHaveRun")
 	}
 	fourth.Settle(done(""))
 }

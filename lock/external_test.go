@@ -68,8 +68,8 @@ func TestRepeatedBeginIsNotUndoneByTheFirst(t *testing.T) {
 		if ticket.Attempt != 1 {
 			t.Fatalf("the ticket's attempt = %v, want 1", ticket.Attempt)
 		}
-		if ticket.Mark != 0 {
-			t.Fatalf("the ticket's mark = %v, want 0", ticket.Mark)
+		if ticket.Flags != 0 {
+			t.Fatalf("the ticket's flags = %v, want 0", ticket.Flags)
 		}
 	})
 }

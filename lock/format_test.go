@@ -92,7 +92,7 @@ func jsonFields(s reflect.Type) (lines []string) {
 	return lines
 }
 
-// storedConstants returns the name and value of each role, state, mark and cause.
+// storedConstants returns the name and value of each role, state, flag and cause.
 func storedConstants(t *testing.T) (lines []string) {
 	fset := token.NewFileSet()
 	var files []*ast.File
@@ -106,7 +106,7 @@ func storedConstants(t *testing.T) (lines []string) {
 	// The stored constants do not depend on imports or other files, so ignore their absence.
 	config := types.Config{Error: func(error) {}}
 	pkg, _ := config.Check("lock", fset, files, nil)
-	stored := []string{"lock.Role", "lock.State", "lock.Mark", "lock.Cause"}
+	stored := []string{"lock.Role", "lock.State", "lock.Flags", "lock.Cause"}
 	for _, name := range pkg.Scope().Names() {
 		if name == "StateNewer" {
 			continue // it is never stored

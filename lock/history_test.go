@@ -641,7 +641,7 @@ func (p *proc) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, e
 	}
 	results, err := p.store.Apply(ctx, batch)
 	for i, r := range results {
-		if r.Applied(batch[i]) && r.Current.Mark.Has(lock.MarkLate) {
+		if r.Applied(batch[i]) && r.Current.Flags.Has(lock.FlagLate) {
 			p.w.count(&p.w.counts.Late)
 		}
 	}

@@ -203,8 +203,8 @@ func testOwnerLeavesWithClaims(t *testing.T, f *fixture) {
 		if !slices.Equal(rec.Tags, req.Tags) {
 			t.Errorf("%s: tags = %q, want %q", id, rec.Tags, req.Tags)
 		}
-		if rec.Mark != 0 {
-			t.Errorf("%s: mark = %v, want 0", id, rec.Mark)
+		if rec.Flags != 0 {
+			t.Errorf("%s: flags = %v, want 0", id, rec.Flags)
 		}
 	}
 }

@@ -45,7 +45,7 @@ const (
 
 // Acknowledged reports whether the sender has received a 2xx although the event is not done.
 // The sender will not retry, so the record is the only copy of the event.
-func (r *Record) Acknowledged() bool { return r.Mark.Has(MarkAcknowledged) }
+func (r *Record) Acknowledged() bool { return r.Flags.Has(FlagAcknowledged) }
 
 // Scheduled reports whether the event is acknowledged and a worker will pick it up
 // automatically.
@@ -57,7 +57,7 @@ func (r *Record) IsDue() bool { return r.Acknowledged() && r.Schedule.Due <= Due
 // Reschedule marks the event as acknowledged, makes it due immediately and resets its retry
 // count.
 func (r *Record) Reschedule() {
-	r.Mark |= MarkAcknowledged
+	r.Flags |= FlagAcknowledged
 	r.Schedule = Schedule{Due: DueNow, Queue: r.Schedule.Queue}
 }
 
@@ -93,7 +93,7 @@ func (r *Record) Normalize() {
 	s := &r.Schedule
 	switch {
 	case r.State == StateDone:
-		r.Mark &^= MarkAcknowledged
+		r.Flags &^= FlagAcknowledged
 		*s = Schedule{}
 		return
 	case r.State == StateRunning:

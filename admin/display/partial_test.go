@@ -11,7 +11,7 @@ import (
 
 func TestUncertainMailOutlivesTheNextRetry(t *testing.T) {
 	mail := agentproto.Step{Kind: agentproto.StepMail, Name: "Receipt", Result: agentproto.StepUncertain}
-	claim := lock.Record{Mark: lock.MarkPartial, Attempt: 1, Generation: 1}
+	claim := lock.Record{Flags: lock.FlagPartial, Attempt: 1, Generation: 1}
 	for _, retry := range []agentproto.Outcome{
 		{Result: agentproto.RolledBack, Ended: true, FailedSend: true, Steps: agentproto.Steps{mail}, Message: "hung up"},
 		{Result: agentproto.RolledBack, Ended: true, Message: "no such order"},

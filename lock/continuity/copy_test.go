@@ -119,7 +119,7 @@ func TestCopyKeepsRecordsWithTheirTimes(t *testing.T) {
 		}
 		for state := lock.StateRunning; state <= lock.StateDead; state++ {
 			keys = append(keys, f.source.put(lock.Record{
-				Key: stripe, Text: state.String(), State: state, Mark: lock.MarkAgent, Generation: 3, Lease: time.Minute, Retain: 48 * time.Hour,
+				Key: stripe, Text: state.String(), State: state, Flags: lock.FlagAgent, Generation: 3, Lease: time.Minute, Retain: 48 * time.Hour,
 				Request: bytes.Repeat([]byte("r"), 3<<20), Response: lock.StoredResponse{Status: 200, Body: []byte("body")},
 			}))
 		}

@@ -65,7 +65,7 @@ func (f *fixture) replica(dir, rule string) *continuity.Guard {
 func accept(s lock.Store, event string) error {
 	results, err := s.Apply(context.Background(), []lock.Change{{Seen: true, Next: lock.Record{
 		Key: lock.KeyOf("shop", "stripe", event), Text: event, Version: lock.NewVersion(),
-		State: lock.StateAccepted, Mark: lock.MarkAcknowledged, Schedule: lock.Schedule{Due: lock.DueNow},
+		State: lock.StateAccepted, Flags: lock.FlagAcknowledged, Schedule: lock.Schedule{Due: lock.DueNow},
 		Request: lock.Seal([]byte("request")),
 	}}})
 	if err != nil {

@@ -135,19 +135,19 @@ func (r records) holdEvents(ctx context.Context, keys []lock.Key, flagged lock.V
 //
 // An inbox event would be sent automatically, so it becomes unknown and is held under every
 // policy until an operator decides. A failed or dead event runs only if its sender or an
-// operator asks for that, so it is only marked as uncertain.
+// operator asks for that, so it only gets FlagMayHaveRun.
 func afterRestore(r *lock.Record) (next lock.Record, changed bool) {
 	next = *r
 	next.Version = lock.NewVersion()
-	next.Mark |= lock.MarkUncertain
+	next.Flags |= lock.FlagMayHaveRun
 	switch {
 	case r.State == lock.StateReleased, r.State == lock.StateDead:
-		return next, next.Mark != r.Mark
+		return next, next.Flags != r.Flags
 	case !r.Acknowledged(), r.State == lock.StateUnknown && r.Cause == lock.CauseRestored:
 		return next, false
 	}
 	next.Transition(lock.StateUnknown, lock.CauseRestored)
-	next.Mark |= lock.MarkHold
+	next.Flags |= lock.FlagHold
 	next.Token = lock.NewToken()
 	next.Attempt++
 	next.NoResponses++

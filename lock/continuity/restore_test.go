@@ -42,7 +42,7 @@ func TestRestoredInboxEventIsHeldUnderRetry(t *testing.T) {
 	for _, state := range []lock.State{lock.StateAccepted, lock.StateRunning, lock.StateUnknown} {
 		t.Run(state.String(), func(t *testing.T) {
 			withFixture(t, func(t *testing.T, f *fixture) {
-				got := f.restored(lock.Record{State: state, Mark: lock.MarkAcknowledged})
+				got := f.restored(lock.Record{State: state, Flags: lock.FlagAcknowledged})
 				policy := lock.Policy{OnUnknown: lock.RetryUnknown}
 				if held := policy.Holds(&got); got.State != lock.StateUnknown || !held {
 					t.Errorf("the event is %s (held: %t), want unknown and held", got.State, held)
@@ -55,7 +55,7 @@ func TestRestoredInboxEventIsHeldUnderRetry(t *testing.T) {
 // An attempt since the backup may have run without the agent, so a missing marker proves nothing.
 func TestMarkerDoesNotDecideARestoredEvent(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		got := f.restored(lock.Record{State: lock.StateUnknown, Mark: lock.MarkAcknowledged | lock.MarkAgent})
+		got := f.restored(lock.Record{State: lock.StateUnknown, Flags: lock.FlagAcknowledged | lock.FlagAgent})
 		if policy := (lock.Policy{Agent: true}); policy.MarkerDecides(&got) {
 			t.Error("the event is left to its marker, want it left to an operator")
 		}
@@ -64,7 +64,7 @@ func TestMarkerDoesNotDecideARestoredEvent(t *testing.T) {
 
 func TestRestoredEventStillWaitsForTheApp(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		got := f.restored(lock.Record{State: lock.StateUnknown, Mark: lock.MarkAcknowledged, RunsUntil: time.Minute})
+		got := f.restored(lock.Record{State: lock.StateUnknown, Flags: lock.FlagAcknowledged, RunsUntil: time.Minute})
 		if got.RunsUntil != time.Minute {
 			t.Errorf("RunsUntil = %v, want 1m", got.RunsUntil)
 		}
@@ -84,7 +84,7 @@ func (s racingStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, 
 
 func TestEventThatSucceedsWhileTheInboxIsBeingHeldStaysDone(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		f.setEvent(lock.Record{State: lock.StateRunning, Mark: lock.MarkAcknowledged})
+		f.setEvent(lock.Record{State: lock.StateRunning, Flags: lock.FlagAcknowledged})
 		_, err := continuity.HoldRestored(t.Context(), racingStore{f}, "shop")
 		f.want(err, nil)
 		if got := f.event().State; got != lock.StateDone {

@@ -124,7 +124,7 @@ func anyRecord(r *rand.Rand, i int) lock.Record {
 		State:       lock.State(r.IntN(6)),
 		Cause:       []lock.Cause{"", lock.CauseUndone, lock.CauseTimeout}[r.IntN(3)],
 		Detail:      lock.Detail{Text: visible(r, length(2000)), Group: visible(r, 8), Private: blob()},
-		Mark:        lock.Mark(r.IntN(1024)) &^ lock.MarkAcknowledged,
+		Flags:       lock.Flags(r.IntN(1024)) &^ lock.FlagAcknowledged,
 		Token:       lock.NewToken(),
 		Lease:       span(),
 		RunsUntil:   span(),

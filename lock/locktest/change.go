@@ -83,14 +83,14 @@ var changeCases = []testCase{
 		if r.NoResponses != 1 {
 			f.Fatalf("NoResponses = %v, want 1", r.NoResponses)
 		}
-		if r.Mark&lock.MarkUncertain == 0 {
-			f.Fatalf("mark = %b, want MarkUncertain set", r.Mark)
+		if r.Flags&lock.FlagMayHaveRun == 0 {
+			f.Fatalf("flags = %b, want FlagMayHaveRun set", r.Flags)
 		}
 	}},
 	{"a claim that is in doubt keeps its generation, and is listed with its age", func(f *fixture) {
 		const age = 90 * 24 * time.Hour
 		c := unknown(f.applied(begin("e")))
-		c.Next.Mark = lock.MarkAgent
+		c.Next.Flags = lock.FlagAgent
 		c.Next.Generation = 3
 		r := f.applied(c)
 		f.pass(age)

@@ -77,7 +77,7 @@ func unknown(r lock.Record) lock.Change {
 	return next(r, func(n *lock.Record) {
 		n.State = lock.StateUnknown
 		n.Cause = lock.CauseExpired
-		n.Mark |= lock.MarkUncertain
+		n.Flags |= lock.FlagMayHaveRun
 		n.NoResponses++
 	})
 }

@@ -129,7 +129,7 @@ func diff(got, want lock.Record) string {
 		{"role", got.Role, want.Role},
 		{"alias of", got.AliasOf, want.AliasOf},
 		{"state", got.State, want.State},
-		{"mark", got.Mark, want.Mark},
+		{"flags", got.Flags, want.Flags},
 		{"cause", got.Cause, want.Cause},
 		{"detail", got.Detail.Text, want.Detail.Text},
 		{"group", got.Detail.Group, want.Detail.Group},

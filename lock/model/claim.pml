@@ -76,7 +76,7 @@ typedef Rec {
 	unsigned tok : 4;
 	unsigned lease : 2;
 	unsigned runs : 3;
-	unsigned uncertain : 1;
+	unsigned mayHaveRun : 1;
 	unsigned decisions : 3 /* number of operators' decisions */
 };
 
@@ -89,7 +89,7 @@ typedef Side {
 	unsigned exp : 5;
 	unsigned st : 4;
 	unsigned runs : 3;
-	unsigned uncertain : 1;
+	unsigned mayHaveRun : 1;
 	unsigned replied : 1;
 	unsigned decisions : 3
 };
@@ -105,7 +105,7 @@ typedef Pending {
 	unsigned tok : 4;
 	unsigned prevTok : 4; /* for an undo, the token of the previous record */
 	unsigned runs : 3;
-	unsigned uncertain : 1;
+	unsigned mayHaveRun : 1;
 	unsigned decisions : 3
 };
 
@@ -120,7 +120,7 @@ typedef Late {
 	unsigned tok : 4;
 	unsigned lease : 2;
 	unsigned runs : 3;
-	unsigned uncertain : 1;
+	unsigned mayHaveRun : 1;
 	unsigned decisions : 3
 };
 
@@ -186,40 +186,40 @@ inline freshTok(theTok) {
 
 inline look(me) {
 	S[me].x.st = R.st; S[me].x.ver = R.ver; S[me].x.tok = R.tok; S[me].x.lease = R.lease; S[me].x.runs = R.runs;
-	S[me].x.uncertain = R.uncertain; S[me].x.decisions = R.decisions
+	S[me].x.mayHaveRun = R.mayHaveRun; S[me].x.decisions = R.decisions
 }
 
 inline forget(me) {
 	S[me].x.st = none; S[me].x.ver = 0; S[me].x.tok = 0; S[me].x.lease = 0; S[me].x.runs = 0;
-	S[me].x.uncertain = false; S[me].x.decisions = 0; S[me].next = 0; S[me].replied = false
+	S[me].x.mayHaveRun = false; S[me].x.decisions = 0; S[me].next = 0; S[me].replied = false
 }
 
 inline clean(me) {
 	forget(me); S[me].tok = 0; S[me].ver = 0; S[me].exp = 0; S[me].st = 0; S[me].runs = 0;
-	S[me].uncertain = false; S[me].decisions = 0
+	S[me].mayHaveRun = false; S[me].decisions = 0
 }
 
 /* apply is the store's compare-and-set. */
-inline apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDecisions) {
+inline apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aMayHaveRun, aDecisions) {
 	if
 	:: R.ver != aVer && EXPECTED(aExp, aExpTok) ->
-		R.st = aSt; R.ver = aVer; R.tok = aTok; R.lease = aLease; R.runs = aRuns; R.uncertain = aUncertain; R.decisions = aDecisions
+		R.st = aSt; R.ver = aVer; R.tok = aTok; R.lease = aLease; R.runs = aRuns; R.mayHaveRun = aMayHaveRun; R.decisions = aDecisions
 	:: else
 	fi
 }
 
 /* write sends a change over an unreliable network. If the reply arrives, S[me].x is
  * the current record. */
-inline write(me, aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDecisions) {
+inline write(me, aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aMayHaveRun, aDecisions) {
 	{
 		if
 		:: storeDown -> S[me].replied = false
-		:: !storeDown -> apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDecisions); look(me); S[me].replied = true
+		:: !storeDown -> apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aMayHaveRun, aDecisions); look(me); S[me].replied = true
 		:: !storeDown && faults > 0 -> faults--; excused = true; S[me].replied = false
-		:: !storeDown && faults > 0 -> faults--; excused = true; apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDecisions); S[me].replied = false
+		:: !storeDown && faults > 0 -> faults--; excused = true; apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aMayHaveRun, aDecisions); S[me].replied = false
 		:: !storeDown && faults > 0 && !L.set -> faults--; excused = true; S[me].replied = false;
 			L.set = true; L.barred = false; L.exp = aExp; L.etok = aExpTok; L.st = aSt; L.ver = aVer; L.tok = aTok;
-			L.lease = aLease; L.runs = aRuns; L.uncertain = aUncertain; L.decisions = aDecisions
+			L.lease = aLease; L.runs = aRuns; L.mayHaveRun = aMayHaveRun; L.decisions = aDecisions
 		fi
 	}
 }
@@ -231,13 +231,13 @@ inline write(me, aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDec
 /* pend puts a settle into the journal. */
 inline pend(me, oSt, oRuns) {
 	D[me].set = true; D[me].undo = false; D[me].late = false; D[me].st = oSt; D[me].exp = S[me].ver; D[me].ver = S[me].next;
-	D[me].tok = S[me].tok; D[me].runs = oRuns; D[me].uncertain = S[me].uncertain; D[me].decisions = S[me].decisions
+	D[me].tok = S[me].tok; D[me].runs = oRuns; D[me].mayHaveRun = S[me].mayHaveRun; D[me].decisions = S[me].decisions
 }
 
 inline flushed(me) {
 	idle_[me] = 0;
 	D[me].set = false; D[me].undo = false; D[me].late = false; D[me].st = 0; D[me].exp = 0; D[me].ver = 0;
-	D[me].tok = 0; D[me].prevTok = 0; D[me].runs = 0; D[me].uncertain = false; D[me].decisions = 0
+	D[me].tok = 0; D[me].prevTok = 0; D[me].runs = 0; D[me].mayHaveRun = false; D[me].decisions = 0
 }
 
 /* bar marks a delayed begin as one that must no longer be applied. */
@@ -251,8 +251,8 @@ end:
 		:: L.barred && R.ver != L.ver && EXPECTED(L.exp, L.etok) -> assert(false) /* undone */
 		:: else
 		fi;
-		apply(L.exp, L.etok, L.st, L.ver, L.tok, L.lease, L.runs, L.uncertain, L.decisions);
-		L.set = false; L.barred = false; L.exp = 0; L.etok = 0; L.st = 0; L.ver = 0; L.tok = 0; L.lease = 0; L.runs = 0; L.uncertain = false; L.decisions = 0
+		apply(L.exp, L.etok, L.st, L.ver, L.tok, L.lease, L.runs, L.mayHaveRun, L.decisions);
+		L.set = false; L.barred = false; L.exp = 0; L.etok = 0; L.st = 0; L.ver = 0; L.tok = 0; L.lease = 0; L.runs = 0; L.mayHaveRun = false; L.decisions = 0
 	}
 	od
 }
@@ -358,8 +358,8 @@ inline beginIt(me) {
 	assert(S[me].x.st != unknown && S[me].x.st != running); /* held */
 #endif
 	freshTok(S[me].tok); freshVer(S[me].next); hl[me] = LEASE; unsent[me] = true;
-	S[me].uncertain = S[me].x.uncertain; S[me].decisions = S[me].x.decisions; S[me].exp = S[me].x.ver;
-	write(me, S[me].exp, S[me].x.tok, running, S[me].next, S[me].tok, LEASE, RUNS, S[me].uncertain, S[me].decisions);
+	S[me].mayHaveRun = S[me].x.mayHaveRun; S[me].decisions = S[me].x.decisions; S[me].exp = S[me].x.ver;
+	write(me, S[me].exp, S[me].x.tok, running, S[me].next, S[me].tok, LEASE, RUNS, S[me].mayHaveRun, S[me].decisions);
 	if
 	:: !S[me].replied ->
 #ifdef BUG_NOUNDO /* an abandoned begin is not undone */
@@ -371,11 +371,11 @@ inline beginIt(me) {
 		:: S[me].exp == 0 -> D[me].st = released; D[me].prevTok = S[me].tok
 		:: else -> D[me].st = S[me].x.st; D[me].prevTok = S[me].x.tok
 		fi;
-		D[me].uncertain = S[me].uncertain; D[me].decisions = S[me].decisions;
+		D[me].mayHaveRun = S[me].mayHaveRun; D[me].decisions = S[me].decisions;
 #endif
 		rest(me)
 	:: S[me].replied && !MINE(me) ->
-		hl[me] = 0; unsent[me] = false; S[me].tok = 0; S[me].exp = 0; S[me].uncertain = false; S[me].decisions = 0; S[me].next = 0; decide(me)
+		hl[me] = 0; unsent[me] = false; S[me].tok = 0; S[me].exp = 0; S[me].mayHaveRun = false; S[me].decisions = 0; S[me].next = 0; decide(me)
 	:: S[me].replied && MINE(me) ->
 #ifdef RETRY
 		assert(excused || !(PENDING_DONE(0) || PENDING_DONE(1))); /* journaled */
@@ -386,7 +386,7 @@ inline beginIt(me) {
 
 inline renewIt(me) {
 	freshVer(S[me].next); hl[me] = LEASE;
-	write(me, S[me].ver, S[me].tok, running, S[me].next, S[me].tok, LEASE, LEASE + APP, S[me].uncertain, S[me].decisions);
+	write(me, S[me].ver, S[me].tok, running, S[me].next, S[me].tok, LEASE, LEASE + APP, S[me].mayHaveRun, S[me].decisions);
 	if
 	:: !S[me].replied -> freshVer(S[me].next); pend(me, released, 0); rest(me)
 	:: S[me].replied && MINE(me) -> S[me].ver = S[me].next; forget(me)
@@ -402,7 +402,7 @@ inline ended(me) {
 }
 
 inline settleIt(me) {
-	write(me, S[me].ver, S[me].tok, S[me].st, S[me].next, S[me].tok, 0, S[me].runs, S[me].uncertain, S[me].decisions);
+	write(me, S[me].ver, S[me].tok, S[me].st, S[me].next, S[me].tok, 0, S[me].runs, S[me].mayHaveRun, S[me].decisions);
 	if
 	:: !S[me].replied -> pend(me, S[me].st, S[me].runs); ended(me)
 	:: S[me].replied && MINE(me) -> ended(me)
@@ -432,18 +432,18 @@ end:
 #endif
 		assert(!busy); /* exclusive */
 #ifdef RETRY
-		assert(effects == 0 || S[me].uncertain); /* reported */
+		assert(effects == 0 || S[me].mayHaveRun); /* reported */
 #endif
 		busy = true; left = APP; worker = S[me].tok; caller = me; unsent[me] = false; hl[me] = 0; pc[me] = waits }
 	:: atomic { pc[me] == waits && resp[me] != 0 ->
 		if
 		:: resp[me] == ok2xx -> S[me].st = done
-		:: resp[me] == failed -> S[me].st = unknown; S[me].uncertain = true
+		:: resp[me] == failed -> S[me].st = unknown; S[me].mayHaveRun = true
 		:: resp[me] == rejected -> S[me].st = released
 		fi;
 		resp[me] = 0; freshVer(S[me].next); pc[me] = settle }
 	:: atomic { pc[me] == waits && resp[me] == 0 && faults > 0 -> /* the connection breaks */
-		faults--; S[me].st = unknown; S[me].uncertain = true;
+		faults--; S[me].st = unknown; S[me].mayHaveRun = true;
 		S[me].runs = (busy && worker == S[me].tok -> left : 0); freshVer(S[me].next); pc[me] = settle }
 	:: atomic { pc[me] == settle -> settleIt(me) }
 	od
@@ -451,7 +451,7 @@ end:
 
 inline flushIt(j) {
 	S[j + 2].next = D[j].ver;
-	write(j + 2, D[j].exp, D[j].tok, D[j].st, D[j].ver, D[j].tok, 0, D[j].runs, D[j].uncertain, D[j].decisions);
+	write(j + 2, D[j].exp, D[j].tok, D[j].st, D[j].ver, D[j].tok, 0, D[j].runs, D[j].mayHaveRun, D[j].decisions);
 	if
 	:: !S[j + 2].replied
 	:: S[j + 2].replied && MINE(j + 2) -> flushed(j)
@@ -461,7 +461,7 @@ inline flushIt(j) {
 		:: D[j].st != done -> flushed(j)
 		:: D[j].st == done && S[j + 2].x.decisions != D[j].decisions -> flushed(j)
 		:: D[j].st == done && S[j + 2].x.decisions == D[j].decisions && (S[j + 2].x.st == unknown || S[j + 2].x.st == released) ->
-			D[j].exp = S[j + 2].x.ver; freshVer(D[j].ver); D[j].late = true; D[j].uncertain = S[j + 2].x.uncertain
+			D[j].exp = S[j + 2].x.ver; freshVer(D[j].ver); D[j].late = true; D[j].mayHaveRun = S[j + 2].x.mayHaveRun
 		:: D[j].st == done && S[j + 2].x.decisions == D[j].decisions && S[j + 2].x.st == running /* wait for that attempt */
 		:: D[j].st == done && S[j + 2].x.decisions == D[j].decisions && (S[j + 2].x.st == done || S[j + 2].x.st == none) -> flushed(j)
 		fi
@@ -479,9 +479,9 @@ end:
 	:: atomic { D[j].set && D[j].undo && S[p].next != 0 ->
 		if
 		:: (S[p].x.st == none && D[j].exp == 0) || HELD(p, D[j].tok) ->
-			write(p, S[p].x.ver, S[p].x.tok, D[j].st, S[p].next, D[j].prevTok, 0, 0, D[j].uncertain, D[j].decisions)
+			write(p, S[p].x.ver, S[p].x.tok, D[j].st, S[p].next, D[j].prevTok, 0, 0, D[j].mayHaveRun, D[j].decisions)
 		:: !((S[p].x.st == none && D[j].exp == 0) || HELD(p, D[j].tok)) && S[p].x.ver == D[j].exp && S[p].x.ver != 0 ->
-			write(p, S[p].x.ver, S[p].x.tok, S[p].x.st, S[p].next, S[p].x.tok, S[p].x.lease, S[p].x.runs, S[p].x.uncertain, S[p].x.decisions)
+			write(p, S[p].x.ver, S[p].x.tok, S[p].x.st, S[p].next, S[p].x.tok, S[p].x.lease, S[p].x.runs, S[p].x.mayHaveRun, S[p].x.decisions)
 		:: else -> S[p].replied = true; S[p].next = S[p].x.ver /* the begin can no longer be applied */
 		fi;
 		if
@@ -515,14 +515,14 @@ active proctype Operator() {
 end:
 	do
 	:: atomic { faults > 0 && R.st == running && !storeDown -> faults--; excused = true;
-		freshVer(v); freshTok(t); R.st = unknown; R.ver = v; R.tok = t; R.lease = 0; GIVE_GRACE(R); R.uncertain = true; v = 0; t = 0 }
+		freshVer(v); freshTok(t); R.st = unknown; R.ver = v; R.tok = t; R.lease = 0; GIVE_GRACE(R); R.mayHaveRun = true; v = 0; t = 0 }
 #ifdef HOLD
 	:: atomic { R.st == unknown && R.runs == 0 && S[OPERATOR].next == 0 && !storeDown ->
 		look(OPERATOR); freshVer(S[OPERATOR].next); freshTok(S[OPERATOR].tok);
 		S[OPERATOR].st = (effects > 0 -> done : released) }
 	:: atomic { S[OPERATOR].next != 0 ->
 		write(OPERATOR, S[OPERATOR].x.ver, S[OPERATOR].x.tok, S[OPERATOR].st, S[OPERATOR].next, S[OPERATOR].tok, 0, 0,
-			S[OPERATOR].x.uncertain, S[OPERATOR].x.decisions + 1);
+			S[OPERATOR].x.mayHaveRun, S[OPERATOR].x.decisions + 1);
 		clean(OPERATOR) }
 #endif
 	od

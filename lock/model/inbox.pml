@@ -38,7 +38,7 @@ mtype = { absent, tombstone, released, accepted, running, unknown, dead, done };
 
 /* The events' records. */
 mtype st[2] = absent;
-bit ack[2], uncertain[2], failed[2];
+bit ack[2], mayHaveRun[2], failed[2];
 bit due[2];              /* 0 while the event waits behind another */
 byte holder[2] = NOBODY; /* the token */
 byte readers[2];         /* one bit for each process that knows the current version */
@@ -74,11 +74,11 @@ inline check(e) {
 inline write(e, state) {
 	st[e] = state; readers[e] = 0; progress = 1;
 	if
-	:: st[e] == done -> ack[e] = 0; due[e] = 0; failed[e] = 0; uncertain[e] = 0; holder[e] = NOBODY
+	:: st[e] == done -> ack[e] = 0; due[e] = 0; failed[e] = 0; mayHaveRun[e] = 0; holder[e] = NOBODY
 #ifndef BUG_RELEASE
 	:: st[e] == released && ack[e] -> st[e] = accepted
 #endif
-	:: st[e] == unknown -> uncertain[e] = 1; failed[e] = ack[e]
+	:: st[e] == unknown -> mayHaveRun[e] = 1; failed[e] = ack[e]
 	:: else
 	fi;
 #ifdef LENIENT
@@ -170,7 +170,7 @@ inline begin(e) {
 #ifdef HOLD
 	once = !busy[e] && !effect[e];
 #else
-	once = !busy[e] && (!effect[e] || uncertain[e]);
+	once = !busy[e] && (!effect[e] || mayHaveRun[e]);
 #endif
 	assert(once);
 	busy[e] = 1; holder[e] = _pid;

@@ -72,7 +72,7 @@ func TestInboxDrainsAtMaxmemory(t *testing.T) {
 	server := testenv.Redis(t)
 	s := openWithCleanup(t, redislock.Options{URL: server.URL})
 	accept := locktest.Begin("stored")
-	accept.Next.State, accept.Next.Mark, accept.Next.Schedule.Due = lock.StateAccepted, lock.MarkAcknowledged, lock.DueNow
+	accept.Next.State, accept.Next.Flags, accept.Next.Schedule.Due = lock.StateAccepted, lock.FlagAcknowledged, lock.DueNow
 	locktest.MustApply(t, s, accept)
 	do(t, raw(t, server.Addr), "CONFIG", "SET", "maxmemory", "1")
 	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("new")}); err == nil {

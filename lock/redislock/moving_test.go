@@ -83,7 +83,7 @@ func beginIn(slot byte, name string) lock.Change {
 
 // accepted converts c into a change that stores a due inbox event.
 func accepted(c lock.Change) lock.Change {
-	c.Next.State, c.Next.Mark, c.Next.Schedule.Due = lock.StateAccepted, lock.MarkAcknowledged, -time.Minute
+	c.Next.State, c.Next.Flags, c.Next.Schedule.Due = lock.StateAccepted, lock.FlagAcknowledged, -time.Minute
 	return c
 }
 

@@ -30,12 +30,12 @@ func agentTicket(a *lock.Attempt, scope *config.Scope) *agentproto.Ticket {
 // withReport returns end with details added, such as that a released attempt was rolled
 // back. end is the outcome with which a queue worker settles its attempt, and o is the worker's
 // report from the agent. end.State never changes.
-func withReport(end lock.Outcome, o *agentproto.Outcome, mark lock.Mark) lock.Outcome {
+func withReport(end lock.Outcome, o *agentproto.Outcome, flags lock.Flags) lock.Outcome {
 	if o.Result == agentproto.Absent {
 		end.MarkerAbsent = true
 		return end
 	}
-	if refined := o.Settlement(mark); refined.State == end.State && end.State != lock.StateDone {
+	if refined := o.Settlement(flags); refined.State == end.State && end.State != lock.StateDone {
 		refined.Hold = end.Hold
 		return refined
 	}
@@ -46,7 +46,7 @@ func withReport(end lock.Outcome, o *agentproto.Outcome, mark lock.Mark) lock.Ou
 // means that the claim's earlier attempts could not be read from the store.
 func (s *Server) detailAfter(h *hold, p *lock.Policy, o *agentproto.Outcome) (*lock.Detail, error) {
 	o.Message = "" // a job's payload is not stored, so its exception's message is not either
-	claim := lock.Record{Mark: h.ticket.Mark, Attempt: h.ticket.Attempt, Generation: h.ticket.Generation}
+	claim := lock.Record{Flags: h.ticket.Flags, Attempt: h.ticket.Attempt, Generation: h.ticket.Generation}
 	switch {
 	case h.attempt != nil:
 		claim.Detail = h.attempt.Record().Detail

@@ -24,7 +24,7 @@ var errHandle = errors.New("invalid handle: it was not issued for this store and
 //   - an HMAC-SHA-256 of everything after it
 //   - handleFormat
 //   - the ticket's token and payload digest
-//   - its mark and six counters, four bytes each
+//   - its flags and six counters, four bytes each
 //   - its scope, key and tags, separated by newlines
 const (
 	handleFormat = 1
@@ -34,7 +34,7 @@ const (
 func seal(t *lock.Ticket, secret lock.Token) string {
 	b := append(make([]byte, sha256.Size, 256), handleFormat)
 	b = append(append(b, t.Token[:]...), t.Payload[:]...)
-	for _, n := range []int{int(t.Mark), t.Attempt, t.NoResponses, t.Deliveries, t.Unknowns, t.Generation, t.Decisions} {
+	for _, n := range []int{int(t.Flags), t.Attempt, t.NoResponses, t.Deliveries, t.Unknowns, t.Generation, t.Decisions} {
 		b = binary.BigEndian.AppendUint32(b, uint32(n))
 	}
 	b = append(b, t.Key.Scope+"\n"+t.Text...)
@@ -59,7 +59,7 @@ func ticketOf(b []byte, namespace string) *lock.Ticket {
 	b = b[copy(t.Token[:], b):]
 	b = b[copy(t.Payload[:], b):]
 	number := func(i int) int { return int(binary.BigEndian.Uint32(b[4*i:])) }
-	t.Mark = lock.Mark(number(0))
+	t.Flags = lock.Flags(number(0))
 	t.Attempt = number(1)
 	t.NoResponses = number(2)
 	t.Deliveries = number(3)

@@ -37,9 +37,9 @@ const markerRounding = 2 * time.Second
 func claimTicket(op Operation, claim *lock.Record, p *lock.Policy) *Ticket {
 	t := NewTicket(op, claim.Namespace, claim.Scope, p.AppLimit)
 	t.SetEvent(claim.Text, markerGeneration(claim))
-	t.MustWork = claim.Mark.Has(lock.MarkMustWork)
+	t.MustWork = claim.Flags.Has(lock.FlagMustWork)
 	t.Since = claim.DoubtSince
-	t.InDoubt = op == Query || claim.Mark.Has(lock.MarkEarlierInDoubt)
+	t.InDoubt = op == Query || claim.Flags.Has(lock.FlagEarlierInDoubt)
 	retention := p.Retention + claim.FirstSeen
 	if t.InDoubt {
 		retention += markerRounding
@@ -96,9 +96,9 @@ func (o *Outcome) addTo(claim *lock.Record, number int) *lock.Detail {
 }
 
 // Settlement converts the agent's report about an attempt to the outcome with which to settle
-// the attempt. mark is the Mark of its running claim. If the resulting state is StateDone, the
+// the attempt. flags are those of its running claim. If the resulting state is StateDone, the
 // caller must add the Response.
-func (o *Outcome) Settlement(mark lock.Mark) lock.Outcome {
+func (o *Outcome) Settlement(flags lock.Flags) lock.Outcome {
 	switch o.Result {
 	case Committed:
 		return lock.Outcome{State: lock.StateDone, Cause: lock.CauseResponded}
@@ -111,7 +111,7 @@ func (o *Outcome) Settlement(mark lock.Mark) lock.Outcome {
 		// attempt, or an earlier attempt that the claim records as in doubt. Any other run is
 		// unknown to the store and may still be in progress. In that case, a false Responded
 		// keeps the claim in doubt and makes the next attempt wait for app_limit.
-		ended := !o.Earlier || mark.Has(lock.MarkEarlierInDoubt)
+		ended := !o.Earlier || flags.Has(lock.FlagEarlierInDoubt)
 		return lock.Outcome{State: lock.StateUnknown, Cause: lock.CausePartial, Responded: ended}
 	}
 	return lock.Outcome{State: lock.StateUnknown, Cause: lock.CauseContended}
@@ -120,7 +120,7 @@ func (o *Outcome) Settlement(mark lock.Mark) lock.Outcome {
 // Answer converts the agent's response to a Query about claim to the answer of a [lock.Resolver].
 func (o *Outcome) Answer(claim *lock.Record) lock.Answer {
 	number := claim.Attempt
-	if claim.Mark.Has(lock.MarkEarlierInDoubt) || !claim.InDoubt() {
+	if claim.Flags.Has(lock.FlagEarlierInDoubt) || !claim.InDoubt() {
 		number = 0
 	}
 	switch o.Result {

@@ -13,7 +13,7 @@ func TestUndoListsHeldEvents(t *testing.T) {
 	f.init("on_unknown: hold\n")
 	store := sqlitelock.Open(filepath.Join(f.system, "oncegate.db"), sqlitelock.Options{})
 	defer store.Close()
-	held := lock.Record{Key: lock.KeyOf("default", "stripe", "evt_held"), Text: "evt_held", State: lock.StateUnknown, Mark: lock.MarkUncertain, Version: lock.NewVersion()}
+	held := lock.Record{Key: lock.KeyOf("default", "stripe", "evt_held"), Text: "evt_held", State: lock.StateUnknown, Flags: lock.FlagMayHaveRun, Version: lock.NewVersion()}
 	if _, err := store.Apply(t.Context(), []lock.Change{{Next: held}}); err != nil {
 		t.Fatal(err)
 	}
