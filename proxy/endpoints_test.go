@@ -328,7 +328,7 @@ func TestObserveNoticesAnEventAtTwoURLs(t *testing.T) {
 				req.Host = host
 				f.app.reply(c.statuses[i], "")
 				f.expect(req, c.statuses[i], "observed")
-				testenv.Eventually(t, "the delivery is reported", func() bool { return f.outcomes.Load() > int64(i) })
+				testenv.Eventually(t, "the delivery is reported", func() bool { return f.reports.Load() > int64(i) })
 			}
 			if got := f.otherURL.Load(); got != c.want {
 				t.Errorf("%d deliveries were reported as copies for another URL, want %d", got, c.want)

@@ -22,9 +22,9 @@ func TestRecordCounts(t *testing.T) {
 		`oncegate_store_errors_total 0`,
 		`oncegate_build_info{version="1.2.3"} 1`,
 	)
-	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Claim: time.Millisecond, Upstream: 200 * time.Millisecond, Settle: time.Millisecond})
-	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Replay, Duplicate: true, Age: 2 * time.Hour, Differs: true, Claim: time.Millisecond})
-	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Waited, Duplicate: true, Waited: 300 * time.Millisecond, SecondRun: true})
+	tel.Record(ctx, &outcome.Report{Route: "stripe", Result: outcome.Fresh, Claim: time.Millisecond, Upstream: 200 * time.Millisecond, Settle: time.Millisecond})
+	tel.Record(ctx, &outcome.Report{Route: "stripe", Result: outcome.Replay, Duplicate: true, Age: 2 * time.Hour, Differs: true, Claim: time.Millisecond})
+	tel.Record(ctx, &outcome.Report{Route: "stripe", Result: outcome.Waited, Duplicate: true, Waited: 300 * time.Millisecond, SecondRun: true})
 	has(t, scrape(t, tel),
 		`oncegate_deliveries_total{result="fresh",route="stripe"} 1`,
 		`oncegate_deliveries_total{result="replay",route="stripe"} 1`,
@@ -97,7 +97,7 @@ func TestInboxEventsUseStatusNames(t *testing.T) {
 func hostile(tel *Telemetry, random *rand.Rand) {
 	ctx := context.Background()
 	junk := func() string { return fmt.Sprintf("x%d\xff\n\"%d", random.Uint64(), random.Uint64()) }
-	tel.Record(ctx, &outcome.Outcome{
+	tel.Record(ctx, &outcome.Report{
 		Route: junk(), Scope: junk(), Key: junk(), Provider: junk(), Result: outcome.Result(junk()), Error: outcome.ErrorClass(junk()), Status: int(random.Int32()),
 		Detail: junk(), Duplicate: true, Differs: true, Age: time.Second, Waited: time.Second, Claim: time.Second, Upstream: time.Second, Settle: time.Second,
 	})
@@ -123,10 +123,10 @@ func TestSeriesDoNotGrow(t *testing.T) {
 func TestRoutesCanBeReplaced(t *testing.T) {
 	tel, _ := start(t)
 	ctx := context.Background()
-	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Fresh})
+	tel.Record(ctx, &outcome.Report{Route: "stripe", Result: outcome.Fresh})
 	tel.SetRoutes(Upstream{}, []Route{{Name: "paddle", Path: "/paddle"}})
-	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Fresh})
-	tel.Record(ctx, &outcome.Outcome{Route: "paddle", Result: outcome.Fresh})
+	tel.Record(ctx, &outcome.Report{Route: "stripe", Result: outcome.Fresh})
+	tel.Record(ctx, &outcome.Report{Route: "paddle", Result: outcome.Fresh})
 	has(t, scrape(t, tel),
 		`oncegate_deliveries_total{result="fresh",route="stripe"} 1`,
 		`oncegate_deliveries_total{result="fresh",route="_OTHER"} 1`,

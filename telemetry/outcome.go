@@ -13,74 +13,74 @@ import (
 )
 
 // Record reports a delivery to the metrics, the span in ctx, the log and the delivery log.
-// It does not wait for exporters. The delivery log retains o's tags and response, so the
+// It does not wait for exporters. The delivery log retains report's tags and response, so the
 // caller must not modify them afterwards.
-func (t *Telemetry) Record(ctx context.Context, o *outcome.Outcome) {
-	t.count(ctx, o)
+func (t *Telemetry) Record(ctx context.Context, report *outcome.Report) {
+	t.count(ctx, report)
 	span := trace.SpanFromContext(ctx)
 	if span.IsRecording() {
-		span.SetAttributes(attributes(o)...)
+		span.SetAttributes(attributes(report)...)
 	}
-	t.print(ctx, o, span.SpanContext())
-	if t.onOutcome != nil {
-		t.onOutcome(o)
+	t.print(ctx, report, span.SpanContext())
+	if t.onReport != nil {
+		t.onReport(report)
 	}
 }
 
 // count updates the metrics.
-func (t *Telemetry) count(ctx context.Context, o *outcome.Outcome) {
+func (t *Telemetry) count(ctx context.Context, report *outcome.Report) {
 	l := t.labels.Load()
-	route := l.routeName(o.Route)
-	result := outcomeKey{route, l.resultWord(o.Result)}
+	route := l.routeName(report.Route)
+	result := outcomeKey{route, l.resultWord(report.Result)}
 	one := l.route.get(route)
-	if o.FromInbox {
+	if report.FromInbox {
 		t.deliveries.Add(ctx, 1, l.fromInbox.get(result).add...)
 	} else {
 		t.deliveries.Add(ctx, 1, l.outcome.get(result).add...)
 	}
-	if o.Duplicate {
+	if report.Duplicate {
 		t.duplicates.Add(ctx, 1, one.add...)
 	}
-	if o.Mismatch {
+	if report.Mismatch {
 		t.mismatches.Add(ctx, 1, one.add...)
 	}
-	if o.Slow {
+	if report.Slow {
 		t.slow.Add(ctx, 1, one.add...)
 	}
-	if o.Upstream > 0 {
-		t.upstream.Record(ctx, o.Upstream.Seconds(), one.record...)
+	if report.Upstream > 0 {
+		t.upstream.Record(ctx, report.Upstream.Seconds(), one.record...)
 	}
 }
 
 // attributes returns the attributes for a delivery's span.
-func attributes(o *outcome.Outcome) []attribute.KeyValue {
+func attributes(report *outcome.Report) []attribute.KeyValue {
 	attrs := []attribute.KeyValue{
-		attribute.String("oncegate.route", o.Route),
-		attribute.String("oncegate.result", string(o.Result)),
+		attribute.String("oncegate.route", report.Route),
+		attribute.String("oncegate.result", string(report.Result)),
 	}
-	if o.Provider != "" {
-		attrs = append(attrs, attribute.String("oncegate.provider", o.Provider))
+	if report.Provider != "" {
+		attrs = append(attrs, attribute.String("oncegate.provider", report.Provider))
 	}
-	if o.Key != "" {
-		attrs = append(attrs, attribute.String("oncegate.key", outcome.Cut(o.Key)))
+	if report.Key != "" {
+		attrs = append(attrs, attribute.String("oncegate.key", outcome.Cut(report.Key)))
 	}
-	if o.Attempt > 0 {
-		attrs = append(attrs, attribute.Int("oncegate.attempt", o.Attempt))
+	if report.Attempt > 0 {
+		attrs = append(attrs, attribute.Int("oncegate.attempt", report.Attempt))
 	}
-	if o.SecondRun {
+	if report.SecondRun {
 		attrs = append(attrs, attribute.Bool("oncegate.second_run", true))
 	}
-	if o.Duplicate {
+	if report.Duplicate {
 		attrs = append(attrs, attribute.Bool("oncegate.duplicate", true))
 	}
-	if o.Differs {
+	if report.Differs {
 		attrs = append(attrs, attribute.Bool("oncegate.differs", true))
 	}
 	return attrs
 }
 
 // print writes the log line.
-func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.SpanContext) {
+func (t *Telemetry) print(ctx context.Context, o *outcome.Report, span trace.SpanContext) {
 	level := levelOf(o.Result)
 	if o.SecondRun || o.Mismatch || o.MissedTurn || o.State == lock.StateUnknown {
 		level = max(level, slog.LevelWarn)

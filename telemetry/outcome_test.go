@@ -15,13 +15,13 @@ import (
 
 func TestLogLine(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		o    outcome.Outcome
-		want map[string]any
+		name   string
+		report outcome.Report
+		want   map[string]any
 	}{
 		{
 			"all fields",
-			outcome.Outcome{
+			outcome.Report{
 				Route: "stripe", Provider: "stripe", Scope: "money", Key: "evt_1", Result: outcome.Waited, Status: 200,
 				Attempt: 2, SecondRun: true, Duplicate: true, Age: 90 * time.Second, Differs: true, Stub: true,
 				Waited: 1500 * time.Millisecond, Claim: 1234 * time.Microsecond, Upstream: 200 * time.Millisecond,
@@ -36,17 +36,17 @@ func TestLogLine(t *testing.T) {
 		},
 		{
 			"zero fields are omitted",
-			outcome.Outcome{Route: "stripe", Scope: "stripe", Result: outcome.Unverified, Status: 401},
+			outcome.Report{Route: "stripe", Scope: "stripe", Result: outcome.Unverified, Status: 401},
 			map[string]any{"level": "INFO", "msg": "delivery", "route": "stripe", "result": "unverified", "status": 401.0},
 		},
 		{
 			"held is a warning",
-			outcome.Outcome{Route: "stripe", Result: outcome.Held, Status: 503},
+			outcome.Report{Route: "stripe", Result: outcome.Held, Status: 503},
 			map[string]any{"level": "WARN", "msg": "delivery", "route": "stripe", "result": "held", "status": 503.0},
 		},
 		{
 			"long values are truncated",
-			outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Key: strings.Repeat("k", 16<<10), Detail: strings.Repeat("é", 1000)},
+			outcome.Report{Route: "stripe", Result: outcome.Fresh, Key: strings.Repeat("k", 16<<10), Detail: strings.Repeat("é", 1000)},
 			map[string]any{
 				"level": "INFO", "msg": "delivery", "route": "stripe", "result": "fresh",
 				"key": strings.Repeat("k", 224) + "... (16384 bytes)", "detail": strings.Repeat("é", 112) + "... (2000 bytes)",
@@ -55,7 +55,7 @@ func TestLogLine(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tel, log := start(t)
-			tel.Record(context.Background(), &c.o)
+			tel.Record(context.Background(), &c.report)
 			if n := strings.Count(log.String(), "\n"); n != 1 {
 				t.Fatalf("%d lines: %s", n, log.String())
 			}
@@ -73,7 +73,7 @@ func TestLogLine(t *testing.T) {
 
 func TestNoLineCanBeForged(t *testing.T) {
 	tel, log := start(t)
-	tel.Record(context.Background(), &outcome.Outcome{Route: "stripe", Result: outcome.Malformed, Key: "a\n{\"msg\":\"delivery\"}", Detail: "\x00\xff\r\n"})
+	tel.Record(context.Background(), &outcome.Report{Route: "stripe", Result: outcome.Malformed, Key: "a\n{\"msg\":\"delivery\"}", Detail: "\x00\xff\r\n"})
 	if n := strings.Count(log.String(), "\n"); n != 1 {
 		t.Errorf("%d lines: %q", n, log.String())
 	}
@@ -94,16 +94,16 @@ func TestParseLevel(t *testing.T) {
 }
 
 func BenchmarkRecord(b *testing.B) {
-	fresh := outcome.Outcome{
+	fresh := outcome.Report{
 		Route: "stripe", Provider: "stripe", Scope: "stripe", Key: "evt_1OcAzB2eZvKYlo2C0000", Result: outcome.Fresh, Status: 200,
 		Attempt: 1, Claim: time.Millisecond, Upstream: 200 * time.Millisecond, Settle: time.Millisecond, Total: 203 * time.Millisecond,
 	}
 	replay := fresh
 	replay.Result, replay.Duplicate, replay.Age, replay.Upstream, replay.Settle = outcome.Replay, true, time.Minute, 0, 0
 	for _, c := range []struct {
-		name  string
-		level slog.Level
-		o     outcome.Outcome
+		name   string
+		level  slog.Level
+		report outcome.Report
 	}{
 		{"fresh/log=info", slog.LevelInfo, fresh},
 		{"fresh/log=error", slog.LevelError, fresh},
@@ -123,7 +123,7 @@ func BenchmarkRecord(b *testing.B) {
 			tel.SetRoutes(Upstream{"http", "127.0.0.1:8000"}, shop)
 			b.ReportAllocs()
 			for b.Loop() {
-				tel.Record(context.Background(), &c.o)
+				tel.Record(context.Background(), &c.report)
 			}
 		})
 	}

@@ -23,7 +23,7 @@ func TestRouteThatTakesTurnsIsNotCalledProtected(t *testing.T) {
 		s.route.Run = config.RunTurns
 		s.route.Handling = config.HandleTurns
 		s.want(health.Unconfirmed)
-		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Status: 200})
+		s.service.Tracker.Record(&outcome.Report{Route: "stripe", Result: outcome.Fresh, Status: 200})
 		report := s.want(health.TakingTurns)
 		if !strings.HasSuffix(report.Headline, ": 1 taking turns") {
 			t.Errorf("headline = %q, want it to count the route as taking turns", report.Headline)
@@ -45,7 +45,7 @@ func TestRouteWithoutEventKeysIsNotCalledProtected(t *testing.T) {
 		withSite(t, func(s *site) {
 			*s.route = *c.Routes[0]
 			s.restart("first")
-			s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Status: 200})
+			s.service.Tracker.Record(&outcome.Report{Route: "stripe", Result: outcome.Fresh, Status: 200})
 			if reason := s.want(health.TakingTurns).Routes[0].Reason; !strings.Contains(reason, "Duplicates still reach the app") {
 				t.Errorf("%s: reason = %q, want it to say that duplicates reach the app", mode, reason)
 			}
@@ -57,13 +57,13 @@ func TestMissedTurnWarnsUnlessTheAppRejectsTheRequest(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.route.Run = config.RunTurns
 		s.route.Handling = config.HandleTurns
-		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Status: 200})
+		s.service.Tracker.Record(&outcome.Report{Route: "stripe", Result: outcome.Fresh, Status: 200})
 		for range 100 {
 			time.Sleep(time.Minute)
-			s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Failed, Status: 400, MissedTurn: true})
+			s.service.Tracker.Record(&outcome.Report{Route: "stripe", Result: outcome.Failed, Status: 400, MissedTurn: true})
 		}
 		s.wantWarnings(s.want(health.TakingTurns), "", 0)
-		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Status: 200, MissedTurn: true, Detail: "no store"})
+		s.service.Tracker.Record(&outcome.Report{Route: "stripe", Result: outcome.Fresh, Status: 200, MissedTurn: true, Detail: "no store"})
 		s.wantWarnings(s.want(health.TakingTurns), "1 request ran without a turn (no store)", 1)
 	})
 }
@@ -71,7 +71,7 @@ func TestMissedTurnWarnsUnlessTheAppRejectsTheRequest(t *testing.T) {
 func TestReachingTheDailyLimitIsNotified(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.deliver("evt_1", outcome.Fresh)
-		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Unclaimed, Status: 200, OverQuota: true})
+		s.service.Tracker.Record(&outcome.Report{Route: "stripe", Result: outcome.Unclaimed, Status: 200, OverQuota: true})
 		if n := len(s.want(health.TakingTurns).Notifiable()); n != 1 {
 			t.Errorf("got %d problems that cause a notification, want 1", n)
 		}
@@ -83,7 +83,7 @@ func TestReachingTheDailyLimitIsNotified(t *testing.T) {
 func TestRequestThatIsTooLargeToClaimOnlyWarns(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.deliver("evt_1", outcome.Fresh)
-		s.service.Tracker.Record(&outcome.Outcome{Route: "stripe", Result: outcome.Unclaimed, Status: 200, TooLargeToClaim: true})
+		s.service.Tracker.Record(&outcome.Report{Route: "stripe", Result: outcome.Unclaimed, Status: 200, TooLargeToClaim: true})
 		report := s.want(health.Protected)
 		s.wantWarnings(report, "exceeded 32 KiB", 1)
 		if got := report.Notifiable(); len(got) > 0 {

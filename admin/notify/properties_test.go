@@ -174,7 +174,7 @@ func (p *player) play(m move, t turn) {
 	case missingSignature:
 		p.unverified(outcome.SignatureMissing)
 	case missingKey:
-		p.record(&outcome.Outcome{Result: outcome.Unkeyed})
+		p.record(&outcome.Report{Result: outcome.Unkeyed})
 	case probeArrives:
 		p.probe("")
 	case probeIsBlocked:

@@ -114,15 +114,15 @@ func (s *shop) wait(period time.Duration) {
 	}
 }
 
-func (s *shop) record(o *outcome.Outcome) {
+func (s *shop) record(report *outcome.Report) {
 	time.Sleep(time.Millisecond)
 	s.turn++
-	o.Route = "stripe"
-	o.Remote = netip.IPv6Loopback()
+	report.Route = "stripe"
+	report.Remote = netip.IPv6Loopback()
 	if s.config.Routes[0].Verifier == nil {
-		o.Signature = 0
+		report.Signature = 0
 	}
-	s.replicas[s.turn%len(s.replicas)].Tracker.Record(o)
+	s.replicas[s.turn%len(s.replicas)].Tracker.Record(report)
 }
 
 func (s *shop) newKey() string {
@@ -130,8 +130,8 @@ func (s *shop) newKey() string {
 	return fmt.Sprint("evt_", s.serial)
 }
 
-func verified(key, eventType string, result outcome.Result) *outcome.Outcome {
-	return &outcome.Outcome{Key: key, Tags: []string{"type=" + eventType}, Result: result, Signature: outcome.SignatureValid, Payload: sha256.Sum256([]byte(key))}
+func verified(key, eventType string, result outcome.Result) *outcome.Report {
+	return &outcome.Report{Key: key, Tags: []string{"type=" + eventType}, Result: result, Signature: outcome.SignatureValid, Payload: sha256.Sum256([]byte(key))}
 }
 
 // settle saves the state of an event's claim, and returns the claim.
@@ -172,7 +172,7 @@ func (s *shop) fail(eventType string) string {
 }
 
 func (s *shop) unverified(signature outcome.Signature) {
-	s.record(&outcome.Outcome{Result: outcome.Unverified, Signature: signature})
+	s.record(&outcome.Report{Result: outcome.Unverified, Signature: signature})
 }
 
 // A verdict is the worst that a report contains.
@@ -423,7 +423,7 @@ func TestOldRejectionDoesNotPostponeRecoveryOfOtherEvents(t *testing.T) {
 }
 
 func TestRejectionsBesideAcceptedDeliveriesWarnOnceADay(t *testing.T) {
-	for name, o := range map[string]outcome.Outcome{
+	for name, report := range map[string]outcome.Report{
 		"wrong signature": {Result: outcome.Unverified, Signature: outcome.SignatureWrong},
 		"no signature":    {Result: outcome.Unverified, Signature: outcome.SignatureMissing},
 		"no key":          {Result: outcome.Unkeyed},
@@ -433,7 +433,7 @@ func TestRejectionsBesideAcceptedDeliveriesWarnOnceADay(t *testing.T) {
 			inEachShop(t, func(s *shop) {
 				rejectFor := func(hours int) {
 					for range hours {
-						s.record(&o)
+						s.record(&report)
 						s.succeed(payment)
 						s.wait(time.Hour)
 					}
@@ -480,7 +480,7 @@ func TestForgeriesDoNotDelayNotificationOfDeadEvent(t *testing.T) {
 func TestJunkAndSilenceCauseNoAlarm(t *testing.T) {
 	inEachShop(t, func(s *shop) {
 		for range 5 {
-			s.record(&outcome.Outcome{Result: outcome.Malformed})
+			s.record(&outcome.Report{Result: outcome.Malformed})
 			s.want(allWell, 0)
 		}
 		s.wait(30 * 24 * time.Hour)
@@ -642,10 +642,10 @@ func TestDoubtfulSuccessWarnsWithLinkToEvent(t *testing.T) {
 	threw.Agent = &agentproto.Outcome{Result: agentproto.Committed, Exception: &agentproto.Exception{Class: "TypeError"}}
 	differed := verified("evt_odd", payment, outcome.Replay)
 	differed.Mismatch = true
-	for text, o := range map[string]*outcome.Outcome{"TypeError": threw, "body differed": differed} {
+	for text, report := range map[string]*outcome.Report{"TypeError": threw, "body differed": differed} {
 		t.Run(text, func(t *testing.T) {
 			inEachShop(t, func(s *shop) {
-				s.record(o)
+				s.record(report)
 				s.succeed(payment)
 				s.want(warning, 1, text, "evt_odd", lock.KeyOf("shop", "stripe", "evt_odd").Digest.String())
 				s.wait(24 * time.Hour)
@@ -749,7 +749,7 @@ func TestClientsOfPublicRouteCannotMakeItFail(t *testing.T) {
 	inEachShop(t, func(s *shop) {
 		s.config.Routes[0].Public = true
 		for range 5 {
-			s.record(&outcome.Outcome{Result: outcome.Unkeyed})
+			s.record(&outcome.Report{Result: outcome.Unkeyed})
 			s.wait(time.Hour)
 		}
 		s.want(allWell, 0)

@@ -27,10 +27,10 @@ func agentTicket(a *lock.Attempt, scope *config.Scope) *agentproto.Ticket {
 	return t
 }
 
-// withReport returns end with details added, such as that a released attempt was rolled
+// withAgentOutcome returns end with details added, such as that a released attempt was rolled
 // back. end is the outcome with which a queue worker settles its attempt, and o is the worker's
 // report from the agent. end.State never changes.
-func withReport(end lock.Outcome, o *agentproto.Outcome, flags lock.Flags) lock.Outcome {
+func withAgentOutcome(end lock.Outcome, o *agentproto.Outcome, flags lock.Flags) lock.Outcome {
 	if o.Result == agentproto.Absent {
 		end.MarkerAbsent = true
 		return end
@@ -60,15 +60,15 @@ func (s *Server) detailAfter(h *hold, p *lock.Policy, o *agentproto.Outcome) (*l
 	return o.DetailAfter(&claim), nil
 }
 
-// describeReport adds the client's report from the agent to out.
-func describeReport(out *outcome.Outcome, o *agentproto.Outcome) {
+// noteAgent adds the client's report from the agent to report.
+func noteAgent(report *outcome.Report, o *agentproto.Outcome) {
 	switch o.Result {
 	case agentproto.Committed, agentproto.RolledBack, agentproto.Partial, agentproto.Busy:
-		out.AgentResponded = true
-		out.Agent = &agentproto.Outcome{Result: o.Result, Earlier: o.Earlier, Mode: o.Mode, Steps: o.Steps, Exception: o.Exception}
+		report.AgentResponded = true
+		report.Agent = &agentproto.Outcome{Result: o.Result, Earlier: o.Earlier, Mode: o.Mode, Steps: o.Steps, Exception: o.Exception}
 	case agentproto.Failed:
-		out.AgentError = o.Error.Error()
-		out.Detail = outcome.Cut(out.AgentError)
+		report.AgentError = o.Error.Error()
+		report.Detail = outcome.Cut(report.AgentError)
 	}
 }
 

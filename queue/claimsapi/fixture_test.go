@@ -96,10 +96,10 @@ func (f *fixture) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica
 	gate := lock.NewGate(batcher.New(store, f.config.StoreTimeout), lock.Options{StoreTimeout: f.config.StoreTimeout})
 	r.Server = New(Options{
 		Config: f.config, Gate: gate, Catalog: f.store, StoreUp: func() bool { return !f.storeDown.Load() }, Log: slog.New(slog.DiscardHandler),
-		Record: func(_ context.Context, o *outcome.Outcome) {
+		Record: func(_ context.Context, report *outcome.Report) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			f.results = append(f.results, o.Result)
+			f.results = append(f.results, report.Result)
 		},
 	})
 	go r.Serve(r)

@@ -29,7 +29,7 @@ type Options struct {
 	// StoreUp reports whether the store is available. It must not do I/O.
 	StoreUp func() bool
 	// Record receives outcomes for telemetry. Their Route is the scope's name.
-	Record func(context.Context, *outcome.Outcome)
+	Record func(context.Context, *outcome.Report)
 	Log    *slog.Logger
 }
 

@@ -58,6 +58,6 @@ func (r *Recorder) RecordMarker(e *lock.Event) {
 		return
 	}
 	found := agentproto.OutcomeOf(e.Answer)
-	o := outcome.Outcome{Result: outcome.Result(found.Result), Agent: found, At: time.Now()}
-	r.add(group{kind: KindMarker, scope: e.Key.Scope, key: e.Text, result: o.Result, attempt: e.Attempt}, &o)
+	report := outcome.Report{Result: outcome.Result(found.Result), Agent: found, At: time.Now()}
+	r.add(group{kind: KindMarker, scope: e.Key.Scope, key: e.Text, result: report.Result, attempt: e.Attempt}, &report)
 }

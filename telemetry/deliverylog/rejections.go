@@ -26,14 +26,14 @@ type RejectionSample struct {
 // A rejectionRing is a ring buffer of the most recent samples.
 type rejectionRing struct {
 	mu   sync.Mutex // guards the fields below
-	ring []outcome.Outcome
+	ring []outcome.Report
 	next int
 }
 
-func (r *rejectionRing) note(o *outcome.Outcome) {
-	kept := outcome.Outcome{
-		At: o.At, Route: o.Route, Result: o.Result, Status: o.Status, Remote: o.Remote,
-		Rejection: o.Rejection, Error: o.Error, Detail: outcome.Cut(o.Detail),
+func (r *rejectionRing) note(report *outcome.Report) {
+	kept := outcome.Report{
+		At: report.At, Route: report.Route, Result: report.Result, Status: report.Status, Remote: report.Remote,
+		Rejection: report.Rejection, Error: report.Error, Detail: outcome.Cut(report.Detail),
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -51,13 +51,13 @@ func (r *rejectionRing) samples() []RejectionSample {
 	defer r.mu.Unlock()
 	out := make([]RejectionSample, 0, len(r.ring))
 	for i := len(r.ring) - 1; i >= 0; i-- {
-		o := &r.ring[(r.next+i)%len(r.ring)]
+		report := &r.ring[(r.next+i)%len(r.ring)]
 		s := RejectionSample{
-			At: o.At.UTC(), Route: o.Route, Result: string(o.Result), Status: o.Status,
-			Rejection: string(o.Rejection), Error: string(o.Error), Detail: o.Detail,
+			At: report.At.UTC(), Route: report.Route, Result: string(report.Result), Status: report.Status,
+			Rejection: string(report.Rejection), Error: string(report.Error), Detail: report.Detail,
 		}
-		if o.Remote.IsValid() {
-			s.Remote = o.Remote.String()
+		if report.Remote.IsValid() {
+			s.Remote = report.Remote.String()
 		}
 		out = append(out, s)
 	}

@@ -42,7 +42,7 @@ func start(t *testing.T, store lock.Store, host string) *replica {
 	return r
 }
 
-var replay = outcome.Outcome{Route: "stripe", Result: outcome.Replay, Duplicate: true, Age: time.Hour}
+var replay = outcome.Report{Route: "stripe", Result: outcome.Replay, Duplicate: true, Age: time.Hour}
 
 // Each delivery counts once, even if writes are lost or delayed, or their replies are lost.
 func TestCountsAreExact(t *testing.T) {
@@ -198,8 +198,8 @@ func TestCountDoesNotAllocate(t *testing.T) {
 
 func BenchmarkCount(b *testing.B) {
 	var c fleet.Counter
-	o := outcome.Outcome{Route: "stripe", Result: outcome.Replay, Duplicate: true, Tags: []string{"object=in_1", "type=invoice.paid"}}
+	report := outcome.Report{Route: "stripe", Result: outcome.Replay, Duplicate: true, Tags: []string{"object=in_1", "type=invoice.paid"}}
 	for b.Loop() {
-		c.Count(&o)
+		c.Count(&report)
 	}
 }

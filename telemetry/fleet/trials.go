@@ -44,12 +44,12 @@ func (c TrialCount) Last() time.Time {
 	return c.Examples[0].At
 }
 
-func trialsOf(o *outcome.Outcome, now time.Time) Trials {
-	if o.Trial == "" {
+func trialsOf(report *outcome.Report, now time.Time) Trials {
+	if report.Trial == "" {
 		return nil
 	}
-	example := TrialExample{At: now, Remote: o.Remote, Status: o.Status, Detail: outcome.Cut(o.Detail)}
-	return Trials{o.Trial: {Count: 1, Examples: []TrialExample{example}}}
+	example := TrialExample{At: now, Remote: report.Remote, Status: report.Status, Detail: outcome.Cut(report.Detail)}
+	return Trials{report.Trial: {Count: 1, Examples: []TrialExample{example}}}
 }
 
 // merge adds newer counts to t.

@@ -24,7 +24,7 @@ func BenchmarkFresh(b *testing.B) {
 				b.Fatal(err)
 			}
 			options := deliverylog.Options{Namespace: "shop", Store: s, Retention: time.Hour, Log: slog.Default()}
-			o := outcome.Outcome{
+			report := outcome.Report{
 				Route: "stripe", Provider: "stripe", Scope: "stripe", Result: outcome.Fresh, Status: 200, AppStatus: 200, Attempt: 1,
 				Remote: netip.MustParseAddr("192.0.2.1"), Payload: lock.Digest{1}, Total: time.Millisecond, Upstream: time.Millisecond,
 				AppResponse: &lock.Response{Header: []lock.HeaderField{{Name: "Content-Type", Value: "application/json"}}}, AppSize: 17,
@@ -35,9 +35,9 @@ func BenchmarkFresh(b *testing.B) {
 			for n := 0; n < b.N; {
 				r := deliverylog.NewRecorder(options)
 				for end := min(n+4000, b.N); n < end; n++ {
-					o.Key, o.At = "evt_1MqqbKLt4dXK03v5"+strconv.Itoa(n), time.Now()
-					o.Tags = []string{"type=invoice.paid", "object=in_" + strconv.Itoa(n)}
-					r.Record(&o)
+					report.Key, report.At = "evt_1MqqbKLt4dXK03v5"+strconv.Itoa(n), time.Now()
+					report.Tags = []string{"type=invoice.paid", "object=in_" + strconv.Itoa(n)}
+					r.Record(&report)
 				}
 				r.Close(b.Context())
 				if r.Dropped() > 0 {

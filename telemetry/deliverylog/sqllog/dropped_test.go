@@ -103,7 +103,7 @@ func testTableIsRecreated(t *testing.T, of func(*testing.T) sharedDatabase) {
 	defer r.Close(t.Context())
 	look := in.open(sqllog.Options{})
 	comes := func(key string) {
-		r.Record(&outcome.Outcome{Scope: "acme", Key: key, Route: "acme", Result: "fresh", Status: 200, At: time.Now()})
+		r.Record(&outcome.Report{Scope: "acme", Key: key, Route: "acme", Result: "fresh", Status: 200, At: time.Now()})
 	}
 	arrives := func(key string) {
 		t.Helper()

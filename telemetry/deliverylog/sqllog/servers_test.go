@@ -63,7 +63,7 @@ func TestServerRestarts(t *testing.T) {
 			r := deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: s, Retention: time.Hour, Log: slog.New(slog.DiscardHandler)})
 			record := func(n int) {
 				for i := range n {
-					r.Record(&outcome.Outcome{
+					r.Record(&outcome.Report{
 						Route: "stripe", Scope: "stripe", Key: fmt.Sprint("evt_", i%10), Result: outcome.Replay, Status: 200, Attempt: 1, Duplicate: true, At: time.Now(),
 					})
 				}
@@ -99,11 +99,11 @@ func TestBadEntriesDoNotBlockOthers(t *testing.T) {
 			s := kinds[kind](t)(sqllog.Options{})
 			r := deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: s, Retention: time.Hour, Log: slog.New(slog.DiscardHandler)})
 			for i := range 100 {
-				o := outcome.Outcome{Route: "stripe", Scope: "stripe", Key: fmt.Sprint("evt_", i), Result: outcome.Replay, At: time.Now()}
+				report := outcome.Report{Route: "stripe", Scope: "stripe", Key: fmt.Sprint("evt_", i), Result: outcome.Replay, At: time.Now()}
 				if i%40 < 2 {
-					o.Scope = scope
+					report.Scope = scope
 				}
-				r.Record(&o)
+				r.Record(&report)
 			}
 			r.Close(t.Context())
 			logged, err := countDeliveries(t, s)
