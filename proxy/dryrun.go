@@ -62,7 +62,7 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 		run.Result = outcome.Observed
 	case run.Err != nil:
 		row := problem.Of(run.Err)
-		run.Result = row.Outcome
+		run.Result = row.Kind
 		run.Status = row.StatusOn(r)
 		if in.auth != authNone && row.ForwardsOn(r) {
 			run.Result = outcome.Unclaimed

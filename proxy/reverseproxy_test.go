@@ -232,7 +232,7 @@ func TestPassIsSentOnce(t *testing.T) {
 			if n := len(fixture.seen()); n != 2 {
 				t.Fatalf("the app read %d requests, want the first and one more", n)
 			}
-			if r := fixture.reports(); len(r) != 1 || problem.Of(r[0]).Outcome != outcome.Unknown {
+			if r := fixture.reports(); len(r) != 1 || problem.Of(r[0]).Kind != outcome.Unknown {
 				t.Fatalf("reported: %v", r)
 			}
 		})
@@ -301,7 +301,7 @@ func TestPassUnreachable(t *testing.T) {
 	if doc.Result != "unreached" {
 		t.Errorf(`the problem's result = %q, want "unreached"`, doc.Result)
 	}
-	if r := fixture.reports(); len(r) != 1 || problem.Of(r[0]).Outcome != outcome.Unreached {
+	if r := fixture.reports(); len(r) != 1 || problem.Of(r[0]).Kind != outcome.Unreached {
 		t.Fatalf("reported: %v", r)
 	}
 	// The unread body must not be parsed as the next request.

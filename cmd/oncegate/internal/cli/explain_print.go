@@ -241,7 +241,7 @@ func (e *explainer) printResponse() {
 	if e.VerifySkipped {
 		condition = ", if the signature is valid"
 	}
-	if e.Err != nil && problem.Of(e.Err).Outcome == outcome.Malformed {
+	if e.Err != nil && problem.Of(e.Err).Kind == outcome.Malformed {
 		e.printf("problem: %v", e.Err)
 	}
 	switch {
