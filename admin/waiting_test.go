@@ -34,7 +34,7 @@ func TestSortAndFilter(t *testing.T) {
 	put("stripe", "evt_1", lock.StateUnknown, why(lock.CauseResponded, "order=#4471"))
 	store.Advance(time.Minute)
 	put("paddle", "evt_2", lock.StateUnknown, why(lock.CauseTimeout, "order=4472"))
-	put("paddle", "evt_3", lock.StateUnknown, why(lock.CauseTimeout), func(r *lock.Record) { r.NoResponses, r.RunsUntil = 1, time.Hour })
+	put("paddle", "evt_3", lock.StateUnknown, why(lock.CauseTimeout), func(r *lock.Record) { r.NoResponses, r.MayRunFor = 1, time.Hour })
 	put("paddle", "evt_4", lock.StateUnknown, why(lock.CauseTimeout), func(r *lock.Record) { r.NoResponses, r.Unknowns = 2, 2 })
 	put("asked", "evt_5", lock.StateUnknown, why(lock.CauseBroken), func(r *lock.Record) { r.Flags = lock.FlagAgent })
 	put("github", "evt_6", lock.StateReleased, why(lock.CauseResponded))

@@ -153,8 +153,8 @@ func testSweep(t *testing.T, f *fixture) {
 	sweeper := janitor.Start(b, f.Store, janitor.Options{Namespace: "shop"})
 	synctest.Wait()
 	sweeper.Close()
-	if rec := f.Record("evt_1"); rec.State != lock.StateUnknown || rec.RunsUntil <= grace-time.Second {
-		t.Fatalf("%s, for another %v", rec.State, rec.RunsUntil)
+	if rec := f.Record("evt_1"); rec.State != lock.StateUnknown || rec.MayRunFor <= grace-time.Second {
+		t.Fatalf("%s, for another %v", rec.State, rec.MayRunFor)
 	}
 	time.AfterFunc(4*time.Second, fa.ComeUp)
 	if n := hammer(b, "evt_1", 20*time.Second); n > 0 {

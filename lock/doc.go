@@ -37,7 +37,7 @@
 // [Resolver] can find out what it did.
 //
 // No new attempt starts while the app may still be working on the previous one
-// (Record.RunsUntil). After a lease expires, its holder also gets a grace period to save its
+// (Record.MayRunFor). After a lease expires, its holder also gets a grace period to save its
 // outcome. An attempt whose claim has been taken over is fenced: its writes no longer apply,
 // except that a 2xx may still mark the event done.
 //

@@ -63,6 +63,6 @@ func Resave(text []byte) ([]byte, error) {
 		return nil, err
 	}
 	d.appUntil = time.Time{} // depends on the current time
-	d.change.Next.RunsUntil = 0
+	d.change.Next.MayRunFor = 0
 	return d.encode(nil)
 }

@@ -193,8 +193,8 @@ func TestOwnerGracePeriodSurvivesRestart(t *testing.T) {
 			if rec.State != lock.StateUnknown {
 				t.Errorf("after an outage of %s: state = %v, want unknown", down, rec.State)
 			}
-			if rec.RunsUntil <= appLeft || rec.RunsUntil > appLeft+8*time.Second {
-				t.Errorf("after an outage of %s: RunsUntil = %s, want up to 8s more than %s", down, rec.RunsUntil, appLeft)
+			if rec.MayRunFor <= appLeft || rec.MayRunFor > appLeft+8*time.Second {
+				t.Errorf("after an outage of %s: MayRunFor = %s, want up to 8s more than %s", down, rec.MayRunFor, appLeft)
 			}
 		})
 	}

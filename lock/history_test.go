@@ -422,7 +422,7 @@ func (s *scenario) Ask(_ context.Context, q lock.Question) (lock.Answer, error) 
 // retry.
 func (s *scenario) operator(id string) {
 	records, err := s.store.Read(context.Background(), []lock.Key{item(id).Key})
-	if err != nil || records[0].State != lock.StateUnknown || records[0].RunsUntil > 0 {
+	if err != nil || records[0].State != lock.StateUnknown || records[0].MayRunFor > 0 {
 		return
 	}
 	choice := decision.Decision{

@@ -210,7 +210,7 @@ func (e *journalEntry) undoWrite() (*pendingWrite, error) {
 // first renewal is due immediately.
 func (e *journalEntry) settleWrite() (*pendingWrite, error) {
 	w := &pendingWrite{key: e.Change.Next.Key, token: e.Token, change: e.Change.change(), grace: e.Grace}
-	if left := w.change.Next.RunsUntil - w.grace; left > 0 {
+	if left := w.change.Next.MayRunFor - w.grace; left > 0 {
 		w.appUntil = time.Now().Add(left)
 	}
 	if e.Held == nil {

@@ -186,8 +186,8 @@ func testRecoveredUnknownKeepsAppLimit(t *testing.T, f *fixture) {
 	if rec.Cause != lock.CauseBroken {
 		t.Errorf("cause = %q, want %q", rec.Cause, lock.CauseBroken)
 	}
-	if rec.RunsUntil < 48*time.Second {
-		t.Errorf("RunsUntil = %v, want at least 48s", rec.RunsUntil)
+	if rec.MayRunFor < 48*time.Second {
+		t.Errorf("MayRunFor = %v, want at least 48s", rec.MayRunFor)
 	}
 	kill(g, faulty, j)
 }

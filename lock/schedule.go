@@ -99,7 +99,7 @@ func (r *Record) Normalize() {
 	case r.State == StateRunning:
 		s.Due = r.Lease // a worker takes over if the lease expires
 	case r.State == StateUnknown:
-		s.Due = max(s.Due, r.RunsUntil)
+		s.Due = max(s.Due, r.MayRunFor)
 		r.NoteFailure()
 	case r.State == StateDead || s.Exhausted:
 		r.State = StateDead

@@ -146,7 +146,7 @@ func (f *fixture) backUp(t *testing.T, event string) (restore func()) {
 	})
 	// End any attempt, so that the restored event is due at once.
 	backup[0].Lease = 0
-	backup[0].RunsUntil = 0
+	backup[0].MayRunFor = 0
 	backup[0].Transition(lock.StateAccepted, lock.CauseStored)
 	backup[0].Reschedule()
 	return func() {

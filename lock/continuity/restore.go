@@ -152,7 +152,7 @@ func afterRestore(r *lock.Record) (next lock.Record, changed bool) {
 	next.Attempt++
 	next.NoResponses++
 	next.Lease = 0
-	next.RunsUntil = max(0, r.RunsUntil)
+	next.MayRunFor = max(0, r.MayRunFor)
 	next.Schedule.Due = lock.Never
 	next.Schedule.Blocked = false
 	// A missing marker proves nothing after a restore, because an attempt made since the backup

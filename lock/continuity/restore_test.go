@@ -64,9 +64,9 @@ func TestMarkerDoesNotDecideARestoredEvent(t *testing.T) {
 
 func TestRestoredEventStillWaitsForTheApp(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		got := f.restored(lock.Record{State: lock.StateUnknown, Flags: lock.FlagAcknowledged, RunsUntil: time.Minute})
-		if got.RunsUntil != time.Minute {
-			t.Errorf("RunsUntil = %v, want 1m", got.RunsUntil)
+		got := f.restored(lock.Record{State: lock.StateUnknown, Flags: lock.FlagAcknowledged, MayRunFor: time.Minute})
+		if got.MayRunFor != time.Minute {
+			t.Errorf("MayRunFor = %v, want 1m", got.MayRunFor)
 		}
 	})
 }

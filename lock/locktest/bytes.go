@@ -127,7 +127,7 @@ func anyRecord(r *rand.Rand, i int) lock.Record {
 		Flags:       lock.Flags(r.IntN(1024)) &^ lock.FlagAcknowledged,
 		Token:       lock.NewToken(),
 		Lease:       span(),
-		RunsUntil:   span(),
+		MayRunFor:   span(),
 		Attempt:     r.IntN(1 << 30),
 		NoResponses: r.IntN(1 << 30),
 		Unknowns:    r.IntN(1 << 30),

@@ -28,7 +28,7 @@ func begin(text string) lock.Change {
 			Token:      lock.NewToken(),
 			Version:    lock.NewVersion(),
 			Lease:      lease,
-			RunsUntil:  lease + appLimit,
+			MayRunFor:  lease + appLimit,
 			Deliveries: 1,
 			Payload:    sha256.Sum256([]byte(text)),
 			Tags:       []string{"order=" + text},
@@ -45,7 +45,7 @@ func next(r lock.Record, edit func(*lock.Record)) lock.Change {
 }
 
 func renewed(r lock.Record) lock.Change {
-	return next(r, func(n *lock.Record) { n.Lease, n.RunsUntil = lease, lease+appLimit })
+	return next(r, func(n *lock.Record) { n.Lease, n.MayRunFor = lease, lease+appLimit })
 }
 
 // done returns a change that marks r done with the given response body.
@@ -54,7 +54,7 @@ func done(r lock.Record, body string) lock.Change {
 		n.State = lock.StateDone
 		n.Cause = lock.CauseResponded
 		n.Lease = 0
-		n.RunsUntil = 0
+		n.MayRunFor = 0
 		n.Retain = retain
 		n.Response.Status = 200
 		n.Response.Header = []byte("h")
@@ -67,7 +67,7 @@ func released(r lock.Record) lock.Change {
 		n.State = lock.StateReleased
 		n.Cause = lock.CauseUnsent
 		n.Lease = 0
-		n.RunsUntil = 0
+		n.MayRunFor = 0
 		n.Retain = retain
 	})
 }
@@ -101,7 +101,7 @@ func takeover(r lock.Record) lock.Change {
 		n.Attempt++
 		n.Token = lock.NewToken()
 		n.Lease = lease
-		n.RunsUntil = lease + appLimit
+		n.MayRunFor = lease + appLimit
 		n.Retain = 0
 		n.Deliveries++
 	})

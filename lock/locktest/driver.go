@@ -19,7 +19,7 @@ import (
 func Begin(text string) lock.Change {
 	return lock.Change{Seen: true, Next: lock.Record{
 		Key: lock.KeyOf("shop", "stripe", text), Text: text, State: lock.StateRunning, Attempt: 1,
-		Token: lock.NewToken(), Version: lock.NewVersion(), Lease: time.Minute, RunsUntil: time.Minute,
+		Token: lock.NewToken(), Version: lock.NewVersion(), Lease: time.Minute, MayRunFor: time.Minute,
 	}}
 }
 
@@ -31,7 +31,7 @@ func Settle(c lock.Change) lock.Change {
 	c.Next.State = lock.StateDone
 	c.Next.Cause = lock.CauseResponded
 	c.Next.Lease = 0
-	c.Next.RunsUntil = 0
+	c.Next.MayRunFor = 0
 	c.Next.Retain = 35 * 24 * time.Hour
 	c.Next.Response.Status = 200
 	c.Next.Response.Header = make([]byte, 100)

@@ -35,7 +35,7 @@ var resendCases = []testCase{
 		f.pass(7 * time.Minute)
 		want := b.Next
 		want.Lease -= 7 * time.Minute
-		want.RunsUntil -= 7 * time.Minute
+		want.MayRunFor -= 7 * time.Minute
 		want.FirstSeen = 7 * time.Minute
 		want.LastSeen = 7 * time.Minute
 		want.Written = 7 * time.Minute

@@ -17,7 +17,7 @@ var timeCases = []testCase{
 			f.pass(passed)
 			want := before
 			want.Lease -= passed
-			want.RunsUntil -= passed
+			want.MayRunFor -= passed
 			want.Schedule.Due -= passed
 			want.FirstSeen += passed
 			want.LastSeen += passed
@@ -101,10 +101,10 @@ var timeCases = []testCase{
 	{"a lease can be negative", func(f *fixture) {
 		b := begin("e")
 		b.Next.Lease = -time.Hour
-		b.Next.RunsUntil = 0
+		b.Next.MayRunFor = 0
 		f.same(f.applied(b), b.Next)
-		if r := f.read(b.Next.Key); r.Lease > -time.Hour+slack || r.RunsUntil > 0 {
-			f.Fatalf("lease %v, runs until %v", r.Lease, r.RunsUntil)
+		if r := f.read(b.Next.Key); r.Lease > -time.Hour+slack || r.MayRunFor > 0 {
+			f.Fatalf("lease %v, runs until %v", r.Lease, r.MayRunFor)
 		}
 	}},
 	{"a zero due time stays zero", func(f *fixture) {
@@ -125,7 +125,7 @@ var timeCases = []testCase{
 	{"a duration of 100 years is preserved", func(f *fixture) {
 		b := begin("e")
 		b.Next.Lease = 100 * 365 * 24 * time.Hour
-		b.Next.RunsUntil = 100 * 365 * 24 * time.Hour
+		b.Next.MayRunFor = 100 * 365 * 24 * time.Hour
 		f.same(f.applied(b), b.Next)
 		f.same(f.read(b.Next.Key), b.Next)
 	}},

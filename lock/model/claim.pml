@@ -15,7 +15,7 @@
  *
  * Any other pause of any process is allowed and does not count as a fault.
  *
- * Time passes in ticks. Each tick decreases the record's lease and RunsUntil, the
+ * Time passes in ticks. Each tick decreases the record's lease and MayRunFor, the
  * holder's local view of its lease, and the app's remaining time. The clock waits for
  * an app that has reached its limit, which models that the app obeys that limit.
  *

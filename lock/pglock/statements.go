@@ -70,7 +70,7 @@ func (s *statements) forChange(c *lock.Change) (statement string, args []any) {
 	if r.Expires() {
 		retain = &r.Retain
 	}
-	args = append(sqlstore.Values(r), r.Lease, r.RunsUntil, due, retain) // $1 to $17
+	args = append(sqlstore.Values(r), r.Lease, r.MayRunFor, due, retain) // $1 to $17
 	if c.KeepAges {
 		return s.copy, append(args, r.FirstSeen, r.LastSeen, r.Written)
 	}

@@ -18,7 +18,7 @@ type Moments struct {
 // record's times, and is ignored if c expects no record.
 func MomentsOf(c *lock.Change, old Moments, now int64) Moments {
 	n := &c.Next
-	m := Moments{Lease: now + n.Lease.Microseconds(), Runs: now + n.RunsUntil.Microseconds(), First: now, Last: now, Written: now}
+	m := Moments{Lease: now + n.Lease.Microseconds(), Runs: now + n.MayRunFor.Microseconds(), First: now, Last: now, Written: now}
 	if n.Schedule.Due != 0 {
 		m.Due = now + n.Schedule.Due.Microseconds()
 	}
@@ -47,7 +47,7 @@ func (m Moments) Expired(now int64) bool { return m.Expires != 0 && m.Expires <=
 // age.
 func (m Moments) Publish(r *lock.Record, now int64) {
 	r.Lease = micros(m.Lease - now)
-	r.RunsUntil = micros(m.Runs - now)
+	r.MayRunFor = micros(m.Runs - now)
 	r.Schedule.Due = left(m.Due, now)
 	r.Retain = left(m.Expires, now)
 	r.FirstSeen = micros(now - m.First)

@@ -50,7 +50,7 @@ func Values(r *lock.Record) []any {
 	rest.Response.Body = nil
 	rest.Request = nil
 	rest.Lease = 0
-	rest.RunsUntil = 0
+	rest.MayRunFor = 0
 	rest.Schedule.Due = 0
 	rest.Retain = 0
 	return []any{
