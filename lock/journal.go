@@ -136,10 +136,10 @@ func (w *pendingWrite) encode(seal func(*Record) error) ([]byte, error) {
 		e.Change = saveChange(w.due())
 		e.Grace = w.grace
 	}
-	if w.held != nil && w.lease > 0 {
-		e.Held = &savedRecord{*w.held}
+	if w.running != nil && w.lease > 0 {
+		e.Held = &savedRecord{*w.running}
 		e.Lease = w.lease
-		e.HeldRequest = w.held.Request != nil && bytes.Equal(w.held.Request, w.change.Next.Request)
+		e.HeldRequest = w.running.Request != nil && bytes.Equal(w.running.Request, w.change.Next.Request)
 		if e.HeldRequest {
 			e.Held.Request = nil
 		}
@@ -219,10 +219,10 @@ func (e *journalEntry) settleWrite() (*pendingWrite, error) {
 	if e.Lease <= 0 || e.Held.Key != w.key {
 		return nil, errCorruptEntry
 	}
-	w.held = &e.Held.Record
+	w.running = &e.Held.Record
 	w.lease = e.Lease
 	if e.HeldRequest {
-		w.held.Request = w.change.Next.Request
+		w.running.Request = w.change.Next.Request
 	}
 	return w, nil
 }
