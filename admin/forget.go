@@ -10,14 +10,14 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// guardedKeys returns the event key, as text, of each event that the decisions will forget,
+// aliasedKeys returns the event key, as text, of each event that the decisions will forget,
 // if its scope uses the secondary_key setting. Call it before applying the decisions:
-// forgetting erases the text, and forgetGuards needs it afterwards to find the event's alias
+// forgetting erases the text, and forgetAliases needs it afterwards to find the event's alias
 // records.
-func (svc *Service) guardedKeys(ctx context.Context, decisions []decision.Decision) (map[lock.Key]string, error) {
+func (svc *Service) aliasedKeys(ctx context.Context, decisions []decision.Decision) (map[lock.Key]string, error) {
 	var keys []lock.Key
 	for i := range decisions {
-		if d := &decisions[i]; d.Verb == decision.Forget && svc.scope(d.Key.Scope).Guarded {
+		if d := &decisions[i]; d.Verb == decision.Forget && svc.scope(d.Key.Scope).HasAliases {
 			keys = append(keys, d.Key)
 		}
 	}
@@ -59,15 +59,15 @@ func (svc *Service) eraseDeliveryLog(ctx context.Context, key lock.Key) error {
 	return svc.DeliveryLog.Scrub(ctx)
 }
 
-// guardTimeout is the time limit for forgetGuards, which may have to scan a whole scope to
+// aliasTimeout is the time limit for forgetAliases, which may have to scan a whole scope to
 // find an event's alias records.
-const guardTimeout = time.Minute
+const aliasTimeout = time.Minute
 
-// forgetGuards removes the alias records of an event that an operator has deleted with
+// forgetAliases removes the alias records of an event that an operator has deleted with
 // ActionForget. An alias record maps a secondary key to the event. It contains the event
 // key, text, which must not remain in the store.
-func (svc *Service) forgetGuards(ctx context.Context, key lock.Key, text string) error {
-	ctx, cancel := context.WithTimeout(ctx, guardTimeout)
+func (svc *Service) forgetAliases(ctx context.Context, key lock.Key, text string) error {
+	ctx, cancel := context.WithTimeout(ctx, aliasTimeout)
 	defer cancel()
 	filter := lock.Filter{Namespace: key.Namespace, Scope: key.Scope, TextContains: text}
 	for after := (lock.Cursor{}); ; {
