@@ -171,7 +171,7 @@ func testAbortGivesGracePeriod(t *testing.T, f *fixture) {
 	fa.GoDown()
 	go first.Settle(done("A"))
 	time.Sleep(time.Minute)
-	f.decide("evt_1", decision.Release)
+	f.decide("evt_1", decision.Abort)
 	time.AfterFunc(4*time.Second, fa.ComeUp)
 	if n := hammer(b, "evt_1", 20*time.Second); n > 0 {
 		t.Error("the event ran again")

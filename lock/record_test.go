@@ -106,7 +106,7 @@ func testNewerRecordFencesHolder(t *testing.T, f *fixture) {
 func testLate2xxKeepsNewerRecord(t *testing.T, f *fixture) {
 	g := f.Gate()
 	a := f.Run(g, request("evt_1"))
-	f.decide("evt_1", decision.Release)
+	f.decide("evt_1", decision.Abort)
 	readable := f.Record("evt_1")
 	f.Store.Upgrade()
 	previous := f.Record("evt_1")

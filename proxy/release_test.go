@@ -35,7 +35,7 @@ func TestReleaseCancelsHungAttempt(t *testing.T) {
 		testenv.Eventually(t, "the attempt is running", func() bool { return running.Load() == 1 })
 		testenv.Eventually(t, "the lease is renewed", func() bool { return f.claim("acme").MayRunFor <= 0 })
 		second := f.retrying(`{"id":"evt_1"}`)
-		action := decision.Decision{Verb: decision.Release, Key: f.claim("acme").Key, Who: "alice", Why: "hangs", Retention: time.Hour}
+		action := decision.Decision{Verb: decision.Abort, Key: f.claim("acme").Key, Who: "alice", Why: "hangs", Retention: time.Hour}
 		reported := []decision.Result{{Err: decision.ErrStale}}
 		for reported[0].Err != nil { // a renewal may change the version
 			action.Version = f.claim("acme").Version
