@@ -128,10 +128,10 @@ func (m *Monitor) probeRoute(ctx context.Context, p Prober, origins []Origin) (f
 			if at.Public && m.isStranger(ctx, r.Replica) {
 				found.Stranger = r.Replica
 			}
-			if r.By == None && !at.Public {
-				r.By = Nobody // a closed port is not a bypass
+			if r.By == NoResponse && !at.Public {
+				r.By = NoHandler // a closed port is not a bypass
 			}
-			if r.By == Oncegate || r.By == Nobody || ctx.Err() != nil {
+			if r.By == Oncegate || r.By == NoHandler || ctx.Err() != nil {
 				continue
 			}
 			url := at.String() + r.Target
@@ -141,7 +141,7 @@ func (m *Monitor) probeRoute(ctx context.Context, p Prober, origins []Origin) (f
 				found.Bypass = url + ": " + r.String()
 			case r.By == Blocked && i == 0 && found.Blocked == "":
 				found.Blocked = url + ": " + r.String()
-			case r.By == None && i == 0:
+			case r.By == NoResponse && i == 0:
 				found.Unreachable = url + ": " + r.String()
 			}
 		}

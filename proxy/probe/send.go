@@ -22,12 +22,12 @@ type Responder string
 
 // The responders.
 const (
-	Oncegate Responder = "oncegate" // oncegate, on the intended route
-	Nobody   Responder = "nobody"   // a redirect to the route, or the response for an unknown path
-	Unsure   Responder = "unsure"   // a different redirect or 404, from a web server or a handler
-	Other    Responder = "other"    // the probe bypassed the route
-	Blocked  Responder = "blocked"  // a firewall rejected the probe
-	None     Responder = "none"     // no response, a gateway's error, or a redirect at the public URL itself
+	Oncegate   Responder = "oncegate" // oncegate, on the intended route
+	NoHandler  Responder = "nobody"   // a redirect to the route, or the response for an unknown path
+	Unsure     Responder = "unsure"   // a different redirect or 404, from a web server or a handler
+	Other      Responder = "other"    // the probe bypassed the route
+	Blocked    Responder = "blocked"  // a firewall rejected the probe
+	NoResponse Responder = "none"     // no response, a gateway's error, or a redirect at the public URL itself
 )
 
 // A Reply is the outcome of one probe.
@@ -84,7 +84,7 @@ func (r Reply) String() string {
 		return fmt.Sprintf("status %d, which differs from the response for a nonexistent path", r.Status)
 	case r.By != Other && r.Status/100 == 3:
 		return fmt.Sprintf("status %d, a redirect", r.Status)
-	case r.By == Nobody:
+	case r.By == NoHandler:
 		return fmt.Sprintf("status %d, the same as for a nonexistent path", r.Status)
 	case r.Server != "":
 		return fmt.Sprintf("status %d from %q or the app behind it, not from oncegate", r.Status, r.Server)
@@ -136,7 +136,7 @@ func (p Prober) send(ctx context.Context, method string, origin *url.URL, target
 	nonce := rand.Text()
 	req, err := http.NewRequestWithContext(ctx, method, origin.Scheme+"://"+origin.Host+target, nil)
 	if err != nil {
-		return Reply{By: None, Err: errors.Unwrap(err)}
+		return Reply{By: NoResponse, Err: errors.Unwrap(err)}
 	}
 	req.Host = p.Route.Origin(origin).Host
 	req.Header.Set(header, nonce)
@@ -144,7 +144,7 @@ func (p Prober) send(ctx context.Context, method string, origin *url.URL, target
 	placeholders := p.addPlaceholders(req.Header)
 	resp, err := p.Client.Do(req)
 	if err != nil {
-		return Reply{By: None, Err: errors.Unwrap(err)} // without the URL
+		return Reply{By: NoResponse, Err: errors.Unwrap(err)} // without the URL
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // part of the body is enough
@@ -172,7 +172,7 @@ func (p Prober) send(ctx context.Context, method string, origin *url.URL, target
 			reply.Stripped = slices.DeleteFunc(placeholders, func(name string) bool { return slices.Contains(seen, name) })
 		}
 	case reply.Status >= http.StatusBadGateway: // CDNs use statuses up to 530
-		reply.By = None
+		reply.By = NoResponse
 	}
 	return reply
 }
