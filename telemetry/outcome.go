@@ -13,7 +13,7 @@ import (
 )
 
 // Record reports a delivery to the metrics, the span in ctx, the log and the delivery log.
-// It does not wait for exporters. The delivery log retains report's tags and response, so the
+// It does not wait for exporters. The delivery log retains the report's tags and response, so the
 // caller must not modify them afterwards.
 func (t *Telemetry) Record(ctx context.Context, report *outcome.Report) {
 	t.count(ctx, report)
@@ -80,16 +80,16 @@ func attributes(report *outcome.Report) []attribute.KeyValue {
 }
 
 // print writes the log line.
-func (t *Telemetry) print(ctx context.Context, o *outcome.Report, span trace.SpanContext) {
-	level := levelOf(o.Result)
-	if o.SecondRun || o.Mismatch || o.MissedTurn || o.State == lock.StateUnknown {
+func (t *Telemetry) print(ctx context.Context, report *outcome.Report, span trace.SpanContext) {
+	level := levelOf(report.Result)
+	if report.SecondRun || report.Mismatch || report.MissedTurn || report.State == lock.StateUnknown {
 		level = max(level, slog.LevelWarn)
 	}
 	if !t.log.Enabled(ctx, level) {
 		return
 	}
 	var buf [24]slog.Attr
-	attrs := append(buf[:0], slog.String("route", o.Route), slog.String("result", string(o.Result)))
+	attrs := append(buf[:0], slog.String("route", report.Route), slog.String("result", string(report.Result)))
 	text := func(name, value string) {
 		if value != "" {
 			attrs = append(attrs, slog.String(name, value))
@@ -111,44 +111,44 @@ func (t *Telemetry) print(ctx context.Context, o *outcome.Report, span trace.Spa
 			attrs = append(attrs, slog.Int64(name, d.Microseconds()))
 		}
 	}
-	number("status", o.Status)
-	text("key", outcome.Cut(o.Key))
-	number("attempt", o.Attempt)
-	if o.State != lock.StateNone {
-		text("state", o.State.String())
+	number("status", report.Status)
+	text("key", outcome.Cut(report.Key))
+	number("attempt", report.Attempt)
+	if report.State != lock.StateNone {
+		text("state", report.State.String())
 	}
-	if report := o.Agent; report != nil {
-		text("agent", string(report.Result))
-		text("steps", report.Steps.String())
-		text("exception", report.Exception.String())
+	if agent := report.Agent; agent != nil {
+		text("agent", string(agent.Result))
+		text("steps", agent.Steps.String())
+		text("exception", agent.Exception.String())
 	}
-	text("provider", o.Provider)
-	if o.Scope != o.Route {
-		text("scope", o.Scope)
+	text("provider", report.Provider)
+	if report.Scope != report.Route {
+		text("scope", report.Scope)
 	}
-	flag("duplicate", o.Duplicate)
-	if o.Age > 0 {
-		attrs = append(attrs, slog.Int64("age_s", int64(o.Age/time.Second)))
+	flag("duplicate", report.Duplicate)
+	if report.Age > 0 {
+		attrs = append(attrs, slog.Int64("age_s", int64(report.Age/time.Second)))
 	}
-	flag("second_run", o.SecondRun)
-	flag("differs", o.Differs)
-	flag("mismatch", o.Mismatch)
-	number("repeats", o.Repeats)
-	number("left_out", o.LeftOut)
-	flag("missed_turn", o.MissedTurn)
-	flag("slow", o.Slow)
-	flag("stub", o.Stub)
-	took("total_us", o.Total)
-	took("waited_us", o.Waited)
-	took("claim_us", o.Claim)
-	took("upstream_us", o.Upstream)
-	took("settle_us", o.Settle)
-	if o.Result.ReachedUnclaimed() {
-		attrs = append(attrs, slog.Bool("verified", o.Verified))
+	flag("second_run", report.SecondRun)
+	flag("differs", report.Differs)
+	flag("mismatch", report.Mismatch)
+	number("repeats", report.Repeats)
+	number("left_out", report.LeftOut)
+	flag("missed_turn", report.MissedTurn)
+	flag("slow", report.Slow)
+	flag("stub", report.Stub)
+	took("total_us", report.Total)
+	took("waited_us", report.Waited)
+	took("claim_us", report.Claim)
+	took("upstream_us", report.Upstream)
+	took("settle_us", report.Settle)
+	if report.Result.ReachedUnclaimed() {
+		attrs = append(attrs, slog.Bool("verified", report.Verified))
 	}
-	text("would_reject", string(o.Rejection))
-	text("error", string(o.Error))
-	text("detail", outcome.Cut(o.Detail))
+	text("would_reject", string(report.Rejection))
+	text("error", string(report.Error))
+	text("detail", outcome.Cut(report.Detail))
 	if span.IsValid() {
 		text("trace_id", span.TraceID().String())
 	}

@@ -28,8 +28,8 @@ func agentTicket(a *lock.Attempt, scope *config.Scope) *agentproto.Ticket {
 }
 
 // withAgentOutcome returns end with details added, such as that a released attempt was rolled
-// back. end is the outcome with which a queue worker settles its attempt, and o is the worker's
-// report from the agent. end.State never changes.
+// back. end is the outcome with which a queue worker settles its attempt, and o is the agent's
+// own outcome. end.State never changes.
 func withAgentOutcome(end lock.Outcome, o *agentproto.Outcome, flags lock.Flags) lock.Outcome {
 	if o.Result == agentproto.Absent {
 		end.MarkerAbsent = true
@@ -42,7 +42,7 @@ func withAgentOutcome(end lock.Outcome, o *agentproto.Outcome, flags lock.Flags)
 	return end
 }
 
-// detailAfter returns what the claim of h should store about the worker's report o. An error
+// detailAfter returns what the claim of h should store about the agent's outcome o. An error
 // means that the claim's earlier attempts could not be read from the store.
 func (s *Server) detailAfter(h *hold, p *lock.Policy, o *agentproto.Outcome) (*lock.Detail, error) {
 	o.Message = "" // a job's payload is not stored, so its exception's message is not either
@@ -60,7 +60,7 @@ func (s *Server) detailAfter(h *hold, p *lock.Policy, o *agentproto.Outcome) (*l
 	return o.DetailAfter(&claim), nil
 }
 
-// noteAgent adds the client's report from the agent to report.
+// noteAgent adds the agent's outcome, which the client has passed on, to the report.
 func noteAgent(report *outcome.Report, o *agentproto.Outcome) {
 	switch o.Result {
 	case agentproto.Committed, agentproto.RolledBack, agentproto.Partial, agentproto.Busy:
