@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [integration, sdks]
+  build-tags: [integration, sdks, currentstores]
 
 linters:
   default: none

@@ -23,7 +23,7 @@ func cluster(t *testing.T) (primaries, replicas []*testenv.RedisServer) {
 	bus := map[*redis.Client]int{} // cluster bus ports
 	node := func(servers *[]*testenv.RedisServer, clients *[]*redis.Client) {
 		port := testenv.Port(t)
-		server := testenv.Redis(t, "cluster-enabled yes", "cluster-node-timeout 5000", "appendonly no",
+		server := testenv.Redis(t, "cluster-enabled yes", "cluster-node-timeout 5000",
 			"repl-diskless-sync-delay 0", fmt.Sprint("cluster-port ", port))
 		c := raw(t, server.Addr)
 		bus[c] = port

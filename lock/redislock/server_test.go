@@ -108,7 +108,7 @@ func TestReplicas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	replica := testenv.Redis(t, "replicaof "+host+" "+port, "appendonly no")
+	replica := testenv.Redis(t, "replicaof "+host+" "+port)
 	enough := openWithCleanup(t, redislock.Options{URL: primary.URL, Replicas: 1})
 	testenv.Eventually(t, "the replica confirms a write", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
