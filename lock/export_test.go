@@ -33,7 +33,7 @@ func someWrites(n int) []*pendingWrite {
 		next.Response = response.Encode()
 		held := next
 		held.State, held.Request = StateRunning, Seal([]byte("request"))
-		writes[i] = &pendingWrite{key: next.Key, token: next.Token, change: Change{Expect: NewVersion(), Next: next}, held: &held, lease: time.Minute}
+		writes[i] = &pendingWrite{key: next.Key, token: next.Token, change: Change{Expect: NewVersion(), Next: next}, running: &held, lease: time.Minute}
 		if i%2 == 1 {
 			begin, previous := writes[i].change, held
 			previous.State, previous.Retain = StateReleased, time.Hour

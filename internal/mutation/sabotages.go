@@ -72,7 +72,7 @@ var Sabotages = []Mutation{
 	{SameNumber, []Edit{{"lock/decide.go",
 		"\tif r.State != StateTombstone {\n", "\tif sabotaged(\"same-number\") {\n\t\tnext.Attempt = max(1, r.Attempt)\n\t}\n\tif r.State != StateTombstone {\n"}}},
 	{Uncounted, []Edit{{"lock/attempt.go",
-		`(*acquiredClaim).uncertain); i >= 0 {`, `(*acquiredClaim).uncertain); i >= 0 && !sabotaged("uncounted") {`}}},
+		`(*acquiredClaim).mayHaveRun); i >= 0 {`, `(*acquiredClaim).mayHaveRun); i >= 0 && !sabotaged("uncounted") {`}}},
 	{BlindTakeover, []Edit{{"lock/decide.go",
 		"return meansHeld, 0\n\t\t}\n\t\tif r.MayRunFor > 0 {", "return meansHeld, 0\n\t\t}\n\t\tif r.MayRunFor > 0 && !sabotaged(\"blind-takeover\") {"}}},
 	{NoGrace, []Edit{{"lock/contact.go",

@@ -109,7 +109,7 @@ func diff(got, want lock.Record) string {
 		got, want time.Duration
 	}{
 		{"lease", got.Lease, want.Lease},
-		{"runs until", got.MayRunFor, want.MayRunFor},
+		{"may run for", got.MayRunFor, want.MayRunFor},
 		{"retain", got.Retain, want.Retain},
 		{"due", got.Schedule.Due, want.Schedule.Due},
 		{"first seen", got.FirstSeen, want.FirstSeen},

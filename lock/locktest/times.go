@@ -104,7 +104,7 @@ var timeCases = []testCase{
 		b.Next.MayRunFor = 0
 		f.same(f.applied(b), b.Next)
 		if r := f.read(b.Next.Key); r.Lease > -time.Hour+slack || r.MayRunFor > 0 {
-			f.Fatalf("lease %v, runs until %v", r.Lease, r.MayRunFor)
+			f.Fatalf("lease %v, may run for %v", r.Lease, r.MayRunFor)
 		}
 	}},
 	{"a zero due time stays zero", func(f *fixture) {

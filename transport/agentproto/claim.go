@@ -95,7 +95,7 @@ func (o *Outcome) addTo(claim *lock.Record, number int) *lock.Detail {
 	return new(AttemptsWithMessages(claim.Detail).with(a).Detail())
 }
 
-// Settlement converts the agent's report about an attempt to the outcome with which to settle
+// Settlement converts the agent's outcome about an attempt to the outcome with which to settle
 // the attempt. flags are those of its running claim. If the resulting state is StateDone, the
 // caller must add the Response.
 func (o *Outcome) Settlement(flags lock.Flags) lock.Outcome {
