@@ -178,7 +178,8 @@ oncegate status`), "enforced without the PHP agent", advice)
 }
 
 func (f *vpsFixture) agentByHand(t *testing.T) {
-	f.Run(t, initShop+" --agent off\n"+setupCommands(t, "By hand")+`
+	byHand := strings.ReplaceAll(setupCommands(t, "By hand"), "/etc/php/8.2/apache2", "$(echo /etc/php/*/apache2)")
+	f.Run(t, initShop+" --agent off\n"+byHand+`
 printf '%s\n' '    agent: track' 'agent_key_file: /etc/oncegate/agent.key' >> /etc/oncegate/oncegate.yaml
 systemctl restart oncegate`)
 	retryUntilSuccess(t, f.Machine, "oncegate doctor")
