@@ -14,11 +14,11 @@ const Crowd = 20_000
 // the state's name as its event key.
 func FillRoutine(t testing.TB, s lock.Store) {
 	t.Helper()
-	a, b, c := Begin("done"), Begin("unknown"), Begin("released")
+	a, b, c := Begin("done"), Begin("unknown"), Begin("failed")
 	running := Begin("running")
 	running.Next.Lease = 0
-	accepted := accept("accepted", lock.DueNow)
-	accepted.Next.Key = Begin("accepted").Next.Key
+	accepted := accept("pending", lock.DueNow)
+	accepted.Next.Key = Begin("pending").Next.Key
 	MustApply(t, s, a, b, c, running, accepted)
 	MustApply(t, s, done(a.Next, "Webhook Handled"), unknown(b.Next), released(c.Next))
 }
