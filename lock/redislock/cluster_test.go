@@ -111,8 +111,11 @@ func TestCluster(t *testing.T) {
 	})
 	t.Run("every primary is checked", func(t *testing.T) {
 		s := openWithCleanup(t, redislock.Options{URL: url})
-		if got := locktest.Weaknesses(t, s); got != "persistence persistence persistence" {
-			t.Errorf("unexpected Check result %q", got)
+		for _, primary := range nodes {
+			do(t, raw(t, primary.Addr), "CONFIG", "SET", "appendonly", "no")
+		}
+		if got, want := locktest.Weaknesses(t, s), "persistence persistence persistence"; got != want {
+			t.Errorf("Check found %q, want %q", got, want)
 		}
 	})
 }
