@@ -180,7 +180,7 @@ func openRedis(t *testing.T) *openedStore {
 }
 
 // expiry is the Redis counterpart of background. It shortens the TTLs of claims so that
-// Redis deletes them at the maximum rate of oncegate's purge. due is the most claims to
+// Redis deletes them at the initial rate of oncegate's purge. due is the most claims to
 // delete.
 func expiry(t *testing.T, c *redis.Client, due int) removal {
 	const perSecond = 1000
