@@ -3,6 +3,7 @@
 // nothing else and has no database, so that a request takes less than a millisecond.
 const ABSPATH = '/usr/share/wordpress/', WPINC = 'wp-includes', WP_DEBUG = false;
 
+require __DIR__ . '/respond.inc';
 foreach ([
     'load', 'plugin', 'functions', 'formatting', 'kses', 'link-template', 'post', 'taxonomy', 'rewrite', 'rest-api',
     'class-wp', 'class-wp-error', 'class-wp-list-util', 'class-wp-matchesmapregex', 'class-wp-rewrite',
@@ -36,7 +37,9 @@ add_rewrite_endpoint('wc-api', EP_ALL);
 $rules = $_SERVER['DOCUMENT_ROOT'] . '/rules.inc';
 if (!is_file($rules)) {
     $wp_rewrite->matches = 'matches';
-    file_put_contents($rules, '<?php return ' . var_export($wp_rewrite->rewrite_rules(), true) . ';');
+    $draft = $rules . getmypid(); // another request must not read half of the file
+    file_put_contents($draft, '<?php return ' . var_export($wp_rewrite->rewrite_rules(), true) . ';');
+    rename($draft, $rules);
 }
 $options['rewrite_rules'] = require $rules;
 $wp->parse_request();
@@ -44,10 +47,10 @@ $wp->parse_request();
 // WooCommerce sanitizes a name from the query differently than one from the path.
 $gateway = empty($_GET['wc-api']) ? $wp->query_vars['wc-api'] ?? '' : sanitize_key(wp_unslash($_GET['wc-api']));
 if (strtolower(sanitize_text_field($gateway)) === 'wc_pay') {
-    exit('ran gateway');
+    respond('gateway');
 }
 if (sanitize_text_field(wp_unslash($_GET['give-listener'] ?? '')) === 'stripe') {
-    exit('ran listener');
+    respond('listener');
 }
 
 $route = $wp->query_vars['rest_route'] ?? null;
@@ -63,7 +66,7 @@ if (is_string($route)) {
         $server->register_route('acme/v1', $pattern, [['methods' => 'POST', 'callback' => null, 'name' => $name]]);
     }
     if ($name = $server->handlerOf($route)) {
-        exit("ran $name");
+        respond($name);
     }
 }
-echo 'a page';
+respond(null);
