@@ -52,7 +52,7 @@ func (p *Plan) findPHPServer() (s phpServer, err error) {
 	}
 	switch {
 	case s.version == "" || s.user == "":
-		return s, errors.New("cannot find the site's PHP version and user; specify the pool's file with --php-fpm, or " + manualAgentSetup)
+		return s, fmt.Errorf("cannot find the site's PHP version and user; %s, or "+manualAgentSetup, p.poolAdvice())
 	case strings.HasPrefix(s.version, "7."):
 		return s, fmt.Errorf("the site uses PHP %s, but the agent needs PHP 8 or later", s.version)
 	}

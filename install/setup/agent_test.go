@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
@@ -82,6 +83,49 @@ func TestAgentChecksPHPSettings(t *testing.T) {
 			}
 			_, output := f.plan(t, "current", withAgent())
 			wantTexts(t, output, c.want)
+		})
+	}
+}
+
+func TestInitFindsOnlyTheSitesOwnPool(t *testing.T) {
+	const (
+		socket   = "/run/php/php8.2-fpm.sock"
+		absolute = "listen = " + socket
+		toSocket = "fastcgi_pass unix:" + socket + ";"
+		toPHPVar = "fastcgi_pass $php;"
+		mapped   = "map $host $php { default unix:" + socket + "; }"
+		replace  = "replace $php in fastcgi_pass"
+	)
+	for name, c := range map[string]struct {
+		http, server, pool string
+		advice             string // empty if the pool is the site's
+	}{
+		"a prefix":                 {"", toSocket, "prefix = /run/php\nlisten = php8.2-fpm.sock", ""},
+		"another prefix":           {"", toSocket, "prefix = /run/other\nlisten = php8.2-fpm.sock", "listens on " + socket},
+		"a map":                    {mapped, toPHPVar, absolute, ""},
+		"a map to an upstream":     {"upstream a { server unix:" + socket + "; } map $host $php { hostnames; default a; *.example a; }", toPHPVar, absolute, ""},
+		"a variable for the path":  {"", "set $path " + socket + `; fastcgi_pass "unix:${path}";`, absolute, ""},
+		"another site's variable":  {"server { set $php php:9000; }", "set $php unix:" + socket + ";" + toPHPVar, absolute, ""},
+		"a pool on another host":   {"", "set $php php:9000;" + toPHPVar, "listen = 9000", "listens on php:9000"},
+		"a map that is overridden": {mapped, "set $php php:9000;" + toPHPVar, absolute, replace},
+		"a map with two values":    {"map $host $php { default unix:" + socket + "; shop.example php:9000; }", toPHPVar, absolute, replace},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newAgentFixture(t, "")
+			f.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+c.http+mainSite+c.server+"}}")
+			f.write(t, agentPool, "[www]\nuser = www-data\n"+c.pool+"\n")
+			o := withAgent()
+			o.AppLimit = time.Minute
+			_, output := f.plan(t, "current", o)
+			if c.advice == "" {
+				wantTexts(t, output, "agent: track", "+request_terminate_timeout")
+				return
+			}
+			wantTexts(t, output, c.advice)
+			if strings.Contains(output, "+request_terminate_timeout") {
+				t.Errorf("init changes another app's pool:\n%s", output)
+			}
 		})
 	}
 }
