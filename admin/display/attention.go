@@ -34,15 +34,15 @@ func Stakes(s *admin.Sum) string {
 	}
 	text := "The oldest arrived " + relativeAndUTC(*s.Since) + ". "
 	if s.GivenUp > 0 {
-		text += Count(s.GivenUp, "is", "are") + " no longer retried by the sender. "
+		text += Count(s.GivenUp, "is", "are") + " probably no longer retried by the sender. "
 	}
 	if s.InInbox > 0 {
 		text += Count(s.InInbox, "is", "are") + " stored in the inbox and will not be resent. "
 	}
 	if s.NextDeadline != nil {
-		text += "The next sender stops retrying " + relativeAndUTC(*s.NextDeadline) + ". "
+		text += "The next sender may stop retrying " + relativeAndUTC(*s.NextDeadline) + ". "
 	}
-	return text + "Until you act, these events will not run again, so any that did not take effect remain unprocessed."
+	return text + "Until you act, these events may never run again, so any that did not take effect remain unprocessed."
 }
 
 // Deadline describes how long the senders of a group of events will keep retrying.
@@ -51,11 +51,11 @@ func Deadline(s *admin.Sum) string {
 	case s.InInbox == s.Count:
 		return "stored in the inbox"
 	case s.NextDeadline == nil:
-		return "sender has stopped retrying"
+		return "sender has probably stopped retrying"
 	case s.GivenUp > 0:
-		return fmt.Sprintf("%d no longer retried, next deadline %s", s.GivenUp, Relative(*s.NextDeadline))
+		return fmt.Sprintf("%d probably no longer retried, next deadline %s", s.GivenUp, Relative(*s.NextDeadline))
 	}
-	return "sender stops retrying " + Relative(*s.NextDeadline)
+	return "sender may stop retrying " + Relative(*s.NextDeadline)
 }
 
 // Kind returns a label for a group of events, such as "the app did not respond in time". The
