@@ -120,6 +120,8 @@ func describeStoredRequests(r *config.Route) string {
 		return "stores requests: never (not enforced)"
 	case r.NeverStoresRequests(), r.Run == config.RunTurns:
 		return "stores requests: never"
+	case r.Run == config.RunLatest && r.Handling != config.HandleInbox:
+		return "stores requests: never (run: latest without an inbox)"
 	case r.StoreRequests == config.RecordFull:
 		return "stores requests: always"
 	case r.Handling != config.HandleInbox && r.StoreRequests != config.RecordUntilDone:

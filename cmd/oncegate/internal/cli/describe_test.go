@@ -48,6 +48,18 @@ func TestRequestStorageIsExplained(t *testing.T) {
 	}
 }
 
+func TestSummaryOfNotificationsRoute(t *testing.T) {
+	for handling, want := range map[config.Handling]string{
+		config.HandleDirect: "stores requests: never (run: latest without an inbox)",
+		config.HandleInbox:  "stores requests: always",
+	} {
+		r := &config.Route{Handling: handling, Run: config.RunLatest, Policy: config.Policy{StoreRequests: config.RecordFull}}
+		if got := describeStoredRequests(r); got != want {
+			t.Errorf("%s: summary = %q, want %q", handling, got, want)
+		}
+	}
+}
+
 func TestSummaryOfInboxRoute(t *testing.T) {
 	r := &config.Route{Handling: config.HandleInbox, Policy: config.Policy{StoreRequests: config.RecordNone}}
 	if got, want := describeStoredRequests(r), "stores requests: until done"; got != want {
