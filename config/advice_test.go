@@ -58,6 +58,8 @@ func TestRetriesThatEndWithinAppLimitAreReported(t *testing.T) {
 		"provider: lemonsqueezy, app_limit: 400s":              true,
 		"provider: lemonsqueezy, app_limit: 160s":              true,
 		"provider: intercom":                                   true,
+		"provider: bitbucket":                                  true,
+		"provider: bitbucket, mode: inbox":                     false,
 		"provider: lemonsqueezy":                               false,
 		"provider: lemonsqueezy, app_limit: 400s, mode: inbox": false,
 		"provider: stripe, app_limit: 400s":                    false,

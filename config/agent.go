@@ -99,7 +99,7 @@ func (l *loader) checkRouteAgent(field string, r *Route) {
 			"set agent: off on this route")
 	case r.Agent == agentproto.Track:
 		// Tracking rolls nothing back, so it needs neither retries nor a claim for every delivery.
-	case synchronous && r.NeverRetries, synchronous && slices.Contains(retries.Final, "any response"):
+	case synchronous && r.NeverRetries:
 		l.errorf(at, "requires mode: inbox, because this provider does not retry, so an event that is rolled back would be lost")
 	case synchronous && retries.OneEventDisables:
 		l.errorf(at, "requires mode: inbox, because this provider can disable the webhook while an event is held or keeps being rolled back")

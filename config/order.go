@@ -145,8 +145,7 @@ func (l *loader) compileOrder(c *Config, field string, spec routeSpec, r *Route)
 	preset := value(r.Preset)
 	rules := spec.lock.rules
 	kind := r.defaultKind()
-	providerRetries := !r.NeverRetries && !slices.Contains(preset.Retries.Final, "any response")
-	mayReject := providerRetries || r.Handling == HandleInbox
+	mayReject := !r.NeverRetries || r.Handling == HandleInbox
 	switch {
 	case len(rules) > 0:
 	case r.Agent == agentproto.Transaction:

@@ -280,10 +280,13 @@ type Param struct {
 
 // Retries describes how the provider retries a failed delivery.
 type Retries struct {
-	// Whether the provider never retries. Default: `false`. Example: `never: true`.
+	// Whether the provider never retries after it has received a response. Routes then forward
+	// deliveries during a store outage or an overload. Default: `false`. Example: `never: true`.
 	Never bool `yaml:"never"`
-	// The time from the first delivery to the last retry. Default: unknown. Example: `for:
-	// 3d`.
+	// The time for which the provider, with its default settings, is sure to retry a 503. An event
+	// that is unfinished after that time is shown as held, but a later delivery still runs it.
+	// Omit it if no source gives a time. Default: unknown, for which oncegate assumes 15 minutes.
+	// Example: `for: 3d`.
 	For time.Duration `yaml:"for"`
 	// The delay before the first retry. Set it only if it exceeds one minute. Example:
 	// `first: 5m`.
@@ -292,7 +295,7 @@ type Retries struct {
 	// days`.
 	Schedule string `yaml:"schedule"`
 	// The statuses after which the provider stops retrying, in the form `410`, `4xx`, `4xx
-	// but 429`, `all but 5xx` or `any response`. Default: none. Example: `final: ["410"]`.
+	// but 429` or `all but 5xx`. Default: none. Example: `final: ["410"]`.
 	Final []string `yaml:"final"`
 	// Describes when the provider disables a failing endpoint. Default: `unknown`. Example:
 	// `disables: after 3 days of failures`.

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"oncegate/config"
 	"oncegate/internal/strictyaml"
@@ -21,6 +22,10 @@ func (r *Report) senders(c *config.Config) {
 	}
 }
 
+// longestResend is the longest time after which a preset's provider is known to send a duplicate,
+// although its retries are sure only for a shorter time. Asaas keeps a paused queue for that long.
+const longestResend = 14 * 24 * time.Hour
+
 func (r *Report) retention(c *config.Config, route *config.Route) {
 	kept := "claims are kept for " + strictyaml.FormatDuration(route.Retention)
 	switch {
@@ -28,8 +33,11 @@ func (r *Report) retention(c *config.Config, route *config.Route) {
 		r.add("retention", route.Name, OK, kept+"; the sender never retries", "")
 	case route.RetriesFor == 0:
 		r.add("retention", route.Name, Skipped, kept+"; the sender's retry period is not known", "check that the sender stops retrying before then")
-	case route.Retention > route.RetriesFor:
+	case route.Retention > max(route.RetriesFor, longestResend):
 		r.add("retention", route.Name, OK, fmt.Sprintf("%s; the sender retries for %s", kept, strictyaml.FormatDuration(route.RetriesFor)), "")
+	case route.Retention > route.RetriesFor:
+		r.add("retention", route.Name, Skipped, fmt.Sprintf("%s; the sender retries for at least %s", kept, strictyaml.FormatDuration(route.RetriesFor)),
+			"check that no retry or manual resend can arrive later than the retention")
 	case slices.Contains(c.Store.AcceptRisks, "retention"):
 		r.add("retention", route.Name, Warning, fmt.Sprintf("%s, and the sender retries for %s (accepted)", kept, strictyaml.FormatDuration(route.RetriesFor)), "")
 	default:

@@ -100,8 +100,7 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 
 // nobodyRetries reports whether neither the provider nor the inbox retries a route's failed events.
 func nobodyRetries(r *config.Route) bool {
-	anyResponseIsFinal := r.Preset != nil && slices.Contains(r.Preset.Retries.Final, "any response")
-	return (r.NeverRetries || anyResponseIsFinal) && r.Handling != config.HandleInbox
+	return r.NeverRetries && r.Handling != config.HandleInbox
 }
 
 // failingTypes returns the set of types that keep failing. Either none of the type's events has

@@ -66,7 +66,7 @@ func TestCheck(t *testing.T) {
 		"or without one: header X-Id dropped":              {"handshakes": "{name: ping, when: {header: X-Id, present: false}}"},
 		"ERROR on_mismatch the retry has a different body": {"key": "{header: X-Id}"},
 		"ERROR statuses the provider gives up after":       {"retries": `{final: "4xx but 429"}`},
-		"ERROR retries.final the provider never retries":   {"retries": "{final: any response}"},
+		`ERROR retries.final "any response" is not a`:      {"retries": "{final: any response}"},
 		"ERROR vectors[0] signature mismatch":              {"verify": `{hmac: sha256, header: X-Sig, signed: "v0:{body}"}`},
 		"ERROR vectors[0] it was signed in the year 19":    {"verify": "{hmac: sha256, header: X-Sig, time: {header: X-T, unit: ms}}"},
 		"warning key anyone who has a delivery can turn":   {"key": "{header: X-Id}"},

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/config"
 	"oncegate/provider"
 )
 
@@ -23,15 +22,9 @@ func (c *checker) statuses() {
 		return
 	}
 	for _, final := range p.Retries.Final {
-		if final == "any response" {
-			if config.Fallback(p.OnStoreOutage) != config.FallbackForward || config.Fallback(p.OnOverload) != config.FallbackForward {
-				c.add(Error, "retries.final", "the provider never retries a rejected delivery; set on_store_outage: forward and on_overload: forward")
-			}
-			continue
-		}
 		ends := provider.FinalStatuses(final)
 		if ends == nil {
-			c.add(Error, "retries.final", `%q is not a status pattern; use a value such as "410", "4xx", "4xx but 429", "all but 5xx" or "any response"`, final)
+			c.add(Error, "retries.final", `%q is not a status pattern; use a value such as "410", "4xx", "4xx but 429" or "all but 5xx", or set retries.never`, final)
 			continue
 		}
 		lost := slices.DeleteFunc(provider.ConfigurableResults(), func(word string) bool { return !ends(cmp.Or(p.Statuses[word], defaultStatus(word))) })

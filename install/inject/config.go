@@ -85,6 +85,5 @@ func retriesDuringRollout(r *config.Route) bool {
 	if r.Preset == nil || r.RetriesFor < longestRollout {
 		return false
 	}
-	final := r.Preset.Retries.Final
-	return !slices.Contains(final, "any response") && !slices.Contains(final, "503")
+	return !slices.Contains(r.Preset.Retries.Final, "503")
 }

@@ -192,7 +192,9 @@ func TestNoWarningIsAboutASettingThatInitChose(t *testing.T) {
 					t.Fatalf("the plan has no configuration:\n%s", output)
 				}
 				for _, warning := range p.Config.Warnings {
-					if !unavoidable.MatchString(warning) || strings.Contains(warning, "(app_limit); use mode: inbox") {
+					// An inbox for SNS needs app_checks_time: false, which only the user can confirm.
+					lacksInbox := strings.Contains(warning, "(app_limit); use mode: inbox") && preset.Name != "amazon-sns"
+					if !unavoidable.MatchString(warning) || lacksInbox {
 						t.Errorf("--agent %s: %s", mode, warning)
 					}
 				}

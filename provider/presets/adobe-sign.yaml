@@ -5,9 +5,10 @@ payments: false
 confidence: medium
 sources:
   - github.com/AdobeDocs/adobe-sign webhooks.md
+  - github.com/AdobeDocs/adobe-sign (the retries)
 checked:
   date: "2026-12"
-  read: [signature, key, timeout]
+  read: [signature, key, retries, timeout]
 
 verify:
   token: true

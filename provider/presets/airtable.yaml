@@ -7,9 +7,12 @@ sources:
   - https://nango.dev/docs/api-integrations/airtable/webhooks
   - https://www.skills.sh/hookdeck/webhook-skills/airtable-webhooks
   - https://support.airtable.com/docs/airtable-webhooks-api-beta-deprecation-notice
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-12"
   read: [signature, key, secret]
+unconfirmed:
+  - the retry schedule
 mode: observe
 mode_reason: a ping only tells the app to fetch changes, so there is no event to deduplicate
 

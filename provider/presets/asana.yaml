@@ -3,13 +3,17 @@ title: Asana
 docs: https://developers.asana.com/docs/webhooks-guide
 payments: false
 confidence: medium
-sources: [https://developers.asana.com/docs/webhooks-guide, https://developers.asana.com/reference/createwebhook]
+sources:
+  - https://developers.asana.com/docs/webhooks-guide
+  - https://developers.asana.com/reference/createwebhook
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-11"
   read: [key, timeout]
 unconfirmed:
   - that the signature is lower-case hex of HMAC-SHA256 (from receivers' code)
   - whether events are regrouped when a batch is retried
+  - the retry schedule
 
 verify:
   hmac: sha256

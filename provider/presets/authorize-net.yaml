@@ -3,7 +3,9 @@ title: Authorize.Net
 docs: https://developer.authorize.net/api/reference/features/webhooks.html
 payments: true
 confidence: low
-sources: [https://developer.authorize.net/api/reference/features/webhooks.html]
+sources:
+  - https://developer.authorize.net/api/reference/features/webhooks.html
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-11"
   read: [signature]

@@ -12,6 +12,7 @@ checked:
   read: [signature, secret]
 unconfirmed:
   - whether a retry has an identical body
+  - the retry schedule
 
 verify:
   any:

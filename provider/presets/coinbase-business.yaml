@@ -9,11 +9,13 @@ sources:
   - https://docs.cdp.coinbase.com/data/webhooks/verify-signatures
   - https://docs.cdp.coinbase.com/webhooks/payment-acceptance/verification
   - github.com/hook0/hook0 output-worker
+  - https://docs.cdp.coinbase.com/webhooks/overview (the retries, read in a copy)
 checked:
   date: "2026-12-24"
   read: [signature, key, secret]
 unconfirmed:
   - whether X-Event-Id stays the same on a retry
+  - the retry schedule, which is stated only for onchain events on the same platform
 
 verify:
   hmac: sha256
@@ -44,7 +46,7 @@ tags:
   checkout: {json: /id}
 
 retries:
-  schedule: not known
+  schedule: up to 60 retries
   disables: unknown
 success: [2xx]
 changes_on_retry:

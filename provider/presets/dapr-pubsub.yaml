@@ -6,9 +6,10 @@ confidence: high
 sources:
   - github.com/dapr/dapr pkg/runtime/subscription/postman/http/http.go
   - github.com/dapr/components-contrib pubsub/responses.go
+  - github.com/dapr/dapr (the retries)
 checked:
   date: "2026-12"
-  read: [signature, key, statuses]
+  read: [signature, key, retries, statuses]
 mode: observe
 mode_reason: "a handler can request a retry in the body of a 200, which oncegate would treat as done; set mode: enforce if your handler never does this"
 

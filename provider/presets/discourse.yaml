@@ -37,7 +37,7 @@ content_types: [application/x-www-form-urlencoded]   # an option that leaves the
 success: [2xx]
 response: ignored
 notes:
-  - Retries are off by default.
+  - "Retries are off by default. If you enforce the route and leave retry_web_hook_events off, set on_store_outage: forward and on_overload: forward on the route."
 
 sample:
   method: POST

@@ -3,13 +3,15 @@ title: DocuSign Connect
 docs: https://developers.docusign.com/platform/webhooks/connect/
 payments: false
 confidence: low
-sources: [https://www.docusign.com/blog/developers/the-trenches-troubleshooting-docusign-connect]
+sources:
+  - https://www.docusign.com/blog/developers/the-trenches-troubleshooting-docusign-connect
+  - github.com/hookdeck/webhook-skills providers/docusign.yaml (the retries; second-hand)
 checked:
   date: "2026-11"
   read: [signature]
 unconfirmed:
   - the body fields that make up the key, and whether generatedDateTime stays the same when a message is published again
-  - the retry schedule (7 or 15 days)
+  - the retry schedule
 
 verify:
   hmac: sha256
@@ -38,13 +40,14 @@ tags:
 sender_timeout: 60s
 retries:
   for: 360h
-  schedule: exponential backoff for 7 to 15 days; only with Require Acknowledgement on
+  schedule: exponential backoff for 15 days; only with Require Acknowledgement on
   disables: unknown
 success: ["200"]
 changes_on_retry:
   - body field retryCount, and therefore the signature
 response: ignored
 notes:
+  - "Retries need Require Acknowledgement. If you leave it off, set on_store_outage: forward and on_overload: forward on the route."
   - envelopeId alone would merge sent, delivered and completed.
 
 sample:

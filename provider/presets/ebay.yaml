@@ -9,6 +9,8 @@ sources:
 checked:
   date: "2026-12"
   read: [signature, key, secret]
+unconfirmed:
+  - the 24 h of retries, except for account deletions
 
 params:
   client_id:

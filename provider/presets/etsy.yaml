@@ -7,9 +7,12 @@ tested_against: "github.com/standard-webhooks/standard-webhooks/libraries"
 sources:
   - https://developers.etsy.com/documentation/essentials/webhooks
   - https://github.com/etsy/open-api/discussions/1509
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-12"
   read: [signature, key]
+unconfirmed:
+  - the retry schedule
 
 verify:
   hmac: sha256

@@ -10,6 +10,7 @@ checked:
   read: [signature]
 unconfirmed:
   - whether a retry has an identical body
+  - the retry schedule
 
 verify:
   any:

@@ -10,6 +10,7 @@ sources:
   - github.com/mailgun/mailgun-go webhooks.go
   - github.com/invoiceninja/invoiceninja app/Jobs/Mailgun/ProcessMailgunWebhook.php (a captured "opened" test event)
   - github.com/henryavila/email-tracking tests/Unit/Events/ClickedEmailEventTest.php (the "clicked" test event has the same ID and time)
+  - github.com/mailgun/documentation source/user_manual.rst (delivery notifications are not retried)
 checked:
   date: "2026-12"
   read: [signature, key, retries, statuses]
@@ -50,7 +51,7 @@ sender_timeout: 10s
 retries:
   for: 8h
   first: 5m
-  schedule: after 5, 10, 15 min, 1, 2, 4 h
+  schedule: after 5, 10, 15 min, 1, 2, 4 h; none for delivery notifications
   final: ["406"]
   disables: unknown
 success: ["200"]
@@ -59,6 +60,7 @@ changes_on_retry:
   - body field signature (not confirmed)
 response: ignored
 notes:
+  - "Delivery notifications are never retried. If you subscribe to them, set on_store_outage: forward and on_overload: forward on the route."
   - Forwarded messages and older webhooks are forms, up to 25 MB with attachments. Their key is the signed token, because email senders control Message-Id.
   - The signature covers only a timestamp and a token, so anyone who captures a delivery can attach a different event to it.
 

@@ -6,9 +6,10 @@ confidence: medium
 sources:
   - github.com/anymail/django-anymail anymail/webhooks/mailjet.py
   - github.com/symfony/symfony
+  - github.com/mailjet/api-documentation (the retries)
 checked:
   date: "2026-12"
-  read: [signature, key, statuses, secret]
+  read: [signature, key, retries, statuses, secret]
 
 verify:
   basic: true

@@ -3,7 +3,10 @@ title: Mollie events
 docs: https://docs.mollie.com/reference/webhooks-new
 payments: true
 confidence: medium
-sources: [github.com/mollie/mollie-api-php src/Webhooks/SignatureValidator.php, https://docs.mollie.com/reference/webhooks-new]
+sources:
+  - github.com/mollie/mollie-api-php src/Webhooks/SignatureValidator.php
+  - https://docs.mollie.com/reference/webhooks-new
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-12-24"
   read: [signature, key, timeout, setup]

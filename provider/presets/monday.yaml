@@ -7,11 +7,13 @@ sources:
   - https://developer.monday.com/api-reference/docs/webhooks
   - https://developer.monday.com/apps/docs/advanced-concepts
   - github.com/hookdeck/webhook-samples
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-12"
   read: [signature, secret]
 unconfirmed:
   - whether triggerUuid stays the same on a retry
+  - the retry schedule
 
 verify:
   any:

@@ -9,6 +9,8 @@ sources:
 checked:
   date: "2026-12"
   read: [signature, key, secret]
+unconfirmed:
+  - the retry schedule
 
 verify:
   token: true

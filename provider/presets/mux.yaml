@@ -7,9 +7,12 @@ tested_against: "npm @mux/mux-node"
 sources:
   - github.com/muxinc/mux-node-sdk src/resources/webhooks/webhooks.ts
   - https://www.mux.com/docs/core/verify-webhook-signatures
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-12"
   read: [signature, key, secret]
+unconfirmed:
+  - the retry schedule
 
 verify:
   hmac: sha256

@@ -5,9 +5,10 @@ payments: true
 confidence: medium
 sources:
   - https://tech.dibspayment.com/easy/api/webhooks
+  - https://developer.nexigroup.com/nexi-checkout/en-EU/support/how-many-attempts-are-made-to-deliver-a-webhook
 checked:
   date: "2026-12"
-  read: [signature, key, statuses, secret]
+  read: [signature, key, retries, statuses, secret]
 unconfirmed:
   - whether id stays the same on a retry
 
@@ -32,7 +33,7 @@ tags:
   payment: {json: /data/paymentId}
 
 retries:
-  schedule: several retries, with increasing delays
+  schedule: 10 attempts, with increasing delays
   disables: unknown
 success: ["200"]
 response: ignored

@@ -14,6 +14,7 @@ checked:
   read: [signature, key, secret]
 unconfirmed:
   - whether alert_id stays the same on a retry
+  - the retry schedule
 
 verify:
   rsa: sha1
@@ -41,7 +42,7 @@ tags:
 sender_timeout: 10s
 retries:
   for: 72h
-  schedule: for up to 3 days
+  schedule: every 15 min for up to 3 days
   disables: unknown
 success: ["200"]
 response: ignored for alerts; given to the buyer for fulfillment

@@ -10,6 +10,7 @@ sources:
   - https://docs.payu.in/docs/webhooks-for-refunds
   - https://docs.payu.in/reference/refund-status-callback
   - npm payu-websdk
+  - https://docs.payu.in/reference/webhooks (the retries, read in a copy)
 checked:
   date: "2026-12-24"
   read: [signature, key]
@@ -50,7 +51,7 @@ tags:
   status: {form: status}
 
 retries:
-  schedule: not known
+  schedule: 3 retries, at unknown times
   disables: unknown
 success: ["200"]
 response: ignored

@@ -13,6 +13,7 @@ checked:
   read: [signature, key, statuses, setup]
 unconfirmed:
   - the signature in a header, which can be switched on since 2026-07
+  - the retry schedule
 mode: observe
 mode_reason: the unsigned request that tests a new URL would be rejected, and so would JSON deliveries
 

@@ -9,9 +9,12 @@ sources:
   - https://www.skills.sh/hookdeck/webhook-skills/pipedrive-webhooks
   - https://pipedrive.readme.io/docs/webhooks-for-apps
   - https://pipedrive.readme.io/docs/guide-for-webhooks
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-12-24"
   read: [signature, timeout, secret]
+unconfirmed:
+  - the retry schedule
 
 verify:
   basic: true

@@ -7,11 +7,10 @@ sources:
   - https://postmarkapp.com/developer/webhooks/webhooks-overview
   - https://postmarkapp.com/support/article/understanding-inbound-webhook-retries-in-postmark
   - https://postmarkapp.com/developer/webhooks/subscription-change-webhook
+  - github.com/ActiveCampaign/postmark-skills (the retries of outbound webhooks)
 checked:
   date: "2026-11"
   read: [signature, key, retries, statuses]
-unconfirmed:
-  - the retry schedule of webhooks other than inbound
 
 verify:
   basic: true                     # the user and password in the webhook's URL
@@ -41,7 +40,7 @@ tags:
 sender_timeout: 30s
 retries:
   for: 11h
-  schedule: "inbound: 1, 5, 10, 10, 10, 15, 30 min, 1, 2, 6 h"
+  schedule: after 1, 5, 10, 10, 10, 15, 30 min, 1, 2, 6 h
   final: ["403"]
   disables: unknown
 success: ["200"]

@@ -4,10 +4,13 @@ docs: https://www.twilio.com/docs/sendgrid/for-developers/tracking-events/gettin
 payments: false
 confidence: medium
 tested_against: github.com/sendgrid/sendgrid-go
-sources: [github.com/sendgrid/sendgrid-go helpers/eventwebhook, https://github.com/sendgrid/docs/issues/2933]
+sources:
+  - github.com/sendgrid/sendgrid-go helpers/eventwebhook
+  - https://github.com/sendgrid/docs/issues/2933
+  - github.com/sendgrid/docs (the retries)
 checked:
   date: "2026-11"
-  read: [signature, key]
+  read: [signature, key, retries]
 unconfirmed:
   - how long SendGrid waits
   - one report of duplicates that had a new sg_event_id each (github.com/sendgrid/sendgrid-nodejs/issues/1435)

@@ -4,7 +4,7 @@ docs: https://developers.tap.company/docs/webhook
 payments: true
 confidence: medium
 sources:
-  - https://developers.tap.company/docs/webhook
+  - https://developers.tap.company/docs/webhook (the retries, read in a copy)
   - https://developers.tap.company/docs/webhooks-notifications
   - public implementations, which agree on which fields are signed for charges and invoices
 checked:
@@ -51,7 +51,7 @@ tags:
   status: {json: /status}
 
 retries:
-  schedule: not known
+  schedule: 2 retries, at unknown times
   disables: unknown
 query_fields: ["*"]               # apps and plugins can set a URL for each payment
 success: [2xx]

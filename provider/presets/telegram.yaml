@@ -4,10 +4,12 @@ docs: https://core.telegram.org/bots/api#setwebhook
 payments: false
 confidence: high
 tested_against: "npm grammy (independent)"
-sources: [github.com/tdlib/telegram-bot-api telegram-bot-api/WebhookActor.cpp]
+sources:
+  - github.com/tdlib/telegram-bot-api telegram-bot-api/WebhookActor.cpp
+  - github.com/tdlib/telegram-bot-api (the retries)
 checked:
   date: "2026-11"
-  read: [signature, key, statuses]
+  read: [signature, key, retries, statuses]
 
 verify:
   token: true
@@ -37,6 +39,7 @@ needs_app_response: true
 notes:
   - The secret authenticates the sender, but nothing is signed.
   - A failing update delays later updates from the same chat.
+  - Telegram drops a checkout or shipping query after 150 s.
 
 sample:
   method: POST

@@ -8,9 +8,10 @@ sources:
   - github.com/team-telnyx/telnyx-go lib/webhook_verification.go
   - https://developers.telnyx.com/docs/development/api-fundamentals/webhooks
   - https://developers.telnyx.com/docs/voice/programmable-voice/voice-api-webhooks
+  - github.com/team-telnyx/knowledge-base receive-sms-and-mms-messages.md
 checked:
   date: "2026-12"
-  read: [signature, key, statuses, secret]
+  read: [signature, key, retries, statuses, secret]
 
 verify:
   ed25519: true
@@ -35,7 +36,7 @@ tags:
 
 sender_timeout: 2s
 retries:
-  schedule: depends on the product; then the failover URL is used
+  schedule: for messages, up to 2 retries for each URL; then the failover URL is used
   disables: unknown
 query_fields: ["*"]               # apps can set a URL in each API call
 success: [2xx]

@@ -41,17 +41,14 @@ stable_retries: "yes"
 stable_resend: none
 on_mismatch: replay           # a fallback request adds error details to the body
 on_missing_key: forward
-on_store_outage: forward          # an error ends a live call
-on_overload: forward
 tags:
   call: {form: CallSid}
   status: {form: CallStatus}
 
 sender_timeout: 15s
 retries:
-  for: 1m
+  never: true                     # not after any response, such as a 503
   schedule: one retry after a connection failure; then the fallback URL is used
-  final: [any response]
   disables: unknown
 success: [2xx, 3xx]
 response: TwiML, which Twilio executes

@@ -53,17 +53,14 @@ key_signed: true
 stable_retries: "yes"
 stable_resend: none
 on_missing_key: forward           # calls and JSON; see twilio-voice
-on_store_outage: forward          # Twilio never retries after it receives a response
-on_overload: forward
 tags:
   message: {form: MessageSid}
   status: {form: MessageStatus}
 
 sender_timeout: 15s
 retries:
-  for: 1m
+  never: true                     # not after any response, such as a 503
   schedule: one retry after a connection failure; then the fallback URL is used
-  final: [any response]
   disables: unknown
 success: [2xx, 3xx]
 response: TwiML, which Twilio executes

@@ -6,11 +6,13 @@ confidence: medium
 sources:
   - https://vercel.com/docs/webhooks/webhooks-api
   - github.com/hookdeck/webhook-skills, read 2026-12-24 (where the secret is found; second-hand)
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-11"
   read: [signature, secret]
 unconfirmed:
   - whether the ID stays the same on a retry
+  - the retry schedule
 tested_against: "published vector (independent)"
 
 verify:

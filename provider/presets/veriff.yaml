@@ -7,9 +7,12 @@ sources:
   - https://devdocs.veriff.com/docs/webhooks-guide
   - https://devdocs.veriff.com/docs/decision-webhook
   - https://devdocs.veriff.com/docs/general-faq
+  - github.com/hookdeck/webhook-skills (the retries; second-hand)
 checked:
   date: "2026-12"
   read: [signature, secret]
+unconfirmed:
+  - the retry schedule
 
 verify:
   hmac: sha256

@@ -8,6 +8,8 @@ sources:
 checked:
   date: "2026-12"
   read: [signature, key, statuses, secret]
+unconfirmed:
+  - the retry schedule
 
 verify:
   any:

@@ -60,6 +60,7 @@ retries:
 success: [2xx]
 response: ignored
 notes:
+  - "Automatic retries must be switched on. If you leave them off, set on_store_outage: forward and on_overload: forward on the route."
   - The token authenticates the sender, but nothing is signed.
   - A delivery that gets no response in 30 s is not resent.
 
