@@ -8,7 +8,7 @@ FROM node:20-bookworm
 COPY --from=go /usr/local/go /usr/local/go
 ENV PATH=/usr/local/go/bin:$PATH
 
-# The long tests download MySQL from conda-forge.
+# The long tests download MySQL and other servers from conda-forge.
 COPY --from=micromamba /bin/micromamba /usr/local/bin/micromamba
 
 COPY test-servers /usr/local/bin/test-servers
