@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [integration, sdks, currentstores]
+  build-tags: [integration, sdks, currentstores, gitea]
 
 linters:
   default: none
