@@ -85,7 +85,7 @@ func BlamesContent(status int) bool {
 func CauseOf(status int) lock.Cause {
 	switch status {
 	case http.StatusBadGateway:
-		return lock.CauseBroken
+		return lock.CauseGateway
 	case http.StatusGatewayTimeout:
 		return lock.CauseTimeout
 	}
