@@ -111,14 +111,7 @@ func (g *Gate) ResolveAlias(req *Request) (*Request, error) {
 		return req, nil
 	}
 	item := req.Items[0]
-	change := Change{Expect: None, Seen: true, Next: Record{
-		Key:     req.Alias.Key,
-		Version: NewVersion(),
-		Role:    RoleAlias,
-		Text:    item.Text,
-		Retain:  req.Policy.Retention,
-		AliasOf: item.Key.Digest,
-	}}
+	change := Change{Expect: None, Seen: true, Next: aliasRecord(req)}
 	// Concurrent duplicates share one write.
 	id := SetID([]Item{req.Alias, item})
 	shared, err, _ := g.aliases.Do(string(id[:]), func() (any, error) {
@@ -140,4 +133,17 @@ func (g *Gate) ResolveAlias(req *Request) (*Request, error) {
 	other.Alias = Item{}
 	other.Items = []Item{{Key: key, Text: alias.Text}}
 	return &other, nil
+}
+
+// aliasRecord returns the record that makes req.Alias a second key of the request's event.
+func aliasRecord(req *Request) Record {
+	item := req.Items[0]
+	return Record{
+		Key:     req.Alias.Key,
+		Version: NewVersion(),
+		Role:    RoleAlias,
+		Text:    item.Text,
+		Retain:  req.Policy.Retention,
+		AliasOf: item.Key.Digest,
+	}
 }

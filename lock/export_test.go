@@ -46,7 +46,8 @@ func someWrites(n int) []*pendingWrite {
 
 // Texts returns sample journal entries.
 func Texts() (texts [][]byte) {
-	for _, d := range someWrites(2) {
+	writes := someWrites(2)
+	for _, d := range append(writes, unclaimedWrite(writes[0].change.Next, true)) {
 		p, err := d.encode(nil)
 		if err != nil {
 			panic(err)

@@ -87,6 +87,10 @@ type journalEntry struct {
 	HeldRequest bool          `json:",omitempty"`
 	Lease       time.Duration `json:",omitempty"`
 
+	// If Unclaimed is set, Change and RejectMismatch describe an unclaimedRun instead.
+	Unclaimed      bool `json:",omitempty"`
+	RejectMismatch bool `json:",omitempty"`
+
 	// These fields replace the ones above for an unconfirmedBegin.
 	Undo        *savedChange  `json:",omitempty"`
 	Previous    *savedRecord  `json:",omitempty"`
@@ -136,6 +140,10 @@ func (w *pendingWrite) encode(seal func(*Record) error) ([]byte, error) {
 		e.Change = saveChange(w.due())
 		e.Grace = w.grace
 	}
+	if u := w.unclaimed; u != nil {
+		e.Unclaimed = true
+		e.RejectMismatch = u.rejectMismatch
+	}
 	if w.running != nil && w.lease > 0 {
 		e.Held = &savedRecord{*w.running}
 		e.Lease = w.lease
@@ -184,6 +192,8 @@ func decodeWrite(text []byte) (*pendingWrite, error) {
 		return nil, ErrNewer
 	case e.Undo != nil && e.Change == nil && e.Held == nil:
 		return e.undoWrite()
+	case e.Undo == nil && e.Change != nil && e.Unclaimed:
+		return unclaimedWrite(e.Change.Next.Record, e.RejectMismatch), nil
 	case e.Undo == nil && e.Change != nil:
 		return e.settleWrite()
 	}

@@ -15,6 +15,7 @@ import (
 	"oncegate/admin"
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
+	"oncegate/transport/agentproto"
 )
 
 // bothWrites are the entries that the handler "two writes" leaves when it runs once.
@@ -244,4 +245,25 @@ func TestMissingAgentMakesRouteFail(t *testing.T) {
 	t.Parallel()
 	g := newSite(t, siteOptions{noAgent: true, database: sqlite}).startGate(t, gateOptions{})
 	g.awaitOutput(t, "auto_prepend_file", "status") // status reports the missing agent before any delivery
+}
+
+// An event that is forwarded during an outage has no ticket, and therefore no marker.
+func TestTrackedRouteRemembersEventsFromAStoreOutage(t *testing.T) {
+	t.Parallel()
+	s, redis := newSite(t, siteOptions{}), testenv.Redis(t)
+	g := s.newGate(t, gateOptions{
+		mode:  agentproto.Track,
+		route: []string{"on_store_outage: forward"},
+		top:   fmt.Sprintf("store: {url: %q}\nstore_timeout: 2s", redis.URL),
+	})
+	redis.Stop(t)
+	finished := newEvent("two writes")
+	harness.WantSuccess(t, g.deliver(t, finished), "unclaimed")
+	halfDone := s.interrupt(t, g, "two writes", "end")
+	redis.Start(t)
+
+	g.awaitShown(t, halfDone, "An attempt may have taken effect.")
+	g.awaitShown(t, finished, "The app processed the event while the store was unavailable")
+	harness.WantSuccess(t, g.deliver(t, finished), "replay")
+	s.checkWrites(t, finished, bothWrites)
 }

@@ -1,8 +1,13 @@
 package recovery
 
 import (
+	"bytes"
 	"database/sql"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -138,5 +143,63 @@ func testProbesUnderLoadAndAtShutdown(t *testing.T) {
 	slow.Wait()
 	if code := gate.Wait(t, testenv.WaitLimit); code != 0 {
 		t.Errorf("exit code %d after a clean stop", code)
+	}
+}
+
+// listed returns each event's status, followed by "!" if the event may have had an effect.
+func listed(t *testing.T, gate *harness.Gate) map[string]string {
+	t.Helper()
+	out, err := exec.Command(binary.Path(t), "events", "list", "--json", "--config", gate.File).Output()
+	if err != nil {
+		return nil // the store may still be starting
+	}
+	statuses := map[string]string{}
+	for line := range bytes.Lines(out) {
+		var e struct {
+			Key, Status   string
+			MayHaveEffect bool `json:"may_have_effect"`
+		}
+		if err := json.Unmarshal(line, &e); err != nil {
+			t.Fatalf("%v: %s", err, line)
+		}
+		statuses[e.Key] = e.Status
+		if e.MayHaveEffect {
+			statuses[e.Key] += "!"
+		}
+	}
+	return statuses
+}
+
+func TestEventsAreListedTruthfullyAfterAnOutageAndACrash(t *testing.T) {
+	t.Parallel()
+	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
+		if bytes.Contains(r.Body, []byte("fails")) {
+			return harness.Reply{Status: http.StatusInternalServerError}
+		}
+		return harness.Reply{}
+	})
+	redis := testenv.Redis(t)
+	c := harness.Config{Upstream: app.URL, Top: fmt.Sprintf("namespace: shop\nstore: {url: %q}\nstore_timeout: 2s\n", redis.URL), Routes: `
+  forward: {path: /forward, verify: none, key: {json: /id}, on_store_outage: forward}
+  reject: {path: /reject, verify: none, key: {json: /id}}
+`}
+	a, b := binary.Serve(t, c), binary.Serve(t, c)
+
+	redis.Stop(t)
+	var senders sync.WaitGroup
+	for id, url := range map[string]string{"one": a.URL + "/forward", "two": b.URL + "/forward", "fails": a.URL + "/forward", "rejected": a.URL + "/reject"} {
+		senders.Go(func() { post(t, url, id, "", "") })
+	}
+	senders.Wait()
+	a.Kill(t)
+	redis.Start(t)
+	a.Start(t)
+
+	want := map[string]string{"one": "done", "two": "done", "fails": "failed!", "rejected": "failed"}
+	testenv.Eventually(t, fmt.Sprint("the events are listed as ", want), func() bool { return maps.Equal(listed(t, b), want) })
+	harness.WantSuccess(t, post(t, b.URL+"/forward", "one", "", ""), "replay")
+	harness.WantSuccess(t, post(t, a.URL+"/forward", "two", "", ""), "replay")
+	if got := len(app.Requests()); got != 3 {
+		t.Errorf("the app received %d requests, want 3", got)
 	}
 }

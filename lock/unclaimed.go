@@ -1,0 +1,100 @@
+package lock
+
+// StartUnclaimed records that the request's events are about to reach the app without a claim,
+// because the store has failed. Call it just before the first byte is sent. Unless the caller
+// then calls succeeded, the events stay unfinished, and are flagged with [FlagMayHaveRun].
+// succeeded marks them as done, with the response for their duplicates.
+//
+// Both calls return once their writes are in the journal. The writes are saved when the store is
+// back. They do not include the request. If too many writes are unsaved, nothing is recorded.
+func (g *Gate) StartUnclaimed(req *Request) (succeeded func(*Response)) {
+	// Allow more than the usual limit, so that a begin that must be undone is still corrected.
+	if g.pending.len() >= g.pending.limit*3/2 {
+		return func(*Response) {}
+	}
+	var writes []*pendingWrite
+	for _, item := range req.Items {
+		sent := firstRunRecord(&item, req, StateReleased, CauseUnclaimed)
+		sent.Flags = FlagMayHaveRun
+		writes = append(writes, unclaimedWrite(sent, req.Policy.RejectMismatch))
+	}
+	if req.Alias.Text != "" {
+		writes = append(writes, unclaimedWrite(aliasRecord(req), false))
+	}
+	// If we crash after this, the app may run the events, and their claims will say so.
+	g.pending.add(writes...)
+
+	return func(response *Response) {
+		var writes []*pendingWrite
+		for _, item := range req.Items {
+			done := firstRunRecord(&item, req, StateDone, CauseUnclaimed)
+			done.Response = response.Encode()
+			writes = append(writes, unclaimedWrite(done, req.Policy.RejectMismatch))
+		}
+		g.pending.add(writes...)
+	}
+}
+
+// An unclaimedRun is what a pending write knows about a delivery that was sent without a claim.
+// Nobody has read the event's claim, so the write must fit whatever the store contains.
+type unclaimedRun struct {
+	record         Record // what to store if the store has nothing
+	rejectMismatch bool   // from the Policy
+}
+
+func unclaimedWrite(r Record, rejectMismatch bool) *pendingWrite {
+	return &pendingWrite{
+		key:       r.Key,
+		change:    Change{Expect: None, Next: r},
+		unclaimed: &unclaimedRun{record: r, rejectMismatch: rejectMismatch},
+	}
+}
+
+// advanceUnclaimed is [pendingWrite.advance] for a write about an unclaimed delivery that was not
+// applied.
+func (w *pendingWrite) advanceUnclaimed(current *Record) step {
+	if current.State == StateRunning || current.Newer() {
+		return stepWait
+	}
+	next, needed := w.unclaimed.replace(current)
+	if !needed {
+		return stepFinished
+	}
+	w.change.Next = next
+	return w.retryOn(current)
+}
+
+// replace returns the record that replaces r, which may be absent. It returns false if r must
+// stay as it is.
+func (u *unclaimedRun) replace(r *Record) (next Record, ok bool) {
+	switch {
+	case !r.Exists():
+		return u.record, true
+	case u.record.State == StateDone:
+		return u.markDone(r)
+	case r.Role != RoleEvent, r.State == StateDone, r.Flags.Has(FlagMayHaveRun):
+		return next, false
+	case r.State == StateTombstone:
+		return u.record.succeeding(r), true
+	}
+	next = *r
+	next.Flags |= FlagMayHaveRun
+	if r.State == StateReleased {
+		next.Transition(StateReleased, CauseUnclaimed)
+	}
+	return next, true
+}
+
+func (u *unclaimedRun) markDone(r *Record) (next Record, ok bool) {
+	if !r.yieldsTo(&u.record, u.rejectMismatch) {
+		return next, false
+	}
+	next = u.record.succeeding(r)
+	// Such a claim describes this same delivery, and not an earlier one.
+	if r.State == StateReleased && (r.Cause == CauseUndone || r.Cause == CauseUnclaimed) {
+		next.Attempt = r.Attempt
+		next.Deliveries = r.Deliveries
+		next.Flags &^= FlagMayHaveRun
+	}
+	return next, true
+}
