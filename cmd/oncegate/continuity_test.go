@@ -83,6 +83,33 @@ func TestRestartWithChangedKeyRuleStopsOnlyItsRoute(t *testing.T) {
 	}
 }
 
+func TestStatusSaysThatDuplicatesPassAnUnconfirmedKeyRule(t *testing.T) {
+	t.Parallel()
+	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer app.Close()
+	f := serveProcess(t, app.URL, "")
+	<-f.deliverAsync(t, "evt_1")
+	f.stop(t)
+
+	config := f.configText(app.URL, "on_store_outage: forward")
+	writeFile(t, f.file, strings.Replace(config, "{path:", "{key: [{json: /type}, {json: /id}], path:", 1))
+	f.start(t)
+	for range 2 {
+		if got := <-f.deliverAsync(t, "evt_2"); got.Result != "unclaimed" {
+			t.Errorf("delivery before the confirmation = %+v, want unclaimed", got)
+		}
+	}
+	var report string
+	testenv.Eventually(t, "status says that duplicates pass", func() bool {
+		_, report, _ = runInProcess(t, nil, "status", "--config", f.file)
+		return strings.Contains(strings.Join(strings.Fields(report), " "), "duplicates reach the app too")
+	})
+	f.acceptKey(t, report)
+	testenv.Eventually(t, "the event that ran is known to be done", func() bool {
+		return (<-f.deliverAsync(t, "evt_2")).Result == "replay"
+	})
+}
+
 func TestReloadWithChangedKeyRuleNeedsConfirmation(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)

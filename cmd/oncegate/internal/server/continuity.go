@@ -51,7 +51,7 @@ func (s *service) refusals() map[string]fleet.Refusal {
 		}
 		for _, r := range c.RoutesAndQueues() {
 			if r.Scope == name {
-				refusals[r.Name] = refusal
+				refusals[r.Name] = withFallback(refusal, r)
 			}
 		}
 		for _, jobs := range c.Claims.Scopes {
@@ -61,6 +61,14 @@ func (s *service) refusals() map[string]fleet.Refusal {
 		}
 	}
 	return refusals
+}
+
+// withFallback adds to a refusal that the route forwards the events that it cannot claim, if it does.
+func withFallback(refusal fleet.Refusal, r *config.Route) fleet.Refusal {
+	if r.Enforced() && r.OnStoreOutage == config.FallbackForward {
+		refusal.Reason += " It forwards every delivery instead, so duplicates reach the app too."
+	}
+	return refusal
 }
 
 // guardStopTimeout limits how long shutdown waits for the continuity.Guard to update its
