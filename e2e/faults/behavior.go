@@ -13,6 +13,8 @@ const (
 	lease        = storeTimeout * 3 / 2 // the minimum that oncegate allows
 	appLimit     = 7500 * time.Millisecond
 	storeTimeout = time.Second
+	// quickErrorWait replaces appLimit after a gateway's 502 or 503, if a sender is waiting.
+	quickErrorWait = 2 * time.Second
 	// workerTimeout is how long a client of the claims API waits for the app.
 	workerTimeout = 2 * time.Second
 	// hang is a delay that outlasts every scenario's app_limit.
@@ -58,6 +60,12 @@ type Behavior struct {
 // Done reports whether the app sends a complete 2xx.
 func (b Behavior) Done() bool { return b.Status == 200 && b.Break == "" }
 
+// OutlivesGatewayError reports whether the app keeps working after a gateway's 502 or 503. In
+// every scenario, such an error arrives within ten seconds or not at all.
+func (b Behavior) OutlivesGatewayError() bool {
+	return b.Early && !b.Declined && (b.Status == 502 || b.Status == 503)
+}
+
 const ms = time.Millisecond
 
 func good(rng *rand.Rand) Behavior {
@@ -75,14 +83,14 @@ func bad(rng *rand.Rand) Behavior {
 		{Name: "500 after the effect", Work: w, Effect: true, Status: 500},
 		{Name: "503 from the app", Work: w, Status: 503, Declined: true},
 		{Name: "429", Work: w, Status: 429, Declined: true},
-		{Name: "503 while the work continues", Work: between(rng, 300*ms, 1500*ms), Effect: true, Status: 503, Early: true},
+		{Name: "503 while the work continues", Work: between(rng, 300*ms, 2800*ms), Effect: true, Status: 503, Early: true},
 		{Name: "404 before the effect", Work: w, Status: 404},
 		{Name: "404 after the effect", Work: w, Effect: true, Status: 404},
-		{Name: "504 while the work continues", Work: between(rng, 300*ms, 1500*ms), Effect: true, Status: 504, Early: true},
+		{Name: "504 while the work continues", Work: between(rng, 300*ms, 2800*ms), Effect: true, Status: 504, Early: true},
 		{Name: "502 before the effect", Work: w, Status: 502},
 		{Name: "reset before the effect", Work: w, Break: "reset"},
 		{Name: "reset after the effect", Work: w, Effect: true, Break: "reset"},
-		{Name: "reset while the work continues", Work: between(rng, 300*ms, 1500*ms), Effect: true, Early: true, Break: "reset"},
+		{Name: "reset while the work continues", Work: between(rng, 300*ms, 2800*ms), Effect: true, Early: true, Break: "reset"},
 		{Name: "truncated headers", Work: w, Effect: true, Status: 200, Break: "head"},
 		{Name: "truncated body", Work: w, Effect: true, Status: 200, Break: "body"},
 		{Name: "hang before the effect", Work: w, Linger: hang, Break: "reset"},

@@ -125,7 +125,7 @@ func (c *checker) order(event string) {
 			c.violated(Numbered, event, "a run with number %d, and then one with %d", before.Attempt, after.Attempt)
 			continue
 		}
-		if end := c.end(before); end.After(after.Began) && !c.leapt(before.Began.Add(-lease), after.Began) {
+		if end := c.end(before); end.After(after.Began) && !c.mayOverlap(before, after) {
 			c.violated(NoOverlap, event, "attempt %d begins %v before attempt %d ends", after.Attempt, end.Sub(after.Began), before.Attempt)
 		}
 		if !c.justified(before, after) {
@@ -133,6 +133,24 @@ func (c *checker) order(event string) {
 				BehaviorOf(c.Seed, event, before.Attempt).Name, after.Attempt)
 		}
 	}
+}
+
+// mayOverlap reports whether the guarantees allow the run after to begin while before is running.
+func (c *checker) mayOverlap(before, after *Run) bool {
+	if c.leapt(before.Began.Add(-lease), after.Began) {
+		return true
+	}
+	senderWaits := c.Inbox == "" && !c.Workers
+	if !senderWaits || !BehaviorOf(c.Seed, before.Event, before.Attempt).OutlivesGatewayError() {
+		return false
+	}
+	wait := quickErrorWait // on the store's clock
+	for _, m := range c.Moves {
+		if m.By > 0 && m.From.Before(after.Began) && m.To.After(before.Began) {
+			wait -= m.By
+		}
+	}
+	return after.Began.Sub(before.Began) >= wait
 }
 
 // end returns the latest time at which a run can have ended.

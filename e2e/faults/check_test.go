@@ -111,6 +111,51 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+// eventWith returns an event whose first attempt has the named behaviour.
+func eventWith(t *testing.T, behavior string) string {
+	t.Helper()
+	for i := range 1000 {
+		if name := fmt.Sprintf("evt_%d", i); BehaviorOf(testSeed, name, 1).Name == behavior {
+			return name
+		}
+	}
+	t.Fatalf("found no event with the behaviour %q", behavior)
+	return ""
+}
+
+func TestOnlyAQuickGatewayErrorExcusesAnOverlap(t *testing.T) {
+	const gatewayError = "503 while the work continues"
+	step := []Move{{From: at(500), To: at(501), By: time.Second}}
+	for name, c := range map[string]struct {
+		behavior string
+		next     int // when the second run begins, in milliseconds
+		record   Record
+		excused  bool
+	}{
+		"after two seconds":         {gatewayError, 2100, Record{}, true},
+		"too soon":                  {gatewayError, 1900, Record{}, false},
+		"after a clock step":        {gatewayError, 1100, Record{Moves: step}, true},
+		"too soon despite a step":   {gatewayError, 900, Record{Moves: step}, false},
+		"in an inbox":               {gatewayError, 2100, Record{Inbox: Ordered}, false},
+		"in a queue worker":         {gatewayError, 2100, Record{Workers: true}, false},
+		"after a 504":               {"504 while the work continues", 2100, Record{}, false},
+		"after a broken connection": {"reset while the work continues", 2100, Record{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := eventWith(t, c.behavior)
+			slow := &Run{ID: "slow", Event: e, Attempt: 1, Began: at(0), Effect: at(2700), Ended: at(2710)}
+			c.record.Seed = testSeed
+			c.record.Events = []string{e}
+			c.record.Runs = []*Run{slow, run(e, 2, c.next)}
+			found := Check(&c.record)
+			overlaps := slices.ContainsFunc(found, func(v Violation) bool { return v.Invariant == NoOverlap })
+			if overlaps == c.excused {
+				t.Errorf("found %v; want the overlap to be excused: %v", found, c.excused)
+			}
+		})
+	}
+}
+
 // secondRuns returns test cases in which a successful event runs again. They test which
 // faults Check accepts as a reason.
 func secondRuns(e string) map[string]checkCase {

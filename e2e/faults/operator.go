@@ -23,6 +23,7 @@ const operatorResponse = "marked done by the operator\n"
 type operator struct {
 	gates    []*gate
 	ledger   *ledger
+	seed     int64
 	statuses []string // the event statuses to resolve
 
 	mu        sync.Mutex // guards the fields below
@@ -73,6 +74,11 @@ func (o *operator) round(ctx context.Context, g *gate, status string) error {
 	if err := g.operate(ctx, http.MethodGet, "/v1/events?limit=200&status="+status, nil, &page); err != nil {
 		return nil
 	}
+	// Read the effects last, so that a run that ends in between is not missed.
+	runningOn, err := o.runningOn()
+	if err != nil {
+		return err
+	}
 	happened, err := o.ledger.effects()
 	if err != nil {
 		return err
@@ -86,7 +92,7 @@ func (o *operator) round(ctx context.Context, g *gate, status string) error {
 			done = append(done, ref)
 		// The app has recorded no effect. That proves a failure only once the app can no
 		// longer be working on the event.
-		case c.MayRunFor != nil && *c.MayRunFor <= 0:
+		case c.MayRunFor != nil && *c.MayRunFor <= 0 && !runningOn[c.Key]:
 			retry = append(retry, ref)
 		default:
 			continue
@@ -107,6 +113,20 @@ func (o *operator) round(ctx context.Context, g *gate, status string) error {
 		}, new(any))
 	}
 	return nil
+}
+
+// runningOn returns the events on which the app may still be working after a gateway's error. Only
+// for those does oncegate allow a retry too early, so a person has to look at the app.
+func (o *operator) runningOn() (map[string]bool, error) {
+	runs, err := o.ledger.runs()
+	events := map[string]bool{}
+	for _, r := range runs {
+		unfinished := r.Ended.IsZero() && time.Since(r.Began) < appLimit
+		if unfinished && BehaviorOf(o.seed, r.Event, r.Attempt).OutlivesGatewayError() {
+			events[r.Event] = true
+		}
+	}
+	return events, err
 }
 
 // operate calls the replica's admin API.

@@ -172,7 +172,7 @@ func newScenario(t *testing.T, o Options) *scenario {
 		sc.sender.backoff = time.Duration(o.Events) * ms
 	}
 	t.Cleanup(sc.sender.http.Close)
-	sc.operator = &operator{gates: sc.gates, ledger: sc.ledger, statuses: o.operatorStatuses(), decided: map[string]bool{}}
+	sc.operator = &operator{gates: sc.gates, ledger: sc.ledger, seed: o.Seed, statuses: o.operatorStatuses(), decided: map[string]bool{}}
 	return sc
 }
 
