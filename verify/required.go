@@ -3,6 +3,9 @@ package verify
 import (
 	"net/http"
 	"slices"
+	"strings"
+
+	"oncegate/delivery"
 )
 
 // Headers returns the sorted, canonical names of the headers that contain a signature, a token,
@@ -18,6 +21,14 @@ func (v *Verifier) Headers() []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// Spelling returns how the schemes write the names in [Verifier.Headers].
+func (v *Verifier) Spelling() delivery.Spelling {
+	if v == nil {
+		return ""
+	}
+	return delivery.SpellingOf(strings.Join(schemeHeaders(v.schemes), " "))
 }
 
 func schemeHeaders(schemes []scheme) (names []string) {

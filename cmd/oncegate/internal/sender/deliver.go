@@ -44,6 +44,7 @@ func Deliver(ctx context.Context, client *http.Client, target *url.URL, d *deliv
 	}
 	request.Host = d.Host
 	request.Header = d.Header.Clone()
+	d.Spelling.Apply(request)
 	response, err := client.Do(request)
 	if err != nil {
 		return Response{Result: describeError(err)}

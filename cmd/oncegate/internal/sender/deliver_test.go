@@ -1,8 +1,17 @@
 package sender
 
 import (
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"oncegate/config"
+	"oncegate/provider"
+	"oncegate/verify"
 )
 
 func TestResultHeaderIsSanitized(t *testing.T) {
@@ -11,4 +20,37 @@ func TestResultHeaderIsSanitized(t *testing.T) {
 			t.Errorf("sanitizeResult(%q) = %q", in, got)
 		}
 	}
+}
+
+func TestSampleKeepsThePresetsSpelling(t *testing.T) {
+	preset, err := provider.Get("clerk")
+	if err != nil {
+		t.Fatal(err)
+	}
+	verifier, err := verify.Compile(preset.Verify, verify.Options{Secrets: func() ([]string, error) { return []string{"whsec_c2VjcmV0"}, nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := NewBodySampler(&config.Route{Methods: []string{"POST"}, Verifier: verifier}, hookURL, map[string]string{"svix-id": "a", "X-GitHub-Event": "b"}, "{}")
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := s.Signed(0, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sent headerRecorder
+	Deliver(t.Context(), &http.Client{Transport: &sent}, hookURL, d)
+	want := []string{"X-GitHub-Event", "svix-id", "svix-signature", "svix-timestamp"}
+	if got := slices.Sorted(maps.Keys(sent.header)); !slices.Equal(got, want) {
+		t.Errorf("the request has the headers %q, want %q", got, want)
+	}
+}
+
+// A headerRecorder is a transport that records a request's headers instead of sending it.
+type headerRecorder struct{ header http.Header }
+
+func (r *headerRecorder) RoundTrip(req *http.Request) (*http.Response, error) {
+	r.header = req.Header
+	return nil, errors.ErrUnsupported
 }

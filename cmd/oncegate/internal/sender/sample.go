@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -37,7 +38,7 @@ func NewSampler(route *config.Route, sample provider.Sample, target *url.URL, id
 	if _, query, ok := strings.Cut(sample.Target, "?"); ok && len(at.Query()) <= ownFields(route) {
 		at.RawQuery = strings.TrimPrefix(at.RawQuery+"&"+query, "&")
 	}
-	s := &Sampler{Route: route, First: deliveryOf(sample.Method, &at, sample.Header, sample.Body)}
+	s := &Sampler{Route: route, First: deliveryOf(route, sample.Method, &at, sample.Header, sample.Body)}
 	old, err := s.keyOf(s.First)
 	if err != nil {
 		return nil, fmt.Errorf("the sample has no event key for route %s: %w", route.Name, err)
@@ -48,7 +49,7 @@ func NewSampler(route *config.Route, sample provider.Sample, target *url.URL, id
 	}
 	retry := sample.Retried()
 	replaceID(s.First, from, to)
-	s.retry = deliveryOf(sample.Method, &at, retry.Header, retry.Body)
+	s.retry = deliveryOf(route, sample.Method, &at, retry.Header, retry.Body)
 	replaceID(s.retry, from, to)
 	if s.Key, err = s.keyOf(s.First); err != nil {
 		return nil, fmt.Errorf("the sample has no event key: %w", err)
@@ -64,7 +65,7 @@ func ownFields(route *config.Route) int {
 
 // NewBodySampler returns a Sampler that sends body, changing only a signature in it.
 func NewBodySampler(route *config.Route, target *url.URL, header map[string]string, body string) (*Sampler, error) {
-	d := deliveryOf(route.Methods[0], target, header, body)
+	d := deliveryOf(route, route.Methods[0], target, header, body)
 	s := &Sampler{Route: route, First: d, retry: d}
 	var err error
 	if s.Key, err = s.keyOf(d); err != nil {
@@ -113,11 +114,13 @@ func (e EventIDError) Error() string { return string(e) }
 
 const alphanumeric = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
-func deliveryOf(method string, target *url.URL, header map[string]string, body string) *delivery.Delivery {
+func deliveryOf(route *config.Route, method string, target *url.URL, header map[string]string, body string) *delivery.Delivery {
 	d := &delivery.Delivery{Method: method, Target: target.RequestURI(), Host: target.Host, Header: http.Header{}, Body: []byte(body)}
 	for name, value := range header {
 		d.Header.Set(name, value)
 	}
+	names := strings.Join(slices.Sorted(maps.Keys(header)), " ")
+	d.Spelling = delivery.SpellingOf(names + " " + string(route.Verifier.Spelling()))
 	return d
 }
 
