@@ -103,7 +103,7 @@ func TestIncident(t *testing.T) {
 	tb.picture("groups")
 
 	in.retryServerErrors(tb)
-	in.lookUpAndDecide(tb, "app broke", killed)
+	in.lookUpAndDecide(tb, "lost it", killed)
 	in.lookUpAndDecide(tb, "in time", hangsAfter)
 	in.lookUpAndDecide(tb, "in time", hangsBefore)
 	tb.waitFor("stripe protected")
