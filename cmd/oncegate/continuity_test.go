@@ -104,10 +104,11 @@ func TestStatusSaysThatDuplicatesPassAnUnconfirmedKeyRule(t *testing.T) {
 		_, report, _ = runInProcess(t, nil, "status", "--config", f.file)
 		return strings.Contains(strings.Join(strings.Fields(report), " "), "duplicates reach the app too")
 	})
-	f.acceptKey(t, report)
-	testenv.Eventually(t, "the event that ran is known to be done", func() bool {
-		return (<-f.deliverAsync(t, "evt_2")).Result == "replay"
-	})
+
+	// A key from the unconfirmed rule could be another event's key under the previous rule.
+	if _, list, _ := runInProcess(t, nil, "events", "list", "--config", f.file); strings.Contains(list, "evt_2") {
+		t.Errorf("an event was recorded under the unconfirmed rule:\n%s", list)
+	}
 }
 
 func TestReloadWithChangedKeyRuleNeedsConfirmation(t *testing.T) {

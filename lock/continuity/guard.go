@@ -221,7 +221,7 @@ func (g *Guard) screen(batch []lock.Change) (rejected []lock.Result, checked boo
 			if rejected == nil {
 				rejected = make([]lock.Result, len(batch))
 			}
-			rejected[i].Err = fmt.Errorf("%w: %w", lock.ErrUnusable, v.err)
+			rejected[i].Err = fmt.Errorf("%w: %w", lock.ErrWithheld, v.err)
 		}
 	}
 	return rejected, true
