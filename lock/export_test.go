@@ -47,7 +47,8 @@ func someWrites(n int) []*pendingWrite {
 // Texts returns sample journal entries.
 func Texts() (texts [][]byte) {
 	writes := someWrites(2)
-	for _, d := range append(writes, unclaimedWrite(writes[0].change.Next, true)) {
+	run := unclaimedRun{record: writes[0].change.Next, alias: &Record{Role: RoleAlias}, rejectMismatch: true}
+	for _, d := range append(writes, run.write()) {
 		p, err := d.encode(nil)
 		if err != nil {
 			panic(err)

@@ -87,9 +87,10 @@ type journalEntry struct {
 	HeldRequest bool          `json:",omitempty"`
 	Lease       time.Duration `json:",omitempty"`
 
-	// If Unclaimed is set, Change and RejectMismatch describe an unclaimedRun instead.
-	Unclaimed      bool `json:",omitempty"`
-	RejectMismatch bool `json:",omitempty"`
+	// If Unclaimed is set, Change, Alias and RejectMismatch describe an unclaimedRun instead.
+	Unclaimed      bool         `json:",omitempty"`
+	Alias          *savedRecord `json:",omitempty"`
+	RejectMismatch bool         `json:",omitempty"`
 
 	// These fields replace the ones above for an unconfirmedBegin.
 	Undo        *savedChange  `json:",omitempty"`
@@ -143,6 +144,9 @@ func (w *pendingWrite) encode(seal func(*Record) error) ([]byte, error) {
 	if u := w.unclaimed; u != nil {
 		e.Unclaimed = true
 		e.RejectMismatch = u.rejectMismatch
+		if u.alias != nil {
+			e.Alias = &savedRecord{*u.alias}
+		}
 	}
 	if w.running != nil && w.lease > 0 {
 		e.Held = &savedRecord{*w.running}
@@ -193,11 +197,19 @@ func decodeWrite(text []byte) (*pendingWrite, error) {
 	case e.Undo != nil && e.Change == nil && e.Held == nil:
 		return e.undoWrite()
 	case e.Undo == nil && e.Change != nil && e.Unclaimed:
-		return unclaimedWrite(e.Change.Next.Record, e.RejectMismatch), nil
+		return e.unclaimedWrite(), nil
 	case e.Undo == nil && e.Change != nil:
 		return e.settleWrite()
 	}
 	return nil, errCorruptEntry
+}
+
+func (e *journalEntry) unclaimedWrite() *pendingWrite {
+	u := &unclaimedRun{record: e.Change.Next.Record, rejectMismatch: e.RejectMismatch}
+	if e.Alias != nil {
+		u.alias = &e.Alias.Record
+	}
+	return u.write()
 }
 
 func (e *journalEntry) undoWrite() (*pendingWrite, error) {

@@ -1,5 +1,7 @@
 package lock
 
+import "context"
+
 // StartUnclaimed records that the request's events are about to reach the app without a claim,
 // because the store has failed. Call it just before the first byte is sent. Unless the caller
 // then calls succeeded, the events stay unfinished, and are flagged with [FlagMayHaveRun].
@@ -16,10 +18,7 @@ func (g *Gate) StartUnclaimed(req *Request) (succeeded func(*Response)) {
 	for _, item := range req.Items {
 		sent := firstRunRecord(&item, req, StateReleased, CauseUnclaimed)
 		sent.Flags = FlagMayHaveRun
-		writes = append(writes, unclaimedWrite(sent, req.Policy.RejectMismatch))
-	}
-	if req.Alias.Text != "" {
-		writes = append(writes, unclaimedWrite(aliasRecord(req), false))
+		writes = append(writes, newUnclaimedRun(sent, req).write())
 	}
 	// If we crash after this, the app may run the events, and their claims will say so.
 	g.pending.add(writes...)
@@ -29,7 +28,7 @@ func (g *Gate) StartUnclaimed(req *Request) (succeeded func(*Response)) {
 		for _, item := range req.Items {
 			done := firstRunRecord(&item, req, StateDone, CauseUnclaimed)
 			done.Response = response.Encode()
-			writes = append(writes, unclaimedWrite(done, req.Policy.RejectMismatch))
+			writes = append(writes, newUnclaimedRun(done, req).write())
 		}
 		g.pending.add(writes...)
 	}
@@ -38,16 +37,49 @@ func (g *Gate) StartUnclaimed(req *Request) (succeeded func(*Response)) {
 // An unclaimedRun is what a pending write knows about a delivery that was sent without a claim.
 // Nobody has read the event's claim, so the write must fit whatever the store contains.
 type unclaimedRun struct {
-	record         Record // what to store if the store has nothing
-	rejectMismatch bool   // from the Policy
+	record         Record  // what to store if the store has nothing
+	alias          *Record // the delivery's alias, until it has been stored
+	rejectMismatch bool    // from the Policy
 }
 
-func unclaimedWrite(r Record, rejectMismatch bool) *pendingWrite {
-	return &pendingWrite{
-		key:       r.Key,
-		change:    Change{Expect: None, Next: r},
-		unclaimed: &unclaimedRun{record: r, rejectMismatch: rejectMismatch},
+func newUnclaimedRun(r Record, req *Request) *unclaimedRun {
+	u := &unclaimedRun{record: r, rejectMismatch: req.Policy.RejectMismatch}
+	if req.Alias.Text != "" {
+		u.alias = new(aliasRecord(req))
 	}
+	return u
+}
+
+func (u *unclaimedRun) write() *pendingWrite {
+	return &pendingWrite{key: u.record.Key, change: Change{Expect: None, Next: u.record}, unclaimed: u}
+}
+
+// storeAliases stores the aliases of unclaimed deliveries, and returns the writes that are still
+// needed. If an alias already belongs to another event, the delivery was one of that event, so its
+// write is replaced by a new one.
+func (p *pendingWrites) storeAliases(ctx context.Context, writes []*pendingWrite) (needed []*pendingWrite, err error) {
+	for i, w := range writes {
+		u := w.unclaimed
+		if u == nil || u.alias == nil {
+			needed = append(needed, w)
+			continue
+		}
+		results, err := p.g.client.Apply(ctx, []Change{{Expect: None, Next: *u.alias}})
+		if err != nil {
+			return append(needed, writes[i:]...), err
+		}
+		u.alias = nil
+		stored := &results[0].Current
+		if stored.Role != RoleAlias || stored.AliasOf == w.key.Digest {
+			needed = append(needed, w)
+			continue
+		}
+		other := &unclaimedRun{record: u.record}
+		other.record.Digest = stored.AliasOf
+		other.record.Text = stored.Text
+		p.add(other.write())
+	}
+	return needed, nil
 }
 
 // advanceUnclaimed is [pendingWrite.advance] for a write about an unclaimed delivery that was not

@@ -157,15 +157,41 @@ func TestUnclaimedBatchMarksEveryEventDone(t *testing.T) {
 	})
 }
 
-func TestUnclaimedDeliveryStoresItsAlias(t *testing.T) {
+// aliased returns a delivery whose secondary key is the same for every id, although its payload is not.
+func aliased(id string) *lock.Request {
+	req := request(id)
+	req.Alias = item("order 7")
+	req.Payload = item(id).Key.Digest
+	req.Request = func() []byte { return []byte(id) }
+	return req
+}
+
+func TestUnclaimedDeliveryStoresItsAliasAfterACrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, dir := newFixture(t), t.TempDir()
+		g, faulty, j := f.journaled(dir)
+		faulty.GoDown()
+		f.forward(g, aliased("first"))(acknowledgement)
+		kill(g, faulty, j)
+
+		g, faulty, j = f.journaled(dir)
+		defer kill(g, faulty, j)
+		f.endOutage(g, faulty)
+		f.Begin(f.Gate(), aliased("resent"), lock.Replay)
+	})
+}
+
+func TestUnclaimedSuccessFollowsAnExistingAlias(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		first, resent := request("e"), request("another ID")
-		first.Alias = item("digest")
-		resent.Alias = item("digest")
+		f.Run(f.Gate(), aliased("first")).Settle(serverError)
 		g, faulty := f.cutOff()
-		f.forward(g, first)(acknowledgement)
+		resent := aliased("resent")
+		resent.Policy.RejectMismatch = true
+		f.forward(g, resent)(acknowledgement)
 		f.endOutage(g, faulty)
+		f.WantState("first", lock.StateDone)
+		f.WantState("resent", lock.StateNone)
 		f.Begin(f.Gate(), resent, lock.Replay)
 	})
 }
