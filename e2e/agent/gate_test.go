@@ -21,6 +21,7 @@ type gateOptions struct {
 	route    []string        // further settings of the route, such as "on_unknown: retry"
 	top      string          // further top-level YAML
 	noLock   bool            // do not add the lock with which a transaction needs no inbox
+	upstream string          // the default is the site's web server
 	stateDir string          // gates with the same folder share a store
 }
 
@@ -44,7 +45,7 @@ func (s *site) newGate(t *testing.T, o gateOptions) *gate {
 func (s *site) startGate(t *testing.T, o gateOptions) *gate {
 	t.Helper()
 	c := harness.Config{
-		Upstream: s.url,
+		Upstream: cmp.Or(o.upstream, s.url),
 		StateDir: o.stateDir,
 		Top:      fmt.Sprintf("app_limit: %s\n%s\n", cmp.Or(o.appLimit, 10*time.Second), o.top),
 		Routes:   harness.StripeRoute,

@@ -181,7 +181,10 @@ func TestInboxTracksItsAttempts(t *testing.T) {
 func TestUnansweredAttemptIsNotOvertakenBeforeAppLimit(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, siteOptions{database: sqlite})
-	g := s.newGate(t, gateOptions{mode: agentproto.Track, appLimit: time.Hour, route: []string{"wait: 1s", "lock: {key: {json: /data/object/id}}"}})
+	g := s.newGate(t, gateOptions{
+		mode: agentproto.Track, appLimit: time.Hour, upstream: s.fastCGI,
+		route: []string{"wait: 3s", "lock: {key: {json: /data/object/id}}"},
+	})
 	e := newEventFor("pi_shared", "two writes")
 	killed := s.killAt(t, e, named("start"))
 	g.deliver(t, e)
@@ -191,6 +194,20 @@ func TestUnansweredAttemptIsNotOvertakenBeforeAppLimit(t *testing.T) {
 			t.Errorf("got %v, want %s", response, want)
 		}
 	}
+}
+
+func TestTrackedRetryFollowsAQuickGatewayError(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, siteOptions{database: sqlite})
+	g := s.newGate(t, gateOptions{mode: agentproto.Track, appLimit: time.Hour})
+	untouched := s.interrupt(t, g, "two writes", "start")
+	halfDone := s.interrupt(t, g, "two writes", "end")
+
+	harness.WantSuccess(t, g.deliver(t, untouched), "fresh")
+	g.deliver(t, halfDone) // finds the partial marker
+	harness.WantRetryLater(t, g.deliver(t, halfDone), "held")
+	s.checkWrites(t, untouched, bothWrites)
+	s.checkWrites(t, halfDone, bothWrites)
 }
 
 func TestOperatorSeesWhatHeldEventsDid(t *testing.T) {

@@ -60,6 +60,7 @@ type site struct {
 	root     string // the app's folder
 	agentDir string // a copy of the repository's php folder
 	keyFile  string
+	fastCGI  string // an upstream that bypasses nginx
 	db       *sql.DB
 }
 
@@ -98,7 +99,7 @@ func (s *site) withPHP(t *testing.T, o siteOptions) *site {
 	if o.modPHP {
 		served.endpoint = newEndpoint(t, s.startApache(t, ini))
 	} else {
-		served.endpoint = newEndpoint(t, s.startNginx(t, ini, o.pool))
+		served.endpoint = newEndpoint(t, served.startNginx(t, ini, o.pool))
 	}
 	return &served
 }
@@ -123,6 +124,7 @@ func (s *site) createDatabase(t *testing.T, kind database) map[string]string {
 func (s *site) startNginx(t *testing.T, ini, pool []string) (url string) {
 	t.Helper()
 	shop := harness.Shop{Root: s.root, FPM: testenv.PHPFPM(t, testenv.Pool{Children: 6, INI: ini, Directives: pool})}
+	s.fastCGI = shop.FastCGI()
 	return testenv.Nginx(t, func(listen, _ string) string { return shop.Site(listen) }).URL
 }
 

@@ -164,7 +164,7 @@ Route::get('page', fn () => 'page');`
 		return "DocumentRoot " + shop.Root + "/public\nFallbackResource /index.php\nErrorDocument 503 /503.shtml\n" + fpm.ApacheHandler()
 	})
 	gate := func(path, policy string) string {
-		routes := strings.Replace(harness.StripeRouteWith("on_unknown: "+policy, "wait: 0s"), harness.WebhookPath, path, 1)
+		routes := strings.Replace(harness.StripeRouteWith("on_unknown: "+policy), harness.WebhookPath, path, 1)
 		return binary.Serve(t, harness.Config{Upstream: apache.URL, Routes: routes}).URL + path
 	}
 	stack, sender := phpStack{root: shop.Root + "/storage"}, harness.NewSender()
@@ -175,7 +175,7 @@ Route::get('page', fn () => 'page');`
 	}{
 		{"without oncegate", apache.URL + "/dies", 405, 2},
 		{"hold", gate("/dies", "hold"), 503, 1},
-		{"retry waits for app_limit", gate("/dies", "retry"), 503, 1},
+		{"retry", gate("/dies", "retry"), 405, 2},
 		{"the app's own 405 is not held", gate("/page", "hold"), 405, 0},
 	} {
 		event := harness.NewEvent(i)
