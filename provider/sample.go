@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"strings"
 
 	"oncegate/delivery"
 	"oncegate/keyextract"
@@ -40,18 +41,20 @@ func (p Probe) AsSample(s Sample) Sample {
 	if p.Body == "" && p.Target == "" {
 		return Sample{}
 	}
-	header := canonical(s.Header)
-	maps.Copy(header, canonical(p.Header))
 	return Sample{
-		Method: s.Method, Target: cmp.Or(p.Target, s.Target), Header: header, Body: p.Body,
+		Method: s.Method, Target: cmp.Or(p.Target, s.Target), Header: merged(s.Header, p.Header), Body: p.Body,
 		EventID: p.EventID, EventIDBase64: p.EventIDBase64,
 	}
 }
 
-func canonical(header map[string]string) map[string]string {
+// merged returns the headers of base and overrides, with their names spelled as they were. An
+// override replaces a header whose name differs only in case.
+func merged(base, overrides map[string]string) map[string]string {
 	out := map[string]string{}
-	for name, value := range header {
-		out[http.CanonicalHeaderKey(name)] = value
+	maps.Copy(out, base)
+	for name, value := range overrides {
+		maps.DeleteFunc(out, func(earlier, _ string) bool { return strings.EqualFold(earlier, name) })
+		out[name] = value
 	}
 	return out
 }
@@ -65,16 +68,14 @@ func (s Sample) WithDefaults(methods []string) Sample {
 	if s.Method == "" && len(methods) > 0 {
 		s.Method = methods[0]
 	}
-	s.Header = canonical(s.Header)
-	s.Header["Content-Type"] = cmp.Or(s.Header["Content-Type"], "application/json")
+	s.Header = merged(map[string]string{"Content-Type": "application/json"}, s.Header)
 	return s
 }
 
 // Retried returns the sample as the provider would send it on a retry.
 func (s Sample) Retried() Sample {
 	s.Body = cmp.Or(s.Retry, s.Body)
-	s.Header = canonical(s.Header)
-	maps.Copy(s.Header, canonical(s.RetryHeader))
+	s.Header = merged(s.Header, s.RetryHeader)
 	return s
 }
 

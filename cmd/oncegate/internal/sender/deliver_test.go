@@ -47,6 +47,35 @@ func TestSampleKeepsThePresetsSpelling(t *testing.T) {
 	}
 }
 
+func TestPresetsSamplesKeepTheirSpelling(t *testing.T) {
+	preset, err := provider.Get("github")
+	if err != nil {
+		t.Fatal(err)
+	}
+	route := &config.Route{Sample: preset.Sample, Probe: preset.Probe}
+	for _, kind := range []string{"test", "business"} {
+		sample, err := SampleOf(route, kind)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := NewSampler(route, sample, hookURL, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for n := range 2 {
+			d, err := s.Signed(n, time.Now())
+			if err != nil {
+				t.Fatal(err)
+			}
+			var sent headerRecorder
+			Deliver(t.Context(), &http.Client{Transport: &sent}, hookURL, d)
+			if names := slices.Sorted(maps.Keys(sent.header)); !slices.Contains(names, "X-GitHub-Event") {
+				t.Errorf("delivery %d of the %s sample has the headers %q, want X-GitHub-Event", n, kind, names)
+			}
+		}
+	}
+}
+
 // A headerRecorder is a transport that records a request's headers instead of sending it.
 type headerRecorder struct{ header http.Header }
 
