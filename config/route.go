@@ -108,7 +108,7 @@ func (l *loader) resolveRoute(c *Config, field string, spec routeSpec, r *Route)
 // checkRoute reports the settings of a resolved route that conflict or are risky. It does not
 // change r. A setting keeps only its first error, so the order decides nothing else.
 func (l *loader) checkRoute(c *Config, field string, spec routeSpec, r *Route) {
-	l.checkDigestHasBody(field, r)
+	l.checkDigestHasBody(field, spec, r)
 	l.checkScript(field+".path", r)
 	l.checkPrefix(field, r)
 	l.checkOwnQuery(field, r)
