@@ -5,13 +5,14 @@ import (
 
 	"oncegate/admin"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/lock"
 )
 
 func TestDecidedEventRepliesWithTheProvidersAcknowledgement(t *testing.T) {
-	c, err := config.Load(config.Options{
+	c, err := configfile.Load(configfile.Options{
 		Env:   []string{"ONCEGATE_STATE_DIR=/srv", "DROPBOX_SIGN_WEBHOOK_SECRET=secret_of_these_tests_only"},
-		Flags: config.Flags{Upstream: "http://127.0.0.1:8000", Routes: []string{"dropbox-sign=/webhook"}},
+		Flags: configfile.Flags{Upstream: "http://127.0.0.1:8000", Routes: []string{"dropbox-sign=/webhook"}},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,5 @@
 package config
 
-import "oncegate/provider"
-
 // A Mode is a value of the mode setting.
 type Mode string
 
@@ -11,7 +9,7 @@ const (
 	ModeOff     Mode = "off"
 
 	// modeInbox is a way to enforce, so [Route.Mode] reports it as ModeEnforce.
-	modeInbox Mode = "inbox"
+	ModeInbox Mode = "inbox"
 )
 
 // A Run is the value of the run setting: what tells one of a route's events from another.
@@ -60,56 +58,7 @@ func (r *Route) Mode() Mode {
 // ModeName returns the route's mode as it is written in the configuration.
 func (r *Route) ModeName() string {
 	if r.Handling == HandleInbox {
-		return string(modeInbox)
+		return string(ModeInbox)
 	}
 	return string(r.Mode())
-}
-
-// handlingOf returns the Handling for a mode and a run setting, or "" if the mode is invalid.
-func handlingOf(mode Mode, run Run) Handling {
-	switch {
-	case mode == ModeOff:
-		return HandleOff
-	case mode == ModeObserve:
-		return HandleObserve
-	case mode != ModeEnforce && mode != modeInbox:
-		return ""
-	case run == RunTurns:
-		return HandleTurns
-	case mode == modeInbox:
-		return HandleInbox
-	}
-	return HandleDirect
-}
-
-// mode returns the route's own mode if it is set, and otherwise the less strict of the
-// preset's mode and the top-level mode.
-func (l *loader) mode(field string, spec routeSpec, preset provider.Preset) Mode {
-	top := Mode(value(l.top.Mode))
-	switch {
-	case spec.Mode != nil:
-		return Mode(*spec.Mode)
-	case top != ModeEnforce && top != modeInbox:
-		return top
-	case preset.Mode == string(ModeObserve):
-		l.warn(field+".provider", "defaults to mode: observe (%s); to enforce it anyway, set mode: enforce on the route", preset.ModeReason)
-		return ModeObserve
-	}
-	return top
-}
-
-// runOf returns a route's run setting. The preset's value applies only if the route sets neither
-// run nor key. preset may be nil.
-func runOf(spec routeSpec, preset *provider.Preset) Run {
-	name := value(spec.Run)
-	if spec.Run == nil && spec.Key == nil {
-		name = value(preset).Run
-	}
-	switch name {
-	case "latest":
-		return RunLatest
-	case runTurns:
-		return RunTurns
-	}
-	return RunEach
 }

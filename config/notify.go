@@ -19,8 +19,6 @@ const (
 	ChannelWebhook ChannelKind = "webhook"
 )
 
-const maxChannels = 8
-
 // A Channel is a destination for notifications.
 type Channel struct {
 	Kind ChannelKind
@@ -83,22 +81,4 @@ func parseEmailChannel(u *url.URL) (Channel, error) {
 		c.To = append(c.To, address.String())
 	}
 	return c, nil
-}
-
-// channels parses the URLs in the notify setting. It records an error for each invalid URL,
-// and returns the valid channels.
-func (l *loader) channels() (channels []Channel) {
-	if len(l.top.Notify) > maxChannels {
-		l.errorf("notify", "has more than %d channels; remove some, or list several recipients in one email URL", maxChannels)
-	}
-	for i, text := range l.top.Notify {
-		field := item("notify", i)
-		c, err := ParseChannel(l.secret(field, text))
-		if err == nil {
-			channels = append(channels, c)
-		} else if !l.hasError(field) {
-			l.errorf(field, "%s", err)
-		}
-	}
-	return channels
 }

@@ -1,24 +1,29 @@
 package config
 
 import (
-	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 )
 
-func TestRedirectMustBeNamedExactly(t *testing.T) {
-	for success, message := range map[string]string{
-		`[302]`:                    "must name a redirect's status and its target's path",
-		`[3xx]`:                    "must name a redirect's status and its target's path",
-		`["304 /thanks"]`:          "must name a redirect's status and its target's path",
-		`["302 https://a/"]`:       "must name a redirect's status and its target's path",
-		`["302 /index.php/*"]`:     "could match a login page",
-		`["302 /*"]`:               "could match a login page",
-		`["302 /a"], agent: track`: "set agent: off",
-	} {
-		_, err := loadOrder(t, "", orderStripe+"success: "+success)
-		if !strings.Contains(fmt.Sprint(err), message) {
-			t.Errorf("%s: got error %v, want %q", success, err, message)
+// FuzzSuccessBody compares a pattern with the equivalent regular expression.
+func FuzzSuccessBody(f *testing.F) {
+	f.Add("OK*", " ok", "ay")
+	f.Add("* OK", "is ok", " no more")
+	f.Add("a*ab**b", "aab", "b")
+	f.Fuzz(func(t *testing.T, pattern, start, rest string) {
+		expression, err := regexp.Compile("^" + strings.ReplaceAll(regexp.QuoteMeta(normalizeBody(pattern)), `\*`, ".*") + "$")
+		if err != nil {
+			return // too large
 		}
-	}
+		start = strings.ToValidUTF8(start, "")
+		r := &Route{SuccessBodies: []SuccessBody{NewSuccessBody(200, 200, pattern)}}
+		want := expression.MatchString(normalizeBody(start + rest))
+		if got := r.BodySucceeds(200, []byte(start+rest), true); got != want {
+			t.Errorf("%q matches %q: %t, want %t", pattern, start+rest, got, want)
+		}
+		if !want && r.BodySucceeds(200, []byte(start), false) {
+			t.Errorf("%q matches the beginning %q, but not the whole body", pattern, start)
+		}
+	})
 }

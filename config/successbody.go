@@ -7,19 +7,15 @@ import (
 
 // A SuccessBody is a range of 2xx statuses, and the body with which they report a success.
 type SuccessBody struct {
-	low, high int
+	Low, High int
 	// parts are the normalized texts around the pattern's asterisks. There is at least one.
 	parts []string
 }
 
-func newSuccessBody(low, high int, pattern string) SuccessBody {
-	return SuccessBody{low: low, high: high, parts: strings.Split(normalizeBody(pattern), "*")}
-}
-
-// hasBody reports whether an entry of success has a body, as "200 OK*" does.
-func hasBody(entry string) bool {
-	_, body, _ := strings.Cut(entry, " ")
-	return strings.HasPrefix(entry, "2") && strings.TrimSpace(body) != ""
+// NewSuccessBody returns the statuses from low to high, with the body that pattern describes. An
+// asterisk in pattern stands for any text. Case and the amount of white space do not matter.
+func NewSuccessBody(low, high int, pattern string) SuccessBody {
+	return SuccessBody{Low: low, High: high, parts: strings.Split(normalizeBody(pattern), "*")}
 }
 
 // ChecksBody reports whether the body of the app's response decides if a 2xx is a success.
@@ -31,7 +27,7 @@ func (r *Route) ChecksBody() bool { return len(r.SuccessBodies) > 0 }
 func (r *Route) BodySucceeds(status int, body []byte, whole bool) bool {
 	text := normalizeBody(string(body))
 	return slices.ContainsFunc(r.SuccessBodies, func(b SuccessBody) bool {
-		return b.low <= status && status <= b.high && b.matches(text, whole)
+		return b.Low <= status && status <= b.High && b.matches(text, whole)
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/delivery"
 	"oncegate/verify/signing"
 )
@@ -31,7 +31,7 @@ func TestShopExample(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.Replace(text, "http://127.0.0.1:8000", f.url, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, err := config.Load(config.Options{Path: file, Env: []string{
+	c, err := configfile.Load(configfile.Options{Path: file, Env: []string{
 		"STATE_DIRECTORY=" + t.TempDir(), "STRIPE_WEBHOOK_SECRET=" + secret, "PAYPAL_WEBHOOK_ID=9XL90610J3647323C", "SHOPIFY_API_SECRET=shpss_5f1c07a9e2d84b36",
 		"GITHUB_WEBHOOK_SECRET=secret-of-github", "TWILIO_AUTH_TOKEN=0123abcd", "ADYEN_HMAC_KEY=44782DEF547AAA06C910C43932B1EB0C71FC68D9D0C057550C48EC2ACF6BA056", "ACME_SECRET=acme-secret",
 	}})

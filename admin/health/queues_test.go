@@ -11,6 +11,7 @@ import (
 	"oncegate/admin"
 	"oncegate/admin/health"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/telemetry/fleet"
 )
 
@@ -68,7 +69,7 @@ func TestQueuesAndJobScopesHaveStates(t *testing.T) {
 	if err := os.WriteFile(file, []byte("{state_dir: /state, claims: 'unix:/run/claims.sock', scopes: {jobs: {app_limit: 1m}}}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, err := config.Load(config.Options{Path: file})
+	c, err := configfile.Load(configfile.Options{Path: file})
 	if err != nil {
 		t.Fatal(err)
 	}

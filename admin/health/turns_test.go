@@ -7,6 +7,7 @@ import (
 
 	"oncegate/admin/health"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/telemetry/outcome"
 )
 
@@ -36,7 +37,7 @@ func TestRouteThatTakesTurnsIsNotCalledProtected(t *testing.T) {
 
 func TestRouteWithoutEventKeysIsNotCalledProtected(t *testing.T) {
 	for _, mode := range []string{"enforce", "inbox"} {
-		c, err := config.Load(config.Options{Path: "f", Overlay: map[string]string{
+		c, err := configfile.Load(configfile.Options{Path: "f", Overlay: map[string]string{
 			"f": "state_dir: /srv\nupstream: http://app\nroutes: {stripe: {path: /hook, provider: mollie-classic, mode: " + mode + "}}",
 		}})
 		if err != nil {

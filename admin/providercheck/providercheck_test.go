@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/provider"
 )
 
@@ -40,7 +40,7 @@ func (f file) preset(t *testing.T) *provider.Preset {
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p, err := config.ReadProvider(name)
+	p, err := configfile.ReadProvider(name)
 	if err != nil {
 		t.Fatal(err)
 	}

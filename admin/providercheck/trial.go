@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/provider"
@@ -41,7 +42,7 @@ func NewTrial(p *provider.Preset) (*Trial, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.Route, t.warnings, err = config.TrialRoute(p, t.Secret, t.TestKey); err != nil {
+	if t.Route, t.warnings, err = configfile.TrialRoute(p, t.Secret, t.TestKey); err != nil {
 		return nil, err
 	}
 	t.Route.Verifier, err = t.Route.Verifier.Offline()

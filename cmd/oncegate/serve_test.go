@@ -20,6 +20,7 @@ import (
 	"oncegate/cmd/oncegate/internal/sender"
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
@@ -176,7 +177,7 @@ func (f *fixture) waitExit(t *testing.T) int {
 
 func (f *fixture) config(t *testing.T) *config.Config {
 	t.Helper()
-	c, err := config.Load(config.Options{Path: f.file, Env: f.env})
+	c, err := configfile.Load(configfile.Options{Path: f.file, Env: f.env})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"oncegate/admin/providercheck"
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/delivery"
 	"oncegate/e2e/harness"
 	"oncegate/provider"
@@ -45,7 +45,7 @@ func trials(t *testing.T) (all []*providercheck.Trial) {
 // and example parameters in place of its environment variables.
 func exampleRoute(trial *providercheck.Trial) string {
 	p := trial.Route.Preset
-	return os.Expand(config.ExampleRoute(p), func(variable string) string {
+	return os.Expand(configfile.ExampleRoute(p), func(variable string) string {
 		if example, ok := p.ExampleParams()[strings.ToLower(strings.TrimPrefix(variable, "_")[len(p.Name)+1:])]; ok {
 			return fmt.Sprintf("%q", example)
 		}
@@ -61,7 +61,7 @@ func TestPresets(t *testing.T) {
 			if err := os.WriteFile(file, []byte("upstream: http://127.0.0.1:1\nstate_dir: /srv\n"+exampleRoute(trial)), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := config.Load(config.Options{Path: file}); err != nil {
+			if _, err := configfile.Load(configfile.Options{Path: file}); err != nil {
 				t.Error(err)
 			}
 		})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/engine"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
@@ -70,7 +70,7 @@ type Fixture struct {
 func New(t *testing.T, s Store, yaml string, newInbox func(*lock.Gate, *slog.Logger) Inbox) *Fixture {
 	t.Helper()
 	yaml = "version: 1\nnamespace: " + Namespace + "\nupstream: http://127.0.0.1:1\nstate_dir: " + t.TempDir() + "\n" + yaml
-	c, err := config.Load(config.Options{Path: "test.yaml", Overlay: map[string]string{"test.yaml": yaml}})
+	c, err := configfile.Load(configfile.Options{Path: "test.yaml", Overlay: map[string]string{"test.yaml": yaml}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/delivery"
 )
 
 // A redacted request must not contain the credentials or signature needed to resend it.
 func TestRedacted(t *testing.T) {
 	signature := strings.Repeat("ab", 32)
-	c, err := config.Load(config.Options{
+	c, err := configfile.Load(configfile.Options{
 		Env:   []string{"HOME=" + t.TempDir(), "MAILGUN_WEBHOOK_SECRET=key-0123456789abcdef0123456789abcdef", "ONCEGATE_REDACT=X-Tenant"},
-		Flags: config.Flags{Upstream: "http://127.0.0.1:1", Routes: []string{"mailgun=/hook"}},
+		Flags: configfile.Flags{Upstream: "http://127.0.0.1:1", Routes: []string{"mailgun=/hook"}},
 	})
 	if err != nil {
 		t.Fatal(err)

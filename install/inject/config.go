@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 )
 
 // SecretsDir is the folder in which the sidecar finds its secrets.
@@ -16,8 +17,8 @@ const SecretsDir = "/run/secrets/oncegate"
 
 // SidecarOptions returns options that check a file as the sidecar in deploy/k8s will load it,
 // without the secrets and the store that only the pod has.
-func SidecarOptions(file string) config.Options {
-	return config.Options{
+func SidecarOptions(file string) configfile.Options {
+	return configfile.Options{
 		Path:      file,
 		Env:       []string{fmt.Sprint("ONCEGATE_LISTEN=:", sidecarPort), "ONCEGATE_AGENT_KEY_FILE=/oncegate/key", "STATE_DIRECTORY=/var/lib/oncegate"},
 		PodMounts: []string{SecretsDir, "/oncegate"},
@@ -28,7 +29,7 @@ func SidecarOptions(file string) config.Options {
 func loadConfig(o *Options) (*config.Config, error) {
 	options := SidecarOptions(o.File)
 	options.Overlay = map[string]string{o.File: o.Config}
-	c, err := config.Load(options)
+	c, err := configfile.Load(options)
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +38,7 @@ func loadConfig(o *Options) (*config.Config, error) {
 		return nil, errors.New("--whole-site needs a top-level upstream for the site's pages")
 	}
 	host, port, _ := net.SplitHostPort(upstream.Address) // a socket has neither
-	switch local := upstream.Scheme == "http" && config.IsLoopback(host); {
+	switch local := upstream.Scheme == "http" && configfile.IsLoopback(host); {
 	case !local && o.AppPort == 0 && (!o.PodsOnly || receivesRequests(c)):
 		return nil, errors.New("upstream is not an HTTP address in the pod; give the port that the app's Service targets with --app-port")
 	case local && o.AppPort != 0 && strconv.Itoa(o.AppPort) != port:

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 )
 
 const (
@@ -39,13 +40,13 @@ func newContainer(t *testing.T, http string) containerFixture {
 
 // config returns the configuration from the container guide, with more variables.
 func (f containerFixture) config(t *testing.T, env ...string) *config.Config {
-	c, err := config.Load(config.Options{
-		Flags: config.Flags{Routes: []string{"stripe=/stripe/webhook"}},
+	c, err := configfile.Load(configfile.Options{
+		Flags: configfile.Flags{Routes: []string{"stripe=/stripe/webhook"}},
 		Env: append([]string{
 			"ONCEGATE_UPSTREAM=http://127.0.0.1:9178", "ONCEGATE_STATE_DIR=" + f.dir, "ONCEGATE_NAMESPACE=shop",
 			"ONCEGATE_AGENT_KEY_FILE=" + f.dir + "/key", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only",
 		}, env...),
-	}, config.ForPages)
+	}, configfile.ForPages)
 	must(t, err)
 	return c
 }

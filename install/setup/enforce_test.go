@@ -11,6 +11,7 @@ import (
 
 	"oncegate/admin/health"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/transport/agentproto"
 )
 
@@ -25,7 +26,7 @@ func (f fixture) wantAgentWarnings(t *testing.T, want string, texts ...string) {
 	t.Helper()
 	sites, err := f.Sites()
 	must(t, err)
-	c, err := config.Load(config.Options{Path: f.configFile()}, config.WithoutSecrets)
+	c, err := configfile.Load(configfile.Options{Path: f.configFile()}, configfile.WithoutSecrets)
 	must(t, err)
 	var routes []string
 	for _, problem := range sites[0].Check(c) {

@@ -6,6 +6,7 @@ import (
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/strictyaml"
 )
 
@@ -75,7 +76,7 @@ func (p *Plan) willEnforce() bool {
 	if p.given.Mode != "" || !p.configIsEdited() {
 		return p.Mode == config.ModeEnforce
 	}
-	c, err := config.Load(config.Options{Path: p.host.configFile(), EnvFile: p.host.envFile()}, config.SectionFile)
+	c, err := configfile.Load(configfile.Options{Path: p.host.configFile(), EnvFile: p.host.envFile()}, configfile.SectionFile)
 	return err == nil && slices.ContainsFunc(c.Routes, (*config.Route).Enforced) // planConfig reports the error
 }
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"oncegate/admin/doctor"
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/setup/phpapp"
 	"oncegate/provider"
 )
@@ -33,7 +33,7 @@ func (p *Plan) planProviders() error {
 		if !isProviderFile(file) {
 			continue
 		}
-		preset, err := config.ReadProvider(file)
+		preset, err := configfile.ReadProvider(file)
 		if err != nil {
 			return err
 		}
@@ -41,7 +41,7 @@ func (p *Plan) planProviders() error {
 	}
 	for i, route := range p.Routes {
 		sender, _, ok := strings.Cut(route, "=")
-		if file, _ := config.CutTurns(sender); ok && isProviderFile(file) {
+		if file, _ := configfile.CutTurns(sender); ok && isProviderFile(file) {
 			name, err := p.copyProvider(file)
 			if err != nil {
 				return err
@@ -57,7 +57,7 @@ func (p *Plan) planProviders() error {
 // copyProvider plans to copy a provider file into the site's providers folder, and returns the
 // provider's name.
 func (p *Plan) copyProvider(file string) (name string, err error) {
-	preset, err := config.ReadProvider(file)
+	preset, err := configfile.ReadProvider(file)
 	if err != nil {
 		return "", err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/setup/phpapp"
 	"oncegate/transport/routing"
 )
@@ -20,9 +21,9 @@ const fromFlag = "--route"
 // parseRoute parses the value of a --route flag. origins are the site's URLs.
 func (p *Plan) parseRoute(route string, origins []*url.URL) (phpapp.Webhook, error) {
 	name, location, ok := strings.Cut(route, "=")
-	origin, path := config.CutOrigin(location)
+	origin, path := configfile.CutOrigin(location)
 	w := phpapp.Webhook{Path: path, Source: fromFlag}
-	w.Provider, w.TakesTurns = config.CutTurns(name)
+	w.Provider, w.TakesTurns = configfile.CutTurns(name)
 	if !ok || !strings.HasPrefix(path, "/") {
 		return w, errors.New("--route must be PROVIDER=URL, with the URL that you gave the provider, such as --route 'stripe=/?give-listener=stripe'")
 	}

@@ -14,14 +14,14 @@ import (
 	"strings"
 
 	"oncegate/admin/doctor"
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/setup/phpapp"
 	"oncegate/internal/untrusted"
 )
 
 // secretExt ends the names of the files in which init saves secrets, because every local user can
 // read oncegate.yaml. systemd passes these files to the service, and diffs never show them.
-const secretExt = config.SecretExt
+const secretExt = configfile.SecretExt
 
 func (h Host) secretFile(name string) string { return filepath.Join(h.ConfigDir, name+secretExt) }
 
@@ -64,7 +64,7 @@ func (p *Plan) planEnv() error {
 	case err != nil:
 		return err
 	}
-	if p.env, err = config.DotenvValues(data); err != nil {
+	if p.env, err = configfile.DotenvValues(data); err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	return nil
@@ -83,7 +83,7 @@ func (p *Plan) readAppEnv(ctx context.Context) error {
 	}
 	data, err := untrusted.ReadFileAs(ctx, p.appEnvFile(), l.user)
 	if err == nil {
-		p.appEnv, err = config.DotenvValues(data)
+		p.appEnv, err = configfile.DotenvValues(data)
 	}
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -57,6 +57,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/transport/agentproto"
 )
 
@@ -121,9 +122,9 @@ type Host struct {
 	snippetPattern string // how server blocks include the snippet, in a [Container]
 }
 
-func (h Host) configFile() string { return filepath.Join(h.ConfigDir, config.DefaultPath) }
+func (h Host) configFile() string { return filepath.Join(h.ConfigDir, configfile.DefaultPath) }
 func (h Host) envFile() string    { return filepath.Join(h.ConfigDir, "env") }
-func (h Host) recordFile() string { return filepath.Join(h.ConfigDir, config.InitRecord) }
+func (h Host) recordFile() string { return filepath.Join(h.ConfigDir, configfile.InitRecord) }
 func (h Host) unit() string       { return "oncegate" + h.suffix("@") + ".service" }
 func (h Host) timer() string      { return "oncegate-attention" + h.suffix("@") + ".timer" }
 func (h Host) dropIn() string     { return filepath.Join(h.UnitDir, h.unit()+".d", "init.conf") }

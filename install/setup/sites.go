@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 )
 
 // sitesFolder is the folder in /etc/oncegate that has a subfolder for each additional site.
@@ -27,11 +27,11 @@ type Site struct {
 
 // Sites returns the sites that init has set up on this server.
 func (h Host) Sites() (sites []Site, err error) {
-	additional, err := filepath.Glob(filepath.Join(h.base(), sitesFolder, "*", config.InitRecord))
+	additional, err := filepath.Glob(filepath.Join(h.base(), sitesFolder, "*", configfile.InitRecord))
 	if err != nil {
 		return nil, err
 	}
-	for _, file := range append([]string{filepath.Join(h.base(), config.InitRecord)}, additional...) {
+	for _, file := range append([]string{filepath.Join(h.base(), configfile.InitRecord)}, additional...) {
 		dir := filepath.Dir(file)
 		r, saved, err := Host{ConfigDir: dir}.readRecord()
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/batcher"
@@ -46,7 +47,7 @@ func load(t testing.TB, text string) *config.Config {
 	if err := os.WriteFile(file, []byte("version: 1\nstate_dir: /srv\n"+text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, err := config.Load(config.Options{Path: file})
+	c, err := configfile.Load(configfile.Options{Path: file})
 	if err != nil {
 		t.Fatal(err)
 	}

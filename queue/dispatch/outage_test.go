@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/lock"
 )
 
@@ -13,9 +13,9 @@ const verified, unverified = "stripe", "mollie-classic"
 
 // useDefaults gives the fixture the settings of a route that sets only its preset and mode: inbox.
 func (f *fixture) useDefaults(preset string) {
-	c, err := config.Load(config.Options{
+	c, err := configfile.Load(configfile.Options{
 		Env:   []string{"ONCEGATE_STATE_DIR=/srv", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only"},
-		Flags: config.Flags{Mode: "inbox", Upstream: "http://127.0.0.1:8000", Routes: []string{preset + "=/webhook"}},
+		Flags: configfile.Flags{Mode: "inbox", Upstream: "http://127.0.0.1:8000", Routes: []string{preset + "=/webhook"}},
 	})
 	f.must(err)
 	f.settings = c.Routes[0].Inbox

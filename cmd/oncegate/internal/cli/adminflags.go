@@ -20,6 +20,7 @@ import (
 	"oncegate/cmd/oncegate/internal/server"
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/lock"
 	"oncegate/telemetry/fleet"
 )
@@ -117,11 +118,11 @@ func (p *program) withLocalAdmin(ctx context.Context, f *configFlags, do func(co
 func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
 	o := p.find(f.options(p.env))
 	if f.needSecrets {
-		return config.Load(o)
+		return configfile.Load(o)
 	}
-	c, err := config.Load(o, config.WithoutSecrets)
+	c, err := configfile.Load(o, configfile.WithoutSecrets)
 	if err != nil && f.allowInvalid {
-		if partial, _ := config.Load(o, config.ForPages); partial != nil && partial.Disabled.Store == nil {
+		if partial, _ := configfile.Load(o, configfile.ForPages); partial != nil && partial.Disabled.Store == nil {
 			return partial, nil
 		}
 	}
@@ -172,7 +173,7 @@ func (p *program) token(f *adminFlags) (string, error) {
 			return value, nil
 		}
 	}
-	dir, err := config.StateDir(p.find(f.options(p.env)))
+	dir, err := configfile.StateDir(p.find(f.options(p.env)))
 	if err != nil {
 		return "", err
 	}

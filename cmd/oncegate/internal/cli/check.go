@@ -13,6 +13,7 @@ import (
 
 	"oncegate/cmd/oncegate/internal/server"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/inject"
 	"oncegate/queue/consume"
 )
@@ -31,7 +32,7 @@ By default, this command does not contact the store or the app. Use doctor for t
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := p.find(flags.options(p.env))
-			c, err := config.Load(o)
+			c, err := configfile.Load(o)
 			if needsPod(err) && len(o.Flags.Routes) == 0 {
 				return p.checkOutsidePod(o)
 			}
@@ -72,8 +73,8 @@ func needsPod(loadErr error) bool {
 	if _, err := os.Stat(inject.SecretsDir); err == nil {
 		return false
 	}
-	errs, _ := errors.AsType[config.Errors](loadErr)
-	return slices.ContainsFunc(errs, func(e config.Error) bool {
+	errs, _ := errors.AsType[configfile.Errors](loadErr)
+	return slices.ContainsFunc(errs, func(e configfile.Error) bool {
 		file, ok := errors.AsType[*fs.PathError](e.ReadErr)
 		return ok && errors.Is(file, fs.ErrNotExist) && filepath.Dir(file.Path) == inject.SecretsDir
 	})
@@ -81,11 +82,11 @@ func needsPod(loadErr error) bool {
 
 // checkOutsidePod returns the errors that a sidecar would find in o's file. It fails even if there
 // are none, because serve could not use the file on this machine.
-func (p *program) checkOutsidePod(o config.Options) error {
+func (p *program) checkOutsidePod(o configfile.Options) error {
 	fmt.Fprintf(p.stderr, "oncegate: %s does not exist here, so the file is checked as a Kubernetes sidecar's\n", inject.SecretsDir)
 	sidecar := inject.SidecarOptions(o.Path)
 	sidecar.PathFound = o.PathFound
-	if _, err := config.Load(sidecar); err != nil {
+	if _, err := configfile.Load(sidecar); err != nil {
 		return err
 	}
 	return errors.New("the settings are valid for a sidecar, but its secrets can only be checked in the pod; " +

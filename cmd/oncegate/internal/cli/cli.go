@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/cmd/oncegate/internal/server"
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/setup"
 	"oncegate/internal/strictyaml"
 )
@@ -29,7 +29,7 @@ var SystemRoot string
 // include the program name. The exit codes are listed in exit.go.
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	server.SilenceRedis()
-	p := &program{env: env, stdin: stdin, stdout: &plainWriter{w: stdout}, stderr: &plainWriter{w: stderr}, systemDir: SystemRoot + config.SystemDir}
+	p := &program{env: env, stdin: stdin, stdout: &plainWriter{w: stdout}, stderr: &plainWriter{w: stderr}, systemDir: SystemRoot + configfile.SystemDir}
 	if file, ok := stdin.(*os.File); ok {
 		p.interactive = isTerminal(file)
 	}

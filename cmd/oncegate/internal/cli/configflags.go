@@ -10,6 +10,7 @@ import (
 
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
+	"oncegate/config/configfile"
 )
 
 // configFlags locate the configuration. Every command that reads it has these flags.
@@ -23,17 +24,17 @@ type configFlags struct {
 
 func (f *configFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVarP(&f.path, "config", "c", "", "the configuration `file` (default $ONCEGATE_CONFIG, ./"+config.DefaultPath+", "+config.SystemDir+"/"+config.DefaultPath+")")
-	flags.StringVar(&f.envFile, "env-file", "", "a `file` of environment variables, such as Laravel's .env (default "+config.SystemDir+"/env, if the configuration is in that folder)")
+	flags.StringVarP(&f.path, "config", "c", "", "the configuration `file` (default $ONCEGATE_CONFIG, ./"+configfile.DefaultPath+", "+configfile.SystemDir+"/"+configfile.DefaultPath+")")
+	flags.StringVar(&f.envFile, "env-file", "", "a `file` of environment variables, such as Laravel's .env (default "+configfile.SystemDir+"/env, if the configuration is in that folder)")
 }
 
-func (f *configFlags) options(env []string) config.Options {
-	return config.Options{Path: f.path, EnvFile: f.envFile, Env: env, ValidateStore: checkStoreURL}
+func (f *configFlags) options(env []string) configfile.Options {
+	return configfile.Options{Path: f.path, EnvFile: f.envFile, Env: env, ValidateStore: checkStoreURL}
 }
 
 // find returns the options with which a command other than serve loads the configuration. If o
 // names no configuration, it looks in the default locations and asks a running server.
-func (p *program) find(o config.Options) config.Options {
+func (p *program) find(o configfile.Options) configfile.Options {
 	if o.Path != "" || len(o.Flags.Routes) > 0 {
 		return p.findFile(o)
 	}
@@ -42,8 +43,8 @@ func (p *program) find(o config.Options) config.Options {
 
 // findFile looks for a configuration in the default locations if o names none, and tells the
 // user once which file it found.
-func (p *program) findFile(o config.Options) config.Options {
-	if config.Find(&o, p.systemDir) && o.Path != p.announced {
+func (p *program) findFile(o configfile.Options) configfile.Options {
+	if configfile.Find(&o, p.systemDir) && o.Path != p.announced {
 		p.announced = o.Path
 		which := o.Path
 		if o.EnvFile != "" {
@@ -62,8 +63,8 @@ const deniedAdvice = "run the command with sudo, or as a user who may read the f
 // isConfigDenied reports whether loading the configuration failed because the user may not read
 // one of its files.
 func isConfigDenied(err error) bool {
-	errs, _ := errors.AsType[config.Errors](err)
-	return slices.ContainsFunc(errs, func(e config.Error) bool { return errors.Is(e.ReadErr, fs.ErrPermission) })
+	errs, _ := errors.AsType[configfile.Errors](err)
+	return slices.ContainsFunc(errs, func(e configfile.Error) bool { return errors.Is(e.ReadErr, fs.ErrPermission) })
 }
 
 // checkStoreURL returns an error if the driver cannot parse the store's URL and options. It
@@ -82,7 +83,7 @@ func checkStoreURL(s config.Store) error {
 // serveFlags adds the flags that override settings in the configuration file.
 type serveFlags struct {
 	configFlags
-	overrides config.Flags
+	overrides configfile.Flags
 }
 
 func (f *serveFlags) add(cmd *cobra.Command) {
@@ -94,7 +95,7 @@ func (f *serveFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.overrides.Mode, "mode", "", "the default `mode` of routes: enforce, inbox, observe or off")
 }
 
-func (f *serveFlags) options(env []string) config.Options {
+func (f *serveFlags) options(env []string) configfile.Options {
 	o := f.configFlags.options(env)
 	o.Flags = f.overrides
 	o.NoFileHint = "use flags instead: --upstream http://127.0.0.1:8000 --route stripe=/stripe/webhook"

@@ -18,6 +18,7 @@ import (
 	"oncegate/cmd/oncegate/internal/server"
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/strictyaml"
 	"oncegate/internal/untrusted"
 )
@@ -99,12 +100,12 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 			return &usageError{fmt.Errorf("--public %w", err)}
 		}
 	}
-	need := config.AllSections
+	need := configfile.AllSections
 	if flags.onlyPublic {
-		need = config.SectionPaths | config.SectionMode | config.SectionProbes
+		need = configfile.SectionPaths | configfile.SectionMode | configfile.SectionProbes
 	}
-	c, err := config.Load(p.find(flags.options(p.env)), need)
-	var configErrs config.Errors
+	c, err := configfile.Load(p.find(flags.options(p.env)), need)
+	var configErrs configfile.Errors
 	if errors.As(err, &configErrs) {
 		return p.printReport(reportOf(configErrs), flags.asJSON)
 	} else if err != nil {
@@ -151,7 +152,7 @@ const doctorTimeout = 5 * time.Minute
 
 // reportOf converts configuration errors to a report. No other check can run without a valid
 // configuration.
-func reportOf(configErrs config.Errors) (report doctor.Report) {
+func reportOf(configErrs configfile.Errors) (report doctor.Report) {
 	for _, e := range configErrs {
 		finding := doctor.Finding{What: "config", Where: placeOf(e.FieldError), Verdict: doctor.Error, Found: e.Msg}
 		if errors.Is(e.ReadErr, fs.ErrPermission) {

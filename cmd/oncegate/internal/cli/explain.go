@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/delivery"
 	"oncegate/proxy"
 	"oncegate/verify"
@@ -48,7 +49,7 @@ func (p *program) explain(ctx context.Context, flags *explainFlags, file string)
 			return &usageError{errors.New("--at must be a time such as 2026-01-02T15:04:05Z")}
 		}
 	}
-	c, err := config.Load(p.find(flags.options(p.env)))
+	c, err := configfile.Load(p.find(flags.options(p.env)))
 	if err != nil {
 		return err
 	}

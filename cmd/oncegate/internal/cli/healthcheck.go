@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/cmd/oncegate/internal/server"
-	"oncegate/config"
+	"oncegate/config/configfile"
 )
 
 func (p *program) healthcheckCommand() *cobra.Command {
@@ -44,10 +44,10 @@ func (p *program) healthAddress(flags *configFlags) string {
 		}
 	}
 	o := flags.options(p.env)
-	// Call config.Find directly, because p.find would print the file's name, and health
+	// Call configfile.Find directly, because p.find would print the file's name, and health
 	// checks run every few seconds.
-	config.Find(&o, p.systemDir)
-	if c, err := config.Load(o, config.ForPages); err == nil {
+	configfile.Find(&o, p.systemDir)
+	if c, err := configfile.Load(o, configfile.ForPages); err == nil {
 		return c.Health
 	}
 	return defaultHealth
@@ -93,7 +93,7 @@ connections, and reports that it is not ready. It serves requests until SIGTERM.
 		Example: `  oncegate prestop`,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			dir, err := config.StateDir(p.find(flags.options(p.env)))
+			dir, err := configfile.StateDir(p.find(flags.options(p.env)))
 			if err != nil {
 				return err
 			}

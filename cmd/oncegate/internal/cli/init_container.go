@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin/health"
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/setup"
 )
 
@@ -43,7 +43,7 @@ func (p *program) setUpContainer(cmd *cobra.Command) error {
 	if cmd.Flags().NFlag() > 1 {
 		return &usageError{errors.New("--container cannot be used with other flags")}
 	}
-	c, err := config.Load(p.find(new(configFlags).options(p.env)), config.ForPages)
+	c, err := configfile.Load(p.find(new(configFlags).options(p.env)), configfile.ForPages)
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (p *program) checkContainer(flags *configFlags) []health.Problem {
 	o := p.find(flags.options(p.env))
 	// Only a running oncegate can pass on this default of the start script.
 	o.Env = append([]string{"ONCEGATE_LISTEN=127.0.0.1:9179"}, o.Env...)
-	c, err := config.Load(o, config.ForPages)
+	c, err := configfile.Load(o, configfile.ForPages)
 	if err != nil {
 		return nil // the caller reports an invalid configuration
 	}

@@ -11,7 +11,7 @@ import (
 
 	"oncegate/admin/display"
 	"oncegate/admin/providercheck"
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/provider"
 )
 
@@ -86,7 +86,7 @@ func (p *program) showProvider(catalog provider.Catalog, name string) error {
 		}
 		fmt.Fprintf(table, "%s\t%s\n", line.Label, printable(line.Text))
 	}
-	fmt.Fprintf(table, "\n# a route to paste into %s\n%s", config.DefaultPath, config.ExampleRoute(preset))
+	fmt.Fprintf(table, "\n# a route to paste into %s\n%s", configfile.DefaultPath, configfile.ExampleRoute(preset))
 	return table.Flush()
 }
 
@@ -154,28 +154,28 @@ func (p *program) fileOrProvider(flags *configFlags, name string) (*provider.Pre
 	info, err := os.Stat(name)
 	isFile := err == nil && !info.IsDir()
 	if isFile || !provider.ValidName(name) {
-		return config.ReadProvider(name)
+		return configfile.ReadProvider(name)
 	}
-	c, err := config.Load(p.find(flags.options(p.env)), config.SectionProviders)
+	c, err := configfile.Load(p.find(flags.options(p.env)), configfile.SectionProviders)
 	if err != nil {
 		return nil, err
 	}
-	return findProvider(c.Providers(), name)
+	return findProvider(c.Sources.Providers, name)
 }
 
 // catalog returns the providers that could be loaded. Configuration errors are only warnings
 // here, so that users can still look up a provider.
 func (p *program) catalog(flags *configFlags) provider.Catalog {
 	o := p.find(flags.options(p.env))
-	c, err := config.Load(o, config.SectionProviders)
+	c, err := configfile.Load(o, configfile.SectionProviders)
 	if err != nil {
 		fmt.Fprintf(p.stderr, "warning: some of your own providers may be missing:\n%v\n", err)
-		c, _ = config.Load(o, config.SectionFile) // an error was printed above
+		c, _ = configfile.Load(o, configfile.SectionFile) // an error was printed above
 	}
 	if c == nil {
 		return nil
 	}
-	return c.Providers()
+	return c.Sources.Providers
 }
 
 // findProvider looks up a provider. It also accepts names such as "Stripe" and

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/untrusted"
 )
 
@@ -30,14 +30,14 @@ type sources struct {
 	Path, EnvFile           string
 	PathFound, EnvFileFound bool
 	Env                     []string
-	Flags                   config.Flags
+	Flags                   configfile.Flags
 }
 
-// sourcesOf returns the sources that o uses after config.Find.
-func sourcesOf(o config.Options) sources {
+// sourcesOf returns the sources that o uses after configfile.Find.
+func sourcesOf(o configfile.Options) sources {
 	s := sources{EnvFile: existingPath(o.EnvFile), EnvFileFound: o.EnvFileFound, Env: o.Env, Flags: o.Flags}
 	if len(o.Flags.Routes) == 0 {
-		s.Path = existingPath(cmp.Or(o.Path, config.DefaultPath))
+		s.Path = existingPath(cmp.Or(o.Path, configfile.DefaultPath))
 		s.PathFound = o.Path == ""
 	}
 	return s
@@ -88,8 +88,8 @@ func (s sources) offer(stateDir string) (stop func(), err error) {
 
 // withRunning completes o with the sources of the server that is running in its state directory.
 // It returns o unchanged if there is no such server, or if o has another configuration file.
-func withRunning(o config.Options) config.Options {
-	stateDir, err := config.StateDir(o)
+func withRunning(o configfile.Options) configfile.Options {
+	stateDir, err := configfile.StateDir(o)
 	if err != nil {
 		return o
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/testenv"
 )
 
@@ -21,7 +21,7 @@ func TestCommandsIgnoreServerOfAnotherUser(t *testing.T) {
 		if err := os.Chown(dir, owner, -1); err != nil {
 			t.Fatal(err)
 		}
-		return slices.Contains(withRunning(config.Options{Env: []string{"ONCEGATE_STATE_DIR=" + dir}}).Env, planted)
+		return slices.Contains(withRunning(configfile.Options{Env: []string{"ONCEGATE_STATE_DIR=" + dir}}).Env, planted)
 	}
 	if !trusted(os.Geteuid()) {
 		t.Error("the command ignored its own user's server")
@@ -35,14 +35,14 @@ func TestCommandsIgnoreServerOfAnotherUser(t *testing.T) {
 func TestServerDoesNotVouchForFilesThatItFound(t *testing.T) {
 	dir := testenv.CallersDir(t)
 	t.Chdir(dir)
-	writeFile(t, config.DefaultPath, "version: 1")
+	writeFile(t, configfile.DefaultPath, "version: 1")
 	writeFile(t, ".env", "A=1")
-	stop, err := sourcesOf(config.Options{EnvFile: ".env", EnvFileFound: true}).offer(dir)
+	stop, err := sourcesOf(configfile.Options{EnvFile: ".env", EnvFileFound: true}).offer(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stop()
-	o := withRunning(config.Options{Env: []string{"ONCEGATE_STATE_DIR=" + dir}})
+	o := withRunning(configfile.Options{Env: []string{"ONCEGATE_STATE_DIR=" + dir}})
 	if !o.PathFound || !o.EnvFileFound {
 		t.Errorf("PathFound = %v and EnvFileFound = %v, want both to be true", o.PathFound, o.EnvFileFound)
 	}

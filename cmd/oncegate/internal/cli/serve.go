@@ -9,6 +9,7 @@ import (
 
 	"oncegate/cmd/oncegate/internal/server"
 	"oncegate/config"
+	"oncegate/config/configfile"
 )
 
 func (p *program) serveCommand() *cobra.Command {
@@ -67,7 +68,7 @@ func addRoleFlags(cmd *cobra.Command, r *server.Role) {
 }
 
 // serve runs the server until it is stopped.
-func (p *program) serve(ctx context.Context, o config.Options, role server.Role) error {
+func (p *program) serve(ctx context.Context, o configfile.Options, role server.Role) error {
 	named := o.Path != ""
 	o = p.findFile(o)
 	stopOffering := func() {}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/setup"
 )
 
@@ -57,7 +57,7 @@ func (p *program) selectNamedSite(cmd *cobra.Command, sites []setup.Site, name s
 	}
 	p.systemDir = sites[i].ConfigDir
 	if flag := cmd.Flag("config"); flag != nil {
-		return flag.Value.Set(filepath.Join(p.systemDir, config.DefaultPath))
+		return flag.Value.Set(filepath.Join(p.systemDir, configfile.DefaultPath))
 	}
 	return nil
 }
@@ -80,5 +80,5 @@ func siteNames(sites []setup.Site) string {
 
 // siteConfig returns flags that select the configuration in p.systemDir.
 func (p *program) siteConfig() *configFlags {
-	return &configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
+	return &configFlags{path: filepath.Join(p.systemDir, configfile.DefaultPath)}
 }

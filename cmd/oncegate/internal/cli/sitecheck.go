@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"oncegate/admin/health"
-	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/setup"
 )
 
@@ -15,12 +15,12 @@ func (p *program) checkSite(flags *configFlags) []health.Problem {
 	sites, _ := setup.Host{ConfigDir: p.systemDir}.Sites() // only root can read the sites
 	for _, site := range sites {
 		o := p.find(flags.options(p.env))
-		file, _ := filepath.Abs(cmp.Or(o.Path, config.DefaultPath))
-		if file != filepath.Join(site.ConfigDir, config.DefaultPath) {
+		file, _ := filepath.Abs(cmp.Or(o.Path, configfile.DefaultPath))
+		if file != filepath.Join(site.ConfigDir, configfile.DefaultPath) {
 			continue
 		}
 		// The caller reports an invalid configuration.
-		if c, err := config.Load(o, config.WithoutSecrets); err == nil {
+		if c, err := configfile.Load(o, configfile.WithoutSecrets); err == nil {
 			return site.Check(c)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/sleep"
 	"oncegate/internal/strictyaml"
 )
@@ -96,15 +97,15 @@ const restartAllowance = 5 * time.Second
 
 // loadForNotifying loads a configuration that has at least one valid notification channel. It
 // ignores other errors, because they may be the reason why oncegate is not running.
-func loadForNotifying(o config.Options) (*config.Config, error) {
-	if c, err := config.Load(o, config.SectionFile); err != nil || len(c.Notify) > 0 {
+func loadForNotifying(o configfile.Options) (*config.Config, error) {
+	if c, err := configfile.Load(o, configfile.SectionFile); err != nil || len(c.Notify) > 0 {
 		return c, err
 	}
-	if _, err := config.Load(o); err != nil {
+	if _, err := configfile.Load(o); err != nil {
 		return nil, err
 	}
 	missing := strictyaml.FieldError{File: o.Path, Field: "notify", Msg: "is missing; add at least one notification channel"}
-	return nil, config.Errors{{FieldError: missing, Section: config.SectionNotify}}
+	return nil, configfile.Errors{{FieldError: missing, Section: configfile.SectionNotify}}
 }
 
 // checkAndNotify asks the running oncegate for its health report. It sends a notification if

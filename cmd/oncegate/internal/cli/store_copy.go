@@ -13,6 +13,7 @@ import (
 
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/lock"
 	"oncegate/lock/continuity"
 	"oncegate/lock/inbox"
@@ -55,7 +56,7 @@ func (p *program) copyStore(ctx context.Context, flags *copyFlags) error {
 	if err != nil {
 		return err
 	}
-	path := cmp.Or(flags.from, config.DefaultStorePath(c.StateDir))
+	path := cmp.Or(flags.from, configfile.DefaultStorePath(c.StateDir))
 	if stores.IsStore(c, path) {
 		return fmt.Errorf("%s is the configured store; first set store to the new store's URL", path)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/lock"
 	"oncegate/lock/journal"
 	"oncegate/lock/sqlitelock"
@@ -44,7 +45,7 @@ func TestInitStopsIfAUsedStoreWouldBeAbandoned(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			old := sqlitelock.Open(config.DefaultStorePath(dir), sqlitelock.Options{})
+			old := sqlitelock.Open(configfile.DefaultStorePath(dir), sqlitelock.Options{})
 			defer old.Close()
 			err := old.Migrate(t.Context())
 			if c.claim && err == nil {

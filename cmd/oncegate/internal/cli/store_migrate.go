@@ -9,6 +9,7 @@ import (
 
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
+	"oncegate/config/configfile"
 )
 
 func (p *program) migrateCommand() *cobra.Command {
@@ -25,7 +26,7 @@ Only the store's settings are read. If ONCEGATE_STORE is set, no file is needed.
 		Example: `  oncegate store migrate --config oncegate.yaml`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := config.Load(p.find(flags.options(p.env)), config.SectionState, config.SectionStore)
+			c, err := configfile.Load(p.find(flags.options(p.env)), configfile.SectionState, configfile.SectionStore)
 			if err != nil {
 				return err
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/provider"
 	"oncegate/verify/signing"
 )
@@ -73,7 +74,7 @@ func TestPresetsAcceptSecretsOfTheirDocumentedForm(t *testing.T) {
 		}
 		for form, secret := range documentedSecrets(p) {
 			t.Run(p.Name+" "+form, func(t *testing.T) {
-				route, _, err := config.TrialRoute(p, secret, "")
+				route, _, err := configfile.TrialRoute(p, secret, "")
 				if err != nil {
 					t.Fatal(err)
 				}

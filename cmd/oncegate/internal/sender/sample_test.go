@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/provider"
 	"oncegate/verify/signing"
 )
@@ -48,7 +49,7 @@ func sampleRoute(t *testing.T, p *provider.Preset, testKey bool) *config.Route {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, err := config.Load(config.Options{Path: file})
+	c, err := configfile.Load(configfile.Options{Path: file})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,14 +9,15 @@ import (
 	"strings"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/telemetry"
 )
 
 // watch starts a goroutine that reloads the configuration when its files change or force
 // receives a signal.
-func (s *service) watch(o config.Options, force <-chan os.Signal) {
+func (s *service) watch(o configfile.Options, force <-chan os.Signal) {
 	o.NoFileHint = "" // a running server cannot switch to flags, so omit that hint
-	w := &config.Watcher{Options: o, Current: s.current.Load, Force: force, Changed: s.reload}
+	w := &configfile.Watcher{Options: o, Current: s.current.Load, Force: force, Changed: s.reload}
 	s.work.Go(func() { w.Run(s.shutdown) })
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/lock"
 	"oncegate/telemetry"
 )
@@ -17,7 +18,7 @@ func TestReloadReportsEveryChangedRoute(t *testing.T) {
 		file := t.TempDir() + "/oncegate.yaml"
 		writeFile(t, file, "upstream: http://127.0.0.1:1\nstate_dir: /x\nroutes:\n"+
 			"  a: {path: /a, "+first+route+"}\n  b: {path: /b, "+second+route+"}\n")
-		c, err := config.Load(config.Options{Path: file})
+		c, err := configfile.Load(configfile.Options{Path: file})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,7 +15,7 @@ type Role struct {
 	// DropRoutes marks inbox events as dead if their route has been removed.
 	DropRoutes bool
 	// KeepServing starts the server, and reports it as ready, even if the store, a secret or a
-	// route is unusable. See [config.ForPages].
+	// route is unusable. See [configfile.ForPages].
 	KeepServing bool
 	// EndsWithContainer is true if the process gets no signal before its container stops.
 	EndsWithContainer bool

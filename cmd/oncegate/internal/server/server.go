@@ -18,6 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/telemetry"
 	"oncegate/verify"
 )
@@ -27,7 +28,7 @@ var ErrForcedStop = errors.New("stopped immediately by a second signal; running 
 
 // Options configure [Run].
 type Options struct {
-	Config  config.Options // where the configuration is loaded and reloaded from
+	Config  configfile.Options // where the configuration is loaded and reloaded from
 	Role    Role
 	Version string
 	Env     []string // the process environment, as returned by os.Environ
@@ -70,11 +71,11 @@ func Run(ctx context.Context, opts Options) error {
 	if opts.Role.Pod != NoPod {
 		opts.Role.KeepServing = podWasReady(o)
 	}
-	need := config.AllSections
+	need := configfile.AllSections
 	if opts.Role.KeepServing {
-		need = config.ForPages
+		need = configfile.ForPages
 	}
-	c, err := config.Load(o, need)
+	c, err := configfile.Load(o, need)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/sleep"
 	"oncegate/transport/agentproto"
 	"oncegate/transport/forward"
@@ -77,8 +78,8 @@ func (s *service) ready() bool {
 }
 
 // podWasReady reports whether the sidecar is restarting in a pod that has been ready.
-func podWasReady(o config.Options) bool {
-	dir, err := config.StateDir(o)
+func podWasReady(o configfile.Options) bool {
+	dir, err := configfile.StateDir(o)
 	if err != nil {
 		return false
 	}

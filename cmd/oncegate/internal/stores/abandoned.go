@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/lock"
 	"oncegate/lock/continuity"
 	"oncegate/lock/sqlitelock"
@@ -33,7 +34,7 @@ func IsStore(c *config.Config, path string) bool {
 // UsedNamespace returns the namespace in which a SQLite store has claims, or "". It tries the
 // configured one, and then the one that SQLite has if none is configured.
 func UsedNamespace(ctx context.Context, c *config.Config, source Backend) (string, error) {
-	for _, namespace := range slices.Compact([]string{c.Namespace, config.DefaultNamespace}) {
+	for _, namespace := range slices.Compact([]string{c.Namespace, configfile.DefaultNamespace}) {
 		if used, err := continuity.HasEvents(ctx, source, namespace); used || err != nil {
 			return namespace, err
 		}
@@ -45,7 +46,7 @@ func UsedNamespace(ctx context.Context, c *config.Config, source Backend) (strin
 // claims, and c names another store to which they were not copied. current is that other store.
 // It is read only if the SQLite store has claims.
 func FindAbandoned(ctx context.Context, c *config.Config, current continuity.Store) (*fleet.AbandonedStore, error) {
-	path := config.DefaultStorePath(c.StateDir)
+	path := configfile.DefaultStorePath(c.StateDir)
 	old, err := OpenSource(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

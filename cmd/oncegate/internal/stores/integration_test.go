@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/internal/testenv"
 	"oncegate/lock/locktest"
 	"oncegate/lock/storecheck"
@@ -28,7 +29,7 @@ func TestStoreConnectsWithTheAppsURL(t *testing.T) {
 		"MySQL hosted":       mariaDB.URL(database) + "?reconnect=true&ssl-mode=PREFERRED&serverVersion=8.0",
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, err := config.Load(config.Options{Env: []string{"ONCEGATE_STORE=" + url, "ONCEGATE_STATE_DIR=/srv"}}, config.SectionState, config.SectionStore)
+			c, err := configfile.Load(configfile.Options{Env: []string{"ONCEGATE_STORE=" + url, "ONCEGATE_STATE_DIR=/srv"}}, configfile.SectionState, configfile.SectionStore)
 			if err != nil {
 				t.Fatal(err)
 			}
