@@ -48,7 +48,7 @@ type Config struct {
 	// Warnings describes risky settings, one per line. They do not prevent startup. A warning
 	// about a setting in the file has the form "FILE:LINE: routes.NAME.SETTING: MESSAGE".
 	Warnings []string
-	// Disabled is empty unless the Config was loaded with [ForPages].
+	// Disabled is empty unless the Config was loaded with configfile.ForPages.
 	Disabled Disabled `json:"-"`
 
 	Objects []*ObjectKind // every kind used by objects, routes or pages
@@ -136,10 +136,6 @@ func (c *Config) Files() []string {
 	return names
 }
 
-// HasInlineSecrets reports whether the configuration file contains secrets, as opposed to
-// references to variables or files.
-func (c *Config) HasInlineSecrets() bool { return c.Sources.InlineSecrets }
-
 // Proxies returns the settings for determining a client's address and scheme.
 func (c *Config) Proxies() httpserver.Proxies {
 	https := c.PublicURL != nil && c.PublicURL.Scheme == "https"
@@ -161,6 +157,7 @@ func (c *Config) PublicRoutes() []*Route { return append(slices.Clip(c.Routes), 
 // Endpoints returns the routes that share r's URL, including r, in configuration order.
 func (c *Config) Endpoints(r *Route) []*Route { return EndpointsOf(r, c.PublicRoutes()) }
 
+// EndpointsOf returns those of routes that share r's URL, in the same order.
 func EndpointsOf(r *Route, routes []*Route) (endpoints []*Route) {
 	for _, other := range routes {
 		if r.Pattern.SameURL(&other.Pattern) {
@@ -185,7 +182,7 @@ func (c *Config) NeedsRestart(next *Config) (fields []string) {
 	note("claims", slices.Equal(c.Claims.Addresses, next.Claims.Addresses))
 	note("state_dir", c.StateDir == next.StateDir)
 	note("journal_dir", c.JournalDir == next.JournalDir)
-	note("store", c.Store.Equal(next.Store))
+	note("store", c.Store.equal(next.Store))
 	note("store_timeout", c.StoreTimeout == next.StoreTimeout)
 	note("namespace", c.Namespace == next.Namespace)
 	note("encryption_keys", slices.Equal(c.EncryptionKeys, next.EncryptionKeys))
@@ -193,8 +190,7 @@ func (c *Config) NeedsRestart(next *Config) (fields []string) {
 	return fields
 }
 
-// Disabled describes the parts of a configuration that [Load] left out because of errors. See
-// [ForPages].
+// Disabled describes the parts of a configuration that the loader left out because of errors.
 type Disabled struct {
 	// Routes and Queues have only the fields that are needed to recognize their requests.
 	Routes []*Route
@@ -252,6 +248,7 @@ func ParseOrigin(text string) (origin *url.URL, ok bool) {
 	return &url.URL{Scheme: u.Scheme, Host: u.Host}, true
 }
 
+// IsWebScheme reports whether a URL's scheme is http or https.
 func IsWebScheme(scheme string) bool { return scheme == "https" || scheme == "http" }
 
 // AsPublic sets the host and headers of a delivery that oncegate generates, so that it

@@ -191,7 +191,7 @@ const (
 	ModeObserve Mode = "observe"
 	ModeOff     Mode = "off"
 
-	// modeInbox is a way to enforce, so [Route.Mode] reports it as ModeEnforce.
+	// ModeInbox is a way to enforce, so [Route.Mode] reports it as ModeEnforce.
 	ModeInbox Mode = "inbox"
 )
 

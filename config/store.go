@@ -42,7 +42,7 @@ func (s Store) LogValue() slog.Value { return slog.StringValue(s.String()) }
 // IsFile reports whether the store is a SQLite file on this host, and not a server.
 func (s Store) IsFile() bool { return s.Kind == "sqlite" }
 
-func (s Store) Equal(other Store) bool {
+func (s Store) equal(other Store) bool {
 	weak := slices.Equal(s.AcceptRisks, other.AcceptRisks)
 	return weak && s.Kind == other.Kind && s.URL == other.URL && s.Path == other.Path && s.Pool == other.Pool && s.Schema == other.Schema &&
 		s.Migrate == other.Migrate && s.Replicas == other.Replicas
@@ -93,18 +93,18 @@ type StoreDriver struct {
 	// LogPerReplica is true if each replica has a delivery log of its own.
 	LogPerReplica bool
 
-	// schemes are the URL schemes that select the driver. aliases maps other spellings to them.
+	// Schemes are the URL schemes that select the driver. Aliases maps other spellings to them.
 	Schemes []string
 	Aliases map[string]string
-	// socketParameter is the URL parameter that can name a Unix socket in place of a host.
+	// SocketParameter is the URL parameter that can name a Unix socket in place of a host.
 	SocketParameter string
-	// settings lists the keys under store that only some drivers support.
+	// Settings lists the keys under store that only some drivers support.
 	Settings []string
-	// passwordAlone is true if store.password does not need store.user.
+	// PasswordAlone is true if store.password does not need store.user.
 	PasswordAlone bool
-	// risks are the names of the weaknesses that the store's Check reports.
+	// OwnRisks are the names of the weaknesses that the store's Check reports.
 	OwnRisks []string
-	// sizeWarning returns advice if a record of the given size in bytes may not fit, or "".
+	// SizeWarning returns advice if a record of the given size in bytes may not fit, or "".
 	SizeWarning func(size int64) string
 }
 
@@ -173,7 +173,7 @@ func (d StoreDriver) Risks() []string {
 	return names
 }
 
-// warnAbove returns a sizeWarning for a store whose records are limited to limit bytes.
+// warnAbove returns a SizeWarning for a store whose records are limited to limit bytes.
 func warnAbove(limit int64, advice string) func(int64) string {
 	const otherFields = 1 << 20
 	return func(size int64) string {

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,9 +42,26 @@ func TestImportsFollowLayers(t *testing.T) {
 	}
 }
 
+// The packages that handle events receive a finished configuration.
+func TestCoreDoesNotImportTheLoader(t *testing.T) {
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Deps " "}}`, "../proxy/...", "../engine/...", "../queue/...").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	isLoader := func(pkg string) bool { return strings.HasSuffix(pkg, "/config/configfile") }
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Fields(line)
+		pkg, deps := fields[0], fields[1:]
+		supportsTests := strings.HasSuffix(pkg, "test")
+		if !supportsTests && slices.ContainsFunc(deps, isLoader) {
+			t.Errorf("%s must not depend on config/configfile", pkg)
+		}
+	}
+}
+
 // Most packages import config, so they would all depend on any driver that it imports.
 func TestConfigImportsNoDatabaseDriver(t *testing.T) {
-	out, err := exec.Command("go", "list", "-deps", "../config").Output()
+	out, err := exec.Command("go", "list", "-deps", "../config/...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

@@ -26,7 +26,7 @@ test-promise:
 
 # These packages start no goroutines, so they run without the race detector.
 SEQUENTIAL := cmd/oncegate/internal/sender install/setup install/setup/phpapp admin/providercheck \
-	config delivery docs internal/mutation keyextract provider transport/routing
+	config config/configfile delivery docs internal/mutation keyextract provider transport/routing
 
 MODULE = $(shell $(GO) list -m)
 # The slowest packages come first.

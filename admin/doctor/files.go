@@ -21,7 +21,7 @@ func (r *Report) files(o Options) {
 		if name == o.Config.AgentKeyFile && o.inPod() {
 			continue // skip the permission check: the app's container must read the key as a different user
 		}
-		r.file(name, o.Config.HasInlineSecrets())
+		r.file(name, o.Config.Sources.InlineSecrets)
 	}
 	r.stateDir(o)
 }

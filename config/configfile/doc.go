@@ -1,18 +1,22 @@
-// Package config loads and validates oncegate's configuration.
+// Package configfile loads and validates oncegate's configuration, and returns it as a
+// [config.Config]. Only the commands and the installers need it.
+//
+// Start with [Load] in load.go. It decodes the file into the spec types of file.go, and compile.go
+// turns those into the model. route.go does that for one route, and check.go looks for settings
+// that conflict.
 //
 // # Loading
 //
 // [Load] reads the YAML file and applies environment variables and flags to its top level. A
 // route inherits the settings that it omits from its preset, then from the top level, and
-// then from the defaults. Load returns either a [Config] or a list of errors, each with its
+// then from the defaults. Load returns either a Config or a list of errors, each with its
 // file, line and setting.
 //
 // Every error belongs to a [Section], and to a route if it is about one. A command tells Load
 // which sections it needs. It is not stopped by an error in another section, so a missing
 // secret stops neither the site's pages nor an operator's command.
 //
-// A Config is immutable. To change the configuration, load a new Config and swap the
-// pointer. A [Watcher] loads a new one whenever the files change.
+// A [Watcher] loads a new Config whenever the files change.
 //
 // # Variables and secrets
 //
@@ -25,7 +29,7 @@
 //
 // # Adding a setting
 //
-// Add a field to [Policy], and read it from the [Route]. Decoding, inheritance and
+// Add a field to [config.Policy], and read it from the [config.Route]. Decoding, inheritance and
 // validation follow from the field's tags:
 //
 //	yaml:"lease"      the setting's name

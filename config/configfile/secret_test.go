@@ -2,15 +2,19 @@ package configfile
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
+	"oncegate/config"
 	"oncegate/internal/strictyaml"
 )
 
@@ -89,6 +93,41 @@ routes: {shop: {path: /hook, provider: stripe, secrets: "${SECRET}"}}
 	}
 	if all := log.String() + string(encoded); strings.Contains(all, canary) {
 		t.Errorf("a secret is printed:\n%s", all)
+	}
+}
+
+// The digest of a secret file would confirm a guess of a weak secret.
+func TestNothingPrintsWhatOnlyTheLoaderNeeds(t *testing.T) {
+	secretFile := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secretFile, []byte(canary), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := Load(writeConfig(t, fmt.Sprintf(routeWith, "stripe", "file:"+secretFile)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum := sha256.Sum256([]byte(canary))
+	if !slices.ContainsFunc(c.Sources.Files, func(f config.SourceFile) bool { return f.Sum == sum }) {
+		t.Fatal("test setup is broken: the Config lacks the digest of the secret file")
+	}
+
+	var out bytes.Buffer
+	if err := json.NewEncoder(&out).Encode(c); err != nil {
+		t.Fatal(err)
+	}
+	slog.New(slog.NewJSONHandler(&out, nil)).Info("config", "config", c, "value", *c, "route", c.Routes[0])
+	for _, loaderOnly := range []reflect.Type{reflect.TypeFor[config.Sources](), reflect.TypeFor[config.Provenance]()} {
+		for field := range loaderOnly.Fields() {
+			if strings.Contains(out.String(), `"`+field.Name+`"`) {
+				t.Errorf("the JSON form contains %s.%s", loaderOnly.Name(), field.Name)
+			}
+		}
+	}
+	for _, verb := range []string{"%v", "%+v", "%#v", "%d", "%x"} {
+		printed := fmt.Sprintf(verb+verb+verb, c, *c, c.Sources)
+		if strings.Contains(printed, fmt.Sprintf(verb, sum)) {
+			t.Errorf("%s prints the digest of the secret file", verb)
+		}
 	}
 }
 

@@ -329,7 +329,7 @@ func (l *loader) schemeErrors(field string, own, testKey bool, err error) {
 	}
 }
 
-// secretsID returns the value of [Route.SecretsID]. The secrets, including those in schemes,
+// secretsID returns the value of [config.Route.SecretsID]. The secrets, including those in schemes,
 // must already be resolved.
 func secretsID(providerName string, spec routeSpec, schemes []verify.Spec, secrets []string) string {
 	if spec.Verify.Kind == 0 && spec.TestKey == nil {
