@@ -52,11 +52,11 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 	if r.Run == config.RunTurns {
 		return run // nothing is checked, and the response depends on the app
 	}
-	in := inspect(ctx, r, d, tracer{r.Verifier, &run})
-	run.Handshake = in.handshake
-	run.Values = in.values
-	run.Err = in.err
-	run.complete(ctx, r, d, &in)
+	inspected := inspect(ctx, r, d, tracer{r.Verifier, &run})
+	run.Handshake = inspected.handshake
+	run.Values = inspected.values
+	run.Err = inspected.err
+	run.complete(ctx, r, d, &inspected)
 	switch {
 	case r.Handling == config.HandleObserve:
 		run.Result = outcome.Observed
@@ -64,7 +64,7 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 		row := problem.Of(run.Err)
 		run.Result = row.Kind
 		run.Status = row.StatusOn(r)
-		if in.auth != authNone && row.ForwardsOn(r) {
+		if inspected.auth != authNone && row.ForwardsOn(r) {
 			run.Result = outcome.Unclaimed
 			run.Status = 0
 		}
@@ -96,20 +96,20 @@ func (t tracer) Verify(ctx context.Context, d *delivery.Delivery) error {
 }
 
 // complete fills in the steps that a failed inspection did not reach.
-func (run *DryRun) complete(ctx context.Context, r *config.Route, d *delivery.Delivery, in *inspection) {
-	if run.Trace == nil && r.Verifier != nil && in.auth != authHandshake {
+func (run *DryRun) complete(ctx context.Context, r *config.Route, d *delivery.Delivery, inspected *inspection) {
+	if run.Trace == nil && r.Verifier != nil && inspected.auth != authHandshake {
 		_ = tracer{r.Verifier, run}.Verify(ctx, d) // the trace records the error
 	}
-	if run.Handshake == "" && in.auth == authNone {
+	if run.Handshake == "" && inspected.auth == authNone {
 		// A dry run has no memory limit, so this cannot fail.
-		run.Handshake, _ = matchHandshake(r, d, in.doc, false)
+		run.Handshake, _ = matchHandshake(r, d, inspected.doc, false)
 	}
 	if r.Rules == nil || run.Handshake != "" {
 		return
 	}
-	run.Found = r.Rules.Explain(in.doc, MaxExplained)
-	if in.auth == authNone {
-		run.Values, _ = r.Rules.Extract(in.doc) // Found explains any error
+	run.Found = r.Rules.Explain(inspected.doc, MaxExplained)
+	if inspected.auth == authNone {
+		run.Values, _ = r.Rules.Extract(inspected.doc) // Found explains any error
 	}
 }
 
