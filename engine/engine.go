@@ -174,8 +174,8 @@ func (e *Engine) OnDisk() int64 { return e.disk.Reserved() }
 func (e *Engine) MarkerPolicies() map[string]*lock.Policy {
 	policies := map[string]*lock.Policy{}
 	for _, r := range e.Table().All {
-		if r.Policy.Marker != nil && policies[r.Scope] == nil {
-			policies[r.Scope] = r.Policy
+		if r.ClaimPolicy.Marker != nil && policies[r.Scope] == nil {
+			policies[r.Scope] = r.ClaimPolicy
 		}
 	}
 	return policies
