@@ -11,8 +11,8 @@ import (
 
 	"oncegate/admin"
 	"oncegate/lock"
-	"oncegate/lock/locktest"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/sqlitestore"
+	"oncegate/lock/store/storetest"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/deliverylog/sqllog"
 )
@@ -27,7 +27,7 @@ func TestBodiesAreScrubbedFromSQLiteFiles(t *testing.T) {
 func testScrub(t *testing.T, verb string) {
 	t.Parallel()
 	dir, personal := t.TempDir(), []byte("alice@example.org")
-	store := sqlitelock.Open(dir+"/claims.db", sqlitelock.Options{})
+	store := sqlitestore.Open(dir+"/claims.db", sqlitestore.Options{})
 	ev, evErr := sqllog.SQLite(dir+"/deliveries.db", sqllog.Options{})
 	server, err := sql.Open("sqlite", dir+"/claims.db") // like a running server, this keeps the WAL file open
 	if err := errors.Join(evErr, err); err != nil {
@@ -38,10 +38,10 @@ func testScrub(t *testing.T, verb string) {
 	svc, _, _ := newService(t)
 	svc.Store, svc.Catalog, svc.DeliveryLog = store, store, ev
 
-	done := locktest.Begin("evt_1")
+	done := storetest.Begin("evt_1")
 	done.Next.Key, done.Next.State, done.Next.Request = lock.KeyOf("shop", "stripe", "evt_1"), lock.StateDone, lock.Seal(personal)
 	done.Next.Response = (&lock.Response{Status: 200, Body: personal}).Encode()
-	locktest.MustApply(t, store, done)
+	storetest.MustApply(t, store, done)
 	_, err = server.Exec("SELECT count(*) FROM claims")
 	entry := deliverylog.Entry{Key: done.Next.Key, Count: 1, Details: deliverylog.Details{Response: &deliverylog.Response{Body: personal}}}
 	if err := errors.Join(err, ev.Write(t.Context(), []deliverylog.Entry{entry})); err != nil {

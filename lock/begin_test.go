@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 )
 
 func TestGate(t *testing.T) {
@@ -370,7 +370,7 @@ func testClosedGateKnowsWhatHasRun(t *testing.T, f *fixture) {
 }
 
 func testRunningIsKnownWithoutTheStore(t *testing.T, f *fixture) {
-	here, down := f.switched(locktest.Before)
+	here, down := f.switched(storetest.Before)
 	down.Store(false)
 	f.Run(f.Gate(), request("there"))
 	own := f.Run(here, request("here"))

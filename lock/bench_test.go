@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/batcher"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/batcher"
+	"oncegate/lock/store/memstore"
 )
 
 // BenchmarkGate measures the Gate's own overhead, using an in-memory store.
@@ -41,7 +41,7 @@ func BenchmarkGate(b *testing.B) {
 	}{{"fresh", 0, fresh}, {"replay", 0, replay}, {"cached", 1 << 20, replay}} {
 		for _, goroutines := range []int{1, 32} {
 			b.Run(fmt.Sprintf("%s/%d", c.name, goroutines), func(b *testing.B) {
-				g := lock.NewGate(batcher.New(memlock.New(), 10*time.Second), lock.Options{CacheSize: c.memory, StoreTimeout: 10 * time.Second})
+				g := lock.NewGate(batcher.New(memstore.New(), 10*time.Second), lock.Options{CacheSize: c.memory, StoreTimeout: 10 * time.Second})
 				g.Begin(context.Background(), request("evt_old")).Attempt.Settle(done("old"))
 				b.ReportAllocs()
 				b.SetParallelism(max(1, goroutines/2)) // assumes GOMAXPROCS=2

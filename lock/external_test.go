@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 )
 
 var ownedPolicy = &lock.Policy{Lease: 2 * time.Second, AppLimit: time.Minute, Retention: time.Hour}
@@ -40,21 +40,21 @@ func (f *fixture) settleTicket(g *lock.Gate, ticket *lock.Ticket, o lock.Outcome
 }
 
 // switched returns a Gate whose store calls fail with fault while the returned flag is true.
-func (f *fixture) switched(fault locktest.Fault) (*lock.Gate, *atomic.Bool) {
+func (f *fixture) switched(fault storetest.Fault) (*lock.Gate, *atomic.Bool) {
 	on := new(atomic.Bool)
 	on.Store(true)
-	return f.Gate(locktest.NewFlaky(f.Store, func(locktest.Call) locktest.Fault {
+	return f.Gate(storetest.NewFlaky(f.Store, func(storetest.Call) storetest.Fault {
 		if on.Load() {
 			return fault
 		}
-		return locktest.NoFault
+		return storetest.NoFault
 	})), on
 }
 
 func TestRepeatedBeginIsNotUndoneByTheFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		first, repliesLost := f.switched(locktest.After)
+		first, repliesLost := f.switched(storetest.After)
 		if d, _ := first.BeginOwned(t.Context(), owned(1)); d.Verdict != lock.Unavailable {
 			t.Fatalf("verdict = %d, want Unavailable", d.Verdict)
 		}
@@ -166,7 +166,7 @@ func TestTicketSuccessSurvivesOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		ticket := f.ticket(f.Gate(), owned(1), false)
-		g, down := f.switched(locktest.Before)
+		g, down := f.switched(storetest.Before)
 		f.settleTicket(g, ticket, done("a"), lock.Settlement{Result: lock.SettlePending})
 		time.Sleep(5 * time.Minute)
 		down.Store(false)

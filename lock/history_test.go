@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/batcher"
 	"oncegate/lock/decision"
 	"oncegate/lock/internal/gatetest"
 	"oncegate/lock/janitor"
 	"oncegate/lock/journal"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/batcher"
+	"oncegate/lock/store/memstore"
 )
 
 var (
@@ -89,7 +89,7 @@ func (c *scenarioCounts) check(t *testing.T) {
 // faults.
 type scenario struct {
 	t     *testing.T
-	store *memlock.Store
+	store *memstore.Store
 	start time.Time
 
 	policy *lock.Policy
@@ -125,7 +125,7 @@ type ledger struct {
 }
 
 func newScenario(t *testing.T, seed uint64) *scenario {
-	s := &scenario{t: t, store: memlock.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
+	s := &scenario{t: t, store: memstore.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
 	s.random = rand.New(rand.NewPCG(seed, 1))
 	s.policy = &lock.Policy{
 		Lease:            s.upTo(3*time.Second) + time.Second,
@@ -501,7 +501,7 @@ type proc struct {
 	name  string
 	dir   string
 	gate  *lock.Gate
-	store *memlock.Store
+	store *memstore.Store
 
 	journal *journal.Journal
 	janitor *janitor.Janitor

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/batcher"
 	"oncegate/lock/janitor"
 	"oncegate/lock/journal"
+	"oncegate/lock/store/batcher"
 )
 
 // journaled returns a Gate with a faulty store and a journal in dir.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/locktest"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
+	"oncegate/lock/store/storetest"
 )
 
 func TestCoalescing(t *testing.T) {
@@ -93,7 +93,7 @@ func testDuplicatesShareOneBegin(t *testing.T, f *fixture) {
 
 func TestPanicLeavesNoLineBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := lock.NewGate(memlock.New(), lock.Options{})
+		g := lock.NewGate(memstore.New(), lock.Options{})
 		defer g.Close(t.Context())
 		func() {
 			defer func() { _ = recover() }()
@@ -269,7 +269,7 @@ func TestCrowdedLines(t *testing.T) {
 			upTo := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d))) + 1 }
 			var gates [2]*lock.Gate
 			for i := range gates {
-				s := &slowStore{FaultyStore: faultyStore{Store: locktest.NewFlaky(f.Store, locktest.Seeded(seed, 0.1))}}
+				s := &slowStore{FaultyStore: faultyStore{Store: storetest.NewFlaky(f.Store, storetest.Seeded(seed, 0.1))}}
 				s.latency.Store(int64(upTo(20 * time.Millisecond)))
 				gates[i] = f.Gate(s)
 			}

@@ -10,7 +10,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/lock/janitor"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 	"oncegate/transport/agentproto"
 )
 
@@ -128,7 +128,7 @@ func (f *fixture) downgrade(rec lock.Record) {
 	synctest.Wait()
 	f.Store.Remove(rec.Key)
 	rec.Version = lock.NewVersion()
-	locktest.MustApply(f.T, f.Store, lock.Change{Next: rec})
+	storetest.MustApply(f.T, f.Store, lock.Change{Next: rec})
 }
 
 func testNewerAlias(t *testing.T, f *fixture) {

@@ -8,14 +8,16 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 )
 
 // A forgetfulStore can lose all its data, as in a failover to an empty replica or a restart
 // of Redis without persistence.
-type forgetfulStore struct{ now atomic.Pointer[memlock.Store] }
+type forgetfulStore struct {
+	now atomic.Pointer[memstore.Store]
+}
 
-func (f *forgetfulStore) forget() { f.now.Store(memlock.New()) }
+func (f *forgetfulStore) forget() { f.now.Store(memstore.New()) }
 func (f *forgetfulStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	return f.now.Load().Apply(ctx, batch)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"oncegate/internal/testenv"
-	"oncegate/lock/redislock"
+	"oncegate/lock/store/redisstore"
 )
 
 // If Redis is flushed during an attempt, the lost record is counted and the outcome is still
@@ -16,7 +16,7 @@ import (
 func TestRedisFlushDuringAttempt(t *testing.T) {
 	t.Run("FLUSHDB", func(t *testing.T) {
 		server := testenv.Redis(t)
-		s, err := redislock.Open(redislock.Options{URL: server.URL})
+		s, err := redisstore.Open(redisstore.Options{URL: server.URL})
 		if err != nil {
 			t.Fatal(err)
 		}

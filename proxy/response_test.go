@@ -15,7 +15,7 @@ import (
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 )
 
 func TestReplayedHeaders(t *testing.T) {
@@ -300,7 +300,7 @@ func TestReplayHeaders(t *testing.T) {
 			w.Header().Set("X-Other", "no")
 			w.Header().Set("Set-Cookie", "session=secret")
 		})
-		f := newFixture(t, a, memlock.New(), acmeRoute(jsonID+"\nreplay_headers: [x-order-id, X-Warning]"))
+		f := newFixture(t, a, memstore.New(), acmeRoute(jsonID+"\nreplay_headers: [x-order-id, X-Warning]"))
 		for _, result := range []string{"fresh", "replay"} {
 			got := f.expect(f.acme(`{"id":"e1"}`), 200, result)
 			if got.header.Get("X-Order-Id") != "4471" || !slices.Equal(got.header["X-Warning"], []string{"one", "two"}) {

@@ -6,22 +6,22 @@ import (
 	"crypto/rand"
 	"testing"
 
-	"oncegate/lock/mysqllock"
-	"oncegate/lock/pglock"
-	"oncegate/lock/redislock"
+	"oncegate/lock/store/mysqlstore"
+	"oncegate/lock/store/pgstore"
+	"oncegate/lock/store/redisstore"
 )
 
 func init() {
 	storeKinds = append(storeKinds, []storeKind{
-		{"pglock", func(t *testing.T) (store, error) {
-			return pglock.Open(pglock.Options{URL: servers.Postgres(t).URL("postgres"), Schema: rand.Text()})
+		{"pgstore", func(t *testing.T) (store, error) {
+			return pgstore.Open(pgstore.Options{URL: servers.Postgres(t).URL("postgres"), Schema: rand.Text()})
 		}},
-		{"mysqllock", func(t *testing.T) (store, error) {
+		{"mysqlstore", func(t *testing.T) (store, error) {
 			maria := servers.MariaDB(t)
-			return mysqllock.Open(mysqllock.Options{URL: maria.URL(maria.Database(t))})
+			return mysqlstore.Open(mysqlstore.Options{URL: maria.URL(maria.Database(t))})
 		}},
-		{"redislock", func(t *testing.T) (store, error) {
-			return redislock.Open(redislock.Options{URL: servers.Redis(t).URL, Prefix: rand.Text() + ":"})
+		{"redisstore", func(t *testing.T) (store, error) {
+			return redisstore.Open(redisstore.Options{URL: servers.Redis(t).URL, Prefix: rand.Text() + ":"})
 		}},
 	}...)
 }

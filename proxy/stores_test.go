@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"oncegate/lock"
-	"oncegate/lock/memlock"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/memstore"
+	"oncegate/lock/store/sqlitestore"
 )
 
 type store interface {
@@ -21,9 +21,9 @@ type storeKind struct {
 
 // storeKinds lists the stores to test. The integration build tag adds those that need a server.
 var storeKinds = []storeKind{
-	{"memlock", func(*testing.T) (store, error) { return memlock.New(), nil }},
-	{"sqlitelock", func(t *testing.T) (store, error) {
-		return sqlitelock.Open(filepath.Join(t.TempDir(), "claims.db"), sqlitelock.Options{}), nil
+	{"memstore", func(*testing.T) (store, error) { return memstore.New(), nil }},
+	{"sqlitestore", func(t *testing.T) (store, error) {
+		return sqlitestore.Open(filepath.Join(t.TempDir(), "claims.db"), sqlitestore.Options{}), nil
 	}},
 }
 

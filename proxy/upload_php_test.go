@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"oncegate/internal/testenv"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 )
 
 // uploads is a PHP app that prints the length and hash of the body.
@@ -46,7 +46,7 @@ func startUploads(t *testing.T) (url string, runs func() int) {
 func TestUploads(t *testing.T) {
 	url, runs := startUploads(t)
 	start := func(t *testing.T) *fixture {
-		return startFixture(t, url, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
+		return startFixture(t, url, memstore.New(), "namespace: shop\n"+acmeRoute(jsonID))
 	}
 	body := strings.Repeat("0123456789abcde\n", 3<<16) // 3 MiB
 	want := fmt.Sprintf("%d %s", len(body), sha(body))

@@ -22,7 +22,7 @@ import (
 	"oncegate/admin"
 	"oncegate/config"
 	"oncegate/lock"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/deliverylog/sqllog"
 )
@@ -44,7 +44,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	store := memlock.New()
+	store := memstore.New()
 	ev, err := sqllog.SQLite(filepath.Join(t.TempDir(), "deliveries.db"), sqllog.Options{})
 	if err != nil {
 		t.Fatal(err)

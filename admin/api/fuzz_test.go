@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"oncegate/admin"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/telemetry/deliverylog"
 )
 
 // No request may cause an internal error, and every error must be a problem document with a
 // code.
 func FuzzAPI(f *testing.F) {
-	store := memlock.New()
+	store := memstore.New()
 	service := &admin.Service{Store: store, Catalog: store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }}
 	s := New(Options{
 		Service: service, Log: slog.New(slog.DiscardHandler), Rejected: func() []deliverylog.RejectionSample { return nil },

@@ -12,7 +12,7 @@ import (
 	_ "modernc.org/sqlite"
 
 	"oncegate/config"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/sqlitestore"
 )
 
 func TestPoolBehindALink(t *testing.T) {
@@ -37,7 +37,7 @@ func TestPoolBehindALink(t *testing.T) {
 func TestNewerTables(t *testing.T) {
 	t.Run("advice mentions the newer release instead of credentials", func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "oncegate.db")
-		made := sqlitelock.Open(path, sqlitelock.Options{})
+		made := sqlitestore.Open(path, sqlitestore.Options{})
 		if err := made.Migrate(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +54,7 @@ func TestNewerTables(t *testing.T) {
 		if err := db.Close(); err != nil {
 			t.Fatal(err)
 		}
-		store := sqlitelock.Open(path, sqlitelock.Options{NoMigrate: true})
+		store := sqlitestore.Open(path, sqlitestore.Options{NoMigrate: true})
 		defer store.Close()
 		for _, f := range Examine(t.Context(), Options{Config: load(t, "", ""), Store: store}) {
 			if f.What == "store" && f.Verdict == Error {

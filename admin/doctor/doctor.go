@@ -20,8 +20,8 @@ import (
 	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/internal/untrusted"
-	"oncegate/lock/sqlitelock"
-	"oncegate/lock/storecheck"
+	"oncegate/lock/store/sqlitestore"
+	"oncegate/lock/store/storecheck"
 )
 
 // A Verdict is the severity of a finding.
@@ -112,7 +112,7 @@ func Examine(ctx context.Context, o Options) Report {
 		o.Timeout = defaultTimeout
 	}
 	if o.fileSystem == nil {
-		o.fileSystem = sqlitelock.NetworkFileSystem
+		o.fileSystem = sqlitestore.NetworkFileSystem
 	}
 	if o.writable == nil {
 		o.writable = mayWrite

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"oncegate/lock/continuity"
+	"oncegate/lock/store/continuity"
 )
 
 // keyRules reports the key rules that differ from those in the store and are not confirmed.

@@ -10,8 +10,8 @@ import (
 	"oncegate/config"
 	"oncegate/internal/disk"
 	"oncegate/lock"
-	"oncegate/lock/continuity"
-	"oncegate/lock/storecheck"
+	"oncegate/lock/store/continuity"
+	"oncegate/lock/store/storecheck"
 	"oncegate/telemetry/fleet"
 )
 

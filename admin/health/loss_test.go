@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"oncegate/admin/health"
-	"oncegate/lock/continuity"
+	"oncegate/lock/store/continuity"
 )
 
 func TestLossOfDataIsAWarningThatNamesThePeriod(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"oncegate/admin/health"
 	"oncegate/config"
-	"oncegate/lock/continuity"
+	"oncegate/lock/store/continuity"
 	"oncegate/telemetry/fleet"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"oncegate/admin/health"
 	"oncegate/config"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/telemetry/fleet"
 )
 
@@ -59,7 +59,7 @@ func channel(t *testing.T, url string) config.Channel {
 
 func withCluster(t *testing.T, test func(*cluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, registry: fleet.Registry{Store: memlock.New(), Namespace: "shop"}}
+		c := &cluster{t: t, registry: fleet.Registry{Store: memstore.New(), Namespace: "shop"}}
 		c.replicas = []replica{c.start("a", t.TempDir()), c.start("b", t.TempDir())}
 		test(c)
 	})

@@ -17,7 +17,7 @@ import (
 	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/lock"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/provider"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
@@ -35,7 +35,7 @@ const (
 // notifications, in simulated time. Its replicas take turns to receive the deliveries.
 type shop struct {
 	t        *testing.T
-	store    *memlock.Store
+	store    *memstore.Store
 	config   *config.Config
 	load     fleet.Load
 	replicas []shopReplica
@@ -66,7 +66,7 @@ func inEachShop(t *testing.T, test func(*shop)) {
 
 // newShop returns a shop whose route checks signatures, and has handled one payment.
 func newShop(t *testing.T, replicas int, restarts bool) *shop {
-	s := &shop{t: t, store: memlock.New(), restarts: restarts}
+	s := &shop{t: t, store: memstore.New(), restarts: restarts}
 	s.config = &config.Config{
 		Namespace: "shop", StateDir: t.TempDir(), Notify: []config.Channel{channel(t, "https://ops.example")},
 		PublicURL: &url.URL{Host: "shop.example"}, ProbeInterval: time.Hour,

@@ -10,18 +10,18 @@ import (
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/locktest"
-	"oncegate/lock/mysqllock"
-	"oncegate/lock/pglock"
-	"oncegate/lock/redislock"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/mysqlstore"
+	"oncegate/lock/store/pgstore"
+	"oncegate/lock/store/redisstore"
+	"oncegate/lock/store/sqlitestore"
+	"oncegate/lock/store/storetest"
 )
 
 // An inboxFixture is oncegate with two inbox routes, plus direct access to its store. The
 // route "now" delivers immediately, and "later" keeps its events, because its app is down.
 type inboxFixture struct {
 	*gate
-	store locktest.Store
+	store storetest.Store
 	row   lock.Record // a real pending record, used as a template
 }
 
@@ -38,19 +38,19 @@ func newInboxFixture(t *testing.T, binary, app, kind string) *inboxFixture {
 	switch kind {
 	case "SQLite":
 		path := filepath.Join(t.TempDir(), "claims.db")
-		url, f.store = "sqlite:"+path, sqlitelock.Open(path, sqlitelock.Options{})
+		url, f.store = "sqlite:"+path, sqlitestore.Open(path, sqlitestore.Options{})
 	case "PostgreSQL":
 		pg := postgres(t)
 		url = pg.URL(pg.Database(t))
-		f.store, err = pglock.Open(pglock.Options{URL: url})
+		f.store, err = pgstore.Open(pgstore.Options{URL: url})
 	case "MariaDB":
 		maria := mariaDB(t)
 		url = maria.URL(maria.Database(t))
-		f.store, err = mysqllock.Open(mysqllock.Options{URL: url})
+		f.store, err = mysqlstore.Open(mysqlstore.Options{URL: url})
 	case "Redis":
 		redis := testenv.Redis(t)
 		url = redis.URL
-		f.store, err = redislock.Open(redislock.Options{URL: url})
+		f.store, err = redisstore.Open(redisstore.Options{URL: url})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/pglock"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/pgstore"
+	"oncegate/lock/store/sqlitestore"
 )
 
 // maxRoutineRead is the most bytes that routine work may read, however many events are done.
@@ -85,7 +85,7 @@ func testReads(t *testing.T, binary string, store meteredStore) {
 func meteredSQLite(t *testing.T) meteredStore {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "claims.db")
-	o := keep(t, sqlitelock.Open(path, sqlitelock.Options{}), nil)
+	o := keep(t, sqlitestore.Open(path, sqlitestore.Options{}), nil)
 	timed(t, o, "first", 1)
 	if err := o.store.Close(); err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func meteredSQLite(t *testing.T) meteredStore {
 func meteredPostgres(t *testing.T) meteredStore {
 	pg := testenv.Postgres(t, "autovacuum=off", "wal_level=minimal", "max_wal_senders=0") // vacuum's reads would count
 	url := pg.URL(pg.Database(t))
-	s, err := pglock.Open(pglock.Options{URL: url})
+	s, err := pgstore.Open(pgstore.Options{URL: url})
 	timed(t, keep(t, s, err), "first", 1)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

@@ -21,11 +21,11 @@ import (
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/batcher"
-	"oncegate/lock/mysqllock"
-	"oncegate/lock/pglock"
-	"oncegate/lock/redislock"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/batcher"
+	"oncegate/lock/store/mysqlstore"
+	"oncegate/lock/store/pgstore"
+	"oncegate/lock/store/redisstore"
+	"oncegate/lock/store/sqlitestore"
 )
 
 // A scaledStore is a kind of store for TestScale. Apart from memory and log settings, the
@@ -121,7 +121,7 @@ func (o *openedStore) wantFilled(t *testing.T, n int) {
 
 func openPostgres(t *testing.T, p *testenv.PostgresServer) *openedStore {
 	url := p.URL(p.Database(t))
-	s, err := pglock.Open(pglock.Options{URL: url})
+	s, err := pgstore.Open(pgstore.Options{URL: url})
 	o := keep(t, s, err)
 	db := database(t, "pgx", url)
 	o.fill = func(t *testing.T, n int) { fillPostgres(t, db, n, 2*retention) }
@@ -134,7 +134,7 @@ func openPostgres(t *testing.T, p *testenv.PostgresServer) *openedStore {
 
 func openMariaDB(t *testing.T, m *testenv.MariaDBServer) *openedStore {
 	name := m.Database(t)
-	s, err := mysqllock.Open(mysqllock.Options{URL: m.URL(name)})
+	s, err := mysqlstore.Open(mysqlstore.Options{URL: m.URL(name)})
 	o := keep(t, s, err)
 	db := database(t, "mysql", m.DSN(name))
 	o.fill = func(t *testing.T, n int) { fillMariaDB(t, db, n) }
@@ -146,13 +146,13 @@ func openMariaDB(t *testing.T, m *testenv.MariaDBServer) *openedStore {
 
 func openSQLite(t *testing.T) *openedStore {
 	path := filepath.Join(t.TempDir(), "claims.db")
-	o := keep(t, sqlitelock.Open(path, sqlitelock.Options{}), nil)
+	o := keep(t, sqlitestore.Open(path, sqlitestore.Options{}), nil)
 	o.fill = func(t *testing.T, n int) {
 		if err := o.store.Close(); err != nil {
 			t.Fatal(err)
 		}
 		fillSQLite(t, path, n, 2*retention)
-		again := keep(t, sqlitelock.Open(path, sqlitelock.Options{}), nil)
+		again := keep(t, sqlitestore.Open(path, sqlitestore.Options{}), nil)
 		o.store, o.gate, o.catalog = again.store, again.gate, again.catalog
 		timed(t, o, "again", 1)
 	}
@@ -164,7 +164,7 @@ func openSQLite(t *testing.T) *openedStore {
 // rewriting is disabled because it would disturb the measurement.
 func openRedis(t *testing.T) *openedStore {
 	r := testenv.Redis(t, "auto-aof-rewrite-percentage 0")
-	s, err := redislock.Open(redislock.Options{URL: r.URL})
+	s, err := redisstore.Open(redisstore.Options{URL: r.URL})
 	o := keep(t, s, err)
 	o.expires = true
 	c := redis.NewClient(&redis.Options{Addr: r.Addr, DisableIdentity: true})

@@ -10,7 +10,7 @@ import (
 
 	"oncegate/e2e/harness"
 	"oncegate/lock/document"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/sqlitestore"
 	"oncegate/telemetry/fleet"
 )
 
@@ -67,7 +67,7 @@ func typedOrder(number int, eventType string) harness.Delivery {
 
 // addPastTraffic writes delivery counts for the previous 24 hours directly to the store.
 func (g *gate) addPastTraffic() {
-	store := sqlitelock.Open(g.StateDir+"/oncegate.db", sqlitelock.Options{})
+	store := sqlitestore.Open(g.StateDir+"/oncegate.db", sqlitestore.Options{})
 	defer store.Close()
 	now := time.Now().UTC()
 	for i, events := range []int64{58, 66, 61, 49, 40, 27, 16, 9, 7, 8, 12, 19, 31, 44, 52, 63, 57, 48, 51, 59, 54, 46, 38, 29} {

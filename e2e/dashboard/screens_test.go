@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"oncegate/lock"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/sqlitestore"
 )
 
 // hold writes held events directly to a running oncegate's store.
 func (g *gate) hold(from, to int) {
-	store := sqlitelock.Open(g.StateDir+"/oncegate.db", sqlitelock.Options{})
+	store := sqlitestore.Open(g.StateDir+"/oncegate.db", sqlitestore.Options{})
 	defer store.Close()
 	var changes []lock.Change
 	for i := from; i < to; i++ {

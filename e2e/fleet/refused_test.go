@@ -14,12 +14,12 @@ import (
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 )
 
 // startRefused adds a replica that starts while the store's address leads nowhere. It then points the
 // address at an unsafe server, and waits until the replica has refused that server.
-func (s *site) startRefused(address *locktest.Proxy, unsafe string) {
+func (s *site) startRefused(address *storetest.Proxy, unsafe string) {
 	address.PointAt("127.0.0.1:1")
 	replica := binary.Serve(s.t, harness.Config{Upstream: s.app.URL, Top: s.top(), Routes: routes, StoreDown: true})
 	s.replicas = append(s.replicas, replica)
@@ -48,7 +48,7 @@ func TestReplicasFollowARedisFailoverBehindOneAddress(t *testing.T) {
 	t.Parallel()
 	old := testenv.Redis(t, "repl-diskless-sync-delay 0")
 	next := testenv.Redis(t, "replicaof "+strings.Replace(old.Addr, ":", " ", 1))
-	address := locktest.NewProxy(t, old.Addr)
+	address := storetest.NewProxy(t, old.Addr)
 	s := newSite(t, 3, "store: redis://"+address.Addr)
 	s.send(10)
 
@@ -79,7 +79,7 @@ func TestReplicasFollowAMariaDBFailoverBehindOneAddress(t *testing.T) {
 	run(onNext, fmt.Sprintf("CHANGE MASTER TO master_host='%s', master_port=%s, master_user='%s', master_password='%s'",
 		host, port, old.User, old.Password), "START SLAVE")
 	run(onOld, "CREATE DATABASE shop", "CREATE USER gate IDENTIFIED BY 'gate'", "GRANT ALL ON shop.* TO gate")
-	address := locktest.NewProxy(t, old.Addr)
+	address := storetest.NewProxy(t, old.Addr)
 	s := newSite(t, 2, "store: mysql://gate:gate@"+address.Addr+"/shop")
 	s.send(10)
 
@@ -98,7 +98,7 @@ func TestReplicasFollowAPostgresFailoverBehindOneAddress(t *testing.T) {
 	old := testenv.Postgres(t)
 	next := old.Standby(t)
 	oldAddr, nextAddr := fmt.Sprint("127.0.0.1:", old.Port), fmt.Sprint("127.0.0.1:", next.Port)
-	address := locktest.NewProxy(t, oldAddr)
+	address := storetest.NewProxy(t, oldAddr)
 	s := newSite(t, 2, "store: "+strings.Replace(old.URL("postgres"), oldAddr, address.Addr, 1))
 	s.send(10)
 

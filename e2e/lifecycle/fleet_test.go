@@ -15,9 +15,9 @@ import (
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/batcher"
 	"oncegate/lock/janitor"
-	"oncegate/lock/pglock"
+	"oncegate/lock/store/batcher"
+	"oncegate/lock/store/pgstore"
 )
 
 // bouncerPool is PgBouncer's default pool size, and podPool is the smallest pool for a pod.
@@ -39,14 +39,14 @@ type fleet struct {
 type pod struct {
 	gate  *lock.Gate
 	work  *janitor.Janitor
-	store *pglock.Store
+	store *pgstore.Store
 }
 
 func newFleet(t *testing.T, pods int, url string) *fleet {
 	t.Helper()
 	f := &fleet{namespace: fmt.Sprintf("fleet-%d", pods)}
 	for range pods {
-		store, err := pglock.Open(pglock.Options{URL: url, Pool: podPool})
+		store, err := pgstore.Open(pgstore.Options{URL: url, Pool: podPool})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -12,8 +12,8 @@ import (
 	"oncegate/engine"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/locktest"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
+	"oncegate/lock/store/storetest"
 	"oncegate/telemetry"
 )
 
@@ -29,12 +29,12 @@ type Store interface {
 // FailingStore returns an empty store whose reads and writes fail if fails returns true. batch is
 // nil for a read.
 func FailingStore(fails func(batch []lock.Change) bool) Store {
-	s := memlock.New()
-	flaky := locktest.NewFlaky(s, func(c locktest.Call) locktest.Fault {
+	s := memstore.New()
+	flaky := storetest.NewFlaky(s, func(c storetest.Call) storetest.Fault {
 		if fails(c.Batch) {
-			return locktest.Before
+			return storetest.Before
 		}
-		return locktest.NoFault
+		return storetest.NoFault
 	})
 	return struct {
 		lock.Store

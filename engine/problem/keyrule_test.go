@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"oncegate/lock"
-	"oncegate/lock/continuity"
+	"oncegate/lock/store/continuity"
 )
 
 func TestChangedKeyRuleIsNotBlamedOnStore(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"oncegate/internal/testenv"
 	"oncegate/keyextract"
 	"oncegate/lock"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/proxy"
 	"oncegate/queue/dispatch"
 	"oncegate/telemetry"
@@ -225,7 +225,7 @@ func serveInMemory(t *testing.T, c *config.Config) *httptest.Server {
 	log := slog.New(slog.DiscardHandler)
 	tel, err := telemetry.New(t.Context(), telemetry.Options{Log: log})
 	must(t, err)
-	store := memlock.New()
+	store := memstore.New()
 	gate := lock.NewGate(store, lock.Options{StoreTimeout: c.StoreTimeout})
 	inbox := dispatch.New(dispatch.Options{Gate: gate, Store: store, Namespace: c.Namespace, Log: log})
 	e, err := engine.New(engine.Options{Config: c, Gate: gate, Catalog: store, Inbox: inbox, Telemetry: tel, Log: log})

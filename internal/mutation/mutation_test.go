@@ -24,7 +24,7 @@ func TestOverlays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("go", "build", "-overlay", overlay, "./engine", "./lock", "./lock/inbox", "./lock/journal", "./lock/sqlitelock")
+	cmd := exec.Command("go", "build", "-overlay", overlay, "./engine", "./lock", "./lock/inbox", "./lock/journal", "./lock/store/sqlitestore")
 	cmd.Dir = filepath.FromSlash(root)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("go build: %v\n%s", err, out)

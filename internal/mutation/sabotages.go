@@ -4,7 +4,7 @@ package mutation
 const Variable = "ONCEGATE_SABOTAGE"
 
 // switchPackages are the directories to which every overlay adds a file with switchText.
-var switchPackages = []string{"engine", "lock", "lock/inbox", "lock/journal", "lock/sqlitelock"}
+var switchPackages = []string{"engine", "lock", "lock/inbox", "lock/journal", "lock/store/sqlitestore"}
 
 // switchText lets an edit check whether it is active. The verb is the package's name.
 const switchText = `package %s
@@ -85,7 +85,7 @@ var Sabotages = []Mutation{
 	{NoQueue, []Edit{{"lock/inbox/queue.go",
 		`if applied && position > 0 && !delayed && !q.id.Lenient() {`, `if applied && position > 0 && !delayed && !q.id.Lenient() && !sabotaged("no-queue") {`}, {"lock/inbox/due.go",
 		`if position <= 0 {`, `if position <= 0 || sabotaged("no-queue") {`}}},
-	{NoSync, []Edit{{"lock/sqlitelock/connect.go",
+	{NoSync, []Edit{{"lock/store/sqlitestore/connect.go",
 		`"synchronous(FULL)"`, `map[bool]string{false: "synchronous(FULL)", true: "synchronous(NORMAL)"}[sabotaged("no-sync")]`}, {"lock/journal/file.go",
 		"\terr := file.Sync()\n", "\tif sabotaged(\"no-sync\") {\n\t\treturn nil\n\t}\n\terr := file.Sync()\n"}}},
 	{EmptyReplay, []Edit{{"lock/response.go",

@@ -7,7 +7,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/document"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 )
 
 func counter() *document.Document[int] { return document.New[int]("shop", document.Shared, "counter") }
@@ -21,7 +21,7 @@ func mustWrite[T any](t *testing.T, s document.Store, d *document.Document[T], v
 }
 
 func TestConflictLoadsCurrentValue(t *testing.T) {
-	store, first, second := memlock.New(), counter(), counter()
+	store, first, second := memstore.New(), counter(), counter()
 	mustWrite(t, store, first, 1)
 	second.Value = 7
 	if err := document.Write(t.Context(), store, second); !errors.Is(err, document.ErrConflict) || second.Value != 1 {
@@ -34,7 +34,7 @@ func TestConflictLoadsCurrentValue(t *testing.T) {
 }
 
 func TestExpiredDocumentIsZero(t *testing.T) {
-	store, d := memlock.New(), counter()
+	store, d := memstore.New(), counter()
 	d.Retain = time.Hour
 	mustWrite(t, store, d, 1)
 	store.Advance(2 * time.Hour)
@@ -51,7 +51,7 @@ func TestExpiredDocumentIsZero(t *testing.T) {
 
 func TestOnlyPrivateValuesAreSealed(t *testing.T) {
 	for _, private := range []bool{false, true} {
-		store, d, read := memlock.New(), counter(), counter()
+		store, d, read := memstore.New(), counter(), counter()
 		d.Private = private
 		mustWrite(t, store, d, 1)
 		records, err := store.Read(t.Context(), []lock.Key{d.Key})
@@ -86,7 +86,7 @@ func TestUndecodableValue(t *testing.T) {
 }
 
 func TestFirstSecretWins(t *testing.T) {
-	store, first := memlock.New(), lock.NewToken()
+	store, first := memstore.New(), lock.NewToken()
 	for _, proposed := range []lock.Token{first, lock.NewToken()} {
 		if got, err := document.Secret(t.Context(), store, "shop", "tickets", proposed); err != nil || got != first {
 			t.Errorf("got %x and %v, want %x", got, err, first)

@@ -6,12 +6,12 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/document"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 )
 
 func TestLeader(t *testing.T) {
 	const lease = time.Hour
-	store := memlock.New()
+	store := memstore.New()
 	a, b := document.NewLeader(store, "shop", "job", lease), document.NewLeader(store, "shop", "job", lease)
 	claim := func(when string, l *document.Leader, want bool) {
 		t.Helper()

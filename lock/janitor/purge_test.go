@@ -9,7 +9,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/janitor"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 )
 
 // A backlog is a fake Catalog that sleeps for each purged record and measures the steps.
@@ -99,7 +99,7 @@ func TestPurge(t *testing.T) {
 }
 
 // A hangingListStore blocks in List until the context ends.
-type hangingListStore struct{ *memlock.Store }
+type hangingListStore struct{ *memstore.Store }
 
 func (hangingListStore) List(ctx context.Context, _ lock.Filter, _ lock.Cursor, _ int) ([]lock.Record, error) {
 	<-ctx.Done()

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/batcher"
 	"oncegate/lock/journal"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/batcher"
+	"oncegate/lock/store/memstore"
 )
 
 // write adds n pending writes in the Gate's format and returns their numbers.
@@ -377,7 +377,7 @@ func FuzzJournal(f *testing.F) {
 		if j.Found.Torn != 0 {
 			t.Fatalf("after reopening, Torn = %v, want 0", j.Found.Torn)
 		}
-		g := lock.NewGate(batcher.New(memlock.New(), 50*time.Millisecond), lock.Options{Journal: j, StoreTimeout: 50 * time.Millisecond})
+		g := lock.NewGate(batcher.New(memstore.New(), 50*time.Millisecond), lock.Options{Journal: j, StoreTimeout: 50 * time.Millisecond})
 		_ = g.Close(context.Background())
 		if err := j.Close(); err != nil {
 			t.Fatal(err)

@@ -9,8 +9,8 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/internal/gatetest"
-	"oncegate/lock/locktest"
 	"oncegate/lock/object"
+	"oncegate/lock/store/storetest"
 )
 
 // A notifiedApp is a slow app that receives numbered notifications about one object.
@@ -103,13 +103,13 @@ func TestRunNotification(t *testing.T) {
 		cutOff, setFault := f.replicaWithFault()
 		app.notify(healthy, 0)
 		app.notify(cutOff, 1)
-		setFault(locktest.Before)
+		setFault(storetest.Before)
 		time.Sleep(time.Second)
 		app.notify(healthy, 2)
 		app.wantRuns(0, 2)
 		if app.errs[1] == nil {
 			t.Error("the notification that did not run got no error")
 		}
-		setFault(locktest.NoFault)
+		setFault(storetest.NoFault)
 	})
 }

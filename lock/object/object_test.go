@@ -10,8 +10,8 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/internal/gatetest"
-	"oncegate/lock/locktest"
 	"oncegate/lock/object"
+	"oncegate/lock/store/storetest"
 )
 
 const (
@@ -121,10 +121,10 @@ func (f *fixture) getsNoLock(r *replica, req *delivery) {
 }
 
 // replicaWithFault returns a replica and a function that sets the fault for all its store calls.
-func (f *fixture) replicaWithFault() (*replica, func(locktest.Fault)) {
+func (f *fixture) replicaWithFault() (*replica, func(storetest.Fault)) {
 	var fault atomic.Int32
-	r := f.replica(locktest.NewFlaky(f.Store.Sibling(), func(locktest.Call) locktest.Fault { return locktest.Fault(fault.Load()) }))
-	return r, func(injected locktest.Fault) { fault.Store(int32(injected)) }
+	r := f.replica(storetest.NewFlaky(f.Store.Sibling(), func(storetest.Call) storetest.Fault { return storetest.Fault(fault.Load()) }))
+	return r, func(injected storetest.Fault) { fault.Store(int32(injected)) }
 }
 
 func (f *fixture) roundTrips() int {
@@ -184,7 +184,7 @@ func TestLockEnds(t *testing.T) {
 			first, next := about("a", "7"), about("b", "7")
 			first.Policy.AppLimit, next.Locks[0].Wait = appLimit, time.Minute
 			f.startsAfter(0, dying, first)
-			fail(locktest.Before)
+			fail(storetest.Before)
 			f.startsAfter(gatetest.Lease+appLimit, f.replica(), next)
 		})
 	}
@@ -225,7 +225,7 @@ func TestLockAndClaimInteraction(t *testing.T) {
 		first := f.startsAfter(0, f.replica(), about("a", "7"))
 		go f.lockAndStart(dying, about("b", "7"))
 		time.Sleep(time.Second)
-		fail(locktest.Before)
+		fail(storetest.Before)
 		first.Settle(done("ok"))
 		time.Sleep(10 * time.Second)
 		retry := about("b", "7")
@@ -250,7 +250,7 @@ func TestLockAndClaimInteraction(t *testing.T) {
 }
 
 func TestLockInOutage(t *testing.T) {
-	for _, fault := range []locktest.Fault{locktest.Before, locktest.After, locktest.Late} {
+	for _, fault := range []storetest.Fault{storetest.Before, storetest.After, storetest.Late} {
 		runInFakeTime(t, fmt.Sprint("while taking the lock, fault ", fault), func(t *testing.T, f *fixture) {
 			r, fail := f.replicaWithFault()
 			a := r.Guard(f.Begin(r.Gate, about("a").Request, lock.Run).Attempt, locksOn("7"))
@@ -259,7 +259,7 @@ func TestLockInOutage(t *testing.T) {
 				t.Errorf("Await returned %v, want ErrUnavailable", err)
 			}
 			a.Settle(unsentOutcome)
-			fail(locktest.NoFault)
+			fail(storetest.NoFault)
 			time.Sleep(time.Second)
 			f.startsAfter(0, f.replica(), about("b", "7"))
 		})
@@ -272,7 +272,7 @@ func TestLockInOutage(t *testing.T) {
 			if took := time.Since(began); took > 2100*time.Millisecond {
 				t.Errorf("Settle returned after %v, want one store timeout for the claim and the lock", took)
 			}
-			fail(locktest.NoFault)
+			fail(storetest.NoFault)
 			time.Sleep(time.Second)
 			f.startsAfter(0, r, about("b", "7"))
 		})

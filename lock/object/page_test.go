@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/lock/locktest"
 	"oncegate/lock/object"
+	"oncegate/lock/store/storetest"
 )
 
 // pageAfter requests the lock on object 7 for a non-webhook request, and checks that
@@ -68,9 +68,9 @@ func TestPageLock(t *testing.T) {
 	})
 	runInFakeTime(t, "pages skip locking while the store is slow", func(t *testing.T, f *fixture) {
 		r, fail := f.replicaWithFault()
-		fail(locktest.Before)
+		fail(storetest.Before)
 		f.pageAfter(2*time.Second, r)()
-		fail(locktest.NoFault)
+		fail(storetest.NoFault)
 		time.Sleep(time.Second)
 		before := f.roundTrips()
 		f.pageAfter(0, r)()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 )
 
 // Three processes run duplicated events that lock up to three objects in random order.
@@ -21,7 +21,7 @@ func TestLocksExclude(t *testing.T) {
 			faults, random := float64(seed%3)*0.1, rand.New(rand.NewPCG(seed, 0))
 			var gates [3]*replica
 			for i := range gates {
-				gates[i] = f.replica(locktest.NewFlaky(f.Store.Sibling(), locktest.Seeded(seed+uint64(i), faults)))
+				gates[i] = f.replica(storetest.NewFlaky(f.Store.Sibling(), storetest.Seeded(seed+uint64(i), faults)))
 			}
 			var running sync.Map
 			var ran atomic.Int32

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/memlock"
 	"oncegate/lock/quota"
+	"oncegate/lock/store/memstore"
 )
 
 const retention = 35 * 24 * time.Hour
@@ -20,7 +20,9 @@ func event(id any, size int) quota.Request {
 	return quota.Request{Key: lock.KeyOf("shop", "ipn", fmt.Sprint(id)), Size: size, Limit: 3, Retention: retention}
 }
 
-func newCounter(s *memlock.Store) *quota.Counter { return quota.New(lock.NewClient(s, time.Minute), s) }
+func newCounter(s *memstore.Store) *quota.Counter {
+	return quota.New(lock.NewClient(s, time.Minute), s)
+}
 
 func want(t *testing.T, c *quota.Counter, req quota.Request, want error) {
 	t.Helper()
@@ -30,7 +32,7 @@ func want(t *testing.T, c *quota.Counter, req quota.Request, want error) {
 }
 
 func TestConcurrentEventsKeepToTheLimit(t *testing.T) {
-	c := newCounter(memlock.New())
+	c := newCounter(memstore.New())
 	var admitted atomic.Int64
 	var wg sync.WaitGroup
 	for i := range 50 {
@@ -47,7 +49,7 @@ func TestConcurrentEventsKeepToTheLimit(t *testing.T) {
 }
 
 func TestCopiesCountOnce(t *testing.T) {
-	c := newCounter(memlock.New())
+	c := newCounter(memstore.New())
 	for i := range 30 {
 		want(t, c, event(i%3, 100), nil)
 	}
@@ -55,7 +57,7 @@ func TestCopiesCountOnce(t *testing.T) {
 
 func TestQuotaReturnsEvenly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCounter(memlock.New())
+		c := newCounter(memstore.New())
 		for i := range 3 {
 			want(t, c, event(i, 100), nil)
 		}
@@ -69,7 +71,7 @@ func TestQuotaReturnsEvenly(t *testing.T) {
 
 func TestChangedLimitAppliesToTheSameBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCounter(memlock.New())
+		c := newCounter(memstore.New())
 		for i := range 3 {
 			want(t, c, event(i, 100), nil)
 		}
@@ -83,7 +85,7 @@ func TestChangedLimitAppliesToTheSameBucket(t *testing.T) {
 
 func TestQuotaReturnsOnlyWhenUnknownClaimsAreResolved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := memlock.New()
+		s := memstore.New()
 		client, c := lock.NewClient(s, time.Minute), newCounter(s)
 		setState := func(id int, state lock.State) {
 			key := event(id, 0).Key
@@ -111,7 +113,7 @@ func TestQuotaReturnsOnlyWhenUnknownClaimsAreResolved(t *testing.T) {
 
 func TestRetriesCannotKeepAClaimForever(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := memlock.New()
+		s := memstore.New()
 		failing := event("failing", 100)
 		claim := lock.Record{Key: failing.Key, State: lock.StateReleased, Retain: 2 * retention}
 		if _, err := lock.NewClient(s, time.Minute).Replace(t.Context(), lock.None, claim); err != nil {

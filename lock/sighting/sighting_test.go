@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/memlock"
 	"oncegate/lock/sighting"
+	"oncegate/lock/store/memstore"
 )
 
 func event(id string, accepted byte) sighting.Event {
@@ -25,7 +25,7 @@ func note(t *testing.T, store *lock.Client, events ...sighting.Event) []sighting
 }
 
 func TestOneOfConcurrentDeliveriesIsNew(t *testing.T) {
-	store := lock.NewClient(memlock.New(), time.Minute)
+	store := lock.NewClient(memstore.New(), time.Minute)
 	var fresh atomic.Int32
 	var deliveries sync.WaitGroup
 	for i := range 20 {
@@ -42,7 +42,7 @@ func TestOneOfConcurrentDeliveriesIsNew(t *testing.T) {
 }
 
 func TestKeepsTheFirstAcceptedPayload(t *testing.T) {
-	store := lock.NewClient(memlock.New(), time.Minute)
+	store := lock.NewClient(memstore.New(), time.Minute)
 	for i, step := range []struct{ accepted, want byte }{{0, 0}, {1, 0}, {2, 1}, {0, 1}, {3, 1}} {
 		if got := note(t, store, event("a", step.accepted))[0].Accepted[0]; got != step.want {
 			t.Errorf("delivery %d found the payload %d, want %d", i, got, step.want)
@@ -51,7 +51,7 @@ func TestKeepsTheFirstAcceptedPayload(t *testing.T) {
 }
 
 func TestBatchDoesNotSeeItsOwnNewEvents(t *testing.T) {
-	store := lock.NewClient(memlock.New(), time.Minute)
+	store := lock.NewClient(memstore.New(), time.Minute)
 	note(t, store, event("old", 0))
 	if got := note(t, store, event("new", 1), event("old", 1)); got[0].Seen || !got[1].Seen {
 		t.Errorf("got %+v, want only the second event to have been seen", got)

@@ -16,9 +16,9 @@ import (
 	"oncegate/config/configfile"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/batcher"
-	"oncegate/lock/locktest"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/batcher"
+	"oncegate/lock/store/memstore"
+	"oncegate/lock/store/storetest"
 	"oncegate/queue/claimsapi/claimstest"
 	"oncegate/queue/claimsapi/wire"
 	"oncegate/telemetry/outcome"
@@ -58,7 +58,7 @@ func load(t testing.TB, text string) *config.Config {
 type fixture struct {
 	t         testing.TB
 	config    *config.Config
-	store     *memlock.Store
+	store     *memstore.Store
 	storeDown atomic.Bool // simulates a store outage
 
 	mu      sync.Mutex // guards results
@@ -66,7 +66,7 @@ type fixture struct {
 }
 
 func newFixture(t testing.TB, text string) *fixture {
-	return &fixture{t: t, config: load(t, text), store: memlock.New()}
+	return &fixture{t: t, config: load(t, text), store: memstore.New()}
 }
 
 // bubble runs a test with a fake clock and in-memory connections.
@@ -84,13 +84,13 @@ type replica struct {
 	stop   func()
 }
 
-func (f *fixture) replica() *replica { return f.flakyReplica(locktest.Each()) }
+func (f *fixture) replica() *replica { return f.flakyReplica(storetest.Each()) }
 
-func (f *fixture) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
+func (f *fixture) flakyReplica(plan func(storetest.Call) storetest.Fault) *replica {
 	r := &replica{t: f.t, pipes: make(chan net.Conn), closed: make(chan struct{})}
-	store := locktest.NewFlaky(f.store, func(c locktest.Call) locktest.Fault {
+	store := storetest.NewFlaky(f.store, func(c storetest.Call) storetest.Fault {
 		if f.storeDown.Load() || r.dead.Load() {
-			return locktest.Before
+			return storetest.Before
 		}
 		return plan(c)
 	})

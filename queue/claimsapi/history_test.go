@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 	"oncegate/queue/claimsapi/claimstest"
 	"oncegate/queue/claimsapi/wire"
 )
@@ -60,7 +60,7 @@ func TestHistories(t *testing.T) {
 }
 
 func (h *history) replace(i int) (old *replica) {
-	return h.replicas[i].Swap(h.flakyReplica(locktest.Seeded(random.Uint64(), 0.3)))
+	return h.replicas[i].Swap(h.flakyReplica(storetest.Seeded(random.Uint64(), 0.3)))
 }
 
 func (h *history) breakThings() {

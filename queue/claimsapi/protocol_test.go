@@ -16,7 +16,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/lock/inbox"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 	"oncegate/queue/claimsapi/wire"
 	"oncegate/telemetry/outcome"
 )
@@ -101,11 +101,11 @@ func TestSameTokenResumesAfterPendingOutcome(t *testing.T) {
 	for _, scope := range []string{"jobs", "pay"} {
 		bubble(t, func(t *testing.T, f *fixture) {
 			var readOnly atomic.Bool
-			c := f.flakyReplica(func(call locktest.Call) locktest.Fault {
+			c := f.flakyReplica(func(call storetest.Call) storetest.Fault {
 				if call.Batch != nil && readOnly.Load() {
-					return locktest.Before
+					return storetest.Before
 				}
-				return locktest.NoFault
+				return storetest.NoFault
 			}).client()
 			b := job(scope, wire.ByConnection)
 			b.Token = "the-token-of-one-try"
@@ -123,15 +123,15 @@ func TestSameTokenResumesAfterPendingOutcome(t *testing.T) {
 }
 
 func TestSameTokenRunsAfterBeginTimesOut(t *testing.T) {
-	for name, fault := range map[string]locktest.Fault{"write lost": locktest.Before, "reply lost": locktest.After} {
+	for name, fault := range map[string]storetest.Fault{"write lost": storetest.Before, "reply lost": storetest.After} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, f *fixture) {
 				var failing atomic.Bool
-				c := f.flakyReplica(func(locktest.Call) locktest.Fault {
+				c := f.flakyReplica(func(storetest.Call) storetest.Fault {
 					if failing.Load() {
 						return fault
 					}
-					return locktest.NoFault
+					return storetest.NoFault
 				}).client()
 				c.begin(job("pay", ""), wire.Run) // cache the handle secret before the outage
 				b := job("jobs", wire.ByConnection)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/queue/dispatch"
 	"oncegate/telemetry/fleet"
 )
@@ -163,7 +163,7 @@ func TestEmptyHeadersFillTheWindow(t *testing.T) {
 
 func TestPause(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.Shared = fleet.Registry{Store: memlock.New(), Namespace: "shop"}
+		f.Shared = fleet.Registry{Store: memstore.New(), Namespace: "shop"}
 		pause := func(on bool) {
 			if err := dispatch.Pause.Set(context.Background(), f.Shared, f.queue.Scope, on, "alice", "deploy"); err != nil {
 				t.Error(err)

@@ -14,8 +14,8 @@ import (
 	"oncegate/engine/enginetest"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/locktest"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
+	"oncegate/lock/store/storetest"
 	"oncegate/queue/consume"
 	"oncegate/queue/dispatch"
 	"oncegate/telemetry/outcome"
@@ -38,7 +38,7 @@ func newFixture(t *testing.T, s enginetest.Store, yaml string) *fixture {
 // newQueueFixture starts a fixture with enrolQueue on an empty store.
 func newQueueFixture(t *testing.T, settings string) *fixture {
 	t.Helper()
-	return newFixture(t, memlock.New(), enrolQueue(settings))
+	return newFixture(t, memstore.New(), enrolQueue(settings))
 }
 
 // enrolQueue returns the configuration of a queue named enrol that has the given settings.
@@ -64,10 +64,10 @@ func (f *fixture) expect(body string, want consume.Verdict) consume.Result {
 func TestMessageVerdicts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newQueueFixture(t, jsonID+", on_unknown: hold, max_body: 100")
-		webhook := locktest.Begin("a")
+		webhook := storetest.Begin("a")
 		webhook.Next.Key = lock.KeyOf(enginetest.Namespace, "acme", "a")
-		locktest.MustApply(t, f.Store, webhook)
-		locktest.MustApply(t, f.Store, locktest.Settle(webhook))
+		storetest.MustApply(t, f.Store, webhook)
+		storetest.MustApply(t, f.Store, storetest.Settle(webhook))
 		f.expect(`{"id":"a"}`, consume.Done) // the webhook's claim is in a different scope
 		f.expect(`{"id":"a"}`, consume.Duplicate)
 		for _, body := range []string{`{"id":"a","other":1}`, `{}`, `{"id":`, `{"id":"large"}` + strings.Repeat(" ", 100)} {
@@ -113,7 +113,7 @@ func TestStatusesThatMayFollowAnEffectAreUnknown(t *testing.T) {
 
 func TestFailingMessageIsNeverHeldByDefault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, memlock.New(), "max_unknown_attempts: 2"+enrolQueue(jsonID))
+		f := newFixture(t, memstore.New(), "max_unknown_attempts: 2"+enrolQueue(jsonID))
 		f.App.Reply(500, "")
 		for range 10 {
 			f.expect(`{"id":"a"}`, consume.Failed)
@@ -193,7 +193,7 @@ func costlyXML(id string, elements int) string {
 
 func TestMessageThatNeverFitsIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, memlock.New(), littleMemory)
+		f := newFixture(t, memstore.New(), littleMemory)
 		release := f.App.Block()
 		first := make(chan consume.Result, 1)
 		go func() { first <- f.handler.Consume(t.Context(), messageOf(costlyXML("a", 1000))) }()
@@ -211,7 +211,7 @@ func TestMessageThatNeverFitsIsRejected(t *testing.T) {
 
 func TestRetriedMessageThatNeverFitsIsDeadAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, memlock.New(), littleMemory)
+		f := newFixture(t, memstore.New(), littleMemory)
 		f.AwaitState(f.retryRejected(costlyXML("a", 2000))[0], lock.StateDead)
 		f.App.WantCount(0)
 	})

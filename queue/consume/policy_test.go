@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"oncegate/config"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/telemetry/fleet"
 )
 
@@ -183,7 +183,7 @@ func TestChangedGroup(t *testing.T) {
 		"reads another topic": {topic: "refunds", scope: "new", defaultScope: true},
 	} {
 		withFixture(t, func(f *fixture) {
-			f.Shared = fleet.Registry{Store: memlock.New(), Namespace: "shop"}
+			f.Shared = fleet.Registry{Store: memstore.New(), Namespace: "shop"}
 			driver := f.Drivers["fake"]
 			driver.IsNewGroup = func(context.Context, *config.Consumer) (bool, error) { return !c.hasOffsets, nil }
 			f.Drivers["fake"] = driver

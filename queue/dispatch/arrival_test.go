@@ -12,7 +12,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/lock/inbox"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 	"oncegate/queue/dispatch"
 )
 
@@ -80,12 +80,12 @@ func TestMarkDoneUnblocksLaterEvents(t *testing.T) {
 func TestDelayedWriteOfSkippedEventIsRejected(t *testing.T) {
 	bubble(t, func(f *fixture) {
 		var late lock.Change
-		f.idle(func(c locktest.Call) locktest.Fault {
+		f.idle(func(c storetest.Call) storetest.Fault {
 			if c.Batch != nil && c.Batch[0].Next.Scope != inbox.QueueScope {
 				late = c.Batch[0]
-				return locktest.Before
+				return storetest.Before
 			}
-			return locktest.NoFault
+			return storetest.NoFault
 		}).offer("a/1")
 		r := f.replica()
 		r.accept("a/2")
@@ -100,11 +100,11 @@ func TestDelayedWriteOfSkippedEventIsRejected(t *testing.T) {
 
 func TestManyUnstoredEventsAreSkippedOnSlowStore(t *testing.T) {
 	bubble(t, func(f *fixture) {
-		failing := f.idle(func(c locktest.Call) locktest.Fault {
+		failing := f.idle(func(c storetest.Call) storetest.Fault {
 			if c.Batch != nil && c.Batch[0].Next.Scope != inbox.QueueScope {
-				return locktest.Before
+				return storetest.Before
 			}
-			return locktest.NoFault
+			return storetest.NoFault
 		})
 		for _, id := range numbered("a/", 40) {
 			failing.offer(id)
@@ -145,7 +145,7 @@ func TestOrderUnderFaults(t *testing.T) {
 				effects[id[0]] = append(effects[id[0]], id)
 				return done
 			})
-			replicas := []*replica{f.replica(locktest.Seeded(seed, 0.3)), f.replica(locktest.Seeded(^seed, 0.3))}
+			replicas := []*replica{f.replica(storetest.Seeded(seed, 0.3)), f.replica(storetest.Seeded(^seed, 0.3))}
 			var senders sync.WaitGroup
 			for _, object := range "abcabc" {
 				senders.Go(func() {

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/locktest"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
+	"oncegate/lock/store/storetest"
 	"oncegate/queue/dispatch"
 )
 
 // A pollCounter counts the calls of Due, and those that overlap another.
 type pollCounter struct {
-	*memlock.Store
+	*memstore.Store
 	running, polls, overlaps atomic.Int64
 }
 
@@ -32,7 +32,7 @@ func (c *pollCounter) Due(context.Context, string, string, int) ([]lock.Record, 
 func TestIdleInboxesPollOneAtATime(t *testing.T) {
 	bubble(t, func(f *fixture) {
 		store := &pollCounter{Store: f.store}
-		in := dispatch.New(dispatch.Options{Gate: locktest.Gate(f.T, store, time.Second), Store: store, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
+		in := dispatch.New(dispatch.Options{Gate: storetest.Gate(f.T, store, time.Second), Store: store, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
 		scope := &dispatch.Scope{Inbox: f.settings, On: true}
 		in.SetScopes(map[string]*dispatch.Scope{"a": scope, "b": scope, "c": scope})
 		in.Start()

@@ -11,7 +11,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/lock/inbox"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 	"oncegate/queue/dispatch"
 )
 
@@ -31,12 +31,12 @@ func (f *fixture) queues() []lock.Record {
 }
 
 // failWrites returns a plan that injects a fault into every write to a scope.
-func failWrites(scope string, fault locktest.Fault) func(locktest.Call) locktest.Fault {
-	return func(c locktest.Call) locktest.Fault {
+func failWrites(scope string, fault storetest.Fault) func(storetest.Call) storetest.Fault {
+	return func(c storetest.Call) storetest.Fault {
 		if c.Batch != nil && c.Batch[0].Next.Scope == scope {
 			return fault
 		}
-		return locktest.NoFault
+		return storetest.NoFault
 	}
 }
 
@@ -60,7 +60,7 @@ func TestFirstAttemptsRunInOrderUnderFaults(t *testing.T) {
 			f.settings.Schedule.Backoff = []time.Duration{time.Second}
 			f.policy.Lease = time.Minute
 			f.setApp(func(string) lock.Outcome { return []lock.Outcome{rejected, done, done, done}[rand.N(4)] })
-			replicas := []*replica{f.replica(locktest.Seeded(seed, 0.3)), f.replica(locktest.Seeded(^seed, 0.3))}
+			replicas := []*replica{f.replica(storetest.Seeded(seed, 0.3)), f.replica(storetest.Seeded(^seed, 0.3))}
 			ids := numbered("a/", 30)
 			var queued []string
 			for _, id := range ids {
@@ -184,7 +184,7 @@ func TestEventsThatAnOperatorEndedDelayNothing(t *testing.T) {
 
 func TestEventsThatWereNeverStoredDelayNothing(t *testing.T) {
 	lenientBubble(t, func(f *fixture) {
-		crashing := f.idle(failWrites("stripe", locktest.Before))
+		crashing := f.idle(failWrites("stripe", storetest.Before))
 		for _, id := range numbered("a/", 50) {
 			if d := crashing.offer(id); d.Verdict != lock.Unavailable {
 				f.Fatalf("verdict = %d, want Unavailable", d.Verdict)
@@ -252,10 +252,10 @@ func TestLenientQueueRejectsNothing(t *testing.T) {
 			return f.idle()
 		},
 		"the queue cannot be written": func(f *fixture) *replica {
-			return f.idle(failWrites(inbox.QueueScope, locktest.Before))
+			return f.idle(failWrites(inbox.QueueScope, storetest.Before))
 		},
 		"the replies to its writes are lost": func(f *fixture) *replica {
-			return f.idle(failWrites(inbox.QueueScope, locktest.After))
+			return f.idle(failWrites(inbox.QueueScope, storetest.After))
 		},
 		"the store is slow": func(f *fixture) *replica {
 			f.latency = lock.DefaultStoreTimeout * 4 / 10

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/locktest"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
+	"oncegate/lock/store/storetest"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
@@ -48,10 +48,10 @@ var replay = outcome.Report{Route: "stripe", Result: outcome.Replay, Duplicate: 
 func TestCountsAreExact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(55 * time.Minute) // make the test cross an hour boundary
-		store, began := memlock.New(), time.Now()
+		store, began := memstore.New(), time.Now()
 		var replicas []*replica
 		for seed := range uint64(3) {
-			replicas = append(replicas, start(t, locktest.NewFlaky(store, locktest.Seeded(seed, 0.2)), "pod"))
+			replicas = append(replicas, start(t, storetest.NewFlaky(store, storetest.Seeded(seed, 0.2)), "pod"))
 		}
 		for i := range 600 {
 			replicas[i%3].counter.Count(&replay)
@@ -83,7 +83,7 @@ func TestCountsAreExact(t *testing.T) {
 
 func TestOwnCountsAreSeenAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := start(t, locktest.NewFlaky(memlock.New(), locktest.Seeded(1, 0.2)), "pod")
+		r := start(t, storetest.NewFlaky(memstore.New(), storetest.Seeded(1, 0.2)), "pod")
 		for n := range int64(200) {
 			r.counter.Count(&replay)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -98,7 +98,7 @@ func TestOwnCountsAreSeenAtOnce(t *testing.T) {
 
 func TestReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memlock.New()
+		store := memstore.New()
 		start(t, store, fleet.ReplicaUp)
 		start(t, store, fleet.ReplicaMissing).kill()
 		stopped := start(t, store, fleet.ReplicaStopped)
@@ -155,7 +155,7 @@ func (s *slowStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Resu
 // heartbeat.
 func TestSlowStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, began := &slowStore{Store: memlock.New()}, time.Now()
+		store, began := &slowStore{Store: memstore.New()}, time.Now()
 		shared := fleet.Registry{Store: store.Store, Namespace: "shop"}
 		store.latency.Store(int64(48 * time.Hour))
 		r := start(t, store, "pod")

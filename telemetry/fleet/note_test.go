@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/lock/encryption"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/encryption"
+	"oncegate/lock/store/sqlitestore"
 	"oncegate/telemetry/fleet"
 )
 
 // withDifferentKeys returns two registries that share a store but not an encryption key.
 func withDifferentKeys(t *testing.T) (a, b fleet.Registry) {
-	store := sqlitelock.Open(filepath.Join(t.TempDir(), "claims.db"), sqlitelock.Options{})
+	store := sqlitestore.Open(filepath.Join(t.TempDir(), "claims.db"), sqlitestore.Options{})
 	t.Cleanup(func() { store.Close() })
 	with := func(id string) fleet.Registry {
 		ring, err := encryption.NewKeyring([]encryption.Key{{ID: id}})

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/fleet"
 )
@@ -65,7 +65,7 @@ func TestReplicaStaysListedWhileItHasSomethingToReport(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store := memlock.New()
+				store := memstore.New()
 				survivor, _ := pod{}.start(t, store)
 				m, kill := c.pod.start(t, store)
 				kill()
@@ -92,7 +92,7 @@ func TestReplicaStaysListedWhileItHasSomethingToReport(t *testing.T) {
 
 func TestReplicaWithNothingToReportLeavesTheListWhenItStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memlock.New()
+		store := memstore.New()
 		m, kill := pod{}.start(t, store)
 		kill()
 		if err := errors.Join(m.Leave(t.Context()), m.Unlist(t.Context())); err != nil {
@@ -119,7 +119,7 @@ func (s keylessStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record,
 
 func TestReplicaWithAnUnreadableHeartbeatStaysListed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := memlock.New()
+		store := memstore.New()
 		m, _ := pod{}.start(t, store)
 		pod{}.start(t, keylessStore{store})
 		if !isListed(t, store, m) {
@@ -141,7 +141,7 @@ func (s *countingStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Recor
 
 func TestPruningSkipsMostRunningReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &countingStore{Store: memlock.New()}
+		store := &countingStore{Store: memstore.New()}
 		pod{}.start(t, store)
 		time.Sleep(10 * time.Minute)
 		alone := store.reads.Load()

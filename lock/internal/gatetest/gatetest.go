@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/batcher"
 	"oncegate/lock/inbox"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/batcher"
+	"oncegate/lock/store/memstore"
 )
 
 // A Fixture is one store shared by several simulated processes.
 type Fixture struct {
 	T     *testing.T
-	Store *memlock.Store
+	Store *memstore.Store
 	// Began, if not nil, is called with each attempt that Begin or Run returns.
 	Began func(*lock.Attempt)
 
@@ -28,7 +28,7 @@ type Fixture struct {
 
 // New returns a Fixture with an empty store. Call it inside a synctest bubble.
 func New(t *testing.T) *Fixture {
-	return &Fixture{T: t, Store: memlock.New(), events: map[lock.EventKind]int{}}
+	return &Fixture{T: t, Store: memstore.New(), events: map[lock.EventKind]int{}}
 }
 
 // InFakeTime runs f as a subtest in fake time, with a new Fixture.

@@ -13,7 +13,7 @@ import (
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/mysqllock"
+	"oncegate/lock/store/mysqlstore"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/deliverylog/sqllog"
 	"oncegate/telemetry/outcome"
@@ -42,7 +42,7 @@ func sharedStores() map[string]func(t *testing.T) sharedDatabase {
 			database := server.Database(t)
 			return sharedDatabase{
 				func(o sqllog.Options) *sqllog.Store {
-					c, err := mysqllock.Connector(mysqllock.Options{URL: server.URL(database)})
+					c, err := mysqlstore.Connector(mysqlstore.Options{URL: server.URL(database)})
 					return must(t)(sqllog.MySQL(c, o), err)
 				},
 				func() {

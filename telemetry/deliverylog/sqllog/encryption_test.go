@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/encryption"
+	"oncegate/lock/store/encryption"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/deliverylog/sqllog"
 )

@@ -13,7 +13,7 @@ import (
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/mysqllock"
+	"oncegate/lock/store/mysqlstore"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/deliverylog/sqllog"
 	"oncegate/telemetry/outcome"
@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 		server := servers.MariaDB(t)
 		database := server.Database(t)
 		return func(o sqllog.Options) *sqllog.Store {
-			c, err := mysqllock.Connector(mysqllock.Options{URL: server.URL(database)})
+			c, err := mysqlstore.Connector(mysqlstore.Options{URL: server.URL(database)})
 			return must(t)(sqllog.MySQL(c, o), err)
 		}
 	}
@@ -54,7 +54,7 @@ func TestServerRestarts(t *testing.T) {
 		},
 		"mariadb": func(t *testing.T) (*testenv.Process, *sqllog.Store) {
 			m := testenv.MariaDB(t)
-			c, err := mysqllock.Connector(mysqllock.Options{URL: m.URL(m.Database(t))})
+			c, err := mysqlstore.Connector(mysqlstore.Options{URL: m.URL(m.Database(t))})
 			return m.Process, must(t)(sqllog.MySQL(c, sqllog.Options{}), err)
 		},
 	} {

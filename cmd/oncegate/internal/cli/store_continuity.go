@@ -13,7 +13,7 @@ import (
 
 	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
-	"oncegate/lock/continuity"
+	"oncegate/lock/store/continuity"
 )
 
 func (p *program) restoredCommand() *cobra.Command {

@@ -15,10 +15,10 @@ import (
 	"oncegate/config"
 	"oncegate/config/configfile"
 	"oncegate/lock"
-	"oncegate/lock/continuity"
 	"oncegate/lock/inbox"
 	"oncegate/lock/journal"
-	"oncegate/lock/storecheck"
+	"oncegate/lock/store/continuity"
+	"oncegate/lock/store/storecheck"
 	"oncegate/telemetry/fleet"
 )
 

@@ -10,7 +10,7 @@ import (
 	"oncegate/config/configfile"
 	"oncegate/lock"
 	"oncegate/lock/journal"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/sqlitestore"
 )
 
 func TestCopyRefusesUnsavedWrites(t *testing.T) {
@@ -45,7 +45,7 @@ func TestInitStopsIfAUsedStoreWouldBeAbandoned(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			old := sqlitelock.Open(configfile.DefaultStorePath(dir), sqlitelock.Options{})
+			old := sqlitestore.Open(configfile.DefaultStorePath(dir), sqlitestore.Options{})
 			defer old.Close()
 			err := old.Migrate(t.Context())
 			if c.claim && err == nil {

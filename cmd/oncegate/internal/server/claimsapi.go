@@ -6,7 +6,7 @@ import (
 	"net"
 
 	"oncegate/config"
-	"oncegate/lock/storecheck"
+	"oncegate/lock/store/storecheck"
 	"oncegate/queue/claimsapi"
 )
 

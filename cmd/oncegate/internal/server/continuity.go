@@ -11,7 +11,7 @@ import (
 	"oncegate/config"
 	"oncegate/engine"
 	"oncegate/lock"
-	"oncegate/lock/continuity"
+	"oncegate/lock/store/continuity"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 )

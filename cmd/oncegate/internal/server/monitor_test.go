@@ -12,7 +12,7 @@ import (
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
 	"oncegate/config"
-	"oncegate/lock/memlock"
+	"oncegate/lock/store/memstore"
 	"oncegate/telemetry/fleet"
 )
 
@@ -34,7 +34,7 @@ func TestOnlyTheNotifierEvaluatesHealthOften(t *testing.T) {
 			t.Fatal(err)
 		}
 		c := &config.Config{StateDir: t.TempDir(), Notify: []config.Channel{channel}}
-		registry := fleet.Registry{Store: memlock.New(), Namespace: "shop"}
+		registry := fleet.Registry{Store: memstore.New(), Namespace: "shop"}
 		first := &monitor{notifier: notify.New(registry, "first", slog.New(slog.DiscardHandler))}
 		second := &monitor{notifier: notify.New(registry, "second", slog.New(slog.DiscardHandler))}
 		wantInterval := func(m *monitor, want time.Duration) {

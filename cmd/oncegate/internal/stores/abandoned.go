@@ -11,8 +11,8 @@ import (
 	"oncegate/config"
 	"oncegate/config/configfile"
 	"oncegate/lock"
-	"oncegate/lock/continuity"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/continuity"
+	"oncegate/lock/store/sqlitestore"
 	"oncegate/telemetry/fleet"
 )
 
@@ -21,7 +21,7 @@ func OpenSource(path string) (Backend, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	return sqlitelock.Open(path, sqlitelock.Options{ReadOnly: true}), nil
+	return sqlitestore.Open(path, sqlitestore.Options{ReadOnly: true}), nil
 }
 
 // IsStore reports whether the file at path is the store that c names.

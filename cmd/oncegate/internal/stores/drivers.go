@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"oncegate/config"
-	"oncegate/lock/mysqllock"
-	"oncegate/lock/pglock"
-	"oncegate/lock/redislock"
-	"oncegate/lock/sqlitelock"
+	"oncegate/lock/store/mysqlstore"
+	"oncegate/lock/store/pgstore"
+	"oncegate/lock/store/redisstore"
+	"oncegate/lock/store/sqlitestore"
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
@@ -22,7 +22,7 @@ type driver struct {
 var drivers = map[string]driver{
 	"sqlite": {
 		open: func(s config.Store, _ int64) (Backend, error) {
-			return sqlitelock.Open(s.Path, sqlitelock.Options{Readers: s.Pool, NoMigrate: s.Migrate == "never", CreateFolder: true}), nil
+			return sqlitestore.Open(s.Path, sqlitestore.Options{Readers: s.Pool, NoMigrate: s.Migrate == "never", CreateFolder: true}), nil
 		},
 		// The log is a separate file, so that writing a claim never waits for a log write.
 		openLog: func(c *config.Config, o sqllog.Options) (*sqllog.Store, error) {
@@ -31,7 +31,7 @@ var drivers = map[string]driver{
 	},
 	"postgres": {
 		open: func(s config.Store, _ int64) (Backend, error) {
-			return pglock.Open(pglock.Options{URL: s.URL, Schema: s.Schema, Pool: s.Pool, NoMigrate: s.Migrate == "never"})
+			return pgstore.Open(pgstore.Options{URL: s.URL, Schema: s.Schema, Pool: s.Pool, NoMigrate: s.Migrate == "never"})
 		},
 		openLog: func(c *config.Config, o sqllog.Options) (*sqllog.Store, error) {
 			return sqllog.Postgres(c.Store.URL, c.Store.Schema, o)
@@ -39,10 +39,10 @@ var drivers = map[string]driver{
 	},
 	"mysql": {
 		open: func(s config.Store, largest int64) (Backend, error) {
-			return mysqllock.Open(mysqllock.Options{URL: s.URL, Pool: s.Pool, NoMigrate: s.Migrate == "never", MaxRecordSize: largest})
+			return mysqlstore.Open(mysqlstore.Options{URL: s.URL, Pool: s.Pool, NoMigrate: s.Migrate == "never", MaxRecordSize: largest})
 		},
 		openLog: func(c *config.Config, o sqllog.Options) (*sqllog.Store, error) {
-			connector, err := mysqllock.Connector(mysqllock.Options{URL: c.Store.URL})
+			connector, err := mysqlstore.Connector(mysqlstore.Options{URL: c.Store.URL})
 			if err != nil {
 				return nil, err
 			}
@@ -51,7 +51,7 @@ var drivers = map[string]driver{
 	},
 	"redis": {
 		open: func(s config.Store, largest int64) (Backend, error) {
-			return redislock.Open(redislock.Options{URL: s.URL, Pool: s.Pool, Replicas: s.Replicas, MaxRecordSize: largest})
+			return redisstore.Open(redisstore.Options{URL: s.URL, Pool: s.Pool, Replicas: s.Replicas, MaxRecordSize: largest})
 		},
 		// In Redis the log would use too much memory, so it is a file in the state folder. That
 		// folder is often small. Filling it would leave no space for the journal, and

@@ -7,7 +7,7 @@ import (
 
 	"oncegate/config"
 	"oncegate/internal/testenv"
-	"oncegate/lock/locktest"
+	"oncegate/lock/store/storetest"
 )
 
 // The delivery log creates its tables after the store has passed its check.
@@ -31,13 +31,13 @@ func TestDeliveryLogIsNotExposedByDefaultPrivileges(t *testing.T) {
 	if err := log.Migrate(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := locktest.Weaknesses(t, store); got != "" {
+	if got := storetest.Weaknesses(t, store); got != "" {
 		t.Errorf("Check reported %q for new tables, want nothing", got)
 	}
 
 	for _, table := range []string{"oncegate_delivery_log", "oncegate_delivery_log_tags"} {
 		server.Exec(t, "postgres", "REVOKE ALL ON ALL TABLES IN SCHEMA public FROM anon; GRANT SELECT ON "+table+" TO anon")
-		if got := locktest.Weaknesses(t, store); got != "exposed" {
+		if got := storetest.Weaknesses(t, store); got != "exposed" {
 			t.Errorf("Check reported %q after a grant on %s, want exposed", got, table)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"oncegate/config"
 	"oncegate/config/configfile"
 	"oncegate/internal/testenv"
-	"oncegate/lock/locktest"
-	"oncegate/lock/storecheck"
+	"oncegate/lock/store/storecheck"
+	"oncegate/lock/store/storetest"
 )
 
 func TestStoreConnectsWithTheAppsURL(t *testing.T) {
@@ -46,7 +46,7 @@ func TestStoreConnectsWithTheAppsURL(t *testing.T) {
 }
 
 func TestRefusedEncryptedStoreFollowsItsAddress(t *testing.T) {
-	address := locktest.NewProxy(t, testenv.Redis(t, "replicaof 127.0.0.1 1").Addr)
+	address := storetest.NewProxy(t, testenv.Redis(t, "replicaof 127.0.0.1 1").Addr)
 	backend, err := Open(&config.Config{
 		Store:          config.Store{Kind: "redis", URL: "redis://" + address.Addr},
 		EncryptionKeys: []config.EncryptionKey{{ID: "k1"}},
@@ -64,5 +64,5 @@ func TestRefusedEncryptedStoreFollowsItsAddress(t *testing.T) {
 	}
 	address.PointAt(testenv.Redis(t).Addr)
 	testenv.Eventually(t, "the store is usable", store.Usable)
-	locktest.MustApply(t, store, locktest.Begin("e"))
+	storetest.MustApply(t, store, storetest.Begin("e"))
 }

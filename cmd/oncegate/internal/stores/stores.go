@@ -12,7 +12,7 @@ import (
 
 	"oncegate/config"
 	"oncegate/lock"
-	"oncegate/lock/encryption"
+	"oncegate/lock/store/encryption"
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 

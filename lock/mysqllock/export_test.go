@@ -1,8 +1,0 @@
-//go:build integration
-
-package mysqllock
-
-import "database/sql"
-
-// Pool returns the store's own connections.
-func (s *Store) Pool() *sql.DB { return s.db }

@@ -1,8 +1,0 @@
-//go:build integration
-
-package redislock
-
-import "oncegate/lock"
-
-// KeyOf returns the Redis key of a record.
-func (s *Store) KeyOf(k lock.Key) string { return s.key(&k) }

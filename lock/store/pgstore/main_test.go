@@ -1,0 +1,13 @@
+package pgstore
+
+import (
+	"os"
+	"testing"
+
+	"oncegate/internal/testenv"
+)
+
+// Servers contains the database servers that this package's tests share.
+var Servers testenv.Set
+
+func TestMain(m *testing.M) { os.Exit(Servers.Run(m)) }

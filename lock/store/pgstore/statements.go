@@ -1,0 +1,93 @@
+package pgstore
+
+import (
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"oncegate/lock"
+	"oncegate/lock/store/internal/sqlstore"
+)
+
+// statements contains the table names and SQL statements for one schema.
+type statements struct {
+	schema     string // quoted; may be empty
+	claims     string // quoted
+	migrations string // quoted
+
+	create, copy, update string // see forChange for their parameters
+	read, confirm        string // the parameters are the key
+	purge                string // the parameters are the namespace and the limit
+}
+
+var (
+	// SQL conditions on the retention period of the row c.
+	pastRetention = `(c.expires_at <= now() AND c.` + sqlstore.KnownFormat + `)`
+	unexpired     = `(c.expires_at IS NULL OR c.expires_at > now() OR NOT c.` + sqlstore.KnownFormat + `)`
+
+	// moments selects a row's timestamps and the current time, as sqlstore.Scan expects them.
+	moments = sqlstore.EachColumn(sqlstore.TimeColumns+", now()", "coalesce("+micros("%s")+", 0)")
+)
+
+func statementsFor(schema string) statements {
+	s := statements{claims: table(schema, "oncegate_claims"), migrations: table(schema, "oncegate_migrations")}
+	if schema != "" {
+		s.schema = pgx.Identifier{schema}.Sanitize()
+	}
+	const (
+		byKey     = `namespace = $1 AND scope = $2 AND digest = $3`
+		replaced  = `version, ` + sqlstore.ContentColumns + `, ` + sqlstore.TimeColumns
+		content   = `$4, $5, $6, $7, $8, $9, $10, $11, $12, $13`
+		deadlines = `now() + $14::interval, now() + $15::interval, now() + $16::interval, now() + $17::interval`
+		returning = ` RETURNING first_seen, last_seen, written_at`
+	)
+	insert := func(ages string) string {
+		return `INSERT INTO ` + s.claims + ` AS c (` + sqlstore.KeyColumns + `, ` + replaced + `)
+		VALUES ($1, $2, $3, ` + content + `, ` + deadlines + `, ` + ages + `)
+		ON CONFLICT (` + sqlstore.KeyColumns + `) DO UPDATE SET ` + sqlstore.EachColumn(replaced, "%[1]s = excluded.%[1]s") + `
+		WHERE ` + pastRetention + ` AND c.version <> excluded.version` + returning
+	}
+	s.create = insert(`now(), now(), now()`)
+	s.copy = insert(`now() - $18::interval, now() - $19::interval, now() - $20::interval`)
+	s.update = `UPDATE ` + s.claims + ` c
+		SET (` + replaced + `) = (` + content + `, ` + deadlines + `, first_seen, CASE WHEN $19 THEN now() ELSE last_seen END, now())
+		WHERE ` + byKey + ` AND version = $18 AND ` + sqlstore.KnownFormat + ` AND ` + unexpired + returning
+	s.read = `SELECT ` + sqlstore.PlainColumns + `, ` + moments + ` FROM ` + s.claims + ` WHERE ` + byKey
+	s.confirm = `UPDATE ` + s.claims + ` SET written_at = written_at WHERE ` + byKey
+	s.purge = `DELETE FROM ` + s.claims + ` WHERE ctid = ANY (ARRAY(
+		SELECT ctid FROM ` + s.claims + ` c WHERE namespace = $1 AND ` + pastRetention + `
+		ORDER BY expires_at LIMIT $2 FOR UPDATE SKIP LOCKED))`
+	return s
+}
+
+// forChange returns the statement that applies c, and its parameters.
+func (s *statements) forChange(c *lock.Change) (statement string, args []any) {
+	r := &c.Next
+	var due, retain *time.Duration
+	if r.Schedule.Due != 0 {
+		due = &r.Schedule.Due
+	}
+	if r.Expires() {
+		retain = &r.Retain
+	}
+	args = append(sqlstore.Values(r), r.Lease, r.MayRunFor, due, retain) // $1 to $17
+	if c.KeepAges {
+		return s.copy, append(args, r.FirstSeen, r.LastSeen, r.Written)
+	}
+	if c.Expect == lock.None {
+		return s.create, args
+	}
+	return s.update, append(args, c.Expect[:], c.Seen)
+}
+
+// micros returns an SQL expression that converts a timestamp to Unix microseconds.
+func micros(timestamp string) string {
+	return `(extract(epoch FROM ` + timestamp + `) * 1000000)::int8`
+}
+
+func table(schema, name string) string {
+	if schema == "" {
+		return name
+	}
+	return pgx.Identifier{schema, name}.Sanitize()
+}

@@ -1,0 +1,6 @@
+//go:build !linux && !darwin
+
+package sqlitestore
+
+// NetworkFileSystem is implemented only on Linux and macOS.
+func NetworkFileSystem(string) (name string, known bool) { return "", false }
