@@ -54,7 +54,7 @@ linters:
             - {pkg: oncegate/verify, desc: lock must not parse requests}
             - {pkg: oncegate/keyextract, desc: lock must not parse requests}
         stores:
-          files: ["**/lock/*lock/*.go", "!$test"]
+          files: ["**/lock/store/*store/*.go", "!$test"]
           deny:
             - {pkg: net/http, desc: stores must not depend on HTTP}
             - {pkg: oncegate/verify, desc: stores must not parse requests}

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"oncegate/lock/document"
 	"slices"
+
+	"oncegate/lock/document"
 )
 
 // A Mode tells how much of a scope's traffic is recorded.
