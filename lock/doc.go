@@ -61,15 +61,18 @@
 // request.go, begin.go, acquire.go, attempt.go and settle.go. These files each add one thing
 // to that path:
 //
-//	client.go    failed store calls are retried until a timeout
-//	contact.go   a grace period does not run out during a store outage
-//	line.go      concurrent duplicates share their store calls
-//	cache.go     bursts of duplicates are replayed from memory
-//	marker.go    an attempt runs in a transaction of the app's database
-//	resolve.go   that attempt's marker resolves an unknown outcome
-//	schedule.go  a worker runs an acknowledged event
-//	external.go  another process holds the claim
-//	observed.go  an event that ran without a claim is recorded
-//	pending*.go  writes are retried until they are saved
-//	journal.go   those writes survive a restart
+//	client.go     failed store calls are retried until a timeout
+//	contact.go    a grace period does not run out during a store outage
+//	line.go       concurrent duplicates share their store calls
+//	cache.go      bursts of duplicates are replayed from memory
+//	marker.go     an attempt runs in a transaction of the app's database
+//	resolve.go    that attempt's marker resolves an unknown outcome
+//	schedule.go   a worker runs an acknowledged event
+//	external.go   another process holds the claim
+//	observed.go   an event that ran in observe mode is recorded
+//	pending*.go   writes are retried until they are saved
+//	journal.go    those writes survive a restart
+//	unclaimed.go  an event that ran during a store outage is recorded later
+//
+// The implementations of [Store] are in the folder store.
 package lock
