@@ -7,7 +7,7 @@ import (
 )
 
 // The time limits of the shutdown steps after draining must add up to at most
-// configfile.AfterDrain. Package config uses that constant to check that drain_timeout leaves
+// configfile.AfterDrain. Package configfile uses that constant to check that drain_timeout leaves
 // enough time before the process is killed.
 func TestShutdownFitsTimeBudget(t *testing.T) {
 	if took := responseStopTimeout + adminStopTimeout + deliveryLogStopTimeout + telemetryStopTimeout + guardStopTimeout + healthStopTimeout + logStopTimeout; took > configfile.AfterDrain {
