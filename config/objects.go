@@ -29,8 +29,8 @@ type Object struct {
 	Key  string // visible ASCII, at most 256 bytes
 }
 
-// MaxObjects is the maximum number of objects that one delivery can lock.
-const MaxObjects = 16
+// maxObjects is the maximum number of objects that one delivery can lock.
+const maxObjects = 16
 
 // An Ordering contains the compiled lock rules of a route or a page. It does not change and
 // may be used concurrently.
@@ -48,7 +48,7 @@ type ObjectSet struct {
 	// Objects lists the distinct objects in rule order. Features that need a single object
 	// use the first.
 	Objects []Object
-	// TooMany is true if Objects was truncated to MaxObjects.
+	// TooMany is true if Objects was truncated to maxObjects.
 	TooMany bool
 }
 
@@ -62,14 +62,14 @@ func (ord *Ordering) Read(doc *keyextract.Document) (*ObjectSet, error) {
 	if ord.Lock == nil {
 		return set, nil
 	}
-	found, err := ord.Lock.Select(doc, MaxObjects*len(ord.Kinds)+1) // several rules may select the same object
+	found, err := ord.Lock.Select(doc, maxObjects*len(ord.Kinds)+1) // several rules may select the same object
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range found {
 		switch o := (Object{ord.Kinds[s.Case], s.Key}); {
 		case slices.Contains(set.Objects, o):
-		case len(set.Objects) == MaxObjects:
+		case len(set.Objects) == maxObjects:
 			set.TooMany = true
 		default:
 			set.Objects = append(set.Objects, o)

@@ -103,7 +103,7 @@ type Route struct {
 	Provenance `json:"-"`
 }
 
-// Provenance records how a route's settings came about. The loader checks the route with it. Other
+// Provenance records facts about a route's settings that the loader needs for its checks. Other
 // packages use the methods of [Route] and [Config] instead.
 type Provenance struct {
 	FromBroker      bool // the route belongs to a Queue

@@ -58,8 +58,8 @@
 //
 // Start with what is stored, in record.go, claim.go and store.go. The rules are the pure
 // functions in decide.go, and their settings are in policy.go. Then follow a delivery through
-// request.go, begin.go, acquire.go, attempt.go and settle.go. These files each add one thing
-// to that path:
+// gate.go, request.go, begin.go, acquire.go, attempt.go and settle.go. These files each add one
+// thing to that path:
 //
 //	client.go     failed store calls are retried until a timeout
 //	contact.go    a grace period does not run out during a store outage
@@ -74,5 +74,5 @@
 //	journal.go    those writes survive a restart
 //	unclaimed.go  an event that ran during a store outage is recorded later
 //
-// The implementations of [Store] are in the folder store.
+// The implementations of [Store] are in lock/store.
 package lock

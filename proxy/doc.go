@@ -4,16 +4,16 @@
 //
 // # The path of a delivery
 //
-// [Handler.ServeHTTP] finds the route. On an enforced route, exchange.enforce then runs
-// six steps: admit, read, verify, extract the key, deliver and respond.
+// [Handler.ServeHTTP] finds the route, and calls serveDelivery. On an enforced route,
+// exchange.enforce then runs six steps: admit, read, verify, extract the key, deliver and respond.
 //
 // A route with "run: turns" skips these steps. It passes each request through once it has its turn.
 //
 // Two rules hold throughout. Nothing is claimed before it is verified. A sender gets a
 // success only if the app has succeeded or the inbox has stored the event.
 //
-// A step that fails returns an error. Package engine/problem maps that error to the
-// result and status of the response.
+// A step that fails returns an error, either directly or as part of its result. Package
+// engine/problem maps that error to the result and status of the response.
 //
 // A delivery stays on its own goroutine until it is finished, even if the sender
 // disconnects. Only pass-through and observed requests end when their client leaves.

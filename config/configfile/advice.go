@@ -10,9 +10,9 @@ import (
 	"oncegate/verify"
 )
 
-// inboxOr returns the advice for a problem that an inbox solves. It is only the alternative if
+// inboxAdvice returns the advice for a problem that an inbox solves. It is only the alternative if
 // the provider needs the app's own response.
-func inboxOr(r *config.Route, alternative string) string {
+func inboxAdvice(r *config.Route, alternative string) string {
 	if value(r.Preset).NeedsAppResponse {
 		return alternative
 	}
@@ -25,7 +25,7 @@ func (l *loader) checkRetryWindow(field string, r *config.Route) {
 		return
 	}
 	l.warn(field+".provider", "stops retrying after %s, but an event that gets no response cannot run again for %s (app_limit); %s",
-		readable(r.RetriesFor), readable(r.AppLimit), inboxOr(r, "retry such events yourself"))
+		readable(r.RetriesFor), readable(r.AppLimit), inboxAdvice(r, "retry such events yourself"))
 }
 
 // checkUntestedSignature warns if a route relies on a preset's untested signature scheme.

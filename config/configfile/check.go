@@ -67,7 +67,7 @@ func (l *loader) checkPolicy(c *config.Config, field string, r *config.Route) {
 	}
 	if p := value(r.Preset); p.Retries.OneEventDisables && r.Handling == config.HandleDirect && r.OnUnknown == config.UnknownHold {
 		l.warn(field+"on_unknown", "hold rejects every retry of a held event, which can make %s disable the webhook (%s); "+
-			"%s", p.Title, p.Retries.Disables, inboxOr(r, "set on_unknown: retry"))
+			"%s", p.Title, p.Retries.Disables, inboxAdvice(r, "set on_unknown: retry"))
 	}
 	if r.Batches && !r.SplitBatches && r.Enforced() && r.OnUnknown != config.UnknownRetry && valid("on_unknown", "mode", "each", "batch", "key") {
 		l.warn(field+"on_unknown", "%s does not stop events that are done from reaching the app again in a batch with new events; make "+

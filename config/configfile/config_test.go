@@ -44,7 +44,7 @@ func TestScripts(t *testing.T) {
 				return
 			}
 			if last.Name != "want" || got != string(last.Data) {
-				t.Errorf("got:\n%s\nwant:\n%s", got, last.Data)
+				t.Errorf("if this change is intended, run go test ./config/configfile -update; got:\n%s\nwant:\n%s", got, last.Data)
 			}
 		})
 	}

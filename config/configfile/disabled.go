@@ -20,9 +20,9 @@ func disable(c *config.Config, errs Errors) {
 	disableRoutes(c, errs)
 }
 
-// isWorsenedBy reports whether next has an error in a setting that is valid in c, or disables a
+// isWorse reports whether next has an error in a setting that is valid in c, or disables a
 // route or queue that works in c.
-func isWorsenedBy(c *config.Config, next *config.Config) bool {
+func isWorse(next, c *config.Config) bool {
 	before, _ := errors.AsType[Errors](c.Disabled.Cause)
 	after, _ := errors.AsType[Errors](next.Disabled.Cause)
 	isNew := func(e Error) bool { return !slices.ContainsFunc(before, e.sameSetting) }
@@ -109,6 +109,7 @@ func disableRoutes(c *config.Config, errs Errors) {
 	removeDisabled(c)
 }
 
+// noteDisabled records why a route or queue is disabled, unless it already has a reason.
 func noteDisabled(d *config.Disabled, name, message string) {
 	d.Errors[name] = cmp.Or(d.Errors[name], message)
 }

@@ -48,5 +48,5 @@
 // List enum values as "- value: meaning", and end the comment with a "Default:" line
 // (optional) and an "Example:" line that contains a YAML value. Then run:
 //
-//	go test ./config/configfile -run 'TestReference|TestSchema' -update
+//	go test ./config/configfile -update
 package configfile

@@ -301,13 +301,13 @@ func (l *loader) checkWaits(r *config.Route) {
 		switch first := value(r.Preset).Retries.First; {
 		case slices.Index(rules.Kinds, kind) < i:
 		case kind.Reject && r.NeverRetries:
-			l.errorf(field+".lock", "objects.%s has on_timeout: reject, which loses events because this provider never retries; %s", kind.Name, inboxOr(r, "set on_timeout: forward"))
+			l.errorf(field+".lock", "objects.%s has on_timeout: reject, which loses events because this provider never retries; %s", kind.Name, inboxAdvice(r, "set on_timeout: forward"))
 		case r.SenderTimeout > 0 && kind.Wait >= r.SenderTimeout:
 			l.warn(field+".lock", "a delivery that locks %s can wait for %s, but the provider times out after "+
-				"%s; %s", kind.Name, readable(kind.Wait), readable(r.SenderTimeout), inboxOr(r, "shorten objects."+kind.Name+".wait"))
+				"%s; %s", kind.Name, readable(kind.Wait), readable(r.SenderTimeout), inboxAdvice(r, "shorten objects."+kind.Name+".wait"))
 		case kind.Explicit && kind.Reject && first > time.Minute:
 			l.warn(field+".lock", "a delivery that cannot lock %s is rejected after %s, and %s retries only after %s; %s",
-				kind.Name, readable(kind.Wait), r.Provider, readable(first), inboxOr(r, "remove on_timeout to accept the delay"))
+				kind.Name, readable(kind.Wait), r.Provider, readable(first), inboxAdvice(r, "remove on_timeout to accept the delay"))
 		}
 	}
 	if r.Run == config.RunLatest && r.NeverRetries {

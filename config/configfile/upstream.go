@@ -95,6 +95,8 @@ func IsLoopback(host string) bool {
 	return err == nil && ip.Unmap().IsLoopback()
 }
 
+// parseTCPUpstream fills in up from a URL with a host, and reports whether the URL is valid. port
+// applies if neither the URL nor its scheme gives one.
 func parseTCPUpstream(up *config.Upstream, text, port string) bool {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.User != nil || u.Fragment != "" {
@@ -120,6 +122,7 @@ func parseTCPUpstream(up *config.Upstream, text, port string) bool {
 	return parseUpstreamQuery(up, u.RawQuery)
 }
 
+// parseSocketUpstream is like parseTCPUpstream for a Unix socket. rest follows the URL's scheme.
 func parseSocketUpstream(up *config.Upstream, scheme, rest string) bool {
 	raw, query, _ := strings.Cut(rest, "?")
 	socket, err := url.PathUnescape(strings.TrimPrefix(raw, "//"))

@@ -64,7 +64,7 @@ func (w *Watcher) Run(ctx context.Context) {
 func (w *Watcher) reload() []config.SourceFile {
 	l := newLoader(w.Options, ForPages)
 	next, err := l.load()
-	if err != nil || isWorsenedBy(w.Current(), next) {
+	if err != nil || isWorse(next, w.Current()) {
 		w.Changed(nil, l.errs)
 	} else {
 		w.Changed(next, nil)

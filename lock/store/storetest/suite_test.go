@@ -16,7 +16,7 @@ import (
 	"oncegate/lock/store/storetest"
 )
 
-const flawVariable = "LOCKTEST_FLAW"
+const flawVariable = "STORETEST_FLAW"
 
 // A flawedStore has one deliberate bug.
 type flawedStore struct {
@@ -127,7 +127,7 @@ func TestSuiteFindsFlaws(t *testing.T) {
 	}
 }
 
-// TestFlawedStore runs the suite with the flaw named in LOCKTEST_FLAW. If that is unset, the
+// TestFlawedStore runs the suite with the flaw named in STORETEST_FLAW. If that is unset, the
 // store is correct.
 func TestFlawedStore(t *testing.T) {
 	storetest.Run(t, func(testing.TB) storetest.Place {
