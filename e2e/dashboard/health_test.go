@@ -41,7 +41,7 @@ func TestHealth(t *testing.T) {
 		"app unreachable":              testAppUnreachable,
 		"signature header removed":     testHeaderRemoved,
 		"every event fails":            testEveryEventFails,
-		"lost during a store outage":   testLost,
+		"failed during a store outage": testFailedDuringOutage,
 		"held":                         testHeld,
 		"dead":                         testDead,
 		"junk is not a failure":        testJunk,
@@ -127,8 +127,9 @@ func testEveryEventFails(s *site) {
 	s.tab.waitFor("Unfinished 20")
 }
 
-// testLost uses GitHub, which never retries. The route has the name that the helpers expect.
-func testLost(s *site) {
+// testFailedDuringOutage uses GitHub, which never retries. The route has the name that the helpers
+// expect.
+func testFailedDuringOutage(s *site) {
 	postgres := testenv.Postgres(s.t)
 	var databaseDown atomic.Bool
 	app := harness.NewApp(s.t, testenv.Port(s.t), func(*harness.Request) harness.Reply {
@@ -155,13 +156,13 @@ func testLost(s *site) {
 	databaseDown.Store(false)
 	postgres.Start(s.t)
 
-	s.wantFailure("lost")
-	if text, _ := s.status(); !strings.Contains(text, "evt_lost") || strings.Contains(text, "evt_handled") {
-		s.t.Errorf("status should name only the event that failed: %s", text)
+	s.wantFailure("held")
+	if text := s.gate.cli("events", "list", "--needs-attention"); !strings.Contains(text, "evt_lost") || strings.Contains(text, "evt_handled") {
+		s.t.Errorf("only the event that failed should need attention: %s", text)
 	}
-	s.tab.shows("evt_lost")
+	s.gate.deliver(push("evt_handled"), "replay")
 	s.gate.deliver(push("evt_lost"), "accepted")
-	s.wantRecovery("lost")
+	s.wantRecovery("held")
 }
 
 func testVerifiedRejected(s *site) {
