@@ -339,9 +339,9 @@ func TestTrackHoldsOnlyEventsThatChangedSomething(t *testing.T) {
 			s.checkOnlyChangesAreHeld(t, g, send, func(e harness.Event) { g.deliverUntilSettled(t, e) })
 		})
 	}
-	t.Run("no attempt starts before app_limit", func(t *testing.T) {
+	t.Run("no attempt follows a broken connection before app_limit", func(t *testing.T) {
 		t.Parallel()
-		g := s.newGate(t, gateOptions{mode: agentproto.Track, appLimit: 10 * time.Minute})
+		g := s.newGate(t, gateOptions{mode: agentproto.Track, appLimit: 10 * time.Minute, upstream: s.fastCGI})
 		e := s.interrupt(t, g, "two writes", "start")
 		if response := g.deliver(t, e); response.OK() || s.timesPassed(e, "start") != 1 {
 			t.Errorf("the next delivery got %v, and PHP passed %q", response, s.points(e))
