@@ -112,10 +112,10 @@ func TestNothingPrintsWhatOnlyTheLoaderNeeds(t *testing.T) {
 	}
 
 	var out bytes.Buffer
-	if err := json.NewEncoder(&out).Encode(c); err != nil {
-		t.Fatal(err)
+	slog.New(slog.NewJSONHandler(&out, nil)).Info("config", "summary", c, "whole", *c)
+	if !strings.Contains(out.String(), `"RetriesFor"`) {
+		t.Fatalf("test setup is broken: the JSON form lacks the routes' fields: %s", &out)
 	}
-	slog.New(slog.NewJSONHandler(&out, nil)).Info("config", "config", c, "value", *c, "route", c.Routes[0])
 	for _, loaderOnly := range []reflect.Type{reflect.TypeFor[config.Sources](), reflect.TypeFor[config.Provenance]()} {
 		for field := range loaderOnly.Fields() {
 			if strings.Contains(out.String(), `"`+field.Name+`"`) {
