@@ -14,26 +14,26 @@ import (
 // A wireApp records requests as they are on the wire, and responds with 204.
 type wireApp struct {
 	*rawApp
-	requests chan string
+	received chan string
 }
 
 func newWireApp(t *testing.T) wireApp {
-	requests := make(chan string, 16)
+	received := make(chan string, 16)
 	return wireApp{newRawApp(t, func(c *rawConn) {
 		var text strings.Builder
 		c.in = bufio.NewReader(io.TeeReader(c.Conn, &text))
 		if _, ok := c.request(); ok {
-			requests <- text.String()
+			received <- text.String()
 			c.write("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
 		}
-	}), requests}
+	}), received}
 }
 
 // wantLines waits for the next request, checks that it has lines with these prefixes, and returns it.
 func (a wireApp) wantLines(t *testing.T, prefixes ...string) string {
 	t.Helper()
 	select {
-	case request := <-a.requests:
+	case request := <-a.received:
 		for _, prefix := range prefixes {
 			if !strings.Contains(request, "\r\n"+prefix) {
 				t.Errorf("no line starts with %q in:\n%s", prefix, request)

@@ -30,7 +30,7 @@ var tokenSDKs = map[string]string{"google-pubsub": "google-pubsub", "plaid": "pl
 // A tokenFixture signs tokens with a private key or a shared secret.
 type tokenFixture struct {
 	*fixture
-	signer jose.Signer
+	issuer jose.Signer
 	claims map[string]any
 	now    time.Time
 }
@@ -60,7 +60,7 @@ func prepareToken(t *testing.T, name string) *tokenFixture {
 		key = signer
 	}
 	var err error
-	if f.signer, err = jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(spec.JWT), Key: key}, (&jose.SignerOptions{}).WithHeader("kid", "k1")); err != nil {
+	if f.issuer, err = jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(spec.JWT), Key: key}, (&jose.SignerOptions{}).WithHeader("kid", "k1")); err != nil {
 		t.Fatal(err)
 	}
 	if slices.Contains(googleTokens, name) {
@@ -95,7 +95,7 @@ func (f *tokenFixture) deliver(t *testing.T, change map[string]any) *delivery.De
 	t.Helper()
 	claims := maps.Clone(f.claims)
 	maps.Copy(claims, change)
-	token, err := jwt.Signed(f.signer).Claims(claims).Serialize()
+	token, err := jwt.Signed(f.issuer).Claims(claims).Serialize()
 	if err != nil {
 		t.Fatal(err)
 	}

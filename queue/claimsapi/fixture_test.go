@@ -77,11 +77,11 @@ func bubble(t *testing.T, test func(*testing.T, *fixture)) {
 // A replica is a Server with an in-memory listener.
 type replica struct {
 	*Server
-	t      testing.TB
-	pipes  chan net.Conn
-	closed chan struct{}
-	dead   atomic.Bool // all of this replica's store calls fail
-	stop   func()
+	t        testing.TB
+	pipes    chan net.Conn
+	closed   chan struct{}
+	dead     atomic.Bool // all of this replica's store calls fail
+	shutDown func()
 }
 
 func (f *fixture) replica() *replica { return f.flakyReplica(storetest.Each()) }
@@ -104,7 +104,7 @@ func (f *fixture) flakyReplica(plan func(storetest.Call) storetest.Fault) *repli
 		},
 	})
 	go r.Serve(r)
-	r.stop = sync.OnceFunc(func() {
+	r.shutDown = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		if err := r.Server.Close(ctx); err != nil {
@@ -118,11 +118,11 @@ func (f *fixture) flakyReplica(plan func(storetest.Call) storetest.Fault) *repli
 		}
 		gate.Close(ctx)
 	})
-	f.t.Cleanup(r.stop)
+	f.t.Cleanup(r.shutDown)
 	return r
 }
 
-func (r *replica) kill()          { r.dead.Store(true); r.stop() }
+func (r *replica) kill()          { r.dead.Store(true); r.shutDown() }
 func (r *replica) Addr() net.Addr { return &net.UnixAddr{} }
 func (r *replica) Close() error   { close(r.closed); return nil }
 
@@ -169,7 +169,7 @@ func (f *fixture) restarted(after time.Duration) client {
 		conn, err := old.dial(ctx)
 		time.AfterFunc(time.Until(at), func() {
 			conn.Close()
-			old.stop()
+			old.shutDown()
 		})
 		return conn, err
 	}

@@ -70,7 +70,7 @@ func (h *history) breakThings() {
 		case 0:
 			h.replace(i).kill()
 		case 1:
-			h.replace(i).stop()
+			h.replace(i).shutDown()
 		case 2:
 			h.store.Advance(random.N(20*time.Minute) - 5*time.Minute)
 		case 3:

@@ -120,7 +120,7 @@ func TestDuplicateItemsDoNotDelayReplyOrShutdown(t *testing.T) {
 		go c.SettleAll(t.Context(), items)
 		synctest.Wait()
 		start = time.Now()
-		r.stop()
+		r.shutDown()
 		if time.Since(start) > time.Second+f.config.StoreTimeout {
 			t.Errorf("stopped after %s", time.Since(start))
 		}

@@ -195,7 +195,7 @@ func TestShutdownAsksWaitingClientToRetry(t *testing.T) {
 		defer shutdown.Wait()
 		shutdown.Go(func() {
 			time.Sleep(time.Minute)
-			old.stop()
+			old.shutDown()
 		})
 		old.client().begin(b, wire.Unavailable)
 
@@ -353,7 +353,7 @@ func TestRunningJobSurvivesRestart(t *testing.T) {
 	bubble(t, func(t *testing.T, f *fixture) {
 		old := f.replica()
 		run := old.client().begin(job("pay", wire.ByConnection), wire.Run)
-		old.stop()
+		old.shutDown()
 		time.Sleep(4 * time.Minute)
 		c := f.replica().client()
 		c.begin(job("pay", ""), wire.Busy)
