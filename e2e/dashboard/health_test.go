@@ -152,16 +152,16 @@ func testFailedDuringOutage(s *site) {
 	postgres.Stop(s.t)
 	s.gate.deliver(push("evt_handled"), "unclaimed")
 	databaseDown.Store(true)
-	s.gate.deliver(push("evt_lost"), "unclaimed")
+	s.gate.deliver(push("evt_failed"), "unclaimed")
 	databaseDown.Store(false)
 	postgres.Start(s.t)
 
 	s.wantFailure("held")
-	if text := s.gate.cli("events", "list", "--needs-attention"); !strings.Contains(text, "evt_lost") || strings.Contains(text, "evt_handled") {
+	if text := s.gate.cli("events", "list", "--needs-attention"); !strings.Contains(text, "evt_failed") || strings.Contains(text, "evt_handled") {
 		s.t.Errorf("only the event that failed should need attention: %s", text)
 	}
 	s.gate.deliver(push("evt_handled"), "replay")
-	s.gate.deliver(push("evt_lost"), "accepted")
+	s.gate.deliver(push("evt_failed"), "accepted")
 	s.wantRecovery("held")
 }
 

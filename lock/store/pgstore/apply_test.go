@@ -12,7 +12,8 @@ import (
 	"oncegate/lock"
 )
 
-// Only a write waits for the synchronous standby, so a resent change must never succeed without one.
+// PostgreSQL waits for the synchronous standby only after a write. The store must therefore
+// write the row again before it reports a resent change as applied.
 func TestResentChangeWritesEvenIfItsRowHasJustChanged(t *testing.T) {
 	ctx := t.Context()
 	p := Servers.Postgres(t)
