@@ -113,12 +113,21 @@ groups:
 
       # Anyone can forge a rejected delivery, so these warnings never page. Each lasts for a day.
       - alert: OncegateWarning
-        expr: max by (job, namespace, route, kind) (oncegate_warning{kind!="reruns"}) > 0
+        expr: max by (job, namespace, route, kind) (oncegate_warning{kind!~"reruns|not_ready"}) > 0
         labels: {severity: ticket}
         annotations:
           summary: "oncegate reports the warning '{{ $labels.kind }}'{{ with $labels.route }} on {{ . }}{{ end }}. Run `oncegate status`."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#runbook'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/'
+
+      # The metric has the warning not_ready only if browsers visit an enforced route.
+      - alert: OncegateBrowsersTurnedAway
+        expr: max by (job, namespace, route) (oncegate_warning{kind="not_ready"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Browsers are sent to the URL of {{ $labels.route }}, so buyers may see an error after they pay. Run `oncegate status`."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#browsers-were-sent-to-the-webhooks-url'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegatePossibleDuplicate
         expr: |

@@ -35,6 +35,9 @@ var axeSource = sync.OnceValues(func() ([]byte, error) {
 	return os.ReadFile(file)
 })
 
+// otherSite is a second name for 127.0.0.1, which Chromium treats as another site.
+const otherSite = "pay.example"
+
 // newBrowser starts Chromium with network access limited to loopback.
 func newBrowser(t *testing.T) *rod.Browser {
 	t.Helper()
@@ -46,7 +49,8 @@ func newBrowser(t *testing.T) *rod.Browser {
 	args := []string{
 		"--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
 		"--disable-sync", "--disable-extensions", "--disable-dev-shm-usage", "--hide-scrollbars", "--no-startup-window", "--no-proxy-server",
-		"--disable-features=BackForwardCache,SpareRendererForSitePerProcess", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+		"--disable-features=BackForwardCache,SpareRendererForSitePerProcess",
+		"--host-resolver-rules=MAP " + otherSite + " 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 		"--log-level=3", "--user-data-dir=" + dir, "--remote-debugging-port=" + port,
 	}
 	if os.Geteuid() == 0 {

@@ -45,6 +45,7 @@ func TestHealth(t *testing.T) {
 		"held":                         testHeld,
 		"dead":                         testDead,
 		"junk is not a failure":        testJunk,
+		"buyers at the webhook's URL":  testBuyers,
 		"failing channel":              testFailingChannel,
 	} {
 		all.Go(func() { t.Run(name, func(t *testing.T) { scenario(newSite(t, browser)) }) })

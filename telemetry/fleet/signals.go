@@ -64,7 +64,7 @@ type Signals struct {
 	PublicURL Check `json:"public_url,omitzero"` // fails if a probe reached neither oncegate nor the app
 	Headers   Check `json:"headers,omitzero"`    // fails if a probe lost its signature headers; the error lists them
 
-	// Trials shows whether an observed route is ready to be enforced.
+	// Trials shows whether an observed route is ready to be enforced, and whether browsers visit a route.
 	Trials Trials `json:"trials,omitempty"`
 
 	// Stranger is the latest replica that responded to a probe but was not in this store.

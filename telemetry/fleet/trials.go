@@ -16,7 +16,7 @@ const (
 )
 
 // Trials counts the observed deliveries that the app accepted, by what enforce mode would have done.
-// One delivery's success never resets the count of others.
+// It also counts visits from browsers, in any mode. One delivery's success never resets the count of others.
 type Trials map[outcome.Trial]TrialCount
 
 // A TrialCount counts the deliveries with one [outcome.Trial].
@@ -32,7 +32,7 @@ type TrialCount struct {
 type TrialExample struct {
 	At     time.Time  `json:"at"`
 	Remote netip.Addr `json:"remote,omitzero"`
-	Status int        `json:"status"`           // the app's HTTP status
+	Status int        `json:"status"`           // the response's HTTP status
 	Detail string     `json:"detail,omitempty"` // oncegate's error message
 }
 
