@@ -131,6 +131,11 @@ func (r *Route) RequiresSignature() bool {
 	return r.Verifier != nil || r.LacksSecrets || r.Disabled && !r.VerifiesNothing
 }
 
+// ResendRunsAgain reports whether the provider's manual resend has a new event key on the route.
+func (r *Route) ResendRunsAgain() bool {
+	return r.Preset != nil && r.Preset.StableResend == "no" && !r.CustomKey
+}
+
 // NeverStoresRequests reports whether the route stores no requests, even for events whose
 // outcome is unknown.
 func (r *Route) NeverStoresRequests() bool { return r.Public && r.StoreRequests == RecordNone }

@@ -1,7 +1,7 @@
 package setup
 
 import (
-	"slices"
+	"strings"
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
@@ -22,11 +22,17 @@ func (p *Plan) noteBodySelectors() error {
 // Limits returns one paragraph for each way in which enforcing the plan's routes can surprise the
 // app's owner.
 func (p *Plan) Limits() (limits []string) {
-	some := func(f func(*config.Route) bool) bool {
-		return slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool { return r.Handling != config.HandleOff && f(r) })
+	namesOf := func(f func(*config.Route) bool) (names []string) {
+		for _, r := range p.Config.Routes {
+			if r.Handling != config.HandleOff && f(r) {
+				names = append(names, r.Name)
+			}
+		}
+		return names
 	}
-	if some(func(r *config.Route) bool { return r.UsesKeys() }) {
-		limits = append(limits, "Once a route is enforced, the provider's Resend button no longer runs a finished event again. "+
+	some := func(f func(*config.Route) bool) bool { return namesOf(f) != nil }
+	if names := namesOf(func(r *config.Route) bool { return r.UsesKeys() && !r.ResendRunsAgain() }); names != nil {
+		limits = append(limits, "Once you enforce "+strings.Join(names, " or ")+", the provider's Resend button no longer runs a finished event again. "+
 			"`oncegate status` lists such late duplicates, and how to run one again. That repeats all of its work, so check the order first.")
 	}
 	if some(func(r *config.Route) bool { return r.Ordering != nil && !r.OneAtATime }) {

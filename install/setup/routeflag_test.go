@@ -122,7 +122,19 @@ func TestPayPalIPNIsEnforcedWithoutTheAgent(t *testing.T) {
 	if p.Config.Routes[0].MaxDailyEvents == 0 {
 		t.Error("anyone can fill the store through the route")
 	}
-	wantTexts(t, strings.Join(p.Limits(), "\n"), "Resend button")
+}
+
+func TestResendIsSaidToBeBlockedOnlyIfItKeepsTheKey(t *testing.T) {
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/.env", "")
+	p := f.apply(t, "current", enforcing("paypal-ipn=/ipn"))
+	if limits := strings.Join(p.Limits(), "\n"); strings.Contains(limits, "Resend") {
+		t.Errorf("a resent IPN runs again, but init says:\n%s", limits)
+	}
+
+	f = newFixture(t, mainSite+"}")
+	p = f.apply(t, "current", enforcing("paypal-ipn=/ipn", "stripe=/stripe/webhook"))
+	wantTexts(t, strings.Join(p.Limits(), "\n"), "Once you enforce stripe, the provider's Resend button")
 }
 
 func TestScriptThatSleepsGetsNoLock(t *testing.T) {
