@@ -86,11 +86,13 @@ func Cure(all agentproto.Attempts) string {
 	if len(work) == 0 || slices.ContainsFunc(work, func(s agentproto.Step) bool { return s.Kind != agentproto.StepWrite }) {
 		return ""
 	}
+	const rollBack = "To have such writes rolled back and retried, use the experimental `agent: transaction`. "
 	oneTable := !slices.ContainsFunc(work, func(s agentproto.Step) bool { return s.Name != work[0].Name })
 	if oneTable && work[0].Verb == "insert" {
-		return fmt.Sprintf("If %[1]s is only a log, set `ignore_tables: [%[1]s]`, so that such failures are retried automatically.", work[0].Name)
+		return rollBack + fmt.Sprintf("If %[1]s is only a log that the handler never reads, set `ignore_tables: [%[1]s]` instead.", work[0].Name)
 	}
-	return "If every handler on this route is safe to repeat, and none skips its work when it finds its own rows, set `on_unknown: retry`."
+	return rollBack + "If every handler on this route is safe to repeat, and none skips its work when it finds its own rows, " +
+		"set `on_unknown: retry` instead."
 }
 
 // RetryWarning names the steps that a retry may repeat. It returns "" if none of the events
