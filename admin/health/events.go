@@ -45,7 +45,7 @@ func (f *Facts) eventsProblem(kind Kind, groups []admin.Group, window time.Durat
 		p.Deadline = sum.NextDeadline
 		p.RetryWindow = window
 		if sum.GivenUp > 0 {
-			p.Reason += " The provider has probably stopped retrying " + display.Count(sum.GivenUp, "event.", "events.")
+			p.Reason += " The provider may have stopped retrying " + display.Count(sum.GivenUp, "event.", "events.")
 		}
 	}
 	return p

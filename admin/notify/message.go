@@ -23,7 +23,7 @@ type message struct {
 	Problems []health.Problem `json:"problems,omitempty"`
 	Resolved []health.Problem `json:"resolved,omitempty"`
 
-	deadlineNear bool // a provider is about to stop retrying
+	deadlineNear bool // a provider may be about to stop retrying
 }
 
 // withoutValues returns a copy of m that a channel may receive. It lacks the values from events and
@@ -49,7 +49,7 @@ func (m *message) render(c *config.Config) {
 		parts = append(parts, summary(m.Problems))
 	}
 	if m.deadlineNear {
-		parts = append(parts, "the provider stops retrying soon")
+		parts = append(parts, "the provider may stop retrying soon")
 	}
 	if len(m.Resolved) > 0 {
 		parts = append(parts, "Resolved: "+summary(m.Resolved))
