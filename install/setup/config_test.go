@@ -71,6 +71,18 @@ func TestWooCommerceStripeLocksTheOrder(t *testing.T) {
 	wantTexts(t, output, "+    lock: {object: order, key: {json: /data/object/metadata/order_id}}")
 }
 
+func TestNoInboxForQStashWhichReadsTheJobsResult(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	f.Environ = []string{phpapp.Variable("qstash", "webhook_secret") + "=sig_5d41402abc4b2a76b9719d911017c592"}
+	p, output := f.plan(t, "current", Options{Mode: config.ModeEnforce, Public: "https://shop.example", Routes: []string{"qstash=/jobs"}})
+	if p.Config == nil {
+		t.Fatalf("init gave no configuration:\n%s", output)
+	}
+	if got := p.Config.Routes[0].Handling; got != config.HandleDirect {
+		t.Errorf("the route's handling is %s, want %s", got, config.HandleDirect)
+	}
+}
+
 func TestInboxForProviderWhoseRetriesEndWithinAppLimit(t *testing.T) {
 	f := newFixture(t, mainSite+toPHP+"}")
 	f.write(t, "current/.env", "LEMON_SQUEEZY_SIGNING_SECRET=5d41402abc4b2a76b9719d911017c592\nSLACK_SIGNING_SECRET=5d41402abc4b2a76b9719d911017c593\n")
