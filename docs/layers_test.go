@@ -27,7 +27,7 @@ func TestImportsFollowLayers(t *testing.T) {
 		pkg, imports := fields[0], fields[1:]
 		from, _ := topFolder(pkg)
 		if from == "docs" {
-			continue // This folder contains only tests.
+			continue // This folder contains only tests and the README's sample app.
 		}
 		if _, ok := layers[from]; !ok {
 			t.Errorf("ARCHITECTURE.md does not list the folder of %s", pkg)

@@ -27,8 +27,7 @@ func retryUntilSuccess(t *testing.T, m *vps.Machine, script string) (output stri
 	return output
 }
 
-// followOtherApps runs the commands in docs/guides/manual-setup.md for each kind of app, and
-// then the README's commands for the last one.
+// followOtherApps runs the commands in docs/guides/manual-setup.md for each kind of app.
 func followOtherApps(t *testing.T, dist string) {
 	m := vps.Boot(t)
 	upload(t, m, dist, "*.deb")
@@ -48,8 +47,6 @@ location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 	for _, app := range []struct{ name, command string }{
 		{"rails", "rackup --env production --host 127.0.0.1 --port 8000"},
 		{"django", "python3 shop.py runserver --noreload 8000"},
-		// Express goes last, because the README uses the host 127.0.0.1, which the Django app
-		// rejects.
 		{"express", `"$(cat node-path)" shop.js`},
 	} {
 		t.Run(app.name, func(t *testing.T) {
@@ -78,23 +75,30 @@ location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 		})
 	}
 	m.Run(t, "curl -f --json {} https://shop.example/stripe/webhook")
-	m.Run(t, "systemctl stop nginx; dpkg -i oncegate_*.deb")
-	t.Run("README", func(t *testing.T) { followReadme(t, m) })
 }
 
-// followReadme runs the README's commands, using the released binary instead of building
-// one.
-func followReadme(t *testing.T, m *vps.Machine) {
+// followReadme runs the README's commands. The machine has no Go, so it uses the released
+// program, and a sample app that was built on the host.
+func followReadme(t *testing.T, dist string) {
 	text, err := os.ReadFile("../../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	m := vps.Boot(t)
+	upload(t, m, dist, "*.deb")
+	m.Run(t, "dpkg -i oncegate_*.deb")
+	bash(t, "../..", `go build -o "$1/app" ./docs/sampleapp; cp "$1/app" "$2"`, t.TempDir(), m.Path("/root/sampleapp"))
+
 	adapt := strings.NewReplacer(
 		"make test", "true", // the tests are already running
 		"go run ./cmd/", "",
+		"go run ./docs/", "./",
 		"go build -o oncegate ./cmd/oncegate", "ln -s /usr/bin/oncegate",
-		"path: /webhook", "path: /stripe/webhook", // the test app's only route
 	)
+	startInTerminal := func(name, script string) {
+		m.Write(t, "/root/"+name+".sh", script)
+		m.Run(t, "systemd-run --same-dir --setenv=HOME=/root -p StandardOutput=file:/root/"+name+".log bash -e "+name+".sh")
+	}
 	sent := false
 	for _, block := range regexp.MustCompile("(?ms)^```(sh|yaml)\n(.*?)^```").FindAllStringSubmatch(adapt.Replace(string(text)), -1) {
 		switch script := block[2]; {
@@ -103,20 +107,32 @@ func followReadme(t *testing.T, m *vps.Machine) {
 			wantCommandsInGuide(t, script, shopGuide+"#laravel") // followInit runs them
 		case block[1] == "yaml":
 			m.Write(t, "/root/oncegate.yaml", script)
-			m.Run(t, "BILLING_SECRET="+harness.Secret+" oncegate check")
+			m.Run(t, "STRIPE_WEBHOOK_SECRET="+harness.Secret+" BILLING_SECRET="+harness.Secret+" oncegate check")
+		case strings.Contains(script, "sampleapp"):
+			startInTerminal("app", script)
+			retryUntilSuccess(t, m, "curl -f http://127.0.0.1:8000")
 		case strings.Contains(script, "oncegate serve"):
-			m.Write(t, "/root/terminal", script)
-			m.Run(t, "systemd-run --same-dir --setenv=HOME=/root bash -e terminal")
+			startInTerminal("proxy", script)
 			retryUntilSuccess(t, m, "oncegate healthcheck")
 		case strings.Contains(script, "oncegate send"):
-			wantTexts(t, m.Run(t, script), "fresh", "replay", "in_42/paid")
+			for command := range strings.Lines(script) {
+				wantTexts(t, m.Run(t, command), "fresh", "replay")
+			}
 			sent = true
 		default:
 			m.Run(t, script)
 		}
 	}
 	if !sent {
-		t.Error("the README has no example that sends an event")
+		t.Fatal("the README has no example that sends an event")
+	}
+
+	wantTexts(t, m.Run(t, "oncegate events list --env-file secrets.env"), "in_42/paid")
+	appLog := m.Run(t, "cat app.log")
+	for _, path := range []string{"/stripe/webhook", "/webhook"} {
+		if n := strings.Count(appLog, `POST "`+path+`"`); n != 1 {
+			t.Errorf("the app received %d requests for %s, want 1:\n%s", n, path, appLog)
+		}
 	}
 }
 

@@ -34,6 +34,7 @@ func TestVPS(t *testing.T) {
 	t.Run("agent", func(t *testing.T) { tryAgent(t, next) })
 	t.Run("shops", func(t *testing.T) { followShopGuide(t, next) })
 	t.Run("other apps", func(t *testing.T) { followOtherApps(t, next) })
+	t.Run("README", func(t *testing.T) { followReadme(t, next) })
 }
 
 // A vpsFixture is a machine with a production and a staging shop, laid out as Laravel Forge
