@@ -60,7 +60,7 @@ linters:
             - {pkg: oncegate/verify, desc: stores must not parse requests}
             - {pkg: oncegate/keyextract, desc: stores must not parse requests}
         product:
-          files: ["!$test", "!**/internal/testenv/*.go", "!**/storetest/*.go", "!**/gatetest/*.go", "!**/enginetest/*.go", "!**/schematest/*.go", "!**/e2e/**"]
+          files: ["!$test", "!**/internal/testenv/*.go", "!**/storetest/*.go", "!**/gatetest/*.go", "!**/statetest/*.go", "!**/enginetest/*.go", "!**/schematest/*.go", "!**/e2e/**"]
           deny:
             - {pkg: testing$, desc: tests only}
             - {pkg: oncegate/internal/testenv, desc: tests only}

@@ -52,8 +52,10 @@ func TestTakeover(t *testing.T) {
 	runInFakeTime(t, "a late 2xx is saved even if another attempt starts first", testDeliveryBeforeLate2xx)
 	runInFakeTime(t, "a holder with an expired lease can settle before a takeover", testHolderComesBackBeforeAnybodyTookOver)
 
-	for _, state := range []lock.State{lock.StateReleased, lock.StateDone} {
-		runInFakeTime(t, "a resolution as "+state.String()+" fences the holder although the token is unchanged", func(t *testing.T, f *fixture) { testResolutionEndsHoldersClaim(t, f, state) })
+	for state, cause := range map[lock.State]lock.Cause{lock.StateReleased: lock.CauseRolledBack, lock.StateDone: lock.CauseCommitted} {
+		runInFakeTime(t, "a resolution as "+state.String()+" fences the holder although the token is unchanged", func(t *testing.T, f *fixture) {
+			testResolutionEndsHoldersClaim(t, f, state, cause)
+		})
 	}
 
 	runInFakeTime(t, "Start fails after a takeover", testStartFailsAfterTakeover)
@@ -61,7 +63,7 @@ func TestTakeover(t *testing.T) {
 	runInFakeTime(t, "Start renews an expired lease that was not taken over", testRenewalBeforeSend)
 }
 
-func testResolutionEndsHoldersClaim(t *testing.T, f *fixture, state lock.State) {
+func testResolutionEndsHoldersClaim(t *testing.T, f *fixture, state lock.State, cause lock.Cause) {
 	a, b := f.Freezable(), f.Gate()
 	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	first := f.Run(a.Gate, hold)
@@ -70,7 +72,7 @@ func testResolutionEndsHoldersClaim(t *testing.T, f *fixture, state lock.State) 
 	f.Begin(b, hold, lock.Held)
 	rec := f.Record("evt_1")
 	next := rec
-	next.Transition(state, lock.CauseCommitted)
+	next.Transition(state, cause)
 	next.Retain = time.Hour
 	if _, err := f.Store.Apply(context.Background(), []lock.Change{{Expect: rec.Version, Next: next}}); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"oncegate/lock/internal/gatetest"
 	"oncegate/lock/janitor"
 	"oncegate/lock/journal"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/batcher"
 	"oncegate/lock/store/memstore"
 )
@@ -125,7 +126,7 @@ type ledger struct {
 }
 
 func newScenario(t *testing.T, seed uint64) *scenario {
-	s := &scenario{t: t, store: memstore.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
+	s := &scenario{t: t, store: statetest.NewStore(t), start: time.Now(), faulty: true, events: map[string]*ledger{}}
 	s.random = rand.New(rand.NewPCG(seed, 1))
 	s.policy = &lock.Policy{
 		Lease:            s.upTo(3*time.Second) + time.Second,

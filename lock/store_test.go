@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/lock"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/memstore"
 )
 
@@ -17,7 +18,7 @@ type forgetfulStore struct {
 	now atomic.Pointer[memstore.Store]
 }
 
-func (f *forgetfulStore) forget() { f.now.Store(memstore.New()) }
+func (f *forgetfulStore) forget(t *testing.T) { f.now.Store(statetest.NewStore(t)) }
 func (f *forgetfulStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	return f.now.Load().Apply(ctx, batch)
 }
@@ -31,12 +32,12 @@ func TestStoreLosesClaim(t *testing.T) {
 	// begun starts an attempt and then empties the store.
 	begun := func(t *testing.T, f *fixture, req *lock.Request) (*lock.Attempt, *lock.Gate, *forgetfulStore) {
 		store := &forgetfulStore{}
-		store.forget()
+		store.forget(t)
 		attempt := f.Run(f.Gate(store), req)
 		if err := attempt.Start(); err != nil {
 			t.Fatal(err)
 		}
-		store.forget()
+		store.forget(t)
 		return attempt, f.Gate(store), store
 	}
 	held := func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown }
@@ -78,7 +79,7 @@ func TestStoreLosesClaim(t *testing.T) {
 		a, other, store := begun(t, f, request("evt_1"))
 		f.Run(other, request("evt_1"))
 		a.Settle(done("A"))
-		store.forget()
+		store.forget(t)
 		time.Sleep(3 * time.Second)
 		f.Begin(f.Gate(store), request("evt_1"), lock.Replay)
 	})

@@ -12,7 +12,7 @@ import (
 	"oncegate/engine"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/store/memstore"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/storetest"
 	"oncegate/telemetry"
 )
@@ -28,8 +28,8 @@ type Store interface {
 
 // FailingStore returns an empty store whose reads and writes fail if fails returns true. batch is
 // nil for a read.
-func FailingStore(fails func(batch []lock.Change) bool) Store {
-	s := memstore.New()
+func FailingStore(t *testing.T, fails func(batch []lock.Change) bool) Store {
+	s := statetest.NewStore(t)
 	flaky := storetest.NewFlaky(s, func(c storetest.Call) storetest.Fault {
 		if fails(c.Batch) {
 			return storetest.Before

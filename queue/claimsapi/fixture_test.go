@@ -16,6 +16,7 @@ import (
 	"oncegate/config/configfile"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/batcher"
 	"oncegate/lock/store/memstore"
 	"oncegate/lock/store/storetest"
@@ -66,7 +67,7 @@ type fixture struct {
 }
 
 func newFixture(t testing.TB, text string) *fixture {
-	return &fixture{t: t, config: load(t, text), store: memstore.New()}
+	return &fixture{t: t, config: load(t, text), store: statetest.NewStore(t)}
 }
 
 // bubble runs a test with a fake clock and in-memory connections.

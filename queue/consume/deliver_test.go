@@ -14,7 +14,7 @@ import (
 	"oncegate/engine/enginetest"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/store/memstore"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/storetest"
 	"oncegate/queue/consume"
 	"oncegate/queue/dispatch"
@@ -38,7 +38,7 @@ func newFixture(t *testing.T, s enginetest.Store, yaml string) *fixture {
 // newQueueFixture starts a fixture with enrolQueue on an empty store.
 func newQueueFixture(t *testing.T, settings string) *fixture {
 	t.Helper()
-	return newFixture(t, memstore.New(), enrolQueue(settings))
+	return newFixture(t, statetest.NewStore(t), enrolQueue(settings))
 }
 
 // enrolQueue returns the configuration of a queue named enrol that has the given settings.
@@ -113,7 +113,7 @@ func TestStatusesThatMayFollowAnEffectAreUnknown(t *testing.T) {
 
 func TestFailingMessageIsNeverHeldByDefault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, memstore.New(), "max_unknown_attempts: 2"+enrolQueue(jsonID))
+		f := newFixture(t, statetest.NewStore(t), "max_unknown_attempts: 2"+enrolQueue(jsonID))
 		f.App.Reply(500, "")
 		for range 10 {
 			f.expect(`{"id":"a"}`, consume.Failed)
@@ -193,7 +193,7 @@ func costlyXML(id string, elements int) string {
 
 func TestMessageThatNeverFitsIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, memstore.New(), littleMemory)
+		f := newFixture(t, statetest.NewStore(t), littleMemory)
 		release := f.App.Block()
 		first := make(chan consume.Result, 1)
 		go func() { first <- f.handler.Consume(t.Context(), messageOf(costlyXML("a", 1000))) }()
@@ -211,7 +211,7 @@ func TestMessageThatNeverFitsIsRejected(t *testing.T) {
 
 func TestRetriedMessageThatNeverFitsIsDeadAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, memstore.New(), littleMemory)
+		f := newFixture(t, statetest.NewStore(t), littleMemory)
 		f.AwaitState(f.retryRejected(costlyXML("a", 2000))[0], lock.StateDead)
 		f.App.WantCount(0)
 	})
@@ -220,7 +220,7 @@ func TestRetriedMessageThatNeverFitsIsDeadAgain(t *testing.T) {
 func TestMessageWaitsForItsPendingWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var recovered atomic.Bool
-		s := enginetest.FailingStore(func(batch []lock.Change) bool {
+		s := enginetest.FailingStore(t, func(batch []lock.Change) bool {
 			return !recovered.Load() && len(batch) > 0 && batch[0].Next.State == lock.StateDone
 		})
 		f := newFixture(t, s, "store_timeout: 300ms"+enrolQueue(jsonID+", on_unknown: hold"))

@@ -11,6 +11,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/inbox"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/batcher"
 	"oncegate/lock/store/memstore"
 )
@@ -28,7 +29,7 @@ type Fixture struct {
 
 // New returns a Fixture with an empty store. Call it inside a synctest bubble.
 func New(t *testing.T) *Fixture {
-	return &Fixture{T: t, Store: memstore.New(), events: map[lock.EventKind]int{}}
+	return &Fixture{T: t, Store: statetest.NewStore(t), events: map[lock.EventKind]int{}}
 }
 
 // InFakeTime runs f as a subtest in fake time, with a new Fixture.

@@ -13,8 +13,8 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/document"
 	"oncegate/lock/inbox"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/continuity"
-	"oncegate/lock/store/memstore"
 	"oncegate/lock/store/storetest"
 )
 
@@ -32,7 +32,7 @@ const copiedEvents = 700
 
 func withCopy(t *testing.T, test func(*testing.T, *copyFixture)) {
 	withFixture(t, func(t *testing.T, target *fixture) {
-		mem := memstore.New()
+		mem := statetest.NewStore(t)
 		healthy := func(storetest.Call) storetest.Fault { return storetest.NoFault }
 		f := &copyFixture{fixture: target, dir: t.TempDir(), source: &fixture{t: t, mem: mem, Catalog: mem, FlakyStore: storetest.NewFlaky(mem, healthy)}}
 		f.options = continuity.CopyOptions{
@@ -119,7 +119,8 @@ func TestCopyKeepsRecordsWithTheirTimes(t *testing.T) {
 		}
 		for state := lock.StateRunning; state <= lock.StateDead; state++ {
 			keys = append(keys, f.source.put(lock.Record{
-				Key: stripe, Text: state.String(), State: state, Flags: lock.FlagAgent, Generation: 3, Lease: time.Minute, Retain: 48 * time.Hour,
+				Key: stripe, Text: state.String(), State: state, Cause: causeOf[state], Flags: lock.FlagHold,
+				Generation: 3, Lease: time.Minute, Retain: 48 * time.Hour,
 				Request: bytes.Repeat([]byte("r"), 3<<20), Response: lock.StoredResponse{Status: 200, Body: []byte("body")},
 			}))
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"oncegate/lock"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/continuity"
 	"oncegate/lock/store/memstore"
 	"oncegate/lock/store/storetest"
@@ -29,7 +30,7 @@ type fixture struct {
 
 func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fixture{t: t, mem: memstore.New()}
+		f := &fixture{t: t, mem: statetest.NewStore(t)}
 		f.heal()
 		f.Catalog = f.mem
 		f.FlakyStore = storetest.NewFlaky(f.mem, func(c storetest.Call) storetest.Fault { return (*f.plan.Load())(c) })
@@ -63,11 +64,22 @@ func (f *fixture) replica(dir, rule string) *continuity.Guard {
 	return g
 }
 
+// causeOf contains a cause that a claim in each state can have.
+var causeOf = map[lock.State]lock.Cause{
+	lock.StateRunning:   "",
+	lock.StateDone:      lock.CauseResponded,
+	lock.StateReleased:  lock.CauseUnsent,
+	lock.StateUnknown:   lock.CauseTimeout,
+	lock.StateTombstone: lock.CauseOperator,
+	lock.StateAccepted:  lock.CauseStored,
+	lock.StateDead:      lock.CauseResponded,
+}
+
 // accept stores a pending inbox event.
 func accept(s lock.Store, event string) error {
 	results, err := s.Apply(context.Background(), []lock.Change{{Seen: true, Next: lock.Record{
 		Key: lock.KeyOf("shop", "stripe", event), Text: event, Version: lock.NewVersion(),
-		State: lock.StateAccepted, Flags: lock.FlagAcknowledged, Schedule: lock.Schedule{Due: lock.DueNow},
+		State: lock.StateAccepted, Cause: lock.CauseStored, Flags: lock.FlagAcknowledged, Schedule: lock.Schedule{Due: lock.DueNow},
 		Request: lock.Seal([]byte("request")),
 	}}})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/document"
+	"oncegate/lock/statetest"
 	"oncegate/lock/store/continuity"
 	"oncegate/lock/store/memstore"
 	"oncegate/lock/store/storetest"
@@ -23,7 +24,7 @@ type site struct {
 }
 
 func withSite(t *testing.T, test func(*site)) {
-	synctest.Test(t, func(t *testing.T) { test(&site{t, memstore.New(), t.TempDir()}) })
+	synctest.Test(t, func(t *testing.T) { test(&site{t, statetest.NewStore(t), t.TempDir()}) })
 }
 
 // run starts a replica, passes it to work, and stops it.
@@ -51,7 +52,7 @@ func (s *site) failOver() (copied time.Time) {
 	ctx := s.t.Context()
 	s.deliver(s.dir)
 	copied = time.Now()
-	standby := memstore.New()
+	standby := statetest.NewStore(s.t)
 	records, err := s.store.Read(ctx, []lock.Key{lock.KeyOf("shop", document.Shared, "checkpoint")})
 	s.must(err)
 	_, err = standby.Apply(ctx, []lock.Change{{Next: records[0]}})
@@ -176,7 +177,7 @@ func TestIdleReplicaReportsAnEmptiedStoreWhenItStops(t *testing.T) {
 func TestNewStoreIsNotReported(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.deliver(s.dir)
-		s.store = memstore.New()
+		s.store = statetest.NewStore(s.t)
 		s.deliver(s.dir)
 		s.want(continuity.Loss{})
 	})

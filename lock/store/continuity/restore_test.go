@@ -24,6 +24,7 @@ func (f *fixture) setEvent(r lock.Record) {
 	f.t.Helper()
 	r.Key = eventKey
 	r.Version = lock.NewVersion()
+	r.Cause = causeOf[r.State]
 	r.Normalize()
 	_, err := f.mem.Apply(f.t.Context(), []lock.Change{{Expect: f.event().Version, Next: r}})
 	f.want(err, nil)

@@ -28,7 +28,8 @@ type Store struct {
 type data struct {
 	mu      sync.Mutex // guards the fields below
 	records map[lock.Key]entry
-	ahead   time.Duration // offset from the host's clock
+	ahead   time.Duration      // offset from the host's clock
+	onWrite func(*lock.Record) // may be nil
 }
 
 // An entry is a stored record with its absolute times. The record's durations, such as
@@ -51,6 +52,14 @@ func (s *Store) Advance(d time.Duration) {
 	s.data.mu.Lock()
 	defer s.data.mu.Unlock()
 	s.data.ahead += d
+}
+
+// OnWrite makes the store and its siblings call f with each record that Apply saves. f must not
+// use the store, or modify or retain the record.
+func (s *Store) OnWrite(f func(*lock.Record)) {
+	s.data.mu.Lock()
+	defer s.data.mu.Unlock()
+	s.data.onWrite = f
 }
 
 // Len returns the number of stored records, including expired ones.
@@ -91,6 +100,9 @@ func (d *data) apply(c *lock.Change, now int64) lock.Record {
 	}
 	if old.record.Version != c.Expect {
 		return old.publish(now)
+	}
+	if d.onWrite != nil {
+		d.onWrite(&c.Next)
 	}
 	e := entry{record: clone(c.Next), at: storekit.MomentsOf(c, old.at, now)}
 	d.records[c.Next.Key] = e
