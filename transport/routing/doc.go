@@ -5,7 +5,7 @@
 //
 // Web servers, PHP and frameworks all normalize paths. For example, /index.php/hook and
 // //hook/ may both run the handler for /hook. A variant that oncegate missed would bypass
-// verification, so [Table] matches every variant that any known server or framework accepts.
+// verification, so [Table] matches the variants that known servers and frameworks accept.
 //
 // Broader rules could capture other handlers, so they must be enabled in the [Pattern]:
 // ignoring case, matching a prefix, and selecting the handler by a query field.

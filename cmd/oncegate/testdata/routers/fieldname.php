@@ -1,5 +1,5 @@
 <?php
-// Routes by the path. Like CodeIgniter 2, the home page takes the path from the first query field's name.
+// Routes by the path. Like CodeIgniter 1, the home page takes the path from the first query field's name.
 require __DIR__ . '/respond.inc';
 
 [$path] = explode('?', $_SERVER['REQUEST_URI']);
