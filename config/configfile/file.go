@@ -147,7 +147,8 @@ type topLevel struct {
 	// rejects a SQLite store, because the hosts could not share it.
 	MultiHost *bool `yaml:"multi_host"`
 	// How long entries stay in the delivery log, which records each delivery's result, the
-	// sender's address and the app's response. Set 0 to disable the delivery log.
+	// sender's address and the app's response. The audit log is part of the delivery log. Set 0
+	// to disable both.
 	//
 	// Example: 7d
 	DeliveryLogRetention *time.Duration `yaml:"delivery_log_retention" default:"35d" range:"0s 3650d" section:"store"`

@@ -93,7 +93,7 @@ choose a site with --site.`,
 	flags.StringArrayVar(&f.fpm, "php-fpm", []string{SystemRoot + fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
 	flags.StringVar(&f.out, "out", "", "write the files to this `folder` so that you can install them yourself")
 	flags.StringVar(&f.Notify, "notify", "", "also report problems to this email (smtp://), Slack or webhook `URL`; --apply sends a test message")
-	flags.BoolVar(&f.force, "force", false, "enforce a route even if that would reject observed deliveries that the app accepted")
+	flags.BoolVar(&f.force, "force", false, "enforce a route even if that would reject observed requests that the app accepted")
 	flags.StringVar((*string)(&f.Agent), "agent", "", "the `mode` of the PHP agent for webhooks: track (the default for an enforced Laravel site), transaction or off")
 	flags.StringVar(&f.copyAgent, "copy-agent", "", "write the PHP agent, its ini file and a key to this `folder`, then exit (for init containers)")
 	flags.StringVar(&f.copyAll, "copy-all", "", "like --copy-agent, but also write this program to the `folder` (for Compose)")
