@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"testing"
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
