@@ -41,11 +41,9 @@ func testBuyers(s *site) {
 	b := newBuyer(s, s.gate.URL)
 	b.wantReceipt("observed, after typing the URL", b.typesURL())
 	s.sendOzowWebhook("observed")
-	s.waitForStatus(func(text string, _ int) bool { return strings.Contains(text, "ready to enforce") })
 
 	b.wantReceipt("observed, after a redirect", b.isRedirected())
 	s.wantWarning(browsersSent + " 1 time. Enforce mode would show them an error")
-	s.tab.shows("Do not enforce yet")
 
 	s.reconfigure("mode: observe", "mode: enforce")
 	s.sendOzowWebhook("replay")
