@@ -22,7 +22,7 @@ const (
 	returnURL  = pluginURL + "&order=7"
 
 	ozowSecrets = "secrets: 5d41402abc4b2a76b9719d911017c592"
-	ozowRoute   = "\n  ozow:\n    path: " + webhookURL + "\n    provider: ozow\n    mode: observe\n    " + ozowSecrets + "\n"
+	ozowRoute   = "\n  ozow:\n    path: " + pluginURL + "\n    provider: ozow\n    mode: observe\n    " + ozowSecrets + "\n"
 
 	receipt      = "Thank you for your order"
 	browsersSent = "Browsers were sent to the webhook's URL"
@@ -60,17 +60,24 @@ func testBuyers(s *site) {
 	s.wantNoBrowsers()
 	b.posts("signed")
 	s.wantWarning("Replace the route's")
+	s.reconfigure("also_page: true", "")
 
-	const match = "match: [{query: wc-api, equals: WC_Gateway_Ozow}, {query: notify}]"
-	s.reconfigure("also_page: true", match)
-	b.wantReceipt("with match, after a redirect", b.isRedirected())
-	b.wantReceipt("with match, after a signed form", b.posts("signed"))
-	s.wantNoBrowsers()
-	s.sendOzowWebhook("replay")
+	path := "path: " + pluginURL
+	for name, narrowed := range map[string]string{
+		"path":  "path: " + webhookURL,
+		"match": path + "\n    match: [{query: wc-api, equals: WC_Gateway_Ozow}, {query: notify}]",
+	} {
+		s.reconfigure(path, narrowed)
+		b.wantReceipt("with notify in "+name+", after a redirect", b.isRedirected())
+		b.wantReceipt("with notify in "+name+", after a signed form", b.posts("signed"))
+		s.wantNoBrowsers()
+		s.sendOzowWebhook("replay")
 
-	s.reconfigure(match, "")
-	b.isRedirected()
-	s.wantWarning(browsersSent)
+		s.reconfigure(narrowed, path)
+		b.isRedirected()
+		s.wantWarning(browsersSent)
+	}
+
 	s.reconfigure(ozowSecrets, "run: turns")
 	b.wantReceipt("with turns, after a redirect", b.isRedirected())
 	b.wantReceipt("with turns, after an unsigned form", b.posts("unsigned"))
@@ -96,7 +103,7 @@ func (s *site) wantBuyersReported() {
 	testenv.EventuallyWithin(s.t, waitLimit, "a notification about browsers", func() bool {
 		return slices.ContainsFunc(s.channel.received(), func(n notification) bool { return slices.ContainsFunc(n.Problems, isAboutBrowsers) })
 	})
-	if got := s.gate.Metric(s.t, "oncegate_warning", `kind="not_ready"`); got != 1 {
+	if got := s.gate.Metric(s.t, "oncegate_warning", "kind=not_ready"); got != 1 {
 		s.t.Errorf("the metric for the alert is %v, want 1", got)
 	}
 }
