@@ -10,18 +10,17 @@ import "context"
 // Both calls return once their writes are in the journal. The writes are saved when the store is
 // back. They do not include the request. If too many writes are unsaved, nothing is recorded.
 func (g *Gate) StartUnclaimed(req *Request) (succeeded func(*Response)) {
-	// Allow more than the usual limit, so that a begin that must be undone is still corrected.
-	if g.pending.len() >= g.pending.limit*3/2 {
-		return func(*Response) {}
-	}
 	var writes []*pendingWrite
 	for _, item := range req.Items {
 		sent := firstRunRecord(&item, req, StateReleased, CauseUnclaimed)
 		sent.Flags = FlagMayHaveRun
 		writes = append(writes, newUnclaimedRun(sent, req).write())
 	}
+	// Allow more than the usual limit, so that a begin that must be undone is still corrected.
+	if !g.pending.addWithin(g.pending.limit*3/2, writes) {
+		return func(*Response) {}
+	}
 	// If we crash after this, the app may run the events, and their claims will say so.
-	g.pending.add(writes...)
 
 	return func(response *Response) {
 		var writes []*pendingWrite

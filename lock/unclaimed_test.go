@@ -2,6 +2,7 @@ package lock_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -268,4 +269,46 @@ func TestUnclaimedWritesAreBounded(t *testing.T) {
 			t.Errorf("%d writes are pending, want at most 20", n)
 		}
 	})
+}
+
+func TestUnclaimedBatchesLeaveRoomForTheirSuccesses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, _ := newFixture(t).cutOff()
+		g.LimitPending(10)
+		var running []func(*lock.Response)
+		for i := range 10 {
+			batch := request(fmt.Sprint("a", i), fmt.Sprint("b", i), fmt.Sprint("c", i))
+			running = append(running, g.StartUnclaimed(batch))
+		}
+		for _, succeeded := range running {
+			succeeded(acknowledgement)
+		}
+		if n := g.Pending(); n != 12 {
+			t.Errorf("%d writes are pending, want the 12 of the two batches that fit", n)
+		}
+	})
+}
+
+func TestLargerWritesUseUpThePendingLimitSooner(t *testing.T) {
+	long := strings.Repeat("x", 1000)
+	for name, enlarge := range map[string]func(*lock.Request){
+		"long key":      func(req *lock.Request) { req.Items[0] = item(req.Items[0].Text + long) },
+		"long tag":      func(req *lock.Request) { req.Tags = []string{"order=" + long} },
+		"secondary key": func(req *lock.Request) { req.Alias = item("order " + req.Items[0].Text) },
+	} {
+		runInFakeTime(t, name, func(t *testing.T, f *fixture) {
+			g, faulty := f.cutOff()
+			g.LimitPending(100)
+			for i := range 100 {
+				req := request(fmt.Sprint(i))
+				enlarge(req)
+				f.forward(g, req)(acknowledgement)
+			}
+			if n := g.Pending(); n > 75 {
+				t.Errorf("%d writes are pending, want at most half of the usual 150", n)
+			}
+			f.endOutage(g, faulty)
+			f.Run(g, request("after the outage")).Settle(done(""))
+		})
+	}
 }
