@@ -12,4 +12,6 @@
 //   - every acknowledged event runs, and no event runs twice;
 //   - no forged request reaches the app on a route that requires a signature;
 //   - the size of the delivery log stays bounded.
+//
+// Another test fills the journal during a store outage, and restarts oncegate under the same limit.
 package flood
