@@ -53,6 +53,7 @@ const giteaUser, giteaPassword = "shop", "password-of-the-shop"
 
 // A gitea is a running server, and a browser that is signed in to it.
 type gitea struct {
+	*testenv.Process
 	url     string
 	browser *http.Client
 }
@@ -92,7 +93,7 @@ ENABLED = false
 	}
 	g := &gitea{url: fmt.Sprintf("http://127.0.0.1:%d", port), browser: &http.Client{Jar: jar}}
 	env := []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}
-	testenv.Run(t, testenv.Command{
+	g.Process = testenv.Run(t, testenv.Command{
 		Name: "gitea", Path: path, Args: []string{"--config", file, "web"}, Dir: dir, Env: env, Unprivileged: true,
 		Ready: func() error {
 			resp, err := g.browser.Get(g.url + "/user/login")
@@ -138,6 +139,14 @@ func (g *gitea) submit(t *testing.T, path string, form url.Values) {
 // create posts JSON to Gitea's API, and returns the ID of the new object.
 func (g *gitea) create(t *testing.T, path, body string) (id int) {
 	t.Helper()
+	var created struct{ ID int }
+	g.post(t, path, body, &created)
+	return created.ID
+}
+
+// post posts JSON to Gitea's API, and decodes the new object into created.
+func (g *gitea) post(t *testing.T, path, body string, created any) {
+	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, g.url+"/api/v1"+path, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
@@ -152,11 +161,9 @@ func (g *gitea) create(t *testing.T, path, body string) (id int) {
 	if resp.StatusCode != http.StatusCreated {
 		t.Fatalf("POST %s: status = %d, want 201", path, resp.StatusCode)
 	}
-	var created struct{ ID int }
-	if err := json.NewDecoder(resp.Body).Decode(&created); err != nil {
+	if err := json.NewDecoder(resp.Body).Decode(created); err != nil {
 		t.Fatal(err)
 	}
-	return created.ID
 }
 
 // A giteaHook is a repository whose webhook leads through oncegate to an app.
