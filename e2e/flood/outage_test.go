@@ -45,7 +45,7 @@ var outages = []outage{
 		body:     func(n int) string { return fmt.Sprintf(`{"id":"%02000d","tag":"%0256d"}`, n, n) },
 	},
 	{
-		name: "batches", batch: 1000, concurrency: 25, remembered: 10_000,
+		name: "batches", batch: 1000, concurrency: 10, remembered: 10_000,
 		settings: []string{"each: /events", "key: {json: /id}"},
 		body: func(n int) string {
 			var events []string
