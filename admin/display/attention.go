@@ -34,7 +34,7 @@ func Stakes(s *admin.Sum) string {
 	}
 	text := "The oldest arrived " + relativeAndUTC(*s.Since) + ". "
 	if s.GivenUp > 0 {
-		text += Count(s.GivenUp, "is", "are") + " probably no longer retried by the sender. "
+		text += Count(s.GivenUp, "is", "are") + " possibly no longer retried by the sender. "
 	}
 	if s.InInbox > 0 {
 		text += Count(s.InInbox, "is", "are") + " stored in the inbox and will not be resent. "
@@ -51,9 +51,9 @@ func Deadline(s *admin.Sum) string {
 	case s.InInbox == s.Count:
 		return "stored in the inbox"
 	case s.NextDeadline == nil:
-		return "sender has probably stopped retrying"
+		return "sender may have stopped retrying"
 	case s.GivenUp > 0:
-		return fmt.Sprintf("%d probably no longer retried, next deadline %s", s.GivenUp, Relative(*s.NextDeadline))
+		return fmt.Sprintf("%d possibly no longer retried, next deadline %s", s.GivenUp, Relative(*s.NextDeadline))
 	}
 	return "sender may stop retrying " + Relative(*s.NextDeadline)
 }
