@@ -81,6 +81,7 @@ routes:
 	defer first.Close()
 	fmt.Printf("%s: %d %s\n", first.Kind, first.Response.Status, first.Response.Body)
 
+	// The app does not respond to a duplicate, so its Result has Stored instead of Response.
 	second := deliver(`{"id": "evt_1"}`)
 	defer second.Close()
 	fmt.Printf("%s: %d %s\n", second.Kind, second.Stored.Status, second.Stored.Body)

@@ -33,7 +33,7 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 	for {
 		claims, d := place.awaitTurn(ctx)
 		if claims == nil {
-			return d // a duplicate found the answer
+			return d // another delivery in the line has shared its decision
 		}
 		if g.shutdown.Err() != nil {
 			// Close has canceled the running attempts, so there is nothing left to wait for.

@@ -69,10 +69,10 @@ func TestTableListsEveryCause(t *testing.T) {
 
 func TestRowWithAWrongNameIsRejected(t *testing.T) {
 	for name, line := range map[string]string{
-		"state": "| `StateFinished` | *done* | `responded` | `Late` |",
-		"word":  "| `StateDone` | *finished* | `responded` | `Late` |",
-		"cause": "| `StateDone` | *done* | `replied` | `Late` |",
-		"flag":  "| `StateDone` | *done* | `responded` | `Early` |",
+		"state": "| `StateFinished` | *done* | Meaning. | `responded` | `Late` |",
+		"word":  "| `StateDone` | *finished* | Meaning. | `responded` | `Late` |",
+		"cause": "| `StateDone` | *done* | Meaning. | `replied` | `Late` |",
+		"flag":  "| `StateDone` | *done* | Meaning. | `responded` | `Early` |",
 	} {
 		if _, err := parseTable(line); err == nil {
 			t.Errorf("got no error for a wrong %s, want one", name)

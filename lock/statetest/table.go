@@ -101,8 +101,8 @@ func parseTable(markdown string) (table, error) {
 
 func parseRow(line string) (state lock.State, allowed row, err error) {
 	cells := strings.Split(strings.Trim(line, "|"), "|")
-	if len(cells) != 4 {
-		return 0, row{}, fmt.Errorf("got %d cells, want 4", len(cells))
+	if len(cells) != 5 {
+		return 0, row{}, fmt.Errorf("got %d cells, want 5", len(cells))
 	}
 	constant := entries(cells[0])[0]
 	state, ok := states[constant]
@@ -112,7 +112,7 @@ func parseRow(line string) (state lock.State, allowed row, err error) {
 	if word := entries(cells[1])[0]; word != state.String() {
 		return 0, row{}, fmt.Errorf("got the word %q, want %q", word, state)
 	}
-	for _, name := range entries(cells[2]) {
+	for _, name := range entries(cells[3]) {
 		cause := lock.Cause(name)
 		if name == noCause {
 			cause = ""
@@ -121,7 +121,7 @@ func parseRow(line string) (state lock.State, allowed row, err error) {
 		}
 		allowed.causes = append(allowed.causes, cause)
 	}
-	for _, name := range entries(cells[3]) {
+	for _, name := range entries(cells[4]) {
 		flag, ok := flags[name]
 		if !ok {
 			return 0, row{}, fmt.Errorf("unknown flag %q", name)
