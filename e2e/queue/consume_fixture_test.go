@@ -27,8 +27,10 @@ type consumeFixture struct {
 	// around, if set, replaces the handler's behaviour. It calls effect if the event should
 	// take effect, and returns the HTTP status code.
 	around func(id string, effect func()) int
-	// maintenance makes the app respond to every request with its own 503.
-	maintenance atomic.Bool
+	// downUntil makes the app respond to every request with its own 503, until the delivery with
+	// this number arrives. A failure would count if the outage ended between that failure and the
+	// consumer's check of the app.
+	downUntil atomic.Int64
 
 	mu       sync.Mutex // guards the fields below
 	ledger   []string
@@ -46,7 +48,10 @@ func newConsumeFixture(t *testing.T) *consumeFixture {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /enrol", f.enrol)
 	f.app = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		if f.maintenance.Load() {
+		if req.URL.Path == "/enrol" {
+			f.downUntil.Add(-1)
+		}
+		if f.downUntil.Load() > 0 {
 			w.Header().Set("Retry-After", "0")
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return

@@ -56,11 +56,10 @@ func testFailureWaitsForVisibilityTimeout(f *consumeFixture, e *elasticMQ) {
 
 func testOutageUsesNoReceive(f *consumeFixture, e *elasticMQ) {
 	q := e.create(f.t, queueName(), 1)
-	f.maintenance.Store(true)
+	f.downUntil.Store(5)
 	q.publish(event("a"))
 	f.add("enrol", q, "tries: 1").consume()
 	testenv.EventuallyWithin(f.t, limit, "several attempts have failed", func() bool { return f.gate.Metric(f.t, "oncegate_deliveries_total", "result=failed") > 3 })
-	f.maintenance.Store(false)
 	f.awaitEmpty(q)
 	f.wantEffects("a")
 	f.wantDeadLetters(q, 0)
