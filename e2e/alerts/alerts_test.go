@@ -162,9 +162,10 @@ func TestRunbook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	toAnchor := strings.NewReplacer(" ", "-", "'", "")
 	sections := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(?m)^##? (.+)$`).FindAllStringSubmatch(string(text), -1) {
-		sections[strings.ReplaceAll(strings.ToLower(m[1]), " ", "-")] = true
+		sections[toAnchor.Replace(strings.ToLower(m[1]))] = true
 	}
 	for _, g := range alertRules(t).Groups {
 		for _, r := range g.Rules {
