@@ -4,8 +4,8 @@ package main
 
 import (
 	"fmt"
-	"log"
 	"net/http"
+	"os"
 	"time"
 )
 
@@ -15,11 +15,12 @@ func main() {
 		Handler:           http.HandlerFunc(handle),
 		ReadHeaderTimeout: time.Minute,
 	}
-	log.Println("listening on", server.Addr)
-	log.Fatal(server.ListenAndServe())
+	fmt.Println("listening on", server.Addr)
+	fmt.Fprintln(os.Stderr, server.ListenAndServe())
+	os.Exit(1)
 }
 
 func handle(w http.ResponseWriter, r *http.Request) {
-	log.Printf("received %s %q", r.Method, r.URL.Path)
+	fmt.Printf("received %s %q\n", r.Method, r.URL.Path)
 	fmt.Fprintln(w, "OK")
 }
