@@ -14,6 +14,7 @@ func TestPlainWriter(t *testing.T) {
 		"text":                          {"evt_1\tdone\nélan ✓ 日本\u00a0x", "evt_1\tdone\nélan ✓ 日本\u00a0x"},
 		"window title sequence":         {"evt\x1b]0;owned\a", `evt\u001b]0;owned\u0007`},
 		"carriage return":               {"held\rdone", `held\u000ddone`},
+		"CRLF":                          {"held\r\r\ndone", "held\\u000d\r\ndone"},
 		"right-to-left override":        {"evt_\u202etxt.exe", `evt_\u202etxt.exe`},
 		"zero-width characters":         {"evt\u200b_1\ufeff", `evt\u200b_1\ufeff`},
 		"8-bit control character":       {"\u009b31m", `\u009b31m`},
@@ -45,12 +46,14 @@ func TestPlainWriter(t *testing.T) {
 // The output must always be printable, and escaping must not change the meaning of JSON.
 func FuzzPlainWriter(f *testing.F) {
 	f.Add("evt\x1b[31m\u202e\U000e0041\xff")
+	f.Add("held\rdone\r")
 	f.Fuzz(func(t *testing.T, s string) {
 		var got bytes.Buffer
 		if _, err := (&plainWriter{w: &got}).Write([]byte(s + "\n")); err != nil {
 			t.Fatal(err)
 		}
-		for _, r := range got.String() {
+		// A carriage return is allowed only as part of a line ending.
+		for _, r := range strings.ReplaceAll(got.String(), "\r\n", "\n") {
 			if r == utf8.RuneError && !strings.ContainsRune(s, utf8.RuneError) || r != '\n' && r != '\t' && !unicode.IsGraphic(r) {
 				t.Fatalf("%q becomes %q", s, got.String())
 			}
