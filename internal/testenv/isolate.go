@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
@@ -36,14 +37,23 @@ const localHosts = "localhost,127.0.0.1,127.0.0.0/8,::1,.example,.invalid,.test"
 // temporary directory with a short path, and none of the variables that configure oncegate.
 //
 // A package needs Main if its code reads the environment, checks file modes or creates Unix
-// sockets. [Set.Run] calls it.
+// sockets. It also needs Main if its parallel tests use httptest.Server and the default HTTP
+// client. [Set.Run] calls it.
 func Main(m *testing.M) int {
 	syscall.Umask(0o022)
+	protectDefaultTransport()
 	if err := errors.Join(resetVariables(), shortenTempDir()); err != nil {
 		fmt.Fprintln(os.Stderr, "testenv:", err)
 		return 1
 	}
 	return m.Run()
+}
+
+// protectDefaultTransport hides the default transport's CloseIdleConnections method, which
+// httptest.Server.Close calls. That call can fail a request in a parallel test: if a response has
+// no body, its connection is idle before the client receives the response.
+func protectDefaultTransport() {
+	http.DefaultTransport = struct{ http.RoundTripper }{http.DefaultTransport}
 }
 
 func resetVariables() (err error) {
