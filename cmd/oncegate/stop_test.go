@@ -128,3 +128,33 @@ func TestShutdownDuringStoreOutage(t *testing.T) {
 		testenv.Eventually(t, "the recovered write to reach the store", func() bool { return f.readClaim(t, "evt_1").State == lock.StateDone })
 	})
 }
+
+// These requests have a lock but no claim, so the Gate waits for them but cannot cancel them.
+func TestDrainDeadlineEndsLockedRequests(t *testing.T) {
+	t.Parallel()
+	for _, run := range []string{"latest", "turns"} {
+		t.Run(run, func(t *testing.T) {
+			t.Parallel()
+			app, f := newSlowApp(t), newFixture(t)
+			route := "  locked: {path: /locked, verify: none, run: " + run + ", app_limit: 1h, lock: {key: {json: /id}}}\n"
+			writeFile(t, f.file, f.configText(app.URL, "drain_timeout: 300ms")+route)
+			request := func() *http.Request {
+				req, _ := http.NewRequest(http.MethodPost, "http://"+f.url+"/locked", strings.NewReader(`{"id":"1"}`))
+				req.Header.Set("Content-Type", "application/json")
+				return req
+			}
+			f.start(t)
+			sendUntilArrived(t, app.arrived, request)
+			f.signal(t, syscall.SIGTERM)
+			f.waitExit(t)
+
+			f.start(t) // PHP may still be running the request, so its lock must remain
+			if response, err := sender.NewClient(2 * time.Second).Do(request()); err == nil {
+				response.Body.Close()
+			}
+			if len(app.arrived) > 0 {
+				t.Error("another request for the object reached the app")
+			}
+		})
+	}
+}

@@ -46,6 +46,7 @@ func (s *service) stop() error {
 	s.stopBackground()
 	ctx, cancel := context.WithTimeout(context.Background(), c.DrainTimeout)
 	defer cancel()
+	context.AfterFunc(ctx, s.handler.Abort) // the Gate also waits for requests that have only a lock
 	shut := make(chan error, 1)
 	go func() { shut <- s.public.Shutdown(ctx) }()
 	pending := errors.Join(s.closeClaims(), s.gate.Close(ctx))
