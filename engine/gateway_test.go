@@ -142,3 +142,20 @@ func TestWaitAfterAQuickGatewayErrorWithTheAgent(t *testing.T) {
 		})
 	}
 }
+
+// Varnish's error page has Retry-After, so it looks like the app's own 503.
+func TestListed503KeepsTheFullWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const route = lockedRoute + "\nunknown_statuses: [5xx]"
+		f := newFixture(t, acmeRoute(route))
+		f.App.Handle(func(w http.ResponseWriter, _ *http.Request) {
+			time.Sleep(15 * time.Second)
+			w.Header().Set("Retry-After", "5")
+			w.WriteHeader(503)
+		})
+		f.expect(event, 503, outcome.Failed)
+		other := newReplica(t, f.Store, acmeRoute(route))
+		other.expect(event, 503, outcome.Settling)
+		other.expect(sibling, 503, outcome.Busy)
+	})
+}
