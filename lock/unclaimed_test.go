@@ -107,6 +107,19 @@ func TestRejectedEventStaysListedWithoutAnEffect(t *testing.T) {
 	})
 }
 
+// An operator's retry takes FlagAgent for an attempt that may have run.
+func TestRejectedEventWasNotSentToTheAgent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		g, faulty := f.cutOff()
+		f.Begin(g, markerRequest(true), lock.Unavailable)
+		f.endOutage(g, faulty)
+		if r := f.WantState("e", lock.StateReleased); r.Flags != 0 {
+			t.Errorf("flags = %b, want none", r.Flags)
+		}
+	})
+}
+
 func TestUnclaimedDeliverySurvivesACrash(t *testing.T) {
 	for name, want := range map[string]lock.State{"after the response": lock.StateDone, "before the response": lock.StateReleased} {
 		runInFakeTime(t, name, func(t *testing.T, f *fixture) {
