@@ -76,6 +76,9 @@ func (p *pendingWrites) storeAliases(ctx context.Context, writes []*pendingWrite
 		other := &unclaimedRun{record: u.record}
 		other.record.Digest = stored.AliasOf
 		other.record.Text = stored.Text
+		if _, err := other.record.Response.Decode(); err != nil {
+			other.record.Response.dropBody() // the journal has encrypted it for the old key
+		}
 		p.add(other.write())
 	}
 	return needed, nil

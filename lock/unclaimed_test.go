@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"oncegate/lock"
+	"oncegate/lock/journal"
+	"oncegate/lock/store/batcher"
+	"oncegate/lock/store/encryption"
 )
 
 var acknowledgement = &lock.Response{Status: 200, Body: []byte("acknowledged")}
@@ -207,6 +210,35 @@ func TestUnclaimedSuccessFollowsAnExistingAlias(t *testing.T) {
 		f.WantState("first", lock.StateDone)
 		f.WantState("resent", lock.StateNone)
 		f.Begin(f.Gate(), resent, lock.Replay)
+	})
+}
+
+// The journal encrypts a response for one key, so it cannot be stored under another.
+func TestEncryptedUnclaimedSuccessFollowsAnAliasAfterACrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, dir := newFixture(t), t.TempDir()
+		f.Run(f.Gate(), aliased("first")).Settle(serverError)
+		ring, err := encryption.NewKeyring([]encryption.Key{{ID: "k"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		j, err := journal.Open(dir, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		faulty := &faultyStore{Store: f.Store.Sibling()}
+		faulty.GoDown()
+		g := lock.NewGate(batcher.New(faulty, 2*time.Second), lock.Options{Journal: j, Seal: ring.SealRecord})
+		f.forward(g, aliased("resent"))(acknowledgement)
+		kill(g, faulty, j)
+
+		g, faulty, j = f.journaled(dir)
+		defer kill(g, faulty, j)
+		f.endOutage(g, faulty)
+		done := f.WantState("first", lock.StateDone)
+		if got, err := done.Response.Decode(); err != nil || got.Status != acknowledgement.Status {
+			t.Errorf("stored response = %v, %v; want one with status %d", got, err, acknowledgement.Status)
+		}
 	})
 }
 
