@@ -255,6 +255,23 @@ func (l *loader) checkCustomKey(field string, r *config.Route) {
 	}
 }
 
+// checkCaller rejects the rules with which different requests of one client could be duplicates, or
+// a client could receive another's response.
+func (l *loader) checkCaller(field string, spec routeSpec, r *config.Route) {
+	if spec.Caller == nil || !r.UsesKeys() {
+		return
+	}
+	optional := func(s keyextract.Selector) bool { return s.Optional }
+	identifies := func(s keyextract.Selector) bool { return !s.Optional && s.Const == "" && s.Path == "" && !s.Method }
+	if key := r.WrittenRules.Key; slices.ContainsFunc(key, optional) && !slices.ContainsFunc(key, identifies) {
+		l.errorf(field+".key", "needs an ID that is not optional, because a client's requests without one would all be duplicates; "+
+			"to let those requests through, set on_missing_key: forward")
+	}
+	if len(spec.SecondaryKey) > 0 && !r.PayloadSigned {
+		l.errorf(field+".secondary_key", "cannot be combined with caller unless the body is signed, because one client could receive another's response")
+	}
+}
+
 // arrayIndex matches an array index in a JSON pointer.
 var arrayIndex = regexp.MustCompile(`/[0-9]+(?:/|$)`)
 

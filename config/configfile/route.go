@@ -117,6 +117,7 @@ func (l *loader) checkRoute(c *config.Config, field string, spec routeSpec, r *c
 
 	l.checkLatest(field, spec, r)
 	l.checkCustomKey(field, r)
+	l.checkCaller(field, spec, r)
 	l.checkOneItem(field, r)
 	l.checkBatch(field, r)
 	l.checkUnverified(field, spec, r)
