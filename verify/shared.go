@@ -32,6 +32,9 @@ func (c *compiler) shared(field string, s *Spec, lenient bool) scheme {
 	if out.location, err = oneLocation(headers, "", s.JSON, s.Form, s.Query); c.check(field, err) && out.location.kind == "" {
 		c.errorf(field, "set header, json, form or query to locate the token")
 	}
+	if len(headers) > 1 || strings.HasSuffix(out.location.arg, "*") {
+		c.errorf(field+".header", "must be one name without *, because a token is read from only one header")
+	}
 	if s.Format != "" && s.Token {
 		var ok bool
 		if out.before, out.after, ok = strings.Cut(s.Format, "{token}"); !ok {

@@ -309,6 +309,8 @@ func TestSpecErrors(t *testing.T) {
 		"hash without secret":                  {Hash: "md5", Header: []string{"H"}, Signed: "{body}"},
 		"open bracket":                         {HMAC: "sha256", Header: []string{"H"}, Signed: "[{body}"},
 		"claims without jwt":                   {HMAC: "sha256", Header: []string{"H"}, Claims: &verify.Claims{Issuer: []string{"x"}}},
+		"token in two headers":                 {Token: true, Header: []string{"A", "B"}},
+		"token in a header with a wildcard":    {Token: true, Header: []string{"A-*"}},
 		"signed with token":                    {Token: true, Header: []string{"H"}, Signed: "{body}"},
 		"fields unused":                        {HMAC: "sha256", Header: []string{"H"}, Fields: &verify.Fields{}},
 		"port without url":                     {HMAC: "sha256", Header: []string{"H"}, Port: "either"},

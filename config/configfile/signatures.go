@@ -40,7 +40,8 @@ type schemeSpec struct {
 	//
 	// Example: http://127.0.0.1:9000/verify
 	HTTP string `yaml:"http"`
-	// The headers that contain the signature or token. A trailing `*` matches any suffix.
+	// The headers that contain the signature. A trailing `*` matches any suffix. For a token, give
+	// one exact name.
 	//
 	// Example: X-Signature
 	Header []string `yaml:"header"`
