@@ -260,3 +260,29 @@ func TestHandshakeMatchesOnlyItsOwnMethods(t *testing.T) {
 	req.URL.RawQuery = "challenge=1"
 	f.expect(req, 200, "fresh")
 }
+
+// PHP gives a handler the body of any request, and many handlers do not check the method.
+func TestUnsignedHandshakeWithASafeMethodHasNoBody(t *testing.T) {
+	t.Parallel()
+	for _, method := range []string{"GET", "HEAD", "OPTIONS"} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			handshake := "handshakes: [{name: check, unsigned: true, methods: " + method + ", when: {method: true, equals: " + method + "}}]"
+			f := newFixture(t, newApp(t), newMem(), acmeRouteFrom(handshake, "methods: [POST, "+method+"]"))
+			req := f.post("/hooks/acme", `{"id":"forged"}`)
+			req.Method = method
+			f.expect(req, 401, "unverified")
+			f.wantHits(0)
+		})
+	}
+}
+
+// Without a php.ini, a cookie replaces the form field of the same name in $_REQUEST.
+func TestUnsignedHandshakeCarriesNoCookies(t *testing.T) {
+	t.Parallel()
+	const handshake = "handshakes: [{name: empty, unsigned: true, when: {form: events, equals: '[]'}}]"
+	f := newFixture(t, newApp(t), newMem(), acmeRouteFrom(handshake, ""))
+	req := f.post("/hooks/acme", "events=[]", "Content-Type", delivery.Form, "Cookie", "events=forged")
+	f.expect(req, 200, "handshake")
+	wantHeader(t, f.app.last(t).header, "Cookie", "")
+}

@@ -31,8 +31,11 @@ func isDelivery(r *config.Route, meta requestMeta) bool {
 // isPageView reports whether a request could be a visit to a page, a health check or a CORS
 // preflight.
 func isPageView(meta requestMeta) bool {
-	safe := meta.method == http.MethodGet || meta.method == http.MethodHead || meta.method == http.MethodOptions
-	return safe && meta.length == 0 && len(methodOverrides(meta)) == 0
+	return isSafeMethod(meta.method) && meta.length == 0 && len(methodOverrides(meta)) == 0
+}
+
+func isSafeMethod(method string) bool {
+	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
 }
 
 // methodOverrides returns the methods that the headers or the query ask the app to use
