@@ -98,7 +98,7 @@ func (p *Pattern) requiredFields() (fields []Condition) {
 // fields. A trailing slash is ignored.
 func (f *URLForm) Accepts(target string, fields []string) bool {
 	raw, query, _ := strings.Cut(target, "?")
-	return !strings.Contains(target, "#") && f.acceptsPath(raw) && f.acceptsQuery(query, fields)
+	return !strings.Contains(target, "#") && f.AcceptsPath(raw) && f.acceptsQuery(query, fields)
 }
 
 var (
@@ -107,7 +107,8 @@ var (
 	disguised = regexp.MustCompile(`(?i)%([01].|2[d-f]|3\d|[46][1-9a-f]|5[\daf]|7[\da])`)
 )
 
-func (f *URLForm) acceptsPath(raw string) bool {
+// AcceptsPath is like Accepts for a raw path, and ignores the query that the form requires.
+func (f *URLForm) AcceptsPath(raw string) bool {
 	if raw == f.folder+f.path {
 		return true
 	}
