@@ -228,7 +228,9 @@ func (f *fetcher) cached(req fetchRequest, refresh bool) (cacheEntry, bool) {
 	case !ok:
 		return got, false
 	case got.worked() && age < freshFor:
-		return got, !refresh || tried < refreshAtLeast
+		// A response that has verified no signature may be an error page with status 200.
+		doubtful := refresh || got.verified.Before(got.at)
+		return got, !doubtful || tried < refreshAtLeast
 	}
 	return got, tried < failedFor
 }

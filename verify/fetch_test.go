@@ -52,6 +52,7 @@ func TestFetcherCache(t *testing.T) {
 			}
 		}
 		get(false, "one", 1)
+		f.markVerified(req)
 		get(true, "one", 1) // at most one refresh per minute
 		time.Sleep(refreshAtLeast)
 		w.Pages[req.url] = "two"

@@ -19,6 +19,7 @@ import (
 	"math/big"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"oncegate/verify"
@@ -188,6 +189,33 @@ func TestCertificate(t *testing.T) {
 	}
 	t.Run("no redirect is followed", func(t *testing.T) { testNoRedirectIsFollowed(t, w, v, body, url) })
 	t.Run("no more than 256 KiB", func(t *testing.T) { testNoMoreThan256KiB(t, w, v, body) })
+}
+
+func TestErrorPageOfAKeyServerIsForgottenSoon(t *testing.T) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum := sha256.Sum256([]byte("Message\nhello\nTopicArn\narn\n"))
+	signature, err := rsa.SignPKCS1v15(rand.Reader, key, crypto.SHA256, sum[:])
+	if err != nil {
+		t.Fatal(err)
+	}
+	const url = "https://sns.eu-west-1.amazonaws.com/cert.pem"
+	d := post(`{"Message":"hello","TopicArn":"arn","SigningCertURL":"` + url + `","Signature":"` + base64.StdEncoding.EncodeToString(signature) + `"}`)
+
+	synctest.Test(t, func(t *testing.T) {
+		w := &verify.FakeWeb{Pages: map[string]string{url: "<h1>We will be back soon</h1>"}}
+		v := mustCompile(t, sns(), verify.Options{Transport: w})
+		if got := outcome(t, v.Verify(t.Context(), d)); got != "unavailable" {
+			t.Fatalf("result with an error page = %s, want unavailable", got)
+		}
+		w.Pages[url] = certificate(t, key)
+		time.Sleep(time.Minute)
+		if err := v.Verify(t.Context(), d); err != nil {
+			t.Errorf("a minute after the key server recovered: got %v, want no error", err)
+		}
+	})
 }
 
 func testChanged(t *testing.T, body func(url string, message string) string, v *verify.Verifier, url string) {
