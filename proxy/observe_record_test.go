@@ -89,6 +89,31 @@ func TestObserveRecordsNothingIfSuccessDependsOnTheBody(t *testing.T) {
 	}
 }
 
+func TestOnlyASignedNotificationPassesTheTrial(t *testing.T) {
+	t.Parallel()
+	f := newPresetFixture(t, newMem(), "woocommerce", "mode: observe")
+	f.expect(f.post("/hook", "webhook_id=7", "Content-Type", "application/x-www-form-urlencoded"), 200, "observed")
+	testenv.Eventually(t, "the ping is reported", func() bool { return f.reports.Load() == 1 })
+	if got := f.passed.Load(); got != 0 {
+		t.Fatalf("after an unsigned ping: %d deliveries passed, want 0", got)
+	}
+	f.expect(f.sample(), 200, "observed")
+	testenv.Eventually(t, "the signed notification has passed", func() bool { return f.passed.Load() == 1 })
+}
+
+// Waiting for the app would let strangers use up the capacity for pages by sending and leaving.
+func TestObserveStopsWaitingWhenItsSenderLeaves(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe"))
+	arrived, _ := f.app.hold(t)
+	ctx, leave := context.WithCancel(t.Context())
+	response := f.sendAsync(f.acme(`{"id":"evt_1"}`).WithContext(ctx))
+	<-arrived
+	leave()
+	<-response
+	testenv.Eventually(t, "the delivery is reported", func() bool { return f.reports.Load() == 1 })
+}
+
 func TestReplicasCountEachOthersDuplicates(t *testing.T) {
 	t.Parallel()
 	routes := acmeRoute(jsonID+"\nmode: observe") + "  open: {path: /open, verify: none, key: {json: /id}, mode: observe}\n"
