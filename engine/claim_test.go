@@ -9,24 +9,24 @@ import (
 	"oncegate/keyextract"
 )
 
-// Each event of a batch stores the whole request, unless the copies would exceed 64 MiB.
+// Each event of a batch stores the whole request, unless the copies would be too large.
 func TestBatchStorageLimit(t *testing.T) {
 	r := &Route{Route: &config.Route{Scope: "r", Policy: config.Policy{Wait: time.Second}}}
 	for name, c := range map[string]struct {
-		events, size int
-		stored       bool
+		events, size        int
+		storeOnce, keepOnce bool
 	}{
-		"single event of any size":    {1, 65 << 20, true},
-		"batch at the limit":          {64, 1 << 20, true},
-		"batch over the limit":        {64, 1<<20 + 1, false},
-		"many events in a large body": {10_000, 1 << 20, false},
-		"many events in a small body": {10_000, 6_000, true},
+		"single event of any size":       {1, 65 << 20, false, false},
+		"batch at the limit when done":   {16, 8 << 10, false, false},
+		"batch over the limit when done": {16, 8<<10 + 1, false, true},
+		"batch at the limit":             {8, 1 << 20, false, true},
+		"batch over the limit":           {8, 1<<20 + 1, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := &delivery.Delivery{Body: make([]byte, c.size), Arrived: time.Now()}
 			ask := r.claimRequest(d, keyextract.Values{Keys: make([]string, c.events)})
-			if stored := !ask.NoStore; stored != c.stored {
-				t.Errorf("stored = %v, want %v", stored, c.stored)
+			if ask.StoreOnce != c.storeOnce || ask.KeepOnce != c.keepOnce {
+				t.Errorf("StoreOnce, KeepOnce = %v, %v, want %v, %v", ask.StoreOnce, ask.KeepOnce, c.storeOnce, c.keepOnce)
 			}
 		})
 	}

@@ -30,16 +30,21 @@ func (e *Engine) Enqueue(ctx context.Context, req *Request) Result {
 	claim := j.prepareClaim()
 	// A batch that is too large for the inbox goes directly to the app. Rejecting it
 	// would not help, because its retries are just as large.
-	oversized := tooLargeToStore(j.Delivery, len(claim.Items))
-	if oversized && e.inbox.Paused(r.Scope) {
-		claim.Follow = true // respond to duplicates, but start no attempt
-		claim.Wait = 0
+	oversized := claim.StoreOnce
+	if oversized { // the sender may not retry, so let an operator do that
+		claim.Policy = new(*claim.Policy)
+		claim.Policy.KeepRequest = true
 	}
 	var decision lock.Decision
 	if oversized || bypass {
 		decision = j.begin(ctx, claim, draining)
 	} else {
 		decision = j.store(ctx, claim, draining)
+	}
+	if oversized && decision.Verdict == lock.Run && e.inbox.Paused(r.Scope) {
+		// Send nothing, but leave the claims, so that the events are reported and can be retried.
+		decision.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnsent})
+		decision = lock.Decision{Verdict: lock.Busy, RetryAfter: retryWhenFull}
 	}
 	return j.complete(j.carryOut(ctx, &decision))
 }

@@ -33,9 +33,13 @@ type Request struct {
 	Tags    []string
 	// Request, if not nil, returns the encoded delivery for storage.
 	Request func() []byte
-	// NoStore prevents the request from being stored, for example because it is too large to
-	// store with every event of a batch.
+	// NoStore prevents the request from being stored.
 	NoStore bool
+	// StoreOnce makes only the last claimed event of a batch store the request. An inbox cannot
+	// accept such a batch, because each of its events needs its own copy.
+	StoreOnce bool
+	// KeepOnce is like StoreOnce, but applies only to events that are done.
+	KeepOnce bool
 	// Wait is how long Begin may wait for other attempts.
 	Wait time.Duration
 	// Follow lets the delivery receive another attempt's response, but never start an
@@ -51,6 +55,11 @@ type Request struct {
 
 // Storable reports whether the request can be stored with its claims.
 func (req *Request) Storable() bool { return req.Request != nil && !req.NoStore }
+
+// storedBy reports whether the event k may store the request, if last is the last claimed event.
+func (req *Request) storedBy(k, last Key) bool {
+	return req.Storable() && (!req.StoreOnce || k == last)
+}
 
 // inOrder returns the items sorted by digest. All processes acquire claims in this order.
 func (req *Request) inOrder() []Item {
