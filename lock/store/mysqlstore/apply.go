@@ -42,7 +42,7 @@ func (s *Store) apply(ctx context.Context, batch []lock.Change) (results []lock.
 	}
 	err = s.write(ctx, "apply", func() error {
 		return retryConflicts(func() error {
-			return s.transact(ctx, func(tx *sql.Tx) (err error) {
+			return s.transact(ctx, func(tx *sql.Conn) (err error) {
 				results, err = s.compareAndSet(ctx, tx, batch)
 				return err
 			})
@@ -79,7 +79,7 @@ func retryConflicts(f func() error) error {
 //
 // Each statement is sent separately, because multi-statement queries are not linearizable on
 // a Galera cluster.
-func (s *Store) compareAndSet(ctx context.Context, tx *sql.Tx, batch []lock.Change) ([]lock.Result, error) {
+func (s *Store) compareAndSet(ctx context.Context, tx *sql.Conn, batch []lock.Change) ([]lock.Result, error) {
 	order := storekit.SortedIndexes(batch)
 	stored, err := readRows(ctx, tx, storekit.KeysAt(batch, order), ` FOR UPDATE`)
 	if err != nil {
@@ -118,7 +118,7 @@ func (s *Store) compareAndSet(ctx context.Context, tx *sql.Tx, batch []lock.Chan
 var overwrite = ` ON DUPLICATE KEY UPDATE ` + sqlstore.EachColumn(`version, `+sqlstore.ContentColumns+`, `+sqlstore.TimeColumns, "%[1]s = VALUES(%[1]s)")
 
 // insert writes rows with one statement, which ends with onDuplicate.
-func (s *Store) insert(ctx context.Context, tx *sql.Tx, rows [][]any, onDuplicate string) error {
+func (s *Store) insert(ctx context.Context, tx *sql.Conn, rows [][]any, onDuplicate string) error {
 	if len(rows) == 0 {
 		return nil
 	}

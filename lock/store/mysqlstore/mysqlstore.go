@@ -33,7 +33,7 @@ package mysqlstore
 import (
 	"context"
 	"database/sql"
-	"errors"
+	"database/sql/driver"
 	"fmt"
 	"time"
 
@@ -147,19 +147,41 @@ func (s *Store) once(f func() error) func() (lost bool, err error) {
 
 func isMissingTable(err error) bool { return errorNumber(err) == noTable }
 
-// transact runs f in a transaction.
-func (s *Store) transact(ctx context.Context, f func(*sql.Tx) error) error {
-	tx, err := s.db.BeginTx(ctx, nil)
+// commitTimeout replaces the context's deadline for a COMMIT. It is usually longer, because a
+// server that waits for its disk or a replica keeps a connection for each COMMIT that is abandoned.
+const commitTimeout = 15 * time.Second
+
+// transact runs f in a transaction. It does not use sql.Tx, because the driver's Commit and
+// Rollback ignore the context, and would wait forever for a server that has gone silent.
+func (s *Store) transact(ctx context.Context, f func(*sql.Conn) error) error {
+	conn, err := s.db.Conn(ctx)
 	if err != nil {
 		return err
 	}
-	if err := f(tx); err != nil {
-		// If the rollback fails, the connection is closed, which also aborts the
-		// transaction.
-		if rollback := tx.Rollback(); !errors.Is(rollback, sql.ErrTxDone) {
-			return errors.Join(err, rollback)
+	defer conn.Close()
+	committed := false
+	defer func() { // also if f panics
+		if !committed {
+			rollBack(ctx, conn)
 		}
+	}()
+	if _, err := conn.ExecContext(ctx, "START TRANSACTION"); err != nil {
 		return err
 	}
-	return tx.Commit()
+	if err := f(conn); err != nil {
+		return err
+	}
+	committing, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout)
+	defer cancel()
+	_, err = conn.ExecContext(committing, "COMMIT")
+	committed = err == nil
+	return err
+}
+
+// rollBack aborts the transaction on conn. If the statement fails, it discards the connection,
+// which also aborts the transaction.
+func rollBack(ctx context.Context, conn *sql.Conn) {
+	if _, err := conn.ExecContext(ctx, "ROLLBACK"); err != nil {
+		_ = conn.Raw(func(any) error { return driver.ErrBadConn })
+	}
 }

@@ -21,7 +21,7 @@ var (
 	unexpired     = `(expires_at IS NULL OR expires_at > ` + now + ` OR NOT ` + sqlstore.KnownFormat + `)`
 )
 
-// A querier is a *sql.DB or a *sql.Tx.
+// A querier is a *sql.DB or a *sql.Conn.
 type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
