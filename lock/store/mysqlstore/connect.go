@@ -58,7 +58,7 @@ func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 	if err != nil {
 		return nil, errURL
 	}
-	return connector{inner, info, int64(config.MaxAllowedPacket)}, nil
+	return connector{inner, info, int64(config.MaxAllowedPacket), config.Timeout}, nil
 }
 
 // ParseURL converts mysql://user:password@host:3306/database to the driver's configuration. Besides
@@ -96,8 +96,9 @@ const maxPacket = 1 << 30
 // A connector sets up each new connection.
 type connector struct {
 	driver.Connector
-	server *serverInfo
-	limit  int64 // the largest packet that the driver sends
+	server  *serverInfo
+	limit   int64         // the largest packet that the driver sends
+	timeout time.Duration // for all of Connect; the driver applies it only to dialing
 }
 
 // A serverInfo contains the server properties that were read on connecting, and settings
@@ -135,6 +136,8 @@ func setIdleTimeout(ctx context.Context, e driver.ExecerContext) {
 
 // Connect implements driver.Connector.
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
 	generation := c.server.generation.Load()
 	opened, err := c.Connector.Connect(ctx)
 	if err != nil {
