@@ -4,6 +4,8 @@ package redisstore_test
 
 import (
 	"errors"
+	"fmt"
+	"runtime"
 	"testing"
 
 	"oncegate/internal/testenv"
@@ -32,4 +34,31 @@ func TestValueTooLarge(t *testing.T) {
 		t.Errorf("unexpected error: %v", err)
 	}
 	storetest.MustApply(t, s, storetest.Settle(c))
+}
+
+// Each health check lists up to 2,000 unfinished events, whose requests may not fit in memory.
+func TestListingDoesNotKeepRequestsInMemory(t *testing.T) {
+	const events, size = 32, 1 << 20
+	s := openWithCleanup(t, redisstore.Options{URL: testenv.Redis(t).URL})
+	for i := range events {
+		c := storetest.Begin(fmt.Sprint(i))
+		c.Next.Request = make([]byte, size)
+		c.Next.Detail.Private = []byte("detail")
+		storetest.MustApply(t, s, c)
+	}
+	liveHeap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	before := liveHeap()
+	listed, err := s.List(t.Context(), lock.Filter{Namespace: "shop", State: lock.StateRunning}, lock.Cursor{}, events)
+	if err != nil || len(listed) != events {
+		t.Fatalf("List = %d records, %v; want %d", len(listed), err, events)
+	}
+	if kept, limit := liveHeap()-before, int64(events*size/4); kept > limit {
+		t.Errorf("the listing keeps %d bytes in memory, want at most %d", kept, limit)
+	}
+	runtime.KeepAlive(listed)
 }

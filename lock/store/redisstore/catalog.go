@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"strconv"
@@ -24,7 +25,8 @@ const (
 
 // List implements lock.Catalog. Filters for running, waiting and inbox events and for
 // expired leases use indexes. Other filters scan every key in the database, so they suit
-// operators' queries but not background loops.
+// operators' queries but not background loops. The records omit Response.Body and the contents
+// of Request.
 func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	var records []lock.Record
 	for f.Newest || len(records) < limit {
@@ -40,7 +42,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 			for i := range found {
 				hasRoom := f.Newest || len(records) < limit
 				if found[i].Exists() && f.Matches(&found[i]) && hasRoom {
-					records = append(records, found[i])
+					records = append(records, withoutBodies(found[i]))
 				}
 			}
 			switch {
@@ -60,6 +62,17 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 		records = storekit.Newest(records, limit)
 	}
 	return records, nil
+}
+
+// withoutBodies returns r as it is listed. It copies the remaining slices, because they share
+// their memory with the bodies.
+func withoutBodies(r lock.Record) lock.Record {
+	r.Request = bytes.Clone(r.Request[:min(len(r.Request), 1)])
+	r.Response.Body = nil
+	r.Response.Header = bytes.Clone(r.Response.Header)
+	r.Detail.Private = bytes.Clone(r.Detail.Private)
+	r.Value = bytes.Clone(r.Value)
+	return r
 }
 
 // keys returns up to maxKeys sorted keys after the cursor that may match f. all reports
