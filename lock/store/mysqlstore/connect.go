@@ -51,7 +51,7 @@ func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 	config.Params["sql_mode"] = "'STRICT_ALL_TABLES'"
 	config.Params["autocommit"] = "1"
 	config.Params["completion_type"] = "'NO_CHAIN'"
-	config.Params["sql_select_limit"] = "18446744073709551615"
+	config.Params["sql_select_limit"] = "9223372036854775807" // Vitess rejects larger values
 	// The driver's escaping of parameters is unsafe in some character sets, such as GBK.
 	config.Params["character_set_client"] = "utf8mb4"
 	inner, err := mysql.NewConnector(config)

@@ -28,10 +28,11 @@ type querier interface {
 
 // readRows returns the rows that exist for keys. The query ends with locking, which may be
 // empty. Without the index hint, the optimizer may choose another index that starts with the
-// namespace.
+// namespace. The comment keeps Vitess from answering with the result of an identical query that
+// began earlier.
 func readRows(ctx context.Context, from querier, keys []lock.Key, locking string) (map[lock.Key]sqlstore.Row, error) {
 	where, args := whereKeys(keys)
-	found, err := from.QueryContext(ctx, `SELECT `+sqlstore.PlainColumns+`, `+sqlstore.MomentColumns+`, `+now+`
+	found, err := from.QueryContext(ctx, `SELECT /*vt+ CONSOLIDATOR=disabled */ `+sqlstore.PlainColumns+`, `+sqlstore.MomentColumns+`, `+now+`
 		FROM oncegate_claims FORCE INDEX (PRIMARY) WHERE `+where+locking, args...)
 	if err != nil {
 		return nil, err
