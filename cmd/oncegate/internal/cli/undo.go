@@ -23,7 +23,8 @@ If the server has several sites, choose one with --site. The others keep working
 
 An edited oncegate.yaml is saved as oncegate.yaml.saved. If you have edited anything
 else that init wrote, undo shows the edit and stops, unless you pass --force.
-All inboxes must be drained first, even with --force.`,
+All inboxes must be drained first. If oncegate is stopped, --force keeps their events
+in the store instead.`,
 		Example: `  oncegate undo`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return p.undo(cmd.Context(), force) },
@@ -33,8 +34,8 @@ All inboxes must be drained first, even with --force.`,
 }
 
 // undo reverts the changes of `oncegate init`. It fails if an inbox is not drained, because
-// the providers will not resend the events in it. If the store cannot be read, undo warns
-// and continues, so that a broken installation can be removed.
+// the providers will not resend the events in it. If the store cannot be read, or oncegate is
+// stopped and force is true, undo warns and continues, so that a broken installation can be removed.
 func (p *program) undo(ctx context.Context, force bool) error {
 	if err := p.requireOneSite(); err != nil {
 		return err
@@ -43,7 +44,7 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		_, err = fmt.Fprintln(p.stdout, "Nothing to undo: this server has no changes from init.")
 		return err
 	}
-	// If the inboxes cannot be checked, we create this marker file. It tells the Debian
+	// If the inboxes cannot be checked or drained, we create this marker file. It tells the Debian
 	// package's purge script to keep the store, which may contain undelivered events. The
 	// script cannot check for itself, because undo removes the configuration.
 	marker, checked := p.systemDir+"/inbox-left", false
@@ -57,7 +58,12 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		}
 		for i := range inboxes {
 			if in := &inboxes[i]; in.Events > 0 || in.Draining == nil {
+				if s := svc.Status(storeCtx); force && s.StoreError == "" && len(s.Up()) == 0 {
+					checked = false
+					return fmt.Errorf("oncegate is stopped, and the inbox of %s is not drained (events: %d)", in.Scope, in.Events)
+				}
 				return fmt.Errorf("the inbox of %s is not drained (events: %d); nothing was changed. First run: oncegate inbox drain %[1]s --reason TEXT\n"+
+					"If oncegate cannot start, add --force. The events then wait in the store until you restore oncegate.\n"+
 					"To discard the events of a removed route or a queue, run: oncegate events discard --scope %[1]s --reason TEXT", in.Scope, in.Events)
 			}
 		}
@@ -73,7 +79,7 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	if checked {
 		return err
 	}
-	fmt.Fprintf(p.stderr, "warning: could not check the store for undelivered events; purging the package keeps the store while %s exists: %v\n", marker, err)
+	fmt.Fprintf(p.stderr, "warning: the store may have undelivered events; purging the package keeps the store while %s exists: %v\n", marker, err)
 	if err := os.WriteFile(marker, nil, 0o600); err != nil {
 		return err
 	}
