@@ -113,6 +113,10 @@ func (p *Plan) planAgent() error {
 		p.AgentUnits = append(p.AgentUnits, a.php.unit)
 	}
 	p.note(doctor.OK, "agent", a.php.unit, "loads the PHP agent for this site; the user "+a.php.user+" owns "+p.host.keyFile(), "")
+	if len(a.dirs) > 1 && sameFile(a.dirs[0], a.dirs[1]) {
+		p.note(doctor.Warning, "agent", a.dirs[0], "the agent is loaded only for "+a.dirs[1]+", so webhooks may fail if a deployment changes the link",
+			"keep the releases in a folder named releases, or run `oncegate init --apply` after each deployment")
+	}
 	p.note(doctor.Skipped, "agent", p.Dir, "init cannot check for calls that the agent does not detect: SOAP, GET requests and some curl calls before a handler's first committed write can repeat",
 		"if such a call must not repeat, set agent: off and on_unknown: hold on its route")
 	return nil
@@ -172,8 +176,27 @@ func scriptDirs(root string) ([]string, error) {
 	if resolved == root {
 		return []string{root}, nil
 	}
-	if parent := filepath.Join(resolved, "../.."); filepath.Base(parent) == "releases" {
-		resolved = parent
+	return []string{root, cmp.Or(releasesFolder(root, resolved), resolved)}, nil
+}
+
+// releasesFolder returns the folder in which a deployment tool keeps the releases that root leads to,
+// or "" if it finds none. resolved is root without its links.
+//
+// Most tools call that folder "releases". It must contain the release directly, because a higher
+// folder may contain other sites. Ploi links shop.example to a folder in shop.example-deploy.
+func releasesFolder(root, resolved string) string {
+	if dir := filepath.Join(resolved, "../.."); filepath.Base(dir) == "releases" {
+		return dir
 	}
-	return []string{root, resolved}, nil
+	link, release := root, resolved
+	for link != "/" && filepath.Base(link) == filepath.Base(release) {
+		link, release = filepath.Dir(link), filepath.Dir(release)
+	}
+	if dir := filepath.Dir(release); filepath.Base(dir) == "releases" {
+		return dir
+	}
+	if dir := link + "-deploy"; strings.HasPrefix(release, dir+"/") {
+		return dir
+	}
+	return ""
 }
