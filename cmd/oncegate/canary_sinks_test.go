@@ -197,9 +197,9 @@ func TestCrashDumpDoesNotLeak(t *testing.T) {
 		}
 	}()
 	<-app.arrived
-	f.signal(t, syscall.SIGQUIT)
+	f.signal(t, syscall.SIGABRT)
 	if f.waitExit(t) == exitOK {
-		t.Error("SIGQUIT did not crash the process")
+		t.Error("SIGABRT did not crash the process")
 	}
 	if !strings.Contains(f.errs.String(), "goroutine ") {
 		t.Fatalf("no dump: %s", f.errs.String())

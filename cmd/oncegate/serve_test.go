@@ -415,6 +415,20 @@ func TestTwoSignalsAtOnce(t *testing.T) {
 	}
 }
 
+// Images with nginx or PHP-FPM stop with SIGQUIT, and dumb-init passes it to every process.
+func TestSIGQUITLetsDeliveriesFinish(t *testing.T) {
+	app := newSlowApp(t)
+	f := serveProcess(t, app.URL, "drain_timeout: 1h")
+	delivery := f.deliverAsync(t, "evt_1")
+	<-app.arrived
+	f.signal(t, syscall.SIGQUIT)
+	f.waitForLog(t, "stopping")
+	close(app.release)
+	if resp := <-delivery; resp.Status != 200 {
+		t.Errorf("the delivery in flight got %+v, want 200", resp)
+	}
+}
+
 // A reload applies completely or not at all.
 func TestReload(t *testing.T) {
 	t.Parallel()

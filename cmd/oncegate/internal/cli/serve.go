@@ -25,7 +25,7 @@ You can use --upstream and --route instead of a configuration file. The secret f
 --route stripe=... then comes from STRIPE_WEBHOOK_SECRET in the environment or in
 ./.env. While oncegate runs, the other commands use the same configuration.
 
-SIGTERM or SIGINT starts a graceful shutdown. oncegate reports that it is not ready,
+SIGTERM, SIGINT or SIGQUIT starts a graceful shutdown. oncegate reports that it is not ready,
 accepts connections for drain_delay, and gives running requests drain_timeout to
 finish. A second signal, more than a second later, stops it immediately.
 

@@ -47,8 +47,8 @@ func (s *service) addresses() Addresses {
 	return Addresses{Public: s.publicAddr(), Health: s.healthAddr(), Admin: s.adminAddr()}
 }
 
-// Run serves until ctx is done or the process receives SIGTERM or SIGINT, and returns
-// after draining. A second signal makes it return [ErrForcedStop] without waiting.
+// Run serves until ctx is done or the process receives SIGTERM, SIGINT or SIGQUIT, and
+// returns after draining. A second signal makes it return [ErrForcedStop] without waiting.
 // SIGHUP reloads the configuration.
 //
 // Run changes process-wide settings: the memory limit, GOMAXPROCS and the Redis logger.
@@ -56,7 +56,8 @@ func Run(ctx context.Context, opts Options) error {
 	// Register for signals first, so that one that arrives during startup does not kill the
 	// process.
 	stop, reload := make(chan os.Signal, 2), make(chan os.Signal, 1)
-	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
+	// Images with nginx or PHP-FPM stop with SIGQUIT, which an init program may pass to every process.
+	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT)
 	defer signal.Stop(stop)
 	signal.Notify(reload, syscall.SIGHUP)
 	defer signal.Stop(reload)
