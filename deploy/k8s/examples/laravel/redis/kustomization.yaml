@@ -4,6 +4,6 @@ kind: Kustomization
 resources:
 - ../before
 
-components: [../../../sidecar, ../../../webhooks/service, ../../../webhooks/ingress, ../../../deadline, ../../../pod-monitor]
+components: [../../../sidecar, ../../../webhooks/service, ../../../webhooks/ingress, ../../../pod-monitor]
 configMapGenerator: [{name: oncegate, files: [oncegate.yaml]}]
 images: [{name: oncegate, newName: registry.example/oncegate, newTag: 0.1.0}]
