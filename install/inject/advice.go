@@ -16,6 +16,9 @@ func (e *editor) advise() {
 		e.adviseOnRollouts(w)
 	}
 	c := e.config
+	for _, warning := range c.Warnings {
+		e.warn("%s", warning)
+	}
 	// c.Notify lacks the channels whose URL is in a file of the pod.
 	var written struct{ Notify any }
 	if err := yaml.Unmarshal([]byte(e.Config), &written); err == nil && written.Notify == nil {

@@ -34,12 +34,18 @@ func TestWarnings(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if want := min(len(c.want), 1); len(report.Warnings) != want {
-				t.Fatalf("warnings = %q, want %d", report.Warnings, want)
+			own := filter(report.Warnings, func(w string) bool { return !strings.HasPrefix(w, o.File+":") })
+			if want := min(len(c.want), 1); len(own) != want {
+				t.Fatalf("warnings = %q, want %d", own, want)
 			}
-			wantTexts(t, strings.Join(report.Warnings, ""), c.want)
+			wantTexts(t, strings.Join(own, ""), c.want)
 		})
 	}
+}
+
+func TestReportsTheConfigurationsWarnings(t *testing.T) {
+	_, report := mustRun(t, helmRelease+ingresses, webhooks("key: [{json: /data/object/id}], path: /stripe/webhook"))
+	wantTexts(t, report, "looks like the ID of an object")
 }
 
 func TestTwoPassesAreRequiredIfRequestsCouldBeLost(t *testing.T) {
