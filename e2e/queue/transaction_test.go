@@ -232,3 +232,21 @@ func TestTransactionJobGivesWayAndRunsLater(t *testing.T) {
 		})
 	}
 }
+
+// Laravel runs the callbacks of defer() unless it sees an exception, and it sees none if a job gives way.
+func TestTransactionJobThatGivesWayRunsItsDeferredWorkOnce(t *testing.T) {
+	needsCurrentLaravel(t)
+	f := servedLaravelFixture(t, "database", transactional)
+	const lock = `DB::table("ledger")->where("line", "row")->lockForUpdate()->first()`
+	f.run(`Ledger::write('row');
+		dispatch(new Runs('a', 'Ledger::write("b"); defer(fn () => Ledger::write("deferred"));` + lock + `'));`)
+	page, err := f.db.Begin()
+	check(t, err)
+	_, err = page.Exec("UPDATE ledger SET line = 'page'")
+	check(t, err)
+	worker := f.worker("--tries=1")
+	awaitOutput(t, worker, "waiting for a lock")
+	check(t, page.Commit())
+	f.wantExit(worker, 0)
+	f.want(ledger, "a b deferred page")
+}

@@ -8,6 +8,7 @@ use Closure;
 use Illuminate\Bus\Dispatcher;
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Support\ServiceProvider;
+use Oncegate\Agent\Run;
 use ReflectionFunction;
 
 /**
@@ -105,16 +106,26 @@ final class Completion
             $handle();
         } catch (\Throwable $e) {
             $this->takeAfterResponseJobs(); // Discard these jobs, because the retry dispatches them again.
+            if (Run::current()?->gaveWay()) {
+                // Laravel does not see that exception, so it would run the callbacks of defer().
+                self::invokeDeferred(fn () => false);
+            }
 
             throw $e;
         }
         do {
-            foreach (array_filter(self::DEFERRED, [app(), 'bound']) as $class) {
-                app($class)->invokeWhen(fn ($callback) => !$job->hasFailed() || $callback->always);
-            }
+            self::invokeDeferred(fn ($callback) => !$job->hasFailed() || $callback->always);
             $jobs = $this->takeAfterResponseJobs();
             array_map('rescue', $jobs);
         } while ($jobs);
+    }
+
+    /** Runs the callbacks of defer() for which $shouldRun returns true, and discards the others. */
+    private static function invokeDeferred(Closure $shouldRun): void
+    {
+        foreach (array_filter(self::DEFERRED, [app(), 'bound']) as $class) {
+            app($class)->invokeWhen($shouldRun);
+        }
     }
 
     /** Removes and returns the terminating callbacks that dispatchAfterResponse() added during this job. */
