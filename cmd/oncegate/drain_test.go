@@ -3,10 +3,13 @@ package main
 import (
 	"io"
 	"net/http"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"oncegate/internal/testenv"
+	"oncegate/lock"
 )
 
 // During shutdown, keep-alive connections must end with a "Connection: close" response.
@@ -50,5 +53,36 @@ func TestShutdownClosesKeepAliveConnections(t *testing.T) {
 			continue
 		}
 		conns[name].WantClosed(t)
+	}
+}
+
+// A slow worker must not cause an outage, because some providers never retry.
+func TestShutdownKeepsServingWhileTheInboxFinishes(t *testing.T) {
+	t.Parallel()
+	app := newSlowApp(t)
+	f := newFixture(t)
+	text := f.configText(app.URL, "drain_timeout: 10m")
+	direct := "  direct: {path: /direct, verify: none, key: {json: /id}}\n"
+	writeFile(t, f.file, strings.Replace(text, "provider: stripe", "provider: stripe, mode: inbox", 1)+direct)
+	f.start(t)
+	<-f.deliverAsync(t, "evt_1")
+	<-app.arrived
+
+	f.signal(t, syscall.SIGTERM)
+	f.waitForLog(t, "stopping")
+	time.Sleep(time.Second) // nothing reports that shutdown has begun to wait for the attempt
+	if resp := <-f.deliverAsync(t, "evt_2"); !resp.OK() {
+		t.Errorf("delivery during shutdown = %+v, want a 2xx", resp)
+	}
+	// A closing Gate would reject this delivery, and a load balancer would not try another replica.
+	sendUntilArrived(t, app.arrived, func() *http.Request {
+		req, _ := http.NewRequest(http.MethodPost, "http://"+f.url+"/direct", strings.NewReader(`{"id":"1"}`))
+		req.Header.Set("Content-Type", "application/json")
+		return req
+	})
+	close(app.release)
+	f.waitExit(t)
+	if r := f.readClaim(t, "evt_2"); r.State != lock.StateAccepted {
+		t.Errorf("the claim is %s, want %s", r.State, lock.StateAccepted)
 	}
 }

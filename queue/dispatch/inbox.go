@@ -138,7 +138,7 @@ func (in *Inbox) Stop() {
 	in.stop()
 }
 
-// Wait waits for all workers to exit. Call it after Stop and lock.Gate.Close.
+// Wait waits for all workers to exit. Call it after Stop. Only lock.Gate.Close aborts their attempts.
 func (in *Inbox) Wait() { in.wg.Wait() }
 
 // Full reports whether a scope's backlog has reached a limit. The result is approximate,

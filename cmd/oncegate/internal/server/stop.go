@@ -27,9 +27,10 @@ func shutdownContext(limit time.Duration) (context.Context, context.CancelFunc) 
 // stop shuts the service down in an order that loses no events:
 //
 //  1. Report not ready, and keep serving for drain_delay with keep-alive disabled.
-//  2. Stop accepting connections, and give running attempts drain_timeout to finish.
-//  3. Mark the remaining attempts as unknown.
-//  4. Close the delivery log, the journal, the store and telemetry.
+//  2. Start drain_timeout. Keep serving while the inbox's workers finish, for up to half of it.
+//  3. Stop accepting connections, and give running attempts the rest of drain_timeout.
+//  4. Mark the remaining attempts as unknown.
+//  5. Close the delivery log, the journal, the store and telemetry.
 func (s *service) stop() error {
 	c := s.current.Load()
 	// Log the results that have not reached the store now, in case we are killed before
@@ -47,6 +48,7 @@ func (s *service) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.DrainTimeout)
 	defer cancel()
 	context.AfterFunc(ctx, s.handler.Abort) // the Gate also waits for requests that have only a lock
+	s.awaitInbox(c.DrainTimeout / 2)
 	shut := make(chan error, 1)
 	go func() { shut <- s.public.Shutdown(ctx) }()
 	pending := errors.Join(s.closeClaims(), s.gate.Close(ctx))
@@ -80,6 +82,18 @@ func (s *service) beginDrain() (drained func()) {
 	s.public.Drain()
 	s.health.Drain()
 	return s.queues.Drain()
+}
+
+// awaitInbox waits until the inbox's workers have finished, or limit has passed. The listener and
+// the Gate stay open meanwhile, because some providers never retry a refused delivery. limit must
+// leave time for the requests that start just before it ends.
+func (s *service) awaitInbox(limit time.Duration) {
+	ctx, cancel := shutdownContext(limit)
+	go func() {
+		s.inbox.Wait()
+		cancel()
+	}()
+	<-ctx.Done()
 }
 
 // maxLoggedWrites limits how many unsaved writes are logged individually.
