@@ -38,8 +38,8 @@ type dispatcher struct {
 	candidates []*lock.Record // due events; the records may be partial, as from lock.Catalog.Due
 	taken      int            // candidates taken since the last poll
 	polled     time.Time
-	last       lock.Key // the last key of the previous full poll
-	behind     bool     // the store has more due events than candidates contains
+	fullPage   [2]lock.Key // the first and last keys of the previous full poll
+	behind     bool        // the store has more due events than candidates contains
 	working    map[lock.Key]bool
 	notBefore  time.Time // earliest start of the next attempt
 	breaker    breaker
@@ -155,11 +155,15 @@ func (d *dispatcher) poll(s *Scope) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	// A full page suggests that more events are due, so allow another poll as soon as these
-	// are taken. The exception is a page that ends with the same key as the previous full
-	// page, which means that we are making no progress.
+	// are taken. The exception is a repeat of the previous full page, which means that we
+	// are making no progress.
 	if len(due) == limit {
-		d.behind = due[limit-1].Key != d.last
-		d.last = due[limit-1].Key
+		page := [2]lock.Key{due[0].Key, due[limit-1].Key}
+		d.behind = page != d.fullPage
+		d.fullPage = page
+	}
+	if d.behind {
+		d.candidates = nil // events that were offered during the poll would overtake older ones
 	}
 	found := make([]*lock.Record, 0, len(due))
 	for i := range due {
