@@ -25,12 +25,17 @@ func (s Site) checkCopy(c *config.Config) *health.Problem {
 		return problem
 	}
 	// Find the site by its include, because its root may have changed.
+	var senders directives
 	for _, http := range conf.Named("http") {
 		p.site.http = http
-		p.site.servers = filter(http.Block.Named("server"), func(d directive) bool { return p.host.includes(d, p.host.snippet()) && d.Block.Named("return") == nil })
+		senders = filter(http.Block.Named("server"), p.host.sendsWebhooks)
 	}
-	if p.site.servers == nil || c.PublicURL == nil || c.Upstream.Address != p.Inner {
+	if senders == nil || c.PublicURL == nil || c.Upstream.Address != p.Inner {
 		return nil // the copy is not in use, and the probes report a bypass
+	}
+	p.site.servers = filter(senders, func(d directive) bool { return d.Block.Named("return") == nil })
+	if p.site.servers == nil {
+		return p.checkClosedSite(senders[0])
 	}
 	host := c.PublicURL.Hostname()
 	p.site.main = slices.MaxFunc(p.site.servers, func(a, b directive) int { return rank(a, host) - rank(b, host) })
@@ -54,6 +59,33 @@ func (s Site) checkCopy(c *config.Config) *health.Problem {
 	}
 	problem.NextStep = "Run `oncegate init " + p.siteFlag() + " --apply`."
 	return problem
+}
+
+// checkClosedSite reports that the return directive of server does not stop its webhooks.
+func (p *Plan) checkClosedSite(server directive) *health.Problem {
+	isClosedCopy := func(d directive) bool { return d.File == p.innerFile() && d.Block.Named("return") != nil }
+	if slices.ContainsFunc(p.site.http.Block.Named("server"), isClosedCopy) {
+		return nil // the directive is in a file that the copy includes too
+	}
+	return &health.Problem{
+		Kind:     health.KindSite,
+		Reason:   "The nginx site " + server.Where() + " is closed with `return`, but webhooks still reach the app through oncegate.",
+		NextStep: "To stop webhooks too, move `return` above the line that includes " + p.host.snippet() + ", and reload nginx.",
+	}
+}
+
+// sendsWebhooks reports whether a server block includes the snippet, and has no return before it.
+func (h Host) sendsWebhooks(server directive) bool {
+	for i := range server.Block {
+		start := directive{Block: server.Block[:i+1]}
+		if h.includes(start, h.snippet()) {
+			return true
+		}
+		if start.Block.Named("return") != nil {
+			return false
+		}
+	}
+	return false
 }
 
 // copies returns the copy of the site that is on disk, and the one that init would write now.

@@ -1,0 +1,50 @@
+package setup
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// edit replaces the first occurrence of a text in one of the fixture's files.
+func (f fixture) edit(t *testing.T, name, from, to string) {
+	t.Helper()
+	file, err := read(f.dir + "/" + name)
+	must(t, err)
+	if !strings.Contains(file.Text, from) {
+		t.Fatalf("%q is missing in %s:\n%s", from, name, file.Text)
+	}
+	f.write(t, name, strings.Replace(file.Text, from, to, 1))
+}
+
+// problems returns the result of Site.Check for the site that p has set up.
+func (f fixture) problems(t *testing.T, p *Plan) string {
+	sites, err := f.Sites()
+	must(t, err)
+	return fmt.Sprint(sites[0].Check(p.Config))
+}
+
+func TestClosedSiteThatStillReceivesWebhooksIsReported(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.edit(t, "nginx.conf", toPHP, toPHP+"return 503;")
+	wantTexts(t, f.problems(t, p), "webhooks still reach the app")
+}
+
+func TestSiteThatIsClosedAboveTheIncludeIsNotReported(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.edit(t, "nginx.conf", "server {", "server { return 503;")
+	if got := f.problems(t, p); got != "[]" {
+		t.Errorf("got %s, want no problem", got)
+	}
+}
+
+func TestSiteThatIsClosedTogetherWithItsCopyIsNotReported(t *testing.T) {
+	f := newFixture(t, mainSite+"include panel/*; "+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.write(t, "panel/closed.conf", "return 503;")
+	if got := f.problems(t, p); got != "[]" {
+		t.Errorf("got %s, want no problem", got)
+	}
+}
