@@ -48,3 +48,20 @@ func TestSiteThatIsClosedTogetherWithItsCopyIsNotReported(t *testing.T) {
 		t.Errorf("got %s, want no problem", got)
 	}
 }
+
+func TestRedirectThatIncludesTheSnippetIsNotReported(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.write(t, "conf.d/www.conf", "server { include DIR/snippets/oncegate.conf; root DIR/acme; location / { return 301 https://shop.example; } }")
+	if got := f.problems(t, p); got != "[]" {
+		t.Errorf("got %s, want no problem", got)
+	}
+}
+
+func TestAnotherAppThatIncludesTheSnippetIsReported(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.write(t, "staging/public/index.php", "")
+	f.write(t, "conf.d/staging.conf", "server { include DIR/snippets/oncegate.conf; server_name staging.example; root DIR/staging/public; "+toPHP+"}")
+	wantTexts(t, f.problems(t, p), "sends its webhooks to shop.example", "staging.conf:1")
+}
