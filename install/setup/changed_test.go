@@ -65,3 +65,8 @@ func TestAnotherAppThatIncludesTheSnippetIsReported(t *testing.T) {
 	f.write(t, "conf.d/staging.conf", "server { include DIR/snippets/oncegate.conf; server_name staging.example; root DIR/staging/public; "+toPHP+"}")
 	wantTexts(t, f.problems(t, p), "sends its webhooks to shop.example", "staging.conf:1")
 }
+
+func TestCopyHidesTheServerNameFromCertbot(t *testing.T) {
+	_, output := newFixture(t, mainSite+toPHP+"}").plan(t, "current", Options{})
+	wantTexts(t, output, `+    "server_name" shop.example;`)
+}
