@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 // edit replaces the first occurrence of a text in one of the fixture's files.
@@ -64,6 +65,30 @@ func TestAnotherAppThatIncludesTheSnippetIsReported(t *testing.T) {
 	f.write(t, "staging/public/index.php", "")
 	f.write(t, "conf.d/staging.conf", "server { include DIR/snippets/oncegate.conf; server_name staging.example; root DIR/staging/public; "+toPHP+"}")
 	wantTexts(t, f.problems(t, p), "sends its webhooks to shop.example", "staging.conf:1")
+}
+
+func TestTimeoutThatTheUserRaisedIsKept(t *testing.T) {
+	f := newAgentFixture(t, toPHP)
+	f.apply(t, "current", Options{AppLimit: time.Minute})
+	f.edit(t, agentPool, "= 60s", "= 600s")
+	_, output := f.plan(t, "current", Options{})
+	wantTexts(t, output, "requests time out after 600s", "+app_limit: 1400s")
+}
+
+func TestTimeoutOfZeroIsReplaced(t *testing.T) {
+	f := newAgentFixture(t, toPHP)
+	f.apply(t, "current", Options{AppLimit: time.Minute})
+	f.edit(t, agentPool, "= 60s", "= 0")
+	_, output := f.plan(t, "current", Options{})
+	wantTexts(t, output, "+request_terminate_timeout = 60s", "app_limit is 400s")
+}
+
+func TestTimeoutThatAPanelRemovedIsRestored(t *testing.T) {
+	f := newAgentFixture(t, toPHP)
+	f.apply(t, "current", Options{AppLimit: time.Minute})
+	f.write(t, agentPool, poolText+"request_terminate_timeout = 7200s\n")
+	_, output := f.plan(t, "current", Options{})
+	wantTexts(t, output, "+request_terminate_timeout = 60s")
 }
 
 func TestRunningPoolIsChosenFromThoseWithTheSiteAddress(t *testing.T) {
