@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"oncegate/internal/nginxconf"
 )
 
 // Undo reverts the applied changes, stops oncegate and returns a diff, which is empty if
@@ -30,6 +32,7 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 			delete(r.Files, shared)
 		}
 	}
+	r.addMovedIncludes(h)
 	undo, edits, err := r.planUndo()
 	if err != nil {
 		return "", err
@@ -75,6 +78,23 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 		return "", err
 	}
 	return diff, os.Remove(h.recordFile())
+}
+
+// addMovedIncludes adds to r.Lines each file that now includes the snippet. A site's file may have
+// been renamed or copied since init changed it. Such a file loses only the exact line that init
+// adds, because any other line with the include may contain more directives.
+func (r record) addMovedIncludes(h Host) {
+	h.Nginx = r.Nginx
+	line := h.includeLine().Text
+	conf, _ := nginxconf.Load(r.Nginx) // Undo's test of the configuration reports the error
+	for _, d := range conf.All() {
+		if d.Name != "include" || d.Arg(0) != h.snippet() {
+			continue
+		}
+		if path, err := filepath.EvalSymlinks(d.File); err == nil && r.Lines[path].Text == "" {
+			r.Lines[path] = addedLine{Text: line, Mark: line}
+		}
+	}
 }
 
 // planUndo returns the file changes that revert what init applied, and the user's manual
