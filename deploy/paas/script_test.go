@@ -1,36 +1,131 @@
-// Package paas_test checks the start script. e2e/containers runs it in real containers.
+//go:build integration
+
+// Package paas_test checks the decisions of the start script, which needs bash. e2e/containers runs
+// it in real containers.
 package paas_test
 
 import (
+	"fmt"
 	"net"
 	"os"
-	"os/exec"
-	"strconv"
+	"path/filepath"
+	"regexp"
 	"strings"
+	"syscall"
 	"testing"
+
+	"oncegate/internal/testenv"
 )
 
-// A platform expands $PORT in the start command before the script runs, so the app takes that port.
-func TestAppOnThePublicPortIsStoppedOnlyIfWebhooksAreEnforced(t *testing.T) {
-	public, err := net.Listen("tcp", "127.0.0.1:0")
+// app is a shell script that never listens, and runs until it receives a signal.
+const app = `trap 'echo app got TERM; exit' TERM
+trap 'echo app got WINCH; exit' WINCH
+echo app started
+while sleep 0.1; do :; done`
+
+func readFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { public.Close() })
-	port := strconv.Itoa(public.Addr().(*net.TCPAddr).Port)
+	return string(text)
+}
 
-	for mode, wantStopped := range map[string]bool{"": true, "enforce": true, "observe": false, "off": false} {
-		t.Run("mode="+mode, func(t *testing.T) {
+// start runs the script and the app, with the given text in oncegate.yaml and only the given
+// variables. It replaces the app's port with a free one, because the host may be using port 9178.
+func start(t *testing.T, config string, env ...string) *testenv.Process {
+	t.Helper()
+	dir := t.TempDir()
+	script := strings.Replace(readFile(t, "behind-oncegate"), "app_port=9178", fmt.Sprint("app_port=", testenv.Port(t)), 1)
+	for name, text := range map[string]string{"behind-oncegate": script, "oncegate.yaml": config} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p := testenv.Run(t, testenv.Command{
+		Name: "behind-oncegate", Path: "bash", Args: []string{"behind-oncegate", "sh", "-c", app},
+		Dir: dir, Env: append(env, "PATH="+os.Getenv("PATH")), DeathSignal: syscall.SIGTERM,
+	})
+	waitForOutput(t, p, "app started")
+	return p
+}
+
+func waitForOutput(t *testing.T, p *testenv.Process, text string) {
+	t.Helper()
+	testenv.Eventually(t, "the output contains "+text, func() bool { return strings.Contains(string(p.Output().Bytes()), text) })
+}
+
+// A setup is the text of oncegate.yaml, and the variables, which are separated by spaces.
+type setup struct{ config, env string }
+
+// startOnThePublicPort starts the script, and then listens on $PORT in place of the app.
+func startOnThePublicPort(t *testing.T, s setup) *testenv.Process {
+	t.Helper()
+	port := testenv.Port(t)
+	script := start(t, s.config, append(strings.Fields(s.env), fmt.Sprint("PORT=", port))...)
+	listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	return script
+}
+
+const bypass = "webhooks bypass oncegate"
+
+func TestAppOnThePublicPortIsStoppedIfARouteIsEnforced(t *testing.T) {
+	for name, s := range map[string]setup{
+		"by default":    {env: "ONCEGATE_ROUTES=stripe=/hook"},
+		"by a variable": {env: "ONCEGATE_ROUTES=stripe=/hook ONCEGATE_MODE=enforce"},
+		"by the file":   {config: "mode: enforce\n"},
+		"by the route":  {config: "routes: {stripe: {mode: enforce}}\n", env: "ONCEGATE_MODE=observe"},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cmd := exec.CommandContext(t.Context(), "./behind-oncegate", "sh", "-c", "sleep 5; echo still running")
-			cmd.Env = append(os.Environ(), "PORT="+port, "ONCEGATE_MODE="+mode)
-			output, _ := cmd.CombinedOutput() // the script fails whenever the app ends
-			if got := strings.Count(string(output), "webhooks would bypass oncegate"); got != 1 {
-				t.Errorf("got %d warnings, want 1:\n%s", got, output)
-			}
-			if stopped := !strings.Contains(string(output), "still running"); stopped != wantStopped {
-				t.Errorf("stopped = %t, want %t:\n%s", stopped, wantStopped, output)
+			script := startOnThePublicPort(t, s)
+			waitForOutput(t, script, bypass)
+			if got := script.Wait(t, testenv.WaitLimit); got != 1 {
+				t.Errorf("exit status = %d, want 1", got)
 			}
 		})
+	}
+}
+
+func TestAppOnThePublicPortKeepsRunningIfNoRouteIsEnforced(t *testing.T) {
+	for name, s := range map[string]setup{
+		"observed by a variable":   {env: "ONCEGATE_ROUTES=stripe=/hook ONCEGATE_MODE=observe"},
+		"observed by the file":     {config: "mode: observe\n"},
+		"turned off by a variable": {config: "mode: enforce\n", env: "ONCEGATE_MODE=off"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			script := startOnThePublicPort(t, s)
+			waitForOutput(t, script, bypass)
+			waitForOutput(t, script, "leaving the app running")
+			script.Signal(t, syscall.SIGTERM)
+			if got := script.Wait(t, testenv.WaitLimit); got != 0 {
+				t.Errorf("exit status after SIGTERM = %d, want 0", got)
+			}
+		})
+	}
+}
+
+// The tests of with-oncegate try more configurations.
+func TestBothStartScriptsFindEnforcedRoutesAlike(t *testing.T) {
+	function := regexp.MustCompile(`(?ms)^enforces\(\) \{$.*?^\}$`)
+	got := function.FindString(readFile(t, "behind-oncegate"))
+	want := function.FindString(readFile(t, "../container/with-oncegate"))
+	if got == "" || got != want {
+		t.Errorf("behind-oncegate has:\n%s\nwant, as in with-oncegate:\n%s", got, want)
+	}
+}
+
+func TestApachesStopSignalReachesTheApp(t *testing.T) {
+	script := start(t, "", fmt.Sprint("PORT=", testenv.Port(t)), "APACHE_CONFDIR=/etc/apache2")
+	script.Signal(t, syscall.SIGWINCH)
+	waitForOutput(t, script, "app got WINCH")
+	if got := script.Wait(t, testenv.WaitLimit); got != 0 {
+		t.Errorf("exit status = %d, want 0", got)
 	}
 }
