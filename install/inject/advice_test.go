@@ -5,6 +5,9 @@ import (
 	"testing"
 )
 
+// isFromTheConfiguration reports whether a warning starts with a place in the configuration file.
+func isFromTheConfiguration(warning string) bool { return strings.HasPrefix(warning, "oncegate.yaml:") }
+
 func TestWarnings(t *testing.T) {
 	healthy := strings.NewReplacer(
 		"spec:\n  selector", "spec:\n  replicas: 2\n  selector",
@@ -34,7 +37,7 @@ func TestWarnings(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			own := filter(report.Warnings, func(w string) bool { return !strings.HasPrefix(w, o.File+":") })
+			own := filter(report.Warnings, func(w string) bool { return !isFromTheConfiguration(w) })
 			if want := min(len(c.want), 1); len(own) != want {
 				t.Fatalf("warnings = %q, want %d", own, want)
 			}
@@ -46,6 +49,19 @@ func TestWarnings(t *testing.T) {
 func TestReportsTheConfigurationsWarnings(t *testing.T) {
 	_, report := mustRun(t, helmRelease+ingresses, webhooks("key: [{json: /data/object/id}], path: /stripe/webhook"))
 	wantTexts(t, report, "looks like the ID of an object")
+}
+
+// inject cannot read the pod's secret files, and must not conclude that the settings are missing.
+func TestSecretsThatOnlyThePodHasCauseNoWarning(t *testing.T) {
+	o := webhooks("mode: inbox, path: /stripe/webhook")
+	o.Config += `encryption_keys: [{id: first, key: "file:/run/secrets/oncegate/key"}]`
+	report, err := Run(strings.NewReader(helmRelease+ingresses), new(strings.Builder), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := filter(report.Warnings, isFromTheConfiguration); len(got) > 0 {
+		t.Errorf("warnings = %q, want none", got)
+	}
 }
 
 func TestTwoPassesAreRequiredIfRequestsCouldBeLost(t *testing.T) {
