@@ -2,7 +2,7 @@ module oncegate
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.26.10
 
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2

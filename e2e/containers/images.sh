@@ -29,7 +29,7 @@ import_base() {
 	DB_DATABASE=$root/app/storage/shop.db php "$root/app/artisan" migrate --force --quiet
 	chown -R 33:33 "$root"/app/{bootstrap/cache,storage}
 	tar -C "$root" -c . | podman import --quiet --change ENV=PATH=/usr/local/go/bin:/usr/local/bin:/bin \
-		--change WORKDIR=/app - localhost/base
+		--change ENV=GOTOOLCHAIN=local --change WORKDIR=/app - localhost/base
 }
 
 # build_oncegate builds the real Dockerfile with this machine's Go and its caches.
