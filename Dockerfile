@@ -3,6 +3,9 @@
 #
 #   docker build --build-arg VERSION=0.1.0 .
 #
+# Docker needs BuildKit for this file. With an older Docker, install docker-buildx and set
+# DOCKER_BUILDKIT=1.
+#
 # For a reproducible build, pin the Go image by digest and fix the file times (buildah's
 # --timestamp, or BuildKit's SOURCE_DATE_EPOCH with rewrite-timestamp). To cross-compile, pass
 # --platform linux/amd64,linux/arm64.
