@@ -140,6 +140,12 @@ func (r *Route) ResendRunsAgain() bool {
 // outcome is unknown.
 func (r *Route) NeverStoresRequests() bool { return r.Public && r.StoreRequests == RecordNone }
 
+// KeepsUnfinishedRequests reports whether an event stores its request until it is done. An inbox
+// route does so even for a delivery that bypasses the inbox, because its sender may not retry.
+func (r *Route) KeepsUnfinishedRequests() bool {
+	return r.StoreRequests == RecordUntilDone || r.StoreRequests == RecordFull || r.Handling == HandleInbox
+}
+
 // KeepsDoneRequests reports whether an event still has its whole request when it is done.
 func (r *Route) KeepsDoneRequests() bool { return r.StoreRequests == RecordFull }
 

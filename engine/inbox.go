@@ -28,25 +28,30 @@ func (e *Engine) Enqueue(ctx context.Context, req *Request) Result {
 		j.Values.Keys = []string{rand.Text()} // a notification is never a duplicate
 	}
 	claim := j.prepareClaim()
-	// A batch that is too large for the inbox goes directly to the app. Rejecting it
-	// would not help, because its retries are just as large.
-	oversized := claim.StoreOnce
-	if oversized { // the sender may not retry, so let an operator do that
-		claim.Policy = new(*claim.Policy)
-		claim.Policy.KeepRequest = true
-	}
 	var decision lock.Decision
-	if oversized || bypass {
+	switch {
+	case claim.TooLargeToCopy():
+		decision = j.beginLargeBatch(ctx, claim, draining)
+	case bypass:
 		decision = j.begin(ctx, claim, draining)
-	} else {
+	default:
 		decision = j.store(ctx, claim, draining)
 	}
-	if oversized && decision.Verdict == lock.Run && e.inbox.Paused(r.Scope) {
-		// Send nothing, but leave the claims, so that the events are reported and can be retried.
-		decision.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnsent})
-		decision = lock.Decision{Verdict: lock.Busy, RetryAfter: retryWhenFull}
-	}
 	return j.complete(j.carryOut(ctx, &decision))
+}
+
+// beginLargeBatch lets a batch that is too large for the inbox go directly to the app. Rejecting
+// it would not help, because its retries are just as large.
+//
+// While the inbox is paused, nothing may reach the app. The batch is then rejected, and its events
+// are recorded as failed, so that an operator can retry them if the sender does not.
+func (j *job) beginLargeBatch(ctx context.Context, req *lock.Request, draining bool) lock.Decision {
+	d := j.begin(ctx, req, draining)
+	if d.Verdict != lock.Run || !j.engine.inbox.Paused(j.Route.Scope) {
+		return d
+	}
+	d.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Cause: lock.CauseUnsent})
+	return lock.Decision{Verdict: lock.Busy, RetryAfter: retryWhenFull}
 }
 
 // outOfOrderHeader tells the app that "order: arrival" was not upheld for this event.

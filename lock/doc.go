@@ -63,6 +63,7 @@
 //
 //	client.go     failed store calls are retried until a timeout
 //	contact.go    a grace period does not run out during a store outage
+//	copies.go     a large batch stores its request only once
 //	line.go       concurrent duplicates share their store calls
 //	cache.go      bursts of duplicates are replayed from memory
 //	marker.go     an attempt runs in a transaction of the app's database

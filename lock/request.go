@@ -35,11 +35,9 @@ type Request struct {
 	Request func() []byte
 	// NoStore prevents the request from being stored.
 	NoStore bool
-	// StoreOnce makes only the last claimed event of a batch store the request. An inbox cannot
-	// accept such a batch, because each of its events needs its own copy.
-	StoreOnce bool
-	// KeepOnce is like StoreOnce, but applies only to events that are done.
-	KeepOnce bool
+	// Size is the size of the delivery's body in bytes. It decides which events of a batch store
+	// the request.
+	Size int
 	// Wait is how long Begin may wait for other attempts.
 	Wait time.Duration
 	// Follow lets the delivery receive another attempt's response, but never start an
@@ -51,14 +49,6 @@ type Request struct {
 	// Begin starts an attempt only if that claim has not changed since. Other events from the
 	// same delivery are sent with it even if they are not due.
 	Due *Record
-}
-
-// Storable reports whether the request can be stored with its claims.
-func (req *Request) Storable() bool { return req.Request != nil && !req.NoStore }
-
-// storedBy reports whether the event k may store the request, if last is the last claimed event.
-func (req *Request) storedBy(k, last Key) bool {
-	return req.Storable() && (!req.StoreOnce || k == last)
 }
 
 // inOrder returns the items sorted by digest. All processes acquire claims in this order.

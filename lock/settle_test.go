@@ -54,8 +54,8 @@ func TestBatchResponse(t *testing.T) {
 		items, whole int
 	}{
 		{"every event stores a small response", "ok", 1000, 1000},
-		{"every event of a small batch stores a large response", large, 64, 64},
-		{"only the first event of a large batch stores a large response", large, 65, 1},
+		{"every event of a small batch stores a large response", large, 32, 32},
+		{"only the first event of a large batch stores a large response", large, 33, 1},
 	} {
 		runInFakeTime(t, c.name, func(t *testing.T, f *fixture) {
 			g, all := f.Gate(), ids(c.items)
