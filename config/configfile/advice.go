@@ -16,6 +16,9 @@ func inboxAdvice(r *config.Route, alternative string) string {
 	if value(r.Preset).NeedsAppResponse {
 		return alternative
 	}
+	if r.Batches {
+		return "use mode: inbox, which large batches bypass, or " + alternative
+	}
 	return "use mode: inbox, or " + alternative
 }
 

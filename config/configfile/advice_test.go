@@ -78,6 +78,13 @@ func TestInboxIsNotRecommendedIfTheProviderNeedsTheAppsResponse(t *testing.T) {
 	}
 }
 
+func TestInboxIsRecommendedWithItsLimitIfTheProviderSendsBatches(t *testing.T) {
+	const want = "use mode: inbox, which large batches bypass"
+	if got := messagesFor(t, "", orderSecret+"provider: okta"); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %q", got, want)
+	}
+}
+
 func TestUntestedSignatureWarning(t *testing.T) {
 	const secret = ", secrets: 5d41402abc4b2a76b9719d911017c592"
 	for route, want := range map[string]bool{

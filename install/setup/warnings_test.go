@@ -24,6 +24,7 @@ func TestConfigurationWarningsAreReportedOnce(t *testing.T) {
 		"only observed":              {"discourse", "", discourse.ModeReason},
 		"early last retry":           {"slack", "", "stops retrying"},
 		"early last retry, edited":   {"slack", "# edited\n", "stops retrying"},
+		"inbox for batches":          {"okta", "", "large batches bypass its inbox"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, mainSite+toPHP+"}")

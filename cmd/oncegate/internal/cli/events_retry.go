@@ -37,8 +37,9 @@ If the route's signing secret has changed since the event arrived, pass --re-sig
 Stored requests are sent one at a time. The command stops after ten failures in a row.
 If you run it again, it starts with the events that it has not tried.
 
-Events from one batch share a request, so retry them together. The app receives the
-whole batch unless the route sets batch: split.` + decideHelp,
+Events from one batch share a request, so retry them together. In a large batch, only
+the last event stores it. The app receives the whole batch unless the route sets
+batch: split.` + decideHelp,
 		Example: `  oncegate events retry evt_1NxV --reason "no charge found"
   oncegate events retry --status dead --may-have-effect no --reason "handler fixed" --yes`,
 		Args: cobra.MaximumNArgs(1),
