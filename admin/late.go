@@ -128,20 +128,20 @@ func (svc *Service) receivedInTime(e *deliverylog.Entry) bool {
 
 // retryCommand returns the shell command that retries e.
 func (svc *Service) retryCommand(e *Event) string {
-	flags := "--scope " + shellWord(e.Scope) + " --reason resend"
+	flags := "--scope " + ShellWord(e.Scope) + " --reason resend"
 	if site := svc.Settings().Site; site != "" {
-		flags += " --site " + shellWord(site)
+		flags += " --site " + ShellWord(site)
 	}
 	if strings.HasPrefix(e.Key, "-") {
-		return "oncegate events retry " + flags + " -- " + shellWord(e.Key)
+		return "oncegate events retry " + flags + " -- " + ShellWord(e.Key)
 	}
-	return "oncegate events retry " + shellWord(e.Key) + " " + flags
+	return "oncegate events retry " + ShellWord(e.Key) + " " + flags
 }
 
 var plainWord = regexp.MustCompile(`^[\w%+,./:@-]+$`)
 
-// shellWord quotes s for a POSIX shell, if necessary.
-func shellWord(s string) string {
+// ShellWord quotes s for a POSIX shell, if necessary.
+func ShellWord(s string) string {
 	if plainWord.MatchString(s) {
 		return s
 	}

@@ -159,7 +159,7 @@ func (l ActionLabel) ForPartial() ActionLabel {
 
 // GroupFlags returns the flags of `oncegate events` that select a group.
 func GroupFlags(g *admin.Group) string {
-	flags := fmt.Sprintf("--scope=%s --status=%s", quoted(g.Scope), g.Status)
+	flags := fmt.Sprintf("--scope=%s --status=%s", admin.ShellWord(g.Scope), g.Status)
 	if g.ID != "" {
 		return flags + " --group=" + g.ID
 	}
