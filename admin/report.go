@@ -39,7 +39,7 @@ type Figures struct {
 	Results     map[string]int64 `json:"results,omitempty"`        // deliveries by result
 	Finished    int64            `json:"finished"`                 // deliveries and inbox attempts that the app handled successfully under a claim
 	Duplicates  int64            `json:"duplicates"`               // deliveries of events that had been seen before
-	Late        int64            `json:"late_duplicates"`          // duplicates that came more than five minutes after the first delivery
+	Late        int64            `json:"late_duplicates"`          // duplicates that came more than five minutes after the first delivery, and that enforce mode stops or postpones
 	Rejected    int64            `json:"rejected"`                 // deliveries that were unverified, unkeyed, malformed, mismatch, unavailable, overload or unread
 	Stored      int64            `json:"stored"`                   // deliveries that added an event to the inbox
 	Attempts    map[string]int64 `json:"inbox_attempts,omitempty"` // the inbox's attempts by result; they do not count as deliveries

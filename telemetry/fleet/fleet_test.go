@@ -81,6 +81,24 @@ func TestCountsAreExact(t *testing.T) {
 	})
 }
 
+func TestNeededRetryIsNoLateDuplicate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, memstore.New(), "pod")
+		retry := outcome.Report{Route: "stripe", Result: outcome.Fresh, Duplicate: true, Age: time.Hour}
+		r.counter.Count(&retry)
+		retry.SecondRun = true
+		r.counter.Count(&retry)
+		r.counter.Count(&replay)
+		hours, err := r.Hours(t.Context(), time.Now(), time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := hours[0].Routes["stripe"].Late; got != 1 {
+			t.Errorf("counted %d late duplicates, want only the replay", got)
+		}
+	})
+}
+
 func TestOwnCountsAreSeenAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := start(t, storetest.NewFlaky(memstore.New(), storetest.Seeded(1, 0.2)), "pod")

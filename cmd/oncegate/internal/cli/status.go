@@ -36,7 +36,10 @@ func (p *program) statusCommand() *cobra.Command {
 		Short: "Show whether each route is protected, and what needs attention",
 		Long: `Show whether each route, queue and job scope is protected, taking turns, observing, off,
 not yet confirmed or failing, with the reason and the next step. Counts of deliveries
-follow. A duplicate is "late" if it arrives more than five minutes after the first.
+follow. DUPLICATES counts the deliveries that oncegate stopped, or that it would have
+stopped if the route were enforced. It omits the retries that a failed event needed.
+A duplicate is "late" if it arrives more than five minutes after the first delivery.
+
 Late duplicates that may come from the provider's Resend button are listed last, with the
 command that runs each event again.
 
@@ -207,7 +210,8 @@ func printDeliveryCounts(w io.Writer, s *statusResult) error {
 	rows := [][]string{{"ROUTE", "DELIVERIES", "FINISHED", "UNFINISHED", "REJECTED", "DUPLICATES", "LATE"}}
 	for _, r := range s.Counts.Routes {
 		row := []string{r.Route}
-		for _, n := range []int64{r.Deliveries, r.Finished, int64(s.UnfinishedOn(r.Route)), r.Rejected, r.Duplicates, r.Late} {
+		duplicates := r.Stopped + r.Avoided + r.WouldStop // without the retries that an event needed
+		for _, n := range []int64{r.Deliveries, r.Finished, int64(s.UnfinishedOn(r.Route)), r.Rejected, duplicates, r.Late} {
 			row = append(row, strconv.FormatInt(n, 10))
 		}
 		rows = append(rows, row)
