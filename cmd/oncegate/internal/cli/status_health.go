@@ -71,7 +71,8 @@ func (p *program) statusRejected(ctx context.Context, flags *statusFlags) error 
 		case flags.asJSON:
 			return printJSON(p, rejected)
 		case len(rejected) == 0:
-			_, err := fmt.Fprintln(p.stdout, "no rejected verified deliveries")
+			_, err := fmt.Fprintln(p.stdout, "no rejected delivery needs to be resent\n"+
+				"In `oncegate status`, REJECTED also counts unverified requests, test events, and deliveries that were accepted later.")
 			return err
 		}
 		table := newProseTable(p.stdout)
