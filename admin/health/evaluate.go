@@ -328,7 +328,7 @@ func (f *Facts) headline(report *Report) string {
 	}
 	var verdicts []string
 	if unreached != nil {
-		verdicts = append(verdicts, "No webhook has arrived at "+display.Shortened(strings.Join(unreached, " or "), 60)+" yet")
+		verdicts = append(verdicts, "No provider has reached "+display.Shortened(strings.Join(unreached, " or "), 60)+" yet")
 	}
 	if n := len(report.AllProblems()); n > 0 {
 		verdicts = append(verdicts, display.Count(n, "warning", "warnings"))
