@@ -46,6 +46,7 @@ lock:
 tags:
   type: {json: /type}
   object: {json: /data/object/id}
+  payment: {json: /data/object/payment_intent}
   customer: {json: /data/object/customer}
   amount_minor: {first: [{json: /data/object/amount}, {json: /data/object/amount_total}, {json: /data/object/total}]}
   currency: {json: /data/object/currency}
