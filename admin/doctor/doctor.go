@@ -75,6 +75,9 @@ type Options struct {
 	Service *admin.Service
 	// FPM, Nginx and Apache are the configuration files to check. FPM lists pool files.
 	FPM, Nginx, Apache []string
+	// DefaultFPM is true if the user did not choose the files in FPM, so that they may have nothing
+	// to do with the app.
+	DefaultFPM bool
 	// Site lists the ways in which the site has changed since init set it up.
 	Site []health.Problem
 	// Public is the origin that senders use, such as https://shop.example. If it is empty,
@@ -127,10 +130,10 @@ func Examine(ctx context.Context, o Options) Report {
 	r.configuration(o.Config)
 	r.files(o)
 	r.store(ctx, o)
-	r.upstreams(ctx, o)
+	mayUseFPM := r.upstreams(ctx, o)
 	r.agents(ctx, o.Config)
 	r.senders(o.Config)
-	r.limits(o)
+	r.limits(o, mayUseFPM)
 	r.nginx(o)
 	r.apache(o.Apache)
 	r.laravel(ctx, o)

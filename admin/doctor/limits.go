@@ -19,10 +19,32 @@ const (
 	maxFiles    = 200
 )
 
-// limits compares app_limit with the timeouts of PHP-FPM.
-func (r *Report) limits(o Options) {
-	var pools []Pool
-	for _, name := range bounded(slices.Sorted(slices.Values(o.FPM))) {
+// limits compares app_limit with the timeouts of PHP-FPM. An app in another language may share the
+// machine with a pool, so the pools apply only if the settings show that the app uses PHP, or if its
+// upstream is in mayUseFPM.
+func (r *Report) limits(o Options, mayUseFPM map[config.Upstream]bool) {
+	var phpApps []app
+	for _, a := range activeApps(o.Config) {
+		usesPHP := a.upstream.Scheme == "fcgi" || a.hasAgent || o.Config.FromInit
+		poolsApply := len(o.FPM) > 0 && (!o.DefaultFPM || mayUseFPM[a.upstream])
+		if usesPHP || poolsApply {
+			phpApps = append(phpApps, a)
+			continue
+		}
+		r.add("app_limit", a.where, Skipped, "app_limit is "+strictyaml.FormatDuration(a.limit)+", but the app's own time limit is not known",
+			"check that no request can run for longer than app_limit, or a retry could overlap it")
+	}
+	if phpApps == nil {
+		return
+	}
+	pools := r.readPools(o.FPM)
+	for _, a := range phpApps {
+		r.poolLimits(a, pools)
+	}
+}
+
+func (r *Report) readPools(files []string) (pools []Pool) {
+	for _, name := range bounded(slices.Sorted(slices.Values(files))) {
 		data, err := readSettings(name)
 		if err != nil {
 			r.add("app_limit", name, Skipped, "cannot be read: "+reason(err), "")
@@ -30,9 +52,7 @@ func (r *Report) limits(o Options) {
 		}
 		pools = AppendPools(pools, name, data)
 	}
-	for _, up := range activeApps(o.Config) {
-		r.poolLimits(up, pools)
-	}
+	return pools
 }
 
 func bounded(names []string) []string { return names[:min(len(names), maxFiles)] }
@@ -42,6 +62,7 @@ type app struct {
 	where    string
 	upstream config.Upstream
 	limit    time.Duration // the shortest app_limit of its routes
+	hasAgent bool          // one of its routes uses the PHP agent
 }
 
 // activeApps returns the upstreams of all routes that are not off.
@@ -54,10 +75,11 @@ next:
 		for i := range apps {
 			if apps[i].upstream == route.Upstream {
 				apps[i].limit = min(apps[i].limit, route.AppLimit)
+				apps[i].hasAgent = apps[i].hasAgent || route.Agent.On()
 				continue next
 			}
 		}
-		apps = append(apps, app{route.Upstream.String(), route.Upstream, route.AppLimit})
+		apps = append(apps, app{route.Upstream.String(), route.Upstream, route.AppLimit, route.Agent.On()})
 	}
 	return apps
 }

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"oncegate/config"
@@ -18,15 +19,18 @@ import (
 	"oncegate/transport/routing"
 )
 
-// upstreams checks that each app is reachable and does not forward back to oncegate.
-func (r *Report) upstreams(ctx context.Context, o Options) {
+// upstreams checks that each app is reachable and does not forward back to oncegate. It returns
+// the set of upstreams that may pass requests to PHP-FPM.
+func (r *Report) upstreams(ctx context.Context, o Options) map[config.Upstream]bool {
+	mayUseFPM := map[config.Upstream]bool{}
 	seen := map[config.Upstream]bool{{}: true} // skip an unset default upstream
 	for _, up := range append([]config.Upstream{o.Config.Upstream}, upstreamsOf(o.Config)...) {
 		if !seen[up] {
 			seen[up] = true
-			r.upstream(ctx, o, up)
+			mayUseFPM[up] = r.upstream(ctx, o, up)
 		}
 	}
+	return mayUseFPM
 }
 
 func upstreamsOf(c *config.Config) (ups []config.Upstream) {
@@ -36,14 +40,14 @@ func upstreamsOf(c *config.Config) (ups []config.Upstream) {
 	return ups
 }
 
-func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) {
+func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) (mayUseFPM bool) {
 	where := up.String()
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	conn, err := Dial(ctx, up)
 	if err != nil {
 		r.add("upstream", where, Error, "cannot be reached: "+dialReason(err), "start the app, or fix the upstream setting")
-		return
+		return false
 	}
 	conn.Close()
 	if up.Scheme == "fcgi" {
@@ -51,17 +55,29 @@ func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) {
 		if _, err := os.Stat(script); err != nil {
 			r.add("upstream", where, Warning, "accepts connections, but "+script+" cannot be accessed: "+reason(err),
 				"check that root is the directory in which PHP-FPM finds index.php")
-			return
+			return true
 		}
 		r.add("upstream", where, OK, "accepts connections, and index.php exists", "")
 		r.scripts(o.Config, up)
-		return
+		return true
 	}
-	if leadsBack(ctx, o, up) {
+	header := ping(ctx, o, up)
+	if probe.IsPong(header) {
 		r.add("upstream", where, Error, "leads back to oncegate, so deliveries would loop", "use an address that reaches the app directly")
-		return
+		return false
 	}
 	r.add("upstream", where, OK, "accepts connections", "")
+	return header == nil || fromWebServer(header)
+}
+
+// webServers are the programs that can pass HTTP requests to PHP-FPM, as the Server header names them.
+var webServers = []string{"apache", "caddy", "lighttpd", "litespeed", "nginx", "openresty"}
+
+// fromWebServer reports whether a response came from a web server or from PHP. If not, the upstream
+// is the app's own server, such as Gunicorn or Node.
+func fromWebServer(h http.Header) bool {
+	product, _, _ := strings.Cut(strings.ToLower(h.Get("Server")), "/")
+	return slices.Contains(webServers, product) || strings.HasPrefix(h.Get("X-Powered-By"), "PHP/")
 }
 
 // scripts warns if a route's path corresponds to a PHP script of its own, such as
@@ -96,23 +112,23 @@ func Dial(ctx context.Context, up config.Upstream) (net.Conn, error) {
 	return (&net.Dialer{}).DialContext(ctx, network, up.Address)
 }
 
-// leadsBack pings the upstream's address and reports whether oncegate answers instead of the
-// app. If the ping's path matches a route, it returns false without sending anything,
+// ping pings the upstream's address, and returns the response's header, or nil if there is no
+// response. If the ping's path matches a route, it returns nil without sending anything,
 // because the ping could trigger the app's webhook handler.
-func leadsBack(ctx context.Context, o Options, up config.Upstream) bool {
+func ping(ctx context.Context, o Options, up config.Upstream) http.Header {
 	var routes routing.Table[bool]
 	for _, route := range o.Config.Routes {
 		routes.Add(route.Pattern, true)
 	}
 	if _, taken := routes.Find(routing.Request{Method: http.MethodOptions, Target: probe.PingPath}); taken {
-		return false
+		return nil
 	}
 	client := probe.NewClient(o.Timeout)
 	client.Transport = &http.Transport{
 		DisableKeepAlives: true,
 		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return Dial(ctx, up) },
 	}
-	return probe.Ping(ctx, client, "http://"+cmp.Or(publicHost(o), up.Host, "localhost"))
+	return probe.PingHeader(ctx, client, "http://"+cmp.Or(publicHost(o), up.Host, "localhost"))
 }
 
 // publicHost returns the host that senders use, or "".

@@ -24,16 +24,24 @@ func Pong(w http.ResponseWriter) {
 
 // Ping reports whether any oncegate responds at an origin (scheme and host).
 func Ping(ctx context.Context, client *http.Client, origin string) bool {
+	return IsPong(PingHeader(ctx, client, origin))
+}
+
+// IsPong reports whether the header of a ping's response came from oncegate.
+func IsPong(h http.Header) bool { return h.Get(resultHeader) == result }
+
+// PingHeader sends the request of [Ping], and returns the response's header, or nil if there is no response.
+func PingHeader(ctx context.Context, client *http.Client, origin string) http.Header {
 	req, err := http.NewRequestWithContext(ctx, http.MethodOptions, origin+PingPath, nil)
 	if err != nil {
-		return false
+		return nil
 	}
 	req.Header.Set(header, "ping")
 	req.Header.Set("User-Agent", userAgent)
 	resp, err := client.Do(req)
 	if err != nil {
-		return false
+		return nil
 	}
 	resp.Body.Close()
-	return resp.Header.Get(resultHeader) == result
+	return resp.Header
 }

@@ -26,6 +26,7 @@ import (
 type doctorFlags struct {
 	configFlags
 	fpm, nginx []string
+	defaultFPM bool // --php-fpm was not given
 	apache     []string
 	public     string
 	laravel    string
@@ -42,8 +43,11 @@ func (p *program) doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Check the configuration and dependencies, and suggest fixes",
-		Long: `Check the configuration, the store, the clocks, the app, PHP-FPM's time limits and
-the permissions of secret files, and suggest a fix for each problem.
+		Long: `Check the configuration, the store, the clocks, the app and the permissions of secret
+files, and suggest a fix for each problem.
+
+If the upstream is PHP-FPM or a web server such as nginx, also check PHP-FPM's pools.
+To check them for any other upstream, pass --php-fpm.
 
 The report also includes the problems that "oncegate status" finds.
 
@@ -62,6 +66,7 @@ Run it as root or as the user that runs oncegate.`,
   oncegate doctor --config oncegate.yaml --only-public`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			flags.defaultFPM = !cmd.Flags().Changed("php-fpm")
 			return p.doctor(cmd.Context(), &flags)
 		},
 	}
@@ -117,6 +122,7 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 	if flags.onlyPublic {
 		return p.printReport(doctor.ExaminePublic(ctx, o), flags.asJSON)
 	}
+	o.DefaultFPM = flags.defaultFPM
 	o.SkipPublic = flags.skipPublic
 	o.Site = p.checkSite(&flags.configFlags)
 	o.Laravel = flags.laravel
