@@ -33,7 +33,7 @@ FROM scratch
 ARG VERSION
 ARG REVISION
 LABEL org.opencontainers.image.title="oncegate" \
-	org.opencontainers.image.description="Makes webhooks take effect once, in front of an app that you don't change" \
+	org.opencontainers.image.description="Stops duplicate webhooks, without changing your code" \
 	org.opencontainers.image.licenses="Apache-2.0" \
 	org.opencontainers.image.version="$VERSION" \
 	org.opencontainers.image.revision="$REVISION"

@@ -1,4 +1,4 @@
-// Command oncegate is a sidecar reverse proxy that makes each webhook take effect once.
+// Command oncegate is a reverse proxy that stops duplicate webhooks.
 // Run `oncegate help` for a list of commands, or see docs/reference/cli.md.
 //
 // The commands are in internal/cli, and the server that they start is in internal/server.

@@ -65,8 +65,8 @@ func (p *program) root() *cobra.Command {
 	var site string
 	root := &cobra.Command{
 		Use:           "oncegate",
-		Short:         "Make each webhook take effect once",
-		Long:          "oncegate is a reverse proxy that makes each webhook take effect once.",
+		Short:         "Stop duplicate webhooks, without changing your code",
+		Long:          "oncegate is a reverse proxy that stops duplicate webhooks, without changing your code.",
 		Example:       "  oncegate demo\n  oncegate serve --upstream http://127.0.0.1:8000 --route stripe=/stripe/webhook",
 		Version:       thisBuild().String(),
 		Args:          cobra.NoArgs,
