@@ -14,4 +14,5 @@
 //   - the size of the delivery log stays bounded.
 //
 // Another test fills the journal during a store outage, and restarts oncegate under the same limit.
+// A third sends large batches under that limit, and measures what each store keeps.
 package flood

@@ -88,7 +88,10 @@ func TestFullJournalFitsInMemory(t *testing.T) {
 	}
 }
 
-func (o *outage) test(t *testing.T) {
+// limitMemory returns the command prefix that runs a program under the sidecar's memory limit. The
+// test fails if the program exceeds it.
+func limitMemory(t *testing.T) (wrapper []string) {
+	t.Helper()
 	cgroup := newCgroup(t)
 	if cgroup.dir == "" {
 		t.Fatal("cannot limit memory without a control group; run the test as root")
@@ -99,13 +102,17 @@ func (o *outage) test(t *testing.T) {
 			t.Errorf("the kernel killed %d processes for exceeding the memory limit", n)
 		}
 	})
+	wrapper, _ = cgroup.command(t, testenv.Dir(t))
+	return wrapper
+}
+
+func (o *outage) test(t *testing.T) {
 	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 	}))
 	t.Cleanup(app.Close)
 	postgres := testenv.Postgres(t)
 	storeURL := postgres.URL("postgres")
-	wrapper, _ := cgroup.command(t, testenv.Dir(t))
 	gate := binary.Serve(t, harness.Config{
 		Upstream: app.URL,
 		Routes:   harness.StripeRouteWith(o.settings...),
@@ -113,7 +120,7 @@ func (o *outage) test(t *testing.T) {
 		Top:       fmt.Sprintf("namespace: shop\nstore: {url: %q}\non_store_outage: forward\nstore_timeout: 1s\n", storeURL),
 		StateDir:  testenv.Dir(t), // on disk, because files in memory count toward the limit
 		StoreDown: true,           // for the restart
-		Wrapper:   wrapper,
+		Wrapper:   limitMemory(t),
 	})
 	testenv.Eventually(t, "the replica is ready", func() bool {
 		status, _ := harness.HealthStatus(gate, "/readyz")
