@@ -1,12 +1,12 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
@@ -44,9 +44,7 @@ func TestShutdownClosesKeepAliveConnections(t *testing.T) {
 		}
 	}
 	f.signal(t, syscall.SIGTERM)
-	for status := 0; status != http.StatusServiceUnavailable; {
-		status, _ = f.probe(t, "/readyz")
-	}
+	f.waitUnready(t)
 	for name := range requests {
 		if !closesAfterResponse(name) {
 			t.Errorf("%s: no Connection: close during shutdown", name)
@@ -69,10 +67,11 @@ func TestShutdownKeepsServingWhileTheInboxFinishes(t *testing.T) {
 	<-app.arrived
 
 	f.signal(t, syscall.SIGTERM)
-	f.waitForLog(t, "stopping")
-	time.Sleep(time.Second) // nothing reports that shutdown has begun to wait for the attempt
-	if resp := <-f.deliverAsync(t, "evt_2"); !resp.OK() {
-		t.Errorf("delivery during shutdown = %+v, want a 2xx", resp)
+	f.waitUnready(t)
+	for i := range 50 { // the first few could arrive before shutdown has begun to wait
+		if resp := <-f.deliverAsync(t, fmt.Sprint("late_", i)); !resp.OK() {
+			t.Fatalf("delivery %d during shutdown = %+v, want a 2xx", i, resp)
+		}
 	}
 	// A closing Gate would reject this delivery, and a load balancer would not try another replica.
 	sendUntilArrived(t, app.arrived, func() *http.Request {
@@ -82,7 +81,34 @@ func TestShutdownKeepsServingWhileTheInboxFinishes(t *testing.T) {
 	})
 	close(app.release)
 	f.waitExit(t)
-	if r := f.readClaim(t, "evt_2"); r.State != lock.StateAccepted {
-		t.Errorf("the claim is %s, want %s", r.State, lock.StateAccepted)
+	for event, want := range map[string]lock.State{"evt_1": lock.StateDone, "late_49": lock.StateAccepted} {
+		if got := f.readClaim(t, event).State; got != want {
+			t.Errorf("%s is %s, want %s", event, got, want)
+		}
 	}
+}
+
+func TestDrainDeadlineEndsAnInboxAttempt(t *testing.T) {
+	t.Parallel()
+	app, f := newSlowApp(t), newFixture(t)
+	text := f.configText(app.URL, "drain_timeout: 300ms")
+	writeFile(t, f.file, strings.Replace(text, "provider: stripe", "provider: stripe, mode: inbox", 1))
+	f.start(t)
+	<-f.deliverAsync(t, "evt_1")
+	<-app.arrived
+
+	f.signal(t, syscall.SIGTERM)
+	f.waitExit(t)
+	if got := f.readClaim(t, "evt_1").State; got != lock.StateUnknown {
+		t.Errorf("evt_1 is %s, want %s", got, lock.StateUnknown)
+	}
+}
+
+// waitUnready waits until shutdown has begun.
+func (f *fixture) waitUnready(t *testing.T) {
+	t.Helper()
+	testenv.Eventually(t, "/readyz to fail", func() bool {
+		status, _ := f.probe(t, "/readyz")
+		return status == http.StatusServiceUnavailable
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 )
 
@@ -41,6 +42,7 @@ func TestConsume(t *testing.T) {
 			case rabbitMQ:
 				t.Run("reject", func(t *testing.T) { testReject(t, b) })
 				t.Run("login", func(t *testing.T) { testRabbitMQLogin(t, b) })
+				t.Run("webhooks during shutdown", func(t *testing.T) { testWebhooksDuringDrain(newConsumeFixture(t), b.newQueue(t, 1)) })
 				t.Run("compressed", func(t *testing.T) { testCompressedMessage(t, b) })
 			}
 		})
@@ -125,6 +127,31 @@ func testDrain(f *consumeFixture, q brokerQueue) {
 	resume()
 	f.wantExit(g.Process, 0)
 	testenv.EventuallyWithin(f.t, limit, "the message is acknowledged", func() bool { return q.unfinished() == 0 })
+	f.wantEffects("slow")
+}
+
+// testWebhooksDuringDrain checks that a slow message does not make a stopping process refuse
+// webhooks, because some providers never retry.
+func testWebhooksDuringDrain(f *consumeFixture, q brokerQueue) {
+	awaitPause, resume := f.pauseAt("slow")
+	q.publish(event("slow"))
+	f.add("enrol", q, byID, "app_limit: 2m")
+	g := binary.Serve(f.t, harness.Config{
+		Upstream: f.app.URL, Top: f.store + "\ndrain_timeout: 10m\nqueues:" + f.queues, Env: f.env,
+		Routes: "  hook: {path: /hook, verify: none, key: {json: /id}, mode: inbox, app_checks_time: false}",
+	})
+	awaitPause()
+	g.Signal(f.t, syscall.SIGTERM)
+	awaitOutput(f.t, g.Process, "stopping")
+	sender := harness.NewSender()
+	defer sender.Close()
+	for i := range 50 { // the first few could arrive before shutdown has begun to wait
+		if resp := sender.Send(f.t.Context(), g.URL+"/hook", harness.NewEvent(i).Delivery()); !resp.OK() {
+			f.t.Fatalf("delivery %d during shutdown got %v, want a 2xx", i, resp)
+		}
+	}
+	resume()
+	f.wantExit(g.Process, 0)
 	f.wantEffects("slow")
 }
 

@@ -27,7 +27,7 @@ func shutdownContext(limit time.Duration) (context.Context, context.CancelFunc) 
 // stop shuts the service down in an order that loses no events:
 //
 //  1. Report not ready, and keep serving for drain_delay with keep-alive disabled.
-//  2. Start drain_timeout. Keep serving while the inbox's workers finish, for up to half of it.
+//  2. Start drain_timeout. Keep serving while the inbox and the queues finish, for up to half of it.
 //  3. Stop accepting connections, and give running attempts the rest of drain_timeout.
 //  4. Mark the remaining attempts as unknown.
 //  5. Close the delivery log, the journal, the store and telemetry.
@@ -47,8 +47,9 @@ func (s *service) stop() error {
 	s.stopBackground()
 	ctx, cancel := context.WithTimeout(context.Background(), c.DrainTimeout)
 	defer cancel()
-	context.AfterFunc(ctx, s.handler.Abort) // the Gate also waits for requests that have only a lock
-	s.awaitInbox(c.DrainTimeout / 2)
+	// The Gate also waits for requests that have only a lock, but cannot cancel them.
+	defer context.AfterFunc(ctx, s.handler.Abort)()
+	s.awaitWorkers(drained, c.DrainTimeout/2)
 	shut := make(chan error, 1)
 	go func() { shut <- s.public.Shutdown(ctx) }()
 	pending := errors.Join(s.closeClaims(), s.gate.Close(ctx))
@@ -84,16 +85,20 @@ func (s *service) beginDrain() (drained func()) {
 	return s.queues.Drain()
 }
 
-// awaitInbox waits until the inbox's workers have finished, or limit has passed. The listener and
-// the Gate stay open meanwhile, because some providers never retry a refused delivery. limit must
-// leave time for the requests that start just before it ends.
-func (s *service) awaitInbox(limit time.Duration) {
-	ctx, cancel := shutdownContext(limit)
-	go func() {
+// awaitWorkers waits until the inbox's workers have exited and drained has returned, or until
+// limit has passed. The listener and the Gate stay open meanwhile, because some providers never
+// retry a refused delivery. limit must leave time for the requests that start just before it ends.
+func (s *service) awaitWorkers(drained func(), limit time.Duration) {
+	finished := make(chan struct{})
+	s.serving.Go(func() {
+		defer close(finished)
 		s.inbox.Wait()
-		cancel()
-	}()
-	<-ctx.Done()
+		drained()
+	})
+	select {
+	case <-finished:
+	case <-time.After(limit):
+	}
 }
 
 // maxLoggedWrites limits how many unsaved writes are logged individually.
