@@ -136,8 +136,8 @@ func TestDrainDeadlineEndsLockedRequests(t *testing.T) {
 		t.Run(run, func(t *testing.T) {
 			t.Parallel()
 			app, f := newSlowApp(t), newFixture(t)
-			route := "  locked: {path: /locked, verify: none, run: " + run + ", app_limit: 1h, lock: {key: {json: /id}}}\n"
-			writeFile(t, f.file, f.configText(app.URL, "drain_timeout: 300ms")+route)
+			route := "  locked: {path: /locked, verify: none, run: " + run + ", app_limit: 1h, lock: {object: order, key: {json: /id}}}\n"
+			writeFile(t, f.file, f.configText(app.URL, "drain_timeout: 300ms\nobjects: {order: {wait: 1m}}")+route)
 			request := func() *http.Request {
 				req, _ := http.NewRequest(http.MethodPost, "http://"+f.url+"/locked", strings.NewReader(`{"id":"1"}`))
 				req.Header.Set("Content-Type", "application/json")
