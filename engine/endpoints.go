@@ -2,7 +2,9 @@ package engine
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"oncegate/config"
 	"oncegate/delivery"
@@ -49,6 +51,44 @@ func (t *Table) StoredRoute(scope string, d *delivery.Delivery, target string) *
 		}
 	}
 	return routes[0]
+}
+
+// ReaddressIfUnexpected calls [Route.Readdress] if the route would reject a new delivery to a stored
+// request's path. After a change of path, the route may still match the old one as a variant.
+func (r *Route) ReaddressIfUnexpected(d *delivery.Delivery) error {
+	if r.expectsPath(d.RawPath()) {
+		return nil
+	}
+	return r.Readdress(d)
+}
+
+// Readdress changes a stored request's path to the route's own. If that cannot make the request fit
+// the route, it returns [storedrequest.ErrUnsendable], because a 200 from another page would mark
+// the event done.
+func (r *Route) Readdress(d *delivery.Delivery) error {
+	req := routing.Request{Method: d.Method, Host: d.Host, Target: d.Target, Header: d.Header}
+	if path, _, _ := strings.Cut(d.Target, "?"); !r.Pattern.Prefix {
+		req.Target = cmp.Or(r.Pattern.Entry, r.Pattern.Path) + d.Target[len(path):]
+	}
+	// Match this route alone, because another scope's route may now cover some of its paths.
+	var own routing.Table[*Route]
+	own.Add(r.Pattern, r)
+	_, matches := own.Find(req)
+	otherPrefix := r.Pattern.Prefix && !r.expectsPath(d.RawPath())
+	if !matches || otherPrefix {
+		return fmt.Errorf("%w: it no longer matches the path_prefix or match of route %s; keep a route with the "+
+			"old settings and the same scope until the stored events are done", storedrequest.ErrUnsendable, r.Name)
+	}
+	storedrequest.Edit(r.Verifier, d, func() { d.Target = req.Target })
+	return nil
+}
+
+// expectsPath reports whether the route would accept a new delivery to a raw path that it matches.
+func (r *Route) expectsPath(path string) bool {
+	if r.Verifier == nil || r.Expected.URLSigned {
+		return true
+	}
+	return slices.ContainsFunc(r.Expected.URLs, func(form routing.URLForm) bool { return form.AcceptsPath(path) })
 }
 
 // secretRemoved reports whether none of its route's secrets verifies a stored request any more.
