@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // A Match is a compiled Condition. It is immutable and safe for concurrent use.
@@ -134,4 +135,28 @@ func (m *Match) ReadsJSON() bool {
 		return true
 	}
 	return slices.ContainsFunc(m.all, (*Match).ReadsJSON)
+}
+
+// MissesOtherCase reports whether the JSON body has a top-level member whose name differs only in
+// case from one that the condition reads. Go and ASP.NET accept such a name, but the condition
+// does not see it.
+func (m *Match) MissesOtherCase(doc *Document) bool {
+	if m.selector == nil {
+		return slices.ContainsFunc(m.all, func(each *Match) bool { return each.MissesOtherCase(doc) })
+	}
+	if m.selector.in != inJSON || len(m.selector.path) == 0 {
+		return false
+	}
+	body, err := doc.jsonBody()
+	if err != nil || body.Kind() != '{' {
+		return false
+	}
+	wanted := m.selector.path[0]
+	for member := range body.Members() {
+		name, _ := member.Text() // Matches rejects an invalid name
+		if name != wanted && strings.EqualFold(name, wanted) {
+			return true
+		}
+	}
+	return false
 }

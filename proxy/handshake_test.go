@@ -286,3 +286,42 @@ func TestUnsignedHandshakeCarriesNoCookies(t *testing.T) {
 	f.expect(req, 200, "handshake")
 	wantHeader(t, f.app.last(t).header, "Cookie", "")
 }
+
+func TestUnsignedHandshakeHidesNoEventFromOtherParsers(t *testing.T) {
+	t.Parallel()
+	const plain = `{"verification_token":"t"}`
+	for name, c := range map[string]struct {
+		contentType, connection, body string
+		forwarded                     bool
+	}{
+		"JSON":                        {"application/json", "", plain, true},
+		"UTF-8":                       {"application/json; charset=UTF-8", "", plain, true},
+		"quoted UTF-8":                {`application/json;charset="utf-8"; v=1`, "", plain, true},
+		"no Content-Type":             {"", "", plain, true},
+		"another member in capitals":  {"application/json", "", `{"verification_token":"t","ID":1}`, true},
+		"UTF-7":                       {"application/json; charset=utf-7", "", `{"verification_token":"t+ACIALAAi-type+ACIAOgAi-page.deleted"}`, false},
+		"UTF-7 after UTF-8":           {"application/json; charset=utf-8; charset=utf-7", "", plain, false},
+		"a form without a type":       {"", "", `{"verification_token":"&type=page.deleted&"}`, false},
+		"a form that loses its type":  {"application/json", "Content-Type", `{"verification_token":"&type=page.deleted&"}`, false},
+		"an event's name in capitals": {"application/json", "", `{"verification_token":"t","\u0054ype":"page.deleted"}`, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newPresetFixture(t, newMem(), "notion", "wait: 1s")
+			req := f.post("/hook", c.body)
+			req.Header = http.Header{}
+			if c.contentType != "" {
+				req.Header.Set("Content-Type", c.contentType)
+			}
+			if c.connection != "" {
+				req.Header.Set("Connection", c.connection)
+			}
+			if c.forwarded {
+				f.expect(req, 200, "handshake")
+				return
+			}
+			f.expect(req, 401, "unverified")
+			f.wantHits(0)
+		})
+	}
+}
