@@ -76,7 +76,7 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 	p.Reason = counted(max(1, p.Count), retries.Incomplete, "event is", "events are") + " waiting for a retry" + inParentheses(causes) + "."
 	if hasProvider && nobodyRetries(r) {
 		p.Reason = counted(max(1, p.Count), retries.Incomplete, "event has", "events have") + " failed, and the provider does not retry" + inParentheses(causes) + "."
-		p.NextStep += " Then run each event with `oncegate events retry KEY`, or resend it from the provider."
+		p.NextStep += " Then run each event with `oncegate events retry KEY --status failed,unknown`, or resend it from the provider."
 	}
 	if oldest, ok := retries.Oldest[fleet.AllTypes]; ok {
 		p.Since = &oldest
