@@ -134,6 +134,9 @@ type topLevel struct {
 	// How long running requests may take to finish during shutdown, after `drain_delay`.
 	// Attempts that are still running then are aborted and marked unknown.
 	//
+	// While an inbox or a queue finishes its attempts, oncegate keeps serving new requests for up
+	// to half of this time. Set it to at least twice the time of your slowest such handler.
+	//
 	// Example: 2m
 	DrainTimeout *time.Duration `yaml:"drain_timeout" default:"25s" range:"0s 1h"`
 	// How long after SIGTERM the process is killed. Copy it from
@@ -334,14 +337,15 @@ type routeSpec struct {
 	// A second key for the same event. A delivery is a duplicate if either key is already
 	// known. Use it if the event ID is not signed, so that an attacker cannot resend a
 	// signed body with a new ID. If two different events have the same secondary key, the
-	// second is lost.
+	// second is lost. A route with a `caller` can have a secondary key only if the body is signed.
 	//
 	// Default: from the preset
 	// Example: {digest: body}
 	SecondaryKey []keyextract.Selector `yaml:"secondary_key"`
 	// The value that identifies the client, on routes where clients choose their own keys.
 	// Its hash is added to the event key, so that one client never receives another's
-	// response. The `idempotency-key` preset requires it.
+	// response. The `idempotency-key` preset requires it. The route's `key` must then contain an
+	// ID that is not `optional`.
 	//
 	// On a route that verifies no signature and is not an inbox, anyone can create claims.
 	// If the app responds with 302, 303, 401 or 403 and the outcome was never unknown, a

@@ -35,7 +35,8 @@ type policySpec struct {
 	// The response statuses after which the outcome is unknown. List statuses or classes,
 	// and use a minus sign to exclude one. The only 2xx status allowed is 202, for providers
 	// that treat it as partial success. A list that starts with an exclusion modifies the
-	// inherited list instead of replacing it. A 503 from a gateway is treated like a 502.
+	// inherited list instead of replacing it. A 503 from a gateway is treated like a 502. If the
+	// list contains 503, so is every 503 that does not arrive over FastCGI.
 	//
 	// With `on_unknown: hold`, 3xx and 4xx statuses are also unknown unless you
 	// exclude them, except for 401, 403, 405, 413, 419, 429 and 431. This does not apply to
