@@ -66,7 +66,11 @@ func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) (m
 		r.add("upstream", where, Error, "leads back to oncegate, so deliveries would loop", "use an address that reaches the app directly")
 		return false
 	}
-	r.add("upstream", where, OK, "accepts connections", "")
+	found := "accepts connections"
+	if filepath.IsAbs(up.Address) {
+		found += " from this command; oncegate's user also needs permission to write to the socket"
+	}
+	r.add("upstream", where, OK, found, "")
 	return header == nil || fromWebServer(header)
 }
 

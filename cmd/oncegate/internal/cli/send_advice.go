@@ -49,10 +49,15 @@ func (a sendAdviser) advice(g responseGroup) string {
 // has status 502 and a failed agent has 503, unless the provider's preset sets one status for both.
 func (a sendAdviser) unreached(status int) string {
 	_, oneStatus := a.route.Statuses[string(outcome.Unreached)]
-	if status == http.StatusBadGateway || oneStatus && !a.route.Agent.On() {
-		return "oncegate could not connect to the app, so start the app or correct the upstream setting"
+	mayBeAgent := status != http.StatusBadGateway && (!oneStatus || a.route.Agent.On())
+	if mayBeAgent {
+		return "the app's PHP agent is not working, or the app is down; run `oncegate doctor` to find the cause"
 	}
-	return "the app's PHP agent is not working, or the app is down; run `oncegate doctor` to find the cause"
+	advice := "oncegate could not connect to the app, so start the app or correct the upstream setting"
+	if filepath.IsAbs(a.route.Upstream.Address) {
+		advice += ", and check that oncegate's user may write to the socket"
+	}
+	return advice
 }
 
 // appFailed returns the next step for an error that the app returned.
