@@ -54,3 +54,28 @@ func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
 		})
 	}
 }
+
+func TestClosedSiteThatStillReceivesWebhooksIsReported(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.edit(t, "nginx.conf", toPHP, toPHP+"return 503;")
+	wantTexts(t, f.problems(t, p), "webhooks still reach the app")
+}
+
+func TestSiteThatIsClosedAboveTheIncludeIsNotReported(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.edit(t, "nginx.conf", "server {", "server { return 503;")
+	if got := f.problems(t, p); got != "[]" {
+		t.Errorf("got %s, want no problem", got)
+	}
+}
+
+func TestSiteThatIsClosedTogetherWithItsCopyIsNotReported(t *testing.T) {
+	f := newFixture(t, mainSite+"include panel/*; "+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.write(t, "panel/closed.conf", "return 503;")
+	if got := f.problems(t, p); got != "[]" {
+		t.Errorf("got %s, want no problem", got)
+	}
+}

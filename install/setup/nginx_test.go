@@ -1,0 +1,19 @@
+package setup
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestCopyHidesTheServerNameFromCertbot(t *testing.T) {
+	_, output := newFixture(t, mainSite+toPHP+"}").plan(t, "current", Options{})
+	wantTexts(t, output, `+    "server_name" shop.example;`)
+}
+
+// nginx reports the second of two equal directives.
+func TestCopyHasItsOwnSettingsAfterTheSiteIncludes(t *testing.T) {
+	f := newFixture(t, mainSite+"include panel/*; "+toPHP+"}")
+	_, output := f.plan(t, "current", Options{})
+	_, afterInclude, _ := strings.Cut(output, "+    include panel/*;")
+	wantTexts(t, afterInclude, "+    real_ip_header ", "+    fastcgi_read_timeout ")
+}
