@@ -106,11 +106,7 @@ func (p *Plan) checkPHPSettings(php phpServer) (prepend phpSetting, err error) {
 	case prepend.value != "" && !plainPath.MatchString(prepend.value):
 		return prepend, fmt.Errorf("%s sets auto_prepend_file to a path with variables or special characters; use a plain path there", prepend.file)
 	}
-	others, err := p.otherPHPSettings(php, main)
-	if err != nil {
-		return prepend, err
-	}
-	for _, s := range append(others, main) {
+	for _, s := range append(p.otherPHPSettings(php, main), main) {
 		if other := s.get("auto_prepend_file"); other.value != prepend.value {
 			return prepend, fmt.Errorf("%s sets an auto_prepend_file that applies to only part of the site; "+manualAgentSetup, cmp.Or(other.file, prepend.file))
 		}
@@ -124,7 +120,7 @@ func (p *Plan) checkPHPSettings(php phpServer) (prepend phpSetting, err error) {
 // otherPHPSettings returns the PHP settings of the other places where the agent would be loaded:
 // folders up to two levels below the document root, and each nginx server block that runs the app
 // on the same PHP service. main contains the settings of the site's main server block.
-func (p *Plan) otherPHPSettings(php phpServer, main *phpSettings) ([]*phpSettings, error) {
+func (p *Plan) otherPHPSettings(php phpServer, main *phpSettings) []*phpSettings {
 	subfolders := &phpSettings{root: main.root, all: slices.Clone(main.all)}
 	subfolders.addAppFiles("*", php.isModPHP())
 	subfolders.addAppFiles("*/*", php.isModPHP())
@@ -133,15 +129,12 @@ func (p *Plan) otherPHPSettings(php phpServer, main *phpSettings) ([]*phpSetting
 		if isInnerServer(server) || rootIn(server, p.Dir) == "" {
 			continue
 		}
-		pool, err := p.host.poolAt(site{http: p.site.http, main: server}.fastCGI())
-		if err != nil {
-			return nil, err
-		}
+		pool := p.poolAt(site{http: p.site.http, main: server}.fastCGI())
 		if pool.unit() == php.unit {
 			all = append(all, p.readPHPSettings(php, pool, server))
 		}
 	}
-	return all, nil
+	return all
 }
 
 // checkBasedir returns an error if an open_basedir setting would stop PHP from opening any of

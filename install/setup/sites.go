@@ -129,6 +129,9 @@ func leftByAnotherSite(configDir, name, dir string) bool {
 // namespace, a file name and a systemd unit's name.
 func (h Host) siteName(ctx context.Context, o Options) (name string, err error) {
 	p := &Plan{host: h, record: record{Options: o}}
+	if err := p.readPools(ctx); err != nil {
+		return "", err
+	}
 	if err := p.readAppEnv(ctx); err != nil {
 		return "", err
 	}
