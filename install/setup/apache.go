@@ -15,6 +15,7 @@ type apacheSite struct {
 	file, root string
 	names      []string
 	hosts      []apacheHost
+	others     []otherHost
 	fastCGI    string   // PHP-FPM's address, or "" with mod_php
 	ports      []string // the ports of the site's virtual hosts
 	listens    []string // Apache's Listen addresses, even if it does not seem to serve the app
@@ -28,6 +29,12 @@ type apacheHost struct {
 	file, root string
 	fastCGI    string // PHP-FPM's address, or "" with mod_php
 	ownUser    bool   // a directive overrides the user in Apache's envvars file
+}
+
+// An otherHost is a virtual host whose DocumentRoot does not belong to the app.
+type otherHost struct {
+	root  string
+	names []string
 }
 
 var (
@@ -44,14 +51,19 @@ func (h Host) findApacheSite(dir string) apacheSite {
 	s := apacheSite{texts: map[string]string{}}
 	serves := func(file, text string) bool {
 		roots := apacheArguments(text, "DocumentRoot")
-		if roots == nil || !isRootOf(dir, roots[0]) {
+		if roots == nil {
+			return false
+		}
+		names := apacheArguments(text, "ServerName|ServerAlias")
+		if !isRootOf(dir, roots[0]) {
+			s.others = append(s.others, otherHost{roots[0], names})
 			return false
 		}
 		s.file = file
 		s.root = filepath.Clean(roots[0])
 		s.fastCGI = cmp.Or(s.fastCGI, apacheHandler(text))
 		s.hosts = append(s.hosts, apacheHost{file, s.root, apacheHandler(text), apacheUser.MatchString(text)})
-		s.names = append(s.names, apacheArguments(text, "ServerName|ServerAlias")...)
+		s.names = append(s.names, names...)
 		return true
 	}
 	var global strings.Builder

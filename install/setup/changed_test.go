@@ -29,3 +29,28 @@ func TestAnotherAppThatIncludesTheSnippetIsReported(t *testing.T) {
 	f.write(t, "conf.d/staging.conf", "server { include DIR/snippets/oncegate.conf; server_name staging.example; root DIR/staging/public; "+toPHP+"}")
 	wantTexts(t, f.problems(t, p), "sends its webhooks to shop.example", "staging.conf:1")
 }
+
+// newApacheFixture returns a host on which Apache serves the app under two names, and a staging app.
+func newApacheFixture(t *testing.T) fixture {
+	f := newAgentFixture(t, "")
+	f.write(t, "nginx.conf", "http { include conf.d/*.conf; server { server_name shop.example; "+toApache+"} server { server_name shop.test; "+toApache+"} }")
+	f.write(t, vhostFile, vhostText+"ServerAlias shop.test\n</VirtualHost>")
+	f.write(t, "apache2/sites-enabled/staging.conf", "<VirtualHost *:8080>\nServerName staging.example\nDocumentRoot DIR/staging\n</VirtualHost>")
+	f.write(t, "staging/index.php", "")
+	return f
+}
+
+func TestAnotherAppBehindApacheThatIncludesTheSnippetIsReported(t *testing.T) {
+	f := newApacheFixture(t)
+	p := f.apply(t, "current", Options{})
+	f.write(t, "conf.d/staging.conf", "server { include DIR/snippets/oncegate.conf; server_name staging.example; "+toApache+"}")
+	wantTexts(t, f.problems(t, p), "sends its webhooks to shop.example", "staging.conf:1")
+}
+
+func TestSecondNameOfAnAppBehindApacheIsNotReported(t *testing.T) {
+	f := newApacheFixture(t)
+	p := f.apply(t, "current", Options{})
+	if got := f.problems(t, p); got != "[]" {
+		t.Errorf("got %s, want no problem", got)
+	}
+}

@@ -23,6 +23,7 @@ type Site struct {
 	ConfigDir string // the folder that contains the site's oncegate.yaml
 
 	record record
+	apache string // see [Host]
 }
 
 // Sites returns the sites that init has set up on this server.
@@ -38,7 +39,7 @@ func (h Host) Sites() (sites []Site, err error) {
 			return nil, err
 		}
 		if saved.exists() {
-			sites = append(sites, Site{r.Name, dir, r})
+			sites = append(sites, Site{r.Name, dir, r, h.Apache})
 		}
 	}
 	return sites, nil

@@ -17,6 +17,9 @@ import (
 	"oncegate/transport/agentproto"
 )
 
+// apacheDir is the folder of Apache's configuration on Debian.
+const apacheDir = "/etc/apache2"
+
 type initFlags struct {
 	setup.Options
 	laravel, wordpress, php string
@@ -159,7 +162,7 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	}
 	host := setup.Host{
 		ConfigDir: p.systemDir, UnitDir: SystemRoot + setup.SystemUnitDir, PHPDir: SystemRoot + setup.PHPDir,
-		Nginx: f.nginx, Apache: SystemRoot + "/etc/apache2", Pools: pools, Environ: p.env,
+		Nginx: f.nginx, Apache: SystemRoot + apacheDir, Pools: pools, Environ: p.env,
 	}
 	plan, err := host.Plan(ctx, f.Options)
 	if errors.Is(err, setup.ErrNoApp) {

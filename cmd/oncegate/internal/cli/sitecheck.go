@@ -12,7 +12,7 @@ import (
 // checkSite returns the ways in which the selected site or container has changed since init set
 // it up.
 func (p *program) checkSite(flags *configFlags) []health.Problem {
-	sites, _ := setup.Host{ConfigDir: p.systemDir}.Sites() // only root can read the sites
+	sites, _ := setup.Host{ConfigDir: p.systemDir, Apache: SystemRoot + apacheDir}.Sites() // only root can read the sites
 	for _, site := range sites {
 		o := p.find(flags.options(p.env))
 		file, _ := filepath.Abs(cmp.Or(o.Path, configfile.DefaultPath))
