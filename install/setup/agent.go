@@ -10,7 +10,6 @@ import (
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
-	"oncegate/internal/untrusted"
 	"oncegate/transport/agentproto"
 )
 
@@ -81,7 +80,7 @@ func (p *Plan) inspectPHP(a *agentPlan) (err error) {
 	if a.prepend, err = p.checkPHPSettings(a.php); err != nil {
 		return err
 	}
-	if a.dirs, err = scriptDirs(p.phpRoot()); err != nil {
+	if a.dirs, err = p.scriptDirs(); err != nil {
 		return err
 	}
 	for _, dir := range a.dirs {
@@ -113,10 +112,7 @@ func (p *Plan) planAgent() error {
 		p.AgentUnits = append(p.AgentUnits, a.php.unit)
 	}
 	p.note(doctor.OK, "agent", a.php.unit, "loads the PHP agent for this site; the user "+a.php.user+" owns "+p.host.keyFile(), "")
-	if len(a.dirs) > 1 && sameFile(a.dirs[0], a.dirs[1]) {
-		p.note(doctor.Warning, "agent", a.dirs[0], "the agent is loaded only for "+a.dirs[1]+", so webhooks may fail if a deployment changes the link",
-			"keep the releases in a folder named releases, or run `oncegate init --apply` after each deployment")
-	}
+	p.noteSingleRelease(a.dirs)
 	p.note(doctor.Skipped, "agent", p.Dir, "init cannot check for calls that the agent does not detect: SOAP, GET requests and some curl calls before a handler's first committed write can repeat",
 		"if such a call must not repeat, set agent: off and on_unknown: hold on its route")
 	return nil
@@ -160,43 +156,4 @@ func (p *Plan) planAgentSettings(php phpServer) error {
 		text += fmt.Sprintf(section, dir, p.host.loaderFile())
 	}
 	return p.write(file, text, 0o644)
-}
-
-// scriptDirs returns the folders under which PHP may see the scripts of a document root. These
-// are root itself and, if root contains symbolic links, the resolved path. A resolved path such
-// as shop/releases/42/public is shortened to shop/releases, to cover future deployments.
-//
-// The loader runs the site's own auto_prepend_file in these folders, as whichever user serves them,
-// so a link must not lead to another site.
-func scriptDirs(root string) ([]string, error) {
-	resolved, err := untrusted.Resolve(root)
-	if err != nil {
-		return nil, fmt.Errorf("%w; "+manualAgentSetup, err)
-	}
-	if resolved == root {
-		return []string{root}, nil
-	}
-	return []string{root, cmp.Or(releasesFolder(root, resolved), resolved)}, nil
-}
-
-// releasesFolder returns the folder in which a deployment tool keeps the releases that root leads to,
-// or "" if it finds none. resolved is root without its links.
-//
-// Most tools call that folder "releases". It must contain the release directly, because a higher
-// folder may contain other sites. Ploi links shop.example to a folder in shop.example-deploy.
-func releasesFolder(root, resolved string) string {
-	if dir := filepath.Join(resolved, "../.."); filepath.Base(dir) == "releases" {
-		return dir
-	}
-	link, release := root, resolved
-	for link != "/" && filepath.Base(link) == filepath.Base(release) {
-		link, release = filepath.Dir(link), filepath.Dir(release)
-	}
-	if dir := filepath.Dir(release); filepath.Base(dir) == "releases" {
-		return dir
-	}
-	if dir := link + "-deploy"; strings.HasPrefix(release, dir+"/") {
-		return dir
-	}
-	return ""
 }

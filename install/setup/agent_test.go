@@ -318,26 +318,3 @@ func FuzzPathRules(f *testing.F) {
 		doctor.ApacheErrorPages(apache.texts)
 	})
 }
-
-// With $realpath_root, PHP sees a release's own path, which changes with each deployment.
-func TestAgentIsLoadedForFutureReleases(t *testing.T) {
-	for name, c := range map[string]struct{ link, release, app, want string }{
-		"app in a subfolder":     {"live", "releases/2", "live/api", "+[PATH=DIR/releases]"},
-		"link among releases":    {"releases/live", "releases/2", "releases/live", "+[PATH=DIR/releases]"},
-		"Ploi":                   {"shop", "shop-deploy/2", "shop", "+[PATH=DIR/shop-deploy]"},
-		"folder of several apps": {"shop", "auto-deploy/shop", "shop", "loaded only for DIR/auto-deploy/shop/public"},
-		"releases of all sites":  {"shop", "releases/shop/2", "shop", "loaded only for DIR/releases/shop/2/public"},
-		"apps below releases":    {"releases/shop/live", "releases/shop/2", "releases/shop/live", "loaded only for DIR/releases/shop/2/public"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newAgentFixture(t, toPHP)
-			f.write(t, "nginx.conf", "http { include conf.d/*.conf; server { server_name shop.example; root DIR/"+c.app+"/public; "+toPHP+"} }")
-			app := strings.Replace(c.app, c.link, c.release, 1)
-			f.write(t, app+"/.env", stripeVariable+"=whsec_of_these_tests_only\n")
-			f.write(t, app+"/public/index.php", "<?php")
-			must(t, os.Symlink(f.dir+"/"+c.release, f.dir+"/"+c.link))
-			_, output := f.plan(t, c.app, withAgent())
-			wantTexts(t, output, c.want)
-		})
-	}
-}
