@@ -3,10 +3,13 @@ package setup
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"oncegate/admin/doctor"
+	"oncegate/admin/health"
+	"oncegate/config"
 	"oncegate/internal/untrusted"
 )
 
@@ -88,4 +91,38 @@ func (p *Plan) noteSingleRelease(dirs []string) {
 		p.note(doctor.Warning, "agent", dirs[0], "the agent is loaded only for "+dirs[1]+", so webhooks fail if a deployment changes the link",
 			"run `oncegate init --apply` after each deployment, or see \"Deployments\" in docs/reference/init.md")
 	}
+}
+
+// checkRelease reports that a deployment has moved the site out of the folders for which init has
+// loaded the agent.
+func (p *Plan) checkRelease(found site) []health.Problem {
+	needsAgent := slices.ContainsFunc(p.Config.RoutesAndQueues(), func(r *config.Route) bool { return r.Enforced() && r.Agent.On() })
+	if !needsAgent || !found.resolvesLinks() {
+		return nil
+	}
+	dirs := p.agentDirs()
+	resolved, err := filepath.EvalSymlinks(found.root)
+	covers := func(dir string) bool { return strings.HasPrefix(resolved+"/", dir+"/") }
+	if err != nil || dirs == nil || slices.ContainsFunc(dirs, covers) {
+		return nil
+	}
+	return []health.Problem{{
+		Kind:     health.KindSite,
+		Subject:  "release",
+		Reason:   "The PHP agent is not loaded for the current release (" + resolved + "), so events cannot run.",
+		NextStep: "Run `oncegate init --site " + p.Name + " --apply`.",
+	}}
+}
+
+// pathSection matches a section of the ini file that planAgentSettings writes.
+var pathSection = regexp.MustCompile(`(?m)^\[PATH=(.+)\]$`)
+
+// agentDirs returns the folders for which init has loaded the agent into PHP-FPM.
+func (r record) agentDirs() (dirs []string) {
+	for _, file := range r.Files {
+		for _, section := range pathSection.FindAllStringSubmatch(file.Written.Text, -1) {
+			dirs = append(dirs, section[1])
+		}
+	}
+	return dirs
 }

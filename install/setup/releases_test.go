@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"oncegate/config"
 )
 
 // With toRelease, PHP sees a release's own path, which changes with each deployment.
@@ -98,5 +100,51 @@ func TestAgentIsNotLoadedForAnotherAppOfAMonorepo(t *testing.T) {
 		f.write(t, "conf.d/admin.conf", "server { server_name admin.example; root DIR/live/apps/admin/public; "+toRelease+"}")
 		_, output := f.plan(t, monorepo.app(), withAgent())
 		wantTexts(t, output, want)
+	}
+}
+
+func TestReleaseWithoutTheAgentIsReportedUntilInitRuns(t *testing.T) {
+	f := newDeployedFixture(t, dated, toRelease)
+	p := f.apply(t, dated.app(), enforcing("stripe=/hook"))
+	f.deploy(t, dated, "3")
+	wantTexts(t, f.problems(t, p), "not loaded for the current release ("+f.dir+"/shop-2027-01-03/public)", "oncegate init --site shop.example --apply")
+
+	p = f.apply(t, dated.app(), enforcing("stripe=/hook"))
+	if got := f.problems(t, p); got != "[]" {
+		t.Errorf("after init, got %s, want no problem", got)
+	}
+}
+
+// Ploi replaces the site's folder with a link when the owner turns on zero-downtime deployments.
+func TestFolderThatBecomesALinkIsReported(t *testing.T) {
+	f := newDeployedFixture(t, ploi, toRelease)
+	must(t, os.Remove(f.dir+"/shop"))
+	must(t, os.Rename(f.dir+"/"+ploi.releases+"2", f.dir+"/shop"))
+	p := f.apply(t, ploi.app(), enforcing("stripe=/hook"))
+	f.deploy(t, ploi, "3")
+	wantTexts(t, f.problems(t, p), "not loaded for the current release")
+}
+
+func TestHarmlessDeploymentIsNotReported(t *testing.T) {
+	observed := withAgent()
+	observed.Mode = config.ModeObserve
+	for name, c := range map[string]struct {
+		layout
+		server  string
+		options Options
+	}{
+		"the agent covers the release": {ploi, toRelease, enforcing("stripe=/hook")},
+		"PHP sees the link":            {dated, toPHP + "fastcgi_param DOCUMENT_ROOT $realpath_root; ", enforcing("stripe=/hook")},
+		"the site is observed":         {dated, toRelease, observed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newDeployedFixture(t, c.layout, c.server)
+			f.apply(t, c.app(), enforcing("stripe=/hook"))
+			p := f.apply(t, c.app(), c.options)
+			f.deploy(t, c.layout, "3")
+			if got := f.problems(t, p); got != "[]" {
+				t.Errorf("got %s, want no problem", got)
+			}
+		})
 	}
 }
