@@ -29,7 +29,7 @@ in the store instead.`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return p.undo(cmd.Context(), force) },
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "also remove files and lines that were edited after init wrote them")
+	cmd.Flags().BoolVar(&force, "force", false, "also remove files and lines that you have edited, and proceed if a stopped oncegate has an inbox")
 	return cmd
 }
 
@@ -47,25 +47,24 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	// If the inboxes cannot be checked or drained, we create this marker file. It tells the Debian
 	// package's purge script to keep the store, which may contain undelivered events. The
 	// script cannot check for itself, because undo removes the configuration.
-	marker, checked := p.systemDir+"/inbox-left", false
+	marker := p.systemDir + "/inbox-left"
+	keepStore := true
 	storeCtx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	err := p.withLocalAdmin(storeCtx, p.siteConfig(), func(storeCtx context.Context, svc *admin.Service) error {
 		inboxes, err := svc.Inboxes(storeCtx)
-		checked = err == nil
-		if !checked {
+		if err != nil {
 			return err
 		}
-		for i := range inboxes {
-			if in := &inboxes[i]; in.Events > 0 || in.Draining == nil {
-				if s := svc.Status(storeCtx); force && s.StoreError == "" && len(s.Up()) == 0 {
-					checked = false
-					return fmt.Errorf("oncegate is stopped, and the inbox of %s is not drained (events: %d)", in.Scope, in.Events)
-				}
-				return fmt.Errorf("the inbox of %s is not drained (events: %d); nothing was changed. First run: oncegate inbox drain %[1]s --reason TEXT\n"+
-					"If oncegate cannot start, add --force. The events then wait in the store until you restore oncegate.\n"+
-					"To discard the events of a removed route or a queue, run: oncegate events discard --scope %[1]s --reason TEXT", in.Scope, in.Events)
-			}
+		undrained := firstUndrained(inboxes)
+		if undrained != nil && force && isStopped(storeCtx, svc) {
+			return fmt.Errorf("oncegate is stopped, and the inbox of %s is not drained (events: %d)", undrained.Scope, undrained.Events)
+		}
+		keepStore = false
+		if undrained != nil {
+			return fmt.Errorf("the inbox of %s is not drained (events: %d); nothing was changed. First run: oncegate inbox drain %[1]s --reason TEXT\n"+
+				"If oncegate cannot start, add --force. The events then wait in the store until you restore oncegate.\n"+
+				"To discard the events of a removed route or a queue, run: oncegate events discard --scope %[1]s --reason TEXT", undrained.Scope, undrained.Events)
 		}
 		if err := os.RemoveAll(marker); err != nil {
 			return err
@@ -76,7 +75,7 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		p.printUnprotected(ctx, svc, "")
 		return endDrains(ctx, svc)
 	})
-	if checked {
+	if !keepStore {
 		return err
 	}
 	fmt.Fprintf(p.stderr, "warning: the store may have undelivered events; purging the package keeps the store while %s exists: %v\n", marker, err)
@@ -84,6 +83,22 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		return err
 	}
 	return p.revert(ctx, force, "")
+}
+
+// firstUndrained returns the first inbox that has events or would accept one, or nil.
+func firstUndrained(inboxes []admin.Inbox) *admin.Inbox {
+	for i := range inboxes {
+		if in := &inboxes[i]; in.Events > 0 || in.Draining == nil {
+			return in
+		}
+	}
+	return nil
+}
+
+// isStopped reports whether the store shows that no replica is running.
+func isStopped(ctx context.Context, svc *admin.Service) bool {
+	status := svc.Status(ctx)
+	return status.StoreError == "" && len(status.Up()) == 0
 }
 
 // endDrains resumes every route on which an operator ran `oncegate inbox drain`, even if the
