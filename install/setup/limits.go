@@ -31,7 +31,7 @@ func (p *Plan) Limits() (limits []string) {
 		return names
 	}
 	some := func(f func(*config.Route) bool) bool { return namesOf(f) != nil }
-	if names := namesOf(func(r *config.Route) bool { return r.UsesKeys() && !r.ResendRunsAgain() }); names != nil {
+	if names := namesOf(blocksResend); names != nil {
 		limits = append(limits, "Once you enforce "+strings.Join(names, " or ")+", the provider's Resend button no longer runs a finished event again. "+
 			"`oncegate status` lists such late duplicates, and how to run one again. That repeats all of its work, so check the order first.")
 	}
@@ -44,4 +44,11 @@ func (p *Plan) Limits() (limits []string) {
 			"That helps an app that ignores a later copy of a payment, but a refund or a mail can still repeat.")
 	}
 	return limits
+}
+
+// blocksResend reports whether the provider may have a Resend button whose deliveries the route
+// would treat as duplicates.
+func blocksResend(r *config.Route) bool {
+	hasNoResend := r.Preset != nil && r.Preset.StableResend == "none"
+	return r.UsesKeys() && !hasNoResend && !r.ResendRunsAgain()
 }

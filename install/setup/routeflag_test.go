@@ -137,6 +137,15 @@ func TestResendIsSaidToBeBlockedOnlyIfItKeepsTheKey(t *testing.T) {
 	wantTexts(t, strings.Join(p.Limits(), "\n"), "Once you enforce stripe, the provider's Resend button")
 }
 
+func TestResendIsNotMentionedIfTheProviderHasNone(t *testing.T) {
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/.env", "SHOPIFY_API_SECRET=5d41402abc4b2a76b9719d911017c592\n")
+	p := f.apply(t, "current", enforcing("shopify=/shopify"))
+	if limits := strings.Join(p.Limits(), "\n"); strings.Contains(limits, "Resend") {
+		t.Errorf("Shopify cannot resend an event, but init prints:\n%s", limits)
+	}
+}
+
 func TestScriptThatSleepsGetsNoLock(t *testing.T) {
 	for source, wantLock := range map[string]bool{
 		"if ($type == 'updated') sleep(2);": false, `\usleep (500);`: false,
