@@ -11,19 +11,32 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-func TestInitRefusesToEnforceARouteThatBrowsersVisit(t *testing.T) {
+// checkVisitedRoute runs init's check for a route that browsers visit, and returns its output and error.
+func checkVisitedRoute(handling config.Handling) (string, error) {
 	now := time.Now()
 	visit := fleet.TrialCount{Count: 1, Examples: []fleet.TrialExample{{At: now}}}
 	report := health.Evaluate(&health.Facts{
 		Now:     now,
-		Config:  &config.Config{Routes: []*config.Route{{Name: "ozow", Handling: config.HandleObserve}}},
+		Config:  &config.Config{Routes: []*config.Route{{Name: "ozow", Handling: handling}}},
 		Signals: map[string]fleet.Signals{"ozow": {Trials: fleet.Trials{outcome.TrialBrowser: visit}}},
 	})
 	var stderr strings.Builder
 	p := &program{stderr: &stderr}
 	err := p.checkObserved(&statusResult{Report: report}, []string{"ozow"})
-	if err == nil || !strings.Contains(stderr.String(), "also_page") {
-		t.Errorf("got error %v and output %q, want an error and the cure", err, &stderr)
+	return stderr.String(), err
+}
+
+func TestInitRefusesToEnforceARouteThatBrowsersVisit(t *testing.T) {
+	output, err := checkVisitedRoute(config.HandleObserve)
+	if err == nil || !strings.Contains(err.Error(), "nothing was changed") || !strings.Contains(output, "also_page") {
+		t.Errorf("got error %v and output %q, want a refusal and the cure", err, output)
+	}
+}
+
+func TestInitReportsThatTheFileAlreadyEnforcesARoute(t *testing.T) {
+	_, err := checkVisitedRoute(config.HandleDirect)
+	if err == nil || !strings.Contains(err.Error(), "already enforces ozow") || strings.Contains(err.Error(), "nothing was changed") {
+		t.Errorf("got error %v, want one that says that the route is already enforced", err)
 	}
 }
 
