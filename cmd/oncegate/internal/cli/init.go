@@ -53,7 +53,9 @@ You can run init again at any time. It remembers your earlier choices, and keeps
 edits and comments in oncegate.yaml. oncegate undo reverts its changes.
 
 To protect several sites on one server, run init for each app's folder. After that,
-choose a site with --site.`,
+choose a site with --site.
+
+For an app without PHP, see docs/guides/other-frameworks.md.`,
 		Example: `  # Preview the changes.
   oncegate init --laravel /home/forge/shop
 
