@@ -55,7 +55,10 @@ func tryAgent(t *testing.T, dist string) {
 	}
 	add("second site with releases", "", (*vpsFixture).agentOnSecondSite)
 	add("transactions", "", (*vpsFixture).agentWithTransactions)
-	add("enforced by hand", "", (*vpsFixture).agentAfterEnforcingByHand)
+	add("enforced by hand on Ploi", preparePloi, func(f *vpsFixture, t *testing.T) {
+		f.agentAfterEnforcingByHand(t)
+		f.deployLikePloi(t)
+	})
 	add("mod_php", prepareModPHP, (*vpsFixture).agentWithInit)
 	add("mod_php by hand", prepareModPHP, (*vpsFixture).agentByHand)
 	for _, layout := range hostLayouts {
@@ -175,6 +178,34 @@ oncegate status`), "enforced without the PHP agent", advice)
 	}
 	f.waitNginx(t, true)
 	f.checkTracking(t)
+}
+
+// preparePloi is a script that gives the shop the layout of Ploi's zero-downtime deployments. The
+// releases share their storage, and nginx passes a release's own path to PHP.
+const preparePloi = `
+cd /home/forge
+mkdir -p shop-deploy/shop
+mv shop/storage shop-deploy
+ln -s /home/forge/shop-deploy/storage shop
+mv shop shop-deploy/shop/04012027_090000
+ln -s /home/forge/shop-deploy/shop/04012027_090000 shop
+sed -i 's/$document_root/$realpath_root/' /etc/nginx/fastcgi.conf
+systemctl restart nginx 'php*-fpm.service'`
+
+// deployLikePloi checks that the agent tracks webhooks after a deployment. It then deploys to a
+// folder that init could not foresee, and checks that status names the cause of the failures.
+func (f *vpsFixture) deployLikePloi(t *testing.T) {
+	deploy := func(release string) {
+		f.Run(t, "cd /home/forge; cp -a shop/. "+release+"; ln -sfn $PWD/"+release+" shop")
+	}
+	deploy("shop-deploy/shop/04012027_100000")
+	f.checkTracking(t)
+
+	deploy("shop-2027-01-05")
+	if got := f.deliver(t, f.event()); got.OK() {
+		t.Errorf("control failed: a release without the agent returned %v", got)
+	}
+	wantFailure(t, f.Machine, "oncegate status", "agent is not loaded for the current release (/home/forge/shop-2027-01-05/public)")
 }
 
 func (f *vpsFixture) agentByHand(t *testing.T) {
