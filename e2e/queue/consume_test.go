@@ -138,7 +138,7 @@ func testWebhooksDuringDrain(f *consumeFixture, q brokerQueue) {
 	f.add("enrol", q, byID, "app_limit: 2m")
 	g := binary.Serve(f.t, harness.Config{
 		Upstream: f.app.URL, Top: f.store + "\ndrain_timeout: 10m\nqueues:" + f.queues, Env: f.env,
-		Routes: "  hook: {path: /hook, verify: none, key: {json: /id}, mode: inbox, app_checks_time: false}",
+		Routes: "\n  hook: {path: /hook, verify: none, key: {json: /id}, mode: inbox, app_checks_time: false}",
 	})
 	awaitPause()
 	g.Signal(f.t, syscall.SIGTERM)
