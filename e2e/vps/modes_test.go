@@ -115,16 +115,18 @@ func (f *vpsFixture) addNotifications(t *testing.T) {
 
 // tryCustomSenders protects two routes that have no built-in provider. One is configured through
 // spatie/laravel-webhook-client, and the other through a provider file. The test also checks that
-// init reports an nginx server block that bypasses oncegate.
+// init reports an nginx server block that bypasses oncegate, and that a restart loses none of
+// GitHub's deliveries.
 func tryCustomSenders(t *testing.T, f *vpsFixture) {
 	f.Write(t, "/home/forge/shop/config/webhook-client.php", `<?php return ['configs' => [[
     'name' => 'default', 'signing_secret' => env('PARTNER'), 'signature_header_name' => 'Signature',
     'signature_validator' => Spatie\WebhookClient\SignatureValidator\DefaultSignatureValidator::class,
 ]]];`)
 	f.Write(t, "/root/acme.yaml", "verify: {hmac: sha256, header: Signature}\nkey: {json: /id}\n")
+	f.addGitHubHandler(t)
 	f.Run(t, `echo PARTNER=the-secret-of-partner >> /home/forge/shop/.env
 echo "Route::post('partner', fn () => 'ok')->name('webhook-client-default'); Route::post('parcels', fn () => 'ok');" >> /home/forge/shop/routes/webhooks.php
-ACME_WEBHOOK_SECRET=the-secret-of-parcels oncegate init --laravel /home/forge/shop --route acme.yaml=/parcels --apply
+ACME_WEBHOOK_SECRET=the-secret-of-parcels oncegate init --laravel /home/forge/shop --route acme.yaml=/parcels --route github=/github --apply
 rm acme.yaml
 echo 'server { listen 81; root /home/forge/shop/public; }' >> `+shopSite)
 	wantFailure(t, f.Machine, "oncegate init --mode enforce --apply", "init found 1 error", "its requests bypass oncegate")
@@ -136,4 +138,5 @@ for signature in $valid $valid wrong; do
 	curl -s -o /dev/null -w '%{http_code} %header{oncegate-result}, ' -H "Signature: $signature" --json "$body" https://shop.example/`+name+`
 done`), "200 fresh, 200 replay, 401 unverified")
 	}
+	t.Run("a restart during a slow inbox handler", f.restartDuringSlowHandler)
 }

@@ -1,0 +1,78 @@
+package vps_test
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"oncegate/e2e/harness"
+)
+
+const githubSecret = "the-secret-of-github"
+
+// addGitHubHandler gives the shop a handler at /github, which appends each delivery's ID to
+// storage/pushes. For the ID "slow", it then waits until storage/release exists.
+func (f *vpsFixture) addGitHubHandler(t *testing.T) {
+	f.Run(t, `cd /home/forge/shop
+echo GITHUB_WEBHOOK_SECRET=`+githubSecret+` >> .env
+cat >> routes/webhooks.php <<'END'
+Route::post('github', function () {
+    $id = request()->header('X-GitHub-Delivery');
+    file_put_contents(storage_path('pushes'), "$id\n", FILE_APPEND);
+    while ($id === 'slow' && !file_exists(storage_path('release'))) {
+        usleep(50000);
+    }
+});
+END`)
+}
+
+// push sends a delivery once, as GitHub does, and fails the test unless the inbox accepts it.
+func (f *vpsFixture) push(t *testing.T, id string) {
+	t.Helper()
+	body := fmt.Appendf(nil, `{"after":%q}`, id)
+	mac := hmac.New(sha256.New, []byte(githubSecret))
+	mac.Write(body)
+	header := http.Header{}
+	header.Set("Content-Type", "application/json")
+	header.Set("X-GitHub-Event", "push")
+	header.Set("X-GitHub-Delivery", id)
+	header.Set("X-Hub-Signature-256", fmt.Sprintf("sha256=%x", mac.Sum(nil)))
+	resp := f.sender.Send(t.Context(), "https://shop.example/github", harness.Delivery{Header: header, Body: body})
+	if !resp.OK() || resp.Result() != "accepted" {
+		t.Fatalf("delivery %s got %v, want 200 accepted", id, resp)
+	}
+}
+
+// restartDuringSlowHandler restarts oncegate while an inbox's handler runs. GitHub never retries, so
+// a delivery that is refused meanwhile is lost. It needs addGitHubHandler, and a route for that handler.
+func (f *vpsFixture) restartDuringSlowHandler(t *testing.T) {
+	f.Run(t, `sed -i '/^  github:/a\    mode: inbox' /etc/oncegate/oncegate.yaml; systemctl restart oncegate`)
+	retryUntilSuccess(t, f.Machine, "oncegate healthcheck")
+	sent := []string{"slow"}
+	f.push(t, "slow")
+	retryUntilSuccess(t, f.Machine, "grep slow /home/forge/shop/storage/pushes")
+
+	f.Run(t, "systemctl restart --no-block oncegate")
+	const stopping = "systemctl show --property SubState oncegate | grep stop-sigterm"
+	retryUntilSuccess(t, f.Machine, stopping)
+	for i := range 10 {
+		id := fmt.Sprint("push-", i)
+		sent = append(sent, id)
+		f.push(t, id)
+		f.push(t, id) // someone has pressed Redeliver
+	}
+	f.Run(t, stopping+"; touch /home/forge/shop/storage/release")
+
+	retryUntilSuccess(t, f.Machine, fmt.Sprintf(`oncegate events list --scope github --status done --json | tee done.json
+test $(wc -l < done.json) = %d`, len(sent)))
+	ran := strings.Fields(f.Run(t, "cat /home/forge/shop/storage/pushes"))
+	slices.Sort(ran)
+	slices.Sort(sent)
+	if !slices.Equal(ran, sent) {
+		t.Errorf("the handler ran for %q, want %q", ran, sent)
+	}
+}
