@@ -100,6 +100,9 @@ func (s *Store) newPool(config *pgxpool.Config) (*pgxpool.Pool, error) {
 	// Each check reverses the order in which idle connections are used. If the checks were more
 	// frequent, two connections would take turns, and neither would expire.
 	config.HealthCheckPeriod = storekit.MaxIdleTime + time.Second
+	// A call retries if its connection is lost, so it needs no ping. A ping that timed out would also
+	// hide a silent connection from [Store.once], and leave the others in the pool.
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	cc := config.ConnConfig
 	if cc.ConnectTimeout == 0 {
 		cc.ConnectTimeout = 5 * time.Second

@@ -18,3 +18,12 @@ func TestReconnect(t *testing.T) {
 	url := strings.Replace(server.URL(server.Database(t)), addr, proxy.Addr, 1)
 	storetest.Reconnect(t, openWithCleanup(t, pgstore.Options{URL: url}), proxy)
 }
+
+func TestTimeoutDiscardsIdleConnections(t *testing.T) {
+	t.Parallel()
+	server := servers.Postgres(t)
+	addr := fmt.Sprint("127.0.0.1:", server.Port)
+	proxy := storetest.NewProxy(t, addr)
+	url := strings.Replace(server.URL(server.Database(t)), addr, proxy.Addr, 1)
+	storetest.SilentPool(t, openWithCleanup(t, pgstore.Options{URL: url}), proxy)
+}

@@ -24,6 +24,7 @@ type Proxy struct {
 
 	mu      sync.Mutex // guards the fields below
 	conns   map[net.Conn]bool
+	silent  []net.Conn    // connections whose replies are discarded
 	holding bool          // new replies are delayed
 	held    int           // number of connections with a delayed reply
 	release chan struct{} // closed to deliver the delayed replies
@@ -58,6 +59,20 @@ func (p *Proxy) Lose(n int) { p.lose.Add(int32(n)) }
 
 // Lost returns the number of dropped replies.
 func (p *Proxy) Lost() int { return int(p.lost.Load()) }
+
+// Silence discards all further replies on the open connections, without closing them. New
+// connections work.
+func (p *Proxy) Silence() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.silent = slices.Collect(maps.Keys(p.conns))
+}
+
+func (p *Proxy) isSilent(c net.Conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Contains(p.silent, c)
+}
 
 // Hold starts delaying all replies.
 func (p *Proxy) Hold() {
@@ -142,6 +157,9 @@ func (p *Proxy) reply(client, server net.Conn) {
 		if left := p.lose.Load(); left > 0 && p.lose.CompareAndSwap(left, left-1) {
 			p.lost.Add(1)
 			return
+		}
+		if p.isSilent(client) {
+			continue
 		}
 		p.wait()
 		if _, err := client.Write(buffer[:n]); err != nil {
