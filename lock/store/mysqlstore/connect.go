@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/url"
 	"strconv"
@@ -58,7 +59,7 @@ func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 	if err != nil {
 		return nil, errURL
 	}
-	return connector{inner, info, int64(config.MaxAllowedPacket), config.Timeout}, nil
+	return connector{Connector: inner, server: info, limit: int64(config.MaxAllowedPacket), timeout: config.Timeout}, nil
 }
 
 // ParseURL converts mysql://user:password@host:3306/database to the driver's configuration. Besides
@@ -143,10 +144,11 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, ok := opened.(driverConn)
+	inner, ok := opened.(driverConn)
 	if !ok {
 		return nil, errors.Join(errors.New("the driver's connection lacks a required method"), opened.Close())
 	}
+	conn := &connection{driverConn: inner, server: c.server, generation: generation}
 	for _, statement := range setup {
 		// MySQL does not have the wsrep_sync_wait variable.
 		if _, err := conn.ExecContext(ctx, statement, nil); err != nil && errorNumber(err) != unknownVariable {
@@ -164,7 +166,7 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if c.server.connected != nil {
 		c.server.connected()
 	}
-	return &connection{driverConn: conn, server: c.server, generation: generation}, nil
+	return conn, nil
 }
 
 // A driverConn has the methods of the driver's connections that database/sql looks for.
@@ -190,6 +192,32 @@ type connection struct {
 // IsValid implements driver.Validator.
 func (c *connection) IsValid() bool {
 	return c.generation == c.server.generation.Load() && c.driverConn.IsValid()
+}
+
+// QueryContext implements driver.QueryerContext. ctx also limits the Close of the result.
+func (c *connection) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	rows, err := c.driverConn.QueryContext(ctx, query, args)
+	if err != nil {
+		return nil, err
+	}
+	return drainingRows{rows}, nil
+}
+
+// A drainingRows reads to the end of its result before it closes. The driver's Close would stop
+// watching the query's context first, and then wait for the rest without a deadline.
+type drainingRows struct{ driver.Rows }
+
+// Close implements driver.Rows.
+func (r drainingRows) Close() error {
+	row := make([]driver.Value, len(r.Columns()))
+	var err error
+	for err == nil {
+		err = r.Next(row)
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return cmp.Or(err, r.Rows.Close())
 }
 
 // queryInt runs a query that returns one integer.
