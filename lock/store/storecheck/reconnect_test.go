@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"oncegate/internal/sleep"
 	"oncegate/lock"
 )
 
@@ -67,4 +68,60 @@ func TestOnlyARefusedStoreReconnects(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A background check may be the first call to use a connection that has gone silent.
+func TestClaimDoesNotWaitForACheckFromBeforeTheOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &backend{check: usable}
+		s := openDuringSilentCheck(t, b)
+		b.become(usable)
+		if err := claim(t, s); err != nil {
+			t.Errorf("the first claim after the outage failed: %v", err)
+		}
+	})
+}
+
+func TestClaimsDoNotInterruptTheSlowCheckThatTheyWaitFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &backend{check: usable}
+		s := openDuringSilentCheck(t, b)
+		b.become(func(ctx context.Context) ([]lock.Weakness, error) {
+			if !sleep.For(ctx, 20*time.Second) {
+				return hangs(ctx)
+			}
+			return usable(ctx)
+		})
+		for start := time.Now(); claim(t, s) != nil; {
+			if time.Since(start) > time.Hour {
+				t.Fatal("claims still fail after an hour")
+			}
+		}
+	})
+}
+
+// openDuringSilentCheck returns a Store whose background check hangs, and whose last call has failed.
+func openDuringSilentCheck(t *testing.T, b *backend) *Store {
+	s, err := Open(t.Context(), b, Options{Log: quiet()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	b.become(hangs)
+	time.Sleep(checkInterval)
+	synctest.Wait()
+	b.err = lock.ErrUnavailable
+	if err := claim(t, s); err == nil {
+		t.Fatal("a claim succeeded during the outage")
+	}
+	b.err = nil
+	return s
+}
+
+// claim writes a new claim, with the default store timeout.
+func claim(t *testing.T, s *Store) error {
+	ctx, cancel := context.WithTimeout(t.Context(), lock.DefaultStoreTimeout)
+	defer cancel()
+	_, err := s.Apply(ctx, []lock.Change{{Seen: true}})
+	return err
 }

@@ -105,13 +105,14 @@ type Store struct {
 	notified       chan struct{} // signaled to request a check
 	shutdown       context.Context
 
-	checking  sync.Mutex // held during a check; guards the next three fields
-	logged    string     // the weaknesses that were last logged
-	lastCheck time.Time  // when the last check started
-	refused   bool       // the last check found the backend unusable
+	checking  chan struct{} // a semaphore that is held during a check; guards the next three fields
+	logged    string        // the weaknesses that were last logged
+	lastCheck time.Time     // when the last check started
+	refused   bool          // the last check found the backend unusable
 
-	mu          sync.Mutex   // guards sharedCheck
-	sharedCheck *sharedCheck // the running check that new claims wait for, or nil
+	mu          sync.Mutex         // guards the fields below
+	sharedCheck *sharedCheck       // the running check that new claims wait for, or nil
+	interrupt   context.CancelFunc // ends the latest background check; nil before the first
 }
 
 // A sharedCheck is a check after an outage that several callers can wait for.
@@ -165,7 +166,7 @@ func Open(ctx context.Context, backend Backend, o Options) (*Store, error) {
 	if o.Timeout == 0 {
 		o.Timeout = 5 * time.Second
 	}
-	s := &Store{backend: backend, o: o, usable: make(chan struct{}), notified: make(chan struct{}, 1)}
+	s := &Store{backend: backend, o: o, usable: make(chan struct{}), notified: make(chan struct{}, 1), checking: make(chan struct{}, 1)}
 	shutdown, stop := context.WithCancel(context.Background())
 	s.shutdown = shutdown
 	s.stop = stop
@@ -225,7 +226,7 @@ func (s *Store) keepTrying(shutdown context.Context) bool {
 func (s *Store) keepChecking(shutdown context.Context) {
 	again := firstRecheck
 	for pause := checkInterval; s.waitForNextCheck(shutdown, pause); {
-		err := s.recheck(shutdown)
+		err := s.recheckInBackground(shutdown)
 		switch {
 		case err == nil:
 			pause, again = checkInterval, firstRecheck
@@ -233,6 +234,16 @@ func (s *Store) keepChecking(shutdown context.Context) {
 			pause, again = again, min(2*again, maxPause)
 		}
 	}
+}
+
+// recheckInBackground is like recheck, but gives way to a check that new claims wait for.
+func (s *Store) recheckInBackground(shutdown context.Context) error {
+	ctx, cancel := context.WithCancel(shutdown)
+	defer cancel()
+	s.mu.Lock()
+	s.interrupt = cancel
+	s.mu.Unlock()
+	return s.recheck(ctx)
 }
 
 // waitForNextCheck waits until pause has passed or a check is requested. It returns false if
@@ -247,9 +258,9 @@ func (s *Store) waitForNextCheck(shutdown context.Context, pause time.Duration) 
 		return false
 	case <-s.notified:
 	}
-	s.checking.Lock()
+	s.checking <- struct{}{}
 	soon := time.Until(s.lastCheck.Add(minCheckInterval))
-	s.checking.Unlock()
+	<-s.checking
 	return sleep.For(shutdown, soon)
 }
 
@@ -270,9 +281,9 @@ func (s *Store) notify() {
 }
 
 // recheck checks the backend and starts or stops rejecting new claims accordingly.
-func (s *Store) recheck(shutdown context.Context) error {
+func (s *Store) recheck(ctx context.Context) error {
 	failures := s.failures.Load()
-	err := s.runCheck(shutdown, max(s.o.Timeout, laterTimeout))
+	err := s.runCheck(ctx, max(s.o.Timeout, laterTimeout))
 	switch {
 	case err == nil:
 		s.loggedUnusable.Store(false)
@@ -303,6 +314,11 @@ func (s *Store) awaitCheck(ctx context.Context) error {
 	s.mu.Lock()
 	p := s.sharedCheck
 	if p == nil {
+		// Checks run one at a time, and a background check from before the outage may be waiting on
+		// a connection that will never reply.
+		if s.interrupt != nil {
+			s.interrupt()
+		}
 		p = &sharedCheck{done: make(chan struct{})}
 		s.sharedCheck = p
 		s.wg.Go(func() {
@@ -327,8 +343,8 @@ func (s *Store) awaitCheck(ctx context.Context) error {
 
 // runCheck checks the backend's settings within the time limit.
 func (s *Store) runCheck(ctx context.Context, limit time.Duration) error {
-	s.checking.Lock()
-	defer s.checking.Unlock()
+	s.checking <- struct{}{}
+	defer func() { <-s.checking }()
 	s.lastCheck = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
