@@ -68,6 +68,9 @@ func (s *Store) URL(file string) string {
 	return s.url(s.Addr)
 }
 
+// URLThrough returns the URL that reaches the store's server through w.
+func (s *Store) URLThrough(w *Wire) string { return s.url(w.Addr) }
+
 // lockFile takes the write lock of a SQLite database and holds it until unlock is called.
 func lockFile(ctx context.Context, path string) (unlock func() error, err error) {
 	db, err := sql.Open("sqlite", "file:"+path+"?_txlock=exclusive&_pragma=busy_timeout(3000)")

@@ -24,6 +24,8 @@ type Wire struct {
 	gate   chan struct{} // closed unless the mode is Stalled
 	seen   map[net.Conn]*Exchange
 	all    []*Exchange
+	trap   *trap             // nil unless a Silence is waiting for its request
+	silent map[net.Conn]bool // both ends of the connections that have gone silent
 	closed bool
 	l      net.Listener
 }
@@ -62,7 +64,7 @@ func NewWire(t testing.TB, host, to string, seed uint64) *Wire {
 	}
 	w := &Wire{
 		Addr: l.Addr().String(), to: to, l: l, conns: map[net.Conn]bool{}, seen: map[net.Conn]*Exchange{},
-		rng: rand.New(rand.NewPCG(seed, 0)), gate: make(chan struct{}),
+		rng: rand.New(rand.NewPCG(seed, 0)), gate: make(chan struct{}), silent: map[net.Conn]bool{},
 	}
 	close(w.gate)
 	w.running.Go(w.accept)
@@ -183,6 +185,9 @@ func (w *Wire) forward(from, to net.Conn, cut func(Mode) float64, note func([]by
 			return
 		}
 		note(buffer[:n])
+		if w.swallows(from, buffer[:n]) {
+			continue
+		}
 		w.mu.Lock()
 		mode, gate := w.mode, w.gate
 		lost := w.rng.Float64() < cut(mode)
@@ -210,10 +215,14 @@ func (w *Wire) keep(conns ...net.Conn) bool {
 	return !w.closed
 }
 
+// drop closes conns, unless they are silent. One end must not learn that the other has given up.
 func (w *Wire) drop(conns ...net.Conn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range conns {
+		if w.silent[c] {
+			continue
+		}
 		c.Close()
 		delete(w.conns, c)
 		delete(w.seen, c)

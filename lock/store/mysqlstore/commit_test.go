@@ -17,6 +17,7 @@ import (
 // A COMMIT gets no reply while the server waits for its disk or a replica, or after its host has
 // failed. All writes of a process share one round trip, so that wait must end.
 func TestBlockedCommitTimesOut(t *testing.T) {
+	t.Parallel()
 	server := testenv.MariaDB(t)
 	database := server.Database(t)
 	s := openWithCleanup(t, mysqlstore.Options{URL: server.URL(database)})
@@ -37,8 +38,8 @@ func TestBlockedCommitTimesOut(t *testing.T) {
 		if !errors.Is(err, lock.ErrUnavailable) {
 			t.Errorf("Apply = %v, want ErrUnavailable", err)
 		}
-	case <-time.After(30 * time.Second):
-		t.Error("Apply was still waiting after 30s")
+	case <-time.After(testenv.WaitLimit):
+		t.Errorf("Apply was still waiting after %v", testenv.WaitLimit)
 	}
 
 	exec(t, admin, "BACKUP STAGE END")
