@@ -74,7 +74,8 @@ type topLevel struct {
 	// Example: postgres://db.internal/oncegate
 	Store yaml.Node `yaml:"store" section:"store"`
 	// How long a delivery waits for the store. After that, `on_store_outage` applies. An inbox
-	// route with a `lock` can wait twice as long, to keep its events in order.
+	// route with a `lock` can wait twice as long, to keep its events in order. On MySQL, a commit
+	// that gets no reply can add 15 seconds.
 	//
 	// Example: 5s
 	StoreTimeout *time.Duration `yaml:"store_timeout" default:"2s" range:"10ms 1m"`

@@ -16,9 +16,10 @@ import (
 // and new events therefore cannot delay renewals and settles.
 //
 // A call fails with context.DeadlineExceeded after timeout, or at its context's deadline if
-// that is earlier. Canceling a call does not cancel its round trip, so it neither breaks a
-// connection nor affects other callers. If the store rejects a combined round trip or
-// panics, each call is retried separately.
+// that is earlier. The call that sends a round trip also waits for the store to return.
+// Canceling a call does not cancel its round trip, so it neither breaks a connection nor affects
+// other callers. If the store rejects a combined round trip or panics, each call is retried
+// separately.
 //
 // The result implements lock.Reporter.
 func New(store lock.Store, timeout time.Duration) lock.Store {

@@ -28,6 +28,8 @@
 // for writes, so that polling reads cannot delay renewals and settles. If a connection is
 // lost, the operation is retried once on a new one. Unused connections are closed within
 // seconds. If the server is full, calls share the connections that are open.
+//
+// A call ends with its context, except that Apply waits up to 15 seconds for the reply to a COMMIT.
 package mysqlstore
 
 import (
