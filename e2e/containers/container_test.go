@@ -156,17 +156,24 @@ func TestContainerKeepsPagesWithOpenBasedir(t *testing.T) {
 	}
 }
 
-func TestPaaS(t *testing.T) {
-	t.Parallel()
+// newPaaSSite returns a site whose image contains the files that the guide adds for a PaaS.
+func newPaaSSite(t *testing.T) *site {
 	guide := readGuide(t, "PaaS")
-	web := strings.TrimPrefix(guide["text"][0], "web: ")
-	webAlone := strings.TrimPrefix(web, "bin/behind-oncegate ")
 	s := newContainerSite(t, "paas", "*")
 	s.add(t, "nginx.conf", guide["nginx"][0])
 	// Take the program from the image, which has already been built.
 	const copyProgram = "docker cp $(docker create oncegate:0.1.0):/usr/bin/oncegate bin"
 	s.run(t, regexp.MustCompile(`.* go build .*`).ReplaceAllLiteralString(guide["sh"][0], copyProgram))
 	s.build(t)
+	return s
+}
+
+func TestPaaS(t *testing.T) {
+	t.Parallel()
+	guide := readGuide(t, "PaaS")
+	web := strings.TrimPrefix(guide["text"][0], "web: ")
+	webAlone := strings.TrimPrefix(web, "bin/behind-oncegate ")
+	s := newPaaSSite(t)
 	s.deploy(t, webAlone)
 	s.recordAlone(t)
 
@@ -221,4 +228,35 @@ func TestPaaS(t *testing.T) {
 	s.deploy(t, webAlone)
 	s.wantSamePages(t, allPages)
 	s.wantRuns(t, 2)
+}
+
+// A platform gives the Procfile's command to a shell, which expands $PORT before the script runs.
+func TestPaaSWithPortInTheProcfile(t *testing.T) {
+	t.Parallel()
+	const (
+		webAlone = "php artisan serve --host=0.0.0.0 --port=$PORT --no-reload"
+		web      = "bin/behind-oncegate " + webAlone
+		enforce  = "ONCEGATE_MODE=enforce"
+		advice   = "9178 instead of $PORT"
+	)
+	inShell := func(command string) string { return "sh -c '" + command + "'" }
+	s := newPaaSSite(t)
+	logs := "docker logs " + s.name + " 2>&1"
+	s.deploy(t, inShell(webAlone))
+	s.recordAlone(t)
+
+	// While oncegate only observes, the mistake must not take the site down.
+	s.add(t, "app.env", readGuide(t, "PaaS")["ini"][0])
+	s.deploy(t, inShell(web))
+	s.waitFor(t, logs, advice)
+	s.wantSamePages(t, ordinaryPages)
+	s.wantRuns(t, 2)
+
+	s.deploy(t, inShell(web), enforce)
+	s.waitFor(t, logs, advice)
+	s.waitFor(t, "docker inspect --format '{{.State.Status}} {{.State.ExitCode}}' "+s.name, "exited 1")
+
+	s.deploy(t, inShell(strings.Replace(web, "$PORT", "9178", 1)), enforce)
+	s.waitForGate(t)
+	s.wantDuplicatesStopped(t)
 }
