@@ -44,13 +44,13 @@ COPY --from=files /out/doc /usr/share/doc/oncegate
 COPY --from=files --chown=65532:65532 /out/state /var/lib/oncegate
 COPY --from=build /out/oncegate /usr/bin/oncegate
 # The proxy and health listeners accept connections from outside the container. The admin
-# listener stays on 127.0.0.1. The image has no /tmp, so SQLite writes its temporary files to
-# the state directory.
+# listener stays on 127.0.0.1. The image has no /tmp, so SQLite and the demo write their
+# temporary files to the state directory.
 ENV PATH=/usr/bin \
 	ONCEGATE_LISTEN=:8080 \
 	ONCEGATE_HEALTH=:9180 \
 	STATE_DIRECTORY=/var/lib/oncegate \
-	SQLITE_TMPDIR=/var/lib/oncegate
+	TMPDIR=/var/lib/oncegate
 USER 65532:65532
 VOLUME /var/lib/oncegate
 EXPOSE 8080 9180

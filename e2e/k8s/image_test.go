@@ -56,6 +56,7 @@ func TestImage(t *testing.T) {
 		}
 	})
 	t.Run("runs", func(t *testing.T) { testImageRuns(t, files, one) })
+	t.Run("demo", func(t *testing.T) { testImageRunsTheDemo(t, files, one) })
 }
 
 // testRebuilds builds the source in the directory here again, and compares the result with one.
@@ -215,6 +216,22 @@ func testImageRuns(t *testing.T, files string, i image) {
 	if err := check(); err == nil || !strings.Contains(err.Error(), "no response") {
 		t.Errorf("unexpected health check result after exit: %v", err)
 	}
+}
+
+// testImageRunsTheDemo gives the image only its own variables and its volume, as "docker run" does.
+func testImageRunsTheDemo(t *testing.T, files string, i image) {
+	state := testenv.Dir(t)
+	if err := os.Chown(state, 65532, 65532); err != nil {
+		t.Fatal(err)
+	}
+	contain := []string{"--mount", "./contain.sh", files, i.Config.User, state + "=/var/lib/oncegate", "--"}
+	cmd := exec.Command("unshare", slices.Concat(contain, i.Config.Entrypoint, []string{"demo", "--once"})...)
+	cmd.Env = append(slices.Clone(i.Config.Env), "PATH="+os.Getenv("PATH")) // for contain.sh
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("demo: %v\n%s", err, out)
+	}
+	wantTexts(t, string(out), "duplicates stopped by oncegate")
 }
 
 // imageVolumes makes the folders that are mounted into the container.
