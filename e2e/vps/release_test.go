@@ -3,6 +3,7 @@ package vps_test
 import (
 	"debug/macho"
 	"flag"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -122,21 +123,51 @@ func wantFailure(t *testing.T, m *vps.Machine, script string, texts ...string) {
 	wantTexts(t, out, texts...)
 }
 
+const installGuide = "../../docs/guides/install.md"
+
+// releaseURL returns the address from which the guide downloads a release.
+func releaseURL(t *testing.T) *url.URL {
+	t.Helper()
+	text, err := os.ReadFile(installGuide)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := regexp.MustCompile(`sh install\.sh (https://\S+)`).FindSubmatch(text)
+	if found == nil {
+		t.Fatal("the guide passes no URL to install.sh")
+	}
+	address, err := url.Parse(string(found[1]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return address
+}
+
+// releaseSite serves /srv/release at any path. Like GitHub, it redirects the request for each file.
+const releaseSite = `server {
+	listen 443 ssl;
+	ssl_certificate /etc/ssl/release.pem;
+	ssl_certificate_key /etc/ssl/release.pem;
+	location ^~ /assets/ { alias /srv/release/; }
+	location ~ /([^/]+)$ { return 302 /assets/$1; }
+}
+`
+
 // followInstall checks that install.sh rejects tampered releases, and then runs the commands
 // in docs/guides/install.md.
 func followInstall(t *testing.T, unsigned, signed string) {
 	m := vps.Boot(t)
-	certificate, key := selfSigned(t, "releases.example")
+	release := releaseURL(t)
+	certificate, key := selfSigned(t, release.Host)
 	m.Write(t, "/etc/ssl/certs/ca-certificates.crt", certificate)
 	m.Write(t, "/etc/ssl/release.pem", certificate+key)
 	bash(t, ".", `cp -r "$1" "$3/release"; cp "$2/install.sh" "$3/unsigned.sh"`, signed, unsigned, m.Path("/srv"))
-	m.Run(t, `echo '127.0.0.1 releases.example' >> /etc/hosts
-rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /etc/apt/apt.conf.d/* /etc/nginx/sites-enabled/*
-echo 'server { listen 443 ssl; ssl_certificate /etc/ssl/release.pem; ssl_certificate_key /etc/ssl/release.pem; root /srv/release; }' > /etc/nginx/sites-enabled/release
-systemctl start nginx
-cp -r /srv/release forged`)
+	m.Run(t, "echo '127.0.0.1 "+release.Host+"' >> /etc/hosts")
+	m.Run(t, "rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /etc/apt/apt.conf.d/* /etc/nginx/sites-enabled/*")
+	m.Write(t, "/etc/nginx/sites-enabled/release", releaseSite)
+	m.Run(t, "systemctl start nginx; cp -r /srv/release forged")
 
-	wantFailure(t, m, "sh /srv/unsigned.sh https://releases.example", "is not signed")
+	wantFailure(t, m, "sh /srv/unsigned.sh "+release.String(), "is not signed")
 	wantFailure(t, m, "cd forged; echo >> *.deb; sh install.sh .", "does not match its checksum")
 	wantFailure(t, m, "cd forged; sha256sum *.deb > SHA256SUMS; sh install.sh .", "signature of SHA256SUMS is invalid")
 	wantFailure(t, m, "cd forged; rm SHA256SUMS.sig; sh install.sh .", "can't get")
@@ -153,12 +184,11 @@ cp -r /srv/release forged`)
 		installed(t, n)
 		m.Run(t, "dpkg --purge oncegate")
 	}
-	const guide = "../../docs/guides/install.md"
 	m.Run(t, "cp -r /srv/release dist; cp /srv/unsigned.sh dist/install.sh")
-	followSection(t, m, guide, "Install the package", checkAndPurge)
-	followSection(t, m, guide, "Install with the script", checkAndPurge)
-	followSection(t, m, guide, "Install with apt", installed)
-	followSection(t, m, guide, "Uninstall", func(t *testing.T, _ int) {
+	followSection(t, m, installGuide, "Install the package", checkAndPurge)
+	followSection(t, m, installGuide, "Install with the script", checkAndPurge)
+	followSection(t, m, installGuide, "Install with apt", installed)
+	followSection(t, m, installGuide, "Uninstall", func(t *testing.T, _ int) {
 		wantFailure(t, m, "find /etc /usr/bin /usr/share/keyrings | grep oncegate")
 	})
 }
