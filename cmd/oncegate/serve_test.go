@@ -427,6 +427,9 @@ func TestSIGQUITLetsDeliveriesFinish(t *testing.T) {
 	if resp := <-delivery; resp.Status != 200 {
 		t.Errorf("the delivery in flight got %+v, want 200", resp)
 	}
+	if code := f.waitExit(t); code != exitOK {
+		t.Errorf("exit code = %d, want %d", code, exitOK)
+	}
 }
 
 // A reload applies completely or not at all.
