@@ -77,6 +77,8 @@ func restrictedSites() map[string]recipe {
 	const stranger = "@stranger {\npath /admin*\nnot remote_ip " + providerAddress + "\n}\n"
 	sites["Caddy, address"] = caddyByHand(caddySite{rules: stranger + "respond @stranger 403"})
 	sites["Caddy, password"] = caddyByHand(caddySite{rules: "route /admin* {\nbasicauth {\n}\n}"})
+	sites["other frameworks in Caddy, address"] = otherFrameworksInCaddy(stranger + "respond @stranger 403\n%s")
+	sites["other frameworks in Caddy, matcher"] = otherFrameworksInCaddy("@public not path /admin*\nhandle @public {\n%s\n}\nrespond 403")
 	return sites
 }
 
@@ -128,6 +130,8 @@ func TestRecipesLetNoURLVariantAroundOncegate(t *testing.T) {
 		spring         = []string{"/;x/stripe;x/;x/webhook;x", "/;%2Fx/stripe/webhook", "/stripe/webhook;%2F..%2Fy"}
 		springInTomcat = []string{"/x/..;/stripe/webhook", "/%2e;/stripe/webhook", "/x/;x/../stripe/webhook"}
 		otherRouters   = []string{"//host/stripe/webhook", "/index.php?r=stripe/webhook", "/?r=stripe%2Fwebhook", "/?r=%73tripe/webhook"}
+		// Caddy encodes "#", so Express finds no host in a path. A "%2F" after the path is a known gap.
+		behindCaddy = []string{"//stripe//webhook.json", "/stripe/webhook#", `/stripe\webhook#`, "/;x/stripe;x/;x/webhook;x"}
 	)
 	similarPages := []string{
 		"GET /login;next=%2Fhome", "GET /a/../b", "POST /files/a%2Fb;jsessionid=1", "POST /.well-known/a.;b",
@@ -145,7 +149,9 @@ func TestRecipesLetNoURLVariantAroundOncegate(t *testing.T) {
 		"Apache with the wider rule": {apacheByHand(apacheSite{widened: true}), otherRouters},
 		"Caddy":                      {caddyByHand(caddySite{}), slices.Concat(laravel, script, scriptInCaddy)},
 		"Caddy that rewrites paths":  {caddyByHand(caddySite{rules: "try_files {path} /index.php"}), laravel},
-		"other frameworks":           {otherFrameworks(nginxToApp("include proxy_params;")), slices.Concat(laravel, rails, express, spring, springInTomcat)},
+		"other frameworks":           {otherFrameworks(nginxToApp("include proxy_params;")), slices.Concat(rails, express, spring, springInTomcat)},
+		"other frameworks in Caddy":  {otherFrameworksInCaddy("%s"), slices.Concat(behindCaddy, springInTomcat)},
+		"Octane":                     {phpWithHTTPServer(nginxToApp("include proxy_params;")), laravel},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := app.newSite(t)
@@ -173,8 +179,8 @@ func TestRecipesLetNoURLVariantAroundOncegate(t *testing.T) {
 func TestRecipeForOtherFrameworksKeepsTheCapturesOfTheServerName(t *testing.T) {
 	t.Parallel()
 	s := newViewApp(t).newSite(t)
-	beside := s.fromGuide("Other frameworks", "/etc/nginx/conf.d/oncegate.conf")
-	snippet := s.fromGuide("Other frameworks", "/etc/nginx/snippets/oncegate.conf")
+	beside := s.fromGuide("nginx", "/etc/nginx/conf.d/oncegate.conf")
+	snippet := s.fromGuide("nginx", "/etc/nginx/snippets/oncegate.conf")
 	server := testenv.Nginx(t, func(listen, _ string) string {
 		return fmt.Sprintf(`%s server { listen %s; server_name ~^(.+)\.example$; %s location / { return 200 $1; } }`, beside, listen, snippet)
 	})
@@ -214,6 +220,7 @@ func TestRecipesExpandNoPlaceholderFromAVisitor(t *testing.T) {
 		"init":                      withInit(nginxToPHP("")),
 		"container":                 inContainer(nginxToPHP("")),
 		"other frameworks":          otherFrameworks(nginxToApp("include proxy_params;")),
+		"other frameworks in Caddy": otherFrameworksInCaddy("%s"),
 		"Apache":                    apacheByHand(apacheSite{widened: true}),
 		"Caddy":                     caddyByHand(caddySite{php: "trusted_proxies 127.0.0.1"}),
 		"Caddy that rewrites paths": caddyByHand(caddySite{rules: "try_files {path} /index.php"}),

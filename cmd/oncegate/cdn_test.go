@@ -87,6 +87,7 @@ func TestRecipesShowTheAppTheSameClient(t *testing.T) {
 		"Caddy that trusts the CDN":     caddyByHand(caddySite{php: trustInCaddy}),
 		"Caddy beside a site that does": caddyByHand(caddySite{otherPHP: trustInCaddy}),
 		"other frameworks":              otherFrameworks(nginxToApp("include proxy_params;")),
+		"other frameworks in Caddy":     otherFrameworksInCaddy("%s"),
 	}
 	for name, site := range map[string]string{
 		"PHP-FPM":                   nginxToPHP(""),
@@ -261,10 +262,11 @@ func (s *cdnSite) fromGuide(heading, file string) string {
 	return s.shell("cat" + s.arguments(heading, "cat > "+file))
 }
 
-// arguments finds a command in a section of the manual setup, and returns the rest of it, up to the
-// end of its here document.
+// arguments finds a command in a section of the guides for a setup by hand, and returns the rest of
+// it, up to the end of its here document.
 func (s *cdnSite) arguments(heading, command string) string {
-	_, section, _ := strings.Cut(s.read("../../docs/guides/manual-setup.md"), "\n### "+heading+"\n")
+	guides := s.read("../../docs/guides/manual-setup.md") + s.read(frameworksGuide)
+	_, section, _ := strings.Cut(guides, "### "+heading+"\n")
 	found := regexp.MustCompile(`(?s)\n` + regexp.QuoteMeta(command) + `( .*?\n(?:EOF|END)\n)`).FindStringSubmatch(section)
 	if found == nil {
 		s.t.Fatalf("the section %q does not run %s", heading, command)
@@ -346,11 +348,19 @@ func nginxByHand(site string) recipe {
 	}
 }
 
-func otherFrameworks(site string) recipe {
+const frameworksGuide = "../../docs/guides/other-frameworks.md"
+
+func otherFrameworks(site string) recipe { return nginxToHTTPServer(site, "") }
+
+// phpWithHTTPServer changes the rule for other frameworks as the manual setup says for Octane.
+func phpWithHTTPServer(site string) recipe { return nginxToHTTPServer(site, `(/index\.php)?`) }
+
+// nginxToHTTPServer uses the rule for other frameworks, and lets its expression start with prefix.
+func nginxToHTTPServer(site, prefix string) recipe {
 	return func(s *cdnSite) (alone, protected string) {
 		s.upstream = "http://" + s.address
-		beside := s.fromGuide("Other frameworks", "/etc/nginx/conf.d/oncegate.conf")
-		snippet := s.fromGuide("Other frameworks", "/etc/nginx/snippets/oncegate.conf")
+		beside := s.fromGuide("nginx", "/etc/nginx/conf.d/oncegate.conf")
+		snippet := strings.Replace(s.fromGuide("nginx", "/etc/nginx/snippets/oncegate.conf"), "^", "^"+prefix, 1)
 		return s.nginx("", site), s.nginx(beside, snippet+site)
 	}
 }
@@ -434,22 +444,42 @@ func caddyByHand(site caddySite) recipe {
 		without, with := fmt.Sprint(":", testenv.Port(s.t)), fmt.Sprint(":", testenv.Port(s.t))
 		const handle = "handle @oncegate {\n"
 		snippet := strings.Replace(s.fromGuide("Caddy", "/etc/caddy/oncegate.caddy"), handle, handle+site.repeated+"\n", 1)
-		s.write(file, "{\n\tadmin off\n}\n"+snippet+
-			block("http://"+without, site.rules, site.php)+block("http://"+with, "import oncegate\n"+site.rules, site.php))
-		testenv.Run(s.t, testenv.Command{
-			Name: "caddy", Path: "caddy", Args: []string{"run", "--config", file, "--adapter", "caddyfile"},
-			Env: []string{"HOME=" + s.dir, "XDG_CONFIG_HOME=" + s.dir, "XDG_DATA_HOME=" + s.dir},
-			Ready: func() error {
-				for _, address := range []string{s.private, "127.0.0.1" + without, "127.0.0.1" + with} {
-					conn, err := net.Dial("tcp", address)
-					if err != nil {
-						return err
-					}
-					conn.Close()
-				}
-				return nil
-			},
-		})
+		sites := block("http://"+without, site.rules, site.php) + block("http://"+with, "import oncegate\n"+site.rules, site.php)
+		s.caddy(snippet+sites, s.private, "127.0.0.1"+without, "127.0.0.1"+with)
 		return "127.0.0.1" + without, "127.0.0.1" + with
 	}
+}
+
+// otherFrameworksInCaddy uses the guide's Caddyfile. In site, %s stands for the lines that reach the app.
+func otherFrameworksInCaddy(site string) recipe {
+	return func(s *cdnSite) (alone, protected string) {
+		s.upstream = "http://" + s.address
+		_, lines, _ := strings.Cut(s.read(frameworksGuide), "```caddyfile\nshop.example {\n")
+		lines, _, _ = strings.Cut(lines, "\n}\n```")
+		without, with := fmt.Sprint(":", testenv.Port(s.t)), fmt.Sprint(":", testenv.Port(s.t))
+		block := "http://%s {\nbind 127.0.0.1\n" + site + "\n}\n"
+		sites := fmt.Sprintf(block, without, "reverse_proxy 127.0.0.1:8000") + fmt.Sprintf(block, with, lines)
+		s.caddy(sites, "127.0.0.1"+without, "127.0.0.1"+with)
+		return "127.0.0.1" + without, "127.0.0.1" + with
+	}
+}
+
+// caddy starts a server with the given sites, and waits until it listens on each address.
+func (s *cdnSite) caddy(sites string, addresses ...string) {
+	file := s.dir + "/Caddyfile"
+	s.write(file, "{\n\tadmin off\n}\n"+sites)
+	testenv.Run(s.t, testenv.Command{
+		Name: "caddy", Path: "caddy", Args: []string{"run", "--config", file, "--adapter", "caddyfile"},
+		Env: []string{"HOME=" + s.dir, "XDG_CONFIG_HOME=" + s.dir, "XDG_DATA_HOME=" + s.dir},
+		Ready: func() error {
+			for _, address := range addresses {
+				conn, err := net.Dial("tcp", address)
+				if err != nil {
+					return err
+				}
+				conn.Close()
+			}
+			return nil
+		},
+	})
 }

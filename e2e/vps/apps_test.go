@@ -27,56 +27,6 @@ func retryUntilSuccess(t *testing.T, m *vps.Machine, script string) (output stri
 	return output
 }
 
-// followOtherApps runs the commands in docs/guides/manual-setup.md for each kind of app.
-func followOtherApps(t *testing.T, dist string) {
-	m := vps.Boot(t)
-	upload(t, m, dist, "*.deb")
-	apps := t.TempDir()
-	bash(t, "../testdata/frameworks", `cp -r rails django express "$1"; cd "$1/express"; npm ci --prefer-offline --ignore-scripts --no-audit --no-fund
-command -v node > node-path; cp -r "$1"/* "$2"`, apps, m.Path("/srv"))
-	certificate, key := selfSigned(t, "shop.example")
-	m.Write(t, "/etc/ssl/certs/ca-certificates.crt", certificate)
-	m.Write(t, "/etc/ssl/shop.pem", certificate+key)
-	m.Write(t, shopSite, `server { listen 443 ssl; ssl_certificate /etc/ssl/shop.pem; ssl_certificate_key /etc/ssl/shop.pem;
-location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
-	m.Run(t, "echo 127.0.0.1 shop.example >> /etc/hosts; cd /etc/nginx/sites-enabled; rm *; ln -s "+shopSite+"; systemctl start nginx")
-	m.Run(t, "systemctl set-environment ONCEGATE_PROBE_INTERVAL=3s")
-	guide := steps(t, guideFile, strings.NewReplacer())
-	startChannel(t, m)
-	const awaitNginx = "systemctl restart nginx" // unlike reload, restart is synchronous
-	for _, app := range []struct{ name, command string }{
-		{"rails", "rackup --env production --host 127.0.0.1 --port 8000"},
-		{"django", "python3 shop.py runserver --noreload 8000"},
-		{"express", `"$(cat node-path)" shop.js`},
-	} {
-		t.Run(app.name, func(t *testing.T) {
-			m.Run(t, "systemctl stop 'app-*'; : > /srv/ledger; cd /srv/"+app.name+"; systemd-run --same-dir --unit app-"+app.name+" "+app.command)
-			m.Run(t, "until curl -so /dev/null http://127.0.0.1:8000; do systemctl is-active --quiet app-"+app.name+"; sleep 0.2; done")
-			before := visitPages(t, m, "/missing")
-			wantSamePage := func(when string) {
-				if got := visitPages(t, m, "/missing"); got != before {
-					t.Errorf("%s, visitors get\n%s\nwant\n%s", when, got, before)
-				}
-			}
-			m.Run(t, "systemctl reset-failed; dpkg -i oncegate_*.deb\n"+strings.Join(guide["Configure"], "")+guide["Other frameworks"][0]+awaitNginx)
-			wantTexts(t, retryUntilSuccess(t, m, strings.Join(guide["3. Observe"], "")), "reached oncegate", "observing")
-			m.Run(t, guide["4. Set up notifications"][0]+guide["5. Enforce"][0])
-			retryUntilSuccess(t, m, "oncegate status | grep 'not yet confirmed'")
-			m.Run(t, ": > /srv/ledger")
-			wantTexts(t, m.Run(t, guide["5. Enforce"][1]), "fresh", "replay")
-			if ledger := m.Run(t, "cat /srv/ledger"); !regexp.MustCompile(`^evt_\w+\n$`).MatchString(ledger) {
-				t.Errorf("the handler ran for %q", ledger)
-			}
-			wantSamePage("after the installation")
-			m.Run(t, "systemctl stop oncegate")
-			wantSamePage("with oncegate stopped")
-			m.Run(t, guide["Remove the rule from nginx"][0]+guide["Remove the package"][0]+awaitNginx)
-			wantSamePage("after the removal")
-		})
-	}
-	m.Run(t, "curl -f --json {} https://shop.example/stripe/webhook")
-}
-
 // followReadme runs the README's commands. The machine has no Go, so it uses the released
 // program, and a sample app that was built on the host.
 func followReadme(t *testing.T, dist string) {

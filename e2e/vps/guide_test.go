@@ -111,8 +111,8 @@ func followGuide(t *testing.T, dist string) {
 	followBlocks(t, f.Machine, blocks, f.guideChecks(t))
 }
 
-// sectionsOfOtherSetups matches the headings that tryHosts, followOtherApps and followShopGuide cover.
-var sectionsOfOtherSetups = regexp.MustCompile(`Apache|Caddy|Other frameworks|with a query`)
+// sectionsOfOtherSetups matches the headings that tryHosts and followShopGuide cover.
+var sectionsOfOtherSetups = regexp.MustCompile(`Apache|Caddy|with a query`)
 
 // wantDuplicateOnStaging checks that oncegate send, without a configuration, makes an
 // unprotected shop pay twice.

@@ -20,7 +20,10 @@ func TestRequestStorageIsExplained(t *testing.T) {
 		}
 		samples = append(samples, found...)
 	}
-	for _, path := range append(samples, "../../../../docs/guides/manual-setup.md", "../../../../docs/guides/kubernetes.md") {
+	for _, guide := range []string{"manual-setup.md", "other-frameworks.md", "kubernetes.md"} {
+		samples = append(samples, "../../../../docs/guides/"+guide)
+	}
+	for _, path := range samples {
 		t.Run(strings.TrimPrefix(path, "../../../../"), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			if err != nil {

@@ -1,7 +1,7 @@
 import json
 
 from django.conf import settings
-from django.core.management import execute_from_command_line
+from django.core.wsgi import get_wsgi_application
 from django.http import JsonResponse
 from django.urls import path
 from django.views.decorators.http import require_POST
@@ -14,7 +14,7 @@ def webhook(request):
     return JsonResponse({"received": True})
 
 
-urlpatterns = [path("stripe/webhook", webhook)]
+urlpatterns = [path("stripe/webhook/", webhook)]
 # Use production settings: reject other hosts and redirect plain HTTP.
 settings.configure(
     ROOT_URLCONF=__name__,
@@ -24,4 +24,4 @@ settings.configure(
     SECURE_SSL_REDIRECT=True,
     SECURE_PROXY_SSL_HEADER=("HTTP_X_FORWARDED_PROTO", "https"),
 )
-execute_from_command_line()
+application = get_wsgi_application()
