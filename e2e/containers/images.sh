@@ -32,6 +32,27 @@ import_base() {
 		--change ENV=GOTOOLCHAIN=local --change WORKDIR=/app - localhost/base
 }
 
+# install_express FOLDER downloads Express, which needs the network.
+install_express() {
+	install -D -t "$1" ../testdata/frameworks/express/package{,-lock}.json
+	npm ci --prefix "$1" --prefer-offline --ignore-scripts --no-audit --no-fund --silent
+}
+
+# import_node makes an image with BusyBox, bash, Node.js and Express, and without PHP.
+import_node() {
+	local root=$work/node
+	install -D -t "$root/bin" /bin/{busybox,bash} "$(command -v node)"
+	install -d -m 1777 "$root/tmp"
+	mkdir -p "$root"/{srv,usr/bin}
+	busybox --list | grep -vx busybox | xargs -I {} ln -s busybox "$root/bin/{}"
+	ln -s /bin/busybox "$root/usr/bin/env"
+	ldd "$root"/bin/{busybox,bash,node} | sed -nE 's|.*\s(/\S+) \(0x.*|\1|p' | sort -u | xargs cp -L --parents -t "$root"
+	# Debian's Node.js loads some of its own modules from this folder.
+	[[ ! -d /usr/share/nodejs ]] || cp -R --parents /usr/share/nodejs "$root"
+	cp -R "$VOLUMES/express/node_modules" "$root"
+	tar -C "$root" -c . | podman import --quiet --change ENV=PATH=/bin --change WORKDIR=/srv - localhost/node
+}
+
 # build_oncegate builds the real Dockerfile with this machine's Go and its caches.
 build_oncegate() {
 	local script=()
@@ -47,6 +68,7 @@ build_oncegate() {
 
 build_images() {
 	import_base
+	import_node
 	build_oncegate
 	podman build --quiet --tag nginx testdata/nginx
 }

@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// A site is a Laravel project next to a clone of this repository.
+// A site is a Laravel or Express project next to a clone of this repository.
 type site struct {
 	dir, name string
 	scheme    string
@@ -106,16 +106,22 @@ func wantTexts(t *testing.T, got string, texts ...string) {
 	}
 }
 
-// readGuide returns the code blocks in one section of the guide, by language.
+// readGuide returns the code blocks in one section of containers.md, by language.
 func readGuide(t *testing.T, heading string) map[string][]string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/guides/containers.md")
+	return readSection(t, "containers.md", heading)
+}
+
+// readSection returns the code blocks between a heading of the named guide and the next one.
+func readSection(t *testing.T, guide, heading string) map[string][]string {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/guides/" + guide)
 	must(t, err)
-	_, section, found := strings.Cut(string(text), "\n## "+heading+"\n")
+	_, section, found := strings.Cut(string(text), "## "+heading+"\n")
 	if !found {
-		t.Fatalf("the guide has no section %q", heading)
+		t.Fatalf("%s has no section %q", guide, heading)
 	}
-	section, _, _ = strings.Cut(section, "\n## ")
+	section, _, _ = strings.Cut(section, "\n##")
 	blocks := map[string][]string{}
 	for _, m := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```").FindAllStringSubmatch(section, -1) {
 		blocks[m[1]] = append(blocks[m[1]], m[2])

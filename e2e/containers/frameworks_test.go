@@ -1,0 +1,128 @@
+package containers
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"oncegate/e2e/harness"
+)
+
+// readFrameworksGuide returns the code blocks in one section of docs/guides/other-frameworks.md.
+func readFrameworksGuide(t *testing.T, heading string) map[string][]string {
+	t.Helper()
+	return readSection(t, "other-frameworks.md", heading)
+}
+
+// configureExpress writes the guide's oncegate.yaml with the given upstream. It returns the
+// variable for notifications, as NAME=VALUE.
+func (s *site) configureExpress(t *testing.T, upstream string) string {
+	const notify = "ONCEGATE_NOTIFY=https://hooks.slack.com/services/T000/B000/XXXX\n"
+	variable, config, _ := strings.Cut(s.notifications(t, notify+readFrameworksGuide(t, "1. Configure")["yaml"][0]), "\n")
+	s.add(t, "oncegate.yaml", config)
+	s.replace(t, "oncegate.yaml", "http://127.0.0.1:8000", upstream)
+	return variable
+}
+
+// adviceAboutPHP matches a line that makes no sense to the operator of a Node app.
+var adviceAboutPHP = regexp.MustCompile(`(?im)^.*(\bphp\b|laravel|\bagent\b).*$`)
+
+// observeAndEnforce follows the guide from step 3. operate turns the guide's commands into a script
+// for this site, and apply puts a changed oncegate.yaml into effect.
+func (s *site) observeAndEnforce(t *testing.T, operate func(commands string) string, apply func()) {
+	s.waitForGate(t)
+	s.wantSamePages(t, allPages)
+	s.wantRuns(t, 2)
+	check := operate(readFrameworksGuide(t, "3. Observe")["sh"][0])
+	s.waitFor(t, check, readyToEnforce)
+	printed := s.run(t, check)
+
+	s.replace(t, "oncegate.yaml", "mode: observe", "mode: enforce")
+	apply()
+	s.waitForGate(t)
+	s.wantSamePages(t, allPages)
+	trial := s.run(t, operate(readFrameworksGuide(t, "5. Enforce")["sh"][0]))
+	wantTexts(t, trial, "fresh", "replay")
+	if _, list, _ := strings.Cut(trial, "replay"); !strings.Contains(list, "evt_trial") {
+		t.Errorf("the search for the payment did not list its event:\n%s", trial)
+	}
+	s.wantPayments(t, harness.Event{ID: "evt_trial"}, 1)
+
+	done := s.wantDuplicatesStopped(t)
+	s.deliver(providerIP, "/Stripe/WEBHOOK", done)
+	s.wantPayments(t, done, 1)
+	s.waitFor(t, check, protected)
+	printed += trial + s.run(t, check)
+	for _, line := range adviceAboutPHP.FindAllString(printed, -1) {
+		t.Errorf("oncegate advised about PHP: %s", line)
+	}
+	s.wantNoNotification(t)
+
+	// The claims survive a deploy.
+	apply()
+	s.waitForGate(t)
+	s.wantReplay(t, done)
+
+	s.replace(t, "oncegate.yaml", "mode: enforce", "mode: off")
+	apply()
+	s.wantTurnedOff(t)
+}
+
+func TestExpressInCompose(t *testing.T) {
+	t.Parallel()
+	guide := readFrameworksGuide(t, "Docker Compose")
+	s := newComposeSite(t, "express", "oncegate")
+	s.run(t, up)
+	s.recordAlone(t)
+
+	s.add(t, ".env", s.configureExpress(t, "http://web:8000"))
+	s.replace(t, "compose.yaml", `    ports: ["${APP_PORT}:8000"]`+"\n", "")
+	s.add(t, "compose.yaml", strings.TrimPrefix(guide["yaml"][0], "services:\n"))
+	s.replace(t, "compose.yaml", "8000:8080", fmt.Sprint(s.port, ":8080"))
+	_, commands, _ := strings.Cut(guide["sh"][0], "\n") // the image has already been built
+	start, function, _ := strings.Cut(commands, "\n")
+	s.run(t, start)
+
+	s.waitForGate(t)
+	out := s.run(t, function+"oncegate dashboard")
+	link := strings.TrimSpace(out[strings.LastIndex(out, "http://"):])
+	wantTexts(t, s.run(t, "curl --fail --location --cookie '' '"+link+"'"), "stripe")
+
+	operate := func(commands string) string { return function + commands }
+	s.observeAndEnforce(t, operate, func() { s.run(t, "docker compose up -d --force-recreate oncegate") })
+}
+
+func TestExpressOnAPaaS(t *testing.T) {
+	t.Parallel()
+	guide := readFrameworksGuide(t, "PaaS")
+	web := strings.TrimSpace(strings.TrimPrefix(guide["procfile"][0], "web: "))
+	s := newSite(t, "express")
+	s.balanced = true
+	s.logs = "docker logs --tail 40 " + s.name
+	s.cleanUp(t, "docker rm --force --time 0 "+s.name)
+	s.run(t, "docker network create --disable-dns "+s.name)
+	// Prisma's options would make a plain driver fail.
+	database := postgres(t)
+	database.RawQuery = strings.TrimPrefix(database.RawQuery+"&schema=public&connection_limit=5", "&")
+	s.run(t, "sed -i /^DB_/d app.env")
+	s.add(t, "app.env", "DATABASE_URL="+database.String())
+	deploy := func(command string) {
+		s.build(t)
+		s.deploy(t, command)
+	}
+	deploy(strings.TrimPrefix(web, "bin/behind-oncegate "))
+	s.recordAlone(t)
+
+	// Take the program from the image, which has already been built.
+	const copyProgram = "docker cp $(docker create oncegate:0.1.0):/usr/bin/oncegate bin"
+	s.run(t, regexp.MustCompile(`.* go build .*`).ReplaceAllLiteralString(guide["sh"][0], copyProgram))
+	s.add(t, "app.env", s.configureExpress(t, "http://127.0.0.1:9178"))
+	s.add(t, "oncegate.yaml", guide["yaml"][0])
+	deploy(web)
+
+	operate := func(commands string) string {
+		return "oncegate() { docker exec --interactive " + s.name + ` bin/oncegate "$@"; }` + "\n" + commands
+	}
+	s.observeAndEnforce(t, operate, func() { deploy(web) })
+}

@@ -1,0 +1,4 @@
+FROM localhost/node
+COPY . .
+USER 1000:1000
+ENV HOME=/tmp PORT=8080
