@@ -125,13 +125,13 @@ func TestRecipesLetNoURLVariantAroundOncegate(t *testing.T) {
 		}
 		script         = []string{"/stripe/webhook.php", "//stripe/./webhook.php/x", "/x/../stripe/webhook.php"}
 		scriptInCaddy  = []string{"/%5Cstripe/webhook/", "/st%5Cripe/webhook.php", "/stripe/webhook.php/../x.php"}
-		rails          = []string{"//stripe//webhook.json", "/stripe/webhook.x%2F%2e%2e%2Fy"}
+		rails          = []string{"//stripe//webhook.json", "/stripe/webhook.x%2Fy", "/stripe/webhook.x%2F%2e%2e%2Fy", "/stripe/webhook.a%2eb%2ec%2ed%2ee"}
 		express        = []string{"/stripe/webhook#", "//user@host/stripe/webhook#", `/stripe\webhook#`}
 		spring         = []string{"/;x/stripe;x/;x/webhook;x", "/;%2Fx/stripe/webhook", "/stripe/webhook;%2F..%2Fy"}
 		springInTomcat = []string{"/x/..;/stripe/webhook", "/%2e;/stripe/webhook", "/x/;x/../stripe/webhook"}
 		otherRouters   = []string{"//host/stripe/webhook", "/index.php?r=stripe/webhook", "/?r=stripe%2Fwebhook", "/?r=%73tripe/webhook"}
-		// Caddy encodes "#", so Express finds no host in a path. A "%2F" after the path is a known gap.
-		behindCaddy = []string{"//stripe//webhook.json", "/stripe/webhook#", `/stripe\webhook#`, "/;x/stripe;x/;x/webhook;x"}
+		// Caddy encodes "#", so Express finds no host in a path.
+		expressInCaddy = []string{"/stripe/webhook#", `/stripe\webhook#`}
 	)
 	similarPages := []string{
 		"GET /login;next=%2Fhome", "GET /a/../b", "POST /files/a%2Fb;jsessionid=1", "POST /.well-known/a.;b",
@@ -150,7 +150,7 @@ func TestRecipesLetNoURLVariantAroundOncegate(t *testing.T) {
 		"Caddy":                      {caddyByHand(caddySite{}), slices.Concat(laravel, script, scriptInCaddy)},
 		"Caddy that rewrites paths":  {caddyByHand(caddySite{rules: "try_files {path} /index.php"}), laravel},
 		"other frameworks":           {otherFrameworks(nginxToApp("include proxy_params;")), slices.Concat(rails, express, spring, springInTomcat)},
-		"other frameworks in Caddy":  {otherFrameworksInCaddy("%s"), slices.Concat(behindCaddy, springInTomcat)},
+		"other frameworks in Caddy":  {otherFrameworksInCaddy("%s"), slices.Concat(rails, expressInCaddy, spring, springInTomcat)},
 		"Octane":                     {phpWithHTTPServer(nginxToApp("include proxy_params;")), laravel},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -29,6 +29,11 @@ func interpretations(p string) []string {
 	if cut := strings.IndexAny(decoded, "?#"); cut >= 0 {
 		all = append(all, normalizeFully(decoded[:cut])) // for apps that decode before parsing
 	}
+	if decoded != p {
+		// Rails and Spring split a path before they decode it. An encoded slash or dot is then
+		// part of an extension or a segment parameter, as in /hook.a%2Fb.
+		all = append(all, path.Clean("/"+p), cleanOnce(normalizeFully(p)))
+	}
 	if p, ok := unresolved(decoded); ok {
 		all = append(all, p)
 	}
