@@ -32,20 +32,26 @@ func readFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-// start runs the script and the app, with the given text in oncegate.yaml and only the given
-// variables. It replaces the app's port with a free one, because the host may be using port 9178.
-func start(t *testing.T, config string, env ...string) *testenv.Process {
+// install returns a folder with the script, and with the given text in oncegate.yaml. It replaces the
+// app's port with a free one, because the host may be using port 9178.
+func install(t *testing.T, config string) (dir string) {
 	t.Helper()
-	dir := t.TempDir()
+	dir = t.TempDir()
 	script := strings.Replace(readFile(t, "behind-oncegate"), "app_port=9178", fmt.Sprint("app_port=", testenv.Port(t)), 1)
 	for name, text := range map[string]string{"behind-oncegate": script, "oncegate.yaml": config} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+	return dir
+}
+
+// start runs the script and the app, with the given text in oncegate.yaml and only the given variables.
+func start(t *testing.T, config string, env ...string) *testenv.Process {
+	t.Helper()
 	p := testenv.Run(t, testenv.Command{
 		Name: "behind-oncegate", Path: "bash", Args: []string{"behind-oncegate", "sh", "-c", app},
-		Dir: dir, Env: append(env, "PATH="+os.Getenv("PATH")), DeathSignal: syscall.SIGTERM,
+		Dir: install(t, config), Env: append(env, "PATH="+os.Getenv("PATH")), DeathSignal: syscall.SIGTERM,
 	})
 	waitForOutput(t, p, "app started")
 	return p
@@ -64,12 +70,17 @@ func startOnThePublicPort(t *testing.T, s setup) *testenv.Process {
 	t.Helper()
 	port := testenv.Port(t)
 	script := start(t, s.config, append(strings.Fields(s.env), fmt.Sprint("PORT=", port))...)
+	listen(t, port)
+	return script
+}
+
+func listen(t *testing.T, port int) {
+	t.Helper()
 	listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { listener.Close() })
-	return script
 }
 
 const bypass = "webhooks bypass oncegate"
@@ -108,6 +119,36 @@ func TestAppOnThePublicPortKeepsRunningIfNoRouteIsEnforced(t *testing.T) {
 				t.Errorf("exit status after SIGTERM = %d, want 0", got)
 			}
 		})
+	}
+}
+
+// The port may belong to an instance that is stopping, or to a proxy on another address.
+func TestEarlierListenerIsNotTakenForTheApp(t *testing.T) {
+	port := testenv.Port(t)
+	listen(t, port)
+	wantNoBypass(t, port, "bash", "behind-oncegate", "true")
+}
+
+// Linux may choose a free port as the source of a connection to that same port, which then succeeds.
+// Heroku's $PORT is often in the range that Linux chooses from.
+func TestFreePortIsNotTakenForTheApp(t *testing.T) {
+	const script = `ip link set lo up &&
+		echo $PORT $PORT >/proc/sys/net/ipv4/ip_local_port_range &&
+		exec bash behind-oncegate true`
+	wantNoBypass(t, 40000, "unshare", "--map-root-user", "--net", "sh", "-c", script)
+}
+
+// wantNoBypass runs a command that starts the script with an app that exits at once.
+func wantNoBypass(t *testing.T, port int, program string, args ...string) {
+	t.Helper()
+	script := testenv.Run(t, testenv.Command{
+		Name: "behind-oncegate", Path: program, Args: args, DeathSignal: syscall.SIGTERM,
+		Dir: install(t, "mode: enforce\n"), Env: []string{fmt.Sprint("PORT=", port), "PATH=" + os.Getenv("PATH")},
+	})
+	script.Wait(t, testenv.WaitLimit)
+	waitForOutput(t, script, "waiting for the app")
+	if got := string(script.Output().Bytes()); strings.Contains(got, bypass) {
+		t.Errorf("want no report of a bypass, got:\n%s", got)
 	}
 }
 
