@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"oncegate/admin"
 	"oncegate/admin/health"
@@ -103,10 +102,15 @@ func leftUnfinished(responses []sender.Response) (unfinished bool) {
 	return unfinished
 }
 
-// printMarkDone prints the commands that finish the events with the given keys. oncegate cannot
-// finish test events by itself, because anyone can add the header that marks them.
-func (p *program) printMarkDone(flags *sendFlags, route *config.Route, keys []string) {
-	if len(keys) == 0 {
+// printMarkDone prints the command that finishes a test event. oncegate cannot finish test events
+// by itself, because anyone can add the header that marks them.
+//
+// Only the test sample's random key is certain to be no real event's. For a real event, the command
+// would turn the provider's retry into a duplicate.
+func (p *program) printMarkDone(flags *sendFlags, route *config.Route, key string) {
+	if flags.body != "" || flags.event != "" || flags.sample != "test" {
+		fmt.Fprint(p.stdout, "\nThe event now waits for a retry. If the provider has a real event with this key, leave it.\n"+
+			"Otherwise mark it as done, or it raises an alarm later.\n\n")
 		return
 	}
 	options := "--reason test"
@@ -123,15 +127,8 @@ func (p *program) printMarkDone(flags *sendFlags, route *config.Route, keys []st
 	if flags.url != "" {
 		where = " where oncegate runs"
 	}
-	fmt.Fprintf(p.stdout, "\nAn event that nobody retries raises an alarm later. If this was only a test, run this%s:\n", where)
-	for _, key := range keys {
-		args := admin.ShellWord(key) + " " + options
-		if strings.HasPrefix(key, "-") {
-			args = options + " -- " + admin.ShellWord(key)
-		}
-		fmt.Fprintf(p.stdout, "  %s events mark-done %s\n", programName(), printable(args))
-	}
-	fmt.Fprintln(p.stdout)
+	fmt.Fprintf(p.stdout, "\nNobody retries this test event, so it would raise an alarm later. To finish it, run this%s:\n", where)
+	fmt.Fprintf(p.stdout, "  %s events mark-done %s\n\n", programName(), printable(admin.ShellWord(key)+" "+options))
 }
 
 // programName returns the word with which the user started oncegate, which may not be on the PATH.
