@@ -2,6 +2,7 @@ package routing
 
 import (
 	"path"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -29,16 +30,19 @@ func interpretations(p string) []string {
 	if cut := strings.IndexAny(decoded, "?#"); cut >= 0 {
 		all = append(all, normalizeFully(decoded[:cut])) // for apps that decode before parsing
 	}
-	if decoded != p {
-		// Rails and Spring split a path before they decode it. An encoded slash or dot is then
-		// part of an extension or a segment parameter, as in /hook.a%2Fb.
-		all = append(all, path.Clean("/"+p), cleanOnce(normalizeFully(p)))
+	if bare := encodedSuffix.ReplaceAllString(p, ""); bare != p {
+		all = append(all, normalizeFully(unescapeAll(bare)))
 	}
 	if p, ok := unresolved(decoded); ok {
 		all = append(all, p)
 	}
 	return all
 }
+
+// encodedSuffix matches a segment parameter or a final extension that contains an escape, as in
+// /hook.a%2Fb. Spring and Rails remove these before they decode a path, so an encoded slash or dot
+// does not end them.
+var encodedSuffix = regexp.MustCompile(`;[^/]*%[^/]*|\.[^/.]*%[^/.]*/*$`)
 
 // unresolved returns p as seen by a router that treats ".." as an ordinary segment. For
 // example, /hooks/.. matches Laravel's hooks/{tenant}. It returns false if p has no "..".
