@@ -117,7 +117,7 @@ func unverified(r *config.Route) (notes []string) {
 func describeStoredRequests(r *config.Route) string {
 	switch {
 	case !r.Enforced():
-		return "stores requests: never (not enforced)"
+		return "stores requests: not until the route is enforced"
 	case r.NeverStoresRequests(), r.Run == config.RunTurns:
 		return "stores requests: never"
 	case r.Run == config.RunLatest && r.Handling != config.HandleInbox:

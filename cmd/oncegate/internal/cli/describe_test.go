@@ -41,7 +41,7 @@ func TestRequestStorageIsExplained(t *testing.T) {
 		{config.HandleDirect, "none", "stores requests: if the outcome is unknown"},
 		{config.HandleDirect, "until-done", "stores requests: until done"},
 		{config.HandleDirect, "full", "stores requests: always"},
-		{config.HandleObserve, "full", "stores requests: never (not enforced)"},
+		{config.HandleObserve, "full", "stores requests: not until the route is enforced"},
 	} {
 		t.Run(string(c.handling)+" "+c.record, func(t *testing.T) {
 			if got := describeStoredRequests(&config.Route{Handling: c.handling, Policy: config.Policy{StoreRequests: config.RecordPolicy(c.record)}}); got != c.want {
