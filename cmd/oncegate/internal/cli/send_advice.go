@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"oncegate/admin"
 	"oncegate/admin/health"
@@ -102,15 +103,10 @@ func leftUnfinished(responses []sender.Response) (unfinished bool) {
 	return unfinished
 }
 
-// printMarkDone prints the command that finishes a test event. oncegate cannot finish test events
-// by itself, because anyone can add the header that marks them.
-//
-// Only the test sample's random key is certain to be no real event's. For a real event, the command
-// would turn the provider's retry into a duplicate.
-func (p *program) printMarkDone(flags *sendFlags, route *config.Route, key string) {
-	if flags.body != "" || flags.event != "" || flags.sample != "test" {
-		fmt.Fprint(p.stdout, "\nThe event now waits for a retry. If the provider has a real event with this key, leave it.\n"+
-			"Otherwise mark it as done, or it raises an alarm later.\n\n")
+// printMarkDone prints the commands that finish the events with the given keys. oncegate cannot
+// finish test events by itself, because anyone can add the header that marks them.
+func (p *program) printMarkDone(flags *sendFlags, route *config.Route, keys []string) {
+	if len(keys) == 0 {
 		return
 	}
 	options := "--reason test"
@@ -127,8 +123,21 @@ func (p *program) printMarkDone(flags *sendFlags, route *config.Route, key strin
 	if flags.url != "" {
 		where = " where oncegate runs"
 	}
-	fmt.Fprintf(p.stdout, "\nNobody retries this test event, so it would raise an alarm later. To finish it, run this%s:\n", where)
-	fmt.Fprintf(p.stdout, "  %s events mark-done %s\n\n", programName(), printable(admin.ShellWord(key)+" "+options))
+	// Only the test sample's random key is certain to be no real event's.
+	if flags.body != "" || flags.event != "" || flags.sample != "test" {
+		fmt.Fprintln(p.stdout, "\nIf the provider has a real event with this key, leave it, or the provider's retry will never reach the app.")
+		fmt.Fprintf(p.stdout, "If you made the event up, it would raise an alarm later. Only in that case, run this%s:\n", where)
+	} else {
+		fmt.Fprintf(p.stdout, "\nNobody retries this test event, so it would raise an alarm later. To finish it, run this%s:\n", where)
+	}
+	for _, key := range keys {
+		args := admin.ShellWord(key) + " " + options
+		if strings.HasPrefix(key, "-") {
+			args = options + " -- " + admin.ShellWord(key)
+		}
+		fmt.Fprintf(p.stdout, "  %s events mark-done %s\n", programName(), printable(args))
+	}
+	fmt.Fprintln(p.stdout)
 }
 
 // programName returns the word with which the user started oncegate, which may not be on the PATH.

@@ -161,15 +161,26 @@ func fetchesKeys(s verify.Spec) bool {
 	return s.Keys != nil || slices.ContainsFunc(s.Any, fetchesKeys)
 }
 
-func (s *Sampler) keyOf(d *delivery.Delivery) (string, error) {
+// Keys returns the key of each event in the delivery. Only a batch has more than one.
+func (s *Sampler) Keys() []string {
+	keys, _ := s.keysOf(s.First) // the constructors have checked for an error
+	return keys
+}
+
+func (s *Sampler) keysOf(d *delivery.Delivery) ([]string, error) {
 	if s.Route.Rules == nil {
-		return "", nil
+		return nil, nil
 	}
 	values, err := s.Route.Rules.Extract(keyextract.Parse(d))
-	if err != nil || len(values.Keys) == 0 {
+	return values.Keys, err
+}
+
+func (s *Sampler) keyOf(d *delivery.Delivery) (string, error) {
+	keys, err := s.keysOf(d)
+	if err != nil || len(keys) == 0 {
 		return "", err
 	}
-	return values.Keys[0], nil
+	return keys[0], nil
 }
 
 // lastPart decodes the last component of an event key, and reports whether it was a number
