@@ -3,8 +3,11 @@
 package mysqlstore_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,13 +21,17 @@ import (
 // failed. All writes of a process share one round trip, so that wait must end.
 func TestBlockedCommitTimesOut(t *testing.T) {
 	t.Parallel()
-	server := testenv.MariaDB(t)
-	database := server.Database(t)
-	s := openWithCleanup(t, mysqlstore.Options{URL: server.URL(database)})
+	server := servers.MariaDB(t)
+	proxy := storetest.NewProxy(t, server.Addr)
+	url := strings.Replace(server.URL(server.Database(t)), server.Addr, proxy.Addr, 1)
+	s := openWithCleanup(t, mysqlstore.Options{URL: url})
 	storetest.MustApply(t, s, storetest.Begin("before"))
-	admin := raw(t, server.DSN(database))
-	admin.SetMaxOpenConns(1) // the backup lock belongs to a session
-	exec(t, admin, "BACKUP STAGE START", "BACKUP STAGE BLOCK_COMMIT")
+	var once sync.Once
+	proxy.Watch(func(request []byte) {
+		if bytes.HasSuffix(request, []byte("COMMIT")) {
+			once.Do(proxy.Silence)
+		}
+	})
 
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
@@ -42,6 +49,5 @@ func TestBlockedCommitTimesOut(t *testing.T) {
 		t.Errorf("Apply was still waiting after %v", testenv.WaitLimit)
 	}
 
-	exec(t, admin, "BACKUP STAGE END")
 	storetest.MustApply(t, s, claim)
 }

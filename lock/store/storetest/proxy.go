@@ -1,7 +1,6 @@
 package storetest
 
 import (
-	"io"
 	"maps"
 	"net"
 	"slices"
@@ -17,6 +16,7 @@ type Proxy struct {
 	Addr string
 
 	server   atomic.Pointer[string]
+	watch    atomic.Pointer[func(request []byte)]
 	listener net.Listener
 	lose     atomic.Int32
 	lost     atomic.Int32
@@ -39,6 +39,7 @@ func NewProxy(t testing.TB, addr string) *Proxy {
 	}
 	p := &Proxy{Addr: l.Addr().String(), listener: l, conns: map[net.Conn]bool{}}
 	p.PointAt(addr)
+	p.Watch(func([]byte) {})
 	p.running.Go(p.accept)
 	t.Cleanup(p.close)
 	return p
@@ -46,6 +47,10 @@ func NewProxy(t testing.TB, addr string) *Proxy {
 
 // PointAt sends new connections to addr. Open connections keep their server, as after a change in DNS.
 func (p *Proxy) PointAt(addr string) { p.server.Store(&addr) }
+
+// Watch calls f with the data that clients send, before the server receives it. Calls for different
+// connections are concurrent, and f must not keep the data.
+func (p *Proxy) Watch(f func(request []byte)) { p.watch.Store(&f) }
 
 // sockets returns both ends of each open connection.
 func (p *Proxy) sockets() []net.Conn {
@@ -137,12 +142,28 @@ func (p *Proxy) accept() {
 		p.keep(client, server)
 		p.running.Go(func() {
 			defer p.drop(client, server)
-			_, _ = io.Copy(server, client) // either end may close at any time
+			p.forward(client, server)
 		})
 		p.running.Go(func() {
 			defer p.drop(client, server)
 			p.reply(client, server)
 		})
+	}
+}
+
+// forward copies the client's data to the server until either end closes.
+func (p *Proxy) forward(client, server net.Conn) {
+	buffer := make([]byte, 64<<10)
+	for {
+		n, err := client.Read(buffer)
+		if err != nil {
+			return
+		}
+		watch := *p.watch.Load()
+		watch(buffer[:n])
+		if _, err := server.Write(buffer[:n]); err != nil {
+			return
+		}
 	}
 }
 
