@@ -3,10 +3,11 @@
 package mysqlstore_test
 
 import (
+	"bytes"
 	"strings"
+	"sync/atomic"
 	"testing"
 
-	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/store/mysqlstore"
 	"oncegate/lock/store/storetest"
@@ -24,29 +25,23 @@ func TestSelectLimitFitsASignedInteger(t *testing.T) {
 
 func TestReadAsksNotToBeConsolidated(t *testing.T) {
 	server := servers.MariaDB(t)
-	database := server.Database(t)
-	s := openWithCleanup(t, mysqlstore.Options{URL: server.URL(database)})
+	proxy := storetest.NewProxy(t, server.Addr)
+	url := strings.Replace(server.URL(server.Database(t)), server.Addr, proxy.Addr, 1)
+	s := openWithCleanup(t, mysqlstore.Options{URL: url})
 	claim := storetest.Begin("event")
 	storetest.MustApply(t, s, claim)
-	// While the table is locked, the read stays in the server's list of statements.
-	admin := raw(t, server.DSN(database))
-	admin.SetMaxOpenConns(1) // the lock belongs to a session
-	exec(t, admin, "LOCK TABLES oncegate_claims WRITE")
-	read := make(chan error, 1)
-	go func() {
-		_, err := s.Read(t.Context(), []lock.Key{claim.Next.Key})
-		read <- err
-	}()
-	var statement string
-	testenv.Eventually(t, "the read waits for the table", func() bool {
-		return admin.QueryRowContext(t.Context(), `SELECT left(info, 50) FROM information_schema.processlist
-			WHERE db = database() AND state LIKE 'Waiting for table%'`).Scan(&statement) == nil
+
+	const want = "SELECT /*vt+ CONSOLIDATOR=disabled */"
+	var sent atomic.Bool
+	proxy.Watch(func(request []byte) {
+		if bytes.Contains(request, []byte(want)) {
+			sent.Store(true)
+		}
 	})
-	exec(t, admin, "UNLOCK TABLES")
-	if err := <-read; err != nil {
-		t.Error(err)
+	if _, err := s.Read(t.Context(), []lock.Key{claim.Next.Key}); err != nil {
+		t.Fatal(err)
 	}
-	if want := "SELECT /*vt+ CONSOLIDATOR=disabled */"; !strings.HasPrefix(statement, want) {
-		t.Errorf("the read begins with %q, want %q", statement, want)
+	if !sent.Load() {
+		t.Errorf("the read sent no statement that begins with %q", want)
 	}
 }
