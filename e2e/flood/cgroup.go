@@ -94,7 +94,7 @@ func (c *cgroup) remove(t testing.TB) {
 func (c *cgroup) command(t testing.TB, dir string) (wrapper []string, env []string) {
 	t.Helper()
 	if c.dir == "" {
-		return nil, []string{fmt.Sprintf("GOMEMLIMIT=%d", memory/4*3)}
+		return nil, []string{fmt.Sprintf("GOMEMLIMIT=%d", memory/3*2)}
 	}
 	resolv := filepath.Join(dir, "resolv.conf")
 	if err := os.WriteFile(resolv, []byte("nameserver 127.0.0.1\noptions attempts:1 timeout:1\n"), 0o600); err != nil {

@@ -18,7 +18,7 @@ import (
 // The container's memory limit in deploy/k8s/sidecar, and the matching Go memory limit.
 const (
 	podMemory   = 256 << 20
-	podMemLimit = "GOMEMLIMIT=192MiB" // three quarters of podMemory
+	podMemLimit = "GOMEMLIMIT=170MiB" // two thirds of podMemory
 )
 
 // TestPodBeyondLimits overloads oncegate with large deliveries, incomplete requests and idle

@@ -10,9 +10,9 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// limitMemory sets Go's soft memory limit to three quarters of the cgroup limit, so that the
-// garbage collector reacts before the kernel kills the process. The rest is for the kernel's
-// socket buffers, which count against the cgroup too. GOMEMLIMIT takes precedence.
+// limitMemory sets Go's soft memory limit to two thirds of the cgroup limit, so that the
+// garbage collector reacts before the kernel kills the process. The rest is for memory that Go
+// does not count: the kernel's socket buffers and SQLite's caches. GOMEMLIMIT takes precedence.
 func limitMemory(env []string, log *slog.Logger) {
 	if isSet(env, "GOMEMLIMIT") {
 		return
@@ -25,7 +25,7 @@ func limitMemory(env []string, log *slog.Logger) {
 	if limit == 0 || limit > math.MaxInt64 {
 		return
 	}
-	soft := int64(limit / 4 * 3)
+	soft := int64(limit / 3 * 2)
 	debug.SetMemoryLimit(soft)
 	log.Debug("memory limit", "bytes", soft)
 }
