@@ -137,11 +137,13 @@ func (c *checker) order(event string) {
 
 // mayOverlap reports whether the guarantees allow the run after to begin while before is running.
 func (c *checker) mayOverlap(before, after *Run) bool {
-	if c.leapt(before.Began.Add(-lease), after.Began) {
-		return true
-	}
-	senderWaits := c.Inbox == "" && !c.Workers
-	if !senderWaits || !BehaviorOf(c.Seed, before.Event, before.Attempt).OutlivesGatewayError() {
+	return c.leapt(before.Began.Add(-lease), after.Began) || c.shortWaitPassed(before, after)
+}
+
+// shortWaitPassed reports whether the run before shortened the wait with a gateway's quick error,
+// and that wait had passed when the run after began.
+func (c *checker) shortWaitPassed(before, after *Run) bool {
+	if !c.forSender(before) || !BehaviorOf(c.Seed, before.Event, before.Attempt).OutlivesGatewayError() {
 		return false
 	}
 	wait := quickErrorWait // on the store's clock
@@ -151,6 +153,18 @@ func (c *checker) mayOverlap(before, after *Run) bool {
 		}
 	}
 	return after.Began.Sub(before.Began) >= wait
+}
+
+// forSender reports whether a replica started the run for a waiting sender, and not for an inbox
+// or a queue worker.
+func (c *checker) forSender(r *Run) bool {
+	if c.Inbox != Switching {
+		return c.Inbox == "" && !c.Workers
+	}
+	// Replica 1 has no inbox, but it also delivers the events that replica 0 has stored.
+	return r.Gate == 1 && slices.ContainsFunc(c.deliveries[r.Event], func(d *Delivery) bool {
+		return d.Gate == r.Gate && d.Sent.Before(r.Began) && (d.Status == 0 || string(d.Body) == receipt(r.ID))
+	})
 }
 
 // end returns the latest time at which a run can have ended.

@@ -122,7 +122,8 @@ func (c *checker) mayHaveExpired(event string, before time.Time) bool {
 func (c *checker) exclusive(other, event string) {
 	for _, r := range c.runs[event] {
 		for _, holder := range c.runs[other] {
-			if holder.Began.Before(r.Began) && c.end(holder).After(r.Began) && !c.leapt(holder.Began.Add(-lease-slack), r.Began) {
+			overlaps := holder.Began.Before(r.Began) && c.end(holder).After(r.Began)
+			if overlaps && !c.leapt(holder.Began.Add(-lease-slack), r.Began) && !c.shortWaitPassed(holder, r) {
 				c.violated(Exclusive, event, "attempt %d begins while attempt %d of %s runs", r.Attempt, holder.Attempt, other)
 			}
 		}

@@ -42,3 +42,40 @@ func TestCheckInbox(t *testing.T) {
 		}
 	}
 }
+
+// While only one replica has an inbox, the attempt that got a gateway's quick error decides how
+// long the event and its object wait.
+func TestOnlyASendersAttemptShortensTheWait(t *testing.T) {
+	const gatewayError = "503 while the work continues"
+	forwarded := Delivery{Gate: 1, Status: 503, Body: []byte(receipt("slow"))}
+	accepted := Delivery{Gate: 1, Status: 200, Result: "accepted"}
+	for name, c := range map[string]struct {
+		behavior string
+		gate     int // the replica that made the first run
+		delivery Delivery
+		next     int // when the later runs begin, in milliseconds
+		excused  bool
+	}{
+		"after two seconds":           {gatewayError, 1, forwarded, 2100, true},
+		"the sender disconnected":     {gatewayError, 1, Delivery{Gate: 1}, 2100, true},
+		"too soon":                    {gatewayError, 1, forwarded, 1900, false},
+		"after a 504":                 {"504 while the work continues", 1, forwarded, 2100, false},
+		"on the replica with inbox":   {gatewayError, 0, Delivery{Gate: 0}, 2100, false},
+		"stored by the other replica": {gatewayError, 1, accepted, 2100, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := eventWith(t, c.behavior)
+			c.delivery.Event, c.delivery.Sent = e, at(-1)
+			slow := &Run{ID: "slow", Event: e, Attempt: 1, Gate: c.gate, Began: at(0), Effect: at(2700), Ended: at(2710)}
+			for invariant, later := range map[Invariant]*Run{NoOverlap: run(e, 2, c.next), Exclusive: run("other", 1, c.next)} {
+				found := Check(&Record{
+					Inbox: Switching, Seed: testSeed, Events: []string{e, "other"}, Objects: map[string]string{e: "o", "other": "o"},
+					Runs: []*Run{slow, later}, Deliveries: []*Delivery{&c.delivery},
+				})
+				if slices.ContainsFunc(found, func(v Violation) bool { return v.Invariant == invariant }) == c.excused {
+					t.Errorf("found %v; want a violation of %q: %v", found, invariant, !c.excused)
+				}
+			}
+		})
+	}
+}
