@@ -50,7 +50,7 @@ a2enmod -q proxy_fcgi; a2dismod -q $php; a2enconf -q $php-fpm
 systemctl restart nginx apache2`,
 }, {
 	name: "Apache alone", guide: "Apache", plain: "127.0.0.1:80",
-	drop: awaitOldApacheWorkers("sed -i /oncegate/d /etc/apache2/sites-available/shop.conf; systemctl reload apache2"),
+	drop: awaitOldWorkers("apache2", "sed -i /oncegate/d /etc/apache2/sites-available/shop.conf; systemctl reload apache2"),
 	prepare: prepareApache + `systemctl stop nginx; rm /etc/nginx/sites-enabled/*
 a2dismod -q mpm_event; a2enmod -q mpm_prefork $php
 systemctl start apache2`,
@@ -63,10 +63,11 @@ usermod --append --groups forge,www-data caddy
 systemctl start caddy`,
 }}
 
-// awaitOldApacheWorkers extends a script that reloads Apache, so that it also waits until the
-// workers with the old configuration have exited. It adds no wait if Apache is not running.
-func awaitOldApacheWorkers(script string) string {
-	return "workers=$(pgrep -u www-data -x apache2 || true)\n" + script + `
+// awaitOldWorkers extends a script that reloads program, so that it also waits until the old
+// workers have exited. Until then, Apache's workers use the old configuration, and PHP-FPM's may
+// be killed while they run a request. It adds no wait if program is not running.
+func awaitOldWorkers(program, script string) string {
+	return "workers=$(pgrep -u www-data " + program + " || true)\n" + script + `
 for pid in $workers; do timeout 60 tail --pid=$pid -s 0.1 -f /dev/null; done
 `
 }
@@ -117,10 +118,10 @@ func (l hostLayout) try(t *testing.T, f *vpsFixture) {
 		for _, block := range readGuide(t, f.Path("/usr/share/doc/oncegate/docs/guides/manual-setup.md")) {
 			guide[block.section] += block.script
 		}
-		repair = awaitOldApacheWorkers(guide[l.guide])
-		undo = awaitOldApacheWorkers(guide["Remove the rule from "+l.guide]) + guide["Remove the package"]
+		repair = awaitOldWorkers("apache2", guide[l.guide])
+		undo = awaitOldWorkers("apache2", guide["Remove the rule from "+l.guide]) + awaitOldWorkers("php-fpm", guide["Remove the package"])
 		startChannel(t, f.Machine)
-		f.Run(t, guide["Configure"]+guide["Limit the time of a request"]+repair)
+		f.Run(t, guide["Configure"]+awaitOldWorkers("php-fpm", guide["Limit the time of a request"])+repair)
 		f.deliverTwice(t, "observed", "observed", 2)
 		f.waitStatus(t, "", "is ready to enforce")
 		setup = guide["3. Observe"] + guide["4. Set up notifications"] + guide["5. Enforce"]

@@ -182,8 +182,8 @@ a2enmod -q ssl mpm_prefork $(basename /etc/apache2/mods-available/php*.load .loa
 	routes, expression := s.apacheRoutes(t)
 	guide := steps(t, guideFile, strings.NewReplacer("/home/forge/shop/public", s.root, "stripe(/|%2f)+webhook", expression))
 	install := regexp.MustCompile(`(?s)\n  stripe:\n.*\nEOF`).ReplaceAllLiteralString(guide["Configure"][0], "\n"+routes+"EOF")
-	s.Run(t, install+guide["Configure"][1]+awaitOldApacheWorkers(guide["Apache"][0]))
-	s.Run(t, awaitOldApacheWorkers(guide["Webhook URLs with a query"][0]))
+	s.Run(t, install+guide["Configure"][1]+awaitOldWorkers("apache2", guide["Apache"][0]))
+	s.Run(t, awaitOldWorkers("apache2", guide["Webhook URLs with a query"][0]))
 	s.wantRuns(t, "observed", 2)
 	s.waitStatus(t, "", "is ready to enforce")
 	s.Run(t, strings.Join(slices.Concat(guide["3. Observe"], guide["4. Set up notifications"], guide["5. Enforce"]), ""))
@@ -194,7 +194,7 @@ a2enmod -q ssl mpm_prefork $(basename /etc/apache2/mods-available/php*.load .loa
 		// An encoded letter sends this page through oncegate. Its redirect must not lead to the private copy.
 		wantTexts(t, visitPages(t, s.Machine, "/wp-admin?%41"), "301 https://shop.example/wp-admin/?%41")
 	}
-	s.Run(t, awaitOldApacheWorkers(guide["Remove the rule from Apache"][0])+guide["Remove the package"][0])
+	s.Run(t, awaitOldWorkers("apache2", guide["Remove the rule from Apache"][0])+guide["Remove the package"][0])
 	s.wantUnprotected(t)
 }
 
