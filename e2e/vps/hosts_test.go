@@ -121,7 +121,12 @@ func (l hostLayout) try(t *testing.T, f *vpsFixture) {
 		repair = awaitOldWorkers("apache2", guide[l.guide])
 		undo = awaitOldWorkers("apache2", guide["Remove the rule from "+l.guide]) + awaitOldWorkers("php-fpm", guide["Remove the package"])
 		startChannel(t, f.Machine)
-		f.Run(t, guide["Configure"]+awaitOldWorkers("php-fpm", guide["Limit the time of a request"])+repair)
+		f.Run(t, guide["Configure"]+awaitOldWorkers("php-fpm", guide["Limit the time of a request"]))
+		// A bypass is at first only a warning if no probe has ever arrived. Wait for that warning
+		// to come and go, so that the bypass below is reported as a failure.
+		f.waitStatus(t, "", "does not lead to this oncegate yet")
+		f.Run(t, repair)
+		retryUntilSuccess(t, f.Machine, `out=$(oncegate status --json); [[ $out != *'"kind":"public_url"'* ]]`)
 		f.deliverTwice(t, "observed", "observed", 2)
 		f.waitStatus(t, "", "is ready to enforce")
 		setup = guide["3. Observe"] + guide["4. Set up notifications"] + guide["5. Enforce"]
