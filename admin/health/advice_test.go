@@ -8,6 +8,7 @@ import (
 	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/telemetry/outcome"
+	"oncegate/transport/agentproto"
 )
 
 func TestAdviceToEnforceNamesInitIfItSetUpTheSite(t *testing.T) {
@@ -60,6 +61,19 @@ func TestAdviceAfterARotationNamesInitIfItSetUpTheSite(t *testing.T) {
 			s.config.FromInit = fromInit
 			s.unverified(outcome.SignatureWrong, 3, time.Minute)
 			if got := s.want(health.Failing, health.KindSignatures).Routes[0].Problems[0].NextStep; !strings.Contains(got, want) {
+				s.t.Errorf("the next step is %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestAdviceForAMissingAgentNamesInitIfItSetUpTheSite(t *testing.T) {
+	for fromInit, want := range map[bool]string{true: "PHP version has changed, run `oncegate init --apply`", false: "Run `oncegate doctor`"} {
+		withSite(t, func(s *site) {
+			s.config.FromInit = fromInit
+			s.route.Agent = agentproto.Track
+			s.service.Tracker.SetAgent("stripe", "not installed")
+			if got := s.want(health.Failing, health.KindAgent).Routes[0].Problems[0].NextStep; !strings.Contains(got, want) {
 				s.t.Errorf("the next step is %q, want %q", got, want)
 			}
 		})
