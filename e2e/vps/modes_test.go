@@ -64,7 +64,7 @@ oncegate init --laravel /home/forge/shop --apply --notify `+channelURL)
 	f.Run(t, enforce+" --force")
 
 	t.Run("a second server block", func(t *testing.T) {
-		f.Run(t, "echo 'server { listen 81; root /home/forge/shop/public; }' > /etc/nginx/conf.d/second.conf")
+		f.Run(t, "echo 'server { listen 81; root /home/forge/shop/public; location / { fastcgi_pass unix:/run/php/php-fpm.sock; } }' > /etc/nginx/conf.d/second.conf")
 		wantFailure(t, f.Machine, "oncegate doctor", "without oncegate", "second.conf")
 		f.Run(t, "systemctl start oncegate-attention || true; rm /etc/nginx/conf.d/second.conf; grep 'without oncegate' /srv/messages")
 	})
@@ -128,7 +128,7 @@ func tryCustomSenders(t *testing.T, f *vpsFixture) {
 echo "Route::post('partner', fn () => 'ok')->name('webhook-client-default'); Route::post('parcels', fn () => 'ok');" >> /home/forge/shop/routes/webhooks.php
 ACME_WEBHOOK_SECRET=the-secret-of-parcels oncegate init --laravel /home/forge/shop --route acme.yaml=/parcels --route github=/github --apply
 rm acme.yaml
-echo 'server { listen 81; root /home/forge/shop/public; }' >> `+shopSite)
+echo 'server { listen 81; root /home/forge/shop/public; location / { fastcgi_pass unix:/run/php/php-fpm.sock; } }' >> `+shopSite)
 	wantFailure(t, f.Machine, "oncegate init --mode enforce --apply", "init found 1 error", "its requests bypass oncegate")
 	f.waitNginx(t, true)
 	for _, name := range []string{"partner", "parcels"} {

@@ -54,3 +54,17 @@ func TestSecondNameOfAnAppBehindApacheIsNotReported(t *testing.T) {
 		t.Errorf("got %s, want no problem", got)
 	}
 }
+
+func TestBlockThatCannotRunTheAppIsNotABypass(t *testing.T) {
+	const challenges = "server { listen 80; server_name shop.example; root DIR/current/public; " +
+		"location /.well-known/ { allow all; } location / { return 301 https://shop.example; } }"
+	f := newFixture(t, mainSite+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.write(t, "conf.d/http.conf", challenges)
+	if got := f.problems(t, p); got != "[]" {
+		t.Errorf("got %s, want no problem", got)
+	}
+	if report := f.apply(t, "current", Options{}).Report; report.Errors() != 0 {
+		t.Errorf("got %v, want no error", report)
+	}
+}

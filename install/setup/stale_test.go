@@ -18,7 +18,7 @@ func TestStaleCopyOfTheSiteIsReported(t *testing.T) {
 		"a location for the webhook":            {toPHP, toPHP + `location ~ \.php$ { fastcgi_pass 127.0.0.1:9001; }`, "current", "failure"},
 		"a closed page":                         {toPHP, toPHP + "location /admin { deny all; }", "current", "failure"},
 		"a second server block":                 {toPHP + "}", toPHP + "} server { server_name www.shop.example; root DIR/current/public; " + toPHP + "}", "current", "failure"},
-		"a server block that init leaves alone": {toPHP + "}", toPHP + "} server { listen 81; root DIR/current/public; }", "current", "failure"},
+		"a server block that init leaves alone": {toPHP + "}", toPHP + "} server { listen 81; root DIR/current/public; deny all; " + toPHP + "}", "current", "failure"},
 		"a server block for another app":        {toPHP + "}", toPHP + "} server { server_name blog.example; root DIR/next/public; }", "current", "current"},
 		"another root":                          {"current/public", "next/public", "next", "failure"},
 	} {
