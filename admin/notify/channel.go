@@ -101,7 +101,7 @@ func post(ctx context.Context, c config.Channel, document any) error {
 }
 
 func sendEmail(ctx context.Context, c config.Channel, m *message) error {
-	email := mail.NewMsg(mail.WithEncoding(mail.NoEncoding))
+	email := mail.NewMsg()
 	if err := errors.Join(email.From(c.From), email.To(c.To...)); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/textproto"
 	"strings"
 	"testing"
 	"time"
@@ -94,6 +95,37 @@ func TestEmail(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantReceived(t, received, "b+alerts@shop.example", "c@shop.example", "Subject: [oncegate shop] test message")
+}
+
+// Zoho's mail servers do not offer the extension 8BITMIME.
+func TestEmailNeedsNoSMTPExtension(t *testing.T) {
+	l := listen(t)
+	go func() {
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		session := textproto.NewConn(conn)
+		reply := "220 ready"
+		for session.PrintfLine("%s", reply) == nil {
+			switch command, err := session.ReadLine(); {
+			case err != nil:
+				return
+			case command == "DATA":
+				_ = session.PrintfLine("354 go on") // the client reports a broken connection
+				_, _ = session.ReadDotBytes()
+				reply = "250 queued"
+			case command == "QUIT":
+				reply = "221 bye"
+			default:
+				reply = "250 ok"
+			}
+		}
+	}()
+	if err := Test(t.Context(), "smtp://"+l.Addr().String()+"?from=a@shop.example&to=b@shop.example", "shop"); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestSlackReceivesEscapedText(t *testing.T) {
