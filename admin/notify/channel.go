@@ -20,11 +20,15 @@ import (
 
 	"github.com/wneessen/go-mail"
 
+	"oncegate/admin/display"
 	"oncegate/config"
 )
 
 // sendTimeout is the time allowed for sending one message to one channel.
 const sendTimeout = 15 * time.Second
+
+// maxWebhookText limits the characters in a webhook's text. Discord rejects a longer message.
+const maxWebhookText = 2000
 
 // Test sends a test message about the named site to the channel at rawURL. Errors never
 // contain the URL.
@@ -56,7 +60,9 @@ func send(ctx context.Context, c config.Channel, m *message) error {
 	case config.ChannelSlack:
 		err = post(ctx, c, map[string]string{"text": slackEscaper.Replace(m.Text)})
 	case config.ChannelWebhook:
-		err = post(ctx, c, m)
+		short := *m
+		short.Text = display.Shortened(m.Text, maxWebhookText)
+		err = post(ctx, c, short)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %s", c, describe(errors.Join(ctx.Err(), err)))
@@ -111,7 +117,11 @@ func sendEmail(ctx context.Context, c config.Channel, m *message) error {
 	if err != nil {
 		return err
 	}
-	return client.DialAndSendWithContext(ctx, email)
+	// Some servers accept the message, and then reject RSET or close the connection before QUIT.
+	if err := client.DialAndSendWithContext(ctx, email); !email.IsDelivered() {
+		return err
+	}
+	return nil
 }
 
 // smtpOptions returns the SMTP client options for the email channel c. If c has a login, the
@@ -120,14 +130,14 @@ func sendEmail(ctx context.Context, c config.Channel, m *message) error {
 func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
 	u := c.URL()
 	dial := (&net.Dialer{}).DialContext
-	startTLS, auth := mail.TLSOpportunistic, mail.SMTPAuthAutoDiscover
+	startTLS := mail.TLSOpportunistic
 	address, _ := netip.ParseAddr(u.Hostname()) // for a host name, parsing fails and IsLoopback returns false
 	switch {
 	case u.Scheme == "smtps":
-		dial, startTLS, auth = (&tls.Dialer{}).DialContext, mail.NoTLS, mail.SMTPAuthPlain
+		dial, startTLS = (&tls.Dialer{}).DialContext, mail.NoTLS
 	case address.IsLoopback() || u.Hostname() == "localhost":
 		// Skip STARTTLS, because a mail server's certificate is rarely valid for localhost.
-		startTLS, auth = mail.NoTLS, mail.SMTPAuthPlainNoEnc
+		startTLS = mail.NoTLS
 	case u.User != nil:
 		startTLS = mail.TLSMandatory
 	}
@@ -143,7 +153,10 @@ func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
 	}
 	if u.User != nil {
 		password, _ := u.User.Password()
-		options = append(options, mail.WithSMTPAuth(auth), mail.WithUsername(u.User.Username()), mail.WithPassword(password))
+		// Prefer the methods that send the password itself, because some servers offer others that they
+		// cannot verify. Without TLS, the library allows these two only for localhost.
+		methods := mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin)
+		options = append(options, methods, mail.WithUsername(u.User.Username()), mail.WithPassword(password))
 	}
 	return options
 }
