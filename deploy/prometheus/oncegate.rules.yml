@@ -146,7 +146,7 @@ groups:
       - alert: OncegateMaintenanceFailing
         expr: |
           sum by (job, namespace, instance) (increase(oncegate_config_reloads_total{result="failed"}[1h])) > 0
-            or sum by (job, namespace, instance) (increase(oncegate_background_errors_total[15m])) > 3
+            or sum by (job, namespace, instance) (increase(oncegate_background_errors_total[5m])) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:

@@ -128,6 +128,7 @@ var scenarios = map[string][]scenario{
 	"OncegateMaintenanceFailing": {
 		{name: "each round fails", series: `oncegate_background_errors_total{instance="a"} 0+1x40`, until: 40 * time.Minute, fires: `{instance="a"}`},
 		{name: "one round fails", series: `oncegate_background_errors_total{instance="a"} 0x5 1x40`, until: 45 * time.Minute},
+		{name: "the store was down for three minutes", series: `oncegate_background_errors_total{instance="a"} 0x5 8 16 24x40`, until: 45 * time.Minute},
 		{name: "a failed reload", series: `oncegate_config_reloads_total{instance="a",result="failed"} 0x5 1x20`, until: 25 * time.Minute, fires: `{instance="a"}`},
 		{name: "a successful reload", series: `
 			oncegate_config_reloads_total{instance="a",result="failed"} 0x25
