@@ -37,8 +37,23 @@ func Test(ctx context.Context, rawURL, site string) error {
 	if err != nil {
 		return fmt.Errorf("the notification URL %w", err)
 	}
+	return send(ctx, channel, testMessage(site))
+}
+
+// TestAll sends a test message to each of c's channels. Errors never contain their URLs.
+func TestAll(ctx context.Context, c *config.Config) (err error) {
+	if len(c.Notify) == 0 {
+		return errors.New("no notification channel is configured; set notify")
+	}
+	for _, channel := range c.Notify {
+		err = errors.Join(err, send(ctx, channel, testMessage(siteName(c))))
+	}
+	return err
+}
+
+func testMessage(site string) *message {
 	subject := subjectPrefix(site) + "test message"
-	return send(ctx, channel, &message{Site: site, Subject: subject, Text: subject + "\n\noncegate will report problems here.\n"})
+	return &message{Site: site, Subject: subject, Text: subject + "\n\noncegate will report problems here.\n"}
 }
 
 // channelID returns a short hash of c's URL, which identifies the channel in the notification

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"oncegate/admin/notify"
 	"oncegate/cmd/oncegate/internal/server"
 	"oncegate/config"
 	"oncegate/config/configfile"
@@ -20,7 +21,7 @@ import (
 
 func (p *program) checkCommand() *cobra.Command {
 	var flags serveFlags
-	var checkBrokers, checkKeys bool
+	var checkBrokers, checkKeys, checkNotify bool
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Validate the configuration",
@@ -47,6 +48,9 @@ By default, this command does not contact the store or the app. Use doctor for t
 			if checkKeys {
 				problems = errors.Join(problems, p.checkKeyRules(cmd.Context(), c))
 			}
+			if checkNotify {
+				problems = errors.Join(problems, p.checkChannels(cmd.Context(), c))
+			}
 			if problems != nil {
 				return problems
 			}
@@ -64,7 +68,17 @@ By default, this command does not contact the store or the app. Use doctor for t
 	flags.add(cmd)
 	cmd.Flags().BoolVar(&checkBrokers, "brokers", false, "also connect to each queue's broker and check its retention and dead-letter settings")
 	cmd.Flags().BoolVar(&checkKeys, "keys", false, "also connect to the store and check that no key rule has changed")
+	cmd.Flags().BoolVar(&checkNotify, "notify", false, "also send a test message to each notification channel")
 	return cmd
+}
+
+func (p *program) checkChannels(ctx context.Context, c *config.Config) error {
+	if err := notify.TestAll(ctx, c); err != nil {
+		return fmt.Errorf("could not send a test message: %w", err)
+	}
+	_, err := fmt.Fprintln(p.stdout, "Sent a test message to each channel. Check that it has arrived.\n"+
+		"If you added or changed a channel after oncegate started, restart it.")
+	return err
 }
 
 // needsPod reports whether loading failed because the configuration names a sidecar's secret, and
