@@ -32,7 +32,7 @@ func Evaluate(f *Facts) *Report {
 	}
 	f.addRefusals(report)
 	shared := slices.Concat(f.outage(), f.ephemeral(), f.abandoned(), f.unshared())
-	report.Problems = failuresFirst(slices.Concat(shared, report.Problems, f.unconfiguredScopes(report.Routes), f.dataLoss(), f.channels(), f.replicas()))
+	report.Problems = failuresFirst(slices.Concat(shared, report.Problems, f.unconfiguredScopes(report.Routes), f.dataLoss(), f.channels(), f.failedReload(), f.replicas()))
 	f.addSite(report.Problems)
 	f.addSite(shared)
 	for i := range report.Routes {
@@ -269,6 +269,21 @@ func holdsEvents(c *config.Config) bool {
 	return slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool {
 		return r.Claims() && r.OnUnknown == config.UnknownHold
 	})
+}
+
+// failedReload warns if a running replica has rejected its configuration files. A command reads
+// those files, so the rest of its report may describe settings that are not in use.
+func (f *Facts) failedReload() []Problem {
+	for _, r := range f.running() {
+		if r.ReloadFailed {
+			return []Problem{{
+				Kind: KindReplicas, Warning: true,
+				Reason:   "oncegate on " + r.Host + " still uses its previous configuration, because a reload failed.",
+				NextStep: "Read the error in oncegate's log, and follow its advice. Until then, no change takes effect.",
+			}}
+		}
+	}
+	return nil
 }
 
 // replicas warns about recent crashes, and about results that are not yet in the store.

@@ -465,6 +465,17 @@ func TestReload(t *testing.T) {
 	}
 }
 
+// status reads the file, so it would otherwise describe settings that are not in use.
+func TestStatusReportsAFailedReload(t *testing.T) {
+	t.Parallel()
+	app := newSlowApp(t)
+	f := serveProcess(t, app.URL, "")
+	writeFile(t, f.file, f.configText(app.URL, "store_timeout: 7s"))
+	f.awaitStatus(t, "because a reload failed")
+	writeFile(t, f.file, f.configText(app.URL, ""))
+	f.awaitStatus(t, `(?s)\ANo provider has reached stripe yet: `) // a warning would follow a semicolon
+}
+
 func TestReloadKeepsClaims(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)

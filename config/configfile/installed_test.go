@@ -44,7 +44,7 @@ func TestInstalledLaravelStoreNeedsADatabase(t *testing.T) {
 
 func TestMissingVariableNamesTheInstalledFiles(t *testing.T) {
 	files := map[string]string{DefaultPath: `routes: {a: {path: /a, provider: stripe, secrets: "${KEY}"}}`, "env": ""}
-	loadInstalled(t, files, "add it to DIR/env")
+	loadInstalled(t, files, "add it to DIR/env, and restart oncegate")
 	files["KEY.secret"] = "whsec_of_these_tests_only"
 	loadInstalled(t, files, "write file:DIR/KEY.secret")
 }

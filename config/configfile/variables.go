@@ -79,7 +79,7 @@ func (v *variables) notInstalled(name string) error {
 	if copied := filepath.Join(v.installedDir, name+SecretExt); exists(copied) {
 		advice = "write file:" + copied + " to use init's copy, or " + advice
 	}
-	return fmt.Errorf("variable %s is not set; %s", name, advice)
+	return fmt.Errorf("variable %s is not set; %s, and restart oncegate", name, advice)
 }
 
 var (

@@ -36,6 +36,8 @@ type Load struct {
 
 	Modes map[string]string `json:"modes,omitempty"` // each route's mode in the configuration that the replica has loaded
 
+	ReloadFailed bool `json:"reload_failed,omitempty"` // the replica rejected its latest reload
+
 	Refusals map[string]Refusal `json:"refusals,omitempty"` // the routes, queues and job scopes in which the replica claims no events until a person acts
 
 	AppErrors     map[string]Check `json:"app_errors,omitempty"`     // the routes and queues whose upstream the replica cannot reach

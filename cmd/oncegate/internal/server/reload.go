@@ -28,6 +28,7 @@ func (s *service) reload(c *config.Config, err error) {
 		err = s.applyReload(c)
 	}
 	s.tel.Reloaded(err == nil)
+	s.reloadFailed.Store(err != nil) // the error stays out of the store, because it may quote a misplaced secret
 	if err != nil {
 		s.log.Error("configuration reload failed; keeping the previous one", "error", err)
 		return
