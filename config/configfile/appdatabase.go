@@ -131,7 +131,7 @@ func (l *loader) addPostgresTLS(u *url.URL) {
 // turn TLS off, because Laravel ignores it.
 func (l *loader) addMySQLTLS(u *url.URL) {
 	file, query := l.appVariable("MYSQL_ATTR_SSL_CA"), u.Query()
-	if slices.Contains(falseInLaravel, strings.ToLower(file)) || query.Has("ssl-ca") || query.Get("unix_socket") != "" {
+	if slices.Contains(falseInLaravel, file) || query.Has("ssl-ca") || query.Get("unix_socket") != "" {
 		return
 	}
 	if !filepath.IsAbs(file) {
@@ -149,7 +149,7 @@ func (l *loader) addMySQLTLS(u *url.URL) {
 }
 
 // falseInLaravel lists the values of a variable for which Laravel leaves a PDO option unset.
-var falseInLaravel = []string{"", "0", "false", "(false)", "null", "(null)", "empty", "(empty)"}
+var falseInLaravel = []string{"", "0", "false"}
 
 func isReadableFile(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
@@ -159,14 +159,11 @@ func isReadableFile(path string) bool {
 	return err == nil && f.Close() == nil
 }
 
-// appVariable returns a variable from the environment or the .env file, or "" if it is unset or null.
+// appVariable returns a variable from the environment or the .env file as Laravel's env() does, or ""
+// if it is unset or null.
 func (l *loader) appVariable(name string) string {
-	text, set := l.vars.env[name]
-	if inFile := l.vars.file.values[name]; !set && !inFile.null {
-		text = inFile.text
+	if text, set := l.vars.env[name]; set {
+		return dotenvValue{text: text}.interpreted().text
 	}
-	if text == "null" {
-		return ""
-	}
-	return text
+	return l.vars.file.values[name].text
 }

@@ -77,3 +77,15 @@ func TestStoreUsesTLSIfLaravelDoes(t *testing.T) {
 		}
 	}
 }
+
+// docker run --env-file keeps the quotes of a .env file. The app works, because env() removes them.
+func TestStoreReadsQuotedVariablesAsLaravelDoes(t *testing.T) {
+	const variables = `DB_CONNECTION="mysql" DB_HOST="db" DB_DATABASE='shop' DB_USERNAME="app" DB_PASSWORD="pw" DB_SOCKET="" DB_URL=(null)`
+	c, err := Load(Options{Env: strings.Fields("ONCEGATE_STORE=laravel ONCEGATE_STATE_DIR=/srv " + variables)}, SectionState, SectionStore)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := "mysql://app:pw@db:3306/shop"; c.Store.URL != want {
+		t.Errorf("got the store %s, want %s", c.Store.URL, want)
+	}
+}

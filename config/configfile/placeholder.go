@@ -145,6 +145,8 @@ func strayCharacters(secret string) string {
 		return "begins with whitespace"
 	case unicode.IsSpace(last):
 		return "ends with whitespace"
+	case withoutQuotes(secret) != secret: // docker run --env-file keeps them
+		return "has quotes around it"
 	case strings.ContainsFunc(secret, isInvisible):
 		return "contains an invisible character"
 	case !utf8.ValidString(secret):
