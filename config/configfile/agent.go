@@ -49,6 +49,17 @@ func (l *loader) checkAgentNamespace(c *config.Config) {
 	}
 }
 
+// checkAgentChosen warns if a variable provides the agent's key, but the file never mentions the
+// agent. Only routes from $ONCEGATE_ROUTES or flags use it automatically.
+func (l *loader) checkAgentChosen(c *config.Config) {
+	_, fromVariable := l.setBy("agent_key_file")
+	assumed := l.options.PodMounts != nil // a pod's check sets the variable for every file
+	chosen := slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool { return r.PolicyGiven["agent"] })
+	if fromVariable && !assumed && l.root != nil && len(c.Routes) > 0 && !chosen {
+		l.warn("agent_key_file", "is set, but no route uses the agent, so a failed handler can repeat its writes; add agent: track or agent: off to each route")
+	}
+}
+
 // agentPolicy returns the defaults of a route, queue or scope that uses the agent. on_unknown is
 // the user's top-level value, if set, and otherwise hold. It applies mainly to partial attempts,
 // and a retry would either repeat their changes or skip the rest of their work.

@@ -80,6 +80,7 @@ func (l *loader) compile() *config.Config {
 	c.AgentKeyFile = value(l.top.AgentKeyFile)
 	c.AgentKey = l.agentKey(c)
 	l.checkAgentNamespace(c)
+	l.checkAgentChosen(c)
 	l.checkLargest(c)
 	return c
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"oncegate/config"
 )
 
 // ONCEGATE_STORE_PASSWORD must keep its spaces and special characters. Only a trailing
@@ -123,6 +125,65 @@ func TestErrorsDoNotQuoteVariables(t *testing.T) {
 		o.Env = append(base, variable+"=canary %zz")
 		if _, err := Load(o); strings.Contains(fmt.Sprint(err), "canary") {
 			t.Errorf("the error for %s quotes its value: %v", variable, err)
+		}
+	}
+}
+
+func TestWarnsAboutAQuotedSecret(t *testing.T) {
+	o := writeConfig(t, fmt.Sprintf(routeWith, "stripe", `"${SIGNING}"`))
+	o.Env = append(o.Env, `SIGNING="whsec_of_these_tests_only"`)
+	c, err := Load(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(c.Warnings), "has quotes around it"; !strings.Contains(got, want) {
+		t.Errorf("got the warnings %s, want %q", got, want)
+	}
+}
+
+func TestRoutesVariableDoesNotHideAFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	load := func(variables ...string) *config.Config {
+		t.Helper()
+		o := Options{Env: append(strings.Fields("ONCEGATE_ROUTES=stripe=/hook STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only "+
+			"ONCEGATE_UPSTREAM=http://127.0.0.1:8000 ONCEGATE_STATE_DIR=/srv"), variables...)}
+		Find(&o, t.TempDir())
+		c, err := Load(o, ForPages) // the conflict must not stop the app's pages
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	if got, want := load("ONCEGATE_CONFIG=/app/gate.yaml").Disabled.Errors["stripe"], "cannot be combined with ONCEGATE_CONFIG"; !strings.Contains(got, want) {
+		t.Errorf("got the route's error %q, want %q", got, want)
+	}
+	if err := os.WriteFile(DefaultPath, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(load().Warnings), "oncegate.yaml is ignored"; !strings.Contains(got, want) {
+		t.Errorf("got the warnings %s, want %q", got, want)
+	}
+}
+
+func TestWarnsIfAFileForgetsTheAgent(t *testing.T) {
+	for name, c := range map[string]struct {
+		setting string
+		mounts  []string
+		warns   bool
+	}{
+		"forgotten":     {warns: true},
+		"turned off":    {setting: ", agent: off"},
+		"outside a pod": {mounts: []string{"/oncegate"}},
+	} {
+		o := writeConfig(t, fmt.Sprintf(routeWith, "stripe", "whsec_of_these_tests_only"+c.setting))
+		o.Env = append(o.Env, "ONCEGATE_AGENT_KEY_FILE=/oncegate/key", "ONCEGATE_NAMESPACE=shop")
+		o.PodMounts = c.mounts
+		loaded, err := Load(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(loaded.Warnings); strings.Contains(got, "no route uses the agent") != c.warns {
+			t.Errorf("%s: got the warnings %s", name, got)
 		}
 	}
 }

@@ -48,11 +48,24 @@ func (l *loader) checkEnvironment() {
 		switch {
 		case !strings.HasPrefix(name, envPrefix), name == envPrefix, l.vars.env[name] == "":
 		case l.isSet(name), slices.Contains(l.vars.requested, name):
-		case name == configVariable, name == routesVariable && l.root == nil:
+		case name == configVariable:
+		case name == routesVariable && l.root == nil:
+			l.checkUnreadFile()
 		case slices.Contains(clientVariables, name), setByKubernetes(name):
 		default:
 			l.warnings = append(l.warnings, "the environment variable "+name+" does not match any setting and is ignored")
 		}
+	}
+}
+
+// checkUnreadFile reports a configuration file that $ONCEGATE_ROUTES keeps from being read. Neither
+// may win silently, because each can have routes that the other lacks.
+func (l *loader) checkUnreadFile() {
+	const advice = "; move the routes to the file, and remove " + routesVariable
+	if l.vars.env[configVariable] != "" {
+		l.recordIn(SectionRoutes, strictyaml.FieldError{Field: routesVariable, Msg: "cannot be combined with " + configVariable + advice})
+	} else if exists(DefaultPath) { // not an error, because the app may be able to create this file
+		l.warnings = append(l.warnings, DefaultPath+" is ignored, because "+routesVariable+" is set"+advice)
 	}
 }
 
