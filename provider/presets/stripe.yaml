@@ -203,5 +203,5 @@ sample:
 
 probe:
   description: an event of the type oncegate.test, which Stripe does not use
-  body: '{"id":"evt_oncegate_900000000000001","object":"event","created":1767225600,"data":{"object":{"id":"oncegate_test","object":"oncegate_test"}},"livemode":false,"pending_webhooks":1,"type":"oncegate.test"}'
+  body: '{"id":"evt_oncegate_900000000000001","object":"event","api_version":"2020-08-27","created":1767225600,"data":{"object":{"id":"oncegate_test","object":"oncegate_test"}},"livemode":false,"pending_webhooks":1,"type":"oncegate.test"}'
   event_id: 'evt_oncegate_900000000000001'
