@@ -70,7 +70,7 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		// Do not wrap err, because it may contain the password.
 		return nil, errors.New("postgres: invalid URL: use the form postgres://user@host:5432/database, " +
-			"percent-encode special characters, and check the parameters and the files that they name")
+			"percent-encode special characters, and check the parameters, the files that they name, and the variable PGSSLMODE")
 	}
 	if o.Pool == 0 {
 		o.Pool = 4
