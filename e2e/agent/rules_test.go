@@ -102,6 +102,8 @@ func (s *site) testOutcomesOfSteps(t *testing.T, db database) {
 		{"read, abort:404", nothing, nothing},
 		{"write:a, throw", wrote, nothing},
 		{"begin, write:a, throw", nothing, nothing},
+		{"unwritable log, throw", nothing, nothing},
+		{"write:a, unwritable log, throw", wrote, nothing},
 		{"begin, write:a, HTTP client, throw", undone, undone},
 		{"database job, throw", "partial: " + pushedJob, nothing},
 		{"dispatch, throw", "partial: " + pushedJob, nothing},

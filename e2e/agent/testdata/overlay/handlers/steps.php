@@ -59,6 +59,7 @@ $perform = function (Event $event, string $step) use (&$perform, $registerCompos
         'save session' => (new DatabaseSessionHandler(DB::connection(), 'sessions', 5))->write($event->id, ''),
 
         'inline view' => Blade::render($event->id),
+        'unwritable log' => config(['logging.default' => 'full', 'logging.channels.full' => ['driver' => 'single', 'path' => '/']]),
         'register Composer' => $registerComposer(),
         'require Guzzle' => require_once 'GuzzleHttp/Client.php',
         'in middleware' => OnResponse::$callback = $inner,
