@@ -17,6 +17,9 @@ func routeAdvice(w phpapp.Webhook) string {
 	if !plainPath.MatchString(path) {
 		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'" // root will paste this text from the app into a shell
 	}
+	if _, obstacle := pathSettings(w); obstacle != "" {
+		path = "PATH for each path that the provider calls (" + obstacle + ")"
+	}
 	advice := "add --route " + cmp.Or(w.Provider, "PROVIDER") + "=" + path
 	if w.Provider == "" {
 		advice += ", where PROVIDER is a name from `oncegate providers`, a provider file, or NAME:turns to leave verification to the app"
