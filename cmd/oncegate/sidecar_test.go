@@ -139,6 +139,29 @@ func TestSidecarReportsAWrongStoreURL(t *testing.T) {
 	testenv.Eventually(t, "a notification is sent", func() bool { return strings.Contains(messages.String(), "store is unreachable") })
 }
 
+// A database proxy that is an ordinary container starts after the sidecar, and stops before it.
+func TestSidecarReportsNoStoreOutageWhileItsPodStartsOrStops(t *testing.T) {
+	t.Parallel()
+	var messages testenv.Buffer
+	channel := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&messages, r.Body) }))
+	defer channel.Close()
+	more := fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/proxy\nnotify: %s", testenv.Port(t), channel.URL)
+	starting := newPodApp(t, http.StatusBadGateway)
+	serveSidecar(t, "web", starting.URL, more)
+	serveSidecar(t, "worker", starting.URL, more)
+	stopping := newPodApp(t, http.StatusBadGateway)
+	serveSidecar(t, "web", stopping.URL, more).preStop(t)
+	stopping.status.Store(http.StatusOK)
+
+	time.Sleep(20 * time.Second) // a failure is reported after ten seconds
+	if got := messages.String(); got != "" {
+		t.Fatalf("got the notification %s, want none while the pods start or stop", got)
+	}
+
+	starting.status.Store(http.StatusOK)
+	testenv.Eventually(t, "a notification is sent", func() bool { return strings.Contains(messages.String(), "store is unreachable") })
+}
+
 // Without a readiness probe on the app, a pod receives webhooks as soon as nginx listens.
 func TestSidecarHoldsNoEventWhileTheAppStarts(t *testing.T) {
 	t.Parallel()

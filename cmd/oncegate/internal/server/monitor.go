@@ -80,7 +80,9 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 	report := health.Evaluate(facts)
 	s.monitor.report.Store(report)
 	s.monitor.events.Store(&facts.Events)
-	s.monitor.notifier.Update(ctx, facts.Config, report)
+	if !s.mayLackProxy() {
+		s.monitor.notifier.Update(ctx, facts.Config, report)
+	}
 	return max(s.monitor.interval(facts), rest)
 }
 

@@ -54,6 +54,9 @@ const (
 	// respond, perhaps because the upstream setting is wrong.
 	agentWaitLimit = time.Minute
 
+	// podStartTime is how long a pod's other containers may take to be pulled and started.
+	podStartTime = 5 * time.Minute
+
 	minPodCheckDelay   = 50 * time.Millisecond
 	maxPodCheckDelay   = 2 * time.Second
 	podWarningInterval = 10 * time.Second
@@ -172,6 +175,14 @@ func (s *service) awaitApp(ctx context.Context, checked func(error)) {
 // would make their outcomes unknown, although they did not run.
 func (s *service) appStarting(ctx context.Context, u config.Upstream) bool {
 	return s.awaitingApp.Load() && errors.Is(checkUpstream(ctx, u, publicHost(s.current.Load())), errBadGateway)
+}
+
+// mayLackProxy reports whether the pod is starting or terminating, so that it may be unable to reach a
+// healthy store. A database proxy that is an ordinary container starts after the sidecar, and stops before it.
+func (s *service) mayLackProxy() bool {
+	terminating := s.Pod != NoPod && s.draining.Load()
+	starting := (s.awaitingApp.Load() || s.Pod == WorkerPod) && !s.store.Reached()
+	return terminating || starting && time.Since(s.fleet.Self().Started) < podStartTime
 }
 
 // reloadQueues starts, stops or updates the queue consumers to match the current
