@@ -55,6 +55,9 @@ func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 	config.Params["sql_select_limit"] = "9223372036854775807" // Vitess rejects larger values
 	// The driver's escaping of parameters is unsafe in some character sets, such as GBK.
 	config.Params["character_set_client"] = "utf8mb4"
+	// A statement can wait for a table's lock, as all writes do during a default mysqldump. MySQL
+	// does not notice that its caller has disconnected, and would keep the connection for a year.
+	config.Params["lock_wait_timeout"] = "5"
 	inner, err := mysql.NewConnector(config)
 	if err != nil {
 		return nil, errURL
