@@ -44,6 +44,28 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends php-codesniffer
       - run: make lint
 
+  # The other tests see only Debian 12's systemd. Keep the oldest system that install.md names in this list.
+  package:
+    name: the service starts on ${{ matrix.system }}
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 30
+    strategy:
+      matrix:
+        system: [ubuntu-22.04, ubuntu-latest]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - run: make dist SYSTEMS=linux ARCHES=amd64 IMAGES=no
+      - run: |
+          sudo sh dist/install.sh dist
+          sudo cp deploy/linux/oncegate.yaml /etc/oncegate
+          echo "STRIPE_WEBHOOK_SECRET=whsec_$(openssl rand -hex 16)" | sudo tee -a /etc/oncegate/env
+          sudo systemctl start oncegate
+          timeout 60 sh -c 'until oncegate healthcheck; do sleep 1; done'
+
   test-all:
     name: make test-all
     runs-on: ubuntu-latest
