@@ -1,7 +1,7 @@
 <?php
 
 // Boots the Laravel app in the working directory and prints the settings that affect
-// webhooks as one line of JSON. It prints no secrets.
+// webhooks as one line of JSON. It prints no secrets. Like routes.php, it must run on PHP 7.2.
 
 if (is_file('vendor/autoload.php')) {
     require 'vendor/autoload.php';
@@ -10,11 +10,16 @@ $app = require 'bootstrap/app.php';
 $app->make(Illuminate\Contracts\Console\Kernel::class)->bootstrap();
 $kernel = $app->make(Illuminate\Contracts\Http\Kernel::class);
 
+$middleware = function () {
+    return $this->middleware;
+};
+$ownProxies = function () {
+    return method_exists($this, 'proxies') ? $this->proxies() : $this->proxies;
+};
 $proxies = [];
-foreach ((fn () => $this->middleware)->call($kernel) as $class) {
+foreach ($middleware->call($kernel) as $class) {
     if (is_string($class) && method_exists($class, 'setTrustedProxyIpAddresses')) {
-        $own = fn () => method_exists($this, 'proxies') ? $this->proxies() : $this->proxies;
-        $proxies = (array) ($own->call($app->make($class)) ?: config('trustedproxy.proxies'));
+        $proxies = (array) ($ownProxies->call($app->make($class)) ?: config('trustedproxy.proxies'));
     }
 }
 
@@ -28,11 +33,13 @@ foreach ((array) config('horizon.environments') as $pattern => $overrides) {
         break;
     }
 }
-$supervisors = array_filter($supervisors, fn ($s) => ($s['connection'] ?? $queue) === $queue);
+$supervisors = array_filter($supervisors, function ($settings) use ($queue) {
+    return ($settings['connection'] ?? $queue) === $queue;
+});
 
 echo "\n", json_encode([
     'proxies' => array_values($proxies),
     'queue' => $queue,
     'retry_after' => (int) config("queue.connections.$queue.retry_after"),
-    'worker_timeout' => (int) max([0, ...array_column($supervisors, 'timeout')]),
+    'worker_timeout' => (int) max(array_column($supervisors, 'timeout') ?: [0]),
 ]), "\n";
