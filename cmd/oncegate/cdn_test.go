@@ -419,7 +419,7 @@ func apacheByHand(site apacheSite) recipe {
 		s.write(file, strings.Replace(s.fromGuide("Apache", "/etc/apache2/oncegate-webhooks.conf"), "^", "^"+site.folder, 1))
 		if site.widened {
 			private = strings.Replace(private, "</VirtualHost>", s.localize(site.rules)+"\n</VirtualHost>", 1)
-			const example = "stripe(/|%2f)+webhook"
+			const example = "stripe(/|%2f)++webhook"
 			s.shell("sed" + strings.Replace(s.arguments("Webhook URLs with a query", "sed"), example, cmp.Or(site.expression, example), 1))
 		}
 		return start("", ""), start(private, s.read(file))

@@ -180,7 +180,7 @@ a2enmod -q ssl mpm_prefork $(basename /etc/apache2/mods-available/php*.load .loa
 	s.wantUnprotected(t)
 
 	routes, expression := s.apacheRoutes(t)
-	guide := steps(t, guideFile, strings.NewReplacer("/home/forge/shop/public", s.root, "stripe(/|%2f)+webhook", expression))
+	guide := steps(t, guideFile, strings.NewReplacer("/home/forge/shop/public", s.root, "stripe(/|%2f)++webhook", expression))
 	install := regexp.MustCompile(`(?s)\n  stripe:\n.*\nEOF`).ReplaceAllLiteralString(guide["Configure"][0], "\n"+routes+"EOF")
 	s.Run(t, install+guide["Configure"][1]+awaitOldWorkers("apache2", guide["Apache"][0]))
 	s.Run(t, awaitOldWorkers("apache2", guide["Webhook URLs with a query"][0]))
