@@ -64,7 +64,8 @@ type pageSpec struct {
 	//
 	// Example: /checkout/success
 	Path *string `yaml:"path"`
-	// An RE2 regular expression for the path. Add `^` and `$` to match the whole path.
+	// An RE2 regular expression for the path. Add `^` and `$` to match the whole path. If `init` has
+	// set up nginx, do not begin with `.*` or `.+`, or nginx rejects paths of more than 1,000 bytes.
 	//
 	// Example: ^/orders/[0-9]+/thanks$
 	PathMatches *string `yaml:"path_matches"`
