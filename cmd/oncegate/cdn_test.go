@@ -211,6 +211,7 @@ type cdnSite struct {
 	upstream string
 	webhook  string // the path and query of the route
 	prefix   string // if set, the route has this path_prefix instead
+	rules    string // the configuration of the web server that started last, unless that is Caddy
 }
 
 func (app *viewApp) newSite(t *testing.T) *cdnSite {
@@ -337,6 +338,7 @@ func serverBlock(listen, directives string) string {
 
 // nginx starts a server with the given directives beside and in its server block, and returns its address.
 func (s *cdnSite) nginx(beside, site string) string {
+	s.rules = beside + site
 	return testenv.Nginx(s.t, func(listen, _ string) string { return s.localize(beside + serverBlock(listen, site)) }).Addr
 }
 
@@ -408,6 +410,7 @@ func apacheByHand(site apacheSite) recipe {
 	return func(s *cdnSite) (alone, protected string) {
 		s.write(s.root+"/.htaccess", frontControllerRules)
 		start := func(beside, rule string) string {
+			s.rules = beside + rule
 			server := testenv.Apache(s.t, func(listen, _ string) string {
 				return fmt.Sprintf("%s%s%s<VirtualHost %s>\n%s\nDocumentRoot %s\n<Directory %[6]s>\nAllowOverride All\n</Directory>\n</VirtualHost>",
 					site.global, s.fpm.ApacheHandler(), beside, listen, rule+s.localize(site.rules), s.root)
@@ -466,6 +469,7 @@ func otherFrameworksInCaddy(site string) recipe {
 
 // caddy starts a server with the given sites, and waits until it listens on each address.
 func (s *cdnSite) caddy(sites string, addresses ...string) {
+	s.rules = ""
 	file := s.dir + "/Caddyfile"
 	s.write(file, "{\n\tadmin off\n}\n"+sites)
 	testenv.Run(s.t, testenv.Command{

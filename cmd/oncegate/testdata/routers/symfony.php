@@ -8,6 +8,7 @@ $path = rawurldecode(rtrim($request->getPathInfo(), '/'));
 
 respond(match (true) {
     $path === '/stripe/webhook' => 'webhook',
+    $path === '/api/v1/payments/stripe/events' => 'nested',
     $path === '/callback' => 'callback',
     preg_match('~^/hooks/[^/]+$~', $path) === 1 => 'tenant',
     default => null,
