@@ -107,7 +107,7 @@ type topLevel struct {
 	// Where to send notifications about failures and recoveries: one URL or a list. Use
 	// `smtp://USER:PASSWORD@HOST:PORT?from=ADDRESS&to=ADDRESS` for email, or the URL of a Slack
 	// incoming webhook. Any other HTTP or HTTPS URL receives JSON. The URLs are secrets, so use
-	// a variable or `file:/path`.
+	// a variable or `file:/path`. Test them with `oncegate check --notify`.
 	//
 	// Example: https://hooks.slack.com/services/T000/B000/XXXX
 	Notify []string `yaml:"notify" section:"notify"`

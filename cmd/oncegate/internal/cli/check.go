@@ -28,7 +28,8 @@ func (p *program) checkCommand() *cobra.Command {
 		Long: `Load the configuration exactly as serve does, and report all errors with their
 file, line and field. If there are none, print a summary of each route.
 
-By default, this command does not contact the store or the app. Use doctor for that.`,
+By default, this command does not contact the store or the app. Use doctor for that.
+To test the notification channels, add --notify.`,
 		Example: `  oncegate check --config oncegate.yaml`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
