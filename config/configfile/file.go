@@ -504,7 +504,9 @@ type storeSpec struct {
 	// Default: depends on the store
 	// Example: 4
 	Pool *int `yaml:"pool"`
-	// The PostgreSQL schema for oncegate's tables.
+	// The PostgreSQL schema for oncegate's tables. If the store is your app's database, a
+	// separate schema hides them from most tools that drop unknown tables. Set it before the
+	// first start, because oncegate does not move existing events.
 	//
 	// Default: the first schema in the search path
 	// Example: oncegate
