@@ -37,23 +37,26 @@ func Test(ctx context.Context, rawURL, site string) error {
 	if err != nil {
 		return fmt.Errorf("the notification URL %w", err)
 	}
-	return send(ctx, channel, testMessage(site))
+	return sendTest(ctx, channel, site)
 }
 
-// TestAll sends a test message to each of c's channels. Errors never contain their URLs.
-func TestAll(ctx context.Context, c *config.Config) (err error) {
+// TestAll sends a test message to each of c's channels, even if one of them fails. Errors never
+// contain their URLs.
+func TestAll(ctx context.Context, c *config.Config) error {
 	if len(c.Notify) == 0 {
 		return errors.New("no notification channel is configured; set notify")
 	}
+	var errs []error
 	for _, channel := range c.Notify {
-		err = errors.Join(err, send(ctx, channel, testMessage(siteName(c))))
+		errs = append(errs, sendTest(ctx, channel, siteName(c)))
 	}
-	return err
+	return errors.Join(errs...)
 }
 
-func testMessage(site string) *message {
+func sendTest(ctx context.Context, c config.Channel, site string) error {
 	subject := subjectPrefix(site) + "test message"
-	return &message{Site: site, Subject: subject, Text: subject + "\n\noncegate will report problems here.\n"}
+	text := subject + "\n\noncegate will report problems here.\n"
+	return send(ctx, c, &message{Site: site, Subject: subject, Text: text})
 }
 
 // channelID returns a short hash of c's URL, which identifies the channel in the notification
@@ -132,11 +135,11 @@ func sendEmail(ctx context.Context, c config.Channel, m *message) error {
 	if err != nil {
 		return err
 	}
-	// Some servers accept the message, and then reject RSET or close the connection before QUIT.
-	if err := client.DialAndSendWithContext(ctx, email); !email.IsDelivered() {
-		return err
+	err = client.DialAndSendWithContext(ctx, email)
+	if email.IsDelivered() {
+		return nil // some servers then reject RSET, or close the connection before QUIT
 	}
-	return nil
+	return err
 }
 
 // smtpOptions returns the SMTP client options for the email channel c. If c has a login, the
@@ -146,6 +149,9 @@ func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
 	u := c.URL()
 	dial := (&net.Dialer{}).DialContext
 	startTLS := mail.TLSOpportunistic
+	// Prefer the methods that send the password itself, because some servers offer others that they
+	// cannot verify. If a server has neither, the library tries SCRAM, NTLM and CRAM-MD5.
+	methods := []mail.SMTPAuthType{mail.SMTPAuthPlain, mail.SMTPAuthLogin}
 	address, _ := netip.ParseAddr(u.Hostname()) // for a host name, parsing fails and IsLoopback returns false
 	switch {
 	case u.Scheme == "smtps":
@@ -153,6 +159,7 @@ func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
 	case address.IsLoopback() || u.Hostname() == "localhost":
 		// Skip STARTTLS, because a mail server's certificate is rarely valid for localhost.
 		startTLS = mail.NoTLS
+		methods = []mail.SMTPAuthType{mail.SMTPAuthPlainNoEnc, mail.SMTPAuthLoginNoEnc}
 	case u.User != nil:
 		startTLS = mail.TLSMandatory
 	}
@@ -168,10 +175,7 @@ func smtpOptions(ctx context.Context, c config.Channel) []mail.Option {
 	}
 	if u.User != nil {
 		password, _ := u.User.Password()
-		// Prefer the methods that send the password itself, because some servers offer others that they
-		// cannot verify. Without TLS, the library allows these two only for localhost.
-		methods := mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin)
-		options = append(options, methods, mail.WithUsername(u.User.Username()), mail.WithPassword(password))
+		options = append(options, mail.WithOpportunisticSMTPAuth(methods...), mail.WithUsername(u.User.Username()), mail.WithPassword(password))
 	}
 	return options
 }
