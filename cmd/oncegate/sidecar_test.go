@@ -121,13 +121,21 @@ func TestWebPodStartsWithAnUnusableStore(t *testing.T) {
 	serveSidecar(t, "web", newPodApp(t, http.StatusOK).URL, "store: sqlite://"+corrupt).wantReady(t)
 }
 
+// serveSidecarWithoutStore starts a sidecar whose store is unreachable. It also returns the
+// notifications that the sidecar sends.
+func serveSidecarWithoutStore(t *testing.T, kind, app string) (*fixture, *testenv.Buffer) {
+	t.Helper()
+	messages := new(testenv.Buffer)
+	channel := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(messages, r.Body) }))
+	t.Cleanup(channel.Close)
+	more := fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/down\nnotify: %s", testenv.Port(t), channel.URL)
+	return serveSidecar(t, kind, app, more), messages
+}
+
 func TestSidecarReportsAWrongStoreURL(t *testing.T) {
 	t.Parallel()
-	var messages testenv.Buffer
-	channel := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&messages, r.Body) }))
-	defer channel.Close()
 	app := newPodApp(t, http.StatusOK)
-	f := serveSidecar(t, "web", app.URL, fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/typo\nnotify: %s", testenv.Port(t), channel.URL))
+	f, messages := serveSidecarWithoutStore(t, "web", app.URL)
 	f.wantReady(t)
 
 	if got := <-f.deliverAsync(t, "evt_1"); got.Status != http.StatusServiceUnavailable || app.events.Load() > 0 {
@@ -142,24 +150,27 @@ func TestSidecarReportsAWrongStoreURL(t *testing.T) {
 // A database proxy that is an ordinary container starts after the sidecar, and stops before it.
 func TestSidecarReportsNoStoreOutageWhileItsPodStartsOrStops(t *testing.T) {
 	t.Parallel()
-	var messages testenv.Buffer
-	channel := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&messages, r.Body) }))
-	defer channel.Close()
-	more := fmt.Sprintf("namespace: shop\nstore: postgres://127.0.0.1:%d/proxy\nnotify: %s", testenv.Port(t), channel.URL)
-	starting := newPodApp(t, http.StatusBadGateway)
-	serveSidecar(t, "web", starting.URL, more)
-	serveSidecar(t, "worker", starting.URL, more)
-	stopping := newPodApp(t, http.StatusBadGateway)
-	serveSidecar(t, "web", stopping.URL, more).preStop(t)
-	stopping.status.Store(http.StatusOK)
+	startingApp := newPodApp(t, http.StatusBadGateway)
+	_, fromWeb := serveSidecarWithoutStore(t, "web", startingApp.URL)
+	_, fromWorker := serveSidecarWithoutStore(t, "worker", startingApp.URL)
 
-	time.Sleep(20 * time.Second) // a failure is reported after ten seconds
-	if got := messages.String(); got != "" {
-		t.Fatalf("got the notification %s, want none while the pods start or stop", got)
+	stoppingApp := newPodApp(t, http.StatusBadGateway)
+	stopping, fromStopping := serveSidecarWithoutStore(t, "web", stoppingApp.URL)
+	stopping.preStop(t)
+	stoppingApp.status.Store(http.StatusOK) // the pod no longer counts as starting
+
+	// The last pod finishes starting. By the time it reports the outage, the others would have too.
+	lastApp := newPodApp(t, http.StatusBadGateway)
+	_, fromLast := serveSidecarWithoutStore(t, "web", lastApp.URL)
+	testenv.Eventually(t, "the last pod waits for its app", func() bool { return lastApp.checks.Load() >= 5 })
+	lastApp.status.Store(http.StatusOK)
+	testenv.Eventually(t, "the last pod reports the outage", func() bool { return strings.Contains(fromLast.String(), "store is unreachable") })
+
+	for pod, messages := range map[string]*testenv.Buffer{"starting web": fromWeb, "starting worker": fromWorker, "stopping": fromStopping} {
+		if got := messages.String(); got != "" {
+			t.Errorf("the %s pod sent the notification %s, want none", pod, got)
+		}
 	}
-
-	starting.status.Store(http.StatusOK)
-	testenv.Eventually(t, "a notification is sent", func() bool { return strings.Contains(messages.String(), "store is unreachable") })
 }
 
 // Without a readiness probe on the app, a pod receives webhooks as soon as nginx listens.

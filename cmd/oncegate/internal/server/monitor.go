@@ -80,7 +80,9 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 	report := health.Evaluate(facts)
 	s.monitor.report.Store(report)
 	s.monitor.events.Store(&facts.Events)
-	if !s.mayLackProxy() {
+	// A database proxy that is an ordinary container starts after the sidecar, and stops before it.
+	// At those times, a healthy store would be reported as unreachable.
+	if !s.podIsStarting() && !s.podIsStopping() {
 		s.monitor.notifier.Update(ctx, facts.Config, report)
 	}
 	return max(s.monitor.interval(facts), rest)

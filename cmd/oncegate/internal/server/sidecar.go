@@ -177,13 +177,17 @@ func (s *service) appStarting(ctx context.Context, u config.Upstream) bool {
 	return s.awaitingApp.Load() && errors.Is(checkUpstream(ctx, u, publicHost(s.current.Load())), errBadGateway)
 }
 
-// mayLackProxy reports whether the pod is starting or terminating, so that it may be unable to reach a
-// healthy store. A database proxy that is an ordinary container starts after the sidecar, and stops before it.
-func (s *service) mayLackProxy() bool {
-	terminating := s.Pod != NoPod && s.draining.Load()
-	starting := (s.awaitingApp.Load() || s.Pod == WorkerPod) && !s.store.Reached()
-	return terminating || starting && time.Since(s.fleet.Self().Started) < podStartTime
+// podIsStarting reports whether the pod's other containers may not be running yet. That ends when
+// the app or the store responds, and at the latest after podStartTime.
+func (s *service) podIsStarting() bool {
+	if s.store.Reached() || time.Since(s.fleet.Self().Started) >= podStartTime {
+		return false
+	}
+	return s.awaitingApp.Load() || s.Pod == WorkerPod // a worker pod has no app to ask
 }
+
+// podIsStopping reports whether the pod's other containers may have stopped already.
+func (s *service) podIsStopping() bool { return s.Pod != NoPod && s.draining.Load() }
 
 // reloadQueues starts, stops or updates the queue consumers to match the current
 // configuration. It does nothing while a sidecar is waiting for the app to start.
