@@ -470,10 +470,12 @@ func TestStatusReportsAFailedReload(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	f := serveProcess(t, app.URL, "")
-	writeFile(t, f.file, f.configText(app.URL, "store_timeout: 7s"))
+	writeFile(t, f.file, f.configText(app.URL, "store_timeout: 7s")) // this change needs a restart
 	f.awaitStatus(t, "because a reload failed")
+
+	// The next successful reload ends the warning. Otherwise a semicolon would follow "yet".
 	writeFile(t, f.file, f.configText(app.URL, ""))
-	f.awaitStatus(t, `(?s)\ANo provider has reached stripe yet: `) // a warning would follow a semicolon
+	f.awaitStatus(t, `\ANo provider has reached stripe yet: `)
 }
 
 func TestReloadKeepsClaims(t *testing.T) {
