@@ -49,15 +49,22 @@ func (l *loader) checkAgentNamespace(c *config.Config) {
 	}
 }
 
-// checkAgentChosen warns if a variable provides the agent's key, but the file never mentions the
-// agent. Only routes from $ONCEGATE_ROUTES or flags use it automatically.
+// checkAgentChosen warns if a variable provides the agent's key, but no route in the file has the
+// agent setting. Only routes from $ONCEGATE_ROUTES or flags use the agent automatically.
 func (l *loader) checkAgentChosen(c *config.Config) {
-	_, fromVariable := l.setBy("agent_key_file")
-	assumed := l.options.PodMounts != nil // a pod's check sets the variable for every file
-	chosen := slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool { return r.PolicyGiven["agent"] })
-	if fromVariable && !assumed && l.root != nil && len(c.Routes) > 0 && !chosen {
-		l.warn("agent_key_file", "is set, but no route uses the agent, so a failed handler can repeat its writes; add agent: track or agent: off to each route")
+	if l.root == nil || len(c.Routes) == 0 {
+		return
 	}
+	if l.options.PodMounts != nil {
+		return // the check of a pod's configuration sets the variable even if the pod has no agent
+	}
+	if _, fromVariable := l.setBy("agent_key_file"); !fromVariable {
+		return
+	}
+	if slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool { return r.PolicyGiven["agent"] }) {
+		return
+	}
+	l.warn("agent_key_file", "is set, but no route uses the agent, so a failed handler can repeat its writes; add agent: track or agent: off to each route")
 }
 
 // agentPolicy returns the defaults of a route, queue or scope that uses the agent. on_unknown is

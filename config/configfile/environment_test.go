@@ -141,26 +141,34 @@ func TestWarnsAboutAQuotedSecret(t *testing.T) {
 	}
 }
 
-func TestRoutesVariableDoesNotHideAFile(t *testing.T) {
-	t.Chdir(t.TempDir())
-	load := func(variables ...string) *config.Config {
-		t.Helper()
-		o := Options{Env: append(strings.Fields("ONCEGATE_ROUTES=stripe=/hook STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only "+
-			"ONCEGATE_UPSTREAM=http://127.0.0.1:8000 ONCEGATE_STATE_DIR=/srv"), variables...)}
-		Find(&o, t.TempDir())
-		c, err := Load(o, ForPages) // the conflict must not stop the app's pages
-		if err != nil {
-			t.Fatal(err)
-		}
-		return c
+// loadWithRoutesVariable loads a configuration whose routes come from $ONCEGATE_ROUTES. It uses
+// ForPages, because a conflict with a file must not stop the app's pages.
+func loadWithRoutesVariable(t *testing.T, variables ...string) *config.Config {
+	t.Helper()
+	o := Options{Env: append(variables, "ONCEGATE_ROUTES=stripe=/hook", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only",
+		"ONCEGATE_UPSTREAM=http://127.0.0.1:8000", "ONCEGATE_STATE_DIR=/srv")}
+	Find(&o, t.TempDir())
+	c, err := Load(o, ForPages)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if got, want := load("ONCEGATE_CONFIG=/app/gate.yaml").Disabled.Errors["stripe"], "cannot be combined with ONCEGATE_CONFIG"; !strings.Contains(got, want) {
+	return c
+}
+
+func TestRoutesVariableConflictsWithANamedFile(t *testing.T) {
+	c := loadWithRoutesVariable(t, "ONCEGATE_CONFIG=/app/gate.yaml")
+	if got, want := c.Disabled.Errors["stripe"], "cannot be combined with ONCEGATE_CONFIG"; !strings.Contains(got, want) {
 		t.Errorf("got the route's error %q, want %q", got, want)
 	}
+}
+
+func TestWarnsIfRoutesVariableHidesTheDefaultFile(t *testing.T) {
+	t.Chdir(t.TempDir())
 	if err := os.WriteFile(DefaultPath, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := fmt.Sprint(load().Warnings), "oncegate.yaml is ignored"; !strings.Contains(got, want) {
+	c := loadWithRoutesVariable(t)
+	if got, want := fmt.Sprint(c.Warnings), "oncegate.yaml is ignored"; !strings.Contains(got, want) {
 		t.Errorf("got the warnings %s, want %q", got, want)
 	}
 }
@@ -171,9 +179,9 @@ func TestWarnsIfAFileForgetsTheAgent(t *testing.T) {
 		mounts  []string
 		warns   bool
 	}{
-		"forgotten":     {warns: true},
-		"turned off":    {setting: ", agent: off"},
-		"outside a pod": {mounts: []string{"/oncegate"}},
+		"forgotten":         {warns: true},
+		"turned off":        {setting: ", agent: off"},
+		"checked for a pod": {mounts: []string{"/oncegate"}},
 	} {
 		o := writeConfig(t, fmt.Sprintf(routeWith, "stripe", "whsec_of_these_tests_only"+c.setting))
 		o.Env = append(o.Env, "ONCEGATE_AGENT_KEY_FILE=/oncegate/key", "ONCEGATE_NAMESPACE=shop")
@@ -183,7 +191,7 @@ func TestWarnsIfAFileForgetsTheAgent(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := fmt.Sprint(loaded.Warnings); strings.Contains(got, "no route uses the agent") != c.warns {
-			t.Errorf("%s: got the warnings %s", name, got)
+			t.Errorf("%s: got the warnings %s, want one about the agent: %t", name, got, c.warns)
 		}
 	}
 }

@@ -58,13 +58,15 @@ func (l *loader) checkEnvironment() {
 	}
 }
 
-// checkUnreadFile reports a configuration file that $ONCEGATE_ROUTES keeps from being read. Neither
-// may win silently, because each can have routes that the other lacks.
+// checkUnreadFile reports a configuration file that is not read because $ONCEGATE_ROUTES is set.
+// The file may have routes that the variable lacks, and those would be unprotected.
 func (l *loader) checkUnreadFile() {
 	const advice = "; move the routes to the file, and remove " + routesVariable
-	if l.vars.env[configVariable] != "" {
+	switch {
+	case l.vars.env[configVariable] != "":
 		l.recordIn(SectionRoutes, strictyaml.FieldError{Field: routesVariable, Msg: "cannot be combined with " + configVariable + advice})
-	} else if exists(DefaultPath) { // not an error, because the app may be able to create this file
+	case exists(DefaultPath):
+		// The app may be able to create this file. An error would let it disable the routes.
 		l.warnings = append(l.warnings, DefaultPath+" is ignored, because "+routesVariable+" is set"+advice)
 	}
 }
