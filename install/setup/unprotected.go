@@ -13,18 +13,23 @@ import (
 
 // routeAdvice tells the user how to add a route for a webhook.
 func routeAdvice(w phpapp.Webhook) string {
-	path := w.Path
-	if !plainPath.MatchString(path) {
-		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'" // root will paste this text from the app into a shell
-	}
+	flag := "--route " + cmp.Or(w.Provider, "PROVIDER") + "="
+	advice := "add " + flag + quotedPath(w.Path)
 	if _, obstacle := pathSettings(w); obstacle != "" {
-		path = "PATH for each path that the provider calls (" + obstacle + ")"
+		advice = "add " + flag + "PATH for each path that the provider calls (" + obstacle + ")"
 	}
-	advice := "add --route " + cmp.Or(w.Provider, "PROVIDER") + "=" + path
 	if w.Provider == "" {
 		advice += ", where PROVIDER is a name from `oncegate providers`, a provider file, or NAME:turns to leave verification to the app"
 	}
 	return advice
+}
+
+// quotedPath quotes a path from the app if necessary, because root will paste it into a shell.
+func quotedPath(path string) string {
+	if plainPath.MatchString(path) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
 // withoutUncertain removes the paths that only resemble webhooks, and warns about each. Enforcing

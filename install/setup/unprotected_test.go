@@ -20,7 +20,7 @@ func TestRouteAdviceNamesOnlyUsablePaths(t *testing.T) {
 	} {
 		w := phpapp.Webhook{Provider: "razorpay", Path: c.path, SharesPrefix: c.sharesPrefix}
 		if got := routeAdvice(w); !strings.Contains(got, c.want) {
-			t.Errorf("%+v: got %q, want %q in it", c, got, c.want)
+			t.Errorf("the advice for %s is %q, want %q in it", c.path, got, c.want)
 		}
 	}
 }
