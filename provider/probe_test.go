@@ -120,6 +120,21 @@ func TestProbes(t *testing.T) {
 	}
 }
 
+// stripe-java throws an exception if it reads the object of an event that has no api_version.
+func TestStripeProbeHasAnAPIVersion(t *testing.T) {
+	presets := all(t)
+	stripe := presets[slices.IndexFunc(presets, func(p *Preset) bool { return p.Name == "stripe" })]
+	var event struct {
+		APIVersion string `json:"api_version"`
+	}
+	if err := json.Unmarshal([]byte(stripe.Probe.Body), &event); err != nil {
+		t.Fatal(err)
+	}
+	if event.APIVersion == "" {
+		t.Errorf("the probe is %s, want an api_version in it", stripe.Probe.Body)
+	}
+}
+
 // plainVersion matches version numbers and currency codes. A preset's harmless test event
 // may have the same ones as its realistic sample.
 var plainVersion = regexp.MustCompile(`^v?[0-9]{1,4}([.-][0-9]{1,2}){0,2}$|^[A-Z]{3}$`)
