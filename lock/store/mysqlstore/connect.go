@@ -57,6 +57,7 @@ func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 	config.Params["character_set_client"] = "utf8mb4"
 	// A statement can wait for a table's lock, as all writes do during a default mysqldump. MySQL
 	// does not notice that its caller has disconnected, and would keep the connection for a year.
+	// Vitess accepts this setting, but ignores it.
 	config.Params["lock_wait_timeout"] = "5"
 	inner, err := mysql.NewConnector(config)
 	if err != nil {

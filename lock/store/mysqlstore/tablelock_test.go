@@ -21,7 +21,8 @@ func TestAbandonedWriteStopsWaitingForALockedTable(t *testing.T) {
 	t.Parallel()
 	server := servers.MariaDB(t)
 	database := server.Database(t)
-	user, admin := database, raw(t, server.DSN(database))
+	admin := raw(t, server.DSN(database))
+	user := database // a user of its own identifies the store's connections
 	exec(t, admin, "CREATE USER "+user+" IDENTIFIED BY 'one'", "GRANT ALL ON "+database+".* TO "+user)
 	s := openWithCleanup(t, mysqlstore.Options{URL: strings.Replace(server.URL(database), "once:once@", user+":one@", 1)})
 	storetest.MustApply(t, s, storetest.Begin("before"))
