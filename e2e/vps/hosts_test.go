@@ -217,6 +217,9 @@ oncegate init --laravel /home/forge/staging --mode enforce --apply --notify `+ch
 		wantFailure(t, f.Machine, "oncegate "+command, "--site: shop.example, staging.shop.example")
 	}
 
+	f.killAndRedeliver(t, "oncegate", "shop.example", "shop")
+	f.killAndRedeliver(t, "oncegate@staging.shop.example", "staging.shop.example", "staging")
+
 	f.Run(t, "sed -i /oncegate/d /etc/nginx/sites-available/staging; systemctl restart nginx")
 	f.waitStatus(t, staging, `"kind":"bypassed"`)
 	wantFailure(t, f.Machine, "oncegate status", "staging.shop.example", "failing")

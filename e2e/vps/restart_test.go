@@ -76,3 +76,32 @@ test $(wc -l < done.json) = %d`, len(sent)))
 		t.Errorf("the handler ran for %q, want %q", ran, sent)
 	}
 }
+
+// killAndRedeliver ends a site's oncegate with each signal. systemd must start it again, and an event
+// that was done before the signal must not run again. app is the site's folder in /home/forge.
+func (f *vpsFixture) killAndRedeliver(t *testing.T, unit, host, app string) {
+	webhookURL := "http://" + host + harness.WebhookPath
+	mainPID := "systemctl show --property MainPID --value " + unit
+	// Go exits with 2 after SIGABRT, as it does after a panic. oncegate exits with 0 after SIGTERM.
+	for _, signal := range []string{"SIGABRT", "SIGTERM"} {
+		t.Run(unit+" returns after "+signal, func(t *testing.T) {
+			f.Run(t, "systemctl start "+unit) // in case the previous subtest failed
+			retryUntilSuccess(t, f.Machine, "oncegate healthcheck --site "+host)
+			e := f.event()
+			if got := f.sender.Send(t.Context(), webhookURL, e.Delivery()); !got.OK() || got.Result() != "fresh" {
+				t.Fatalf("the first delivery got %v, want 200 fresh", got)
+			}
+
+			oldPID := strings.TrimSpace(f.Run(t, mainPID))
+			f.Run(t, "systemctl kill --signal "+signal+" "+unit)
+			retryUntilSuccess(t, f.Machine, "test $("+mainPID+") != "+oldPID+"; oncegate healthcheck --site "+host)
+
+			if got := f.sender.Send(t.Context(), webhookURL, e.Delivery()); !got.OK() || got.Result() != "replay" {
+				t.Errorf("the duplicate got %v, want 200 replay", got)
+			}
+			if got := f.payments(t, app, e.ID); got != 1 {
+				t.Errorf("the event made %d payments, want 1", got)
+			}
+		})
+	}
+}
