@@ -185,10 +185,35 @@ func followInstall(t *testing.T, unsigned, signed string) {
 		m.Run(t, "dpkg --purge oncegate")
 	}
 	m.Run(t, "cp -r /srv/release dist; cp /srv/unsigned.sh dist/install.sh")
+	t.Run("an old systemd is refused", func(t *testing.T) { installOnOldSystemd(t, m) })
 	followSection(t, m, installGuide, "Install the package", checkAndPurge)
 	followSection(t, m, installGuide, "Install with the script", checkAndPurge)
 	followSection(t, m, installGuide, "Install with apt", installed)
 	followSection(t, m, installGuide, "Uninstall", func(t *testing.T, _ int) {
 		wantFailure(t, m, "find /etc /usr/bin /usr/share/keyrings | grep oncegate")
 	})
+}
+
+// installOnOldSystemd runs dist/install.sh while systemctl reports other versions of systemd. It
+// leaves nothing installed.
+func installOnOldSystemd(t *testing.T, m *vps.Machine) {
+	withSystemd := func(version string) string {
+		return `printf '#!/bin/sh\necho ` + version + `\n' | install -D /dev/fd/0 fake/systemctl
+export PATH=/root/fake:$PATH
+`
+	}
+	for _, version := range []string{"245.4-4ubuntu3", "247.3-7+deb11u6"} {
+		wantFailure(t, m, withSystemd(version)+"sh dist/install.sh dist", "needs systemd 249", "has "+version, "PREFIX=/usr/local")
+		m.Run(t, "test ! -e /usr/bin/oncegate; test ! -e /etc/oncegate")
+	}
+	// Follow the refusal's advice.
+	m.Run(t, withSystemd("245.4-4ubuntu3")+`PREFIX=/usr/local sh dist/install.sh dist
+/usr/local/bin/oncegate --version
+rm -r /usr/local/bin/oncegate /usr/local/share/doc/oncegate`)
+
+	// Run only the script for the accepted versions, because a whole installation is slow.
+	m.Run(t, "dpkg-deb --control dist/oncegate_*.deb control")
+	for _, version := range []string{"249", "249.11-0ubuntu3.12", "252", ""} {
+		m.Run(t, withSystemd(version)+"control/preinst install")
+	}
 }
