@@ -2,6 +2,7 @@ package setup
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -52,6 +53,17 @@ func TestSecondNameOfAnAppBehindApacheIsNotReported(t *testing.T) {
 	p := f.apply(t, "current", Options{})
 	if got := f.problems(t, p); got != "[]" {
 		t.Errorf("got %s, want no problem", got)
+	}
+}
+
+func TestBlockThatPassesRequestsToAnyServerIsABypass(t *testing.T) {
+	for _, pass := range []string{"fastcgi_pass 127.0.0.1:9000", "uwsgi_pass 127.0.0.1:3030", "scgi_pass 127.0.0.1:4000"} {
+		f := newFixture(t, mainSite+toPHP+"}")
+		p := f.apply(t, "current", Options{})
+		f.write(t, "conf.d/second.conf", "server { listen 81; root DIR/current/public; location / { "+pass+"; } }")
+		if got := f.problems(t, p); !strings.Contains(got, "second.conf") {
+			t.Errorf("with %s, got %s, want a problem that names second.conf", pass, got)
+		}
 	}
 }
 
