@@ -65,7 +65,7 @@ type pageSpec struct {
 	// Example: /checkout/success
 	Path *string `yaml:"path"`
 	// An RE2 regular expression for the path. Add `^` and `$` to match the whole path. If `init` has
-	// set up nginx, do not begin with `.*` or `.+`, or nginx rejects paths of more than 1,000 bytes.
+	// set up nginx, always begin with `^`. Otherwise nginx may reject any path of more than 1,000 bytes.
 	//
 	// Example: ^/orders/[0-9]+/thanks$
 	PathMatches *string `yaml:"path_matches"`
