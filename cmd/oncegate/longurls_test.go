@@ -64,9 +64,9 @@ func (w sweptWebhook) longRequestLines() (lines []string) {
 	return lines
 }
 
-// longPages returns honest URLs of several kilobytes. They mention all but the end of the webhook's path.
-func longPages(webhook string) []string {
-	path, _, _ := strings.Cut(webhook, "?")
+// longPages returns honest URLs of several kilobytes. They mention all but the last segment of the route's path.
+func (w sweptWebhook) longPages() []string {
+	path, _, _ := strings.Cut(cmp.Or(strings.TrimSuffix(w.prefix, "/"), w.urls[0]), "?")
 	section := path[:strings.LastIndex(path, "/")]
 	page := "https://shop.example" + section + "/settings"
 
