@@ -149,15 +149,47 @@ func TestConflict(t *testing.T) {
 // kill ends a user's connections.
 func kill(t *testing.T, admin *sql.DB, user string) {
 	t.Helper()
-	var ids string
-	if err := admin.QueryRow("SELECT group_concat(id) FROM information_schema.processlist WHERE user = ?", user).Scan(&ids); err != nil {
-		t.Fatal(err)
+	ids := connections(t, admin, user)
+	if ids == nil {
+		t.Fatalf("%s has no connection to kill", user)
 	}
-	for id := range strings.SplitSeq(ids, ",") {
+	for _, id := range ids {
 		if _, err := admin.Exec("KILL " + id); err != nil {
 			t.Log("the connection had already closed: ", err)
 		}
 	}
+}
+
+// connections returns the IDs of a user's connections. It does not read information_schema.processlist,
+// because MySQL 9 cannot list a statement that contains binary values there.
+func connections(t *testing.T, admin *sql.DB, user string) (ids []string) {
+	t.Helper()
+	rows, err := admin.Query("SHOW PROCESSLIST")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rows.Close()
+	columns, err := rows.Columns()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var id, owner string
+	fields := []any{&id, &owner}
+	for range columns[len(fields):] { // MariaDB has more columns than MySQL
+		fields = append(fields, new(any))
+	}
+	for rows.Next() {
+		if err := rows.Scan(fields...); err != nil {
+			t.Fatal(err)
+		}
+		if owner == user {
+			ids = append(ids, id)
+		}
+	}
+	if err := rows.Err(); err != nil {
+		t.Fatal(err)
+	}
+	return ids
 }
 
 // lockWait returns once a transaction is waiting for a lock. It does not read innodb_trx, because

@@ -36,11 +36,5 @@ func TestAbandonedWriteStopsWaitingForALockedTable(t *testing.T) {
 		t.Fatalf("Apply = %v, want ErrUnavailable", err)
 	}
 
-	testenv.Eventually(t, "the server closes the abandoned connection", func() bool {
-		var open int
-		if err := admin.QueryRow("SELECT count(*) FROM information_schema.processlist WHERE user = ?", user).Scan(&open); err != nil {
-			t.Fatal(err)
-		}
-		return open == 0
-	})
+	testenv.Eventually(t, "the server closes the abandoned connection", func() bool { return connections(t, admin, user) == nil })
 }
