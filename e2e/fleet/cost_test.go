@@ -73,10 +73,11 @@ func measureIdle(t *testing.T, servers ...server) []cost {
 	for range samples {
 		<-tick
 		for i, s := range servers {
-			costs[i].connections += number(t, s.db, s.connections) / samples
+			costs[i].connections += number(t, s.db, s.connections)
 		}
 	}
 	for i, s := range servers {
+		costs[i].connections /= samples // dividing each sample would round an average of 2 up
 		statements := number(t, s.db, s.statements) - before[i] - samples
 		costs[i].statements = statements / time.Since(start).Seconds()
 	}
@@ -110,7 +111,7 @@ func TestIdleCostDoesNotGrowWithOtherReplicas(t *testing.T) {
 				fleet := fmt.Sprintf("%d running and %d stopped", f.running, f.stopped)
 				t.Logf("%s: %v", fleet, costs[i])
 				if each := costs[i].connections / float64(f.running); each < 0.9 || each > 2 {
-					t.Errorf("%s: a replica has %.1f connections, want one or two", fleet, each)
+					t.Errorf("%s: a replica has %.2f connections, want one or two", fleet, each)
 				}
 				if ratio := costs[i].statements / float64(f.running) / costs[0].statements; ratio > 1.3 {
 					t.Errorf("%s: a replica makes %.2f times the statements of a lone one, want at most 1.3", fleet, ratio)
