@@ -12,6 +12,8 @@ type fate struct {
 	event                            string
 	done, held                       bool
 	payments, shipments, mails, jobs int
+	// duplicated is true for the event that meets no failure, and is sent again after its 2xx.
+	duplicated bool
 }
 
 func (f fate) effects() []int       { return []int{f.payments, f.shipments, f.mails, f.jobs} }
@@ -20,6 +22,9 @@ func (f fate) repeated() bool       { return slices.Max(f.effects()) > 1 }
 func (f fate) isHeld() bool         { return f.held }
 func (f fate) heldForNothing() bool { return f.held && slices.Max(f.effects()) == 0 }
 
+func (f fate) repeatedByDuplicate() bool { return f.repeated() && f.duplicated }
+func (f fate) repeatedByFailure() bool   { return f.repeated() && !f.duplicated }
+
 // results contains the events' fates by the name of the configuration, and then of the day.
 type results map[string]map[string][]fate
 
@@ -27,15 +32,17 @@ type results map[string]map[string][]fate
 func (r results) markdown() string {
 	var b strings.Builder
 	var names []string
-	b.WriteString("| Configuration | Events | Lost | Repeated | Held | Held, but nothing had happened |\n|---|--:|--:|--:|--:|--:|\n")
+	b.WriteString("| Configuration | Events | Lost | Repeated by a duplicate | Repeated after a failure | Held | Held, but nothing had happened |\n")
+	b.WriteString("|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, c := range configurations {
 		fates := slices.Concat(slices.Collect(maps.Values(r[c.name]))...)
 		if len(fates) == 0 {
 			continue
 		}
 		names = append(names, c.name)
-		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d |\n", c.title(), len(fates),
-			count(fates, fate.lost), count(fates, fate.repeated), count(fates, fate.isHeld), count(fates, fate.heldForNothing))
+		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d | %d |\n", c.title(), len(fates), count(fates, fate.lost),
+			count(fates, fate.repeatedByDuplicate), count(fates, fate.repeatedByFailure),
+			count(fates, fate.isHeld), count(fates, fate.heldForNothing))
 	}
 
 	fmt.Fprintf(&b, "\nEach day has %d events. The last arrives after the repair, twice.\n\n", eventsPerDay)

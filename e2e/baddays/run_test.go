@@ -78,6 +78,7 @@ func (s *site) live(t *testing.T, d day) []fate {
 	r.awaitIdleApp()
 	r.sendQueuedMail()
 	fates := r.fates()
+	fates[len(fates)-1].duplicated = true
 	for _, f := range fates {
 		if !f.done && !f.held {
 			t.Errorf("still being retried: %+v", f)

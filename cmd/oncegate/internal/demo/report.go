@@ -26,11 +26,11 @@ func printReport(w io.Writer, without, with *demoResult) error {
 		return err
 	}
 	_, err := fmt.Fprintf(w, `
-What happened: Stripe sends an event again when a response is late or lost. The
-shop charges for every delivery it gets, so without oncegate %d customers were
-charged more than once. oncegate verified each signature, forwarded the first
-delivery of each event, and stored the shop's response in SQLite. The other %d
-deliveries received that stored response and never reached the shop.
+What happened: the demo repeated every event. Stripe repeats only some, as when a
+response is late or lost. The shop has no duplicate check, so without oncegate it
+charged %d customers more than once. oncegate verified each signature, forwarded
+the first delivery of each event, and stored the shop's response in SQLite. The
+other %d deliveries received that stored response and never reached the shop.
 The shop's code is the same in both columns.
 `, a.twice, b.duplicates)
 	return err
@@ -39,8 +39,9 @@ The shop's code is the same in both columns.
 // printHints prints the dashboard's login link, and commands to try against the running demo.
 func printHints(w io.Writer, e *environment, loginLink string) error {
 	_, err := fmt.Fprintf(w, `
-One more event has just failed with a 500 after the customer was charged. oncegate
-is holding that event instead of charging again. Resolve it in the dashboard:
+One more event has just failed with a 500 after the customer was charged. By
+default, its retry would charge again. The demo sets "on_unknown: hold", so
+oncegate is holding the event instead. Resolve it in the dashboard:
 
   %[1]s
 
