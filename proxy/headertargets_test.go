@@ -1,6 +1,9 @@
 package proxy_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestNoBypassByHEADOrHeader(t *testing.T) {
 	t.Parallel()
@@ -37,6 +40,21 @@ func TestNoBypassByHEADOrHeader(t *testing.T) {
 		}
 		f.wantHits(3)
 	})
+}
+
+// Each target costs a lookup, so hundreds of them would occupy a processor for seconds.
+func TestTooManyTargetsInHeadersAreRejected(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, newApp(t), newMem(), acmeRoute("key: {header: X-Id}"))
+	for lines, want := range map[int]int{3: 200, 4: 400} {
+		header := ""
+		for i := range lines {
+			header += strings.Repeat("\r\nX-Original-URL: /other"+strings.Repeat("s", i), 2)
+		}
+		if resp := f.raw("{}", "POST /other HTTP/1.1", "Host: h"+header); resp.status != want {
+			t.Errorf("%d targets: got status %d, want %d", lines, resp.status, want)
+		}
+	}
 }
 
 // Gunicorn removes the value of the client's SCRIPT_NAME header from the path.

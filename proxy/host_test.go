@@ -1,6 +1,9 @@
 package proxy_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func shopRoute(name, more string) string {
 	return "  " + name + ": {path: /wc-api/wc_shop, provider: stripe, secrets: " + secret + name + ", " + more + "}\n"
@@ -44,6 +47,14 @@ func TestOtherHostsCannotBypassARoute(t *testing.T) {
 	f.wantHits(0)
 	f.sendToShop("a", "a.example", "/?wc-api=wc_shop", 200, "observed")
 	f.sendToShop("a", "c.example", "/checkout", 200, "")
+}
+
+func TestOnlyDifferentForwardedHostsAreLimited(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, newApp(t), newMem(), "routes:\n"+shopRoute("a", "host: a.example, mode: observe"))
+	const target = "/?wc-api=wc_shop"
+	f.sendToShop("a", "a.example", target, 200, "observed", "X-Forwarded-Host", strings.Repeat("a.example, ", 20))
+	f.sendToShop("a", "a.example", target, 400, "malformed", "X-Forwarded-Host", "a.example, b, c, d, e, f, g, h, i")
 }
 
 func TestOpenRouteIsNoBypassForAnUnknownHost(t *testing.T) {

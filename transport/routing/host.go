@@ -75,6 +75,9 @@ func (t *Table[R]) rivalOnOtherHost(l lookup, found *entry[R], protected func(R)
 	})
 }
 
+// UsesHost reports whether the route of a request can depend on its host.
+func (t *Table[R]) UsesHost() bool { return t.usesHost }
+
 // ServesHost reports whether the pattern allows the value of a Host header.
 func (p *Pattern) ServesHost(host string) bool { return p.distanceTo(host) <= anyHost }
 
