@@ -9,7 +9,6 @@ import (
 	"crypto/elliptic"
 	"crypto/rsa"
 	"crypto/x509"
-	"encoding/hex"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -139,13 +138,7 @@ func publicKeyDecoder(encoding, schemeName string) (func(string) (crypto.PublicK
 	case "", "base64":
 		raw = decodeBase64
 	case "hex":
-		raw = func(s string) ([]byte, error) {
-			b, err := hex.DecodeString(s)
-			if err != nil {
-				return nil, errors.New("is not valid hex")
-			}
-			return b, nil
-		}
+		raw = decodeHex
 	case "whpk":
 		raw = decodeWhpk
 	default:

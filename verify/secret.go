@@ -75,13 +75,7 @@ func hmacKey(encoding string) (func(string) ([]byte, error), error) {
 	case "nfkd":
 		decode = func(s string) ([]byte, error) { return norm.NFKD.Bytes([]byte(s)), nil }
 	case "hex":
-		decode = func(s string) ([]byte, error) {
-			b, err := hex.DecodeString(s)
-			if err != nil {
-				return nil, errors.New("is not valid hex")
-			}
-			return b, nil
-		}
+		decode = decodeHex
 	case "base64":
 		decode = decodeBase64
 	case "whsec":
@@ -109,9 +103,20 @@ func hmacKey(encoding string) (func(string) ([]byte, error), error) {
 	}, nil
 }
 
+// stray holds the characters that are ignored around an encoded key, of which they cannot be a part.
+const stray = " \t\r\n\u00a0\"'"
+
+func decodeHex(s string) ([]byte, error) {
+	b, err := hex.DecodeString(strings.Trim(s, stray))
+	if err != nil {
+		return nil, errors.New("is not valid hex")
+	}
+	return b, nil
+}
+
 // decodeBase64 reads standard base64, padded or not.
 func decodeBase64(s string) ([]byte, error) {
-	b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(s, "="))
+	b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.Trim(s, stray), "="))
 	if err != nil {
 		return nil, errors.New("is not valid base64")
 	}

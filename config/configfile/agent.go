@@ -26,7 +26,8 @@ func (l *loader) agentKey(c *config.Config) agentproto.Key {
 		l.errorf(field, "is required with the agent; set the absolute path of the key file that the PHP agent also reads (docs/reference/agent.md)")
 		return nil
 	}
-	key, err := agentproto.ParseKey([]byte(l.secret(field, "file:"+c.AgentKeyFile)))
+	data, _ := l.secretFile(field, c.AgentKeyFile) // not decoded, because the agent uses the same bytes
+	key, err := agentproto.ParseKey(data)
 	if err != nil && !l.hasError(field) {
 		l.errorf(field, "%s", err)
 	}

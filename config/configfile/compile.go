@@ -201,34 +201,42 @@ func item(field string, i int) string { return fmt.Sprintf("%s[%d]", field, i) }
 // chain.
 const maxSecretFile = 64 << 10
 
+// secretFile reads the file that a secret setting names. On failure it records an error.
+func (l *loader) secretFile(field, path string) (data []byte, ok bool) {
+	if !filepath.IsAbs(path) {
+		l.errorf(field, "must use an absolute path, such as file:/run/secrets/name")
+		return nil, false
+	}
+	data, err := l.read(path, maxSecretFile)
+	if dir := environment(l.options.Env)["CREDENTIALS_DIRECTORY"]; dir != "" && errors.Is(err, fs.ErrPermission) {
+		// This process lacks permission to read the secret file. Try the copy that
+		// systemd's LoadCredential setting puts in $CREDENTIALS_DIRECTORY.
+		if copied, copyErr := l.read(filepath.Join(dir, filepath.Base(path)), maxSecretFile); copyErr == nil {
+			data, err = copied, nil
+		}
+	}
+	if err != nil {
+		before := len(l.errs)
+		l.errorf(field, "cannot read the file: %s", err)
+		l.errs[before:].setReadErr(err)
+		if slices.Contains(l.options.PodMounts, filepath.Dir(path)) {
+			l.errs[before:].assign(noSection)
+		}
+	}
+	return data, err == nil
+}
+
 // secret returns the value of a secret setting, and remembers it so that it can be removed
 // from error messages. The value is text itself, unless text is file:/path. Then it is the
-// file's content without one trailing newline, which editors often add.
+// file's text without one trailing newline, which editors often add.
 func (l *loader) secret(field, text string) string {
 	path, ok := strings.CutPrefix(text, "file:")
 	if ok {
-		if !filepath.IsAbs(path) {
-			l.errorf(field, "must use an absolute path, such as file:/run/secrets/name")
+		data, read := l.secretFile(field, path)
+		if !read {
 			return ""
 		}
-		data, err := l.read(path, maxSecretFile)
-		if dir := environment(l.options.Env)["CREDENTIALS_DIRECTORY"]; dir != "" && errors.Is(err, fs.ErrPermission) {
-			// This process lacks permission to read the secret file. Try the copy that
-			// systemd's LoadCredential setting puts in $CREDENTIALS_DIRECTORY.
-			if copied, copyErr := l.read(filepath.Join(dir, filepath.Base(path)), maxSecretFile); copyErr == nil {
-				data, err = copied, nil
-			}
-		}
-		if err != nil {
-			before := len(l.errs)
-			l.errorf(field, "cannot read the file: %s", err)
-			l.errs[before:].setReadErr(err)
-			if slices.Contains(l.options.PodMounts, filepath.Dir(path)) {
-				l.errs[before:].assign(noSection)
-			}
-			return ""
-		}
-		text = strings.TrimSuffix(strings.TrimSuffix(string(data), "\n"), "\r")
+		text = strings.TrimSuffix(strings.TrimSuffix(string(DecodeText(data)), "\n"), "\r")
 	}
 	switch {
 	case strings.ContainsFunc(text, visible):

@@ -67,7 +67,7 @@ func parseDotenv(data []byte, env map[string]string) (dotenvFile, error) {
 	if len(data) > maxDotenv {
 		return dotenvFile{}, fmt.Errorf("the file is larger than %d bytes", maxDotenv)
 	}
-	s := dotenvScanner{rest: dotenvText(data), env: env, values: map[string]dotenvValue{}}
+	s := dotenvScanner{rest: dotenvText(DecodeText(data)), env: env, values: map[string]dotenvValue{}}
 	file := dotenvFile{values: map[string]dotenvValue{}}
 	for line := 1; s.rest != ""; {
 		before := s.rest
@@ -87,7 +87,7 @@ func parseDotenv(data []byte, env map[string]string) (dotenvFile, error) {
 	return file, nil
 }
 
-// dotenvText removes a byte order mark and converts line ends to \n. It replaces each byte
+// dotenvText converts line ends to \n. It replaces each byte
 // that is not UTF-8 with a question mark, which is what the app sees.
 func dotenvText(data []byte) string {
 	var valid strings.Builder
@@ -99,8 +99,7 @@ func dotenvText(data []byte) string {
 		valid.WriteRune(r)
 		data = data[size:]
 	}
-	text := strings.TrimPrefix(valid.String(), "\ufeff")
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(valid.String())
 }
 
 var errUnclosedQuote = errors.New("the double quote is never closed")

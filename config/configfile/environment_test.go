@@ -129,18 +129,6 @@ func TestErrorsDoNotQuoteVariables(t *testing.T) {
 	}
 }
 
-func TestWarnsAboutAQuotedSecret(t *testing.T) {
-	o := writeConfig(t, fmt.Sprintf(routeWith, "stripe", `"${SIGNING}"`))
-	o.Env = append(o.Env, `SIGNING="whsec_of_these_tests_only"`)
-	c, err := Load(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, want := fmt.Sprint(c.Warnings), "has quotes around it"; !strings.Contains(got, want) {
-		t.Errorf("got the warnings %s, want %q", got, want)
-	}
-}
-
 // loadWithRoutesVariable loads a configuration whose routes come from $ONCEGATE_ROUTES. It uses
 // ForPages, because a conflict with a file must not stop the app's pages.
 func loadWithRoutesVariable(t *testing.T, variables ...string) *config.Config {

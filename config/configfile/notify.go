@@ -1,6 +1,8 @@
 package configfile
 
 import (
+	"strings"
+
 	"oncegate/config"
 )
 
@@ -14,7 +16,7 @@ func (l *loader) channels() (channels []config.Channel) {
 	}
 	for i, text := range l.top.Notify {
 		field := item("notify", i)
-		c, err := config.ParseChannel(l.secret(field, text))
+		c, err := config.ParseChannel(strings.TrimSpace(l.secret(field, text)))
 		if err == nil {
 			channels = append(channels, c)
 		} else if !l.hasError(field) {

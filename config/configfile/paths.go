@@ -18,7 +18,7 @@ func (l *loader) pattern(field string, spec routeSpec) routing.Pattern {
 	case spec.Path != nil && spec.PathPrefix != nil:
 		l.errorf(field+".path_prefix", "cannot be combined with path")
 	case spec.PathPrefix != nil:
-		p.Path = *spec.PathPrefix
+		p.Path = strings.TrimSpace(*spec.PathPrefix)
 		p.Prefix = true
 		l.checkPathPrefix(field+".path_prefix", p.Path)
 	case spec.Path == nil:
@@ -43,6 +43,7 @@ func (l *loader) checkPathPrefix(field, prefix string) {
 // parseURL compiles the path setting of a route or a page, which may have a query. After an error,
 // the result's Path is empty.
 func (l *loader) parseURL(field, text string, match []routing.Condition) routing.Pattern {
+	text = strings.TrimSpace(text)
 	p := routing.ParseURL(text, match)
 	at, query, _ := strings.Cut(text, "?")
 	fields := slices.Concat(p.Match[:len(p.Match)-len(match)], p.Query)

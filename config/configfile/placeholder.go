@@ -29,6 +29,11 @@ var commonPlaceholders = []string{
 var (
 	// secretPrefix matches the prefixes of secrets that providers generate.
 	secretPrefix = regexp.MustCompile(`^(v1,)?(whsec_|whsk_|whpk_|shpss_|sk_live_|sk_test_)`)
+	// pastedSecret matches a secret that follows another, a variable's name or a curly quote. Other
+	// text before whsec_ is allowed, because some senders add their own prefix.
+	pastedSecret = regexp.MustCompile(`(?s)(whsec_.*\W|[=“‘]["']?)whsec_`)
+	// secretPath matches the folders in which secrets are usually kept.
+	secretPath = regexp.MustCompile(`^/(run|etc|var)/`)
 	// secretDescription matches descriptions of a secret, such as your_webhook_secret_here
 	// or test-token, after their separators are removed.
 	secretDescription = regexp.MustCompile(`^(your|my|our|the|a|an|some|insert|enter|add|put|paste|replace|with|change|this|me|fake|dummy|test|testing|sample|example|dev|local|stripe|github|shopify)*` +
@@ -122,11 +127,14 @@ func (l *loader) checkSecret(field, secret string, preset *provider.Preset) {
 	if prefix := secretPrefix.FindString(text); prefix != "" {
 		minLength, afterPrefix, text = minPrefixedSecretLength, " after "+prefix, text[len(prefix):]
 	}
-	if len(text) < minLength {
+	switch odd := strayCharacters(secret); {
+	case len(text) < minLength:
 		l.errorf(field, "is too short: it needs at least %d characters%s; use the signing secret that the provider shows for this endpoint", minLength, afterPrefix)
-		return
-	}
-	if odd := strayCharacters(secret); odd != "" {
+	case pastedSecret.MatchString(secret):
+		l.errorf(field, "has other text before whsec_, such as a name or another secret; give the secret alone, and write several as [first, second]")
+	case secretPath.MatchString(text):
+		l.errorf(field, "looks like a path; to read the secret from that file, put file: in front")
+	case odd != "":
 		l.warn(field, "%s; if that is a mistake, every delivery will be rejected", odd)
 	}
 }
@@ -134,19 +142,9 @@ func (l *loader) checkSecret(field, secret string, preset *provider.Preset) {
 // strayCharacters describes characters that an editor or copying may have added to secret.
 // It returns "" if there are none.
 func strayCharacters(secret string) string {
-	first, _ := utf8.DecodeRuneInString(secret)
-	last, _ := utf8.DecodeLastRuneInString(secret)
 	switch {
-	case first == '\ufeff' || strings.HasPrefix(secret, "\xff\xfe") || strings.HasPrefix(secret, "\xfe\xff"):
-		return "begins with a byte order mark"
 	case strings.Contains(secret, "-----BEGIN"):
 		return ""
-	case unicode.IsSpace(first):
-		return "begins with whitespace"
-	case unicode.IsSpace(last):
-		return "ends with whitespace"
-	case withoutQuotes(secret) != secret: // docker run --env-file keeps them
-		return "has quotes around it"
 	case strings.ContainsFunc(secret, isInvisible):
 		return "contains an invisible character"
 	case !utf8.ValidString(secret):

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,10 +72,67 @@ func TestRejectsOtherCredentialsAsSecrets(t *testing.T) {
 	}
 }
 
+func TestReadsSecretsAsPeopleSaveThem(t *testing.T) {
+	const own, stripe = "s3cret-of-shop", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+	utf16 := "\xff\xfe" + strings.Join(strings.Split(own+"\r\n", ""), "\x00") + "\x00"
+	for saved, want := range map[string][]string{
+		"\ufeff" + own + "\r\n": {own},
+		utf16:                   {own},
+		stripe + " \r\n":        {stripe},
+		`"` + stripe + `"`:      {stripe},
+		own + "\n\n":            {own + "\n", own},
+		"'" + own + "'":         {"'" + own + "'", own},
+		" " + own:               {" " + own, own}, // as WooCommerce generates some
+		"shop_" + stripe:        {"shop_" + stripe},
+		"Bearer " + stripe:      {"Bearer " + stripe},
+		"v1," + stripe:          {"v1," + stripe},
+		"/etcK3Jx9Qp2vLm7Zt":    {"/etcK3Jx9Qp2vLm7Zt"},
+	} {
+		c, err := loadSecret(t, "github", saved)
+		if err != nil {
+			t.Errorf("%q: %v", saved, err)
+		} else if got := c.Routes[0].Verifier.Secrets(); !slices.Equal(got, want) {
+			t.Errorf("%q: got the secrets %q, want %q", saved, got, want)
+		}
+	}
+}
+
+func TestReadsEncodedSecretsWithStrayCharacters(t *testing.T) {
+	for provider, secret := range map[string]string{"adyen": "9f86d081884c7d659a2feaa0c55ad015", "svix": "TWZLUTlyOEdLWXFyVHdqVQ=="} {
+		for _, saved := range []string{secret + " \n\n", `"` + secret + `"`} {
+			if _, err := loadSecret(t, provider, saved); err != nil {
+				t.Errorf("%q: %v", saved, err)
+			}
+		}
+	}
+}
+
+func TestRejectsValuesThatAreNotOneSecret(t *testing.T) {
+	const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+	for text, want := range map[string]string{
+		secret + ", " + secret:            "other text before whsec_",
+		secret + "\n" + secret:            "other text before whsec_",
+		"STRIPE_WEBHOOK_SECRET=" + secret: "other text before whsec_",
+		"“" + secret + "”":                "other text before whsec_",
+		"/run/secrets/stripe":             "put file: in front",
+		`""`:                              "is empty",
+	} {
+		if _, err := loadSecret(t, "stripe", text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "MfKQ") {
+			t.Errorf("%q: got error %v, want %q without the secret", text, err, want)
+		}
+	}
+}
+
+func TestPathIgnoresSurroundingSpace(t *testing.T) {
+	c, err := Load(writeConfig(t, "upstream: http://127.0.0.1:8000\nstate_dir: /srv\nroutes:\n  shop: {path: \"/hook \", provider: github, secrets: s3cret-of-shop}\n"))
+	if err != nil || c.Routes[0].Pattern.Path != "/hook" {
+		t.Errorf("want the path /hook, got error %v", err)
+	}
+}
+
 func TestWarnsAboutStrayCharactersInSecrets(t *testing.T) {
 	for name, secret := range map[string]string{
-		"a space before the newline": "s3cret-of-shop \n", "a tab": "s3cret-of-shop\t", "CRLF and a space": "s3cret-of-shop \r\n", "two newlines": "s3cret-of-shop\n\n",
-		"a space in front": " s3cret-of-shop", "a byte order mark": "\ufeffs3cret-of-shop\n", "UTF-16": "\xff\xfes\x003\x00c\x00r\x00", "NBSP": "s3cret-of-shop\u00a0\n",
+		"a space in front": " s3cret-of-shop", "two newlines": "s3cret-of-shop\n\n", "quotes": `"s3cret-of-shop"`,
 		"zero width": "s3cret\u200b-of-shop", "a NUL": "s3cret\x00-of-shop", "an ideographic space": "s3cret\u3000-of-shop", "Latin-1": "s3cr\xe9t-of-shop",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -83,7 +141,7 @@ func TestWarnsAboutStrayCharactersInSecrets(t *testing.T) {
 				t.Fatal(err)
 			}
 			messages := strings.Join(c.Warnings, "\n")
-			for _, want := range []string{"routes.shop.secrets[0]", "every delivery will be rejected"} {
+			for _, want := range []string{"routes.shop.secrets[0]", "a mistake"} {
 				if !strings.Contains(messages, want) {
 					t.Errorf("got warnings %q, want them to contain %q", messages, want)
 				}

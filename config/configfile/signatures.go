@@ -216,19 +216,33 @@ func (l *loader) schemes(field string, spec routeSpec, preset *provider.Preset, 
 }
 
 // templateVariable matches unexpanded variables of shells and template languages.
-var templateVariable = regexp.MustCompile(`^(?:\$[A-Z_][A-Z0-9_]*|\$\([^)]*\)|%[A-Z_][A-Z0-9_]*%|\{\{.*\}\}|<[^<>]*>)$`)
+var templateVariable = regexp.MustCompile(`^(?:\$[A-Z_][A-Z0-9_]*|\$\([^)]*\)|%[A-Z_][A-Z0-9_]*%|\{\{.*\}\}|<[^<>]*>|env\(.*\))$`)
 
 // secrets resolves and validates a list of signing secrets.
+//
+// White space and quotes around a secret are usually a mistake: echo adds a newline, and docker run
+// --env-file keeps quotes. But WooCommerce generates secrets that begin or end with a space, and a
+// sender may read the same variable. Both forms are therefore accepted, unless a prefix settles it.
 func (l *loader) secrets(field string, texts []string, preset *provider.Preset) (secrets []string) {
+	var trimmed []string
 	for i, text := range texts {
+		at := item(field+".secrets", i)
 		if templateVariable.MatchString(strings.TrimSpace(text)) {
-			l.errorf(item(field+".secrets", i), "looks like an unexpanded placeholder; write variables as ${NAME}, or use file:/path if this really is the secret")
+			l.errorf(at, "looks like an unexpanded placeholder; write variables as ${NAME}, or use file:/path if this really is the secret")
 		}
-		secret := l.secret(item(field+".secrets", i), text)
-		l.checkSecret(item(field+".secrets", i), secret, preset)
+		secret := l.secret(at, text)
+		bare := withoutQuotes(strings.TrimSpace(secret))
+		l.checkSecret(at, bare, preset)
+		switch {
+		case secretPrefix.MatchString(bare):
+			secret = bare
+		case bare != secret && !strings.Contains(secret, "-----BEGIN"):
+			l.warn(at, "has white space or quotes around it; oncegate accepts both forms but signs with this one, so remove them if they are a mistake")
+			trimmed = append(trimmed, bare)
+		}
 		secrets = append(secrets, secret)
 	}
-	return secrets
+	return append(secrets, trimmed...)
 }
 
 // schemeSecrets resolves, in place, the secrets that are set on individual schemes.

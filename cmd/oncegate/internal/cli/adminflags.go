@@ -166,11 +166,11 @@ func (p *program) token(f *adminFlags) (string, error) {
 		if err != nil {
 			return "", &usageError{fmt.Errorf("--token-file: %w", err)}
 		}
-		return strings.TrimSpace(string(text)), nil
+		return strings.TrimSpace(string(configfile.DecodeText(text))), nil
 	}
 	for _, variable := range p.env {
 		if value, ok := strings.CutPrefix(variable, "ONCEGATE_ADMIN_TOKEN="); ok && value != "" {
-			return value, nil
+			return strings.TrimSpace(value), nil
 		}
 	}
 	dir, err := configfile.StateDir(p.find(f.options(p.env)))

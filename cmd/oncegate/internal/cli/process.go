@@ -29,6 +29,15 @@ func unescaped(w io.Writer) io.Writer {
 	return w
 }
 
+// dataOut returns standard output for data that another program reads. It escapes text only
+// for a terminal.
+func (p *program) dataOut() io.Writer {
+	if isTerminal(p.stdout) {
+		return p.stdout
+	}
+	return unescaped(p.stdout)
+}
+
 func isTerminal(w io.Writer) bool {
 	f, ok := unescaped(w).(*os.File)
 	return ok && isatty.IsTerminal(f.Fd())
