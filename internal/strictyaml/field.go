@@ -35,6 +35,10 @@ func (d *decoder) unknownKey(owner reflect.Type, key *yaml.Node, field string, k
 			return
 		}
 	}
+	if strings.ContainsRune(key.Value, '\u00a0') {
+		d.errorf(key, field, "%s", hasNoBreakSpace)
+		return
+	}
 	hint := "valid settings here are: " + strings.Join(known, ", ")
 	if !keyShape.MatchString(key.Value) {
 		d.errorf(key, field, "has an unknown key (hidden because it may be a secret); %s", hint)

@@ -89,6 +89,11 @@ var quoted = regexp.MustCompile("'[^']*'")
 // offByOne matches the YAML library's errors whose line number is one too low.
 var offByOne = regexp.MustCompile(`^did not find expected (key|node content|'-' indicator|',' or '.'|<document start>)`)
 
+// noBreakSpace finds a no-break space before or after a key, where YAML reads it as a letter.
+var noBreakSpace = regexp.MustCompile(`(?m)^ *(\x{a0}[ \x{a0}]*\w+:|\w+:\x{a0})`)
+
+const hasNoBreakSpace = "has a no-break space, as in text copied from a web page; replace it with a plain space"
+
 // tabbed finds a line that is indented with a tab.
 var tabbed = regexp.MustCompile(`(?m)^ *\t[ \t]*[^ \t\r\n]`)
 
@@ -115,6 +120,9 @@ func syntaxError(err error, data []byte) FieldError {
 	}
 	if at := tabbed.FindIndex(data); at != nil {
 		msg += fmt.Sprintf("; line %d is indented with a tab, but YAML requires spaces", 1+bytes.Count(data[:at[0]], []byte("\n")))
+	}
+	if at := noBreakSpace.FindIndex(data); at != nil {
+		msg += fmt.Sprintf("; line %d %s", 1+bytes.Count(data[:at[0]], []byte("\n")), hasNoBreakSpace)
 	}
 	return FieldError{Line: line, Msg: "invalid YAML near this line: " + msg}
 }

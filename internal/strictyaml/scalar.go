@@ -155,10 +155,11 @@ func setScalar(v reflect.Value, text string) error {
 	}
 	switch v.Kind() {
 	case reflect.Bool:
-		if text != "true" && text != "false" {
+		b, err := strconv.ParseBool(text)
+		if err != nil {
 			return errBool
 		}
-		v.SetBool(text == "true")
+		v.SetBool(b)
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32:
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || strconv.FormatInt(n, 10) != text {

@@ -55,7 +55,7 @@ func TestDecodeAllTypes(t *testing.T) {
 name: 0123
 mode: off
 pointer: ""
-flag: true
+flag: True
 count: -5
 small: 127
 rate: 0.5
@@ -135,6 +135,17 @@ func TestErrors(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", got, c.want)
 			}
 		})
+	}
+}
+
+func TestNamesANoBreakSpaceOnlyInAnError(t *testing.T) {
+	for _, text := range []string{"inner:\n\u00a0\u00a0json: b", "flag: true\nname:\u00a0a\ncount: 1"} {
+		if _, errs := decode(text, Options{}); !strings.Contains(errs.Error(), "has a no-break space") {
+			t.Errorf("%q: got %v, want the no-break space to be named", text, errs)
+		}
+	}
+	if _, errs := decode("name: |\n  Note:\u00a0copied\n", Options{}); errs != nil {
+		t.Errorf("a no-break space in a text: %v", errs)
 	}
 }
 
