@@ -44,8 +44,8 @@
 //     Content-Type is not a form type, every form field is absent.
 //   - Headers: the header is repeated, or another header maps to the same CGI variable, as
 //     X_Id does for X-Id.
-//   - XML: an element on the path is duplicated. Document types, unknown entities, encodings
-//     other than UTF-8, and more than 256 levels or 100,000 elements are also errors.
+//   - XML: an element on the path is duplicated. Declarations in a document type, unknown
+//     entities, UTF-16, and more than 256 levels or 100,000 elements are also errors.
 //   - Compression: the Content-Encoding is a format other than gzip or deflate, or the body
 //     expands beyond 32 MiB, or beyond both 1 MiB and 100 times its size.
 //

@@ -5,6 +5,10 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
+	"regexp"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/ianaindex"
 )
 
 // Limits on an XML body. The depth limit matches libxml, which PHP uses.
@@ -31,12 +35,15 @@ type element struct {
 	hasChildren bool
 }
 
-// parseXML parses an XML body. It rejects document types, so custom entities are never
-// expanded.
+// parseXML parses an XML body. It never fetches a document type or expands custom entities.
 func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil, &Error{Kind: Missing, Detail: "expected XML, but the body is empty"}
+	}
+	body, err := doc.decodeXML(body)
+	if err != nil {
+		return nil, err
 	}
 	tags, attrs := bytes.Count(body, []byte("<")), bytes.Count(body, []byte("="))
 	if tags > maxXMLTags || attrs > maxXMLAttrs {
@@ -46,6 +53,7 @@ func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 		return nil, err
 	}
 	dec := xml.NewDecoder(bytes.NewReader(body))
+	dec.CharsetReader = func(_ string, converted io.Reader) (io.Reader, error) { return converted, nil }
 	var elements []element
 	var texts [][]byte // of the open elements
 	open := []int{}
@@ -83,13 +91,45 @@ func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 				return nil, malformed("text outside the XML root element")
 			}
 		case xml.Directive:
-			return nil, malformed("XML document types are not allowed")
+			if bytes.ContainsRune(tok, '[') {
+				return nil, malformed("an XML document type must not contain declarations")
+			}
 		}
 	}
 	if len(elements) == 0 {
 		return nil, malformed("the XML has no root element")
 	}
 	return elements, nil
+}
+
+// declaredEncoding finds the encoding in the declaration that begins an XML document.
+var declaredEncoding = regexp.MustCompile(`^\s*<\?xml\s[^>]*\bencoding\s*=\s*["']([\w.:-]+)["']`)
+
+// maxDeclaration is the number of bytes in which to look for declaredEncoding.
+const maxDeclaration = 256
+
+// decodeXML converts an XML body to UTF-8 from the encoding that it declares.
+//
+// Do not leave this to [xml.Decoder.CharsetReader]. The limits must apply to the converted text, and
+// the decoder would convert again after every further declaration, doubling the size each time.
+func (doc *Document) decodeXML(body []byte) ([]byte, *Error) {
+	found := declaredEncoding.FindSubmatch(body[:min(len(body), maxDeclaration)])
+	if found == nil || bytes.EqualFold(found[1], []byte("utf-8")) {
+		return body, nil
+	}
+	encoding, _ := ianaindex.IANA.Encoding(string(found[1])) // nil if unknown or unsupported
+	if encoding == nil {
+		return nil, malformed("the XML declares an encoding that is not supported")
+	}
+	if err := doc.reserve(2 * utf8.UTFMax * len(body)); err != nil { // the buffer grows by doubling
+		return nil, err
+	}
+	text, err := encoding.NewDecoder().Bytes(body)
+	// All invalid bytes become the same character, which could give two events one key.
+	if err != nil || bytes.ContainsRune(text, utf8.RuneError) {
+		return nil, malformed("the XML is not valid in the encoding that it declares")
+	}
+	return text, nil
 }
 
 // readXML returns the text of the element at path, relative to elements[from]. If from is
