@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/lock/document"
 )
@@ -149,7 +150,8 @@ func (s *search) selects(r *lock.Record) bool {
 }
 
 func (s *search) matchesText(r *lock.Record) bool {
-	return strings.Contains(r.Text, s.Text) || hasAnyTag(r, s.textTags...) || hasKey(r, s.Text)
+	inKey := strings.Contains(r.Text, s.Text) || strings.Contains(r.Text, keyextract.Escape(s.Text))
+	return inKey || hasAnyTag(r, s.textTags...) || hasKey(r, s.Text)
 }
 
 // A match is a record that a search has selected.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"oncegate/keyextract"
 	"oncegate/lock"
 )
 
@@ -58,6 +59,10 @@ func (s *search) filters(states []lock.State) (filters []lock.Filter) {
 			f.TextTags = s.textTags
 		}
 		filters = append(filters, f)
+		if escaped := keyextract.Escape(f.TextContains); escaped != f.TextContains {
+			f.TextContains = escaped
+			filters = append(filters, f)
+		}
 	}
 	return filters
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/transport/agentproto"
@@ -59,14 +60,14 @@ func (svc *Service) ShowKey(ctx context.Context, scope, text string, body bool) 
 }
 
 // keys returns the store keys that an event key typed by an operator could refer to. If
-// scope is empty, it covers all configured scopes, and also tries text as scope:key. For
-// digits such as "42", it includes "#42", which is how a JSON number is stored.
+// scope is empty, it covers all configured scopes, and also tries text as scope:key. It
+// includes the [storedKey].
 func (svc *Service) keys(scope, text string) (keys []lock.Key) {
 	for _, s := range svc.Scopes() {
 		if scope == "" || s.Name == scope {
 			keys = append(keys, lock.KeyOf(svc.Namespace, s.Name, text))
-			if number := numericKey(text); number != text {
-				keys = append(keys, lock.KeyOf(svc.Namespace, s.Name, number))
+			if stored := storedKey(text); stored != text {
+				keys = append(keys, lock.KeyOf(svc.Namespace, s.Name, stored))
 			}
 		}
 	}
@@ -80,11 +81,11 @@ func (svc *Service) keys(scope, text string) (keys []lock.Key) {
 	return keys
 }
 
-// numericKey prefixes a string of digits with "#", which is how an event key is stored if it
-// was extracted from a JSON number. Other text is returned unchanged.
-func numericKey(text string) string {
+// storedKey returns the key of an event whose ID the provider shows as text. Digits get the prefix
+// "#" of a JSON number, and other text is escaped.
+func storedKey(text string) string {
 	if text == "" || strings.Trim(text, "0123456789") != "" {
-		return text
+		return keyextract.Escape(text)
 	}
 	return "#" + text
 }

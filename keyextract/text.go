@@ -34,6 +34,9 @@ func appendKeyText(dst []byte, v Value) []byte {
 	return dst
 }
 
+// Escape returns the form in which a string appears in a key.
+func Escape(s string) string { return string(appendKeyText(nil, Value{Kind: Text, Text: s})) }
+
 // joinKey encodes values as a key. It omits leading absent (zero) values, and returns "" if
 // all are absent.
 func joinKey(values []Value) string {

@@ -35,7 +35,9 @@ The exit status is 6 if the event is not found.`,
 		Example: `  oncegate events show evt_1NxV
   oncegate events show evt_1NxV --body --request`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return p.showKey(cmd.Context(), &flags, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return p.showKey(cmd.Context(), &flags, strings.TrimSpace(args[0]))
+		},
 	}
 	flags.add(cmd)
 	cmd.Flags().StringVar(&flags.scope, "scope", "", "the event's `scope`, if several routes have this key")

@@ -29,7 +29,7 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	text(&f.query.Group, "group", "select events that stopped halfway at the same point, by the `ID` that events list shows, or all of them with \"any\"")
 	text(&f.query.MayHaveEffect, "may-have-effect", "filter by whether an attempt may have taken effect; the `value` is yes, no, "+
 		"responded (the outcome is unknown, but the app responded to every attempt) or twice (an unknown outcome and another attempt)")
-	text(&f.since, "since", "select events last modified by a delivery after this `time`: 14:05, 2026-01-31, an RFC 3339 time, or an age such as 2h")
+	text(&f.since, "since", "select events last modified by a delivery after this `time`: 14:05 or 2026-01-31 in local time, an RFC 3339 time, or an age such as 2h")
 	text(&f.until, "until", "select events last modified by a delivery before this `time`")
 
 	complete(cmd, "cause", admin.Causes()...)
@@ -57,7 +57,7 @@ func (f *filterFlags) addSearches(cmd *cobra.Command) {
 type filterText string
 
 func (f *filterText) Set(text string) error {
-	if text == "" {
+	if text = strings.TrimSpace(text); text == "" {
 		return errEmpty
 	}
 	*f = filterText(text)
@@ -101,7 +101,8 @@ func ageOf(text string, now time.Time) (time.Duration, error) {
 	if age, err := strictyaml.ParseDuration(text); err == nil && age > 0 {
 		return age, nil
 	}
-	for _, layout := range []string{"15:04", "15:04:05", time.DateOnly, "2006-01-02 15:04", "2006-01-02T15:04", time.DateTime, "2006-01-02T15:04:05", time.RFC3339} {
+	text = strings.NewReplacer(" UTC", "Z", " ", "T").Replace(text)
+	for _, layout := range []string{"15:04", "15:04:05", time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", time.RFC3339} {
 		at, err := time.ParseInLocation(layout, text, now.Location())
 		if err != nil {
 			continue
