@@ -198,8 +198,12 @@ func (p *program) throughAPI(f *adminFlags) error {
 	return nil
 }
 
-// operatorName returns the current user's name, to record in the audit log.
+// operatorName returns the name to record in the audit log: that of the user who ran sudo, or else
+// of the current user.
 func operatorName() string {
+	if name := os.Getenv("SUDO_USER"); name != "" {
+		return name
+	}
 	if u, err := user.Current(); err == nil {
 		return u.Username
 	}
