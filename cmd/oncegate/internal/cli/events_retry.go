@@ -34,8 +34,9 @@ If an event stopped halfway and its retry does no work, the event stays held.
 
 If the route's signing secret has changed since the event arrived, pass --re-sign.
 
-Stored requests are sent one at a time. The command stops after ten failures in a row.
-If you run it again, it starts with the events that it has not tried.
+Stored requests are sent one at a time, oldest first. The command stops after ten
+failures in a row. If you run it again, it keeps that order, and goes on to the events
+that it has not tried even if the others fail again.
 
 Events from one batch share a request, so retry them together. In a large batch, only
 the last event stores it. The app receives the whole batch unless the route sets
@@ -149,7 +150,7 @@ func (q *resendQueue) add(ctx context.Context, a adminAPI, events []admin.Event)
 		if i == len(q.groups) {
 			q.groups = append(q.groups, nil)
 		}
-		q.groups[i] = append(q.groups[i], admin.Event{Scope: e.Scope, Key: e.Key, Digest: e.Digest, Version: e.Version, Decisions: e.Decisions})
+		q.groups[i] = append(q.groups[i], admin.Event{Scope: e.Scope, Key: e.Key, Digest: e.Digest, Version: e.Version, Decisions: e.Decisions, FirstSeen: e.FirstSeen})
 	}
 	return nil
 }
@@ -159,21 +160,21 @@ func (q *resendQueue) add(ctx context.Context, a adminAPI, events []admin.Event)
 // lost, only one request's outcome is uncertain. It skips the remaining events after an API
 // error or admin.MaxFailures failed retries in a row.
 func (r *decisionRun) resendAll(ctx context.Context) (err error) {
-	slices.SortStableFunc(r.resends.groups, func(a, b []admin.Event) int { return a[0].Decisions - b[0].Decisions })
-	var failures admin.FailureStreak
+	slices.SortStableFunc(r.resends.groups, func(a, b []admin.Event) int { return a[0].FirstSeen.Compare(b[0].FirstSeen) })
+	failures := admin.FailureStreaks{}
 	for _, events := range r.resends.groups {
-		if err != nil || failures.Err() != nil {
+		if stop := failures.Err(events[0].Decisions); err != nil || stop != nil {
 			r.failed += len(events)
 			note := "skipped: the command was interrupted"
 			if err == nil {
-				note = "skipped: " + failures.Err().Error()
+				note = "skipped: " + stop.Error()
 			}
 			_ = r.printResult(note, events...) // the command fails in any case
 			continue
 		}
 		err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, a adminAPI) error {
 			outcomes, err := r.apply(ctx, a, events)
-			failures.Add(outcomes)
+			failures.Add(events[0].Decisions, outcomes)
 			return err
 		})
 		if errors.Is(err, admin.ErrQuery) {
