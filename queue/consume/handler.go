@@ -21,10 +21,10 @@ type Handler interface {
 	// Inspect returns what has become of the attempt for which Consume returned [Unknown]. That
 	// is Duplicate if it took effect, Held, Failed if the message may run again, or still Unknown.
 	Inspect(ctx context.Context, r *Request) Verdict
-	// Park stores a message in the inbox. A Held message is queued after any parked messages for
-	// the same object. An Invalid one, or a Failed one that has no tries left, is stored as a
-	// dead letter. If err is nil, the message is safe to acknowledge. stored is false if the
-	// store already had the event.
+	// Park stores a message in the inbox. A Held or Unsent message is queued after any parked
+	// messages for the same object. An Invalid one, or a Failed one that has no tries left, is
+	// stored as a dead letter. If err is nil, the message is safe to acknowledge. stored is false
+	// if the store already had the event.
 	Park(ctx context.Context, r *Request, why Verdict) (stored bool, err error)
 }
 

@@ -244,3 +244,20 @@ func TestWrongCheckDoesNotKeepTheBreakerOpen(t *testing.T) {
 		}
 	})
 }
+
+func TestMessageNearTheBrokersLimitLeavesItDuringAnOutage(t *testing.T) {
+	for want, parkErr := range map[string]error{"park old, ack old": nil, "park old, dead old": errUnavailable} {
+		withFixture(t, func(f *fixture) {
+			f.useDefaults()
+			f.response = sequence(Unsent)
+			f.parkErr = parkErr
+			for i := range 2 * f.queue.Concurrency {
+				f.publish(fmt.Sprint("waiting", i))
+			}
+			f.runFor(time.Minute)
+			f.backlog <- &Message{Receipt: fixtureReceipt{f, "old"}, ID: "old", Body: []byte("old"), NearLimit: true}
+			f.runFor(time.Second)
+			f.want("old", want)
+		})
+	}
+}

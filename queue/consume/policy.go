@@ -104,6 +104,15 @@ func (t *task) giveUp(ctx context.Context, r Result) {
 	}
 }
 
+// rescue moves a message that the broker may soon delete to the inbox, which delivers it once the
+// app is back. If the inbox cannot take it, it becomes a dead letter.
+func (t *task) rescue(ctx context.Context) {
+	r := Result{Verdict: Unsent, Reason: "the broker has redelivered it so often that it may soon delete it"}
+	if !t.park(ctx, r) {
+		t.giveUp(ctx, r)
+	}
+}
+
 // reject disposes of a message that can never be delivered.
 func (t *task) reject(ctx context.Context, r Result) bool {
 	if t.message.SchemaID != "" {

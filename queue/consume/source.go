@@ -97,6 +97,8 @@ type Message struct {
 	Err error
 	// Deliveries is a lower bound on the broker's delivery count, or 0 if unknown.
 	Deliveries int
+	// NearLimit is true if the broker may delete the message instead of redelivering it much more often.
+	NearLimit bool
 	// Owned is canceled when the message is reassigned to another replica or the session
 	// ends. If it is nil, the session's context is used.
 	Owned context.Context

@@ -79,6 +79,10 @@ func (t *task) run(ctx context.Context) {
 		return
 	}
 	t.request = requestOf(t.queue, t.message)
+	if t.message.NearLimit { // it must not wait for the circuit breaker
+		t.rescue(ctx)
+		return
+	}
 	t.request.NoneParked = t.noneParked != nil && t.noneParked()
 	for {
 		result, ok := t.try(ctx)

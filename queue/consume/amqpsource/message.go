@@ -19,10 +19,19 @@ import (
 // punctuation, because CGI maps all of it to underscores.
 var property = regexp.MustCompile(`(?i)^amqp[\W_]((message|correlation|app|user)[\W_]id|reply[\W_]to|type|exchange|expiration|priority|timestamp)$`)
 
+// maxRedeliveries is just below 20, the default delivery limit of a quorum queue, beyond which
+// RabbitMQ 4 deletes a message. Each consumer timeout counts, so an outage of ten hours reaches it.
+const maxRedeliveries = 18
+
+// countHeader is where a quorum queue counts the redeliveries of a message.
+const countHeader = "x-delivery-count"
+
 func (s *source) message(d *amqp.Delivery) *consume.Message {
 	m := &consume.Message{Receipt: receipt{s, d}, Owned: s.owned, Key: []byte(d.RoutingKey), Body: d.Body, Deliveries: 1}
 	if d.Redelivered {
 		m.Deliveries++
+		count, _ := d.Headers[countHeader].(int64)
+		m.NearLimit = count >= maxRedeliveries
 	}
 	add := func(name, value string) {
 		if value != "" {
@@ -141,12 +150,13 @@ func publish(ctx context.Context, channel *amqp.Channel, queue string, m amqp.Pu
 }
 
 // deadLetter builds a dead letter with the same headers as Spring's
-// RepublishMessageRecoverer. It omits the expiration, and the CC header that would route
-// copies to other queues.
+// RepublishMessageRecoverer. It omits the expiration, the count of redeliveries, and the CC header
+// that would route copies to other queues.
 func (r receipt) deadLetter(reason string) amqp.Publishing {
 	d, headers := r.delivery, amqp.Table{}
 	maps.Copy(headers, d.Headers)
 	delete(headers, "CC")
+	delete(headers, countHeader)
 	headers["x-exception-message"], headers["x-original-exchange"], headers["x-original-routingKey"] = reason, d.Exchange, d.RoutingKey
 	return amqp.Publishing{
 		Headers: headers, Body: d.Body, DeliveryMode: amqp.Persistent, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding,

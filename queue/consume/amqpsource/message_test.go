@@ -29,3 +29,23 @@ func TestPropertiesBecomeHeaders(t *testing.T) {
 		t.Errorf(" got %s\nwant %s", got, want)
 	}
 }
+
+func TestMessageIsMarkedBeforeTheDeliveryLimit(t *testing.T) {
+	for _, c := range []struct {
+		redelivered bool
+		count       int64
+		near        bool
+	}{
+		{true, 17, false},
+		{true, 18, true},
+		{false, 18, false}, // the publisher has copied the header
+	} {
+		d := &amqp.Delivery{Redelivered: c.redelivered, Headers: amqp.Table{"x-delivery-count": c.count}}
+		if m := new(source).message(d); m.NearLimit != c.near {
+			t.Errorf("%+v: NearLimit is %v", c, m.NearLimit)
+		}
+		if count, kept := (receipt{delivery: d}).deadLetter("").Headers["x-delivery-count"]; kept {
+			t.Errorf("the dead letter keeps the count %v", count)
+		}
+	}
+}
