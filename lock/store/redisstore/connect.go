@@ -29,7 +29,7 @@ func newClient(o *Options) (redis.UniversalClient, error) {
 		if err != nil {
 			return nil, errURL
 		}
-		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
+		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.PipelinePoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
 			&c.ReadTimeout, &c.WriteTimeout, &c.OnConnect})
 		c.DialTimeout = cmp.Or(c.DialTimeout, 5*time.Second)
 		return redis.NewClient(c), nil
@@ -38,7 +38,7 @@ func newClient(o *Options) (redis.UniversalClient, error) {
 		if err != nil {
 			return nil, errURL
 		}
-		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
+		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.PipelinePoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
 			&c.ReadTimeout, &c.WriteTimeout, &c.OnConnect})
 		return redis.NewClusterClient(c), nil
 	case "sentinel":
@@ -52,7 +52,7 @@ func newClient(o *Options) (redis.UniversalClient, error) {
 			c.Username = cmp.Or(c.Username, c.SentinelUsername)
 			c.Password = c.SentinelPassword
 		}
-		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
+		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.PipelinePoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
 			&c.ReadTimeout, &c.WriteTimeout, &c.OnConnect})
 		return redis.NewFailoverClient(c), nil
 	}
@@ -61,10 +61,11 @@ func newClient(o *Options) (redis.UniversalClient, error) {
 
 // sharedOptions points to the fields that go-redis's three option types have in common.
 type sharedOptions struct {
-	retries, dialRetries, pool *int
-	contextTimeout, anonymous  *bool
-	readTimeout, writeTimeout  *time.Duration
-	onConnect                  *func(context.Context, *redis.Conn) error
+	retries, dialRetries      *int
+	pool, pipelinePool        *int
+	contextTimeout, anonymous *bool
+	readTimeout, writeTimeout *time.Duration
+	onConnect                 *func(context.Context, *redis.Conn) error
 }
 
 // setUp copies o into options, disables automatic retries and enables context deadlines.
@@ -72,6 +73,7 @@ func (o *Options) setUp(options sharedOptions) {
 	*options.retries = -1
 	*options.dialRetries = 1
 	*options.pool = o.Pool
+	*options.pipelinePool = -1 // by default, pipelines get ten more connections
 	*options.contextTimeout = true
 	*options.anonymous = true
 	*options.readTimeout = replyTimeout

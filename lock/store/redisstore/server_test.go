@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -56,6 +57,32 @@ func TestReadsDoNotStarveWrites(t *testing.T) {
 	storetest.ReadsDoNotStarveWrites(t, openWithCleanup(t, redisstore.Options{URL: "redis://" + p.Addr, Prefix: "starve:", Pool: 8}), p, 6)
 }
 
+func TestPoolLimitsTheConnections(t *testing.T) {
+	for _, pool := range []int{2, 4, 8} {
+		server := testenv.Redis(t)
+		s := openWithCleanup(t, redisstore.Options{URL: server.URL, Pool: pool})
+		var calls sync.WaitGroup
+		for i := range 40 {
+			calls.Go(func() {
+				for n := range 20 {
+					change := storetest.Begin(fmt.Sprint(i, "/", n))
+					_, applyErr := s.Apply(t.Context(), []lock.Change{change})
+					_, readErr := s.Read(t.Context(), []lock.Key{change.Next.Key})
+					_, nowErr := s.Now(t.Context())
+					if err := errors.Join(applyErr, readErr, nowErr); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		calls.Wait()
+		others := strings.Count(raw(t, server.Addr).ClientList(t.Context()).Val(), "\n") - 1
+		if others > pool {
+			t.Errorf("a pool of %d has %d connections", pool, others)
+		}
+	}
+}
+
 // The store must resend its scripts after the server's script cache is flushed.
 func TestNoScript(t *testing.T) {
 	server := testenv.Redis(t)
@@ -81,7 +108,8 @@ func TestNoScript(t *testing.T) {
 func TestOutage(t *testing.T) {
 	server := testenv.Redis(t)
 	server.Stop(t)
-	storetest.Outage(t, openWithCleanup(t, redisstore.Options{URL: server.URL}), server)
+	// After as many failed dials as the pool has places, go-redis dials only once a second.
+	storetest.Outage(t, openWithCleanup(t, redisstore.Options{URL: server.URL, Pool: 16}), server)
 }
 
 // Writes must fail while the primary is demoted to a replica, and succeed again afterwards.
