@@ -16,7 +16,7 @@ tested_against: "npm mollie-api-typescript"
 
 verify:
   any:
-    - {hmac: sha256, header: X-Mollie-Signature, format: "sha256={hex}"}    # sent twice during secret rotation
+    - {hmac: sha256, header: X-Mollie-Signature, list: ",", format: "sha256={hex}"}    # sent twice during secret rotation; a proxy may join the two
     - {hmac: sha256, header: X-Mollie-Signature, format: "{hex}"}
 secret:
   what: the webhook's signing secret (not an API key)
