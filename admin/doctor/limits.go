@@ -109,15 +109,15 @@ func (r *Report) poolLimits(a app, pools []Pool) {
 		if reload := p.CheckReload(); !slices.Contains(*r, reload) {
 			*r = append(*r, reload)
 		}
-		severity := Error
-		if len(serving) > 1 {
-			severity = Warning // the pool may belong to another app
-		}
 		advice := "set app_limit: " + strictyaml.FormatDuration(AppLimitFor(p.Limit))
 		if p.Limit == 0 {
 			timeout := max(PoolLimitFor(a.limit), time.Minute)
 			advice = fmt.Sprintf("set request_terminate_timeout = %.0f in the pool (it applies to every page), and set app_limit: %s",
 				timeout.Seconds(), strictyaml.FormatDuration(AppLimitFor(timeout)))
+		}
+		severity := Error
+		if len(serving) > 1 { // the pool may belong to another app
+			severity, advice = Warning, "if this pool serves the app, "+advice
 		}
 		switch ends := PoolEndsWithin(p.Limit); {
 		case a.limit == 0:

@@ -150,7 +150,8 @@ func checkBasedir(s *phpSettings, paths ...string) error {
 			missing = slices.DeleteFunc(missing, func(path string) bool { return isWithin(path, dir) })
 		}
 		if len(missing) > 0 {
-			return fmt.Errorf("open_basedir in %s would stop PHP from loading the agent; append :%s to that setting and try again",
+			return fmt.Errorf("open_basedir in %s would stop PHP from loading the agent; append :%s to that setting and try again; "+
+				"if a hosting panel writes that file, change its template too, or every page fails when the panel writes it again",
 				setting.file, strings.Join(missing, ":"))
 		}
 	}

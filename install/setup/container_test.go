@@ -131,7 +131,7 @@ func TestContainerLeavesOutAnAgentThatWouldBreakPages(t *testing.T) {
 	f.container.PHPConfig = []string{f.dir + "/shop-pool.conf"}
 	f.write(t, "shop-pool.conf", "php_admin_value[open_basedir] = /app")
 	must(t, CopyAgent(f.dir))
-	wantTexts(t, fmt.Sprint(f.container.Apply(t.Context(), f.config(t))), "open_basedir in "+f.dir)
+	wantTexts(t, fmt.Sprint(f.container.Apply(t.Context(), f.config(t))), "open_basedir in "+f.dir, "change its template too")
 
 	// with-oncegate then continues without the agent.
 	must(t, f.container.Apply(t.Context(), f.config(t, "ONCEGATE_AGENT_KEY_FILE=")))
