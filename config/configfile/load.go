@@ -166,7 +166,7 @@ func siteOf(file string) string {
 
 // readVariables reads the environment and the optional .env file.
 func (l *loader) readVariables() {
-	l.vars = &variables{env: environment(l.options.Env), fileName: l.options.EnvFile}
+	l.vars = &variables{env: environment(l.options.Env), fileName: l.options.EnvFile, forPod: l.options.PodMounts != nil}
 	if l.options.EnvFile == "" {
 		return
 	}

@@ -15,6 +15,7 @@ type variables struct {
 	file      dotenvFile
 	fileName  string   // empty if there is no file
 	unread    bool     // the file could not be read, which is reported separately
+	forPod    bool     // the configuration will run in a pod, whose environment is unknown
 	used      []string // the values that get has returned
 	requested []string // the names passed to get
 
@@ -44,6 +45,9 @@ func (v *variables) get(name string) (string, error) {
 		}
 		v.used = append(v.used, value)
 		return value, nil
+	}
+	if v.forPod {
+		return "", fmt.Errorf("variable %s cannot be checked outside the pod; for a secret, write file:/run/secrets/oncegate/KEY, and otherwise the value", name)
 	}
 	if v.fileName == "" {
 		return "", fmt.Errorf("variable %s is not set; set it in the environment, or pass a file that defines it with --env-file", name)

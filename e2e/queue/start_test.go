@@ -102,6 +102,20 @@ scopes:
 	f.wantExit(f.doctor(), 1, "for is 1s, but retry_after is 1s")
 }
 
+func TestDoctorReportsAScopeForAMissingClass(t *testing.T) {
+	f := servedLaravelFixture(t, "database", `
+scopes:
+  jobs: {app_limit: 5m}
+  jobs/App\Jobs\Enrol: {unique_by: name, unique_for: 1h}
+  jobs/App\Jobs\Enroll: {unique_by: name, unique_for: 1h}`)
+	check(t, os.Chmod(f.dir+"/claims.sock", 0o666))
+	doctor := f.doctor()
+	f.wantExit(doctor, 0, `the app has no class App\Jobs\Enroll`)
+	if got := strings.Count(string(doctor.Output().Bytes()), "the app has no class"); got != 1 {
+		t.Errorf("doctor reported %d missing classes, want 1:\n%s", got, doctor.Output().Bytes())
+	}
+}
+
 func TestHorizonTimeoutAboveAppLimit(t *testing.T) {
 	f := servedLaravelFixture(t, "database", jobs)
 	f.extend(fakeHorizon)

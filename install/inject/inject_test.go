@@ -63,6 +63,7 @@ func TestChecksTheConfiguration(t *testing.T) {
 		"did you mean stripe":          edit("provider: stripe", "provider: strpe"),
 		"secrets: is missing":          edit(`, secrets: "file:/run/secrets/oncegate/stripe"`, ""),
 		"cannot read the file":         edit("oncegate/stripe", "not-mounted/stripe"),
+		"checked outside the pod":      edit("file:/run/secrets/oncegate/stripe", "${STRIPE_WEBHOOK_SECRET}"),
 		"namespace: is required":       edit("namespace: shop", ""),
 		"no Service targets port 8000": edit("8080", "8000"),
 		"needs 42s to stop":            edit("routes:", "drain_delay: 30s\nroutes:"),

@@ -17,7 +17,8 @@ func (e *editor) checkOtherRouters() error {
 		for _, app := range e.appServices() {
 			if !e.skips(m) && m.refersTo(app, find(m.node, "spec"), false) {
 				return &doubt{resource: m, app: app, reason: "refers to " + app.String() + ", and inject cannot change that kind of resource",
-					remedy: "If no webhooks depend on it, add --skip " + m.String() + "."}
+					remedy: fmt.Sprintf("If it configures that Service or grants access to it, add one for Service/%s too, or webhooks can fail.\n"+
+						"After that, or if no webhooks depend on it, add --skip %s.", app.webhookServiceName(), m)}
 			}
 		}
 	}
@@ -38,7 +39,7 @@ func (e *editor) checkRollouts(app *manifest) error {
 // backendKey matches the fields in which resources name a Service. ignoredKey matches those in
 // which the same name means something else.
 var (
-	backendKey = regexp.MustCompile(`(?i)(service|backend|destination|upstream)(s|name|refs?)?$`)
+	backendKey = regexp.MustCompile(`(?i)(service|backend|destination|upstream)(s|name|refs?)?$|^targetReference$`)
 	ignoredKey = regexp.MustCompile(`(?i)(labels|annotations|selector|template|middlewares|namespace|subset|port)$`)
 )
 

@@ -32,6 +32,21 @@ func TestOtherRoutersNeedAPerson(t *testing.T) {
 	}
 }
 
+// Without the same setting, a Gateway cannot use the Service for webhooks.
+func TestSettingsOfTheServiceAreNeededForWebhooksToo(t *testing.T) {
+	for kind, spec := range map[string]string{
+		"HealthCheckPolicy":        "{targetRef: {kind: Service, name: web}}",
+		"ReferenceGrant":           "{to: [{kind: Service, name: web}]}",
+		"TargetGroupConfiguration": "{targetReference: {name: web}, defaultConfiguration: {targetType: ip}}",
+	} {
+		t.Run(kind, func(t *testing.T) {
+			setting := "---\n{kind: " + kind + ", metadata: {name: web}, spec: " + spec + "}\n"
+			in := helmRelease + httpRouteYAML("site", "", "{"+toApp+"}") + setting
+			wantRefusal(t, in, webhooks(""), "add one for Service/web-webhooks too", "--skip "+kind+"/web")
+		})
+	}
+}
+
 func TestResourcesThatOnlyShareTheServicesName(t *testing.T) {
 	for kind, spec := range map[string]string{
 		"HorizontalPodAutoscaler": "{scaleTargetRef: {kind: Deployment, name: web}}",

@@ -96,15 +96,20 @@ func (e *editor) openPolicy(m, w *manifest) error {
 		return err
 	}
 	open := func(direction string, i int, rule *policyRule) {
-		if !rule.admits(w, e.AppPort) || rule.admits(w, sidecarPort) {
+		admitted, needed := e.AppPort, sidecarPort
+		// A policy for the whole site closes the app's port, but with PodsOnly the Services target it.
+		if e.WholeSite && e.PodsOnly && rule.admits(w, sidecarPort) {
+			admitted, needed = sidecarPort, e.AppPort
+		}
+		if !rule.admits(w, admitted) || rule.admits(w, needed) {
 			return
 		}
 		port := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
-		setNumber(field(port, "port"), sidecarPort)
+		setNumber(field(port, "port"), needed)
 		field(port, "protocol").SetString("TCP")
 		ports := find(find(m.node, "spec", direction).Content[i], "ports")
 		ports.Content = append(ports.Content, port)
-		e.changed("%s: admits port %d wherever it admits %d", m, sidecarPort, e.AppPort)
+		e.changed("%s: admits port %d wherever it admits %d", m, needed, admitted)
 	}
 	if m.sharesNamespace(w) && spec.PodSelector.selects(w) {
 		for i, rule := range spec.Ingress {

@@ -40,6 +40,27 @@ func TestPoliciesAdmitTheSidecarWhereTheyAdmitTheApp(t *testing.T) {
 	}
 }
 
+// With --pods-only, the app's Service targets the app again, so a closed port would take the site down.
+func TestPolicyOfTheWholeSiteAdmitsTheAppOnlyWithPodsOnly(t *testing.T) {
+	const closed = "ingress: [{ports: [{port: 9179}]}]"
+	for name, c := range map[string]struct {
+		wholeSite, podsOnly bool
+		want                string
+	}{
+		"the whole site, with --pods-only": {true, true, "ingress: [{ports: [{port: 9179}, {port: 8080, protocol: TCP}]}]"},
+		"the whole site":                   {true, false, closed},
+		"webhooks, with --pods-only":       {false, true, closed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := injectWeb()
+			o.WholeSite = c.wholeSite
+			o.PodsOnly = c.podsOnly
+			out, _ := mustRun(t, helmRelease+policyYAML("{}", closed), o)
+			wantTexts(t, out, policyYAML("{}", c.want))
+		})
+	}
+}
+
 func TestCreatesNoPolicy(t *testing.T) {
 	if out, _ := mustRun(t, helmRelease+ingresses, webhooks("")); strings.Contains(out, "NetworkPolicy") {
 		t.Errorf("the output has a policy:\n%s", out)

@@ -8,6 +8,7 @@ use Illuminate\Contracts\Foundation\Application;
 use Oncegate\Agent\Marker\Markers;
 use Oncegate\Agent\Protocol\Ticket;
 use Oncegate\Client;
+use ReflectionClass;
 use Symfony\Component\Finder\Finder;
 
 /** Runs the checks of `oncegate doctor --laravel` inside the app, as the app's user. */
@@ -53,6 +54,7 @@ final class Doctor
             }
         }
         foreach ($scopes as $scope => $settings) {
+            $this->checkClass((string) $scope);
             if ($found = Subject::retentionWarning($settings, $name)) {
                 $this->add((string) $scope, 'error', $found, 'increase unique_for');
             }
@@ -91,6 +93,19 @@ final class Doctor
         }
 
         return $scopes;
+    }
+
+    /** Warns if a scope jobs/CLASS does not spell a class exactly, because no job would use that scope. */
+    private function checkClass(string $scope): void
+    {
+        if ($scope === Gate::BATCHES || !str_starts_with($scope, Gate::JOBS . '/')) {
+            return;
+        }
+        $class = substr($scope, strlen(Gate::JOBS . '/'));
+        if (!class_exists($class) || (new ReflectionClass($class))->name !== $class) {
+            $advice = 'write the full name of the job, without a leading backslash';
+            $this->add($scope, 'warning', "the app has no class $class, so these settings do not apply", $advice);
+        }
     }
 
     /** Checks that workers have the marker table and the shared cache that the agent needs. */
