@@ -48,10 +48,13 @@ func (r *Report) file(name string, literal bool) {
 	case mode&0o022 != 0:
 		r.add("files", name, Error, fmt.Sprintf("writable by other users (mode %04o)", mode), "chmod go-w "+name)
 	case mode&0o004 != 0 && isYAML(name) && literal:
-		r.add("files", name, Error, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode), "chmod o-r "+name+", or move the secrets to environment variables: secrets: ${NAME}")
+		// Do not suggest chmod. The Debian package's service could then not read its configuration.
+		r.add("files", name, Error, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode),
+			"move the secrets to variables, as in secrets: ${NAME}; with the Debian package, set those in the file env in the same folder")
 	case mode&0o004 != 0 && !isYAML(name):
 		r.add("files", name, Warning, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode),
-			"chmod o-r "+name+"; if the app also reads this file, first make sure that the app's user owns the file or is in its group")
+			"first make sure that oncegate, and the app if it uses this file, can still read it; the Debian package's service needs "+
+				"LoadCredential for that (docs/reference/configuration.md#secrets); then run: chmod o-r "+name)
 	default:
 		r.add("files", name, OK, fmt.Sprintf("mode %04o", mode), "")
 	}

@@ -63,7 +63,10 @@ func TestBackupGuide(t *testing.T) {
 			f.start(t) // with the pause in effect
 			<-f.deliverAsync(t, "evt_old")
 			if blocks := commands[f.config(t).Store.Kind]; blocks != nil {
-				f.shell(t, backupGuideBlock(t, blocks[0])+"oncegate inbox resume stripe")
+				f.shell(t, "umask 022\n"+backupGuideBlock(t, blocks[0])+"oncegate inbox resume stripe")
+				if backup, err := os.Stat(filepath.Join(filepath.Dir(f.file), "oncegate.backup")); err != nil || backup.Mode()&0o077 != 0 {
+					t.Errorf("other users can read the backup, or it is missing: %v", err)
+				}
 				awaitDone("evt_old")
 				f.stop(t)
 				f.shell(t, backupGuideBlock(t, blocks[1]))

@@ -33,6 +33,12 @@ func TestOptionalSegments(t *testing.T) {
 	wantTexts(t, output, "{webhook /stripe/webhook/{configKey?} warning", `+    path: "/stripe/webhook"`, `+    path: "/stripe/webhook/connect"`)
 }
 
+func TestAdviceForOptionalSegmentsIsQuoted(t *testing.T) {
+	f := newLaravelFixture(t, stripeRoute+`Route::post('paddle/webhook;id/{key?}', $ok);`)
+	_, output := f.plan(t, "current", Options{Kind: Laravel})
+	wantTexts(t, output, "--route paddle='/paddle/webhook;id/connect'")
+}
+
 // networkTables creates the database of a WordPress multisite with four sites. Site 3 does
 // not use the Stripe plugin, and site 4 is at the path /c/ on site 1's domain.
 const networkTables = `CREATE DATABASE network; USE network;

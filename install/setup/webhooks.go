@@ -45,7 +45,7 @@ func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp
 		// different secret.
 		if w.Optional != "" && !w.Uncertain {
 			p.note(doctor.Warning, "webhook", w.Path+w.Optional, "the paths below "+w.Path+" are NOT protected automatically, because each may have its own secret",
-				"add each path that a provider calls, such as --route "+cmp.Or(w.Provider, "PROVIDER")+"="+w.Path+"/connect")
+				"add each path that a provider calls, such as --route "+cmp.Or(w.Provider, "PROVIDER")+"="+quotedPath(w.Path+"/connect"))
 		}
 		if w.Provider == "mollie" && p.secretVariables(w) == nil {
 			found[i].Provider = "mollie-classic" // Mollie's classic webhooks are unsigned

@@ -16,7 +16,7 @@ func (p *program) dashboardCommand() *cobra.Command {
 		Use:   "dashboard",
 		Short: "Open the dashboard in a browser",
 		Long: `Get a login link from a running oncegate, print it, and open it in $BROWSER or the
-default browser. The link works once, expires after two minutes, and does not
+desktop's browser. The link works once, expires after two minutes, and does not
 contain the admin token.
 
 To reach a remote oncegate, first forward its admin port with one of these:
@@ -53,8 +53,9 @@ Then run this command on that server or in that pod, and open the link locally.`
 	return cmd
 }
 
-// browser returns the program that opens links. It returns "" if $BROWSER is unset and
-// standard output is not a terminal.
+// browser returns the program that opens links. Unless $BROWSER is set, it returns "" if standard
+// output is not a terminal or there is no desktop. On a server, other users could read the link in
+// the program's arguments.
 func (p *program) browser() string {
 	for _, variable := range p.env {
 		if name, ok := strings.CutPrefix(variable, "BROWSER="); ok {
@@ -66,6 +67,8 @@ func (p *program) browser() string {
 		return ""
 	case runtime.GOOS == "darwin":
 		return "open"
+	case p.getenv("DISPLAY") == "" && p.getenv("WAYLAND_DISPLAY") == "":
+		return ""
 	}
 	return "xdg-open"
 }

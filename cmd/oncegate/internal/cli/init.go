@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,7 +67,7 @@ For an app without PHP, see docs/guides/other-frameworks.md.`,
   oncegate init --php /var/www/shop --route 'mollie-classic=/index.php?route=payment/mollie/webhook'
 
   # Block duplicates, and report problems to Slack.
-  oncegate init --mode enforce --notify "$SLACK_WEBHOOK_URL" --apply
+  oncegate init --mode enforce --notify - --apply <<<"$SLACK_WEBHOOK_URL"
 
   # Let all requests through again.
   oncegate init --mode off --apply`,
@@ -97,7 +98,7 @@ For an app without PHP, see docs/guides/other-frameworks.md.`,
 	flags.StringVar(&f.nginx, "nginx", "/etc/nginx/nginx.conf", "nginx's main configuration `file`")
 	flags.StringArrayVar(&f.fpm, "php-fpm", []string{SystemRoot + fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
 	flags.StringVar(&f.out, "out", "", "write the files to this `folder` so that you can install them yourself")
-	flags.StringVar(&f.Notify, "notify", "", "also report problems to this email (smtp://), Slack or webhook `URL`; --apply sends a test message")
+	flags.StringVar(&f.Notify, "notify", "", "also report problems to this email (smtp://), Slack or webhook `URL`, or with - to the one on standard input; --apply sends a test message")
 	flags.BoolVar(&f.force, "force", false, "enforce a route even if that would reject observed requests that the app accepted")
 	flags.StringVar((*string)(&f.Agent), "agent", "", "the `mode` of the PHP agent for webhooks: track (the default for an enforced Laravel site), transaction or off")
 	flags.StringVar(&f.copyAgent, "copy-agent", "", "write the PHP agent, its ini file and a key to this `folder`, then exit (for init containers)")
@@ -152,6 +153,12 @@ func (f *initFlags) complete() (err error) {
 }
 
 func (p *program) setUp(ctx context.Context, f *initFlags) error {
+	if f.Notify == "-" { // the URL is a secret, and every local user can read a program's arguments
+		text, err := p.readFile("-")
+		if f.Notify = strings.TrimSpace(string(text)); err != nil || f.Notify == "" {
+			return &usageError{cmp.Or(err, errors.New("--notify - needs the URL on standard input"))}
+		}
+	}
 	if err := f.complete(); err != nil {
 		return &usageError{err}
 	}
