@@ -33,7 +33,8 @@ jobs:
 
   lint:
     name: make lint
-    runs-on: ubuntu-latest
+    # Later releases of Ubuntu have no php-codesniffer.
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
@@ -68,7 +69,7 @@ jobs:
 
   test-all:
     name: make test-all
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5

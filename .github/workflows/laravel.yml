@@ -17,7 +17,7 @@ concurrency:
 jobs:
   test-laravel:
     name: make test-laravel
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5

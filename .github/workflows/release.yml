@@ -13,7 +13,7 @@ jobs:
 
   publish:
     needs: test
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
       contents: write
@@ -31,15 +31,13 @@ jobs:
         env:
           KEY: ${{ secrets.SIGNING_KEY }}
         run: |
-          if [[ -n $KEY ]]; then
-            export SIGNING_KEY=$RUNNER_TEMP/release.key
-            printenv KEY >"$SIGNING_KEY"
-          fi
-          make dist VERSION="$GITHUB_REF_NAME" REVISION="$GITHUB_SHA"
+          echo "${KEY:?add the secret SIGNING_KEY}" >"$RUNNER_TEMP/release.key"
+          make dist VERSION="$GITHUB_REF_NAME" REVISION="$GITHUB_SHA" SIGNING_KEY="$RUNNER_TEMP/release.key"
       - name: Publish
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           printenv GH_TOKEN | buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
           scripts/push-image "docker://ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          scripts/push-image "docker://ghcr.io/${GITHUB_REPOSITORY,,}:latest"
           gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md dist/*
