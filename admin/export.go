@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"oncegate/lock"
 	"oncegate/telemetry/outcome"
@@ -31,8 +32,9 @@ func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
 	q.PreferLog = false
 	q.Sorted = false
 	q.After = ""
+	began := time.Now()
 	for more := true; more; {
-		page, err := find(q)
+		page, err := find(q.Since(began))
 		if err != nil {
 			return err
 		}

@@ -2,8 +2,11 @@ package admin_test
 
 import (
 	"encoding/csv"
+	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"oncegate/admin"
 )
@@ -35,4 +38,20 @@ func TestExportContainsNoFormula(t *testing.T) {
 			t.Errorf("%q was exported as %q, want %q", tag, got, want)
 		}
 	}
+}
+
+func TestEveryPageOfAnExportCoversTheSamePeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		err := admin.Export(io.Discard, admin.Query{SeenWithin: time.Hour, NotSeenFor: time.Minute}, func(q admin.Query) (admin.Page, error) {
+			if passed := time.Since(began); q.SeenWithin != time.Hour+passed || q.NotSeenFor != time.Minute+passed {
+				t.Errorf("after %s, got the ages %s and %s", passed, q.SeenWithin, q.NotSeenFor)
+			}
+			time.Sleep(time.Second)
+			return admin.Page{More: q.After == "", Next: "second"}, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
 }

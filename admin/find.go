@@ -80,7 +80,7 @@ func (s *search) explainTimeout(ctx context.Context, err error) error {
 		return err
 	}
 	advice := "check the store with `oncegate doctor`"
-	if s.Key == "" && !s.OnlyUnfinished() {
+	if s.Scans() {
 		advice = "in a large store, use `oncegate events show KEY`, the dashboard's search, or a status such as held; otherwise " + advice
 	}
 	return fmt.Errorf("the search timed out (%w); %s", context.DeadlineExceeded, advice)

@@ -53,6 +53,7 @@ type adminFlags struct {
 	configFlags
 	admin, tokenFile string
 	asJSON           bool
+	scans            bool // the command may read every event
 }
 
 func (f *adminFlags) add(cmd *cobra.Command) {
@@ -77,7 +78,7 @@ var errAskRunning = errors.New("to query a running oncegate instead, pass --admi
 // Service that opens the store directly. The context passed to do has a time limit.
 func (p *program) withAdmin(ctx context.Context, f *adminFlags, do func(context.Context, adminAPI) error) error {
 	limit := commandTimeout
-	if f.admin != "" {
+	if f.admin != "" || f.scans {
 		limit = apiTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -130,7 +131,8 @@ func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
 }
 
 // commandTimeout limits a command that opens the store directly. apiTimeout limits one that
-// calls the admin API, and is longer because a retry waits for the app's response.
+// calls the admin API or searches the whole store. It is longer because a retry waits for the
+// app's response, and a search can read gigabytes.
 const (
 	commandTimeout = 30 * time.Second
 	apiTimeout     = 10 * time.Minute

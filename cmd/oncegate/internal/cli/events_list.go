@@ -58,6 +58,7 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 	if err != nil {
 		return err
 	}
+	flags.scans = q.Scans() && (flags.filter.any() || flags.csv)
 	find := func(q admin.Query) (page admin.Page, err error) {
 		err = p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, a adminAPI) (err error) {
 			page, err = a.Find(ctx, q)
