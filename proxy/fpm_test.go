@@ -128,3 +128,31 @@ func testMaintenancePageCountsAsSuccess(t *testing.T, root string, f *fixture) {
 		t.Errorf("the runbook does not warn about this (%v)", err)
 	}
 }
+
+// With display_errors on, PHP returns 200 for a fatal error.
+func TestResendRunsAnEventAfterAFatalError(t *testing.T) {
+	t.Parallel()
+	root := testenv.Dir(t)
+	const script = `<?php
+$event = json_decode(file_get_contents('php://input'));
+echo $undefined; // only a warning
+if ($_SERVER['HTTP_ONCEGATE_ATTEMPT'] === '1') { eval($event->code); }`
+	if err := os.WriteFile(root+"/index.php", []byte(script), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, format := range []string{"html_errors=1", "html_errors=0"} {
+		fpm := testenv.PHPFPM(t, testenv.Pool{Children: 1, INI: []string{"display_errors=1", "memory_limit=16M", format}})
+		f := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), acmeRoute(jsonID))
+		for name, code := range map[string]string{
+			"exception": "throw new Exception();",
+			"syntax":    "if (",
+			"memory":    "str_repeat('x', 1 << 25);",
+		} {
+			t.Run(format+" "+name, func(t *testing.T) {
+				for _, result := range []string{"failed", "fresh", "replay"} {
+					f.expect(f.acme(fmt.Sprintf(`{"id":%q,"code":%q}`, name, code)), 200, result)
+				}
+			})
+		}
+	}
+}

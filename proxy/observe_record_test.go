@@ -188,3 +188,17 @@ func TestObservedRedirectIsRecorded(t *testing.T) {
 	enforcing := newFixture(t, a, s, acmeRoute(redirectsSucceed))
 	enforcing.expect(enforcing.acme(`{"id":1}`), 200, "replay")
 }
+
+func TestObserveDoesNotRecordACrash(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe"))
+	f.app.reply(200, "\nFatal error: Uncaught Error in /a.php on line 3\n")
+	f.expect(f.acme(`{"id":"evt_1"}`), 200, "observed")
+	testenv.Eventually(t, "the delivery is counted", func() bool { return f.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "1" })
+	if err := f.gate.Close(t.Context()); err != nil { // waits for the writes
+		t.Fatal(err)
+	}
+	if got := f.records(); got != 0 {
+		t.Errorf("number of records = %v, want 0", got)
+	}
+}

@@ -50,7 +50,7 @@ func (b *breaker) note(s *Scope, r *lock.Record, result *engine.Result, probe bo
 	mayBeForged := s.Unverified && !result.AppDown()
 	backoff := rejectionBackoff
 	switch {
-	case result.Kind == outcome.Fresh, mayBeForged:
+	case result.Kind == outcome.Fresh, mayBeForged, result.Crashed: // a handler may crash after its work
 		b.Success()
 		b.probing = false
 		b.probes = 0
