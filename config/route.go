@@ -140,6 +140,12 @@ func (r *Route) ResendRunsAgain() bool {
 // outcome is unknown.
 func (r *Route) NeverStoresRequests() bool { return r.Public && r.StoreRequests == RecordNone }
 
+// KeepsFailedRequests reports whether an event stores its request when an attempt fails. Without a
+// signature, strangers could fill the store in that way.
+func (r *Route) KeepsFailedRequests() bool {
+	return r.StoreRequests == RecordFailed && r.RequiresSignature()
+}
+
 // KeepsUnfinishedRequests reports whether an event stores its request until it is done. An inbox
 // route does so even for a delivery that bypasses the inbox, because its sender may not retry.
 func (r *Route) KeepsUnfinishedRequests() bool {

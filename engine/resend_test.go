@@ -4,12 +4,14 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"oncegate/admin"
 	"oncegate/config"
 	"oncegate/engine/enginetest"
 	"oncegate/lock"
 	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
 )
 
 // decide applies an operator's decision to the route's only event.
@@ -42,6 +44,57 @@ func TestMarkDoneFollowsStoreRequests(t *testing.T) {
 			stored := string(f.AwaitState("evt_1", lock.StateDone).Request)
 			if strings.Contains(stored, "evt_1") != kept || strings.Contains(stored, "CANARY") {
 				t.Errorf("the stored request is %q", stored)
+			}
+		})
+	}
+}
+
+func TestOperatorCanRunAFailedEventByDefault(t *testing.T) {
+	for name, fail := range map[string]func(*enginetest.App){
+		"the app is down":           func(app *enginetest.App) { app.Fail(forward.Unreached) },
+		"the app is in maintenance": func(app *enginetest.App) { app.Reply(503, "", "Retry-After", "60") },
+		"the app returns 404":       func(app *enginetest.App) { app.Reply(404, "") },
+	} {
+		enginetest.Run(t, name, func(t *testing.T) {
+			f := newFixture(t, acmeRoute(jsonID))
+			fail(f.App)
+			f.send(event)
+			f.AwaitState("e", lock.StateReleased)
+
+			f.App.Reply(200, "")
+			f.decide(admin.Decision{Action: admin.ActionRetry})
+			if claim := f.AwaitState("e", lock.StateDone); claim.Request != nil {
+				t.Errorf("the done event still stores the request %q", claim.Request)
+			}
+		})
+	}
+}
+
+func TestRunningEventStoresNoRequestByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID))
+		release := f.App.Block()
+		await := f.start(event)
+		if claim := f.AwaitState("e", lock.StateRunning); claim.Request != nil {
+			t.Errorf("the stored request is %q, want none", claim.Request)
+		}
+		release()
+		await()
+	})
+}
+
+func TestFailedRequestsThatAreNotStored(t *testing.T) {
+	for name, yaml := range map[string]string{
+		"store_requests: none": acmeRoute(jsonID + "\nstore_requests: none"),
+		"without a signature":  "routes: {acme: {path: /hooks/acme, verify: none, key: {json: /id}}}",
+		"a broker's message":   `queues: {acme: {path: /acme, sqs: {url: "http://sqs/1/acme"}, key: {json: /id}}}`,
+	} {
+		enginetest.Run(t, name, func(t *testing.T) {
+			f := newFixture(t, yaml)
+			f.App.Reply(404, "")
+			f.send(event)
+			if claim := f.AwaitState("e", lock.StateReleased); claim.Request != nil {
+				t.Errorf("the stored request is %q, want none", claim.Request)
 			}
 		})
 	}

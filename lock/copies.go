@@ -6,7 +6,8 @@ package lock
 const (
 	// maxCopies lets several batches fit in memory, and be written within one store timeout.
 	maxCopies = 8 << 20
-	// maxDoneCopies is lower, because these copies stay for the whole retention.
+	// maxDoneCopies is lower, because these copies stay for the whole retention. It also applies to
+	// Policy.KeepFailed, or an outage of the app could fill the store.
 	maxDoneCopies = 128 << 10
 )
 
@@ -56,7 +57,8 @@ func (req *Request) requestAtEnd(r *Record, state State, isLast bool) []byte {
 		return Seal(p.KeepDone(req.Request()))
 	}
 	needed := p.KeepRequest || state == StateUnknown
-	if needed && r.Request == nil && req.storedBy(isLast, maxCopies) {
+	stores := needed && req.storedBy(isLast, maxCopies) || p.KeepFailed && req.storedBy(isLast, maxDoneCopies)
+	if stores && r.Request == nil {
 		return Seal(req.Request())
 	}
 	return r.Request

@@ -33,3 +33,12 @@ func TestWhichEventsOfABatchStoreTheRequest(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyTheLastEventOfALargeFailedBatchStoresTheRequestByDefault(t *testing.T) {
+	req := &Request{Items: make([]Item, 100), Size: 70 << 10, Request: func() []byte { return []byte("request") }, Policy: &Policy{KeepFailed: true}}
+	for _, isLast := range []bool{false, true} {
+		if stored := req.requestAtEnd(&Record{}, StateReleased, isLast) != nil; stored != isLast {
+			t.Errorf("last: %t, stored: %t", isLast, stored)
+		}
+	}
+}

@@ -50,8 +50,8 @@ func TestWaiting(t *testing.T) {
 				t.Errorf("the request was not kept: %v", err)
 			}
 		})
-		t.Run("the request is kept while the outcome is unknown, and only then", func(t *testing.T) {
-			f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID))
+		t.Run("with none, the request is kept only while the outcome is unknown", func(t *testing.T) {
+			f := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nstore_requests: none"))
 			for _, step := range []struct {
 				status int
 				stored bool

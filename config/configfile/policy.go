@@ -133,7 +133,8 @@ func completePolicy(r *config.Route, spec routeSpec) {
 		r.ReplayHeaders[i] = textproto.CanonicalMIMEHeaderKey(name)
 	}
 
-	if r.StoreRequests == config.RecordNone && r.OnUnknown == config.UnknownHold {
+	storesOnlySome := r.StoreRequests == config.RecordNone || r.StoreRequests == config.RecordFailed
+	if storesOnlySome && r.OnUnknown == config.UnknownHold {
 		r.StoreRequests = config.RecordUntilDone
 	}
 }

@@ -124,10 +124,12 @@ func describeStoredRequests(r *config.Route) string {
 		return "stores requests: never (run: latest without an inbox)"
 	case r.StoreRequests == config.RecordFull:
 		return "stores requests: always"
-	case r.Handling != config.HandleInbox && r.StoreRequests != config.RecordUntilDone:
-		return "stores requests: if the outcome is unknown"
+	case r.KeepsUnfinishedRequests():
+		return "stores requests: until done"
+	case r.KeepsFailedRequests():
+		return "stores requests: after a failure"
 	}
-	return "stores requests: until done"
+	return "stores requests: if the outcome is unknown"
 }
 
 func describeQueues(w io.Writer, queues []*config.Queue) {
