@@ -131,12 +131,15 @@ rm acme.yaml
 echo 'server { listen 81; root /home/forge/shop/public; location / { fastcgi_pass unix:/run/php/php-fpm.sock; } }' >> `+shopSite)
 	wantFailure(t, f.Machine, "oncegate init --mode enforce --apply", "init found 1 error", "its requests bypass oncegate")
 	f.waitNginx(t, true)
-	for _, name := range []string{"partner", "parcels"} {
+	for name, want := range map[string]string{
+		"partner": "200 fresh, 200 fresh, 200 fresh", // takes turns, and this handler verifies nothing
+		"parcels": "200 fresh, 200 replay, 401 unverified",
+	} {
 		wantTexts(t, f.Run(t, `body='{"id":"1"}'
 valid=$(php -r 'echo hash_hmac("sha256", $argv[1], "the-secret-of-`+name+`");' "$body")
 for signature in $valid $valid wrong; do
 	curl -s -o /dev/null -w '%{http_code} %header{oncegate-result}, ' -H "Signature: $signature" --json "$body" https://shop.example/`+name+`
-done`), "200 fresh, 200 replay, 401 unverified")
+done`), want)
 	}
 	t.Run("a restart during a slow inbox handler", f.restartDuringSlowHandler)
 }

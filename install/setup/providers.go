@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -87,9 +86,7 @@ func (p *Plan) presets() ([]*provider.Preset, error) {
 // sender.
 func (p *Plan) sender(w phpapp.Webhook) (_ *provider.Preset, settings string, err error) {
 	if w.SignatureHeader != "" {
-		settings = fmt.Sprintf("    verify: {hmac: sha256, header: %q, format: \"{hex}\"}\n", w.SignatureHeader) +
-			setting("    key: {digest: body}", "identical bodies count as one event; prefer an ID, such as {json: /id}")
-		return &provider.Preset{Title: "HMAC-SHA256 in the " + w.SignatureHeader + " header"}, settings, nil
+		return &provider.Preset{Title: "HMAC-SHA256 in the " + w.SignatureHeader + " header"}, "", nil
 	}
 	preset, err := p.providers.Get(w.Provider)
 	if err != nil && w.TakesTurns {

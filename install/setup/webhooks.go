@@ -50,6 +50,10 @@ func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp
 		if w.Provider == "mollie" && p.secretVariables(w) == nil {
 			found[i].Provider = "mollie-classic" // Mollie's classic webhooks are unsigned
 		}
+		// No event ID is known, and two different events can have the same body.
+		if w.SignatureHeader != "" {
+			found[i].TakesTurns = true
+		}
 	}
 	for _, route := range p.Routes {
 		w, err := p.parseRoute(route, origins)

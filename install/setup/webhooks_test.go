@@ -5,10 +5,12 @@ package setup
 import (
 	"cmp"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"oncegate/admin/doctor"
+	"oncegate/config"
 )
 
 // newLaravelFixture returns a host with the end-to-end tests' Laravel app. routes replaces the
@@ -159,5 +161,44 @@ class Handler `
 				}
 			}
 		})
+	}
+}
+
+// newWebhookClientFixture returns a host whose app has one route of spatie/laravel-webhook-client.
+func newWebhookClientFixture(t *testing.T) fixture {
+	f := newLaravelFixture(t, `Route::post('partner', $ok)->name('webhook-client-default');`)
+	f.write(t, "current/.env", "PARTNER=the-secret-of-partner\n")
+	f.write(t, "current/config/webhook-client.php", `<?php return ['configs' => [[
+    'name' => 'default', 'signing_secret' => env('PARTNER'), 'signature_header_name' => 'Signature',
+    'signature_validator' => Spatie\WebhookClient\SignatureValidator\DefaultSignatureValidator::class,
+]]];`)
+	return f
+}
+
+// Its senders can use one body for several events, such as {"event": "updated", "order": 7}.
+func TestWebhookClientOnlyTakesTurns(t *testing.T) {
+	f := newWebhookClientFixture(t)
+	p, output := f.plan(t, "current", Options{Kind: Laravel})
+	f.writeFiles(t, p)
+	if got := p.Config.Routes[0].Run; got != config.RunTurns {
+		t.Errorf("run = %v, want turns:\n%s", got, output)
+	}
+	wantTexts(t, output, "header: Signature", "--route acme.yaml=/partner")
+}
+
+func TestRouteThatLosesItsKeyIsReported(t *testing.T) {
+	f := newLaravelFixture(t, stripeRoute)
+	p, _ := f.plan(t, "current", Options{Kind: Laravel})
+	f.writeFiles(t, p)
+
+	turns := Options{Kind: Laravel, Routes: []string{"stripe:turns=/stripe/webhook"}}
+	p, output := f.plan(t, "current", turns)
+	wantTexts(t, output, "changes to only taking turns")
+	if !slices.Equal(p.NewlyTurns, []string{"stripe"}) {
+		t.Errorf("NewlyTurns = %v, want stripe", p.NewlyTurns)
+	}
+	f.writeFiles(t, p)
+	if p, _ = f.plan(t, "current", turns); p.NewlyTurns != nil {
+		t.Errorf("after the change, NewlyTurns = %v, want none", p.NewlyTurns)
 	}
 }

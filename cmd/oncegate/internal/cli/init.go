@@ -188,6 +188,9 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 		if err := p.checkKeyRules(ctx, plan.Config); err != nil {
 			return fmt.Errorf("nothing was changed: %w", err)
 		}
+		if err := p.checkNoneUnfinished(ctx, plan.NewlyTurns); err != nil {
+			return err
+		}
 	}
 	if !f.force {
 		if err := p.checkSafeToEnforce(ctx, plan); err != nil {

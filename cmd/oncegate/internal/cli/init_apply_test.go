@@ -51,3 +51,16 @@ func TestInitWarnsIfObservedDeliveriesAreUnreadable(t *testing.T) {
 		}
 	}
 }
+
+func TestInitDoesNotAbandonUnfinishedEvents(t *testing.T) {
+	f := newUndoFixture(t)
+	var stderr strings.Builder
+	p := &program{stderr: &stderr, systemDir: f.system}
+	if err := p.checkNoneUnfinished(t.Context(), []string{"stripe"}); err != nil || strings.Contains(stderr.String(), "warning") {
+		t.Errorf("without events: got error %v and output %q", err, &stderr)
+	}
+	f.putDead("stripe")
+	if err := p.checkNoneUnfinished(t.Context(), []string{"stripe"}); err == nil {
+		t.Error("with a dead event: got no error")
+	}
+}
