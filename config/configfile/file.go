@@ -365,7 +365,7 @@ type routeSpec struct {
 	// [that body](responses.md#bodies), as in `"200 OK*"`. Any other 2xx then counts like a 500, but
 	// reaches the provider unchanged. This cannot be used with `agent` either.
 	//
-	// Default: the provider's `success` if it has a body, and otherwise `[2xx]`
+	// Default: the provider's `success` if it has a body, `[200]` for WooCommerce's Stripe plugin, and otherwise `[2xx]`
 	// Example: [200, "302 /thanks"]
 	Success []string `yaml:"success"`
 	// Runs the events for one object, such as an order, one at a time. `auto` uses the preset's

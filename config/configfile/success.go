@@ -20,6 +20,9 @@ func (l *loader) compileSuccess(field string, success []string, r *config.Route)
 	if success == nil {
 		success = inheritedSuccess(r.Preset)
 	}
+	if success == nil && r.UsesKeys() && r.Pattern.IsStripePlugin() {
+		success = []string{"200"} // the plugin responds with 204 when it rejects a signature
+	}
 	if success == nil {
 		return
 	}

@@ -128,3 +128,26 @@ func TestInboxNeedsTheBodyThatItsProviderRequires(t *testing.T) {
 		}
 	}
 }
+
+// The plugin responds with 204 when it rejects a signature.
+func TestStripePluginSucceedsOnlyWith200(t *testing.T) {
+	for settings, declined := range map[string]bool{
+		`path: "/?wc-api=wc_stripe"`:                         true,
+		`path: "/shop/index.php?wc-api=wc_stripe"`:           true,
+		`path: /wc-api/wc_stripe`:                            true,
+		`path: /wc-api/wc_stripe/`:                           true,
+		`path: /, match: {query: wc-api, equals: wc_stripe}`: true,
+		`path: "/?wc-api=wc_stripe", success: [2xx]`:         false,
+		`path: "/?wc-api=wc_stripe_connect"`:                 false,
+		`path: /stripe/webhook`:                              false,
+	} {
+		text := "upstream: http://127.0.0.1:1\nroutes:\n  shop: {provider: stripe, secrets: whsec_of_these_tests_only, " + settings + "}\n"
+		c, err := Load(Options{Path: "oncegate.yaml", Overlay: map[string]string{"oncegate.yaml": text}, Env: []string{"STATE_DIRECTORY=" + t.TempDir()}})
+		if err != nil {
+			t.Fatalf("%s: %v", settings, err)
+		}
+		if got := c.Routes[0].Declined.Has(204); got != declined {
+			t.Errorf("%s: a 204 is declined: %t, want %t", settings, got, declined)
+		}
+	}
+}

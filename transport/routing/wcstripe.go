@@ -6,6 +6,20 @@ import "strings"
 // compares the query itself with this value, and responds with 200 if they differ.
 const stripePlugin = "wc_stripe"
 
+// IsStripePlugin reports whether the pattern selects WooCommerce's Stripe plugin.
+func (p *Pattern) IsStripePlugin() bool {
+	path, query := cutTarget(p.Target())
+	if strings.HasSuffix(strings.ToLower(path), "/wc-api/"+stripePlugin+"/") {
+		return true
+	}
+	for name, value := range decodedFields(query) {
+		if name == "wc-api" && strings.EqualFold(value, stripePlugin) {
+			return true
+		}
+	}
+	return false
+}
+
 // IgnoredByStripePlugin reports whether a raw target reaches WooCommerce's Stripe plugin in a form
 // that the plugin ignores.
 func IgnoredByStripePlugin(target string) bool {
