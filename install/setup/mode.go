@@ -118,20 +118,3 @@ func (p *Plan) planEnforced() error {
 	}
 	return nil
 }
-
-// planNewTurns sets p.NewlyTurns, and warns about the protection that those routes lose.
-func (p *Plan) planNewTurns() error {
-	now, err := configfile.Load(configfile.Options{Path: p.host.configFile(), EnvFile: p.host.envFile()}, configfile.SectionFile)
-	if err != nil {
-		return nil //nolint:nilerr // the site is new, or the plan repairs its file
-	}
-	for _, route := range p.Config.Routes {
-		hasKeys := func(r *config.Route) bool { return r.Name == route.Name && r.UsesKeys() }
-		if route.Run == config.RunTurns && slices.ContainsFunc(now.Routes, hasKeys) {
-			p.NewlyTurns = append(p.NewlyTurns, route.Name)
-			p.note(doctor.Warning, "route", route.Name, "changes to only taking turns: it loses its signature check, its agent and any inbox, "+
-				"and done events run again if they are redelivered", "to keep these, describe the sender in a provider file; see docs/reference/init.md#finding-webhooks")
-		}
-	}
-	return nil
-}

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -86,7 +87,11 @@ func (p *Plan) presets() ([]*provider.Preset, error) {
 // sender.
 func (p *Plan) sender(w phpapp.Webhook) (_ *provider.Preset, settings string, err error) {
 	if w.SignatureHeader != "" {
-		return &provider.Preset{Title: "HMAC-SHA256 in the " + w.SignatureHeader + " header"}, "", nil
+		if !w.TakesTurns { // see mustKeepKey
+			settings = fmt.Sprintf("    verify: {hmac: sha256, header: %q, format: \"{hex}\"}\n", w.SignatureHeader) +
+				setting("    key: {digest: body}", "equal bodies count as one event until the unfinished events are resolved")
+		}
+		return &provider.Preset{Title: "HMAC-SHA256 in the " + w.SignatureHeader + " header"}, settings, nil
 	}
 	preset, err := p.providers.Get(w.Provider)
 	if err != nil && w.TakesTurns {

@@ -119,6 +119,9 @@ type Host struct {
 	Pools     []string // PHP-FPM pool files
 	Environ   []string // init's own environment, as NAME=VALUE
 
+	// HasUnfinished reports whether a route of the given configuration file has unfinished events.
+	HasUnfinished func(ctx context.Context, configFile, route string) (bool, error)
+
 	snippetPattern string // how server blocks include the snippet, in a [Container]
 }
 

@@ -50,10 +50,6 @@ func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp
 		if w.Provider == "mollie" && p.secretVariables(w) == nil {
 			found[i].Provider = "mollie-classic" // Mollie's classic webhooks are unsigned
 		}
-		// No event ID is known, and two different events can have the same body.
-		if w.SignatureHeader != "" {
-			found[i].TakesTurns = true
-		}
 	}
 	for _, route := range p.Routes {
 		w, err := p.parseRoute(route, origins)
@@ -66,6 +62,11 @@ func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp
 		samePath := func(earlier phpapp.Webhook) bool { return earlier.Path == w.Path }
 		if !w.Uncertain || !slices.ContainsFunc(hooks, samePath) {
 			hooks = p.replace(hooks, w)
+		}
+	}
+	for i, w := range hooks {
+		if w.SignatureHeader != "" { // no event ID is known, and two different events can have the same body
+			hooks[i].TakesTurns = !p.mustKeepKey(ctx, w)
 		}
 	}
 	p.findSleepers(ctx, hooks)

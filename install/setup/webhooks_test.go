@@ -4,7 +4,10 @@ package setup
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -186,19 +189,64 @@ func TestWebhookClientOnlyTakesTurns(t *testing.T) {
 	wantTexts(t, output, "header: Signature", "--route acme.yaml=/partner")
 }
 
-func TestRouteThatLosesItsKeyIsReported(t *testing.T) {
+// unfinished returns a value for Host.HasUnfinished that always gives the same result.
+func unfinished(found bool, err error) func(context.Context, string, string) (bool, error) {
+	return func(context.Context, string, string) (bool, error) { return found, err }
+}
+
+func TestRouteTakesTurnsOnlyWhenItsEventsAreFinished(t *testing.T) {
 	f := newLaravelFixture(t, stripeRoute)
 	p, _ := f.plan(t, "current", Options{Kind: Laravel})
 	f.writeFiles(t, p)
 
 	turns := Options{Kind: Laravel, Routes: []string{"stripe:turns=/stripe/webhook"}}
-	p, output := f.plan(t, "current", turns)
+	f.HasUnfinished = unfinished(true, nil)
+	_, output := f.plan(t, "current", turns)
+	wantTexts(t, output, "stripe cannot change to taking turns", "events list --scope stripe")
+
+	f.HasUnfinished = unfinished(false, nil)
+	p, output = f.plan(t, "current", turns)
 	wantTexts(t, output, "changes to only taking turns")
-	if !slices.Equal(p.NewlyTurns, []string{"stripe"}) {
-		t.Errorf("NewlyTurns = %v, want stripe", p.NewlyTurns)
-	}
 	f.writeFiles(t, p)
-	if p, _ = f.plan(t, "current", turns); p.NewlyTurns != nil {
-		t.Errorf("after the change, NewlyTurns = %v, want none", p.NewlyTurns)
+	if _, output = f.plan(t, "current", turns); strings.Contains(output, "changes to only taking turns") {
+		t.Errorf("the change is reported again:\n%s", output)
+	}
+}
+
+func TestUnfinishedEventsOfWebhookClientDoNotBlockARotation(t *testing.T) {
+	f := newWebhookClientFixture(t)
+	stripe := Options{Kind: Laravel, Routes: []string{"stripe=/billing"}}
+	f.write(t, "current/.env", "PARTNER=the-secret-of-partner\nSTRIPE_WEBHOOK_SECRET=whsec_before_the_rotation_of_it\n")
+	p, _ := f.plan(t, "current", stripe)
+	// Store the site with an event key on the partner's route.
+	text := regexp.MustCompile(`run: turns.*`).ReplaceAllLiteralString(p.Files[f.configFile()].Written.Text,
+		"verify: {hmac: sha256, header: Signature, format: \"{hex}\"}\n    secrets: the-secret-of-partner\n    key: {digest: body}")
+	p.changes = slices.DeleteFunc(p.changes, func(c change) bool { return c.path == f.configFile() })
+	must(t, p.write(f.configFile(), text, 0o644))
+	f.writeFiles(t, p)
+
+	const rotated = "whsec_after_the_rotation_of_it"
+	f.write(t, "current/.env", "PARTNER=the-secret-of-partner\nSTRIPE_WEBHOOK_SECRET="+rotated+"\n")
+	for _, step := range []struct {
+		unfinished bool
+		err        error
+		keepsKey   bool
+		report     string
+	}{
+		{true, nil, true, "because it has unfinished events"},
+		{false, errors.New("the store is down"), true, "the store is down"},
+		{false, nil, false, "changes to only taking turns"},
+	} {
+		f.HasUnfinished = unfinished(step.unfinished, step.err)
+		p, output := f.plan(t, "current", Options{Kind: Laravel})
+		wantTexts(t, output, step.report)
+		f.writeFiles(t, p)
+		partner, billing := p.Config.Routes[0], p.Config.Routes[1]
+		if partner.UsesKeys() != step.keepsKey {
+			t.Errorf("%+v: the partner's route has keys: %t", step, partner.UsesKeys())
+		}
+		if got := billing.Verifier.Secrets(); !slices.Equal(got, []string{rotated}) {
+			t.Errorf("%+v: the other route has the secrets %q, want the new one", step, got)
+		}
 	}
 }

@@ -171,7 +171,7 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	}
 	host := setup.Host{
 		ConfigDir: p.systemDir, UnitDir: SystemRoot + setup.SystemUnitDir, PHPDir: SystemRoot + setup.PHPDir,
-		Nginx: f.nginx, Apache: SystemRoot + apacheDir, Pools: pools, Environ: p.env,
+		Nginx: f.nginx, Apache: SystemRoot + apacheDir, Pools: pools, Environ: p.env, HasUnfinished: p.hasUnfinished,
 	}
 	plan, err := host.Plan(ctx, f.Options)
 	if errors.Is(err, setup.ErrNoApp) {
@@ -187,9 +187,6 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 		}
 		if err := p.checkKeyRules(ctx, plan.Config); err != nil {
 			return fmt.Errorf("nothing was changed: %w", err)
-		}
-		if err := p.checkNoneUnfinished(ctx, plan.NewlyTurns); err != nil {
-			return err
 		}
 	}
 	if !f.force {

@@ -52,15 +52,15 @@ func TestInitWarnsIfObservedDeliveriesAreUnreadable(t *testing.T) {
 	}
 }
 
-func TestInitDoesNotAbandonUnfinishedEvents(t *testing.T) {
+func TestInitFindsUnfinishedEvents(t *testing.T) {
 	f := newUndoFixture(t)
-	var stderr strings.Builder
-	p := &program{stderr: &stderr, systemDir: f.system}
-	if err := p.checkNoneUnfinished(t.Context(), []string{"stripe"}); err != nil || strings.Contains(stderr.String(), "warning") {
-		t.Errorf("without events: got error %v and output %q", err, &stderr)
+	p := &program{systemDir: f.system}
+	file := p.siteConfig().path
+	if found, err := p.hasUnfinished(t.Context(), file, "stripe"); found || err != nil {
+		t.Errorf("without events: got %t and error %v, want false", found, err)
 	}
 	f.putDead("stripe")
-	if err := p.checkNoneUnfinished(t.Context(), []string{"stripe"}); err == nil {
-		t.Error("with a dead event: got no error")
+	if found, err := p.hasUnfinished(t.Context(), file, "stripe"); !found || err != nil {
+		t.Errorf("with a dead event: got %t and error %v, want true", found, err)
 	}
 }
