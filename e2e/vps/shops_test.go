@@ -145,6 +145,10 @@ func (s *shopFixture) followWithNginx(t *testing.T) {
 		t.Fatalf("the guide has %d code blocks for shops, want 5", len(blocks))
 	}
 	preview, observe, status, notify, enforce := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	out, _ := s.Try(t, preview) // fails if a secret is missing
+	if missing := regexp.MustCompile(`add the line (\w+)=\.\.\. to ([\w/]+)`).FindStringSubmatch(out); missing != nil {
+		s.Run(t, "echo "+missing[1]+"="+harness.Secret+" >> "+missing[2])
+	}
 	wantTexts(t, s.Run(t, preview), "the app must keep verifying", "Resend button", "If a handler sleeps")
 	s.Run(t, observe)
 	s.waitReload(t)
