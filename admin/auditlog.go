@@ -2,6 +2,8 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -36,4 +38,59 @@ func (svc *Service) Decisions(ctx context.Context, within time.Duration, limit i
 		log = append(log, LogEntry{At: e.First, Action: e.Result, Who: e.Who, Reason: e.Why, Route: e.Route, Digest: e.Key.Digest, Key: e.Text})
 	}
 	return log, err
+}
+
+// auditDecision logs the decision for each event to which it was applied. If that fails, it sets
+// their Outcome.Unlogged.
+func (svc *Service) auditDecision(ctx context.Context, req *Decision, outcomes []Outcome) {
+	var applied []*Outcome
+	var entries []deliverylog.Entry
+	for i := range outcomes {
+		if o := &outcomes[i]; o.Applied() {
+			applied = append(applied, o)
+			entries = append(entries, svc.auditEntry(req, o))
+		}
+	}
+	if len(applied) == 0 {
+		return
+	}
+	err := svc.writeAuditLog(ctx, entries)
+	for _, o := range applied {
+		if err != nil {
+			o.Unlogged = err.Error()
+		}
+		if svc.Decided != nil {
+			svc.Decided(*req, *o)
+		}
+	}
+}
+
+func (svc *Service) auditEntry(req *Decision, o *Outcome) deliverylog.Entry {
+	details := deliverylog.Details{Who: req.Who, Why: req.Reason}
+	if req.Action != ActionForget {
+		details.Text = o.Key
+	}
+	if o.RetryMethod != RetrySend { // otherwise, the attempt that follows decides the status
+		details.State = string(o.Status)
+	}
+	return deliverylog.NewDecision(deliverylog.Entry{Key: svc.keyOf(o), Route: o.Scope, Result: string(req.Action), Details: details})
+}
+
+func (svc *Service) keyOf(o *Outcome) lock.Key {
+	return lock.Key{Namespace: svc.Namespace, Scope: o.Scope, Digest: o.Digest}
+}
+
+var errAuditLogOff = errors.New("the audit log is off, because delivery_log_retention is 0")
+
+// writeAuditLog saves entries, even if the operator has disconnected.
+func (svc *Service) writeAuditLog(ctx context.Context, entries []deliverylog.Entry) error {
+	if svc.DeliveryLog == nil {
+		return errAuditLogOff
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
+	defer cancel()
+	if err := svc.DeliveryLog.Write(ctx, entries); err != nil {
+		return fmt.Errorf("the audit log could not be written: %w", err)
+	}
+	return nil
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"oncegate/lock"
@@ -35,6 +36,36 @@ func (svc *Service) aliasedKeys(ctx context.Context, decisions []decision.Decisi
 		}
 	}
 	return texts, nil
+}
+
+// eraseCopies deletes the data that ActionErase or ActionForget has left outside the claims, and
+// adds any failure to the outcomes. texts is the result of aliasedKeys. It continues if the operator
+// disconnects.
+func (svc *Service) eraseCopies(ctx context.Context, action Action, outcomes []Outcome, texts map[lock.Key]string) {
+	for i := range outcomes {
+		o := &outcomes[i]
+		if !o.Applied() {
+			continue
+		}
+		key := svc.keyOf(o)
+		logCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
+		var err error
+		if action == ActionErase {
+			err = svc.eraseDeliveryLog(logCtx, key)
+		} else if action == ActionForget && svc.DeliveryLog != nil {
+			err = svc.DeliveryLog.Forget(logCtx, key)
+		}
+		cancel()
+		if err != nil {
+			o.Code = codeOf(err)
+			o.Error = "the event's data was erased from the store, but not from the delivery log; run erase again: " + err.Error()
+		}
+		if text := texts[key]; text != "" {
+			if err := svc.forgetAliases(context.WithoutCancel(ctx), key, text); err != nil {
+				o.Error = strings.TrimPrefix(o.Error+"; the event was forgotten, but its secondary key could not be removed: "+err.Error(), "; ")
+			}
+		}
+	}
 }
 
 // eraseDeliveryLog removes the app's responses from an event's log entries. It also

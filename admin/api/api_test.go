@@ -286,10 +286,13 @@ func TestClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, _ := json.Marshal(history)
-	for _, gone := range []string{"evt_unknown", "order 4471", "192.0.2.1", "alice"} {
+	for _, gone := range []string{"evt_unknown", "192.0.2.1"} {
 		if bytes.Contains(text, []byte(gone)) {
 			t.Errorf("the forgotten event still contains %s: %s", gone, text)
 		}
+	}
+	if first := history.Timeline[0]; first.Who != "admin for alice" || first.Why != "order 4471 is paid" {
+		t.Errorf("the forgotten event's first entry = %+v, want alice's decision", first)
 	}
 	if page, err := c.Find(t.Context(), admin.Query{Status: "forgotten", Limit: 9}); err != nil || len(page.Events) != 1 {
 		t.Errorf("forgotten events = %+v, %v; want one", page.Events, err)

@@ -3,6 +3,7 @@ package sqllog
 import (
 	"context"
 	"database/sql"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -122,10 +123,20 @@ func (s *Store) Forget(ctx context.Context, key lock.Key) error {
 	if err := s.forgetTagRows(ctx, key.Namespace, key.Digest); err != nil {
 		return s.wrapError("forget", err)
 	}
-	_, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE "+ofEvent+" AND scope = ?"),
-		key.Namespace, prefixOf(key.Digest), key.Digest[:], key.Scope)
+	_, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE "+ofEvent+" AND scope = ? AND kind <> ?"),
+		key.Namespace, prefixOf(key.Digest), key.Digest[:], key.Scope, int(deliverylog.KindDecision))
 	if err != nil {
 		return s.wrapError("forget", err)
+	}
+	decisions, err := s.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: math.MaxInt32})
+	if err != nil {
+		return err
+	}
+	for i := range decisions {
+		decisions[i].Text = ""
+	}
+	if err := s.Write(ctx, decisions); err != nil {
+		return err
 	}
 	return s.Scrub(ctx)
 }
