@@ -26,6 +26,9 @@ type Page struct {
 	Unsorted         bool    `json:"unsorted,omitempty"`           // too many events match to sort them
 	FromLog          bool    `json:"from_log,omitempty"`           // prefer_log took effect, so events that the delivery log lacks are missing
 	DeliveryLogError string  `json:"delivery_log_error,omitempty"` // why details from the delivery log are missing
+	// The retentions before which the period begins, so that older events may be missing. Only the
+	// first page has them.
+	BeyondRetention []Retention `json:"beyond_retention,omitempty"`
 }
 
 // Find returns a page of the events that match q. It searches in one of three ways:
@@ -62,6 +65,7 @@ func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
 	if err != nil {
 		return Page{}, s.explainTimeout(ctx, err)
 	}
+	page.BeyondRetention = s.exceededRetentions()
 	if len(page.Events) == 0 && q.After == "" {
 		return page, svc.checkFilterNames(&s.Query)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -35,7 +36,10 @@ events. With Redis or an empty log, it comes from the store. Filters other than
 
 CAUSE is the reason for the event's status. EFFECT is "possible" if an unfinished
 event may already have taken effect, and "earlier" if an attempt before the last one
-may have. Long values are truncated. --json prints all fields in full.`,
+may have. Long values are truncated. --json prints all fields in full.
+
+With --since or --until, the period is printed to standard error, with a warning if it
+begins before the retention. LAST SEEN is the time, in UTC, by which they select.`,
 		Example: `  oncegate events list --tag order=4471
   oncegate events list --needs-attention
   oncegate events list --group 5f3a9c1e --csv
@@ -54,7 +58,7 @@ may have. Long values are truncated. --json prints all fields in full.`,
 }
 
 func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
-	q, err := flags.filter.toQuery(flags.limit)
+	q, err := p.toQuery(&flags.filter, flags.limit, time.Now())
 	if err != nil {
 		return err
 	}
@@ -64,6 +68,7 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 			page, err = a.Find(ctx, q)
 			return adminError(err)
 		})
+		p.warnBeyondRetention(page.BeyondRetention)
 		return page, err
 	}
 	if flags.csv {
@@ -74,9 +79,12 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 	if err != nil {
 		return err
 	}
-	if flags.asJSON {
+	switch {
+	case flags.asJSON:
 		err = printJSON(p, page.Events)
-	} else {
+	case flags.filter.period.given():
+		err = p.printEventTable(page.Events, lastSeenColumn)
+	default:
 		err = p.printEvents(page.Events)
 	}
 	if err != nil {
@@ -100,17 +108,33 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 	return nil
 }
 
+// A timeColumn is the column of a table of events that says when each one happened.
+type timeColumn struct {
+	title string
+	cell  func(*admin.Event) string
+}
+
+var (
+	changedColumn = timeColumn{"CHANGED", func(e *admin.Event) string { return since(e.Changed) }}
+	// lastSeenColumn has the time by which --since and --until select, in a form that they read.
+	lastSeenColumn = timeColumn{lastSeenTitle, func(e *admin.Event) string { return e.LastSeen.UTC().Format(lastSeenLayout) }}
+)
+
 func (p *program) printEvents(events []admin.Event) error {
+	return p.printEventTable(events, changedColumn)
+}
+
+func (p *program) printEventTable(events []admin.Event, when timeColumn) error {
 	if len(events) == 0 {
 		_, err := fmt.Fprintln(p.stdout, "no events")
 		return err
 	}
-	rows := [][]string{{"SCOPE", "EVENT KEY", "STATUS", "CAUSE", "EFFECT", "DELIVERIES", "CHANGED", "TAGS"}}
+	rows := [][]string{{"SCOPE", "EVENT KEY", "STATUS", "CAUSE", "EFFECT", "DELIVERIES", when.title, "TAGS"}}
 	for i := range events {
 		e := &events[i]
 		rows = append(rows, []string{
 			e.Scope, orDash(e.Key), string(e.Status), orDash(string(e.Cause)), effectCell(e),
-			strconv.Itoa(e.Deliveries), since(e.Changed), orDash(tagsCell(e)),
+			strconv.Itoa(e.Deliveries), when.cell(e), orDash(tagsCell(e)),
 		})
 	}
 	return writeTable(p.stdout, rows)

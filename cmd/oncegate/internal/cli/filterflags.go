@@ -2,21 +2,19 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/internal/strictyaml"
 	"oncegate/telemetry/outcome"
 )
 
 // filterFlags select events.
 type filterFlags struct {
-	query        admin.Query
-	since, until string
+	query  admin.Query
+	period periodFlags
 }
 
 func (f *filterFlags) add(cmd *cobra.Command) {
@@ -29,8 +27,7 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	text(&f.query.Group, "group", "select events that stopped halfway at the same point, by the `ID` that events list shows, or all of them with \"any\"")
 	text(&f.query.MayHaveEffect, "may-have-effect", "filter by whether an attempt may have taken effect; the `value` is yes, no, "+
 		"responded (the outcome is unknown, but the app responded to every attempt) or twice (an unknown outcome and another attempt)")
-	text(&f.since, "since", "select events last modified by a delivery after this `time`: 14:05 or 2026-01-31 in local time, an RFC 3339 time, or an age such as 2h")
-	text(&f.until, "until", "select events last modified by a delivery before this `time`")
+	f.period.add(cmd, "events last modified by a delivery")
 
 	complete(cmd, "cause", admin.Causes()...)
 	complete(cmd, "status", admin.Statuses()...)
@@ -76,49 +73,13 @@ func complete(cmd *cobra.Command, flag string, values ...string) {
 	}
 }
 
-// toQuery returns the query that the flags describe.
-func (f *filterFlags) toQuery(limit int) (q admin.Query, err error) {
+// toQuery returns the query that the flags describe, with ages relative to now, and prints its period.
+func (p *program) toQuery(f *filterFlags, limit int, now time.Time) (q admin.Query, err error) {
 	q = f.query
 	q.Limit = limit
 	q.Sorted = true
-	now := time.Now()
-	if f.since != "" {
-		if q.SeenWithin, err = ageOf(f.since, now); err != nil {
-			return q, &usageError{fmt.Errorf("--since: %w", err)}
-		}
-	}
-	if f.until != "" {
-		if q.NotSeenFor, err = ageOf(f.until, now); err != nil {
-			return q, &usageError{fmt.Errorf("--until: %w", err)}
-		}
-	}
-	return q, nil
-}
-
-// ageOf returns how long before now the given time was. text is a duration, a time of day, a
-// date, or a date and time. Values without a time zone use that of now.
-func ageOf(text string, now time.Time) (time.Duration, error) {
-	if age, err := strictyaml.ParseDuration(text); err == nil && age > 0 {
-		return age, nil
-	}
-	text = strings.NewReplacer(" UTC", "Z", " ", "T").Replace(text)
-	for _, layout := range []string{"15:04", "15:04:05", time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", time.RFC3339} {
-		at, err := time.ParseInLocation(layout, text, now.Location())
-		if err != nil {
-			continue
-		}
-		if at.Year() == 0 {
-			at = time.Date(now.Year(), now.Month(), now.Day(), at.Hour(), at.Minute(), at.Second(), 0, now.Location())
-			if at.After(now) {
-				at = at.AddDate(0, 0, -1) // the most recent such time was yesterday
-			}
-		}
-		if age := now.Sub(at); age > 0 {
-			return age, nil
-		}
-		return 0, errors.New("that time is in the future")
-	}
-	return 0, errors.New("must be a time such as 14:05, 2026-01-31 or 2026-01-31T14:05:00Z, or an age such as 2h or 7d")
+	q.SeenWithin, q.NotSeenFor, err = p.resolvePeriod(&f.period, now)
+	return q, err
 }
 
 // any reports whether at least one filter is set.

@@ -15,8 +15,14 @@ import (
 // Table dimensions, in characters.
 const (
 	maxTableWidth  = 120
-	minColumnWidth = 10 // columns are not truncated below this
+	minColumnWidth = 10
 	columnGap      = 2
+)
+
+// The title and the layout of a column of times, which are never truncated.
+const (
+	lastSeenTitle  = "LAST SEEN"
+	lastSeenLayout = "2006-01-02 15:04:05Z"
 )
 
 // writeTable writes rows of equal length as aligned columns. Cells may contain untrusted
@@ -47,7 +53,7 @@ func truncateCells(rows [][]string) {
 }
 
 // columnWidths fits the columns into maxTableWidth. It narrows the last column first,
-// because that is the least important, and then whichever column is widest.
+// because that is the least important, and then whichever column can lose most.
 func columnWidths(rows [][]string) []int {
 	widths := make([]int, len(rows[0]))
 	last := len(widths) - 1
@@ -58,17 +64,30 @@ func columnWidths(rows [][]string) []int {
 		}
 		total += widths[i]
 	}
+	spare := make([]int, len(widths)) // how many characters each column can lose
+	for i, title := range rows[0] {
+		spare[i] = widths[i] - minWidth(title)
+	}
 	for ; total > maxTableWidth; total-- {
 		i := last
-		if widths[i] <= minColumnWidth {
-			i = slices.Index(widths, slices.Max(widths))
+		if spare[i] <= 0 {
+			i = slices.Index(spare, slices.Max(spare))
 		}
-		if widths[i] <= minColumnWidth {
+		if spare[i] <= 0 {
 			break
 		}
+		spare[i]--
 		widths[i]--
 	}
 	return widths
+}
+
+// minWidth returns the width below which the column with the given title is not truncated.
+func minWidth(title string) int {
+	if title == lastSeenTitle {
+		return len(lastSeenLayout)
+	}
+	return minColumnWidth
 }
 
 // printJSON prints one JSON object per line.
