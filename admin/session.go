@@ -9,9 +9,8 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"maps"
+	"log/slog"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -52,7 +51,7 @@ func LookupToken(tokens []Token, secret string) (who Token, ok bool) {
 // It is kept in a cookie that is signed with the token's secret. Any replica that has the
 // token can verify it without the store, and write access to the store is not enough to
 // forge one. A session ends when it expires or the token changes. The store records only
-// logouts and used login links.
+// logouts and unused login links.
 type Session struct {
 	Token   Token     `json:"-"`
 	ID      string    `json:"id"`
@@ -63,25 +62,22 @@ type Session struct {
 // ErrSessionEnded means that a session is invalid, expired or logged out.
 var ErrSessionEnded = errors.New("the session has ended")
 
-// ErrTooManyLogouts means that a token has reached its limit of recorded logouts.
-var ErrTooManyLogouts = errors.New("too many dashboard sessions of this token have logged out to record another; change the token to end all of its sessions")
-
 const (
 	// SessionLifetime is how long a login lasts.
-	SessionLifetime = 12 * time.Hour
-	// TicketLifetime is how long a single-use login link stays valid.
-	TicketLifetime      = 2 * time.Minute
+	SessionLifetime     = 12 * time.Hour
 	sessionStoreTimeout = 10 * time.Second
-	maxPerson           = 40
-	maxEndedSessions    = 512 // per token
-	maxSessionID        = 64
-	maxSkew             = time.Hour // between replicas' clocks
+	// optionalWriteTimeout limits the writes that oncegate can do without, so that a stalled store
+	// delays a logout or a new login link only briefly.
+	optionalWriteTimeout = 3 * time.Second
+	maxPerson            = 40
+	maxSessionID         = 64
+	maxSkew              = time.Hour // between replicas' clocks
 )
 
 // These prefixes keep a signature for one purpose from being valid for another.
 const (
 	asCookie = "oncegate cookie "
-	asTicket = "oncegate ticket "
+	asTicket = "oncegate link "
 	asCSRF   = "oncegate form "
 )
 
@@ -89,11 +85,6 @@ const (
 func NewSession(t Token, person string, ttl time.Duration) *Session {
 	runes := []rune(strings.TrimSpace(person))
 	return &Session{Token: t, ID: rand.Text(), Person: string(runes[:min(len(runes), maxPerson)]), Expires: time.Now().Add(ttl)}
-}
-
-// NewTicket returns a single-use value for a login link.
-func NewTicket(t Token, person string) string {
-	return NewSession(t, person, TicketLifetime).signed(asTicket)
 }
 
 // Cookie returns the signed session, which SessionManager.Check verifies.
@@ -114,21 +105,37 @@ func mac(t Token, text string) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))
 }
 
-// A SessionManager checks and ends sessions. Its methods may be called concurrently.
-type SessionManager struct {
+// SessionOptions configure a SessionManager.
+type SessionOptions struct {
 	// Tokens returns the currently valid tokens.
 	Tokens func() []Token
 	Shared fleet.Registry
+	// StateDir is the directory in which logouts survive a restart. If it is empty, they do not.
+	StateDir string
+	Log      *slog.Logger
+}
 
-	mu sync.Mutex // guards ended
-	// Sessions that ended on this replica, with their expiry times, by token name and
-	// session ID. This makes logout work while the store is down.
-	ended map[string]map[string]time.Time
+// A SessionManager issues login links, and checks and ends sessions. Its methods may be called
+// concurrently.
+type SessionManager struct {
+	o       SessionOptions
+	tickets ticketList
+	logouts logoutList
+}
+
+// NewSessionManager returns a manager that knows the logouts in the state directory. Call
+// [SessionManager.Run] to share them with the other replicas.
+func NewSessionManager(o SessionOptions) *SessionManager {
+	m := &SessionManager{o: o}
+	if err := m.logouts.load(o.StateDir); err != nil {
+		o.Log.Error("could not read the dashboard's logouts from the state directory", "error", err)
+	}
+	return m
 }
 
 func (m *SessionManager) open(as, signed string) (*Session, error) {
 	payload, given, _ := strings.Cut(signed, ".")
-	for _, t := range m.Tokens() {
+	for _, t := range m.o.Tokens() {
 		if t.Secret == "" || !hmac.Equal([]byte(given), []byte(mac(t, as+payload))) {
 			continue
 		}
@@ -153,69 +160,29 @@ func (m *SessionManager) valid(s *Session) bool {
 // Check returns a cookie's session, or ErrSessionEnded. If it cannot ask the store whether the
 // session was logged out elsewhere, it returns both the session and the store's error.
 func (m *SessionManager) Check(ctx context.Context, cookie string) (*Session, error) {
-	s, err := m.open(asCookie, cookie)
+	s, err := m.CheckLocally(cookie)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, sessionStoreTimeout)
 	defer cancel()
-	revoked, err := m.Shared.Revoked(ctx, s.ID)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if _, here := m.ended[s.Token.Name][s.ID]; here || revoked {
+	revoked, err := m.o.Shared.Revoked(ctx, s.ID)
+	if revoked {
+		m.remember(s)
+	}
+	// The session may have been logged out here during the wait for the store.
+	if revoked || m.logouts.contains(s.ID) {
 		return nil, ErrSessionEnded
 	}
 	return s, err
 }
 
-// End ends a session on all replicas. If it returns a store error, the session has ended
-// only on this replica. It returns ErrSessionEnded if the session had already ended. If the token
-// has reached its limit of recorded logouts, End returns ErrTooManyLogouts and the session stays
-// valid.
-func (m *SessionManager) End(ctx context.Context, s *Session) error {
-	here, recorded := m.endHere(s)
-	if !recorded {
-		return ErrTooManyLogouts
-	}
-	ctx, cancel := context.WithTimeout(ctx, sessionStoreTimeout)
-	defer cancel()
-	before, err := m.Shared.Revoke(ctx, s.ID, time.Until(s.Expires)+maxSkew)
-	if here || before {
-		return ErrSessionEnded
-	}
-	return err
-}
-
-func (m *SessionManager) endHere(s *Session) (before, recorded bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.ended == nil {
-		m.ended = map[string]map[string]time.Time{}
-	}
-	if m.ended[s.Token.Name] == nil {
-		m.ended[s.Token.Name] = map[string]time.Time{}
-	}
-	ended, now := m.ended[s.Token.Name], time.Now()
-	maps.DeleteFunc(ended, func(_ string, expires time.Time) bool { return now.After(expires) })
-	_, before = ended[s.ID]
-	recorded = before || len(ended) < maxEndedSessions
-	if recorded {
-		ended[s.ID] = s.Expires
-	}
-	return before, recorded
-}
-
-// Redeem exchanges the ticket from a single-use login link for a session. It returns
-// ErrSessionEnded if the ticket is invalid, expired or already used. Store errors are ignored, so
-// that operators can log in during an outage. In an outage, a ticket can therefore be used
-// once on each replica.
-func (m *SessionManager) Redeem(ctx context.Context, ticket string) (*Session, error) {
-	s, err := m.open(asTicket, ticket)
-	if err == nil {
-		err = m.End(ctx, s)
-	}
-	if errors.Is(err, ErrSessionEnded) || errors.Is(err, ErrTooManyLogouts) {
+// CheckLocally is like Check, but does not ask the store. It may therefore return a session that
+// was logged out on another replica.
+func (m *SessionManager) CheckLocally(cookie string) (*Session, error) {
+	s, err := m.open(asCookie, cookie)
+	if err != nil || m.logouts.contains(s.ID) {
 		return nil, ErrSessionEnded
 	}
-	return NewSession(s.Token, s.Person, SessionLifetime), nil
+	return s, nil
 }

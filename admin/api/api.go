@@ -26,6 +26,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -49,15 +50,18 @@ type Options struct {
 	// Hosts lists extra names, in lower case, that are allowed in the Host header. IP
 	// addresses, localhost and the host of the admin_url setting are always allowed.
 	Hosts []string
-	Log   *slog.Logger
+	// StateDir is the directory in which the dashboard's logouts survive a restart.
+	StateDir string
+	Log      *slog.Logger
 }
 
 // A Server serves the admin API and the dashboard. It is safe for concurrent use.
 type Server struct {
-	o     Options
-	http  http.Server
-	mux   http.ServeMux
-	slots chan struct{}
+	o        Options
+	http     http.Server
+	mux      http.ServeMux
+	slots    chan struct{}
+	sessions *admin.SessionManager
 	// lastTokenWarning is when an invalid token was last logged, in Unix seconds.
 	lastTokenWarning atomic.Int64
 }
@@ -81,6 +85,7 @@ const apiHeader = "Oncegate-Api"
 // New returns a server.
 func New(o Options) *Server {
 	s := &Server{o: o, slots: make(chan struct{}, maxConcurrent)}
+	s.sessions = admin.NewSessionManager(admin.SessionOptions{Tokens: o.Tokens, Shared: o.Service.Shared(), StateDir: o.StateDir, Log: o.Log})
 	mux := &s.mux
 	for i, e := range s.endpoints(&input{}) {
 		mux.HandleFunc(e.method+" "+e.path, func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, i) })
@@ -90,7 +95,7 @@ func New(o Options) *Server {
 			problem(w, http.StatusNotFound, "not_found", "No such endpoint. See /v1/openapi.json for the list of endpoints.")
 		}
 	})
-	mux.Handle("/", dashboard.New(dashboard.Options{Service: o.Service, Tokens: o.Tokens, WrongToken: s.wrongToken, Log: o.Log}))
+	mux.Handle("/", dashboard.New(dashboard.Options{Service: o.Service, Tokens: o.Tokens, Sessions: s.sessions, WrongToken: s.wrongToken, Log: o.Log}))
 	s.http = http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: 5 * time.Second,
@@ -102,8 +107,14 @@ func New(o Options) *Server {
 	return s
 }
 
-// Serve accepts connections on l. It returns nil after Shutdown.
+// Serve accepts connections on l, and shares the dashboard's logouts with the other replicas. It
+// returns nil after Shutdown.
 func (s *Server) Serve(l net.Listener) error {
+	ctx, stop := context.WithCancel(context.Background())
+	var sharing sync.WaitGroup
+	sharing.Go(func() { s.sessions.Run(ctx) })
+	defer sharing.Wait()
+	defer stop()
 	if err := s.http.Serve(netutil.LimitListener(l, maxConnections)); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}

@@ -120,8 +120,10 @@ func (s *Server) serverEndpoints(in *input) []endpoint {
 			}
 			return identity, nil
 		}),
-		post("/v1/logins", "Create a single-use login link for the dashboard.", func(_ context.Context, l LoginRequest) (Login, error) {
-			return Login{"/login?ticket=" + admin.NewTicket(in.token, l.Who), time.Now().Add(admin.TicketLifetime).UTC()}, nil
+		post("/v1/logins", "Create a single-use login link for the dashboard. During a store outage, the link works only in the process that created it.", func(ctx context.Context, l LoginRequest) (Login, error) {
+			expires := time.Now().Add(admin.TicketLifetime).UTC()
+			ticket, err := s.sessions.NewTicket(ctx, in.token, l.Who)
+			return Login{"/login?ticket=" + ticket, expires}, err
 		}),
 		get("/v1/openapi.json", "Get this OpenAPI document.", func(context.Context) (json.RawMessage, error) { return openAPI, nil }),
 	}

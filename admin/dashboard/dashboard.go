@@ -37,7 +37,8 @@ import (
 type Options struct {
 	Service *admin.Service
 	// Tokens returns the currently valid tokens.
-	Tokens func() []admin.Token
+	Tokens   func() []admin.Token
+	Sessions *admin.SessionManager
 	// WrongToken is called with the client's address after a login with an invalid token.
 	WrongToken func(remote string)
 	Log        *slog.Logger
@@ -45,7 +46,6 @@ type Options struct {
 
 type handler struct {
 	Options
-	sessions *admin.SessionManager
 	// readSlots and writeSlots are semaphores that limit concurrent requests. They are
 	// separate, so that slow actions, such as retrying many events, cannot stop pages from
 	// loading.
@@ -70,6 +70,7 @@ type access int
 
 const (
 	public      access = iota
+	leaving            // a session, which is not checked against the store
 	loggedIn           // a session; works while the store is down
 	readAccess         // a session and a working store
 	writeAccess        // also a token that is not read-only
@@ -93,7 +94,6 @@ type screen func(context.Context, *visit) (*view, error)
 func New(o Options) http.Handler {
 	h := &handler{
 		Options: o, readSlots: make(chan struct{}, maxConcurrent), writeSlots: make(chan struct{}, maxConcurrent),
-		sessions: &admin.SessionManager{Tokens: o.Tokens, Shared: o.Service.Shared()},
 	}
 	mux := http.NewServeMux()
 	on := func(pattern string, a access, s screen) {
@@ -101,7 +101,7 @@ func New(o Options) http.Handler {
 	}
 	on("GET /login", public, h.loginForm)
 	on("POST /login", public, h.login)
-	on("POST /logout", loggedIn, h.logout)
+	on("POST /logout", leaving, h.logout)
 	on("GET /status", loggedIn, h.status)
 	on("GET /{$}", readAccess, h.overview)
 	on("GET /waiting", readAccess, h.waiting)
@@ -138,7 +138,12 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s scre
 	defer cancel()
 	v := &visit{Request: r, w: w, began: time.Now()}
 	shown, err := h.admit(ctx, v, a)
-	if shown == nil && err == nil {
+	switch {
+	case shown != nil, err != nil:
+	case a == public, a == leaving:
+		// Pages that wait for a stalled store can fill all slots, and must not delay a login or logout.
+		shown, err = s(ctx, v)
+	default:
 		shown, err = h.cache.through(ctx, v, s.within(slots))
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"errors"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -13,19 +14,34 @@ import (
 
 const cookieName = "oncegate_session"
 
+// cookieName returns the name of this dashboard's session cookie. Browsers share a host's cookies
+// between its ports, so the name contains the port if the URL has one.
+func (v *visit) cookieName() string {
+	if port := (&url.URL{Host: v.Host}).Port(); port != "" {
+		return cookieName + "_" + port
+	}
+	return cookieName
+}
+
 // admit checks that the request meets the access level a, and parses its form. If the
 // request is not allowed, admit returns the login or error page to show instead. It returns
 // an error if the page needs the store and the store failed during the session check.
 func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, storeErr error) {
 	limit := int64(4 << 10)
 	if a != public {
-		cookie, missing := v.Cookie(cookieName)
-		if missing == nil {
-			v.session, storeErr = h.sessions.Check(ctx, cookie.Value)
+		cookie, missing := v.Cookie(v.cookieName())
+		switch {
+		case missing != nil:
+		case a == leaving:
+			v.session, _ = h.Sessions.CheckLocally(cookie.Value) // nil if it has ended
+		default:
+			v.session, storeErr = h.Sessions.Check(ctx, cookie.Value)
 		}
 		switch {
 		case v.session != nil:
 			limit = maxForm
+		case a == leaving:
+			return loginView("/", "Your session has already ended."), nil
 		case v.Method == http.MethodPost:
 			return loginView("/waiting", "Your session has ended, and nothing was changed."), nil
 		case cookie != nil:
@@ -51,28 +67,53 @@ func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, store
 	return nil, storeErr
 }
 
-func loginView(next, message string) *view {
-	return &view{Template: "login", Title: "Log in", Status: http.StatusUnauthorized, Data: struct{ Next, Message string }{next, message}}
+// A loginPage is the template data for the login form.
+type loginPage struct {
+	Next    string // the path to open after the login
+	Name    string
+	Message string // may contain commands in backticks
 }
+
+func (p loginPage) view() *view {
+	return &view{Template: "login", Title: "Log in", Status: http.StatusUnauthorized, Data: p}
+}
+
+func loginView(next, message string) *view { return loginPage{Next: next, Message: message}.view() }
 
 func (h *handler) loginForm(ctx context.Context, v *visit) (*view, error) {
 	if !v.Form.Has("ticket") {
-		return loginView("/", ""), nil
+		return loginView("/", logoutMessages[v.Form.Get("logout")]), nil
 	}
-	s, err := h.sessions.Redeem(ctx, v.Form.Get("ticket"))
-	if errors.Is(err, admin.ErrSessionEnded) {
-		return loginView("/", "This link has expired or was already used. Run `oncegate dashboard` to get a new one."), nil
+	if v.Method == http.MethodHead { // as from a link preview, which must not use up the link
+		v.w.WriteHeader(http.StatusOK)
+		return nil, nil
+	}
+	s, err := h.Sessions.Redeem(ctx, v.Form.Get("ticket"))
+	if err != nil {
+		return loginView("/", linkProblem(err)+" Run `oncegate dashboard` to get a new link, or enter a token."), nil
 	}
 	return h.begin(v, s)
 }
 
+// linkProblem explains an error from [admin.SessionManager.Redeem].
+func linkProblem(err error) string {
+	switch {
+	case errors.Is(err, admin.ErrTicketUsed):
+		return "This link has expired or was already used."
+	case errors.Is(err, admin.ErrTicketElsewhere):
+		return "This link was issued during a store outage, so it works only on the replica that issued it, until that replica restarts."
+	}
+	return "This link cannot be checked, because the store is unavailable."
+}
+
 func (h *handler) login(_ context.Context, v *visit) (*view, error) {
+	name := v.PostForm.Get("name")
 	token, ok := admin.LookupToken(h.Tokens(), strings.TrimSpace(v.PostForm.Get("token")))
 	if !ok {
 		h.WrongToken(v.RemoteAddr)
-		return loginView(v.PostForm.Get("next"), "This replica does not recognize the token."), nil
+		return loginPage{Next: v.PostForm.Get("next"), Name: name, Message: "This replica does not recognize the token."}.view(), nil
 	}
-	return h.begin(v, admin.NewSession(token, v.PostForm.Get("name"), admin.SessionLifetime))
+	return h.begin(v, admin.NewSession(token, name, admin.SessionLifetime))
 }
 
 func (h *handler) begin(v *visit, s *admin.Session) (*view, error) {
@@ -92,16 +133,23 @@ func localPath(target string) string {
 	return target
 }
 
+// logoutMessages are the results of a logout, by the value of the login page's logout parameter.
+var logoutMessages = map[string]string{
+	"done":    "You are logged out.",
+	"pending": "You are logged out. The store is unavailable, so other replicas accept a copy of the session cookie until it is back.",
+	"unrecorded": "You are logged out, but a copy of the session cookie would still be accepted, because too many sessions " +
+		"of this token have logged out. Change the token to end all of its sessions.",
+}
+
 func (h *handler) logout(ctx context.Context, v *visit) (*view, error) {
-	message := "You are logged out."
-	if err := h.sessions.End(ctx, v.session); errors.Is(err, admin.ErrTooManyLogouts) {
-		message += " A copy of the session cookie would still be accepted: " + err.Error() + "."
-	} else if err != nil && !errors.Is(err, admin.ErrSessionEnded) {
-		message += " The store is unavailable, so other replicas will accept a copy of the session cookie until it expires."
+	result := "done"
+	if err := h.Sessions.End(ctx, v.session); errors.Is(err, admin.ErrTooManyLogouts) {
+		result = "unrecorded"
+	} else if err != nil {
+		result = "pending"
 	}
-	v.session = nil
 	h.setCookie(v, "", -time.Second)
-	return loginView("/", message), nil
+	return v.redirect(link("/login", "logout", result))
 }
 
 // setCookie sets the session cookie. It uses SameSite=Lax so that links from alerts work.
@@ -109,7 +157,7 @@ func (h *handler) setCookie(v *visit, value string, ttl time.Duration) {
 	named := h.Service.Settings().AdminURL
 	atSecureURL := named != nil && named.Scheme == "https" && strings.EqualFold(named.Host, v.Host)
 	http.SetCookie(v.w, &http.Cookie{
-		Name: cookieName, Value: value, Path: "/", MaxAge: int(ttl.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Name: v.cookieName(), Value: value, Path: "/", MaxAge: int(ttl.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
 		Secure: v.Header.Get("X-Forwarded-Proto") == "https" || atSecureURL,
 	})
 }

@@ -23,7 +23,7 @@ import (
 // screen loads a dashboard page, checks that it contains want, and returns the latency.
 func screen(t *testing.T, url string, token admin.Token, want string) time.Duration {
 	req, _ := http.NewRequest(http.MethodGet, url, nil)
-	req.AddCookie(&http.Cookie{Name: "oncegate_session", Value: admin.NewSession(token, "", 10*time.Minute).Cookie()})
+	req.AddCookie(&http.Cookie{Name: "oncegate_session_" + req.URL.Port(), Value: admin.NewSession(token, "", 10*time.Minute).Cookie()})
 	start := time.Now()
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {

@@ -46,25 +46,3 @@ func (r Registry) Notes(ctx context.Context, names ...string) (map[string]*Note,
 	}
 	return notes, err
 }
-
-const revokedKind = "revoked/"
-
-type revocation bool
-
-func (r *revocation) raise() { *r = true }
-
-// Revoke revokes an ID on all replicas for the given duration. It reports whether the ID was
-// already revoked.
-func (r Registry) Revoke(ctx context.Context, id string, ttl time.Duration) (before bool, err error) {
-	err = update(ctx, r, revokedKind+id, ttl, func(revoked *revocation) bool {
-		before, *revoked = bool(*revoked), true
-		return !before
-	})
-	return before, err
-}
-
-// Revoked reports whether an ID has been revoked.
-func (r Registry) Revoked(ctx context.Context, id string) (bool, error) {
-	documents, err := read[revocation](ctx, r, revokedKind, id)
-	return err == nil && bool(documents[0].Value), err
-}

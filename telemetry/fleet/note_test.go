@@ -53,13 +53,13 @@ func TestUndecryptableNoteStaysActive(t *testing.T) {
 
 func TestUndecryptableRevocationStaysActive(t *testing.T) {
 	a, b := withDifferentKeys(t)
-	if before, err := a.Revoke(t.Context(), "id", time.Hour); before || err != nil {
-		t.Fatalf("the first Revoke = %t, %v; want false, nil", before, err)
+	if err := a.Revoke(t.Context(), "id", time.Hour); err != nil {
+		t.Fatal(err)
 	}
 	if revoked, err := b.Revoked(t.Context(), "id"); !revoked || err != nil {
 		t.Errorf("revoked: %v, %v", revoked, err)
 	}
-	if before, err := b.Revoke(t.Context(), "id", time.Hour); !before || err != nil {
-		t.Errorf("revoked before: %v, %v", before, err)
+	if err := b.Revoke(t.Context(), "id", time.Hour); err != nil {
+		t.Errorf("revoking again: %v", err)
 	}
 }
