@@ -32,8 +32,12 @@ var (
 	// pastedSecret matches a secret that follows another, a variable's name or a curly quote. Other
 	// text before whsec_ is allowed, because some senders add their own prefix.
 	pastedSecret = regexp.MustCompile(`(?s)(whsec_.*\W|[=“‘]["']?)whsec_`)
+	// namedSecret matches a whole line of a .env file.
+	namedSecret = regexp.MustCompile(`^(export )?[A-Z][A-Z0-9_]*_(SECRET|TOKEN|KEY)[A-Z0-9_]* ?=[^=]`)
+	// secretList matches two generated secrets with a comma between them.
+	secretList = regexp.MustCompile(`^[\w+/=-]{16,}, ?[\w+/=-]{16,}$`)
 	// secretPath matches the folders in which secrets are usually kept.
-	secretPath = regexp.MustCompile(`^/(run|etc|var)/`)
+	secretPath = regexp.MustCompile(`^(/(run|etc|var|srv|opt|mnt|usr|home|root|app|secrets|vault)|~|\.\.?)/[\w./-]+$`)
 	// secretDescription matches descriptions of a secret, such as your_webhook_secret_here
 	// or test-token, after their separators are removed.
 	secretDescription = regexp.MustCompile(`^(your|my|our|the|a|an|some|insert|enter|add|put|paste|replace|with|change|this|me|fake|dummy|test|testing|sample|example|dev|local|stripe|github|shopify)*` +
@@ -132,8 +136,12 @@ func (l *loader) checkSecret(field, secret string, preset *provider.Preset) {
 		l.errorf(field, "is too short: it needs at least %d characters%s; use the signing secret that the provider shows for this endpoint", minLength, afterPrefix)
 	case pastedSecret.MatchString(secret):
 		l.errorf(field, "has other text before whsec_, such as a name or another secret; give the secret alone, and write several as [first, second]")
+	case namedSecret.MatchString(secret):
+		l.errorf(field, "begins with a variable's name; give only the text after the =, or write ${NAME}")
+	case secretList.MatchString(secret):
+		l.errorf(field, "looks like two secrets; write several as [first, second]")
 	case secretPath.MatchString(text):
-		l.errorf(field, "looks like a path; to read the secret from that file, put file: in front")
+		l.errorf(field, "looks like a path; to read the secret from that file, put file: in front of its absolute path")
 	case odd != "":
 		l.warn(field, "%s; if that is a mistake, every delivery will be rejected", odd)
 	}

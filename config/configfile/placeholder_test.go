@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -86,6 +87,8 @@ func TestReadsSecretsAsPeopleSaveThem(t *testing.T) {
 		"shop_" + stripe:        {"shop_" + stripe},
 		"Bearer " + stripe:      {"Bearer " + stripe},
 		"v1," + stripe:          {"v1," + stripe},
+		"./a8$K,3Jx9Qp2v=Lm7Zt": {"./a8$K,3Jx9Qp2v=Lm7Zt"},
+		"K3J_KEYX9QP2VLM7ZT==":  {"K3J_KEYX9QP2VLM7ZT=="},
 		"/etcK3Jx9Qp2vLm7Zt":    {"/etcK3Jx9Qp2vLm7Zt"},
 	} {
 		c, err := loadSecret(t, "github", saved)
@@ -110,16 +113,43 @@ func TestReadsEncodedSecretsWithStrayCharacters(t *testing.T) {
 func TestRejectsValuesThatAreNotOneSecret(t *testing.T) {
 	const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 	for text, want := range map[string]string{
-		secret + ", " + secret:            "other text before whsec_",
-		secret + "\n" + secret:            "other text before whsec_",
-		"STRIPE_WEBHOOK_SECRET=" + secret: "other text before whsec_",
-		"“" + secret + "”":                "other text before whsec_",
-		"/run/secrets/stripe":             "put file: in front",
-		`""`:                              "is empty",
+		secret + ", " + secret:                   "other text before whsec_",
+		secret + "\n" + secret:                   "other text before whsec_",
+		"STRIPE_WEBHOOK_SECRET=" + secret:        "other text before whsec_",
+		"“" + secret + "”":                       "other text before whsec_",
+		"/run/secrets/stripe":                    "put file: in front",
+		"/home/forge/shop/stripe.txt":            "put file: in front",
+		"./secrets/stripe":                       "put file: in front",
+		"GITHUB_WEBHOOK_SECRET=MfKQ9r8GKYqrTwjU": "begins with a variable's name",
+		"MfKQ9r8GKYqrTwjU, PD8ILPZIo2LaLaSw":     "looks like two secrets",
+		`""`:                                     "is empty",
 	} {
 		if _, err := loadSecret(t, "stripe", text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "MfKQ") {
 			t.Errorf("%q: got error %v, want %q without the secret", text, err, want)
 		}
+	}
+}
+
+func TestRejectsLaravelsEnvFunctionAsASecret(t *testing.T) {
+	_, err := Load(writeConfig(t, fmt.Sprintf(routeWith, "github", `"env('GITHUB_WEBHOOK_SECRET')"`)))
+	if want := "write variables as ${NAME}"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got error %v, want %q", err, want)
+	}
+}
+
+func TestNotificationURLIgnoresSurroundingSpace(t *testing.T) {
+	load := func(url string) []config.Channel {
+		o := writeConfig(t, "notify: ${CHAT}\n"+fmt.Sprintf(routeWith, "github", "s3cret-of-shop"))
+		o.Env = append(o.Env, "CHAT="+url)
+		c, err := Load(o)
+		if err != nil {
+			t.Fatalf("%q: %v", url, err)
+		}
+		return c.Notify
+	}
+	const url = "https://chat.example/hooks/a1"
+	if got, want := load(" "+url+" \r\n"), load(url); !reflect.DeepEqual(got, want) {
+		t.Errorf("got the channels %v, want %v", got, want)
 	}
 }
 
