@@ -59,7 +59,7 @@ func setSetting(text, value string, path ...string) (string, error) {
 
 // splitAt splits text where node starts. A node's column counts characters, not bytes.
 func splitAt(text string, node *yaml.Node) (before, after string) {
-	lines := slices.Collect(strings.Lines(strings.TrimPrefix(text, "\ufeff")))
+	lines := slices.Collect(strings.Lines(text))
 	rest := []rune(strings.Join(lines[min(node.Line-1, len(lines)):], ""))
 	after = string(rest[min(node.Column-1, len(rest)):])
 	return strings.TrimSuffix(text, after), after

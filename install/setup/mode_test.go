@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+
 	"oncegate/config"
 )
 
@@ -44,6 +47,21 @@ func TestModeChangesKeepEditsAndRestoreRouteModes(t *testing.T) {
 	}
 }
 
+func TestEmergencyStopEditsAFileThatWindowsSaved(t *testing.T) {
+	for name, save := range map[string]encoding.Encoding{"UTF-8": unicode.UTF8BOM, "UTF-16": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, mainSite+"}")
+			f.apply(t, "current", Options{})
+			saved, err := save.NewEncoder().String("mode: observe\n" + strings.Replace(f.configText(t), "\nmode:", "\n# mode:", 1))
+			must(t, err)
+			f.write(t, "etc/oncegate.yaml", saved)
+			if got := f.apply(t, "current", Options{Mode: config.ModeOff}).Config.Routes[0].ModeName(); got != "off" {
+				t.Errorf("got the mode %s, want off", got)
+			}
+		})
+	}
+}
+
 func TestEditedTopLevelModeWarnsAboutRoutesLeftBehind(t *testing.T) {
 	const warning = "the top-level mode does not apply"
 	f := newFixture(t, mainSite+"}")
@@ -74,7 +92,7 @@ func TestSetSettingChangesOnlyTheValue(t *testing.T) {
 	for _, c := range []struct{ text, path, want string }{
 		{"mode:   'a'  # a\n", "mode", "mode:   off  # a\n"},
 		{"a: 1\r\nmode: \"a\"\r\n", "mode", "a: 1\r\nmode: off\r\n"},
-		{"\ufeffmode: ${MODE}", "mode", "\ufeffmode: off"},
+		{"mode: ${MODE}", "mode", "mode: off"},
 		{"---\n# a\na: 1\n", "mode", "---\n# a\nmode: off\na: 1\n"},
 		{"a: {é: ü, mode: a}", "a mode", "a: {é: ü, mode: off}"},
 		{"a: {b: 1}", "a mode", "a: {mode: off, b: 1}"},
