@@ -118,6 +118,12 @@ func syntaxError(err error, data []byte) FieldError {
 	if line > 0 && offByOne.MatchString(msg) {
 		line++
 	}
+	if line == 0 && strings.HasPrefix(msg, "found character") {
+		line = 1 // the library omits the number of the first line
+	}
+	if strings.Contains(msg, "UTF-8") {
+		return FieldError{Msg: "is not valid UTF-8; save the file in that encoding"}
+	}
 	if at := tabbed.FindIndex(data); at != nil {
 		msg += fmt.Sprintf("; line %d is indented with a tab, but YAML requires spaces", 1+bytes.Count(data[:at[0]], []byte("\n")))
 	}

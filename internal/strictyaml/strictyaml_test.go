@@ -149,6 +149,18 @@ func TestNamesANoBreakSpaceOnlyInAnError(t *testing.T) {
 	}
 }
 
+func TestErrorNamesTheFirstLine(t *testing.T) {
+	if _, errs := decode("```yaml\nname: a", Options{}); len(errs) != 1 || errs[0].Line != 1 {
+		t.Errorf("got %+v, want one error on line 1", errs)
+	}
+}
+
+func TestErrorNamesAnotherEncoding(t *testing.T) {
+	if _, errs := decode("name: a\n# caf\xe9\n", Options{}); !strings.Contains(errs.Error(), "save the file in that encoding") {
+		t.Errorf("got %v, want advice to save the file as UTF-8", errs)
+	}
+}
+
 func TestSizeAndDepthLimits(t *testing.T) {
 	laughs := "a: &a [x,x,x,x,x,x,x,x,x]\n"
 	for i := 'b'; i < 'k'; i++ {
