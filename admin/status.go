@@ -120,7 +120,10 @@ func (svc *Service) withoutClaims(ctx context.Context, scope string, all []fleet
 		return nil, err
 	}
 	for i, d := range all {
-		if d.Permanent() || !claims[i].Exists() || claims[i].State == lock.StateTombstone {
+		claim := &claims[i]
+		// The claim of a delivery that was forwarded during an outage does not record a crash.
+		hiddenCrash := d.Crashed && claim.Cause == lock.CauseUnclaimed && claim.State != lock.StateDone
+		if d.Permanent() || hiddenCrash || !claim.Exists() || claim.State == lock.StateTombstone {
 			rest = append(rest, d)
 		}
 	}

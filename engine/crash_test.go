@@ -40,7 +40,7 @@ func TestCrashWithStatus200RunsAgainOnAResend(t *testing.T) {
 			if got := f.expect(event, 200, outcome.Failed); !got.report.Crashed {
 				t.Error("the report does not show the crash")
 			}
-			f.wantClaim(lock.StateUnknown, lock.CauseResponded)
+			f.wantClaim(lock.StateUnknown, lock.CauseCrashed)
 
 			f.App.Reply(200, "ok")
 			f.expect(event, 200, outcome.Fresh)
@@ -81,7 +81,7 @@ func TestInboxDoesNotRetryAfterACrash(t *testing.T) {
 			f.Inbox.Start()
 			f.expect(event, 200, outcome.Accepted)
 			time.Sleep(time.Hour)
-			f.wantClaim(want, lock.CauseResponded)
+			f.wantClaim(want, lock.CauseCrashed)
 			f.App.WantCount(1)
 		})
 	}

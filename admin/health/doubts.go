@@ -44,10 +44,6 @@ func (f *Facts) addDoubts(r *Route) {
 		NextStep: "These events count as done. Check each with `oncegate events show KEY`. To run one again, use `oncegate events retry KEY`, " +
 			"and resend it from the provider if its request is not stored.",
 	})
-	add(&s.Crashes, Problem{
-		Kind: KindException, Subject: "PHP", Reason: "PHP stopped with an error but responded with a success, so the provider will not retry",
-		NextStep: "Fix the error, and check each event in the app. If its work is missing, run it with `oncegate events retry KEY`.",
-	})
 	for _, target := range slices.Sorted(maps.Keys(s.Swallowed)) {
 		t := s.Swallowed[target]
 		add(&t, Problem{

@@ -11,6 +11,7 @@ import (
 	"oncegate/admin"
 	"oncegate/admin/display"
 	"oncegate/config"
+	"oncegate/lock"
 	"oncegate/telemetry/fleet"
 )
 
@@ -27,7 +28,7 @@ func (f *Facts) unfinished(r *config.Route, s *fleet.Signals) []Problem {
 		case d.Permanent() && d.Observed: // it reached the app; see addReadiness
 		case d.Permanent():
 			rejected = append(rejected, d)
-		case r.NeverRetries, f.runsShort(r, d.First.Add(r.RetryWindow())):
+		case r.NeverRetries, d.Crashed, f.runsShort(r, d.First.Add(r.RetryWindow())):
 			lost = append(lost, d)
 		default:
 			waiting = append(waiting, d)
@@ -170,7 +171,7 @@ func (f *Facts) withoutClaim(kind Kind, s *fleet.Signals, some []fleet.RejectedD
 	p := Problem{Kind: kind, Count: len(some), Since: &some[0].First, Command: listRejected}
 	var results []string
 	for _, d := range some {
-		results = append(results, d.Result)
+		results = append(results, resultOf(d))
 		if d.First.Before(*p.Since) {
 			p.Since = &d.First
 		}
@@ -181,6 +182,14 @@ func (f *Facts) withoutClaim(kind Kind, s *fleet.Signals, some []fleet.RejectedD
 	p.Warning = f.Now.Sub(p.Until) >= warningPeriod
 	p.Reason = counted(p.Count, len(s.Rejected) == fleet.MaxRejected, singular, plural) + inParentheses(results) + "."
 	return p
+}
+
+// resultOf names the way in which a delivery without a claim ended.
+func resultOf(d fleet.RejectedDelivery) string {
+	if d.Crashed {
+		return display.Cause(admin.StatusUnknown, lock.CauseCrashed)
+	}
+	return d.Result
 }
 
 // countUnfinished returns the number of unfinished events on the given routes. Routes that share a

@@ -22,6 +22,7 @@ type RejectedDelivery struct {
 	Status   int       `json:"status"`             // the HTTP status returned to the sender
 	Detail   string    `json:"detail,omitempty"`   // the error message
 	Observed bool      `json:"observed,omitempty"` // the delivery reached the app, but enforce mode would have rejected it
+	Crashed  bool      `json:"crashed,omitempty"`  // the app's 2xx showed a fatal error of PHP, so the sender does not retry
 }
 
 // Limits on each route's list of rejected deliveries.

@@ -44,7 +44,6 @@ type Signals struct {
 
 	Reruns     Tally `json:"reruns,omitzero"`     // attempts that followed an unknown outcome without anyone's approval
 	Exceptions Tally `json:"exceptions,omitzero"` // successful responses from a handler that threw an exception
-	Crashes    Tally `json:"crashes,omitzero"`    // 2xx responses whose body shows that PHP stopped with an error
 	Mismatches Tally `json:"mismatches,omitzero"` // accepted duplicates whose body differed unexpectedly
 	Unlocked   Tally `json:"unlocked,omitzero"`   // attempts that ran while another request held their object lock
 	// Swallowed counts the done events in which a call or a mail failed, by host or "mail".
@@ -243,7 +242,6 @@ func (s *Signals) merge(newer *Signals) {
 	s.Unverified.merge(&newer.Unverified)
 	s.Reruns.merge(&newer.Reruns)
 	s.Exceptions.merge(&newer.Exceptions)
-	s.Crashes.merge(&newer.Crashes)
 	s.Mismatches.merge(&newer.Mismatches)
 	s.Unlocked.merge(&newer.Unlocked)
 	s.addSwallowed(newer.Swallowed)
