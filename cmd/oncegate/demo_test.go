@@ -42,6 +42,9 @@ func TestDemoHints(t *testing.T) {
 	wantLogin(t, link)
 	wantLogin(t, runHint(t, dashboard))
 
+	if want := "502 deliveries and 401 duplicates stopped"; !strings.Contains(out.String(), want) {
+		t.Errorf("the demo does not print %q, which status and the dashboard count:\n%s", want, out.String())
+	}
 	// The counts are saved asynchronously. The held event makes the command exit with status 1.
 	status = "! " + status
 	testenv.Eventually(t, "status counts every delivery", func() bool { return strings.Contains(runHint(t, status), " 502 ") })

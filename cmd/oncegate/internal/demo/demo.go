@@ -59,7 +59,7 @@ func Run(ctx context.Context, w io.Writer, version string, once bool) (err error
 	if err != nil {
 		return fmt.Errorf("get a link to the dashboard: %w", err)
 	}
-	if err := printHints(w, env, link); err != nil {
+	if err := printHints(w, env, link, with.totals()); err != nil {
 		return err
 	}
 	<-ctx.Done()

@@ -37,11 +37,13 @@ The shop's code is the same in both columns.
 }
 
 // printHints prints the dashboard's login link, and commands to try against the running demo.
-func printHints(w io.Writer, e *environment, loginLink string) error {
+// before contains the totals without the held event.
+func printHints(w io.Writer, e *environment, loginLink string, before totals) error {
 	_, err := fmt.Fprintf(w, `
 One more event has just failed with a 500 after the customer was charged. By
 default, its retry would charge again. The demo sets "on_unknown: hold", so
-oncegate is holding the event instead. Resolve it in the dashboard:
+oncegate is holding the event instead. With this event and its retry, the totals
+are now %[6]d deliveries and %[7]d duplicates stopped. Resolve it in the dashboard:
 
   %[1]s
 
@@ -61,7 +63,7 @@ The demo is still running. Try these in another terminal:
   curl http://%[4]s/
 
 The log is in %[5]s. Press Ctrl-C to stop.
-`, loginLink, selfName(), e.config, e.front.Host, e.log)
+`, loginLink, selfName(), e.config, e.front.Host, e.log, before.sent+heldCopies, before.duplicates+heldCopies-1)
 	return err
 }
 
