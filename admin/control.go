@@ -55,8 +55,12 @@ func (svc *Service) Control(ctx context.Context, c Control) (scope string, err e
 	switch {
 	case c.switches() == nil:
 		return "", malformed("the action", "it must be pause, resume or drain")
-	case c.Who == "", c.Action != ControlResume && strings.TrimSpace(c.Reason) == "", len(c.Who)+len(c.Reason) > maxReason:
-		return "", malformed("the reason", "give a name and a reason of at most %d bytes together", maxReason)
+	case c.Who == "":
+		return "", malformed("the operator's name", "it must not be empty")
+	case c.Action != ControlResume && strings.TrimSpace(c.Reason) == "":
+		return "", malformed("the reason", "it must not be blank; explain the %s for the audit log", c.Action)
+	case len(c.Who)+len(c.Reason) > maxReason:
+		return "", malformed("the reason", "the name and reason must not exceed %d bytes together", maxReason)
 	}
 	if scope, err = svc.controlScope(ctx, &c); err != nil {
 		return "", err

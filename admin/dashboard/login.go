@@ -82,6 +82,9 @@ func loginView(next, message string) *view { return loginPage{Next: next, Messag
 
 func (h *handler) loginForm(ctx context.Context, v *visit) (*view, error) {
 	if !v.Form.Has("ticket") {
+		if cookie, err := v.Cookie(v.cookieName()); err == nil && cookie.Value != "" { // the browser has logged in again since any logout
+			return loginView("/", ""), nil
+		}
 		return loginView("/", logoutMessages[v.Form.Get("logout")]), nil
 	}
 	if v.Method == http.MethodHead { // as from a link preview, which must not use up the link

@@ -45,6 +45,12 @@ func TestWrongTokenKeepsTheName(t *testing.T) {
 	}
 }
 
+func TestLogoutMessageIsHiddenAfterANewLogin(t *testing.T) {
+	if page := newFixture(t).get("/login?logout=done"); strings.Contains(page, "logged out") {
+		t.Errorf("a browser with a session is told that it is logged out:\n%s", page)
+	}
+}
+
 func TestDashboardsOnOneHostHaveSeparateSessions(t *testing.T) {
 	jar, err := cookiejar.New(nil)
 	if err != nil {

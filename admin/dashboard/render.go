@@ -75,7 +75,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"mebibytes": func(n int64) string { return display.Grouped((n + 1<<20 - 1) >> 20) },
 		"iso":       func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") },
 		"utc":       func(t time.Time) string { return t.UTC().Format("Jan 2 15:04:05 UTC") },
-		"clock":     func(t time.Time) string { return t.UTC().Format("Jan 2 15:04:05") },
+		"minute":    display.UTC,
 	}).ParseFS(files, "templates/*.html"))
 })
 
@@ -105,15 +105,20 @@ func (h *handler) render(v *visit, shown *view) {
 	}
 	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	v.w.WriteHeader(cmp.Or(shown.Status, http.StatusOK))
-	_, _ = v.w.Write(bytes.Map(visible, whole.Bytes())) // the client may have disconnected
+	_, _ = v.w.Write(visible(whole.Bytes())) // the client may have disconnected
 }
 
-// visible replaces characters that could hide text or change its direction.
-func visible(r rune) rune {
-	if unicode.IsGraphic(r) || r == '\n' || r == '\r' || r == '\t' {
+// visible replaces the characters in page that could hide text or change its direction.
+func visible(page []byte) []byte {
+	var previous rune
+	return bytes.Map(func(r rune) rune {
+		shown := display.Visible(previous, r) || r == '\n' || r == '\r' || r == '\t'
+		previous = r
+		if !shown {
+			return unicode.ReplacementChar
+		}
 		return r
-	}
-	return unicode.ReplacementChar
+	}, page)
 }
 
 // bodyText returns the start of a body for display. It indents JSON, unless deep nesting

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Span formats a duration with its two largest units, such as 45s, 5m02s or 2d23h.
@@ -60,6 +62,26 @@ func Capital(s string) string {
 		return s
 	}
 	return strings.ToUpper(s[:1]) + s[1:]
+}
+
+// Sentence adds a full stop to text, unless it already ends a sentence. Use it for text that ends with
+// a person's words.
+func Sentence(text string) string {
+	text = strings.TrimSpace(text)
+	if last, _ := utf8.DecodeLastRuneInString(text); unicode.Is(unicode.Sentence_Terminal, last) || last == '…' {
+		return text
+	}
+	return text + "."
+}
+
+// Visible reports whether r may be shown after the character previous. Control, bidirectional and
+// invisible characters may not, because they can disguise text. The exceptions are the zero-width
+// joiners inside non-ASCII text, which Persian, Indic scripts and emoji need.
+func Visible(previous, r rune) bool {
+	if unicode.Is(unicode.Join_Control, r) {
+		return previous > unicode.MaxASCII && unicode.IsGraphic(previous)
+	}
+	return unicode.IsGraphic(r)
 }
 
 // Shortened truncates s to limit characters, including an ellipsis.

@@ -108,7 +108,7 @@ func by(n *fleet.Note) string {
 // InboxProblems returns the problems of one inbox.
 func InboxProblems(in *admin.Inbox) (all []Problem) {
 	add := func(urgent bool, text, advice string) {
-		all = append(all, Problem{Kind: KindInbox, Route: in.Scope, Warning: !urgent, Reason: "The inbox " + text + ".", NextStep: advice + "."})
+		all = append(all, Problem{Kind: KindInbox, Route: in.Scope, Warning: !urgent, Reason: display.Sentence("The inbox " + text), NextStep: advice + "."})
 	}
 	behind := admin.Seconds(in.Overdue)
 	switch {
@@ -140,7 +140,7 @@ func InboxProblems(in *admin.Inbox) (all []Problem) {
 // QueueProblems returns the problems that keep one queue from being consumed.
 func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 	add := func(urgent bool, text, advice string) {
-		all = append(all, Problem{Kind: KindQueue, Route: q.Name, Warning: !urgent, Reason: "The queue " + text + ".", NextStep: advice + "."})
+		all = append(all, Problem{Kind: KindQueue, Route: q.Name, Warning: !urgent, Reason: display.Sentence("The queue " + text), NextStep: advice + "."})
 	}
 	hosts := map[string][]string{}
 	var lastError string

@@ -33,9 +33,9 @@ func (f *Facts) addTurns(route *Route, r *config.Route, s *fleet.Signals) {
 		}
 	case route.State == Protected && f.Now.Sub(s.OverQuota.Last) < floodPeriod:
 		route.State = TakingTurns
-		route.Reason = "The route has reached `max_daily_events`, so the duplicates of most new events reach the app."
+		route.Reason = "The route has reached max_daily_events, so the duplicates of most new events reach the app."
 	case route.State == Protected && s.OverQuota.Active(f.Now):
-		route.Reason = "Duplicates are stopped, except for the events beyond `max_daily_events`."
+		route.Reason = "Duplicates are stopped, except for the events beyond max_daily_events."
 	}
 
 	warn := func(t *fleet.Tally, what string, p Problem) {
@@ -52,7 +52,7 @@ func (f *Facts) addTurns(route *Route, r *config.Route, s *fleet.Signals) {
 		Kind:     KindUnlocked,
 		NextStep: "Check the app for duplicate effects. Search oncegate's log for `missed_turn` to find each cause.",
 	})
-	warn(&s.OverQuota, "exceeded `max_daily_events` and only took turns", Problem{
+	warn(&s.OverQuota, "exceeded max_daily_events and only took turns", Problem{
 		Kind: KindUnclaimed, Notify: true,
 		NextStep: "Their duplicates reach the app. If the requests are genuine, raise `max_daily_events`. Otherwise limit the path's request rate in your web server. " +
 			"Also resolve any unknown events, because too many of them stop all new claims.",

@@ -77,7 +77,7 @@ func TestReachingTheDailyLimitIsNotified(t *testing.T) {
 			t.Errorf("got %d problems that cause a notification, want 1", n)
 		}
 		time.Sleep(time.Hour)
-		s.wantWarnings(s.want(health.Protected), "exceeded `max_daily_events`", 1)
+		s.wantWarnings(s.want(health.Protected), "exceeded max_daily_events", 1)
 	})
 }
 

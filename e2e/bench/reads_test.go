@@ -75,7 +75,7 @@ func testReads(t *testing.T, binary string, store meteredStore) {
 		}
 	}
 	routine("an idle replica", func() { time.Sleep(*scaleLimit) })
-	routine("status", func() { command("status", "`oncegate send` has reached the route") })
+	routine("status", func() { command("status", "A test from oncegate send has reached the route") })
 	routine("events list", func() { command("events list", eventText("fill", *scale-40)) })
 	for _, line := range []string{"events list --tag order=evt_latest", "events list --search latest", "events list --since 1h"} {
 		measure(line, func() { command(line, "evt_latest") })

@@ -146,7 +146,7 @@ func (in *incident) lookUpAndDecide(tb *tab, cause string, number int) {
 	tb.shows(cause)
 	tb.follow(key)
 	tb.shows(slices.Concat(strings.Split(in.cli("events", "show", key), "\n")[1:3],
-		[]string{fmt.Sprint("order ", number), "Asia/Tokyo", "Stripe-Signature: [redacted]"})...)
+		[]string{fmt.Sprint("order ", number), " UTC", "Stripe-Signature: [redacted]"})...)
 	if number == killed {
 		tb.shows("502 Bad Gateway nginx")
 		tb.check()

@@ -69,7 +69,7 @@ func (p *Plan) checkClosedSite(server directive) *health.Problem {
 	}
 	return &health.Problem{
 		Kind:     health.KindSite,
-		Reason:   "The nginx site " + server.Where() + " is closed with `return`, but webhooks still reach the app through oncegate.",
+		Reason:   "The nginx site " + server.Where() + " is closed with a return directive, but webhooks still reach the app through oncegate.",
 		NextStep: "To stop webhooks too, move `return` above the line that includes " + p.host.snippet() + ", and reload nginx.",
 	}
 }

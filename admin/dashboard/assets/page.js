@@ -1,4 +1,4 @@
-// This optional script adds local times, live updates and "select all".
+// This optional script adds relative times that tick, live updates and "select all".
 
 const main = document.querySelector("main");
 const all = (selector) => [...main.querySelectorAll(selector)];
@@ -22,15 +22,6 @@ function showRelativeTimes() {
   }
 }
 
-function showLocalTimes() {
-  for (const time of document.querySelectorAll("time[data-local]")) {
-    const at = new Date(time.dateTime);
-    const [, month, day, , clock] = at.toString().split(" "); // always like "Mon Jan 05 2026 14:05:09 ..."
-    time.textContent = `${month} ${Number(day)} ${clock}`;
-  }
-  for (const zone of document.querySelectorAll("[data-zone]")) zone.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
-}
-
 function showSelected() {
   const boxes = all("[type=checkbox][name=event]");
   const selected = boxes.filter((box) => box.checked).length;
@@ -42,11 +33,6 @@ function showSelected() {
     box.checked = selected === boxes.length;
     box.indeterminate = selected > 0 && !box.checked;
   }
-}
-
-function enhance() {
-  showLocalTimes();
-  showSelected();
 }
 
 // toast shows a reload link in an overlay, so that the content does not move.
@@ -84,7 +70,7 @@ async function refresh() {
   main.dataset.revision = next.dataset.revision;
   main.replaceChildren(...next.childNodes);
   document.getElementById("as-of").replaceWith(fresh.getElementById("as-of"));
-  enhance();
+  showSelected();
   toast("");
 }
 
@@ -116,7 +102,7 @@ main.addEventListener("submit", ({ submitter }) => {
 
 let shownTitle = document.title;
 let lastSeen = document.getElementById("as-of")?.dateTime;
-enhance();
+showSelected();
 addEventListener("pageshow", showSelected); // the Back button restores checkboxes
 setInterval(showRelativeTimes, 1000);
 if (main.dataset.refresh) refreshLoop();

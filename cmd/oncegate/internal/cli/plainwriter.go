@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"oncegate/admin/display"
 )
 
 // A plainWriter keeps untrusted text from controlling the terminal. It escapes control,
@@ -28,6 +29,7 @@ func (p *plainWriter) Write(b []byte) (int, error) {
 	}
 	text := append(p.rest, b...)
 	out := make([]byte, 0, len(text)+16)
+	var previous rune
 	for utf8.FullRune(text) {
 		r, size := utf8.DecodeRune(text)
 		switch {
@@ -37,7 +39,7 @@ func (p *plainWriter) Write(b []byte) (int, error) {
 			p.rest = append([]byte(nil), text...)
 			_, err := p.w.Write(out)
 			return len(b), err
-		case r == '\n', r == '\t', unicode.IsGraphic(r), r == '\r' && text[1] == '\n':
+		case r == '\n', r == '\t', display.Visible(previous, r), r == '\r' && text[1] == '\n':
 			out = append(out, text[:size]...)
 		case r > 0xffff:
 			high, low := utf16.EncodeRune(r)
@@ -45,6 +47,7 @@ func (p *plainWriter) Write(b []byte) (int, error) {
 		default:
 			out = fmt.Appendf(out, `\u%04x`, r)
 		}
+		previous = r
 		text = text[size:]
 	}
 	p.rest = append([]byte(nil), text...)

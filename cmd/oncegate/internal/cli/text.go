@@ -7,7 +7,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 
 	"oncegate/admin/display"
 	"oncegate/config"
@@ -30,11 +29,14 @@ func yesNo(b bool) string {
 // printable makes untrusted text safe to show on one terminal line. It replaces control
 // characters with their Unicode symbols.
 func printable(s string) string {
+	var previous rune
 	return strings.Map(func(r rune) rune {
+		visible := display.Visible(previous, r)
+		previous = r
 		switch {
 		case r < ' ':
 			return '\u2400' + r
-		case !unicode.IsPrint(r):
+		case !visible:
 			return '\uFFFD'
 		}
 		return r
