@@ -14,8 +14,8 @@ import (
 )
 
 // maxRounds limits how often Apply tries to write a change. Another try is needed if the
-// row that made the write fail has expired or changed by the time it is read.
-const maxRounds = 5
+// row that made the write fail has expired, or has changed by the time it is read.
+const maxRounds = 6
 
 var errContended = fmt.Errorf("gave up after repeated conflicts with concurrent writers: %w", lock.ErrUnavailable)
 
@@ -34,7 +34,7 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	}
 	w := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), pending: storekit.SortedIndexes(batch)}
 	for round := 0; round < maxRounds && len(w.pending) > 0; round++ {
-		if err := s.write(ctx, "apply", func(c *pgx.Conn) error { return w.round(ctx, c) }); err != nil {
+		if err := s.write(ctx, "apply", func(c *pgx.Conn) error { return w.round(ctx, c, round == 0) }); err != nil {
 			return nil, err
 		}
 	}
@@ -45,11 +45,11 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 }
 
 // round writes the pending changes, then reads the current row for each rejected change.
-func (w *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
+func (w *batchWrite) round(ctx context.Context, c *pgx.Conn, first bool) error {
 	var writes pgx.Batch
 	var rejected []int
 	for _, i := range w.pending {
-		statement, args := w.s.sql.forChange(&w.batch[i])
+		statement, args := w.s.sql.forChange(&w.batch[i], first)
 		writes.Queue(statement, args...).QueryRow(func(row pgx.Row) error {
 			var first, last, written time.Time
 			err := row.Scan(&first, &last, &written)
@@ -63,7 +63,7 @@ func (w *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
 		})
 	}
 	// The statements of a pgx.Batch share one round trip and one transaction.
-	if err := c.SendBatch(ctx, &writes).Close(); err != nil {
+	if err := w.s.send(ctx, c, &writes); err != nil {
 		return err
 	}
 	w.pending = rejected
@@ -89,15 +89,18 @@ func (w *batchWrite) readConflicts(ctx context.Context, c *pgx.Conn) error {
 		if matches {
 			again = append(again, i)
 		}
-		if r.Version == w.batch[i].Next.Version {
-			// An earlier call applied this change, but may have timed out while waiting for
-			// a synchronous standby. Rewrite the row, because only a write waits for the
-			// standby. Do so even if another writer has changed the row since it was read.
+		// An earlier call may have timed out while its write waited for a synchronous standby.
+		// That matters if it applied this change, or stored an event that the caller is about
+		// to acknowledge. Rewrite the row, because only a write waits for the standby. Do so
+		// even if another writer has changed the row since it was read.
+		resent := r.Version == w.batch[i].Next.Version
+		onlyCopy := w.batch[i].Expect == lock.None && r.Acknowledged()
+		if resent || onlyCopy {
 			confirmations.Queue(w.s.sql.confirm, r.Namespace, r.Scope, r.Digest[:])
 		}
 	}
 	if confirmations.Len() > 0 {
-		if err := c.SendBatch(ctx, &confirmations).Close(); err != nil {
+		if err := w.s.send(ctx, c, &confirmations); err != nil {
 			return err
 		}
 	}
@@ -111,14 +114,14 @@ func (s *Store) rows(ctx context.Context, c *pgx.Conn, keys []lock.Key) ([]sqlst
 	var b pgx.Batch
 	for i := range keys {
 		k := &keys[i]
-		b.Queue(s.sql.read, k.Namespace, k.Scope, k.Digest[:]).QueryRow(func(row pgx.Row) (err error) {
-			if rows[i], err = sqlstore.Scan(row); errors.Is(err, pgx.ErrNoRows) {
+		b.Queue(s.sql.read, k.Namespace, k.Scope, k.Digest[:]).Query(func(result pgx.Rows) (err error) {
+			if rows[i], err = pgx.CollectOneRow(result, scan); errors.Is(err, pgx.ErrNoRows) {
 				return nil
 			}
 			return err
 		})
 	}
-	return rows, c.SendBatch(ctx, &b).Close()
+	return rows, s.send(ctx, c, &b)
 }
 
 // Read implements lock.Store.

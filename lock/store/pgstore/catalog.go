@@ -44,7 +44,7 @@ func (s *Store) records(ctx context.Context, op string, q *sqlstore.Query) ([]lo
 			return err
 		}
 		records, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (lock.Record, error) {
-			r, err := sqlstore.Scan(row)
+			r, err := scan(row)
 			return r.Record, err
 		})
 		return err

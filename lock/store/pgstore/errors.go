@@ -54,11 +54,18 @@ func errorClass(state string) string {
 	return state[:2]
 }
 
-// needsReconnect reports whether the server ended the connection or has become read-only, as
-// after a failover.
+// isSessionShared reports whether a prepared statement is missing, or its name is taken.
+func isSessionShared(err error) bool {
+	state := sqlState(err)
+	return state == "26000" || state == "42P05" // invalid_sql_statement_name, duplicate_prepared_statement
+}
+
+// needsReconnect reports whether the server ended the connection, has become read-only, as
+// after a failover, or has a table that no longer fits a prepared statement.
 func needsReconnect(err error) bool {
 	switch state := sqlState(err); state {
 	case "25006", // read_only_sql_transaction
+		"0A000",                   // feature_not_supported: "cached plan must not change result type"
 		"57P01", "57P02", "57P03", // admin_shutdown, crash_shutdown, cannot_connect_now
 		"57P05": // idle_session_timeout
 		return true

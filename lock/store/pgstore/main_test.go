@@ -11,3 +11,8 @@ import (
 var Servers testenv.Set
 
 func TestMain(m *testing.M) { os.Exit(Servers.Run(m)) }
+
+const PlanLifetime = planLifetime
+
+// Pooled reports whether an error has made s stop preparing statements.
+func (s *Store) Pooled() bool { return s.pooled.Load() }

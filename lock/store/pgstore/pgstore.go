@@ -14,9 +14,9 @@
 //
 // # Connections
 //
-// The store connects and creates missing tables on first use. It needs no session state,
-// such as SET, advisory locks or named prepared statements, so it works behind PgBouncer in
-// transaction mode and behind RDS Proxy.
+// The store connects and creates missing tables on first use. On a direct connection it prepares
+// the statements that read and write records. Behind a pooler, such as PgBouncer in transaction
+// mode, it uses no session state.
 //
 // Part of the pool is reserved for writes, so that polling reads cannot delay renewals and
 // settles. Unused connections are closed within seconds. If the server is full, calls share the
@@ -30,6 +30,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -62,6 +63,9 @@ type Store struct {
 	sql       statements
 	calls     storekit.Wrapper
 	connected func() // called for each new connection; may be nil
+	// pooled is set once a prepared statement was missing or already existed, which shows that a
+	// pooler shares the sessions. Nothing is prepared after that.
+	pooled atomic.Bool
 }
 
 // Open validates the options and returns a Store. It does not connect to the server.
@@ -115,7 +119,7 @@ func (s *Store) newPool(config *pgxpool.Config) (*pgxpool.Pool, error) {
 	}
 	cc.OnNotice = noteUnreplicated
 	// Unnamed statements work behind every pooler. The server also plans them each time, so
-	// it cannot keep a plan that it chose while the table was small.
+	// it cannot keep a plan that it chose while the table was small. [Store.send] is the exception.
 	cc.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	config.AfterConnect = func(context.Context, *pgx.Conn) error {
 		if s.connected != nil {
@@ -176,6 +180,8 @@ func (s *Store) once(ctx context.Context, f func(*pgx.Conn) error) func() (lost 
 			return false, nil
 		}
 		switch {
+		case isSessionShared(err):
+			s.pooled.Store(true)
 		case needsReconnect(err):
 			_ = c.Conn().Close(ctx) // so that the pool drops it
 		case !c.Conn().IsClosed():

@@ -95,3 +95,33 @@ func TestStoreSkipsAStandbyInItsURL(t *testing.T) {
 	url := primary.Standby(t).FailoverURL(primary, "postgres")
 	storetest.MustApply(t, openWithCleanup(t, pgstore.Options{URL: url}), storetest.Begin("new"))
 }
+
+// A duplicate that finds its event in the inbox is acknowledged, so the event must have reached the
+// standby. A duplicate of a done event loses nothing in a failover, and needs no commit.
+func TestOnlyADuplicateOfAnUnfinishedInboxEventWaitsForTheStandby(t *testing.T) {
+	url := testenv.Postgres(t, "synchronous_standby_names=away").URL("postgres")
+	local := openWithCleanup(t, pgstore.Options{URL: url + "&synchronous_commit=local"})
+	done, pending := storetest.Begin("done"), storetest.Begin("pending")
+	pending.Next.State = lock.StateAccepted
+	pending.Next.Flags |= lock.FlagAcknowledged
+	storetest.MustApply(t, local, done, pending)
+	storetest.MustApply(t, local, storetest.Settle(done))
+	admin := session(t, url)
+	exec(t, admin, "CHECKPOINT") // ensures that the checkpointer has read the setting
+
+	s := openWithCleanup(t, pgstore.Options{URL: url})
+	for event, want := range map[string]error{"done": nil, "pending": lock.ErrUnavailable} {
+		result := make(chan error, 1)
+		go func() {
+			_, err := s.Apply(t.Context(), []lock.Change{storetest.Begin(event)})
+			result <- err
+		}()
+		testenv.Eventually(t, "Apply returns", func() bool {
+			exec(t, admin, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+			return len(result) > 0
+		})
+		if err := <-result; !errors.Is(err, want) {
+			t.Errorf("Apply of a duplicate of the %s event = %v, want %v", event, err, want)
+		}
+	}
+}

@@ -15,9 +15,9 @@ type statements struct {
 	claims     string // quoted
 	migrations string // quoted
 
-	create, copy, update string // see forChange for their parameters
-	read, confirm        string // the parameters are the key
-	purge                string // the parameters are the namespace and the limit
+	insert, create, copy, update string // see forChange for their parameters
+	read, confirm                string // the parameters are the key
+	purge                        string // the parameters are the namespace and the limit
 }
 
 var (
@@ -25,8 +25,8 @@ var (
 	pastRetention = `(c.expires_at <= now() AND c.` + sqlstore.KnownFormat + `)`
 	unexpired     = `(c.expires_at IS NULL OR c.expires_at > now() OR NOT c.` + sqlstore.KnownFormat + `)`
 
-	// moments selects a row's timestamps and the current time, as sqlstore.Scan expects them.
-	moments = sqlstore.EachColumn(sqlstore.TimeColumns+", now()", "coalesce("+micros("%s")+", 0)")
+	// moments selects a row's timestamps and the current time, as scan expects them.
+	moments = sqlstore.TimeColumns + `, now()`
 )
 
 func statementsFor(schema string) statements {
@@ -41,14 +41,15 @@ func statementsFor(schema string) statements {
 		deadlines = `now() + $14::interval, now() + $15::interval, now() + $16::interval, now() + $17::interval`
 		returning = ` RETURNING first_seen, last_seen, written_at`
 	)
-	insert := func(ages string) string {
+	insert := func(ages, onConflict string) string {
 		return `INSERT INTO ` + s.claims + ` AS c (` + sqlstore.KeyColumns + `, ` + replaced + `)
-		VALUES ($1, $2, $3, ` + content + `, ` + deadlines + `, ` + ages + `)
-		ON CONFLICT (` + sqlstore.KeyColumns + `) DO UPDATE SET ` + sqlstore.EachColumn(replaced, "%[1]s = excluded.%[1]s") + `
-		WHERE ` + pastRetention + ` AND c.version <> excluded.version` + returning
+		VALUES ($1, $2, $3, ` + content + `, ` + deadlines + `, ` + ages + `) ON CONFLICT ` + onConflict + returning
 	}
-	s.create = insert(`now(), now(), now()`)
-	s.copy = insert(`now() - $18::interval, now() - $19::interval, now() - $20::interval`)
+	replaceExpired := `(` + sqlstore.KeyColumns + `) DO UPDATE SET ` + sqlstore.EachColumn(replaced, "%[1]s = excluded.%[1]s") + `
+		WHERE ` + pastRetention + ` AND c.version <> excluded.version`
+	s.insert = insert(`now(), now(), now()`, `DO NOTHING`)
+	s.create = insert(`now(), now(), now()`, replaceExpired)
+	s.copy = insert(`now() - $18::interval, now() - $19::interval, now() - $20::interval`, replaceExpired)
 	s.update = `UPDATE ` + s.claims + ` c
 		SET (` + replaced + `) = (` + content + `, ` + deadlines + `, first_seen, CASE WHEN $19 THEN now() ELSE last_seen END, now())
 		WHERE ` + byKey + ` AND version = $18 AND ` + sqlstore.KnownFormat + ` AND ` + unexpired + returning
@@ -61,7 +62,11 @@ func statementsFor(schema string) statements {
 }
 
 // forChange returns the statement that applies c, and its parameters.
-func (s *statements) forChange(c *lock.Change) (statement string, args []any) {
+//
+// A statement that can replace an expired row locks any row that it finds, so each duplicate
+// would cost a commit. The first try for a new claim therefore replaces nothing. Documents are
+// different, because a released lock leaves an expired row for the next one to replace.
+func (s *statements) forChange(c *lock.Change, first bool) (statement string, args []any) {
 	r := &c.Next
 	var due, retain *time.Duration
 	if r.Schedule.Due != 0 {
@@ -73,6 +78,9 @@ func (s *statements) forChange(c *lock.Change) (statement string, args []any) {
 	args = append(sqlstore.Values(r), r.Lease, r.MayRunFor, due, retain) // $1 to $17
 	if c.KeepAges {
 		return s.copy, append(args, r.FirstSeen, r.LastSeen, r.Written)
+	}
+	if c.Expect == lock.None && first && r.Role != lock.RoleDocument {
+		return s.insert, args
 	}
 	if c.Expect == lock.None {
 		return s.create, args
