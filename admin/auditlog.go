@@ -43,16 +43,13 @@ func (svc *Service) Decisions(ctx context.Context, within time.Duration, limit i
 // auditDecision logs the decision for each event to which it was applied. If that fails, it sets
 // their Outcome.Unlogged.
 func (svc *Service) auditDecision(ctx context.Context, req *Decision, outcomes []Outcome) {
-	var applied []*Outcome
-	var entries []deliverylog.Entry
-	for i := range outcomes {
-		if o := &outcomes[i]; o.Applied() {
-			applied = append(applied, o)
-			entries = append(entries, svc.auditEntry(req, o))
-		}
-	}
+	applied := appliedOutcomes(outcomes)
 	if len(applied) == 0 {
 		return
+	}
+	var entries []deliverylog.Entry
+	for _, o := range applied {
+		entries = append(entries, svc.auditEntry(req, o))
 	}
 	err := svc.writeAuditLog(ctx, entries)
 	for _, o := range applied {
@@ -63,6 +60,15 @@ func (svc *Service) auditDecision(ctx context.Context, req *Decision, outcomes [
 			svc.Decided(*req, *o)
 		}
 	}
+}
+
+func appliedOutcomes(outcomes []Outcome) (applied []*Outcome) {
+	for i := range outcomes {
+		if outcomes[i].Applied() {
+			applied = append(applied, &outcomes[i])
+		}
+	}
+	return applied
 }
 
 func (svc *Service) auditEntry(req *Decision, o *Outcome) deliverylog.Entry {

@@ -1,7 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -38,95 +41,152 @@ func (svc *Service) aliasedKeys(ctx context.Context, decisions []decision.Decisi
 	return texts, nil
 }
 
+// erases reports whether the action deletes an event's data. Such an action also applies to an event
+// that is only in the delivery log.
+func (a Action) erases() bool { return a == ActionErase || a == ActionForget }
+
+// acceptLoggedEvents turns the results for events that have no claim into successes, if the action
+// erases and the delivery log has the event.
+func (svc *Service) acceptLoggedEvents(ctx context.Context, action Action, decisions []decision.Decision, results []decision.Result) {
+	if !action.erases() || svc.DeliveryLog == nil {
+		return
+	}
+	for i := range results {
+		if !errors.Is(results[i].Err, decision.ErrNoClaim) {
+			continue
+		}
+		key := decisions[i].Key
+		if entries, err := svc.allEntries(ctx, key); err != nil || len(entries) > 0 {
+			results[i] = decision.Result{Record: absent(key, entries), Err: err}
+		}
+	}
+}
+
+func (svc *Service) allEntries(ctx context.Context, key lock.Key) ([]deliverylog.Entry, error) {
+	return svc.DeliveryLog.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: math.MaxInt32})
+}
+
 // eraseCopies deletes the data that ActionErase or ActionForget has left outside the claims, and
 // adds any failure to the outcomes. texts is the result of aliasedKeys. It continues if the operator
 // disconnects.
+//
+// Call it after the wait for the replicas, during which they also write their buffered log entries.
 func (svc *Service) eraseCopies(ctx context.Context, action Action, outcomes []Outcome, texts map[lock.Key]string) {
-	for i := range outcomes {
-		o := &outcomes[i]
-		if !o.Applied() {
-			continue
+	applied := appliedOutcomes(outcomes)
+	if !action.erases() || len(applied) == 0 {
+		return
+	}
+	ctx = context.WithoutCancel(ctx)
+	if svc.DeliveryLog != nil {
+		svc.eraseFromLog(ctx, action, applied)
+	}
+	aliased := map[string][]*Outcome{} // by scope
+	for _, o := range applied {
+		if texts[svc.keyOf(o)] != "" {
+			aliased[o.Scope] = append(aliased[o.Scope], o)
 		}
-		key := svc.keyOf(o)
-		logCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
-		var err error
-		if action == ActionErase {
-			err = svc.eraseDeliveryLog(logCtx, key)
-		} else if action == ActionForget && svc.DeliveryLog != nil {
-			err = svc.DeliveryLog.Forget(logCtx, key)
+	}
+	for scope, forgotten := range aliased {
+		filter := lock.Filter{Namespace: svc.Namespace, Scope: scope}
+		for _, o := range forgotten {
+			filter.AnyText = append(filter.AnyText, texts[svc.keyOf(o)])
 		}
-		cancel()
-		if err != nil {
-			o.Code = codeOf(err)
-			o.Error = "the event's data was erased from the store, but not from the delivery log; run erase again: " + err.Error()
-		}
-		if text := texts[key]; text != "" {
-			if err := svc.forgetAliases(context.WithoutCancel(ctx), key, text); err != nil {
+		slices.Sort(filter.AnyText)
+		if err := svc.forgetAliases(ctx, filter); err != nil {
+			for _, o := range forgotten {
 				o.Error = strings.TrimPrefix(o.Error+"; the event was forgotten, but its secondary key could not be removed: "+err.Error(), "; ")
 			}
 		}
 	}
 }
 
-// eraseDeliveryLog removes the app's responses from an event's log entries. It also
-// overwrites entries that cannot be decrypted, because they may contain a response.
-func (svc *Service) eraseDeliveryLog(ctx context.Context, key lock.Key) error {
-	if svc.DeliveryLog == nil {
-		return nil
+// eraseFromLog applies the action to the events' log entries, and adds any failure to the outcomes.
+func (svc *Service) eraseFromLog(ctx context.Context, action Action, outcomes []*Outcome) {
+	erase := svc.eraseResponses
+	if action == ActionForget {
+		erase = svc.DeliveryLog.Forget
 	}
-	entries, err := svc.DeliveryLog.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: MaxLimit})
+	fail := func(err error, failed ...*Outcome) {
+		for _, o := range failed {
+			o.Code = codeOf(err)
+			o.Error = "the event's data was erased from the store, but not from the delivery log; run erase again: " + err.Error()
+		}
+	}
+	for _, o := range outcomes {
+		eventCtx, cancel := context.WithTimeout(ctx, followUpTimeout)
+		err := erase(eventCtx, svc.keyOf(o))
+		cancel()
+		if errors.Is(err, lock.ErrUnavailable) { // do not wait for a timeout once for each event
+			fail(err, outcomes...)
+			return
+		}
+		if err != nil {
+			fail(err, o)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, followUpTimeout)
+	defer cancel()
+	if err := svc.DeliveryLog.Scrub(ctx); err != nil {
+		fail(err, outcomes...)
+	}
+}
+
+// eraseResponses removes the app's responses and error messages from an event's log entries. It also
+// overwrites entries that cannot be decrypted, because they may contain those. Decisions do not.
+func (svc *Service) eraseResponses(ctx context.Context, key lock.Key) error {
+	entries, err := svc.allEntries(ctx, key)
 	if err != nil {
 		return err
 	}
-	entries = slices.DeleteFunc(entries, func(e deliverylog.Entry) bool { return e.Response == nil && !e.Unreadable })
-	for i := range entries {
-		if resp := entries[i].Response; resp != nil {
-			*resp = deliverylog.Response{Size: resp.Size}
+	var erased []deliverylog.Entry
+	for _, e := range entries {
+		mayQuoteApp := e.Response != nil || e.Detail != "" || e.Unreadable
+		if e.Kind == deliverylog.KindDecision || !mayQuoteApp {
+			continue
 		}
+		if e.Response != nil {
+			e.Response = &deliverylog.Response{Size: e.Response.Size}
+		}
+		e.Detail = "" // a queue worker reports its exception here
+		erased = append(erased, e)
 	}
-	if err := svc.DeliveryLog.Write(ctx, entries); err != nil {
-		return err
-	}
-	return svc.DeliveryLog.Scrub(ctx)
+	return svc.DeliveryLog.Write(ctx, erased)
 }
 
-// aliasTimeout is the time limit for forgetAliases, which may have to scan a whole scope to
-// find an event's alias records.
+// aliasTimeout is the time limit for forgetAliases, which has to scan a whole scope.
 const aliasTimeout = time.Minute
 
-// forgetAliases removes the alias records of an event that an operator has deleted with
-// ActionForget. An alias record maps a secondary key to the event. It contains the event
-// key, text, which must not remain in the store.
-func (svc *Service) forgetAliases(ctx context.Context, key lock.Key, text string) error {
+// forgetAliases removes the alias records that match filter. An alias record maps a secondary key
+// to an event. It contains the event key, which must not remain in the store after ActionForget.
+func (svc *Service) forgetAliases(ctx context.Context, filter lock.Filter) error {
 	ctx, cancel := context.WithTimeout(ctx, aliasTimeout)
 	defer cancel()
-	filter := lock.Filter{Namespace: key.Namespace, Scope: key.Scope, TextContains: text}
-	for after := (lock.Cursor{}); ; {
-		found, err := svc.Catalog.List(ctx, filter, after, listPage)
+	for found, err := range lock.Pages(ctx, svc.Catalog, filter, lock.Cursor{}, listPage) {
 		if err != nil {
 			return err
 		}
-		for i := range found {
-			r := &found[i]
-			after = lock.Cursor{Scope: r.Scope, Digest: r.Digest}
-			if r.Role != lock.RoleAlias || r.AliasOf != key.Digest || r.Newer() {
-				continue
-			}
-			// The store has no delete operation, so make the record expire immediately.
-			next := *r
-			next.Version = lock.NewVersion()
-			next.Text = ""
-			next.Retain = time.Millisecond
-			results, err := svc.Store.Apply(ctx, []lock.Change{{Expect: r.Version, Next: next, Scrub: true}})
-			if err != nil {
+		aliases := slices.DeleteFunc(found, func(r lock.Record) bool { return r.Role != lock.RoleAlias || r.Newer() })
+		for some := range slices.Chunk(aliases, 256) {
+			if err := svc.expireAliases(ctx, some); err != nil {
 				return err
 			}
-			if results[0].Err != nil {
-				return results[0].Err
-			}
-		}
-		if len(found) < listPage {
-			return nil
 		}
 	}
+	return nil
+}
+
+// expireAliases makes alias records expire immediately, because the store has no delete operation.
+func (svc *Service) expireAliases(ctx context.Context, aliases []lock.Record) error {
+	changes := make([]lock.Change, len(aliases))
+	for i, next := range aliases {
+		next.Version = lock.NewVersion()
+		next.Text = ""
+		next.Retain = time.Millisecond
+		changes[i] = lock.Change{Expect: aliases[i].Version, Next: next, Scrub: true}
+	}
+	results, err := svc.Store.Apply(ctx, changes)
+	for i := range results {
+		err = cmp.Or(err, results[i].Err)
+	}
+	return err
 }

@@ -71,6 +71,7 @@ var listCases = []testCase{
 			{"part of the text", lock.Filter{TextContains: "un"}, "running unknown"},
 			{"text search has no wildcards", lock.Filter{TextContains: `d_100%\'t`}, `odd_100%\'text`},
 			{"no text matches", lock.Filter{TextContains: "RUN"}, ""},
+			{"any of several whole texts", lock.Filter{AnyText: []string{"DONE", "alias", `odd_100%\'text`, "run"}}, `alias odd_100%\'text`},
 			{"tag", lock.Filter{AnyTag: []string{"order=done"}}, "done"},
 			{"tag with odd bytes", lock.Filter{AnyTag: []string{`note=50%_'\ "x"`}}, `odd_100%\'text`},
 			{"not part of a tag", lock.Filter{AnyTag: []string{"order=don"}}, ""},

@@ -140,7 +140,7 @@ func TestEncryptedDetailsAreAuthenticated(t *testing.T) {
 	}
 }
 
-// Forget must remove the data from all SQLite files, even while they are open.
+// Forget and Scrub must remove the data from all SQLite files, even while they are open.
 func TestForgetScrubsFiles(t *testing.T) {
 	dir := t.TempDir()
 	s := must(t)(sqllog.SQLite(dir+"/deliveries.db", sqllog.Options{}))
@@ -152,6 +152,9 @@ func TestForgetScrubsFiles(t *testing.T) {
 		}
 	}
 	if err := s.Forget(t.Context(), lock.KeyOf("shop", "stripe", "evt_1")); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Scrub(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	files, err := filepath.Glob(dir + "/*")

@@ -48,26 +48,56 @@ func (s *Store) insertOrEvict(ctx context.Context, namespace string, exec func()
 	return err
 }
 
+// evictOldest deletes some of a namespace's oldest entries. It deletes decisions only if there are
+// no other entries, so that a flood of deliveries cannot displace the audit log.
 func (s *Store) evictOldest(ctx context.Context, namespace string) error {
 	var n int64
 	count := s.dialect.expand("SELECT count(*) FROM (SELECT 1 FROM @ WHERE namespace = ? LIMIT ?)")
 	if err := s.db.QueryRowContext(ctx, count, namespace, evictDivisor*maxEvicted).Scan(&n); err != nil {
 		return err
 	}
-	for left := min(n/evictDivisor+1, maxEvicted); left > 0; left -= evictBatch {
-		if _, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE rowid IN (SELECT rowid FROM @ WHERE namespace = ? ORDER BY last_at LIMIT ?)"),
-			namespace, min(left, evictBatch)); err != nil {
-			return err
-		}
+	limit := min(n/evictDivisor+1, maxEvicted)
+	deleted, err := s.deleteOldest(ctx, namespace, notDecision, limit)
+	if err == nil && deleted == 0 {
+		_, err = s.deleteOldest(ctx, namespace, "TRUE", limit)
+	}
+	if err != nil {
+		return err
 	}
 	// Also delete the tags of the deleted entries. Tag rows record only their hour, so
 	// delete all hours up to and including that of the oldest remaining entry. If that hour
 	// were kept, a flood of deliveries within it could fill the file with tags.
-	oldest, err := s.integers(ctx, "SELECT coalesce(min(last_at), ?) FROM @ WHERE namespace = ?", time.Now().UnixMicro(), namespace)
+	oldest, err := s.oldestHour(ctx, namespace)
 	if err != nil {
 		return err
 	}
-	return s.purgeTagRows(ctx, namespace, hourOf(time.UnixMicro(oldest[0]))+1)
+	return s.purgeTagRows(ctx, namespace, oldest+1)
+}
+
+// deleteOldest deletes up to limit entries that meet an SQL condition, and returns their number.
+func (s *Store) deleteOldest(ctx context.Context, namespace, condition string, limit int64) (deleted int64, _ error) {
+	statement := s.dialect.expand("DELETE FROM @ WHERE rowid IN (SELECT rowid FROM @ WHERE namespace = ? AND " + condition + " ORDER BY last_at LIMIT ?)")
+	for left := limit; left > 0; left -= evictBatch {
+		done, err := s.db.ExecContext(ctx, statement, namespace, min(left, evictBatch))
+		if err != nil {
+			return deleted, err
+		}
+		n, err := done.RowsAffected()
+		if err != nil {
+			return deleted, err
+		}
+		deleted += n
+	}
+	return deleted, nil
+}
+
+// oldestHour returns the hour of the oldest entry that is not a decision, or else the current hour.
+func (s *Store) oldestHour(ctx context.Context, namespace string) (int64, error) {
+	oldest, err := s.integers(ctx, "SELECT last_at FROM @ WHERE namespace = ? AND "+notDecision+" ORDER BY last_at LIMIT 1", namespace)
+	if len(oldest) == 0 {
+		return hourOf(time.Now()), err
+	}
+	return hourOf(time.UnixMicro(oldest[0])), err
 }
 
 // checkDiskSpace returns an error if the disk is nearly full, so that the delivery log

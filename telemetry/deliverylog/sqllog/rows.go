@@ -1,8 +1,10 @@
 package sqllog
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -21,6 +23,9 @@ const (
 	ofNamespace = "nullif(namespace, '') = ?"
 	ofEvent     = ofNamespace + " AND digest_prefix = ? AND digest = ?"
 )
+
+// notDecision is the SQL condition for the entries that are not part of the audit log.
+var notDecision = fmt.Sprint("kind <> ", int(deliverylog.KindDecision))
 
 // Find implements deliverylog.Store.
 func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []deliverylog.Entry, err error) {
@@ -70,38 +75,57 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	if !q.Until.IsZero() {
 		also("last_at <= ?", q.Until.UnixMicro())
 	}
+	if q.Below != (deliverylog.ID{}) {
+		where = append(where, "(last_at < ? OR id < ?)")
+		args = append(args, q.Until.UnixMicro(), q.Below[:])
+	}
 	args = append(args, int64(q.Limit))
 	from, order := "@", "last_at DESC, first_at DESC, id"
-	if q.Digest == (lock.Digest{}) && len(q.Digests) == 0 && q.TagValue == "" && !q.Decisions && !q.LateReplays {
+	if q.Decisions {
+		order = "last_at DESC, id DESC" // the order of MySQL's index
+	} else if q.Digest == (lock.Digest{}) && len(q.Digests) == 0 && q.TagValue == "" && !q.LateReplays {
 		from, order = "@"+s.dialect.byTime, "last_at DESC" // in any other order MySQL sorts the table
 	}
-	rows, err := s.db.QueryContext(ctx, s.dialect.expand("SELECT "+columns+" FROM "+from+" WHERE "+strings.Join(where, " AND ")+" ORDER BY "+order+" LIMIT ?"), args...)
+	rows, err := s.readRows(ctx, from+" WHERE "+strings.Join(where, " AND ")+" ORDER BY "+order+" LIMIT ?", args...)
 	if err != nil {
 		return nil, s.wrapError("find", err)
 	}
-	defer rows.Close()
-	for rows.Next() {
-		e, err := s.scan(rows)
-		if err != nil {
-			return nil, err
-		}
-		entries = append(entries, e)
-	}
-	if err := rows.Err(); err != nil {
-		return nil, s.wrapError("find", err)
+	entries = slices.Grow(entries, len(rows))
+	for _, r := range rows {
+		s.unseal(r.Entry, r.details)
+		entries = append(entries, *r.Entry)
 	}
 	slices.SortStableFunc(entries, func(a, b deliverylog.Entry) int { return a.First.Compare(b.First) })
 	return entries, nil
 }
 
-func (s *Store) scan(rows *sql.Rows) (e deliverylog.Entry, err error) {
+// readRows returns entries without decoding their details. from is the query after the word FROM.
+func (s *Store) readRows(ctx context.Context, from string, args ...any) (all []row, err error) {
+	rows, err := s.db.QueryContext(ctx, s.dialect.expand("SELECT "+columns+", lookup FROM "+from), args...)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		r, err := scan(rows)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, r)
+	}
+	return all, rows.Err()
+}
+
+func scan(rows *sql.Rows) (row, error) {
+	var e deliverylog.Entry
 	var id, digest, details []byte
 	var first, last, count int64
 	var duplicate, late, kind int
-	err = rows.Scan(&id, &e.Key.Namespace, &e.Key.Scope, &digest, &first, &last, &count, &kind,
-		&e.Route, &e.Provider, &e.Result, &e.Status, &duplicate, &late, &details)
+	var lookup sql.NullInt64
+	err := rows.Scan(&id, &e.Key.Namespace, &e.Key.Scope, &digest, &first, &last, &count, &kind,
+		&e.Route, &e.Provider, &e.Result, &e.Status, &duplicate, &late, &details, &lookup)
 	if err != nil {
-		return e, s.wrapError("find", err)
+		return row{}, err
 	}
 	copy(e.ID[:], id)
 	copy(e.Key.Digest[:], digest)
@@ -111,11 +135,10 @@ func (s *Store) scan(rows *sql.Rows) (e deliverylog.Entry, err error) {
 	e.Kind = deliverylog.Kind(kind)
 	e.Duplicate = duplicate != 0
 	e.Late = late != 0
-	s.unseal(&e, details)
-	return e, nil
+	return row{&e, details, lookup}, nil
 }
 
-// Forget implements deliverylog.Store.
+// Forget implements deliverylog.Store. It frees space, so it also works on a nearly full disk.
 func (s *Store) Forget(ctx context.Context, key lock.Key) error {
 	if err := s.makeReady(ctx); err != nil {
 		return err
@@ -123,22 +146,27 @@ func (s *Store) Forget(ctx context.Context, key lock.Key) error {
 	if err := s.forgetTagRows(ctx, key.Namespace, key.Digest); err != nil {
 		return s.wrapError("forget", err)
 	}
-	_, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE "+ofEvent+" AND scope = ? AND kind <> ?"),
-		key.Namespace, prefixOf(key.Digest), key.Digest[:], key.Scope, int(deliverylog.KindDecision))
+	_, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE "+ofEvent+" AND scope = ? AND "+notDecision),
+		key.Namespace, prefixOf(key.Digest), key.Digest[:], key.Scope)
 	if err != nil {
 		return s.wrapError("forget", err)
 	}
-	decisions, err := s.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: math.MaxInt32})
+	entries, err := s.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: math.MaxInt32})
 	if err != nil {
 		return err
 	}
-	for i := range decisions {
-		decisions[i].Text = ""
+	var withKey []deliverylog.Entry
+	var unreadable error
+	for _, e := range entries {
+		switch {
+		case e.Unreadable: // replacing the entry would lose the operator's name and reason
+			unreadable = deliverylog.ErrUnreadable
+		case e.Text != "":
+			e.Text = ""
+			withKey = append(withKey, e)
+		}
 	}
-	if err := s.Write(ctx, decisions); err != nil {
-		return err
-	}
-	return s.Scrub(ctx)
+	return cmp.Or(s.replace(ctx, withKey), unreadable)
 }
 
 // Scrub implements deliverylog.Store by truncating SQLite's write-ahead log. If a reader

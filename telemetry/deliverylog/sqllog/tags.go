@@ -83,13 +83,15 @@ func (s *Store) tagged(ctx context.Context, q *deliverylog.Query) (prefixes []in
 // search.
 func (s *Store) forgetTagRows(ctx context.Context, namespace string, digest lock.Digest) error {
 	prefix := prefixOf(digest)
-	hours, err := s.integers(ctx, "SELECT first_at FROM @ WHERE "+ofEvent+" AND is_duplicate = 0", namespace, prefix, digest[:])
+	hours, err := s.integers(ctx, "SELECT first_at FROM @ WHERE "+ofEvent+" AND "+notDecision, namespace, prefix, digest[:])
 	if err != nil || len(hours) == 0 {
 		return err
 	}
 	for i, micros := range hours {
 		hours[i] = hourOf(time.UnixMicro(micros))
 	}
+	slices.Sort(hours)
+	hours = slices.Compact(hours)
 	_, err = s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM # WHERE namespace = ? AND hour IN "+list(hours)+" AND digest_prefix = ?"), namespace, prefix)
 	return err
 }

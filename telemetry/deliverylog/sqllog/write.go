@@ -2,6 +2,7 @@ package sqllog
 
 import (
 	"context"
+	"database/sql"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -24,10 +25,21 @@ const (
 	bytesPerInsert = 256 << 10
 )
 
-// A row is an entry with its encoded details.
+// A row is an entry with its encoded details, and the value of its lookup column.
 type row struct {
 	*deliverylog.Entry
 	details []byte
+	lookup  sql.NullInt64
+}
+
+func lookupOf(e *deliverylog.Entry) sql.NullInt64 {
+	switch {
+	case e.Kind == deliverylog.KindDecision:
+		return sql.NullInt64{Int64: decisionLookup, Valid: true}
+	case e.Late && e.Result == string(outcome.Replay):
+		return sql.NullInt64{Int64: lateReplayLookup, Valid: true}
+	}
+	return sql.NullInt64{}
 }
 
 // Write implements deliverylog.Store.
@@ -38,47 +50,70 @@ func (s *Store) Write(ctx context.Context, entries []deliverylog.Entry) error {
 	if err := s.checkDiskSpace(); err != nil {
 		return err
 	}
-	var rows []row
-	size := 0
-	for i := range entries {
-		details, err := s.seal(&entries[i])
-		if err != nil {
+	return s.replace(ctx, entries)
+}
+
+// replace writes entries, and overwrites any that have the same IDs.
+func (s *Store) replace(ctx context.Context, entries []deliverylog.Entry) error {
+	for some := range slices.Chunk(entries, rowsPerInsert) {
+		rows := make([]row, len(some))
+		for i := range some {
+			details, err := s.seal(&some[i])
+			if err != nil {
+				return err
+			}
+			rows[i] = row{&some[i], details, lookupOf(&some[i])}
+		}
+		if err := s.writeRows(ctx, rows, s.dialect.updateEntry); err != nil {
 			return err
 		}
-		rows = append(rows, row{&entries[i], details})
-		size += len(details)
-		if len(rows) < rowsPerInsert && size < bytesPerInsert && i < len(entries)-1 {
-			continue
+	}
+	return nil
+}
+
+// writeRows inserts rows with as many statements as their number and size require.
+func (s *Store) writeRows(ctx context.Context, rows []row, onConflict string) error {
+	for len(rows) > 0 {
+		n := 0
+		for size := 0; n < min(len(rows), rowsPerInsert) && size < bytesPerInsert; n++ {
+			size += len(rows[n].details)
 		}
-		err = s.insertOrEvict(ctx, rows[0].Key.Namespace, func() error { return s.insertEntries(ctx, rows) })
+		err := s.insertOrEvict(ctx, rows[0].Key.Namespace, func() error { return s.insertEntries(ctx, rows[:n], onConflict) })
 		if badData(err) {
 			return fmt.Errorf("delivery log: write: %w: %w", deliverylog.ErrBadEntry, err)
 		}
 		if err != nil {
 			return s.wrapError("write", err)
 		}
-		rows = nil
-		size = 0
+		rows = rows[n:]
 	}
 	return nil
 }
 
 // insertEntries writes the entries' tags and then the entries, so that a stored entry can
 // always be found by its tags. It needs no transaction, because both steps can be repeated.
-func (s *Store) insertEntries(ctx context.Context, rows []row) error {
-	var tags, entries [][]any
-	for _, t := range tagRowsOf(rows) {
-		tags = append(tags, []any{t.namespace, t.hour, t.hash, t.prefix})
+func (s *Store) insertEntries(ctx context.Context, rows []row, onConflict string) error {
+	if err := s.insertTags(ctx, tagRowsOf(rows)); err != nil {
+		return err
 	}
-	for some := range slices.Chunk(tags, rowsPerInsert) {
-		if err := s.insert(ctx, "# ("+tagKey+")", some, s.dialect.keepTag); err != nil {
-			return err
-		}
-	}
+	var entries [][]any
 	for _, r := range rows {
 		entries = append(entries, r.values())
 	}
-	return s.insert(ctx, "@ ("+columns+", digest_prefix, lookup)", entries, s.dialect.updateEntry)
+	return s.insert(ctx, "@ ("+columns+", digest_prefix, lookup)", entries, onConflict)
+}
+
+func (s *Store) insertTags(ctx context.Context, tags []tagRow) error {
+	for some := range slices.Chunk(tags, rowsPerInsert) {
+		var values [][]any
+		for _, t := range some {
+			values = append(values, []any{t.namespace, t.hour, t.hash, t.prefix})
+		}
+		if err := s.insert(ctx, "# ("+tagKey+")", values, s.dialect.keepRow); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // insert writes rows with one statement. into is the table with its column list.
@@ -93,17 +128,10 @@ func (s *Store) insert(ctx context.Context, into string, rows [][]any, onConflic
 // lookup. It truncates the route, provider and result to the widths of their columns in
 // MySQL. The namespace and scope always fit.
 func (r row) values() []any {
-	var lookup any
-	switch {
-	case r.Kind == deliverylog.KindDecision:
-		lookup = decisionLookup
-	case r.Late && r.Result == string(outcome.Replay):
-		lookup = lateReplayLookup
-	}
 	return []any{
 		r.ID[:], r.Key.Namespace, r.Key.Scope, r.Key.Digest[:], r.First.UnixMicro(), r.Last.UnixMicro(), r.Count, int(r.Kind),
 		cut(r.Route, 64), cut(r.Provider, 64), cut(r.Result, 32), r.Status, boolToInt(r.Duplicate), boolToInt(r.Late), r.details,
-		prefixOf(r.Key.Digest), lookup,
+		prefixOf(r.Key.Digest), r.lookup,
 	}
 }
 

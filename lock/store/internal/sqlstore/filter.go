@@ -80,6 +80,13 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 		d.orTags(q, f.TextTags)
 		q.Add(`)`)
 	}
+	if len(f.AnyText) > 0 {
+		and(`key_text IN (?`, d.text(f.AnyText[0]))
+		for _, text := range f.AnyText[1:] {
+			q.Add(`, ?`, d.text(text))
+		}
+		q.Add(`)`)
+	}
 	if len(f.AnyTag) > 0 {
 		and(`(`+d.Contains("tags"), Tag(f.AnyTag[0]))
 		d.orTags(q, f.AnyTag[1:])
