@@ -95,3 +95,12 @@ func (r *Rejection) pick(samples []deliverylog.RejectionSample) {
 		}
 	}
 }
+
+// CheckRouteName returns ErrQuery unless name is a configured route, queue or scope. Metrics put all
+// three in the route label, so links from alerts pass them as routes.
+func (svc *Service) CheckRouteName(name string) error {
+	if routes := svc.RouteNames(); !slices.Contains(routes, name) && svc.scope(svc.scopeOf(name)).orphaned {
+		return malformed("route", "no route has this name (known routes: %s)", listNames(routes))
+	}
+	return nil
+}

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -25,8 +24,6 @@ type list struct {
 	Form                 url.Values
 	Menus                []menu
 	Held, Narrow, Recent bool
-
-	unknownScope string // the scope in the filter, if it is not configured and nothing was found
 }
 
 // An eventTable is the template data for a table of events.
@@ -89,15 +86,14 @@ func (h *handler) list(ctx context.Context, v *visit) (*list, error) {
 		return nil, err
 	}
 	page, err := h.Service.Find(ctx, q)
-	scopes := menu{Name: "scope", Label: "Route", Options: h.scopeNames()}
+	scopes := menu{Name: "scope", Label: "Route"}
+	for _, s := range h.Service.Scopes() {
+		scopes.Options = append(scopes.Options, s.Name)
+	}
 	l := &list{
 		Page: page, Path: v.URL.Path, Form: v.Form, Held: q.NeedsAttention, Recent: q.Recent,
 		Narrow: relink("", v.Form, "after", "", "stored", "") != "",
 		Menus:  []menu{scopes, {"cause", "Cause", admin.Causes()}, {"may_have_effect", "May have taken effect", admin.EffectFilters()}},
-	}
-	// A scope that was removed may still have events.
-	if q.Scope != "" && len(page.Events) == 0 && page.Next == "" && !slices.Contains(scopes.Options, q.Scope) {
-		l.unknownScope = q.Scope
 	}
 	if !q.NeedsAttention {
 		l.Menus = append(l.Menus, menu{"status", "Status", admin.Statuses()})
@@ -110,9 +106,6 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.unknownScope != "" {
-		return unknownName(l.unknownScope, h.scopeNames()), nil
-	}
 	title := display.ListHeadline(l.Totals)
 	if l.Narrow && l.Totals.Count == 0 {
 		title = "No matching events need attention"
@@ -122,13 +115,7 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 
 func (h *handler) events(ctx context.Context, v *visit) (*view, error) {
 	l, err := h.list(ctx, v)
-	if err != nil {
-		return nil, err
-	}
-	if l.unknownScope != "" {
-		return unknownName(l.unknownScope, h.scopeNames()), nil
-	}
-	return &view{Template: "events", Title: "Events", Data: l}, nil
+	return &view{Template: "events", Title: "Events", Data: l}, err
 }
 
 // revision returns a hash that changes when the set of events or their status changes.

@@ -21,9 +21,10 @@ func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
 	if route != "" {
 		groups = slices.DeleteFunc(groups, func(r admin.Rejection) bool { return r.Route != route })
 		verified = slices.DeleteFunc(verified, func(d fleet.RejectedDelivery) bool { return d.Route != route })
-		// A route that was removed may still have rejections.
-		if known := h.routeNames(); len(groups) == 0 && len(verified) == 0 && !slices.Contains(known, route) {
-			return unknownName(route, known), nil
+		if len(groups) == 0 && len(verified) == 0 { // a route that was removed may still have rejections
+			if err := h.Service.CheckRouteName(route); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return &view{Template: "rejected", Title: "Rejected deliveries", Live: true, Data: struct {

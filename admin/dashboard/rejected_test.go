@@ -1,0 +1,29 @@
+package dashboard
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/admin"
+)
+
+func TestFilterWithAnUnknownNameIsAnError(t *testing.T) {
+	f := newFixture(t)
+	for _, target := range []string{
+		"/rejected?route=nosuch", "/waiting?route=nosuch", "/waiting?scope=nosuch",
+		"/events?route=nosuch", "/events?scope=nosuch", "/events?scope=nosuch&stored=1",
+	} {
+		w := f.send(admin.NewSession(viewer, "", time.Hour).Cookie(), target, nil)
+		if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), ": stripe)") {
+			t.Errorf("%s: status = %d, want 400 and the known names", target, w.Code)
+		}
+	}
+}
+
+func TestKnownRouteMayHaveNoRejections(t *testing.T) {
+	if page := newFixture(t).get("/rejected?route=stripe"); !strings.Contains(page, "No deliveries were rejected") {
+		t.Errorf("want an empty list in:\n%s", page)
+	}
+}
