@@ -53,11 +53,11 @@ cover: test-servers ## Write the tests' statement coverage to bin/cover.html (CO
 	@$(GO) tool cover -html=bin/cover.out -o bin/cover.html
 	@$(GO) tool cover -func=bin/cover.out | awk 'END { print $$NF, "of statements are covered; see bin/cover.html" }'
 
-# PARTS='laravel|rates' selects parts. OTHERS=PATH compares another build in the part "rates".
+# PARTS='laravel|store' selects parts. OTHERS=PATH compares another build in the parts "rates" and "store-*".
 # An empty AWAKE lets idle processors sleep.
 ROUNDS := 9
 AWAKE ?= $(CURDIR)/scripts/awake
-bench: test-servers ## Compare oncegate with deduplication inside a Laravel app (12 minutes)
+bench: test-servers ## Compare oncegate with deduplication inside a Laravel app, and time each store (22 minutes)
 	@mkdir -p bin/bench
 	@GO=$(GO) scripts/build bin/bench/oncegate
 	@cd e2e && $(AWAKE) $(GO_TEST) -count=1 -timeout 1h -run '^TestCompare$$' ./bench -bench.binary=$(CURDIR)/bin/bench/oncegate \

@@ -23,6 +23,8 @@ type benchmark struct {
 	name     string
 	workload workload
 	proxy    *testenv.Process // the process whose CPU time is reported separately, or nil
+	store    []*testenv.Process
+	linger   time.Duration // the least time to wait for background work after a round
 	rounds   []round
 }
 
@@ -30,6 +32,7 @@ type benchmark struct {
 type round struct {
 	sample
 	proxyCPU, totalCPU time.Duration // the total includes all servers, but not this process
+	storeCPU           time.Duration
 }
 
 // measure runs the workload for d and records the result as one round. It waits briefly
@@ -37,12 +40,15 @@ type round struct {
 func (b *benchmark) measure(t *testing.T, d time.Duration) {
 	before := processes(t)
 	r := round{sample: b.workload(t, d)}
-	time.Sleep(d / 10)
+	time.Sleep(max(d/10, b.linger))
 	after := processes(t)
 	self := os.Getpid()
 	r.totalCPU = after.family(self) - before.family(self) - (after[self].cpu - before[self].cpu)
 	if b.proxy != nil {
 		r.proxyCPU = after.family(b.proxy.Pid()) - before.family(b.proxy.Pid())
+	}
+	for _, p := range b.store {
+		r.storeCPU += after.family(p.Pid()) - before.family(p.Pid())
 	}
 	b.rounds = append(b.rounds, r)
 }
@@ -65,6 +71,11 @@ func (b *benchmark) latency() series {
 
 func (b *benchmark) proxyCPU() series {
 	return b.perRequest(func(r round) time.Duration { return r.proxyCPU })
+}
+
+// gateCPU returns the CPU time of oncegate and its store.
+func (b *benchmark) gateCPU() series {
+	return b.perRequest(func(r round) time.Duration { return r.proxyCPU + r.storeCPU })
 }
 
 func (b *benchmark) totalCPU() series {

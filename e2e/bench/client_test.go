@@ -44,9 +44,12 @@ var requests atomic.Int64
 const item = `{"object":"line_item","amount":1999,"currency":"eur","description":"A course","livemode":true,"tax":null},`
 
 // signed appends a signed Stripe delivery with a body of about 1 KiB.
-func signed(b []byte, path, id string) []byte {
+func signed(b []byte, path, id string) []byte { return signedLines(b, path, id, padding) }
+
+// signedLines is like signed, but pads the body with the given items.
+func signedLines(b []byte, path, id, lines string) []byte {
 	start := `{"id":"` + id + `","type":"invoice.paid","data":{"object":{"id":"in_` + id + `","customer":"cus_` + id + `","lines":[`
-	return signedBody(b, path, start+padding+"{}]}}}")
+	return signedBody(b, path, start+lines+"{}]}}}")
 }
 
 var padding = strings.Repeat(item, kib/len(item))

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"oncegate/internal/testenv"
 )
 
 // The benchmarks in this file use an app that responds immediately, so that they show
@@ -19,7 +17,12 @@ import (
 // saturating is the number of connections for measuring the highest throughput.
 const saturating = 32
 
-var others = flag.String("bench.others", "", `space-separated paths of other oncegate binaries to measure in the part "rates"`)
+var others = flag.String("bench.others", "", `space-separated paths of other oncegate binaries to measure in the parts "rates" and "store-*"`)
+
+// binaries returns the path of this build, followed by those of the others.
+func (c *comparison) binaries() []string {
+	return append([]string{c.binary}, strings.Fields(*others)...)
+}
 
 func (c *comparison) gate(binary, store string) *gate {
 	return serveGate(c.t, binary, "http://"+c.app.addr, store, "")
@@ -29,7 +32,7 @@ func (c *comparison) gate(binary, store string) *gate {
 // given, it compares their CPU time with that of this build.
 func (c *comparison) rates() {
 	pg := postgres(c.t)
-	binaries := append([]string{c.binary}, strings.Fields(*others)...)
+	binaries := c.binaries()
 	for _, store := range []string{"SQLite", "PostgreSQL"} {
 		var gates []*gate
 		for _, binary := range binaries {
@@ -73,23 +76,6 @@ func (c *comparison) proxies() {
 	c.measure()
 	c.reportThroughput(gets[0], gets[1:]...)
 	c.reportThroughput(posts[0], posts[1:]...)
-}
-
-// stores compares oncegate on each store with pgbench, which only writes the claims.
-func (c *comparison) stores() {
-	pg, maria := postgres(c.t), mariaDB(c.t)
-	pgURL := pg.URL(pg.Database(c.t))
-	base := c.add("pgbench", pgbench(pgURL, saturating), nil)
-	for _, store := range []struct{ name, url string }{
-		{"PostgreSQL", pgURL},
-		{"SQLite", "sqlite"},
-		{"MariaDB", maria.URL(maria.Database(c.t))},
-		{"Redis", testenv.Redis(c.t).URL},
-	} {
-		c.add("oncegate, "+store.name, fresh(c.gate(c.binary, store.url).addr).closed(saturating), nil)
-	}
-	c.measure()
-	c.reportThroughput(base, c.benchmarks[1:]...)
 }
 
 // memory measures an idle oncegate that has delivered one event.

@@ -36,7 +36,11 @@ var parts = []struct {
 	{"laravel", "Webhooks in Laravel", (*comparison).laravel},
 	{"rates", "New events at moderate rates", (*comparison).rates},
 	{"proxies", "Other proxies", (*comparison).proxies},
-	{"stores", "New events in each store", (*comparison).stores},
+	{"store-sqlite", "SQLite", store(onSQLite)},
+	{"store-postgres", "PostgreSQL", store(onPostgres)},
+	{"store-pgbouncer", "PostgreSQL behind PgBouncer", store(onPgBouncer)},
+	{"store-mariadb", "MariaDB", store(onMariaDB)},
+	{"store-redis", "Redis", store(onRedis)},
 	{"memory", "Memory", (*comparison).memory},
 }
 

@@ -4,7 +4,7 @@
 //	make bench
 //
 // compares a Laravel app behind oncegate with the same app when it deduplicates events itself.
-// It then measures oncegate's own cost against nginx, httputil.ReverseProxy and pgbench.
+// It then measures oncegate's own cost on each store, and against nginx and httputil.ReverseProxy.
 // Related benchmarks run in interleaved rounds, so that background load affects them equally.
 // Their ratios are therefore more reliable than the absolute numbers. The report and a chart
 // are written to bin/bench, and results.md is a copy of one report.

@@ -14,6 +14,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -103,6 +104,11 @@ func serveApp(listen string) error {
 	return err
 }
 
+// A GET request for countPath returns the number of POST requests that the app has received.
+const countPath = "/count"
+
+var posts atomic.Int64
+
 func respondAll(conn net.Conn) {
 	defer conn.Close()
 	response := []byte("HTTP/1.1 200 OK\r\nDate: " + time.Now().UTC().Format(http.TimeFormat) +
@@ -112,6 +118,13 @@ func respondAll(conn net.Conn) {
 		line, err := in.ReadSlice('\n')
 		if err != nil {
 			return
+		}
+		if bytes.HasPrefix(line, []byte("GET "+countPath+" ")) {
+			fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n%d", posts.Load())
+			return
+		}
+		if bytes.HasPrefix(line, []byte("POST ")) {
+			posts.Add(1)
 		}
 		if value, ok := bytes.CutPrefix(line, []byte("Content-Length:")); ok {
 			length, _ = strconv.Atoi(string(bytes.TrimSpace(value)))
