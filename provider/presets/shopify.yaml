@@ -43,6 +43,20 @@ tags:
   shop: {first: [{header: X-Shopify-Shop-Domain}, {header: Shopify-Shop-Domain}]}
   topic: {first: [{header: X-Shopify-Topic}, {header: Shopify-Topic}]}
   object: {json: /id, as: text}
+  order:                        # the number that staff see, such as #1001, or else the ID
+    first:
+      - {json: /name, when: &orders {header: X-Shopify-Topic, matches: orders/.+}}
+      - {json: /order_number, when: *orders}
+      - {json: /order_id}
+      - {json: /order_edit/order_id}
+      - {json: /order/id}
+      - {json: /id, when: *orders}
+  order_id: {first: [{json: /order_id}, {json: /order_edit/order_id}, {json: /order/id}, {json: /id, when: *orders}]}
+  customer:
+    first:
+      - {json: /customer/id}
+      - {json: /customer_id}
+      - {json: /id, when: {header: X-Shopify-Topic, matches: customers/.+}}
 
 sender_timeout: 5s
 retries:
@@ -56,6 +70,7 @@ notes:
   - Webhooks created in a store's admin use a different secret from app webhooks.
   - "The ID header is not signed, so a captured body can be resent under a new ID. Do not use the body as secondary_key: topics such as orders/create and orders/paid can have the same body, and the second would be lost."
   - Deliveries from two subscriptions run once if their shop, topic, event ID, subscription name and body are equal. If both must run, give them different names or paths.
+  - Refunds, fulfillments, transactions and edits lack the order's number, so their tag order is its ID. The tag order_id finds all events of an order.
   - Shopify may sign with the old client secret for up to an hour after a change, so configure both.
 
 sample:
