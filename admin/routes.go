@@ -2,8 +2,6 @@ package admin
 
 import (
 	"net"
-	"net/url"
-	"strings"
 	"time"
 
 	"oncegate/config"
@@ -104,18 +102,3 @@ func (svc *Service) JobScopes() (scopes []JobScope) {
 
 // Seconds converts a number of seconds, as used in the API, to a duration.
 func Seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-
-// providerURL fills the event's key and tags into a link template. It returns "" if a
-// placeholder has no value.
-func providerURL(pattern string, e *Event) string {
-	var pairs []string
-	for _, tag := range append([]string{"key=" + e.Key}, e.Tags...) {
-		if name, value, _ := strings.Cut(tag, "="); strings.Trim(value, ".") != "" {
-			pairs = append(pairs, "{"+name+"}", strings.ReplaceAll(url.QueryEscape(strings.TrimPrefix(value, "#")), "+", "%20"))
-		}
-	}
-	if link := strings.NewReplacer(pairs...).Replace(pattern); !strings.Contains(link, "{") {
-		return link
-	}
-	return ""
-}

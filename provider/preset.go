@@ -20,7 +20,9 @@ type Preset struct {
 	// https://acme.example/webhooks`.
 	Docs string `yaml:"docs"`
 	// The HTTPS URL of an event on the provider's website, to which oncegate's dashboard links.
-	// `{key}` is replaced by the event key, and `{NAME}` by the tag with that name. Default: none.
+	// `{key}` is replaced by the event key, and `{NAME}` by the tag with that name. `{key.last}` is
+	// the last part of the key, and `{key.prefix}` is the other parts, each followed by a slash.
+	// Default: none.
 	// Example: `dashboard_url: https://acme.example/events/{key}`.
 	DashboardURL string `yaml:"dashboard_url"`
 	// Whether the provider moves money, so that running an event twice may be costly.

@@ -1,7 +1,7 @@
 name: stripe
 title: Stripe
 docs: https://docs.stripe.com/webhooks
-dashboard_url: https://dashboard.stripe.com/events/{key}
+dashboard_url: https://dashboard.stripe.com/{key.prefix}events/{key.last}
 payments: true
 confidence: high
 tested_against: github.com/stripe/stripe-go/v82
