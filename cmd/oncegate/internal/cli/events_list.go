@@ -36,7 +36,8 @@ events. With Redis or an empty log, it comes from the store. Filters other than
 
 CAUSE is the reason for the event's status. EFFECT is "possible" if an unfinished
 event may already have taken effect, and "earlier" if an attempt before the last one
-may have. Long values are truncated. --json prints all fields in full.
+may have. Long values are shortened, and other commands accept a key in that form.
+--json and --csv print whole values.
 
 With --since or --until, the period is printed to standard error, with a warning if it
 begins before the retention. LAST SEEN is the time, in UTC, by which they select.`,
@@ -129,7 +130,7 @@ func (p *program) printEventTable(events []admin.Event, when timeColumn) error {
 		_, err := fmt.Fprintln(p.stdout, "no events")
 		return err
 	}
-	rows := [][]string{{"SCOPE", "EVENT KEY", "STATUS", "CAUSE", "EFFECT", "DELIVERIES", when.title, "TAGS"}}
+	rows := [][]string{{"SCOPE", keyTitle, "STATUS", "CAUSE", "EFFECT", "DELIVERIES", when.title, "TAGS"}}
 	for i := range events {
 		e := &events[i]
 		rows = append(rows, []string{

@@ -47,6 +47,10 @@ The exit status is 6 if the event is not found.`,
 }
 
 func (p *program) showKey(ctx context.Context, flags *showFlags, key string) error {
+	key, err := p.expandKey(ctx, flags.adminFlags, flags.scope, key)
+	if err != nil {
+		return err
+	}
 	// --request removes signatures and credentials from the stored request before printing
 	// it. The route's verifier knows where they are, and it cannot be built without the
 	// signing secrets.

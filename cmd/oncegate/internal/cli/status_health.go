@@ -13,6 +13,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/api"
+	"oncegate/admin/display"
 	"oncegate/admin/health"
 	"oncegate/admin/notify"
 	"oncegate/config"
@@ -78,7 +79,7 @@ func (p *program) statusRejected(ctx context.Context, flags *statusFlags) error 
 		table := newProseTable(p.stdout)
 		fmt.Fprintln(table, "ROUTE\tFIRST REJECTED\tEVENT\tTIMES\tSTATUS\tREASON")
 		for _, r := range rejected {
-			event, status := r.Key, strconv.Itoa(r.Status)
+			event, status := display.ShortKey(r.Key, display.KeyWidth), strconv.Itoa(r.Status)
 			if event == "" {
 				event = fmt.Sprintf("sha256:%.12s", r.Payload)
 			}

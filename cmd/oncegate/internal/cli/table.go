@@ -25,8 +25,15 @@ const (
 	lastSeenLayout = "2006-01-02 15:04:05Z"
 )
 
+// keyTitle is the title of a column of event keys. They are shortened in the middle, to a form that
+// commands accept.
+const keyTitle = "EVENT KEY"
+
+// terminalKeyWidth is the width of a column of keys on a terminal. It fits a UUID.
+const terminalKeyWidth = 36
+
 // writeTable writes rows of equal length as aligned columns. Cells may contain untrusted
-// text. They are truncated only on a terminal, because a script needs whole keys.
+// text. Except for long event keys, they are truncated only on a terminal.
 func writeTable(w io.Writer, rows [][]string) error {
 	if isTerminal(w) {
 		truncateCells(rows)
@@ -35,6 +42,9 @@ func writeTable(w io.Writer, rows [][]string) error {
 	for _, row := range rows {
 		cells := make([]string, len(row))
 		for i, cell := range row {
+			if rows[0][i] == keyTitle {
+				cell = display.ShortKey(cell, display.KeyWidth)
+			}
 			cells[i] = printable(cell)
 		}
 		fmt.Fprintln(table, strings.Join(cells, "\t"))
@@ -45,9 +55,13 @@ func writeTable(w io.Writer, rows [][]string) error {
 // truncateCells shortens the cells of a table that would be wider than maxTableWidth.
 func truncateCells(rows [][]string) {
 	widths := columnWidths(rows)
-	for _, row := range rows {
-		for i, cell := range row {
-			row[i] = display.Shortened(cell, widths[i])
+	for i, title := range rows[0] {
+		shorten := display.Shortened
+		if title == keyTitle {
+			shorten = display.ShortKey
+		}
+		for _, row := range rows {
+			row[i] = shorten(row[i], widths[i])
 		}
 	}
 }
@@ -61,6 +75,9 @@ func columnWidths(rows [][]string) []int {
 	for i := range widths {
 		for _, row := range rows {
 			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
+		}
+		if rows[0][i] == keyTitle {
+			widths[i] = min(widths[i], terminalKeyWidth)
 		}
 		total += widths[i]
 	}

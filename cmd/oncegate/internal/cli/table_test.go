@@ -86,13 +86,21 @@ func TestEventTableKeepsKeysWhole(t *testing.T) {
 	}
 }
 
-func TestPipeReceivesWholeKeys(t *testing.T) {
-	key := strings.Repeat("k", 200)
+func TestEventTableShortensLongKeys(t *testing.T) {
+	event := admin.Event{
+		Scope: "shopify", Key: shopifyKey("orders%2Fpaid", "1"), Status: admin.StatusDone, Changed: time.Now(),
+		Tags: []string{"customer=115310627314", "order=#4471", "shop=shop.myshopify.com"},
+	}
 	var out strings.Builder
-	if err := (&program{stdout: &out}).printEvents([]admin.Event{{Scope: "ipn", Key: key}}); err != nil {
+	if err := (&program{stdout: &out}).printEvents([]admin.Event{event}); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(out.String(), key) {
-		t.Errorf("the key is shortened:\n%s", &out)
+	if want := " sha256-5f915…/98880550-7158-44d4-b7cd-2c97c8a091b1 "; !strings.Contains(out.String(), want) {
+		t.Errorf("in a pipe, the table lacks %q:\n%s", want, &out)
+	}
+	for _, want := range []string{" sha256-5f…158-44d4-b7cd-2c97c8a091b1 ", "order=#4471"} {
+		if shown := onTerminal(t, out.String()); !strings.Contains(shown, want) {
+			t.Errorf("on a terminal, the table lacks %q:\n%s", want, shown)
+		}
 	}
 }
