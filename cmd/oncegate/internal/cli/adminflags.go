@@ -118,6 +118,7 @@ func (p *program) withLocalAdmin(ctx context.Context, f *configFlags, do func(co
 // the command.
 func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
 	o := p.find(f.options(p.env))
+	p.searched = o.Path
 	if f.needSecrets {
 		return configfile.Load(o)
 	}

@@ -6,6 +6,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,9 @@ func (p *program) run(ctx context.Context, args []string) int {
 		err = &usageError{err}
 	}
 	p.printError(err)
+	if p.foundNothing || errors.Is(err, errNotFound) {
+		p.noteSite()
+	}
 	return exitCode(err)
 }
 
@@ -54,6 +58,9 @@ type program struct {
 	stdout, stderr io.Writer
 	systemDir      string       // where the installed package keeps its configuration
 	candidates     []setup.Site // all sites that init has set up; empty if --site was given
+	sites          []setup.Site // all sites that init has set up
+	searched       string       // the configuration file of the store that the command has opened
+	foundNothing   bool         // a search had an empty result
 	announced      string       // the configuration file that find last reported
 	interactive    bool         // stdin is a terminal, so commands may prompt
 	// began is set once the command line has been parsed. Any earlier error is a usage
@@ -73,7 +80,7 @@ func (p *program) root() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			err := p.selectSite(cmd, site)
+			err := cmp.Or(cmd.ValidateFlagGroups(), p.selectSite(cmd, site))
 			p.began = err == nil
 			return err
 		},

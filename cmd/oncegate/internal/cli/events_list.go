@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -70,6 +71,10 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 			return adminError(err)
 		})
 		p.warnBeyondRetention(page.BeyondRetention)
+		if q.After == "" {
+			// A scope or tag that only another site has is an invalid query here.
+			p.foundNothing = len(page.Events) == 0 && (err == nil || errors.Is(err, admin.ErrQuery))
+		}
 		return page, err
 	}
 	if flags.csv {

@@ -19,6 +19,7 @@ import (
 // folder contains the configuration file in use, or else the first site.
 func (p *program) selectSite(cmd *cobra.Command, name string) error {
 	sites, err := setup.Host{ConfigDir: p.systemDir}.Sites()
+	p.sites = sites
 	if name != "" {
 		if err != nil {
 			return fmt.Errorf("--site: %w", err)
@@ -68,6 +69,18 @@ func (p *program) requireOneSite() error {
 		return &usageError{fmt.Errorf("this server has several sites; choose one with --site: %s", siteNames(p.candidates))}
 	}
 	return nil
+}
+
+// noteSite explains an empty result on a server with several sites, by naming the one that the
+// command has searched. It prints nothing if the command did not use a site's configuration.
+func (p *program) noteSite() {
+	dir, _ := filepath.Abs(filepath.Dir(p.searched)) // after an error, no site matches
+	i := slices.IndexFunc(p.sites, func(s setup.Site) bool { return s.ConfigDir == dir })
+	if p.searched == "" || i < 0 || len(p.sites) == 1 {
+		return
+	}
+	others := slices.Concat(p.sites[:i], p.sites[i+1:])
+	fmt.Fprintf(p.stderr, "only the site %s was searched; choose another with --site: %s\n", p.sites[i].Name, siteNames(others))
 }
 
 func siteNames(sites []setup.Site) string {
