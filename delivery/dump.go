@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httputil"
+	"regexp"
 	"slices"
 )
 
@@ -48,6 +49,21 @@ func ParseDump(text []byte) (Dump, error) {
 		return unchunk(d), nil
 	}
 	return checkLength(d, request.ContentLength, request.Header.Get("Content-Length") != "")
+}
+
+// IsDump reports whether text begins with an HTTP request line.
+func IsDump(text []byte) bool { return requestLine.Match(text) }
+
+var requestLine = regexp.MustCompile(`^\x{feff}?\s*[A-Z]+ \S+ HTTP/\d`)
+
+// WriteDump writes d as a raw HTTP request, which [ParseDump] reads.
+func WriteDump(w io.Writer, d *Delivery) error {
+	var text bytes.Buffer
+	fmt.Fprintf(&text, "%s %s HTTP/1.1\r\nHost: %s\r\n", d.Method, d.Target, d.Host)
+	_ = d.Header.WriteSubset(&text, map[string]bool{"Content-Length": true}) // a Buffer never fails
+	fmt.Fprintf(&text, "Content-Length: %d\r\n\r\n%s", len(d.Body), d.Body)
+	_, err := text.WriteTo(w)
+	return err
 }
 
 // splitHeaders splits a request at its first empty line.

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"oncegate/config"
 	"oncegate/config/configfile"
 	"oncegate/delivery"
+	"oncegate/keyextract"
 )
 
 // A redacted request must not contain the credentials or signature needed to resend it.
@@ -44,5 +46,23 @@ func TestRedacted(t *testing.T) {
 	}
 	if d, err := Redacted(nil, stored); err == nil {
 		t.Errorf("Redacted without routes = %+v, want an error", d)
+	}
+}
+
+func TestRedactedKeepsHeadersThatTheEventKeyShows(t *testing.T) {
+	rules, err := keyextract.Compile(keyextract.Spec{Key: []keyextract.Selector{
+		{Header: "x-api-key", As: "sha256"},
+		{First: []keyextract.Selector{{Header: "idempotency-key"}, {JSON: "/id"}}},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored := Marshal(&delivery.Delivery{Method: "POST", Target: "/", Header: http.Header{"Idempotency-Key": {"visible"}, "X-Api-Key": {"HIDDEN"}}})
+	d, err := Redacted([]*config.Route{{Rules: rules}}, stored)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(d.Header), "map[Idempotency-Key:[visible] X-Api-Key:[[redacted]]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

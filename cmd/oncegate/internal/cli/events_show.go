@@ -17,8 +17,8 @@ import (
 
 type showFlags struct {
 	adminFlags
-	scope         string
-	body, request bool
+	scope              string
+	body, request, raw bool
 }
 
 func (p *program) eventsShowCommand() *cobra.Command {
@@ -31,9 +31,14 @@ With the PHP agent, list the steps of its failed attempts. Then list its deliver
 the app's responses and operators' actions.
 
 Bodies and the messages of exceptions are omitted unless you pass --body or --request.
-The exit status is 6 if the event is not found.`,
+The exit status is 6 if the event is not found.
+
+--raw prints only the stored request, without credentials or signatures. "send --body"
+signs it again, and "explain" reads it. If no request is stored, the command gives the
+reason and exits with status 1.`,
 		Example: `  oncegate events show evt_1NxV
-  oncegate events show evt_1NxV --body --request`,
+  oncegate events show evt_1NxV --body --request
+  oncegate events show evt_1NxV --raw > event.http`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.showKey(cmd.Context(), &flags, strings.TrimSpace(args[0]))
@@ -43,6 +48,10 @@ The exit status is 6 if the event is not found.`,
 	cmd.Flags().StringVar(&flags.scope, "scope", "", "the event's `scope`, if several routes have this key")
 	cmd.Flags().BoolVar(&flags.body, "body", false, "include the stored response bodies and the messages of exceptions")
 	cmd.Flags().BoolVar(&flags.request, "request", false, "include the stored request, without credentials or signatures; needs the signing secrets or --admin")
+	cmd.Flags().BoolVar(&flags.raw, "raw", false, "print only the stored request, as send and explain read it; needs the signing secrets or --admin")
+	for _, other := range []string{"json", "body", "request"} {
+		cmd.MarkFlagsMutuallyExclusive("raw", other)
+	}
 	return cmd
 }
 
@@ -54,13 +63,16 @@ func (p *program) showKey(ctx context.Context, flags *showFlags, key string) err
 	// --request removes signatures and credentials from the stored request before printing
 	// it. The route's verifier knows where they are, and it cannot be built without the
 	// signing secrets.
-	flags.needSecrets = flags.request
+	flags.needSecrets = flags.request || flags.raw
 	return p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, a adminAPI) error {
 		histories, err := a.ShowKey(ctx, flags.scope, key, flags.body)
 		if errors.Is(err, admin.ErrNotFound) {
 			return fmt.Errorf("event %s: %w; to search for part of a key, use `oncegate events list --search TEXT`", printable(key), adminError(err))
 		} else if err != nil {
 			return fmt.Errorf("event %s: %w", printable(key), adminError(err))
+		}
+		if flags.raw {
+			return p.printRawRequest(ctx, a, histories)
 		}
 		for i, history := range histories {
 			if i > 0 && !flags.asJSON {

@@ -30,7 +30,8 @@ func (p *program) explainCommand() *cobra.Command {
 signature matches and why it might not, where the event key is, and what the
 response would be. Nothing is forwarded or stored, and the network is not used.
 
-FILE contains a raw HTTP request. Use - to read standard input.`,
+FILE contains a raw HTTP request, as "events show --raw" prints it. Use - to read
+standard input.`,
 		Example: `  oncegate explain request.http`,
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return p.explain(cmd.Context(), &flags, args[0]) },

@@ -142,7 +142,10 @@ func (e *explainer) hints(ctx context.Context) []string {
 	}
 	switch rejected.Kind {
 	case verify.Missing:
-		return []string{"the route is configured for a different provider", "a proxy removed the signature"}
+		return []string{
+			"the route is configured for a different provider", "a proxy removed the signature",
+			"`events show --raw` removed the signature; add a new one with `oncegate send --body FILE --dry-run | oncegate explain -`",
+		}
 	case verify.Malformed:
 		return []string{"the route is configured for a different provider"}
 	case verify.Mismatch:

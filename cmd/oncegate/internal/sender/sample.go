@@ -65,7 +65,11 @@ func ownFields(route *config.Route) int {
 
 // NewBodySampler returns a Sampler that sends body, changing only a signature in it.
 func NewBodySampler(route *config.Route, target *url.URL, header map[string]string, body string) (*Sampler, error) {
-	d := deliveryOf(route, route.Methods[0], target, header, body)
+	return newUnchangedSampler(route, deliveryOf(route, route.Methods[0], target, header, body))
+}
+
+// newUnchangedSampler returns a Sampler whose deliveries are all d.
+func newUnchangedSampler(route *config.Route, d *delivery.Delivery) (*Sampler, error) {
 	s := &Sampler{Route: route, First: d, retry: d}
 	var err error
 	if s.Key, err = s.keyOf(d); err != nil {
