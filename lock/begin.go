@@ -27,7 +27,18 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 	ctx, cancel := context.WithTimeout(ctx, req.Wait)
 	defer cancel()
 
-	// Concurrent duplicates stand in line, and only the one whose turn it is calls the store.
+	d := g.beginInLine(ctx, req)
+	if req.Reopened && d.Verdict == Replay {
+		// The verdict may come from a duplicate's lookup that began before the operator's
+		// decision. It has ended that line, and any new line reads the claims again.
+		return g.beginInLine(ctx, req)
+	}
+	return d
+}
+
+// beginInLine puts the delivery in line with its concurrent duplicates, and waits for a decision.
+// Only the delivery whose turn it is calls the store.
+func (g *Gate) beginInLine(ctx context.Context, req *Request) Decision {
 	place := g.joinLine(req)
 	defer place.leave()
 	for {

@@ -43,6 +43,9 @@ type Request struct {
 	// Follow lets the delivery receive another attempt's response, but never start an
 	// attempt itself.
 	Follow bool
+	// Reopened means that an operator has just let the events run again. Begin then ignores what
+	// this process has read about them earlier, which may be that they are done.
+	Reopened bool
 	// Owner identifies a lease holder outside this process. See BeginOwned.
 	Owner Owner
 	// Due is the claim that an inbox worker found due, which must belong to one of Items.
