@@ -20,6 +20,9 @@ type Control struct {
 	Action string `json:"action"`
 	Who    string `json:"who,omitempty"`    // the operator; the API prefixes the token's name
 	Reason string `json:"reason,omitempty"` // required for pause and drain
+
+	// Seen, if set, is the state that the operator saw. The change is refused if that has changed.
+	Seen *SwitchState `json:"-"`
 }
 
 // Values of Control.Action.
@@ -50,7 +53,7 @@ func (c *Control) switches() []setting {
 
 // Control pauses, resumes or drains an inbox or queue, and returns the affected scope. The
 // change is saved in the store, so it survives restarts, and replicas apply it within
-// dispatch.SwitchDelay. The error is ErrQuery or a store error.
+// dispatch.SwitchDelay. The error is ErrQuery, a [SwitchedError] or a store error.
 func (svc *Service) Control(ctx context.Context, c Control) (scope string, err error) {
 	switch {
 	case c.switches() == nil:
@@ -65,10 +68,8 @@ func (svc *Service) Control(ctx context.Context, c Control) (scope string, err e
 	if scope, err = svc.controlScope(ctx, &c); err != nil {
 		return "", err
 	}
-	for _, s := range c.switches() {
-		if err := s.Set(ctx, svc.Shared(), scope, s.on, c.Who, c.Reason); err != nil {
-			return "", err
-		}
+	if err := svc.setSwitches(ctx, scope, &c); err != nil {
+		return "", err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
 	defer cancel()

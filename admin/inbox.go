@@ -29,8 +29,10 @@ type Inbox struct {
 	MaxBytes  int64 `json:"max_bytes"`  // the size at which new deliveries are rejected
 	Full      int64 `json:"full"`       // usage as a percentage of the nearer limit
 
-	Paused      *fleet.Note `json:"paused,omitempty"`       // set if events are stored but not delivered
-	Draining    *fleet.Note `json:"draining,omitempty"`     // set if stored events are delivered but new ones are not stored
+	Paused      *fleet.Note `json:"paused,omitempty"`    // set if events are stored but not delivered
+	Draining    *fleet.Note `json:"draining,omitempty"`  // set if stored events are delivered but new ones are not stored
+	Switching   bool        `json:"switching,omitempty"` // the pause or drain is so recent that a replica may not have applied it yet
+	Switches    SwitchState `json:"-"`
 	Replicas    int         `json:"replicas"`               // the number of live replicas that deliver this inbox
 	BreakerOpen []string    `json:"breaker_open,omitempty"` // the hosts whose circuit breaker is open
 }
@@ -81,6 +83,8 @@ func (svc *Service) InboxesOn(ctx context.Context, replicas []fleet.Replica) (_ 
 		}
 		in := svc.inboxOf(scope, backlogs[scope], replicas)
 		in.Paused = on[dispatch.Pause]
+		in.Switching = switching(on)
+		in.Switches = switchStateOf(on)
 		// Do not report a drain that the replicas ignore. They ignore it if the route's
 		// settings have changed since the operator started the drain, so that draining would
 		// now lose events.

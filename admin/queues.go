@@ -12,6 +12,8 @@ type QueueStatus struct {
 	Name      string      `json:"name"`                // the queue's name
 	Scope     string      `json:"scope"`               // the scope of the queue's events
 	Paused    *fleet.Note `json:"paused,omitempty"`    // set if an operator has paused the queue
+	Switching bool        `json:"switching,omitempty"` // the pause is so recent that a replica may not have applied it yet
+	Switches  SwitchState `json:"-"`
 	Lag       int64       `json:"lag"`                 // the number of messages waiting at the broker, or -1 if unknown
 	Consumers []Consumer  `json:"consumers,omitempty"` // one entry per live replica that consumes the queue
 }
@@ -39,7 +41,7 @@ func (svc *Service) QueuesOn(ctx context.Context, replicas []fleet.Replica) ([]Q
 		if err != nil {
 			return nil, err
 		}
-		q := QueueStatus{Name: c.Name, Scope: c.Scope, Paused: on[dispatch.Pause], Lag: -1}
+		q := QueueStatus{Name: c.Name, Scope: c.Scope, Paused: on[dispatch.Pause], Switching: switching(on), Switches: switchStateOf(on), Lag: -1}
 		for _, r := range replicas {
 			for _, consumer := range r.Queues {
 				if consumer.Name == c.Name {

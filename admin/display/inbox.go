@@ -37,13 +37,15 @@ func InboxState(in *admin.Inbox) string {
 	switch {
 	case in.Routes == nil:
 		return "unrouted"
+	case in.Paused != nil && in.Switching:
+		return "pausing"
 	case in.Paused != nil:
 		return "paused"
 	case in.Replicas == 0:
 		return "stopped"
 	case in.BreakerOpen != nil, in.Unreached > 0:
 		return "failing"
-	case in.Draining != nil && in.Events == 0:
+	case in.Draining != nil && in.Events == 0 && !in.Switching:
 		return "drained"
 	case in.Draining != nil:
 		return "draining"

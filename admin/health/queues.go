@@ -105,6 +105,8 @@ func by(n *fleet.Note) string {
 	return fmt.Sprintf("by %s, since %s: %s", n.Who, display.UTC(n.Since), n.Reason)
 }
 
+const stillPausing = "While the replicas are pausing, which takes up to two seconds, they may still start events"
+
 // InboxProblems returns the problems of one inbox.
 func InboxProblems(in *admin.Inbox) (all []Problem) {
 	add := func(urgent bool, text, advice string) {
@@ -115,6 +117,8 @@ func InboxProblems(in *admin.Inbox) (all []Problem) {
 	case in.Routes == nil && in.Events > in.Dead:
 		add(true, "contains "+display.Count(int(in.Events-in.Dead), "event", "events")+" that cannot be delivered, because no configured route or queue has the scope "+in.Scope,
 			"Set `scope: "+in.Scope+"` on the route that should deliver the events, or remove them with `oncegate events discard`")
+	case in.Paused != nil && in.Switching:
+		add(behind > farBehind, "is being paused "+by(in.Paused), stillPausing)
 	case in.Paused != nil:
 		add(behind > farBehind, "is paused "+by(in.Paused), "No events are delivered until you resume the inbox")
 	case in.BreakerOpen != nil && in.Events > in.Dead:
@@ -153,6 +157,8 @@ func QueueProblems(q *admin.QueueStatus, now time.Time) (all []Problem) {
 		hosts[c.State] = append(hosts[c.State], c.Host)
 	}
 	switch {
+	case q.Paused != nil && q.Switching:
+		add(false, "is being paused "+by(q.Paused), stillPausing)
 	case q.Paused != nil:
 		add(now.Sub(q.Paused.Since) > farBehind, "is paused "+by(q.Paused), "Until the queue is resumed, its messages wait at the broker, where they can expire")
 		all[0].Command = "oncegate inbox resume " + q.Name

@@ -37,6 +37,15 @@ func (s Switch) Set(ctx context.Context, r fleet.Registry, scope string, on bool
 	return r.SetNote(ctx, s.of(scope), who, reason)
 }
 
+// Replace is like Set, but returns [fleet.ErrNoteChanged] if the switch is on with a note whose ID
+// is not noteID.
+func (s Switch) Replace(ctx context.Context, r fleet.Registry, scope, noteID string, on bool, who, reason string) error {
+	if !on {
+		who = ""
+	}
+	return r.ReplaceNote(ctx, s.of(scope), noteID, who, reason)
+}
+
 // Switches returns the operator's note for each of a scope's switches. A nil note means that
 // the switch is off.
 func Switches(ctx context.Context, r fleet.Registry, scope string) (map[Switch]*fleet.Note, error) {
