@@ -25,3 +25,35 @@ func TestHeldEventWithoutEffectMayHaveRunWhileOncegateWasOff(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedRetryNamesItsCauseAndPromisesNoOther(t *testing.T) {
+	for want, o := range map[string]admin.Outcome{
+		"PHP stopped with an error":       {Status: admin.StatusHeld, Cause: lock.CauseCrashed, Run: &admin.Run{Result: "failed", Attempt: 2, Status: 200, Crashed: true}},
+		"the app did not respond in time": {Status: admin.StatusUnknown, Cause: lock.CauseTimeout, Run: &admin.Run{Result: "unknown", Attempt: 2, Status: 504}},
+		"the app could not be reached":    {Status: admin.StatusFailed, Cause: lock.CauseUnsent, Run: &admin.Run{Result: "unreached", Attempt: 2, Status: 502}},
+	} {
+		if got := Outcome(&o); !strings.Contains(got, want) || strings.Contains(got, "next delivery") {
+			t.Errorf("got %q, want %q and no promise of a delivery", got, want)
+		}
+	}
+}
+
+func TestSummaryCountsOnlyFinishedWorkAsSuccess(t *testing.T) {
+	done := admin.Outcome{RetryMethod: admin.RetrySend, Run: &admin.Run{Result: "fresh"}}
+	failed := admin.Outcome{RetryMethod: admin.RetrySend, Run: &admin.Run{Result: "unknown"}}
+	unsent := admin.Outcome{RetryMethod: admin.RetryNextDelivery}
+	for want, outcomes := range map[string][]admin.Outcome{
+		"2 of 2 succeeded":                                  {done, done},
+		"nothing was sent for 1 event":                      {unsent},
+		"1 of 1 scheduled":                                  {{RetryMethod: admin.RetrySchedule}},
+		"1 of 4 succeeded, 1 not sent, 1 failed, 1 skipped": {{Code: "stale"}, failed, unsent, done},
+	} {
+		var s Summary
+		for i := range outcomes {
+			s.Add(&outcomes[i])
+		}
+		if got := s.String(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

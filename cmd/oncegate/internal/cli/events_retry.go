@@ -8,11 +8,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
+	"oncegate/internal/sleep"
+	"oncegate/lock"
 )
 
 func (p *program) eventsRetryCommand() *cobra.Command {
@@ -24,8 +27,8 @@ func (p *program) eventsRetryCommand() *cobra.Command {
 
   - If the event is in the inbox, schedule it for delivery now.
   - If its request is stored, send it. oncegate must be running.
-  - Otherwise, let the provider's next delivery reach the app. If the event was
-    done, resend it from the provider afterwards.
+  - Otherwise, send nothing, and let the provider's next delivery reach the app.
+    Resend the event from the provider afterwards.
 
 If the event may already have taken effect, you are asked to confirm. Without a
 terminal, pass --yes. Check the app first, because a retry could repeat the effect.
@@ -34,9 +37,10 @@ If an event stopped halfway and its retry does no work, the event stays held.
 
 If the route's signing secret has changed since the event arrived, pass --re-sign.
 
-Stored requests are sent one at a time, oldest first. The command stops after ten
-failures in a row. If you run it again, it keeps that order, and goes on to the events
-that it has not tried even if the others fail again.
+Stored requests are sent one at a time, oldest first. The command shows its progress,
+and ends with a summary. It stops after ten failures in a row. If you run it again, it
+keeps that order, and goes on to the events that it has not tried even if the others
+fail again.
 
 Events from one batch share a request, so retry them together. In a large batch, only
 the last event stores it. The app receives the whole batch unless the route sets
@@ -66,6 +70,13 @@ func (r *decisionRun) retriesPartial(events []admin.Event) bool {
 	return r.request.Action == admin.ActionRetry && slices.ContainsFunc(events, admin.Event.Partial)
 }
 
+// warnIfNothingToSend warns if the decision is a retry of events that have no stored request.
+func (r *decisionRun) warnIfNothingToSend(events ...admin.Event) {
+	if warning := display.NothingToSend(events...); warning != "" && r.request.Action == admin.ActionRetry {
+		fmt.Fprintln(r.stderr, warning)
+	}
+}
+
 // confirmRetry asks the user before retrying an event that could take effect twice. The
 // prompt has no time limit. The retry fails if the event has changed since it was shown.
 func (r *decisionRun) confirmRetry(ctx context.Context) error {
@@ -75,6 +86,10 @@ func (r *decisionRun) confirmRetry(ctx context.Context) error {
 		warning = fmt.Sprintf("event %s stopped halfway", printable(e.Key))
 		fmt.Fprintln(r.stderr, printable(display.RetryWarning(*e)))
 	}
+	if e.Cause == lock.CauseCrashed {
+		fmt.Fprintln(r.stderr, display.Cause(e.Status, e.Cause)+".")
+	}
+	r.warnIfNothingToSend(*e)
 	if !r.interactive {
 		return &usageError{fmt.Errorf("%s; nothing was changed. Check the app, then pass --yes to retry it anyway", warning)}
 	}
@@ -150,38 +165,88 @@ func (q *resendQueue) add(ctx context.Context, a adminAPI, events []admin.Event)
 		if i == len(q.groups) {
 			q.groups = append(q.groups, nil)
 		}
-		q.groups[i] = append(q.groups[i], admin.Event{Scope: e.Scope, Key: e.Key, Digest: e.Digest, Version: e.Version, Decisions: e.Decisions, FirstSeen: e.FirstSeen})
+		q.groups[i] = append(q.groups[i], admin.Event{
+			Scope: e.Scope, Key: e.Key, Digest: e.Digest, Version: e.Version, WaitingFor: e.WaitingFor, Decisions: e.Decisions, Arrival: e.Arrival,
+		})
 	}
 	return nil
 }
 
+// minLoggedProgress is the number of requests from which a retry shows its progress even without a
+// terminal.
+const minLoggedProgress = 20
+
 // resendAll retries the events in r.resends, with one admin API call for each stored
 // request. Separate calls let it print results as they arrive, and if a call's response is
-// lost, only one request's outcome is uncertain. It skips the remaining events after an API
-// error or admin.MaxFailures failed retries in a row.
+// lost, only one request's outcome is uncertain. It skips the remaining events after an API error.
 func (r *decisionRun) resendAll(ctx context.Context) (err error) {
-	slices.SortStableFunc(r.resends.groups, func(a, b []admin.Event) int { return a[0].FirstSeen.Compare(b[0].FirstSeen) })
-	failures := admin.FailureStreaks{}
-	for _, events := range r.resends.groups {
-		if stop := failures.Err(events[0].Decisions); err != nil || stop != nil {
-			r.failed += len(events)
-			note := "skipped: the command was interrupted"
-			if err == nil {
-				note = "skipped: " + stop.Error()
-			}
-			_ = r.printResult(note, events...) // the command fails in any case
-			continue
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	groups := r.resends.groups
+	if len(groups) >= minLoggedProgress || len(groups) > 1 && isTerminal(r.stderr) {
+		r.bar = progressBar{out: unescaped(r.stderr), redraws: isTerminal(r.stderr), unit: "requests"}
+	}
+	defer r.bar.clear()
+	handled := 0
+	send := func(events []admin.Event) (outcomes []admin.Outcome) {
+		if outcomes, err = r.resend(ctx, events); err != nil {
+			stop()
 		}
-		err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, a adminAPI) error {
-			outcomes, err := r.apply(ctx, a, events)
-			failures.Add(events[0].Decisions, outcomes)
-			return err
-		})
-		if errors.Is(err, admin.ErrQuery) {
-			return err
-		} else if err != nil {
-			err = errors.Join(err, r.printResult("the retry may have run; check with oncegate events show", events...))
+		if handled++; r.bar.out != nil {
+			r.bar.set(handled, len(groups))
+		}
+		return outcomes
+	}
+	skip := func(events []admin.Event, why error) {
+		for _, e := range events {
+			o := admin.Skipped(e.Scope, e.Digest, why)
+			o.Key = e.Key
+			_ = r.report(&o) // the command fails in any case
 		}
 	}
+	var resends []admin.Resend
+	for _, events := range groups {
+		resends = append(resends, admin.Resend{
+			Turn: admin.Turn{Arrival: events[0].Arrival, Decisions: events[0].Decisions},
+			Send: func() []admin.Outcome { return send(events) },
+			Skip: func(why error) { skip(events, why) },
+		})
+	}
+	admin.ResendInOrder(ctx, resends)
 	return err
+}
+
+// resend retries the events of one stored request.
+func (r *decisionRun) resend(ctx context.Context, events []admin.Event) (outcomes []admin.Outcome, err error) {
+	err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, a adminAPI) (err error) {
+		outcomes, err = r.apply(ctx, a, events)
+		return err
+	})
+	if err == nil || errors.Is(err, admin.ErrQuery) {
+		return outcomes, err
+	}
+	for _, e := range events {
+		o := admin.Outcome{Scope: e.Scope, Key: e.Key, Code: "failed", Error: "the retry may have run; check with oncegate events show"}
+		_ = r.report(&o) // the command fails in any case
+	}
+	return nil, err
+}
+
+// finishRetry prints the outcomes that were held back and the summary, and waits for the replicas.
+func (r *decisionRun) finishRetry(ctx context.Context) error {
+	admin.CreditBatches(r.heldBack)
+	for i := range r.heldBack {
+		if o := &r.heldBack[i]; o.Batch == nil { // the others have been reported
+			if err := r.report(o); err != nil {
+				return err
+			}
+		}
+	}
+	if wait := time.Until(r.cachedUntil); wait > 0 {
+		sleep.For(ctx, wait)
+	}
+	if !r.byKey && r.summary.Total() > 0 {
+		fmt.Fprintln(r.stderr, "retry:", r.summary)
+	}
+	return nil
 }

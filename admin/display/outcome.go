@@ -1,0 +1,136 @@
+package display
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"oncegate/admin"
+	"oncegate/telemetry/outcome"
+)
+
+// Outcome describes the result of a decision for one event.
+func Outcome(o *admin.Outcome) string {
+	text := "now " + string(o.Status)
+	switch {
+	case o.Run != nil:
+		text = retryResult(o)
+	case !o.Applied():
+		return cmp.Or(o.Error, o.Code)
+	case o.Action == admin.ActionErase:
+		text = "stored bodies erased; the event is still " + string(o.Status)
+	case o.RetryMethod == admin.RetrySchedule:
+		text = "now due in the inbox, waiting for a worker"
+	case o.NeedsResend:
+		text = "nothing was sent; resend the event from the provider, and that delivery will reach the app"
+	case o.AwaitsDelivery():
+		text = "nothing was sent; the next delivery will reach the app, so resend the event from the provider if none is coming"
+	}
+	return strings.TrimSuffix(text+": "+o.Error, ": ")
+}
+
+// retryResult describes what happened to the stored request of o's event.
+func retryResult(o *admin.Outcome) string {
+	run, last := o.Run, o.Attempts.Last()
+	result := outcome.Result(run.Result)
+	switch {
+	case o.Status == admin.StatusDone && len(o.Attempts) > 0:
+		return "now done: the handler reported success; check that the steps of its attempts add up to the whole work"
+	case result == outcome.Fresh:
+		return fmt.Sprintf("now done: sent the stored request, and the app responded with %d (attempt %d)", run.Status, run.Attempt)
+	case o.Succeeded():
+		return "now done: nothing was sent, because another delivery has just run the event"
+	case run.Crashed:
+		return fmt.Sprintf("not done: sent the stored request, but PHP stopped with an error although it responded with %d (attempt %d); "+
+			"fix the error, then retry again", run.Status, run.Attempt)
+	case o.Status == admin.StatusHeld && last.Number > 0 && last.Number == run.Attempt:
+		return "still held: " + strings.ToLower(AttemptTitle(last))
+	case result == outcome.Busy && run.Attempt == 0:
+		return "nothing was sent, because the event or its object lock is in use; retry the event later"
+	case result == outcome.Unreached:
+		return "nothing was sent, because the app could not be reached; retry the event when the app is up"
+	case run.Attempt == 0, o.Cause == "", o.Cause.ByOperator():
+		return fmt.Sprintf("not done: the retry ended as %s, status %d", run.Result, run.Status)
+	}
+	return fmt.Sprintf("now %s: sent the stored request, but %s (attempt %d, status %d)", o.Status, Cause(o.Status, o.Cause), run.Attempt, run.Status)
+}
+
+// NothingToSend warns, before a retry is confirmed, about those of the events that have no stored
+// request. It returns "" if there are none.
+func NothingToSend(events ...admin.Event) string {
+	n := 0
+	for i := range events {
+		if events[i].RetryMethod == admin.RetryNextDelivery {
+			n++
+		}
+	}
+	switch {
+	case n == 0:
+		return ""
+	case len(events) == 1:
+		return "Nothing can be sent, because the event's request is not stored. " +
+			"A retry only lets its next delivery reach the app, so resend it from the provider afterwards."
+	}
+	return fmt.Sprintf("Nothing can be sent for %s of these events, because no request is stored. "+
+		"A retry only lets their next deliveries reach the app, so resend them from the provider afterwards.", Grouped(int64(n)))
+}
+
+// A Summary counts the outcomes of one action. Each outcome is in exactly one count.
+type Summary struct {
+	Succeeded int
+	Scheduled int // made due in the inbox
+	NotSent   int // waiting for a delivery
+	Failed    int
+	Skipped   int // left unchanged
+	// Unlogged is why a decision is missing from the audit log, or "".
+	Unlogged string
+}
+
+// Add counts o.
+func (s *Summary) Add(o *admin.Outcome) {
+	s.Unlogged = cmp.Or(s.Unlogged, o.Unlogged)
+	switch {
+	case o.Failed(), o.Code == "unavailable":
+		s.Failed++
+	case !o.Applied():
+		s.Skipped++
+	case o.RetryMethod == admin.RetrySchedule:
+		s.Scheduled++
+	case o.AwaitsDelivery():
+		s.NotSent++
+	default:
+		s.Succeeded++
+	}
+}
+
+// Total returns the number of outcomes.
+func (s Summary) Total() int { return s.Succeeded + s.Scheduled + s.NotSent + s.Failed + s.Skipped }
+
+// String returns a text such as "28 of 30 succeeded, 2 failed".
+func (s Summary) String() string {
+	if s.NotSent > 0 && s.NotSent == s.Total() {
+		return "nothing was sent for " + Count(s.NotSent, "event", "events")
+	}
+	var parts []string
+	for _, c := range []struct {
+		n    int
+		verb string
+	}{{s.Succeeded, "succeeded"}, {s.Scheduled, "scheduled"}, {s.NotSent, "not sent"}, {s.Failed, "failed"}, {s.Skipped, "skipped"}} {
+		switch {
+		case c.n == 0:
+		case parts == nil:
+			parts = append(parts, fmt.Sprintf("%s of %s %s", Grouped(int64(c.n)), Grouped(int64(s.Total())), c.verb))
+		default:
+			parts = append(parts, Grouped(int64(c.n))+" "+c.verb)
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// AuditWarning says that the action is missing from the audit log, or returns "".
+func (s Summary) AuditWarning() string {
+	if s.Unlogged == "" {
+		return ""
+	}
+	return "the change was made, but " + s.Unlogged
+}
