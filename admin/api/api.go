@@ -57,11 +57,12 @@ type Options struct {
 
 // A Server serves the admin API and the dashboard. It is safe for concurrent use.
 type Server struct {
-	o        Options
-	http     http.Server
-	mux      http.ServeMux
-	slots    chan struct{}
-	sessions *admin.SessionManager
+	o         Options
+	http      http.Server
+	mux       http.ServeMux
+	slots     chan struct{}
+	sessions  *admin.SessionManager
+	dashboard *dashboard.Dashboard
 	// lastTokenWarning is when an invalid token was last logged, in Unix seconds.
 	lastTokenWarning atomic.Int64
 }
@@ -95,7 +96,8 @@ func New(o Options) *Server {
 			problem(w, http.StatusNotFound, "not_found", "No such endpoint. See /v1/openapi.json for the list of endpoints.")
 		}
 	})
-	mux.Handle("/", dashboard.New(dashboard.Options{Service: o.Service, Tokens: o.Tokens, Sessions: s.sessions, WrongToken: s.wrongToken, Log: o.Log}))
+	s.dashboard = dashboard.New(dashboard.Options{Service: o.Service, Tokens: o.Tokens, Sessions: s.sessions, WrongToken: s.wrongToken, Log: o.Log})
+	mux.Handle("/", s.dashboard)
 	s.http = http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: 5 * time.Second,
@@ -121,10 +123,10 @@ func (s *Server) Serve(l net.Listener) error {
 	return nil
 }
 
-// Shutdown waits for active requests until ctx is done, and then closes their connections.
+// Shutdown waits for active requests and the dashboard's decisions until ctx is done, and then closes
+// the connections.
 func (s *Server) Shutdown(ctx context.Context) error {
-	err := s.http.Shutdown(ctx)
-	if err != nil {
+	if err := errors.Join(s.http.Shutdown(ctx), s.dashboard.Shutdown(ctx)); err != nil {
 		return errors.Join(err, s.http.Close())
 	}
 	return nil

@@ -5,9 +5,14 @@
 // # Screens
 //
 // A screen consists of a function that returns a view, and a template. Screens are rendered
-// on the server and work without JavaScript. A small script adds local times, live updates
+// on the server and work without JavaScript. A small script adds live updates
 // and a "select all" checkbox. No external resources are loaded. navigation.go groups the
 // screens under four tabs.
+//
+// # Actions
+//
+// A confirmation is a GET, and a POST that may change something always redirects to its result, so
+// a reload sends nothing. results.go keeps the results in memory.
 //
 // # Security
 //
@@ -51,7 +56,17 @@ type handler struct {
 	// loading.
 	readSlots, writeSlots chan struct{}
 	cache                 viewCache
+	results               *results
 }
+
+// A Dashboard is the web interface's HTTP handler.
+type Dashboard struct {
+	http.Handler
+	results *results
+}
+
+// Shutdown stops the running decisions before their next event, and waits for them until ctx ends.
+func (d *Dashboard) Shutdown(ctx context.Context) error { return d.results.shutDown(ctx) }
 
 const (
 	maxConcurrent = 8
@@ -90,10 +105,11 @@ func (v *visit) who() string { return v.session.Token.Who(v.session.Person) }
 // has written the response itself, as for a redirect.
 type screen func(context.Context, *visit) (*view, error)
 
-// New returns the dashboard's handler.
-func New(o Options) http.Handler {
+// New returns a dashboard. Call [Dashboard.Shutdown] when it receives no more requests.
+func New(o Options) *Dashboard {
 	h := &handler{
 		Options: o, readSlots: make(chan struct{}, maxConcurrent), writeSlots: make(chan struct{}, maxConcurrent),
+		results: &results{},
 	}
 	mux := http.NewServeMux()
 	on := func(pattern string, a access, s screen) {
@@ -112,14 +128,16 @@ func New(o Options) http.Handler {
 	on("GET /queues", readAccess, h.queues)
 	on("GET /rejected", readAccess, h.rejected)
 	on("GET /audit", readAccess, h.audit)
-	on("POST /preview", writeAccess, h.preview)
+	on("GET /result", loggedIn, h.result)
+	on("GET /preview", writeAccess, h.preview)
 	on("POST /decide", writeAccess, h.decide)
+	on("POST /stop", writeAccess, h.stop)
 	on("POST /control", writeAccess, h.control)
 	on("/", loggedIn, func(context.Context, *visit) (*view, error) {
 		return notice(http.StatusNotFound, "Page not found", "Use the tabs to open another screen."), nil
 	})
 	mux.HandleFunc("GET /assets/{name}", serveAsset)
-	return http.NewCrossOriginProtection().Handler(mux)
+	return &Dashboard{http.NewCrossOriginProtection().Handler(mux), h.results}
 }
 
 func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s screen) {
@@ -138,13 +156,18 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s scre
 	defer cancel()
 	v := &visit{Request: r, w: w, began: time.Now()}
 	shown, err := h.admit(ctx, v, a)
+	denied := shown != nil // and a reload would be denied too
 	switch {
-	case shown != nil, err != nil:
+	case denied, err != nil:
 	case a == public, a == leaving:
 		// Pages that wait for a stalled store can fill all slots, and must not delay a login or logout.
 		shown, err = s(ctx, v)
 	default:
 		shown, err = h.cache.through(ctx, v, s.within(slots))
+	}
+	if a == writeAccess && r.Method == http.MethodPost && !denied {
+		h.redirectToResult(v, shown, err)
+		return
 	}
 	if err != nil {
 		shown = h.failed(ctx, v, err)

@@ -41,7 +41,7 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &event{History: history, Choices: choicesFor(history.Event), Place: h.Service.DeliveryLogLocation()}
+	e := &event{History: history, Choices: choicesOnPage(history), Place: h.Service.DeliveryLogLocation()}
 	if e.Request, err = h.Service.Request(ctx, scope, digest); errors.Is(err, admin.ErrNoRequest) {
 		e.NoRequest = err.Error()
 	} else if err != nil {

@@ -42,7 +42,7 @@ func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, store
 			limit = maxForm
 		case a == leaving:
 			return loginView("/", "Your session has already ended."), nil
-		case v.Method == http.MethodPost:
+		case a == writeAccess:
 			return loginView("/waiting", "Your session has ended, and nothing was changed."), nil
 		case cookie != nil:
 			return loginView(v.URL.RequestURI(), "Your session has ended, or this replica does not know its token."), nil

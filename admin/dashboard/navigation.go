@@ -27,7 +27,7 @@ func (h *handler) sections() []section {
 	eventScreens := []navLink{{Label: "All events", Path: "/events"}, {Label: "Needs attention", Path: "/waiting"}, {Label: "Rejected", Path: "/rejected"}}
 	return []section{
 		{"Overview", []navLink{{Path: "/"}}, []string{"/status"}},
-		{"Events", eventScreens, []string{"/event", "/preview", "/decide"}},
+		{"Events", eventScreens, []string{"/event", "/preview", "/result"}},
 		{"Routes", h.routeScreens(), []string{"/inbox", "/queues"}},
 		{"Audit log", []navLink{{Path: "/audit"}}, nil},
 	}

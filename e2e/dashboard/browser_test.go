@@ -171,6 +171,7 @@ func (tb *tab) confirm(reason string) {
 	tb.t.Helper()
 	tb.fill("Reason", reason)
 	tb.follow("Confirm for")
+	tb.awaitResult()
 }
 
 func (tb *tab) text() string {

@@ -97,7 +97,7 @@ func (s *parcelShop) retryInVain(tb *tab, number int) {
 	tb.follow("Retry from the start")
 	tb.shows("may repeat: update orders, insert payments, POST carrier.example (uncertain: status 503)")
 	tb.confirm("the carrier is back")
-	tb.shows("0 of 1 succeeded", "still held", "Attempt 1 stopped halfway", "Attempt 2 did no work")
+	tb.shows("1 of 1 failed", "still held", "Attempt 1 stopped halfway", "Attempt 2 did no work")
 
 	s.cli("events", "retry", fmt.Sprint("evt_3Q8xLk", number), "--next-delivery", "--yes", "--reason", "resent from Stripe")
 	s.deliver(order(number), "failed")

@@ -121,7 +121,7 @@ func (f *inboxFixture) pause(screen, name string) {
 	f.b.tap("Pause " + name)
 	f.b.fill("Reason for the pause", "deploy")
 	f.b.follow("Pause it")
-	f.b.shows("is paused by ops for alice")
+	f.b.waitFor("is paused by ops for alice")
 }
 
 func (f *inboxFixture) pauseAndDrain() {

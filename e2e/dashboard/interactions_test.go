@@ -124,7 +124,7 @@ func testReadOnly(g *gate, browser *rod.Browser) {
 	tb.login("", readOnlyToken)
 	for _, link := range []string{"Events", "Needs attention", eventLink, "Routes"} {
 		tb.follow(link)
-		if tb.count("main [method=post] :is(button, input)") > 0 {
+		if tb.count("main :is([method=post], [action='/preview']) :is(button, input)") > 0 {
 			g.t.Errorf("%s has buttons", link)
 		}
 	}
