@@ -120,13 +120,13 @@ groups:
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#runbook'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/'
 
-      # The metric has the warning not_ready only if browsers visit an enforced route.
-      - alert: OncegateBrowsersTurnedAway
+      # The metric has the warning not_ready only if a route turns browsers away, or has skipped a tenant's copy of an event.
+      - alert: OncegateAppMissesRequests
         expr: max by (job, namespace, route) (oncegate_warning{kind="not_ready"}) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "Browsers are sent to the URL of {{ $labels.route }}, so buyers may see an error after they pay. Run `oncegate status`."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#browsers-were-sent-to-the-webhooks-url'
+          summary: "{{ $labels.route }} keeps requests from the app: browsers are sent to its URL, or events arrive at several addresses. Run `oncegate status`."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#runbook'
           dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegatePossibleDuplicate

@@ -70,9 +70,9 @@ var scenarios = map[string][]scenario{
 	"OncegateWarning": {
 		{name: "rejections beside valid deliveries", series: `oncegate_warning{route="stripe",kind="unverified"} _x5 1x10`, until: 15 * time.Minute, fires: `{kind="unverified", route="stripe"}`},
 		{name: "reruns have their own alert", series: `oncegate_warning{route="stripe",kind="reruns"} 1x15`, until: 15 * time.Minute},
-		{name: "browsers have their own alert", series: `oncegate_warning{route="stripe",kind="not_ready"} 1x15`, until: 15 * time.Minute},
+		{name: "missed requests have their own alert", series: `oncegate_warning{route="stripe",kind="not_ready"} 1x15`, until: 15 * time.Minute},
 	},
-	"OncegateBrowsersTurnedAway": {
+	"OncegateAppMissesRequests": {
 		{name: "buyers return to the webhook's URL", series: `oncegate_warning{route="stripe",kind="not_ready"} _x5 1x10`, until: 15 * time.Minute, fires: `{route="stripe"}`},
 		{name: "a different warning", series: `oncegate_warning{route="stripe",kind="unverified"} 1x15`, until: 15 * time.Minute},
 	},

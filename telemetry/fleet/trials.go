@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
 )
 
@@ -16,7 +17,8 @@ const (
 )
 
 // Trials counts the observed deliveries that the app accepted, by what enforce mode would have done.
-// It also counts visits from browsers, in any mode. One delivery's success never resets the count of others.
+// It also counts visits from browsers, in any mode, and the copies that an enforced route skipped in
+// favour of another address. One delivery's success never resets the count of others.
 type Trials map[outcome.Trial]TrialCount
 
 // A TrialCount counts the deliveries with one [outcome.Trial].
@@ -34,6 +36,7 @@ type TrialExample struct {
 	Remote netip.Addr `json:"remote,omitzero"`
 	Status int        `json:"status"`           // the response's HTTP status
 	Detail string     `json:"detail,omitempty"` // oncegate's error message
+	Key    string     `json:"key,omitempty"`    // the event key, only for [outcome.TrialSkipped]
 }
 
 // Last returns the time of the latest delivery, or the zero time.
@@ -52,6 +55,13 @@ func trialsOf(report *outcome.Report, now time.Time) Trials {
 	return Trials{report.Trial: {Count: 1, Examples: []TrialExample{example}}}
 }
 
+// AddSkip notes that a route skipped a copy of an event in favour of another address. It does no I/O.
+func (t *Tracker) AddSkip(skip *deliverylog.Skip) {
+	e := &skip.Copy
+	example := TrialExample{At: e.Last.UTC(), Status: e.Status, Detail: skip.String(), Key: outcome.Cut(e.Text)}
+	t.Add(e.Route, &Signals{Trials: Trials{outcome.TrialSkipped: {Count: e.Count, Examples: []TrialExample{example}}}})
+}
+
 // merge adds newer counts to t.
 func (t *Trials) merge(newer Trials) {
 	if *t == nil && len(newer) > 0 {
@@ -66,8 +76,15 @@ func (t *Trials) merge(newer Trials) {
 		sum.Count += added.Count
 		examples := slices.Concat(added.Examples, sum.Examples)
 		slices.SortStableFunc(examples, func(a, b TrialExample) int { return b.At.Compare(a.At) })
-		sum.Examples = examples[:min(len(examples), maxExamples)]
+		limit := maxExamples
+		if trial == outcome.TrialSkipped {
+			limit = MaxKeys // each is an event to resend
+		}
+		sum.Examples = examples[:min(len(examples), limit)]
 		(*t)[trial] = sum
+	}
+	if c := (*t)[outcome.TrialSkipped]; c.Count > 0 && time.Since(c.Last()) > TrialPeriod {
+		(*t)[outcome.TrialSkipped] = TrialCount{SettingsID: c.SettingsID} // do not keep event keys forever
 	}
 }
 
