@@ -36,9 +36,9 @@ type topLevel struct {
 	//
 	// Example: https://oncegate.corp.example
 	AdminURL *string `yaml:"admin_url" section:"notify"`
-	// The directory for the SQLite database, the journal and the admin token. It must
-	// survive deploys. If the app's `.env` has `APP_ENV=local`, the default in your home
-	// directory gets a subdirectory for that project.
+	// The directory for the SQLite database, the journal, the admin token and the dashboard's
+	// logouts. It must survive deploys. If the app's `.env` has `APP_ENV=local`, the default in
+	// your home directory gets a subdirectory for that project.
 	//
 	// Default: `$STATE_DIRECTORY` (set by systemd), or else `oncegate` in `$XDG_STATE_HOME`
 	// or `~/.local/state`

@@ -17,7 +17,8 @@ func (p *program) dashboardCommand() *cobra.Command {
 		Short: "Open the dashboard in a browser",
 		Long: `Get a login link from a running oncegate, print it, and open it in $BROWSER or the
 desktop's browser. The link works once, expires after two minutes, and does not
-contain the admin token.
+contain the admin token. During a store outage, it works only on the replica that
+issued it.
 
 To reach a remote oncegate, first forward its admin port with one of these:
   ssh -N -L 9181:127.0.0.1:9181 SERVER
