@@ -25,6 +25,9 @@ var screenshots = flag.String("screenshots", "", "save screenshots in this direc
 //go:embed testdata/audit.js
 var audit string
 
+//go:embed testdata/fit.js
+var fit string
+
 var axeSource = sync.OnceValues(func() ([]byte, error) {
 	const file = "node_modules/axe-core/axe.min.js"
 	if _, err := os.Stat(file); err != nil {
@@ -217,11 +220,21 @@ func (tb *tab) checkLayout() {
 	}
 }
 
+// checkNarrow checks that all text is readable at 320 px, and leaves the window at that width.
+func (tb *tab) checkNarrow() {
+	tb.t.Helper()
+	tb.window(320, 568, "dark")
+	if problems := tb.eval(fit[strings.Index(fit, "()"):]); problems != "" {
+		tb.t.Errorf("%s at 320 px: %s", tb.eval(`() => location.href`), problems)
+	}
+}
+
 // check tests the screen against WCAG 2.2 AA and axe's best practices, in dark mode on a
 // phone and in light mode on a desktop.
 func (tb *tab) check() {
 	tb.t.Helper()
 	tb.checkLayout()
+	tb.checkNarrow()
 	source, err := axeSource()
 	if err == nil {
 		_, err = proto.RuntimeEvaluate{Expression: string(source)}.Call(tb.page)
