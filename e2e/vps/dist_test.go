@@ -118,6 +118,7 @@ func checkDist(t *testing.T, dir string) {
 		t.Run("SBOM for "+arch, func(t *testing.T) { checkSBOM(t, dir, arch) })
 		t.Run("image for "+arch, func(t *testing.T) { checkImage(t, dir, arch) })
 		t.Run("licenses for "+arch, func(t *testing.T) { checkLicenses(t, dir, arch) })
+		t.Run("shell completion for "+arch, func(t *testing.T) { checkCompletions(t, dir, arch) })
 		t.Run("package for "+arch, func(t *testing.T) {
 			out, err := exec.Command("dpkg-deb", "--field", dir+"/oncegate_1.0.0_"+arch+".deb", "Package", "Version", "Architecture").CombinedOutput()
 			if want := "Package: oncegate\nVersion: 1.0.0\nArchitecture: " + arch + "\n"; err != nil || string(out) != want {

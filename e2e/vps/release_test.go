@@ -113,6 +113,15 @@ for file in LICENSE THIRD_PARTY_LICENSES; do
 done`, dist, arch)
 }
 
+// checkCompletions checks that the package has each shell's completion script where that shell looks
+// for it.
+func checkCompletions(t *testing.T, dist, arch string) {
+	bash(t, t.TempDir(), `dpkg-deb --extract "$1/oncegate_1.0.0_$2.deb" .
+"$3" completion bash | cmp - usr/share/bash-completion/completions/oncegate
+"$3" completion zsh | cmp - usr/share/zsh/vendor-completions/_oncegate
+"$3" completion fish | cmp - usr/share/fish/vendor_completions.d/oncegate.fish`, dist, arch, dist+"/oncegate-linux-"+runtime.GOARCH)
+}
+
 // wantFailure checks that a script fails and that its output contains all the texts.
 func wantFailure(t *testing.T, m *vps.Machine, script string, texts ...string) {
 	t.Helper()
