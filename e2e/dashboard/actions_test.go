@@ -102,6 +102,7 @@ func TestActionsBehindALoadBalancer(t *testing.T) {
 	p.release <- struct{}{}
 	tb.waitFor("Retry: 1 of 40 events handled")
 	tb.check()
+	testenv.EventuallyWithin(t, waitLimit, "the second request", func() bool { return len(p.app.Requests()) == events+12 })
 	tb.follow("Stop after")
 	close(p.release)
 	tb.awaitResult()
