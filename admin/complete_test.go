@@ -219,12 +219,7 @@ func TestRecentSearchListsUnfinishedEventsOnce(t *testing.T) {
 	}
 	put("stripe", "evt_not_logged", lock.StateReleased)
 
-	q := admin.Query{Recent: true, Text: "evt", Limit: 4}
-	wantEachOnce(t, allPages(t, svc, q), 7)
-
-	// The log cannot continue this list, because it may lack the unfinished events that did not fit.
-	q.Limit = 3
-	if page := find(t, svc, q); !page.More || page.Next != "" {
-		t.Errorf("More = %v and Next = %q, want more events, but no next page", page.More, page.Next)
+	for limit := 1; limit <= 5; limit++ {
+		wantEachOnce(t, allPages(t, svc, admin.Query{Recent: true, Text: "evt", Limit: limit}), 7)
 	}
 }

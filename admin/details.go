@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -27,25 +28,36 @@ func (svc *Service) entries(ctx context.Context, scope string, digest lock.Diges
 	return svc.DeliveryLog.Find(ctx, deliverylog.Query{Namespace: svc.Namespace, Scope: scope, Digest: digest, Limit: MaxTimeline})
 }
 
-// addDeliveryLog adds details from the delivery log to each event. It stops at the first
-// error.
-func (svc *Service) addDeliveryLog(ctx context.Context, events []Event, body bool) error {
+// entriesOf returns the newest MaxTimeline log entries of each event, oldest first. After an error,
+// it returns those of some events.
+func (svc *Service) entriesOf(ctx context.Context, keys []lock.Key) (map[lock.Key][]deliverylog.Entry, error) {
+	byEvent := map[lock.Key][]deliverylog.Entry{}
 	if svc.DeliveryLog == nil {
-		return nil
+		return byEvent, nil
 	}
-	for batch := range slices.Chunk(events, eventsPerQuery) {
-		if err := svc.addBatchLog(ctx, batch, body); err != nil {
-			return err
+	for batch := range slices.Chunk(keys, eventsPerQuery) {
+		if err := svc.readEntries(ctx, batch, byEvent); err != nil {
+			return byEvent, err
 		}
 	}
-	return nil
+	return byEvent, nil
 }
 
-// addBatchLog adds details from the delivery log to events, normally with a single query.
-func (svc *Service) addBatchLog(ctx context.Context, events []Event, body bool) error {
+// readEntries adds the events' entries to byEvent, normally with a single query.
+func (svc *Service) readEntries(ctx context.Context, keys []lock.Key, byEvent map[lock.Key][]deliverylog.Entry) error {
 	q := deliverylog.Query{Namespace: svc.Namespace, Limit: MaxTimeline}
-	for i := range events {
-		q.Digests = append(q.Digests, events[i].Digest)
+	found := map[lock.Key][]deliverylog.Entry{}
+	for _, key := range keys {
+		if _, known := byEvent[key]; !known {
+			found[key] = nil
+			q.Digests = append(q.Digests, key.Digest)
+		}
+	}
+	switch {
+	case len(found) == 0:
+		return nil
+	case len(keys) == 1:
+		q.Scope = keys[0].Scope
 	}
 	limited, cancel := context.WithTimeout(ctx, deliveryLogTimeout)
 	defer cancel()
@@ -53,31 +65,48 @@ func (svc *Service) addBatchLog(ctx context.Context, events []Event, body bool) 
 	if err != nil {
 		return err
 	}
-	if half := len(events) / 2; half > 0 && len(entries) == q.Limit {
+	if half := len(keys) / 2; half > 0 && len(entries) == q.Limit {
 		// The query reached its limit, so some events' entries may be missing. Query each half
 		// of the events separately.
-		if err := svc.addBatchLog(ctx, events[:half], body); err != nil {
+		if err := svc.readEntries(ctx, keys[:half], byEvent); err != nil {
 			return err
 		}
-		return svc.addBatchLog(ctx, events[half:], body)
+		return svc.readEntries(ctx, keys[half:], byEvent)
 	}
-	byEvent := map[lock.Key][]deliverylog.Entry{}
-	for i := range entries {
-		byEvent[entries[i].Key] = append(byEvent[entries[i].Key], entries[i])
+	for _, e := range entries {
+		if others, wanted := found[e.Key]; wanted {
+			found[e.Key] = append(others, e)
+		}
 	}
-	for i := range events {
-		key := lock.Key{Namespace: svc.Namespace, Scope: events[i].Scope, Digest: events[i].Digest}
-		events[i].addLogEntries(byEvent[key], body)
-	}
+	maps.Copy(byEvent, found)
 	return nil
 }
 
-func (e *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
-	deliveries := 0
+// addDeliveryLog adds details from the delivery log to each event. It stops at the first
+// error.
+func (svc *Service) addDeliveryLog(ctx context.Context, events []Event, body bool) error {
+	keys := make([]lock.Key, len(events))
+	for i := range events {
+		keys[i] = events[i].claim.Key
+	}
+	entries, err := svc.entriesOf(ctx, keys)
+	for i := range events {
+		svc.addEntries(&events[i], entries[keys[i]], body)
+	}
+	return err
+}
+
+// addEntries adds to e what its log entries show. If body is true, e.LastError may quote the app's
+// response.
+func (svc *Service) addEntries(e *Event, entries []deliverylog.Entry, body bool) {
+	e.countDeliveries(entries)
+	e.countRuns(runsOf(entries, svc.routesOf(e.Scope)), len(entries) < MaxTimeline)
 	for i := range entries {
 		entry := &entries[i]
-		if entry.Kind == deliverylog.KindDelivery {
-			deliveries += entry.Count
+		if e.Status == StatusAbsent && (entry.ReachedApp() || entry.Run != "") {
+			e.AppStatus = appStatus(entry)
+			e.LastError = attemptError(entry, body)
+			continue
 		}
 		if entry.AppStatus != 0 && entry.Attempt == e.Attempt {
 			e.AppStatus = entry.AppStatus
@@ -86,7 +115,14 @@ func (e *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 			e.LastError = cmp.Or(attemptError(entry, body), e.LastError)
 		}
 	}
-	e.Deliveries = max(e.Deliveries, deliveries)
+}
+
+// appStatus returns the HTTP status of the app's response in e, or 0 if there was none.
+func appStatus(e *deliverylog.Entry) int {
+	if outcome.Result(e.Result).ReachedUnclaimed() {
+		return cmp.Or(e.AppStatus, e.Status) // a streamed response is logged only as the sender got it
+	}
+	return e.AppStatus
 }
 
 // attemptError returns a one-line description of the failed attempt in e, such as "500 Server
@@ -100,15 +136,20 @@ func attemptError(e *deliverylog.Entry, body bool) string {
 			return a.String()
 		}
 	}
-	failures := []outcome.Result{outcome.Failed, outcome.Unknown, outcome.Unreached}
-	if !slices.Contains(failures, outcome.Result(e.Result)) {
+	code := appStatus(e)
+	crashed := strings.HasPrefix(e.Detail, outcome.CrashDetail)
+	switch result := outcome.Result(e.Result); {
+	case result == outcome.Unknown, result == outcome.Unreached, result == outcome.Failed && code == 0:
+		return e.Detail
+	case result != outcome.Failed && !result.ReachedUnclaimed(), e.Run == outcome.RunSucceeded:
+		return ""
+	case result != outcome.Failed && code < http.StatusMultipleChoices && !crashed:
 		return ""
 	}
-	if e.Result != string(outcome.Failed) || e.AppStatus == 0 {
-		return e.Detail
-	}
-	status, message := strconv.Itoa(e.AppStatus)+" ", http.StatusText(e.AppStatus)
-	if e.AppStatus == http.StatusOK {
+	status, message := strconv.Itoa(code)+" ", http.StatusText(code)
+	if crashed {
+		message = "(" + outcome.CrashDetail + ")"
+	} else if code == http.StatusOK {
 		message = "(not a success on this route)" // "OK" would read like the body
 	}
 	if body && e.Response != nil {

@@ -34,7 +34,7 @@ func TestExportContainsNoFormula(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := rows[1][len(rows[1])-1]; got != want {
+		if got := rows[1][2]; got != want {
 			t.Errorf("%q was exported as %q, want %q", tag, got, want)
 		}
 	}

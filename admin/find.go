@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/lock/document"
+	"oncegate/telemetry/deliverylog"
 )
 
 // A Page is one page of search results.
@@ -25,7 +27,7 @@ type Page struct {
 	Totals           *Totals `json:"totals,omitempty"`
 	Unsorted         bool    `json:"unsorted,omitempty"`           // too many events match to sort them
 	FromLog          bool    `json:"from_log,omitempty"`           // prefer_log took effect, so events that the delivery log lacks are missing
-	DeliveryLogError string  `json:"delivery_log_error,omitempty"` // why details from the delivery log are missing
+	DeliveryLogError string  `json:"delivery_log_error,omitempty"` // why details and events from the delivery log are missing
 	// The retentions before which the period begins, so that older events may be missing. Only the
 	// first page has them.
 	BeyondRetention []Retention `json:"beyond_retention,omitempty"`
@@ -33,12 +35,11 @@ type Page struct {
 
 // Find returns a page of the events that match q. It searches in one of three ways:
 //
-//   - With Recent or Result, it reads the delivery log backwards. This also finds events that were
-//     only observed. It misses those that the log has lost, and can list an event on two pages.
-//     [Query.PreferLog] may read the log too.
-//   - With Key, it reads that key's claims.
-//   - Otherwise it scans the store, which finds every claim. The scan uses an index if
-//     [Query.OnlyUnfinished] is true.
+//   - With Recent or Result, it reads the delivery log backwards. This misses the events that the
+//     log has lost, and can list an event on two pages. [Query.PreferLog] may read the log too.
+//   - With Key, it reads that key's claims and log entries.
+//   - Otherwise it scans the store, which finds every claim, and adds the matches that only the log
+//     reveals. The scan uses an index if [Query.OnlyUnfinished] is true.
 //
 // Find returns ErrQuery if q is invalid, or if nothing matches and q names an unknown scope or
 // tag. If ctx expires, the error wraps context.DeadlineExceeded, and not lock.ErrUnavailable.
@@ -66,12 +67,12 @@ func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
 		return Page{}, s.explainTimeout(ctx, err)
 	}
 	page.BeyondRetention = s.exceededRetentions()
+	// The events are still useful without the delivery log.
+	if err := cmp.Or(s.logErr, svc.addDeliveryLog(ctx, page.Events, q.Body)); err != nil {
+		page.DeliveryLogError = err.Error()
+	}
 	if len(page.Events) == 0 && q.After == "" {
 		return page, svc.checkFilterNames(&s.Query)
-	}
-	// The events are still useful without details from the delivery log.
-	if err := svc.addDeliveryLog(ctx, page.Events, q.Body); err != nil {
-		page.DeliveryLogError = err.Error()
 	}
 	return page, nil
 }
@@ -109,6 +110,7 @@ type search struct {
 	after    position // Query.After; zero on the first page
 	textTags []string // the tags that Query.Text could refer to
 	scope    func(name string) *Scope
+	logErr   error // the first error from the delivery log that has not ended the search
 }
 
 func (svc *Service) newSearch(q Query) (*search, error) {
@@ -131,7 +133,8 @@ func (svc *Service) newSearch(q Query) (*search, error) {
 }
 
 // selects reports whether r passes every filter except Result, which applies to deliveries.
-func (s *search) selects(r *lock.Record) bool {
+// entries are the event's log entries. Without them, the claim alone decides.
+func (s *search) selects(r *lock.Record, entries []deliverylog.Entry) bool {
 	scope := s.scope(r.Scope)
 	changesByItself := r.State == lock.StateAccepted || r.State == lock.StateRunning
 	switch {
@@ -141,7 +144,6 @@ func (s *search) selects(r *lock.Record) bool {
 		s.NeedsAttention && scope.waitingFor(r) != WaitsForOperator,
 		s.Cause != "" && r.Cause != s.Cause,
 		s.Group != "" && !hasGroup(r, s.Group),
-		s.MayHaveEffect != "" && !matchesEffectFilter(r, s.MayHaveEffect),
 		s.Key != "" && !hasKey(r, s.Key),
 		s.Tag != "" && !hasAnyTag(r, s.Tag, toggleHash(s.Tag)),
 		s.Text != "" && !s.matchesText(r),
@@ -150,7 +152,29 @@ func (s *search) selects(r *lock.Record) bool {
 		s.UnchangedFor > 0 && r.Written < s.UnchangedFor && !changesByItself:
 		return false
 	}
-	return true
+	return s.matchesEffect(r, entries)
+}
+
+func (s *search) matchesEffect(r *lock.Record, entries []deliverylog.Entry) bool {
+	history := func() *Event {
+		e := &Event{Status: s.scope(r.Scope).status(r), claim: r}
+		e.countRuns(runsOf(entries, s.svc.routesOf(r.Scope)), len(entries) < MaxTimeline)
+		return e
+	}
+	switch {
+	case s.MayHaveEffect == "":
+		return true
+	case s.MayHaveEffect == EffectTwice && entries == nil:
+		return suggestsRepeat(r)
+	case s.MayHaveEffect == EffectTwice:
+		return history().MayHaveEffectTwice
+	case s.MayHaveEffect == "responded":
+		responded := r.Cause == lock.CauseResponded || r.Cause == lock.CauseCrashed
+		return r.State == lock.StateUnknown && responded && r.NoResponses == 0
+	case !r.Exists():
+		return s.MayHaveEffect == effectFilterValue(history().MayHaveEffect)
+	}
+	return s.MayHaveEffect == effectFilterValue(mayHaveEffect(r))
 }
 
 func (s *search) matchesText(r *lock.Record) bool {
@@ -164,21 +188,30 @@ type match struct {
 	read time.Time // when the record was read, which its ages are relative to
 }
 
-// appendMatches appends the records that s selects to matches. It leaves out their bodies, which
-// no list shows and which can be large.
-func (s *search) appendMatches(matches []*match, records ...lock.Record) []*match {
-	for i := range records {
-		if !s.selects(&records[i]) {
-			continue
-		}
-		m := &match{records[i], time.Now()}
-		m.Response.Body = nil
-		if m.Request != nil {
-			m.Request = []byte{0}
-		}
-		matches = append(matches, m)
+// newMatch returns a match for r. It leaves out the bodies, which no list shows and which can be large.
+func newMatch(r *lock.Record) *match {
+	m := &match{*r, time.Now()}
+	m.Response.Body = nil
+	if m.Request != nil {
+		m.Request = []byte{0}
 	}
-	return matches
+	return m
+}
+
+// matching returns the records from a scan of the store that s selects.
+func (s *search) matching(ctx context.Context, records []lock.Record) (matches []*match) {
+	var keys []lock.Key
+	for i := range records {
+		if s.selects(&records[i], nil) {
+			matches = append(matches, newMatch(&records[i]))
+			keys = append(keys, records[i].Key)
+		}
+	}
+	if s.MayHaveEffect != EffectTwice {
+		return matches
+	}
+	entries := s.entriesOf(ctx, keys) // they can show that an attempt did nothing
+	return slices.DeleteFunc(matches, func(m *match) bool { return !s.matchesEffect(&m.Record, entries[m.Key]) })
 }
 
 // distinct removes all but the first match of each event. A search can find an event twice, by its
@@ -217,16 +250,22 @@ func (s *search) byKey(ctx context.Context) (Page, error) {
 	return s.page(matches, byDigest), nil
 }
 
-// lookUp returns the matching claims that have the given event key.
-func (s *search) lookUp(ctx context.Context, key string) ([]*match, error) {
-	keys := s.svc.keys(s.Scope, key)
-	if key == "" || len(keys) == 0 {
+// lookUp returns the matching events that have the given event key.
+func (s *search) lookUp(ctx context.Context, key string) (matches []*match, _ error) {
+	if key == "" {
 		return nil, nil
 	}
-	records, err := s.svc.Store.Read(ctx, keys)
-	if err != nil {
-		return nil, err
+	events, err := s.load(ctx, s.svc.keys(s.Scope, key))
+	for i := range events {
+		l := &events[i]
+		if !l.claim.Exists() && l.last(isDelivery) == nil {
+			continue
+		}
+		if m := s.match(l, nil); m != nil {
+			matches = append(matches, m)
+		}
 	}
-	records = slices.DeleteFunc(records, func(r lock.Record) bool { return !r.Exists() })
-	return s.appendMatches(nil, records...), nil
+	return matches, err
 }
+
+func isDelivery(e *deliverylog.Entry) bool { return e.Kind == deliverylog.KindDelivery }

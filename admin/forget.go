@@ -57,7 +57,8 @@ func (svc *Service) acceptLoggedEvents(ctx context.Context, action Action, decis
 		}
 		key := decisions[i].Key
 		if entries, err := svc.allEntries(ctx, key); err != nil || len(entries) > 0 {
-			results[i] = decision.Result{Record: absent(key, entries), Err: err}
+			logged := loggedEvent{lock.Record{Key: key}, entries}
+			results[i] = decision.Result{Record: logged.record(), Err: err}
 		}
 	}
 }
@@ -147,6 +148,7 @@ func (svc *Service) eraseResponses(ctx context.Context, key lock.Key) error {
 		if e.Response != nil {
 			e.Response = &deliverylog.Response{Size: e.Response.Size}
 		}
+		e.ByOperator = e.IsRetry()
 		e.Detail = "" // a queue worker reports its exception here
 		erased = append(erased, e)
 	}

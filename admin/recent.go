@@ -32,13 +32,12 @@ func (s *search) throughLog(ctx context.Context) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	var matches []*match
-	if s.After == "" {
-		matches = unlogged
+	matches := s.pendingUnlogged(unlogged)
+	if len(matches) > s.Limit {
+		return Page{Events: s.events(matches), More: true, Next: s.position(matches[s.Limit-1], byChange).encode()}, nil
 	}
-	// The log may lack the matches that do not fit, so it cannot supply a next page for them.
-	if s.svc.DeliveryLog == nil || len(matches) > s.Limit {
-		return Page{Events: s.events(matches), More: len(matches) > s.Limit}, nil
+	if s.svc.DeliveryLog == nil {
+		return Page{Events: s.events(matches)}, nil
 	}
 	at := s.after
 	if at.Order != byDelivery {
@@ -93,7 +92,7 @@ func (s *search) latest(ctx context.Context) (Page, error) {
 	return Page{Events: events, More: more, FromLog: true}, nil
 }
 
-// unlogged returns the matches that start the first page of a Recent search: those with Text as
+// unlogged returns the matches that come first in a Recent search: those with Text as
 // their key, and those in openStates. They can be older than the delivery log, or in the log of
 // another replica. A list of simply the latest events does not need them.
 func (s *search) unlogged(ctx context.Context) ([]*match, error) {
@@ -106,9 +105,21 @@ func (s *search) unlogged(ctx context.Context) ([]*match, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, m := range byKey {
+		m.Clock = m.Written + math.MaxInt64/2 // ranks the match first
+	}
 	open, _, err := s.collect(ctx, s.filters(openStates), lock.Cursor{}, max(maxSorted, s.Limit+1))
-	slices.SortFunc(open, func(a, b *match) int { return cmp.Compare(a.Written, b.Written) })
-	return distinct(append(byKey, open...)), err
+	all := distinct(append(byKey, open...))
+	slices.SortFunc(all, func(a, b *match) int { return s.position(a, byChange).compare(s.position(b, byChange)) })
+	return all, err
+}
+
+// pendingUnlogged returns the unlogged matches that earlier pages have not listed.
+func (s *search) pendingUnlogged(unlogged []*match) []*match {
+	if s.after.Order == byDelivery {
+		return nil
+	}
+	return s.remaining(slices.Clone(unlogged), byChange)
 }
 
 // logStart is the position before that of any entry.
@@ -121,23 +132,35 @@ func entryPosition(e *deliverylog.Entry) position {
 	return position{byDelivery, -time.Duration(e.Last.UnixNano()), lock.Cursor{Scope: e.Key.Scope, Digest: e.Key.Digest}}
 }
 
+// logQuery returns the query for the log entries that have the search's scope and result, and are not
+// older than its period.
+func (s *search) logQuery() deliverylog.Query {
+	q := deliverylog.Query{Namespace: s.svc.Namespace, Scope: s.Scope, Result: s.Result}
+	if s.SeenWithin > 0 {
+		q.Since = time.Now().Add(-s.SeenWithin)
+	}
+	return q
+}
+
 // entriesAfter returns some of the entries that follow the cursor, newest first.
 //
 // A Recent search looks for its text as a tag's value and then as a whole key, because the log has
 // indexes for those. If neither exists, it gets all entries, whose events may still contain the
 // text. Any other search must be complete, and the indexes lack some tags and all parts of keys.
 func (s *search) entriesAfter(ctx context.Context, cursor position) (entries []deliverylog.Entry, older bool, err error) {
-	all := deliverylog.Query{Namespace: s.svc.Namespace, Scope: s.Scope, Result: s.Result, Until: cursor.time()}
-	if s.SeenWithin > 0 {
-		all.Since = time.Now().Add(-s.SeenWithin)
-	}
+	all := s.logQuery()
+	all.Until = cursor.time()
 	if until := time.Now().Add(-s.NotSeenFor); s.NotSeenFor > 0 && until.Before(all.Until) {
 		all.Until = until
 	}
 	queries := []deliverylog.Query{all}
 	if text := cmp.Or(s.Key, s.Tag, s.Text); text != "" && s.Recent {
 		tagged, keyed := all, all
-		tagged.TagValue = text[strings.Index(text, "=")+1:]
+		tag := text
+		if text == s.Text && len(s.textTags) > 0 {
+			tag = s.textTags[0]
+		}
+		tagged.TagValue = tag[strings.Index(tag, "=")+1:]
 		for _, key := range s.svc.keys(s.Scope, text) {
 			keyed.Digests = append(keyed.Digests, key.Digest)
 		}
@@ -176,28 +199,18 @@ func (s *search) readLog(ctx context.Context, q deliverylog.Query, cursor positi
 }
 
 // fill appends the entries' events to matches until they fill a page, and reports how many entries
-// it has used. A Recent search without s.Result lists an event only at its first delivery.
-// The unlogged events are skipped, because the first page starts with them.
+// it has used. The unlogged events are skipped, because they come first.
 func (s *search) fill(ctx context.Context, matches, unlogged []*match, entries []deliverylog.Entry) (_ []*match, used int, _ error) {
 	for chunk := range slices.Chunk(entries, claimsPerRead) {
-		keys := make([]lock.Key, len(chunk))
-		for i := range chunk {
-			keys[i] = chunk[i].Key
-		}
-		claims, err := s.svc.Store.Read(ctx, keys)
+		events, err := s.load(ctx, keysOf(chunk))
 		if err != nil {
 			return nil, 0, err
 		}
-		for i, e := range chunk {
-			firstDelivery := e.Kind == deliverylog.KindDelivery && !e.Duplicate
-			sameEvent := func(m *match) bool { return m.Key == e.Key }
-			switch {
-			case s.Recent && s.Result == "" && !firstDelivery:
-			case slices.ContainsFunc(matches, sameEvent), slices.ContainsFunc(unlogged, sameEvent):
-			case claims[i].Exists():
-				matches = s.appendMatches(matches, claims[i])
-			case e.Result == string(outcome.Observed):
-				matches = s.appendMatches(matches, absent(e.Key, chunk[i:i+1]))
+		for i := range chunk {
+			sameEvent := func(m *match) bool { return m.Key == chunk[i].Key }
+			listed := slices.ContainsFunc(matches, sameEvent) || slices.ContainsFunc(unlogged, sameEvent)
+			if m := s.matchAt(&chunk[i], &events[i]); m != nil && !listed {
+				matches = append(matches, m)
 			}
 			used++
 			if len(matches) == s.Limit {
@@ -206,4 +219,25 @@ func (s *search) fill(ctx context.Context, matches, unlogged []*match, entries [
 		}
 	}
 	return matches, used, nil
+}
+
+// matchAt returns the event of the entry e, or nil if s does not list the event at that entry. A
+// Recent search without s.Result lists an event only at its last run or, if it has not run, its
+// first delivery.
+func (s *search) matchAt(e *deliverylog.Entry, l *loggedEvent) *match {
+	forwarded := func(e *deliverylog.Entry) bool { return e.NoClaim || e.Result == string(outcome.Observed) }
+	switch {
+	case !l.claim.Exists() && l.last(forwarded) == nil:
+		return nil // its claim has expired, or it was only rejected
+	case !s.Recent || s.Result != "":
+		return s.match(l, nil)
+	case !isProgress(e) || !newestEntry.is(e, l, isProgress, time.Time{}):
+		return nil
+	}
+	return s.match(l, e)
+}
+
+// isProgress reports whether e is about an event's first delivery, or a try to send it to the app.
+func isProgress(e *deliverylog.Entry) bool {
+	return isDelivery(e) && !e.Duplicate || e.Run != "" || e.ReachedApp()
 }

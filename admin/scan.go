@@ -77,7 +77,7 @@ func (s *search) collect(ctx context.Context, filters []lock.Filter, after lock.
 			if err != nil {
 				return nil, false, err
 			}
-			matches = s.appendMatches(matches, records...)
+			matches = append(matches, s.matching(ctx, records)...)
 			if len(matches) >= n {
 				matches = matches[:n]
 				complete = false
@@ -89,8 +89,34 @@ func (s *search) collect(ctx context.Context, filters []lock.Filter, after lock.
 	return distinct(all), complete, nil
 }
 
-// unsorted returns a page in the store's order, in which an event never changes its place.
-func (s *search) unsorted(ctx context.Context, filters []lock.Filter) (Page, error) {
+// unsorted returns a page in an order in which an event never changes its place: first the store's
+// matches in the store's order, and then those of the delivery log.
+func (s *search) unsorted(ctx context.Context, filters []lock.Filter) (page Page, _ error) {
+	cursor := s.after
+	if cursor.Order != byDelivery {
+		var err error
+		if page, err = s.storePage(ctx, filters); err != nil || page.More {
+			return page, err
+		}
+		cursor = logStart
+	}
+	room := s.Limit - len(page.Events)
+	logged, err := s.collectLogged(ctx, cursor, oldestEntry, room+1)
+	if len(logged) > room {
+		logged = logged[:room]
+		if room > 0 {
+			cursor = s.position(logged[room-1], byChange)
+			cursor.Order = byDelivery
+		}
+		page.More = true
+		page.Next = cursor.encode()
+	}
+	page.Events = append(append([]Event{}, page.Events...), s.events(logged)...)
+	return page, err
+}
+
+// storePage returns a page of the store's matches, in the store's order.
+func (s *search) storePage(ctx context.Context, filters []lock.Filter) (Page, error) {
 	var after lock.Cursor
 	if s.after.Order == byDigest {
 		after = s.after.Cursor
@@ -106,13 +132,19 @@ func (s *search) sortedInMemory(ctx context.Context, filters []lock.Filter) (Pag
 	if err != nil {
 		return Page{}, err
 	}
+	logged, err := s.collectLogged(ctx, logStart, newestEntry, maxSorted)
+	if err != nil {
+		return Page{}, err
+	}
+	matches = distinct(append(matches, logged...))
+	complete = complete && len(logged) < maxSorted
 	totals := &Totals{Groups: []Group{}, AtLeast: !complete}
 	for _, m := range matches {
 		totals.add(&m.Record, s.scope(m.Scope), m.read)
 	}
 	var page Page
 	switch {
-	case !complete, s.after.Order == byDigest: // an unsorted list stays so, even if it has shrunk
+	case !complete, s.after.Order == byDigest, s.after.Order == byDelivery: // an unsorted list stays so, even if it has shrunk
 		page, err = s.unsorted(ctx, filters)
 		page.Unsorted = true
 	case s.NeedsAttention:
@@ -134,7 +166,13 @@ func (s *search) sortedByStore(ctx context.Context, filters []lock.Filter) (Page
 		}
 		all = append(all, matches...)
 	}
-	return s.page(all, byChange), nil
+	cursor := logStart
+	if s.after.Order == byChange {
+		cursor = s.after
+		cursor.Order = byDelivery // both orders rank by time
+	}
+	logged, err := s.collectLogged(ctx, cursor, newestEntry, s.Limit+1)
+	return s.page(append(all, logged...), byChange), err
 }
 
 // newest returns f's most recently changed matches after the cursor: more than a page, or all. The
@@ -146,7 +184,7 @@ func (s *search) newest(ctx context.Context, f lock.Filter) ([]*match, error) {
 		if err != nil {
 			return nil, err
 		}
-		matches := s.remaining(s.appendMatches(nil, records...), byChange)
+		matches := s.remaining(s.matching(ctx, records), byChange)
 		if len(records) < limit || len(matches) > s.Limit {
 			return matches, nil
 		}

@@ -129,14 +129,13 @@ func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, b
 	for i := range entries {
 		history.Timeline = append(history.Timeline, timelineEntry(&entries[i], body))
 	}
-	if !r.Exists() {
-		*r = absent(key, entries)
-	}
-	history.Event = svc.event(r, time.Now())
+	logged := loggedEvent{*r, entries}
+	logged.claim.Key = key
+	history.Event = svc.event(new(logged.record()), time.Now())
 	if body {
 		history.Event.Attempts = agentproto.AttemptsWithMessages(r.Detail)
 	}
-	history.Event.addLogEntries(entries, body)
+	svc.addEntries(&history.Event, entries, body)
 	return history, nil
 }
 
@@ -153,7 +152,8 @@ func timelineEntry(entry *deliverylog.Entry, body bool) TimelineEntry {
 	case deliverylog.KindMarker:
 		e.Kind = "marker"
 	}
-	e.Text = "" // already in Event.Key
+	e.Text = ""       // already in Event.Key
+	e.EventTags = nil // already in Event.Tags
 	if e.Response != nil && !body {
 		bare := *e.Response
 		bare.Body = nil

@@ -48,7 +48,7 @@ func (l *countingLog) Find(ctx context.Context, q deliverylog.Query) ([]delivery
 	return l.Store.Find(ctx, q)
 }
 
-func TestListingQueriesDeliveryLogOnce(t *testing.T) {
+func TestListingDoesNotQueryDeliveryLogForEachEvent(t *testing.T) {
 	svc, _, put := newService(t)
 	log := &countingLog{Store: svc.DeliveryLog}
 	svc.DeliveryLog = log
@@ -72,8 +72,8 @@ func TestListingQueriesDeliveryLogOnce(t *testing.T) {
 	if got := len(page.Events); got != 50 {
 		t.Errorf("number of events = %v, want 50", got)
 	}
-	if log.queries != 1 {
-		t.Errorf("number of queries = %v, want 1", log.queries)
+	if log.queries != 2 {
+		t.Errorf("number of queries = %v, want one for the events' entries and one for events without a claim", log.queries)
 	}
 	for _, e := range page.Events {
 		if e.Deliveries != deliveries[e.Scope] {

@@ -59,7 +59,7 @@ func compareGroups(a, b Group) int {
 func (t *Totals) add(r *lock.Record, s *Scope, now time.Time) {
 	g := Group{Scope: r.Scope, Status: s.status(r), Cause: r.Cause, ID: groupID(r)}
 	if g.Status == StatusDead || g.Status == StatusHeld {
-		g.MayHaveEffect = effectFilterValue(r)
+		g.MayHaveEffect = effectFilterValue(mayHaveEffect(r))
 	}
 	i, found := slices.BinarySearchFunc(t.Groups, g, compareGroups)
 	if !found && len(t.Groups) >= maxGroups {

@@ -6,6 +6,7 @@ import (
 
 	"oncegate/engine/problem"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
 )
 
 // A crash is a failure that PHP or WordPress reports only in the body of a 2xx.
@@ -22,7 +23,7 @@ const (
 // These explain why a 2xx failed. They must not quote the body, because they are logged.
 var crashDetails = map[crash]string{
 	crashedAtStart:  "WordPress could not connect to its database",
-	crashedAnywhere: "the response shows that PHP stopped with an error",
+	crashedAnywhere: outcome.CrashDetail,
 }
 
 // findCrash looks for a crash in the beginning of a 2xx's body, which may be compressed with gzip.

@@ -37,7 +37,7 @@ func TestEventsScreenWorksWithoutDeliveryLog(t *testing.T) {
 			f.put(fmt.Sprint("evt_", i), lock.Record{State: lock.StateUnknown})
 			time.Sleep(time.Millisecond)
 		}
-		f.shows("/events", "evt_999", "More events match", "Search all stored events")
+		f.shows("/events", "evt_999", "Next page", "Search all stored events")
 		f.shows("/events?q=evt_done", `class="key">evt_done`)
 		f.shows("/events?q=t_don", "Nothing was found so far", "/events?q=t_don&amp;stored=1")
 		f.shows("/events?q=t_don&stored=1", `class="key">evt_done`)

@@ -12,6 +12,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/outcome"
 )
 
 const columns = "id, namespace, scope, digest, first_at, last_at, deliveries, kind, route, provider, result, status, is_duplicate, late, details"
@@ -26,6 +27,17 @@ const (
 
 // notDecision is the SQL condition for the entries that are not part of the audit log.
 var notDecision = fmt.Sprint("kind <> ", int(deliverylog.KindDecision))
+
+// isRerun returns the SQL condition for [deliverylog.Query.Reruns].
+func isRerun() string {
+	var quoted []string
+	for _, result := range outcome.RunResults() {
+		quoted = append(quoted, "'"+string(result)+"'")
+	}
+	reached := "result IN (" + strings.Join(quoted, ", ") + ")"
+	another := "SELECT 1 FROM @ other WHERE other.digest_prefix = @.digest_prefix AND other.id <> @.id AND other." + reached
+	return reached + " AND (deliveries > 1 OR EXISTS (" + another + "))"
+}
 
 // Find implements deliverylog.Store.
 func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []deliverylog.Entry, err error) {
@@ -69,6 +81,12 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	if q.LateReplays {
 		also("lookup = ?", lateReplayLookup)
 	}
+	if q.NoClaim {
+		also("lookup = ?", noClaimLookup)
+	}
+	if q.Reruns {
+		where = append(where, isRerun())
+	}
 	if !q.Since.IsZero() {
 		also("last_at >= ?", q.Since.UnixMicro())
 	}
@@ -83,6 +101,8 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	from, order := "@", "last_at DESC, first_at DESC, id"
 	if q.Decisions {
 		order = "last_at DESC, id DESC" // the order of MySQL's index
+	} else if q.NoClaim {
+		order = "last_at DESC"
 	} else if q.Digest == (lock.Digest{}) && len(q.Digests) == 0 && q.TagValue == "" && !q.LateReplays {
 		from, order = "@"+s.dialect.byTime, "last_at DESC" // in any other order MySQL sorts the table
 	}

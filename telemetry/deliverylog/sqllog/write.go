@@ -17,6 +17,7 @@ import (
 const (
 	decisionLookup   int64 = -1
 	lateReplayLookup int64 = -2
+	noClaimLookup    int64 = -3
 )
 
 // Limits for one INSERT. MySQL's max_allowed_packet may be as small as 1 MiB.
@@ -38,6 +39,8 @@ func lookupOf(e *deliverylog.Entry) sql.NullInt64 {
 		return sql.NullInt64{Int64: decisionLookup, Valid: true}
 	case e.Late && e.Result == string(outcome.Replay):
 		return sql.NullInt64{Int64: lateReplayLookup, Valid: true}
+	case e.NoClaim:
+		return sql.NullInt64{Int64: noClaimLookup, Valid: true}
 	}
 	return sql.NullInt64{}
 }
