@@ -16,6 +16,11 @@ func OwnedByOther(info os.FileInfo) bool {
 	return owner != 0 && owner != os.Geteuid()
 }
 
+func ownerOf(info os.FileInfo) (uid, gid int) {
+	stat := info.Sys().(*syscall.Stat_t)
+	return int(stat.Uid), int(stat.Gid)
+}
+
 // writableWithoutRoot reports whether everyone, or a group other than root's, can write to a file.
 func writableWithoutRoot(info os.FileInfo) bool {
 	byGroup := info.Mode()&0o020 != 0 && info.Sys().(*syscall.Stat_t).Gid != 0

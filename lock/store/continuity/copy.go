@@ -36,6 +36,9 @@ type CopyOptions struct {
 	Conflict func(source, target *lock.Record)
 	// Progress receives the number of the source's records that have been handled, and their total.
 	Progress func(done, total int)
+	// CopyHistory copies whatever is kept outside the store. It is called after the records are copied,
+	// and the copy is not finished unless it succeeds. It must be safe to repeat.
+	CopyHistory func(context.Context) error
 }
 
 // A copyRecord is the target's record of the copy from one source.
@@ -74,6 +77,11 @@ func Copy(ctx context.Context, from, to Store, o CopyOptions) error {
 	}
 	if err := c.copyAll(ctx); err != nil {
 		return err
+	}
+	if !c.blocked() {
+		if err := o.CopyHistory(ctx); err != nil {
+			return err
+		}
 	}
 	return c.finish(ctx)
 }
@@ -269,6 +277,9 @@ func conflict(source, target *lock.Record) bool {
 	return source.Role == lock.RoleEvent || source.Scope == inbox.QueueScope
 }
 
+// blocked reports whether conflicts prevent the copy from finishing.
+func (c *copier) blocked() bool { return c.conflicts > 0 && !c.o.KeepExisting }
+
 func (c *copier) finish(ctx context.Context) error {
 	lastWrite, err := c.from.lastWrite(ctx)
 	switch {
@@ -276,7 +287,7 @@ func (c *copier) finish(ctx context.Context) error {
 		return err
 	case lastWrite > c.record.Value.LastWrite:
 		return errors.New("the source changed during the copy; stop whatever uses it")
-	case c.conflicts > 0 && !c.o.KeepExisting:
+	case c.blocked():
 		return ErrConflicts
 	}
 	c.record.Value.Finished = true

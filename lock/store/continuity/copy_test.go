@@ -2,6 +2,7 @@ package continuity_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"reflect"
 	"slices"
@@ -39,6 +40,8 @@ func withCopy(t *testing.T, test func(*testing.T, *copyFixture)) {
 			Namespace: "shop", Dir: f.dir, Progress: func(int, int) {},
 			Skip:     func(name string) bool { return name == "heartbeat" },
 			Conflict: func(source, _ *lock.Record) { f.conflicts = append(f.conflicts, source.Text) },
+
+			CopyHistory: func(context.Context) error { return nil },
 		}
 		var events []string
 		for i := range copiedEvents {
@@ -106,6 +109,24 @@ func (f *copyFixture) wantEvents(want int) {
 
 func shared(name, value string) lock.Record {
 	return lock.Record{Key: lock.Key{Scope: document.Shared}, Role: lock.RoleDocument, Text: name, Value: []byte(value)}
+}
+
+func TestCopyFinishesOnlyWithTheHistory(t *testing.T) {
+	withCopy(t, func(t *testing.T, f *copyFixture) {
+		results := []error{lock.ErrUnavailable, nil}
+		f.options.CopyHistory = func(context.Context) error {
+			err := results[0]
+			results = results[1:]
+			return err
+		}
+		f.want(f.copy(), lock.ErrUnavailable)
+		f.wantSuccessor(false)
+		f.want(f.copy(), nil)
+		f.want(f.copy(), continuity.ErrCopied)
+		if len(results) > 0 {
+			t.Error("the second copy did not copy the history")
+		}
+	})
 }
 
 func TestCopyKeepsRecordsWithTheirTimes(t *testing.T) {

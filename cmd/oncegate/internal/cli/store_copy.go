@@ -34,12 +34,16 @@ func (p *program) copyCommand() *cobra.Command {
 		Use:   "copy",
 		Short: "Copy the events from SQLite to the configured store",
 		Long: `Copy everything that oncegate knows about events from a SQLite store to the store in
-the configuration. Stop oncegate, change the store setting, run this command, and
-start oncegate again. See docs/guides/stores.md.
+the configuration, including their history and the audit log. Stop oncegate, change
+the store setting, run this command, and start oncegate again. See
+docs/guides/stores.md.
 
-The SQLite file is not changed, and nothing in the new store is replaced. If the copy
+The SQLite files are not changed, and nothing in the new store is replaced. If the copy
 is interrupted, run the command again. oncegate claims no events in the new store
-until the copy has finished. The delivery log is not copied.`,
+until the copy has finished.
+
+With Redis, each replica has its own delivery log, so only the replica on this host
+receives the history and the audit log.`,
 		Example: `  oncegate store copy
   oncegate store copy --from /srv/oncegate/claims.db`,
 		Args: cobra.NoArgs,
@@ -82,12 +86,20 @@ func (p *program) copyStore(ctx context.Context, flags *copyFlags) error {
 
 	bar := &progressBar{out: unescaped(p.stderr), redraws: isTerminal(p.stderr)}
 	conflicts := 0
+	var forgotten []lock.Key // by the new store
 	err = continuity.Copy(ctx, source, target, continuity.CopyOptions{
 		Namespace: c.Namespace, Dir: c.StateDir, Skip: fleet.IsAboutReplicas, KeepExisting: flags.keepExisting, Progress: bar.set,
 		Conflict: func(old, existing *lock.Record) {
 			conflicts++
 			bar.clear()
 			fmt.Fprintln(p.stdout, "conflict:", describeConflict(old, existing))
+			if existing.State == lock.StateTombstone {
+				forgotten = append(forgotten, old.Key)
+			}
+		},
+		CopyHistory: func(ctx context.Context) error {
+			bar.clear()
+			return p.copyDeliveryLog(ctx, c, path, forgotten)
 		},
 	})
 	bar.clear()
@@ -104,6 +116,25 @@ func (p *program) copyStore(ctx context.Context, flags *copyFlags) error {
 		_, err = fmt.Fprintf(p.stdout, "copied %s to %s; you can now start oncegate\n", path, c.Store)
 	}
 	return err
+}
+
+// copyDeliveryLog copies the delivery log of the SQLite store at path, or reports why there is
+// nothing to copy.
+func (p *program) copyDeliveryLog(ctx context.Context, c *config.Config, path string, forgotten []lock.Key) error {
+	bar := &progressBar{out: unescaped(p.stderr), redraws: isTerminal(p.stderr), unit: "log entries"}
+	err := stores.CopyDeliveryLog(ctx, c, path, forgotten, bar.set)
+	bar.clear()
+	switch {
+	case errors.Is(err, stores.ErrNoLog):
+		fmt.Fprintf(p.stderr, "the events' history and the audit log were not copied, because %s is missing or empty\n", stores.LogPath(path))
+	case errors.Is(err, stores.ErrLogOff):
+		fmt.Fprintln(p.stderr, "the events' history and the audit log were not copied, because", stores.ErrLogOff)
+	case err != nil:
+		return fmt.Errorf("%w; to do without the history and the audit log, move %s away", err, stores.LogPath(path))
+	case c.Store.Driver().LogPerReplica:
+		fmt.Fprintln(p.stderr, "with Redis, only the replica that uses", c.StateDir, "on this host has the copied history and audit log")
+	}
+	return nil
 }
 
 // checkJournals returns an error if oncegate is using a journal in dir, or has left unsaved writes

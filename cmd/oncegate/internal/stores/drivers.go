@@ -26,7 +26,7 @@ var drivers = map[string]driver{
 		},
 		// The log is a separate file, so that writing a claim never waits for a log write.
 		openLog: func(c *config.Config, o sqllog.Options) (*sqllog.Store, error) {
-			return openLogFile(strings.TrimSuffix(c.Store.Path, ".db")+"-deliveries.db", 4<<30, o)
+			return openLogFile(LogPath(c.Store.Path), 4<<30, o)
 		},
 	},
 	"postgres": {
@@ -57,10 +57,15 @@ var drivers = map[string]driver{
 		// folder is often small. Filling it would leave no space for the journal, and
 		// Kubernetes would evict the pod.
 		openLog: func(c *config.Config, o sqllog.Options) (*sqllog.Store, error) {
-			return openLogFile(filepath.Join(c.StateDir, "deliveries.db"), 512<<20, o)
+			return openLogFile(replicaLogPath(c), 512<<20, o)
 		},
 	},
 }
+
+// LogPath returns the file that contains the delivery log of the SQLite store at path.
+func LogPath(path string) string { return strings.TrimSuffix(path, ".db") + "-deliveries.db" }
+
+func replicaLogPath(c *config.Config) string { return filepath.Join(c.StateDir, "deliveries.db") }
 
 // openLogFile returns a delivery log in a SQLite file of at most maxSize bytes.
 func openLogFile(path string, maxSize int64, o sqllog.Options) (*sqllog.Store, error) {
