@@ -123,6 +123,11 @@ func (c *Client) Request(ctx context.Context, scope string, digest lock.Digest) 
 	return getJSON[*admin.Request](ctx, c, pathOf(scope, digest)+"/request")
 }
 
+// Decisions calls [admin.Service.Decisions] on the server.
+func (c *Client) Decisions(ctx context.Context, q admin.AuditQuery) (admin.AuditPage, error) {
+	return getJSON[admin.AuditPage](ctx, c, "/v1/decisions", (&input{audit: q}).auditParameters()...)
+}
+
 // Stats calls [admin.Service.Stats] on the server.
 func (c *Client) Stats(ctx context.Context, within time.Duration) (*admin.Stats, error) {
 	return getJSON[*admin.Stats](ctx, c, "/v1/stats", parameter{name: "within", value: &within})

@@ -67,10 +67,15 @@ func (s *Server) eventEndpoints(in *input) []endpoint {
 			histories, err := service.ShowKey(ctx, in.Scope, in.Key, in.Body)
 			return Histories{histories}, err
 		}, parameter{"key", &in.Key, "The event key, or scope:key. Required."}, parameter{"scope", &in.Scope, "Only in this scope."}, in.bodyParameter()),
-		get("/v1/decisions", "List the audit log.", func(ctx context.Context) (Decisions, error) {
-			log, err := service.Decisions(ctx, in.within, in.Limit)
-			return Decisions{log}, err
-		}, in.withinParameter("the whole log"), in.limitParameter()),
+		get("/v1/decisions", "List the audit log.", func(ctx context.Context) (admin.AuditPage, error) {
+			if in.within > 0 {
+				if !in.audit.From.IsZero() {
+					return admin.AuditPage{}, invalid("within", "cannot be combined with from")
+				}
+				in.audit.From = time.Now().Add(-in.within)
+			}
+			return service.Decisions(ctx, in.audit)
+		}, append(in.auditParameters(), in.withinParameter("the whole log"))...),
 	}
 }
 

@@ -30,11 +30,6 @@ type Outcomes struct {
 	Outcomes []admin.Outcome `json:"outcomes"` // one outcome per event, in request order
 }
 
-// Decisions is the response to GET /v1/decisions.
-type Decisions struct {
-	Decisions []admin.LogEntry `json:"decisions"` // audit log entries, newest first
-}
-
 // Routes is the response to GET /v1/routes.
 type Routes struct {
 	Routes []admin.Route    `json:"routes"`           // the routes, in configuration order

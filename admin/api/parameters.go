@@ -31,6 +31,7 @@ type timestamp struct{ age *time.Duration }
 // An input holds a request's parsed parameters. Each endpoint uses some of the fields.
 type input struct {
 	admin.Query
+	audit          admin.AuditQuery
 	digest         lock.Digest
 	within, bucket time.Duration
 	token          admin.Token
@@ -82,6 +83,17 @@ func (in *input) listParameters() []parameter {
 	}
 }
 
+func (in *input) auditParameters() []parameter {
+	limit := in.limitParameter()
+	limit.value = &in.audit.Limit
+	return []parameter{
+		{"from", &in.audit.From, "Only decisions made at or after this time."},
+		{"to", &in.audit.To, "Only decisions made at or before this time."},
+		{"after", &in.audit.After, "The cursor that the previous page returned in its 'next' field."},
+		limit,
+	}
+}
+
 // invalid returns an error that wraps admin.ErrQuery, such as "key is invalid: it is
 // required". The arguments must not quote the value that the client sent, which could be a
 // secret.
@@ -92,6 +104,7 @@ func invalid(what, must string) error {
 // read parses a request's path and query. It rejects unknown parameters.
 func (in *input) read(r *http.Request, parameters []parameter) error {
 	in.Limit = defaultLimit
+	in.audit.Limit = defaultLimit
 	in.Scope = r.PathValue("scope")
 	if text := r.PathValue("digest"); text != "" && in.digest.UnmarshalText([]byte(text)) != nil {
 		return invalid("the digest", "must be an event's digest, as 64 hexadecimal digits")
@@ -140,10 +153,14 @@ func (p parameter) set(text string) (must string) {
 			return err.Error()
 		}
 		return setAge(to, age)
-	case timestamp:
-		at, err := time.Parse(time.RFC3339, text)
-		if err != nil {
+	case *time.Time:
+		if *to, err = time.Parse(time.RFC3339, text); err != nil {
 			return "must be a timestamp such as 2026-01-31T14:05:00Z"
+		}
+	case timestamp:
+		var at time.Time
+		if must := (parameter{value: &at}).set(text); must != "" {
+			return must
 		}
 		return setAge(to.age, max(time.Since(at), time.Nanosecond))
 	}
@@ -161,8 +178,8 @@ func setAge(to *time.Duration, age time.Duration) (must string) {
 	return ""
 }
 
-// encode converts parameters to query values. It omits timestamps, and zero values other
-// than integers.
+// encode converts parameters to query values. It omits those of the type timestamp, and zero
+// values other than integers.
 func encode(parameters ...parameter) url.Values {
 	values := url.Values{}
 	for _, p := range parameters {
@@ -175,6 +192,10 @@ func encode(parameters ...parameter) url.Values {
 			values.Set(p.name, strconv.Itoa(*from))
 		case *time.Duration:
 			setUnlessZero(values, p.name, *from)
+		case *time.Time:
+			if !from.IsZero() {
+				values.Set(p.name, from.UTC().Format(time.RFC3339Nano))
+			}
 		}
 	}
 	return values

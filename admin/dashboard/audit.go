@@ -11,10 +11,10 @@ func (h *handler) audit(ctx context.Context, v *visit) (*view, error) {
 	if v.Form.Has("all") {
 		limit = admin.MaxLimit
 	}
-	log, err := h.Service.Decisions(ctx, 0, limit)
+	page, err := h.Service.Decisions(ctx, admin.AuditQuery{Limit: limit})
 	return &view{Template: "audit", Title: "Audit log", Live: true, Data: struct {
 		Log         []admin.LogEntry
 		More        bool
 		DeliveryLog string
-	}{log, len(log) == limit && limit < admin.MaxLimit, h.Service.DeliveryLogLocation()}}, err
+	}{page.Decisions, page.Next != "" && limit < admin.MaxLimit, page.DeliveryLog}}, err
 }

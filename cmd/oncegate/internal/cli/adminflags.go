@@ -31,6 +31,7 @@ type adminAPI interface {
 	Find(ctx context.Context, q admin.Query) (admin.Page, error)
 	ShowKey(ctx context.Context, scope, key string, body bool) ([]*admin.History, error)
 	Decide(ctx context.Context, d admin.Decision) ([]admin.Outcome, error)
+	Decisions(ctx context.Context, q admin.AuditQuery) (admin.AuditPage, error)
 	ObjectLocks(ctx context.Context) (admin.ObjectLocks, error)
 	Stats(ctx context.Context, within time.Duration) (*admin.Stats, error)
 	Request(ctx context.Context, scope string, digest lock.Digest) (*admin.Request, error)

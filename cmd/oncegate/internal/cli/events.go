@@ -22,7 +22,7 @@ stopped. With --admin they use the API of a running oncegate instead.`,
 	addGroup(cmd, "Common commands:",
 		p.eventsListCommand(), p.eventsShowCommand(), p.eventsRetryCommand(), p.eventsMarkDoneCommand())
 	addGroup(cmd, "Other commands:",
-		p.eventsDiscardCommand(), p.eventsEraseCommand())
+		p.eventsAuditCommand(), p.eventsDiscardCommand(), p.eventsEraseCommand())
 	return cmd
 }
 
@@ -67,12 +67,14 @@ func (p *program) eventsEraseCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "erase [KEY]",
 		Short: "Delete an event's stored request and responses",
-		Long: `Delete an event's stored request and response bodies, for example to remove personal
-data. The key, tags and status remain, so duplicates are still stopped. An event in
-the inbox must be delivered or discarded first.
+		Long: `Delete an event's stored request, the bodies and headers of its responses, and its
+error messages, for example to remove personal data. The key, tags and status remain,
+so duplicates are still stopped. An event in the inbox must be delivered or discarded
+first.
 
-With --forget, also delete the key, tags and delivery log of a done or failed event.
-Its next delivery then reaches the app as if it were new.
+With --forget, also delete the key, tags and delivery log of a done, failed or only
+observed event. Its next delivery then reaches the app as if it were new. Decisions
+about the event stay in the audit log, without its key.
 
 With Redis, each replica has its own delivery log, so repeat the command with --admin
 for every replica.` + decideHelp,

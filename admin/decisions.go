@@ -1,0 +1,134 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/csv"
+	"io"
+	"iter"
+	"slices"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+// A LogEntry is one entry in the audit log.
+type LogEntry struct {
+	At         time.Time   `json:"at"`                   // the time of the action
+	Action     string      `json:"action"`               // an event action, or pause, resume or drain for an inbox or queue
+	Who        string      `json:"who"`                  // the operator
+	Reason     string      `json:"reason"`               // the operator's reason
+	Route      string      `json:"route"`                // the affected route, or the event's scope
+	Digest     lock.Digest `json:"digest,omitzero"`      // the SHA-256 of the event key
+	Key        string      `json:"key,omitempty"`        // the event key, unless the event was forgotten
+	Unreadable bool        `json:"unreadable,omitempty"` // the operator, reason and key are corrupt, or their encryption key is missing
+}
+
+// An AuditQuery selects a page of the audit log.
+type AuditQuery struct {
+	From, To time.Time // inclusive; zero leaves an end open
+	After    string    // AuditPage.Next of the previous page
+	Limit    int       // 1 to MaxLimit
+}
+
+// An AuditPage is one page of the audit log.
+type AuditPage struct {
+	Decisions []LogEntry `json:"decisions"`      // audit log entries, newest first
+	Next      string     `json:"next,omitempty"` // the value to pass as `after`, if there may be older entries
+	// Where the audit log is: shared, none, or local if each replica has its own, as with Redis. The
+	// page then has only this replica's entries.
+	DeliveryLog string `json:"delivery_log"`
+	Missing     string `json:"missing,omitempty"` // why there is no audit log
+	// The log's retention, if the period begins before it. Only the first page has it.
+	BeyondRetention []Retention `json:"beyond_retention,omitempty"`
+}
+
+// Decisions returns a page of the audit log. It returns ErrQuery or a store error.
+func (svc *Service) Decisions(ctx context.Context, q AuditQuery) (AuditPage, error) {
+	if err := (&Query{Limit: q.Limit}).check(); err != nil {
+		return AuditPage{}, err
+	}
+	page := AuditPage{Decisions: []LogEntry{}, DeliveryLog: svc.DeliveryLogLocation()}
+	if svc.DeliveryLog == nil {
+		page.Missing = svc.whyNoAuditLog().Error()
+		return page, nil
+	}
+	query := deliverylog.Query{Namespace: svc.Namespace, Decisions: true, Since: q.From, Until: q.To, Limit: q.Limit}
+	if q.After == "" {
+		page.BeyondRetention = svc.ExceededLogRetention(ageOrZero(q.From), ageOrZero(q.To))
+	} else if !continueAfter(&query, q.After) {
+		return AuditPage{}, malformed("after", "it must be the `next` field of the previous page")
+	}
+	entries, err := svc.DeliveryLog.Find(ctx, query)
+	if err != nil {
+		return AuditPage{}, err
+	}
+	slices.SortFunc(entries, func(a, b deliverylog.Entry) int {
+		return cmp.Or(b.Last.Compare(a.Last), bytes.Compare(b.ID[:], a.ID[:]))
+	})
+	for i := range entries {
+		e := &entries[i]
+		page.Decisions = append(page.Decisions, LogEntry{
+			At: e.First, Action: e.Result, Who: e.Who, Reason: e.Why, Route: e.Route, Digest: e.Key.Digest, Key: e.Text, Unreadable: e.Unreadable,
+		})
+	}
+	if len(entries) == q.Limit {
+		page.Next = auditCursor(&entries[len(entries)-1])
+	}
+	return page, nil
+}
+
+func ageOrZero(t time.Time) time.Duration {
+	if t.IsZero() {
+		return 0
+	}
+	return time.Since(t)
+}
+
+// auditCursor encodes an entry's time in microseconds, followed by its ID.
+func auditCursor(e *deliverylog.Entry) string {
+	cursor := binary.BigEndian.AppendUint64(nil, uint64(e.Last.UnixMicro()))
+	return base64.RawURLEncoding.EncodeToString(append(cursor, e.ID[:]...))
+}
+
+// continueAfter limits q to the entries that are older than the cursor's, and reports whether the
+// cursor is valid.
+func continueAfter(q *deliverylog.Query, cursor string) bool {
+	data, err := base64.RawURLEncoding.DecodeString(cursor)
+	if err != nil || len(data) != 8+len(q.Below) {
+		return false
+	}
+	q.Until = time.UnixMicro(int64(binary.BigEndian.Uint64(data)))
+	q.Below = deliverylog.ID(data[8:])
+	return true
+}
+
+// ExportDecisions writes pages of the audit log as CSV (RFC 4180), with a header. It stops at the
+// first error, and writes nothing if the first page fails.
+func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
+	out := csv.NewWriter(w)
+	rows := [][]string{{"at", "action", "route", "key", "who", "reason", "digest"}}
+	for page, err := range pages {
+		if err != nil {
+			return err
+		}
+		for _, e := range page {
+			digest := ""
+			if e.Digest != (lock.Digest{}) {
+				digest = e.Digest.String()
+			}
+			rows = append(rows, []string{
+				e.At.UTC().Format(time.RFC3339), e.Action, inertCell(e.Route), inertCell(e.Key), inertCell(e.Who), inertCell(e.Reason), digest,
+			})
+		}
+		if err := out.WriteAll(rows); err != nil {
+			return err
+		}
+		rows = nil
+	}
+	return nil
+}

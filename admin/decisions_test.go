@@ -1,0 +1,84 @@
+package admin_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+func TestAuditLogPagesCoverThePeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		svc, _, _ := newService(t)
+		began := time.Now()
+		for hour := range 5 {
+			for range 3 { // these share an instant
+				e := deliverylog.NewDecision(deliverylog.Entry{Key: lock.Key{Namespace: "shop"}, Result: fmt.Sprint(hour)})
+				if err := svc.DeliveryLog.Write(t.Context(), []deliverylog.Entry{e}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(time.Hour)
+		}
+		var hours []string
+		q := admin.AuditQuery{From: began.Add(time.Hour), To: began.Add(3 * time.Hour), Limit: 2}
+		for more := true; more && len(hours) < 20; more = q.After != "" {
+			page, err := svc.Decisions(t.Context(), q)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, e := range page.Decisions {
+				hours = append(hours, e.Action)
+			}
+			q.After = page.Next
+		}
+		if want := strings.Split("333222111", ""); !slices.Equal(hours, want) {
+			t.Errorf("the pages have the hours %v, want %v", hours, want)
+		}
+	})
+}
+
+func TestAuditLogRejectsAnInvalidCursor(t *testing.T) {
+	svc, _, _ := newService(t)
+	if _, err := svc.Decisions(t.Context(), admin.AuditQuery{After: "e30x", Limit: 1}); !errors.Is(err, admin.ErrQuery) {
+		t.Errorf("got %v, want ErrQuery", err)
+	}
+}
+
+// An unwritableLog is a delivery log whose writes fail.
+type unwritableLog struct{ deliverylog.Store }
+
+func (unwritableLog) Write(context.Context, []deliverylog.Entry) error {
+	return errors.New("the disk is full")
+}
+
+func TestDecisionIsAppliedWithoutTheAuditLog(t *testing.T) {
+	for why, c := range map[string]struct {
+		log       deliverylog.Store
+		retention time.Duration
+	}{
+		"delivery_log_retention is 0": {nil, 0},
+		"on this host":                {nil, time.Hour},
+		"the disk is full":            {unwritableLog{}, time.Hour},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			svc, _, put := newService(t)
+			svc.DeliveryLog = c.log
+			svc.Config = func() *config.Config { return &config.Config{DeliveryLogRetention: c.retention} }
+			put("stripe", "evt_1", lock.StateReleased)
+			o := decideOn(t, svc, admin.ActionMarkDone, "alice", "evt_1")[0]
+			if !o.Succeeded() || o.Status != admin.StatusDone || !strings.Contains(o.Unlogged, why) {
+				t.Errorf("outcome = %+v, want a done event and a notice with %q", o, why)
+			}
+		})
+	}
+}

@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"oncegate/admin"
+	"oncegate/lock"
+)
+
+// timeTitle is the title of the column with the time of each decision.
+const timeTitle = "TIME"
+
+type auditFlags struct {
+	adminFlags
+	period periodFlags
+	csv    bool
+}
+
+func (p *program) eventsAuditCommand() *cobra.Command {
+	var flags auditFlags
+	cmd := &cobra.Command{
+		Use:   "audit",
+		Short: "List who retried, resolved or erased which events",
+		Long: `List the audit log, newest first. It records every decision about an event, and every
+pause, resume and drain, with the operator's name and reason. Entries are kept for
+delivery_log_retention. Times are in UTC. On a terminal, long values are truncated;
+--json and --csv print them in full.
+
+With Redis, each replica has its own audit log, so repeat the command with --admin
+for every replica.`,
+		Example: `  oncegate events audit --since 24h
+  oncegate events audit --since 2026-01-01 --until 2026-02-01 --csv > january.csv`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return p.listDecisions(cmd.Context(), &flags) },
+	}
+	flags.add(cmd)
+	flags.period.add(cmd, "decisions made")
+	cmd.Flags().BoolVar(&flags.csv, "csv", false, "print CSV")
+	cmd.MarkFlagsMutuallyExclusive("csv", "json")
+	return cmd
+}
+
+func (p *program) listDecisions(ctx context.Context, flags *auditFlags) error {
+	now := time.Now()
+	since, until, err := p.resolvePeriod(&flags.period, now)
+	if err != nil {
+		return err
+	}
+	q := admin.AuditQuery{Limit: admin.MaxLimit}
+	if since > 0 {
+		q.From = now.Add(-since)
+	}
+	if until > 0 {
+		q.To = now.Add(-until)
+	}
+	pages := p.auditPages(ctx, &flags.adminFlags, q)
+	switch {
+	case flags.csv:
+		return admin.ExportDecisions(p.stdout, pages)
+	case !flags.asJSON:
+		return p.printDecisions(pages)
+	}
+	for page, err := range pages {
+		if err != nil {
+			return err
+		}
+		if err := printJSON(p, page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// auditPages yields the pages of the audit log, and prints what they may lack to standard error. It
+// stops after an error. A missing log is one, because an empty list would claim that nobody decided
+// anything.
+func (p *program) auditPages(ctx context.Context, flags *adminFlags, q admin.AuditQuery) iter.Seq2[[]admin.LogEntry, error] {
+	return func(yield func([]admin.LogEntry, error) bool) {
+		unreadable := 0
+		for more := true; more; more = q.After != "" {
+			var page admin.AuditPage
+			err := p.withAdmin(ctx, flags, func(ctx context.Context, a adminAPI) (err error) {
+				page, err = a.Decisions(ctx, q)
+				return adminError(err)
+			})
+			if page.Missing != "" {
+				err = errors.New(page.Missing)
+			}
+			p.warnBeyondRetention(page.BeyondRetention)
+			if page.DeliveryLog == admin.DeliveryLogLocal && q.After == "" {
+				fmt.Fprintln(p.stderr, "with Redis, this is the audit log of one replica; for each other replica, repeat the command with its --admin URL")
+			}
+			if !yield(page.Decisions, err) || err != nil {
+				return
+			}
+			for _, e := range page.Decisions {
+				if e.Unreadable {
+					unreadable++
+				}
+			}
+			q.After = page.Next
+		}
+		if unreadable > 0 {
+			fmt.Fprintf(p.stderr, "warning: the name, reason and key of %s cannot be read; check encryption_keys\n", count(unreadable, "decision"))
+		}
+	}
+}
+
+func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error {
+	rows := [][]string{{timeTitle, "ACTION", "ROUTE", "EVENT KEY", "WHO", "REASON"}}
+	for page, err := range pages {
+		if err != nil {
+			return err
+		}
+		for _, e := range page {
+			key := e.Key
+			if key == "" && e.Digest != (lock.Digest{}) && !e.Unreadable {
+				key = "(forgotten)"
+			}
+			rows = append(rows, []string{e.At.UTC().Format(lastSeenLayout), e.Action, e.Route, orDash(key), orDash(e.Who), orDash(e.Reason)})
+		}
+	}
+	if len(rows) == 1 {
+		_, err := fmt.Fprintln(p.stdout, "no decisions")
+		return err
+	}
+	return writeTable(p.stdout, rows)
+}
