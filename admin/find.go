@@ -118,12 +118,10 @@ func (svc *Service) newSearch(q Query) (*search, error) {
 		return nil, err
 	}
 	if q.Route != "" {
-		// Accept the name of a queue or a claims API scope as q.Route too. Metrics put those
-		// names in the route label, so links from alerts pass them as routes.
-		q.Scope = svc.scopeOf(q.Route)
-		if routes := svc.RouteNames(); !slices.Contains(routes, q.Route) && svc.scope(q.Scope).orphaned {
-			return nil, malformed("route", "no route has this name (known routes: %s)", listNames(routes))
+		if err := svc.CheckRouteName(q.Route); err != nil {
+			return nil, err
 		}
+		q.Scope = svc.scopeOf(q.Route)
 	}
 	after, err := parsePosition(q.After)
 	if err != nil {
