@@ -1,12 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
@@ -51,6 +54,57 @@ func TestShutdownClosesKeepAliveConnections(t *testing.T) {
 			continue
 		}
 		conns[name].WantClosed(t)
+	}
+}
+
+// stopDuringUpload sends a delivery without its last byte, and then starts a shutdown. It returns
+// when the listener has closed. finish sends that byte.
+func (f *fixture) stopDuringUpload(t *testing.T) (conn *testenv.Client, finish func()) {
+	t.Helper()
+	var request bytes.Buffer
+	if err := signedEvent("evt_1", "1", "whsec_of_these_tests_only")(f.url).Write(&request); err != nil {
+		t.Fatal(err)
+	}
+	conn = testenv.Dial(t, f.url)
+	conn.Write(request.Next(request.Len() - 1))
+	<-f.deliverAsync(t, "evt_later") // connections are accepted in order
+
+	f.signal(t, syscall.SIGTERM)
+	testenv.Eventually(t, "the listener to close", func() bool {
+		probe, err := net.Dial("tcp", f.url)
+		if err == nil {
+			probe.Close()
+		}
+		return err != nil
+	})
+	return conn, func() { conn.Write(request.Bytes()) }
+}
+
+func TestShutdownRunsADeliveryThatIsStillArriving(t *testing.T) {
+	t.Parallel()
+	app := newSlowApp(t)
+	close(app.release)
+	f := serveProcess(t, app.URL, "drain_timeout: 10m")
+	conn, finish := f.stopDuringUpload(t)
+	finish()
+	if resp, body := conn.ReadResponse(t); resp.StatusCode != 200 || resp.Header.Get("Oncegate-Result") != "fresh" {
+		t.Errorf("got %d %s, want 200 fresh", resp.StatusCode, body)
+	}
+}
+
+// The deadline would probably cut such an attempt off, and its event would then be held.
+func TestShutdownStartsNoAttemptShortlyBeforeItsDeadline(t *testing.T) {
+	t.Parallel()
+	app := newSlowApp(t)
+	close(app.release)
+	f := serveProcess(t, app.URL, "drain_timeout: 4s")
+	_, finish := f.stopDuringUpload(t)
+	before := len(app.arrived)
+	time.Sleep(3500 * time.Millisecond)
+	finish()
+	f.waitExit(t)
+	if len(app.arrived) > before {
+		t.Error("the delivery reached the app")
 	}
 }
 

@@ -17,12 +17,16 @@ type listener struct {
 	net.Listener
 	server *Server
 	open   context.Context // ends when the listener is closed
-	cancel context.CancelFunc
+	close  func() error
 }
 
 func newListener(l net.Listener, s *Server) *listener {
 	open, cancel := context.WithCancel(context.Background())
-	return &listener{Listener: l, server: s, open: open, cancel: cancel}
+	closeOnce := sync.OnceValue(func() error {
+		cancel()
+		return l.Close()
+	})
+	return &listener{Listener: l, server: s, open: open, close: closeOnce}
 }
 
 // Accept implements net.Listener. It returns a *conn.
@@ -39,11 +43,8 @@ func (l *listener) Accept() (net.Conn, error) {
 	return &conn{Conn: socket, server: l.server}, nil
 }
 
-// Close implements net.Listener.
-func (l *listener) Close() error {
-	l.cancel()
-	return l.Listener.Close()
-}
+// Close implements net.Listener. It may be called more than once.
+func (l *listener) Close() error { return l.close() }
 
 // A conn is a client's connection. It inspects the requests that net/http reads, and never
 // changes them.
@@ -119,8 +120,14 @@ func (c *conn) keepAlive() bool {
 
 func (c *conn) setState(state http.ConnState) {
 	c.active.Store(state == http.StateActive)
-	if state == http.StateHijacked {
+	switch state {
+	case http.StateNew:
+		c.server.open.Add(1)
+	case http.StateHijacked:
 		c.framing.finished.Store(true)
+		c.server.open.Add(-1)
+	case http.StateClosed:
+		c.server.open.Add(-1)
 	}
 }
 

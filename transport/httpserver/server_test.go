@@ -45,6 +45,22 @@ func TestUnreadBodyIsNotServedAsARequest(t *testing.T) {
 	wantResponses(t, c, "/1", "/2")
 }
 
+// net/http's own Shutdown drops a request that it reads after shutdown has begun.
+func TestShutdownAnswersAcceptedConnections(t *testing.T) {
+	f := newFixture(t, echo)
+	accepted := testenv.Dial(t, f.addr)
+	testenv.Eventually(t, "the connection to be accepted", func() bool { return f.open.Load() == 1 })
+
+	down := make(chan error, 1)
+	go func() { down <- f.Shutdown(t.Context()) }()
+	testenv.Eventually(t, "the listener to close", f.returned.Load)
+	io.WriteString(accepted, posting("/late", "event"))
+	wantResponses(t, accepted, "/late event")
+	if err := <-down; err != nil {
+		t.Error(err)
+	}
+}
+
 func TestShutdownWaitsForRequests(t *testing.T) {
 	started, release := make(chan struct{}), make(chan struct{})
 	f := newFixture(t, func(w http.ResponseWriter, r *http.Request) {

@@ -28,9 +28,10 @@ func shutdownContext(limit time.Duration) (context.Context, context.CancelFunc) 
 //
 //  1. Report not ready, and keep serving for drain_delay with keep-alive disabled.
 //  2. Start drain_timeout. Keep serving while the inbox and the queues finish, for up to half of it.
-//  3. Stop accepting connections, and give running attempts the rest of drain_timeout.
-//  4. Mark the remaining attempts as unknown.
-//  5. Close the delivery log, the journal, the store and telemetry.
+//  3. Stop accepting connections. If systemd keeps the socket, new ones wait for the next process.
+//  4. Answer the connections that were accepted, and then close the Gate.
+//  5. When drain_timeout ends, mark the remaining attempts as unknown.
+//  6. Close the delivery log, the journal, the store and telemetry.
 func (s *service) stop() error {
 	c := s.current.Load()
 	// Log the results that have not reached the store now, in case we are killed before
@@ -50,13 +51,24 @@ func (s *service) stop() error {
 	// The Gate also waits for requests that have only a lock, but cannot cancel them.
 	defer context.AfterFunc(ctx, s.handler.Abort)()
 	s.awaitWorkers(drained, c.DrainTimeout/2)
-	shut := make(chan error, 1)
-	go func() { shut <- s.public.Shutdown(ctx) }()
-	pending := errors.Join(s.closeClaims(), s.gate.Close(ctx))
+	var err error
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		err = s.public.Shutdown(ctx)
+	}()
+	claimsErr := s.closeClaims()
+	select {
+	case <-answered:
+	case <-time.After(halfOfRest(ctx)):
+		// An attempt that started later would probably be cut off, and become unknown. With the
+		// Gate closed, its delivery is rejected instead, and the sender can safely retry.
+	}
+	pending := errors.Join(claimsErr, s.gate.Close(ctx))
 	s.inbox.Wait()
 	s.logUnsaved(s.gate.Unsaved())
 	// Every attempt has now finished, or been cancelled and marked as unknown.
-	err := <-shut
+	<-answered
 	s.handler.Abort()
 	if errors.Is(err, context.DeadlineExceeded) {
 		s.log.Warn("drain timed out; closing remaining connections", "drain_timeout", c.DrainTimeout.String())
@@ -99,6 +111,12 @@ func (s *service) awaitWorkers(drained func(), limit time.Duration) {
 	case <-finished:
 	case <-time.After(limit):
 	}
+}
+
+// halfOfRest returns half of the time until ctx's deadline.
+func halfOfRest(ctx context.Context) time.Duration {
+	deadline, _ := ctx.Deadline()
+	return time.Until(deadline) / 2
 }
 
 // maxLoggedWrites limits how many unsaved writes are logged individually.
