@@ -47,7 +47,7 @@ jobs:
 
   # The other tests see only Debian 12's systemd. Keep the oldest system that install.md names in this list.
   package:
-    name: the service starts on ${{ matrix.system }}
+    name: the service starts and restarts on ${{ matrix.system }}
     runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     strategy:
@@ -66,6 +66,29 @@ jobs:
           echo "STRIPE_WEBHOOK_SECRET=whsec_$(openssl rand -hex 16)" | sudo tee -a /etc/oncegate/env
           sudo systemctl start oncegate
           timeout 60 sh -c 'until oncegate healthcheck; do sleep 1; done'
+      - name: The port stays open during a restart and a crash, and closes when oncegate cannot start or is stopped
+        run: |
+          # A socket has the same inode for as long as it is open.
+          socket() { ss --no-header --listening --tcp --extended 'sport = 8080' | grep -o 'ino:[0-9]*' || true; }
+          respond() { curl --silent --show-error --max-time 60 --output /dev/null http://127.0.0.1:8080/; }
+          first=$(socket)
+          test -n "$first"
+          sudo systemctl restart oncegate
+          respond
+          sudo systemctl kill --kill-who main --signal SIGKILL oncegate
+          sleep 0.5
+          respond
+          test "$(socket)" = "$first"
+
+          echo 'nonsense: true' | sudo tee -a /etc/oncegate/oncegate.yaml
+          sudo systemctl restart oncegate || true
+          timeout 60 sh -c 'while ss --listening --tcp --numeric | grep :8080; do sleep 1; done'
+
+          sudo cp deploy/linux/oncegate.yaml /etc/oncegate
+          sudo systemctl restart oncegate
+          timeout 60 sh -c 'until oncegate healthcheck; do sleep 1; done'
+          sudo systemctl stop oncegate
+          test -z "$(socket)"
 
   test-all:
     name: make test-all

@@ -9,8 +9,14 @@ import (
 	"os"
 
 	"oncegate/cmd/oncegate/internal/cli"
+	"oncegate/cmd/oncegate/internal/systemd"
 )
 
 func main() {
-	os.Exit(cli.Run(context.Background(), os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
+	code := cli.Run(context.Background(), os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr)
+	// If a service ends before its server starts, as after a usage error, connections may be
+	// waiting on its sockets. Reject them. The command has already reported why it failed.
+	unused, _ := systemd.Inherit()
+	unused.Close()
+	os.Exit(code)
 }

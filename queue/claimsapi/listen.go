@@ -7,20 +7,15 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 )
 
-// Listen listens on unix:/path or host:port. If systemd has passed a socket for the path,
-// Listen uses it. Otherwise it creates the socket with mode 0660.
+// Listen listens on unix:/path or host:port. It creates a Unix socket with mode 0660.
 func Listen(address string) (net.Listener, error) {
 	path, unix := strings.CutPrefix(address, "unix:")
 	if !unix {
 		return net.Listen("tcp", address)
-	}
-	if l := activated(path); l != nil {
-		return l, nil
 	}
 	l, err := listenUnix(path)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
@@ -58,26 +53,4 @@ func abandoned(path string) bool {
 		conn.Close()
 	}
 	return errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// activated returns the socket that systemd has passed for a path, or nil; see
-// sd_listen_fds(3).
-func activated(path string) net.Listener {
-	const first = 3
-	n, err := strconv.Atoi(os.Getenv("LISTEN_FDS"))
-	if err != nil || os.Getenv("LISTEN_PID") != strconv.Itoa(os.Getpid()) {
-		return nil
-	}
-	for fd := first; fd < first+n; fd++ {
-		if boundTo(fd) != path {
-			continue
-		}
-		file := os.NewFile(uintptr(fd), path)
-		l, err := net.FileListener(file)
-		file.Close()
-		if err == nil {
-			return l
-		}
-	}
-	return nil
 }

@@ -18,12 +18,3 @@ func peerUser(conn *net.UnixConn) (uid uint32, known bool) {
 	})
 	return uid, known && err == nil
 }
-
-// boundTo returns the path of the Unix socket fd, or "" if fd is something else.
-func boundTo(fd int) string {
-	address, err := syscall.Getsockname(fd)
-	if unix, ok := address.(*syscall.SockaddrUnix); ok && err == nil {
-		return unix.Name
-	}
-	return ""
-}

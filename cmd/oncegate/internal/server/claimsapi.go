@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"oncegate/config"
 	"oncegate/lock/store/storecheck"
@@ -17,13 +18,23 @@ func (s *service) startClaims(c *config.Config) error {
 		StoreUp: func() bool { return s.store.Usable() && s.store.State() != storecheck.Unreachable },
 	})
 	for _, address := range c.Claims.Addresses {
-		l, err := claimsapi.Listen(address)
+		l, err := s.listenForClaims(address)
 		if err != nil {
 			return errors.Join(fmt.Errorf("claims API: %w; choose another address with the claims setting", err), s.closeClaims())
 		}
 		s.serving.Go(func() { s.serveClaims(l) })
 	}
 	return nil
+}
+
+// listenForClaims prefers the socket that oncegate.socket has opened for the address.
+func (s *service) listenForClaims(address string) (net.Listener, error) {
+	if path, isUnix := strings.CutPrefix(address, "unix:"); isUnix {
+		if l, err := s.sockets.Listener("unix", path); l != nil || err != nil {
+			return l, err
+		}
+	}
+	return claimsapi.Listen(address)
 }
 
 func (s *service) serveClaims(l net.Listener) {

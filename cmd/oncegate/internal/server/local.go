@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 
+	"oncegate/cmd/oncegate/internal/systemd"
 	"oncegate/config"
 	"oncegate/telemetry"
 )
@@ -14,7 +15,7 @@ import (
 // It opens the listeners first and passes their addresses to configure, so that the
 // configuration can name them. Unlike [Run], it does not handle signals or reload.
 func StartLocal(ctx context.Context, version string, log io.Writer, configure func(Addresses) (*config.Config, error)) (stop func() error, err error) {
-	s := &service{version: version}
+	s := &service{version: version, sockets: new(systemd.Sockets)}
 	s.log = telemetry.NewLogger(log, &s.level)
 	if err := s.listenOnFreePorts(); err != nil {
 		return nil, err
@@ -41,13 +42,4 @@ func (s *service) listenOnFreePorts() (err error) {
 		}
 	}
 	return nil
-}
-
-func (s *service) closeListeners() (err error) {
-	for _, l := range []net.Listener{s.publicListener, s.healthListener, s.adminListener} {
-		if l != nil {
-			err = errors.Join(err, l.Close())
-		}
-	}
-	return err
 }

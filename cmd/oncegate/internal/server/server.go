@@ -17,6 +17,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"oncegate/cmd/oncegate/internal/systemd"
 	"oncegate/config"
 	"oncegate/config/configfile"
 	"oncegate/telemetry"
@@ -52,7 +53,7 @@ func (s *service) addresses() Addresses {
 // SIGHUP reloads the configuration.
 //
 // Run changes process-wide settings: the memory limit, GOMAXPROCS and the Redis logger.
-func Run(ctx context.Context, opts Options) error {
+func Run(ctx context.Context, opts Options) (err error) {
 	// Register for signals first, so that one that arrives during startup does not kill the
 	// process.
 	stop, reload := make(chan os.Signal, 2), make(chan os.Signal, 1)
@@ -65,6 +66,10 @@ func Run(ctx context.Context, opts Options) error {
 	broken := make(chan os.Signal, 1)
 	signal.Notify(broken, syscall.SIGPIPE)
 	defer signal.Stop(broken)
+
+	// From here on, the sockets would close if a signal killed the process.
+	sockets, inheritErr := systemd.Inherit()
+	defer func() { err = errors.Join(err, sockets.Close()) }()
 
 	o := opts.Config
 	o.Keys = verify.NewKeyCache() // shared across reloads
@@ -84,7 +89,7 @@ func Run(ctx context.Context, opts Options) error {
 	if err != nil {
 		return err
 	}
-	s := &service{version: opts.Version, Role: opts.Role}
+	s := &service{version: opts.Version, Role: opts.Role, sockets: sockets}
 	if s.NoSenders {
 		s.publicListener = newIdleListener()
 	}
@@ -96,6 +101,9 @@ func Run(ctx context.Context, opts Options) error {
 		newLogger = telemetry.NewTextLogger
 	}
 	s.log = newLogger(out, &s.level)
+	if inheritErr != nil {
+		s.log.Warn("could not take the listeners from systemd, so a port that has changed may stay open", "error", inheritErr)
+	}
 	for name, problem := range c.Disabled.Errors {
 		s.log.Error("starting without an invalid part of the configuration", "route", name, "error", problem)
 	}
