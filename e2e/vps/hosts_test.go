@@ -88,6 +88,7 @@ func tryHosts(t *testing.T, dist string) {
 		add(layout.name, layout.try)
 	}
 	add("several sites", trySeveralSites)
+	add("restarts", tryRestarts)
 	add("wrong secret and mode changes", tryModeChanges)
 	add("unsafe changes", tryUnsafeChanges)
 	add("custom senders", tryCustomSenders)

@@ -123,7 +123,7 @@ func tryCustomSenders(t *testing.T, f *vpsFixture) {
     'signature_validator' => Spatie\WebhookClient\SignatureValidator\DefaultSignatureValidator::class,
 ]]];`)
 	f.Write(t, "/root/acme.yaml", "verify: {hmac: sha256, header: Signature}\nkey: {json: /id}\n")
-	f.addGitHubHandler(t)
+	f.addGitHubHandler(t, "shop")
 	f.Run(t, `echo PARTNER=the-secret-of-partner >> /home/forge/shop/.env
 echo "Route::post('partner', fn () => 'ok')->name('webhook-client-default'); Route::post('parcels', fn () => 'ok');" >> /home/forge/shop/routes/webhooks.php
 ACME_WEBHOOK_SECRET=the-secret-of-parcels oncegate init --laravel /home/forge/shop --route acme.yaml=/parcels --route github=/github --apply

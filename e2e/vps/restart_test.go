@@ -1,8 +1,6 @@
 package vps_test
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,10 +12,10 @@ import (
 
 const githubSecret = "the-secret-of-github"
 
-// addGitHubHandler gives the shop a handler at /github, which appends each delivery's ID to
-// storage/pushes. For the ID "slow", it then waits until storage/release exists.
-func (f *vpsFixture) addGitHubHandler(t *testing.T) {
-	f.Run(t, `cd /home/forge/shop
+// addGitHubHandler gives an app in /home/forge a handler at /github, which appends each delivery's
+// ID to storage/pushes. For the ID "slow", it then waits until storage/release exists.
+func (f *vpsFixture) addGitHubHandler(t *testing.T, app string) {
+	f.Run(t, `cd /home/forge/`+app+`
 echo GITHUB_WEBHOOK_SECRET=`+githubSecret+` >> .env
 cat >> routes/webhooks.php <<'END'
 Route::post('github', function () {
@@ -30,18 +28,21 @@ Route::post('github', function () {
 END`)
 }
 
-// push sends a delivery once, as GitHub does, and fails the test unless the inbox accepts it.
-func (f *vpsFixture) push(t *testing.T, id string) {
-	t.Helper()
-	body := fmt.Appendf(nil, `{"after":%q}`, id)
-	mac := hmac.New(sha256.New, []byte(githubSecret))
-	mac.Write(body)
+// githubPush returns a delivery with a commit message of the given size.
+func githubPush(id string, size int) harness.Delivery {
+	body := fmt.Appendf(nil, `{"after":%q,"message":%q}`, id, strings.Repeat("m", size))
 	header := http.Header{}
 	header.Set("Content-Type", "application/json")
 	header.Set("X-GitHub-Event", "push")
 	header.Set("X-GitHub-Delivery", id)
-	header.Set("X-Hub-Signature-256", fmt.Sprintf("sha256=%x", mac.Sum(nil)))
-	resp := f.sender.Send(t.Context(), "https://shop.example/github", harness.Delivery{Header: header, Body: body})
+	header.Set("X-Hub-Signature-256", "sha256="+hexHMAC(githubSecret, string(body)))
+	return harness.Delivery{Header: header, Body: body}
+}
+
+// push sends a delivery once, as GitHub does, and fails the test unless the inbox accepts it.
+func (f *vpsFixture) push(t *testing.T, id string) {
+	t.Helper()
+	resp := f.sender.Send(t.Context(), "https://shop.example/github", githubPush(id, 0))
 	if !resp.OK() || resp.Result() != "accepted" {
 		t.Fatalf("delivery %s got %v, want 200 accepted", id, resp)
 	}
