@@ -28,6 +28,7 @@ type position struct {
 	Order order
 	Rank  time.Duration
 	lock.Cursor
+	Listing lock.ListingID `json:",omitempty"` // the same for all pages of a search
 }
 
 func (p position) compare(q position) int {
@@ -45,10 +46,10 @@ func (p position) encode() string {
 	return base64.RawURLEncoding.EncodeToString(text)
 }
 
-// parsePosition is the inverse of encode. It returns the zero position for "".
+// parsePosition is the inverse of encode. For "", it returns the start of a new listing.
 func parsePosition(cursor string) (p position, _ error) {
 	if cursor == "" {
-		return p, nil
+		return position{Listing: lock.NewListingID()}, nil
 	}
 	text, err := base64.RawURLEncoding.DecodeString(cursor)
 	if err != nil || json.Unmarshal(text, &p) != nil || p.Order == "" || !plainText(p.Scope) {
@@ -63,7 +64,7 @@ const noDeadline = math.MaxInt64 / 4 * 3
 // position returns m's place in an order. Ranks come from the store's clock, so a cursor remains
 // valid later and on other replicas.
 func (s *search) position(m *match, o order) position {
-	p := position{Order: o, Cursor: m.Cursor()}
+	p := position{Order: o, Cursor: m.Cursor(), Listing: s.after.Listing}
 	changed, arrived := m.Clock-m.Written, m.Clock-m.FirstSeen
 	switch scope := s.scope(m.Scope); {
 	case o == byChange:

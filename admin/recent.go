@@ -129,7 +129,7 @@ var logStart = position{Order: byDelivery, Rank: -math.MaxInt64}
 func (p position) time() time.Time { return time.Unix(0, -int64(p.Rank)).UTC() }
 
 func entryPosition(e *deliverylog.Entry) position {
-	return position{byDelivery, -time.Duration(e.Last.UnixNano()), lock.Cursor{Scope: e.Key.Scope, Digest: e.Key.Digest}}
+	return position{Order: byDelivery, Rank: -time.Duration(e.Last.UnixNano()), Cursor: lock.Cursor{Scope: e.Key.Scope, Digest: e.Key.Digest}}
 }
 
 // logQuery returns the query for the log entries that have the search's scope and result, and are not

@@ -45,7 +45,7 @@ func (s *search) filters(states []lock.State) (filters []lock.Filter) {
 	for _, state := range states {
 		f := lock.Filter{
 			Namespace: s.svc.Namespace, Scope: s.Scope, State: state, Cause: s.Cause,
-			SeenWithin: s.SeenWithin, NotSeenFor: s.NotSeenFor,
+			SeenWithin: s.SeenWithin, NotSeenFor: s.NotSeenFor, Listing: s.after.Listing,
 		}
 		if state == lock.StateDone && !slices.Contains(s.statuses(), string(StatusDone)) {
 			f.Cause = lock.CauseDiscarded // skip the many ordinary done events

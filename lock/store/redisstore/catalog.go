@@ -18,24 +18,25 @@ const (
 	perRead = 64
 	// perScan is the COUNT argument for SCAN.
 	perScan = 1000
-	// maxKeys is the maximum number of candidate keys that List reads from one scan, which
-	// bounds its memory use. If List needs more keys, it scans again.
-	maxKeys = 20000
 )
 
 // List implements lock.Catalog. Filters for running, waiting and inbox events and for
 // expired leases use indexes. Other filters scan every key in the database, so they suit
-// operators' queries but not background loops. The records omit Response.Body and the contents
-// of Request.
+// operators' queries but not background loops. The pages of one [lock.Filter.Listing] share a
+// scan. The records omit Response.Body and the contents of Request.
 func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	var records []lock.Record
 	for f.Newest || len(records) < limit {
-		keys, all, err := s.keys(ctx, &f, after)
+		c, err := s.candidates(ctx, &f, after)
 		if err != nil {
 			return nil, err
 		}
-		for chunk := range slices.Chunk(keys, perRead) {
-			found, err := s.Read(ctx, chunk)
+		for chunk := range slices.Chunk(c.keys, perRead) {
+			keys := make([]lock.Key, len(chunk))
+			for i, at := range chunk {
+				keys[i] = lock.Key{Namespace: f.Namespace, Scope: at.Scope, Digest: at.Digest}
+			}
+			found, err := s.Read(ctx, keys)
 			if err != nil {
 				return nil, err
 			}
@@ -52,11 +53,10 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 				return records, nil
 			}
 		}
-		if all {
+		if !c.more {
 			break
 		}
-		last := keys[len(keys)-1]
-		after = lock.Cursor{Scope: last.Scope, Digest: last.Digest}
+		after = c.keys[len(c.keys)-1]
 	}
 	if f.Newest {
 		records = storekit.Newest(records, limit)
@@ -73,52 +73,6 @@ func withoutBodies(r lock.Record) lock.Record {
 	r.Detail.Private = bytes.Clone(r.Detail.Private)
 	r.Value = bytes.Clone(r.Value)
 	return r
-}
-
-// keys returns up to maxKeys sorted keys after the cursor that may match f. all reports
-// whether the list is complete.
-func (s *Store) keys(ctx context.Context, f *lock.Filter, after lock.Cursor) (keys []lock.Key, all bool, err error) {
-	start := lock.Key{Namespace: f.Namespace, Scope: after.Scope, Digest: after.Digest}
-	all = true
-	take := func(text string) {
-		k, ok := s.parseKey(text)
-		if !ok || k.Namespace != f.Namespace {
-			return
-		}
-		otherScope := f.Scope != "" && k.Scope != f.Scope
-		alreadyListed := after != (lock.Cursor{}) && storekit.CompareKeys(k, start) <= 0
-		if otherScope || alreadyListed {
-			return
-		}
-		keys = append(keys, k)
-		if len(keys) >= 2*maxKeys {
-			keys, all = firstKeys(keys), false
-		}
-	}
-	switch {
-	case f.State == lock.StateAccepted, f.State == lock.StateDead:
-		err = s.inboxKeys(ctx, f, take)
-	case f.LeaseExpired, f.State == lock.StateRunning, f.State.Waiting():
-		err = s.indexed(ctx, f, take)
-	default:
-		err = s.scan(ctx, f.Namespace, f.State, take)
-	}
-	if err != nil {
-		return nil, false, err
-	}
-	slices.SortFunc(keys, storekit.CompareKeys)
-	keys = slices.Compact(keys)
-	if len(keys) > maxKeys {
-		keys, all = keys[:maxKeys], false
-	}
-	return keys, all, nil
-}
-
-// firstKeys sorts and deduplicates keys, and returns at most maxKeys of them.
-func firstKeys(keys []lock.Key) []lock.Key {
-	slices.SortFunc(keys, storekit.CompareKeys)
-	keys = slices.Compact(keys)
-	return keys[:min(len(keys), maxKeys)]
 }
 
 // indexed passes the Redis keys of the claims that may match f to the callback each. It
@@ -143,17 +97,13 @@ func (s *Store) indexed(ctx context.Context, f *lock.Filter, each func(string)) 
 	return err
 }
 
-// scan calls each for every key in the namespace whose record has the given state. StateNone
-// matches all states. Keys may be repeated.
-func (s *Store) scan(ctx context.Context, namespace string, state lock.State, each func(string)) error {
+// scan calls each for every key in the namespace. Keys may be repeated.
+func (s *Store) scan(ctx context.Context, namespace string, each func(string)) error {
 	return s.reading(ctx, "list", func(client redis.UniversalClient) error {
 		var mu sync.Mutex // serializes calls to each, because cluster nodes are scanned concurrently
 		node := func(ctx context.Context, c *redis.Client) error {
 			for cursor := uint64(0); ; {
 				keys, next, err := c.Scan(ctx, cursor, s.pattern(namespace), perScan).Result()
-				if err == nil && state != lock.StateNone {
-					keys, err = inState(ctx, client, keys, state)
-				}
 				if err != nil {
 					return err
 				}
@@ -170,17 +120,6 @@ func (s *Store) scan(ctx context.Context, namespace string, state lock.State, ea
 		}
 		return eachPrimary(ctx, client, node)
 	})
-}
-
-// inState returns the keys whose records have the given state.
-func inState(ctx context.Context, client redis.UniversalClient, keys []string, state lock.State) (those []string, err error) {
-	states, err := readStates(ctx, client, keys)
-	for i := range states {
-		if states[i] == int(state) {
-			those = append(those, keys[i])
-		}
-	}
-	return those, err
 }
 
 // Purge implements lock.Catalog. Redis deletes expired records itself, so Purge only removes

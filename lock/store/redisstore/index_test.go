@@ -108,3 +108,31 @@ func TestDeletedEventLeavesInboxIndex(t *testing.T) {
 		t.Errorf("the keys %v remain, want none", admin.Keys(t.Context(), "*").Val())
 	}
 }
+
+func TestPagesOfAListingShareOneScan(t *testing.T) {
+	const events = 300 // few enough for a single SCAN command
+	server := testenv.Redis(t)
+	s, admin := openWithCleanup(t, redisstore.Options{URL: server.URL}), raw(t, server.Addr)
+	for i := range events {
+		storetest.MustApply(t, s, storetest.Begin(fmt.Sprint(i)))
+	}
+	count := func() (n int) {
+		for page, err := range lock.Pages(t.Context(), s, lock.Filter{Namespace: "shop"}, lock.Cursor{}, 50) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			n += len(page)
+		}
+		return n
+	}
+	if got := count(); got != events {
+		t.Errorf("got %d records, want %d", got, events)
+	}
+	if stats := admin.Info(t.Context(), "commandstats").Val(); !strings.Contains(stats, "cmdstat_scan:calls=1,") {
+		t.Errorf("want one scan; command statistics:\n%s", stats)
+	}
+	storetest.MustApply(t, s, storetest.Begin("new"))
+	if got := count(); got != events+1 {
+		t.Errorf("the next listing has %d records, want %d", got, events+1)
+	}
+}

@@ -75,6 +75,8 @@ type Store struct {
 
 	applyScript, readScript, dueScript script
 
+	lastScan scanCache
+
 	mu      sync.Mutex // guards current
 	current *sharedClient
 }
@@ -110,6 +112,7 @@ func (s *Store) Close() error {
 	if !s.calls.Close() {
 		return nil
 	}
+	s.lastScan.clear()
 	return s.current.release()
 }
 

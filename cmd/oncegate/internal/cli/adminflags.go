@@ -78,11 +78,7 @@ var errAskRunning = errors.New("to query a running oncegate instead, pass --admi
 // withAdmin calls do with a client for the admin API if --admin is set, and otherwise with a
 // Service that opens the store directly. The context passed to do has a time limit.
 func (p *program) withAdmin(ctx context.Context, f *adminFlags, do func(context.Context, adminAPI) error) error {
-	limit := commandTimeout
-	if f.admin != "" || f.scans {
-		limit = apiTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, f.timeLimit())
 	defer cancel()
 	if f.admin != "" {
 		client, err := p.client(f)
@@ -139,6 +135,13 @@ const (
 	commandTimeout = 30 * time.Second
 	apiTimeout     = 10 * time.Minute
 )
+
+func (f *adminFlags) timeLimit() time.Duration {
+	if f.admin != "" || f.scans {
+		return apiTimeout
+	}
+	return commandTimeout
+}
 
 // adminURL parses --admin.
 func (f *adminFlags) adminURL() (*url.URL, error) {

@@ -65,26 +65,36 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 		return err
 	}
 	flags.scans = q.Scans() && (flags.filter.any() || flags.csv)
-	find := func(q admin.Query) (page admin.Page, err error) {
-		err = p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, a adminAPI) (err error) {
-			page, err = a.Find(ctx, q)
-			return adminError(err)
-		})
-		p.warnBeyondRetention(page.BeyondRetention)
-		if q.After == "" {
-			// A scope or tag that only another site has is an invalid query here.
-			p.foundNothing = len(page.Events) == 0 && (err == nil || errors.Is(err, admin.ErrQuery))
+	// The pages of an export share the open store, but each has its own time limit.
+	return p.withAdmin(ctx, &flags.adminFlags, func(_ context.Context, a adminAPI) error {
+		find := func(q admin.Query) (admin.Page, error) { return p.findPage(ctx, a, q, flags.timeLimit()) }
+		if flags.csv {
+			return admin.Export(p.stdout, q, find)
 		}
-		return page, err
+		q.PreferLog = !flags.filter.any()
+		page, err := find(q)
+		if err != nil {
+			return err
+		}
+		return p.printList(flags, &q, page)
+	})
+}
+
+// findPage fetches a page of a list within the time limit, and prints its warnings.
+func (p *program) findPage(ctx context.Context, a adminAPI, q admin.Query, limit time.Duration) (admin.Page, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	page, err := a.Find(ctx, q)
+	p.warnBeyondRetention(page.BeyondRetention)
+	if q.After == "" {
+		// A scope or tag that only another site has is an invalid query here.
+		p.foundNothing = len(page.Events) == 0 && (err == nil || errors.Is(err, admin.ErrQuery))
 	}
-	if flags.csv {
-		return admin.Export(p.stdout, q, find)
-	}
-	q.PreferLog = !flags.filter.any()
-	page, err := find(q)
-	if err != nil {
-		return err
-	}
+	return page, adminError(err)
+}
+
+// printList prints a page of events as a table or as JSON, followed by notes about it.
+func (p *program) printList(flags *listFlags, q *admin.Query, page admin.Page) (err error) {
 	switch {
 	case flags.asJSON:
 		err = printJSON(p, page.Events)
