@@ -18,6 +18,8 @@ type Census struct {
 	// Large is true if there are too many events to count for each request. The groups then come
 	// from the last [Service.Recount] or, if there has been none, from a sample.
 	Large bool
+	// Counted is when that recount ended. It is zero if the groups are current.
+	Counted time.Time
 	// Sampled lists the scopes that have more events than the groups show.
 	Sampled []string
 	// Retries describes the events that will be retried automatically, by scope.
@@ -110,7 +112,7 @@ func (svc *Service) Census(ctx context.Context) (Census, error) {
 		return Census{}, err
 	}
 	if saved.Value != nil {
-		return Census{Groups: saved.Value.Groups, Retries: saved.Value.Retries, Large: true}, nil
+		return Census{Groups: saved.Value.Groups, Retries: saved.Value.Retries, Large: true, Counted: timeAgo(time.Now(), saved.Age)}, nil
 	}
 	return svc.sampleCensus(ctx)
 }

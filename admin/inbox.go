@@ -35,6 +35,8 @@ type Inbox struct {
 	Switches    SwitchState `json:"-"`
 	Replicas    int         `json:"replicas"`               // the number of live replicas that deliver this inbox
 	BreakerOpen []string    `json:"breaker_open,omitempty"` // the hosts whose circuit breaker is open
+
+	StoreUnusable bool `json:"store_unusable,omitempty"` // the store rejects writes, so no event is stored or delivered
 }
 
 // longBacklog is the inbox size above which the events are not counted for each request.
@@ -58,11 +60,16 @@ func (svc *Service) longBacklogs() lock.Backlogs {
 // Inboxes returns each scope that uses inbox mode or still has stored events, sorted by
 // name. Errors come from the store.
 func (svc *Service) Inboxes(ctx context.Context) ([]Inbox, error) {
-	return svc.InboxesOn(ctx, svc.Status(ctx).Up())
+	status, err := svc.readableStatus(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return svc.InboxesOn(ctx, status)
 }
 
-// InboxesOn is like [Service.Inboxes], for a caller that has already listed the running replicas.
-func (svc *Service) InboxesOn(ctx context.Context, replicas []fleet.Replica) (_ []Inbox, err error) {
+// InboxesOn is like [Service.Inboxes], for a caller that has already read the status.
+func (svc *Service) InboxesOn(ctx context.Context, status *Status) (_ []Inbox, err error) {
+	replicas := status.Up()
 	backlogs := svc.longBacklogs()
 	if backlogs == nil {
 		if backlogs, err = svc.Catalog.Backlogs(ctx, svc.Namespace); err != nil {
@@ -82,6 +89,7 @@ func (svc *Service) InboxesOn(ctx context.Context, replicas []fleet.Replica) (_ 
 			return nil, err
 		}
 		in := svc.inboxOf(scope, backlogs[scope], replicas)
+		in.StoreUnusable = status.StoreError != ""
 		in.Paused = on[dispatch.Pause]
 		in.Switching = switching(on)
 		in.Switches = switchStateOf(on)

@@ -30,7 +30,11 @@ func (svc *Service) Queues(ctx context.Context) ([]QueueStatus, error) {
 	if len(svc.Settings().Queues) == 0 {
 		return []QueueStatus{}, nil
 	}
-	return svc.QueuesOn(ctx, svc.Status(ctx).Up())
+	status, err := svc.readableStatus(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return svc.QueuesOn(ctx, status.Up())
 }
 
 // QueuesOn is like [Service.Queues], for a caller that has already listed the running replicas.

@@ -27,7 +27,7 @@ func advice(word string) string {
 	switch outcome.Result(word) {
 	case outcome.Unverified:
 		return "The signature is missing, wrong or expired. If the requests come from the provider, check " +
-			"whether the secret was rotated and whether this host's clock is correct."
+			"whether the secret was rotated and whether this host's clock is correct. Follow the route's advice on the overview before you change a secret."
 	case outcome.Unkeyed:
 		return "The sender is genuine, but the route's key rule found no event ID. A new type of " +
 			"event may need a handshake rule or a different key rule."
@@ -39,7 +39,7 @@ func advice(word string) string {
 	case outcome.Unavailable:
 		return "The store was unavailable. Senders that retry will deliver these events again."
 	case outcome.Overload:
-		return "Too many deliveries were in progress. Check whether the app is " +
+		return "Too many deliveries were in progress, or the inbox was full or draining. Check whether the app is " +
 			"hanging. Senders that retry will deliver these events again."
 	case outcome.Unread:
 		return "Requests arrived faster than oncegate could read and verify them. If this is " +

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,14 +12,15 @@ import (
 
 // A Status describes the health of the store and the replicas.
 type Status struct {
-	Namespace     string          `json:"namespace"`                // the store namespace
-	Store         string          `json:"store"`                    // sqlite, postgres, mysql or redis
-	StoreError    string          `json:"store_error,omitempty"`    // why the store cannot be used; omitted if it is healthy
-	RoundTrip     float64         `json:"round_trip"`               // how long the store took to list the replicas, in seconds
-	AcceptedRisks []string        `json:"accepted_risks,omitempty"` // unsafe store settings that the configuration allows
-	DeliveryLog   string          `json:"delivery_log"`             // where the delivery log is kept: shared, local (per replica) or none
-	Replica       string          `json:"replica,omitempty"`        // the ID of the responding replica
-	Replicas      []fleet.Replica `json:"replicas"`                 // replicas that are running, went missing in the last hour or have failures from the last day, newest first; only this one if the store is down
+	Namespace       string          `json:"namespace"`                  // the store namespace
+	Store           string          `json:"store"`                      // sqlite, postgres, mysql or redis
+	StoreError      string          `json:"store_error,omitempty"`      // why the store cannot be used; omitted if it is healthy
+	StoreUnreadable bool            `json:"store_unreadable,omitempty"` // the store could not even be read
+	RoundTrip       float64         `json:"round_trip"`                 // how long the store took to list the replicas, in seconds
+	AcceptedRisks   []string        `json:"accepted_risks,omitempty"`   // unsafe store settings that the configuration allows
+	DeliveryLog     string          `json:"delivery_log"`               // where the delivery log is kept: shared, local (per replica) or none
+	Replica         string          `json:"replica,omitempty"`          // the ID of the responding replica
+	Replicas        []fleet.Replica `json:"replicas"`                   // replicas that are running, went missing in the last hour or have failures from the last day, newest first; only this one if the store is down
 }
 
 // Locations of the delivery log.
@@ -42,7 +44,8 @@ func (svc *Service) DeliveryLogLocation() string {
 // statusTimeout is how long Status waits before it reports the store as unavailable.
 const statusTimeout = 5 * time.Second
 
-// Status returns the current health. It works even when the store is down.
+// Status returns the current health. It works even when the store is down, and is the one source of
+// the store's health for operators.
 func (svc *Service) Status(ctx context.Context) *Status {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -52,10 +55,13 @@ func (svc *Service) Status(ctx context.Context) *Status {
 		Namespace: svc.Namespace, Store: store.Kind, AcceptedRisks: store.AcceptRisks, DeliveryLog: svc.DeliveryLogLocation(),
 		RoundTrip: time.Since(start).Seconds(), Replicas: append([]fleet.Replica{}, replicas...),
 	}
+	s.StoreUnreadable = err != nil
+	if err == nil {
+		err = svc.findWriteError(ctx, replicas)
+	}
 	if err != nil {
 		s.StoreError = err.Error()
-	} else if svc.StoreSafe != nil && !svc.StoreSafe() {
-		s.StoreError = "the store is reachable but failed its safety checks; run `oncegate doctor` for details"
+		fleet.Excuse(s.Replicas)
 	}
 	if svc.Self != nil {
 		self := svc.Self()
@@ -69,20 +75,48 @@ func (svc *Service) Status(ctx context.Context) *Status {
 	return s
 }
 
-// Up returns the replicas that are running.
+// findWriteError returns why events cannot be recorded in a store that can be read, or nil. A
+// replica knows that itself, whereas a command goes by the replicas' heartbeats.
+func (svc *Service) findWriteError(ctx context.Context, replicas []fleet.Replica) error {
+	if svc.WriteError != nil {
+		return svc.WriteError()
+	}
+	late := svc.Self == nil && len(replicas) > 0
+	for i := range replicas {
+		r := &replicas[i]
+		if r.State == fleet.ReplicaUp && r.StoreUnusable {
+			return fmt.Errorf("oncegate on %s cannot write to the store, or has found it unsafe; its log has the error", r.Host)
+		}
+		late = late && time.Since(r.LastSeen) > fleet.LateAfter
+	}
+	if late { // a replica that cannot save its heartbeat looks as if it had stopped
+		return svc.Shared().TryWrite(ctx)
+	}
+	return nil
+}
+
+// readableStatus is like [Service.Status], but returns an error if the replicas could not be listed.
+func (svc *Service) readableStatus(ctx context.Context) (*Status, error) {
+	s := svc.Status(ctx)
+	if s.StoreUnreadable {
+		return nil, fmt.Errorf("%w: %s", lock.ErrUnavailable, s.StoreError)
+	}
+	return s, nil
+}
+
+// Up returns the replicas that are running, or that were when the store last accepted a heartbeat.
 func (s *Status) Up() []fleet.Replica {
-	return slices.DeleteFunc(slices.Clone(s.Replicas), func(r fleet.Replica) bool { return r.State != fleet.ReplicaUp })
+	gone := func(r fleet.Replica) bool { return r.State != fleet.ReplicaUp && r.State != fleet.ReplicaUnknown }
+	return slices.DeleteFunc(slices.Clone(s.Replicas), gone)
 }
 
 // Signals returns what the replicas have observed about each route, queue and job scope.
 // Errors come from the store.
 func (svc *Service) Signals(ctx context.Context) (map[string]fleet.Signals, error) {
-	if svc.Tracker != nil {
-		// Save this replica's latest observations, so that the read below includes them.
-		// Ignore an error, because the observations that are already in the store are still
-		// useful.
-		_ = svc.Tracker.Save(ctx, svc.Shared())
-	}
+	// Save this replica's latest observations, so that the read below includes them. Do not wait for
+	// a store that is known to reject writes.
+	writable := svc.WriteError == nil || svc.WriteError() == nil
+	saved := svc.Tracker == nil || writable && svc.Tracker.Save(ctx, svc.Shared()) == nil
 	c := svc.Settings()
 	var names []string
 	for _, r := range c.RoutesAndQueues() {
@@ -94,6 +128,9 @@ func (svc *Service) Signals(ctx context.Context) (map[string]fleet.Signals, erro
 	signals, err := svc.Shared().Signals(ctx, names)
 	if err != nil {
 		return nil, err
+	}
+	if !saved {
+		svc.Tracker.AddUnsaved(signals)
 	}
 	for _, r := range c.RoutesAndQueues() {
 		s := signals[r.Name]

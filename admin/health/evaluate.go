@@ -14,6 +14,9 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
+// currentFor is the age up to which a count is presented without its time.
+const currentFor = 30 * time.Second
+
 // Evaluate derives the health of each route, queue and job scope from the observations in f.
 // It does no I/O.
 func Evaluate(f *Facts) *Report {
@@ -39,9 +42,13 @@ func Evaluate(f *Facts) *Report {
 		f.addDoubts(&report.Routes[i])
 		report.Routes[i].Unfinished = f.countUnfinished(report.Routes[i])
 		f.addSite(report.Routes[i].Problems)
-		report.Routes[i].applyProblems(shared)
+		report.Routes[i].applyProblems(f.applyOutage(&report.Routes[i], shared))
 	}
 	report.Unfinished = f.countUnfinished(report.Routes...)
+	report.AtLeast = len(f.Events.Sampled) > 0
+	if f.Now.Sub(f.Events.Counted) > currentFor && !f.Events.Counted.IsZero() {
+		report.Counted = &f.Events.Counted
+	}
 	report.NeedsAttention = len(report.Failures()) > 0
 	report.Headline = f.headline(report)
 	return report
@@ -123,34 +130,6 @@ func failuresFirst(problems []Problem) []Problem {
 		}
 	}
 	return append(failures, warnings...)
-}
-
-// outage returns a problem if the store is unusable or no replica is running. Either failure
-// affects all routes.
-func (f *Facts) outage() []Problem {
-	switch {
-	case f.UnsafeStore != nil:
-		return []Problem{{
-			Kind: KindStore, Reason: "oncegate does not use the store, because " + f.UnsafeStore.Error(),
-			NextStep: "Fix the database's settings, or accept the risk and restart oncegate.",
-		}}
-	case f.DiskFull && (f.StoreFailed || len(f.running()) == 0):
-		return []Problem{{
-			Kind: KindStore, Reason: "The store's disk is full, so new events are rejected or run without protection.",
-			NextStep: "Free some space on the disk that contains `state_dir`, but delete nothing in that folder.",
-		}}
-	case f.StoreFailed:
-		return []Problem{{
-			Kind: KindStore, Reason: "The store is unreachable or unusable, so new events are rejected or run without protection.",
-			NextStep: "Check the database, and run `oncegate doctor` to see the error.",
-		}}
-	case len(f.running()) == 0:
-		return []Problem{{
-			Kind: KindStopped, Reason: "oncegate is not running, or has stopped responding.",
-			NextStep: "Read oncegate's log, run `oncegate doctor`, and start oncegate again.",
-		}}
-	}
-	return nil
 }
 
 // ephemeral returns a failure if a running replica keeps its claims on a disk that a deploy erases.

@@ -3,7 +3,6 @@ package health
 import (
 	"context"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"oncegate/admin"
@@ -19,8 +18,10 @@ import (
 type Facts struct {
 	Now    time.Time
 	Config *config.Config
-	// StoreFailed is true if the store cannot be used. The fields below may then be empty.
-	StoreFailed bool
+	// StoreError is why the store cannot be used, or "" if it can. Unread is true if it could not
+	// even be read, so that the fields from Signals on may be empty.
+	StoreError string
+	Unread     bool
 	// DiskFull is true if the store is a file, and its disk has almost no space left.
 	DiskFull bool
 	// UnsafeStore lists the unsafe settings of a store in which no replica has published its status.
@@ -48,31 +49,32 @@ const minFree = 1 << 20
 // the report lists the outage as a problem.
 func Check(ctx context.Context, svc *admin.Service) *Report { return Evaluate(Gather(ctx, svc)) }
 
-// Gather collects the observations that [Evaluate] needs, mostly from the store. It sets
-// Facts.StoreFailed if the store is unreachable or unusable.
+// StoreFailed reports whether the store is unreachable or unusable.
+func (f *Facts) StoreFailed() bool { return f.StoreError != "" }
+
+// FactsOf returns only what status shows. That is all there is if the store cannot be read.
+func FactsOf(c *config.Config, status *admin.Status) *Facts {
+	return &Facts{Now: time.Now(), Config: c, Replicas: status.Replicas, StoreError: status.StoreError, Unread: status.StoreUnreadable}
+}
+
+// Gather collects the observations that [Evaluate] needs, mostly from the store. It reads them
+// even while the store rejects writes.
 func Gather(ctx context.Context, svc *admin.Service) *Facts {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	status := svc.Status(ctx)
-	f := &Facts{Config: svc.Settings(), Replicas: status.Replicas}
-	// A store that is full or has failed its safety checks may still serve reads, so also check the
-	// replicas' StoreUnusable flags. When Gather runs in a replica, only that replica's flag
-	// counts. When it runs in a CLI command, the flag of any running replica counts.
-	unusable := slices.ContainsFunc(status.Up(), func(r fleet.Replica) bool {
-		counts := status.Replica == "" || r.ID == status.Replica
-		return counts && r.StoreUnusable
-	})
-	f.StoreFailed = status.StoreError != "" || unusable || f.read(ctx, svc) != nil
-	missing := slices.ContainsFunc(f.Replicas, func(r fleet.Replica) bool { return r.State == fleet.ReplicaMissing })
-	if missing && !f.StoreFailed && len(f.running()) == 0 {
-		// A replica that cannot save its heartbeat looks as if it had crashed.
-		f.StoreFailed = svc.Shared().TryWrite(ctx) != nil
+	f := FactsOf(svc.Settings(), status)
+	if !f.Unread {
+		if err := f.read(ctx, svc, status); err != nil {
+			f.StoreError = err.Error()
+			f.Unread = true
+		}
 	}
 	if f.Config.Store.IsFile() {
 		free, known, _ := disk.Free(filepath.Dir(f.Config.Store.Path)) // known is false after an error
 		f.DiskFull = known && free < minFree
 	}
-	if checker, ok := svc.Store.(lock.Checker); ok && !f.StoreFailed && len(f.running()) == 0 {
+	if checker, ok := svc.Store.(lock.Checker); ok && !f.StoreFailed() && len(f.running()) == 0 {
 		// A replica writes nothing to a store that it finds unsafe, so it looks stopped.
 		found, _ := checker.Check(ctx) // after an error, the replica is reported as stopped
 		f.UnsafeStore = storecheck.Unaccepted(found, f.Config.Store.AcceptRisks)
@@ -81,7 +83,7 @@ func Gather(ctx context.Context, svc *admin.Service) *Facts {
 	return f
 }
 
-func (f *Facts) read(ctx context.Context, svc *admin.Service) (err error) {
+func (f *Facts) read(ctx context.Context, svc *admin.Service, status *admin.Status) (err error) {
 	if f.Signals, err = svc.Signals(ctx); err != nil {
 		return err
 	}
@@ -91,7 +93,7 @@ func (f *Facts) read(ctx context.Context, svc *admin.Service) (err error) {
 	if f.Events, err = svc.Census(ctx); err != nil {
 		return err
 	}
-	if f.Inboxes, err = svc.InboxesOn(ctx, f.running()); err != nil {
+	if f.Inboxes, err = svc.InboxesOn(ctx, status); err != nil {
 		return err
 	}
 	if f.Queues, err = svc.QueuesOn(ctx, f.running()); err != nil {

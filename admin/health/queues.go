@@ -121,6 +121,7 @@ func InboxProblems(in *admin.Inbox) (all []Problem) {
 		add(behind > farBehind, "is being paused "+by(in.Paused), stillPausing)
 	case in.Paused != nil:
 		add(behind > farBehind, "is paused "+by(in.Paused), "No events are delivered until you resume the inbox")
+	case in.StoreUnusable: // the outage is the cause of any delay, and is a problem of its own
 	case in.BreakerOpen != nil && in.Events > in.Dead:
 		add(behind > farBehind, "has an open circuit breaker on "+strings.Join(in.BreakerOpen, ", "),
 			"oncegate has suspended delivery because the app keeps failing. Check the app's log. Delivery resumes automatically when the app recovers")
@@ -137,6 +138,28 @@ func InboxProblems(in *admin.Inbox) (all []Problem) {
 			Kind: KindInboxFull, Route: in.Scope, Reason: fmt.Sprintf("The inbox is %d %% full.", in.Full),
 			NextStep: "A full inbox rejects deliveries. Retry or discard dead events, or increase `backlog`.",
 		})
+	}
+	return all
+}
+
+// ExplainInbox is like [InboxProblems], for a page that shows only inboxes. It adds why an inbox is
+// failing or stopped if the cause is not a problem of the inbox itself.
+func ExplainInbox(in *admin.Inbox) []Problem {
+	all := InboxProblems(in)
+	add := func(reason, nextStep string) {
+		all = slices.Insert(all, 0, Problem{Kind: KindInbox, Route: in.Scope, Warning: true, Reason: reason, NextStep: nextStep})
+	}
+	switch {
+	case in.Routes == nil, in.Paused != nil:
+	case in.StoreUnusable:
+		add("The inbox cannot store or deliver events, because the store rejects writes.", "Run `oncegate status` to see the error.")
+	case in.Replicas == 0 && admin.Seconds(in.Overdue) <= farBehind:
+		add("No replica is delivering the inbox's events.", "Start oncegate, or reload it if the inbox is new.")
+	case in.Unreached > 0:
+		add("Events have not reached the app for up to "+display.Span(admin.Seconds(in.Unreached))+".",
+			"Check that the app is running and accepts requests. The inbox keeps retrying.")
+	case in.BreakerOpen != nil && in.Events == in.Dead:
+		add("The circuit breaker is open, because the app kept failing.", "It closes when the next event succeeds.")
 	}
 	return all
 }

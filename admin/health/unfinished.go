@@ -13,6 +13,7 @@ import (
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
 )
 
 // unfinished reports the events of a route or queue that arrived and have not finished, except
@@ -54,7 +55,7 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 		Kind: KindRetries, Warning: true, Count: claims.Count + retries.Underway + len(unclaimed),
 		Command:  "oncegate events list --status pending,failed,unknown",
 		Page:     "/events?status=pending,failed,unknown&route=" + url.QueryEscape(r.Name),
-		NextStep: "Find the cause in the app's log or in oncegate's. If it began with a deploy, roll that back.",
+		NextStep: retryAdvice(groups, retries.Underway, unclaimed),
 	}
 	var causes []string
 	for _, g := range groups {
@@ -62,7 +63,7 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 	}
 	for _, d := range unclaimed {
 		retries.Add(d.Type, d.First)
-		causes = append(causes, d.Result+", without a claim")
+		causes = append(causes, resultOf(d))
 	}
 	hasProvider := slices.Contains(f.Config.Routes, r) // a queue has none
 	if len(unclaimed) > p.Count/2 && hasProvider {
@@ -97,6 +98,41 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 		return nil
 	}
 	return []Problem{p}
+}
+
+// retryAdvice returns the next step for the events that wait for a retry. It points to the app's log
+// only if some of them may have reached the app.
+func retryAdvice(groups []admin.Group, underway int, unclaimed []fleet.RejectedDelivery) string {
+	var outage, overload bool
+	failed := underway > 0
+	for _, g := range groups {
+		outage = outage || g.Cause == lock.CauseUndone
+		failed = failed || g.Cause != lock.CauseUndone
+	}
+	for _, d := range unclaimed {
+		switch outcome.Result(d.Result) {
+		case outcome.Unavailable:
+			outage = true
+		case outcome.Overload:
+			overload = true
+		default:
+			failed = true
+		}
+	}
+	var steps []string
+	if outage {
+		steps = append(steps, "Events that arrived while the store was unavailable did not reach the app. Once the store works, they need only a retry.")
+	}
+	if overload {
+		steps = append(steps, "Events that oncegate had no room for did not reach the app. Check whether the app is hanging, or the inbox is full or draining.")
+	}
+	if steps == nil {
+		return "Find the cause in the app's log or in oncegate's. If it began with a deploy, roll that back."
+	}
+	if failed {
+		steps = append(steps, "For the other events, find the cause in the app's log or in oncegate's.")
+	}
+	return strings.Join(steps, " ")
 }
 
 // nobodyRetries reports whether neither the provider nor the inbox retries a route's failed events.
@@ -140,7 +176,8 @@ func (f *Facts) lost(r *config.Route, s *fleet.Signals, all []fleet.RejectedDeli
 	if all == nil {
 		return nil
 	}
-	p := f.withoutClaim(KindLost, s, all, "event failed without being stored", "events failed without being stored")
+	what := counted(len(all), len(s.Rejected) == fleet.MaxRejected, "event failed without being stored", "events failed without being stored")
+	p := f.withoutClaim(KindLost, all, what)
 	p.NextStep = "oncegate cannot retry such events. Check in the app whether each took effect. If not, resend it from the provider."
 	for _, d := range slices.Backward(all) {
 		if len(p.Events) < fleet.MaxKeys {
@@ -158,16 +195,17 @@ func (f *Facts) rejected(r *config.Route, s *fleet.Signals, all []fleet.Rejected
 	if all == nil {
 		return nil
 	}
-	p := f.withoutClaim(KindRejected, s, all, "verified delivery was rejected", "verified deliveries were rejected")
+	what := counted(fleet.Deliveries(all), len(s.Rejected) == fleet.MaxRejected, "verified delivery was rejected", "verified deliveries were rejected")
+	p := f.withoutClaim(KindRejected, all, what)
 	p.setDeadline(r, *p.Since)
 	p.NextStep = "Fix the cause. If the provider does not retry a rejected event, resend it from the provider."
 	return []Problem{p}
 }
 
-// withoutClaim returns a failure about some of the deliveries in s.Rejected. It becomes a warning
+// withoutClaim returns a failure about some rejected deliveries, which what counts. It becomes a warning
 // after a day, because oncegate cannot see that an operator has entered an event by hand. It names
 // only the deliveries' results, because their error messages can quote part of a request.
-func (f *Facts) withoutClaim(kind Kind, s *fleet.Signals, some []fleet.RejectedDelivery, singular, plural string) Problem {
+func (f *Facts) withoutClaim(kind Kind, some []fleet.RejectedDelivery, what string) Problem {
 	p := Problem{Kind: kind, Count: len(some), Since: &some[0].First, Command: listRejected}
 	var results []string
 	for _, d := range some {
@@ -180,14 +218,19 @@ func (f *Facts) withoutClaim(kind Kind, s *fleet.Signals, some []fleet.RejectedD
 		}
 	}
 	p.Warning = f.Now.Sub(p.Until) >= warningPeriod
-	p.Reason = counted(p.Count, len(s.Rejected) == fleet.MaxRejected, singular, plural) + inParentheses(results) + "."
+	p.Reason = what + inParentheses(results) + "."
 	return p
 }
 
 // resultOf names the way in which a delivery without a claim ended.
 func resultOf(d fleet.RejectedDelivery) string {
-	if d.Crashed {
+	switch {
+	case d.Crashed:
 		return display.Cause(admin.StatusUnknown, lock.CauseCrashed)
+	case outcome.Result(d.Result) == outcome.Unavailable:
+		return display.Cause(admin.StatusFailed, lock.CauseUndone)
+	case outcome.Result(d.Result) == outcome.Observed:
+		return "the app failed while the route was observed"
 	}
 	return d.Result
 }
@@ -195,6 +238,9 @@ func resultOf(d fleet.RejectedDelivery) string {
 // countUnfinished returns the number of unfinished events on the given routes. Routes that share a
 // scope also share its events.
 func (f *Facts) countUnfinished(routes ...Route) (n int) {
+	if f.Unread {
+		return Unknown
+	}
 	scopes := map[string]bool{}
 	for _, r := range routes {
 		scopes[r.Scope] = true

@@ -36,6 +36,7 @@ func (m *message) withoutValues() *message {
 		for i := range problems {
 			problems[i].Types = nil
 			problems[i].Examples = nil
+			problems[i].Detail = ""
 		}
 	}
 	return &public

@@ -50,8 +50,9 @@ type Member struct {
 	sent     bool       // unsent[0] may already be in the store, so it must not change
 	added    uint64
 
-	mu   sync.Mutex // guards self.Reloads
-	self Replica
+	mu           sync.Mutex // guards self.Reloads and heartbeatErr
+	self         Replica
+	heartbeatErr error
 }
 
 // NewMember returns a member that has written nothing yet.
@@ -73,6 +74,13 @@ func (m *Member) Self() Replica {
 	self.Load = m.o.Load()
 	self.Rejected = sample(m.o.Rejected())
 	return self
+}
+
+// HeartbeatError returns why this replica's latest heartbeat could not be saved, or nil.
+func (m *Member) HeartbeatError() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.heartbeatErr
 }
 
 // Reloaded records a configuration reload.
@@ -145,7 +153,11 @@ func (m *Member) gather() {
 func (m *Member) share(ctx context.Context, state string) error {
 	self := m.Self()
 	self.State = state
-	if err := put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Rejected, m.o.EndsAbruptly}); err != nil {
+	err := put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Rejected, m.o.EndsAbruptly})
+	m.mu.Lock()
+	m.heartbeatErr = err
+	m.mu.Unlock()
+	if err != nil {
 		return err
 	}
 	if time.Since(m.enrolled) > enrolEvery {

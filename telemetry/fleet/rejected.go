@@ -46,6 +46,14 @@ func (d RejectedDelivery) Permanent() bool {
 	return false
 }
 
+// Deliveries returns the number of deliveries in all, which can be several for one event.
+func Deliveries(all []RejectedDelivery) (n int) {
+	for i := range all {
+		n += all[i].Count
+	}
+	return n
+}
+
 // addRejected appends d to s.Rejected, merging it with any earlier entry for the same event.
 // If the list then exceeds MaxRejected, one entry is dropped.
 func (s *Signals) addRejected(d RejectedDelivery) {

@@ -15,7 +15,7 @@ type Replica struct {
 	ID       string    `json:"id"`        // a random ID that changes on every start
 	Host     string    `json:"host"`      // the host or pod name
 	Version  string    `json:"version"`   // the oncegate version
-	State    string    `json:"state"`     // up, stopped (cleanly) or missing (no heartbeat for 30 seconds)
+	State    string    `json:"state"`     // up, stopped (cleanly), missing (no heartbeat for 30 seconds) or unknown (the store accepts no heartbeats)
 	Started  time.Time `json:"started"`   // when the process started
 	LastSeen time.Time `json:"last_seen"` // the time of the last heartbeat
 	Load
@@ -73,6 +73,7 @@ const (
 	ReplicaUp      = "up"
 	ReplicaStopped = "stopped"
 	ReplicaMissing = "missing"
+	ReplicaUnknown = "unknown" // see [Excuse]
 )
 
 // A heartbeat is the document that each replica publishes.
@@ -86,6 +87,8 @@ const (
 	rosterName  = "replicas"
 	replicaKind = "replica/"
 
+	// LateAfter is the age at which a replica should have replaced its heartbeat.
+	LateAfter    = 2 * Interval
 	missingAfter = 30 * time.Second
 	// MissingPeriod is how long after its last heartbeat a missing replica is sure to be listed.
 	MissingPeriod = time.Hour
@@ -135,6 +138,22 @@ func replicaOf(d *document.Document[heartbeat]) Replica {
 		}
 	}
 	return replica
+}
+
+// Excuse changes the state of the replicas that were up when the store last accepted a heartbeat to
+// ReplicaUnknown. Call it while the store rejects writes, because their silence then proves nothing.
+func Excuse(replicas []Replica) {
+	var last time.Time
+	for i := range replicas {
+		last = later(last, replicas[i].LastSeen)
+	}
+	for i := range replicas {
+		r := &replicas[i]
+		silent := time.Since(r.LastSeen) > LateAfter
+		if silent && r.State != ReplicaStopped && last.Sub(r.LastSeen) <= missingAfter {
+			r.State = ReplicaUnknown
+		}
+	}
 }
 
 // HasReplica reports whether the replica with the given ID has published its status in this store.

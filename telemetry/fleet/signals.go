@@ -38,6 +38,10 @@ type Signals struct {
 	// WrongSignatures counts the signatures in the provider's format that have not passed since the
 	// last valid one.
 	WrongSignatures Streak `json:"wrong_signatures,omitzero"`
+	// LastFailure is the latest persistent value of WrongSignatures. Like Missed, it outlasts a
+	// valid signature and a change of the secrets.
+	LastFailure Streak `json:"last_failure,omitzero"`
+	Missed      Missed `json:"missed,omitzero"`
 	// Unchecked is the time of the last of those that was rejected before it could be checked, for
 	// example because the body was too large.
 	Unchecked time.Time `json:"unchecked,omitzero"`
@@ -151,6 +155,18 @@ type Streak struct {
 	Detail string    `json:"detail,omitempty"` // the latest error message
 }
 
+// Anyone can send a request with a wrong signature, so it takes PersistentCount of them over
+// persistentPeriod to suggest a wrong secret. A provider's retries do that.
+const (
+	PersistentCount  = 3
+	persistentPeriod = time.Minute
+)
+
+// Persistent reports whether the failures are too many, over too long a time, to be a stranger's try.
+func (s *Streak) Persistent() bool {
+	return s.Count >= PersistentCount && s.Last.Sub(s.First) >= persistentPeriod
+}
+
 // merge adds the failures in other to s. success is the time of the latest success, and
 // failures before that time are no longer counted.
 func (s *Streak) merge(other Streak, success time.Time) {
@@ -238,6 +254,12 @@ func (s *Signals) merge(newer *Signals) {
 		s.addType(t)
 	}
 	s.WrongSignatures.merge(newer.WrongSignatures, s.Verified)
+	for _, streak := range []Streak{newer.LastFailure, s.WrongSignatures} {
+		if streak.Persistent() && !streak.Last.Before(s.LastFailure.Last) {
+			s.LastFailure = streak
+		}
+	}
+	s.Missed.merge(&newer.Missed)
 	s.Unchecked = later(s.Unchecked, newer.Unchecked)
 	s.Unverified.merge(&newer.Unverified)
 	s.Reruns.merge(&newer.Reruns)
@@ -262,6 +284,14 @@ func (s *Signals) merge(newer *Signals) {
 	}
 }
 
+// prune removes the deliveries that are too old or have been accepted since, and reports whether
+// there were any.
+func (s *Signals) prune(accepted []acceptance) bool {
+	rejected := s.pruneRejected(accepted)
+	missed := s.Missed.prune(accepted)
+	return rejected || missed
+}
+
 func later(a, b time.Time) time.Time {
 	if b.After(a) {
 		return b
@@ -276,7 +306,7 @@ func (r Registry) Signals(ctx context.Context, names []string) (map[string]Signa
 	documents, err := read[Signals](ctx, r, signalsKind, names...)
 	all := make(map[string]Signals, len(documents))
 	for i := range documents {
-		documents[i].Value.pruneRejected(nil)
+		documents[i].Value.prune(nil)
 		all[names[i]] = documents[i].Value
 	}
 	return all, err

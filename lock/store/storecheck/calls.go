@@ -38,7 +38,13 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 
 func (s *Store) write(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	results, err := callBackend(s, "apply", func() ([]lock.Result, error) { return s.backend.Apply(ctx, batch) })
-	s.unwritable.Store(errors.Is(err, lock.ErrUnavailable) || errors.Is(err, lock.ErrUnusable))
+	if errors.Is(err, lock.ErrUnavailable) || errors.Is(err, lock.ErrUnusable) {
+		s.unwritable.Store(new(err))
+		s.noteShortage(batch, nil, err)
+	} else {
+		s.unwritable.Store(nil)
+		s.noteShortage(batch, results, nil)
+	}
 	return results, err
 }
 

@@ -23,6 +23,7 @@
 package storecheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,8 +90,9 @@ type Store struct {
 	stop    context.CancelFunc
 	wg      sync.WaitGroup
 	state   atomic.Int32
-	// unwritable is true if the last write found the store unavailable or unusable.
-	unwritable atomic.Bool
+	// unwritable is the error of the last write, if that found the store unavailable or unusable.
+	unwritable atomic.Pointer[error]
+	shortage   atomic.Pointer[shortage] // nil unless a claim has failed since one last succeeded
 	// startupErr is the result of the last check before usable was closed.
 	startupErr atomic.Pointer[error]
 	// rejecting is the reason why new claims are rejected, or nil.
@@ -433,7 +435,22 @@ func (s *Store) State() State { return State(s.state.Load()) }
 
 // Up reports whether the last call reached the store and the store accepts writes. A store
 // with a full disk is reachable but not up. Up does not contact the store.
-func (s *Store) Up() bool { return s.State() == Reachable && !s.unwritable.Load() }
+func (s *Store) Up() bool { return s.State() == Reachable && s.unwritable.Load() == nil }
+
+// WriteError returns why new claims cannot be written, judging by the last safety check and the
+// latest writes, or nil. It does not contact the store.
+func (s *Store) WriteError() error {
+	if !s.ready() {
+		return s.unready("apply")
+	}
+	if why := cmp.Or(s.rejecting.Load(), s.unwritable.Load()); why != nil {
+		return *why
+	}
+	if known := s.shortage.Load(); known.recent() && known.certain {
+		return known.err
+	}
+	return nil
+}
 
 // Usable reports whether new claims are allowed, which requires that the backend passed the
 // last safety check that could reach it.

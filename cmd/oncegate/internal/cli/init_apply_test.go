@@ -41,10 +41,10 @@ func TestInitReportsThatTheFileAlreadyEnforcesARoute(t *testing.T) {
 }
 
 func TestInitWarnsIfObservedDeliveriesAreUnreadable(t *testing.T) {
-	for _, storeFailed := range []bool{false, true} {
+	for storeError, storeFailed := range map[string]bool{"": false, "connection refused": true} {
 		var stderr strings.Builder
 		p := &program{stderr: &stderr}
-		report := health.Evaluate(&health.Facts{Config: &config.Config{}, StoreFailed: storeFailed})
+		report := health.Evaluate(&health.Facts{Config: &config.Config{}, StoreError: storeError})
 		err := p.checkObserved(&statusResult{Report: report}, []string{"stripe"})
 		if err != nil || strings.Contains(stderr.String(), "could not check") != storeFailed {
 			t.Errorf("store failed = %v: got error %v and output %q", storeFailed, err, &stderr)

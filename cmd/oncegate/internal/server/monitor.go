@@ -74,7 +74,7 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 		return 0 // discard the facts, because cancelled queries would be reported as a store outage
 	}
 	var rest time.Duration
-	if !facts.StoreFailed {
+	if !facts.StoreFailed() {
 		rest = min(restFactor*time.Since(began), maxRest)
 	}
 	report := health.Evaluate(facts)
@@ -158,11 +158,11 @@ func (m *monitor) observeWarnings(observe telemetry.HealthObserver) {
 }
 
 // observeEvents reports the number of events by scope and status. Scopes that are no longer
-// configured are summed as _OTHER.
+// configured are summed as _OTHER. It reports nothing while the store cannot be read.
 func (m *monitor) observeEvents(observe telemetry.HealthObserver) {
 	report := m.report.Load()
 	census := m.events.Load()
-	if report == nil || census == nil {
+	if report == nil || census == nil || report.Unread() {
 		return
 	}
 	counts := map[string]map[admin.EventStatus]int64{"_OTHER": {}}

@@ -1,0 +1,151 @@
+package health_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/admin/health"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
+)
+
+// fill makes the store reject writes, and lets the replica know.
+func (s *site) fill() {
+	s.full = true
+	s.service.WriteError = func() error { return errors.New("out of memory") }
+}
+
+// beat saves one heartbeat of another replica.
+func (s *site) beat(host string) {
+	ctx, stop := context.WithTimeout(s.t.Context(), time.Second)
+	defer stop()
+	fleet.NewMember(s.service.Shared(), fleet.MemberOptions{
+		Host: host, Counter: &fleet.Counter{}, Log: slog.New(slog.DiscardHandler),
+		Load:     func() fleet.Load { return fleet.Load{} },
+		Rejected: func() []deliverylog.RejectionSample { return nil },
+	}).Run(ctx)
+}
+
+func wantText(t *testing.T, text string, phrases ...string) {
+	t.Helper()
+	for _, phrase := range phrases {
+		if !strings.Contains(text, phrase) {
+			t.Errorf("%q lacks %q", text, phrase)
+		}
+	}
+}
+
+func wantNoText(t *testing.T, text, phrase string) {
+	t.Helper()
+	if strings.Contains(text, phrase) {
+		t.Errorf("%q contains %q", text, phrase)
+	}
+}
+
+func TestEventsAreCountedWhileTheStoreRejectsWrites(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.putClaim("stripe", lock.StateDead)
+		s.fill()
+		s.deliver("evt_2", outcome.Unavailable) // only this replica's memory has it
+		report := s.want(health.Failing, health.KindStore, health.KindDead)
+		if report.Unfinished != 2 {
+			s.t.Errorf("got %d unfinished events, want 2", report.Unfinished)
+		}
+		wantText(s.t, strings.Join(report.Problems[0].Lines(""), " "), "can be read", "out of memory")
+	})
+}
+
+func TestCountsAreUnknownWhileTheStoreCannotBeRead(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.putClaim("stripe", lock.StateDead)
+		s.down = true
+		report := s.want(health.Failing, health.KindStore)
+		if route := report.Routes[0]; report.Unfinished != health.Unknown || route.Unfinished != health.Unknown || route.Unreached {
+			s.t.Errorf("got %+v, want unknown counts and no claim that the route is unreached", report)
+		}
+	})
+}
+
+func TestOnlyAReplicaThatWentSilentBeforeTheOutageIsMissing(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.beat("crashed")
+		time.Sleep(time.Minute)
+		s.beat("running")
+		s.fill()
+		time.Sleep(time.Minute)
+		want := map[string]string{"": fleet.ReplicaUp, "running": fleet.ReplicaUnknown, "crashed": fleet.ReplicaMissing}
+		for _, r := range s.service.Status(s.t.Context()).Replicas {
+			if r.State != want[r.Host] {
+				s.t.Errorf("the replica %q is %s, want %s", r.Host, r.State, want[r.Host])
+			}
+		}
+	})
+}
+
+func TestCommandNoticesAFullStoreBeforeTheReplicasGoMissing(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.service.Self = nil
+		s.beat("web1")
+		s.want(health.Unconfirmed)
+		s.full = true
+		time.Sleep(fleet.LateAfter)
+		s.want(health.Failing, health.KindStore)
+	})
+}
+
+func TestOutageIsDescribedByEachRoutesMode(t *testing.T) {
+	for _, c := range []struct {
+		handling     config.Handling
+		fallback     config.Fallback
+		neverRetries bool
+		state        health.State
+		want         string
+	}{
+		{config.HandleOff, config.FallbackReject, false, health.Off, "The mode is off"},
+		{config.HandleObserve, config.FallbackReject, false, health.Observing, "The mode is observe"},
+		{config.HandleTurns, config.FallbackReject, false, health.Failing, "without taking turns"},
+		{config.HandleInbox, config.FallbackReject, false, health.Failing, "so that the provider retries"},
+		{config.HandleDirect, config.FallbackForward, true, health.Failing, "forwarded without a claim"},
+		{config.HandleDirect, config.FallbackReject, true, health.Failing, "redeliver them"},
+	} {
+		withSite(t, func(s *site) {
+			s.route.Handling = c.handling
+			s.route.OnStoreOutage = c.fallback
+			s.route.NeverRetries = c.neverRetries
+			s.down = true
+			route := s.want(c.state, health.KindStore).Routes[0]
+			wantText(s.t, route.Outage, c.want)
+			wantNoText(s.t, route.NextStep, "test event") // the store knows whether one has arrived
+		})
+	}
+}
+
+func TestRefusedEventsAreNotBlamedOnTheApp(t *testing.T) {
+	for result, want := range map[outcome.Result]string{outcome.Unavailable: "store was unavailable", outcome.Overload: "no room"} {
+		withSite(t, func(s *site) {
+			s.deliver("evt_1", outcome.Fresh)
+			s.deliver("evt_2", result)
+			advice := s.want(health.Protected).Routes[0].Problems[0].NextStep
+			wantText(s.t, advice, want)
+			wantNoText(s.t, advice, "app's log")
+
+			s.putClaim("stripe", lock.StateReleased)
+			wantText(s.t, s.want(health.Protected).Routes[0].Problems[0].NextStep, want, "app's log")
+		})
+	}
+}
+
+func TestEveryRejectedDeliveryOfAnEventIsCounted(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.deliver("evt_1", outcome.Unkeyed)
+		s.deliver("evt_1", outcome.Unkeyed)
+		wantText(s.t, s.want(health.Failing, health.KindRejected).Routes[0].Reason, "2 verified deliveries were rejected")
+	})
+}

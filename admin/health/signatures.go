@@ -1,0 +1,158 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"oncegate/admin"
+	"oncegate/admin/display"
+	"oncegate/config"
+	"oncegate/telemetry/fleet"
+)
+
+const (
+	// findUnchecked is the next step for a signature that was never checked, and so may be valid.
+	findUnchecked = "If the body was too large, raise the route's `max_body`. If not, oncegate's log shows why it could not check the signature."
+	otherEndpoint = "Give each endpoint its own route and secret, and check that the provider signs every kind of webhook."
+	redeliver     = " Then redeliver the failed events, because this provider does not retry."
+)
+
+// unverified reports the rejected deliveries that could have come from anyone.
+func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
+	if s.WrongSignatures.Persistent() {
+		return []Problem{f.signaturesFailing(r, s)}
+	}
+	if reminder := f.redelivery(r, s); reminder != nil {
+		return reminder
+	}
+	n := s.Unverified.Count(f.Now)
+	if n == 0 || r.Public {
+		return nil
+	}
+	p := Problem{
+		Kind: KindUnverified, Warning: true, Notify: n >= persistentCount, Count: n,
+		Reason: fmt.Sprintf("Unverified requests were %s: %d in the last day (the latest: %s).", fateOfUnverified(r), n, s.Unverified.Detail),
+	}
+	const scanner = "If the provider lists no failed deliveries, they came from a scanner. Otherwise: "
+	switch {
+	case s.Unverified.Last.Equal(s.Unchecked):
+		p.NextStep = scanner + findUnchecked
+	case !r.RequiresSignature():
+		p.NextStep = scanner + "Change the route's `key`, and resend the events."
+	case signaturesPass(s):
+		p.Reason += " Signatures pass again."
+		p.NextStep = "Nothing is left to do, unless the provider keeps listing failed deliveries. In that case: " + otherEndpoint
+	default:
+		p.NextStep = scanner + f.secretAdvice(r, s) + " " + otherEndpoint
+	}
+	if s.WrongSignatures.Count > 0 && rejectionLosesEvent(r) {
+		p.Notify = true
+		p.NextStep += redeliver
+	}
+	return []Problem{p}
+}
+
+// signaturesPass reports whether the latest signature was valid.
+func signaturesPass(s *fleet.Signals) bool {
+	return !s.Verified.IsZero() && s.WrongSignatures.Count == 0
+}
+
+func fateOfUnverified(r *config.Route) string {
+	if r.Handling == config.HandleObserve {
+		return "forwarded, although enforce mode would reject them"
+	}
+	return "rejected"
+}
+
+func (f *Facts) signaturesFailing(r *config.Route, s *fleet.Signals) Problem {
+	wrong := s.WrongSignatures
+	p := Problem{Kind: KindSignatures, Count: wrong.Count, Since: &wrong.First, NextStep: f.secretAdvice(r, s)}
+	p.Reason = fmt.Sprintf("Signatures are failing, and none has passed since %s (%s). Deliveries are %s.", display.UTC(wrong.First), wrong.Detail, fateOfUnverified(r))
+	if wrong.Last.Equal(s.Unchecked) {
+		p.NextStep = findUnchecked
+	}
+	if rejectionLosesEvent(r) {
+		p.NextStep += redeliver
+	}
+	if r.Handling != config.HandleObserve {
+		p.setDeadline(r, wrong.First)
+	}
+	return p
+}
+
+// redelivery reminds the operator of the events that the provider will not send again by itself. The
+// reminder starts when signatures have stopped failing, because it cannot be followed before then.
+func (f *Facts) redelivery(r *config.Route, s *fleet.Signals) []Problem {
+	stillFailing := s.WrongSignatures.Count > 0 && s.Unverified.Count(f.Now) > 0
+	missed := s.Missed.Total()
+	if stillFailing || missed.Count == 0 || !r.Enforced() {
+		return nil
+	}
+	p := Problem{Kind: KindUnverified, Subject: "redelivery", Warning: true}
+	switch ended := s.LastFailure; {
+	case rejectionLosesEvent(r):
+		p.Reason = display.Count(missed.Count, "delivery was", "deliveries were") + " rejected for a signature that did not pass, and the provider does not retry."
+	case r.RetriesFor > 0 && ended.Last.Sub(ended.First) > r.RetriesFor && f.Now.Sub(ended.Last) <= fleet.RejectedRetention:
+		missed = ended
+		p.Reason = "Signatures failed for longer than the provider retries an event."
+	default:
+		return nil
+	}
+	p.Count = missed.Count
+	p.Since = &missed.First
+	p.Notify = missed.Count >= persistentCount && f.Now.Sub(missed.Last) < warningPeriod
+	p.NextStep = fmt.Sprintf("Redeliver the events that the provider lists as failed from %s to %s. If it lists none, the requests came from a scanner.",
+		display.UTC(missed.First), display.UTC(missed.Last))
+	switch {
+	case missed.Last.Equal(s.Unchecked):
+		p.NextStep = findUnchecked + " " + p.NextStep
+	case signaturesPass(s):
+		p.Reason += " Signatures pass again."
+		p.NextStep += " If they fail again: " + otherEndpoint
+	case s.WrongSignatures.Count > 0:
+		p.NextStep = f.secretAdvice(r, s) + " " + p.NextStep
+	}
+	if s.Missed.Others.Count > 0 {
+		p.NextStep += " oncegate cannot tell when you have done so, and shows this until " + display.UTC(missed.Last.Add(fleet.RejectedRetention)) + "."
+	}
+	return []Problem{p}
+}
+
+// rejectionLosesEvent reports whether an event with a wrong signature is lost unless an operator
+// redelivers it.
+func rejectionLosesEvent(r *config.Route) bool {
+	// Discord sends wrong signatures on purpose, and cannot redeliver an interaction.
+	interactive := r.Preset != nil && r.Preset.NeedsAppResponse
+	return r.Enforced() && r.NeverRetries && !interactive
+}
+
+// secretAdvice returns the next step for wrong signatures. If the route has an inbox, that includes
+// the steps that keep its waiting events alive.
+func (f *Facts) secretAdvice(r *config.Route, s *fleet.Signals) string {
+	hasEvents := func(in admin.Inbox) bool { return in.Scope == r.Scope && in.Events > 0 }
+	if r.Handling != config.HandleInbox && !slices.ContainsFunc(f.Inboxes, hasEvents) {
+		return f.secretUpdate(r, s)
+	}
+	return fmt.Sprintf("The inbox's waiting events become dead if they run without their old secret, so before you change it, "+
+		"run `oncegate inbox pause %[1]s --reason rotation`. %[3]s "+
+		"After a change, run `oncegate events retry --scope %[2]s --status pending --re-sign --reason rotation --yes` "+
+		"and `oncegate inbox resume %[1]s`.", r.Name, r.Scope, f.secretUpdate(r, s))
+}
+
+// secretUpdate explains how to give oncegate the right secret.
+func (f *Facts) secretUpdate(r *config.Route, s *fleet.Signals) string {
+	switch {
+	case r.Verifier != nil && r.SecretsID != s.SecretsID:
+		// Only a command can see this. The service has a copy of its variables from when it started.
+		return "The secret has changed since oncegate loaded it, so restart oncegate."
+	case strings.Contains(strings.ToLower(r.Pattern.Target()), "wc_stripe"):
+		return "WooCommerce's Stripe plugin can replace the signing secret. Run `oncegate init --apply` to read it again. " +
+			"If you did not use init, copy the secret from the plugin's settings, and restart oncegate."
+	}
+	update := "give oncegate the new one, and restart it"
+	if f.Config.FromInit {
+		update = "run `oncegate init --apply` on each server"
+	}
+	return "If you have changed the secret, " + update + ". Otherwise compare it with the one at the provider, and check this server's clock."
+}
