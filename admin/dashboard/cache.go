@@ -40,7 +40,7 @@ func (c *viewCache) through(ctx context.Context, v *visit, s screen) (*view, err
 	if err != nil || shown == nil || !shown.Live || shown.Status != 0 {
 		return shown, err
 	}
-	ttl := max(minRefresh, refreshFactor*time.Since(v.began))
+	ttl := min(max(minRefresh, refreshFactor*time.Since(v.began)), maxRefresh)
 	shown.AsOf = v.began.Truncate(time.Millisecond)
 	shown.RefreshMillis = ttl.Milliseconds()
 	c.put(target, new(*shown), ttl)

@@ -25,6 +25,7 @@
 //
 // Screens use indexed queries, and other searches scan a limited number of entries per page.
 // Slow screens refresh less often, and browsers that show the same screen share one query.
+// Every open page also asks for the health on its own schedule; see watch.go.
 package dashboard
 
 import (
@@ -51,12 +52,11 @@ type Options struct {
 
 type handler struct {
 	Options
-	// readSlots and writeSlots are semaphores that limit concurrent requests. They are
-	// separate, so that slow actions, such as retrying many events, cannot stop pages from
-	// loading.
-	readSlots, writeSlots chan struct{}
-	cache                 viewCache
-	results               *results
+	// These semaphores limit concurrent requests. They are separate, so that slow actions cannot
+	// stop pages from loading, and slow pages cannot hide a change in health.
+	readSlots, writeSlots, watchSlots chan struct{}
+	cache                             viewCache
+	results                           *results
 }
 
 // A Dashboard is the web interface's HTTP handler.
@@ -88,6 +88,7 @@ const (
 	leaving            // a session, which is not checked against the store
 	loggedIn           // a session; works while the store is down
 	readAccess         // a session and a working store
+	watching           // the same, for the script's checks of the health
 	writeAccess        // also a token that is not read-only
 )
 
@@ -109,7 +110,7 @@ type screen func(context.Context, *visit) (*view, error)
 func New(o Options) *Dashboard {
 	h := &handler{
 		Options: o, readSlots: make(chan struct{}, maxConcurrent), writeSlots: make(chan struct{}, maxConcurrent),
-		results: &results{},
+		watchSlots: make(chan struct{}, maxConcurrent), results: &results{},
 	}
 	mux := http.NewServeMux()
 	on := func(pattern string, a access, s screen) {
@@ -119,6 +120,7 @@ func New(o Options) *Dashboard {
 	on("POST /login", public, h.login)
 	on("POST /logout", leaving, h.logout)
 	on("GET /status", loggedIn, h.status)
+	on("GET /health", watching, h.watch)
 	on("GET /{$}", readAccess, h.overview)
 	on("GET /waiting", readAccess, h.waiting)
 	on("GET /events", readAccess, h.events)
@@ -146,8 +148,11 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s scre
 	w.Header().Set("Cross-Origin-Opener-Policy", "same-origin")
 	w.Header().Set("Cache-Control", "no-store")
 	limit, slots := readTimeout, h.readSlots
-	if a == writeAccess {
+	switch a {
+	case writeAccess:
 		limit, slots = decisionTimeout, h.writeSlots
+	case watching:
+		slots = h.watchSlots
 	}
 	// Ignore the error: if the connection does not support deadlines, the context below
 	// still limits the work.
@@ -200,10 +205,8 @@ func (s screen) within(slots chan struct{}) screen {
 
 func (h *handler) failed(ctx context.Context, v *visit, err error) *view {
 	switch f := admin.FailureOf(err); {
-	case time.Since(v.began) >= readTimeout: // the session check succeeded, so the store is up but slow
-		return notice(http.StatusServiceUnavailable, "The query timed out", "The store did not finish within a minute. Narrow the search by route, status or time.")
-	case f.Status == http.StatusServiceUnavailable:
-		return h.unavailable(ctx, v, err)
+	case f.Status == http.StatusServiceUnavailable, errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return h.storeFailure(v, err)
 	case errors.Is(err, admin.ErrNotFound):
 		return notice(f.Status, "No such event", "The event is not in the store or the delivery log. It may have expired.")
 	case f.Status == http.StatusInternalServerError && v.Context().Err() == nil:

@@ -2,8 +2,6 @@ package dashboard
 
 import (
 	"cmp"
-	"context"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -83,17 +81,4 @@ func fragments(sentence string) (all []fragment) {
 		all = append(all, fragment{text, i%2 == 1})
 	}
 	return all
-}
-
-// unavailable returns the error screen that is shown when the store fails with err. The screen
-// must contain no event data: without the store, oncegate cannot check whether the user's
-// session was logged out on another replica.
-func (h *handler) unavailable(ctx context.Context, v *visit, err error) *view {
-	return &view{
-		Template: "unavailable", Title: "The store is unavailable", Status: http.StatusServiceUnavailable, Live: v.Method == http.MethodGet,
-		Data: struct {
-			Error  string
-			Health healthTable
-		}{err.Error(), healthTable{Report: health.Check(ctx, h.Service)}},
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"oncegate/admin"
@@ -26,9 +27,35 @@ func queueControls(of *view, q *admin.QueueStatus) controls {
 	return controls{Name: q.Name, Back: "/queues", Paused: q.Paused != nil, Seen: q.Switches, Of: of}
 }
 
+// An inboxCard is the template data for one inbox.
+type inboxCard struct {
+	*admin.Inbox
+	Problems []health.Problem
+}
+
 func (h *handler) inbox(ctx context.Context, _ *visit) (*view, error) {
-	inboxes, err := h.Service.Inboxes(ctx)
-	return &view{Template: "inbox", Title: "Inbox", Live: true, Data: inboxes}, err
+	facts, err := h.gather(ctx)
+	if err != nil {
+		return nil, err
+	}
+	report := health.Evaluate(facts)
+	cards := make([]inboxCard, len(facts.Inboxes))
+	for i := range cards {
+		in := &facts.Inboxes[i]
+		cards[i] = inboxCard{in, slices.Concat(health.ExplainInbox(in), obstacles(report, in))}
+	}
+	return &view{Template: "inbox", Title: "Inbox", Live: true, Data: cards}, nil
+}
+
+// obstacles returns the problems of an inbox's first route that keep its events from finishing.
+func obstacles(report *health.Report, in *admin.Inbox) (problems []health.Problem) {
+	kinds := []health.Kind{health.KindApp, health.KindAgent, health.KindRefused, health.KindErrors, health.KindRetries}
+	for _, p := range report.AllProblems() {
+		if len(in.Routes) > 0 && p.Route == in.Routes[0] && slices.Contains(kinds, p.Kind) {
+			problems = append(problems, p)
+		}
+	}
+	return problems
 }
 
 func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {

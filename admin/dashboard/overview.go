@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -18,11 +19,12 @@ const (
 )
 
 type overview struct {
-	Health  healthTable
-	Tone    string // the headline's CSS class: good, bad or info
-	Traffic *traffic
-	Recent  *eventTable
-	Late    []admin.LateDuplicate
+	Health   healthTable
+	Tone     string // the headline's CSS class: good, bad or info
+	Traffic  *traffic
+	Recent   *eventTable
+	Late     []admin.LateDuplicate
+	LogError error // why Recent or Late could not be read
 }
 
 func (h *handler) overview(ctx context.Context, _ *visit) (*view, error) {
@@ -30,18 +32,17 @@ func (h *handler) overview(ctx context.Context, _ *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	recent, err := h.recent(ctx)
-	if err != nil {
-		return nil, err
-	}
-	late, _ := h.Service.LateDuplicates(ctx, report.From) // the overview works without the delivery log
+	// The overview works without the delivery log.
+	recent, recentErr := h.recent(ctx)
+	late, lateErr := h.Service.LateDuplicates(ctx, report.From)
 	state := health.Evaluate(health.Gather(ctx, h.Service))
 	return &view{Template: "overview", Title: state.Headline, Live: true, Data: &overview{
-		Health:  healthTable{state, trafficByName(report, state)},
-		Tone:    toneOf(state),
-		Traffic: &traffic{&report.Total, newChart(report.Routes...), needsPerson(state, ""), state.Unfinished},
-		Recent:  recent,
-		Late:    late,
+		Health:   healthTable{state, trafficByName(report, state)},
+		Tone:     toneOf(state),
+		Traffic:  newTraffic(&report.Total, newChart(report.Routes...), state, ""),
+		Recent:   recent,
+		Late:     late,
+		LogError: cmp.Or(recentErr, lateErr),
 	}}, nil
 }
 
@@ -51,11 +52,22 @@ func (h *handler) recent(ctx context.Context) (*eventTable, error) {
 		return nil, nil
 	}
 	page, err := h.Service.Find(ctx, admin.Query{Recent: true, Body: true, Limit: recentEvents})
-	return &eventTable{Events: page.Events}, err
+	if err != nil {
+		return nil, err
+	}
+	return &eventTable{Events: page.Events}, nil
 }
 
 func (h *handler) status(ctx context.Context, _ *visit) (*view, error) {
 	s := h.Service.Status(ctx)
+	if s.StoreError == "" {
+		// Agree with the overview if the store fails only the queries of a health check.
+		checking, cancel := context.WithTimeout(ctx, watchTimeout)
+		defer cancel()
+		if facts := health.Gather(checking, h.Service); checking.Err() == nil {
+			s.StoreError = facts.StoreError
+		}
+	}
 	order := []string{fleet.ReplicaMissing, fleet.ReplicaUp, fleet.ReplicaStopped}
 	slices.SortStableFunc(s.Replicas, func(a, b fleet.Replica) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
 	shown := &view{Template: "status", Title: "Store and replicas", Live: true, Data: s}

@@ -28,8 +28,9 @@ func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
 		}
 	}
 	return &view{Template: "rejected", Title: "Rejected deliveries", Live: true, Data: struct {
-		Verified []fleet.RejectedDelivery
-		Groups   []admin.Rejection
-		Route    string
-	}{verified, groups, route}}, nil
+		Verified   []fleet.RejectedDelivery
+		Groups     []admin.Rejection
+		Route      string
+		Deliveries int // in Verified
+	}{verified, groups, route, fleet.Deliveries(verified)}}, nil
 }

@@ -17,7 +17,6 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/display"
-	"oncegate/admin/health"
 )
 
 //go:embed templates assets
@@ -38,6 +37,7 @@ type view struct {
 	Namespace, Who, CSRF string
 	Tabs, Subtabs        []navLink
 	MayDecide            bool
+	Outage               bool // this replica cannot write to the store
 	Now, AsOf            time.Time
 	RefreshMillis        int64
 	Main                 template.HTML
@@ -46,9 +46,9 @@ type view struct {
 const (
 	minRefresh = 5 * time.Second
 	// Between automatic refreshes, a page waits at least refreshFactor times as long as its
-	// data took to load. An open page therefore keeps the server busy at most 0.5% of the
-	// time.
-	refreshFactor = 200
+	// data took to load. The wait is at most maxRefresh, and a change in health ends it.
+	refreshFactor = 20
+	maxRefresh    = 2 * time.Minute
 	// maxBody limits how much of a body is shown, in bytes.
 	maxBody = 64 << 10
 )
@@ -69,7 +69,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"asset": assetURL, "body": bodyText, "eventURL": eventURL, "link": link, "relink": relink, "ref": refOf,
 		"number": display.Grouped, "join": strings.Join, "words": strings.Fields, "get": url.Values.Get,
 		"inboxControls": inboxControls, "queueControls": queueControls, "succeeded": (*admin.Outcome).Succeeded,
-		"inboxProblems": health.InboxProblems, "problemLink": problemLink, "problemSubject": problemSubject, "fragments": fragments,
+		"problemLink": problemLink, "problemSubject": problemSubject, "fragments": fragments,
 		"span":      func(seconds float64) string { return display.Span(admin.Seconds(seconds)) },
 		"millis":    func(micros int64) string { return display.Grouped((micros+500)/1000) + " ms" },
 		"mebibytes": func(n int64) string { return display.Grouped((n + 1<<20 - 1) >> 20) },
@@ -85,6 +85,7 @@ func (h *handler) render(v *visit, shown *view) {
 		shown.Who = v.who()
 		shown.CSRF = s.CSRF()
 		shown.MayDecide = !s.Token.ReadOnly
+		shown.Outage = shown.Template == "unavailable" || h.Service.WriteError != nil && h.Service.WriteError() != nil
 		shown.Tabs, shown.Subtabs = h.navigation(v.URL.Path)
 	}
 	shown.Now = time.Now()

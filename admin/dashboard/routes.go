@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"oncegate/admin"
+	"oncegate/admin/display"
 	"oncegate/admin/health"
 )
 
@@ -12,14 +13,38 @@ import (
 type traffic struct {
 	Figures *admin.Figures
 	Chart   *chart
-	// NeedsPerson is the number of events that need an operator now.
-	NeedsPerson int
-	Unfinished  int
+	// Unfinished and NeedsPerson are the numbers of events that have not finished, and of those that
+	// need an operator. Counted is when they were counted, or nil if they are current.
+	Unfinished, NeedsPerson string
+	Counted                 *time.Time
+	// Off names the routes whose deliveries are not counted, because their mode is off.
+	Off []string
+}
+
+// newTraffic returns the traffic of the named route, or of all routes if name is empty.
+func newTraffic(f *admin.Figures, c *chart, state *health.Report, name string) *traffic {
+	unfinished := state.Unfinished
+	if name != "" {
+		unfinished = state.UnfinishedOn(name)
+	}
+	return &traffic{
+		Figures: f, Chart: c, Counted: state.Counted, Off: state.RoutesOff(name),
+		Unfinished:  display.EventCount(unfinished, state.AtLeast),
+		NeedsPerson: display.EventCount(needsPerson(state, name), state.AtLeast),
+	}
+}
+
+// Idle reports whether all counts are known to be zero.
+func (t *traffic) Idle() bool {
+	return t.Chart == nil && len(t.Figures.Attempts) == 0 && t.Unfinished == "0" && t.NeedsPerson == "0"
 }
 
 // needsPerson counts the held, dead and lost events of the named route, or of all routes if name
 // is empty.
 func needsPerson(state *health.Report, name string) (n int) {
+	if state.Unread() {
+		return health.Unknown
+	}
 	counted := map[string]bool{}
 	for _, p := range state.Failures() {
 		// Routes that share a scope report the same held and dead events.
@@ -41,7 +66,7 @@ func needsPerson(state *health.Report, name string) (n int) {
 func trafficByName(report *admin.Report, state *health.Report) map[string]*traffic {
 	byName := map[string]*traffic{}
 	for _, r := range report.Routes {
-		byName[r.Route] = &traffic{&r.Figures, newChart(r), needsPerson(state, r.Route), state.UnfinishedOn(r.Route)}
+		byName[r.Route] = newTraffic(&r.Figures, newChart(r), state, r.Route)
 	}
 	return byName
 }

@@ -41,6 +41,8 @@ func InboxState(in *admin.Inbox) string {
 		return "pausing"
 	case in.Paused != nil:
 		return "paused"
+	case in.StoreUnusable:
+		return "failing"
 	case in.Replicas == 0:
 		return "stopped"
 	case in.BreakerOpen != nil, in.Unreached > 0:

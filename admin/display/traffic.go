@@ -13,20 +13,43 @@ type Line struct {
 	Label, Count, Meaning string
 }
 
-// Lines returns the counts that the dashboard shows for traffic. unfinished and needsPerson are
-// numbers of events at this moment. The first six counts are always present, and the others only
-// if they apply.
-func Lines(f *admin.Figures, unfinished, needsPerson int) []Line {
+// NotCounted stands in for a count that a route does not keep in its mode.
+const NotCounted = "-"
+
+// EventCount formats a number of events, which is negative if it could not be read. atLeast is true
+// if there are more than were counted.
+func EventCount(n int, atLeast bool) string {
+	switch {
+	case n < 0:
+		return "unknown"
+	case atLeast && n > 0:
+		return Grouped(int64(n)) + "+"
+	}
+	return Grouped(int64(n))
+}
+
+// CountsFinished reports whether f.Finished means anything. It leaves out observed deliveries.
+func CountsFinished(f *admin.Figures) bool {
+	return f.Finished > 0 || f.Results[string(outcome.Observed)] == 0
+}
+
+// Lines returns the counts that the dashboard shows for traffic. unfinished and needsPerson come
+// from [EventCount]. The first six counts are always present, and the others only if they apply.
+func Lines(f *admin.Figures, unfinished, needsPerson string) []Line {
 	line := func(label string, n int64, meaning string) Line {
 		return Line{label, Grouped(n), meaning}
 	}
+	finished := line("Finished", f.Finished, "the app handled the event successfully")
+	if !CountsFinished(f) {
+		finished = Line{"Finished", NotCounted, "not counted in observe mode"}
+	}
 	lines := []Line{
 		line("Deliveries", f.Deliveries, "all requests received"),
-		line("Finished", f.Finished, "the app handled the event successfully"),
+		finished,
 		line("Duplicates stopped", f.Stopped+f.Avoided, "answered or postponed without calling the app"),
-		line("Unfinished", int64(unfinished), "events that are failed or waiting now, whenever they arrived"),
+		{"Unfinished", unfinished, "events that are failed or waiting now, whenever they arrived"},
 		line("Rejected", f.Rejected, "invalid request, store outage or overload"),
-		line("Need a person", int64(needsPerson), "events that are held, dead or lost now, whenever they arrived"),
+		{"Need a person", needsPerson, "events that are held, dead or lost now, whenever they arrived"},
 	}
 	if f.Possible > 0 {
 		lines = append(lines, line("Possible second runs", f.Possible, "ran after an attempt with an unknown outcome"))

@@ -98,7 +98,7 @@ func TestIncident(t *testing.T) {
 	tb.check()
 	tb.follow("Review events")
 	tb.shows("30 events: the app responded with an error",
-		"2 events: the app did not respond in time", "1 event: the web server could not reach the app, or lost it during the request")
+		"2 events: the app did not respond in time", "1 event: the app reported that it was unavailable, or the web server could not reach it or lost it")
 	tb.check()
 	tb.picture("groups")
 

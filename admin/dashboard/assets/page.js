@@ -43,51 +43,150 @@ function toast(text) {
   place.replaceChildren(...(text ? [link] : []));
 }
 
-// inUse reports whether a refresh would lose the user's focus, selection or scroll position.
-function inUse() {
-  return main.querySelector(":focus, :active, input:checked, details[open]") || !getSelection().isCollapsed ||
-    all("pre").some((pre) => pre.scrollTop > 0);
+// These times are in milliseconds. An open page must learn of a change in health within 30 seconds.
+const minWait = 5000;
+const maxHealthWait = 10000;
+const currentFor = 30000;
+
+// notices has the reasons for which the page may be out of date, the most important first.
+const notices = { health: "", refresh: "", held: "", news: "" };
+const asOf = (page = document) => page.getElementById("as-of");
+
+function showNotice() {
+  const updated = `Last updated ${asOf().textContent}`;
+  const old = main.dataset.refresh && Date.now() + skew - Date.parse(asOf().dateTime) > currentFor;
+  const notice = Object.values(notices).find(Boolean);
+  toast(notice ? `${notice}. ${updated}` : old ? `${updated}. Reload` : "");
 }
 
-async function refresh() {
-  const response = await fetch(location.href, { headers: { "Oncegate-Shown": lastSeen }, signal: AbortSignal.timeout(70000) });
-  if (response.status === 401) return toast("Your session has ended. Log in again");
-  const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
-  const next = fresh.querySelector("main[data-refresh]");
-  // If the new page has no live updates, show it by reloading. This happens when the "store is
-  // unavailable" screen was shown in place of such a page, and the store has recovered.
-  if (!next && response.ok) return location.reload();
-  if (!next) throw new Error(`status ${response.status}`);
-  lastSeen = fresh.getElementById("as-of").dateTime;
-  const changed = next.dataset.revision !== main.dataset.revision;
-  const retitled = fresh.title !== shownTitle;
-  document.title = fresh.title;
-  main.dataset.refresh = next.dataset.refresh;
-  if ((changed && main.dataset.revision) || inUse()) {
-    return toast(changed || retitled ? (response.ok ? "This has changed. Reload" : "The store is unavailable. Reload") : "");
+// inUse reports whether a refresh would disturb someone who is typing, selecting or clicking.
+function inUse() {
+  const edited = (field) => field.value !== field.defaultValue;
+  const chosen = (option) => option.selected !== option.defaultSelected && option.index > 0;
+  return main.querySelector(":is(input:not([type=checkbox]), select):focus, input:checked, :active") ||
+    all("input:not([type=checkbox])").some(edited) || all("option").some(chosen) || !getSelection().isCollapsed;
+}
+
+// places returns the elements that can be open, focused or scrolled, by names that outlast a refresh.
+function places() {
+  const found = new Map();
+  for (const element of all("a, button, input, summary, pre, .body, .table")) {
+    const label = element.matches("a, button, summary") ? element.textContent.replace(/\d/g, "") : "";
+    let name = element.tagName + label;
+    while (found.has(name)) name += "+";
+    found.set(name, element);
   }
-  shownTitle = fresh.title;
+  return found;
+}
+
+// replaceMain shows the content of next, and keeps the open drawers, the focus and the scrolling.
+function replaceMain(next) {
+  const before = new Map([...places()].map(([name, element]) => [name, {
+    open: element.matches("[open] > summary"), focused: element === document.activeElement, top: element.scrollTop, left: element.scrollLeft,
+  }]));
+  main.className = next.className;
   main.dataset.revision = next.dataset.revision;
   main.replaceChildren(...next.childNodes);
-  document.getElementById("as-of").replaceWith(fresh.getElementById("as-of"));
-  showSelected();
-  toast("");
-}
-
-// pause waits for the refresh interval, or until the tab's visibility changes.
-function pause() {
-  return new Promise((resume) => {
-    setTimeout(resume, Number(main.dataset.refresh));
-    document.onvisibilitychange = resume;
-  });
-}
-
-async function refreshLoop() {
-  for (;;) {
-    await pause();
-    if (document.hidden) continue;
-    await refresh().catch(() => toast(`oncegate is not responding. Last updated ${document.getElementById("as-of").textContent}`));
+  for (const [name, element] of places()) {
+    const { open, focused, top, left } = before.get(name) ?? {};
+    if (open) element.parentElement.open = true;
+    if (focused) element.focus({ preventScroll: true });
+    if (top || left) element.scrollTo(left, top);
   }
+  showSelected();
+}
+
+// load fetches a page that has data from after the time since. It records a failure in
+// notices[name], and then returns nothing.
+async function load(name, url, since, signal) {
+  try {
+    const response = await fetch(url, { headers: { "Oncegate-Shown": since }, signal });
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
+    const content = page.querySelector("main");
+    notices[name] = "";
+    if (response.status === 401) {
+      notices[name] = "Your session has ended. Log in again";
+      return;
+    }
+    showAlarm(content.dataset.outage);
+    if (response.ok || content.dataset.refresh) return { page, content, ok: response.ok };
+    notices[name] = `The update failed. ${content.querySelector("h1").textContent}`;
+  } catch (error) {
+    if (error.name !== "AbortError") notices[name] = "oncegate is not responding";
+  }
+}
+
+// showAlarm shows or hides the warning about the store, on the screens that have it.
+function showAlarm(outage) {
+  const alarm = document.getElementById("alarm");
+  if (alarm) alarm.hidden = !outage;
+}
+
+// show puts a newer version of the page on the screen, unless that would disturb the user.
+function show({ page, content, ok }) {
+  lastSeen = asOf(page).dateTime;
+  document.title = page.title;
+  notices.news = "";
+  const changed = content.dataset.revision !== main.dataset.revision;
+  if (changed && main.dataset.revision) {
+    notices.held = ok ? "This has changed. Reload" : "The store is unavailable. Reload";
+  } else if (inUse()) {
+    notices.held = `${page.title === shownTitle ? "" : "This has changed. "}Updates are paused while you type or select`;
+  } else {
+    notices.held = "";
+    shownTitle = page.title;
+    replaceMain(content);
+    asOf().replaceWith(asOf(page));
+  }
+}
+
+// refresh updates the page, and returns the time until the next update.
+async function refresh() {
+  refreshing = new AbortController();
+  const fresh = await load("refresh", location.href, lastSeen, AbortSignal.any([refreshing.signal, AbortSignal.timeout(70000)]));
+  if (!fresh) return minWait;
+  // A page without live updates has replaced the "store is unavailable" screen.
+  if (!fresh.content.dataset.refresh) return location.reload();
+  show(fresh);
+  // Slow down only if two loads in a row were slow. A single one shows a hiccup, not a costly page.
+  const wait = Math.min(lastWait, Number(fresh.content.dataset.refresh));
+  lastWait = Number(fresh.content.dataset.refresh);
+  return wait;
+}
+
+// checkHealth runs beside refresh, which may be slow or stuck. It returns the time until the next check.
+async function checkHealth() {
+  const fresh = await load("health", "/health", healthSeen, AbortSignal.timeout(20000));
+  if (!fresh) return minWait;
+  healthSeen = asOf(fresh.page).dateTime;
+  const { revision, refresh: wait } = fresh.content.dataset;
+  if (!fresh.ok && updates && !main.matches(".status-screen")) {
+    refreshing?.abort();
+    show(fresh); // the "store is unavailable" screen
+  } else if (revision !== healthRevision && updates) {
+    if (healthRevision !== undefined) notices.news = fresh.content.querySelector("h1").textContent;
+    if (healthSeen > lastSeen) lastSeen = healthSeen;
+    updates.soon();
+  }
+  healthRevision = revision;
+  return Math.min(Number(wait), maxHealthWait);
+}
+
+// repeat calls task while the tab is visible, and then waits for the time that it returns.
+function repeat(task) {
+  let due = Date.now() + minWait;
+  let running = false;
+  const soon = () => (due = 0);
+  document.addEventListener("visibilitychange", soon);
+  setInterval(async () => {
+    if (running || document.hidden || Date.now() < due) return;
+    running = true;
+    due = Infinity;
+    const wait = await task();
+    due = Math.min(due, Date.now() + (wait ?? minWait));
+    running = false;
+  }, 200);
+  return { soon };
 }
 
 main.addEventListener("change", ({ target }) => {
@@ -101,8 +200,16 @@ main.addEventListener("submit", ({ submitter }) => {
 });
 
 let shownTitle = document.title;
-let lastSeen = document.getElementById("as-of")?.dateTime;
+let lastSeen = asOf()?.dateTime;
+let lastWait = minWait;
+let refreshing; // aborts the refresh that is in progress
+let healthSeen = lastSeen;
+let healthRevision;
+const updates = main.dataset.refresh && repeat(refresh);
 showSelected();
 addEventListener("pageshow", showSelected); // the Back button restores checkboxes
 setInterval(showRelativeTimes, 1000);
-if (main.dataset.refresh) refreshLoop();
+if (asOf()) { // someone is logged in
+  repeat(checkHealth);
+  setInterval(showNotice, 1000);
+}

@@ -67,7 +67,7 @@ func (p *program) printInboxes(inboxes []admin.Inbox, queues []admin.QueueStatus
 		return err
 	}
 	for i := range inboxes {
-		printProblems(p.stdout, health.InboxProblems(&inboxes[i]))
+		printProblems(p.stdout, health.ExplainInbox(&inboxes[i]))
 	}
 	for i := range queues {
 		printProblems(p.stdout, health.QueueProblems(&queues[i], time.Now()))

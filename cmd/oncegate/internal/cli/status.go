@@ -39,6 +39,7 @@ not yet confirmed or failing, with the reason and the next step. Counts of deliv
 follow. DUPLICATES counts the deliveries that oncegate stopped, or that it would have
 stopped if the route were enforced. It omits the retries that a failed event needed.
 A duplicate is "late" if it arrives more than five minutes after the first delivery.
+A dash means that the route does not keep that count in its mode.
 
 Late duplicates that may come from the provider's Resend button are listed last, with the
 command that runs each event again.
@@ -155,7 +156,7 @@ func (p *program) readStatus(ctx context.Context, flags *adminFlags, period *tim
 		if flags.admin == "" {
 			s.Add(p.checkSite(&flags.configFlags)...)
 		}
-		if period != nil && !s.storeFailed() {
+		if period != nil && !s.Unread() {
 			s.Counts, err = a.Stats(ctx, *period)
 		}
 		return adminError(err)
@@ -209,12 +210,29 @@ func printDeliveryCounts(w io.Writer, s *statusResult) error {
 	fmt.Fprintf(w, "Deliveries since %s, and the events that are still unfinished:\n", display.UTC(s.Counts.Since))
 	rows := [][]string{{"ROUTE", "DELIVERIES", "FINISHED", "UNFINISHED", "REJECTED", "DUPLICATES", "LATE"}}
 	for _, r := range s.Counts.Routes {
-		row := []string{r.Route}
-		duplicates := r.Stopped + r.Avoided + r.WouldStop // without the retries that an event needed
-		for _, n := range []int64{r.Deliveries, r.Finished, int64(s.UnfinishedOn(r.Route)), r.Rejected, duplicates, r.Late} {
-			row = append(row, strconv.FormatInt(n, 10))
+		count := func(n int64) string {
+			if n == 0 && len(s.RoutesOff(r.Route)) > 0 {
+				return display.NotCounted
+			}
+			return strconv.FormatInt(n, 10)
 		}
-		rows = append(rows, row)
+		finished := count(r.Finished)
+		if !display.CountsFinished(&r.Figures) {
+			finished = display.NotCounted
+		}
+		unfinished := strconv.Itoa(s.UnfinishedOn(r.Route))
+		if s.AtLeast && unfinished != "0" {
+			unfinished += "+"
+		}
+		duplicates := r.Stopped + r.Avoided + r.WouldStop // without the retries that an event needed
+		rows = append(rows, []string{r.Route, count(r.Deliveries), finished, unfinished, count(r.Rejected), count(duplicates), count(r.Late)})
 	}
-	return writeTable(w, rows)
+	err := writeTable(w, rows)
+	if s.Counted != nil {
+		fmt.Fprintf(w, "There are so many unfinished events that they were last counted %s.\n", display.Relative(*s.Counted))
+	}
+	if s.storeFailed() {
+		fmt.Fprintln(w, "The counts omit the deliveries that the replicas cannot record in the store yet.")
+	}
+	return err
 }

@@ -39,6 +39,8 @@ func printHealth(w io.Writer, report *health.Report) error {
 
 func routeDetails(r *health.Route) string {
 	switch {
+	case r.Outage != "":
+		return r.Outage
 	case r.NotEnforced == health.Off:
 		return "The mode is off, so duplicates reach the app. Also see below."
 	case r.NotEnforced == health.Observing:
