@@ -13,9 +13,6 @@ import (
 	"oncegate/lock"
 )
 
-// timeTitle is the title of the column with the time of each decision.
-const timeTitle = "TIME"
-
 type auditFlags struct {
 	adminFlags
 	period periodFlags
@@ -113,7 +110,7 @@ func (p *program) auditPages(ctx context.Context, flags *adminFlags, q admin.Aud
 }
 
 func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error {
-	rows := [][]string{{timeTitle, "ACTION", "ROUTE", "EVENT KEY", "WHO", "REASON"}}
+	rows := [][]string{{timeTitle, "ACTION", "ROUTE", keyTitle, "WHO", "REASON"}}
 	for page, err := range pages {
 		if err != nil {
 			return err
@@ -128,6 +125,7 @@ func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error
 	}
 	if len(rows) == 1 {
 		_, err := fmt.Fprintln(p.stdout, "no decisions")
+		p.noteSite()
 		return err
 	}
 	return writeTable(p.stdout, rows)

@@ -19,8 +19,9 @@ const (
 	columnGap      = 2
 )
 
-// The title and the layout of a column of times, which are never truncated.
+// The titles and the layout of a column of times, which are never truncated.
 const (
+	timeTitle      = "TIME"
 	lastSeenTitle  = "LAST SEEN"
 	lastSeenLayout = "2006-01-02 15:04:05Z"
 )
@@ -101,7 +102,7 @@ func columnWidths(rows [][]string) []int {
 
 // minWidth returns the width below which the column with the given title is not truncated.
 func minWidth(title string) int {
-	if title == lastSeenTitle {
+	if title == timeTitle || title == lastSeenTitle {
 		return len(lastSeenLayout)
 	}
 	return minColumnWidth
