@@ -121,7 +121,8 @@ const skippedAtB = "ran at a (URL a), and was skipped at b (URL b)"
 func TestComparerFindsSkips(t *testing.T) {
 	duplicate := func(r *outcome.Report) { r.Duplicate = true }
 	second := func(r *outcome.Report) { r.Attempt = 2 }
-	rejected := func(r *outcome.Report) { r.Status = 404 }
+	succeeded := func(r *outcome.Report) { r.Run = outcome.RunSucceeded }
+	rejected := func(r *outcome.Report) { r.Run = outcome.RunNoEffect }
 	marker := func(r *outcome.Report) { r.Agent = &agentproto.Outcome{Result: agentproto.Committed, Earlier: true} }
 	otherScope := func(r *outcome.Report) { r.Scope = "other" }
 	shared := func(r *outcome.Report) { r.Route = "shared" }
@@ -138,7 +139,7 @@ func TestComparerFindsSkips(t *testing.T) {
 		"a copy that had failed":        {[]step{at("b", outcome.Failed), at("a", outcome.Fresh, second), at("b", outcome.Replay, second)}, skipped},
 		"an event that was marked done": {[]step{at("a", outcome.Unknown), decide, replayAtB}, skipped},
 		"a marker":                      {[]step{at("a", outcome.Unknown), at("b", outcome.Fresh, second, marker)}, skipped},
-		"an observed event":             {[]step{at("a", outcome.Observed), at("b", outcome.Observed, rejected), replayAtB}, skipped},
+		"an observed event":             {[]step{at("a", outcome.Observed, succeeded), at("b", outcome.Observed, rejected), replayAtB}, skipped},
 		"an event in the inbox": {
 			[]step{at("a", outcome.Accepted), at("b", outcome.Accepted, duplicate)}, []string{"was stored for a (URL a), and was skipped at b (URL b)"},
 		},
@@ -150,7 +151,7 @@ func TestComparerFindsSkips(t *testing.T) {
 		"a copy without an address":      {[]step{ranAtA, at("", outcome.Replay)}, nil},
 		"a missing original":             {[]step{at("a", outcome.Failed), at("b", outcome.Replay, second)}, nil},
 		"an event that ran at both":      {[]step{ranAtA, decide, at("b", outcome.Fresh, second), at("b", outcome.Replay, second)}, nil},
-		"an event observed at both":      {[]step{at("a", outcome.Observed), at("b", outcome.Observed), replayAtB}, nil},
+		"an event observed at both":      {[]step{at("a", outcome.Observed, succeeded), at("b", outcome.Observed, succeeded), replayAtB}, nil},
 		"a resend into a slow inbox":     {[]step{ranAtA, decide, at("b", outcome.Accepted, duplicate)}, nil},
 		"a copy that must be retried":    {[]step{at("b", outcome.Busy, duplicate), ranAtA}, nil},
 		"the same key in another scope":  {[]step{at("a", outcome.Fresh, otherScope), replayAtB}, nil},

@@ -47,14 +47,6 @@ func (e *Entry) storedInInbox() bool {
 	return outcome.Result(e.Result) == outcome.Accepted && !e.Duplicate
 }
 
-func (e *Entry) succeeded() bool {
-	result := outcome.Result(e.Result)
-	if result.ReachedUnclaimed() {
-		return e.Status/100 == 2 || e.Status/100 == 3
-	}
-	return result == outcome.Fresh
-}
-
 // originalsOf returns the entries of the requests in whose favour a copy was skipped. history is the
 // event's entries, oldest first. The result is empty if the log does not have those entries yet.
 func originalsOf(skipped *Entry, history []Entry) []Entry {
@@ -66,7 +58,7 @@ func originalsOf(skipped *Entry, history []Entry) []Entry {
 			// If an operator has reopened the event, the inbox will run this very copy.
 			succeeded, stored, confirmed = nil, nil, nil
 		case e.Kind == KindDecision, e.Kind == KindMarker, e.skipped():
-		case e.succeeded():
+		case result == outcome.Fresh, e.Run == outcome.RunSucceeded:
 			succeeded = append(succeeded, e)
 		case e.storedInInbox():
 			stored = append(stored, e)
