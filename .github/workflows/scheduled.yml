@@ -16,9 +16,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [bad-days, bad-days-brokers, bench-check, cluster, containers, current-stores, dist-check, faults, fleet, flood, fuzz, gitea, kafka, large, model, mutations, mysql, races, sdks, urls, whole]
+        suite: [bad-days, bad-days-brokers, bench-check, cluster, containers, current-stores, dist-check, faults, fleet, flood, fuzz, gitea, kafka, large, model, mutations, mysql, races, sdks, upgrade, urls, whole]
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the suite upgrade builds an old commit
       - run: docker build --tag oncegate-dev --file .devcontainer/Dockerfile scripts
       - run: >-
           docker run --rm --init --privileged --shm-size 6g --volume /tmp
