@@ -96,6 +96,15 @@ func (svc *Service) addDeliveryLog(ctx context.Context, events []Event, body boo
 	return err
 }
 
+// describe returns the event with the given claim, which may be absent, and log entries.
+func (svc *Service) describe(key lock.Key, claim *lock.Record, entries []deliverylog.Entry, body bool) Event {
+	l := loggedEvent{*claim, entries}
+	l.claim.Key = key
+	e := svc.event(new(l.record()), time.Now())
+	svc.addEntries(&e, entries, body)
+	return e
+}
+
 // addEntries adds to e what its log entries show. If body is true, e.LastError may quote the app's
 // response.
 func (svc *Service) addEntries(e *Event, entries []deliverylog.Entry, body bool) {

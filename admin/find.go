@@ -71,6 +71,9 @@ func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
 	if err := cmp.Or(s.logErr, svc.addDeliveryLog(ctx, page.Events, q.Body)); err != nil {
 		page.DeliveryLogError = err.Error()
 	}
+	if q.MayHaveEffect == EffectTwice && svc.DeliveryLog == nil && q.After == "" {
+		page.DeliveryLogError = "it is disabled or does not exist yet, and only it records runs without a claim"
+	}
 	if len(page.Events) == 0 && q.After == "" {
 		return page, svc.checkFilterNames(&s.Query)
 	}

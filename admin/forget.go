@@ -45,6 +45,12 @@ func (svc *Service) aliasedKeys(ctx context.Context, decisions []decision.Decisi
 // that is only in the delivery log.
 func (a Action) erases() bool { return a == ActionErase || a == ActionForget }
 
+// Candidates returns the events of a search to which the action can refer. Only an action that
+// erases refers to events without a claim. Candidates modifies events.
+func (a Action) Candidates(events []Event) []Event {
+	return slices.DeleteFunc(events, func(e Event) bool { return e.Status == StatusAbsent && !a.erases() })
+}
+
 // acceptLoggedEvents turns the results for events that have no claim into successes, if the action
 // erases and the delivery log has the event.
 func (svc *Service) acceptLoggedEvents(ctx context.Context, action Action, decisions []decision.Decision, results []decision.Result) {

@@ -129,13 +129,10 @@ func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, b
 	for i := range entries {
 		history.Timeline = append(history.Timeline, timelineEntry(&entries[i], body))
 	}
-	logged := loggedEvent{*r, entries}
-	logged.claim.Key = key
-	history.Event = svc.event(new(logged.record()), time.Now())
+	history.Event = svc.describe(key, r, entries, body)
 	if body {
 		history.Event.Attempts = agentproto.AttemptsWithMessages(r.Detail)
 	}
-	svc.addEntries(&history.Event, entries, body)
 	return history, nil
 }
 

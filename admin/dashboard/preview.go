@@ -148,7 +148,7 @@ func (p *proposal) find(ctx context.Context, service *admin.Service, listURL str
 	q.Limit = admin.MaxDecisionEvents
 	q.After = ""
 	page, err := service.Find(ctx, q)
-	p.Events = page.Events
+	p.Events = p.action().Candidates(page.Events)
 	p.More = page.More
 	return err
 }

@@ -59,7 +59,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"highlights": display.Highlights, "count": display.Count, "deadline": display.Deadline, "givenUp": display.GivenUp,
 		"lines": display.Lines, "noDeliveryLog": display.NoDeliveryLog, "outcome": display.Outcome,
 		"lateAdvice": func() string { return display.LateAdvice }, "runAgain": display.RunAgain,
-		"outlook": display.Outlook, "relative": display.Relative, "remarks": display.Remarks,
+		"runs": display.Runs, "outlook": display.Outlook, "relative": display.Relative, "remarks": display.Remarks,
 		"shortened": display.Shortened, "stakes": display.Stakes,
 		"effectNote": display.EffectNote, "kind": display.Kind, "verdict": display.Verdict,
 		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "entryTitle": display.EntryTitle, "atomicShare": display.AtomicShare,

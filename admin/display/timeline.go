@@ -17,6 +17,12 @@ func EntryTitle(e *admin.TimelineEntry) string {
 		return fmt.Sprint("Checked the result of attempt ", e.Attempt)
 	}
 	attempt := fmt.Sprint("Attempt ", e.Attempt)
+	switch {
+	case e.LeftOut:
+		return "Duplicate removed from its batch"
+	case e.Attempt == 0:
+		attempt = "A run without a claim"
+	}
 	switch outcome.Result(e.Result) {
 	case outcome.Fresh:
 		return attempt + " succeeded"
@@ -65,7 +71,7 @@ func Remarks(e *admin.TimelineEntry) string {
 		{e.Agent != nil, e.Agent.String()}, {e.Kind == "marker", "found in the app's database"},
 		{e.SecondRun, "possible second run"}, {e.Late, "late duplicate"}, {e.Differs, "different payload"}, {e.Stub, "response body not stored"},
 		{e.AppStatus != 0 && e.AppStatus != e.Status, fmt.Sprintf("the app responded with %d", e.AppStatus)},
-		{e.Retry != "", e.Retry}, {e.Error != "", e.Error}, {e.Detail != "", e.Detail},
+		{e.ByOperator && e.Detail == "", "retried by an operator"}, {e.Retry != "", e.Retry}, {e.Error != "", e.Error}, {e.Detail != "", e.Detail},
 	} {
 		if w.applies {
 			words = append(words, w.word)

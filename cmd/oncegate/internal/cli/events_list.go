@@ -35,15 +35,21 @@ Without filters, the list comes from the delivery log, which is fast but can mis
 events. With Redis or an empty log, it comes from the store. Filters other than
 --result search the whole store, which is slow if it has millions of done events.
 
-CAUSE is the reason for the event's status. EFFECT is "possible" if an unfinished
-event may already have taken effect, and "earlier" if an attempt before the last one
-may have. Long values are shortened, and other commands accept a key in that form.
---json and --csv print whole values.
+CAUSE is the reason for the event's status. EFFECT is "twice" if the event may have
+taken effect more than once. It is "possible" if an unfinished event may already have
+taken effect, and "earlier" if an attempt before the last one may have. RUNS is how
+often the event reached the app, with a + if there may have been more runs.
+
+Long values are shortened, and other commands accept a key in that form. --json and
+--csv print whole values. The CSV has scope, key, a column for each tag, status,
+first_seen, last_seen, deliveries, runs and runs_at_least. If a tag is named status,
+for example, the event's status is in the column event_status.
 
 With --since or --until, the period is printed to standard error, with a warning if it
 begins before the retention. LAST SEEN is the time, in UTC, by which they select.`,
 		Example: `  oncegate events list --tag order=4471
   oncegate events list --needs-attention
+  oncegate events list --may-have-effect twice
   oncegate events list --group 5f3a9c1e --csv
   oncegate events list --status held --cause timeout --since 14:00`,
 		Args: cobra.NoArgs,
@@ -53,7 +59,7 @@ begins before the retention. LAST SEEN is the time, in UTC, by which they select
 	flags.filter.add(cmd)
 	flags.filter.addSearches(cmd)
 	cmd.Flags().IntVar(&flags.limit, "limit", 50, "the maximum number of events to list")
-	cmd.Flags().BoolVar(&flags.csv, "csv", false, "export the keys and tags of all matching events as CSV")
+	cmd.Flags().BoolVar(&flags.csv, "csv", false, "export all matching events as CSV")
 	cmd.MarkFlagsMutuallyExclusive("csv", "json")
 	cmd.MarkFlagsMutuallyExclusive("csv", "limit")
 	return cmd
@@ -86,6 +92,9 @@ func (p *program) findPage(ctx context.Context, a adminAPI, q admin.Query, limit
 	defer cancel()
 	page, err := a.Find(ctx, q)
 	p.warnBeyondRetention(page.BeyondRetention)
+	if page.DeliveryLogError != "" {
+		fmt.Fprintln(p.stderr, "events and runs may be missing:", printable(display.NoDeliveryLog(page.DeliveryLogError)))
+	}
 	if q.After == "" {
 		// A scope or tag that only another site has is an invalid query here.
 		p.foundNothing = len(page.Events) == 0 && (err == nil || errors.Is(err, admin.ErrQuery))
@@ -145,12 +154,12 @@ func (p *program) printEventTable(events []admin.Event, when timeColumn) error {
 		_, err := fmt.Fprintln(p.stdout, "no events")
 		return err
 	}
-	rows := [][]string{{"SCOPE", keyTitle, "STATUS", "CAUSE", "EFFECT", "DELIVERIES", when.title, "TAGS"}}
+	rows := [][]string{{"SCOPE", keyTitle, "STATUS", "CAUSE", "EFFECT", "RUNS", "DELIVERIES", when.title, "TAGS"}}
 	for i := range events {
 		e := &events[i]
 		rows = append(rows, []string{
 			e.Scope, orDash(e.Key), string(e.Status), orDash(string(e.Cause)), effectCell(e),
-			strconv.Itoa(e.Deliveries), when.cell(e), orDash(tagsCell(e)),
+			display.RunCount(e), strconv.Itoa(e.Deliveries), when.cell(e), orDash(tagsCell(e)),
 		})
 	}
 	return writeTable(p.stdout, rows)
@@ -171,6 +180,8 @@ func (p *program) printGroups(groups []admin.Group) {
 
 func effectCell(e *admin.Event) string {
 	switch {
+	case e.MayHaveEffectTwice:
+		return "twice"
 	case display.EarlierEffectPossible(e) && e.Status != admin.StatusDead && e.Status != admin.StatusPending:
 		return "earlier"
 	case e.MayHaveEffect:

@@ -12,6 +12,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/display"
+	"oncegate/lock"
 	"oncegate/transport/agentproto"
 )
 
@@ -26,7 +27,8 @@ func (p *program) eventsShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show KEY",
 		Short: "Show an event's status and history",
-		Long: `Show an event's status, what happens to it next, and the actions that you can take.
+		Long: `Show how often an event has reached the app, its status, what happens to it next,
+and the actions that you can take.
 With the PHP agent, list the steps of its failed attempts. Then list its deliveries,
 the app's responses and operators' actions.
 
@@ -112,6 +114,9 @@ func (p *program) printStoredRequest(r *admin.Request) error {
 
 func (p *program) printHistory(history *admin.History) error {
 	e := &history.Event
+	if e.Status != admin.StatusAlias {
+		fmt.Fprintln(p.stdout, display.Runs(e))
+	}
 	fmt.Fprintf(p.stdout, "event %s of %s: %s\n", orDash(printable(e.Key)), e.Scope, display.Verdict(e))
 	printAttempts(p.stdout, e.Attempts)
 	if e.Group != "" && e.WaitingFor == admin.WaitsForOperator {
@@ -213,7 +218,7 @@ func lastChange(e *admin.Event) string {
 	case admin.StatusRunning:
 		return fmt.Sprintf("attempt %d started or renewed its lease", e.Attempt)
 	}
-	if e.Attempt == 0 {
+	if e.Attempt == 0 || e.Cause == lock.CauseObserved {
 		return string(e.Status)
 	}
 	return fmt.Sprintf("attempt %d: %s", e.Attempt, e.Status)

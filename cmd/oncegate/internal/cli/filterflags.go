@@ -26,7 +26,7 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	text((*string)(&f.query.Cause), "cause", "filter by the `cause` of the status: "+strings.Join(admin.Causes(), ", "))
 	text(&f.query.Group, "group", "select events that stopped halfway at the same point, by the `ID` that events list shows, or all of them with \"any\"")
 	text(&f.query.MayHaveEffect, "may-have-effect", "filter by whether an attempt may have taken effect; the `value` is yes, no, "+
-		"responded (the outcome is unknown, but the app responded to every attempt) or twice (an unknown outcome and another attempt)")
+		"responded (the outcome is unknown, but the app responded to every attempt) or twice (two runs succeeded or had an unknown outcome)")
 	f.period.add(cmd, "events last modified by a delivery")
 
 	complete(cmd, "cause", admin.Causes()...)

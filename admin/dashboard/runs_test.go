@@ -1,0 +1,71 @@
+package dashboard
+
+import (
+	"testing"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/outcome"
+)
+
+func newObservingFixture(t *testing.T) *fixture {
+	f := newFixture(t)
+	f.service.Config().Routes[0].Handling = config.HandleObserve
+	f.scopes[0].Tags = []string{"order"}
+	return f
+}
+
+func TestObservedRepeatIsShownAndListed(t *testing.T) {
+	f := newObservingFixture(t)
+	f.put("evt_1", lock.Record{State: lock.StateDone, Cause: lock.CauseObserved, Attempt: 1, Response: (&lock.Response{Status: 200}).Encode()})
+	f.log("evt_1", deliverylog.Entry{Count: 3, Result: "observed", Status: 200, Details: deliverylog.Details{Run: outcome.RunSucceeded}})
+	page := f.eventPath("evt_1")
+	f.shows(page, "oncegate recorded 3 runs of this event. It may have taken effect more than once.", "later deliveries reach the app too")
+	f.omits(page, "card good")
+	f.omits(page, "Stored for duplicates")
+
+	const repeats = "/events?may_have_effect=twice"
+	f.shows("/", `href="`+repeats+`"`)
+	f.shows(repeats, "evt_1", "at least 3 runs")
+}
+
+func TestObservedFailureIsFoundAndExplained(t *testing.T) {
+	f := newObservingFixture(t)
+	tags := []string{"order=4471"}
+	f.log("evt_1", deliverylog.Entry{Count: 2, Result: "observed", Status: 500, Tags: tags, Details: deliverylog.Details{
+		Text: "evt_1", Run: outcome.RunUnknown, NoClaim: true, EventTags: tags,
+	}})
+	for _, search := range []string{"/events?q=order+4471", "/events?q=4471&stored=1"} {
+		f.shows(search, "evt_1", "order 4471", "500 Internal Server Error")
+	}
+	f.shows(f.eventPath("evt_1"), "oncegate recorded 2 runs", "the last run may have taken effect", "resend it from the provider")
+}
+
+func TestHeldEventOfAnObservedRoutePromisesNoProtection(t *testing.T) {
+	f := newObservingFixture(t)
+	f.put("evt_1", lock.Record{State: lock.StateUnknown, Cause: lock.CauseTimeout, Attempt: 1})
+	f.shows(f.eventPath("evt_1"), "Every delivery reaches the app")
+	f.omits(f.eventPath("evt_1"), "deliveries are rejected")
+}
+
+func TestCrashIsNamedWithoutPromisingARetry(t *testing.T) {
+	f := newFixture(t)
+	f.scopes[0] = admin.Scope{Name: "stripe", RetryWindow: time.Hour}
+	f.put("evt_1", lock.Record{State: lock.StateUnknown, Cause: lock.CauseCrashed, Attempt: 1})
+	f.log("evt_1", deliverylog.Entry{Result: "failed", Status: 200, Details: deliverylog.Details{
+		Attempt: 1, AppStatus: 200, Run: outcome.RunUnknown, Detail: outcome.CrashDetail,
+	}})
+	page := f.eventPath("evt_1")
+	f.shows(page, "The app ran this event once.", "<samp>200 ("+outcome.CrashDetail, "the sender will not retry")
+	f.omits(page, "stop retrying")
+	f.omits(page, "the next delivery runs")
+}
+
+func TestSearchOfAllStoredEventsStaysSo(t *testing.T) {
+	f := newFixture(t)
+	f.shows("/events?q=4471&stored=1", `name="stored"`)
+	f.omits("/events?q=4471", `name="stored"`)
+}
