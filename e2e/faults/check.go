@@ -12,15 +12,17 @@ type Invariant string
 
 // The invariants.
 const (
-	NoFalseAck  Invariant = "no 2xx without an effect"
-	NoneLost    Invariant = "every event eventually gets a 2xx"
-	OneEffect   Invariant = "one effect under hold, or if the app records its events"
-	Justified   Invariant = "each second run matches a logged cause"
-	Numbered    Invariant = "each run has a higher attempt number"
-	Counted     Invariant = "each possible second run is counted"
-	NoOverlap   Invariant = "no run while another may still be running"
-	SameReplays Invariant = "replays are identical"
-	NoForgery   Invariant = "forged requests are never run or acknowledged"
+	NoFalseAck    Invariant = "no 2xx without an effect"
+	NoneLost      Invariant = "every event eventually gets a 2xx"
+	OneEffect     Invariant = "one effect under hold, or if the app records its events"
+	Justified     Invariant = "each second run matches a logged cause"
+	Numbered      Invariant = "each run has a higher attempt number"
+	Counted       Invariant = "each possible second run is counted"
+	NoOverlap     Invariant = "no run while another may still be running"
+	SameReplays   Invariant = "replays are identical"
+	NoForgery     Invariant = "forged requests are never run or acknowledged"
+	RunsReported  Invariant = "the number of runs is the app's, or a lower bound"
+	RepeatsListed Invariant = "the list of repeats has every event with two effects, and none with one run"
 )
 
 // A Violation is an invariant that an event's history breaks.
@@ -48,6 +50,7 @@ func Check(r *Record) []Violation {
 		c.acknowledged(event)
 		c.effects(event)
 		c.order(event)
+		c.history(event)
 		if r.Inbox == "" { // an inbox does not return the app's responses
 			c.replays(event)
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"oncegate/admin"
 )
 
 // at returns the time n milliseconds into a test history.
@@ -46,8 +48,17 @@ func histories(e string) map[string]checkCase {
 	empty := okDelivery(one, "replay", 300)
 	empty.Body = nil
 	other := okDelivery(two, "replay", 6000)
+	answered := []*Delivery{okDelivery(two, "fresh", 5100)}
+	account := func(event admin.Event, repeat bool) Record {
+		a := Account{Events: map[string]admin.Event{e: event}, Repeats: map[string]bool{e: repeat}}
+		return Record{Policy: Retry, Runs: []*Run{one, two}, Faults: broken, Deliveries: answered, Accounts: []Account{a}}
+	}
 	return map[string]checkCase{
-		"all is well": {Record{Runs: []*Run{one}, Deliveries: []*Delivery{okDelivery(one, "fresh", 200), okDelivery(one, "replay", 300)}}, nil},
+		"a lower bound of the runs":  {account(admin.Event{Runs: 1, RunsAtLeast: true}, true), nil},
+		"too few runs are reported":  {account(admin.Event{Runs: 1}, true), []Invariant{RunsReported}},
+		"too many runs are reported": {account(admin.Event{Runs: 3, RunsAtLeast: true}, true), []Invariant{RunsReported}},
+		"a repeat is hidden":         {account(admin.Event{Runs: 2}, false), []Invariant{RepeatsListed}},
+		"all is well":                {Record{Runs: []*Run{one}, Deliveries: []*Delivery{okDelivery(one, "fresh", 200), okDelivery(one, "replay", 300)}}, nil},
 		"a second run with a reason": {Record{
 			Policy: Retry, Runs: []*Run{one, two}, Faults: broken, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100), other},
 		}, nil},

@@ -18,7 +18,8 @@
 //
 // The app writes to a ledger database when a run begins, takes effect and ends. [Check]
 // compares the ledger with the responses that the sender received, so it does not rely on
-// oncegate's stored claims.
+// oncegate's stored claims. It also compares the ledger with the runs and repeats that each
+// replica reports to an operator.
 //
 // The guarantees assume that the app finishes within app_limit. The test app ensures this by
 // abandoning slow runs, as PHP-FPM does.

@@ -110,6 +110,8 @@ type Record struct {
 	ForgedOK int
 	// Decided is the set of events that the operator tried to resolve.
 	Decided map[string]bool
+	// Accounts has each replica's answers about the events.
+	Accounts []Account
 
 	Inbox Inbox
 	// Objects maps each event to its object, or to "" if it has none.

@@ -256,6 +256,7 @@ func (sc *scenario) close(t *testing.T) {
 	sc.record.Runs = runs
 	for _, g := range sc.gates {
 		sc.record.Exchanges = append(sc.record.Exchanges, g.toApp.Exchanges()...)
+		sc.record.Accounts = append(sc.record.Accounts, g.account(t))
 	}
 	sc.sender.mu.Lock()
 	defer sc.sender.mu.Unlock()
