@@ -20,12 +20,6 @@ const (
 	noClaimLookup    int64 = -3
 )
 
-// Limits for one INSERT. MySQL's max_allowed_packet may be as small as 1 MiB.
-const (
-	rowsPerInsert  = 64
-	bytesPerInsert = 256 << 10
-)
-
 // A row is an entry with its encoded details, and the value of its lookup column.
 type row struct {
 	*deliverylog.Entry
@@ -58,7 +52,7 @@ func (s *Store) Write(ctx context.Context, entries []deliverylog.Entry) error {
 
 // replace writes entries, and overwrites any that have the same IDs.
 func (s *Store) replace(ctx context.Context, entries []deliverylog.Entry) error {
-	for some := range slices.Chunk(entries, rowsPerInsert) {
+	for some := range slices.Chunk(entries, s.dialect.rowsPerInsert()) {
 		rows := make([]row, len(some))
 		for i := range some {
 			details, err := s.seal(&some[i])
@@ -78,7 +72,7 @@ func (s *Store) replace(ctx context.Context, entries []deliverylog.Entry) error 
 func (s *Store) writeRows(ctx context.Context, rows []row, onConflict string) error {
 	for len(rows) > 0 {
 		n := 0
-		for size := 0; n < min(len(rows), rowsPerInsert) && size < bytesPerInsert; n++ {
+		for size := 0; n < min(len(rows), s.dialect.rowsPerInsert()) && size < bytesPerInsert; n++ {
 			size += len(rows[n].details)
 		}
 		err := s.insertOrEvict(ctx, rows[0].Key.Namespace, func() error { return s.insertEntries(ctx, rows[:n], onConflict) })
@@ -107,7 +101,7 @@ func (s *Store) insertEntries(ctx context.Context, rows []row, onConflict string
 }
 
 func (s *Store) insertTags(ctx context.Context, tags []tagRow) error {
-	for some := range slices.Chunk(tags, rowsPerInsert) {
+	for some := range slices.Chunk(tags, s.dialect.rowsPerInsert()) {
 		var values [][]any
 		for _, t := range some {
 			values = append(values, []any{t.namespace, t.hour, t.hash, t.prefix})
@@ -117,14 +111,6 @@ func (s *Store) insertTags(ctx context.Context, tags []tagRow) error {
 		}
 	}
 	return nil
-}
-
-// insert writes rows with one statement. into is the table with its column list.
-func (s *Store) insert(ctx context.Context, into string, rows [][]any, onConflict string) error {
-	oneRow := "(?" + strings.Repeat(", ?", len(rows[0])-1) + ")"
-	values := oneRow + strings.Repeat(", "+oneRow, len(rows)-1)
-	_, err := s.db.ExecContext(ctx, s.dialect.expand("INSERT INTO "+into+" VALUES "+values+" "+onConflict), slices.Concat(rows...)...)
-	return err
 }
 
 // values returns the row's values for the constant columns, followed by digest_prefix and
