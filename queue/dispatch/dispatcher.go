@@ -130,15 +130,24 @@ func (d *dispatcher) take() (*job, time.Duration) {
 	return nil, untilPoll
 }
 
+// takeTurn waits until no other idle scope is reading from the store, and returns the function that
+// ends the turn. Without turns, each idle scope would keep a connection open.
+func (d *dispatcher) takeTurn() (end func()) {
+	if d.foundDue {
+		return func() {}
+	}
+	select {
+	case d.in.polling <- struct{}{}:
+		return func() { <-d.in.polling }
+	case <-d.in.ctx.Done():
+		return func() {}
+	}
+}
+
 func (d *dispatcher) poll(s *Scope) error {
-	// Idle scopes take turns, or each would keep a connection to the store open.
-	if !d.foundDue {
-		select {
-		case d.in.polling <- struct{}{}:
-			defer func() { <-d.in.polling }()
-		case <-d.in.ctx.Done():
-			return nil
-		}
+	defer d.takeTurn()()
+	if d.in.ctx.Err() != nil {
+		return nil
 	}
 	d.mu.Lock()
 	limit := min(max(2*d.taken, 4*s.Concurrency), pollSize) // read fewer if the app is slow

@@ -13,7 +13,7 @@ import (
 	"oncegate/queue/dispatch"
 )
 
-// A pollCounter counts the calls of Due, and those that overlap another.
+// A pollCounter counts the calls of Due, and the reads that overlap another.
 type pollCounter struct {
 	*memstore.Store
 	running, polls, overlaps atomic.Int64
@@ -21,15 +21,24 @@ type pollCounter struct {
 
 func (c *pollCounter) Due(context.Context, string, string, int) ([]lock.Record, error) {
 	c.polls.Add(1)
+	c.overlap()
+	return nil, nil
+}
+
+func (c *pollCounter) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	c.overlap()
+	return c.Store.Read(ctx, keys)
+}
+
+func (c *pollCounter) overlap() {
 	if c.running.Add(1) > 1 {
 		c.overlaps.Add(1)
 	}
 	time.Sleep(time.Millisecond)
 	c.running.Add(-1)
-	return nil, nil
 }
 
-func TestIdleInboxesPollOneAtATime(t *testing.T) {
+func TestIdleInboxesReadOneAtATime(t *testing.T) {
 	bubble(t, func(f *fixture) {
 		store := &pollCounter{Store: f.store}
 		in := dispatch.New(dispatch.Options{Gate: storetest.Gate(f.T, store, time.Second), Store: store, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
@@ -40,7 +49,7 @@ func TestIdleInboxesPollOneAtATime(t *testing.T) {
 		in.Stop()
 		in.Wait()
 		if polls, overlaps := store.polls.Load(), store.overlaps.Load(); polls != 60 || overlaps != 0 {
-			f.Errorf("%d of %d polls overlapped, want 0 of 60", overlaps, polls)
+			f.Errorf("%d reads overlapped in %d polls, want 0 in 60", overlaps, polls)
 		}
 	})
 }

@@ -73,7 +73,7 @@ type Inbox struct {
 	stop    context.CancelFunc
 	started chan struct{}
 	recount chan struct{} // requests a new count; capacity 1
-	polling chan struct{} // a lock that idle dispatchers hold while they poll
+	polling chan struct{} // a lock that idle dispatchers hold while they read from the store
 	wg      sync.WaitGroup
 
 	suspended atomic.Bool

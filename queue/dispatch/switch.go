@@ -59,9 +59,10 @@ func (d *dispatcher) readSwitches() error {
 	if time.Since(d.switchesRead) < switchesEvery {
 		return nil
 	}
+	start := time.Now()
+	defer d.takeTurn()()
 	ctx, cancel := context.WithTimeout(d.in.ctx, switchesTimeout)
 	defer cancel()
-	start := time.Now()
 	on, err := Switches(ctx, fleet.Registry{Store: d.in.o.Gate.Store(), Namespace: d.in.o.Namespace}, d.name)
 	if err != nil {
 		return err
