@@ -66,3 +66,29 @@ func TestRedactedKeepsHeadersThatTheEventKeyShows(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// Proxies repeat the request's URL in headers, and browsers send that of the previous page.
+func TestRedactedHidesCredentialsInURLsOfHeaders(t *testing.T) {
+	rules, err := keyextract.Compile(keyextract.Spec{Key: []keyextract.Selector{{Header: "ce-source"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored := Marshal(&delivery.Delivery{Method: "POST", Target: "/hook?api_key=HIDDEN", Header: http.Header{
+		"X-Original-Uri": {"/hook?shop=1&api_key=HIDDEN"},
+		"Referer":        {"https://shop.example/reset?token=HIDDEN"},
+		"Ce-Source":      {"/orders?key=1"},
+	}})
+	d, err := Redacted([]*config.Route{{Rules: rules}}, stored)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{
+		"X-Original-Uri": "/hook?shop=1&api_key=[redacted]",
+		"Referer":        "https://shop.example/reset?token=[redacted]",
+		"Ce-Source":      "/orders?key=1",
+	} {
+		if got := d.Header.Get(name); got != want {
+			t.Errorf("%s = %q, want %q", name, got, want)
+		}
+	}
+}
