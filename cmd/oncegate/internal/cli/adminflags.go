@@ -54,7 +54,8 @@ type adminFlags struct {
 	configFlags
 	admin, tokenFile string
 	asJSON           bool
-	scans            bool // the command may read every event
+	scans            bool        // the command may read every event
+	apiClient        *api.Client // see [program.client]
 }
 
 func (f *adminFlags) add(cmd *cobra.Command) {
@@ -152,8 +153,12 @@ func (f *adminFlags) adminURL() (*url.URL, error) {
 	return at, nil
 }
 
-// client returns a client for the admin API at --admin.
+// client returns a client for the admin API at --admin. It creates only one, because finding the
+// token reads the configuration, and a bulk retry makes a call for each event.
 func (p *program) client(f *adminFlags) (*api.Client, error) {
+	if f.apiClient != nil {
+		return f.apiClient, nil
+	}
 	at, err := f.adminURL()
 	if err != nil {
 		return nil, err
@@ -162,7 +167,8 @@ func (p *program) client(f *adminFlags) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &api.Client{URL: at, Token: token, HTTP: http.DefaultClient}, nil
+	f.apiClient = &api.Client{URL: at, Token: token, HTTP: http.DefaultClient}
+	return f.apiClient, nil
 }
 
 // token returns the admin token from --token-file, the environment or the state folder, in
