@@ -21,6 +21,7 @@ import (
 // TestUpgradeKeepsStoredData lets one version store each kind of data, and checks that the other
 // version acts on it.
 func TestUpgradeKeepsStoredData(t *testing.T) {
+	t.Parallel()
 	type direction struct {
 		name           string
 		writer, reader *harness.Binary
@@ -235,6 +236,10 @@ func (h *handover) writeEvents(t *testing.T) {
 		harness.Deliver(t, h.gate, e)
 		h.wantRuns(t, e, 1)
 	}
+	// A new site's log, which includes the audit log, is created by its first write.
+	testenv.Eventually(t, "the deliveries to be logged", func() bool {
+		return bytes.Contains(h.run(t, "events show "+forgottenEvent.ID), []byte("fresh"))
+	})
 	h.run(t, "events erase --yes --reason=asked "+erasedEvent.ID)
 	h.run(t, "events erase --yes --reason=left --forget "+forgottenEvent.ID)
 	h.run(t, "inbox pause paused --reason=maintenance")
@@ -299,7 +304,8 @@ func (h *handover) checkEncryptedRequest(t *testing.T) {
 	if err := os.WriteFile(withoutKey, bytes.Replace(text, []byte(handoverKey), nil, 1), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command(h.program, "events", "show", doneEvent.ID, "--request", "--config", withoutKey).CombinedOutput()
+	// A done event would fail earlier, at its encrypted response.
+	out, err := exec.Command(h.program, "events", "show", heldEvent.ID, "--request", "--config", withoutKey).CombinedOutput()
 	if err == nil || !bytes.Contains(out, []byte("missing from encryption_keys")) {
 		t.Errorf("without the key, got error %v, want the request to be unreadable:\n%s", err, out)
 	}
@@ -327,8 +333,9 @@ func (h *handover) checkFailedEvent(t *testing.T) {
 func (h *handover) checkErasedEvents(t *testing.T) {
 	h.wantEvent(t, erasedEvent, storedEvent{erasedEvent.ID, "done", false})
 	h.wantReplay(t, erasedEvent, nil)
-	h.wantEvent(t, forgottenEvent, storedEvent{"", "done", false})
-	h.wantReplay(t, forgottenEvent, nil)
+	h.wantEvent(t, forgottenEvent, storedEvent{"", "forgotten", false})
+	harness.WantSuccess(t, harness.Deliver(t, h.gate, forgottenEvent), "fresh")
+	h.wantRuns(t, forgottenEvent, 2)
 }
 
 func (h *handover) checkPausedInbox(t *testing.T) {
