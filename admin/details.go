@@ -109,9 +109,12 @@ func (svc *Service) describe(key lock.Key, claim *lock.Record, entries []deliver
 // response.
 func (svc *Service) addEntries(e *Event, entries []deliverylog.Entry, body bool) {
 	e.countDeliveries(entries)
-	e.countRuns(runsOf(entries, svc.routesOf(e.Scope)), len(entries) < MaxTimeline)
+	e.countRuns(runsOf(entries, svc.routesOf(e.Scope)), isComplete(entries))
 	for i := range entries {
 		entry := &entries[i]
+		if entry.NoClaim && entry.First.Before(e.FirstSeen) {
+			e.FirstSeen = entry.First.Truncate(time.Millisecond)
+		}
 		if e.Status == StatusAbsent && (entry.ReachedApp() || entry.Run != "") {
 			e.AppStatus = appStatus(entry)
 			e.LastError = attemptError(entry, body)

@@ -71,8 +71,16 @@ func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
 	if err := cmp.Or(s.logErr, svc.addDeliveryLog(ctx, page.Events, q.Body)); err != nil {
 		page.DeliveryLogError = err.Error()
 	}
-	if q.MayHaveEffect == EffectTwice && svc.DeliveryLog == nil && q.After == "" {
+	otherLogs := svc.hasOtherLogs(ctx)
+	if otherLogs {
+		markLowerBounds(page.Events)
+	}
+	switch {
+	case q.MayHaveEffect != EffectTwice, q.After != "", page.DeliveryLogError != "":
+	case svc.DeliveryLog == nil:
 		page.DeliveryLogError = "it is disabled or does not exist yet, and only it records runs without a claim"
+	case otherLogs:
+		page.DeliveryLogError = "a part of it is on other replicas, so repeat the search on each of them"
 	}
 	if len(page.Events) == 0 && q.After == "" {
 		return page, svc.checkFilterNames(&s.Query)
@@ -159,7 +167,7 @@ func (s *search) selects(r *lock.Record, entries []deliverylog.Entry) bool {
 func (s *search) matchesEffect(r *lock.Record, entries []deliverylog.Entry) bool {
 	history := func() *Event {
 		e := &Event{Status: s.scope(r.Scope).status(r), claim: r}
-		e.countRuns(runsOf(entries, s.svc.routesOf(r.Scope)), len(entries) < MaxTimeline)
+		e.countRuns(runsOf(entries, s.svc.routesOf(r.Scope)), isComplete(entries))
 		return e
 	}
 	switch {

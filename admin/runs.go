@@ -2,12 +2,14 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"slices"
 
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/agentproto"
 )
@@ -27,6 +29,9 @@ type run struct {
 // claimed reports whether the run was an attempt under the event's claim. An event that was already
 // done can also reach the app in a batch, with the attempt number 0.
 func (r run) claimed() bool { return r.Attempt > 0 && !outcome.Result(r.Result).ReachedUnclaimed() }
+
+// unclaimedEffect reports whether the run had no claim, and may have taken effect.
+func (r run) unclaimedEffect() bool { return !r.claimed() && r.result.MayHaveEffect() }
 
 // runsOf returns the runs among an event's entries. routes are those of the event's scope.
 func runsOf(entries []deliverylog.Entry, routes []*config.Route) (runs []run) {
@@ -80,23 +85,37 @@ func agentRun(a *deliverylog.AgentReport) outcome.Run {
 	return outcome.RunNoEffect
 }
 
-// countRuns sets the fields about e's runs. complete is false if the log may have more entries
-// about the event.
+// isComplete reports whether entries are all that the log has recorded about an event.
+func isComplete(entries []deliverylog.Entry) bool {
+	forgets := func(e deliverylog.Entry) bool {
+		return e.Kind == deliverylog.KindDecision && e.Result == string(ActionForget)
+	}
+	return len(entries) < MaxTimeline && !slices.ContainsFunc(entries, forgets)
+}
+
+// countRuns sets the fields about e's runs. complete is the result of [isComplete].
 func (e *Event) countRuns(runs []run, complete bool) {
-	logged, effects := 0, countEffects(runs)
+	reached, effects := 0, countEffects(runs)
 	for _, r := range runs {
 		if r.result.Reached() {
-			logged += r.Count
+			reached += r.Count
 		}
 	}
-	unlogged := unloggedRuns(e.claim, runs)
-	accounted := complete && unlogged == 0 && accountsFor(e.claim, runs)
+	unlogged := cmp.Or(runBeforeDuplicate(runs), runOfClaim(e.claim, runs))
+	if unlogged != "" {
+		reached++
+	}
+	// Without the entry, only the claim can tell whether a marker has guarded an earlier attempt.
+	if unlogged.MayHaveEffect() && slices.ContainsFunc(runs, run.unclaimedEffect) {
+		effects++
+	}
+	accounted := complete && unlogged == "" && accountsFor(e.claim, runs)
 	unclaimed := slices.ContainsFunc(runs, func(r run) bool { return r.result.Reached() && !r.claimed() })
 	// An entry without a Run is unreadable, or from a release that logged only some unclaimed runs.
 	inferred := slices.ContainsFunc(runs, func(r run) bool { return r.Run == "" })
 	guessed := slices.ContainsFunc(runs, func(r run) bool { return r.guessed })
 
-	e.Runs = logged + unlogged
+	e.Runs = reached
 	e.RunsAtLeast = !accounted || unclaimed || inferred || e.Unprotected()
 	e.MayHaveEffectTwice = effects > 1 || suggestsRepeat(e.claim) && (!accounted || guessed)
 	if len(runs) > 0 {
@@ -114,29 +133,39 @@ func suggestsRepeat(claim *lock.Record) bool {
 	return claim.Flags.Has(lock.FlagMayHaveRun) && claim.Attempt > 1
 }
 
-// unloggedRuns returns 1 if the claim proves a run that is not among runs, and otherwise 0.
-func unloggedRuns(claim *lock.Record, runs []run) int {
-	provesLastAttempt := false
+// runBeforeDuplicate returns the run that an observed duplicate has repeated, if runs lacks it. It
+// returns "" otherwise.
+func runBeforeDuplicate(runs []run) outcome.Run {
+	repeats := func(r run) bool { return r.SecondRun && r.Attempt == 0 && r.Result == string(outcome.Observed) }
+	mayBeFirst := func(r run) bool { return !r.SecondRun && (r.unclaimedEffect() || r.Run == "") }
+	if slices.ContainsFunc(runs, repeats) && !slices.ContainsFunc(runs, mayBeFirst) {
+		return outcome.RunSucceeded
+	}
+	return ""
+}
+
+// runOfClaim returns the run that the claim proves, if runs lacks it. It returns "" otherwise.
+func runOfClaim(claim *lock.Record, runs []run) outcome.Run {
+	mayBeProven := func(run) bool { return true }
 	switch claim.Cause {
 	case lock.CauseResponded, lock.CauseCrashed, lock.CauseOversized, lock.CauseUpgraded, lock.CauseBroken, lock.CauseGateway,
 		lock.CauseTimeout, lock.CauseShutdown:
-		provesLastAttempt = !claim.Flags.Has(lock.FlagLate) // a late success is that of an earlier attempt
-	case lock.CauseCommitted, lock.CausePartial, lock.CauseObserved:
-	case lock.CauseUnclaimed:
-		if claim.State != lock.StateDone {
-			return 0
+		if !claim.Flags.Has(lock.FlagLate) { // a late success is that of an earlier attempt
+			mayBeProven = func(r run) bool { return r.Attempt == claim.Attempt || r.Unreadable }
 		}
+	case lock.CauseCommitted, lock.CausePartial:
+	case lock.CauseObserved, lock.CauseUnclaimed:
+		if claim.State != lock.StateDone {
+			return ""
+		}
+		mayBeProven = func(r run) bool { return !r.claimed() && r.result == outcome.RunSucceeded || r.Run == "" }
 	default:
-		return 0
+		return ""
 	}
-	isProven := func(r run) bool {
-		mayBeLast := r.Attempt == claim.Attempt || r.Unreadable
-		return r.result.Reached() && (mayBeLast || !provesLastAttempt)
+	if slices.ContainsFunc(runs, func(r run) bool { return r.result.Reached() && mayBeProven(r) }) {
+		return ""
 	}
-	if slices.ContainsFunc(runs, isProven) {
-		return 0
-	}
-	return 1
+	return outcome.RunOf(&lock.Outcome{State: claim.State}, nil)
 }
 
 // accountsFor reports whether runs has each of the claim's attempts exactly once, and explains
@@ -176,6 +205,24 @@ func countEffects(runs []run) (n int) {
 		}
 	}
 	return n
+}
+
+// hasOtherLogs reports whether other replicas may have delivery logs that svc cannot read. A run
+// without a claim is then known only to the replica that forwarded it.
+func (svc *Service) hasOtherLogs(ctx context.Context) bool {
+	if svc.DeliveryLogLocation() != DeliveryLogLocal {
+		return false
+	}
+	replicas, err := svc.Shared().Replicas(ctx)
+	replicas = slices.DeleteFunc(replicas, func(r fleet.Replica) bool { return r.State == fleet.ReplicaStopped })
+	return err != nil || len(replicas) > 1
+}
+
+// markLowerBounds marks the events' numbers of runs as lower bounds.
+func markLowerBounds(events []Event) {
+	for i := range events {
+		events[i].RunsAtLeast = true
+	}
 }
 
 // countDeliveries sets e.Deliveries. The claim counts the deliveries that changed it, among them

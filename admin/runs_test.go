@@ -2,15 +2,19 @@ package admin_test
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"oncegate/admin"
 	"oncegate/config"
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/agentproto"
 )
@@ -30,6 +34,12 @@ func attempt(number int, run outcome.Run, changes ...func(*entry)) entry {
 }
 
 func secondRun(e *entry) { e.SecondRun = true }
+func duplicate(e *entry) { e.Duplicate = true }
+
+func duringOutage(e *entry) {
+	e.Result = string(outcome.Unclaimed)
+	e.NoClaim = true
+}
 
 // withoutRun makes e look as the first release wrote it.
 func withoutRun(status int) func(*entry) {
@@ -109,11 +119,23 @@ func TestRunsAndRepeats(t *testing.T) {
 		"left out of a batch": {
 			claimed(responded, 1, 0), []entry{attempt(1, succeeded), attempt(0, succeeded, func(e *entry) { e.LeftOut = true })}, "1", false,
 		},
-		"no entries":                {claimed(responded, 1, 0), nil, "1+", false},
-		"no entries, and a doubt":   {claimed(responded, 2, doubted), nil, "1+", true},
-		"the first attempt is lost": {claimed(responded, 2, doubted), []entry{attempt(2, succeeded, secondRun)}, "1+", true},
-		"the last attempt is lost":  {claimed(responded, 2, 0), []entry{attempt(1, noEffect)}, "2+", false},
-		"a late success":            {claimed(responded, 2, doubted|lock.FlagLate), []entry{attempt(1, succeeded)}, "1+", true},
+		"no entries":                         {claimed(responded, 1, 0), nil, "1+", false},
+		"no entries, and a doubt":            {claimed(responded, 2, doubted), nil, "1+", true},
+		"the first attempt is lost":          {claimed(responded, 2, doubted), []entry{attempt(2, succeeded, secondRun)}, "1+", true},
+		"the last attempt is lost":           {claimed(responded, 2, 0), []entry{attempt(1, noEffect)}, "2+", false},
+		"the first observed success is lost": {claimed(lock.CauseObserved, 1, 0), []entry{observed(1, succeeded, secondRun, duplicate)}, "2+", true},
+		"both observed successes are logged": {
+			claimed(lock.CauseObserved, 1, 0), []entry{observed(1, succeeded), observed(1, succeeded, secondRun, duplicate)}, "2+", true,
+		},
+		"the success after an observed error is lost": {claimed(lock.CauseObserved, 1, 0), []entry{observed(1, unknown)}, "2+", true},
+		"the success after an observed 429 is lost":   {claimed(lock.CauseObserved, 1, 0), []entry{observed(1, noEffect)}, "2+", false},
+		"the attempt after an observed error is lost": {claimed(responded, 1, 0), []entry{observed(1, unknown)}, "2+", true},
+		"the attempt before a store outage is lost":   {claimed(responded, 1, 0), []entry{attempt(0, succeeded, duringOutage)}, "2+", true},
+		"a single run during a store outage":          {claimed(lock.CauseUnclaimed, 1, 0), []entry{attempt(0, succeeded, duringOutage)}, "1+", false},
+		"forgotten before its claim": {
+			claimed(responded, 1, 0), []entry{{Kind: deliverylog.KindDecision, Result: string(admin.ActionForget)}, attempt(1, succeeded)}, "1+", false,
+		},
+		"a late success": {claimed(responded, 2, doubted|lock.FlagLate), []entry{attempt(1, succeeded)}, "1+", true},
 		"a doubt that no attempt explains": {
 			claimed(responded, 2, doubted), []entry{attempt(1, unsent), attempt(2, succeeded, secondRun)}, "1+", true,
 		},
@@ -168,6 +190,50 @@ func TestRunsAreALowerBoundWhileTheRouteIsNotEnforced(t *testing.T) {
 		if got := show(t, svc, "evt_1").RunsAtLeast; got != want {
 			t.Errorf("%s: RunsAtLeast = %t, want %t", handling, got, want)
 		}
+	}
+}
+
+// startReplica publishes the status of one more replica.
+func startReplica(t *testing.T, svc *admin.Service) {
+	t.Helper()
+	member := fleet.NewMember(svc.Shared(), fleet.MemberOptions{
+		Counter: new(fleet.Counter), Log: slog.New(slog.DiscardHandler),
+		Load: func() fleet.Load { return fleet.Load{} }, Rejected: func() []deliverylog.RejectionSample { return nil },
+	})
+	var running sync.WaitGroup
+	running.Go(func() { member.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	testenv.Eventually(t, "the replica is listed", func() bool {
+		replicas, _ := svc.Shared().Replicas(t.Context())
+		return slices.ContainsFunc(replicas, func(r fleet.Replica) bool { return r.ID == member.ID() })
+	})
+}
+
+func TestRunsAreALowerBoundIfAnotherReplicaHasItsOwnLog(t *testing.T) {
+	svc, _, put := newService(t)
+	svc.Config = func() *config.Config { return &config.Config{Store: config.Store{Kind: "redis"}} }
+	put("stripe", "evt_1", lock.StateDone, claimed(lock.CauseResponded, 1, 0))
+	logHistory(t, svc, "evt_1", 0, attempt(1, outcome.RunSucceeded))
+	for replicas := 1; replicas <= 2; replicas++ {
+		startReplica(t, svc)
+		want := replicas > 1
+		listed := find(t, svc, admin.Query{Limit: 9}).Events[0]
+		if shown := show(t, svc, "evt_1"); shown.RunsAtLeast != want || listed.RunsAtLeast != want {
+			t.Errorf("%d replicas: RunsAtLeast = %t, and %t in a list, want %t", replicas, shown.RunsAtLeast, listed.RunsAtLeast, want)
+		}
+		if notice := find(t, svc, admin.Query{MayHaveEffect: admin.EffectTwice, Limit: 9}).DeliveryLogError; (notice != "") != want {
+			t.Errorf("%d replicas: the list of repeats has the notice %q, want one: %t", replicas, notice, want)
+		}
+	}
+}
+
+func TestFirstSeenIncludesDeliveriesBeforeTheClaim(t *testing.T) {
+	svc, _, put := newService(t)
+	put("stripe", "evt_1", lock.StateDone, claimed(lock.CauseResponded, 1, 0))
+	entries := []entry{observed(1, outcome.RunUnknown), attempt(1, outcome.RunSucceeded)}
+	logHistory(t, svc, "evt_1", 0, entries...)
+	if got, want := show(t, svc, "evt_1").FirstSeen, entries[0].First; got.Sub(want).Abs() > time.Millisecond {
+		t.Errorf("FirstSeen = %v, want %v", got, want)
 	}
 }
 

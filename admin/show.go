@@ -130,6 +130,7 @@ func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, b
 		history.Timeline = append(history.Timeline, timelineEntry(&entries[i], body))
 	}
 	history.Event = svc.describe(key, r, entries, body)
+	history.Event.RunsAtLeast = history.Event.RunsAtLeast || svc.hasOtherLogs(ctx)
 	if body {
 		history.Event.Attempts = agentproto.AttemptsWithMessages(r.Detail)
 	}

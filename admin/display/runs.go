@@ -54,7 +54,7 @@ func unclaimedVerdict(e *admin.Event) string {
 	case outcome.RunUnsent:
 		return "no claim; the last delivery did not reach the app"
 	}
-	return "no claim; the event was rejected, or its claim has expired"
+	return "no claim; the event was rejected or forgotten, or its claim has expired"
 }
 
 // unprotected returns the reason why an event's route ignores claims, as a clause.

@@ -36,7 +36,10 @@ func isRerun() string {
 	}
 	reached := "result IN (" + strings.Join(quoted, ", ") + ")"
 	another := "SELECT 1 FROM @ other WHERE other.digest_prefix = @.digest_prefix AND other.id <> @.id AND other." + reached
-	return reached + " AND (deliveries > 1 OR EXISTS (" + another + "))"
+	// The other run may be known only from the claim. An event's first observed success is left out,
+	// because every event of an observed route has one.
+	unclaimed := fmt.Sprintf("CASE WHEN result = '%s' THEN is_duplicate <> 0 OR status NOT BETWEEN 200 AND 299 ELSE lookup = %d END", outcome.Observed, noClaimLookup)
+	return reached + " AND (deliveries > 1 OR " + unclaimed + " OR EXISTS (" + another + "))"
 }
 
 // Find implements deliverylog.Store.

@@ -128,7 +128,7 @@ func (p *program) printHistory(history *admin.History) error {
 	}
 	table := newProseTable(p.stdout)
 	fmt.Fprintf(table, "  %s\tfirst delivery\n", since(e.FirstSeen))
-	if e.LastSeen.After(e.FirstSeen) {
+	if e.LastSeen.After(e.FirstSeen) && e.Status != admin.StatusAbsent {
 		fmt.Fprintf(table, "  %s\tlast delivery that changed the claim\n", since(e.LastSeen))
 	}
 	if e.Status != admin.StatusAbsent {
