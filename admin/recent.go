@@ -227,6 +227,8 @@ func (s *search) fill(ctx context.Context, matches, unlogged []*match, entries [
 func (s *search) matchAt(e *deliverylog.Entry, l *loggedEvent) *match {
 	forwarded := func(e *deliverylog.Entry) bool { return e.NoClaim || e.Result == string(outcome.Observed) }
 	switch {
+	case IsRejection(s.Result):
+		return s.match(l, nil)
 	case !l.claim.Exists() && l.last(forwarded) == nil:
 		return nil // its claim has expired, or it was only rejected
 	case !s.Recent || s.Result != "":

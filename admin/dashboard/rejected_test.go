@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"oncegate/admin"
+	"oncegate/telemetry/deliverylog"
 )
 
 func TestFilterWithAnUnknownNameIsAnError(t *testing.T) {
@@ -25,5 +26,15 @@ func TestFilterWithAnUnknownNameIsAnError(t *testing.T) {
 func TestKnownRouteMayHaveNoRejections(t *testing.T) {
 	if page := newFixture(t).get("/rejected?route=stripe"); !strings.Contains(page, "No deliveries were rejected") {
 		t.Errorf("want an empty list in:\n%s", page)
+	}
+}
+
+func TestEventThatWasOnlyRejectedIsListedByItsResult(t *testing.T) {
+	for _, result := range []string{"overload", "unavailable"} {
+		f := newFixture(t)
+		f.log("evt_1", deliverylog.Entry{Route: "stripe", Result: result, Details: deliverylog.Details{Text: "evt_1"}})
+		f.shows("/events?route=stripe&from=25h&result="+result, "evt_1")
+		f.shows(f.eventPath("evt_1"), "the event was rejected")
+		f.omits("/events", "evt_1")
 	}
 }
