@@ -37,6 +37,7 @@ type Inbox struct {
 	BreakerOpen []string    `json:"breaker_open,omitempty"` // the hosts whose circuit breaker is open
 
 	StoreUnusable bool `json:"store_unusable,omitempty"` // the store rejects writes, so no event is stored or delivered
+	SecretChanged bool `json:"secret_changed,omitempty"` // a route's secrets have changed during the pause, so the waiting events may need a new signature
 }
 
 // longBacklog is the inbox size above which the events are not counted for each request.
@@ -99,6 +100,9 @@ func (svc *Service) InboxesOn(ctx context.Context, status *Status) (_ []Inbox, e
 		if !svc.drainLoses(scope) {
 			in.Draining = on[dispatch.Drain]
 		}
+		if in.SecretChanged, err = svc.secretChanged(ctx, &in); err != nil {
+			return nil, err
+		}
 		if in.Pending > 0 && in.Events <= longBacklog {
 			if in.Unreached, err = svc.unreached(ctx, scope); err != nil {
 				return nil, err
@@ -107,6 +111,16 @@ func (svc *Service) InboxesOn(ctx context.Context, status *Status) (_ []Inbox, e
 		all = append(all, in)
 	}
 	return all, nil
+}
+
+// secretChanged returns the value of [Inbox.SecretChanged].
+func (svc *Service) secretChanged(ctx context.Context, in *Inbox) (bool, error) {
+	if in.Paused == nil || in.Events == in.Dead || in.Routes == nil {
+		return false, nil
+	}
+	signals, err := svc.Shared().Signals(ctx, in.Routes)
+	changed := func(route string) bool { return signals[route].SecretsChanged.After(in.Paused.Since) }
+	return slices.ContainsFunc(in.Routes, changed), err
 }
 
 func (svc *Service) drainLoses(scope string) bool {

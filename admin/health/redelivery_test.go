@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/admin"
 	"oncegate/admin/health"
 	"oncegate/config"
+	"oncegate/lock"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 )
@@ -115,7 +117,34 @@ func TestAdviceAboutASecretPausesTheInboxFirst(t *testing.T) {
 			s.refuse("evt_1")
 			before, after, _ := strings.Cut(s.problems(), "give oncegate the new one")
 			wantText(s.t, before, "oncegate inbox pause stripe")
-			wantText(s.t, after, "--re-sign", "oncegate inbox resume stripe")
+			wantText(s.t, after, "oncegate status")
 		}
+	})
+}
+
+func TestAdviceToSignWaitingEventsLastsUntilTheInboxIsResumed(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.route.Handling = config.HandleInbox
+		waiting := lock.Record{
+			Key: lock.KeyOf("shop", "stripe", "evt_1"), Version: lock.NewVersion(),
+			State: lock.StateAccepted, Flags: lock.FlagAcknowledged, Request: []byte{1},
+		}
+		if _, err := s.Apply(s.t.Context(), []lock.Change{{Next: waiting, Seen: true}}); err != nil {
+			s.t.Fatal(err)
+		}
+		control := func(action string) {
+			time.Sleep(time.Minute)
+			if _, err := s.service.Control(s.t.Context(), admin.Control{Name: "stripe", Action: action, Who: "alice", Reason: "rotation"}); err != nil {
+				s.t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+		}
+		control(admin.ControlPause)
+		wantNoText(s.t, s.problems(), "--re-sign")
+		s.restart("second")
+		wantText(s.t, s.problems(), "--status pending --re-sign", "--status unknown --until 1s --re-sign", "oncegate inbox resume stripe")
+		control(admin.ControlResume)
+		control(admin.ControlPause)
+		wantNoText(s.t, s.problems(), "--re-sign")
 	})
 }

@@ -127,17 +127,27 @@ func rejectionLosesEvent(r *config.Route) bool {
 	return r.Enforced() && r.NeverRetries && !interactive
 }
 
-// secretAdvice returns the next step for wrong signatures. If the route has an inbox, that includes
-// the steps that keep its waiting events alive.
+// secretAdvice returns the next step for wrong signatures. If the route has an inbox, that starts
+// with a pause, and [resumeWithNewSecret] has the rest.
 func (f *Facts) secretAdvice(r *config.Route, s *fleet.Signals) string {
 	hasEvents := func(in admin.Inbox) bool { return in.Scope == r.Scope && in.Events > 0 }
 	if r.Handling != config.HandleInbox && !slices.ContainsFunc(f.Inboxes, hasEvents) {
 		return f.secretUpdate(r, s)
 	}
 	return fmt.Sprintf("The inbox's waiting events become dead if they run without their old secret, so before you change it, "+
-		"run `oncegate inbox pause %[1]s --reason rotation`. %[3]s "+
-		"After a change, run `oncegate events retry --scope %[2]s --status pending --re-sign --reason rotation --yes` "+
-		"and `oncegate inbox resume %[1]s`.", r.Name, r.Scope, f.secretUpdate(r, s))
+		"run `oncegate inbox pause %s --reason rotation`. %s Before you resume the inbox, run `oncegate status` for the remaining steps.",
+		r.Name, f.secretUpdate(r, s))
+}
+
+// resumeWithNewSecret returns the next step for an inbox whose secret has changed during a pause.
+func resumeWithNewSecret(in *admin.Inbox) string {
+	retry := func(filter string) string {
+		return fmt.Sprintf("`oncegate events retry --scope %s %s --re-sign --reason rotation --yes`", in.Scope, filter)
+	}
+	return "The signing secret has changed, and waiting events with the old one become dead when you resume. Unless the old secret has leaked, " +
+		"give the app the new one, and run " + retry("--status pending") + " and " + retry("--status unknown --until 1s") + ". " +
+		"Either may find no events. If the signature is in the body or the URL, the app must also keep the old secret. " +
+		"Then run `oncegate inbox resume " + in.Routes[0] + "`"
 }
 
 // secretUpdate explains how to give oncegate the right secret.
