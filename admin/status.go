@@ -75,16 +75,18 @@ func (svc *Service) Status(ctx context.Context) *Status {
 	return s
 }
 
-// findWriteError returns why events cannot be recorded in a store that can be read, or nil. A
-// replica knows that itself, whereas a command goes by the replicas' heartbeats.
+// findWriteError returns why events cannot be recorded in a store that can be read, or nil. It also
+// asks the other replicas' heartbeats, because a full store may reject only new events.
 func (svc *Service) findWriteError(ctx context.Context, replicas []fleet.Replica) error {
 	if svc.WriteError != nil {
-		return svc.WriteError()
+		if err := svc.WriteError(); err != nil || svc.OwnWritesOnly {
+			return err
+		}
 	}
 	late := svc.Self == nil && len(replicas) > 0
 	for i := range replicas {
 		r := &replicas[i]
-		if r.State == fleet.ReplicaUp && r.StoreUnusable {
+		if r.State == fleet.ReplicaUp && r.StoreUnusable && !svc.isSelf(r) {
 			return fmt.Errorf("oncegate on %s cannot write to the store, or has found it unsafe; its log has the error", r.Host)
 		}
 		late = late && time.Since(r.LastSeen) > fleet.LateAfter
@@ -94,6 +96,8 @@ func (svc *Service) findWriteError(ctx context.Context, replicas []fleet.Replica
 	}
 	return nil
 }
+
+func (svc *Service) isSelf(r *fleet.Replica) bool { return svc.Self != nil && svc.Self().ID == r.ID }
 
 // readableStatus is like [Service.Status], but returns an error if the replicas could not be listed.
 func (svc *Service) readableStatus(ctx context.Context) (*Status, error) {

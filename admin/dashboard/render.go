@@ -32,12 +32,12 @@ type view struct {
 	Live     bool
 	Revision string
 	Data     any
+	Outage   bool // a replica cannot write to the store
 
 	// The remaining fields are set by render and the cache.
 	Namespace, Who, CSRF string
 	Tabs, Subtabs        []navLink
 	MayDecide            bool
-	Outage               bool // this replica cannot write to the store
 	Now, AsOf            time.Time
 	RefreshMillis        int64
 	Main                 template.HTML
@@ -85,7 +85,9 @@ func (h *handler) render(v *visit, shown *view) {
 		shown.Who = v.who()
 		shown.CSRF = s.CSRF()
 		shown.MayDecide = !s.Token.ReadOnly
-		shown.Outage = shown.Template == "unavailable" || h.Service.WriteError != nil && h.Service.WriteError() != nil
+		if shown.Template == "unavailable" || h.Service.WriteError != nil && h.Service.WriteError() != nil {
+			shown.Outage = true // without waiting for the script's next check of the health
+		}
 		shown.Tabs, shown.Subtabs = h.navigation(v.URL.Path)
 	}
 	shown.Now = time.Now()

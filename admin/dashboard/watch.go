@@ -35,6 +35,7 @@ func (h *handler) watch(ctx context.Context, _ *visit) (*view, error) {
 	report := health.Evaluate(facts)
 	shown := notice(0, report.Headline, "The overview has the details.")
 	shown.Live = true
+	shown.Outage = facts.StoreFailed()
 	shown.Revision = healthRevision(report)
 	return shown, nil
 }

@@ -18,8 +18,8 @@ import (
 type Facts struct {
 	Now    time.Time
 	Config *config.Config
-	// StoreError is why the store cannot be used, or "" if it can. Unread is true if it could not
-	// even be read, so that the fields from Signals on may be empty.
+	// StoreError is why the store cannot be used, or "" if it can. Unread is true if it has not
+	// been read, so that the fields from Signals on may be empty.
 	StoreError string
 	Unread     bool
 	// DiskFull is true if the store is a file, and its disk has almost no space left.

@@ -17,7 +17,7 @@ func (f *Facts) outage() []Problem {
 	case f.DiskFull && (f.StoreFailed() || len(f.running()) == 0):
 		p.Reason = "The store's disk is full, so oncegate cannot record events."
 		p.NextStep = "Free some space on the disk that contains `state_dir`, but delete nothing in that folder."
-	case f.Unread:
+	case f.Unread && f.StoreFailed():
 		p.Reason = "The store is unreachable or unusable, so oncegate cannot record events."
 		p.NextStep = checkDatabase
 	case f.StoreFailed():

@@ -23,12 +23,14 @@ func (s *site) fill() {
 }
 
 // beat saves one heartbeat of another replica.
-func (s *site) beat(host string) {
+func (s *site) beat(host string) { s.beatWith(host, fleet.Load{}) }
+
+func (s *site) beatWith(host string, load fleet.Load) {
 	ctx, stop := context.WithTimeout(s.t.Context(), time.Second)
 	defer stop()
 	fleet.NewMember(s.service.Shared(), fleet.MemberOptions{
 		Host: host, Counter: &fleet.Counter{}, Log: slog.New(slog.DiscardHandler),
-		Load:     func() fleet.Load { return fleet.Load{} },
+		Load:     func() fleet.Load { return load },
 		Rejected: func() []deliverylog.RejectionSample { return nil },
 	}).Run(ctx)
 }
@@ -97,6 +99,31 @@ func TestCommandNoticesAFullStoreBeforeTheReplicasGoMissing(t *testing.T) {
 		s.full = true
 		time.Sleep(fleet.LateAfter)
 		s.want(health.Failing, health.KindStore)
+	})
+}
+
+// PostgreSQL on a full disk can still update a heartbeat, so only a replica with deliveries notices.
+func TestIdleReplicaReportsThatAnotherCannotRecordEvents(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.service.WriteError = func() error { return nil }
+		s.beatWith("busy", fleet.Load{StoreUnusable: true})
+		wantText(s.t, s.want(health.Failing, health.KindStore).Problems[0].Detail, "oncegate on busy")
+
+		s.service.OwnWritesOnly = true
+		s.want(health.Unconfirmed)
+
+		s.service.OwnWritesOnly = false
+		time.Sleep(time.Minute) // it has gone missing
+		s.want(health.Unconfirmed)
+	})
+}
+
+func TestStoppedOncegateWithoutFactsHasUnknownCounts(t *testing.T) {
+	withSite(t, func(s *site) {
+		report := health.Evaluate(&health.Facts{Now: time.Now(), Config: s.config, Unread: true})
+		if kind := report.Problems[0].Kind; kind != health.KindStopped || report.Unfinished != health.Unknown {
+			s.t.Errorf("got the problem %q and %d unfinished events, want a stopped oncegate and an unknown count", kind, report.Unfinished)
+		}
 	})
 }
 

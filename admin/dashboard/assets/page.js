@@ -45,7 +45,7 @@ function toast(text) {
 
 // These times are in milliseconds. An open page must learn of a change in health within 30 seconds.
 const minWait = 5000;
-const maxHealthWait = 10000;
+const healthWait = 10000;
 const currentFor = 30000;
 
 // notices has the reasons for which the page may be out of date, the most important first.
@@ -108,7 +108,6 @@ async function load(name, url, since, signal) {
       notices[name] = "Your session has ended. Log in again";
       return;
     }
-    showAlarm(content.dataset.outage);
     if (response.ok || content.dataset.refresh) return { page, content, ok: response.ok };
     notices[name] = `The update failed. ${content.querySelector("h1").textContent}`;
   } catch (error) {
@@ -117,7 +116,7 @@ async function load(name, url, since, signal) {
 }
 
 // showAlarm shows or hides the warning about the store, on the screens that have it.
-function showAlarm(outage) {
+function showAlarm() {
   const alarm = document.getElementById("alarm");
   if (alarm) alarm.hidden = !outage;
 }
@@ -135,7 +134,9 @@ function show({ page, content, ok }) {
   } else {
     notices.held = "";
     shownTitle = page.title;
+    outage ||= content.dataset.outage; // only checkHealth can tell that an outage has ended
     replaceMain(content);
+    showAlarm();
     asOf().replaceWith(asOf(page));
   }
 }
@@ -159,8 +160,10 @@ async function checkHealth() {
   const fresh = await load("health", "/health", healthSeen, AbortSignal.timeout(20000));
   if (!fresh) return minWait;
   healthSeen = asOf(fresh.page).dateTime;
-  const { revision, refresh: wait } = fresh.content.dataset;
-  if (!fresh.ok && updates && !main.matches(".status-screen")) {
+  const { revision } = fresh.content.dataset;
+  outage = fresh.content.dataset.outage;
+  showAlarm();
+  if (!fresh.ok && updates && !main.matches(".status-screen, .progress-screen")) { // those work without the store
     refreshing?.abort();
     show(fresh); // the "store is unavailable" screen
   } else if (revision !== healthRevision && updates) {
@@ -169,7 +172,7 @@ async function checkHealth() {
     updates.soon();
   }
   healthRevision = revision;
-  return Math.min(Number(wait), maxHealthWait);
+  return fresh.ok && !outage ? healthWait : minWait;
 }
 
 // repeat calls task while the tab is visible, and then waits for the time that it returns.
@@ -205,6 +208,7 @@ let lastWait = minWait;
 let refreshing; // aborts the refresh that is in progress
 let healthSeen = lastSeen;
 let healthRevision;
+let outage = main.dataset.outage;
 const updates = main.dataset.refresh && repeat(refresh);
 showSelected();
 addEventListener("pageshow", showSelected); // the Back button restores checkboxes

@@ -140,7 +140,7 @@ func (p *program) checkAndNotify(ctx context.Context, flags adminFlags) (*health
 	if errors.Is(err, api.ErrAPI) {
 		// The admin API did not respond. Evaluate facts with no replicas, to get a report that says
 		// oncegate has stopped.
-		report = health.Evaluate(&health.Facts{Now: time.Now(), Config: c})
+		report = health.Evaluate(&health.Facts{Now: time.Now(), Config: c, Unread: true})
 	}
 	if report != nil {
 		report.Add(p.checkSite(&flags.configFlags)...)

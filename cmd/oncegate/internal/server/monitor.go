@@ -40,7 +40,11 @@ type monitor struct {
 
 // startMonitor starts the background loops that check that the app is reachable, count large numbers
 // of events, and evaluate the routes' health for metrics and notifications.
-func (s *service) startMonitor(svc *admin.Service) {
+func (s *service) startMonitor(c *config.Config) {
+	// An outage suspends all other notifications, so another replica's outage must not count here.
+	// That replica reports it itself.
+	svc := s.replicaAdmin(c)
+	svc.OwnWritesOnly = true
 	s.monitor.notifier = notify.New(svc.Shared(), s.fleet.ID(), s.log)
 	s.work.Go(func() { s.watchApps(s.shutdown, svc) })
 	s.work.Go(func() { s.recountEvents(s.shutdown, svc) })
