@@ -14,6 +14,7 @@ import (
 	"oncegate/cmd/oncegate/internal/sender"
 	"oncegate/config"
 	"oncegate/delivery"
+	"oncegate/engine/storedrequest"
 	"oncegate/proxy"
 )
 
@@ -45,12 +46,17 @@ func (p *program) readBodyFile(flags *sendFlags) (bodyFile, error) {
 }
 
 // pathOn returns the path to send to: that of the saved request if it belongs to the route, and
-// otherwise the route's own, which may have a query.
+// otherwise the route's own. Either may have a query.
 func (f bodyFile) pathOn(c *config.Config, route *config.Route) string {
-	if f.request != nil && slices.Contains(proxy.RoutesOf(c, f.request), route) {
-		return f.request.RawPath()
+	if f.request == nil || !slices.Contains(proxy.RoutesOf(c, f.request), route) {
+		return route.Pattern.Target()
 	}
-	return route.Pattern.Target()
+	// A field that `events show --raw` has redacted gets the route's value. Errors only omit fields.
+	_, query, _ := strings.Cut(route.Pattern.Target(), "?")
+	restored, _ := url.ParseQuery(query)
+	saved, _ := url.ParseQuery(f.request.RawQuery())
+	maps.DeleteFunc(restored, func(name string, _ []string) bool { return saved.Get(name) != storedrequest.RedactedText })
+	return strings.TrimSuffix(f.request.RawPath()+"?"+restored.Encode(), "?")
 }
 
 // sampler returns a Sampler for --body or for the provider's sample.
