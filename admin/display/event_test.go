@@ -57,3 +57,11 @@ func TestSummaryCountsOnlyFinishedWorkAsSuccess(t *testing.T) {
 		}
 	}
 }
+
+func TestErasingAnEventWithoutAClaimDoesNotCallItAbsent(t *testing.T) {
+	for action, want := range map[admin.Action]string{admin.ActionErase: "stored bodies erased", admin.ActionForget: "now forgotten"} {
+		if got := Outcome(&admin.Outcome{Action: action, Status: admin.StatusAbsent}); got != want {
+			t.Errorf("%s: got %q, want %q", action, got, want)
+		}
+	}
+}

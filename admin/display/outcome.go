@@ -17,6 +17,10 @@ func Outcome(o *admin.Outcome) string {
 		text = retryResult(o)
 	case !o.Applied():
 		return cmp.Or(o.Error, o.Code)
+	case o.Status == admin.StatusAbsent && o.Action == admin.ActionForget: // it was only in the delivery log
+		text = "now forgotten"
+	case o.Status == admin.StatusAbsent && o.Action == admin.ActionErase:
+		text = "stored bodies erased"
 	case o.Action == admin.ActionErase:
 		text = "stored bodies erased; the event is still " + string(o.Status)
 	case o.Action == admin.ActionForget:

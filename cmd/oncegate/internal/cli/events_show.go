@@ -218,6 +218,9 @@ func lastChange(e *admin.Event) string {
 	case admin.StatusRunning:
 		return fmt.Sprintf("attempt %d started or renewed its lease", e.Attempt)
 	}
+	if e.Cause.ByOperator() {
+		return "an operator changed the status to " + string(e.Status)
+	}
 	if e.Attempt == 0 || e.Cause == lock.CauseObserved {
 		return string(e.Status)
 	}
