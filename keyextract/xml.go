@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/ianaindex"
@@ -105,6 +106,9 @@ func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 // declaredEncoding finds the encoding in the declaration that begins an XML document.
 var declaredEncoding = regexp.MustCompile(`^\s*<\?xml\s[^>]*\bencoding\s*=\s*["']([\w.:-]+)["']`)
 
+// unregisteredNames replaces the common names of encodings that PHP accepts, but IANA does not list.
+var unregisteredNames = strings.NewReplacer("utf8", "utf-8", "cp125", "windows-125")
+
 // maxDeclaration is the number of bytes in which to look for declaredEncoding.
 const maxDeclaration = 256
 
@@ -114,10 +118,14 @@ const maxDeclaration = 256
 // the decoder would convert again after every further declaration, doubling the size each time.
 func (doc *Document) decodeXML(body []byte) ([]byte, *Error) {
 	found := declaredEncoding.FindSubmatch(body[:min(len(body), maxDeclaration)])
-	if found == nil || bytes.EqualFold(found[1], []byte("utf-8")) {
+	if found == nil {
 		return body, nil
 	}
-	encoding, _ := ianaindex.IANA.Encoding(string(found[1])) // nil if unknown or unsupported
+	name := unregisteredNames.Replace(strings.ToLower(string(found[1])))
+	if name == "utf-8" {
+		return body, nil
+	}
+	encoding, _ := ianaindex.IANA.Encoding(name) // nil if unknown or unsupported
 	if encoding == nil {
 		return nil, malformed("the XML declares an encoding that is not supported")
 	}
