@@ -37,6 +37,23 @@ func TestEventNeedsAttentionAfterRetryThatSentNothing(t *testing.T) {
 	}
 }
 
+func TestCrashedEventStaysHeldIfItsRetryFails(t *testing.T) {
+	for _, state := range []lock.State{lock.StateReleased, lock.StateUnknown} {
+		svc, _, put := newService(t)
+		put("stripe", "evt_1", state, func(r *lock.Record) {
+			r.Cause, r.Flags, r.MayRunFor = lock.CauseResponded, lock.FlagMayHaveRun|lock.FlagCrashed, 0
+		})
+		e := &find(t, svc, admin.Query{Key: "evt_1", Limit: 1}).Events[0]
+		if e.Status != admin.StatusHeld {
+			t.Errorf("the %s event is %s, want held, because its sender has had a success", state, e.Status)
+		}
+		text := strings.Join(display.Outlook(e), " ")
+		if !strings.Contains(text, "PHP stopped with an error") || strings.Contains(text, "stop retrying") {
+			t.Errorf("%s: got %q, want the crash and no retry by the sender", state, text)
+		}
+	}
+}
+
 func TestEventThatWasDoneNeverReadsAsHavingHadNoEffect(t *testing.T) {
 	for name, r := range map[string]lock.Record{
 		"nothing was sent":  {State: lock.StateReleased, Cause: lock.CauseOperator},
@@ -51,7 +68,7 @@ func TestEventThatWasDoneNeverReadsAsHavingHadNoEffect(t *testing.T) {
 		if e.Status != admin.StatusHeld {
 			t.Errorf("%s: the event is %s, want held, because its sender has had a success", name, e.Status)
 		}
-		text := strings.Join(display.Outlook(e), " ") + display.Advice(e.Status, e.Cause, e.MayHaveEffect)
+		text := strings.Join(display.Outlook(e), " ") + display.Advice(e)
 		if !strings.Contains(text, "already been done once") || strings.Contains(text, "no effect") || strings.Contains(text, "stop retrying") {
 			t.Errorf("%s: got %q, want the earlier success and no retry by the sender", name, text)
 		}

@@ -49,6 +49,24 @@ func TestCrashWithStatus200RunsAgainOnAResend(t *testing.T) {
 	}
 }
 
+func TestCrashIsRememberedUntilTheEventIsDone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID))
+		f.App.Reply(200, fatalHTML)
+		f.expect(event, 200, outcome.Failed)
+		f.App.Reply(404, "")
+		f.expect(event, 404, outcome.Failed)
+		if !f.OnlyClaim().Flags.Has(lock.FlagCrashed) {
+			t.Error("a later failure has erased the crash")
+		}
+		f.App.Reply(200, "ok")
+		f.expect(event, 200, outcome.Fresh)
+		if f.OnlyClaim().Flags.Has(lock.FlagCrashed) {
+			t.Error("the done event still counts as crashed")
+		}
+	})
+}
+
 func TestCrashIsFoundIfNoBodiesAreStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, acmeRoute(jsonID+"\nmax_stored_response: 0"))

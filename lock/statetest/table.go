@@ -39,6 +39,7 @@ var (
 		"Partial":        lock.FlagPartial,
 		"MustWork":       lock.FlagMustWork,
 		"ShortWait":      lock.FlagShortWait,
+		"Crashed":        lock.FlagCrashed,
 	}
 )
 

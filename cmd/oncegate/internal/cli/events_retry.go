@@ -86,8 +86,8 @@ func (r *decisionRun) confirmRetry(ctx context.Context) error {
 		warning = fmt.Sprintf("event %s stopped halfway", printable(e.Key))
 		fmt.Fprintln(r.stderr, printable(display.RetryWarning(*e)))
 	}
-	if e.Cause == lock.CauseCrashed {
-		fmt.Fprintln(r.stderr, display.Cause(e.Status, e.Cause)+".")
+	if e.Crashed() {
+		fmt.Fprintln(r.stderr, display.Cause(e.Status, lock.CauseCrashed)+".")
 	}
 	r.warnIfNothingToSend(*e)
 	if !r.interactive {
