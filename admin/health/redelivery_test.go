@@ -46,7 +46,7 @@ func TestReminderToRedeliverLastsUntilEveryEventIsRedelivered(t *testing.T) {
 				s.refuse("evt_1", "evt_2", "evt_3")
 				s.want(health.Failing, health.KindSignatures)
 				repair(s)
-				wantText(s.t, s.problems(), "3 deliveries were rejected", "Redeliver the events")
+				wantText(s.t, s.problems(), "3 deliveries were rejected", "Redeliver the events", "from Jan 1 00:01 UTC to Jan 1 00:04 UTC")
 				wantNoText(s.t, s.problems(), "changed the secret")
 
 				time.Sleep(48 * time.Hour)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
@@ -103,7 +104,7 @@ func (f *Facts) redelivery(r *config.Route, s *fleet.Signals) []Problem {
 	p.Since = &missed.First
 	p.Notify = missed.Count >= persistentCount && f.Now.Sub(missed.Last) < warningPeriod
 	p.NextStep = fmt.Sprintf("Redeliver the events that the provider lists as failed from %s to %s. If it lists none, the requests came from a scanner.",
-		display.UTC(missed.First), display.UTC(missed.Last))
+		display.UTC(missed.First), display.UTC(missed.Last.Add(time.Minute))) // rounded up
 	switch {
 	case missed.Last.Equal(s.Unchecked):
 		p.NextStep = findUnchecked + " " + p.NextStep
