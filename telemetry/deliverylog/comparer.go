@@ -21,6 +21,9 @@ const (
 	compareRest = 4
 	// maxCompared limits the copies that wait for a comparison, and separately the remembered skips.
 	maxCompared = 16 << 10
+	// maxSampled limits the waiting copies instead, for a route that seems to have only one address.
+	// A comparison costs a third as much as the duplicate itself, and such a route rarely has a skip.
+	maxSampled = 128
 	// One query reads up to maxHistory entries about up to eventsPerQuery events.
 	eventsPerQuery = 64
 	maxHistory     = 1024
@@ -40,7 +43,7 @@ type ComparerOptions struct {
 // It writes nothing itself. In the background, it looks up the events that had a duplicate by their
 // keys, so its cost does not depend on the size of the log. It misses a skip if the original's entry
 // was dropped, has expired or is in another replica's log, or if duplicates arrive faster than it
-// can compare them.
+// can compare them. Until it has seen two addresses on a route, it compares only a sample of a burst.
 type Comparer struct {
 	Store
 	o       ComparerOptions
@@ -49,8 +52,11 @@ type Comparer struct {
 	// found contains the skips that have been reported. An entry is written again whenever its count grows.
 	found map[ID]bool
 
-	mu      sync.Mutex // guards waiting
+	mu      sync.Mutex // guards the fields below
 	waiting map[ID]comparison
+	// firstURLID is the first address that was seen on each route, and several is true after another.
+	firstURLID map[string]string
+	several    map[string]bool
 }
 
 // A comparison is a skipped copy that waits to be compared with its original.
@@ -62,7 +68,10 @@ type comparison struct {
 
 // NewComparer returns a Comparer that works until it is stopped.
 func NewComparer(o ComparerOptions) *Comparer {
-	c := &Comparer{Store: o.Store, o: o, found: map[ID]bool{}, waiting: map[ID]comparison{}}
+	c := &Comparer{
+		Store: o.Store, o: o,
+		found: map[ID]bool{}, waiting: map[ID]comparison{}, firstURLID: map[string]string{}, several: map[string]bool{},
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	c.stop = stop
 	c.running.Go(func() { c.run(ctx) })
@@ -75,11 +84,26 @@ func (c *Comparer) Write(ctx context.Context, entries []Entry) error {
 		return err
 	}
 	for i := range entries {
-		if e := &entries[i]; e.URLID != "" && e.skipped() && c.o.Compares(e.Route) {
-			c.schedule(*e, compareAfter)
+		e := &entries[i]
+		if e.URLID == "" {
+			continue
+		}
+		c.noteAddress(e.Route, e.URLID)
+		if e.skipped() && c.o.Compares(e.Route) {
+			c.schedule(e, compareAfter)
 		}
 	}
 	return nil
+}
+
+func (c *Comparer) noteAddress(route, urlID string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if first, seen := c.firstURLID[route]; !seen {
+		c.firstURLID[route] = urlID
+	} else if first != urlID {
+		c.several[route] = true
+	}
 }
 
 // Stop ends the background work, and compares the waiting copies until ctx is done.
@@ -89,13 +113,19 @@ func (c *Comparer) Stop(ctx context.Context) {
 	c.compareDue(ctx, time.Now().Add(maxCompareDelay))
 }
 
-func (c *Comparer) schedule(skipped Entry, delay time.Duration) {
-	skipped.Response = nil // saves memory
+func (c *Comparer) schedule(skipped *Entry, delay time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, scheduled := c.waiting[skipped.ID]; !scheduled && len(c.waiting) < maxCompared {
-		c.waiting[skipped.ID] = comparison{skipped: skipped, delay: delay, due: time.Now().Add(delay)}
+	limit := maxSampled
+	if c.several[skipped.Route] {
+		limit = maxCompared
 	}
+	if _, scheduled := c.waiting[skipped.ID]; scheduled || len(c.waiting) >= limit {
+		return
+	}
+	w := comparison{skipped: *skipped, delay: delay, due: time.Now().Add(delay)}
+	w.skipped.Response = nil // saves memory
+	c.waiting[skipped.ID] = w
 }
 
 // takeDue removes the comparisons that are due at the given time, and returns them, oldest first.
@@ -130,7 +160,7 @@ func (c *Comparer) compareDue(ctx context.Context, at time.Time) {
 		if err := c.compare(ctx, chunk); err != nil {
 			cancel() // do not try the other chunks
 			for _, w := range chunk {
-				c.schedule(w.skipped, w.delay)
+				c.schedule(&w.skipped, w.delay)
 			}
 		}
 	}
@@ -179,7 +209,7 @@ func (c *Comparer) conclude(w *comparison, history []Entry) {
 	originals := originalsOf(&w.skipped, history)
 	if len(originals) == 0 {
 		if delay := compareBackoff * w.delay; delay <= maxCompareDelay {
-			c.schedule(w.skipped, delay)
+			c.schedule(&w.skipped, delay)
 		}
 		return
 	}
@@ -190,5 +220,6 @@ func (c *Comparer) conclude(w *comparison, history []Entry) {
 		clear(c.found)
 	}
 	c.found[w.skipped.ID] = true
+	c.noteAddress(w.skipped.Route, originals[0].URLID)
 	c.o.Found(&Skip{Copy: w.skipped, Original: originals[0]})
 }

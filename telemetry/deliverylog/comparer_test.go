@@ -222,3 +222,52 @@ func TestLongHistoryNeitherHidesNorInventsASkip(t *testing.T) {
 		c.want(skippedAtB)
 	})
 }
+
+// burst records a delivery of each of n events to a host, all at once.
+func (c *comparing) burst(n int, host string, result outcome.Result) {
+	for i := range n {
+		report := aReport(fmt.Sprint("evt_", i), result)
+		report.Address = outcome.Address{Host: host, URLID: host}
+		c.recorder.Record(&report)
+	}
+	time.Sleep(time.Minute)
+}
+
+func TestBurstOfDuplicatesAtTheOnlyAddressIsSampled(t *testing.T) {
+	withComparer(t, func(c *comparing) {
+		c.burst(2000, "a", outcome.Fresh)
+		c.burst(2000, "a", outcome.Replay)
+		c.stop()
+		if got := c.store.read; got == 0 || got > 2*128 {
+			t.Errorf("read %d entries, want the histories of up to 128 events", got)
+		}
+	})
+}
+
+func TestBurstOfCopiesAtASecondAddressIsComparedInFull(t *testing.T) {
+	withComparer(t, func(c *comparing) {
+		c.burst(2000, "a", outcome.Fresh)
+		c.burst(2000, "b", outcome.Replay)
+		c.stop()
+		if got := len(c.found); got != 2000 {
+			t.Errorf("found %d skips, want 2000", got)
+		}
+	})
+}
+
+func TestSkipInASampleEndsTheSampling(t *testing.T) {
+	withComparer(t, func(c *comparing) {
+		mine := c.recorder
+		c.recorder = deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: c.store, Retention: time.Hour, Log: slog.New(slog.DiscardHandler)})
+		c.burst(2000, "a", outcome.Fresh) // on another replica
+		c.recorder.Close(t.Context())
+		c.recorder = mine
+		at("b", outcome.Replay)(c)
+		time.Sleep(time.Minute)
+		c.burst(2000, "b", outcome.Replay)
+		c.stop()
+		if got := len(c.found); got < 2000 {
+			t.Errorf("found %d skips, want one for each of 2000 events", got)
+		}
+	})
+}
