@@ -153,15 +153,23 @@ func (s *search) selects(r *lock.Record, entries []deliverylog.Entry) bool {
 		s.NeedsAttention && scope.waitingFor(r) != WaitsForOperator,
 		s.Cause != "" && r.Cause != s.Cause,
 		s.Group != "" && !hasGroup(r, s.Group),
-		s.Key != "" && !hasKey(r, s.Key),
-		s.Tag != "" && !hasAnyTag(r, s.Tag, toggleHash(s.Tag)),
-		s.Text != "" && !s.matchesText(r),
+		!s.matchesKeyAndTags(r),
 		s.SeenWithin > 0 && s.Result == "" && r.LastSeen > s.SeenWithin,
 		s.NotSeenFor > 0 && r.LastSeen < s.NotSeenFor,
 		s.UnchangedFor > 0 && r.Written < s.UnchangedFor && !changesByItself:
 		return false
 	}
 	return s.matchesEffect(r, entries)
+}
+
+func (s *search) matchesKeyAndTags(r *lock.Record) bool {
+	switch {
+	case s.Key != "" && !hasKey(r, s.Key),
+		s.Tag != "" && !hasAnyTag(r, s.Tag, toggleHash(s.Tag)),
+		s.Text != "" && !s.matchesText(r):
+		return false
+	}
+	return true
 }
 
 func (s *search) matchesEffect(r *lock.Record, entries []deliverylog.Entry) bool {

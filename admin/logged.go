@@ -134,6 +134,13 @@ func (s *search) collectLogged(ctx context.Context, cursor position, at anchor, 
 		var entries []deliverylog.Entry
 		q.Until = cursor.time()
 		entries, older, s.logErr = s.readLog(ctx, q, cursor)
+		if len(entries) == 0 {
+			break
+		}
+		end := entryPosition(&entries[len(entries)-1])
+		if q.NoClaim && at == newestEntry { // that entry has the event's tags
+			entries = slices.DeleteFunc(entries, s.rulesOut)
+		}
 		for chunk := range slices.Chunk(entries, claimsPerRead) {
 			events, err := s.load(ctx, keysOf(chunk))
 			if err != nil {
@@ -154,8 +161,14 @@ func (s *search) collectLogged(ctx context.Context, cursor position, at anchor, 
 				}
 			}
 		}
+		cursor = end
 	}
 	return matches, ctx.Err()
+}
+
+// rulesOut reports whether the key and tags in e do not match, which saves loading its event.
+func (s *search) rulesOut(e deliverylog.Entry) bool {
+	return e.EventTags != nil && !s.matchesKeyAndTags(&lock.Record{Key: e.Key, Text: e.Text, Tags: e.EventTags})
 }
 
 // is reports whether e is the anchor among the event's revealing entries since the given time.

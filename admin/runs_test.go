@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -264,6 +265,38 @@ func TestSearchFindsAnObservedEventThatNeverSucceeded(t *testing.T) {
 			t.Errorf("%+v finds %d events, want 1", q, len(events))
 		} else if e := events[0]; e.Order != "4471" || e.Runs != 2 || e.LastError != "500 Internal Server Error" {
 			t.Errorf("%+v finds order %q with %d runs and the error %q, want 4471, 2 and a 500", q, e.Order, e.Runs, e.LastError)
+		}
+	}
+}
+
+// A claimCounter counts the claims that are read by their keys.
+type claimCounter struct {
+	lock.Store
+	read int
+}
+
+func (c *claimCounter) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	c.read += len(keys)
+	return c.Store.Read(ctx, keys)
+}
+
+func TestSortedSearchReadsOnlyTheLoggedEventsThatMayMatch(t *testing.T) {
+	svc, store, _ := newService(t)
+	withOrderTag(svc)
+	logHistory(t, svc, "evt_1", 24*time.Hour, observed(1, outcome.RunUnknown))
+	others := make([]entry, 700) // more than one query returns
+	for i := range others {
+		others[i] = observed(1, outcome.RunUnknown)
+		others[i].EventTags = []string{"order=1"}
+	}
+	logHistory(t, svc, "evt_2", 0, others...)
+	for _, q := range []admin.Query{{Tag: "order=4471"}, {Text: "4471"}, {Text: "t_1"}} {
+		counter := &claimCounter{Store: store}
+		svc.Store = counter
+		q.Sorted = true
+		q.Limit = 9
+		if got := keys(find(t, svc, q)); len(got) != 1 || counter.read > 1 {
+			t.Errorf("%+v finds %v and reads %d claims, want only evt_1 and its claim", q, got, counter.read)
 		}
 	}
 }

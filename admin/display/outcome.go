@@ -23,8 +23,6 @@ func Outcome(o *admin.Outcome) string {
 		text = "stored bodies erased"
 	case o.Action == admin.ActionErase:
 		text = "stored bodies erased; the event is still " + string(o.Status)
-	case o.Action == admin.ActionForget:
-		text = "now " + string(admin.StatusForgotten) // an event without a claim stays absent
 	case o.RetryMethod == admin.RetrySchedule:
 		text = "now due in the inbox, waiting for a worker"
 	case o.NeedsResend:
