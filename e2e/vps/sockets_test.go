@@ -187,7 +187,7 @@ func (s *githubSite) outwaitSenders(t *testing.T) {
 	handlerEnds := time.After(handlerTime)
 	s.Run(t, "systemctl restart --no-block oncegate")
 	retryUntilSuccess(t, s.Machine, `[[ $(ss -Hltp src `+publicAddress+`) != *'"oncegate"'* ]]`)
-	for _, size := range []int{0, 1 << 20} {
+	for _, size := range []int{0, 1000 << 10} { // the site rejects more than 1 MiB
 		sendAndGiveUp(s.newID(), size)
 	}
 	senders.Wait()
