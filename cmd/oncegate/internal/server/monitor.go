@@ -23,8 +23,8 @@ const (
 	minMetricsInterval = 15 * time.Second
 	maxMetricsInterval = 45 * time.Second
 	// Evaluating the routes' health can read thousands of events. To limit the load on the
-	// store, the pause after an evaluation is at least restFactor times that evaluation's
-	// duration, but at most maxRest.
+	// store, the pause between evaluations is at least restFactor times their duration, but at
+	// most maxRest.
 	restFactor = 20
 	maxRest    = 2 * time.Minute
 )
@@ -36,6 +36,7 @@ type monitor struct {
 	events   atomic.Pointer[admin.Census]
 	notifier *notify.Notifier
 	apps     appChecker
+	lastTook time.Duration // the duration of the previous evaluation that could use the store
 }
 
 // startMonitor starts the background loops that check that the app is reachable, count large numbers
@@ -79,7 +80,7 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 	}
 	var rest time.Duration
 	if !facts.StoreFailed() {
-		rest = min(restFactor*time.Since(began), maxRest)
+		rest = s.monitor.rest(time.Since(began))
 	}
 	report := health.Evaluate(facts)
 	s.monitor.report.Store(report)
@@ -90,6 +91,14 @@ func (s *service) checkHealth(ctx context.Context, svc *admin.Service) time.Dura
 		s.monitor.notifier.Update(ctx, facts.Config, report)
 	}
 	return max(s.monitor.interval(facts), rest)
+}
+
+// rest records an evaluation's duration, and returns the shortest pause before the next one. The pause
+// is long only after two slow evaluations in a row. A single one often precedes an outage.
+func (m *monitor) rest(took time.Duration) time.Duration {
+	usual := min(took, m.lastTook)
+	m.lastTook = took
+	return min(restFactor*usual, maxRest)
 }
 
 // interval returns the usual time between two evaluations of the routes' health.

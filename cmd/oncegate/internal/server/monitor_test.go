@@ -67,3 +67,14 @@ func TestAlertsThatWaitSeeSeveralEvaluations(t *testing.T) {
 		}
 	}
 }
+
+func TestOneSlowEvaluationDoesNotDelayTheNext(t *testing.T) {
+	var m monitor
+	m.rest(time.Millisecond)
+	if rest := m.rest(10 * time.Second); rest > notifyInterval {
+		t.Errorf("after one slow evaluation, the pause is %v, want at most %v", rest, notifyInterval)
+	}
+	if rest := m.rest(10 * time.Second); rest != maxRest {
+		t.Errorf("after two slow evaluations, the pause is %v, want %v", rest, maxRest)
+	}
+}
