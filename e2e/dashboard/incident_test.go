@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -145,8 +144,10 @@ func (in *incident) lookUpAndDecide(tb *tab, cause string, number int) {
 	tb.follow("Review events")
 	tb.shows(cause)
 	tb.follow(key)
-	tb.shows(slices.Concat(strings.Split(in.cli("events", "show", key), "\n")[1:3],
-		[]string{fmt.Sprint("order ", number), " UTC", "Stripe-Signature: [redacted]"})...)
+	printed := strings.Split(in.cli("events", "show", key), "\n")
+	runs, outlook := printed[0], printed[2:4]
+	tb.shows(outlook...)
+	tb.shows(runs, fmt.Sprint("order ", number), " UTC", "Stripe-Signature: [redacted]")
 	if number == killed {
 		tb.shows("502 Bad Gateway nginx")
 		tb.check()
