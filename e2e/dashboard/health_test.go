@@ -140,7 +140,7 @@ func testFailedDuringOutage(s *site) {
 		return harness.Reply{Status: http.StatusOK}
 	})
 	route := strings.Replace(harness.StripeRoute, "provider: stripe", "provider: github", 1)
-	s.start("store: "+postgres.URL(postgres.Database(s.t)), route+"    mode: inbox\n    upstream: "+app.URL+"\n")
+	s.start("store: "+postgres.URL(postgres.Database(s.t)), route+"    mode: inbox\n    app_limit: 5s\n    upstream: "+app.URL+"\n")
 	push := func(id string) harness.Delivery {
 		body := fmt.Appendf(nil, `{"after":%q}`, id)
 		mac := hmac.New(sha256.New, []byte(harness.Secret))
