@@ -65,3 +65,13 @@ func TestErasingAnEventWithoutAClaimDoesNotCallItAbsent(t *testing.T) {
 		}
 	}
 }
+
+func TestRetryWithoutARequestAsksForAResend(t *testing.T) {
+	e := &admin.Event{
+		Status: admin.StatusHeld, Cause: lock.CauseOperator, WaitingFor: admin.WaitsForOperator,
+		OnUnknown: config.UnknownRetry, RetryMethod: admin.RetryNextDelivery,
+	}
+	if got, want := next(e), "Resend the event from the provider"; !strings.Contains(got, want) {
+		t.Errorf("next step = %q, want it to contain %q", got, want)
+	}
+}
