@@ -3,6 +3,7 @@ package display
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"oncegate/admin"
@@ -68,12 +69,16 @@ func NothingToSend(events ...admin.Event) string {
 			n++
 		}
 	}
+	sendsSome := slices.ContainsFunc(events, func(e admin.Event) bool { return e.RetryMethod == admin.RetrySend })
 	switch {
 	case n == 0:
 		return ""
 	case len(events) == 1:
 		return "Nothing can be sent, because the event's request is not stored. " +
 			"A retry only lets its next delivery reach the app, so resend it from the provider afterwards."
+	case sendsSome: // in a large batch, only the last event stores the request
+		return fmt.Sprintf("No request is stored for %s of these events. They are sent only if another event's request contains "+
+			"their batch. Otherwise, resend them from the provider afterwards.", Grouped(int64(n)))
 	}
 	return fmt.Sprintf("Nothing can be sent for %s of these events, because no request is stored. "+
 		"A retry only lets their next deliveries reach the app, so resend them from the provider afterwards.", Grouped(int64(n)))
