@@ -101,7 +101,7 @@ func TestLimitMemory(t *testing.T) {
 			out, err := cmd.CombinedOutput()
 			want := "none"
 			if c.want > 0 {
-				want = fmt.Sprint(c.want / 3 * 2)
+				want = fmt.Sprint(c.want/3*2 + int64(len(ballast)))
 			}
 			if got := strings.TrimSpace(string(out)); err != nil || got != want {
 				t.Errorf("limit = %s, want %s (error: %v)", got, want, err)
