@@ -25,6 +25,7 @@
 //	endpoints.go     chooses among the routes that share a URL
 //	route.go         decides whether a request on a route is a delivery
 //	enforce.go       the six steps
+//	backlog.go       keeps the requests that waited during a restart
 //	admit.go         checks that need only the headers
 //	read.go          reads the body
 //	inspect.go       authenticates a delivery and extracts its event keys
