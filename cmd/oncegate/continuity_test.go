@@ -106,8 +106,14 @@ func TestStatusSaysThatDuplicatesPassAnUnconfirmedKeyRule(t *testing.T) {
 	})
 
 	// A key from the unconfirmed rule could be another event's key under the previous rule.
-	if _, list, _ := runInProcess(t, nil, "events", "list", "--config", f.file); strings.Contains(list, "evt_2") {
-		t.Errorf("an event was recorded under the unconfirmed rule:\n%s", list)
+	// Such an event therefore gets no claim, and only the delivery log knows its runs.
+	var list string
+	testenv.Eventually(t, "the delivery log has the event", func() bool {
+		_, list, _ = runInProcess(t, nil, "events", "list", "--config", f.file)
+		return strings.Contains(list, "evt_2")
+	})
+	if !strings.Contains(strings.Join(strings.Fields(list), " "), "evt_2 absent") {
+		t.Errorf("an event was claimed under the unconfirmed rule:\n%s", list)
 	}
 }
 

@@ -181,6 +181,7 @@ func (f *runbookFixture) key(t *testing.T, verb string) string {
 var wantOutput = map[string]string{
 	"events list":      `(?m)^(stripe|orders) +evt_`,
 	"events show":      `event evt_\w+ of stripe: `,
+	"events audit":     `(?m) (retry|mark-done) +stripe +evt_`,
 	"events mark-done": `: now done`,
 	"events retry":     `: now done: .* 200 \(attempt 2\)|: now due|--yes to apply retry to \d+ event`,
 	"status":           `(?m)^stripe +(failing|.* 409 )`,
