@@ -94,7 +94,7 @@ func wantCommandsInGuide(t *testing.T, script, guide string) {
 	for _, block := range readGuide(t, guide) {
 		rest += block.script
 	}
-	for line := range strings.Lines(script) {
+	for line := range strings.Lines(answerPrompt(script)) {
 		command, _, _ := strings.Cut(line, "#")
 		command = strings.TrimSpace(command)
 		var found bool
