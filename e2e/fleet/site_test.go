@@ -195,7 +195,7 @@ func (s *site) loss() string {
 	for _, p := range report.Problems {
 		switch p.Kind {
 		case health.KindStore:
-			s.t.Fatalf("status cannot use the store: %s", p.Reason)
+			s.t.Fatalf("status cannot use the store: %s %s", p.Reason, p.Detail)
 		case health.KindDataLoss:
 			return p.Reason
 		}

@@ -150,10 +150,19 @@ func (m *Member) gather() {
 	m.unsent = append(m.unsent, Hour{Start: start, Routes: routes})
 }
 
-func (m *Member) share(ctx context.Context, state string) error {
+// beat saves a heartbeat, and returns the status that it contains.
+func (m *Member) beat(ctx context.Context, state string) (Replica, error) {
 	self := m.Self()
 	self.State = state
-	err := put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Rejected, m.o.EndsAbruptly})
+	return self, put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Rejected, m.o.EndsAbruptly})
+}
+
+func (m *Member) share(ctx context.Context, state string) error {
+	self, err := m.beat(ctx, state)
+	if err == nil && self.StoreUnusable && !m.o.Load().StoreUnusable {
+		// The store has just recovered, so the heartbeat reports an outage that is over.
+		self, err = m.beat(ctx, state)
+	}
 	m.mu.Lock()
 	m.heartbeatErr = err
 	m.mu.Unlock()

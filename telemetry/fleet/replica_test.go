@@ -156,3 +156,35 @@ func TestPruningSkipsMostRunningReplicas(t *testing.T) {
 		}
 	})
 }
+
+// A recoveredStore is a store after an outage, which no write has reached yet.
+type recoveredStore struct {
+	lock.Store
+	written atomic.Bool
+}
+
+func (s *recoveredStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	s.written.Store(true)
+	return s.Store.Apply(ctx, batch)
+}
+
+func TestFirstHeartbeatAfterAnOutageDoesNotReportIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &recoveredStore{Store: memstore.New()}
+		registry := fleet.Registry{Store: store, Namespace: "shop"}
+		go fleet.NewMember(registry, fleet.MemberOptions{
+			Counter: &fleet.Counter{}, Log: slog.New(slog.DiscardHandler),
+			Load:     func() fleet.Load { return fleet.Load{StoreUnusable: !store.written.Load()} },
+			Rejected: func() []deliverylog.RejectionSample { return nil },
+		}).Run(t.Context())
+		synctest.Wait()
+
+		replicas, err := registry.Replicas(t.Context())
+		if err != nil || len(replicas) != 1 {
+			t.Fatalf("got %d replicas and the error %v, want one replica", len(replicas), err)
+		}
+		if replicas[0].StoreUnusable {
+			t.Error("the replica reports that it cannot write, although its heartbeat has shown that it can")
+		}
+	})
+}
