@@ -33,9 +33,10 @@ func TestSilentConnections(t *testing.T) {
 	if !*silence {
 		t.Skip("run with -silence, or with: make long SUITE=faults")
 	}
-	// Each function returns the texts that lead to the commit of an event's record.
+	// Each function returns the texts that lead to the commit of an event's record. PostgreSQL's
+	// statements are prepared, so a request contains their name instead of their text.
 	commits := map[string]func(event string) []string{
-		"postgres": func(event string) []string { return []string{"oncegate_claims", event} },
+		"postgres": func(event string) []string { return []string{"stmt_", event} },
 		"mariadb":  func(event string) []string { return []string{"INSERT INTO oncegate_claims", event, "COMMIT"} },
 		"redis":    func(event string) []string { return []string{"evalsha", event} },
 	}
