@@ -32,7 +32,8 @@ type Policy struct {
 	Retries Retries
 }
 
-// NewPolicy returns the workers' policy for a route whose deliveries have the policy claims.
+// NewPolicy returns the Policy for a route's inbox workers. It copies claims, the route's claim
+// policy, and adapts the copy so that failed events are rescheduled according to retries.
 func NewPolicy(claims *lock.Policy, retries Retries) *Policy {
 	p := &Policy{Claims: *claims, Retries: retries}
 	p.Claims.Origin = lock.OriginInbox

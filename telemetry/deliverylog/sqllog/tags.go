@@ -26,7 +26,8 @@ type tagRow struct {
 const (
 	// Limits for one statement.
 	hoursPerQuery, tagRowsPerQuery = 48, 2048
-	// maxTagged is the number of events from which a tag is too common to look up.
+	// maxTagged limits how many events a lookup in the tags table returns. If a tag reaches
+	// the limit, the search scans the log instead.
 	maxTagged = 10_000
 )
 
