@@ -59,6 +59,7 @@ func TestHistoryAgreesWithTheApp(t *testing.T) {
 			}
 			h.setMode("inbox") // last, because a route cannot leave that mode while events wait
 			h.deliverSome()
+			h.awaitInbox()
 			h.check()
 		})
 	}
@@ -104,8 +105,10 @@ func newHistory(t *testing.T, store string, seed uint64) *history {
 	h := &history{T: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), tallies: map[string]*tally{}}
 	h.app = harness.NewApp(t, testenv.Port(t), h.respond)
 	h.gate = binary.Serve(t, harness.Config{
-		Upstream: h.app.URL, Top: fmt.Sprintf("namespace: history%d\nstore: {url: %q}\n", seed, store),
-		Routes: harness.StripeRouteWith("mode: observe", "app_limit: 0s", "store_requests: full"),
+		// Redis keeps the claims of an earlier run under -count.
+		Upstream: h.app.URL, Top: fmt.Sprintf("namespace: history%d\nstore: {url: %q}\n", time.Now().UnixNano(), store),
+		Routes: harness.StripeRouteWith("mode: observe", "app_limit: 0s", "store_requests: full",
+			"schedule: 10ms", "give_up_after: {tries: 4}"),
 	})
 	token, err := os.ReadFile(filepath.Join(h.gate.StateDir, "admin.token"))
 	if err != nil {
@@ -223,7 +226,16 @@ func (h *history) find(q admin.Query) (events []admin.Event) {
 	}
 }
 
-// check waits until oncegate agrees with the app. The delivery log lags, and the inbox may still retry.
+// awaitInbox waits for the inbox's last attempt, because a run during a comparison would spoil it.
+func (h *history) awaitInbox() {
+	testenv.Eventually(h.T, "the inbox has nothing left to try", func() bool {
+		return !slices.ContainsFunc(h.find(admin.Query{}), func(e admin.Event) bool {
+			return e.WaitingFor == admin.WaitsForWorker || e.WaitingFor == admin.WaitsForApp
+		})
+	})
+}
+
+// check waits until oncegate agrees with the app, because the delivery log lags.
 func (h *history) check() {
 	for end := time.Now().Add(testenv.WaitLimit); ; time.Sleep(time.Second) {
 		c := &comparison{history: h, want: map[string]tally{}}
