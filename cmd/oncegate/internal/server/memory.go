@@ -21,6 +21,7 @@ var ballast = make([]byte, 16<<20)
 // does not count: the kernel's socket buffers and SQLite's caches. GOMEMLIMIT takes precedence.
 func limitMemory(env []string, log *slog.Logger) {
 	if isSet(env, "GOMEMLIMIT") {
+		ballast = nil // it would count towards the user's limit
 		return
 	}
 	limit, err := memlimit.FromCgroup()

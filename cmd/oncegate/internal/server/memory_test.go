@@ -110,6 +110,14 @@ func TestLimitMemory(t *testing.T) {
 	}
 }
 
+func TestBallastTakesNoPartOfGOMEMLIMIT(t *testing.T) {
+	defer func(kept []byte) { ballast = kept }(ballast)
+	limitMemory([]string{"GOMEMLIMIT=24MiB"}, slog.New(slog.DiscardHandler))
+	if len(ballast) > 0 {
+		t.Errorf("ballast = %d bytes, want none", len(ballast))
+	}
+}
+
 // printMemoryLimit is the child process of TestLimitMemory.
 func printMemoryLimit() {
 	if err := syscall.Chroot(os.Args[1]); err != nil {
