@@ -3,7 +3,6 @@ package display
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"oncegate/admin"
@@ -27,7 +26,7 @@ func Outcome(o *admin.Outcome) string {
 	case o.RetryMethod == admin.RetrySchedule:
 		text = "now due in the inbox, waiting for a worker"
 	case o.NeedsResend:
-		text = "nothing was sent; resend the event from the provider, and that delivery will reach the app"
+		text = "nothing was sent; resend the event from the provider"
 	case o.AwaitsDelivery():
 		text = "nothing was sent; the next delivery will reach the app, so resend the event from the provider if none is coming"
 	}
@@ -69,19 +68,17 @@ func NothingToSend(events ...admin.Event) string {
 			n++
 		}
 	}
-	sendsSome := slices.ContainsFunc(events, func(e admin.Event) bool { return e.RetryMethod == admin.RetrySend })
 	switch {
 	case n == 0:
 		return ""
 	case len(events) == 1:
 		return "Nothing can be sent, because the event's request is not stored. " +
-			"A retry only lets its next delivery reach the app, so resend it from the provider afterwards."
-	case sendsSome: // in a large batch, only the last event stores the request
-		return fmt.Sprintf("No request is stored for %s of these events. They are sent only if another event's request contains "+
-			"their batch. Otherwise, resend them from the provider afterwards.", Grouped(int64(n)))
+			"A retry only lets its next delivery reach the app, so resend it from the provider afterwards. " +
+			"If it arrived in a batch, retry all of the batch's events together."
 	}
-	return fmt.Sprintf("Nothing can be sent for %s of these events, because no request is stored. "+
-		"A retry only lets their next deliveries reach the app, so resend them from the provider afterwards.", Grouped(int64(n)))
+	// In a large batch, only the last event stores the request, and it may be on a later page.
+	return fmt.Sprintf("No request is stored for %s of these events. Resend them from the provider afterwards, "+
+		"unless the retry sends them with another event of their batch.", Grouped(int64(n)))
 }
 
 // A Summary counts the outcomes of one action. Each outcome is in exactly one count.

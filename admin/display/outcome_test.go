@@ -15,12 +15,12 @@ func TestPreviewOfARetrySaysWhatCannotBeSent(t *testing.T) {
 		events []admin.Event
 		want   string
 	}{
-		{"one event", []admin.Event{bare}, "Nothing can be sent, because"},
-		{"no stored request", []admin.Event{bare, bare}, "Nothing can be sent for 2 of these events"},
-		{"a batch whose last event has the request", []admin.Event{bare, bare, stored}, "No request is stored for 2 of these events. They are sent only if"},
+		{"one event", []admin.Event{bare}, "retry all of the batch's events together"},
+		{"the first page of a large batch", []admin.Event{bare, bare}, "unless the retry sends them"},
+		{"a batch whose last event has the request", []admin.Event{bare, bare, stored}, "No request is stored for 2 of these events."},
 	} {
-		if got := NothingToSend(c.events...); !strings.HasPrefix(got, c.want) {
-			t.Errorf("%s: warning = %q, want it to start with %q", c.name, got, c.want)
+		if got := NothingToSend(c.events...); !strings.Contains(got, c.want) {
+			t.Errorf("%s: warning = %q, want it to contain %q", c.name, got, c.want)
 		}
 	}
 	if got := NothingToSend(stored, stored); got != "" {
