@@ -181,7 +181,7 @@ func (f *generatedForm) field(name, value string) string {
 	return `Content-Disposition: form-data; name="` + name + "\"\r\n\r\n" + value
 }
 
-// file returns an upload. A URL-encoded form has no uploads, and gets an empty pair instead.
+// file returns a multipart file part with the given name, or "" if the form is URL-encoded.
 func (f *generatedForm) file(name string) string {
 	if f.boundary == "" {
 		return ""

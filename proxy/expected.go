@@ -55,7 +55,7 @@ func checkURL(r *config.Route, target string, fields []string) error {
 	}
 }
 
-// checkContentType requires a Content-Type with which the app can parse the body.
+// checkContentType returns an error if d's Content-Type could make the app misread the body.
 func checkContentType(r *config.Route, d *delivery.Delivery) error {
 	format := delivery.MediaTypeOf(d.Body)
 	if format == "" {

@@ -106,7 +106,7 @@ func (v *visit) who() string { return v.session.Token.Who(v.session.Person) }
 // has written the response itself, as for a redirect.
 type screen func(context.Context, *visit) (*view, error)
 
-// New returns a dashboard. Call [Dashboard.Shutdown] when it receives no more requests.
+// New returns a Dashboard. The caller must call [Dashboard.Shutdown] after it stops serving requests.
 func New(o Options) *Dashboard {
 	h := &handler{
 		Options: o, readSlots: make(chan struct{}, maxConcurrent), writeSlots: make(chan struct{}, maxConcurrent),

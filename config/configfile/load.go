@@ -303,7 +303,7 @@ func (l *loader) decodeEither(field string, n *yaml.Node, mapping, short any) {
 // SystemDir is the configuration directory of a system-wide installation.
 const SystemDir = "/etc/oncegate"
 
-// SecretExt ends the names of the files in which init saves secrets, beside the configuration.
+// SecretExt is the extension of the secret files that `oncegate init` writes next to the configuration.
 const SecretExt = ".secret"
 
 // Find sets o.Path and o.EnvFile if they are empty. For o.Path, it tries $ONCEGATE_CONFIG,
