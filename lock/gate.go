@@ -233,7 +233,7 @@ type EventKind uint8
 const (
 	EventFenced         EventKind = iota // an attempt found that its claim was taken over
 	EventLeaseExpired                    // a running claim was found with an expired lease
-	EventSecondRun                       // an attempt began after one that may have taken effect
+	EventSecondRun                       // an attempt started sending after one that may have taken effect
 	EventResolved                        // a Resolver's answer was saved
 	EventBodyDropped                     // a request or response body was too large to store
 	EventRecordLost                      // the store lost a record that cannot have expired

@@ -68,7 +68,7 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 
 		fenced:           b.counter("oncegate.fenced_writes", "{write}", "Writes rejected because the attempt no longer held its claim."),
 		expiredLeases:    b.counter("oncegate.expired_leases", "{claim}", "Running claims whose lease expired."),
-		secondRuns:       b.counter("oncegate.possible_second_runs", "{attempt}", "Attempts started after an earlier attempt had an unknown outcome."),
+		secondRuns:       b.counter("oncegate.possible_second_runs", "{attempt}", "Attempts sent to the app after an earlier attempt had an unknown outcome."),
 		purged:           b.counter("oncegate.purged", "{record}", "Records removed at the end of their retention."),
 		backgroundErrors: b.counter("oncegate.background_errors", "{error}", "Sweeps and purges that failed."),
 		storeErrors:      b.counter("oncegate.store.errors", "{error}", "Round trips to the store that failed."),
