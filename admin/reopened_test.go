@@ -79,7 +79,9 @@ func TestEventThatWasDoneNeverReadsAsHavingHadNoEffect(t *testing.T) {
 func doneEvents(t *testing.T, n int) (*admin.Service, admin.Decision) {
 	svc, _, put := newService(t)
 	svc.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
-	svc.Resend = func(context.Context, string, []byte) (admin.Run, error) { return admin.Run{Result: "fresh"}, nil }
+	svc.Resend = func(context.Context, string, []byte, lock.Reopenings) (admin.Run, error) {
+		return admin.Run{Result: "fresh"}, nil
+	}
 	for i := range n {
 		put("stripe", fmt.Sprint("evt_", i), lock.StateDone, func(r *lock.Record) { r.Request = lock.Seal([]byte(r.Text)) })
 	}
@@ -116,7 +118,8 @@ func TestBulkRetryReopensEachEventJustBeforeItIsSent(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
 		sent := 0
-		svc.Resend = func(context.Context, string, []byte) (admin.Run, error) {
+		svc.Resend = func(_ context.Context, _ string, _ []byte, reopenings lock.Reopenings) (admin.Run, error) {
+			saveReopenings(t, svc, reopenings)
 			if sent++; sent == 3 {
 				interrupt()
 			}
@@ -142,6 +145,16 @@ func TestMissingRequestAdvisesOnlyASettingThatIsNotSet(t *testing.T) {
 		_, err := svc.Request(t.Context(), "stripe", lock.KeyOf("shop", "stripe", "evt_1").Digest)
 		if err == nil || strings.Contains(err.Error(), "set store_requests: full") != want {
 			t.Errorf("with store_requests: %s, got %v; want the advice: %t", policy, err, want)
+		}
+	}
+}
+
+// saveReopenings saves an operator's decisions, as the attempt of a retry does.
+func saveReopenings(t *testing.T, svc *admin.Service, reopenings lock.Reopenings) {
+	t.Helper()
+	for _, change := range reopenings {
+		if _, err := svc.Store.Apply(t.Context(), []lock.Change{change}); err != nil {
+			t.Error(err)
 		}
 	}
 }

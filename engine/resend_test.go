@@ -9,7 +9,9 @@ import (
 	"oncegate/admin"
 	"oncegate/config"
 	"oncegate/engine/enginetest"
+	"oncegate/engine/storedrequest"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/forward"
 )
@@ -21,8 +23,8 @@ func (f *fixture) decide(d admin.Decision) {
 		Store: f.Store, Namespace: enginetest.Namespace, Forwardable: f.Engine.CanResend,
 		Config: func() *config.Config { return f.Engine.Table().Config },
 		Scopes: func() []admin.Scope { return nil },
-		Resend: func(ctx context.Context, scope string, request []byte) (admin.Run, error) {
-			report, err := f.Engine.Resend(ctx, scope, request)
+		Resend: func(ctx context.Context, scope string, request []byte, reopenings lock.Reopenings) (admin.Run, error) {
+			report, err := f.Engine.Resend(ctx, scope, request, reopenings)
 			return admin.Run{Result: string(report.Result)}, err
 		},
 	}
@@ -68,6 +70,89 @@ func TestOperatorCanRunAFailedEventByDefault(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRetryThatSendsNothingLeavesTheEventHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID+"\non_unknown: hold"))
+		f.App.Reply(500, "")
+		f.expect(event, 500, outcome.Failed)
+
+		f.App.Fail(forward.Unreached)
+		f.decide(admin.Decision{Action: admin.ActionRetry})
+		f.wantClaim(lock.StateUnknown, lock.CauseResponded)
+
+		f.App.Reply(200, "")
+		f.expect(event, 503, outcome.Held)
+		f.decide(admin.Decision{Action: admin.ActionRetry})
+		if got := f.AwaitState("e", lock.StateDone).Attempt; got != 2 {
+			t.Errorf("the attempt is %d, want 2", got)
+		}
+	})
+}
+
+func TestRetryThatSendsNothingLeavesTheEventDone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID+"\nstore_requests: full"))
+		f.App.Reply(200, "")
+		f.expect(event, 200, outcome.Fresh)
+
+		f.App.Fail(forward.Unreached)
+		f.decide(admin.Decision{Action: admin.ActionRetry})
+
+		f.App.Reply(200, "")
+		f.expect(event, 200, outcome.Replay)
+		if got := f.OnlyClaim().Generation; got != 0 {
+			t.Errorf("the marker's generation is %d, want 0", got)
+		}
+	})
+}
+
+// A bulk retry uses the count to get past the events that it has already tried.
+func TestRetryThatSendsNothingCountsAsADecision(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID))
+		f.App.Fail(forward.Unreached)
+		f.expect(event, 502, outcome.Unreached)
+		f.decide(admin.Decision{Action: admin.ActionRetry})
+		if got := f.OnlyClaim().Operator.Count; got != 1 {
+			t.Errorf("the claim counts %d decisions, want 1", got)
+		}
+	})
+}
+
+func TestRefusedRetryKeepsTheStatus(t *testing.T) {
+	for want, first := range map[lock.State]int{lock.StateUnknown: 500, lock.StateDone: 200} {
+		enginetest.Run(t, want.String(), func(t *testing.T) {
+			f := newFixture(t, acmeRoute(jsonID+"\non_unknown: hold\nstore_requests: full"))
+			f.App.Reply(first, "")
+			f.expect(event, first, map[int]outcome.Result{500: outcome.Failed, 200: outcome.Fresh}[first])
+
+			f.App.Reply(429, "")
+			f.decide(admin.Decision{Action: admin.ActionRetry})
+			if got := f.OnlyClaim(); got.State != want || got.Attempt != 2 {
+				t.Errorf("the claim is %s after attempt %d, want %s after attempt 2", got.State, got.Attempt, want)
+			}
+		})
+	}
+}
+
+func TestRetryDoesNotRunAnEventThatHasChanged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID))
+		f.App.Reply(500, "")
+		f.expect(event, 500, outcome.Failed)
+		seen := f.OnlyClaim()
+		d := decision.Decision{Verb: decision.Resend, Key: seen.Key, Version: seen.Version, Who: "alice", Why: "no charge"}
+		checked := decision.Save(t.Context(), f.Store, []decision.Decision{d})[0]
+		check(t, checked.Err)
+
+		f.expect(event, 500, outcome.Failed)
+		reopenings := lock.Reopenings{seen.Key: {Expect: seen.Version, Next: checked.Record}}
+		_, err := f.Engine.Resend(t.Context(), "acme", storedrequest.Marshal(f.request(event).Delivery), reopenings)
+		check(t, err)
+		f.App.WantCount(2)
+	})
 }
 
 func TestRunningEventStoresNoRequestByDefault(t *testing.T) {

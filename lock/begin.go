@@ -12,7 +12,7 @@ import (
 // If the verdict is Unavailable, Decision.Err may wrap [ErrAlreadyDone], and a claim may have been
 // written. The Gate undoes such a claim when the store responds again.
 func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
-	if d, ok := g.Cached(req); ok {
+	if d, ok := g.Cached(req); ok && req.Reopenings == nil {
 		return d
 	}
 	req, err := g.identify(req)
@@ -24,16 +24,15 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 	}
 	defer g.wg.Done()
 
+	if req.Reopenings != nil {
+		// An operator's retry joins no line, because a duplicate's verdict does not apply to it.
+		claims := newAcquisition(g, req.inOrder())
+		defer claims.giveBackAll(g.client.Deadline())
+		return claims.answer(claims.acquire(req)).to(req)
+	}
 	ctx, cancel := context.WithTimeout(ctx, req.Wait)
 	defer cancel()
-
-	d := g.beginInLine(ctx, req)
-	if req.Reopened && d.Verdict == Replay {
-		// The verdict may come from a duplicate's lookup that began before the operator's
-		// decision. It has ended that line, and any new line reads the claims again.
-		return g.beginInLine(ctx, req)
-	}
-	return d
+	return g.beginInLine(ctx, req)
 }
 
 // beginInLine puts the delivery in line with its concurrent duplicates, and waits for a decision.

@@ -43,15 +43,28 @@ type Request struct {
 	// Follow lets the delivery receive another attempt's response, but never start an
 	// attempt itself.
 	Follow bool
-	// Reopened means that an operator has just let the events run again. Begin then ignores what
-	// this process has read about them earlier, which may be that they are done.
-	Reopened bool
+	// Reopenings is not nil if the delivery is an operator's retry. Begin then does not wait.
+	Reopenings Reopenings
 	// Owner identifies a lease holder outside this process. See BeginOwned.
 	Owner Owner
 	// Due is the claim that an inbox worker found due, which must belong to one of Items.
 	// Begin starts an attempt only if that claim has not changed since. Other events from the
 	// same delivery are sent with it even if they are not due.
 	Due *Record
+}
+
+// Reopenings are an operator's unsaved decisions to run events again. Each is saved only as part of
+// the write that begins the attempt, so no other delivery can use it, and a crash cannot leave it
+// behind. If the attempt sends nothing or is refused, the claim that the operator saw is restored.
+type Reopenings map[Key]Change
+
+// apply returns r as the operator has reopened it. It returns r itself if the operator has not seen
+// this version.
+func (all Reopenings) apply(r *Record) *Record {
+	if c, ok := all[r.Key]; ok && c.Expect == r.Version {
+		return new(c.Next)
+	}
+	return r
 }
 
 // inOrder returns the items sorted by digest. All processes acquire claims in this order.

@@ -189,7 +189,7 @@ func TestStoredRequestIsSignedAfterWaitingForLock(t *testing.T) {
 	<-arrived
 	earliest := time.Now().Add(2 * time.Second).Truncate(time.Second)
 	time.AfterFunc(2*time.Second, release)
-	if _, err := f.engine.Resend(t.Context(), "acme", stored); err != nil {
+	if _, err := f.engine.Resend(t.Context(), "acme", stored, lock.Reopenings{}); err != nil {
 		t.Fatal(err)
 	}
 	<-other

@@ -22,7 +22,7 @@ func withRetry(t *testing.T, n int, result string, test func(f *fixture, s *admi
 	synctest.Test(t, func(t *testing.T) {
 		f, sent := newFixture(t), new(atomic.Int64)
 		f.service.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
-		f.service.Resend = func(context.Context, string, []byte) (admin.Run, error) {
+		f.service.Resend = func(context.Context, string, []byte, lock.Reopenings) (admin.Run, error) {
 			sent.Add(1)
 			time.Sleep(time.Second)
 			return admin.Run{Result: result, Attempt: 2}, nil

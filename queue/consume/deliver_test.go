@@ -269,7 +269,7 @@ func TestMessageIsRunAgainByAnOperator(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.App.Reply(200, "")
-		if out, err := f.Engine.Resend(t.Context(), "enrol", stored); err != nil || out.Result != outcome.Fresh {
+		if out, err := f.Engine.Resend(t.Context(), "enrol", stored, lock.Reopenings{}); err != nil || out.Result != outcome.Fresh {
 			t.Fatalf("Resend = %+v, %v; want fresh", out, err)
 		}
 		got := f.App.Last()
