@@ -165,7 +165,8 @@ type Decision struct {
 	Stored int
 	// RetryAfter is how long a rejected sender should wait before retrying.
 	RetryAfter time.Duration
-	// Err is the cause of an Unavailable verdict.
+	// Err is the cause of an Unavailable verdict. It is also set for Settling if only the store
+	// keeps an unfinished event from running.
 	Err error
 
 	// notBefore, if set, is the earliest time at which the event may run again.
