@@ -39,7 +39,9 @@ func statementsFor(schema string) statements {
 		replaced  = `version, ` + sqlstore.ContentColumns + `, ` + sqlstore.TimeColumns
 		content   = `$4, $5, $6, $7, $8, $9, $10, $11, $12, $13`
 		deadlines = `now() + $14::interval, now() + $15::interval, now() + $16::interval, now() + $17::interval`
-		returning = ` RETURNING first_seen, last_seen, written_at`
+		// Assigning an equal request would make the server compress and store it again.
+		newContent = `$4, $5, $6, $7, $8, $9, $10, $11, $12, CASE WHEN request = $13 THEN request ELSE $13 END`
+		returning  = ` RETURNING first_seen, last_seen, written_at`
 	)
 	insert := func(ages, onConflict string) string {
 		return `INSERT INTO ` + s.claims + ` AS c (` + sqlstore.KeyColumns + `, ` + replaced + `)
@@ -51,7 +53,7 @@ func statementsFor(schema string) statements {
 	s.create = insert(`now(), now(), now()`, replaceExpired)
 	s.copy = insert(`now() - $18::interval, now() - $19::interval, now() - $20::interval`, replaceExpired)
 	s.update = `UPDATE ` + s.claims + ` c
-		SET (` + replaced + `) = (` + content + `, ` + deadlines + `, first_seen, CASE WHEN $19 THEN now() ELSE last_seen END, now())
+		SET (` + replaced + `) = (` + newContent + `, ` + deadlines + `, first_seen, CASE WHEN $19 THEN now() ELSE last_seen END, now())
 		WHERE ` + byKey + ` AND version = $18 AND ` + sqlstore.KnownFormat + ` AND ` + unexpired + returning
 	s.read = `SELECT ` + sqlstore.PlainColumns + `, ` + moments + ` FROM ` + s.claims + ` WHERE ` + byKey
 	s.confirm = `UPDATE ` + s.claims + ` SET written_at = written_at WHERE ` + byKey
