@@ -11,9 +11,17 @@ import (
 // keeps a plan until the table is next analyzed, and a plan for a small table reads every row.
 const planLifetime = time.Second
 
+// discardPlans is a DO block, because Pgpool-II forgets a client's prepared statements when it sees
+// DISCARD PLANS, and then ends the connection when the client uses one.
+const discardPlans = `DO 'BEGIN DISCARD PLANS; END'`
+
+// describeSession selects the server's process ID, and whether the user may run discardPlans.
+const describeSession = `SELECT pg_backend_pid(),
+	EXISTS (SELECT 1 FROM pg_language WHERE lanname = 'plpgsql' AND has_language_privilege(oid, 'USAGE'))`
+
 // A session is what the store knows about one connection.
 type session struct {
-	direct    bool // no pooler is between the store and the server
+	prepares  bool // the connection is direct, and can discard its plans
 	plannedAt time.Time
 }
 
@@ -27,7 +35,7 @@ func (s *Store) send(ctx context.Context, c *pgx.Conn, b *pgx.Batch) error {
 	if err != nil {
 		return err
 	}
-	if current.direct && !s.pooled.Load() {
+	if current.prepares && !s.pooled.Load() {
 		if err := current.prepare(ctx, c, b); err != nil {
 			return err
 		}
@@ -43,11 +51,13 @@ func sessionOf(ctx context.Context, c *pgx.Conn) (*session, error) {
 		return known, nil
 	}
 	var pid int64
-	err := c.QueryRow(ctx, `SELECT pg_backend_pid()`, pgx.QueryExecModeExec).Scan(&pid)
+	var canDiscard bool
+	err := c.QueryRow(ctx, describeSession, pgx.QueryExecModeExec).Scan(&pid, &canDiscard)
 	if err != nil && !isUnsupported(err) {
 		return nil, err
 	}
-	created := &session{direct: err == nil && pid == int64(c.PgConn().PID()), plannedAt: time.Now()}
+	direct := err == nil && pid == int64(c.PgConn().PID())
+	created := &session{prepares: direct && canDiscard, plannedAt: time.Now()}
 	data[sessionKey] = created
 	return created, nil
 }
@@ -61,7 +71,7 @@ func (s *session) prepare(ctx context.Context, c *pgx.Conn, b *pgx.Batch) error 
 		}
 	}
 	if time.Since(s.plannedAt) >= planLifetime {
-		b.QueuedQueries = append([]*pgx.QueuedQuery{{SQL: `DISCARD PLANS`}}, b.QueuedQueries...)
+		b.QueuedQueries = append([]*pgx.QueuedQuery{{SQL: discardPlans}}, b.QueuedQueries...)
 		s.plannedAt = time.Now()
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
@@ -47,6 +48,42 @@ func TestStatementsAreParsedOnceOnADirectConnection(t *testing.T) {
 	if n := parsed.Load(); n != 0 {
 		t.Errorf("the second event sent the text of %d statements, want none", n)
 	}
+}
+
+// Pgpool-II passes on the server's process ID, and takes a DISCARD statement to delete prepared statements.
+func TestPlansAreNotDiscardedByAPlainStatement(t *testing.T) {
+	p := servers.Postgres(t)
+	addr := fmt.Sprint("127.0.0.1:", p.Port)
+	proxy := storetest.NewProxy(t, addr)
+	s := openWithCleanup(t, pgstore.Options{URL: strings.Replace(p.URL(p.Database(t)), addr, proxy.Addr, 1)})
+	var all, plain atomic.Int64
+	proxy.Watch(func(request []byte) {
+		all.Add(int64(strings.Count(string(request), "DISCARD PLANS")))
+		plain.Add(int64(strings.Count(string(request), "\x00DISCARD PLANS")))
+	})
+	for i := 0; all.Load() == 0; i++ {
+		deliver(t, s, fmt.Sprint(i))
+	}
+	if n := plain.Load(); n != 0 {
+		t.Errorf("the store sent %d DISCARD statements, want none", n)
+	}
+}
+
+func TestUserWhoMayNotRunADoBlockCanWrite(t *testing.T) {
+	p := servers.Postgres(t)
+	database := p.Database(t)
+	p.Exec(t, database, fmt.Sprintf(`REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC;
+		CREATE ROLE %[1]s LOGIN PASSWORD 'one';
+		GRANT ALL ON SCHEMA public TO %[1]s`, database))
+	u, err := url.Parse(p.URL(database))
+	if err != nil {
+		t.Fatal(err)
+	}
+	u.User = url.UserPassword(database, "one")
+	s := openWithCleanup(t, pgstore.Options{URL: u.String()})
+	deliver(t, s, "first")
+	time.Sleep(pgstore.PlanLifetime)
+	deliver(t, s, "second")
 }
 
 func TestNothingIsPreparedBehindPgBouncer(t *testing.T) {
