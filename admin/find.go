@@ -209,8 +209,11 @@ type match struct {
 func newMatch(r *lock.Record) *match {
 	m := &match{*r, time.Now()}
 	m.Response.Body = nil
-	if m.Request != nil {
-		m.Request = []byte{0}
+	switch request, err := lock.Unseal(m.Request); {
+	case err != nil:
+		m.Request = []byte{0} // equally unreadable
+	case request != nil:
+		m.Request = lock.Seal([]byte{0})
 	}
 	return m
 }

@@ -2,7 +2,8 @@ package lock
 
 import "time"
 
-// A Schedule tells workers when to run an acknowledged event. It is zero in other claims.
+// A Schedule tells workers when to run an acknowledged event. In other claims, only Exhausted
+// may be set; see [Record.DeadAtBroker].
 type Schedule struct {
 	// Due is the time until a worker next processes the event.
 	Due time.Duration
@@ -46,6 +47,12 @@ const (
 // Acknowledged reports whether the sender has received a 2xx although the event is not done.
 // The sender will not retry, so the record is the only copy of the event.
 func (r *Record) Acknowledged() bool { return r.Flags.Has(FlagAcknowledged) }
+
+// DeadAtBroker reports whether the event is unfinished, and its message has been moved to the broker's
+// dead-letter queue. That does not affect the protocol: the message runs if it is moved back.
+func (r *Record) DeadAtBroker() bool {
+	return r.Schedule.Exhausted && !r.Acknowledged() && r.State.Waiting()
+}
 
 // Scheduled reports whether the event is acknowledged and a worker will pick it up
 // automatically.
