@@ -6,10 +6,11 @@ import (
 	"errors"
 	"io"
 	"regexp"
-	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
+	"golang.org/x/text/encoding/unicode"
 )
 
 // Limits on an XML body. The depth limit matches libxml, which PHP uses.
@@ -106,9 +107,6 @@ func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 // declaredEncoding finds the encoding in the declaration that begins an XML document.
 var declaredEncoding = regexp.MustCompile(`^\s*<\?xml\s[^>]*\bencoding\s*=\s*["']([\w.:-]+)["']`)
 
-// unregisteredNames replaces the common names of encodings that PHP accepts, but IANA does not list.
-var unregisteredNames = strings.NewReplacer("utf8", "utf-8", "cp125", "windows-125")
-
 // maxDeclaration is the number of bytes in which to look for declaredEncoding.
 const maxDeclaration = 256
 
@@ -121,13 +119,16 @@ func (doc *Document) decodeXML(body []byte) ([]byte, *Error) {
 	if found == nil {
 		return body, nil
 	}
-	name := unregisteredNames.Replace(strings.ToLower(string(found[1])))
-	if name == "utf-8" {
-		return body, nil
-	}
+	name := string(found[1])
 	encoding, _ := ianaindex.IANA.Encoding(name) // nil if unknown or unsupported
 	if encoding == nil {
+		encoding, _ = htmlindex.Get(name) // PHP also accepts names such as ASCII, utf8 and GB2312
+	}
+	if encoding == nil {
 		return nil, malformed("the XML declares an encoding that is not supported")
+	}
+	if encoding == unicode.UTF8 {
+		return body, nil
 	}
 	if err := doc.reserve(2 * utf8.UTFMax * len(body)); err != nil { // the buffer grows by doubling
 		return nil, err
