@@ -286,9 +286,9 @@ func (l *loader) testKey(field string, text *string, specs []verify.Spec, secret
 	return with
 }
 
-// IgnoresSecrets reports whether a provider's signatures are verified without the route's secrets.
+// IgnoresSecrets reports whether a provider signs nothing, or is verified without the route's secrets.
 func IgnoresSecrets(p *provider.Preset) bool {
-	return len(p.Verify) > 0 && !verify.Unverified(p.Verify) && !needsSecret(p.Verify)
+	return len(p.Verify) > 0 && !needsSecret(p.Verify)
 }
 
 // needsSecret reports whether any of the schemes uses the route's secrets.

@@ -39,6 +39,7 @@ func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp
 		return nil, err
 	}
 	found := p.detectWebhooks(ctx, presets)
+	hasMolliePackage := slices.ContainsFunc(found, isLaravelMollie)
 	for i, w := range found {
 		// A Laravel route such as /webhook/{configKey?} also serves longer paths. Warn about
 		// them instead of covering them all with path_prefix, because each may have a
@@ -47,7 +48,8 @@ func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp
 			p.note(doctor.Warning, "webhook", w.Path+w.Optional, "the paths below "+w.Path+" are NOT protected automatically, because each may have its own secret",
 				"add each path that a provider calls, such as --route "+cmp.Or(w.Provider, "PROVIDER")+"="+quotedPath(w.Path+"/connect"))
 		}
-		if w.Provider == "mollie" && p.secretVariables(w) == nil {
+		secretIsForAnother := hasMolliePackage && !isLaravelMollie(w)
+		if w.Provider == "mollie" && (p.secretVariables(w) == nil || secretIsForAnother) {
 			found[i].Provider = "mollie-classic" // Mollie's classic webhooks are unsigned
 		}
 	}
@@ -73,6 +75,9 @@ func (p *Plan) webhooks(ctx context.Context, origins []*url.URL) (hooks []phpapp
 	p.noteUnusedSecrets(hooks, presets)
 	return p.withoutUncertain(hooks), nil
 }
+
+// isLaravelMollie reports whether w is the handler for signed events in mollie/laravel-mollie.
+func isLaravelMollie(w phpapp.Webhook) bool { return strings.HasPrefix(w.Source, `Mollie\Laravel\`) }
 
 // findSleepers sets Sleeps on the webhooks whose handlers sleep.
 func (p *Plan) findSleepers(ctx context.Context, hooks []phpapp.Webhook) {

@@ -250,3 +250,20 @@ func TestUnfinishedEventsOfWebhookClientDoNotBlockARotation(t *testing.T) {
 		}
 	}
 }
+
+func TestMolliesClassicWebhookStaysUnsignedBesideItsEvents(t *testing.T) {
+	const classic = `Route::post('mollie/payment-webhook', $ok);`
+	f := newLaravelFixture(t, classic)
+	f.apply(t, "current", Options{Kind: Laravel, Mode: config.ModeEnforce, Agent: "off"})
+
+	f.edit(t, "current/routes/webhooks.php", classic, classic+`Route::post('webhooks/mollie', 'Mollie\Laravel\Controllers\HandleIncomingWebhook@__invoke');`)
+	f.write(t, "current/.env", "MOLLIE_WEBHOOK_SIGNING_SECRETS=Zk3mQ8rT1vXy7BqL9wE2nP5sD4fG6hJ8\n")
+	p := f.apply(t, "current", Options{Kind: Laravel})
+	var got []string
+	for _, route := range p.Config.Routes {
+		got = append(got, route.Pattern.Path+"="+route.Preset.Name+","+string(route.Mode()))
+	}
+	if want := []string{"/mollie/payment-webhook=mollie-classic,enforce", "/webhooks/mollie=mollie,enforce"}; !slices.Equal(got, want) {
+		t.Errorf("got the routes %q, want %q", got, want)
+	}
+}
