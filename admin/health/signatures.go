@@ -160,6 +160,9 @@ func (f *Facts) secretUpdate(r *config.Route, s *fleet.Signals) string {
 	case strings.Contains(strings.ToLower(r.Pattern.Target()), "wc_stripe"):
 		return "WooCommerce's Stripe plugin can replace the signing secret. Run `oncegate init --apply` to read it again. " +
 			"If you did not use init, copy the secret from the plugin's settings, and restart oncegate."
+	case strings.Contains(r.Pattern.Target(), "paypal/v1/incoming"):
+		return "WooCommerce's PayPal plugin can replace its webhook. Run `oncegate init --apply` to read the new ID. " +
+			"If you did not use init, or have edited its file, set the route's webhook_id to the ID in PayPal's dashboard."
 	}
 	update := "give oncegate the new one, and restart it"
 	if f.Config.FromInit {

@@ -124,6 +124,48 @@ func TestStripeSecretsAreReadFromThePlugin(t *testing.T) {
 	wantTexts(t, fmt.Sprint(p.Report), "or read the Stripe plugin's secret")
 }
 
+// setOption changes a row of WordPress's options table.
+func (f wordPressFixture) setOption(t *testing.T, name, value string) {
+	t.Helper()
+	_, err := f.db.Exec("DELETE FROM network.wp_options WHERE option_name = ?", name)
+	must(t, err)
+	_, err = f.db.Exec("INSERT INTO network.wp_options VALUES (?, ?, 'yes')", name, value)
+	must(t, err)
+}
+
+func TestStripePluginsSecretForAgenticCheckoutsIsRead(t *testing.T) {
+	const live, agentic = "whsec_of_the_shop_when_live", "whsec_of_the_checkout_hooks"
+	f := newWordPressFixture(t, false)
+	f.setStripeSecrets(t, "wp_options", live, "")
+	f.setOption(t, "wc_stripe_agentic_commerce_webhook_secret", agentic)
+	wantSecrets(t, f.apply(t, "current", Options{Kind: WordPress}).Config.Routes[0], map[string]bool{live: true, agentic: true})
+}
+
+func TestPayPalWebhookIDFollowsThePlugin(t *testing.T) {
+	f := newWordPressFixture(t, false)
+	f.write(t, "current/.env", "PAYPAL_WEBHOOK_ID=9XL90610J3647323C\n")
+	f.write(t, "current/public/wp-content/plugins/woocommerce-paypal-payments/a.php", "<?php")
+	f.setOption(t, "active_plugins", `a:1:{i:0;s:33:"woocommerce-paypal-payments/a.php";}`)
+	for _, id := range []string{"9XL90610J3647323C", "4JH86294D6297924G"} {
+		f.setOption(t, "ppcp-webhook", `a:1:{s:2:"id";s:17:"`+id+`";}`)
+		f.apply(t, "current", Options{Kind: WordPress})
+		wantTexts(t, f.configText(t), `webhook_id: "`+id+`"`)
+	}
+}
+
+func TestPayPalWebhookIDIsKeptWhileWordPressIsDown(t *testing.T) {
+	f := newWordPressFixture(t, false)
+	f.write(t, "current/.env", "PAYPAL_WEBHOOK_ID=9XL90610J3647323C\n")
+	f.write(t, "current/public/wp-content/plugins/woocommerce-paypal-payments/a.php", "<?php")
+	f.setOption(t, "active_plugins", `a:1:{i:0;s:33:"woocommerce-paypal-payments/a.php";}`)
+	f.setOption(t, "ppcp-webhook", `a:1:{s:2:"id";s:17:"4JH86294D6297924G";}`)
+	f.apply(t, "current", Options{Kind: WordPress})
+
+	f.write(t, "current/public/wp-config.php", "<?php exit(1);")
+	f.apply(t, "current", Options{Kind: WordPress})
+	wantTexts(t, f.configText(t), `webhook_id: "4JH86294D6297924G"`)
+}
+
 func TestInactivePluginNeedsNoSettings(t *testing.T) {
 	f := newWordPressFixture(t, false)
 	f.write(t, "current/public/wp-content/plugins/woocommerce-paypal-payments/a.php", "<?php")

@@ -34,6 +34,8 @@ type record struct {
 	// Endpoints lists the endpoints of each webhook, by its address. Those that the app no longer
 	// has come last. They are kept so that a new endpoint does not inherit their claims.
 	Endpoints map[string][]endpoint `json:"endpoints"`
+	// PayPalWebhookIDs contains the webhook ID of WooCommerce's PayPal plugin, by phpapp.Webhook.Site.
+	PayPalWebhookIDs map[int]string `json:"paypal_webhook_ids,omitempty"`
 	// Nginx is nginx's main file. FPM is PHP-FPM's systemd unit, if init changed its pool.
 	Nginx string `json:"nginx"`
 	FPM   string `json:"fpm,omitempty"`

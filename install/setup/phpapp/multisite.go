@@ -20,8 +20,10 @@ type Site struct {
 	Plugins      []string // the folders of the active plugins
 	PluginFolder string   // the absolute path of the folder that contains those
 	// Stripe contains the signing secrets from the settings of WooCommerce's Stripe plugin. Each
-	// is "" if it is missing or is not a signing secret.
-	Stripe struct{ Live, Test string }
+	// is "" if it is missing or is not a signing secret. Agentic signs the checkouts of AI agents.
+	Stripe struct{ Live, Test, Agentic string }
+	// PayPalWebhookID is the ID of the webhook that WooCommerce's PayPal plugin has registered, or "".
+	PayPalWebhookID string
 }
 
 var multisiteConstant = regexp.MustCompile(`(?m)^[^#/*\n]*(?:define\s*\(\s*['"]MULTISITE['"]\s*,|const\s+MULTISITE\s*=)\s*(\w*)`)

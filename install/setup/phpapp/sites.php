@@ -1,6 +1,7 @@
 <?php
 // Prints the sites of a WordPress installation as JSON, including the signing secrets of WooCommerce's
-// Stripe plugin. The arguments are the path of wp-load.php and one of its host names.
+// Stripe plugin, and the webhook ID of its PayPal plugin. The arguments are the path of wp-load.php and
+// one of its host names.
 define('SHORTINIT', true);     // do not load plugins or themes
 define('WP_INSTALLING', true); // do not redirect if the host is not a site
 $_SERVER['HTTP_HOST'] = $argv[2];
@@ -9,16 +10,18 @@ require $argv[1];
 
 $describe = function (int $id, array $networkPlugins) use ($wpdb) {
     // Read the table, because an object cache may be out of date for the command line.
-    $option = function (string $name) use ($wpdb, $id) {
+    $text = function (string $name) use ($wpdb, $id): ?string {
         $table = $wpdb->get_blog_prefix($id) . 'options';
-        $value = maybe_unserialize($wpdb->get_var("SELECT option_value FROM $table WHERE option_name = '$name'"));
+
+        return $wpdb->get_var("SELECT option_value FROM $table WHERE option_name = '$name'");
+    };
+    $option = function (string $name) use ($text) {
+        $value = maybe_unserialize($text($name));
 
         return is_array($value) ? $value : [];
     };
     $stripe = $option('woocommerce_stripe_settings');
-    $secret = function (string $name) use ($stripe) {
-        $value = $stripe[$name] ?? '';
-
+    $secret = function ($value) {
         return is_string($value) && preg_match('/^whsec_[!-~]{16,200}$/D', $value) ? $value : '';
     };
 
@@ -26,7 +29,12 @@ $describe = function (int $id, array $networkPlugins) use ($wpdb) {
         'id' => $id,
         'plugins' => array_map('dirname', array_merge(array_values($option('active_plugins')), $networkPlugins)),
         'pluginFolder' => defined('WP_PLUGIN_DIR') ? WP_PLUGIN_DIR : WP_CONTENT_DIR . '/plugins',
-        'stripe' => ['live' => $secret('webhook_secret'), 'test' => $secret('test_webhook_secret')],
+        'stripe' => [
+            'live' => $secret($stripe['webhook_secret'] ?? ''),
+            'test' => $secret($stripe['test_webhook_secret'] ?? ''),
+            'agentic' => $secret($text('wc_stripe_agentic_commerce_webhook_secret')),
+        ],
+        'payPalWebhookID' => (string) ($option('ppcp-webhook')['id'] ?? ''),
     ];
 };
 
