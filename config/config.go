@@ -30,6 +30,7 @@ type Config struct {
 	StoreTimeout          time.Duration
 	DrainDelay            time.Duration // how long to accept connections after SIGTERM
 	DrainTimeout          time.Duration // how long to wait for running requests after that
+	SpareStopTime         time.Duration // the part of termination_grace_period that a shutdown does not need
 	MaxInFlight           int           // verified deliveries; not a setting
 	MaxInFlightBytes      int64
 	MaxSpooledBytes       int64         // all temporary files for bodies in StateDir; not a setting

@@ -118,6 +118,7 @@ const AfterDrain = 10 * time.Second
 // termination_grace_period, or if multi_host is combined with SQLite.
 func (l *loader) checkDeployment(c *config.Config) {
 	needs := c.DrainDelay + c.DrainTimeout + c.StoreTimeout + AfterDrain
+	c.SpareStopTime = max(0, value(l.top.TerminationGracePeriod)-needs)
 	if killed := value(l.top.TerminationGracePeriod); killed > 0 && needs > killed && !l.hasError("drain_delay") && !l.hasError("drain_timeout") && !l.hasError("store_timeout") {
 		by, _ := l.setBy("termination_grace_period")
 		l.errorf("drain_timeout", "%s plus drain_delay (%s), store_timeout (%s) and %s for cleanup exceeds the grace period of %s (%s), "+

@@ -54,7 +54,8 @@ func tryRestarts(t *testing.T, f *vpsFixture) {
 	t.Run("restarts that interrupt each other", func(t *testing.T) {
 		shop.sendThrough(t, "for pause in 0.02 0.05 0.1 0.2 0.4; do systemctl restart --no-block oncegate; sleep $pause; done; systemctl restart oncegate", 0)
 	})
-	t.Run("senders give up during a slow handler", shop.outwaitSenders)
+	t.Run("a slow handler delays no other delivery", shop.restartDuringHandler)
+	t.Run("senders give up during a slow start", shop.outwaitSenders)
 	t.Run("a sender gives up on an observed route", shop.abandonObservedDelivery)
 	t.Run("the admin port stays open, and the health port closes", shop.inspectPortsBetweenProcesses)
 	t.Run("starts keep failing", shop.failToStart)
@@ -162,14 +163,32 @@ until test $(reloads) -gt $before; do sleep 0.1; done`)
 	retryUntilSuccess(t, s.Machine, "oncegate healthcheck --site shop.example; oncegate healthcheck --site "+s.host)
 }
 
-// outwaitSenders restarts during a handler that takes longer than GitHub waits. The app alone would
-// have run the deliveries that arrive meanwhile.
+// restartDuringHandler checks that deliveries do not wait behind a slow handler.
+func (s *githubSite) restartDuringHandler(t *testing.T) {
+	response := make(chan harness.Response, 1)
+	go func() { response <- s.send(t.Context(), githubPush("slow", 0)) }()
+	retryUntilSuccess(t, s.Machine, "grep slow /home/forge/shop/storage/pushes")
+	s.Run(t, "systemctl restart --no-block oncegate")
+	const stopping = "systemctl show --property SubState oncegate | grep stop-sigterm"
+	retryUntilSuccess(t, s.Machine, stopping)
+	for range 10 {
+		if resp := s.send(t.Context(), githubPush(s.newID(), 0)); !resp.OK() {
+			t.Errorf("a delivery got %v, want 200", resp)
+		}
+	}
+	s.Run(t, stopping+"; touch /home/forge/shop/storage/release")
+	if resp := <-response; !resp.OK() {
+		t.Errorf("the slow delivery got %v, want 200", resp)
+	}
+	s.waitReady(t)
+}
+
+// outwaitSenders delays a start for longer than GitHub waits. The app alone would have run the
+// deliveries that arrive meanwhile.
 func (s *githubSite) outwaitSenders(t *testing.T) {
-	const handlerTime, githubTimeout = 15 * time.Second, 10 * time.Second
+	const githubTimeout = 10 * time.Second
 	var senders sync.WaitGroup
 	defer senders.Wait()
-	release := func() { s.Run(t, "touch /home/forge/shop/storage/release") }
-	defer release()
 	var ids []string
 	sendAndGiveUp := func(id string, size int) {
 		ids = append(ids, id)
@@ -182,19 +201,12 @@ func (s *githubSite) outwaitSenders(t *testing.T) {
 		})
 	}
 
-	sendAndGiveUp("slow", 0)
-	retryUntilSuccess(t, s.Machine, "grep slow /home/forge/shop/storage/pushes")
-	handlerEnds := time.After(handlerTime)
-	s.Run(t, "systemctl restart --no-block oncegate")
-	retryUntilSuccess(t, s.Machine, `[[ $(ss -Hltp src `+publicAddress+`) != *'"oncegate"'* ]]`)
-	for _, size := range []int{0, 1000 << 10} { // the site rejects more than 1 MiB
-		sendAndGiveUp(s.newID(), size)
-	}
-	senders.Wait()
-	<-handlerEnds
-	release()
-
-	s.waitReady(t)
+	s.betweenProcesses(t, func() {
+		for _, size := range []int{0, 1000 << 10} { // the site rejects more than 1 MiB
+			sendAndGiveUp(s.newID(), size)
+		}
+		senders.Wait()
+	})
 	for _, id := range ids {
 		retryUntilSuccess(t, s.Machine, `[[ $(oncegate events list --site shop.example --status done --limit 20 --json) == *'/`+id+`"'* ]]`)
 		if n := s.runs(t)[id]; n != 1 {

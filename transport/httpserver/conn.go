@@ -54,6 +54,7 @@ type conn struct {
 	framing scanner
 	served  atomic.Int64 // the number of requests that net/http has passed to the handler
 	active  atomic.Bool  // net/http is serving a request
+	early   atomic.Bool  // that request counts in Server.early
 	refused atomic.Bool  // the headers needed more memory than was available
 
 	mu           sync.Mutex // guards the fields below
@@ -120,9 +121,17 @@ func (c *conn) keepAlive() bool {
 
 func (c *conn) setState(state http.ConnState) {
 	c.active.Store(state == http.StateActive)
+	if c.early.Swap(false) {
+		c.server.early.Add(-1)
+	}
 	switch state {
 	case http.StateNew:
 		c.server.open.Add(1)
+	case http.StateActive:
+		if !c.server.draining.Load() {
+			c.early.Store(true)
+			c.server.early.Add(1)
+		}
 	case http.StateHijacked:
 		c.framing.finished.Store(true)
 		c.server.open.Add(-1)

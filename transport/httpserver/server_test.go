@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/internal/testenv"
 )
@@ -89,4 +90,32 @@ func TestShutdownWaitsForRequests(t *testing.T) {
 	if err := <-down; err != nil {
 		t.Error(err)
 	}
+}
+
+func TestAwaitEarlyRequestsIgnoresLaterOnes(t *testing.T) {
+	arrived := make(chan struct{})
+	release := map[string]chan struct{}{"/early": make(chan struct{}), "/late": make(chan struct{})}
+	f := newFixture(t, func(_ http.ResponseWriter, r *http.Request) {
+		arrived <- struct{}{}
+		<-release[r.URL.Path]
+	})
+	defer close(release["/late"])
+	io.WriteString(testenv.Dial(t, f.addr), posting("/early", ""))
+	<-arrived
+	f.Drain()
+	io.WriteString(testenv.Dial(t, f.addr), posting("/late", ""))
+	<-arrived
+
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		f.AwaitEarlyRequests(t.Context())
+	}()
+	select {
+	case <-returned:
+		t.Error("AwaitEarlyRequests returned while an early request was running")
+	case <-time.After(20 * shutdownPoll):
+	}
+	close(release["/early"])
+	<-returned
 }

@@ -27,6 +27,7 @@ func shutdownContext(limit time.Duration) (context.Context, context.CancelFunc) 
 // stop shuts the service down in an order that loses no events:
 //
 //  1. Report not ready, and keep serving for drain_delay with keep-alive disabled.
+//     Under systemd, also keep serving while the running requests finish.
 //  2. Start drain_timeout. Keep serving while the inbox and the queues finish, for up to half of it.
 //  3. Stop accepting connections. If systemd keeps the socket, new ones wait for the next process.
 //  4. Answer the connections that were accepted, and then close the Gate.
@@ -41,6 +42,14 @@ func (s *service) stop() error {
 	drained := s.beginDrain()
 	if c.DrainDelay > 0 {
 		time.Sleep(c.DrainDelay)
+	}
+	if s.sockets.Kept() {
+		// Otherwise new connections would wait behind one slow request. Their senders would give
+		// up and retry, and a route that is not enforced would run both copies. This wait comes
+		// before drain_timeout, because the requests that start meanwhile may need all of it.
+		serving, stopServing := shutdownContext(min(c.DrainTimeout/2, c.SpareStopTime))
+		s.public.AwaitEarlyRequests(serving)
+		stopServing()
 	}
 	// Stop the configuration watcher, so that no reload races with the steps below.
 	s.endWork()

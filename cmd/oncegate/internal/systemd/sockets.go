@@ -110,6 +110,9 @@ func (s *Sockets) Keep(listeners ...net.Listener) (err error) {
 	return errors.Join(err, s.closeFiles())
 }
 
+// Kept reports whether systemd runs this process, so that the sockets may outlive it.
+func (s *Sockets) Kept() bool { return s.systemd != "" }
+
 // Close ends a failed start, and does nothing after Keep. It rejects the waiting connections,
 // because the next start may fail too. It then puts the sockets back into the store. Otherwise
 // another user could get their ports by making one start fail, for example by taking the health port.
