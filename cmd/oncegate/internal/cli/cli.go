@@ -38,6 +38,7 @@ func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stder
 }
 
 func (p *program) run(ctx context.Context, args []string) int {
+	p.args = args
 	root := p.root()
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
@@ -53,7 +54,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 
 // A program holds the environment and standard streams that commands use.
 type program struct {
-	env            []string
+	args, env      []string
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	systemDir      string       // where the installed package keeps its configuration
@@ -80,7 +81,7 @@ func (p *program) root() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			err := cmp.Or(cmd.ValidateFlagGroups(), p.selectSite(cmd, site))
+			err := cmp.Or(checkFlags(cmd, p.args), cmd.ValidateFlagGroups(), p.selectSite(cmd, site))
 			p.began = err == nil
 			return err
 		},
