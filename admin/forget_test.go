@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -117,4 +118,15 @@ func TestForgetScansOnceForTheAliasesOfAllEvents(t *testing.T) {
 			t.Errorf("%d records still contain a key (error: %v)", len(left), err)
 		}
 	})
+}
+
+// jq produces such a reference from an empty list.
+func TestEventWithoutADigestIsRejected(t *testing.T) {
+	svc, _, _ := newService(t)
+	for _, action := range admin.Actions() {
+		_, err := svc.Decide(t.Context(), admin.Decision{Action: action, Who: "alice", Reason: "r", Events: []admin.Ref{{}}})
+		if !errors.Is(err, admin.ErrQuery) {
+			t.Errorf("%s: got the error %v, want %v", action, err, admin.ErrQuery)
+		}
+	}
 }
