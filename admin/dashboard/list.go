@@ -87,6 +87,9 @@ func (h *handler) list(ctx context.Context, v *visit) (*list, error) {
 	}
 	page, err := h.Service.Find(ctx, q)
 	scopes := menu{Name: "scope", Label: "Route"}
+	if q.Route != "" { // as in the link of an alert; the form would otherwise drop this filter
+		scopes.Name = "route"
+	}
 	for _, s := range h.Service.Scopes() {
 		scopes.Options = append(scopes.Options, s.Name)
 	}

@@ -38,3 +38,7 @@ func TestEventThatWasOnlyRejectedIsListedByItsResult(t *testing.T) {
 		f.omits("/events", "evt_1")
 	}
 }
+
+func TestFilterFormKeepsTheRouteOfALink(t *testing.T) {
+	newFixture(t).shows("/events?route=stripe", `<select name="route">`, "<option selected>stripe</option>")
+}
