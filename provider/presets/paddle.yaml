@@ -37,7 +37,7 @@ lock:
 tags:
   type: {json: /event_type}
   object: {json: /data/id}
-  customer: {json: /data/customer_id}
+  customer: {first: [{json: /data/customer_id}, {json: /data/id, when: {json: /data/id, matches: ctm_.+}}]}
   amount_minor: {json: /data/details/totals/total}
   currency: {json: /data/currency_code}
   notification: {json: /notification_id}

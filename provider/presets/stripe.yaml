@@ -47,7 +47,11 @@ tags:
   type: {json: /type}
   object: {json: /data/object/id}
   payment: {json: /data/object/payment_intent}
-  customer: {json: /data/object/customer}
+  customer:
+    first:
+      - {json: /data/object/customer}
+      - {json: /data/object/id, when: {json: /data/object/object, equals: customer}}
+      - {json: /data/previous_attributes/customer}   # a detached payment method
   amount_minor: {first: [{json: /data/object/amount}, {json: /data/object/amount_total}, {json: /data/object/total}]}
   currency: {json: /data/object/currency}
 
