@@ -148,6 +148,7 @@ func (s *search) selects(r *lock.Record, entries []deliverylog.Entry) bool {
 	changesByItself := r.State == lock.StateAccepted || r.State == lock.StateRunning
 	switch {
 	case document.IsScope(r.Scope),
+		r.Role == lock.RoleAlias,
 		s.Scope != "" && r.Scope != s.Scope,
 		s.Status != "" && !slices.Contains(s.statuses(), string(scope.status(r))),
 		s.NeedsAttention && scope.waitingFor(r) != WaitsForOperator,
