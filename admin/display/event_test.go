@@ -16,6 +16,14 @@ func TestRetryBlockedByObjectLockIsNotCalledAnAttempt(t *testing.T) {
 	}
 }
 
+// A handler that redirects after its work counts as failed, although each run took effect.
+func TestRunsDoesNotPromiseThatFailedRunsHadNoEffect(t *testing.T) {
+	got := Runs(&admin.Event{Runs: 3})
+	if want := "The app ran this event 3 times. At most one run succeeded."; got != want {
+		t.Errorf("Runs = %q, want %q", got, want)
+	}
+}
+
 // After an emergency stop, the provider's retry runs the event, and its claim still shows the failure.
 func TestHeldEventWithoutEffectMayHaveRunWhileOncegateWasOff(t *testing.T) {
 	e := &admin.Event{Status: admin.StatusHeld, Cause: lock.CauseUnsent, WaitingFor: admin.WaitsForOperator, OnUnknown: config.UnknownHold}

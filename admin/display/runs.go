@@ -19,7 +19,7 @@ func Runs(e *admin.Event) string {
 	case e.RunsAtLeast:
 		text = "oncegate recorded " + Count(e.Runs, "run", "runs") + " of this event."
 	case e.Runs == 0:
-		text = "This event has not reached the app."
+		text = "oncegate has not sent this event to the app."
 	case e.Runs == 1:
 		text = "The app ran this event once."
 	default:
@@ -29,7 +29,8 @@ func Runs(e *admin.Event) string {
 	case e.MayHaveEffectTwice:
 		return text + " It may have taken effect more than once."
 	case e.Runs > 1 && !e.RunsAtLeast:
-		return text + " At most one run took effect."
+		// A handler can do its work and then fail, so do not promise that the others had no effect.
+		return text + " At most one run succeeded."
 	}
 	return text
 }
