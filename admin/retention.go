@@ -32,7 +32,7 @@ func (s *search) exceededRetentions() (exceeded []Retention) {
 			exceeded = append(exceeded, Retention{scope.Name, scope.Retention.Seconds()})
 		}
 	}
-	if s.Recent || s.Result != "" {
+	if s.Recent || s.Result != "" || s.MayHaveEffect == EffectTwice {
 		exceeded = append(exceeded, s.svc.ExceededLogRetention(s.SeenWithin, s.NotSeenFor)...)
 	}
 	return exceeded

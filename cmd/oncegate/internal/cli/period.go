@@ -26,8 +26,18 @@ func (f *periodFlags) add(cmd *cobra.Command, what string) {
 // given reports whether either flag is set.
 func (f *periodFlags) given() bool { return *f != periodFlags{} }
 
-// resolvePeriod returns the ages of --since and --until at now, with 0 for a flag that is not set.
-// If either is set, it prints the period to standard error, so that the data stays clean.
+// checkEnded returns an error if --until is in the future. A command that changes events calls it,
+// because a mistyped year would select every event.
+func (f *periodFlags) checkEnded(now time.Time) error {
+	if _, err := ageOf(f.until, now); errors.Is(err, errFuture) {
+		return &usageError{fmt.Errorf("--until: %w", err)}
+	}
+	return nil
+}
+
+// resolvePeriod returns the ages of --since and --until at now, with 0 for a flag that is not set
+// and for an --until in the future. If either is set, it prints the period to standard error, so that
+// the data stays clean.
 func (p *program) resolvePeriod(f *periodFlags, now time.Time) (since, until time.Duration, err error) {
 	if !f.given() {
 		return 0, 0, nil
@@ -40,7 +50,8 @@ func (p *program) resolvePeriod(f *periodFlags, now time.Time) (since, until tim
 		period += " from " + withZone(now.Add(-since))
 	}
 	if f.until != "" {
-		if until, err = ageOf(f.until, now); err != nil {
+		// A period that has not ended yet, such as this month, ends now.
+		if until, err = ageOf(f.until, now); err != nil && !errors.Is(err, errFuture) {
 			return 0, 0, &usageError{fmt.Errorf("--until: %w", err)}
 		}
 	}
@@ -68,6 +79,8 @@ func withZone(at time.Time) string {
 	return at.Format(time.DateTime+" -07:00") + " (" + utc + ")"
 }
 
+var errFuture = errors.New("that time is in the future")
+
 // ageOf returns how long before now the given time was. text is an age, or a time in one of the
 // forms that oncegate prints.
 func ageOf(text string, now time.Time) (time.Duration, error) {
@@ -80,7 +93,7 @@ func ageOf(text string, now time.Time) (time.Duration, error) {
 	case !ok:
 		return 0, errors.New("must be a time such as 14:05, 2026-01-31 or 2026-01-31T14:05:00Z, or an age such as 2h or 7d")
 	case !at.Before(now):
-		return 0, errors.New("that time is in the future")
+		return 0, errFuture
 	}
 	return now.Sub(at), nil
 }

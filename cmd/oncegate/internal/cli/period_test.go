@@ -42,6 +42,7 @@ func TestPeriodIsPrintedWithItsZone(t *testing.T) {
 	}{
 		{periodFlags{}, noonInBerlin, ""},
 		{periodFlags{since: "2h"}, noonInBerlin.UTC(), "period: from 2027-01-05 09:00:00 UTC until 2027-01-05 11:00:00 UTC\n"},
+		{periodFlags{since: "2027-01-01", until: "2027-02-01"}, noonInBerlin.UTC(), "period: from 2027-01-01 00:00:00 UTC until 2027-01-05 11:00:00 UTC\n"},
 		{periodFlags{until: "2026-12-01"}, noonInBerlin, "period: until 2026-12-01 00:00:00 +01:00 (2026-11-30 23:00:00 UTC)\n"},
 		{
 			periodFlags{since: "10:50", until: "11:20"}, noonInBerlin.UTC(),
