@@ -3,6 +3,7 @@ package admin_test
 import (
 	"context"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -82,5 +83,25 @@ func TestPreferLogScansIfTheLogIsNotEnough(t *testing.T) {
 				t.Error("the page claims to come from the delivery log")
 			}
 		})
+	}
+}
+
+func TestShortListReadsFewClaims(t *testing.T) {
+	svc, store, put := newService(t)
+	var entries []deliverylog.Entry
+	for i := range 100 {
+		key := "evt_" + strconv.Itoa(i)
+		put("stripe", key, lock.StateDone)
+		at := time.Now().Add(-time.Duration(i+1) * time.Second)
+		entries = append(entries, deliverylog.Entry{ID: deliverylog.ID{1, byte(i)}, Key: lock.KeyOf("shop", "stripe", key), First: at, Last: at})
+	}
+	if err := svc.DeliveryLog.Write(t.Context(), entries); err != nil {
+		t.Fatal(err)
+	}
+	counter := &claimCounter{Store: store}
+	svc.Store = counter
+	page := find(t, svc, admin.Query{Recent: true, Limit: 8})
+	if len(page.Events) != 8 || counter.read != 8 {
+		t.Errorf("the list has %d events and reads %d claims, want 8 of each", len(page.Events), counter.read)
 	}
 }
