@@ -67,7 +67,9 @@ func replaces(w, earlier phpapp.Webhook) bool {
 		return false
 	}
 	if prefix, _ := phpapp.Prefix(w.Path); prefix != "" {
-		return earlier.Source == fromFlag && earlier.Provider == w.Provider && strings.HasPrefix(earlier.Path, prefix)
+		earlierPrefix, _ := phpapp.Prefix(earlier.Path)
+		return earlierPrefix == prefix ||
+			earlier.Source == fromFlag && earlier.Provider == w.Provider && strings.HasPrefix(earlier.Path, prefix)
 	}
 	if isWooCommerceStripe(w) && earlier.Path == phpapp.WooCommerceStripe {
 		return true

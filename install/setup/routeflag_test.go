@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"oncegate/config"
+	"oncegate/install/setup/phpapp"
 )
 
 // routesOf describes the name and URL of each of a plan's routes.
@@ -64,6 +65,15 @@ func TestScriptsAreOnlySuggested(t *testing.T) {
 	p, err := f.Plan(t.Context(), Options{Kind: PHP, Dir: f.dir + "/current"})
 	wantTexts(t, fmt.Sprint(err), "found no webhook to protect")
 	wantTexts(t, fmt.Sprint(p.Report), "if this is the URL that you gave a provider", "--route stripe=/stripe-webhook.php")
+}
+
+func TestWildcardReplacesTheAppsParameter(t *testing.T) {
+	found := phpapp.Webhook{Path: "/stripe/webhook/{account}", Provider: "stripe", Source: "Closure"}
+	for path, want := range map[string]bool{"/stripe/webhook/*": true, "/stripe/webhook/{id}": true, "/stripe/*": false} {
+		if got := replaces(phpapp.Webhook{Path: path, Provider: "stripe", Source: fromFlag}, found); got != want {
+			t.Errorf("--route stripe=%s replaces %s: %t, want %t", path, found.Path, got, want)
+		}
+	}
 }
 
 func TestWildcardReplacesThePastedValueAndKeepsTheClaims(t *testing.T) {
