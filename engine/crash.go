@@ -43,12 +43,21 @@ func findCrash(start, request []byte) crash {
 		}
 	}
 	for _, kind := range []string{"Fatal", "Parse"} {
-		if message, found := phpError(response, kind); found && !atShutdown(message) && !contains(request, kind) {
+		if message, found := phpError(response, kind); found && !atShutdown(message) && !errorNames[kind].Match(request) {
 			return crashedAnywhere
 		}
 	}
 	return noCrash
 }
+
+// errorNames match the name of each kind of PHP error in a request. A form, JSON or XML may have
+// escaped the space.
+var errorNames = map[string]*regexp.Regexp{
+	"Fatal": regexp.MustCompile(`Fatal` + anySpace + `error`),
+	"Parse": regexp.MustCompile(`Parse` + anySpace + `error`),
+}
+
+const anySpace = `( |\+|%(25)*2[0Bb]|\\+u0020|&#32;|&#x20;)`
 
 // phpError returns the text from the first message that display_errors has printed for a kind of
 // error, with or without html_errors.

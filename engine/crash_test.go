@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"oncegate/engine"
 	"oncegate/engine/enginetest"
 	"oncegate/lock"
 	"oncegate/telemetry/outcome"
@@ -46,6 +47,26 @@ func TestCrashWithStatus200RunsAgainOnAResend(t *testing.T) {
 			f.expect(event, 200, outcome.Fresh)
 			f.expect(event, 200, outcome.Replay).wantStored(t, "ok")
 		})
+	}
+}
+
+func TestCrashIsFoundIfTheEventOnlySharesAWord(t *testing.T) {
+	for _, text := range []string{"Fatal Attraction", "Parse error in the importer"} {
+		t.Run(text, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFixture(t, acmeRoute(jsonID))
+				f.App.Reply(200, fatalHTML)
+				f.expect(`{"id":"evt_1","title":"`+text+`"}`, 200, outcome.Failed)
+			})
+		})
+	}
+}
+
+func TestEchoedErrorIsNotACrashHoweverItsSpaceWasEscaped(t *testing.T) {
+	for _, space := range []string{" ", "+", "%20", "%2520", "%2B", `\u0020`, `\\u0020`, "&#32;", "&#x20;"} {
+		if engine.ShowsCrash([]byte(fatalHTML), []byte("Fatal"+space+"error")) {
+			t.Errorf("with the space %q in the request, the response counts as a crash", space)
+		}
 	}
 }
 
