@@ -52,7 +52,7 @@ func runsOf(entries []deliverylog.Entry, routes []*config.Route) (runs []run) {
 func inferRun(e *deliverylog.Entry, routes []*config.Route) (_ outcome.Run, guessed bool) {
 	result := outcome.Result(e.Result)
 	status := cmp.Or(e.AppStatus, e.Status)
-	splitsBatches := slices.ContainsFunc(routes, func(r *config.Route) bool { return r.SplitBatches })
+	splitsBatches := slices.ContainsFunc(routes, func(r *config.Route) bool { return r.Batch == config.BatchSplit })
 	unknownStatus := slices.ContainsFunc(routes, func(r *config.Route) bool { return r.UnknownStatuses.Has(status) })
 	switch {
 	case result == outcome.Unreached:

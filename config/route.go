@@ -61,7 +61,7 @@ type Route struct {
 	// starts with the value that identifies the client.
 	Rules           *keyextract.Rules
 	Batches         bool // a delivery may contain several events
-	SplitBatches    bool // the app receives only the new events of a batch
+	Batch           BatchPolicy
 	HasSecondaryKey bool
 	KeySigned       bool // the signature covers the key
 	PayloadSigned   bool // the signature covers all or part of the body

@@ -8,9 +8,12 @@ import (
 	"strconv"
 	"strings"
 
+	"oncegate/config"
 	"oncegate/delivery"
+	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/transport/forward"
+	"oncegate/verify/signing"
 )
 
 // These headers tell the app which events a request contains. They are removed from
@@ -31,10 +34,6 @@ const (
 )
 
 // outgoing returns the delivery and the headers to send to the app.
-//
-// If some events of a batch are already done, the app normally still gets the whole batch,
-// because changing the body would invalidate its signature. A route that splits batches
-// sends only the events that are not done.
 func (j *job) outgoing(a *lock.Attempt) (*delivery.Delivery, http.Header) {
 	v, scope := j.Values, j.Route.Scope
 	if v.Items == nil {
@@ -46,16 +45,10 @@ func (j *job) outgoing(a *lock.Attempt) (*delivery.Delivery, http.Header) {
 	attempts := a.Numbers()
 	j.Report.Attempts = attempts
 	done := len(v.Keys) - len(attempts)
-	if j.Route.SplitBatches {
-		fresh := slices.DeleteFunc(slices.Clone(v.Keys), func(key string) bool { return attempts[key] == 0 })
-		// An error is not expected, because the keys were extracted by the same rules.
-		split, err := j.Route.Rules.Only(j.Document, fresh)
-		if err == nil && split.Cut {
-			j.Slot.ForceGrow(int64(len(split.Body)))
-			j.Report.LeftOut = done
-			d := j.Delivery.WithBody(split.Body)
-			return d, batchHeader(d, scope, split.Keys, attempts)
-		}
+	if d, keys, ok := j.split(attempts); ok {
+		j.Slot.ForceGrow(int64(len(d.Body)))
+		j.Report.LeftOut = done
+		return d, batchHeader(d, scope, keys, attempts)
 	}
 	j.Report.Repeats = done
 	keys := make([]string, len(v.Items))
@@ -63,6 +56,36 @@ func (j *job) outgoing(a *lock.Attempt) (*delivery.Delivery, http.Header) {
 		keys[i] = v.Keys[at]
 	}
 	return j.Delivery, batchHeader(j.Delivery, scope, keys, attempts)
+}
+
+// split returns the batch without the events that are done, and the keys of its remaining items.
+// ok is false if the app must receive the original request.
+func (j *job) split(attempts map[string]int) (_ *delivery.Delivery, keys []string, ok bool) {
+	r, v := j.Route, j.Values
+	hasDone := len(attempts) < len(v.Keys)
+	hasCopies := len(v.Items) > len(v.Keys)
+	forced := r.Batch == config.BatchSplit && (hasDone || hasCopies)
+	ifValid := r.Batch == config.BatchSplitIfValid && hasDone
+	if !forced && !ifValid {
+		return nil, nil, false
+	}
+
+	original := *j.Delivery
+	original.Grow = func(n int64) error { // the events are claimed, so a lack of memory must not repeat any
+		j.Slot.ForceGrow(n)
+		return nil
+	}
+	fresh := slices.DeleteFunc(slices.Clone(v.Keys), func(key string) bool { return attempts[key] == 0 })
+	// An error is not expected, because the keys were extracted by the same rules.
+	rest, err := r.Rules.Only(keyextract.Parse(&original), fresh)
+	if err != nil || !rest.Cut {
+		return nil, nil, false
+	}
+	unsigned := original.WithBody(rest.Body)
+	if signed, err := signing.Transfer(r.Verifier, &original, unsigned); err == nil {
+		return signed, rest.Keys, true
+	}
+	return unsigned, rest.Keys, forced
 }
 
 // batchHeader returns the request headers for a batch, including the lists of its events'

@@ -86,6 +86,10 @@ type Preset struct {
 	// With `each: "#"`, also accepts a single object instead of an array. Default: `false`.
 	// Example: `allow_single_event: true`.
 	Single bool `yaml:"allow_single_event"`
+	// Removes the events that are done from a batch, and signs the rest with the same secret. Do
+	// not set it if the body counts or numbers its events, or if `verify` omits one of the
+	// provider's signatures. Default: `false`. Example: `split_batches: true`.
+	SplitBatches bool `yaml:"split_batches"`
 	// A second key that detects a delivery that an attacker copied and resent with a new ID.
 	// Use it if the event key is not signed. Default: none. Example: `secondary_key:
 	// {digest: body}`.

@@ -126,7 +126,7 @@ func TestBatchesOfProviders(t *testing.T) {
 }
 
 func testWholeBatch(t *testing.T, name string, s batchSender) {
-	f := newPresetFixture(t, newMem(), name, "wait: 2s")
+	f := newPresetFixture(t, newMem(), name, "batch: whole\n    wait: 2s")
 	f.expect(f.signed(s.body("e1", "e2")), 200, "fresh")
 	for _, ids := range [][]string{{"e1", "e2"}, {"e2", "e1"}, {"e1"}, {"e2", "e2"}} {
 		if got := f.expect(f.signed(s.body(ids...)), 200, "replay"); got.body != "response 1" {

@@ -111,6 +111,13 @@ func (m Message) At(time string) Message {
 	return Message{m.of, &s}
 }
 
+// Of returns a copy of m that reads the request's parts from d. The URL and timestamp stay the same.
+func (m Message) Of(d *delivery.Delivery) Message {
+	s := *m.scope
+	s.r = &request{Delivery: d}
+	return Message{m.of, &s}
+}
+
 // Messages returns the signed text of d for the given timestamp, or one text per item if
 // items are signed separately. It returns nil for schemes without a signed text. The
 // messages read d when they are written, so they reflect later changes to it.

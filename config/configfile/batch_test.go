@@ -35,7 +35,7 @@ func TestBatch(t *testing.T) {
 		{"secondary key", "key: {json: /id}\n    each: /events\n    secondary_key: {digest: body}", false, "secondary_key: cannot be combined with each"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			config, err := Load(writeConfig(t, route+c.more+"\n"))
+			loaded, err := Load(writeConfig(t, route+c.more+"\n"))
 			switch {
 			case c.wantErr == "" && err != nil:
 				t.Fatal(err)
@@ -45,8 +45,8 @@ func TestBatch(t *testing.T) {
 				}
 				return
 			}
-			if got := config.Routes[0].SplitBatches; got != c.split {
-				t.Errorf("SplitBatches = %v, want %v", got, c.split)
+			if got := loaded.Routes[0].Batch == config.BatchSplit; got != c.split {
+				t.Errorf("the route splits batches: %v, want %v", got, c.split)
 			}
 		})
 	}

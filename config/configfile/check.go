@@ -69,10 +69,10 @@ func (l *loader) checkPolicy(c *config.Config, field string, r *config.Route) {
 		l.warn(field+"on_unknown", "hold rejects every retry of a held event, which can make %s disable the webhook (%s); "+
 			"%s", p.Title, p.Retries.Disables, inboxAdvice(r, "set on_unknown: retry"))
 	}
-	if r.Batches && !r.SplitBatches && r.Enforced() && r.OnUnknown != config.UnknownRetry && valid("on_unknown", "mode", "each", "batch", "key") {
+	if r.Batches && r.Batch == config.BatchWhole && r.Enforced() && r.OnUnknown != config.UnknownRetry && valid("on_unknown", "mode", "each", "batch", "key") {
 		l.warn(field+"on_unknown", "%s does not stop events that are done from reaching the app again in a batch with new events; make "+
 			"the app skip events whose Oncegate-Attempt is 0, or record each event in the app's transaction "+
-			"(docs/guides/failures.md), or set batch: split if the app does not verify the signature", r.OnUnknown)
+			"(docs/guides/failures.md), or set batch: split (docs/reference/providers.md#batches)", r.OnUnknown)
 	}
 	if r.Claims() && r.UsesKeys() && valid("provider", "mode", "key", "secondary_key", "verify") {
 		l.checkWeakSignature(field+"provider", r)

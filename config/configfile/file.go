@@ -329,11 +329,11 @@ type routeSpec struct {
 	// Example: /events
 	Each *string `yaml:"each"`
 	// What the app receives if a batch contains both new events and events that are done.
-	//   - whole: The original request, so its signature is still valid.
-	//   - split: Only the new events. Use this only if the app does not verify the
-	//     signature.
+	//   - whole: The original request.
+	//   - split: Only the new events, signed with the same secret. If the provider signs with a
+	//     private key, use this only if the app does not verify the signature.
 	//
-	// Default: `whole`
+	// Default: from the preset, or `whole`
 	Batch *string `yaml:"batch" oneof:"whole split"`
 	// A second key for the same event. A delivery is a duplicate if either key is already
 	// known. Use it if the event ID is not signed, so that an attacker cannot resend a

@@ -207,14 +207,23 @@ func (l *loader) compileHandshakes(field string, r *config.Route) {
 // compileBatch sets the route's batch handling.
 func (l *loader) compileBatch(field string, spec routeSpec, rules keyextract.Spec, r *config.Route) {
 	r.Batches = rules.Each != ""
-	if value(spec.Batch) != "split" || r.Rules == nil {
+	if r.Rules == nil {
 		return
 	}
-	if err := r.Rules.CanSplit(); err != nil {
+	err := r.Rules.CanSplit()
+	// If the route replaces the preset's verification, the app may check a signature that
+	// oncegate does not know.
+	preset := value(r.Preset)
+	presetSplits := preset.SplitBatches && spec.Verify.Kind == 0 && rules.Each == preset.Each
+	switch {
+	case spec.Batch == nil && presetSplits && err == nil:
+		r.Batch = config.BatchSplitIfValid
+	case value(spec.Batch) != "split":
+	case err != nil:
 		l.errorf(field+".batch", "cannot be split: %s", err)
-		return
+	default:
+		r.Batch = config.BatchSplit
 	}
-	r.SplitBatches = true
 }
 
 // checkBatch rejects the settings that do not work with batches.

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"oncegate/config"
 )
 
 // The full example in docs/reference/providers.md must load and behave as its comments
@@ -53,8 +55,8 @@ func TestShopExample(t *testing.T) {
 		if forwards := r.OnStoreOutage == "forward"; forwards != (r.Name == "github" || r.Name == "twilio") { // these two do not retry after an error response
 			t.Errorf("%s: on_store_outage %s", r.Name, r.OnStoreOutage)
 		}
-		if r.Batches != (r.Name == "adyen") || r.SplitBatches != r.Batches {
-			t.Errorf("%s: batches %v, split %v", r.Name, r.Batches, r.SplitBatches)
+		if r.Batches != (r.Name == "adyen") || (r.Batch != config.BatchWhole) != r.Batches {
+			t.Errorf("%s: batches %v, split %v", r.Name, r.Batches, r.Batch)
 		}
 	}
 }

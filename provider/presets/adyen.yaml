@@ -37,6 +37,7 @@ setup:
   - Create a Standard webhook with the method JSON, generate its HMAC key, and enable it.
 
 each: /notificationItems
+split_batches: true
 key:
   - json: /NotificationRequestItem/originalReference   # identifies the payment when pspReference is a stored card's token
     when: {json: /NotificationRequestItem/eventCode, equals: RECURRING_CONTRACT}

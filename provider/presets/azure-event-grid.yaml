@@ -18,6 +18,7 @@ setup:
   - Create an event subscription of the type Web Hook and append ?token=SECRET to the URL. The app must respond to the validation event.
 
 each: "#"
+split_batches: true
 allow_single_event: true                      # a CloudEvent is wrapped in an array only if batching is on
 key:
   - first: [{json: /topic}, {json: /source}]

@@ -29,6 +29,7 @@ setup:
   - Add a webhook with the route's public URL and authentication by token.
 
 each: "#"
+split_batches: true
 allow_single_event: true                      # unless the webhook is batched
 key:
   - {json: /event}

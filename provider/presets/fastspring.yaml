@@ -24,6 +24,7 @@ setup:
   - Make sure that the handler responds with 200 when all events of a delivery are done, and with 5xx otherwise.
 
 each: /events
+split_batches: true
 key:
   - {json: /id}
 key_signed: true

@@ -36,6 +36,7 @@ setup:
   - Set the target URL under the app's Webhooks, and activate its subscriptions.
 
 each: "#"
+split_batches: true
 allow_single_event: true                      # a workflow sends one object
 key:
   - {json: /portalId, optional: true}

@@ -24,6 +24,7 @@ setup:
   - Add a webhook with the route's public URL, and choose its events.
 
 each: /data
+split_batches: true
 key:
   - {json: /topic}
   - {json: /external_id}

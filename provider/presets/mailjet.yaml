@@ -20,6 +20,7 @@ setup:
   - Under Account settings > Event notifications, enter the route's public URL with user:password@ before the host.
 
 each: "#"
+split_batches: true
 allow_single_event: true                      # unless events are grouped
 key:
   - {json: /event}

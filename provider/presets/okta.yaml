@@ -18,6 +18,7 @@ setup:
   - Create the hook with the authentication field Authorization, and verify it. The app must respond to the challenge.
 
 each: /data/events
+split_batches: true
 key:
   - {json: /uuid}
 key_signed: false

@@ -21,7 +21,7 @@ secret:
 setup:
   - Add a webhook with the route's public URL, and choose its events.
 
-each: "#"
+each: "#"                         # not split, because apps recognize a retry by its delivery ID
 key:
   - {json: /event}
   - {json: /data/status, optional: true}

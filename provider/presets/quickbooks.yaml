@@ -22,6 +22,7 @@ setup:
   - Set URL and entities, with the CloudEvents format on; development and production are configured separately.
 
 each: "#"
+split_batches: true
 key:
   - {json: /source}
   - {json: /id}

@@ -20,7 +20,7 @@ secret:
 setup:
   - Set the URL, configure the key on the route, then start Xero's "intent to receive" check.
 
-each: /events
+each: /events                     # not split, because the body numbers its events
 key:
   - {json: /tenantId}
   - {json: /eventCategory}

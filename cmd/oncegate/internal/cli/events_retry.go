@@ -43,8 +43,8 @@ keeps that order, and goes on to the events that it has not tried even if the ot
 fail again.
 
 Events from one batch share a request, so retry them together. In a large batch, only
-the last event stores it. The app receives the whole batch unless the route sets
-batch: split.` + decideHelp,
+the last event stores it. The app also receives the events that are done, unless the
+route splits batches.` + decideHelp,
 		Example: `  oncegate events retry evt_1NxV --reason "no charge found"
   oncegate events retry --status dead --may-have-effect no --reason "handler fixed" --yes`,
 		Args: cobra.MaximumNArgs(1),
