@@ -1,6 +1,9 @@
 package keyextract
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Extract applies the rules to doc. It returns an *Error if a key or the secondary key cannot be
 // read. Tags that cannot be read are omitted.
@@ -18,12 +21,21 @@ func (r *Rules) Extract(doc *Document) (Values, error) {
 	if v.SecondaryKey, err = r.secondaryKeyText(doc); err != nil {
 		return Values{}, err
 	}
-	for _, tag := range r.tags {
-		if value, err := tag.selector.read(doc, item{}); err == nil && value.readable() {
-			v.Tags = append(v.Tags, tag.name+"="+tagText(value.Text))
-		}
+	if v.ItemTags != nil {
+		v.Tags = v.ItemTags[0]
+	} else {
+		v.Tags = r.readTags(doc, item{})
 	}
 	return v, nil
+}
+
+func (r *Rules) readTags(doc *Document, from item) (tags []string) {
+	for _, tag := range r.tags {
+		if value, err := tag.selector.read(doc, from); err == nil && value.readable() {
+			tags = append(tags, tag.name+"="+tagText(value.Text))
+		}
+	}
+	return tags
 }
 
 // readable reports whether v is a string, number or boolean.
@@ -59,6 +71,7 @@ func (r *Rules) batchKeys(doc *Document, v *Values) *Error {
 	seen := make(map[string]int, len(batch.items))
 	keys, sums := make([]string, 0, len(batch.items)), make([][32]byte, 0, len(batch.items))
 	items := make([]int, 0, len(batch.items))
+	tagsVary := slices.ContainsFunc(r.tags, func(tag namedSelector) bool { return tag.selector.readsItem() })
 	for n := range batch.items {
 		key, err := batch.key(n)
 		if err != nil {
@@ -70,7 +83,12 @@ func (r *Rules) batchKeys(doc *Document, v *Values) *Error {
 			items = append(items, at)
 			continue
 		}
-		if err := doc.reserve(len(key)); err != nil {
+		var tags []string
+		if tagsVary {
+			tags = r.readTags(doc, batch.items[n])
+			v.ItemTags = append(v.ItemTags, tags)
+		}
+		if err := doc.reserve(len(key) + textSize(tags)); err != nil {
 			return err
 		}
 		seen[key] = len(keys)
@@ -86,11 +104,18 @@ func (r *Rules) batchKeys(doc *Document, v *Values) *Error {
 // eventCost estimates the bytes of memory used per event, excluding its key.
 const eventCost = 256
 
-// Size estimates the memory used by the keys, in bytes.
+// Size estimates the memory used by the keys and the items' tags, in bytes.
 func (v *Values) Size() int {
-	size := len(v.Keys) * eventCost
-	for _, key := range v.Keys {
-		size += len(key)
+	size := len(v.Keys)*eventCost + textSize(v.Keys)
+	for _, tags := range v.ItemTags {
+		size += textSize(tags)
+	}
+	return size
+}
+
+func textSize(texts []string) (size int) {
+	for _, text := range texts {
+		size += len(text)
 	}
 	return size
 }

@@ -39,4 +39,6 @@ type Values struct {
 	// Tags are sorted "name=value" strings; those that had no value are left
 	// out.
 	Tags []string
+	// ItemTags[i] are the tags of the event Keys[i]. ItemTags is nil if Tags applies to all events.
+	ItemTags [][]string
 }

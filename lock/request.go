@@ -15,6 +15,8 @@ type Item struct {
 	// Payload is the digest of this event's part of the delivery. If it is zero, a single
 	// event uses Request.Payload, and the events of a batch are not compared.
 	Payload Digest
+	// Tags replaces Request.Tags for an event of a batch.
+	Tags []string
 }
 
 // A Request asks the Gate for permission to forward one delivery. It must not be modified
@@ -97,6 +99,14 @@ func (req *Request) PayloadOf(item *Item) Digest {
 		return req.Payload
 	}
 	return item.Payload
+}
+
+// TagsOf returns the tags of one of the request's items.
+func (req *Request) TagsOf(item *Item) []string {
+	if item.Tags != nil {
+		return item.Tags
+	}
+	return req.Tags
 }
 
 // Differs reports whether r, the claim of item, has another payload than the request.

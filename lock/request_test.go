@@ -2,6 +2,7 @@ package lock
 
 import (
 	"bytes"
+	"reflect"
 	"slices"
 	"testing"
 )
@@ -16,7 +17,7 @@ func TestInOrder(t *testing.T) {
 	if !slices.IsSortedFunc(ordered, func(x, y Item) int { return bytes.Compare(x.Key.Digest[:], y.Key.Digest[:]) }) {
 		t.Error("not in digest order")
 	}
-	if !slices.Equal(items, requested) {
+	if !reflect.DeepEqual(items, requested) {
 		t.Error("inOrder modified the request's items")
 	}
 }

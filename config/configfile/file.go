@@ -412,7 +412,8 @@ type handlerSpec struct {
 	// Example: {json: /id}
 	Key []keyextract.Selector `yaml:"key"`
 	// Values by which operators can search for events, by name. They are added to the
-	// preset's tags. Lists of events show the tag `order`.
+	// preset's tags. Lists of events show the tag `order`. If a tag points into the first event of
+	// a batch, as `/events/0/type` does, each event gets its own value.
 	//
 	// Example: {order: {json: /data/object/metadata/order_id}}
 	Tags map[string]keyextract.Selector `yaml:"tags"`

@@ -44,12 +44,13 @@ func (r Run) MayHaveEffect() bool { return r == RunSucceeded || r == RunUnknown 
 
 // NoteUnclaimed records the events of a delivery that was forwarded without a claim. keys may be
 // empty.
-func (r *Report) NoteUnclaimed(keys, tags []string) {
+func (r *Report) NoteUnclaimed(keys, tags []string, itemTags [][]string) {
 	if len(keys) == 0 {
 		return
 	}
 	r.Key = keys[0]
 	r.MoreKeys = keys[1:]
 	r.Tags = tags
+	r.ItemTags = itemTags
 	r.NoClaim = true
 }
