@@ -12,7 +12,7 @@ import (
 // If the verdict is Unavailable, Decision.Err may wrap [ErrAlreadyDone], and a claim may have been
 // written. The Gate undoes such a claim when the store responds again.
 func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
-	if d, ok := g.Cached(req); ok && req.Reopenings == nil {
+	if d, ok := g.Cached(req); ok {
 		return d
 	}
 	req, err := g.identify(req)
@@ -25,10 +25,7 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 	defer g.wg.Done()
 
 	if req.Reopenings != nil {
-		// An operator's retry joins no line, because a duplicate's verdict does not apply to it.
-		claims := newAcquisition(g, req.inOrder())
-		defer claims.giveBackAll(g.client.Deadline())
-		return claims.answer(claims.acquire(req)).to(req)
+		return g.beginRetry(req)
 	}
 	ctx, cancel := context.WithTimeout(ctx, req.Wait)
 	defer cancel()

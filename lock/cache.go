@@ -12,6 +12,9 @@ const CacheTTL = 2 * time.Second
 
 // Cached returns the decision for a delivery if all of its events are done and in the cache.
 func (g *Gate) Cached(req *Request) (d Decision, ok bool) {
+	if req.Reopenings != nil {
+		return Decision{}, false
+	}
 	var first *Record
 	differs := false
 	for i := range req.Items {

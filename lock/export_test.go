@@ -68,3 +68,6 @@ func Resave(text []byte) ([]byte, error) {
 	d.change.Next.MayRunFor = 0
 	return d.encode(nil)
 }
+
+// StopRenewing lets the attempt's lease expire, as if its process were cut off from the store.
+func (a *Attempt) StopRenewing() { a.renewal.Stop() }

@@ -31,6 +31,23 @@ type lines struct {
 	open map[Digest]*line // by SetID
 }
 
+// startLocked returns a new line, which later deliveries join instead of any older one.
+func (ls *lines) startLocked(id Digest) *line {
+	if ls.open == nil {
+		ls.open = make(map[Digest]*line)
+	}
+	l := &line{lines: ls, id: id}
+	ls.open[id] = l
+	return l
+}
+
+// closeLocked stops deliveries from joining l.
+func (l *line) closeLocked() {
+	if l.lines.open[l.id] == l {
+		delete(l.lines.open, l.id)
+	}
+}
+
 func (ls *lines) has(id Digest) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -80,11 +97,7 @@ func (g *Gate) joinLine(req *Request) *place {
 	p.line = all.open[id]
 	switch {
 	case p.line == nil:
-		if all.open == nil {
-			all.open = make(map[Digest]*line)
-		}
-		p.line = &line{lines: all, id: id}
-		all.open[id] = p.line
+		p.line = all.startLocked(id)
 		p.claims = newAcquisition(g, items)
 	case p.line.interim != nil && p.settlesFor(p.line.interim):
 		p.called <- call{answer: p.line.interim}
@@ -93,6 +106,15 @@ func (g *Gate) joinLine(req *Request) *place {
 		p.line.waiting = append(p.line.waiting, p)
 	}
 	return p
+}
+
+// leadLine starts a line for a delivery that has acquired its claims outside any line, and gives it
+// the turn. The deliveries in an older line continue on their own.
+func (g *Gate) leadLine(req *Request, claims *acquisition) *place {
+	id := SetID(req.inOrder())
+	g.lines.mu.Lock()
+	defer g.lines.mu.Unlock()
+	return &place{g: g, line: g.lines.startLocked(id), req: req, claims: claims}
 }
 
 // awaitTurn waits until the delivery has the turn, and returns the acquisition. If another
@@ -209,7 +231,7 @@ func (l *line) end(a *answer) {
 	l.lines.mu.Lock()
 	defer l.lines.mu.Unlock()
 	l.dismissLocked(a, func(*place) bool { return true })
-	delete(l.lines.open, l.id)
+	l.closeLocked()
 }
 
 func (l *line) dismissLocked(a *answer, leaves func(*place) bool) {
@@ -271,7 +293,7 @@ func (l *line) pass(claims *acquisition, prefer preference) {
 func (l *line) passLocked(claims *acquisition, prefer preference) {
 	l.interim = nil
 	if len(l.waiting) == 0 {
-		delete(l.lines.open, l.id)
+		l.closeLocked()
 		return
 	}
 	next := slices.MinFunc(l.waiting, func(a, b *place) int {

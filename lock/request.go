@@ -55,20 +55,6 @@ type Request struct {
 	Due *Record
 }
 
-// Reopenings are an operator's unsaved decisions to run events again. Each is saved only as part of
-// the write that begins the attempt, so no other delivery can use it, and a crash cannot leave it
-// behind. If the attempt sends nothing or is refused, the claim that the operator saw is restored.
-type Reopenings map[Key]Change
-
-// apply returns r as the operator has reopened it. It returns r itself if the operator has not seen
-// this version.
-func (all Reopenings) apply(r *Record) *Record {
-	if c, ok := all[r.Key]; ok && c.Expect == r.Version {
-		return new(c.Next)
-	}
-	return r
-}
-
 // inOrder returns the items sorted by digest. All processes acquire claims in this order.
 func (req *Request) inOrder() []Item {
 	if len(req.Items) == 1 {
@@ -175,8 +161,8 @@ type Decision struct {
 	Stored int
 	// RetryAfter is how long a rejected sender should wait before retrying.
 	RetryAfter time.Duration
-	// Err is the cause of an Unavailable verdict. It is also set for Settling if only the store
-	// keeps an unfinished event from running.
+	// Err is the cause of an Unavailable verdict. It is also set for Settling if an unfinished event
+	// waits for a write that the store has not accepted.
 	Err error
 
 	// notBefore, if set, is the earliest time at which the event may run again.
