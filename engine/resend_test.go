@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"oncegate/admin"
 	"oncegate/config"
@@ -152,6 +153,66 @@ func TestRetryDoesNotRunAnEventThatHasChanged(t *testing.T) {
 		_, err := f.Engine.Resend(t.Context(), "acme", storedrequest.Marshal(f.request(event).Delivery), reopenings)
 		check(t, err)
 		f.App.WantCount(2)
+	})
+}
+
+// retry sends the stored request of the first event, as an operator who has chosen all of them.
+func (f *fixture) retry(ids ...string) outcome.Report {
+	f.T.Helper()
+	reopenings := lock.Reopenings{}
+	for _, id := range ids {
+		seen := f.Claim(id)
+		d := decision.Decision{Verb: decision.Resend, Key: seen.Key, Version: seen.Version, Who: "alice", Why: "no charge"}
+		checked := decision.Save(f.T.Context(), f.Store, []decision.Decision{d})[0]
+		check(f.T, checked.Err)
+		reopenings[seen.Key] = lock.Change{Expect: seen.Version, Next: checked.Record}
+	}
+	stored, err := lock.Unseal(f.Claim(ids[0]).Request)
+	check(f.T, err)
+	report, err := f.Engine.Resend(f.T.Context(), "acme", stored, reopenings)
+	check(f.T, err)
+	return report
+}
+
+func TestReportOfARefusedRetryHasTheRestoredState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID+"\nstore_requests: full"))
+		f.expect(event, 200, outcome.Fresh)
+		f.App.Reply(429, "")
+		if got := f.retry("e").State; got != lock.StateDone {
+			t.Errorf("the reported state is %s, want done", got)
+		}
+	})
+}
+
+// The next attempt reuses the numbers, and the delivery log must not have them twice.
+func TestUnsentRetryOfABatchReportsNoAttempts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(batches+"\non_unknown: hold"))
+		f.App.Reply(500, "")
+		f.expect(eventsOf("a", "b"), 500, outcome.Failed)
+		f.App.Fail(forward.Unreached)
+		if report := f.retry("a", "b"); report.Attempt != 0 || report.Attempts != nil {
+			t.Errorf("the report has attempt %d and the numbers %v, want none", report.Attempt, report.Attempts)
+		}
+	})
+}
+
+func TestRetryRunsTheHeldEventAfterItsSecondaryKeyHasExpired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, acmeRoute(jsonID+"\nsecondary_key: {json: /order}\non_mismatch: replay\non_unknown: hold"))
+		f.App.Reply(429, "")
+		f.expect(`{"id":"a","order":7}`, 429, outcome.Failed)
+		f.App.Reply(500, "")
+		f.expect(`{"id":"b","order":7}`, 500, outcome.Failed)
+		time.Sleep(f.Engine.Table().All[0].Retention + time.Hour)
+
+		f.App.Reply(200, "")
+		f.retry("a")
+		if got := f.Claim("a").State; got != lock.StateDone {
+			t.Errorf("the retried event is %s, want done", got)
+		}
+		f.expect(`{"id":"c","order":7}`, 200, outcome.Replay)
 	})
 }
 
