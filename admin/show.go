@@ -129,6 +129,7 @@ func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, b
 	for i := range entries {
 		history.Timeline = append(history.Timeline, timelineEntry(&entries[i], body))
 	}
+	svc.hideOnlyServer(ctx, history.Timeline)
 	history.Event = svc.describe(key, r, entries, body)
 	history.Event.RunsAtLeast = history.Event.RunsAtLeast || svc.hasOtherLogs(ctx)
 	if body {

@@ -72,6 +72,7 @@ func Remarks(e *admin.TimelineEntry) string {
 		{e.SecondRun, "possible second run"}, {e.Late, "late duplicate"}, {e.Differs, "different payload"}, {e.Stub, "response body not stored"},
 		{e.AppStatus != 0 && e.AppStatus != e.Status, fmt.Sprintf("the app responded with %d", e.AppStatus)},
 		{e.ByOperator && e.Detail == "", "retried by an operator"}, {e.Retry != "", e.Retry}, {e.Error != "", e.Error}, {e.Detail != "", e.Detail},
+		{e.Server != "", "on " + e.Server},
 	} {
 		if w.applies {
 			words = append(words, w.word)

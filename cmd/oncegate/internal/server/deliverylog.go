@@ -16,6 +16,9 @@ func (s *service) openDeliveryLog(c *config.Config) error {
 		return err
 	}
 	o := deliverylog.Options{Namespace: c.Namespace, Retention: c.DeliveryLogRetention, Log: s.log}
+	if !c.Store.IsFile() {
+		o.Server = hostName()
+	}
 	if store != nil {
 		s.deliveryLog = store
 		s.fleet.comparer = deliverylog.NewComparer(deliverylog.ComparerOptions{Store: store, Compares: s.mayHaveTenants, Found: s.skipped})
