@@ -18,6 +18,7 @@ const maxListed = 20
 // A message is one notification. A generic webhook receives it as JSON.
 type message struct {
 	Site     string           `json:"site"`
+	Server   string           `json:"server,omitempty"` // set if the problems are those of one server among several
 	Subject  string           `json:"subject"`
 	Text     string           `json:"text"` // starts with the subject
 	Problems []health.Problem `json:"problems,omitempty"`
@@ -56,6 +57,9 @@ func (m *message) render(c *config.Config) {
 		parts = append(parts, "Resolved: "+summary(m.Resolved))
 	}
 	m.Subject = subjectPrefix(m.Site) + strings.Join(parts, "; ")
+	if m.Server != "" {
+		m.Subject += " (on " + m.Server + ")"
+	}
 
 	var dashboard string
 	if c.AdminURL != nil {

@@ -18,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"time"
 
@@ -50,6 +51,8 @@ type Notifier struct {
 
 	leased  bool // this replica held the lease for sending when the store last responded
 	standby bool // another replica held the lease for sending when the store last responded
+	// several is true if the site had several servers when the store last responded.
+	several bool
 	// lastOutage is when this replica last found the store unusable.
 	lastOutage time.Time
 	// shared and outage are in-memory copies of the records of sent messages. outage covers store
@@ -79,6 +82,12 @@ func (n *Notifier) update(ctx context.Context, c *config.Config, report *health.
 	// as held events. They must not be announced as resolved.
 	r := round{config: c, failures: failuresOf(report, health.KindStore), outageOnly: true, send: n.send}
 	r.wait = delays{failure: failureDelay, recovery: recoveryDelay, quiet: quietPeriod}
+	if len(r.failures) == 0 {
+		n.several = len(report.Servers) > 1
+	}
+	if n.several {
+		r.server = hostName()
+	}
 	if len(r.failures) > 0 {
 		n.lastOutage = time.Now()
 		if n.standby {
@@ -101,6 +110,7 @@ func (n *Notifier) update(ctx context.Context, c *config.Config, report *health.
 		n.shared = saved
 	}
 	r.outageOnly = false
+	r.server = ""
 	r.failures = report.Notifiable()
 	r.all = report.AllProblems()
 	for i := range r.failures {
@@ -173,7 +183,11 @@ func (n *Notifier) Release(ctx context.Context) {
 // External ignores all other failures, which a running oncegate reports.
 func External(ctx context.Context, c *config.Config, report *health.Report) error {
 	before := readState(c.StateDir, externalFile)
-	states, err := round{config: c, failures: failuresOf(report, health.KindStopped, health.KindSite), send: send}.run(ctx, decodeStates(before))
+	r := round{config: c, failures: failuresOf(report, health.KindStopped, health.KindSite), send: send}
+	if !c.Store.IsFile() { // a stopped oncegate cannot tell whether other servers share its store
+		r.server = hostName()
+	}
+	states, err := r.run(ctx, decodeStates(before))
 	after := states.encode(before)
 	if after.Revision != before.Revision {
 		err = errors.Join(err, writeState(c.StateDir, externalFile, after))
@@ -182,6 +196,12 @@ func External(ctx context.Context, c *config.Config, report *health.Report) erro
 		return fmt.Errorf("could not send or record a notification: %w", err)
 	}
 	return nil
+}
+
+// hostName returns this server's name, or "" if it is not known.
+func hostName() string {
+	host, _ := os.Hostname()
+	return host
 }
 
 func failuresOf(report *health.Report, kinds ...health.Kind) []health.Problem {
