@@ -20,7 +20,7 @@ const currentFor = 30 * time.Second
 // Evaluate derives the health of each route, queue and job scope from the observations in f.
 // It does no I/O.
 func Evaluate(f *Facts) *Report {
-	report := &Report{Routes: []Route{}}
+	report := &Report{Routes: []Route{}, Servers: hostsOf(f.running())}
 	for _, r := range f.Config.Routes {
 		report.Routes = append(report.Routes, f.route(r))
 	}
@@ -76,6 +76,7 @@ func (f *Facts) addRefusals(report *Report) {
 	for _, name := range slices.Sorted(maps.Keys(refusals)) {
 		refusal := refusals[name]
 		p := Problem{Kind: KindRefused, Route: name, Warning: refusal.Warning, Reason: refusal.Reason, NextStep: refusal.NextStep}
+		p.NextStep += f.affected(func(r fleet.Replica) bool { return r.Refusals[name].Reason != "" })
 		if route := report.Route(name); route != nil {
 			route.Problems = slices.Insert(route.Problems, 0, p)
 		} else {
@@ -151,7 +152,8 @@ func (f *Facts) ephemeral() []Problem {
 func (f *Facts) abandoned() []Problem {
 	for _, r := range f.running() {
 		if old := r.AbandonedStore; old != nil {
-			return []Problem{{Kind: KindAbandoned, Reason: old.Reason, NextStep: old.NextStep}}
+			where := f.affected(func(r fleet.Replica) bool { return r.AbandonedStore != nil })
+			return []Problem{{Kind: KindAbandoned, Reason: old.Reason + where, NextStep: old.NextStep}}
 		}
 	}
 	return nil
@@ -267,30 +269,30 @@ func (f *Facts) failedReload() []Problem {
 
 // replicas warns about recent crashes, and about results that are not yet in the store.
 func (f *Facts) replicas() (problems []Problem) {
-	missing, pending := 0, 0
-	hosts := map[string]bool{} // each restart has a new replica ID
+	var missing []fleet.Replica
+	pending := 0
 	for i := range f.Replicas {
 		switch r := &f.Replicas[i]; {
 		case r.State == fleet.ReplicaMissing && f.Now.Sub(r.LastSeen) < fleet.MissingPeriod:
-			missing++
-			hosts[r.Host] = true
+			missing = append(missing, *r)
 		case r.State == fleet.ReplicaUp:
 			pending += int(r.PendingWrites)
 		}
 	}
-	if missing > 0 {
+	if hosts := hostsOf(missing); hosts != nil { // each restart has a new replica ID
 		reason := display.Count(len(hosts), "replica", "replicas") + " went missing in the last hour"
-		if missing > len(hosts) {
-			reason += " (" + display.Count(missing, "time", "times") + ")"
+		if len(missing) > len(hosts) {
+			reason += " (" + display.Count(len(missing), "time", "times") + ")"
 		}
 		problems = append(problems, Problem{
 			Kind: KindReplicas, Warning: true, Reason: reason + ".",
-			NextStep: "Check the logs for a crash or a lost connection to the store.",
+			NextStep: "Check the logs on " + listHosts(missing) + " for a crash or a lost connection to the store.",
 		})
 	}
 	if pending > 0 {
+		where := f.affected(func(r fleet.Replica) bool { return r.PendingWrites > 0 })
 		problems = append(problems, Problem{
-			Kind: KindReplicas, Warning: true, Reason: display.Count(pending, "write is", "writes are") + " waiting for the store.",
+			Kind: KindReplicas, Warning: true, Reason: display.Count(pending, "write is", "writes are") + " waiting for the store." + where,
 			NextStep: "Do not delete oncegate's state directory, which keeps these writes until the store accepts them.",
 		})
 	}

@@ -26,7 +26,7 @@ func (f *Facts) queue(q *config.Queue) Route {
 	}
 	r.Problems = slices.Concat(f.app(name), f.waiting(q.Route, &s, s.Rejected), f.scopeProblems(scope, 0))
 	if q.Agent.On() {
-		r.Problems = append(r.Problems, f.agent(&s)...)
+		r.Problems = append(r.Problems, f.agent(name)...)
 	}
 	for i := range f.Queues {
 		// If no replica is running, the report already says that oncegate is stopped. Do not
@@ -91,7 +91,7 @@ func (f *Facts) jobs(scope string, usesAgent bool) Route {
 	}
 	r.Problems = slices.Concat(f.scopeProblems(scope, 0), f.unclaimed(&s))
 	if usesAgent {
-		r.Problems = append(r.Problems, f.agent(&s)...)
+		r.Problems = append(r.Problems, f.agent(scope)...)
 	}
 	return r
 }

@@ -154,7 +154,7 @@ func (m *Member) gather() {
 func (m *Member) beat(ctx context.Context, state string) (Replica, error) {
 	self := m.Self()
 	self.State = state
-	return self, put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Rejected, m.o.EndsAbruptly})
+	return self, put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Rejected, m.o.EndsAbruptly, self.Own})
 }
 
 func (m *Member) share(ctx context.Context, state string) error {

@@ -36,6 +36,10 @@ type Load struct {
 
 	Modes map[string]string `json:"modes,omitempty"` // each route's mode in the configuration that the replica has loaded
 
+	// Own is by the name of the route, queue or job scope. It stays out of the API, whose readers
+	// could otherwise test guesses of a secret against [OwnSignals.SecretsID].
+	Own map[string]OwnSignals `json:"-"`
+
 	ReloadFailed bool `json:"reload_failed,omitempty"` // the replica rejected its latest reload
 
 	Refusals map[string]Refusal `json:"refusals,omitempty"` // the routes, queues and job scopes in which the replica claims no events until a person acts
@@ -81,6 +85,7 @@ type heartbeat struct {
 	Replica      Replica                       `json:"replica"`
 	Rejected     []deliverylog.RejectionSample `json:"rejected,omitempty"`
 	EndsAbruptly bool                          `json:"ends_abruptly,omitempty"`
+	Own          map[string]OwnSignals         `json:"own,omitempty"`
 }
 
 const (
@@ -131,6 +136,7 @@ func replicaOf(d *document.Document[heartbeat]) Replica {
 	replica := d.Value.Replica
 	replica.LastSeen = time.Now().UTC().Add(-d.Age)
 	replica.Rejected = d.Value.Rejected
+	replica.Own = d.Value.Own
 	if replica.State == ReplicaUp && d.Age > missingAfter {
 		replica.State = ReplicaMissing
 		if d.Value.EndsAbruptly {

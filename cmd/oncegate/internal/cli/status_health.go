@@ -33,6 +33,9 @@ func printHealth(w io.Writer, report *health.Report) error {
 		fmt.Fprintf(table, "%s\t%s\t%s\n", printable(r.Name), r.State.Label(), printable(routeDetails(&r)))
 	}
 	err := table.Flush()
+	if n := len(report.Servers); n > 1 {
+		fmt.Fprintf(w, "\nRunning on %d servers: %s\n", n, printable(display.Shortened(strings.Join(report.Servers, ", "), 200)))
+	}
 	printProblems(w, report.AllProblems())
 	return err
 }

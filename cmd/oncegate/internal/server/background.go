@@ -32,7 +32,7 @@ func (s *service) startBackground(c *config.Config) {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var markers sync.WaitGroup
-	markers.Go(func() { s.engine.MaintainMarkers(ctx, s.store, s.fleet.signals.SetAgent) })
+	markers.Go(func() { s.engine.MaintainMarkers(ctx, s.store, s.fleet.setAgent) })
 	s.stopBackground = func() {
 		cancel()
 		markers.Wait()

@@ -120,6 +120,7 @@ func (m *monitor) interval(facts *health.Facts) time.Duration {
 func (s *service) trackConfig(c *config.Config) {
 	for _, r := range c.Routes {
 		s.fleet.signals.Add(r.Name, &fleet.Signals{SecretsID: r.SecretsID, Path: r.Pattern.String(), Trials: health.NewTrials(c, r)})
+		s.fleet.own.SetSecrets(r.Name, r.SecretsID)
 	}
 }
 
