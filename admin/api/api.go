@@ -176,7 +176,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, i int) {
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
 	err := in.read(r, e.parameters)
-	if err == nil && e.body != nil {
+	if err == nil {
 		err = readBody(r, e.body)
 	}
 	var result any

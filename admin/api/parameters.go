@@ -1,9 +1,7 @@
 package api
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -205,13 +203,4 @@ func setUnlessZero[T comparable](values url.Values, name string, value T) {
 	if value != *new(T) {
 		values.Set(name, fmt.Sprint(value))
 	}
-}
-
-func readBody(r *http.Request, into any) error {
-	decoder := json.NewDecoder(io.LimitReader(r.Body, maxBody))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(into); err != nil || decoder.More() {
-		return invalid("the body", "must be one JSON object as described in /v1/openapi.json; each event needs its scope, digest and version")
-	}
-	return nil
 }
