@@ -9,6 +9,8 @@
 // and a "select all" checkbox. No external resources are loaded. navigation.go groups the
 // screens under four tabs.
 //
+// A page rejects a field that it does not read. Add a new field to pageFields in fields.go.
+//
 // # Actions
 //
 // A confirmation is a GET, and a POST that may change something always redirects to its result, so

@@ -43,7 +43,6 @@ const quickDecision = 3 * time.Second
 
 func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 	form := v.PostForm
-	form.Del("matching") // act only on the events that the preview listed
 	id := form.Get("id")
 	if len(id) != len(rand.Text()) {
 		id = rand.Text()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"net/url"
 	"strings"
 	"time"
@@ -37,6 +38,31 @@ type eventTable struct {
 // has a checkbox.
 func (l *list) Table(selectable bool) eventTable { return eventTable{l.Events, selectable, l.Held} }
 
+// Kept returns the filters of the page's link that have no control in the filter form. The form
+// must submit them too, or Apply would widen the list.
+func (l *list) Kept() url.Values {
+	kept := maps.Clone(l.Form)
+	for _, m := range l.Menus {
+		kept.Del(m.Name)
+	}
+	for _, name := range []string{"from", "to", "after"} {
+		kept.Del(name)
+	}
+	if !l.Held {
+		kept.Del("q") // the search box
+	}
+	return kept
+}
+
+// TimeInput returns the type of the input for a time filter. A link may give an age such as 25h,
+// which a date picker would discard.
+func (l *list) TimeInput(name string) string {
+	if _, err := strictyaml.ParseDuration(l.Form.Get(name)); err == nil {
+		return "text"
+	}
+	return "datetime-local"
+}
+
 // A menu is a drop-down filter.
 type menu struct {
 	Name, Label string
@@ -49,10 +75,7 @@ func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	q = admin.Query{
 		Text: strings.TrimSpace(form.Get("q")), Scope: form.Get("scope"), Route: form.Get("route"), Status: form.Get("status"),
 		Group: form.Get("group"), Cause: lock.Cause(form.Get("cause")), MayHaveEffect: form.Get("may_have_effect"),
-		After: form.Get("after"), NeedsAttention: path == "/waiting", Sorted: true, Body: true, Limit: pageSize,
-	}
-	if !q.NeedsAttention {
-		q.Result = form.Get("result")
+		Result: form.Get("result"), After: form.Get("after"), NeedsAttention: path == "/waiting", Sorted: true, Body: true, Limit: pageSize,
 	}
 	// Scanning finished events is slow in a large store, so it happens only on request, or to find
 	// the events that may have run twice, of which none may be missed.
@@ -87,7 +110,7 @@ func (h *handler) list(ctx context.Context, v *visit) (*list, error) {
 	}
 	page, err := h.Service.Find(ctx, q)
 	scopes := menu{Name: "scope", Label: "Route"}
-	if q.Route != "" { // as in the link of an alert; the form would otherwise drop this filter
+	if q.Route != "" { // as in the link of an alert
 		scopes.Name = "route"
 	}
 	for _, s := range h.Service.Scopes() {

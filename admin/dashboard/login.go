@@ -54,14 +54,16 @@ func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, store
 	switch readable := v.ParseForm() == nil; {
 	case !readable:
 		return notice(http.StatusBadRequest, "Invalid form", "The form is too large or malformed."), nil
-	case a == public:
-		return nil, nil
-	case v.Method == http.MethodPost && !hmac.Equal([]byte(v.PostForm.Get("csrf")), []byte(v.session.CSRF())):
+	case a != public && v.Method == http.MethodPost && !hmac.Equal([]byte(v.PostForm.Get("csrf")), []byte(v.session.CSRF())):
 		return notice(http.StatusForbidden, "Nothing was changed", "The form belongs to another session. Go back, reload the page and try again."), nil
 	case a == writeAccess && v.session.Token.ReadOnly:
 		h.Log.Warn("rejected a change from a read-only token", "token", v.session.Token.Name)
 		return notice(http.StatusForbidden, "Nothing was changed", "This token is read-only."), nil
-	case a == loggedIn:
+	}
+	if err := v.checkFields(); err != nil {
+		return notice(http.StatusBadRequest, "Invalid request", err.Error()), nil
+	}
+	if a == loggedIn {
 		return nil, nil
 	}
 	return nil, storeErr

@@ -87,8 +87,8 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 	p = &proposal{Form: form, ID: rand.Text(), Responses: map[string]int{}}
 	if form.Has("matching") {
 		err = p.find(ctx, h.Service, form.Get("matching"))
-		if shown, err := time.Parse(time.RFC3339, form.Get("shown")); err == nil {
-			p.leaveOutSince(shown)
+		if err == nil && form.Has("shown") {
+			err = p.leaveOutSince(form.Get("shown"))
 		}
 	} else {
 		err = p.read(ctx, h.Service, form["event"])
@@ -137,11 +137,7 @@ func describeKind(e *admin.Event) string {
 }
 
 func (p *proposal) find(ctx context.Context, service *admin.Service, listURL string) error {
-	u, err := url.Parse(listURL)
-	if err != nil {
-		return fmt.Errorf("the filter is %w", admin.ErrQuery)
-	}
-	q, err := queryOf(u.Path, u.Query())
+	q, err := queryOfLink(listURL)
 	if err != nil {
 		return err
 	}
@@ -156,18 +152,23 @@ func (p *proposal) find(ctx context.Context, service *admin.Service, listURL str
 // leaveOutSince moves events from p.Events to p.Changed if they changed after shown, the
 // time at which the operator's list was loaded. It tolerates one second, because an event's
 // times are computed from ages that the store reports, and so can be late by one round trip.
-func (p *proposal) leaveOutSince(shown time.Time) {
+func (p *proposal) leaveOutSince(shown string) error {
+	loaded, err := time.Parse(time.RFC3339, shown)
+	if err != nil {
+		return fmt.Errorf("the time of the list is %w", admin.ErrQuery)
+	}
 	p.Events = slices.DeleteFunc(p.Events, func(e admin.Event) bool {
 		since := e.Changed
 		if e.Status == admin.StatusPending { // see refOf
 			since = e.FirstSeen
 		}
-		if since.Sub(shown) <= time.Second {
+		if since.Sub(loaded) <= time.Second {
 			return false
 		}
 		p.Changed = append(p.Changed, e)
 		return true
 	})
+	return nil
 }
 
 func (p *proposal) read(ctx context.Context, service *admin.Service, shown []string) (err error) {
