@@ -7,6 +7,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/outcome"
 )
 
 // auditDecision logs the decision for each event to which it was applied. If that fails, it sets
@@ -18,7 +19,8 @@ func (svc *Service) auditDecision(ctx context.Context, req *Decision, outcomes [
 	}
 	var entries []deliverylog.Entry
 	for _, o := range applied {
-		entries = append(entries, svc.auditEntry(req, o))
+		o.audited = new(svc.auditEntry(req, o))
+		entries = append(entries, *o.audited)
 	}
 	err := svc.writeAuditLog(ctx, entries)
 	for _, o := range applied {
@@ -29,6 +31,47 @@ func (svc *Service) auditDecision(ctx context.Context, req *Decision, outcomes [
 			svc.Decided(*req, *o)
 		}
 	}
+}
+
+// auditResults completes the audit log's entries of the retries that were to send a stored request.
+// If that fails, it sets their Outcome.Unlogged.
+func (svc *Service) auditResults(ctx context.Context, outcomes []Outcome) {
+	var sent []*Outcome
+	var entries []deliverylog.Entry
+	for i := range outcomes {
+		o := &outcomes[i]
+		if o.audited == nil || o.RetryMethod != RetrySend || o.Unlogged != "" {
+			continue
+		}
+		o.audited.State = string(o.Status)
+		o.audited.Ended = string(runResult(o.Run))
+		sent = append(sent, o)
+		entries = append(entries, *o.audited)
+	}
+	if len(entries) == 0 {
+		return
+	}
+	if err := svc.writeAuditLog(ctx, entries); err != nil {
+		for _, o := range sent {
+			o.Unlogged = err.Error()
+		}
+	}
+}
+
+// runResult returns how a retry of a stored request ended. run is nil if no attempt began.
+func runResult(run *Run) RetryResult {
+	if run == nil {
+		return RetryNotSent
+	}
+	switch outcome.Result(run.Result) {
+	case outcome.Fresh:
+		return RetrySucceeded
+	case outcome.Failed:
+		return RetryFailed
+	case outcome.Unknown:
+		return RetryUnanswered
+	}
+	return RetryNotSent
 }
 
 func appliedOutcomes(outcomes []Outcome) (applied []*Outcome) {
@@ -47,6 +90,14 @@ func (svc *Service) auditEntry(req *Decision, o *Outcome) deliverylog.Entry {
 	}
 	if o.RetryMethod != RetrySend { // otherwise, the attempt that follows decides the status
 		details.State = string(o.Status)
+	}
+	switch o.RetryMethod {
+	case RetrySend:
+		details.Ended = string(RetryStarted)
+	case RetrySchedule:
+		details.Ended = string(RetryScheduled)
+	case RetryNextDelivery:
+		details.Ended = string(RetryAllowed)
 	}
 	return deliverylog.NewDecision(deliverylog.Entry{Key: svc.keyOf(o), Route: o.Scope, Result: string(req.Action), Details: details})
 }

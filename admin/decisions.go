@@ -26,7 +26,23 @@ type LogEntry struct {
 	Digest     lock.Digest `json:"digest,omitzero"`      // the SHA-256 of the event key
 	Key        string      `json:"key,omitempty"`        // the event key, unless the event was forgotten
 	Unreadable bool        `json:"unreadable,omitempty"` // the operator, reason and key are corrupt, or their encryption key is missing
+
+	Result RetryResult `json:"result,omitempty"` // how a retry ended: succeeded, failed, unanswered, not_sent, scheduled, allowed or started
 }
+
+// A RetryResult is the way in which an operator's retry ended.
+type RetryResult string
+
+// The values of LogEntry.Result.
+const (
+	RetrySucceeded  RetryResult = "succeeded"  // the app handled the stored request successfully
+	RetryFailed     RetryResult = "failed"     // the app responded with an error
+	RetryUnanswered RetryResult = "unanswered" // the request was sent, but no complete response arrived
+	RetryNotSent    RetryResult = "not_sent"   // the stored request did not reach the app
+	RetryScheduled  RetryResult = "scheduled"  // the event became due in the inbox
+	RetryAllowed    RetryResult = "allowed"    // nothing was sent, but the next delivery may run
+	RetryStarted    RetryResult = "started"    // the attempt is running, or its end was not recorded
+)
 
 // An AuditQuery selects a page of the audit log.
 type AuditQuery struct {
@@ -74,6 +90,7 @@ func (svc *Service) Decisions(ctx context.Context, q AuditQuery) (AuditPage, err
 		e := &entries[i]
 		page.Decisions = append(page.Decisions, LogEntry{
 			At: e.First, Action: e.Result, Who: e.Who, Reason: e.Why, Route: e.Route, Digest: e.Key.Digest, Key: e.Text, Unreadable: e.Unreadable,
+			Result: RetryResult(e.Ended),
 		})
 	}
 	if len(entries) == q.Limit {
@@ -111,7 +128,7 @@ func continueAfter(q *deliverylog.Query, cursor string) bool {
 // first error, and writes nothing if the first page fails.
 func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 	out := csv.NewWriter(w)
-	rows := [][]string{{"at", "action", "route", "key", "who", "reason", "digest"}}
+	rows := [][]string{{"at", "action", "route", "key", "who", "reason", "digest", "result"}}
 	for page, err := range pages {
 		if err != nil {
 			return err
@@ -123,6 +140,7 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 			}
 			rows = append(rows, []string{
 				e.At.UTC().Format(time.RFC3339), e.Action, inertCell(e.Route), inertCell(e.Key), inertCell(e.Who), inertCell(e.Reason), digest,
+				string(e.Result),
 			})
 		}
 		if err := out.WriteAll(rows); err != nil {

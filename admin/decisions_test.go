@@ -82,3 +82,37 @@ func TestDecisionIsAppliedWithoutTheAuditLog(t *testing.T) {
 		})
 	}
 }
+
+func TestAuditLogShowsHowARetryEnded(t *testing.T) {
+	withRequest := func(r *lock.Record) { r.Request = lock.Seal([]byte("POST")) }
+	inInbox := func(r *lock.Record) { r.State = lock.StateDead; r.Reschedule() }
+	for _, c := range []struct {
+		want    admin.RetryResult
+		run     string
+		changes []func(*lock.Record)
+	}{
+		{admin.RetrySucceeded, "fresh", []func(*lock.Record){withRequest}},
+		{admin.RetryFailed, "failed", []func(*lock.Record){withRequest}},
+		{admin.RetryUnanswered, "unknown", []func(*lock.Record){withRequest}},
+		{admin.RetryNotSent, "unreached", []func(*lock.Record){withRequest}},
+		{admin.RetryScheduled, "", []func(*lock.Record){withRequest, inInbox}},
+		{admin.RetryAllowed, "", nil},
+	} {
+		svc, _, put := newService(t)
+		wantResult := func(want admin.RetryResult) {
+			t.Helper()
+			page, err := svc.Decisions(t.Context(), admin.AuditQuery{Limit: 9})
+			if err != nil || len(page.Decisions) != 1 || page.Decisions[0].Result != want {
+				t.Errorf("got %+v and %v, want one entry with the result %s", page.Decisions, err, want)
+			}
+		}
+		svc.Forwardable = func(key lock.Key, _ []byte) ([]lock.Key, error) { return []lock.Key{key}, nil }
+		svc.Resend = func(context.Context, string, []byte, lock.Reopenings) (admin.Run, error) {
+			wantResult(admin.RetryStarted)
+			return admin.Run{Result: c.run}, nil
+		}
+		put("stripe", "evt_1", lock.StateUnknown, c.changes...)
+		decideOn(t, svc, admin.ActionRetry, "alice", "evt_1")
+		wantResult(c.want)
+	}
+}

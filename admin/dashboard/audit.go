@@ -6,15 +6,15 @@ import (
 	"oncegate/admin"
 )
 
+const auditPageSize = 100
+
 func (h *handler) audit(ctx context.Context, v *visit) (*view, error) {
-	limit := 100
-	if v.Form.Has("all") {
-		limit = admin.MaxLimit
-	}
-	page, err := h.Service.Decisions(ctx, admin.AuditQuery{Limit: limit})
-	return &view{Template: "audit", Title: "Audit log", Live: true, Data: struct {
-		Log         []admin.LogEntry
-		More        bool
-		DeliveryLog string
-	}{page.Decisions, page.Next != "" && limit < admin.MaxLimit, page.DeliveryLog}}, err
+	after := v.Form.Get("after")
+	page, err := h.Service.Decisions(ctx, admin.AuditQuery{After: after, Limit: auditPageSize})
+	// New entries appear only on the first page.
+	return &view{Template: "audit", Title: "Audit log", Live: after == "", Data: struct {
+		admin.AuditPage
+		Older     bool
+		Retention float64
+	}{page, after != "", h.Service.Settings().DeliveryLogRetention.Seconds()}}, err
 }

@@ -65,6 +65,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "entryTitle": display.EntryTitle, "atomicShare": display.AtomicShare,
 		"attemptTitle": display.AttemptTitle, "attemptNote": display.AttemptNote, "stepLines": display.StepLines,
 		"progress": display.Progress, "repair": display.Repair, "cure": display.Cure, "failure": display.Failure,
+		"retryEnding": display.RetryEnding,
 
 		"asset": assetURL, "body": bodyText, "eventURL": eventURL, "link": link, "relink": relink, "ref": refOf,
 		"number": display.Grouped, "join": strings.Join, "words": strings.Fields, "get": url.Values.Get,

@@ -49,7 +49,7 @@ func TestDecisionSurvivesAKillDuringItsRetry(t *testing.T) {
 			f.waitExit(t)
 
 			out := f.shell(t, "oncegate events audit")
-			if !regexp.MustCompile(`retry +stripe +evt_1 +admin for .+ the app was fixed`).MatchString(out) {
+			if !regexp.MustCompile(`retry +stripe +evt_1 +started +admin for .+ the app was fixed`).MatchString(out) {
 				t.Errorf("the audit log lacks the retry:\n%s", out)
 			}
 			if got, want := strings.Contains(out, "the audit log of one replica"), name == "Redis"; got != want {

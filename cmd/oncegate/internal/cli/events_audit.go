@@ -29,6 +29,15 @@ pause, resume and drain, with the operator's name and reason. Entries are kept f
 delivery_log_retention. Times are in UTC. On a terminal, long values are truncated;
 --json and --csv print them in full.
 
+RESULT is how a retry ended:
+  succeeded   the app handled the stored request successfully
+  failed      the app responded with an error
+  unanswered  the request was sent, but the app did not respond
+  not_sent    the stored request did not reach the app
+  scheduled   the event became due in the inbox
+  allowed     nothing was sent, but the next delivery may run
+  started     the retry is still running, or its end was not recorded
+
 With Redis, each replica has its own audit log, so repeat the command with --admin
 for every replica.`,
 		Example: `  oncegate events audit --since 24h
@@ -110,7 +119,7 @@ func (p *program) auditPages(ctx context.Context, flags *adminFlags, q admin.Aud
 }
 
 func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error {
-	rows := [][]string{{timeTitle, "ACTION", "ROUTE", keyTitle, "WHO", "REASON"}}
+	rows := [][]string{{timeTitle, "ACTION", "ROUTE", keyTitle, "RESULT", "WHO", "REASON"}}
 	for page, err := range pages {
 		if err != nil {
 			return err
@@ -120,7 +129,9 @@ func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error
 			if key == "" && e.Digest != (lock.Digest{}) && !e.Unreadable {
 				key = "(forgotten)"
 			}
-			rows = append(rows, []string{e.At.UTC().Format(lastSeenLayout), e.Action, e.Route, orDash(key), orDash(e.Who), orDash(e.Reason)})
+			rows = append(rows, []string{
+				e.At.UTC().Format(lastSeenLayout), e.Action, e.Route, orDash(key), orDash(string(e.Result)), orDash(e.Who), orDash(e.Reason),
+			})
 		}
 	}
 	if len(rows) == 1 {
