@@ -42,11 +42,13 @@ func (l *Locker) newSet(namespace string, locks []Lock, h holder, p *lock.Policy
 // take tries to acquire or renew the locks in one round trip. It succeeds for each lock whose
 // document has not changed since we last saw it.
 func (s *set) take(ctx context.Context, locks ...*state) error {
+	// A full store that has accepted an attempt's claims must also accept its locks.
+	drains := s.holder.Type == Delivery
 	batch := make([]lock.Change, len(locks))
 	for i, st := range locks {
 		h := s.holder
 		h.Token = st.token
-		batch[i] = st.change(h, s.lease+s.appLimit, s.worker)
+		batch[i] = st.change(h, s.lease+s.appLimit, drains)
 	}
 	sent := time.Now()
 	results, err := s.locker.client.Apply(ctx, batch)

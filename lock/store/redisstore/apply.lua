@@ -7,7 +7,7 @@
 --   expect  the expected version, or '' for no record
 --   value   the new value, without its stamp
 --   seen    '1' if a delivery caused the change
---   drains  '1' if the change is needed to empty the inbox
+--   drains  '1' if the change is needed to free memory; see lock.Change
 --   ttl     the TTL in milliseconds, or '' for none
 --   due     the microseconds until an inbox event is due, or '' for any other record
 --   ages    a copied record's three ages, packed like the stamp's times, or '' for any other
@@ -73,7 +73,7 @@ local function indexInbox(key, state, due)
 end
 
 -- Once a script has run a delete command, Redis lets it write even above maxmemory. We use
--- this so that the inbox can still drain. The script must then reject new records itself, so
+-- this so that events can still be finished. The script must then reject new records itself, so
 -- ZADD first tests whether memory is full. Neither command changes any data.
 local full
 local function bypassMemoryLimit()

@@ -3,6 +3,7 @@
 package redisstore_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 	"oncegate/lock/inbox"
 	"oncegate/lock/object"
 	"oncegate/lock/store/redisstore"
@@ -105,5 +107,118 @@ func deliver(t *testing.T, g *lock.Gate, req *lock.Request, locks ...object.Lock
 	attempt.Settle(lock.Outcome{State: lock.StateDone, Cause: lock.CauseResponded, Response: &lock.Response{Status: 200}})
 	if _, _, next := in.Advance(due, policy); err != nil || next != nil {
 		t.Fatalf("%s: attempt error %v, Advance error %v", req.Items[0].Text, err, next)
+	}
+}
+
+// A fullServer has run out of memory after some events failed.
+type fullServer struct {
+	store *redisstore.Store
+	gate  *lock.Gate
+}
+
+// fillAfter ends an attempt for req in state, and then lets the server's memory run out.
+func fillAfter(t *testing.T, req *lock.Request, state lock.State) fullServer {
+	t.Helper()
+	server := testenv.Redis(t)
+	s := openWithCleanup(t, redisstore.Options{URL: server.URL})
+	f := fullServer{store: s, gate: storetest.Gate(t, s, 5*time.Second)}
+	f.run(t, req, lock.Outcome{State: state, Cause: lock.CauseResponded, Responded: true, Response: &lock.Response{Status: 500}})
+	do(t, raw(t, server.Addr), "CONFIG", "SET", "maxmemory", "1")
+	return f
+}
+
+// run makes one attempt, which ends with o.
+func (f fullServer) run(t *testing.T, req *lock.Request, o lock.Outcome, locks ...object.Lock) {
+	t.Helper()
+	d := f.gate.Begin(t.Context(), req)
+	if d.Verdict != lock.Run {
+		t.Fatalf("verdict = %d, want Run (error: %v)", d.Verdict, d.Err)
+	}
+	attempt := object.NewLocker(f.gate, func(object.Event) {}).Guard(d.Attempt, locks)
+	err := errors.Join(attempt.Await(), attempt.Start())
+	if result := attempt.Settle(o); err != nil || result != lock.SettleSaved {
+		t.Fatalf("Settle = %d, want SettleSaved (attempt error: %v)", result, err)
+	}
+}
+
+// withRequests returns the claims of req that store a request.
+func (f fullServer) withRequests(t *testing.T, req *lock.Request) (records []lock.Record) {
+	t.Helper()
+	for _, item := range req.Items {
+		r, err := f.gate.Client().Get(t.Context(), item.Key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r.Request != nil {
+			records = append(records, r)
+		}
+	}
+	return records
+}
+
+// failing returns a delivery of n events, whose request is stored if it fails.
+func failing(n int) *lock.Request {
+	req := storetest.Delivery("event")
+	req.Policy.KeepFailed = true
+	for i := 1; i < n; i++ {
+		req.Items = append(req.Items, storetest.Delivery(fmt.Sprint("event ", i)).Items...)
+	}
+	return req
+}
+
+func TestRetryFreesAFullServer(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		events int
+		state  lock.State
+		locks  []object.Lock
+	}{
+		{name: "failed", events: 1, state: lock.StateReleased},
+		{name: "unknown", events: 1, state: lock.StateUnknown},
+		{name: "batch whose last event stores the request", events: 60, state: lock.StateReleased},
+		{name: "with an object lock", events: 1, state: lock.StateReleased, locks: []object.Lock{{Kind: "order", Object: "7", Wait: 5 * time.Second}}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			req := failing(c.events)
+			f := fillAfter(t, req, c.state)
+			if len(f.withRequests(t, req)) == 0 {
+				t.Fatal("the failure stored no request")
+			}
+			f.run(t, req, lock.Outcome{State: lock.StateDone, Cause: lock.CauseResponded, Response: &lock.Response{Status: 200}}, c.locks...)
+			if n := len(f.withRequests(t, req)); n != 0 {
+				t.Errorf("%d claims still store a request, want none", n)
+			}
+		})
+	}
+}
+
+func TestDecisionFreesAFullServer(t *testing.T) {
+	for _, verb := range []decision.Verb{decision.Erase, decision.Forget, decision.Done} {
+		t.Run(verb.String(), func(t *testing.T) {
+			req := failing(1)
+			f := fillAfter(t, req, lock.StateReleased)
+			failed := f.withRequests(t, req)[0]
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			d := decision.Decision{Verb: verb, Key: failed.Key, Version: failed.Version, Who: "ann", Why: "out of memory"}
+			if err := decision.Save(ctx, f.store, []decision.Decision{d})[0].Err; err != nil {
+				t.Fatal(err)
+			}
+			if len(f.withRequests(t, req)) != 0 {
+				t.Error("the claim still stores its request")
+			}
+		})
+	}
+}
+
+// Each delivery that a full server rejects leaves a small claim as soon as there is room. If their
+// retries could then store requests, the server would grow to many times its limit.
+func TestFullServerRejectsRetriesThatFreeNothing(t *testing.T) {
+	req := storetest.Delivery("event")
+	f := fillAfter(t, req, lock.StateReleased)
+	d := storetest.Gate(t, f.store, time.Second).Begin(t.Context(), req)
+	if d.Verdict == lock.Run {
+		d.Attempt.Settle(lock.Outcome{State: lock.StateDone, Cause: lock.CauseResponded})
+		t.Error("the server accepted the retry despite maxmemory")
 	}
 }
