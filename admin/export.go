@@ -1,7 +1,10 @@
 package admin
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/csv"
+	"encoding/gob"
 	"io"
 	"maps"
 	"regexp"
@@ -31,18 +34,12 @@ func exportValues(e *Event) []string {
 // Export writes every event that matches q as CSV (RFC 4180), with a header. The columns are the scope,
 // the key, one for each tag, and exportFields. It calls find for each page, and writes nothing if find fails.
 func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
-	type row struct {
-		scope, key   string
-		tags, values []string
-	}
-	var rows []row
-	seen := map[lock.Cursor]bool{} // a search of the delivery log can repeat events
-	tagNames := map[string]bool{}
 	q.Limit = exportPage
 	q.Recent = false
 	q.PreferLog = false
 	q.Sorted = false
 	q.After = ""
+	table := newExportTable()
 	began := time.Now()
 	for more := true; more; {
 		page, err := find(q.Since(began))
@@ -50,38 +47,84 @@ func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
 			return err
 		}
 		for i := range page.Events {
-			e := &page.Events[i]
-			id := lock.Cursor{Scope: e.Scope, Digest: e.Digest}
-			if seen[id] {
-				continue
-			}
-			seen[id] = true
-			rows = append(rows, row{e.Scope, e.Key, e.Tags, exportValues(e)})
-			for _, tag := range e.Tags {
-				name, _, _ := strings.Cut(tag, "=")
-				tagNames[name] = true
+			if err := table.add(&page.Events[i]); err != nil {
+				return err
 			}
 		}
 		more = page.More
 		q.After = page.Next
 	}
+	return table.writeCSV(w)
+}
 
-	names := slices.Sorted(maps.Keys(tagNames))
+// An exportTable collects the rows of an export, whose columns are known only after the last event.
+// It compresses them, because an export may run within a sidecar's memory limit.
+type exportTable struct {
+	seen     map[lock.Cursor]bool // a search of the delivery log can repeat events
+	tagNames map[string]bool
+
+	rows       bytes.Buffer // one exportRow for each element of seen
+	compressor *gzip.Writer // writes to rows
+	encoder    *gob.Encoder // writes to compressor
+}
+
+type exportRow struct {
+	Scope, Key   string
+	Tags, Values []string
+}
+
+func newExportTable() *exportTable {
+	t := &exportTable{seen: map[lock.Cursor]bool{}, tagNames: map[string]bool{}}
+	t.compressor = gzip.NewWriter(&t.rows)
+	t.encoder = gob.NewEncoder(t.compressor)
+	return t
+}
+
+// add adds a row for e, unless it has one.
+func (t *exportTable) add(e *Event) error {
+	id := lock.Cursor{Scope: e.Scope, Digest: e.Digest}
+	if t.seen[id] {
+		return nil
+	}
+	t.seen[id] = true
+	for _, tag := range e.Tags {
+		name, _, _ := strings.Cut(tag, "=")
+		t.tagNames[name] = true
+	}
+	return t.encoder.Encode(exportRow{e.Scope, e.Key, e.Tags, exportValues(e)})
+}
+
+// writeCSV writes the table. It may be called only once.
+func (t *exportTable) writeCSV(w io.Writer) error {
+	if err := t.compressor.Close(); err != nil {
+		return err
+	}
+	rows, err := gzip.NewReader(&t.rows)
+	if err != nil {
+		return err
+	}
+	decoder := gob.NewDecoder(rows)
+
+	names := slices.Sorted(maps.Keys(t.tagNames))
 	header := append([]string{"scope", "key"}, names...)
 	for _, field := range exportFields {
-		for tagNames[field] {
+		for t.tagNames[field] {
 			field = "event_" + field
 		}
 		header = append(header, field)
 	}
 	out := csv.NewWriter(w)
 	_ = out.Write(header) // out.Error reports failed writes
-	for _, r := range rows {
-		cells := []string{r.scope, inertCell(r.key)}
-		for _, name := range names {
-			cells = append(cells, inertCell(outcome.Tag(r.tags, name)))
+	for range len(t.seen) {
+		var r exportRow
+		if err := decoder.Decode(&r); err != nil {
+			return err
 		}
-		_ = out.Write(append(cells, r.values...))
+		cells := []string{r.Scope, inertCell(r.Key)}
+		for _, name := range names {
+			cells = append(cells, inertCell(outcome.Tag(r.Tags, name)))
+		}
+		_ = out.Write(append(cells, r.Values...))
 	}
 	out.Flush()
 	return out.Error()
