@@ -49,7 +49,7 @@ func (svc *Service) LateDuplicates(ctx context.Context, since time.Time) ([]Late
 	for i := range resends {
 		keys[i] = resends[i].Key
 	}
-	records, err := svc.read(ctx, keys)
+	records, err := lock.ReadWithoutBodies(ctx, svc.Store, keys)
 	if err != nil {
 		return nil, err
 	}

@@ -18,13 +18,13 @@ type loggedEvent struct {
 	entries []deliverylog.Entry // oldest first
 }
 
-// load reads the claims and log entries of the given events. It leaves an error of the log in
-// s.logErr.
+// load reads the log entries of the given events, and their claims without the bodies. It leaves an
+// error of the log in s.logErr.
 func (s *search) load(ctx context.Context, keys []lock.Key) ([]loggedEvent, error) {
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	claims, err := s.svc.Store.Read(ctx, keys)
+	claims, err := lock.ReadWithoutBodies(ctx, s.svc.Store, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func (s *search) collectLogged(ctx context.Context, cursor position, at anchor, 
 		if q.NoClaim && at == newestEntry { // that entry has the event's tags
 			entries = slices.DeleteFunc(entries, s.rulesOut)
 		}
-		for chunk := range slices.Chunk(entries, claimsPerRead) {
+		for chunk := range slices.Chunk(entries, eventsPerLoad) {
 			events, err := s.load(ctx, keysOf(chunk))
 			if err != nil {
 				return nil, err

@@ -16,11 +16,8 @@ import (
 const (
 	// logPage is the number of entries to fetch from the delivery log for a small page of events.
 	logPage = 300
-	// claimsPerRead is the number of the entries' claims to read at a time.
-	claimsPerRead = 64
-	// claimsPerListRead replaces claimsPerRead when the entries are likely to have claims. The store
-	// returns each claim with its stored request, which can be as large as the route's max_body.
-	claimsPerListRead = 8
+	// eventsPerLoad is the number of the entries' events to load at a time.
+	eventsPerLoad = 64
 	// maxLatestReads limits how often a list of the latest events fetches entries.
 	maxLatestReads = 10
 )
@@ -204,7 +201,9 @@ func (s *search) readLog(ctx context.Context, q deliverylog.Query, cursor positi
 // fill appends the entries' events to matches until they fill a page, and reports how many entries
 // it has used. The unlogged events are skipped, because they come first.
 func (s *search) fill(ctx context.Context, matches, unlogged []*match, entries []deliverylog.Entry) (_ []*match, used int, _ error) {
-	for chunk := range slices.Chunk(entries, claimsPerListRead) {
+	// A short list, such as the overview's, should not read claims that it has no room for.
+	perLoad := min(max(s.Limit, lock.MaxFullRead), eventsPerLoad)
+	for chunk := range slices.Chunk(entries, perLoad) {
 		events, err := s.load(ctx, keysOf(chunk))
 		if err != nil {
 			return nil, 0, err

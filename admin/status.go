@@ -156,7 +156,7 @@ func (svc *Service) withoutClaims(ctx context.Context, scope string, all []fleet
 	for i, d := range all {
 		keys[i] = lock.KeyOf(svc.Namespace, scope, d.Key)
 	}
-	claims, err := svc.Store.Read(ctx, keys)
+	claims, err := lock.ReadWithoutBodies(ctx, svc.Store, keys)
 	if err != nil {
 		return nil, err
 	}
