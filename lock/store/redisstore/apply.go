@@ -122,14 +122,29 @@ func parseApplyReply(now int64, reply []string, batch []lock.Change, indexes []i
 
 // Read implements lock.Store.
 func (s *Store) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	records, _, err := s.readUpTo(ctx, keys, 0)
+	return records, err
+}
+
+// readUpTo is like Read, but omits the records that have more than maxSize bytes, unless that is 0.
+// Both results have one element per key.
+func (s *Store) readUpTo(ctx context.Context, keys []lock.Key, maxSize int) (records []lock.Record, omitted []bool, _ error) {
 	if len(keys) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
-	records := make([]lock.Record, len(keys))
+	records = make([]lock.Record, len(keys))
+	omitted = make([]bool, len(keys))
 	calls := make([]scriptCall, len(keys))
 	for i := range keys {
 		calls[i].keys = []any{s.key(&keys[i])}
+		if maxSize > 0 {
+			calls[i].args = []any{maxSize}
+		}
 		calls[i].onReply = func(now int64, reply []string) (err error) {
+			omitted[i] = maxSize > 0 && len(reply) == 0
+			if omitted[i] {
+				return nil
+			}
 			if len(reply) != 1 {
 				return errBadReply
 			}
@@ -142,7 +157,7 @@ func (s *Store) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error
 		}
 	}
 	if err := s.read(ctx, "read", s.readScript, calls); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return records, nil
+	return records, omitted, nil
 }

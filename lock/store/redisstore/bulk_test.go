@@ -3,9 +3,11 @@
 package redisstore_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 
 	"oncegate/internal/testenv"
@@ -61,4 +63,26 @@ func TestListingDoesNotKeepRequestsInMemory(t *testing.T) {
 		t.Errorf("the listing keeps %d bytes in memory, want at most %d", kept, limit)
 	}
 	runtime.KeepAlive(listed)
+}
+
+func TestListingIncludesLargeAndSmallRecordsInOrder(t *testing.T) {
+	const events = 40
+	s := openWithCleanup(t, redisstore.Options{URL: testenv.Redis(t).URL})
+	var want []lock.Key
+	for i := range events {
+		c := storetest.Begin(fmt.Sprint(i))
+		c.Next.Request = make([]byte, 1+i%2*100_000)
+		storetest.MustApply(t, s, c)
+		want = append(want, c.Next.Key)
+	}
+	slices.SortFunc(want, func(a, b lock.Key) int { return bytes.Compare(a.Digest[:], b.Digest[:]) })
+	listed, err := s.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, events)
+	if err != nil || len(listed) != events {
+		t.Fatalf("List = %d records, %v; want %d", len(listed), err, events)
+	}
+	for i := range listed {
+		if r := &listed[i]; r.Key != want[i] || len(r.Request) != 1 {
+			t.Errorf("record %d has the key %v and a request of %d bytes, want %v and one byte", i, r.Key, len(r.Request), want[i])
+		}
+	}
 }

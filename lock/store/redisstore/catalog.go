@@ -1,7 +1,6 @@
 package redisstore
 
 import (
-	"bytes"
 	"context"
 	"slices"
 	"strconv"
@@ -16,6 +15,8 @@ import (
 const (
 	// perRead is how many records are read at a time.
 	perRead = 64
+	// maxListedSize is the size in bytes of the largest record that is read in a group of perRead.
+	maxListedSize = 64 << 10
 	// perScan is the COUNT argument for SCAN.
 	perScan = 1000
 )
@@ -36,14 +37,14 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 			for i, at := range chunk {
 				keys[i] = lock.Key{Namespace: f.Namespace, Scope: at.Scope, Digest: at.Digest}
 			}
-			found, err := s.Read(ctx, keys)
+			found, err := s.readWithoutBodies(ctx, keys)
 			if err != nil {
 				return nil, err
 			}
 			for i := range found {
 				hasRoom := f.Newest || len(records) < limit
 				if found[i].Exists() && f.Matches(&found[i]) && hasRoom {
-					records = append(records, withoutBodies(found[i]))
+					records = append(records, found[i])
 				}
 			}
 			switch {
@@ -64,15 +65,33 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 	return records, nil
 }
 
-// withoutBodies returns r as it is listed. It copies the remaining slices, because they share
-// their memory with the bodies.
-func withoutBodies(r lock.Record) lock.Record {
-	r.Request = bytes.Clone(r.Request[:min(len(r.Request), 1)])
-	r.Response.Body = nil
-	r.Response.Header = bytes.Clone(r.Response.Header)
-	r.Detail.Private = bytes.Clone(r.Detail.Private)
-	r.Value = bytes.Clone(r.Value)
-	return r
+// readWithoutBodies is like [lock.ReadWithoutBodies], but reads all small records in one round trip.
+func (s *Store) readWithoutBodies(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	records, omitted, err := s.readUpTo(ctx, keys, maxListedSize)
+	if err != nil {
+		return nil, err
+	}
+	var largeKeys []lock.Key
+	for i := range keys {
+		if omitted[i] {
+			largeKeys = append(largeKeys, keys[i])
+		}
+	}
+	large, err := lock.ReadWithoutBodies(ctx, s, largeKeys)
+	if err != nil {
+		return nil, err
+	}
+	for i := range records {
+		if omitted[i] {
+			records[i], large = large[0], large[1:]
+		} else {
+			records[i] = records[i].WithoutBodies()
+		}
+		if records[i].Request != nil {
+			records[i].Request = []byte{0} // as lock.Catalog specifies
+		}
+	}
+	return records, nil
 }
 
 // indexed passes the Redis keys of the claims that may match f to the callback each. It
