@@ -27,11 +27,7 @@ func (j *Janitor) resolve(ctx context.Context) error {
 // call resumes after the last claim that it tried.
 func (j *Janitor) resolveScope(ctx context.Context, scope string, p *lock.Policy) error {
 	f := lock.Filter{Namespace: j.o.Namespace, Scope: scope, State: lock.StateUnknown}
-	for page, err := range lock.Pages(ctx, j.catalog, f, j.resumeAfter[scope], completePage) {
-		if err != nil {
-			return err
-		}
-		claims, err := complete(ctx, j.gate.Client(), page, j.needsMarker)
+	for claims, err := range j.completeRecords(ctx, f, j.resumeAfter[scope], j.needsMarker) {
 		if err != nil {
 			return err
 		}

@@ -78,8 +78,7 @@ func (r records) holdRestored(ctx context.Context, d *document.Document[checkpoi
 	return held, write(ctx, r, d)
 }
 
-// pageSize is the number of events that are read at a time after a restore. It is small
-// because records include their requests.
+// pageSize is the number of events that are listed at a time after a restore.
 const pageSize = 64
 
 // page returns the keys of the next records in a state.
@@ -100,10 +99,21 @@ func (r records) page(ctx context.Context, state lock.State, after lock.Cursor) 
 func (r records) holdEvents(ctx context.Context, keys []lock.Key, flagged lock.Version) (held int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, slowCall)
 	defer cancel()
-	events, err := r.store.Read(ctx, keys)
-	if err != nil {
-		return 0, err
+	for events, err := range lock.ReadParts(ctx, r.store, keys) {
+		if err != nil {
+			return 0, err
+		}
+		n, err := r.holdPart(ctx, events, flagged)
+		if err != nil {
+			return 0, err
+		}
+		held += n
 	}
+	return held, nil
+}
+
+// holdPart does the work of holdEvents for events that have been read.
+func (r records) holdPart(ctx context.Context, events []lock.Record, flagged lock.Version) (held int, _ error) {
 	current, err := r.readCheckpoint(ctx)
 	if err != nil {
 		return 0, err
