@@ -2,15 +2,16 @@ package signing
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"oncegate/delivery"
 	"oncegate/verify"
 )
 
-// Transfer returns a copy of changed that v accepts. changed is the verified delivery original
-// with another body. Each valid signature of original is replaced by one with the same secret,
-// URL and timestamp. Tokens and the signatures of single items need no change.
+// Transfer signs changed, which is the verified batch original without some of its items. Each
+// valid signature of original is replaced by one with the same secret, URL and timestamp. Tokens
+// and the signatures of single items need no change. Transfer modifies neither delivery.
 //
 // Transfer returns ErrCannotSign if the result would not be valid, for example because the
 // provider signs with a private key. It makes no network requests.
@@ -18,12 +19,16 @@ func Transfer(v *verify.Verifier, original, changed *delivery.Delivery) (*delive
 	if v == nil {
 		return nil, ErrCannotSign
 	}
+	schemes := slices.DeleteFunc(flatten(v.Schemes()), survivesSplit)
+	if len(schemes) == 0 {
+		return changed, nil
+	}
 	var pairs []string
-	for _, scheme := range flatten(v.Schemes()) {
+	for _, scheme := range schemes {
 		if scheme.Spec.Keys != nil || scheme.Spec.HTTP != "" {
 			return nil, ErrCannotSign // Recognizes cannot check these schemes
 		}
-		if hashesBody(scheme.Spec) {
+		if scheme.Spec.HMAC+scheme.Spec.Hash != "" && coversBody(scheme.Spec) {
 			pairs = append(pairs, replacements(scheme, original, changed)...)
 		}
 	}
@@ -54,11 +59,24 @@ func flatten(schemes []verify.Scheme) (all []verify.Scheme) {
 	return all
 }
 
-// hashesBody reports whether a shared secret signs the whole body or form. If it signs only
+// survivesSplit reports whether a batch passes scheme equally with and without some of its items.
+func survivesSplit(scheme verify.Scheme) bool {
+	spec := scheme.Spec
+	signsEachItem := spec.Each != "" && !coversBody(spec)
+	return spec.Token || spec.Basic || signsEachItem
+}
+
+// coversBody reports whether the signed text contains the whole body or form. If it contains only
 // selected values, removing an item could move a forged one into the signed position.
-func hashesBody(spec *verify.Spec) bool {
-	coversBody := spec.Signed == "" || strings.Contains(spec.Signed, "{body}") || strings.Contains(spec.Signed, "{fields}")
-	return coversBody && spec.HMAC+spec.Hash != ""
+func coversBody(spec *verify.Spec) bool {
+	uses := func(placeholders ...string) bool {
+		return slices.ContainsFunc(placeholders, func(p string) bool { return strings.Contains(spec.Signed, p) })
+	}
+	if spec.Signed == "" || uses("{body}", "{sha256}", "{sorted_json}") {
+		return true
+	}
+	selectsJSON := uses("{json:", "{amount:") || spec.Fields != nil && spec.Fields.JSON != ""
+	return uses("{fields}") && !selectsJSON
 }
 
 // replacements returns each signature of original that is valid under scheme, followed by the
