@@ -78,28 +78,11 @@ func Compile(s Spec) (*Rules, error) {
 		c.errorf("tags", "at most %d tags are allowed", maxTags)
 	}
 	r.tags = c.named("tags", s.Tags)
-	if len(r.each) == 1 {
-		firstItem := append(slices.Clone(r.each[0]), "0")
-		for _, tag := range r.tags {
-			tag.selector.moveToItem(firstItem)
-		}
-	}
 	if len(c.errs) > 0 {
 		return nil, c.errs
 	}
+	r.moveTagsToItems()
 	return r, nil
-}
-
-// moveToItem makes a selector that points into a batch's first item read from each item instead.
-func (sel *selector) moveToItem(firstItem []string) {
-	n := len(firstItem)
-	if sel.in == inJSON && len(sel.path) > n && slices.Equal(sel.path[:n], firstItem) {
-		sel.path = sel.path[n:]
-		sel.inItem = true
-	}
-	for _, one := range sel.first {
-		one.moveToItem(firstItem)
-	}
 }
 
 // readsItem reports whether the selector's value can differ between a batch's items.

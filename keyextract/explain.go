@@ -3,7 +3,7 @@ package keyextract
 // An Explanation shows where a delivery's key comes from, or why it has none.
 type Explanation struct {
 	// Found has one Finding per selector, in rule order. For a batch, the key's selectors
-	// are repeated for each inspected item.
+	// and the items' tags are repeated for each inspected item.
 	Found []Finding
 	// Items is the size of the batch. It is 0 if the delivery is not a batch or cannot be
 	// parsed.
@@ -55,7 +55,9 @@ func (r *Rules) Explain(doc *Document, limit int) Explanation {
 		e.Found = append(e.Found, sel.explain("secondary_key", doc, item{}))
 	}
 	for _, tag := range r.tags {
-		e.Found = append(e.Found, tag.selector.explain("tag "+tag.name, doc, item{}))
+		if !tag.selector.readsItem() {
+			e.Found = append(e.Found, tag.selector.explain("tag "+tag.name, doc, item{}))
+		}
 	}
 	return e
 }
@@ -68,8 +70,7 @@ func (r *Rules) explainItems(e *Explanation, doc *Document, limit int) {
 	}
 	e.Items = len(items)
 	for i, from := range items[:min(limit, len(items))] {
-		for _, sel := range r.key {
-			f := sel.explain("key", doc, from)
+		for _, f := range r.explainItem(doc, from) {
 			f.Item = i + 1
 			e.Found = append(e.Found, f)
 		}
@@ -79,6 +80,18 @@ func (r *Rules) explainItems(e *Explanation, doc *Document, limit int) {
 		}
 		e.Keys = append(e.Keys, key)
 	}
+}
+
+func (r *Rules) explainItem(doc *Document, from item) (found []Finding) {
+	for _, sel := range r.key {
+		found = append(found, sel.explain("key", doc, from))
+	}
+	for _, tag := range r.tags {
+		if tag.selector.readsItem() {
+			found = append(found, tag.selector.explain("tag "+tag.name, doc, from))
+		}
+	}
+	return found
 }
 
 func (sel *selector) explain(of string, doc *Document, from item) Finding {

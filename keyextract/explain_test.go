@@ -20,6 +20,11 @@ func TestExplain(t *testing.T) {
 		Tags:         map[string]keyextract.Selector{"order": {JSON: "/order"}},
 	}
 	batch := keyextract.Spec{Each: "/events", Key: []keyextract.Selector{{JSON: "/tenant", Root: true}, {JSON: "/id"}}}
+	tagged := keyextract.Spec{
+		Each: "/events",
+		Key:  []keyextract.Selector{{JSON: "/id"}},
+		Tags: map[string]keyextract.Selector{"type": {JSON: "/events/0/type"}, "hook": {JSON: "/hook"}},
+	}
 	for _, c := range []struct {
 		name, body string
 		spec       keyextract.Spec
@@ -35,6 +40,8 @@ func TestExplain(t *testing.T) {
 			"1 key json /tenant = t", "1 key json /id = a", "2 key json /tenant = t", "2 key json /id = b"}},
 		{"the first items of many", `{"tenant":"t","events":[{"id":"a"},{"id":7},{"id":"c"}]}`, batch, []string{
 			"1 key json /tenant = t", "1 key json /id = a", "2 key json /tenant = t", "2 key json /id = 7"}},
+		{"tags of items", `{"hook":"h","events":[{"id":"a","type":"paid"},{"id":"b","type":"failed"}]}`, tagged, []string{
+			"1 key json /id = a", "1 tag type json /events/0/type = paid", "2 key json /id = b", "2 tag type json /events/0/type = failed", "tag hook json /hook = h"}},
 		{"no item", `{"events":[]}`, batch, []string{"key each /events: no usable value: expected a non-empty array"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -29,15 +29,6 @@ func (r *Rules) Extract(doc *Document) (Values, error) {
 	return v, nil
 }
 
-func (r *Rules) readTags(doc *Document, from item) (tags []string) {
-	for _, tag := range r.tags {
-		if value, err := tag.selector.read(doc, from); err == nil && value.readable() {
-			tags = append(tags, tag.name+"="+tagText(value.Text))
-		}
-	}
-	return tags
-}
-
 // readable reports whether v is a string, number or boolean.
 func (v Value) readable() bool { return v.usable() || v.Kind == Bool }
 

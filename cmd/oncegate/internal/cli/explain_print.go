@@ -194,7 +194,7 @@ func (e *explainer) printKey() {
 	if e.Values.SecondaryKey != "" {
 		e.printf("secondary key: %s", e.Values.SecondaryKey)
 	}
-	if len(e.Values.Tags) > 0 {
+	if len(e.Values.Tags) > 0 && e.Values.ItemTags == nil { // printItems shows those of items
 		e.printf("tags: %s", printable(strings.Join(e.Values.Tags, " ")))
 	}
 }
