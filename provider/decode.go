@@ -146,6 +146,11 @@ func (c *checker) rules(p *Preset) {
 		events, err = keyextract.Compile(p.KeySpec())
 		c.addRuleErrors("", err)
 	}
+	if p.SplitBatches && events != nil {
+		if err := events.CanSplit(); err != nil {
+			c.require(false, "split_batches", "cannot be used: "+err.Error())
+		}
+	}
 	_, err = keyextract.CompileObjectRules(p.Lock, events)
 	c.addRuleErrors("lock", err)
 	for i, h := range p.Handshakes {

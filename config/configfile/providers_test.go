@@ -35,6 +35,7 @@ func TestProviderFileErrors(t *testing.T) {
 		"mode: off":                             "mode: must be one of",
 		"secondary_key: {json: id}":             "secondary_key[0].json: ",
 		"handshakes: {name: a, unsigned: true}": "handshakes[0].when: is missing",
+		"split_batches: true":                   "split_batches: cannot be used: deliveries are not batches",
 		"methods: [post]":                       "methods[0]: must be an uppercase HTTP method",
 		"dashboard_url: https://{key}/a":        "dashboard_url: must be an https URL with a fixed host",
 		"handshakes: {name: a, methods: [get], when: {query: a, present: true}}":                               "handshakes[0].methods[0]: must be an uppercase HTTP method",
