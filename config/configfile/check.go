@@ -72,7 +72,7 @@ func (l *loader) checkPolicy(c *config.Config, field string, r *config.Route) {
 	if r.Batches && r.Batch == config.BatchWhole && r.Enforced() && r.OnUnknown != config.UnknownRetry && valid("on_unknown", "mode", "each", "batch", "key") {
 		l.warn(field+"on_unknown", "%s does not stop events that are done from reaching the app again in a batch with new events; make "+
 			"the app skip events whose Oncegate-Attempt is 0, or record each event in the app's transaction "+
-			"(docs/guides/failures.md), or set batch: split (docs/reference/providers.md#batches)", r.OnUnknown)
+			"(docs/guides/failures.md), or check whether batch: split suits this provider (docs/reference/providers.md#batches)", r.OnUnknown)
 	}
 	if r.Claims() && r.UsesKeys() && valid("provider", "mode", "key", "secondary_key", "verify") {
 		l.checkWeakSignature(field+"provider", r)

@@ -211,18 +211,20 @@ func (l *loader) compileBatch(field string, spec routeSpec, rules keyextract.Spe
 		return
 	}
 	err := r.Rules.CanSplit()
+	if value(spec.Batch) == "split" {
+		if err != nil {
+			l.errorf(field+".batch", "cannot be split: %s", err)
+			return
+		}
+		r.Batch = config.BatchSplit
+		return
+	}
 	// If the route replaces the preset's verification, the app may check a signature that
 	// oncegate does not know.
 	preset := value(r.Preset)
-	presetSplits := preset.SplitBatches && spec.Verify.Kind == 0 && rules.Each == preset.Each
-	switch {
-	case spec.Batch == nil && presetSplits && err == nil:
+	followsPreset := spec.Batch == nil && spec.Verify.Kind == 0 && rules.Each == preset.Each
+	if followsPreset && preset.SplitBatches && err == nil {
 		r.Batch = config.BatchSplitIfValid
-	case value(spec.Batch) != "split":
-	case err != nil:
-		l.errorf(field+".batch", "cannot be split: %s", err)
-	default:
-		r.Batch = config.BatchSplit
 	}
 }
 

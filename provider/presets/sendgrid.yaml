@@ -28,7 +28,7 @@ secret:
 setup:
   - Create the webhook with signature verification on; the key is shown once it is saved.
 
-each: "#"
+each: "#"                         # not split, because only SendGrid can sign
 key:
   - first:
       - {json: /sg_event_id}
