@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -58,22 +59,23 @@ func wantFlagError(t *testing.T, err error, flag *pflag.Flag, text string) {
 func TestNoFlagLosesItsFirstValue(t *testing.T) {
 	eachFlag(t, func(t *testing.T, path []string, flag *pflag.Flag, values [2]string) {
 		err := parseOnly(t, append(path, "--"+flag.Name+"="+values[0], "--"+flag.Name+"="+values[1])...)
-		if flag.Value.Type() != "stringArray" {
+		if _, isList := flag.Value.(pflag.SliceValue); !isList {
 			wantFlagError(t, err, flag, "only one value")
-		} else if err != nil {
-			t.Errorf("got the error %v, want both values to be accepted", err)
+			return
+		}
+		alone := parseOnly(t, append(path, "--"+flag.Name+"="+values[0])...)
+		if fmt.Sprint(err) != fmt.Sprint(alone) {
+			t.Errorf("got the error %v, want %v as for one value", err, alone)
 		}
 	})
 }
 
 func TestEveryFlagMayBeRepeatedWithTheSameValue(t *testing.T) {
 	eachFlag(t, func(t *testing.T, path []string, flag *pflag.Flag, values [2]string) {
-		if flag.Name == "site" {
-			t.Skip("no site exists")
-		}
 		arg := "--" + flag.Name + "=" + values[0]
-		if err := parseOnly(t, append(path, arg, arg)...); err != nil {
-			t.Error(err)
+		once := parseOnly(t, append(path, arg)...)
+		if twice := parseOnly(t, append(path, arg, arg)...); fmt.Sprint(twice) != fmt.Sprint(once) {
+			t.Errorf("got the error %v, want %v as for one flag", twice, once)
 		}
 	})
 }
@@ -99,8 +101,44 @@ func TestNoFlagUsesTheNextFlagAsItsValue(t *testing.T) {
 	eachFlag(t, func(t *testing.T, path []string, flag *pflag.Flag, _ [2]string) {
 		if flag.Value.Type() != "bool" {
 			wantFlagError(t, parseOnly(t, append(path, "--"+flag.Name, "--help=false")...), flag, "--help")
+			wantFlagError(t, parseOnly(t, append(path, "--"+flag.Name, "-h")...), flag, "-h")
 		}
 	})
+}
+
+func TestNoCommandAcceptsAnEmptyOperand(t *testing.T) {
+	for _, cmd := range subcommands((&program{}).root()) {
+		_, operands, _ := strings.Cut(cmd.Use, " ")
+		args := strings.Fields(cmd.CommandPath())[1:]
+		for name := range strings.FieldsSeq(operands) {
+			want := strings.Trim(name, "[].") + " must not be empty"
+			if err := parseOnly(t, append(args, "")...); err == nil || err.Error() != want {
+				t.Errorf("%s: got the error %v, want %q", cmd.CommandPath(), err, want)
+			}
+			args = append(args, "value")
+		}
+	}
+}
+
+func TestFlagWithoutEffectIsRejected(t *testing.T) {
+	for line, want := range map[string]string{
+		"events erase evt_1 --token-file staging.token":  "--token-file has no effect without --admin",
+		"inbox pause stripe --token-file staging.token":  "--token-file has no effect without --admin",
+		"send --make-key test.pem --dry-run":             "--dry-run has no effect with --make-key",
+		"send --provider stripe -c staging.yaml":         "--config has no effect with --provider; use --route instead",
+		"doctor --run-as forge":                          "--run-as has no effect without --laravel",
+		"doctor --only-public --laravel /srv/shop":       "--laravel has no effect with --only-public",
+		"providers --yaml":                               "--yaml has no effect without NAME",
+		"events erase evt_1 --token-file t --admin a":    "<nil>",
+		"events retry evt_1 --token-file t":              "<nil>",
+		"send --provider acme --make-key k -c acme.yaml": "<nil>",
+		"doctor --laravel /srv/shop --run-as forge":      "<nil>",
+		"providers stripe --yaml":                        "<nil>",
+	} {
+		if got := fmt.Sprint(parseOnly(t, strings.Fields(line)...)); got != want {
+			t.Errorf("%s: got the error %s, want %s", line, got, want)
+		}
+	}
 }
 
 func TestValueMayBeginWithDashes(t *testing.T) {
