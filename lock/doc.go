@@ -69,6 +69,7 @@
 //	marker.go     an attempt runs in a transaction of the app's database
 //	resolve.go    that attempt's marker resolves an unknown outcome
 //	schedule.go   a worker runs an acknowledged event
+//	reopen.go     an operator's retry runs a done or held event again
 //	external.go   another process holds the claim
 //	observed.go   an event that ran in observe mode is recorded
 //	pending*.go   writes are retried until they are saved
