@@ -37,7 +37,17 @@ func newLegacyShop(t *testing.T) *legacyShop {
 		}
 	}
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 16, Env: map[string]string{"DATA": data}})
-	nginx := testenv.Nginx(t, func(listen, _ string) string {
+	nginx := nginxForScript(t, root, fpm)
+	s := &legacyShop{T: t, url: nginx.URL, data: data, sender: harness.NewSender()}
+	t.Cleanup(s.sender.Close)
+	s.write("bank.secret", harness.Secret)
+	s.write("shop.secret", harness.Secret)
+	return s
+}
+
+// nginxForScript starts an nginx that passes every request to index.php in root.
+func nginxForScript(t *testing.T, root string, fpm *testenv.PHPFPMServer) *testenv.NginxServer {
+	return testenv.Nginx(t, func(listen, _ string) string {
 		return fmt.Sprintf(`server {
 			listen %s;
 			location / {
@@ -47,11 +57,6 @@ func newLegacyShop(t *testing.T) *legacyShop {
 			}
 		}`, listen, root, fpm.Socket)
 	})
-	s := &legacyShop{T: t, url: nginx.URL, data: data, sender: harness.NewSender()}
-	t.Cleanup(s.sender.Close)
-	s.write("bank.secret", harness.Secret)
-	s.write("shop.secret", harness.Secret)
-	return s
 }
 
 // behind returns the shop as it is reached through a new oncegate.
