@@ -15,6 +15,7 @@ type QueueStatus struct {
 	Switching bool        `json:"switching,omitempty"` // the pause is so recent that a replica may not have applied it yet
 	Switches  SwitchState `json:"-"`
 	Lag       int64       `json:"lag"`                 // the number of messages waiting at the broker, or -1 if unknown
+	Backlog   int64       `json:"backlog"`             // lag, including the messages that replicas have received but not finished; -1 if unknown
 	Consumers []Consumer  `json:"consumers,omitempty"` // one entry per live replica that consumes the queue
 }
 
@@ -46,13 +47,19 @@ func (svc *Service) QueuesOn(ctx context.Context, replicas []fleet.Replica) ([]Q
 			return nil, err
 		}
 		q := QueueStatus{Name: c.Name, Scope: c.Scope, Paused: on[dispatch.Pause], Switching: switching(on), Switches: switchStateOf(on), Lag: -1}
+		var inFlight int64
 		for _, r := range replicas {
 			for _, consumer := range r.Queues {
 				if consumer.Name == c.Name {
 					q.Consumers = append(q.Consumers, Consumer{r.Host, consumer})
 					q.Lag = max(q.Lag, consumer.Lag)
+					inFlight += consumer.InFlight
 				}
 			}
+		}
+		q.Backlog = q.Lag
+		if q.Lag >= 0 && c.Kafka == nil { // Kafka's lag includes every uncommitted record
+			q.Backlog += inFlight
 		}
 		all = append(all, q)
 	}

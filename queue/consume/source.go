@@ -44,6 +44,9 @@ type Source interface {
 type Backlog struct {
 	// Waiting is the number of messages that wait for the consumer group.
 	Waiting int64
+	// Prefetched is the number of messages that the broker has sent, but that Receive has not returned
+	// yet. It is zero if Waiting includes them.
+	Prefetched int64
 	// Stuck is the longest time for which a partition with waiting messages has not advanced.
 	Stuck time.Duration
 	// Deleted is the number of messages that the broker was found to have deleted unread, since the

@@ -13,7 +13,7 @@ import (
 
 // stats contains a consumer's counters. See [fleet.Queue].
 type stats struct {
-	done, duplicates, parked, skipped, redeliveries, lag, stuck atomic.Int64
+	done, duplicates, parked, skipped, redeliveries, lag, prefetched, stuck atomic.Int64
 
 	*losses
 	// progressed is when a message last finished, or when none was waiting.
@@ -40,8 +40,9 @@ func (m *moment) time() time.Time { return *cmp.Or(m.at.Load(), new(time.Time)) 
 
 func (c *consumer) noteBacklog(b Backlog) {
 	c.lag.Store(b.Waiting)
+	c.prefetched.Store(b.Prefetched)
 	c.stuck.Store(int64(b.Stuck))
-	if inFlight, _ := c.window.inFlight(); inFlight == 0 && b.Waiting == 0 {
+	if inFlight, _ := c.window.inFlight(); inFlight == 0 && b.Waiting == 0 && b.Prefetched == 0 {
 		c.progressed.mark()
 	}
 	if b.Deleted > 0 {
@@ -90,7 +91,7 @@ func (c *consumer) status() fleet.Queue {
 	oldest = max(oldest, time.Duration(c.stuck.Load()))
 	q := fleet.Queue{
 		Name: c.queue.Name, Source: c.queue.Provider, Scope: c.queue.Scope, State: fleet.QueueConsuming,
-		Lag: c.lag.Load(), InFlight: int64(inFlight), Oldest: oldest.Seconds(),
+		Lag: c.lag.Load(), InFlight: int64(inFlight) + c.prefetched.Load(), Oldest: oldest.Seconds(),
 		Done: c.done.Load(), Duplicates: c.duplicates.Load(), Parked: c.parked.Load(), Dead: c.dead.Load(),
 		Skipped: c.skipped.Load(), Redeliveries: c.redeliveries.Load(),
 		Idle: time.Since(c.progressed.time()).Seconds(), DeadInARow: c.deadInARow.Load(), LastDead: c.lastDead.time(),

@@ -42,12 +42,14 @@ type source struct {
 	report   func(error)
 	session  context.Context
 	watching sync.WaitGroup
+	// prefetched contains the deliveries that Receive has not returned yet. The library has a buffer
+	// too, but does not tell how full it is.
+	prefetched chan amqp.Delivery
 
 	// These are set by the first Receive, so that a paused consumer prefetches nothing.
-	channel    *amqp.Channel
-	deliveries <-chan amqp.Delivery
-	owned      context.Context // canceled when the channel closes
-	received   int
+	channel  *amqp.Channel
+	owned    context.Context // canceled when the channel closes
+	received int
 
 	mu         sync.Mutex  // guards publishing
 	publishing *connection // nil before the first dead letter
@@ -80,6 +82,7 @@ func (d *driver) open(ctx context.Context, c *config.Consumer, report func(error
 		s.singly = s.prefetch
 		s.prefetch = 1
 	}
+	s.prefetched = make(chan amqp.Delivery, s.prefetch)
 	return s, nil
 }
 
@@ -122,11 +125,13 @@ func (s *source) subscribe() (err error) {
 		return err
 	}
 	const tag = "oncegate"
-	if s.deliveries, err = s.channel.Consume(s.Queue, tag, false, false, false, false, nil); err != nil {
+	deliveries, err := s.channel.Consume(s.Queue, tag, false, false, false, false, nil)
+	if err != nil {
 		return err
 	}
 	owned, disown := context.WithCancelCause(s.session)
 	s.owned = owned
+	s.watching.Go(func() { s.buffer(owned, deliveries) })
 	s.watching.Go(func() {
 		select {
 		case why := <-closed:
@@ -142,6 +147,26 @@ func (s *source) subscribe() (err error) {
 	return nil
 }
 
+// buffer moves deliveries to s.prefetched until the subscription or ctx ends. The broker sends no
+// more than fit.
+func (s *source) buffer(ctx context.Context, deliveries <-chan amqp.Delivery) {
+	defer close(s.prefetched)
+	for {
+		select {
+		case d, ok := <-deliveries:
+			if !ok {
+				return
+			}
+			select {
+			case s.prefetched <- d:
+			case <-ctx.Done():
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 func (s *source) Receive(ctx context.Context, _ int) ([]*consume.Message, error) {
 	d, err := s.next(ctx)
 	if err != nil {
@@ -153,7 +178,7 @@ func (s *source) Receive(ctx context.Context, _ int) ([]*consume.Message, error)
 
 // next waits for a delivery.
 func (s *source) next(ctx context.Context) (*amqp.Delivery, error) {
-	if s.deliveries == nil {
+	if s.owned == nil {
 		if err := s.conn.bounded(ctx, s.subscribe); err != nil {
 			return nil, err
 		}
@@ -163,8 +188,8 @@ func (s *source) next(ctx context.Context) (*amqp.Delivery, error) {
 		return nil, errReadable
 	}
 	select {
-	case d, ok := <-s.deliveries:
-		if ok {
+	case d, ok := <-s.prefetched:
+		if ok && s.owned.Err() == nil {
 			return &d, nil
 		}
 	case <-s.owned.Done():
@@ -179,7 +204,7 @@ var (
 
 func (s *source) Backlog(ctx context.Context) (consume.Backlog, error) {
 	ready, err := s.conn.ready(ctx, s.Queue)
-	return consume.Backlog{Waiting: ready}, s.explain(err)
+	return consume.Backlog{Waiting: ready, Prefetched: int64(len(s.prefetched))}, s.explain(err)
 }
 
 func (s *source) Close(ctx context.Context) (err error) {

@@ -33,7 +33,7 @@ func TestRabbitMQ(t *testing.T) {
 	for name, test := range map[string]func(*fixture){
 		"long integer": func(f *fixture) { testUnreadable(f, amqp.Table{"long": int64(1 << 40)}) },
 		"long array":   func(f *fixture) { testUnreadable(f, amqp.Table{"array": make([]any, 9000)}) },
-		"alarm":        testAlarm, "full frame": testFullFrame, "check": testCheck,
+		"alarm":        testAlarm, "full frame": testFullFrame, "check": testCheck, "prefetch": testPrefetched,
 	} {
 		t.Run(name, func(t *testing.T) {
 			queue := rand.Text()
@@ -178,6 +178,19 @@ func (f *fixture) wantAckWithoutDeadLetter(limit time.Duration, finish func(next
 		first.Ack()
 		finish(second)
 	})
+}
+
+func testPrefetched(f *fixture) {
+	f.publish(nil, nil, nil, nil)
+	f.consume(func(source consume.Source) {
+		f.receive(source)
+		testenv.Eventually(f.t, "the backlog has the other three messages as prefetched", func() bool {
+			backlog, err := source.Backlog(f.t.Context())
+			f.must(err)
+			return backlog.Waiting == 0 && backlog.Prefetched == 3
+		})
+	})
+	f.awaitReady(f.settings.RabbitMQ.Queue, 4)
 }
 
 func testCheck(f *fixture) {

@@ -105,8 +105,8 @@ func (p *program) printQueueTable(queues []admin.QueueStatus) error {
 	var lastErrors strings.Builder
 	for _, q := range queues {
 		backlog := "-"
-		if q.Lag >= 0 {
-			backlog = fmt.Sprint(q.Lag)
+		if q.Backlog >= 0 {
+			backlog = fmt.Sprint(q.Backlog)
 		}
 		for _, c := range q.Consumers {
 			rows = append(rows, []string{
