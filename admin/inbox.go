@@ -37,7 +37,7 @@ type Inbox struct {
 	BreakerOpen []string    `json:"breaker_open,omitempty"` // the hosts whose circuit breaker is open
 
 	StoreUnusable bool `json:"store_unusable,omitempty"` // the store rejects writes, so no event is stored or delivered
-	SecretChanged bool `json:"secret_changed,omitempty"` // a route's secrets have changed during the pause, so the waiting events may need a new signature
+	SecretChanged bool `json:"secret_changed,omitempty"` // the inbox is paused, and a waiting event needs a new signature, because no secret verifies it
 }
 
 // longBacklog is the inbox size above which the events are not counted for each request.
@@ -92,6 +92,7 @@ func (svc *Service) InboxesOn(ctx context.Context, status *Status) (_ []Inbox, e
 		in := svc.inboxOf(scope, backlogs[scope], replicas)
 		in.StoreUnusable = status.StoreError != ""
 		in.Paused = on[dispatch.Pause]
+		in.SecretChanged = in.SecretChanged && in.Paused != nil // a heartbeat may be older than a resume
 		in.Switching = switching(on)
 		in.Switches = switchStateOf(on)
 		// Do not report a drain that the replicas ignore. They ignore it if the route's
@@ -99,9 +100,6 @@ func (svc *Service) InboxesOn(ctx context.Context, status *Status) (_ []Inbox, e
 		// now lose events.
 		if !svc.drainLoses(scope) {
 			in.Draining = on[dispatch.Drain]
-		}
-		if in.SecretChanged, err = svc.secretChanged(ctx, &in); err != nil {
-			return nil, err
 		}
 		if in.Pending > 0 && in.Events <= longBacklog {
 			if in.Unreached, err = svc.unreached(ctx, scope); err != nil {
@@ -111,16 +109,6 @@ func (svc *Service) InboxesOn(ctx context.Context, status *Status) (_ []Inbox, e
 		all = append(all, in)
 	}
 	return all, nil
-}
-
-// secretChanged returns the value of [Inbox.SecretChanged].
-func (svc *Service) secretChanged(ctx context.Context, in *Inbox) (bool, error) {
-	if in.Paused == nil || in.Events == in.Dead || in.Routes == nil {
-		return false, nil
-	}
-	signals, err := svc.Shared().Signals(ctx, in.Routes)
-	changed := func(route string) bool { return signals[route].SecretsChanged.After(in.Paused.Since) }
-	return slices.ContainsFunc(in.Routes, changed), err
 }
 
 func (svc *Service) drainLoses(scope string) bool {
@@ -155,6 +143,7 @@ func (svc *Service) inboxOf(scope string, b lock.Backlog, replicas []fleet.Repli
 		if has {
 			in.Replicas++
 		}
+		in.SecretChanged = in.SecretChanged || workers.SecretRemoved
 		if workers.BreakerOpen {
 			in.BreakerOpen = append(in.BreakerOpen, r.Host)
 		}

@@ -91,8 +91,8 @@ func (r *Route) expectsPath(path string) bool {
 	return slices.ContainsFunc(r.Expected.URLs, func(form routing.URLForm) bool { return form.AcceptsPath(path) })
 }
 
-// secretRemoved reports whether none of its route's secrets verifies a stored request any more.
-func (t *Table) secretRemoved(scope string, stored []byte) bool {
+// SecretRemoved reports whether none of its route's secrets verifies a stored request any more.
+func (t *Table) SecretRemoved(scope string, stored []byte) bool {
 	d, err := storedrequest.Parse(stored)
 	if err != nil || d.Resign {
 		return false

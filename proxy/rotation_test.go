@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"oncegate/admin"
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/queue/dispatch"
 	"oncegate/telemetry/fleet"
@@ -103,6 +104,23 @@ func TestRotationProcedureLosesNothing(t *testing.T) {
 		}
 	}
 	r.wantEffects(50)
+}
+
+func TestPausedInboxReportsOldSignaturesUntilTheyAreRenewed(t *testing.T) {
+	t.Parallel()
+	r := newRotation(t, "mode: inbox")
+	reported := func() bool { return r.inbox.Workers()["acme"].SecretRemoved }
+	r.expect(r.event(0, secret), 200, "accepted")
+	r.setSecrets(newSecret)
+	const events = 30
+	for id := 1; id < events; id++ {
+		r.expect(r.event(id, newSecret), 200, "accepted")
+	}
+	r.lockOn(dispatch.Pause) // after the change, like a second pause
+	r.inbox.Start()
+	testenv.Eventually(t, "the old signature is reported", reported)
+	r.decideAll(events, retryResigned)
+	testenv.Eventually(t, "the report ends", func() bool { return !reported() })
 }
 
 func TestRotationWithoutInboxLosesNothing(t *testing.T) {

@@ -122,7 +122,7 @@ func TestAdviceAboutASecretPausesTheInboxFirst(t *testing.T) {
 	})
 }
 
-func TestAdviceToSignWaitingEventsLastsUntilTheInboxIsResumed(t *testing.T) {
+func TestAdviceToSignWaitingEventsFollowsTheirSignatures(t *testing.T) {
 	withSite(t, func(s *site) {
 		s.route.Handling = config.HandleInbox
 		waiting := lock.Record{
@@ -141,10 +141,15 @@ func TestAdviceToSignWaitingEventsLastsUntilTheInboxIsResumed(t *testing.T) {
 		}
 		control(admin.ControlPause)
 		wantNoText(s.t, s.problems(), "--re-sign")
-		s.restart("second")
-		wantText(s.t, s.problems(), "--status pending --re-sign", "--status unknown --until 1s --re-sign", "oncegate inbox resume stripe")
-		control(admin.ControlResume)
-		control(admin.ControlPause)
+		workers := map[string]fleet.Workers{"stripe": {SecretRemoved: true}}
+		s.service.Self = func() fleet.Replica {
+			return fleet.Replica{ID: "a", State: fleet.ReplicaUp, Load: fleet.Load{Workers: workers}}
+		}
+		for range 2 { // a second pause keeps the advice
+			wantText(s.t, s.problems(), "--status pending --re-sign", "--status unknown --until 1s --re-sign", "oncegate inbox resume stripe")
+			control(admin.ControlPause)
+		}
+		workers["stripe"] = fleet.Workers{} // the events have been signed again
 		wantNoText(s.t, s.problems(), "--re-sign")
 	})
 }

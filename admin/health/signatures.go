@@ -140,7 +140,7 @@ func (f *Facts) secretAdvice(r *config.Route, s *fleet.Signals) string {
 		r.Name, f.secretUpdate(r, s))
 }
 
-// resumeWithNewSecret returns the next step for an inbox whose secret has changed during a pause.
+// resumeWithNewSecret returns the next step for an inbox that is paused, and whose events have an old signature.
 func resumeWithNewSecret(in *admin.Inbox) string {
 	retry := func(filter string) string {
 		return fmt.Sprintf("`oncegate events retry --scope %s %s --re-sign --reason rotation --yes`", in.Scope, filter)

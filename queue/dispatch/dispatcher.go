@@ -33,6 +33,7 @@ type dispatcher struct {
 	paused, draining atomic.Bool
 	foundDue         bool      // the last poll returned events; used only by run
 	switchesRead     time.Time // used only by run
+	signatures       signatureCheck
 
 	mu         sync.Mutex     // guards the fields below
 	candidates []*lock.Record // due events; the records may be partial, as from lock.Catalog.Due
@@ -80,8 +81,11 @@ func (d *dispatcher) step() (time.Duration, error) {
 	if _, backlog := d.in.lookUp(d.name); !s.active(backlog) {
 		return idleCount, nil
 	}
-	if err := d.readSwitches(); err != nil || d.paused.Load() {
+	if err := d.readSwitches(); err != nil {
 		return pollEvery, err
+	}
+	if d.paused.Load() {
+		return pollEvery, d.checkSignatures(s)
 	}
 	j, wait := d.take()
 	switch {

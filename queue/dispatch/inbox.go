@@ -11,6 +11,7 @@
 //	deliver.go      passing a stored request to the engine
 //	breaker.go      the circuit breaker
 //	switch.go       operators' controls: pause and drain
+//	signatures.go   checking that a paused inbox can still send its events
 //	backlog.go      counting events, and handling scopes without a route
 package dispatch
 
@@ -53,6 +54,8 @@ type Scope struct {
 	// any waiting, but not the attempt. An error means that the stored request cannot be sent
 	// with the current configuration. Deliver is called concurrently.
 	Deliver func(ctx context.Context, e *inbox.DueEvent) (engine.Result, error)
+	// SecretRemoved, if set, reports whether none of the scope's secrets verifies a stored request.
+	SecretRemoved func(request []byte) bool
 }
 
 // active reports whether the scope has a route, and either uses the inbox or still has events

@@ -14,8 +14,6 @@ import (
 type Signals struct {
 	// SecretsID identifies the secrets and settings with which the signatures were checked.
 	SecretsID string `json:"secrets_id,omitempty"`
-	// SecretsChanged is when SecretsID last replaced another value.
-	SecretsChanged time.Time `json:"secrets_changed,omitzero"`
 	// Path is the path that the route had when the deliveries arrived.
 	Path string `json:"path,omitempty"`
 	// Verified is the time of the last delivery with a valid signature. Unclaimed is the time
@@ -233,9 +231,6 @@ func (s *Signals) merge(newer *Signals) {
 		s.Succeeded = time.Time{} // the new path may lead to another handler
 		s.Arrived = time.Time{}
 		s.Reached = time.Time{}
-	}
-	if secretsID != s.SecretsID && s.SecretsID != "" {
-		s.SecretsChanged = time.Now()
 	}
 	if secretsID != s.SecretsID || path != s.Path {
 		// Results with the previous secrets or path do not show whether the new ones are right.
