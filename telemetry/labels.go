@@ -36,10 +36,10 @@ type labels struct {
 	results  map[outcome.Result]bool
 	upstream Upstream // for pass-through requests
 
-	outcome, fromInbox series[outcomeKey]
-	route              series[string]
-	scope              series[string]
-	roundTrip          series[string]
+	outcome, fromInbox, byOperator series[outcomeKey]
+	route                          series[string]
+	scope                          series[string]
+	roundTrip                      series[string]
 }
 
 type outcomeKey struct {
@@ -64,6 +64,9 @@ func newLabels(upstream Upstream, routes []Route) *labels {
 	}
 	l.fromInbox.attrs = func(k outcomeKey) []attribute.KeyValue {
 		return append(l.outcome.attrs(k), attribute.String("by", "inbox"))
+	}
+	l.byOperator.attrs = func(k outcomeKey) []attribute.KeyValue {
+		return append(l.outcome.attrs(k), attribute.String("by", "operator"))
 	}
 	l.route.attrs = one("route")
 	l.scope.attrs = one("scope")

@@ -60,7 +60,7 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 	)
 	b := &instrumentBuilder{meter: meter}
 	i := instruments{
-		deliveries: b.counter("oncegate.deliveries", "{delivery}", "Deliveries by route and result. Series with by=inbox count the inbox's own attempts."),
+		deliveries: b.counter("oncegate.deliveries", "{delivery}", "Deliveries by route and result. Series with by=inbox count the inbox's own attempts, and those with by=operator count operators' retries."),
 		duplicates: b.counter("oncegate.duplicates", "{delivery}", "Deliveries of an event that had been seen before."),
 		mismatches: b.counter("oncegate.payload_mismatches", "{delivery}", "Duplicates with a different payload, on routes that do not expect payloads to change."),
 		slow:       b.counter("oncegate.slow_responses", "{response}", "App responses that arrived after the sender's timeout, which usually causes a duplicate."),

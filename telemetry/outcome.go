@@ -33,12 +33,15 @@ func (t *Telemetry) count(ctx context.Context, report *outcome.Report) {
 	route := l.routeName(report.Route)
 	result := outcomeKey{route, l.resultWord(report.Result)}
 	one := l.route.get(route)
-	if report.FromInbox {
-		t.deliveries.Add(ctx, 1, l.fromInbox.get(result).add...)
-	} else {
-		t.deliveries.Add(ctx, 1, l.outcome.get(result).add...)
+	series := &l.outcome
+	switch {
+	case report.FromInbox:
+		series = &l.fromInbox
+	case report.ByOperator:
+		series = &l.byOperator
 	}
-	if report.Duplicate {
+	t.deliveries.Add(ctx, 1, series.get(result).add...)
+	if report.Duplicate && report.IsDelivery() {
 		t.duplicates.Add(ctx, 1, one.add...)
 	}
 	if report.Mismatch {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/telemetry/outcome"
 )
 
 // A chart shows deliveries per hour as stacked bars. Widths are percentages and heights are
@@ -39,23 +38,9 @@ const (
 	minHeight            = 3 // keeps one failure among thousands visible
 )
 
-// seriesOf returns the index in chart.Series under which a delivery result, such as "fresh"
-// or "replay", is counted.
-func seriesOf(word string) int {
-	switch result := outcome.Result(word); {
-	case result == outcome.Fresh:
-		return 0
-	case result == outcome.Replay, result == outcome.Waited,
-		result == outcome.Busy, result == outcome.Settling, result == outcome.Held:
-		return 1
-	case result.ReachedUnclaimed():
-		return 2
-	case admin.IsRejection(word):
-		return 4
-	case result == outcome.Accepted:
-		return 5
-	}
-	return 3
+// countsOf returns the figures that a chart draws, in the order of chart.Series.
+func countsOf(f *admin.Figures) [seriesCount]int64 {
+	return [...]int64{f.Ran, f.Stopped + f.Avoided, f.Passed, f.Failed, f.Rejected, f.Stored}
 }
 
 // newChart returns a combined chart of the routes, or nil if they had no deliveries.
@@ -71,10 +56,10 @@ func newChart(routes ...admin.RouteReport) *chart {
 	for i, bucket := range routes[0].Buckets {
 		b := bar{Start: bucket.Start, X: fmt.Sprintf("%.2f%%", step*(float64(i)+0.1)), Width: fmt.Sprintf("%.2f%%", step*0.8)}
 		for _, route := range routes {
-			for word, n := range route.Buckets[i].Results {
+			for s, n := range countsOf(&route.Buckets[i].Figures) {
 				b.Total += n
-				b.Parts[seriesOf(word)].Count += n
-				c.Series[seriesOf(word)].Total += n
+				b.Parts[s].Count += n
+				c.Series[s].Total += n
 			}
 		}
 		if b.Total > 0 {

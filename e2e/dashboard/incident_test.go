@@ -114,7 +114,7 @@ func TestIncident(t *testing.T) {
 	}
 	in.compareCounts(tb)
 	tb.follow("Audit log")
-	tb.shows("ops for alice: database was down")
+	tb.shows("ops for alice: database was down The stored request was sent, and succeeded.")
 	if tb.count("main li") != 33 {
 		t.Errorf("the audit log shows %d decisions, want 33", tb.count("main li"))
 	}
@@ -165,16 +165,17 @@ func (in *incident) lookUpAndDecide(tb *tab, cause string, number int) {
 // compareCounts checks that the dashboard, the admin API and the metrics match the deliveries
 // sent.
 func (in *incident) compareCounts(tb *tab) {
-	tb.waitFor("Deliveries 225")
+	tb.waitFor("Deliveries 194")
 	tb.shows("Duplicates stopped 113", "Possible second runs 31", "Rejected 1")
 	var report struct {
 		Total struct {
 			Deliveries, Duplicates float64
 			Results                map[string]float64
-			Possible               float64 `json:"possible_second_runs"`
+			Retries                map[string]float64 `json:"operator_retries"`
+			Possible               float64            `json:"possible_second_runs"`
 		}
 	}
-	if err := json.Unmarshal(in.report(), &report); err != nil || report.Total.Deliveries != 225 {
+	if err := json.Unmarshal(in.report(), &report); err != nil || report.Total.Deliveries != 194 {
 		in.t.Fatal(report, err)
 	}
 	agree := func(reported float64, metric string, labels ...string) {
@@ -182,10 +183,12 @@ func (in *incident) compareCounts(tb *tab) {
 			in.t.Errorf("%s%v = %v, but the report has %v", metric, labels, counted, reported)
 		}
 	}
-	agree(report.Total.Deliveries, "oncegate_deliveries_total")
+	const retries = 31
+	agree(retries, "oncegate_deliveries_total", "by=operator")
+	agree(report.Total.Deliveries+retries, "oncegate_deliveries_total")
 	agree(report.Total.Duplicates, "oncegate_duplicates_total")
 	agree(report.Total.Possible, "oncegate_possible_second_runs_total")
 	for word, reported := range report.Total.Results {
-		agree(reported, "oncegate_deliveries_total", "result="+word)
+		agree(reported+report.Total.Retries[word], "oncegate_deliveries_total", "result="+word)
 	}
 }

@@ -15,9 +15,10 @@ type Counts struct {
 	Duplicates  int64            `json:"duplicates,omitempty"`
 	Late        int64            `json:"late,omitempty"`
 	// Stored counts deliveries that added an event to the inbox. Attempts counts the inbox's
-	// attempts by result.
+	// attempts by result, and Retries counts operators' retries.
 	Stored   int64            `json:"stored,omitempty"`
 	Attempts map[string]int64 `json:"attempts,omitempty"`
+	Retries  map[string]int64 `json:"retries,omitempty"`
 	// Transactions counts transactions by outcome.TransactionClass.
 	Transactions map[string]int64 `json:"transactions,omitempty"`
 	// Effects is indexed by Effect.
@@ -47,6 +48,9 @@ func (c *Counts) Add(other *Counts) {
 	}
 	for word, n := range other.Attempts {
 		add(&c.Attempts, word, n)
+	}
+	for word, n := range other.Retries {
+		add(&c.Retries, word, n)
 	}
 	for word, n := range other.Transactions {
 		add(&c.Transactions, word, n)
