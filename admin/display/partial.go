@@ -35,6 +35,7 @@ func Progress(all agentproto.Attempts) (facts []Fact) {
 		}
 	}
 	add("Took effect", agentproto.Step.TookEffect)
+	add("Rolled back", func(s agentproto.Step) bool { return s.Result == agentproto.StepRolledBack })
 	add("Uncertain", agentproto.Step.InDoubt)
 	add("Rejected", func(s agentproto.Step) bool { return s.Result == agentproto.StepRejected })
 	add("Not sent", func(s agentproto.Step) bool { return s.Result == agentproto.StepNotSent })

@@ -1,6 +1,7 @@
 package display
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,5 +34,16 @@ func TestAdviceForSeveralGroupsCoversUnlistedSteps(t *testing.T) {
 	got, _ := HeldAdvice([]admin.Group{{ID: "a", Attempts: killed}, {}})
 	if want := "which of the handler's steps took effect"; !strings.Contains(got, want) {
 		t.Errorf("the advice is %q, want it to contain %q", got, want)
+	}
+}
+
+func TestProgressListsWhatWasRolledBack(t *testing.T) {
+	steps := agentproto.Steps{
+		{Kind: agentproto.StepWrite, Verb: "insert", Name: "orders", Result: agentproto.StepRolledBack},
+		{Kind: agentproto.StepMail, Name: "Receipt", Result: agentproto.StepDone},
+	}
+	facts := Progress(agentproto.Attempts{{Partial: true, Steps: steps}})
+	if want := (Fact{"Rolled back", "insert orders"}); !slices.Contains(facts, want) {
+		t.Errorf("got %v, want them to include %v", facts, want)
 	}
 }

@@ -23,7 +23,7 @@ func agentReportOf(o *agentproto.Outcome) *AgentReport {
 	return &AgentReport{Result: o.Result, Earlier: o.Earlier, Steps: o.Steps.String(), Exception: o.Exception.String()}
 }
 
-// String returns a phrase such as "did not finish: update orders", or "" if a is nil.
+// String returns a phrase such as "stopped halfway, after these steps: update orders", or "" if a is nil.
 func (a *AgentReport) String() string {
 	if a == nil {
 		return ""
@@ -35,7 +35,10 @@ func (a *AgentReport) String() string {
 	case agentproto.Committed:
 		text = "finished"
 	case agentproto.Partial:
-		text = "did not finish"
+		text = "stopped halfway"
+		if a.Steps != "" {
+			text += ", after these steps"
+		}
 	default:
 		text = "left no changes"
 	}
