@@ -51,6 +51,12 @@ type SwitchedError struct {
 
 func (e *SwitchedError) Error() string { return "another " + e.Action + " was requested first" }
 
+// Fulfills reports whether the state is already what c asks for, and no other operator is known to
+// have made it so.
+func (e *SwitchedError) Fulfills(c *Control) bool {
+	return e.Action == c.Action && (e.By == nil || e.By.Who == c.Who)
+}
+
 // setSwitches writes c's switches. It returns a [SwitchedError] or a store error.
 func (svc *Service) setSwitches(ctx context.Context, scope string, c *Control) error {
 	if c.Seen != nil {

@@ -77,17 +77,19 @@ func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
 
 func (h *handler) control(ctx context.Context, v *visit) (*view, error) {
 	form := v.PostForm
-	_, err := h.Service.Control(ctx, admin.Control{
+	c := admin.Control{
 		Name: form.Get("name"), Action: form.Get("action"), Who: v.who(), Reason: form.Get("reason"),
 		Seen: &admin.SwitchState{Pause: form.Get("pause"), Drain: form.Get("drain")},
-	})
-	if changed, ok := errors.AsType[*admin.SwitchedError](err); ok {
+	}
+	_, err := h.Service.Control(ctx, c)
+	switch changed, ok := errors.AsType[*admin.SwitchedError](err); {
+	case ok && changed.Fulfills(&c): // as after a double tap
+	case ok:
 		return &view{Template: "switched", Title: "Nothing was changed", Status: http.StatusConflict, Data: struct {
 			*admin.SwitchedError
 			Name, Back string
 		}{changed, form.Get("name"), localPath(form.Get("back"))}}, nil
-	}
-	if err != nil {
+	case err != nil:
 		return nil, err
 	}
 	return v.redirect(localPath(form.Get("back")))
