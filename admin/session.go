@@ -27,7 +27,7 @@ type Token struct {
 
 // Who returns the name under which a person who uses this token appears in the audit log.
 func (t Token) Who(person string) string {
-	if person == "" || person == t.Name {
+	if person == "" || strings.EqualFold(person, t.Name) {
 		return t.Name
 	}
 	return t.Name + " for " + person

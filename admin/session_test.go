@@ -199,3 +199,9 @@ func TestOutageDoesNotReviveASessionThatWasSeenEnded(t *testing.T) {
 	store.down.Store(true)
 	wantEnded(t, other, s)
 }
+
+func TestPersonWithTheTokensNameIsNamedOnce(t *testing.T) {
+	if got := (admin.Token{Name: "bob"}).Who("Bob"); got != "bob" {
+		t.Errorf("got %q, want bob", got)
+	}
+}
