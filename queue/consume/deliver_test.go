@@ -12,6 +12,7 @@ import (
 
 	"oncegate/delivery"
 	"oncegate/engine/enginetest"
+	"oncegate/engine/storedrequest"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/statetest"
@@ -285,5 +286,40 @@ func TestMessageIsRunAgainByAnOperator(t *testing.T) {
 		if got.Header.Get("Webhook-Signature") == "" {
 			t.Error("Webhook-Signature is missing")
 		}
+	})
+}
+
+func TestEventIsADeadLetterUntilItsMessageReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const body = `{"id":"a"}`
+		f := newQueueFixture(t, jsonID)
+		wantDead := func(when string, want bool) lock.Record {
+			t.Helper()
+			claim, err := f.Engine.ReadClaim(f.Engine.Table().All[len(f.Engine.Table().All)-1], "a")
+			if err != nil || claim.DeadAtBroker() != want {
+				t.Fatalf("%s: the event is a dead letter: %t (%v), want %t", when, claim.DeadAtBroker(), err, want)
+			}
+			return claim
+		}
+		f.App.Reply(422, "")
+		message := messageOf(body)
+		f.handler.Consume(t.Context(), message)
+		wantDead("after a try", false)
+		if err := f.handler.NoteDeadLetter(message); err != nil {
+			t.Fatal(err)
+		}
+		claim := wantDead("after the last try", true)
+
+		message.Delivery.Target = "/enrol"
+		message.Delivery.Arrived = time.Now()
+		reopened := lock.Reopenings{claim.Key: {Expect: claim.Version, Next: claim}}
+		if _, err := f.Engine.Resend(t.Context(), "enrol", storedrequest.Marshal(&message.Delivery), reopened); err != nil {
+			t.Fatal(err)
+		}
+		f.App.WantCount(2)
+		wantDead("after an operator's retry", true)
+
+		f.expect(body, consume.Failed)
+		wantDead("after it was moved back", false)
 	})
 }

@@ -37,8 +37,9 @@ type fixture struct {
 	appIsDown func() bool
 	deleted   atomic.Int64
 
-	noted  sync.Mutex // guards events
-	events []string
+	noted      sync.Mutex // guards events and deadEvents
+	events     []string
+	deadEvents []string // the keys passed to NoteDeadLetter
 }
 
 func withFixture(t *testing.T, test func(*fixture)) {
@@ -147,6 +148,7 @@ const tryTime = 10 * time.Millisecond
 func (f *fixture) Consume(_ context.Context, req *Request) Result {
 	name := string(req.Delivery.Body)
 	n := f.note("try " + name)
+	req.EventKey = name
 	time.Sleep(tryTime)
 	verdict := f.response(name, n)
 	return Result{Verdict: verdict, Rejected: strings.HasPrefix(name, "invalid"), Unavailable: strings.HasPrefix(name, "gateway")}
@@ -165,6 +167,13 @@ func (f *fixture) NoneParked(_ string, objects []string) bool {
 func (f *fixture) Park(_ context.Context, req *Request, why Verdict) (bool, error) {
 	f.note("park " + string(req.Delivery.Body) + map[Verdict]string{Invalid: " rejected", Failed: " exhausted"}[why])
 	return true, f.parkErr
+}
+
+func (f *fixture) NoteDeadLetter(req *Request) error {
+	f.noted.Lock()
+	defer f.noted.Unlock()
+	f.deadEvents = append(f.deadEvents, req.EventKey)
+	return nil
 }
 
 var errUnavailable = errors.New("away")

@@ -26,6 +26,9 @@ type Handler interface {
 	// stored as a dead letter. If err is nil, the message is safe to acknowledge. stored is false
 	// if the store already had the event.
 	Park(ctx context.Context, r *Request, why Verdict) (stored bool, err error)
+	// NoteDeadLetter tells operators that a message which has failed is now in the broker's
+	// dead-letter queue.
+	NoteDeadLetter(r *Request) error
 }
 
 // A Request is a message that has been converted for delivery to the app.

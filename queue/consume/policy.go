@@ -177,6 +177,12 @@ func (t *task) deadLetter(ctx context.Context, r Result) error {
 }
 
 func (t *task) countDead(r Result) {
+	// An invalid message has no event, or has the key of another message's event.
+	if r.Verdict != Invalid && t.request.EventKey != "" {
+		if err := t.handler.NoteDeadLetter(t.request); err != nil {
+			t.log.Warn("could not record a dead letter, so its event is still listed as failed", "message", t.message.ID, "error", err)
+		}
+	}
 	t.dead.Add(1)
 	t.deadInARow.Add(1)
 	t.lastDead.mark()

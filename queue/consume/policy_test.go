@@ -203,3 +203,18 @@ func TestChangedGroup(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAFailedMessageMakesItsEventADeadLetter(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.response = func(name string, _ int) Verdict {
+			return map[string]Verdict{"done": Done, "failed": Failed, "mismatch": Invalid}[name]
+		}
+		for _, name := range []string{"done", "failed", "mismatch"} {
+			f.publish(name)
+		}
+		f.runFor(time.Minute)
+		if got := f.deadEvents; len(got) != 1 || got[0] != "failed" {
+			t.Errorf("the dead events are %v, want only the failed one", got)
+		}
+	})
+}
