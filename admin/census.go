@@ -32,6 +32,8 @@ type Retries struct {
 	// Underway counts those that are running again or wait in the inbox. [Census.Groups] counts
 	// the others.
 	Underway int `json:"underway"`
+	// Direct counts the part of Underway that is not in the inbox.
+	Direct int `json:"direct"`
 	// Oldest is when the oldest event of each type arrived. See [fleet.AllTypes].
 	Oldest map[string]time.Time `json:"oldest"`
 	// Stuck is the earliest first failure of each type's events that were still being tried
@@ -63,19 +65,21 @@ func (r *Retries) with(earliest map[string]time.Time, eventType string, at time.
 }
 
 // addRetry adds the event r to c.Retries if it is being retried.
-func (c *Census) addRetry(r *lock.Record, status EventStatus) {
-	retries := c.Retries[r.Scope]
-	untried := r.Attempt == 0 || r.Cause == lock.CauseWaiting
-	switch {
-	case status == StatusRunning && r.Attempt > 1, status == StatusPending && !untried:
-		retries.Underway++
-	case status != StatusFailed && status != StatusUnknown:
+func (c *Census) addRetry(r *lock.Record, s *Scope) {
+	if !s.selectedBy(r, SelectRetrying) {
 		return
+	}
+	retries := c.Retries[r.Scope]
+	if !r.State.Waiting() {
+		retries.Underway++
+		if !r.Acknowledged() {
+			retries.Direct++
+		}
 	}
 	now, eventType := time.Now(), outcome.EventType(r.Tags)
 	retries.Add(eventType, timeAgo(now, r.FirstSeen))
 	failures := r.Attempt
-	if status == StatusRunning {
+	if r.State == lock.StateRunning {
 		failures--
 	}
 	if failures > 1 && r.FailingFor()-r.Written >= fleet.StuckAfter && !r.Cause.ByOperator() {
@@ -191,7 +195,7 @@ func (svc *Service) sampleCensus(ctx context.Context) (census Census, _ error) {
 	census.Retries = map[string]Retries{}
 	visit := func(r *lock.Record) {
 		totals.addIfCounted(r, scope(r.Scope))
-		census.addRetry(r, scope(r.Scope).status(r))
+		census.addRetry(r, scope(r.Scope))
 	}
 	for _, state := range slices.Concat(countedStates, []lock.State{lock.StateRunning, lock.StateAccepted}) {
 		grouped := slices.Contains(countedStates, state)

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"slices"
+
 	"oncegate/lock"
 )
 
@@ -16,7 +18,7 @@ const (
 	StatusFailed    EventStatus = "failed"    // the last attempt had no effect, and the next delivery will run
 	StatusUnknown   EventStatus = "unknown"   // may have taken effect; a retry or its marker will resolve it
 	StatusHeld      EventStatus = "held"      // failed or unknown, and only an operator can resolve it
-	StatusDead      EventStatus = "dead"      // the inbox has stopped retrying
+	StatusDead      EventStatus = "dead"      // out of tries, in the inbox or in a broker's dead-letter queue
 	StatusDiscarded EventStatus = "discarded" // an operator removed it from the inbox
 )
 
@@ -41,13 +43,40 @@ var statusStates = []struct {
 	{StatusFailed, []lock.State{lock.StateReleased}},
 	{StatusUnknown, []lock.State{lock.StateUnknown}},
 	{StatusHeld, []lock.State{lock.StateUnknown, lock.StateReleased}},
-	{StatusDead, []lock.State{lock.StateDead}},
+	{StatusDead, []lock.State{lock.StateDead, lock.StateReleased, lock.StateUnknown}},
 	{StatusDiscarded, []lock.State{lock.StateDone}},
 	{StatusForgotten, []lock.State{lock.StateTombstone}},
 	{StatusNewer, []lock.State{lock.StateNewer}},
 }
 
-// Statuses returns the values that Query.Status accepts.
+// Values of Query.Status that select the events behind a count, whatever their status.
+const (
+	SelectRetrying   = "retrying"   // not successful so far, and tried again without an operator
+	SelectUnfinished = "unfinished" // retrying, held, dead or in the inbox
+)
+
+// StatusFilters returns the values that Query.Status accepts.
+func StatusFilters() []string { return append(Statuses(), SelectRetrying, SelectUnfinished) }
+
+// selectedBy reports whether one of [StatusFilters] selects the event r.
+func (s *Scope) selectedBy(r *lock.Record, filters ...string) bool {
+	status := s.status(r)
+	untried := r.Attempt == 0 || r.Cause == lock.CauseWaiting
+	underway := status == StatusRunning && r.Attempt > 1 || status == StatusPending && !untried
+	retrying := underway || status == StatusFailed || status == StatusUnknown
+	unfinished := retrying || status == StatusHeld || status == StatusDead || r.Acknowledged()
+	return slices.ContainsFunc(filters, func(filter string) bool {
+		switch filter {
+		case SelectRetrying:
+			return retrying
+		case SelectUnfinished:
+			return unfinished
+		}
+		return filter == string(status)
+	})
+}
+
+// Statuses returns the statuses by which events can be selected.
 func Statuses() (names []string) {
 	for _, row := range statusStates {
 		names = append(names, string(row.status))
@@ -77,6 +106,8 @@ func (s *Scope) status(r *lock.Record) EventStatus {
 		return StatusAlias
 	case r.State == lock.StateDone && r.Cause == lock.CauseDiscarded:
 		return StatusDiscarded
+	case r.DeadAtBroker():
+		return StatusDead
 	case canBeHeld && s.waitingFor(r) == WaitsForOperator:
 		return StatusHeld
 	}

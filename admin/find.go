@@ -150,7 +150,8 @@ func (s *search) selects(r *lock.Record, entries []deliverylog.Entry) bool {
 	case document.IsScope(r.Scope),
 		r.Role == lock.RoleAlias,
 		s.Scope != "" && r.Scope != s.Scope,
-		s.Status != "" && !slices.Contains(s.statuses(), string(scope.status(r))),
+		s.Status != "" && !scope.selectedBy(r, s.statuses()...),
+		s.InInbox && !r.Acknowledged(),
 		s.NeedsAttention && scope.waitingFor(r) != WaitsForOperator,
 		s.Cause != "" && r.Cause != s.Cause,
 		s.Group != "" && !hasGroup(r, s.Group),
@@ -197,7 +198,10 @@ func (s *search) matchesEffect(r *lock.Record, entries []deliverylog.Entry) bool
 
 func (s *search) matchesText(r *lock.Record) bool {
 	inKey := strings.Contains(r.Text, s.Text) || strings.Contains(r.Text, keyextract.Escape(s.Text))
-	return inKey || hasAnyTag(r, s.textTags...) || hasKey(r, s.Text)
+	isWanted := func(tag string) bool {
+		return slices.ContainsFunc(s.textTags, func(wanted string) bool { return strings.EqualFold(tag, wanted) })
+	}
+	return inKey || slices.ContainsFunc(r.Tags, isWanted) || hasKey(r, s.Text)
 }
 
 // A match is a record that a search has selected.

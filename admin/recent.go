@@ -155,16 +155,21 @@ func (s *search) entriesAfter(ctx context.Context, cursor position) (entries []d
 	}
 	queries := []deliverylog.Query{all}
 	if text := cmp.Or(s.Key, s.Tag, s.Text); text != "" && s.Recent {
-		tagged, keyed := all, all
 		tag := text
 		if text == s.Text && len(s.textTags) > 0 {
 			tag = s.textTags[0]
 		}
-		tagged.TagValue = tag[strings.Index(tag, "=")+1:]
+		queries = nil
+		for _, value := range spellings(tag[strings.Index(tag, "=")+1:]) {
+			tagged := all
+			tagged.TagValue = value
+			queries = append(queries, tagged)
+		}
+		keyed := all
 		for _, key := range s.svc.keys(s.Scope, text) {
 			keyed.Digests = append(keyed.Digests, key.Digest)
 		}
-		queries = []deliverylog.Query{tagged, keyed, all}
+		queries = append(queries, keyed, all)
 	}
 	for _, q := range queries {
 		entries, older, err = s.readLog(ctx, q, cursor)

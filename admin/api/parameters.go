@@ -55,7 +55,8 @@ func (in *input) listParameters() []parameter {
 		{"scope", &in.Scope, "Only this scope."},
 		{"route", &in.Route, "Only this route's scope."},
 		{"status", &in.Status, "Only these statuses, separated by commas: pending, running, done, failed, " +
-			"unknown, held, dead, discarded, forgotten or newer."},
+			"unknown, held, dead, discarded, forgotten or newer. Also retrying, for events that have failed and are tried again by themselves, " +
+			"and unfinished, which adds those that are held, dead or in the inbox."},
 		{"needs_attention", &in.NeedsAttention, "Only held and dead events, which wait for an operator."},
 		{"cause", (*string)(&in.Cause), "Only events with this cause. See Event.cause."},
 		{"group", &in.Group, "Only events with this Event.group. Use 'any' for all events that have one."},

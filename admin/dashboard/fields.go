@@ -12,7 +12,7 @@ import (
 )
 
 // listFields are the fields of both lists of events. See [queryOf].
-var listFields = []string{"q", "route", "scope", "status", "cause", "group", "may_have_effect", "from", "to", "after"}
+var listFields = []string{"q", "route", "scope", "status", "in_inbox", "cause", "group", "may_have_effect", "from", "to", "after"}
 
 // decisionFields are the fields of a decision that a link to its preview may fill in.
 var decisionFields = []string{"event", "action", "reason", "next_delivery", "without_agent"}
@@ -27,7 +27,7 @@ var pageFields = map[string]struct{ query, body []string }{
 	"GET /events":   {query: slices.Concat(listFields, []string{"result", "stored"})},
 	"GET /event":    {query: []string{"scope", "digest"}},
 	"GET /rejected": {query: []string{"route"}},
-	"GET /audit":    {query: []string{"all"}},
+	"GET /audit":    {query: []string{"after"}},
 	"GET /result":   {query: []string{"id", "hops"}},
 	"GET /preview":  {query: slices.Concat(decisionFields, []string{"matching", "shown"})},
 	"POST /decide":  {body: slices.Concat(decisionFields, []string{"csrf", "id", "mixed", "force"})},

@@ -133,7 +133,7 @@ func TestPreviewDoesNotIgnoreAPartOfItsSelection(t *testing.T) {
 func eachFilter(t *testing.T, test func(path string, form url.Values)) {
 	t.Helper()
 	examples := map[string][]string{
-		"q": {"4471"}, "route": {"stripe"}, "scope": {"stripe"}, "status": {"held,dead"}, "cause": {"timeout"}, "group": {"5f3a9c1e"},
+		"q": {"4471"}, "route": {"stripe"}, "scope": {"stripe"}, "status": {"held,dead"}, "in_inbox": {"yes"}, "cause": {"timeout"}, "group": {"5f3a9c1e"},
 		"may_have_effect": {"yes"}, "from": {"25h", "2026-01-31T14:05"}, "to": {"1h", "2026-01-31T14:05"}, "result": {"fresh"}, "stored": {"1"},
 	}
 	for _, path := range []string{"/waiting", "/events"} {

@@ -39,13 +39,15 @@ func toneOf(r *health.Report) string {
 func problemLink(p health.Problem) *navLink {
 	switch p.Kind {
 	case health.KindHeld, health.KindDead:
-		return &navLink{Label: "Review events", Path: "/waiting"}
+		return &navLink{Label: "Review events", Path: p.Page}
 	case health.KindException, health.KindSwallowed, health.KindMismatch, health.KindUnlocked:
 		if p.Page != "" { // a request that only takes turns is not an event
 			return &navLink{Label: "View the latest event", Path: p.Page}
 		}
 	case health.KindReruns, health.KindRetries, health.KindErrors:
-		return &navLink{Label: "View events", Path: p.Page}
+		if p.Page != "" { // otherwise each of its groups has a link
+			return &navLink{Label: "View events", Path: p.Page}
+		}
 	case health.KindLost:
 		return &navLink{Label: "View deliveries", Path: link("/rejected", "route", p.Route)}
 	case health.KindSignatures, health.KindUnverified, health.KindRejected:

@@ -69,13 +69,35 @@ type menu struct {
 	Options     []string
 }
 
+// Text returns the text of one of the menu's options.
+func (m menu) Text(option string) string {
+	if m.Name != "cause" {
+		return option
+	}
+	return option + ": " + display.CauseChoice(lock.Cause(option))
+}
+
+// Chips describes the filters that are in use.
+func (l *list) Chips() (chips []string) {
+	for _, filter := range []struct{ name, label string }{
+		{"q", "Search"}, {"route", "Route"}, {"scope", "Route"}, {"status", "Status"}, {"in_inbox", "In the inbox"}, {"cause", "Cause"},
+		{"group", "Group"}, {"may_have_effect", "May have taken effect"}, {"result", "Result"}, {"from", "From"}, {"to", "Until"},
+	} {
+		if value := l.Form.Get(filter.name); value != "" {
+			chips = append(chips, filter.label+": "+value)
+		}
+	}
+	return chips
+}
+
 // queryOf builds an event query from the filter form of the page at path, which is /waiting
 // or /events.
 func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	q = admin.Query{
 		Text: strings.TrimSpace(form.Get("q")), Scope: form.Get("scope"), Route: form.Get("route"), Status: form.Get("status"),
 		Group: form.Get("group"), Cause: lock.Cause(form.Get("cause")), MayHaveEffect: form.Get("may_have_effect"),
-		Result: form.Get("result"), After: form.Get("after"), NeedsAttention: path == "/waiting", Sorted: true, Body: true, Limit: pageSize,
+		Result: form.Get("result"), After: form.Get("after"), NeedsAttention: path == "/waiting", InInbox: form.Get("in_inbox") != "",
+		Sorted: true, Body: true, Limit: pageSize,
 	}
 	// Scanning finished events is slow in a large store, so it happens only on request, or to find
 	// the events that may have run twice, of which none may be missed.
@@ -84,17 +106,17 @@ func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	if q.Scope == "_OTHER" { // alerts use this label for all scopes that are not configured
 		q.Scope = ""
 	}
-	if q.SeenWithin, err = ageOf(form.Get("from")); err == nil {
-		q.NotSeenFor, err = ageOf(form.Get("to"))
+	if q.SeenWithin, err = ageOf(form.Get("from"), 0); err == nil {
+		q.NotSeenFor, err = ageOf(form.Get("to"), time.Minute) // the whole last minute is included
 	}
 	return q, err
 }
 
 // ageOf parses a time filter and returns how far in the past it lies. text is a duration
-// such as "2h" or a UTC time such as "2026-01-31T14:05". Empty text gives 0.
-func ageOf(text string) (time.Duration, error) {
+// such as "2h" or a UTC time such as "2026-01-31T14:05". Empty text gives 0. offset is added to a time.
+func ageOf(text string, offset time.Duration) (time.Duration, error) {
 	if at, err := time.Parse("2006-01-02T15:04", text); err == nil {
-		return max(time.Since(at), time.Nanosecond), nil
+		return max(time.Since(at.Add(offset)), time.Nanosecond), nil
 	}
 	age, err := strictyaml.ParseDuration(cmp.Or(text, "0s"))
 	if err != nil {
@@ -122,7 +144,7 @@ func (h *handler) list(ctx context.Context, v *visit) (*list, error) {
 		Menus:  []menu{scopes, {"cause", "Cause", admin.Causes()}, {"may_have_effect", "May have taken effect", admin.EffectFilters()}},
 	}
 	if !q.NeedsAttention {
-		l.Menus = append(l.Menus, menu{"status", "Status", admin.Statuses()})
+		l.Menus = append(l.Menus, menu{"status", "Status", admin.StatusFilters()})
 	}
 	return l, err
 }

@@ -40,5 +40,5 @@ func TestEventThatWasOnlyRejectedIsListedByItsResult(t *testing.T) {
 }
 
 func TestFilterFormKeepsTheRouteOfALink(t *testing.T) {
-	newFixture(t).shows("/events?route=stripe", `<select name="route">`, "<option selected>stripe</option>")
+	newFixture(t).shows("/events?route=stripe", `<select name="route">`, `<option value="stripe" selected>`)
 }

@@ -65,10 +65,10 @@ var templates = sync.OnceValue(func() *template.Template {
 		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "entryTitle": display.EntryTitle, "atomicShare": display.AtomicShare,
 		"attemptTitle": display.AttemptTitle, "attemptNote": display.AttemptNote, "stepLines": display.StepLines,
 		"progress": display.Progress, "repair": display.Repair, "cure": display.Cure, "failure": display.Failure,
-		"retryEnding": display.RetryEnding,
+		"retryEnding": display.RetryEnding, "runTotal": display.RunTotal,
 
 		"asset": assetURL, "body": bodyText, "eventURL": eventURL, "link": link, "relink": relink, "ref": refOf,
-		"number": display.Grouped, "join": strings.Join, "words": strings.Fields, "get": url.Values.Get,
+		"number": display.Grouped, "join": strings.Join, "get": url.Values.Get,
 		"inboxControls": inboxControls, "queueControls": queueControls, "succeeded": (*admin.Outcome).Succeeded,
 		"problemLink": problemLink, "problemSubject": problemSubject, "fragments": fragments,
 		"span":      func(seconds float64) string { return display.Span(admin.Seconds(seconds)) },

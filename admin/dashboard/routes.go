@@ -36,7 +36,7 @@ func newTraffic(f *admin.Figures, c *chart, state *health.Report, name string) *
 
 // Idle reports whether all counts are known to be zero.
 func (t *traffic) Idle() bool {
-	return t.Chart == nil && len(t.Figures.Attempts) == 0 && t.Unfinished == "0" && t.NeedsPerson == "0"
+	return t.Chart == nil && len(t.Figures.Attempts)+len(t.Figures.Retries) == 0 && t.Unfinished == "0" && t.NeedsPerson == "0"
 }
 
 // needsPerson counts the held, dead and lost events of the named route, or of all routes if name
@@ -46,7 +46,7 @@ func needsPerson(state *health.Report, name string) (n int) {
 		return health.Unknown
 	}
 	counted := map[string]bool{}
-	for _, p := range state.Failures() {
+	for _, p := range state.AllProblems() {
 		// Routes that share a scope report the same held and dead events.
 		owner := p.Route
 		if route := state.Route(p.Route); route != nil && p.Kind != health.KindLost {
@@ -54,7 +54,9 @@ func needsPerson(state *health.Report, name string) (n int) {
 		}
 		key := owner + " " + string(p.Kind)
 		selected := name == "" || p.Route == name
-		if selected && p.CountsEvents() && !counted[key] {
+		// Dead letters are counted as dead events, even while they are only a warning.
+		needed := p.Kind == health.KindDead || !p.Warning && p.Kind != health.KindDeadLetters
+		if selected && needed && p.CountsEvents() && !counted[key] {
 			counted[key] = true
 			n += p.Count
 		}

@@ -23,7 +23,7 @@ func TestObservedRepeatIsShownAndListed(t *testing.T) {
 	f.put("evt_1", lock.Record{State: lock.StateDone, Cause: lock.CauseObserved, Attempt: 1, Response: (&lock.Response{Status: 200}).Encode()})
 	f.log("evt_1", deliverylog.Entry{Count: 3, Result: "observed", Status: 200, Details: deliverylog.Details{Run: outcome.RunSucceeded}})
 	page := f.eventPath("evt_1")
-	f.shows(page, "oncegate recorded 3 runs of this event. It may have taken effect more than once.", "later deliveries reach the app too")
+	f.shows(page, "oncegate recorded 3 runs of this event. It may have taken effect more than once.", "Done; later deliveries reach the app")
 	f.omits(page, "card good")
 	f.omits(page, "Stored for duplicates")
 

@@ -50,6 +50,8 @@ func Deadline(s *admin.Sum) string {
 	switch {
 	case s.InInbox == s.Count:
 		return "stored in the inbox"
+	case s.NextDeadline == nil && s.GivenUp == 0:
+		return "no retry is expected"
 	case s.NextDeadline == nil:
 		return "sender may have stopped retrying"
 	case s.GivenUp > 0:

@@ -35,6 +35,17 @@ func Runs(e *admin.Event) string {
 	return text
 }
 
+// RunTotal returns a phrase such as "2 runs" or "at least 1 run".
+func RunTotal(e *admin.Event) string {
+	switch {
+	case !e.RunsAtLeast:
+		return Count(e.Runs, "run", "runs")
+	case e.Runs == 0:
+		return "no recorded run"
+	}
+	return "at least " + Count(e.Runs, "run", "runs")
+}
+
 // RunCount returns the number of an event's runs for a table. A lower bound ends with "+".
 func RunCount(e *admin.Event) string {
 	if e.RunsAtLeast {

@@ -1,11 +1,13 @@
 package health
 
 import (
+	"net/url"
 	"slices"
 	"time"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
+	"oncegate/config"
 )
 
 // DeadlineNotice returns how far in advance to warn an operator that a provider will stop
@@ -21,10 +23,7 @@ func (f *Facts) scopeProblems(scope string, window time.Duration) (problems []Pr
 		problems = append(problems, p)
 	}
 	if dead := f.groups(scope, admin.StatusDead); dead != nil {
-		p := f.eventsProblem(KindDead, dead, 0)
-		p.Command = "oncegate events list --status dead"
-		p.NextStep = "Fix the cause, then retry or discard each event."
-		problems = append(problems, p)
+		problems = append(problems, f.dead(dead))
 	}
 	for i := range f.Inboxes {
 		if f.Inboxes[i].Scope == scope {
@@ -34,12 +33,35 @@ func (f *Facts) scopeProblems(scope string, window time.Duration) (problems []Pr
 	return problems
 }
 
+// dead reports the dead events of one scope. A broker keeps its dead letters safe, and [Facts.deadLetters]
+// notifies about them, so they are only a warning until the queue's retry window has passed.
+func (f *Facts) dead(groups []admin.Group) Problem {
+	scope, sum := groups[0].Scope, admin.Total(groups)
+	p := f.eventsProblem(KindDead, groups, 0)
+	p.Command = "oncegate events list --status dead"
+	p.NextStep = "Fix the cause, then retry or discard each event."
+	if sum.InInbox == sum.Count {
+		return p
+	}
+	advice := display.DeadLetterAdvice(f.Config.DeadLetterQueue(scope))
+	if sum.InInbox > 0 {
+		p.NextStep = advice + " Retry or discard the events that are in the inbox."
+		return p
+	}
+	p.NextStep = advice
+	p.Warning = slices.ContainsFunc(f.Config.Queues, func(q *config.Queue) bool {
+		return q.Scope == scope && f.Now.Sub(*sum.Since) <= q.RetryWindow()
+	})
+	return p
+}
+
 // eventsProblem summarizes one or more groups that have the same scope and status. window is how
 // long the provider retries, or 0 to omit the provider's deadline.
 func (f *Facts) eventsProblem(kind Kind, groups []admin.Group, window time.Duration) Problem {
 	sum := admin.Total(groups)
 	ending, rows := display.GroupRows(groups)
 	p := Problem{Kind: kind, Route: groups[0].Scope, Count: sum.Count, Since: sum.Since, Groups: rows}
+	p.Page = "/waiting?" + url.Values{"scope": {groups[0].Scope}, "status": {string(groups[0].Status)}}.Encode()
 	p.Reason = f.atLeast(groups) + display.Count(sum.Count, "event is ", "events are ") + string(groups[0].Status) + ending
 	if window > 0 {
 		p.Deadline = sum.NextDeadline

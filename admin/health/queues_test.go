@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/config/configfile"
+	"oncegate/lock"
 	"oncegate/telemetry/fleet"
 )
 
@@ -173,4 +175,23 @@ func TestDisconnectedQueueShowsItsError(t *testing.T) {
 	if reason := report.Route("orders").Reason; !strings.Contains(reason, "the group changed") {
 		t.Errorf("the reason omits the error: %s", reason)
 	}
+}
+
+func TestDeadLetterIsAWarningUntilTheRetryWindowHasPassed(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.config.Routes = nil
+		s.config.Queues = []*config.Queue{{Route: s.route}}
+		r := lock.Record{Key: lock.KeyOf("shop", "stripe", "m1"), Version: lock.NewVersion(), State: lock.StateReleased, Schedule: lock.Schedule{Exhausted: true}}
+		if _, err := s.Apply(s.t.Context(), []lock.Change{{Next: r}}); err != nil {
+			s.t.Fatal(err)
+		}
+		for _, warning := range []bool{true, false} {
+			problems := health.Check(s.t.Context(), s.service).AllProblems()
+			i := slices.IndexFunc(problems, func(p health.Problem) bool { return p.Kind == health.KindDead })
+			if i < 0 || problems[i].Warning != warning {
+				s.t.Errorf("got %+v, want dead events that are a warning: %t", problems, warning)
+			}
+			time.Sleep(retryWindow + time.Hour)
+		}
+	})
 }

@@ -51,12 +51,10 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 	retries.Incomplete = retries.Incomplete || len(unclaimed) == fleet.MaxRejected
 	groups := f.groups(r.Scope, admin.StatusFailed, admin.StatusUnknown)
 	claims := admin.Total(groups)
-	p := Problem{
-		Kind: KindRetries, Warning: true, Count: claims.Count + retries.Underway + len(unclaimed),
-		Command:  "oncegate events list --status pending,failed,unknown",
-		Page:     "/events?status=pending,failed,unknown&route=" + url.QueryEscape(r.Name),
-		NextStep: retryAdvice(groups, retries.Underway, unclaimed),
-	}
+	withClaim := claims.Count + retries.Underway
+	p := Problem{Kind: KindRetries, Warning: true, Count: withClaim + len(unclaimed), NextStep: retryAdvice(groups, retries.Underway, unclaimed)}
+	hasProvider := slices.Contains(f.Config.Routes, r) // a queue has none
+	p.linkTo(retryingRows(r, hasProvider, withClaim, len(unclaimed)))
 	var causes []string
 	for _, g := range groups {
 		causes = append(causes, display.Cause(g.Status, g.Cause))
@@ -65,20 +63,19 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 		retries.Add(d.Type, d.First)
 		causes = append(causes, resultOf(d))
 	}
-	hasProvider := slices.Contains(f.Config.Routes, r) // a queue has none
-	if len(unclaimed) > p.Count/2 && hasProvider {
-		p.Command = listRejected
-		p.Page = "/rejected?route=" + url.QueryEscape(r.Name)
-	}
 	if claims.NextDeadline != nil && hasProvider && !r.NeverRetries {
 		p.Deadline = claims.NextDeadline
 		p.RetryWindow = r.RetryWindow()
 		p.Warning = !f.runsShort(r, *p.Deadline)
 	}
 	p.Reason = counted(max(1, p.Count), retries.Incomplete, "event is", "events are") + " waiting for a retry" + inParentheses(causes) + "."
-	if hasProvider && nobodyRetries(r) {
+	if r.NeverRetries && claims.Count > claims.InInbox {
 		p.Reason = counted(max(1, p.Count), retries.Incomplete, "event has", "events have") + " failed, and the provider does not retry" + inParentheses(causes) + "."
 		p.NextStep += " Then run each event with `oncegate events retry KEY --status failed,unknown`, or resend it from the provider."
+	}
+	if r.Handling == config.HandleInbox && len(unclaimed) > 0 {
+		p.Reason += " " + display.Count(len(unclaimed), "event is not in the inbox, so the provider must send it again.",
+			"events are not in the inbox, so the provider must send them again.")
 	}
 	if oldest, ok := retries.Oldest[fleet.AllTypes]; ok {
 		p.Since = &oldest
@@ -98,6 +95,37 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 		return nil
 	}
 	return []Problem{p}
+}
+
+// retryingRows returns the lists of the events that wait for a retry. An event without a claim is
+// among the rejected deliveries or, if it has no provider, still at the broker.
+func retryingRows(r *config.Route, hasProvider bool, withClaim, withoutClaim int) (rows []display.GroupRow) {
+	route := url.QueryEscape(r.Name)
+	if withClaim > 0 || withoutClaim == 0 {
+		rows = append(rows, display.GroupRow{
+			Summary: display.Count(withClaim, "stored event", "stored events"),
+			Command: "oncegate events list --scope " + admin.ShellWord(r.Scope) + " --status " + admin.SelectRetrying,
+			Page:    "/events?status=" + admin.SelectRetrying + "&route=" + route,
+		})
+	}
+	unstored := display.Count(withoutClaim, "event that was not stored", "events that were not stored")
+	switch {
+	case withoutClaim == 0:
+		return rows
+	case hasProvider:
+		return append(rows, display.GroupRow{Summary: unstored, Command: listRejected, Page: "/rejected?route=" + route})
+	}
+	return append(rows, display.GroupRow{Summary: unstored, Command: "oncegate inbox status", Page: "/queues"})
+}
+
+// linkTo makes p lead to the lists of its events. If there are several, each shows its own count.
+func (p *Problem) linkTo(rows []display.GroupRow) {
+	if len(rows) > 1 {
+		p.Groups = rows
+		return
+	}
+	p.Command = rows[0].Command
+	p.Page = rows[0].Page
 }
 
 // retryAdvice returns the next step for the events that wait for a retry. It points to the app's log
@@ -133,11 +161,6 @@ func retryAdvice(groups []admin.Group, underway int, unclaimed []fleet.RejectedD
 		steps = append(steps, "For the other events, find the cause in the app's log or in oncegate's.")
 	}
 	return strings.Join(steps, " ")
-}
-
-// nobodyRetries reports whether neither the provider nor the inbox retries a route's failed events.
-func nobodyRetries(r *config.Route) bool {
-	return r.NeverRetries && r.Handling != config.HandleInbox
 }
 
 // failingTypes returns the set of types that keep failing. Either none of the type's events has
@@ -235,8 +258,8 @@ func resultOf(d fleet.RejectedDelivery) string {
 	return d.Result
 }
 
-// countUnfinished returns the number of unfinished events on the given routes. Routes that share a
-// scope also share its events.
+// countUnfinished returns the number of events on the given routes that [admin.SelectUnfinished]
+// selects, plus the providers' events that have no claim. Routes that share a scope also share its events.
 func (f *Facts) countUnfinished(routes ...Route) (n int) {
 	if f.Unread {
 		return Unknown
@@ -245,19 +268,18 @@ func (f *Facts) countUnfinished(routes ...Route) (n int) {
 	for _, r := range routes {
 		scopes[r.Scope] = true
 		for _, d := range f.Signals[r.Name].Rejected {
-			if !d.Observed && r.Type != TypeJobs {
+			if !d.Observed && r.Type == TypeRoute {
 				n++
 			}
 		}
 	}
 	for scope := range scopes {
-		underway := f.Events.Retries[scope].Underway
+		n += f.Events.Retries[scope].Direct
 		for i := range f.Inboxes {
 			if in := &f.Inboxes[i]; in.Scope == scope {
-				underway = max(underway, int(in.Pending+in.Running))
+				n += int(in.Pending + in.Running)
 			}
 		}
-		n += underway
 		n += admin.Total(f.groups(scope, admin.StatusFailed, admin.StatusUnknown, admin.StatusHeld, admin.StatusDead)).Count
 	}
 	return n

@@ -195,6 +195,13 @@ func (tb *tab) shows(phrases ...string) {
 	}
 }
 
+func (tb *tab) omits(phrase string) {
+	tb.t.Helper()
+	if text := tb.text(); strings.Contains(text, phrase) {
+		tb.t.Errorf("the screen contains %q:\n%.2000s", phrase, text)
+	}
+}
+
 // waitFor waits until a live update shows the phrase.
 func (tb *tab) waitFor(phrase string) {
 	tb.t.Helper()

@@ -9,6 +9,7 @@ replace (
 
 require (
 	github.com/go-rod/rod v0.116.2
+	github.com/rabbitmq/amqp091-go v1.17.0
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 )

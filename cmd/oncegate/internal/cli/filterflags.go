@@ -21,7 +21,7 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	text := func(value *string, name, usage string) { flags.Var((*filterText)(value), name, usage) }
 	text(&f.query.Scope, "scope", "filter by `scope`, which is normally the route's name")
-	text(&f.query.Status, "status", "filter by `status`, or several separated by commas: "+strings.Join(admin.Statuses(), ", "))
+	text(&f.query.Status, "status", "filter by `status`, or several separated by commas: "+strings.Join(admin.StatusFilters(), ", "))
 	text(&f.query.Tag, "tag", "filter by tag, as `name=value`")
 	text((*string)(&f.query.Cause), "cause", "filter by the `cause` of the status: "+strings.Join(admin.Causes(), ", "))
 	text(&f.query.Group, "group", "select events that stopped halfway at the same point, by the `ID` that events list shows, or all of them with \"any\"")
@@ -30,7 +30,7 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	f.period.add(cmd, "events last modified by a delivery")
 
 	complete(cmd, "cause", admin.Causes()...)
-	complete(cmd, "status", admin.Statuses()...)
+	complete(cmd, "status", admin.StatusFilters()...)
 	complete(cmd, "may-have-effect", admin.EffectFilters()...)
 }
 

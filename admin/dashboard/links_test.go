@@ -6,17 +6,6 @@ import (
 	"strings"
 )
 
-// lacks checks that the page at target contains none of the phrases.
-func (f *fixture) lacks(target string, phrases ...string) {
-	f.Helper()
-	page := f.get(target)
-	for _, phrase := range phrases {
-		if strings.Contains(page, phrase) {
-			f.Errorf("%s contains %q", target, phrase)
-		}
-	}
-}
-
 // linkOn returns the address of the first link on the page at target whose text starts with label.
 func (f *fixture) linkOn(target, label string) string {
 	f.Helper()
