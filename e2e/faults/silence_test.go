@@ -34,10 +34,11 @@ func TestSilentConnections(t *testing.T) {
 		t.Skip("run with -silence, or with: make long SUITE=faults")
 	}
 	// Each function returns the texts that lead to the commit of an event's record. PostgreSQL's
-	// statements are prepared, so a request contains their name instead of their text.
+	// statements are prepared, so a request contains their name instead of their text. MariaDB commits
+	// a single record with the statement that writes it.
 	commits := map[string]func(event string) []string{
 		"postgres": func(event string) []string { return []string{"stmt_", event} },
-		"mariadb":  func(event string) []string { return []string{"INSERT INTO oncegate_claims", event, "COMMIT"} },
+		"mariadb":  func(event string) []string { return []string{"oncegate_claims", event} },
 		"redis":    func(event string) []string { return []string{"evalsha", event} },
 	}
 	writes := []silentWrite{

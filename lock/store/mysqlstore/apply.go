@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"oncegate/lock"
 	"oncegate/lock/store/internal/sqlstore"
@@ -15,6 +14,13 @@ import (
 
 // maxRounds limits how often a write is tried after conflicts with concurrent writers.
 const maxRounds = 8
+
+// A small batch is inserted without reading first. For duplicates, sending more rows or bytes would
+// cost more than the round trip that new events save. An event with a secondary key has two rows.
+const (
+	smallBatchRows  = 2
+	smallBatchBytes = 16 << 10
+)
 
 var errContended = fmt.Errorf("gave up after repeated conflicts with concurrent writers: %w", lock.ErrUnavailable)
 
@@ -35,23 +41,25 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	return append(results, rest...), nil
 }
 
-// apply writes the batch in one transaction, which it repeats after a conflict.
-func (s *Store) apply(ctx context.Context, batch []lock.Change) (results []lock.Result, err error) {
+// apply writes the batch with one statement if it can, and otherwise in a transaction.
+func (s *Store) apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	if len(batch) == 0 {
 		return nil, nil
 	}
-	err = s.write(ctx, "apply", func() error {
-		return retryConflicts(func() error {
-			return s.transact(ctx, func(tx *sql.Conn) (err error) {
-				results, err = s.compareAndSet(ctx, tx, batch)
+	w := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), pending: storekit.SortedIndexes(batch)}
+	err := s.write(ctx, "apply", func() error {
+		if !s.stalled.Load() {
+			done, err := w.withoutTransaction(ctx)
+			if done || err != nil && !isConflict(err) {
 				return err
-			})
-		})
+			}
+		}
+		return retryConflicts(func() error { return w.inTransaction(ctx) })
 	})
 	if err != nil {
 		return nil, err
 	}
-	return results, nil
+	return w.results, nil
 }
 
 // retryConflicts repeats f while it conflicts with other writers. f must fail once its
@@ -73,82 +81,118 @@ func retryConflicts(f func() error) error {
 	return errContended
 }
 
-// compareAndSet locks the batch's rows and writes the changes whose expected version matches.
-// A missing row cannot be locked. If another writer creates it first, the INSERT fails with a
-// duplicate key.
-//
-// Each statement is sent separately, because multi-statement queries are not linearizable on
-// a Galera cluster.
-func (s *Store) compareAndSet(ctx context.Context, tx *sql.Conn, batch []lock.Change) ([]lock.Result, error) {
-	order := storekit.SortedIndexes(batch)
-	stored, err := readRows(ctx, tx, storekit.KeysAt(batch, order), ` FOR UPDATE`)
-	if err != nil {
-		return nil, err
-	}
-	var serverTime int64
-	if err := tx.QueryRowContext(ctx, `SELECT `+now).Scan(&serverTime); err != nil {
-		return nil, err
-	}
-	results := make([]lock.Result, len(batch))
-	var created, updated [][]any
-	for _, i := range order {
-		c := &batch[i]
+// A batchWrite tracks the progress of one batch. It sends each statement separately, because
+// multi-statement queries are not linearizable on a Galera cluster.
+type batchWrite struct {
+	s       *Store
+	batch   []lock.Change
+	results []lock.Result
+	pending []int // indexes of the changes whose result is not final, sorted by key
+}
+
+// A plan contains the writes for the changes whose expected version matches.
+type plan struct {
+	matched           []int // indexes of the changes, sorted by key
+	created, replaced []rowWrite
+}
+
+// compare checks the pending changes against the stored rows. It sets their results to what they
+// are once the plan has been written.
+func (w *batchWrite) compare(stored map[lock.Key]sqlstore.Row) (p plan) {
+	for _, i := range w.pending {
+		c := &w.batch[i]
 		row, exists := stored[c.Next.Key]
 		current, matches := row.Against(c)
 		if !matches {
-			results[i].Current = current
+			w.results[i].Current = current
 			continue
 		}
-		at := storekit.MomentsOf(c, row.At, serverTime)
-		results[i].Current = at.Applied(c)
-		values := append(sqlstore.Values(&c.Next), sqlstore.TimeValues(at)...)
+		p.matched = append(p.matched, i)
+		write := rowWrite{change: c, old: row.Record.Version}
 		if exists {
-			updated = append(updated, values)
+			write.at = storekit.MomentsOf(c, row.At, row.Record.Clock.Microseconds())
+			p.replaced = append(p.replaced, write)
 		} else {
-			created = append(created, values)
+			write.at = storekit.MomentsOf(c, row.At, insertTime)
+			p.created = append(p.created, write)
 		}
+		w.results[i].Current = write.at.Applied(c)
 	}
-	if err := s.insert(ctx, tx, created, ""); err != nil {
-		return nil, err
-	}
-	return results, s.insert(ctx, tx, updated, overwrite)
+	return p
 }
 
-// overwrite makes an INSERT update existing rows.
-var overwrite = ` ON DUPLICATE KEY UPDATE ` + sqlstore.EachColumn(`version, `+sqlstore.ContentColumns+`, `+sqlstore.TimeColumns, "%[1]s = VALUES(%[1]s)")
-
-// insert writes rows with one statement, which ends with onDuplicate.
-func (s *Store) insert(ctx context.Context, tx *sql.Conn, rows [][]any, onDuplicate string) error {
-	if len(rows) == 0 {
-		return nil
+// read compares the pending changes with their rows. It locks the rows even outside a transaction,
+// so that it waits for commits in progress, and so that no proxy sends it to a replica.
+func (w *batchWrite) read(ctx context.Context, from querier) (plan, error) {
+	stored, err := readRows(ctx, from, storekit.KeysAt(w.batch, w.pending), ` FOR UPDATE`)
+	if err != nil {
+		return plan{}, err
 	}
-	placeholders := slices.Repeat([]string{sqlstore.Placeholders(len(rows[0]))}, len(rows))
-	statement := `INSERT INTO oncegate_claims (` + sqlstore.PlainColumns + `, ` + sqlstore.TimeColumns + `) VALUES ` + strings.Join(placeholders, ", ") + onDuplicate
-	args := slices.Concat(rows...)
-	for i, arg := range args {
-		if text, ok := arg.(string); ok {
-			args[i] = []byte(text) // the columns are binary, and the text need not be UTF-8
+	return w.compare(stored), nil
+}
+
+// withoutTransaction tries to finish the batch with one statement that writes either all of its
+// rows or none: an INSERT, or an UPDATE of one row. An UPDATE of several rows could change only some,
+// and would not report which.
+func (w *batchWrite) withoutTransaction(ctx context.Context) (done bool, err error) {
+	onlyCreates := !slices.ContainsFunc(w.batch, func(c lock.Change) bool { return c.Expect != lock.None })
+	if !onlyCreates && len(w.batch) > 1 {
+		return false, nil
+	}
+	if onlyCreates && isSmall(w.batch) {
+		done, err := w.autocommit(ctx, w.compare(nil))
+		if errorNumber(err) != duplicateKey {
+			return done, err
 		}
 	}
-	if err := s.checkSize(statement, args); err != nil {
-		return err
+	p, err := w.read(ctx, w.s.db)
+	if err != nil {
+		return false, err
 	}
-	_, err := tx.ExecContext(ctx, statement, args...)
+	w.pending = p.matched
+	return w.autocommit(ctx, p)
+}
+
+func isSmall(batch []lock.Change) bool {
+	bytes := 0
+	for i := range batch {
+		bytes += batch[i].Size()
+	}
+	return len(batch) <= smallBatchRows && bytes <= smallBatchBytes
+}
+
+// autocommit writes p if that takes at most one statement, and no row has changed since it was read.
+func (w *batchWrite) autocommit(ctx context.Context, p plan) (done bool, err error) {
+	switch {
+	case len(p.replaced) == 0:
+		err = w.s.create(ctx, w.s.db, p.created)
+		done = err == nil
+	case len(p.matched) == 1:
+		done, err = w.s.replaceIfUnchanged(ctx, p.replaced[0])
+	}
+	if err != nil && ctx.Err() != nil {
+		w.s.stalled.Store(true)
+	}
+	return done, err
+}
+
+// inTransaction locks the pending rows and writes the changes whose expected version matches.
+// A missing row cannot be locked. If another writer creates it first, the INSERT fails with a
+// duplicate key.
+func (w *batchWrite) inTransaction(ctx context.Context) error {
+	var p plan
+	err := w.s.transact(ctx, func(tx *sql.Conn) (err error) {
+		if p, err = w.read(ctx, tx); err != nil {
+			return err
+		}
+		if err := w.s.create(ctx, tx, p.created); err != nil {
+			return err
+		}
+		return w.s.replaceLocked(ctx, tx, p.replaced)
+	})
+	wroteInTime := err == nil && len(p.matched) > 0 && ctx.Err() == nil
+	if wroteInTime {
+		w.s.stalled.Store(false)
+	}
 	return err
-}
-
-// checkSize returns lock.ErrTooLarge if a statement may exceed max_allowed_packet. If it were
-// sent, the server would close the connection, which looks like an outage.
-func (s *Store) checkSize(statement string, args []any) error {
-	const perValue = 20 // enough for a number, or for the quotes around a string
-	size := len(statement) + perValue*len(args)
-	for _, arg := range args {
-		if value, ok := arg.([]byte); ok {
-			size += 2 * len(value) // every byte may need escaping
-		}
-	}
-	if packet := s.server.packet.Load(); int64(size) > packet {
-		return fmt.Errorf("the statement may need %d bytes, but max_allowed_packet is %d: %w", size, packet, lock.ErrTooLarge)
-	}
-	return nil
 }

@@ -22,6 +22,7 @@ func errorNumber(err error) uint16 {
 }
 
 const (
+	duplicateKey    = 1062
 	noTable         = 1146
 	unknownVariable = 1193
 	deadlock        = 1213
@@ -54,7 +55,7 @@ func wrapError(op string, err error) error {
 		1665: // the binary log format does not support READ COMMITTED
 		return fmt.Errorf("mysql: %s: %w: %w", op, lock.ErrUnusable, err)
 	case 1064, // syntax error
-		1062,             // duplicate key
+		duplicateKey,
 		1048, 1264, 1366, // NULL, out of range, wrong value
 		1406: // too long
 		return fmt.Errorf("mysql: %s: %w", op, err)
@@ -98,7 +99,7 @@ func isServerFull(err error) bool {
 // retried.
 func isConflict(err error) bool {
 	switch errorNumber(err) {
-	case 1062, // duplicate key
+	case duplicateKey,
 		1205, // lock wait timeout
 		deadlock,
 		1020: // MariaDB: the row has changed since it was read

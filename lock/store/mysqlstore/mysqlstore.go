@@ -12,9 +12,13 @@
 //
 // # Batches
 //
-// A batch is one transaction that locks and reads its rows, and then writes those whose
-// version matches. Apply never relies on affected-row counts, whose meaning depends on
-// connection flags.
+// Apply writes a batch with one commit, and uses as few round trips as it safely can:
+//
+//   - A batch of new records is one INSERT. A large batch is read first, and a small one only
+//     after a duplicate key.
+//   - A single change to an existing row is a read, and an UPDATE that checks the version.
+//   - Any other batch is a transaction that locks and reads its rows, and then writes those whose
+//     version matches. The shorter ways fall back on it after a conflict.
 //
 // # Galera
 //
@@ -37,6 +41,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"oncegate/lock"
@@ -64,6 +69,9 @@ type Store struct {
 	db      *sql.DB
 	calls   storekit.Wrapper
 	server  *serverInfo
+	// stalled is true from a write that was abandoned outside a transaction until a transaction has
+	// written in time. Apply uses only transactions meanwhile, because of [commitTimeout].
+	stalled atomic.Bool
 }
 
 // Open validates the options and returns a Store. It does not connect to the server.
