@@ -174,7 +174,7 @@ func (s *Store) once(ctx context.Context, f func(*pgx.Conn) error) func() (lost 
 		defer c.Release()
 		err = f(c.Conn())
 		if err == nil {
-			err = commitIfOpen(ctx, c.Conn())
+			err = CommitIfOpen(ctx, c.Conn())
 		}
 		if takeUnreplicated(c.Conn().PgConn()) {
 			return false, errUnreplicated // f took the commit for a success, so a retry would skip it
@@ -197,9 +197,9 @@ func (s *Store) once(ctx context.Context, f func(*pgx.Conn) error) func() (lost 
 	}
 }
 
-// commitIfOpen commits the open transaction of c, if there is one. In raw mode, Pgpool-II begins a
+// CommitIfOpen commits the open transaction of c, if there is one. In raw mode, Pgpool-II begins a
 // transaction when a client prepares a write, and never ends it. The pool would roll it back.
-func commitIfOpen(ctx context.Context, c *pgx.Conn) error {
+func CommitIfOpen(ctx context.Context, c *pgx.Conn) error {
 	const inTransaction = 'T' // see ReadyForQuery in the manual
 	if c.PgConn().TxStatus() != inTransaction {
 		return nil

@@ -43,7 +43,7 @@ func (s *Store) send(ctx context.Context, c *pgx.Conn, b *pgx.Batch) error {
 	if err := c.SendBatch(ctx, b).Close(); err != nil {
 		return err
 	}
-	return commitIfOpen(ctx, c) // now, because a retry of the caller skips the writes that have succeeded
+	return CommitIfOpen(ctx, c) // now, because a retry of the caller skips the writes that have succeeded
 }
 
 // sessionOf returns the session of c. It recognizes a pooler by the process ID that the pooler
