@@ -2,10 +2,12 @@ package keyextract
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"io"
 	"regexp"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/htmlindex"
@@ -107,6 +109,12 @@ func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 // declaredEncoding finds the encoding in the declaration that begins an XML document.
 var declaredEncoding = regexp.MustCompile(`^\s*<\?xml\s[^>]*\bencoding\s*=\s*["']([\w.:-]+)["']`)
 
+// unregisteredNames maps the common names of encodings that PHP accepts, but neither IANA nor the
+// WHATWG lists, to registered ones.
+var unregisteredNames = map[string]string{
+	"cp932": "shift_jis", "cp949": "euc-kr", "cp950": "big5", "latin-1": "latin1", "macroman": "macintosh",
+}
+
 // maxDeclaration is the number of bytes in which to look for declaredEncoding.
 const maxDeclaration = 256
 
@@ -119,7 +127,8 @@ func (doc *Document) decodeXML(body []byte) ([]byte, *Error) {
 	if found == nil {
 		return body, nil
 	}
-	name := string(found[1])
+	name := strings.ToLower(string(found[1]))
+	name = cmp.Or(unregisteredNames[name], name)
 	encoding, _ := ianaindex.IANA.Encoding(name) // nil if unknown or unsupported
 	if encoding == nil {
 		encoding, _ = htmlindex.Get(name) // PHP also accepts names such as ASCII, utf8 and GB2312
