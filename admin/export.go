@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/csv"
 	"encoding/gob"
+	"errors"
 	"io"
 	"maps"
 	"regexp"
@@ -39,17 +40,15 @@ func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
 	q.PreferLog = false
 	q.Sorted = false
 	q.After = ""
-	table := newExportTable()
+	table := &exportTable{seen: map[lock.Cursor]bool{}, tagNames: map[string]bool{}}
 	began := time.Now()
 	for more := true; more; {
 		page, err := find(q.Since(began))
 		if err != nil {
 			return err
 		}
-		for i := range page.Events {
-			if err := table.add(&page.Events[i]); err != nil {
-				return err
-			}
+		if err := table.add(page.Events); err != nil {
+			return err
 		}
 		more = page.More
 		q.After = page.Next
@@ -62,10 +61,7 @@ func Export(w io.Writer, q Query, find func(Query) (Page, error)) error {
 type exportTable struct {
 	seen     map[lock.Cursor]bool // a search of the delivery log can repeat events
 	tagNames map[string]bool
-
-	rows       bytes.Buffer // one exportRow for each element of seen
-	compressor *gzip.Writer // writes to rows
-	encoder    *gob.Encoder // writes to compressor
+	pages    [][]byte // see packRows
 }
 
 type exportRow struct {
@@ -73,38 +69,28 @@ type exportRow struct {
 	Tags, Values []string
 }
 
-func newExportTable() *exportTable {
-	t := &exportTable{seen: map[lock.Cursor]bool{}, tagNames: map[string]bool{}}
-	t.compressor = gzip.NewWriter(&t.rows)
-	t.encoder = gob.NewEncoder(t.compressor)
-	return t
+// add adds a row for each event that has none.
+func (t *exportTable) add(events []Event) error {
+	var rows []exportRow
+	for i := range events {
+		e := &events[i]
+		id := lock.Cursor{Scope: e.Scope, Digest: e.Digest}
+		if t.seen[id] {
+			continue
+		}
+		t.seen[id] = true
+		rows = append(rows, exportRow{e.Scope, e.Key, e.Tags, exportValues(e)})
+		for _, tag := range e.Tags {
+			name, _, _ := strings.Cut(tag, "=")
+			t.tagNames[name] = true
+		}
+	}
+	page, err := packRows(rows)
+	t.pages = append(t.pages, page)
+	return err
 }
 
-// add adds a row for e, unless it has one.
-func (t *exportTable) add(e *Event) error {
-	id := lock.Cursor{Scope: e.Scope, Digest: e.Digest}
-	if t.seen[id] {
-		return nil
-	}
-	t.seen[id] = true
-	for _, tag := range e.Tags {
-		name, _, _ := strings.Cut(tag, "=")
-		t.tagNames[name] = true
-	}
-	return t.encoder.Encode(exportRow{e.Scope, e.Key, e.Tags, exportValues(e)})
-}
-
-// writeCSV writes the table. It may be called only once.
 func (t *exportTable) writeCSV(w io.Writer) error {
-	if err := t.compressor.Close(); err != nil {
-		return err
-	}
-	rows, err := gzip.NewReader(&t.rows)
-	if err != nil {
-		return err
-	}
-	decoder := gob.NewDecoder(rows)
-
 	names := slices.Sorted(maps.Keys(t.tagNames))
 	header := append([]string{"scope", "key"}, names...)
 	for _, field := range exportFields {
@@ -115,19 +101,38 @@ func (t *exportTable) writeCSV(w io.Writer) error {
 	}
 	out := csv.NewWriter(w)
 	_ = out.Write(header) // out.Error reports failed writes
-	for range len(t.seen) {
-		var r exportRow
-		if err := decoder.Decode(&r); err != nil {
+	for _, page := range t.pages {
+		rows, err := unpackRows(page)
+		if err != nil {
 			return err
 		}
-		cells := []string{r.Scope, inertCell(r.Key)}
-		for _, name := range names {
-			cells = append(cells, inertCell(outcome.Tag(r.Tags, name)))
+		for _, r := range rows {
+			cells := []string{r.Scope, inertCell(r.Key)}
+			for _, name := range names {
+				cells = append(cells, inertCell(outcome.Tag(r.Tags, name)))
+			}
+			_ = out.Write(append(cells, r.Values...))
 		}
-		_ = out.Write(append(cells, r.Values...))
 	}
 	out.Flush()
 	return out.Error()
+}
+
+// packRows encodes and compresses rows. unpackRows reverses it.
+func packRows(rows []exportRow) ([]byte, error) {
+	var packed bytes.Buffer
+	compressor := gzip.NewWriter(&packed)
+	err := errors.Join(gob.NewEncoder(compressor).Encode(rows), compressor.Close())
+	return bytes.Clone(packed.Bytes()), err // without the buffer's spare capacity
+}
+
+func unpackRows(packed []byte) (rows []exportRow, _ error) {
+	encoded, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return nil, err
+	}
+	err = gob.NewDecoder(encoded).Decode(&rows)
+	return rows, err
 }
 
 // formulaStart matches where a formula could begin. In many countries, spreadsheets split a file at

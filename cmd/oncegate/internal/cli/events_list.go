@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,6 +76,8 @@ func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
 	return p.withAdmin(ctx, &flags.adminFlags, func(_ context.Context, a adminAPI) error {
 		find := func(q admin.Query) (admin.Page, error) { return p.findPage(ctx, a, q, flags.timeLimit()) }
 		if flags.csv {
+			// An export may share a sidecar's memory limit, so do not let garbage double its heap.
+			defer debug.SetGCPercent(debug.SetGCPercent(25))
 			return admin.Export(p.stdout, q, find)
 		}
 		q.PreferLog = !flags.filter.any()
