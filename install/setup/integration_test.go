@@ -240,6 +240,14 @@ func TestPrefixDoesNotCoverOtherRoutesOfTheApp(t *testing.T) {
 	}
 }
 
+func TestWildcardMayCoverARouteWithAParameter(t *testing.T) {
+	f := newLaravelFixture(t, `Route::post('stripe/webhook/{account}', $ok);`)
+	p := f.apply(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/*"}})
+	if routes := routesOf(p); len(p.Config.Routes) != 1 || !strings.HasPrefix(routes, "stripe=/stripe/webhook/") {
+		t.Errorf("the routes are %s, want one for the prefix", routes)
+	}
+}
+
 // nginx cannot reach PHP in this test. The copy of the site must say so in its status, because
 // oncegate decides from the status whether the app may still be running.
 func TestCopyOfTheSiteReportsGatewayErrors(t *testing.T) {
