@@ -75,7 +75,7 @@ func Compile(s Spec) (*Rules, error) {
 	r.secondaryKey = c.selectors("secondary_key", s.SecondaryKey, true)
 	c.requireVarying("secondary_key", r.secondaryKey)
 	if len(s.Tags) > maxTags {
-		c.errorf("tags", "at most %d tags are allowed", maxTags)
+		c.errorf("tags", "at most %d tags are allowed, including those of the provider", maxTags)
 	}
 	r.tags = c.named("tags", s.Tags)
 	if len(c.errs) > 0 {
