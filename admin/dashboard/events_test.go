@@ -185,3 +185,18 @@ func TestFiltersAreExplained(t *testing.T) {
 	f := newFixture(t)
 	f.shows("/events?q=4471&may_have_effect=yes", "Search: 4471", "May have taken effect: yes", ">timeout: the app did not respond in time<")
 }
+
+func TestCountsOfEventsWithoutAClaimLinkToThoseEvents(t *testing.T) {
+	f := newFixture(t)
+	f.service.Tracker = fleet.NewTracker()
+	for key, result := range map[string]outcome.Result{"evt_refused": outcome.Unavailable, "evt_differs": outcome.Mismatch} {
+		f.service.Tracker.Record(&outcome.Report{Route: "stripe", Result: result, Signature: outcome.SignatureValid, Key: key})
+	}
+	f.put("evt_failed", lock.Record{State: lock.StateReleased, Attempt: 1})
+	f.shows("/", "2 events are waiting for a retry")
+	f.wantRows(f.linkOn("/", "1 stored event"), 1)
+	f.shows(f.linkOn("/", "1 event that was not stored"), "evt_refused")
+	f.omits(f.linkOn("/", "1 event that was not stored"), ">mismatch<")
+	f.shows(f.linkOn("/", "View rejections"), ">mismatch<")
+	f.omits(f.linkOn("/", "View rejections"), "evt_refused")
+}

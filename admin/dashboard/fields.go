@@ -26,7 +26,7 @@ var pageFields = map[string]struct{ query, body []string }{
 	"GET /waiting":  {query: listFields},
 	"GET /events":   {query: slices.Concat(listFields, []string{"result", "stored"})},
 	"GET /event":    {query: []string{"scope", "digest"}},
-	"GET /rejected": {query: []string{"route"}},
+	"GET /rejected": {query: []string{"route", "problem"}},
 	"GET /audit":    {query: []string{"after"}},
 	"GET /result":   {query: []string{"id", "hops"}},
 	"GET /preview":  {query: slices.Concat(decisionFields, []string{"matching", "shown"})},

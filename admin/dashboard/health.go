@@ -49,8 +49,10 @@ func problemLink(p health.Problem) *navLink {
 			return &navLink{Label: "View events", Path: p.Page}
 		}
 	case health.KindLost:
-		return &navLink{Label: "View deliveries", Path: link("/rejected", "route", p.Route)}
-	case health.KindSignatures, health.KindUnverified, health.KindRejected:
+		return &navLink{Label: "View deliveries", Path: link("/rejected", "route", p.Route, "problem", string(p.Kind))}
+	case health.KindRejected:
+		return &navLink{Label: "View rejections", Path: link("/rejected", "route", p.Route, "problem", string(p.Kind))}
+	case health.KindSignatures, health.KindUnverified:
 		return &navLink{Label: "View rejections", Path: link("/rejected", "route", p.Route)}
 	case health.KindInbox, health.KindInboxFull:
 		return &navLink{Label: "View inbox", Path: "/inbox"}

@@ -3,8 +3,10 @@ package dashboard
 import (
 	"context"
 	"slices"
+	"time"
 
 	"oncegate/admin"
+	"oncegate/admin/health"
 	"oncegate/telemetry/fleet"
 )
 
@@ -25,6 +27,11 @@ func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
 			if err := h.Service.CheckRouteName(route); err != nil {
 				return nil, err
 			}
+		}
+	}
+	for _, r := range h.Service.Settings().Routes {
+		if kind := health.Kind(v.Form.Get("problem")); kind != "" && r.Name == route {
+			verified = health.Select(verified, kind, r, time.Now())
 		}
 	}
 	return &view{Template: "rejected", Title: "Rejected deliveries", Live: true, Data: struct {

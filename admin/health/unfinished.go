@@ -23,24 +23,33 @@ func (f *Facts) unfinished(r *config.Route, s *fleet.Signals) []Problem {
 	if r.Public {
 		return nil
 	}
-	var rejected, lost, waiting []fleet.RejectedDelivery
-	for _, d := range s.Rejected {
+	of := func(kind Kind) []fleet.RejectedDelivery { return Select(s.Rejected, kind, r, f.Now) }
+	return slices.Concat(f.rejected(r, s, of(KindRejected)), f.lost(r, s, of(KindLost)), f.waiting(r, s, of(KindRetries)))
+}
+
+// Select returns those of a route's deliveries without a claim that a problem of the given kind
+// counts: KindRejected, KindLost or KindRetries.
+func Select(all []fleet.RejectedDelivery, kind Kind, r *config.Route, now time.Time) (some []fleet.RejectedDelivery) {
+	for _, d := range all {
+		counted := KindRetries
 		switch {
-		case d.Permanent() && d.Observed: // it reached the app; see addReadiness
+		case d.Permanent() && d.Observed:
+			continue // it reached the app; see addReadiness
 		case d.Permanent():
-			rejected = append(rejected, d)
-		case r.NeverRetries, d.Crashed, f.runsShort(r, d.First.Add(r.RetryWindow())):
-			lost = append(lost, d)
-		default:
-			waiting = append(waiting, d)
+			counted = KindRejected
+		case r.NeverRetries, d.Crashed, runsShort(r, d.First.Add(r.RetryWindow()), now):
+			counted = KindLost
+		}
+		if counted == kind {
+			some = append(some, d)
 		}
 	}
-	return slices.Concat(f.rejected(r, s, rejected), f.lost(r, s, lost), f.waiting(r, s, waiting))
+	return some
 }
 
 // runsShort reports whether the provider's retries of an event end soon, or have ended.
-func (f *Facts) runsShort(r *config.Route, deadline time.Time) bool {
-	return deadline.Sub(f.Now) <= DeadlineNotice(r.RetryWindow())
+func runsShort(r *config.Route, deadline, now time.Time) bool {
+	return deadline.Sub(now) <= DeadlineNotice(r.RetryWindow())
 }
 
 // waiting reports the events that will be retried: those with a claim, and those in unclaimed.
@@ -66,7 +75,7 @@ func (f *Facts) waiting(r *config.Route, s *fleet.Signals, unclaimed []fleet.Rej
 	if claims.NextDeadline != nil && hasProvider && !r.NeverRetries {
 		p.Deadline = claims.NextDeadline
 		p.RetryWindow = r.RetryWindow()
-		p.Warning = !f.runsShort(r, *p.Deadline)
+		p.Warning = !runsShort(r, *p.Deadline, f.Now)
 	}
 	p.Reason = counted(max(1, p.Count), retries.Incomplete, "event is", "events are") + " waiting for a retry" + inParentheses(causes) + "."
 	if r.NeverRetries && claims.Count > claims.InInbox {
@@ -113,7 +122,7 @@ func retryingRows(r *config.Route, hasProvider bool, withClaim, withoutClaim int
 	case withoutClaim == 0:
 		return rows
 	case hasProvider:
-		return append(rows, display.GroupRow{Summary: unstored, Command: listRejected, Page: "/rejected?route=" + route})
+		return append(rows, display.GroupRow{Summary: unstored, Command: listRejected, Page: "/rejected?route=" + route + "&problem=" + string(KindRetries)})
 	}
 	return append(rows, display.GroupRow{Summary: unstored, Command: "oncegate inbox status", Page: "/queues"})
 }
