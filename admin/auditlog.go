@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
 )
@@ -99,11 +98,7 @@ func (svc *Service) auditEntry(req *Decision, o *Outcome) deliverylog.Entry {
 	case RetryNextDelivery:
 		details.Ended = string(RetryAllowed)
 	}
-	return deliverylog.NewDecision(deliverylog.Entry{Key: svc.keyOf(o), Route: o.Scope, Result: string(req.Action), Details: details})
-}
-
-func (svc *Service) keyOf(o *Outcome) lock.Key {
-	return lock.Key{Namespace: svc.Namespace, Scope: o.Scope, Digest: o.Digest}
+	return deliverylog.NewDecision(deliverylog.Entry{Key: svc.keyOf(o.Ref()), Route: o.Scope, Result: string(req.Action), Details: details})
 }
 
 // whyNoAuditLog returns the reason for which svc.DeliveryLog is nil.

@@ -158,7 +158,9 @@ func (s *search) selects(r *lock.Record, entries []deliverylog.Entry) bool {
 		!s.matchesKeyAndTags(r),
 		s.SeenWithin > 0 && s.Result == "" && r.LastSeen > s.SeenWithin,
 		s.NotSeenFor > 0 && r.LastSeen < s.NotSeenFor,
-		s.UnchangedFor > 0 && r.Written < s.UnchangedFor && !changesByItself:
+		s.UnchangedFor > 0 && r.Written < s.UnchangedFor && !changesByItself,
+		s.ChangedWithin > 0 && r.FirstSeen < s.ChangedWithin,
+		s.ChangedWithin > 0 && r.LastSeen >= s.ChangedWithin && (r.Written >= s.ChangedWithin || changesByItself):
 		return false
 	}
 	return s.matchesEffect(r, entries)

@@ -28,7 +28,7 @@ func (svc *Service) aliasedKeys(ctx context.Context, decisions []decision.Decisi
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	records, err := svc.Store.Read(ctx, keys)
+	records, err := lock.ReadWithoutBodies(ctx, svc.Store, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -51,22 +51,18 @@ func (a Action) Candidates(events []Event) []Event {
 	return slices.DeleteFunc(events, func(e Event) bool { return e.Status == StatusAbsent && !a.erases() })
 }
 
-// acceptLoggedEvents turns the results for events that have no claim into successes, if the action
-// erases and the delivery log has the event.
-func (svc *Service) acceptLoggedEvents(ctx context.Context, action Action, decisions []decision.Decision, results []decision.Result) {
-	if !action.erases() || svc.DeliveryLog == nil {
-		return
+// acceptIfLogged turns the result for an event that has no claim into a success, if the action
+// erases and the delivery log has the event. It returns other results unchanged.
+func (svc *Service) acceptIfLogged(ctx context.Context, action Action, key lock.Key, result decision.Result) decision.Result {
+	if !action.erases() || svc.DeliveryLog == nil || !errors.Is(result.Err, decision.ErrNoClaim) {
+		return result
 	}
-	for i := range results {
-		if !errors.Is(results[i].Err, decision.ErrNoClaim) {
-			continue
-		}
-		key := decisions[i].Key
-		if entries, err := svc.allEntries(ctx, key); err != nil || len(entries) > 0 {
-			logged := loggedEvent{lock.Record{Key: key}, entries}
-			results[i] = decision.Result{Record: logged.record(), Err: err}
-		}
+	entries, err := svc.allEntries(ctx, key)
+	if err == nil && len(entries) == 0 {
+		return result
 	}
+	logged := loggedEvent{lock.Record{Key: key}, entries}
+	return decision.Result{Record: logged.record(), Err: err}
 }
 
 func (svc *Service) allEntries(ctx context.Context, key lock.Key) ([]deliverylog.Entry, error) {
@@ -89,14 +85,14 @@ func (svc *Service) eraseCopies(ctx context.Context, action Action, outcomes []O
 	}
 	aliased := map[string][]*Outcome{} // by scope
 	for _, o := range applied {
-		if texts[svc.keyOf(o)] != "" {
+		if texts[svc.keyOf(o.Ref())] != "" {
 			aliased[o.Scope] = append(aliased[o.Scope], o)
 		}
 	}
 	for scope, forgotten := range aliased {
 		filter := lock.Filter{Namespace: svc.Namespace, Scope: scope}
 		for _, o := range forgotten {
-			filter.AnyText = append(filter.AnyText, texts[svc.keyOf(o)])
+			filter.AnyText = append(filter.AnyText, texts[svc.keyOf(o.Ref())])
 		}
 		slices.Sort(filter.AnyText)
 		if err := svc.forgetAliases(ctx, filter); err != nil {
@@ -121,7 +117,7 @@ func (svc *Service) eraseFromLog(ctx context.Context, action Action, outcomes []
 	}
 	for _, o := range outcomes {
 		eventCtx, cancel := context.WithTimeout(ctx, followUpTimeout)
-		err := erase(eventCtx, svc.keyOf(o))
+		err := erase(eventCtx, svc.keyOf(o.Ref()))
 		cancel()
 		if errors.Is(err, lock.ErrUnavailable) { // do not wait for a timeout once for each event
 			fail(err, outcomes...)

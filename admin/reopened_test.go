@@ -93,23 +93,20 @@ func doneEvents(t *testing.T, n int) (*admin.Service, admin.Decision) {
 }
 
 func TestBulkRetryWaitsForTheReplicasOnce(t *testing.T) {
-	for noWait, want := range map[bool]time.Duration{false: lock.CacheTTL, true: 0} {
-		synctest.Test(t, func(t *testing.T) {
-			svc, retry := doneEvents(t, 300)
-			retry.NoWait = noWait
-			began := time.Now()
-			outcomes, err := svc.Decide(t.Context(), retry)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if waited := time.Since(began); waited != want {
-				t.Errorf("NoWait = %t: waited for %s, want %s", noWait, waited, want)
-			}
-			if o := outcomes[0]; !o.Succeeded() || o.StillCached() != noWait {
-				t.Errorf("NoWait = %t: got %+v", noWait, o)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		svc, retry := doneEvents(t, 300)
+		began := time.Now()
+		outcomes, err := svc.Decide(t.Context(), retry)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if waited := time.Since(began); waited != lock.CacheTTL {
+			t.Errorf("waited for %s, want %s", waited, lock.CacheTTL)
+		}
+		if o := outcomes[0]; !o.Succeeded() || o.Code != "" {
+			t.Errorf("got %+v, want a success", o)
+		}
+	})
 }
 
 func TestBulkRetryReopensEachEventJustBeforeItIsSent(t *testing.T) {

@@ -19,6 +19,8 @@ type History struct {
 	Timeline         []TimelineEntry `json:"timeline"`                     // the last 1,000 log entries, oldest first
 	DeliveryLog      bool            `json:"delivery_log"`                 // false if the delivery log is disabled or unreadable, which leaves the timeline empty
 	DeliveryLogError string          `json:"delivery_log_error,omitempty"` // why the delivery log could not be read
+	Batch            []Sibling       `json:"batch,omitempty"`              // the other events in the stored request
+	MayShareRequest  bool            `json:"may_share_request,omitempty"`  // the event stores no request, but the last event of its batch may
 }
 
 // A TimelineEntry is a group of similar deliveries, an inbox attempt, an operator's decision
@@ -118,6 +120,10 @@ func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, b
 		return nil, err
 	}
 	history := &History{Response: response, Timeline: []TimelineEntry{}}
+	history.MayShareRequest = svc.mayShareRequest(r)
+	if history.Batch, err = svc.siblingsOf(ctx, r); err != nil {
+		return nil, err
+	}
 	var entries []deliverylog.Entry
 	if svc.DeliveryLog != nil {
 		entries, err = svc.entries(ctx, key.Scope, key.Digest)

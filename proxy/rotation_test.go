@@ -12,6 +12,7 @@ import (
 	"oncegate/admin"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 	"oncegate/queue/dispatch"
 	"oncegate/telemetry/fleet"
 )
@@ -269,9 +270,13 @@ func TestResendDoesNotReviveEventThatMayHaveRun(t *testing.T) {
 	r.app.reply(500, "")
 	r.expect(r.event(1, secret), 200, "accepted")
 	r.inbox.Start()
-	r.becomes("acme", "evt_1", lock.StateUnknown)
+	held := r.becomes("acme", "evt_1", lock.StateUnknown)
 	r.setSecrets(newSecret)
-	r.retryAll(1)
+	// An operator's retry reaches the worker like this if it could not check the signature.
+	reopen := decision.Decision{Verb: decision.Reopen, Key: held.Key, Version: held.Version, Who: "alice", Why: "no charge"}
+	if err := decision.Decide(t.Context(), r.store, []decision.Decision{reopen})[0].Err; err != nil {
+		t.Fatal(err)
+	}
 	before := r.becomes("acme", "evt_1", lock.StateDead)
 	r.send(r.event(1, newSecret))
 	if after := r.claim("acme"); after.Cause != lock.CauseUnverified || after.Version != before.Version {

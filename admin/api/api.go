@@ -12,7 +12,8 @@
 // read-only. The API does not accept cookies or cross-origin requests. To prevent DNS
 // rebinding, the Host header must be an IP address, localhost or a configured name.
 //
-// The number, size and duration of requests are limited, independently of webhook traffic.
+// The number of requests is limited, independently of webhook traffic. So are their size and
+// duration, except for a bulk retry.
 package api
 
 import (
@@ -63,6 +64,8 @@ type Server struct {
 	slots     chan struct{}
 	sessions  *admin.SessionManager
 	dashboard *dashboard.Dashboard
+	// stopping ends when Shutdown is called.
+	stopping context.Context
 	// lastTokenWarning is when an invalid token was last logged, in Unix seconds.
 	lastTokenWarning atomic.Int64
 }
@@ -106,6 +109,9 @@ func New(o Options) *Server {
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug),
 	}
+	var stop context.CancelFunc
+	s.stopping, stop = context.WithCancel(context.Background())
+	s.http.RegisterOnShutdown(stop)
 	return s
 }
 
@@ -166,6 +172,21 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, i int) {
 		problem(w, http.StatusServiceUnavailable, "overload", "Too many concurrent requests. Try again shortly.")
 		return
 	}
+	err := in.read(r, e.parameters)
+	switch {
+	case err != nil:
+	case e.stream != nil:
+		err = e.stream(w, r)
+	default:
+		err = e.respond(w, r)
+	}
+	if err != nil {
+		s.fail(w, err)
+	}
+}
+
+// respond reads the request's body, and writes the endpoint's result unless it returns an error.
+func (e *endpoint) respond(w http.ResponseWriter, r *http.Request) error {
 	limit := queryTimeout
 	if e.writes {
 		limit = decisionTimeout
@@ -175,19 +196,14 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, i int) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit + responseTimeout))
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
-	err := in.read(r, e.parameters)
+	if err := readBody(r, e.body); err != nil {
+		return err
+	}
+	result, err := e.do(ctx)
 	if err == nil {
-		err = readBody(r, e.body)
+		writeJSON(w, http.StatusOK, "application/json", result)
 	}
-	var result any
-	if err == nil {
-		result, err = e.do(ctx)
-	}
-	if err != nil {
-		s.fail(w, err)
-		return
-	}
-	writeJSON(w, http.StatusOK, "application/json", result)
+	return err
 }
 
 // authenticate checks a request's origin and token. If it returns false, it has written an

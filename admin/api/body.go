@@ -8,6 +8,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"oncegate/admin"
 )
 
 // readBody decodes the request's JSON body into the value that into points to. If into is nil, the
@@ -25,7 +27,33 @@ func readBody(r *http.Request, into any) error {
 	case into == nil:
 		return nil
 	}
-	err = json.Unmarshal(body, into, json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true))
+	return decode(body, into)
+}
+
+// readRetry decodes a body that consists of a decision and any number of further events.
+func readRetry(r *http.Request, d *admin.Decision) error {
+	values := jsontext.NewDecoder(r.Body, jsontext.AllowDuplicateNames(true)) // decode names that error
+	for first := true; ; first = false {
+		value, err := values.ReadValue()
+		switch {
+		case errors.Is(err, io.EOF) && !first:
+			return nil
+		case err != nil:
+			return invalid("the body", "must be one JSON object as described in /v1/openapi.json, which further events may follow")
+		case first:
+			err = decode(value, d)
+		default:
+			d.Events = append(d.Events, admin.Ref{})
+			err = decode(value, &d.Events[len(d.Events)-1])
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func decode(body []byte, into any) error {
+	err := json.Unmarshal(body, into, json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true))
 	switch {
 	case errors.Is(err, json.ErrUnknownName):
 		return invalid("the body", "contains an unknown field; see /v1/openapi.json")

@@ -40,7 +40,9 @@ func TestNoEndpointIgnoresAPartOfItsBody(t *testing.T) {
 		}
 		f.wantInvalid(t, &e, "", "null", "must not be null")
 		f.wantInvalid(t, &e, "", "{}}", "one JSON object")
-		f.wantInvalid(t, &e, "", "{}"+strings.Repeat(" ", maxBody)+"{}", "must not exceed")
+		if e.stream == nil {
+			f.wantInvalid(t, &e, "", "{}"+strings.Repeat(" ", maxBody)+"{}", "must not exceed")
+		}
 		eachObject(reflect.TypeOf(e.body).Elem(), "%s", func(format string, fields []string) {
 			f.wantInvalid(t, &e, "", fmt.Sprintf(format, `{"colour": 1}`), "unknown field")
 			for _, name := range fields {

@@ -52,19 +52,31 @@ const maxResponse = 256 << 20
 
 // call sends one request and decodes the response into result.
 func (c *Client) call(ctx context.Context, method, path string, query url.Values, body, result any) error {
-	at := c.URL.JoinPath(path)
-	at.RawQuery = query.Encode()
-	var sent io.Reader
+	var sent []byte
 	if body != nil {
-		text, err := json.Marshal(body)
-		if err != nil {
+		var err error
+		if sent, err = json.Marshal(body); err != nil {
 			return err
 		}
-		sent = bytes.NewReader(text)
 	}
-	r, err := http.NewRequestWithContext(ctx, method, at.String(), sent)
+	response, err := c.open(ctx, method, path, query, sent)
 	if err != nil {
 		return err
+	}
+	defer response.Close()
+	if err := json.NewDecoder(io.LimitReader(response, maxResponse)).Decode(result); err != nil {
+		return fmt.Errorf("%w: cannot decode the response: %w", ErrAPI, err)
+	}
+	return nil
+}
+
+// open sends one request, and returns the body of a successful response.
+func (c *Client) open(ctx context.Context, method, path string, query url.Values, body []byte) (io.ReadCloser, error) {
+	at := c.URL.JoinPath(path)
+	at.RawQuery = query.Encode()
+	r, err := http.NewRequestWithContext(ctx, method, at.String(), bytes.NewReader(body))
+	if err != nil {
+		return nil, err
 	}
 	r.Header.Set("Authorization", "Bearer "+c.Token)
 	if body != nil {
@@ -72,24 +84,21 @@ func (c *Client) call(ctx context.Context, method, path string, query url.Values
 	}
 	resp, err := c.HTTP.Do(r)
 	if err != nil {
-		return fmt.Errorf("%w: %w; check that oncegate is running and that this is its admin address", ErrAPI, err)
+		return nil, fmt.Errorf("%w: %w; check that oncegate is running and that this is its admin address", ErrAPI, err)
+	}
+	ours := resp.Header.Get(apiHeader) != ""
+	if ours && resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
 	}
 	defer resp.Body.Close()
-	if resp.Header.Get(apiHeader) == "" {
-		return fmt.Errorf("%w: another server or an older oncegate responded with status %d; check that this is the admin address", ErrAPI, resp.StatusCode)
+	if !ours {
+		return nil, fmt.Errorf("%w: another server or an older oncegate responded with status %d; check that this is the admin address", ErrAPI, resp.StatusCode)
 	}
-	decoder := json.NewDecoder(io.LimitReader(resp.Body, maxResponse))
-	if resp.StatusCode != http.StatusOK {
-		var p Problem
-		if decoder.Decode(&p) != nil || p.Code == "" {
-			return fmt.Errorf("%w: got status %d without a problem document", ErrAPI, resp.StatusCode)
-		}
-		return &APIError{resp.StatusCode, p.Code, p.Detail}
+	var p Problem
+	if json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(&p) != nil || p.Code == "" {
+		return nil, fmt.Errorf("%w: got status %d without a problem document", ErrAPI, resp.StatusCode)
 	}
-	if err := decoder.Decode(result); err != nil {
-		return fmt.Errorf("%w: cannot decode the response: %w", ErrAPI, err)
-	}
-	return nil
+	return nil, &APIError{resp.StatusCode, p.Code, p.Detail}
 }
 
 func getJSON[T any](ctx context.Context, c *Client, path string, parameters ...parameter) (result T, err error) {
@@ -134,6 +143,12 @@ func (c *Client) Stats(ctx context.Context, within time.Duration) (*admin.Stats,
 }
 
 func (c *Client) origin() string { return c.URL.Scheme + "://" + c.URL.Host }
+
+// Plan calls [admin.Service.Plan] on the server.
+func (c *Client) Plan(ctx context.Context, d admin.Decision) (plan *admin.Plan, err error) {
+	err = c.call(ctx, http.MethodPost, "/v1/plans", nil, d, &plan)
+	return plan, err
+}
 
 // Decide calls [admin.Service.Decide] on the server.
 func (c *Client) Decide(ctx context.Context, d admin.Decision) ([]admin.Outcome, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"net/http"
 	"slices"
 	"time"
 
@@ -19,6 +20,9 @@ type endpoint struct {
 	result                any  // a zero value of the response type
 	writes                bool // read-only tokens are rejected
 	do                    func(context.Context) (any, error)
+	// stream, if set, handles the request instead of do, without a time limit. Its body and its
+	// response are sequences of JSON values. It returns an error only before it has responded.
+	stream func(http.ResponseWriter, *http.Request) error
 }
 
 func get[R any](path, summary string, do func(context.Context) (R, error), parameters ...parameter) endpoint {
@@ -67,6 +71,7 @@ func (s *Server) eventEndpoints(in *input) []endpoint {
 			histories, err := service.ShowKey(ctx, in.Scope, in.Key, in.Body)
 			return Histories{histories}, err
 		}, parameter{"key", &in.Key, "The event key, or scope:key. Required."}, parameter{"scope", &in.Scope, "Only in this scope."}, in.bodyParameter()),
+		post("/v1/plans", "Describe what a decision would do. This changes nothing, and needs no reason.", service.Plan),
 		get("/v1/decisions", "List the audit log.", func(ctx context.Context) (admin.AuditPage, error) {
 			if in.within > 0 {
 				if !in.audit.From.IsZero() {
@@ -142,5 +147,11 @@ func (s *Server) writeEndpoints(in *input) []endpoint {
 			outcomes, err := service.Decide(ctx, d)
 			return Outcomes{outcomes}, err
 		}),
+		{
+			method: "POST", path: "/v1/retries", body: new(admin.Decision), result: RetryProgress{},
+			summary: "Retry any number of events, and stream the progress. In the body, further events may follow the decision, one on each line. " +
+				"Closing the connection stops the retry after its current request.",
+			stream: func(w http.ResponseWriter, r *http.Request) error { return s.retry(w, r, in.token) },
+		},
 	}
 }

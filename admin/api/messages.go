@@ -27,7 +27,13 @@ type RejectedDeliveries struct {
 
 // Outcomes is the response to POST /v1/decisions.
 type Outcomes struct {
-	Outcomes []admin.Outcome `json:"outcomes"` // one outcome per event, in request order
+	Outcomes []admin.Outcome `json:"outcomes"` // one outcome per event, in request order, followed by those of the siblings that ran too
+}
+
+// RetryProgress is one line of the response to POST /v1/retries.
+type RetryProgress struct {
+	admin.Progress
+	Ended bool `json:"ended,omitempty"` // this is the last line, and every event has had its outcome
 }
 
 // Routes is the response to GET /v1/routes.

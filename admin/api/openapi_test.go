@@ -71,7 +71,8 @@ func TestOpenAPI(t *testing.T) {
 		},
 		"GET /v1/history": {"?key=stripe:evt_unknown", "?key=evt_done&body=true", "?key=seen", "?key=evt_released"},
 		"GET /v1/report":  {"", "?within=7d&bucket=1d"}, "POST /v1/decisions": {decision, decision},
-		"POST /v1/inbox":  {`{"name":"stripe","action":"drain","reason":"r"}`},
+		"POST /v1/inbox": {`{"name":"stripe","action":"drain","reason":"r"}`},
+		"POST /v1/plans": {decision}, "POST /v1/retries": {`{"action":"retry","reason":"r","next_delivery":true,"events":[]}` + "\n" + ref("evt_released")},
 		"POST /v1/logins": {`{}`},
 	}
 	fill := strings.NewReplacer("{scope}", "stripe", "{digest}", f.keys["evt_unknown"].Digest.String())
@@ -91,7 +92,13 @@ func TestOpenAPI(t *testing.T) {
 			if status != 200 {
 				t.Fatalf("%s: got %d %s, want 200", path, status, response)
 			}
-			conforms(t, path, schema, response)
+			for decoder := json.NewDecoder(strings.NewReader(response)); decoder.More(); {
+				var value json.RawMessage
+				if err := decoder.Decode(&value); err != nil {
+					t.Fatal(err)
+				}
+				conforms(t, path, schema, string(value))
+			}
 		}
 	}
 	_, response := f.request(t, "GET", "/v1/events?status=no", "", "Authorization", "Bearer "+adminToken)
@@ -112,6 +119,7 @@ func newGenerator(t *testing.T) *generator {
 		"Decision.Action":     {"retry", "mark-done", "discard", "erase", "forget"},
 		"Event.RetryMethod":   {"send", "schedule", "next-delivery"},
 		"Outcome.RetryMethod": {"send", "schedule", "next-delivery"},
+		"Step.RetryMethod":    {"send", "schedule", "next-delivery"},
 		"Control.Action":      {admin.ControlPause, admin.ControlResume, admin.ControlDrain},
 		"Outcome.Code":        {"stale", "rejected", "not_found", "not_yet", "unavailable", "failed", "skipped"},
 		"Problem.Code":        {"failed", "read_only", "overload", "host", "origin", "token"},
@@ -159,12 +167,16 @@ func (g *generator) operation(e *endpoint) object {
 	for _, p := range e.parameters {
 		parameters = append(parameters, object{"name": p.name, "in": "query", "description": p.description, "schema": g.schema(reflect.TypeOf(p.value))})
 	}
+	kind := "application/json"
+	if e.stream != nil {
+		kind = streamKind
+	}
 	o := object{"summary": e.summary, "parameters": parameters, "responses": object{
-		"200":     object{"description": "Success.", "content": content("application/json", e.result)},
+		"200":     object{"description": "Success.", "content": content(kind, e.result)},
 		"default": object{"description": "An error.", "content": content("application/problem+json", Problem{})},
 	}}
 	if e.body != nil {
-		o["requestBody"] = object{"required": true, "content": content("application/json", e.body)}
+		o["requestBody"] = object{"required": true, "content": content(kind, e.body)}
 	}
 	return o
 }
@@ -177,6 +189,8 @@ func reference(t reflect.Type) object {
 		return object{}
 	case strings.HasSuffix(t.PkgPath(), "/admin/health"):
 		return object{"$ref": "#/components/schemas/Health" + t.Name()}
+	case t == reflect.TypeFor[admin.Step]():
+		return object{"$ref": "#/components/schemas/PlanStep"}
 	case t == reflect.TypeFor[deliverylog.Response]():
 		return object{"$ref": "#/components/schemas/AppResponse"}
 	}

@@ -68,6 +68,7 @@ func (in *input) listParameters() []parameter {
 		{"result", &in.Result, "Only events that have a delivery with this result in the delivery log."},
 		{"seen_within", &in.SeenWithin, "Only events that were modified by a delivery within this period, such as 2h."},
 		{"unchanged_for", &in.UnchangedFor, "Only events that nothing has changed within this period, or that are pending or running."},
+		{"changed_within", &in.ChangedWithin, "Only events that arrived before this period, but that not_seen_for or unchanged_for would leave out."},
 		{"not_seen_for", &in.NotSeenFor, "Only events that no delivery has changed within this period."},
 		{"from", timestamp{&in.SeenWithin}, "Like seen_within, but as a timestamp."},
 		{"to", timestamp{&in.NotSeenFor}, "Like not_seen_for, but as a timestamp."},

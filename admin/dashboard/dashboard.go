@@ -74,8 +74,8 @@ const (
 	maxConcurrent = 8
 	maxForm       = 1 << 20
 	readTimeout   = time.Minute
-	// decisionTimeout limits requests that make changes. It is long because an operator's
-	// retry sends stored requests to the app and waits for each response.
+	// decisionTimeout limits requests that make changes. It is long because erasing may have to scan
+	// the store.
 	decisionTimeout = 30 * time.Minute
 
 	securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +

@@ -1,41 +1,20 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
+	"oncegate/lock"
 )
-
-// decision builds a Decision from the form, or returns a message about missing input.
-func (p *proposal) decision(who string) (d admin.Decision, problem string) {
-	d = admin.Decision{Action: p.action(), Who: who, Reason: strings.TrimSpace(p.Form.Get("reason"))}
-	retry := d.Action == admin.ActionRetry
-	d.Force = retry && p.Form.Has("force")
-	d.NextDelivery = retry && p.Form.Has("next_delivery")
-	d.NoAgent = retry && p.Form.Has("without_agent")
-	switch {
-	case d.Action == "" || d.Reason == "":
-		return d, "Choose an action and give a reason."
-	case p.Mixed() && !p.Form.Has("mixed"):
-		return d, "These events ended in different ways. Resolve one group at a time, or " +
-			"confirm that the same action is right for all of them."
-	case retry && p.Early > 0 && !d.Force:
-		return d, "The app may still be running the last attempt. Wait, or confirm that it has stopped."
-	}
-	for i := range p.Events {
-		d.Events = append(d.Events, p.Events[i].Ref())
-	}
-	return d, ""
-}
 
 // quickDecision is how long the POST of a decision waits for its result. After that, the browser
 // is sent to a page that shows the progress.
@@ -58,7 +37,7 @@ func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 			shown.Title = "Nothing was changed"
 			return shown, nil
 		}
-		d, problem := p.decision(v.who())
+		d, problem := p.confirmed(v.who())
 		if problem != "" {
 			return v.redirect(h.results.keep(h.rejectedForm(p.Form, problem)).url())
 		}
@@ -77,40 +56,36 @@ func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 // rejectedForm returns a screen that shows the confirmation again, with the operator's input and
 // the events' current state.
 func (h *handler) rejectedForm(form url.Values, problem string) screen {
-	return func(ctx context.Context, _ *visit) (*view, error) {
-		p, err := h.propose(ctx, form)
-		p.Problem = problem
-		return p.view(), err
-	}
+	return func(ctx context.Context, _ *visit) (*view, error) { return h.showProposal(ctx, form, problem) }
 }
 
 // A progress is the template data for a decision that is still running.
 type progress struct {
-	ID      string
-	Summary display.Summary // of the events that have been handled
-	Total   int
-	Sends   bool // the decision sends stored requests
+	ID             string
+	Summary        display.Summary // of the events that have been handled
+	Handled, Total int             // the selected events
+	Sends          bool            // the decision sends stored requests
 }
 
 func (p progress) view(action admin.Action) *view {
-	title := fmt.Sprintf("%s: %s of %s handled", display.Capital(string(action)), display.Grouped(int64(p.Summary.Total())), display.Count(p.Total, "event", "events"))
+	title := fmt.Sprintf("%s: %s of %s handled", display.Capital(string(action)), display.Grouped(int64(p.Handled)), display.Count(p.Total, "event", "events"))
 	return &view{Template: "progress", Title: title, Live: true, Data: p}
 }
 
 // start applies d in the background, and returns its result. See [results.start].
 func (h *handler) start(id string, p *proposal, d admin.Decision) *result {
 	var current atomic.Pointer[view]
-	state := progress{ID: id, Total: len(d.Events), Sends: d.Action == admin.ActionRetry && !d.NextDelivery && p.Sendable > 0}
+	state := progress{ID: id, Total: len(d.Events), Sends: p.Retries() && !d.NextDelivery && p.Sendable() > 0}
 	current.Store(state.view(d.Action))
-	d.Progress = func(outcomes []admin.Outcome) {
-		for i := range outcomes {
-			state.Summary.Add(&outcomes[i])
-		}
-		current.Store(state.view(d.Action))
-	}
 	show := func(context.Context, *visit) (*view, error) { return new(*current.Load()), nil }
 	return h.results.start(id, show, func(ctx context.Context) {
-		outcomes, err := h.Service.Decide(ctx, d)
+		outcomes, err := h.apply(ctx, d, func(o *admin.Outcome) {
+			state.Summary.Add(o)
+			if !o.IsSibling() {
+				state.Handled++
+			}
+			current.Store(state.view(d.Action))
+		})
 		h.cache.clear()
 		if err != nil {
 			current.Store(h.actionFailed("Nothing was changed", err))
@@ -120,13 +95,33 @@ func (h *handler) start(id string, p *proposal, d admin.Decision) *result {
 	})
 }
 
+// apply carries out d. During a retry, which has no time limit, it passes each outcome to report.
+func (h *handler) apply(ctx context.Context, d admin.Decision, report func(*admin.Outcome)) (outcomes []admin.Outcome, err error) {
+	if d.Action != admin.ActionRetry {
+		ctx, cancel := context.WithTimeout(ctx, decisionTimeout)
+		defer cancel()
+		return h.Service.Decide(ctx, d)
+	}
+	err = h.Service.Retry(ctx, d, func(p admin.Progress) {
+		for _, o := range p.Outcomes {
+			outcomes = append(outcomes, o)
+			report(&o)
+		}
+	})
+	return outcomes, err
+}
+
 // decided returns the result of a decision about p.Events.
 func (p *proposal) decided(action admin.Action, outcomes []admin.Outcome) *view {
 	summary := display.Summary{Skipped: len(p.Changed)}
 	var unfinished, finished []admin.Outcome
-	for i, o := range outcomes {
+	keys := map[lock.Cursor]string{}
+	for i := range p.Events {
+		keys[p.Events[i].Ref().Cursor()] = p.Events[i].Key
+	}
+	for _, o := range outcomes {
 		summary.Add(&o)
-		o.Key = p.Events[i].Key
+		o.Key = cmp.Or(keys[o.Ref().Cursor()], o.Key)
 		if action == admin.ActionForget && o.Applied() {
 			o.Key = ""
 		}

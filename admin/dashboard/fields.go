@@ -30,7 +30,7 @@ var pageFields = map[string]struct{ query, body []string }{
 	"GET /audit":    {query: []string{"after"}},
 	"GET /result":   {query: []string{"id", "hops"}},
 	"GET /preview":  {query: slices.Concat(decisionFields, []string{"matching", "shown"})},
-	"POST /decide":  {body: slices.Concat(decisionFields, []string{"csrf", "id", "mixed", "force"})},
+	"POST /decide":  {body: slices.Concat(decisionFields, []string{"csrf", "id", "mixed", "force", "re_sign", "with_batch"})},
 	"POST /stop":    {query: []string{"id", "hops"}, body: []string{"csrf", "id"}},
 	"POST /control": {body: []string{"csrf", "name", "action", "reason", "pause", "drain", "back"}},
 }

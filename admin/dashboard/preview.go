@@ -52,28 +52,14 @@ type proposal struct {
 	Problem string
 	ID      string // names the result, so that a form that is submitted twice acts once
 
-	Choices                choices
-	Kinds, Responses       map[string]int
-	Deletes                bool // the only choice is an action that deletes data
-	Early, Done            int
-	MayDuplicate, Sendable int
-	Agent                  bool // at least one of the events runs with the PHP agent
+	Kinds, Responses map[string]int
+	Agent            bool        // at least one of the events runs with the PHP agent
+	Choices          choices     // offered until the form has an action
+	Plan             *admin.Plan // nil until then
 }
-
-// An option is the template data for the radio button of one action.
-type option struct {
-	Choice   choice
-	Proposal *proposal
-}
-
-// Option returns the template data for ch's radio button.
-func (p *proposal) Option(ch choice) option { return option{ch, p} }
 
 // RetryWarning names the steps that a retry may repeat, or returns "".
 func (p *proposal) RetryWarning() string { return display.RetryWarning(p.Events...) }
-
-// NothingToSend warns about the events for which a retry cannot send anything, or returns "".
-func (p *proposal) NothingToSend() string { return display.NothingToSend(p.Events...) }
 
 // Mixed reports whether the operator must confirm that one action suits events of several kinds.
 func (p *proposal) Mixed() bool {
@@ -82,7 +68,7 @@ func (p *proposal) Mixed() bool {
 
 func (p *proposal) action() admin.Action { return admin.Action(p.Form.Get("action")) }
 
-// propose reads the events that the form selects, by checkbox or by filter.
+// propose reads the events that the form selects, by checkbox or by filter, and plans its action.
 func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, err error) {
 	p = &proposal{Form: form, ID: rand.Text(), Responses: map[string]int{}}
 	if form.Has("matching") {
@@ -93,7 +79,10 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 	} else {
 		err = p.read(ctx, h.Service, form["event"])
 	}
-	p.Choices, p.Deletes = choicesFor(p.Events...).only(p.action())
+	if err != nil {
+		return nil, err
+	}
+	p.Choices = choicesFor(p.Events...)
 	p.Agent = slices.ContainsFunc(h.Service.Scopes(), func(s admin.Scope) bool {
 		return s.Agent && slices.ContainsFunc(p.Events, func(e admin.Event) bool { return e.Scope == s.Name })
 	})
@@ -104,21 +93,23 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 		if e.LastError != "" && !e.Partial() {
 			p.Responses[e.LastError]++
 		}
-		if len(e.AllowedWithForce) > 0 {
-			p.Early++
-		}
-		if e.Status == admin.StatusDone {
-			p.Done++
-		}
-		if e.RetryMayDuplicate {
-			p.MayDuplicate++
-		}
-		if e.RetryMethod == admin.RetrySend {
-			p.Sendable++
-		}
 	}
 	p.Kinds = kinds.Counts()
+	if p.action() != "" && len(p.Events) > 0 {
+		p.Plan, err = h.Service.Plan(ctx, p.decision())
+	}
 	return p, err
+}
+
+// decision returns the form's decision, without the operator and the confirmations.
+func (p *proposal) decision() admin.Decision {
+	d := admin.Decision{Action: p.action(), Reason: strings.TrimSpace(p.Form.Get("reason"))}
+	d.NextDelivery = p.Retries() && p.Form.Has("next_delivery")
+	d.NoAgent = p.Retries() && p.Form.Has("without_agent")
+	for i := range p.Events {
+		d.Events = append(d.Events, p.Events[i].Ref())
+	}
+	return d
 }
 
 // describeKind returns the text that follows the status in the name of e's kind.
@@ -190,14 +181,10 @@ func (p *proposal) read(ctx context.Context, service *admin.Service, shown []str
 }
 
 func (p *proposal) title() string {
-	events := display.Count(len(p.Events), "event", "events")
-	switch {
-	case !p.Deletes:
-		return "Resolve " + events
-	case p.action() == admin.ActionErase:
-		return "Erase the stored bodies of " + events
+	if p.Plan == nil {
+		return "Resolve " + display.Count(len(p.Events), "event", "events")
 	}
-	return display.Capital(string(p.action())) + " " + events
+	return display.Capital(p.Command())
 }
 
 func (p *proposal) view() *view {
@@ -218,6 +205,14 @@ func (p *proposal) view() *view {
 }
 
 func (h *handler) preview(ctx context.Context, v *visit) (*view, error) {
-	p, err := h.propose(ctx, v.Form)
-	return p.view(), err
+	return h.showProposal(ctx, v.Form, "")
+}
+
+func (h *handler) showProposal(ctx context.Context, form url.Values, problem string) (*view, error) {
+	p, err := h.propose(ctx, form)
+	if err != nil {
+		return nil, err
+	}
+	p.Problem = problem
+	return p.view(), nil
 }

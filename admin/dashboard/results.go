@@ -83,7 +83,7 @@ func (rs *results) start(id string, show screen, work func(context.Context)) *re
 	if rs.closed || len(rs.runningLocked()) >= maxConcurrent {
 		return nil
 	}
-	ctx, stop := context.WithTimeout(context.Background(), decisionTimeout)
+	ctx, stop := context.WithCancel(context.Background())
 	r := &result{id: id, show: show, done: make(chan struct{}), stop: stop}
 	rs.addLocked(r)
 	go func() { // shutDown waits for r.done

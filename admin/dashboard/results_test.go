@@ -127,7 +127,7 @@ func TestRetryWithoutARequestSaysSoBeforeAndAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
 		form := url.Values{"event": {f.put("evt_1", lock.Record{State: lock.StateDone})}, "action": {"retry"}, "reason": {"r"}}
-		f.shows(previewURL(form), "Nothing can be sent", "resend it from the provider")
+		f.shows(previewURL(form), "Sends nothing", "resend the event from the provider")
 		f.shows(f.post(s, "/decide", form), "Retry: nothing was sent", "resend the event from the provider", "the audit log is off")
 		f.shows(previewURL(form), "Nothing is left to confirm")
 		f.shows("/waiting", "evt_1")

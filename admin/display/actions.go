@@ -7,27 +7,21 @@ import (
 	"oncegate/admin"
 )
 
-// An ActionLabel is the text that the dashboard shows for an action: a short label and a
-// description of its effect.
+// An ActionLabel is the text of the dashboard's button for an action. Effect is true of every
+// event; [PlanNotes] has what depends on the event.
 type ActionLabel struct {
 	Name          admin.Action
 	Label, Effect string
 }
 
-// ActionLabels returns the actions to offer for events inside or outside the inbox.
-func ActionLabels(inInbox bool) []ActionLabel {
-	if inInbox {
-		return []ActionLabel{
-			{admin.ActionMarkDone, "It took effect: mark as done", "The event leaves the inbox and is not sent to the app again."},
-			{admin.ActionRetry, "It did not: retry", "The inbox sends the event as soon as possible. A pause or an earlier event for the same object still delays it."},
-			{admin.ActionDiscard, "It is not needed: discard", "The only copy of the event is deleted and is not sent to the app."},
-		}
-	}
+// ActionLabels returns the labels of all actions.
+func ActionLabels() []ActionLabel {
 	return []ActionLabel{
-		{admin.ActionMarkDone, "It took effect: mark as done", "Later deliveries receive a 200 and do not reach the app."},
-		{admin.ActionRetry, "It did not: retry", "Sends the stored request to the app. If there is none, allows the next delivery."},
-		{admin.ActionErase, "Erase stored bodies", "Permanently deletes the request and responses. Duplicates are still recognized."},
-		{admin.ActionForget, "Forget the event", "Permanently deletes the key, tags, response and log entries. A later delivery runs as a new event."},
+		{admin.ActionMarkDone, "It took effect: mark as done", "Records that the event took effect, and sends nothing."},
+		{admin.ActionRetry, "It did not: retry", "Lets the event run again."},
+		{admin.ActionDiscard, "It is not needed: discard", "Deletes the event from the inbox without sending it."},
+		{admin.ActionErase, "Erase stored bodies", "Deletes the event's stored request and responses."},
+		{admin.ActionForget, "Forget the event", "Deletes the event's key, tags, response and log entries."},
 	}
 }
 

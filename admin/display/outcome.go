@@ -30,6 +30,9 @@ func Outcome(o *admin.Outcome) string {
 	case o.AwaitsDelivery():
 		text = "nothing was sent; the next delivery will reach the app, so resend the event from the provider if none is coming"
 	}
+	if o.IsSibling() {
+		text += " (with its batch)"
+	}
 	return strings.TrimSuffix(text+": "+o.Error, ": ")
 }
 
@@ -38,7 +41,7 @@ func retryResult(o *admin.Outcome) string {
 	run, last := o.Run, o.Attempts.Last()
 	result := outcome.Result(run.Result)
 	switch {
-	case o.Status == admin.StatusDone && len(o.Attempts) > 0:
+	case o.Succeeded() && len(o.Attempts) > 0:
 		return "now done: the handler reported success; check that the steps of its attempts add up to the whole work"
 	case result == outcome.Fresh:
 		return fmt.Sprintf("now done: sent the stored request, and the app responded with %d (attempt %d)", run.Status, run.Attempt)
@@ -53,32 +56,18 @@ func retryResult(o *admin.Outcome) string {
 		return "nothing was sent, because the event or its object lock is in use; retry the event later"
 	case result == outcome.Unreached:
 		return "nothing was sent, because the app could not be reached; retry the event when the app is up"
-	case run.Attempt == 0, o.Cause == "", o.Cause.ByOperator():
+	case run.Attempt == 0, o.Status == "":
 		return fmt.Sprintf("not done: the retry ended as %s, status %d", run.Result, run.Status)
 	}
-	return fmt.Sprintf("now %s: sent the stored request, but %s (attempt %d, status %d)", o.Status, Cause(o.Status, o.Cause), run.Attempt, run.Status)
-}
-
-// NothingToSend warns, before a retry is confirmed, about those of the events that have no stored
-// request. It returns "" if there are none.
-func NothingToSend(events ...admin.Event) string {
-	n := 0
-	for i := range events {
-		if events[i].RetryMethod == admin.RetryNextDelivery {
-			n++
-		}
+	// After a retry without effect, the claim has its earlier status and cause.
+	status, cause := "now "+string(o.Status), "the app responded with an error"
+	if o.Status == admin.StatusDone {
+		status = "still done"
 	}
-	switch {
-	case n == 0:
-		return ""
-	case len(events) == 1:
-		return "Nothing can be sent, because the event's request is not stored. " +
-			"A retry only lets its next delivery reach the app, so resend it from the provider afterwards. " +
-			"If it arrived in a batch, retry all of the batch's events together."
+	if result != outcome.Failed && o.Cause != "" {
+		cause = Cause(o.Status, o.Cause)
 	}
-	// In a large batch, only the last event stores the request, and it may be on a later page.
-	return fmt.Sprintf("No request is stored for %s of these events. Resend them from the provider afterwards, "+
-		"unless the retry sends them with another event of their batch.", Grouped(int64(n)))
+	return fmt.Sprintf("%s: sent the stored request, but %s (attempt %d, status %d)", status, cause, run.Attempt, run.Status)
 }
 
 // A Summary counts the outcomes of one action. Each outcome is in exactly one count.
@@ -96,7 +85,7 @@ type Summary struct {
 func (s *Summary) Add(o *admin.Outcome) {
 	s.Unlogged = cmp.Or(s.Unlogged, o.Unlogged)
 	switch {
-	case o.Failed(), o.Code == "unavailable":
+	case o.Failed():
 		s.Failed++
 	case !o.Applied():
 		s.Skipped++

@@ -85,20 +85,19 @@ func TestActionsBehindALoadBalancer(t *testing.T) {
 	tb.tap("Select all")
 	tb.follow("Resolve 50 selected")
 	tb.reload()
-	tb.tap("It did not: retry")
+	tb.follow("It did not: retry")
 	tb.confirm("the app is fixed")
 	tb.shows("Retry: 10 of 50 failed, 40 skipped")
 	tb.reload()
 	tb.shows("Retry: 10 of 50 failed, 40 skipped")
 	tb.back()
-	tb.shows("Resolve 40 events", "changed after you loaded the page")
+	tb.shows("Retry 40 events", "changed after you loaded the page")
 	p.wantRequests(events + 10)
 
 	// A slow retry shows its progress, and can be stopped.
 	p.reply.Store(nil)
-	tb.tap("It did not: retry")
 	tb.fill("Reason", "it is fixed now")
-	tb.follow("Confirm for")
+	tb.follow("Confirm:")
 	p.release <- struct{}{}
 	tb.waitFor("Retry: 1 of 40 events handled")
 	tb.check()
@@ -154,7 +153,7 @@ func TestRetryAndEraseSayWhatTheyDo(t *testing.T) {
 	tb.lacks("store_requests: full")
 
 	tb.follow("Run again")
-	tb.shows("Nothing can be sent", "resend it from the provider")
+	tb.shows("Sends nothing", "resend the event from the provider")
 	tb.confirm("the parcel is missing")
 	tb.shows("Retry: nothing was sent", "resend the event from the provider")
 	tb.open("/waiting")

@@ -173,7 +173,7 @@ func (tb *tab) login(name, token string) {
 func (tb *tab) confirm(reason string) {
 	tb.t.Helper()
 	tb.fill("Reason", reason)
-	tb.follow("Confirm for")
+	tb.follow("Confirm:")
 	tb.awaitResult()
 }
 

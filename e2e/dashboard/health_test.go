@@ -329,7 +329,7 @@ func (s *site) retryInDashboard() {
 	s.tab.follow("Review events")
 	s.tab.waitFor("500 SQLSTATE[HY000] [2002] Connection refused")
 	s.tab.follow("Resolve all 1")
-	s.tab.tap("It did not: retry")
+	s.tab.follow("It did not: retry")
 	s.tab.confirm("the database is back")
 	s.tab.follow("Back to the overview")
 }

@@ -129,7 +129,7 @@ func (in *incident) retryServerErrors(tb *tab) {
 	tb.picture("waiting")
 	tb.follow("Resolve all 30")
 	tb.shows("Resolve 30 events", "30 × 500 SQLSTATE")
-	tb.tap("It did not: retry")
+	tb.follow("It did not: retry")
 	tb.check()
 	tb.picture("preview")
 	tb.confirm("database was down")

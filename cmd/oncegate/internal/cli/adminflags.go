@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
@@ -30,6 +31,8 @@ import (
 type adminAPI interface {
 	Find(ctx context.Context, q admin.Query) (admin.Page, error)
 	ShowKey(ctx context.Context, scope, key string, body bool) ([]*admin.History, error)
+	Plan(ctx context.Context, d admin.Decision) (*admin.Plan, error)
+	Retry(ctx context.Context, d admin.Decision, report func(admin.Progress)) error
 	Decide(ctx context.Context, d admin.Decision) ([]admin.Outcome, error)
 	Decisions(ctx context.Context, q admin.AuditQuery) (admin.AuditPage, error)
 	ObjectLocks(ctx context.Context) (admin.ObjectLocks, error)
@@ -55,6 +58,7 @@ type adminFlags struct {
 	admin, tokenFile string
 	asJSON           bool
 	scans            bool        // the command may read every event
+	untimed          bool        // the command may take any time
 	apiClient        *api.Client // see [program.client]
 }
 
@@ -130,15 +134,18 @@ func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
 }
 
 // commandTimeout limits a command that opens the store directly. apiTimeout limits one that
-// calls the admin API or searches the whole store. It is longer because a retry waits for the
-// app's response, and a search can read gigabytes.
+// calls the admin API or searches the whole store. It is longer because a search can read
+// gigabytes.
 const (
 	commandTimeout = 30 * time.Second
 	apiTimeout     = 10 * time.Minute
 )
 
 func (f *adminFlags) timeLimit() time.Duration {
-	if f.admin != "" || f.scans {
+	switch {
+	case f.untimed:
+		return math.MaxInt64
+	case f.admin != "" || f.scans:
 		return apiTimeout
 	}
 	return commandTimeout
@@ -154,7 +161,7 @@ func (f *adminFlags) adminURL() (*url.URL, error) {
 }
 
 // client returns a client for the admin API at --admin. It creates only one, because finding the
-// token reads the configuration, and a bulk retry makes a call for each event.
+// token reads the configuration, and a command can make many calls.
 func (p *program) client(f *adminFlags) (*api.Client, error) {
 	if f.apiClient != nil {
 		return f.apiClient, nil

@@ -158,6 +158,11 @@ func (p *program) printHistory(history *admin.History) error {
 	}
 	if e.RequestStored {
 		fmt.Fprintln(table, "  request\tstored")
+	} else if history.MayShareRequest {
+		fmt.Fprintln(table, "  request\tno copy of its own; in a large batch, the last event may store it")
+	}
+	for _, s := range history.Batch {
+		fmt.Fprintf(table, "  same batch\t%s: %s\n", orDash(printable(s.Key)), display.SiblingStatus(s))
 	}
 	if err := table.Flush(); err != nil {
 		return err

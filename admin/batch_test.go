@@ -1,0 +1,219 @@
+package admin_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/lock"
+	"oncegate/transport/forward"
+)
+
+// large is a padding with which only the last of 60 events stores the request.
+const large = 200 << 10
+
+func TestRetryNamesEveryEventThatItRuns(t *testing.T) {
+	withShop(t, inBatches, func(t *testing.T, s *shop) {
+		s.deliver(429, "a", "b", "c")
+		retry := s.decision(admin.ActionRetry, "b")
+		plan := s.plan(retry)
+		s.wantSiblings(plan, admin.FateRuns, "a c")
+		if got := plan.Total(); got != 3 {
+			t.Errorf("the plan counts %d events, want 3", got)
+		}
+		s.decide(retry, "3 of 3 succeeded", 1)
+		var audited []string
+		for _, e := range s.audit.entries {
+			audited = append(audited, e.Text)
+		}
+		if got := slices.Compact(slices.Sorted(slices.Values(audited))); !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("the audit log names %q, want all three events", got)
+		}
+	})
+}
+
+func TestHeldSiblingsNeedAConfirmation(t *testing.T) {
+	for mode, want := range map[string]string{"enforce": "3 of 3 succeeded", "inbox": "3 of 3 scheduled"} {
+		for name, confirm := range map[string]func(*admin.Plan, *admin.Decision){
+			"the flag":     func(_ *admin.Plan, d *admin.Decision) { d.WithBatch = true },
+			"the siblings": func(p *admin.Plan, d *admin.Decision) { p.Confirm(d, admin.NeedBatch) },
+		} {
+			t.Run(mode+", "+name, func(t *testing.T) {
+				withShop(t, inBatches+", mode: "+mode, func(t *testing.T, s *shop) {
+					s.deliver(500, "a", "b", "c")
+					retry := s.decision(admin.ActionRetry, "a")
+					plan := s.plan(retry)
+					s.wantSiblings(plan, admin.FateHeld, "b c")
+					if o := s.decide(retry, "1 of 1 skipped", 0)[0]; !strings.Contains(o.Error, "--with-batch") {
+						t.Errorf("the error %q does not name the flag", o.Error)
+					}
+					confirm(plan, &retry)
+					s.decide(retry, want, 1)
+					s.wantState(lock.StateDone, "a", "b", "c")
+				})
+			})
+		}
+	}
+}
+
+func TestDeadSiblingsNeedAConfirmation(t *testing.T) {
+	withShop(t, inBatches+", mode: inbox", func(t *testing.T, s *shop) {
+		s.deliverDead("a", "b")
+		retry := s.decision(admin.ActionRetry, "a")
+		s.decide(retry, "1 of 1 skipped", 0)
+		retry.WithBatch = true
+		s.decide(retry, "2 of 2 scheduled", 1)
+	})
+}
+
+func TestSelectingTheWholeBatchConfirmsIt(t *testing.T) {
+	withShop(t, inBatches, func(_ *testing.T, s *shop) {
+		s.deliver(500, "a", "b", "c")
+		s.decide(s.decision(admin.ActionRetry, "c", "a", "b"), "3 of 3 succeeded", 1)
+	})
+}
+
+func TestConfirmationDoesNotCoverASiblingThatHasRunSince(t *testing.T) {
+	withShop(t, inBatches, func(_ *testing.T, s *shop) {
+		s.deliver(429, "a", "b", "c")
+		s.deliver(500, "b")
+		retry := s.decision(admin.ActionRetry, "a")
+		s.plan(retry).Confirm(&retry, admin.NeedBatch)
+		s.deliver(500, "c")
+		s.decide(retry, "1 of 1 skipped", 0)
+	})
+}
+
+func TestSiblingThatMayStillRunNeedsForce(t *testing.T) {
+	withShop(t, inBatches+", app_limit: 1h", func(_ *testing.T, s *shop) {
+		s.deliver(429, "a", "b")
+		s.deliver(504, "b")
+		retry := s.decision(admin.ActionRetry, "a")
+		retry.WithBatch = true
+		s.decide(retry, "1 of 1 skipped", 0)
+		retry.Force = true
+		s.decide(retry, "2 of 2 succeeded", 1)
+	})
+}
+
+func TestSiblingWithoutAClaimNeedsAConfirmation(t *testing.T) {
+	withShop(t, inBatches, func(_ *testing.T, s *shop) {
+		s.deliver(500, "a", "b")
+		s.decide(s.decision(admin.ActionMarkDone, "b"), "1 of 1 succeeded", 0)
+		time.Sleep(2 * time.Hour) // the done claim expires
+		retry := s.decision(admin.ActionRetry, "a")
+		s.wantSiblings(s.plan(retry), admin.FateHeld, "b")
+		s.decide(retry, "1 of 1 skipped", 0)
+	})
+}
+
+func TestPlanSaysWhetherDoneEventsAreSent(t *testing.T) {
+	for batch, want := range map[string]string{"whole": "a", "split": ""} {
+		withShop(t, inBatches+", batch: "+batch, func(t *testing.T, s *shop) {
+			s.deliver(200, "a")
+			s.deliver(500, "a", "b")
+			retry := s.decision(admin.ActionRetry, "b")
+			s.wantSiblings(s.plan(retry), admin.FateRepeated, want)
+			s.decide(retry, "1 of 1 succeeded", 1)
+			if body := string(s.App.Last().Body); strings.Contains(body, `"a"`) != (want == "a") {
+				t.Errorf("with batch: %s, the app received %s", batch, body)
+			}
+		})
+	}
+}
+
+func TestRetryThatSendsNothingItselfIsNeverWidened(t *testing.T) {
+	withShop(t, inBatches, func(_ *testing.T, s *shop) {
+		s.deliver(500, "a", "b")
+		retry := s.decision(admin.ActionRetry, "a")
+		retry.NextDelivery, retry.WithBatch = true, true
+		s.wantSiblings(s.plan(retry), admin.FateBlocks, "b")
+		s.decide(retry, "nothing was sent for 1 event", 0)
+		s.wantState(lock.StateUnknown, "b")
+	})
+	withShop(t, inBatches+", mode: inbox", func(_ *testing.T, s *shop) {
+		s.deliver(500, "b")
+		s.deliver(200, "a", "b")
+		retry := s.decision(admin.ActionRetry, "a")
+		retry.WithBatch = true
+		s.wantSiblings(s.plan(retry), admin.FateBlocks, "b")
+		s.decide(retry, "1 of 1 scheduled", 0)
+		s.wantState(lock.StateUnknown, "b")
+	})
+}
+
+// The sibling b stores the earlier request, so reopening b also sends a.
+func TestInboxRetryFollowsTheRequestsOfItsSiblings(t *testing.T) {
+	withShop(t, inBatches+", mode: inbox", func(_ *testing.T, s *shop) {
+		s.deliverDead("a", "b")
+		s.deliver(500, "b", "c")
+		s.wantSiblings(s.plan(s.decision(admin.ActionRetry, "c")), admin.FateHeld, "b a")
+	})
+}
+
+func TestSiblingsDoNotCountTowardTheLimit(t *testing.T) {
+	withShop(t, inBatches, func(_ *testing.T, s *shop) {
+		keys := numbered(admin.MaxDecisionEvents + 100)
+		s.deliver(500, keys...)
+		retry := s.decision(admin.ActionRetry, keys[len(keys)-1])
+		s.plan(retry).Confirm(&retry, admin.NeedBatch)
+		s.decide(retry, "1,100 of 1,100 succeeded", 1)
+	})
+}
+
+func TestLargeBatchStaysHeldIfTheAppIsDown(t *testing.T) {
+	withShop(t, inBatches, func(_ *testing.T, s *shop) {
+		keys := numbered(60)
+		s.deliverPadded(500, large, keys...)
+		s.App.Fail(forward.Unreached)
+		outcomes, err := s.svc.Decide(s.T.Context(), s.decision(admin.ActionRetry, keys...))
+		s.check(err)
+		if !outcomes[0].Failed() {
+			s.T.Errorf("got %+v, want a failure", outcomes[0])
+		}
+		s.wantState(lock.StateUnknown, keys...)
+		s.App.Reply(200, "")
+		s.decide(s.decision(admin.ActionRetry, keys...), "60 of 60 succeeded", 1)
+	})
+}
+
+func TestDeletingTheOnlyRequestOfABatchWarns(t *testing.T) {
+	for _, action := range []admin.Action{admin.ActionMarkDone, admin.ActionErase} {
+		withShop(t, inBatches, func(t *testing.T, s *shop) {
+			keys := numbered(60)
+			s.deliverPadded(500, large, keys...)
+			s.wantSiblings(s.plan(s.decision(action, keys...)), admin.FateStranded, "")
+			d := s.decision(action, "e60")
+			s.wantNote(s.plan(d), "deletes the only stored request of 59 other events")
+			s.decide(d, "1 of 1 succeeded", 0)
+		})
+	}
+}
+
+func TestEraseNamesTheSiblingsThatKeepTheRequest(t *testing.T) {
+	withShop(t, inBatches, func(_ *testing.T, s *shop) {
+		s.deliver(500, "a", "b")
+		plan := s.plan(s.decision(admin.ActionErase, "a"))
+		s.wantSiblings(plan, admin.FateStranded, "")
+		s.wantNote(plan, "stays stored with 1 other event")
+	})
+}
+
+func TestHistoryShowsTheBatch(t *testing.T) {
+	withShop(t, inBatches, func(t *testing.T, s *shop) {
+		s.deliverPadded(500, large, numbered(60)...)
+		s.reconfigure(newSecret + ", each: /events, mode: observe") // so the request cannot be sent
+		s.svc.DeliveryLog = nil
+		last, err := s.svc.ShowKey(t.Context(), "acme", "e60", false)
+		s.check(err)
+		if got := len(last[0].Batch); got != 59 {
+			t.Errorf("the last event lists %d siblings, want 59", got)
+		}
+		_, err = s.svc.Request(t.Context(), "acme", lock.KeyOf("", "", "e1").Digest)
+		if err == nil || !strings.Contains(err.Error(), "last event may store the request") {
+			t.Errorf("the first event's request: got %v, want a pointer to the last event", err)
+		}
+	})
+}

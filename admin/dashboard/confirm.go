@@ -1,0 +1,148 @@
+package dashboard
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"oncegate/admin"
+	"oncegate/admin/display"
+)
+
+// The methods in this file are for a proposal that has a Plan.
+
+// Retries reports whether the action is a retry.
+func (p *proposal) Retries() bool { return p.action() == admin.ActionRetry }
+
+// Deletes reports whether the action deletes data.
+func (p *proposal) Deletes() bool { return deletesData(p.action()) }
+
+// Notes describes the plan.
+func (p *proposal) Notes() []display.Note { return display.PlanNotes(p.Plan) }
+
+// Accepted returns the events that the plan does not refuse. Only they can be confirmed, because the
+// page does not say what the decision would do to the others.
+func (p *proposal) Accepted() (events []admin.Event) {
+	for i := range p.Plan.Steps {
+		if p.Plan.Steps[i].Refusal == "" {
+			events = append(events, p.Events[i])
+		}
+	}
+	return events
+}
+
+// Command names the action and the number of its events, such as "retry 3 events".
+func (p *proposal) Command() string {
+	total := p.Plan.Total(admin.Needs()...)
+	events := display.Count(total, "event", "events")
+	switch {
+	case total == 0:
+		return "nothing can be changed"
+	case slices.ContainsFunc(p.Confirmations(), func(c confirmation) bool { return !c.Required && p.Plan.Count(c.Need) > 0 }):
+		events = "up to " + events
+	}
+	switch p.action() {
+	case admin.ActionMarkDone:
+		return "mark " + events + " as done"
+	case admin.ActionErase:
+		return "erase the stored bodies of " + events
+	}
+	return string(p.action()) + " " + events
+}
+
+// DuplicateWarning warns about the events that a retry may make take effect twice, or returns "".
+func (p *proposal) DuplicateWarning() string {
+	done, doubtful := 0, 0
+	for _, e := range p.Accepted() {
+		if e.Status == admin.StatusDone {
+			done++
+		} else if e.RetryMayDuplicate {
+			doubtful++
+		}
+	}
+	var warning string
+	if done > 0 {
+		warning = display.Count(done, "is", "are") + " already done. A retry will take effect a second time. "
+	}
+	if doubtful > 0 && p.RetryWarning() == "" {
+		warning += display.Count(doubtful, "event", "events") + " may already have taken effect. Check in the app first."
+	}
+	return warning + p.RetryWarning()
+}
+
+// Sendable returns the number of events that have a stored request for a retry to send.
+func (p *proposal) Sendable() (n int) {
+	for i := range p.Events {
+		if p.Events[i].RetryMethod == admin.RetrySend {
+			n++
+		}
+	}
+	return n
+}
+
+// A confirmation is a checkbox, which is never checked at first.
+type confirmation struct {
+	display.Confirmation
+	Value    string
+	Required bool // without it, the decision would change nothing
+}
+
+// Confirmations returns the checkboxes for what the plan needs.
+func (p *proposal) Confirmations() (boxes []confirmation) {
+	for _, c := range display.Confirmations(p.Plan) {
+		others := slices.DeleteFunc(admin.Needs(), func(need admin.Need) bool { return need == c.Need })
+		box := confirmation{Confirmation: c, Value: "on", Required: p.Plan.Total(others...) == 0}
+		if c.Need == admin.NeedBatch {
+			box.Value = p.batchID()
+		}
+		if !box.Required {
+			box.Reason += " Otherwise these are skipped."
+		}
+		boxes = append(boxes, box)
+	}
+	// A retry that only ends a delay needs no new signature, but can take one.
+	if p.Plan.Count(admin.NeedResign) == 0 && slices.ContainsFunc(p.Plan.Steps, func(s admin.Step) bool { return s.Unverified }) {
+		boxes = append(boxes, confirmation{Confirmation: display.Confirmation{Need: admin.NeedResign, Label: display.ResignLabel}, Value: "on"})
+	}
+	return boxes
+}
+
+// batchID returns a value that changes with the held siblings, so that a form confirms only those
+// that its page has listed.
+func (p *proposal) batchID() string {
+	var refs []string
+	for _, s := range p.Plan.Siblings(admin.FateHeld) {
+		refs = append(refs, fmt.Sprint(s.Ref))
+	}
+	slices.Sort(refs)
+	sum := sha256.Sum256(fmt.Append(nil, refs))
+	return hex.EncodeToString(sum[:12])
+}
+
+// confirmed returns the decision with the form's confirmations, or a message about missing input.
+func (p *proposal) confirmed(who string) (d admin.Decision, problem string) {
+	d = p.decision()
+	d.Who = who
+	switch {
+	case d.Action == "" || d.Reason == "":
+		return d, "Choose an action and give a reason."
+	case p.Mixed() && !p.Form.Has("mixed"):
+		return d, "These events ended in different ways. Resolve one group at a time, or " +
+			"confirm that the same action is right for all of them."
+	}
+	for _, c := range p.Confirmations() {
+		switch given := p.Form.Get(string(c.Need)); {
+		case given == "" && c.Required:
+			return d, c.Reason + " Confirm that below, or go back."
+		case given == "":
+		case c.Need == admin.NeedBatch && given != c.Value:
+			return d, "The batch has changed since you loaded the page. Check its events again."
+		case c.Need == admin.NeedResign:
+			d.Resign = true
+		default:
+			p.Plan.Confirm(&d, c.Need)
+		}
+	}
+	return d, ""
+}

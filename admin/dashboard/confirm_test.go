@@ -1,0 +1,107 @@
+package dashboard
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/config"
+	"oncegate/engine/storedrequest"
+	"oncegate/lock"
+)
+
+// withHeld runs a test with held events that share a request, and a form that retries the first.
+func withHeld(t *testing.T, keys []string, test func(f *fixture, s *admin.Session, form url.Values, sent *int)) {
+	synctest.Test(t, func(t *testing.T) {
+		f, sent := newFixture(t), new(int)
+		var batch []lock.Key
+		var refs []string
+		for _, key := range keys {
+			batch = append(batch, lock.KeyOf("shop", "stripe", key))
+			refs = append(refs, f.put(key, heldRecord()))
+		}
+		f.service.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return batch, nil }
+		f.service.Resend = func(context.Context, string, []byte, lock.Reopenings) (admin.Run, error) {
+			*sent++
+			return admin.Run{Result: "fresh"}, nil
+		}
+		test(f, admin.NewSession(operator, "", time.Hour), url.Values{"event": refs[:1], "action": {"retry"}, "reason": {"r"}}, sent)
+	})
+}
+
+func heldRecord() lock.Record {
+	return lock.Record{State: lock.StateUnknown, Request: lock.Seal([]byte(`{"method":"POST","target":"/"}` + "\n"))}
+}
+
+// tick checks the preview's checkbox with the given name, which must be offered but not checked.
+func (f *fixture) tick(form url.Values, name string) {
+	f.Helper()
+	page := f.get(previewURL(url.Values{"event": form["event"], "action": form["action"]}))
+	box := regexp.MustCompile(`<input type="checkbox" name="` + name + `" value="(.*?)"(.*?)>`).FindStringSubmatch(page)
+	if box == nil || strings.Contains(box[2], "checked") {
+		f.Fatalf("want an empty checkbox named %s:\n%s", name, page)
+	}
+	form.Set(name, box[1])
+}
+
+func TestPreviewOffersToSignAgain(t *testing.T) {
+	withHeld(t, []string{"evt_1"}, func(f *fixture, s *admin.Session, form url.Values, sent *int) {
+		f.service.Forwardable = func(_ lock.Key, request []byte) ([]lock.Key, error) {
+			if d, err := storedrequest.Parse(request); err != nil || !d.Resign {
+				return nil, storedrequest.ErrUnverified
+			}
+			return nil, nil
+		}
+		f.shows(f.post(s, "/decide", form), "Nothing was changed", "secrets verifies the stored request")
+		f.tick(form, "re_sign")
+		f.shows(f.post(s, "/decide", form), "1 of 1 succeeded")
+		if *sent != 1 {
+			t.Errorf("sent %d requests, want 1", *sent)
+		}
+	})
+}
+
+func TestFormConfirmsOnlyTheSiblingsThatItListed(t *testing.T) {
+	withHeld(t, []string{"evt_1", "evt_2", "evt_3"}, func(f *fixture, s *admin.Session, form url.Values, sent *int) {
+		f.shows(previewURL(form), "Confirm: retry 3 events", "evt_2", "evt_3")
+		f.tick(form, "with_batch")
+		f.put("evt_3", heldRecord()) // it has run again
+		f.shows(f.post(s, "/decide", form), "The batch has changed")
+		f.tick(form, "with_batch")
+		f.shows(f.post(s, "/decide", form), "Retry: 3 of 3 succeeded", "evt_3")
+		if *sent != 1 {
+			t.Errorf("sent %d requests, want 1", *sent)
+		}
+	})
+}
+
+func TestRefusedRetryCannotBeConfirmed(t *testing.T) {
+	withHeld(t, []string{"evt_1"}, func(f *fixture, _ *admin.Session, form url.Values, _ *int) {
+		f.service.Settings().Routes[0].Handling = config.HandleObserve
+		if page := f.get(previewURL(form)); !strings.Contains(page, "the route is not enforced") || strings.Contains(page, `action="/decide"`) {
+			t.Errorf("want the reason, and no form:\n%s", page)
+		}
+		if got := actionButtons(f.get(f.eventPath("evt_1"))); strings.Contains(got, "retry") {
+			t.Errorf("the event's page offers %q, want no retry", got)
+		}
+	})
+}
+
+// A key that moves between several actions must not change what the button does.
+func TestConfirmationHasOneActionAndNamesIt(t *testing.T) {
+	withHeld(t, []string{"evt_1"}, func(f *fixture, _ *admin.Session, form url.Values, _ *int) {
+		for action, button := range map[string]string{"retry": "retry 1 event", "mark-done": "mark 1 event as done", "erase": "erase the stored bodies of 1 event"} {
+			form.Set("action", action)
+			_, confirmation, _ := strings.Cut(f.get(previewURL(form)), `action="/decide"`)
+			if actionButtons(confirmation) != action || !strings.Contains(confirmation, fmt.Sprintf(">Confirm: %s<", button)) {
+				t.Errorf("want only the action %s, and a button that names it:\n%s", action, confirmation)
+			}
+		}
+	})
+}

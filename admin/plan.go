@@ -1,0 +1,204 @@
+package admin
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"oncegate/lock"
+)
+
+// A Plan describes what a Decision would do.
+type Plan struct {
+	Action    Action `json:"action"`               // the decision's action
+	Steps     []Step `json:"steps"`                // one step for each of the decision's events, in order
+	OtherLogs bool   `json:"other_logs,omitempty"` // for erase and forget, other replicas keep the events' entries in their own delivery logs
+}
+
+// A Step describes what a decision would do to one event.
+type Step struct {
+	Ref
+	Key     string `json:"key,omitempty"`     // the event key
+	Refusal string `json:"refusal,omitempty"` // why the event would be left unchanged, whatever is confirmed
+	// The confirmations that the decision lacks: force, re_sign or with_batch. Without them, the event
+	// is left unchanged. The other fields describe what happens with them.
+	Needs       []Need        `json:"needs,omitempty"`
+	RetryMethod RetryMethod   `json:"retry_method,omitempty"`   // how the event would be retried
+	Later       LaterDelivery `json:"later_delivery,omitempty"` // what would happen to a further delivery; omitted if that depends on the app's response
+	Widens      bool          `json:"widens,omitempty"`         // the retry also applies to the siblings that run; false if it only ends a delay, or has next_delivery
+	Unverified  bool          `json:"unverified,omitempty"`     // the retry only ends a delay, but without re_sign the inbox will refuse to send the request
+	Unchecked   Unchecked     `json:"unchecked,omitempty"`      // what could not be checked: request, signature, size or batch
+	With        lock.Digest   `json:"with,omitzero"`            // the selected event whose stored request contains this one, and whose step lists the batch
+	Batch       []Sibling     `json:"batch,omitempty"`          // the other events in the stored request, except those whose step refers to this one
+	WholeBatch  bool          `json:"whole_batch,omitempty"`    // the app also receives those events of the batch that are done
+}
+
+// Applies reports whether the decision would be applied to the event.
+func (s *Step) Applies() bool { return s.Refusal == "" && len(s.Needs) == 0 }
+
+// A Need is a confirmation without which a retry skips an event.
+type Need string
+
+// The confirmations are named after the fields of a Decision that give them.
+const (
+	NeedForce  Need = "force"      // the app may still be running the event, or one of its siblings
+	NeedResign Need = "re_sign"    // none of the route's secrets verifies the stored request
+	NeedBatch  Need = "with_batch" // the stored request also runs siblings with FateHeld
+)
+
+// Needs returns all confirmations.
+func Needs() []Need { return []Need{NeedForce, NeedResign, NeedBatch} }
+
+// Unchecked names what a plan could not check.
+type Unchecked string
+
+// The values of Step.Unchecked.
+const (
+	UncheckedRequest   Unchecked = "request"   // only a running oncegate can tell whether it can send the stored request
+	UncheckedSignature Unchecked = "signature" // this process lacks the route's secrets, or the request's encryption key
+	UncheckedSize      Unchecked = "size"      // the plan had already read maxPlanBytes
+	UncheckedBatch     Unchecked = "batch"     // the event stores no request, but the last event of its batch may
+)
+
+// maxPlanBytes limits the total size of the stored requests that Plan checks.
+const maxPlanBytes = 32 << 20
+
+// Plan returns what [Service.Decide] would do now, and changes nothing. It ignores req.Who and
+// req.Reason. It returns ErrQuery or a store error.
+func (svc *Service) Plan(ctx context.Context, req Decision) (*Plan, error) {
+	req.Who, req.Reason = "preview", "preview"
+	if err := req.check(MaxDecisionEvents); err != nil {
+		return nil, err
+	}
+	p := svc.newPlanner(&req)
+	claims := make([]lock.Record, len(req.Events))
+	turns, err := p.order(ctx, func(i int, r *lock.Record) { claims[i] = r.WithoutBodies() })
+	if err != nil {
+		return nil, err
+	}
+	steps := map[lock.Key]Step{}
+	for _, t := range turns {
+		if !p.isWaiting(req.Events[t.index]) {
+			continue
+		}
+		g, err := p.preview(ctx, req.Events[t.index], &claims[t.index])
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range g.members {
+			steps[m.decision.Key] = p.step(g, m)
+		}
+		if lead := steps[claims[t.index].Key]; g.widens && lead.Applies() {
+			p.noteRunning(g)
+		}
+	}
+	plan := &Plan{Action: req.Action, OtherLogs: req.Action.erases() && svc.hasOtherLogs(ctx)}
+	for _, ref := range req.Events {
+		plan.Steps = append(plan.Steps, steps[svc.keyOf(ref)])
+	}
+	return plan, nil
+}
+
+// preview is like [planner.plan], but reads the stored request only if that can change the plan, and
+// only within maxPlanBytes. r is the event's claim without its bodies.
+func (p *planner) preview(ctx context.Context, ref Ref, r *lock.Record) (*group, error) {
+	retries, batches := p.req.Action == ActionRetry, p.svc.hasBatches(ref.Scope)
+	matters := r.Request != nil && (retries || batches)
+	if matters && p.bytesRead < maxPlanBytes {
+		return p.plan(ctx, ref)
+	}
+	g := p.newGroup(ref, r)
+	switch {
+	case matters:
+		g.unchecked = UncheckedSize
+	case retries && !p.req.NextDelivery && p.svc.mayShareRequest(r):
+		g.unchecked = UncheckedBatch
+	}
+	lead := g.members[0]
+	lead.Result = p.svc.acceptIfLogged(ctx, p.req.Action, r.Key, lead.Result)
+	return g, nil
+}
+
+// step describes what happens to m, a member of g.
+func (p *planner) step(g *group, m *target) Step {
+	s := Step{Ref: m.ref(), Key: m.claim.Text, Unchecked: g.unchecked, WholeBatch: g.wholeBatch}
+	if lead := g.members[0]; m == lead {
+		s.Batch = g.siblings
+	} else {
+		s.With = lead.claim.Digest
+	}
+	if _, message := p.refusal(g, m); message != "" {
+		s.Refusal = strings.TrimPrefix(message, "rejected: ")
+		return s
+	}
+	s.Needs = g.needs()
+	s.RetryMethod = g.method
+	s.Widens = g.widens
+	s.Unverified = g.unverified && !g.widens
+	if g.method != RetrySend {
+		s.Later = p.svc.laterDelivery(&m.Record)
+	}
+	return s
+}
+
+// Confirmed returns the part of the plan that is applied if the operator gives the confirmations.
+func (p *Plan) Confirmed(needs ...Need) *Plan {
+	lacks := func(need Need) bool { return !slices.Contains(needs, need) }
+	part := *p
+	part.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return s.Refusal != "" || slices.ContainsFunc(s.Needs, lacks) })
+	return &part
+}
+
+// Siblings returns the events that have one of the fates in a step that is not refused. It lists
+// each once, and omits those that have such a step themselves.
+func (p *Plan) Siblings(fates ...Fate) (siblings []Sibling) {
+	steps := p.Confirmed(Needs()...).Steps
+	listed := map[lock.Cursor]bool{}
+	for i := range steps {
+		listed[steps[i].Cursor()] = true
+	}
+	for i := range steps {
+		for _, s := range steps[i].Batch {
+			if slices.Contains(fates, s.Fate) && !listed[s.Cursor()] {
+				listed[s.Cursor()] = true
+				siblings = append(siblings, s)
+			}
+		}
+	}
+	return siblings
+}
+
+// Total returns the number of events, including siblings, to which the decision applies if the
+// operator gives the confirmations.
+func (p *Plan) Total(needs ...Need) int {
+	part := p.Confirmed(needs...)
+	for i := range part.Steps {
+		if !part.Steps[i].Widens {
+			part.Steps[i].Batch = nil
+		}
+	}
+	return len(part.Steps) + len(part.Siblings(FateRuns, FateHeld))
+}
+
+// Count returns the number of steps that lack the confirmation.
+func (p *Plan) Count(need Need) (n int) {
+	for i := range p.Steps {
+		if slices.Contains(p.Steps[i].Needs, need) {
+			n++
+		}
+	}
+	return n
+}
+
+// Confirm adds to req those of the confirmations that the plan needs. For NeedBatch, it confirms
+// only the siblings that the plan lists, and only as long as they do not change.
+func (p *Plan) Confirm(req *Decision, needs ...Need) {
+	given := func(need Need) bool { return slices.Contains(needs, need) && p.Count(need) > 0 }
+	req.Force = req.Force || given(NeedForce)
+	req.Resign = req.Resign || given(NeedResign)
+	if given(NeedBatch) {
+		for _, s := range p.Siblings(FateHeld) {
+			req.Siblings = append(req.Siblings, s.Ref)
+		}
+	}
+}
