@@ -56,11 +56,10 @@ func Respond(w http.ResponseWriter, req *http.Request, namespace, replica string
 			seen = append(seen, name)
 		}
 	}
-	w.Header().Set(seenHeader, strings.Join(seen, " "))
 	for _, route := range routes {
 		w.Header().Add(header, proof(req.Header.Get(header), namespace, route.Name)+" "+string(route.Mode()))
 	}
-	Pong(w)
+	respond(w, strings.Join(seen, " "))
 }
 
 func proof(nonce, namespace, route string) string {
