@@ -2,6 +2,7 @@ package continuity
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,11 @@ type CopyOptions struct {
 	// CopyHistory copies whatever is kept outside the store. It is called after the records are copied,
 	// and the copy is not finished unless it succeeds. It must be safe to repeat.
 	CopyHistory func(context.Context) error
+	// DiscardHistory deletes what CopyHistory has copied. It must be safe to repeat.
+	DiscardHistory func(context.Context) error
+	// Commit is called when the target has everything, just before the copy counts as finished. Unless
+	// it succeeds, the source remains the store to use. It must be safe to repeat.
+	Commit func() error
 }
 
 // A copyRecord is the target's record of the copy from one source.
@@ -51,6 +57,10 @@ type copyRecord struct {
 	After    lock.Cursor `json:"after"`
 	Done     int         `json:"done"`
 	Finished bool        `json:"finished"`
+	// Exclusive is true if the target had no events when it was closed, so all of them are copies.
+	Exclusive bool `json:"exclusive,omitempty"`
+	// Outdated is true if the source was used between two attempts.
+	Outdated bool `json:"outdated,omitempty"`
 }
 
 const copyPrefix = "copy/"
@@ -66,67 +76,112 @@ func (r records) readCopy(ctx context.Context, source checkpoint) (*document.Doc
 // oncegate may be using either store.
 //
 // From the first write until Copy returns nil, a [Guard] of the target claims nothing. Another
-// call continues an interrupted copy. A finished copy is never repeated, because the target may
-// since have run and forgotten events that are still pending in the source.
+// call continues an interrupted copy. If the source was used in between, and the target had no events
+// of its own, that call starts over. A finished copy is never repeated, because the target may since
+// have run and forgotten events that are still pending in the source.
 //
 // Errors include [ErrCopied] and [ErrConflicts].
 func Copy(ctx context.Context, from, to Store, o CopyOptions) error {
-	c := &copier{o: o, from: records{from, o.Namespace, slowCall}, to: records{to, o.Namespace, slowCall}}
+	c := newCopier(from, to, o)
 	if err := c.begin(ctx); err != nil {
 		return err
 	}
-	if err := c.copyAll(ctx); err != nil {
+	if err := c.run(ctx); err != nil {
 		return err
 	}
-	if !c.blocked() {
-		if err := o.CopyHistory(ctx); err != nil {
-			return err
-		}
-	}
-	return c.finish(ctx)
+	return c.openTarget(ctx)
 }
 
-// A copier contains the state of one call to Copy.
+// A copier contains the state of one call to Copy or [Merge].
 type copier struct {
 	o         CopyOptions
 	from, to  records
+	merging   bool
 	record    *document.Document[copyRecord]
 	conflicts int
 }
 
-// begin finds out where to start, and closes the target to new claims.
-func (c *copier) begin(ctx context.Context) error {
+func newCopier(from, to Store, o CopyOptions) *copier {
+	return &copier{o: o, from: records{from, o.Namespace, slowCall}, to: records{to, o.Namespace, slowCall}}
+}
+
+// readSource sets c.record, and returns the record of a copy that begins now. It returns an error
+// if the source must not be copied.
+func (c *copier) readSource(ctx context.Context) (fresh copyRecord, _ error) {
 	found, err := c.from.readCheckpoint(ctx)
 	if err != nil {
-		return err
+		return fresh, err
 	}
 	source := found.Value
 	if c.record, err = c.to.readCopy(ctx, source); err != nil {
-		return err
+		return fresh, err
 	}
 	progress := &c.record.Value
 	local := localCopy{dir: c.o.Dir}
 	switch {
 	case progress.Finished && progress.Source == source:
 		// The earlier call may have ended just before it opened the target.
-		if err := c.openTarget(ctx); err != nil {
-			return err
-		}
-		return ErrCopied
+		return fresh, cmp.Or(c.openTarget(ctx), ErrCopied)
 	case progress.Finished:
-		return errors.New("the source has recorded more events since it was copied, and a second copy could run events again; " +
+		return fresh, errors.New("the source has recorded more events since it was copied, and a second copy could run events again; " +
 			"copy it to an empty database, or move the source away if the target has the events that you need")
 	case source.Restored || source.Counter < local.load(source.Timeline):
-		return errors.New("the source was restored from a backup; first run `oncegate store restored` with the source as the store")
+		return fresh, errors.New("the source was restored from a backup; first run `oncegate store restored` with the source as the store")
 	}
 	lastWrite, err := c.from.lastWrite(ctx)
+	return copyRecord{Source: source, LastWrite: lastWrite}, err
+}
+
+// begin finds out where to start, and closes the target to new claims.
+func (c *copier) begin(ctx context.Context) error {
+	fresh, err := c.readSource(ctx)
 	if err != nil {
 		return err
 	}
-	if !c.record.Exists() || lastWrite > progress.LastWrite {
-		*progress = copyRecord{Source: source, LastWrite: lastWrite}
+	target, err := c.to.readCheckpoint(ctx)
+	if err != nil {
+		return err
 	}
-	return c.closeTarget(ctx)
+	progress := &c.record.Value
+	switch other := target.Value.Copying; {
+	case other == c.record.Name && fresh.LastWrite > progress.LastWrite:
+		fresh.Exclusive = progress.Exclusive
+		fresh.Outdated = true
+		*progress = fresh
+	case other == c.record.Name:
+	case other != "" && !c.o.KeepExisting:
+		return errors.New("a copy from another store has not finished; finish it first, or add --keep-existing to give it up")
+	default:
+		used, err := HasEvents(ctx, c.to.store, c.o.Namespace)
+		if err != nil {
+			return err
+		}
+		fresh.Exclusive = !used
+		*progress = fresh
+	}
+	if err := write(ctx, c.to, c.record); err != nil {
+		return err
+	}
+	if err := c.closeTarget(ctx, target); err != nil {
+		return err
+	}
+	if progress.Exclusive && progress.Done == 0 {
+		return c.clearTarget(ctx)
+	}
+	return nil
+}
+
+// run copies the records and the history, and marks the copy as finished.
+func (c *copier) run(ctx context.Context) error {
+	if err := c.copyAll(ctx); err != nil {
+		return err
+	}
+	if !c.blocked() {
+		if err := c.o.CopyHistory(ctx); err != nil {
+			return err
+		}
+	}
+	return c.finish(ctx)
 }
 
 // lastWrite returns the time of the last write to the namespace, by the store's clock.
@@ -138,14 +193,7 @@ func (r records) lastWrite(ctx context.Context) (time.Duration, error) {
 	return newest[0].Clock - newest[0].Written, nil
 }
 
-func (c *copier) closeTarget(ctx context.Context) error {
-	d, err := c.to.readCheckpoint(ctx)
-	if err != nil {
-		return err
-	}
-	if other := d.Value.Copying; other != "" && other != c.record.Name && !c.o.KeepExisting {
-		return errors.New("a copy from another store has not finished; finish it first, or add --keep-existing to give it up")
-	}
+func (c *copier) closeTarget(ctx context.Context, d *document.Document[checkpoint]) error {
 	if !d.Exists() {
 		d.Value.Timeline = lock.NewToken()
 	}
@@ -231,7 +279,11 @@ func (c *copier) copyPage(ctx context.Context, page []lock.Record) error {
 }
 
 // staysBehind reports whether r describes the source itself, and not its events.
+// A merge also leaves the other documents behind, such as a pause, because the target has its own.
 func (c *copier) staysBehind(r *lock.Record) bool {
+	if c.merging {
+		return document.IsScope(r.Scope)
+	}
 	return r.Scope == document.Shared && (r.Text == checkpointName || strings.HasPrefix(r.Text, copyPrefix) || c.o.Skip(r.Text))
 }
 
@@ -258,10 +310,21 @@ func (c *copier) insert(ctx context.Context, batch []lock.Change) error {
 			return result.Err
 		}
 		if source := &batch[i].Next; !result.Applied(batch[i]) && conflict(source, &result.Current) {
-			c.conflicts++
-			c.o.Conflict(source, &result.Current)
+			if err := c.handleConflict(ctx, source, &result.Current); err != nil {
+				return err
+			}
 		}
 	}
+	return nil
+}
+
+// handleConflict reports that the target has its own record under the key of source.
+func (c *copier) handleConflict(ctx context.Context, source, target *lock.Record) error {
+	c.o.Conflict(source, target)
+	if c.merging && Mergeable(source, target) {
+		return c.merge(ctx, source, target)
+	}
+	c.conflicts++
 	return nil
 }
 
@@ -290,11 +353,11 @@ func (c *copier) finish(ctx context.Context) error {
 	case c.blocked():
 		return ErrConflicts
 	}
-	c.record.Value.Finished = true
-	if err := write(ctx, c.to, c.record); err != nil {
+	if err := c.o.Commit(); err != nil {
 		return err
 	}
-	return c.openTarget(ctx)
+	c.record.Value.Finished = true
+	return write(ctx, c.to, c.record)
 }
 
 // HasEvents reports whether a namespace contains any claim.
@@ -326,4 +389,21 @@ func Succeeds(ctx context.Context, next, old Store, namespace string) (bool, err
 	}
 	copied, err := target.readCopy(ctx, source.Value)
 	return copied.Value.Finished && copied.Value.Source == source.Value, err
+}
+
+// UnfinishedCopy reports whether the store next is closed by an unfinished [Copy], and whether that
+// is a copy of old, which may be nil.
+func UnfinishedCopy(ctx context.Context, next, old Store, namespace string) (closed, fromOld bool, _ error) {
+	target := records{next, namespace, slowCall}
+	current, err := target.readCheckpoint(ctx)
+	closed = current.Value.Copying != ""
+	if err != nil || !closed || old == nil {
+		return closed, false, err
+	}
+	source, err := records{old, namespace, slowCall}.readCheckpoint(ctx)
+	if err != nil {
+		return closed, false, err
+	}
+	record, err := target.readCopy(ctx, source.Value)
+	return closed, err == nil && record.Name == current.Value.Copying, err
 }

@@ -41,7 +41,9 @@ func withCopy(t *testing.T, test func(*testing.T, *copyFixture)) {
 			Skip:     func(name string) bool { return name == "heartbeat" },
 			Conflict: func(source, _ *lock.Record) { f.conflicts = append(f.conflicts, source.Text) },
 
-			CopyHistory: func(context.Context) error { return nil },
+			CopyHistory:    func(context.Context) error { return nil },
+			DiscardHistory: func(context.Context) error { return nil },
+			Commit:         func() error { return nil },
 		}
 		var events []string
 		for i := range copiedEvents {
@@ -246,6 +248,68 @@ func TestInterruptedCopyFindsNewEventsInTheSource(t *testing.T) {
 		f.source.serve(f.dir, "rule", strings.Fields("a b c d e f g h i j")...)
 		f.want(f.copy(), nil)
 		f.wantEvents(copiedEvents + 10)
+	})
+}
+
+// finish replaces an event's record, as if the event had run.
+func (f *fixture) finish(event string) {
+	f.mem.Remove(lock.KeyOf("shop", "stripe", event))
+	f.put(claim(event, lock.StateDone))
+}
+
+func claim(event string, state lock.State) lock.Record {
+	return lock.Record{Key: lock.Key{Scope: "stripe"}, Text: event, State: state, Cause: causeOf[state], Lease: time.Minute, Retain: time.Hour}
+}
+
+func TestCopyStartsOverIfTheSourceRanEventsMeanwhile(t *testing.T) {
+	withCopy(t, func(t *testing.T, f *copyFixture) {
+		discarded := 0
+		f.options.DiscardHistory = func(context.Context) error { discarded++; return nil }
+		f.interrupt()
+		copied := f.list(lock.StateAccepted)
+		f.source.finish(copied[0].Text)
+		f.source.mem.Remove(copied[1].Key) // it has run, and its claim has expired
+		f.want(f.copy(), nil)
+		f.wantEvents(copiedEvents - 2)
+		if got := f.get(copied[0].Key).State; got != lock.StateDone || discarded != 1 {
+			t.Errorf("the event that ran is %s, and the history was discarded %d times; want done, and once", got, discarded)
+		}
+	})
+}
+
+func TestCopyNeverDiscardsTheTargetsOwnEvents(t *testing.T) {
+	withCopy(t, func(t *testing.T, f *copyFixture) {
+		f.options.DiscardHistory = func(context.Context) error { return errors.New("the history was discarded") }
+		f.serve(t.TempDir(), "rule", "own")
+		f.interrupt()
+		f.source.serve(f.dir, "rule", "new")
+		f.want(f.copy(), nil)
+		f.wantEvents(copiedEvents + 2)
+	})
+}
+
+func TestCopyReplacesTheKeyRulesOfATargetWithoutEvents(t *testing.T) {
+	withCopy(t, func(t *testing.T, f *copyFixture) {
+		g := f.replica(t.TempDir(), "other")
+		f.want(g.Verify(t.Context()), nil)
+		g.Stop(t.Context())
+		f.want(f.copy(), nil)
+		f.want(accept(f.replica(f.dir, "rule"), "new"), nil)
+	})
+}
+
+func TestTargetStaysClosedUntilTheCommit(t *testing.T) {
+	withCopy(t, func(t *testing.T, f *copyFixture) {
+		full := errors.New("the disk is full")
+		f.options.Commit = func() error { return full }
+		f.want(f.copy(), full)
+		if closed, own, err := continuity.UnfinishedCopy(t.Context(), f.fixture, f.source, "shop"); !closed || !own || err != nil {
+			t.Errorf("UnfinishedCopy = %v, %v, %v; want true and true", closed, own, err)
+		}
+		f.source.finish("7")
+		f.options.Commit = func() error { return nil }
+		f.want(f.copy(), nil)
+		f.wantEvents(copiedEvents - 1)
 	})
 }
 

@@ -24,7 +24,7 @@
 // # Moving to another store
 //
 // [Copy] moves a namespace to another store. It flags the target's checkpoint while it works, and
-// no replica writes to a flagged store.
+// no replica writes to a flagged store. [Merge] adds one server's events to a store that is in use.
 package continuity
 
 import (

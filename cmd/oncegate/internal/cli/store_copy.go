@@ -38,7 +38,7 @@ the configuration, including their history and the audit log. Stop oncegate, cha
 the store setting, run this command, and start oncegate again. See
 docs/guides/stores.md.
 
-The SQLite files are not changed, and nothing in the new store is replaced. If the copy
+The SQLite files are not changed, and no event in the new store is replaced. If the copy
 is interrupted, run the command again. oncegate claims no events in the new store
 until the copy has finished.
 
@@ -84,25 +84,14 @@ func (p *program) copyStore(ctx context.Context, flags *copyFlags) error {
 		return fmt.Errorf("nothing was copied: %w", err)
 	}
 
-	bar := &progressBar{out: unescaped(p.stderr), redraws: isTerminal(p.stderr)}
 	conflicts := 0
-	var forgotten []lock.Key // by the new store
-	err = continuity.Copy(ctx, source, target, continuity.CopyOptions{
-		Namespace: c.Namespace, Dir: c.StateDir, Skip: fleet.IsAboutReplicas, KeepExisting: flags.keepExisting, Progress: bar.set,
-		Conflict: func(old, existing *lock.Record) {
-			conflicts++
-			bar.clear()
-			fmt.Fprintln(p.stdout, "conflict:", describeConflict(old, existing))
-			if existing.State == lock.StateTombstone {
-				forgotten = append(forgotten, old.Key)
-			}
-		},
-		CopyHistory: func(ctx context.Context) error {
-			bar.clear()
-			return p.copyDeliveryLog(ctx, c, path, forgotten)
-		},
+	err = p.copyEvents(c, path, func(o continuity.CopyOptions) error {
+		o.KeepExisting = flags.keepExisting
+		return continuity.Copy(ctx, source, target, o)
+	}, func(_, _ *lock.Record) bool {
+		conflicts++
+		return true
 	})
-	bar.clear()
 	switch {
 	case errors.Is(err, continuity.ErrCopied):
 		_, err = fmt.Fprintf(p.stdout, "%s was already copied to %s; nothing was done\n", path, c.Store)
@@ -116,6 +105,32 @@ func (p *program) copyStore(ctx context.Context, flags *copyFlags) error {
 		_, err = fmt.Fprintf(p.stdout, "copied %s to %s; you can now start oncegate\n", path, c.Store)
 	}
 	return err
+}
+
+// copyEvents calls run with the options that copy the SQLite store at path to the store of c, and show
+// the progress. It passes each conflict to shows, and prints the conflict if that returns true.
+func (p *program) copyEvents(c *config.Config, path string, run func(continuity.CopyOptions) error, shows func(old, existing *lock.Record) bool) error {
+	bar := &progressBar{out: unescaped(p.stderr), redraws: isTerminal(p.stderr)}
+	defer bar.clear()
+	var forgotten []lock.Key // by the new store
+	return run(continuity.CopyOptions{
+		Namespace: c.Namespace, Dir: c.StateDir, Skip: fleet.IsAboutReplicas, Progress: bar.set,
+		Conflict: func(old, existing *lock.Record) {
+			if shows(old, existing) {
+				bar.clear()
+				fmt.Fprintln(p.stdout, "conflict:", describeConflict(old, existing))
+			}
+			if existing.State == lock.StateTombstone {
+				forgotten = append(forgotten, old.Key)
+			}
+		},
+		CopyHistory: func(ctx context.Context) error {
+			bar.clear()
+			return p.copyDeliveryLog(ctx, c, path, forgotten)
+		},
+		DiscardHistory: func(ctx context.Context) error { return stores.DiscardDeliveryLog(ctx, c) },
+		Commit:         func() error { return nil },
+	})
 }
 
 // copyDeliveryLog copies the delivery log of the SQLite store at path, or reports why there is
@@ -161,21 +176,34 @@ func checkCopy(ctx context.Context, c *config.Config, source, target stores.Back
 	case namespace == "":
 		return fmt.Errorf("the SQLite file has no events in the namespace %s; check the namespace setting and --from", c.Namespace)
 	case namespace != c.Namespace:
-		return fmt.Errorf("the events are in the namespace %[1]s, which cannot change, because encrypted data and the agent's "+
-			"markers depend on it; set namespace: %[1]s", namespace)
+		return otherNamespaceError(namespace)
 	}
-	weaknesses, err := target.Check(ctx)
-	if err != nil {
-		return fmt.Errorf("store %s: %w", c.Store, err)
-	}
-	if weak := storecheck.Unaccepted(weaknesses, c.Store.AcceptRisks); weak != nil {
-		return weak
+	if err := checkSettings(ctx, c, target); err != nil {
+		return err
 	}
 	replicas, err := fleet.Registry{Store: target, Namespace: c.Namespace}.Replicas(ctx)
 	if i := slices.IndexFunc(replicas, func(r fleet.Replica) bool { return r.State == fleet.ReplicaUp }); i >= 0 {
 		return fmt.Errorf("oncegate is using the new store on %s; stop it, or wait 30 seconds if it was killed", printable(replicas[i].Host))
 	}
 	return err
+}
+
+func otherNamespaceError(namespace string) error {
+	return fmt.Errorf("the events are in the namespace %[1]s, which cannot change, because encrypted data and the agent's "+
+		"markers depend on it; set namespace: %[1]s", namespace)
+}
+
+// checkSettings returns an error if oncegate would refuse c's store. If the store's settings are the
+// cause, the error is a [storecheck.WeakError].
+func checkSettings(ctx context.Context, c *config.Config, store stores.Backend) error {
+	weaknesses, err := store.Check(ctx)
+	if err != nil {
+		return fmt.Errorf("store %s: %w", c.Store, err)
+	}
+	if weak := storecheck.Unaccepted(weaknesses, c.Store.AcceptRisks); weak != nil {
+		return weak
+	}
+	return nil
 }
 
 // describeConflict describes a record that was not copied, and the one that is in its place.

@@ -3,6 +3,7 @@ package stores
 import (
 	"context"
 	"errors"
+	"time"
 
 	"oncegate/config"
 	"oncegate/internal/untrusted"
@@ -51,4 +52,25 @@ func CopyDeliveryLog(ctx context.Context, c *config.Config, path string, forgott
 		}
 	}
 	return target.Scrub(ctx)
+}
+
+// DiscardDeliveryLog deletes every entry of the configured namespace from the delivery log.
+func DiscardDeliveryLog(ctx context.Context, c *config.Config) (err error) {
+	log, err := OpenExistingDeliveryLog(ctx, c)
+	if log == nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, log.Close()) }()
+	if c.Store.Migrate != "never" {
+		if err := log.Migrate(ctx); err != nil {
+			return err
+		}
+	}
+	const batch = 1000
+	future := time.Now().AddDate(1, 0, 0)
+	for {
+		if deleted, err := log.Purge(ctx, c.Namespace, future, batch); deleted == 0 || err != nil {
+			return err
+		}
+	}
 }
