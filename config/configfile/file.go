@@ -486,6 +486,7 @@ type storeSpec struct {
 	//   - `mysql://host/db`
 	//   - `redis://host`, `redis+cluster://host` or `redis+sentinel://host?master_name=name`
 	//   - `laravel`, for the database server in the app's `DB_URL`, or in `DB_HOST` and the related variables
+	//   - `file:/path`, for a file that contains the URL, as `oncegate init --store` writes
 	//
 	// For Redis with TLS, write `rediss` instead of `redis`.
 	//

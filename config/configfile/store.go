@@ -37,6 +37,11 @@ func (l *loader) compileStore(stateDir string) config.Store {
 		return store
 	}
 	text := *s.URL
+	if strings.HasPrefix(text, "file:") {
+		if text = strings.TrimSpace(l.secret("store.url", text)); text == "" {
+			return store
+		}
+	}
 	if text == "laravel" {
 		var err error
 		if text, err = l.laravelStore(); err != nil {
