@@ -38,7 +38,7 @@ type agentPlan struct {
 // it is observed or off.
 func (p *Plan) agentMode() agentproto.Mode {
 	enforcesLaravel := p.Kind == Laravel && p.willEnforce()
-	if enforcesLaravel || p.hasAgent() {
+	if enforcesLaravel || p.hasAgent() || p.adoptsAgent {
 		return cmp.Or(p.Agent, agentproto.Track)
 	}
 	return cmp.Or(p.Agent, agentproto.Off)
@@ -54,7 +54,7 @@ func (p *Plan) phpRoot() string { return filepath.Clean(cmp.Or(p.site.apache.roo
 // that is an error only if this run asked for the agent, or if the site already depends on it.
 func (p *Plan) checkAgent() error {
 	p.AgentFailures = map[string]string{}
-	a := &agentPlan{mode: p.agentMode(), optional: p.given.Agent == "" && !p.hasAgent()}
+	a := &agentPlan{mode: p.agentMode(), optional: p.given.Agent == "" && !p.hasAgent() && !p.adoptsAgent}
 	if !a.mode.On() {
 		return nil
 	}

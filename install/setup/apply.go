@@ -34,14 +34,22 @@ func (p *Plan) Apply(ctx context.Context) error {
 	return p.apply(ctx)
 }
 
-func (p *Plan) apply(ctx context.Context) error {
+func checkSystemd(ctx context.Context) error {
 	if err := run(ctx, "systemctl", "list-unit-files", "--no-legend", "oncegate.service"); err != nil {
 		return fmt.Errorf("nothing was changed: --apply needs systemd and oncegate's Debian package (docs/guides/install.md): %w", err)
+	}
+	return nil
+}
+
+func (p *Plan) apply(ctx context.Context) error {
+	if err := checkSystemd(ctx); err != nil {
+		return err
 	}
 	all, err := p.withRecord()
 	if err != nil {
 		return err
 	}
+	all = all.after(p.applied)
 	made := all.missingDirs()
 	if err := all.apply(); err != nil {
 		return errors.Join(err, removeIfEmpty(made...))
@@ -113,11 +121,8 @@ func (p *Plan) activate(ctx context.Context) error {
 			return err
 		}
 	}
-	if !waitFor(ctx, 30*time.Second, p.ready) {
-		return fmt.Errorf("oncegate did not become ready; run `journalctl -u %s` to find the cause", p.host.unit())
-	}
-	if p.onlyOff {
-		return nil
+	if err := p.awaitReady(ctx); err != nil || p.onlyOff {
+		return err
 	}
 	if len(p.Config.Notify) > 0 {
 		// The timer sends a notification if oncegate itself is down.
@@ -132,6 +137,13 @@ func (p *Plan) activate(ctx context.Context) error {
 		}
 	}
 	return run(ctx, "systemctl", "reload", "nginx")
+}
+
+func (p *Plan) awaitReady(ctx context.Context) error {
+	if !waitFor(ctx, 30*time.Second, p.ready) {
+		return fmt.Errorf("oncegate did not become ready; run `journalctl -u %s` to find the cause", p.host.unit())
+	}
+	return nil
 }
 
 func (p *Plan) ready() bool {
@@ -163,42 +175,61 @@ func waitFor(ctx context.Context, limit time.Duration, condition func() bool) bo
 // Probe checks that requests to the routes' public URLs reach oncegate. Call it after Apply.
 // It retries for several seconds, because nginx reloads asynchronously.
 //
+// behind maps a route's name to the other servers that do not protect it yet. Probe skips such routes.
+//
 // bypasses maps a route's name to a description of a probe that bypassed oncegate, or to "" if
 // the public URL reached oncegate and no bypass was found. A route has no entry if the probes
 // showed neither, for example because nothing responded.
-func (p *Plan) Probe(ctx context.Context) (report doctor.Report, bypasses map[string]string) {
+func (p *Plan) Probe(ctx context.Context, behind map[string][]string) (report doctor.Report, bypasses map[string]string) {
 	if p.onlyOff {
 		return nil, nil
 	}
-	c := p.Config
 	// During a reload, old nginx workers still send requests directly to the app. Wait for
 	// three successful pings in a row, so that probes do not reach the app's handlers. If
 	// the pings keep failing, the probes report the cause.
 	inARow := 0
 	waitFor(ctx, 10*time.Second, func() bool {
 		inARow++
-		if !probe.Ping(ctx, probe.NewClient(5*time.Second), c.PublicURL.Scheme+"://"+c.PublicURL.Host) {
+		if !probe.Ping(ctx, probe.NewClient(pingTimeout), p.publicOrigin()) {
 			inARow = 0
 		}
 		return inARow == 3
 	})
 	waitFor(ctx, 15*time.Second, func() bool {
-		report, bypasses = nil, map[string]string{}
-		for _, route := range c.Routes {
-			if route.Handling == config.HandleOff {
-				continue
-			}
-			prober := probe.Prober{Client: probe.NewClient(10 * time.Second), Namespace: c.Namespace, Route: route}
-			for _, at := range probe.Origins(route.Origin(c.PublicURL), c.ProbeURLs) {
-				results := prober.Survey(ctx, at)
-				report = append(report, doctor.Probed(route, at, results, false)...)
-				if bypass, known := findBypass(at, results); known && bypasses[route.Name] == "" {
-					bypasses[route.Name] = bypass
-				}
-			}
+		if report, bypasses = p.checkRollout(ctx), nil; report != nil {
+			return true
 		}
+		report, bypasses = p.probeRoutes(ctx, behind)
 		return report.Errors() == 0
 	})
+	return report, bypasses
+}
+
+// probeRoutes probes each route once. Its argument and results are those of [Plan.Probe].
+func (p *Plan) probeRoutes(ctx context.Context, behind map[string][]string) (report doctor.Report, bypasses map[string]string) {
+	c := p.Config
+	bypasses = map[string]string{}
+	for _, route := range c.Routes {
+		if route.Handling == config.HandleOff {
+			continue
+		}
+		if servers := behind[route.Name]; servers != nil {
+			report = append(report, doctor.Finding{
+				What: "public", Where: route.Name, Verdict: doctor.Warning,
+				Found:  "not probed, because the route is off or missing on " + strings.Join(servers, ", "),
+				Advice: "run the same command there; the last server checks the route's URL",
+			})
+			continue
+		}
+		prober := probe.Prober{Client: probe.NewClient(10 * time.Second), Namespace: c.Namespace, Route: route}
+		for _, at := range probe.Origins(route.Origin(c.PublicURL), c.ProbeURLs) {
+			results := prober.Survey(ctx, at)
+			report = append(report, doctor.Probed(route, at, results, false)...)
+			if bypass, known := findBypass(at, results); known && bypasses[route.Name] == "" {
+				bypasses[route.Name] = bypass
+			}
+		}
+	}
 	return report, bypasses
 }
 

@@ -156,7 +156,7 @@ func (cs changes) touch(path string) bool {
 // and without the content of files named *.secret.
 func (cs changes) diff() string {
 	secret := regexp.MustCompile(`(?im)((?:secret|password|passwd|db_pass|token|_key|authorization)\w*\]?(?:[ \t]*[=:][ \t]*|[ \t]+))[^\s$=:][^\n]*$`)
-	reference := regexp.MustCompile(`^.\s*(#|server_tokens |LoadCredential=|agent_key_file: |(notify|secrets): \[("(\$\{\w+\}|file:[^"]+)",? ?)+\]( +#|$))`)
+	reference := regexp.MustCompile(`^.\s*(#|server_tokens |LoadCredential=|agent_key_file: |store: file:|(notify|secrets): \[("(\$\{\w+\}|file:[^"]+)",? ?)+\]( +#|$))`)
 	credentials := regexp.MustCompile(`://[^/\s]*@`)
 	urlPath := regexp.MustCompile(`(https?://[^/\s]+/)[^\s",\]]+`)
 	var b strings.Builder

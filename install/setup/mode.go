@@ -76,7 +76,7 @@ func (p *Plan) willEnforce() bool {
 	if p.given.Mode != "" || !p.configIsEdited() {
 		return p.Mode == config.ModeEnforce
 	}
-	c, err := configfile.Load(configfile.Options{Path: p.host.configFile(), EnvFile: p.host.envFile()}, configfile.SectionFile)
+	c, err := configfile.Load(configfile.Options{Path: p.host.configFile(), EnvFile: p.host.envFile(), Overlay: p.overlay()}, configfile.SectionFile)
 	return err == nil && slices.ContainsFunc(c.Routes, (*config.Route).Enforced) // planConfig reports the error
 }
 

@@ -12,9 +12,16 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
+func isNotifyFile(file string) bool { return strings.HasPrefix(filepath.Base(file), "notify") }
+
+// Channels returns the URLs in o.Notify.
+func (o Options) Channels() []string {
+	return strings.FieldsFunc(o.Notify, func(r rune) bool { return r == '\n' })
+}
+
 // notifyFiles returns the files that contain the URLs from --notify, in this run or earlier ones.
 func (p *Plan) notifyFiles() []string {
-	files := slices.DeleteFunc(p.secretFiles(), func(file string) bool { return !strings.HasPrefix(filepath.Base(file), "notify") })
+	files := slices.DeleteFunc(p.secretFiles(), func(file string) bool { return !isNotifyFile(file) })
 	slices.SortStableFunc(files, func(a, b string) int { return len(a) - len(b) })
 	return files
 }
@@ -28,29 +35,41 @@ func (p *Plan) notifyValue() string {
 	return list(references)
 }
 
-// planNotifyFiles plans to add the channel from --notify, and forgets each channel whose file the
+// planNotifyFiles plans to add the channels from --notify, and forgets each channel whose file the
 // user has deleted.
 func (p *Plan) planNotifyFiles() error {
 	p.oldNotify = p.notifyValue()
-	isNew := p.given.Notify != ""
+	added := p.given.Channels()
 	for _, file := range p.notifyFiles() {
 		switch url := readSecret(file); {
 		case url == "":
 			delete(p.Files, file)
-		case url == p.given.Notify:
-			isNew = false
+		case slices.Contains(added, url):
+			added = slices.DeleteFunc(added, func(other string) bool { return other == url })
 		case p.given.Notify != "":
 			p.note(doctor.OK, "notify", file, "this channel is kept too", "to remove it, delete the file and run `oncegate init --apply`")
 		}
 	}
-	if !isNew {
-		return nil
+	for _, url := range added {
+		if err := p.saveSecret(p.nextNotifyFile(), url); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nextNotifyFile returns the file for a new channel. It prefers a missing one that oncegate.yaml names.
+func (p *Plan) nextNotifyFile() string {
+	for _, named := range p.namedSecrets(p.configOnDisk()) {
+		if isNotifyFile(named.Value) && p.isMissing(named.Value) {
+			return named.Value
+		}
 	}
 	file := p.host.secretFile("notify")
 	for n := 2; p.Files[file].Written.exists(); n++ {
 		file = p.host.secretFile("notify-" + strconv.Itoa(n))
 	}
-	return p.saveSecret(file, p.given.Notify)
+	return file
 }
 
 // setNotify returns an edited configuration's text with the channels from --notify. It returns an

@@ -196,9 +196,13 @@ func (p *Plan) reference(variable string) (string, error) {
 		return "${" + variable + "}", nil
 	}
 	if origin != file {
-		p.note(doctor.OK, "secrets", origin, variable+" is copied to "+file, "")
+		p.noteCopy(variable, origin)
 	}
 	return "file:" + file, p.saveVariable(variable)
+}
+
+func (p *Plan) noteCopy(variable, origin string) {
+	p.note(doctor.OK, "secrets", origin, variable+" is copied to "+p.host.secretFile(variable), "")
 }
 
 // noteOverriddenSecrets warns about the app's signing secrets for which oncegate's env file has

@@ -22,6 +22,11 @@
 // and oncegate.service. An additional site uses /etc/oncegate/sites/NAME and
 // oncegate@NAME.service, where NAME is its host name.
 //
+// # Several servers
+//
+// Each server is set up by itself, with the same Options.Store. [Plan.MoveStore] switches a
+// server from SQLite to that store. A new server can start from another one's oncegate.yaml.
+//
 // # Starting the app
 //
 // Plan starts a Laravel or WordPress app to ask for its webhooks. The app may be hacked, so its
@@ -90,8 +95,11 @@ type Options struct {
 	Agent agentproto.Mode `json:"agent,omitempty"`
 	// RunAs is the user who starts the app. The default is the user who runs its pages.
 	RunAs string `json:"run_as,omitempty"`
-	// Notify is the URL of a notification channel to add. It is saved in its own file.
+	// Notify has the URLs of notification channels to add, one on each line. Each is saved in its own file.
 	Notify string `json:"-"`
+	// Store is the URL of a store that several servers share, or [AppDatabase]. The URL is saved in its
+	// own file.
+	Store string `json:"-"`
 }
 
 func (o Options) over(last Options) Options {

@@ -157,18 +157,8 @@ func (p *Plan) chooseAddresses() error {
 	if p.host.isAdditional() {
 		first, last, wanted = 29000, 29999, append(wanted, &p.Health, &p.Admin)
 	}
-	// Avoid the other sites' ports, which would look free if their services were stopped.
-	var reserved []string
-	for _, other := range p.others {
-		reserved = append(reserved, other.Listen, other.Inner, other.Health, other.Admin)
-	}
 	for port := last; port >= first && len(wanted) > 0; port-- {
-		address := "127.0.0.1:" + strconv.Itoa(port)
-		if slices.Contains(reserved, address) {
-			continue
-		}
-		if l, err := net.Listen("tcp", address); err == nil {
-			l.Close()
+		if address := "127.0.0.1:" + strconv.Itoa(port); p.isFree(address) {
 			*wanted[0], wanted = address, wanted[1:]
 		}
 	}
@@ -176,4 +166,16 @@ func (p *Plan) chooseAddresses() error {
 		return fmt.Errorf("too few ports between %d and %d are free on 127.0.0.1; stop a program that listens in that range, and run init again", first, last)
 	}
 	return nil
+}
+
+// isFree reports whether the site can listen on an address.
+func (p *Plan) isFree(address string) bool {
+	// The other sites' ports would look free if their services were stopped.
+	for _, other := range p.others {
+		if slices.Contains([]string{other.Listen, other.Inner, other.Health, other.Admin}, address) {
+			return false
+		}
+	}
+	l, err := net.Listen("tcp", address)
+	return err == nil && l.Close() == nil
 }

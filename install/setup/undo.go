@@ -15,8 +15,8 @@ import (
 )
 
 // Undo reverts the applied changes, stops oncegate and returns a diff, which is empty if
-// nothing was applied. It does not delete claims or affect other sites. An edited oncegate.yaml is
-// saved under another name. If other files have manual edits and force is false,
+// nothing was applied. It keeps the claims, the store's URL and other sites. An edited oncegate.yaml
+// is saved under another name. If other files have manual edits and force is false,
 // it changes nothing and returns an [*EditedError].
 func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	r, file, err := h.readRecord()
@@ -32,14 +32,19 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 			delete(r.Files, shared)
 		}
 	}
+	keepsStore := r.Files[h.storeFile()].Written.exists()
+	delete(r.Files, h.storeFile())
 	r.addMovedIncludes(h)
 	undo, edits, err := r.planUndo()
 	if err != nil {
 		return "", err
 	}
 	diff = undo.diff()
+	if keepsStore {
+		diff += "\nThe store's URL stays in " + h.storeFile() + ", so that a later init uses the same store.\n"
+	}
 	if i := slices.IndexFunc(edits, func(c change) bool { return c.path == h.configFile() }); i >= 0 {
-		saved := h.configFile() + ".saved"
+		saved := h.savedConfigFile()
 		old, err := read(saved)
 		if err != nil {
 			return "", err
@@ -79,6 +84,9 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	}
 	return diff, os.Remove(h.recordFile())
 }
+
+// savedConfigFile returns the name under which Undo keeps an edited oncegate.yaml.
+func (h Host) savedConfigFile() string { return h.configFile() + ".saved" }
 
 // addMovedIncludes adds to r.Lines each file that now includes the snippet. A site's file may have
 // been renamed or copied since init changed it. Such a file loses only the exact line that init

@@ -14,6 +14,7 @@ import (
 
 	"oncegate/admin/doctor"
 	"oncegate/config"
+	"oncegate/config/configfile"
 	"oncegate/install/setup"
 	"oncegate/transport/agentproto"
 )
@@ -56,6 +57,9 @@ edits and comments in oncegate.yaml. oncegate undo reverts its changes.
 To protect several sites on one server, run init for each app's folder. After that,
 choose a site with --site.
 
+If the site has several servers, run init with the same --store on each. That also
+moves a site's events from SQLite. See docs/guides/several-servers.md.
+
 For an app without PHP, see docs/guides/other-frameworks.md.`,
 		Example: `  # Preview the changes.
   oncegate init --laravel /home/forge/shop
@@ -68,6 +72,9 @@ For an app without PHP, see docs/guides/other-frameworks.md.`,
 
   # Block duplicates, and report problems to Slack.
   oncegate init --mode enforce --notify - --apply <<<"$SLACK_WEBHOOK_URL"
+
+  # On each of several servers, use the app's database as the store.
+  oncegate init --laravel /home/forge/shop --store laravel --apply
 
   # Let all requests through again.
   oncegate init --mode off --apply`,
@@ -98,8 +105,9 @@ For an app without PHP, see docs/guides/other-frameworks.md.`,
 	flags.StringVar(&f.nginx, "nginx", "/etc/nginx/nginx.conf", "nginx's main configuration `file`")
 	flags.StringArrayVar(&f.fpm, "php-fpm", []string{SystemRoot + fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
 	flags.StringVar(&f.out, "out", "", "write the files to this `folder` so that you can install them yourself")
-	flags.StringVar(&f.Notify, "notify", "", "also report problems to this email (smtp://), Slack or webhook `URL`, or with - to the one on standard input; --apply sends a test message")
-	flags.BoolVar(&f.force, "force", false, "enforce a route even if that would reject observed requests that the app accepted")
+	flags.StringVar(&f.Notify, "notify", "", "also report problems to this email (smtp://), Slack or webhook `URL`, or with - to those on standard input; --apply sends a test message")
+	flags.StringVar(&f.Store, "store", "", "the `store` that the site's servers share: laravel for the app's database, or - for the URL on standard input")
+	flags.BoolVar(&f.force, "force", false, "continue even if enforcing would reject observed requests that the app accepted, or the store seems to be the wrong one")
 	flags.StringVar((*string)(&f.Agent), "agent", "", "the `mode` of the PHP agent for webhooks: track (the default for an enforced Laravel site), transaction or off")
 	flags.StringVar(&f.copyAgent, "copy-agent", "", "write the PHP agent, its ini file and a key to this `folder`, then exit (for init containers)")
 	flags.StringVar(&f.copyAll, "copy-all", "", "like --copy-agent, but also write this program to the `folder` (for Compose)")
@@ -143,8 +151,8 @@ func (f *initFlags) complete() (err error) {
 	case f.Public != "" && doctor.ParsePublic(f.Public) != nil:
 		return fmt.Errorf("--public %w", doctor.ParsePublic(f.Public))
 	}
-	if f.Notify != "" {
-		if _, err := config.ParseChannel(f.Notify); err != nil {
+	for _, url := range f.Channels() {
+		if _, err := config.ParseChannel(url); err != nil {
 			return fmt.Errorf("--notify %w; docs/guides/monitoring.md has examples", err)
 		}
 	}
@@ -152,12 +160,47 @@ func (f *initFlags) complete() (err error) {
 	return err
 }
 
-func (p *program) setUp(ctx context.Context, f *initFlags) error {
-	if f.Notify == "-" { // the URL is a secret, and every local user can read a program's arguments
-		text, err := p.readFile("-")
-		if f.Notify = strings.TrimSpace(string(text)); err != nil || f.Notify == "" {
-			return &usageError{cmp.Or(err, errors.New("--notify - needs the URL on standard input"))}
+// readURLs replaces a - for --store or --notify with the URLs on standard input, which has one on each
+// line. The store's comes first. They are secrets, and every local user can read a program's arguments.
+func (p *program) readURLs(f *initFlags) error {
+	switch {
+	case !slices.Contains([]string{"", "-", setup.AppDatabase}, f.Store):
+		return errors.New("--store must be laravel, or - for a URL on standard input; other users can read a command's arguments")
+	case f.Store != "" && f.Mode == config.ModeOff:
+		return errors.New("--store and --mode off cannot be used together")
+	case f.Store != "-" && f.Notify != "-":
+		return nil
+	}
+	text, err := p.readFile("-")
+	if err != nil {
+		return err
+	}
+	var urls []string
+	for line := range strings.Lines(string(configfile.DecodeText(text))) {
+		if url := strings.TrimSpace(line); url != "" {
+			urls = append(urls, url)
 		}
+	}
+	if f.Store == "-" {
+		if urls == nil || !strings.Contains(urls[0], "://") {
+			return errors.New("--store - needs the URL on standard input, such as postgres://USER:PASSWORD@HOST/DATABASE")
+		}
+		f.Store, urls = urls[0], urls[1:]
+	}
+	switch {
+	case f.Notify != "-" && len(urls) > 0:
+		return errors.New("--store - needs one URL, but standard input has more lines")
+	case f.Notify == "-" && len(urls) == 0:
+		return errors.New("--notify - needs the URL on standard input, on a line of its own")
+	case f.Notify == "-":
+		f.Notify = strings.Join(urls, "\n")
+	}
+	return nil
+}
+
+func (p *program) setUp(ctx context.Context, f *initFlags) error {
+	if err := p.readURLs(f); err != nil {
+		return &usageError{err}
 	}
 	if err := f.complete(); err != nil {
 		return &usageError{err}
@@ -182,11 +225,8 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	}
 	p.systemDir = plan.ConfigDir()
 	if f.Mode != config.ModeOff { // switching off must not depend on the store
-		if err := p.checkAbandoned(ctx, plan.Config); err != nil {
-			return fmt.Errorf("nothing was changed. %w", err)
-		}
-		if err := p.checkKeyRules(ctx, plan.Config); err != nil {
-			return fmt.Errorf("nothing was changed: %w", err)
+		if err := p.checkStore(ctx, plan, f); err != nil {
+			return err
 		}
 	}
 	if !f.force {
@@ -199,6 +239,9 @@ func (p *program) setUp(ctx context.Context, f *initFlags) error {
 	}
 	if err := p.printPreview(plan); err != nil {
 		return err
+	}
+	if f.movesStore(plan.Config) {
+		fmt.Fprintf(p.stdout, "With --apply, init copies the events from SQLite to %s. %s\n", plan.Config.Store, outageNotice(plan))
 	}
 	if f.out != "" {
 		fmt.Fprintf(p.stdout, "Writing the files to %s. Nothing else is changed.\n", f.out)

@@ -7,4 +7,6 @@ import (
 	"oncegate/internal/testenv"
 )
 
-func TestMain(m *testing.M) { os.Exit(testenv.Main(m)) }
+var testServers testenv.Set
+
+func TestMain(m *testing.M) { os.Exit(testServers.Run(m)) }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
 	"oncegate/install/setup"
 	"oncegate/queue/dispatch"
+	"oncegate/telemetry/fleet"
 )
 
 func (p *program) undoCommand() *cobra.Command {
@@ -24,7 +26,8 @@ If the server has several sites, choose one with --site. The others keep working
 An edited oncegate.yaml is saved as oncegate.yaml.saved. If you have edited anything
 else that init wrote, undo shows the edit and stops, unless you pass --force.
 All inboxes must be drained first. If oncegate is stopped, --force keeps their events
-in the store instead.`,
+in the store instead. If other servers share the store and still run, they deliver
+those events, so nothing needs to be drained.`,
 		Example: `  oncegate undo`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return p.undo(cmd.Context(), force) },
@@ -52,6 +55,10 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	storeCtx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	err := p.withLocalAdmin(storeCtx, p.siteConfig(), func(storeCtx context.Context, svc *admin.Service) error {
+		if others := remainingServers(storeCtx, svc); others != nil {
+			keepStore = false
+			return p.leaveServers(ctx, force, marker, others)
+		}
 		inboxes, err := svc.Inboxes(storeCtx)
 		if err != nil {
 			return err
@@ -83,6 +90,28 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		return err
 	}
 	return p.revert(ctx, force, "")
+}
+
+// remainingServers returns the replicas that will serve the site after this server has stopped, or nil.
+func remainingServers(ctx context.Context, svc *admin.Service) []fleet.Replica {
+	if svc.Config().Store.IsFile() {
+		return nil
+	}
+	return otherServers(svc.Status(ctx).Up())
+}
+
+// leaveServers reverts the setup of one of a site's servers. The others keep using the store, so its
+// inboxes, drains and held events are left to them.
+func (p *program) leaveServers(ctx context.Context, force bool, marker string, others []fleet.Replica) error {
+	if err := os.RemoveAll(marker); err != nil {
+		return err
+	}
+	if err := p.revert(ctx, force, " To remove the program too: dpkg --purge oncegate"); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(p.stdout, "oncegate still runs on %s. Keep this server out of the load balancer, because duplicates that reach it run again.\n",
+		strings.Join(hostNames(others), ", "))
+	return err
 }
 
 // firstUndrained returns the first inbox that has events or would accept one, or nil.
