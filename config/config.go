@@ -87,6 +87,7 @@ type SourceFile struct {
 	Name     string
 	Limit    int64             // the largest allowed size in bytes
 	Found    bool              // the user did not name the file
+	Optional bool              // the file need not exist
 	Sum      [sha256.Size]byte // of its content; never printed, because it would confirm a guess of a secret
 	Readable bool
 }
@@ -130,9 +131,11 @@ func (c *Config) LogValue() slog.Value {
 
 // Files returns the names of the files from which c was loaded, including secret files.
 func (c *Config) Files() []string {
-	names := make([]string, len(c.Sources.Files))
-	for i, s := range c.Sources.Files {
-		names[i] = s.Name
+	var names []string
+	for _, s := range c.Sources.Files {
+		if s.Readable || !s.Optional {
+			names = append(names, s.Name)
+		}
 	}
 	return names
 }

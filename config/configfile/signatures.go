@@ -230,17 +230,18 @@ func (l *loader) secrets(field string, texts []string, preset *provider.Preset) 
 		if templateVariable.MatchString(strings.TrimSpace(text)) {
 			l.errorf(at, "looks like an unexpanded placeholder; write variables as ${NAME}, or use file:/path if this really is the secret")
 		}
-		secret := l.secret(at, text)
-		bare := withoutQuotes(strings.TrimSpace(secret))
-		l.checkSecret(at, bare, preset)
-		switch {
-		case secretPrefix.MatchString(bare):
-			secret = bare
-		case bare != secret && !strings.Contains(secret, "-----BEGIN"):
-			l.warn(at, "has white space or quotes around it; oncegate accepts both forms but signs with this one, so remove them if they are a mistake")
-			trimmed = append(trimmed, bare)
+		for _, secret := range l.followed(text, l.secret(at, text)) {
+			bare := withoutQuotes(strings.TrimSpace(secret))
+			l.checkSecret(at, bare, preset)
+			switch {
+			case secretPrefix.MatchString(bare):
+				secret = bare
+			case bare != secret && !strings.Contains(secret, "-----BEGIN"):
+				l.warn(at, "has white space or quotes around it; oncegate accepts both forms but signs with this one, so remove them if they are a mistake")
+				trimmed = append(trimmed, bare)
+			}
+			secrets = append(secrets, secret)
 		}
-		secrets = append(secrets, secret)
 	}
 	return append(secrets, trimmed...)
 }
@@ -350,7 +351,7 @@ func secretsID(providerName string, spec routeSpec, schemes []verify.Spec, secre
 	if spec.Verify.Kind == 0 && spec.TestKey == nil {
 		schemes = nil // omit a preset's schemes, so that upgrading oncegate does not change the ID
 	}
-	settings := []any{providerName, slices.Sorted(slices.Values(secrets)), schemes, spec.Params}
+	settings := []any{providerName, slices.Compact(slices.Sorted(slices.Values(secrets))), schemes, spec.Params}
 	text, _ := json.Marshal(settings) // cannot fail for these types
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:2])

@@ -105,9 +105,10 @@ func (cs changes) apply() error {
 		now, err := read(c.path)
 		switch {
 		case err != nil:
+		case now.same(c.to): // a Follower may have made the same change
 		case !now.same(c.from):
 			err = fmt.Errorf("%s was modified by another process; try again", c.path)
-		case !now.same(c.to):
+		default:
 			err = put(c.path, c.to)
 		}
 		if err != nil {

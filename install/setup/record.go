@@ -24,6 +24,8 @@ type record struct {
 	Admin  string `json:"admin,omitempty"`
 	// Pool is the address of the site's PHP-FPM pool, if one was found.
 	Pool string `json:"pool,omitempty"`
+	// EnvReader is the account with whose rights init read the app's .env.
+	EnvReader *account `json:"env_reader,omitempty"`
 	// PoolTimeout is true if init added request_terminate_timeout to the pool for this site.
 	PoolTimeout bool `json:"pool_timeout,omitempty"`
 	// Lowered records the previous value of each mode setting that --mode observe or --mode off
@@ -52,6 +54,13 @@ type record struct {
 	// existing files. Both are keyed by path.
 	Files map[string]writtenFile `json:"files"`
 	Lines map[string]addedLine   `json:"lines"`
+}
+
+// An account names a user, and any group that replaces the user's primary group. The zero value
+// stands for a user without any rights.
+type account struct {
+	User  string `json:"user,omitempty"`
+	Group string `json:"group,omitempty"`
 }
 
 type writtenFile struct {

@@ -81,6 +81,7 @@ func (p *Plan) readAppEnv(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.EnvReader = &l.account
 	data, err := untrusted.ReadFileAs(ctx, p.appEnvFile(), l.user)
 	if err == nil {
 		p.appEnv, err = configfile.DotenvValues(data)

@@ -74,6 +74,9 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	if err := h.deactivate(ctx, r); err != nil {
 		return "", err // keep the record so that undo can be run again
 	}
+	if err := os.RemoveAll(h.followedFile()); err != nil {
+		return "", err
+	}
 	if r.hasAgent() {
 		if err := os.RemoveAll(h.keyFile()); err != nil {
 			return "", err
@@ -128,7 +131,7 @@ func (r record) planUndo() (undo, edits changes, err error) {
 			return nil, nil, err
 		}
 		file := r.Files[path]
-		if now.exists() && !now.same(file.Written) {
+		if now.exists() && !now.same(file.Written) && !file.FromApp { // a Follower changes such a file
 			edits = append(edits, change{path, file.Written, now})
 		}
 		undo = append(undo, change{path, now, content{}})

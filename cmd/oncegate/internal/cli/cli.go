@@ -97,7 +97,7 @@ func (p *program) root() *cobra.Command {
 		p.demoCommand(), p.initCommand(), p.checkCommand(), p.serveCommand(), p.sendCommand(), p.statusCommand())
 	addGroup(root, "Operations:", p.eventsCommand(), p.inboxCommand(), p.dashboardCommand(), p.storeCommand())
 	addGroup(root, "Troubleshooting:", p.doctorCommand(), p.explainCommand(), p.providersCommand())
-	addGroup(root, "Deployment:", p.injectCommand(), p.healthcheckCommand(), p.preStopCommand(), p.undoCommand())
+	addGroup(root, "Deployment:", p.injectCommand(), p.healthcheckCommand(), p.preStopCommand(), p.followSecretsCommand(), p.undoCommand())
 	addGroup(root, "Queues:", p.consumeCommand())
 	return root
 }

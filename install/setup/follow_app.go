@@ -1,0 +1,190 @@
+package setup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"oncegate/config/configfile"
+	"oncegate/install/setup/phpapp"
+	"oncegate/internal/untrusted"
+)
+
+const (
+	// maxAccepted limits how many values of one secret are accepted at a time, and maxSecretSize limits
+	// the bytes in each. systemd refuses to start a service whose credentials exceed 1 MiB.
+	maxAccepted   = 4
+	maxSecretSize = 4096
+	// appReadTimeout limits the time for reading the app's files, which can become named pipes.
+	appReadTimeout = 20 * time.Second
+)
+
+// nextSecrets returns the secrets that oncegate should accept, given the app's files and the ones that
+// it accepts now. After an error, the secrets that it concerns are unchanged.
+func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecrets) (configfile.FollowedSecrets, error) {
+	ctx, cancel := context.WithTimeout(ctx, appReadTimeout)
+	defer cancel()
+	if err := p.planEnv(); err != nil {
+		return accepted, err
+	}
+	user, err := p.recordedUser(ctx)
+	if err != nil {
+		return accepted, err
+	}
+	data, err := untrusted.ReadFileAs(ctx, p.appEnvFile(), user)
+	if err != nil {
+		return accepted, err
+	}
+	if p.appEnv, err = configfile.DotenvValues(data); err != nil {
+		return accepted, fmt.Errorf("%s: %w", p.appEnvFile(), err)
+	}
+	readCache := sync.OnceValues(func() ([]byte, error) {
+		cache, err := untrusted.ReadFileAs(ctx, p.cachedConfigFile(), user)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, nil
+		}
+		return cache, err
+	})
+
+	next := maps.Clone(accepted)
+	var errs []error
+	var cacheErr error
+	for _, name := range slices.Sorted(maps.Keys(accepted)) {
+		value, err := p.valueToFollow(name, accepted)
+		errs = append(errs, err)
+		if value == "" || slices.Equal(accepted[name], []string{value}) {
+			continue
+		}
+		var cache []byte
+		cache, cacheErr = readCache()
+		// If the cache cannot be read, the app may still use any of the values.
+		isCached := func(secret string) bool { return cacheErr != nil || containsPHPString(cache, secret) }
+		next[name] = p.withValue(accepted[name], value, isCached)
+	}
+	return next, errors.Join(append(errs, cacheErr)...)
+}
+
+// recordedUser returns the user as whom init has read the app's .env, or nil for one without any
+// rights. Choosing anew would let a site's user redirect links until another site's user is chosen.
+func (p *Plan) recordedUser(ctx context.Context) (*untrusted.User, error) {
+	switch reader := p.EnvReader; {
+	case reader == nil:
+		return p.userOfOlderRecord(ctx)
+	case reader.User == "":
+		return nil, nil
+	default:
+		return untrusted.LookupUser(reader.User, reader.Group)
+	}
+}
+
+// userOfOlderRecord returns the user for a record without EnvReader. It chooses as init does, but
+// accepts only the user of --run-as or of the recorded pool.
+func (p *Plan) userOfOlderRecord(ctx context.Context) (*untrusted.User, error) {
+	if err := p.readPools(ctx); err != nil {
+		return nil, err
+	}
+	p.site, _ = p.host.findSite(p.Dir, p.configuredHost()) // a site that is not found has no user
+	l, err := p.chooseLaunch()
+	if p.RunAs == "" && l.account.User != p.poolAt(p.Pool).User {
+		return nil, err
+	}
+	return l.user, err
+}
+
+// cachedConfigFile returns the file that `php artisan config:cache` writes. While it exists, Laravel
+// ignores the values in .env.
+func (p *Plan) cachedConfigFile() string {
+	file := p.appEnv["APP_CONFIG_CACHE"]
+	if file == "" {
+		file = "bootstrap/cache/config.php"
+	}
+	if filepath.IsAbs(file) {
+		return file
+	}
+	return filepath.Join(p.Dir, file)
+}
+
+// containsPHPString reports whether the output of PHP's var_export contains a string.
+func containsPHPString(exported []byte, text string) bool {
+	return bytes.Contains(exported, []byte("'"+strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text)+"'"))
+}
+
+// valueToFollow returns the app's value for the secret file with the given name, or "" if that file's
+// secrets must stay as they are.
+func (p *Plan) valueToFollow(name string, accepted configfile.FollowedSecrets) (string, error) {
+	variable := variableIn(name)
+	if p.env[variable] != "" {
+		return "", nil // oncegate's own env file overrides the app
+	}
+	value := p.appEnv[variable]
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(accepted)), func(other string) bool { return other == name })
+	isSibling := func(other string) bool { return phpapp.Stem(variableIn(other)) == phpapp.Stem(variable) }
+	for _, other := range others {
+		theirs := p.appEnv[variableIn(other)]
+		switch {
+		case !isSibling(other) || theirs == "":
+		case p.appEnv[variable] == "":
+			value = theirs // a rotation has ended, and left only one of NAME and NAME_NEW
+		case value == theirs && p.copiedValue(other) == value && !slices.Contains(accepted[name], value):
+			return "", nil // the provider may use the old secret until NAME_NEW is removed
+		}
+	}
+	if value == "" || slices.Contains(accepted[name], value) {
+		return value, nil // an empty .env is more likely an accident than a rotation
+	}
+	for _, other := range others {
+		sameEndpoint := isSibling(other) || p.copiedValue(other) == p.copiedValue(name)
+		if !sameEndpoint && slices.Contains(accepted[other], value) {
+			// The endpoint's events would move to another route, which lacks their claims.
+			return "", fmt.Errorf("%s now has the secret of %s, which belongs to another endpoint", variable, variableIn(other))
+		}
+	}
+	if err := p.checkValue(name, value); err != nil {
+		return "", fmt.Errorf("the new value of %s is not usable: %w", variable, err)
+	}
+	return value, nil
+}
+
+// checkValue returns an error if oncegate could not start with value in the named secret file.
+func (p *Plan) checkValue(name, value string) error {
+	if len(value) > maxSecretSize {
+		return fmt.Errorf("it is longer than %d bytes", maxSecretSize)
+	}
+	o := configfile.Options{Path: p.host.configFile(), EnvFile: p.host.envFile(), Env: []string{"STATE_DIRECTORY=" + p.host.stateDir()}}
+	need := configfile.AllSections
+	if _, err := configfile.Load(o); err != nil {
+		need = configfile.SectionSecrets // a mistake in another setting is not the value's fault
+	}
+	o.Overlay = map[string]string{filepath.Join(p.host.ConfigDir, name): value + "\n"}
+	_, err := configfile.Load(o, need)
+	return err
+}
+
+// withValue returns value, and those of the earlier secrets that the app still has. The secret that
+// the app uses comes first, because oncegate signs with it.
+func (p *Plan) withValue(earlier []string, value string, isCached func(string) bool) []string {
+	var cached, inEnv []string
+	for _, secret := range earlier {
+		switch {
+		case secret == value:
+		case isCached(secret):
+			cached = append(cached, secret)
+		case slices.Contains(slices.Collect(maps.Values(p.appEnv)), secret):
+			inEnv = append(inEnv, secret)
+		}
+	}
+	old := slices.Concat(cached, inEnv)
+	old = old[:min(len(old), maxAccepted-1)]
+	if cached == nil || isCached(value) {
+		return slices.Insert(old, 0, value)
+	}
+	return slices.Insert(old, 1, value)
+}

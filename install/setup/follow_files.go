@@ -1,0 +1,122 @@
+package setup
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"oncegate/config/configfile"
+	"oncegate/internal/untrusted"
+)
+
+func (h Host) followedFile() string { return filepath.Join(h.ConfigDir, configfile.FollowedFile) }
+
+// copiedFromApp returns the paths of the secrets that init has copied from the app's .env.
+func (r record) copiedFromApp() (files []string) {
+	for _, file := range slices.Sorted(maps.Keys(r.Files)) {
+		if r.Files[file].FromApp {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// copiedValue returns the value that init last wrote to the secret file with the given name.
+func (p *Plan) copiedValue(name string) string {
+	return strings.TrimSuffix(p.Files[filepath.Join(p.host.ConfigDir, name)].Written.Text, "\n")
+}
+
+// isAsCopied reports whether each secret has only the value that init wrote.
+func (p *Plan) isAsCopied(accepted configfile.FollowedSecrets) bool {
+	for name, secrets := range accepted {
+		if !slices.Equal(secrets, []string{p.copiedValue(name)}) {
+			return false
+		}
+	}
+	return true
+}
+
+// acceptedSecrets returns the secrets that oncegate would accept after a restart. It omits the copies
+// that have been deleted, as by Undo.
+func (p *Plan) acceptedSecrets() configfile.FollowedSecrets {
+	var saved configfile.FollowedSecrets
+	_ = json.Unmarshal([]byte(readSecret(p.host.followedFile())), &saved) // the file exists only during a rotation
+	accepted := configfile.FollowedSecrets{}
+	for _, file := range p.copiedFromApp() {
+		switch name, copied := filepath.Base(file), readSecret(file); {
+		case slices.Contains(saved[name], copied):
+			accepted[name] = saved[name]
+		case copied != "":
+			accepted[name] = []string{copied}
+		}
+	}
+	return accepted
+}
+
+// saveAccepted makes oncegate's commands, and the service after a restart, accept these secrets.
+func (p *Plan) saveAccepted(accepted configfile.FollowedSecrets) error {
+	several := configfile.FollowedSecrets{}
+	for name, secrets := range accepted {
+		file := filepath.Join(p.host.ConfigDir, name)
+		if copied := readSecret(file); copied != "" && !slices.Contains(secrets, copied) {
+			if err := put(file, content{Text: secrets[0] + "\n", Mode: 0o400}); err != nil {
+				return err
+			}
+		}
+		if len(secrets) > 1 {
+			several[name] = secrets
+		}
+	}
+	var next content
+	if len(several) > 0 {
+		text, _ := json.Marshal(several) // cannot fail for strings
+		next = content{Text: string(text), Mode: 0o400}
+	}
+	now, err := read(p.host.followedFile())
+	if err != nil || now.same(next) {
+		return err
+	}
+	return put(p.host.followedFile(), next)
+}
+
+// publishAccepted passes the secrets to the running oncegate through its runtime folder, dir. If
+// hasThem is true, oncegate has had them since it started, and needs them only to replace others.
+//
+// The service owns dir, so nothing in it is followed out of the folder or written in place.
+func publishAccepted(dir string, accepted configfile.FollowedSecrets, hasThem bool) error {
+	root, err := os.OpenRoot(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // oncegate is not running
+	}
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if _, err := root.Lstat(configfile.FollowedFile); hasThem && errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	text, _ := json.Marshal(accepted) // cannot fail for strings
+	if now, _ := untrusted.ReadFile(filepath.Join(dir, configfile.FollowedFile), int64(len(text))); bytes.Equal(now, text) {
+		return nil
+	}
+	const scratch = "next"
+	if err := root.RemoveAll(scratch); err != nil {
+		return err
+	}
+	file, err := root.OpenFile(scratch, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o400)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	// The service's user is not known, but only that user can enter the folder.
+	if err := errors.Join(err, file.Chmod(0o444), file.Close()); err != nil {
+		return err
+	}
+	return root.Rename(scratch, configfile.FollowedFile)
+}
