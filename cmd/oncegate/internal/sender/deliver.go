@@ -21,6 +21,8 @@ type Response struct {
 	Result string            // the Oncegate-Result header, or a description of the failure
 	Body   [sha256.Size]byte // the SHA-256 hash of the body
 	Took   time.Duration
+	// Replayed is true if oncegate has marked the response as one to a duplicate.
+	Replayed bool
 }
 
 // Refused is the Result of a delivery to an address on which no server listens.
@@ -55,6 +57,7 @@ func Deliver(ctx context.Context, client *http.Client, target *url.URL, d *deliv
 		return Response{Result: "incomplete response"}
 	}
 	resp = Response{Status: response.StatusCode, Result: sanitizeResult(response.Header.Get("Oncegate-Result"))}
+	resp.Replayed = response.Header.Get("Idempotent-Replayed") == "true"
 	sum.Sum(resp.Body[:0])
 	return resp
 }
