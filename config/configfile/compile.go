@@ -222,6 +222,9 @@ func (l *loader) secretFile(field, path string) (data []byte, ok bool) {
 		if slices.Contains(l.options.PodMounts, filepath.Dir(path)) {
 			l.errs[before:].assign(noSection)
 		}
+		if l.options.SecretsOptional && errors.Is(err, fs.ErrNotExist) {
+			l.leaveUnchecked(l.errs[before:], "names a file that does not exist")
+		}
 	}
 	return data, err == nil
 }

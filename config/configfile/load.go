@@ -50,6 +50,9 @@ type Options struct {
 	// assumes that the pod has the store's URL, and the secret files in these directories. The
 	// result must never be used to serve traffic.
 	PodMounts []string
+	// SecretsOptional makes Load only warn about a setting whose secret file or variable does not
+	// exist. The result must never be used to serve traffic.
+	SecretsOptional bool
 }
 
 // Load reads, compiles and validates a configuration. It fails if any of the sections in need has
@@ -286,8 +289,14 @@ func (l *loader) sectionsThatNeedFile() Section {
 
 // decode decodes n, the value of a field of the configuration file, and records its errors.
 func (l *loader) decode(field string, n *yaml.Node, into any) {
-	options := strictyaml.Options{Field: field, Expand: l.vars.expand, UnknownKey: providerFileHint}
+	options := strictyaml.Options{Field: field, Expand: l.expand, UnknownKey: providerFileHint}
+	before := len(l.errs)
 	l.addErrors(l.file, strictyaml.Decode(n, into, options))
+	for i := before; i < len(l.errs); i++ {
+		if l.errs[i].Msg == errUnsetVariable.Error() { // Decode keeps only the text of an error
+			l.leaveUnchecked(l.errs[i:i+1], errUnsetVariable.Error())
+		}
+	}
 }
 
 // decodeEither decodes n into mapping if it is a YAML mapping, and into short otherwise.

@@ -214,7 +214,11 @@ func (l *loader) addFlagRoute(text string) {
 		variable := variableOf(name, "webhook_secret")
 		secret, err := l.vars.get(variable)
 		if err != nil {
+			before := len(l.errs)
 			l.errorf("routes."+name+".secrets", "%s", err)
+			if l.options.SecretsOptional {
+				l.leaveUnchecked(l.errs[before:], errUnsetVariable.Error())
+			}
 		}
 		spec.Secrets = []string{secret}
 	}

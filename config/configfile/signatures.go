@@ -157,13 +157,16 @@ func (l *loader) compileVerifier(c *config.Config, field string, spec routeSpec,
 	l.schemeSecrets(field+".verify", specs, preset)
 	specs = l.testKey(field, spec.TestKey, specs, secrets)
 	r.SecretsID = secretsID(r.Provider, spec, specs, secrets)
-	if l.hasError(field+".secrets") || l.hasError(field+".test_key") || l.hasError(field+".params") || l.hasError(field+".verify") {
-		r.LacksSecrets = true
-		return
-	}
 	options := verify.Options{Keys: l.options.Keys, Route: r.Name, Secrets: func() ([]string, error) { return secrets, nil }, Params: params}
 	if c.PublicURL != nil {
 		options.PublicURL = r.Origin(c.PublicURL).String()
+	}
+	if l.hasError(field+".secrets") || l.hasError(field+".test_key") || l.hasError(field+".params") || l.hasError(field+".verify") {
+		r.LacksSecrets = true
+		if l.options.SecretsOptional && !l.hasError(field+".params") {
+			l.checkSchemesAlone(field, specs, options)
+		}
+		return
 	}
 	verifier, err := verify.Compile(specs, options)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 
 func (p *program) checkCommand() *cobra.Command {
 	var flags serveFlags
-	var checkBrokers, checkKeys, checkNotify bool
+	var checkBrokers, checkKeys, checkNotify, withoutSecrets bool
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Validate the configuration",
@@ -29,11 +29,18 @@ func (p *program) checkCommand() *cobra.Command {
 file, line and field. If there are none, print a summary of each route.
 
 By default, this command does not contact the store or the app. Use doctor for that.
-To test the notification channels, add --notify.`,
+To test the notification channels, add --notify.
+
+In CI, add --without-secrets. A setting whose secret file or variable does not exist then
+causes only a warning, and no summary is printed.`,
 		Example: `  oncegate check --config oncegate.yaml`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if withoutSecrets && (checkBrokers || checkKeys || checkNotify) {
+				return &usageError{errors.New("--without-secrets cannot be used with --brokers, --keys or --notify, which need the secrets")}
+			}
 			o := p.find(flags.options(p.env))
+			o.SecretsOptional = withoutSecrets
 			c, err := configfile.Load(o)
 			if needsPod(err) && len(o.Flags.Routes) == 0 {
 				return p.checkOutsidePod(o)
@@ -55,12 +62,16 @@ To test the notification channels, add --notify.`,
 			if problems != nil {
 				return problems
 			}
-			if err := describe(p.stdout, c, c.Listen, c.Health, c.Admin); err != nil {
-				return err
-			}
 			served := count(len(c.Routes), "route")
 			if len(c.Queues) > 0 {
 				served += ", " + count(len(c.Queues), "queue")
+			}
+			if withoutSecrets { // the summary would describe a route without its secret as unverified
+				_, err = fmt.Fprintf(p.stdout, "ok: %s, %s; missing secrets were not checked\n", served, count(len(warnings), "warning"))
+				return err
+			}
+			if err := describe(p.stdout, c, c.Listen, c.Health, c.Admin); err != nil {
+				return err
 			}
 			_, err = fmt.Fprintf(p.stdout, "ok: %s, %s\n", served, count(len(warnings), "warning"))
 			return err
@@ -70,6 +81,7 @@ To test the notification channels, add --notify.`,
 	cmd.Flags().BoolVar(&checkBrokers, "brokers", false, "also connect to each queue's broker and check its retention and dead-letter settings")
 	cmd.Flags().BoolVar(&checkKeys, "keys", false, "also connect to the store and check that no key rule has changed")
 	cmd.Flags().BoolVar(&checkNotify, "notify", false, "also send a test message to each notification channel")
+	cmd.Flags().BoolVar(&withoutSecrets, "without-secrets", false, "accept secret files and variables that do not exist on this machine, as in CI")
 	return cmd
 }
 
