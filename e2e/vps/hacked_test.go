@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"oncegate/e2e/harness"
 )
 
 // intruder is PHP code that an attacker has planted. It records the user and groups that run it.
@@ -44,6 +46,8 @@ echo '127.0.0.1 blog.example tenant.example' >> /etc/hosts`)
 	f.waitNginx(t, true)
 	t.Run("a planted configuration", f.hackConfig)
 	t.Run("a store in the app's variables", f.hackStore)
+	t.Run("files in place of the followed ones", f.hackFollowedFiles)
+	t.Run("links to another site's followed secrets", f.hackFollowedLinks)
 	t.Run("replacing the admin token", f.replaceToken)
 }
 
@@ -130,6 +134,67 @@ echo 'store: laravel' >> /etc/oncegate/oncegate.yaml`)
 
 	f.Run(t, "cp -a --remove-destination /srv/env /etc/oncegate")
 	wantFailure(t, f.Machine, "systemctl restart oncegate")
+}
+
+// hackFollowedFiles gives the root process that follows the shop's secrets all kinds of files to read.
+func (f *vpsFixture) hackFollowedFiles(t *testing.T) {
+	const (
+		stolen  = "whsec_that_only_root_may_read"
+		planted = "whsec_that_the_site_has_chosen"
+		cache   = "/home/forge/shop/bootstrap/cache/config.php"
+		pid     = "systemctl show -P MainPID oncegate-secrets"
+	)
+	f.Run(t, "cp -a "+shopEnv+" /srv/shop.env; echo STRIPE_WEBHOOK_SECRET="+stolen+" | install -m 600 /dev/fd/0 /srv/root.env")
+	restore := "cp -a --remove-destination /srv/shop.env " + shopEnv
+	defer f.Run(t, restore+"; rm -f "+cache)
+	before := f.Run(t, pid)
+	for _, c := range []struct{ script, want string }{
+		{"ln -sf /srv/root.env .env", "as www-data: permission denied"},
+		{"ln -sf /dev/zero .env", "not a regular file"},
+		{"rm .env; truncate -s 1T .env", "reading " + shopEnv},
+		{"rm .env; mkfifo .env", "not a regular file"},
+		{"rm .env; echo STRIPE_WEBHOOK_SECRET=whsec_short > .env", "too short"},
+	} {
+		f.Run(t, "cd /home/forge/shop; runuser -u forge -- sh -ec 'umask 022; "+c.script+"'")
+		f.waitStatus(t, "", c.want)
+		f.Run(t, "grep -x "+harness.Secret+" /etc/oncegate/STRIPE_WEBHOOK_SECRET.secret")
+	}
+
+	// The cached configuration is searched, and never run.
+	f.wantIntruder(t, `systemctl stop 'php*-fpm.service'; install -m 666 /dev/null /srv/ran
+runuser -u www-data -- cp /srv/intruder.php `+cache+`
+echo STRIPE_WEBHOOK_SECRET=`+planted+` > `+shopEnv+`
+timeout 60 sh -c 'until grep -q `+planted+` /etc/oncegate/STRIPE_WEBHOOK_SECRET.secret; do sleep 0.2; done'
+rm `+cache+`; systemctl start "$(basename /lib/systemd/system/php*-fpm.service)"`, "")
+	f.Run(t, "grep -x "+planted+" /etc/oncegate/STRIPE_WEBHOOK_SECRET.secret")
+
+	if now := f.Run(t, pid); now != before {
+		t.Errorf("the process changed from %s to %s, want it to survive", before, now)
+	}
+	wantFailure(t, f.Machine, "journalctl | grep -e "+stolen+" -e "+planted+" -e "+harness.Secret+" -e whsec_short")
+	for _, file := range []string{"/run/oncegate-secrets/status", "/run/oncegate-secrets/service/followed.secret"} {
+		f.Run(t, "test -e "+file)
+		wantFailure(t, f.Machine, "runuser -u forge -- cat "+file, "Permission denied")
+	}
+	for _, file := range []string{"/etc/x", "/run/x", "/home/forge/x", "/var/lib/oncegate/x"} {
+		wantFailure(t, f.Machine, "nsenter --target $("+pid+") --mount -- touch "+file, "Read-only file system")
+	}
+}
+
+// hackFollowedLinks lets a site's user replace .env, and then the whole app, with links to the shop.
+func (f *vpsFixture) hackFollowedLinks(t *testing.T) {
+	const own = "whsec_of_the_tenants_own_blog"
+	f.Run(t, `cd /home/tenant
+runuser -u tenant -- sh -ec 'rm -r real/wp; ln -sfn real blog; echo STRIPE_WEBHOOK_SECRET=`+own+` > real/.env; chmod 600 real/.env; touch real/hook.php'
+oncegate init --php /home/tenant/blog --route stripe=/hook.php --apply || true
+systemctl is-active oncegate-secrets@blog.example`)
+	defer f.Run(t, "oncegate undo --site blog.example")
+	for _, script := range []string{"ln -sf " + shopEnv + " real/.env", "ln -sfn /home/forge/shop blog"} {
+		f.Run(t, "cd /home/tenant; runuser -u tenant -- "+script+"; systemctl restart oncegate-secrets@blog.example")
+		f.waitStatus(t, "--site blog.example", "as tenant: permission denied")
+		f.Run(t, "grep -x "+own+" /etc/oncegate/sites/blog.example/STRIPE_WEBHOOK_SECRET.secret")
+	}
+	f.Run(t, "runuser -u tenant -- ln -sfn real /home/tenant/blog")
 }
 
 func (f *vpsFixture) replaceToken(t *testing.T) {

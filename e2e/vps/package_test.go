@@ -110,7 +110,7 @@ func installAndConfigure(t *testing.T, m *vps.Machine) {
 	if out, err := m.Try(t, "systemctl is-active oncegate"); err == nil {
 		t.Errorf("oncegate is running before it is configured: %s", out)
 	}
-	m.Run(t, `systemd-analyze verify /lib/systemd/system/oncegate.service`)
+	m.Run(t, `systemd-analyze verify /lib/systemd/system/oncegate{,-secrets}.service`)
 	if out, err := m.Try(t, "systemctl start oncegate"); err == nil {
 		t.Errorf("oncegate started without a configuration: %s", out)
 	}
@@ -137,6 +137,7 @@ func testUpgradeWithInvalidConfig(t *testing.T, m *vps.Machine, pid string) {
 
 // checkSandbox checks the running service's user, capabilities and file system access.
 func checkSandbox(t *testing.T, m *vps.Machine) {
+	wantFailure(t, m, "systemctl is-active oncegate-secrets") // without init, no process runs as root
 	status := m.Run(t, `cat /proc/$(systemctl show -p MainPID --value oncegate)/status`)
 	for _, line := range []string{"CapPrm:\t0000000000000000", "CapEff:\t0000000000000000", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1", "Seccomp:\t2"} {
 		if !strings.Contains(status, line+"\n") {

@@ -68,7 +68,7 @@ func tryRotation(t *testing.T, dist string) {
 	t.Run("the app alone", func(t *testing.T) { f.rotate(t, rotationSetup{}) })
 
 	f.apply(t, initShop+" --route stripe=/stripe/webhook --route github=/github/webhook --notify "+channelURL)
-	t.Run("a forgotten step is reported", f.forgetToApply)
+	t.Run("init, without a command", f.rotateWithoutCommand)
 	t.Run("init, direct", func(t *testing.T) { f.rotate(t, withInit) })
 
 	// This gives Stripe's route an inbox. GitHub's can get one only by an edit.
@@ -197,14 +197,23 @@ func (f *rotationFixture) failInTheInbox(t *testing.T) {
 	f.Run(t, "rm /srv/shop/database-is-down")
 }
 
-// forgetToApply gives a new secret only to GitHub and the app, and then follows the notification.
-func (f *rotationFixture) forgetToApply(t *testing.T) {
+// rotateWithoutCommand gives a new secret only to GitHub and the app. It does so again while nothing
+// follows the app's secrets, and then takes the advice of the notification.
+func (f *rotationFixture) rotateWithoutCommand(t *testing.T) {
+	f.replaceSecretAtOnce(t, f.github)
+	retryUntilSuccess(t, f.Machine, "journalctl -u oncegate | grep 'configuration reloaded'")
+	if got := f.sendNew(t, f.github); !got.OK() {
+		t.Errorf("with the new secret, a delivery got %v, want 200", got)
+	}
+
+	f.Run(t, "systemctl stop oncegate-secrets")
 	f.replaceSecretAtOnce(t, f.github)
 	if got := f.sendNew(t, f.github); got.Status != 401 {
 		t.Errorf("got %v, want 401", got)
 	}
+	f.waitStatus(t, "", "oncegate-secrets.service has stopped")
 	wantTexts(t, retryUntilSuccess(t, f.Machine, "grep redeliver /srv/messages"), "oncegate init")
-	f.apply(t, "oncegate init --apply")
+	f.apply(t, "oncegate init --apply; systemctl is-active oncegate-secrets")
 	f.redeliver(t, f.github)
 	f.wantBookedOnce(t, f.github)
 }
