@@ -197,7 +197,7 @@ func TestUnusableSecretIsNotFollowed(t *testing.T) {
 		stripeEnv("null"):                  "<nil>",
 		stripeEnv(`"whsec_half_written_1`): "<nil>",
 		stripeEnv("whsec_half"):            "too short",
-		stripeEnv("sk_live_x7x7d41402abc4b2a76b97"): "not a Stripe signing secret",
+		stripeEnv("sk_live_x7x7d41402abc4b2a76b97"):      "not a Stripe signing secret",
 		stripeEnv("whsec_" + strings.Repeat("x7", 3000)): "longer than",
 		stripeEnv(secondSecret + " x7x7"):                "line 1",
 		strings.Repeat("#", 2<<20):                       "larger than",
