@@ -32,6 +32,10 @@
  *   undone     an abandoned begin is never applied after its undo was flushed
  *   settles    (LTL) the event ends up done and its sender is acknowledged
  *
+ * With RESENDS, the operator also sends the stored request of an unknown event that many
+ * times, whether or not it has taken effect. The app may be down for each of them. "once",
+ * "held" and "journaled" then apply to all other attempts.
+ *
  * Define RETRY or HOLD to select the policy, and a BUG_ macro to seed a bug.
  * Unused versions and tokens are recycled to keep the state space finite.
  */
@@ -91,6 +95,11 @@ typedef Side {
 	unsigned runs : 3;
 	unsigned mayHaveRun : 1;
 	unsigned replied : 1;
+#ifdef RESENDS
+	unsigned resend : 1;   /* the attempt is an operator's retry */
+	unsigned prevTok : 4;  /* of the record to restore, until the request is sent */
+	unsigned prevRuns : 3;
+#endif
 	unsigned decisions : 3
 };
 
@@ -103,7 +112,7 @@ typedef Pending {
 	unsigned exp : 5;
 	unsigned ver : 5;
 	unsigned tok : 4;
-	unsigned prevTok : 4; /* for an undo, the token of the previous record */
+	unsigned prevTok : 4; /* for an undo or an unsent retry, the token of the previous record */
 	unsigned runs : 3;
 	unsigned mayHaveRun : 1;
 	unsigned decisions : 3
@@ -153,11 +162,27 @@ byte effects;
 bool acked;
 byte faults = FAULTS; /* the remaining fault budget */
 
+/* Without RESENDS, these constants keep the operator's retry out of the state. */
+#ifdef RESENDS
+byte resends = RESENDS;
+#define RESEND(k) S[k].resend
+#define PREV_TOK(k) S[k].prevTok
+#define PREV_RUNS(k) S[k].prevRuns
+#else
+#define RESEND(k) false
+#define PREV_TOK(k) 0
+#define PREV_RUNS(k) 0
+#endif
+
+/* An attempt ends with its own token, unless it restores the previous one. */
+byte finalTok;
+#define FINAL_TOK(prev, own) finalTok = (prev != 0 -> prev : own)
+
 #define hasVer(k, v) (S[k].x.ver == v || S[k].ver == v || S[k].next == v || S[k].exp == v)
 #define usedVer(v) (R.ver == v || D[0].exp == v || D[0].ver == v || D[1].exp == v || D[1].ver == v || \
 	(L.set && (L.exp == v || L.ver == v)) || \
 	hasVer(0, v) || hasVer(1, v) || hasVer(2, v) || hasVer(3, v) || hasVer(4, v) || hasVer(5, v))
-#define hasTok(k, t) (S[k].x.tok == t || S[k].tok == t)
+#define hasTok(k, t) (S[k].x.tok == t || S[k].tok == t || PREV_TOK(k) == t)
 #define usedTok(t) (R.tok == t || D[0].tok == t || D[1].tok == t || D[0].prevTok == t || D[1].prevTok == t || (L.set && (L.tok == t || L.etok == t)) || worker == t || \
 	hasTok(0, t) || hasTok(1, t) || hasTok(2, t) || hasTok(3, t) || hasTok(4, t) || hasTok(5, t))
 
@@ -196,7 +221,10 @@ inline forget(me) {
 
 inline clean(me) {
 	forget(me); S[me].tok = 0; S[me].ver = 0; S[me].exp = 0; S[me].st = 0; S[me].runs = 0;
-	S[me].mayHaveRun = false; S[me].decisions = 0
+	S[me].mayHaveRun = false; S[me].decisions = 0;
+#ifdef RESENDS
+	S[me].resend = false; S[me].prevTok = 0; S[me].prevRuns = 0
+#endif
 }
 
 /* apply is the store's compare-and-set. */
@@ -231,7 +259,7 @@ inline write(me, aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aMayHaveRun, aDe
 /* pend puts a settle into the journal. */
 inline pend(me, oSt, oRuns) {
 	D[me].set = true; D[me].undo = false; D[me].late = false; D[me].st = oSt; D[me].exp = S[me].ver; D[me].ver = S[me].next;
-	D[me].tok = S[me].tok; D[me].runs = oRuns; D[me].mayHaveRun = S[me].mayHaveRun; D[me].decisions = S[me].decisions
+	D[me].tok = S[me].tok; D[me].prevTok = PREV_TOK(me); D[me].runs = oRuns; D[me].mayHaveRun = S[me].mayHaveRun; D[me].decisions = S[me].decisions
 }
 
 inline flushed(me) {
@@ -302,7 +330,7 @@ end:
 		:: effects++; effect = true
 		:: faults > 0 -> faults--; effect = false
 		fi;
-#ifndef RETRY
+#if defined(HOLD) && !defined(RESENDS)
 		assert(effects <= 1) /* once */
 #endif
 	}
@@ -321,8 +349,6 @@ end:
 	}
 	od
 }
-
-
 
 inline rest(me) { pc[me] = idle; hl[me] = 0; unsent[me] = false; resp[me] = 0; clean(me) }
 
@@ -355,10 +381,10 @@ inline decide(me) {
 
 inline beginIt(me) {
 #ifdef HOLD
-	assert(S[me].x.st != unknown && S[me].x.st != running); /* held */
+	assert(RESEND(me) || S[me].x.st != unknown && S[me].x.st != running); /* held */
 #endif
 	freshTok(S[me].tok); freshVer(S[me].next); hl[me] = LEASE; unsent[me] = true;
-	S[me].mayHaveRun = S[me].x.mayHaveRun; S[me].decisions = S[me].x.decisions; S[me].exp = S[me].x.ver;
+	S[me].mayHaveRun = S[me].x.mayHaveRun; S[me].decisions = S[me].x.decisions + RESEND(me); S[me].exp = S[me].x.ver;
 	write(me, S[me].exp, S[me].x.tok, running, S[me].next, S[me].tok, LEASE, RUNS, S[me].mayHaveRun, S[me].decisions);
 	if
 	:: !S[me].replied ->
@@ -371,24 +397,36 @@ inline beginIt(me) {
 		:: S[me].exp == 0 -> D[me].st = released; D[me].prevTok = S[me].tok
 		:: else -> D[me].st = S[me].x.st; D[me].prevTok = S[me].x.tok
 		fi;
-		D[me].mayHaveRun = S[me].mayHaveRun; D[me].decisions = S[me].decisions;
+		D[me].runs = PREV_RUNS(me); D[me].mayHaveRun = S[me].mayHaveRun; D[me].decisions = S[me].x.decisions;
 #endif
 		rest(me)
-	:: S[me].replied && !MINE(me) ->
+	:: S[me].replied && !MINE(me) && RESEND(me) -> rest(me) /* the operator saw another version */
+	:: S[me].replied && !MINE(me) && !RESEND(me) ->
 		hl[me] = 0; unsent[me] = false; S[me].tok = 0; S[me].exp = 0; S[me].mayHaveRun = false; S[me].decisions = 0; S[me].next = 0; decide(me)
 	:: S[me].replied && MINE(me) ->
 #ifdef RETRY
-		assert(excused || !(PENDING_DONE(0) || PENDING_DONE(1))); /* journaled */
+		assert(excused || RESEND(me) || !(PENDING_DONE(0) || PENDING_DONE(1))); /* journaled */
 #endif
 		S[me].ver = S[me].next; forget(me); S[me].exp = 0; pc[me] = first
 	fi
+}
+
+/* noEffect sets the outcome of an attempt that did nothing. A retry restores the unknown claim. */
+inline noEffect(me) {
+#ifdef BUG_DROPHOLD /* a retry without effect releases the claim */
+	S[me].st = released
+#elif defined(BUG_DROPWAIT) /* a forced retry without effect ends the wait for the app */
+	S[me].st = (RESEND(me) -> unknown : released)
+#else
+	S[me].st = (RESEND(me) -> unknown : released); S[me].runs = PREV_RUNS(me)
+#endif
 }
 
 inline renewIt(me) {
 	freshVer(S[me].next); hl[me] = LEASE;
 	write(me, S[me].ver, S[me].tok, running, S[me].next, S[me].tok, LEASE, LEASE + APP, S[me].mayHaveRun, S[me].decisions);
 	if
-	:: !S[me].replied -> freshVer(S[me].next); pend(me, released, 0); rest(me)
+	:: !S[me].replied -> freshVer(S[me].next); noEffect(me); pend(me, S[me].st, S[me].runs); rest(me)
 	:: S[me].replied && MINE(me) -> S[me].ver = S[me].next; forget(me)
 	:: S[me].replied && !MINE(me) && HELD(me, S[me].tok) -> S[me].ver = S[me].x.ver; hl[me] = 0; forget(me)
 	:: S[me].replied && !MINE(me) && !HELD(me, S[me].tok) -> rest(me) /* fenced */
@@ -402,7 +440,9 @@ inline ended(me) {
 }
 
 inline settleIt(me) {
-	write(me, S[me].ver, S[me].tok, S[me].st, S[me].next, S[me].tok, 0, S[me].runs, S[me].mayHaveRun, S[me].decisions);
+	FINAL_TOK(PREV_TOK(me), S[me].tok);
+	write(me, S[me].ver, S[me].tok, S[me].st, S[me].next, finalTok, 0, S[me].runs, S[me].mayHaveRun, S[me].decisions);
+	finalTok = 0;
 	if
 	:: !S[me].replied -> pend(me, S[me].st, S[me].runs); ended(me)
 	:: S[me].replied && MINE(me) -> ended(me)
@@ -420,6 +460,12 @@ end:
 	do
 	:: atomic { faults > 0 && pc[me] != idle && !acked -> faults--; rest(me) } /* killed */
 	:: atomic { pc[me] == idle && !acked && !D[me].set && !storeDown -> look(me); decide(me) } /* only without a pending write */
+#ifdef RESENDS
+	:: atomic { pc[me] == idle && resends > 0 && R.st == unknown && !D[me].set && !storeDown -> resends--; look(me);
+		S[me].resend = true; S[me].prevTok = R.tok; S[me].prevRuns = R.runs; pc[me] = begin }
+	:: atomic { pc[me] == first && S[me].resend -> /* the app is down */
+		noEffect(me); unsent[me] = false; hl[me] = 0; freshVer(S[me].next); pc[me] = settle }
+#endif
 	:: atomic { pc[me] == expiring -> freshVer(S[me].next); GIVE_GRACE(S[me].x);
 		write(me, S[me].x.ver, S[me].x.tok, unknown, S[me].next, S[me].x.tok, 0, S[me].x.runs, true, S[me].x.decisions);
 		if :: S[me].replied -> S[me].next = 0; decide(me) :: else -> rest(me) fi }
@@ -428,7 +474,15 @@ end:
 	:: atomic { pc[me] == first ->
 #else
 	:: atomic { pc[me] == first && hl[me] == 0 -> renewIt(me) }
-	:: atomic { pc[me] == first && hl[me] > 0 -> /* checking the lease and sending are one step */
+	/* Checking the lease and sending are one step. A forced retry may overlap the earlier attempt,
+	 * so it is never sent here. */
+	:: atomic { pc[me] == first && hl[me] > 0 && PREV_RUNS(me) == 0 ->
+#endif
+#ifdef RESENDS
+		S[me].prevTok = 0;
+#ifdef HOLD
+		assert(effects == 0 || S[me].resend); /* once */
+#endif
 #endif
 		assert(!busy); /* exclusive */
 #ifdef RETRY
@@ -439,7 +493,7 @@ end:
 		if
 		:: resp[me] == ok2xx -> S[me].st = done
 		:: resp[me] == failed -> S[me].st = unknown; S[me].mayHaveRun = true
-		:: resp[me] == rejected -> S[me].st = released
+		:: resp[me] == rejected -> noEffect(me)
 		fi;
 		resp[me] = 0; freshVer(S[me].next); pc[me] = settle }
 	:: atomic { pc[me] == waits && resp[me] == 0 && faults > 0 -> /* the connection breaks */
@@ -451,7 +505,9 @@ end:
 
 inline flushIt(j) {
 	S[j + 2].next = D[j].ver;
-	write(j + 2, D[j].exp, D[j].tok, D[j].st, D[j].ver, D[j].tok, 0, D[j].runs, D[j].mayHaveRun, D[j].decisions);
+	FINAL_TOK(D[j].prevTok, D[j].tok);
+	write(j + 2, D[j].exp, D[j].tok, D[j].st, D[j].ver, finalTok, 0, D[j].runs, D[j].mayHaveRun, D[j].decisions);
+	finalTok = 0;
 	if
 	:: !S[j + 2].replied
 	:: S[j + 2].replied && MINE(j + 2) -> flushed(j)
@@ -479,7 +535,7 @@ end:
 	:: atomic { D[j].set && D[j].undo && S[p].next != 0 ->
 		if
 		:: (S[p].x.st == none && D[j].exp == 0) || HELD(p, D[j].tok) ->
-			write(p, S[p].x.ver, S[p].x.tok, D[j].st, S[p].next, D[j].prevTok, 0, 0, D[j].mayHaveRun, D[j].decisions)
+			write(p, S[p].x.ver, S[p].x.tok, D[j].st, S[p].next, D[j].prevTok, 0, D[j].runs, D[j].mayHaveRun, D[j].decisions)
 		:: !((S[p].x.st == none && D[j].exp == 0) || HELD(p, D[j].tok)) && S[p].x.ver == D[j].exp && S[p].x.ver != 0 ->
 			write(p, S[p].x.ver, S[p].x.tok, S[p].x.st, S[p].next, S[p].x.tok, S[p].x.lease, S[p].x.runs, S[p].x.mayHaveRun, S[p].x.decisions)
 		:: else -> S[p].replied = true; S[p].next = S[p].x.ver /* the begin can no longer be applied */
