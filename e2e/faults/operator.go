@@ -135,9 +135,11 @@ func (g *gate) operate(ctx context.Context, method, path string, body, result an
 	if err != nil {
 		return err // the gate has not created its token yet
 	}
-	text, err := json.Marshal(body)
-	if err != nil {
-		return err
+	var text []byte
+	if body != nil {
+		if text, err = json.Marshal(body); err != nil {
+			return err
+		}
 	}
 	r, err := http.NewRequestWithContext(ctx, method, g.Admin+path, bytes.NewReader(text))
 	if err != nil {
