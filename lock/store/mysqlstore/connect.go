@@ -43,9 +43,7 @@ func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 		config.MaxAllowedPacket = maxPacket // only the server's limit should apply
 	}
 	config.Logger = &mysql.NopLogger{}
-	if config.Params == nil {
-		config.Params = map[string]string{}
-	}
+	config.Params = lowercaseNames(config.Params)
 	// Override server defaults that may have been changed for other programs. We need errors
 	// instead of truncated values, autocommit, no chained transactions and no implicit row
 	// limit.
@@ -64,6 +62,17 @@ func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 		return nil, errURL
 	}
 	return connector{Connector: inner, server: info, limit: int64(config.MaxAllowedPacket), timeout: config.Timeout}, nil
+}
+
+// lowercaseNames returns a copy of variables, which may be nil, with lowercase names. The server ignores
+// the case of a name, and the driver sets variables in a random order. A URL with autoCommit=false
+// could otherwise override autocommit, so that a write is confirmed but never committed.
+func lowercaseNames(variables map[string]string) map[string]string {
+	lower := make(map[string]string, len(variables))
+	for name, value := range variables {
+		lower[strings.ToLower(name)] = value
+	}
+	return lower
 }
 
 // ParseURL converts mysql://user:password@host:3306/database to the driver's configuration. Besides

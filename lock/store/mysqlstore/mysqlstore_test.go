@@ -33,7 +33,7 @@ var unusualSettings = []string{
 func TestStore(t *testing.T) {
 	for parameters, server := range map[string]*testenv.MariaDBServer{
 		"": servers.MariaDB(t),
-		"?clientFoundRows=true&charset=gbk&loc=Asia%2FTokyo&parseTime=true": testenv.MariaDB(t, unusualSettings...),
+		"?clientFoundRows=true&charset=gbk&loc=Asia%2FTokyo&parseTime=true&sql_mode=ANSI": testenv.MariaDB(t, unusualSettings...),
 	} {
 		t.Run("parameters "+parameters, func(t *testing.T) {
 			database := server.Database(t)

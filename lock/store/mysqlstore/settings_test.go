@@ -51,6 +51,26 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
+// The server ignores the case of a variable's name, and the driver sets the variables in a random
+// order on each connection.
+func TestURLCannotTurnOffAutocommit(t *testing.T) {
+	server := servers.MariaDB(t)
+	for _, parameter := range []string{"autocommit=0", "autoCommit=false"} {
+		t.Run(parameter, func(t *testing.T) {
+			database := server.Database(t)
+			s := openWithCleanup(t, mysqlstore.Options{URL: server.URL(database) + "?" + parameter})
+			const claims = 100
+			for i := range claims {
+				storetest.MustApply(t, s, storetest.Begin(fmt.Sprint(i)))
+				s.Reconnect(t.Context()) // discards uncommitted writes
+			}
+			if n := stored(t, raw(t, server.DSN(database))); n != claims {
+				t.Errorf("got %d records, want %d", n, claims)
+			}
+		})
+	}
+}
+
 // After a lock wait timeout (error 1205), Apply retries unless its context has ended.
 func TestLockWait(t *testing.T) {
 	server := testenv.MariaDB(t, "--innodb-lock-wait-timeout=1")
