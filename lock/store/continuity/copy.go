@@ -116,7 +116,16 @@ func (c *copier) readSource(ctx context.Context) (fresh copyRecord, _ error) {
 	if c.record, err = c.to.readCopy(ctx, source); err != nil {
 		return fresh, err
 	}
+	lastWrite, err := c.from.lastWrite(ctx)
+	if err != nil {
+		return fresh, err
+	}
 	progress := &c.record.Value
+	if c.merging && lastWrite > progress.LastWrite {
+		// The store of a cloned server has the original's timeline, and may have the same counter. A
+		// further merge is safe, because it adds nothing to the inbox.
+		progress.Finished = false
+	}
 	local := localCopy{dir: c.o.Dir}
 	switch {
 	case progress.Finished && progress.Source == source:
@@ -128,8 +137,7 @@ func (c *copier) readSource(ctx context.Context) (fresh copyRecord, _ error) {
 	case source.Restored || source.Counter < local.load(source.Timeline):
 		return fresh, errors.New("the source was restored from a backup; first run `oncegate store restored` with the source as the store")
 	}
-	lastWrite, err := c.from.lastWrite(ctx)
-	return copyRecord{Source: source, LastWrite: lastWrite}, err
+	return copyRecord{Source: source, LastWrite: lastWrite}, nil
 }
 
 // begin finds out where to start, and closes the target to new claims.

@@ -62,9 +62,15 @@ func Mergeable(source, target *lock.Record) bool {
 // merge marks an event as done in the target if it succeeded on the source's server. Otherwise the
 // target keeps its record, as it does if an operator has made it forget the event.
 func (c *copier) merge(ctx context.Context, source, target *lock.Record) error {
-	isSettled := target.Role != lock.RoleEvent || target.State == lock.StateDone || target.State == lock.StateTombstone
+	isSettled := target.Role != lock.RoleEvent || target.State == lock.StateDone || IsForgotten(target)
 	if source.State != lock.StateDone || isSettled {
 		return nil
 	}
 	return c.to.apply(ctx, []lock.Change{{Expect: target.Version, Next: *source}})
+}
+
+// IsForgotten reports whether an operator has forgotten the event. The inbox also writes tombstones,
+// as placeholders for events that it failed to store.
+func IsForgotten(r *lock.Record) bool {
+	return r.State == lock.StateTombstone && r.Cause != lock.CauseUndone
 }

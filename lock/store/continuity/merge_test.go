@@ -2,6 +2,7 @@ package continuity_test
 
 import (
 	"testing"
+	"time"
 
 	"oncegate/lock"
 	"oncegate/lock/store/continuity"
@@ -68,6 +69,42 @@ func TestMergeOfAnEventThatBothStoresHave(t *testing.T) {
 					t.Errorf("the event is %s, want %s", got, c.want)
 				}
 				f.wantSuccessor(c.err == nil)
+			})
+		})
+	}
+}
+
+func TestMergeReplacesTheInboxsPlaceholder(t *testing.T) {
+	withMerge(t, func(t *testing.T, f *copyFixture) {
+		f.source.put(claim("both", lock.StateDone))
+		placeholder := claim("both", lock.StateTombstone)
+		placeholder.Cause = lock.CauseUndone
+		key := f.put(placeholder)
+		f.want(f.merge(), nil)
+		if got := f.get(key).State; got != lock.StateDone {
+			t.Errorf("the event is %s, want done", got)
+		}
+	})
+}
+
+// A clone's store has the timeline of the original, and its counter may be the same too.
+func TestMergeOfAClonedServer(t *testing.T) {
+	for name, addEvent := range map[string]func(*copyFixture){
+		"same counter": func(f *copyFixture) { f.source.put(claim("own", lock.StateDone)) },
+		"other counter": func(f *copyFixture) {
+			f.source.serve(f.dir, "rule", "own")
+			f.source.finish("own")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMerge(t, func(t *testing.T, f *copyFixture) {
+				f.want(f.copy(), nil)
+				time.Sleep(time.Second)
+				addEvent(f)
+				f.want(f.merge(), nil)
+				if got := f.get(lock.KeyOf("shop", "stripe", "own")).State; got != lock.StateDone {
+					t.Errorf("the clone's event is %s, want done", got)
+				}
 			})
 		})
 	}

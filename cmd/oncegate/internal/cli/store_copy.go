@@ -120,7 +120,7 @@ func (p *program) copyEvents(c *config.Config, path string, run func(continuity.
 				bar.clear()
 				fmt.Fprintln(p.stdout, "conflict:", describeConflict(old, existing))
 			}
-			if existing.State == lock.StateTombstone {
+			if continuity.IsForgotten(existing) {
 				forgotten = append(forgotten, old.Key)
 			}
 		},
