@@ -32,8 +32,14 @@ func (p *Plan) hasStoreFile() bool { return p.Files[p.host.storeFile()].Written.
 func (p *Plan) planStoreFile() (err error) {
 	file, next := p.host.storeFile(), p.given.Store
 	saved := readSecret(file)
+	if err := p.checkUndoneSettings(saved != "" || next != ""); err != nil {
+		return err
+	}
 	if next == "" {
 		return p.keepStoreFile(saved)
+	}
+	if p.env[storeVariable] != "" && p.origin[storeVariable] == "" {
+		return fmt.Errorf("%s in %s would override --store; remove that line, and run this command again", storeVariable, p.host.envFile())
 	}
 	if next == AppDatabase {
 		if next, err = p.appDatabase(); err != nil {
@@ -56,6 +62,9 @@ func (p *Plan) planStoreFile() (err error) {
 	return p.saveSecret(file, next)
 }
 
+// storeVariable replaces the configuration's store.
+const storeVariable = "ONCEGATE_STORE"
+
 var errNotShared = errors.New("servers cannot share SQLite; pass the URL of a PostgreSQL, MySQL or Redis server with --store -")
 
 // keepStoreFile handles a run without --store. saved is the content of the store's file. It returns
@@ -65,16 +74,30 @@ func (p *Plan) keepStoreFile(saved string) error {
 	switch {
 	case saved == "" && p.hasStoreFile():
 		return configfile.Errors{{FieldError: strictyaml.FieldError{File: file, Msg: "is missing or empty; " + askForStore}}}
-	case !p.IsFirst():
+	case saved == "", !p.IsFirst():
 		return nil
-	case saved != "":
-		p.note(doctor.OK, "store", file, "the site keeps the shared store that this file names", "")
-		return p.saveSecret(file, saved)
 	}
+	p.note(doctor.OK, "store", file, "the site keeps the shared store that this file names", "")
+	return p.saveSecret(file, saved)
+}
+
+// checkUndoneSettings returns an error if a new configuration would not find the events in the shared
+// store that the site had before Undo. hasURL is true if that configuration will name a shared store.
+func (p *Plan) checkUndoneSettings(hasURL bool) error {
 	undone := p.host.savedConfigFile()
-	if text, _ := os.ReadFile(undone); namesSharedStore(string(text)) && !p.configIsEdited() { // the file rarely exists
-		return fmt.Errorf("the site had a shared store before undo, and on SQLite its events could run again\n"+
-			"Pass --store, or rename %s to %s. To start with an empty store anyway, move that file away", undone, configfile.DefaultPath)
+	data, _ := os.ReadFile(undone) // the file rarely exists
+	text := string(configfile.DecodeText(data))
+	if !p.IsFirst() || p.configIsEdited() || !namesSharedStore(text) {
+		return nil
+	}
+	advice := fmt.Sprintf("rename %s to %s. To start with an empty store anyway, move that file away", undone, configfile.DefaultPath)
+	if !hasURL {
+		return errors.New("the site had a shared store before undo, and on SQLite its events could run again\nPass --store, or " + advice)
+	}
+	root, _ := strictyaml.Parse([]byte(text)) // invalid YAML has no settings
+	namespace := findSetting(root, "namespace")
+	if findSetting(root, "store", "schema") != nil || namespace != nil && namespace.Value != p.Name {
+		return errors.New("the site had its own namespace or store.schema before undo, and without that its events could run again\nTo keep it, " + advice)
 	}
 	return nil
 }
@@ -85,7 +108,6 @@ var storeSetting = regexp.MustCompile(`(?m)^store:`)
 
 // namesSharedStore reports whether a configuration's text may name a store other than SQLite.
 func namesSharedStore(text string) bool {
-	text = string(configfile.DecodeText([]byte(text)))
 	if _, errs := strictyaml.Parse([]byte(text)); errs != nil {
 		return storeSetting.MatchString(text)
 	}

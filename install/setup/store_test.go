@@ -155,3 +155,28 @@ func TestStoreThatTheUserSetIsNotForgottenAfterUndo(t *testing.T) {
 		wantTexts(t, output, want)
 	}
 }
+
+func TestSettingsThatLocateTheEventsAreNotForgottenAfterUndo(t *testing.T) {
+	const refused, accepted = "rename DIR/etc/oncegate.yaml.saved", "+state_dir:"
+	for _, c := range []struct{ old, edited, want string }{
+		{"store: file:DIR/etc/store.secret", "store: {url: file:DIR/etc/store.secret, schema: oncegate}", refused},
+		{`namespace: "`, `namespace: "our-`, refused},
+		{"store: file:DIR/etc/store.secret", "store: {url: file:DIR/etc/store.secret, pool: 3}", accepted},
+	} {
+		f := newStoreFixture(t)
+		f.edit(t, "etc/oncegate.yaml", strings.ReplaceAll(c.old, "DIR", f.dir), c.edited)
+		f.undo(t)
+		for _, store := range []string{"", AppDatabase} {
+			_, output := f.plan(t, "current", Options{Store: store})
+			wantTexts(t, output, c.want)
+		}
+	}
+}
+
+func TestStoreIsRefusedIfAVariableWouldOverrideIt(t *testing.T) {
+	f := newFixture(t, mainSite+"}")
+	f.apply(t, "current", Options{})
+	f.write(t, "etc/env", "ONCEGATE_STORE=sqlite\n")
+	_, output := f.plan(t, "current", Options{Store: otherStore})
+	wantTexts(t, output, "ONCEGATE_STORE in DIR/etc/env")
+}
