@@ -34,7 +34,8 @@ func (p *program) checkStore(ctx context.Context, plan *setup.Plan, f *initFlags
 			return fmt.Errorf("nothing was changed. %w", err)
 		}
 	}
-	changesProtection := plan.IsFirst() || plan.NewlyEnforced != nil
+	// A run without --mode must not be refused, even if it finds a new webhook on an enforced site.
+	changesProtection := plan.IsFirst() || f.Mode == config.ModeEnforce && plan.NewlyEnforced != nil
 	if f.apply && changesProtection && !f.force && hasStranger(ctx, plan) {
 		return fmt.Errorf("nothing was changed: another server's oncegate responds at %s and uses a different store, so an event could run once on each\n"+
 			"First run init with the same --store, and without --mode, on each server that has oncegate. See docs/guides/several-servers.md\n"+
