@@ -191,10 +191,14 @@ func (f *Facts) unshared() []Problem {
 		// A new replica can respond to a probe before it has published its status.
 		joined := slices.ContainsFunc(f.Replicas, func(r fleet.Replica) bool { return r.ID == stranger.Replica })
 		if f.probing() && !joined && f.Now.Sub(stranger.At) < strangerPeriod {
+			share := "Set `store` to the same PostgreSQL, MySQL or Redis URL on every instance"
+			if f.Config.FromInit {
+				share = "Run `oncegate init` with the same `--store` on every server"
+			}
 			return []Problem{{
 				Kind:     KindUnshared,
 				Reason:   "Another oncegate at the public URL does not share this store, so an event can run once on each.",
-				NextStep: "Set `store` to the same PostgreSQL, MySQL or Redis URL on every instance, and check that `public_url` is this site's address.",
+				NextStep: share + ", and check that `public_url` is this site's address.",
 			}}
 		}
 	}
