@@ -25,6 +25,11 @@ type Sibling struct {
 	stores bool // the event stores this request or another
 }
 
+// IsSent reports whether the app receives the sibling with the request.
+func (s Sibling) IsSent() bool {
+	return s.Fate == FateRuns || s.Fate == FateHeld || s.Fate == FateRepeated
+}
+
 // A Fate is how a decision affects a sibling. It is empty if the decision does not.
 type Fate string
 
@@ -147,7 +152,7 @@ func (p *planner) addBatches(ctx context.Context, g *group) error {
 func (p *planner) add(g *group, r *lock.Record) bool {
 	s := p.svc.sibling(r, g.members[0].claim)
 	if p.isWaiting(s.Ref) {
-		if t := p.target(r, r.Version); g.admits(t, s.HasCopy) {
+		if t := p.target(g.req, r, r.Version); g.admits(t, s.HasCopy) {
 			delete(p.waiting, r.Key)
 			g.members = append(g.members, t)
 			return true
@@ -201,7 +206,7 @@ func (p *planner) fate(g *group, r *lock.Record, s *Sibling) Fate {
 	held := verdict == lock.Held || s.Status == StatusHeld || s.Status == StatusDead
 	obstructs := g.method == RetrySend && verdict != lock.Run // a worker would wait instead
 	if held || obstructs {
-		t := p.target(r, r.Version)
+		t := p.target(g.req, r, r.Version)
 		if t.Err != nil || verdict == lock.Accepted {
 			g.err = fmt.Errorf("the event %s of the same batch is %s, so the request cannot be sent now", r.Text, describeObstacle(r, s))
 			return FateBlocks
@@ -211,9 +216,7 @@ func (p *planner) fate(g *group, r *lock.Record, s *Sibling) Fate {
 	if !held && !hasNoClaim {
 		return FateRuns
 	}
-	if !p.req.WithBatch && !p.confirmed[s.Ref] {
-		g.unconfirmed++
-	}
+	g.held++
 	return FateHeld
 }
 

@@ -37,8 +37,8 @@ func TestRetryNamesEveryEventThatItRuns(t *testing.T) {
 func TestHeldSiblingsNeedAConfirmation(t *testing.T) {
 	for mode, want := range map[string]string{"enforce": "3 of 3 succeeded", "inbox": "3 of 3 scheduled"} {
 		for name, confirm := range map[string]func(*admin.Plan, *admin.Decision){
-			"the flag":     func(_ *admin.Plan, d *admin.Decision) { d.WithBatch = true },
-			"the siblings": func(p *admin.Plan, d *admin.Decision) { p.Confirm(d, admin.NeedBatch) },
+			"the flag": func(_ *admin.Plan, d *admin.Decision) { d.WithBatch = true },
+			"the plan": func(p *admin.Plan, d *admin.Decision) { p.Confirm(d, admin.NeedBatch) },
 		} {
 			t.Run(mode+", "+name, func(t *testing.T) {
 				withShop(t, inBatches+", mode: "+mode, func(t *testing.T, s *shop) {

@@ -23,6 +23,7 @@ type Step struct {
 	// The confirmations that the decision lacks: force, re_sign or with_batch. Without them, the event
 	// is left unchanged. The other fields describe what happens with them.
 	Needs       []Need        `json:"needs,omitempty"`
+	MayRunFor   float64       `json:"may_run_for,omitempty"`    // the seconds for which force is needed
 	RetryMethod RetryMethod   `json:"retry_method,omitempty"`   // how the event would be retried
 	Later       LaterDelivery `json:"later_delivery,omitempty"` // what would happen to a further delivery; omitted if that depends on the app's response
 	Widens      bool          `json:"widens,omitempty"`         // the retry also applies to the siblings that run; false if it only ends a delay, or has next_delivery
@@ -30,11 +31,17 @@ type Step struct {
 	Unchecked   Unchecked     `json:"unchecked,omitempty"`      // what could not be checked: request, signature, size or batch
 	With        lock.Digest   `json:"with,omitzero"`            // the selected event whose stored request contains this one, and whose step lists the batch
 	Batch       []Sibling     `json:"batch,omitempty"`          // the other events in the stored request, except those whose step refers to this one
+	MayJoin     bool          `json:"may_join,omitempty"`       // a batch that waits in the inbox would run the event too, if it contains the event
 	WholeBatch  bool          `json:"whole_batch,omitempty"`    // the app also receives those events of the batch that are done
 }
 
 // Applies reports whether the decision would be applied to the event.
-func (s *Step) Applies() bool { return s.Refusal == "" && len(s.Needs) == 0 }
+func (s *Step) Applies() bool { return s.AppliesWith(nil) }
+
+// AppliesWith reports whether the decision would be applied to the event with the given confirmations.
+func (s *Step) AppliesWith(given []Need) bool {
+	return s.Refusal == "" && !slices.ContainsFunc(s.Needs, func(need Need) bool { return !slices.Contains(given, need) })
+}
 
 // A Need is a confirmation without which a retry skips an event.
 type Need string
@@ -132,9 +139,11 @@ func (p *planner) step(g *group, m *target) Step {
 		return s
 	}
 	s.Needs = g.needs()
+	s.MayRunFor = g.mayRunFor().Seconds()
 	s.RetryMethod = g.method
 	s.Widens = g.widens
 	s.Unverified = g.unverified && !g.widens
+	s.MayJoin = (g.method == RetryNextDelivery || p.req.Action == ActionForget) && p.svc.hasBatches(s.Scope)
 	if g.method != RetrySend {
 		s.Later = p.svc.laterDelivery(&m.Record)
 	}
@@ -142,24 +151,28 @@ func (p *planner) step(g *group, m *target) Step {
 }
 
 // Confirmed returns the part of the plan that is applied if the operator gives the confirmations.
+// Its steps need nothing more.
 func (p *Plan) Confirmed(needs ...Need) *Plan {
-	lacks := func(need Need) bool { return !slices.Contains(needs, need) }
-	part := *p
-	part.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return s.Refusal != "" || slices.ContainsFunc(s.Needs, lacks) })
-	return &part
+	part := &Plan{Action: p.Action, OtherLogs: p.OtherLogs}
+	for _, s := range p.Steps {
+		if s.AppliesWith(needs) {
+			s.Needs = nil
+			part.Steps = append(part.Steps, s)
+		}
+	}
+	return part
 }
 
 // Siblings returns the events that have one of the fates in a step that is not refused. It lists
-// each once, and omits those that have such a step themselves.
+// each once, and omits those whose own step applies.
 func (p *Plan) Siblings(fates ...Fate) (siblings []Sibling) {
-	steps := p.Confirmed(Needs()...).Steps
 	listed := map[lock.Cursor]bool{}
-	for i := range steps {
-		listed[steps[i].Cursor()] = true
+	for i := range p.Steps {
+		listed[p.Steps[i].Cursor()] = p.Steps[i].Applies()
 	}
-	for i := range steps {
-		for _, s := range steps[i].Batch {
-			if slices.Contains(fates, s.Fate) && !listed[s.Cursor()] {
+	for i := range p.Steps {
+		for _, s := range p.Steps[i].Batch {
+			if p.Steps[i].Refusal == "" && slices.Contains(fates, s.Fate) && !listed[s.Cursor()] {
 				listed[s.Cursor()] = true
 				siblings = append(siblings, s)
 			}
@@ -190,15 +203,32 @@ func (p *Plan) Count(need Need) (n int) {
 	return n
 }
 
-// Confirm adds to req those of the confirmations that the plan needs. For NeedBatch, it confirms
-// only the siblings that the plan lists, and only as long as they do not change.
-func (p *Plan) Confirm(req *Decision, needs ...Need) {
-	given := func(need Need) bool { return slices.Contains(needs, need) && p.Count(need) > 0 }
-	req.Force = req.Force || given(NeedForce)
-	req.Resign = req.Resign || given(NeedResign)
-	if given(NeedBatch) {
-		for _, s := range p.Siblings(FateHeld) {
-			req.Siblings = append(req.Siblings, s.Ref)
+// An Approval lets a retry run an event that a plan has listed.
+type Approval struct {
+	Ref
+	Needs []Need `json:"needs,omitempty"` // the confirmations that the operator gives for this event's request
+}
+
+// Confirm limits the retry req to what the plan does with the given confirmations, whatever changes
+// before it is applied. A confirmation counts only for the steps that have asked for it. Other actions
+// depend only on the events' versions, and need no such limit.
+func (p *Plan) Confirm(req *Decision, given ...Need) {
+	if req.Action != ActionRetry {
+		return
+	}
+	req.Approved = []Approval{}
+	for i := range p.Steps {
+		s := &p.Steps[i]
+		if !s.AppliesWith(given) {
+			continue
 		}
+		needs := s.Needs
+		if (s.Unverified || s.Unchecked == UncheckedSize) && slices.Contains(given, NeedResign) {
+			needs = append(slices.Clone(needs), NeedResign)
+		}
+		req.Approved = append(req.Approved, Approval{s.Ref, needs})
+	}
+	for _, s := range p.Confirmed(given...).Siblings(FateRuns, FateHeld, FateRepeated) {
+		req.Approved = append(req.Approved, Approval{Ref: s.Ref})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
@@ -167,5 +168,58 @@ func TestRefusedRetryKeepsItsStatusInTheOutcome(t *testing.T) {
 		if got := display.Outcome(&o); !strings.HasPrefix(got, "still done: sent the stored request, but the app responded with an error") {
 			t.Errorf("got %q, want a refusal that left the event done", got)
 		}
+	})
+}
+
+func TestRetrySendsNothingThatItsPlanSkipped(t *testing.T) {
+	const slow = oldSecret + ", app_limit: 1m"
+	for obstacle, settings := range map[string]string{"the mode": slow + ", mode: observe", "the secret": newSecret, "force": slow} {
+		t.Run(obstacle, func(t *testing.T) {
+			withShop(t, slow, func(_ *testing.T, s *shop) {
+				s.deliver(504, "a")
+				s.reconfigure(settings)
+				retry := s.decision(admin.ActionRetry, "a")
+				s.plan(retry).Confirm(&retry)
+				s.reconfigure(slow)
+				time.Sleep(2 * time.Minute)
+				s.decide(retry, "1 of 1 skipped", 0)
+				s.plan(retry).Confirm(&retry)
+				s.decide(retry, "1 of 1 succeeded", 1)
+			})
+		})
+	}
+}
+
+func TestRetrySendsNoSiblingThatItsPlanLacked(t *testing.T) {
+	withShop(t, inBatches+", batch: split", func(_ *testing.T, s *shop) {
+		s.deliver(200, "a")
+		s.deliver(500, "a", "b")
+		retry := s.decision(admin.ActionRetry, "b")
+		s.plan(retry).Confirm(&retry)
+		s.reconfigure(inBatches + ", batch: whole")
+		s.decide(retry, "1 of 1 skipped", 0)
+	})
+}
+
+func TestConfirmationCountsOnlyWhereThePlanAskedForIt(t *testing.T) {
+	withShop(t, oldSecret, func(_ *testing.T, s *shop) {
+		s.deliver(500, "a")
+		s.reconfigure(newSecret)
+		s.deliver(500, "b")
+		retry := s.decision(admin.ActionRetry, "a", "b")
+		s.plan(retry).Confirm(&retry, admin.NeedResign)
+		s.reconfigure("secrets: the_secret_after_a_leak")
+		s.decide(retry, "1 of 2 succeeded, 1 skipped", 1)
+		s.wantState(lock.StateUnknown, "b")
+	})
+}
+
+func TestPlanSaysThatAWaitingBatchRunsAReopenedEvent(t *testing.T) {
+	withShop(t, inBatches+", mode: inbox", func(t *testing.T, s *shop) {
+		s.deliver(429, "a", "b")
+		s.decide(s.decision(admin.ActionDiscard, "a"), "1 of 1 succeeded", 0)
+		retry := s.decision(admin.ActionRetry, "a")
+		retry.NextDelivery = true
+		s.wantNote(s.plan(retry), "waiting in the inbox, that batch runs it too")
 	})
 }

@@ -22,19 +22,49 @@ type planner struct {
 	waiting map[lock.Key]lock.Version
 	// running has the events that earlier groups run, with their versions before that.
 	running   map[lock.Key]lock.Version
-	confirmed map[Ref]bool // req.Siblings
-	bytesRead int          // the size of the stored requests that have been checked
+	approved  map[lock.Cursor]Approval // req.Approved
+	bytesRead int                      // the size of the stored requests that have been checked
 }
 
 func (svc *Service) newPlanner(req *Decision) *planner {
-	p := &planner{svc: svc, req: req, waiting: map[lock.Key]lock.Version{}, running: map[lock.Key]lock.Version{}, confirmed: map[Ref]bool{}}
+	p := &planner{svc: svc, req: req, waiting: map[lock.Key]lock.Version{}, running: map[lock.Key]lock.Version{}, approved: map[lock.Cursor]Approval{}}
 	for _, ref := range req.Events {
 		p.waiting[svc.keyOf(ref)] = ref.Version
 	}
-	for _, ref := range req.Siblings {
-		p.confirmed[ref] = true
+	for _, a := range req.Approved {
+		p.approved[a.Cursor()] = a
 	}
 	return p
+}
+
+// requestFor returns the decision with the confirmations that the operator has given for an event.
+func (p *planner) requestFor(ref Ref) *Decision {
+	req, given := *p.req, p.approved[ref.Cursor()].Needs
+	req.Force = req.Force || slices.Contains(given, NeedForce)
+	req.Resign = req.Resign || slices.Contains(given, NeedResign)
+	req.WithBatch = req.WithBatch || slices.Contains(given, NeedBatch)
+	return &req
+}
+
+// isApproved reports whether the operator has approved the event, or has applied the decision without
+// a plan.
+func (p *planner) isApproved(ref Ref) bool {
+	_, listed := p.approved[ref.Cursor()]
+	return listed || p.req.Approved == nil
+}
+
+// exceedsApproval reports whether g would deliver an event that the operator's plan lacked, or would
+// override a sibling's claim that has changed since.
+func (p *planner) exceedsApproval(g *group) bool {
+	if p.req.Approved == nil {
+		return false
+	}
+	for _, t := range slices.Concat(g.members, g.widened) {
+		if a, listed := p.approved[t.ref().Cursor()]; !listed || a.Version != t.claim.Version {
+			return true
+		}
+	}
+	return g.widens && slices.ContainsFunc(g.siblings, func(s Sibling) bool { return s.IsSent() && !p.isApproved(s.Ref) })
 }
 
 // isWaiting reports whether this version of the event is selected, and is in no group yet.
@@ -97,18 +127,19 @@ type target struct {
 
 func (t *target) ref() Ref { return Ref{t.claim.Scope, t.claim.Digest, t.decision.Version} }
 
-// target applies the decision to a copy of the claim r, of which the operator saw the given version.
-func (p *planner) target(r *lock.Record, version lock.Version) *target {
-	t := &target{claim: r, decision: p.svc.decisionFor(p.req, Ref{r.Scope, r.Digest, version}, p.svc.verb(r, p.req))}
+// target applies req to a copy of the claim r, of which the operator saw the given version.
+func (p *planner) target(req *Decision, r *lock.Record, version lock.Version) *target {
+	t := &target{claim: r, decision: p.svc.decisionFor(req, Ref{r.Scope, r.Digest, version}, p.svc.verb(r, req))}
 	forced := t.decision
 	forced.Force = true
 	t.Result = forced.Preview(r)
-	t.early = t.Err == nil && t.decision.Verb.Check(r, p.req.Force) != nil
+	t.early = t.Err == nil && t.decision.Verb.Check(r, req.Force) != nil
 	return t
 }
 
 // A group is a stored request with its events. A retry runs all of them or none.
 type group struct {
+	req      *Decision // with the confirmations for the first member
 	members  []*target // the selected events; the first one stores the request
 	widened  []*target // the siblings that are reopened too
 	siblings []Sibling // all events of the request, except the members
@@ -119,16 +150,17 @@ type group struct {
 	wholeBatch bool
 	unchecked  Unchecked
 
-	err         error // why the request cannot be sent
-	unverified  bool  // no secret verifies the request, and the decision does not sign it again
-	unconfirmed int   // the number of siblings with FateHeld that the decision does not confirm
+	err        error // why the request cannot be sent
+	unverified bool  // no secret verifies the request, and the decision does not sign it again
+	held       int   // the number of siblings with FateHeld
 }
 
 // newGroup returns a group with only the selected event whose claim is r.
 func (p *planner) newGroup(ref Ref, r *lock.Record) *group {
 	delete(p.waiting, r.Key)
-	lead := p.target(r, ref.Version)
-	g := &group{members: []*target{lead}}
+	req := p.requestFor(ref)
+	lead := p.target(req, r, ref.Version)
+	g := &group{req: req, members: []*target{lead}}
 	if p.req.Action != ActionRetry || lead.Err != nil {
 		return g
 	}
@@ -160,7 +192,7 @@ func (p *planner) plan(ctx context.Context, ref Ref) (*group, error) {
 func (p *planner) checkRequest(g *group, r *lock.Record) []lock.Key {
 	p.bytesRead += len(r.Request)
 	request, err := lock.Unseal(r.Request)
-	if p.req.Resign && err == nil {
+	if g.req.Resign && err == nil {
 		request = storedrequest.Confirm(request)
 	}
 	switch {
@@ -226,7 +258,7 @@ func (g *group) needs() (needs []Need) {
 	if g.unverified && g.widens {
 		needs = append(needs, NeedResign)
 	}
-	if g.unconfirmed > 0 {
+	if g.held > 0 && !g.req.WithBatch {
 		needs = append(needs, NeedBatch)
 	}
 	return needs
@@ -241,7 +273,7 @@ func (g *group) explain(need Need) string {
 		return "cannot send the stored request: " + storedrequest.ErrUnverified.Error()
 	}
 	return fmt.Sprintf("the stored request also runs %d held or dead event(s) of its batch; "+
-		"check them, and retry with --with-batch (with_batch in the API)", g.unconfirmed)
+		"check them, and retry with --with-batch (with_batch in the API)", g.held)
 }
 
 // refusal returns why no confirmation would apply the decision to m, a member of g, as an
@@ -250,6 +282,6 @@ func (p *planner) refusal(g *group, m *target) (code, message string) {
 	if g.err != nil {
 		return codeRejected, "rejected: " + g.err.Error()
 	}
-	o := p.svc.outcomeOf(p.req, &m.decision, &m.Result)
+	o := p.svc.outcomeOf(g.req, &m.decision, &m.Result)
 	return o.Code, o.Error
 }

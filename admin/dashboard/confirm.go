@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
@@ -84,7 +85,6 @@ func (p *proposal) Sendable() (n int) {
 // A confirmation is a checkbox, which is never checked at first.
 type confirmation struct {
 	display.Confirmation
-	Value    string
 	Required bool // without it, the decision would change nothing
 }
 
@@ -92,10 +92,7 @@ type confirmation struct {
 func (p *proposal) Confirmations() (boxes []confirmation) {
 	for _, c := range display.Confirmations(p.Plan) {
 		others := slices.DeleteFunc(admin.Needs(), func(need admin.Need) bool { return need == c.Need })
-		box := confirmation{Confirmation: c, Value: "on", Required: p.Plan.Total(others...) == 0}
-		if c.Need == admin.NeedBatch {
-			box.Value = p.batchID()
-		}
+		box := confirmation{Confirmation: c, Required: p.Plan.Total(others...) == 0}
 		if !box.Required {
 			box.Reason += " Otherwise these are skipped."
 		}
@@ -103,21 +100,58 @@ func (p *proposal) Confirmations() (boxes []confirmation) {
 	}
 	// A retry that only ends a delay needs no new signature, but can take one.
 	if p.Plan.Count(admin.NeedResign) == 0 && slices.ContainsFunc(p.Plan.Steps, func(s admin.Step) bool { return s.Unverified }) {
-		boxes = append(boxes, confirmation{Confirmation: display.Confirmation{Need: admin.NeedResign, Label: display.ResignLabel}, Value: "on"})
+		boxes = append(boxes, confirmation{Confirmation: display.Confirmation{Need: admin.NeedResign, Label: display.ResignLabel}})
 	}
 	return boxes
 }
 
-// batchID returns a value that changes with the held siblings, so that a form confirms only those
-// that its page has listed.
-func (p *proposal) batchID() string {
-	var refs []string
-	for _, s := range p.Plan.Siblings(admin.FateHeld) {
-		refs = append(refs, fmt.Sprint(s.Ref))
+// Shown returns a form value for each step of a retry that can be confirmed. The form submits them, so
+// that the retry is limited to what its page has described.
+func (p *proposal) Shown() (values []string) {
+	for i := range p.Plan.Steps {
+		if s := &p.Plan.Steps[i]; s.Refusal == "" && p.Retries() {
+			fields := []string{stepID(s)}
+			for _, need := range s.Needs {
+				fields = append(fields, string(need))
+			}
+			values = append(values, strings.Join(fields, " "))
+		}
 	}
-	slices.Sort(refs)
-	sum := sha256.Sum256(fmt.Append(nil, refs))
-	return hex.EncodeToString(sum[:12])
+	return values
+}
+
+// stepID returns a short value that changes with the step's event and method, and with the siblings
+// that it sends.
+func stepID(s *admin.Step) string {
+	hash := sha256.New()
+	fmt.Fprintln(hash, s.Scope, s.Digest, s.RetryMethod, s.Widens)
+	for _, sibling := range s.Batch {
+		if s.Widens && sibling.IsSent() {
+			fmt.Fprintln(hash, sibling.Ref, sibling.Fate)
+		}
+	}
+	return hex.EncodeToString(hash.Sum(nil)[:12])
+}
+
+// shownPlan returns the steps of the current plan that the form's page has described, with the needs
+// that they had there.
+func (p *proposal) shownPlan() *admin.Plan {
+	if !p.Form.Has("step") {
+		return p.Plan
+	}
+	shown := map[string][]string{}
+	for _, value := range p.Form["step"] {
+		id, needs, _ := strings.Cut(value, " ")
+		shown[id] = strings.Fields(needs)
+	}
+	plan := &admin.Plan{Action: p.Plan.Action}
+	for _, s := range p.Plan.Steps {
+		if needs, ok := shown[stepID(&s)]; ok {
+			s.Needs = slices.DeleteFunc(admin.Needs(), func(need admin.Need) bool { return !slices.Contains(needs, string(need)) })
+			plan.Steps = append(plan.Steps, s)
+		}
+	}
+	return plan
 }
 
 // confirmed returns the decision with the form's confirmations, or a message about missing input.
@@ -132,17 +166,11 @@ func (p *proposal) confirmed(who string) (d admin.Decision, problem string) {
 			"confirm that the same action is right for all of them."
 	}
 	for _, c := range p.Confirmations() {
-		switch given := p.Form.Get(string(c.Need)); {
-		case given == "" && c.Required:
+		if c.Required && !p.Form.Has(string(c.Need)) {
 			return d, c.Reason + " Confirm that below, or go back."
-		case given == "":
-		case c.Need == admin.NeedBatch && given != c.Value:
-			return d, "The batch has changed since you loaded the page. Check its events again."
-		case c.Need == admin.NeedResign:
-			d.Resign = true
-		default:
-			p.Plan.Confirm(&d, c.Need)
 		}
 	}
+	given := slices.DeleteFunc(admin.Needs(), func(need admin.Need) bool { return !p.Form.Has(string(need)) })
+	p.shownPlan().Confirm(&d, given...)
 	return d, ""
 }

@@ -39,15 +39,45 @@ func heldRecord() lock.Record {
 	return lock.Record{State: lock.StateUnknown, Request: lock.Seal([]byte(`{"method":"POST","target":"/"}` + "\n"))}
 }
 
-// tick checks the preview's checkbox with the given name, which must be offered but not checked.
+// load copies the steps of the preview into the form, and returns the page.
+func (f *fixture) load(form url.Values) string {
+	page := f.get(previewURL(url.Values{"event": form["event"], "action": form["action"]}))
+	form.Del("step")
+	for _, step := range regexp.MustCompile(`name="step" value="(.*?)"`).FindAllStringSubmatch(page, -1) {
+		form.Add("step", step[1])
+	}
+	return page
+}
+
+// tick loads the preview, and checks its checkbox with the given name, which must be offered but
+// not checked.
 func (f *fixture) tick(form url.Values, name string) {
 	f.Helper()
-	page := f.get(previewURL(url.Values{"event": form["event"], "action": form["action"]}))
-	box := regexp.MustCompile(`<input type="checkbox" name="` + name + `" value="(.*?)"(.*?)>`).FindStringSubmatch(page)
-	if box == nil || strings.Contains(box[2], "checked") {
+	page := f.load(form)
+	box := regexp.MustCompile(`<input type="checkbox" name="` + name + `"(.*?)>`).FindStringSubmatch(page)
+	if box == nil || strings.Contains(box[1], "checked") {
 		f.Fatalf("want an empty checkbox named %s:\n%s", name, page)
 	}
-	form.Set(name, box[1])
+	form.Set(name, "on")
+}
+
+func TestEventWithoutItsConfirmationStaysSkipped(t *testing.T) {
+	for ticked, want := range map[bool]int{false: 1, true: 2} {
+		withHeld(t, []string{"evt_1"}, func(f *fixture, s *admin.Session, form url.Values, sent *int) {
+			f.service.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
+			early := heldRecord()
+			early.MayRunFor = time.Minute
+			form.Add("event", f.put("evt_2", early))
+			f.tick(form, "force")
+			if !ticked {
+				form.Del("force")
+			}
+			time.Sleep(2 * time.Minute)
+			if f.post(s, "/decide", form); *sent != want {
+				f.Errorf("force is checked: %t; sent %d requests, want %d", ticked, *sent, want)
+			}
+		})
+	}
 }
 
 func TestPreviewOffersToSignAgain(t *testing.T) {
@@ -72,7 +102,7 @@ func TestFormConfirmsOnlyTheSiblingsThatItListed(t *testing.T) {
 		f.shows(previewURL(form), "Confirm: retry 3 events", "evt_2", "evt_3")
 		f.tick(form, "with_batch")
 		f.put("evt_3", heldRecord()) // it has run again
-		f.shows(f.post(s, "/decide", form), "The batch has changed")
+		f.shows(f.post(s, "/decide", form), "1 of 1 skipped", "preview it again")
 		f.tick(form, "with_batch")
 		f.shows(f.post(s, "/decide", form), "Retry: 3 of 3 succeeded", "evt_3")
 		if *sent != 1 {

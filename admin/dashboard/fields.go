@@ -30,7 +30,7 @@ var pageFields = map[string]struct{ query, body []string }{
 	"GET /audit":    {query: []string{"after"}},
 	"GET /result":   {query: []string{"id", "hops"}},
 	"GET /preview":  {query: slices.Concat(decisionFields, []string{"matching", "shown"})},
-	"POST /decide":  {body: slices.Concat(decisionFields, []string{"csrf", "id", "mixed", "force", "re_sign", "with_batch"})},
+	"POST /decide":  {body: slices.Concat(decisionFields, []string{"csrf", "id", "step", "mixed", "force", "re_sign", "with_batch"})},
 	"POST /stop":    {query: []string{"id", "hops"}, body: []string{"csrf", "id"}},
 	"POST /control": {body: []string{"csrf", "name", "action", "reason", "pause", "drain", "back"}},
 }
@@ -57,14 +57,14 @@ func (v *visit) checkFields() error {
 }
 
 // checkForm returns an error if form has a field that is not accepted, or several values for a
-// field other than event.
+// field other than event and step.
 func checkForm(form url.Values, accepted []string) error {
 	for _, name := range slices.Sorted(maps.Keys(form)) {
 		differs := func(value string) bool { return value != form.Get(name) }
 		switch {
 		case !slices.Contains(accepted, name):
 			return fmt.Errorf("the request is %w: this page has no field %q; remove it", admin.ErrQuery, display.Shortened(name, 40))
-		case name != "event" && slices.ContainsFunc(form[name], differs):
+		case name != "event" && name != "step" && slices.ContainsFunc(form[name], differs):
 			return fmt.Errorf("the request is %w: the field %q accepts only one value", admin.ErrQuery, name)
 		}
 	}

@@ -54,7 +54,7 @@ func TestNoFieldLosesItsSecondValue(t *testing.T) {
 	f := newFixture(t)
 	for pattern, accepted := range pageFields {
 		for i, name := range slices.Concat(accepted.query, accepted.body) {
-			if name == "event" {
+			if name == "event" || name == "step" {
 				continue
 			}
 			query, body := url.Values{name: {"one", "two"}}, url.Values{}

@@ -2,7 +2,9 @@ package display
 
 import (
 	"fmt"
+	"math"
 	"slices"
+	"time"
 
 	"oncegate/admin"
 )
@@ -17,7 +19,7 @@ type Note struct {
 // PlanNotes describes what a decision does once it has its confirmations.
 func PlanNotes(p *admin.Plan) (notes []Note) {
 	applied := p.Confirmed(admin.Needs()...)
-	notes = slices.Concat(tally(applied, effectOf), tally(applied, laterOf), batchNotes(applied), tally(applied, caveatOf))
+	notes = slices.Concat(tally(applied, effectOf), tally(applied, laterOf), batchNotes(p), tally(applied, caveatOf))
 	if p.OtherLogs && len(applied.Steps) > 0 {
 		notes = append(notes, Note{Warns: true, Text: "Other replicas keep a copy in their own delivery logs. " +
 			"To delete it, run \"oncegate events " + subcommand(p.Action) + "\" with --admin for each replica."})
@@ -61,10 +63,10 @@ func effectOf(action admin.Action, s *admin.Step) (text string, warns bool) {
 	case s.RetryMethod == admin.RetrySchedule:
 		return "The inbox sends the event as soon as possible. A pause or an earlier event for the same object still delays it.", false
 	case s.Unchecked == admin.UncheckedBatch:
-		return "Sends nothing, because the event has no copy of its request. The last event of its batch may have it, so select that one too. " +
+		return "The event has no copy of its request. It is sent only if the last event of its batch stores the request, and is retried too. " +
 			"Otherwise resend the event from the provider afterwards.", true
 	case s.RetryMethod == admin.RetryNextDelivery:
-		return "Sends nothing, and only allows the next delivery. If none is coming, resend the event from the provider afterwards.", true
+		return "Sends nothing itself, and lets the event run again. If no delivery is coming, resend the event from the provider afterwards.", true
 	}
 	labels := ActionLabels()
 	return labels[slices.IndexFunc(labels, func(l ActionLabel) bool { return l.Name == action })].Effect, false
@@ -75,7 +77,11 @@ func laterOf(action admin.Action, s *admin.Step) (text string, warns bool) {
 		return "", false
 	}
 	runs := s.Later == admin.LaterRuns || s.Later == admin.LaterWaits
-	return "Afterwards, " + Later(s.Later) + ".", s.Later == admin.LaterPassesThrough || runs && action != admin.ActionRetry
+	text = "Afterwards, " + Later(s.Later) + "."
+	if s.MayJoin {
+		text += " If the event is part of a batch that is waiting in the inbox, that batch runs it too."
+	}
+	return text, s.Later == admin.LaterPassesThrough || runs && action != admin.ActionRetry
 }
 
 func caveatOf(_ admin.Action, s *admin.Step) (text string, warns bool) {
@@ -87,7 +93,7 @@ func caveatOf(_ admin.Action, s *admin.Step) (text string, warns bool) {
 	case s.Unchecked == admin.UncheckedSignature:
 		return "Not checked: the stored request's signature, because a secret or an encryption key is not available here.", true
 	case s.Unchecked == admin.UncheckedSize:
-		return "Not checked: the stored request and its batch, because a preview stops after 32 MiB. A retry checks each request before it is sent.", true
+		return "Not checked: the stored request and its batch, because a preview stops after 32 MiB. To check more, select fewer events.", true
 	}
 	return "", false
 }
@@ -115,7 +121,7 @@ func batchNotes(p *admin.Plan) (notes []Note) {
 	case admin.ActionErase, admin.ActionForget:
 		add(copies, true, "The request is a batch, and stays stored with %s.")
 	case admin.ActionMarkDone, admin.ActionDiscard:
-		if slices.ContainsFunc(p.Steps, func(s admin.Step) bool { return s.WholeBatch && slices.ContainsFunc(s.Batch, unfinished) }) {
+		if slices.ContainsFunc(p.Confirmed().Steps, func(s admin.Step) bool { return s.WholeBatch && slices.ContainsFunc(s.Batch, unfinished) }) {
 			notes = append(notes, Note{Warns: true, Text: "The route sends whole batches, so the app still receives the event when the rest of its batch runs."})
 		}
 	}
@@ -142,7 +148,12 @@ func Confirmations(p *admin.Plan) (all []Confirmation) {
 			all = append(all, Confirmation{need, fmt.Sprintf(reason, Count(n, "event", "events")), label})
 		}
 	}
-	add(admin.NeedForce, "The app may still be running the last attempt of %s.",
+	var wait float64
+	for i := range p.Steps {
+		wait = max(wait, p.Steps[i].MayRunFor)
+	}
+	left := time.Duration(math.Ceil(wait)) * time.Second
+	add(admin.NeedForce, "The app may still be running the last attempt of %s, for another "+left.String()+".",
 		"Force the retry: I know that the app has stopped. If it has not, the event may take effect twice.")
 	add(admin.NeedResign, "None of the route's secrets verifies the stored request of %s any more.", ResignLabel)
 	add(admin.NeedBatch, "Retrying %s also runs held or dead events of the same batch.",

@@ -28,11 +28,6 @@ func (r *decisionRun) plan(ctx context.Context, events []admin.Event) (plan *adm
 	return plan, err
 }
 
-// notesBeforeActing describes a plan without its refusals, which the outcomes will report.
-func notesBeforeActing(plan *admin.Plan) []display.Note {
-	return display.PlanNotes(plan.Confirmed(admin.Needs()...))
-}
-
 func (r *decisionRun) printNotes(notes []display.Note) {
 	for _, note := range notes {
 		fmt.Fprintln(r.stderr, printable(note.Text))
@@ -58,6 +53,9 @@ func (r *decisionRun) preview(ctx context.Context, page *admin.Page) error {
 	var notes []string
 	for _, c := range display.Confirmations(plan) {
 		notes = append(notes, fmt.Sprintf("%s Without %s, these are skipped.", c.Reason, flagOf(c.Need)))
+	}
+	if len(plan.Confirmed().Steps) < len(plan.Steps) && r.request.Action == admin.ActionRetry {
+		notes = append(notes, "--yes checks each event again, and does not skip one whose obstacle has gone by then.")
 	}
 	kinds := r.countKinds(nil)
 	notes = append(notes, kinds...)
@@ -92,21 +90,40 @@ func (r *decisionRun) decideOne(ctx context.Context, events []admin.Event) error
 	}
 	e := &events[0]
 	if refusal := plan.Steps[0].Refusal; refusal != "" {
-		return r.report(&admin.Outcome{Scope: e.Scope, Key: e.Key, Code: "rejected", Error: "rejected: " + refusal})
+		return r.reject(e, refusal)
 	}
-	r.printNotes(notesBeforeActing(plan))
+	if lacking := display.Confirmations(plan); r.flags.yes && len(lacking) > 0 {
+		r.printNotes(slices.DeleteFunc(display.PlanNotes(plan), func(n display.Note) bool { return n.Events == nil }))
+		return r.reject(e, advice(lacking))
+	}
+	r.printNotes(display.PlanNotes(plan))
 	r.warnOfRepeats(events)
 	if !r.flags.yes {
 		if err := r.confirm(e, plan); err != nil {
 			return err
 		}
-		plan.Confirm(&r.request, admin.NeedBatch)
 	}
+	plan.Confirm(&r.request, admin.NeedBatch)
 	if r.request.Action == admin.ActionRetry {
 		r.retries.add(events)
 		return r.retryQueued(ctx)
 	}
 	return r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, a adminAPI) error { return r.apply(ctx, a, events) })
+}
+
+// reject reports that the decision was not submitted for e.
+func (r *decisionRun) reject(e *admin.Event, why string) error {
+	return r.report(&admin.Outcome{Scope: e.Scope, Key: e.Key, Code: "rejected", Error: "rejected: " + why})
+}
+
+// advice explains the confirmations that the retry of one event lacks, and names their flags.
+func advice(lacking []display.Confirmation) string {
+	var reasons, flags []string
+	for _, c := range lacking {
+		reasons = append(reasons, c.Reason)
+		flags = append(flags, flagOf(c.Need))
+	}
+	return strings.Join(reasons, " ") + " Nothing was changed; to retry it anyway, pass " + strings.Join(flags, " ")
 }
 
 // confirm asks the user if the plan could repeat an event's work, or deletes the request of other
@@ -125,7 +142,7 @@ func (r *decisionRun) confirm(e *admin.Event, plan *admin.Plan) error {
 	}
 	for _, c := range display.Confirmations(plan) {
 		if c.Need != admin.NeedBatch {
-			return &usageError{fmt.Errorf("%s Nothing was changed; to retry it anyway, pass %s", c.Reason, flagOf(c.Need))}
+			return &usageError{errors.New(advice(display.Confirmations(plan)))}
 		}
 		risks = append(risks, "shares its request with "+count(len(plan.Siblings(admin.FateHeld)), "held or dead event"))
 		flags = append(flags, flagOf(c.Need))
