@@ -75,6 +75,8 @@ type Config struct {
 // Sources describes what a Config was loaded from.
 type Sources struct {
 	Files []SourceFile // including secret files
+	// SigningFiles are the names of those files that contain a route's signing secret.
+	SigningFiles []string
 	// InlineSecrets is true if the configuration file itself contains secrets, as opposed to
 	// references to variables or files.
 	InlineSecrets bool

@@ -30,6 +30,9 @@ type FollowedSecrets map[string][]string
 // written, and secret is its value.
 func (l *loader) followed(text, secret string) []string {
 	path, isFile := strings.CutPrefix(text, "file:")
+	if isFile {
+		l.signingFiles = append(l.signingFiles, path)
+	}
 	dir, err := filepath.Abs(filepath.Dir(l.file))
 	if !isFile || err != nil || filepath.Dir(path) != dir || filepath.Ext(path) != SecretExt {
 		return []string{secret}

@@ -93,6 +93,8 @@ type loader struct {
 	warnings []string
 	hidden   []string // secrets to remove from messages
 
+	signingFiles []string // see [config.Sources]
+
 	recognized       map[string]bool // the routes whose requests can be recognized, by name
 	providers        provider.Catalog
 	providersInvalid bool // some provider files have errors
@@ -132,6 +134,7 @@ func (l *loader) load() (*config.Config, error) {
 	}
 	c.Warnings = l.warnings
 	c.Sources.Files = l.sources
+	c.Sources.SigningFiles = l.signingFiles
 	c.Sources.InlineSecrets = l.containsSecrets(l.text)
 	return c, nil
 }

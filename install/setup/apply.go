@@ -51,7 +51,7 @@ func (p *Plan) apply(ctx context.Context) error {
 	}
 	all = all.after(p.applied)
 	made := all.missingDirs()
-	if err := all.apply(); err != nil {
+	if err := p.writeChanges(ctx, all); err != nil {
 		return errors.Join(err, removeIfEmpty(made...))
 	}
 	revert := func() error {

@@ -105,10 +105,9 @@ func (cs changes) apply() error {
 		now, err := read(c.path)
 		switch {
 		case err != nil:
-		case now.same(c.to): // a Follower may have made the same change
-		case !now.same(c.from):
+		case !now.same(c.from) && !mayBeFollowed(c.path):
 			err = fmt.Errorf("%s was modified by another process; try again", c.path)
-		default:
+		case !now.same(c.to):
 			err = put(c.path, c.to)
 		}
 		if err != nil {

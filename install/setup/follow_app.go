@@ -46,13 +46,7 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 	if p.appEnv, err = configfile.DotenvValues(data); err != nil {
 		return accepted, fmt.Errorf("%s: %w", p.appEnvFile(), err)
 	}
-	readCache := sync.OnceValues(func() ([]byte, error) {
-		cache, err := untrusted.ReadFileAs(ctx, p.cachedConfigFile(), user)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, nil
-		}
-		return cache, err
-	})
+	readCache := sync.OnceValues(func() ([]byte, error) { return p.readCachedConfig(ctx, user) })
 
 	next := maps.Clone(accepted)
 	var errs []error
@@ -68,6 +62,13 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 		// If the cache cannot be read, the app may still use any of the values.
 		isCached := func(secret string) bool { return cacheErr != nil || containsPHPString(cache, secret) }
 		next[name] = p.withValue(accepted[name], value, isCached)
+		if slices.Contains(accepted[name], value) {
+			continue
+		}
+		if err := p.checkNewValue(name, value, next); err != nil {
+			errs = append(errs, err)
+			next[name] = accepted[name]
+		}
 	}
 	return next, errors.Join(append(errs, cacheErr)...)
 }
@@ -112,6 +113,18 @@ func (p *Plan) cachedConfigFile() string {
 	return filepath.Join(p.Dir, file)
 }
 
+// readCachedConfig returns the content of cachedConfigFile, or nil if the file does not exist.
+func (p *Plan) readCachedConfig(ctx context.Context, user *untrusted.User) ([]byte, error) {
+	cache, err := untrusted.ReadFileAs(ctx, p.cachedConfigFile(), user)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil && p.appEnv["APP_CONFIG_CACHE"] != "":
+		return nil, errors.New("cannot read the file that APP_CONFIG_CACHE names") // err quotes a value from .env
+	}
+	return cache, err
+}
+
 // containsPHPString reports whether the output of PHP's var_export contains a string.
 func containsPHPString(exported []byte, text string) bool {
 	return bytes.Contains(exported, []byte("'"+strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text)+"'"))
@@ -121,16 +134,19 @@ func containsPHPString(exported []byte, text string) bool {
 // secrets must stay as they are.
 func (p *Plan) valueToFollow(name string, accepted configfile.FollowedSecrets) (string, error) {
 	variable := variableIn(name)
-	if p.env[variable] != "" {
-		return "", nil // oncegate's own env file overrides the app
+	// oncegate's own env file overrides the app, which can then only end a rotation.
+	switch own := p.env[variable]; {
+	case slices.Contains(accepted[name], own):
+		return own, nil
+	case own != "":
+		return "", nil
 	}
 	value := p.appEnv[variable]
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(accepted)), func(other string) bool { return other == name })
-	isSibling := func(other string) bool { return phpapp.Stem(variableIn(other)) == phpapp.Stem(variable) }
 	for _, other := range others {
 		theirs := p.appEnv[variableIn(other)]
 		switch {
-		case !isSibling(other) || theirs == "":
+		case !areSiblings(name, other) || theirs == "":
 		case p.appEnv[variable] == "":
 			value = theirs // a rotation has ended, and left only one of NAME and NAME_NEW
 		case value == theirs && p.copiedValue(other) == value && !slices.Contains(accepted[name], value):
@@ -141,31 +157,46 @@ func (p *Plan) valueToFollow(name string, accepted configfile.FollowedSecrets) (
 		return value, nil // an empty .env is more likely an accident than a rotation
 	}
 	for _, other := range others {
-		sameEndpoint := isSibling(other) || p.copiedValue(other) == p.copiedValue(name)
+		sameEndpoint := areSiblings(name, other) || p.copiedValue(other) == p.copiedValue(name)
 		if !sameEndpoint && slices.Contains(accepted[other], value) {
 			// The endpoint's events would move to another route, which lacks their claims.
 			return "", fmt.Errorf("%s now has the secret of %s, which belongs to another endpoint", variable, variableIn(other))
 		}
 	}
-	if err := p.checkValue(name, value); err != nil {
-		return "", fmt.Errorf("the new value of %s is not usable: %w", variable, err)
-	}
 	return value, nil
 }
 
-// checkValue returns an error if oncegate could not start with value in the named secret file.
-func (p *Plan) checkValue(name, value string) error {
+// areSiblings reports whether two secret files belong to one endpoint, as NAME and NAME_NEW do.
+func areSiblings(a, b string) bool { return phpapp.Stem(variableIn(a)) == phpapp.Stem(variableIn(b)) }
+
+// checkNewValue returns an error unless the named file is a signing secret, and oncegate could start
+// with the secrets in next. value is the new one among them.
+func (p *Plan) checkNewValue(name, value string, next configfile.FollowedSecrets) error {
+	unusable := "the new value of " + variableIn(name) + " is not usable"
 	if len(value) > maxSecretSize {
-		return fmt.Errorf("it is longer than %d bytes", maxSecretSize)
+		return fmt.Errorf("%s: it is longer than %d bytes", unusable, maxSecretSize)
+	}
+	if string(configfile.DecodeText([]byte(value))) != value {
+		return fmt.Errorf("%s: it begins with a byte order mark", unusable) // a secret file would lose it
 	}
 	o := configfile.Options{Path: p.host.configFile(), EnvFile: p.host.envFile(), Env: []string{"STATE_DIRECTORY=" + p.host.stateDir()}}
 	need := configfile.AllSections
 	if _, err := configfile.Load(o); err != nil {
 		need = configfile.SectionSecrets // a mistake in another setting is not the value's fault
 	}
-	o.Overlay = map[string]string{filepath.Join(p.host.ConfigDir, name): value + "\n"}
-	_, err := configfile.Load(o, need)
-	return err
+	o.Overlay = map[string]string{p.host.followedFile(): encodeSecrets(next)}
+	for file, secrets := range next {
+		o.Overlay[filepath.Join(p.host.ConfigDir, file)] = secrets[0] + "\n"
+	}
+	c, err := configfile.Load(o, need)
+	if err != nil {
+		return fmt.Errorf("%s: %w", unusable, err)
+	}
+	// The app must not be able to change any other setting, such as the store.
+	if !slices.Contains(c.Sources.SigningFiles, filepath.Join(p.host.ConfigDir, name)) {
+		return fmt.Errorf("%s has changed, but is not the signing secret of a route", variableIn(name))
+	}
+	return nil
 }
 
 // withValue returns value, and those of the earlier secrets that the app still has. The secret that

@@ -1,7 +1,7 @@
 package setup
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -44,19 +44,41 @@ func (p *Plan) isAsCopied(accepted configfile.FollowedSecrets) bool {
 
 // acceptedSecrets returns the secrets that oncegate would accept after a restart. It omits the copies
 // that have been deleted, as by Undo.
-func (p *Plan) acceptedSecrets() configfile.FollowedSecrets {
+func (p *Plan) acceptedSecrets() configfile.FollowedSecrets { return p.acceptedAfter(nil) }
+
+// acceptedAfter returns what acceptedSecrets will return once init has written the given texts, by path.
+func (p *Plan) acceptedAfter(texts map[string]string) configfile.FollowedSecrets {
 	var saved configfile.FollowedSecrets
 	_ = json.Unmarshal([]byte(readSecret(p.host.followedFile())), &saved) // the file exists only during a rotation
-	accepted := configfile.FollowedSecrets{}
+	copies := map[string]string{}
 	for _, file := range p.copiedFromApp() {
-		switch name, copied := filepath.Base(file), readSecret(file); {
-		case slices.Contains(saved[name], copied):
-			accepted[name] = saved[name]
-		case copied != "":
-			accepted[name] = []string{copied}
+		if copied := cmp.Or(strings.TrimSuffix(texts[file], "\n"), readSecret(file)); copied != "" {
+			copies[filepath.Base(file)] = copied
 		}
 	}
+	accepted := configfile.FollowedSecrets{}
+	for name, copied := range copies {
+		if !slices.Contains(saved[name], copied) {
+			accepted[name] = []string{copied}
+			continue
+		}
+		// An old secret in another variable was no rotation if init has made it another endpoint's.
+		accepted[name] = slices.DeleteFunc(saved[name], func(secret string) bool {
+			for other, theirs := range copies {
+				if secret == theirs && secret != copied && !areSiblings(name, other) {
+					return true
+				}
+			}
+			return false
+		})
+	}
 	return accepted
+}
+
+// encodeSecrets returns the content of a [configfile.FollowedFile].
+func encodeSecrets(secrets configfile.FollowedSecrets) string {
+	text, _ := json.Marshal(secrets) // cannot fail for strings
+	return string(text)
 }
 
 // saveAccepted makes oncegate's commands, and the service after a restart, accept these secrets.
@@ -75,8 +97,7 @@ func (p *Plan) saveAccepted(accepted configfile.FollowedSecrets) error {
 	}
 	var next content
 	if len(several) > 0 {
-		text, _ := json.Marshal(several) // cannot fail for strings
-		next = content{Text: string(text), Mode: 0o400}
+		next = content{Text: encodeSecrets(several), Mode: 0o400}
 	}
 	now, err := read(p.host.followedFile())
 	if err != nil || now.same(next) {
@@ -101,8 +122,8 @@ func publishAccepted(dir string, accepted configfile.FollowedSecrets, hasThem bo
 	if _, err := root.Lstat(configfile.FollowedFile); hasThem && errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	text, _ := json.Marshal(accepted) // cannot fail for strings
-	if now, _ := untrusted.ReadFile(filepath.Join(dir, configfile.FollowedFile), int64(len(text))); bytes.Equal(now, text) {
+	text := encodeSecrets(accepted)
+	if now, _ := untrusted.ReadFile(filepath.Join(dir, configfile.FollowedFile), int64(len(text))); string(now) == text {
 		return nil
 	}
 	const scratch = "next"
@@ -113,7 +134,7 @@ func publishAccepted(dir string, accepted configfile.FollowedSecrets, hasThem bo
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(text)
+	_, err = file.WriteString(text)
 	// The service's user is not known, but only that user can enter the folder.
 	if err := errors.Join(err, file.Chmod(0o444), file.Close()); err != nil {
 		return err

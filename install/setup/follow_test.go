@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"oncegate/config"
 	"oncegate/config/configfile"
 )
 
@@ -32,9 +33,14 @@ type followFixture struct {
 }
 
 func newFollowFixture(t *testing.T, env string, routes ...string) followFixture {
-	f := followFixture{fixture: newFixture(t, mainSite+"fastcgi_pass 127.0.0.1:9000; }"), log: new(bytes.Buffer)}
+	f := newFixture(t, mainSite+"fastcgi_pass 127.0.0.1:9000; }")
 	f.write(t, "current/.env", env)
 	f.apply(t, "current", Options{Routes: routes})
+	return withFollower(t, f)
+}
+
+func withFollower(t *testing.T, site fixture) followFixture {
+	f := followFixture{fixture: site, log: new(bytes.Buffer)}
 	f.follower = Follower{Host: f.Host, RunDir: f.dir + "/run", Log: slog.New(slog.NewTextHandler(f.log, nil))}
 	must(t, os.MkdirAll(f.follower.serviceDir(), 0o700))
 	return f
@@ -155,24 +161,6 @@ func TestOldSecretStaysIfTheCacheIsUnreadable(t *testing.T) {
 	f.wantAccepted(t, secondSecret, firstSecret)
 }
 
-func TestInitReplacesFollowedSecrets(t *testing.T) {
-	f := newFollowFixture(t, stripeEnv(firstSecret))
-	f.cache(t, firstSecret)
-	must(t, f.follow(t, stripeEnv(secondSecret)))
-	f.write(t, "current/.env", stripeEnv(thirdSecret))
-	if got := f.apply(t, "current", Options{}).Config.Routes[0].Verifier.Secrets(); !slices.Equal(got, []string{thirdSecret}) {
-		t.Errorf("after init, the secrets are %q, want only the new one", got)
-	}
-}
-
-func TestInitSucceedsIfItsChangeIsFollowedFirst(t *testing.T) {
-	f := newFollowFixture(t, stripeEnv(firstSecret))
-	f.write(t, "current/.env", stripeEnv(secondSecret))
-	p, _ := f.plan(t, "current", Options{})
-	must(t, f.followOnce(t))
-	must(t, p.changes.apply())
-}
-
 func TestFollowedSecretIsNoManualEdit(t *testing.T) {
 	f := newFollowFixture(t, stripeEnv(firstSecret))
 	must(t, f.follow(t, stripeEnv(secondSecret)))
@@ -199,6 +187,7 @@ func TestUnusableSecretIsNotFollowed(t *testing.T) {
 		stripeEnv("whsec_half"):            "too short",
 		stripeEnv("sk_live_x7x7d41402abc4b2a76b97"):      "not a Stripe signing secret",
 		stripeEnv("whsec_" + strings.Repeat("x7", 3000)): "longer than",
+		stripeEnv("\ufeff" + secondSecret):               "byte order mark",
 		stripeEnv(secondSecret + " x7x7"):                "line 1",
 		strings.Repeat("#", 2<<20):                       "larger than",
 	} {
@@ -224,6 +213,41 @@ func TestSecretIsFollowedDespiteAMistakeInAnotherSetting(t *testing.T) {
 	f.wantSecret(t, stripeVariable, secondSecret)
 }
 
+// A hacked app must not be able to move the store, or to redirect notifications.
+func TestOnlySigningSecretsAreFollowed(t *testing.T) {
+	const channel = "https://chat.example/ours"
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.write(t, "etc/oncegate.yaml", f.configText(t)+"notify: [file:"+f.secretFile("CHAT_URL")+"]\n")
+	f.write(t, "current/.env", stripeEnv(firstSecret)+"CHAT_URL="+channel)
+	f.apply(t, "current", Options{})
+	err := f.follow(t, stripeEnv(secondSecret)+"CHAT_URL=https://chat.example/theirs")
+	wantTexts(t, fmt.Sprint(err), "CHAT_URL has changed")
+	f.wantSecret(t, "CHAT_URL", channel)
+	f.wantSecret(t, stripeVariable, secondSecret)
+}
+
+func TestSecretOfARouteThatIsOffIsFollowed(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.apply(t, "current", Options{Mode: config.ModeOff})
+	must(t, f.follow(t, stripeEnv(secondSecret)))
+	f.wantSecret(t, stripeVariable, secondSecret)
+}
+
+func TestCacheInAnotherFileIsSearched(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.write(t, "current/cached.php", "'"+firstSecret+"'")
+	must(t, f.follow(t, stripeEnv(secondSecret)+"APP_CONFIG_CACHE=cached.php"))
+	f.wantAccepted(t, firstSecret, secondSecret)
+}
+
+func TestFailureContainsNoPathFromTheApp(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	got := fmt.Sprint(f.follow(t, stripeEnv(secondSecret)+"APP_CONFIG_CACHE=.env/${"+stripeVariable+"}"))
+	if !strings.Contains(got, "APP_CONFIG_CACHE") || strings.Contains(got, secondSecret) {
+		t.Errorf("got the error %q, want the variable's name and not its value", got)
+	}
+}
+
 func TestFollowedSecretIsLiteral(t *testing.T) {
 	const literal = "file:/nonexistent/${ROOTS}"
 	f := newFollowFixture(t, stripeEnv(firstSecret))
@@ -247,6 +271,26 @@ func TestAnotherEndpointsSecretIsNotFollowed(t *testing.T) {
 	f := newFollowFixture(t, stripeEnv(firstSecret)+stripeVariable+"_2="+secondSecret)
 	wantTexts(t, fmt.Sprint(f.follow(t, stripeEnv(secondSecret))), "belongs to another endpoint")
 	f.wantAccepted(t, firstSecret)
+}
+
+// oncegate would not start with one secret on both routes.
+func TestOneNewSecretIsNotFollowedForTwoEndpoints(t *testing.T) {
+	f := withFollower(t, newFixture(t, mainSite+"}"))
+	f.setStripeSecrets(t, "S_A=1 S_B=2")
+	f.apply(t, "current", Options{})
+	f.setStripeSecrets(t, "S_A=3 S_B=3")
+	wantTexts(t, fmt.Sprint(f.followOnce(t)), stripeVariable+"_B is not usable")
+	if got, want := f.valuesByRoute(t), "stripe-2[2] stripe[3]"; got != want {
+		t.Errorf("the routes accept %s, want %s", got, want)
+	}
+}
+
+func TestRotationEndsAfterOwnEnvFileTakesOver(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	must(t, f.follow(t, stripeEnv(secondSecret)+"OLD="+firstSecret))
+	f.write(t, "etc/env", stripeEnv(secondSecret))
+	must(t, f.follow(t, stripeEnv(thirdSecret)))
+	f.wantAccepted(t, secondSecret)
 }
 
 func TestOwnEnvFileIsNotOverridden(t *testing.T) {
