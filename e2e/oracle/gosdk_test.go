@@ -158,19 +158,24 @@ func discordAccepts(t *testing.T, f *fixture, d *delivery.Delivery) bool {
 	return discordgo.VerifyInteraction(request(d), ed25519.PublicKey(key))
 }
 
+// goVerifier returns an sdk that calls the preset's function in goSDKs.
+func goVerifier(name string) sdk {
+	return func(t *testing.T, f *fixture, all []*delivery.Delivery) []bool {
+		replies := make([]bool, len(all))
+		for i, d := range all {
+			replies[i] = goSDKs[name](t, f, d)
+		}
+		return replies
+	}
+}
+
 // TestGoSDKs checks that each SDK accepts oncegate's signatures, and gives the same verdict
 // as oncegate when one bit of a delivery is flipped.
 func TestGoSDKs(t *testing.T) {
-	for name, accepts := range goSDKs {
+	for name := range goSDKs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			agree(t, name, goDifferences[name], func(t *testing.T, f *fixture, all []*delivery.Delivery) []bool {
-				replies := make([]bool, len(all))
-				for i, d := range all {
-					replies[i] = accepts(t, f, d)
-				}
-				return replies
-			})
+			agree(t, name, goDifferences[name], goVerifier(name))
 		})
 	}
 }

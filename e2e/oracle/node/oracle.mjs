@@ -80,6 +80,12 @@ const verify = {
       signature: q.header["x-hubspot-signature-v3"], timestamp: q.header["x-hubspot-request-timestamp"],
     });
   },
+  async "hubspot-v1"(q) {
+    const { Signature } = require("@hubspot/api-client");
+    return Signature.isValid({
+      signatureVersion: "v1", requestBody: q.body.toString(), clientSecret: q.secret, signature: q.header["x-hubspot-signature"],
+    });
+  },
   async box(q) {
     const { WebhooksManager } = require("box-node-sdk/managers");
     return WebhooksManager.validateMessage(q.body.toString(), q.header, q.secret);
