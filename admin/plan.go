@@ -31,7 +31,7 @@ type Step struct {
 	Unchecked   Unchecked     `json:"unchecked,omitempty"`      // what could not be checked: request, signature, size or batch
 	With        lock.Digest   `json:"with,omitzero"`            // the selected event whose stored request contains this one, and whose step lists the batch
 	Batch       []Sibling     `json:"batch,omitempty"`          // the other events in the stored request, except those whose step refers to this one
-	MayJoin     bool          `json:"may_join,omitempty"`       // a batch that waits in the inbox would run the event too, if it contains the event
+	MayJoin     bool          `json:"may_join,omitempty"`       // the route has batches, so the event may run with one that waits in the inbox, or wait for a held sibling
 	WholeBatch  bool          `json:"whole_batch,omitempty"`    // the app also receives those events of the batch that are done
 }
 

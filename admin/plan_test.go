@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -221,5 +222,17 @@ func TestPlanSaysThatAWaitingBatchRunsAReopenedEvent(t *testing.T) {
 		retry := s.decision(admin.ActionRetry, "a")
 		retry.NextDelivery = true
 		s.wantNote(s.plan(retry), "waiting in the inbox, that batch runs it too")
+	})
+}
+
+func TestApprovalWithAnUnknownNeedIsAnError(t *testing.T) {
+	withShop(t, oldSecret, func(t *testing.T, s *shop) {
+		s.deliver(500, "a")
+		retry := s.decision(admin.ActionRetry, "a")
+		retry.Approved = []admin.Approval{{Ref: retry.Events[0], Needs: []admin.Need{"resign"}}}
+		if _, err := s.svc.Decide(t.Context(), retry); !errors.Is(err, admin.ErrQuery) {
+			t.Errorf("got %v, want ErrQuery", err)
+		}
+		s.App.WantCount(1)
 	})
 }

@@ -79,7 +79,7 @@ func laterOf(action admin.Action, s *admin.Step) (text string, warns bool) {
 	runs := s.Later == admin.LaterRuns || s.Later == admin.LaterWaits
 	text = "Afterwards, " + Later(s.Later) + "."
 	if s.MayJoin {
-		text += " If the event is part of a batch that is waiting in the inbox, that batch runs it too."
+		text += " If the event is part of a batch that is waiting in the inbox, that batch runs it too. A batch with a held event does not run."
 	}
 	return text, s.Later == admin.LaterPassesThrough || runs && action != admin.ActionRetry
 }

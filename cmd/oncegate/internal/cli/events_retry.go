@@ -43,7 +43,7 @@ keeps that order, and goes on to the events that it has not tried even if the ot
 fail again.
 
 The events of a batch share a request, so a retry runs all of its unfinished events,
-and names them first. If some are held or dead, confirm that or pass --with-batch. In a
+and names them. If some are held or dead, confirm that or pass --with-batch. In a
 large batch, only the last event stores the request, so retry that one.` + decideHelp,
 		Example: `  oncegate events retry evt_1NxV --reason "no charge found"
   oncegate events retry --status dead --may-have-effect no --reason "handler fixed" --yes`,
@@ -159,6 +159,9 @@ func (r *decisionRun) retryQueued(ctx context.Context) error {
 	case (began || ctx.Err() != nil) && errors.Is(err, api.ErrAPI):
 		r.reportLost(sending)
 	}
+	if printErr == nil && ctx.Err() != nil && r.summary.Failed+r.summary.Skipped > 0 {
+		return errors.New("the retry was interrupted")
+	}
 	return cmp.Or(printErr, adminError(err))
 }
 
@@ -170,11 +173,13 @@ func (r *decisionRun) reportRetried(outcomes []admin.Outcome) error {
 			o.Key = q.keys[at]
 			delete(q.keys, at)
 		}
-		if err := r.report(&o); err != nil {
+		if o.Interrupted() { // there may be thousands
+			r.summary.Add(&o)
+		} else if err := r.report(&o); err != nil {
 			return err
 		}
 	}
-	if r.bar.out != nil && len(outcomes) > 0 {
+	if r.bar.out != nil && len(outcomes) > 0 && !outcomes[0].Interrupted() {
 		r.bar.set(len(q.events)-len(q.keys), len(q.events))
 	}
 	return nil
