@@ -46,7 +46,7 @@ func TestDeadLetterInRabbitMQ(t *testing.T) {
 		return harness.Reply{Status: 422, Body: []byte("No such course")}
 	})
 	url, publish := declareQueue(t, "payments")
-	g := serve(t, app.URL, fmt.Sprintf("queues: {enrol: {rabbitmq: {url: %q, queue: payments}, path: /enrol, key: {json: /id}, tries: 2}}", url))
+	g := serve(t, app.URL, fmt.Sprintf("queues: {enrol: {rabbitmq: {url: %q, queue: payments}, path: /enrol, key: {json: /id}, on_unknown: retry, tries: 2}}", url))
 	publish("msg_bad")
 	tb := g.tab(newBrowser(t), "alice", "/queues")
 	tb.waitFor("1 event is dead")
