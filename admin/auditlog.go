@@ -42,6 +42,9 @@ func (svc *Service) auditResults(ctx context.Context, outcomes []Outcome) {
 		if o.audited == nil || o.RetryMethod != RetrySend || o.Unlogged != "" {
 			continue
 		}
+		if o.Status == StatusForgotten { // meanwhile, by another operator
+			o.audited.Text = ""
+		}
 		o.audited.State = string(o.Status)
 		o.audited.Ended = string(runResult(o.Run))
 		sent = append(sent, o)

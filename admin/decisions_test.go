@@ -116,3 +116,24 @@ func TestAuditLogShowsHowARetryEnded(t *testing.T) {
 		wantResult(c.want)
 	}
 }
+
+func TestEndOfARetryDoesNotRestoreAForgottenKey(t *testing.T) {
+	svc, _, put := newService(t)
+	svc.Forwardable = func(key lock.Key, _ []byte) ([]lock.Key, error) { return []lock.Key{key}, nil }
+	svc.Resend = func(context.Context, string, []byte, lock.Reopenings) (admin.Run, error) {
+		decideOn(t, svc, admin.ActionForget, "bob", "evt_1") // while the retry waits for its turn
+		return admin.Run{Result: "busy"}, nil
+	}
+	put("stripe", "evt_1", lock.StateReleased, func(r *lock.Record) { r.Request = lock.Seal([]byte("POST")) })
+	decideOn(t, svc, admin.ActionRetry, "alice", "evt_1")
+
+	page, err := svc.Decisions(t.Context(), admin.AuditQuery{Limit: 9})
+	if err != nil || len(page.Decisions) != 2 {
+		t.Fatalf("got %+v and %v, want two entries", page.Decisions, err)
+	}
+	for _, e := range page.Decisions {
+		if e.Key != "" {
+			t.Errorf("the entry of %s has the key %q, want none", e.Action, e.Key)
+		}
+	}
+}
