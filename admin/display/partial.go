@@ -167,20 +167,19 @@ func GroupFlags(g *admin.Group) string {
 	return fmt.Sprintf("%s --cause=%s --may-have-effect=%s", flags, g.Cause, g.MayHaveEffect)
 }
 
-// HeldAdvice returns the next step for the held events of one scope, and a command that shows them.
-func HeldAdvice(groups []admin.Group) (advice, command string) {
-	command = "oncegate events list --needs-attention"
-	switch g := &groups[0]; {
+// HeldAdvice returns the next step for the held events of one scope.
+func HeldAdvice(groups []admin.Group) string {
+	switch {
 	case !slices.ContainsFunc(groups, func(g admin.Group) bool { return g.ID != "" }):
-		return "Check in the app which of the handler's steps took effect. Retry an event if none did, and mark it as done once all have.", command
+		return "Check in the app which of the handler's steps took effect. Retry an event if none did, and mark it as done once all have."
 	case len(groups) > 1:
-		return "For each event, check which of the handler's steps took effect. Then do the missing steps by hand, and mark it as done.", command
-	default:
-		var sentences []string
-		for _, fact := range Progress(g.Attempts) {
-			sentences = append(sentences, fact.String())
-		}
-		sentences = append(sentences, Repair(g.Attempts), Cure(g.Attempts))
-		return strings.TrimSpace(strings.Join(sentences, " ")), "oncegate events list " + GroupFlags(g)
+		return "For each event, check which of the handler's steps took effect. Then do the missing steps by hand, and mark it as done."
 	}
+	attempts := groups[0].Attempts
+	var sentences []string
+	for _, fact := range Progress(attempts) {
+		sentences = append(sentences, fact.String())
+	}
+	sentences = append(sentences, Repair(attempts), Cure(attempts))
+	return strings.TrimSpace(strings.Join(sentences, " "))
 }

@@ -31,7 +31,7 @@ func TestUncertainMailOutlivesTheNextRetry(t *testing.T) {
 
 func TestAdviceForSeveralGroupsCoversUnlistedSteps(t *testing.T) {
 	killed := agentproto.Attempts{{Partial: true, Ending: agentproto.EndInterrupted}}
-	got, _ := HeldAdvice([]admin.Group{{ID: "a", Attempts: killed}, {}})
+	got := HeldAdvice([]admin.Group{{ID: "a", Attempts: killed}, {}})
 	if want := "which of the handler's steps took effect"; !strings.Contains(got, want) {
 		t.Errorf("the advice is %q, want it to contain %q", got, want)
 	}

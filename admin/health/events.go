@@ -19,7 +19,7 @@ func DeadlineNotice(window time.Duration) time.Duration { return min(window/4, 2
 func (f *Facts) scopeProblems(scope string, window time.Duration) (problems []Problem) {
 	if held := f.groups(scope, admin.StatusHeld); held != nil {
 		p := f.eventsProblem(KindHeld, held, window)
-		p.NextStep, p.Command = display.HeldAdvice(held)
+		p.NextStep = display.HeldAdvice(held)
 		problems = append(problems, p)
 	}
 	if dead := f.groups(scope, admin.StatusDead); dead != nil {
@@ -38,7 +38,6 @@ func (f *Facts) scopeProblems(scope string, window time.Duration) (problems []Pr
 func (f *Facts) dead(groups []admin.Group) Problem {
 	scope, sum := groups[0].Scope, admin.Total(groups)
 	p := f.eventsProblem(KindDead, groups, 0)
-	p.Command = "oncegate events list --status dead"
 	p.NextStep = "Fix the cause, then retry or discard each event."
 	if sum.InInbox == sum.Count {
 		return p
@@ -60,9 +59,10 @@ func (f *Facts) dead(groups []admin.Group) Problem {
 func (f *Facts) eventsProblem(kind Kind, groups []admin.Group, window time.Duration) Problem {
 	sum := admin.Total(groups)
 	ending, rows := display.GroupRows(groups)
-	p := Problem{Kind: kind, Route: groups[0].Scope, Count: sum.Count, Since: sum.Since, Groups: rows}
-	p.Page = "/waiting?" + url.Values{"scope": {groups[0].Scope}, "status": {string(groups[0].Status)}}.Encode()
-	p.Reason = f.atLeast(groups) + display.Count(sum.Count, "event is ", "events are ") + string(groups[0].Status) + ending
+	scope, status := groups[0].Scope, string(groups[0].Status)
+	p := Problem{Kind: kind, Route: scope, Count: sum.Count, Since: sum.Since, Groups: rows, Command: listCommand(scope, status)}
+	p.Page = "/waiting?" + url.Values{"scope": {scope}, "status": {status}}.Encode()
+	p.Reason = f.atLeast(groups) + display.Count(sum.Count, "event is ", "events are ") + status + ending
 	if window > 0 {
 		p.Deadline = sum.NextDeadline
 		p.RetryWindow = window
@@ -71,6 +71,11 @@ func (f *Facts) eventsProblem(kind Kind, groups []admin.Group, window time.Durat
 		}
 	}
 	return p
+}
+
+// listCommand returns the command that lists the events of one scope that a status filter selects.
+func listCommand(scope, status string) string {
+	return "oncegate events list --scope " + admin.ShellWord(scope) + " --status " + status
 }
 
 // atLeast returns the words that precede a count of the events in groups if that count is too low.

@@ -113,7 +113,7 @@ func retryingRows(r *config.Route, hasProvider bool, withClaim, withoutClaim int
 	if withClaim > 0 || withoutClaim == 0 {
 		rows = append(rows, display.GroupRow{
 			Summary: display.Count(withClaim, "stored event", "stored events"),
-			Command: "oncegate events list --scope " + admin.ShellWord(r.Scope) + " --status " + admin.SelectRetrying,
+			Command: listCommand(r.Scope, admin.SelectRetrying),
 			Page:    "/events?status=" + admin.SelectRetrying + "&route=" + route,
 		})
 	}
