@@ -43,7 +43,7 @@ func TestDeadLetterInRabbitMQ(t *testing.T) {
 		if fixed.Load() {
 			return harness.Reply{Status: 200}
 		}
-		return harness.Reply{Status: 422, Body: []byte("No such course")}
+		return harness.Reply{Status: 422}
 	})
 	url, publish := declareQueue(t, "payments")
 	g := serve(t, app.URL, fmt.Sprintf("queues: {enrol: {rabbitmq: {url: %q, queue: payments}, path: /enrol, key: {json: /id}, on_unknown: retry, tries: 2}}", url))
@@ -54,7 +54,7 @@ func TestDeadLetterInRabbitMQ(t *testing.T) {
 	tb.omits("waiting for a retry")
 	g.waitForLog(2)
 	tb.follow("Unfinished messages")
-	tb.shows("1 event", "dead", "422 No such course")
+	tb.shows("1 event", "dead", "422 Unprocessable Entity")
 	tb.follow("msg_bad")
 	tb.shows("Dead; the message is in the dead-letter queue payments.dlq", "(status 422)", "No further delivery is expected")
 	tb.check()
