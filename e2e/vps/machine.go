@@ -190,6 +190,21 @@ func (m *Machine) Write(t testing.TB, name, text string) {
 	}
 }
 
+// Link connects m to other with a virtual cable, and gives each end an IPv4 address. m may use the
+// same address for several links. The cable exists only in the two machines' networks.
+func (m *Machine) Link(t testing.TB, address string, other *Machine, otherAddress string) {
+	t.Helper()
+	name := "link" + strconv.Itoa(other.pid)
+	cable := exec.Command("nsenter", "--target", strconv.Itoa(m.pid), "--net",
+		"ip", "link", "add", "name", name, "type", "veth", "peer", "name", name, "netns", strconv.Itoa(other.pid))
+	if out, err := cable.CombinedOutput(); err != nil {
+		t.Fatalf("link two machines: %v: %s", err, out)
+	}
+	const configure = "ip address add %s peer %s dev %s; ip link set %[3]s up"
+	m.Run(t, fmt.Sprintf(configure, address, otherAddress, name))
+	other.Run(t, fmt.Sprintf(configure, otherAddress, address, name))
+}
+
 // Dial connects from within the machine, as one of its own processes would.
 func (m *Machine) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	theirs, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", m.pid))
