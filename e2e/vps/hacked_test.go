@@ -47,7 +47,9 @@ echo '127.0.0.1 blog.example tenant.example' >> /etc/hosts`)
 	t.Run("a planted configuration", f.hackConfig)
 	t.Run("a store in the app's variables", f.hackStore)
 	t.Run("files in place of the followed ones", f.hackFollowedFiles)
-	t.Run("links to another site's followed secrets", f.hackFollowedLinks)
+	if *wholeSecrets {
+		t.Run("links to another site's followed secrets", f.hackFollowedLinks)
+	}
 	t.Run("replacing the admin token", f.replaceToken)
 }
 
@@ -148,13 +150,17 @@ func (f *vpsFixture) hackFollowedFiles(t *testing.T) {
 	restore := "cp -a --remove-destination /srv/shop.env " + shopEnv
 	defer f.Run(t, restore+"; rm -f "+cache)
 	before := f.Run(t, pid)
-	for _, c := range []struct{ script, want string }{
+	cases := []struct{ script, want string }{
 		{"ln -sf /srv/root.env .env", "as www-data: permission denied"},
 		{"ln -sf /dev/zero .env", "not a regular file"},
 		{"rm .env; truncate -s 1T .env", "reading " + shopEnv},
 		{"rm .env; mkfifo .env", "not a regular file"},
 		{"rm .env; echo STRIPE_WEBHOOK_SECRET=whsec_short > .env", "too short"},
-	} {
+	}
+	if !*wholeSecrets {
+		cases = cases[:1] // the tests of install/setup try such files too, but not as another user
+	}
+	for _, c := range cases {
 		f.Run(t, "cd /home/forge/shop; runuser -u forge -- sh -ec 'umask 022; "+c.script+"'")
 		f.waitStatus(t, "", c.want)
 		f.Run(t, "grep -x "+harness.Secret+" /etc/oncegate/STRIPE_WEBHOOK_SECRET.secret")
@@ -173,7 +179,7 @@ rm `+cache+`; systemctl start "$(basename /lib/systemd/system/php*-fpm.service)"
 	}
 	wantFailure(t, f.Machine, "journalctl | grep -e "+stolen+" -e "+planted+" -e "+harness.Secret+" -e whsec_short")
 	for _, file := range []string{"/run/oncegate-secrets/status", "/run/oncegate-secrets/service/followed.secret"} {
-		f.Run(t, "test -e "+file)
+		retryUntilSuccess(t, f.Machine, "test -e "+file)
 		wantFailure(t, f.Machine, "runuser -u forge -- cat "+file, "Permission denied")
 	}
 	for _, file := range []string{"/etc/x", "/run/x", "/home/forge/x", "/var/lib/oncegate/x"} {

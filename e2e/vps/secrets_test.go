@@ -13,7 +13,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-var wholeSecrets = flag.Bool("secrets.whole", false, "rotate Stripe's secret in .env on two Laravel sites, with and without config:cache")
+var wholeSecrets = flag.Bool("secrets.whole", false, "rotate Stripe's secret in .env on two Laravel sites, with and without config:cache, and try more hacked files")
 
 // A rotatingSite is one of the fixture's Laravel shops, and the secrets that it has had.
 type rotatingSite struct {
@@ -29,7 +29,17 @@ func TestSecretsAreFollowed(t *testing.T) {
 		t.Skip("run with -secrets.whole, or with: make long SUITE=secrets")
 	}
 	release := dist(t, "../..", "1.0.0", []string{"SYSTEMS=linux", "ARCHES=" + runtime.GOARCH, "IMAGES=no", "SIGNING_KEY="})
-	followSecrets(t, release)
+	t.Run("rotations", func(t *testing.T) {
+		t.Parallel()
+		followSecrets(t, release)
+	})
+	t.Run("hacked sites", func(t *testing.T) {
+		t.Parallel()
+		f := newVPSShop(t)
+		upload(t, f.Machine, release, "*.deb")
+		f.Run(t, "dpkg -i oncegate_*.deb")
+		tryHackedSites(t, f)
+	})
 }
 
 func followSecrets(t *testing.T, release string) {
@@ -65,7 +75,10 @@ old=$(pids); dpkg -i oncegate_*.deb; ! pids | grep -Fx "$old"`)
 		sites[0].changeEnv(t)
 		retryUntilSuccess(t, f.Machine, "test -e /etc/oncegate/followed.secret")
 		f.Run(t, "oncegate undo --site shop.example; oncegate undo --site staging.shop.example")
-		wantFailure(t, f.Machine, "grep -r whsec_ /etc/oncegate /run/oncegate-secrets* || pgrep -x oncegate")
+		// The package's env file has "whsec_..." in a comment.
+		if left := f.Run(t, "grep -rs 'whsec_[^.]' /etc/oncegate /run/oncegate-secrets* || true; pgrep -ax oncegate || true"); left != "" {
+			t.Errorf("undo left these secrets or processes:\n%s", left)
+		}
 	})
 }
 
