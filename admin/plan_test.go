@@ -236,3 +236,22 @@ func TestApprovalWithAnUnknownNeedIsAnError(t *testing.T) {
 		s.App.WantCount(1)
 	})
 }
+
+func TestRetryOfABrokersDeadLetterSaysToMoveItBack(t *testing.T) {
+	withShop(t, oldSecret, func(t *testing.T, s *shop) {
+		s.deliver(429, "a")
+		seen := s.Claim("a")
+		dead := *seen
+		dead.Version = lock.NewVersion()
+		dead.Request = nil
+		dead.Schedule.Exhausted = true
+		_, err := s.Store.Apply(t.Context(), []lock.Change{{Expect: seen.Version, Next: dead}})
+		s.check(err)
+		retry := s.decision(admin.ActionRetry, "a")
+		s.wantNote(s.plan(retry), "move the message back")
+		o := s.decide(retry, "nothing was sent for 1 event", 0)[0]
+		if got := display.Outcome(&o); !strings.Contains(got, "move the message back") {
+			t.Errorf("got %q, want the advice to move the message back", got)
+		}
+	})
+}

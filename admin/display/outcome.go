@@ -25,6 +25,8 @@ func Outcome(o *admin.Outcome) string {
 		text = "stored bodies erased; the event is still " + string(o.Status)
 	case o.RetryMethod == admin.RetrySchedule:
 		text = "now due in the inbox, waiting for a worker"
+	case o.AwaitsDelivery() && o.Status == admin.StatusDead:
+		text = "nothing was sent; to run the event, move the message back from the dead-letter queue"
 	case o.NeedsResend:
 		text = "nothing was sent; resend the event from the provider"
 	case o.AwaitsDelivery():

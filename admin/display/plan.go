@@ -62,6 +62,8 @@ func effectOf(action admin.Action, s *admin.Step) (text string, warns bool) {
 		return "Sends the stored request to the app.", false
 	case s.RetryMethod == admin.RetrySchedule:
 		return "The inbox sends the event as soon as possible. A pause or an earlier event for the same object still delays it.", false
+	case s.RetryMethod == admin.RetryNextDelivery && s.Later == admin.LaterNotExpected:
+		return "Sends nothing, and only lets the event run if it is delivered again. For a broker's dead letter, move the message back to its queue afterwards.", true
 	case s.Unchecked == admin.UncheckedBatch:
 		return "The event has no copy of its request. It is sent only if the last event of its batch stores the request, and is retried too. " +
 			"Otherwise resend the event from the provider afterwards.", true
@@ -73,7 +75,9 @@ func effectOf(action admin.Action, s *admin.Step) (text string, warns bool) {
 }
 
 func laterOf(action admin.Action, s *admin.Step) (text string, warns bool) {
-	if s.Later == "" || s.RetryMethod == admin.RetrySchedule && s.Later == admin.LaterInInbox {
+	inEffect := s.RetryMethod == admin.RetrySchedule && s.Later == admin.LaterInInbox ||
+		s.RetryMethod == admin.RetryNextDelivery && s.Later == admin.LaterNotExpected
+	if s.Later == "" || inEffect {
 		return "", false
 	}
 	runs := s.Later == admin.LaterRuns || s.Later == admin.LaterWaits
