@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/internal/sleep"
 )
 
 // streamKind is the content type of a sequence of JSON values.
@@ -49,7 +48,7 @@ func (s *Server) retry(w http.ResponseWriter, r *http.Request, token admin.Token
 	return nil
 }
 
-// stopTimeout is how long Client.Retry waits for the remaining outcomes after its context has ended.
+// stopTimeout is how long Client.Retry waits for each further line after its context has ended.
 const stopTimeout = 5 * time.Second
 
 // Retry calls [admin.Service.Retry] on the server. If the error wraps ErrAPI, the server may have
@@ -70,11 +69,12 @@ func (c *Client) Retry(ctx context.Context, d admin.Decision, report func(admin.
 	reading, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	var connection atomic.Value
+	progress := make(chan struct{}, 1)
 	reading = httptrace.WithClientTrace(reading, &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) { connection.Store(info) }})
 	defer context.AfterFunc(ctx, func() {
 		info, _ := connection.Load().(httptrace.GotConnInfo)
 		if half, ok := info.Conn.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
-			sleep.For(reading, stopTimeout)
+			awaitSilence(reading, progress)
 		}
 		cancel()
 	})()
@@ -92,5 +92,22 @@ func (c *Client) Retry(ctx context.Context, d admin.Decision, report func(admin.
 			return nil
 		}
 		report(line.Progress)
+		select {
+		case progress <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// awaitSilence returns when ctx ends, or when there has been no progress for stopTimeout.
+func awaitSilence(ctx context.Context, progress <-chan struct{}) {
+	for {
+		select {
+		case <-progress:
+		case <-time.After(stopTimeout):
+			return
+		case <-ctx.Done():
+			return
+		}
 	}
 }

@@ -2,15 +2,22 @@ package api
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"oncegate/admin"
+	"oncegate/internal/sleep"
 	"oncegate/lock"
 )
 
@@ -54,5 +61,67 @@ func TestInterruptedRetryReportsEveryEvent(t *testing.T) {
 	})
 	if want := []string{"", "skipped", "skipped"}; err != nil || !slices.Equal(codes, want) {
 		t.Errorf("got the codes %q and the error %v, want %q", codes, err, want)
+	}
+}
+
+func TestStoppedRetryReportsTheRestInFewLines(t *testing.T) {
+	f := newFixture(t)
+	const events = 1000
+	d := f.failedEvents(t, events)
+	f.service.Resend = func(context.Context, string, []byte, lock.Reopenings) (admin.Run, error) {
+		return admin.Run{Result: "failed"}, nil
+	}
+	at, _ := url.Parse(f.URL)
+	lines, outcomes := 0, 0
+	err := (&Client{URL: at, Token: adminToken, HTTP: f.Client()}).Retry(t.Context(), d, func(p admin.Progress) {
+		lines++
+		outcomes += len(p.Outcomes)
+	})
+	if err != nil || outcomes != events {
+		t.Fatalf("got %d outcomes and the error %v, want %d", outcomes, err, events)
+	}
+	if limit := 2*admin.MaxFailures + events/100; lines > limit {
+		t.Errorf("the response has %d lines, want at most %d", lines, limit)
+	}
+}
+
+// A slowStream is a connection and its transport. Each response has the given number of progress
+// lines, with a pause before each.
+type slowStream struct {
+	net.Conn
+	lines int
+	pause time.Duration
+}
+
+func (slowStream) CloseWrite() error { return nil }
+
+func (s slowStream) RoundTrip(r *http.Request) (*http.Response, error) {
+	httptrace.ContextClientTrace(r.Context()).GotConn(httptrace.GotConnInfo{Conn: s})
+	body, w := io.Pipe()
+	go func() {
+		defer w.Close()
+		for i := range s.lines {
+			sleep.For(r.Context(), s.pause)
+			if r.Context().Err() != nil {
+				return
+			}
+			_ = json.NewEncoder(w).Encode(RetryProgress{Ended: i == s.lines-1})
+		}
+	}()
+	header := http.Header{}
+	header.Set(apiHeader, "1")
+	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: body}, nil
+}
+
+func TestInterruptedRetryWaitsWhileOutcomesArrive(t *testing.T) {
+	for pause, want := range map[time.Duration]error{stopTimeout / 2: nil, 2 * stopTimeout: ErrAPI} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			client := &Client{URL: &url.URL{Scheme: "http", Host: "localhost"}, HTTP: &http.Client{Transport: slowStream{lines: 10, pause: pause}}}
+			if err := client.Retry(ctx, admin.Decision{}, func(admin.Progress) { interrupt() }); !errors.Is(err, want) {
+				t.Errorf("with a line every %v, got the error %v, want %v", pause, err, want)
+			}
+		})
 	}
 }
