@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -41,28 +40,27 @@ func (d *dispatcher) checkSignatures(s *Scope) error {
 	if err != nil {
 		return err
 	}
-	check.secretRemoved.Store(slices.ContainsFunc(records, func(r lock.Record) bool {
-		request, err := lock.Unseal(r.Request)
-		return err == nil && r.Scheduled() && s.SecretRemoved(request)
-	}))
+	for i := range records {
+		r, err := d.in.o.Gate.Client().Get(ctx, records[i].Key)
+		if err != nil {
+			return err
+		}
+		if request, err := lock.Unseal(r.Request); err == nil && r.Scheduled() && s.SecretRemoved(request) {
+			check.secretRemoved.Store(true)
+			return nil
+		}
+	}
+	check.secretRemoved.Store(false)
 	return nil
 }
 
 // sampleWaiting returns the events that have been due for longest, which are the likeliest to have
-// an old signature, and a few others that may not be due yet.
+// an old signature, and a few others that may not be due yet. The records may lack their requests.
 func (d *dispatcher) sampleWaiting(ctx context.Context) ([]lock.Record, error) {
 	store, namespace := d.in.o.Store, d.in.o.Namespace
 	records, err := store.Due(ctx, namespace, d.name, signatureSample)
 	if err != nil {
 		return nil, err
-	}
-	for i := range records {
-		if records[i].Request != nil {
-			continue
-		}
-		if records[i], err = d.in.o.Gate.Client().Get(ctx, records[i].Key); err != nil {
-			return nil, err
-		}
 	}
 	for _, state := range []lock.State{lock.StateAccepted, lock.StateUnknown} {
 		some, err := store.List(ctx, lock.Filter{Namespace: namespace, Scope: d.name, State: state}, lock.Cursor{}, signatureSample)
