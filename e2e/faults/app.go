@@ -7,10 +7,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -111,21 +114,53 @@ func (a *app) serve(c *net.TCPConn) error {
 			return nil // the client closed the connection
 		}
 		run := &Run{ID: rand.Text()[:12], Gate: a.gate, Began: time.Now()}
-		var event struct{ ID string }
-		if err := json.Unmarshal(body, &event); err != nil {
+		attempts, err := attemptsOf(r, body)
+		if err != nil {
 			return err
 		}
-		run.Event = event.ID
+		// The event with the highest number leads, so that a batch eventually succeeds.
+		run.Event = slices.MaxFunc(slices.Sorted(maps.Keys(attempts)), func(x, y string) int { return attempts[x] - attempts[y] })
+		run.Attempt = attempts[run.Event]
 		run.name = r.Header.Get("Oncegate-Event")
 		run.OutOfOrder = r.Header.Get("Oncegate-Out-Of-Order") != ""
-		var err error
-		if run.Attempt, err = strconv.Atoi(r.Header.Get("Oncegate-Attempt")); err != nil {
-			run.Attempt = -1 // the checker reports this as a violation
+		if err := a.runLog.recordBegin(run, attempts); err != nil {
+			return err
 		}
 		if keepOpen, err := a.run(c, run); err != nil || !keepOpen {
 			return err
 		}
 	}
+}
+
+// attemptsOf returns the attempt number of each of the request's events. In a whole batch, the events
+// that are already done have the number 0. If a number is missing or no event is left to run, the
+// first event gets -1, which the checker reports as a violation.
+func attemptsOf(r *http.Request, body []byte) (map[string]int, error) {
+	type event struct{ ID string }
+	var content struct {
+		event
+		Events []event
+	}
+	if err := json.Unmarshal(body, &content); err != nil {
+		return nil, err
+	}
+	events := content.Events
+	if len(events) == 0 {
+		events = []event{content.event}
+	}
+	numbers := strings.Fields(r.Header.Get("Oncegate-Attempt"))
+	attempts := map[string]int{}
+	highest := 0
+	for i, number := range numbers[:min(len(numbers), len(events))] {
+		if n, err := strconv.Atoi(number); err == nil {
+			attempts[eventOf(events[i].ID)] = n
+			highest = max(highest, n)
+		}
+	}
+	if len(attempts) != len(events) || highest == 0 {
+		attempts[eventOf(events[0].ID)] = -1
+	}
+	return attempts, nil
 }
 
 // readRequest reads a complete request and reports whether it succeeded.
@@ -140,10 +175,7 @@ func readRequest(in *bufio.Reader) (r *http.Request, body []byte, ok bool) {
 // run performs the attempt's planned Behavior and reports whether the connection can be
 // reused.
 func (a *app) run(c *net.TCPConn, run *Run) (keepOpen bool, err error) {
-	b := BehaviorOf(a.Seed, run.Event, run.Attempt)
-	if err := a.runLog.recordBegin(run); err != nil {
-		return false, err
-	}
+	b := run.behavior(a.Seed)
 	// Respond now and continue the work in the background.
 	if b.Early {
 		go func() {

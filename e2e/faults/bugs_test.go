@@ -13,7 +13,7 @@ import (
 // of the expected invariant. Without -whole, it tries one bug for each policy and one for the
 // inbox.
 func TestBugsAreFound(t *testing.T) {
-	sample := []string{mutation.UnknownIsDone, mutation.HoldRuns, mutation.ChangingName, mutation.NoQueue}
+	sample := []string{mutation.UnknownIsDone, mutation.RetryReleases, mutation.ChangingName, mutation.NoQueue}
 	inboxes := map[faults.Invariant]faults.Inbox{faults.Kept: faults.Ordered, faults.InOrder: faults.Ordered, faults.FirstInOrder: faults.Lenient}
 	for _, c := range []struct {
 		bug    string
@@ -24,6 +24,7 @@ func TestBugsAreFound(t *testing.T) {
 		{mutation.UnknownIsDone, faults.Retry, faults.NoFalseAck, ""},
 		{mutation.NeverAgain, faults.Retry, faults.NoneLost, ""},
 		{mutation.HoldRuns, faults.Hold, faults.OneEffect, ""},
+		{mutation.RetryReleases, faults.Hold, faults.Attended, ""},
 		{mutation.ChangingName, faults.Recorded, faults.OneEffect, ""},
 		{mutation.LateRenewal, faults.Retry, faults.NoneLost, ""},
 		{mutation.DoneAgain, faults.Retry, faults.Justified, ""},
@@ -57,7 +58,7 @@ func TestBugsAreFound(t *testing.T) {
 				found = faults.Check(record)
 				i := slices.IndexFunc(found, func(v faults.Violation) bool { return v.Invariant == c.breaks })
 				if i >= 0 {
-					t.Logf("found: %v\n%s", found[i], faults.Timeline(record, found[i].Event))
+					t.Logf("found with seed %d: %v\n%s", seed, found[i], faults.Timeline(record, found[i].Event))
 					return
 				}
 			}

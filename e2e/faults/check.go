@@ -51,6 +51,9 @@ func Check(r *Record) []Violation {
 		c.effects(event)
 		c.order(event)
 		c.history(event)
+		if r.OperatorResends && resent(event) {
+			c.attended(event)
+		}
 		if r.Inbox == "" { // an inbox does not return the app's responses
 			c.replays(event)
 		}
@@ -103,14 +106,18 @@ func last(all []*Delivery) string {
 }
 
 func (c *checker) effects(event string) {
+	if c.Policy == Retry {
+		return
+	}
 	n := 0
 	for _, r := range c.runs[event] {
-		if !r.Effect.IsZero() {
-			n++
+		if r.Effect.IsZero() {
+			continue
 		}
-	}
-	if n > 1 && c.Policy != Retry {
-		c.violated(OneEffect, event, "%d effects", n)
+		if n++; n > 1+c.reruns(r) {
+			c.violated(OneEffect, event, "attempt %d has effect number %d", r.Attempt, n)
+			return
+		}
 	}
 }
 
@@ -133,7 +140,7 @@ func (c *checker) order(event string) {
 		}
 		if !c.justified(before, after) {
 			c.violated(Justified, event, "attempt %d took effect (%s), and no logged cause justifies attempt %d", before.Attempt,
-				BehaviorOf(c.Seed, event, before.Attempt).Name, after.Attempt)
+				before.behavior(c.Seed).Name, after.Attempt)
 		}
 	}
 }
@@ -146,7 +153,7 @@ func (c *checker) mayOverlap(before, after *Run) bool {
 // shortWaitPassed reports whether the run before shortened the wait with a gateway's quick error,
 // and that wait had passed when the run after began.
 func (c *checker) shortWaitPassed(before, after *Run) bool {
-	if !c.forSender(before) || !BehaviorOf(c.Seed, before.Event, before.Attempt).OutlivesGatewayError() {
+	if !c.forSender(before) || !before.behavior(c.Seed).OutlivesGatewayError() {
 		return false
 	}
 	wait := quickErrorWait // on the store's clock
@@ -210,12 +217,15 @@ func (c *checker) leapt(from, to time.Time) bool {
 func (c *checker) replays(event string) {
 	var first *Delivery
 	for _, d := range c.deliveries[event] {
-		if !d.OK() {
+		if !d.OK() || d.InBatch { // a batch may get the response of another event
 			continue
 		}
 		if !c.known(event, d) {
 			c.violated(SameReplays, event, "%s response has body %q, which the app never sent", d.Result, d.Body)
 			return
+		}
+		if _, reruns := c.resendsBefore(event, d.Finished); reruns > 0 {
+			continue // the response has been replaced
 		}
 		// If the event ran once and no operator can have settled it,
 		// the response to the delivery that ran it must also match the replays.
@@ -250,7 +260,7 @@ const restartOverlap = 2*maxDelay + slack
 func (c *checker) counts() {
 	for _, l := range c.Incarnations {
 		for _, count := range l.Counted {
-			n := 0
+			repeats := map[string]bool{} // by ID, because a batch counts once
 			for _, event := range c.Events {
 				for i, r := range c.runs[event] {
 					again := slices.ContainsFunc(c.runs[event][:i], func(b *Run) bool { return !b.Effect.IsZero() && b.Effect.Before(r.Began) })
@@ -258,11 +268,11 @@ func (c *checker) counts() {
 						continue // an earlier process counted it
 					}
 					if again && r.Gate == l.Gate && r.Began.After(l.From.Add(restartOverlap)) && r.Began.Before(count.At) {
-						n++
+						repeats[r.ID] = true
 					}
 				}
 			}
-			if n > count.N {
+			if n := len(repeats); n > count.N {
 				c.violated(Counted, "all", "gate %d counted %d, and forwarded %d", l.Gate, count.N, n)
 			}
 		}

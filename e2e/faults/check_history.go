@@ -30,10 +30,10 @@ func (g *gate) account(t *testing.T) Account {
 	}
 	a := Account{Gate: g.number, Events: map[string]admin.Event{}, Repeats: map[string]bool{}}
 	for _, e := range list("") {
-		a.Events[e.Key] = e
+		a.Events[eventOf(e.Key)] = e
 	}
 	for _, e := range list("&may_have_effect=" + admin.EffectTwice) {
-		a.Repeats[e.Key] = true
+		a.Repeats[eventOf(e.Key)] = true
 	}
 	return a
 }
@@ -41,7 +41,8 @@ func (g *gate) account(t *testing.T) Account {
 // history compares each replica's account of an event with the ledger. A killed replica loses log
 // entries, so its number of runs may be a lower bound.
 func (c *checker) history(event string) {
-	received, effects := len(c.runs[event]), 0
+	received := len(c.runs[event]) + c.Ignored[event] // oncegate cannot know that the app ignores them
+	effects := 0
 	for _, r := range c.runs[event] {
 		if !r.Effect.IsZero() {
 			effects++

@@ -14,11 +14,11 @@ const reconnects = 2*storeTimeout + 1500*time.Millisecond
 const slack = 300 * time.Millisecond
 
 // justified reports whether oncegate was allowed to start the second of two runs of an
-// event. That is always so if the first run had no effect. Otherwise oncegate must have
-// logged a cause that matches what really happened, such as an app failure or an injected
-// fault.
+// event. That is always so if the first run had no effect, or the operator has asked for a rerun.
+// Otherwise oncegate must have logged a cause that matches what really happened, such as an app
+// failure or an injected fault.
 func (c *checker) justified(before, after *Run) bool {
-	if before.Effect.IsZero() && !before.Skipped {
+	if before.Effect.IsZero() && !before.Skipped || c.reruns(after) > 0 {
 		return true
 	}
 	// Attempts that never reached the app may lie between the two runs.
@@ -30,7 +30,7 @@ func (c *checker) justified(before, after *Run) bool {
 		logged.Time = after.Began
 	}
 	switch {
-	case !BehaviorOf(c.Seed, before.Event, before.Attempt).Done(), before.Ended.IsZero():
+	case !before.behavior(c.Seed).Done(), before.Ended.IsZero():
 		return true // the app failed
 	case logged.Cause == "responded":
 		return false // the only response was a success

@@ -30,6 +30,13 @@
 // its gate must also have logged a missing response, or have lost the claim to an injected
 // fault. A failed scenario is never repeated.
 //
+// # The operator
+//
+// Under on_unknown: hold, the operator sends the stored requests of most held events, and of some
+// that have taken effect. Once an event is held or done, each further run needs a retry of its own
+// that can have reached the app. The app refuses connections during the first retries.
+// Depending on the seed, the scenario also has batches or secondary keys; see [Shape].
+//
 // # Networks
 //
 // When the tests run as root, each gate has its own network namespace, and partitions drop

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"database/sql"
+	"encoding/json"
 	"time"
 )
 
@@ -11,9 +12,10 @@ type ledger struct{ db *sql.DB }
 
 const ledgerSchema = `
 CREATE TABLE IF NOT EXISTS runs (
-	id TEXT PRIMARY KEY, event TEXT, attempt INTEGER, gate INTEGER, out_of_order BOOLEAN,
+	id TEXT, event TEXT, attempt INTEGER, lead_event TEXT, lead_attempt INTEGER, gate INTEGER, out_of_order BOOLEAN,
 	skipped BOOLEAN DEFAULT FALSE,
-	began INTEGER, effect INTEGER, ended INTEGER -- Unix nanoseconds, or NULL
+	began INTEGER, effect INTEGER, ended INTEGER, -- Unix nanoseconds, or NULL
+	PRIMARY KEY (id, event)
 );
 CREATE INDEX IF NOT EXISTS runs_by_event ON runs (event);
 CREATE TABLE IF NOT EXISTS oncegate_events (event TEXT PRIMARY KEY)`
@@ -28,9 +30,16 @@ func openLedger(path string) (*ledger, error) {
 	return &ledger{db}, err
 }
 
-func (l *ledger) recordBegin(r *Run) error {
-	_, err := l.db.Exec("INSERT INTO runs (id, event, attempt, gate, out_of_order, began) VALUES (?, ?, ?, ?, ?, ?)",
-		r.ID, r.Event, r.Attempt, r.Gate, r.OutOfOrder, time.Now().UnixNano())
+// recordBegin records a copy of lead for each of the request's events. attempts has their numbers.
+// The other methods change all of the copies.
+func (l *ledger) recordBegin(lead *Run, attempts map[string]int) error {
+	numbers, err := json.Marshal(attempts)
+	if err != nil {
+		return err
+	}
+	_, err = l.db.Exec("INSERT INTO runs (id, event, attempt, lead_event, lead_attempt, gate, out_of_order, began) "+
+		"SELECT ?, key, value, ?, ?, ?, ?, ? FROM json_each(?)",
+		lead.ID, lead.Event, lead.Attempt, lead.Gate, lead.OutOfOrder, time.Now().UnixNano(), string(numbers))
 	return err
 }
 
@@ -71,7 +80,7 @@ func (l *ledger) recordEnd(r *Run) error {
 	return err
 }
 
-// A Run is one run of the app on an event.
+// A Run is one run of the app on an event. The events of a batch have runs with the same ID.
 type Run struct {
 	ID      string
 	Event   string
@@ -86,11 +95,23 @@ type Run struct {
 	Skipped bool
 
 	name string // the Oncegate-Event header; known only to the app
+	// leadEvent and leadAttempt determine the app's behaviour for a whole batch. If they are zero,
+	// the run's own event and attempt do.
+	leadEvent   string
+	leadAttempt int
+}
+
+func (r *Run) behavior(seed int64) Behavior {
+	if r.leadEvent != "" {
+		return BehaviorOf(seed, r.leadEvent, r.leadAttempt)
+	}
+	return BehaviorOf(seed, r.Event, r.Attempt)
 }
 
 // runs returns the runs in the order in which they began.
 func (l *ledger) runs() ([]*Run, error) {
-	rows, err := l.db.Query("SELECT id, event, attempt, gate, out_of_order, skipped, began, effect, ended FROM runs ORDER BY began")
+	rows, err := l.db.Query("SELECT id, event, attempt, lead_event, lead_attempt, gate, out_of_order, skipped, began, effect, ended " +
+		"FROM runs WHERE attempt != 0 ORDER BY began")
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +120,7 @@ func (l *ledger) runs() ([]*Run, error) {
 	for rows.Next() {
 		var r Run
 		var began, effect, ended sql.NullInt64
-		if err := rows.Scan(&r.ID, &r.Event, &r.Attempt, &r.Gate, &r.OutOfOrder, &r.Skipped, &began, &effect, &ended); err != nil {
+		if err := rows.Scan(&r.ID, &r.Event, &r.Attempt, &r.leadEvent, &r.leadAttempt, &r.Gate, &r.OutOfOrder, &r.Skipped, &began, &effect, &ended); err != nil {
 			return nil, err
 		}
 		r.Began = timeOf(began)
@@ -108,6 +129,19 @@ func (l *ledger) runs() ([]*Run, error) {
 		runs = append(runs, &r)
 	}
 	return runs, rows.Err()
+}
+
+// ignored counts, by event, how often the app received a done event in a whole batch. The test app
+// does not run such an event.
+func (l *ledger) ignored() (map[string]int, error) {
+	var text []byte
+	const query = "SELECT json_group_object(event, n) FROM (SELECT event, count(*) AS n FROM runs WHERE attempt = 0 GROUP BY event)"
+	if err := l.db.QueryRow(query).Scan(&text); err != nil {
+		return nil, err
+	}
+	var counts map[string]int
+	err := json.Unmarshal(text, &counts)
+	return counts, err
 }
 
 func timeOf(nanoseconds sql.NullInt64) time.Time {

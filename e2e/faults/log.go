@@ -40,6 +40,7 @@ func (sc *scenario) collectLogs(ctx context.Context) (lines []LogLine) {
 				line := LogLine{Gate: g.number}
 				if !seen[text] && json.Unmarshal([]byte(text), &line) == nil {
 					seen[text] = true
+					line.Event = eventOf(line.Event)
 					lines = append(lines, line)
 				}
 			}

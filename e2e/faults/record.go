@@ -32,6 +32,7 @@ type Delivery struct {
 	Status         int // 0 if there was no complete response
 	Result         string
 	Body           []byte
+	InBatch        bool // the request also had other events
 	Known          bool // the response had the Idempotent-Replayed header
 }
 
@@ -108,8 +109,13 @@ type Record struct {
 	Seed int64
 	// ForgedOK counts the forged requests that got a 2xx.
 	ForgedOK int
+	// Ignored counts how often the app received each event in a whole batch after it was done.
+	Ignored map[string]int
 	// Decided is the set of events that the operator tried to resolve.
 	Decided map[string]bool
+	// OperatorResends is true if the operator sends stored requests. Resends lists those retries.
+	OperatorResends bool
+	Resends         []*Resend
 	// Accounts has each replica's answers about the events.
 	Accounts []Account
 

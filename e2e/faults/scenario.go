@@ -92,16 +92,20 @@ func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 	sc := newScenario(t, o)
 	rng := rand.New(rand.NewPCG(uint64(o.Seed), 1))
 	events := sc.newEvents()
+	sc.sender.events = events
 
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
+	collecting, endCollecting := context.WithCancel(ctx)
 	operating, endOperating := context.WithCancel(ctx)
-	var others, sending sync.WaitGroup
-	defer others.Wait()
+	var collector, operator, sending sync.WaitGroup
+	defer collector.Wait()
+	defer endCollecting()
+	defer operator.Wait()
 	defer endOperating()
-	others.Go(func() { sc.record.Log = sc.collectLogs(operating) })
+	collector.Go(func() { sc.record.Log = sc.collectLogs(collecting) })
 	if len(sc.operator.statuses) > 0 {
-		others.Go(func() {
+		operator.Go(func() {
 			if err := sc.operator.work(operating); err != nil {
 				t.Errorf("the operator: %v", err)
 			}
@@ -131,9 +135,11 @@ func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 	after, endAfter := context.WithTimeout(ctx, o.Retries)
 	defer endAfter()
 	sc.sender.replays(after, events)
-	sc.close(t)
 	endOperating()
-	others.Wait()
+	operator.Wait()
+	sc.close(t)
+	endCollecting()
+	collector.Wait()
 	return sc.record, sc.stats()
 }
 
@@ -141,7 +147,7 @@ func newScenario(t *testing.T, o Options) *scenario {
 	dir := testenv.DataDir(t)
 	sc := &scenario{
 		Options: o, store: o.Store, appDB: filepath.Join(dir, "ledger.db"),
-		record: &Record{Policy: o.Policy, Inbox: o.Inbox, Seed: o.Seed, Workers: o.Workers}, injected: map[string]int{},
+		record: &Record{Policy: o.Policy, Inbox: o.Inbox, Seed: o.Seed, Workers: o.Workers, OperatorResends: o.resends()}, injected: map[string]int{},
 	}
 	sc.disk, sc.ownDisk = newDisk(t)
 	sc.file = filepath.Join(sc.disk.dir, "claims.db")
@@ -165,14 +171,17 @@ func newScenario(t *testing.T, o Options) *scenario {
 	for i, addr := range spec.Addrs {
 		sc.gates = append(sc.gates, sc.newGate(t, i, addr))
 	}
-	sc.sender = &sender{gates: sc.gates, http: harness.NewSender()}
+	sc.sender = &sender{gates: sc.gates, http: harness.NewSender(), shape: o.Shape()}
 	// Inbox scenarios have many events, whose retries could overload the replicas without a
 	// backoff.
 	if o.Inbox != "" {
 		sc.sender.backoff = time.Duration(o.Events) * ms
 	}
 	t.Cleanup(sc.sender.http.Close)
-	sc.operator = &operator{gates: sc.gates, ledger: sc.ledger, seed: o.Seed, statuses: o.operatorStatuses(), decided: map[string]bool{}}
+	sc.operator = &operator{
+		gates: sc.gates, ledger: sc.ledger, seed: o.Seed, statuses: o.operatorStatuses(), resends: o.resends(),
+		decided: map[string]bool{}, busy: map[int]bool{},
+	}
 	return sc
 }
 
@@ -185,6 +194,9 @@ func (sc *scenario) newGate(t *testing.T, number int, app string) *gate {
 	}
 	top, inbox := sc.Inbox.settings(number)
 	route := harness.StripeRoute + inbox + "    wait: 1s\n    on_unknown: " + sc.Policy.onUnknown() + "\n"
+	if sc.resends() {
+		route += "    store_requests: full\n" + sc.Shape().settings(number)
+	}
 	if sc.Policy != Hold {
 		// The test app can return 404 after the event took effect, so 404 must count as an
 		// unknown outcome. That is the default only with on_unknown: hold.
@@ -254,6 +266,9 @@ func (sc *scenario) close(t *testing.T) {
 		t.Fatal(err)
 	}
 	sc.record.Runs = runs
+	if sc.record.Ignored, err = sc.ledger.ignored(); err != nil {
+		t.Fatal(err)
+	}
 	for _, g := range sc.gates {
 		sc.record.Exchanges = append(sc.record.Exchanges, g.toApp.Exchanges()...)
 		sc.record.Accounts = append(sc.record.Accounts, g.account(t))
@@ -264,4 +279,6 @@ func (sc *scenario) close(t *testing.T) {
 	sc.operator.mu.Lock()
 	defer sc.operator.mu.Unlock()
 	sc.record.Decided = sc.operator.decided
+	sc.record.Resends = sc.operator.sent
+	sc.record.Faults = append(sc.record.Faults, sc.operator.faults...)
 }

@@ -13,8 +13,10 @@ import (
 // A sender acts as a provider: it retries each event on a random replica until it gets a
 // 2xx.
 type sender struct {
-	gates []*gate
-	http  *harness.Sender
+	gates  []*gate
+	http   *harness.Sender
+	shape  Shape
+	events []harness.Event // all events of the scenario
 	// backoff is how much the pause between deliveries of an event grows after each try. The
 	// pause stops growing after ten tries.
 	backoff time.Duration
@@ -23,14 +25,14 @@ type sender struct {
 	deliveries []*Delivery
 }
 
-// deliver sends one delivery and records the response.
-func (s *sender) deliver(ctx context.Context, e harness.Event, to int, senderTimeout time.Duration) *Delivery {
+// deliver sends one delivery and records the response for each of its events.
+func (s *sender) deliver(ctx context.Context, m message, to int, senderTimeout time.Duration) *Delivery {
 	ctx, cancel := context.WithTimeout(ctx, senderTimeout)
 	defer cancel()
-	d := &Delivery{Event: e.ID, Gate: to, Sent: time.Now()}
+	d := &Delivery{Event: m.events[0], InBatch: len(m.events) > 1, Gate: to, Sent: time.Now()}
 	if s.gates[to].claims != "" {
 		s.work(ctx, d)
-	} else if resp := s.http.Send(ctx, s.gates[to].URL+harness.WebhookPath, e.Delivery()); resp.Err == nil {
+	} else if resp := s.http.Send(ctx, s.gates[to].URL+harness.WebhookPath, m.delivery()); resp.Err == nil {
 		d.Status = resp.Status
 		d.Result = resp.Result()
 		d.Body = resp.Body
@@ -39,7 +41,11 @@ func (s *sender) deliver(ctx context.Context, e harness.Event, to int, senderTim
 	d.Finished = time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.deliveries = append(s.deliveries, d)
+	for _, event := range m.events {
+		own := *d
+		own.Event = event
+		s.deliveries = append(s.deliveries, &own)
+	}
 	return d
 }
 
@@ -57,9 +63,11 @@ func (s *sender) untilOK(ctx context.Context, e harness.Event, rng *rand.Rand) {
 			senderTimeout = between(rng, 50*ms, 900*ms)
 		}
 		if tries == 0 && rng.IntN(3) == 0 {
-			twin.Go(func() { s.deliver(ctx, e, 1-to, 8*time.Second) })
+			m := s.shape.randomMessage(e, s.events, rng)
+			twin.Go(func() { s.deliver(ctx, m, 1-to, 8*time.Second) })
 		}
-		if s.deliver(ctx, e, to, senderTimeout).OK() || !sleep.For(ctx, between(rng, 50*ms, 500*ms)+time.Duration(min(tries, 10))*s.backoff) {
+		m := s.shape.randomMessage(e, s.events, rng)
+		if s.deliver(ctx, m, to, senderTimeout).OK() || !sleep.For(ctx, between(rng, 50*ms, 500*ms)+time.Duration(min(tries, 10))*s.backoff) {
 			return
 		}
 	}
@@ -75,7 +83,7 @@ func (s *sender) replays(ctx context.Context, events []harness.Event) {
 			slots <- struct{}{}
 			all.Go(func() {
 				defer func() { <-slots }()
-				for !s.deliver(ctx, e, to, 8*time.Second).Done() && sleep.For(ctx, 200*ms) {
+				for !s.deliver(ctx, s.shape.messageOf(e), to, 8*time.Second).Done() && sleep.For(ctx, 200*ms) {
 				}
 			})
 		}

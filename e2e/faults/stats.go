@@ -14,7 +14,9 @@ type Stats struct {
 	// the events with at least one run that did not return a complete 2xx.
 	Repeats, FailedEvents int
 	// Decisions counts the operator's decisions.
-	Decisions  int
+	Decisions int
+	// Resends counts the operator's retries of one event that send its stored request, by situation.
+	Resends    map[string]int
 	Injected   map[string]int
 	Violations int
 }
@@ -22,6 +24,7 @@ type Stats struct {
 func (sc *scenario) stats() *Stats {
 	r := sc.record
 	s := &Stats{Scenarios: 1, Events: len(r.Events), Deliveries: len(r.Deliveries), Runs: len(r.Runs), Injected: sc.injected, Decisions: sc.operator.decisions}
+	s.Resends = sc.countResends()
 	had, failed := map[string]bool{}, map[string]bool{}
 	for _, run := range r.Runs {
 		if had[run.Event] {
@@ -31,7 +34,7 @@ func (sc *scenario) stats() *Stats {
 			s.Effects++
 			had[run.Event] = true
 		}
-		if !BehaviorOf(r.Seed, run.Event, run.Attempt).Done() || run.Ended.IsZero() {
+		if !run.behavior(r.Seed).Done() || run.Ended.IsZero() {
 			failed[run.Event] = true
 		}
 	}
@@ -50,12 +53,19 @@ func (s *Stats) Add(o *Stats) {
 	s.FailedEvents += o.FailedEvents
 	s.Decisions += o.Decisions
 	s.Violations += o.Violations
-	if s.Injected == nil {
-		s.Injected = map[string]int{}
+	s.Resends = addCounts(s.Resends, o.Resends)
+	s.Injected = addCounts(s.Injected, o.Injected)
+}
+
+// addCounts adds counts to total, which may be nil, and returns the result.
+func addCounts(total, counts map[string]int) map[string]int {
+	if total == nil {
+		total = map[string]int{}
 	}
-	for what, n := range o.Injected {
-		s.Injected[what] += n
+	for what, n := range counts {
+		total[what] += n
 	}
+	return total
 }
 
 // A Cell is a combination of store and policy.
@@ -83,9 +93,18 @@ func Markdown(cells map[Cell]*Stats) string {
 		total.Add(cells[c])
 	}
 	row("all", "", total)
-	b.WriteString("\n| injected fault | count |\n|---|---|\n")
-	for _, what := range slices.Sorted(maps.Keys(total.Injected)) {
-		fmt.Fprintf(&b, "| %s | %d |\n", what, total.Injected[what])
-	}
+	writeCounts(&b, "injected fault", total.Injected)
+	writeCounts(&b, "retries that send the stored request", total.Resends)
 	return b.String()
+}
+
+// writeCounts writes a table of the counts, unless there are none.
+func writeCounts(b *strings.Builder, heading string, counts map[string]int) {
+	if len(counts) == 0 {
+		return
+	}
+	fmt.Fprintf(b, "\n| %s | count |\n|---|---|\n", heading)
+	for _, what := range slices.Sorted(maps.Keys(counts)) {
+		fmt.Fprintf(b, "| %s | %d |\n", what, counts[what])
+	}
 }

@@ -22,18 +22,24 @@ func Timeline(r *Record, event string) string {
 	for _, run := range r.Runs {
 		if run.Event != event {
 			if object := r.Objects[event]; object != "" && r.Objects[run.Event] == object {
-				add(run.Began, "(%s, of the same object, begins on gate %d: %s)", run.Event, run.Gate, BehaviorOf(r.Seed, run.Event, run.Attempt).Name)
+				add(run.Began, "(%s, of the same object, begins on gate %d: %s)", run.Event, run.Gate, run.behavior(r.Seed).Name)
 				add(run.Ended, "(%s ends)", run.Event)
 			}
 			continue
 		}
-		add(run.Began, "attempt %d by gate %d begins: %s", run.Attempt, run.Gate, BehaviorOf(r.Seed, event, run.Attempt).Name)
+		add(run.Began, "attempt %d by gate %d begins: %s", run.Attempt, run.Gate, run.behavior(r.Seed).Name)
 		add(run.Effect, "attempt %d has its effect", run.Attempt)
 		add(run.Ended, "attempt %d ends", run.Attempt)
 	}
 	for _, d := range r.Deliveries {
 		if d.Event == event {
 			add(d.Finished, "gate %d responds %d %s %.60q after %v", d.Gate, d.Status, d.Result, d.Body, d.Finished.Sub(d.Sent).Round(ms))
+		}
+	}
+	for _, resend := range r.Resends {
+		if resend.Event == event {
+			add(resend.Sent, "the operator resends the event (after its effect: %t)", resend.Rerun)
+			add(resend.Finished, "the operator's call ends (known to be unsent: %t)", resend.Unsent)
 		}
 	}
 	for _, e := range r.Exchanges {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 // A Wire is a TCP proxy that injects faults between a replica and the store or app.
@@ -58,18 +60,37 @@ func (m Mode) String() string {
 // the test ends.
 func NewWire(t testing.TB, host, to string, seed uint64) *Wire {
 	t.Helper()
-	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	w := &Wire{
-		Addr: l.Addr().String(), to: to, l: l, conns: map[net.Conn]bool{}, seen: map[net.Conn]*Exchange{},
+		Addr: net.JoinHostPort(host, strconv.Itoa(testenv.Port(t))), to: to, conns: map[net.Conn]bool{}, seen: map[net.Conn]*Exchange{},
 		rng: rand.New(rand.NewPCG(seed, 0)), gate: make(chan struct{}), silent: map[net.Conn]bool{},
 	}
 	close(w.gate)
-	w.running.Go(w.accept)
+	if err := w.listen(); err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(w.close)
 	return w
+}
+
+// listen starts to accept connections.
+func (w *Wire) listen() error {
+	l, err := net.Listen("tcp", w.Addr)
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.l = l
+	w.running.Go(func() { w.accept(l) })
+	return nil
+}
+
+// refuse refuses new connections until the next call of listen. In every Mode, the Wire accepts a
+// connection first, so a client cannot tell that its request was not delivered.
+func (w *Wire) refuse() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.l.Close()
 }
 
 // Set changes the mode, including for existing connections.
@@ -94,9 +115,9 @@ func (w *Wire) cut() {
 	}
 }
 
-func (w *Wire) accept() {
+func (w *Wire) accept(l net.Listener) {
 	for {
-		near, err := w.l.Accept()
+		near, err := l.Accept()
 		if err != nil {
 			return // the listener was closed
 		}
@@ -231,7 +252,7 @@ func (w *Wire) drop(conns ...net.Conn) {
 
 func (w *Wire) close() {
 	w.Set(Mode{})
-	w.l.Close()
+	w.refuse()
 	w.mu.Lock()
 	w.closed = true
 	w.cut()

@@ -27,6 +27,8 @@ const (
 	NeverAgain = "never-again"
 	// HoldRuns runs held events.
 	HoldRuns = "hold-runs"
+	// RetryReleases releases a held or done event if an operator's retry has no effect.
+	RetryReleases = "retry-releases"
 	// ChangingName gives each attempt at an event another Oncegate-Event header.
 	ChangingName = "changing-name"
 	// LateRenewal keeps renewing a settled claim, which turns it from done back into
@@ -63,6 +65,8 @@ var Sabotages = []Mutation{
 		`if p.Holds(r) {`, `if sabotaged("never-again") || p.Holds(r) {`}}},
 	{HoldRuns, []Edit{{"lock/decide.go",
 		"case StateUnknown:\n", "case StateUnknown:\n\t\tif p.OnUnknown == HoldUnknown && sabotaged(\"hold-runs\") {\n\t\t\treturn meansBegin, 0\n\t\t}\n"}}},
+	{RetryReleases, []Edit{{"lock/settle.go",
+		`if a.restores(c, o) {`, `if a.restores(c, o) && !sabotaged("retry-releases") {`}}},
 	{ChangingName, []Edit{{"engine/batch.go",
 		`eventName(scope, v.Keys[0])}`, `eventName(scope, v.Keys[0]) + map[bool]string{true: strconv.Itoa(a.Number())}[sabotaged("changing-name")]}`}}},
 	{LateRenewal, []Edit{{"lock/attempt.go",
