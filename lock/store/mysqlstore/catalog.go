@@ -41,9 +41,14 @@ var dialect = sqlstore.Dialect{
 	},
 }
 
+var selectListed = `SELECT ` + sqlstore.ListedColumns + `, ` + sqlstore.MomentColumns + `, ` + now
+
 func listQuery(f *lock.Filter, after lock.Cursor, limit int) *sqlstore.Query {
+	if f.State == lock.StateReleased && !f.Newest {
+		return listReleasedQuery(f, after, limit)
+	}
 	q := &sqlstore.Query{}
-	q.Add(`SELECT ` + sqlstore.ListedColumns + `, ` + sqlstore.MomentColumns + `, ` + now + ` FROM oncegate_claims`)
+	q.Add(selectListed + ` FROM oncegate_claims`)
 	if sqlstore.SelectsOpen(f) {
 		q.Add(` FORCE INDEX (claims_state)`)
 	}
@@ -55,6 +60,20 @@ func listQuery(f *lock.Filter, after lock.Cursor, limit int) *sqlstore.Query {
 	}
 	dialect.Select(q, f, after)
 	q.Order(f, limit)
+	return q
+}
+
+// listReleasedQuery lists released claims. They expire, so the claims_state index does not have them
+// in the order of a listing. The query sorts only their keys, which the index contains. Otherwise
+// every page would read every released claim with its stored request.
+func listReleasedQuery(f *lock.Filter, after lock.Cursor, limit int) *sqlstore.Query {
+	q := &sqlstore.Query{}
+	q.Add(selectListed+` FROM (SELECT scope AS listed_scope, digest AS listed_digest
+		FROM oncegate_claims FORCE INDEX (claims_state) WHERE namespace = ? AND state = ?) listed`, []byte(f.Namespace), int64(f.State))
+	q.Add(` STRAIGHT_JOIN oncegate_claims ON scope = listed_scope AND digest = listed_digest`)
+	q.Add(` WHERE namespace = ? AND `+unexpired, []byte(f.Namespace))
+	dialect.Select(q, f, after)
+	q.Add(` ORDER BY listed_scope, listed_digest LIMIT ?`, int64(limit))
 	return q
 }
 
