@@ -181,10 +181,10 @@ func (p *planner) plan(ctx context.Context, ref Ref) (*group, error) {
 	r := &records[0]
 	r.Key = p.svc.keyOf(ref)
 	g := p.newGroup(ref, r)
-	if r.Request == nil || g.members[0].Err != nil {
-		return g, nil
+	if r.Request != nil && g.members[0].Err == nil {
+		err = p.addBatches(ctx, g)
 	}
-	return g, p.addBatches(ctx, g)
+	return g, err
 }
 
 // checkRequest checks the stored request of r, and notes any obstacle in g. If the engine could
