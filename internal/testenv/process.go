@@ -34,6 +34,9 @@ type Command struct {
 	Env []string
 	// Unprivileged runs the program as an ordinary user if the tests run as root.
 	Unprivileged bool
+	// OwnSession starts the program in a new session. Linux usually divides the processors among
+	// sessions first, so the tests' many other processes then cannot starve the program.
+	OwnSession bool
 	// Ready is an optional readiness check. Start polls it until it returns nil.
 	Ready func() error
 	// StartTimeout is for a program that may need more than a minute to be ready.
@@ -157,6 +160,7 @@ func (p *Process) spawn() error {
 	// A program whose children keep its output open must not hold up Wait.
 	cmd.WaitDelay = time.Second
 	cmd.SysProcAttr = processAttributes(p.command.Unprivileged, p.command.DeathSignal)
+	cmd.SysProcAttr.Setsid = p.command.OwnSession
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", p.command.Name, err)
 	}

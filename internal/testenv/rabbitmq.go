@@ -46,7 +46,8 @@ func RabbitMQ(t testing.TB, settings string) *RabbitMQServer {
 		}
 		return &RabbitMQServer{URL: "amqp://guest:guest@" + addr + "/", Process: NewProcess(Command{
 			Name: "rabbitmq", Path: server, Dir: dir, Env: env, Unprivileged: true, StopSignal: syscall.SIGKILL, StartTimeout: 5 * time.Minute,
-			Ready: func() error { return pingWith(addr, "AMQP\x00\x00\x09\x01") },
+			OwnSession: true, // the node starts on one thread, which takes minutes on a busy machine
+			Ready:      func() error { return pingWith(addr, "AMQP\x00\x00\x09\x01") },
 		})}, os.WriteFile(dir+"/rabbitmq.conf", []byte("listeners.tcp.1 = "+addr+"\nlog.console.level = error\n"+settings), 0o644)
 	})
 }
