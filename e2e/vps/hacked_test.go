@@ -165,6 +165,7 @@ func (f *vpsFixture) hackFollowedFiles(t *testing.T) {
 		f.waitStatus(t, "", c.want)
 		f.Run(t, "grep -x "+harness.Secret+" /etc/oncegate/STRIPE_WEBHOOK_SECRET.secret")
 	}
+	f.Run(t, restore) // .env may still be a link
 
 	// The cached configuration is searched, and never run.
 	f.wantIntruder(t, `systemctl stop 'php*-fpm.service'; install -m 666 /dev/null /srv/ran
