@@ -12,7 +12,7 @@
 
 # Any image with Go, a shell and CA certificates can replace this one, through buildah's --from
 # or BuildKit's --build-context.
-FROM --platform=$BUILDPLATFORM golang:1.26 AS go
+FROM --platform=$BUILDPLATFORM golang:1.27 AS go
 WORKDIR /src
 
 FROM go AS files

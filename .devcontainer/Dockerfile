@@ -1,9 +1,9 @@
 # Debian 12 with Go, Node.js and the servers that "make test-all" and "make lint" need.
 # The build context is the scripts directory.
-FROM golang:1.26-bookworm AS go
+FROM golang:1.27-bookworm AS go
 FROM mambaorg/micromamba:2 AS micromamba
 
-FROM node:20-bookworm
+FROM node:26-bookworm
 
 COPY --from=go /usr/local/go /usr/local/go
 ENV PATH=/usr/local/go/bin:$PATH

@@ -44,7 +44,7 @@ type Preset struct {
 	Checked Review `yaml:"checked"`
 	// The SDK, plugin or published signature that the signature scheme was tested against. Omit it
 	// if only oncegate's own signer was used. Example: `tested_against:
-	// github.com/stripe/stripe-go/v82`.
+	// github.com/stripe/stripe-go/v87`.
 	TestedAgainst string `yaml:"tested_against"`
 	// The default mode of routes that use this provider. Default: `enforce`. Example: `mode:
 	// observe`.

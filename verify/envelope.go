@@ -3,13 +3,12 @@ package verify
 import (
 	"encoding/asn1"
 	"encoding/base64"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"math/big"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 )
 
 // The kinds of Envelope.

@@ -22,7 +22,7 @@ jobs:
       fail-fast: false
       matrix:
         system: [ubuntu-latest, macos-latest]
-        go: [1.26.x, stable]
+        go: [1.27.x, stable]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
@@ -40,7 +40,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends php-codesniffer
       - run: make lint
@@ -57,7 +57,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make dist SYSTEMS=linux ARCHES=amd64 IMAGES=no
       - run: |

@@ -1,12 +1,11 @@
 package providercheck
 
 import (
+	"encoding/json/jsontext"
 	"encoding/xml"
 	"html"
 	"net/url"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"oncegate/delivery"
 	"oncegate/keyextract"

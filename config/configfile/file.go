@@ -3,7 +3,7 @@ package configfile
 import (
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"oncegate/internal/strictyaml"
 	"oncegate/keyextract"

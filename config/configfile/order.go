@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"oncegate/config"
 	"oncegate/keyextract"

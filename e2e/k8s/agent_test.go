@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -16,6 +17,10 @@ import (
 const scanDir = "PHP_INI_SCAN_DIR"
 
 var agentMount = corev1.VolumeMount{Name: "oncegate-agent", MountPath: "/oncegate", ReadOnly: true}
+
+func mountsAgent(c corev1.Container) bool {
+	return slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return reflect.DeepEqual(m, agentMount) })
+}
 
 func variable(c corev1.Container, name string) string {
 	for _, v := range c.Env {
@@ -44,7 +49,7 @@ func TestComponentLoadsTheAgent(t *testing.T) {
 	volume := runAgentContainer(t, pods.Spec.InitContainers[0])
 	sidecar, _ := Sidecar(&pods.Spec)
 	for _, c := range append(pods.Spec.Containers, sidecar) {
-		if got, want := slices.Contains(c.VolumeMounts, agentMount), c.Name != "nginx"; got != want {
+		if got, want := mountsAgent(c), c.Name != "nginx"; got != want {
 			t.Errorf("container %s mounts the agent and its key: got %v, want %v", c.Name, got, want)
 		}
 	}
@@ -164,7 +169,7 @@ spec:
 				t.Errorf("%s: container %s has ini directories %q, want %q", method, c.Name, got, want)
 			}
 			named := method == "inject" && c.Name != "plain"
-			if got := slices.Contains(c.VolumeMounts, agentMount); got != named {
+			if got := mountsAgent(c); got != named {
 				t.Errorf("%s: container %s mounts the key: got %v, want %v", method, c.Name, got, named)
 			}
 		}

@@ -46,7 +46,7 @@ func Validate(object runtime.Object) error {
 		if err := legacyscheme.Scheme.Convert(o, s, nil); err != nil {
 			return err
 		}
-		errs = appsvalidation.ValidateStatefulSet(s, podutil.GetValidationOptionsFromPodTemplate(&s.Spec.Template, nil))
+		errs = appsvalidation.ValidateStatefulSet(s, appsvalidation.StatefulSetValidationOptions{}, podutil.GetValidationOptionsFromPodTemplate(&s.Spec.Template, nil))
 	case *batchv1.Job:
 		one := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: o.Name, Labels: o.Spec.Template.Labels, Annotations: o.Spec.Template.Annotations}, Spec: o.Spec.Template.Spec}
 		return Validate(one)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stripe/stripe-go/v82/webhook"
+	"github.com/stripe/stripe-go/v87/webhook"
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"

@@ -18,16 +18,17 @@ import (
 	"github.com/PaddleHQ/paddle-go-sdk/v4"
 	"github.com/PagerDuty/go-pagerduty/webhookv3"
 	"github.com/bwmarrin/discordgo"
-	"github.com/google/go-github/v89/github"
+	"github.com/google/go-github/v93/github"
 	"github.com/line/line-bot-sdk-go/v8/linebot/webhook"
-	"github.com/mailgun/mailgun-go/v4"
-	"github.com/openai/openai-go/v3/option"
-	"github.com/openai/openai-go/v3/webhooks"
+	"github.com/mailgun/mailgun-go/v5"
+	"github.com/mailgun/mailgun-go/v5/mtypes"
+	"github.com/openai/openai-go/v4/option"
+	"github.com/openai/openai-go/v4/webhooks"
 	"github.com/razorpay/razorpay-go/utils"
 	"github.com/sendgrid/sendgrid-go/helpers/eventwebhook"
 	"github.com/slack-go/slack"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
-	stripe "github.com/stripe/stripe-go/v82/webhook"
+	stripe "github.com/stripe/stripe-go/v87/webhook"
 	svix "github.com/svix/svix-webhooks/go"
 	twilio "github.com/twilio/twilio-go/client"
 
@@ -94,11 +95,11 @@ var goSDKs = map[string]func(*testing.T, *fixture, *delivery.Delivery) bool{
 		return err == nil && ok
 	},
 	"mailgun": func(_ *testing.T, f *fixture, d *delivery.Delivery) bool {
-		var body mailgun.WebhookPayload
+		var body mtypes.WebhookPayload
 		if json.Unmarshal(d.Body, &body) != nil {
 			return false
 		}
-		client := mailgun.NewMailgun("shop.example", "key")
+		client := mailgun.NewMailgun("key")
 		client.SetWebhookSigningKey(f.secret)
 		ok, err := client.VerifyWebhookSignature(body.Signature)
 		return err == nil && ok

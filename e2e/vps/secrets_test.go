@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/stripe/stripe-go/v82/webhook"
+	"github.com/stripe/stripe-go/v87/webhook"
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/stripe/stripe-go/v82/webhook"
+	"github.com/stripe/stripe-go/v87/webhook"
 
 	"oncegate/e2e/harness"
 	"oncegate/e2e/vps"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stripe/stripe-go/v82/webhook"
+	"github.com/stripe/stripe-go/v87/webhook"
 
 	"oncegate/e2e/harness"
 )

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // A manifest is the YAML node of a resource, with the fields that this package needs.
@@ -140,14 +140,17 @@ func (s *stream) write(out io.Writer) error {
 }
 
 func (s *stream) encode(out io.Writer) error {
-	encoder := yaml.NewEncoder(out)
-	encoder.SetIndent(2)
+	// Indent lists, and never wrap the user's long lines.
+	dumper, err := yaml.NewDumper(out, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1))
+	if err != nil {
+		return err
+	}
 	for _, document := range s.documents {
-		if err := encoder.Encode(document); err != nil {
+		if err := dumper.Dump(document); err != nil {
 			return err
 		}
 	}
-	return encoder.Close()
+	return dumper.Close()
 }
 
 // ofKind returns the editable resources of one kind.

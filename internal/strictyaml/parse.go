@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 const (
@@ -82,13 +81,6 @@ func checkTree(n *yaml.Node, depth int, errs *Errors) {
 	}
 }
 
-// quoted matches quoted text in the YAML library's errors. The library treats a secret that
-// starts with * as an alias and quotes it in full, so such text must be removed.
-var quoted = regexp.MustCompile("'[^']*'")
-
-// offByOne matches the YAML library's errors whose line number is one too low.
-var offByOne = regexp.MustCompile(`^did not find expected (key|node content|'-' indicator|',' or '.'|<document start>)`)
-
 // noBreakSpace finds a no-break space before or after a key, where YAML reads it as a letter.
 var noBreakSpace = regexp.MustCompile(`(?m)^ *(\x{a0}[ \x{a0}]*\w+:|\w+:\x{a0})`)
 
@@ -97,29 +89,18 @@ const hasNoBreakSpace = "has a no-break space, as in text copied from a web page
 // tabbed finds a line that is indented with a tab.
 var tabbed = regexp.MustCompile(`(?m)^ *\t[ \t]*[^ \t\r\n]`)
 
-// syntaxError converts an error from the YAML library. The line number is available only in
-// the error's text.
+// syntaxError converts an error from the YAML library.
 func syntaxError(err error, data []byte) FieldError {
-	msg := strings.TrimPrefix(err.Error(), "yaml: ")
-	line := 0
-	if rest, ok := strings.CutPrefix(msg, "line "); ok {
-		if number, after, ok := strings.Cut(rest, ": "); ok {
-			if n, err := strconv.Atoi(number); err == nil {
-				line, msg = n, after
-			}
+	line, msg := 0, err.Error()
+	if at, ok := errors.AsType[*yaml.LoadError](err); ok {
+		line, msg = at.Mark.Line, at.Message
+		if at.Stage == yaml.ScannerStage && at.ContextMsg != "" {
+			line = at.ContextMark.Line // where an unclosed quote or a key without a colon begins
 		}
 	}
-	msg = quoted.ReplaceAllStringFunc(msg, func(text string) string {
-		if len(text) <= len("'-'") {
-			return text
-		}
-		return "'...'"
-	})
-	if line > 0 && offByOne.MatchString(msg) {
-		line++
-	}
-	if line == 0 && strings.HasPrefix(msg, "found character") {
-		line = 1 // the library omits the number of the first line
+	// The library reads a secret that starts with * as an alias, and quotes it in full.
+	if strings.HasPrefix(msg, "unknown anchor ") {
+		msg = "unknown anchor '...' referenced"
 	}
 	if strings.Contains(msg, "UTF-8") {
 		return FieldError{Msg: "is not valid UTF-8; save the file in that encoding"}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // A Size is a number of bytes, written as in 5MiB, 256KiB, 25MB or 1024. Every int64 is

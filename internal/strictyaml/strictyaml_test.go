@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 type Shared struct {
@@ -116,10 +116,13 @@ func TestErrors(t *testing.T) {
 		{"merge", "<<: {name: a}", `line 1: merge keys (<<) are not supported; repeat the settings instead`},
 		{"alias", "name: &a x\npointer: *a", "line 1: anchors (&name) are not supported; remove the anchor, or quote the value if it begins with &\n" +
 			"line 2: aliases (*name) are not supported; repeat the value, or quote it if it begins with *"},
-		{"unknown alias is not named", "name: *s3cret", `invalid YAML near this line: unknown anchor '...' referenced`},
+		{"unknown alias is not named", "name: *s3cret", `line 1: invalid YAML near this line: unknown anchor '...' referenced`},
 		{"tag", "name: !secret x", `line 1: tags (!name) are not supported; quote the value if it begins with !`},
+		{"unknown alias with quotes is not named", "name: *a's3cret'b", `line 1: invalid YAML near this line: unknown anchor '...' referenced`},
 		{"syntax", "name: a\ninner: b: c", `line 2: invalid YAML near this line: mapping values are not allowed in this context`},
-		{"syntax with marks", "name: [a }", `invalid YAML near this line: did not find expected ',' or ']'`},
+		{"syntax with marks", "name: [a }", `line 1: invalid YAML near this line: did not find expected ',' or ']'`},
+		{"unclosed quote", "flag: true\nname: \"a\n\ninner: {}\n", `line 2: invalid YAML near this line: found unexpected end of stream`},
+		{"key without a colon", "flag: true\nname\n\ninner: {}\n", `line 2: invalid YAML near this line: could not find expected ':'`},
 		{"syntax in a list", "name: a\nflag: true\nsecrets: [a, ${B}]", `line 3: invalid YAML near this line: did not find expected ',' or ']'`},
 		{"bad indentation after a list", "name: a\nsecrets:\n  - a\n b: c", `line 4: invalid YAML near this line: did not find expected key`},
 		{"tab", "name: a\ninner:\n\tjson: b", `line 3: invalid YAML near this line: found character that cannot start any token; line 3 is indented with a tab, but YAML requires spaces`},

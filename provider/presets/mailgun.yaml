@@ -3,7 +3,7 @@ title: Mailgun
 docs: https://documentation.mailgun.com/docs/mailgun/user-manual/webhooks/securing-webhooks
 payments: false
 confidence: medium
-tested_against: "github.com/mailgun/mailgun-go/v4"
+tested_against: "github.com/mailgun/mailgun-go/v5"
 sources:
   - https://documentation.mailgun.com/docs/mailgun/user-manual/receive-forward-store/receive-http
   - https://documentation.mailgun.com/docs/mailgun/user-manual/webhooks/webhook-retries

@@ -3,7 +3,7 @@ title: OpenAI
 docs: https://platform.openai.com/docs/guides/webhooks
 payments: false
 confidence: high
-tested_against: github.com/openai/openai-go/v3
+tested_against: github.com/openai/openai-go/v4
 sources:
   - github.com/openai/openai-go webhooks/webhook_helpers.go
   - https://platform.openai.com/docs/guides/webhooks

@@ -4,7 +4,7 @@ docs: https://docs.stripe.com/webhooks
 dashboard_url: https://dashboard.stripe.com/{key.prefix}events/{key.last}
 payments: true
 confidence: high
-tested_against: github.com/stripe/stripe-go/v82
+tested_against: github.com/stripe/stripe-go/v87
 sources:
   - https://docs.stripe.com/webhooks
   - github.com/stripe/stripe-go webhook/client.go

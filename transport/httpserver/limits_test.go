@@ -195,7 +195,7 @@ func TestRefusedHeadersEndTheConnection(t *testing.T) {
 // otherwise take all of it.
 func TestHeaderLinesAreLimited(t *testing.T) {
 	bubble(t, func(t *testing.T, l pipeListener, _ *fixture) {
-		// Since Go 1.27, net/http itself rejects more than 500 lines, with status 431.
+		// net/http itself rejects more than 500 lines, with status 431.
 		for _, c := range []struct{ lines, length, want int }{
 			{490, 0, http.StatusNoContent},
 			{1500, 0, http.StatusBadRequest},

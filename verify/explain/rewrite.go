@@ -2,12 +2,11 @@ package explain
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"net/url"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // A jsonStyle describes the separators and optional escapes of a JSON encoder.

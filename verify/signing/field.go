@@ -2,12 +2,11 @@ package signing
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"oncegate/delivery"
 	"oncegate/verify"

@@ -1,9 +1,8 @@
 package signing
 
 import (
+	"encoding/json/jsontext"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func FuzzSetJSON(f *testing.F) {
