@@ -7,15 +7,12 @@
 // Bodies are base64; "arrived" is a Unix time in milliseconds; names of headers are in lower case.
 import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
-import { createHash, webcrypto } from "node:crypto";
+import { createHash } from "node:crypto";
 import https from "node:https";
 import { EventEmitter } from "node:events";
 import { spot } from "./spot.mjs";
 
 const require = createRequire(import.meta.url);
-
-// Some SDKs use this global, which Debian 12's Node.js 18 lacks.
-globalThis.crypto ??= webcrypto;
 
 // Silence the SDKs' logging, since most signatures here are invalid on purpose.
 console.warn = console.error = console.log = console.debug = () => {};
@@ -105,10 +102,10 @@ const verify = {
       const response = Object.assign(new EventEmitter(), { statusCode: 200 });
       queueMicrotask(() => {
         then(response);
-        response.emit("data", q.public);
+        response.emit("data", Buffer.from(q.public));
         response.emit("end");
       });
-      return new EventEmitter();
+      return Object.assign(new EventEmitter(), { setTimeout() {} });
     };
     return must(() => new Promise((resolve, reject) => new Validator().validate(q.body.toString(), (err) => (err ? reject(err) : resolve()))));
   },
