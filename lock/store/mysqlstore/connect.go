@@ -51,7 +51,11 @@ func newConnector(o *Options, info *serverInfo) (driver.Connector, error) {
 	config.Params["autocommit"] = "1"
 	config.Params["completion_type"] = "'NO_CHAIN'"
 	config.Params["sql_select_limit"] = "9223372036854775807" // Vitess rejects larger values
-	// The driver's escaping of parameters is unsafe in some character sets, such as GBK.
+	// The driver's escaping of parameters is unsafe in some character sets, such as GBK, so it
+	// refuses them. Every column is binary, and the URL's choice can be ignored.
+	if err := config.Apply(mysql.Charset("utf8mb4", "")); err != nil {
+		return nil, errURL
+	}
 	config.Params["character_set_client"] = "utf8mb4"
 	// A statement can wait for a table's lock, as all writes do during a default mysqldump. MySQL
 	// does not notice that its caller has disconnected, and would keep the connection for a year.
