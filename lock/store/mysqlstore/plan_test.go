@@ -45,15 +45,16 @@ func TestPageOfReleasedClaimsDoesNotReadTheOthers(t *testing.T) {
 	server := servers.MariaDB(t)
 	database := server.Database(t)
 	s, admin := openWithCleanup(t, mysqlstore.Options{URL: server.URL(database)}), raw(t, server.DSN(database))
-	released := lock.Record{Key: lock.KeyOf("shop", "stripe", "evt"), State: lock.StateReleased, Version: lock.NewVersion(), Retain: time.Hour}
-	if _, err := s.Apply(t.Context(), []lock.Change{{Next: released}}); err != nil {
-		t.Fatal(err)
-	}
 	const claims, limit = 5000, 10
-	exec(t, admin, fmt.Sprintf(`INSERT INTO oncegate_claims
-		SELECT namespace, scope, unhex(sha2(seq, 256)), first_seen, last_seen, written_at, lease_until, runs_until,
-			expires_at, due_at, role, state, format, version, cause, key_text, tags, record, response_body, request
-		FROM (SELECT * FROM oncegate_claims LIMIT 1) released, seq_1_to_%d`, claims))
+	changes := make([]lock.Change, claims)
+	for i := range changes {
+		changes[i].Next = lock.Record{Key: lock.KeyOf("shop", "stripe", fmt.Sprint(i)), State: lock.StateReleased, Version: lock.NewVersion(), Retain: time.Hour}
+	}
+	for batch := range slices.Chunk(changes, 100) {
+		if _, err := s.Apply(t.Context(), batch); err != nil {
+			t.Fatal(err)
+		}
+	}
 	pageReads := func() (n int) {
 		err := admin.QueryRow(`SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_read_requests'`).Scan(new(string), &n)
 		if err != nil {
