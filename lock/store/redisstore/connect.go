@@ -40,7 +40,7 @@ func newClient(o *Options) (redis.UniversalClient, error) {
 		}
 		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.PipelinePoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
 			&c.ReadTimeout, &c.WriteTimeout, &c.OnConnect})
-		return redis.NewClusterClient(c), nil
+		return newClusterClient(c), nil
 	case "sentinel":
 		c, err := redis.ParseFailoverURL(url)
 		if err != nil || c.MasterName == "" {

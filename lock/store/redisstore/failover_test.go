@@ -120,6 +120,11 @@ func TestClusterFailover(t *testing.T) {
 		underLoad(t, s, "down", func() {
 			replicas[0].Kill(t)
 			testenv.Eventually(t, "the old primary is promoted", func() bool { return primary(t, primaries[0]) })
+			testenv.Eventually(t, "the calls to every primary leave out the crashed one", func() bool {
+				_, checkErr := s.Check(t.Context())
+				_, countErr := s.Count(t.Context(), "shop")
+				return checkErr == nil && countErr == nil
+			})
 			// Writes to the new primary cannot succeed until it has a replica again.
 			replicas[0].Start(t)
 		})
