@@ -7,7 +7,7 @@
 // It then measures oncegate's own cost on each store, and against nginx and httputil.ReverseProxy.
 // Related benchmarks run in interleaved rounds, so that background load affects them equally.
 // Their ratios are therefore more reliable than the absolute numbers. The report and a chart
-// are written to bin/bench, and results.md is a copy of one report.
+// are written to bin/bench, and results.md and stores.md are copies of reports.
 //
 //	make long SUITE=bench-scale
 //
