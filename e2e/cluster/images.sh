@@ -1,13 +1,5 @@
 # Functions that build the test images from this machine's packages, without a registry.
 
-# copy_libraries ROOT FILE... copies the shared libraries that the files need into ROOT.
-copy_libraries() {
-	local root=$1
-	shift
-	# ldd fails for static programs, which need no libraries.
-	{ ldd "$@" 2>/dev/null || true; } | sed -nE 's|.*\s(/\S+) \(0x.*|\1|p' | sort -u | xargs -r cp -L --parents -t "$root"
-}
-
 # build_image NAME TAG builds the Dockerfile on standard input into $work/images/NAME.tar.
 build_image() {
 	local context=$work/images/$1 image=registry.example/$1:$2

@@ -15,8 +15,7 @@ import_base() {
 	ln -s /bin/busybox "$root/usr/bin/env"
 	cp -R --parents /usr/share/php "$root"
 	cp -L --parents "${modules[@]}" /usr/share/zoneinfo/UTC /etc/ssl/certs/ca-certificates.crt "$root"
-	ldd "${modules[@]}" "$root"/bin/{busybox,bash,php,php-fpm,nginx} | sed -nE 's|.*\s(/\S+) \(0x.*|\1|p' | sort -u |
-		xargs cp -L --parents -t "$root"
+	copy_libraries "$root" "${modules[@]}" "$root"/bin/{busybox,bash,php,php-fpm,nginx}
 	# Debian's parameters, unlike nginx's own, remove the port from the Host header.
 	grep -v HTTP_HOST /etc/nginx/fastcgi.conf >"$root/etc/nginx/fastcgi.conf"
 
@@ -46,7 +45,7 @@ import_node() {
 	mkdir -p "$root"/{srv,usr/bin}
 	busybox --list | grep -vx busybox | xargs -I {} ln -s busybox "$root/bin/{}"
 	ln -s /bin/busybox "$root/usr/bin/env"
-	ldd "$root"/bin/{busybox,bash,node} | sed -nE 's|.*\s(/\S+) \(0x.*|\1|p' | sort -u | xargs cp -L --parents -t "$root"
+	copy_libraries "$root" "$root"/bin/{busybox,bash,node}
 	# Debian's Node.js loads some of its own modules from this folder.
 	[[ ! -d /usr/share/nodejs ]] || cp -R --parents /usr/share/nodejs "$root"
 	cp -R "$VOLUMES/express/node_modules" "$root"
