@@ -3,6 +3,8 @@ package inject
 import (
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -219,6 +221,22 @@ func TestConfigIsPartOfThePodTemplate(t *testing.T) {
 	}
 }
 
+func TestNullMeansThatAFieldIsAbsent(t *testing.T) {
+	for _, null := range []string{"", "null", "~"} {
+		t.Run(strconv.Quote(null), func(t *testing.T) {
+			site := strings.Replace(ingressYAML("site", "", "- Prefix / web"), `host: ""`, "host: "+null, 1)
+			site = strings.Replace(site, "name: site", "name: site, namespace: "+null, 1)
+			release := strings.ReplaceAll(helmRelease, "metadata: {name: web}", "metadata: {name: web, namespace: shop}")
+
+			out, _ := mustRun(t, release+site, webhooks("path: /stripe/webhook, host: a.example"))
+			want := []string{"site - Prefix /stripe/webhook"}
+			if got := sidecarPaths(t, out); !slices.Equal(got, want) {
+				t.Errorf("got the paths %q, want %q", got, want)
+			}
+		})
+	}
+}
+
 func FuzzInject(f *testing.F) {
 	f.Add(helmRelease, true)
 	f.Add(helmRelease+ingresses, false)
@@ -245,6 +263,9 @@ func FuzzInject(f *testing.F) {
 // Run must not change the values in manifests that it does not edit.
 func FuzzOtherManifestsUnchanged(f *testing.F) {
 	for _, text := range []string{">\n  a\n    b\n  c\n", ">-\n  a\n\n  b\n   c\n", ">+\n  a\n\n", "|\n\n  a\n", ">\n\n  a\n", "\n- |2\n    a\n  b\n", "|2\n  \ta\n  b\n", ">+\n  \n#0", "|+\n  a\n\n# b"} {
+		f.Add(text)
+	}
+	for _, text := range []string{"{a: }", "{a}", "[{a: {b: , c: 1}}]", "[&x , *x]", "\n :", "{a: !!null , b: !!str , c: ! }"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -146,6 +146,7 @@ func (s *stream) encode(out io.Writer) error {
 		return err
 	}
 	for _, document := range s.documents {
+		spellNulls(document, false)
 		if err := dumper.Dump(document); err != nil {
 			return err
 		}
