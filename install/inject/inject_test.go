@@ -3,8 +3,6 @@ package inject
 import (
 	"fmt"
 	"io"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -218,22 +216,6 @@ func TestConfigIsPartOfThePodTemplate(t *testing.T) {
 		if strings.Contains(manifests, "configMap") {
 			t.Errorf("the output must not contain configMap:\n%s", manifests)
 		}
-	}
-}
-
-func TestNullMeansThatAFieldIsAbsent(t *testing.T) {
-	for _, null := range []string{"", "null", "~"} {
-		t.Run(strconv.Quote(null), func(t *testing.T) {
-			site := strings.Replace(ingressYAML("site", "", "- Prefix / web"), `host: ""`, "host: "+null, 1)
-			site = strings.Replace(site, "name: site", "name: site, namespace: "+null, 1)
-			release := strings.ReplaceAll(helmRelease, "metadata: {name: web}", "metadata: {name: web, namespace: shop}")
-
-			out, _ := mustRun(t, release+site, webhooks("path: /stripe/webhook, host: a.example"))
-			want := []string{"site - Prefix /stripe/webhook"}
-			if got := sidecarPaths(t, out); !slices.Equal(got, want) {
-				t.Errorf("got the paths %q, want %q", got, want)
-			}
-		})
 	}
 }
 

@@ -243,7 +243,7 @@ func (m *manifest) port(target string) int {
 // selects reports whether Service m selects the workload's pods.
 func (m *manifest) selects(workload *manifest) bool {
 	for name, value := range m.Spec.Selector {
-		if workload.Spec.Template.Metadata.Labels[name] != value.Value {
+		if workload.Spec.Template.Metadata.Labels[name] != textOf(&value) {
 			return false
 		}
 	}
