@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"net/http"
 	"path"
 	"slices"
@@ -302,10 +303,7 @@ func (t *Table[R]) findAfterScript(l *lookup, p string, end int) *entry[R] {
 	digits := len(strings.TrimRight(p[:end], "3456789"))
 	for _, end := range slices.Compact([]int{end, last, digits}) {
 		if p[end] == '/' {
-			if e := t.findExact(l, p[:end]); e != nil {
-				return e
-			}
-			if e := t.findWithoutExtension(l, p[:end]); e != nil {
+			if e := t.findThroughScript(l, p, end); e != nil {
 				return e
 			}
 		}
@@ -323,6 +321,38 @@ func (t *Table[R]) findAfterScript(l *lookup, p string, end int) *entry[R] {
 		}
 	}
 	return t.findWithoutBase(l, p, last)
+}
+
+// findThroughScript finds the route of the script that ends at p[end], or a route below it. It
+// returns nil if the script has no route.
+func (t *Table[R]) findThroughScript(l *lookup, p string, end int) *entry[R] {
+	script := cmp.Or(t.findExact(l, p[:end]), t.findWithoutExtension(l, p[:end]))
+	if script == nil {
+		return nil
+	}
+	if below := t.findBelow(l, script, p, end); below != nil {
+		l.outranked = &script.Pattern
+		return below
+	}
+	return script
+}
+
+// findBelow finds a route that matches all of p, and has a longer path than script, the route of
+// the script that ends at p[end]. For example, /index.php/hook belongs to /hook rather than to /.
+func (t *Table[R]) findBelow(l *lookup, script *entry[R], p string, end int) *entry[R] {
+	if script.siteWide() {
+		return nil // its query selects the handler on every path
+	}
+	if folder, name := path.Split(p[:end]); name == controller {
+		pretty := path.Join(folder, p[end:])
+		if e := cmp.Or(t.findExact(l, pretty), t.findByPrefix(l, pretty)); e != nil && len(e.Path) > len(script.Path) {
+			return e
+		}
+	}
+	if e := t.findByPrefix(l, p); e != nil && len(e.Path) > end {
+		return e
+	}
+	return nil
 }
 
 // findByPrefix finds the route with the longest prefix that matches p.

@@ -121,6 +121,54 @@ func TestVariants(t *testing.T) {
 	})
 }
 
+func TestRouteOfAScriptYieldsToARouteBelowIt(t *testing.T) {
+	for _, c := range []struct {
+		script, target string
+		after          Pattern
+	}{
+		{"/", "/index.php/stripe/webhook", ParseURL("/index.php/stripe/webhook", nil)},
+		{"/", "/index.php/stripe/webhook/", ParseURL("/index.php/stripe/webhook/", nil)},
+		{"/index.php", "/index.php/ipn?shop=1", ParseURL("/index.php/ipn?shop=1", nil)},
+		{"/shop", "/shop/index.php/ipn", ParseURL("/shop/index.php/ipn", nil)},
+		{"/shop", "/shop/index.php/hook", Pattern{Path: "/shop/hook"}},
+		{"/", "/index.php/hooks/a", Pattern{Path: "/hooks/", Prefix: true}},
+		{"/pay.php", "/pay.php/hooks/a", Pattern{Path: "/pay.php/hooks/", Prefix: true}},
+	} {
+		t.Run(c.target, func(t *testing.T) {
+			var table Table[string]
+			table.Add(ParseURL(c.script, nil), "script")
+			table.Add(c.after, "after")
+			if got := table.routeFor(c.target); got != "after" {
+				t.Errorf("got the route %q, want after", got)
+			}
+			other := c.target[:scriptEnd(c.target, 0)] + "/other"
+			if got := table.routeFor(other); got != "script" {
+				t.Errorf("%s: got the route %q, want script", other, got)
+			}
+		})
+	}
+}
+
+// A script that ignores the rest of the path runs its own handler.
+func TestRouteBelowAScriptMayReachTheScriptsHandler(t *testing.T) {
+	for _, c := range []struct{ script, below, target string }{
+		{"/", "/ipn", "/index.php/ipn"},
+		{"/", "/ipn", "/public/index.php/ipn"},
+		{"/shop", "/shop/ipn", "/shop/index.php/ipn"},
+	} {
+		t.Run(c.target, func(t *testing.T) {
+			table := paths(c.script, c.below)
+			isScript := func(route string) bool { return route == c.script }
+			if table.routeFor(c.target) != c.script && !table.MayReachOther(Request{Method: "POST", Target: c.target}, isScript) {
+				t.Errorf("the request avoids the route %s", c.script)
+			}
+			if table.MayReachOther(Request{Method: "POST", Target: c.below}, isScript) {
+				t.Errorf("the route's own path %s counts as ambiguous", c.below)
+			}
+		})
+	}
+}
+
 func TestScriptsAndFolders(t *testing.T) {
 	const hook, shop, script, acme, beta = "/stripe/webhook", "/shop/hook", "/callback/stripe.php", "/hooks/acme/index.php", "/hooks/beta"
 	table := paths(hook, shop, script, acme, beta)
@@ -294,10 +342,15 @@ func laravelPath(target string) string {
 	return unescapeOnce(strings.TrimRight(p, "/"))
 }
 
+// startsWithHost reports whether a URL parser may read the first segment of target as a host.
+func startsWithHost(target string) bool {
+	return strings.HasPrefix(strings.ReplaceAll(unescapeAll(target), `\`, "/"), "//")
+}
+
 // FuzzFind checks that a route matches every target that nginx or Laravel resolves to its
 // path. Adding a dot segment or a query must not make it unmatched.
 func FuzzFind(f *testing.F) {
-	for _, s := range []string{"/stripe/webhook", "/x/%2e%2e//stripe/webhook/", "/index.php%2fstripe/webhook", "http://h/stripe/webhook#x", "/%69ndex.phpstripe/webhook", "/stripe/webhook%00x", "a/b:c//d", "%", "/..", "/%252e", "/a.php/b.php?c=%2f;d", "/%u002f/%c0", "//[/x", "/?wc-api=<x&wc-api[]=", "/wc-api//wc-api/"} {
+	for _, s := range []string{"/stripe/webhook", "/x/%2e%2e//stripe/webhook/", "/index.php%2fstripe/webhook", "http://h/stripe/webhook#x", "/%69ndex.phpstripe/webhook", "/stripe/webhook%00x", "a/b:c//d", "%", "/..", "/%252e", "/a.php/b.php?c=%2f;d", "/%u002f/%c0", "//[/x", "/?wc-api=<x&wc-api[]=", "/wc-api//wc-api/", "/index.php/stripe/webhook", "//h/stripe/webhook", `/\h/stripe/webhook/`} {
 		f.Add(s, "x=1")
 	}
 	const hook = "/stripe/webhook"
@@ -315,7 +368,11 @@ func FuzzFind(f *testing.F) {
 			t.Fatalf("%q reaches Laravel's handler, but matched %q", target, got)
 		}
 		if got == hook && !strings.ContainsAny(target, "?#") && strings.HasPrefix(target, "/") {
-			for _, again := range []string{"/." + target, target + "?" + strings.ReplaceAll(query, "#", "")} {
+			prefix := "/."
+			if startsWithHost(target) {
+				prefix = "/" // after a dot segment, URL parsers read the host as a folder
+			}
+			for _, again := range []string{prefix + target, target + "?" + strings.ReplaceAll(query, "#", "")} {
 				if table.routeFor(again) == "" {
 					t.Fatalf("%q matches the route, but %q does not", target, again)
 				}
