@@ -35,6 +35,9 @@ type Pattern struct {
 	// EventsByGET is true if events can arrive as GET requests. All variants of the route's
 	// URL then match, even if the request looks like an ordinary page view.
 	EventsByGET bool
+	// Expected lists the URLs that the route's providers use. If the route is for a script, it
+	// keeps these even if a route with a longer path matches them.
+	Expected []URLForm
 }
 
 // Folder returns the directory of an app that selects the pattern's handler by the query alone,
@@ -342,6 +345,9 @@ func (t *Table[R]) findThroughScript(l *lookup, p string, end int) *entry[R] {
 func (t *Table[R]) findBelow(l *lookup, script *entry[R], p string, end int) *entry[R] {
 	if script.siteWide() {
 		return nil // its query selects the handler on every path
+	}
+	if slices.ContainsFunc(script.Expected, func(f URLForm) bool { return f.AcceptsPath(l.path) }) {
+		return nil
 	}
 	if folder, name := path.Split(p[:end]); name == controller {
 		pretty := path.Join(folder, p[end:])
