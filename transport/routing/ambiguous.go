@@ -59,10 +59,6 @@ func (t *Table[R]) MayReachOther(r Request, protected func(R) bool) bool {
 	rival := func(e *entry[R]) bool {
 		return found != nil && e != nil && e.number != found.number && protected(e.route) && e.ServesHost(r.Host)
 	}
-	// A script may ignore the rest of the path, and run its own handler.
-	if slices.ContainsFunc(t.entries, func(e *entry[R]) bool { return &e.Pattern == first.outranked && protected(e.route) }) {
-		return true
-	}
 	if found != nil {
 		if t.rivalByPath(l, found, rival) || t.rivalOnOtherHost(l, found, protected) {
 			return true

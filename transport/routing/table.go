@@ -35,8 +35,8 @@ type Pattern struct {
 	// EventsByGET is true if events can arrive as GET requests. All variants of the route's
 	// URL then match, even if the request looks like an ordinary page view.
 	EventsByGET bool
-	// Expected lists the URLs that the route's providers use. If the route is for a script, it
-	// keeps these even if a route with a longer path matches them.
+	// Expected lists the URLs that the route's providers use. They decide between the route of a
+	// script and that of a path after the script.
 	Expected []URLForm
 }
 
@@ -326,39 +326,28 @@ func (t *Table[R]) findAfterScript(l *lookup, p string, end int) *entry[R] {
 	return t.findWithoutBase(l, p, last)
 }
 
-// findThroughScript finds the route of the script that ends at p[end], or a route below it. It
-// returns nil if the script has no route.
+// findThroughScript finds the route of the script that ends at p[end], or returns nil. If the rest
+// of p makes it another route's expected URL, as with /index.php/hook beside /, it returns that route.
 func (t *Table[R]) findThroughScript(l *lookup, p string, end int) *entry[R] {
-	script := cmp.Or(t.findExact(l, p[:end]), t.findWithoutExtension(l, p[:end]))
-	if script == nil {
-		return nil
+	script := p[:end]
+	own := cmp.Or(t.findExact(l, script), t.findWithoutExtension(l, script))
+	if own == nil || own.siteWide() || own.expectsBelow(script, l.path) {
+		return own
 	}
-	if below := t.findBelow(l, script, p, end); below != nil {
-		l.outranked = &script.Pattern
-		return below
-	}
-	return script
-}
-
-// findBelow finds a route that matches all of p, and has a longer path than script, the route of
-// the script that ends at p[end]. For example, /index.php/hook belongs to /hook rather than to /.
-func (t *Table[R]) findBelow(l *lookup, script *entry[R], p string, end int) *entry[R] {
-	if script.siteWide() {
-		return nil // its query selects the handler on every path
-	}
-	if slices.ContainsFunc(script.Expected, func(f URLForm) bool { return f.AcceptsPath(l.path) }) {
-		return nil
-	}
-	if folder, name := path.Split(p[:end]); name == controller {
-		pretty := path.Join(folder, p[end:])
-		if e := cmp.Or(t.findExact(l, pretty), t.findByPrefix(l, pretty)); e != nil && len(e.Path) > len(script.Path) {
+	pretty := path.Join(path.Dir(script), p[end:])
+	for _, e := range []*entry[R]{t.findExact(l, pretty), t.findByPrefix(l, p), t.findByPrefix(l, pretty)} {
+		if e != nil && e.expectsBelow(script, l.path) {
 			return e
 		}
 	}
-	if e := t.findByPrefix(l, p); e != nil && len(e.Path) > end {
-		return e
-	}
-	return nil
+	return own
+}
+
+// expectsBelow reports whether an expected URL that continues after script accepts the raw path.
+func (p *Pattern) expectsBelow(script, raw string) bool {
+	return slices.ContainsFunc(p.Expected, func(f URLForm) bool {
+		return strings.HasPrefix(f.path, script+"/") && f.AcceptsPath(raw)
+	})
 }
 
 // findByPrefix finds the route with the longest prefix that matches p.

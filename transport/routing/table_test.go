@@ -121,49 +121,30 @@ func TestVariants(t *testing.T) {
 	})
 }
 
-func TestRouteOfAScriptYieldsToARouteBelowIt(t *testing.T) {
+func TestRouteOfAScriptYieldsAnotherRoutesExpectedURL(t *testing.T) {
 	for _, c := range []struct {
-		script, target string
-		after          Pattern
+		script           string
+		below            Pattern
+		expected, target string
+		want             string
 	}{
-		{"/", "/index.php/stripe/webhook", ParseURL("/index.php/stripe/webhook", nil)},
-		{"/", "/index.php/stripe/webhook/", ParseURL("/index.php/stripe/webhook/", nil)},
-		{"/index.php", "/index.php/ipn?shop=1", ParseURL("/index.php/ipn?shop=1", nil)},
-		{"/shop", "/shop/index.php/ipn", ParseURL("/shop/index.php/ipn", nil)},
-		{"/shop", "/shop/index.php/hook", Pattern{Path: "/shop/hook"}},
-		{"/", "/index.php/hooks/a", Pattern{Path: "/hooks/", Prefix: true}},
-		{"/pay.php", "/pay.php/hooks/a", Pattern{Path: "/pay.php/hooks/", Prefix: true}},
-	} {
-		t.Run(c.target, func(t *testing.T) {
-			var table Table[string]
-			table.Add(ParseURL(c.script, nil), "script")
-			table.Add(c.after, "after")
-			if got := table.routeFor(c.target); got != "after" {
-				t.Errorf("got the route %q, want after", got)
-			}
-			other := c.target[:scriptEnd(c.target, 0)] + "/other"
-			if got := table.routeFor(other); got != "script" {
-				t.Errorf("%s: got the route %q, want script", other, got)
-			}
-		})
-	}
-}
+		{"/", Pattern{Path: "/ipn"}, "/index.php/ipn", "/index.php/ipn", "below"},
+		{"/", Pattern{Path: "/ipn"}, "/index.php/ipn/", "/index.php/ipn/?shop=1", "below"},
+		{"/shop", Pattern{Path: "/shop/ipn"}, "/shop/index.php/ipn", "/shop/index.php/ipn", "below"},
+		{"/", Pattern{Path: "/hooks/", Prefix: true}, "/index.php/hooks/*", "/index.php/hooks/a", "below"},
+		{"/pay.php", Pattern{Path: "/pay.php/hooks/", Prefix: true}, "/pay.php/hooks/*", "/pay.php/hooks/a", "below"},
 
-// A script that ignores the rest of the path runs its own handler.
-func TestRouteBelowAScriptMayReachTheScriptsHandler(t *testing.T) {
-	for _, c := range []struct{ script, below, target string }{
-		{"/", "/ipn", "/index.php/ipn"},
-		{"/", "/ipn", "/public/index.php/ipn"},
-		{"/shop", "/shop/ipn", "/shop/index.php/ipn"},
+		{"/", Pattern{Path: "/ipn"}, "/index.php/ipn", "/index.php/other", "script"},
+		{"/", Pattern{Path: "/ipn"}, "/ipn", "/index.php/ipn", "script"},
+		{"/hooks", Pattern{Path: "/hooks/", Prefix: true}, "/hooks/*", "/hooks/index.php/a", "script"},
 	} {
-		t.Run(c.target, func(t *testing.T) {
-			table := paths(c.script, c.below)
-			isScript := func(route string) bool { return route == c.script }
-			if table.routeFor(c.target) != c.script && !table.MayReachOther(Request{Method: "POST", Target: c.target}, isScript) {
-				t.Errorf("the request avoids the route %s", c.script)
-			}
-			if table.MayReachOther(Request{Method: "POST", Target: c.below}, isScript) {
-				t.Errorf("the route's own path %s counts as ambiguous", c.below)
+		t.Run(c.target+" if "+c.expected+" is expected", func(t *testing.T) {
+			c.below.Expected = []URLForm{ParseURLForm(c.expected)}
+			var table Table[string]
+			table.Add(Pattern{Path: c.script}, "script")
+			table.Add(c.below, "below")
+			if got := table.routeFor(c.target); got != c.want {
+				t.Errorf("got the route %q, want %q", got, c.want)
 			}
 		})
 	}
@@ -364,7 +345,10 @@ func FuzzFind(f *testing.F) {
 		if Canonical(target) == hook && got != hook {
 			t.Fatalf("%q normalizes to the route's path, but matched %q", target, got)
 		}
-		if strings.HasPrefix(target, "/") && laravelPath(target) == hook && got != hook {
+		// The route for / has the paths after /index.php too, so the request must count as ambiguous.
+		isHook := func(route string) bool { return route == hook }
+		ambiguous := got == "/" && table.MayReachOther(Request{Method: "POST", Target: target, Header: h}, isHook)
+		if strings.HasPrefix(target, "/") && laravelPath(target) == hook && got != hook && !ambiguous {
 			t.Fatalf("%q reaches Laravel's handler, but matched %q", target, got)
 		}
 		if got == hook && !strings.ContainsAny(target, "?#") && strings.HasPrefix(target, "/") {
