@@ -310,20 +310,29 @@ func (t *Table[R]) findAfterScript(l *lookup, p string, end int) *entry[R] {
 				return e
 			}
 		}
-		rest := path.Clean("/" + strings.TrimLeft(p[end:], "/"))
-		for _, c := range []string{path.Clean(path.Dir(p[:end]) + rest), rest} {
-			if e := t.findExact(l, c); e != nil {
-				return e
-			}
-			if e := t.findWithoutExtension(l, c); e != nil {
-				return e
-			}
-			if e := t.findByPrefix(l, c); e != nil {
-				return e
-			}
+		if e := t.findWithoutScript(l, p, end); e != nil {
+			return e
 		}
 	}
 	return t.findWithoutBase(l, p, last)
+}
+
+// findWithoutScript finds the route for the rest of p after the script that ends at p[end]. It
+// tries the script's directory first.
+func (t *Table[R]) findWithoutScript(l *lookup, p string, end int) *entry[R] {
+	rest := path.Clean("/" + strings.TrimLeft(p[end:], "/"))
+	for _, c := range []string{path.Clean(path.Dir(p[:end]) + rest), rest} {
+		if e := t.findExact(l, c); e != nil {
+			return e
+		}
+		if e := t.findWithoutExtension(l, c); e != nil {
+			return e
+		}
+		if e := t.findByPrefix(l, c); e != nil {
+			return e
+		}
+	}
+	return nil
 }
 
 // findThroughScript finds the route of the script that ends at p[end], or returns nil. If the rest
@@ -334,8 +343,7 @@ func (t *Table[R]) findThroughScript(l *lookup, p string, end int) *entry[R] {
 	if own == nil || own.siteWide() || own.expectsBelow(script, l.path) {
 		return own
 	}
-	pretty := path.Join(path.Dir(script), p[end:])
-	for _, e := range []*entry[R]{t.findExact(l, pretty), t.findByPrefix(l, p), t.findByPrefix(l, pretty)} {
+	for _, e := range []*entry[R]{t.findByPrefix(l, p), t.findWithoutScript(l, p, end)} {
 		if e != nil && e.expectsBelow(script, l.path) {
 			return e
 		}

@@ -133,6 +133,8 @@ func TestRouteOfAScriptYieldsAnotherRoutesExpectedURL(t *testing.T) {
 		{"/shop", Pattern{Path: "/shop/ipn"}, "/shop/index.php/ipn", "/shop/index.php/ipn", "below"},
 		{"/", Pattern{Path: "/hooks/", Prefix: true}, "/index.php/hooks/*", "/index.php/hooks/a", "below"},
 		{"/pay.php", Pattern{Path: "/pay.php/hooks/", Prefix: true}, "/pay.php/hooks/*", "/pay.php/hooks/a", "below"},
+		{"/", Pattern{Path: "/ipn"}, "/index.php/ipn.json", "/index.php/ipn.json", "below"},
+		{"/shop", Pattern{Path: "/ipn"}, "/shop/index.php/ipn", "/shop/index.php/ipn", "below"},
 
 		{"/", Pattern{Path: "/ipn"}, "/index.php/ipn", "/index.php/other", "script"},
 		{"/", Pattern{Path: "/ipn"}, "/ipn", "/index.php/ipn", "script"},
