@@ -36,7 +36,7 @@ func (f *Facts) addDoubts(r *Route) {
 	add(&s.Reruns, Problem{
 		Kind: KindReruns, Reason: "Events ran again after an unknown outcome",
 		Command:  "oncegate events list --scope " + r.Scope + " --may-have-effect " + admin.EffectTwice + " --since " + arrivedWithin,
-		NextStep: "Check in the app whether they took effect twice.",
+		NextStep: "Check each in the app. The retry may have repeated a step, or found the order paid and skipped the rest, such as a mail.",
 		Page:     "/events?" + url.Values{"scope": {r.Scope}, "may_have_effect": {admin.EffectTwice}, "from": {arrivedWithin}}.Encode(),
 	})
 	add(&s.Exceptions, Problem{
