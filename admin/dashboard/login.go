@@ -104,7 +104,7 @@ func (h *handler) loginForm(ctx context.Context, v *visit) (*view, error) {
 func linkProblem(err error) string {
 	switch {
 	case errors.Is(err, admin.ErrTicketUsed):
-		return "This link has expired or was already used."
+		return "This link is for another replica, has expired or was already used."
 	case errors.Is(err, admin.ErrTicketElsewhere):
 		return "This link was issued during a store outage, so it works only on the replica that issued it, until that replica restarts."
 	}

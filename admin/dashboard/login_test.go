@@ -38,6 +38,12 @@ func TestUsedLinkNamesTheCommandAsCode(t *testing.T) {
 	}
 }
 
+func TestLinkOfAnUnknownTokenMentionsReplicas(t *testing.T) {
+	if page := newFixture(t).send("", "/login?ticket=signed.elsewhere", nil).Body.String(); !strings.Contains(page, "another replica") {
+		t.Errorf("want another replica as a possible cause in:\n%s", page)
+	}
+}
+
 func TestWrongTokenKeepsTheName(t *testing.T) {
 	page := newFixture(t).send("", "/login", url.Values{"name": {"Zoë"}, "token": {"mistyped-token"}}).Body.String()
 	if !strings.Contains(page, `value="Zoë"`) || strings.Contains(page, "mistyped-token") {
