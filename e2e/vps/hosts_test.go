@@ -214,7 +214,7 @@ oncegate init --laravel /home/forge/staging --mode enforce --apply --notify `+ch
 	f.Run(t, "test $(ps -o uid= -p $(pgrep -d , -f '^/usr/bin/oncegate serve') | sort -u | wc -l) = 2")
 	f.Run(t, "systemctl reload oncegate oncegate@staging.shop.example")
 	f.Run(t, "systemctl is-active oncegate-attention@staging.shop.example.timer; systemctl start oncegate-attention@staging.shop.example")
-	for _, command := range []string{"undo", "init --mode off --apply"} {
+	for _, command := range []string{"undo", "init --mode off --apply", "events retry " + e.ID + " --reason test --yes", "store restored"} {
 		wantFailure(t, f.Machine, "oncegate "+command, "--site: shop.example, staging.shop.example")
 	}
 

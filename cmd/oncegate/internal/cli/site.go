@@ -16,7 +16,8 @@ import (
 // up. name is the value of --site.
 //
 // If name is empty, selectSite lists all sites in p.candidates. It then selects the site whose
-// folder contains the configuration file in use, or else the first site.
+// folder contains the configuration file in use, or else the first site. It returns an error if it
+// would have to choose among several sites for a command that changes events.
 func (p *program) selectSite(cmd *cobra.Command, name string) error {
 	sites, err := setup.Host{ConfigDir: p.systemDir}.Sites()
 	p.sites = sites
@@ -35,6 +36,9 @@ func (p *program) selectSite(cmd *cobra.Command, name string) error {
 	if len(sites) > 0 {
 		p.systemDir = sites[0].ConfigDir
 		p.candidates = sites
+	}
+	if file == "" && !cmd.Flags().Changed("admin") && changesEvents(cmd) {
+		return p.requireOneSite()
 	}
 	dir, _ := filepath.Abs(filepath.Dir(file)) // the working directory if file is empty
 	for _, site := range sites {
@@ -63,6 +67,22 @@ func (p *program) selectNamedSite(cmd *cobra.Command, sites []setup.Site, name s
 	return nil
 }
 
+// changesEvents reports whether cmd can run, stop or change a site's real events. Its arguments cannot
+// tell which site is meant: sites can have the same route names and order numbers, and the same keys
+// if they share a provider's account.
+func changesEvents(cmd *cobra.Command) bool {
+	switch given := cmd.Flags().Changed; strings.TrimPrefix(cmd.CommandPath(), "oncegate ") {
+	case "events retry", "events mark-done", "events discard", "events erase",
+		"inbox pause", "inbox resume", "inbox drain",
+		"store copy", "store restored", "store accept-key":
+		return true
+	case "send":
+		mayBeReal := given("body") || given("event") || given("sample")
+		return mayBeReal && !given("provider") && !given("dry-run")
+	}
+	return false
+}
+
 // requireOneSite returns an error if the server has several sites and --site was not given.
 func (p *program) requireOneSite() error {
 	if len(p.candidates) > 1 {
@@ -74,13 +94,21 @@ func (p *program) requireOneSite() error {
 // noteSite explains an empty result on a server with several sites, by naming the one that the
 // command has searched. It prints nothing if the command did not use a site's configuration.
 func (p *program) noteSite() {
-	dir, _ := filepath.Abs(filepath.Dir(p.searched)) // after an error, no site matches
-	i := slices.IndexFunc(p.sites, func(s setup.Site) bool { return s.ConfigDir == dir })
-	if p.searched == "" || i < 0 || len(p.sites) == 1 {
-		return
+	if name := p.siteOf(p.searched); name != "" {
+		others := slices.DeleteFunc(slices.Clone(p.sites), func(s setup.Site) bool { return s.Name == name })
+		fmt.Fprintf(p.stderr, "only the site %s was searched; choose another with --site: %s\n", name, siteNames(others))
 	}
-	others := slices.Concat(p.sites[:i], p.sites[i+1:])
-	fmt.Fprintf(p.stderr, "only the site %s was searched; choose another with --site: %s\n", p.sites[i].Name, siteNames(others))
+}
+
+// siteOf returns the name of the site to which a configuration file belongs. It returns "" if the
+// file belongs to none, or if the server has only one site.
+func (p *program) siteOf(file string) string {
+	dir, _ := filepath.Abs(filepath.Dir(file)) // after an error, no site matches
+	i := slices.IndexFunc(p.sites, func(s setup.Site) bool { return s.ConfigDir == dir })
+	if file == "" || i < 0 || len(p.sites) == 1 {
+		return ""
+	}
+	return p.sites[i].Name
 }
 
 func siteNames(sites []setup.Site) string {
