@@ -133,3 +133,18 @@ func TestRoutesByIngressAndHTTPRouteAtOnce(t *testing.T) {
 		wantTexts(t, report, kind+"/site: sends /stripe/webhook on a to Service/web-webhooks; pages below that path now pass through the sidecar")
 	}
 }
+
+func TestHTTPRouteGetsTheOnlyURLThatWooCommercesStripePluginServes(t *testing.T) {
+	for path, want := range map[string]string{
+		"'/?wc-api=wc_stripe'":     "sends /?wc-api=wc_stripe on",
+		"/wc-api/wc_stripe":        "sends /?wc-api=wc_stripe on",
+		"/wc-api/wc_stripe/":       "sends /?wc-api=wc_stripe on",
+		"/books/wc-api/wc_stripe/": "sends /books/?wc-api=wc_stripe on",
+		"/wc-api/other/":           "sends /wc-api/other/ on",
+	} {
+		t.Run(path, func(t *testing.T) {
+			_, report := mustRun(t, helmRelease+httpRouteYAML("site", "", "{"+toApp+"}"), webhooks("path: "+path))
+			wantTexts(t, report, want)
+		})
+	}
+}

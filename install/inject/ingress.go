@@ -374,6 +374,10 @@ func (e *editor) checkIngress(p *ingressPath, t target) error {
 	location := p.ingress.snippetFor(t)
 	conditions := "alb.ingress.kubernetes.io/conditions." + p.app.Metadata.Name
 	switch {
+	case slices.Contains(t.query, stripePlugin):
+		d.reason = "cannot tell ?wc-api=wc_stripe from the site's pages, because an Ingress matches only paths"
+		d.remedy = "WooCommerce's Stripe plugin ignores events at /wc-api/wc_stripe, so keep the URL that it has registered.\n" +
+			"Use --whole-site, or an HTTPRoute, which can match a query."
 	case t.sharesPathWithPages():
 		d.reason = fmt.Sprintf("cannot tell %s from the site's pages, because an Ingress matches only paths", t)
 		d.remedy = "If the handler also has a path of its own, such as /wc-api/NAME, give that to the provider and to " + t.owner + ".\n" +

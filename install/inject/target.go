@@ -26,6 +26,9 @@ type target struct {
 
 type queryField struct{ name, value string }
 
+// stripePlugin selects WooCommerce's Stripe plugin, which ignores requests for /wc-api/wc_stripe.
+var stripePlugin = queryField{"wc-api", "wc_stripe"}
+
 // targets returns the URLs of all routes and queues, and of pages that take an object lock.
 func (e *editor) targets() (all []target, _ error) {
 	add := func(t target, p routing.Pattern) error {
@@ -80,6 +83,9 @@ func acceptedPattern(text string) routing.Pattern {
 
 // at returns copies of t for the pattern p: one for each query that selects its handler.
 func (t target) at(p routing.Pattern) ([]target, error) {
+	if folder, _, inPath := strings.Cut(p.Path, "/wc-api/"); inPath && p.IsStripePlugin() {
+		p = routing.ParseURL(folder+"/?"+stripePlugin.name+"="+stripePlugin.value, nil)
+	}
 	if p.Prefix && !strings.HasSuffix(p.Path, "/") {
 		return nil, fmt.Errorf("the prefix %s of %s must end with a slash, because controllers match only whole path segments; change it, or use --whole-site", p.Path, t.owner)
 	}
