@@ -221,8 +221,7 @@ func (l *loader) secretFile(field, path string) (data []byte, ok bool) {
 		l.errs[before:].setReadErr(err)
 		if slices.Contains(l.options.PodMounts, filepath.Dir(path)) {
 			l.errs[before:].assign(noSection)
-		}
-		if l.options.SecretsOptional && errors.Is(err, fs.ErrNotExist) {
+		} else if l.options.SecretsOptional && errors.Is(err, fs.ErrNotExist) {
 			l.leaveUnchecked(l.errs[before:], "names a file that does not exist")
 		}
 	}

@@ -40,10 +40,14 @@ causes only a warning, and no summary is printed.`,
 				return &usageError{errors.New("--without-secrets cannot be used with --brokers, --keys or --notify, which need the secrets")}
 			}
 			o := p.find(flags.options(p.env))
-			o.SecretsOptional = withoutSecrets
 			c, err := configfile.Load(o)
-			if needsPod(err) && len(o.Flags.Routes) == 0 {
-				return p.checkOutsidePod(o)
+			forPod := needsPod(err) && len(o.Flags.Routes) == 0
+			if withoutSecrets {
+				o.SecretsOptional = true
+				c, err = configfile.Load(o)
+			}
+			if err != nil && forPod {
+				c, err = p.checkOutsidePod(o)
 			}
 			if err != nil {
 				return err
@@ -107,17 +111,19 @@ func needsPod(loadErr error) bool {
 	})
 }
 
-// checkOutsidePod returns the errors that a sidecar would find in o's file. It fails even if there
-// are none, because serve could not use the file on this machine.
-func (p *program) checkOutsidePod(o configfile.Options) error {
+// checkOutsidePod loads o's file as a sidecar would. Unless secrets are optional, it fails even if
+// the file is valid, because serve could not use it on this machine.
+func (p *program) checkOutsidePod(o configfile.Options) (*config.Config, error) {
 	fmt.Fprintf(p.stderr, "oncegate: %s does not exist here, so the file is checked as a Kubernetes sidecar's\n", inject.SecretsDir)
 	sidecar := inject.SidecarOptions(o.Path)
 	sidecar.PathFound = o.PathFound
-	if _, err := configfile.Load(sidecar); err != nil {
-		return err
+	sidecar.SecretsOptional = o.SecretsOptional
+	c, err := configfile.Load(sidecar)
+	if err != nil || o.SecretsOptional {
+		return c, err
 	}
-	return errors.New("the settings are valid for a sidecar, but its secrets can only be checked in the pod; " +
-		"deploy with `oncegate inject`, and run `kubectl exec deployment/NAME -c oncegate -- oncegate check`")
+	return nil, errors.New("the settings are valid for a sidecar, but its secrets can only be checked in the pod; " +
+		"add --without-secrets, or deploy it and run `kubectl exec deployment/NAME -c oncegate -- oncegate check`")
 }
 
 // checkQueues runs the checks that a consumer runs on its broker at startup. It does nothing
