@@ -90,6 +90,7 @@ func (p *program) root() *cobra.Command {
 	root.SetIn(p.stdin)
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
+	setUpHelp(root)
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "print the version")
 	root.PersistentFlags().StringVar(&site, "site", "", "the host `name` of the site to use, if init has set up several")

@@ -66,6 +66,7 @@ func pageText() string {
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\n```\n%s\n\nUsage:\n  %s\n\nExamples:\n%s\n",
 			cmd.CommandPath(), cmd.Short, cmd.Long, cmd.UseLine(), cmd.Example)
+		hideBooleanValues(cmd)
 		if flags := cmd.LocalFlags().FlagUsagesWrapped(maxTableWidth); flags != "" {
 			fmt.Fprintf(&b, "\nFlags:\n%s", flags)
 		}
