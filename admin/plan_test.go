@@ -255,3 +255,15 @@ func TestRetryOfABrokersDeadLetterSaysToMoveItBack(t *testing.T) {
 		}
 	})
 }
+
+func TestRetryOnAnObservedRouteStillWarnsOfADuplicate(t *testing.T) {
+	withShop(t, oldSecret+", store_requests: full", func(t *testing.T, s *shop) {
+		s.deliver(200, "a")
+		s.reconfigure(oldSecret + ", store_requests: full, mode: observe")
+		events, err := s.svc.Events(t.Context(), s.decision(admin.ActionRetry, "a").Events)
+		s.check(err)
+		if !events[0].RetryMayDuplicate {
+			t.Error("RetryMayDuplicate is false for a done event, although next_delivery can reopen it")
+		}
+	})
+}
