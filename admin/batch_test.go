@@ -1,12 +1,14 @@
 package admin_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"oncegate/admin"
+	"oncegate/admin/display"
 	"oncegate/lock"
 	"oncegate/transport/forward"
 )
@@ -216,4 +218,40 @@ func TestHistoryShowsTheBatch(t *testing.T) {
 			t.Errorf("the first event's request: got %v, want a pointer to the last event", err)
 		}
 	})
+}
+
+// A failingRead is a store whose Read fails once, after the given number of calls.
+type failingRead struct {
+	lock.Store
+	after int
+}
+
+func (f *failingRead) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	if f.after--; f.after == -1 {
+		return nil, lock.ErrUnavailable
+	}
+	return f.Store.Read(ctx, keys)
+}
+
+func TestEachEventOfABatchHasOneOutcomeIfAReadFails(t *testing.T) {
+	for after := range 8 {
+		withShop(t, inBatches, func(t *testing.T, s *shop) {
+			keys := numbered(20)
+			s.deliverPadded(500, 150<<10, keys...) // so that the claims are read in several parts
+			s.svc.Store = &failingRead{s.svc.Store, after}
+			var summary display.Summary
+			before := s.App.Count()
+			err := s.svc.Retry(t.Context(), s.decision(admin.ActionRetry, keys...), func(p admin.Progress) {
+				for _, o := range p.Outcomes {
+					summary.Add(&o)
+				}
+			})
+			if err == nil && summary.Total() != len(keys) {
+				t.Errorf("if read %d fails, the retry reports %d outcomes, want %d", after+1, summary.Total(), len(keys))
+			}
+			if summary.Succeeded > 0 && s.App.Count() == before {
+				t.Errorf("if read %d fails, the retry reports %q, although it sent nothing", after+1, summary)
+			}
+		})
+	}
 }

@@ -172,7 +172,8 @@ func (p *planner) newGroup(ref Ref, r *lock.Record) *group {
 	return g
 }
 
-// plan reads a selected event, and returns its group. It returns only store errors.
+// plan reads a selected event, and returns its group. It returns only store errors. With an error,
+// the group is nil, or has the members that plan has found so far.
 func (p *planner) plan(ctx context.Context, ref Ref) (*group, error) {
 	records, err := p.svc.Store.Read(ctx, []lock.Key{p.svc.keyOf(ref)})
 	if err != nil {
