@@ -11,8 +11,10 @@ const (
 	// MaxFullRead is the number of claims to read in one call if their sizes are unknown. A claim
 	// includes its stored request, which can have many megabytes.
 	MaxFullRead = 8
-	// partSize is the size in bytes of the bodies at which [ReadParts] ends a part.
+	// partSize is the size in bytes at which [ReadParts] ends a part.
 	partSize = 1 << 20
+	// recordSize is roughly the size in bytes of a claim without its bodies.
+	recordSize = 512
 )
 
 // A Reader reads records as [Store.Read] does.
@@ -20,8 +22,8 @@ type Reader interface {
 	Read(ctx context.Context, keys []Key) ([]Record, error)
 }
 
-// ReadParts yields one record per key, in order, in parts that contain only a few large bodies. If
-// all bodies are small, there is only one part. It stops after yielding an error.
+// ReadParts yields one record per key, in order, in parts of about a megabyte, or of a few large
+// bodies. It stops after yielding an error.
 func ReadParts(ctx context.Context, from Reader, keys []Key) iter.Seq2[[]Record, error] {
 	return func(yield func([]Record, error) bool) {
 		var part []Record
@@ -34,7 +36,7 @@ func ReadParts(ctx context.Context, from Reader, keys []Key) iter.Seq2[[]Record,
 			}
 			part = append(part, records...)
 			for i := range records {
-				size += len(records[i].Request) + len(records[i].Response.Body)
+				size += recordSize + len(records[i].Request) + len(records[i].Response.Body)
 			}
 			if size < partSize {
 				continue

@@ -51,6 +51,19 @@ func TestPartsAreShortOnlyIfTheBodiesAreLarge(t *testing.T) {
 	}
 }
 
+func TestManyClaimsWithoutBodiesAreReadInParts(t *testing.T) {
+	var lengths []int
+	for part, err := range lock.ReadParts(t.Context(), sizedReader{}, numberedKeys(5000)) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		lengths = append(lengths, len(part))
+	}
+	if want := []int{2048, 2048, 904}; !slices.Equal(lengths, want) {
+		t.Errorf("got parts of %v records, want %v", lengths, want)
+	}
+}
+
 func TestReadWithoutBodiesReturnsTheStoresError(t *testing.T) {
 	records, err := lock.ReadWithoutBodies(t.Context(), sizedReader{err: lock.ErrUnavailable}, numberedKeys(20))
 	if records != nil || !errors.Is(err, lock.ErrUnavailable) {
