@@ -42,6 +42,8 @@ func Outcome(o *admin.Outcome) string {
 func retryResult(o *admin.Outcome) string {
 	run, last := o.Run, o.Attempts.Last()
 	result := outcome.Result(run.Result)
+	// With any other result, run.Attempt may be the attempt of another delivery or operator.
+	attemptFailed := run.Attempt > 0 && (result == outcome.Failed || result == outcome.Unknown)
 	switch {
 	case o.Succeeded() && len(o.Attempts) > 0:
 		return "now done: the handler reported success; check that the steps of its attempts add up to the whole work"
@@ -54,11 +56,11 @@ func retryResult(o *admin.Outcome) string {
 			"fix the error, then retry again", run.Status, run.Attempt)
 	case o.Status == admin.StatusHeld && last.Number > 0 && last.Number == run.Attempt:
 		return "still held: " + strings.ToLower(AttemptTitle(last))
-	case result == outcome.Busy && run.Attempt == 0:
+	case result == outcome.Busy:
 		return "nothing was sent, because the event or its object lock is in use; retry the event later"
 	case result == outcome.Unreached:
 		return "nothing was sent, because the app could not be reached; retry the event when the app is up"
-	case run.Attempt == 0, o.Status == "":
+	case !attemptFailed, o.Status == "":
 		return fmt.Sprintf("not done: the retry ended as %s, status %d", run.Result, run.Status)
 	}
 	// After a retry without effect, the claim has its earlier status and cause.
