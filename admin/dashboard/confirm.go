@@ -9,6 +9,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/display"
+	"oncegate/lock"
 )
 
 // The methods in this file are for a proposal that has a Plan.
@@ -121,12 +122,15 @@ func (p *proposal) Shown() (values []string) {
 }
 
 // stepID returns a short value that changes with the step's event and method, and with the siblings
-// that it sends.
+// that it sends. It must not change if the operator checks without_agent, which can set Widens.
 func stepID(s *admin.Step) string {
 	hash := sha256.New()
-	fmt.Fprintln(hash, s.Scope, s.Digest, s.RetryMethod, s.Widens)
+	fmt.Fprintln(hash, s.Scope, s.Digest, s.RetryMethod)
 	for _, sibling := range s.Batch {
-		if s.Widens && sibling.IsSent() {
+		if s.RetryMethod == admin.RetrySchedule && sibling.Fate == admin.FateRuns {
+			sibling.Version = lock.None // the inbox changes it, and the retry does not depend on it
+		}
+		if sibling.IsSent() {
 			fmt.Fprintln(hash, sibling.Ref, sibling.Fate)
 		}
 	}

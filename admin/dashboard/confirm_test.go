@@ -135,3 +135,34 @@ func TestConfirmationHasOneActionAndNamesIt(t *testing.T) {
 		}
 	})
 }
+
+// The checkbox is on the confirmation's form, so the page's plan was made without it.
+func TestInboxEventCanBeRetriedWithoutTheAgent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
+		f.scopes[0].Agent = true
+		f.scopes[0].OnUnknown = lock.RetryUnknown
+		waiting := heldRecord()
+		waiting.Flags = lock.FlagAcknowledged
+		waiting.Schedule.Due = time.Hour
+		form := url.Values{"event": {f.put("evt_1", waiting)}, "action": {"retry"}, "reason": {"r"}}
+		f.tick(form, "without_agent")
+		f.shows(f.post(s, "/decide", form), "1 of 1 scheduled")
+		if !f.claim("evt_1").NoAgent {
+			t.Error("the event will still run with the agent")
+		}
+	})
+}
+
+func TestStepOfABatchIsRecognizedWithoutTheAgent(t *testing.T) {
+	step := func(widens bool, fate admin.Fate) string {
+		batch := []admin.Sibling{{Ref: admin.Ref{Version: lock.NewVersion()}, Fate: fate}, {Fate: admin.FateRepeated}}
+		return stepID(&admin.Step{RetryMethod: admin.RetrySchedule, Widens: widens, Batch: batch})
+	}
+	if step(false, admin.FateRuns) != step(true, admin.FateRuns) {
+		t.Error("the ID differs, although the retry sends the same events")
+	}
+	if step(false, admin.FateBlocks) == step(true, admin.FateHeld) {
+		t.Error("the ID is the same, although the retry now also sends a held event")
+	}
+}
