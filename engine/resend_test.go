@@ -145,7 +145,7 @@ func TestRetryDoesNotRunAnEventThatHasChanged(t *testing.T) {
 		f.expect(event, 500, outcome.Failed)
 		seen := f.OnlyClaim()
 		d := decision.Decision{Verb: decision.Resend, Key: seen.Key, Version: seen.Version, Who: "alice", Why: "no charge"}
-		checked := decision.Save(t.Context(), f.Store, []decision.Decision{d})[0]
+		checked := d.Preview(&seen)
 		check(t, checked.Err)
 
 		f.expect(event, 500, outcome.Failed)
@@ -163,7 +163,7 @@ func (f *fixture) retry(ids ...string) outcome.Report {
 	for _, id := range ids {
 		seen := f.Claim(id)
 		d := decision.Decision{Verb: decision.Resend, Key: seen.Key, Version: seen.Version, Who: "alice", Why: "no charge"}
-		checked := decision.Save(f.T.Context(), f.Store, []decision.Decision{d})[0]
+		checked := d.Preview(seen)
 		check(f.T, checked.Err)
 		reopenings[seen.Key] = lock.Change{Expect: seen.Version, Next: checked.Record}
 	}

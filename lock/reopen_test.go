@@ -31,7 +31,7 @@ func (f *fixture) retryOf(req *lock.Request, ids ...string) *lock.Request {
 	for _, id := range ids {
 		seen := f.Record(id)
 		d := decision.Decision{Verb: decision.Resend, Key: seen.Key, Version: seen.Version, Who: "alice", Why: "no charge", Force: true}
-		checked := decision.Save(f.T.Context(), f.Store, []decision.Decision{d})[0]
+		checked := d.Preview(&seen)
 		if checked.Err != nil {
 			f.T.Fatal(checked.Err)
 		}
