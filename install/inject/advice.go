@@ -21,7 +21,8 @@ func (e *editor) advise() {
 	}
 	// c.Notify lacks the channels whose URL is in a file of the pod.
 	var written struct{ Notify any }
-	if err := yaml.Unmarshal([]byte(e.Config), &written); err == nil && written.Notify == nil {
+	hasVariable := slices.ContainsFunc(e.chosen[0].sidecar().Env, func(v variable) bool { return v.Name == "ONCEGATE_NOTIFY" })
+	if err := yaml.Unmarshal([]byte(e.Config), &written); err == nil && written.Notify == nil && !hasVariable {
 		e.warn("%s has no notify, so nobody is told about a held event or a failing route; set it before you enforce", e.File)
 	}
 	if c.PublicURL == nil && len(c.Routes) > 0 {
@@ -54,13 +55,10 @@ func (e *editor) adviseOnRollouts(w *manifest) {
 // lackingPreStop names the containers of w that seem to serve requests and have no preStop hook.
 func (e *editor) lackingPreStop(w *manifest) (names []string) {
 	all := w.Spec.Template.Spec.Containers
-	listens := func(c container) bool {
-		return slices.ContainsFunc(c.Ports, func(p containerPort) bool { return p.Number == e.AppPort })
-	}
+	listens := func(c container) bool { return c.listensOn(e.AppPort) }
 	const fpmPort = 9000
 	for _, c := range all {
-		runsPHP := slices.Contains(e.PHPContainers, c.Name) || strings.Contains(c.Name, "php") || strings.Contains(c.Name, "fpm") ||
-			slices.ContainsFunc(c.Ports, func(p containerPort) bool { return p.Number == fpmPort })
+		runsPHP := slices.Contains(e.PHPContainers, c.Name) || strings.Contains(c.Name, "php") || strings.Contains(c.Name, "fpm") || c.listensOn(fpmPort)
 		mayServe := listens(c) || runsPHP || !slices.ContainsFunc(all, listens)
 		if mayServe && len(c.Lifecycle.PreStop) == 0 {
 			names = append(names, c.Name)

@@ -25,9 +25,13 @@ func SidecarOptions(file string) configfile.Options {
 	}
 }
 
-// loadConfig loads the sidecar's configuration, and sets o.AppPort from it.
-func loadConfig(o *Options) (*config.Config, error) {
+// loadConfig loads the sidecar's configuration with the additional variables in env, and sets
+// e.AppPort from it.
+func (e *editor) loadConfig(env []string) (*config.Config, error) {
+	o := &e.Options
 	options := SidecarOptions(o.File)
+	options.Env = append(options.Env, env...)
+	options.SecretsOptional = e.checking
 	options.Overlay = map[string]string{o.File: o.Config}
 	c, err := configfile.Load(options)
 	if err != nil {
@@ -39,7 +43,7 @@ func loadConfig(o *Options) (*config.Config, error) {
 	}
 	host, port, _ := net.SplitHostPort(upstream.Address) // a socket has neither
 	switch local := upstream.Scheme == "http" && configfile.IsLoopback(host); {
-	case !local && o.AppPort == 0 && (!o.PodsOnly || receivesRequests(c)):
+	case !local && o.AppPort == 0 && (!o.PodsOnly && !e.checking || receivesRequests(c)):
 		return nil, errors.New("upstream is not an HTTP address in the pod; give the port that the app's Service targets with --app-port")
 	case local && o.AppPort != 0 && strconv.Itoa(o.AppPort) != port:
 		return nil, fmt.Errorf("--app-port is %d, but upstream has port %s; correct upstream, or remove --app-port", o.AppPort, port)

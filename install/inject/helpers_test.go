@@ -17,7 +17,8 @@ func webhooks(at string) Options {
 	return o
 }
 
-// mustRun returns the output and the report, and checks that a second run changes nothing.
+// mustRun returns the output and the report, and checks that a second run changes nothing and that
+// Check accepts the output.
 func mustRun(t *testing.T, in string, o Options) (out, report string) {
 	t.Helper()
 	var once, twice strings.Builder
@@ -30,6 +31,11 @@ func mustRun(t *testing.T, in string, o Options) (out, report string) {
 	}
 	if once.String() != twice.String() {
 		t.Errorf("the second run changed:\n%s\nto:\n%s", &once, &twice)
+	}
+	o.Config = ""
+	// Run opens no port under a policy that also blocks the app.
+	if _, err := Check(strings.NewReader(once.String()), o); err != nil && !strings.Contains(err.Error(), "no policy in the input admits") {
+		t.Errorf("Check rejects the output: %v", err)
 	}
 	return once.String(), strings.Join(slices.Concat(r.Changes, r.Warnings, r.Notes), "\n")
 }

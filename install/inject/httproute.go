@@ -248,6 +248,10 @@ func (e *editor) routeHTTPRoutes(t target, result *outcome) error {
 		if m.rule.app() != nil {
 			serving = append(serving, m)
 			narrowed[m] = n
+		} else if m.rule.reachesSidecar() && e.checking {
+			if err := e.checkHTTPRule(m); err != nil {
+				return err
+			}
 		}
 		m.record(t, result)
 	}
@@ -337,7 +341,7 @@ func (e *editor) checkPrecedence(m *httpMatch, t target, all []*httpMatch, narro
 	return nil
 }
 
-// checkHTTPRule returns a doubt if a copy of m's rule would not behave like the original.
+// checkHTTPRule returns a doubt if m's rule, or a copy of it, may not bring webhooks to the sidecar intact.
 func (e *editor) checkHTTPRule(m *httpMatch) error {
 	rule, route := m.rule, m.rule.route
 	d := &doubt{resource: route.manifest, app: rule.app()}
@@ -359,12 +363,12 @@ func (e *editor) checkHTTPRule(m *httpMatch) error {
 	for _, f := range filters {
 		middleware := e.rewritingMiddleware("-" + find(f, "extensionRef", "name").Value + "@")
 		if middleware != nil || len(find(f, "urlRewrite", "path").Content) > 0 {
-			d.reason = "has a filter that changes the path, which could deliver a new rule's requests to the wrong handler"
+			d.reason = "has a filter that changes the path, which could deliver webhooks to the wrong handler"
 			return d
 		}
 	}
 	// Policies, such as authentication, can attach to a rule by its name, which a copy cannot have.
-	if name := find(rule.node, "name").Value; name != "" {
+	if name := find(rule.node, "name").Value; name != "" && rule.app() != nil {
 		for _, other := range e.others {
 			if !e.skips(other) && attachesTo(find(other.node, "spec"), route.Metadata.Name, name) {
 				d.reason = fmt.Sprintf("has the rule %s, to which %s applies, but it would not apply to a copy of the rule", name, other)

@@ -231,6 +231,11 @@ func (e *editor) routeIngresses(t target, result *outcome) error {
 			if p.app != nil && !slices.Contains(serving, p) {
 				serving = append(serving, p)
 			}
+			if p.sidecar && e.checking {
+				if err := cmp.Or(e.checkIngress(p, t), e.checkPriorities(r, paths)); err != nil {
+					return err
+				}
+			}
 			if p.app != nil || p.sidecar {
 				result.routed = append(result.routed, p.host)
 			} else {
@@ -364,7 +369,17 @@ func (m *manifest) annotation(pattern *regexp.Regexp) string {
 	return ""
 }
 
-// checkIngress returns a doubt if t cannot be taken over from the path p.
+// checkPriorities returns a doubt if an annotation could make a path to the app win the request.
+func (e *editor) checkPriorities(r request, paths []*ingressPath) error {
+	for _, p := range paths {
+		if name := p.ingress.annotation(rankingAnnotation); name != "" && p.app != nil && p.matches(r) && !e.skips(p.ingress) {
+			return &doubt{resource: p.ingress, app: p.app, reason: fmt.Sprintf("has the annotation %s, so its path %s might take precedence", name, p.path)}
+		}
+	}
+	return nil
+}
+
+// checkIngress returns a doubt if the Ingress of the path p cannot send t to the sidecar.
 func (e *editor) checkIngress(p *ingressPath, t target) error {
 	d := &doubt{resource: p.ingress, app: p.app}
 	middleware := e.rewritingMiddleware(p.ingress.Metadata.Annotations["traefik.ingress.kubernetes.io/router.middlewares"])
@@ -372,8 +387,20 @@ func (e *editor) checkIngress(p *ingressPath, t target) error {
 	priority := p.ingress.annotation(rankingAnnotation)
 	protocol := p.ingress.annotation(protocolAnnotation)
 	location := p.ingress.snippetFor(t)
-	conditions := "alb.ingress.kubernetes.io/conditions." + p.app.Metadata.Name
+	const conditions = "alb.ingress.kubernetes.io/conditions."
 	switch {
+	case rewrite != "":
+		d.reason = fmt.Sprintf("has the annotation %s, which could deliver webhooks to the wrong handler", rewrite)
+		d.remedy = "If the annotation does nothing, as when it rewrites / to /, remove it. Otherwise use a second Ingress without it."
+	case middleware != nil:
+		d.reason = fmt.Sprintf("uses %s, which may change the path before the sidecar sees it", middleware)
+	case protocol != "":
+		d.reason = fmt.Sprintf("has the annotation %s, but the sidecar accepts only HTTP/1 without TLS", protocol)
+		d.remedy = "Use a second Ingress without that annotation."
+	case location != "":
+		d.reason = fmt.Sprintf("has a snippet with the location %s, which competes with a path for %s", location, t)
+	case p.sidecar: // the other cases are about adding a path
+		return nil
 	case slices.Contains(t.query, stripePlugin):
 		d.reason = "cannot tell ?wc-api=wc_stripe from the site's pages, because an Ingress matches only paths"
 		d.remedy = "WooCommerce's Stripe plugin ignores events at /wc-api/wc_stripe, so keep the URL that it has registered.\n" +
@@ -385,21 +412,11 @@ func (e *editor) checkIngress(p *ingressPath, t target) error {
 	case p.pathType == defaultBackend:
 		d.reason = "reaches the app through its defaultBackend, which some controllers ignore beside a rule"
 		d.remedy = "Add a rule with the path / and the type Prefix for the same backend, and run inject again."
-	case rewrite != "":
-		d.reason = fmt.Sprintf("has the annotation %s, which could deliver a new path to the wrong handler", rewrite)
-		d.remedy = "If the annotation does nothing, as when it rewrites / to /, remove it. Otherwise use a second Ingress without it."
-	case middleware != nil:
-		d.reason = fmt.Sprintf("uses %s, which may change the path before the sidecar sees it", middleware)
 	case priority != "":
 		d.reason = fmt.Sprintf("has the annotation %s, so a new path might not take precedence", priority)
 		d.remedy = "Use a second Ingress with a higher priority."
-	case protocol != "":
-		d.reason = fmt.Sprintf("has the annotation %s, but the sidecar accepts only HTTP/1 without TLS", protocol)
-		d.remedy = "Use a second Ingress without that annotation."
-	case p.ingress.Metadata.Annotations[conditions] != "":
-		d.reason = fmt.Sprintf("has the annotation %s, which would not apply to a path for another Service", conditions)
-	case location != "":
-		d.reason = fmt.Sprintf("has a snippet with the location %s, which competes with a new path for %s", location, t)
+	case p.ingress.Metadata.Annotations[conditions+p.app.Metadata.Name] != "":
+		d.reason = fmt.Sprintf("has the annotation %s, which would not apply to a path for another Service", conditions+p.app.Metadata.Name)
 	default:
 		return nil
 	}

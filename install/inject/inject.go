@@ -6,7 +6,8 @@
 // send webhooks to the app, and adds narrower ones that send them to the twin.
 //
 // No request may gain or lose access to the app, or reach another backend than before. If
-// that is not certain, [Run] returns an error that tells the user what to add by hand.
+// that is not certain, [Run] returns an error that tells the user what to add by hand. [Check]
+// applies the same rules to manifests whose routing the user has written.
 //
 // It edits YAML nodes so that scalars keep their original spelling. This matters because
 // Kubernetes uses YAML 1.1, which interprets values such as 0644 and "on" differently.
@@ -43,40 +44,42 @@ type Options struct {
 	Skip []string
 }
 
-// A Report describes the result of [Run] to the user. Each entry is one line.
+// A Report describes the result of [Run] or [Check] to the user. Each entry is one line.
 type Report struct {
+	// Checked names the workloads that [Check] has checked.
+	Checked  []string
 	Changes  []string
 	Warnings []string
 	// Notes state what Run cannot check, and what to do next.
 	Notes []string
 }
 
-// An editor holds the state of one call of Run.
+// An editor holds the state of one call of Run or Check.
 type editor struct {
 	Options
 	*stream
 	config *config.Config
 	chosen []*manifest // the workloads that get the sidecar
 	report Report
+	// checking is true in Check. The user has then written the rules that reach the sidecar.
+	checking bool
 }
 
 // Run reads YAML manifests from in, changes them and writes them to out. If they cannot be
 // changed safely, it returns an error and writes nothing. Running it on its own output
 // changes nothing more.
-func Run(in io.Reader, out io.Writer, o Options) (Report, error) {
-	c, err := loadConfig(&o)
-	if err != nil {
+func Run(in io.Reader, out io.Writer, o Options) (_ Report, err error) {
+	e := &editor{Options: o}
+	if e.config, err = e.loadConfig(nil); err != nil {
 		return Report{}, err
 	}
-	s, err := readStream(in)
-	if err != nil {
+	if e.stream, err = readStream(in); err != nil {
 		return Report{}, err
 	}
-	e := &editor{Options: o, stream: s, config: c}
 	if err := e.edit(); err != nil {
 		return Report{}, err
 	}
-	return e.report, s.write(out)
+	return e.report, e.write(out)
 }
 
 func (e *editor) edit() (err error) {

@@ -56,9 +56,16 @@ type metadata struct {
 type container struct {
 	Name      string
 	Ports     []containerPort
+	Env       []variable
 	Lifecycle struct {
 		PreStop map[string]any `yaml:"preStop"`
 	}
+}
+
+type variable struct{ Name, Value string }
+
+func (c container) listensOn(port int) bool {
+	return slices.ContainsFunc(c.Ports, func(p containerPort) bool { return p.Number == port })
 }
 
 type containerPort struct {
@@ -209,9 +216,16 @@ func (m *manifest) isPolicy() bool {
 
 func (m *manifest) isLabelled() bool { return m.Metadata.Labels["oncegate"] == "sidecar" }
 
-func (m *manifest) hasContainer() bool {
-	return slices.ContainsFunc(m.Spec.Template.Spec.InitContainers, func(c container) bool { return c.Name == "oncegate" })
+// sidecar returns the workload's oncegate container, or the zero value.
+func (m *manifest) sidecar() container {
+	all := m.Spec.Template.Spec.InitContainers
+	if i := slices.IndexFunc(all, func(c container) bool { return c.Name == "oncegate" }); i >= 0 {
+		return all[i]
+	}
+	return container{}
 }
+
+func (m *manifest) hasContainer() bool { return m.sidecar().Name != "" }
 
 // hasSidecar reports whether the workload's pods have both the oncegate container and the
 // label "oncegate: sidecar", by which Services select them.

@@ -130,27 +130,44 @@ func (e *editor) openPolicy(m, w *manifest) error {
 	return nil
 }
 
-// checkEgress warns if the policies may keep the sidecar of the workload w from its store.
-func (e *editor) checkEgress(w *manifest) error {
-	var limiting *manifest
+// blockingPolicy returns a policy that limits the connections of the workload w in one direction,
+// Ingress or Egress. Policies add up, so it returns nil if allows is true for a rule of any of them.
+func (e *editor) blockingPolicy(w *manifest, direction string, allows func(*policyRule) bool) (blocking *manifest, _ error) {
 	for _, m := range e.ofKind("NetworkPolicy") {
 		var spec policySpec
 		if err := m.decodeSpec(&spec); err != nil {
-			return err
+			return nil, err
 		}
-		limits := slices.Contains(spec.PolicyTypes, "Egress") || len(spec.PolicyTypes) == 0 && len(spec.Egress) > 0
+		rules := map[string][]*policyRule{"Ingress": spec.Ingress, "Egress": spec.Egress}[direction]
+		byDefault := len(spec.PolicyTypes) == 0 && (direction == "Ingress" || len(rules) > 0)
+		limits := byDefault || slices.Contains(spec.PolicyTypes, direction)
 		if !limits || !m.sharesNamespace(w) || !spec.PodSelector.selects(w) {
 			continue
 		}
-		if slices.ContainsFunc(spec.Egress, func(r *policyRule) bool { return r == nil || len(r.Ports) == 0 && len(r.To) == 0 }) {
-			return nil // policies add up, and this one allows everything
+		if slices.ContainsFunc(rules, allows) {
+			return nil, nil
 		}
-		limiting = m
+		blocking = m
 	}
-	if limiting != nil {
-		e.warn("%s limits outgoing connections from %s; make sure that it allows the store, notify and public_url", limiting, w)
+	return blocking, nil
+}
+
+// checkEgress warns if the policies may keep the sidecar of the workload w from its store.
+func (e *editor) checkEgress(w *manifest) error {
+	m, err := e.blockingPolicy(w, "Egress", func(r *policyRule) bool { return r == nil || len(r.Ports) == 0 && len(r.To) == 0 })
+	if m != nil {
+		e.warn("%s limits outgoing connections from %s; make sure that it allows the store, notify and public_url", m, w)
 	}
-	return nil
+	return err
+}
+
+// checkPortIsOpen returns an error if the policies keep every webhook from the workload w.
+func (e *editor) checkPortIsOpen(w *manifest) error {
+	m, err := e.blockingPolicy(w, "Ingress", func(r *policyRule) bool { return r.admits(w, sidecarPort) })
+	if m != nil && !e.skips(m) && slices.Contains(e.webWorkloads(), w) {
+		return fmt.Errorf("%s limits requests to %s, and no policy in the input admits port %d; admit it, or add --skip %[1]s if another policy does", m, w, sidecarPort)
+	}
+	return err
 }
 
 // checkOtherPolicies returns an error if a network plugin's or a mesh's own kind of policy mentions

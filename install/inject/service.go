@@ -24,7 +24,8 @@ func (m *manifest) webhookServiceName() string { return fmt.Sprintf("%.54s-webho
 func (e *editor) portsTo(service *manifest, podPort int) []servicePort {
 	return filter(service.Spec.Ports, func(p servicePort) bool {
 		return podPort != 0 && p.isTCP() && slices.ContainsFunc(e.selectedBy(service), func(w *manifest) bool {
-			return w.hasSidecar() && w.port(p.target()) == podPort
+			isOtherApp := e.checking && !slices.Contains(e.chosen, w)
+			return w.hasSidecar() && !isOtherApp && w.port(p.target()) == podPort
 		})
 	})
 }

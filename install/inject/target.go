@@ -83,6 +83,9 @@ func acceptedPattern(text string) routing.Pattern {
 
 // at returns copies of t for the pattern p: one for each query that selects its handler.
 func (t target) at(p routing.Pattern) ([]target, error) {
+	if p.Path == "" {
+		return nil, fmt.Errorf("the path of %s uses a variable that only the pod knows; write the path itself", t.owner)
+	}
 	if folder, _, inPath := strings.Cut(p.Path, "/wc-api/"); inPath && p.IsStripePlugin() {
 		p = routing.ParseURL(folder+"/?"+stripePlugin.name+"="+stripePlugin.value, nil)
 	}

@@ -25,7 +25,7 @@ func (e *editor) routeWebhooks() error {
 		return err
 	}
 	for _, app := range e.appServices() {
-		if err := e.checkSelector(app); err != nil {
+		if err := e.checkSelector(app); err != nil && !e.checking { // Check looks at the real Services
 			return err
 		}
 		if err := e.checkRollouts(app); err != nil {
@@ -33,7 +33,9 @@ func (e *editor) routeWebhooks() error {
 		}
 	}
 	err = e.routeTargets(targets)
-	if d, ok := errors.AsType[*doubt](err); ok {
+	if d, ok := errors.AsType[*doubt](err); ok && e.checking {
+		return fmt.Errorf("%w\n\n%s", d, strings.TrimSpace(d.remedy+"\nIf you are sure that webhooks reach the sidecar unchanged, add --skip "+d.resource.String()+"."))
+	} else if ok {
 		return fmt.Errorf("%w\n\n%s", d, d.advice(targets))
 	}
 	return err

@@ -77,7 +77,9 @@ func (e *editor) redirect(service *manifest) (redirected bool, _ error) {
 		// that lack the port, but the numeric one set above does not. Traffic could
 		// otherwise go to CronJob or Helm hook pods that share the app's labels.
 		field(service.node, "spec", "selector", "oncegate").SetString("sidecar")
-		e.changed("%s: port %s sends all requests through the sidecar", service, port.Port)
+		if selected[0].port(port.target()) != sidecarPort {
+			e.changed("%s: port %s sends all requests through the sidecar", service, port.Port)
+		}
 		redirected = true
 	}
 	if redirected && bypass != "" {
@@ -93,7 +95,7 @@ func (e *editor) checkIngressProtocols() error {
 		return err
 	}
 	for _, p := range paths {
-		if name := p.ingress.annotation(protocolAnnotation); name != "" && p.app != nil && !e.skips(p.ingress) {
+		if name := p.ingress.annotation(protocolAnnotation); name != "" && (p.app != nil || p.sidecar) && !e.skips(p.ingress) {
 			return fmt.Errorf("%s has the annotation %s, but the sidecar accepts only HTTP/1 without TLS; remove the annotation in the same change", p.ingress, name)
 		}
 	}
