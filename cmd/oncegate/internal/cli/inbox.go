@@ -66,11 +66,12 @@ func (p *program) printInboxes(inboxes []admin.Inbox, queues []admin.QueueStatus
 	if err := errors.Join(p.printInboxTable(inboxes), p.printQueueTable(queues)); err != nil {
 		return err
 	}
+	site := p.siteOf(p.searched)
 	for i := range inboxes {
-		printProblems(p.stdout, health.ExplainInbox(&inboxes[i]))
+		printProblems(p.stdout, site.inProblems(health.ExplainInbox(&inboxes[i])))
 	}
 	for i := range queues {
-		printProblems(p.stdout, health.QueueProblems(&queues[i], time.Now()))
+		printProblems(p.stdout, site.inProblems(health.QueueProblems(&queues[i], time.Now())))
 	}
 	return nil
 }

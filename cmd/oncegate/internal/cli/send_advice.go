@@ -114,9 +114,8 @@ func (p *program) printMarkDone(flags *sendFlags, route *config.Route, keys []st
 		options += " --scope " + admin.ShellWord(route.Scope)
 		if flags.path != "" {
 			options += " --config " + admin.ShellWord(flags.path)
-		} else if site := p.siteOf(p.announced); site != "" {
-			options += " --site " + site
 		}
+		options = p.siteOf(p.announced).inCommand(options)
 		if flags.envFile != "" {
 			options += " --env-file " + admin.ShellWord(flags.envFile)
 		}

@@ -95,20 +95,20 @@ func (p *program) requireOneSite() error {
 // command has searched. It prints nothing if the command did not use a site's configuration.
 func (p *program) noteSite() {
 	if name := p.siteOf(p.searched); name != "" {
-		others := slices.DeleteFunc(slices.Clone(p.sites), func(s setup.Site) bool { return s.Name == name })
+		others := slices.DeleteFunc(slices.Clone(p.sites), func(s setup.Site) bool { return s.Name == string(name) })
 		fmt.Fprintf(p.stderr, "only the site %s was searched; choose another with --site: %s\n", name, siteNames(others))
 	}
 }
 
 // siteOf returns the name of the site to which a configuration file belongs. It returns "" if the
 // file belongs to none, or if the server has only one site.
-func (p *program) siteOf(file string) string {
+func (p *program) siteOf(file string) siteName {
 	dir, _ := filepath.Abs(filepath.Dir(file)) // after an error, no site matches
 	i := slices.IndexFunc(p.sites, func(s setup.Site) bool { return s.ConfigDir == dir })
 	if file == "" || i < 0 || len(p.sites) == 1 {
 		return ""
 	}
-	return p.sites[i].Name
+	return siteName(p.sites[i].Name)
 }
 
 func siteNames(sites []setup.Site) string {

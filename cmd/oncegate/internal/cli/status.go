@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -118,6 +119,7 @@ func (p *program) status(ctx context.Context, flags *statusFlags) error {
 	if s.Report == nil {
 		return err
 	}
+	p.siteOf(cmp.Or(flags.path, p.announced)).inStatus(&s)
 	if err := errors.Join(err, p.printStatus(&s, flags)); err != nil {
 		return err
 	}

@@ -69,9 +69,9 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		}
 		keepStore = false
 		if undrained != nil {
-			return fmt.Errorf("the inbox of %s is not drained (events: %d); nothing was changed. First run: oncegate inbox drain %[1]s --reason TEXT\n"+
+			return fmt.Errorf("the inbox of %s is not drained (events: %d); nothing was changed. First run `oncegate inbox drain %[1]s --reason TEXT`.\n"+
 				"If oncegate cannot start, add --force. The events then wait in the store until you restore oncegate.\n"+
-				"To discard the events of a removed route or a queue, run: oncegate events discard --scope %[1]s --reason TEXT", undrained.Scope, undrained.Events)
+				"To discard the events of a removed route or a queue, run `oncegate events discard --scope %[1]s --reason TEXT`", undrained.Scope, undrained.Events)
 		}
 		if err := os.RemoveAll(marker); err != nil {
 			return err
