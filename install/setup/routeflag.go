@@ -31,7 +31,9 @@ func (p *Plan) parseRoute(route string, origins []*url.URL) (phpapp.Webhook, err
 		return w, fmt.Errorf("--route %s: unknown provider; use a name from `oncegate providers` or a provider file such as acme.yaml; "+
 			"if the app verifies this sender itself, use --route %s:turns=URL to make its requests only take turns", name, name)
 	}
-	if origin == "" {
+	// An earlier run has checked its own routes, and the site's domain may have changed since.
+	isNew := slices.ContainsFunc(p.given.Routes, func(given string) bool { return strings.HasSuffix(given, "="+location) })
+	if origin == "" || !isNew {
 		return w, nil
 	}
 	if p.isMultisite() {

@@ -59,6 +59,14 @@ func TestRouteThatCannotBeInstalledIsAnError(t *testing.T) {
 	}
 }
 
+func TestRouteWithAFullURLSurvivesANewDomain(t *testing.T) {
+	f := newFixture(t, mainSite+"}")
+	f.apply(t, "current", Options{Routes: []string{"stripe=https://shop.example/stripe-webhook.php"}})
+	f.edit(t, "nginx.conf", "shop.example", "store.example")
+	f.apply(t, "current", Options{})
+	wantTexts(t, f.configText(t), "public_url: https://store.example", "/stripe-webhook.php")
+}
+
 func TestScriptsAreOnlySuggested(t *testing.T) {
 	f := newFixture(t, mainSite+"}")
 	f.write(t, "current/public/catalog/controller/payment/stripe_webhook.php", "class Stripe { function webhook() { file_get_contents('php://input'); } }")
