@@ -31,6 +31,41 @@ func TestAnotherAppThatIncludesTheSnippetIsReported(t *testing.T) {
 	wantTexts(t, f.problems(t, p), "sends its webhooks to shop.example", "staging.conf:1")
 }
 
+func TestAnotherAppThatIncludesTheSnippetCannotReplaceTheSite(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	f.apply(t, "current", Options{})
+	f.write(t, "staging/public/index.php", "")
+	f.write(t, "conf.d/staging.conf", "server { include DIR/snippets/oncegate.conf; server_name staging.example; root DIR/staging/public; "+toPHP+"}")
+	_, output := f.plan(t, "staging", Options{})
+	wantTexts(t, output, "both include DIR/snippets/oncegate.conf", "if DIR/staging is another app, remove that line from its block")
+}
+
+func TestCopyCannotReplaceASiteThatIsClosedForPages(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	f.apply(t, "current", Options{})
+	f.edit(t, "nginx.conf", toPHP, toPHP+"return 503;")
+	f.write(t, "staging/public/index.php", "")
+	f.write(t, "conf.d/staging.conf", "server { include DIR/snippets/oncegate.conf; server_name staging.example; root DIR/staging/public; "+toPHP+"}")
+	_, output := f.plan(t, "staging", Options{})
+	wantTexts(t, output, "both include DIR/snippets/oncegate.conf")
+}
+
+func TestSiteCanMoveOnceItsOldBlockHasNoSnippet(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	f.apply(t, "current", Options{})
+	f.write(t, "green/public/index.php", "")
+	f.edit(t, "nginx.conf", "current/public", "green/public")
+	const old = "server_name old.example; root DIR/current/public; " + toPHP + "}"
+	f.write(t, "conf.d/old.conf", "server { include DIR/snippets/oncegate.conf; "+old)
+	_, output := f.plan(t, "green", Options{})
+	wantTexts(t, output, "remove the line from the block for DIR/current instead")
+
+	f.write(t, "conf.d/old.conf", "server { "+old)
+	if p := f.apply(t, "green", Options{}); p.Name != "shop.example" {
+		t.Errorf("the site's name is %s, want shop.example", p.Name)
+	}
+}
+
 // newApacheFixture returns a host on which Apache serves the app under two names, and a staging app.
 func newApacheFixture(t *testing.T) fixture {
 	f := newAgentFixture(t, "")

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"cmp"
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -167,4 +168,21 @@ func (s Site) movedTo(h Host, dir string) bool {
 		return false
 	}
 	return rootIn(found.main, dir) != "" && rootIn(found.main, s.record.Dir) == ""
+}
+
+// isServed reports whether a server block for the site's own app still sends webhooks to oncegate.
+func (s Site) isServed(h Host) bool {
+	h.ConfigDir = s.ConfigDir
+	found, _ := h.findSite(s.record.Dir, "") // it also returns the blocks after an error
+	senders := filter(found.http.Block.Named("server"), h.sendsWebhooks)
+	return slices.ContainsFunc(senders, func(d directive) bool { return rootIn(d, s.record.Dir) != "" })
+}
+
+// copiedOrMoved returns the error for an app in dir whose server block shares the site's snippet.
+func (s Site) copiedOrMoved(h Host, dir string) error {
+	h.ConfigDir = s.ConfigDir
+	return fmt.Errorf("nginx's server blocks for %[1]s and %[2]s both send their webhooks to %[3]s, because both include %[4]s\n"+
+		"if %[2]s is another app, remove that line from its block\n"+
+		"if %[3]s has moved there, remove the line from the block for %[1]s instead\n"+
+		"then reload nginx, and run init again", s.record.Dir, dir, s.Name, h.snippet())
 }
