@@ -115,3 +115,31 @@ func TestBlockThatCannotRunTheAppIsNotABypass(t *testing.T) {
 		t.Errorf("got %v, want no error", report)
 	}
 }
+
+func TestMovedSiteIsNotToldToDropItsSnippet(t *testing.T) {
+	for name, include := range map[string]string{"with the snippet": "include DIR/snippets/oncegate.conf; ", "without the snippet": ""} {
+		t.Run("the old block is kept "+name, func(t *testing.T) {
+			f := newFixture(t, mainSite+toPHP+"}")
+			p := f.apply(t, "current", Options{})
+			f.write(t, "green/public/index.php", "")
+			f.edit(t, "nginx.conf", "current/public", "green/public")
+			f.write(t, "conf.d/old.conf", "server { "+include+"server_name old.example; root DIR/current/public; "+toPHP+"}")
+			got := f.problems(t, p)
+			wantTexts(t, got, "oncegate init --php "+f.dir+"/green --apply", "no block for "+f.dir+"/current includes")
+			// The second command would send the site's webhooks to the old folder.
+			for _, harmful := range []string{"from that block", "oncegate init --site"} {
+				if strings.Contains(got, harmful) {
+					t.Errorf("got %s, want no advice with %q", got, harmful)
+				}
+			}
+		})
+	}
+}
+
+func TestAdviceCoversAMoveIfAnotherHostHasTheSnippet(t *testing.T) {
+	f := newFixture(t, mainSite+toPHP+"}")
+	p := f.apply(t, "current", Options{})
+	f.write(t, "green/public/index.php", "")
+	f.write(t, "conf.d/new.conf", "server { include DIR/snippets/oncegate.conf; server_name store.example; root DIR/green/public; "+toPHP+"}")
+	wantTexts(t, f.problems(t, p), "If it serves another app, remove", "If the site has moved there, ")
+}
