@@ -61,6 +61,7 @@ oncegate init --laravel /home/forge/staging --mode enforce --apply`)
 		t.Run(s.name+" without config:cache", s.rotateUncached)
 		t.Run(s.name+" with config:cache", s.rotateCached)
 	}
+	t.Run("a rollback", sites[0].rollBack)
 	t.Run("a crash", sites[0].rotateAfterCrashes)
 	t.Run("an upgrade of the package", func(t *testing.T) {
 		f.Run(t, `pids() { systemctl show -P MainPID oncegate-secrets oncegate-secrets@staging.shop.example | grep .; }
@@ -119,6 +120,26 @@ func (s *rotatingSite) rotateCached(t *testing.T) {
 	s.waitForResult(t, done, s.old, "unverified")
 	s.wantOnlyNext(t)
 	s.restartAlone(t, func() { s.wantOnlyNext(t) })
+}
+
+// rollBack deploys a wrong secret with config:cache, and then restores the earlier release's cache.
+func (s *rotatingSite) rollBack(t *testing.T) {
+	cache := "/home/forge/" + s.name + "/bootstrap/cache/config.php"
+	s.artisan(t, "config:cache")
+	s.Run(t, "cp -p "+cache+" /root/earlier.php")
+	done := s.event()
+	s.wantResult(t, done, s.next, "fresh")
+
+	s.changeEnv(t)
+	s.artisan(t, "config:cache")
+	s.waitForResult(t, done, s.old, "unverified")
+
+	s.Run(t, "cp -p /root/earlier.php "+cache)
+	s.waitForResult(t, done, s.old, "replay")
+	s.wantRunsOnce(t, s.old)
+
+	s.artisan(t, "config:clear")
+	s.waitForResult(t, done, s.old, "unverified")
 }
 
 // rotateAfterCrashes kills each of the two services, and rotates the secret once it is back.

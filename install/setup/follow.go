@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/config/configfile"
 	"oncegate/internal/sleep"
 )
 
@@ -31,15 +32,19 @@ type Follower struct {
 	// RunDir contains the Follower's status file, and the runtime folder of oncegate's service.
 	RunDir string
 	Log    *slog.Logger
+
+	// dropped contains the secrets that oncegate has most recently stopped accepting, newest first. A
+	// rollback can return to a release whose cached configuration has one, without changing .env.
+	dropped configfile.FollowedSecrets
 }
 
 // serviceDir returns the runtime folder of oncegate's service, which that service owns.
-func (f Follower) serviceDir() string { return filepath.Join(f.RunDir, "service") }
+func (f *Follower) serviceDir() string { return filepath.Join(f.RunDir, "service") }
 
 // Run follows the secrets until ctx is done. It returns at once if init has copied none, because init
 // starts it again after each change. A failure to follow is logged and retried, and [Site.Check]
 // reports it.
-func (f Follower) Run(ctx context.Context) error {
+func (f *Follower) Run(ctx context.Context) error {
 	r, _, err := f.readRecord()
 	if err != nil || r.copiedFromApp() == nil {
 		return err
@@ -87,7 +92,7 @@ var errUnsettled = errors.New("the app's files are being changed")
 // followOnce reads the app's files, and makes oncegate accept the secrets in them. It changes nothing
 // unless settled reports that the files are still the same afterwards. One unusable secret does not
 // stop the others.
-func (f Follower) followOnce(ctx context.Context, settled func() bool) error {
+func (f *Follower) followOnce(ctx context.Context, settled func() bool) error {
 	r, _, err := f.readRecord()
 	if err != nil {
 		return err
@@ -95,7 +100,7 @@ func (f Follower) followOnce(ctx context.Context, settled func() bool) error {
 	p := &Plan{host: f.Host, record: r}
 	p.host.Nginx = r.Nginx
 	before := p.acceptedSecrets()
-	after, failure := p.nextSecrets(ctx, before)
+	after, failure := p.nextSecrets(ctx, before, f.dropped)
 	if !settled() {
 		return errUnsettled
 	}
@@ -108,7 +113,19 @@ func (f Follower) followOnce(ctx context.Context, settled func() bool) error {
 			f.Log.Info("the app's secret has changed", "variable", variableIn(name), "accepted_values", len(secrets))
 		}
 	}
+	f.rememberDropped(before, after)
 	return errors.Join(failure, publishAccepted(f.serviceDir(), after, p.isAsCopied(before) && p.isAsCopied(after)))
+}
+
+// rememberDropped updates f.dropped after the accepted secrets have changed from before to after.
+func (f *Follower) rememberDropped(before, after configfile.FollowedSecrets) {
+	dropped := configfile.FollowedSecrets{}
+	for name, secrets := range before {
+		isAccepted := func(secret string) bool { return slices.Contains(after[name], secret) }
+		gone := slices.DeleteFunc(slices.Concat(secrets, f.dropped[name]), isAccepted)
+		dropped[name] = gone[:min(len(gone), maxAccepted)]
+	}
+	f.dropped = dropped
 }
 
 // statAll describes each file, following links. The entry of a missing file is nil.

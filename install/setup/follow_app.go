@@ -28,8 +28,9 @@ const (
 )
 
 // nextSecrets returns the secrets that oncegate should accept, given the app's files and the ones that
-// it accepts now. After an error, the secrets that it concerns are unchanged.
-func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecrets) (configfile.FollowedSecrets, error) {
+// it accepts now. One of the formerSecrets returns if the app's cached configuration has it. After an
+// error, the secrets that it concerns are unchanged.
+func (p *Plan) nextSecrets(ctx context.Context, accepted, dropped configfile.FollowedSecrets) (configfile.FollowedSecrets, error) {
 	ctx, cancel := context.WithTimeout(ctx, appReadTimeout)
 	defer cancel()
 	if err := p.planEnv(); err != nil {
@@ -54,15 +55,18 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 	for _, name := range slices.Sorted(maps.Keys(accepted)) {
 		value, err := p.valueToFollow(name, accepted)
 		errs = append(errs, err)
-		if value == "" || slices.Equal(accepted[name], []string{value}) {
+		former := p.formerSecrets(name, accepted, dropped)
+		isSettled := slices.Equal(accepted[name], []string{value}) && len(former) == 0
+		if value == "" || isSettled {
 			continue
 		}
 		var cache []byte
 		cache, cacheErr = readCache()
 		// If the cache cannot be read, the app may still use any of the values.
 		isCached := func(secret string) bool { return cacheErr != nil || containsPHPString(cache, secret) }
-		next[name] = p.withValue(accepted[name], value, isCached)
-		if slices.Contains(accepted[name], value) {
+		returned := slices.DeleteFunc(former, func(secret string) bool { return !containsPHPString(cache, secret) })
+		next[name] = p.withValue(slices.Concat(accepted[name], returned), value, isCached)
+		if slices.Contains(accepted[name], value) && len(returned) == 0 {
 			continue
 		}
 		if err := p.checkNewValue(name, value, next); err != nil {
@@ -71,6 +75,21 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 		}
 	}
 	return next, errors.Join(append(errs, cacheErr)...)
+}
+
+// formerSecrets returns the named file's dropped secrets and the one that init copied, which is known
+// even after a restart. It omits those that any file has now, because they may be another endpoint's.
+func (p *Plan) formerSecrets(name string, accepted, dropped configfile.FollowedSecrets) (former []string) {
+	if p.env[variableIn(name)] != "" {
+		return nil // oncegate's own env file overrides the app
+	}
+	inUse := slices.Concat(slices.Collect(maps.Values(accepted))...)
+	for _, secret := range slices.Concat(dropped[name], []string{p.copiedValue(name)}) {
+		if secret != "" && !slices.Contains(inUse, secret) && !slices.Contains(former, secret) {
+			former = append(former, secret)
+		}
+	}
+	return former
 }
 
 // recordedUser returns the user as whom init has read the app's .env, or nil for one without any

@@ -28,7 +28,7 @@ const (
 // A followFixture is a site that init has set up, and its Follower.
 type followFixture struct {
 	fixture
-	follower Follower
+	follower *Follower
 	log      *bytes.Buffer
 }
 
@@ -41,7 +41,7 @@ func newFollowFixture(t *testing.T, env string, routes ...string) followFixture 
 
 func withFollower(t *testing.T, site fixture) followFixture {
 	f := followFixture{fixture: site, log: new(bytes.Buffer)}
-	f.follower = Follower{Host: f.Host, RunDir: f.dir + "/run", Log: slog.New(slog.NewTextHandler(f.log, nil))}
+	f.follower = &Follower{Host: f.Host, RunDir: f.dir + "/run", Log: slog.New(slog.NewTextHandler(f.log, nil))}
 	must(t, os.MkdirAll(f.follower.serviceDir(), 0o700))
 	return f
 }
@@ -135,6 +135,64 @@ func TestOldSecretStaysWhileItIsCached(t *testing.T) {
 	if _, err := os.Stat(f.followedFile()); err == nil {
 		t.Errorf("%s remains after the rotation", f.followedFile())
 	}
+}
+
+// A rollback changes the link to the current release, and leaves the shared .env as it is.
+func TestOldSecretReturnsWithAnEarlierRelease(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.cache(t, secondSecret)
+	must(t, f.follow(t, stripeEnv(secondSecret)))
+	f.cache(t, thirdSecret)
+	must(t, f.follow(t, stripeEnv(thirdSecret)))
+	f.wantAccepted(t, thirdSecret)
+
+	for _, secret := range []string{secondSecret, firstSecret} {
+		f.cache(t, secret)
+		must(t, f.followOnce(t))
+		f.wantAccepted(t, secret, thirdSecret)
+	}
+
+	f.cache(t, thirdSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, thirdSecret)
+}
+
+func TestCopiedSecretReturnsAfterTheFollowerHasRestarted(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.cache(t, secondSecret)
+	must(t, f.follow(t, stripeEnv(secondSecret)))
+	f.wantAccepted(t, secondSecret)
+
+	f = withFollower(t, f.fixture)
+	f.cache(t, firstSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, firstSecret, secondSecret)
+}
+
+func TestOldSecretDoesNotReturnIfOncegatesOwnFileOverridesTheApp(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	must(t, f.follow(t, stripeEnv(secondSecret)))
+	f.write(t, "etc/env", stripeEnv(secondSecret))
+	f.cache(t, firstSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, secondSecret)
+}
+
+func TestOldSecretDoesNotReturnIfAnotherEndpointHasIt(t *testing.T) {
+	const other = "GITHUB_WEBHOOK_SECRET="
+	f := newFollowFixture(t, stripeEnv(firstSecret)+other+thirdSecret, "stripe=/stripe", "github=/github")
+	must(t, f.follow(t, stripeEnv(secondSecret)+other+thirdSecret))
+	must(t, f.follow(t, stripeEnv(secondSecret)+other+firstSecret))
+	f.cache(t, firstSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, secondSecret)
+}
+
+func TestOldSecretDoesNotReturnWithAnotherVariable(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	must(t, f.follow(t, stripeEnv(secondSecret)))
+	must(t, f.follow(t, stripeEnv(secondSecret)+"LEAKED="+firstSecret))
+	f.wantAccepted(t, secondSecret)
 }
 
 func TestOldSecretStaysWhileAnotherVariableHasIt(t *testing.T) {
@@ -410,7 +468,7 @@ func TestFollowerEndsIfNoSecretIsFromTheApp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		must(t, Follower{Host: f.Host, RunDir: f.dir + "/run"}.Run(ctx))
+		must(t, (&Follower{Host: f.Host, RunDir: f.dir + "/run"}).Run(ctx))
 		if ctx.Err() != nil {
 			t.Error("the Follower kept running, want it to return at once")
 		}

@@ -27,7 +27,8 @@ its signing secrets to the running oncegate. oncegate-secrets.service runs this 
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
 			host := setup.Host{ConfigDir: args[0], Apache: SystemRoot + apacheDir, Pools: pools}
-			return setup.Follower{Host: host, RunDir: args[1], Log: slog.New(slog.NewTextHandler(p.stderr, nil))}.Run(ctx)
+			follower := setup.Follower{Host: host, RunDir: args[1], Log: slog.New(slog.NewTextHandler(p.stderr, nil))}
+			return follower.Run(ctx)
 		},
 	}
 }
