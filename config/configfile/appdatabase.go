@@ -108,9 +108,13 @@ func (l *loader) laravelServer(connection string) (*url.URL, error) {
 			u.Host = net.JoinHostPort(host, port)
 		}
 	case "mysql", "mariadb":
-		if socket := l.appVariable("DB_SOCKET"); socket != "" {
+		_, port, _ := net.SplitHostPort(l.appVariable("DB_HOST")) // it usually has no port
+		switch socket := l.appVariable("DB_SOCKET"); {
+		case socket != "":
 			query.Set("unix_socket", socket)
-		} else {
+		case port != "":
+			u.Host = l.appVariable("DB_HOST") // PHP's driver prefers this port to DB_PORT
+		default:
 			u.Host = net.JoinHostPort(host, cmp.Or(l.appVariable("DB_PORT"), "3306"))
 		}
 	default:

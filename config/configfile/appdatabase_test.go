@@ -11,6 +11,8 @@ func TestStoreFromLaravelVariables(t *testing.T) {
 	const login = " DB_DATABASE=shop DB_USERNAME=app DB_PASSWORD=p@ss/#"
 	for variables, want := range map[string]string{
 		"DB_CONNECTION=pgsql DB_HOST=db DB_PORT=6432" + login:     "postgres://app:p%40ss%2F%23@db:6432/shop",
+		"DB_HOST=db:3307 DB_PORT=3306" + login:                    "mysql://app:p%40ss%2F%23@db:3307/shop",
+		"DB_HOST=[::1]:3307" + login:                              "mysql://app:p%40ss%2F%23@[::1]:3307/shop",
 		"DB_CONNECTION=mariadb DB_HOST=::1" + login:               "mysql://app:p%40ss%2F%23@[::1]:3306/shop",
 		"DB_CONNECTION=pgsql DB_HOST=/run/postgresql" + login:     "postgres://app:p%40ss%2F%23@/shop?host=%2Frun%2Fpostgresql&port=5432",
 		"DB_CONNECTION=mysql DB_SOCKET=/run/my.sock" + login:      "mysql://app:p%40ss%2F%23@/shop?unix_socket=%2Frun%2Fmy.sock",
