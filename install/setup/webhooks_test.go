@@ -137,6 +137,18 @@ func TestLikelyScriptsAndPluginsAreListed(t *testing.T) {
 	}
 }
 
+func TestWooPaymentsIsListedAsUnprotected(t *testing.T) {
+	f := newFixture(t, mainSite+"}")
+	f.write(t, "current/public/wp-content/plugins/woocommerce-payments/woocommerce-payments.php", "<?php")
+	_, output := f.plan(t, "current", Options{Kind: WordPress})
+	wantTexts(t, output, "--route PROVIDER=/wp-json/wc/v3/payments/webhook")
+
+	_, output = f.plan(t, "current", Options{Kind: WordPress, Routes: []string{"woopayments:turns=/wp-json/wc/v3/payments/webhook"}})
+	if !strings.Contains(output, "run: turns") || strings.Contains(output, "NOT protected") {
+		t.Errorf("with the advised route, want turns and no warning, got:\n%s", output)
+	}
+}
+
 func TestHandlerThatSleepsGetsNoLock(t *testing.T) {
 	const classes = `<?php namespace App;
 class Base extends \Illuminate\Routing\Controller { function updated() { usleep(500); } }

@@ -98,10 +98,13 @@ func WordPress(root string, sites []Site) (hooks []Webhook) {
 		{"/wp-json/mollie/v1/webhook", "mollie-classic", "mollie-payments-for-woocommerce"},
 		{"/wc-api/tbz_wc_paystack_webhook", "paystack", "woo-paystack"},
 		{"/wc-api/wc_gateway_payfast", "payfast", "woocommerce-payfast-gateway"},
+		{"/wp-json/wc/v3/payments/webhook", "", "woocommerce-payments"}, // no preset verifies Jetpack's signature
 	} {
 		for _, folder := range folders {
 			if _, err := os.Stat(filepath.Join(folder, h.plugin)); err == nil {
-				hooks = append(hooks, Webhook{Path: h.path, Provider: h.provider, Source: "the plugin " + h.plugin, Plugin: h.plugin})
+				hooks = append(hooks, Webhook{
+					Path: h.path, Provider: h.provider, Source: "the plugin " + h.plugin, Plugin: h.plugin, Uncertain: h.provider == "",
+				})
 				break
 			}
 		}
