@@ -10,6 +10,7 @@
 package signing
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"net/http"
@@ -127,7 +128,7 @@ func (s *signing) apply(scheme verify.Scheme) error {
 func (s *signing) signAny(all []verify.Scheme) error {
 	var matchesBoth, matchesValues []verify.Scheme
 	for _, one := range all {
-		if !one.MatchesEquals(s.d) {
+		if !one.MatchesEquals(s.d) || s.lacksToken(one) {
 			continue
 		}
 		matchesValues = append(matchesValues, one)
@@ -148,6 +149,13 @@ func (s *signing) signAny(all []verify.Scheme) error {
 		}
 	}
 	return best
+}
+
+// lacksToken reports whether scheme expects a token in the query or body of a stored request, which
+// has no valid one there. Signing can add only a header.
+func (s *signing) lacksToken(scheme verify.Scheme) bool {
+	outsideHeader := scheme.Spec.Token && len(scheme.Spec.Header) == 0
+	return outsideHeader && !s.isSample && scheme.Watch(context.Background(), s.d, nil) != nil
 }
 
 // clone copies d and its header map. The body is shared, since it is never modified in
