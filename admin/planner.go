@@ -232,7 +232,7 @@ func (p *planner) checkSignature(g *group, scope string, request []byte) {
 			g.unchecked = UncheckedSignature
 			return
 		}
-		d, err := storedrequest.Parse(request)
+		d, err := storedrequest.Parse(request, route)
 		if err != nil || !errors.Is(storedrequest.Authorize(route.Verifier, d), storedrequest.ErrUnverified) {
 			return
 		}

@@ -28,6 +28,17 @@ func (t *Table) addURLs() {
 	}
 }
 
+// ParseStored calls [storedrequest.Parse] with the routes of a scope.
+func (t *Table) ParseStored(scope string, stored []byte) (*delivery.Delivery, error) {
+	var routes []*config.Route
+	for _, r := range t.All {
+		if r.Scope == scope {
+			routes = append(routes, r.Route)
+		}
+	}
+	return storedrequest.Parse(stored, routes...)
+}
+
 // StoredRoute returns the route of a scope that serves a stored request's target, or nil. If
 // the scope has several routes on that URL, it prefers one whose secrets verify the request,
 // and then the one whose query fits best.
@@ -93,7 +104,7 @@ func (r *Route) expectsPath(path string) bool {
 
 // SecretRemoved reports whether none of its route's secrets verifies a stored request any more.
 func (t *Table) SecretRemoved(scope string, stored []byte) bool {
-	d, err := storedrequest.Parse(stored)
+	d, err := t.ParseStored(scope, stored)
 	if err != nil || d.Resign {
 		return false
 	}

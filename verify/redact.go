@@ -270,7 +270,7 @@ func credentials(schemes []scheme) (names []string) {
 		case *jwtScheme:
 			at = s.location
 		case *signedScheme:
-			if len(s.text.uses) == 1 && s.text.uses["secret"] { // the same hash for every delivery
+			if s.signsOnlySecret() {
 				at = s.location
 			}
 		case anyScheme:

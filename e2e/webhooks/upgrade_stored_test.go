@@ -50,6 +50,7 @@ func TestUpgradeKeepsStoredData(t *testing.T) {
 				t.Run("held event", h.checkHeldEvent)
 				t.Run("failed event", h.checkFailedEvent)
 				t.Run("erased events", h.checkErasedEvents)
+				t.Run("request with a token", h.checkToken)
 				t.Run("paused inbox", h.checkPausedInbox)
 			})
 		}
@@ -65,6 +66,7 @@ var (
 	forgottenEvent = harness.NewEvent(5)
 	pausedEvent    = harness.NewEvent(6)
 	unsavedEvent   = harness.NewEvent(7)
+	unknownPush    = gitLabPush("push-1", routeToken)
 )
 
 const (
@@ -72,6 +74,7 @@ const (
 	handoverRoutes = `
   stripe: {path: ` + harness.WebhookPath + `, provider: stripe, secrets: ` + harness.Secret + `, on_unknown: hold, store_requests: full}
   paused: {path: /paused, provider: stripe, secrets: ` + harness.Secret + `, mode: inbox}
+  gitlab: {path: /gitlab, provider: gitlab, secrets: ` + routeToken + `}
   open: {path: /open, provider: stripe, secrets: ` + harness.Secret + `, mode: inbox}
 `
 )
@@ -83,7 +86,7 @@ type handover struct {
 	stopStore func(t *testing.T) (restart func())
 
 	app      *harness.App
-	repaired atomic.Bool   // the app no longer fails heldEvent and failedEvent
+	repaired atomic.Bool   // the app no longer fails any event
 	finish   chan struct{} // closed when the app may respond to unsavedEvent
 
 	program string // the path of the version that gate runs
@@ -136,6 +139,8 @@ func (h *handover) lockSQLite(t *testing.T) (unlock func()) {
 func (h *handover) respond(r *harness.Request) harness.Reply {
 	switch {
 	case bytes.Equal(r.Body, heldEvent.Body) && !h.repaired.Load():
+		return harness.Reply{Status: http.StatusInternalServerError}
+	case bytes.Equal(r.Body, unknownPush.Body) && !h.repaired.Load():
 		return harness.Reply{Status: http.StatusInternalServerError}
 	case bytes.Equal(r.Body, failedEvent.Body) && !h.repaired.Load():
 		return harness.Reply{Status: http.StatusTooManyRequests}
@@ -236,6 +241,11 @@ func (h *handover) writeEvents(t *testing.T) {
 		harness.Deliver(t, h.gate, e)
 		h.wantRuns(t, e, 1)
 	}
+	sender := harness.NewSender()
+	defer sender.Close()
+	if resp := sender.Send(t.Context(), h.gate.URL+"/gitlab", unknownPush); resp.Status != http.StatusInternalServerError {
+		t.Fatalf("the push received %v, want the app's 500", resp)
+	}
 	// A new site's log, which includes the audit log, is created by its first write.
 	testenv.Eventually(t, "the deliveries to be logged", func() bool {
 		return bytes.Contains(h.run(t, "events show "+forgottenEvent.ID), []byte("fresh"))
@@ -328,6 +338,17 @@ func (h *handover) checkFailedEvent(t *testing.T) {
 	h.wantEvent(t, failedEvent, storedEvent{failedEvent.ID, "failed", true})
 	harness.WantSuccess(t, harness.Deliver(t, h.gate, failedEvent), "fresh")
 	h.wantRuns(t, failedEvent, 2)
+}
+
+func (h *handover) checkToken(t *testing.T) {
+	h.repaired.Store(true)
+	before := len(h.app.Requests())
+	h.run(t, "events retry --yes --reason=repaired Push%20Hook/push-1")
+	sent := h.app.Requests()[before:]
+	if len(sent) != 1 {
+		t.Fatalf("the app received %d requests, want 1", len(sent))
+	}
+	wantDelivery(t, sent[0], unknownPush)
 }
 
 func (h *handover) checkErasedEvents(t *testing.T) {

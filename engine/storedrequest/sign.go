@@ -82,5 +82,6 @@ func Confirm(stored []byte) []byte {
 		return stored // sending it will report the error
 	}
 	e.Resign = true
+	e.Unconfirmed = false
 	return e.write(body)
 }

@@ -55,6 +55,28 @@ func withSecret(scheme verify.Scheme, secret string) verify.Scheme {
 	return scheme
 }
 
+// SecretOf returns the secret that d contains as a token, or else one that has signed d, or else the
+// first of v's secrets. It makes no network requests.
+func SecretOf(v *verify.Verifier, d *delivery.Delivery) (secret string) {
+	if all := v.Secrets(); len(all) > 0 {
+		secret = all[0]
+	}
+	for _, scheme := range flatten(v.Schemes()) {
+		if token := scheme.Token(d); token != "" {
+			return token
+		}
+		if scheme.Spec.HMAC+scheme.Spec.Hash == "" || scheme.Spec.Keys != nil {
+			continue
+		}
+		_ = scheme.Watch(context.Background(), d, func(c verify.Comparison) { // ignore the error: the timestamp may be stale
+			for _, signer := range signersOf(&c) {
+				secret = signer
+			}
+		})
+	}
+	return secret
+}
+
 // signersOf maps each valid signature in c to the secret that produced it.
 func signersOf(c *verify.Comparison) map[string]string {
 	secrets, err := c.Scheme.Secrets()

@@ -132,7 +132,7 @@ func (s *signing) signAny(all []verify.Scheme) error {
 			continue
 		}
 		matchesValues = append(matchesValues, one)
-		if one.Precheck(s.d.Header) == nil {
+		if one.Precheck(s.d.Header) == nil || one.HasBlankHeader(s.d.Header) {
 			matchesBoth = append(matchesBoth, one)
 		}
 	}
