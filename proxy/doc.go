@@ -10,7 +10,7 @@
 // A route with "run: turns" skips these steps. It passes each request through once it has its turn.
 //
 // Two rules hold throughout. Nothing is claimed before it is verified. A sender gets a
-// success only when it may stop retrying; see the second invariant in ARCHITECTURE.md.
+// success only when it may stop retrying; see docs/reference/guarantees.md.
 //
 // A step that fails returns an error, either directly or as part of its result. Package
 // engine/problem maps that error to the result and status of the response.
