@@ -9,6 +9,7 @@ import (
 	"oncegate/config"
 	"oncegate/telemetry/fleet"
 	"oncegate/transport/agentproto"
+	"oncegate/verify"
 )
 
 // server returns a replica that has been running for a day, and has observed own on the route stripe.
@@ -64,6 +65,34 @@ func TestServerWithOtherSecretsIsNamed(t *testing.T) {
 				t.Errorf("got notified %v and failing %v, want %v and %v", sent, report.NeedsAttention, c.wantSent, c.wantFailure)
 			}
 		})
+	}
+}
+
+// evaluateRejection evaluates a rejected delivery on web1, after web2 has loaded other secrets.
+func evaluateRejection(wrongOnWeb2 int) *health.Report {
+	now := time.Now()
+	route := &config.Route{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect, SecretsID: "new", Verifier: &verify.Verifier{}}
+	signals := fleet.Signals{SecretsID: "old", Unverified: fleet.DailyCount{Hours: map[int64]int{now.Unix(): 1}, Last: now}}
+	return health.Evaluate(&health.Facts{
+		Now: now, Config: &config.Config{Routes: []*config.Route{route}}, Signals: map[string]fleet.Signals{"stripe": signals},
+		Replicas: []fleet.Replica{
+			server("web1", fleet.OwnSignals{SecretsID: "new"}),
+			server("web2", fleet.OwnSignals{SecretsID: "old", WrongSignatures: fleet.Streak{Count: wrongOnWeb2}}),
+		},
+	})
+}
+
+func TestServerThatRejectsIsTheOnlyProblem(t *testing.T) {
+	if report := evaluateRejection(3); len(report.AllProblems()) != 1 {
+		t.Errorf("got the problems %q, want only the one about web2", reasonsOf(report))
+	}
+}
+
+func TestServerThatHasLoadedItsSecretNeedsNoRestart(t *testing.T) {
+	for _, p := range evaluateRejection(0).AllProblems() {
+		if strings.Contains(p.NextStep, "changed since oncegate loaded it") {
+			t.Errorf("got the advice %q, want none about a changed secret", p.NextStep)
+		}
 	}
 }
 

@@ -24,6 +24,9 @@ func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 	if s.WrongSignatures.Persistent() {
 		return []Problem{f.signaturesFailing(r, s)}
 	}
+	if differing := f.differingSecrets(r); differing != nil && !differing[0].Warning {
+		return nil // that problem names the servers, and has the right advice
+	}
 	if reminder := f.redelivery(r, s); reminder != nil {
 		return reminder
 	}
@@ -153,8 +156,10 @@ func resumeWithNewSecret(in *admin.Inbox) string {
 
 // secretUpdate explains how to give oncegate the right secret.
 func (f *Facts) secretUpdate(r *config.Route, s *fleet.Signals) string {
+	hasLoaded := func(replica fleet.Replica) bool { return replica.Own[r.Name].SecretsID == r.SecretsID }
+	loaded := r.SecretsID == s.SecretsID || slices.ContainsFunc(f.current(), hasLoaded)
 	switch {
-	case r.Verifier != nil && r.SecretsID != s.SecretsID:
+	case r.Verifier != nil && !loaded:
 		// Only a command can see this. The service has a copy of its variables from when it started.
 		return "The secret has changed since oncegate loaded it, so restart oncegate."
 	case strings.Contains(strings.ToLower(r.Pattern.Target()), "wc_stripe"):

@@ -12,7 +12,7 @@ import (
 // signature failures and probe results. Package health derives the route's health from them.
 // Their times come from the replicas' clocks.
 type Signals struct {
-	// SecretsID identifies the secrets and settings with which the signatures were checked.
+	// SecretsID identifies the secrets and signature settings that a replica has loaded last.
 	SecretsID string `json:"secrets_id,omitempty"`
 	// Path is the path that the route had when the deliveries arrived.
 	Path string `json:"path,omitempty"`
