@@ -148,5 +148,22 @@ func (svc *Service) inboxOf(scope string, b lock.Backlog, replicas []fleet.Repli
 			in.BreakerOpen = append(in.BreakerOpen, r.Host)
 		}
 	}
+	// Otherwise the advice to sign the events again would make an outdated replica use its old secret.
+	in.SecretChanged = in.SecretChanged && sameSecrets(in.Routes, replicas)
 	return in
+}
+
+// sameSecrets reports whether the replicas that have a route agree on its secrets, for each of the routes.
+func sameSecrets(routes []string, replicas []fleet.Replica) bool {
+	for _, route := range routes {
+		ids := map[string]bool{}
+		for _, r := range replicas {
+			ids[r.Own[route].SecretsID] = true
+		}
+		delete(ids, "")
+		if len(ids) > 1 {
+			return false
+		}
+	}
+	return true
 }

@@ -1,10 +1,13 @@
 package proxy_test
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,6 +17,7 @@ import (
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/queue/dispatch"
+	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/fleet"
 )
 
@@ -122,6 +126,63 @@ func TestPausedInboxReportsOldSignaturesUntilTheyAreRenewed(t *testing.T) {
 	testenv.Eventually(t, "the old signature is reported", reported)
 	r.decideAll(events, retryResigned)
 	testenv.Eventually(t, "the report ends", func() bool { return !reported() })
+}
+
+// addReplica publishes the heartbeat of a replica that has the route's current secrets, until stop is called.
+func (r *rotation) addReplica() (stop func()) {
+	own := map[string]fleet.OwnSignals{"acme": {SecretsID: r.engine.Table().All[0].SecretsID}}
+	registry := fleet.Registry{Store: r.store, Namespace: "shop"}
+	member := fleet.NewMember(registry, fleet.MemberOptions{
+		Counter: &fleet.Counter{}, Log: slog.New(slog.DiscardHandler),
+		Load:     func() fleet.Load { return fleet.Load{Own: own} },
+		Rejected: func() []deliverylog.RejectionSample { return nil },
+	})
+	ctx, cancel := context.WithCancel(r.t.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { member.Run(ctx) })
+	r.t.Cleanup(wg.Wait)
+	testenv.Eventually(r.t, "the replica is listed", func() bool {
+		replicas, _ := registry.Replicas(ctx)
+		return len(replicas) > 0
+	})
+	return func() {
+		cancel()
+		wg.Wait()
+		if err := member.Leave(r.t.Context()); err != nil {
+			r.t.Error(err)
+		}
+	}
+}
+
+func TestEventWaitsWhileAnotherReplicaHasItsSecret(t *testing.T) {
+	t.Parallel()
+	r := newRotation(t, "mode: inbox")
+	r.expect(r.event(1, secret), 200, "accepted")
+	stored := r.claim("acme")
+	stop := r.addReplica()
+	r.setSecrets(newSecret)
+	r.inbox.Start()
+	testenv.Eventually(t, "a worker has looked at the event", func() bool { return r.claim("acme").Version != stored.Version })
+	if got := r.claim("acme"); got.State != lock.StateAccepted || got.Schedule.Tries != 0 {
+		t.Errorf("the event is %s after %d tries, want it to wait without a try", got.State, got.Schedule.Tries)
+	}
+	stop()
+	if got := r.ended("acme", "evt_1"); got.Cause != lock.CauseUnverified {
+		t.Errorf("without the other replica, the event is %s (%s), want a dead letter", got.State, got.Cause)
+	}
+	r.wantHits(0)
+}
+
+func TestEventIsDeadIfNoReplicaHasItsSecret(t *testing.T) {
+	t.Parallel()
+	r := newRotation(t, "mode: inbox")
+	r.expect(r.event(1, secret), 200, "accepted")
+	r.setSecrets(newSecret)
+	r.addReplica()
+	r.inbox.Start()
+	if got := r.ended("acme", "evt_1"); got.Cause != lock.CauseUnverified {
+		t.Errorf("the event is %s (%s), want a dead letter", got.State, got.Cause)
+	}
 }
 
 func TestRotationWithoutInboxLosesNothing(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
@@ -56,6 +58,55 @@ func TestReplicasOnce(t *testing.T) {
 	rand.Shuffle(len(work), func(i, j int) { work[i], work[j] = work[j], work[i] })
 	first.check(t, work, whileSending(t, work, r.gates(), func(context.Context) {}))
 	shopRanEachOnce(t, r.shop, events)
+}
+
+// A replica that lacks the new secret can neither verify nor decrypt the others' events.
+func TestReplicaWithOutdatedSecretLeavesInboxToTheOthers(t *testing.T) {
+	t.Parallel()
+	const events = 60
+	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{} })
+	store := servers.Postgres(t)
+	top := fmt.Sprintf("namespace: shop\nstore: {url: %q}\n", store.URL(store.Database(t)))
+	serve := func(secret string) *harness.Gate {
+		routes := "\n  gitlab: {path: /gitlab, provider: gitlab, mode: inbox, secrets: " + secret + "}\n"
+		return binary.Serve(t, harness.Config{Upstream: app.URL, Routes: routes, Top: top})
+	}
+	current := []*harness.Gate{serve(routeToken), serve(routeToken)}
+	inbox := func(args ...string) {
+		t.Helper()
+		args = slices.Concat([]string{"inbox"}, args, []string{"--config", current[0].File})
+		if out, err := exec.Command(binary.Path(t), args...).CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	inbox("pause", "gitlab", "--reason", "rotation")
+	serve("token-before-the-rotation")
+	sender := harness.NewSender()
+	defer sender.Close()
+	push := func(i int) harness.Delivery { return gitLabPush(fmt.Sprintf("push-%02d", i), routeToken) }
+	for i := range events {
+		harness.WantSuccess(t, sender.Send(t.Context(), current[i%2].URL+"/gitlab", push(i)), "accepted")
+	}
+	// Freeze the current replicas, so that the outdated one meets the events first.
+	for _, gate := range current {
+		gate.Pause(t)
+	}
+	inbox("resume", "gitlab")
+	pause(t.Context(), 3*time.Second) // longer than the polls for the switch and for events
+	for _, gate := range current {
+		gate.Resume(t)
+	}
+	testenv.Eventually(t, "every event has run", func() bool { return len(app.Requests()) >= events })
+	for i := range events {
+		if got := app.Hits(string(push(i).Body)); got != 1 {
+			t.Errorf("event %d ran %d times, want once", i, got)
+		}
+	}
+	for _, r := range app.Requests() {
+		if got := r.Header.Get("X-Gitlab-Token"); got != routeToken {
+			t.Errorf("the app received the token %q, want %q", got, routeToken)
+		}
+	}
 }
 
 // Graceful restarts of the replicas or the store must not cause a second run.

@@ -56,6 +56,8 @@ type Scope struct {
 	Deliver func(ctx context.Context, e *inbox.DueEvent) (engine.Result, error)
 	// SecretRemoved, if set, reports whether none of the scope's secrets verifies a stored request.
 	SecretRemoved func(request []byte) bool
+	// SecretsIDs has the [config.Route.SecretsID] of each of the scope's routes, by name.
+	SecretsIDs map[string]string
 }
 
 // active reports whether the scope has a route, and either uses the inbox or still has events
