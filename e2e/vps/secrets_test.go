@@ -62,6 +62,7 @@ oncegate init --laravel /home/forge/staging --mode enforce --apply`)
 		t.Run(s.name+" with config:cache", s.rotateCached)
 	}
 	t.Run("a rollback", sites[0].rollBack)
+	t.Run("a secret in the pool or nginx", sites[0].shareSecretWithServer)
 	t.Run("a crash", sites[0].rotateAfterCrashes)
 	t.Run("an upgrade of the package", func(t *testing.T) {
 		f.Run(t, `pids() { systemctl show -P MainPID oncegate-secrets oncegate-secrets@staging.shop.example | grep .; }
@@ -140,6 +141,40 @@ func (s *rotatingSite) rollBack(t *testing.T) {
 
 	s.artisan(t, "config:clear")
 	s.waitForResult(t, done, s.old, "unverified")
+}
+
+// shareSecretWithServer tries the setups in which .env has the app's secret, although PHP-FPM or nginx
+// sets the variable too.
+func (s *rotatingSite) shareSecretWithServer(t *testing.T) {
+	const initSite, leftover = "oncegate init --site shop.example --apply", "whsec_that_is_left_over"
+	inPool := func(line string) {
+		s.Run(t, "for pool in /etc/php/*/fpm/pool.d/www.conf; do sed -i /STRIPE_/d $pool; echo '"+line+"' >> $pool; done; systemctl restart 'php*-fpm.service'")
+	}
+	done := s.event()
+	s.wantResult(t, done, s.next, "fresh")
+
+	// A rotation changes both places.
+	inPool("env[STRIPE_WEBHOOK_SECRET] = " + s.next)
+	wantTexts(t, s.Run(t, initSite), "STRIPE_WEBHOOK_SECRET is copied to")
+	s.changeEnv(t)
+	inPool("env[STRIPE_WEBHOOK_SECRET] = " + s.next)
+	s.waitForResult(t, done, s.next, "replay")
+	s.wantOnlyNext(t)
+
+	// The configuration is cached after init, by a command that does not see the pool's variables.
+	inPool("env[STRIPE_WEBHOOK_SECRET] = " + leftover)
+	wantTexts(t, s.Run(t, initSite), "www.conf", "the different value")
+	s.artisan(t, "config:cache")
+	s.wantRunsOnce(t, s.next)
+	s.artisan(t, "config:clear")
+	inPool("")
+
+	// nginx ignores the server block's fastcgi_param, because the location has its own.
+	s.Run(t, "sed -i '/include.*oncegate/a fastcgi_param STRIPE_WEBHOOK_SECRET "+leftover+";' "+shopSite)
+	wantTexts(t, s.Run(t, initSite), "the different value")
+	s.waitReload(t)
+	s.wantRunsOnce(t, s.next)
+	s.Run(t, "sed -i /STRIPE_/d "+shopSite+"; "+initSite)
 }
 
 // rotateAfterCrashes kills each of the two services, and rotates the secret once it is back.

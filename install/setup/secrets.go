@@ -203,7 +203,40 @@ func (p *Plan) reference(variable string) (string, error) {
 }
 
 func (p *Plan) noteCopy(variable, origin string) {
-	p.note(doctor.OK, "secrets", origin, variable+" is copied to "+p.host.secretFile(variable), "")
+	if p.rivalOf(variable) == "" { // otherwise noteRivalSecrets warns
+		p.note(doctor.OK, "secrets", origin, variable+" is copied to "+p.host.secretFile(variable), "")
+	}
+}
+
+// rivalOf returns the place at which PHP-FPM or nginx sets another value for a variable that init takes
+// from the app's .env, or "".
+func (p *Plan) rivalOf(variable string) string {
+	if p.origin[variable] != p.appEnvFile() {
+		return ""
+	}
+	differs := func(value string) bool { return value != p.env[variable] && !strings.HasPrefix(value, "$") }
+	for _, d := range p.site.main.Block.All().Named("fastcgi_param") {
+		if d.Arg(0) == variable && differs(d.Arg(1)) {
+			return d.Where()
+		}
+	}
+	if value, ok := p.pool.Env[variable]; ok && differs(value) {
+		return p.pool.File
+	}
+	return ""
+}
+
+// noteRivalSecrets warns about each copied secret that has a rival. Laravel usually prefers the rival,
+// but init cannot: a cached configuration ignores it, and nginx may not pass it to PHP.
+func (p *Plan) noteRivalSecrets() error {
+	for _, file := range p.copiedFromApp() {
+		name := variableIn(file)
+		if rival := p.rivalOf(name); rival != "" {
+			p.note(doctor.Warning, "secrets", p.appEnvFile(), name+" is copied from this file, but the app may use the different value in "+rival,
+				"delete the outdated one of the two lines, and run init again")
+		}
+	}
+	return nil
 }
 
 // noteOverriddenSecrets warns about the app's signing secrets for which oncegate's env file has
