@@ -156,7 +156,10 @@ func (s *sharedSite) changePassword(t *testing.T) {
 	const password = "hunter2-next"
 	s.query(t, fmt.Sprintf(s.db.setPassword, password))
 	const editEnv = "sed -i 's/^DB_PASSWORD=.*/DB_PASSWORD=" + password + "/' /home/forge/shop/.env; "
-	s.web1.runSecretly(t, editEnv+"oncegate init --store laravel --apply")
+	const cure = "oncegate init --site shop.example --store laravel --apply"
+	wantFailure(t, s.web1.Machine, editEnv+"oncegate init --apply", "nothing was changed", cure)
+	wantFailure(t, s.web1.Machine, "oncegate status", cure)
+	s.web1.runSecretly(t, cure)
 	s.web2.Write(t, "/root/url", s.db.scheme+"://shop:"+password+"@db.example/shop\n")
 	s.web2.runSecretly(t, editEnv+"oncegate init --store - --apply <url")
 	s.wantOnce(t)

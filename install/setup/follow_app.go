@@ -36,16 +36,9 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted, dropped configfile.Fol
 	if err := p.planEnv(); err != nil {
 		return accepted, err
 	}
-	user, err := p.recordedUser(ctx)
+	user, err := p.readEnvAsRecorded(ctx)
 	if err != nil {
 		return accepted, err
-	}
-	data, err := untrusted.ReadFileAs(ctx, p.appEnvFile(), user)
-	if err != nil {
-		return accepted, err
-	}
-	if p.appEnv, err = configfile.DotenvValues(data); err != nil {
-		return accepted, fmt.Errorf("%s: %w", p.appEnvFile(), err)
 	}
 	readCache := sync.OnceValues(func() ([]byte, error) { return p.readCachedConfig(ctx, user) })
 
@@ -90,6 +83,22 @@ func (p *Plan) formerSecrets(name string, accepted, dropped configfile.FollowedS
 		}
 	}
 	return former
+}
+
+// readEnvAsRecorded sets p.appEnv from the app's .env, and returns the recordedUser as whom it has read it.
+func (p *Plan) readEnvAsRecorded(ctx context.Context) (*untrusted.User, error) {
+	user, err := p.recordedUser(ctx)
+	if err != nil {
+		return nil, err
+	}
+	data, err := untrusted.ReadFileAs(ctx, p.appEnvFile(), user)
+	if err != nil {
+		return nil, err
+	}
+	if p.appEnv, err = configfile.DotenvValues(data); err != nil {
+		return nil, fmt.Errorf("%s: %w", p.appEnvFile(), err)
+	}
+	return user, nil
 }
 
 // recordedUser returns the user as whom init has read the app's .env, or nil for one without any

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -12,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"oncegate/admin/doctor"
+	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/config/configfile"
 	"oncegate/internal/strictyaml"
@@ -52,6 +54,9 @@ func (p *Plan) planStoreFile() (err error) {
 		return fmt.Errorf("the URL for --store %w", err)
 	case store.IsFile():
 		return errNotShared
+	}
+	if p.given.Store == AppDatabase {
+		p.note(doctor.OK, "store", p.appEnvFile(), "the URL of "+store.String()+" is copied to "+file, "")
 	}
 	before, err := p.parseStore(saved, nil)
 	p.ReplacesStore = err == nil && !(&config.Config{Store: before}).SharesClaims(&config.Config{Store: store})
@@ -179,8 +184,41 @@ func (p *Plan) appDatabase() (string, error) {
 	if password, _ := u.User.Password(); password == "" && store.Kind == "postgres" {
 		return "", errors.New("it has no password, so the driver would look for one in root's files")
 	}
-	p.note(doctor.OK, "store", p.appEnvFile(), "the URL of "+store.String()+" is copied to "+p.host.storeFile(), "")
 	return store.URL, nil
+}
+
+// HasOtherPassword reports whether the app's .env names the store from --store, but with another
+// password.
+func (p *Plan) HasOtherPassword() bool {
+	appURL, err := p.appDatabase()
+	if err != nil || !p.hasStoreFile() || appURL == p.Config.Store.URL {
+		return false
+	}
+	app := *p.Config
+	app.Store.URL = appURL
+	return p.Config.SharesClaims(&app)
+}
+
+// PasswordAdvice tells the user what to do if [Plan.HasOtherPassword].
+func (p *Plan) PasswordAdvice() string {
+	return "If you have changed the database's password, run `oncegate init --site " + p.Name + " --store laravel --apply`."
+}
+
+// checkPassword warns if the app has another password for the store.
+func (p *Plan) checkPassword(ctx context.Context) []health.Problem {
+	if !p.hasStoreFile() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, appReadTimeout)
+	defer cancel()
+	if _, err := p.readEnvAsRecorded(ctx); err != nil || !p.HasOtherPassword() {
+		return nil // the follower reports an unreadable file
+	}
+	return []health.Problem{{
+		Kind: health.KindSite, Subject: "password", Warning: true, Notify: true,
+		Reason:   p.appEnvFile() + " has another password for the store than oncegate.",
+		NextStep: p.PasswordAdvice(),
+	}}
 }
 
 // setStore returns an edited configuration's text with the store from --store. Without that flag, it

@@ -29,6 +29,12 @@ func (p *program) checkStore(ctx context.Context, plan *setup.Plan, f *initFlags
 			return fmt.Errorf("nothing was changed: %w", err)
 		}
 	}
+	if !joins && plan.HasOtherPassword() {
+		// Otherwise oncegate would not become ready after its restart, nor after the rollback.
+		if _, err := inspectStore(ctx, c); errors.Is(err, lock.ErrUnavailable) {
+			return fmt.Errorf("nothing was changed: cannot use the store %s: %w\n%s", c.Store, err, plan.PasswordAdvice())
+		}
+	}
 	if !moves {
 		if err := p.checkAbandoned(ctx, c); err != nil {
 			return fmt.Errorf("nothing was changed. %w", err)
