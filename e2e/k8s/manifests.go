@@ -108,8 +108,8 @@ func (m *Manifests) add(text []byte) error {
 		m.Services = append(m.Services, o)
 	case *corev1.ConfigMap:
 		m.ConfigMaps[o.Name] = o
-	case *corev1.Secret:
-		// Accept Secrets but do not collect them, because no test inspects them.
+	case *corev1.Secret, *monitoringv1.PrometheusRule:
+		// Accept these but do not collect them, because no test inspects them.
 	case *corev1.PersistentVolumeClaim:
 		m.Claims = append(m.Claims, o)
 	case *networkingv1.NetworkPolicy:

@@ -86,7 +86,7 @@ func Validate(object runtime.Object) error {
 			return err
 		}
 		errs = networkingvalidation.ValidateIngressCreate(i)
-	case *monitoringv1.PodMonitor: // strict decoding is the only check
+	case *monitoringv1.PodMonitor, *monitoringv1.PrometheusRule: // strict decoding is the only check
 	default:
 		return fmt.Errorf("unsupported manifest type %T", object)
 	}

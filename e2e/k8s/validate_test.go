@@ -3,6 +3,7 @@ package k8s
 import (
 	"bytes"
 	"os"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -41,5 +42,13 @@ func TestPodMonitorFields(t *testing.T) {
 		if err := new(Manifests).add(bytes.Replace(text, []byte(field+":"), []byte(other+":"), 1)); err == nil {
 			t.Errorf("unknown field %s was not rejected", other)
 		}
+	}
+}
+
+// Build decodes the component strictly into the Prometheus operator's type.
+func TestPrometheusRuleComponent(t *testing.T) {
+	m := mustBuild(t, root+"/deploy/k8s/prometheus-rule")
+	if len(m.Objects) != 1 || !strings.Contains(m.Objects[0].Text, "alert: OncegateDown") {
+		t.Errorf("got %v, want one PrometheusRule with the alerts", m.Objects)
 	}
 }
