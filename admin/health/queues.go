@@ -246,17 +246,28 @@ func (f *Facts) deadLetters(consumers []fleet.Queue, lastSuccess time.Time) []Pr
 
 func (f *Facts) deletedUnread(consumers []fleet.Queue) []Problem {
 	var deleted int64
+	var gaps []string
 	for _, c := range consumers {
 		if f.Now.Sub(c.LastDeleted) < warningPeriod {
 			deleted += c.Deleted
 		}
+		if f.Now.Sub(c.LastGap) < warningPeriod {
+			gaps = append(gaps, c.Gaps...)
+		}
 	}
-	if deleted == 0 {
+	slices.Sort(gaps)
+	gaps = slices.Compact(gaps) // each restart finds a gap again, until the group commits
+	p := Problem{Kind: KindDeleted, Count: int(deleted) + len(gaps)}
+	if deleted > 0 {
+		p.Reason = "The broker deleted " + display.Count(int(deleted), "record", "records") + " that the queue had not read."
+		p.NextStep = "Publish the missing events again, and check the topic's retention."
+	}
+	if len(gaps) > 0 {
+		p.Reason = strings.TrimSpace(p.Reason + " The queue skipped " + strings.Join(gaps, ", ") + ", because the group's offset was beyond the end.")
+		p.NextStep = strings.TrimSpace(p.NextStep + " Kafka still has the skipped records, and oncegate's log lists them all. If they have not run, publish them again.")
+	}
+	if p.Count == 0 {
 		return nil
 	}
-	return []Problem{{
-		Kind: KindDeleted, Count: int(deleted),
-		Reason:   "The broker deleted " + display.Count(int(deleted), "record", "records") + " that the queue had not read.",
-		NextStep: "Publish the missing events again, and check the topic's retention.",
-	}}
+	return []Problem{p}
 }

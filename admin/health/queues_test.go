@@ -128,6 +128,8 @@ func TestQueueHealthFollowsItsMessages(t *testing.T) {
 		"only dead letters":   {consumers: []fleet.Queue{{Dead: 50, DeadInARow: 50, LastDead: now}}, notifies: health.KindDeadLetters, fails: true},
 		"old dead letters":    {consumers: []fleet.Queue{{Dead: 50, DeadInARow: 50, LastDead: old}}},
 		"deleted records":     {consumers: []fleet.Queue{{Deleted: 50, LastDeleted: now}}, notifies: health.KindDeleted, fails: true},
+		"skipped records":     {consumers: []fleet.Queue{{Gaps: []string{"a"}, LastGap: now}}, notifies: health.KindDeleted, fails: true},
+		"old skipped records": {consumers: []fleet.Queue{{Gaps: []string{"a"}, LastGap: old}}},
 		"no progress":         {consumers: []fleet.Queue{{Idle: 400}, {Idle: 900}}, notifies: health.KindQueue, fails: true},
 		"one idle replica":    {consumers: []fleet.Queue{{Idle: 9000}, {Idle: 1}}},
 		"one stuck partition": {consumers: []fleet.Queue{{Oldest: 1000}, {}}, notifies: health.KindQueue, fails: true},
@@ -144,6 +146,15 @@ func TestQueueHealthFollowsItsMessages(t *testing.T) {
 		if fails := report.Route("orders").State == health.Failing; fails != c.fails {
 			t.Errorf("%s: failing = %t, want %t", name, fails, c.fails)
 		}
+	}
+}
+
+func TestDeletedAndSkippedRecordsAreBothNamedOnce(t *testing.T) {
+	skipped := fleet.Queue{Gaps: []string{"offsets 0 to 19 of partition 2"}, LastGap: time.Now()}
+	got := queueReport(config.Queue{}, skipped, skipped, fleet.Queue{Deleted: 50, LastDeleted: time.Now()}).Failures()
+	const want = "deleted 50 records that the queue had not read. The queue skipped offsets 0 to 19 of partition 2, because"
+	if len(got) != 1 || !strings.Contains(got[0].Reason, want) {
+		t.Errorf("failures = %+v, want one with %q", got, want)
 	}
 }
 

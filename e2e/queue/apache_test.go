@@ -12,9 +12,10 @@ import (
 
 // kafkaTests need Apache Kafka, but do not disrupt it.
 var kafkaTests = map[string]func(*consumeFixture, *apacheKafka){
-	"backlog of one key": testBacklogOfOneKey,
-	"deleted unread":     testRecordsDeletedUnread,
-	"renamed group":      testRenamedGroup,
+	"backlog of one key":    testBacklogOfOneKey,
+	"deleted unread":        testRecordsDeletedUnread,
+	"offset beyond the end": testOffsetBeyondTheEnd,
+	"renamed group":         testRenamedGroup,
 	"order": func(f *consumeFixture, k *apacheKafka) {
 		testHeldMessageKeepsOrderAcrossRestart(f, k.newTopic(f.t, 1))
 	},
@@ -76,6 +77,26 @@ func testRecordsDeletedUnread(f *consumeFixture, k *apacheKafka) {
 	g.Start(f.t)
 	f.awaitStatus("deleted 50 records")
 	f.wantEffects("a", "b", "c")
+}
+
+// Another client has committed offsets without a leader epoch. Only partition 0 skips records.
+func testOffsetBeyondTheEnd(f *consumeFixture, k *apacheKafka) {
+	tp := k.newTopic(f.t, 4)
+	tp.produceTo(0, events("skipped", 20)...)
+	tp.produceTo(1, event("old"))
+	tp.produceTo(2, event("old"), event("a"))
+	var offsets kadm.Offsets
+	for partition, at := range []int64{1000, 1, 1, 1000} {
+		offsets.AddOffset(tp.name, int32(partition), at, -1)
+	}
+	testenv.EventuallyWithin(f.t, limit, "the offsets are committed", func() bool { return tp.admin.CommitAllOffsets(f.t.Context(), tp.name, offsets) == nil })
+	g := f.add("enrol", tp).consume()
+	f.awaitEffects(1)
+	awaitOutput(f.t, g.Process, "offsets 0 to 19 of partition 0")
+	f.awaitStatus("skipped offsets 0 to 19 of partition 0, because")
+	tp.produceTo(0, event("b"))
+	f.awaitEffects(2)
+	f.wantEffects("a", "b")
 }
 
 func (tp *topic) setConfig(name, value string) {

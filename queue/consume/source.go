@@ -52,6 +52,9 @@ type Backlog struct {
 	// Deleted is the number of messages that the broker was found to have deleted unread, since the
 	// previous call.
 	Deleted int64
+	// Gaps describes the records that were skipped since the previous call, because the group's offset
+	// was beyond the end of their partition. An example is "offsets 0 to 19 of partition 2".
+	Gaps []string
 }
 
 // A Staller is a Source in which one partition can be blocked while the others continue.

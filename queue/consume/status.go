@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -26,8 +27,9 @@ type stats struct {
 // losses counts the messages that left a queue without being handled. Notifications depend on these
 // counters, so a consumer passes them on to the one that replaces it after a reload.
 type losses struct {
-	dead, deadInARow, deleted atomic.Int64
-	lastDead, lastDeleted     moment
+	dead, deadInARow, deleted      atomic.Int64
+	lastDead, lastDeleted, lastGap moment
+	gaps                           atomic.Pointer[[]string]
 }
 
 // A moment is a time that goroutines may mark and read concurrently.
@@ -50,7 +52,18 @@ func (c *consumer) noteBacklog(b Backlog) {
 		c.lastDeleted.mark()
 		c.log.Error("the broker deleted messages before they were read", "count", b.Deleted)
 	}
+	for _, gap := range b.Gaps {
+		all := slices.Concat(c.recentGaps(), []string{gap})
+		c.gaps.Store(new(all[max(0, len(all)-maxGaps):]))
+		c.lastGap.mark()
+		c.log.Error("skipped records, because the group's offset was beyond the end of their partition", "records", gap)
+	}
 }
+
+// maxGaps limits the gaps in a heartbeat. The log has all of them.
+const maxGaps = 10
+
+func (l *losses) recentGaps() []string { return *cmp.Or(l.gaps.Load(), new([]string)) }
 
 // A loggedError is an error message and the time when it was logged.
 type loggedError struct {
@@ -95,7 +108,7 @@ func (c *consumer) status() fleet.Queue {
 		Done: c.done.Load(), Duplicates: c.duplicates.Load(), Parked: c.parked.Load(), Dead: c.dead.Load(),
 		Skipped: c.skipped.Load(), Redeliveries: c.redeliveries.Load(),
 		Idle: time.Since(c.progressed.time()).Seconds(), DeadInARow: c.deadInARow.Load(), LastDead: c.lastDead.time(),
-		Deleted: c.deleted.Load(), LastDeleted: c.lastDeleted.time(),
+		Deleted: c.deleted.Load(), LastDeleted: c.lastDeleted.time(), Gaps: c.recentGaps(), LastGap: c.lastGap.time(),
 	}
 	switch paused, open := c.breaker.state(); {
 	case paused:

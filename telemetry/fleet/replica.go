@@ -217,12 +217,12 @@ func staysListed(d *document.Document[heartbeat]) bool {
 	return replica.hasRecentFailures()
 }
 
-// hasRecentFailures reports whether r has a rejection sample, a dead letter or a deleted record that
+// hasRecentFailures reports whether r has a rejection sample, a dead letter or an unread record that
 // is still reported. Only its heartbeat records them.
 func (r *Replica) hasRecentFailures() bool {
 	for i := range r.Queues {
 		q := &r.Queues[i]
-		if time.Since(later(q.LastDead, q.LastDeleted)) < reportPeriod {
+		if time.Since(later(q.LastDead, later(q.LastDeleted, q.LastGap))) < reportPeriod {
 			return true
 		}
 	}
@@ -269,6 +269,8 @@ type Queue struct {
 	LastDead    time.Time `json:"last_dead,omitzero"`      // when the last dead letter was sent
 	Deleted     int64     `json:"deleted,omitempty"`       // Kafka records that the broker deleted before the group had read them
 	LastDeleted time.Time `json:"last_deleted,omitzero"`   // when the consumer last found such records
+	Gaps        []string  `json:"gaps,omitempty"`          // the latest ranges of Kafka records that were skipped, because the group's offset was beyond the end
+	LastGap     time.Time `json:"last_gap,omitzero"`       // when the consumer last skipped such records
 }
 
 // The states of a queue's consumer.

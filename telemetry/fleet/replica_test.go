@@ -60,6 +60,7 @@ func TestReplicaStaysListedWhileItHasSomethingToReport(t *testing.T) {
 		"ended with its container":      {pod{endsAbruptly: true}, false, 30 * time.Second},
 		"killed after a dead letter":    {pod{queue: fleet.Queue{LastDead: yesterday}}, false, 2 * time.Hour},
 		"stopped after a dead letter":   {pod{queue: fleet.Queue{LastDead: yesterday}}, true, 2 * time.Hour},
+		"stopped after skipped records": {pod{queue: fleet.Queue{LastGap: yesterday}}, true, 2 * time.Hour},
 		"stopped after deleted records": {pod{queue: fleet.Queue{LastDeleted: yesterday}}, true, 2 * time.Hour},
 		"stopped after a rejection":     {pod{rejected: []deliverylog.RejectionSample{{At: yesterday}}}, true, 2 * time.Hour},
 	} {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -46,6 +48,7 @@ func (s *source) Backlog(ctx context.Context) (b consume.Backlog, err error) {
 	s.mu.Lock()
 	b.Deleted = s.deleted
 	s.deleted = 0
+	b.Gaps, s.gaps = s.gaps, nil
 	s.mu.Unlock()
 
 	if err := s.client.Ping(ctx); err != nil {
@@ -87,16 +90,41 @@ func (s *source) Backlog(ctx context.Context) (b consume.Backlog, err error) {
 }
 
 // startAt chooses where to read newly assigned partitions, and remembers their committed offsets.
-func (s *source) startAt(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+func (s *source) startAt(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	s.origin.rewindStale(offsets)
+	gaps := s.findGaps(ctx, offsets[s.Topic])
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.gaps = append(s.gaps, gaps...)
 	for id, offset := range offsets[s.Topic] {
 		if p := s.partitions[id]; p != nil {
 			p.unread = offset.EpochOffset().Offset
 		}
 	}
 	return offsets, nil
+}
+
+// findGaps describes the records that the client will silently skip. If a committed offset is beyond
+// the end of its partition, and has no leader epoch, the client starts at the end.
+func (s *source) findGaps(ctx context.Context, offsets map[int32]kgo.Offset) (gaps []string) {
+	offsets = maps.Clone(offsets)
+	maps.DeleteFunc(offsets, func(_ int32, o kgo.Offset) bool { return o.EpochOffset().Offset <= 0 || o.EpochOffset().Epoch >= 0 })
+	if len(offsets) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, pollWait) // all new partitions wait for this
+	defer cancel()
+	admin := kadm.NewClient(s.producer.Load()) // open may not have set s.client yet
+	starts, startsErr := admin.ListStartOffsets(ctx, s.Topic)
+	ends, endsErr := admin.ListEndOffsets(ctx, s.Topic)
+	s.report(cmp.Or(startsErr, endsErr))
+	for _, id := range slices.Sorted(maps.Keys(offsets)) {
+		start, end := starts[s.Topic][id].Offset, ends[s.Topic][id].Offset
+		if start < end && end < offsets[id].EpochOffset().Offset {
+			gaps = append(gaps, fmt.Sprintf("offsets %d to %d of partition %d", max(start, 0), end-1, id))
+		}
+	}
+	return gaps
 }
 
 // noteDeleted counts the records that retention or an administrator deleted before the group had

@@ -58,6 +58,7 @@ type source struct {
 	partitions map[int32]*partition
 	starts     map[int32]int64 // the oldest offset of each partition, as of the last call to Backlog
 	deleted    int64           // records that were deleted unread since that call
+	gaps       []string        // see [consume.Backlog]
 }
 
 func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.Source, error) {
