@@ -3,6 +3,7 @@ package lock
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -156,6 +157,9 @@ type Decision struct {
 	Waited bool
 	// Differs is true if the claim has a different payload from the delivery.
 	Differs bool
+	// AlreadyDone is true if the verdict is Settling or Unavailable, although this process knows
+	// that all of the events have taken effect.
+	AlreadyDone bool
 	// Stored is the number of events that became acknowledged through this delivery. Begin
 	// never sets it.
 	Stored int
@@ -182,7 +186,7 @@ const (
 
 // UnavailableDecision returns the Decision for a delivery whose store call failed with err.
 func UnavailableDecision(err error) Decision {
-	return Decision{Verdict: Unavailable, Err: err, RetryAfter: pendingRetry}
+	return Decision{Verdict: Unavailable, Err: err, RetryAfter: pendingRetry, AlreadyDone: errors.Is(err, ErrAlreadyDone)}
 }
 
 // HeldDecision returns the Decision for a delivery whose claim r waits for an operator.
