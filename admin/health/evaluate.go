@@ -45,7 +45,7 @@ func Evaluate(f *Facts) *Report {
 		report.Routes[i].applyProblems(f.applyOutage(&report.Routes[i], shared))
 	}
 	report.Unfinished = f.countUnfinished(report.Routes...)
-	report.AtLeast = len(f.Events.Sampled) > 0
+	report.AtLeast = len(f.Events.Sampled) > 0 || slices.ContainsFunc(report.Routes, f.dropsRejected)
 	if f.Now.Sub(f.Events.Counted) > currentFor && !f.Events.Counted.IsZero() {
 		report.Counted = &f.Events.Counted
 	}

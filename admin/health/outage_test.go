@@ -3,6 +3,7 @@ package health_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -175,4 +176,17 @@ func TestEveryRejectedDeliveryOfAnEventIsCounted(t *testing.T) {
 		s.deliver("evt_1", outcome.Unkeyed)
 		wantText(s.t, s.want(health.Failing, health.KindRejected).Routes[0].Reason, "2 verified deliveries were rejected")
 	})
+}
+
+func TestUnfinishedIsALowerBoundOnceEventsWithoutAClaimAreDropped(t *testing.T) {
+	for events, want := range map[int]bool{fleet.MaxRejected - 1: false, fleet.MaxRejected + 50: true} {
+		withSite(t, func(s *site) {
+			for i := range events {
+				s.deliver(fmt.Sprint("evt_", i), outcome.Unavailable)
+			}
+			if report := health.Check(s.t.Context(), s.service); report.AtLeast != want {
+				s.t.Errorf("%d events are counted as %d with AtLeast = %t, want %t", events, report.Unfinished, report.AtLeast, want)
+			}
+		})
+	}
 }

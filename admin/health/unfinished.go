@@ -294,6 +294,11 @@ func (f *Facts) countUnfinished(routes ...Route) (n int) {
 	return n
 }
 
+// dropsRejected reports whether r may have more events without a claim than oncegate remembers.
+func (f *Facts) dropsRejected(r Route) bool {
+	return r.Type == TypeRoute && len(f.Signals[r.Name].Rejected) == fleet.MaxRejected
+}
+
 func counted(n int, orMore bool, singular, plural string) string {
 	if orMore {
 		return "At least " + display.Count(n, singular, plural)
