@@ -225,17 +225,17 @@ func markLowerBounds(events []Event) {
 	}
 }
 
-// countDeliveries sets e.Deliveries. The claim counts the deliveries that changed it, among them
-// operators' retries. The log counts all that it has not lost.
+// countDeliveries sets e.Deliveries. The claim counts the deliveries that changed it. The log
+// counts all that it has not lost.
 func (e *Event) countDeliveries(entries []deliverylog.Entry) {
 	logged, retries := 0, 0
 	for i := range entries {
 		switch entry := &entries[i]; {
 		case entry.Kind != deliverylog.KindDelivery:
-		case entry.IsRetry():
-			retries += entry.Count
-		default:
+		case !entry.IsRetry():
 			logged += entry.Count
+		case entry.Attempt > 0 && e.claim.Deliveries >= e.claim.Attempt:
+			retries += entry.Count // an earlier release has counted this attempt as a delivery
 		}
 	}
 	e.Deliveries = max(e.claim.Deliveries-retries, logged)

@@ -238,12 +238,27 @@ func TestFirstSeenIncludesDeliveriesBeforeTheClaim(t *testing.T) {
 	}
 }
 
-func TestOperatorsRetryIsNotADelivery(t *testing.T) {
+func TestRetryThatAnEarlierReleaseCountedIsNotADelivery(t *testing.T) {
 	svc, _, put := newService(t)
 	put("stripe", "evt_1", lock.StateDone, claimed(lock.CauseResponded, 2, 0))
 	logHistory(t, svc, "evt_1", 0, attempt(1, outcome.RunNoEffect), attempt(2, outcome.RunSucceeded, func(e *entry) { e.ByOperator = true }))
 	if got := show(t, svc, "evt_1").Deliveries; got != 1 {
 		t.Errorf("deliveries = %d, want 1", got)
+	}
+}
+
+func TestRetryDoesNotHideADeliveryThatTheLogLacks(t *testing.T) {
+	for attempts, retry := range map[int]entry{1: attempt(0, outcome.RunUnsent), 2: attempt(2, outcome.RunNoEffect)} {
+		svc, _, put := newService(t)
+		put("stripe", "evt_1", lock.StateUnknown, func(r *lock.Record) {
+			r.Attempt = attempts
+			r.Deliveries = 1
+		})
+		retry.ByOperator = true
+		logHistory(t, svc, "evt_1", 0, retry)
+		if got := show(t, svc, "evt_1").Deliveries; got != 1 {
+			t.Errorf("after a retry that ended as %s: deliveries = %d, want 1", retry.Run, got)
+		}
 	}
 }
 

@@ -253,3 +253,15 @@ func TestRefusedRetryOfABatchRestoresEachEvent(t *testing.T) {
 		f.WantState("new", lock.StateReleased)
 	})
 }
+
+func TestRetryIsNotCountedAsADelivery(t *testing.T) {
+	runInFakeTime(t, "while it runs", func(t *testing.T, f *fixture) {
+		g := f.Gate()
+		f.Run(g, holding("e")).Settle(serverError)
+		retry := f.Run(g, f.retryOf(holding("e"), "e"))
+		if r := f.Record("e"); r.Attempt != 2 || r.Deliveries != 1 {
+			t.Errorf("got attempt %d and %d deliveries, want 2 and 1", r.Attempt, r.Deliveries)
+		}
+		retry.Settle(done("second"))
+	})
+}
