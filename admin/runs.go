@@ -118,6 +118,9 @@ func (e *Event) countRuns(runs []run, complete bool) {
 	e.Runs = reached
 	e.RunsAtLeast = !accounted || unclaimed || inferred || e.Unprotected()
 	e.MayHaveEffectTwice = effects > 1 || suggestsRepeat(e.claim) && (!accounted || guessed)
+	if complete && !guessed && effects == 0 && lacksOnlyLast(*e.claim, runs) {
+		e.MayHaveEffectTwice = false
+	}
 	if len(runs) > 0 {
 		e.LastRun = runs[len(runs)-1].result
 	}
@@ -186,6 +189,14 @@ func accountsFor(claim *lock.Record, runs []run) bool {
 	// A restore, or a delivery during a store outage, sets the flag without an attempt.
 	unexplained := claim.Flags.Has(lock.FlagMayHaveRun) && !doubted && claim.Operator.Count == 0
 	return claim.Exists() && len(seen) == claim.Attempt && !unexplained
+}
+
+// lacksOnlyLast reports whether runs accounts for all of the claim's attempts except the last one,
+// which is still running or was interrupted by a crash. An attempt is logged only when it ends.
+func lacksOnlyLast(claim lock.Record, runs []run) bool {
+	unended := claim.State == lock.StateRunning || claim.Cause == lock.CauseExpired
+	claim.Attempt--
+	return unended && accountsFor(&claim, runs)
 }
 
 // countEffects returns how many runs succeeded or have an unknown outcome.

@@ -171,6 +171,31 @@ func TestRunsAndRepeats(t *testing.T) {
 	}
 }
 
+func TestRetryThatIsNotLoggedRepeatsOnlyAnEarlierEffect(t *testing.T) {
+	for state, cause := range map[lock.State]lock.Cause{lock.StateRunning: "", lock.StateUnknown: lock.CauseExpired} {
+		for name, c := range map[string]struct {
+			entries []entry
+			twice   bool
+		}{
+			"no effect":          {[]entry{attempt(1, outcome.RunNoEffect)}, false},
+			"an unknown outcome": {[]entry{attempt(1, outcome.RunUnknown)}, true},
+			"a success":          {[]entry{attempt(1, outcome.RunSucceeded)}, true},
+			"a lost entry":       {nil, true},
+			"an old entry":       {[]entry{attempt(1, outcome.RunNoEffect, withoutRun(503))}, true},
+		} {
+			svc, _, put := newService(t)
+			put("stripe", "evt_1", state, func(r *lock.Record) {
+				claimed(cause, 2, lock.FlagMayHaveRun)(r)
+				r.Operator.Count = 1
+			})
+			logHistory(t, svc, "evt_1", 0, c.entries...)
+			if e := show(t, svc, "evt_1"); e.MayHaveEffectTwice != c.twice || !e.RunsAtLeast {
+				t.Errorf("%s after %s: MayHaveEffectTwice = %t and RunsAtLeast = %t, want %t and true", state, name, e.MayHaveEffectTwice, e.RunsAtLeast, c.twice)
+			}
+		}
+	}
+}
+
 func show(t *testing.T, svc *admin.Service, key string) admin.Event {
 	t.Helper()
 	histories, err := svc.ShowKey(t.Context(), "stripe", key, false)

@@ -83,3 +83,15 @@ func TestRetryWithoutARequestAsksForAResend(t *testing.T) {
 		t.Errorf("next step = %q, want it to contain %q", got, want)
 	}
 }
+
+func TestOneRunIsNotSaidToHaveTakenEffectTwice(t *testing.T) {
+	for status, want := range map[admin.EventStatus]string{
+		admin.StatusRunning: "Attempt 2 is running, and may repeat an earlier effect.",
+		admin.StatusHeld:    "Another run may be unrecorded, so the event may have taken effect more than once.",
+	} {
+		got := Runs(&admin.Event{Status: status, Attempt: 2, Runs: 1, RunsAtLeast: true, MayHaveEffectTwice: true})
+		if !strings.HasSuffix(got, want) {
+			t.Errorf("%s: Runs = %q, want it to end with %q", status, got, want)
+		}
+	}
+}

@@ -26,6 +26,10 @@ func Runs(e *admin.Event) string {
 		text = "The app ran this event " + Count(e.Runs, "time", "times") + "."
 	}
 	switch {
+	case e.MayHaveEffectTwice && e.Runs < 2 && e.Status == admin.StatusRunning:
+		return fmt.Sprintf("%s Attempt %d is running, and may repeat an earlier effect.", text, e.Attempt)
+	case e.MayHaveEffectTwice && e.Runs < 2:
+		return text + " Another run may be unrecorded, so the event may have taken effect more than once."
 	case e.MayHaveEffectTwice:
 		return text + " It may have taken effect more than once."
 	case e.Runs > 1 && !e.RunsAtLeast:
