@@ -157,6 +157,8 @@ func timelineEntry(entry *deliverylog.Entry, body bool) TimelineEntry {
 	case deliverylog.KindMarker:
 		e.Kind = "marker"
 	}
+	e.SecondRun = e.SecondRun && !e.LeftOut // the log has the flag of the whole batch
+
 	e.Text = ""       // already in Event.Key
 	e.EventTags = nil // already in Event.Tags
 	if e.Response != nil && !body {

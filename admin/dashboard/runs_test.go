@@ -69,3 +69,11 @@ func TestSearchOfAllStoredEventsStaysSo(t *testing.T) {
 	f.shows("/events?q=4471&stored=1", `name="stored"`)
 	f.omits("/events?q=4471", `name="stored"`)
 }
+
+func TestEventLeftOutOfItsBatchIsNotASecondRun(t *testing.T) {
+	f := newFixture(t)
+	f.put("evt_1", lock.Record{State: lock.StateDone, Attempt: 1})
+	f.log("evt_1", deliverylog.Entry{Result: "fresh", Details: deliverylog.Details{Run: outcome.RunSucceeded, LeftOut: true, SecondRun: true}})
+	f.shows(f.eventPath("evt_1"), "Duplicate removed from its batch")
+	f.omits(f.eventPath("evt_1"), "second run")
+}
