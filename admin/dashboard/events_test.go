@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"fmt"
+	"html"
 	"net/url"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,7 @@ import (
 	"oncegate/admin"
 	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 )
@@ -199,4 +201,18 @@ func TestCountsOfEventsWithoutAClaimLinkToThoseEvents(t *testing.T) {
 	f.omits(f.linkOn("/", "1 event that was not stored"), ">mismatch<")
 	f.shows(f.linkOn("/", "View rejections"), ">mismatch<")
 	f.omits(f.linkOn("/", "View rejections"), "evt_refused")
+}
+
+func TestQueuesScreenLinksToAFailingMessageAndShowsItsStatus(t *testing.T) {
+	f := newFixture(t)
+	f.useQueue()
+	f.put("msg_done", lock.Record{State: lock.StateDone, Attempt: 1})
+	f.omits("/queues", `class="events"`)
+	f.put("msg_1", lock.Record{State: lock.StateReleased, Cause: lock.CauseResponded, Attempt: 1})
+	f.log("msg_1", deliverylog.Entry{Result: "failed", Details: deliverylog.Details{Attempt: 1, AppStatus: 422}})
+	if err := f.service.Recount(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	f.shows("/queues", "<samp>422 Unprocessable", html.EscapeString(f.eventPath("msg_1")))
+	f.omits("/queues", "msg_done")
 }

@@ -58,6 +58,9 @@ func obstacles(report *health.Report, in *admin.Inbox) (problems []health.Proble
 	return problems
 }
 
+// messagesPerQueue is how many of a queue's unfinished messages the Queues screen shows.
+const messagesPerQueue = 5
+
 func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
 	queues, err := h.Service.Queues(ctx)
 	if err != nil {
@@ -68,11 +71,23 @@ func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
 		return nil, err
 	}
 	state := health.Check(ctx, h.Service)
+	latest := map[string]eventTable{}
+	for _, q := range queues {
+		if state.UnfinishedOn(q.Name) <= 0 {
+			continue
+		}
+		page, err := h.Service.Find(ctx, admin.Query{Scope: q.Scope, Status: admin.SelectUnfinished, Sorted: true, Body: true, Limit: messagesPerQueue})
+		if err != nil {
+			return nil, err
+		}
+		latest[q.Name] = eventTable{Events: page.Events}
+	}
 	return &view{Template: "queues", Title: "Queues", Live: true, Data: struct {
 		Queues  []admin.QueueStatus
 		Traffic map[string]*traffic
 		Health  *health.Report
-	}{queues, trafficByName(report, state), state}}, nil
+		Latest  map[string]eventTable
+	}{queues, trafficByName(report, state), state, latest}}, nil
 }
 
 func (h *handler) control(ctx context.Context, v *visit) (*view, error) {
