@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html"
 	"net/url"
+	"regexp"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -215,4 +216,13 @@ func TestQueuesScreenLinksToAFailingMessageAndShowsItsStatus(t *testing.T) {
 	}
 	f.shows("/queues", "<samp>422 Unprocessable", html.EscapeString(f.eventPath("msg_1")))
 	f.omits("/queues", "msg_done")
+}
+
+func TestStatusMenuExplainsEveryOption(t *testing.T) {
+	page := newFixture(t).get("/events")
+	for _, status := range admin.StatusFilters() {
+		if !regexp.MustCompile(`<option value="` + status + `">` + status + `: \w`).MatchString(page) {
+			t.Errorf("the menu does not explain %q", status)
+		}
+	}
 }

@@ -71,10 +71,29 @@ type menu struct {
 
 // Text returns the text of one of the menu's options.
 func (m menu) Text(option string) string {
-	if m.Name != "cause" {
-		return option
+	switch {
+	case m.Name == "cause":
+		return option + ": " + display.CauseChoice(lock.Cause(option))
+	case m.Name == "status" && statusMeanings[option] != "": // a link may combine several
+		return option + ": " + statusMeanings[option]
 	}
-	return option + ": " + display.CauseChoice(lock.Cause(option))
+	return option
+}
+
+// statusMeanings explains the values of [admin.StatusFilters].
+var statusMeanings = map[string]string{
+	string(admin.StatusPending):   "waiting in the inbox",
+	string(admin.StatusRunning):   "an attempt is in progress",
+	string(admin.StatusDone):      "took effect",
+	string(admin.StatusFailed):    "the last attempt had no effect; see also unknown",
+	string(admin.StatusUnknown):   "failed, but may have taken effect, as after a 5xx",
+	string(admin.StatusHeld):      "failed or unknown, and waiting for an operator",
+	string(admin.StatusDead):      "no tries are left",
+	string(admin.StatusDiscarded): "an operator removed it from the inbox",
+	string(admin.StatusForgotten): "an operator deleted its data",
+	string(admin.StatusNewer):     "written by a newer release of oncegate",
+	admin.SelectRetrying:          "any failure that is retried without an operator",
+	admin.SelectUnfinished:        "retrying, held, dead or in the inbox",
 }
 
 // Chips describes the filters that are in use.
