@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -326,13 +325,13 @@ func (f *Facts) headline(report *Report) string {
 			parts = append(parts, fmt.Sprint(counts[state], " ", state.Label()))
 		}
 	}
-	var verdicts []string
-	if unreached != nil {
-		verdicts = append(verdicts, "No provider has reached "+display.Shortened(strings.Join(unreached, " or "), 60)+" yet")
-	}
+	summary, verdict := strings.Join(parts, ", "), "Nothing needs attention"
 	if n := len(report.AllProblems()); n > 0 {
-		verdicts = append(verdicts, display.Count(n, "warning", "warnings"))
+		summary = strings.TrimPrefix(summary+", with "+display.Count(n, "warning", "warnings"), ", with ")
+		verdict = ""
 	}
-	verdict := cmp.Or(strings.Join(verdicts, "; "), "Nothing needs attention")
-	return strings.TrimSuffix(verdict+": "+strings.Join(parts, ", "), ": ")
+	if unreached != nil {
+		verdict = "No provider has reached " + display.Shortened(strings.Join(unreached, " or "), 60) + " yet"
+	}
+	return strings.Trim(verdict+": "+summary, ": ")
 }

@@ -473,9 +473,9 @@ func TestStatusReportsAFailedReload(t *testing.T) {
 	writeFile(t, f.file, f.configText(app.URL, "store_timeout: 7s")) // this change needs a restart
 	f.awaitStatus(t, "because a reload failed")
 
-	// The next successful reload ends the warning. Otherwise a semicolon would follow "yet".
+	// The next successful reload ends the warning, which the headline would count.
 	writeFile(t, f.file, f.configText(app.URL, ""))
-	f.awaitStatus(t, `\ANo provider has reached stripe yet: `)
+	f.awaitStatus(t, `\ANo provider has reached stripe yet: 1 not yet confirmed\n`)
 }
 
 func TestReloadKeepsClaims(t *testing.T) {
