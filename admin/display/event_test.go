@@ -7,6 +7,7 @@ import (
 	"oncegate/admin"
 	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
 )
 
 func TestRetryBlockedByObjectLockIsNotCalledAnAttempt(t *testing.T) {
@@ -18,7 +19,7 @@ func TestRetryBlockedByObjectLockIsNotCalledAnAttempt(t *testing.T) {
 
 // A handler that redirects after its work counts as failed, although each run took effect.
 func TestRunsDoesNotPromiseThatFailedRunsHadNoEffect(t *testing.T) {
-	got := Runs(&admin.Event{Runs: 3})
+	got := Runs(&admin.Event{Runs: 3, LastRun: outcome.RunSucceeded})
 	if want := "The app ran this event 3 times. At most one run succeeded."; got != want {
 		t.Errorf("Runs = %q, want %q", got, want)
 	}
@@ -93,5 +94,12 @@ func TestOneRunIsNotSaidToHaveTakenEffectTwice(t *testing.T) {
 		if !strings.HasSuffix(got, want) {
 			t.Errorf("%s: Runs = %q, want it to end with %q", status, got, want)
 		}
+	}
+}
+
+func TestRunsSuggestsNoSuccessAfterFailures(t *testing.T) {
+	got := Runs(&admin.Event{Runs: 3, LastRun: outcome.RunNoEffect})
+	if want := "The app ran this event 3 times."; got != want {
+		t.Errorf("Runs = %q, want %q", got, want)
 	}
 }

@@ -32,7 +32,7 @@ func Runs(e *admin.Event) string {
 		return text + " Another run may be unrecorded, so the event may have taken effect more than once."
 	case e.MayHaveEffectTwice:
 		return text + " It may have taken effect more than once."
-	case e.Runs > 1 && !e.RunsAtLeast:
+	case e.Runs > 1 && !e.RunsAtLeast && e.LastRun == outcome.RunSucceeded:
 		// A handler can do its work and then fail, so do not promise that the others had no effect.
 		return text + " At most one run succeeded."
 	}
