@@ -226,3 +226,13 @@ func TestStatusMenuExplainsEveryOption(t *testing.T) {
 		}
 	}
 }
+
+func TestQueuesScreenCountsOneDuplicateInTheSingular(t *testing.T) {
+	f := newFixture(t)
+	f.useQueue()
+	f.service.Self = func() fleet.Replica {
+		queue := fleet.Queue{Name: "stripe", Duplicates: 1, Redeliveries: 1}
+		return fleet.Replica{ID: "one", State: fleet.ReplicaUp, Load: fleet.Load{Queues: []fleet.Queue{queue}}}
+	}
+	f.shows("/queues", "1 duplicate ·", "1 redelivery<")
+}
